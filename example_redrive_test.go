@@ -13,9 +13,9 @@ import (
 // redriveFailed runs a job's failed executions of the last day again, one after the other.
 func redriveFailed(ctx context.Context, s *chronos.Scheduler, job string) error {
 	failed := chronos.Query{
-		Job:    job,
-		Status: []chronos.Status{chronos.StatusFailed, chronos.StatusTimedOut}, // not StatusLost: its work may be done
-		From:   time.Now().Add(-24 * time.Hour),
+		Job:       job,
+		Status:    []chronos.Status{chronos.StatusFailed, chronos.StatusTimedOut}, // not StatusLost: its work may be done
+		EndedFrom: time.Now().Add(-24 * time.Hour),
 	}
 	for x, err := range s.Executions(ctx, failed) {
 		if err != nil {

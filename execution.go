@@ -69,7 +69,7 @@ type Execution struct {
 	Parents int
 
 	HasCheckpoint bool // its next attempt continues from a checkpoint (LastCheckpoint)
-	HasPayload    bool // it is a trigger with a payload of its own, which only Redrive can use again
+	HasPayload    bool // it is a trigger with a payload of its own, which Scheduler.Payload returns
 
 	// Duplicate reports that TriggerRequest.Key was in use, so the call has changed nothing and returned
 	// the earlier execution. Only Trigger and TriggerAll set it.

@@ -31,7 +31,7 @@ func (c *call) enableLevels(ctx context.Context, all *changes) (answered map[int
 		return nil, nil
 	}
 	if err := s.awaitMembers(ctx, highest); err != nil {
-		if all.count > 1 {
+		if all.count > 1 && all.job(at) != "" {
 			err = fmt.Errorf("job %s: %w", all.job(at), err)
 		}
 		return nil, err

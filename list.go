@@ -58,13 +58,10 @@ func (s *Scheduler) JobsMatching(ctx context.Context, q LabelQuery, after string
 // jobs lists the jobs whose labels match, after an ID.
 func (s *Scheduler) jobs(ctx context.Context, matches func(labels map[string]string) bool, id string) iter.Seq2[Job, error] {
 	return func(yield func(Job, error) bool) {
-		from := ""
-		if id != "" {
-			if err := checkID("id", id); err != nil {
-				yield(Job{}, err)
-				return
-			}
-			from = id + "\x00" // the first possible ID after it
+		from, err := firstIDAfter(id)
+		if err != nil {
+			yield(Job{}, err)
+			return
 		}
 		ledger.Pages(ctx, s.source(), func(r *store.Reader) (items []Job, more bool, err error) {
 			read := 0
@@ -84,6 +81,14 @@ func (s *Scheduler) jobs(ctx context.Context, matches func(labels map[string]str
 			return items, more, err
 		})(yield)
 	}
+}
+
+// firstIDAfter returns where a list of jobs begins that continues after an ID, which may be empty.
+func firstIDAfter(id string) (string, error) {
+	if id == "" {
+		return "", nil
+	}
+	return id + "\x00", checkID("id", id)
 }
 
 // readIfMatches reads a job and reports whether it exists and its labels match.
@@ -182,6 +187,8 @@ type Query struct {
 	Labels LabelQuery
 	// Status selects records with one of these statuses. Default: all.
 	Status []Status
+	// Origin selects records with this origin. Default: all.
+	Origin Origin
 	// From and To limit the due time; both are inclusive. A record for a range of due times
 	// counts with its first one.
 	From, To time.Time
@@ -233,6 +240,13 @@ func (q Query) ledger() (out ledger.Query, err error) {
 	}
 	if err := cmp.Or(checkText("Query.Group", q.Group, maxKey), checkText("Query.Key", q.Key, maxKey)); err != nil {
 		return out, err
+	}
+	if q.Origin != "" {
+		origin, ok := storedValue(originNames, q.Origin)
+		if !ok {
+			return out, invalid("Query.Origin", "%q is not an origin", q.Origin)
+		}
+		out.Origin = &origin
 	}
 	if q.Limit < 0 {
 		return out, invalid("Query.Limit", "is negative")

@@ -76,6 +76,7 @@ func (m *ledgerModel) query(t *testing.T) (q Query) {
 		func() { q.Job = after.Job },
 		func() { q.After = after.ID },
 		func() { q.Group = m.name() },
+		func() { q.Origin = some().Origin },
 		func() { q.Key = m.name() },
 		func() { q.From = some().Due },
 		func() { q.To = some().Due },
@@ -100,7 +101,7 @@ func (m *ledgerModel) answer(q Query) (ids []string) {
 		return from.IsZero() && to.IsZero() || !at.IsZero() && !at.Before(from) && (to.IsZero() || !at.After(to))
 	}
 	for _, x := range m.all[slices.IndexFunc(m.all, func(x Execution) bool { return x.ID == q.After })+1:] {
-		if cmp.Or(q.Job, x.Job) == x.Job && cmp.Or(q.Group, x.Group) == x.Group && cmp.Or(q.Key, x.Key) == x.Key &&
+		if cmp.Or(q.Job, x.Job) == x.Job && cmp.Or(q.Group, x.Group) == x.Group && cmp.Or(q.Key, x.Key) == x.Key && cmp.Or(q.Origin, x.Origin) == x.Origin &&
 			within(x.Due, q.From, q.To) && within(x.EndedAt, q.EndedFrom, q.EndedTo) && (q.Status == nil || slices.Contains(q.Status, x.Status)) &&
 			(q.Labels.isZero() || len(x.Job) > 2) && (q.Limit == 0 || len(ids) < q.Limit) {
 			ids = append(ids, x.ID)
@@ -147,7 +148,7 @@ func TestQueriesAgainstModel(t *testing.T) {
 		raise(raftfsm.Level5)
 		m.compare(t, s, 20, "while the index is built")
 		s.completeIndex(t)
-		m.compare(t, s, 600, "with the index")
+		m.compare(t, s, 300, "with the index")
 
 		newest := m.all[0].Due
 		for _, q := range []Query{

@@ -26,17 +26,19 @@ const (
 	ActionCancel    Action = "cancel"
 	ActionTerminate Action = "terminate"
 	ActionRedrive   Action = "redrive"
-	ActionBackup    Action = "backup" // only with Config.AllowBackup
+	ActionBackup    Action = "backup"  // only with Config.AllowBackup
+	ActionPayload   Action = "payload" // reads the payload of a trigger; only with Config.AllowPayloads
 )
 
 // actions are all there are.
 var actions = []Action{
 	ActionRead, ActionPut, ActionDelete, ActionPause, ActionResume, ActionRollback,
-	ActionTrigger, ActionBackfill, ActionCancel, ActionTerminate, ActionRedrive, ActionBackup,
+	ActionTrigger, ActionBackfill, ActionCancel, ActionTerminate, ActionRedrive, ActionBackup, ActionPayload,
 }
 
 // Access is what Config.Authorize allows or refuses. For a list of all jobs, or a stream of all
-// events, it is called once, with an empty Job. If it allows that, the caller sees all jobs.
+// events, it is called once, with an empty Job. If it allows that, the caller sees all jobs. To cancel or
+// redrive the executions of several jobs, it is called with an empty Job, and then for each of them.
 type Access struct {
 	Action    Action
 	Job       string // empty: no particular one

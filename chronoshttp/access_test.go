@@ -43,7 +43,7 @@ func TestAuthorizeIsAskedForEverything(t *testing.T) {
 			}
 			return "ann", nil
 		}
-		bubble(t, Config{Authorize: authorize, AllowBackup: true}, func(t *testing.T, r *rig) {
+		bubble(t, Config{Authorize: authorize, AllowBackup: true, AllowPayloads: true}, func(t *testing.T, r *rig) {
 			r.put(chronos.Job{ID: "a/b"})
 			for _, rt := range routes {
 				if rt.media == "text/event-stream" {

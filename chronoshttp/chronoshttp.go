@@ -54,6 +54,9 @@ type Config struct {
 	// AllowBackup lets callers whom Authorize allows ActionBackup download a backup. It has what no
 	// other call shows: the secrets of webhooks. Default: nobody can.
 	AllowBackup bool
+	// AllowPayloads lets callers whom Authorize allows ActionPayload read the payloads of triggers, which no
+	// other call shows. Default: nobody can.
+	AllowPayloads bool
 	// MaxBody is the maximum size of a request's body. Default 1 MiB.
 	MaxBody int64
 	// MaxStreams is how many streams of events may be open at once. Further ones get 503.

@@ -14,7 +14,12 @@ type executionsJSON struct {
 
 // executionQuery reads from the parameters of a request which executions it asks for.
 func (c *call) executionQuery() (q chronos.Query, err error) {
-	q = chronos.Query{Job: c.param("job"), After: c.param("cursor")}
+	q = chronos.Query{Job: c.param("job"), Group: c.param("group"), Key: c.param("key"), Origin: chronos.Origin(c.param("origin")), After: c.param("cursor")}
+	switch q.Origin {
+	case "", chronos.OriginSchedule, chronos.OriginTrigger, chronos.OriginBackfill, chronos.OriginFollow:
+	default:
+		return q, invalid("origin", fmt.Sprintf("%q is none", q.Origin))
+	}
 	if q.Labels, err = chronos.ParseLabels(c.param("labels")); err != nil {
 		return q, err
 	}
@@ -27,7 +32,13 @@ func (c *call) executionQuery() (q chronos.Query, err error) {
 	if q.From, err = c.timeParam("from"); err != nil {
 		return q, err
 	}
-	q.To, err = c.timeParam("to")
+	if q.To, err = c.timeParam("to"); err != nil {
+		return q, err
+	}
+	if q.EndedFrom, err = c.timeParam("ended_from"); err != nil {
+		return q, err
+	}
+	q.EndedTo, err = c.timeParam("ended_to")
 	return q, err
 }
 
@@ -47,13 +58,8 @@ func listExecutions(c *call) error {
 	if err != nil {
 		return err
 	}
-	origin, node := chronos.Origin(c.param("origin")), c.param("node")
-	switch origin {
-	case "", chronos.OriginSchedule, chronos.OriginTrigger, chronos.OriginBackfill, chronos.OriginFollow:
-	default:
-		return invalid("origin", fmt.Sprintf("%q is none", origin))
-	}
-	if origin == "" && node == "" {
+	node := c.param("node")
+	if node == "" {
 		q.Limit = limit + 1 // nothing is filtered out below; one more shows whether there is a next page
 	}
 	out := executionsJSON{Items: []executionJSON{}}
@@ -61,7 +67,7 @@ func listExecutions(c *call) error {
 		if err != nil {
 			return err
 		}
-		if origin != "" && x.Origin != origin || node != "" && x.Node != node {
+		if node != "" && x.Node != node {
 			continue
 		}
 		if len(out.Items) == limit {

@@ -56,8 +56,37 @@ func (f jobFilter) wants(j chronos.Job) bool {
 	is := func(want *bool, got bool) bool { return want == nil || *want == got }
 	return is(f.paused, j.State.Paused) && is(f.failing, j.State.Failures > 0) && is(f.overdue, j.State.Overdue) &&
 		is(f.unfinished, j.State.Unfinished+j.State.Buffered > 0) &&
-		f.query.Matches(j.Labels) && (f.handler == "" || f.handler == j.Handler) &&
+		f.hasLabels(j) && (f.handler == "" || f.handler == j.Handler) &&
 		(f.text == "" || strings.Contains(strings.ToLower(j.ID+"\n"+j.Description), f.text))
+}
+
+// hasLabels reports whether a job has the labels that the filter asks for.
+func (f jobFilter) hasLabels(j chronos.Job) bool {
+	for key, want := range f.labels {
+		if got, ok := j.Labels[key]; !ok || got != want {
+			return false
+		}
+	}
+	return f.query.Matches(j.Labels)
+}
+
+// candidates lists jobs after an ID, among which are all that a filter wants. It takes the shortest list that the
+// scheduler has.
+func (c *call) candidates(f jobFilter, after string) iter.Seq2[chronos.Job, error] {
+	is := func(flag *bool) bool { return flag != nil && *flag }
+	switch {
+	case is(f.overdue):
+		return c.sched().JobsWith(c.ctx, chronos.JobOverdue, after)
+	case is(f.failing):
+		return c.sched().JobsWith(c.ctx, chronos.JobFailing, after)
+	case is(f.paused):
+		return c.sched().JobsWith(c.ctx, chronos.JobPaused, after)
+	case is(f.unfinished):
+		return c.sched().JobsWith(c.ctx, chronos.JobActive, after)
+	case len(f.labels) > 0:
+		return c.sched().JobsAfter(c.ctx, f.labels, after)
+	}
+	return c.sched().JobsMatching(c.ctx, f.query, after)
 }
 
 // listJobs answers with one page of jobs.
@@ -71,7 +100,7 @@ func listJobs(c *call) error {
 		return err
 	}
 	out := jobsJSON{Items: []jobJSON{}}
-	for j, err := range c.sched().JobsAfter(c.ctx, filter.labels, c.param("cursor")) {
+	for j, err := range c.candidates(filter, c.param("cursor")) {
 		if err != nil {
 			return renameField(err, "id", "cursor")
 		}

@@ -25,6 +25,20 @@ var (
 		{name: "overdue", kind: "boolean", doc: "only jobs that have not succeeded in time (succeed_within), or have"},
 		{name: "unfinished", kind: "boolean", doc: "only jobs that have unfinished executions, or have none"},
 	}
+
+	// paramsOfExecutions select executions (executionQuery).
+	paramsOfExecutions = []param{
+		paramJob, paramLabels,
+		{name: "group", kind: "string", doc: "only triggers of this group"},
+		{name: "key", kind: "string", doc: "only triggers with this idempotency key"},
+		{name: "status", kind: "string", many: true, enum: chronos.Status(""), doc: "only with one of these"},
+		{name: "origin", kind: "string", enum: chronos.Origin(""), doc: "only what came from there"},
+		{name: "from", kind: "time", doc: "due at this time or later"},
+		{name: "to", kind: "time", doc: "due at this time or earlier"},
+		{name: "ended_from", kind: "time", doc: "ended at this time or later"},
+		{name: "ended_to", kind: "time", doc: "ended at this time or earlier"},
+	}
+	paramsOfBulkCalls = slices.Concat(paramsOfExecutions, []param{{name: "limit", kind: "integer", doc: "only the newest so many; by default all"}})
 )
 
 // routes are all operations of the API.
@@ -122,15 +136,19 @@ var executionRoutes = []route{
 	{
 		method: "GET", path: base + "/executions", action: ActionRead, name: "listExecutions", doc: "List the ledger of one job, or of all, newest due time first",
 		status: http.StatusOK, result: executionsJSON{}, run: listExecutions,
-		query: []param{
-			paramJob, paramLabels,
-			{name: "status", kind: "string", many: true, enum: chronos.Status(""), doc: "only with one of these"},
-			{name: "origin", kind: "string", enum: chronos.Origin(""), doc: "only what came from there"},
-			{name: "node", kind: "string", doc: "only what this node ran last"},
-			{name: "from", kind: "time", doc: "due at this time or later"},
-			{name: "to", kind: "time", doc: "due at this time or earlier"},
-			paramLimit, paramCursor, paramSync,
-		},
+		query: slices.Concat(paramsOfExecutions, []param{{name: "node", kind: "string", doc: "only what this node ran last"}, paramLimit, paramCursor, paramSync}),
+	},
+	{
+		method: "POST", path: base + "/executions:cancel", action: ActionCancel, name: "cancelExecutions", doc: "Cancel the unfinished executions that the parameters select; at least one has to select",
+		status: http.StatusOK, result: changedJSON{}, run: cancelExecutions, query: paramsOfBulkCalls,
+	},
+	{
+		method: "POST", path: base + "/executions:redrive", action: ActionRedrive, name: "redriveExecutions", doc: "Run the unsuccessful executions again that the parameters select; at least one has to select",
+		status: http.StatusOK, result: changedJSON{}, run: redriveExecutions, query: paramsOfBulkCalls,
+	},
+	{
+		method: "GET", path: base + "/executions/{id}:payload", action: ActionPayload, name: "getPayload", doc: "Read the payload of a trigger, while it is kept; only if the program allows that",
+		status: http.StatusOK, result: payloadJSON{}, run: getPayload, query: []param{paramSync},
 	},
 	{
 		method: "GET", path: base + "/executions/{id}", action: ActionRead, name: "getExecution", doc: "Read an execution, its output and stack included",

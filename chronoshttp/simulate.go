@@ -188,15 +188,11 @@ func (d draftJSON) toJob() (chronos.Job, error) {
 func (c *call) recentExecutions(jobs []chronos.Job) (out []chronos.Execution, err error) {
 	each := min(maxHistoryPerJob, max(minHistoryPerJob, historyBudget/max(1, len(jobs))))
 	for _, j := range jobs {
-		n := 0
-		for x, err := range c.sched().Executions(c.ctx, chronos.Query{Job: j.ID}) {
+		for x, err := range c.sched().Executions(c.ctx, chronos.Query{Job: j.ID, Limit: each}) {
 			if err != nil {
 				return nil, err
 			}
 			out = append(out, x)
-			if n++; n == each {
-				break
-			}
 		}
 	}
 	return out, nil

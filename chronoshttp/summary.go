@@ -1,6 +1,10 @@
 package chronoshttp
 
-import "github.com/chronos-go/chronos"
+import (
+	"slices"
+
+	"github.com/chronos-go/chronos"
+)
 
 // summaryJSON counts jobs by state. A job can be in several.
 type summaryJSON struct {
@@ -24,14 +28,29 @@ func summarizeJobs(c *call) error {
 		return err
 	}
 	out := summaryJSON{Items: []jobJSON{}}
-	for j, err := range c.sched().JobsAfter(c.ctx, filter.labels, "") {
+	countsAll := !slices.ContainsFunc(paramsOfJobs, func(p param) bool { return c.param(p.name) != "" })
+	if countsAll { // the scheduler knows these numbers, so only the failing jobs are read
+		n, err := c.sched().CountJobs(c.ctx)
 		if err != nil {
 			return err
+		}
+		out.Total, out.Failing, out.Overdue, out.Active, out.Paused = n.Total, n.Failing, n.Overdue, n.Active, n.Paused
+		failing := true
+		filter.failing = &failing
+	}
+	for j, err := range c.candidates(filter, "") {
+		if err != nil {
+			return err
+		}
+		if countsAll && len(out.Items) == limit {
+			break
 		}
 		if !filter.wants(j) {
 			continue
 		}
-		out.count(j.State)
+		if !countsAll {
+			out.count(j.State)
+		}
 		if j.State.Failures == 0 || len(out.Items) == limit {
 			continue
 		}

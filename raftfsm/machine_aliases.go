@@ -106,3 +106,6 @@ type (
 func Settle(ctx context.Context, st *store.Store, now int64, passed Passed) (Settled, error) {
 	return machine.Settle(ctx, st, now, passed)
 }
+
+// IsRedrivable reports whether an execution has ended in a way that lets it run again.
+func IsRedrivable(x *store.Execution) bool { return machine.IsRedrivable(x) }

@@ -60,6 +60,13 @@ func (p Position) Exec() string {
 	return KeyFloor(p.Due()) + rest
 }
 
+// MayHaveOrigin reports whether the execution at a position may have an origin, as far as its key shows.
+func (p Position) MayHaveOrigin(o Origin) bool {
+	_, rest, _ := strings.Cut(string(p[8:]), ":")
+	letter, hasLetter := strings.CutPrefix(rest, "-")
+	return !hasLetter || strings.HasPrefix(letter, originLetter(o))
+}
+
 // IndexEntry is an execution in the query index.
 type IndexEntry struct {
 	Position Position

@@ -31,7 +31,7 @@ type failureList struct {
 func failures(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	return func(yield func(Row, error) bool) {
 		list := &failureList{Source: s, Query: q, pageSize: PageSize, beforeDue: math.MaxInt64, labelFilter: newSelection(q)}
-		if q.Limit > 0 && q.Labels == nil && q.Ended == store.Always && q.Group == "" && q.Key == "" {
+		if q.Limit > 0 && !q.selectsByDetails() {
 			list.pageSize = min(list.pageSize, q.Limit)
 		}
 		// The list goes back in time from q.Due.To or from q.After, where an earlier list ended, whichever is older.

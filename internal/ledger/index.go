@@ -64,10 +64,10 @@ func (l *indexList) page(r *store.Reader) (rows []Row, more bool, err error) {
 		if err != nil || !ok {
 			return rows, false, err
 		}
-		job := entry.Position.Job()
-		if !inAll || l.Job != "" && job != l.Job || l.Ended != store.Always && !l.Ended.Has(entry.EndedAt) {
+		if !inAll || !l.maySelect(entry) {
 			continue
 		}
+		job := entry.Position.Job()
 		if selected, err := l.labels.matches(r, job); err != nil {
 			return nil, false, err
 		} else if !selected {
@@ -87,6 +87,12 @@ func (l *indexList) page(r *store.Reader) (rows []Row, more bool, err error) {
 		}
 	}
 	return rows, !l.labels.selectsNone(), nil
+}
+
+// maySelect reports whether the query may select an execution, as far as its entry in the index shows.
+func (l *indexList) maySelect(entry store.IndexEntry) bool {
+	return (l.Job == "" || entry.Position.Job() == l.Job) && (l.Ended == store.Always || l.Ended.Has(entry.EndedAt)) &&
+		(l.Origin == nil || entry.Position.MayHaveOrigin(*l.Origin))
 }
 
 // indexedExecution reads an execution that an index names.
@@ -117,7 +123,7 @@ func (l *indexList) open(r *store.Reader) (all intersection, err error) {
 func (l *indexList) statusCursors(r *store.Reader) (cursors []*store.Cursor, err error) {
 	wanted := l.Statuses
 	if wanted == nil {
-		wanted = &anyStatus
+		wanted = AnyStatus()
 	}
 	if wanted.Pending && l.Ended == store.Always {
 		cursors = append(cursors, r.WaitingCursor(l.Due))

@@ -51,15 +51,10 @@ func (f *MissingFinder) blockerOf(job string) (blocker, error) {
 	if known {
 		return found, nil
 	}
-	err := f.Reader.Active(job, "", "", func(_, exec string, _ *store.Active) (bool, error) {
-		other, err := f.Reader.Execution(job, exec)
-		if err != nil || other == nil || other.Wait != store.Wait_WAIT_ROOM {
-			return err == nil, err // skip this one
-		}
-		found.created = other.CreatedAt
-		found.lacks, err = f.missingForNode(job, other)
-		return found.lacks == "", err // stop at the first that lacks something
-	})
+	possible, err := f.mayLack(job) // saves reading a backlog
+	if possible && err == nil {
+		found, err = f.firstLacking(job)
+	}
 	if err != nil {
 		return found, err
 	}
@@ -68,6 +63,34 @@ func (f *MissingFinder) blockerOf(job string) (blocker, error) {
 	}
 	f.blockers[job] = found
 	return found, nil
+}
+
+// firstLacking reads the active executions of a job until one waits for something that no running node has.
+func (f *MissingFinder) firstLacking(job string) (found blocker, err error) {
+	err = f.Reader.Active(job, "", "", func(_, exec string, _ *store.Active) (bool, error) {
+		other, err := f.Reader.Execution(job, exec)
+		if err != nil || other == nil || other.Wait != store.Wait_WAIT_ROOM {
+			return err == nil, err // skip this one
+		}
+		found.created = other.CreatedAt
+		found.lacks, err = f.missingForNode(job, other)
+		return found.lacks == "", err
+	})
+	return found, err
+}
+
+// mayLack reports whether an execution of a job may need something that no running node has.
+func (f *MissingFinder) mayLack(job string) (bool, error) {
+	lacks, err := f.missingForNode(job, &store.Execution{})
+	if err != nil || lacks != "" {
+		return true, err
+	}
+	for node := range f.sessions { // it may be for one node
+		if lacks, err = f.missingForNode(job, &store.Execution{Target: node}); err != nil || lacks != "" {
+			return true, err
+		}
+	}
+	return false, nil
 }
 
 // missingForNode names the handler, labels or target node that an execution needs and that the running

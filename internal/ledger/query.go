@@ -12,8 +12,9 @@ type Query struct {
 	Job        string // "": all jobs
 	Group, Key string // "": any
 	Due        store.Period
-	Ended      store.Period // any period but store.Always leaves out unfinished executions
-	Statuses   *Statuses    // nil: any
+	Ended      store.Period  // any period but store.Always leaves out unfinished executions
+	Statuses   *Statuses     // nil: any
+	Origin     *store.Origin // nil: any
 	// Labels reports whether executions belong to the list whose job has these labels. Nil: they all do.
 	Labels func([]*store.Label) bool
 	// After is the ID of the execution after which the list begins, AfterDue its due time. The list
@@ -30,10 +31,13 @@ type Statuses struct {
 	Final            []store.Status
 }
 
-var anyStatus = Statuses{Pending: true, Running: true, Final: []store.Status{
-	store.Status_STATUS_SUCCEEDED, store.Status_STATUS_FAILED, store.Status_STATUS_CANCELED, store.Status_STATUS_TERMINATED,
-	store.Status_STATUS_TIMED_OUT, store.Status_STATUS_LOST, store.Status_STATUS_SKIPPED, store.Status_STATUS_MISSED, store.Status_STATUS_DROPPED,
-}}
+// AnyStatus returns the set of all statuses.
+func AnyStatus() *Statuses {
+	return &Statuses{Pending: true, Running: true, Final: []store.Status{
+		store.Status_STATUS_SUCCEEDED, store.Status_STATUS_FAILED, store.Status_STATUS_CANCELED, store.Status_STATUS_TERMINATED,
+		store.Status_STATUS_TIMED_OUT, store.Status_STATUS_LOST, store.Status_STATUS_SKIPPED, store.Status_STATUS_MISSED, store.Status_STATUS_DROPPED,
+	}}
+}
 
 // IsRunning reports whether an execution runs at a time. That is not stored: an execution is assigned in
 // advance, and counts as running from the time at which it may start.
@@ -62,8 +66,19 @@ func (s *Statuses) onlyFailures() bool {
 	return s != nil && !s.Pending && !s.Running && !slices.ContainsFunc(s.Final, func(one store.Status) bool { return !store.InFailureIndex(one) })
 }
 
+// SelectsAll reports whether the query selects by nothing. After and Limit only say which part of the list is read.
+func (q *Query) SelectsAll() bool {
+	return q.Job == "" && q.Due == store.Always && q.Statuses == nil && !q.selectsByDetails()
+}
+
+// selectsByDetails reports whether the query selects by more than job, due time and status.
+func (q *Query) selectsByDetails() bool {
+	return q.Group != "" || q.Key != "" || q.Ended != store.Always || q.Origin != nil || q.Labels != nil
+}
+
 // selectsRecord reports whether the query selects an execution, apart from its job.
 func (q *Query) selectsRecord(x *store.Execution, now time.Time) bool {
 	endMatches := q.Ended == store.Always || x.Status != store.Status_STATUS_PENDING && q.Ended.Has(x.EndedAt)
-	return q.Due.Has(x.Due) && endMatches && q.Statuses.has(x, now) && (q.Group == "" || x.Group == q.Group) && (q.Key == "" || x.Key == q.Key)
+	namesMatch := (q.Group == "" || x.Group == q.Group) && (q.Key == "" || x.Key == q.Key)
+	return q.Due.Has(x.Due) && endMatches && namesMatch && q.Statuses.has(x, now) && (q.Origin == nil || x.Origin == *q.Origin)
 }

@@ -144,6 +144,16 @@ var writeCalls = []writeCall{
 			return errOf(f.RedriveWith(ctx, f.pending, chronos.RedriveOptions{StartOver: true}))
 		},
 	},
+	{name: "CancelAll", call: func(ctx context.Context, f *fixture) error {
+		return errOf(f.CancelAll(ctx, chronos.Query{Job: f.id("job")}))
+	}},
+	{
+		name: "RedriveAll", level: raftfsm.Level5, refusal: chronos.ErrInvalid,
+		call: func(ctx context.Context, f *fixture) error {
+			return errOf(f.RedriveAll(ctx, chronos.Query{Job: f.id("job")}))
+		},
+		refused: func(ctx context.Context, f *fixture) error { return errOf(f.RedriveAll(ctx, chronos.Query{})) },
+	},
 	{name: "Backfill in several steps", call: func(ctx context.Context, f *fixture) error {
 		return errOf(f.Backfill(ctx, f.id("job"), lastDays(300)))
 	}},

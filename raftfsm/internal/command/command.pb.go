@@ -3532,6 +3532,7 @@ type Redrive struct {
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	Execution     string                 `protobuf:"bytes,2,opt,name=execution,proto3" json:"execution,omitempty"`
 	StartOver     bool                   `protobuf:"varint,3,opt,name=start_over,json=startOver,proto3" json:"start_over,omitempty"` // remove its checkpoint; from feature level 4 on
+	Queue         bool                   `protobuf:"varint,20,opt,name=queue,proto3" json:"queue,omitempty"`                         // if its job is busy, it waits for its turn; from feature level 5 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3583,6 +3584,13 @@ func (x *Redrive) GetExecution() string {
 func (x *Redrive) GetStartOver() bool {
 	if x != nil {
 		return x.StartOver
+	}
+	return false
+}
+
+func (x *Redrive) GetQueue() bool {
+	if x != nil {
+		return x.Queue
 	}
 	return false
 }
@@ -4281,12 +4289,13 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x126\n" +
-	"\bprogress\x18\x04 \x01(\v2\x1a.chronos.store.v1.ProgressR\bprogress\"X\n" +
+	"\bprogress\x18\x04 \x01(\v2\x1a.chronos.store.v1.ProgressR\bprogress\"n\n" +
 	"\aRedrive\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x1d\n" +
 	"\n" +
-	"start_over\x18\x03 \x01(\bR\tstartOver\"\t\n" +
+	"start_over\x18\x03 \x01(\bR\tstartOver\x12\x14\n" +
+	"\x05queue\x18\x14 \x01(\bR\x05queue\"\t\n" +
 	"\aBarrier\"\xa8\x02\n" +
 	"\x06Result\x12,\n" +
 	"\x04code\x18\x01 \x01(\x0e2\x18.chronos.raftfsm.v1.CodeR\x04code\x12\x12\n" +

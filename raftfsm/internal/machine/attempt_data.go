@@ -45,7 +45,7 @@ func (e *entry) removeAttachments(job *jobState, exec string, x *store.Execution
 func (e *entry) removeUnneededAttachments(job *jobState, exec string, x *store.Execution) error {
 	jobRemains := !job.deletedSince(x) || e.mayComeBack(job, x)
 	x.KeptForRedrive = jobRemains && x.Origin == store.Origin_ORIGIN_TRIGGER && neverRan(x.Status) && e.usesLevel(command.Level5)
-	redrivable := jobRemains && isRedrivable(x)
+	redrivable := jobRemains && IsRedrivable(x)
 	if !redrivable {
 		if err := e.removeCheckpoint(job, exec, x); err != nil {
 			return err
@@ -79,9 +79,9 @@ func canRunAgain(status store.Status) bool {
 	return failed(status) || status == store.Status_STATUS_CANCELED || status == store.Status_STATUS_TERMINATED
 }
 
-// isRedrivable reports whether an ended execution can be run again. A trigger that never ran can only if
+// IsRedrivable reports whether an ended execution can be run again. A trigger that never ran can only if
 // it has ended at feature level 5 or later: older records do not say whether it had a payload.
-func isRedrivable(x *store.Execution) bool { return canRunAgain(x.Status) || x.KeptForRedrive }
+func IsRedrivable(x *store.Execution) bool { return canRunAgain(x.Status) || x.KeptForRedrive }
 
 // lostPayload reports whether an execution cannot run again, because its own payload is gone. Below
 // feature level 4, a payload was removed when its execution ended.

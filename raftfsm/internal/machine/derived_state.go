@@ -3,6 +3,7 @@ package machine
 import (
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -249,7 +250,23 @@ func (m *Machine) Backlog(sessions map[string]*store.Session) (out []Backlog, er
 	for _, queue := range slices.Sorted(maps.Keys(counts.waitingForNode)) {
 		add(queue, counts.nodeBacklog(queue, sessions))
 	}
-	return out, m.st.View(func(r *store.Reader) error { return setWaitingSince(r, queues, out) })
+	fronts := m.frontsOf(queues)
+	return out, m.st.View(func(r *store.Reader) error { return setWaitingSince(r, fronts, out) })
+}
+
+// frontsOf returns where the search for the first execution of each queue begins. From there it need not step over
+// the deletion markers of those that have left.
+func (m *Machine) frontsOf(queues []string) []store.WaitingEntry {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	fronts := make([]store.WaitingEntry, len(queues))
+	for i, queue := range queues {
+		var known bool
+		if fronts[i], known = m.searchStarts[queue]; !known {
+			fronts[i] = store.WaitingEntry{Class: queue, Rank: math.MinInt64}
+		}
+	}
+	return fronts
 }
 
 // keyBacklog counts the executions that wait at a concurrency key, for a slot or for the rate limit. The
@@ -290,10 +307,10 @@ func anyNodeCanRun(sessions map[string]*store.Session, needs nodeNeeds) bool {
 func runsJobs(sess *store.Session) bool { return sess.Capacity > 0 && !sess.Expired }
 
 // setWaitingSince adds to each Backlog when its first execution could have started.
-func setWaitingSince(r *store.Reader, queues []string, out []Backlog) error {
-	for i, queue := range queues {
+func setWaitingSince(r *store.Reader, fronts []store.WaitingEntry, out []Backlog) error {
+	for i, front := range fronts {
 		var head *store.WaitingEntry
-		err := r.Waiting(queue, func(w store.WaitingEntry) (bool, error) {
+		err := r.WaitingFrom(front, func(w store.WaitingEntry) (bool, error) {
 			head = &w
 			return false, nil
 		})

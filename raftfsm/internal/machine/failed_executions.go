@@ -37,7 +37,7 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 	if !tooEarly && needsCopyPerNode(job.definition(), x) {
 		return e.redriveOnEachNode(job, c, x)
 	}
-	queues := wouldOverlap && (usesJobQueue(job.definition(), x) || x.KeptForRedrive)
+	queues := wouldOverlap && (usesJobQueue(job.definition(), x) || redriveWaitsForTurn(c, x))
 	if err := e.reopenExecution(job, c, x); err != nil {
 		return nil, err
 	}
@@ -91,9 +91,9 @@ func (e *entry) refuseRedrive(job *jobState, c *command.Redrive, x *store.Execut
 	switch {
 	case job.deletedSince(x):
 		return notFound("job", c.Job), nil
-	case !isRedrivable(x):
+	case !IsRedrivable(x):
 		return conflict("execution %s is %s: only one that ended without success can be run again", id, x.Status), nil
-	case wouldOverlap && !allowsOrQueuesOverlap(job.definition(), x) && !x.KeptForRedrive: // that one waits for its turn
+	case wouldOverlap && !allowsOrQueuesOverlap(job.definition(), x) && !redriveWaitsForTurn(c, x):
 		return conflict("execution %s has to wait: the job has another one unfinished (%s)", id, job.state.LastStatus), nil
 	case boundToNode(x) && e.m.sessions[x.Target] == nil:
 		return conflict("execution %s was for a node that is no member any more (%s): trigger the job anew", id, x.Status), nil
@@ -104,6 +104,12 @@ func (e *entry) refuseRedrive(job *jobState, c *command.Redrive, x *store.Execut
 		return conflict("execution %s had a payload of its own, which an older release did not keep after the end (%s): trigger the job again", id, x.Status), err
 	}
 	return nil, nil
+}
+
+// redriveWaitsForTurn reports whether a redrive waits while its job is busy, whatever the overlap policy. A request
+// for that does not apply within a group, where the policy says whether there may be a second execution.
+func redriveWaitsForTurn(c *command.Redrive, x *store.Execution) bool {
+	return x.KeptForRedrive || c.Queue && !isGrouped(x)
 }
 
 // allowsOrQueuesOverlap reports whether an execution's policy lets it start, or wait in its job's queue,

@@ -175,7 +175,7 @@ func (s *scenario) command() *command.Command {
 		})
 	case k < 89:
 		return s.someExecution(func(job, exec string) *command.Command {
-			return &command.Command{Body: &command.Command_Redrive{Redrive: &command.Redrive{Job: job, Execution: exec, StartOver: s.saves && s.pick(3) == 0}}}
+			return &command.Command{Body: &command.Command_Redrive{Redrive: &command.Redrive{Job: job, Execution: exec, StartOver: s.saves && s.pick(3) == 0, Queue: s.level() >= command.Level5 && len(s.logs)%2 == 0}}}
 		})
 	case k < 93:
 		prune := &command.Prune{Job: s.job(), Before: s.now - 30e9, Keep: 20, Limit: uint32(1 + s.pick(10))}

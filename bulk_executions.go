@@ -1,0 +1,141 @@
+package chronos
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/chronos-go/chronos/internal/ledger"
+	"github.com/chronos-go/chronos/internal/planner"
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// CancelAll is Cancel for each unfinished execution that the query selects when the call begins. It returns how
+// many it has canceled or asked to end, also with an error. If Query.Status has StatusPending without
+// StatusRunning, it leaves those whose first attempt starts meanwhile.
+//
+// It works in steps, newest first, while other calls and jobs go on. It refuses a Query that selects by nothing;
+// to cancel everything, name both statuses.
+func (s *Scheduler) CancelAll(ctx context.Context, q Query) (int, error) {
+	c, err := s.beginCall(ctx, q.checkSelective())
+	if err != nil {
+		return 0, err
+	}
+	found, err := c.selectExecutions(ctx, q, func(status *ledger.Statuses) { status.Final = nil }, nil)
+	if err != nil {
+		return 0, err
+	}
+	// Older releases cannot refuse an execution that has started.
+	onlyPending := len(q.Status) > 0 && !slices.Contains(q.Status, StatusRunning) && s.node.Level() >= raftfsm.Level4
+	return c.changeExecutions(ctx, found, need{}, func(x selectedExecution) *raftfsm.Command {
+		body := &raftfsm.Cancel{Job: x.job, Execution: x.exec, UnlessStarted: onlyPending && !x.attempted}
+		return &raftfsm.Command{Body: &raftfsm.Command_Cancel{Cancel: body}}
+	})
+}
+
+// RedriveAll is Redrive for each execution that the query selects when the call begins, so one that fails again
+// meanwhile is not repeated. It returns how many it has redriven, also with an error. It leaves those that
+// Redrive refuses, such as executions of a deleted job. But where a job is busy, they wait for their turn, oldest
+// first.
+//
+// Set Query.Status: without it, executions that somebody has canceled run, too. RedriveAll works in steps, while
+// other calls and jobs go on. It refuses a Query that selects by nothing, and needs feature level 5.
+func (s *Scheduler) RedriveAll(ctx context.Context, q Query) (int, error) {
+	c, err := s.beginCall(ctx, q.checkSelective())
+	if err != nil {
+		return 0, err
+	}
+	unsuccessful := func(status *ledger.Statuses) {
+		*status = ledger.Statuses{Final: slices.DeleteFunc(status.Final, func(one store.Status) bool { return one == store.Status_STATUS_SUCCEEDED })}
+	}
+	found, err := c.selectExecutions(ctx, q, unsuccessful, raftfsm.IsRedrivable)
+	if err != nil {
+		return 0, err
+	}
+	slices.Reverse(found)
+	n, err := c.changeExecutions(ctx, found, need{raftfsm.Level5, "RedriveAll"}, func(x selectedExecution) *raftfsm.Command {
+		return &raftfsm.Command{Body: &raftfsm.Command_Redrive{Redrive: &raftfsm.Redrive{Job: x.job, Execution: x.exec, Queue: true}}}
+	})
+	watched := map[string]bool{}
+	for _, x := range found {
+		if !watched[x.job] {
+			watched[x.job] = true
+			s.watchIfRetired(x.job)
+		}
+	}
+	return n, err
+}
+
+// checkSelective refuses a query that is invalid, or that selects all executions. Such a one is more likely a
+// variable that was left empty than an intention.
+func (q Query) checkSelective() error {
+	selected, err := q.ledger()
+	if err == nil && selected.SelectsAll() {
+		return invalid("Query", "selects all executions; name a job, group, key, labels, status, origin or time")
+	}
+	return err
+}
+
+// selectedExecution is an execution that a call for many is going to change.
+type selectedExecution struct {
+	job, exec string
+	attempted bool // a node has had it
+}
+
+// selectExecutions lists the executions of a query, newest first. narrow removes the statuses for which the call
+// has nothing to do, and wanted, unless it is nil, decides about each record.
+func (c *call) selectExecutions(ctx context.Context, q Query, narrow func(*ledger.Statuses), wanted func(*store.Execution) bool) (found []selectedExecution, err error) {
+	selected, err := q.ledger()
+	if err != nil {
+		return nil, err
+	}
+	if err := c.s.syncInCluster(ctx); err != nil {
+		return nil, err
+	}
+	if selected.Statuses == nil {
+		selected.Statuses = ledger.AnyStatus()
+	}
+	narrow(selected.Statuses)
+	selected.Limit = 0 // it counts only wanted ones
+	for row, err := range ledger.Executions(ctx, c.s.source(), selected) {
+		if err != nil {
+			return nil, err
+		}
+		if wanted != nil && !wanted(row.Record) {
+			continue
+		}
+		if found = append(found, selectedExecution{row.Job, row.Exec, row.Record.Attempts > 0}); len(found) == q.Limit {
+			break
+		}
+	}
+	return found, nil
+}
+
+// changeExecutions commits a command for each execution, in their order, and returns how many have changed one.
+// An execution that is gone, or in a state that does not allow the command, is left out.
+func (c *call) changeExecutions(ctx context.Context, all []selectedExecution, needs need, command func(selectedExecution) *raftfsm.Command) (n int, err error) {
+	for some := range slices.Chunk(all, batchSize) { // commitEach keeps the order only within a batch
+		err := c.commitEach(ctx, changes{
+			count:   len(some),
+			needs:   func(int) need { return needs },
+			job:     func(int) string { return "" },
+			command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) { return command(some[i]), nil },
+			done: func(i int, o outcome) error {
+				switch {
+				case errors.Is(o.err, ErrNotFound), errors.Is(o.err, ErrConflict):
+				case o.err != nil:
+					return fmt.Errorf("execution %s: %w", store.JoinID(some[i].job, some[i].exec), o.err)
+				case o.res.Changed:
+					n++
+				}
+				return nil
+			},
+		})
+		if err != nil {
+			return n, err
+		}
+	}
+	return n, nil
+}
