@@ -8,6 +8,7 @@ import (
 
 	"github.com/chronos-go/chronos/store/internal/codec"
 	"github.com/chronos-go/chronos/store/internal/damage"
+	"github.com/chronos-go/chronos/store/internal/memtable"
 )
 
 // A lookup searches each layer and each level of Badger's tables from the start. When 100,000 jobs are due
@@ -89,7 +90,7 @@ func (t *trail) advanceTo(key []byte) (value []byte, err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	if t.it == nil {
 		// Otherwise one step would pass any number of deleted records. The newest version of a key comes first.
-		t.it = t.view.badgerState.txn.NewIterator(badger.IteratorOptions{Prefix: t.prefix, AllVersions: true})
+		t.it = memtable.NewIterator(t.view.badgerState.txn, badger.IteratorOptions{Prefix: t.prefix, AllVersions: true})
 	}
 	if !t.follows || !t.stepTo(key) {
 		t.it.Seek(key)
