@@ -81,7 +81,8 @@ func (s Schedule) IsZero() bool { return s.builder.IsZero() }
 
 // Err returns what is wrong with the schedule, nil if it is valid. A schedule that can never be
 // due is an error. For a new job, Put and Check also refuse expressions that mean something
-// else to the scheduler whose notation they use.
+// else to the scheduler whose notation they use. A job that is stored with such a schedule
+// can be put with it again.
 func (s Schedule) Err() error {
 	_, err := s.builder.Compile()
 	return scheduleError(err)
@@ -168,8 +169,9 @@ func (s *Schedule) UnmarshalText(text []byte) error {
 // schedules that come from cron or from another scheduler that runs on local time.
 //
 // It looks at TZ, /etc/localtime and /etc/timezone. If none of them exists, the zone is UTC, as
-// in Go. It fails if it cannot find the name, as on Windows, or if /etc/localtime is a copy. In
-// that case set TZ, or name the zone yourself.
+// in Go. A name from those files counts only if its zone agrees with time.Local. LocalZone fails if it
+// finds no such name, as on Windows, or in a container with the /etc/localtime of its host. In that
+// case set TZ, or name the zone yourself.
 func LocalZone() (*time.Location, error) {
 	zone, err := civil.LocalZone()
 	if err != nil {

@@ -86,7 +86,7 @@ func (s *Scheduler) checkInList(j *Job, listed func(id string) *Job) error {
 	if err := s.checkJob(j); err != nil {
 		return err
 	}
-	if warnings, wrong := j.reviewSchedule(); j.keepsSecrets() || wrong != nil || len(warnings) > 0 || s.scheduleHasEnded(j) {
+	if warnings, wrong := j.Schedule.builder.Review(); j.keepsSecrets() || wrong != nil || len(warnings) > 0 || s.scheduleHasEnded(j) {
 		old, err := s.readJob(j.ID)
 		if err != nil {
 			return err
@@ -103,14 +103,14 @@ func (s *Scheduler) checkScheduleCompiles(job *Job) error {
 	if job.Schedule.builder.Err() == nil && !job.Schedule.IsZero() && s.schedules.Knows(job.Schedule.String(), job.ID, job.Schedule.builder.Specs()) {
 		return nil
 	}
-	return job.Schedule.HashKey(job.ID).Err() // has the errors of its constructor and methods
+	return scheduleError(job.Schedule.builder.HashKey(job.ID).CheckAsStored()) // checkScheduleDialect refuses more
 }
 
 // checkScheduleDialect looks for schedules that were copied from another scheduler and mean something
 // else here. It refuses one if that is certain, and warns once if it is possible. It accepts a
 // schedule that is already stored for the job.
 func (s *Scheduler) checkScheduleDialect(j *Job, old planner.StoredJob) error {
-	warnings, wrong := j.reviewSchedule()
+	warnings, wrong := j.Schedule.builder.Review()
 	if wrong == nil && len(warnings) == 0 {
 		return nil
 	}
@@ -127,15 +127,6 @@ func (s *Scheduler) checkScheduleDialect(j *Job, old planner.StoredJob) error {
 		}
 	}
 	return nil
-}
-
-// reviewSchedule returns what may be, and what is, a mistake in a schedule that compiles.
-func (j *Job) reviewSchedule() (warnings []string, wrong error) {
-	warnings, wrong = schedule.Review(j.Schedule.builder.Specs())
-	if j.Schedule.builder.ZoneWarning() != "" {
-		warnings = append(warnings, j.Schedule.builder.ZoneWarning())
-	}
-	return warnings, wrong
 }
 
 // checkDueTimeLeft refuses a schedule whose due times have all passed. There are three exceptions: the

@@ -164,6 +164,9 @@ func checkToken(name string, token json.Token, t reflect.Type) error {
 		}
 		return invalid(name, fmt.Sprintf("is %s where %s is wanted", kindOf(token), want))
 	}
+	if n, _ := token.(json.Number); strings.ContainsAny(string(n), ".eE") && t.Kind() != reflect.Float64 {
+		return invalid(name, "is not a whole number; write it without a decimal point or an exponent")
+	}
 	if text, _ := token.(string); t == timeType {
 		if _, err := time.Parse(time.RFC3339Nano, text); err != nil {
 			return invalid(name, "needs RFC 3339, as in 2026-01-02T15:04:05Z")

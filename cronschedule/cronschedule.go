@@ -20,6 +20,9 @@ package cronschedule
 import (
 	"errors"
 	"fmt"
+	"os"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/chronos-go/chronos/internal/schedule"
@@ -30,8 +33,8 @@ import (
 type Schedule struct{ times *schedule.Schedule }
 
 // Parse reads a schedule: a cron expression, or the complete text form of a chronos.Schedule. The
-// zone is for texts that name none; nil is UTC. For time.Local, Parse looks up the machine's zone,
-// as chronos.LocalZone does.
+// zone is for texts that name none; nil is UTC. time.Local is the zone that TZ names, and otherwise
+// that of the machine, also on Windows.
 //
 // It refuses what only Chronos can do: @after, which needs the end of the last run, and jitter=. An
 // H needs a seed=, because a text has no job ID.
@@ -49,22 +52,26 @@ func Parse(text string, zone *time.Location) (Schedule, error) {
 // parse compiles a text, with zone for the schedules that name none. It refuses the features that
 // only work inside Chronos.
 func parse(text string, zone *time.Location) (*schedule.Schedule, error) {
-	specs, err := schedule.Parse(text)
+	zone, err := namedZone(zone)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := schedule.Review(specs); err != nil { // refuses what was probably written for another scheduler
+	b := schedule.CronBuilder(text)
+	if err := b.Err(); err != nil {
 		return nil, err
 	}
-	name, err := zoneName(zone)
-	if err != nil {
+	if _, err := b.Review(); err != nil { // refuses what was probably written for another scheduler
 		return nil, err
 	}
-	hasZoneBits := schedule.Zoned(text, specs)
+	compile := schedule.Compile
+	if zone.String() == "Local" && !slices.ContainsFunc(b.Specs(), func(s schedule.Spec) bool { return s.Zone == "Local" }) {
+		compile = schedule.CompileLocal
+	}
+	if b = b.DefaultZone(zone); b.Err() != nil {
+		return nil, b.Err()
+	}
+	specs := b.Specs()
 	for i := range specs {
-		if namesZone := hasZoneBits>>i&1 != 0; !namesZone {
-			specs[i].Zone = name
-		}
 		switch {
 		case specs[i].Kind == schedule.KindAfter:
 			return nil, &schedule.Error{Field: "@after", Reason: "counts from the end of a run, which only Chronos knows", Hint: "write @every", Pos: -1}
@@ -75,25 +82,23 @@ func parse(text string, zone *time.Location) (*schedule.Schedule, error) {
 	if schedule.Hashed(specs) {
 		return nil, &schedule.Error{Field: "H", Reason: "stands for a value that depends on the job", Hint: `add "; seed=" and the job's name`, Pos: -1}
 	}
-	return schedule.Compile(specs...)
+	return compile(specs...)
 }
 
-// zoneName returns the name by which every machine finds the zone.
-func zoneName(zone *time.Location) (string, error) {
-	switch zone {
-	case nil:
-		return "UTC", nil
-	case time.Local:
-		local, err := civil.LocalZone()
-		if err != nil {
-			return "", err
-		}
-		return local.String(), nil
+// namedZone returns zone under its IANA name if it has one, and UTC for nil. Due times stay in this
+// process, so time.Local also works without a name, as on Windows.
+func namedZone(zone *time.Location) (*time.Location, error) {
+	if zone == nil {
+		return time.UTC, nil
 	}
-	if civil.Fixed(zone) {
-		return "", &schedule.Error{Field: "zone", Reason: fmt.Sprintf("%q has a fixed offset and is not known by that name", zone), Hint: `load an IANA zone: "Etc/GMT-2" is UTC+2`, Pos: -1}
+	if zone != time.Local || zone == time.UTC {
+		return zone, nil
 	}
-	return zone.String(), nil
+	named, err := civil.LocalZone()
+	if tz := strings.TrimPrefix(os.Getenv("TZ"), ":"); err != nil && (tz == "" || tz[0] == '/') { // a wrong name in TZ stays an error
+		return zone, nil
+	}
+	return named, err
 }
 
 // Next returns the first due time after t, in the location of t. It returns the zero Time if there

@@ -2,6 +2,7 @@ package cronschedule_test
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -59,6 +60,23 @@ func TestParseLocal(t *testing.T) {
 	t.Setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3")
 	if _, err := cronschedule.Parse("0 6 * * *", time.Local); err == nil {
 		t.Error("a zone without a name was accepted")
+	}
+}
+
+// On Windows, and in a container with the /etc/localtime of its host, time.Local has no known name.
+func TestParseLocalWithoutName(t *testing.T) {
+	t.Setenv("TZ", "") // restores it at the end
+	if err := os.Unsetenv("TZ"); err != nil {
+		t.Fatal(err)
+	}
+	defer func(local *time.Location) { time.Local = local }(time.Local)
+	time.Local = time.FixedZone("Local", 5*3600+600)
+	s, err := cronschedule.Parse("0 9 * * *", time.Local)
+	if got := s.Next(time.Date(2027, 7, 1, 0, 0, 0, 0, time.UTC)); err != nil || got.Format("15:04") != "03:50" {
+		t.Errorf("due at %s, %v", got, err)
+	}
+	if _, err := cronschedule.Parse("CRON_TZ=Local 0 9 * * *", time.Local); err == nil {
+		t.Error("a text that names Local was accepted")
 	}
 }
 

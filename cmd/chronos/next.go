@@ -73,11 +73,7 @@ shell replaces *.`,
 // scheduleWarnings returns warnings about a schedule that probably does not mean what its author
 // intends.
 func scheduleWarnings(s chronos.Schedule) []string {
-	specs, err := schedule.Parse(s.String())
-	if err != nil {
-		return nil // for the zero Schedule
-	}
-	warnings, err := schedule.Review(specs)
+	warnings, err := schedule.CronBuilder(s.String()).Review()
 	if err != nil {
 		warnings = append(warnings, fmt.Sprintf("a new job cannot have this schedule: %v", err))
 	}

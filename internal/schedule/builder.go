@@ -15,12 +15,11 @@ import (
 // constructors and methods say, keeps the first error, and compiles the result once. It is a value:
 // its methods return changed copies.
 type Builder struct {
-	specs       []Spec    // their union is the schedule; the zero Builder has none
-	err         error     // the first error of a constructor or method
-	jobID       string    // ID of the stored job that it was read from; H hashes it
-	hasZoneBits uint64    // one bit for each of specs whose zone was set by its text or by In
-	zoneWarning string    // why Put warns that In has replaced the zone of the text; "": it has not
-	memo        *compiled // the compiled specs
+	specs   []Spec    // their union is the schedule; the zero Builder has none
+	sources []source  // one for each of specs, or none if their author is not known
+	err     error     // the first error of a constructor or method
+	jobID   string    // ID of the stored job that it was read from; H hashes it
+	memo    *compiled // the compiled specs
 }
 
 // compiled caches the compiled form and the text of a Builder. All copies of a value share it.
@@ -43,12 +42,10 @@ func ParseBuilder(text string) (Builder, error) {
 	if text == "" {
 		return Builder{}, nil
 	}
-	specs, err := Parse(text)
-	if err != nil {
-		return Builder{}, err
+	b := CronBuilder(text)
+	if b.err != nil {
+		return Builder{}, b.err
 	}
-	b := NewBuilder(nil, specs...)
-	b.hasZoneBits = Zoned(text, specs)
 	return b, nil
 }
 
@@ -79,8 +76,48 @@ func (b Builder) WithError(field, reason, hint string) Builder {
 	return b.withSpecs(b.specs)
 }
 
-// hasZone reports whether the zone of the i-th schedule was set explicitly.
-func (b Builder) hasZone(i int) bool { return b.hasZoneBits>>i&1 != 0 }
+// source returns the source of the i-th rule.
+func (b Builder) source(i int) source {
+	if b.sources == nil {
+		return source{}
+	}
+	return b.sources[i]
+}
+
+// withSources returns a copy in which change was applied to each rule and its source.
+func (b Builder) withSources(change func(*Spec, *source)) Builder {
+	specs, sources := slices.Clone(b.specs), make([]source, len(b.specs))
+	copy(sources, b.sources)
+	for i := range specs {
+		change(&specs[i], &sources[i])
+	}
+	b.sources = sources
+	return b.withSpecs(specs)
+}
+
+// refusal returns why only a job that is stored with this schedule may have it, or nil.
+func (b Builder) refusal() error {
+	for i, s := range b.specs {
+		if refusal := b.source(i).refusal; refusal != nil {
+			return refusal
+		}
+		if problem := civil.Misspelled(s.Zone); problem != nil {
+			return &Error{"zone", problem.Reason, problem.Hint, noPos, s.String()}
+		}
+	}
+	return nil
+}
+
+// CheckAsStored returns the error of Compile, unless that is only for new jobs, and Review has it, too.
+func (b Builder) CheckAsStored() error {
+	_, err := b.Compile()
+	if err != nil && b.err == nil && b.refusal() != nil {
+		if _, errOfGuess := Compile(For(b.jobID, b.specs)...); errOfGuess == nil {
+			return nil
+		}
+	}
+	return err
+}
 
 // checkZone refuses locations that other machines could not load by name.
 func (b Builder) checkZone(loc *time.Location) Builder {
@@ -103,6 +140,11 @@ func (b Builder) Compile() (*Schedule, error) {
 		if b.memo.err = b.err; b.err != nil {
 			return
 		}
+		if isStored := b.jobID != "" && b.sources == nil; !isStored {
+			if b.memo.err = b.refusal(); b.memo.err != nil {
+				return
+			}
+		}
 		specs := b.specs
 		if b.jobID != "" {
 			specs = For(b.jobID, specs) // the job ID decides the values of H (hash) fields
@@ -122,12 +164,14 @@ func joined(list, more, sep string) string {
 // CronBuilder returns a Builder for a cron expression or another schedule text. If the text is not valid,
 // the Builder keeps it together with the error, which Err and Compile return.
 func CronBuilder(expr string) Builder {
-	specs, err := Parse(expr)
+	specs, sources, err := parseText(expr)
 	if err != nil {
-		specs = []Spec{{Expr: expr}}
+		return NewBuilder(err, Spec{Expr: expr})
 	}
-	b := NewBuilder(err, specs...)
-	b.hasZoneBits = Zoned(expr, specs)
+	b := NewBuilder(nil, specs...)
+	if slices.ContainsFunc(sources, func(src source) bool { return src != source{} }) { // most have nothing to keep
+		b.sources = sources
+	}
 	return b
 }
 
@@ -135,21 +179,20 @@ func CronBuilder(expr string) Builder {
 func UnionBuilder(schedules ...Builder) Builder {
 	var specs []Spec
 	var err error
-	var hasZoneBits uint64
-	zoneWarning := ""
+	var sources []source
 	for _, b := range schedules {
-		hasZoneBits |= b.hasZoneBits << len(specs) // bit i says that specs[i] names its time zone
-		specs = append(specs, b.specs...)
+		for i, s := range b.specs {
+			specs, sources = append(specs, s), append(sources, b.source(i))
+		}
 		if err == nil {
 			err = b.err
 		}
-		zoneWarning = cmp.Or(zoneWarning, b.zoneWarning)
 	}
 	if err == nil && len(specs) == 0 {
 		err = &Error{Field: "union", Reason: "has no schedules", Hint: "join 1 to 64", Pos: -1}
 	}
 	out := NewBuilder(err, specs...)
-	out.hasZoneBits, out.zoneWarning = hasZoneBits, zoneWarning
+	out.sources = sources
 	return out
 }
 
@@ -167,13 +210,14 @@ func (b Builder) In(loc *time.Location) Builder {
 	if b = b.checkZone(loc); b.err != nil || b.IsZero() {
 		return b
 	}
-	for i, spec := range b.specs {
-		if was := cmp.Or(spec.Zone, "UTC"); b.hasZone(i) && was != loc.String() && b.zoneWarning == "" {
-			b.zoneWarning = fmt.Sprintf("its text says CRON_TZ=%s, and In sets %s; DefaultZone keeps the zone of the text", was, loc)
+	return b.withSources(func(spec *Spec, src *source) {
+		wasChosen := src.zone == zoneOfText || src.zone == zoneOfIn
+		if was := cmp.Or(spec.Zone, "UTC"); wasChosen && was != loc.String() {
+			src.replacedZone = cmp.Or(src.replacedZone, was)
 		}
-	}
-	b.hasZoneBits = 1<<len(b.specs) - 1 // one bit for each spec: all have a zone now
-	return b.With(func(spec *Spec) { spec.Zone = loc.String() })
+		spec.Zone, src.zone = loc.String(), zoneOfIn
+		src.clock.applyTo(spec, loc)
+	})
 }
 
 // DefaultZone sets the time zone where none is set.
@@ -181,14 +225,12 @@ func (b Builder) DefaultZone(loc *time.Location) Builder {
 	if b = b.checkZone(loc); b.err != nil || b.IsZero() {
 		return b
 	}
-	specs := slices.Clone(b.specs)
-	for i := range specs {
-		if !b.hasZone(i) {
-			specs[i].Zone = loc.String()
+	return b.withSources(func(spec *Spec, src *source) {
+		if src.zone == zoneUnset {
+			spec.Zone, src.zone = loc.String(), zoneByDefault
+			src.clock.applyTo(spec, loc)
 		}
-	}
-	b.hasZoneBits = 1<<len(b.specs) - 1 // one bit for each spec: all have a zone now
-	return b.withSpecs(specs)
+	})
 }
 
 // Except excludes the times of other, which must be plain cron expressions in the same zone.
@@ -197,7 +239,14 @@ func (b Builder) Except(other Builder) Builder {
 		b.err = other.err
 		b = b.withSpecs(b.specs) // drops the cached result of Compile
 	}
-	for _, excluded := range other.specs {
+	for i, excluded := range other.specs {
+		from := other.source(i)
+		if from.clock != (clockRules{}) { // times are excluded on the wall clock, before these apply
+			excluded.Gap, excluded.Repeat = GapShift, RepeatAuto
+		}
+		if from.refusal != nil && !b.IsZero() {
+			b = b.withSources(func(_ *Spec, src *source) { src.refusal = from.refusal })
+		}
 		plain := Spec{Expr: excluded.Expr, Zone: excluded.Zone, AndDays: excluded.AndDays}
 		// In Spec.Not, "+" separates the excluded expressions, and "&" stands for AndDays.
 		if excluded != plain || strings.ContainsAny(excluded.Expr, "+&") {
@@ -255,11 +304,14 @@ func (b Builder) IsZero() bool { return b.memo == nil }
 // Specs returns the parts whose union is the schedule. The caller must not change them.
 func (b Builder) Specs() []Spec { return b.specs }
 
-// Err returns the first error of a constructor or method. Compile may find others.
-func (b Builder) Err() error { return b.err }
-
-// ZoneWarning says how In has replaced a time zone. It is empty if In has not.
-func (b Builder) ZoneWarning() string { return b.zoneWarning }
+// Err returns the first error of a constructor or method, or else why new jobs cannot have the text.
+// Compile may find others.
+func (b Builder) Err() error {
+	if b.err != nil || b.sources == nil {
+		return b.err
+	}
+	return b.refusal()
+}
 
 // OfJob returns the schedule as that of a stored job, from whose ID H gets its value. Call it
 // before Compile.
@@ -279,7 +331,7 @@ type BuilderCache struct {
 // of several schedules, nor those with a seed. The seed, by default the job ID, decides the value
 // of an H (hash) field in a cron expression.
 func (c *BuilderCache) Get(b Builder) (*Schedule, error) {
-	if len(b.specs) == 0 || b.err != nil {
+	if len(b.specs) == 0 || b.Err() != nil {
 		return b.Compile()
 	}
 	specs := b.specs

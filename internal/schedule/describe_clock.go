@@ -63,38 +63,52 @@ func (r *rule) boundTexts() (clauses []string) {
 // usualYear is a year in which zones follow only the rule that holds from now on.
 const usualYear = 2037
 
-// changeTexts describes the surprising effects of daylight saving time on the rule, in a sample
-// year. It returns nothing if the user has chosen a gap or repeat policy.
+// calendarCycle is the number of years after which dates fall on the same days of the week again.
+const calendarCycle = 28
+
+// changeTexts describes the surprising effects of daylight saving time on the rule, except those for
+// which the user has chosen a policy. It looks at enough years around usualYear to meet each date on
+// which the clock can change.
 func (r *rule) changeTexts() (clauses []string) {
-	s := r.spec
-	if r.zone == time.UTC || s.Gap != GapShift || s.Repeat != RepeatAuto {
+	if r.zone == time.UTC {
 		return nil
 	}
-	from := time.Date(usualYear, 1, 1, 0, 0, 0, 0, time.UTC)
+	from := time.Date(usualYear-11, 1, 1, 0, 0, 0, 0, time.UTC)
 	unbounded := *r
 	unbounded.from, unbounded.until = 0, lastNano
-	unbounded.eachShift(from, from.AddDate(1, 0, 0), func(shift Shift) bool {
-		if text := unbounded.changeText(shift); text != "" {
+	forwardDone, backDone := r.spec.Gap != GapShift, r.spec.Repeat != RepeatAuto
+	unbounded.eachShift(from, from.AddDate(calendarCycle, 0, 0), func(shift Shift) bool {
+		done := &forwardDone
+		if shift.By < 0 {
+			done = &backDone
+		}
+		if text := unbounded.changeText(shift); text != "" && !*done {
 			clauses = append(clauses, text)
 		}
-		return true
+		*done = true
+		return !forwardDone || !backDone
 	})
 	return clauses
 }
 
 // changeText describes what one clock change does to the rule, if that may surprise: a frequent job
-// pauses, or a rare one runs twice or not at all. Otherwise it returns "".
+// pauses or has an extra run, or a rare one runs twice or not at all. Otherwise it returns "". Of two
+// rules with the same times of day that behave differently, one always gets a text.
 func (r *rule) changeText(shift Shift) string {
 	first := shift.First.Unix()
 	frequent := r.cron.localTimes.next(first+1)-first <= int64(max(shift.By, -shift.By)/time.Second) // due again within the size of the change
 	clock := shift.First.Format("15:04")
 	putBack, putForward := shift.By < 0, shift.By > 0
 	dueAfterJump := shift.Fill // a skipped time is caught up
+	_, offset := shift.At.Zone()
+	landing := shift.At.Unix() + int64(offset) // on the wall clock
 	switch {
 	case putBack && shift.Repeat == RepeatFirst && frequent:
 		return fmt.Sprintf("only in the first of the two hours that begin at %s when the clock is put back", clock)
 	case putBack && shift.Repeat == RepeatBoth && !frequent:
 		return fmt.Sprintf("twice at %s when the clock is put back", clock)
+	case putForward && dueAfterJump && frequent && r.cron.localTimes.next(landing) != landing:
+		return fmt.Sprintf("once at %s when the clock is put forward over %s", shift.At.Format("15:04"), clock)
 	case putForward && !dueAfterJump && !frequent:
 		return fmt.Sprintf("not at %s when the clock is put forward over it", clock)
 	}

@@ -1,6 +1,10 @@
 package schedule
 
-import "testing"
+import (
+	"fmt"
+	"slices"
+	"testing"
+)
 
 func TestDescribe(t *testing.T) {
 	for _, c := range [][2]string{
@@ -69,6 +73,19 @@ func TestDescribe(t *testing.T) {
 	} {
 		if got := mustCompile(t, c[0]).Describe(); got != c[1] {
 			t.Errorf("%q:\n got %s\nwant %s", c[0], got, c[1])
+		}
+	}
+}
+
+// Two schedules with one description are due at the same times, also when the clock changes.
+func TestDescribeTellsClockChangesApart(t *testing.T) {
+	for _, zone := range []string{"America/New_York", "Europe/Berlin", "Australia/Lord_Howe"} {
+		for _, form := range []string{"%s 2 * * *", "%s 1 * * *", "%s 1-3 * * *", "%s 2 14,28 3 *", "%s 2 * * *; repeat=both", "%s 1,2 * * *; gap=skip", "0 %s 2 * * * 2027"} {
+			a, b := CronBuilder("TZ="+zone+" "+fmt.Sprintf(form, "0,30")), CronBuilder("TZ="+zone+" "+fmt.Sprintf(form, "*/30"))
+			same := slices.Equal(dueTimes(t, a, "2027-01-01T00:00:00Z", 2200), dueTimes(t, b, "2027-01-01T00:00:00Z", 2200))
+			if text := mustCompile(t, a.String()).Describe(); !same && text == mustCompile(t, b.String()).Describe() {
+				t.Errorf("%s and %s differ, and both are %q", a, b, text)
+			}
 		}
 	}
 }

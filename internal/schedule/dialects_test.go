@@ -204,11 +204,7 @@ func TestReview(t *testing.T) {
 		{"CRON_TZ=Europe/Berlin @every 24h; except=SAT", "", ""},
 		{"@every 24h", "", ""},
 	} {
-		specs, err := Parse(c.text)
-		if err != nil {
-			t.Fatal(err)
-		}
-		warnings, err := Review(specs)
+		warnings, err := CronBuilder(c.text).Review()
 		if c.refused == "" && err != nil || c.refused != "" && (err == nil || !strings.Contains(err.Error(), c.refused) || !strings.Contains(err.Error(), "EventBridge")) {
 			t.Errorf("%q: got %v, want %q", c.text, err, c.refused)
 		}

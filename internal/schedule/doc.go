@@ -113,10 +113,9 @@
 // An unknown option is an error, so that an earlier version cannot misread an option that a later
 // version adds.
 //
-// Parse also reads what other schedulers write, if its meaning is certain (eventbridge.go,
-// oncalendar.go, pasted.go), and returns the Spec that means the same. [Review] finds what is valid
-// here but was probably meant differently. It is for new schedules only: stored ones keep their
-// meaning.
+// Parse also reads what other schedulers write (dialect.go, pasted.go), and returns the Spec that
+// means the same. [Builder.Review] finds what is valid here but was probably meant differently. It is
+// for new schedules only: stored ones keep their meaning.
 //
 // # How it is tested
 //

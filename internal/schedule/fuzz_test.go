@@ -16,7 +16,8 @@ func FuzzParse(f *testing.F) {
 		"0 * * * *; jitter=1us", "0 6 31 * TUE; every=2 weeks from 2027-01-05; short=last; until=2031-02-03", "CRON_TZ=Africa/Cairo @every 45m; window=23:00..02:00; except=SAT",
 		"0 9 * * *; business-day=-2; holidays=12-25; from=2027-01-01", "cron(0 10 ? * 2-6 *)", "rate(5 minutes)", "at(2026-12-20T13:00:00)", "Mon..Fri *-*~02 09:00 Europe/Berlin",
 		"@Scheduled(cron = \"0 0 9 13 * FRI\", zone = \"Asia/Tokyo\")", "- cron: '30 5 * * 1,3' # c", "TZ=Europe/London\r\nH 3 * * *", "0, 30 * * * *", "0 0 LW-2 * *", "every 3 weeks 2 days",
-		`@Scheduled(cron = "0 0 9 * * *", zone = "America/New York")`,
+		`@Scheduled(cron = "0 0 9 * * *", zone = "America/New York")`, `@Scheduled(cron = "0 30 2 * * */2", zone = ZONE)`, "TZ=Europe/Berlin cron('H/1 H(0-7) 1-7 * 1')",
+		"OnCalendar=Mon-Fri 02:30 Europe/Berlin", `"schedule": "0 5 * * *",`, "DTSTART;TZID=Japan:20270105T090000 RRULE:FREQ=MONTHLY;INTERVAL=2;BYDAY=-1FR", "every other Tuesday at 9",
 	} {
 		f.Add(text)
 	}
@@ -29,6 +30,7 @@ func FuzzParse(f *testing.F) {
 		if again, err := Parse(Format(specs)); err != nil || !slices.Equal(again, specs) {
 			t.Fatalf("%q: %q gives %+v, %v", text, Format(specs), again, err)
 		}
+		_, _ = CronBuilder(text).Review() // it must not panic, whatever Compile says
 		c := Compiler{searchSteps: stepCounter{new(int64)}}
 		s, err := c.Compile(specs...)
 		if err != nil {

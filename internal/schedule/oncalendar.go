@@ -1,8 +1,12 @@
 package schedule
 
 import (
+	"errors"
+	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/chronos-go/chronos/internal/schedule/civil"
 )
 
 // A calendar event of systemd.time(7), as OnCalendar= has it: days of the week, a date and
@@ -13,18 +17,76 @@ import (
 var calendarWords = map[string]string{
 	"minutely": "* * * * *", "hourly": "0 * * * *", "daily": "0 0 * * *", "weekly": "0 0 * * MON", "monthly": "0 0 1 * *",
 	"quarterly": "0 0 1 1,4,7,10 *", "semiannually": "0 0 1 1,7 *", "yearly": "0 0 1 1 *", "annually": "0 0 1 1 *",
+	"semi-annually": "0 0 1 1,7 *",
 }
 
-// readCalendarEvent reads a schedule in the form of systemd's OnCalendar, such as "Mon..Fri 09:00".
-// ok is false if the text is not one.
-func readCalendarEvent(s *Spec, text string) (ok bool) {
+// systemdKey is the setting of a timer that has a calendar event. A text with it names systemd, which
+// skips a time that does not exist, and runs one that comes twice only once.
+const systemdKey = "OnCalendar="
+
+// readSystemd reads a calendar event, such as "Mon..Fri 09:00". ok is false if the text is not one.
+func readSystemd(s *Spec, src *source, text string) (ok bool, err error) {
+	event, named := strings.CutPrefix(text, systemdKey)
+	event, _ = withoutSurroundings(event)
+	if !readCalendarEvent(s, src, event) {
+		if named {
+			s.Expr = event
+			src.refusal = calendarEventError()
+		}
+		return named, nil
+	}
+	x, err := readExpression(s.Expr, hasher(""))
+	if e := (*Error)(nil); errors.As(err, &e) {
+		e.Reason, e.Hint = "as a calendar event of systemd, its "+e.Field+" is wrong: "+e.Reason, calendarEventError().Hint
+		return true, e
+	}
+	if !named {
+		return true, nil
+	}
+	for f, list := range x.fields {
+		for item := range strings.SplitSeq(list.text, ",") {
+			if f := field(f); strings.HasPrefix(item, "*/") || f.wraps(item) && !strings.HasSuffix(item, "-SUN") || strings.HasPrefix(item, "SUN-") {
+				src.refuseItem("systemd", f, strings.ReplaceAll(item, "-", ".."), *s)
+				return true, nil
+			}
+		}
+	}
+	src.clock = clockRules{GapSkip, RepeatFirst}
+	return true, nil
+}
+
+// calendarEventError is for a calendar event that has no translation.
+func calendarEventError() *Error {
+	return &Error{"schedule", "looks like a calendar event of systemd (OnCalendar), but is not one that Chronos reads",
+		`write days, date, time and zone as in "Mon..Fri *-*-* 09:00:00 Europe/Berlin", with whole seconds, or a cron expression`, noPos, ""}
+}
+
+// calendarShape is a date or a time of day, or a range of days of the week, as systemd writes them.
+var calendarShape = regexp.MustCompile(`(?i)[*0-9]:[*0-9]|(^| )[*0-9][*0-9.,/]*(-[*0-9.,/]+-|~|-[*0-9.,/]+~)|\*-|^(mon|tue|wed|thu|fri|sat|sun)[a-z]*(\.\.|[-, ])|^@\d+$`)
+
+// looksLikeCalendarEvent reports whether a text that is no cron expression was probably written for
+// systemd.
+func looksLikeCalendarEvent(text string) bool {
+	return len(strings.Fields(text)) < 5 && calendarShape.MatchString(text)
+}
+
+// readCalendarEvent stores the translation of an event in s, and reports whether there is one.
+func readCalendarEvent(s *Spec, src *source, text string) (ok bool) {
+	if strings.Count(text, " ") >= 4 && !strings.Contains(text, "  ") { // a cron expression: an event has four words at most
+		return false
+	}
 	words := strings.Fields(text)
 	if n := len(words) - 1; n > 0 && s.Zone == "" && looksLikeZone(words[n]) { // "09:00 Europe/Berlin"
-		if zone, err := loadZone(words[n]); err == nil {
-			if ok := readCalendarEvent(s, strings.Join(words[:n], " ")); ok {
-				s.Zone = zone.String()
+		if strings.EqualFold(words[n], "UTC") {
+			words[n] = "UTC"
+		}
+		if _, err := loadZone(words[n]); err == nil || civil.Misspelled(words[n]) != nil {
+			s.Zone = words[n] // so that no second zone is read
+			if readCalendarEvent(s, src, strings.Join(words[:n], " ")) {
+				src.zone = zoneOfText
 				return true
 			}
+			s.Zone = ""
 		}
 	}
 	if expr, known := calendarWords[strings.ToLower(text)]; known {
@@ -54,11 +116,11 @@ func (c *calendarEvent) read(words []string) bool {
 	return some && len(words) == 0
 }
 
-// readWeekdays reads a list of days of the week, such as Mon..Fri,Sun.
+// readWeekdays reads a list of days of the week, such as Mon..Fri,Sun. A range may also be Mon-Fri.
 func (c *calendarEvent) readWeekdays(word string) bool {
 	var items []string
 	for item := range strings.SplitSeq(strings.TrimSuffix(word, ","), ",") {
-		low, high, ranged := strings.Cut(item, "..")
+		low, high, ranged := strings.Cut(strings.Replace(item, "-", "..", 1), "..")
 		from, to := shortName(weekday, low), shortName(weekday, high)
 		if from == "" || ranged && to == "" {
 			return false
@@ -93,12 +155,12 @@ func longName(f field, i int) string {
 
 // readDate reads a date such as 2026-*-01, or *-*~02 with a day counted from the end of the month.
 func (c *calendarEvent) readDate(word string) bool {
-	fromEnd := strings.Contains(word, "~") // *-*~02: the day before the last one
+	_, behindTilde, fromEnd := strings.Cut(word, "~") // *-*~02: the day before the last one
 	parts := strings.Split(strings.Replace(word, "~", "-", 1), "-")
 	if len(parts) == 2 {
 		parts = append([]string{"*"}, parts...)
 	}
-	if len(parts) != 3 || strings.Contains(word, ":") {
+	if len(parts) != 3 || strings.Contains(word, ":") || strings.Contains(behindTilde, "-") {
 		return false
 	}
 	year, month, day := calendarField(parts[0]), calendarField(parts[1]), calendarField(parts[2])
@@ -199,5 +261,5 @@ func (c *calendarEvent) expr() string {
 
 // looksLikeZone distinguishes Europe/Berlin and UTC from times and steps such as *:0/15.
 func looksLikeZone(word string) bool {
-	return word == "UTC" || strings.Contains(word, "/") && !strings.ContainsAny(word, ":*")
+	return !digit(word[0]) && !strings.ContainsAny(word, ":*,.")
 }

@@ -2,6 +2,7 @@ package schedule
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"unicode"
 )
@@ -48,9 +49,6 @@ func isSpaceOrBOM(r rune) bool { return unicode.IsSpace(r) || r == '\uFEFF' }
 
 // keyedValue finds the schedule in a line such as "- cron: '30 5 * * 1,3'  # comment".
 func keyedValue(line string) (string, bool) {
-	if value, ok := strings.CutPrefix(line, "OnCalendar="); ok { // of a timer of systemd
-		return value, true
-	}
 	key, value, ok := strings.Cut(line, ":")
 	if key = strings.TrimSpace(strings.TrimPrefix(key, "-")); !ok || key != "cron" && key != "schedule" {
 		return "", false
@@ -75,56 +73,27 @@ func lineHint(text string) string {
 	return "a schedule is one line of ASCII"
 }
 
-// readSpringAnnotation parses Spring's @Scheduled(cron = "0 0 9 * * MON-FRI", zone = "Europe/Berlin")
-// into s, and reports whether text has that form. Unlike cron, Spring requires both the day of the
-// month and the weekday to match, so it sets AndDays if both are restricted.
-func readSpringAnnotation(s *Spec, text string) bool {
-	expr, ok := quotedAttribute(text, "cron")
-	if !ok || !strings.HasPrefix(text, "@Scheduled(") {
-		return false
-	}
-	if zone, ok := quotedAttribute(text, "zone"); ok && s.Zone == "" {
-		s.Zone = strings.TrimSpace(zone)
-	}
-	s.Expr = expr
-	if fields := strings.Fields(expr); len(fields) == 6 {
-		isWildcard := func(field string) bool { return field == "*" || field == "?" }
-		s.AndDays = !isWildcard(fields[3]) && !isWildcard(fields[5])
-	}
-	return true
-}
+// keyAndValue is a setting of JSON, TOML, a shell or a program, which may end in a comma or a bracket.
+var keyAndValue = regexp.MustCompile(`^[-{\s]*((?:export |const |var )?["']?[A-Za-z_][\w.-]*["']?\s*(?::=|[:=]))\s*(.*?)[,;}\s]*$`)
 
-// quotedAttribute returns the value in name = "value".
-func quotedAttribute(text, name string) (string, bool) {
-	for rest := text; ; {
-		i := strings.Index(rest, name)
-		if i < 0 {
-			return "", false
-		}
-		rest = strings.TrimLeft(rest[i+len(name):], " ")
-		if value, ok := strings.CutPrefix(rest, "="); ok {
-			value = strings.TrimLeft(value, " ")
-			if parts := strings.SplitN(value, `"`, 3); len(parts) == 3 && parts[0] == "" {
-				return parts[1], true
-			}
-		}
+// pastedError returns the error for a text that has more than a schedule, or is a recurrence rule. It
+// returns nil if it knows no such cause.
+func pastedError(text string) error {
+	text, _ = withoutSurroundings(text)
+	if err := rruleError(text); err != nil {
+		return err
 	}
-}
-
-// Zoned returns a mask in which bit i is set if the i-th "|"-separated rule of text names a time
-// zone. specs is the result of Parse(text). The text is needed too, because Parse stores an
-// explicit UTC as "", the same as no zone.
-func Zoned(text string, specs []Spec) (mask uint64) {
-	mentionsUTC := strings.Contains(text, "UTC")
-	if mentionsUTC {
-		text, _ = withoutSurroundings(text)
+	if _, hasZone := cutZone(text); hasZone || text == "" || digit(text[0]) || strings.IndexByte("*@", text[0]) >= 0 || strings.HasPrefix(text, systemdKey) {
+		return nil
 	}
-	for i, s := range specs {
-		rule, rest, _ := strings.Cut(text, "|")
-		if s.Zone != "" || mentionsUTC && strings.Contains(rule, "UTC") {
-			mask |= 1 << i
-		}
-		text = rest
+	surplus, value := "the comma behind it", strings.TrimSuffix(text, ",")
+	if m := keyAndValue.FindStringSubmatch(text); m != nil {
+		surplus, value = "the key "+m[1], m[2]
+	} else if value == text || unquoted(value) == value {
+		return nil
 	}
-	return mask
+	if value = unquoted(value); !isEverDue(value) {
+		return nil
+	}
+	return &Error{"text", "has more than the schedule", fmt.Sprintf("leave out %.80s, and write %q", surplus, value), noPos, ""}
 }

@@ -30,6 +30,9 @@ func (e *Error) improveHint(s Spec) {
 	}
 	better := guessMeant(expr)
 	if better == "" {
+		if looksLikeCalendarEvent(expr) {
+			*e = *calendarEventError()
+		}
 		return
 	}
 	e.Hint = s.hintToWrite(better)
@@ -57,7 +60,7 @@ func guessMeant(expr string) string {
 	joined := withoutBlanksAtCommas(withoutComment(expr))
 	for _, guess := range []func(string) string{
 		plainExpr, withoutBlanksAtOperators, withBlanksAtStars, repairFields, swapHourAndMinute, fromLastWorkday,
-		asInterval, asCycle, repairDate, fromPhrase, fromForeignMacro, zoneFirst,
+		fromCyclePhrase, asInterval, asCycle, repairDate, fromPhrase, fromForeignMacro, zoneFirst,
 	} {
 		if repaired := guess(joined); repaired != "" && repaired != plainExpr(expr) && isEverDue(repaired) {
 			return repaired
@@ -69,8 +72,8 @@ func guessMeant(expr string) string {
 // isEverDue reports whether text parses as a schedule, and each cron expression in it matches at
 // least once. Error hints use it to avoid suggesting a schedule such as 30 February.
 func isEverDue(text string) bool {
-	specs, err := parseUnion(text)
-	if err != nil {
+	specs, sources, err := parseUnion(text)
+	if err != nil || slices.ContainsFunc(sources, func(src source) bool { return src.refusal != nil }) {
 		return false
 	}
 	for _, s := range specs {

@@ -1,31 +1,72 @@
 package schedule
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
 
-// Review checks new schedules for syntax that is valid but probably misunderstood. It returns an
-// error for an expression in the field order of Amazon EventBridge. It warns of weekday numbers
-// that differ in Quartz, and of a time zone without effect. Stored schedules need no review.
-func Review(specs []Spec) (warnings []string, err error) {
-	for _, s := range specs {
-		if s.Kind == KindEvery && s.Zone != "" && !s.usesZone() {
-			warnings = append(warnings, fmt.Sprintf("the time zone %s has no effect on @every, which counts elapsed time; %s", s.Zone, zonedIntervalHint(s)))
-		}
-		if s.Kind != KindCron || !strings.Contains(s.Expr, "?") {
+// Review checks a schedule that is new for its job; a stored one needs no review. It warns of what is
+// valid but probably not meant. It returns an error for a text that means something else to the
+// scheduler whose notation it has.
+func (b Builder) Review() (warnings []string, err error) {
+	if err := b.refusal(); err != nil {
+		return nil, err
+	}
+	for i, s := range b.specs {
+		warnings = append(warnings, b.zoneWarnings(i)...)
+		if s.Kind != KindCron {
 			continue
 		}
-		fields := strings.Fields(s.Expr)
-		if eventBridgeFields(fields) {
-			return warnings, eventBridgeError(s)
+		if strings.Contains(s.Expr, "?") {
+			fields := strings.Fields(s.Expr)
+			if eventBridgeFields(fields) {
+				return warnings, eventBridgeError(s)
+			}
+			if text := weekdayWarning(fields); text != "" && b.source(i).clock == (clockRules{}) { // a named scheduler is not Quartz
+				warnings = append(warnings, text)
+			}
 		}
-		if text := weekdayWarning(fields); text != "" {
-			warnings = append(warnings, text)
+		warnings = append(warnings, fieldWarnings(s, b.source(i).daysChosen)...)
+	}
+	return slices.Compact(warnings), nil
+}
+
+// zoneWarnings returns what is probably not meant about the time zone of the i-th rule.
+func (b Builder) zoneWarnings(i int) (warnings []string) {
+	s, src := b.specs[i], b.source(i)
+	if src.replacedZone != "" {
+		warnings = append(warnings, fmt.Sprintf("its text says CRON_TZ=%s, and In sets %s; DefaultZone keeps the zone of the text", src.replacedZone, cmp.Or(s.Zone, "UTC")))
+	}
+	if s.usesZone() {
+		if other := b.zoneMeantFor(i); other != "" {
+			meant := s
+			meant.Zone = other
+			warnings = append(warnings, fmt.Sprintf("schedule %d of the union is in %s, because each has its own zone; for %s write %q", i+1, cmp.Or(s.Zone, "UTC"), other, meant))
+		}
+		return warnings
+	}
+	chosenForIt := src.zone == zoneOfText || src.zone == zoneOfIn && !slices.ContainsFunc(b.specs, Spec.usesZone)
+	if s.Kind == KindEvery && s.Zone != "" && s.Zone != "UTC" && chosenForIt {
+		warnings = append(warnings, fmt.Sprintf("the time zone %s has no effect on @every, which counts elapsed time; %s", s.Zone, zonedIntervalHint(s)))
+	}
+	return warnings
+}
+
+// zoneMeantFor returns the zone of another rule that the author probably expects to hold for the i-th
+// one, too, or "". With a default zone, that is only a zone that an earlier rule of the text names.
+func (b Builder) zoneMeantFor(i int) string {
+	own := b.source(i).zone
+	for j, other := range b.specs {
+		origin := b.source(j).zone
+		mayCover := own == zoneUnset && origin != zoneUnset || own == zoneByDefault && origin == zoneOfText && j < i
+		if zone := cmp.Or(other.Zone, "UTC"); mayCover && zone != cmp.Or(b.specs[i].Zone, "UTC") {
+			return zone
 		}
 	}
-	return warnings, nil
+	return ""
 }
 
 // eventBridgeFields reports whether six fields that would begin with the second have a ? where

@@ -34,6 +34,13 @@ func Compile(specs ...Spec) (*Schedule, error) {
 	return new(Compiler).Compile(specs...)
 }
 
+// CompileLocal is like Compile, but also knows the zone "Local", which is time.Local. The result
+// holds for this process only.
+func CompileLocal(specs ...Spec) (*Schedule, error) {
+	c := Compiler{zones: map[string]*time.Location{"Local": time.Local}}
+	return c.Compile(specs...)
+}
+
 // Compile is like the function Compile, but uses the zones that c has loaded.
 func (c *Compiler) Compile(specs ...Spec) (*Schedule, error) {
 	if err := checkUnion(specs); err != nil {

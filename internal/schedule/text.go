@@ -50,56 +50,84 @@ func optionNames() string {
 // Parse reads the text form described in the package documentation. It checks
 // the syntax of the form, not the schedule: Compile does that.
 func Parse(text string) ([]Spec, error) {
-	specs, err := parseUnion(text)
-	return specs, withText(err, "", text)
+	specs, _, err := parseText(text)
+	return specs, err
 }
 
-// parseUnion does the work of Parse. Its errors do not quote the text.
-func parseUnion(text string) ([]Spec, error) {
+// parseText is Parse, and also returns the source of each Spec.
+func parseText(text string) ([]Spec, []source, error) {
+	if len(text) <= MaxText {
+		if err := pastedError(text); err != nil {
+			return nil, nil, withText(err, "", text)
+		}
+	}
+	specs, sources, err := parseUnion(text)
+	for _, src := range sources {
+		if src.refusal != nil {
+			src.refusal.Text = text
+		}
+	}
+	return specs, sources, withText(err, "", text)
+}
+
+// parseUnion reads the rules of a text. Its errors do not quote the text.
+func parseUnion(text string) (specs []Spec, sources []source, err error) {
 	if len(text) > MaxText {
-		return nil, &Error{"text", fmt.Sprintf("is longer than %d bytes", MaxText), "shorten the schedule", MaxText, ""}
+		return nil, nil, &Error{"text", fmt.Sprintf("is longer than %d bytes", MaxText), "shorten the schedule", MaxText, ""}
 	}
 	text, pos := withoutSurroundings(text)
 	for i := range len(text) {
 		if c := text[i]; c != '\t' && (c < ' ' || c > '~') {
 			r, _ := utf8.DecodeRuneInString(text[i:])
-			return nil, &Error{"text", fmt.Sprintf("holds %q", r), lineHint(text), pos + i, ""}
+			return nil, nil, &Error{"text", fmt.Sprintf("holds %q", r), lineHint(text), pos + i, ""}
 		}
 	}
-	var specs []Spec
 	for rule := range strings.SplitSeq(text, "|") {
-		s, err := parseRule(rule, pos)
+		s, src, err := parseRule(rule, pos)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		specs = append(specs, s)
+		specs, sources = append(specs, s), append(sources, src)
 		pos += len(rule) + 1
 	}
-	return specs, checkUnion(specs)
+	return specs, sources, checkUnion(specs)
 }
 
 // parseRule reads one of the schedules that | joins. pos is where it begins in the text, for
 // errors.
-func parseRule(text string, pos int) (Spec, error) {
+func parseRule(text string, pos int) (Spec, source, error) {
 	body, rest, more := strings.Cut(text, ";")
-	s, err := parseBody(body, pos)
+	var src source
+	s, err := parseBody(body, pos, &src)
 	if err != nil {
-		return Spec{}, err
+		return Spec{}, src, err
 	}
 	seen := map[string]bool{}
 	for pos += len(body) + 1; more; {
 		var item string
 		item, rest, more = strings.Cut(rest, ";")
 		if err := parseOption(&s, item, pos, seen); err != nil {
-			return Spec{}, err
+			return Spec{}, src, err
 		}
 		pos += len(item) + 1
 	}
-	return s.normalized(), nil
+	src.daysChosen = seen["days"]
+	if seen["gap"] { // the author's options win over the rules of another scheduler
+		src.clock.gap = s.Gap
+	}
+	if seen["repeat"] {
+		src.clock.repeat = s.Repeat
+	}
+	if src.clock != (clockRules{}) {
+		if zone, err := loadZone(s.Zone); err == nil { // Compile reports the error
+			src.clock.applyTo(&s, zone)
+		}
+	}
+	return s.normalized(), src, nil
 }
 
 // parseBody reads a schedule up to its first option: the time zone, and the expression or interval.
-func parseBody(text string, pos int) (Spec, error) {
+func parseBody(text string, pos int, src *source) (Spec, error) {
 	var s Spec
 	body, pos := trim(text, pos)
 	word, rest := cutWord(body)
@@ -107,7 +135,7 @@ func parseBody(text string, pos int) (Spec, error) {
 		if zone == "" {
 			return s, &Error{"zone", "is empty", "write CRON_TZ=Europe/Berlin, or leave it out for UTC", pos, ""}
 		}
-		s.Zone = zone
+		s.Zone, src.zone = zone, zoneOfText
 		body, pos = trim(rest, pos+len(word))
 		word, rest = cutWord(body)
 		if _, twice := cutZone(word); twice {
@@ -129,20 +157,20 @@ func parseBody(text string, pos int) (Spec, error) {
 		s.Kind = KindAt
 		err = withPosition(readTime(&s.Anchor, argument), "instant", at)
 	default:
-		err = withPosition(parseCronOrDialect(&s, body), "schedule", pos)
+		err = withPosition(parseCronOrDialect(&s, src, body), "schedule", pos)
 	}
 	return s, err
 }
 
-// parseCronOrDialect stores in s a schedule in the syntax of Amazon EventBridge, Spring or systemd. It
-// checks the translation at once, so that an error quotes what the user wrote. Any other text is
-// stored as a cron expression, which Compile checks later.
-func parseCronOrDialect(s *Spec, text string) error {
-	isEventBridge, err := readEventBridge(s, text)
+// parseCronOrDialect stores in s a schedule in the syntax of another scheduler. It checks the
+// translation at once, so that an error quotes what the user wrote. Any other text is stored as a
+// cron expression, which Compile checks later.
+func parseCronOrDialect(s *Spec, src *source, text string) error {
+	isDialect, err := readDialect(s, src, text)
 	if err != nil {
 		return err
 	}
-	if !isEventBridge && !readSpringAnnotation(s, text) && !readCalendarEvent(s, text) {
+	if !isDialect {
 		s.Expr = text
 		return nil
 	}
@@ -151,6 +179,9 @@ func parseCronOrDialect(s *Spec, text string) error {
 	}
 	if s.Kind == KindCron {
 		_, err = readExpression(s.Expr, hasher("")) // checks only the syntax, so H needs no seed
+	}
+	if err != nil && src.refusal != nil {
+		return src.refusal // the cause
 	}
 	return err
 }

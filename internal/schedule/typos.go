@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"strings"
@@ -177,6 +178,48 @@ func fromPhrase(text string) string {
 		days = []string{"*"}
 	}
 	return clock + " * * " + strings.Join(days, ",")
+}
+
+// cyclePhrase is a number of days or weeks, perhaps with further words: "every other Tuesday at 9".
+var cyclePhrase = regexp.MustCompile(`^(?:every )?(?:(other|second|\d+)(?:nd|rd|th)? )?(day|week|fortnight|[a-z]+day)s?\b(.*)$`)
+
+// fromCyclePhrase turns "every 2 weeks" into a schedule that counts on the calendar. An interval of
+// 336 hours would begin on a Thursday, as 1970 did, and drift by an hour with daylight saving. It
+// returns "" for other texts.
+func fromCyclePhrase(text string) string {
+	m := cyclePhrase.FindStringSubmatch(strings.NewReplacer("fortnightly", "fortnight", "biweekly", "fortnight").Replace(strings.ToLower(text)))
+	if m == nil {
+		return ""
+	}
+	cycle, rest := Cycle{N: 1, Unit: Week, First: exampleStart.Format(time.DateOnly)}, m[3]
+	if m[1] != "" {
+		if cycle.N, _ = number(m[1]); !digit(m[1][0]) {
+			cycle.N = 2
+		}
+	}
+	switch m[2] {
+	case "day":
+		cycle.Unit = Day
+	case "fortnight":
+		cycle.N *= 2
+	case "week":
+	default:
+		if m[1] != "" && m[1] != "other" { // "every 2nd Tuesday" may be one in each month
+			return ""
+		}
+		rest = m[2] + rest
+	}
+	expr := cmp.Or(fromPhrase(rest), fromPhrase(rest+" at midnight"))
+	if expr == "" || cycle.N == 0 {
+		return ""
+	}
+	if cycle.Unit == Week && strings.HasSuffix(expr, "*") {
+		expr = strings.TrimSuffix(expr, "*") + "MON"
+	}
+	if cycle.N == 1 {
+		return expr
+	}
+	return expr + "; every=" + cycle.String()
 }
 
 // clockTime returns minute and hour of a time such as 17:00, 5pm or noon.

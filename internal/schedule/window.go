@@ -15,6 +15,7 @@ import (
 type dayWindow struct {
 	opens, closes cron
 	period        int64
+	from, length  int64 // on the wall clock: the second of the day at which it opens, and the seconds until it closes
 }
 
 // longestWindow is how long a window lasts at most: a day, and a shift of the clock.
@@ -43,7 +44,7 @@ func compileWindow(s Spec, zone *time.Location, steps stepCounter) (*dayWindow, 
 			return nil, err
 		}
 	}
-	out := &dayWindow{period: int64(s.Period)}
+	out := &dayWindow{period: int64(s.Period), from: from, length: int64(length / time.Second)}
 	if out.opens, err = dailyAt(from, except, zone, steps); err != nil {
 		return nil, err
 	}
@@ -102,9 +103,24 @@ func (w *dayWindow) next(low int64) int64 {
 		if at <= low {
 			at += ((low-at)/w.period + 1) * w.period
 		}
-		if closes := w.closes.next(open); at <= min(closes, civil.LastSecond)*second {
+		if at <= min(w.closing(open), civil.LastSecond)*second {
 			return at
 		}
 	}
 	return never
+}
+
+// closing returns the Unix second at which the window closes that opens at open. A clock that is put
+// forward can move the end of the day before to that same second, so there the wall clock decides
+// which window ends.
+func (w *dayWindow) closing(open int64) int64 {
+	closes := w.closes.next(open)
+	if closes > open {
+		return closes
+	}
+	local := open + civil.PeriodAt(w.opens.zone, open).Offset
+	if openedLateBy := (local - w.from + civil.DaySeconds) % civil.DaySeconds; openedLateBy >= w.length {
+		return open // the whole window lies in the gap
+	}
+	return w.closes.next(open + 1)
 }

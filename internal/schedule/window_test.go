@@ -25,6 +25,11 @@ func TestWindowOracle(t *testing.T) {
 			continue
 		}
 		opens, closes := r.IntN(24*60), r.IntN(24*60)
+		if r.IntN(2) == 0 { // both ends at or near the change
+			_, offset := time.Unix(center, 0).In(zone).Zone()
+			near := func() int { return int((center+int64(offset))/60+30*r.Int64N(7)-90) % (24 * 60) }
+			opens, closes = near(), near()
+		}
 		length := time.Duration((closes-opens+24*60)%(24*60)) * time.Minute
 		if length < 2*time.Minute {
 			continue
@@ -72,10 +77,14 @@ func naiveWindow(zone *time.Location, from, to int64, opens, closes int, period 
 		if !ok || except.has(time.Unix(day, 0).UTC()) {
 			continue
 		}
-		end, ok := at(day, closes)
-		for next := day; !ok || end < open; { // on a later day
-			next += civil.DaySeconds
-			end, ok = at(next, closes)
+		lastDay := day
+		if closes < opens {
+			lastDay += civil.DaySeconds
+		}
+		end, ok := at(lastDay, closes)
+		for !ok { // a correction of the clock has skipped it
+			lastDay += civil.DaySeconds
+			end, ok = at(lastDay, closes)
 		}
 		for ; open <= end; open += period {
 			if from < open && open < to {
@@ -104,6 +113,20 @@ func TestWindowRefuses(t *testing.T) {
 		checkError(t, err, len(text))
 		if e := err.(*Error); e.Field != field {
 			t.Errorf("%q: got %v, want an error of %s", text, err, field)
+		}
+	}
+}
+
+func TestWindowOpensWhereAnotherClosesInTheGap(t *testing.T) {
+	for _, c := range [][3]string{
+		{"CRON_TZ=Europe/Berlin @every 5m; window=03:00..02:00", "2027-03-28T01:00:00Z", "2027-03-28T01:05:00Z"},
+		{"CRON_TZ=Europe/Berlin @every 5m; window=02:30..02:10", "2027-03-28T01:00:00Z", "2027-03-28T01:05:00Z"},
+		{"CRON_TZ=Europe/Berlin @every 5m; window=02:10..02:30", "2027-03-28T01:00:00Z", "2027-03-29T00:10:00Z"},
+		{"CRON_TZ=America/Nuuk @every 5m; window=00:00..23:30", "2027-03-28T01:00:00Z", "2027-03-28T01:05:00Z"},
+		{"CRON_TZ=America/Nuuk @every 5m; window=23:30..00:00", "2027-03-28T01:00:00Z", "2027-03-29T00:30:00Z"},
+	} {
+		if got := dueTimes(t, CronBuilder(c[0]), c[1], 1); got[0] != c[2] {
+			t.Errorf("%s after %s: got %s, want %s", c[0], c[1], got[0], c[2])
 		}
 	}
 }

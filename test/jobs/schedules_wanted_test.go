@@ -155,3 +155,27 @@ func TestSchedulesOfOthersAreReviewed(t *testing.T) {
 		}
 	})
 }
+
+// A program that declares a text at each start goes on working when new jobs cannot have that text.
+func TestRefusedTextStaysForItsStoredJob(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		const text = `@Scheduled(cron = "0 0 9 * * *", zone = TIME_ZONE)`
+		job := chronos.Job{ID: "report", Handler: "h", Schedule: chronos.Cron(text)}
+		_, errParse := chronos.ParseSchedule(text)
+		_, errText := job.Schedule.MarshalText()
+		_, errPut := r.Put(r.Ctx, job)
+		_, errDeclare := r.Declare(r.Ctx, "app", []chronos.Job{job})
+		for _, err := range []error{errParse, errText, errPut, errDeclare} {
+			if !errors.Is(err, chronos.ErrInvalid) || !strings.Contains(err.Error(), "zone is not a literal") {
+				t.Errorf("a new job: %v", err)
+			}
+		}
+		r.MustPut(chronos.Job{ID: "report", Handler: "h", Schedule: chronos.Cron("0 0 9 * * *")}) // as an earlier release has stored it
+		job.Timeout = time.Minute
+		r.MustPut(job)
+		if result, err := r.Declare(r.Ctx, "app", []chronos.Job{job}); err != nil || len(result.Changed) != 1 || r.MustGet("report").State.NextDue.Hour() != 9 {
+			t.Errorf("the stored job: %v, %v", result, err)
+		}
+	})
+}

@@ -1,49 +1,84 @@
 package civil
 
 import (
+	"errors"
 	"io/fs"
+	"strings"
 	"testing"
+	"time"
 )
 
 func TestLocalZone(t *testing.T) {
+	const unset, database, shanghai = "-", "/usr/share/zoneinfo/", "Asia/Shanghai"
 	for _, c := range []struct {
-		name string
-		tz   string // "-" if it is not set
-		link string // "" if there is none
-		file string // content of /etc/timezone
-		copy bool   // /etc/localtime is a file
-		want string // "" for an error
+		name     string
+		tz       string
+		links    string // the chain that begins at /etc/localtime
+		file     string // content of /etc/timezone
+		local    string // the zone of time.Local; "" if /etc/localtime does not exist
+		oddities string
+		want     string // the zone, or a part of the error
 	}{
-		{"TZ", "Europe/Berlin", "/usr/share/zoneinfo/Asia/Tokyo", "", false, "Europe/Berlin"},
-		{"TZ with a colon", ":Europe/Berlin", "", "", false, "Europe/Berlin"},
-		{"TZ with a path", "/usr/share/zoneinfo/Europe/Berlin", "", "", false, "Europe/Berlin"},
-		{"an empty TZ", "", "/usr/share/zoneinfo/Asia/Tokyo", "", false, "UTC"},
-		{"a TZ in POSIX form", "CET-1CEST,M3.5.0,M10.5.0/3", "", "", false, ""},
-		{"a link", "-", "/usr/share/zoneinfo/America/Argentina/Ushuaia", "", false, "America/Argentina/Ushuaia"},
-		{"a relative link", "-", "../usr/share/zoneinfo/Asia/Tokyo", "", false, "Asia/Tokyo"},
-		{"a link on macOS", "-", "/var/db/timezone/zoneinfo/Asia/Tokyo", "", false, "Asia/Tokyo"},
-		{"a copy with /etc/timezone", "-", "", "Europe/Berlin\n", true, "Europe/Berlin"},
-		{"a copy", "-", "", "", true, ""},
-		{"nothing", "-", "", "", false, "UTC"},
+		{"TZ", "Europe/Berlin", database + "Asia/Tokyo", "", "Europe/Berlin", "", "Europe/Berlin"},
+		{"TZ with a colon", ":Europe/Berlin", "", "", "", "", "Europe/Berlin"},
+		{"TZ with a path", database + "Europe/Berlin", "", "", "", "", "Europe/Berlin"},
+		{"an empty TZ", "", database + "Asia/Tokyo", "", "UTC", "", "UTC"},
+		{"a TZ in POSIX form", "CET-1CEST,M3.5.0,M10.5.0/3", "", "", "", "", "which is not an IANA time zone"},
+		{"TZ in lower case", "europe/berlin", "", "", "", "", "write Europe/Berlin"},
+		{"TZ names the link", ":/etc/localtime", database + "Asia/Tokyo", "", "Asia/Tokyo", "", "Asia/Tokyo"},
+		{"TZ names a copy", "/etc/localtime", "", shanghai, shanghai, "", shanghai},
+		{"TZ names a file that is missing", ":/etc/localtime", "", "", "", "", "UTC"},
+		{"a link", unset, database + "America/Argentina/Ushuaia", "", "America/Argentina/Ushuaia", "", "America/Argentina/Ushuaia"},
+		{"a relative link", unset, "../usr/share/zoneinfo/Asia/Tokyo", "", "Asia/Tokyo", "", "Asia/Tokyo"},
+		{"a link on macOS", unset, "/var/db/timezone/zoneinfo/Asia/Tokyo", "", "Asia/Tokyo", "", "Asia/Tokyo"},
+		{"two links", unset, "/etc/static/localtime /etc/zoneinfo/posix/Asia/Tokyo", "", "Asia/Tokyo", "", "Asia/Tokyo"},
+		{"a copy with /etc/timezone", unset, "", "Europe/Berlin\n", "Europe/Berlin", "", "Europe/Berlin"},
+		{"a copy that /etc/timezone contradicts", unset, "", "Etc/UTC\n", shanghai, "", "/etc/timezone names the time zone Etc/UTC, but"},
+		{"a copy with other daylight saving", unset, "", "Africa/Lagos\n", "Europe/Berlin", "", "clock is in another one"},
+		{"a wrong link with /etc/timezone", unset, database + "Asia/Tokyo", shanghai, shanghai, "", shanghai},
+		{"a file mounted over the target of the link", unset, database + "Etc/UTC", "", shanghai, "mounted", "clock is in another one"},
+		{"a copy", unset, "", "", shanghai, "", "is unknown"},
+		{"a zone that the program has assigned", unset, database + "Etc/UTC", "", shanghai, "assigned", shanghai},
+		{"no data", "Europe/Berlin", "", "", "", "no data", `data is missing; import _ "time/tzdata"`},
+		{"no data for a link", unset, database + "Asia/Tokyo", "", "", "no data", `data is missing; import _ "time/tzdata"`},
+		{"no data, and UTC", unset, database + "Etc/UTC", "", "", "no data", "UTC"},
+		{"Windows", unset, "", "", "", "Windows", "is unknown"},
+		{"nothing", unset, "", "", "", "", "UTC"},
 	} {
-		env := func(string) (string, bool) { return c.tz, c.tz != "-" }
-		readlink := func(string) (string, error) {
-			if c.link == "" {
-				return "", fs.ErrInvalid
-			}
-			return c.link, nil
+		local, err := time.LoadLocation(c.local)
+		if err != nil {
+			t.Fatal(err)
 		}
-		read := func(name string) ([]byte, error) {
-			if name == "/etc/timezone" && c.file != "" {
-				return []byte(c.file), nil
-			}
-			if name == "/etc/localtime" && c.copy {
-				return nil, nil
-			}
-			return nil, fs.ErrNotExist
+		links, from := map[string]string{}, localtimeFile
+		for target := range strings.FieldsSeq(c.links) {
+			links[from], from = target, target
 		}
-		zone, err := findLocalZone(env, readlink, read)
-		if (err == nil) != (c.want != "") || err == nil && zone.String() != c.want {
+		zone, err := system{
+			local: local, assigned: c.oddities == "assigned", now: time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC).Unix(), hasEtc: c.oddities != "Windows",
+			env: func(string) (string, bool) { return c.tz, c.tz != unset },
+			readlink: func(name string) (string, error) {
+				if links[name] == "" {
+					return "", fs.ErrInvalid
+				}
+				return links[name], nil
+			},
+			read: func(name string) ([]byte, error) {
+				if name == timezoneFile && c.file != "" || name == localtimeFile && c.local != "" {
+					return []byte(c.file), nil
+				}
+				return nil, fs.ErrNotExist
+			},
+			load: func(name string) (*time.Location, error) {
+				switch {
+				case c.oddities == "no data":
+					return nil, errors.New("unknown time zone")
+				case c.oddities == "mounted" && name == "Etc/UTC":
+					return local, nil
+				}
+				return time.LoadLocation(name)
+			},
+		}.localZone()
+		if wantsError := strings.Contains(c.want, " "); wantsError != (err != nil) || err == nil && zone.String() != c.want || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %v, %v, want %q", c.name, zone, err, c.want)
 		}
 	}

@@ -99,6 +99,24 @@ func ChangeAfter(zone *time.Location, p Period, t int64) (changeAt, newOffset in
 	return changeAt, p.Offset
 }
 
+// ChangingHours returns the hours of the day, as bits, that the zone skips and repeats in a year, in
+// whole or in part.
+func ChangingHours(zone *time.Location, year int) (skipped, repeated uint64) {
+	end := DayOf(year+1, 1, 1) * DaySeconds
+	for before := PeriodAt(zone, DayOf(year, 1, 1)*DaySeconds); before.End < end; {
+		after := PeriodAt(zone, before.End)
+		hours := &skipped
+		if after.Offset < before.Offset {
+			hours = &repeated
+		}
+		for offset := min(before.Offset, after.Offset); offset < max(before.Offset, after.Offset); offset += 60 {
+			*hours |= 1 << ((before.End + offset) % DaySeconds / 3600)
+		}
+		before = after
+	}
+	return skipped, repeated
+}
+
 // LoadZone finds a zone by a name that means the same on every machine.
 func LoadZone(name string) (*time.Location, *Problem) {
 	if name == "" || name == "UTC" {
@@ -115,11 +133,16 @@ func LoadZone(name string) (*time.Location, *Problem) {
 	}
 	zone, err := time.LoadLocation(name)
 	if err != nil {
+		if problem := Misspelled(name); problem != nil {
+			return nil, problem
+		}
 		return nil, &Problem{fmt.Sprintf("%q is unknown here", name),
 			"check the IANA name, which is not an abbreviation (Europe/Berlin, Etc/GMT-2 for UTC+2); on a machine without time-zone data import _ \"time/tzdata\" in the program"}
 	}
 	return zone, nil
 }
+
+const maxZoneName = 64
 
 func zoneName(name string) bool {
 	for _, c := range []byte(name) {
@@ -127,7 +150,7 @@ func zoneName(name string) bool {
 			return false
 		}
 	}
-	return len(name) <= 64
+	return len(name) <= maxZoneName
 }
 
 // DayStart returns the Unix second at which day (counted from 1970-01-01) begins in the zone. If a
