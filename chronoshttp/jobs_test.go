@@ -126,6 +126,8 @@ func TestBodiesAsSent(t *testing.T) {
 			{"Windows-1252", "{\"definition\": {\"\x80\xfc\x9f\": 1}}", "application/json; charset=windows-1252", "definition.€üŸ", "field of this call"},
 			{"a name twice", `{"definition": {"handler": "ok"}, "definition": {"handler": "ok"}}`, "", "definition", "appears twice"},
 			{"a name twice within", `{"definition": {"handler": "ok", "retry": {"initial": "1s", "initial": "2s"}}}`, "", "definition.retry.initial", "appears twice"},
+			{"a number with a point", `{"definition": {"handler": "ok", "priority": 10.0}}`, "", "definition.priority", "is not a whole number"},
+			{"a number with an exponent", `{"definition": {"handler": "ok", "retry": {"multiplier": 1.5, "max_attempts": 1e1}}}`, "", "definition.retry.max_attempts", "is not a whole number"},
 			{"a duration without a unit", `{"definition": {"handler": "ok", "timeout": 90}}`, "", "definition.timeout", `has no unit; write it as text, such as "90s"`},
 		} {
 			headers := []string{}

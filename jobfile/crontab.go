@@ -15,6 +15,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/schedule"
 )
 
 // Command is what a line of a crontab runs. It is the payload of the job, and a handler made
@@ -65,7 +66,8 @@ type Note struct {
 func (n Note) String() string { return fmt.Sprintf("line %d: %s", n.Line, n.Text) }
 
 // ParseCrontab converts each line of a crontab to a job, in the order of the file. The notes
-// say what was not carried over. It reads up to 100,000 lines with commands. Each job gets a copy
+// say what was not carried over, what is probably not meant, and what Debian's cron, cronie and
+// BusyBox do not all run alike. It reads up to 100,000 lines with commands. Each job gets a copy
 // of the variables above it; all copies together may take 128 MiB.
 //
 // All problems are in one *Error, with their lines. A single line that cannot be read prevents
@@ -73,7 +75,9 @@ func (n Note) String() string { return fmt.Sprintf("line %d: %s", n.Line, n.Text
 //
 // The ID of a job is derived from the command and its user. It does not change with white
 // space, comments, the order, the schedule or variables, so Reconcile changes the existing job.
-// If several lines run the same command, their IDs also depend on the schedule.
+// If several lines run the same command, their IDs also depend on the schedule, and if that is the
+// same, too, on the variables in which they differ. So a second line for a command changes the ID of
+// the first. Reconcile replaces that job; Put would leave it, and the command would run twice.
 func ParseCrontab(r io.Reader, o CrontabOptions) ([]chronos.Job, []Note, error) {
 	if err := o.check(); err != nil {
 		return nil, nil, err
@@ -82,7 +86,7 @@ func ParseCrontab(r io.Reader, o CrontabOptions) ([]chronos.Job, []Note, error) 
 	if err != nil {
 		return nil, nil, err
 	}
-	c := &crontab{options: o, env: map[string]string{}, schedules: map[string]chronos.Schedule{}}
+	c := &crontab{options: o, env: map[string]string{}, schedules: map[string]timing{}}
 	lines := bufio.NewScanner(bytes.NewReader(text))
 	lines.Buffer(nil, maxFile+1)
 	for lines.Scan() && len(c.problems) < MaxProblems {
@@ -90,6 +94,9 @@ func ParseCrontab(r io.Reader, o CrontabOptions) ([]chronos.Job, []Note, error) 
 		c.readLine(strings.Trim(lines.Text(), " \t\r\ufeff")) // files that were joined have several byte-order marks
 		if c.totalEnvBytes > maxTotalEnvBytes {
 			return nil, nil, fileError(c.line, 0, "gives its commands more than %d MiB of variables in all; split the crontab", maxTotalEnvBytes>>20)
+		}
+		if len(c.notes) > maxNotes {
+			return nil, nil, fileError(c.line, 0, "has more than %d things to note; split the crontab", maxNotes)
 		}
 		if len(c.entries) > maxEntries {
 			return nil, nil, fileError(c.line, 0, "runs more than %d commands; split the crontab", maxEntries)
@@ -122,6 +129,13 @@ func (o CrontabOptions) check() error {
 const maxEntries = 100_000
 
 const (
+	// maxNotes bounds the memory of the notes, which are longer than their lines.
+	maxNotes = 500_000
+	// maxEntryBytes bounds a line with a command. No job could have a longer one as its payload.
+	maxEntryBytes = 256 << 10
+)
+
+const (
 	// maxTotalEnvBytes bounds the memory for the variables of all jobs, which is not linear in the size
 	// of the file.
 	maxTotalEnvBytes = 128 << 20
@@ -147,7 +161,9 @@ type crontab struct {
 	totalEnvBytes   int            // bytes of the variables of all entries
 	zone            *time.Location // set by CRON_TZ
 	endsInBackslash bool           // the line before ends in a backslash
-	schedules       map[string]chronos.Schedule
+	notedVariables  bool           // a note says that BusyBox ignores variables
+	schedules       map[string]timing
+	compiler        schedule.Compiler
 	entries         []entry
 	notes           []Note
 	problems        []Problem
@@ -194,6 +210,10 @@ func (c *crontab) readLine(line string) {
 // returns false if the line cannot become a job.
 func (c *crontab) readEntry(line string) (entry, bool) {
 	e := entry{line: c.line}
+	if len(line) > maxEntryBytes {
+		c.problem("has more than %d KiB; put the command into a script", maxEntryBytes>>10)
+		return e, false
+	}
 	if rest, ok := strings.CutPrefix(line, "-"); ok { // some crons do not log a line that begins with -
 		c.note("the - in front is not carried over: it kept cron from logging the line")
 		line = strings.TrimLeft(rest, " \t")
@@ -210,6 +230,7 @@ func (c *crontab) readEntry(line string) (entry, bool) {
 		c.note("@reboot is not imported: call %.80q when your program starts, or Trigger a job without a Schedule there", rest)
 		return e, false
 	}
+	c.noteStrayField(rest)
 	if c.options.System { // as in /etc/crontab, a user precedes the command
 		user, command := firstWords(rest, 1)
 		rest = command
@@ -224,6 +245,7 @@ func (c *crontab) readEntry(line string) (entry, bool) {
 	if e.command.Command, e.command.Stdin = splitStdin(rest); e.command.Stdin != "" {
 		c.note("what follows the first %% is standard input of the command; BusyBox's cron takes it as a part of the command. Write \\%% for a percent sign")
 	}
+	c.noteCommandDifferences(rest)
 	if e.command.Command == "" {
 		if c.options.System {
 			c.problem("has no command behind the user")
@@ -264,7 +286,10 @@ func firstWords(line string, n int) (out []string, rest string) {
 	rest = line
 	for len(out) < n {
 		rest = strings.TrimLeft(rest, " \t")
-		i := strings.IndexAny(rest+" ", " \t")
+		i := strings.IndexAny(rest, " \t")
+		if i < 0 {
+			i = len(rest)
+		}
 		if i == 0 {
 			break
 		}
@@ -311,17 +336,18 @@ func (c *crontab) compileSchedule(e *entry) bool {
 		c.problem("has a random value (~); use H, which is another one for each job and stays: H(0-29) for 0~29")
 		return false
 	}
-	timing := e.timing
-	if strings.HasPrefix(timing, "@") {
-		timing = strings.ToLower(timing)
-	}
-	var err error
-	if e.schedule, err = c.scheduleFor(c.shortenSteps(timing)); err != nil {
-		reason := err.Error()
-		if bad := (*chronos.FieldError)(nil); errors.As(err, &bad) {
-			reason = bad.Reason
+	fields := e.timing
+	if strings.HasPrefix(fields, "@") {
+		if fields = strings.ToLower(fields); fields != e.timing {
+			c.note("cronie and BusyBox know %s only in lower case; the job runs as %s does", e.timing, fields)
 		}
-		c.problem("%s", reason)
+	}
+	known, err := c.timingFor(c.shortenSteps(fields))
+	if e.schedule = known.schedule; err != nil {
+		c.problem("%s", reasonOf(err))
+	}
+	for _, text := range known.notes {
+		c.notes = append(c.notes, Note{c.line, text})
 	}
 	if !c.options.CommandIsHandler { // a command that names a Go handler gets no variables
 		e.command.Env, c.envShared = c.env, true // setVariable clones a shared map before it writes
@@ -330,27 +356,32 @@ func (c *crontab) compileSchedule(e *entry) bool {
 	return err == nil
 }
 
-// scheduleFor parses time fields, such as "0 3 * * *", in the zone of the last CRON_TZ line or else
+// timing is the schedule of some time fields in a zone, and what to note about each line that has them.
+type timing struct {
+	schedule chronos.Schedule
+	notes    []string
+}
+
+// timingFor parses time fields, such as "0 3 * * *", in the zone of the last CRON_TZ line or else
 // that of the options. It caches the result, because many lines have the same fields.
-func (c *crontab) scheduleFor(timing string) (chronos.Schedule, error) {
-	zone := c.options.Zone
-	if c.zone != nil {
-		zone = c.zone
-	}
-	key := zone.String() + " " + timing
+func (c *crontab) timingFor(fields string) (timing, error) {
+	zone := cmp.Or(c.zone, c.options.Zone)
+	key := zone.String() + " " + fields
 	if known, ok := c.schedules[key]; ok {
 		return known, nil
 	}
-	s := chronos.Cron(timing)
+	s, b := chronos.Cron(fields), schedule.CronBuilder(fields)
 	if zone.String() != "UTC" {
-		s = s.In(zone)
+		s, b = s.In(zone), b.In(zone)
 	}
-	if err := s.Err(); err != nil {
+	// The schedule itself stays uncompiled, which saves most of the memory of a large file.
+	if _, err := c.compiler.Compile(b.Specs()...); err != nil || b.Err() != nil {
 		// Parse again without the zone, so that the error quotes only what the user wrote.
-		return s, cmp.Or(chronos.Cron(timing).Err(), err)
+		return timing{}, cmp.Or(chronos.Cron(fields).Err(), s.Err(), err)
 	}
-	c.schedules[key] = s
-	return s, nil
+	warnings, _ := b.Review() // it refuses no five fields
+	c.schedules[key] = timing{s, append(warnings, timeDifferences(fields, zone)...)}
+	return c.schedules[key], nil
 }
 
 var crontabWords = map[string]bool{
@@ -360,15 +391,13 @@ var crontabWords = map[string]bool{
 // makeJobs converts all commands of the file to jobs. It runs last, because the ID of a job depends
 // on whether other lines run the same command.
 func (c *crontab) makeJobs() []chronos.Job {
-	linesPerCommand := map[string]int{}
-	for _, e := range c.entries {
-		linesPerCommand[e.commandKey()]++
-	}
-	jobs, lineOfID := []chronos.Job{}, map[string]int{}
-	for _, e := range c.entries {
-		c.line = e.line                                     // the line that c.problem reports
-		withSchedule := linesPerCommand[e.commandKey()] > 1 // only the schedule tells such lines apart
-		id := e.id(c.options.Prefix, withSchedule)
+	jobs, lineOfID := make([]chronos.Job, 0, len(c.entries)), map[string]int{}
+	for i, id := range entryIDs(c.entries) {
+		e, id := c.entries[i], c.options.Prefix+id
+		if len(c.problems) >= MaxProblems {
+			break
+		}
+		c.line = e.line // the line that c.problem reports
 		if line, taken := lineOfID[id]; taken {
 			c.problem("is the same as line %d; cron would start it twice at once. Take one of them out", line)
 			continue

@@ -3,6 +3,7 @@ package jobfile
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -67,16 +68,47 @@ func (c *crontab) checkUser(user, command string) bool {
 		return false
 	case slices.Contains(commonPrograms, user):
 		c.note("names the user %q, which is also a program; is this the crontab of one user (System: false)?", user)
-	case user == "" && arguments != "" && slices.Contains(commonUsers, program[0]):
-		c.note("runs the program %q, which is also a user; is this a crontab with a user column (System: true)?", program[0])
+	case user == "" && arguments != "" && looksLikeUser(program[0], arguments):
+		c.note("runs the program %q, which looks like a user; if the crontab has a user column, set System: true (chronos: --system)", program[0])
 	}
 	return true
 }
 
 var (
 	commonPrograms = []string{"bash", "cd", "curl", "echo", "env", "find", "flock", "nice", "perl", "php", "python", "python3", "sh", "sleep", "sudo", "test", "wget"}
-	commonUsers    = []string{"nobody", "root", "www-data"}
+	commonUsers    = strings.Fields("apache daemon ec2-user http jenkins munin mysql nginx nobody oracle postgres redis root tomcat ubuntu www www-data")
+	// starters are further programs whose first argument is a program or a script.
+	starters = strings.Fields(`ash bun cat chronic command cp cronic dash deno exec ionice java ksh lua mv node nodejs nohup pwsh python2 rm Rscript
+		ruby run-one run-parts setsid source systemd-cat tclsh time touch which zsh`)
+
+	userName = regexp.MustCompile(`^[a-z_][a-z_-]*[0-9]*$`)
+	// commandStart is a path into a directory of programs, the path of a script, or a word that begins
+	// the commands of many system crontabs.
+	commandStart = regexp.MustCompile(`^((/\S*)?/s?bin/\S|[/~.]\S*\.(sh|py|pl|php|rb)(\s|$)|(cd|test|\[|bash|sh|php|python3?|perl|flock|nice|curl|wget) +\S)`)
 )
+
+// looksLikeUser reports whether the first word of a command is rather a user, judging also by the rest.
+func looksLikeUser(word, rest string) bool {
+	if slices.Contains(commonUsers, word) {
+		return rest[0] != '-' && rest[0] != '<' // mysql -e …
+	}
+	return userName.MatchString(word) && !slices.Contains(commonPrograms, word) && !slices.Contains(starters, word) && commandStart.MatchString(rest)
+}
+
+const weekdayPattern = `(sun|mon|tue|wed|thu|fri|sat)((s|nes|rs|ur)?days?|l)?`
+
+// strayField is the beginning of a command that may belong to the time fields: an operator, days of the
+// week, a time of day, or a time zone.
+var strayField = regexp.MustCompile(`(?i)^([*?,]\S*|-[0-9]*|[0-9][0-9:,/*-]*([ap]m)?|(to |through |and |[-/])?` + weekdayPattern +
+	`([-,/#]+(` + weekdayPattern + `|[0-9]*))*|UTC|GMT|(Africa|America|Asia|Australia|Etc|Europe|Pacific|US)/\S+)(\s|$)`)
+
+// noteStrayField notes a command, or a user, that looks like the rest of a mistyped time field, as in
+// "0 9 * * mon - fri report".
+func (c *crontab) noteStrayField(rest string) {
+	if stray := strayField.FindString(rest[:min(len(rest), 64)]); stray != "" {
+		c.note("%q stands behind the time fields, so it does not count as one, but as the beginning of what is run; write a field without blanks, as in mon-fri", strings.TrimSpace(stray))
+	}
+}
 
 // checkFields reports whether a line begins with exactly five time fields, as a crontab has. If
 // not, it records a problem that says what is wrong.
@@ -118,12 +150,14 @@ type cronField struct {
 	everyUnit    string // its unit in @every, if it has one
 }
 
+// The positions of the day fields.
+const dayOfMonth, dayOfWeek = 2, 4
+
 var cronFields = []cronField{{"minute", 0, 60, "m"}, {"hour", 0, 24, "h"}, {"day-of-month", 1, 31, ""}, {"month", 1, 12, ""}, {"day-of-week", 0, 7, ""}}
 
 // shortenSteps rewrites steps that are longer than their time field, so that the job runs when cron
 // would. For example, "*/90 * * * *" becomes "0 * * * *", because cron restarts counting each hour.
 func (c *crontab) shortenSteps(timing string) string {
-	const dayOfMonth, dayOfWeek = 2, 4
 	fields := strings.Fields(timing)
 	if len(fields) != len(cronFields) {
 		return timing

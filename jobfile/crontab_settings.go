@@ -4,6 +4,8 @@ import (
 	"maps"
 	"strings"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/schedule/civil"
 )
 
 // setting splits a line of the form NAME = value, with or without quotes. It returns false if what
@@ -42,19 +44,29 @@ var cronOnlySettings = map[string]string{
 func (c *crontab) applySetting(name, value string) {
 	switch alternative, onlyForCron := cronOnlySettings[name]; {
 	case name == "CRON_TZ":
+		if wrong := civil.Misspelled(value); wrong != nil {
+			c.problem("CRON_TZ=%s; %s", wrong.Reason, wrong.Hint)
+			return
+		}
 		zone, err := time.LoadLocation(value)
 		if err != nil || value == "" || value == "Local" {
 			c.problem("CRON_TZ=%.60q is not a time zone that is known here; use an IANA name such as Europe/Berlin", value)
 			return
 		}
+		if value != c.options.Zone.String() {
+			c.note("only cronie knows CRON_TZ: Debian's cron and BusyBox run the lines below in the machine's zone, and their jobs run in %s", value)
+		}
 		c.zone = zone
 	case onlyForCron:
 		c.note("%s is not carried over: %s", name, alternative)
 	case c.options.CommandIsHandler: // commands name Go handlers, and start no process
-		c.note("%s is not carried over: handlers have the environment of the process", name)
+		c.note("%.60s is not carried over: handlers have the environment of the process", name)
 	default:
 		if name == "TZ" {
 			c.note("TZ is passed on to the commands; it does not move their times (in some crons it does: CRON_TZ is honoured)")
+		} else if name != "SHELL" && name != "PATH" && !c.notedVariables {
+			c.notedVariables = true
+			c.note("the jobs get %.60s and the other variables, as with Debian's cron and cronie; BusyBox passes on only SHELL and PATH", name)
 		}
 		c.setVariable(name, value)
 	}

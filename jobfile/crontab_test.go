@@ -77,7 +77,11 @@ NAME = " quoted "
 	if c := command(t, jobs[1]); c.Env["NAME"] != " quoted " {
 		t.Errorf("%v", c.Env)
 	}
-	if len(notes) != 3 || notes[0].Line != 4 || !strings.HasPrefix(notes[0].String(), "line 4: MAILTO is not carried over: ") || notes[1].Line != 10 || notes[2].Line != 11 {
+	var lines []int
+	for _, n := range notes {
+		lines = append(lines, n.Line)
+	}
+	if !slices.Equal(lines, []int{4, 5, 6, 7, 10, 11, 11}) || !strings.HasPrefix(notes[0].String(), "line 4: MAILTO is not carried over: ") {
 		t.Errorf("%v", notes)
 	}
 }
@@ -203,10 +207,10 @@ func TestCrontabsAsSaved(t *testing.T) {
 		{"steps that are too long", "*/90 * * * * poll\n0 8-17/30,20 */45 * * x\n", false, "0 * * * * poll; 0 8,20 1 * * x", "every 90 minutes was meant, write @every 90m|line 2: cron runs 8-17/30|line 2: cron runs */45"},
 		{"@reboot", "*/5 * * * * root echo a\n@reboot root /usr/local/bin/serve\n", true, "*/5 * * * * echo a", "line 2: @reboot is not imported"},
 		{"a subshell", "0 3 * * * ( cd /srv && ./backup )\n", false, "0 3 * * * ( cd /srv && ./backup )", ""},
-		{"a command called mon-fri", "0 3 * * * mon-fri\n", false, "0 3 * * * mon-fri", ""},
+		{"a command called mon-fri", "0 3 * * * mon-fri\n", false, "0 3 * * * mon-fri", "stands behind the time fields"},
 		{"a user called jan", "0 5 * * * jan backup\n", true, "0 5 * * * backup", ""},
 		{"a program called w", "0 5 * * * w\n", false, "0 5 * * * w", ""},
-		{"H, W and L", "H(0-29) 5 15W * * x\n0 5 * JUL FRIL y\n", false, "H(0-29) 5 15W * * x; 0 5 * JUL FRIL y", ""},
+		{"H, W and L", "H(0-29) 5 15W * * x\n0 5 * JUL FRIL y\n", false, "H(0-29) 5 15W * * x; 0 5 * JUL FRIL y", "line 1: Debian's cron, cronie and BusyBox do not know H(0-29)|line 2: "},
 		{"a long step next to a weekday", "0 5 */40 * MON x\n", false, "0 5 */31 * MON x", "cron runs */40"},
 		{"flags in one word", "0 5 * * * -ns x\n", false, "0 5 * * * x", "the flag -n|the flag -s"},
 		{"joined files", "\ufeff0 5 * * * x\n\ufeff0 6 * * * y\n", false, "0 5 * * * x; 0 6 * * * y", ""},
@@ -329,5 +333,67 @@ func TestCrontabIDOfALongCommand(t *testing.T) {
 	jobs, _, err := jobfile.ParseCrontab(strings.NewReader(line), jobfile.CrontabOptions{Zone: time.UTC})
 	if err != nil || len(jobs) != 1 || !strings.Contains(jobs[0].ID, want) {
 		t.Errorf("%v, %v; want an ID with %q", jobs, err, want)
+	}
+}
+
+func TestCrontabLinesThatDifferInVariables(t *testing.T) {
+	ids := func(text string) map[string]string { // by database
+		jobs, _ := crontab(t, text, jobfile.CrontabOptions{})
+		out := map[string]string{}
+		for _, j := range jobs {
+			out[command(t, j).Env["DB"]] = j.ID
+		}
+		return out
+	}
+	a := ids("DB=shop\n0 1 * * * dump.sh\nDB=blog\n0 1 * * * dump.sh\n")
+	b := ids("PATH=/bin\nDB=wiki\n0 1 * * * dump.sh\nDB=blog\n0 1 * * * dump.sh\nDB=shop\n0 1 * * * dump.sh\n")
+	if len(a) != 2 || a["shop"] == a["blog"] || a["shop"] != b["shop"] || a["blog"] != b["blog"] {
+		t.Errorf("%v, and with a further line %v", a, b)
+	}
+	if _, _, err := jobfile.ParseCrontab(strings.NewReader("DB=a\n@daily x\nDB=b\n@daily x\nDB=a\n@daily x\n"), jobfile.CrontabOptions{Zone: time.UTC}); err == nil || !strings.Contains(err.Error(), "line 6: is the same as line 2") {
+		t.Error(err)
+	}
+}
+
+func TestCrontabNotes(t *testing.T) {
+	for line, want := range map[string]string{
+		"0 1 * * * postgres /usr/bin/vacuumdb -a":   "--system",
+		"0 1 * * * postgres vacuumdb -a":            "--system",
+		"0 1 * * * deploy /home/deploy/backup.sh":   "--system",
+		"0 1 * * * anna cd /srv && make":            "--system",
+		"* */5 * * * x":                             `write "CRON_TZ=Europe/Berlin 0 */5 * * *"`,
+		"0 9 * * mon - fri report":                  `"-" stands behind the time fields`,
+		"0 9 * * mon wed report":                    `"wed" stands behind`,
+		"0 9 * * mon -fri report":                   `"-fri" stands behind`,
+		"0 9 * * mon to friday report":              `"to friday" stands behind`,
+		"0 9 * * * */usr/bin/report":                `stands behind`,
+		"@daily 09:00 report":                       `"09:00" stands behind`,
+		"0 9 * * * Europe/Berlin report":            `stands behind`,
+		"5/15 * * * * x":                            "BusyBox takes only 5",
+		"0 9 * * fri-sun x":                         "do not run such a range",
+		"0 9 */2 * * x":                             "BusyBox counts from 0",
+		"0 9 * * 5-7 x":                             "BusyBox knows only 0",
+		"0 9 1,15 * */2 x":                          "for BusyBox, either is enough",
+		"0 9 1,15 * 0-6 x":                          "BusyBox looks only at the other field",
+		"0 9 L * * x":                               "do not know L",
+		"30 2 * * * x":                              "BusyBox skips or repeats",
+		"@DAILY x":                                  "only in lower case",
+		"0 9 * * * curl example.com/#top":           "BusyBox ends it at the #",
+		`0 9 * * * date '+\%F'`:                     "leaves the backslash",
+		"0 9 * * * x" + strings.Repeat(" y", 500):   "more than 998 bytes",
+		"CRON_TZ=Asia/Tokyo":                        "only cronie knows CRON_TZ",
+		"A=1\nB=2":                                  "BusyBox passes on only SHELL and PATH",
+		"PATH=/bin\n*/5 8-17 * */2 1-5 x # comment": "",
+		`0 9 1,15 * mon date +\%F`:                  "",
+		"0 9 * * 1-7 nohup /usr/bin/x":              "",
+		"0 9 * * 0 mysql -e 'select 1'":             "",
+		"@hourly backup /var/data":                  "",
+		"0 9 * * * monitor all":                     "",
+		"0 9 * * * 7z a backup.7z data":             "",
+	} {
+		_, notes := crontab(t, line+"\n", jobfile.CrontabOptions{})
+		if want == "" && len(notes) > 0 || want != "" && (len(notes) != 1 || !strings.Contains(notes[0].Text, want)) {
+			t.Errorf("%.60s: got %v, want %q", line, notes, want)
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package jobfile
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/schedule"
 )
 
 // decoder converts values to jobs and collects their problems.
@@ -19,14 +21,26 @@ type decoder struct {
 	jobs         []chronos.Job
 	lineOfJob    map[string]int              // of each job, by its ID
 	schedules    map[string]chronos.Schedule // by text: many jobs share one
+	compiler     schedule.Compiler           // loads each time zone once
+	memory       memoryUse
+
+	// All jobs are read into job and payload by the same functions, which would otherwise be most of the
+	// garbage of a large file.
+	job       chronos.Job
+	payload   payload
+	jobFields fields
 }
 
 func newDecoder(o Options) *decoder {
-	return &decoder{options: o.withDefaults(), jobs: []chronos.Job{}, lineOfJob: map[string]int{}, schedules: map[string]chronos.Schedule{}}
+	d := &decoder{options: o.withDefaults(), jobs: []chronos.Job{}, schedules: map[string]chronos.Schedule{}}
+	d.jobFields = jobFields(&d.job, &d.payload)
+	return d
 }
 
 func (d *decoder) decode(v Value) ([]chronos.Job, error) {
-	d.readTopLevel(v)
+	if err := d.readTopLevel(v); err != nil {
+		return nil, err
+	}
 	if len(d.problems) > 0 {
 		return nil, &Error{Problems: d.problems}
 	}
@@ -71,23 +85,27 @@ func (p located) readFields(known fields) {
 	if !p.expectKind(Object) {
 		return
 	}
-	seen := map[string]bool{}
-	for _, f := range p.value.Fields {
+	for i, f := range p.value.Fields {
+		if len(p.decoder.problems) >= MaxProblems {
+			return
+		}
 		child := located{p.decoder, join(p.path, f.Name), f.Value}
 		read, ok := known[f.Name]
 		switch {
 		case !ok:
 			child.value.Line, child.value.Column = f.Line, f.Column // point at the name, not at its value
 			child.problem("is not a field that a job file knows; %s", suggest(f.Name, known))
-		case seen[f.Name]:
+		case slices.ContainsFunc(p.value.Fields[:i], func(earlier Field) bool { return earlier.Name == f.Name }):
 			child.value.Line, child.value.Column = f.Line, f.Column
 			child.problem("is there twice; leave one of them out")
 		default:
 			read(child)
 		}
-		seen[f.Name] = true
 	}
 }
+
+// object returns a function that reads an object with these fields.
+func object(known fields) func(located) { return func(p located) { p.readFields(known) } }
 
 func join(path, name string) string {
 	if path == "" {
@@ -96,8 +114,32 @@ func join(path, name string) string {
 	return path + "." + name
 }
 
+// otherNames lists what other schedulers call the fields, in lower case and without underscores. A
+// name counts in an object that has the field.
+var otherNames = []struct{ names, field, advice string }{
+	{"name jobname jobid key", "id", ""},
+	{"timezone tz zone crontz location", "schedule", `the time zone is a part of "schedule": "CRON_TZ=Europe/Berlin 0 9 * * *"`},
+	{"cron crontab cronexpression expression spec when", "schedule", ""},
+	{"every interval period", "schedule", `an interval is a "schedule": "@every 5m"`},
+	{"jitter", "schedule", `it is a part of "schedule": "0 9 * * *; jitter=30s"`},
+	{"command cmd task func function run", "handler", `"handler" names a function of your program, which gets the "payload"`},
+	{"args arguments params data body", "payload_json", ""},
+	{"retries maxretries attempts maxattempts backofflimit", "retry", `write "retry": {"max_attempts": 3}, which counts the first attempt`},
+	{"retries maxretries attempts", "max_attempts", `write "max_attempts", which counts the first attempt`},
+	{"enabled disabled paused suspend", "id", "a file does not say whether a job is paused; call Pause, or run chronos pause"},
+	{"url", "webhook", `write "webhook": {"url": "https://example.com/"}`},
+	{"tags", "labels", ""},
+	{"concurrencypolicy", "overlap", ""},
+}
+
 // suggest returns the known field that was probably meant, or else all known fields.
 func suggest(name string, known fields) string {
+	plain := strings.NewReplacer("_", "", "-", "", " ", "").Replace(strings.ToLower(name))
+	for _, other := range otherNames {
+		if known[other.field] != nil && slices.Contains(strings.Fields(other.names), plain) {
+			return cmp.Or(other.advice, fmt.Sprintf("%q was meant, perhaps", other.field))
+		}
+	}
 	all := slices.Sorted(maps.Keys(known))
 	for _, k := range all {
 		if editDistance(strings.ToLower(strings.ReplaceAll(name, "-", "_")), k) <= 2 {
@@ -138,6 +180,7 @@ func text[T ~string](to *T) func(located) {
 	return func(p located) {
 		if p.expectKind(String) {
 			*to = T(p.value.Text)
+			p.decoder.memory.keep(len(p.value.Text))
 		}
 	}
 }
@@ -219,13 +262,16 @@ func mapOf[T any](to *map[string]T, readerFor func(*T) func(located)) func(locat
 			return
 		}
 		*to = make(map[string]T, len(p.value.Fields))
+		p.decoder.memory.keep(mapBytes + len(p.value.Fields)*entryBytes)
+		var element T
+		read := readerFor(&element)
 		for _, f := range p.value.Fields {
 			child := located{p.decoder, p.path + "[" + f.Name + "]", f.Value}
 			if _, twice := (*to)[f.Name]; twice {
 				child.problem("is there twice; leave one of them out")
 			}
-			var element T
-			readerFor(&element)(child)
+			read(child)
+			p.decoder.memory.keep(len(f.Name))
 			(*to)[f.Name] = element
 		}
 	}
@@ -238,6 +284,7 @@ func list[T any](to *[]T, readerFor func(*T) func(located)) func(located) {
 		if !p.expectKind(List) {
 			return
 		}
+		p.decoder.memory.keep(len(p.value.Items) * entryBytes)
 		for i, item := range p.value.Items {
 			var element T
 			readerFor(&element)(located{p.decoder, fmt.Sprintf("%s[%d]", p.path, i), item})

@@ -2,41 +2,57 @@ package jobfile
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"errors"
 	"fmt"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/schedule"
 )
 
 // readTopLevel reads the outermost object of a job file, {"jobs": [...]}, and adds each job. For a
 // JSON file the list arrives empty, because the parser has already passed its items to addJob to
 // save memory.
-func (d *decoder) readTopLevel(v Value) {
+func (d *decoder) readTopLevel(v Value) (err error) {
 	hasJobList := false
 	top := located{d, "", v}
 	if v.Kind != Object {
 		top.problem(`the file is %s; it has to be an object with a list of jobs: {"jobs": [...]}`, v.Kind)
-		return
+		return nil
 	}
 	top.readFields(fields{"jobs": func(p located) {
 		hasJobList = true
 		if p.expectKind(List) {
-			for _, item := range p.value.Items {
-				d.addJob(item)
+			err = d.expectJobs(len(p.value.Items), p.value)
+			for i := 0; i < len(p.value.Items) && err == nil; i++ {
+				err = d.addJob(p.value.Items[i])
 			}
 		}
 	}})
 	if !hasJobList && len(d.problems) == 0 {
 		top.problem(`the file has no list "jobs"; no jobs at all are written as {"jobs": []}`)
 	}
+	return err
+}
+
+// expectJobs makes room for the n items of a list of jobs, unless they need too much memory.
+func (d *decoder) expectJobs(n int, list Value) error {
+	d.memory.kept += int64(n) * int64(jobBytes)
+	if err := d.memory.check(list); err != nil {
+		return err
+	}
+	if n > 0 {
+		d.jobs, d.lineOfJob = make([]chronos.Job, 0, n), make(map[string]int, n)
+	}
+	return nil
 }
 
 // addJob decodes one item of the list "jobs" and appends it to d.jobs. It records a problem if an
-// earlier job has the same ID.
-func (d *decoder) addJob(v Value) {
+// earlier job has the same ID. An error means that reading has to stop.
+func (d *decoder) addJob(v Value) error {
 	if len(d.problems) >= MaxProblems {
-		return
+		return nil
 	}
 	item := located{d, fmt.Sprintf("jobs[%d]", len(d.jobs)), v}
 	job := d.decodeJob(item)
@@ -46,19 +62,31 @@ func (d *decoder) addJob(v Value) {
 	d.lineOfJob[job.ID] = v.Line
 	d.jobs = append(d.jobs, job)
 	d.currentJobID = "" // decodeJob has set it, so that problems name the job
+	return d.memory.check(v)
 }
 
 // decodeJob reads the fields of one job.
 func (d *decoder) decodeJob(p located) chronos.Job {
-	var j chronos.Job
+	d.job, d.payload = chronos.Job{}, payload{}
 	// Read the ID first, so that the problems of all fields can name the job.
 	if id, ok := p.value.field("id"); ok && id.Kind == String {
 		d.currentJobID = id.Text
 	} else if !ok && p.value.Kind == Object {
 		p.problem("has no id; every job has one of its own")
 	}
-	var content payload
-	p.readFields(fields{
+	p.readFields(d.jobFields)
+	if d.payload.fieldsGiven > 1 {
+		p.problem("has more than one of payload, payload_json and payload_base64; choose one")
+	}
+	d.job.Payload = d.payload.bytes
+	d.memory.keep(cap(d.job.Payload))
+	d.memory.discard(cap(d.job.Payload))
+	return d.job
+}
+
+// jobFields returns the functions that read the fields of a job into j and content.
+func jobFields(j *chronos.Job, content *payload) fields {
+	return fields{
 		"id": text(&j.ID), "schedule": cachedSchedule(&j.Schedule), "handler": text(&j.Handler), "webhook": webhook(&j.Webhook),
 		"payload": content.text, "payload_json": content.json, "payload_base64": content.base64,
 		"labels": mapOf(&j.Labels, text[string]), "description": text(&j.Description), "note": text(&j.Note),
@@ -75,12 +103,7 @@ func (d *decoder) decodeJob(p located) chronos.Job {
 		"pause_after_failures": integer(&j.PauseAfterFailures),
 		"run_on_full_disk":     boolean(&j.RunOnFullDisk),
 		"succeed_within":       duration(&j.SucceedWithin), "retention": retention(&j.Retention),
-	})
-	if content.fieldsGiven > 1 {
-		p.problem("has more than one of payload, payload_json and payload_base64; choose one")
 	}
-	j.Payload = content.bytes
-	return j
 }
 
 // cachedSchedule returns a function that reads a schedule into to. It parses the same text only once,
@@ -96,20 +119,37 @@ func cachedSchedule(to *chronos.Schedule) func(located) {
 		}
 		s, known := p.decoder.schedules[p.value.Text]
 		if !known {
-			var err error
-			s, err = chronos.ParseSchedule(p.value.Text)
-			var bad *chronos.FieldError
-			switch {
-			case errors.As(err, &bad):
-				p.problem("%s", bad.Reason)
-			case err != nil:
-				p.problem("%v", err)
-			default:
-				p.decoder.schedules[p.value.Text] = s
-			}
+			s = p.newSchedule()
 		}
 		*to = s
 	}
+}
+
+// newSchedule checks a text that no earlier job has, and returns its schedule. That is not compiled,
+// which would take more memory than its job. A text that only new jobs cannot have passes: whether
+// the job is new shows when it is put.
+func (p located) newSchedule() chronos.Schedule {
+	d, text := p.decoder, p.value.Text
+	specs, err := schedule.Parse(text)
+	if err == nil {
+		_, err = d.compiler.Compile(specs...)
+	}
+	d.memory.discard(max(len(specs), 1) * compileGarbage)
+	if err != nil {
+		p.problem("%s", reasonOf(cmp.Or(chronos.Cron(text).Err(), err)))
+		return chronos.Schedule{}
+	}
+	d.memory.keep(scheduleBytes + 2*len(specs)*ruleBytes - ruleBytes + 2*len(text)) // a list of rules may have room for as many again
+	d.schedules[text] = chronos.Cron(text)
+	return d.schedules[text]
+}
+
+// reasonOf returns the text of an error, without the field that a *chronos.FieldError names.
+func reasonOf(err error) string {
+	if bad := (*chronos.FieldError)(nil); errors.As(err, &bad) {
+		return bad.Reason
+	}
+	return err.Error()
 }
 
 // payload collects the payload of a job, which can be written in three ways. fieldsGiven counts how
@@ -128,8 +168,8 @@ func (content *payload) text(field located) {
 // json reads the field payload_json: any JSON value, whose compact text becomes the payload.
 func (content *payload) json(field located) {
 	content.fieldsGiven++ // decodeJob refuses a job with more than one payload field
-	if path, ok := duplicateName(field.path, field.value); ok {
-		field.problem("has %s twice; leave one of them out", path)
+	if path, ok := duplicateName(field.value); ok {
+		field.problem("has %s%s twice; leave one of them out", field.path, path)
 		return
 	}
 	var b bytes.Buffer
@@ -137,22 +177,21 @@ func (content *payload) json(field located) {
 	content.bytes = b.Bytes()
 }
 
-// duplicateName returns the path of a name that occurs twice in an object, at any depth.
-func duplicateName(path string, v Value) (string, bool) {
-	seen := map[string]bool{}
+// duplicateName returns the path from v to a name that occurs twice in an object, at any depth.
+func duplicateName(v Value) (string, bool) {
+	seen := make(map[string]bool, len(v.Fields))
 	for _, f := range v.Fields {
-		at := join(path, f.Name)
 		if seen[f.Name] {
-			return at, true
+			return "." + f.Name, true
 		}
 		seen[f.Name] = true
-		if found, ok := duplicateName(at, f.Value); ok {
-			return found, true
+		if found, ok := duplicateName(f.Value); ok {
+			return "." + f.Name + found, true
 		}
 	}
 	for i, item := range v.Items {
-		if found, ok := duplicateName(fmt.Sprintf("%s[%d]", path, i), item); ok {
-			return found, true
+		if found, ok := duplicateName(item); ok {
+			return fmt.Sprintf("[%d]%s", i, found), true
 		}
 	}
 	return "", false
@@ -173,53 +212,46 @@ func (content *payload) base64(field located) {
 
 // retry returns a function that reads the fields of a retry policy into to.
 func retry(to *chronos.Retry) func(located) {
-	return func(p located) {
-		p.readFields(fields{
-			"max_attempts": integer(&to.MaxAttempts), "initial": duration(&to.Initial), "multiplier": number(&to.Multiplier),
-			"max": duration(&to.Max), "max_elapsed": duration(&to.MaxElapsed), "no_jitter": boolean(&to.NoJitter),
-			"max_lost": integer(&to.MaxLost),
-		})
-	}
+	return object(fields{
+		"max_attempts": integer(&to.MaxAttempts), "initial": duration(&to.Initial), "multiplier": number(&to.Multiplier),
+		"max": duration(&to.Max), "max_elapsed": duration(&to.MaxElapsed), "no_jitter": boolean(&to.NoJitter),
+		"max_lost": integer(&to.MaxLost),
+	})
 }
 
 func placement(to *chronos.Placement) func(located) {
-	return func(p located) {
-		p.readFields(fields{"labels": mapOf(&to.Labels, text[string]), "every_node": boolean(&to.EveryNode), "sticky": boolean(&to.Sticky)})
-	}
+	return object(fields{"labels": mapOf(&to.Labels, text[string]), "every_node": boolean(&to.EveryNode), "sticky": boolean(&to.Sticky)})
 }
 
 func follow(to *chronos.Follow) func(located) {
-	return func(p located) {
-		p.readFields(fields{
-			"job": text(&to.Job), "labels": mapOf(&to.Labels, text[string]), "each": boolean(&to.Each),
-			"on": oneOf(&to.On, chronos.FollowSuccess, chronos.FollowFailure, chronos.FollowAny),
-		})
-	}
+	return object(fields{
+		"job": text(&to.Job), "labels": mapOf(&to.Labels, text[string]), "each": boolean(&to.Each),
+		"on": oneOf(&to.On, chronos.FollowSuccess, chronos.FollowFailure, chronos.FollowAny),
+	})
 }
 
 func concurrency(to *chronos.Concurrency) func(located) {
-	return func(p located) {
-		p.readFields(fields{"key": text(&to.Key), "limit": integer(&to.Limit), "rate": integer(&to.Rate), "per": duration(&to.Per), "per_group": integer(&to.PerGroup)})
-	}
+	return object(fields{"key": text(&to.Key), "limit": integer(&to.Limit), "rate": integer(&to.Rate), "per": duration(&to.Per), "per_group": integer(&to.PerGroup)})
 }
 
 func retention(to *chronos.Retention) func(located) {
-	return func(p located) {
-		p.readFields(fields{"age": duration(&to.Age), "count": integer(&to.Count), "versions": integer(&to.Versions)})
-	}
+	return object(fields{"age": duration(&to.Age), "count": integer(&to.Count), "versions": integer(&to.Versions)})
 }
 
 // webhook returns a function that reads the fields of a webhook into to.
 func webhook(to **chronos.Webhook) func(located) {
+	w := &chronos.Webhook{}
+	known := fields{
+		"url": text(&w.URL), "secret_url": secret(&w.SecretURL), "method": text(&w.Method), "headers": mapOf(&w.Headers, text[string]),
+		"secret_headers": mapOf(&w.SecretHeaders, secret), "basic_user": text(&w.BasicUser), "basic_password": secret(&w.BasicPassword),
+		"bearer": secret(&w.Bearer), "secrets": list(&w.Secrets, secret), "success_codes": list(&w.SuccessCodes, integer), "retry_codes": list(&w.RetryCodes, integer),
+		"max_response": integer(&w.MaxResponse), "follow_redirects": integer(&w.FollowRedirects),
+		"pause_on_gone": boolean(&w.PauseOnGone), "content_type": text(&w.ContentType),
+	}
 	return func(p located) {
-		w := &chronos.Webhook{}
-		*to = w
-		p.readFields(fields{
-			"url": text(&w.URL), "secret_url": secret(&w.SecretURL), "method": text(&w.Method), "headers": mapOf(&w.Headers, text[string]),
-			"secret_headers": mapOf(&w.SecretHeaders, secret), "basic_user": text(&w.BasicUser), "basic_password": secret(&w.BasicPassword),
-			"bearer": secret(&w.Bearer), "secrets": list(&w.Secrets, secret), "success_codes": list(&w.SuccessCodes, integer), "retry_codes": list(&w.RetryCodes, integer),
-			"max_response": integer(&w.MaxResponse), "follow_redirects": integer(&w.FollowRedirects),
-			"pause_on_gone": boolean(&w.PauseOnGone), "content_type": text(&w.ContentType),
-		})
+		p.readFields(known)
+		p.decoder.memory.keep(webhookBytes)
+		read := *w
+		*to, *w = &read, chronos.Webhook{}
 	}
 }

@@ -3,6 +3,7 @@ package jobfile_test
 import (
 	"bytes"
 	"errors"
+	"slices"
 	"testing"
 
 	"github.com/chronos-go/chronos"
@@ -29,6 +30,9 @@ func FuzzParse(f *testing.F) {
 				t.Fatalf("%v, %v", jobs, err)
 			}
 			return
+		}
+		if slices.ContainsFunc(jobs, func(j chronos.Job) bool { return j.Schedule.Err() != nil }) {
+			return // only a stored job can have its schedule
 		}
 		o := jobfile.WriteOptions{Secret: func(_, _ string) jobfile.Reference { return jobfile.Reference{Env: "TOKEN"} }}
 		first := write(t, jobs, o)

@@ -3,187 +3,229 @@ package jobfile
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
-	"fmt"
-	"io"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 )
 
-// maxDepth is how deep values may be nested. A job needs seven levels; the rest is for
-// payloads.
-const maxDepth = 100
+const (
+	// maxDepth is how deep values may be nested. A job needs seven levels; the rest is for
+	// payloads.
+	maxDepth = 100
+	// maxJobValues is how many values one job may have. The largest payload has 131,072.
+	maxJobValues = 150_000
+)
 
-// jsonReader converts JSON to Values. encoding/json alone accepts names that occur twice, and
-// reports no lines.
+// jsonReader converts valid JSON to Values. encoding/json accepts names that occur twice, reports no
+// lines, and makes more garbage than the jobs of a large file take.
+//
+// It hands the items of the list "jobs" to the decoder one by one, and uses their memory again.
 type jsonReader struct {
-	text        []byte
-	dec         *json.Decoder
-	countedUpTo int // the offset up to which lines were counted
-	line        int
-	lineStart   int // offset at which the line begins
-	onJob       func(Value)
+	text      []byte
+	at        int // offset of the next byte
+	line      int
+	lineStart int // offset at which the line begins
+	jobs      *decoder
+	values    int // how many the current job has, or the rest of the file
+	garbage   int // bytes that the escapes of the current job have cost
+	items     pool[Value]
+	fields    pool[Field]
 }
 
-// parseJSON parses a text that consists of one JSON value. If onJob is not nil, it receives the
-// items of the top-level list "jobs" one by one, and the result lacks them. That saves memory for
-// large files.
-func parseJSON(b []byte, onJob func(Value)) (Value, error) {
-	r := &jsonReader{text: b, dec: json.NewDecoder(bytes.NewReader(b)), line: 1, onJob: onJob}
-	r.dec.UseNumber()
-	v, err := r.readValue(0, nil)
-	if err != nil {
-		return Value{}, r.locateError(err)
-	}
-	if _, err := r.dec.Token(); !errors.Is(err, io.EOF) {
-		line, column := r.nextPosition()
-		return Value{}, fileError(line, column, "goes on behind its end; a file is one object with the list \"jobs\"")
-	}
-	return v, nil
+// pool has the elements of nested lists.
+type pool[T any] struct {
+	open   []T // of the lists that are being read, the innermost last
+	closed []T
 }
 
-// nextPosition returns the line and column of the next token, both counted from 1. It continues
-// counting line ends where the previous call stopped.
-func (r *jsonReader) nextPosition() (line, column int) {
-	tokenStart := r.skipSeparators(int(r.dec.InputOffset()))
-	for ; r.countedUpTo < tokenStart; r.countedUpTo++ {
-		if r.text[r.countedUpTo] == '\n' {
-			r.line++
-			r.lineStart = r.countedUpTo + 1
+// close returns the elements from open[begin] on as a list of their own.
+func (p *pool[T]) close(begin int) []T {
+	from := len(p.closed)
+	p.closed, p.open = append(p.closed, p.open[begin:]...), p.open[:begin]
+	return p.closed[from:len(p.closed):len(p.closed)]
+}
+
+// parseJSON parses a text that consists of one JSON value. With a decoder, the text is a job file: the
+// items of its list "jobs" go to the decoder, and the result lacks them. Of a file that is a list, the
+// result has only the kind.
+func parseJSON(text []byte, jobs *decoder) (Value, error) {
+	if !json.Valid(text) {
+		return Value{}, syntaxError(text)
+	}
+	r := &jsonReader{text: text, line: 1, jobs: jobs}
+	if jobs != nil && r.peek() == '[' {
+		return Value{Kind: List, Line: r.line, Column: r.column()}, nil
+	}
+	return r.readValue(0)
+}
+
+// peek moves to the next token, and returns its first byte.
+func (r *jsonReader) peek() byte {
+	for end := skipSeparators(r.text, r.at); r.at < end; r.at++ {
+		if r.text[r.at] == '\n' {
+			r.line, r.lineStart = r.line+1, r.at+1
 		}
 	}
-	return r.line, tokenStart - r.lineStart + 1
+	return r.text[r.at]
 }
 
-// skipSeparators returns the offset of the first token at or after i.
-func (r *jsonReader) skipSeparators(i int) int {
-	for i < len(r.text) && strings.IndexByte(" \t\r\n,:", r.text[i]) >= 0 {
-		i++
-	}
-	return i
+func (r *jsonReader) column() int { return r.at - r.lineStart + 1 }
+
+func tooDeep(line, column int) error {
+	return fileError(line, column, "is nested more than %d deep", maxDepth)
 }
 
-// locateError converts an error of encoding/json to one that says where in the file the mistake is,
-// and what to look for.
-func (r *jsonReader) locateError(err error) error {
-	var known *Error
-	if errors.As(err, &known) {
-		return err
-	}
-	at := int(r.dec.InputOffset())
-	var syntax *json.SyntaxError
-	if errors.As(err, &syntax) && int(syntax.Offset) > 0 {
-		at = max(at, int(syntax.Offset)-1)
-	}
-	at = r.skipSeparators(at) // versions of encoding/json differ in whether the offset includes a comma
-	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || at >= len(r.text) {
-		line, column := lineAndColumn(r.text, len(r.text))
-		if len(bytes.TrimSpace(r.text)) == 0 {
-			return fileError(line, column, `is empty; no jobs at all are written as {"jobs": []}`)
-		}
-		return fileError(line, column, "ends too early: something is not closed")
-	}
-	line, column := lineAndColumn(r.text, at)
-	return fileError(line, column, "is not JSON at column %d; %s", column, syntaxHint(r.text, at))
-}
-
-// syntaxHint says how to fix the mistake at an offset. It quotes no text, which may be a secret.
-func syntaxHint(text []byte, offset int) string {
-	switch c, _ := utf8.DecodeRune(text[offset:]); {
-	case (c == '}' || c == ']') && bytes.HasSuffix(bytes.TrimSpace(text[:offset]), []byte(",")):
-		return "remove the comma before the bracket"
-	case c == '\'' || unicode.In(c, unicode.Pi, unicode.Pf): // single or typographic quotes
-		return `use straight double quotes (")`
-	case unicode.In(c, unicode.Zs, unicode.Cf): // such as a no-break or zero-width space
-		return fmt.Sprintf("remove the invisible character %U", c)
-	}
-	return `look for a comma, a quote or a bracket that is missing, write \ as \\, and leave out comments`
-}
-
-// readToken reads the next JSON token, and refuses a string with half a UTF-16 pair, such as \ud800.
-// encoding/json silently turns that into the replacement character U+FFFD. readToken detects it by
-// counting: the decoded string has more replacement characters than the file spells out.
-func (r *jsonReader) readToken(line, column int) (json.Token, error) {
-	from := r.dec.InputOffset()
-	token, err := r.dec.Token()
-	if decoded, _ := token.(string); strings.Contains(decoded, "\ufffd") {
-		source := strings.ToLower(string(r.text[from:r.dec.InputOffset()]))
-		if strings.Count(decoded, "\ufffd") > strings.Count(source, "\ufffd")+strings.Count(source, `\ufffd`) {
-			return nil, fileError(line, column, `has half a character (\ud800 to \udfff without its partner); complete or remove it`)
-		}
-	}
-	return token, err
-}
-
-// readValue reads the next JSON value, with its line and column. If it is a list and onItem is not
-// nil, the items go to onItem instead of into the result.
-func (r *jsonReader) readValue(depth int, onItem func(Value)) (Value, error) {
-	line, column := r.nextPosition()
+// readValue reads the next value.
+func (r *jsonReader) readValue(depth int) (v Value, err error) {
+	first := r.peek()
+	v.Line, v.Column = r.line, r.column()
 	if depth > maxDepth {
-		return Value{}, fileError(line, column, "is nested more than %d deep", maxDepth)
+		return v, tooDeep(v.Line, v.Column)
 	}
-	token, err := r.readToken(line, column)
-	if err != nil {
-		return Value{}, err
+	if r.values++; r.values > maxJobValues {
+		return v, fileError(v.Line, v.Column, "has more than %d values in one job, or outside the list \"jobs\"; a payload has at most 256 KiB", maxJobValues)
 	}
-	v := Value{Line: line, Column: column}
-	switch token := token.(type) {
-	case nil: // the zero Kind is Null
-	case bool:
-		v.Kind, v.Text = Bool, fmt.Sprint(token)
-	case json.Number:
-		v.Kind, v.Text = Number, token.String()
-	case string:
-		v.Kind, v.Text = String, token
-	case json.Delim:
-		if token == '[' {
-			v.Kind = List
-			v.Items, err = r.readItems(depth, onItem)
-		} else {
-			v.Kind = Object
-			v.Fields, err = r.readFields(depth)
-		}
+	switch first {
+	case '{':
+		v.Kind = Object
+		v.Fields, err = r.readFields(depth)
+	case '[':
+		v.Kind = List
+		v.Items, err = r.readItems(depth)
+	case '"':
+		v.Kind = String
+		v.Text, err = r.readString()
+	case 'n':
+		r.at += len("null")
+	case 't', 'f':
+		v.Kind, v.Text = Bool, r.readWord()
+	default:
+		v.Kind, v.Text = Number, r.readWord()
 	}
 	return v, err
 }
 
-// readItems reads the items of a list, and its closing bracket. If onItem is not nil, it passes each
-// item to onItem instead of returning it.
-func (r *jsonReader) readItems(depth int, onItem func(Value)) (items []Value, err error) {
-	for r.dec.More() {
-		item, err := r.readValue(depth+1, nil)
-		if err != nil {
-			return nil, err
-		}
-		if onItem != nil {
-			onItem(item)
-			continue
-		}
-		items = append(items, item)
+// readWord reads a number, true or false.
+func (r *jsonReader) readWord() string {
+	begin := r.at
+	for r.at < len(r.text) && strings.IndexByte(" \t\r\n,]}", r.text[r.at]) < 0 {
+		r.at++
 	}
-	_, err = r.dec.Token()
-	return items, err
+	return string(r.text[begin:r.at])
 }
 
-// readFields reads the fields of an object, up to its end.
-func (r *jsonReader) readFields(depth int) (fields []Field, err error) {
-	for r.dec.More() {
-		line, column := r.nextPosition()
-		name, err := r.readToken(line, column)
+// endOfString returns the offset behind the string that begins at i.
+func endOfString(text []byte, i int) int {
+	for i++; text[i] != '"'; i++ {
+		if text[i] == '\\' {
+			i++
+		}
+	}
+	return i + 1
+}
+
+// readString reads a string, and refuses one with half a UTF-16 pair, such as \ud800. encoding/json
+// silently turns that into the replacement character U+FFFD, so the decoded string has more of those
+// than the file spells out.
+func (r *jsonReader) readString() (string, error) {
+	column, source := r.column(), r.text[r.at:endOfString(r.text, r.at)]
+	r.at += len(source)
+	if !bytes.ContainsRune(source, '\\') {
+		return string(source[1 : len(source)-1]), nil
+	}
+	r.garbage += unescapeGarbage + len(source)
+	var decoded string
+	if err := json.Unmarshal(source, &decoded); err != nil {
+		return "", fileError(r.line, column, "is not a text that JSON has")
+	}
+	if n := strings.Count(decoded, "\ufffd"); n > 0 {
+		if source = bytes.ToLower(source); n > bytes.Count(source, []byte("\ufffd"))+bytes.Count(source, []byte(`\ufffd`)) {
+			return "", fileError(r.line, column, `has half a character (\ud800 to \udfff without its partner); complete or remove it`)
+		}
+	}
+	return decoded, nil
+}
+
+// readItems reads a list, with its brackets.
+func (r *jsonReader) readItems(depth int) ([]Value, error) {
+	begin := len(r.items.open)
+	for r.at++; r.peek() != ']'; {
+		item, err := r.readValue(depth + 1)
 		if err != nil {
 			return nil, err
 		}
-		f := Field{Name: name.(string), Line: line, Column: column}
-		var onItem func(Value)
-		if depth == 0 && f.Name == "jobs" {
-			onItem = r.onJob // jobs are passed on one by one, to save memory
-		}
-		if f.Value, err = r.readValue(depth+1, onItem); err != nil {
+		r.items.open = append(r.items.open, item)
+	}
+	r.at++
+	return r.items.close(begin), nil
+}
+
+// readFields reads an object, with its braces.
+func (r *jsonReader) readFields(depth int) (fields []Field, err error) {
+	begin := len(r.fields.open)
+	for r.at++; r.peek() != '}'; {
+		f := Field{Line: r.line, Column: r.column()}
+		if f.Name, err = r.readString(); err != nil {
 			return nil, err
 		}
-		fields = append(fields, f)
+		if r.jobs != nil && depth == 0 && f.Name == "jobs" && r.peek() == '[' {
+			f.Value, err = r.readJobs()
+		} else {
+			f.Value, err = r.readValue(depth + 1)
+		}
+		if err != nil {
+			return nil, err
+		}
+		r.fields.open = append(r.fields.open, f)
 	}
-	_, err = r.dec.Token() // the closing brace
-	return fields, err
+	r.at++
+	return r.fields.close(begin), nil
+}
+
+// readJobs passes the items of a list to the decoder, and returns the list without them.
+func (r *jsonReader) readJobs() (Value, error) {
+	list := Value{Kind: List, Line: r.line, Column: r.column()}
+	if r.values++; r.values > maxJobValues { // the list occurs again and again
+		return r.readValue(1)
+	}
+	if err := r.jobs.expectJobs(countItems(r.text[r.at:]), list); err != nil {
+		return list, err
+	}
+	values, items, fields := r.values, len(r.items.closed), len(r.fields.closed)
+	for r.at++; r.peek() != ']'; {
+		r.values, r.garbage = 0, 0
+		job, err := r.readValue(2)
+		if err == nil {
+			r.jobs.memory.discard(r.values*valueGarbage + r.garbage)
+			err = r.jobs.addJob(job)
+		}
+		if err != nil {
+			return list, err
+		}
+		r.items.closed, r.fields.closed = r.items.closed[:items], r.fields.closed[:fields]
+	}
+	r.at++
+	r.values = values
+	return list, nil
+}
+
+// countItems returns how many items the list at the beginning of a valid text has.
+func countItems(text []byte) int {
+	if text[skipSeparators(text, 1)] == ']' {
+		return 0
+	}
+	count := 1
+	for i, depth := 1, 1; depth > 0; i++ {
+		switch text[i] {
+		case '"':
+			i = endOfString(text, i) - 1
+		case '[', '{':
+			depth++
+		case ']', '}':
+			depth--
+		case ',':
+			if depth == 1 {
+				count++
+			}
+		}
+	}
+	return count
 }

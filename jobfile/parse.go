@@ -19,7 +19,8 @@ func ParseWith(r io.Reader, o Options) ([]chronos.Job, error) {
 		return nil, err
 	}
 	d := newDecoder(o)
-	v, err := parseJSON(b, d.addJob)
+	d.memory.keep(len(b))
+	v, err := parseJSON(b, d)
 	if err != nil {
 		return nil, err
 	}
@@ -28,5 +29,7 @@ func ParseWith(r io.Reader, o Options) ([]chronos.Job, error) {
 
 // Decode converts a parsed file to jobs. Use it for formats other than JSON.
 func Decode(v Value, o Options) ([]chronos.Job, error) {
-	return newDecoder(o).decode(v)
+	d := newDecoder(o)
+	d.memory.keep(v.size())
+	return d.decode(v)
 }

@@ -73,6 +73,7 @@ func (p located) fromFile() chronos.Secret {
 
 // checkedSecret refuses the text that stands for a secret in reads.
 func (p located) checkedSecret(v string) chronos.Secret {
+	p.decoder.memory.keep(len(v))
 	if chronos.Secret(v) == chronos.SecretKept {
 		p.problem(`leads to the text that stands for a secret, not to one; write {"keep": true} to keep what is stored`)
 	}

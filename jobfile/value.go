@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"strconv"
+	"strings"
 )
 
 // Kind is the type of a Value.
@@ -50,6 +51,19 @@ func (v Value) field(name string) (Value, bool) {
 	return Value{}, false
 }
 
+// size estimates the bytes of memory that a value takes, with all that is in it.
+func (v Value) size() int {
+	const fieldBytes = 130
+	n := fieldBytes + len(v.Text)
+	for _, item := range v.Items {
+		n += item.size()
+	}
+	for _, f := range v.Fields {
+		n += f.Value.size()
+	}
+	return n
+}
+
 // appendJSON writes a value as JSON without white space. Fields keep the order of the file.
 func (v Value) appendJSON(b *bytes.Buffer) {
 	switch v.Kind {
@@ -86,6 +100,12 @@ func comma(b *bytes.Buffer, i int) {
 
 // quote writes a text as JSON, without the escapes that only HTML needs.
 func quote(b *bytes.Buffer, text string) {
+	if !strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r > '~' || r == '"' || r == '\\' }) { // most need no encoder
+		b.WriteByte('"')
+		b.WriteString(text)
+		b.WriteByte('"')
+		return
+	}
 	e := json.NewEncoder(b)
 	e.SetEscapeHTML(false)
 	if err := e.Encode(text); err != nil { // does not happen for texts

@@ -229,7 +229,7 @@ func roundTripsAsJSON(b []byte) bool {
 	if err != nil || v.Kind != Object && v.Kind != List {
 		return false
 	}
-	if _, bad := duplicateName("", v); bad {
+	if _, bad := duplicateName(v); bad {
 		return false
 	}
 	var again bytes.Buffer

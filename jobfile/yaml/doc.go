@@ -15,8 +15,11 @@
 //
 // Anchors, aliases and << work. Names at the top that begin with x- are ignored, so that you can
 // keep shared parts there. Booleans are true and false; yes and on are texts, and so are dates.
-// Quote numbers that begin with 0, such as postal codes. A file is one document of up to 64 MiB and
-// 4,000,000 values, nested up to 100 levels deep.
+// Quote numbers that begin with 0, such as postal codes.
+//
+// A file is one document, nested up to 100 levels deep. It may have 32 MiB and 2,500,000 parts: names,
+// values, commas and comments. That is 160,000 jobs of seven fields, and takes at most 1 GB of memory.
+// Write larger files as JSON.
 //
 // JSON is valid YAML, so Parse also reads what jobfile.Write writes. This is a module of its own,
 // so that programs with JSON files do not contain a YAML parser.

@@ -23,8 +23,6 @@ const (
 	// maxAliased bounds the values that aliases may come to: a short file can name a list
 	// of lists of lists a thousand times each.
 	maxAliased = 1_000_000
-	// maxValues bounds the values that are written out: half a million jobs have so many.
-	maxValues = 4_000_000
 	// maxRepeated bounds how many bytes of text aliases may repeat: a payload_json that
 	// names one long text over and over is all written out.
 	maxRepeated = 64 << 20
@@ -40,8 +38,8 @@ func Parse(r io.Reader, o jobfile.Options) ([]chronos.Job, error) {
 	if !utf8.Valid(b) { // the JSON parser reports the line of the invalid byte
 		return jobfile.ParseWith(bytes.NewReader(b), o)
 	}
-	top, err := document(string(b))
-	if err != nil && json.Valid(b) { // the file is JSON with an escape that the YAML parser refuses: "\ud83d\ude80" or "\/"
+	top, err := document(b)
+	if err != nil && json.Valid(b) { // JSON that is too large for YAML, or has an escape that its parser refuses: "\ud83d\ude80" or "\/"
 		return jobfile.ParseWith(bytes.NewReader(b), o)
 	}
 	if err != nil {
@@ -56,8 +54,11 @@ func Parse(r io.Reader, o jobfile.Options) ([]chronos.Job, error) {
 }
 
 // document parses a text that has exactly one YAML document.
-func document(text string) (*yaml.Node, error) {
-	dec := yaml.NewDecoder(strings.NewReader(text))
+func document(text []byte) (*yaml.Node, error) {
+	if err := checkSize(text); err != nil {
+		return nil, err
+	}
+	dec := yaml.NewDecoder(bytes.NewReader(text))
 	var doc, more yaml.Node
 	if err := dec.Decode(&doc); errors.Is(err, io.EOF) {
 		return nil, problem(nil, "is empty; no jobs at all are written as jobs: []")
@@ -138,13 +139,10 @@ func (c *converter) value(n *yaml.Node, depth int) (jobfile.Value, error) {
 	return v, err
 }
 
-// convertNode converts a YAML node and its children to a jobfile.Value. It limits the nesting depth
-// and the number of values written out in the file. Values that aliases (*name) repeat have their
-// own limit.
+// convertNode converts a YAML node and its children to a jobfile.Value, and limits the nesting depth.
+// It drops each child that it has converted, so that the file is not in memory twice.
 func (c *converter) convertNode(n *yaml.Node, depth int) (jobfile.Value, error) {
-	if c.valueCount++; c.valueCount-c.aliasedValues > maxValues {
-		return jobfile.Value{}, problem(n, "is behind %d values, which is the most that a file may have; split it", maxValues)
-	}
+	c.valueCount++
 	if depth > maxDepth {
 		return jobfile.Value{}, problem(n, "is nested more than %d deep", maxDepth)
 	}
@@ -154,8 +152,9 @@ func (c *converter) convertNode(n *yaml.Node, depth int) (jobfile.Value, error) 
 	case yaml.AliasNode:
 		v, err = c.alias(n)
 	case yaml.SequenceNode:
-		v.Kind = jobfile.List
-		for _, item := range n.Content {
+		v.Kind, v.Items = jobfile.List, make([]jobfile.Value, 0, len(n.Content))
+		for i, item := range n.Content {
+			n.Content[i] = nil
 			child, err := c.value(item, depth+1)
 			if err != nil {
 				return v, err
@@ -196,7 +195,7 @@ func (c *converter) alias(n *yaml.Node) (jobfile.Value, error) {
 // fields converts the fields of a YAML mapping, including those that the key << merges in. The
 // mapping's own fields override merged ones.
 func (c *converter) fields(n *yaml.Node, depth int) ([]jobfile.Field, error) {
-	var own, merged []jobfile.Field
+	own, merged := make([]jobfile.Field, 0, len(n.Content)/2), []jobfile.Field(nil)
 	for i := 0; i+1 < len(n.Content); i += 2 { // keys and values alternate
 		key := n.Content[i]
 		if key.Kind == yaml.AliasNode {
@@ -219,6 +218,9 @@ func (c *converter) fields(n *yaml.Node, depth int) ([]jobfile.Field, error) {
 			continue
 		}
 		own = append(own, jobfile.Field{Name: key.Value, Line: n.Content[i].Line, Column: n.Content[i].Column, Value: v})
+	}
+	if n.Content = nil; len(merged) == 0 {
+		return own, nil
 	}
 	seen := map[string]bool{}
 	for _, f := range own {
