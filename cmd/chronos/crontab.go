@@ -6,8 +6,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -77,7 +79,7 @@ func (c *command) importCrontab(ctx context.Context, name string, o *crontabImpo
 	if o.likeCron {
 		o.options.Job.Overlap, o.options.Job.Misfire = chronos.OverlapAllowAll, chronos.MisfireSkip
 	}
-	text, err := c.readFile(name)
+	text, err := c.readText(name)
 	if err != nil {
 		return err
 	}
@@ -95,6 +97,9 @@ func (c *command) importCrontab(ctx context.Context, name string, o *crontabImpo
 	for _, n := range notes {
 		c.warn("%s:%d: %s", name, n.Line, n.Text)
 	}
+	if users := usersOf(jobs); len(users) > 0 {
+		c.warn("Note: cron ran these commands as %s. They run as the user of your program's process, unless its handler changes to Command.User.", strings.Join(users, ", "))
+	}
 	if o.output != "" {
 		return c.writeJobs(o.output, jobs)
 	}
@@ -105,8 +110,15 @@ func (c *command) importCrontab(ctx context.Context, name string, o *crontabImpo
 		return jobfile.Write(c.out, jobs, jobfile.WriteOptions{})
 	}
 	t := c.table([]string{"COMMAND", "SCHEDULE", "JOB"}, "JOB", "SCHEDULE", "COMMAND")
+	if o.options.System {
+		t = c.table([]string{"COMMAND", "SCHEDULE", "JOB"}, "JOB", "SCHEDULE", "USER", "COMMAND")
+	}
 	for _, j := range jobs {
-		t.add(cell{text: j.ID}, cell{text: j.Schedule.Describe()}, cell{text: commandOf(j)})
+		row := []cell{{text: j.ID}, {text: j.Schedule.Describe()}}
+		if o.options.System {
+			row = append(row, cell{text: commandOf(j).User})
+		}
+		t.add(append(row, cell{text: commandOf(j).Command})...)
 	}
 	if err := t.print(); err != nil {
 		return err
@@ -115,10 +127,19 @@ func (c *command) importCrontab(ctx context.Context, name string, o *crontabImpo
 	return nil
 }
 
-func commandOf(j chronos.Job) string {
-	var c jobfile.Command
+func commandOf(j chronos.Job) (c jobfile.Command) {
 	_ = json.Unmarshal(j.Payload, &c) // ParseCrontab has written it
-	return c.Command
+	return c
+}
+
+// usersOf returns the users that the lines of a system crontab name, sorted.
+func usersOf(jobs []chronos.Job) []string {
+	users := map[string]bool{}
+	for _, j := range jobs {
+		users[commandOf(j).User] = true
+	}
+	delete(users, "")
+	return slices.Sorted(maps.Keys(users))
 }
 
 // writeJobs writes a new job file.
@@ -133,16 +154,26 @@ func (c *command) writeJobs(name string, jobs []chronos.Job) error {
 	return c.say("%s has %s", name, plural(len(jobs), "job"))
 }
 
-// addJobs adds imported jobs to the scheduler, and prints "+ ID" for each. If a job with that ID
-// exists, it stays unchanged, and the line is "= ID".
+// addJobs adds imported jobs to the scheduler, and prints "+ ID" for each. If the line has a job
+// already, that stays unchanged, and it prints "= ID".
 func (c *command) addJobs(ctx context.Context, jobs []chronos.Job) error {
 	a, err := c.connectToServer()
 	if err != nil {
 		return err
 	}
 	defer a.close()
-	added := 0
+	stored, err := a.earlierImports(ctx, jobs)
+	if err != nil {
+		return err
+	}
+	matches, added := matchImports(jobs, stored), 0
 	for _, j := range jobs {
+		if id := matches[j.ID]; id != "" {
+			if err := c.say("= %s", id); err != nil {
+				return err
+			}
+			continue
+		}
 		definition, err := definitionOf(j)
 		if err != nil {
 			return err
@@ -163,6 +194,13 @@ func (c *command) addJobs(ctx context.Context, jobs []chronos.Job) error {
 		if err := c.say("%s %s", sign, j.ID); err != nil {
 			return err
 		}
+	}
+	for _, j := range jobs {
+		key := importedJobOf(j).key()
+		for _, left := range stored[key] {
+			c.warn("Job %s runs the same command at %s, and has no line in this crontab. Delete it if a line replaces it.", left.id, left.schedule)
+		}
+		delete(stored, key)
 	}
 	var cluster status
 	if len(jobs) > 0 && a.get(ctx, "/cluster", &cluster) == nil && !cluster.hasHandler(jobs[0].Handler) { // imported jobs share one handler

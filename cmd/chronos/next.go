@@ -42,7 +42,7 @@ shell replaces *.`,
 				}
 				return err
 			}
-			for _, text := range scheduleWarnings(s) {
+			for _, text := range scheduleWarnings(strings.Join(args, " ")) {
 				c.warn("Note: %s.", text)
 			}
 			if id != "" {
@@ -72,8 +72,8 @@ shell replaces *.`,
 
 // scheduleWarnings returns warnings about a schedule that probably does not mean what its author
 // intends.
-func scheduleWarnings(s chronos.Schedule) []string {
-	warnings, err := schedule.CronBuilder(s.String()).Review()
+func scheduleWarnings(text string) []string {
+	warnings, err := schedule.CronBuilder(text).Review()
 	if err != nil {
 		warnings = append(warnings, fmt.Sprintf("a new job cannot have this schedule: %v", err))
 	}
