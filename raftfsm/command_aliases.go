@@ -94,6 +94,10 @@ type (
 	PruneEvents = command.PruneEvents
 	// CancelBackfill ends executions of a backfill.
 	CancelBackfill = command.CancelBackfill
+	// FreeSlot takes the slot of a concurrency key from an execution that no running node can run.
+	FreeSlot = command.FreeSlot
+	// RewindQueued moves a queued execution back in time, after a clock that ran ahead was set back.
+	RewindQueued = command.RewindQueued
 	// Result is the answer to one command.
 	Result = command.Result
 	// Mark is the checksum of a node's state after it has applied an entry.
@@ -143,6 +147,8 @@ type (
 	Command_IndexFailures  = command.Command_IndexFailures
 	Command_PruneEvents    = command.Command_PruneEvents
 	Command_CancelBackfill = command.Command_CancelBackfill
+	Command_FreeSlot       = command.Command_FreeSlot
+	Command_RewindQueued   = command.Command_RewindQueued
 )
 
 // Code says whether a command was carried out, and if not, why.

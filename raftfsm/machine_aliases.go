@@ -109,3 +109,15 @@ func Settle(ctx context.Context, st *store.Store, now int64, passed Passed) (Set
 
 // IsRedrivable reports whether an execution has ended in a way that lets it run again.
 func IsRedrivable(x *store.Execution) bool { return machine.IsRedrivable(x) }
+
+// IsStranded reports whether nodes are running, and none can run a job. boundNode is the only node that may
+// run the execution in question, "" if any may.
+func IsStranded(sessions map[string]*store.Session, def *store.Definition, boundNode string) bool {
+	return machine.IsStranded(sessions, def, boundNode)
+}
+
+// WaitsWithSlot reports whether an execution holds a slot while it waits for a node or for a retry.
+func WaitsWithSlot(x *store.Execution) bool { return machine.WaitsWithSlot(x) }
+
+// QueuedAfter reports whether an execution has its place in a queue by a time after limit.
+func QueuedAfter(x *store.Execution, limit int64) bool { return machine.QueuedAfter(x, limit) }

@@ -109,12 +109,15 @@ func (p *Planner) correctAllJobs(ctx context.Context, observed *clockSetBack) (a
 	return again, err
 }
 
-// correctAfterSetBack brings forward all that would wait too long after a fast clock was set back: retries,
-// start deadlines, rate limits and schedules. again means that a job was changed meanwhile, and needs
+// correctAfterSetBack brings forward all that would wait too long after a fast clock was set back: queues,
+// retries, start deadlines, rate limits and schedules. again means that a job was changed meanwhile, and needs
 // another scan.
 func (p *Planner) correctAfterSetBack(ctx context.Context, setBack *clockSetBack) (again bool, err error) {
 	if setBack.scannedBefore { // most jobs have continued since then, and must not move into the past
 		setBack.rewindTo = p.now()
+	}
+	if err := p.rewindQueues(ctx, setBack); err != nil {
+		return false, err
 	}
 	if err := p.shortenWaits(setBack, p.now()); err != nil {
 		return false, err
@@ -198,6 +201,9 @@ func (p *Planner) correctJobsOfFastNode(ctx context.Context, jobs map[string]boo
 		return false, err
 	}
 	setBack.trustOwnClock = true // between two nodes, the leader's clock counts as right
+	if err := p.rewindQueues(ctx, setBack); err != nil {
+		return false, err
+	}
 	var work []*raftfsm.Command
 	err = p.cfg.View(func(r *store.Reader) error {
 		for id := range jobs {

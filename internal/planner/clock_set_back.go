@@ -87,7 +87,7 @@ func (c *jobCorrector) rewindSchedule(rewindTo int64) (out []*raftfsm.Command) {
 // the clock was fast, the job would wait too long. The commands make it due at most one delay from now.
 func (c *jobCorrector) rewindFixedDelay(setBackBy int64) []*raftfsm.Command {
 	def, st := c.job.Definition, c.st
-	if hasRunInProgress := store.Unfinished(st) > st.WaitingTriggers; hasRunInProgress {
+	if hasRunInProgress := store.Unfinished(st) > st.WaitingTriggers; hasRunInProgress && st.NextDue == 0 {
 		return nil // its end sets the due time
 	}
 	oneDelayFromNow := c.now + def.FixedDelay

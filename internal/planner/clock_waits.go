@@ -15,8 +15,13 @@ func (p *Planner) shortenWaits(setBack *clockSetBack, now int64) error {
 	deadlines := map[store.DueEntry]int64{}
 	anyCreatedByFastClock := false
 	err := p.cfg.View(func(r *store.Reader) (err error) {
-		anyCreatedByFastClock, err = anyActiveCreatedAfter(r, future)
-		if err != nil || !anyCreatedByFastClock {
+		if anyCreatedByFastClock, err = anyActiveCreatedAfter(r, future); err == nil && !anyCreatedByFastClock {
+			err = eachQueuedAfter(r, future, func(store.WaitingEntry) bool {
+				anyCreatedByFastClock = true
+				return false
+			})
+		}
+		if err != nil {
 			return err
 		}
 		return waitsBegunAfter(r, future, func(e store.DueEntry, began int64) {

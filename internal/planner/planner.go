@@ -54,6 +54,7 @@ type Planner struct {
 	janitor        *janitor
 	indexer        *indexer
 	clock          *clock
+	slots          slotCheck
 	wake           chan struct{}
 	diskFull       bool // the disk was full in the newest pass
 }
@@ -61,6 +62,7 @@ type Planner struct {
 // New returns a planner. It does nothing until Run.
 func New(cfg Config) *Planner {
 	p := &Planner{cfg: cfg, janitor: newJanitor(cfg), indexer: newIndexer(cfg), clock: newClock(), wake: make(chan struct{}, 1)}
+	p.slots.changed = make(chan struct{}, 1)
 	p.overload.Patience = overloadPatience
 	p.agenda.reset()
 	p.firstDueFinder.reset()
@@ -74,6 +76,7 @@ func (p *Planner) Observe(eff *raftfsm.Effects) {
 	// Only the node that plans needs this. Another one checks all jobs when it takes over.
 	if thisNodePlans := p.janitor.observe(eff); thisNodePlans {
 		p.clock.noteChangesDatedInFuture(eff, p.now())
+		p.slots.observe(eff)
 	} else {
 		p.attendance.observeLeader(eff)
 	}
@@ -120,6 +123,7 @@ func (p *Planner) Run(ctx context.Context) {
 	tasks.Go(func() { p.janitor.run(ctx) })
 	tasks.Go(func() { p.indexer.run(ctx) })
 	tasks.Go(func() { p.adjustDueTimes(ctx) })
+	tasks.Go(func() { p.freeSlots(ctx) })
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {

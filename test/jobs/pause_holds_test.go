@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -288,4 +289,59 @@ func TestSkipRunOutlastsTheEndOfAPause(t *testing.T) {
 		r.AdvanceTo("01:10:00")
 		r.WantLedger(fmt.Sprintf("01:00:00 skipped(%s)", chronos.ReasonRequest))
 	})
+}
+
+func TestMoveTriggerMovesRemindersThatAreDue(t *testing.T) {
+	withEachBacklog(t, nil, func(r *rig.Node) {
+		r.MustHandle(rig.Busy(time.Minute))
+		r.Start()
+		ids := triggerMany(r, 3, chronos.TriggerRequest{At: rig.At("00:01:00")})
+		r.AdvanceTo("00:01:00.5")
+		_, err := r.MoveTrigger(r.Ctx, ids[1], rig.At("00:10:00"))
+		r.Must(err)
+		r.Must(r.Pause(r.Ctx, "job", ""))
+		r.AdvanceTo("00:05:00")
+		_, err = r.MoveTrigger(r.Ctx, ids[2], rig.At("00:20:00"))
+		r.Must(err)
+		r.Must(r.Resume(r.Ctx, "job"))
+		r.AdvanceTo("00:30:00")
+		r.WantStarts("00:01:00 00:10:00 00:20:00")
+	})
+}
+
+func TestPauseHoldsGroups(t *testing.T) {
+	for name, selfPause := range map[string]bool{"on request": false, "by itself": true} {
+		t.Run(name, func(t *testing.T) {
+			rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+				r.MustHandle(func(ctx context.Context, x chronos.Execution) error {
+					return cmp.Or(rig.Busy(time.Second)(ctx, x), failBefore("00:01:00")(ctx, x))
+				})
+				r.MustPut(chronos.Job{Concurrency: chronos.Concurrency{Key: "mail"}, PauseOnFailure: selfPause})
+				trigger := func(from, to int) {
+					for i := from; i < to; i++ {
+						r.MustTrigger("job", chronos.TriggerRequest{Group: strconv.Itoa(i % 3), Payload: []byte(strconv.Itoa(i))})
+					}
+				}
+				trigger(0, 9)
+				r.Start()
+				if !selfPause {
+					r.Must(r.Pause(r.Ctx, "job", ""))
+				}
+				r.AdvanceTo("00:00:30")
+				trigger(9, 15)
+				r.AdvanceTo("00:01:00")
+				wantCalls(r, "paused", 1)
+				r.Must(r.Resume(r.Ctx, "job"))
+				r.AdvanceTo("00:02:00")
+				wantCalls(r, "resumed", 15)
+				next := map[string]int{"0": 0, "1": 1, "2": 2}
+				for _, x := range r.Calls() {
+					if want := strconv.Itoa(next[x.Group]); string(x.Payload) != want {
+						t.Errorf("group %s ran %s instead of %s", x.Group, x.Payload, want)
+					}
+					next[x.Group] += 3
+				}
+			})
+		})
+	}
 }

@@ -51,7 +51,7 @@ func (e *entry) findNodeOrQueue(job *jobState, exec string, x *store.Execution) 
 func (e *entry) waitForNode(job *jobState, exec string, x *store.Execution) error {
 	queue := encodeNodeNeeds(job.definition(), x)
 	nameOrHash := store.QueueName(queue, job.id, exec)
-	if err := e.reserveStart(job, x); err != nil { // while it waits, it counts against the job's rate limit
+	if err := e.reserveStartOrFreeSlot(job, x); err != nil {
 		return err
 	}
 	addToCount(e, e.m.waitingForNode, nameOrHash, +1)
@@ -336,11 +336,12 @@ func (e *entry) firstInQueues() ([]store.WaitingEntry, error) {
 }
 
 // assignQueued removes an execution from the queue in which it waited for free capacity, and gives
-// it to a node. There are four exceptions:
+// it to a node. There are five exceptions:
 //
 //   - Its job was deleted, a newer one has replaced it, or its start deadline has passed: it ends.
 //   - A pause of the job holds it.
 //   - An edit of the job changed which nodes can run it: it moves to the queue for those.
+//   - It has waited without a slot, because no node could run it: it needs one first.
 //   - Attempts of other jobs have used up its rate: it goes back to its concurrency key.
 func (e *entry) assignQueued(w store.WaitingEntry) error {
 	job, x, err := e.loadExecution(w.Job, w.Exec)
@@ -364,6 +365,11 @@ func (e *entry) assignQueued(w store.WaitingEntry) error {
 		err = e.holdQueued(job, w.Exec, x)
 	case nodeNeedsChanged(job.definition(), x), e.awaitsSweep(job, x):
 		err = e.requeue(job, w.Exec, x)
+	case e.lacksSlot(job, x):
+		if !e.takeDetour(job.id) {
+			return nil
+		}
+		err = e.takeSlotAndAssign(job, w.Exec, x)
 	default:
 		err = e.assignIfRateAllows(job, w.Exec, x, queuedNodeNeeds(x))
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -390,7 +391,8 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 		a.want[fmt.Sprintf("waiting %s %d %s %s", store.QueueName(x.Class, id, exec), x.Rank, id, exec)]++
 		a.deadline(id, exec, x)
 	case store.Wait_WAIT_ROOM:
-		if x.Slot != rec.Definition.ConcurrencyKey {
+		mayBeStranded := x.Slot == "" && !x.StartReserved && a.r.Applied().GetLevel() >= command.Level5
+		if x.Slot != rec.Definition.ConcurrencyKey && !mayBeStranded {
 			return fmt.Errorf("%s waits for room with a place of %q", exec, x.Slot)
 		}
 		a.wait++

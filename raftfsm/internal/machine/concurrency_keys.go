@@ -35,7 +35,7 @@ const (
 	notBlocked keyBlocker = iota
 	blockedBySlots
 	blockedByRate
-	blockedByBudget // a pause holds it, and the log entry may move no more such executions
+	blockedByBudget // it would only move to another queue, and the log entry may make no more such detours
 )
 
 // takeSlotOrQueue reports whether an execution may start under its job's concurrency key, and queues it at
@@ -240,7 +240,7 @@ func (e *entry) startQueuedAtKey(key string, head store.WaitingEntry) (blocker k
 	if x == nil || x.Wait != waitsAtKey {
 		return 0, fmt.Errorf("execution %s:%s does not wait for %q", head.Job, head.Exec, key)
 	}
-	if e.pauseHolds(job, x) && !e.mayTakeDetour(job.id) {
+	if !e.mayTakeDetour(job.id) && (e.pauseHolds(job, x) || e.isStranded(job, x)) {
 		e.revisitKey(key)
 		return blockedByBudget, nil
 	}

@@ -1,8 +1,8 @@
 package machine
 
-// A detour moves an execution from one queue to another, and starts nothing: a pause holds it, or a resume
-// releases it. No free slot or capacity limits how many follow each other. So detours get only a part of
-// an entry's budget, and a job only a part of that. The rest is left for the executions of other jobs.
+// A detour moves an execution from one queue to another, and starts nothing: a pause holds it, a resume
+// releases it, or no node can run it. No free slot or capacity limits how many follow each other. So detours
+// get only a part of an entry's budget, and a job only a part of that. The rest is left for other jobs.
 const (
 	detoursPerJob   = 200
 	detoursPerEntry = 3 * detoursPerJob

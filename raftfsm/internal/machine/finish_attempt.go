@@ -166,7 +166,7 @@ func retriesExhausted(r *store.Retry, x *store.Execution, c *command.Finish) boo
 // waitUntil has an execution wait for the time of its next attempt. It still counts as active
 // for the overlap policy.
 func (e *entry) waitUntil(job *jobState, exec string, x *store.Execution, at int64) error {
-	if isGrouped(x) { // it holds up only its group
+	if isGrouped(x) || keyOfSlot(x) != "" && e.isStranded(job, x) { // a grouped one holds up only its group
 		if err := e.releaseSlot(x); err != nil {
 			return err
 		}

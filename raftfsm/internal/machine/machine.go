@@ -229,6 +229,10 @@ func (e *entry) apply(c *command.Command) (*command.Result, error) {
 		return e.redrive(b.Redrive)
 	case *command.Command_StartTriggers:
 		return e.startTriggers(b.StartTriggers)
+	case *command.Command_FreeSlot:
+		return e.freeSlot(b.FreeSlot)
+	case *command.Command_RewindQueued:
+		return e.rewindQueued(b.RewindQueued)
 	case *command.Command_MoveTrigger:
 		return e.moveTrigger(b.MoveTrigger)
 	default:

@@ -343,6 +343,7 @@ func (e *entry) startOneBuffered(job *jobState, exec string) error {
 // gives it a node when it is ready.
 func (e *entry) startAfterWaiting(job *jobState, exec string, x *store.Execution) error {
 	x.Wait = store.Wait_WAIT_NONE
+	e.dropTimeOfFastClock(x)
 	e.countActivated(job, x)
 	if x.ReadyAt > e.now+aheadMax { // too early to occupy a node
 		return e.waitUntil(job, exec, x, x.ReadyAt)

@@ -101,7 +101,7 @@ func (e *entry) takeOver(job *jobState, c *command.Trigger, exec string, x *stor
 	if keepsPlace {
 		err = e.unwatchDeadline(job, exec, x)
 	} else {
-		err = e.withdrawFromGroup(job, exec, x)
+		err = e.withdrawUnstarted(job, exec, x)
 	}
 	if err != nil {
 		return nil, err
@@ -135,11 +135,14 @@ func replacedTime(c *command.Trigger, x *store.Execution) int64 {
 	return min(c.At, max(x.CreatedAt+c.MaxDelay, x.TriggerTime))
 }
 
-// withdrawFromGroup takes an unstarted execution out of all queues, indexes and counts.
-func (e *entry) withdrawFromGroup(job *jobState, exec string, x *store.Execution) error {
-	wasActive := isActive(x)
-	if err := e.stopWaiting(job, exec, x); err != nil || !wasActive {
+// withdrawUnstarted takes an unstarted execution out of all queues, indexes and counts.
+func (e *entry) withdrawUnstarted(job *jobState, exec string, x *store.Execution) error {
+	wasActive, wasIndexed := isActive(x), inActiveIndex(x)
+	if err := e.stopWaiting(job, exec, x); err != nil || !wasIndexed {
 		return err
+	}
+	if !wasActive { // it was buffered
+		return e.removeFromActiveIndex(job, exec, x)
 	}
 	clearQueuePosition(x)
 	if err := e.releaseSlot(x); err != nil {

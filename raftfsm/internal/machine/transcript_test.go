@@ -244,7 +244,7 @@ func (p *player) rest(verb string, a map[string]string, exec string) *command.Co
 	case "delete":
 		return &command.Command{Body: &command.Command_Delete{Delete: &command.Delete{Job: job, DropTriggers: a["drop"] == "yes"}}}
 	case "pause":
-		return &command.Command{Body: &command.Command_Pause{Pause: &command.Pause{Job: job, Until: p.at(a, "until")}}}
+		return &command.Command{Body: &command.Command_Pause{Pause: &command.Pause{Job: job, Until: p.at(a, "until"), HoldAll: a["all"] == "yes"}}}
 	case "resume":
 		return &command.Command{Body: &command.Command_Resume{Resume: &command.Resume{Job: job, BaseVersion: rec.GetVersion(), BaseDue: st.PausedDue, BaseWithdrawn: st.Withdrawn, NextDue: p.at(a, "next"), ExpectUntil: p.at(a, "until")}}}
 	case "move":

@@ -416,22 +416,36 @@ func (e *entry) moveTrigger(c *command.MoveTrigger) (*command.Result, error) {
 		return notFound("job", c.Job), nil
 	case x.Attempts > 0:
 		return conflict("execution %s has started or ended (%s)", store.JoinID(c.Job, c.Execution), x.Status), nil
-	case !isMovableTrigger(x):
+	case !e.isMovableTrigger(x):
 		return conflict("execution %s cannot be moved: it is not a trigger that waits (%s)", store.JoinID(c.Job, c.Execution), x.Status), nil
 	}
-	if err := e.stopWaiting(job, c.Execution, x); err != nil {
-		return nil, err
-	}
-	x.TriggerTime, x.ReadyAt = c.At, c.At
-	if err := e.parkTrigger(job, c.Execution, x); err != nil {
+	if err := e.parkAgain(job, c.Execution, x, c.At); err != nil {
 		return nil, err
 	}
 	return &command.Result{Execution: c.Execution, Status: x.Status, Changed: true}, e.saveJob(job)
 }
 
 // isMovableTrigger reports whether x is a trigger that waits for its start time, or in its job's queue.
-func isMovableTrigger(x *store.Execution) bool {
-	return x.Origin == store.Origin_ORIGIN_TRIGGER && (x.Wait == waitsForTriggerTime || x.Wait == waitsInJobQueue)
+// From feature level 5 on, it may wait for anything.
+func (e *entry) isMovableTrigger(x *store.Execution) bool {
+	waits := x.Wait == waitsForTriggerTime || x.Wait == waitsInJobQueue
+	if e.usesLevel(command.Level5) && (isTimedTrigger(x) || isGrouped(x) || x.Wait == waitsForResume) {
+		waits = isUnfinished(x)
+	}
+	return x.Origin == store.Origin_ORIGIN_TRIGGER && waits
+}
+
+// parkAgain has an unstarted trigger wait for a time, wherever it waits now. What waited for it may start.
+func (e *entry) parkAgain(job *jobState, exec string, x *store.Execution, at int64) error {
+	wasActive := isActive(x)
+	if err := e.withdrawUnstarted(job, exec, x); err != nil {
+		return err
+	}
+	x.TriggerTime, x.ReadyAt = at, at
+	if err := e.parkTrigger(job, exec, x); err != nil || !wasActive {
+		return err
+	}
+	return e.startNextAfterEnd(job, boundToNode(x))
 }
 
 // listTriggersWhile lists the triggers of a job that wait for their start time, earliest first, until fits
