@@ -26,13 +26,18 @@ func (s *Scheduler) Backup(ctx context.Context, w io.Writer) error {
 	if err := s.Sync(ctx); err != nil {
 		return err
 	}
-	if l, err := s.currentRestore(); err != nil {
-		return err
+	content := s.node.Store().Snapshot()
+	defer content.Release()
+	return s.writeBackup(ctx, content, w)
+}
+
+// writeBackup writes a state as a backup, unless a restore has brought only a part of it.
+func (s *Scheduler) writeBackup(ctx context.Context, content *store.Snapshot, w io.Writer) error {
+	if l, err := content.Loading(); err != nil {
+		return translate(err)
 	} else if l != nil {
 		return s.errRestoring(l)
 	}
-	content := s.node.Store().Snapshot()
-	defer content.Release()
 	head := &store.Backup{LogId: s.node.Store().LogID(), Node: s.options.Node, At: time.Now().UnixNano()}
 	if c := s.options.Cluster; c != nil {
 		head.Cluster = c.ID

@@ -14,6 +14,7 @@ import (
 
 	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/agent"
+	"github.com/chronos-go/chronos/internal/backups"
 	"github.com/chronos-go/chronos/internal/logging"
 	"github.com/chronos-go/chronos/internal/overdue"
 	"github.com/chronos-go/chronos/internal/planner"
@@ -82,6 +83,9 @@ type Options struct {
 	// begins. Each can return a function that is called when the attempt has ended. Use them
 	// for traces, metrics, and values that handlers need in their contexts. See Around.
 	Around []Around
+	// Backups makes the scheduler write backups by itself, and restore the newest at a start without
+	// state. Default: none.
+	Backups *Backups
 	// Logger receives problems and, at debug level, details. Default slog.Default().
 	Logger *slog.Logger
 
@@ -122,6 +126,13 @@ func (o Options) withDefaults() (Options, error) {
 			return o, err
 		}
 		o.Cluster = &c
+	}
+	if o.Backups != nil {
+		b, err := o.Backups.withDefaults()
+		if err != nil {
+			return o, err
+		}
+		o.Backups = &b
 	}
 	if o.Node == "" {
 		o.Node = "local"
@@ -169,6 +180,7 @@ type Scheduler struct {
 	dueTimes     planner.DueTimes
 	overdueJobs  *overdue.Monitor
 	eventLog     *logging.Log
+	backups      *backups.Keeper // nil unless Options.Backups has the scheduler write some
 	hub          *hub
 	outcomes     outcomeCounts
 	schedules    schedule.Cache      // of stored jobs
@@ -216,6 +228,9 @@ func New(options Options) (*Scheduler, error) {
 		return nil, errors.Join(store.ExplainAccess(options.Dir, err), s.Close())
 	}
 	s.agent.Start()
+	if err := s.startBackups(context.Background()); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
 	s.outcomes.start()
 	s.overdueJobs.Start()
 	return s, nil
@@ -259,6 +274,7 @@ func (s *Scheduler) close() error {
 	s.releaseLocks(s.locks.loseAll(ErrClosed))
 	s.revisions.stopWatchers()
 	s.overdueJobs.Stop()
+	s.stopBackups()
 	s.agent.Stop()
 	s.eventLog.Stop()
 	if s.options.Cluster != nil {

@@ -1,6 +1,7 @@
 package chronos_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -8,12 +9,13 @@ import (
 	"path/filepath"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/backup"
 )
 
 // declareJobs is called at every start, with a backup only at the first start of a new directory.
-func declareJobs(ctx context.Context, s *chronos.Scheduler, backup string, jobs []chronos.Job) error {
-	if backup != "" { // a flag that you set once
-		f, err := os.Open(backup)
+func declareJobs(ctx context.Context, s *chronos.Scheduler, path string, jobs []chronos.Job) error {
+	if path != "" { // a flag that you set once
+		f, err := os.Open(path)
 		if err != nil {
 			return err
 		}
@@ -107,4 +109,76 @@ func ExampleScheduler_Backup() {
 	}
 	fmt.Println(info.Mode(), info.Size() > 0)
 	// Output: -rw------- true
+}
+
+// A machine is lost with its directory. The next one starts with the same options, and has the queued work.
+func ExampleBackups() {
+	ctx := context.Background()
+	volume, err := os.MkdirTemp("", "backups") // in a program, one that outlives the machine
+	if err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(volume)
+	for _, machine := range []string{"first", "second"} {
+		dir, err := os.MkdirTemp("", machine)
+		if err != nil {
+			panic(err)
+		}
+		s, err := chronos.New(chronos.Options{Dir: dir, Backups: &chronos.Backups{
+			Store:   backup.Dir(volume),
+			Restore: &chronos.RestoreOptions{CarryOn: true},
+		}})
+		if err != nil {
+			panic(err)
+		}
+		if _, err := s.Declare(ctx, "shop", []chronos.Job{{ID: "mail", Handler: "mail"}}); err != nil {
+			panic(err)
+		}
+		x, err := s.Trigger(ctx, "mail", chronos.TriggerRequest{Key: "order-7", Note: "from the " + machine})
+		if err != nil {
+			panic(err)
+		}
+		fmt.Println(x.Status, x.Note)
+		if err := errors.Join(s.Close(), os.RemoveAll(dir)); err != nil { // Close writes a last backup
+			panic(err)
+		}
+	}
+	// Output:
+	// pending from the first
+	// pending from the first
+}
+
+// Work that was queued in the backup stays queued.
+func ExampleScheduler_RestoreWith() {
+	ctx := context.Background()
+	old, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
+	if _, err := old.Put(ctx, chronos.Job{ID: "mail", Handler: "mail"}); err != nil {
+		panic(err)
+	}
+	queued, err := old.Trigger(ctx, "mail", chronos.TriggerRequest{})
+	if err != nil {
+		panic(err)
+	}
+	var file bytes.Buffer
+	if err := errors.Join(old.Backup(ctx, &file), old.Close()); err != nil {
+		panic(err)
+	}
+
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	if err := s.RestoreWith(ctx, &file, chronos.RestoreOptions{CarryOn: true}); err != nil {
+		panic(err)
+	}
+	x, err := s.Execution(ctx, queued.ID)
+	if err != nil {
+		panic(err)
+	}
+	fmt.Println(x.Status)
+	// Output: pending
 }

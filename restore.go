@@ -20,11 +20,11 @@ import (
 // New and before Declare. When it returns, a majority of the voters has everything on disk.
 //
 // In a cluster, you may call it on any node that is up, but no other node may call Declare or Put
-// before it has returned. docs/operations.md#restore shows a way that ensures this.
+// before it has returned. Backups.Restore ensures this by itself.
 //
-// Nothing from the past runs. Due times between the backup and now are recorded as missed, with
-// ReasonRestore. Executions that were unfinished in the backup end as lost, with ReasonRestore,
-// whatever the job's Delivery: most of them probably continued after the backup was taken.
+// Nothing from the past runs; RestoreWith can change that. Due times between the backup and now are
+// recorded as missed, with ReasonRestore. Executions that were unfinished in the backup end as lost, with
+// ReasonRestore, whatever the job's Delivery: most of them probably continued after the backup was taken.
 //
 // Triggers whose time is still to come (TriggerRequest.At) are kept, with payload and key. Those whose
 // time has passed are recorded as missed, with ReasonRestore.
@@ -42,6 +42,32 @@ import (
 // first. During a restore, calls that change jobs return ErrConflict, nothing is due, and lists
 // are incomplete.
 func (s *Scheduler) Restore(ctx context.Context, r io.Reader) error {
+	return s.RestoreWith(ctx, r, RestoreOptions{})
+}
+
+// RestoreOptions say what becomes of the work in a backup. The zero value runs nothing from the past, as
+// Restore does.
+type RestoreOptions struct {
+	// CarryOn treats the time since the backup as an outage. Queued executions and timed triggers run,
+	// attempts that were running are repeated as after a crash, and Job.Misfire decides about the due
+	// times in between. So work that finished after the backup can run again.
+	//
+	// Jobs with AtMostOnce are restored as without CarryOn, because all that was unfinished or has become
+	// due may have run. Executions that only one node may run (Placement.EveryNode) end, unless a member
+	// has that node's name.
+	CarryOn bool
+}
+
+// needs returns the feature level that a restore needs, whatever the backup holds.
+func (o RestoreOptions) needs() need {
+	if o.CarryOn {
+		return need{raftfsm.Level5, "RestoreOptions.CarryOn"}
+	}
+	return need{raftfsm.Level2, "Restore"}
+}
+
+// RestoreWith is Restore with options.
+func (s *Scheduler) RestoreWith(ctx context.Context, r io.Reader, options RestoreOptions) error {
 	if err := s.begin(ctx); err != nil {
 		return err
 	}
@@ -49,54 +75,84 @@ func (s *Scheduler) Restore(ctx context.Context, r io.Reader) error {
 		return fmt.Errorf("%w: Restore runs already", ErrConflict)
 	}
 	defer s.restoring.Unlock()
-	if err := s.awaitMembers(ctx, need{raftfsm.Level2, "Restore"}); err != nil {
+	if err := s.awaitMembers(ctx, options.needs()); err != nil {
 		return err
 	}
 	if err := s.requireEmpty(ctx); err != nil {
 		return err
 	}
-	scratch, err := s.openScratch()
+	sender, err := s.newLoader(options)
 	if err != nil {
 		return err
 	}
-	err = s.restoreFrom(ctx, scratch, r)
-	return errors.Join(err, s.dropScratch(scratch))
+	backup, err := s.prepareBackup(ctx, r, options)
+	if err != nil {
+		return err
+	}
+	return errors.Join(sender.load(ctx, backup), s.dropScratch(backup.scratch))
 }
 
-// restoreFrom reads a backup into the temporary store scratch, brings it up to the present, and commits it
-// to all nodes.
-func (s *Scheduler) restoreFrom(ctx context.Context, scratch *store.Store, r io.Reader) error {
+// preparedBackup is a backup that was checked and brought up to the present. Nothing has changed yet.
+type preparedBackup struct {
+	scratch    *store.Store // holds the state, until dropScratch
+	head       *store.Backup
+	needs      need
+	tokenFloor uint64 // above the fencing tokens issued since the backup
+	settled    raftfsm.Settled
+}
+
+// prepareBackup reads a backup into a temporary store, and brings it up to the present.
+func (s *Scheduler) prepareBackup(ctx context.Context, r io.Reader, options RestoreOptions) (*preparedBackup, error) {
+	scratch, err := s.openScratch()
+	if err != nil {
+		return nil, err
+	}
+	b := &preparedBackup{scratch: scratch, needs: options.needs()}
+	if err = b.read(ctx, r); err == nil {
+		err = s.settle(ctx, b, options)
+	}
+	if err != nil {
+		return nil, errors.Join(err, s.dropScratch(scratch))
+	}
+	return b, nil
+}
+
+// read reads and checks the whole backup.
+func (b *preparedBackup) read(ctx context.Context, r io.Reader) (err error) {
 	in := bufio.NewReaderSize(contextReader{ctx, r}, backupBuffer)
-	header, err := store.ReadBackup(in)
-	if err == nil {
-		err = scratch.Restore(in) // also checks the whole backup
+	if b.head, err = store.ReadBackup(in); err == nil {
+		err = b.scratch.Restore(in)
 	}
 	if err != nil {
 		// An ended context cuts the backup off, which must not read as damage.
 		return translate(fmt.Errorf("restore: nothing was changed: %w", cmp.Or(ctx.Err(), err)))
 	}
-	needs := need{max(scratch.Applied().GetLevel(), raftfsm.Level2), "Restore"}
-	if err := s.awaitBackupLevel(ctx, needs); err != nil {
+	applied := b.scratch.Applied()
+	if applied.GetLevel() > b.needs.level {
+		b.needs = need{applied.GetLevel(), "Restore"}
+	}
+	b.tokenFloor = applied.GetSequence() + tokenGap
+	return nil
+}
+
+// settle decides what becomes of the unfinished executions in a backup, and of the due times since.
+func (s *Scheduler) settle(ctx context.Context, b *preparedBackup, options RestoreOptions) (err error) {
+	if err := s.awaitBackupLevel(ctx, b.needs); err != nil {
 		return err
 	}
-	if err := raiseScratchLevel(scratch, s.node.Level()); err != nil {
+	if err := raiseScratchLevel(b.scratch, max(s.node.Level(), b.needs.level)); err != nil {
 		return translate(fmt.Errorf("restore: nothing was changed: %w", err))
 	}
-	tokenFloor := scratch.Applied().GetSequence() + tokenGap // above the fencing tokens issued since the backup
 	now := s.now()
-	// Unfinished executions end as lost, and due times since the backup are recorded as missed.
-	settled, err := raftfsm.Settle(ctx, scratch, now.UnixNano(), s.missedSinceBackup(scratch, now))
+	missed := s.missedSinceBackup(b.scratch, now)
+	if options.CarryOn {
+		b.settled, err = raftfsm.CarryOn(ctx, b.scratch, now.UnixNano(), missed, s.isMember)
+	} else {
+		b.settled, err = raftfsm.Settle(ctx, b.scratch, now.UnixNano(), missed)
+	}
 	if err != nil {
 		return translate(fmt.Errorf("restore: nothing was changed: %w", err))
 	}
-	if err := s.raiseLevel(ctx, needs); err != nil { // only now: a backup that is refused changes nothing
-		return err
-	}
-	if err := s.loadRestore(ctx, scratch, tokenFloor); err != nil {
-		return err
-	}
-	s.log.Info("chronos: a backup was restored", "of", time.Unix(0, header.At).UTC(), "node", header.Node, "jobs", settled.Jobs,
-		"lost", settled.Lost, "missed", settled.Missed, "paused", settled.Held)
 	return nil
 }
 
@@ -107,6 +163,15 @@ func raiseScratchLevel(scratch *store.Store, level uint32) error {
 	defer tx.Discard()
 	tx.Applied().Level = max(tx.Applied().Level, level)
 	return tx.Commit()
+}
+
+// isMember reports whether a node is this one, or another member of its cluster.
+func (s *Scheduler) isMember(node string) bool {
+	if s.options.Cluster == nil {
+		return node == s.options.Node
+	}
+	_, member := s.node.HasVoteByMember()[node]
+	return member
 }
 
 // tokenGap is how far fencing tokens jump on a restore. The new ones must be above all that the
@@ -215,31 +280,41 @@ type loader struct {
 	size int
 }
 
-// loadRestore copies a backup from the temporary store scratch to all nodes, by committing its records in parts.
-// The last part makes new fencing tokens begin above tokenFloor. After a failure, it removes the parts
-// that were committed.
-func (s *Scheduler) loadRestore(ctx context.Context, scratch *store.Store, tokenFloor uint64) error {
-	restoreID, err := commandID()
-	if err != nil {
+// newLoader returns the loader of a new restore.
+func (s *Scheduler) newLoader(options RestoreOptions) (*loader, error) {
+	id, err := commandID()
+	return &loader{s: s, part: &raftfsm.Load{Restore: id[:], Node: s.options.Node, Incarnation: s.agent.Incarnation(), CarryOn: options.CarryOn}}, err
+}
+
+// load copies a backup to all nodes, by committing its records in parts. After a failure, it removes the
+// parts that were committed.
+func (l *loader) load(ctx context.Context, b *preparedBackup) error {
+	if err := l.s.raiseLevel(ctx, b.needs); err != nil { // only now: a backup that is refused changes nothing
 		return err
 	}
-	sender := &loader{s: s, part: &raftfsm.Load{Restore: restoreID[:], Node: s.options.Node, Incarnation: s.agent.Incarnation()}}
-	err = scratch.View(func(r *store.Reader) error {
-		return r.Loadable(func(key, payload []byte) error { return sender.add(ctx, key, payload) })
+	err := b.scratch.View(func(r *store.Reader) error {
+		return r.Loadable(func(key, payload []byte) error { return l.add(ctx, key, payload) })
 	})
 	if err == nil {
-		sender.part.Last, sender.part.Sequence = true, tokenFloor
-		err = sender.send(ctx)
+		l.part.Last, l.part.Sequence = true, b.tokenFloor
+		err = l.send(ctx)
 	}
-	if err == nil {
-		return nil
+	if err != nil {
+		l.abort(ctx)
+		return fmt.Errorf("restore: %w", err)
 	}
-	cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
+	l.s.log.Info("chronos: a backup was restored", "of", time.Unix(0, b.head.At).UTC(), "node", b.head.Node, "jobs", b.settled.Jobs,
+		"lost", b.settled.Lost, "missed", b.settled.Missed, "paused", b.settled.Held)
+	return nil
+}
+
+// abort removes the parts that were committed, also if ctx has ended.
+func (l *loader) abort(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
 	defer cancel()
-	if unloadErr := s.unloadRestore(cleanupCtx, restoreID[:]); unloadErr != nil {
-		s.log.Warn("chronos: what a failed restore has left could not be taken away yet", "error", unloadErr)
+	if err := l.s.unloadRestore(ctx, l.part.Restore); err != nil {
+		l.s.log.Warn("chronos: what a failed restore has left could not be taken away yet", "error", err)
 	}
-	return fmt.Errorf("restore: %w", err)
 }
 
 // add collects one record. It first sends the current part if that is full.

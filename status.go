@@ -69,6 +69,8 @@ type NodeStatus struct {
 	DiskFull                        bool   // writes are refused until there is free space
 	DiskFree, DiskTotal             uint64 // bytes of the volume of Options.Dir; zero if in memory or unknown
 	Recovered                       string // what New had to repair, empty if nothing
+	// Backup is the state of the automatic backups, nil unless Options.Backups has the scheduler write some.
+	Backup *BackupStatus
 	// Cursor is where EventsAfter continues with what happens after this status.
 	Cursor string
 }
@@ -164,6 +166,7 @@ func (s *Scheduler) Status() NodeStatus {
 		Ended: s.outcomes.list(), Recovered: raft.Recovered,
 		Records: applied.GetRecords(), Cursor: ledger.NewestPosition(applied).String(), Level: int(s.node.Level()),
 	}
+	out.Backup = s.backupStatus()
 	out.Overdue, out.OverdueJobs = s.overdueJobs.Overdue()
 	if err := s.node.Err(); err != nil {
 		out.Err = translate(err)

@@ -67,6 +67,8 @@ type (
 	// Unload aborts a restore and removes what it loaded, in bounded steps. Result.count is
 	// how many records this step removed; 0: none is left.
 	Unload = command.Unload
+	// ClaimBackup notes that the automatic backups with a ticket are of this state.
+	ClaimBackup = command.ClaimBackup
 	// Ready says that an execution may have its next attempt, or that its start deadline passed.
 	Ready = command.Ready
 	// Prune removes old records of a job's ledger.
@@ -136,6 +138,7 @@ type (
 	Command_Raise          = command.Command_Raise
 	Command_Load           = command.Command_Load
 	Command_Unload         = command.Command_Unload
+	Command_ClaimBackup    = command.Command_ClaimBackup
 	Command_Forget         = command.Command_Forget
 	Command_Hold           = command.Command_Hold
 	Command_StartTriggers  = command.Command_StartTriggers

@@ -100,6 +100,12 @@ type (
 	Passed = machine.Passed
 )
 
+// CarryOn is Settle for a scheduler that treats the time since the backup as an outage. Only jobs that run
+// at most once lose their unfinished executions and passed due times. isMember knows that scheduler's nodes.
+func CarryOn(ctx context.Context, st *store.Store, now int64, passed Passed, isMember func(node string) bool) (Settled, error) {
+	return machine.CarryOn(ctx, st, now, passed, isMember)
+}
+
 // Settle brings the state of a backup, which nothing else uses, up to a time without running
 // anything. Unfinished executions end as lost, and passed due times are recorded as missed.
 // It refuses a state that contradicts itself with store.ErrCorrupt.

@@ -21,6 +21,7 @@ const (
 	backupMagic   = "chrnback"
 	backupVersion = 1
 	backupHeadMax = 64 << 10
+	ageMagic      = "age-encryption" // begins an encrypted file, which must not count as damaged
 )
 
 // WriteBackup writes a backup file: a head that says what the backup is, and the snapshot. It sets
@@ -44,6 +45,25 @@ func (sn *Snapshot) WriteBackup(w io.Writer, head *Backup) error {
 	return err
 }
 
+// Loading returns the restore that was under way in the snapshot's state, nil if there was none.
+func (sn *Snapshot) Loading() (*Loading, error) {
+	if sn.err != nil {
+		return nil, sn.err
+	}
+	return sn.r.Loading()
+}
+
+// VerifyBackup reads a whole backup, and checks all its checksums. It returns the head, and the position in
+// the log.
+func VerifyBackup(r io.Reader) (*Backup, *Applied, error) {
+	head, err := ReadBackup(r)
+	if err != nil {
+		return nil, nil, err
+	}
+	applied, err := VerifySnapshot(r)
+	return head, applied, err
+}
+
 // appendUint32Bytes appends the length of b in four bytes, and then b.
 func appendUint32Bytes(to, b []byte) []byte {
 	return append(binary.BigEndian.AppendUint32(to, uint32(len(b))), b...)
@@ -58,6 +78,8 @@ func ReadBackup(r io.Reader) (*Backup, error) {
 	}
 	version, size := binary.BigEndian.Uint32(fixed[len(backupMagic):]), binary.BigEndian.Uint32(fixed[len(backupMagic)+4:])
 	switch {
+	case bytes.HasPrefix(fixed, []byte(ageMagic)):
+		return nil, fmt.Errorf("%w: the backup is encrypted; read it through agestore, or decrypt it with the program age", ErrFormat)
 	case !bytes.HasPrefix(fixed, []byte(backupMagic)):
 		return nil, damage.Errorf("this is not a backup")
 	case version > backupVersion:
@@ -122,6 +144,8 @@ func newLoadable(key []byte) Message {
 		return &Reference{} // an entry of an index
 	case prefix == prefixMembers && isJobItem:
 		return &Reference{}
+	case string(key) == keyBackupClaims:
+		return &BackupClaims{}
 	case prefix == prefixDue && isJobDueKey(key):
 		return &Reference{}
 	}
@@ -153,14 +177,13 @@ func isSkippedByLoad(key []byte) bool {
 
 // CheckLoaded returns an error if Load does not accept a record.
 func CheckLoaded(key, payload []byte) error {
-	_, err := decodeLoaded(key, payload)
+	_, err := decodeLoaded(key, payload, newLoadable(key))
 	return err
 }
 
-// decodeLoaded decodes a record of a backup. It returns ErrFormat if no record with such a key can be
-// loaded, and ErrCorrupt if the payload is not valid.
-func decodeLoaded(key, payload []byte) (Message, error) {
-	into := newLoadable(key)
+// decodeLoaded decodes a record of a backup. It returns ErrFormat if into is nil, because no record with
+// such a key can be loaded, and ErrCorrupt if the payload is not valid.
+func decodeLoaded(key, payload []byte, into Message) (Message, error) {
 	if into == nil {
 		return nil, fmt.Errorf("%w: record %.64q is not one that can be loaded", ErrFormat, key)
 	}
@@ -195,11 +218,14 @@ func (t *Tx) Load(key, payload []byte) error {
 	return err
 }
 
+// historyPrefixes are the kinds of records that newLoadable knows, in the order in which Unload removes them.
+var historyPrefixes = []string{prefixDue, prefixPlaces, prefixFollowers, prefixParents, prefixCheckpoints, prefixLogs, prefixMembers, prefixWaitingTriggers, prefixEndedTriggers, prefixBackfills, prefixChangeIndex, prefixChanges, prefixPayloads, prefixExecutions, prefixTriggers, prefixSchedule, prefixVersions, prefixJobs}
+
 // Unload removes what an aborted restore has loaded: all jobs and their history. One call removes up to
 // most records and returns their number, so repeat it until that is 0.
 func (t *Tx) Unload(most int) (int, error) {
 	var keys [][]byte
-	for _, prefix := range []string{prefixDue, prefixPlaces, prefixFollowers, prefixParents, prefixCheckpoints, prefixLogs, prefixMembers, prefixWaitingTriggers, prefixEndedTriggers, prefixBackfills, prefixChangeIndex, prefixChanges, prefixPayloads, prefixExecutions, prefixTriggers, prefixSchedule, prefixVersions, prefixJobs} {
+	for _, prefix := range historyPrefixes {
 		err := t.Scan([]byte(prefix), nil, func(key []byte, _ func(Message) error) (bool, error) {
 			if len(keys) < most {
 				keys = append(keys, bytes.Clone(key))

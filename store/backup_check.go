@@ -14,13 +14,18 @@ import (
 // valid, describe no work in progress, and match the job or execution that it belongs to. Otherwise
 // it returns ErrCorrupt or ErrFormat.
 func (r *Reader) CheckLoadable(ctx context.Context) error {
-	c := &backupCheck{r: r}
+	return (&backupCheck{r: r}).run(ctx, newLoadable, checkNoWorkInProgress)
+}
+
+// run checks each record of Loadable. newRecord says which may occur, and checkWork which work.
+func (c *backupCheck) run(ctx context.Context, newRecord func(key []byte) Message, checkWork func(key []byte, m Message) error) error {
+	r := c.r
 	err := r.Loadable(func(key, payload []byte) error {
-		m, err := decodeLoaded(key, payload)
+		m, err := decodeLoaded(key, payload, newRecord(key))
 		if err != nil {
 			return err
 		}
-		if err := checkNoWorkInProgress(key, m); err != nil {
+		if err := checkWork(key, m); err != nil {
 			return err
 		}
 		if err := checkPlausible(key, m, r.view.Applied.GetSequence()); err != nil {
@@ -37,7 +42,8 @@ func (r *Reader) CheckLoadable(ctx context.Context) error {
 
 // backupCheck checks that the records of a backup match each other. It takes them in key order.
 type backupCheck struct {
-	r *Reader
+	r        *Reader
+	withWork bool // executions may be unfinished
 
 	jobs, schedules                 int
 	waitingTriggers, waitingEntries int // executions, and their index entries
@@ -62,7 +68,9 @@ func (c *backupCheck) count(key []byte, m Message) {
 	case prefixEndedTriggers:
 		c.endedEntries++
 	case prefixMembers:
-		c.members++
+		if member, _ := parseMemberKey(key); member.List == TimedList {
+			c.members++
+		}
 	}
 	if x, ok := m.(*Execution); ok {
 		if x.Wait == Wait_WAIT_TRIGGER {
@@ -197,6 +205,9 @@ func (c *backupCheck) checkMember(key []byte, exec string) error {
 		return damage.Errorf("record %q: %w", key, err)
 	}
 	m.Exec = exec
+	if c.withWork && m.List != TimedList {
+		return c.r.checkUnfinished(key, m.Group.Job, exec)
+	}
 	x, err := c.r.Execution(m.Group.Job, exec)
 	if err == nil && (x.GetWait() != Wait_WAIT_TRIGGER || TimedMember(m.Group.Job, exec, x) != m || m.Position > c.r.view.Applied.GetSequence()) {
 		return damage.Errorf("record %q: no execution %s has it", key, JoinID(m.Group.Job, exec))

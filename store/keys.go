@@ -35,6 +35,7 @@ const (
 	prefixTriggers        = "keys/"        // idempotency keys of triggers
 	prefixPayloads        = "payloads/"    // payloads of triggers
 	prefixLoading         = "loading/"     // exists while a backup is restored
+	prefixBackups         = "backups/"     // which automatic backups are of this state
 	prefixFollowers       = "followers/"   // who follows whom
 	prefixEnds            = "ends/"        // ends that not all followers know yet
 	prefixParents         = "parents/"     // ends that an execution follows

@@ -109,6 +109,8 @@ type (
 	Reference = record.Reference
 	// Backup is the head of a backup file; the state follows it.
 	Backup = record.Backup
+	// BackupClaims is the record backups/claims: which automatic backups are of this state.
+	BackupClaims = record.BackupClaims
 	// Loading is the record loading/restore, which exists while a backup is restored into this
 	// state.
 	Loading = record.Loading

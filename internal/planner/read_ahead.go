@@ -33,6 +33,12 @@ func (p *Planner) lineUpNew() {
 // readAhead lines up the next entries of the due index that the horizon has reached. It reads each entry
 // once, so it never passes the tombstones of those that are done.
 func (p *Planner) readAhead(r *store.Reader, step readPosition, now int64) error {
+	if restore, err := r.Loading(); err != nil {
+		return err
+	} else if restore != nil { // nothing is due until a backup is complete, which resets the agenda
+		p.agenda.endRead(step, store.DueEntry{At: noneKnown})
+		return nil
+	}
 	limit := readStep
 	if step.from.At <= now+int64(p.cfg.LookAhead) {
 		limit = readStepWhenDue

@@ -166,6 +166,7 @@ type Command struct {
 	//	*Command_Raise
 	//	*Command_Load
 	//	*Command_Unload
+	//	*Command_ClaimBackup
 	//	*Command_Forget
 	//	*Command_Hold
 	//	*Command_StartTriggers
@@ -447,6 +448,15 @@ func (x *Command) GetUnload() *Unload {
 	return nil
 }
 
+func (x *Command) GetClaimBackup() *ClaimBackup {
+	if x != nil {
+		if x, ok := x.Body.(*Command_ClaimBackup); ok {
+			return x.ClaimBackup
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetForget() *Forget {
 	if x != nil {
 		if x, ok := x.Body.(*Command_Forget); ok {
@@ -656,6 +666,10 @@ type Command_Unload struct {
 	Unload *Unload `protobuf:"bytes,31,opt,name=unload,proto3,oneof"`
 }
 
+type Command_ClaimBackup struct {
+	ClaimBackup *ClaimBackup `protobuf:"bytes,135,opt,name=claim_backup,json=claimBackup,proto3,oneof"`
+}
+
 type Command_Forget struct {
 	Forget *Forget `protobuf:"bytes,32,opt,name=forget,proto3,oneof"`
 }
@@ -751,6 +765,8 @@ func (*Command_Raise) isCommand_Body() {}
 func (*Command_Load) isCommand_Body() {}
 
 func (*Command_Unload) isCommand_Body() {}
+
+func (*Command_ClaimBackup) isCommand_Body() {}
 
 func (*Command_Forget) isCommand_Body() {}
 
@@ -2818,14 +2834,17 @@ func (x *Forget) GetAfter() string {
 // Load adds a part of a backup to an empty state. Parts come in order, from 0 on. In the
 // meantime, no job can be changed or fired.
 type Load struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Restore       []byte                 `protobuf:"bytes,1,opt,name=restore,proto3" json:"restore,omitempty"` // the same 16 bytes in all parts
-	Part          uint64                 `protobuf:"varint,2,opt,name=part,proto3" json:"part,omitempty"`
-	Node          string                 `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"` // the node that loads; when its session ends, the restore has failed
-	Incarnation   uint64                 `protobuf:"varint,4,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
-	Records       []*Loaded              `protobuf:"bytes,5,rep,name=records,proto3" json:"records,omitempty"`
-	Last          bool                   `protobuf:"varint,6,opt,name=last,proto3" json:"last,omitempty"`
-	Sequence      uint64                 `protobuf:"varint,7,opt,name=sequence,proto3" json:"sequence,omitempty"` // with the last part: new tokens are above this
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Restore     []byte                 `protobuf:"bytes,1,opt,name=restore,proto3" json:"restore,omitempty"` // the same 16 bytes in all parts
+	Part        uint64                 `protobuf:"varint,2,opt,name=part,proto3" json:"part,omitempty"`
+	Node        string                 `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"` // the node that loads; when its session ends, the restore has failed
+	Incarnation uint64                 `protobuf:"varint,4,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	Records     []*Loaded              `protobuf:"bytes,5,rep,name=records,proto3" json:"records,omitempty"`
+	Last        bool                   `protobuf:"varint,6,opt,name=last,proto3" json:"last,omitempty"`
+	Sequence    uint64                 `protobuf:"varint,7,opt,name=sequence,proto3" json:"sequence,omitempty"` // with the last part: new tokens are above this
+	// From feature level 5 on, and the same in all parts.
+	CarryOn       bool `protobuf:"varint,8,opt,name=carry_on,json=carryOn,proto3" json:"carry_on,omitempty"`         // the records include unfinished executions and their indexes
+	OnlyIfNew     bool `protobuf:"varint,9,opt,name=only_if_new,json=onlyIfNew,proto3" json:"only_if_new,omitempty"` // refuse a state that has ever had a job, even if it is empty again
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2909,6 +2928,73 @@ func (x *Load) GetSequence() uint64 {
 	return 0
 }
 
+func (x *Load) GetCarryOn() bool {
+	if x != nil {
+		return x.CarryOn
+	}
+	return false
+}
+
+func (x *Load) GetOnlyIfNew() bool {
+	if x != nil {
+		return x.OnlyIfNew
+	}
+	return false
+}
+
+// ClaimBackup notes that the automatic backups with a ticket are of this state. From feature level 5 on.
+type ClaimBackup struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Number        uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
+	Ticket        uint64                 `protobuf:"fixed64,2,opt,name=ticket,proto3" json:"ticket,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClaimBackup) Reset() {
+	*x = ClaimBackup{}
+	mi := &file_raftfsm_command_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClaimBackup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClaimBackup) ProtoMessage() {}
+
+func (x *ClaimBackup) ProtoReflect() protoreflect.Message {
+	mi := &file_raftfsm_command_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClaimBackup.ProtoReflect.Descriptor instead.
+func (*ClaimBackup) Descriptor() ([]byte, []int) {
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *ClaimBackup) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *ClaimBackup) GetTicket() uint64 {
+	if x != nil {
+		return x.Ticket
+	}
+	return 0
+}
+
 // Loaded is one record of a backup.
 type Loaded struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2920,7 +3006,7 @@ type Loaded struct {
 
 func (x *Loaded) Reset() {
 	*x = Loaded{}
-	mi := &file_raftfsm_command_proto_msgTypes[28]
+	mi := &file_raftfsm_command_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2932,7 +3018,7 @@ func (x *Loaded) String() string {
 func (*Loaded) ProtoMessage() {}
 
 func (x *Loaded) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[28]
+	mi := &file_raftfsm_command_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2945,7 +3031,7 @@ func (x *Loaded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loaded.ProtoReflect.Descriptor instead.
 func (*Loaded) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{28}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Loaded) GetKey() []byte {
@@ -2974,7 +3060,7 @@ type IndexFailures struct {
 
 func (x *IndexFailures) Reset() {
 	*x = IndexFailures{}
-	mi := &file_raftfsm_command_proto_msgTypes[29]
+	mi := &file_raftfsm_command_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2986,7 +3072,7 @@ func (x *IndexFailures) String() string {
 func (*IndexFailures) ProtoMessage() {}
 
 func (x *IndexFailures) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[29]
+	mi := &file_raftfsm_command_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2999,7 +3085,7 @@ func (x *IndexFailures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IndexFailures.ProtoReflect.Descriptor instead.
 func (*IndexFailures) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{29}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *IndexFailures) GetLimit() uint32 {
@@ -3020,7 +3106,7 @@ type PruneEvents struct {
 
 func (x *PruneEvents) Reset() {
 	*x = PruneEvents{}
-	mi := &file_raftfsm_command_proto_msgTypes[30]
+	mi := &file_raftfsm_command_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3032,7 +3118,7 @@ func (x *PruneEvents) String() string {
 func (*PruneEvents) ProtoMessage() {}
 
 func (x *PruneEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[30]
+	mi := &file_raftfsm_command_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3045,7 +3131,7 @@ func (x *PruneEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PruneEvents.ProtoReflect.Descriptor instead.
 func (*PruneEvents) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{30}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *PruneEvents) GetThrough() uint64 {
@@ -3066,7 +3152,7 @@ type Unload struct {
 
 func (x *Unload) Reset() {
 	*x = Unload{}
-	mi := &file_raftfsm_command_proto_msgTypes[31]
+	mi := &file_raftfsm_command_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3078,7 +3164,7 @@ func (x *Unload) String() string {
 func (*Unload) ProtoMessage() {}
 
 func (x *Unload) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[31]
+	mi := &file_raftfsm_command_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3091,7 +3177,7 @@ func (x *Unload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unload.ProtoReflect.Descriptor instead.
 func (*Unload) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{31}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Unload) GetRestore() []byte {
@@ -3115,7 +3201,7 @@ type Ready struct {
 
 func (x *Ready) Reset() {
 	*x = Ready{}
-	mi := &file_raftfsm_command_proto_msgTypes[32]
+	mi := &file_raftfsm_command_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3127,7 +3213,7 @@ func (x *Ready) String() string {
 func (*Ready) ProtoMessage() {}
 
 func (x *Ready) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[32]
+	mi := &file_raftfsm_command_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3140,7 +3226,7 @@ func (x *Ready) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ready.ProtoReflect.Descriptor instead.
 func (*Ready) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{32}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Ready) GetJob() string {
@@ -3190,7 +3276,7 @@ type FreeSlot struct {
 
 func (x *FreeSlot) Reset() {
 	*x = FreeSlot{}
-	mi := &file_raftfsm_command_proto_msgTypes[33]
+	mi := &file_raftfsm_command_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3202,7 +3288,7 @@ func (x *FreeSlot) String() string {
 func (*FreeSlot) ProtoMessage() {}
 
 func (x *FreeSlot) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[33]
+	mi := &file_raftfsm_command_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3215,7 +3301,7 @@ func (x *FreeSlot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreeSlot.ProtoReflect.Descriptor instead.
 func (*FreeSlot) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{33}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *FreeSlot) GetJob() string {
@@ -3245,7 +3331,7 @@ type RewindQueued struct {
 
 func (x *RewindQueued) Reset() {
 	*x = RewindQueued{}
-	mi := &file_raftfsm_command_proto_msgTypes[34]
+	mi := &file_raftfsm_command_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3257,7 +3343,7 @@ func (x *RewindQueued) String() string {
 func (*RewindQueued) ProtoMessage() {}
 
 func (x *RewindQueued) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[34]
+	mi := &file_raftfsm_command_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3270,7 +3356,7 @@ func (x *RewindQueued) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RewindQueued.ProtoReflect.Descriptor instead.
 func (*RewindQueued) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{34}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *RewindQueued) GetJob() string {
@@ -3310,7 +3396,7 @@ type Prune struct {
 
 func (x *Prune) Reset() {
 	*x = Prune{}
-	mi := &file_raftfsm_command_proto_msgTypes[35]
+	mi := &file_raftfsm_command_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3322,7 +3408,7 @@ func (x *Prune) String() string {
 func (*Prune) ProtoMessage() {}
 
 func (x *Prune) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[35]
+	mi := &file_raftfsm_command_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3335,7 +3421,7 @@ func (x *Prune) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prune.ProtoReflect.Descriptor instead.
 func (*Prune) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{35}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Prune) GetJob() string {
@@ -3394,7 +3480,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_raftfsm_command_proto_msgTypes[36]
+	mi := &file_raftfsm_command_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3406,7 +3492,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[36]
+	mi := &file_raftfsm_command_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3419,7 +3505,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{36}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Checkpoint) GetJob() string {
@@ -3470,7 +3556,7 @@ type ReportProgress struct {
 
 func (x *ReportProgress) Reset() {
 	*x = ReportProgress{}
-	mi := &file_raftfsm_command_proto_msgTypes[37]
+	mi := &file_raftfsm_command_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3482,7 +3568,7 @@ func (x *ReportProgress) String() string {
 func (*ReportProgress) ProtoMessage() {}
 
 func (x *ReportProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[37]
+	mi := &file_raftfsm_command_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3495,7 +3581,7 @@ func (x *ReportProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProgress.ProtoReflect.Descriptor instead.
 func (*ReportProgress) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{37}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ReportProgress) GetJob() string {
@@ -3539,7 +3625,7 @@ type Redrive struct {
 
 func (x *Redrive) Reset() {
 	*x = Redrive{}
-	mi := &file_raftfsm_command_proto_msgTypes[38]
+	mi := &file_raftfsm_command_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3551,7 +3637,7 @@ func (x *Redrive) String() string {
 func (*Redrive) ProtoMessage() {}
 
 func (x *Redrive) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[38]
+	mi := &file_raftfsm_command_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3564,7 +3650,7 @@ func (x *Redrive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Redrive.ProtoReflect.Descriptor instead.
 func (*Redrive) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{38}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Redrive) GetJob() string {
@@ -3604,7 +3690,7 @@ type Barrier struct {
 
 func (x *Barrier) Reset() {
 	*x = Barrier{}
-	mi := &file_raftfsm_command_proto_msgTypes[39]
+	mi := &file_raftfsm_command_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3616,7 +3702,7 @@ func (x *Barrier) String() string {
 func (*Barrier) ProtoMessage() {}
 
 func (x *Barrier) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[39]
+	mi := &file_raftfsm_command_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3629,7 +3715,7 @@ func (x *Barrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Barrier.ProtoReflect.Descriptor instead.
 func (*Barrier) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{39}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{40}
 }
 
 // Result is the answer to one command.
@@ -3651,7 +3737,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_raftfsm_command_proto_msgTypes[40]
+	mi := &file_raftfsm_command_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3663,7 +3749,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[40]
+	mi := &file_raftfsm_command_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3676,7 +3762,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{40}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Result) GetCode() Code {
@@ -3760,7 +3846,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_raftfsm_command_proto_msgTypes[41]
+	mi := &file_raftfsm_command_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3772,7 +3858,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[41]
+	mi := &file_raftfsm_command_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3785,7 +3871,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{41}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -3812,7 +3898,7 @@ type Beat struct {
 
 func (x *Beat) Reset() {
 	*x = Beat{}
-	mi := &file_raftfsm_command_proto_msgTypes[42]
+	mi := &file_raftfsm_command_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3824,7 +3910,7 @@ func (x *Beat) String() string {
 func (*Beat) ProtoMessage() {}
 
 func (x *Beat) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[42]
+	mi := &file_raftfsm_command_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3837,7 +3923,7 @@ func (x *Beat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Beat.ProtoReflect.Descriptor instead.
 func (*Beat) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{42}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Beat) GetMarks() []*Mark {
@@ -3861,7 +3947,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_raftfsm_command_proto_msgTypes[43]
+	mi := &file_raftfsm_command_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3873,7 +3959,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[43]
+	mi := &file_raftfsm_command_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3886,7 +3972,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{43}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Report) GetNodes() []*Heard {
@@ -3939,7 +4025,7 @@ type Heard struct {
 
 func (x *Heard) Reset() {
 	*x = Heard{}
-	mi := &file_raftfsm_command_proto_msgTypes[44]
+	mi := &file_raftfsm_command_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3951,7 +4037,7 @@ func (x *Heard) String() string {
 func (*Heard) ProtoMessage() {}
 
 func (x *Heard) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[44]
+	mi := &file_raftfsm_command_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3964,7 +4050,7 @@ func (x *Heard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heard.ProtoReflect.Descriptor instead.
 func (*Heard) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{44}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Heard) GetNode() string {
@@ -4015,7 +4101,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\n" +
 	"\x15raftfsm/command.proto\x12\x12chronos.raftfsm.v1\x1a\x12store/record.proto\"@\n" +
 	"\x05Batch\x127\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\xe3\x10\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\xaa\x11\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x10\n" +
 	"\x03now\x18\x02 \x01(\x03R\x03now\x12\x14\n" +
@@ -4043,7 +4129,8 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\arelease\x18\x1c \x01(\v2\x1b.chronos.raftfsm.v1.ReleaseH\x00R\arelease\x121\n" +
 	"\x05raise\x18\x1d \x01(\v2\x19.chronos.raftfsm.v1.RaiseH\x00R\x05raise\x12.\n" +
 	"\x04load\x18\x1e \x01(\v2\x18.chronos.raftfsm.v1.LoadH\x00R\x04load\x124\n" +
-	"\x06unload\x18\x1f \x01(\v2\x1a.chronos.raftfsm.v1.UnloadH\x00R\x06unload\x124\n" +
+	"\x06unload\x18\x1f \x01(\v2\x1a.chronos.raftfsm.v1.UnloadH\x00R\x06unload\x12E\n" +
+	"\fclaim_backup\x18\x87\x01 \x01(\v2\x1f.chronos.raftfsm.v1.ClaimBackupH\x00R\vclaimBackup\x124\n" +
 	"\x06forget\x18  \x01(\v2\x1a.chronos.raftfsm.v1.ForgetH\x00R\x06forget\x12.\n" +
 	"\x04hold\x18! \x01(\v2\x18.chronos.raftfsm.v1.HoldH\x00R\x04hold\x12J\n" +
 	"\x0estart_triggers\x18\" \x01(\v2!.chronos.raftfsm.v1.StartTriggersH\x00R\rstartTriggers\x12D\n" +
@@ -4240,7 +4327,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x06Forget\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x14\n" +
-	"\x05after\x18\x03 \x01(\tR\x05after\"\xd0\x01\n" +
+	"\x05after\x18\x03 \x01(\tR\x05after\"\x8b\x02\n" +
 	"\x04Load\x12\x18\n" +
 	"\arestore\x18\x01 \x01(\fR\arestore\x12\x12\n" +
 	"\x04part\x18\x02 \x01(\x04R\x04part\x12\x12\n" +
@@ -4248,7 +4335,12 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\vincarnation\x18\x04 \x01(\x04R\vincarnation\x124\n" +
 	"\arecords\x18\x05 \x03(\v2\x1a.chronos.raftfsm.v1.LoadedR\arecords\x12\x12\n" +
 	"\x04last\x18\x06 \x01(\bR\x04last\x12\x1a\n" +
-	"\bsequence\x18\a \x01(\x04R\bsequence\"4\n" +
+	"\bsequence\x18\a \x01(\x04R\bsequence\x12\x19\n" +
+	"\bcarry_on\x18\b \x01(\bR\acarryOn\x12\x1e\n" +
+	"\vonly_if_new\x18\t \x01(\bR\tonlyIfNew\"=\n" +
+	"\vClaimBackup\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x16\n" +
+	"\x06ticket\x18\x02 \x01(\x06R\x06ticket\"4\n" +
 	"\x06Loaded\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x18\n" +
 	"\apayload\x18\x02 \x01(\fR\apayload\"%\n" +
@@ -4351,7 +4443,7 @@ func file_raftfsm_command_proto_rawDescGZIP() []byte {
 }
 
 var file_raftfsm_command_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
+var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
 var file_raftfsm_command_proto_goTypes = []any{
 	(Code)(0),                // 0: chronos.raftfsm.v1.Code
 	(*Batch)(nil),            // 1: chronos.raftfsm.v1.Batch
@@ -4382,29 +4474,30 @@ var file_raftfsm_command_proto_goTypes = []any{
 	(*Release)(nil),          // 26: chronos.raftfsm.v1.Release
 	(*Forget)(nil),           // 27: chronos.raftfsm.v1.Forget
 	(*Load)(nil),             // 28: chronos.raftfsm.v1.Load
-	(*Loaded)(nil),           // 29: chronos.raftfsm.v1.Loaded
-	(*IndexFailures)(nil),    // 30: chronos.raftfsm.v1.IndexFailures
-	(*PruneEvents)(nil),      // 31: chronos.raftfsm.v1.PruneEvents
-	(*Unload)(nil),           // 32: chronos.raftfsm.v1.Unload
-	(*Ready)(nil),            // 33: chronos.raftfsm.v1.Ready
-	(*FreeSlot)(nil),         // 34: chronos.raftfsm.v1.FreeSlot
-	(*RewindQueued)(nil),     // 35: chronos.raftfsm.v1.RewindQueued
-	(*Prune)(nil),            // 36: chronos.raftfsm.v1.Prune
-	(*Checkpoint)(nil),       // 37: chronos.raftfsm.v1.Checkpoint
-	(*ReportProgress)(nil),   // 38: chronos.raftfsm.v1.ReportProgress
-	(*Redrive)(nil),          // 39: chronos.raftfsm.v1.Redrive
-	(*Barrier)(nil),          // 40: chronos.raftfsm.v1.Barrier
-	(*Result)(nil),           // 41: chronos.raftfsm.v1.Result
-	(*Mark)(nil),             // 42: chronos.raftfsm.v1.Mark
-	(*Beat)(nil),             // 43: chronos.raftfsm.v1.Beat
-	(*Report)(nil),           // 44: chronos.raftfsm.v1.Report
-	(*Heard)(nil),            // 45: chronos.raftfsm.v1.Heard
-	(store.Status)(0),        // 46: chronos.store.v1.Status
-	(store.Reason)(0),        // 47: chronos.store.v1.Reason
-	(*store.Definition)(nil), // 48: chronos.store.v1.Definition
-	(store.Overlap)(0),       // 49: chronos.store.v1.Overlap
-	(*store.Progress)(nil),   // 50: chronos.store.v1.Progress
-	(*store.Label)(nil),      // 51: chronos.store.v1.Label
+	(*ClaimBackup)(nil),      // 29: chronos.raftfsm.v1.ClaimBackup
+	(*Loaded)(nil),           // 30: chronos.raftfsm.v1.Loaded
+	(*IndexFailures)(nil),    // 31: chronos.raftfsm.v1.IndexFailures
+	(*PruneEvents)(nil),      // 32: chronos.raftfsm.v1.PruneEvents
+	(*Unload)(nil),           // 33: chronos.raftfsm.v1.Unload
+	(*Ready)(nil),            // 34: chronos.raftfsm.v1.Ready
+	(*FreeSlot)(nil),         // 35: chronos.raftfsm.v1.FreeSlot
+	(*RewindQueued)(nil),     // 36: chronos.raftfsm.v1.RewindQueued
+	(*Prune)(nil),            // 37: chronos.raftfsm.v1.Prune
+	(*Checkpoint)(nil),       // 38: chronos.raftfsm.v1.Checkpoint
+	(*ReportProgress)(nil),   // 39: chronos.raftfsm.v1.ReportProgress
+	(*Redrive)(nil),          // 40: chronos.raftfsm.v1.Redrive
+	(*Barrier)(nil),          // 41: chronos.raftfsm.v1.Barrier
+	(*Result)(nil),           // 42: chronos.raftfsm.v1.Result
+	(*Mark)(nil),             // 43: chronos.raftfsm.v1.Mark
+	(*Beat)(nil),             // 44: chronos.raftfsm.v1.Beat
+	(*Report)(nil),           // 45: chronos.raftfsm.v1.Report
+	(*Heard)(nil),            // 46: chronos.raftfsm.v1.Heard
+	(store.Status)(0),        // 47: chronos.store.v1.Status
+	(store.Reason)(0),        // 48: chronos.store.v1.Reason
+	(*store.Definition)(nil), // 49: chronos.store.v1.Definition
+	(store.Overlap)(0),       // 50: chronos.store.v1.Overlap
+	(*store.Progress)(nil),   // 51: chronos.store.v1.Progress
+	(*store.Label)(nil),      // 52: chronos.store.v1.Label
 }
 var file_raftfsm_command_proto_depIdxs = []int32{
 	2,  // 0: chronos.raftfsm.v1.Batch.commands:type_name -> chronos.raftfsm.v1.Command
@@ -4420,55 +4513,56 @@ var file_raftfsm_command_proto_depIdxs = []int32{
 	19, // 10: chronos.raftfsm.v1.Command.hand_back:type_name -> chronos.raftfsm.v1.HandBack
 	20, // 11: chronos.raftfsm.v1.Command.open:type_name -> chronos.raftfsm.v1.Open
 	21, // 12: chronos.raftfsm.v1.Command.resolve:type_name -> chronos.raftfsm.v1.Resolve
-	33, // 13: chronos.raftfsm.v1.Command.ready:type_name -> chronos.raftfsm.v1.Ready
-	36, // 14: chronos.raftfsm.v1.Command.prune:type_name -> chronos.raftfsm.v1.Prune
-	39, // 15: chronos.raftfsm.v1.Command.redrive:type_name -> chronos.raftfsm.v1.Redrive
-	40, // 16: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
+	34, // 13: chronos.raftfsm.v1.Command.ready:type_name -> chronos.raftfsm.v1.Ready
+	37, // 14: chronos.raftfsm.v1.Command.prune:type_name -> chronos.raftfsm.v1.Prune
+	40, // 15: chronos.raftfsm.v1.Command.redrive:type_name -> chronos.raftfsm.v1.Redrive
+	41, // 16: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
 	22, // 17: chronos.raftfsm.v1.Command.expire:type_name -> chronos.raftfsm.v1.Expire
 	25, // 18: chronos.raftfsm.v1.Command.acquire:type_name -> chronos.raftfsm.v1.Acquire
 	26, // 19: chronos.raftfsm.v1.Command.release:type_name -> chronos.raftfsm.v1.Release
 	23, // 20: chronos.raftfsm.v1.Command.raise:type_name -> chronos.raftfsm.v1.Raise
 	28, // 21: chronos.raftfsm.v1.Command.load:type_name -> chronos.raftfsm.v1.Load
-	32, // 22: chronos.raftfsm.v1.Command.unload:type_name -> chronos.raftfsm.v1.Unload
-	27, // 23: chronos.raftfsm.v1.Command.forget:type_name -> chronos.raftfsm.v1.Forget
-	24, // 24: chronos.raftfsm.v1.Command.hold:type_name -> chronos.raftfsm.v1.Hold
-	11, // 25: chronos.raftfsm.v1.Command.start_triggers:type_name -> chronos.raftfsm.v1.StartTriggers
-	12, // 26: chronos.raftfsm.v1.Command.move_trigger:type_name -> chronos.raftfsm.v1.MoveTrigger
-	13, // 27: chronos.raftfsm.v1.Command.skip_run:type_name -> chronos.raftfsm.v1.SkipRun
-	14, // 28: chronos.raftfsm.v1.Command.check_rate:type_name -> chronos.raftfsm.v1.CheckRate
-	37, // 29: chronos.raftfsm.v1.Command.checkpoint:type_name -> chronos.raftfsm.v1.Checkpoint
-	38, // 30: chronos.raftfsm.v1.Command.report_progress:type_name -> chronos.raftfsm.v1.ReportProgress
-	30, // 31: chronos.raftfsm.v1.Command.index_failures:type_name -> chronos.raftfsm.v1.IndexFailures
-	31, // 32: chronos.raftfsm.v1.Command.prune_events:type_name -> chronos.raftfsm.v1.PruneEvents
-	16, // 33: chronos.raftfsm.v1.Command.cancel_backfill:type_name -> chronos.raftfsm.v1.CancelBackfill
-	34, // 34: chronos.raftfsm.v1.Command.free_slot:type_name -> chronos.raftfsm.v1.FreeSlot
-	35, // 35: chronos.raftfsm.v1.Command.rewind_queued:type_name -> chronos.raftfsm.v1.RewindQueued
-	46, // 36: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
-	47, // 37: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
-	48, // 38: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
-	3,  // 39: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
-	3,  // 40: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
-	3,  // 41: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
-	3,  // 42: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
-	9,  // 43: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
-	49, // 44: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
-	49, // 45: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
-	46, // 46: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
-	50, // 47: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
-	51, // 48: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
-	29, // 49: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
-	47, // 50: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
-	50, // 51: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
-	0,  // 52: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
-	46, // 53: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
-	42, // 54: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
-	45, // 55: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
-	42, // 56: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
-	57, // [57:57] is the sub-list for method output_type
-	57, // [57:57] is the sub-list for method input_type
-	57, // [57:57] is the sub-list for extension type_name
-	57, // [57:57] is the sub-list for extension extendee
-	0,  // [0:57] is the sub-list for field type_name
+	33, // 22: chronos.raftfsm.v1.Command.unload:type_name -> chronos.raftfsm.v1.Unload
+	29, // 23: chronos.raftfsm.v1.Command.claim_backup:type_name -> chronos.raftfsm.v1.ClaimBackup
+	27, // 24: chronos.raftfsm.v1.Command.forget:type_name -> chronos.raftfsm.v1.Forget
+	24, // 25: chronos.raftfsm.v1.Command.hold:type_name -> chronos.raftfsm.v1.Hold
+	11, // 26: chronos.raftfsm.v1.Command.start_triggers:type_name -> chronos.raftfsm.v1.StartTriggers
+	12, // 27: chronos.raftfsm.v1.Command.move_trigger:type_name -> chronos.raftfsm.v1.MoveTrigger
+	13, // 28: chronos.raftfsm.v1.Command.skip_run:type_name -> chronos.raftfsm.v1.SkipRun
+	14, // 29: chronos.raftfsm.v1.Command.check_rate:type_name -> chronos.raftfsm.v1.CheckRate
+	38, // 30: chronos.raftfsm.v1.Command.checkpoint:type_name -> chronos.raftfsm.v1.Checkpoint
+	39, // 31: chronos.raftfsm.v1.Command.report_progress:type_name -> chronos.raftfsm.v1.ReportProgress
+	31, // 32: chronos.raftfsm.v1.Command.index_failures:type_name -> chronos.raftfsm.v1.IndexFailures
+	32, // 33: chronos.raftfsm.v1.Command.prune_events:type_name -> chronos.raftfsm.v1.PruneEvents
+	16, // 34: chronos.raftfsm.v1.Command.cancel_backfill:type_name -> chronos.raftfsm.v1.CancelBackfill
+	35, // 35: chronos.raftfsm.v1.Command.free_slot:type_name -> chronos.raftfsm.v1.FreeSlot
+	36, // 36: chronos.raftfsm.v1.Command.rewind_queued:type_name -> chronos.raftfsm.v1.RewindQueued
+	47, // 37: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
+	48, // 38: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
+	49, // 39: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
+	3,  // 40: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
+	3,  // 41: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
+	3,  // 42: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
+	3,  // 43: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
+	9,  // 44: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
+	50, // 45: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
+	50, // 46: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
+	47, // 47: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
+	51, // 48: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
+	52, // 49: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
+	30, // 50: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
+	48, // 51: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
+	51, // 52: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
+	0,  // 53: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
+	47, // 54: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
+	43, // 55: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
+	46, // 56: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
+	43, // 57: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
+	58, // [58:58] is the sub-list for method output_type
+	58, // [58:58] is the sub-list for method input_type
+	58, // [58:58] is the sub-list for extension type_name
+	58, // [58:58] is the sub-list for extension extendee
+	0,  // [0:58] is the sub-list for field type_name
 }
 
 func init() { file_raftfsm_command_proto_init() }
@@ -4499,6 +4593,7 @@ func file_raftfsm_command_proto_init() {
 		(*Command_Raise)(nil),
 		(*Command_Load)(nil),
 		(*Command_Unload)(nil),
+		(*Command_ClaimBackup)(nil),
 		(*Command_Forget)(nil),
 		(*Command_Hold)(nil),
 		(*Command_StartTriggers)(nil),
@@ -4519,7 +4614,7 @@ func file_raftfsm_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftfsm_command_proto_rawDesc), len(file_raftfsm_command_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   45,
+			NumMessages:   46,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

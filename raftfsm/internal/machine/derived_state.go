@@ -102,6 +102,9 @@ func derive(r records) (d derived, err error) {
 	if err != nil {
 		return d, err
 	}
+	if d.loading != nil { // the records of a backup count only when all have come: see completeRestore
+		return d, d.readFollowRules(r)
+	}
 	err = r.Active("", "", "", func(job, exec string, a *store.Active) (bool, error) {
 		d.activeIndex.read(job, exec, a)
 		if a.PreviousSuccessUpTo != "" { // retention must keep the previous success of this execution

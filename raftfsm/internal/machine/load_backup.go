@@ -36,7 +36,7 @@ func (e *entry) loadPart(c *command.Load) (*command.Result, error) {
 		setValue(e, &e.m.loading, restore)
 		return &command.Result{Changed: true}, e.tx.PutLoading(restore)
 	}
-	return e.completeRestore(c.Sequence)
+	return e.completeRestore(c)
 }
 
 // isPartOf reports whether c belongs to a restore that has begun and was not aborted.
@@ -45,15 +45,20 @@ func isPartOf(c *command.Load, restore *store.Loading) bool {
 }
 
 // completeRestore puts a backup into effect after its last part was loaded.
-func (e *entry) completeRestore(backupSequence uint64) (*command.Result, error) {
-	setValue(e, &e.m.loading, nil)
-	e.applied.Sequence = max(e.applied.Sequence, backupSequence) // new fencing tokens must be above those of the backup
+func (e *entry) completeRestore(c *command.Load) (*command.Result, error) {
+	e.applied.Sequence = max(e.applied.Sequence, c.Sequence) // new fencing tokens must be above those of the backup
 	e.eff.Loaded = true
 	e.eff.Changes = append(e.eff.Changes, command.Change{Kind: command.StateLoaded, At: e.now})
-	if err := e.rereadFollowRules(); err != nil { // which of the restored jobs run after others
+	if err := e.tx.DeleteLoading(); err != nil {
 		return nil, err
 	}
-	return &command.Result{Changed: true}, cmp.Or(e.tx.DeleteLoading(), e.beginQueryIndex())
+	restored, err := derive(e.tx) // as a start does: the queues, and which jobs run after others
+	if err != nil {
+		return nil, err
+	}
+	restored.answers = e.m.answers
+	setValue(e, &e.m.derived, restored)
+	return &command.Result{Changed: true}, e.beginQueryIndex()
 }
 
 // refuseLoad returns why a part of a backup must not be loaded, or nil. restore is the one under way,
@@ -62,7 +67,7 @@ func (e *entry) completeRestore(backupSequence uint64) (*command.Result, error) 
 func (e *entry) refuseLoad(restore *store.Loading, c *command.Load) (*command.Result, error) {
 	if restore == nil && c.Part == 0 {
 		blank, err := e.tx.Blank()
-		if err != nil || !blank {
+		if err != nil || !blank || c.OnlyIfNew && !store.NeverUsed(e.applied) {
 			return &command.Result{Code: command.Code_CODE_CONFLICT, Text: "there are jobs or a ledger already"}, err
 		}
 	} else if !isPartOf(c, restore) || c.Part != restore.Parts {
@@ -71,13 +76,17 @@ func (e *entry) refuseLoad(restore *store.Loading, c *command.Load) (*command.Re
 	if !e.sessionLives(c.Node, c.Incarnation) {
 		return &command.Result{Code: command.Code_CODE_FENCED, Text: "the node's session has ended"}, nil
 	}
-	return checkRecords(c.Records), nil
+	return checkRecords(c), nil
 }
 
 // checkRecords returns a refusal if a record from a backup is invalid, and otherwise nil.
-func checkRecords(records []*command.Loaded) *command.Result {
-	for _, rec := range records {
-		if err := store.CheckLoaded(rec.Key, rec.Payload); err != nil {
+func checkRecords(c *command.Load) *command.Result {
+	check := store.CheckLoaded
+	if c.CarryOn {
+		check = store.CheckLoadedWithWork
+	}
+	for _, rec := range c.Records {
+		if err := check(rec.Key, rec.Payload); err != nil {
 			return &command.Result{Code: command.Code_CODE_INVALID, Text: err.Error()}
 		}
 	}
@@ -91,7 +100,11 @@ func (e *entry) unload(c *command.Unload) (*command.Result, error) {
 	if restore == nil || !bytes.Equal(restore.Id, c.Restore) {
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
 	}
-	n, err := e.tx.Unload(command.MaxRecordsPerCommand)
+	removeSome := e.tx.Unload
+	if e.usesLevel(command.Level5) {
+		removeSome = func(most int) (int, error) { return e.tx.UnloadWithWork(restore, most) }
+	}
+	n, err := removeSome(command.MaxRecordsPerCommand)
 	if err != nil {
 		return nil, err
 	}
@@ -109,11 +122,20 @@ func (e *entry) unload(c *command.Unload) (*command.Result, error) {
 // refuseDuringRestore refuses commands about a job while a backup is loaded, and returns nil for all
 // others.
 func (e *entry) refuseDuringRestore(c *command.Command) *command.Result {
-	if e.m.loading == nil || !command.AboutJob(c) {
+	if e.m.loading == nil {
+		return nil
+	}
+	changesLoaded := command.AboutJob(c) || c.GetClaimBackup() != nil || c.GetCheckRate() != nil && e.usesLevel(command.Level5)
+	if !changesLoaded {
 		return nil
 	}
 	return &command.Result{Code: command.Code_CODE_CONFLICT, Text: fmt.Sprintf(
 		"node %q restores a backup, and jobs wait for that; if it was given up, restart the node or call Restore again", e.m.loading.Node)}
+}
+
+// claimBackup notes that the automatic backups with a ticket are of this state.
+func (e *entry) claimBackup(c *command.ClaimBackup) (*command.Result, error) {
+	return &command.Result{Changed: true}, e.tx.ClaimBackup(c.Number, c.Ticket)
 }
 
 // keyReader lists the keys of a ledger, of a store or as a transaction sees it.
@@ -145,6 +167,9 @@ func checkNoneAfterLastDue(r keyReader, job string, st *store.Schedule) (err err
 func (s *restorePreparer) checkDueIndex(r *store.Reader) error {
 	found := uint64(0)
 	err := r.Due(math.MinInt64, func(d store.DueEntry) (bool, error) {
+		if d.Exec != "" && s.carriesOn { // about unfinished work, which CheckLoadableWithWork checks
+			return true, nil
+		}
 		st, err := r.Schedule(d.Job)
 		if err == nil && !scheduleHasDueEntry(st, d) {
 			err = fmt.Errorf("%w: job %s is due at %d, and its schedule does not say so", store.ErrCorrupt, d.Job, d.At)

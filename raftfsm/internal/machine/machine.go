@@ -263,6 +263,8 @@ func (e *entry) applyClusterWide(c *command.Command) (*command.Result, error) {
 		return e.loadPart(b.Load)
 	case *command.Command_Unload:
 		return e.unload(b.Unload)
+	case *command.Command_ClaimBackup:
+		return e.claimBackup(b.ClaimBackup)
 	case *command.Command_CheckRate:
 		return e.checkRate(b.CheckRate)
 	case *command.Command_PruneEvents:

@@ -192,6 +192,9 @@ func (e *entry) recoverAttempts(after string, gone func(holder) bool) (*command.
 // after an execution ID. If the log entry reaches its limit, Result.Cursor says where the next
 // command continues.
 func (e *entry) sweepUnfinished(after string, want func(exec string, a *store.Active) bool, do func(job, exec string) error) (*command.Result, error) {
+	if e.m.loading != nil { // no node has an attempt of a backup, whose records are still incomplete
+		return &command.Result{}, nil
+	}
 	afterJob, afterExec, _ := store.SplitID(after)
 	var found []sweptExecution
 	res, read := &command.Result{}, 0

@@ -34,9 +34,14 @@ type (
 // machine does not read schedules.
 //
 // An inconsistent backup fails with store.ErrCorrupt, because the state machine later trusts the state.
-func Settle(ctx context.Context, st *store.Store, now int64, dueSinceBackup dueTimesFunc) (summary Settled, err error) {
+func Settle(ctx context.Context, st *store.Store, now int64, dueSinceBackup dueTimesFunc) (Settled, error) {
+	return settle(ctx, &restorePreparer{st: st, now: now, dueSinceBackup: dueSinceBackup})
+}
+
+// settle runs a preparer, and turns what only a damaged backup causes into store.ErrCorrupt.
+func settle(ctx context.Context, s *restorePreparer) (summary Settled, err error) {
 	// The sequence counts fencing tokens. Only damage makes it this high, and new tokens could overflow.
-	if sequence := st.Applied().GetSequence(); sequence > sequenceMax {
+	if sequence := s.st.Applied().GetSequence(); sequence > sequenceMax {
 		return summary, fmt.Errorf("%w: its newest token is %d", store.ErrCorrupt, sequence)
 	}
 	defer func() { // a damaged backup must not end the program
@@ -44,7 +49,7 @@ func Settle(ctx context.Context, st *store.Store, now int64, dueSinceBackup dueT
 			err = fmt.Errorf("%w: it cannot be settled: %v", store.ErrCorrupt, p)
 		}
 	}()
-	return prepareRestore(ctx, st, now, dueSinceBackup)
+	return s.prepareRestore(ctx)
 }
 
 // sequenceMax bounds the tokens of a backup, so that later ones do not overflow.
@@ -53,14 +58,20 @@ const sequenceMax = 1 << 62
 // prepareRestore makes a state from a backup fit to go on from now. Executions that were unfinished
 // in the backup end as lost, and due times since then are recorded as missed. At the end it checks
 // the result.
-func prepareRestore(ctx context.Context, st *store.Store, now int64, dueSinceBackup dueTimesFunc) (restoreSummary, error) {
-	m, err := New(st, command.Level)
-	if err != nil {
-		return restoreSummary{}, err
+func (s *restorePreparer) prepareRestore(ctx context.Context) (_ restoreSummary, err error) {
+	if s.m, err = New(s.st, command.Level); err != nil {
+		return s.summary, asCorrupt(err)
 	}
-	s := &restorePreparer{st: st, now: now, dueSinceBackup: dueSinceBackup, m: m}
 	s.beginTx()
 	defer func() { s.tx.Discard() }()
+	if s.carriesOn {
+		if err := s.beginOutage(ctx); err != nil {
+			return s.summary, asCorrupt(err)
+		}
+	}
+	if err := s.tx.InheritBackupClaims(); err != nil {
+		return s.summary, err
+	}
 	// Clear the Job.Follow rules and the rate limits. prepareJobs rebuilds them from the definitions.
 	if err := s.forgetFollowRules(); err != nil {
 		return s.summary, err
@@ -77,9 +88,12 @@ func prepareRestore(ctx context.Context, st *store.Store, now int64, dueSinceBac
 	if err := s.tx.Commit(); err != nil {
 		return s.summary, err
 	}
-	return s.summary, st.View(func(r *store.Reader) error {
+	return s.summary, s.st.View(func(r *store.Reader) error {
 		if err := s.checkDueIndex(r); err != nil {
 			return err
+		}
+		if s.carriesOn {
+			return r.CheckLoadableWithWork(ctx)
 		}
 		return r.CheckLoadable(ctx)
 	})
@@ -136,6 +150,9 @@ type restorePreparer struct {
 	dueSinceBackup dueTimesFunc
 	summary        restoreSummary
 
+	carriesOn bool                   // see CarryOn
+	isMember  func(node string) bool // of the scheduler that carries on
+
 	tx *store.Tx
 	e  *entry
 
@@ -181,6 +198,9 @@ func (s *restorePreparer) prepareJob(id string) error {
 	if err := s.checkJob(id); err != nil {
 		return err
 	}
+	if carried, err := s.carryJob(id); carried || err != nil {
+		return err
+	}
 	for more := true; more; {
 		var err error
 		if more, err = s.endUnfinished(id); err != nil {
@@ -204,9 +224,16 @@ func (s *restorePreparer) prepareJob(id string) error {
 		return err
 	}
 	// Register the rate limit first, because removeIfDone may delete the job, which unregisters it.
-	if err := s.e.registerRateLimit(job.definitionOrNil()); err != nil {
-		return err
+	if !s.carriesOn { // else forgetRates has left it
+		if err := s.e.registerRateLimit(job.definitionOrNil()); err != nil {
+			return err
+		}
 	}
+	return s.completeJob(job)
+}
+
+// completeJob saves a job whose executions and due times are ready for the restore.
+func (s *restorePreparer) completeJob(job *jobState) error {
 	if err := s.e.removeIfDone(job); err != nil {
 		return err
 	}
@@ -440,6 +467,9 @@ func (s *restorePreparer) restoreFollowRule(job *jobState) error {
 // forgetRates removes from a backup what concurrency keys have counted for rates, because those
 // attempts started long ago. prepareJob registers the rates again from the definitions.
 func (s *restorePreparer) forgetRates() error {
+	if s.carriesOn { // rates last through an outage
+		return nil
+	}
 	for from := ""; ; {
 		some := map[string]*keyState{}
 		err := s.tx.ConcurrencyKeys(from, func(key string, keyRecord *keyState) (bool, error) {

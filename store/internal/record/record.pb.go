@@ -4991,6 +4991,105 @@ func (x *Backup) GetAt() int64 {
 	return 0
 }
 
+// BackupClaims is the record backups/claims: which automatic backups are of this state. Others in the
+// same store are of another scheduler. From feature level 5 on.
+type BackupClaims struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Number        uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`           // of the newest claim
+	Tickets       []uint64               `protobuf:"fixed64,2,rep,packed,name=tickets,proto3" json:"tickets,omitempty"` // of the newest claims, oldest first
+	Inherited     bool                   `protobuf:"varint,3,opt,name=inherited,proto3" json:"inherited,omitempty"`     // a restore has brought the claims, and this state has made none yet
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BackupClaims) Reset() {
+	*x = BackupClaims{}
+	mi := &file_store_record_proto_msgTypes[45]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BackupClaims) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BackupClaims) ProtoMessage() {}
+
+func (x *BackupClaims) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[45]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BackupClaims.ProtoReflect.Descriptor instead.
+func (*BackupClaims) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{45}
+}
+
+func (x *BackupClaims) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *BackupClaims) GetTickets() []uint64 {
+	if x != nil {
+		return x.Tickets
+	}
+	return nil
+}
+
+func (x *BackupClaims) GetInherited() bool {
+	if x != nil {
+		return x.Inherited
+	}
+	return false
+}
+
+// Opaque stands for a record that is copied without a look at its fields.
+type Opaque struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Opaque) Reset() {
+	*x = Opaque{}
+	mi := &file_store_record_proto_msgTypes[46]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Opaque) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Opaque) ProtoMessage() {}
+
+func (x *Opaque) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[46]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Opaque.ProtoReflect.Descriptor instead.
+func (*Opaque) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{46}
+}
+
 // Loading is the record loading/restore, which exists while a backup is restored into this state.
 type Loading struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5000,13 +5099,14 @@ type Loading struct {
 	Parts         uint64                 `protobuf:"varint,4,opt,name=parts,proto3" json:"parts,omitempty"`                    // how many parts have been applied
 	GivenUp       bool                   `protobuf:"varint,5,opt,name=given_up,json=givenUp,proto3" json:"given_up,omitempty"` // the restore was aborted, and its records are being removed
 	At            int64                  `protobuf:"varint,6,opt,name=at,proto3" json:"at,omitempty"`
+	RemovedTo     []byte                 `protobuf:"bytes,7,opt,name=removed_to,json=removedTo,proto3" json:"removed_to,omitempty"` // the key up to which they are removed. From feature level 5 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Loading) Reset() {
 	*x = Loading{}
-	mi := &file_store_record_proto_msgTypes[45]
+	mi := &file_store_record_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5018,7 +5118,7 @@ func (x *Loading) String() string {
 func (*Loading) ProtoMessage() {}
 
 func (x *Loading) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[45]
+	mi := &file_store_record_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5031,7 +5131,7 @@ func (x *Loading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loading.ProtoReflect.Descriptor instead.
 func (*Loading) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{45}
+	return file_store_record_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Loading) GetId() []byte {
@@ -5074,6 +5174,13 @@ func (x *Loading) GetAt() int64 {
 		return x.At
 	}
 	return 0
+}
+
+func (x *Loading) GetRemovedTo() []byte {
+	if x != nil {
+		return x.RemovedTo
+	}
+	return nil
 }
 
 var File_store_record_proto protoreflect.FileDescriptor
@@ -5529,14 +5636,21 @@ const file_store_record_proto_rawDesc = "" +
 	"\x04node\x18\x03 \x01(\tR\x04node\x12\x14\n" +
 	"\x05index\x18\x04 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04term\x18\x05 \x01(\x04R\x04term\x12\x0e\n" +
-	"\x02at\x18\x06 \x01(\x03R\x02at\"\x90\x01\n" +
+	"\x02at\x18\x06 \x01(\x03R\x02at\"^\n" +
+	"\fBackupClaims\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x18\n" +
+	"\atickets\x18\x02 \x03(\x06R\atickets\x12\x1c\n" +
+	"\tinherited\x18\x03 \x01(\bR\tinherited\"\b\n" +
+	"\x06Opaque\"\xaf\x01\n" +
 	"\aLoading\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12 \n" +
 	"\vincarnation\x18\x03 \x01(\x04R\vincarnation\x12\x14\n" +
 	"\x05parts\x18\x04 \x01(\x04R\x05parts\x12\x19\n" +
 	"\bgiven_up\x18\x05 \x01(\bR\agivenUp\x12\x0e\n" +
-	"\x02at\x18\x06 \x01(\x03R\x02at*@\n" +
+	"\x02at\x18\x06 \x01(\x03R\x02at\x12\x1d\n" +
+	"\n" +
+	"removed_to\x18\a \x01(\fR\tremovedTo*@\n" +
 	"\x06Ending\x12\x12\n" +
 	"\x0eENDING_SUCCESS\x10\x00\x12\x12\n" +
 	"\x0eENDING_FAILURE\x10\x01\x12\x0e\n" +
@@ -5629,7 +5743,7 @@ func file_store_record_proto_rawDescGZIP() []byte {
 }
 
 var file_store_record_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
+var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
 var file_store_record_proto_goTypes = []any{
 	(Ending)(0),           // 0: chronos.store.v1.Ending
 	(Overlap)(0),          // 1: chronos.store.v1.Overlap
@@ -5685,7 +5799,9 @@ var file_store_record_proto_goTypes = []any{
 	(*Answer)(nil),        // 51: chronos.store.v1.Answer
 	(*Reference)(nil),     // 52: chronos.store.v1.Reference
 	(*Backup)(nil),        // 53: chronos.store.v1.Backup
-	(*Loading)(nil),       // 54: chronos.store.v1.Loading
+	(*BackupClaims)(nil),  // 54: chronos.store.v1.BackupClaims
+	(*Opaque)(nil),        // 55: chronos.store.v1.Opaque
+	(*Loading)(nil),       // 56: chronos.store.v1.Loading
 }
 var file_store_record_proto_depIdxs = []int32{
 	12, // 0: chronos.store.v1.Definition.webhook:type_name -> chronos.store.v1.Webhook
@@ -5745,7 +5861,7 @@ func file_store_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_store_record_proto_rawDesc), len(file_store_record_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   46,
+			NumMessages:   48,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,117 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/disk"
+)
+
+// Dir returns the Store that keeps its files in a directory, readable only by this user. Choose one that
+// outlives the machine, such as a network volume. In a cluster, all nodes must see the same directory.
+//
+// The directory must exist. Dir does not create it, so that a volume which is not mounted never passes for
+// a store without backups.
+func Dir(path string) Store { return dir(path) }
+
+type dir string
+
+const (
+	// partialPrefix begins the name of a file while it is written.
+	partialPrefix = ".chronos-partial-"
+	// abandonedAfter is how long such a file has not grown when it counts as that of a killed process.
+	abandonedAfter = time.Hour
+)
+
+// pathOf returns where the file with a name is.
+func (d dir) pathOf(ctx context.Context, name string) (string, error) {
+	if d == "" {
+		return "", errors.New("the path of the directory for backups is empty")
+	}
+	if !filepath.IsLocal(name) || filepath.Base(name) != name || strings.HasPrefix(name, ".") {
+		return "", fmt.Errorf("%q is not a name for a backup", name)
+	}
+	return filepath.Join(string(d), name), ctx.Err()
+}
+
+func (d dir) Put(ctx context.Context, name string, r io.Reader) error {
+	path, err := d.pathOf(ctx, name)
+	if err != nil {
+		return err
+	}
+	d.removeAbandoned()
+	f, err := os.CreateTemp(string(d), partialPrefix+"*")
+	if err != nil {
+		return err
+	}
+	if _, err = io.Copy(f, r); err == nil {
+		err = f.Sync()
+	}
+	if err = errors.Join(err, f.Close(), ctx.Err()); err == nil {
+		err = os.Rename(f.Name(), path)
+	}
+	if err != nil {
+		return errors.Join(err, os.Remove(f.Name()))
+	}
+	return disk.SyncDir(string(d))
+}
+
+// removeAbandoned removes the partial files of killed processes. What it cannot remove, the next call does.
+func (d dir) removeAbandoned() {
+	entries, _ := os.ReadDir(string(d))
+	for _, e := range entries {
+		if !strings.HasPrefix(e.Name(), partialPrefix) {
+			continue
+		}
+		if info, err := e.Info(); err == nil && time.Since(info.ModTime()) > abandonedAfter {
+			_ = os.Remove(filepath.Join(string(d), e.Name()))
+		}
+	}
+}
+
+func (d dir) Open(ctx context.Context, name string) (io.ReadCloser, error) {
+	path, err := d.pathOf(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	return f, nil
+}
+
+func (d dir) List(ctx context.Context) ([]string, error) {
+	entries, err := os.ReadDir(string(d))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("%w; mount or create the directory for backups", err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	var names []string
+	for _, e := range entries {
+		if !e.IsDir() && !strings.HasPrefix(e.Name(), ".") {
+			names = append(names, e.Name())
+		}
+	}
+	return names, ctx.Err()
+}
+
+func (d dir) Delete(ctx context.Context, name string) error {
+	path, err := d.pathOf(ctx, name)
+	if err != nil {
+		return err
+	}
+	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,75 @@
+// Package backups writes a scheduler's automatic backups to a store, verifies them and removes old ones.
+//
+// A store has no locks, and a copy of a scheduler cannot be told from the original. So these rules keep two
+// writers apart:
+//
+//   - Before a state is written, it commits a claim with a random ticket, which the file's name repeats. A
+//     file is of a state if that knows its ticket. A restored state knows the tickets of its backup.
+//   - A scheduler writes only if the newest file is of its state. That stops a machine that comes back.
+//   - The exception is a scheduler that had the store without a break since before the writer of that file
+//     began. The other one is then a copy, which stops when it sees the original's next file.
+//   - A writer removes the files of other processes only after they have had an hour to object in this way.
+package backups
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// File is a backup in a store. Its name says all that the rules need, so that a listing is enough for them.
+type File struct {
+	Name string
+	Time time.Time // of the state, in whole seconds
+
+	number uint64 // of its claim. It orders the files, whatever the clocks say
+	index  uint64 // in the log. It orders those of one claim
+	ticket uint64
+	since  int64  // Unix milliseconds since which its writer had the store without a break
+	digest uint64 // of its content
+}
+
+const (
+	nameFormat = "chronos-%010d-%s-%d-%x-%x-%x.backup"
+	timeFormat = "20060102T150405Z"
+)
+
+// named returns f with the name that its other fields call for.
+func (f File) named() File {
+	f.Time = f.Time.UTC().Truncate(time.Second)
+	f.Name = fmt.Sprintf(nameFormat, f.number, f.Time.Format(timeFormat), f.index, f.ticket, f.since, f.digest)
+	return f
+}
+
+// parseName returns the backup with a name, or false if the file is something else.
+func parseName(name string) (File, bool) {
+	var f File
+	var at string
+	if _, err := fmt.Sscanf(strings.ReplaceAll(name, "-", " "), "chronos %d %s %d %x %x %x.backup", &f.number, &at, &f.index, &f.ticket, &f.since, &f.digest); err != nil {
+		return File{}, false
+	}
+	var err error
+	if f.Time, err = time.Parse(timeFormat, at); err != nil {
+		return File{}, false
+	}
+	f = f.named()
+	return f, f.Name == name
+}
+
+// parseNames returns the backups among the names of files, newest first.
+func parseNames(names []string) (files []File) {
+	for _, name := range names {
+		if f, ok := parseName(name); ok {
+			files = append(files, f)
+		}
+	}
+	slices.SortFunc(files, func(a, b File) int {
+		return cmp.Or(cmp.Compare(b.number, a.number), cmp.Compare(b.index, a.index), strings.Compare(b.Name, a.Name))
+	})
+	return files
+}
+
+// Claim returns the claim by which a state counts the file as its own.
+func (f File) Claim() (number, ticket uint64) { return f.number, f.ticket }

@@ -1,0 +1,271 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/chronos-go/chronos/backup"
+	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/store"
+)
+
+// Config is what a Keeper needs from its scheduler.
+type Config struct {
+	Store    backup.Store
+	Interval time.Duration
+	Keep     int
+	Logger   *slog.Logger
+
+	State *store.Store
+	Leads func() bool
+	// Claim commits a claim, and returns when this node has applied it.
+	Claim func(ctx context.Context, number, ticket uint64) error
+	// Write writes a state as a backup.
+	Write func(context.Context, *store.Snapshot, io.Writer) error
+	// Busy reports whether many attempts start within a time.
+	Busy func(within time.Duration) bool
+}
+
+// Status is what a node knows of the backups.
+type Status struct {
+	Newest  File // of this state; zero if there is none
+	Overdue bool
+	Err     error
+}
+
+// ErrOtherWriter means that the newest backup in the store is of another scheduler.
+var ErrOtherWriter = errors.New("another scheduler writes to the store of backups")
+
+// lookMax is the longest time between two looks at the store.
+const lookMax = time.Minute
+
+// Keeper looks at the store on every node, so that each knows the newest backup and who has written since.
+// On the leader it also writes.
+type Keeper struct {
+	Config
+	stop context.CancelFunc
+	done sync.WaitGroup
+
+	// One goroutine at a time uses these.
+	heldSince  time.Time       // since when each look has found the store to be this state's; zero if the last has not
+	lastRound  time.Time       // when it ended, by the wall clock, which also runs while the machine sleeps
+	writesFrom time.Time       // when this process wrote its first backup, or its first after another writer's
+	written    map[string]bool // the files of this process; true once it has read them back
+	verified   string          // the newest file that this process has read back
+	damaged    string          // the newest file that it has found damaged, and could not remove
+	failing    lasting.Condition
+	displaced  lasting.Condition
+	copied     lasting.Condition
+
+	mu      sync.Mutex
+	status  Status
+	savedAt time.Time // the last time at which the store is known to have had all changes
+}
+
+// Start returns a Keeper that works until Stop.
+func Start(cfg Config) *Keeper {
+	ctx, stop := context.WithCancel(context.Background())
+	k := &Keeper{Config: cfg, stop: stop, written: map[string]bool{}, savedAt: time.Now()}
+	k.done.Go(func() { k.run(ctx) })
+	return k
+}
+
+// Stop interrupts a backup that is being written, and ends the looks at the store.
+func (k *Keeper) Stop() {
+	k.stop()
+	k.done.Wait()
+}
+
+// Status returns the result of the last look.
+func (k *Keeper) Status() Status {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	out := k.status
+	out.Overdue = time.Since(k.savedAt) > 2*(k.Interval+k.lookEvery())
+	return out
+}
+
+func (k *Keeper) lookEvery() time.Duration { return min(k.Interval, lookMax) }
+
+func (k *Keeper) run(ctx context.Context) {
+	for {
+		wait, err := k.round(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		k.report(err)
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// round looks at the store, and writes a backup if one is due. It returns the time until the next round.
+func (k *Keeper) round(ctx context.Context) (wait time.Duration, err error) {
+	defer func() { k.lastRound = time.Now().Round(0) }()
+	wait = k.lookEvery()
+	v, err := k.look(ctx)
+	if err != nil || !k.Leads() {
+		return wait, err
+	}
+	if needed, err := k.needsBackup(ctx, v); err != nil || !needed {
+		return wait, err
+	}
+	if left := k.timeUntilDue(v); left > 0 {
+		return min(wait, left), nil
+	}
+	if err := k.claim(ctx, &v); err != nil {
+		return wait, err
+	}
+	return wait, k.write(ctx, v, k.yield)
+}
+
+// A view is what a look has found.
+type view struct {
+	files  []File // newest first
+	claims *store.BackupClaims
+	empty  bool // the state has nothing to save, or a restore is filling it
+	saved  bool // the newest file has all changes of the state
+}
+
+// owns reports whether a file is of this state.
+func (v *view) owns(f File) bool { return slices.Contains(v.claims.GetTickets(), f.ticket) }
+
+// ownsNewest reports whether there is a file, and the newest is of this state.
+func (v *view) ownsNewest() bool { return len(v.files) > 0 && v.owns(v.files[0]) }
+
+// look compares the store with the state. It fails if this scheduler must not write there.
+func (k *Keeper) look(ctx context.Context) (v view, err error) {
+	began := time.Now()
+	if slept := began.Round(0).Sub(k.lastRound) > k.lookEvery()+lookMax; slept {
+		k.heldSince = time.Time{}
+	}
+	if v, err = k.read(ctx); err != nil {
+		k.heldSince = time.Time{}
+		return v, err
+	}
+	k.noteFiles(v, began)
+	if len(v.files) == 0 || v.ownsNewest() {
+		k.copied.Forget()
+		if k.heldSince.IsZero() {
+			k.heldSince = began
+		}
+		return v, nil
+	}
+	other := v.files[0]
+	k.writesFrom = time.Time{}
+	if isCopy := !k.heldSince.IsZero() && k.heldSince.UnixMilli() < other.since && v.claims != nil; !isCopy {
+		k.heldSince = time.Time{}
+		return v, fmt.Errorf("%w: it wrote %s; give each its own store, or set Backups.ReadOnly for a copy. If this one is "+
+			"the right one, stop the other and move its backups away", ErrOtherWriter, other.Name)
+	}
+	if k.Leads() {
+		k.copied.Error(k.Logger, "chronos: a copy of this scheduler has written to its store of backups; set Backups.ReadOnly there", "name", other.Name)
+	}
+	return v, nil
+}
+
+// read lists the store, and reads the state after that, which then has the claim of each of its files.
+func (k *Keeper) read(ctx context.Context) (v view, err error) {
+	if v.files, err = List(ctx, k.Store); err != nil {
+		return v, err
+	}
+	err = k.State.View(func(r *store.Reader) error {
+		restore, err := r.Loading()
+		if err != nil {
+			return err
+		}
+		v.empty = restore != nil || store.NeverUsed(r.Applied())
+		v.claims, err = r.BackupClaims()
+		return err
+	})
+	if err != nil || !v.ownsNewest() || v.claims.Inherited || v.files[0].Name == k.damaged {
+		return v, err
+	}
+	content := k.State.Snapshot()
+	defer content.Release()
+	digest, err := content.ContentDigest()
+	v.saved = err == nil && digest == v.files[0].digest
+	return v, err
+}
+
+// doubts reports whether this process has found a file damaged, or has failed to read back its own.
+func (k *Keeper) doubts(f File) bool {
+	readBack, own := k.written[f.Name]
+	return f.Name == k.damaged || own && !readBack
+}
+
+// noteFiles updates the status from a look that began at a time.
+func (k *Keeper) noteFiles(v view, at time.Time) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.status.Newest = File{}
+	if i := slices.IndexFunc(v.files, func(f File) bool { return v.owns(f) && !k.doubts(f) }); i >= 0 {
+		k.status.Newest = v.files[i]
+	}
+	if v.saved && !k.doubts(v.files[0]) || v.empty {
+		k.savedAt = at
+	} else if newest := k.status.Newest.Time; newest.After(k.savedAt) && newest.Before(at) {
+		k.savedAt = newest
+	}
+}
+
+// needsBackup reports whether the store lacks something. It trusts only a file that it has read back, because
+// the writer may have died before it did so.
+func (k *Keeper) needsBackup(ctx context.Context, v view) (bool, error) {
+	if v.empty || !v.saved {
+		return !v.empty, nil
+	}
+	newest := v.files[0]
+	if newest.Name == k.verified {
+		return false, k.prune(ctx, v.files)
+	}
+	err := verify(ctx, k.Store, newest, k.yield)
+	if IsDamage(err) {
+		k.damaged = newest.Name
+	} else if err == nil {
+		k.verified = newest.Name
+		if _, own := k.written[newest.Name]; own {
+			k.written[newest.Name] = true
+		}
+	}
+	return false, err
+}
+
+// timeUntilDue returns how long the next backup has to wait. The first one, and the first after a restore or
+// another writer, does not wait: it tells others whose the store is.
+func (k *Keeper) timeUntilDue(v view) time.Duration {
+	if !v.ownsNewest() || v.claims.Inherited || v.files[0].Name == k.damaged {
+		return 0
+	}
+	age := time.Since(v.files[0].Time)
+	if age < -lookMax { // a clock was set back
+		return 0
+	}
+	return k.Interval - age
+}
+
+// report notes how a round has ended. Only the leader logs it, so that a cluster does so once.
+func (k *Keeper) report(err error) {
+	k.mu.Lock()
+	k.status.Err = err
+	k.mu.Unlock()
+	switch {
+	case err == nil:
+		k.failing.End(k.Logger, "chronos: backups work again")
+		k.displaced.End(k.Logger, "chronos: backups work again")
+	case !k.Leads():
+	case errors.Is(err, ErrOtherWriter):
+		k.displaced.Error(k.Logger, "chronos: the newest backup is of another scheduler; writing none", "error", err)
+	default:
+		k.failing.Error(k.Logger, "chronos: backups fail; jobs go on, and Chronos keeps trying", "error", err)
+	}
+}

@@ -1,0 +1,169 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"io"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// claim commits the claim for the next backup, and puts it into v.
+func (k *Keeper) claim(ctx context.Context, v *view) error {
+	number := v.claims.GetNumber()
+	if len(v.files) > 0 {
+		if unused := v.hasOwnClaim() && number > v.files[0].number; unused {
+			return k.Claim(ctx, number, v.ticket()) // again, because the backup must include all that is acknowledged
+		}
+		number = max(number, v.files[0].number)
+	}
+	ticket := rand.Uint64()
+	if err := k.Claim(ctx, number+1, ticket); err != nil {
+		if errors.Is(err, store.ErrDiskFull) && v.canReuseClaim() { // a full disk is a good reason for a backup
+			return nil
+		}
+		return err
+	}
+	v.claims = &store.BackupClaims{Number: number + 1, Tickets: append(v.claims.GetTickets(), ticket)}
+	return nil
+}
+
+// hasOwnClaim reports whether the newest claim was made in this state's log.
+func (v *view) hasOwnClaim() bool { return len(v.claims.GetTickets()) > 0 && !v.claims.Inherited }
+
+// canReuseClaim reports whether a backup under the newest claim would be the newest in the store.
+func (v *view) canReuseClaim() bool {
+	return v.hasOwnClaim() && (len(v.files) == 0 || v.ownsNewest() && v.files[0].number <= v.claims.Number)
+}
+
+// ticket returns that of the newest claim.
+func (v *view) ticket() uint64 { return v.claims.Tickets[len(v.claims.Tickets)-1] }
+
+// WriteLast writes a backup at a stop, if something has changed. Call Stop first. It needs no leader if the
+// state has written a backup before, because the last nodes of a cluster have none.
+func (k *Keeper) WriteLast(ctx context.Context, canCommit bool) {
+	v, err := k.look(ctx)
+	if err == nil && !v.empty && !v.saved {
+		if canCommit || !v.canReuseClaim() {
+			err = k.claim(ctx, &v)
+		}
+		if err == nil {
+			err = k.write(ctx, v, func() {})
+		}
+	}
+	if err != nil && !(errors.Is(err, ErrOtherWriter) && k.displaced.Holds()) {
+		k.Logger.Warn("chronos: cannot complete a last backup while stopping", "error", err)
+	}
+}
+
+// write writes the state under the newest claim, and reads it back. Only then does it remove old backups. It
+// calls pace between two pieces of work.
+func (k *Keeper) write(ctx context.Context, v view, pace func()) error {
+	began := time.Now()
+	f, err := k.upload(ctx, v, pace)
+	if err != nil {
+		return err
+	}
+	k.written[f.Name] = false
+	if err := verify(ctx, k.Store, f, pace); IsDamage(err) {
+		k.damaged = f.Name
+		return errors.Join(err, remove(ctx, k.Store, f.Name))
+	} else if err != nil {
+		return err
+	}
+	k.verified, k.written[f.Name] = f.Name, true
+	if k.writesFrom.IsZero() {
+		k.writesFrom = began
+	}
+	k.mu.Lock()
+	k.status.Newest, k.savedAt = f, began
+	k.mu.Unlock()
+	k.Logger.Debug("chronos: wrote a backup", "name", f.Name, "duration", time.Since(began))
+	files, err := List(ctx, k.Store) // again, because another writer may have come meanwhile
+	if err != nil {
+		return err
+	}
+	return k.prune(ctx, files)
+}
+
+// upload streams the current state to the store.
+func (k *Keeper) upload(ctx context.Context, v view, pace func()) (File, error) {
+	content := k.State.Snapshot()
+	defer content.Release()
+	digest, err := content.ContentDigest()
+	if err != nil {
+		return File{}, err
+	}
+	f := File{
+		Time: time.Now(), number: v.claims.Number, index: content.Applied().GetIndex(), ticket: v.ticket(),
+		since: max(k.heldSince.UnixMilli(), 0), digest: digest,
+	}.named()
+	return f, put(ctx, k.Store, f.Name, func(w io.Writer) error { return k.Write(ctx, content, pacedWriter{w, pace}) })
+}
+
+// pacedWriter calls pace before each write.
+type pacedWriter struct {
+	w    io.Writer
+	pace func()
+}
+
+func (p pacedWriter) Write(b []byte) (int, error) {
+	p.pace()
+	return p.w.Write(b)
+}
+
+// A backup gives way to attempts that are about to start, for at most yieldMax at a time.
+const (
+	yieldAhead = 50 * time.Millisecond
+	yieldMax   = 100 * time.Millisecond
+	yieldStep  = 5 * time.Millisecond
+)
+
+// yield leaves the processor to the start of many attempts. It gives up soon, so that a scheduler that is
+// always busy has backups, too.
+func (k *Keeper) yield() {
+	for waited := time.Duration(0); waited < yieldMax && k.Busy(yieldAhead); waited += yieldStep {
+		time.Sleep(yieldStep)
+	}
+}
+
+// probation is how long another writer has to object before its backups are removed.
+const probation = time.Hour
+
+// prune removes the backups beyond Keep, oldest first, provided that the newest one is verified.
+func (k *Keeper) prune(ctx context.Context, files []File) error {
+	if len(files) == 0 || files[0].Name != k.verified {
+		return nil
+	}
+	for _, f := range slices.Backward(k.surplus(files, time.Now())) {
+		if err := remove(ctx, k.Store, f.Name); err != nil {
+			return err
+		}
+		delete(k.written, f.Name)
+	}
+	return nil
+}
+
+// surplus returns the files that may be removed, newest first. Several nodes can write the same content when
+// a cluster stops; such files count as one.
+func (k *Keeper) surplus(files []File, now time.Time) (out []File) {
+	undisputed := !k.writesFrom.IsZero() && now.Sub(k.writesFrom) > probation
+	kept := 0
+	for i, f := range files {
+		if i > 0 && files[i-1].since != f.since && now.Sub(files[i-1].Time) > probation {
+			undisputed = true // another writer followed long ago, and none of the older ones has objected
+		}
+		isTwin := i > 0 && f.number == files[i-1].number && f.digest == files[i-1].digest
+		isOld := kept >= k.Keep
+		if !isTwin && !k.doubts(f) {
+			kept++
+		}
+		if _, own := k.written[f.Name]; isOld && (undisputed || own) {
+			out = append(out, f)
+		}
+	}
+	return out
+}
