@@ -167,6 +167,8 @@ linters:
       forbid:
         - pattern: ^os\.Exit$
           msg: a library does not end its host
+        - pattern: ^badger\.Txn\.(Get|NewIterator)$
+          msg: read through store/internal/memtable, because Badger may lack a memtable for a moment
         - pattern: ^(print|println)$
           msg: use log/slog
         - pattern: ^fmt\.Print(f|ln)?$
@@ -206,6 +208,8 @@ linters:
       - path: (^|/)examples/.*main\.go$
         linters: [forbidigo, noctx]
       - path: (^|/)cmd/chronos/main\.go$ # a program may end itself
+        linters: [forbidigo]
+      - path: store/internal/memtable/ # it alone reads from Badger
         linters: [forbidigo]
       - path: (^|/)test/faults/ # programs of the fault tests
         linters: [forbidigo, noctx]

@@ -84,9 +84,11 @@ cross:
 	GOOS=windows GOARCH=amd64 $(MAKE) vet MODULES=". cmd/chronos"
 
 # 32-bit programs run on an amd64 machine as they are. Those for arm64 need qemu-user.
+# DISK_ONLY are slow tests of what only a directory needs, which New refuses on 32 bits.
+DISK_ONLY := Quiet|Doze|LetGo|NoCompaction|Footprint|Killed|TestDamage
 .PHONY: test-386 test-arm64
 test-386:
-	CGO_ENABLED=0 GOARCH=386 $(GO) test -short -vet=off ./store
+	CGO_ENABLED=0 GOARCH=386 $(GO) test -short -vet=off -skip '$(DISK_ONLY)' ./store
 
 test-arm64:
 	CGO_ENABLED=0 GOARCH=arm64 $(GO) test -short -vet=off -timeout 60m -exec qemu-aarch64 ./store/...

@@ -143,7 +143,8 @@ func (f *FrameReader) Next() (byte, []byte, error) {
 	kind := head[0]
 	size := int(binary.BigEndian.Uint32(head[1:]))   // of the content
 	length := int(binary.BigEndian.Uint32(head[5:])) // as stored, perhaps compressed
-	if size > frameMax || length > s2.MaxEncodedLen(frameMax) {
+	overflows := size < 0 || length < 0              // on 32 bits
+	if overflows || size > frameMax || length > s2.MaxEncodedLen(frameMax) {
 		return 0, nil, damage.Errorf("a snapshot frame claims %d bytes in %d", size, length)
 	}
 	f.stored = resized(f.stored, length)
