@@ -44,8 +44,8 @@ type Options struct {
 	// tests, and for programs that declare their jobs at each start and may forget missed runs.
 	InMemory bool
 	// Node names this process in the history, and identifies it in a cluster. Default "local";
-	// required in a cluster. If several nodes have equally few attempts, the one whose name
-	// sorts first gets the next.
+	// required with Cluster.Peers, and by default the host name with Cluster.Discover. If several nodes
+	// have equally few attempts, the one whose name sorts first gets the next.
 	Node string
 	// Cluster makes the scheduler one of several that share their jobs. Default: no cluster.
 	Cluster *Cluster
@@ -86,6 +86,8 @@ type Options struct {
 	// Backups makes the scheduler write backups by itself, and restore the newest at a start without
 	// state. Default: none.
 	Backups *Backups
+	// Probes, if it is set, answers readiness and liveness probes for this scheduler, from the call of New on.
+	Probes *Probes
 	// Logger receives problems and, at debug level, details. Default slog.Default().
 	Logger *slog.Logger
 
@@ -134,10 +136,10 @@ func (o Options) withDefaults() (Options, error) {
 		}
 		o.Backups = &b
 	}
-	if o.Node == "" {
+	if o.Node == "" && o.Cluster == nil { // in a cluster, nameNode chooses
 		o.Node = "local"
 	}
-	if err := checkID("Options.Node", o.Node); err != nil {
+	if err := checkID("Options.Node", o.Node); err != nil && o.Node != "" {
 		return o, err
 	}
 	if err := checkLabels("Options.Labels", o.Labels); err != nil {
@@ -196,6 +198,7 @@ type Scheduler struct {
 	cancelRun   context.CancelFunc // not nil while Run is running
 	runDone     chan struct{}
 	closeCalled atomic.Bool
+	accepting   atomic.Bool // Run takes attempts, and has not begun to drain
 
 	stopTimer agent.StopTimer
 
@@ -209,14 +212,33 @@ type Scheduler struct {
 //
 // No job starts before Run, because your program must register its handlers first. You may call
 // every other method at once.
-func New(options Options) (*Scheduler, error) {
+func New(options Options) (*Scheduler, error) { return NewContext(context.Background(), options) }
+
+// NewContext is New that can be interrupted while it waits for the directory or for other nodes. If ctx
+// ends first, it releases everything and returns an error that matches ctx.Err(). Once NewContext has
+// returned, ctx has no effect.
+func NewContext(ctx context.Context, options Options) (*Scheduler, error) {
+	options.Probes.watch(nil, nil)
+	s, err := open(ctx, options)
+	if err != nil && ctx.Err() != nil && !errors.Is(err, ErrInvalid) {
+		err = fmt.Errorf("chronos: the start was interrupted: %w (%v)", ctx.Err(), err)
+	}
+	options.Probes.watch(s, err)
+	return s, err
+}
+
+// open does the work of NewContext.
+func open(ctx context.Context, options Options) (*Scheduler, error) {
 	options, err := options.withDefaults()
 	if err != nil {
 		return nil, err
 	}
+	if err := options.prepareCluster(ctx); err != nil {
+		return nil, err
+	}
 	s := &Scheduler{options: options, log: options.Logger, hub: newHub()}
 	s.makeParts()
-	s.node, err = raftfsm.OpenNode(s.nodeConfig())
+	s.node, err = raftfsm.OpenNodeContext(ctx, s.nodeConfig())
 	if err != nil {
 		s.dispatcher.Close()
 		s.releasePort()
@@ -224,7 +246,7 @@ func New(options Options) (*Scheduler, error) {
 	}
 	s.agent.Open(s.node)
 	s.eventLog.Start()
-	if err := errors.Join(s.removeScratch(), s.join()); err != nil { // scratch: files of an interrupted restore
+	if err := errors.Join(s.removeScratch(), s.join(ctx)); err != nil { // scratch: files of an interrupted restore
 		return nil, errors.Join(store.ExplainAccess(options.Dir, err), s.Close())
 	}
 	s.agent.Start()
@@ -278,9 +300,7 @@ func (s *Scheduler) close() error {
 	s.agent.Stop()
 	s.eventLog.Stop()
 	if s.options.Cluster != nil {
-		if err := s.node.TransferLeadership(); err != nil {
-			s.log.Info("chronos: cannot transfer leadership; the others elect a leader", "error", err)
-		}
+		s.node.Depart(s.stopTimer.DepartTimeout())
 	}
 	err := s.node.CloseWithin(s.stopTimer.CloseTimeout())
 	s.background.Wait()
@@ -327,12 +347,14 @@ func (s *Scheduler) Run(ctx context.Context) error {
 		planning.Go(func() { s.planner.Run(runCtx) })
 	}
 	var stopped error
+	s.accepting.Store(true)
 	select {
 	case <-runCtx.Done():
 	case <-s.node.Stopped():
 		stopped = translate(s.node.Err())
 		s.endRunContext()
 	}
+	s.accepting.Store(false)
 	planning.Wait()
 	return errors.Join(stopped, s.agent.Drain(s.stopTimer.BeginDrain()))
 }
@@ -377,15 +399,20 @@ const startLimit = time.Minute
 
 // join registers this start of the node in the log. In a cluster, it waits up to JoinTimeout
 // for a leader.
-func (s *Scheduler) join() error {
+func (s *Scheduler) join(starting context.Context) error {
 	limit := startLimit
 	if c := s.options.Cluster; c != nil {
 		limit = c.JoinTimeout
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	ctx, cancel := context.WithTimeout(starting, limit)
 	defer cancel()
 	err := s.agent.Join(ctx)
-	if err != nil && ctx.Err() != nil {
+	if err == nil && s.options.Cluster != nil {
+		briefly, cancel := context.WithTimeout(ctx, levelPatience)
+		defer cancel()
+		s.node.AwaitFirstLevel(briefly) // so that the first calls are recorded like all later ones
+	}
+	if err != nil && ctx.Err() != nil && starting.Err() == nil {
 		return fmt.Errorf("%w after %v: waited for a leader that accepts this node's session; %s (%w)", ErrNoLeader, limit, s.node.Reach(), err)
 	}
 	return err

@@ -16,21 +16,57 @@ import (
 //
 // Three nodes continue when one of them is lost, five when two are. Any node accepts writes,
 // and has applied a write when the call returns.
+//
+// The directory of a single process becomes the first member when it is opened with a Cluster, with all
+// its jobs, history and queued work. New refuses that with ErrConflict if another node has state.
 type Cluster struct {
-	// ID names the cluster, so that two clusters never mix. Required, at most 128 bytes.
+	// ID names the cluster. Required, at most 128 bytes. A cluster also gets a random identity when it
+	// forms, so two with the same ID do not mix either.
 	ID string
-	// Listener accepts connections of the other nodes. Required. The scheduler closes it.
+	// Listen is the TCP address at which this node accepts the others, such as ":7946". It requires
+	// Secrets. Set either Listen or Listener.
+	Listen string
+	// Secrets keep out everyone who has none of them, and encrypt all connections (mutual TLS 1.3). Each
+	// is 32 random bytes in base64, as "openssl rand -base64 32" prints them. Never use a password: it
+	// can be guessed offline.
 	//
-	// Whoever can connect and knows the ID can take part. Use a TLS listener that requires
-	// certificates of the cluster's own authority (tls.RequireAndVerifyClientCert), or a
+	// A node presents the first secret, and accepts all. To replace one without downtime, roll out
+	// {old, new}, then {new, old}, then {new}.
+	Secrets []Secret
+	// Discover returns the addresses of the nodes, including this one; see DNS. Set either Discover or
+	// Peers. Each address must lead to one node, not to a load balancer. Answers may be late, partial,
+	// stale or empty. A node calls Discover every two seconds, and more often while it has no leader. It
+	// must return when its context ends.
+	//
+	// A node that finds a cluster joins it. Options.Node defaults to the name in the directory, and for a
+	// new one to the host name.
+	Discover func(context.Context) ([]string, error)
+	// Replicas is how many nodes you run, without workers. Required with Discover, except on a Worker. It
+	// matters only when a cluster forms: more than half of that many empty nodes must agree, and at least
+	// three, or all if there are fewer. Later you can run any number.
+	Replicas int
+	// Voters is how many members vote: 1, 3, 5, 7 or 9. The others run jobs, and stand by. The leader
+	// gives a stable one the vote of a member that closes or falls silent. Give all members the same
+	// value. Default 3; but with Peers and without Ephemeral, every node votes unless it is a Worker.
+	Voters int
+	// Ephemeral says that this node never comes back, as in a Kubernetes Deployment. At Close it hands over
+	// its leadership and its vote, and leaves. If it is killed, the leader removes it after twice Lease.
+	//
+	// The state lives only as long as a majority of the voters does. If all nodes end together, it is
+	// gone: take backups. The last node logs an error when it closes, and keeps its directory.
+	Ephemeral bool
+	// Listener accepts connections of the other nodes, in place of Listen. The scheduler closes it.
+	//
+	// Without Secrets, whoever can connect and knows the ID can take part. Then use a TLS listener that
+	// requires certificates of the cluster's own authority (tls.RequireAndVerifyClientCert), or a
 	// network that nobody else can reach.
 	Listener net.Listener
-	// Dial connects to another node's address. The default is plain TCP, for a plain TCP
-	// listener. With TLS, use the DialContext of a tls.Dialer that presents this node's
-	// certificate (see docs/cluster.md).
+	// Dial connects to another node's address. The default is plain TCP, to which Secrets add TLS. With a
+	// TLS listener, use the DialContext of a tls.Dialer that presents this node's certificate (see
+	// docs/cluster.md).
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 	// Peers lists the members of a new cluster, including this node, with the same list on
-	// every node. Required. The cluster starts when all of them are up.
+	// every node, in place of Discover. The cluster starts when all of them are up.
 	//
 	// A node that already has state takes only the addresses from the list, so they may change
 	// at every start. A node that is not yet a member joins the existing cluster. It also uses
@@ -73,6 +109,9 @@ type Cluster struct {
 	// JoinTimeout is how long New waits for its peers, for a leader, and for another process
 	// that has the directory open. It may take longer while a node is brought up to date. The
 	// error says which nodes could be reached. Default 1 minute.
+	//
+	// While a discovered address does not answer, empty nodes wait for half of JoinTimeout before they
+	// form a cluster, because the old one may be there.
 	JoinTimeout time.Duration
 }
 
@@ -84,6 +123,7 @@ const (
 	defaultLease       = 5 * time.Second
 	defaultJoin        = time.Minute
 	minRemoveDeadAfter = time.Minute
+	maxVoters          = 9
 )
 
 // withDefaults checks the cluster options of a node and fills in the defaults.
@@ -97,12 +137,24 @@ func (c Cluster) withDefaults(o *Options) (Cluster, error) {
 		}
 	}
 	switch {
-	case o.Node == "":
+	case o.Node == "" && c.Discover == nil:
 		return c, invalid("Options.Node", "is required in a cluster: it is who this node is, whatever its address")
 	case o.TrustView:
 		return c, invalid("Options.TrustView", "is for a scheduler without a cluster: what this node lost, the others have")
-	case c.Listener == nil:
-		return c, invalid("Options.Cluster.Listener", "is required: the other nodes connect to it")
+	case c.Listener == nil && c.Listen == "":
+		return c, invalid("Options.Cluster.Listener", "is required: the other nodes connect to it; or set Listen")
+	case c.Listener != nil && c.Listen != "":
+		return c, invalid("Options.Cluster.Listen", "and Listener exclude each other; set one")
+	case c.Listen != "" && len(c.Secrets) == 0:
+		return c, invalid("Options.Cluster.Secrets", "are required with Listen, or anyone who can connect has full access; %s", secretAdvice)
+	case c.Discover != nil && len(c.Peers) > 0:
+		return c, invalid("Options.Cluster.Discover", "and Peers exclude each other; set one")
+	case c.Replicas < 0, c.Replicas == 0 && c.Discover != nil && !c.Worker:
+		return c, invalid("Options.Cluster.Replicas", "is %d; set it to the number of nodes that you run", c.Replicas)
+	case c.Replicas > 0 && c.Discover == nil:
+		return c, invalid("Options.Cluster.Replicas", "is for Discover; with Peers, a cluster begins with all of them")
+	case c.Voters < 0 || c.Voters > maxVoters || c.Voters != 0 && c.Voters%2 == 0:
+		return c, invalid("Options.Cluster.Voters", "%d is not an odd number from 1 to %d", c.Voters, maxVoters)
 	case c.Heartbeat < 100*time.Millisecond || c.Heartbeat > 10*time.Second:
 		return c, invalid("Options.Cluster.Heartbeat", "%v is not between 100ms and 10s", c.Heartbeat)
 	case c.Lease < 10*c.Heartbeat || c.Lease > 10*time.Minute:
@@ -113,6 +165,9 @@ func (c Cluster) withDefaults(o *Options) (Cluster, error) {
 		return c, invalid("Options.Cluster.JoinTimeout", "is negative")
 	}
 	if err := checkID("Options.Cluster.ID", c.ID); err != nil {
+		return c, err
+	}
+	if _, err := c.decodeSecrets(); err != nil || c.Discover != nil {
 		return c, err
 	}
 	return c, c.checkPeers(o.Node)
@@ -138,19 +193,13 @@ func (c Cluster) checkPeers(node string) error {
 	return nil
 }
 
-// peerAddr returns the address of a node in Peers, or "" if it is not listed.
-func (c *Cluster) peerAddr(node string) string {
-	for _, p := range c.Peers {
-		if p.Node == node {
-			return p.Addr
-		}
-	}
-	return ""
-}
-
 // raftCluster converts the options to those of the log.
 func (c *Cluster) raftCluster() *raftfsm.Cluster {
-	out := &raftfsm.Cluster{ID: c.ID, Listener: c.Listener, Dial: c.Dial, HeartbeatTimeout: c.Heartbeat, Lease: c.Lease, Worker: c.Worker, FastTakeover: c.FastTakeover}
+	secrets, _ := c.decodeSecrets() // withDefaults has checked them
+	out := &raftfsm.Cluster{
+		ID: c.ID, Listener: c.Listener, Dial: c.Dial, HeartbeatTimeout: c.Heartbeat, Lease: c.Lease, Worker: c.Worker, FastTakeover: c.FastTakeover,
+		Secrets: secrets, Discover: c.Discover, Replicas: c.Replicas, Voters: c.Voters, Ephemeral: c.Ephemeral,
+	}
 	for _, p := range c.Peers {
 		out.Peers = append(out.Peers, raftfsm.Peer{ID: p.Node, Addr: p.Addr})
 	}
@@ -162,7 +211,8 @@ func (c *Cluster) raftCluster() *raftfsm.Cluster {
 // closed, as each job's Delivery says.
 //
 // The removed node keeps its directory, and New refuses that directory from then on
-// (ErrConflict). The node can join again with an empty one.
+// (ErrConflict), unless the node is Ephemeral. The node can join again with an empty one.
+// Without a majority, RemoveMember returns ErrNoLeader after 5 seconds.
 func (s *Scheduler) RemoveMember(ctx context.Context, node string) error {
 	if err := s.begin(ctx); err != nil {
 		return err

@@ -147,6 +147,7 @@ func toPublic(err error) error {
 		{raftfsm.ErrTooLarge, ErrInvalid},
 		{raftfsm.ErrWrongNode, ErrConflict},
 		{raftfsm.ErrWrongCluster, ErrConflict},
+		{raftfsm.ErrNeedsCluster, ErrConflict},
 		{raftfsm.ErrForgotten, ErrConflict},
 		{raftfsm.ErrRemoved, ErrConflict},
 		{raftfsm.ErrLevel, ErrConflict},

@@ -83,7 +83,7 @@ func (s *Scheduler) agentConfig() agent.Config {
 	}
 	if c := o.Cluster; c != nil {
 		cfg.Cluster = &agent.Cluster{
-			Addr: c.peerAddr(o.Node), Lease: c.Lease, RemoveDeadAfter: c.RemoveDeadAfter, FastTakeover: c.FastTakeover,
+			Lease: c.Lease, RemoveDeadAfter: c.RemoveDeadAfter, FastTakeover: c.FastTakeover,
 			Plan: s.planner.Run, Fenced: func() { s.locks.loseAll(ErrFenced) }, // named locks end with the node's lease
 		}
 	}

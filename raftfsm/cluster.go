@@ -21,12 +21,23 @@ import (
 type Cluster struct {
 	// ID names the cluster. A node refuses directories and connections of another cluster.
 	ID string
-	// Listener accepts connections from the other nodes, and Dial connects to them. They must keep
-	// out everyone who may not take part, for example with mutual TLS.
+	// Listener accepts connections from the other nodes, and Dial connects to them. Without Secrets,
+	// they must keep out everyone who may not take part, for example with mutual TLS.
 	Listener net.Listener
 	Dial     func(ctx context.Context, addr string) (net.Conn, error)
 	// Peers are the voters of a new cluster, this node included.
 	Peers []Peer
+	// Discover replaces Peers: it returns addresses at which nodes may be, this one included. Replicas is
+	// how many nodes there are to be, without workers.
+	Discover func(context.Context) ([]string, error)
+	Replicas int
+	// Secrets secure all connections with mutual TLS. A node presents the first, and accepts all.
+	Secrets [][]byte
+	// Voters is how many voters this node keeps while it leads. Default 3. Without Voters, Discover and
+	// Ephemeral, the node itself always votes.
+	Voters int
+	// Ephemeral says that the node does not come back. It leaves in Depart, or is removed when it is dead.
+	Ephemeral bool
 	// Worker makes this a node that never votes. It holds a replica, runs jobs, and joins a cluster
 	// that other nodes have formed.
 	Worker bool
@@ -59,7 +70,7 @@ func (c *Config) checkCluster() error {
 	switch {
 	case c.Cluster.ID == "" || c.Cluster.Listener == nil || c.Cluster.Dial == nil:
 		return errors.New("Cluster.ID, Listener and Dial are required")
-	case !slices.ContainsFunc(c.Cluster.Peers, func(p Peer) bool { return p.ID == c.ID }):
+	case !c.Cluster.discovers() && !slices.ContainsFunc(c.Cluster.Peers, func(p Peer) bool { return p.ID == c.ID }):
 		return fmt.Errorf("node %q is not among its peers", c.ID)
 	case c.TrustView:
 		return errors.New("TrustView is for a node that has no peers: what this one lost, the others have")
@@ -95,6 +106,13 @@ func (n *Node) openMesh() error {
 	for _, p := range c.Peers {
 		addrs[p.ID] = p.Addr
 	}
+	var keys *mesh.Keys
+	if len(c.Secrets) > 0 {
+		var err error
+		if keys, err = mesh.NewKeys(c.Secrets); err != nil {
+			return err
+		}
+	}
 	n.raftStreams = newStreamLayer(n.cfg.ID)
 	n.server = newRPCServer(n)
 	handlers := map[mesh.Kind]func(string, net.Conn){mesh.Raft: n.raftStreams.passToRaft, mesh.Commands: n.server.serve}
@@ -102,11 +120,18 @@ func (n *Node) openMesh() error {
 		Cluster: c.ID, Node: n.cfg.ID, Listener: c.Listener, Dial: c.Dial, Peers: addrs, Logger: n.log,
 		Epoch: n.epoch.current, OnEpoch: n.foundOtherEpoch,
 		OnLeave: n.probeForDeadProcess, // when a node disconnects
+		Keys:    keys, Identity: n.clusterIdentity,
+		HasState:     func() bool { return n.finder.HasState() },
+		AnswerSurvey: func(question []byte) ([]byte, error) { return n.finder.Answer(question) },
 	}, handlers)
+	n.finder = n.newFinder()
 	n.raftStreams.mesh = n.mesh
 	// Separate connections, so that lease renewals do not wait behind large commands.
 	n.commandClient, n.controlClient = newRPCClient(n.mesh), newRPCClient(n.mesh)
 	n.mesh.Start()
+	if c.discovers() {
+		n.stopLooking = n.startLooking()
+	}
 	return nil
 }
 
@@ -132,6 +157,9 @@ func (n *Node) closeConnections() {
 	case *raft.InmemTransport:
 		_ = t.Close()
 	}
+	if n.stopLooking != nil {
+		n.stopLooking()
+	}
 	if n.mesh != nil {
 		n.raftStreams.close()
 		n.commandClient.close()
@@ -152,14 +180,15 @@ func (n *Node) awaitCluster() error {
 	stall := stallTimer{applied: n.st.Index(), since: time.Now().Add(-n.waitedAtStart)}
 	lastRemovalCheck := time.Now()
 	for {
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		ctx, cancel := context.WithTimeout(n.starting, time.Second)
 		joinErr := n.nextJoinStep(ctx)
 		cancel()
 		if joinErr == nil {
 			<-epochsCompared
-			return n.whyCannotTakePart()
+			n.announceTraits()
+			return cmp.Or(n.whyCannotTakePart(), n.announceMember())
 		}
-		if err := n.whyCannotTakePart(); err != nil {
+		if err := cmp.Or(n.starting.Err(), n.whyCannotTakePart()); err != nil {
 			return err
 		}
 		if errors.Is(joinErr, ErrRemoved) {
@@ -168,7 +197,10 @@ func (n *Node) awaitCluster() error {
 		// A node that was removed while it was down gets no entries, so it has to ask the others.
 		if time.Since(lastRemovalCheck) > time.Second {
 			if n.wasRemoved() {
-				return n.removedError()
+				if !n.mayRejoin() {
+					return n.removedError()
+				}
+				_ = n.askToJoin(joinWithoutVote) // repeated until it succeeds
 			}
 			lastRemovalCheck = time.Now()
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -142,28 +143,25 @@ func (n *Node) learnAddress(node, addr string) {
 	}
 }
 
-// otherNodes lists the nodes that this one can ask: the configured peers, and the voters of the
-// newest configuration.
+// otherNodes lists the nodes that this one can ask: the configured peers, the members that it has
+// discovered, and the voters of the newest configuration.
 func (n *Node) otherNodes() (names []string) {
-	seen := map[string]bool{n.cfg.ID: true}
-	for _, p := range n.cfg.Cluster.Peers {
-		if !seen[p.ID] {
-			seen[p.ID] = true
-			names = append(names, p.ID)
+	add := func(name string) {
+		if name != n.cfg.ID && !slices.Contains(names, name) {
+			names = append(names, name)
 		}
 	}
-	r := n.epoch.raft.Load()
-	if r == nil { // Raft has not started yet
-		return names
+	for _, p := range n.cfg.Cluster.Peers {
+		add(p.ID)
 	}
-	f := r.GetConfiguration()
-	if f.Error() != nil {
-		return names
+	if n.cfg.Cluster.discovers() {
+		for _, name := range n.finder.Members() {
+			add(name)
+		}
 	}
-	for _, s := range f.Configuration().Servers {
-		if name := string(s.ID); s.Suffrage == raft.Voter && !seen[name] {
-			seen[name] = true
-			names = append(names, name)
+	for _, s := range n.configuration().Servers {
+		if s.Suffrage == raft.Voter {
+			add(string(s.ID))
 		}
 	}
 	return names

@@ -398,7 +398,7 @@ func TestClusterWorkerFirst(t *testing.T) {
 		c.start("a", "b", "c")
 		fill(t, c.nodes["a"], 0, 3)
 		join := (&Node{cfg: c.config("w").withDefaults()}).storageConfig()
-		join.Cluster.AwaitFormation = func(time.Duration) (bool, error) { return true, nil }
+		join.Cluster.AwaitFormation = func(time.Duration) (*raft.Configuration, error) { return nil, nil }
 		empty, err := storage.Open(join) // a node that ends before it has joined
 		if err == nil {
 			err = empty.Close()

@@ -154,8 +154,8 @@ func (n *Node) storageConfig() storage.Config {
 	}
 	if c.Cluster != nil {
 		out.Cluster = &storage.Cluster{
-			ID: c.Cluster.ID, LogID: c.Cluster.logID(), Worker: c.Cluster.Worker, Configuration: c.Cluster.configuration(),
-			AwaitFormation: n.awaitFormation, IsPeerRunning: n.isRunning, LearnAddress: n.learnAddress,
+			ID: c.Cluster.ID, LogID: c.Cluster.logID(), Worker: c.Cluster.Worker, Discovers: c.Cluster.discovers(),
+			AwaitFormation: n.awaitFormation, AwaitGrowth: n.awaitGrowth, IsPeerRunning: n.isRunning, LearnAddress: n.learnAddress,
 		}
 	}
 	return out

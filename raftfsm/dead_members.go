@@ -94,20 +94,21 @@ type memberContact struct {
 // returns the name of the member, or "" if it removed none. It prefers workers. It removes none
 // unless a majority of the voters was heard from within a lease, and no voter if fewer than three
 // would remain.
-func (n *Node) RemoveDead(after time.Duration) (string, error) {
-	n.removing.Lock()
-	defer n.removing.Unlock()
-	members, now := n.memberContacts()
-	dead := pickDead(members, now, after, n.cfg.Cluster.lease())
-	if dead == "" {
-		return "", nil
-	}
-	return dead, n.removeLocked(dead)
+func (n *Node) RemoveDead(after time.Duration) (dead string, err error) {
+	err = n.changeSeats(func() error {
+		members, now := n.memberContacts()
+		if dead = pickDead(members, now, after, n.cfg.Cluster.lease()); dead == "" {
+			return nil
+		}
+		return n.removeLocked(dead)
+	})
+	return dead, err
 }
 
-// removeLocked removes a member from the configuration. The caller holds n.removing.
+// removeLocked removes a member from the configuration. The caller holds the lock of the seats.
 func (n *Node) removeLocked(node string) error {
-	if err := n.raft.RemoveServer(raft.ServerID(node), 0, n.cfg.EntryTimeout).Error(); err != nil {
+	remove := func() raft.Future { return n.raft.RemoveServer(raft.ServerID(node), 0, n.cfg.EntryTimeout) }
+	if err := <-n.askRaft(remove); err != nil {
 		return fmt.Errorf("%w: %w", ErrNoLeader, err)
 	}
 	return nil

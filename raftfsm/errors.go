@@ -31,6 +31,8 @@ var (
 	ErrWrongNode = storage.ErrWrongNode
 	// ErrWrongCluster means that the directory belongs to another cluster, or to none.
 	ErrWrongCluster = storage.ErrWrongCluster
+	// ErrNeedsCluster means that the directory of a member was opened without Config.Cluster.
+	ErrNeedsCluster = storage.ErrNeedsCluster
 	// ErrRemoved means that the node was a member, and was removed from the cluster.
 	ErrRemoved = errors.New("the node was removed from the cluster")
 	// ErrLeftBehind means that the cluster was recovered from the loss of its majority, and that

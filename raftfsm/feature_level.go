@@ -117,6 +117,18 @@ func (n *Node) RaiseDue(ctx context.Context) error {
 	return nil
 }
 
+// AwaitFirstLevel waits until a new cluster has left the first feature level, or ctx ends. It does so as
+// soon as all its members have announced theirs. In any other cluster, AwaitFirstLevel returns at once.
+func (n *Node) AwaitFirstLevel(ctx context.Context) {
+	for n.Level() < min(Level2, n.cfg.supportedLevel()) && n.upgradeTimer.isNewDirectory() && n.RaiseDue(ctx) == nil && n.Level() < Level2 {
+		select {
+		case <-time.After(10 * time.Millisecond):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
 // Raise makes the cluster use the highest feature level that all members know. Unlike RaiseDue, it
 // does not wait for Config.RollbackPeriod, so you cannot go back to a release that lacks that level.
 // The int64 is ignored; it remains so that existing callers compile.
@@ -226,6 +238,13 @@ func (t *upgradeTimer) noteIfMemberRunsOldReleaseLocked(supportedByAll uint32) {
 	if supportedByAll < Level2 {
 		t.neverOnOldRelease = false
 	}
+}
+
+// isNewDirectory reports whether no older release can have seen the directory.
+func (t *upgradeTimer) isNewDirectory() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.neverOnOldRelease
 }
 
 // read returns the highest feature level that all members support, and for how long they have.

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -12,54 +14,69 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/raftfsm/internal/formation"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/raftfsm/mesh"
 	"github.com/chronos-go/chronos/store"
 )
 
 // How a node becomes a member: the first nodes begin together, each with the same configuration. A
-// later one begins with an empty log and is added without a vote. When it has caught up, it gets
-// one, unless it is a worker. A node that has lost its disk no longer has the entries that it
-// acknowledged. So it is removed first, and joins like a new one.
+// later one begins with an empty log and is added without a vote. When it has caught up, it asks for
+// one, unless it is a worker or leaves that to the leader (keepSeats). A node that has lost its disk no
+// longer has the entries that it acknowledged. So it is removed first, and joins like a new one.
 
-// awaitFormation decides at the first start of a node whether it joins an existing cluster (join is
-// true) or forms a new one with its peers. It forms one only when all peers have answered that they
-// are new, too: one that does not answer may be part of a cluster. waited is the part of StartTimeout
-// that has passed already.
-func (n *Node) awaitFormation(waited time.Duration) (join bool, err error) {
-	if !n.cfg.Cluster.Worker { // a worker never votes, so it can only join
-		n.server.setStage(stageNew) // what this node answers to the same question
-	}
+// awaitFormation decides at the first start of a node whether it joins an existing cluster (founders is
+// nil) or forms a new one. With a list of peers, it forms one only when all have answered that they are
+// new, too: one that does not answer may be part of a cluster. waited is the part of StartTimeout that has
+// passed already.
+func (n *Node) awaitFormation(waited time.Duration) (founders *raft.Configuration, err error) {
+	c := n.cfg.Cluster
 	begun := time.Now().Add(-waited)
 	defer func() { n.waitedAtStart = time.Since(begun) }()
+	mayForm := !c.discovers() && !c.Worker // a worker never votes, so it can only join
+	if mayForm {
+		n.server.setStage(stageNew) // what this node answers to the same question
+	}
+	n.finder.SetStage(formation.Empty)
 	warnOnce := sync.OnceFunc(func() {
 		n.log.Warn("chronos: the directory of a known member is empty; removing the member so that it can join again", "node", n.cfg.ID)
 	})
+	clusterExists, clusterKnown := c.discovers(), false // the finder also forms a cluster
 	for {
+		if clusterExists && !clusterKnown { // this node learns its identity before it asks for a change
+			if founders, err = n.findCluster(begun); founders != nil || err != nil {
+				return founders, err
+			}
+			clusterKnown = true
+		}
 		answers := map[stage]int{}
 		for _, reply := range n.askPeers(askStage, nil) {
 			answers[reply.stage()]++
 		}
-		others := len(n.cfg.Cluster.Peers) - 1
+		clusterExists = answers[stageMember]+answers[stageNotMember] > 0
 		switch {
+		case clusterExists && !clusterKnown:
+			continue
 		case answers[stageMember] > 0: // the cluster knows this node, so it has lost its disk
 			warnOnce()
 			if err = n.removeSelf(); err == nil {
-				return true, nil
+				return nil, nil
 			}
 		case answers[stageNotMember] > 0: // there is a cluster, which does not know this node
-			return true, nil
-		case answers[stageNew] == others && !n.cfg.Cluster.Worker:
-			return false, nil
+			return nil, nil
+		case mayForm && answers[stageNew] == len(c.Peers)-1:
+			conf := c.configuration()
+			return &conf, nil
 		}
 		if time.Since(begun) > n.cfg.StartTimeout {
-			return false, errors.Join(err, fmt.Errorf("%w after %v: waited for all peers, with which a new cluster begins, or for the cluster to take this node in; %s",
+			return nil, errors.Join(err, fmt.Errorf("%w after %v: waited for all peers, with which a new cluster begins, or for the cluster to take this node in; %s",
 				ErrNoLeader, n.cfg.StartTimeout, n.Reach()))
 		}
 		select {
 		case <-time.After(50 * time.Millisecond):
-		case <-n.closing:
-			return false, ErrClosed
+		case <-n.starting.Done():
+			return nil, n.starting.Err()
 		}
 	}
 }
@@ -133,38 +150,63 @@ func (n *Node) Reach() string {
 			unreached = append(unreached, fmt.Sprintf("%q at %s (%v)", node, cmp.Or(n.Addr(node), "an unknown address"), failed[i]))
 		}
 	}
-	return "reached " + cmp.Or(strings.Join(reached, ", "), "no other node") + "; could not reach " + cmp.Or(strings.Join(unreached, ", "), "none")
+	text := "reached " + cmp.Or(strings.Join(reached, ", "), "no other node") + "; could not reach " + cmp.Or(strings.Join(unreached, ", "), "none")
+	if n.cfg.Cluster.discovers() {
+		text += "; " + n.finder.Describe()
+	}
+	return text
 }
 
 // wasRemoved asks the other nodes whether the cluster has removed this one. Only nodes that reach
 // a leader can answer.
 func (n *Node) wasRemoved() bool {
-	if n.joining { // it began with an empty log, and may not have been added yet
-		return false
+	return !n.joining && n.anyAnswers(stageNotMember) // with an empty log, it may not have been added yet
+}
+
+// anyAnswers reports whether some other node says that about this one.
+func (n *Node) anyAnswers(s stage) bool {
+	return slices.ContainsFunc(n.askPeers(askStage, nil), func(reply frame) bool { return reply.stage() == s })
+}
+
+// mayRejoin reports whether a starting node that is no member asks to become one, with the log that it has.
+// An ephemeral node does, because a restart of its container takes long enough to be removed. So does one
+// that discovers its peers and was stopped on its way in, before it had a session.
+func (n *Node) mayRejoin() bool {
+	if c := n.cfg.Cluster; c.Ephemeral || !c.discovers() {
+		return c.Ephemeral
 	}
-	for _, reply := range n.askPeers(askStage, nil) {
-		if reply.stage() == stageNotMember {
-			return true
-		}
-	}
-	return false
+	var session *store.Session
+	err := n.st.View(func(r *store.Reader) (err error) {
+		session, err = r.Session(n.id)
+		return err
+	})
+	return err == nil && session == nil
 }
 
 // nextJoinStep takes the next step to become a member: to be added without a vote, to catch up, and
 // to get a vote. It returns nil when the node is a member and its state is up to date, and
 // errJoining if a step has succeeded and the caller must call again.
 func (n *Node) nextJoinStep(ctx context.Context) error {
+	c := n.cfg.Cluster
 	suffrage, member := n.membership(n.id)
-	if !member && !n.joining {
-		return ErrRemoved
-	}
-	if !member {
+	switch {
+	case n.mesh.Addr(n.id) == "":
+		return errNoOwnAddress
+	case member:
+	case n.joining || n.mayRejoin():
 		return cmp.Or(n.askToJoin(joinWithoutVote), errJoining)
+	case n.anyAnswers(stageMember): // its log ends before the entry that has added it
+		return errJoining
+	default:
+		return ErrRemoved
 	}
 	if err := n.catchUp(ctx); err != nil {
 		return err
 	}
-	if suffrage != raft.Voter && !n.cfg.Cluster.Worker {
+	if n.Level() < n.foundedAtLevel {
+		return cmp.Or(n.raiseAndLog(ctx, n.foundedAtLevel, slog.LevelDebug, "the directory is new"), errJoining)
+	}
+	if suffrage != raft.Voter && !c.Worker && !c.traits().Has(storage.Managed) {
 		return cmp.Or(n.askToJoin(joinWithVote), errJoining)
 	}
 	return nil
@@ -177,11 +219,16 @@ func (n *Node) catchUp(ctx context.Context) error {
 	return err
 }
 
-var errJoining = errors.New("on its way into the cluster")
+var (
+	errJoining      = errors.New("on its way into the cluster")
+	errNoOwnAddress = errors.New("no discovered address is that of this node")
+)
 
 // watchRemoval stops the node if it was removed while it could not reach the others. It asks them
-// when there has been no leader for a while.
+// when there has been no leader for a while. If that lasts, it logs that a person must act.
 func (n *Node) watchRemoval() {
+	const leasesUntilLost = 6
+	var majorityLost lasting.Condition
 	ticker := time.NewTicker(n.cfg.Cluster.lease())
 	defer ticker.Stop()
 	for leaderlessTicks := 0; ; {
@@ -191,13 +238,19 @@ func (n *Node) watchRemoval() {
 			return
 		}
 		if _, leader := n.raft.LeaderWithID(); leader != "" || n.fsm.stopped() != nil {
-			leaderlessTicks = 0
+			if leaderlessTicks = 0; leader != "" {
+				majorityLost.End(n.log, "chronos: the cluster has a leader again")
+			}
 			continue
 		}
 		leaderlessTicks++
 		if leaderlessTicks > 1 && n.wasRemoved() { // a single tick may fall into an ordinary election
 			n.fsm.stop(n.removedError())
 			return
+		}
+		if leaderlessTicks >= leasesUntilLost {
+			majorityLost.Error(n.log, "chronos: no majority; nothing runs until more voters are back, or you recover the cluster",
+				"voters", n.HasVoteByMember(), "see", "docs/cluster.md#recover-from-a-lost-majority")
 		}
 	}
 }
@@ -207,16 +260,21 @@ func (n *Node) removedError() error {
 	return fmt.Errorf("%w: start node %q with an empty directory to join again", ErrRemoved, n.id)
 }
 
-// The body of the question askJoin.
+// The first byte of the question askJoin. The node's traits follow.
 const (
 	joinWithoutVote byte = 0
 	joinWithVote    byte = 1
+	onlyTraits      byte = 2 // of a node that is a member already
 )
 
 // askToJoin asks the cluster to add this node (joinWithoutVote), or to give it a vote (joinWithVote).
 // It asks all peers, because it may not know which one leads.
 func (n *Node) askToJoin(role byte) error {
-	for _, reply := range n.askPeers(askJoin, []byte{role}) {
+	body := append([]byte{role}, n.cfg.Cluster.traits()...)
+	if n.IsLeader() {
+		return n.admit(n.id, body)
+	}
+	for _, reply := range n.askPeers(askJoin, body) {
 		if reply.code == replyDone {
 			return nil
 		}
@@ -260,36 +318,42 @@ func (n *Node) HasVoteByMember() map[string]bool {
 	return out
 }
 
-// addMember adds a node to the cluster without a vote, so that commits do not wait while it catches up.
-func (n *Node) addMember(node string) error {
-	if n.isMember(node) {
-		return nil
+// admit answers the question askJoin on the leader. It adds a node without a vote, so that commits do not
+// wait while it catches up. A member that has caught up may ask for a vote.
+func (n *Node) admit(node string, question []byte) error {
+	role, traits := joinWithoutVote, storage.Traits("")
+	if len(question) > 0 {
+		role, traits = question[0], storage.Traits(question[1:])
 	}
-	return n.raft.AddNonvoter(raft.ServerID(node), n.raftAddress(node), 0, n.cfg.EntryTimeout).Error()
-}
-
-// giveVote makes a member a voter. The member asks for that when it has caught up with the log.
-func (n *Node) giveVote(node string) error {
-	if !n.isMember(node) {
-		return fmt.Errorf("%q is not a member", node)
+	if !traits.Valid() {
+		return errFrame
 	}
-	return n.raft.AddVoter(raft.ServerID(node), n.raftAddress(node), 0, n.cfg.EntryTimeout).Error()
-}
-
-// raftAddress returns what Raft stores as a member's address: its name, and the cluster's newest recovery
-// from a lost majority (epoch). The mesh knows the network address.
-func (n *Node) raftAddress(node string) raft.ServerAddress {
-	epoch, _ := n.epoch.current()
-	return storage.Address(node, epoch)
+	return n.changeSeats(func() error {
+		seat, member := n.seatOf(node)
+		if !member && role != joinWithoutVote {
+			return fmt.Errorf("%q is not a member", node)
+		}
+		if member && role != joinWithVote && seat.Traits == traits {
+			return nil
+		}
+		epoch, _ := n.epoch.current()
+		suffrage := raft.Nonvoter
+		if role == joinWithVote {
+			suffrage = raft.Voter
+		}
+		n.renewals.noteCall(node) // its silence counts from now
+		return n.writeSeat(storage.Seat{Node: node, Traits: traits, Identity: n.seatIdentity(), Epoch: epoch}, suffrage)
+	})
 }
 
 // Remove removes a member from the cluster permanently. Its attempts are recovered when its lease
 // expires, or at once if the member is down already. While there is no leader, Remove tries again
-// until ctx ends or the node closes.
+// for Config.LeaderTimeout, unless ctx ends or the node closes.
 func (n *Node) Remove(ctx context.Context, node string) error {
+	began := time.Now()
 	for wait := retryMin; ; wait = min(2*wait, retryMax) {
 		err := n.removeOnce(ctx, node)
-		if !errors.Is(err, ErrNoLeader) {
+		if !errors.Is(err, ErrNoLeader) || time.Since(began) >= n.cfg.LeaderTimeout {
 			return err
 		}
 		select {
@@ -309,14 +373,14 @@ func (n *Node) removeOnce(ctx context.Context, node string) error {
 		if node == n.id {
 			return errors.Join(ErrNoLeader, n.TransferLeadership())
 		}
-		n.removing.Lock()
-		defer n.removing.Unlock()
-		return n.removeLocked(node)
+		return n.changeSeats(func() error { return n.removeLocked(node) })
 	}
 	_, leader := n.raft.LeaderWithID()
 	if leader == "" || n.commandClient == nil {
 		return ErrNoLeader
 	}
+	ctx, cancel := n.untilLeaderChanges(ctx, leader)
+	defer cancel()
 	f, _, err := n.commandClient.ask(ctx, string(leader), askRemove, []byte(node))
 	switch {
 	case err != nil:
@@ -335,7 +399,7 @@ func (n *Node) removeOnce(ctx context.Context, node string) error {
 func (n *Node) learnAddresses() {
 	err := n.st.View(func(r *store.Reader) error {
 		return r.Sessions(func(node string, sess *store.Session) (bool, error) {
-			if n.mesh.Addr(node) == "" {
+			if n.mesh.LastAddr(node) == "" {
 				n.mesh.Learn(node, sess.Addr)
 			}
 			return true, nil

@@ -119,14 +119,17 @@ func (n *Node) TransferLeadership() error {
 
 // transferLeadership asks Raft to let another node lead, and waits for the answer, up to
 // transferMax.
-func (n *Node) transferLeadership() error {
+func (n *Node) transferLeadership() error { return n.transferBy(n.raft.LeadershipTransfer) }
+
+// transferBy is transferLeadership with another request to Raft, which may name the successor.
+func (n *Node) transferBy(request func() raft.Future) error {
 	if err := n.transfers.begin(n.raft.CurrentTerm()); err != nil {
 		return err
 	}
 	t := time.NewTimer(transferMax)
 	defer t.Stop()
 	select {
-	case err := <-n.askRaft(n.raft.LeadershipTransfer):
+	case err := <-n.askRaft(request):
 		return err
 	case <-t.C:
 		return fmt.Errorf("the leadership transfer took longer than %v", transferMax)

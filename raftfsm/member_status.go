@@ -233,7 +233,7 @@ func (n *Node) Members() map[string]Member {
 	return out
 }
 
-// Addr returns the address of another node, "" if this one does not know it.
+// Addr returns the address of a node, "" if this one does not know it.
 func (n *Node) Addr(node string) string {
 	if n.mesh == nil {
 		return ""

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/chronos-go/chronos/raftfsm/internal/formation"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/raftfsm/mesh"
 	"github.com/chronos-go/chronos/store"
@@ -23,8 +24,9 @@ type Node struct {
 	log           *slog.Logger
 	id            string
 	dir           *storage.Directory
-	guard         *store.Guard  // nil in memory
-	waitedAtStart time.Duration // before Raft began: for another process, or for the other nodes
+	guard         *store.Guard    // nil in memory
+	starting      context.Context // its end interrupts OpenNodeContext
+	waitedAtStart time.Duration   // before Raft began: for another process, or for the other nodes
 
 	st         *store.Store
 	fsm        *fsm
@@ -48,7 +50,13 @@ type Node struct {
 	members       memberStatus
 
 	contacts contacts
-	removing sync.Mutex // held while a member is removed
+	seats    seatKeeper
+	leaving  atomic.Bool // Depart was called
+
+	finder         *formation.Finder
+	stopLooking    func()                 // ends the finder of a node that discovers its peers
+	identity       atomic.Pointer[string] // of the cluster; nil until it is known
+	foundedAtLevel uint32                 // the feature level of the cluster that this start has formed; 0 if none
 
 	upgradeTimer *upgradeTimer
 
@@ -72,10 +80,14 @@ type Node struct {
 // OpenNode opens a node: directory, state, log and Raft. It returns when the state is up to date;
 // a node that is alone leads by then. It repairs damage if that loses no acknowledged write, and
 // returns a DamageError otherwise.
-func OpenNode(cfg Config) (*Node, error) {
+func OpenNode(cfg Config) (*Node, error) { return OpenNodeContext(context.Background(), cfg) }
+
+// OpenNodeContext is OpenNode that stops waiting, for the directory or for other nodes, when ctx ends.
+func OpenNodeContext(ctx context.Context, cfg Config) (*Node, error) {
 	cfg = cfg.withDefaults()
-	n := &Node{cfg: cfg, log: cfg.Logger, renewals: newRenewals(), closing: make(chan struct{})}
+	n := &Node{cfg: cfg, log: cfg.Logger, starting: ctx, renewals: newRenewals(), closing: make(chan struct{})}
 	n.leadership = newLeadership(n.log)
+	n.seats.lock = make(chan struct{}, 1)
 	if cfg.Cluster != nil {
 		if err := n.openMesh(); err != nil {
 			return nil, err
@@ -102,6 +114,7 @@ func OpenNode(cfg Config) (*Node, error) {
 	if n.mesh != nil {
 		n.tasks.Go(n.watchHealth)
 		n.tasks.Go(n.watchRemoval)
+		n.tasks.Go(n.keepSeats)
 	}
 	return n, nil
 }
@@ -112,13 +125,21 @@ func (n *Node) openFiles() (err error) {
 	if n.cfg.InMemory {
 		open = storage.OpenMemory
 	}
-	if n.dir, err = open(n.storageConfig()); err != nil {
+	cfg := n.storageConfig()
+	cfg.Interrupt = n.starting.Done()
+	if n.dir, err = open(cfg); err != nil {
 		return err
 	}
 	n.epoch.set(n.dir.Epoch) // which recovery from a lost majority the files belong to
 	n.upgradeTimer = newUpgradeTimer(&n.cfg)
 	n.waitedAtStart = max(n.waitedAtStart, n.dir.Waited) // the wait for the lock counts toward StartTimeout
 	n.id, n.guard, n.st, n.logs, n.snaps = n.dir.Node, n.dir.Guard, n.dir.State, n.dir.Log, n.dir.Snapshots
+	if n.cfg.Cluster == nil {
+		return nil
+	}
+	if err := n.announceStage(); err != nil {
+		return errors.Join(err, n.dir.Close())
+	}
 	return nil
 }
 
@@ -211,6 +232,10 @@ func (n *Node) reportApplied(e *Effects) {
 		for _, node := range e.Forgotten { // nodes that were removed
 			n.renewals.forgetNode(node)
 			n.members.forgetNode(node)
+			if !n.isOpen.Load() || n.isMember(node) { // an old entry may be about an earlier node with the name
+				continue
+			}
+			n.mesh.Forget(node)
 		}
 	}
 	if n.isOpen.Load() {
@@ -305,6 +330,8 @@ func (n *Node) awaitLeader() error {
 			return n.Err()
 		case <-n.fsm.stopCh:
 			return stoppedBy(n.fsm.stopped())
+		case <-n.starting.Done():
+			return n.starting.Err()
 		case <-tick.C:
 		}
 		if stall.observe(n.st.Index()) > n.cfg.StartTimeout {

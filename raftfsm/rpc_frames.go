@@ -34,11 +34,12 @@ const (
 	askCommands   byte = 1 + iota // commit these commands
 	askStage                      // is there a cluster already?
 	askRenewLease                 // renew the lease of this incarnation
-	askJoin                       // add the node that asks; body 1: with a vote
+	askJoin                       // add the node that asks; the body is a role, and its traits
 	askLeave                      // remove the node that asks, because it has lost its disk
 	askRemove                     // remove the named node
 	askChecksum                   // what is the checksum of your state after this entry?
 	askContact                    // what happens if you connect to that node?
+	askDepart                     // the node that asks is closing: may it go?
 )
 
 // Kinds of answers.

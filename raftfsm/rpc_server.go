@@ -102,6 +102,8 @@ func (srv *rpcServer) answer(ctx context.Context, from string, f frame) (code by
 		return srv.answerChecksum(f.body)
 	case askContact:
 		return srv.answerContact(ctx, f.body)
+	case askDepart:
+		return srv.answerDeparture(from)
 	case askJoin, askLeave, askRemove:
 		return srv.changeMembers(from, f)
 	}
@@ -163,11 +165,10 @@ func (srv *rpcServer) changeMembers(from string, f frame) (code byte, answer []b
 	var err error
 	switch f.code {
 	case askJoin:
-		if len(f.body) == 1 && f.body[0] == joinWithVote {
-			err = srv.node.giveVote(from)
-		} else {
-			err = srv.node.addMember(from)
+		if founder := srv.node.foundedAtLevel > 0; founder && !srv.node.isOpen.Load() {
+			return replyTryAgain, nil // it raises the feature level first
 		}
+		err = srv.node.admit(from, f.body)
 	case askLeave: // the node has lost its disk, and wants to join again
 		if srv.node.mayHoldLease(from) {
 			return replyRefused, []byte(fmt.Sprintf("a process that is node %q is alive: give this one another name", from))

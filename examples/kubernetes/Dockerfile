@@ -5,11 +5,14 @@ FROM golang:1.26 AS build
 WORKDIR /src
 COPY . .
 WORKDIR /src/examples/kubernetes
+RUN mkdir /volume
 RUN CGO_ENABLED=0 go build -buildvcs=false -trimpath -ldflags=-s -o /chronos .
 
 # It has time zones, the authorities that webhooks need, and a user without rights.
 FROM gcr.io/distroless/static-debian12:nonroot
 COPY --from=build /chronos /chronos
+# A volume of Docker gets the owner of this directory.
+COPY --from=build --chown=65532:65532 /volume /var/lib/chronos
 USER 65532:65532
 EXPOSE 7946 8080
 ENTRYPOINT ["/chronos"]

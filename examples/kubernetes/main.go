@@ -1,79 +1,74 @@
-// Kubernetes is a node of a cluster that runs as a StatefulSet. Its name, and the names of the other
-// nodes, follow from the name of its pod. Its certificates are in a secret, and it answers liveness
-// and readiness probes. docs/kubernetes.md describes how to start it and how to replace a volume.
-// The manifests are in manifests/.
+// Kubernetes is a node of a cluster, for a StatefulSet, a Deployment or Compose. docs/kubernetes.md describes
+// the manifests. The environment has CHRONOS_PEERS, a name with the address of every node, and CHRONOS_SECRETS.
 //
-//	go run . -secret | kubectl apply -f -     # certificates for a trial
-//	kubectl apply -f manifests
-//
-// config.go lists the environment variables.
+//	go run . -secret | kubectl create -f -
+//	kubectl apply -f manifests -f manifests/statefulset
 package main
 
 import (
 	"context"
+	"crypto/rand"
+	"encoding/base64"
 	"errors"
 	"flag"
+	"fmt"
 	"log/slog"
-	"net"
+	"net/http"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 	"time"
+
+	"github.com/chronos-go/chronos"
 )
 
-// notice is how long the node goes on after it says that it is not ready: the time
-// that it takes until nobody sends anything any more. With drain and stuck it has
-// to be less than terminationGracePeriodSeconds.
-const (
-	notice = 5 * time.Second
-	drain  = 20 * time.Second
-	stuck  = 10 * time.Second
+var (
+	secret    = flag.Bool("secret", false, "print a new secret for kubectl, and end")
+	ephemeral = flag.Bool("ephemeral", false, "this node never comes back, as in a Deployment")
+	dir       = flag.String("dir", "/var/lib/chronos/data", "the directory")
+	listen    = flag.String("listen", ":7946", "the address for the other nodes")
+	web       = flag.String("http", ":8080", "the address for probes")
 )
 
 func main() {
-	secret := flag.Bool("secret", false, "print a secret with new certificates, and end")
-	flag.Parse()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop) // a second signal ends the process at once
-	var err error
-	if *secret {
-		err = printSecret(os.Stdout)
-	} else {
-		err = run(ctx)
-	}
-	stop()
-	if err != nil {
+	if flag.Parse(); *secret {
+		key := make([]byte, 32)
+		_, _ = rand.Read(key) // never fails
+		fmt.Printf("apiVersion: v1\nkind: Secret\nmetadata: {name: chronos}\nstringData: {secrets: %q}\n", base64.StdEncoding.EncodeToString(key))
+	} else if err := run(); err != nil && !errors.Is(err, context.Canceled) {
 		slog.Error("ended", "error", err)
 		os.Exit(1)
 	}
 }
 
-// run reads the pod's configuration, opens the ports for probes and for the cluster, and runs the
-// node until ctx ends.
-func run(ctx context.Context) error {
-	c, err := configOf(os.Getenv)
+func run() (err error) {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	var probes chronos.Probes
+	http.HandleFunc("GET /livez", probes.Live)
+	http.HandleFunc("GET /readyz", probes.Ready)
+	go func() { slog.Error("no probes", "error", http.ListenAndServe(*web, nil)) }()
+
+	cluster := &chronos.Cluster{ID: "example", Listen: *listen, Discover: chronos.DNS(os.Getenv("CHRONOS_PEERS")), Replicas: 3, Ephemeral: *ephemeral}
+	for s := range strings.FieldsSeq(os.Getenv("CHRONOS_SECRETS")) { // two during a rotation
+		cluster.Secrets = append(cluster.Secrets, chronos.Secret(s))
+	}
+	s, err := chronos.NewContext(ctx, chronos.Options{Dir: *dir, Cluster: cluster, Probes: &probes})
 	if err != nil {
 		return err
 	}
-	var lc net.ListenConfig
-	probeListener, err := lc.Listen(ctx, "tcp", c.httpAddr)
-	if err != nil {
+	defer func() { err = errors.Join(err, s.Close()) }()
+	if err := s.Handle("report", report); err != nil {
 		return err
 	}
-	clusterListener, err := lc.Listen(ctx, "tcp", c.clusterAddr)
-	if err != nil {
-		return errors.Join(err, probeListener.Close())
+	if _, err := s.Declare(ctx, "example", []chronos.Job{{ID: "report", Handler: "report", Schedule: chronos.Every(time.Minute)}}); err != nil {
+		return err
 	}
-	n := &node{config: c, notice: notice, dial: (&net.Dialer{Timeout: 2 * time.Second}).DialContext, lookup: net.DefaultResolver.LookupHost}
-	defer context.AfterFunc(ctx, n.exitIfStillJoining)()
-	return n.run(ctx, probeListener, clusterListener)
+	return s.Run(ctx)
 }
 
-// exitIfStillJoining exits the process if chronos.New still waits for the other nodes, which may take
-// minutes and cannot be interrupted. No job runs yet, and the directory needs no clean stop.
-func (n *node) exitIfStillJoining() {
-	if n.scheduler.Load() == nil {
-		slog.Info("ends while it waits for the others")
-		os.Exit(0)
-	}
+func report(_ context.Context, x chronos.Execution) error {
+	slog.Info("report", "execution", x.ID, "attempt", x.Attempt)
+	return nil
 }

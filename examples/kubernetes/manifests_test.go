@@ -2,15 +2,17 @@ package main
 
 import (
 	"bytes"
-	"errors"
-	"io"
+	"encoding/base64"
+	"flag"
+	"fmt"
+	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"reflect"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -24,271 +26,157 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// manifests are the files in the directory, as the API server reads them: an
-// unknown field is an error.
+// manifests are the files in the directory, as the API server reads them: an unknown field is an error.
 type manifests struct {
-	service corev1.Service
-	set     appsv1.StatefulSet
-	pdb     policyv1.PodDisruptionBudget
-	network networkingv1.NetworkPolicy
+	service    corev1.Service
+	set        appsv1.StatefulSet
+	deployment appsv1.Deployment
+	pdb        policyv1.PodDisruptionBudget
+	network    networkingv1.NetworkPolicy
 }
 
 func read(t *testing.T) *manifests {
 	t.Helper()
 	m := &manifests{}
-	known := map[string]any{"service.yaml": &m.service, "statefulset.yaml": &m.set, "pdb.yaml": &m.pdb, "networkpolicy.yaml": &m.network}
-	entries, err := os.ReadDir("manifests")
-	if err != nil {
-		t.Fatal(err)
+	known := map[string]any{
+		"service.yaml": &m.service, "pdb.yaml": &m.pdb, "networkpolicy.yaml": &m.network,
+		"statefulset/statefulset.yaml": &m.set, "deployment/deployment.yaml": &m.deployment,
 	}
-	if len(entries) != len(known) {
-		t.Errorf("%d files, %d are checked", len(entries), len(known))
+	shared, _ := filepath.Glob("manifests/*.yaml")
+	workloads, _ := filepath.Glob("manifests/*/*.yaml")
+	if n := len(shared) + len(workloads); n != len(known) {
+		t.Errorf("%d files, %d are checked", n, len(known))
 	}
-	for _, e := range entries {
-		text, err := os.ReadFile(filepath.Join("manifests", e.Name()))
-		if err != nil {
-			t.Fatal(err)
+	for name, into := range known {
+		text, err := os.ReadFile(filepath.Join("manifests", name))
+		if err == nil {
+			err = yaml.UnmarshalStrict(text, into)
 		}
-		into := known[e.Name()]
-		if into == nil {
-			t.Errorf("%s is checked by nothing", e.Name())
-			continue
+		if kind := reflect.TypeOf(into).Elem().Name(); err != nil || !bytes.Contains(text, []byte("\nkind: "+kind+"\n")) {
+			t.Fatalf("%s is no %s: %v", name, kind, err)
 		}
-		if err := yaml.UnmarshalStrict(text, into); err != nil {
-			t.Errorf("%s: %v", e.Name(), err)
-		}
-		want := reflect.TypeOf(into).Elem().Name()
-		if kind := regexp.MustCompile(`(?m)^kind: (.*)$`).FindSubmatch(text); kind == nil || string(kind[1]) != want {
-			t.Errorf("%s is a %q, not a %s", e.Name(), kind, want)
-		}
-	}
-	if t.Failed() {
-		t.FailNow()
 	}
 	return m
-}
-
-func (m *manifests) pod() *corev1.PodSpec         { return &m.set.Spec.Template.Spec }
-func (m *manifests) container() *corev1.Container { return &m.pod().Containers[0] }
-
-// environment is what the program finds in the pod with an ordinal.
-func (m *manifests) environment(t *testing.T, ordinal int) map[string]string {
-	t.Helper()
-	env := map[string]string{}
-	for _, v := range m.container().Env {
-		switch {
-		case v.ValueFrom == nil:
-			env[v.Name] = v.Value
-		case v.ValueFrom.FieldRef != nil && v.ValueFrom.FieldRef.FieldPath == "metadata.name":
-			env[v.Name] = m.set.Name + "-" + strconv.Itoa(ordinal)
-		default:
-			t.Fatalf("%s comes from somewhere else: %+v", v.Name, v.ValueFrom)
-		}
-	}
-	return env
-}
-
-// The program reads what the manifests set, and nothing else, and each pod comes
-// to the same list of peers.
-func TestEnvironment(t *testing.T) {
-	m := read(t)
-	var names []string
-	for name := range m.environment(t, 0) {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	if want := slices.Sorted(slices.Values(variables)); !slices.Equal(names, want) {
-		t.Errorf("set are %q, read are %q", names, want)
-	}
-	for i := range int(*m.set.Spec.Replicas) {
-		env := m.environment(t, i)
-		c, err := configOf(func(name string) string { return env[name] })
-		if err != nil {
-			t.Fatal(err)
-		}
-		if len(c.peers) != int(*m.set.Spec.Replicas) || c.peers[i].Node != c.name || c.name != m.set.Name+"-"+strconv.Itoa(i) {
-			t.Errorf("pod %d: %+v", i, c)
-		}
-		// <pod>.<service>, as the headless service makes it.
-		if want := c.name + "." + m.set.Spec.ServiceName + ":" + strconv.Itoa(int(m.service.Spec.Ports[0].Port)); c.peers[i].Addr != want {
-			t.Errorf("pod %d is at %s, want %s", i, c.peers[i].Addr, want)
-		}
-	}
-	for _, name := range variables {
-		env := m.environment(t, 0)
-		delete(env, name)
-		if _, err := configOf(func(name string) string { return env[name] }); err == nil || !strings.Contains(err.Error(), name) {
-			t.Errorf("without %s: %v", name, err)
-		}
-	}
-	for _, bad := range []string{"chronos", "chronos-x", "chronos-3"} {
-		env := m.environment(t, 0)
-		env["POD_NAME"] = bad
-		if _, err := configOf(func(name string) string { return env[name] }); err == nil || !strings.Contains(err.Error(), "POD_NAME") {
-			t.Errorf("pod %s: %v", bad, err)
-		}
-	}
 }
 
 // What has to fit to what.
 func TestManifests(t *testing.T) {
 	m := read(t)
-	env := m.environment(t, 0)
-	ports := map[string]int32{}
-	for _, p := range m.container().Ports {
-		ports[p.Name] = p.ContainerPort
+	svc, claim, surge := m.service.Spec, m.set.Spec.VolumeClaimTemplates[0], m.deployment.Spec.Strategy.RollingUpdate
+	facts := map[string]bool{
+		"the service is the one of the set":           m.service.Name == m.set.Spec.ServiceName,
+		"the service is headless":                     svc.ClusterIP == corev1.ClusterIPNone,
+		"nodes find each other before they are ready": svc.PublishNotReadyAddresses,
+		"all pods of the set are created at once":     m.set.Spec.PodManagementPolicy == appsv1.ParallelPodManagement,
+		"as many pods as the program says":            *m.set.Spec.Replicas == 3 && *m.deployment.Spec.Replicas == 3,
+		"one pod at a time may be taken away":         m.pdb.Spec.MaxUnavailable.IntValue() == 1,
+		"the volume is large enough":                  claim.Spec.Resources.Requests.Storage().Cmp(resource.MustParse("256Mi")) >= 0,
+		"a new pod comes before an old one goes":      surge.MaxSurge.IntValue() == 1 && surge.MaxUnavailable.IntValue() == 0,
+		"only the Deployment is ephemeral": len(m.set.Spec.Template.Spec.Containers[0].Args) == 0 &&
+			slices.Equal(m.deployment.Spec.Template.Spec.Containers[0].Args, []string{"-ephemeral"}),
 	}
-	labels := m.set.Spec.Template.Labels
-	grace := time.Duration(*m.pod().TerminationGracePeriodSeconds) * time.Second
-	svc, con := m.service.Spec, m.container()
-	for what, ok := range map[string]bool{
-		"the service is the one of the set":                  m.service.Name == m.set.Spec.ServiceName && m.service.Name == env["CHRONOS_SERVICE"],
-		"the service is headless":                            svc.ClusterIP == corev1.ClusterIPNone,
-		"nodes find each other before they are ready":        svc.PublishNotReadyAddresses,
-		"an update waits until all nodes are ready":          m.set.Spec.PodManagementPolicy == appsv1.OrderedReadyPodManagement,
-		"an odd number of nodes":                             *m.set.Spec.Replicas >= 3 && *m.set.Spec.Replicas%2 == 1,
-		"the program listens at the port of the cluster":     strconv.Itoa(int(ports["cluster"])) == env["CHRONOS_CLUSTER_PORT"],
-		"and at that of the probes":                          strconv.Itoa(int(ports["http"])) == env["CHRONOS_HTTP_PORT"],
-		"the service leads to the port of the cluster":       len(svc.Ports) == 1 && svc.Ports[0].Port == ports["cluster"] && svc.Ports[0].TargetPort.StrVal == "cluster",
-		"the selectors select the pods":                      reflect.DeepEqual(svc.Selector, labels) && reflect.DeepEqual(m.set.Spec.Selector.MatchLabels, labels) && reflect.DeepEqual(m.pdb.Spec.Selector.MatchLabels, labels) && reflect.DeepEqual(m.network.Spec.PodSelector.MatchLabels, labels),
-		"one pod at a time may be taken away":                m.pdb.Spec.MaxUnavailable.IntValue() == 1,
-		"the policy leaves the port of the cluster to nodes": len(m.network.Spec.Ingress) == 2 && m.network.Spec.Ingress[0].Ports[0].Port.StrVal == "cluster" && reflect.DeepEqual(m.network.Spec.Ingress[0].From[0].PodSelector.MatchLabels, labels) && m.network.Spec.Ingress[1].Ports[0].Port.StrVal == "http",
-		"there is time to end in order":                      grace > notice+drain+stuck+10*time.Second,
-		"the pod asks nothing of the API server":             m.pod().AutomountServiceAccountToken != nil && !*m.pod().AutomountServiceAccountToken,
-		"nobody is root":                                     *m.pod().SecurityContext.RunAsNonRoot && *con.SecurityContext.ReadOnlyRootFilesystem && !*con.SecurityContext.AllowPrivilegeEscalation,
-		"the liveness probe asks the program":                con.LivenessProbe.HTTPGet.Path == "/livez" && con.LivenessProbe.HTTPGet.Port.StrVal == "http",
-		"the readiness probe, too":                           con.ReadinessProbe.HTTPGet.Path == "/readyz" && con.ReadinessProbe.HTTPGet.Port.StrVal == "http",
-		"a pod is known not to be ready before it stops":     time.Duration(con.ReadinessProbe.PeriodSeconds*con.ReadinessProbe.FailureThreshold)*time.Second < notice,
-	} {
+	for kind, template := range map[string]corev1.PodTemplateSpec{"StatefulSet": m.set.Spec.Template, "Deployment": m.deployment.Spec.Template} {
+		pod, con, ports := template.Spec, template.Spec.Containers[0], map[string]string{}
+		for _, p := range con.Ports {
+			ports[p.Name] = fmt.Sprint(":", p.ContainerPort)
+		}
+		selects := func(labels map[string]string) bool { return reflect.DeepEqual(labels, template.Labels) }
+		nodesOnly := m.network.Spec.Ingress[0]
+		for what, ok := range map[string]bool{
+			"the program listens at the ports":     ports["cluster"] == flag.Lookup("listen").DefValue && ports["http"] == flag.Lookup("http").DefValue,
+			"it looks for the service":             con.Env[0].Name == "CHRONOS_PEERS" && con.Env[0].Value == m.service.Name+ports["cluster"],
+			"its directory is on the volume":       filepath.Dir(flag.Lookup("dir").DefValue) == con.VolumeMounts[0].MountPath,
+			"the selectors select the pods":        selects(svc.Selector) && selects(m.pdb.Spec.Selector.MatchLabels) && selects(m.network.Spec.PodSelector.MatchLabels),
+			"only nodes reach the cluster's port":  nodesOnly.Ports[0].Port.StrVal == "cluster" && selects(nodesOnly.From[0].PodSelector.MatchLabels),
+			"there is time to end in order":        *pod.TerminationGracePeriodSeconds > 10,
+			"the pod asks nothing of the API":      !*pod.AutomountServiceAccountToken,
+			"nobody is root":                       *pod.SecurityContext.RunAsNonRoot && *con.SecurityContext.ReadOnlyRootFilesystem,
+			"the liveness probe asks the program":  con.LivenessProbe.HTTPGet.Path == "/livez" && con.LivenessProbe.HTTPGet.Port.StrVal == "http",
+			"the readiness probe asks the program": con.ReadinessProbe.HTTPGet.Path == "/readyz" && con.ReadinessProbe.HTTPGet.Port.StrVal == "http",
+		} {
+			facts[kind+": "+what] = ok
+		}
+	}
+	for what, ok := range facts {
 		if !ok {
 			t.Errorf("not so: %s", what)
 		}
 	}
-	mounts := map[string]string{}
-	for _, v := range con.VolumeMounts {
-		mounts[v.MountPath] = v.Name
-	}
-	claim := m.set.Spec.VolumeClaimTemplates[0]
-	if mounts[env["CHRONOS_VOLUME"]] != claim.Name || mounts[env["CHRONOS_TLS"]] != m.pod().Volumes[0].Name {
-		t.Errorf("the program looks for what is not mounted there: %v", mounts)
-	}
-	if size := claim.Spec.Resources.Requests[corev1.ResourceStorage]; size.Cmp(resource.MustParse("256Mi")) < 0 {
-		t.Errorf("a volume of %s is too small", size.String())
-	}
 }
 
-// The secret that -secret prints is the one that the set mounts.
-func TestSecret(t *testing.T) {
-	m := read(t)
-	secret := newSecret(t)
-	if secret.Name != m.pod().Volumes[0].Secret.SecretName || secret.Kind != "Secret" || secret.Type != corev1.SecretTypeTLS {
-		t.Errorf("%s %s %s", secret.Kind, secret.Name, secret.Type)
-	}
-	dir := mount(t, secret)
-	if _, err := files(dir).mutual(); err != nil {
-		t.Error(err)
-	}
-}
-
-// newSecret is what -secret prints.
-func newSecret(t *testing.T) *corev1.Secret {
-	t.Helper()
-	var out bytes.Buffer
-	if err := printSecret(&out); err != nil {
-		t.Fatal(err)
-	}
-	secret := &corev1.Secret{}
-	if err := yaml.UnmarshalStrict(out.Bytes(), secret); err != nil {
-		t.Fatal(err)
-	}
-	return secret
-}
-
-// mount writes a secret as the kubelet does.
-func mount(t *testing.T, secret *corev1.Secret) string {
-	t.Helper()
-	dir := t.TempDir()
-	for name, text := range secret.StringData {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return dir
-}
-
-// The image is built as the Dockerfile says, and runs as the manifests say.
-func TestDockerfile(t *testing.T) {
-	m := read(t)
-	text, err := os.ReadFile("Dockerfile")
+// The program is built as the Dockerfile says. It prints the secret that the manifests name, is alive while
+// it waits for the others, and ends at once when its pod is deleted.
+func TestProgram(t *testing.T) {
+	pod := read(t).set.Spec.Template.Spec
+	dockerfile, err := os.ReadFile("Dockerfile")
 	if err != nil {
 		t.Fatal(err)
 	}
-	line := func(word string) string {
-		found := regexp.MustCompile(`(?m)^`+word+` (.*)$`).FindAllSubmatch(text, -1)
-		if len(found) == 0 {
-			t.Fatalf("no %s", word)
-		}
-		return string(found[len(found)-1][1])
-	}
-	var ports []string
-	for _, p := range m.container().Ports {
-		ports = append(ports, strconv.Itoa(int(p.ContainerPort)))
-	}
-	ctx := m.pod().SecurityContext
-	if got, want := line("USER"), strconv.FormatInt(*ctx.RunAsUser, 10)+":"+strconv.FormatInt(*ctx.RunAsGroup, 10); got != want || *ctx.FSGroup != *ctx.RunAsGroup {
-		t.Errorf("the image's user is %s, the pod's %s", got, want)
-	}
-	if got := line("EXPOSE"); got != strings.Join(ports, " ") {
-		t.Errorf("the image's ports are %s, the pod's %q", got, ports)
-	}
-	run, ok := strings.CutSuffix(line("RUN"), " -o /chronos .")
-	if !ok || line("ENTRYPOINT") != `["/chronos"]` || !strings.HasSuffix(line("WORKDIR"), "examples/kubernetes") {
-		t.Fatalf("the program is not the one that was built: %s", run)
+	if user := fmt.Sprintf("\nUSER %d:%d\n", *pod.SecurityContext.RunAsUser, *pod.SecurityContext.FSGroup); !bytes.Contains(dockerfile, []byte(user)) {
+		t.Errorf("the image lacks %q", user)
 	}
 	program := filepath.Join(t.TempDir(), "chronos")
-	if out, err := exec.CommandContext(t.Context(), "sh", "-c", run+" -o "+program+" .").CombinedOutput(); err != nil {
+	build := regexp.MustCompile(`RUN (.*go build.*) -o /chronos \.`).FindSubmatch(dockerfile)
+	if out, err := exec.CommandContext(t.Context(), "sh", "-c", string(build[1])+" -o "+program+" .").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	cmd := exec.CommandContext(t.Context(), program)
-	cmd.Env = []string{"POD_NAME=chronos-0"}
-	out, err := cmd.CombinedOutput()
-	if exit := (*exec.ExitError)(nil); !errors.As(err, &exit) || !strings.Contains(string(out), "CHRONOS_TLS is not set") {
-		t.Errorf("without its environment: %v\n%s", err, out)
-	}
-	cmd = exec.CommandContext(t.Context(), program, "-secret")
-	cmd.Stderr = io.Discard
-	if out, err := cmd.Output(); err != nil || !bytes.Contains(out, []byte("chronos-tls")) {
-		t.Errorf("-secret: %v\n%s", err, out)
-	}
-	endsWhileItWaits(t, m, program)
-}
 
-// endsWhileItWaits starts the first of three pods alone, and deletes it.
-func endsWhileItWaits(t *testing.T, m *manifests, program string) {
-	t.Helper()
-	secret := newSecret(t)
-	cmd := exec.CommandContext(t.Context(), program)
-	env := m.environment(t, 0)
-	env["CHRONOS_TLS"], env["CHRONOS_VOLUME"] = mount(t, secret), t.TempDir()
-	env["CHRONOS_SERVICE"], env["CHRONOS_CLUSTER_PORT"], env["CHRONOS_HTTP_PORT"] = "nowhere.invalid", "0", "0"
-	for name, value := range env {
-		cmd.Env = append(cmd.Env, name+"="+value)
+	var printed corev1.Secret
+	out, err := exec.CommandContext(t.Context(), program, "-secret").Output()
+	if err == nil {
+		err = yaml.UnmarshalStrict(out, &printed)
 	}
-	var said bytes.Buffer
+	env := pod.Containers[0].Env[1]
+	text := printed.StringData[env.ValueFrom.SecretKeyRef.Key]
+	if key, _ := base64.StdEncoding.DecodeString(text); err != nil || printed.Name != env.ValueFrom.SecretKeyRef.Name || len(key) != 32 {
+		t.Fatalf("-secret: %v\n%s", err, out)
+	}
+
+	port, probes := freeAddr(t), freeAddr(t)
+	cmd := exec.CommandContext(t.Context(), program, "-dir", t.TempDir(), "-listen", port, "-http", probes)
+	cmd.Env = []string{"CHRONOS_PEERS=" + port, env.Name + "=" + text}
+	var said strings.Builder
 	cmd.Stderr = &said
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	ended := make(chan error, 1)
-	go func() { ended <- cmd.Wait() }()
-	for made := false; !made && len(ended) == 0; time.Sleep(10 * time.Millisecond) { // New has begun, and signals are caught
-		_, err := os.Stat(filepath.Join(env["CHRONOS_VOLUME"], "data"))
-		made = err == nil
+	for began := time.Now(); probe(t, probes, "/livez") != http.StatusOK; time.Sleep(10 * time.Millisecond) {
+		if time.Since(began) > 30*time.Second {
+			t.Error("it is not alive")
+			break
+		}
 	}
-	if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
-		t.Error(err)
+	if code := probe(t, probes, "/readyz"); code != http.StatusServiceUnavailable {
+		t.Errorf("alone, readiness is %d", code)
 	}
-	if err := <-ended; err != nil || !strings.Contains(said.String(), "while it waits for the others") {
+	_ = cmd.Process.Signal(syscall.SIGTERM)
+	if err := cmd.Wait(); err != nil {
 		t.Errorf("deleted while it waits: %v\n%s", err, said.String())
 	}
+}
+
+func freeAddr(t *testing.T) string {
+	t.Helper()
+	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	return l.Addr().String()
+}
+
+// probe returns the status of an answer, 0 if there is none.
+func probe(t *testing.T, addr, path string) int {
+	t.Helper()
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+addr+path, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	req.Close = true
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return 0
+	}
+	defer resp.Body.Close()
+	return resp.StatusCode
 }

@@ -56,7 +56,6 @@ type Config struct {
 
 // Cluster is what an Agent needs to take part in a cluster.
 type Cluster struct {
-	Addr            string // where the others reach this node
 	Lease           time.Duration
 	RemoveDeadAfter time.Duration // 0: never
 	FastTakeover    bool          // end the lease of a node whose machine refuses connections to it

@@ -124,7 +124,7 @@ func (a *Agent) announce(ctx context.Context) error {
 func (a *Agent) openSession(ctx context.Context, incarnation uint64, capacity int64) error {
 	body := &raftfsm.Open{Node: a.cfg.Name, Incarnation: incarnation, Capacity: capacity, Handlers: a.dispatcher.Handlers()}
 	if a.cfg.Cluster != nil {
-		body.Addr = a.cfg.Cluster.Addr
+		body.Addr = a.node.Addr(a.cfg.Name)
 	}
 	highestSupportedLevel := a.node.Knows()
 	body.Features = highestSupportedLevel

@@ -16,6 +16,8 @@ const (
 	// closeMin is how much of stopMax must be left for Close to respect it.
 	closeMax = 10 * time.Second
 	closeMin = time.Second
+	// departMax limits the part of Close in which a node hands over its vote.
+	departMax = 6 * time.Second
 	// sameStopWithin is how long after the beginning of a stop a call of Close still belongs to it.
 	// Many programs run Run in a goroutine and call Close on the same signal, or when their
 	// servers are down. Such a call must not interrupt a drain without limit. A later call
@@ -82,4 +84,10 @@ func (t *StopTimer) CloseTimeout() time.Duration {
 		return left
 	}
 	return closeMax // there was no drain, or it is too late to meet the aim
+}
+
+// DepartTimeout returns how long Close may take to hand over the node's part in a cluster, before it closes
+// the files.
+func (t *StopTimer) DepartTimeout() time.Duration {
+	return min(max(t.CloseTimeout()-closeMin, closeMin/2), departMax)
 }

@@ -44,17 +44,22 @@ func LockDir(dir string) (*DirLock, error) {
 // AwaitDir is LockDir with another limit for the wait. It logs once that it waits, and for which
 // process.
 func AwaitDir(dir string, limit time.Duration, log *slog.Logger) (*DirLock, error) {
+	return AwaitDirUntil(nil, dir, limit, log)
+}
+
+// AwaitDirUntil is AwaitDir with a wait that also ends when interrupt is closed.
+func AwaitDirUntil(interrupt <-chan struct{}, dir string, limit time.Duration, log *slog.Logger) (*DirLock, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	return lockWithin(filepath.Join(dir, lockName), dir, limit, func(holder string) {
+	return lockWithin(interrupt, filepath.Join(dir, lockName), dir, limit, func(holder string) {
 		log.Info("chronos: directory in use; waiting for the other process to release it", "path", dir, "holder", holder, "duration", limit)
 	})
 }
 
 // LockFile is LockDir with another lock file. Errors name dir.
 func LockFile(path, dir string) (*DirLock, error) {
-	return lockWithin(path, dir, lockWait, func(string) {})
+	return lockWithin(nil, path, dir, lockWait, func(string) {})
 }
 
 // HoldDir keeps other processes from opening a directory, and changes nothing in it. Several
@@ -81,7 +86,7 @@ func HoldDir(dir string) (release func(), err error) {
 // lockWithin locks a file, and waits for up to limit if another process has locked it. Meanwhile it
 // calls notice once, with a description of that process. It polls instead of waiting in a system
 // call, so that the wait ends in time, and the clock of a simulated test can continue.
-func lockWithin(path, dir string, limit time.Duration, notice func(holder string)) (*DirLock, error) {
+func lockWithin(interrupt <-chan struct{}, path, dir string, limit time.Duration, notice func(holder string)) (*DirLock, error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, err
@@ -98,7 +103,11 @@ func lockWithin(path, dir string, limit time.Duration, notice func(holder string
 				notice(h.String())
 			}
 		}
-		time.Sleep(lockRetry)
+		select {
+		case <-time.After(lockRetry):
+		case <-interrupt:
+			limit = 0
+		}
 	}
 	if err != nil {
 		_ = f.Close()

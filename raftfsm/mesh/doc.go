@@ -11,8 +11,10 @@
 // The hello also has the epoch: how often the cluster was recovered from the loss of its majority.
 // A node that a recovery has left behind is refused, whichever side connects.
 //
-// The hello does not authenticate anyone. Config.Listener and Config.Dial must keep out everyone
-// who may not take part, for example with mutual TLS or a private network.
+// Nodes that know the random identity of their cluster compare it after the hello.
+//
+// The hello does not authenticate anyone. Config.Keys do, or else Config.Listener and Config.Dial must
+// keep out everyone who may not take part, for example with mutual TLS or a private network.
 //
 // The number of connections without a hello is bounded, and so are the time and the bytes that each
 // may take. After the hello, the number of connections is bounded for each node and in total.

@@ -14,6 +14,7 @@ type Kind byte
 const (
 	Raft     Kind = 'R'
 	Commands Kind = 'C'
+	survey   Kind = 'S' // one question to whichever node has an address
 )
 
 // hello is the first message on a connection, and all that is read from an unauthenticated peer:
@@ -68,7 +69,11 @@ var (
 	// ErrClosed means that the mesh was closed.
 	ErrClosed = errors.New("mesh: closed")
 
-	errProtocol = errors.New("mesh: not a node of this kind")
+	// ErrIdentity means that the other node belongs to a cluster with the same ID that was formed separately.
+	ErrIdentity = errors.New("mesh: it belongs to a cluster with another identity")
+
+	errProtocol    = errors.New("mesh: not a node of this kind")
+	errUnknownKind = fmt.Errorf("%w (it does not know this kind of connection)", errProtocol)
 )
 
 // encodeFrame encodes the first message on a connection, a hello, or the answer to it. code is the
@@ -192,6 +197,8 @@ func readAnswer(r io.Reader) (node string, epoch Epoch, err error) {
 		return node, epoch, ErrEpoch
 	case notYet:
 		return node, epoch, ErrNotYet
+	case unknownKind:
+		return node, epoch, errUnknownKind
 	}
 	return node, epoch, fmt.Errorf("%w (verdict %d of %q)", errProtocol, f.code, node)
 }

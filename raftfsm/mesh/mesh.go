@@ -2,6 +2,7 @@ package mesh
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -31,6 +32,14 @@ type Config struct {
 	// OnLeave is called in a goroutine of its own when the last connection that a node had made has
 	// ended, except by Suspend and Close. Close waits for it. It may be nil.
 	OnLeave func(node string)
+	// Keys secure all connections. If it is nil, that is up to Listener and Dial.
+	Keys *Keys
+	// HasState reports whether the node has the state of a cluster. It may be nil.
+	HasState func() bool
+	// Identity returns the random identity of the node's cluster, "" while it knows none. It may be nil.
+	Identity func() string
+	// AnswerSurvey returns the answer to the question of a Survey. If it is nil, surveys are refused.
+	AnswerSurvey func(question []byte) ([]byte, error)
 }
 
 const (
@@ -51,12 +60,15 @@ type Mesh struct {
 	tasks   sync.WaitGroup
 
 	mu                sync.Mutex
+	ownAddr           string // "" until it is known
 	addrs             map[string]string
 	knownFromHello    []string // nodes in addrs whose address is known only from their hello, oldest first
 	conns             map[net.Conn]struct{}
 	unidentified      []net.Conn // connections without a complete hello, oldest first
 	inbound           inbound
 	duplicateLoggedAt time.Time         // when another process with this node's name was logged
+	secretLoggedAt    time.Time         // a node with other secrets
+	identityLoggedAt  time.Time         // a node of a cluster with another identity
 	acceptFails       lasting.Condition // the listener cannot accept connections
 	suspended         bool
 	isClosed          bool
@@ -66,10 +78,12 @@ type Mesh struct {
 // incoming connection. Each call has its own goroutine, and must return when its connection ends,
 // because Close waits for it.
 func New(cfg Config, serve map[Kind]func(node string, conn net.Conn)) *Mesh {
-	return &Mesh{
-		cfg: cfg, serve: serve, closing: make(chan struct{}),
-		addrs: maps.Clone(cfg.Peers), conns: map[net.Conn]struct{}{}, inbound: newInbound(),
+	m := &Mesh{
+		cfg: cfg, serve: serve, closing: make(chan struct{}), ownAddr: cfg.Peers[cfg.Node],
+		addrs: map[string]string{}, conns: map[net.Conn]struct{}{}, inbound: newInbound(),
 	}
+	maps.Copy(m.addrs, cfg.Peers)
+	return m
 }
 
 // Start accepts connections until Close.
@@ -82,7 +96,7 @@ func (m *Mesh) accept() {
 		if err == nil {
 			wait = 5 * time.Millisecond
 			m.acceptFails.End(m.cfg.Logger, "chronos: cluster port accepts connections again")
-			m.serveNew(conn)
+			m.serveNew(m.secure(conn, tls.Server))
 			continue
 		}
 		if m.closed() || errors.Is(err, net.ErrClosed) {
@@ -110,7 +124,10 @@ func (m *Mesh) serveNew(conn net.Conn) {
 		m.removeUnidentified(conn)
 		m.logTooManyConns(node, conn.RemoteAddr())
 		if err != nil {
+			m.logIfWrongSecret(err, conn.RemoteAddr().String())
 			m.cfg.Logger.Debug("chronos: connection to the cluster port refused", "from", conn.RemoteAddr(), "error", err)
+		}
+		if serve == nil {
 			m.drop(conn)
 			return
 		}
@@ -124,15 +141,20 @@ const duplicateLogEvery = 10 * time.Minute
 
 // logDuplicateName logs that another process has this node's name, at most once in duplicateLogEvery.
 func (m *Mesh) logDuplicateName(node string, from net.Addr) {
-	m.mu.Lock()
-	mustLog := m.duplicateLoggedAt.IsZero() || time.Since(m.duplicateLoggedAt) >= duplicateLogEvery
-	if mustLog {
-		m.duplicateLoggedAt = time.Now()
-	}
-	m.mu.Unlock()
-	if mustLog {
+	if m.isDue(&m.duplicateLoggedAt, duplicateLogEvery) {
 		m.cfg.Logger.Error("chronos: two processes have the same node name", "node", node, "addr", from)
 	}
+}
+
+// isDue reports whether a message may be logged again, and notes in last that it is.
+func (m *Mesh) isDue(last *time.Time, every time.Duration) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !last.IsZero() && time.Since(*last) < every {
+		return false
+	}
+	*last = time.Now()
+	return true
 }
 
 // addUnidentified adds a connection to those whose peer has not yet said who it is. If there are too many,
@@ -155,7 +177,8 @@ func (m *Mesh) removeUnidentified(conn net.Conn) {
 }
 
 // answerHello reads the hello, in which the other node says who it is, and answers with a welcome or a
-// refusal. After a welcome it returns the function that serves this kind of connection.
+// refusal. After a welcome it returns the function that serves this kind of connection. A survey needs
+// none: it is answered here.
 func (m *Mesh) answerHello(conn net.Conn) (serve func(string, net.Conn), node string, err error) {
 	if err := conn.SetDeadline(time.Now().Add(helloTimeout)); err != nil {
 		return nil, "", err
@@ -167,6 +190,11 @@ func (m *Mesh) answerHello(conn net.Conn) (serve func(string, net.Conn), node st
 	if err != nil {
 		return nil, "", err
 	}
+	if h.kind == survey && m.cfg.AnswerSurvey != nil {
+		return nil, h.node, m.answerSurvey(conn, h)
+	}
+	var identified bool
+	h.kind, identified = h.kind.plain()
 	ourEpoch, epochKnown := m.epoch() // the epoch counts the cluster's recoveries from a lost majority
 	answer, refusal := m.judgeHello(h, conn, ourEpoch, epochKnown)
 	if refusal == nil {
@@ -182,8 +210,16 @@ func (m *Mesh) answerHello(conn net.Conn) (serve func(string, net.Conn), node st
 	if err := errors.Join(refusal, writeErr); err != nil {
 		return nil, "", err
 	}
+	if identified {
+		if err := m.compareIdentities(conn, h.node, h.addr); err != nil {
+			return nil, "", err
+		}
+	}
+	if err := conn.SetDeadline(time.Time{}); err != nil {
+		return nil, "", err
+	}
 	m.noteAddress(h.node, h.addr)
-	return m.serve[h.kind], h.node, conn.SetDeadline(time.Time{})
+	return m.serve[h.kind], h.node, nil
 }
 
 // judgeHello decides whether to accept the node that has sent h. It returns the answer for that node, and
@@ -214,30 +250,54 @@ func (m *Mesh) Dial(ctx context.Context, kind Kind, node string) (net.Conn, erro
 	if addr == "" {
 		return nil, fmt.Errorf("%w: node %q", ErrUnknown, node)
 	}
-	conn, err := m.cfg.Dial(ctx, addr)
+	if m.identity() == "" {
+		return m.dialAs(ctx, kind, node, addr)
+	}
+	conn, err := m.dialAs(ctx, kind.identified(), node, addr)
+	if errors.Is(err, errUnknownKind) { // an older release, which must get far enough to learn that it is too old
+		return m.dialAs(ctx, kind, node, addr)
+	}
+	return conn, err
+}
+
+// dialAs connects to a node with a hello of one kind.
+func (m *Mesh) dialAs(ctx context.Context, kind Kind, node, addr string) (net.Conn, error) {
+	conn, stop, err := m.connect(ctx, addr)
 	if err != nil {
 		return nil, err
 	}
-	if !m.track(conn) {
-		return nil, ErrClosed
-	}
-	if err := m.sendHello(ctx, conn, kind, node); err != nil {
+	defer stop()
+	if err := m.sendHello(conn, kind, node, addr); err != nil {
 		m.drop(conn)
+		m.logIfWrongSecret(err, addr)
 		return nil, fmt.Errorf("node %q at %s: %w", node, addr, err)
 	}
 	return &tracked{conn, m}, nil
 }
 
-// sendHello says on a new connection who this node is and what it wants, and checks that the right
-// node answers.
-func (m *Mesh) sendHello(ctx context.Context, conn net.Conn, kind Kind, node string) error {
+// connect dials an address, and registers the connection. Its deadline is that of a hello, and it is
+// interrupted if ctx ends before the caller has called stop.
+func (m *Mesh) connect(ctx context.Context, addr string) (conn net.Conn, stop func() bool, err error) {
+	if conn, err = m.cfg.Dial(ctx, addr); err != nil {
+		return nil, nil, err
+	}
+	if conn = m.secure(conn, tls.Client); !m.track(conn) {
+		return nil, nil, ErrClosed
+	}
 	deadline := time.Now().Add(helloTimeout)
 	if d, ok := ctx.Deadline(); ok && d.Before(deadline) {
 		deadline = d
 	}
 	if err := conn.SetDeadline(deadline); err != nil {
-		return err
+		m.drop(conn)
+		return nil, nil, err
 	}
+	return conn, context.AfterFunc(ctx, func() { m.drop(conn) }), nil
+}
+
+// sendHello says on a new connection who this node is and what it wants, and checks that the right
+// node answers.
+func (m *Mesh) sendHello(conn net.Conn, kind Kind, node, addr string) error {
 	ours, _ := m.epoch()
 	b, err := hello{kind, m.cfg.Cluster, m.cfg.Node, m.Addr(m.cfg.Node), ours}.encode()
 	if err != nil {
@@ -252,6 +312,11 @@ func (m *Mesh) sendHello(ctx context.Context, conn net.Conn, kind Kind, node str
 	}
 	if err != nil {
 		return err
+	}
+	if _, identified := kind.plain(); identified {
+		if err := m.compareIdentities(conn, name, addr); err != nil {
+			return err
+		}
 	}
 	if name != node {
 		return fmt.Errorf("%w: %q", ErrNode, name)
@@ -280,7 +345,33 @@ func (m *Mesh) reportOtherEpoch(node string, theirs Epoch) {
 func (m *Mesh) Addr(node string) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if node == m.cfg.Node {
+		return m.ownAddr // the log may have an earlier one
+	}
 	return m.addrs[node]
+}
+
+// SetOwnAddr sets the address that this node tells the others, if Config.Peers has none.
+func (m *Mesh) SetOwnAddr(addr string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.ownAddr = addr
+}
+
+// LastAddr is Addr, but for this node it returns what Learn has recorded.
+func (m *Mesh) LastAddr(node string) string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.addrs[node]
+}
+
+// Forget deletes the address of a node that has left, unless it is configured or has come back.
+func (m *Mesh) Forget(node string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.cfg.Peers[node] == "" && len(m.inbound.byNode[node]) == 0 {
+		delete(m.addrs, node)
+	}
 }
 
 // Learn records the address of a node. It ignores an empty one. Unlike an address that is known only

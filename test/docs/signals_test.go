@@ -35,7 +35,7 @@ func checkSignals(t *testing.T, where, code string) {
 
 // whole tells if a text is all that a program does with a scheduler.
 func whole(code string) bool {
-	return strings.Contains(code, "chronos.New(") && runs.MatchString(beside.ReplaceAllString(code, ""))
+	return (strings.Contains(code, "chronos.New(") || strings.Contains(code, "chronos.NewContext(")) && runs.MatchString(beside.ReplaceAllString(code, ""))
 }
 
 // Whoever copies a program of ours gets one that drains on Ctrl-C (os.Interrupt) and

@@ -1,4 +1,4 @@
-# Headless: it gives each pod a name that stays (chronos-0.chronos), and balances
+# Headless: its name has the address of every pod, and it balances
 # nothing. Pods that are not ready are in it, too: to become ready they have to
 # find each other.
 apiVersion: v1

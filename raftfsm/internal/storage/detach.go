@@ -38,7 +38,7 @@ func (r *recovery) leaveCluster() error {
 	if alone || r.evidence.noUsableLog {
 		return nil
 	}
-	conf := memberList{{Node: r.nodeID}}.configuration(EpochOf(r.conf).Number() + 1)
+	conf := memberList{{Node: r.nodeID}}.configuration(EpochOf(r.conf).Number()+1, IdentityOf(r.conf))
 	if err := r.replaceConfiguration(conf); err != nil {
 		return err
 	}

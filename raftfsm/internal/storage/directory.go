@@ -29,6 +29,8 @@ type Config struct {
 	AcceptLostWrites bool
 	// LockTimeout is how long to wait for another process to release Dir.
 	LockTimeout time.Duration
+	// Interrupt ends that wait when it is closed. It may be nil.
+	Interrupt <-chan struct{}
 	// Level is the highest feature level that this program knows.
 	Level uint32
 	// SnapshotBytes is how many bytes of log entries make a new snapshot due.
@@ -60,12 +62,16 @@ type Cluster struct {
 	ID     string
 	LogID  string // the same on every node
 	Worker bool
-	// Configuration lists the members of a new cluster.
-	Configuration raft.Configuration
-	// AwaitFormation is called for a new directory, and returns when the node may begin. join reports
-	// whether it joins an existing cluster instead of forming one with the other nodes. waited is
-	// how long Open has waited already.
-	AwaitFormation func(waited time.Duration) (join bool, err error)
+	// Discovers reports whether the node has no list of peers. It then decides again how to begin, as
+	// long as its log is empty, because the cluster that it meant to join may be gone.
+	Discovers bool
+	// AwaitFormation is called for a new directory, and returns when the node may begin. It returns the
+	// first members if the node forms a cluster, and nil if it joins one. waited is how long Open has
+	// waited already.
+	AwaitFormation func(waited time.Duration) (founders *raft.Configuration, err error)
+	// AwaitGrowth is called for the directory of a single process, and returns nil when that may become
+	// the first member.
+	AwaitGrowth func(waited time.Duration) error
 	// IsPeerRunning reports whether a process of that node runs and has state.
 	IsPeerRunning func(node string) bool
 	// LearnAddress records the address of a node.
@@ -76,6 +82,8 @@ type Cluster struct {
 type Directory struct {
 	Node      string // the name of the node
 	Epoch     mesh.Epoch
+	Identity  string // of the cluster, "" if the files have none
+	Grown     bool   // the directory of a single process has become this member
 	State     *store.Store
 	Log       *LogStore
 	Snapshots raft.SnapshotStore
@@ -112,8 +120,9 @@ func Open(cfg Config) (*Directory, error) {
 		RestoreSnapshot: r.plan.restore, Recovered: r.plan.reason, Waited: r.waitedForLock, path: cfg.Dir, lastIndex: r.plan.lastIndex,
 	}
 	if r.membersKnown {
-		d.Epoch = EpochOf(r.conf)
+		d.Epoch, d.Identity = EpochOf(r.conf), IdentityOf(r.conf)
 	}
+	d.Grown = r.grown
 	return d, nil
 }
 
@@ -151,14 +160,13 @@ func OpenMemory(cfg Config) (*Directory, error) {
 	d.Log = newLogStore(raft.NewInmemStore(), "memory", cfg.SnapshotBytes)
 	d.Snapshots = &memorySnapshots{keepContent: cfg.Cluster != nil, onSnapshotTaken: d.Log.snapshotTaken}
 	const alreadyWaited = 0 // there was no directory lock to wait for
-	clusterExists, err := cfg.askPeersIfClusterExists(alreadyWaited)
+	founders, err := cfg.awaitFounders(d.Node, alreadyWaited)
 	if err != nil {
 		return nil, errors.Join(err, state.Close())
 	}
-	draft := &logDraft{logID: cfg.newLogID(), nodeID: d.Node, term: 1}
-	if !clusterExists { // this node forms it; one that joins learns the members from the leader
-		members := cfg.firstConfiguration(d.Node)
-		draft.firstMembers, d.Epoch = &members, mesh.Unrecovered
+	draft := &logDraft{logID: cfg.newLogID(), nodeID: d.Node, term: 1, firstMembers: founders}
+	if founders != nil { // a node that joins learns the members from the leader
+		d.Epoch, d.Identity = mesh.Unrecovered, IdentityOf(*founders)
 	}
 	if err := errors.Join(draft.writeTo(d.Log), state.SetLogID(draft.logID)); err != nil {
 		return nil, errors.Join(err, state.Close())
@@ -191,20 +199,18 @@ func (d *Directory) Unlock() {
 	}
 }
 
-// askPeersIfClusterExists waits until a node with a new directory knows whether it joins an existing
-// cluster or forms one. alreadyWaited counts toward the timeout. A node without peers does not wait.
-func (c *Config) askPeersIfClusterExists(alreadyWaited time.Duration) (exists bool, err error) {
+// awaitFounders returns the members that a new directory begins with, nil if the node joins an existing
+// cluster. alreadyWaited counts toward the timeout. A node without a cluster does not wait.
+func (c *Config) awaitFounders(node string, alreadyWaited time.Duration) (*raft.Configuration, error) {
 	if c.Cluster == nil {
-		return false, nil
+		conf := onlyMember(node)
+		return &conf, nil
 	}
 	return c.Cluster.AwaitFormation(alreadyWaited)
 }
 
-// firstConfiguration lists the members that a new directory begins with.
-func (c *Config) firstConfiguration(node string) raft.Configuration {
-	if c.Cluster != nil {
-		return c.Cluster.Configuration
-	}
+// onlyMember returns the configuration of a node that is alone.
+func onlyMember(node string) raft.Configuration {
 	return raft.Configuration{Servers: []raft.Server{{
 		Suffrage: raft.Voter, ID: raft.ServerID(node), Address: raft.ServerAddress(node),
 	}}}

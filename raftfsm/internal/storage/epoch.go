@@ -18,15 +18,6 @@ import (
 // both. Nobody dials these addresses: the mesh knows where a node is.
 const epochMark = "@"
 
-// Address returns a node's address for Raft's configuration. That is its name, or "name@epoch" once
-// the cluster was recovered from the loss of its majority.
-func Address(node string, e mesh.Epoch) raft.ServerAddress {
-	if e == mesh.Unrecovered || e == "" {
-		return raft.ServerAddress(node)
-	}
-	return raft.ServerAddress(node + epochMark + string(e))
-}
-
 // EpochOf returns the epoch of a configuration, "" if the configuration is empty. A cluster begins
 // a new epoch when it is recovered after the loss of its majority. The addresses in the
 // configuration name it; if they differ, the newest epoch counts.
@@ -69,14 +60,14 @@ func (s memberList) epoch(number uint64) mesh.Epoch {
 
 // configuration returns the list as a Raft configuration, in which workers do not vote. number counts
 // the cluster's recoveries from the loss of its majority, including this one.
-func (s memberList) configuration(number uint64) (conf raft.Configuration) {
+func (s memberList) configuration(number uint64, identity string) (conf raft.Configuration) {
 	e := s.epoch(number)
 	for _, m := range s.sorted() {
 		suffrage := raft.Voter
 		if m.Worker {
 			suffrage = raft.Nonvoter
 		}
-		conf.Servers = append(conf.Servers, raft.Server{Suffrage: suffrage, ID: raft.ServerID(m.Node), Address: Address(m.Node, e)})
+		conf.Servers = append(conf.Servers, raft.Server{Suffrage: suffrage, ID: raft.ServerID(m.Node), Address: Seat{Node: m.Node, Identity: identity, Epoch: e}.Address()})
 	}
 	return conf
 }
@@ -99,5 +90,5 @@ func (s memberList) isInForce(conf raft.Configuration) bool {
 		return false
 	}
 	byName := slices.SortedFunc(slices.Values(conf.Servers), func(a, b raft.Server) int { return cmp.Compare(a.ID, b.ID) })
-	return slices.Equal(byName, s.configuration(number).Servers)
+	return slices.Equal(byName, s.configuration(number, IdentityOf(conf)).Servers)
 }

@@ -14,6 +14,9 @@ var (
 	// ErrWrongCluster means that the directory belongs to another cluster, or to none.
 	ErrWrongCluster = errors.New("directory belongs to another cluster")
 
+	// ErrNeedsCluster means that the directory of a member was opened without a cluster.
+	ErrNeedsCluster = errors.New("directory belongs to a cluster")
+
 	errChecksum = errors.New("checksum mismatch")
 )
 

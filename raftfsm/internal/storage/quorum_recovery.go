@@ -61,7 +61,7 @@ func (r *recovery) applyPeersFile() error {
 		}
 	}
 	before := EpochOf(r.conf)
-	conf := r.newMembers.configuration(before.Number() + 1)
+	conf := r.newMembers.configuration(before.Number()+1, IdentityOf(r.conf))
 	r.log.Warn("chronos: recovering the cluster from the loss of its majority; replacing its members",
 		"members", fmt.Sprintf("%v", r.newMembers), "replaces", fmt.Sprintf("%v", r.conf.Servers), "epoch", EpochOf(conf))
 	if err := r.replaceConfiguration(conf); err != nil {

@@ -42,6 +42,7 @@ type recovery struct {
 	nodeID        string
 	earlierStarts *startsRecord // what startsFile said before this start; nil until this one is counted
 	logDamage     error         // why raft.db is unusable, if AcceptLostWrites allows a new one
+	grown         bool          // the log has begun as that of a single process
 	plan          plan
 }
 
@@ -61,6 +62,7 @@ func (r *recovery) run() error {
 		r.lockDir, r.openDiskGuard, r.detectCrashLoop, r.quarantineDiverged,
 		// Inspect the files.
 		r.openAndIdentifyLog, r.loadPeersFile, r.readSnapshots, r.verifyLogEntries, r.readState,
+		r.checkCluster, r.abandonEmptyLog,
 		// Repair them.
 		r.choosePlan, r.carryOutPlan, r.writeLogIDToState, r.resetLevelAgeAfterRollback,
 		// Recover from a lost majority, if an operator has listed the remaining members in peers.json.
@@ -80,7 +82,7 @@ func (r *recovery) lockDir() (err error) {
 		return errors.New("Config.Dir is empty")
 	}
 	begun := time.Now()
-	if r.lock, err = store.AwaitDir(r.cfg.Dir, r.cfg.LockTimeout, r.log); err != nil {
+	if r.lock, err = disk.AwaitDirUntil(r.cfg.Interrupt, r.cfg.Dir, r.cfg.LockTimeout, r.log); err != nil {
 		return err
 	}
 	r.waitedForLock = time.Since(begun)
@@ -160,7 +162,7 @@ func (r *recovery) readSnapshotNames() error {
 	return err
 }
 
-// openAndIdentifyLog opens raft.db, and checks that it belongs to this node and cluster and has lost no entry.
+// openAndIdentifyLog opens raft.db, and checks that it belongs to this node and has lost no entry.
 // With AcceptLostWrites, a damaged log is abandoned, and lost entries are ignored.
 func (r *recovery) openAndIdentifyLog() (err error) {
 	r.logs, err = openLog(r.cfg.Dir, r.cfg.NoSync, r.cfg.SnapshotBytes)
@@ -178,9 +180,6 @@ func (r *recovery) openAndIdentifyLog() (err error) {
 	}
 	if r.cfg.Node != "" && r.cfg.Node != r.nodeID {
 		return r.errWrongNode()
-	}
-	if c := r.cfg.Cluster; c != nil && r.logID != c.LogID {
-		return fmt.Errorf("%w: %q is not a directory of cluster %q", ErrWrongCluster, r.cfg.Dir, c.ID)
 	}
 	return r.findLostEntries()
 }
@@ -242,8 +241,8 @@ func (r *recovery) verifyLogEntries() error {
 	if err != nil {
 		return &DamageError{Path: r.logs.path, Reason: err.Error(), Remedy: remedyNoLog}
 	}
-	if len(r.conf.Servers) == 0 { // no file lists members: use the configured ones
-		r.conf = r.cfg.firstConfiguration(r.nodeID)
+	if len(r.conf.Servers) == 0 { // no file lists members
+		r.conf = onlyMember(r.nodeID)
 	}
 	extent.id = r.logID
 	extent.hasCommand = r.logs.hasCommand // lets choosePlan tell writes from Raft's own entries

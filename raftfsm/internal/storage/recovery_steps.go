@@ -105,14 +105,14 @@ func (r *recovery) describeNewLog() (*logDraft, error) {
 	r.nodeID = cmp.Or(r.cfg.Node, r.nodeID, randomID())
 	r.logID = cmp.Or(r.plan.logID, r.cfg.newLogID())
 	r.snaps.logID = r.logID
-	r.conf, r.membersKnown = r.cfg.firstConfiguration(r.nodeID), false
-	clusterExists, err := r.cfg.askPeersIfClusterExists(r.waitedForLock)
+	r.conf, r.membersKnown = onlyMember(r.nodeID), false
+	founders, err := r.cfg.awaitFounders(r.nodeID, r.waitedForLock)
 	if err != nil {
 		return nil, err
 	}
 	draft := &logDraft{dir: r.cfg.Dir, logID: r.logID, nodeID: r.nodeID, term: r.evidence.highestTerm(), noSync: r.cfg.NoSync}
-	if r.plan.isNewDirectory && !clusterExists {
-		draft.firstMembers, r.membersKnown = &r.conf, true
+	if r.plan.isNewDirectory && founders != nil {
+		draft.firstMembers, r.conf, r.membersKnown = founders, *founders, true
 	}
 	return draft, nil
 }

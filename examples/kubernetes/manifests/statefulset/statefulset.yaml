@@ -5,10 +5,10 @@ metadata:
   labels: {app: chronos}
 spec:
   serviceName: chronos
-  replicas: 3 # odd, and CHRONOS_REPLICAS below
-  # An update deletes a pod only while all are ready. With Parallel it would also do so
-  # while another one is down, and two of three are the majority.
-  podManagementPolicy: OrderedReady
+  replicas: 3
+  # No pod is ready before all three exist. And with OrderedReady, a deleted pod would not
+  # come back while an earlier one is down, which costs the majority.
+  podManagementPolicy: Parallel
   updateStrategy: {type: RollingUpdate}
   minReadySeconds: 10
   selector:
@@ -18,7 +18,7 @@ spec:
       labels: {app: chronos}
     spec:
       automountServiceAccountToken: false # it asks nothing of the API server
-      terminationGracePeriodSeconds: 60 # more than notice, drain and stuck in main.go
+      terminationGracePeriodSeconds: 30 # Chronos needs 10
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -40,15 +40,9 @@ spec:
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
           env:
-            - name: POD_NAME
-              valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            - {name: CHRONOS_REPLICAS, value: "3"}
-            - {name: CHRONOS_SERVICE, value: chronos}
-            - {name: CHRONOS_CLUSTER_ID, value: example}
-            - {name: CHRONOS_CLUSTER_PORT, value: "7946"}
-            - {name: CHRONOS_HTTP_PORT, value: "8080"}
-            - {name: CHRONOS_VOLUME, value: /var/lib/chronos}
-            - {name: CHRONOS_TLS, value: /etc/chronos/tls}
+            - {name: CHRONOS_PEERS, value: "chronos:7946"}
+            - name: CHRONOS_SECRETS
+              valueFrom: {secretKeyRef: {name: chronos, key: secrets}}
           ports:
             - {name: cluster, containerPort: 7946}
             - {name: http, containerPort: 8080}
@@ -65,10 +59,6 @@ spec:
             limits: {memory: 512Mi}
           volumeMounts:
             - {name: data, mountPath: /var/lib/chronos}
-            - {name: tls, mountPath: /etc/chronos/tls, readOnly: true}
-      volumes:
-        - name: tls
-          secret: {secretName: chronos-tls, defaultMode: 0440}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -1,0 +1,18 @@
+# Three nodes on one machine. Each has its own anonymous volume, which Compose hands to the container
+# that replaces it, and which "docker compose down" abandons.
+#
+#   export CHRONOS_SECRETS=$(openssl rand -base64 32)
+#   docker compose up --build
+services:
+  chronos:
+    build:
+      context: ../..
+      dockerfile: examples/kubernetes/Dockerfile
+    deploy:
+      replicas: 3
+    restart: unless-stopped
+    environment:
+      CHRONOS_PEERS: chronos:7946 # the name of a service has the address of each replica
+      CHRONOS_SECRETS: ${CHRONOS_SECRETS:?make one with openssl rand -base64 32}
+    volumes:
+      - /var/lib/chronos

@@ -1,0 +1,64 @@
+# The state lives only in the pods: if all end together, it is gone. Take backups.
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: chronos
+  labels: {app: chronos}
+spec:
+  replicas: 3
+  strategy: # a new pod has the state before an old one goes, and alone it forms no cluster
+    rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
+  minReadySeconds: 10
+  selector:
+    matchLabels: {app: chronos}
+  template:
+    metadata:
+      labels: {app: chronos}
+    spec:
+      automountServiceAccountToken: false # it asks nothing of the API server
+      terminationGracePeriodSeconds: 30 # Chronos needs 10
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      topologySpreadConstraints: # a machine that dies takes one vote with it, not two
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: DoNotSchedule
+          matchLabelKeys: [pod-template-hash] # the pods of one release
+          labelSelector:
+            matchLabels: {app: chronos}
+      containers:
+        - name: chronos
+          image: registry.example.com/chronos:1
+          args: [-ephemeral]
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          env:
+            - {name: CHRONOS_PEERS, value: "chronos:7946"}
+            - name: CHRONOS_SECRETS
+              valueFrom: {secretKeyRef: {name: chronos, key: secrets}}
+          ports:
+            - {name: cluster, containerPort: 7946}
+            - {name: http, containerPort: 8080}
+          livenessProbe:
+            httpGet: {path: /livez, port: http}
+            periodSeconds: 10
+            failureThreshold: 3
+          readinessProbe:
+            httpGet: {path: /readyz, port: http}
+            periodSeconds: 2
+            failureThreshold: 1
+          resources:
+            requests: {cpu: 100m, memory: 128Mi}
+            limits: {memory: 512Mi}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/chronos}
+      volumes:
+        - name: data
+          emptyDir: {sizeLimit: 2Gi}

@@ -1,0 +1,259 @@
+package formation
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/chronos-go/chronos/raftfsm/mesh"
+)
+
+// ErrOthersHaveState means that the directory of a single process cannot become the first member.
+var ErrOthersHaveState = errors.New("another node has state already")
+
+const (
+	decideEvery = 100 * time.Millisecond
+	// answersAwaited is how long a node that has found a cluster waits for the other addresses, at which
+	// it may find a second one.
+	answersAwaited = time.Second
+	// turnTime is how long a node waits for each one before it, by name, to propose.
+	turnTime = time.Second
+)
+
+// other is a node that has answered at an address.
+type other struct {
+	card
+	at string
+}
+
+// othersLocked lists the other processes that answer, each once, sorted by name.
+func (f *Finder) othersLocked() (others []other) {
+	for addr, p := range f.places {
+		if p.card != nil && p.card.Process != f.process {
+			others = append(others, other{*p.card, addr})
+		}
+	}
+	slices.SortFunc(others, func(a, b other) int {
+		return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.Process, b.Process), cmp.Compare(a.at, b.at))
+	})
+	return slices.CompactFunc(others, func(a, b other) bool { return a.Process == b.Process })
+}
+
+// silentLocked lists the discovered addresses at which the old cluster may be, with the reason for each.
+func (f *Finder) silentLocked() (silent []string) {
+	for addr, p := range f.places {
+		if p.card == nil && f.isLatestAnswerLocked(p) && !errors.Is(p.err, mesh.ErrCluster) {
+			silent = append(silent, fmt.Sprintf("%s (%v)", addr, cmp.Or(p.err, errors.New("no answer yet"))))
+		}
+	}
+	slices.Sort(silent)
+	return silent
+}
+
+// stateSeenLocked names a node that has state, or has seen one that has. It is "" if there is none.
+func (f *Finder) stateSeenLocked() string {
+	for _, o := range f.othersLocked() {
+		if o.Stage.knowsOfState() {
+			return fmt.Sprintf("node %q at %s has state, or knows a node that has", o.Node, o.at)
+		}
+	}
+	for addr, p := range f.places {
+		if wrong := (*mesh.SecretError)(nil); errors.As(p.err, &wrong) && wrong.PeerHasState {
+			return fmt.Sprintf("a node at %s has state, and other secrets", addr)
+		}
+	}
+	if !f.heardOfState.IsZero() && time.Since(f.heardOfState) < memoryTime {
+		return "a node that knows of state has asked this one"
+	}
+	return ""
+}
+
+// doubtLocked says why there may be a cluster that this node has not seen, "" if it has looked enough.
+// It has waited since began, and waits for silent addresses for patience.
+func (f *Finder) doubtLocked(began time.Time, patience time.Duration) string {
+	if f.answeredAt.IsZero() {
+		return fmt.Sprintf("Discover has not answered (%v)", cmp.Or(f.discoverErr, context.DeadlineExceeded))
+	}
+	for _, o := range f.othersLocked() {
+		if o.Stage != Empty {
+			return fmt.Sprintf("node %q at %s is still opening", o.Node, o.at)
+		}
+	}
+	if silent := f.silentLocked(); len(silent) > 0 && time.Since(began) < patience {
+		return "the old cluster may be at " + strings.Join(silent, ", ")
+	}
+	if time.Since(f.answeredAt) < settleTime {
+		return "it has only begun to look for a cluster"
+	}
+	return ""
+}
+
+// obstacleLocked says why this node takes no part in a formation now, "" if it does.
+func (f *Finder) obstacleLocked() string {
+	if f.stage != Empty || f.cfg.Replicas == 0 {
+		return "this node can only join a cluster"
+	}
+	if reason := cmp.Or(f.stateSeenLocked(), f.doubtLocked(f.emptySince, f.cfg.Patience)); reason != "" {
+		return reason
+	}
+	if f.foundSelfAt.IsZero() {
+		return "no discovered address is that of this node"
+	}
+	if time.Since(f.foundSelfAt) < settleTime { // only since then can a cluster have discovered this node
+		return "it has only begun to look for a cluster"
+	}
+	return ""
+}
+
+// Describe says, for an error, what this node has found and what it waits for.
+func (f *Finder) Describe() string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	var found []string
+	for _, o := range f.othersLocked() {
+		found = append(found, fmt.Sprintf("%q at %s (%s)", o.Node, o.at, o.Stage))
+	}
+	text := "discovered " + cmp.Or(strings.Join(found, ", "), "no other node")
+	if silent := f.silentLocked(); len(silent) > 0 {
+		text += "; no answer from " + strings.Join(silent, ", ")
+	}
+	if f.discoverErr != nil {
+		text += fmt.Sprintf("; Discover fails (%v)", f.discoverErr)
+	}
+	if f.ownAddr() == "" {
+		text += "; no discovered address is that of this node"
+	}
+	return text
+}
+
+// Await is for a node without state. It returns the identity of the cluster that the node begins in, ""
+// if that has none yet. plan is not nil if the node is one of its founders. Run must be running.
+func (f *Finder) Await(ctx context.Context) (identity string, plan *Plan, err error) {
+	kept, err := readPromises(f.cfg.Dir)
+	if err != nil {
+		return "", nil, err
+	}
+	f.promising.Lock()
+	f.promises = kept
+	f.promising.Unlock()
+	f.mu.Lock()
+	f.stage, f.emptySince = Empty, time.Now()
+	f.mu.Unlock()
+	var turn time.Time // when this node proposes; zero while too few are willing
+	failure := "the nodes are about to agree"
+	for {
+		if identity, found := f.clusterFound(); found {
+			return identity, f.begin(identity), nil
+		}
+		group, waitsFor := f.willingGroup()
+		switch {
+		case waitsFor != "":
+			turn = time.Time{}
+		case turn.IsZero():
+			turn = time.Now().Add(time.Duration(group.before)*turnTime + rand.N(decideEvery))
+		case time.Now().After(turn):
+			agreed, err := f.propose(ctx, group)
+			if err == nil {
+				return agreed.Identity, f.begin(agreed.Identity), nil
+			}
+			turn = time.Now().Add(turnTime/2 + rand.N(turnTime*time.Duration(1+group.before)))
+			failure = err.Error()
+		}
+		waitsFor = cmp.Or(waitsFor, failure)
+		f.waiting.Warn(f.cfg.Logger, "chronos: no cluster yet; waiting", "reason", waitsFor)
+		if !f.awaitChange(ctx) {
+			return "", nil, fmt.Errorf("%s: %w", waitsFor, ctx.Err())
+		}
+	}
+}
+
+// awaitChange waits until it is time to decide again, and reports false if ctx has ended.
+func (f *Finder) awaitChange(ctx context.Context) bool {
+	select {
+	case <-f.changed:
+	case <-time.After(decideEvery):
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
+
+// clusterFound returns the identity of the cluster that this node has to begin in. Among two clusters it
+// does not choose.
+func (f *Finder) clusterFound() (identity string, found bool) {
+	f.promising.Lock() // so that no promise follows the sight of a member
+	defer f.promising.Unlock()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	memberAt := map[string]string{} // by identity
+	for _, o := range f.othersLocked() {
+		if accepted := f.promises.Accepted; accepted != nil && o.Identity == accepted.Plan.Identity {
+			return o.Identity, true // a node names the identity of a plan only when that is agreed
+		}
+		if o.Stage == Member {
+			f.stage, found = Joining, true
+			memberAt[o.Identity] = o.at
+		}
+	}
+	delete(memberAt, "")
+	if len(memberAt) > 1 {
+		f.ambiguous.Error(f.cfg.Logger, "chronos: found several clusters with the same ID; joining none", "addr", slices.Sorted(maps.Values(memberAt)))
+		return "", false
+	}
+	for _, p := range f.places {
+		unasked := p.card == nil && p.err == nil
+		if unasked && (p.askedAt.IsZero() || time.Since(p.askedAt) < answersAwaited) {
+			return "", false
+		}
+	}
+	for identity := range memberAt { // at most one
+		return identity, true
+	}
+	return "", found
+}
+
+// begin ends this node's part in formations. It returns the plan with that identity if the node has
+// accepted it and is one of its founders.
+func (f *Finder) begin(identity string) *Plan {
+	f.promising.Lock()
+	defer f.promising.Unlock()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.stage, f.identity = Joining, identity
+	accepted := f.promises.Accepted
+	if accepted == nil || accepted.Plan.Identity != identity || !accepted.Plan.hasFounder(f.cfg.Node, f.promises.Directory) {
+		return nil
+	}
+	f.stage = Member
+	for _, o := range f.othersLocked() { // Raft needs the other founders, which are not members yet
+		if slices.ContainsFunc(accepted.Plan.Founders, func(founder Founder) bool { return founder.Node == o.Node }) {
+			f.cfg.Mesh.Learn(o.Node, o.reachedAt(o.at))
+		}
+	}
+	return &accepted.Plan
+}
+
+// AwaitGrowth is for the directory of a single process. It returns nil when that may become the first
+// member, and ErrOthersHaveState if there is a cluster or another such directory. It waits for silent
+// addresses for patience. Run must be running.
+func (f *Finder) AwaitGrowth(ctx context.Context, patience time.Duration) error {
+	f.SetStage(Growing)
+	for began := time.Now(); ; {
+		f.mu.Lock()
+		state, doubt := f.stateSeenLocked(), f.doubtLocked(began, patience)
+		f.mu.Unlock()
+		switch {
+		case state != "":
+			return fmt.Errorf("%w: %s", ErrOthersHaveState, state)
+		case doubt == "":
+			return nil
+		case !f.awaitChange(ctx):
+			return fmt.Errorf("%s: %w", doubt, ctx.Err())
+		}
+	}
+}

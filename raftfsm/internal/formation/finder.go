@@ -1,0 +1,362 @@
+package formation
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/raftfsm/internal/storage"
+	"github.com/chronos-go/chronos/raftfsm/mesh"
+)
+
+// Config describes a node, and how it reaches the others.
+type Config struct {
+	Node   string
+	Dir    string // "" in memory
+	Traits storage.Traits
+	Level  uint32
+	// Replicas is how many nodes there are to be, and Voters how many of them found the cluster. With 0
+	// replicas, the node only joins.
+	Replicas, Voters int
+	// Patience is how long a silent address holds back a formation.
+	Patience time.Duration
+	Logger   *slog.Logger
+	Mesh     *mesh.Mesh
+	Discover func(context.Context) ([]string, error)
+	// Identity returns the identity of the node's cluster, "" while it knows none.
+	Identity func() string
+	// Members returns the last known addresses of the members, and whether the node has a leader.
+	Members func() (addrs []string, hasLeader bool)
+}
+
+const (
+	// A node looks for the others every eagerEvery while it has no leader. Otherwise it looks every
+	// calmEvery, so that empty nodes hear of the cluster even if their own answers leave it out.
+	eagerEvery = 500 * time.Millisecond
+	calmEvery  = 2 * time.Second
+	// settleTime is how long a node looks for a cluster before it begins one. It exceeds calmEvery.
+	settleTime = 2500 * time.Millisecond
+	// memoryTime is how long an address counts after it was last named, because answers may be partial.
+	memoryTime      = 5 * time.Second
+	discoverTimeout = 15 * time.Second
+	askTimeout      = 3 * time.Second
+	// A card names at most knowsMax addresses, of at most addrMax bytes. A node takes addresses from
+	// cards only while it has fewer than placesMax.
+	knowsMax  = 128
+	addrMax   = 255
+	placesMax = 1024
+)
+
+// Finder looks for the other nodes, and answers those that look for this one.
+type Finder struct {
+	cfg     Config
+	process string
+	found   chan struct{} // there is a new address to ask
+	changed chan struct{} // an address has answered or failed
+
+	discoverFails, ambiguous, duplicateName, waiting lasting.Condition
+
+	mu           sync.Mutex
+	stage        Stage
+	identity     string // of the cluster that this node has decided to form or join
+	places       map[string]*place
+	discoverErr  error
+	answeredAt   time.Time // when Discover first succeeded
+	lastAnswerAt time.Time // and when it last did
+	foundSelfAt  time.Time
+	emptySince   time.Time
+	heardOfState time.Time // when a node that knows of state last asked this one
+
+	promising sync.Mutex // held while promises change; taken before mu
+	promises  promises
+
+	highestRound uint64 // of the ballots that others have promised; only Await uses it
+}
+
+// place is an address at which a node may be.
+type place struct {
+	discoveredAt time.Time // when Discover last returned it
+	namedAt      time.Time // when anybody last named it, or it answered
+	askedAt      time.Time
+	asking       bool
+	card         *card // its newest answer; nil if that was an error, or if there is none yet
+	err          error
+}
+
+// New returns a Finder in the stage Opening.
+func New(cfg Config) *Finder {
+	f := &Finder{
+		cfg: cfg, process: rand.Text(), stage: Opening, places: map[string]*place{},
+		found: make(chan struct{}, 1), changed: make(chan struct{}, 1),
+	}
+	f.discoverFails.Patience, f.waiting.Patience = 10*time.Second, 10*time.Second
+	return f
+}
+
+// SetStage sets what the node says about itself.
+func (f *Finder) SetStage(s Stage) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.stage = s
+}
+
+// HasState reports whether the node has state, or may have.
+func (f *Finder) HasState() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.stage != Empty && f.stage != Joining
+}
+
+// Run looks for other nodes until ctx ends, and tells the mesh their addresses and this node's own.
+func (f *Finder) Run(ctx context.Context) {
+	var tasks sync.WaitGroup
+	defer tasks.Wait()
+	tasks.Go(func() { // separately, because an answer may be late
+		for ok := true; ok; ok = f.pause(ctx, nil) {
+			f.discover(ctx)
+		}
+	})
+	for ok := true; ok; ok = f.pause(ctx, f.found) {
+		for _, addr := range f.dueAddresses() {
+			tasks.Go(func() {
+				a, err := f.ask(ctx, addr, question{})
+				f.noteAnswer(addr, a.Card, err)
+			})
+		}
+	}
+}
+
+// pause waits until it is time to look again, and reports false if ctx has ended.
+func (f *Finder) pause(ctx context.Context, early <-chan struct{}) bool {
+	every := eagerEvery
+	if _, calm := f.members(); calm {
+		every = calmEvery
+	}
+	select {
+	case <-time.After(every):
+	case <-early:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
+
+// members returns the addresses of the members, and whether this node lacks nothing.
+func (f *Finder) members() (addrs []string, calm bool) {
+	addrs, hasLeader := f.cfg.Members()
+	return addrs, hasLeader && f.ownAddr() != ""
+}
+
+func (f *Finder) ownAddr() string { return f.cfg.Mesh.Addr(f.cfg.Node) }
+
+// discover calls Config.Discover once, and notes its addresses.
+func (f *Finder) discover(ctx context.Context) {
+	bounded, cancel := context.WithTimeout(ctx, discoverTimeout)
+	defer cancel()
+	addrs, err := f.cfg.Discover(bounded)
+	if ctx.Err() != nil {
+		return
+	}
+	f.discoverFails.Retried(f.cfg.Logger, slog.LevelWarn, err, "chronos: cannot discover the other nodes; retrying")
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	defer signal(f.changed)
+	if f.discoverErr = err; err == nil {
+		f.lastAnswerAt = time.Now()
+		if f.answeredAt.IsZero() {
+			f.answeredAt = f.lastAnswerAt
+		}
+	}
+	for _, addr := range addrs {
+		if p := f.nameLocked(addr); p != nil {
+			p.discoveredAt = time.Now()
+		}
+	}
+}
+
+// nameLocked notes that a node may be at an address. It returns nil if that cannot be one.
+func (f *Finder) nameLocked(addr string) *place {
+	if addr == "" || len(addr) > addrMax {
+		return nil
+	}
+	p := f.places[addr]
+	if p == nil {
+		p = &place{}
+		f.places[addr] = p
+		signal(f.found)
+	}
+	p.namedAt = time.Now()
+	return p
+}
+
+// hearLocked notes the addresses that another node has named.
+func (f *Finder) hearLocked(addrs ...string) {
+	for _, addr := range addrs {
+		if len(f.places) < placesMax {
+			f.nameLocked(addr)
+		}
+	}
+}
+
+// dueAddresses returns the addresses to ask now, and forgets those that nobody names any more. A node
+// with a leader does not ask members.
+func (f *Finder) dueAddresses() (due []string) {
+	members, calm := f.members()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if !calm {
+		f.hearLocked(members...)
+	}
+	for addr, p := range f.places {
+		switch {
+		case p.asking:
+		case time.Since(p.namedAt) > memoryTime && !f.isLatestAnswerLocked(p):
+			delete(f.places, addr)
+		case calm && slices.Contains(members, addr), time.Since(p.askedAt) < eagerEvery:
+		case p.card != nil && p.card.Process == f.process:
+		default:
+			p.asking, p.askedAt = true, time.Now()
+			due = append(due, addr)
+		}
+	}
+	return due
+}
+
+// isLatestAnswerLocked reports whether an address is in the newest answer of Discover, or shortly before
+// it. It counts until there is a newer one, however late that comes.
+func (f *Finder) isLatestAnswerLocked(p *place) bool {
+	return !p.discoveredAt.IsZero() && f.lastAnswerAt.Sub(p.discoveredAt) <= memoryTime
+}
+
+// ask sends a question with this node's card to an address.
+func (f *Finder) ask(ctx context.Context, addr string, q question) (a answer, err error) {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	q.From, q.To = f.card(), addr
+	text, err := json.Marshal(q)
+	if err != nil {
+		return a, err
+	}
+	text, err = f.cfg.Mesh.Survey(ctx, addr, text)
+	if older := (*mesh.OlderError)(nil); errors.As(err, &older) { // it forms no cluster with this node, but may be in one
+		return answer{Card: card{Node: older.Node, Process: older.Node, Stage: Member}}, nil
+	}
+	if err != nil {
+		return a, err
+	}
+	err = json.Unmarshal(text, &a)
+	return a, err
+}
+
+// noteAnswer notes who has answered at an address, or why nobody has.
+func (f *Finder) noteAnswer(addr string, c card, err error) {
+	if err == nil {
+		err = f.cfg.Mesh.CheckIdentity(c.Node, addr, c.Identity)
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	defer signal(f.changed)
+	p := f.places[addr]
+	p.asking, p.card, p.err = false, nil, err
+	if err != nil {
+		return
+	}
+	p.card, p.namedAt = &c, time.Now()
+	switch {
+	case c.Process == f.process:
+		if f.foundSelfAt.IsZero() {
+			f.foundSelfAt = time.Now()
+		}
+		if f.ownAddr() == "" { // of several, the first one stays
+			f.cfg.Mesh.SetOwnAddr(addr)
+		}
+	case f.stage != Member:
+		f.hearLocked(c.Knows...)
+	case c.Stage == Member:
+		f.cfg.Mesh.Learn(c.Node, c.reachedAt(addr))
+		f.hearLocked(c.Knows...)
+	}
+}
+
+// reachedAt returns the address that a node names as its own, or else the one at which it has answered.
+func (c *card) reachedAt(addr string) string {
+	if c.Addr != "" && len(c.Addr) <= addrMax {
+		return c.Addr
+	}
+	return addr
+}
+
+// card returns what this node says about itself.
+func (f *Finder) card() card {
+	identity := f.cfg.Identity()
+	members, calm := f.members()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	c := card{
+		Node: f.cfg.Node, Process: f.process, Addr: f.ownAddr(), Stage: f.stage, Identity: identity,
+		Traits: f.cfg.Traits, Level: f.cfg.Level, Replicas: f.cfg.Replicas, Willing: f.obstacleLocked() == "",
+	}
+	if c.Identity == "" {
+		c.Identity = f.identity
+	}
+	if calm { // it does not ask these, but its leader keeps them up to date
+		c.Knows = members
+	}
+	for addr, p := range f.places {
+		if p.card != nil && !slices.Contains(c.Knows, addr) {
+			c.Knows = append(c.Knows, addr)
+		}
+	}
+	c.Knows = c.Knows[:min(len(c.Knows), knowsMax)]
+	return c
+}
+
+// Answer answers the question of another node, or of this one.
+func (f *Finder) Answer(text []byte) ([]byte, error) {
+	var q question
+	if err := json.Unmarshal(text, &q); err != nil {
+		return nil, err
+	}
+	if q.From.Process != f.process && f.cfg.Mesh.CheckIdentity(q.From.Node, q.From.Addr, q.From.Identity) == nil {
+		f.mu.Lock()
+		f.hearLocked(q.From.Addr, q.To) // To may be this node's own address, which its own answers lack
+		if q.From.Stage.knowsOfState() {
+			f.heardOfState = time.Now()
+		}
+		f.mu.Unlock()
+	}
+	a, err := f.vote(q)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(a)
+}
+
+// Members returns the names of the members that answer, and tells the mesh their addresses.
+func (f *Finder) Members() (names []string) {
+	identity := f.cfg.Identity()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, o := range f.othersLocked() {
+		if o.Stage == Member && (o.Identity == identity || o.Identity == "" || identity == "") {
+			if f.stage != Member { // a member has newer sources
+				f.cfg.Mesh.Learn(o.Node, o.reachedAt(o.at))
+			}
+			names = append(names, o.Node)
+		}
+	}
+	return names
+}
+
+// signal wakes the goroutine that receives from ch, without waiting.
+func signal(ch chan<- struct{}) {
+	select {
+	case ch <- struct{}{}:
+	default:
+	}
+}

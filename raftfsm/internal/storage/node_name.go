@@ -1,0 +1,42 @@
+package storage
+
+import (
+	"path/filepath"
+	"time"
+
+	"go.etcd.io/bbolt"
+
+	"github.com/chronos-go/chronos/internal/disk"
+)
+
+// NodeName returns the name of the node that a directory belongs to. It waits for the directory as Open
+// does, and changes no file of the log. The name is "" if the directory is new, or if its log is damaged,
+// which Open then reports.
+func NodeName(cfg Config) (name string, err error) {
+	lock, err := disk.AwaitDirUntil(cfg.Interrupt, cfg.Dir, cfg.LockTimeout, cfg.Logger)
+	if err != nil {
+		return "", err
+	}
+	defer lock.Unlock()
+	path := filepath.Join(cfg.Dir, logName)
+	_ = PanicsAsErrors(func() error {
+		if err := checkBoltFile(path); err != nil {
+			return err
+		}
+		// Read-only, because a write transaction would hide lost entries from the watermark.
+		db, err := bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true, Timeout: 2 * time.Second})
+		if err != nil {
+			return err
+		}
+		defer db.Close()
+		return db.View(func(tx *bbolt.Tx) error {
+			const settingsBucket = "conf" // raft-boltdb's
+			name = string(tx.Bucket([]byte(settingsBucket)).Get([]byte(keyNodeID))[checksumSize:])
+			return nil
+		})
+	})
+	if !validName(name) {
+		return "", nil
+	}
+	return name, nil
+}
