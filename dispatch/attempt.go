@@ -27,6 +27,7 @@ type Attempt struct {
 	Session    uint64            // incarnation of the node that it was assigned to
 	Due        time.Time         // when the job was due
 	StartAt    time.Time         // when to start; if that has passed, at once
+	Priority   int               // higher ones start first if the processors are busy
 	Origin     string            // "schedule", "trigger", "backfill" or "follow"
 	At         time.Time         // time that a trigger named; zero if it did not
 	Key        string            // idempotency key of a trigger
@@ -57,6 +58,8 @@ type Attempt struct {
 
 	group        *startGroup // the group of attempts that it waits in; guarded by Dispatcher.mu
 	indexInGroup int         // its position in that group
+	lane         *lane       // set when its start time has come
+	isDue        bool        // it is in the queue of that lane; guarded by Dispatcher.mu
 
 	queueEntry *list.Element // in the queue of queuedFor, nil once it has left; guarded by workers.mu
 
@@ -83,7 +86,7 @@ type Attempt struct {
 type state uint8
 
 const (
-	waiting  state = iota // for its start time
+	waiting  state = iota // for its start time, or then for the pacer
 	starting              // its start time has come, but its handler has not been called yet
 	running               // the handler is called
 	ending                // its result is known and is being reported

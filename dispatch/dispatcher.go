@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/lasting"
 )
 
 const (
@@ -90,6 +92,7 @@ type Dispatcher struct {
 	closeOnce    sync.Once
 	running      atomic.Int64
 	pendingCalls atomic.Int64 // attempts that are due, but whose handlers have not been called yet
+	heldBack     atomic.Bool  // attempts are due, and the pacer lets none start
 	held         heldResults
 	workers      workers
 	period       atomic.Pointer[activePeriod]
@@ -102,6 +105,15 @@ type Dispatcher struct {
 	ended        endedAttempts
 	refusal      error           // if not nil, why no attempt is started
 	drainWaiters []chan struct{} // closed when live becomes empty
+
+	due           dueQueue
+	pacer         pacer
+	starters      int    // goroutines that take attempts from due
+	starts        uint64 // attempts that they have taken
+	polling       bool   // startWhenDue looks at due again after paceCheck
+	expectedCalls int    // attempts in due that pendingCalls counts
+
+	processorsBusy lasting.Condition
 }
 
 // New returns a Dispatcher that starts assigned attempts when they are due. Call Close to end
@@ -129,6 +141,8 @@ func New(cfg Config) *Dispatcher {
 		handlers: make(map[string]Handler),
 		live:     make(map[key]*Attempt),
 		waiting:  newWaitlist(),
+		due:      dueQueue{lanes: make(map[laneKey]*lane)},
+		pacer:    newPacer(),
 		stuck:    make(map[*Attempt]struct{}),
 	}
 	d.workers = workers{d: d, receivers: make(map[receiverKey]*receiver)}
@@ -173,7 +187,7 @@ func (d *Dispatcher) Running() int {
 	return int(d.running.Load())
 }
 
-// Beginning returns how many attempts are due whose handlers have not been called yet.
+// Beginning returns how many attempts are due whose handlers are about to be called.
 func (d *Dispatcher) Beginning() int {
 	return int(d.pendingCalls.Load())
 }
@@ -192,11 +206,11 @@ func (d *Dispatcher) Rush(within time.Duration) bool {
 	return d.waiting.hasAtLeast(time.Now().Add(within), rushMin)
 }
 
-// Pending returns how many attempts wait for their start time.
+// Pending returns how many attempts wait for their start time, or for a free processor.
 func (d *Dispatcher) Pending() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.waiting.size
+	return d.waiting.size + d.due.size
 }
 
 // Stuck returns how many abandoned handlers have not returned yet.
@@ -229,8 +243,13 @@ func (d *Dispatcher) Assign(attempts []*Attempt) {
 	}
 	d.mu.Unlock()
 	d.handBack(refused, reason)
+	d.wakeTimer()
+}
+
+// wakeTimer has startWhenDue set its timer again.
+func (d *Dispatcher) wakeTimer() {
 	select {
-	case d.wake <- struct{}{}: // startWhenDue must set its timer again
+	case d.wake <- struct{}{}:
 	default:
 	}
 }
@@ -265,9 +284,40 @@ func (d *Dispatcher) Recall(id string, token uint64) bool {
 		return false
 	}
 	a.state = ending
-	d.waiting.remove(a)
+	d.withdrawLocked(a)
 	d.dropLocked(a)
 	return true
+}
+
+// RequeueDue requeues the attempts of these jobs that are due, and wait for a free processor: their result
+// is HandedBack. Call it when the jobs have changed.
+func (d *Dispatcher) RequeueDue(jobs []string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.due.size == 0 {
+		return
+	}
+	changed := make(map[string]bool, len(jobs))
+	for _, job := range jobs {
+		changed[job] = true
+	}
+	batch := d.due.takeIf(func(a *Attempt) bool { return changed[a.Job] })
+	for _, a := range batch {
+		a.setState(ending)
+	}
+	d.handBack(batch, errJobChanged)
+}
+
+// errJobChanged is the reason for which RequeueDue requeues attempts.
+var errJobChanged = errors.New("the job has changed before the attempt started")
+
+// withdrawLocked takes a waiting attempt out of the list that it is in.
+func (d *Dispatcher) withdrawLocked(a *Attempt) {
+	if a.isDue {
+		d.due.remove(a)
+	} else {
+		d.waiting.remove(a)
+	}
 }
 
 // Cancel ends an attempt. One that has not started is reported as Canceled, and its handler is
@@ -287,7 +337,7 @@ func (d *Dispatcher) Cancel(id string, token uint64, cause error) bool {
 	defer a.mu.Unlock()
 	switch a.state {
 	case waiting:
-		d.waiting.remove(a)
+		d.withdrawLocked(a)
 		a.state = ending
 		go d.reportUnstarted(a, Canceled, cause)
 	case starting, running:
@@ -313,7 +363,7 @@ func (d *Dispatcher) Revoke(id string, token uint64, cause error) {
 	switch a.state {
 	case waiting:
 		a.state = ending
-		d.waiting.remove(a)
+		d.withdrawLocked(a)
 		d.dropLocked(a)
 		d.ended.add(a.key())
 	case starting, running:
@@ -356,21 +406,34 @@ func (d *Dispatcher) dropLocked(a *Attempt) {
 	d.drainWaiters = nil
 }
 
-// startWhenDue waits until attempts are due, and starts them. It is the only goroutine that does.
-// It looks again whenever new attempts were assigned, and every clockCheck, because the wall clock
-// may have been set.
+// startWhenDue waits until attempts are due, and has them started. It looks again whenever new attempts
+// were assigned, while the pacer holds some back, and every clockCheck, because the wall clock may have
+// been set.
 func (d *Dispatcher) startWhenDue() {
 	defer close(d.done)
 	timer := time.NewTimer(clockCheck)
 	defer timer.Stop()
 	precise := newPreciseTimer() // covers the last millisecond, where Go's timers may be late
 	defer precise.close()
+	var dueSince time.Time
 	for {
-		batch, nextDue, anyWaiting := d.takeDue()
-		d.launch(batch)
+		nextDue, leftOver := d.startDue()
+		if !leftOver {
+			dueSince = time.Time{}
+		} else if dueSince.IsZero() {
+			dueSince = time.Now()
+		}
+		d.logHeldBack(dueSince)
+		sleep := clockCheck
+		if leftOver {
+			sleep = paceCheck
+		}
+		if !nextDue.IsZero() {
+			sleep = min(precise.untilNextStep(nextDue), sleep)
+		}
 		var fired <-chan time.Time
-		if anyWaiting {
-			timer.Reset(min(precise.untilNextStep(nextDue), clockCheck))
+		if leftOver || !nextDue.IsZero() {
+			timer.Reset(sleep)
 			fired = timer.C
 		}
 		select {
@@ -384,27 +447,24 @@ func (d *Dispatcher) startWhenDue() {
 	}
 }
 
-// takeDue removes the due attempts from the waiting ones, all under a single lock, and marks them
-// as starting. next is when to call takeDue again, and more reports whether any attempt waits.
+// startDue has the attempts started whose time has come. next is when to call it again, zero if no attempt
+// waits for its time. leftOver reports whether attempts from an earlier call have yet to start.
 //
 // While the node is stopping, or Config.Wait asks for it, due attempts stay where they are.
-func (d *Dispatcher) takeDue() (batch []*Attempt, next time.Time, more bool) {
+func (d *Dispatcher) startDue() (next time.Time, leftOver bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	now := time.Now()
 	first := d.waiting.first()
-	if first != nil && first.due(now) && (d.stopping() || d.cfg.Wait != nil && d.cfg.Wait()) {
-		return nil, now.Add(waitCheck), true
+	if anyDue := d.due.size > 0 || first != nil && first.due(now); anyDue && d.mustWait() {
+		return now.Add(waitCheck), false
 	}
-	batch = d.waiting.takeDue(now)
-	for _, a := range batch {
-		a.handlerFunc = d.handlers[a.Handler]
-		a.setState(starting)
+	leftOver = d.due.size > 0 && d.pacer.readLoad != nil
+	d.queueDueLocked(now)
+	d.polling = leftOver
+	d.addStartersLocked(1)
+	if first = d.waiting.first(); first != nil {
+		next = first.monotonicStart
 	}
-	d.running.Add(int64(len(batch)))
-	d.pendingCalls.Add(int64(len(batch)))
-	if first = d.waiting.first(); first == nil {
-		return batch, time.Time{}, false
-	}
-	return batch, first.monotonicStart, true
+	return next, leftOver
 }

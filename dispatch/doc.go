@@ -8,8 +8,9 @@
 // # The life of an attempt
 //
 // The state machine passes attempts to [Dispatcher.Assign] when their assignment is committed.
-// They wait in one heap, ordered by StartAt, with one timer. When the timer fires, all due
-// attempts leave the heap under a single lock, and each handler runs in its own goroutine.
+// They wait in one heap, ordered by StartAt, with one timer. When the timer fires, the due
+// attempts start by priority, and each handler runs in its own goroutine. While handlers keep
+// all processors busy, further ones wait, so that the rest of the program still gets its turn.
 // Config.Report receives one [Result] for each:
 //
 //	Assign ─► waiting ─► running ─► Report(Result)
@@ -84,6 +85,6 @@
 //
 // A goroutine cannot be killed. A handler that ignores its context continues after it was
 // reported as stuck. Its late result is dropped, and [Dispatcher.Stuck] counts it until it
-// returns. This package does not limit the number of running attempts; the caller of Assign
-// does.
+// returns. This package does not limit the number of attempts whose handlers wait; the caller of
+// Assign does.
 package dispatch

@@ -59,11 +59,11 @@ func (d *Dispatcher) holdResult(result heldResult) bool {
 	return true
 }
 
-// countDownPendingCalls notes that the handler of one due attempt is being called now, or never
-// will be. Results are held back while such calls are pending, so that reporting does not delay
-// them. After the last one, it reports those results.
-func (d *Dispatcher) countDownPendingCalls() {
-	if d.pendingCalls.Add(-1) > 0 {
+// addPendingCalls changes the number of due attempts whose handlers are about to be called. Results are
+// held back while such calls are pending, so that reporting does not delay them. After the last one, it
+// reports those results.
+func (d *Dispatcher) addPendingCalls(change int) {
+	if d.pendingCalls.Add(int64(change)) > 0 {
 		return
 	}
 	d.held.mu.Lock()

@@ -2,58 +2,157 @@ package dispatch
 
 import (
 	"runtime"
-	"sync/atomic"
+	"time"
 )
 
-// launch starts a large batch of attempts. Each runs in its own goroutine, which starts the
-// next one before it calls its handler. So only about one new goroutine for each processor
-// waits to run, instead of 10,000 with as many stacks. The goroutine of a handler that returns
-// at once can be reused for the next attempt.
-type launch struct {
-	d     *Dispatcher
-	batch []*Attempt
-	next  atomic.Int64 // index of the next attempt in batch
-}
+// Each attempt runs in its own goroutine. A starter is a goroutine that takes the next due attempt, begins
+// the next starter, and then runs its attempt. So only about one new goroutine for each processor waits to
+// run, instead of 10,000 with as many stacks, and the pacer sees what each start has caused.
 
-// launchMin is the batch size from which launch is faster than starting all goroutines at once.
-const launchMin = 128
-
-// launch runs due attempts, each in its own goroutine. For a large batch it starts only one
-// goroutine per processor, and each of them starts the next. This avoids thousands of goroutines
-// that hold a stack while they wait to run.
-func (d *Dispatcher) launch(batch []*Attempt) {
-	if len(batch) < launchMin {
-		for _, a := range batch {
-			go d.run(a)
-		}
-		return
-	}
-	l := &launch{d: d, batch: batch}
-	for range runtime.GOMAXPROCS(0) {
-		go l.runNext()
-	}
-}
-
-// yieldEvery is after how many starts the batch yields the processor to other goroutines.
+// yieldEvery is after how many starts a starter yields the processor to other goroutines.
 const yieldEvery = 8_192
 
-// runNext takes the next attempt of the batch. First it starts the goroutine for the one after
-// that, because this attempt may take long. Then it runs its own.
-func (l *launch) runNext() {
-	i := int(l.next.Add(1)) - 1
-	if i >= len(l.batch) {
+// queueDueLocked moves the attempts whose start time has come to the queue of due ones.
+func (d *Dispatcher) queueDueLocked(now time.Time) {
+	batch := d.waiting.takeDue(now)
+	if len(batch) == 0 {
 		return
 	}
-	if i%yieldEvery == yieldEvery-1 {
+	d.pacer.processors = d.pacer.countProcessors()
+	load := reading{}
+	for _, a := range batch {
+		l := d.due.laneOf(a)
+		if l.size == 0 {
+			d.pacer.noteDue(l, &load)
+		}
+		d.due.add(l, a)
+	}
+	d.addStartersLocked(min(len(batch), d.pacer.processors))
+}
+
+// addStartersLocked makes sure that n starters are at work, if attempts are due.
+func (d *Dispatcher) addStartersLocked(n int) {
+	d.heldBack.Store(false)
+	if d.due.size == 0 {
+		return
+	}
+	d.expectCallsLocked(d.due.size)
+	for ; d.starters < n; d.starters++ {
+		go d.startNext()
+	}
+}
+
+// startHeldBack looks at the attempts that the pacer has held back, because a handler has returned.
+func (d *Dispatcher) startHeldBack() {
+	if !d.heldBack.Load() {
+		return
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !d.mustWait() {
+		d.addStartersLocked(1)
+	}
+}
+
+// mustWait reports whether no attempt may start, because the node is stopping or Config.Wait asks for it.
+func (d *Dispatcher) mustWait() bool { return d.stopping() || d.cfg.Wait != nil && d.cfg.Wait() }
+
+// startNext is a starter.
+func (d *Dispatcher) startNext() {
+	growStack() // cheaper now than deep inside the call of the handler
+	a, more, yield := d.takeNext()
+	if a == nil {
+		return
+	}
+	if yield {
 		runtime.Gosched() // a huge batch must not starve other goroutines
 	}
-	if i+1 < len(l.batch) {
-		go l.runNext()
+	if more { // first, because this attempt may take long
+		go d.startNext()
 	}
-	a := l.batch[i]
-	l.batch[i] = nil // so that a long handler does not keep the other attempts in memory
-	growStack()      // cheaper now than deep inside the call of the handler
-	l.d.run(a)
+	d.run(a)
+}
+
+// takeNext takes the due attempt that starts next, and marks it as starting. It returns nil if none may.
+// more says that another starter has to follow this one.
+func (d *Dispatcher) takeNext() (a *Attempt, more, yield bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if a = d.takeAdmittedLocked(); a == nil && d.starters == 1 && d.due.size > 0 {
+		d.heldBack.Store(true)
+		a = d.takeAdmittedLocked() // a handler that has returned meanwhile has not seen heldBack
+		d.heldBack.Store(a == nil)
+	}
+	if a != nil {
+		a.handlerFunc = d.handlers[a.Handler]
+		a.setState(starting)
+		d.running.Add(1)
+		d.pendingCalls.Add(1)
+		d.starts++
+		more, yield = d.due.size > 0, d.starts%yieldEvery == 0
+	}
+	if !more {
+		d.starters--
+	}
+	if d.starters > 0 {
+		d.expectCallsLocked(d.due.size)
+	} else {
+		d.expectCallsLocked(0)
+		if d.due.size > 0 && !d.polling {
+			d.wakeTimer()
+		}
+	}
+	return a, more, yield
+}
+
+// neglectedEvery is how many starts include one that ignores priorities, so that no attempt starves.
+const neglectedEvery = 16
+
+// takeAdmittedLocked takes the first due attempt that the pacer admits, nil if there is none.
+func (d *Dispatcher) takeAdmittedLocked() *Attempt {
+	load := reading{starters: d.starters - 1}
+	if d.starts%neglectedEvery == neglectedEvery-1 && len(d.due.turns) > 1 {
+		if l := d.due.mostNeglected(); d.pacer.admit(l, &load) {
+			return d.due.take(l)
+		}
+	}
+	for _, l := range d.due.turns {
+		if d.pacer.admit(l, &load) {
+			return d.due.take(l)
+		}
+	}
+	return nil
+}
+
+// expectCallsLocked sets how many attempts in the queue of due ones count as pending calls: all while
+// starters are at work, and none while they are held back.
+func (d *Dispatcher) expectCallsLocked(n int) {
+	if change := n - d.expectedCalls; change != 0 {
+		d.expectedCalls = n
+		d.addPendingCalls(change)
+	}
+}
+
+// countStopped notes that an attempt which has left the queue of due ones does not run any more.
+func (d *Dispatcher) countStopped(a *Attempt) {
+	d.running.Add(-1)
+	if a.lane != nil {
+		d.pacer.release(a.lane)
+	}
+}
+
+// heldBackLong is how long due attempts are left over before the log says so.
+const heldBackLong = 10 * time.Second
+
+// logHeldBack logs when attempts have been held back for long, and when that is over. since is the time
+// from which some were always due, or zero.
+func (d *Dispatcher) logHeldBack(since time.Time) {
+	switch {
+	case since.IsZero():
+		d.processorsBusy.End(d.log, "chronos: due attempts start without delay again")
+	case time.Since(since) >= heldBackLong:
+		d.processorsBusy.Warn(d.log, "chronos: all processors are busy; starting due attempts as handlers return")
+	}
 }
 
 // growStack makes the stack of a new goroutine as large as the call of a handler needs it. The

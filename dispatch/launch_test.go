@@ -24,7 +24,7 @@ func TestLaunch(t *testing.T) {
 		"exit":   {func(context.Context, *Attempt) error { runtime.Goexit(); return nil }, Failed},
 		"block":  {func(ctx context.Context, _ *Attempt) error { <-ctx.Done(); return nil }, Succeeded},
 	}
-	const each = yieldEvery/2 + launchMin
+	const each = yieldEvery/2 + 128
 	synctest.Test(t, func(t *testing.T) {
 		var begun atomic.Int64
 		results := make(chan Result, each*len(ends))

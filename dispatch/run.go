@@ -16,7 +16,7 @@ var errGoexit = errors.New("handler called runtime.Goexit")
 // most webhooks on to a worker.
 func (d *Dispatcher) run(a *Attempt) {
 	begun := d.markRunning(a)
-	d.countDownPendingCalls()
+	d.addPendingCalls(-1)
 	if !begun {
 		d.reportNotStarted(a)
 		return
@@ -57,7 +57,7 @@ func (d *Dispatcher) markRunning(a *Attempt) bool {
 	}
 	handlerMissing := a.handlerFunc == nil && a.Webhook == nil
 	if a.revoked || a.ctx.Err() != nil || handlerMissing || d.stopping() {
-		d.running.Add(-1) // takeDue has counted it in advance
+		d.countStopped(a) // takeNext has counted it in advance
 		a.state = ending
 		return false
 	}
@@ -126,13 +126,18 @@ func (d *Dispatcher) handlerReturned(a *Attempt, call callResult) {
 	abandoned := a.state == stuck
 	if !abandoned {
 		a.state = ending
-		d.running.Add(-1)
+		d.countStopped(a)
 	}
 	if a.abandonTimer != nil {
 		a.abandonTimer.Stop()
 	}
 	a.mu.Unlock()
-	switch at := time.Now(); {
+	at := time.Now()
+	if a.lane != nil {
+		a.lane.quick.Store(at.Sub(a.started) < quickMax)
+	}
+	d.startHeldBack()
+	switch {
 	case abandoned:
 		d.stuckHandlerReturned(a)
 	case call.err == nil && call.httpStatus == 0: // a handler has succeeded; a webhook would have a status
@@ -218,7 +223,7 @@ func (d *Dispatcher) abandon(a *Attempt) {
 	stillRunning, revoked := a.state == running, a.revoked
 	if stillRunning {
 		a.state = stuck
-		d.running.Add(-1)
+		d.countStopped(a)
 		d.stuck[a] = struct{}{}
 	}
 	a.mu.Unlock()

@@ -16,7 +16,7 @@ func TestNoRequestAtTheDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client, requests := twoConnections(t)
 		d, rec := start(t, Config{Client: client})
-		webhooks := webhooksTo("http://slow/", 2*launchMin)
+		webhooks := webhooksTo("http://slow/", 2*128)
 		for _, a := range webhooks {
 			a.Timeout = time.Second
 		}

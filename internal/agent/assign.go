@@ -25,6 +25,7 @@ const startAheadMax = time.Minute
 // cancel or revoke attempts. A canceled attempt stops and reports its result. A revoked one stops and
 // reports nothing, because it no longer belongs to this node.
 func (a *Agent) applyEffects(eff *raftfsm.Effects) {
+	a.requeueChanged(eff)
 	a.assign(eff)
 	for _, h := range eff.Recalled {
 		if a.isMine(h) {
@@ -77,12 +78,12 @@ func (a *Agent) attemptFrom(as raftfsm.Assignment, webhooks map[*store.Webhook]*
 	out := &dispatch.Attempt{
 		ID: store.JoinID(as.Job, as.Exec), Job: as.Job, Labels: a.cfg.LabelMap(def.Labels),
 		Generation: x.Generation, Version: x.Version, Number: int(x.Attempts), Token: x.Token, Session: x.Incarnation,
-		Due: timeOf(x.Due), StartAt: a.startAt(x.ReadyAt), Origin: a.cfg.OriginName(x.Origin),
+		Due: timeOf(x.Due), StartAt: a.startAt(x.ReadyAt), Priority: int(x.Priority), Origin: a.cfg.OriginName(x.Origin),
 		At: timeOf(x.TriggerTime), Key: x.Key, Group: x.Group, Actor: x.Actor, Note: x.Note, Parents: int(x.ParentCount),
 		Payload: as.Payload, Handler: def.Handler, Timeout: time.Duration(def.Timeout),
 		AtMostOnce:    def.Delivery == store.Delivery_DELIVERY_AT_MOST_ONCE,
 		HasCheckpoint: x.HasCheckpoint, Previous: x.PreviousSuccessUpTo,
-		Tag: &attemptState{failures: int(x.Failures), retry: def.Retry, interrupted: interruptedInARow(x)},
+		Tag: &attemptState{failures: int(x.Failures), retry: def.Retry, interrupted: interruptedInARow(x), startBy: startDeadline(def, x)},
 	}
 	if def.Webhook != nil {
 		if webhooks[def.Webhook] == nil {

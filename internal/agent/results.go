@@ -32,7 +32,8 @@ type results struct {
 type attemptState struct {
 	failures    int // with retry, it decides when a failed attempt is repeated
 	retry       *store.Retry
-	interrupted int // attempts before this one that a stop or a crash has ended, in a row
+	interrupted int   // attempts before this one that a stop or a crash has ended, in a row
+	startBy     int64 // the start deadline; 0 if there is none
 	progress    progress
 	log         attemptLog
 }

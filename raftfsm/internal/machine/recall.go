@@ -160,7 +160,17 @@ func (e *entry) deleteOrReassign(job *jobState, exec string, x *store.Execution,
 	if outdated || plannerCreatesItAgain {
 		return e.deleteUnstarted(job, exec, x, recalledAt)
 	}
+	if e.missedDeadlineOnNode(job, x) {
+		return e.endExecution(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
+	}
 	return e.assignOrPostponeIfTooBig(job, exec, x) // such as a trigger, a retry, or a run that is due
+}
+
+// missedDeadlineOnNode reports whether the start deadline of an execution has passed while a node had it and
+// did not start it. Releases below feature level 5 assign it again.
+func (e *entry) missedDeadlineOnNode(job *jobState, x *store.Execution) bool {
+	deadline := job.definition().StartDeadline
+	return deadline > 0 && x.Attempts == 0 && e.now > x.ReadyAt+deadline && e.usesLevel(command.Level5)
 }
 
 // deleteUnstarted undoes the creation of a scheduled run that was prepared ahead of its due time, and

@@ -1,0 +1,215 @@
+package dispatch
+
+import (
+	"runtime"
+	"runtime/metrics"
+	"sync/atomic"
+	"time"
+)
+
+// Go shares the processors equally among goroutines, in slices of 10 ms. With 100 handlers that compute on
+// one processor, a heartbeat waits a second at each step, and the node loses its lease. So the pacer holds
+// due attempts back while as many goroutines wait for a processor as there are processors.
+//
+// That number, the load, ignores handlers that wait, and other processes on the machine. But it includes
+// Chronos and the rest of the program, which holding handlers back does not help. So:
+//
+//   - Handlers that return at once are not held back.
+//   - The load from before a handler began to run does not count against it.
+//   - From time to time there is a trial: attempts start as long as they do not raise the load.
+//   - A handler with a higher priority than the others starts at once.
+//
+// A handler may wait first and compute then, as after a query. So the number of its running attempts also
+// has a limit, the window, which doubles while they prove to wait.
+
+const (
+	// paceCheck is how often the load is read while attempts are held back.
+	paceCheck = 2 * time.Millisecond
+	// quickMax is how long a handler may take and still count as one that returns at once.
+	quickMax = 2 * time.Millisecond
+	// windowGrowsAfter is how long a window is full before it doubles. From 2 to 10,000 takes 0.26 s.
+	windowGrowsAfter = 20 * time.Millisecond
+	// windowShrinksAfter is how long the load is too high before a window shrinks.
+	windowShrinksAfter = 10 * time.Millisecond
+	// trialEvery is the least time between two trials. It doubles with each goroutine per processor by
+	// which the load is too high.
+	trialEvery = 100 * time.Millisecond
+	// trialExcessMax is by how much the load may be too high for a trial of a handler that runs already.
+	trialExcessMax = 1
+)
+
+// pacedInProcess counts the running attempts that a pacer has admitted. Schedulers in one process share
+// its processors.
+var pacedInProcess atomic.Int64
+
+// pacer decides whether a due attempt may start. Dispatcher.mu guards it.
+type pacer struct {
+	// readLoad returns how many goroutines wait for a processor. It is nil on a simulated clock
+	// (testing/synctest), where computing takes no time, and nothing is held back.
+	readLoad func() int
+	// countProcessors returns what processors is set to. That follows the limits of a container.
+	countProcessors func() int
+	processors      int
+	running         *atomic.Int64 // attempts that compete for the processors
+
+	lastPriority int // of the attempt that started last
+	lastTrial    time.Time
+	trialLoad    int // the load at which the current trial began; 0 if there is none
+}
+
+// pace is what the pacer knows about a lane.
+type pace struct {
+	running atomic.Int64
+	quick   atomic.Bool // the handler returned at once when it last returned
+
+	otherLoad    int // the load when none of the lane's attempts ran, or the lowest since
+	window       int
+	fullSince    time.Time // since when the window holds attempts back; zero if it does not
+	tooHighSince time.Time // since when the load is too high, and may be the lane's; zero if it is not
+}
+
+func newPacer() pacer {
+	p := pacer{countProcessors: func() int { return runtime.GOMAXPROCS(0) }, running: &pacedInProcess}
+	if now := time.Now(); now == now.Round(0) { //nolint:staticcheck // only == sees that a simulated clock has no monotonic reading
+		return p
+	}
+	sample := []metrics.Sample{{Name: "/sched/goroutines/runnable:goroutines"}}
+	p.readLoad = func() int {
+		metrics.Read(sample)
+		return int(sample[0].Value.Uint64())
+	}
+	p.readLoad() // the first call builds the runtime's table of metrics
+	return p
+}
+
+// reading is the load at one time. It is read when it is first needed.
+type reading struct {
+	at       time.Time
+	load     int
+	starters int // goroutines that start attempts, and may be part of the load
+}
+
+// ofOthers returns the load without the starters.
+func (r *reading) ofOthers() int { return max(r.load-r.starters, 0) }
+
+// complete reads the load, unless r has it. A load that has risen ends the trial.
+func (p *pacer) complete(r *reading) {
+	if r.at.IsZero() {
+		r.at, r.load = time.Now(), p.readLoad()
+		if r.ofOthers() > p.trialLoad {
+			p.trialLoad = 0
+		}
+	}
+}
+
+// paces reports whether attempts of a lane can be held back. Webhooks only wait, and have their own limit.
+func (p *pacer) paces(l *lane) bool { return p.readLoad != nil && l.handler != "" }
+
+// noteDue is called when a lane that had no due attempts gets one.
+func (p *pacer) noteDue(l *lane, r *reading) {
+	if !p.paces(l) {
+		return
+	}
+	l.fullSince, l.tooHighSince = time.Time{}, time.Time{}
+	if l.running.Load() == 0 {
+		p.complete(r)
+		l.otherLoad = r.load
+	}
+}
+
+// admit reports whether the next attempt of a lane starts now. Call release when it has ended.
+func (p *pacer) admit(l *lane, r *reading) bool {
+	if !p.paces(l) {
+		return true
+	}
+	running := int(l.running.Load())
+	admitted := running < p.processors && l.quick.Load()
+	if !admitted {
+		if p.complete(r); running == 0 {
+			admitted = p.admitFirst(l, r)
+		} else {
+			admitted = p.admitAnother(l, r, running)
+		}
+	}
+	if admitted {
+		p.lastPriority = l.priority
+		l.running.Add(1)
+		p.running.Add(1)
+	}
+	return admitted
+}
+
+// release notes that an admitted attempt does not run any more. It needs no lock.
+func (p *pacer) release(l *lane) {
+	if p.paces(l) {
+		l.running.Add(-1)
+		p.running.Add(-1)
+	}
+}
+
+// admitFirst is admit for a lane that has no attempt running. A program can have a handler for each job,
+// so even these must not all start at once.
+func (p *pacer) admitFirst(l *lane, r *reading) bool {
+	l.otherLoad, l.tooHighSince = r.load, time.Time{}
+	return r.ofOthers() < p.processors || int(p.running.Load()) < p.processors || l.priority > p.lastPriority || p.inTrial(r)
+}
+
+// inTrial reports whether a trial is under way, and begins one if it is time to.
+func (p *pacer) inTrial(r *reading) bool {
+	if p.trialLoad > 0 {
+		p.trialLoad = min(p.trialLoad, r.ofOthers())
+		return true
+	}
+	const doublingsMax = 8
+	excess := max(min(r.load, int(p.running.Load()))-p.processors, 0) / p.processors
+	if r.at.Sub(p.lastTrial) < trialEvery<<min(excess, doublingsMax) {
+		return false
+	}
+	p.lastTrial, p.trialLoad = r.at, r.ofOthers()
+	return true
+}
+
+// admitAnother is admit for a lane that has attempts running.
+func (p *pacer) admitAnother(l *lane, r *reading, running int) bool {
+	if r.load < l.otherLoad { // a reading misses goroutines that are moving between processors
+		l.otherLoad = min(l.otherLoad, max(r.load, p.readLoad()))
+	}
+	if l.otherLoad <= p.processors+trialExcessMax { // it may be the lane's own by now, which only a trial shows
+		l.otherLoad = 0
+	}
+	load := r.ofOthers()
+	if fits := load < p.processors || load <= l.otherLoad || load <= p.processors+trialExcessMax && p.inTrial(r); !fits {
+		l.noteHighLoad(r.at, running, load-l.otherLoad)
+		return false
+	}
+	l.tooHighSince = time.Time{}
+	return l.hasRoom(r.at, running, p.processors)
+}
+
+// noteHighLoad reduces the window to the attempts that wait, if most compute, and not only for a moment.
+// A brief peak means that many have woken up at once.
+func (l *pace) noteHighLoad(now time.Time, running, computing int) {
+	switch {
+	case 2*computing < running:
+		l.tooHighSince = time.Time{}
+	case l.tooHighSince.IsZero():
+		l.tooHighSince = now
+	case now.Sub(l.tooHighSince) >= windowShrinksAfter:
+		l.window, l.fullSince = min(l.window, running-computing), time.Time{}
+	}
+}
+
+// hasRoom reports whether the window has room for another attempt. It doubles one that has been full for
+// a while.
+func (l *pace) hasRoom(now time.Time, running, least int) bool {
+	switch {
+	case running < max(l.window, least):
+		return true
+	case l.fullSince.IsZero():
+		l.fullSince = now
+	case now.Sub(l.fullSince) >= windowGrowsAfter:
+		l.window, l.fullSince = 2*running, time.Time{}
+		return true
+	}
+	return false
+}

@@ -1,0 +1,243 @@
+package dispatch
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// simulatedNode is a dispatcher on the fake clock, whose pacer reads the load of simulated processors.
+type simulatedNode struct {
+	*Dispatcher
+	t          *testing.T
+	processors int
+	others     atomic.Int64 // goroutines of the program that compute
+
+	mu        sync.Mutex
+	computing int
+	peak      int
+	started   map[string]time.Time
+	results   map[Outcome]int
+	assigned  int
+}
+
+func newSimulatedNode(t *testing.T, processors int) *simulatedNode {
+	n := &simulatedNode{t: t, processors: processors, started: map[string]time.Time{}, results: map[Outcome]int{}}
+	n.Dispatcher = New(Config{Report: func(r Result) {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		n.results[r.Outcome]++
+	}})
+	t.Cleanup(n.Close)
+	synctest.Wait()
+	n.Dispatcher.mu.Lock()
+	defer n.Dispatcher.mu.Unlock()
+	n.pacer.running, n.pacer.countProcessors = new(atomic.Int64), func() int { return processors }
+	n.pacer.readLoad = func() int {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		// An attempt that was admitted is a goroutine that wants a processor, and so is the reader.
+		notYetCalled := n.Running() + n.results[Succeeded] - len(n.started)
+		return max(n.computing+max(notYetCalled, 0)+int(n.others.Load())+1-processors, 0)
+	}
+	return n
+}
+
+// handle registers a handler that waits, and then computes. Those that compute share the processors.
+func (n *simulatedNode) handle(name string, wait, compute time.Duration) {
+	err := n.Handle(name, func(ctx context.Context, a *Attempt) error {
+		n.mu.Lock()
+		n.started[a.ID] = time.Now()
+		if wait > 0 {
+			n.mu.Unlock()
+			select {
+			case <-time.After(wait):
+			case <-ctx.Done():
+			}
+			n.mu.Lock()
+		}
+		defer n.mu.Unlock()
+		n.computing++
+		for left := compute; left > 0 && ctx.Err() == nil; left -= 10 * time.Millisecond {
+			n.peak = max(n.peak, n.computing)
+			round := 10 * time.Millisecond * time.Duration(max(n.computing, n.processors)) / time.Duration(n.processors)
+			n.mu.Unlock()
+			time.Sleep(round)
+			n.mu.Lock()
+		}
+		n.computing--
+		return nil
+	})
+	if err != nil {
+		n.t.Fatal(err)
+	}
+}
+
+// assign makes count attempts due now, and returns the ID of the last. Their job is named like the handler.
+func (n *simulatedNode) assign(handler string, priority, count int) (last string) {
+	var list []*Attempt
+	for range count {
+		n.assigned++
+		last = fmt.Sprint(handler, n.assigned)
+		list = append(list, &Attempt{ID: last, Job: handler, Token: 1, Handler: handler, Priority: priority, StartAt: time.Now()})
+	}
+	n.Assign(list)
+	return last
+}
+
+// after lets time pass, and returns how many attempts have started, and how many computed at once.
+func (n *simulatedNode) after(d time.Duration) (started, peak int) {
+	time.Sleep(d)
+	synctest.Wait()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return len(n.started), n.peak
+}
+
+func (n *simulatedNode) hasStarted(id string) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return !n.started[id].IsZero()
+}
+
+// Handlers that compute keep the processors busy, and few of them run at once.
+func TestHandlersThatComputeArePaced(t *testing.T) {
+	for name, c := range map[string]struct {
+		processors, handlers, each int
+		wait, compute              time.Duration
+		peakMax                    int
+	}{
+		"short":              {1, 1, 100, 0, 30 * time.Millisecond, 4},
+		"long":               {1, 1, 10, 0, time.Second, 4},
+		"after a query":      {1, 1, 100, 5 * time.Millisecond, 30 * time.Millisecond, 5},
+		"a handler for each": {1, 100, 1, 0, 30 * time.Millisecond, 5},
+		"four processors":    {4, 1, 200, 0, 30 * time.Millisecond, 12},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := newSimulatedNode(t, c.processors)
+				for i := range c.handlers {
+					n.handle(fmt.Sprint("render", i, "-"), c.wait, c.compute)
+					n.assign(fmt.Sprint("render", i, "-"), 0, c.each)
+				}
+				all := c.handlers * c.each
+				work := time.Duration(all) * (c.wait + c.compute) / time.Duration(c.processors)
+				if started, peak := n.after(work * 11 / 10); started != all || peak > c.peakMax {
+					t.Errorf("%d of %d have started, up to %d computed at once", started, all, peak)
+				}
+			})
+		})
+	}
+}
+
+// Handlers that wait all start soon, and those that return at once start at once, whatever else computes.
+func TestOtherLoadHoldsNobodyBackForLong(t *testing.T) {
+	for _, others := range []int64{0, 1, 2, 3, 50} {
+		synctest.Test(t, func(t *testing.T) {
+			n := newSimulatedNode(t, 1)
+			n.others.Store(others)
+			n.handle("mail", time.Hour, 0)
+			n.handle("nothing", 0, 0)
+			n.assign("nothing", 0, 500)
+			if started, _ := n.after(0); started != 500 {
+				t.Errorf("beside %d that compute, %d handlers that do nothing have started", others, started)
+			}
+			n.assign("mail", 0, 500)
+			if started, _ := n.after(time.Second); started != 1_000 {
+				t.Errorf("beside %d that compute, %d handlers that wait have started", others, started-500)
+			}
+		})
+	}
+}
+
+// A crowd that computes for long holds up neither a higher priority nor another handler.
+func TestCrowdHoldsUpNoOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t, 1)
+		n.handle("render", 0, time.Minute)
+		n.handle("mail", 50*time.Millisecond, 0)
+		n.assign("render", 0, 100)
+		n.after(2 * time.Second)
+		for _, other := range []struct {
+			handler         string
+			priority, count int
+		}{{"mail", 0, 1}, {"mail", 1, 20}, {"render", 100, 1}} {
+			last := n.assign(other.handler, other.priority, other.count)
+			if n.after(time.Second); !n.hasStarted(last) {
+				t.Errorf("%+v has not started within a second", other)
+			}
+		}
+	})
+}
+
+// An attempt that is due later takes turns with a crowd of the same handler.
+func TestLaterAttemptPassesCrowd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t, 1)
+		n.handle("render", 0, 30*time.Millisecond)
+		n.assign("render", 0, 1_000)
+		n.after(time.Second)
+		later := n.assign("render", 0, 1)
+		if n.after(500 * time.Millisecond); !n.hasStarted(later) {
+			t.Error("it waits for the crowd")
+		}
+	})
+}
+
+// Higher priorities come first, but do not keep a lower one waiting until they are all done.
+func TestLowPriorityDoesNotStarve(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t, 1)
+		n.handle("render", 0, 30*time.Millisecond)
+		n.assign("render", 5, 1_000)
+		n.after(time.Millisecond)
+		low := n.assign("render", 0, 2)
+		if n.after(2 * time.Second); !n.hasStarted(low) {
+			t.Error("it still waits")
+		}
+	})
+}
+
+// An attempt that is held back has not started, so it can be taken back in every way.
+func TestHeldBackAttemptsCanBeWithdrawn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t, 1)
+		n.handle("render", 0, time.Hour)
+		n.handle("edited", 0, time.Hour)
+		n.assign("render", 0, 20)
+		n.assign("edited", 0, 20)
+		n.after(time.Millisecond)
+		if n.Beginning() != 0 || n.Pending()+n.Running() != 40 || n.Started("render20", 1) {
+			t.Fatalf("%d are beginning, %d pending, %d running", n.Beginning(), n.Pending(), n.Running())
+		}
+		if !n.Recall("render20", 1) || !n.Cancel("render19", 1, nil) {
+			t.Error("an attempt could not be withdrawn")
+		}
+		n.Revoke("render18", 1, context.Canceled)
+		n.RequeueDue([]string{"edited"})
+		started, _ := n.after(time.Millisecond)
+		if n.hasStarted("edited40") || n.Pending() > 17 || n.Pending() < 13 {
+			t.Errorf("%d are pending", n.Pending())
+		}
+		n.Close()
+		if now, _ := n.after(time.Second); now != started || n.results[Canceled] != 1 || n.results[HandedBack] != 37-started {
+			t.Errorf("%d have started, then %d; results: %v", started, now, n.results)
+		}
+	})
+}
+
+// On the fake clock, computing takes no time, so that tests can expect exact start times.
+func TestNoPacingOnFakeClock(t *testing.T) {
+	if newPacer().readLoad == nil {
+		t.Error("the real clock was taken for a fake one")
+	}
+	synctest.Test(t, func(t *testing.T) {
+		if newPacer().readLoad != nil {
+			t.Error("the fake clock was taken for a real one")
+		}
+	})
+}

@@ -1,0 +1,46 @@
+package agent
+
+import (
+	"github.com/chronos-go/chronos/dispatch"
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// While the processors are busy, due attempts wait in the dispatcher. The state machine takes them for
+// started, so this node applies to them what has happened meanwhile.
+
+// requeueChanged gives back the due attempts of the jobs that a batch has edited or paused, unless they have
+// started. The state machine then assigns them under the new definition, or lets the pause hold them.
+func (a *Agent) requeueChanged(eff *raftfsm.Effects) {
+	var jobs []string
+	for i := range eff.Changes {
+		if c := &eff.Changes[i]; c.Kind == raftfsm.JobPaused || c.Kind == raftfsm.JobPut && c.Replaces != 0 {
+			jobs = append(jobs, c.Job)
+		}
+	}
+	if len(jobs) > 0 {
+		a.dispatcher.RequeueDue(jobs)
+	}
+}
+
+// startDeadline returns the last time at which an assigned attempt may start, 0 if there is none.
+func startDeadline(def *store.Definition, x *store.Execution) int64 {
+	if isFirst := x.Attempts == 1; !isFirst || def.StartDeadline == 0 {
+		return 0
+	}
+	return x.ReadyAt + def.StartDeadline
+}
+
+// mayStart reports whether an attempt may start. One that is past its start deadline is given back, and the
+// state machine records it as missed. Below feature level 5 that would assign it again, so it starts late.
+func (a *Agent) mayStart(at *dispatch.Attempt) bool {
+	if a.inCluster() && !a.lease.mayStart(at) {
+		return false
+	}
+	startBy := at.Tag.(*attemptState).startBy
+	if startBy == 0 || a.cfg.Now().UnixNano() <= startBy || !a.opened.Load() || a.node.Level() < raftfsm.Level5 {
+		return true
+	}
+	a.requeue(at)
+	return false
+}
