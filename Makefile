@@ -70,6 +70,11 @@ newest-raft:
 	$(NEWEST_RAFT) $(GO) test -timeout 30m $(RAFT_TESTS)
 	$(NEWEST_RAFT) $(MAKE) -C test $(RAFT_CAMPAIGNS)
 
+.PHONY: test-wine
+test-wine: MODULES = . cmd/chronos jobfile/yaml
+test-wine: # the short tests for Windows
+	$(call in-modules,$(CURDIR)/.ci/wine ./...)
+
 jsonv2: # what reads JSON, with the encoding/json that Go 1.27 brings
 	GOEXPERIMENT=jsonv2 $(GO) test ./jobfile ./dispatch
 	cd chronoshttp && GOEXPERIMENT=jsonv2 $(GO) test .

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/backup"
@@ -107,8 +108,9 @@ func ExampleScheduler_Backup() {
 	if err != nil {
 		panic(err)
 	}
-	fmt.Println(info.Mode(), info.Size() > 0)
-	// Output: -rw------- true
+	private := info.Mode().Perm() == 0o600 || runtime.GOOS == "windows" // which has no modes
+	fmt.Println(private, info.Size() > 0)
+	// Output: true true
 }
 
 // A machine is lost with its directory. The next one starts with the same options, and has the queued work.

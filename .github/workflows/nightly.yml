@@ -20,6 +20,7 @@ jobs:
       matrix:
         sections: # all those of .ci/nightly
           - verify cross arm64 jsonv2 licences apidiff host raft release bench
+          - wine
           - long race
           - crash powercut disks stops soak
           - cluster failover load upgrade

@@ -119,6 +119,7 @@ func TestDirectory(t *testing.T) {
 	url, connections := newReceiver(t)
 	dir, temporary := t.TempDir(), t.TempDir()
 	t.Setenv("TMPDIR", temporary)
+	t.Setenv("TMP", temporary) // for Windows
 	child := exec.CommandContext(t.Context(), os.Args[0])
 	child.Env = append(os.Environ(), "CHRONOS_TEST_DIR="+dir, "CHRONOS_TEST_URL="+url)
 	lines, err := child.StdoutPipe()

@@ -57,6 +57,7 @@ func startCopy(t *testing.T, dir string) (kill func()) {
 func TestCopyOfKilledCommand(t *testing.T) {
 	temporary := t.TempDir()
 	t.Setenv("TMPDIR", temporary)
+	t.Setenv("TMP", temporary) // for Windows
 	dir := filepath.Join(temporary, copyPrefix+"of-a-user")
 	s, err := chronos.New(chronos.Options{Dir: dir, Logger: quiet})
 	if err != nil {

@@ -28,7 +28,8 @@ func TestMain(m *testing.M) {
 
 // The whole of it, with shorter pauses.
 func TestShow(t *testing.T) {
-	t.Setenv("TMPDIR", t.TempDir()) // to see that nothing is left there
+	t.Setenv("TMPDIR", t.TempDir())      // to see that nothing is left there
+	t.Setenv("TMP", os.Getenv("TMPDIR")) // for Windows
 	var out bytes.Buffer
 	if err := show(t.Context(), &out, time.Second); err != nil {
 		t.Fatalf("%v\n%s", err, out.String())

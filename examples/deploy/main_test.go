@@ -14,7 +14,8 @@ import (
 )
 
 func TestShow(t *testing.T) {
-	t.Setenv("TMPDIR", t.TempDir()) // to see that nothing is left there
+	t.Setenv("TMPDIR", t.TempDir())      // to see that nothing is left there
+	t.Setenv("TMP", os.Getenv("TMPDIR")) // for Windows
 	var out bytes.Buffer
 	if err := show(t.Context(), &out); err != nil {
 		t.Fatalf("%v\n%s", err, out.String())

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -85,6 +86,7 @@ func TestAfter(t *testing.T) {
 
 // A crontab is taken over, with its environment and what its commands read.
 func TestCrontab(t *testing.T) {
+	t.Setenv("TZ", "UTC") // Windows has no name for its zone
 	s, err := chronos.New(chronos.Options{InMemory: true})
 	if err != nil {
 		t.Fatal(err)
@@ -113,6 +115,9 @@ func TestCrontab(t *testing.T) {
 
 // TestShell runs what the handler of the page does.
 func TestShell(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("the handler needs /bin/sh")
+	}
 	s, err := chronos.New(chronos.Options{InMemory: true})
 	if err != nil {
 		t.Fatal(err)

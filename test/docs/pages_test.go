@@ -19,7 +19,7 @@ func pages(t *testing.T) map[string]string {
 			t.Fatal(err)
 		}
 		for _, name := range names {
-			out[name] = read(t, name)
+			out[filepath.ToSlash(name)] = read(t, name)
 		}
 	}
 	return out
@@ -39,7 +39,7 @@ func sources(t *testing.T, match func(name string) bool) string {
 	t.Helper()
 	var all strings.Builder
 	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
-		if err == nil && !d.IsDir() && strings.HasSuffix(path, ".go") && match(path) {
+		if err == nil && !d.IsDir() && strings.HasSuffix(path, ".go") && match(filepath.ToSlash(path)) {
 			all.WriteString(squeezed(read(t, path)))
 		}
 		return err
@@ -102,7 +102,7 @@ func TestDocsLinks(t *testing.T) {
 			path, anchor, _ := strings.Cut(m[1], "#")
 			target := name
 			if path != "" {
-				target = filepath.Join(filepath.Dir(name), path)
+				target = filepath.ToSlash(filepath.Join(filepath.Dir(name), path))
 			}
 			if _, err := os.Stat(target); err != nil {
 				t.Errorf("%s: %s leads nowhere", name, m[1])

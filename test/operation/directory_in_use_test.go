@@ -5,13 +5,12 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"os/exec"
-	"os/signal"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -26,8 +25,12 @@ func TestOldProcess(t *testing.T) {
 	if dir == "" {
 		t.Skip("runs within TestNewProcessWaitsForTheOldOne")
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
+	go func() { // the end of the input stands for SIGTERM, which Windows cannot send
+		_, _ = io.Copy(io.Discard, os.Stdin)
+		stop()
+	}()
 	s, err := rig.New(t, chronos.Options{Dir: dir, Logger: rig.Quiet})
 	if err != nil {
 		t.Fatal(err)
@@ -62,6 +65,10 @@ func TestNewProcessWaitsForTheOldOne(t *testing.T) {
 	dir := t.TempDir()
 	old := exec.Command(os.Args[0], "-test.run=^TestOldProcess$", "-test.v")
 	old.Env = append(os.Environ(), "CHRONOS_OLD_DIR="+dir)
+	in, err := old.StdinPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
 	out, err := old.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -80,7 +87,7 @@ func TestNewProcessWaitsForTheOldOne(t *testing.T) {
 		t.Errorf("without waiting: %v", err)
 	}
 	var log bytes.Buffer
-	time.AfterFunc(time.Second, func() { _ = old.Process.Signal(syscall.SIGTERM) })
+	time.AfterFunc(time.Second, func() { _ = in.Close() })
 	s, err := rig.New(t, chronos.Options{Dir: dir, Logger: slog.New(slog.NewTextHandler(&log, nil))})
 	if err != nil {
 		t.Fatalf("%v\n%s", err, &log)
