@@ -77,6 +77,8 @@ type changes struct {
 	needs   func(i int) need // nil if no change needs a feature level
 	job     func(i int) string
 	command func(i int, old planner.StoredJob) (*raftfsm.Command, error)
+	// read has the jobs as the call has read them already, by change. If it is nil, they are read.
+	read []planner.StoredJob
 	// done is called once for each change, unless commitEach fails. After an error of done, no further
 	// commands are proposed.
 	done func(i int, o outcome) error
@@ -222,8 +224,13 @@ type batch struct {
 }
 
 // build makes the commands for the changes from..to-1, except for those that are answered.
-func (b *batch) build(from, to int, answered map[int]bool) error {
-	old, err := b.readJobs(b.changes, from, to)
+func (b *batch) build(from, to int, answered map[int]bool) (err error) {
+	var old []planner.StoredJob
+	if b.changes.read != nil {
+		old = b.changes.read[from:to]
+	} else {
+		old, err = b.readJobs(b.changes, from, to)
+	}
 	for i := from; i < to && err == nil; i++ {
 		if answered[i] {
 			continue
@@ -300,6 +307,15 @@ func (s *Scheduler) barrier(ctx context.Context) error {
 func (s *Scheduler) syncInCluster(ctx context.Context) error {
 	if s.options.Cluster == nil || s.closed() {
 		return s.begin(ctx)
+	}
+	return s.Sync(ctx)
+}
+
+// makeCurrent is syncInCluster for a call that writes nothing if the state is as it asks. So it writes
+// nothing itself, if it can.
+func (s *Scheduler) makeCurrent(ctx context.Context) error {
+	if s.node.ConfirmCurrent(ctx) {
+		return nil
 	}
 	return s.Sync(ctx)
 }

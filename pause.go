@@ -3,12 +3,11 @@ package chronos
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"time"
 
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
 )
 
 // Pause stops the job's schedule. Until Resume, it also holds each execution that has not started
@@ -166,8 +165,12 @@ func (s *Scheduler) pauseAll(ctx context.Context, sel Selector, o PauseOptions, 
 	if err != nil {
 		return 0, err
 	}
-	return c.setPaused(ctx, sel, true, o.needs(), func(id string, _ planner.StoredJob) (*raftfsm.Command, error) {
-		return o.command(id), nil
+	pause := o.command("").GetPause()
+	return c.setPaused(ctx, sel, pauseChange{
+		pauses:  true,
+		needs:   o.needs(),
+		changes: func(st *store.Schedule) bool { return !pause.InForce(st) },
+		command: func(id string, _ planner.StoredJob) (*raftfsm.Command, error) { return o.command(id), nil },
 	})
 }
 
@@ -177,38 +180,8 @@ func (s *Scheduler) ResumeAll(ctx context.Context, sel Selector) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	if err := s.syncInCluster(ctx); err != nil {
-		return 0, err
-	}
-	return c.setPaused(ctx, sel, false, need{}, s.resumeCommand)
-}
-
-// setPaused commits a command that pauses or resumes a job, for each job that a selector picks. It returns
-// how many of them were in the other state before.
-func (c *call) setPaused(ctx context.Context, sel Selector, paused bool, needs need, command func(id string, old planner.StoredJob) (*raftfsm.Command, error)) (n int, err error) {
-	var ids []string
-	var wasPaused []bool
-	for job, err := range c.s.Jobs(ctx, sel) {
-		if err != nil {
-			return 0, err
-		}
-		ids, wasPaused = append(ids, job.ID), append(wasPaused, job.State.Paused)
-	}
-	err = c.commitEach(ctx, changes{
-		count:   len(ids),
-		needs:   func(int) need { return needs },
-		job:     func(i int) string { return ids[i] },
-		command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) { return command(ids[i], old) },
-		done: func(i int, o outcome) error {
-			switch {
-			case errors.Is(o.err, ErrNotFound): // deleted meanwhile
-			case o.err != nil:
-				return fmt.Errorf("job %s: %w", ids[i], o.err)
-			case wasPaused[i] != paused:
-				n++
-			}
-			return nil
-		},
+	return c.setPaused(ctx, sel, pauseChange{
+		changes: func(st *store.Schedule) bool { return st.GetPaused() || st.GetSkipDue() != 0 },
+		command: s.resumeCommand,
 	})
-	return n, err
 }

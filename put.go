@@ -96,7 +96,7 @@ func (s *Scheduler) Check(ctx context.Context, job Job) (stored Job, changes boo
 // PutAll puts many jobs and returns how many were new or changed. It validates all of them
 // before it writes anything. Then it commits them in log entries of up to a few hundred jobs,
 // each of which is applied as a whole. After an error, some jobs may have been put; calling
-// PutAll again is safe.
+// PutAll again is safe. It writes nothing for jobs that are unchanged.
 func (s *Scheduler) PutAll(ctx context.Context, jobs []Job) (changed int, err error) {
 	c, err := s.beginCall(ctx)
 	if err != nil {
@@ -108,12 +108,21 @@ func (s *Scheduler) PutAll(ctx context.Context, jobs []Job) (changed int, err er
 		}
 		return 0, fmt.Errorf("job %d (%s): %w", bad[0].Index, bad[0].Job, bad[0].Err)
 	}
+	if len(jobs) > 0 {
+		if err := s.makeCurrent(ctx); err != nil { // or a job could look unchanged that another node has edited
+			return 0, err
+		}
+	}
 	err = c.commitEach(ctx, changes{
 		count: len(jobs),
 		needs: func(i int) need { return jobs[i].needs() },
 		job:   func(i int) string { return jobs[i].ID },
 		command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) {
-			return s.putJobCommand(ctx, &jobs[i], old)
+			cmd, err := s.putJobCommand(ctx, &jobs[i], old)
+			if cmd != nil && changesNothing(cmd.GetPut(), old) {
+				return nil, nil
+			}
+			return cmd, err
 		},
 		done: func(i int, o outcome) error {
 			if o.err != nil {
@@ -126,6 +135,13 @@ func (s *Scheduler) PutAll(ctx context.Context, jobs []Job) (changed int, err er
 		},
 	})
 	return changed, err
+}
+
+// changesNothing reports whether a Put would neither change the job as it was read, nor be refused.
+func changesNothing(put *raftfsm.Put, old planner.StoredJob) bool {
+	versionFits := !put.HasExpect || put.ExpectVersion == put.BaseVersion
+	hasNewDueTime := put.NextDue != 0 // only a change gets one, so this saves the comparison
+	return old.Job != nil && versionFits && !hasNewDueTime && proto.Equal(old.Job.Definition, put.Definition)
 }
 
 // Rollback creates a new version of the job with the definition of an earlier version,

@@ -93,7 +93,8 @@ func (n *Node) levelSupportedByAll() (lowest uint32, someUnannounced bool, err e
 
 // RaiseDue raises the cluster's feature level if it is time to: once all members have supported a higher
 // one for Config.RollbackPeriod. The wait leaves time to go back to the previous release after an upgrade.
-// A new directory does not wait. Call RaiseDue on the leader, or on a node that is alone.
+// A new directory does not wait, nor does one that the previous release cannot run.
+// Call RaiseDue on the leader, or on a node that is alone.
 func (n *Node) RaiseDue(ctx context.Context) error {
 	inUse := n.Level()
 	if inUse >= n.cfg.supportedLevel() {
@@ -111,6 +112,9 @@ func (n *Node) RaiseDue(ctx context.Context) error {
 	if isNewDirectory := neverRaised && wait.NeverOnOldRelease; isNewDirectory { // it has no release to go back to
 		return n.raiseAndLog(ctx, supported, slog.LevelDebug, "the directory is new")
 	}
+	if inUse < Level5 && supported >= Level5 && n.fsm.machine.NeedsLevel5() {
+		return n.raiseAndLog(ctx, Level5, slog.LevelInfo, "an edit has left a job with more buffered executions than older releases can handle")
+	}
 	if wait.SupportedFor >= n.cfg.RollbackPeriod {
 		return n.raiseAndLog(ctx, supported, slog.LevelInfo, fmt.Sprintf("all members have known it for %v", n.cfg.RollbackPeriod))
 	}
@@ -126,6 +130,27 @@ func (n *Node) AwaitFirstLevel(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
+	}
+}
+
+// raiseIfNeededAtOnce has a node that is alone raise the feature level, if its state cannot wait for that.
+// Such a node calls RaiseDue only rarely. It does not block, because the state machine calls it.
+func (n *Node) raiseIfNeededAtOnce() {
+	if n.cfg.Cluster != nil || !n.fsm.machine.NeedsLevel5() || n.Level() >= Level5 {
+		return
+	}
+	select {
+	case n.raiseNeeded <- struct{}{}:
+	default:
+	}
+}
+
+// raiseOnce is RaiseDue for raiseIfNeededAtOnce. After a failure, the next log entry asks again.
+func (n *Node) raiseOnce() {
+	ctx, cancel := context.WithTimeout(context.Background(), n.cfg.EntryTimeout)
+	defer cancel()
+	if err := n.RaiseDue(ctx); err != nil {
+		n.log.Debug("chronos: cannot raise the feature level yet; retrying", "error", err)
 	}
 }
 

@@ -59,6 +59,7 @@ type Node struct {
 	foundedAtLevel uint32                 // the feature level of the cluster that this start has formed; 0 if none
 
 	upgradeTimer *upgradeTimer
+	raiseNeeded  chan struct{} // see raiseIfNeededAtOnce
 
 	transfers             transfers
 	stuckTransfer         stuckTransfer
@@ -86,6 +87,7 @@ func OpenNode(cfg Config) (*Node, error) { return OpenNodeContext(context.Backgr
 func OpenNodeContext(ctx context.Context, cfg Config) (*Node, error) {
 	cfg = cfg.withDefaults()
 	n := &Node{cfg: cfg, log: cfg.Logger, starting: ctx, renewals: newRenewals(), closing: make(chan struct{})}
+	n.raiseNeeded = make(chan struct{}, 1)
 	n.leadership = newLeadership(n.log)
 	n.seats.lock = make(chan struct{}, 1)
 	if cfg.Cluster != nil {
@@ -239,6 +241,7 @@ func (n *Node) reportApplied(e *Effects) {
 		}
 	}
 	if n.isOpen.Load() {
+		n.raiseIfNeededAtOnce()
 		n.cfg.OnApply(e)
 	}
 }
@@ -403,6 +406,8 @@ func (n *Node) maintain() {
 			if err := n.fsm.stopped(); errors.Is(err, store.ErrCorrupt) {
 				n.markStateForRebuild(err)
 			}
+		case <-n.raiseNeeded:
+			n.raiseOnce()
 		case <-n.upgradeTimer.unsaved:
 			n.saveUpgradeTimer()
 		case <-n.closing:

@@ -42,6 +42,9 @@ const (
 	askDepart                     // the node that asks is closing: may it go?
 )
 
+// askApplied asks the leader up to which entry it has applied the log. Older releases refuse it.
+const askApplied byte = 32
+
 // Kinds of answers.
 const (
 	replyDone      byte = 1 + iota // committed; the results follow

@@ -98,6 +98,8 @@ func (srv *rpcServer) answer(ctx context.Context, from string, f frame) (code by
 		return srv.commit(ctx, f.body)
 	case askRenewLease:
 		return srv.renewLease(from, f.body)
+	case askApplied:
+		return srv.answerApplied(ctx)
 	case askChecksum:
 		return srv.answerChecksum(f.body)
 	case askContact:

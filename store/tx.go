@@ -31,6 +31,7 @@ type Tx struct {
 	applied      *Applied
 	dirtyRecords int   // how many records it has written
 	bytes        int   // their keys and values, roughly
+	steps        int   // see Steps
 	scans        int   // running scans
 	endErr       error // what calls return once the transaction has ended
 }
@@ -71,6 +72,10 @@ func (t *Tx) Applied() *Applied { return t.applied }
 // Size returns how much a commit would write, to be compared with MaxCells and MaxBytes.
 func (t *Tx) Size() (cells, bytes int) { return t.dirtyRecords, t.bytes }
 
+// Steps returns how often the transaction has read or written a record, or passed one in a forward scan.
+// It measures work without a clock.
+func (t *Tx) Steps() int { return t.steps }
+
 // MaxCells and MaxBytes are the limits of one Badger transaction. Commit accepts more, and the
 // store writes that in parts; see large_flush.go.
 const (
@@ -86,6 +91,7 @@ func (t *Tx) cachedRecord(key []byte) (*cachedRecord, error) {
 	if t.endErr != nil {
 		return nil, t.endErr
 	}
+	t.steps++
 	if c := t.cache.find(key); c != nil {
 		return c, nil
 	}
@@ -240,7 +246,7 @@ func (t *Tx) Scan(prefix, from []byte, fn func(key []byte, decode func(Message) 
 	}
 	defer sc.Close()
 	t.scans++ // makes writes fail until the scan ends
-	defer func() { t.scans-- }()
+	defer func() { t.scans, t.steps = t.scans-1, t.steps+sc.Passed }()
 	return sc.Each(fn)
 }
 

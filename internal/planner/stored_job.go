@@ -33,10 +33,18 @@ func ReadStoredJob(r *store.Reader, job string) (out StoredJob, err error) {
 	if err != nil || rec == nil || rec.Deleted {
 		return out, err
 	}
-	out.Job = rec
 	st, err := r.Schedule(job)
-	if err != nil || st == nil {
+	if err != nil {
 		return out, err
+	}
+	return StoredJobOf(r, job, rec, st)
+}
+
+// StoredJobOf is ReadStoredJob for a job that exists, and whose two records the caller has read.
+func StoredJobOf(r *store.Reader, job string, rec *store.Job, st *store.Schedule) (out StoredJob, err error) {
+	out.Job, out.State = rec, noSchedule
+	if st == nil {
+		return out, nil
 	}
 	out.State = st
 	if due := out.Due(); due != 0 {

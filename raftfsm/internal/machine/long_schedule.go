@@ -17,6 +17,9 @@ import (
 const (
 	// longBuffer is the length of a buffer from which its record counts as long.
 	longBuffer = 64
+	// overfullBuffer is the length from which a buffer slows older releases down by seconds. Soon after, its
+	// record is full, and the job's executions block each other.
+	overfullBuffer = 10_000
 	// envelopeSize is what the store adds to a record.
 	envelopeSize = 5
 )
@@ -64,7 +67,11 @@ func (e *entry) writeLongSchedules() error {
 		return nil
 	}
 	for _, job := range slices.Sorted(maps.Keys(e.longSchedules)) {
-		if long := e.longSchedules[job]; long.changed {
+		long := e.longSchedules[job]
+		if len(long.state.Buffer) > overfullBuffer {
+			e.m.hasOverfullBuffer.Store(true)
+		}
+		if long.changed {
 			if err := e.tx.PutSchedule(job, long.state); err != nil {
 				return err
 			}
@@ -72,6 +79,10 @@ func (e *entry) writeLongSchedules() error {
 	}
 	return nil
 }
+
+// NeedsLevel5 reports whether a log entry since the start has met a job with a longer buffer than older
+// releases can handle. Only feature level 5 lets such a job work off its executions.
+func (m *Machine) NeedsLevel5() bool { return m.hasOverfullBuffer.Load() }
 
 // isLong reports whether a schedule record is written only at the end of the log entry.
 func (e *entry) isLong(st *store.Schedule) bool {

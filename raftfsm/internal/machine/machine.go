@@ -19,6 +19,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
@@ -33,6 +34,8 @@ type Machine struct {
 	// because others ask how much waits.
 	mu sync.Mutex
 	derived
+
+	hasOverfullBuffer atomic.Bool // see NeedsLevel5
 
 	eventList []byte // saveEvents encodes into it
 }

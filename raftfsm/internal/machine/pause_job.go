@@ -20,10 +20,9 @@ func (e *entry) pause(c *command.Pause) (*command.Result, error) {
 	if !job.exists() {
 		return notFound("job", c.Job), nil
 	}
-	samePauseInForce := job.state.Paused && job.state.PauseUntil == c.Until && successTimerStopped(job.state)
 	holdsMore := c.HoldAll && !job.state.PauseHoldsAll
 	switch {
-	case samePauseInForce && !holdsMore:
+	case c.InForce(job.state):
 		return &command.Result{Version: job.version()}, nil
 	case job.state.Paused:
 		err = e.recordPause(job, e.cmd.Actor, e.cmd.Note)

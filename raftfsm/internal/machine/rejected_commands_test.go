@@ -122,7 +122,10 @@ func sameDerived(t *testing.T, f *applier) {
 	for what, pair := range map[string][2]any{
 		"nodes": {len(f.sessions), len(want.sessions)}, "waiting": {f.waitingForNode, want.waitingForNode}, "queued": {f.totalWaitingForNode, want.totalWaitingForNode},
 		"gated": {f.waitingForSlot, want.waitingForSlot}, "long": {f.hashedQueues, want.hashedQueues}, "loading": {f.loading, want.loading},
-		"references": {f.successPins, want.successPins},
+		"references": {f.successPins, want.successPins}, "rates": {f.waitingForRate, want.waitingForRate}, "held": {f.held, want.held},
+		"turns": {f.waitingInJobQueue, want.waitingInJobQueue}, "attempts": {f.attempts, want.attempts}, "bound": {f.bound, want.bound},
+		"sweeps": {sortedKeys(f.sweeps), sortedKeys(want.sweeps)}, "group sweeps": {f.groupSweeps, want.groupSweeps},
+		"followers": {sortedKeys(f.followers.current), sortedKeys(want.followers.current)},
 	} {
 		if !reflect.DeepEqual(pair[0], pair[1]) {
 			t.Fatalf("%s: %v in memory, and %v", what, pair[0], pair[1])

@@ -63,6 +63,7 @@ type Scan struct {
 	currentFromBadger bool // Key and Value are those of badgerCursor, which has to move before the next record
 
 	Key, Value []byte // valid until the next move
+	Passed     int    // records so far, with those that a commit in memory has deleted
 }
 
 // Scan starts to read the records with a prefix, beginning at start. Changes in newer replace those
@@ -107,6 +108,7 @@ func (s *Scan) Next() (bool, error) {
 		if err := s.advanceSourcesPastKey(); err != nil { // Key and Value stay as they are
 			return false, err
 		}
+		s.Passed++
 		if deleted := s.Value == nil; !deleted {
 			return true, nil
 		}
