@@ -41,6 +41,11 @@ func (s *Scheduler) TriggerAll(ctx context.Context, job string, requests []Trigg
 	}
 	patient, stop := outlast(ctx, answerPatience)
 	defer stop()
+	var newest int64
+	now := func() int64 { // the ledger and the queue of a job sort by this time, so it must not go back
+		newest = max(newest, s.now().UnixNano())
+		return newest
+	}
 	out := make([]Execution, 0, len(requests))
 	for len(out) < len(requests) {
 		rest := requests[len(out):]
@@ -49,7 +54,7 @@ func (s *Scheduler) TriggerAll(ctx context.Context, job string, requests []Trigg
 			return out, err
 		}
 		// Each part is a call of its own: the result names what the earlier ones have stored.
-		stored, err := (&call{s: s, actor: c.actor}).triggerPart(patient, job, needs, part)
+		stored, err := (&call{s: s, actor: c.actor}).triggerPart(patient, job, needs, part, now)
 		if out = s.appendTriggered(out, job, stored); err != nil {
 			return out, fmt.Errorf("after %d of %d triggers: %w", len(out), len(requests), err)
 		}
@@ -83,14 +88,13 @@ func partLength(requests []TriggerRequest, sharedBytes int) (n int) {
 }
 
 // triggerPart commits triggers in one log entry. It returns their outcomes, up to the last that was stored.
-func (c *call) triggerPart(ctx context.Context, job string, needs need, part []TriggerRequest) ([]outcome, error) {
+func (c *call) triggerPart(ctx context.Context, job string, needs need, part []TriggerRequest, now func() int64) ([]outcome, error) {
 	outcomes, stored := make([]outcome, len(part)), 0
-	now := c.s.now().UnixNano()
 	err := c.commitEach(ctx, changes{
 		count:   len(part),
 		needs:   func(int) need { return needs },
 		job:     func(int) string { return "" },
-		command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) { return part[i].command(job, now) },
+		command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) { return part[i].command(job, now()) },
 		done: func(i int, o outcome) error {
 			if o.err == nil {
 				outcomes[i], stored = o, max(stored, i+1)

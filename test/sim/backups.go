@@ -88,7 +88,8 @@ func (w *world) restoreBackup() *restoredRun {
 	}
 	restored.repeatTriggers(s)
 	time.Sleep(shortProfile.Length)
-	if restored.w.pauseAll() && restored.w.awaitFinished() {
+	restored.w.redriveLostItems(s)
+	if restored.w.drainGroups() && restored.w.pauseAll() && restored.w.awaitFinished() {
 		restored.dumps = restored.w.dumpAll()
 	}
 	restored.w.closeAll()

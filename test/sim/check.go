@@ -75,6 +75,7 @@ func check(w *world, d *dumps, v *restoredRun) {
 			k.violation("lost", job, k.attempts[job][0].start, "started, and there was no such job")
 		}
 	}
+	k.checkGroups()
 	k.checkSlots()
 	k.checkRates()
 	k.checkSame()
@@ -227,7 +228,7 @@ func (k *checker) checkRows(id string, dump *jobDump) {
 			k.violation("ledger", id, nanos(r.Due), "row of an unknown version: %s", formatRecord(r))
 			continue
 		}
-		if !r.Final() && !heldByOwnPause(dump, p, r) {
+		if !r.Final() && !heldByOwnPause(dump, p, r) && !k.rightlyHeld(id, dump, p, r) {
 			k.violation("stuck", id, nanos(r.Due), "unfinished at the end: %s", formatRecord(r))
 		}
 		targetRemoved := r.Reason == chronos.ReasonNode && r.Target != ""

@@ -39,6 +39,7 @@ func (k *checker) checkRestored(run *restoredRun) {
 		}
 	}
 	restored.checkRestoredStarts(run, k)
+	restored.checkRestoredItems(run, k)
 	// A trigger that was repeated with the same idempotency key must return the same execution.
 	for _, c := range k.log.calls {
 		if repeatedExec := run.repeatedTriggers[c.id]; repeatedExec != "" && repeatedExec != c.exec {
@@ -79,6 +80,7 @@ func (k *checker) checkRestoredRows(run *restoredRun, id string, dump, old *jobD
 		case nanos(r.CreatedAt) >= run.begun || r.Reason == chronos.ReasonRestore && r.Status == chronos.StatusMissed: // created by or after the restore
 		case nanos(r.CreatedAt) > backupEnd:
 			k.violation("restore", id, nanos(r.Due), "was made after the backup: %s", formatRecord(r))
+		case !r.At.IsZero() && nanos(r.At) > run.begun && restsInPause(r, dump.records): // its time came after the restore
 		case !r.Final():
 			k.violation("restore", id, nanos(r.Due), "goes on: %s", formatRecord(r))
 		case r.Reason == chronos.ReasonRestore:

@@ -12,6 +12,9 @@
 // order, elections and back-offs draw from real randomness. A seed that failed is
 // therefore repeated with -repeat.
 //
+// Two jobs work for customers (groups.go): they get grouped triggers in lists and as
+// replacements, and are paused, declared anew, canceled and redriven in bulk meanwhile.
+//
 // What cannot be simulated in one process: a stopped process (a node that is cut
 // off for longer than its lease runs on meanwhile; test/faults stops real
 // ones), a step of one node's clock (all share the bubble's; the lease's view of

@@ -27,6 +27,7 @@ type log struct {
 	counts          map[string]int
 	closed          bool
 
+	groups      groupLog
 	checkpoints map[string]checkpoint // by execution
 	out         io.Writer             // gets every line at once, if it is there
 }

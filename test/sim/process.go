@@ -85,6 +85,9 @@ func (p *proc) open() error {
 			return err
 		}
 	}
+	if err := s.Handle("item", p.handleItem); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	p.stop, p.runResult = cancel, make(chan error, 1)
 	go func() { p.runResult <- s.Run(ctx) }()

@@ -72,7 +72,7 @@ func (w *world) bringToRest() *dumps {
 	}
 	// Let triggers for a future time become due first. In a paused job they would never finish.
 	time.Sleep(w.maxTriggerDelay() + 2*w.profile.Lease + 5*time.Second)
-	if !w.pauseAll() || !w.awaitFinished() {
+	if !w.drainGroups() || !w.pauseAll() || !w.awaitFinished() {
 		return nil
 	}
 	time.Sleep(2*w.profile.Commit + w.profile.Heartbeat) // followers learn of the last commit
@@ -164,7 +164,8 @@ func (w *world) describeUnfinished(job string) (out string) {
 	return out
 }
 
-// unfinished counts the unfinished executions, and returns a job that has some.
+// unfinished counts the unfinished executions of the jobs that have some which no pause holds, and returns
+// one of these jobs.
 func (w *world) unfinished() (n int, example string, err error) {
 	s := w.upProcs()[0].scheduler
 	if err := s.Sync(context.Background()); err != nil {
@@ -174,9 +175,16 @@ func (w *world) unfinished() (n int, example string, err error) {
 		if err != nil {
 			return 0, "", err
 		}
-		if j.State.Unfinished+j.State.Buffered > 0 {
-			n += j.State.Unfinished + j.State.Buffered
-			example = j.ID
+		unfinished := j.State.Unfinished + j.State.Buffered
+		if unfinished == 0 {
+			continue
+		}
+		resting, err := countResting(s, j.ID)
+		if err != nil {
+			return 0, "", err
+		}
+		if unfinished != resting {
+			n, example = n+unfinished, j.ID
 		}
 	}
 	return n, example, nil
