@@ -367,7 +367,7 @@ func TestSimulatePausesAndRates(t *testing.T) {
 		{ID: "skips", Schedule: hourly, State: chronos.JobState{SkipDue: monday.Add(time.Hour)}},
 	}
 	sim := simulate(t, jobs, monday, monday.Add(2*time.Hour))
-	rig.WantSame(t, "fires", fireText(sim), []string{"skips 00:00", "skips 01:00 skipped(request)", "later 02:00", "skips 02:00"})
+	rig.WantSame(t, "fires", fireText(sim), []string{"skips 00:00", "later 01:00", "skips 01:00 skipped(request)", "later 02:00", "skips 02:00"})
 	if sim.Jobs[1].Lost != 0 || sim.Jobs[1].Instants != 3 {
 		t.Errorf("%+v", sim.Jobs[1])
 	}

@@ -24,7 +24,7 @@ type clusterJSON struct {
 	LastContact   time.Time         `json:"last_contact,omitzero" doc:"when this node last had word of a leader"`
 	NextDue       time.Time         `json:"next_due,omitzero" doc:"when anything is due next"`
 	Waiting       []backlogJSON     `json:"waiting" doc:"what is due and waits"`
-	Trouble       map[string]string `json:"trouble,omitempty" doc:"jobs that cannot be scheduled, and why"`
+	Trouble       map[string]string `json:"trouble,omitempty" doc:"jobs that cannot be scheduled, or are no longer declared and cannot finish, and why"`
 	Overdue       int               `json:"overdue" doc:"how many jobs have not succeeded in time (succeed_within), as far as this node knows"`
 	OverdueJobs   []string          `json:"overdue_jobs,omitempty" doc:"those that have been so the longest, at most 100"`
 	Level         int               `json:"level" doc:"feature level in use"`

@@ -120,6 +120,7 @@ type stateJSON struct {
 	PauseNote   string         `json:"pause_note,omitempty" doc:"and why"`
 	PausedAt    time.Time      `json:"paused_at,omitzero" doc:"and when"`
 	PausedUntil time.Time      `json:"paused_until,omitzero" doc:"when it resumes by itself; absent: it does not"`
+	HoldsAll    bool           `json:"holds_all,omitempty" doc:"the pause lets no attempt start"`
 	SkipDue     time.Time      `json:"skip_due,omitzero" doc:"the next run that is skipped, as somebody asked; absent: none is"`
 	NextDue     time.Time      `json:"next_due,omitzero" doc:"absent: nothing is due"`
 	LastDue     time.Time      `json:"last_due,omitzero" doc:"the newest due time in the history"`
@@ -147,7 +148,7 @@ func showJob(j chronos.Job) jobJSON {
 		State: stateJSON{
 			CreatedAt: s.CreatedAt, UpdatedAt: s.UpdatedAt, Actor: s.Actor, Generation: s.Generation,
 			Paused: s.Paused, PausedBy: s.PausedBy, PauseNote: s.PauseNote, PausedAt: s.PausedAt,
-			PausedUntil: s.PausedUntil, SkipDue: s.SkipDue,
+			PausedUntil: s.PausedUntil, HoldsAll: s.HoldsAll, SkipDue: s.SkipDue,
 			NextDue: s.NextDue, LastDue: s.LastDue, Exhausted: s.Exhausted, Retiring: s.Retiring, Runs: s.Runs,
 			Unfinished: s.Unfinished, Buffered: s.Buffered, Triggers: s.Triggers, NextTrigger: s.NextTrigger, Failures: s.Failures,
 			LastStatus: s.LastStatus, LastEnd: s.LastEnd, LastSuccess: s.LastSuccess,

@@ -269,8 +269,9 @@ func (c *call) compareAndDelete() error {
 
 // noteJSON is the body of a pause. The published schema has its name.
 type noteJSON struct {
-	Note  string    `json:"note,omitempty" doc:"why; at most 1 KiB"`
-	Until time.Time `json:"until,omitzero" doc:"when the job resumes by itself; default: it does not"`
+	Note    string    `json:"note,omitempty" doc:"why; at most 1 KiB"`
+	Until   time.Time `json:"until,omitzero" doc:"when the job resumes by itself; default: it does not"`
+	HoldAll bool      `json:"hold_all,omitempty" doc:"lets no attempt start until the pause ends: plain triggers, backfills and retries wait, too"`
 }
 
 // pauseJob pauses a job, indefinitely or until the time in the body.
@@ -278,6 +279,9 @@ func pauseJob(c *call) error {
 	var body noteJSON
 	if err := c.readBody(&body); err != nil {
 		return err
+	}
+	if body.HoldAll {
+		return c.sendJobAfter(c.sched().PauseWith(c.ctx, c.id, chronos.PauseOptions{Until: body.Until, HoldAll: true, Note: body.Note}))
 	}
 	if body.Until.IsZero() {
 		return c.sendJobAfter(c.sched().Pause(c.ctx, c.id, body.Note))
@@ -355,8 +359,8 @@ func simulatedDue(ctx context.Context, j chronos.Job, from, to time.Time, takes 
 		if pausedIndefinitely || j.State.Exhausted || j.Schedule.IsZero() {
 			return
 		}
-		if j.State.Paused && !from.After(until) {
-			from = until.Add(time.Nanosecond)
+		if j.State.Paused && from.Before(until) {
+			from = until
 		}
 		left := j.MaxRuns - j.State.Runs
 		for at := range dueTimes(j, from, to, takes) {

@@ -262,6 +262,19 @@ func TestListJobs(t *testing.T) {
 	})
 }
 
+func TestPauseThatHoldsAll(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		r.put(chronos.Job{ID: "job", Schedule: chronos.Every(time.Hour)})
+		j := decode[jobJSON](r.call("POST", base+"/jobs/job:pause", `{"hold_all": true, "until": "2000-01-01T02:00:00Z"}`).want(http.StatusOK))
+		equal(t, "holds all", j.State.HoldsAll, true)
+		equal(t, "waits for", decode[executionJSON](r.call("POST", base+"/jobs/job:trigger", nil)).Waiting, chronos.WaitingPaused)
+		if next := decode[nextJSON](r.get(base + "/jobs/job:next?limit=1")).Items; len(next) != 1 || !next[0].Equal(epoch.Add(2*time.Hour)) {
+			t.Errorf("at the end of the pause: %v", next)
+		}
+		r.call("POST", base+"/jobs/job:pause", `{"hold_all": true, "until": "1999-01-01T00:00:00Z"}`).problem(http.StatusBadRequest, codeInvalid, "until")
+	})
+}
+
 func TestPauseResumeDelete(t *testing.T) {
 	open(t, func(t *testing.T, r *rig) {
 		r.put(chronos.Job{ID: "job", Schedule: chronos.Every(time.Hour)})

@@ -71,7 +71,7 @@ var jobRoutes = []route{
 		header: []param{headerMatch}, status: http.StatusNoContent, run: deleteJob,
 	},
 	{
-		method: "POST", path: base + "/jobs/{id}:pause", action: ActionPause, name: "pauseJob", doc: "Stop a job's schedule, until somebody resumes it or until a given time", body: noteJSON{}, empty: true,
+		method: "POST", path: base + "/jobs/{id}:pause", action: ActionPause, name: "pauseJob", doc: "Stop a job's schedule and hold its reminders, until somebody resumes it or until a given time", body: noteJSON{}, empty: true,
 		status: http.StatusOK, result: jobJSON{}, run: pauseJob,
 	},
 	{

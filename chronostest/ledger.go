@@ -333,6 +333,8 @@ func whyPending(x chronos.Execution) string {
 			return "it waits for earlier triggers of its group (Job.Concurrency.PerGroup)"
 		}
 		return "it waits until another execution of the job has ended (Job.Overlap)"
+	case chronos.WaitingPaused:
+		return "the pause of its job holds it; call Resume"
 	case chronos.WaitingKey:
 		return "it waits for a place of its concurrency key (Job.Concurrency)"
 	}

@@ -22,6 +22,21 @@ func (k *Kit) newestRun(job string) chronos.Execution {
 	return chronos.Execution{}
 }
 
+// toRedrive returns the newest run of a job. If that has succeeded, or there is none, it prefers the newest
+// trigger that has ended without running.
+func (k *Kit) toRedrive(job string) chronos.Execution {
+	k.tb.Helper()
+	all := k.Executions(job)
+	if !slices.ContainsFunc(all, chronos.Execution.Ran) || k.newestRun(job).Status == chronos.StatusSucceeded {
+		for _, x := range slices.Backward(all) {
+			if x.Origin == chronos.OriginTrigger && x.Final() && !x.Ran() {
+				return x
+			}
+		}
+	}
+	return k.newestRun(job)
+}
+
 // AssertProgress fails the test unless the newest run of a job shows this progress. A node commits
 // the calls of chronos.Progress every few seconds, so let these pass first.
 func (k *Kit) AssertProgress(job string, done, total int64) {
@@ -64,10 +79,11 @@ func (k *Kit) AssertLogged(job, text string) {
 }
 
 // Redrive repeats the newest run of a job, lets time pass until it has ended, and returns it. It
-// continues from its checkpoint, unless the options say StartOver.
+// continues from its checkpoint, unless the options say StartOver. If that run has succeeded, Redrive
+// takes the newest trigger that was skipped, missed or canceled before it ran.
 func (k *Kit) Redrive(job string, o chronos.RedriveOptions) chronos.Execution {
 	k.tb.Helper()
-	x, err := k.Scheduler().RedriveWith(context.Background(), k.newestRun(job).ID, o)
+	x, err := k.Scheduler().RedriveWith(context.Background(), k.toRedrive(job).ID, o)
 	if err != nil {
 		k.tb.Fatalf("chronostest: Redrive of %s: %v", job, err)
 	}

@@ -80,3 +80,20 @@ func TestBackfill(t *testing.T) {
 		}
 	})
 }
+
+func TestRedriveOfASkippedTrigger(t *testing.T) {
+	o := chronostest.Options{Declare: declare(busy(time.Minute), chronos.Job{})}
+	observed(t, o, func(t *testing.T, _ *fake, k *chronostest.Kit) {
+		var skipped chronos.Execution
+		for range 2 {
+			var err error
+			if skipped, err = k.Scheduler().Trigger(t.Context(), "job", chronos.TriggerRequest{}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		k.Advance(2 * time.Minute)
+		if x := k.Redrive("job", chronos.RedriveOptions{}); x.ID != skipped.ID || x.Status != chronos.StatusSucceeded {
+			t.Errorf("%s is %s, want %s to succeed", x.ID, x.Status, skipped.ID)
+		}
+	})
+}

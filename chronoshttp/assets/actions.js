@@ -9,15 +9,16 @@ const newKey = () => crypto.randomUUID?.() || `${Date.now()}-${Math.random()}`; 
 
 const consequences = {
   trigger: 'in addition to the schedule.',
-  pause: 'Nothing starts by schedule until you resume it. Running executions continue.',
-  resume: 'The schedule continues from now. Due times during the pause are recorded as skipped.',
+  pause: 'Nothing starts by schedule until you resume it, and reminders and grouped items wait. Running executions continue.',
+  resume: 'The schedule continues from now, and held executions start. Due times during the pause are recorded as skipped.',
 };
 
 export async function trigger(job) {
   const key = newKey();
   const done = await ask({
     title: `Trigger ${job.id}?`,
-    text: [`It runs now, ${consequences.trigger}`, job.state.paused && 'It is paused, but that stops only its schedule.'].filter(Boolean),
+    text: job.state.holds_all ? 'It is paused, so this runs when you resume it.'
+      : [`It runs now, ${consequences.trigger}`, job.state.paused && 'It is paused, but that does not stop a trigger without a time.'].filter(Boolean),
     confirm: 'Trigger',
     fields: [{ name: 'payload', label: 'Payload', lines: 3, placeholder: 'empty: the payload of the job' }, note, { name: 'at', label: 'Run at (optional)', type: 'datetime-local' }],
     act: (v) => post(`/jobs/${path(job.id)}:trigger`, { note: v.note || undefined, payload: v.payload || undefined, at: v.at ? new Date(v.at).toISOString() : undefined }, { 'Idempotency-Key': key }),
@@ -29,8 +30,8 @@ export async function trigger(job) {
 export async function pause(job) {
   const done = await ask({
     title: `Pause ${job.id}?`, text: consequences.pause, confirm: 'Pause',
-    fields: [note, { name: 'until', label: 'Resume at (optional)', type: 'datetime-local' }],
-    act: (v) => post(`/jobs/${path(job.id)}:pause`, { note: v.note || undefined, until: v.until ? new Date(v.until).toISOString() : undefined }),
+    fields: [note, { name: 'until', label: 'Resume at (optional)', type: 'datetime-local' }, { name: 'all', type: 'checkbox', label: 'Also hold plain triggers and retries' }],
+    act: (v) => post(`/jobs/${path(job.id)}:pause`, { note: v.note || undefined, until: v.until ? new Date(v.until).toISOString() : undefined, hold_all: v.all || undefined }),
   });
   if (done) toast(`Paused ${job.id}`);
   return done;
@@ -161,7 +162,7 @@ export function executionButtons(x, after) {
   if (!x.final) {
     return h('span', { class: 'buttons' }, button('cancel', 'Cancel', run('cancel'), name('Cancel')), x.status === 'running' && button('terminate', 'Terminate', run('terminate'), name('Terminate')));
   }
-  if ([...failures, 'canceled', 'terminated'].includes(x.status) && x.attempt > 0) {
+  if (x.origin === 'trigger' ? x.status !== 'succeeded' : [...failures, 'canceled', 'terminated'].includes(x.status) && x.attempt > 0) {
     return h('span', { class: 'buttons' }, button('redrive', 'Run again', run('redrive'), name('Run again')));
   }
   return null;

@@ -100,7 +100,7 @@ export function chip(kind, text) {
   return h('span', { class: `chip ${kind}` }, h('span', { class: 'mark', 'aria-hidden': 'true' }, marks[kind] || '·'), text || kind.replace('_', ' '));
 }
 
-const waits = { room: 'waiting for capacity', instant: 'not due yet', overlap: 'waiting for its turn', key: 'waiting for a slot' };
+const waits = { room: 'waiting for capacity', instant: 'not due yet', overlap: 'waiting for its turn', key: 'waiting for a slot', paused: 'held by the pause' };
 // progressText is how far an execution has come, '' if it does not say so.
 const progressText = ({ progress: p }) => (!p ? '' : p.total ? `${Math.floor((100 * p.done) / p.total)} %` : `${p.done.toLocaleString('en')} done`);
 

@@ -129,7 +129,7 @@ function definition(job) {
     d.pause_after_failures && [`After ${d.pause_after_failures} failures in a row`, 'pause'],
     d.run_on_full_disk && ['On a full disk', 'run'],
     ['Version', [String(job.version), st.actor && ` by ${st.actor}`, ', ', when(st.updated_at, false)]],
-    st.paused && ['Paused', [at(st.paused_at), st.paused_by && ` by ${st.paused_by}`, st.pause_note && `: ${st.pause_note}`, st.paused_until && ['; resumes ', when(st.paused_until)]]],
+    st.paused && ['Paused', [at(st.paused_at), st.paused_by && ` by ${st.paused_by}`, st.pause_note && `: ${st.pause_note}`, st.holds_all && '; holds all executions', st.paused_until && ['; resumes ', when(st.paused_until)]]],
     st.skip_due && ['Skips the run at', when(st.skip_due)],
     ['Last success', when(st.last_success)],
     st.last_error && ['Last error', h('span', { class: 'wrong' }, st.last_error)],

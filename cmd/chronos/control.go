@@ -191,9 +191,10 @@ func outcomeText(x run) string {
 // pauseCommand stops the schedules of jobs.
 func (c *command) pauseCommand() *cobra.Command {
 	var until, note string
+	var holdAll bool
 	cmd := &cobra.Command{
 		Use: "pause JOB...", Short: "Stop the schedule of a job",
-		Long: "Stop the schedule of a job until somebody resumes it. What is running continues.",
+		Long: "Stop the schedule of a job until somebody resumes it. Its reminders and grouped\nitems wait, too. What is running continues.",
 		Example: `  chronos pause nightly-report --note "the database moves"
   chronos pause nightly-report --until "2027-01-04 09:00"`,
 		Args: needsSome("the ID of a job"), ValidArgsFunction: c.completeJobs,
@@ -209,10 +210,14 @@ func (c *command) pauseCommand() *cobra.Command {
 			if !end.IsZero() {
 				body["until"] = end
 			}
+			if holdAll {
+				body["hold_all"] = true
+			}
 			return c.changeJobs(cmd.Context(), args, ":pause", body)
 		},
 	}
 	cmd.Flags().StringVar(&until, "until", "", "resume at this `TIME`, or after a duration such as 2h")
+	cmd.Flags().BoolVar(&holdAll, "hold-all", false, "let nothing start, not even triggers and retries")
 	cmd.Flags().StringVar(&note, "note", "", "why; others see it")
 	return cmd
 }

@@ -60,16 +60,17 @@ func (a *api) newestFailure(ctx context.Context, jobID string) (string, error) {
 	if err := a.get(ctx, "/cluster", &cluster); err != nil {
 		return "", err
 	}
-	// Fetch the job and discard it, so that a wrong ID is reported as such, not as "no failed run".
-	if err := a.get(ctx, jobPath(jobID, ""), nil); err != nil {
-		return "", err
-	}
 	// If the cluster keeps the payloads of failed triggers, those count even after a later success.
 	failed, err := a.unresolvedFailures(ctx, jobID, cluster.keepsPayloads())
 	if err != nil {
 		return "", err
 	}
 	if len(failed) == 0 {
+		// Fetch the job and discard it, so that a wrong ID is reported as such, not as "no failed run".
+		// With a failed run it need not exist: a redrive brings a removed job back.
+		if err := a.get(ctx, jobPath(jobID, ""), nil); err != nil {
+			return "", err
+		}
 		return "", fmt.Errorf("%s has no failed run that a later one has not made up for; to repeat another, give its ID, from: chronos runs %s --verbose", jobID, jobID)
 	}
 	return failed[0].ID, nil

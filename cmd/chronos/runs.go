@@ -141,7 +141,7 @@ var shortReasons = map[string]string{
 	"deleted": "job was deleted", "max_lost": "too many attempts lost", "depth": "too many jobs in a row", "replaced": "a newer trigger replaced it",
 }
 
-var waitsFor = map[string]string{"room": "capacity", "instant": "its time", "overlap": "an earlier run", "key": "a slot of its concurrency key"}
+var waitsFor = map[string]string{"room": "capacity", "instant": "its time", "overlap": "an earlier run", "paused": "the end of the pause", "key": "a slot of its concurrency key"}
 
 func firstLine(s string) string {
 	line, _, _ := strings.Cut(strings.TrimSpace(s), "\n")

@@ -212,6 +212,8 @@ func (e *explanation) aboutUnfinished(x run) {
 	case x.Waiting == "key":
 		e.addBlocker("concurrency-key", "wait, or raise the limit or rate of the key",
 			"%s waits for others with the concurrency key %q.", subject, e.job.Definition.Concurrency.Key)
+	case x.Waiting == "paused":
+		e.addBlocker("held", "chronos resume "+e.job.ID, "%s waits for the end of the pause.", subject)
 	case x.Waiting == "overlap":
 		e.addBlocker("overlap", noAdvice, "%s waits until the one before it has ended.", subject)
 	case e.programStopped && wasInterrupted(x):

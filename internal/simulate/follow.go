@@ -34,7 +34,7 @@ func (s *simulation) link(links []Link) {
 func (s *simulation) queueFollowers(j *job, end time.Time, canceled bool, depth int) {
 	for _, link := range j.followers {
 		follower := s.jobs[link.Follower]
-		paused := follower.Paused && (follower.PausedUntil.IsZero() || !end.After(follower.PausedUntil))
+		paused := follower.Paused && (follower.PausedUntil.IsZero() || end.Before(follower.PausedUntil))
 		wanted := link.Any || !canceled // Any: also follow canceled executions
 		if wanted && !paused && !end.After(s.to) && depth <= store.DepthMax {
 			s.parentEnds.Push(parentEnd{end, follower, link.Each, depth})

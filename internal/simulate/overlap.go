@@ -57,7 +57,7 @@ func (j *job) isFixedDelay() bool { return j.Schedule.Is(schedule.KindAfter) }
 func (j *job) begin(from, to time.Time) bool {
 	j.runs = j.Runs
 	if j.Paused { // the schedule counts from the end of the pause
-		from = later(from, j.PausedUntil.Add(time.Nanosecond))
+		from = later(from, j.PausedUntil)
 	}
 	ok := true
 	switch {
