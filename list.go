@@ -158,7 +158,7 @@ func (s *Scheduler) readExecution(job, exec string) (Execution, error) {
 	var lacks string
 	err := s.viewStore(func(r *store.Reader) (err error) {
 		if x, err = r.Execution(job, exec); err == nil && x != nil {
-			lacks, err = (&ledger.MissingFinder{Reader: r}).Of(job, x) // a handler or label that no node has
+			lacks, err = (&ledger.MissingFinder{Reader: r, Sessions: s.agent.Offers()}).Of(job, x) // a handler or label that no node has
 		}
 		return err
 	})

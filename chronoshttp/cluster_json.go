@@ -23,6 +23,7 @@ type clusterJSON struct {
 	Members       []memberJSON      `json:"members" doc:"all nodes, by name; empty without a cluster"`
 	LastContact   time.Time         `json:"last_contact,omitzero" doc:"when this node last had word of a leader"`
 	NextDue       time.Time         `json:"next_due,omitzero" doc:"when anything is due next"`
+	BehindSeconds float64           `json:"behind_seconds,omitempty" doc:"how late jobs start because more is due than can be recorded at once; only the leader knows it"`
 	Waiting       []backlogJSON     `json:"waiting" doc:"what is due and waits"`
 	Trouble       map[string]string `json:"trouble,omitempty" doc:"jobs that cannot be scheduled, or are no longer declared and cannot finish, and why"`
 	Overdue       int               `json:"overdue" doc:"how many jobs have not succeeded in time (succeed_within), as far as this node knows"`
@@ -78,7 +79,7 @@ func showStatus(st chronos.NodeStatus) clusterJSON {
 		Attempts: st.Attempts, Assigned: st.Assigned, Stuck: st.Stuck, Handlers: append([]string{}, st.Handlers...),
 		Clustered: st.Members != nil, Leader: st.Leader, Leading: st.Leading, LastContact: st.LastContact, NextDue: st.NextDue,
 		Members: make([]memberJSON, len(st.Members)), Waiting: make([]backlogJSON, len(st.Waiting)), Trouble: st.Trouble,
-		Overdue: st.Overdue, OverdueJobs: st.OverdueJobs, DiskFree: st.DiskFree, DiskTotal: st.DiskTotal,
+		BehindSeconds: st.Behind.Seconds(), Overdue: st.Overdue, OverdueJobs: st.OverdueJobs, DiskFree: st.DiskFree, DiskTotal: st.DiskTotal,
 		Level: st.Level, Term: st.Term, AppliedIndex: st.AppliedIndex, CommitIndex: st.CommitIndex, SnapshotIndex: st.SnapshotIndex,
 		LogBytes: st.LogBytes, Queue: st.Queue, Records: st.Records, DiskFull: st.DiskFull, Recovered: st.Recovered,
 	}

@@ -84,6 +84,7 @@ var readings = []reading{
 	{"chronos.next_due_timestamp", "s", "Earliest time at which something is due.", func(st *chronos.NodeStatus, _ time.Time) (float64, bool) {
 		return seconds(st.NextDue), !st.NextDue.IsZero()
 	}},
+	{"chronos.behind", "s", "How late jobs start because more is due than Chronos can record at once. Only the leader knows it.", always(func(st *chronos.NodeStatus) float64 { return st.Behind.Seconds() })},
 	{"chronos.jobs.overdue", "", "Jobs that have not succeeded within Job.SucceedWithin, as far as this node knows.", always(func(st *chronos.NodeStatus) float64 { return float64(st.Overdue) })},
 	{"chronos.jobs.in_trouble", "", "Jobs that cannot be scheduled; the leader knows.", always(func(st *chronos.NodeStatus) float64 { return float64(len(st.Trouble)) })},
 }

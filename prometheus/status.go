@@ -89,6 +89,7 @@ var statusMetrics = []statusMetric{
 	{gauge("chronos_next_due_timestamp_seconds", "Earliest time at which something is due."), func(st *chronos.NodeStatus, _ time.Time) (float64, bool) {
 		return seconds(st.NextDue), !st.NextDue.IsZero()
 	}},
+	{gauge("chronos_behind_seconds", "How late jobs start because more is due than Chronos can record at once. Only the leader knows it."), always(func(st *chronos.NodeStatus) float64 { return st.Behind.Seconds() })},
 	{gauge("chronos_jobs_overdue", "Jobs that have not succeeded within Job.SucceedWithin, as far as this node knows."), always(func(st *chronos.NodeStatus) float64 { return float64(st.Overdue) })},
 	{gauge("chronos_jobs_in_trouble", "Jobs that cannot be scheduled; the leader knows."), always(func(st *chronos.NodeStatus) float64 { return float64(len(st.Trouble)) })},
 }

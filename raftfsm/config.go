@@ -57,7 +57,8 @@ type Config struct {
 	// SnapshotInterval is how often Raft checks SnapshotThreshold. Default 2 minutes.
 	SnapshotInterval time.Duration
 	// SnapshotBytes is how many bytes of new log entries make a snapshot due at once. raft.db grows
-	// with the entries between snapshots and never shrinks. Default 64 MiB.
+	// with the entries between snapshots and never shrinks. Default 64 MiB. Each million records
+	// add as much, up to eight times.
 	SnapshotBytes int64
 
 	// CommitTimeout is how often an idle leader tells its followers how far the log is committed. A

@@ -396,6 +396,9 @@ func (n *Node) maintain() {
 	for {
 		select {
 		case <-n.logs.SnapshotDue():
+			if !n.snapshotPays() {
+				continue // the next entry asks again
+			}
 			if err := n.Snapshot(); err != nil {
 				n.log.Log(context.Background(), RetryLevel(err), "chronos: cannot take a snapshot; the log keeps growing", "error", err)
 			}
@@ -451,6 +454,14 @@ func (n *Node) IsLeader() bool { return n.leadership.leads.Load() && n.fsm.stopp
 // LeaderCh returns a channel that delivers changes of IsLeader. Only one reader may use it. A slow
 // reader sees at least the newest change.
 func (n *Node) LeaderCh() <-chan bool { return n.leadership.changes }
+
+// snapshotPays reports whether the log has grown enough for the size of the state. A snapshot writes all
+// records, so with a fixed limit, ten times the jobs would cost a hundred times the work.
+func (n *Node) snapshotPays() bool {
+	const recordsPerShare, sharesMax = 1 << 20, 8
+	shares := min(n.st.Applied().GetRecords()/recordsPerShare+1, sharesMax)
+	return shares == 1 || n.Status().LogBytes > int64(shares)*n.cfg.SnapshotBytes
+}
 
 // Snapshot takes a snapshot now, so that the log can be shortened. It returns
 // when the snapshot is on disk.

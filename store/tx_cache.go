@@ -63,6 +63,7 @@ type txCache struct {
 	size       int           // bytes of the records used since the last rotation
 	rotateSize int           // the size above which the cache rotates
 	undo       []undoEntry
+	resting    []DueEntry      // the next due times of the jobs that Tx.EvictJob has named
 	schedule   decodedSchedule // see Tx.ReuseSchedule
 	index      indexUpdate
 }
@@ -171,9 +172,29 @@ func (tc *txCache) end(committed bool) {
 		tc.endWrites(s, s.dirtyUnsorted, committed)
 		s.dirtySorted, s.dirtyUnsorted = s.dirtySorted[:0], s.dirtyUnsorted[:0]
 	}
+	tc.dropResting()
 	if tc.size > tc.rotateSize {
 		tc.rotate() // drops the records that were not used recently
 	}
+}
+
+// dropResting drops the records of the jobs that Tx.EvictJob has named.
+func (tc *txCache) dropResting() {
+	var buffer [256]byte
+	drop := func(key []byte) {
+		if c := tc.find(key); c != nil {
+			tc.last = nil
+			tc.drop(c)
+		}
+	}
+	for _, next := range tc.resting {
+		for _, prefix := range [...]string{prefixJobs, prefixSchedule, prefixLocks} {
+			drop(append(append(buffer[:0], prefix...), next.Job...))
+		}
+		drop(appendDueKey(buffer[:0], next))
+	}
+	clear(tc.resting)
+	tc.resting = tc.resting[:0]
 }
 
 // endWrites keeps or reverts what a transaction has written to cached records, and clears the list. s is

@@ -177,7 +177,7 @@ func TestCreatedJobsLeaveCache(t *testing.T) {
 	change(t, s, func(tx *Tx) error {
 		due := DueEntry{At: 7, Kind: DueTick, Job: "j"}
 		err := errors.Join(tx.PutJob("j", &Job{Version: 1}), tx.PutSchedule("j", st), tx.PutDue(due))
-		tx.EvictNewJob("j", st)
+		tx.EvictJob("j", st)
 		return err
 	})
 	payload, err := (&Job{Version: 2}).MarshalVT()

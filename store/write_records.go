@@ -98,14 +98,11 @@ func (t *Tx) NoVersion(job string, n uint64) error { return t.assumeAbsent(versi
 // NoWaiting promises that no queue has an entry, which saves a read; see NoExecution.
 func (t *Tx) NoWaiting(w WaitingEntry) error { return t.assumeAbsent(appendWaitingKey(t.keyBuffer, w)) }
 
-// EvictNewJob keeps the records of a new job out of the transaction cache after the commit. Call it if
-// the job is not due soon. Otherwise creating many jobs fills the cache with records that nobody
-// reads.
-func (t *Tx) EvictNewJob(job string, s *Schedule) {
-	t.evictAfterCommit(t.tempJobKey(prefixJobs, job))
-	t.evictAfterCommit(t.tempJobKey(prefixSchedule, job))
-	if s.NextDue != 0 {
-		t.evictAfterCommit(appendDueKey(t.keyBuffer, DueEntry{At: s.NextDue, Kind: DueTick, Job: job}))
+// EvictJob drops the records of a job from the transaction cache at the end of the transaction. Call it if
+// the job is not due soon. Otherwise many jobs fill the cache with records that nobody reads.
+func (t *Tx) EvictJob(job string, s *Schedule) {
+	if t.endErr == nil {
+		t.cache.resting = append(t.cache.resting, DueEntry{At: s.NextDue, Kind: DueTick, Job: job})
 	}
 }
 

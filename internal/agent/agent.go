@@ -86,6 +86,9 @@ type Agent struct {
 	end  context.CancelFunc
 	done sync.WaitGroup
 
+	sessionChanges atomic.Uint64 // counts the commits that have changed what nodes offer
+	offers         atomic.Pointer[offers]
+
 	sessionLock chan struct{} // see withSessionLock
 	capacity    int64         // as last announced, or to be when the node takes part again
 
@@ -167,6 +170,9 @@ func (a *Agent) Stop() {
 // Observe does what a committed batch asks of this node. It runs in the state machine's goroutine,
 // so it only passes the work on.
 func (a *Agent) Observe(eff *raftfsm.Effects) {
+	if len(eff.Opened)+len(eff.Expired)+len(eff.Forgotten) > 0 || eff.Restored {
+		a.sessionChanges.Add(1)
+	}
 	if eff.Restored && a.opened.Load() { // a snapshot made this running node skip log entries: catch up
 		a.applyEffects(a.effectsFromState())
 	}

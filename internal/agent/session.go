@@ -152,6 +152,27 @@ func (a *Agent) Sessions() map[string]*store.Session {
 	return out
 }
 
+// Offers is Sessions for a caller that needs only what the nodes can run, and asks often. It returns nil if they
+// cannot be read. The result is shared.
+func (a *Agent) Offers() map[string]*store.Session {
+	changes := a.sessionChanges.Load()
+	if known := a.offers.Load(); known != nil && known.changes == changes {
+		return known.sessions
+	}
+	sessions, err := a.ReadSessions()
+	if err != nil {
+		return nil
+	}
+	a.offers.Store(&offers{changes, sessions})
+	return sessions
+}
+
+// offers are the sessions as they were after so many changes.
+type offers struct {
+	changes  uint64
+	sessions map[string]*store.Session
+}
+
 // ReadSessions returns what the nodes last reported about themselves.
 func (a *Agent) ReadSessions() (map[string]*store.Session, error) {
 	out := map[string]*store.Session{}

@@ -12,7 +12,7 @@ import (
 // node has. It looks at one view of the state.
 type MissingFinder struct {
 	Reader   *store.Reader
-	sessions map[string]*store.Session // nil until they are needed
+	Sessions map[string]*store.Session // of all nodes; if it is nil, they are read when they are needed
 	blockers map[string]blocker
 }
 
@@ -100,14 +100,14 @@ func (f *MissingFinder) missingForNode(job string, x *store.Execution) (string, 
 	if err != nil || rec == nil || rec.Deleted {
 		return "", err
 	}
-	if f.sessions == nil { // read once: a session lists the handlers and labels of a node
-		f.sessions = map[string]*store.Session{}
+	if f.Sessions == nil { // read once: a session lists the handlers and labels of a node
+		f.Sessions = map[string]*store.Session{}
 		err = f.Reader.Sessions(func(node string, sess *store.Session) (bool, error) {
-			f.sessions[node] = sess
+			f.Sessions[node] = sess
 			return true, nil
 		})
 	}
-	return NameMissing(f.sessions, rec.Definition.Handler, x.Target, rec.Definition.NodeLabels), err
+	return NameMissing(f.Sessions, rec.Definition.Handler, x.Target, rec.Definition.NodeLabels), err
 }
 
 // NameMissing says what keeps the running nodes from taking a job, such as `handler "mail"`. It returns ""

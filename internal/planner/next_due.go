@@ -15,18 +15,21 @@ type firstDueFinder struct {
 	searchMu sync.Mutex // one search at a time
 
 	mu   sync.Mutex
-	from int64
+	from store.DueEntry
 }
 
 // reset makes the next search start at the beginning of the due index.
-func (f *firstDueFinder) reset() { f.lowerStartTo(minTime) }
+func (f *firstDueFinder) reset() { f.lowerStartTo(store.DueEntry{At: minTime}) }
 
-// lowerStartTo notes that the due index has an entry at the time at, so that the next search starts no
-// later.
-func (f *firstDueFinder) lowerStartTo(at int64) {
+// lowerStartTo notes that the due index has an entry, so that the next search starts no later.
+func (f *firstDueFinder) lowerStartTo(e store.DueEntry) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.from = min(f.from, at)
+	if e.At < f.from.At {
+		f.from = e
+	} else if e.At == f.from.At {
+		f.from = store.DueEntry{At: e.At} // before both
+	}
 }
 
 // observe keeps firstDue from overlooking a new entry of the due index. firstDue reads the index only from
@@ -37,7 +40,7 @@ func (f *firstDueFinder) observe(eff *raftfsm.Effects) {
 	case replacesState(eff):
 		f.reset()
 	case eff.Due != 0:
-		f.lowerStartTo(eff.Due)
+		f.lowerStartTo(store.DueEntry{At: eff.Due})
 	}
 }
 
@@ -48,11 +51,12 @@ func (f *firstDueFinder) firstDue(view func(func(*store.Reader) error) error) (a
 	defer f.searchMu.Unlock()
 	f.mu.Lock()
 	from := f.from
-	f.from = noneKnown // lowered again by the result, and by entries that are added during the search
+	f.from = store.DueEntry{At: noneKnown} // lowered again by the result, and by entries that are added during the search
 	f.mu.Unlock()
+	var first store.DueEntry
 	err := view(func(r *store.Reader) error {
-		return r.Due(from, func(e store.DueEntry) (bool, error) {
-			at, ok = e.At, true
+		return r.DueFrom(from, func(e store.DueEntry) (bool, error) {
+			first, ok = e, true
 			return false, nil
 		})
 	})
@@ -61,9 +65,9 @@ func (f *firstDueFinder) firstDue(view func(func(*store.Reader) error) error) (a
 		f.lowerStartTo(from) // the next search repeats this one
 		return 0, false
 	case ok:
-		f.lowerStartTo(at)
+		f.lowerStartTo(first)
 	}
-	return at, ok
+	return first.At, ok
 }
 
 // NextDue returns the earliest time at which something is due: a due time of a schedule that has

@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -42,13 +43,13 @@ const rememberFor = int64(time.Hour)
 type janitor struct {
 	cfg               Config
 	mu                sync.Mutex
-	jobsWithEndedRuns map[string]bool // jobs in which something ended since the last sweep
-	scanFrom          string          // where the scan of all jobs continues
-	running           bool            // run is active; otherwise jobsWithEndedRuns stays empty
+	jobsWithEndedRuns endedJobs // jobs in which something ended since the last sweep
+	scanFrom          string    // where the scan of all jobs continues
+	running           bool      // run is active; otherwise jobsWithEndedRuns stays empty
 }
 
 func newJanitor(cfg Config) *janitor {
-	return &janitor{cfg: cfg, jobsWithEndedRuns: map[string]bool{}}
+	return &janitor{cfg: cfg}
 }
 
 // observe remembers the jobs in which an execution has ended, for the next sweep of old records. It
@@ -56,9 +57,9 @@ func newJanitor(cfg Config) *janitor {
 func (j *janitor) observe(eff *raftfsm.Effects) (thisNodePlans bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	for _, c := range eff.Changes {
-		if j.running && c.Kind == raftfsm.ExecutionEnded {
-			j.jobsWithEndedRuns[c.Job] = true
+	for i := range eff.Changes {
+		if c := &eff.Changes[i]; j.running && c.Kind == raftfsm.ExecutionEnded {
+			j.jobsWithEndedRuns.add(c.Job)
 		}
 	}
 	return j.running
@@ -87,22 +88,28 @@ func (j *janitor) run(ctx context.Context) {
 func (j *janitor) setRunning(on bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.running, j.jobsWithEndedRuns = on, map[string]bool{}
+	j.running, j.jobsWithEndedRuns = on, endedJobs{}
 }
 
 // sweep removes old records of the jobs in which something ended since the last sweep, and of some
 // others. Over time, it comes to all jobs.
 func (j *janitor) sweep(ctx context.Context, now time.Time) error {
 	j.mu.Lock()
-	jobsWithEndedRuns := j.jobsWithEndedRuns
-	j.jobsWithEndedRuns = map[string]bool{}
+	ended := j.jobsWithEndedRuns
+	j.jobsWithEndedRuns = endedJobs{}
 	j.mu.Unlock()
-
-	work, err := j.findJobsToPrune(jobsWithEndedRuns, now.UnixNano())
-	if err != nil {
-		return err
+	for last := false; !last; {
+		jobs := ended.takePart()
+		last = len(ended.packed) == 0
+		work, err := j.findJobsToPrune(jobs, last, now.UnixNano())
+		if err == nil {
+			err = j.commitUntilDone(ctx, work)
+		}
+		if err = cmp.Or(err, ctx.Err()); err != nil {
+			return err
+		}
 	}
-	return j.commitUntilDone(ctx, work)
+	return nil
 }
 
 // commitUntilDone commits the commands of queue in batches. One command does limited work, so it goes to
@@ -138,8 +145,8 @@ func hasWorkLeft(cmd *raftfsm.Command, res *raftfsm.Result) bool {
 }
 
 // findJobsToPrune returns the commands for jobs with too many or too old records. It looks at the
-// jobs in jobsWithEndedRuns, and at the next jobsPerScan jobs in the order of IDs.
-func (j *janitor) findJobsToPrune(jobsWithEndedRuns map[string]bool, now int64) ([]*raftfsm.Command, error) {
+// given jobs and, with scan, at the next jobsPerScan jobs in the order of IDs.
+func (j *janitor) findJobsToPrune(jobs []string, scan bool, now int64) ([]*raftfsm.Command, error) {
 	var work []*raftfsm.Command
 	check := func(r *store.Reader, id string, job *store.Job) error {
 		c, err := j.cleanupCommand(r, id, job, now)
@@ -149,7 +156,8 @@ func (j *janitor) findJobsToPrune(jobsWithEndedRuns map[string]bool, now int64) 
 		return err
 	}
 	err := j.cfg.View(func(r *store.Reader) error {
-		for id := range jobsWithEndedRuns {
+		r.InOrder()
+		for _, id := range jobs {
 			job, err := r.Job(id)
 			if err != nil {
 				return err
@@ -157,6 +165,9 @@ func (j *janitor) findJobsToPrune(jobsWithEndedRuns map[string]bool, now int64) 
 			if err := check(r, id, job); err != nil {
 				return err
 			}
+		}
+		if !scan {
+			return nil
 		}
 		next, err := visitSomeJobs(r, j.scanFrom, func(id string, decode func() (*store.Job, error)) error {
 			job, err := decode()

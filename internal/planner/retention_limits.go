@@ -34,8 +34,8 @@ func (j *janitor) pruneCommandIfNeeded(r *store.Reader, id string, job *store.Jo
 	if needed := tooOld || tooManyVersions || canForgetJob || hasTooManyRecords(st, keysOutlastCount, maxRecords); !needed {
 		return nil, nil
 	}
-	const recordsPerCommand = 500
-	prune := &raftfsm.Prune{Job: id, Before: cutoff, Keep: maxRecords, Limit: recordsPerCommand}
+	limit := uint32(min(st.Rows+slackMin, 500)) // the lower it is, the more commands share a log entry
+	prune := &raftfsm.Prune{Job: id, Before: cutoff, Keep: maxRecords, Limit: limit}
 	if tooManyVersions {
 		prune.KeepVersions, prune.ReplacedBefore = maxVersions, versionsNeededFrom(st, now)
 	}
@@ -69,6 +69,9 @@ func hasTooManyRecords(st *store.Schedule, keysOutlastCount bool, maxCount uint6
 // hasOldHistory reports whether a job has history from before cutoff for retention to work on: executions,
 // triggers, or records of who changed the job.
 func hasOldHistory(r *store.Reader, id string, job *store.Job, st *store.Schedule, cutoff, now int64) (bool, error) {
+	if createdSinceCutoff := job.Version == 1 && cutoff <= job.CreatedAt && job.CreatedAt <= now; createdSinceCutoff {
+		return false, nil // it has nothing older, which saves the scans
+	}
 	exempt := st.NewestSuccesses // they stay at any age, as long as the job exists
 	if job.Deleted {
 		exempt = nil
@@ -80,9 +83,6 @@ func hasOldHistory(r *store.Reader, id string, job *store.Job, st *store.Schedul
 		if found, err := hasOldTrigger(r, id, st, exempt, cutoff); found || err != nil {
 			return found, err
 		}
-	}
-	if createdSinceCutoff := job.Version == 1 && cutoff <= job.CreatedAt && job.CreatedAt <= now; createdSinceCutoff {
-		return false, nil // it has no older change, which saves a scan
 	}
 	return hasOldChange(r, id, cutoff)
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sort"
 	"strings"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
@@ -40,7 +39,7 @@ func (e *entry) findNodeOrQueue(job *jobState, exec string, x *store.Execution) 
 	queue := encodeNodeNeeds(job.definition(), x)
 	nameOrHash := store.QueueName(queue, job.id, exec) // a hash if the three are too long for one store key
 	if e.m.waitingForNode[nameOrHash] == 0 {
-		if node := e.chooseNode(parseNodeNeeds(queue), job.preferredNode()); node != "" {
+		if node := e.chooseNode(parseNodeNeeds(queue), job.preferredNode()); node != "" && !e.othersWaitFor(node) {
 			return e.assign(job, exec, x, node)
 		}
 	}
@@ -316,8 +315,7 @@ func (e *entry) assignQueuedExecutions() error {
 }
 
 // firstInQueues lists the executions that wait for a node and may start now: of each queue, as many as
-// suitable nodes have free capacity for. They are sorted by Rank, which combines waiting time and
-// priority.
+// suitable nodes have free capacity for. They come in the order of their turns.
 func (e *entry) firstInQueues() ([]store.WaitingEntry, error) {
 	var out []store.WaitingEntry
 	for _, queue := range slices.Sorted(maps.Keys(e.m.waitingForNode)) {
@@ -331,8 +329,7 @@ func (e *entry) firstInQueues() ([]store.WaitingEntry, error) {
 		}
 		out = append(out, head...)
 	}
-	sort.SliceStable(out, func(i, j int) bool { return out[i].Rank < out[j].Rank })
-	return out, nil
+	return e.orderOfTurns(out)
 }
 
 // assignQueued removes an execution from the queue in which it waited for free capacity, and gives

@@ -1,9 +1,9 @@
 package machine
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strings"
 
@@ -215,11 +215,19 @@ func (m *Machine) Load(node string, incarnation uint64) int {
 	return 0
 }
 
-// queues copies the numbers of queued executions.
+// queues copies the numbers of queued executions, and where their queues begin.
 func (m *Machine) queues() derived {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return derived{waitingForNode: maps.Clone(m.waitingForNode), waitingForSlot: maps.Clone(m.waitingForSlot), waitingForRate: maps.Clone(m.waitingForRate), hashedQueues: maps.Clone(m.hashedQueues)}
+	out := derived{waitingForNode: maps.Clone(m.waitingForNode), waitingForSlot: maps.Clone(m.waitingForSlot), waitingForRate: maps.Clone(m.waitingForRate), hashedQueues: maps.Clone(m.hashedQueues), searchStarts: searchStarts{}}
+	for queue := range m.waitingForNode {
+		out.searchStarts[queue] = m.searchStarts[queue]
+	}
+	for _, key := range m.awaitedKeys() {
+		queue, _ := m.keyBacklog(key)
+		out.searchStarts[queue] = m.searchStarts[queue]
+	}
+	return out
 }
 
 // awaitedKeys lists the concurrency keys at which executions wait, sorted.
@@ -245,31 +253,28 @@ type Backlog struct {
 // each kind of node that they need. After an error, the counts are valid; only Since may be missing.
 func (m *Machine) Backlog(sessions map[string]*store.Session) (out []Backlog, err error) {
 	counts := m.queues()
-	var queues []string
-	add := func(queue string, b Backlog) { queues, out = append(queues, queue), append(out, b) }
+	var fronts [][]store.WaitingEntry // for each Backlog, where its queues begin
 	for _, key := range counts.awaitedKeys() {
-		add(counts.keyBacklog(key))
+		queue, b := counts.keyBacklog(key)
+		fronts, out = append(fronts, []store.WaitingEntry{counts.searchStarts[queue]}), append(out, b)
 	}
+	indexByNeeds := map[string]int{}
 	for _, queue := range slices.Sorted(maps.Keys(counts.waitingForNode)) {
-		add(queue, counts.nodeBacklog(queue, sessions))
-	}
-	fronts := m.frontsOf(queues)
-	return out, m.st.View(func(r *store.Reader) error { return setWaitingSince(r, fronts, out) })
-}
-
-// frontsOf returns where the search for the first execution of each queue begins. From there it need not step over
-// the deletion markers of those that have left.
-func (m *Machine) frontsOf(queues []string) []store.WaitingEntry {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	fronts := make([]store.WaitingEntry, len(queues))
-	for i, queue := range queues {
-		var known bool
-		if fronts[i], known = m.searchStarts[queue]; !known {
-			fronts[i] = store.WaitingEntry{Class: queue, Rank: math.MinInt64}
+		needs, _, _ := strings.Cut(cmp.Or(counts.hashedQueues[queue], queue), needsSeparator+string(demandLane))
+		i, known := indexByNeeds[needs]
+		if !known {
+			i, indexByNeeds[needs] = len(out), len(out)
+			fronts, out = append(fronts, nil), append(out, nodeBacklog(parseNodeNeeds(needs), sessions))
 		}
+		fronts[i] = append(fronts[i], counts.searchStarts[queue])
+		out[i].Count += counts.waitingForNode[queue]
 	}
-	return fronts
+	return out, m.st.View(func(r *store.Reader) (err error) {
+		for i := 0; i < len(out) && err == nil; i++ {
+			out[i].Since, err = waitingSince(r, fronts[i])
+		}
+		return err
+	})
 }
 
 // keyBacklog counts the executions that wait at a concurrency key, for a slot or for the rate limit. The
@@ -282,11 +287,9 @@ func (d *derived) keyBacklog(key string) (queue string, b Backlog) {
 	return rateQueue(key), b
 }
 
-// nodeBacklog describes a queue of executions that wait for a node: how many they are, and what the
-// node must offer.
-func (d *derived) nodeBacklog(queue string, sessions map[string]*store.Session) Backlog {
-	needs := d.nodeNeedsOfQueue(queue)
-	b := Backlog{Node: needs.node, Count: d.waitingForNode[queue], Nobody: !anyNodeCanRun(sessions, needs)}
+// nodeBacklog describes what a node must offer to executions that wait.
+func nodeBacklog(needs nodeNeeds, sessions map[string]*store.Session) Backlog {
+	b := Backlog{Node: needs.node, Nobody: !anyNodeCanRun(sessions, needs)}
 	if !needs.webhook {
 		b.Handler = needs.handler
 	}
@@ -309,25 +312,23 @@ func anyNodeCanRun(sessions map[string]*store.Session, needs nodeNeeds) bool {
 // runsJobs reports whether a node offers to run attempts at all, and its lease has not expired.
 func runsJobs(sess *store.Session) bool { return sess.Capacity > 0 && !sess.Expired }
 
-// setWaitingSince adds to each Backlog when its first execution could have started.
-func setWaitingSince(r *store.Reader, fronts []store.WaitingEntry, out []Backlog) error {
-	for i, front := range fronts {
-		var head *store.WaitingEntry
+// waitingSince returns when the first execution of some queues could have started, 0 if all have just left.
+func waitingSince(r *store.Reader, fronts []store.WaitingEntry) (int64, error) {
+	var first *store.WaitingEntry
+	for _, front := range fronts {
 		err := r.WaitingFrom(front, func(w store.WaitingEntry) (bool, error) {
-			head = &w
+			if first == nil || w.Before(*first) {
+				first = &w
+			}
 			return false, nil
 		})
 		if err != nil {
-			return err
+			return 0, err
 		}
-		if head == nil {
-			continue // it has just left the queue
-		}
-		x, err := r.Execution(head.Job, head.Exec)
-		if err != nil {
-			return err
-		}
-		out[i].Since = x.GetReadyAt()
 	}
-	return nil
+	if first == nil {
+		return 0, nil
+	}
+	x, err := r.Execution(first.Job, first.Exec)
+	return x.GetReadyAt(), err
 }

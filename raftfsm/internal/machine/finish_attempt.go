@@ -51,7 +51,16 @@ func (e *entry) finish(c *command.Finish) (*command.Result, error) {
 	if err := e.pauseAndFollowUp(job, c, x); err != nil {
 		return nil, err
 	}
+	if job.restsAfter(e.now) {
+		e.tx.EvictJob(job.id, job.state)
+	}
 	return &command.Result{Status: x.Status, Changed: true}, e.saveAndReleaseJob(job)
+}
+
+// restsAfter reports whether a job has nothing to do, and its schedule is not due soon. The records of a
+// million such jobs would push those out of the store's cache that are needed.
+func (job *jobState) restsAfter(now int64) bool {
+	return job.state.NextDue > now+10*second && job.countUnfinished() == 0
 }
 
 // pauseAndFollowUp is afterAttempt, and also pauses the job if the attempt asks for it: a webhook answered

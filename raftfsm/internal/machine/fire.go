@@ -30,7 +30,7 @@ func (e *entry) fire(c *command.Fire) (*command.Result, error) {
 	if err := e.recordRangesNotRun(job, c); err != nil {
 		return nil, err
 	}
-	reachedMaxRuns, err := e.fireRuns(job, c.Runs)
+	reachedMaxRuns, err := e.fireRuns(job, c)
 	if err != nil {
 		return nil, err
 	}
@@ -229,21 +229,32 @@ func mayHaveRecordPerNode(job *jobState, due int64) bool {
 
 // fireRuns creates the executions of due times, until the job reaches MaxRuns. reachedMaxRuns reports
 // whether it has.
-func (e *entry) fireRuns(job *jobState, runs []*command.Run) (reachedMaxRuns bool, err error) {
-	for _, run := range runs {
+func (e *entry) fireRuns(job *jobState, c *command.Fire) (reachedMaxRuns bool, err error) {
+	for _, run := range c.Runs {
 		if job.reachedMaxRuns() {
 			return true, nil
 		}
-		if err := e.fireRun(job, run); err != nil {
+		if err := e.fireRun(job, run, e.laneOf(job.definition(), periodOf(job, c))); err != nil {
 			return false, err
 		}
 	}
 	return job.reachedMaxRuns(), nil
 }
 
+// periodOf returns how long after the last run of a Fire its job is due again, -1 if it is not.
+func periodOf(job *jobState, c *command.Fire) int64 {
+	if delay := job.definition().FixedDelay; delay > 0 {
+		return delay
+	}
+	if c.NextDue == 0 {
+		return -1
+	}
+	return c.NextDue - c.Runs[len(c.Runs)-1].Due
+}
+
 // fireRun creates the execution of one due time, unless that has a record already or a user has asked
 // to skip it.
-func (e *entry) fireRun(job *jobState, run *command.Run) error {
+func (e *entry) fireRun(job *jobState, run *command.Run, lane uint32) error {
 	key := store.ScheduledKey(run.Due, job.generation())
 	if run.Due > job.state.LastDue { // it cannot have a record, so the store need not look for one
 		if err := e.tx.assumeNoExecution(job.id, key); err != nil {
@@ -258,7 +269,7 @@ func (e *entry) fireRun(job *jobState, run *command.Run) error {
 		return e.recordSkipped(job, key, run)
 	}
 	newExecution := func() *store.Execution {
-		return &store.Execution{Generation: job.generation(), Due: run.Due, ReadyAt: max(run.StartAt, run.Due)}
+		return &store.Execution{Generation: job.generation(), Due: run.Due, ReadyAt: max(run.StartAt, run.Due), Lane: lane}
 	}
 	keys, _, err := e.createExecutions(job, key, newExecution, noPayload)
 	if err != nil {

@@ -14,7 +14,7 @@ func (e *entry) createExecution(job *jobState, exec string, x *store.Execution) 
 	x.Status = store.Status_STATUS_PENDING
 	x.Version = job.version()
 	x.CreatedAt = e.now
-	x.Priority = def.Priority
+	e.setPriority(x, def)
 	job.noteAccepted(x)
 	job.countNewRecord()
 	e.reportWithJob(job, command.ExecutionCreated, exec, x)

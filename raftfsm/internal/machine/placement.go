@@ -23,6 +23,7 @@ const (
 	labelEqual     = "\x02"
 	demandNode     = 'n'
 	demandLabel    = 'l'
+	demandLane     = 't' // asks nothing of a node; it comes last
 )
 
 // nodeNeeds is what an execution needs of a node: a class in parsed form.
@@ -44,12 +45,12 @@ func encodeNodeNeeds(def *store.Definition, x *store.Execution) string {
 		name = handlerPrefix + def.Handler
 	}
 	if x.GetTarget() != "" {
-		return name + needsSeparator + string(demandNode) + x.Target
+		return name + needsSeparator + string(demandNode) + x.Target + laneDemand(x.Lane)
 	}
 	for _, l := range def.NodeLabels {
 		name += needsSeparator + string(demandLabel) + l.Key + labelEqual + l.Value
 	}
-	return name
+	return name + laneDemand(x.GetLane())
 }
 
 func keyQueue(key string) string { return keyQueuePrefix + key }

@@ -38,7 +38,7 @@ func (e *entry) put(c *command.Put) (*command.Result, error) {
 	}
 	err = e.saveJob(job)
 	if idWasUnknown && err == nil {
-		e.tx.EvictNewJob(job.id, job.state) // keeps many new jobs out of the cache
+		e.tx.EvictJob(job.id, job.state) // keeps many new jobs out of the cache
 	}
 	return res, err
 }

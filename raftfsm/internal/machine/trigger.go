@@ -95,7 +95,8 @@ func (e *entry) newTriggered(job *jobState, c *command.Trigger) *store.Execution
 // paused, it waits for the resume.
 func (e *entry) triggerLater(job *jobState, c *command.Trigger) (*command.Result, error) {
 	x := e.newTriggered(job, c)
-	x.Status, x.Version, x.CreatedAt, x.Priority = store.Status_STATUS_PENDING, job.version(), e.now, job.definition().Priority
+	x.Status, x.Version, x.CreatedAt = store.Status_STATUS_PENDING, job.version(), e.now
+	e.setPriority(x, job.definition())
 	job.countNewRecord()
 	e.reportWithJob(job, command.ExecutionCreated, c.Execution, x)
 	if c.HasPayload {
@@ -345,7 +346,8 @@ func (e *entry) waitingTrigger(job, exec string) (*store.Execution, error) {
 
 // startTrigger starts a trigger whose time has come, under the definition that the job has now.
 func (e *entry) startTrigger(job *jobState, exec string, x *store.Execution) error {
-	x.Wait, x.Priority = store.Wait_WAIT_NONE, job.definition().Priority
+	x.Wait = store.Wait_WAIT_NONE
+	e.setPriority(x, job.definition())
 	if replaced, err := e.awaitsReplacement(job, exec, x); err != nil {
 		return err
 	} else if replaced {

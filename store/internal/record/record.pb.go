@@ -2144,6 +2144,7 @@ type Execution struct {
 	KeptUntilAge          bool      `protobuf:"varint,112,opt,name=kept_until_age,json=keptUntilAge,proto3" json:"kept_until_age,omitempty"`                        // it is in kept/ like a trigger with an idempotency key. From feature level 5 on
 	PreviousSuccessUpTo   string    `protobuf:"bytes,61,opt,name=previous_success_up_to,json=previousSuccessUpTo,proto3" json:"previous_success_up_to,omitempty"`   // execution key: the job's previous success is the newest one with this key or a lower one; "" = not fixed
 	// From feature level 5 on.
+	Lane          uint32 `protobuf:"varint,80,opt,name=lane,proto3" json:"lane,omitempty"`                                        // with the needs of its job, it names the queue in which it waits for a node; 0 = the common one
 	Group         string `protobuf:"bytes,90,opt,name=group,proto3" json:"group,omitempty"`                                       // what a trigger is about; "" = nothing
 	GroupPosition uint64 `protobuf:"varint,91,opt,name=group_position,json=groupPosition,proto3" json:"group_position,omitempty"` // in the lists of its group
 	unknownFields protoimpl.UnknownFields
@@ -2563,6 +2564,13 @@ func (x *Execution) GetPreviousSuccessUpTo() string {
 		return x.PreviousSuccessUpTo
 	}
 	return ""
+}
+
+func (x *Execution) GetLane() uint32 {
+	if x != nil {
+		return x.Lane
+	}
+	return 0
 }
 
 func (x *Execution) GetGroup() string {
@@ -5378,7 +5386,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\xdf\x0e\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\xf3\x0e\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -5444,7 +5452,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\x16accepted_in_self_pause\x18n \x01(\x04R\x13acceptedInSelfPause\x12(\n" +
 	"\x10kept_for_redrive\x18o \x01(\bR\x0ekeptForRedrive\x12$\n" +
 	"\x0ekept_until_age\x18p \x01(\bR\fkeptUntilAge\x123\n" +
-	"\x16previous_success_up_to\x18= \x01(\tR\x13previousSuccessUpTo\x12\x14\n" +
+	"\x16previous_success_up_to\x18= \x01(\tR\x13previousSuccessUpTo\x12\x12\n" +
+	"\x04lane\x18P \x01(\rR\x04lane\x12\x14\n" +
 	"\x05group\x18Z \x01(\tR\x05group\x12%\n" +
 	"\x0egroup_position\x18[ \x01(\x04R\rgroupPosition\"\x90\x02\n" +
 	"\x05Group\x12\x16\n" +

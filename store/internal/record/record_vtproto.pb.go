@@ -1501,6 +1501,13 @@ func (m *Execution) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0xd2
 	}
+	if m.Lane != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Lane))
+		i--
+		dAtA[i] = 0x5
+		i--
+		dAtA[i] = 0x80
+	}
 	if m.Backfill != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Backfill))
 		i--
@@ -4867,6 +4874,9 @@ func (m *Execution) SizeVT() (n int) {
 	}
 	if m.Backfill != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.Backfill))
+	}
+	if m.Lane != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.Lane))
 	}
 	l = len(m.Group)
 	if l > 0 {
@@ -10868,6 +10878,25 @@ func (m *Execution) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.Backfill |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 80:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Lane", wireType)
+			}
+			m.Lane = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Lane |= uint32(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}

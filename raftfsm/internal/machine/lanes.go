@@ -1,0 +1,134 @@
+package machine
+
+import (
+	"cmp"
+	"math/bits"
+	"slices"
+	"strconv"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/store"
+)
+
+// Executions that wait for a node start in the order of their ranks. Behind a million that are due at 09:00,
+// a job that is due each second would lose its runs, and after some minutes even a higher priority would not
+// help. So from feature level 5 on, executions with different priorities or periods wait in different queues,
+// the lanes, and a short queue passes a crowd.
+
+const (
+	// priorityLanes bounds the number of queues. Priorities that share a lane are still ordered by rank.
+	priorityLanes = 61
+	periodLanes   = 32
+	// crowdMin is from which length a queue counts as a crowd.
+	crowdMin = 16
+	// A crowd gets one in crowdShare of the turns that it would lose, so that it never stands still.
+	crowdShare = 8
+)
+
+// laneOf returns the lane of a new execution. period is the time until its job is due again: 0 if the schedule
+// has not created it, negative if the job is not due again.
+func (e *entry) laneOf(def *store.Definition, period int64) uint32 {
+	if e.belowLevel(command.Level5) {
+		return 0
+	}
+	lane := uint32(def.Priority) % priorityLanes * periodLanes
+	if period == 0 {
+		return lane
+	}
+	return lane + 1 + uint32(bits.Len64(uint64(period)/uint64(second))+1)/2 // four times the period is another lane
+}
+
+// setPriority gives an execution the priority of its job, and the lane for that. A scheduled one has its lane.
+func (e *entry) setPriority(x *store.Execution, def *store.Definition) {
+	x.Priority = def.Priority
+	if x.Origin != store.Origin_ORIGIN_SCHEDULE {
+		x.Lane = e.laneOf(def, 0)
+	}
+}
+
+// laneDemand returns what a lane adds to the name of a queue.
+func laneDemand(lane uint32) string {
+	if lane == 0 {
+		return ""
+	}
+	return needsSeparator + string(demandLane) + strconv.FormatUint(uint64(lane), 36)
+}
+
+// othersWaitFor reports whether queued executions could use a node. Its free capacity then goes to them, at the
+// end of the log entry. The answer for each node is that of the first time in the entry.
+func (e *entry) othersWaitFor(node string) bool {
+	if e.m.totalWaitingForNode == 0 || e.belowLevel(command.Level5) {
+		return false
+	}
+	waits, known := e.awaitedNodes[node]
+	if known {
+		return waits
+	}
+	for queue := range e.m.waitingForNode {
+		waits = waits || e.m.sessions[node].canRun(node, e.m.nodeNeedsOfQueue(queue))
+	}
+	if e.awaitedNodes == nil {
+		e.awaitedNodes = map[string]bool{}
+	}
+	e.awaitedNodes[node] = waits
+	return waits
+}
+
+// orderOfTurns sorts the first executions of all queues by rank. From the first member of a crowd on, those of
+// much shorter queues go first, unless their priority is lower.
+func (e *entry) orderOfTurns(heads []store.WaitingEntry) ([]store.WaitingEntry, error) {
+	if e.belowLevel(command.Level5) {
+		slices.SortStableFunc(heads, func(a, b store.WaitingEntry) int { return cmp.Compare(a.Rank, b.Rank) })
+		return heads, nil
+	}
+	if len(e.m.waitingForNode) == 1 {
+		return heads, nil
+	}
+	slices.SortFunc(heads, func(a, b store.WaitingEntry) int {
+		return cmp.Or(cmp.Compare(a.Rank, b.Rank), cmp.Compare(a.Job, b.Job), cmp.Compare(a.Exec, b.Exec))
+	})
+	first := slices.IndexFunc(heads, func(w store.WaitingEntry) bool { return e.m.waitingForNode[queueOf(w)] >= crowdMin })
+	if first < 0 {
+		return heads, nil
+	}
+	passing, passed, err := e.splitAtCrowd(heads[first:])
+	if err != nil {
+		return nil, err
+	}
+	const scatter = 0x9E3779B97F4A7C15 // so that no rhythm of the log favors either side
+	order := heads[:first]
+	for turn := e.applied.Sequence * scatter >> 32; len(passing) > 0; turn++ {
+		if turn%crowdShare == 0 && len(passed) > 0 {
+			order, passed = append(order, passed[0]), passed[1:]
+		} else {
+			order, passing = append(order, passing[0]), passing[1:]
+		}
+	}
+	return append(order, passed...), nil
+}
+
+// splitAtCrowd divides queued executions, of which the first belongs to a crowd, into those that pass it and
+// the others. Both keep their order.
+func (e *entry) splitAtCrowd(heads []store.WaitingEntry) (passing, passed []store.WaitingEntry, _ error) {
+	crowd, err := e.tx.Execution(heads[0].Job, heads[0].Exec)
+	if err != nil {
+		return nil, nil, err
+	}
+	shortMax, passes := e.m.waitingForNode[queueOf(heads[0])]/2, map[string]bool{}
+	for _, w := range heads {
+		queue := queueOf(w)
+		if _, known := passes[queue]; !known && e.m.waitingForNode[queue] <= shortMax {
+			x, err := e.tx.Execution(w.Job, w.Exec)
+			if err != nil {
+				return nil, nil, err
+			}
+			passes[queue] = x.GetPriority() >= crowd.GetPriority()
+		}
+		if passes[queue] {
+			passing = append(passing, w)
+		} else {
+			passed = append(passed, w)
+		}
+	}
+	return passing, passed, nil
+}
