@@ -65,7 +65,8 @@ type Job struct {
 	// none.
 	Concurrency Concurrency
 	// Priority orders executions that wait for capacity: higher goes first. Each minute of
-	// waiting outweighs one step, so that no execution waits indefinitely. From -100 to 100.
+	// waiting outweighs one step, so that no execution waits indefinitely. But a crowd, such as
+	// a million jobs that are due at 09:00, does not outweigh a few with a higher priority. From -100 to 100.
 	Priority int
 	// MaxRuns ends the schedule after this many scheduled executions. Triggers do not count, and
 	// neither do due times that were skipped, missed or dropped. Default: no limit.

@@ -57,12 +57,22 @@ func speedCases() []bench {
 			goal{figure: "p99", limit: 1}), // at most 1 ms late
 		{name: "rate", about: "executions per second, no-op handlers, start and end recorded", mainFigure: "rate",
 			engines: []engine{
-				{name: "chronos", run: rateBackfill}, {name: "chronos-trigger", run: rateTrigger}, {name: "chronos-due", run: rateDue},
+				{name: "chronos", run: crowdChronos}, {name: "chronos-due", run: rateDue},
+				{name: "chronos-trigger", run: rateTrigger}, {name: "chronos-backfill", run: rateBackfill},
 				{name: "river", needs: needPostgres, run: riverRate}, {name: "river-stocked", needs: needPostgres, run: riverStocked},
 				{name: "asynq", needs: needRedis, run: asynqRate}, {name: "asynq-stocked", needs: needRedis, run: asynqStocked},
 				{name: "dbos", needs: needPostgres, run: dbosRate},
 			},
-			goals: []goal{{figure: "rate", higherIsBetter: true, timesPeer: 2, engine: "chronos", peerPattern: "^river"}}}, // at least twice River's rate
+			goals: []goal{
+				{figure: "rate", higherIsBetter: true, timesPeer: 2, engine: "chronos", peerPattern: "^river$"},
+				{figure: "rate", higherIsBetter: true, timesPeer: 1.5, engine: "chronos-trigger", peerPattern: "^river$"},
+			}},
+		{name: "crowd", about: "daily jobs that are due at one instant, and ten times as many", mainFigure: "cpu",
+			engines: []engine{{name: "chronos", run: crowdChronos}, {name: "chronos-tenfold", run: crowdTenfold}},
+			goals: []goal{
+				{figure: "cpu", engine: "chronos-tenfold", timesPeer: 1.25, peerPattern: "^chronos$"},
+				{figure: "peak", engine: "chronos-tenfold", limit: 500}, {figure: "bystander", engine: "chronos-tenfold", limit: 1000}, // MiB; ms
+			}},
 		{name: "bulk", about: "many jobs in one call or stream", mainFigure: "rate",
 			engines: []engine{
 				{name: "chronos", run: bulkChronos}, {name: "chronos-hashed", run: bulkHashed},

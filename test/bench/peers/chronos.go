@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
@@ -15,38 +14,9 @@ type scheduler struct {
 	*chronos.Scheduler
 }
 
-// featureLevel is the level at which Chronos is measured.
-const featureLevel = 4
-
-// open opens a scheduler, and raises its feature level, so that the figures include the cost of all
-// features.
+// open opens a scheduler with full durability. A new directory has the newest feature level, so the figures
+// include the cost of all features.
 func (c *child) open(o chronos.Options) (*scheduler, error) {
-	s, err := c.openAtCurrentLevel(o)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.raiseLevel(c.ctx); err != nil {
-		return nil, errors.Join(err, s.Close())
-	}
-	return s, nil
-}
-
-// raiseLevel brings the scheduler to the feature level at which it is measured. Chronos raises its
-// level when a call first needs a newer feature, as PauseUntil does. That call names no existing job,
-// so its error matters only if the level stays too low.
-func (s *scheduler) raiseLevel(ctx context.Context) error {
-	if s.Status().Level >= featureLevel {
-		return nil
-	}
-	err := s.PauseUntil(ctx, "no-such-job", inAYear(), "")
-	if level := s.Status().Level; level < featureLevel {
-		return errors.Join(fmt.Errorf("the feature level is %d instead of %d", level, featureLevel), err)
-	}
-	return nil
-}
-
-// openAtCurrentLevel opens a scheduler with full durability, and does not raise its feature level.
-func (c *child) openAtCurrentLevel(o chronos.Options) (*scheduler, error) {
 	o.Logger = logger()
 	s, err := chronos.New(o)
 	if err != nil {

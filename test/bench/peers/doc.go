@@ -10,8 +10,7 @@
 // -postgres, asynq with -redis.
 //
 // Chronos is used as any host uses it: by its public API, on a directory,
-// with all that it does to keep what it acknowledges. Its feature level is raised
-// first, so that the figures include all that it records.
+// with all that it does to keep what it acknowledges.
 //
 // Every measurement is a process of its own (the program starts itself), so that
 // no heap and no leftover of one weighs on the next. Engines take turns within a

@@ -30,7 +30,7 @@ func jobNumber(name string) int {
 // lateChronos has Chronos fire a job every second, and notes each start in t. The other functions
 // here do the same with other schedulers.
 func lateChronos(c *child, t *startLog) error {
-	s, err := c.open(chronos.Options{Dir: c.path("data")})
+	s, err := c.open(chronos.Options{Dir: c.path("data"), Concurrency: max(t.jobs, 10_000)}) // robfig/cron has no limit
 	if err != nil {
 		return err
 	}

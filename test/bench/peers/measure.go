@@ -44,7 +44,6 @@ func measure(ctx context.Context, s settings, w io.Writer) (err error) {
 	}
 	m := describeMachine(r.dir)
 	fmt.Fprintln(w, m)
-	fmt.Fprintf(w, "Chronos is raised to feature level %d before each measurement, except in the case open.\n\n", featureLevel)
 	r.measureAll(ctx)
 	if !s.Keep {
 		if err := os.RemoveAll(filepath.Join(r.dir, "prepared")); err != nil {

@@ -78,7 +78,7 @@ func (m *member) join() error {
 		}
 	}
 	// Raising the feature level needs all members, so that waits until the first jobs are put.
-	s, err := m.c.openAtCurrentLevel(chronos.Options{Dir: m.c.Dir, Node: name, Retention: keepAllRecords, Cluster: cluster})
+	s, err := m.c.open(chronos.Options{Dir: m.c.Dir, Node: name, Retention: keepAllRecords, Cluster: cluster})
 	m.s = s
 	return err
 }

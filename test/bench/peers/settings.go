@@ -31,6 +31,7 @@ type sizes struct {
 	Late, Warm        time.Duration // how long starts are measured, after how long
 	One               time.Duration // the same with one job
 	Rate              time.Duration // how long executions are fed
+	Crowd, Stored     int           // jobs due at one instant, and among how many
 	Feeds             int           // jobs that are fed
 	Ahead             int           // executions under way at once
 	Bulk              int           // jobs in one call
@@ -47,7 +48,7 @@ type sizes struct {
 
 var full = sizes{
 	Many: 10_000, Some: 1_000, Late: 20 * time.Second, Warm: 5 * time.Second, One: time.Minute,
-	Rate: time.Minute, Feeds: 32, Ahead: 16_000, Bulk: 100_000, Put: 10 * time.Second, Callers: 64,
+	Crowd: 100_000, Rate: time.Minute, Feeds: 32, Ahead: 16_000, Bulk: 100_000, Put: 10 * time.Second, Callers: 64,
 	Idle: 1_000_000, Empty: 30 * time.Second, Opens: 20, Kills: 10, KillJobs: 60,
 	History: 1_000_000, HistJobs: 1_000, Hooks: 20 * time.Second, Retention: 3 * time.Minute,
 }
@@ -56,7 +57,7 @@ var full = sizes{
 // a minute, so retention takes a minute whatever is asked for.
 var short = sizes{
 	Many: 200, Some: 50, Late: 2 * time.Second, Warm: time.Second, One: 2 * time.Second,
-	Rate: 2 * time.Second, Feeds: 8, Ahead: 4_000, Bulk: 2_000, Put: time.Second, Callers: 16,
+	Crowd: 500, Rate: 2 * time.Second, Feeds: 8, Ahead: 4_000, Bulk: 2_000, Put: time.Second, Callers: 16,
 	Idle: 10_000, Empty: time.Second, Opens: 3, Kills: 1, KillJobs: 12,
 	History: 20_000, HistJobs: 50, Hooks: time.Second, Retention: 66 * time.Second,
 }
@@ -100,6 +101,8 @@ func (z *sizes) flags(f *flag.FlagSet) {
 	f.DurationVar(&z.Warm, "warm", z.Warm, "late-*: how long they are not, at first")
 	f.DurationVar(&z.One, "one", z.One, "late-one: how long starts are measured")
 	f.DurationVar(&z.Rate, "rate", z.Rate, "rate, nodes: how long executions are fed")
+	f.IntVar(&z.Crowd, "crowd", z.Crowd, "rate, crowd: jobs due at one instant")
+	f.IntVar(&z.Stored, "stored", z.Stored, "rate, crowd: among so many jobs")
 	f.IntVar(&z.Feeds, "feeds", z.Feeds, "rate, nodes: jobs that are fed")
 	f.IntVar(&z.Ahead, "ahead", z.Ahead, "rate, nodes: executions under way at once")
 	f.IntVar(&z.Bulk, "bulk", z.Bulk, "bulk: jobs in one call")

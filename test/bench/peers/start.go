@@ -198,7 +198,7 @@ func openChronos(c *child) error {
 	var took []time.Duration
 	for i := range c.Settings.Sizes.Opens {
 		began := time.Now()
-		s, err := c.openAtCurrentLevel(chronos.Options{Dir: c.path("data-" + strconv.Itoa(i))})
+		s, err := c.open(chronos.Options{Dir: c.path("data-" + strconv.Itoa(i))})
 		if err != nil {
 			return err
 		}
