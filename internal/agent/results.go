@@ -22,8 +22,10 @@ type results struct {
 
 	mu           sync.Mutex
 	queue        []*raftfsm.Command
-	pending      int             // taken from the queue, not committed yet
-	flushWaiters []chan struct{} // closed when all is committed
+	passing      []*raftfsm.Command // go before the queue; see addResult
+	crowd        majority           // of the lanes of the results in the queue
+	pending      int                // taken from the queue, not committed yet
+	flushWaiters []chan struct{}    // closed when all is committed
 
 	commitFailures lasting.Condition // results cannot be committed
 }
@@ -32,8 +34,9 @@ type results struct {
 type attemptState struct {
 	failures    int // with retry, it decides when a failed attempt is repeated
 	retry       *store.Retry
-	interrupted int   // attempts before this one that a stop or a crash has ended, in a row
-	startBy     int64 // the start deadline; 0 if there is none
+	interrupted int    // attempts before this one that a stop or a crash has ended, in a row
+	startBy     int64  // the start deadline; 0 if there is none
+	lane        uint32 // in which it has waited for a node
 	progress    progress
 	log         attemptLog
 }
@@ -65,7 +68,11 @@ func (r *results) report(res dispatch.Result) {
 	}
 	finish := finishCommand(job, exec, res, r.a.cfg.Now())
 	r.a.addProgressAndLog(finish, res)
-	r.add(&raftfsm.Command{Body: &raftfsm.Command_Finish{Finish: finish}})
+	var lane uint32
+	if state, ok := res.Tag.(*attemptState); ok {
+		lane = state.lane
+	}
+	r.addResult(&raftfsm.Command{Body: &raftfsm.Command_Finish{Finish: finish}}, lane)
 }
 
 // handBack requeues an attempt that this node could not finish before it stopped. If the handler still
@@ -211,9 +218,12 @@ func (r *results) nextBatch() []*raftfsm.Command {
 	n := min(len(r.queue), batchMax)
 	batch := r.queue[:n:n]
 	r.queue = r.queue[n:]
-	r.pending = n // taken, but not committed yet: flush waits for them, too
+	if len(r.passing) > 0 {
+		batch, r.passing = append(r.passing, batch...), nil
+	}
+	r.pending = len(batch) // taken, but not committed yet: flush waits for them, too
 	if n == 0 {
-		r.queue = nil
+		r.queue, r.crowd = nil, majority{}
 		for _, ch := range r.flushWaiters {
 			close(ch)
 		}

@@ -85,7 +85,7 @@ func (f *MissingFinder) mayLack(job string) (bool, error) {
 	if err != nil || lacks != "" {
 		return true, err
 	}
-	for node := range f.sessions { // it may be for one node
+	for node := range f.Sessions { // it may be for one node
 		if lacks, err = f.missingForNode(job, &store.Execution{Target: node}); err != nil || lacks != "" {
 			return true, err
 		}

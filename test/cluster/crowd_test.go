@@ -33,7 +33,7 @@ func TestLeaderGoesDuringCrowd(t *testing.T) {
 				due := time.Now().Add(5 * time.Second).Truncate(time.Second)
 				jobs := make([]chronos.Job, 6_000)
 				for i := range jobs {
-					jobs[i] = chronos.Job{ID: fmt.Sprint("customer/", i), Handler: "h", Schedule: chronos.Every(time.Hour).From(due), Misfire: c.misfire}
+					jobs[i] = chronos.Job{ID: fmt.Sprint("customer/", i), Handler: "h", Schedule: chronos.Cron(due.UTC().Format("5 4 15 * * *")), Misfire: c.misfire}
 				}
 				cl.MustPut(jobs...)
 				leader := cl.Leader()

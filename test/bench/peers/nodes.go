@@ -106,9 +106,6 @@ func (m *member) obey(order string) error {
 	case "feed":
 		return m.measureThroughput()
 	case "jobs":
-		if err := m.s.raiseLevel(m.c.ctx); err != nil {
-			return err
-		}
 		var jobs []chronos.Job
 		if err := json.Unmarshal([]byte(m.c.Args["jobs"]), &jobs); err != nil {
 			return err
@@ -124,9 +121,6 @@ func (m *member) obey(order string) error {
 // measureThroughput creates executions from this node as fast as the cluster runs them, and reports how many
 // have ended. Every node of the cluster may run them.
 func (m *member) measureThroughput() error {
-	if err := m.s.raiseLevel(m.c.ctx); err != nil {
-		return err
-	}
 	jobs := jobsToBackfill(m.c.Settings.Sizes.Feeds)
 	if _, err := m.s.PutAll(m.c.ctx, jobs); err != nil {
 		return err
