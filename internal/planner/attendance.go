@@ -47,13 +47,13 @@ func (a *attendance) notePass(began int64, able bool) {
 	}
 }
 
-// observeLeader takes a scheduled execution as a sign of the node that plans. So a node that takes over
-// in the middle of a crowd knows that there was no outage.
-func (a *attendance) observeLeader(eff *raftfsm.Effects) {
+// observeLeader takes each step of a scheduled execution as a sign of the node that plans. So a node that
+// takes over in the middle of a crowd knows that there was no outage.
+func (a *attendance) observeLeader(eff *raftfsm.Effects, now int64) {
 	for i := range eff.Changes {
-		if c := &eff.Changes[i]; c.Kind == raftfsm.ExecutionCreated && c.Execution.GetOrigin() == store.Origin_ORIGIN_SCHEDULE {
-			a.notePass(c.At, true)
-			a.sign(c.At, 0)
+		if x := eff.Changes[i].Execution; x != nil && x.Origin == store.Origin_ORIGIN_SCHEDULE {
+			a.notePass(now, true)
+			a.sign(now, 0)
 			return
 		}
 	}

@@ -78,7 +78,7 @@ func (p *Planner) Observe(eff *raftfsm.Effects) {
 		p.clock.noteChangesDatedInFuture(eff, p.now())
 		p.slots.observe(eff)
 	} else {
-		p.attendance.observeLeader(eff)
+		p.attendance.observeLeader(eff, p.now())
 	}
 	p.firstDueFinder.observe(eff)
 	p.indexer.observe(eff)

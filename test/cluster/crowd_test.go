@@ -31,13 +31,13 @@ func TestLeaderGoesDuringCrowd(t *testing.T) {
 			})
 			rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, cl *rig.Cluster) {
 				due := time.Now().Add(5 * time.Second).Truncate(time.Second)
-				jobs := make([]chronos.Job, 6_000)
+				jobs := make([]chronos.Job, 4_000)
 				for i := range jobs {
 					jobs[i] = chronos.Job{ID: fmt.Sprint("customer/", i), Handler: "h", Schedule: chronos.Cron(due.UTC().Format("5 4 15 * * *")), Misfire: c.misfire}
 				}
 				cl.MustPut(jobs...)
 				leader := cl.Leader()
-				delay.Store(int64(130 * time.Millisecond))
+				delay.Store(int64(170 * time.Millisecond))
 				time.Sleep(time.Until(due.Add(1200 * time.Millisecond)))
 				if started := len(cl.Starts()); started == 0 || started == len(jobs) {
 					t.Fatalf("%d have started, which is not the middle", started)
