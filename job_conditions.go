@@ -104,7 +104,8 @@ func (s *Scheduler) readJobsWith(r *store.Reader, c JobCondition, ids []string) 
 	return jobs, nil
 }
 
-// JobCounts has the number of all jobs, and of those with each JobCondition.
+// JobCounts has the number of all jobs, and of those with each JobCondition. Active may count a deleted job until
+// its executions have ended.
 type JobCounts struct {
 	Total                            int
 	Failing, Overdue, Active, Paused int

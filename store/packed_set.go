@@ -76,8 +76,8 @@ func (l *entryList) addPage(key, page []byte) error {
 }
 
 // pageKeyOf returns the key of the page in which an entry belongs, nil if the set never had an entry.
-func (r records) pageKeyOf(set setID, entry []byte) (key []byte, err error) {
-	err = r.src.Scan(set.prefix(), set.pageKey(entry), func(found []byte, _ func(Message) error) (bool, error) {
+func (r *Reader) pageKeyOf(set setID, entry []byte) (key []byte, err error) {
+	err = r.Scan(set.prefix(), set.pageKey(entry), func(found []byte, _ func(Message) error) (bool, error) {
 		key = bytes.Clone(found)
 		return false, nil
 	})
@@ -159,29 +159,49 @@ func (w *setWriter) change(t *Tx, set setID, changes []setChange) error {
 		return err
 	}
 	for len(changes) > 0 && bytes.Compare(changes[0].entry, last.Above) <= 0 {
-		key, err := t.pageKeyOf(set, changes[0].entry)
+		pages, err := findPages(t, set, changes)
 		if err != nil {
 			return err
 		}
-		if bytes.Equal(key, lastKey) { // the pages between have been deleted
+		if len(pages) == 0 { // those before the last have been deleted
 			break
 		}
-		n, page := 1, &record.IndexPage{}
-		for n < len(changes) && bytes.Compare(changes[n].entry, key[pageKeyHead:]) <= 0 {
-			n++
+		for _, p := range pages {
+			if err := w.changePage(t, set, p.key, p.page, changes[:p.changes]); err != nil {
+				return err
+			}
+			changes = changes[p.changes:]
 		}
-		if _, err := t.Get(key, page); err != nil {
-			return err
-		}
-		if err := w.changePage(t, set, key, page, changes[:n]); err != nil {
-			return err
-		}
-		changes = changes[n:]
 	}
 	if len(changes) == 0 {
 		return nil
 	}
 	return w.changePage(t, set, lastKey, last, changes)
+}
+
+// foundPage is a page, and how many changes belong in it.
+type foundPage struct {
+	key     []byte
+	page    *record.IndexPage
+	changes int
+}
+
+// findPages returns the pages in which the first of sorted changes belong, as long as these are neighbors. It
+// leaves out the last page of the set.
+func findPages(t *Tx, set setID, changes []setChange) (pages []foundPage, err error) {
+	err = t.Scan(set.pageKey(nil), set.pageKey(changes[0].entry), func(key []byte, decode func(Message) error) (bool, error) {
+		n := 0
+		for n < len(changes) && bytes.Compare(changes[n].entry, key[pageKeyHead:]) <= 0 {
+			n++
+		}
+		if n == 0 {
+			return false, nil
+		}
+		page := &record.IndexPage{}
+		pages, changes = append(pages, foundPage{bytes.Clone(key), page, n}), changes[n:]
+		return len(changes) > 0, decode(page)
+	})
+	return pages, err
 }
 
 // changePage applies sorted changes to the page in which they belong. If it grows too large, its first entries

@@ -203,7 +203,8 @@ func (x *indexedExecution) appendNameKeys(keys [][]byte, key []byte) [][]byte {
 // JobCondition is a condition by which the query index finds jobs.
 type JobCondition uint8
 
-// The conditions of jobs. A deleted job has none.
+// The conditions of jobs. A deleted job can only be active. That condition changes with each run, and so must not
+// depend on a second record.
 const (
 	JobFailing JobCondition = iota // its newest execution has failed
 	JobPaused
@@ -239,7 +240,10 @@ func conditionsOfSchedule(value []byte) (cs jobConditions) {
 
 // conditionsOfJob returns the conditions of a stored job, which may be nil, whose schedule has ofSchedule.
 func conditionsOfJob(key, value []byte, ofSchedule jobConditions) jobConditions {
-	exists := value != nil && len(key) <= entryMax
+	if len(key) > entryMax {
+		return 0
+	}
+	exists := value != nil
 	if exists {
 		scanFields(value, func(num protowire.Number, _ uint64, _ []byte) bool {
 			exists = num != jobDeleted
@@ -247,7 +251,7 @@ func conditionsOfJob(key, value []byte, ofSchedule jobConditions) jobConditions 
 		})
 	}
 	if !exists {
-		return 0
+		return ofSchedule & (1 << JobActive)
 	}
 	return ofSchedule | 1<<jobExists
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // indexedStore returns a store whose query index is complete.
-func indexedStore(t *testing.T) *Store {
+func indexedStore(t testing.TB) *Store {
 	t.Helper()
 	s := open(t, Options{InMemory: true})
 	change(t, s, func(tx *Tx) error {
@@ -103,5 +103,40 @@ func TestConditionsOfSchedule(t *testing.T) {
 		if got.has(JobActive) != (Unfinished(st) > st.WaitingTriggers) || got.has(JobPaused) != st.Paused || got.has(JobFailing) != (st.Failures > 0) {
 			t.Errorf("%v has the conditions %b", st, got)
 		}
+	}
+}
+
+// BenchmarkQueryIndex lets crowds wait, run and end, with and without the index. The difference is what the index
+// costs an execution, apart from writing its pages to disk.
+func BenchmarkQueryIndex(b *testing.B) {
+	const crowd, perEntry = 50_000, 500
+	for _, indexed := range []bool{false, true} {
+		b.Run(fmt.Sprint("indexed=", indexed), func(b *testing.B) {
+			s := open(b, Options{InMemory: true})
+			if indexed {
+				s = indexedStore(b)
+			}
+			due := int64(0)
+			for b.Loop() {
+				due += minute
+				for step, x := range []*Execution{
+					{Due: due, Status: Status_STATUS_PENDING, Wait: Wait_WAIT_ROOM},
+					{Due: due, Status: Status_STATUS_PENDING, Wait: Wait_WAIT_ASSIGNED},
+					{Due: due, Status: Status_STATUS_SUCCEEDED, EndedAt: due + minute/2},
+				} {
+					exec, st := ScheduledKey(due, 1), &Schedule{LastDue: due, Active: uint64(1 - step/2)}
+					for first := 0; first < crowd; first += perEntry {
+						change(b, s, func(tx *Tx) (err error) {
+							for i := first; i < first+perEntry && err == nil; i++ {
+								id := fmt.Sprintf("customer/%07d", i)
+								err = errors.Join(tx.PutExecution(id, exec, x), tx.PutSchedule(id, st))
+							}
+							return err
+						})
+					}
+				}
+			}
+			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*crowd), "ns/execution")
+		})
 	}
 }

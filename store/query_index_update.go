@@ -182,24 +182,42 @@ func (p *indexPass) schedule(schedule *cachedRecord, before []byte) error {
 	if was == is {
 		return nil
 	}
-	job, err := p.t.cachedRecord(p.t.tempJobKey(prefixJobs, schedule.name[len(prefixSchedule):]))
+	id := schedule.key()[len(prefixSchedule):]
+	if p.hasOnlyRun(was, is) {
+		if len(prefixJobs)+len(id) <= entryMax {
+			p.changeConditions(id, was, is)
+		}
+		return nil
+	}
+	job, err := p.t.cachedRecord(append(append(p.t.keyBuffer, prefixJobs...), id...))
 	if err == nil && job.noted == 0 { // otherwise indexPass.job follows both records
-		p.changeConditions(job, was, is)
+		p.changeJob(job, was, is)
 	}
 	return err
+}
+
+// hasOnlyRun reports whether a job has only become active or idle, and the index covers it. Then its own record
+// does not matter.
+func (p *indexPass) hasOnlyRun(before, after jobConditions) bool {
+	return before^after == 1<<JobActive && p.was.GetComplete() && p.is.GetComplete()
 }
 
 // job follows the change of a job's record, and of its schedule state.
 func (p *indexPass) job(job *cachedRecord) error {
 	schedule, err := p.t.cachedRecord(p.t.tempJobKey(prefixSchedule, job.name[len(prefixJobs):]))
-	if err == nil {
-		p.changeConditions(job, conditionsOfSchedule(p.before(schedule)), conditionsOfSchedule(schedule.value))
+	if err != nil {
+		return err
 	}
-	return err
+	before, after := conditionsOfSchedule(p.before(schedule)), conditionsOfSchedule(schedule.value)
+	if p.hasOnlyRun(before, after) { // indexPass.schedule follows that
+		before = after
+	}
+	p.changeJob(job, before, after)
+	return nil
 }
 
-// changeConditions changes the sets and counts that a job is in. The conditions are those of its schedule state.
-func (p *indexPass) changeConditions(job *cachedRecord, before, after jobConditions) {
+// changeJob follows the change of a job whose schedule state had and has some conditions.
+func (p *indexPass) changeJob(job *cachedRecord, before, after jobConditions) {
 	var was, is jobConditions
 	key := job.key()
 	if covers(p.was, key) {
@@ -208,6 +226,11 @@ func (p *indexPass) changeConditions(job *cachedRecord, before, after jobConditi
 	if covers(p.is, key) {
 		is = conditionsOfJob(key, job.value, after)
 	}
+	p.changeConditions(key[len(prefixJobs):], was, is)
+}
+
+// changeConditions changes the sets and counts that a job is in.
+func (p *indexPass) changeConditions(id []byte, was, is jobConditions) {
 	for c := range jobExists + 1 {
 		switch {
 		case was.has(c) == is.has(c):
@@ -218,7 +241,7 @@ func (p *indexPass) changeConditions(job *cachedRecord, before, after jobConditi
 			p.counts[c]--
 		}
 		if c != jobExists {
-			p.changes[c.set()] = append(p.changes[c.set()], setChange{key[len(prefixJobs):], is.has(c)})
+			p.changes[c.set()] = append(p.changes[c.set()], setChange{id, is.has(c)})
 		}
 	}
 }
