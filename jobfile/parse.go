@@ -30,6 +30,8 @@ func ParseWith(r io.Reader, o Options) ([]chronos.Job, error) {
 // Decode converts a parsed file to jobs. Use it for formats other than JSON.
 func Decode(v Value, o Options) ([]chronos.Job, error) {
 	d := newDecoder(o)
-	d.memory.keep(v.size())
+	size := v.size()
+	d.memory.keep(size)
+	d.memory.discard(2 * size) // what the parser of the format has left behind
 	return d.decode(v)
 }

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -68,7 +69,7 @@ func TestGuard(t *testing.T) {
 		if errors.Is(err, ErrFull) != step.full || (err != nil) != step.full || g.Full() != step.full || reserve() != step.reserve {
 			t.Errorf("step %d: %v, reserve %d", i, err, reserve())
 		}
-		if step.full && (!strings.Contains(err.Error(), dir) || !strings.Contains(err.Error(), "needs 385 MiB")) {
+		if step.full && (!strings.Contains(err.Error(), strconv.Quote(dir)) || !strings.Contains(err.Error(), "needs 385 MiB")) {
 			t.Errorf("step %d: %v", i, err)
 		}
 	}

@@ -45,7 +45,7 @@ func TestLockDir(t *testing.T) {
 		if waited := time.Since(began); waited != lockWait {
 			t.Errorf("waited %v", waited)
 		}
-		for _, part := range []string{dir, fmt.Sprintf("process %d on host", cmd.Process.Pid), "stop that one"} {
+		for _, part := range []string{fmt.Sprintf("%q", dir), fmt.Sprintf("process %d on host", cmd.Process.Pid), "stop that one"} {
 			if !errors.Is(err, ErrLocked) || !strings.Contains(err.Error(), part) {
 				t.Errorf("%q does not say %q", err, part)
 			}

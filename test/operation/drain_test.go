@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -185,7 +186,7 @@ func TestRegressionObanPy32TwoOfOneName(t *testing.T) {
 	rig.OnDisk(t, chronos.Options{Node: "one"}, func(r *rig.Node) {
 		_, err := rig.New(t, r.Opts)
 		rig.WantError(t, err, chronos.ErrLocked)
-		if err == nil || !strings.Contains(err.Error(), r.Opts.Dir) {
+		if err == nil || !strings.Contains(err.Error(), strconv.Quote(r.Opts.Dir)) {
 			t.Errorf("the error does not name the directory: %v", err)
 		}
 		r.MustPut(chronos.Job{}) // the first one goes on
