@@ -428,6 +428,24 @@ func TestEditForbidsOverlapsWithBacklog(t *testing.T) {
 	b.wantSameOnAllNodes()
 }
 
+// While an edit releases a backlog, the executions of other queues start, too.
+func TestReleasedBacklogLeavesRoomForOthers(t *testing.T) {
+	t.Parallel()
+	for sort, change := range map[string]func(*store.Definition){
+		"slot":   forbidOverlaps,
+		"queued": func(d *store.Definition) { d.Overlap, d.Handler = allowAll, "absent" },
+	} {
+		b := sortsOfBacklog[sort](t, 1_100)
+		b.putNow("other", &store.Definition{Handler: "h", Overlap: allowAll, ConcurrencyKey: "z", ConcurrencyLimit: 1})
+		b.commit(triggerCommand(&command.Trigger{Job: "other", Execution: "1"}), triggerCommand(&command.Trigger{Job: "other", Execution: "2"}))
+		b.commit(append(b.finishes(store.Status_STATUS_SUCCEEDED), b.edit(change))...)
+		isSecond := func(a command.Assignment) bool { return a.Job == "other" && a.Exec == "2" }
+		if !b.last.More || !slices.ContainsFunc(b.last.Assigned, isSecond) {
+			t.Errorf("%s: work is left: %v; assigned: %v", sort, b.last.More, b.last.Assigned)
+		}
+	}
+}
+
 // An edit of the key and the handler reaches the whole backlog, and later triggers do not overtake it.
 func TestEditMovesBacklogInSteps(t *testing.T) {
 	t.Parallel()

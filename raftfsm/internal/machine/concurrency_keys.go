@@ -163,10 +163,15 @@ func (e *entry) scheduleKeyRecheck(key string) error {
 // as a slot becoming free. If the log entry reaches its work limit, the next one does the rest.
 func (e *entry) advanceKeyQueues() error {
 	for _, key := range slices.Sorted(maps.Keys(e.m.keysToRecheck)) {
-		for moved := true; moved; {
+		for moved, n := true, 0; moved; n++ {
 			if e.atWorkLimit() {
 				e.continueInNextEntry()
 				return nil
+			}
+			if e.hasHadItsShare(n) {
+				e.revisitKey(key)
+				e.continueInNextEntry()
+				break
 			}
 			var err error
 			if moved, err = e.advanceKeyQueue(key); err != nil {

@@ -45,7 +45,7 @@ func (e *entry) revisitJob(job string) {
 	e.continueInNextEntry()
 }
 
-// revisitKey has the next log entry look at the queues of a concurrency key, after a detour was refused.
+// revisitKey has the next log entry look at the queues of a concurrency key, which this one has not finished.
 func (e *entry) revisitKey(key string) { e.detours.keys = append(e.detours.keys, key) }
 
 // passOnRevisits marks the queues that this log entry leaves to the next one.

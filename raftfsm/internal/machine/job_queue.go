@@ -83,10 +83,14 @@ func (e *entry) advanceJobQueues() error {
 			return err
 		}
 		for _, boundNode := range e.jobQueueNodes(job) {
-			for moved := true; moved; {
+			for moved, n := true, 0; moved; n++ {
 				if e.atWorkLimit() {
 					e.continueInNextEntry()
 					return nil
+				}
+				if e.hasHadItsShare(n) {
+					e.revisitJob(job)
+					break
 				}
 				var err error
 				if moved, err = e.advanceJobQueue(job, jobQueue(job, boundNode)); err != nil {

@@ -80,6 +80,13 @@ func (e *entry) shortenBuffer(job *jobState) error {
 	return nil
 }
 
+// hasHadItsShare reports whether a queue that so many executions have just left has to wait for the next
+// log entry. An edit can release a whole backlog, which must not keep the other queues waiting until its
+// end. Older releases know no such share.
+func (e *entry) hasHadItsShare(left int) bool {
+	return left >= workMax/2 && e.usesLevel(command.Level5)
+}
+
 // isRetry reports whether an unfinished execution has had an attempt since its creation or last redrive.
 func isRetry(x *store.Execution) bool { return x.Attempts > x.AttemptsBeforeRedrive }
 
