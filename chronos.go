@@ -176,6 +176,7 @@ type Scheduler struct {
 	log     *slog.Logger
 
 	node         *raftfsm.Node
+	clock        raftfsm.Clock
 	agent        *agent.Agent
 	dispatcher   *dispatch.Dispatcher // belongs to agent
 	planner      *planner.Planner
@@ -250,7 +251,7 @@ func open(ctx context.Context, options Options) (*Scheduler, error) {
 		return nil, errors.Join(store.ExplainAccess(options.Dir, err), s.Close())
 	}
 	s.agent.Start()
-	if err := s.startBackups(context.Background()); err != nil {
+	if err := s.startBackups(ctx); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	s.outcomes.start()

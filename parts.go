@@ -19,6 +19,7 @@ import (
 // because opening it already reports committed changes to them. s.node is still nil, so they reach it
 // through closures.
 func (s *Scheduler) makeParts() {
+	s.clock.Own = s.options.hooks.Clock.Now
 	s.dueTimes = planner.DueTimes{View: s.view, Schedules: &s.schedules, Level: func() uint32 { return s.node.Level() }}
 	s.planner = planner.New(s.plannerConfig())
 	s.agent = agent.New(s.agentConfig())
@@ -49,7 +50,7 @@ func (s *Scheduler) nodeConfig() raftfsm.Config {
 	o := &s.options
 	cfg := raftfsm.Config{
 		ID: o.Node, Dir: o.Dir, InMemory: o.InMemory, Logger: s.log, OnApply: s.applied, ReuseEffects: true,
-		TrustView: o.TrustView, LockTimeout: o.LockTimeout,
+		TrustView: o.TrustView, LockTimeout: o.LockTimeout, Clock: &s.clock, CanPlan: s.canPlan,
 		Busy: s.dispatcher.Rush, // reports that many attempts are about to start, so flushes wait
 	}
 	if c := o.Cluster; c != nil {
@@ -75,7 +76,7 @@ func (s *Scheduler) agentConfig() agent.Config {
 			MaxOutput: o.MaxOutput, Client: o.Client, BlockPrivate: o.BlockPrivate, Logger: s.log, Around: s.dispatchMiddleware(),
 			Grace: o.StuckAfter, // how long a canceled handler may take to return
 		},
-		Now: s.now, ClockAhead: s.options.hooks.Clock.Ahead,
+		Now: s.now, ClockAhead: s.clockAhead,
 		Propose: s.propose, EnableLevel: s.tryEnableLevel, ResultError: resultError,
 		SweepRestore: s.removeAbortedRestore,
 		OriginName:   func(o store.Origin) string { return string(originNames[o]) }, LabelMap: labelsFrom,
@@ -84,7 +85,8 @@ func (s *Scheduler) agentConfig() agent.Config {
 	if c := o.Cluster; c != nil {
 		cfg.Cluster = &agent.Cluster{
 			Lease: c.Lease, RemoveDeadAfter: c.RemoveDeadAfter, FastTakeover: c.FastTakeover,
-			Plan: s.planner.Run, Fenced: func() { s.locks.loseAll(ErrFenced) }, // named locks end with the node's lease
+			Plan: s.planner.Run, Trouble: s.planner.Trouble,
+			Fenced: func() { s.locks.loseAll(ErrFenced) }, // named locks end with the node's lease
 		}
 	}
 	return cfg
@@ -145,5 +147,24 @@ func (s *Scheduler) applyTestHooks(cfg *raftfsm.Config) {
 }
 
 // now returns the wall clock's time, which all due times and stored times refer to. Tests can
-// replace the clock.
-func (s *Scheduler) now() time.Time { return s.options.hooks.Clock.Now() }
+// replace the clock. A follower with a wrong one uses the time of its leader.
+func (s *Scheduler) now() time.Time { return s.clock.Now() }
+
+// clockAhead returns by how much now differs from time.Now.
+func (s *Scheduler) clockAhead() time.Duration {
+	if s.clock.Corrected() {
+		return time.Until(s.now())
+	}
+	return s.options.hooks.Clock.Ahead()
+}
+
+// canPlan reports whether this node can read the schedule of a job, which needs the data of its time zone.
+func (s *Scheduler) canPlan(state *store.Store, id string) bool {
+	return state.View(func(r *store.Reader) error {
+		job, err := r.Job(id)
+		if text := job.GetDefinition().GetSchedule(); text != "" {
+			_, err = s.schedules.Get(text, id)
+		}
+		return err
+	}) == nil
+}

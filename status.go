@@ -131,6 +131,9 @@ type Member struct {
 	// entry. If a majority agrees, a node with another state stops with ErrDiverged. Otherwise,
 	// Chronos only reports it here and logs an error, and a person must decide.
 	Differs bool
+	// ClockSkew is how far its clock is ahead of the leader's; negative if it is behind. A node whose clock
+	// differs by more than a second logs a warning, and uses the leader's time.
+	ClockSkew time.Duration
 }
 
 // ready reports whether writes are accepted. In a cluster, this node must be a member, and either
@@ -199,7 +202,7 @@ func (s *Scheduler) members(sessions map[string]*store.Session, known map[string
 			Node: node, Addr: addr, Capacity: int(sess.Capacity), Attempts: s.node.Load(node, sess.Incarnation), Handlers: sess.Handlers,
 			Voter: m.Voter, Removed: !member, Held: sess.Held, Expired: sess.Expired, Incarnation: sess.Incarnation,
 			Labels: labelsFrom(sess.Labels), Level: int(max(sess.Features, raftfsm.LevelFirst)),
-			LastBeat: m.Heard, AppliedIndex: m.Applied, Behind: m.Behind, Delay: m.Delay, Differs: m.Differs,
+			LastBeat: m.Heard, AppliedIndex: m.Applied, Behind: m.Behind, Delay: m.Delay, Differs: m.Differs, ClockSkew: m.Skew,
 		})
 	}
 	return out

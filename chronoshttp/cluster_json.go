@@ -60,6 +60,7 @@ type memberJSON struct {
 	Behind       uint64            `json:"behind" doc:"entries that the leader had applied beyond that"`
 	Delay        duration          `json:"delay,omitzero" doc:"how long ago the leader had applied the first of those"`
 	Differs      bool              `json:"differs,omitempty" doc:"its state was not the leader's"`
+	ClockSkew    duration          `json:"clock_skew,omitzero" doc:"how far its clock is ahead of the leader's"`
 }
 
 type backlogJSON struct {
@@ -91,6 +92,7 @@ func showStatus(st chronos.NodeStatus) clusterJSON {
 			Node: m.Node, Addr: m.Addr, Capacity: m.Capacity, Attempts: m.Attempts, Handlers: append([]string{}, m.Handlers...), Voter: m.Voter,
 			Removed: m.Removed, Held: m.Held, Expired: m.Expired, Incarnation: m.Incarnation, Labels: m.Labels, Level: m.Level,
 			LastBeat: m.LastBeat, AppliedIndex: m.AppliedIndex, Behind: m.Behind, Delay: duration(m.Delay), Differs: m.Differs,
+			ClockSkew: duration(m.ClockSkew.Round(time.Second)),
 		}
 	}
 	for i, b := range st.Waiting {

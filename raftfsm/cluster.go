@@ -59,6 +59,9 @@ func (c *Cluster) lease() time.Duration { return cmp.Or(c.Lease, leaseDefault) }
 
 func (c *Cluster) heartbeat() time.Duration { return cmp.Or(c.HeartbeatTimeout, heartbeatDefault) }
 
+// askTimeout returns how long a step of joining may take: a connection, or a question that needs a commit.
+func (c *Cluster) askTimeout() time.Duration { return max(time.Second, 3*c.heartbeat()) }
+
 const (
 	heartbeatDefault = 300 * time.Millisecond
 	leaseDefault     = 5 * time.Second
@@ -113,7 +116,7 @@ func (n *Node) openMesh() error {
 			return err
 		}
 	}
-	n.raftStreams = newStreamLayer(n.cfg.ID)
+	n.raftStreams = newStreamLayer(n.cfg.ID, c.askTimeout())
 	n.server = newRPCServer(n)
 	handlers := map[mesh.Kind]func(string, net.Conn){mesh.Raft: n.raftStreams.passToRaft, mesh.Commands: n.server.serve}
 	n.mesh = mesh.New(mesh.Config{
@@ -180,7 +183,7 @@ func (n *Node) awaitCluster() error {
 	stall := stallTimer{applied: n.st.Index(), since: time.Now().Add(-n.waitedAtStart)}
 	lastRemovalCheck := time.Now()
 	for {
-		ctx, cancel := context.WithTimeout(n.starting, time.Second)
+		ctx, cancel := context.WithTimeout(n.starting, n.cfg.Cluster.askTimeout())
 		joinErr := n.nextJoinStep(ctx)
 		cancel()
 		if joinErr == nil {

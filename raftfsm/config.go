@@ -40,6 +40,11 @@ type Config struct {
 	// alone.
 	Cluster *Cluster
 
+	// Clock is the node's wall clock, which it corrects by its leader's. It may be nil.
+	Clock *Clock
+	// CanPlan reports whether this node can read the schedule of a job. It may be nil.
+	CanPlan func(state *store.Store, job string) bool
+
 	// LockTimeout is how long OpenNode waits for another process to release Dir. Default 2 s;
 	// negative: not at all.
 	LockTimeout time.Duration
@@ -91,6 +96,8 @@ type Config struct {
 	// LogWrite, if not nil, is called before each write to the log. If it returns an error, the
 	// write fails with it. For tests of slow and failing disks.
 	LogWrite func() error
+	// SettingWrite, if not nil, is called before Raft's term or vote is written. For tests of slow disks.
+	SettingWrite func()
 
 	testIgnoresDivergence bool                    // for tests: do not compare checksums
 	atStep                func(step string) error // for tests, which end a quorum recovery between two steps
@@ -110,6 +117,9 @@ const (
 func (c Config) withDefaults() Config {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
+	}
+	if c.Clock == nil {
+		c.Clock = &Clock{}
 	}
 	if c.OnApply == nil {
 		c.OnApply = func(*Effects) {}
@@ -151,7 +161,7 @@ func (n *Node) storageConfig() storage.Config {
 		SnapshotBytes: c.SnapshotBytes, Guard: c.Guard,
 		Logger: c.Logger, RaftLogger: raftLogger(c.Logger), OnCorrupt: n.stateDamaged, OnFailed: n.stateFailed,
 		Busy: c.Busy, NoCompaction: c.NoCompaction, NoSync: c.NoSync, HoldBackAlways: c.HoldBackAlways,
-		BeforeLogWrite: c.LogWrite, AtStep: c.atStep, // hooks for tests
+		BeforeLogWrite: c.LogWrite, BeforeSettingWrite: c.SettingWrite, AtStep: c.atStep, // hooks for tests
 	}
 	if c.Cluster != nil {
 		out.Cluster = &storage.Cluster{

@@ -101,9 +101,9 @@ func (n *Node) removeSelf() error {
 }
 
 // askPeers asks all other nodes the same question at once. The answer of a node that does not
-// answer within a second is an empty frame.
+// answer in time is an empty frame.
 func (n *Node) askPeers(question byte, body []byte) (answers []frame) {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), n.cfg.Cluster.askTimeout())
 	defer cancel()
 	others := n.otherNodes()
 	got := make(chan frame, len(others))

@@ -144,6 +144,7 @@ func (n *Node) Beat(ctx context.Context, incarnation uint64) error {
 		return err
 	}
 	if n.IsLeader() {
+		n.useOwnClock()
 		select {
 		case err := <-n.askRaft(n.raft.VerifyLeader):
 			return err
@@ -165,10 +166,11 @@ func (n *Node) renewLeaseAt(ctx context.Context, leader string, incarnation uint
 	body := binary.BigEndian.AppendUint64(nil, incarnation)
 	if n.Level() >= Level2 { // an older leader may refuse a request with checksums
 		var err error
-		if body, err = (proto.MarshalOptions{}).MarshalAppend(body, &renewalRequest{Marks: n.fsm.checksums.newest()}); err != nil {
+		if body, err = (proto.MarshalOptions{}).MarshalAppend(body, &renewalRequest{Marks: n.fsm.checksums.newest(), Skew: n.cfg.Clock.skew.Load()}); err != nil {
 			return err
 		}
 	}
+	sent := time.Now()
 	reply, _, err := n.controlClient.ask(ctx, leader, askRenewLease, body)
 	if err != nil {
 		return err
@@ -176,7 +178,7 @@ func (n *Node) renewLeaseAt(ctx context.Context, leader string, incarnation uint
 	if reply.code != replyDone {
 		return fmt.Errorf("%w: %q leads no more", ErrNoLeader, leader)
 	}
-	n.readReport(reply.body)
+	n.readReport(reply.body, sent)
 	return nil
 }
 

@@ -30,6 +30,7 @@ type leaderPosition struct {
 // nodeStatus is what the leader knows about a node.
 type nodeStatus struct {
 	applied  uint64
+	skew     time.Duration
 	diverged bool
 	majority *checksumAtEntry // the checksum of a majority, if the node has another one
 }
@@ -52,6 +53,13 @@ func (m *memberStatus) setApplied(node string, index uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.nodeLocked(node).applied = index
+}
+
+// setSkew notes how far a node says that its clock is ahead of the leader's.
+func (m *memberStatus) setSkew(node string, skew time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.nodeLocked(node).skew = skew
 }
 
 // forgetNode deletes the status of a removed node.
@@ -108,7 +116,7 @@ func (n *Node) membersReport() *Report {
 	applied := n.st.Index()
 	// An upgrade takes effect once all members have supported its feature level for long enough.
 	level, supportedFor := n.upgradeTimer.read()
-	out := &Report{Applied: applied, Level: level, LevelSupportedFor: int64(supportedFor)}
+	out := &Report{Applied: applied, Level: level, LevelSupportedFor: int64(supportedFor), Time: n.cfg.Clock.own().UnixNano()}
 	for _, node := range slices.Sorted(maps.Keys(n.HasVoteByMember())) {
 		if node == n.id {
 			out.Nodes = append(out.Nodes, &memberReport{Node: node, Applied: applied})
@@ -131,7 +139,7 @@ func (n *Node) followerReport(node string) *memberReport {
 	n.members.mu.Lock()
 	status := *n.members.nodeLocked(node)
 	n.members.mu.Unlock()
-	report := &memberReport{Node: node, Applied: status.applied, Differs: status.diverged, Silent: neverHeard}
+	report := &memberReport{Node: node, Applied: status.applied, Differs: status.diverged, Silent: neverHeard, Skew: int64(status.skew)}
 	if renewed := n.renewals.lastRenewalOfNode(node); !renewed.IsZero() {
 		recentCommits := n.fsm.checksums // it also has the time of each commit
 		entries, delay := recentCommits.lagOf(status.applied)
@@ -153,13 +161,14 @@ func (m *memberStatus) setReport(r *Report) {
 
 // readReport reads the report about the members that the leader has sent with its answer to a lease
 // renewal. If it says that this node's state has diverged from a majority, the node stops.
-func (n *Node) readReport(body []byte) {
+func (n *Node) readReport(body []byte, sent time.Time) {
 	r := &Report{}
 	if err := proto.Unmarshal(body, r); err != nil {
 		n.log.Warn("chronos: cannot read the leader's answer to a lease renewal", "error", err)
 		return
 	}
 	n.members.setReport(r)
+	n.compareClocks(r.Time, sent)
 	if majorityChecksum := r.Odd; majorityChecksum != nil { // sent only if this node is the odd one out
 		n.stopIfDiverged(majorityChecksum)
 	}
@@ -205,6 +214,7 @@ type Member struct {
 	Delay   time.Duration // how long ago the leader applied the first of these
 	Heard   time.Time     // when its newest lease renewal arrived, zero if none is known
 	Differs bool          // its state has diverged from the leader's
+	Skew    time.Duration // how far its clock is ahead of the leader's
 }
 
 // Members returns the status of all members by name.
@@ -225,6 +235,7 @@ func (n *Node) Members() map[string]Member {
 			continue
 		}
 		m.Applied, m.Behind, m.Delay, m.Differs = h.Applied, h.Behind, time.Duration(h.Delay), h.Differs
+		m.Skew = time.Duration(h.Skew)
 		if h.Silent >= 0 { // time since its last lease renewal; negative if there was none
 			m.Heard = at.Add(-time.Duration(h.Silent))
 		}

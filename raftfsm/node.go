@@ -190,6 +190,7 @@ func (n *Node) startServingPeers() {
 	n.learnAddresses()
 	n.epoch.follow(n.raft) // connections are now checked against the quorum recovery that Raft knows
 	n.tasks.Go(n.watchHeartbeats)
+	n.tasks.Go(n.paceElections)
 	n.server.acceptCommands()
 }
 

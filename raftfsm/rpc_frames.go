@@ -40,6 +40,7 @@ const (
 	askChecksum                   // what is the checksum of your state after this entry?
 	askContact                    // what happens if you connect to that node?
 	askDepart                     // the node that asks is closing: may it go?
+	askCanPlan                    // of how many of these jobs can you read the schedule?
 )
 
 // askApplied asks the leader up to which entry it has applied the log. Older releases refuse it.

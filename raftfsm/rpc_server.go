@@ -104,6 +104,8 @@ func (srv *rpcServer) answer(ctx context.Context, from string, f frame) (code by
 		return srv.answerChecksum(f.body)
 	case askContact:
 		return srv.answerContact(ctx, f.body)
+	case askCanPlan:
+		return replyDone, []byte{srv.node.countPlannable(f.body)}
 	case askDepart:
 		return srv.answerDeparture(from)
 	case askJoin, askLeave, askRemove:
@@ -141,7 +143,7 @@ func (srv *rpcServer) stageFor(ctx context.Context, from string) stage {
 	if srv.node.raft.LastIndex() <= 1 {
 		return stageNew // the log has only the first configuration
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	ctx, cancel := context.WithTimeout(ctx, srv.node.cfg.Cluster.askTimeout())
 	defer cancel()
 	// Raft's list of members may be outdated, or contain an uncommitted change. So read it before and
 	// after catching up with the leader, and trust it only if both agree.
@@ -203,6 +205,7 @@ func (srv *rpcServer) renewLease(from string, body []byte) (code byte, answer []
 		return replyRefused, []byte("that session has ended")
 	}
 	srv.node.renewals.renew(from, incarnation)
+	srv.node.members.setSkew(from, time.Duration(renewal.Skew))
 	theirChecksums := renewal.Marks
 	srv.compareChecksums(from, theirChecksums)
 	answer, err := proto.Marshal(srv.node.reportFor(from))

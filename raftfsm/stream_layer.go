@@ -13,15 +13,16 @@ import (
 
 // streamLayer lets Raft connect through the mesh. The address of a node is its name.
 type streamLayer struct {
-	mesh *mesh.Mesh
-	self string
-	in   chan net.Conn
-	done chan struct{}
-	once sync.Once
+	mesh   *mesh.Mesh
+	self   string
+	tryFor time.Duration // bounds one try to connect
+	in     chan net.Conn
+	done   chan struct{}
+	once   sync.Once
 }
 
-func newStreamLayer(self string) *streamLayer {
-	return &streamLayer{self: self, in: make(chan net.Conn), done: make(chan struct{})}
+func newStreamLayer(self string, tryFor time.Duration) *streamLayer {
+	return &streamLayer{self: self, tryFor: tryFor, in: make(chan net.Conn), done: make(chan struct{})}
 }
 
 // passToRaft passes an incoming connection to Raft, which must close it.
@@ -55,12 +56,9 @@ func (l *streamLayer) Close() error {
 func (l *streamLayer) Addr() net.Addr { return nodeAddr(l.self) }
 
 // After failed attempts, Raft waits up to ten seconds before it calls a follower again. So Dial
-// keeps trying within its timeout, and connects as soon as the node is back. dialOnce bounds each
-// try, and dialPause is the time between them.
-const (
-	dialOnce  = time.Second
-	dialPause = 100 * time.Millisecond
-)
+// keeps trying within its timeout, and connects as soon as the node is back. dialPause is the time
+// between two tries.
+const dialPause = 100 * time.Millisecond
 
 // Dial connects Raft to another node. It tries again until that succeeds or the time is over.
 func (l *streamLayer) Dial(node raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
@@ -83,7 +81,7 @@ func (l *streamLayer) Dial(node raft.ServerAddress, timeout time.Duration) (net.
 
 // dialOnce tries to connect to a node once. It ends early when the layer closes.
 func (l *streamLayer) dialOnce(ctx context.Context, node string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, dialOnce)
+	ctx, cancel := context.WithTimeout(ctx, l.tryFor)
 	defer cancel()
 	go func() { // so that Close does not wait for the connection
 		select {

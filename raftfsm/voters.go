@@ -319,8 +319,8 @@ func (n *Node) stepDown(hurry bool) (isLast bool) {
 		othersWait := slices.ContainsFunc(members, func(m standing) bool { return !m.self && m.present && m.ephemeral && m.leaving })
 		return !sparesFollow && !othersWait && !slices.ContainsFunc(members, standing.stays)
 	})
-	if seat, ok := n.seatOf(successor); ok && err == nil {
-		err = n.transferBy(func() raft.Future { return n.raft.LeadershipTransferToServer(raft.ServerID(seat.Node), seat.Address()) })
+	if successor != "" && err == nil {
+		err = n.TransferLeadershipTo(successor)
 	}
 	if err != nil {
 		n.log.Debug("chronos: cannot transfer leadership", "error", err)

@@ -14,6 +14,8 @@ type (
 	// Definition is a job as the program put it: everything that a version keeps.
 	// Durations are nanoseconds, times are nanoseconds since the Unix epoch.
 	Definition = record.Definition
+	// Failing counts the attempts of one handler that have failed in a row on a node.
+	Failing = record.Failing
 	// Label is a label of a job or node.
 	Label = record.Label
 	// Webhook is the request that a job sends instead of calling a handler.

@@ -42,7 +42,7 @@ function member(m, st) {
   return h('article', { class: `node ${leads ? 'leads' : ''} ${away ? 'away' : ''}`, 'aria-label': m.node },
     h('div', { class: 'nodehead' }, h('h2', null, m.node), h('span', { class: 'chips' },
       leads && chip('succeeded', 'leader'), m.removed ? chip('canceled', 'removed') : m.expired ? chip('failed', 'lease expired') : m.held ? chip('missed', 'unschedulable') : !leads && chip('idle', m.voter ? 'voter' : 'worker'),
-      m.differs && chip('failed', 'state has diverged'))),
+      m.differs && chip('failed', 'state has diverged'), m.clock_skew && chip('missed', `clock off by ${m.clock_skew}`))),
     meter(m),
     facts([
       ['Address', h('code', { class: 'clip' }, m.addr || '–')], ['Log', m.behind ? [plural(m.behind, 'entry', 'entries'), ' behind', m.delay && `, ${m.delay.replace(/\.\d+/, '')}`] : 'up to date'], ['Last renewal', when(m.last_beat, false)],

@@ -61,6 +61,8 @@ type Cluster struct {
 	FastTakeover    bool          // end the lease of a node whose machine refuses connections to it
 	// Plan fires jobs until its context ends. It runs while this node leads.
 	Plan func(context.Context)
+	// Trouble returns the jobs that Plan cannot plan.
+	Trouble func() map[string]string
 	// Fenced is called when the node has lost its lease, before anybody else can have what it
 	// holds.
 	Fenced func()
@@ -146,6 +148,7 @@ func (a *Agent) Start() {
 		leader.Run(a.ctx, leader.Config{
 			Node: a.node, Name: a.cfg.Name, Lease: c.Lease, RemoveDeadAfter: c.RemoveDeadAfter, FastTakeover: c.FastTakeover, Logger: a.log,
 			Opened: a.lease.opened, Sessions: a.Sessions, Propose: a.cfg.Propose, Plan: c.Plan, SweepRestore: a.cfg.SweepRestore,
+			Trouble: c.Trouble, Now: a.cfg.Now,
 		})
 	})
 }

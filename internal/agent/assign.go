@@ -105,7 +105,7 @@ func (a *Agent) startAt(readyAt int64) time.Time {
 	if now := a.cfg.Now(); at.Sub(now) > startAheadMax {
 		at = now
 	}
-	return at.Add(-a.cfg.ClockAhead()) // 0 unless a test shifts the clock
+	return at.Add(-a.cfg.ClockAhead()) // 0 unless the node goes by its leader's clock
 }
 
 // timeOf is the time of stored nanoseconds; zero stays zero.

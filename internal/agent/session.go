@@ -25,6 +25,7 @@ func newIncarnation() uint64 {
 // Join opens a session for this start of the node, and recovers the attempts of earlier ones. Under
 // load the leader may be lost at that moment: Join waits for the next one until ctx ends.
 func (a *Agent) Join(ctx context.Context) error {
+	a.node.CompareClocks(ctx, a.Incarnation())
 	for {
 		err := a.recoverAttempts(ctx)
 		if ctx.Err() != nil || !errors.Is(err, raftfsm.ErrNoLeader) {

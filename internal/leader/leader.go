@@ -31,6 +31,9 @@ type Config struct {
 	Propose func(context.Context, *raftfsm.Command) (*raftfsm.Result, error)
 	// Plan fires jobs until its context ends.
 	Plan func(context.Context)
+	// Trouble returns the jobs that this node cannot plan, and Now the time of the cluster.
+	Trouble func() map[string]string
+	Now     func() time.Time
 	// SweepRestore removes what an aborted restore has left.
 	SweepRestore func(context.Context) error
 }
@@ -68,6 +71,7 @@ func Run(ctx context.Context, cfg Config) {
 	}
 	var others sync.WaitGroup
 	defer others.Wait()
+	others.Go(l.yieldToBetterLeader)
 	if cfg.RemoveDeadAfter > 0 {
 		others.Go(l.removeDeadMembers)
 	}
@@ -115,6 +119,7 @@ func (l *leader) doDuties() {
 	l.expireLeases(sessions)
 	RaiseLevel(l.ctx, l.Node, l.Logger)
 	l.forgetRemovedNodes(sessions)
+	l.endRests(sessions)
 	err := l.SweepRestore(l.ctx)
 	l.logTry(&l.sweepFailures, err, "chronos: cannot remove what an aborted restore has left; retrying")
 }

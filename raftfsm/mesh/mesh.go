@@ -270,6 +270,9 @@ func (m *Mesh) dialAs(ctx context.Context, kind Kind, node, addr string) (net.Co
 	if err := m.sendHello(conn, kind, node, addr); err != nil {
 		m.drop(conn)
 		m.logIfWrongSecret(err, addr)
+		if errors.Is(err, net.ErrClosed) && ctx.Err() != nil { // that has closed the connection
+			err = ctx.Err()
+		}
 		return nil, fmt.Errorf("node %q at %s: %w", node, addr, err)
 	}
 	return &tracked{conn, m}, nil

@@ -3892,6 +3892,7 @@ func (x *Mark) GetSum() uint64 {
 type Beat struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Marks         []*Mark                `protobuf:"bytes,1,rep,name=marks,proto3" json:"marks,omitempty"` // newest first
+	Skew          int64                  `protobuf:"varint,2,opt,name=skew,proto3" json:"skew,omitempty"`  // how far its clock is ahead of the leader's, in nanoseconds
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3933,6 +3934,13 @@ func (x *Beat) GetMarks() []*Mark {
 	return nil
 }
 
+func (x *Beat) GetSkew() int64 {
+	if x != nil {
+		return x.Skew
+	}
+	return 0
+}
+
 // Report is the leader's answer to a Beat: the status of the members.
 type Report struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
@@ -3941,6 +3949,7 @@ type Report struct {
 	Applied           uint64                 `protobuf:"varint,3,opt,name=applied,proto3" json:"applied,omitempty"`                                                // by the leader
 	Level             uint32                 `protobuf:"varint,4,opt,name=level,proto3" json:"level,omitempty"`                                                    // feature level that all members know
 	LevelSupportedFor int64                  `protobuf:"varint,5,opt,name=level_supported_for,json=levelSupportedFor,proto3" json:"level_supported_for,omitempty"` // for how long they have known it, in nanoseconds
+	Time              int64                  `protobuf:"varint,6,opt,name=time,proto3" json:"time,omitempty"`                                                      // on the leader's clock
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -4010,6 +4019,13 @@ func (x *Report) GetLevelSupportedFor() int64 {
 	return 0
 }
 
+func (x *Report) GetTime() int64 {
+	if x != nil {
+		return x.Time
+	}
+	return 0
+}
+
 // Heard is the status of one member.
 type Heard struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4019,6 +4035,7 @@ type Heard struct {
 	Delay         int64                  `protobuf:"varint,4,opt,name=delay,proto3" json:"delay,omitempty"`     // since the first of them, in nanoseconds
 	Silent        int64                  `protobuf:"varint,5,opt,name=silent,proto3" json:"silent,omitempty"`   // since it last renewed its lease, in nanoseconds; -1: never
 	Differs       bool                   `protobuf:"varint,6,opt,name=differs,proto3" json:"differs,omitempty"` // its state has diverged from the leader's
+	Skew          int64                  `protobuf:"varint,7,opt,name=skew,proto3" json:"skew,omitempty"`       // as in its last Beat
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4093,6 +4110,13 @@ func (x *Heard) GetDiffers() bool {
 		return x.Differs
 	}
 	return false
+}
+
+func (x *Heard) GetSkew() int64 {
+	if x != nil {
+		return x.Skew
+	}
+	return 0
 }
 
 var File_raftfsm_command_proto protoreflect.FileDescriptor
@@ -4403,22 +4427,25 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	" \x01(\x04R\x05token\".\n" +
 	"\x04Mark\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x10\n" +
-	"\x03sum\x18\x02 \x01(\x04R\x03sum\"6\n" +
+	"\x03sum\x18\x02 \x01(\x04R\x03sum\"J\n" +
 	"\x04Beat\x12.\n" +
-	"\x05marks\x18\x01 \x03(\v2\x18.chronos.raftfsm.v1.MarkR\x05marks\"\xc5\x01\n" +
+	"\x05marks\x18\x01 \x03(\v2\x18.chronos.raftfsm.v1.MarkR\x05marks\x12\x12\n" +
+	"\x04skew\x18\x02 \x01(\x03R\x04skew\"\xd9\x01\n" +
 	"\x06Report\x12/\n" +
 	"\x05nodes\x18\x01 \x03(\v2\x19.chronos.raftfsm.v1.HeardR\x05nodes\x12*\n" +
 	"\x03odd\x18\x02 \x01(\v2\x18.chronos.raftfsm.v1.MarkR\x03odd\x12\x18\n" +
 	"\aapplied\x18\x03 \x01(\x04R\aapplied\x12\x14\n" +
 	"\x05level\x18\x04 \x01(\rR\x05level\x12.\n" +
-	"\x13level_supported_for\x18\x05 \x01(\x03R\x11levelSupportedFor\"\x95\x01\n" +
+	"\x13level_supported_for\x18\x05 \x01(\x03R\x11levelSupportedFor\x12\x12\n" +
+	"\x04time\x18\x06 \x01(\x03R\x04time\"\xa9\x01\n" +
 	"\x05Heard\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12\x16\n" +
 	"\x06behind\x18\x03 \x01(\x04R\x06behind\x12\x14\n" +
 	"\x05delay\x18\x04 \x01(\x03R\x05delay\x12\x16\n" +
 	"\x06silent\x18\x05 \x01(\x03R\x06silent\x12\x18\n" +
-	"\adiffers\x18\x06 \x01(\bR\adiffers*\x8f\x01\n" +
+	"\adiffers\x18\x06 \x01(\bR\adiffers\x12\x12\n" +
+	"\x04skew\x18\a \x01(\x03R\x04skew*\x8f\x01\n" +
 	"\x04Code\x12\v\n" +
 	"\aCODE_OK\x10\x00\x12\x12\n" +
 	"\x0eCODE_NOT_FOUND\x10\x01\x12\x11\n" +

@@ -39,7 +39,7 @@ func (e *entry) findNodeOrQueue(job *jobState, exec string, x *store.Execution) 
 	queue := encodeNodeNeeds(job.definition(), x)
 	nameOrHash := store.QueueName(queue, job.id, exec) // a hash if the three are too long for one store key
 	if e.m.waitingForNode[nameOrHash] == 0 {
-		if node := e.chooseNode(parseNodeNeeds(queue), job.preferredNode()); node != "" && !e.othersWaitFor(node) {
+		if node := e.chooseNode(parseNodeNeeds(queue), job.preferredNode(), x); node != "" && !e.othersWaitFor(node) {
 			return e.assign(job, exec, x, node)
 		}
 	}

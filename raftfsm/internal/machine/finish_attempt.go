@@ -35,6 +35,9 @@ func (e *entry) finish(c *command.Finish) (*command.Result, error) {
 			return nil, err
 		}
 	} else {
+		if err := e.noteOutcome(job, x, c); err != nil {
+			return nil, err
+		}
 		addAttempt(x, &store.Attempt{
 			Number: x.Attempts, Node: x.Node, Token: c.Token, Version: x.Version,
 			Started: c.Started, Ended: c.Ended, Status: c.Status, Error: c.Error,

@@ -1,7 +1,9 @@
 package machine
 
 import (
+	"cmp"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -113,36 +115,39 @@ func (s *session) canRun(node string, needs nodeNeeds) bool {
 // (Held) cannot.
 func (s *session) hasCapacity() bool { return !s.Held && s.load < s.Capacity }
 
-// chooseNode returns a node that has free capacity and meets the needs of an execution. That is the
-// preferred one, or else the one with the fewest attempts. It is "" if there is none.
-func (e *entry) chooseNode(needs nodeNeeds, prefer string) string {
-	if sess := e.m.sessions[prefer]; sess != nil && sess.hasCapacity() && sess.canRun(prefer, needs) {
+// isFree reports whether a node can take an execution with these needs now.
+func (e *entry) isFree(node string, sess *session, needs nodeNeeds) bool {
+	return sess.hasCapacity() && sess.canRun(node, needs) && !e.rests(sess, needs)
+}
+
+// chooseNode returns a free node for an execution, "" if there is none. Of those on which x has failed least
+// often, it is the preferred one, or else the one with the fewest attempts.
+func (e *entry) chooseNode(needs nodeNeeds, prefer string, x *store.Execution) string {
+	if sess := e.m.sessions[prefer]; sess != nil && e.isFree(prefer, sess, needs) && e.failuresOn(prefer, x) == 0 {
 		return prefer
 	}
-	best, load := "", int64(0)
+	best, failures, load := "", 0, int64(0)
 	for node, sess := range e.m.sessions {
-		if !sess.hasCapacity() || !sess.canRun(node, needs) {
+		if !e.isFree(node, sess, needs) {
 			continue
 		}
-		if best == "" || sess.load < load || sess.load == load && node < best { // the name breaks ties, not the map order
-			best, load = node, sess.load
+		failed := e.failuresOn(node, x)
+		if best == "" || cmp.Or(cmp.Compare(failed, failures), cmp.Compare(sess.load, load), cmp.Compare(node, best)) < 0 { // the name breaks ties, not the map order
+			best, failures, load = node, failed, sess.load
 		}
 	}
 	return best
 }
 
 // hasFreeNode reports whether some node has free capacity and meets the needs of an execution.
-func (e *entry) hasFreeNode(needs nodeNeeds) bool {
-	const noPreference = ""
-	return e.chooseNode(needs, noPreference) != ""
-}
+func (e *entry) hasFreeNode(needs nodeNeeds) bool { return e.freeCapacity(needs) > 0 }
 
 // freeCapacity returns how many more executions with these needs (handler, labels) the nodes can run
 // now.
 func (e *entry) freeCapacity(needs nodeNeeds) (free int64) {
 	for node, sess := range e.m.sessions {
-		if sess.hasCapacity() && sess.canRun(node, needs) {
-			free += sess.Capacity - sess.load
+		if e.isFree(node, sess, needs) {
+			free += min(sess.Capacity-sess.load, math.MaxInt64-free)
 		}
 	}
 	return free

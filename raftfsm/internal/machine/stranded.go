@@ -63,7 +63,7 @@ func (e *entry) takeSlotAndAssign(job *jobState, exec string, x *store.Execution
 	if passed, err := e.takeSlotOrQueue(job, exec, x); err != nil || !passed {
 		return err
 	}
-	return e.assign(job, exec, x, e.chooseNode(needs, job.preferredNode()))
+	return e.assign(job, exec, x, e.chooseNode(needs, job.preferredNode(), x))
 }
 
 // WaitsWithSlot reports whether an execution holds a slot while it waits for a node or for a retry.

@@ -52,6 +52,8 @@ type Config struct {
 	// BeforeLogWrite is called before entries are written to the log, once the directory is open. If
 	// it returns an error, the write fails with it. For tests.
 	BeforeLogWrite func() error
+	// BeforeSettingWrite is the same for Raft's term and vote. For tests.
+	BeforeSettingWrite func()
 	// AtStep is called between the steps of a quorum recovery. For tests, which end the
 	// process there.
 	AtStep func(step string) error
@@ -133,7 +135,7 @@ func (r *recovery) prepareLog() error {
 	snaps.onSnapshotTaken = logs.snapshotTaken // restarts the count of bytes until the next snapshot
 	// The entries after the older snapshot stay, in case the newer one is damaged.
 	logs.keepFrom = func() uint64 { return snaps.oldest() + 1 }
-	logs.beforeWrite = r.cfg.BeforeLogWrite
+	logs.beforeWrite, logs.beforeSet = r.cfg.BeforeLogWrite, r.cfg.BeforeSettingWrite
 	size := r.guard.Reserve()
 	if size <= 0 {
 		return nil
@@ -171,7 +173,7 @@ func OpenMemory(cfg Config) (*Directory, error) {
 	if err := errors.Join(draft.writeTo(d.Log), state.SetLogID(draft.logID)); err != nil {
 		return nil, errors.Join(err, state.Close())
 	}
-	d.Log.beforeWrite = cfg.BeforeLogWrite
+	d.Log.beforeWrite, d.Log.beforeSet = cfg.BeforeLogWrite, cfg.BeforeSettingWrite
 	return d, nil
 }
 

@@ -54,6 +54,8 @@ type LogStore struct {
 	watermark *watermark    // nil in memory and with NoSync
 
 	beforeWrite func() error // see Config.BeforeLogWrite
+	beforeSet   func()       // the same for settings
+	setTook     atomic.Int64 // how long the newest write of a setting took
 
 	reserve  *logReserve // nil: there is none
 	diskFull func() bool // set with reserve
@@ -277,7 +279,14 @@ func (s *LogStore) Set(key, val []byte) error {
 		if err := s.failure(); err != nil {
 			return s.stopNode(err)
 		}
-		err := s.write(func() error { return s.backend.Set(key, checksummed) })
+		err := s.write(func() error {
+			began := time.Now()
+			defer func() { s.setTook.Store(int64(time.Since(began))) }()
+			if s.beforeSet != nil {
+				s.beforeSet()
+			}
+			return s.backend.Set(key, checksummed)
+		})
 		if err == nil {
 			return nil
 		}
@@ -378,6 +387,9 @@ func (s *LogStore) SnapshotDue() <-chan struct{} { return s.snapshotDue }
 
 // LongestWrite returns how long the oldest write that has not ended has taken so far.
 func (s *LogStore) LongestWrite() time.Duration { return s.writing.longest() }
+
+// SettingWriteTime returns how long the disk took for the newest write of Raft's term or vote.
+func (s *LogStore) SettingWriteTime() time.Duration { return time.Duration(s.setTook.Load()) }
 
 // RaftRuns is called when Raft has started. From then on, errors at which Raft would panic stop the
 // node instead.

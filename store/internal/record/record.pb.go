@@ -4494,6 +4494,7 @@ type Session struct {
 	Addr          string                 `protobuf:"bytes,7,opt,name=addr,proto3" json:"addr,omitempty"`        // its address at that time
 	Held          bool                   `protobuf:"varint,8,opt,name=held,proto3" json:"held,omitempty"`       // unschedulable: it missed lease renewals, and receives no new attempts until the next one
 	Labels        []*Label               `protobuf:"bytes,9,rep,name=labels,proto3" json:"labels,omitempty"`    // sorted by key; from feature level 2 on
+	Failing       []*Failing             `protobuf:"bytes,10,rep,name=failing,proto3" json:"failing,omitempty"` // handlers whose last attempts here have failed; from feature level 5 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4591,6 +4592,74 @@ func (x *Session) GetLabels() []*Label {
 	return nil
 }
 
+func (x *Session) GetFailing() []*Failing {
+	if x != nil {
+		return x.Failing
+	}
+	return nil
+}
+
+// Failing counts the attempts of one handler that have failed in a row on a node.
+type Failing struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Handler       string                 `protobuf:"bytes,1,opt,name=handler,proto3" json:"handler,omitempty"` // "": webhooks
+	Count         uint32                 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
+	RestsUntil    int64                  `protobuf:"varint,3,opt,name=rests_until,json=restsUntil,proto3" json:"rests_until,omitempty"` // until then, other nodes get its attempts
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Failing) Reset() {
+	*x = Failing{}
+	mi := &file_store_record_proto_msgTypes[39]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Failing) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Failing) ProtoMessage() {}
+
+func (x *Failing) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[39]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Failing.ProtoReflect.Descriptor instead.
+func (*Failing) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{39}
+}
+
+func (x *Failing) GetHandler() string {
+	if x != nil {
+		return x.Handler
+	}
+	return ""
+}
+
+func (x *Failing) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *Failing) GetRestsUntil() int64 {
+	if x != nil {
+		return x.RestsUntil
+	}
+	return 0
+}
+
 // Applied is the record meta/applied, which every commit writes: up to where the state follows
 // the log. It is not part of the digest.
 type Applied struct {
@@ -4611,7 +4680,7 @@ type Applied struct {
 
 func (x *Applied) Reset() {
 	*x = Applied{}
-	mi := &file_store_record_proto_msgTypes[39]
+	mi := &file_store_record_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4623,7 +4692,7 @@ func (x *Applied) String() string {
 func (*Applied) ProtoMessage() {}
 
 func (x *Applied) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[39]
+	mi := &file_store_record_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4636,7 +4705,7 @@ func (x *Applied) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Applied.ProtoReflect.Descriptor instead.
 func (*Applied) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{39}
+	return file_store_record_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Applied) GetIndex() uint64 {
@@ -4720,7 +4789,7 @@ type Format struct {
 
 func (x *Format) Reset() {
 	*x = Format{}
-	mi := &file_store_record_proto_msgTypes[40]
+	mi := &file_store_record_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4732,7 +4801,7 @@ func (x *Format) String() string {
 func (*Format) ProtoMessage() {}
 
 func (x *Format) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[40]
+	mi := &file_store_record_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4745,7 +4814,7 @@ func (x *Format) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Format.ProtoReflect.Descriptor instead.
 func (*Format) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{40}
+	return file_store_record_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Format) GetVersion() uint32 {
@@ -4773,7 +4842,7 @@ type Answers struct {
 
 func (x *Answers) Reset() {
 	*x = Answers{}
-	mi := &file_store_record_proto_msgTypes[41]
+	mi := &file_store_record_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4785,7 +4854,7 @@ func (x *Answers) String() string {
 func (*Answers) ProtoMessage() {}
 
 func (x *Answers) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[41]
+	mi := &file_store_record_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4798,7 +4867,7 @@ func (x *Answers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answers.ProtoReflect.Descriptor instead.
 func (*Answers) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{41}
+	return file_store_record_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Answers) GetAnswers() []*Answer {
@@ -4819,7 +4888,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_store_record_proto_msgTypes[42]
+	mi := &file_store_record_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4831,7 +4900,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[42]
+	mi := &file_store_record_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4844,7 +4913,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{42}
+	return file_store_record_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Answer) GetCommand() []byte {
@@ -4872,7 +4941,7 @@ type Reference struct {
 
 func (x *Reference) Reset() {
 	*x = Reference{}
-	mi := &file_store_record_proto_msgTypes[43]
+	mi := &file_store_record_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4884,7 +4953,7 @@ func (x *Reference) String() string {
 func (*Reference) ProtoMessage() {}
 
 func (x *Reference) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[43]
+	mi := &file_store_record_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4897,7 +4966,7 @@ func (x *Reference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reference.ProtoReflect.Descriptor instead.
 func (*Reference) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{43}
+	return file_store_record_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Reference) GetExecution() string {
@@ -4929,7 +4998,7 @@ type Backup struct {
 
 func (x *Backup) Reset() {
 	*x = Backup{}
-	mi := &file_store_record_proto_msgTypes[44]
+	mi := &file_store_record_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4941,7 +5010,7 @@ func (x *Backup) String() string {
 func (*Backup) ProtoMessage() {}
 
 func (x *Backup) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[44]
+	mi := &file_store_record_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4954,7 +5023,7 @@ func (x *Backup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backup.ProtoReflect.Descriptor instead.
 func (*Backup) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{44}
+	return file_store_record_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Backup) GetLogId() string {
@@ -5012,7 +5081,7 @@ type BackupClaims struct {
 
 func (x *BackupClaims) Reset() {
 	*x = BackupClaims{}
-	mi := &file_store_record_proto_msgTypes[45]
+	mi := &file_store_record_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5024,7 +5093,7 @@ func (x *BackupClaims) String() string {
 func (*BackupClaims) ProtoMessage() {}
 
 func (x *BackupClaims) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[45]
+	mi := &file_store_record_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5037,7 +5106,7 @@ func (x *BackupClaims) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupClaims.ProtoReflect.Descriptor instead.
 func (*BackupClaims) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{45}
+	return file_store_record_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *BackupClaims) GetNumber() uint64 {
@@ -5070,7 +5139,7 @@ type Opaque struct {
 
 func (x *Opaque) Reset() {
 	*x = Opaque{}
-	mi := &file_store_record_proto_msgTypes[46]
+	mi := &file_store_record_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5082,7 +5151,7 @@ func (x *Opaque) String() string {
 func (*Opaque) ProtoMessage() {}
 
 func (x *Opaque) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[46]
+	mi := &file_store_record_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5095,7 +5164,7 @@ func (x *Opaque) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Opaque.ProtoReflect.Descriptor instead.
 func (*Opaque) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{46}
+	return file_store_record_proto_rawDescGZIP(), []int{47}
 }
 
 // Loading is the record loading/restore, which exists while a backup is restored into this state.
@@ -5114,7 +5183,7 @@ type Loading struct {
 
 func (x *Loading) Reset() {
 	*x = Loading{}
-	mi := &file_store_record_proto_msgTypes[47]
+	mi := &file_store_record_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5126,7 +5195,7 @@ func (x *Loading) String() string {
 func (*Loading) ProtoMessage() {}
 
 func (x *Loading) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[47]
+	mi := &file_store_record_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5139,7 +5208,7 @@ func (x *Loading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loading.ProtoReflect.Descriptor instead.
 func (*Loading) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{47}
+	return file_store_record_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Loading) GetId() []byte {
@@ -5604,7 +5673,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x123\n" +
 	"\x16previous_success_up_to\x18\x04 \x01(\tR\x13previousSuccessUpTo\x12\x18\n" +
-	"\agrouped\x18Z \x01(\bR\agrouped\"\x82\x02\n" +
+	"\agrouped\x18Z \x01(\bR\agrouped\"\xb7\x02\n" +
 	"\aSession\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\bhandlers\x18\x02 \x03(\tR\bhandlers\x12\x1a\n" +
@@ -5614,7 +5683,14 @@ const file_store_record_proto_rawDesc = "" +
 	"\aexpired\x18\x06 \x01(\bR\aexpired\x12\x12\n" +
 	"\x04addr\x18\a \x01(\tR\x04addr\x12\x12\n" +
 	"\x04held\x18\b \x01(\bR\x04held\x12/\n" +
-	"\x06labels\x18\t \x03(\v2\x17.chronos.store.v1.LabelR\x06labels\"\x92\x02\n" +
+	"\x06labels\x18\t \x03(\v2\x17.chronos.store.v1.LabelR\x06labels\x123\n" +
+	"\afailing\x18\n" +
+	" \x03(\v2\x19.chronos.store.v1.FailingR\afailing\"Z\n" +
+	"\aFailing\x12\x18\n" +
+	"\ahandler\x18\x01 \x01(\tR\ahandler\x12\x14\n" +
+	"\x05count\x18\x02 \x01(\rR\x05count\x12\x1f\n" +
+	"\vrests_until\x18\x03 \x01(\x03R\n" +
+	"restsUntil\"\x92\x02\n" +
 	"\aApplied\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x16\n" +
@@ -5752,7 +5828,7 @@ func file_store_record_proto_rawDescGZIP() []byte {
 }
 
 var file_store_record_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
+var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
 var file_store_record_proto_goTypes = []any{
 	(Ending)(0),           // 0: chronos.store.v1.Ending
 	(Overlap)(0),          // 1: chronos.store.v1.Overlap
@@ -5802,15 +5878,16 @@ var file_store_record_proto_goTypes = []any{
 	(*Replacement)(nil),   // 45: chronos.store.v1.Replacement
 	(*Active)(nil),        // 46: chronos.store.v1.Active
 	(*Session)(nil),       // 47: chronos.store.v1.Session
-	(*Applied)(nil),       // 48: chronos.store.v1.Applied
-	(*Format)(nil),        // 49: chronos.store.v1.Format
-	(*Answers)(nil),       // 50: chronos.store.v1.Answers
-	(*Answer)(nil),        // 51: chronos.store.v1.Answer
-	(*Reference)(nil),     // 52: chronos.store.v1.Reference
-	(*Backup)(nil),        // 53: chronos.store.v1.Backup
-	(*BackupClaims)(nil),  // 54: chronos.store.v1.BackupClaims
-	(*Opaque)(nil),        // 55: chronos.store.v1.Opaque
-	(*Loading)(nil),       // 56: chronos.store.v1.Loading
+	(*Failing)(nil),       // 48: chronos.store.v1.Failing
+	(*Applied)(nil),       // 49: chronos.store.v1.Applied
+	(*Format)(nil),        // 50: chronos.store.v1.Format
+	(*Answers)(nil),       // 51: chronos.store.v1.Answers
+	(*Answer)(nil),        // 52: chronos.store.v1.Answer
+	(*Reference)(nil),     // 53: chronos.store.v1.Reference
+	(*Backup)(nil),        // 54: chronos.store.v1.Backup
+	(*BackupClaims)(nil),  // 55: chronos.store.v1.BackupClaims
+	(*Opaque)(nil),        // 56: chronos.store.v1.Opaque
+	(*Loading)(nil),       // 57: chronos.store.v1.Loading
 }
 var file_store_record_proto_depIdxs = []int32{
 	12, // 0: chronos.store.v1.Definition.webhook:type_name -> chronos.store.v1.Webhook
@@ -5851,12 +5928,13 @@ var file_store_record_proto_depIdxs = []int32{
 	45, // 35: chronos.store.v1.Sweep.replacements:type_name -> chronos.store.v1.Replacement
 	4,  // 36: chronos.store.v1.Replacement.status:type_name -> chronos.store.v1.Status
 	11, // 37: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
-	51, // 38: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
-	39, // [39:39] is the sub-list for method output_type
-	39, // [39:39] is the sub-list for method input_type
-	39, // [39:39] is the sub-list for extension type_name
-	39, // [39:39] is the sub-list for extension extendee
-	0,  // [0:39] is the sub-list for field type_name
+	48, // 38: chronos.store.v1.Session.failing:type_name -> chronos.store.v1.Failing
+	52, // 39: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
+	40, // [40:40] is the sub-list for method output_type
+	40, // [40:40] is the sub-list for method input_type
+	40, // [40:40] is the sub-list for extension type_name
+	40, // [40:40] is the sub-list for extension extendee
+	0,  // [0:40] is the sub-list for field type_name
 }
 
 func init() { file_store_record_proto_init() }
@@ -5870,7 +5948,7 @@ func file_store_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_store_record_proto_rawDesc), len(file_store_record_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   48,
+			NumMessages:   49,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
