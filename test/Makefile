@@ -90,6 +90,17 @@ cluster-takeover: # how long the death of a node delays its attempts, without an
 cluster-history: # a node joins a cluster with a long history
 	$(FAULTS) -run TestClusterHistory -cluster-history $(HISTORY)
 
+## Rollouts
+
+ROLLOUTS   ?= 20
+FORMATIONS ?= 500
+
+.PHONY: rollouts formations
+rollouts: # processes that discover each other are scaled, replaced and killed under load
+	$(GO) test ./rollout -count=1 -timeout 2h -v -rollouts $(ROLLOUTS)
+formations: # simulated nodes start at once and form one cluster; with a planted mistake, two
+	$(GO) test -C sim . -count=1 -timeout 2h -run TestFormation -seed $(SEED) -formations $(FORMATIONS) -mutants 1
+
 ## Upgrades
 
 PREVIOUS ?= 7427a8a

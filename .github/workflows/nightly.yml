@@ -24,6 +24,7 @@ jobs:
           - long race
           - crash powercut disks stops soak
           - cluster failover load upgrade
+          - rollouts
           - oracle sim
           - mutants
           - fuzz
