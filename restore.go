@@ -53,7 +53,8 @@ type RestoreOptions struct {
 	// times in between. So work that finished after the backup can run again.
 	//
 	// Jobs with AtMostOnce are restored as without CarryOn, because all that was unfinished or has become
-	// due may have run. Executions that only one node may run (Placement.EveryNode) end, unless a member
+	// due may have run. Nor do they follow (Job.Follow) an execution that may be a repetition.
+	// Executions that only one node may run (Placement.EveryNode) end, unless a member
 	// has that node's name.
 	CarryOn bool
 }

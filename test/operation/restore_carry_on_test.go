@@ -164,3 +164,28 @@ func TestCarryOnGroupsAndPauses(t *testing.T) {
 		}
 	})
 }
+
+// TestCarryOnFollowers: the end of a repeated execution does not start a job again that runs at most once, also
+// not through another job. New work does.
+func TestCarryOnFollowers(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{ID: "export"})
+		r.MustPut(chronos.Job{ID: "check", Follow: chronos.Follow{Job: "export"}})
+		r.MustPut(chronos.Job{ID: "charge", Follow: chronos.Follow{Job: "export"}, Delivery: chronos.AtMostOnce})
+		r.MustPut(chronos.Job{ID: "mail", Follow: chronos.Follow{Job: "check"}, Delivery: chronos.AtMostOnce})
+		r.MustTrigger("export", chronos.TriggerRequest{})
+		r.MustTrigger("export", chronos.TriggerRequest{At: rig.At("00:02:00")})
+		var file bytes.Buffer
+		r.Must(r.Backup(r.Ctx, &file))
+		r.StopFor(time.Minute)
+		r.Must(r.RestoreWith(r.Ctx, &file, carryOn))
+		r.MustHandle(rig.Succeed)
+		r.Start()
+		r.AdvanceTo("00:03:00")
+		rig.WantSame(t, "check", r.LedgerText("check"), []string{"follow 00:01:00 succeeded", "follow 00:02:00 succeeded"})
+		for _, job := range []string{"charge", "mail"} {
+			rig.WantSame(t, job, r.LedgerText(job), []string{"follow 00:01:00 missed(restore)", "follow 00:02:00 succeeded"})
+		}
+	})
+}

@@ -201,18 +201,27 @@ func (e *entry) runFollower(f *followRule, endedRuns []*endedExecution) error {
 		}
 		return e.saveJob(job)
 	}
-	var withinDepth []*endedExecution
+	var toFollow []*endedExecution
 	for _, ended := range endedRuns {
-		if ended.Depth < store.DepthMax { // the limit stops jobs that follow each other in a cycle
-			withinDepth = append(withinDepth, ended)
-		} else if err := e.skipTooDeep(job, ended); err != nil {
+		if err := e.markRepeat(f, ended); err != nil {
+			return err
+		}
+		switch {
+		case ended.MayRepeat && runsAtMostOnce(job):
+			err = e.recordNotFollowed(job, ended, store.Status_STATUS_MISSED, store.Reason_REASON_RESTORE)
+		case ended.Depth >= store.DepthMax: // the limit stops jobs that follow each other in a cycle
+			err = e.recordNotFollowed(job, ended, store.Status_STATUS_SKIPPED, store.Reason_REASON_DEPTH)
+		default:
+			toFollow = append(toFollow, ended)
+		}
+		if err != nil {
 			return err
 		}
 	}
 	if f.Follow.GetEach() {
-		err = e.followEach(job, withinDepth)
-	} else if len(withinDepth) > 0 {
-		err = e.followOnce(job, withinDepth)
+		err = e.followEach(job, toFollow)
+	} else if len(toFollow) > 0 {
+		err = e.followOnce(job, toFollow)
 	}
 	if err != nil {
 		return err
@@ -240,14 +249,13 @@ func (e *entry) countEndsDuringPause(job *jobState, endedRuns []*endedExecution)
 	return e.createEnded(job, exec, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_PAUSED)
 }
 
-// skipTooDeep records that a job does not run after an ended execution (Job.Follow), because the chain of
-// jobs that have started each other is too long.
-func (e *entry) skipTooDeep(job *jobState, ended *endedExecution) error {
+// recordNotFollowed records that a job does not run after an ended execution (Job.Follow), and why.
+func (e *entry) recordNotFollowed(job *jobState, ended *endedExecution, status store.Status, reason store.Reason) error {
 	exec, x := followKey(ended), e.newFollowing(job, ended)
 	if err := e.addParents(job, exec, x, []*endedExecution{ended}); err != nil {
 		return err
 	}
-	return e.createEnded(job, exec, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_DEPTH)
+	return e.createEnded(job, exec, x, status, reason)
 }
 
 // followOnce handles a job that runs after other jobs (Job.Follow), when some of their executions have
@@ -319,7 +327,7 @@ func followKey(first *endedExecution) string {
 func (e *entry) addParents(job *jobState, exec string, x *store.Execution, endedRuns []*endedExecution) error {
 	for _, ended := range endedRuns {
 		x.ParentCount++
-		x.Depth = max(x.Depth, ended.Depth+1)
+		x.Depth, x.MayRepeat = max(x.Depth, ended.Depth+1), x.MayRepeat || ended.MayRepeat
 		if err := e.tx.PutParent(job.id, exec, x.ParentCount, ended); err != nil {
 			return err
 		}

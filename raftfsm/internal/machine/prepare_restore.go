@@ -461,7 +461,11 @@ func (s *restorePreparer) restoreFollowRule(job *jobState) error {
 	if follow == nil {
 		return nil
 	}
-	return s.tx.PutFollower(job.id, job.generation(), &store.Follower{Generation: job.generation(), Follow: follow})
+	rule := &store.Follower{Generation: job.generation(), Follow: follow}
+	if s.carriesOn {
+		rule.CarriedOnAt = s.now
+	}
+	return s.tx.PutFollower(job.id, job.generation(), rule)
 }
 
 // forgetRates removes from a backup what concurrency keys have counted for rates, because those

@@ -2146,6 +2146,7 @@ type Execution struct {
 	// From feature level 5 on.
 	Lane          uint32 `protobuf:"varint,80,opt,name=lane,proto3" json:"lane,omitempty"`                                        // with the needs of its job, it names the queue in which it waits for a node; 0 = the common one
 	Group         string `protobuf:"bytes,90,opt,name=group,proto3" json:"group,omitempty"`                                       // what a trigger is about; "" = nothing
+	MayRepeat     bool   `protobuf:"varint,135,opt,name=may_repeat,json=mayRepeat,proto3" json:"may_repeat,omitempty"`            // it follows an end that may repeat one from before a restore
 	GroupPosition uint64 `protobuf:"varint,91,opt,name=group_position,json=groupPosition,proto3" json:"group_position,omitempty"` // in the lists of its group
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2578,6 +2579,13 @@ func (x *Execution) GetGroup() string {
 		return x.Group
 	}
 	return ""
+}
+
+func (x *Execution) GetMayRepeat() bool {
+	if x != nil {
+		return x.MayRepeat
+	}
+	return false
 }
 
 func (x *Execution) GetGroupPosition() uint64 {
@@ -3898,7 +3906,8 @@ type Follower struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Generation    uint64                 `protobuf:"varint,1,opt,name=generation,proto3" json:"generation,omitempty"`
 	Follow        *Follow                `protobuf:"bytes,2,opt,name=follow,proto3" json:"follow,omitempty"`
-	Until         uint64                 `protobuf:"varint,3,opt,name=until,proto3" json:"until,omitempty"` // 0 = still in force
+	Until         uint64                 `protobuf:"varint,3,opt,name=until,proto3" json:"until,omitempty"`                                    // 0 = still in force
+	CarriedOnAt   int64                  `protobuf:"varint,135,opt,name=carried_on_at,json=carriedOnAt,proto3" json:"carried_on_at,omitempty"` // time of a restore that carried on; 0 = none. From feature level 5 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3950,6 +3959,13 @@ func (x *Follower) GetFollow() *Follow {
 func (x *Follower) GetUntil() uint64 {
 	if x != nil {
 		return x.Until
+	}
+	return 0
+}
+
+func (x *Follower) GetCarriedOnAt() int64 {
+	if x != nil {
+		return x.CarriedOnAt
 	}
 	return 0
 }
@@ -4029,6 +4045,7 @@ type Parent struct {
 	Depth         int32                  `protobuf:"varint,8,opt,name=depth,proto3" json:"depth,omitempty"`
 	Sequence      uint64                 `protobuf:"varint,9,opt,name=sequence,proto3" json:"sequence,omitempty"` // of the end: a redrive has another one
 	Reason        Reason                 `protobuf:"varint,10,opt,name=reason,proto3,enum=chronos.store.v1.Reason" json:"reason,omitempty"`
+	MayRepeat     bool                   `protobuf:"varint,135,opt,name=may_repeat,json=mayRepeat,proto3" json:"may_repeat,omitempty"` // it may have ended before, in the history that a restore has lost. From feature level 5 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4131,6 +4148,13 @@ func (x *Parent) GetReason() Reason {
 		return x.Reason
 	}
 	return Reason_REASON_NONE
+}
+
+func (x *Parent) GetMayRepeat() bool {
+	if x != nil {
+		return x.MayRepeat
+	}
+	return false
 }
 
 // Lock is the record locks/{job}, or locks/{job}@{node} for an execution that is for one node.
@@ -5455,7 +5479,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\xf3\x0e\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\x93\x0f\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -5523,7 +5547,9 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0ekept_until_age\x18p \x01(\bR\fkeptUntilAge\x123\n" +
 	"\x16previous_success_up_to\x18= \x01(\tR\x13previousSuccessUpTo\x12\x12\n" +
 	"\x04lane\x18P \x01(\rR\x04lane\x12\x14\n" +
-	"\x05group\x18Z \x01(\tR\x05group\x12%\n" +
+	"\x05group\x18Z \x01(\tR\x05group\x12\x1e\n" +
+	"\n" +
+	"may_repeat\x18\x87\x01 \x01(\bR\tmayRepeat\x12%\n" +
 	"\x0egroup_position\x18[ \x01(\x04R\rgroupPosition\"\x90\x02\n" +
 	"\x05Group\x12\x16\n" +
 	"\x06active\x18\x01 \x01(\x04R\x06active\x12\x17\n" +
@@ -5626,17 +5652,18 @@ const file_store_record_proto_rawDesc = "" +
 	"\astarted\x18\x03 \x03(\v2\x19.chronos.store.v1.StartedR\astarted\"3\n" +
 	"\aStarted\x12\x12\n" +
 	"\x04last\x18\x01 \x01(\x03R\x04last\x12\x14\n" +
-	"\x05count\x18\x02 \x01(\x04R\x05count\"r\n" +
+	"\x05count\x18\x02 \x01(\x04R\x05count\"\x97\x01\n" +
 	"\bFollower\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
 	"generation\x120\n" +
 	"\x06follow\x18\x02 \x01(\v2\x18.chronos.store.v1.FollowR\x06follow\x12\x14\n" +
-	"\x05until\x18\x03 \x01(\x04R\x05until\"\x96\x01\n" +
+	"\x05until\x18\x03 \x01(\x04R\x05until\x12#\n" +
+	"\rcarried_on_at\x18\x87\x01 \x01(\x03R\vcarriedOnAt\"\x96\x01\n" +
 	"\fFollowNotice\x120\n" +
 	"\x06parent\x18\x01 \x01(\v2\x18.chronos.store.v1.ParentR\x06parent\x12/\n" +
 	"\x06labels\x18\x02 \x03(\v2\x17.chronos.store.v1.LabelR\x06labels\x12#\n" +
-	"\rlast_notified\x18\x03 \x01(\tR\flastNotified\"\xb5\x02\n" +
+	"\rlast_notified\x18\x03 \x01(\tR\flastNotified\"\xd5\x02\n" +
 	"\x06Parent\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x120\n" +
@@ -5648,7 +5675,9 @@ const file_store_record_proto_rawDesc = "" +
 	"\x05depth\x18\b \x01(\x05R\x05depth\x12\x1a\n" +
 	"\bsequence\x18\t \x01(\x04R\bsequence\x120\n" +
 	"\x06reason\x18\n" +
-	" \x01(\x0e2\x18.chronos.store.v1.ReasonR\x06reason\"p\n" +
+	" \x01(\x0e2\x18.chronos.store.v1.ReasonR\x06reason\x12\x1e\n" +
+	"\n" +
+	"may_repeat\x18\x87\x01 \x01(\bR\tmayRepeat\"p\n" +
 	"\x04Lock\x12\x1c\n" +
 	"\texecution\x18\x01 \x01(\tR\texecution\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12 \n" +

@@ -1447,6 +1447,18 @@ func (m *Execution) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.MayRepeat {
+		i--
+		if m.MayRepeat {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x8
+		i--
+		dAtA[i] = 0xb8
+	}
 	if m.ActivatedAfter != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ActivatedAfter))
 		i--
@@ -3030,6 +3042,13 @@ func (m *Follower) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.CarriedOnAt != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.CarriedOnAt))
+		i--
+		dAtA[i] = 0x8
+		i--
+		dAtA[i] = 0xb8
+	}
 	if m.Until != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Until))
 		i--
@@ -3144,6 +3163,18 @@ func (m *Parent) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.MayRepeat {
+		i--
+		if m.MayRepeat {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x8
+		i--
+		dAtA[i] = 0xb8
 	}
 	if m.Reason != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Reason))
@@ -4959,6 +4990,9 @@ func (m *Execution) SizeVT() (n int) {
 	if m.ActivatedAfter != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.ActivatedAfter))
 	}
+	if m.MayRepeat {
+		n += 3
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -5422,6 +5456,9 @@ func (m *Follower) SizeVT() (n int) {
 	if m.Until != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Until))
 	}
+	if m.CarriedOnAt != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.CarriedOnAt))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -5489,6 +5526,9 @@ func (m *Parent) SizeVT() (n int) {
 	}
 	if m.Reason != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Reason))
+	}
+	if m.MayRepeat {
+		n += 3
 	}
 	n += len(m.unknownFields)
 	return n
@@ -11118,6 +11158,26 @@ func (m *Execution) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 135:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field MayRepeat", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.MayRepeat = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -13925,6 +13985,25 @@ func (m *Follower) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 135:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field CarriedOnAt", wireType)
+			}
+			m.CarriedOnAt = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.CarriedOnAt |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -14374,6 +14453,26 @@ func (m *Parent) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 135:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field MayRepeat", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.MayRepeat = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
