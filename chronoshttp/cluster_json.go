@@ -40,6 +40,14 @@ type clusterJSON struct {
 	DiskTotal     uint64            `json:"disk_total,omitempty" doc:"of so many"`
 	DiskFull      bool              `json:"disk_full" doc:"writes are refused until there is room"`
 	Recovered     string            `json:"recovered,omitempty" doc:"what had to be repaired at the start"`
+	Backup        *backupJSON       `json:"backup,omitempty" doc:"the automatic backups; absent if the scheduler writes none"`
+}
+
+type backupJSON struct {
+	Newest  time.Time `json:"newest,omitzero" doc:"time of the newest backup; absent if none is known"`
+	Name    string    `json:"name,omitempty" doc:"its name in the store"`
+	Overdue bool      `json:"overdue" doc:"changes have had no backup for more than two intervals"`
+	Failing bool      `json:"failing" doc:"the last listing or backup of this node failed; the log says why"`
 }
 
 type memberJSON struct {
@@ -86,6 +94,9 @@ func showStatus(st chronos.NodeStatus) clusterJSON {
 	}
 	if st.Err != nil {
 		out.Error = st.Err.Error()
+	}
+	if b := st.Backup; b != nil { // without the error's text, which a user's store may fill with a signed URL
+		out.Backup = &backupJSON{Newest: b.Newest, Name: b.Name, Overdue: b.Overdue, Failing: b.Err != nil}
 	}
 	for i, m := range st.Members {
 		out.Members[i] = memberJSON{

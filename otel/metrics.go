@@ -65,6 +65,15 @@ var readings = []reading{
 	{"chronos.disk.size", "By", "Size of the volume of the directory.", func(st *chronos.NodeStatus, _ time.Time) (float64, bool) {
 		return float64(st.DiskTotal), st.DiskTotal > 0
 	}},
+	{"chronos.backup.age", "s", "Age of the newest automatic backup.", func(st *chronos.NodeStatus, now time.Time) (float64, bool) {
+		if st.Backup == nil || st.Backup.Newest.IsZero() {
+			return 0, false
+		}
+		return max(now.Sub(st.Backup.Newest).Seconds(), 0), true
+	}},
+	{"chronos.backup.overdue", "", "1 if changes have had no automatic backup for more than two intervals.", func(st *chronos.NodeStatus, _ time.Time) (float64, bool) {
+		return truth(st.Backup != nil && st.Backup.Overdue), st.Backup != nil
+	}},
 	{"chronos.leading", "", "1 if this node leads.", onlyInCluster(func(st *chronos.NodeStatus) float64 { return truth(st.Leading) })},
 	{"chronos.leader_known", "", "1 if this node knows of a leader.", onlyInCluster(func(st *chronos.NodeStatus) float64 { return truth(st.Leader != "") })},
 	{"chronos.leader_contact_age", "s", "Since when this node has had no word of a leader.", func(st *chronos.NodeStatus, now time.Time) (float64, bool) {

@@ -95,6 +95,12 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "the disk of {{ $labels.instance }} is full, or nearly"
+      - alert: ChronosBackupOverdue # the age alone would also alert if nothing changes
+        expr: (min(chronos_backup_age_seconds) or vector(0)) and on() max(chronos_backup_overdue) == 1
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "changes have no backup; {{ if $value }}the newest is {{ $value | humanizeDuration }} old{{ else }}none is known{{ end }}"
       - alert: ChronosTrouble
         expr: max(chronos_jobs_in_trouble) > 0
         for: 2m

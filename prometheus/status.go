@@ -68,6 +68,15 @@ var statusMetrics = []statusMetric{
 	{gauge("chronos_disk_full", "1 while writes are refused for want of room."), always(func(st *chronos.NodeStatus) float64 { return truth(st.DiskFull) })},
 	{gauge("chronos_disk_free_bytes", "Bytes that may still be written to the volume of the directory."), onDisk(func(st *chronos.NodeStatus) uint64 { return st.DiskFree })},
 	{gauge("chronos_disk_size_bytes", "Size of the volume of the directory."), onDisk(func(st *chronos.NodeStatus) uint64 { return st.DiskTotal })},
+	{gauge("chronos_backup_age_seconds", "Age of the newest automatic backup."), func(st *chronos.NodeStatus, now time.Time) (float64, bool) {
+		if st.Backup == nil || st.Backup.Newest.IsZero() {
+			return 0, false
+		}
+		return max(now.Sub(st.Backup.Newest).Seconds(), 0), true
+	}},
+	{gauge("chronos_backup_overdue", "1 if changes have had no automatic backup for more than two intervals."), func(st *chronos.NodeStatus, _ time.Time) (float64, bool) {
+		return truth(st.Backup != nil && st.Backup.Overdue), st.Backup != nil
+	}},
 
 	{gauge("chronos_leading", "1 if this node leads."), onlyInCluster(func(st *chronos.NodeStatus, _ time.Time) float64 { return truth(st.Leading) })},
 	{gauge("chronos_leader_known", "1 if this node knows of a leader."), onlyInCluster(func(st *chronos.NodeStatus, _ time.Time) float64 { return truth(st.Leader != "") })},

@@ -150,6 +150,8 @@ export function overview(st) {
     tile('Leader', st.clustered ? st.leader || 'none' : st.node, st.clustered ? `term ${st.term}` : 'a single process', st.clustered && !st.leader ? 'bad' : ''),
     st.error && tile('Stopped', 'yes', st.error, 'bad'),
     st.disk_full && tile('Disk', 'full', 'writes are refused', 'bad'),
+    st.backup && tile('Newest backup', st.backup.newest ? when(st.backup.newest, false) : 'none', st.backup.failing ? 'backups fail; see the log' : st.backup.overdue ? 'newer changes have none' : null,
+      st.backup.overdue ? 'bad' : st.backup.failing ? 'warn' : ''),
     st.overdue > 0 && tile('Overdue', plural(st.overdue, 'job'), 'no success in time', 'bad'),
     trouble > 0 && tile('Cannot be scheduled', plural(trouble, 'job'), null, 'bad'),
     !st.running && tile('Runs jobs', 'no', `Scheduler.Run does not run on ${st.node}`, 'warn'),

@@ -26,7 +26,7 @@ const exitCodes = `Exit codes:
   0  done
   1  it failed; standard error says why
   2  wrong use, such as an unknown flag
-  3  check found mistakes, or the triggered run did not succeed`
+  3  a file has mistakes or damage, or the triggered run did not succeed`
 
 // badResult is the error for exitBad. Its text has been written already if it is empty.
 type badResult string
@@ -121,7 +121,7 @@ func (c *command) root() *cobra.Command {
 	_ = root.MarkPersistentFlagDirname("dir") // fails only for a flag that does not exist
 	root.AddCommand(
 		c.jobsCommand(), c.runsCommand(), c.whyCommand(), c.nextCommand(), c.triggerCommand(), c.redriveCommand(), c.pauseCommand(), c.resumeCommand(),
-		c.tailCommand(), c.backupCommand(), c.checkCommand(), c.crontabCommand(),
+		c.tailCommand(), c.backupCommand(), c.backupsCommand(), c.checkCommand(), c.crontabCommand(),
 	)
 	// Make --help wrap the flags at 80 columns, and end with the exit codes.
 	cobra.AddTemplateFunc("wrappedFlags", func(f *pflag.FlagSet) string { return strings.TrimRight(f.FlagUsagesWrapped(80), "\n") })

@@ -98,3 +98,23 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, job: chronos, instance: a}
             exp_annotations: {summary: "a is not scraped"}
+  - interval: 1m # an old backup is fine until something changes
+    input_series:
+      - {series: 'chronos_backup_age_seconds{instance="a"}', values: '3600+60x30'}
+      - {series: 'chronos_backup_overdue{instance="a"}', values: '0x10 1x20'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: ChronosBackupOverdue}
+      - eval_time: 20m
+        alertname: ChronosBackupOverdue
+        exp_alerts:
+          - exp_labels: {severity: ticket}
+            exp_annotations: {summary: "changes have no backup; the newest is 1h 20m 0s old"}
+  - interval: 1m # the store has never worked
+    input_series:
+      - {series: 'chronos_backup_overdue{instance="a"}', values: '1x30'}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: ChronosBackupOverdue
+        exp_alerts:
+          - exp_labels: {severity: ticket}
+            exp_annotations: {summary: "changes have no backup; none is known"}
