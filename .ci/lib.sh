@@ -109,6 +109,7 @@ section_packages() {
 	command -v chromium > /dev/null || missing+=(chromium)         # for the tests of the dashboard
 	command -v promtool > /dev/null || missing+=(prometheus)       # for the tests of the alerting rules
 	command -v nginx > /dev/null || missing+=(nginx-light)         # as a receiver of webhooks
+	command -v age > /dev/null || missing+=(age)                   # to decrypt a backup
 	has_postgres || missing+=(postgresql)                          # for the outbox, and for River
 	command -v redis-server > /dev/null || missing+=(redis-server) # for asynq
 	if [ ${#missing[@]} -eq 0 ]; then

@@ -101,6 +101,24 @@ rollouts: # processes that discover each other are scaled, replaced and killed u
 formations: # simulated nodes start at once and form one cluster; with a planted mistake, two
 	$(GO) test -C sim . -count=1 -timeout 2h -run TestFormation -seed $(SEED) -formations $(FORMATIONS) -mutants 1
 
+## Backups
+
+LOSSES ?= 10
+
+.PHONY: drill drill-ci backups restore-cost
+
+drill: # three ephemeral nodes are killed and lose their disks, and new ones restore
+	$(GO) test ./drill -count=1 -timeout 1h -v -run TestDrill -losses $(LOSSES)
+drill-ci:
+	$(MAKE) drill LOSSES=1
+
+backups: # a real S3 server that fails, kills at each request, and many random states that carry on
+	$(GO) test -C ../backup/s3store . -count=1 -timeout 30m -v
+	$(GO) test ../raftfsm/internal/machine -count=1 -timeout 30m -run 'TestCarryOn$$' -carry-on 200
+
+restore-cost: # time and memory of Restore and Backup, with HISTORY records
+	$(GO) test ./operation -count=1 -timeout 30m -v -run TestRestoreCost -restore-records $(HISTORY)
+
 ## Upgrades
 
 PREVIOUS ?= 7427a8a

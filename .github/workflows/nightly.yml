@@ -25,6 +25,7 @@ jobs:
           - crash powercut disks stops soak
           - cluster failover load upgrade
           - rollouts
+          - backups
           - oracle sim
           - mutants
           - fuzz
@@ -38,6 +39,9 @@ jobs:
           fetch-depth: 0 # upgrades and apidiff build older commits
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE" && git config --global --add safe.directory "$GITHUB_WORKSPACE/.git"
+      - if: contains(matrix.sections, 'backups') # for the S3 server
+        uses: mamba-org/setup-micromamba@v2
+        with: {init-shell: none}
       - run: .ci/nightly ${{ matrix.sections }}
         env:
           SEED: ${{ inputs.seed }}

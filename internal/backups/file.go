@@ -22,7 +22,7 @@ import (
 // File is a backup in a store. Its name says all that the rules need, so that a listing is enough for them.
 type File struct {
 	Name string
-	Time time.Time // of the state, in whole seconds
+	Time time.Time // in whole seconds. The file has all that was acknowledged before
 
 	number uint64 // of its claim. It orders the files, whatever the clocks say
 	index  uint64 // in the log. It orders those of one claim

@@ -130,7 +130,8 @@ func (k *Keeper) round(ctx context.Context) (wait time.Duration, err error) {
 
 // A view is what a look has found.
 type view struct {
-	files  []File // newest first
+	at     time.Time // when the look began
+	files  []File    // newest first
 	claims *store.BackupClaims
 	empty  bool // the state has nothing to save, or a restore is filling it
 	saved  bool // the newest file has all changes of the state
@@ -152,7 +153,8 @@ func (k *Keeper) look(ctx context.Context) (v view, err error) {
 		k.heldSince = time.Time{}
 		return v, err
 	}
-	k.noteFiles(v, began)
+	v.at = began
+	k.noteFiles(v)
 	if len(v.files) == 0 || v.ownsNewest() {
 		k.copied.Forget()
 		if k.heldSince.IsZero() {
@@ -203,8 +205,8 @@ func (k *Keeper) doubts(f File) bool {
 	return f.Name == k.damaged || own && !readBack
 }
 
-// noteFiles updates the status from a look that began at a time.
-func (k *Keeper) noteFiles(v view, at time.Time) {
+// noteFiles updates the status from a look.
+func (k *Keeper) noteFiles(v view) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.status.Newest = File{}
@@ -212,8 +214,8 @@ func (k *Keeper) noteFiles(v view, at time.Time) {
 		k.status.Newest = v.files[i]
 	}
 	if v.saved && !k.doubts(v.files[0]) || v.empty {
-		k.savedAt = at
-	} else if newest := k.status.Newest.Time; newest.After(k.savedAt) && newest.Before(at) {
+		k.savedAt = v.at
+	} else if newest := k.status.Newest.Time; newest.After(k.savedAt) && newest.Before(v.at) {
 		k.savedAt = newest
 	}
 }

@@ -1,0 +1,144 @@
+// Package s3store keeps the automatic backups of a scheduler in Amazon S3 or a compatible object storage. It
+// uses the client github.com/minio/minio-go.
+//
+// The credentials must allow s3:ListBucket, s3:GetObject, s3:PutObject, s3:DeleteObject and
+// s3:AbortMultipartUpload; for a copy that only restores, the first two. A process that is killed during a
+// large upload leaves parts that no listing shows, so give the bucket a lifecycle rule that aborts incomplete
+// uploads after a day.
+package s3store
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
+
+	"github.com/chronos-go/chronos/backup"
+)
+
+// Config says where the backups are.
+type Config struct {
+	// Bucket must exist. Required.
+	Bucket string
+	// Prefix is the folder of this scheduler's backups, such as "orders/production". Default: none.
+	Prefix string
+	// Endpoint is the URL of the service, without a bucket or path. Default https://s3.amazonaws.com.
+	Endpoint string
+	// Region is that of the bucket. By default the service is asked, which needs s3:GetBucketLocation.
+	Region string
+	// AccessKey and SecretKey are fixed credentials. Set both or neither. By default they come from the
+	// variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, from ~/.aws/credentials, or from the role of
+	// the pod, task or machine, in this order.
+	AccessKey, SecretKey string
+	// Transport sends the requests. The default uses the proxy that the environment names.
+	Transport http.RoundTripper
+}
+
+// tries is how often the client sends a request. It is low, because the scheduler repeats what has failed,
+// and a stop has only seconds.
+const tries = 3
+
+// New returns the store. It checks c, and sends no request.
+func New(c Config) (backup.Store, error) {
+	if err := s3utils.CheckValidBucketName(c.Bucket); err != nil {
+		return nil, fmt.Errorf("s3store: invalid Config.Bucket: %w", err)
+	}
+	endpoint, err := url.Parse(cmp.Or(c.Endpoint, "https://s3.amazonaws.com"))
+	if err != nil || !isBare(endpoint) { // the error does not repeat it, because it may have a password
+		return nil, errors.New("s3store: invalid Config.Endpoint: give only scheme, host and port, such as https://s3.example.com")
+	}
+	if (c.AccessKey == "") != (c.SecretKey == "") {
+		return nil, errors.New("s3store: invalid Config.AccessKey and SecretKey: set both or neither")
+	}
+	client, err := minio.NewCore(endpoint.Host, &minio.Options{
+		Creds: c.credentials(), Secure: endpoint.Scheme == "https", Region: c.Region, Transport: c.Transport, MaxRetries: tries,
+	})
+	if err != nil {
+		return nil, fmt.Errorf("s3store: %w", err)
+	}
+	s := &store{client: client, bucket: c.Bucket}
+	if folder := strings.Trim(c.Prefix, "/"); folder != "" {
+		s.prefix = folder + "/"
+	}
+	return s, nil
+}
+
+// isBare reports whether a URL names an HTTP server, and nothing else.
+func isBare(u *url.URL) bool {
+	isHTTP := u.Scheme == "https" || u.Scheme == "http"
+	return isHTTP && u.Host != "" && u.User == nil && strings.Trim(u.Path, "/") == "" && u.RawQuery == ""
+}
+
+func (c Config) credentials() *credentials.Credentials {
+	if c.AccessKey != "" {
+		return credentials.NewStaticV4(c.AccessKey, c.SecretKey, "")
+	}
+	return credentials.NewChainCredentials([]credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}, &credentials.IAM{}})
+}
+
+type store struct {
+	client *minio.Core
+	bucket string
+	prefix string // empty, or with a slash at its end
+}
+
+// failed adds the place to an error.
+func (s *store) failed(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("s3://%s/%s: %w", s.bucket, s.prefix, err)
+}
+
+func (s *store) Open(ctx context.Context, name string) (io.ReadCloser, error) {
+	body, _, _, err := s.client.GetObject(ctx, s.bucket, s.prefix+name, minio.GetObjectOptions{})
+	return body, s.failed(err)
+}
+
+func (s *store) List(ctx context.Context) ([]string, error) {
+	var names []string
+	for object := range s.client.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.prefix}) {
+		if object.Err != nil {
+			return nil, s.failed(object.Err)
+		}
+		if !strings.HasSuffix(object.Key, "/") { // else a folder
+			names = append(names, strings.TrimPrefix(object.Key, s.prefix))
+		}
+	}
+	if err := ctx.Err(); err != nil { // the iterator ends without an error then
+		return nil, err
+	}
+	if len(names) == 0 {
+		return nil, s.failed(s.confirmEmpty(ctx))
+	}
+	return names, nil
+}
+
+// confirmEmpty checks that an empty listing came from an object storage, by asking for a file that cannot be
+// there. The client takes many a web page for an empty listing.
+func (s *store) confirmEmpty(ctx context.Context) error {
+	body, _, _, err := s.client.GetObject(ctx, s.bucket, s.prefix+"chronos-never-written", minio.GetObjectOptions{})
+	if err == nil {
+		return errors.Join(errors.New("the server does not answer as an object storage; check Config.Endpoint"), body.Close())
+	}
+	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
+		return nil
+	}
+	return err
+}
+
+func (s *store) Delete(ctx context.Context, name string) error {
+	err := s.client.RemoveObject(ctx, s.bucket, s.prefix+name, minio.RemoveObjectOptions{})
+	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
+		return nil
+	}
+	return s.failed(err)
+}
