@@ -25,8 +25,13 @@ var sweptLists = map[store.SweepKind][]store.GroupList{
 
 // isSwept reports whether a sweep has yet to end members of a group.
 func (d *derived) isSwept(id store.GroupID) bool {
+	return d.groupSweeps[store.GroupSweepID{Group: id, Kind: store.SweepReplace}] || d.isSweptForOverlap(id)
+}
+
+// isSweptForOverlap reports whether an overlap policy has yet to end members of a group.
+func (d *derived) isSweptForOverlap(id store.GroupID) bool {
 	under := func(kind store.SweepKind) bool { return d.groupSweeps[store.GroupSweepID{Group: id, Kind: kind}] }
-	return len(d.groupSweeps) > 0 && (under(store.SweepReplace) || under(store.SweepCancel) || under(store.SweepTerminate))
+	return under(store.SweepCancel) || under(store.SweepTerminate)
 }
 
 // sweepGroup ends the present members of a group as the kind of sweep says, except for spared. It begins

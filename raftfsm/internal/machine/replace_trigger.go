@@ -36,8 +36,9 @@ func (e *entry) replace(job *jobState, c *command.Trigger, startsLater bool) (*c
 func (e *entry) replaceUnstarted(job *jobState, c *command.Trigger) (first ledgerRecord, err error) {
 	id := store.GroupID{Job: job.id, Name: c.Group}
 	first, hasOthers, err := e.firstUnstarted(id)
-	if err == nil && hasOthers {
-		err = e.sweepGroup(job, store.GroupSweepID{Group: id, Kind: store.SweepReplace}, first.exec)
+	sweep := store.GroupSweepID{Group: id, Kind: store.SweepReplace}
+	if err == nil && (hasOthers || e.m.groupSweeps[sweep]) { // the sweep of an earlier replacement would end the first
+		err = e.sweepGroup(job, sweep, first.exec)
 	}
 	if err != nil || job.state.ActiveGrouped+job.state.Queued == 0 {
 		return first, err
@@ -96,7 +97,8 @@ func (e *entry) firstUnstarted(id store.GroupID) (first ledgerRecord, hasOthers 
 func (e *entry) takeOver(job *jobState, c *command.Trigger, exec string, x *store.Execution) (*command.Result, error) {
 	at := replacedTime(c, x)
 	startsLater := at > e.now || job.definition().EveryNode // the planner's command chooses the nodes
-	keepsPlace := !startsLater && (x.Wait == waitsInJobQueue || x.Wait == waitsAtKey || x.Wait == waitsForNode)
+	hasPlace := x.Wait == waitsInJobQueue || x.Wait == waitsAtKey || x.Wait == waitsForNode
+	keepsPlace := hasPlace && !startsLater && !e.m.isSweptForOverlap(groupOf(job, x)) // that sweep would end it there
 	var err error
 	if keepsPlace {
 		err = e.unwatchDeadline(job, exec, x)

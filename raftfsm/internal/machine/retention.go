@@ -33,7 +33,7 @@ func (e *entry) prune(c *command.Prune) (*command.Result, error) {
 		return e.leaveToNextPrune(job, rest)
 	}
 	res := &command.Result{Count: uint64(len(found.selected)), Changed: len(found.selected) > 0}
-	if found.stoppedEarly || moreVersions {
+	if found.stoppedEarly || found.keysLeft || moreVersions {
 		res.Count = pruneAgain
 	}
 	return res, e.finishPrune(job, c, res)

@@ -97,6 +97,8 @@ type pruning struct {
 	triggers     []store.TriggerEntry // ended triggers that are still to be looked at, oldest end first
 	selected     []ledgerRecord
 	stoppedEarly bool // there are records that the command has not looked at
+	keyBudget    int  // how many earlier keys of records that stay it may still remove
+	keysLeft     bool // that budget was too small
 }
 
 // shouldRemove reports whether a record is too old or one too many, and the command may select another.
@@ -114,7 +116,7 @@ func (p *pruning) selectForRemoval(exec string, x *store.Execution) {
 // selectForRemoval selects the records of a job that ended before c.Before, and the oldest ended ones beyond
 // the number c.Keep. A value of 0 turns that rule off.
 func (e *entry) selectForRemoval(job *jobState, c *command.Prune) (p *pruning, err error) {
-	p = &pruning{endedBefore: c.Before, maxSelected: pruneLimit(c)}
+	p = &pruning{endedBefore: c.Before, maxSelected: pruneLimit(c), keyBudget: command.MaxRecordsPerCommand}
 	byAgeOrNumber := []store.EndedTriggerKind{store.KeyedTrigger, store.TimedTrigger}
 	level := command.LevelOf(e.applied)
 	if command.KeysOutlastCount(level, c.Before != 0) {
@@ -171,10 +173,15 @@ func (e *entry) selectEndedTrigger(job *jobState, p *pruning, exec string) error
 		p.selectForRemoval(exec, x)
 		return nil
 	}
-	if p.hasAgeLimit() { // then the caller passes a trigger with a key only once that has expired
-		return e.removeTriggerKey(job, ledgerRecord{exec, x})
+	if !p.hasAgeLimit() { // with one, the caller passes a trigger with a key only once that has expired
+		return nil
 	}
-	return nil
+	// Only the newest key leads to the earlier ones, so it goes last.
+	if more, err := e.removeEarlierKeys(job, ledgerRecord{exec, x}, &p.keyBudget); more || err != nil {
+		p.keysLeft = true
+		return err
+	}
+	return e.removeTriggerKey(job, ledgerRecord{exec, x})
 }
 
 func (p *pruning) hasAgeLimit() bool { return p.endedBefore > 0 }
