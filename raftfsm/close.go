@@ -71,7 +71,11 @@ func (n *Node) closeRaft(wait time.Duration) {
 	n.isOpen.Store(false)
 	close(n.closing)
 	if n.proposer != nil {
-		n.proposer.close(wait / 2) // the other half is for Raft's last answers, below
+		forProposals := wait / 2 // the other half is for Raft's last answers, below
+		if n.left.Load() {       // it gets no more entries, so it would wait in vain
+			forProposals = 0
+		}
+		n.proposer.close(forProposals)
 	}
 	if n.fsm != nil {
 		if err := n.fsm.stopped(); errors.Is(err, store.ErrCorrupt) {

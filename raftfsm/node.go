@@ -52,6 +52,7 @@ type Node struct {
 	contacts contacts
 	seats    seatKeeper
 	leaving  atomic.Bool // Depart was called
+	left     atomic.Bool // and the leader has removed this node
 
 	finder         *formation.Finder
 	stopLooking    func()                 // ends the finder of a node that discovers its peers

@@ -256,7 +256,7 @@ func (n *Node) Depart(limit time.Duration) {
 		n.tasks.Go(func() { left <- n.handOver(ctx, limit) }) // Raft's calls have no context; they end with Close
 		select {
 		case ok := <-left:
-			if ok {
+			if n.left.Store(ok && c.Ephemeral); ok {
 				return
 			}
 		case <-ctx.Done():
