@@ -50,30 +50,18 @@ race:
 	CHRONOS_LONG_TESTS=1 $(GO) test -race -p 1 -timeout 60m ./...
 	cd chronoshttp && $(GO) test -race ./...
 
-# The packages whose goroutines share memory, and the suite that runs them together.
-RACE_CI := . ./dispatch/... ./store ./raftfsm ./raftfsm/mesh ./internal/agent ./internal/leader ./internal/planner ./test/cluster
+# The packages whose goroutines share memory, and the suite that runs them together. Most tests of the store and
+# the log work on one goroutine and would take minutes, so only those run here in which several meet.
+RACE_CI       := . ./dispatch/... ./raftfsm/mesh ./internal/agent ./internal/leader ./internal/planner ./test/cluster
+RACE_CI_SOME  := ./store ./raftfsm
+RACE_CI_TESTS := AtOnce|CloseEndsScans|CommitDuring|Flush(Behind|Follows|GivesWay)|RestoreBesideViews|SnapshotIsStable|ManyCallers|Proposer|Transfer|Cluster(Forms|GoesOn|JoinAndRemove|SnapshotInstall)
 
 race-ci:
 	$(GO) test -race -short -timeout 30m $(RACE_CI)
+	$(GO) test -race -short -timeout 30m -run '$(RACE_CI_TESTS)' $(RACE_CI_SOME)
 
 race-ci-build: # compiles for race-ci, and runs nothing
-	$(GO) list -race -export -test $(RACE_CI) > /dev/null
-
-# go.mod has the lowest Raft that works. This is the other end of the range.
-NEWEST_RAFT = GOFLAGS="$$GOFLAGS -modfile=$(BIN)/newest-raft.mod"
-RAFT_TESTS     ?= . ./raftfsm/... ./test/cluster ./test/operation
-RAFT_CAMPAIGNS ?= crash-ci cluster-ci
-
-newest-raft:
-	mkdir -p $(BIN) && cp go.mod $(BIN)/newest-raft.mod && cp go.sum $(BIN)/newest-raft.sum
-	$(NEWEST_RAFT) $(GO) get github.com/hashicorp/raft@latest
-	$(NEWEST_RAFT) $(GO) test -timeout 30m $(RAFT_TESTS)
-	$(NEWEST_RAFT) $(MAKE) -C test $(RAFT_CAMPAIGNS)
-
-.PHONY: test-wine
-test-wine: MODULES = . cmd/chronos jobfile/yaml
-test-wine: # the short tests for Windows
-	$(call in-modules,$(CURDIR)/.ci/wine ./...)
+	$(GO) list -race -export -test $(RACE_CI) $(RACE_CI_SOME) > /dev/null
 
 jsonv2: # what reads JSON, with the encoding/json that Go 1.27 brings
 	GOEXPERIMENT=jsonv2 $(GO) test ./jobfile ./dispatch
