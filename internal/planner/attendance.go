@@ -18,6 +18,8 @@ type attendance struct {
 	excused     time.Duration // how long after that the next sign is due
 	unableSince int64         // when the first of the passes began that could not commit; 0: the last one could
 	outageEnd   int64
+
+	leaderFiredAt int64 // when another node was last seen to fire; only observeLeader uses it
 }
 
 // pulse is how often a pass that takes long gives a sign. Without signs, the process was frozen.
@@ -47,15 +49,28 @@ func (a *attendance) notePass(began int64, able bool) {
 	}
 }
 
-// observeLeader takes each step of a scheduled execution as a sign of the node that plans. So a node that
-// takes over in the middle of a crowd knows that there was no outage.
+// stalledAfter is how long a planner may take for one pass, or go without a fire, and still count as busy. Beyond
+// it, a disk or the cluster hangs.
+const stalledAfter = int64(30 * time.Second)
+
+// observeLeader takes a scheduled execution as a sign of the node that plans, unless a full disk would allow
+// it. So a node that takes over in the middle of a crowd knows that there was no outage. Between two fires, a
+// busy leader may only commit results.
 func (a *attendance) observeLeader(eff *raftfsm.Effects, now int64) {
+	busy := false
 	for i := range eff.Changes {
-		if x := eff.Changes[i].Execution; x != nil && x.Origin == store.Origin_ORIGIN_SCHEDULE {
-			a.notePass(now, true)
-			a.sign(now, 0)
-			return
+		c := &eff.Changes[i]
+		if c.Execution == nil || c.Execution.Origin != store.Origin_ORIGIN_SCHEDULE {
+			continue
 		}
+		if c.Kind == raftfsm.ExecutionCreated && !c.Definition.GetRunOnFullDisk() {
+			a.leaderFiredAt = now
+		}
+		busy = true
+	}
+	if busy && now-a.leaderFiredAt <= stalledAfter {
+		a.notePass(now, true)
+		a.sign(now, 0)
 	}
 }
 

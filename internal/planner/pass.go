@@ -17,8 +17,9 @@ func (p *Planner) pass(ctx context.Context) error {
 	if err == nil && len(work) > 0 {
 		err = p.propose(ctx, work)
 	}
-	stopped := ctx.Err() != nil && p.now()-began <= misfireAfter // as for a handover, which is no outage
-	p.attendance.notePass(began, (err == nil || stopped) && !p.diskFull)
+	took := p.now() - began
+	handedOver := ctx.Err() != nil && took <= misfireAfter
+	p.attendance.notePass(began, (err == nil && took <= stalledAfter || handedOver) && !p.diskFull)
 	return err
 }
 
@@ -45,14 +46,16 @@ func byDueThenPriority(a, b task) int {
 // left work for the next log entry, it adds a Barrier, an empty command.
 func (p *Planner) collect() (work []item, err error) {
 	p.refreshDiskFull()
-	t := p.attendance.at(p.now())
-	if step, needed := p.agenda.startRead(t.now + horizon); needed {
-		if err := p.viewInOrder(func(r *store.Reader) error { return p.readAhead(r, step, t.now) }); err != nil {
+	now := p.now()
+	if step, needed := p.agenda.startRead(now + horizon); needed {
+		if err := p.viewInOrder(func(r *store.Reader) error { return p.readAhead(r, step, now) }); err != nil {
 			return nil, err
 		}
 	}
 	p.lineUpNew()
-	t = p.attendance.at(p.now())
+	now = p.now()
+	p.attendance.sign(now, pulse) // the machine may have slept meanwhile
+	t := p.attendance.at(now)
 	tasks, machineHasWorkLeft := p.agenda.take(t.now, batchMax)
 	if len(tasks) > 0 {
 		work, err = p.planAll(tasks, t)
