@@ -299,7 +299,8 @@ func (s *Scheduler) cancel(ctx context.Context, id string, needs need, body *raf
 // execution ended below feature level 4, where such payloads are not kept.
 //
 // From feature level 5 on, Redrive also runs a trigger that was missed, skipped or dropped; if its job is
-// busy, it waits for its turn. And a job that Job.RemoveAfter or Declare has removed comes back, without
+// busy, it waits for its turn, however long Job.StartDeadline is.
+// And a job that Job.RemoveAfter or Declare has removed comes back, without
 // a due time, until the execution has ended. After Delete, Redrive returns ErrNotFound.
 //
 // A trigger that was canceled before its time waits for that time again. In one case the ID changes:

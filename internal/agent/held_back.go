@@ -25,7 +25,7 @@ func (a *Agent) requeueChanged(eff *raftfsm.Effects) {
 
 // startDeadline returns the last time at which an assigned attempt may start, 0 if there is none.
 func startDeadline(def *store.Definition, x *store.Execution) int64 {
-	if isFirst := x.Attempts == 1; !isFirst || def.StartDeadline == 0 {
+	if isFirst := x.Attempts == 1; !isFirst || def.StartDeadline == 0 || x.KeptForRedrive { // a redrive asks for a late run
 		return 0
 	}
 	return x.ReadyAt + def.StartDeadline

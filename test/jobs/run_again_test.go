@@ -33,7 +33,7 @@ func wantRedriven(r *rig.Node, id, payload string) {
 	r.Must(err)
 	calls := r.Calls()
 	if last := calls[len(calls)-1]; x.Status != chronos.StatusSucceeded || last.ID != id || string(last.Payload) != payload {
-		r.T.Errorf("%s, with the payload %q", rig.RecordText(x), last.Payload)
+		r.T.Errorf("%s, with the payload %q; ready at %v, ended at %v", rig.RecordText(x), last.Payload, x.ReadyAt, x.EndedAt)
 	}
 }
 

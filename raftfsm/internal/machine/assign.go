@@ -81,7 +81,7 @@ func (e *entry) enqueue(job *jobState, exec string, x *store.Execution, queue st
 	rank := since - int64(x.Priority)*agingStep
 	setQueuePosition(x, queue, rank)
 	x.Node, x.Incarnation, x.DeadlineAt = "", 0, 0
-	if x.Attempts == 0 && job.definition().StartDeadline > 0 {
+	if hasStartDeadline(x) && job.definition().StartDeadline > 0 {
 		x.DeadlineAt = x.ReadyAt + job.definition().StartDeadline
 		if err := e.watchDeadline(job, exec, x); err != nil {
 			return err

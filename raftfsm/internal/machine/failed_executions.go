@@ -145,7 +145,7 @@ func (e *entry) reopenExecution(job *jobState, c *command.Redrive, x *store.Exec
 		return err
 	}
 	x.Status, x.Reason, x.Cancel = store.Status_STATUS_PENDING, store.Reason_REASON_NONE, false
-	x.Output, x.Truncated, x.KeptForRedrive = nil, false, false
+	x.Output, x.Truncated = nil, false
 	if e.usesLevel(command.Level4) { // older releases in the cluster do not know the field
 		// Remember the attempts so far. Jobs that run after this one run again only after a further
 		// attempt.

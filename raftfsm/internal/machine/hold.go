@@ -63,7 +63,7 @@ func (e *entry) hold(job *jobState, exec string, x *store.Execution) error {
 	}
 	clearQueuePosition(x)
 	x.Wait, x.Node, x.Incarnation, x.DeadlineAt = waitsForResume, "", 0, 0
-	if deadline := job.definition().StartDeadline; deadline > 0 && x.Attempts == 0 {
+	if deadline := job.definition().StartDeadline; deadline > 0 && hasStartDeadline(x) {
 		x.DeadlineAt = x.ReadyAt + deadline
 	}
 	if err := e.watchDeadline(job, exec, x); err != nil {

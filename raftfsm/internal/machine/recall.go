@@ -170,7 +170,7 @@ func (e *entry) deleteOrReassign(job *jobState, exec string, x *store.Execution,
 // did not start it. Releases below feature level 5 assign it again.
 func (e *entry) missedDeadlineOnNode(job *jobState, x *store.Execution) bool {
 	deadline := job.definition().StartDeadline
-	return deadline > 0 && x.Attempts == 0 && e.now > x.ReadyAt+deadline && e.usesLevel(command.Level5)
+	return deadline > 0 && hasStartDeadline(x) && e.now > x.ReadyAt+deadline && e.usesLevel(command.Level5)
 }
 
 // deleteUnstarted undoes the creation of a scheduled run that was prepared ahead of its due time, and
