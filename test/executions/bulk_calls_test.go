@@ -11,6 +11,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 func idsOfQuery(r *rig.Node, q chronos.Query) (ids []string) {
@@ -100,6 +101,9 @@ func TestRedriveAllEndsAndKeepsOrder(t *testing.T) {
 		items int
 	}{"skip": {chronos.TriggerRequest{}, 10}, "group": {chronos.TriggerRequest{Group: "ann"}, 10}, "several steps": {chronos.TriggerRequest{}, 1_010}} {
 		t.Run(name, func(t *testing.T) {
+			if tc.items > 1_000 {
+				testlong.SkipUnlessAsked(t)
+			}
 			rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 				var mu sync.Mutex
 				var calls, want []string

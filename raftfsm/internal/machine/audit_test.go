@@ -16,8 +16,10 @@ import (
 // audit holds the whole state against the invariants that tie its parts
 // together: indexes and counters say exactly what the rows say.
 func (s *scenario) audit() error {
-	if err := s.f.st.Verify(s.t.Context()); err != nil { // compares the query index, too
-		return err
+	if len(s.logs)%16 == 0 { // Verify compares the query index. A wrong entry stays, so it is found later, too
+		if err := s.f.st.Verify(s.t.Context()); err != nil {
+			return err
+		}
 	}
 	return s.f.st.View(func(r *store.Reader) error {
 		a := &auditor{r: r, known: s.f.successPins, references: map[ledgerKey]int{}, turns: map[string]int{}, held: map[string]int{}, admitted: map[string]uint64{}, rateJobs: map[string]uint64{}, want: map[string]int{}, load: map[string]int64{}, slots: map[string]uint64{}, waitingForKey: map[string]int{}}

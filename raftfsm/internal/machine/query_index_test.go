@@ -95,7 +95,7 @@ func TestQueryIndexOfBackup(t *testing.T) {
 		if index := s.queryIndex(); !index.GetComplete() || index.Jobs == 0 {
 			t.Fatalf("the index is %v", index)
 		}
-		if err := s.audit(); err != nil {
+		if err := errors.Join(s.audit(), s.f.st.Verify(t.Context())); err != nil {
 			t.Fatal(err)
 		}
 	}
