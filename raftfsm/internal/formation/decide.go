@@ -48,12 +48,38 @@ func (f *Finder) othersLocked() (others []other) {
 // silentLocked lists the discovered addresses at which the old cluster may be, with the reason for each.
 func (f *Finder) silentLocked() (silent []string) {
 	for addr, p := range f.places {
-		if p.card == nil && f.isLatestAnswerLocked(p) && !errors.Is(p.err, mesh.ErrCluster) {
-			silent = append(silent, fmt.Sprintf("%s (%v)", addr, cmp.Or(p.err, errors.New("no answer yet"))))
+		if f.isSilentLocked(p) {
+			silent = append(silent, p.describeSilence(addr))
 		}
 	}
 	slices.Sort(silent)
 	return silent
+}
+
+func (f *Finder) isSilentLocked(p *place) bool {
+	return p.card == nil && f.isLatestAnswerLocked(p) && !errors.Is(p.err, mesh.ErrCluster)
+}
+
+func (p *place) describeSilence(addr string) string {
+	return fmt.Sprintf("%s (%v)", addr, cmp.Or(p.err, errors.New("no answer yet")))
+}
+
+// awaitedLocked is silentLocked without the addresses that were first seen silent more than patience ago.
+// It notes that time for new ones.
+func (f *Finder) awaitedLocked(patience time.Duration) (awaited []string) {
+	for addr, p := range f.places {
+		if !f.isSilentLocked(p) {
+			continue
+		}
+		if f.silentSince[addr].IsZero() {
+			f.silentSince[addr] = time.Now()
+		}
+		if time.Since(f.silentSince[addr]) < patience {
+			awaited = append(awaited, p.describeSilence(addr))
+		}
+	}
+	slices.Sort(awaited)
+	return awaited
 }
 
 // stateSeenLocked names a node that has state, or has seen one that has. It is "" if there is none.
@@ -75,8 +101,9 @@ func (f *Finder) stateSeenLocked() string {
 }
 
 // doubtLocked says why there may be a cluster that this node has not seen, "" if it has looked enough.
-// It has waited since began, and waits for silent addresses for patience.
-func (f *Finder) doubtLocked(began time.Time, patience time.Duration) string {
+// It waits for each silent address for patience.
+func (f *Finder) doubtLocked(patience time.Duration) string {
+	awaited := f.awaitedLocked(patience)
 	if f.answeredAt.IsZero() {
 		return fmt.Sprintf("Discover has not answered (%v)", cmp.Or(f.discoverErr, context.DeadlineExceeded))
 	}
@@ -85,8 +112,8 @@ func (f *Finder) doubtLocked(began time.Time, patience time.Duration) string {
 			return fmt.Sprintf("node %q at %s is still opening", o.Node, o.at)
 		}
 	}
-	if silent := f.silentLocked(); len(silent) > 0 && time.Since(began) < patience {
-		return "the old cluster may be at " + strings.Join(silent, ", ")
+	if len(awaited) > 0 {
+		return fmt.Sprintf("the old cluster may be at %s; each new address has %v to answer", strings.Join(awaited, ", "), patience)
 	}
 	if time.Since(f.answeredAt) < settleTime {
 		return "it has only begun to look for a cluster"
@@ -99,7 +126,7 @@ func (f *Finder) obstacleLocked() string {
 	if f.stage != Empty || f.cfg.Replicas == 0 {
 		return "this node can only join a cluster"
 	}
-	if reason := cmp.Or(f.stateSeenLocked(), f.doubtLocked(f.emptySince, f.cfg.Patience)); reason != "" {
+	if reason := cmp.Or(f.stateSeenLocked(), f.doubtLocked(f.cfg.Patience)); reason != "" {
 		return reason
 	}
 	if f.foundSelfAt.IsZero() {
@@ -143,7 +170,7 @@ func (f *Finder) Await(ctx context.Context) (identity string, plan *Plan, err er
 	f.promises = kept
 	f.promising.Unlock()
 	f.mu.Lock()
-	f.stage, f.emptySince = Empty, time.Now()
+	f.stage = Empty
 	f.mu.Unlock()
 	var turn time.Time // when this node proposes; zero while too few are willing
 	failure := "the nodes are about to agree"
@@ -243,9 +270,9 @@ func (f *Finder) begin(identity string) *Plan {
 // addresses for patience. Run must be running.
 func (f *Finder) AwaitGrowth(ctx context.Context, patience time.Duration) error {
 	f.SetStage(Growing)
-	for began := time.Now(); ; {
+	for {
 		f.mu.Lock()
-		state, doubt := f.stateSeenLocked(), f.doubtLocked(began, patience)
+		state, doubt := f.stateSeenLocked(), f.doubtLocked(patience)
 		f.mu.Unlock()
 		switch {
 		case state != "":

@@ -12,7 +12,7 @@
 //     fewer). Any two such groups have a node in common.
 //  3. The nodes agree by single-decree Paxos, and write each promise to disk before they give it. So all
 //     groups arrive at the same Plan, also if nodes restart or propose at the same time.
-//  4. A node gives no promise while a discovered address is silent, until Config.Patience has passed.
+//  4. A node gives no promise while a discovered address has been silent for less than Config.Patience.
 //
 // Rules 2 and 3 hold whatever the addresses say, as long as at most Config.Replicas directories take part.
 // A further group of empty nodes is held back only by rules 1 and 4: it forms a second cluster if for

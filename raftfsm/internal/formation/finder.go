@@ -70,8 +70,8 @@ type Finder struct {
 	answeredAt   time.Time // when Discover first succeeded
 	lastAnswerAt time.Time // and when it last did
 	foundSelfAt  time.Time
-	emptySince   time.Time
-	heardOfState time.Time // when a node that knows of state last asked this one
+	silentSince  map[string]time.Time // by address, during a start; it outlasts a place that partial answers leave out
+	heardOfState time.Time            // when a node that knows of state last asked this one
 
 	promising sync.Mutex // held while promises change; taken before mu
 	promises  promises
@@ -92,7 +92,7 @@ type place struct {
 // New returns a Finder in the stage Opening.
 func New(cfg Config) *Finder {
 	f := &Finder{
-		cfg: cfg, process: rand.Text(), stage: Opening, places: map[string]*place{},
+		cfg: cfg, process: rand.Text(), stage: Opening, places: map[string]*place{}, silentSince: map[string]time.Time{},
 		found: make(chan struct{}, 1), changed: make(chan struct{}, 1),
 	}
 	f.discoverFails.Patience, f.waiting.Patience = 10*time.Second, 10*time.Second
@@ -267,6 +267,7 @@ func (f *Finder) noteAnswer(addr string, c card, err error) {
 		return
 	}
 	p.card, p.namedAt = &c, time.Now()
+	delete(f.silentSince, addr)
 	switch {
 	case c.Process == f.process:
 		if f.foundSelfAt.IsZero() {
