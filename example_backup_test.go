@@ -121,13 +121,17 @@ func ExampleBackups() {
 		panic(err)
 	}
 	defer os.RemoveAll(volume)
+	// Create the subdirectory once, by hand: its absence then reveals a volume that is not mounted.
+	if err := os.Mkdir(filepath.Join(volume, "chronos"), 0o700); err != nil {
+		panic(err)
+	}
 	for _, machine := range []string{"first", "second"} {
 		dir, err := os.MkdirTemp("", machine)
 		if err != nil {
 			panic(err)
 		}
 		s, err := chronos.New(chronos.Options{Dir: dir, Backups: &chronos.Backups{
-			Store:   backup.Dir(volume),
+			Store:   backup.Dir(filepath.Join(volume, "chronos")),
 			Restore: &chronos.RestoreOptions{CarryOn: true},
 		}})
 		if err != nil {

@@ -298,7 +298,8 @@ func (s *Scheduler) cancel(ctx context.Context, id string, needs need, body *raf
 // If the execution was triggered with a payload, Redrive uses that payload again. It refuses if the
 // execution ended below feature level 4, where such payloads are not kept.
 //
-// From feature level 5 on, Redrive also runs a trigger that was missed, skipped or dropped; if its job is
+// From feature level 5 on, Redrive also runs a trigger that was missed, skipped or dropped, and a run after
+// another job (Job.Follow) that was missed because of a restore; if its job is
 // busy, it waits for its turn, however long Job.StartDeadline is.
 // And a job that Job.RemoveAfter or Declare has removed comes back, without
 // a due time, until the execution has ended. After Delete, Redrive returns ErrNotFound.

@@ -137,7 +137,7 @@ func (s *Scheduler) prepareNewest(ctx context.Context, from backup.Store, files 
 		if err != nil {
 			return nil, fmt.Errorf("chronos: this scheduler is new, and does not start without its backup: %w", err)
 		}
-		if err := b.inherit(files[:i+1]); err != nil {
+		if err := b.inherit(files[:i+1], s.now()); err != nil {
 			return nil, errors.Join(translate(err), s.dropScratch(b.scratch))
 		}
 		return b, nil
@@ -146,7 +146,7 @@ func (s *Scheduler) prepareNewest(ctx context.Context, from backup.Store, files 
 }
 
 // inherit adds the claims of files, newest first, to the state of a backup.
-func (b *preparedBackup) inherit(files []backups.File) error {
+func (b *preparedBackup) inherit(files []backups.File, now time.Time) error {
 	tx := b.scratch.Begin()
 	defer tx.Discard()
 	for i := len(files) - 1; i >= 0; i-- {
@@ -154,7 +154,7 @@ func (b *preparedBackup) inherit(files []backups.File) error {
 			return err
 		}
 	}
-	if err := tx.InheritBackupClaims(); err != nil {
+	if err := tx.InheritBackupClaims(now.UnixNano()); err != nil {
 		return err
 	}
 	return tx.Commit()

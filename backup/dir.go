@@ -17,8 +17,9 @@ import (
 // Dir returns the Store that keeps its files in a directory, readable only by this user. Choose one that
 // outlives the machine, such as a network volume. In a cluster, all nodes must see the same directory.
 //
-// The directory must exist. Dir does not create it, so that a volume which is not mounted never passes for
-// a store without backups.
+// The directory must exist; Dir does not create it. Name a subdirectory of the volume, such as
+// /mnt/backups/chronos, and create it once, by hand. It is missing while the volume is not mounted, which
+// is an error. The mount point itself exists then, too, and would pass for a store without backups.
 func Dir(path string) Store { return dir(path) }
 
 type dir string

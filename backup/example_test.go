@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/backup"
@@ -15,7 +16,12 @@ func ExampleDir() {
 		panic(err)
 	}
 	defer os.RemoveAll(volume)
-	s, err := chronos.New(chronos.Options{InMemory: true, Backups: &chronos.Backups{Store: backup.Dir(volume)}})
+	// Create the subdirectory once, by hand: its absence then reveals a volume that is not mounted.
+	dir := filepath.Join(volume, "chronos")
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		panic(err)
+	}
+	s, err := chronos.New(chronos.Options{InMemory: true, Backups: &chronos.Backups{Store: backup.Dir(dir)}})
 	if err != nil {
 		panic(err)
 	}

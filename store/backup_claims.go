@@ -25,16 +25,16 @@ func (t *Tx) ClaimBackup(number, ticket uint64) error {
 		return err
 	}
 	tickets := append(slices.DeleteFunc(old.GetTickets(), func(t uint64) bool { return t == ticket }), ticket)
-	return t.Put([]byte(keyBackupClaims), &BackupClaims{Number: number, Tickets: tickets[max(0, len(tickets)-ticketsKept):]})
+	return t.Put([]byte(keyBackupClaims), &BackupClaims{Number: number, Tickets: tickets[max(0, len(tickets)-ticketsKept):], RestoredAt: old.GetRestoredAt()})
 }
 
 // InheritBackupClaims notes that the claims of a state, if it has any, came with a backup.
-func (t *Tx) InheritBackupClaims() error {
+func (t *Tx) InheritBackupClaims(now int64) error {
 	claims, err := t.BackupClaims()
 	if claims == nil {
 		return err
 	}
-	claims.Inherited = true
+	claims.Inherited, claims.RestoredAt = true, now
 	return t.Put([]byte(keyBackupClaims), claims)
 }
 

@@ -57,6 +57,10 @@ func TestSurplus(t *testing.T) {
 		if got := k.surplus(files, now); len(got) != c.want {
 			t.Errorf("%s: %v", name, got)
 		}
+		k.restoredAt = now.Add(-59 * time.Minute)
+		if got := k.surplus(files, now); slices.ContainsFunc(got, func(f File) bool { return f.since != self }) {
+			t.Errorf("%s, soon after a restore: %v", name, got)
+		}
 	}
 }
 

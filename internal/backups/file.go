@@ -8,7 +8,8 @@
 //   - A scheduler writes only if the newest file is of its state. That stops a machine that comes back.
 //   - The exception is a scheduler that had the store without a break since before the writer of that file
 //     began. The other one is then a copy, which stops when it sees the original's next file.
-//   - A writer removes the files of other processes only after they have had an hour to object in this way.
+//   - A writer removes the files of other processes only after they have had an hour to object in this way,
+//     and never within an hour after its state was restored.
 package backups
 
 import (

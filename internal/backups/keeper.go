@@ -56,6 +56,7 @@ type Keeper struct {
 	heldSince  time.Time       // since when each look has found the store to be this state's; zero if the last has not
 	lastRound  time.Time       // when it ended, by the wall clock, which also runs while the machine sleeps
 	writesFrom time.Time       // when this process wrote its first backup, or its first after another writer's
+	restoredAt time.Time       // when the state was last restored from a backup, as of the last look
 	written    map[string]bool // the files of this process; true once it has read them back
 	verified   string          // the newest file that this process has read back
 	damaged    string          // the newest file that it has found damaged, and could not remove
@@ -155,6 +156,7 @@ func (k *Keeper) look(ctx context.Context) (v view, err error) {
 	}
 	v.at = began
 	k.noteFiles(v)
+	k.restoredAt = time.Unix(0, v.claims.GetRestoredAt())
 	if len(v.files) == 0 || v.ownsNewest() {
 		k.copied.Forget()
 		if k.heldSince.IsZero() {

@@ -151,6 +151,7 @@ func (k *Keeper) prune(ctx context.Context, files []File) error {
 // a cluster stops; such files count as one.
 func (k *Keeper) surplus(files []File, now time.Time) (out []File) {
 	undisputed := !k.writesFrom.IsZero() && now.Sub(k.writesFrom) > probation
+	mayBeCopy := now.Sub(k.restoredAt) <= probation // the original may have restarted, and has yet to object
 	kept := 0
 	for i, f := range files {
 		if i > 0 && files[i-1].since != f.since && now.Sub(files[i-1].Time) > probation {
@@ -161,7 +162,7 @@ func (k *Keeper) surplus(files []File, now time.Time) (out []File) {
 		if !isTwin && !k.doubts(f) {
 			kept++
 		}
-		if _, own := k.written[f.Name]; isOld && (undisputed || own) {
+		if _, own := k.written[f.Name]; isOld && (own || undisputed && !mayBeCopy) {
 			out = append(out, f)
 		}
 	}

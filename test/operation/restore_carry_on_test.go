@@ -189,3 +189,53 @@ func TestCarryOnFollowers(t *testing.T) {
 		}
 	})
 }
+
+// TestCarryOnRedrives: a redrive from before the backup is repeated work, too. One after the restore runs a
+// missed follower, and the jobs that follow it.
+func TestCarryOnRedrives(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustHandle(rig.Busy(time.Minute))
+		r.MustPut(chronos.Job{ID: "invoice"})
+		r.MustPut(chronos.Job{ID: "charge", Delivery: chronos.AtMostOnce, Follow: chronos.Follow{Job: "invoice"}})
+		r.MustPut(chronos.Job{ID: "receipt", Delivery: chronos.AtMostOnce, Follow: chronos.Follow{Job: "charge"}})
+		r.MustPut(chronos.Job{ID: "print", Follow: chronos.Follow{Job: "invoice"}})
+		r.MustPut(chronos.Job{ID: "post", Delivery: chronos.AtMostOnce, Follow: chronos.Follow{Job: "print", Each: true}})
+		r.Start()
+		invoice := r.MustTrigger("invoice", chronos.TriggerRequest{})
+		time.Sleep(time.Second)
+		r.Must(r.Cancel(r.Ctx, invoice.ID))
+		time.Sleep(time.Second)
+		_, err := r.Redrive(r.Ctx, invoice.ID)
+		r.Must(err)
+		var file bytes.Buffer
+		r.Must(r.Backup(r.Ctx, &file))
+		r.StopFor(time.Hour)
+		r.ForgetCalls()
+		r.Must(r.RestoreWith(r.Ctx, &file, carryOn))
+		r.MustHandle(rig.Busy(time.Second))
+		r.Start()
+		wantRuns := func(when string, want ...string) {
+			time.Sleep(time.Minute)
+			var ran []string
+			for _, x := range r.Calls() {
+				ran = append(ran, x.Job)
+			}
+			slices.Sort(ran)
+			rig.WantSame(t, when, ran, want)
+			r.ForgetCalls()
+		}
+		wantRuns("after the restore", "invoice", "print")
+		for x, err := range r.Executions(r.Ctx, chronos.Query{Status: []chronos.Status{chronos.StatusMissed}}) {
+			r.Must(err)
+			if x.Reason != chronos.ReasonRestore {
+				t.Errorf("%s is %s", x.ID, rig.RecordText(x))
+			}
+			_, err = r.Redrive(r.Ctx, x.ID)
+			r.Must(err)
+		}
+		wantRuns("after the redrives", "charge", "post", "receipt")
+		r.MustTrigger("invoice", chronos.TriggerRequest{})
+		wantRuns("new work", "charge", "invoice", "post", "print", "receipt")
+	})
+}

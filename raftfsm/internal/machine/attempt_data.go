@@ -44,7 +44,8 @@ func (e *entry) removeAttachments(job *jobState, exec string, x *store.Execution
 // unless a caller may still run it again (a redrive). The caller writes the execution.
 func (e *entry) removeUnneededAttachments(job *jobState, exec string, x *store.Execution) error {
 	jobRemains := !job.deletedSince(x) || e.mayComeBack(job, x)
-	x.KeptForRedrive = jobRemains && x.Origin == store.Origin_ORIGIN_TRIGGER && neverRan(x.Status) && e.usesLevel(command.Level5)
+	requested := x.Origin == store.Origin_ORIGIN_TRIGGER || x.Origin == store.Origin_ORIGIN_FOLLOW && x.Reason == store.Reason_REASON_RESTORE
+	x.KeptForRedrive = jobRemains && requested && neverRan(x.Status) && e.usesLevel(command.Level5)
 	redrivable := jobRemains && IsRedrivable(x)
 	if !redrivable {
 		if err := e.removeCheckpoint(job, exec, x); err != nil {

@@ -122,14 +122,14 @@ func runsAtMostOnce(job *jobState) bool {
 
 // markRepeat notes if an end may also have happened between a backup and its restore, and has then started
 // its followers already. That is so if the execution could start before the restore, or follows one that
-// could. A redrive does not count, because a person has asked for it.
+// could. A redriven one counts, too, because its redrive may be in the backup.
 func (e *entry) markRepeat(rule *followRule, ended *endedExecution) error {
 	at := rule.CarriedOnAt
 	if at == never {
 		return nil
 	}
 	x, err := e.tx.Execution(ended.Job, ended.Execution)
-	if err != nil || x == nil || x.AttemptsBeforeRedrive > 0 {
+	if err != nil || x == nil {
 		return err
 	}
 	isOld := x.CreatedAt <= at || x.Origin == store.Origin_ORIGIN_SCHEDULE // unlike a new backfill of old due times

@@ -255,6 +255,10 @@ func (e *entry) recordNotFollowed(job *jobState, ended *endedExecution, status s
 	if err := e.addParents(job, exec, x, []*endedExecution{ended}); err != nil {
 		return err
 	}
+	if reason == store.Reason_REASON_RESTORE { // only a redrive runs it, whose caller knows that it has not run
+		x.MayRepeat = false
+		e.setPriority(x, job.definition())
+	}
 	return e.createEnded(job, exec, x, status, reason)
 }
 

@@ -69,7 +69,7 @@ func (s *restorePreparer) prepareRestore(ctx context.Context) (_ restoreSummary,
 			return s.summary, asCorrupt(err)
 		}
 	}
-	if err := s.tx.InheritBackupClaims(); err != nil {
+	if err := s.tx.InheritBackupClaims(s.now); err != nil {
 		return s.summary, err
 	}
 	// Clear the Job.Follow rules and the rate limits. prepareJobs rebuilds them from the definitions.

@@ -5096,9 +5096,10 @@ func (x *Backup) GetAt() int64 {
 // same store are of another scheduler. From feature level 5 on.
 type BackupClaims struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Number        uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`           // of the newest claim
-	Tickets       []uint64               `protobuf:"fixed64,2,rep,packed,name=tickets,proto3" json:"tickets,omitempty"` // of the newest claims, oldest first
-	Inherited     bool                   `protobuf:"varint,3,opt,name=inherited,proto3" json:"inherited,omitempty"`     // a restore has brought the claims, and this state has made none yet
+	Number        uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`                           // of the newest claim
+	Tickets       []uint64               `protobuf:"fixed64,2,rep,packed,name=tickets,proto3" json:"tickets,omitempty"`                 // of the newest claims, oldest first
+	Inherited     bool                   `protobuf:"varint,3,opt,name=inherited,proto3" json:"inherited,omitempty"`                     // a restore has brought the claims, and this state has made none yet
+	RestoredAt    int64                  `protobuf:"varint,4,opt,name=restored_at,json=restoredAt,proto3" json:"restored_at,omitempty"` // time of the last restore that has brought claims; 0 = none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5152,6 +5153,13 @@ func (x *BackupClaims) GetInherited() bool {
 		return x.Inherited
 	}
 	return false
+}
+
+func (x *BackupClaims) GetRestoredAt() int64 {
+	if x != nil {
+		return x.RestoredAt
+	}
+	return 0
 }
 
 // Opaque stands for a record that is copied without a look at its fields.
@@ -5750,11 +5758,13 @@ const file_store_record_proto_rawDesc = "" +
 	"\x04node\x18\x03 \x01(\tR\x04node\x12\x14\n" +
 	"\x05index\x18\x04 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04term\x18\x05 \x01(\x04R\x04term\x12\x0e\n" +
-	"\x02at\x18\x06 \x01(\x03R\x02at\"^\n" +
+	"\x02at\x18\x06 \x01(\x03R\x02at\"\x7f\n" +
 	"\fBackupClaims\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x18\n" +
 	"\atickets\x18\x02 \x03(\x06R\atickets\x12\x1c\n" +
-	"\tinherited\x18\x03 \x01(\bR\tinherited\"\b\n" +
+	"\tinherited\x18\x03 \x01(\bR\tinherited\x12\x1f\n" +
+	"\vrestored_at\x18\x04 \x01(\x03R\n" +
+	"restoredAt\"\b\n" +
 	"\x06Opaque\"\xaf\x01\n" +
 	"\aLoading\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +

@@ -4067,6 +4067,11 @@ func (m *BackupClaims) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.RestoredAt != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.RestoredAt))
+		i--
+		dAtA[i] = 0x20
+	}
 	if m.Inherited {
 		i--
 		if m.Inherited {
@@ -5879,6 +5884,9 @@ func (m *BackupClaims) SizeVT() (n int) {
 	}
 	if m.Inherited {
 		n += 2
+	}
+	if m.RestoredAt != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.RestoredAt))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -16647,6 +16655,25 @@ func (m *BackupClaims) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Inherited = bool(v != 0)
+		case 4:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field RestoredAt", wireType)
+			}
+			m.RestoredAt = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.RestoredAt |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
