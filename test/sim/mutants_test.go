@@ -33,7 +33,7 @@ type mutant struct {
 }
 
 var mutants = []mutant{
-	{"a fire is dropped", "raftfsm/internal/machine/fire.go", "for _, run := range runs {\n\t\tif job.reachedMaxRuns", "for _, run := range runs {\n\t\tif run.Due/1e9%11 == 3 {\n\t\t\tcontinue\n\t\t}\n\t\tif job.reachedMaxRuns", nil, 1},
+	{"a fire is dropped", "raftfsm/internal/machine/fire.go", "for _, run := range c.Runs {\n\t\tif job.reachedMaxRuns", "for _, run := range c.Runs {\n\t\tif run.Due/1e9%11 == 3 {\n\t\t\tcontinue\n\t\t}\n\t\tif job.reachedMaxRuns", nil, 1},
 	{"an attempt is run twice", "handler.go", "return call.run(h)",
 		"if a.Token%7 == 0 {\n\t\t\t_ = call.run(h)\n\t\t}\n\t\treturn call.run(h)", nil, 1},
 	{"a checkpoint is forgotten when its attempt fails", "raftfsm/internal/machine/finish_attempt.go", "\te.report(command.ExecutionRetrying, job.id, c.Execution, x)", "\tx.HasCheckpoint = false\n\te.report(command.ExecutionRetrying, job.id, c.Execution, x)", nil, 1},
@@ -52,7 +52,7 @@ var mutants = []mutant{
 	{"an edit takes nothing back", "raftfsm/internal/machine/recall.go", "func (e *entry) recallAhead(job *jobState) error {", "func (e *entry) recallAhead(job *jobState) error {\n\tif job != nil {\n\t\treturn nil\n\t}", []string{"-nodes", "1"}, 2},
 	{"a success does not count for the alarm", "raftfsm/internal/machine/overdue.go", "return max(st.LastSuccess, st.SucceedFrom) + def.SucceedWithin", "return st.SucceedFrom + def.SucceedWithin", []string{"-nodes", "1"}, 1},
 	{"an alarm is not given", "internal/overdue/reported.go", "if len(m.unreported) == 0 ||", "if len(m.unreported) < 5 ||", []string{"-nodes", "1"}, 1},
-	{"tokens come again after a restore", "restore.go", "scratch.Applied().GetSequence() + tokenGap", "scratch.Applied().GetSequence() + 0*tokenGap", nil, 1},
+	{"tokens come again after a restore", "restore.go", "applied.GetSequence() + tokenGap", "applied.GetSequence() + 0*tokenGap", nil, 1},
 	{"a trigger is lost when its time comes", "raftfsm/internal/machine/trigger.go", "\t\tif err := e.startTrigger(job, t.Exec, x); err != nil {", "\t\tif t.At%2 == 0 {\n\t\t\tcontinue\n\t\t}\n\t\tif err := e.startTrigger(job, t.Exec, x); err != nil {", nil, 1},
 	{"an end is forgotten", "raftfsm/internal/machine/follow.go", "\te.newNotices = append(e.newNotices, notice)\n", "\tif notice.Parent.Sequence%5 != 0 {\n\t\te.newNotices = append(e.newNotices, notice)\n\t}\n", nil, 1},
 	{"a group has room for one more", "raftfsm/internal/machine/groups.go", "return others == 0", "return others <= 1", nil, 0},
