@@ -19,12 +19,19 @@ var longestKeys = func() map[string]func(*store.Tx) error {
 	exec := store.TargetKey(store.ExecutionKey(math.MaxInt64, store.Origin_ORIGIN_TRIGGER, hexID(uuid.Max)), node)
 	class := "handler:" + strings.Repeat("h", maxHandler) + strings.Repeat("l", maxLabels*(maxLabelKey+maxLabelValue+3))
 	waiting := store.WaitingEntry{Class: store.QueueName(class, id, exec), Rank: math.MaxInt64, Job: id, Exec: exec}
+	group := store.GroupID{Job: id, Name: strings.Repeat("g", maxKey), Node: node}
 	return map[string]func(*store.Tx) error{
-		"PutActive":     func(tx *store.Tx) error { return tx.PutActive(id, exec, &store.Active{}) },
-		"PutCreation":   func(tx *store.Tx) error { return tx.PutCreation(id, math.MaxUint64) },
-		"PutBackfill":   func(tx *store.Tx) error { return tx.PutBackfill(id, &store.BackfillCount{}) },
-		"PutChange":     func(tx *store.Tx) error { return tx.PutChange(id, math.MaxUint64, &store.JobChange{}) },
-		"PutCheckpoint": func(tx *store.Tx) error { return tx.PutCheckpoint(id, exec, &store.Checkpoint{}) },
+		"PutGroup": func(tx *store.Tx) error { return tx.PutGroup(group, &store.Group{}) },
+		"PutGroupSweep": func(tx *store.Tx) error {
+			return tx.PutGroupSweep(store.GroupSweepID{Group: group}, &store.GroupSweep{})
+		},
+		"PutSweep":           func(tx *store.Tx) error { return tx.PutSweep(id, &store.Sweep{}) },
+		"PutTriggerKeyAfter": func(tx *store.Tx) error { return tx.PutTriggerKeyAfter(id, strings.Repeat("k", maxKey), exec, "") },
+		"PutActive":          func(tx *store.Tx) error { return tx.PutActive(id, exec, &store.Active{}) },
+		"PutCreation":        func(tx *store.Tx) error { return tx.PutCreation(id, math.MaxUint64) },
+		"PutBackfill":        func(tx *store.Tx) error { return tx.PutBackfill(id, &store.BackfillCount{}) },
+		"PutChange":          func(tx *store.Tx) error { return tx.PutChange(id, math.MaxUint64, &store.JobChange{}) },
+		"PutCheckpoint":      func(tx *store.Tx) error { return tx.PutCheckpoint(id, exec, &store.Checkpoint{}) },
 		"PutFollowNotice": func(tx *store.Tx) error {
 			return tx.PutFollowNotice(&store.FollowNotice{Parent: &store.Parent{Sequence: math.MaxUint64}})
 		},

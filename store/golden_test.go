@@ -38,7 +38,7 @@ func goldenValue(f protoreflect.FieldDescriptor, depth int) protoreflect.Value {
 		return protoreflect.ValueOfInt64(-n << 20)
 	case protoreflect.Uint32Kind, protoreflect.Fixed32Kind:
 		return protoreflect.ValueOfUint32(uint32(n))
-	case protoreflect.Uint64Kind:
+	case protoreflect.Uint64Kind, protoreflect.Fixed64Kind:
 		return protoreflect.ValueOfUint64(uint64(n) << 30)
 	case protoreflect.DoubleKind:
 		return protoreflect.ValueOfFloat64(float64(n) / 7)

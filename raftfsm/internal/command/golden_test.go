@@ -107,7 +107,7 @@ func sample(f protoreflect.FieldDescriptor) protoreflect.Value {
 		return protoreflect.ValueOfUint32(uint32(n))
 	case protoreflect.Int64Kind:
 		return protoreflect.ValueOfInt64(n)
-	case protoreflect.Uint64Kind:
+	case protoreflect.Uint64Kind, protoreflect.Fixed64Kind:
 		return protoreflect.ValueOfUint64(uint64(n))
 	case protoreflect.DoubleKind:
 		return protoreflect.ValueOfFloat64(float64(n) / 8)
