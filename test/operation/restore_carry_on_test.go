@@ -213,6 +213,7 @@ func TestCarryOnRedrives(t *testing.T) {
 		r.StopFor(time.Hour)
 		r.ForgetCalls()
 		r.Must(r.RestoreWith(r.Ctx, &file, carryOn))
+		r.MustPut(chronos.Job{ID: "charge", Delivery: chronos.AtMostOnce, Follow: chronos.Follow{Job: "invoice", Each: true}}) // an edit
 		r.MustHandle(rig.Busy(time.Second))
 		r.Start()
 		wantRuns := func(when string, want ...string) {

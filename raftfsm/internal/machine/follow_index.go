@@ -233,6 +233,9 @@ func (e *entry) updateFollowRule(job *jobState) error {
 	}
 	// Ends of executions are numbered. Only those after the current number count.
 	f := &followRule{job: job.id, since: e.applied.Sequence, Follower: &store.Follower{Generation: job.record.Generation, Follow: want}}
+	if old != nil { // an edit does not undo what the job may have run before a restore
+		f.CarriedOnAt = old.CarriedOnAt
+	}
 	e.m.followers.add(f)
 	e.onUndo(func() { e.m.followers.remove(f) })
 	return e.tx.PutFollower(f.job, f.since, f.Follower)
