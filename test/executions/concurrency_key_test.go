@@ -109,11 +109,12 @@ func TestConcurrencyKeyHeldThroughRetries(t *testing.T) {
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustHandleAs("bad", rig.Fail)
 		r.MustHandleAs("good", rig.Succeed)
+		r.MustHandleAs("slow", rig.Busy(time.Hour))
 		key := chronos.Concurrency{Key: "k"}
 		r.MustPut(chronos.Job{ID: "bad", Handler: "bad", Schedule: chronos.At(rig.At("00:01:00")), Concurrency: key,
 			Retry: chronos.Retry{MaxAttempts: 2, Initial: time.Minute, NoJitter: true}})
 		r.MustPut(chronos.Job{ID: "good", Handler: "good", Schedule: chronos.At(rig.At("00:01:01")), Concurrency: key})
-		r.MustPut(chronos.Job{ID: "more", Handler: "nobody", Schedule: chronos.At(rig.At("00:03:00")), Concurrency: key})
+		r.MustPut(chronos.Job{ID: "more", Handler: "slow", Schedule: chronos.At(rig.At("00:03:00")), Concurrency: key})
 		r.MustPut(chronos.Job{ID: "last", Handler: "good", Schedule: chronos.At(rig.At("00:03:01")), Concurrency: key})
 		r.Start()
 		r.AdvanceTo("00:01:30")
