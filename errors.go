@@ -120,7 +120,8 @@ type publicError struct {
 // "chronos: X: details".
 func (e *publicError) Error() string {
 	text := "chronos: " + e.cause.Error()
-	_, isShortage := errors.AsType[*store.ShortageError](e.cause) // "disk full" would mislead
+	var shortage *store.ShortageError
+	isShortage := errors.As(e.cause, &shortage) // "disk full" would mislead
 	if isShortage || e.omitRepeatedPrefix && strings.HasPrefix(text, e.public.Error()) {
 		return text
 	}

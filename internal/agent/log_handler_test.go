@@ -3,7 +3,7 @@ package agent
 import (
 	"context"
 	"io"
-	"log"
+	"log" //nolint:depguard // slog's built-in handler writes through it
 	"log/slog"
 	"strings"
 	"testing"

@@ -52,7 +52,7 @@ func call(ctx context.Context, fn func(ctx context.Context, progress func()) err
 	case <-ctx.Done():
 	}
 	select {
-	case <-done:
+	case <-done: //nolint:errcheck // the cause of the cancellation is the error to report
 	case <-time.After(cleanUpLimit):
 	}
 	return context.Cause(ctx)

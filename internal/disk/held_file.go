@@ -43,7 +43,7 @@ func (f HeldFile) Check() error {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR), errors.Is(err, syscall.ESTALE):
 		what = "is gone"
 	case err != nil:
-		return nil
+		return nil //nolint:nilerr // a volume that does not answer says nothing about the file
 	case !os.SameFile(info, f.info):
 		what = "is another file"
 	case f.MustKeepSize && info.Size() != f.info.Size():

@@ -169,7 +169,8 @@ func (p *Planner) fireOrPutAside(r *store.Reader, e task, t present) *raftfsm.Fi
 		}
 		return fire
 	}
-	if _, invalid := errors.AsType[*scheduleError](err); invalid {
+	var invalid *scheduleError
+	if errors.As(err, &invalid) {
 		p.putAsideUnplannable(e, t.now, err)
 	} else {
 		p.agenda.revisitAt(e, t.now+int64(retryDelay))

@@ -72,7 +72,7 @@ func BenchmarkStoreItems(b *testing.B) {
 				}
 				b.ReportMetric(float64(size)/benchItems, "state-B/item")
 				before := liveHeap()
-				s = openForItems(b, dir, job)
+				openForItems(b, dir, job)
 				b.ReportMetric((liveHeap()-before)/(1<<20), "heap-MiB")
 			}
 		})

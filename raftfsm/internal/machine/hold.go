@@ -116,7 +116,7 @@ func (e *entry) advanceHeld(id string) error {
 	if err != nil || !job.exists() { // the deletion ends them
 		return err
 	}
-	changed := false
+	var changed bool
 	if !job.state.Paused {
 		if changed, err = e.releaseHeld(job); err != nil {
 			return err

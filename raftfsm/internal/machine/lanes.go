@@ -2,7 +2,7 @@ package machine
 
 import (
 	"cmp"
-	"math/bits"
+	"math/bits" //nolint:depguard // integer arithmetic, the same on every node
 	"slices"
 	"strconv"
 

@@ -19,7 +19,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
+	"sync/atomic" //nolint:depguard // for a flag that applying an entry never reads
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
