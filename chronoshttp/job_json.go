@@ -55,7 +55,7 @@ type definitionJSON struct {
 }
 
 type webhookJSON struct {
-	URL             string                    `json:"url,omitempty" doc:"absolute, http or https; required unless secret_url is set"`
+	URL             string                    `json:"url" doc:"absolute, http or https; empty if secret_url is set"`
 	SecretURL       chronos.Secret            `json:"secret_url,omitempty" doc:"in place of url; never shown"`
 	Method          string                    `json:"method,omitempty" doc:"default POST"`
 	Headers         map[string]string         `json:"headers,omitempty" doc:"shown to everybody who may read"`

@@ -81,6 +81,17 @@ func StandInSuccess(st *store.Schedule, origin store.Origin, boundNode string) s
 	return machine.StandInSuccess(st, origin, boundNode)
 }
 
+// Unpause returns the Resume command for a job that is both retired and paused, and nil for any other job.
+//
+// Deprecated: Chronos never ends a person's pause.
+func Unpause(job string, rec *store.Job, st *store.Schedule, now int64) *Command {
+	if rec == nil || rec.Deleted || !Retired(rec.Definition) || !st.GetPaused() {
+		return nil
+	}
+	body := &Resume{Job: job, BaseVersion: rec.Version, BaseDue: st.PausedDue, BaseWithdrawn: st.Withdrawn}
+	return &Command{Now: now, Actor: "chronos", Body: &Command_Resume{Resume: body}}
+}
+
 // SucceedBy returns the latest time at which a job may succeed without being overdue. It returns 0
 // if the job has no such limit or was paused by a request. It also returns 0 if the schedule has
 // ended and the job has succeeded after its last due time.
