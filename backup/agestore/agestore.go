@@ -110,7 +110,7 @@ type file struct {
 
 func (f *file) Read(p []byte) (int, error) {
 	n, err := f.plain.Read(p)
-	if err != nil && (err != io.EOF || f.source.err != nil) { // age wraps io.EOF if the file ends too early
+	if err != nil && (err != io.EOF || f.source.err != nil) { //nolint:errorlint // age wraps io.EOF if the file ends too early
 		err = f.explain(err)
 	}
 	return n, err

@@ -40,7 +40,7 @@ func (s *oneFile) Put(_ context.Context, _ string, r io.Reader) (err error) {
 
 func (s *oneFile) Open(context.Context, string) (io.ReadCloser, error) {
 	if s.cut != nil {
-		return io.NopCloser(io.MultiReader(bytes.NewReader(s.content), iotest.ErrReader(s.cut))), nil
+		return io.NopCloser(io.MultiReader(bytes.NewReader(s.content), iotest.ErrReader(s.cut))), nil //nolint:nilerr // the reader returns the error
 	}
 	return io.NopCloser(bytes.NewReader(s.content)), nil
 }

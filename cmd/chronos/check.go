@@ -188,7 +188,7 @@ func (c *command) readText(name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close() //nolint:errcheck // it is only read
+	defer f.Close()
 	return jobfile.ReadText(f)
 }
 

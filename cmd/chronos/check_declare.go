@@ -21,7 +21,7 @@ func refusedJobs(ctx context.Context, jobs []chronos.Job) ([]chronos.JobError, e
 	if err != nil {
 		return nil, err
 	}
-	defer s.Close() //nolint:errcheck // nothing was stored
+	defer s.Close()
 	owner := ""
 	for _, j := range jobs {
 		standInForSecrets(j.Webhook)
