@@ -50,11 +50,13 @@ race:
 	CHRONOS_LONG_TESTS=1 $(GO) test -race -p 1 -timeout 60m ./...
 	cd chronoshttp && $(GO) test -race ./...
 
-# The packages whose goroutines share memory, and the suite that runs them together. Most tests of the store and
-# the log work on one goroutine and would take minutes, so only those run here in which several meet.
-RACE_CI       := . ./dispatch/... ./raftfsm/mesh ./internal/agent ./internal/leader ./internal/planner ./test/cluster
-RACE_CI_SOME  := ./store ./raftfsm
-RACE_CI_TESTS := AtOnce|CloseEndsScans|CommitDuring|Flush(Behind|Follows|GivesWay)|RestoreBesideViews|SnapshotIsStable|ManyCallers|Proposer|Transfer|Cluster(Forms|GoesOn|JoinAndRemove|SnapshotInstall)
+# The packages whose goroutines share memory. The larger suites would take ten minutes, so of them only those tests
+# run here in which most goroutines meet. "make race" runs all.
+RACE_CI       := . ./dispatch/... ./raftfsm/mesh ./internal/agent ./internal/leader ./internal/planner
+RACE_CI_SOME  := ./store ./raftfsm ./test/cluster
+RACE_CI_TESTS := AtOnce|CloseEndsScans|CommitDuring|Flush(Behind|Follows|GivesWay)|RestoreBesideViews|SnapshotIsStable
+RACE_CI_TESTS := $(RACE_CI_TESTS)|ManyCallers|Proposer|Transfer|FastTakeover|SecretsRotate|GrowsAndShrinks|KilledEphemeral
+RACE_CI_TESTS := $(RACE_CI_TESTS)|Cluster(Forms|GoesOn|JoinAndRemove|SnapshotInstall|RunsOnce|LeaderCutOff|PlannedStop|Silent)
 
 race-ci:
 	$(GO) test -race -short -timeout 30m $(RACE_CI)

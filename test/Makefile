@@ -158,13 +158,10 @@ sim-mutants-ci: # three of them, because each compiles the library again
 EXPRESSIONS ?= 50
 FUZZTIME    ?= 60s
 
-.PHONY: oracle oracle-ci replay fuzz
+.PHONY: oracle replay fuzz
 
 oracle: # schedules against brute force: EXPRESSIONS at every transition of every zone
 	CHRONOS_LONG_TESTS=1 $(GO) test ../internal/schedule -count=1 -timeout 4h -v -run TestOracle -oracle $(EXPRESSIONS) -seed $(SEED)
-oracle-ci:
-	$(MAKE) oracle EXPRESSIONS=2
-
 replay: # the state machine's random logs, three times as long as in "make test"
 	$(GO) test ../raftfsm/internal/machine -timeout 30m -replay 1500
 

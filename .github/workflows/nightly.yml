@@ -26,7 +26,7 @@ jobs:
           - cluster failover load upgrade
           - rollouts
           - backups
-          - oracle sim
+          - oracle replay sim
           - mutants
           - fuzz
     container:
