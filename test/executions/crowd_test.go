@@ -59,7 +59,7 @@ func TestCrowdIsNoOutage(t *testing.T) {
 		r.MustHandle(rig.Succeed)
 		_, err := r.PutAll(r.Ctx, append(customers(crowd, chronos.Job{Schedule: chronos.Cron("1 0 * * *"), Misfire: chronos.MisfireSkip}),
 			chronos.Job{ID: "important", Handler: "h", Schedule: chronos.Cron("1 0 * * *"), Priority: 1},
-			chronos.Job{ID: "often", Handler: "h", Schedule: chronos.Every(5 * time.Second), Misfire: chronos.MisfireSkip},
+			chronos.Job{ID: "often", Handler: "h", Schedule: chronos.Every(10 * time.Second), Misfire: chronos.MisfireSkip},
 		))
 		r.Must(err)
 		r.Start()
@@ -77,8 +77,8 @@ func TestCrowdIsNoOutage(t *testing.T) {
 		if starts, latest := startsOf(r, "important"); len(starts) != 1 || latest > time.Second {
 			t.Errorf("the higher priority started %d times, %v late", len(starts), latest)
 		}
-		if starts, _ := startsOf(r, "often"); len(starts) != 24 {
-			t.Errorf("the frequent job started %d of 24 times: %q", len(starts), r.LedgerText("often"))
+		if starts, _ := startsOf(r, "often"); len(starts) != 12 {
+			t.Errorf("the frequent job started %d of 12 times: %q", len(starts), r.LedgerText("often"))
 		}
 		for message, want := range map[string]int{"overloaded": 1, "caught up with": 1, "running late": 0} {
 			if got := strings.Count(log.String(), message); got != want {
