@@ -12,8 +12,7 @@ import (
 
 // A cluster goes by the clock of its leader. Each answer to a lease renewal has the leader's time, so a
 // follower knows how far its own clock differs. If that is more than skewTolerance, it uses the leader's
-// time instead. If most voters agree on another time, the leader lets one of them lead. A node that is
-// elected keeps its correction, until most voters agree with the clock of its machine.
+// time instead. If most voters agree on another time, the leader lets one of them lead.
 const skewTolerance = time.Second
 
 // Clock is the wall clock of a node. The zero Clock goes by time.Now.
@@ -77,32 +76,6 @@ func (n *Node) useOwnClock() {
 	c.differs.End(n.log, "chronos: this node goes by its own clock again")
 }
 
-// reviewCorrection makes a leader go by the clock of its machine if that shows the cluster's time, or if a
-// majority of the voters agree with it. An election alone is no reason to trust a clock.
-func (n *Node) reviewCorrection() {
-	c := n.cfg.Clock
-	if skew := c.own().Sub(c.Now()); c.Corrected() && skew.Abs() > skewTolerance && !n.mostVotersHaveSkew(skew) {
-		c.skew.Store(int64(skew))
-		return
-	}
-	n.useOwnClock()
-}
-
-// mostVotersHaveSkew reports whether a majority of the voters have about the skew of this leader.
-func (n *Node) mostVotersHaveSkew(skew time.Duration) bool {
-	voters, agreeing := 0, 0
-	for name, m := range n.Members() {
-		if !m.Voter {
-			continue
-		}
-		voters++
-		if name == n.id || (m.Skew-skew).Abs() <= skewTolerance && time.Since(m.Heard) < n.cfg.Cluster.absentAfter() {
-			agreeing++
-		}
-	}
-	return agreeing > voters/2
-}
-
 // CompareClocks makes a starting follower compare its clock with the leader's, before it dates anything. If
 // that fails, its first lease renewal does it.
 func (n *Node) CompareClocks(ctx context.Context, incarnation uint64) {
@@ -125,7 +98,7 @@ func (n *Node) VoterWithBetterClock() (node string, skew time.Duration) {
 		if !m.Voter {
 			continue
 		}
-		if voters++; name != n.id && m.Skew.Abs() > skewTolerance && time.Since(m.Heard) < n.cfg.Cluster.absentAfter() {
+		if voters++; m.Skew.Abs() > skewTolerance && time.Since(m.Heard) < n.cfg.Cluster.absentAfter() {
 			differing = append(differing, name)
 		}
 	}

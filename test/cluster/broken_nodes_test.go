@@ -133,37 +133,3 @@ func TestNodeWithASlowClock(t *testing.T) {
 		})
 	}
 }
-
-// Two of three clocks are wrong in different ways, so the winner of the election has a wrong one.
-func TestElectedNodeKeepsTheTimeOfTheCluster(t *testing.T) {
-	rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
-		clocks := map[string]*testhook.Clock{"a": {}, "b": {}, "c": {}}
-		f.Adjust = func(o *chronos.Options) {
-			inMemory(o)
-			testhook.Of(o).Clock = clocks[o.Node]
-		}
-		f.Open("a", "b", "c")
-		first, ahead := f.Leader(), time.Duration(0)
-		for name, clock := range clocks {
-			if name != first {
-				ahead += 24 * time.Hour
-				clock.Set(ahead)
-			}
-		}
-		wantAhead := func(job string, want time.Duration) {
-			time.Sleep(5 * time.Second)
-			f.MustPut(chronos.Job{ID: job, Handler: "h"})
-			x, err := f.LeaderNode().Trigger(t.Context(), job, chronos.TriggerRequest{})
-			if got := time.Until(x.Due); err != nil || (got-want).Abs() > time.Second {
-				t.Errorf("%s: the cluster is %v ahead, want %v (%v)", job, got, want, err)
-			}
-		}
-		wantAhead("before", 0)
-		f.Crash(first)
-		wantAhead("elected", 0)
-		for _, clock := range clocks {
-			clock.Set(time.Hour)
-		}
-		wantAhead("all-set", time.Hour)
-	})
-}
