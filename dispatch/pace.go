@@ -178,7 +178,7 @@ func (p *pacer) admitAnother(l *lane, r *reading, running int) bool {
 		l.otherLoad = 0
 	}
 	load := r.ofOthers()
-	if fits := load < p.processors || load <= l.otherLoad || load <= p.processors+trialExcessMax && p.inTrial(r); !fits {
+	if load >= p.processors && load > l.otherLoad && (load > p.processors+trialExcessMax || !p.inTrial(r)) {
 		l.noteHighLoad(r.at, running, load-l.otherLoad)
 		return false
 	}

@@ -105,7 +105,7 @@ func TestServerAndKills(t *testing.T) {
 				dir := t.TempDir()
 				last := server.killAt(t, dir, isLast, after)
 				t.Logf("killed at %s %s?%.20s", last.Method, last.URL.Path, last.URL.RawQuery)
-				if sameDisk := n%2 == 0; !sameDisk {
+				if n%2 != 0 { // every other kill loses the disk
 					dir = ""
 				}
 				wantAllJobs(t, optionsFor(bucket, dir))

@@ -147,7 +147,7 @@ func (v *view) ownsNewest() bool { return len(v.files) > 0 && v.owns(v.files[0])
 // look compares the store with the state. It fails if this scheduler must not write there.
 func (k *Keeper) look(ctx context.Context) (v view, err error) {
 	began := time.Now()
-	if slept := began.Round(0).Sub(k.lastRound) > k.lookEvery()+lookMax; slept {
+	if began.Round(0).Sub(k.lastRound) > k.lookEvery()+lookMax { // the machine has slept
 		k.heldSince = time.Time{}
 	}
 	if v, err = k.read(ctx); err != nil {
@@ -166,7 +166,7 @@ func (k *Keeper) look(ctx context.Context) (v view, err error) {
 	}
 	other := v.files[0]
 	k.writesFrom = time.Time{}
-	if isCopy := !k.heldSince.IsZero() && k.heldSince.UnixMilli() < other.since && v.claims != nil; !isCopy {
+	if k.heldSince.IsZero() || k.heldSince.UnixMilli() >= other.since || v.claims == nil { // the other is no copy of this one
 		k.heldSince = time.Time{}
 		return v, fmt.Errorf("%w: it wrote %s; give each its own store, or set Backups.ReadOnly for a copy. If this one is "+
 			"the right one, stop the other and move its backups away", ErrOtherWriter, other.Name)
