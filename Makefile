@@ -110,7 +110,16 @@ screenshots: # of the dashboard, for the docs; look at them
 
 ## Releases: see CONTRIBUTING.md
 
-.PHONY: apidiff release-check licences host
+.PHONY: pin pin-check install-check apidiff release-check licences host
+
+pin: # the modules require the newest commit of each other, or PIN; commit the result
+	./.ci/pin $(PIN)
+
+pin-check: # the commits that they require exist, and are new enough to build with
+	./.ci/pin -check
+
+install-check: # go get of each module at main, in a new module
+	./.ci/install-check
 
 # The commit with which apidiff compares a module that has no tag.
 API_BASE ?= baa7df4
