@@ -112,13 +112,23 @@ func (b *builder) document() object {
 			"title": "Chronos", "version": "1",
 			"description": "Paths are relative to where the host has mounted the handler. Who may do what is decided by the host. " +
 				"Times are RFC 3339, durations are text such as 1m30s. IDs of jobs and executions may contain slashes, written as they are or as %2F. " +
+				"If a part between slashes is empty, . or .., write each slash as ~, because clients and proxies clean such paths. " +
 				"Fields and parameters of a request that are not named here are refused. Answers may have more fields in later versions. docs/http.md tells more.",
 			"license": object{"name": "Apache-2.0", "identifier": "Apache-2.0"},
 		},
-		"servers":    []any{object{"url": "."}},
+		"servers": []any{
+			object{"url": "../..", "description": "where the handler is mounted, seen from api/v1/openapi.json"},
+			object{"url": ".", "description": "only for a copy of this file that you serve where the handler is mounted"},
+		},
+		"security":   []any{object{"bearer": []any{}}, object{"basic": []any{}}, object{}}, // the last: cookies, certificates and the like
 		"paths":      paths,
-		"components": object{"schemas": b.schemas},
+		"components": object{"schemas": b.schemas, "securitySchemes": securitySchemes},
 	}
+}
+
+var securitySchemes = object{
+	"bearer": object{"type": "http", "scheme": "bearer", "description": "if Config.Authorize of the program reads a token"},
+	"basic":  object{"type": "http", "scheme": "basic", "description": "if Config.Authorize of the program reads a user and a password"},
 }
 
 func (b *builder) operation(rt route) object {

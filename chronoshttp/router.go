@@ -75,7 +75,7 @@ func (c *call) execution() string {
 	return ""
 }
 
-// findRoute returns the call of the API that a request is for, or a problem with status 404 or 405.
+// findRoute returns the call of the API that a request is for, or the problem with its path or method.
 func findRoute(r *http.Request) (call, *problem) {
 	method := r.Method
 	if method == http.MethodHead {
@@ -89,7 +89,7 @@ func findRoute(r *http.Request) (call, *problem) {
 			continue
 		}
 		if rt.method == method {
-			return call{route: rt, id: id}, nil
+			return call{route: rt, id: idFromPath(id)}, refuseRedirectedID(r)
 		}
 		allowed = append(allowed, rt.method)
 	}

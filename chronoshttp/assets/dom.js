@@ -106,7 +106,8 @@ const progressText = ({ progress: p }) => (!p ? '' : p.total ? `${Math.floor((10
 
 export const statusChip = (x) => chip(x.status, x.status.replace('_', ' ') + (x.status === 'running' && x.progress ? `, ${progressText(x)}` : '') + (x.reason ? ` (${x.reason.replace('_', ' ')})` : x.waiting ? `, ${waits[x.waiting] || x.waiting}` : '') + (x.missing ? `: no node has ${x.missing}` : ''));
 
-export const path = (id) => id.split('/').some((p) => p === '' || p === '.' || p === '..') ? encodeURIComponent(id) : id.split('/').map(encodeURIComponent).join('/');
+// path writes an ID for the API. Browsers and proxies would turn a/../b into the job b, so such an ID has tildes for its slashes.
+export const path = (id) => id.split('/').map(encodeURIComponent).join(id.split('/').some((p) => p === '' || p === '.' || p === '..') ? '~' : '/');
 export const jobLink = (id) => h('a', { href: `#/jobs/${encodeURIComponent(id)}`, class: 'id', 'data-key': `job ${id}` }, id);
 export const executionHref = (id) => `#/executions/${encodeURIComponent(id)}`;
 

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"path"
 	"strconv"
 	"strings"
 	"time"
@@ -231,8 +232,14 @@ func (a *api) list(ctx context.Context, path string, query url.Values, limit int
 // jobPath returns the path of a job, or of what is done with it.
 func jobPath(id, action string) string { return "/jobs/" + escaped(id) + action }
 
-// escaped writes an ID for a path. Its slashes stay.
-func escaped(id string) string { return (&url.URL{Path: id}).EscapedPath() }
+// escaped writes an ID for a path. Its slashes stay, unless a server would clean the path, and so turn
+// a/../b into the job b. For those, the API takes tildes.
+func escaped(id string) string {
+	if inPath := "/" + id; path.Clean(inPath) != inPath {
+		id = strings.ReplaceAll(id, "/", "~")
+	}
+	return (&url.URL{Path: id}).EscapedPath()
+}
 
 // job is what the commands need of a job.
 type job struct {
