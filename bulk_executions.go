@@ -13,8 +13,8 @@ import (
 )
 
 // CancelAll is Cancel for each unfinished execution that the query selects when the call begins. It returns how
-// many it has canceled or asked to end, also with an error. If Query.Status has StatusPending without
-// StatusRunning, it leaves those whose first attempt starts meanwhile.
+// many it has canceled or asked to end, also with an error. If the query selects pending executions and no
+// running ones, it leaves those whose first attempt starts meanwhile.
 //
 // It works in steps, newest first, while other calls and jobs go on. It refuses a Query that selects by nothing;
 // to cancel everything, name both statuses.
@@ -28,7 +28,8 @@ func (s *Scheduler) CancelAll(ctx context.Context, q Query) (int, error) {
 		return 0, err
 	}
 	// Older releases cannot refuse an execution that has started.
-	onlyPending := len(q.Status) > 0 && !slices.Contains(q.Status, StatusRunning) && s.node.Level() >= raftfsm.Level4
+	statuses := q.statuses()
+	onlyPending := statuses != nil && !statuses.Running && s.node.Level() >= raftfsm.Level4
 	return c.changeExecutions(ctx, found, need{}, func(x selectedExecution) *raftfsm.Command {
 		body := &raftfsm.Cancel{Job: x.job, Execution: x.exec, UnlessStarted: onlyPending && !x.attempted}
 		return &raftfsm.Command{Body: &raftfsm.Command_Cancel{Cancel: body}}
@@ -40,7 +41,7 @@ func (s *Scheduler) CancelAll(ctx context.Context, q Query) (int, error) {
 // Redrive refuses, such as executions of a deleted job. But where a job is busy, they wait for their turn, oldest
 // first.
 //
-// Set Query.Status: without it, executions that somebody has canceled run, too. RedriveAll works in steps, while
+// Set Query.Stage or Query.Status: without them, executions that somebody has canceled run, too. RedriveAll works in steps, while
 // other calls and jobs go on. It refuses a Query that selects by nothing, and needs feature level 5.
 func (s *Scheduler) RedriveAll(ctx context.Context, q Query) (int, error) {
 	c, err := s.beginCall(ctx, q.checkSelective())
@@ -73,7 +74,7 @@ func (s *Scheduler) RedriveAll(ctx context.Context, q Query) (int, error) {
 func (q Query) checkSelective() error {
 	selected, err := q.ledger()
 	if err == nil && selected.SelectsAll() {
-		return invalid("Query", "selects all executions; name a job, group, key, labels, status, origin or time")
+		return invalid("Query", "selects all executions; name a job, group, key, labels, status, stage, error, origin or time")
 	}
 	return err
 }

@@ -3,6 +3,7 @@ package chronos
 import (
 	"context"
 	"iter"
+	"maps"
 	"slices"
 
 	"github.com/chronos-go/chronos/internal/ledger"
@@ -14,7 +15,7 @@ type JobCondition string
 
 // The conditions.
 const (
-	JobFailing JobCondition = "failing" // JobState.Failures is not 0
+	JobFailing JobCondition = "failing" // it has UnrepairedFailures, or JobState.Failures is not 0
 	JobOverdue JobCondition = "overdue" // JobState.Overdue
 	JobActive  JobCondition = "active"  // JobState.Unfinished or JobState.Buffered is not 0
 	JobPaused  JobCondition = "paused"  // JobState.Paused
@@ -24,8 +25,9 @@ const (
 var indexedConditions = map[JobCondition]store.JobCondition{JobFailing: store.JobFailing, JobActive: store.JobActive, JobPaused: store.JobPaused}
 
 // holds reports whether a job in some state has the condition.
-func (c JobCondition) holds(st *JobState) bool {
-	return c == JobFailing && st.Failures > 0 || c == JobOverdue && st.Overdue || c == JobActive && st.Unfinished+st.Buffered > 0 || c == JobPaused && st.Paused
+func (c JobCondition) holds(st *JobState, unrepaired JobFailures) bool {
+	return c == JobFailing && st.Failures+unrepaired.Count > 0 || c == JobOverdue && st.Overdue ||
+		c == JobActive && st.Unfinished+st.Buffered > 0 || c == JobPaused && st.Paused
 }
 
 // JobsWith lists the jobs that have a condition, sorted by ID. It begins after the ID after, or with the first
@@ -36,34 +38,54 @@ func (s *Scheduler) JobsWith(ctx context.Context, c JobCondition, after string) 
 		if _, indexed := indexedConditions[c]; !indexed && c != JobOverdue {
 			err = invalid("condition", "%q is not a JobCondition", c)
 		}
+		var unrepaired map[string]JobFailures
+		if err == nil && c == JobFailing {
+			unrepaired, err = s.allUnrepaired(ctx)
+		}
 		if err != nil {
 			yield(Job{}, err)
 			return
 		}
-		candidates := s.candidatesFor(c)
+		candidates := s.candidatesFor(c).with(slices.Sorted(maps.Keys(unrepaired)))
 		ledger.Pages(ctx, s.source(), func(r *store.Reader) (jobs []Job, more bool, err error) {
 			ids, err := candidates(r, from)
 			if err != nil || len(ids) == 0 {
 				return nil, false, err
 			}
 			from = ids[len(ids)-1] + "\x00"
-			jobs, err = s.readJobsWith(r, c, ids)
+			jobs, err = s.readJobsWith(r, c, ids, unrepaired)
 			return jobs, len(ids) == ledger.PageSize, err
 		})(yield)
 	}
 }
 
-// candidatesFor returns a function that reads a page of the IDs of jobs that may have a condition, from an ID on.
-// Until this node knows better, these are all jobs.
-func (s *Scheduler) candidatesFor(c JobCondition) func(r *store.Reader, from string) ([]string, error) {
+// jobIDs reads a page of sorted IDs of jobs, from an ID on.
+type jobIDs func(r *store.Reader, from string) ([]string, error)
+
+// pageOfIDs returns a page of sorted IDs, from an ID on.
+func pageOfIDs(sorted []string, from string) []string {
+	first, _ := slices.BinarySearch(sorted, from)
+	return sorted[first:min(first+ledger.PageSize, len(sorted))]
+}
+
+// with adds further sorted IDs.
+func (read jobIDs) with(sorted []string) jobIDs {
+	return func(r *store.Reader, from string) ([]string, error) {
+		ids, err := read(r, from)
+		ids = slices.Concat(ids, pageOfIDs(sorted, from))
+		slices.Sort(ids)
+		return pageOfIDs(slices.Compact(ids), from), err
+	}
+}
+
+// candidatesFor returns the jobs whose state may give them a condition. Until this node knows better, these are all
+// jobs.
+func (s *Scheduler) candidatesFor(c JobCondition) jobIDs {
 	if c == JobOverdue {
 		if overdue, unsure, known := s.overdueJobs.Suspects(); known {
 			all := slices.Concat(overdue, unsure)
 			slices.Sort(all)
-			return func(_ *store.Reader, from string) ([]string, error) {
-				first, _ := slices.BinarySearch(all, from)
-				return all[first:min(first+ledger.PageSize, len(all))], nil
-			}
+			return func(_ *store.Reader, from string) ([]string, error) { return pageOfIDs(all, from), nil }
 		}
 	}
 	return func(r *store.Reader, from string) (ids []string, err error) {
@@ -84,7 +106,7 @@ func (s *Scheduler) candidatesFor(c JobCondition) func(r *store.Reader, from str
 }
 
 // readJobsWith reads those of some jobs that exist and have a condition.
-func (s *Scheduler) readJobsWith(r *store.Reader, c JobCondition, ids []string) (jobs []Job, err error) {
+func (s *Scheduler) readJobsWith(r *store.Reader, c JobCondition, ids []string, unrepaired map[string]JobFailures) (jobs []Job, err error) {
 	for _, id := range ids {
 		rec, err := r.Job(id)
 		if err != nil {
@@ -97,7 +119,7 @@ func (s *Scheduler) readJobsWith(r *store.Reader, c JobCondition, ids []string) 
 		if err != nil {
 			return nil, err
 		}
-		if state := stateFrom(rec, st, s.now()); c.holds(&state) {
+		if state := stateFrom(rec, st, s.now()); c.holds(&state, unrepaired[id]) {
 			jobs = append(jobs, s.jobWithState(id, rec, st))
 		}
 	}
@@ -111,9 +133,10 @@ type JobCounts struct {
 	Failing, Overdue, Active, Paused int
 }
 
-// CountJobs counts the jobs. From feature level 5 on, that takes the same time however many there are.
+// CountJobs counts the jobs. From feature level 5 on, the cost depends only on the number of failures.
 func (s *Scheduler) CountJobs(ctx context.Context) (out JobCounts, err error) {
-	if err := s.begin(ctx); err != nil {
+	unrepaired, err := s.allUnrepaired(ctx)
+	if err != nil {
 		return out, err
 	}
 	overdue, unsure, counted := s.overdueJobs.Suspects()
@@ -122,20 +145,28 @@ func (s *Scheduler) CountJobs(ctx context.Context) (out JobCounts, err error) {
 		if counted = counted && index.GetComplete(); !counted {
 			return err
 		}
-		alsoOverdue, err := s.readJobsWith(r, JobOverdue, unsure)
-		out = JobCounts{
-			Total: int(index.Jobs), Failing: int(index.Failing), Overdue: len(overdue) + len(alsoOverdue), Active: int(index.Active), Paused: int(index.Paused),
+		alsoOverdue, err := s.readJobsWith(r, JobOverdue, unsure, nil)
+		if err != nil {
+			return err
 		}
-		return err
+		out = JobCounts{
+			Total: int(index.Jobs), Failing: len(unrepaired), Overdue: len(overdue) + len(alsoOverdue), Active: int(index.Active), Paused: int(index.Paused),
+		}
+		return r.JobsWith(store.JobFailing, "", func(id string) (bool, error) {
+			if unrepaired[id].Count == 0 {
+				out.Failing++
+			}
+			return true, nil
+		})
 	})
 	if err != nil || counted {
 		return out, err
 	}
-	return s.countEachJob(ctx)
+	return s.countEachJob(ctx, unrepaired)
 }
 
 // countEachJob is CountJobs without the query index.
-func (s *Scheduler) countEachJob(ctx context.Context) (out JobCounts, err error) {
+func (s *Scheduler) countEachJob(ctx context.Context, unrepaired map[string]JobFailures) (out JobCounts, err error) {
 	counts := map[JobCondition]*int{JobFailing: &out.Failing, JobOverdue: &out.Overdue, JobActive: &out.Active, JobPaused: &out.Paused}
 	for job, err := range s.Jobs(ctx, nil) {
 		if err != nil {
@@ -143,7 +174,7 @@ func (s *Scheduler) countEachJob(ctx context.Context) (out JobCounts, err error)
 		}
 		out.Total++
 		for c, n := range counts {
-			if c.holds(&job.State) {
+			if c.holds(&job.State, unrepaired[job.ID]) {
 				*n++
 			}
 		}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"iter"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/chronos-go/chronos/internal/ledger"
@@ -187,6 +186,11 @@ type Query struct {
 	Labels LabelQuery
 	// Status selects records with one of these statuses. Default: all.
 	Status []Status
+	// Stage selects the records in this stage. Default: all.
+	Stage Stage
+	// ErrorGroup selects the records with this ErrorGroup.Pattern, or with the pattern of this error. It has no
+	// index, so name a Stage, too.
+	ErrorGroup string
 	// Origin selects records with this origin. Default: all.
 	Origin Origin
 	// From and To limit the due time; both are inclusive. A record for a range of due times
@@ -248,6 +252,12 @@ func (q Query) ledger() (out ledger.Query, err error) {
 		}
 		out.Origin = &origin
 	}
+	if _, known := stageStatuses[q.Stage]; !known && q.Stage != "" {
+		return out, invalid("Query.Stage", "%q is not a stage", q.Stage)
+	}
+	if out.ErrorGroup = ledger.Pattern(q.ErrorGroup); out.ErrorGroup == "" && q.ErrorGroup != "" {
+		return out, invalid("Query.ErrorGroup", "has only spaces")
+	}
 	if q.Limit < 0 {
 		return out, invalid("Query.Limit", "is negative")
 	}
@@ -267,20 +277,6 @@ func (q Query) ledger() (out ledger.Query, err error) {
 		out.Labels = func(l []*store.Label) bool { return q.Labels.Matches(labelsFrom(l)) }
 	}
 	return out, nil
-}
-
-// statuses returns the statuses that the query asks for, nil if it asks for any.
-func (q Query) statuses() *ledger.Statuses {
-	if len(q.Status) == 0 {
-		return nil
-	}
-	out := &ledger.Statuses{Pending: slices.Contains(q.Status, StatusPending), Running: slices.Contains(q.Status, StatusRunning)}
-	for stored, status := range statusNames {
-		if status != StatusPending && slices.Contains(q.Status, status) {
-			out.Final = append(out.Final, stored)
-		}
-	}
-	return out
 }
 
 // period converts a range of times, in which a zero time leaves that side open. Records can only store the years

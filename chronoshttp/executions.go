@@ -2,6 +2,7 @@ package chronoshttp
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/chronos-go/chronos"
 )
@@ -19,6 +20,9 @@ func (c *call) executionQuery() (q chronos.Query, err error) {
 	case "", chronos.OriginSchedule, chronos.OriginTrigger, chronos.OriginBackfill, chronos.OriginFollow:
 	default:
 		return q, invalid("origin", fmt.Sprintf("%q is none", q.Origin))
+	}
+	if q.Stage, q.ErrorGroup = chronos.Stage(c.param("stage")), c.param("error_group"); q.Stage != "" && !slices.Contains(stages, q.Stage) {
+		return q, invalid("stage", fmt.Sprintf("%q is none", q.Stage))
 	}
 	if q.Labels, err = chronos.ParseLabels(c.param("labels")); err != nil {
 		return q, err

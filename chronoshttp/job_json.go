@@ -111,33 +111,37 @@ type retentionJSON struct {
 
 // stateJSON is what the scheduler knows of a job.
 type stateJSON struct {
-	CreatedAt   time.Time      `json:"created_at,omitzero" doc:"when this generation was put first"`
-	UpdatedAt   time.Time      `json:"updated_at,omitzero" doc:"when this version was put"`
-	Actor       string         `json:"actor,omitempty" doc:"who made this version"`
-	Generation  uint64         `json:"generation" doc:"grows when the job is deleted and put again"`
-	Paused      bool           `json:"paused" doc:"its schedule is paused"`
-	PausedBy    string         `json:"paused_by,omitempty" doc:"who paused it"`
-	PauseNote   string         `json:"pause_note,omitempty" doc:"and why"`
-	PausedAt    time.Time      `json:"paused_at,omitzero" doc:"and when"`
-	PausedUntil time.Time      `json:"paused_until,omitzero" doc:"when it resumes by itself; absent: it does not"`
-	HoldsAll    bool           `json:"holds_all,omitempty" doc:"the pause lets no attempt start"`
-	SkipDue     time.Time      `json:"skip_due,omitzero" doc:"the next run that is skipped, as somebody asked; absent: none is"`
-	NextDue     time.Time      `json:"next_due,omitzero" doc:"absent: nothing is due"`
-	LastDue     time.Time      `json:"last_due,omitzero" doc:"the newest due time in the history"`
-	Exhausted   bool           `json:"exhausted" doc:"the schedule has no further due time"`
-	Retiring    bool           `json:"retiring,omitempty" doc:"no program declares the job any more; it is removed when its executions have ended"`
-	Runs        int            `json:"runs" doc:"scheduled executions, counted against max_runs"`
-	Unfinished  int            `json:"unfinished" doc:"executions that are not final and not buffered"`
-	Buffered    int            `json:"buffered" doc:"executions that wait in the overlap buffer"`
-	Triggers    int            `json:"triggers" doc:"triggers that wait for their time"`
-	NextTrigger time.Time      `json:"next_trigger,omitzero" doc:"when the first of them runs; absent: none waits, or the job is paused"`
-	Failures    int            `json:"failures" doc:"final failures in a row"`
-	LastError   string         `json:"last_error,omitempty" doc:"the error of the newest failed execution; absent if there are no failures"`
-	LastStatus  chronos.Status `json:"last_status,omitempty" doc:"how the newest execution that is over ended"`
-	LastEnd     time.Time      `json:"last_end,omitzero" doc:"when"`
-	LastSuccess time.Time      `json:"last_success,omitzero" doc:"when one succeeded last"`
-	SucceedBy   time.Time      `json:"succeed_by,omitzero" doc:"when it has to have succeeded again; absent: it does not have to"`
-	Overdue     bool           `json:"overdue,omitempty" doc:"that has passed"`
+	CreatedAt       time.Time      `json:"created_at,omitzero" doc:"when this generation was put first"`
+	UpdatedAt       time.Time      `json:"updated_at,omitzero" doc:"when this version was put"`
+	Actor           string         `json:"actor,omitempty" doc:"who made this version"`
+	Generation      uint64         `json:"generation" doc:"grows when the job is deleted and put again"`
+	Paused          bool           `json:"paused" doc:"its schedule is paused"`
+	PausedBy        string         `json:"paused_by,omitempty" doc:"who paused it"`
+	PauseNote       string         `json:"pause_note,omitempty" doc:"and why"`
+	PausedAt        time.Time      `json:"paused_at,omitzero" doc:"and when"`
+	PausedUntil     time.Time      `json:"paused_until,omitzero" doc:"when it resumes by itself; absent: it does not"`
+	HoldsAll        bool           `json:"holds_all,omitempty" doc:"the pause lets no attempt start"`
+	SkipDue         time.Time      `json:"skip_due,omitzero" doc:"the next run that is skipped, as somebody asked; absent: none is"`
+	NextDue         time.Time      `json:"next_due,omitzero" doc:"absent: nothing is due"`
+	LastDue         time.Time      `json:"last_due,omitzero" doc:"the newest due time in the history"`
+	Exhausted       bool           `json:"exhausted" doc:"the schedule has no further due time"`
+	Retiring        bool           `json:"retiring,omitempty" doc:"no program declares the job any more; it is removed when its executions have ended"`
+	Runs            int            `json:"runs" doc:"scheduled executions, counted against max_runs"`
+	Unfinished      int            `json:"unfinished" doc:"executions that are not final and not buffered"`
+	Buffered        int            `json:"buffered" doc:"executions that wait in the overlap buffer"`
+	Triggers        int            `json:"triggers" doc:"triggers that wait for their time"`
+	NextTrigger     time.Time      `json:"next_trigger,omitzero" doc:"when the first of them runs; absent: none waits, or the job is paused"`
+	Failures        int            `json:"failures" doc:"final failures in a row"`
+	Failing         bool           `json:"failing,omitempty" doc:"failures or unrepaired is not 0"`
+	Unrepaired      int            `json:"unrepaired,omitempty" doc:"executions that failed, timed out or were lost in the last 24 hours, and that nobody has redriven"`
+	UnrepairedError string         `json:"unrepaired_error,omitempty" doc:"the error of the one that ended last"`
+	UnrepairedAt    time.Time      `json:"unrepaired_at,omitzero" doc:"when that one ended"`
+	LastError       string         `json:"last_error,omitempty" doc:"the error of the newest failed execution; absent if there are no failures"`
+	LastStatus      chronos.Status `json:"last_status,omitempty" doc:"how the newest execution that is over ended"`
+	LastEnd         time.Time      `json:"last_end,omitzero" doc:"when"`
+	LastSuccess     time.Time      `json:"last_success,omitzero" doc:"when one succeeded last"`
+	SucceedBy       time.Time      `json:"succeed_by,omitzero" doc:"when it has to have succeeded again; absent: it does not have to"`
+	Overdue         bool           `json:"overdue,omitempty" doc:"that has passed"`
 }
 
 // showJob converts a job to the form that the API returns.

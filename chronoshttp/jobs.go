@@ -24,6 +24,8 @@ type jobFilter struct {
 	query                                chronos.LabelQuery
 	text, handler                        string
 	paused, failing, overdue, unfinished *bool
+
+	unrepaired map[string]chronos.JobFailures // of all jobs
 }
 
 // jobFilter reads from the parameters of a request which jobs it asks for.
@@ -48,13 +50,16 @@ func (c *call) jobFilter() (f jobFilter, err error) {
 	if f.overdue, err = c.flag("overdue"); err != nil {
 		return f, err
 	}
-	f.unfinished, err = c.flag("unfinished")
+	if f.unfinished, err = c.flag("unfinished"); err != nil {
+		return f, err
+	}
+	f.unrepaired, err = c.sched().UnrepairedFailures(c.ctx, "")
 	return f, err
 }
 
 func (f jobFilter) wants(j chronos.Job) bool {
 	is := func(want *bool, got bool) bool { return want == nil || *want == got }
-	return is(f.paused, j.State.Paused) && is(f.failing, j.State.Failures > 0) && is(f.overdue, j.State.Overdue) &&
+	return is(f.paused, j.State.Paused) && is(f.failing, isFailing(j, f.unrepaired[j.ID])) && is(f.overdue, j.State.Overdue) &&
 		is(f.unfinished, j.State.Unfinished+j.State.Buffered > 0) &&
 		f.hasLabels(j) && (f.handler == "" || f.handler == j.Handler) &&
 		(f.text == "" || strings.Contains(strings.ToLower(j.ID+"\n"+j.Description), f.text))
@@ -111,7 +116,7 @@ func listJobs(c *call) error {
 			out.NextCursor = out.Items[limit-1].ID
 			break
 		}
-		shown, err := c.showJobWithError(j)
+		shown, err := c.showJobWithError(j, filter.unrepaired[j.ID])
 		if err != nil {
 			return err
 		}
@@ -142,7 +147,11 @@ func (c *call) sendJob(j chronos.Job) error {
 	if j.Version != 0 { // 0 means that the job is not stored
 		c.w.Header().Set("ETag", etag(j.Version))
 	}
-	shown, err := c.showJobWithError(j)
+	unrepaired, err := c.sched().UnrepairedFailures(c.ctx, j.ID)
+	if err != nil {
+		return err
+	}
+	shown, err := c.showJobWithError(j, unrepaired[j.ID])
 	if err != nil {
 		return err
 	}

@@ -21,7 +21,7 @@ var (
 		{name: "q", kind: "string", doc: "only jobs with this text in their ID or description, in any case"},
 		{name: "handler", kind: "string", doc: "only jobs of this handler"},
 		{name: "paused", kind: "boolean", doc: "only jobs that are paused, or are not"},
-		{name: "failing", kind: "boolean", doc: "only jobs whose newest executions failed, or did not"},
+		{name: "failing", kind: "boolean", doc: "only jobs that are failing (state.failing), or are not"},
 		{name: "overdue", kind: "boolean", doc: "only jobs that have not succeeded in time (succeed_within), or have"},
 		{name: "unfinished", kind: "boolean", doc: "only jobs that have unfinished executions, or have none"},
 	}
@@ -32,6 +32,8 @@ var (
 		{name: "group", kind: "string", doc: "only triggers of this group"},
 		{name: "key", kind: "string", doc: "only triggers with this idempotency key"},
 		{name: "status", kind: "string", many: true, enum: chronos.Status(""), doc: "only with one of these"},
+		{name: "stage", kind: "string", enum: chronos.Stage(""), doc: "only in this stage"},
+		{name: "error_group", kind: "string", doc: "only with this pattern of executions:errors, or with an error like this one"},
 		{name: "origin", kind: "string", enum: chronos.Origin(""), doc: "only what came from there"},
 		{name: "from", kind: "time", doc: "due at this time or later"},
 		{name: "to", kind: "time", doc: "due at this time or earlier"},
@@ -137,6 +139,14 @@ var executionRoutes = []route{
 		method: "GET", path: base + "/executions", action: ActionRead, name: "listExecutions", doc: "List the ledger of one job, or of all, newest due time first",
 		status: http.StatusOK, result: executionsJSON{}, run: listExecutions,
 		query: slices.Concat(paramsOfExecutions, []param{{name: "node", kind: "string", doc: "only what this node ran last"}, paramLimit, paramCursor, paramSync}),
+	},
+	{
+		method: "GET", path: base + "/executions:counts", action: ActionRead, name: "countExecutions", doc: "Count executions by stage; ended_from and ended_to do not apply to the unfinished stages",
+		status: http.StatusOK, result: countsJSON{}, run: countExecutions, query: slices.Concat(paramsOfExecutions, []param{paramBound, paramSync}),
+	},
+	{
+		method: "GET", path: base + "/executions:errors", action: ActionRead, name: "listErrorGroups", doc: "Group executions by their errors; by default those in the stage failed",
+		status: http.StatusOK, result: errorGroupsJSON{}, run: listErrorGroups, query: slices.Concat(paramsOfExecutions, []param{paramBound, paramLimit, paramSync}),
 	},
 	{
 		method: "POST", path: base + "/executions:cancel", action: ActionCancel, name: "cancelExecutions", doc: "Cancel the unfinished executions that the parameters select; at least one has to select",

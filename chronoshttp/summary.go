@@ -1,6 +1,7 @@
 package chronoshttp
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/chronos-go/chronos"
@@ -9,7 +10,7 @@ import (
 // summaryJSON counts jobs by state. A job can be in several.
 type summaryJSON struct {
 	Total   int       `json:"total" doc:"how many jobs there are"`
-	Failing int       `json:"failing" doc:"whose newest executions failed"`
+	Failing int       `json:"failing" doc:"that have unrepaired failures, or whose newest executions failed"`
 	Overdue int       `json:"overdue" doc:"that have not succeeded in time"`
 	Active  int       `json:"active" doc:"that have unfinished executions"`
 	Paused  int       `json:"paused" doc:"whose schedule is paused"`
@@ -48,13 +49,14 @@ func summarizeJobs(c *call) error {
 		if !filter.wants(j) {
 			continue
 		}
+		failing := isFailing(j, filter.unrepaired[j.ID])
 		if !countsAll {
-			out.count(j.State)
+			out.count(j.State, failing)
 		}
-		if j.State.Failures == 0 || len(out.Items) == limit {
+		if !failing || len(out.Items) == limit {
 			continue
 		}
-		shown, err := c.showJobWithError(j)
+		shown, err := c.showJobWithError(j, filter.unrepaired[j.ID])
 		if err != nil {
 			return err
 		}
@@ -64,9 +66,9 @@ func summarizeJobs(c *call) error {
 }
 
 // count adds a job to the numbers of the summary.
-func (s *summaryJSON) count(st chronos.JobState) {
+func (s *summaryJSON) count(st chronos.JobState, failing bool) {
 	s.Total++
-	if st.Failures > 0 {
+	if failing {
 		s.Failing++
 	}
 	if st.Overdue {
@@ -80,9 +82,22 @@ func (s *summaryJSON) count(st chronos.JobState) {
 	}
 }
 
-// showJobWithError is showJob, plus the newest error if the job is failing.
-func (c *call) showJobWithError(j chronos.Job) (jobJSON, error) {
+// isFailing reports whether a job has the condition chronos.JobFailing.
+func isFailing(j chronos.Job, unrepaired chronos.JobFailures) bool {
+	return j.State.Failures+unrepaired.Count > 0
+}
+
+// showJobWithError is showJob, plus the job's failures and their newest error.
+func (c *call) showJobWithError(j chronos.Job, unrepaired chronos.JobFailures) (jobJSON, error) {
 	out := showJob(j)
+	out.State.Failing, out.State.Unrepaired, out.State.UnrepairedAt = isFailing(j, unrepaired), unrepaired.Count, unrepaired.LastEnd
+	if unrepaired.Count > 0 {
+		last, err := c.sched().Execution(c.ctx, unrepaired.Last)
+		if err != nil && !errors.Is(err, chronos.ErrNotFound) { // retention may just have removed it
+			return out, err
+		}
+		out.State.UnrepairedError = last.Error
+	}
 	if j.State.Failures == 0 {
 		return out, nil
 	}

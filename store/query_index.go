@@ -12,8 +12,9 @@ import (
 
 // The query index finds executions and jobs without reading the others. From feature level 5 on, it has:
 //
-//   - Each execution, in exactly one packed set (order/). An unfinished one is in the set of those that wait, or
-//     of those that a node has. An ended one is in the set of its status and of its delay, the time from its due
+//   - Each execution, in exactly one packed set (order/). An unfinished one is in the set of those that wait, of
+//     those that wait after a failed attempt, or of those that a node has.
+//     An ended one is in the set of its status and of its delay, the time from its due
 //     time to its end. Each set is in the order of due times, so a list merges the sets that it needs. The delays
 //     of a set say at which due times it can have executions that ended within a period.
 //   - Each execution with a group or an idempotency key under that name (named/).
@@ -50,6 +51,7 @@ const delayClasses = len(delayLimits) - 1
 const (
 	setWaiting  = setID(Status_STATUS_PENDING) << 4
 	setAssigned = setWaiting | 1
+	setRetrying = setWaiting | 2
 	setsOfJobs  = setID(0xf0) // with a JobCondition
 )
 
@@ -73,13 +75,15 @@ func appendNamePrefix(key []byte, kind NameKind, name []byte) []byte {
 
 // Numbers of the fields in record.proto on which the query index depends.
 const (
-	executionDue     = 3
-	executionOrigin  = 4
-	executionStatus  = 5
-	executionEndedAt = 9
-	executionWait    = 10
-	executionIdemKey = 28
-	executionGroup   = 90
+	executionDue      = 3
+	executionOrigin   = 4
+	executionStatus   = 5
+	executionEndedAt  = 9
+	executionWait     = 10
+	executionFailures = 15
+	executionLosses   = 16
+	executionIdemKey  = 28
+	executionGroup    = 90
 
 	schedulePaused   = 5
 	scheduleActive   = 11
@@ -102,7 +106,7 @@ func indexedExecutionOf(key, value []byte) (x indexedExecution) {
 	if value == nil {
 		return x
 	}
-	var origin, status, endedAt, wait uint64
+	var origin, status, endedAt, wait, setbacks uint64
 	scanFields(value, func(num protowire.Number, n uint64, data []byte) bool {
 		switch num {
 		case executionDue:
@@ -115,12 +119,14 @@ func indexedExecutionOf(key, value []byte) (x indexedExecution) {
 			endedAt = n
 		case executionWait:
 			wait = n
+		case executionFailures, executionLosses:
+			setbacks += n
 		case executionIdemKey:
 			x.key = data
 		case executionGroup:
 			x.group = data
 		}
-		return num < executionWait || Origin(origin) == Origin_ORIGIN_TRIGGER // only triggers have names
+		return num < executionLosses || Origin(origin) == Origin_ORIGIN_TRIGGER // only triggers have names
 	})
 	const room = 32 // for times and separators
 	if len(key)+max(len(x.key), len(x.group))+room > entryMax {
@@ -136,6 +142,8 @@ func indexedExecutionOf(key, value []byte) (x indexedExecution) {
 		x.set = endedSet(Status(status), class)
 	case Wait(wait) == Wait_WAIT_ASSIGNED:
 		x.set = setAssigned
+	case setbacks > 0:
+		x.set = setRetrying
 	default:
 		x.set = setWaiting
 	}

@@ -71,6 +71,7 @@ func (p Position) MayHaveOrigin(o Origin) bool {
 type IndexEntry struct {
 	Position Position
 	EndedAt  int64 // only from EndedCursors
+	Assigned bool  // it comes from AssignedCursor
 }
 
 // A Cursor reads one part of the query index from the highest position down. It is valid as long as its Reader.
@@ -78,6 +79,7 @@ type Cursor struct {
 	// each calls fn with the entries below a position, in descending order, until it returns false.
 	each     func(below []byte, fn func(entry []byte) bool) error
 	from, to int64 // due times, both inclusive
+	assigned bool
 
 	ahead     []IndexEntry // what was read and not passed yet
 	readAhead int
@@ -119,7 +121,7 @@ func (c *Cursor) read(below Position) error {
 		if p.Due() < c.from {
 			return false
 		}
-		c.ahead = append(c.ahead, IndexEntry{p, p.Due() + delay})
+		c.ahead = append(c.ahead, IndexEntry{p, p.Due() + delay, c.assigned})
 		return len(c.ahead) < c.readAhead
 	})
 	c.exhausted = len(c.ahead) < c.readAhead
@@ -140,11 +142,14 @@ func (p Period) Has(at int64) bool { return p.From <= at && at <= p.To }
 
 func (r *Reader) setCursor(set setID, due Period) *Cursor {
 	each := func(below []byte, fn func([]byte) bool) error { return r.eachInSetBelow(set, below, fn) }
-	return &Cursor{each: each, from: due.From, to: due.To}
+	return &Cursor{each: each, from: due.From, to: due.To, assigned: set == setAssigned}
 }
 
-// WaitingCursor returns a cursor over the unfinished executions that no node has.
+// WaitingCursor returns a cursor over the unfinished executions that no node has, except those of RetryingCursor.
 func (r *Reader) WaitingCursor(due Period) *Cursor { return r.setCursor(setWaiting, due) }
+
+// RetryingCursor returns a cursor over the executions that no node has, and that wait after a failed or lost attempt.
+func (r *Reader) RetryingCursor(due Period) *Cursor { return r.setCursor(setRetrying, due) }
 
 // AssignedCursor returns a cursor over the unfinished executions that a node has.
 func (r *Reader) AssignedCursor(due Period) *Cursor { return r.setCursor(setAssigned, due) }

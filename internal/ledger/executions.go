@@ -12,11 +12,12 @@ import (
 
 // Row is one execution in a list.
 type Row struct {
-	ID        string
-	Job, Exec string
-	Record    *store.Execution
-	Missing   string    // what no running node has; see package missing
-	ReadAt    time.Time // when the record was read
+	ID           string
+	Job, Exec    string
+	Due, EndedAt int64
+	Record       *store.Execution // may be nil with Query.WithoutRecords
+	Missing      string           // what no running node has; see package missing
+	ReadAt       time.Time        // when the record was read
 }
 
 // Executions lists the executions that a query selects, newest first. Query.Limit only reduces how much is
@@ -117,7 +118,7 @@ func (l *jobList) page(r *store.Reader) (rows []Row, more bool, err error) {
 
 func newRow(missingFinder *MissingFinder, job, exec string, x *store.Execution, now time.Time) (Row, error) {
 	lack, err := missingFinder.Of(job, x)
-	return Row{ID: store.JoinID(job, exec), Job: job, Exec: exec, Record: x, Missing: lack, ReadAt: now}, err
+	return Row{ID: store.JoinID(job, exec), Job: job, Exec: exec, Due: x.Due, EndedAt: x.EndedAt, Record: x, Missing: lack, ReadAt: now}, err
 }
 
 // jobCursor is where the list of one job stands while those of all jobs are merged.

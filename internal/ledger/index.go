@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"time"
 
 	"github.com/chronos-go/chronos/internal/heap"
 	"github.com/chronos-go/chronos/store"
@@ -39,7 +40,7 @@ func fromIndex(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 			if !yield(row, err) || err != nil {
 				return
 			}
-			q.After, q.AfterDue = row.ID, row.Record.Due
+			q.After, q.AfterDue = row.ID, row.Due
 		}
 		if list.incomplete {
 			withoutIndex(ctx, s, q)(yield)
@@ -58,8 +59,8 @@ func (l *indexList) page(r *store.Reader) (rows []Row, more bool, err error) {
 	if err != nil {
 		return nil, false, err
 	}
-	now, missingFinder := l.Now(), MissingFinder{Reader: r}
-	for seen, read, bytes := 0, 0, 0; seen < entriesPerPage && read < PageSize && bytes < pageBytes; seen++ {
+	page := indexPage{indexList: l, now: l.Now(), missingFinder: MissingFinder{Reader: r}}
+	for seen := 0; seen < entriesPerPage && page.read < PageSize && page.bytes < pageBytes; seen++ {
 		entry, inAll, ok, err := entries.next(&l.below)
 		if err != nil || !ok {
 			return rows, false, err
@@ -67,26 +68,47 @@ func (l *indexList) page(r *store.Reader) (rows []Row, more bool, err error) {
 		if !inAll || !l.maySelect(entry) {
 			continue
 		}
-		job := entry.Position.Job()
-		if selected, err := l.labels.matches(r, job); err != nil {
-			return nil, false, err
-		} else if !selected {
-			continue
-		}
-		exec := entry.Position.Exec()
-		x, err := indexedExecution(r, job, exec)
+		row, selected, err := page.rowOf(entry)
 		if err != nil {
 			return nil, false, err
 		}
-		if read, bytes = read+1, bytes+len(x.Output); !l.selectsRecord(x, now) {
+		if !selected {
 			continue
 		}
-		row, err := newRow(&missingFinder, job, exec, x, now)
-		if rows, l.left = append(rows, row), l.left-1; err != nil || l.left == 0 {
-			return rows, false, err
+		if rows, l.left = append(rows, row), l.left-1; l.left == 0 {
+			return rows, false, nil
 		}
 	}
 	return rows, !l.labels.selectsNone(), nil
+}
+
+// indexPage reads the rows of one page of an indexList.
+type indexPage struct {
+	*indexList
+	now           time.Time
+	missingFinder MissingFinder
+	read, bytes   int // records, and their outputs
+}
+
+// rowOf returns the row of an entry, and whether the query selects it.
+func (p *indexPage) rowOf(entry store.IndexEntry) (row Row, selected bool, err error) {
+	r, job, exec := p.missingFinder.Reader, entry.Position.Job(), entry.Position.Exec()
+	if selected, err := p.labels.matches(r, job); err != nil || !selected {
+		return row, false, err
+	}
+	// Whether an execution that a node has is running depends on the time in its record.
+	if p.WithoutRecords && !entry.Assigned && p.Origin == nil && p.ErrorGroup == "" {
+		return Row{ID: store.JoinID(job, exec), Job: job, Exec: exec, Due: entry.Position.Due(), EndedAt: entry.EndedAt}, true, nil
+	}
+	x, err := indexedExecution(r, job, exec)
+	if err != nil {
+		return row, false, err
+	}
+	if p.read, p.bytes = p.read+1, p.bytes+len(x.Output); !p.selectsRecord(x, p.now) {
+		return row, false, nil
+	}
+	row, err = newRow(&p.missingFinder, job, exec, x, p.now)
+	return row, true, err
 }
 
 // maySelect reports whether the query may select an execution, as far as its entry in the index shows.
@@ -125,10 +147,13 @@ func (l *indexList) statusCursors(r *store.Reader) (cursors []*store.Cursor, err
 	if wanted == nil {
 		wanted = AnyStatus()
 	}
-	if wanted.Pending && l.Ended == store.Always {
+	if wanted.Waiting && l.Ended == store.Always {
 		cursors = append(cursors, r.WaitingCursor(l.Due))
 	}
-	if (wanted.Pending || wanted.Running) && l.Ended == store.Always { // a node gets an execution before it is due
+	if wanted.Retrying && l.Ended == store.Always {
+		cursors = append(cursors, r.RetryingCursor(l.Due))
+	}
+	if wanted.hasUnfinished() && l.Ended == store.Always { // a node gets an execution before it is due
 		cursors = append(cursors, r.AssignedCursor(l.Due))
 	}
 	for _, status := range wanted.Final {

@@ -11,6 +11,7 @@ import (
 type Query struct {
 	Job        string // "": all jobs
 	Group, Key string // "": any
+	ErrorGroup string // a Pattern; "": any
 	Due        store.Period
 	Ended      store.Period  // any period but store.Always leaves out unfinished executions
 	Statuses   *Statuses     // nil: any
@@ -23,17 +24,19 @@ type Query struct {
 	AfterDue int64
 	// Limit is how many executions the caller reads at most; 0 is any number. It saves reading more.
 	Limit int
+	// WithoutRecords says that the caller needs no Row.Record, which saves reading it where the index suffices.
+	WithoutRecords bool
 }
 
 // Statuses is a set of statuses.
 type Statuses struct {
-	Pending, Running bool // both are stored as pending
-	Final            []store.Status
+	Waiting, Retrying, Running bool // all three are stored as pending
+	Final                      []store.Status
 }
 
 // AnyStatus returns the set of all statuses.
 func AnyStatus() *Statuses {
-	return &Statuses{Pending: true, Running: true, Final: []store.Status{
+	return &Statuses{Waiting: true, Retrying: true, Running: true, Final: []store.Status{
 		store.Status_STATUS_SUCCEEDED, store.Status_STATUS_FAILED, store.Status_STATUS_CANCELED, store.Status_STATUS_TERMINATED,
 		store.Status_STATUS_TIMED_OUT, store.Status_STATUS_LOST, store.Status_STATUS_SKIPPED, store.Status_STATUS_MISSED, store.Status_STATUS_DROPPED,
 	}}
@@ -52,18 +55,23 @@ func (s *Statuses) has(x *store.Execution, now time.Time) bool {
 		return true
 	case IsRunning(x, now):
 		return s.Running
+	case x.Status == store.Status_STATUS_PENDING && x.Failures+x.Losses > 0:
+		return s.Retrying
 	case x.Status == store.Status_STATUS_PENDING:
-		return s.Pending
+		return s.Waiting
 	}
 	return slices.Contains(s.Final, x.Status)
 }
+
+// hasUnfinished reports whether the set has a status that is not final.
+func (s *Statuses) hasUnfinished() bool { return s.Waiting || s.Retrying || s.Running }
 
 // onlyUnfinished reports whether the set has no final status.
 func (s *Statuses) onlyUnfinished() bool { return s != nil && len(s.Final) == 0 }
 
 // onlyFailures reports whether the index of failures has all executions with a status in the set.
 func (s *Statuses) onlyFailures() bool {
-	return s != nil && !s.Pending && !s.Running && !slices.ContainsFunc(s.Final, func(one store.Status) bool { return !store.InFailureIndex(one) })
+	return s != nil && !s.hasUnfinished() && !slices.ContainsFunc(s.Final, func(one store.Status) bool { return !store.InFailureIndex(one) })
 }
 
 // SelectsAll reports whether the query selects by nothing. After and Limit only say which part of the list is read.
@@ -73,12 +81,13 @@ func (q *Query) SelectsAll() bool {
 
 // selectsByDetails reports whether the query selects by more than job, due time and status.
 func (q *Query) selectsByDetails() bool {
-	return q.Group != "" || q.Key != "" || q.Ended != store.Always || q.Origin != nil || q.Labels != nil
+	return q.Group != "" || q.Key != "" || q.ErrorGroup != "" || q.Ended != store.Always || q.Origin != nil || q.Labels != nil
 }
 
 // selectsRecord reports whether the query selects an execution, apart from its job.
 func (q *Query) selectsRecord(x *store.Execution, now time.Time) bool {
 	endMatches := q.Ended == store.Always || x.Status != store.Status_STATUS_PENDING && q.Ended.Has(x.EndedAt)
 	namesMatch := (q.Group == "" || x.Group == q.Group) && (q.Key == "" || x.Key == q.Key)
-	return q.Due.Has(x.Due) && endMatches && namesMatch && q.Statuses.has(x, now) && (q.Origin == nil || x.Origin == *q.Origin)
+	return q.Due.Has(x.Due) && endMatches && namesMatch && q.Statuses.has(x, now) && (q.Origin == nil || x.Origin == *q.Origin) &&
+		(q.ErrorGroup == "" || PatternOf(x) == q.ErrorGroup)
 }

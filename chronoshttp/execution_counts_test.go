@@ -1,0 +1,57 @@
+package chronoshttp
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+)
+
+func TestFindAndRepairFailures(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		trigger := func(body any) {
+			r.call("POST", base+"/jobs/mail:trigger", body).want(http.StatusAccepted)
+			r.pass(time.Second)
+		}
+		r.put(chronos.Job{ID: "fine"})
+		r.put(chronos.Job{ID: "mail", Handler: "fails"})
+		for range 3 {
+			trigger(nil)
+		}
+		r.put(chronos.Job{ID: "mail"})
+		trigger(nil)
+		trigger(object{"at": epoch.Add(time.Hour)})
+
+		sum := decode[summaryJSON](r.get(base + "/jobs:summary").want(http.StatusOK))
+		equal(t, "failing jobs", [2]int{sum.Failing, len(sum.Items)}, [2]int{1, 1})
+		for _, st := range []stateJSON{sum.Items[0].State, decode[jobJSON](r.get(base + "/jobs/mail")).State, decode[jobsJSON](r.get(base + "/jobs?failing=true")).Items[0].State} {
+			equal(t, "state", [4]any{st.Failing, st.Unrepaired, st.UnrepairedError, st.LastStatus}, [4]any{true, 3, "boom", chronos.StatusSucceeded})
+		}
+		equal(t, "other jobs", len(decode[jobsJSON](r.get(base+"/jobs?failing=false")).Items), 1)
+
+		counts := func(query string) [3]countJSON {
+			n := decode[countsJSON](r.get(base + "/executions:counts?" + query).want(http.StatusOK))
+			return [3]countJSON{n.Waiting, n.Failed, n.Succeeded}
+		}
+		equal(t, "at the bound", counts("up_to=3"), [3]countJSON{{Count: 1}, {Count: 3}, {Count: 1}})
+		equal(t, "above it", counts("up_to=2&stage=failed"), [3]countJSON{{}, {Count: 2, IsFloor: true}, {}})
+		equal(t, "by end", counts("ended_from=2000-01-01T00:00:02Z"), [3]countJSON{{Count: 1}, {Count: 1}, {Count: 1}})
+		equal(t, "of another job", counts("job=fine"), [3]countJSON{})
+
+		groups := decode[errorGroupsJSON](r.get(base + "/executions:errors?up_to=2").want(http.StatusOK))
+		equal(t, "groups", [4]any{groups.Groups, groups.IsFloor, groups.Items[0].Pattern, groups.Items[0].Count}, [4]any{1, true, "boom", 2})
+		r.get(base+"/executions:counts?stage=late").problem(http.StatusBadRequest, codeInvalid, "stage")
+		r.get(base+"/executions:errors?up_to=0").problem(http.StatusBadRequest, codeInvalid, "up_to")
+
+		for _, one := range []struct {
+			group string
+			want  int
+		}{{"other", 0}, {"boom", 3}} {
+			got := r.call("POST", base+"/executions:redrive?stage=failed&error_group="+one.group, nil).want(http.StatusOK)
+			equal(t, "redriven", decode[changedJSON](got).Count, one.want)
+		}
+		r.pass(time.Second)
+		equal(t, "failing jobs at the end", decode[summaryJSON](r.get(base+"/jobs:summary")).Failing, 0)
+	})
+}

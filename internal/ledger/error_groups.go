@@ -1,0 +1,73 @@
+package ledger
+
+import (
+	"strings"
+	"unicode"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+const (
+	// wildcard stands for a word that differs from one execution to the next.
+	wildcard = "*"
+	// patternMax is how many bytes the words of a pattern have at most.
+	patternMax = 200
+	// punctuation around a word is not a part of it.
+	punctuation = "\"'`()[]{}<>,;:.!?"
+)
+
+// statusAsError is the pattern of a failure that has no error.
+var statusAsError = map[store.Status]string{
+	store.Status_STATUS_FAILED: "failed", store.Status_STATUS_TIMED_OUT: "timed out", store.Status_STATUS_LOST: "lost",
+}
+
+// PatternOf returns the pattern of an execution's error, "" if it has neither an error nor failed.
+func PatternOf(x *store.Execution) string {
+	if pattern := Pattern(x.Error); pattern != "" {
+		return pattern
+	}
+	return statusAsError[x.Status]
+}
+
+// Pattern returns what errors with the same cause have in common: the first line, with a wildcard for each word
+// that has a digit or an @. The pattern of a pattern is that pattern.
+func Pattern(text string) string {
+	line, _, _ := strings.Cut(strings.TrimSpace(strings.ToValidUTF8(text, "\uFFFD")), "\n")
+	var out strings.Builder
+	previous := ":"
+	for word := range strings.FieldsSeq(line) {
+		word = generalized(previous, word)
+		if out.Len() > 0 {
+			out.WriteByte(' ')
+		}
+		if out.Len()+len(word) > patternMax {
+			out.WriteString(wildcard)
+			break
+		}
+		out.WriteString(word)
+		previous = word
+	}
+	return out.String()
+}
+
+// generalized replaces a word that names an item or a moment by the wildcard, and keeps its punctuation.
+func generalized(previous, word string) string {
+	core := strings.Trim(word, punctuation)
+	if !strings.ContainsFunc(core, func(r rune) bool { return r == '@' || unicode.IsDigit(r) }) || isStatusCode(previous, core) {
+		return word
+	}
+	return strings.Replace(word, core, wildcard, 1)
+}
+
+// isStatusCode reports whether a word looks like a status of HTTP or SMTP, as in "status 503" and "send: 421 busy".
+// It says more about the cause than any other word.
+func isStatusCode(previous, word string) bool {
+	if len(word) != 3 || word[0] < '2' || word[0] > '5' || strings.Trim(word, "0123456789") != "" {
+		return false
+	}
+	switch strings.ToLower(previous) {
+	case "status", "code", "http", "smtp", "answered", "returned", "responded":
+		return true
+	}
+	return strings.HasSuffix(previous, ":")
+}

@@ -1,0 +1,38 @@
+package ledger
+
+import (
+	"strings"
+	"testing"
+	"unicode/utf8"
+)
+
+var patterns = map[string]string{
+	"":                                     "",
+	"  down\n\ngoroutine 7":                "down",
+	"dial tcp 10.0.0.7:25: i/o timeout":    "dial tcp *: i/o timeout",
+	"order 503: send: 421 try again":       "order *: send: 421 try again",
+	"status 503 after 1.5s":                "status 503 after *",
+	"550 no mailbox <ann@example.com>":     "550 no mailbox <*>",
+	`customer "c-17" (retry 2) is unknown`: `customer "*" (retry *) is unknown`,
+	"a " + strings.Repeat("é", 200) + " b": "a *",
+}
+
+func TestPattern(t *testing.T) {
+	for text, want := range patterns {
+		if got := Pattern(text); got != want {
+			t.Errorf("Pattern(%q) = %q, want %q", text, got, want)
+		}
+	}
+}
+
+// FuzzPattern: a pattern survives JSON, and selects its own group.
+func FuzzPattern(f *testing.F) {
+	for text := range patterns {
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		if p := Pattern(text); Pattern(p) != p || !utf8.ValidString(p) || len(p) > patternMax+2 {
+			t.Errorf("%q has the pattern %q, and that has %q", text, p, Pattern(p))
+		}
+	})
+}
