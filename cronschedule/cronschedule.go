@@ -14,7 +14,7 @@
 //
 // A schedule that was combined in Go has a text, too: that of chronos.Schedule.MarshalText.
 //
-// Some texts mean something else than in robfig/cron. docs/moving.md lists them.
+// Some texts do not mean what they mean in robfig/cron: see docs/moving.md#your-schedules.
 package cronschedule
 
 import (
