@@ -200,8 +200,7 @@ type BackfillProgress struct {
 	Skipped                     int // or missed, or dropped
 }
 
-// Backfills lists the newest 20 backfills of a job, newest first. Backfills are tracked only once the
-// cluster uses feature level 4, so earlier ones are not listed. StartBackfill enables that level.
+// Backfills lists the newest 20 backfills of a job, newest first.
 func (s *Scheduler) Backfills(ctx context.Context, job string) (out []BackfillProgress, err error) {
 	if err := s.begin(ctx); err != nil {
 		return nil, err

@@ -42,7 +42,7 @@ func (s *Scheduler) CancelAll(ctx context.Context, q Query) (int, error) {
 // first.
 //
 // Set Query.Stage or Query.Status: without them, executions that somebody has canceled run, too. RedriveAll works in steps, while
-// other calls and jobs go on. It refuses a Query that selects by nothing, and needs feature level 5.
+// other calls and jobs go on. It refuses a Query that selects by nothing.
 func (s *Scheduler) RedriveAll(ctx context.Context, q Query) (int, error) {
 	c, err := s.beginCall(ctx, q.checkSelective())
 	if err != nil {

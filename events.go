@@ -36,7 +36,7 @@ const (
 	// crash it may, with the same At.
 	EventJobOverdue EventKind = "job.overdue"
 	// EventGap is not a change. It reports that events are missing here: they are not kept any more, they
-	// were of another scheduler, Restore has replaced the state, or the feature level was below 4. Read
+	// were of another scheduler, Restore has replaced the state, or an older release kept none. Read
 	// again what you derive from events. Only EventsAfter sends it.
 	EventGap EventKind = "gap"
 )
@@ -115,8 +115,7 @@ func (s *Scheduler) Events(ctx context.Context) <-chan Event {
 // for the oldest event that is kept. EventGap says where events are missing.
 //
 // Events are kept for Options.Retention.Age, but at most 100,000, or three for each record in the state
-// if that is more. A directory of an earlier release keeps them from feature level 4 on: seven days
-// after the upgrade, or as soon as a job uses a field that needs that level.
+// if that is more.
 //
 // Event.Execution of an earlier change is derived from the ledger. Fields that have changed since then
 // are as they are now, or empty.

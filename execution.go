@@ -295,14 +295,12 @@ func (s *Scheduler) cancel(ctx context.Context, id string, needs need, body *raf
 // Redrive gives an execution that ended without success a new round of attempts, under the same
 // ID. It continues from the execution's checkpoint, if there is one (Checkpoint).
 //
-// If the execution was triggered with a payload, Redrive uses that payload again. It refuses if the
-// execution ended below feature level 4, where such payloads are not kept.
+// If the execution was triggered with a payload, Redrive uses that payload again.
 //
-// From feature level 5 on, Redrive also runs a trigger that was missed, skipped or dropped, and a run after
-// another job (Job.Follow) that was missed because of a restore; if its job is
-// busy, it waits for its turn, however long Job.StartDeadline is.
-// And a job that Job.RemoveAfter or Declare has removed comes back, without
-// a due time, until the execution has ended. After Delete, Redrive returns ErrNotFound.
+// Redrive also runs a trigger that was missed, skipped or dropped, and a run after another job
+// (Job.Follow) that was missed because of a restore. If its job is busy, it waits for its turn, whatever
+// Job.StartDeadline says. A job that Job.RemoveAfter or Declare has removed comes back, without a due
+// time, until the execution has ended. After Delete, Redrive returns ErrNotFound.
 //
 // A trigger that was canceled before its time waits for that time again. In one case the ID changes:
 // if that time has passed and the job runs on every node, the trigger is replaced by one execution

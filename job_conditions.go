@@ -31,7 +31,7 @@ func (c JobCondition) holds(st *JobState, unrepaired JobFailures) bool {
 }
 
 // JobsWith lists the jobs that have a condition, sorted by ID. It begins after the ID after, or with the first
-// job if that is empty. From feature level 5 on, it reads no other jobs.
+// job if that is empty. It reads no other jobs.
 func (s *Scheduler) JobsWith(ctx context.Context, c JobCondition, after string) iter.Seq2[Job, error] {
 	return func(yield func(Job, error) bool) {
 		from, err := firstIDAfter(after)
@@ -133,7 +133,7 @@ type JobCounts struct {
 	Failing, Overdue, Active, Paused int
 }
 
-// CountJobs counts the jobs. From feature level 5 on, the cost depends only on the number of failures.
+// CountJobs counts the jobs. Its cost depends only on the number of failures.
 func (s *Scheduler) CountJobs(ctx context.Context) (out JobCounts, err error) {
 	unrepaired, err := s.allUnrepaired(ctx)
 	if err != nil {

@@ -174,9 +174,8 @@ func (s *Scheduler) readExecution(job, exec string) (Execution, error) {
 
 // Query selects records of the ledger: those that match all of its fields. The zero Query selects all.
 //
-// From feature level 5 on, an index finds the records, so a list costs little more than what it returns. A
-// directory from an older release gets that index in the background. Until then, a query without Job may read
-// every job.
+// An index finds the records, so a list costs little more than what it returns. After an upgrade or a
+// restore, a query without Job may read every job until that index is built.
 type Query struct {
 	// Job selects the records of one job. Default: those of all jobs.
 	Job string
@@ -329,8 +328,8 @@ var changeKinds = map[store.Changed]EventKind{
 }
 
 // Changes lists who created, edited, deleted, paused and resumed jobs, newest first. Changes are
-// kept for Job.Retention.Age, also after the job was deleted. They are recorded from feature level 4
-// on; below it, Changes returns ErrConflict.
+// kept for Job.Retention.Age, also after the job was deleted. For a while after an upgrade from a
+// release that recorded none, Changes returns ErrConflict (docs/compatibility.md#feature-levels).
 func (s *Scheduler) Changes(ctx context.Context, q ChangeQuery) iter.Seq2[JobChange, error] {
 	return func(yield func(JobChange, error) bool) {
 		before, err := q.start()

@@ -60,7 +60,7 @@ type NodeStatus struct {
 	// finish, because they are paused or no node can run them. Each node that calls Declare knows those.
 	Trouble map[string]string
 
-	Level                           int // feature level in use, which all members know
+	Level                           int // feature level in use; matters only after an upgrade (docs/compatibility.md)
 	AppliedIndex, CommitIndex, Term uint64
 	SnapshotIndex                   uint64 // the last log entry in the newest snapshot
 	LogBytes                        int64  // since the last snapshot
@@ -115,7 +115,7 @@ type Member struct {
 	Expired     bool // its lease has expired, and it has not rejoined
 	Incarnation uint64
 	Labels      map[string]string
-	Level       int // the feature level that its program supports
+	Level       int // the highest NodeStatus.Level that its program supports
 
 	// The leader knows the following from lease renewals, by default two each second. On
 	// another node, they are as of LastContact.

@@ -60,10 +60,10 @@
 // # Speed
 //
 // A year of one scheduler takes about ten seconds of processor time, and an hour of three nodes
-// about 16: they renew their leases several times a second. Begin shortly before what you test
+// about 16 seconds, because they renew their leases often. Begin shortly before what you test
 // (Options.Start). Ten times longer Cluster.Heartbeat and Cluster.Lease, set in Options.Adjust,
 // halve the time of a cluster.
 //
 // Two things differ from production: nothing is synced to disk, and retention and time-zone data
-// are checked every hour or day, not every minute. A kit uses the newest feature level from the start.
+// are checked every hour or day, not every minute.
 package chronostest

@@ -64,7 +64,7 @@
 //
 // A job that removes itself after its last run (remove_after) may stay in the file. The plan
 // then shows it as [Over], and it does not run again. If you change its schedule or max_runs,
-// it is added again. If only max_runs ended it, Reconcile needs its history to know that. Take
+// it is added again. If max_runs ended it, only its history tells Reconcile that it has run. Take
 // such a job out of the file before its history expires (Retention), or it runs again.
 //
 // Two processes may reconcile at the same time, for example when they start together. Each job

@@ -2,9 +2,10 @@
 // uses the client github.com/minio/minio-go.
 //
 // The credentials must allow s3:ListBucket, s3:GetObject, s3:PutObject, s3:DeleteObject and
-// s3:AbortMultipartUpload; for a copy that only restores, the first two. A process that is killed during a
-// large upload leaves parts that no listing shows, so give the bucket a lifecycle rule that aborts incomplete
-// uploads after a day.
+// s3:AbortMultipartUpload. A scheduler that only restores (Backups.ReadOnly) needs just the first two.
+//
+// A process that is killed during a large upload leaves parts that no listing shows, so give the bucket a
+// lifecycle rule that aborts incomplete uploads after a day.
 package s3store
 
 import (
