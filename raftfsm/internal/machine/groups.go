@@ -133,15 +133,22 @@ func (e *entry) loadMember(id store.GroupID, exec string) (ledgerRecord, error) 
 // groupOverlapOf returns the overlap policy of a grouped execution. It differs from that of other triggers
 // in its default, which skips nothing.
 func groupOverlapOf(def *store.Definition, x *store.Execution) store.Overlap {
+	named := def.Overlap
 	switch {
 	case x.HasOverlap:
-		return x.Overlap
-	case def.HasTriggerOverlap || def.Overlap != store.Overlap_OVERLAP_SKIP:
-		return triggerOverlapOf(def, x)
-	case def.PerGroup > 1:
+		named = x.Overlap
+	case def.HasTriggerOverlap:
+		named = def.TriggerOverlap
+	case named == store.Overlap_OVERLAP_SKIP:
+		named = store.Overlap_OVERLAP_QUEUE
+	}
+	switch {
+	case named == store.Overlap_OVERLAP_QUEUE && def.PerGroup > 1:
 		return store.Overlap_OVERLAP_ALLOW_ALL
+	case named == store.Overlap_OVERLAP_QUEUE || x.HasOverlap:
+		return named
 	default:
-		return store.Overlap_OVERLAP_QUEUE
+		return triggerOverlapOf(def, x)
 	}
 }
 
