@@ -52,6 +52,12 @@ type Options struct {
 	// Labels describe this node, such as its zone or its GPU, for jobs that select nodes by
 	// label (Placement.Labels). At most 32, with keys up to 64 bytes and values up to 256.
 	Labels map[string]string
+	// Owner is the name under which Run declares the jobs of Func and Define (see Declare). Keep it the
+	// same in all releases. Set it if different programs share a cluster. Default "program".
+	Owner string
+	// Revision is DeclareOptions.Revision for the jobs of Func and Define: a number that grows with the
+	// releases of the program. Default: the node that starts last decides.
+	Revision uint64
 	// Concurrency is how many attempts run at once on this node. Further due executions wait by
 	// priority and age. In a cluster it is a limit, not a weight (Placement). Default 10,000.
 	Concurrency int
@@ -146,6 +152,7 @@ func (o Options) withDefaults() (Options, error) {
 		return o, err
 	}
 	if err := cmp.Or(
+		checkText("Options.Owner", o.Owner, maxLabelValue),
 		checkAmount("Options.Concurrency", o.Concurrency),
 		checkNoOverflow("Options.DrainTimeout", o.DrainTimeout), // a negative one means no limit
 		checkAmount("Options.StuckAfter", o.StuckAfter),
@@ -157,6 +164,7 @@ func (o Options) withDefaults() (Options, error) {
 	if o.MaxOutput > maxOutputLimit {
 		return o, invalid("Options.MaxOutput", "%d is above %d", o.MaxOutput, maxOutputLimit)
 	}
+	o.Owner = cmp.Or(o.Owner, defaultOwner)
 	o.Concurrency = cmp.Or(o.Concurrency, defaultConcurrency)
 	o.DrainTimeout = cmp.Or(o.DrainTimeout, agent.DefaultDrainTimeout)
 	o.StuckAfter = cmp.Or(o.StuckAfter, defaultStuck)
@@ -189,6 +197,7 @@ type Scheduler struct {
 	schedules    schedule.Cache      // of stored jobs
 	heldListener *agent.HeldListener // nil without Cluster.FastTakeover
 
+	defined    *definitions
 	locks      heldLocks
 	revisions  revisions
 	retiring   retiring
@@ -238,7 +247,7 @@ func open(ctx context.Context, options Options) (*Scheduler, error) {
 	if err := options.prepareCluster(ctx); err != nil {
 		return nil, err
 	}
-	s := &Scheduler{options: options, log: options.Logger, hub: newHub()}
+	s := &Scheduler{options: options, log: options.Logger, hub: newHub(), defined: newDefinitions()}
 	s.makeParts()
 	s.node, err = raftfsm.OpenNodeContext(ctx, s.nodeConfig())
 	if err != nil {
@@ -329,6 +338,9 @@ func (s *Scheduler) begin(ctx context.Context) error {
 // for Options.DrainTimeout. After that it ends their contexts and requeues what did not finish:
 // the next Run repeats it at once, and the attempt does not count.
 //
+// First it declares the jobs of Func and Define, if there are any. If those calls have mistakes,
+// it returns all of them at once.
+//
 // Run returns nil after a clean stop. Otherwise it returns an error that names the handlers
 // that did not return, or the error that stopped the scheduler. It may be called again after it
 // has returned, but not twice at once.
@@ -338,27 +350,47 @@ func (s *Scheduler) Run(ctx context.Context) error {
 		return err
 	}
 	defer s.endRun()
+	starts := &startRuns{s: s, done: map[string]bool{}}
+	defining := s.beginDefining(starts)
+	if err := defining.declareFirst(runCtx); err != nil {
+		defining.end()
+		if runCtx.Err() != nil && !isRefusal(err) {
+			return nil // a stop during the start is not an error
+		}
+		return err
+	}
+	if declared := s.options.hooks.Declared; declared != nil {
+		declared()
+	}
+	err = s.runJobs(ctx, runCtx, starts, defining)
+	defining.end()
+	return errors.Join(err, s.defined.mistakes(), s.agent.Drain(s.stopTimer.BeginDrain()))
+}
+
+// runJobs takes attempts until runCtx ends or the scheduler stops. ctx is that of Run.
+func (s *Scheduler) runJobs(ctx, runCtx context.Context, starts *startRuns, defining *definingRun) error {
 	if err := s.agent.Accept(runCtx); err != nil { // commits that this node takes attempts
 		if ctx.Err() != nil {
-			err = nil // a stop during the start is not an error
+			return nil // a stop during the start is not an error
 		}
-		return errors.Join(err, s.agent.Drain(s.stopTimer.BeginDrain()))
+		return err
 	}
-	var planning sync.WaitGroup
+	starts.runAll(runCtx)
+	var working sync.WaitGroup
+	defer working.Wait()
+	working.Go(func() { defining.follow(runCtx) })
 	if s.options.Cluster == nil { // in a cluster, the leader plans for all nodes
-		planning.Go(func() { s.planner.Run(runCtx) })
+		working.Go(func() { s.planner.Run(runCtx) })
 	}
-	var stopped error
 	s.accepting.Store(true)
+	defer s.accepting.Store(false)
 	select {
 	case <-runCtx.Done():
+		return nil
 	case <-s.node.Stopped():
-		stopped = translate(s.node.Err())
 		s.endRunContext()
+		return translate(s.node.Err())
 	}
-	s.accepting.Store(false)
-	planning.Wait()
-	return errors.Join(stopped, s.agent.Drain(s.stopTimer.BeginDrain()))
 }
 
 // beginRun registers a new Run, and refuses a second one at the same time.

@@ -184,6 +184,14 @@ func (e *OwnerError) Is(target error) bool { return target == ErrConflict }
 
 // DeclareWith is Declare with options.
 func (s *Scheduler) DeclareWith(ctx context.Context, owner string, jobs []Job, o DeclareOptions) (Declared, error) {
+	if err := s.checkOwnerIsFree(owner); err != nil {
+		return Declared{}, err
+	}
+	return s.declare(ctx, owner, jobs, o)
+}
+
+// declare is DeclareWith for any owner, also that of Func and Define.
+func (s *Scheduler) declare(ctx context.Context, owner string, jobs []Job, o DeclareOptions) (Declared, error) {
 	c, err := s.beginCall(ctx, checkDeclare(owner, jobs, o))
 	if err != nil {
 		return Declared{}, err

@@ -31,6 +31,14 @@ type Handler func(ctx context.Context, x Execution) error
 // Handle registers the function that jobs name as their Handler. You may call it at any time,
 // but only once for each name. Executions whose handler no node has wait for it.
 func (s *Scheduler) Handle(name string, h Handler) error {
+	if err := s.register(name, h); err != nil {
+		return err
+	}
+	return s.agent.AnnounceHandlers()
+}
+
+// register is Handle without telling the other nodes.
+func (s *Scheduler) register(name string, h Handler) error {
 	if name == "" {
 		return invalid("name", "is required")
 	}
@@ -57,7 +65,7 @@ func (s *Scheduler) Handle(name string, h Handler) error {
 	if err != nil {
 		return invalid("name", "%v", err)
 	}
-	return s.agent.AnnounceHandlers()
+	return nil
 }
 
 // Call describes an attempt that begins on this node, for Options.Around.

@@ -14,6 +14,10 @@ type Job struct {
 	// Schedule says when the job is due. With the zero Schedule, it runs only when it is
 	// triggered.
 	Schedule Schedule
+	// RunAtStart also runs the job whenever Run starts, unless it is paused. The run is a trigger,
+	// to which Overlap applies. In a cluster, the start of each node counts, and Placement says
+	// where the job runs.
+	RunAtStart bool
 	// Handler names the function to call. Register it with Scheduler.Handle on at least one
 	// node. Set exactly one of Handler and Webhook.
 	Handler string
@@ -231,7 +235,7 @@ type Concurrency struct {
 	Per time.Duration
 	// PerGroup is how many executions of one group of this job (TriggerRequest.Group) run at once, or
 	// wait for a retry. They start in order. It needs no Key. Default 1, or no limit with
-	// OverlapAllowAll. If the job or the trigger names another overlap policy, that allows only one.
+	// OverlapAllowAll. Any other policy than that and OverlapQueue allows only one.
 	PerGroup int
 }
 

@@ -88,21 +88,35 @@ func (s *Scheduler) candidatesFor(c JobCondition) jobIDs {
 			return func(_ *store.Reader, from string) ([]string, error) { return pageOfIDs(all, from), nil }
 		}
 	}
-	return func(r *store.Reader, from string) (ids []string, err error) {
-		add := func(id string) (bool, error) {
-			ids = append(ids, id)
-			return len(ids) < ledger.PageSize, nil
-		}
-		index, err := r.QueryIndex()
-		switch stored, indexed := indexedConditions[c]; {
-		case err != nil:
-		case indexed && index.GetComplete():
-			err = r.JobsWith(stored, from, add)
-		default:
-			err = r.Jobs(from, func(id string, _ func() (*store.Job, error)) (bool, error) { return add(id) })
-		}
-		return ids, err
+	if stored, indexed := indexedConditions[c]; indexed {
+		return func(r *store.Reader, from string) ([]string, error) { return indexedJobs(r, stored, from) }
 	}
+	return allJobs
+}
+
+// indexedJobs reads a page of the IDs of jobs that may have a condition: all, until the query index is complete.
+func indexedJobs(r *store.Reader, c store.JobCondition, from string) (ids []string, err error) {
+	index, err := r.QueryIndex()
+	if err != nil {
+		return nil, err
+	}
+	if !index.GetComplete() {
+		return allJobs(r, from)
+	}
+	err = r.JobsWith(c, from, func(id string) (bool, error) {
+		ids = append(ids, id)
+		return len(ids) < ledger.PageSize, nil
+	})
+	return ids, err
+}
+
+// allJobs reads a page of the IDs of all jobs.
+func allJobs(r *store.Reader, from string) (ids []string, err error) {
+	err = r.Jobs(from, func(id string, _ func() (*store.Job, error)) (bool, error) {
+		ids = append(ids, id)
+		return len(ids) < ledger.PageSize, nil
+	})
+	return ids, err
 }
 
 // readJobsWith reads those of some jobs that exist and have a condition.

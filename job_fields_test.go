@@ -27,6 +27,7 @@ type jobField struct {
 // jobFields has every field of Job. CONTRIBUTING.md lists what a new one needs.
 var jobFields = map[string]jobField{
 	"Schedule":              {set: func(j *Job) { j.Schedule = Every(time.Hour) }, simulated: true},
+	"RunAtStart":            {set: func(j *Job) { j.RunAtStart = true }, level: raftfsm.Level5},
 	"Handler":               {set: func(j *Job) { j.Handler = "another" }},
 	"Payload":               {set: func(j *Job) { j.Payload = []byte("x") }},
 	"Labels":                {set: func(j *Job) { j.Labels = map[string]string{"a": "b"} }},

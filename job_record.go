@@ -55,7 +55,7 @@ func (j *Job) definition(old *store.Definition) *store.Definition {
 		PauseOnFailure: j.PauseOnFailure, SucceedWithin: int64(j.SucceedWithin), KeepAge: int64(j.Retention.Age), KeepCount: int64(j.Retention.Count), KeepVersions: int64(j.Retention.Versions),
 		Retry:      j.Retry.record(),
 		NodeLabels: labelRecords(j.Placement.Labels), EveryNode: j.Placement.EveryNode, Sticky: j.Placement.Sticky,
-		RunOnFullDisk: j.RunOnFullDisk, Follow: j.Follow.record(),
+		RunOnFullDisk: j.RunOnFullDisk, RunAtStart: j.RunAtStart, Follow: j.Follow.record(),
 		PauseAfterFailures: int32(j.PauseAfterFailures),
 	}
 	def.PerGroup = int64(j.Concurrency.PerGroup)
@@ -155,6 +155,7 @@ func (s *Scheduler) jobFrom(id string, def *store.Definition) Job {
 		Placement:          Placement{Labels: labelsFrom(def.NodeLabels), EveryNode: def.EveryNode, Sticky: def.Sticky},
 		Concurrency:        Concurrency{Key: def.ConcurrencyKey, Limit: int(def.ConcurrencyLimit), Rate: int(def.RateLimit), Per: time.Duration(def.RatePeriod), PerGroup: int(def.PerGroup)},
 		RunOnFullDisk:      def.RunOnFullDisk,
+		RunAtStart:         def.RunAtStart,
 		Follow:             followFrom(def.Follow),
 		PauseAfterFailures: int(def.PauseAfterFailures),
 	}

@@ -186,6 +186,8 @@ func (j *Job) needs() need {
 	switch {
 	case j.Webhook != nil && j.Webhook.SecretURL != "":
 		return need{raftfsm.Level5, "Job.Webhook.SecretURL"}
+	case j.RunAtStart:
+		return need{raftfsm.Level5, "Job.RunAtStart"}
 	case j.Concurrency.PerGroup != 0:
 		return need{raftfsm.Level5, "Job.Concurrency.PerGroup"}
 	case j.Overlap == OverlapQueue:

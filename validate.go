@@ -412,13 +412,16 @@ func checkLabels(field string, labels map[string]string) error {
 	return nil
 }
 
-// ownLabels returns the labels without OwnerLabel, which does not count against the limits.
+// ownLabels returns the labels without those that Chronos sets, which do not count against the limits.
 func (j *Job) ownLabels() map[string]string {
-	if _, owned := j.Labels[OwnerLabel]; !owned {
+	if _, owned := j.Labels[OwnerLabel]; !owned && j.Labels[lateLabel] != "true" {
 		return j.Labels
 	}
 	out := maps.Clone(j.Labels)
 	delete(out, OwnerLabel)
+	if out[lateLabel] == "true" {
+		delete(out, lateLabel)
+	}
 	return out
 }
 

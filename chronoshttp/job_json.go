@@ -49,6 +49,7 @@ type definitionJSON struct {
 	RemoveAfter    bool              `json:"remove_after,omitempty" doc:"deletes the job when its schedule and its executions have ended"`
 	PauseOnFailure bool              `json:"pause_on_failure,omitempty" doc:"pauses the job when an execution failed after all retries"`
 	PauseAfter     int               `json:"pause_after_failures,omitempty" doc:"pauses the job when this many executions in a row failed after all retries; default: never"`
+	RunAtStart     bool              `json:"run_at_start,omitempty" doc:"also runs the job whenever a node starts to run jobs"`
 	RunOnFullDisk  bool              `json:"run_on_full_disk,omitempty" doc:"lets the job start while the disk is so full that no other job does"`
 	SucceedWithin  duration          `json:"succeed_within,omitzero" doc:"the job is overdue when it has not succeeded for this long; default: never"`
 	Retention      *retentionJSON    `json:"retention,omitempty" doc:"how long to keep its history; default: as the scheduler does"`
@@ -167,7 +168,7 @@ func showDefinition(j chronos.Job) definitionJSON {
 		Schedule: j.Schedule.String(), Handler: j.Handler, Labels: j.Labels, Description: j.Description,
 		Overlap: j.Overlap, TriggerOverlap: j.TriggerOverlap, BufferMax: j.BufferMax, Misfire: j.Misfire, CatchUpMax: j.CatchUpMax,
 		CatchUpWindow: duration(j.CatchUpWindow), StartDeadline: duration(j.StartDeadline), Delivery: j.Delivery,
-		Timeout: duration(j.Timeout), Priority: j.Priority, MaxRuns: j.MaxRuns, RemoveAfter: j.RemoveAfter, PauseOnFailure: j.PauseOnFailure, PauseAfter: j.PauseAfterFailures, RunOnFullDisk: j.RunOnFullDisk,
+		Timeout: duration(j.Timeout), Priority: j.Priority, MaxRuns: j.MaxRuns, RemoveAfter: j.RemoveAfter, PauseOnFailure: j.PauseOnFailure, PauseAfter: j.PauseAfterFailures, RunOnFullDisk: j.RunOnFullDisk, RunAtStart: j.RunAtStart,
 		SucceedWithin: duration(j.SucceedWithin),
 	}
 	d.Payload, d.PayloadBase64 = asText(j.Payload)
@@ -202,7 +203,7 @@ func (d definitionJSON) toJob(id string) (chronos.Job, error) {
 		ID: id, Handler: d.Handler, Labels: d.Labels, Description: d.Description,
 		Overlap: d.Overlap, TriggerOverlap: d.TriggerOverlap, BufferMax: d.BufferMax, Misfire: d.Misfire, CatchUpMax: d.CatchUpMax,
 		CatchUpWindow: time.Duration(d.CatchUpWindow), StartDeadline: time.Duration(d.StartDeadline), Delivery: d.Delivery,
-		Timeout: time.Duration(d.Timeout), Priority: d.Priority, MaxRuns: d.MaxRuns, RemoveAfter: d.RemoveAfter, PauseOnFailure: d.PauseOnFailure, PauseAfterFailures: d.PauseAfter, RunOnFullDisk: d.RunOnFullDisk,
+		Timeout: time.Duration(d.Timeout), Priority: d.Priority, MaxRuns: d.MaxRuns, RemoveAfter: d.RemoveAfter, PauseOnFailure: d.PauseOnFailure, PauseAfterFailures: d.PauseAfter, RunOnFullDisk: d.RunOnFullDisk, RunAtStart: d.RunAtStart,
 		SucceedWithin: time.Duration(d.SucceedWithin),
 	}
 	var err error

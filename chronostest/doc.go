@@ -29,6 +29,8 @@
 //		return err
 //	}
 //
+// If your function calls Func and Define and returns nothing, pass it as Options.Define.
+//
 // The examples on this page use the same function. In them, inTest(func(t *testing.T) { ... })
 // stands for a test function with synctest.Test, because an example has no testing.T. A report
 // takes a minute, and an import a quarter of an hour.

@@ -65,7 +65,7 @@ func (k *Kit) Kill(name string) {
 	synctest.Wait()
 }
 
-// Restart opens the directory of a stopped or killed node, calls Options.Declare, and runs the
+// Restart opens the directory of a stopped or killed node, calls Options.Define and Declare, and runs the
 // scheduler. It fails the test if the cluster has no majority after a minute of virtual time. To
 // start several nodes at once, use RestartAll.
 func (k *Kit) Restart(name string) {
@@ -75,7 +75,7 @@ func (k *Kit) Restart(name string) {
 	case n.runResult != nil:
 		k.tb.Fatalf("chronostest: Restart: %s is up; Stop or Kill it first", name)
 	case n.s != nil: // in memory
-		n.run()
+		k.run(n)
 		synctest.Wait()
 	default:
 		k.startNodes(name)

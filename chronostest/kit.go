@@ -22,10 +22,13 @@ import (
 // second, so that more of them make virtual time slow.
 const maxNodes = 7
 
-// Options say what New opens. Only Declare is required.
+// Options say what New opens. Only one of Define and Declare is required.
 type Options struct {
+	// Define is the function of your program that calls Func and chronos.Define. New and Restart
+	// call it on each node. A mistake in those calls fails the test.
+	Define func(s *chronos.Scheduler)
 	// Declare is the function of your program that registers the handlers and declares the jobs.
-	// New and Restart call it on each node. An error fails the test. Required.
+	// New and Restart call it on each node. An error fails the test.
 	Declare func(s *chronos.Scheduler) error
 	// Start is the time at which the schedulers are opened. Default: now; a bubble begins at
 	// 2000-01-01T00:00:00Z. It cannot be in the past.
@@ -69,8 +72,8 @@ func New(tb testing.TB, options Options) *Kit {
 	}
 	options.Nodes = max(options.Nodes, 1)
 	switch {
-	case options.Declare == nil:
-		tb.Fatal("chronostest: Options.Declare is required: register your handlers and put your jobs there")
+	case options.Declare == nil && options.Define == nil:
+		tb.Fatal("chronostest: Options.Declare is required, or Options.Define: name the function that gives a scheduler your jobs")
 	case options.Nodes > maxNodes:
 		tb.Fatalf("chronostest: Options.Nodes is %d; at most %d are possible", options.Nodes, maxNodes)
 	}
@@ -131,11 +134,17 @@ func (k *Kit) startNodes(names ...string) {
 		k.tb.Fatalf("chronostest: %v", err)
 	}
 	for _, name := range names {
-		k.useAllFeatures(k.nodes[name].s)
-		if err := k.options.Declare(k.nodes[name].s); err != nil {
-			k.tb.Fatalf("chronostest: Options.Declare on %s: %v", name, err)
+		n := k.nodes[name]
+		k.useAllFeatures(n.s)
+		if k.options.Define != nil {
+			k.options.Define(n.s)
 		}
-		k.nodes[name].run()
+		if k.options.Declare != nil {
+			if err := k.options.Declare(n.s); err != nil {
+				k.tb.Fatalf("chronostest: Options.Declare on %s: %v", name, err)
+			}
+		}
+		k.run(n)
 	}
 	synctest.Wait()
 }
@@ -175,6 +184,7 @@ func (k *Kit) schedulerOptions(name string) chronos.Options {
 	}
 	n.process = new(testhook.Process)
 	testhook.Of(&o).Process = n.process
+	testhook.Of(&o).Declared = func() { n.declared <- struct{}{} }
 	return o
 }
 
@@ -279,11 +289,12 @@ type node struct {
 
 	s         *chronos.Scheduler // nil while it is down
 	cancelRun context.CancelFunc
-	runResult chan error // nil while Run does not run
+	declared  chan struct{} // Run has declared the jobs of Func and Define
+	runResult chan error    // nil while Run does not run
 }
 
 func (k *Kit) newNode(name string) *node {
-	n := &node{k: k, name: name}
+	n := &node{k: k, name: name, declared: make(chan struct{}, 1)}
 	if k.dir != "" {
 		n.dir = filepath.Join(k.dir, name)
 	}
@@ -306,11 +317,19 @@ func (n *node) open(o chronos.Options) error {
 	return nil
 }
 
-func (n *node) run() {
+// run calls Run on a node, and returns when that has declared its jobs.
+func (k *Kit) run(n *node) {
+	k.tb.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	ran, s := make(chan error, 1), n.s
 	go func() { ran <- s.Run(ctx) }()
-	n.cancelRun, n.runResult = cancel, ran
+	select {
+	case <-n.declared:
+		n.cancelRun, n.runResult = cancel, ran
+	case err := <-ran:
+		cancel()
+		k.tb.Fatalf("chronostest: Run on %s: %v", n.name, err)
+	}
 }
 
 // stopRun cancels the scheduler's Run, if it runs, and waits until it has drained and returned.

@@ -47,7 +47,7 @@ func (k *Kit) suggestJobs(id string) string {
 		all = append(all, candidate{j.ID, editDistance(strings.ToLower(id), strings.ToLower(j.ID))})
 	}
 	if len(all) == 0 {
-		return "there are no jobs: Options.Declare has put none"
+		return "there are no jobs: Options.Define and Options.Declare have made none"
 	}
 	slices.SortStableFunc(all, func(a, b candidate) int { return a.distance - b.distance }) // Jobs come by ID
 	var names []string

@@ -227,7 +227,7 @@ func (c *crontab) readEntry(line string) (entry, bool) {
 	timing, rest := firstWords(line, timeFields)
 	e.timing = strings.Join(timing, " ")
 	if strings.EqualFold(e.timing, "@reboot") {
-		c.note("@reboot is not imported: call %.80q when your program starts, or Trigger a job without a Schedule there", rest)
+		c.note("@reboot is not imported: give %.80q a job with RunAtStart (run_at_start), which runs whenever your program starts", rest)
 		return e, false
 	}
 	c.noteStrayField(rest)

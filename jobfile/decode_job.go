@@ -101,6 +101,7 @@ func jobFields(j *chronos.Job, content *payload) fields {
 		"placement": placement(&j.Placement), "follow": follow(&j.Follow), "concurrency": concurrency(&j.Concurrency), "priority": integer(&j.Priority),
 		"max_runs": integer(&j.MaxRuns), "remove_after": boolean(&j.RemoveAfter), "pause_on_failure": boolean(&j.PauseOnFailure),
 		"pause_after_failures": integer(&j.PauseAfterFailures),
+		"run_at_start":         boolean(&j.RunAtStart),
 		"run_on_full_disk":     boolean(&j.RunOnFullDisk),
 		"succeed_within":       duration(&j.SucceedWithin), "retention": retention(&j.Retention),
 	}

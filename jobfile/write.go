@@ -78,6 +78,7 @@ type jobJSON struct {
 	RemoveAfter    bool              `json:"remove_after,omitempty"`
 	PauseOnFailure bool              `json:"pause_on_failure,omitempty"`
 	PauseAfter     int               `json:"pause_after_failures,omitempty"`
+	RunAtStart     bool              `json:"run_at_start,omitempty"`
 	RunOnFullDisk  bool              `json:"run_on_full_disk,omitempty"`
 	SucceedWithin  durationJSON      `json:"succeed_within,omitzero"`
 	Retention      retentionJSON     `json:"retention,omitzero"`
@@ -162,7 +163,7 @@ func jobToJSON(j chronos.Job, o WriteOptions) (jobJSON, error) {
 			Max: durationJSON(j.Retry.Max), MaxElapsed: durationJSON(j.Retry.MaxElapsed), NoJitter: j.Retry.NoJitter, MaxLost: j.Retry.MaxLost,
 		},
 		Concurrency: concurrencyJSON{j.Concurrency.Key, j.Concurrency.Limit, j.Concurrency.Rate, durationJSON(j.Concurrency.Per), j.Concurrency.PerGroup}, Retention: retentionJSON{durationJSON(j.Retention.Age), j.Retention.Count, j.Retention.Versions},
-		Priority: j.Priority, MaxRuns: j.MaxRuns, RemoveAfter: j.RemoveAfter, PauseOnFailure: j.PauseOnFailure, PauseAfter: j.PauseAfterFailures, RunOnFullDisk: j.RunOnFullDisk,
+		Priority: j.Priority, MaxRuns: j.MaxRuns, RemoveAfter: j.RemoveAfter, PauseOnFailure: j.PauseOnFailure, PauseAfter: j.PauseAfterFailures, RunOnFullDisk: j.RunOnFullDisk, RunAtStart: j.RunAtStart,
 	}
 	if _, owned := j.Labels[OwnerLabel]; owned {
 		out.Labels = maps.Clone(j.Labels)

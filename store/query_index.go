@@ -85,6 +85,8 @@ const (
 	executionIdemKey  = 28
 	executionGroup    = 90
 
+	definitionRunAtStart = 91
+
 	schedulePaused   = 5
 	scheduleActive   = 11
 	scheduleBuffer   = 12
@@ -217,6 +219,7 @@ const (
 	JobFailing JobCondition = iota // its newest execution has failed
 	JobPaused
 	JobActive // it has unfinished executions other than triggers that wait for their time
+	JobRunsAtStart
 	jobExists // only counted
 )
 
@@ -251,9 +254,12 @@ func conditionsOfJob(key, value []byte, ofSchedule jobConditions) jobConditions 
 	if len(key) > entryMax {
 		return 0
 	}
-	exists := value != nil
+	exists, own := value != nil, jobConditions(1<<jobExists)
 	if exists {
-		scanFields(value, func(num protowire.Number, _ uint64, _ []byte) bool {
+		scanFields(value, func(num protowire.Number, _ uint64, data []byte) bool {
+			if num == jobDefinition && runsAtStart(data) {
+				own |= 1 << JobRunsAtStart
+			}
 			exists = num != jobDeleted
 			return exists
 		})
@@ -261,16 +267,23 @@ func conditionsOfJob(key, value []byte, ofSchedule jobConditions) jobConditions 
 	if !exists {
 		return ofSchedule & (1 << JobActive)
 	}
-	return ofSchedule | 1<<jobExists
+	return ofSchedule | own
+}
+
+// runsAtStart reads that field of an encoded Definition.
+func runsAtStart(def []byte) (set bool) {
+	_ = eachField(def, func(num protowire.Number, _ uint64, _ []byte) { set = set || num == definitionRunAtStart })
+	return set
 }
 
 // jobCounts has the number of jobs with each JobCondition.
 type jobCounts [jobExists + 1]uint64
 
 func countsOf(index *QueryIndex) jobCounts {
-	return jobCounts{JobFailing: index.GetFailing(), JobPaused: index.GetPaused(), JobActive: index.GetActive(), jobExists: index.GetJobs()}
+	return jobCounts{JobFailing: index.GetFailing(), JobPaused: index.GetPaused(), JobActive: index.GetActive(), JobRunsAtStart: index.GetRunAtStart(), jobExists: index.GetJobs()}
 }
 
 func (n jobCounts) storeIn(index *QueryIndex) {
 	index.Failing, index.Paused, index.Active, index.Jobs = n[JobFailing], n[JobPaused], n[JobActive], n[jobExists]
+	index.RunAtStart = n[JobRunsAtStart]
 }

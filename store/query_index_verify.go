@@ -33,9 +33,7 @@ func (c *indexCheck) add(key, value []byte) error {
 	case prefix == prefixExecutions && covers(c.index, key):
 		c.addExecution(key, value)
 	case prefix == prefixJobs && covers(c.index, key):
-		if conditionsOfJob(key, value, 0).has(jobExists) {
-			c.counts[jobExists]++
-		}
+		c.addConditions(key[len(prefixJobs):], conditionsOfJob(key, value, 0))
 	case prefix == prefixSchedule && c.index != nil:
 		return c.addSchedule(key[len(prefixSchedule):], value)
 	case prefix == prefixNamed:
@@ -68,14 +66,20 @@ func (c *indexCheck) addSchedule(id, value []byte) error {
 	if err != nil || !covers(c.index, key) {
 		return err
 	}
-	conditions = conditionsOfJob(key, job, conditions)
-	for one := range jobExists {
-		if conditions.has(one) {
-			c.counts[one]++
+	c.addConditions(id, conditionsOfJob(key, job, conditions)&conditions)
+	return nil
+}
+
+func (c *indexCheck) addConditions(id []byte, conditions jobConditions) {
+	for one := range jobExists + 1 {
+		if !conditions.has(one) {
+			continue
+		}
+		c.counts[one]++
+		if one != jobExists {
 			c.balance += hashEntry(one.set(), id)
 		}
 	}
-	return nil
 }
 
 func (c *indexCheck) addPage(key, value []byte) error {

@@ -127,6 +127,7 @@ function definition(job) {
     policy('Must succeed within', d.succeed_within),
     d.pause_on_failure && ['After a failure', 'pause'],
     d.pause_after_failures && [`After ${d.pause_after_failures} failures in a row`, 'pause'],
+    d.run_at_start && ['At each start', 'run'],
     d.run_on_full_disk && ['On a full disk', 'run'],
     ['Version', [String(job.version), st.actor && ` by ${st.actor}`, ', ', when(st.updated_at, false)]],
     st.paused && ['Paused', [at(st.paused_at), st.paused_by && ` by ${st.paused_by}`, st.pause_note && `: ${st.pause_note}`, st.holds_all && '; holds all executions', st.paused_until && ['; resumes ', when(st.paused_until)]]],

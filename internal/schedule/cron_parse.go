@@ -157,7 +157,7 @@ func expandMacro(tokens []token) (string, error) {
 	case "@every", "@after", "@at":
 		hint = "it is a schedule of its own, not a cron expression"
 	case "@reboot":
-		hint = "a cluster does not boot: trigger the job when the program starts"
+		hint = "set Job.RunAtStart to trigger the job when the program starts"
 	}
 	return "", &Error{"expression", fmt.Sprintf("%q is not a macro", word.text), hint, word.pos, ""}
 }

@@ -20,6 +20,8 @@ type Hooks struct {
 	Clock *Clock
 	// Process makes the scheduler a simulated process.
 	Process *Process
+	// Declared is called when Run has declared the jobs of Func and Define, or found none.
+	Declared func()
 }
 
 // Of returns the hooks in a chronos.Options, for the caller to set. It cannot name that type,

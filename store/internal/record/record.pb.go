@@ -631,6 +631,7 @@ type Definition struct {
 	RatePeriod         int64   `protobuf:"varint,37,opt,name=rate_period,json=ratePeriod,proto3" json:"rate_period,omitempty"`
 	KeepVersions       int64   `protobuf:"varint,70,opt,name=keep_versions,json=keepVersions,proto3" json:"keep_versions,omitempty"` // newest versions of the definition to keep; 0 = the scheduler's default
 	PerGroup           int64   `protobuf:"varint,90,opt,name=per_group,json=perGroup,proto3" json:"per_group,omitempty"`             // at most so many executions of a group are active; 0 = as the overlap policy says. From feature level 5 on
+	RunAtStart         bool    `protobuf:"varint,91,opt,name=run_at_start,json=runAtStart,proto3" json:"run_at_start,omitempty"`     // each start of Run triggers the job. From feature level 5 on
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -929,6 +930,13 @@ func (x *Definition) GetPerGroup() int64 {
 		return x.PerGroup
 	}
 	return 0
+}
+
+func (x *Definition) GetRunAtStart() bool {
+	if x != nil {
+		return x.RunAtStart
+	}
+	return false
 }
 
 // Follow says after which executions of other jobs a job runs.
@@ -3577,6 +3585,7 @@ type QueryIndex struct {
 	Failing       uint64                 `protobuf:"varint,4,opt,name=failing,proto3" json:"failing,omitempty"`
 	Paused        uint64                 `protobuf:"varint,5,opt,name=paused,proto3" json:"paused,omitempty"`
 	Active        uint64                 `protobuf:"varint,6,opt,name=active,proto3" json:"active,omitempty"`
+	RunAtStart    uint64                 `protobuf:"varint,20,opt,name=run_at_start,json=runAtStart,proto3" json:"run_at_start,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3649,6 +3658,13 @@ func (x *QueryIndex) GetPaused() uint64 {
 func (x *QueryIndex) GetActive() uint64 {
 	if x != nil {
 		return x.Active
+	}
+	return 0
+}
+
+func (x *QueryIndex) GetRunAtStart() uint64 {
+	if x != nil {
+		return x.RunAtStart
 	}
 	return 0
 }
@@ -5296,7 +5312,7 @@ var File_store_record_proto protoreflect.FileDescriptor
 
 const file_store_record_proto_rawDesc = "" +
 	"\n" +
-	"\x12store/record.proto\x12\x10chronos.store.v1\"\xc5\v\n" +
+	"\x12store/record.proto\x12\x10chronos.store.v1\"\xe7\v\n" +
 	"\n" +
 	"Definition\x12\x1a\n" +
 	"\bschedule\x18\x01 \x01(\tR\bschedule\x12\x18\n" +
@@ -5345,7 +5361,9 @@ const file_store_record_proto_rawDesc = "" +
 	"\vrate_period\x18% \x01(\x03R\n" +
 	"ratePeriod\x12#\n" +
 	"\rkeep_versions\x18F \x01(\x03R\fkeepVersions\x12\x1b\n" +
-	"\tper_group\x18Z \x01(\x03R\bperGroup\"\x91\x01\n" +
+	"\tper_group\x18Z \x01(\x03R\bperGroup\x12 \n" +
+	"\frun_at_start\x18[ \x01(\bR\n" +
+	"runAtStart\"\x91\x01\n" +
 	"\x06Follow\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12/\n" +
 	"\x06labels\x18\x02 \x03(\v2\x17.chronos.store.v1.LabelR\x06labels\x120\n" +
@@ -5635,7 +5653,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\fFailureIndex\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x1a\n" +
-	"\bcomplete\x18\x03 \x01(\bR\bcomplete\"\x9b\x01\n" +
+	"\bcomplete\x18\x03 \x01(\bR\bcomplete\"\xbd\x01\n" +
 	"\n" +
 	"QueryIndex\x12\x13\n" +
 	"\x05up_to\x18\x01 \x01(\fR\x04upTo\x12\x1a\n" +
@@ -5643,7 +5661,9 @@ const file_store_record_proto_rawDesc = "" +
 	"\x04jobs\x18\x03 \x01(\x04R\x04jobs\x12\x18\n" +
 	"\afailing\x18\x04 \x01(\x04R\afailing\x12\x16\n" +
 	"\x06paused\x18\x05 \x01(\x04R\x06paused\x12\x16\n" +
-	"\x06active\x18\x06 \x01(\x04R\x06active\";\n" +
+	"\x06active\x18\x06 \x01(\x04R\x06active\x12 \n" +
+	"\frun_at_start\x18\x14 \x01(\x04R\n" +
+	"runAtStart\";\n" +
 	"\tIndexPage\x12\x18\n" +
 	"\aentries\x18\x01 \x01(\fR\aentries\x12\x14\n" +
 	"\x05above\x18\x02 \x01(\fR\x05above\"\xbf\x01\n" +

@@ -50,6 +50,18 @@ func (m *Definition) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.RunAtStart {
+		i--
+		if m.RunAtStart {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x5
+		i--
+		dAtA[i] = 0xd8
+	}
 	if m.PerGroup != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.PerGroup))
 		i--
@@ -2757,6 +2769,13 @@ func (m *QueryIndex) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.RunAtStart != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.RunAtStart))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xa0
+	}
 	if m.Active != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Active))
 		i--
@@ -4345,6 +4364,9 @@ func (m *Definition) SizeVT() (n int) {
 	if m.PerGroup != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.PerGroup))
 	}
+	if m.RunAtStart {
+		n += 3
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -5356,6 +5378,9 @@ func (m *QueryIndex) SizeVT() (n int) {
 	}
 	if m.Active != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Active))
+	}
+	if m.RunAtStart != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.RunAtStart))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -6841,6 +6866,26 @@ func (m *Definition) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 91:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field RunAtStart", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.RunAtStart = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -13371,6 +13416,25 @@ func (m *QueryIndex) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.Active |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 20:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field RunAtStart", wireType)
+			}
+			m.RunAtStart = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.RunAtStart |= uint64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}

@@ -1,0 +1,153 @@
+package chronos
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"reflect"
+	"runtime"
+	"slices"
+)
+
+// Func runs a function on a schedule, with the default policies. It is [Define] for a job that needs
+// nothing else, and the same rules apply: Run declares the job, and reports a mistake in this call.
+//
+//	s.Func("report", chronos.Cron("0 9 * * MON-FRI"), sendReport)
+func (s *Scheduler) Func(id string, schedule Schedule, fn func(context.Context) error) {
+	d := &definedJob{job: Job{ID: id, Schedule: schedule}, place: placeOfCall()}
+	if fn == nil {
+		d.mistake = invalid("fn", "is nil")
+	}
+	s.define(d, func(ctx context.Context, _ Execution) error { return fn(ctx) })
+}
+
+// Define gives a job a function with a typed payload, which is stored as JSON. For a job without a
+// payload, T is struct{}. The function is the job's handler, under the name Job.Handler or else Job.ID.
+//
+//	remind := chronos.Define(s, chronos.Job{ID: "remind"}, sendReminder)
+//	_, err := remind.Trigger(ctx, order, chronos.TriggerRequest{Group: order.ID, At: tomorrow})
+//
+// Unless the job sets Overlap or TriggerOverlap, no trigger is skipped: those without a Group run one
+// after the other.
+//
+// Run declares the jobs of all calls of Define and Func under Options.Owner, as [Scheduler.Declare]
+// does. So a function that leaves the code loses its job. If any of the calls has a mistake, Run starts
+// nothing, and returns all mistakes, each with the file and line of its call.
+//
+// A call after Run has begun declares its job at once. Its mistake stops no other job: it is logged,
+// NodeStatus.Trouble shows it, and Run returns it at its end. The job has the label "chronos.late", and
+// the next Run waits a minute for the same call before it removes the job.
+func Define[T any](s *Scheduler, job Job, fn func(ctx context.Context, x Execution, payload T) error) *TypedJob[T] {
+	if job.Overlap == "" && job.TriggerOverlap == "" {
+		job.TriggerOverlap = OverlapQueue
+	}
+	job.Payload, job.Labels = bytes.Clone(job.Payload), maps.Clone(job.Labels) // the caller may reuse them before Run
+	job.Placement.Labels, job.Follow.Labels = maps.Clone(job.Placement.Labels), maps.Clone(job.Follow.Labels)
+	d := &definedJob{job: job, place: placeOfCall(), mistake: checkPayloadType(reflect.TypeFor[T]())}
+	if _, err := decodePayload[T](job.Payload); err != nil && d.mistake == nil {
+		d.mistake = invalid("Job.Payload", "%v", err)
+	}
+	if fn == nil {
+		d.mistake = invalid("fn", "is nil")
+	}
+	s.define(d, func(ctx context.Context, x Execution) error {
+		payload, err := decodePayload[T](x.Payload)
+		if err != nil {
+			return Permanent(fmt.Errorf("payload of %s %w", x.Job, err))
+		}
+		return fn(ctx, x, payload)
+	})
+	return &TypedJob[T]{s, d}
+}
+
+// TypedJob triggers a job whose payload is a T. [Define] returns it. Its methods are safe for concurrent
+// use, and work before Run: they store the job if Run has not.
+type TypedJob[T any] struct {
+	s       *Scheduler
+	defined *definedJob
+}
+
+// Trigger is [Scheduler.Trigger] with a typed payload. Leave req.Payload nil.
+func (j *TypedJob[T]) Trigger(ctx context.Context, payload T, req TriggerRequest) (Execution, error) {
+	if err := encodePayload(&req, payload); err != nil {
+		return Execution{}, err
+	}
+	if err := j.s.awaitDefined(ctx, j.defined); err != nil {
+		return Execution{}, err
+	}
+	return j.s.Trigger(ctx, j.defined.job.ID, req)
+}
+
+// TriggerAll is [Scheduler.TriggerAll] with typed payloads. request returns the options for one of
+// them, such as its Group. If it is nil, there are none.
+func (j *TypedJob[T]) TriggerAll(ctx context.Context, payloads []T, request func(T) TriggerRequest) ([]Execution, error) {
+	requests := make([]TriggerRequest, len(payloads))
+	for i, payload := range payloads {
+		if request != nil {
+			requests[i] = request(payload)
+		}
+		if err := encodePayload(&requests[i], payload); err != nil {
+			return nil, fmt.Errorf("trigger %d: %w", i, err)
+		}
+	}
+	if err := j.s.awaitDefined(ctx, j.defined); err != nil {
+		return nil, err
+	}
+	return j.s.TriggerAll(ctx, j.defined.job.ID, requests)
+}
+
+// placeOfCall returns the file and line from which its caller was called.
+func placeOfCall() string {
+	_, file, line, _ := runtime.Caller(2)
+	return fmt.Sprintf("%s:%d", cmp.Or(file, "???"), line)
+}
+
+// encodePayload gives a request its payload.
+func encodePayload[T any](req *TriggerRequest, payload T) (err error) {
+	if req.Payload != nil {
+		return invalid("TriggerRequest.Payload", "must be nil: the typed payload takes its place")
+	}
+	if req.Payload, err = json.Marshal(&payload); err != nil { // a pointer finds all methods that encode
+		return invalid("payload", "cannot be stored as JSON: %v", err)
+	}
+	return nil
+}
+
+// decodePayload ignores unknown fields, because a newer release of the program may have added them. But if
+// nothing else is left, the payload was meant for another job, and a zero T would hide that.
+func decodePayload[T any](data []byte) (payload T, err error) {
+	if len(data) == 0 {
+		return payload, nil
+	}
+	err = json.Unmarshal(data, &payload)
+	if v := reflect.Indirect(reflect.ValueOf(&payload).Elem()); err == nil && v.Kind() == reflect.Struct && v.NumField() > 0 && v.IsZero() {
+		strict := json.NewDecoder(bytes.NewReader(data))
+		strict.DisallowUnknownFields()
+		err = strict.Decode(new(T))
+	}
+	if err != nil {
+		err = fmt.Errorf("is not a %v: %w", reflect.TypeFor[T](), err)
+	}
+	return payload, err
+}
+
+// checkPayloadType refuses a type whose values JSON would lose.
+func checkPayloadType(t reflect.Type) error {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	if p := reflect.PointerTo(t); p.Implements(reflect.TypeFor[json.Unmarshaler]()) || p.Implements(reflect.TypeFor[encoding.TextUnmarshaler]()) {
+		return nil
+	}
+	switch kind := t.Kind(); {
+	case kind == reflect.Struct && t.NumField() > 0 && !slices.ContainsFunc(reflect.VisibleFields(t), reflect.StructField.IsExported):
+		return invalid("payload", "of type %v has no exported field, so JSON would store nothing of it", t)
+	case kind == reflect.Chan, kind == reflect.Func, kind == reflect.Complex64, kind == reflect.Complex128, kind == reflect.Interface && t.NumMethod() > 0:
+		return invalid("payload", "of type %v cannot be read from JSON; use a struct with exported fields", t)
+	}
+	return nil
+}

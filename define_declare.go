@@ -1,0 +1,245 @@
+package chronos
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Func and Define register a handler and add a job to one list. This file passes that list to Declare: when Run
+// starts, after each later call, and when a job is triggered before Run. Only Run knows that the list is
+// complete, so only its declarations remove jobs.
+
+const (
+	defaultOwner = "program"
+
+	// lateLabel marks a job that was defined after Run had begun. At the next start it is missing from the list
+	// for a moment. Removing it then would lose its pause, its missed due times and the keys of its triggers.
+	lateLabel = "chronos.late"
+	// lateGrace is how long after its start Run waits for such jobs.
+	lateGrace = time.Minute
+	// lateWait is how long a late call waits until its job is declared. Run goes on trying.
+	lateWait = 10 * time.Second
+	// redeclarePause is the time between two such tries.
+	redeclarePause = 5 * time.Second
+)
+
+// A definedJob is one call of Func or Define.
+type definedJob struct {
+	job     Job
+	place   string // file and line of the call
+	mistake error  // in the call itself; fixed once the job is in the list
+
+	refusal  error // why the stored state does not allow the job; definitions.mu guards it
+	declared atomic.Bool
+}
+
+// err returns what is wrong with the call, and where it is.
+func (d *definedJob) err() error {
+	if err := cmp.Or(d.mistake, d.refusal); err != nil {
+		return fmt.Errorf("%s: job %.128q: %w", d.place, d.job.ID, err)
+	}
+	return nil
+}
+
+// definitions are the calls of Func and Define.
+type definitions struct {
+	declaring chan struct{} // has a value while the list is being declared, so that an older list never comes last
+	added     chan struct{} // wakes Run after a late call
+
+	mu          sync.Mutex
+	all         []*definedJob
+	byID        map[string]*definedJob
+	ownerIsUsed bool          // the program has called Declare with Options.Owner
+	caughtUp    chan struct{} // closed when Run has dealt with the calls so far; nil unless Run runs
+}
+
+func newDefinitions() *definitions {
+	return &definitions{declaring: make(chan struct{}, 1), added: make(chan struct{}, 1), byID: map[string]*definedJob{}}
+}
+
+// define adds a job to the list, and registers its handler. While Run runs, it waits until the job is declared.
+func (s *Scheduler) define(d *definedJob, h Handler) {
+	caughtUp := s.addDefined(d, h)
+	if caughtUp == nil {
+		return
+	}
+	select {
+	case <-caughtUp:
+	case <-time.After(lateWait):
+	}
+}
+
+// addDefined checks a call and adds it to the list. If it has woken Run, it returns a channel on which to wait.
+func (s *Scheduler) addDefined(d *definedJob, h Handler) <-chan struct{} {
+	l, job := s.defined, &d.job
+	job.Handler = cmp.Or(job.Handler, job.ID)
+	d.mistake = cmp.Or(d.mistake, s.checkJob(job))
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch first := l.byID[job.ID]; {
+	case first != nil:
+		d.mistake = cmp.Or(d.mistake, invalid("Job.ID", "is already defined at %s", first.place))
+	case l.ownerIsUsed:
+		d.mistake = cmp.Or(d.mistake, sharedOwner("Options.Owner", s.options.Owner))
+		fallthrough
+	default:
+		l.byID[job.ID] = d
+	}
+	if d.mistake == nil {
+		d.mistake = s.register(job.Handler, h)
+	}
+	l.all = append(l.all, d)
+	if l.caughtUp == nil {
+		return nil
+	}
+	if job.Labels == nil {
+		job.Labels = map[string]string{}
+	}
+	job.Labels[lateLabel] = "true"
+	select {
+	case l.added <- struct{}{}:
+	default:
+	}
+	return l.caughtUp
+}
+
+func sharedOwner(field, owner string) error {
+	return invalid(field, "%q is the owner of both a Declare and the jobs of Func and Define, which would remove each other; choose another for one of them", owner)
+}
+
+// checkOwnerIsFree refuses a Declare that would remove the jobs of Func and Define.
+func (s *Scheduler) checkOwnerIsFree(owner string) error {
+	if owner != s.options.Owner {
+		return nil
+	}
+	l := s.defined
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.all) > 0 && !l.ownerIsUsed {
+		return sharedOwner("owner", owner)
+	}
+	l.ownerIsUsed = true
+	return nil
+}
+
+// split returns the calls that have no mistake, with their jobs, and the others.
+func (l *definitions) split() (good []*definedJob, jobs []Job, bad []*definedJob) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, d := range l.all {
+		if d.mistake != nil || d.refusal != nil {
+			bad = append(bad, d)
+		} else {
+			good, jobs = append(good, d), append(jobs, d.job)
+		}
+	}
+	return good, jobs, bad
+}
+
+// errorOf joins the mistakes of some calls.
+func (l *definitions) errorOf(calls ...*definedJob) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	errs := make([]error, len(calls))
+	for i, d := range calls {
+		errs[i] = d.err()
+	}
+	return errors.Join(errs...)
+}
+
+// mistakes joins the mistakes of all calls.
+func (l *definitions) mistakes() error {
+	_, _, bad := l.split()
+	return l.errorOf(bad...)
+}
+
+// has reports whether a call names a job. One with a mistake counts, so that a typo removes nothing.
+func (l *definitions) has(id string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.byID[id] != nil
+}
+
+// blame passes the refusals in an error of Declare to the calls that caused them. It reports whether there were any.
+func (l *definitions) blame(err error) (blamed bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if refused := (*DeclareError)(nil); errors.As(err, &refused) {
+		for _, j := range refused.Jobs {
+			if isRefusal(j.Err) {
+				l.byID[j.Job].refusal, blamed = j.Err, true
+			}
+		}
+	}
+	if foreign := (*OwnerError)(nil); errors.As(err, &foreign) {
+		for _, j := range foreign.Jobs {
+			l.byID[j.Job].refusal, blamed = fmt.Errorf("%w: it belongs to %q; choose another ID, or make that name Options.Owner", ErrConflict, j.Owner), true
+		}
+	}
+	return blamed
+}
+
+// checkDefined finds the jobs that Declare would refuse. Declare itself stops at the first kind of mistake.
+func (s *Scheduler) checkDefined(jobs []Job) error {
+	_, bad := s.checkList(jobs, s.options.Owner)
+	foreign := &OwnerError{}
+	for _, job := range jobs {
+		old, err := s.readJob(job.ID)
+		if err != nil {
+			return err
+		}
+		if owner := ownerOf(old.Job.GetDefinition()); owner != "" && owner != s.options.Owner {
+			foreign.Jobs = append(foreign.Jobs, OwnedJob{job.ID, owner})
+		}
+	}
+	s.defined.blame(errors.Join(&DeclareError{Jobs: bad}, foreign))
+	return nil
+}
+
+// declareDefined declares the jobs that have no mistake, unless there is nothing to do. remove decides about the
+// owner's stored jobs that no call names. If it is nil, they stay.
+func (s *Scheduler) declareDefined(ctx context.Context, remove func(stored Job) bool) error {
+	l := s.defined
+	select {
+	case l.declaring <- struct{}{}:
+		defer func() { <-l.declaring }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	options := DeclareOptions{Revision: s.options.Revision, Remove: func(stored Job) bool {
+		return remove != nil && !l.has(stored.ID) && remove(stored)
+	}}
+	for {
+		good, jobs, _ := l.split()
+		if len(good) == 0 || remove == nil && good[len(good)-1].declared.Load() {
+			return nil
+		}
+		_, err := s.declare(ctx, s.options.Owner, jobs, options)
+		if l.blame(err) {
+			continue
+		}
+		for _, d := range good {
+			d.declared.CompareAndSwap(false, err == nil)
+		}
+		return err
+	}
+}
+
+// awaitDefined returns when a job is stored, or with the mistake of its call.
+func (s *Scheduler) awaitDefined(ctx context.Context, d *definedJob) error {
+	if d.declared.Load() {
+		return nil
+	}
+	if err := cmp.Or(s.begin(ctx), s.defined.errorOf(d)); err != nil {
+		return err
+	}
+	if err := s.declareDefined(WithActor(ctx, ""), nil); err != nil { // whoever triggers is not the author of the jobs
+		return err
+	}
+	return s.defined.errorOf(d)
+}

@@ -1,0 +1,340 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"runtime"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+)
+
+type order struct {
+	ID       string
+	Customer int
+}
+
+func nothing(context.Context) error { return nil }
+
+func noOrder(context.Context, chronos.Execution, order) error { return nil }
+
+func counting(n *atomic.Int64) func(context.Context) error {
+	return func(context.Context) error {
+		n.Add(1)
+		return nil
+	}
+}
+
+// ownedJobs lists the jobs of a scheduler with their owners.
+func ownedJobs(t *testing.T, s *chronos.Scheduler) (out []string) {
+	t.Helper()
+	for j, err := range s.Jobs(t.Context(), nil) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		out = append(out, j.ID+"="+j.Labels[chronos.OwnerLabel])
+	}
+	return out
+}
+
+// nextLine returns the file and the line after its call.
+func nextLine() string {
+	_, file, line, _ := runtime.Caller(1)
+	return fmt.Sprintf("%s:%d", file, line+1)
+}
+
+func TestFunctionThatLeavesTheCodeLosesItsJob(t *testing.T) {
+	t.Parallel()
+	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+		var runs atomic.Int64
+		r.MustPut(hourly("put"))
+		_, err := r.Declare(r.Ctx, "other", []chronos.Job{hourly("theirs")})
+		r.Must(err)
+		r.Func("stays", chronos.Every(time.Minute), counting(&runs))
+		r.Func("leaves", chronos.Every(time.Minute), nothing)
+		r.Start()
+		r.AdvanceTo("00:03:30")
+		rig.WantSame(t, "jobs", ownedJobs(t, r.Scheduler), []string{"leaves=program", "put=", "stays=program", "theirs=other"})
+
+		r.StopFor(time.Second)
+		r.Start() // a program that uses neither Func nor Define
+		r.StopFor(time.Second)
+		r.MustGet("leaves")
+
+		r.Func("stays", chronos.Every(time.Minute), counting(&runs))
+		r.Start()
+		rig.WantSame(t, "jobs", ownedJobs(t, r.Scheduler), []string{"put=", "stays=program", "theirs=other"})
+		r.AdvanceTo("00:05:30")
+		if v := r.MustGet("stays").Version; v != 1 || runs.Load() != 5 {
+			t.Errorf("version %d after %d runs, want 1 after 5", v, runs.Load())
+		}
+	})
+}
+
+func TestRunReportsAllMistakesWithTheirLines(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{Owner: "shop"}, func(r *rig.Node) {
+		s, every := r.Scheduler, chronos.Every(time.Hour)
+		_, err := s.Declare(r.Ctx, "other", []chronos.Job{hourly("theirs")})
+		r.Must(err)
+		r.MustHandleAs("taken", rig.Succeed)
+		type hidden struct{ id string }
+		want := map[string]string{}
+		good := nextLine()
+		s.Func("good", every, nothing)
+		want[nextLine()] = "25 is not between 0 and 23"
+		s.Func("hour", chronos.Cron("0 25 * * *"), nothing)
+		want[nextLine()] = "is already defined at " + good
+		s.Func("good", every, nothing)
+		want[nextLine()] = "fn: is nil"
+		s.Func("nil", every, nil)
+		want[nextLine()] = "Job.ID"
+		s.Func("a b", every, nothing)
+		want[nextLine()] = `belongs to "other"`
+		s.Func("theirs", every, nothing)
+		want[nextLine()] = `"taken"`
+		s.Func("taken", every, nothing)
+		want[nextLine()] = "has no due time after now"
+		s.Func("past", chronos.At(time.Now().Add(-time.Hour)), nothing)
+		want[nextLine()] = "has no exported field"
+		chronos.Define(s, chronos.Job{ID: "hidden"}, func(_ context.Context, _ chronos.Execution, h hidden) error { return errors.New(h.id) })
+		want[nextLine()] = "cannot be read from JSON"
+		chronos.Define(s, chronos.Job{ID: "error"}, func(_ context.Context, _ chronos.Execution, err error) error { return err })
+		want[nextLine()] = "Job.Payload: is not a jobs.order"
+		chronos.Define(s, chronos.Job{ID: "payload", Payload: []byte("[]")}, noOrder)
+		want[nextLine()] = "Job.Retry.MaxAttempts"
+		retry := chronos.Define(s, chronos.Job{ID: "retry", Retry: chronos.Retry{MaxAttempts: -1}}, noOrder)
+
+		_, err = retry.Trigger(r.Ctx, order{}, chronos.TriggerRequest{})
+		rig.WantField(t, err, "Job.Retry.MaxAttempts")
+		err = s.Run(r.Ctx)
+		rig.WantError(t, err, chronos.ErrInvalid)
+		for line := range strings.Lines(err.Error()) {
+			place, _, _ := strings.Cut(line, ": job ")
+			if text, known := want[place]; !known || !strings.Contains(line, text) {
+				t.Errorf("%q, want %q", line, text)
+			}
+			delete(want, place)
+		}
+		if len(want) > 0 {
+			t.Errorf("not reported: %v", want)
+		}
+		rig.WantSame(t, "jobs", ownedJobs(t, s), []string{"theirs=other"})
+	})
+}
+
+// A job that is defined late must keep its state over a restart, although Run first declares a list without it.
+func TestCallsAfterRunHasBegun(t *testing.T) {
+	t.Parallel()
+	for _, early := range []bool{true, false} {
+		rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+			var runs atomic.Int64
+			release := func(late ...string) {
+				if early {
+					r.Func("early", chronos.Every(time.Hour), nothing)
+				}
+				r.Start()
+				for _, id := range late {
+					time.Sleep(time.Second)
+					r.Func(id, chronos.Every(time.Minute), counting(&runs))
+					r.MustGet(id)
+				}
+			}
+			release("runs", "paused", "leaves")
+			r.Must(r.Pause(r.Ctx, "paused", "it charges twice"))
+			r.AdvanceTo("00:01:30")
+			r.StopFor(time.Second)
+			release("runs", "paused")
+			r.AdvanceTo("00:05:30")
+			if j := r.MustGet("paused"); !j.State.Paused || j.Version != 1 {
+				t.Errorf("paused: %v, at version %d", j.State.Paused, j.Version)
+			}
+			if runs.Load() != 2+4 {
+				t.Errorf("%d runs", runs.Load())
+			}
+			_, err := r.Get(r.Ctx, "leaves")
+			rig.WantError(t, err, chronos.ErrNotFound)
+		})
+	}
+}
+
+func TestLateMistakeStopsNoOtherJob(t *testing.T) {
+	t.Parallel()
+	var log rig.SafeBuffer
+	rig.OnDisk(t, chronos.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(r *rig.Node) {
+		r.Start()
+		r.Func("typo", chronos.Cron("0 9 * * *"), nothing)
+		r.StopFor(time.Second)
+		_, err := r.Declare(r.Ctx, "other", []chronos.Job{hourly("theirs")})
+		r.Must(err)
+		r.Start()
+		var runs atomic.Int64
+		place := nextLine()
+		r.Func("typo", chronos.Cron("0 90 * * *"), nothing)
+		r.Func("theirs", chronos.Every(time.Minute), nothing)
+		r.Func("good", chronos.Every(time.Minute), counting(&runs))
+		r.AdvanceTo("00:03:30")
+		rig.WantSame(t, "jobs", ownedJobs(t, r.Scheduler), []string{"good=program", "theirs=other", "typo=program"})
+		if n := strings.Count(log.String(), "has a mistake"); n != 2 || runs.Load() != 3 {
+			t.Errorf("%d runs, and %d errors in the log:\n%s", runs.Load(), n, &log)
+		}
+		if trouble := r.Status().Trouble; !strings.Contains(trouble["typo"], place) {
+			t.Errorf("trouble: %v", trouble)
+		}
+		if err := r.EndRun(); !errors.Is(err, chronos.ErrInvalid) || !errors.Is(err, chronos.ErrConflict) {
+			t.Errorf("Run: %v", err)
+		}
+	})
+}
+
+func TestManyLateCallsAtOnce(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		var runs atomic.Int64
+		var callers sync.WaitGroup
+		for i := range 50 {
+			callers.Go(func() {
+				job := chronos.Define(r.Scheduler, chronos.Job{ID: fmt.Sprint("job-", i)}, func(ctx context.Context, _ chronos.Execution, _ int) error { return counting(&runs)(ctx) })
+				if _, err := job.Trigger(r.Ctx, i, chronos.TriggerRequest{}); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		r.Start()
+		callers.Wait()
+		r.AdvanceTo("00:02:00")
+		if n := len(ownedJobs(t, r.Scheduler)); n != 50 || runs.Load() != 50 {
+			t.Errorf("%d jobs, %d runs", n, runs.Load())
+		}
+	})
+}
+
+func TestTypedTriggersBeforeRun(t *testing.T) {
+	t.Parallel()
+	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+		r.Func("report", chronos.Every(time.Hour), nothing)
+		r.Start()
+		r.StopFor(time.Second)
+
+		var got []string
+		remind := chronos.Define(r.Scheduler, chronos.Job{ID: "remind"}, func(ctx context.Context, x chronos.Execution, o order) error {
+			got = append(got, o.ID+"/"+x.Group)
+			return rig.Busy(time.Second)(ctx, x)
+		})
+		_, err := remind.Trigger(chronos.WithActor(r.Ctx, "customer"), order{ID: "a"}, chronos.TriggerRequest{})
+		r.Must(err)
+		_, err = remind.TriggerAll(r.Ctx, []order{{ID: "b"}, {ID: "c"}}, nil)
+		r.Must(err)
+		_, err = remind.TriggerAll(r.Ctx, []order{{"d", 1}, {"e", 1}}, func(o order) chronos.TriggerRequest {
+			return chronos.TriggerRequest{Group: fmt.Sprint(o.Customer), At: rig.At("00:01:00"), Replace: true}
+		})
+		r.Must(err)
+		_, err = remind.Trigger(r.Ctx, order{}, chronos.TriggerRequest{Payload: []byte("{}")})
+		rig.WantField(t, err, "TriggerRequest.Payload")
+
+		r.Func("report", chronos.Every(time.Hour), nothing) // the triggers came before this call, and have not removed its job
+		r.Start()
+		r.AdvanceTo("00:02:00")
+		r.StopRun()
+		rig.WantSame(t, "calls", got, []string{"a/", "b/", "c/", "e/1"})
+		if v, actor := r.MustGet("report").Version, r.MustGet("remind").State.Actor; v != 1 || actor != "" {
+			t.Errorf("report is at version %d, and remind was made by %q", v, actor)
+		}
+	})
+}
+
+func TestDefineKeepsThePoliciesOfItsJob(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		job   chronos.Job
+		group string
+		want  string // starts, in seconds
+	}{
+		"default":       {want: "0 1 2"},
+		"skip":          {job: chronos.Job{Overlap: chronos.OverlapSkip}, want: "0"},
+		"skip triggers": {job: chronos.Job{TriggerOverlap: chronos.OverlapSkip}, group: "g", want: "0"},
+		"allow all":     {job: chronos.Job{Overlap: chronos.OverlapAllowAll}, want: "0 0 0"},
+		"group":         {group: "g", want: "0 1 2"},
+		"per group":     {job: chronos.Job{Concurrency: chronos.Concurrency{PerGroup: 2}}, group: "g", want: "0 0 1"},
+	} {
+		rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+			starts := make(chan string, 3)
+			c.job.ID = "job"
+			job := chronos.Define(r.Scheduler, c.job, func(ctx context.Context, x chronos.Execution, _ int) error {
+				starts <- fmt.Sprint(time.Now().Second())
+				return rig.Busy(time.Second)(ctx, x)
+			})
+			r.Start()
+			_, err := job.TriggerAll(r.Ctx, []int{1, 2, 3}, func(int) chronos.TriggerRequest { return chronos.TriggerRequest{Group: c.group} })
+			r.Must(err)
+			r.AdvanceTo("00:00:10")
+			var got []string
+			for len(starts) > 0 {
+				got = append(got, <-starts)
+			}
+			rig.WantSame(t, name, got, strings.Fields(c.want))
+		})
+	}
+}
+
+// The untyped Trigger and the HTTP API can send a defined job any payload.
+func TestPayloadOfAnotherTypeFails(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		chronos.Define(r.Scheduler, chronos.Job{ID: "remind", Retry: chronos.Retry{MaxAttempts: 5}}, noOrder)
+		r.Start()
+		for payload, want := range map[string]chronos.Status{
+			`{"Invoice":7}`: chronos.StatusFailed, `7`: chronos.StatusFailed, `{"ID":7}`: chronos.StatusFailed,
+			`{"ID":"a","AddedLater":7}`: chronos.StatusSucceeded, `{"ID":"","Customer":0}`: chronos.StatusSucceeded, ``: chronos.StatusSucceeded,
+		} {
+			x, err := r.Wait(r.Ctx, r.MustTrigger("remind", chronos.TriggerRequest{Payload: []byte(payload)}).ID)
+			if err != nil || x.Status != want || x.Attempt != 1 {
+				t.Errorf("%s: %s (%v), want %s", payload, rig.RecordText(x), err, want)
+			}
+		}
+	})
+}
+
+func TestDeclareAndFuncCannotShareAnOwner(t *testing.T) {
+	t.Parallel()
+	rig.OnDisk(t, chronos.Options{Owner: "shop"}, func(r *rig.Node) {
+		_, err := r.Declare(r.Ctx, "shop", []chronos.Job{hourly("report")})
+		r.Must(err)
+		r.Func("other", chronos.Every(time.Hour), nothing)
+		rig.WantField(t, r.Run(r.Ctx), "Options.Owner")
+
+		r.StopFor(time.Second) // the next release has Func in place of Declare
+		r.Func("report", chronos.Every(time.Hour), nothing)
+		_, err = r.Declare(r.Ctx, "shop", []chronos.Job{hourly("other")})
+		rig.WantField(t, err, "owner")
+		r.Start()
+		rig.WantSame(t, "jobs", ownedJobs(t, r.Scheduler), []string{"report=shop"})
+	})
+}
+
+func TestRevisionOfFuncs(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := rig.NewCluster(t, "a", "b", "c")
+		c.Change = func(o *chronos.Options) { o.Revision = map[string]uint64{"a": 2, "b": 1, "c": 1}[o.Node] }
+		c.Open(c.Names...)
+		defer c.CloseAll()
+		for _, name := range c.Names {
+			c.Nodes[name].Func(map[string]string{"a": "new", "b": "old", "c": "old"}[name], chronos.Every(time.Hour), nothing)
+			c.Run(name)
+			time.Sleep(2 * time.Second)
+		}
+		rig.WantSame(t, "jobs", ownedJobs(t, c.Nodes["b"]), []string{"new=program"})
+		c.Close("a")
+		time.Sleep(90 * time.Second)
+		rig.WantSame(t, "jobs after going back", ownedJobs(t, c.Nodes["b"]), []string{"old=program"})
+	})
+}
