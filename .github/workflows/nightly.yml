@@ -19,7 +19,7 @@ jobs:
       fail-fast: false
       matrix:
         sections: # all those of .ci/nightly
-          - verify cross arm64 jsonv2 licences apidiff host raft release bench
+          - verify cross arm64 jsonv2 licences apidiff openapi host raft release bench
           - wine
           - long race
           - crash powercut disks stops soak
