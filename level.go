@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/caution"
 	"github.com/chronos-go/chronos/internal/schedule"
 	"github.com/chronos-go/chronos/raftfsm"
 )
@@ -119,7 +120,18 @@ func (s *Scheduler) raiseLevel(ctx context.Context, n need) error {
 	if err := s.checkMembers(n); err != nil || s.node.Level() >= n.level {
 		return err
 	}
+	if err := s.refuseIfLevelIsKept(ctx, n); err != nil {
+		return err
+	}
 	return translate(s.node.RaiseTo(ctx, n.level, n.field+" needs it"))
+}
+
+// refuseIfLevelIsKept refuses a need that is not met, if the caller wants to ask a person first.
+func (s *Scheduler) refuseIfLevelIsKept(ctx context.Context, n need) error {
+	if inUse := s.node.Level(); inUse < n.level && caution.KeepsLevel(ctx) {
+		return &caution.LevelError{InUse: inUse, Needed: n.level, Cause: n.field}
+	}
+	return nil
 }
 
 // checkMembers refuses a need that a member of the cluster does not know.

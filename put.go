@@ -203,6 +203,11 @@ func (s *Scheduler) putJobCommand(ctx context.Context, job *Job, old planner.Sto
 // old is the job as this node has read it; the state machine notices if that is outdated.
 func (s *Scheduler) putCommand(ctx context.Context, job *Job, def *store.Definition, old planner.StoredJob) (*raftfsm.Command, error) {
 	unchanged := old.Job != nil && proto.Equal(old.Job.Definition, def)
+	if raftfsm.MayOverfillBuffer(old.Job.GetDefinition(), def, old.State) { // the leader then raises the level
+		if err := s.refuseIfLevelIsKept(ctx, need{raftfsm.Level5, "Job.Overlap with a large backlog"}); err != nil {
+			return nil, err
+		}
+	}
 	if !unchanged { // an edit could drop a run that is about to start, so it may wait up to a second
 		if err := s.letImminentRunStart(ctx, def, old); err != nil {
 			return nil, err

@@ -80,6 +80,8 @@ type Handler struct {
 	assets  map[string]asset
 	streams chan struct{} // a place for each stream
 
+	warnedOfFlush sync.Once
+
 	closing sync.Once
 	closed  context.Context
 	end     context.CancelFunc
@@ -192,6 +194,9 @@ func (h *Handler) runRoute(w http.ResponseWriter, r *http.Request, call call) {
 	r.Body = http.MaxBytesReader(w, r.Body, h.config.MaxBody)
 	err := rt.checkParams(&call)
 	if err == nil {
+		err = call.keepLevelIfAsked()
+	}
+	if err == nil {
 		err = call.syncIfAsked()
 	}
 	if err == nil {
@@ -208,7 +213,7 @@ func (h *Handler) fail(w http.ResponseWriter, r *http.Request, err error) {
 		return // nobody listens any more
 	}
 	p := problemOf(err)
-	if p.Status >= http.StatusInternalServerError {
+	if p.Status >= http.StatusInternalServerError && p.Code != codeNoStreaming { // that one is logged once
 		h.log.Warn("chronoshttp: request failed", "method", r.Method, "path", r.URL.Path, "error", err)
 	}
 	h.sendProblem(w, r, p)

@@ -3,6 +3,7 @@ package chronoshttp
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"time"
@@ -49,6 +50,9 @@ type stream struct {
 
 // streamEvents sends the scheduler's events to the caller as they happen (server-sent events).
 func streamEvents(c *call) error {
+	if w := blocksFlush(c.w); w != nil {
+		return c.h.cannotStream(w)
+	}
 	select {
 	case c.h.streams <- struct{}{}:
 		defer func() { <-c.h.streams }()
@@ -69,7 +73,10 @@ func streamEvents(c *call) error {
 	header.Set("X-Accel-Buffering", "no") // nginx
 	c.w.WriteHeader(http.StatusOK)
 	if err := s.begin(); err != nil {
-		return nil // nobody listens any more
+		if errors.Is(err, http.ErrNotSupported) { // a writer has passed the flush on to one that cannot
+			_ = c.h.cannotStream(c.w) // for the log: the status is sent
+		}
+		return nil // otherwise nobody listens any more
 	}
 	s.copyEvents(feed)
 	return nil

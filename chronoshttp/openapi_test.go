@@ -143,6 +143,9 @@ func (b *builder) operation(rt route) object {
 	for _, p := range rt.header {
 		params = append(params, b.param(p, "header"))
 	}
+	if rt.method != "GET" && rt.action != ActionRead {
+		params = append(params, b.param(headerKeepLevel, "header"))
+	}
 	if params != nil {
 		op["parameters"] = params
 	}

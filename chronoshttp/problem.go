@@ -10,6 +10,7 @@ import (
 	"unicode"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/caution"
 )
 
 // Codes of problems. They are part of the API, and so are the anchors of
@@ -19,6 +20,7 @@ const (
 	codeNotFound        = "not-found"
 	codeMethod          = "method-not-allowed"
 	codeConflict        = "conflict"
+	codeRaisesLevel     = "raises-level"
 	codePrecondition    = "precondition-failed"
 	codeUnauthenticated = "unauthenticated"
 	codeForbidden       = "forbidden"
@@ -29,6 +31,7 @@ const (
 	codeDiskFull        = "disk-full"
 	codeUnavailable     = "unavailable"
 	codeBusy            = "too-many-streams"
+	codeNoStreaming     = "no-streaming"
 	codeTimeout         = "timeout"
 	codeInternal        = "internal"
 )
@@ -38,6 +41,7 @@ var titles = map[string]string{
 	codeNotFound:        "There is no such thing",
 	codeMethod:          "The method is not allowed here",
 	codeConflict:        "It is not in a state that allows this",
+	codeRaisesLevel:     "It would raise the feature level",
 	codePrecondition:    "It is not at the version that was expected",
 	codeUnauthenticated: "It is not known who asks",
 	codeForbidden:       "This is not allowed",
@@ -48,6 +52,7 @@ var titles = map[string]string{
 	codeDiskFull:        "The disk is full",
 	codeUnavailable:     "The scheduler does not work",
 	codeBusy:            "Too many streams of events are open",
+	codeNoStreaming:     "Events cannot be streamed",
 	codeTimeout:         "It took too long",
 	codeInternal:        "Something went wrong",
 }
@@ -65,6 +70,7 @@ type problem struct {
 	Uncertain bool           `json:"uncertain,omitempty" doc:"the call may have taken effect all the same, or may yet"`
 	Version   uint64         `json:"version,omitempty" doc:"the version that the job has, when another one was expected"`
 	Stored    []string       `json:"stored,omitempty" doc:"of a list of triggers: the IDs of the executions that were stored before the error, in order"`
+	Level     *levelRiseJSON `json:"level,omitempty" doc:"with raises-level: how the call would raise it"`
 
 	challenge string
 	allow     string
@@ -113,6 +119,10 @@ func problemOf(err error) problem {
 	var p problem
 	if errors.As(err, &p) {
 		return p
+	}
+	var rise *caution.LevelError
+	if errors.As(err, &rise) {
+		return levelProblem(rise)
 	}
 	p = problem{Status: http.StatusInternalServerError, Code: codeInternal, Detail: err.Error()}
 	for _, s := range sentinels {

@@ -193,6 +193,14 @@ var otherRoutes = []route{
 		body: simulateJSON{}, empty: true, status: http.StatusOK, result: simulationJSON{}, run: simulate,
 	},
 	{
+		method: "POST", path: base + "/schedules:preview", action: ActionRead, name: "previewSchedule", doc: "Describe a schedule, list its next due times, and warn of likely mistakes; changes nothing",
+		body: scheduleJSON{}, status: http.StatusOK, result: schedulePreviewJSON{}, run: previewSchedule,
+		query: []param{
+			{name: "job", kind: "string", doc: "the ID from which H gets its values; the job need not exist"},
+			{name: "limit", kind: "integer", doc: "how many due times at most; 1 to 1000, by default 5"},
+		},
+	},
+	{
 		method: "GET", path: base + "/changes", action: ActionRead, name: "listChanges", doc: "List who changed, deleted, paused and resumed jobs, newest first",
 		status: http.StatusOK, result: changesJSON{}, run: listChanges, query: []param{paramJob, paramLimit, paramCursor, paramSync},
 	},

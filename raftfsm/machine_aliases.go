@@ -72,6 +72,11 @@ func Retired(def *store.Definition) bool { return command.Retired(def) }
 // its last execution has ended.
 func Retire(def *store.Definition) *store.Definition { return command.Retire(def) }
 
+// MayOverfillBuffer reports whether an edit can make the leader raise the feature level to 5 at once.
+func MayOverfillBuffer(before, after *store.Definition, st *store.Schedule) bool {
+	return machine.MayOverfillBuffer(before, after, st)
+}
+
 // NoPreviousSuccess is the Execution.PreviousSuccessUpTo of an execution that has no previous success.
 const NoPreviousSuccess = machine.NoPreviousSuccess
 

@@ -3,6 +3,8 @@
 import { ask, toast } from './dialog.js';
 import { may, post } from './api.js';
 import { at, failures, h, path, plural } from './dom.js';
+import { declaredNotice } from './job_actions.js';
+import { moveButton } from './move.js';
 
 const note = { name: 'note', label: 'Reason (optional, kept in the history)' };
 const newKey = () => crypto.randomUUID?.() || `${Date.now()}-${Math.random()}`; // a repeated request with it has one effect
@@ -104,7 +106,7 @@ export async function actOnAll(action, ids) {
 export async function rollback(job, version) {
   const done = await ask({
     title: `Roll ${job.id} back to version ${version}?`, danger: true, confirm: `Roll back to ${version}`,
-    text: `This creates a new version with the definition of version ${version}, including its secrets. Past due times do not run again.`,
+    text: [`This creates a new version with the definition of version ${version}, including its secrets. Past due times do not run again.`, declaredNotice(job, 'undoes this')].filter(Boolean),
     act: () => post(`/jobs/${path(job.id)}:rollback`, { version }),
   });
   if (done) toast(`${job.id} has version ${done.version} now`);
@@ -160,7 +162,7 @@ export function executionButtons(x, after) {
   const run = (how) => async () => { if (await end(x, how)) after(); };
   const name = (verb) => ({ 'aria-label': `${verb} ${x.id}`, 'data-key': `${verb} ${x.id}`, class: 'small' });
   if (!x.final) {
-    return h('span', { class: 'buttons' }, button('cancel', 'Cancel', run('cancel'), name('Cancel')), x.status === 'running' && button('terminate', 'Terminate', run('terminate'), name('Terminate')));
+    return h('span', { class: 'buttons' }, moveButton(x, after), button('cancel', 'Cancel', run('cancel'), name('Cancel')), x.status === 'running' && button('terminate', 'Terminate', run('terminate'), name('Terminate')));
   }
   if (x.origin === 'trigger' ? x.status !== 'succeeded' : [...failures, 'canceled', 'terminated'].includes(x.status) && x.attempt > 0) {
     return h('span', { class: 'buttons' }, button('redrive', 'Run again', run('redrive'), name('Run again')));

@@ -1,6 +1,7 @@
 // Calls of the API, relative to where the page is.
 
 import { released } from './dom.js';
+import { keepingLevel } from './level.js';
 
 export class Problem extends Error {
   constructor(body, status) {
@@ -10,6 +11,8 @@ export class Problem extends Error {
     this.code = body.code;
     this.status = status;
     this.uncertain = body.uncertain;
+    this.errors = body.errors;
+    this.level = body.level;
   }
 }
 
@@ -23,7 +26,7 @@ export function address(path) {
   return url.href;
 }
 
-async function call(method, path, body, headers) {
+async function call(method, path, body, headers, revive) {
   let answer;
   try {
     answer = await fetch(address(path), {
@@ -36,7 +39,7 @@ async function call(method, path, body, headers) {
   }
   const text = await answer.text();
   let value = null;
-  try { value = text ? JSON.parse(text) : null; } catch { /* a proxy's page */ }
+  try { value = text ? JSON.parse(text, revive) : null; } catch { /* a proxy's page */ }
   if (!answer.ok) throw new Problem(value || { title: `The server answered ${answer.status}` }, answer.status);
   return value;
 }
@@ -47,7 +50,14 @@ export const get = async (path) => {
   await released();
   return value;
 };
-export const post = (path, body, headers) => call('POST', path, body, headers);
+
+// getExact reads what is sent back later. A number such as math.MaxInt keeps its digits.
+const keepDigits = (_, value, context) => (Number.isInteger(value) && !Number.isSafeInteger(value) && context ? JSON.rawJSON(context.source) : value);
+export const getExact = (path) => call('GET', path, undefined, undefined, keepDigits);
+
+// write is the way of every change. It asks the user before one that raises the feature level.
+export const write = (method, path, body, headers) => keepingLevel((keep) => call(method, path, body, { ...headers, ...keep }));
+export const post = (path, body, headers) => write('POST', path, body, headers);
 
 export function query(params) {
   const q = new URLSearchParams();

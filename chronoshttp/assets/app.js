@@ -6,6 +6,7 @@ import { connect } from './live.js';
 import { toast } from './dialog.js';
 import { jobsPage } from './jobs.js';
 import { jobPage } from './job.js';
+import { jobFormPage } from './job_form.js';
 import { executionPage } from './execution.js';
 import { timelinePage } from './timeline.js';
 import { plotsPage } from './plots.js';
@@ -19,7 +20,10 @@ let current = { update: async () => {} };
 let turn = 0;
 
 function route() {
-  const [name, id] = location.hash.replace(/^#\/?/, '').split('?')[0].split('/');
+  const [name, ...parts] = location.hash.replace(/^#\/?/, '').split('?')[0].split('/');
+  const id = parts.join('/'); // a person types its slashes as they are
+  if (name === 'new-job') return ['jobs', jobFormPage];
+  if (name === 'edit' && id) return ['jobs', jobFormPage, decodeURIComponent(id)];
   if (name === 'jobs' && id) return ['jobs', jobPage, decodeURIComponent(id)];
   if (name === 'executions' && id) return ['timeline', executionPage, decodeURIComponent(id)];
   if (pages[name]) return [name, pages[name]];

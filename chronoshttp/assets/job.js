@@ -4,6 +4,7 @@ import { at, chip, empty, facts, h, jobLink, now, path, section, swap, table, wh
 import { get, may, query } from './api.js';
 import { cancelBackfill, jobButtons, rollback, skipButton } from './actions.js';
 import { onResize, plots, timeline, wide } from './charts.js';
+import { editButtons } from './job_actions.js';
 import { jobState } from './jobs.js';
 import { ledger } from './ledger.js';
 
@@ -66,7 +67,7 @@ export function jobPage(id) {
     body.hidden = false;
     xs = history.items.slice(0, 100);
     swap(head, h('div', null, h('h1', null, id), job && jobState(job), job?.definition.description && h('p', { class: 'faint' }, job.definition.description)),
-      job ? h('span', { class: 'buttons' }, skipButton(job, again), jobButtons(job, again)) : h('p', { class: 'notice warn' }, 'This job was deleted. Its history stays until its retention ends.'));
+      job ? h('span', { class: 'buttons' }, skipButton(job, again), jobButtons(job, again), editButtons(job, again)) : h('p', { class: 'notice warn' }, 'This job was deleted. Its history stays until its retention ends.'));
     if (job) swap(about, definition(job));
     swap(next, due.items.length ? h('ol', { class: 'times' }, due.items.map((t) => h('li', null, when(t))))
       : empty('Nothing is due', job?.state.paused ? 'The job is paused.' : job?.definition.schedule ? 'Its schedule has ended.' : 'It runs only when it is triggered.'));

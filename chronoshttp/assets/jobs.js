@@ -3,6 +3,7 @@
 import { chip, empty, h, jobLink, plural, setNow, swap, table, when } from './dom.js';
 import { get, may, most, query } from './api.js';
 import { actOnAll, jobButtons } from './actions.js';
+import { newJobLink } from './job_actions.js';
 
 export function jobState(job) {
   const st = job.state;
@@ -78,7 +79,7 @@ export function jobsPage() {
 
   return {
     title: 'Jobs', error, update,
-    node: h('div', null, h('h1', null, 'Jobs'), error, tiles,
+    node: h('div', null, h('div', { class: 'head' }, h('h1', null, 'Jobs'), newJobLink()), error, tiles,
       h('form', { class: 'filter', role: 'search', on: { submit: (e) => e.preventDefault() } },
         h('div', { class: 'views', role: 'group', 'aria-label': 'State' }, tabs),
         h('label', { for: 'search' }, 'Search', search), h('label', { for: 'label' }, 'Labels', label), found),

@@ -1,57 +1,79 @@
-// The stream of events. It connects again by itself, also when the server said no
-// for a while, and when nothing at all was heard for too long.
+// The stream of events. It connects again by itself. While no events arrive, because the server
+// cannot stream or a proxy holds them back, the page asks every few seconds instead.
 
-import { address, query } from './api.js';
+import { address, get, query } from './api.js';
 
 const silence = 45_000; // three beats of the default
+const firstEvent = 5000; // a stream sends the status within a second
+const pollEvery = 5000;
 const kinds = ['job.put', 'job.deleted', 'job.paused', 'job.resumed', 'job.overdue', 'execution.created', 'execution.assigned',
   'execution.retrying', 'execution.ended', 'execution.withdrawn'];
 
 export function connect({ onEvent, onStatus, onReset, onState }) {
-  let source; let heard = Date.now(); let wait = 1000; let timer; let last = '';
+  let source = null; let last = ''; let wait = 1000;
+  let timer; // gives up a silent stream, or opens the next
+  let polling = null; // the timer of the next poll, while the stream does not work
 
-  function open() {
+  const after = (ms, then) => { clearTimeout(timer); timer = setTimeout(then, ms); };
+  const stopPolling = () => { clearTimeout(polling); polling = null; };
+
+  function close() {
     clearTimeout(timer);
     source?.close();
-    heard = Date.now();
-    source = new EventSource(address('/events') + query({ after: last })); // the browser itself sends the newest ID when it connects again
-    source.onopen = () => {
+    source = null;
+  }
+
+  // open does not count an open connection as working: a proxy may pass the headers, and nothing else.
+  function open() {
+    close();
+    source = new EventSource(address('/events') + query({ after: last }));
+    source.onerror = () => lost(pollEvery / 2); // after a restart, the stream is back before that
+    after(firstEvent, () => lost(0));
+    const listen = (kind, then) => source.addEventListener(kind, (e) => {
+      last = e.lastEventId || last;
       wait = 1000;
-      heard = Date.now();
+      after(silence, () => lost(0));
+      stopPolling();
       onState('live');
-    };
-    source.onerror = () => {
-      onState('reconnecting');
-      if (source.readyState === EventSource.CLOSED) again();
-    };
-    const listen = (kind, then) => source.addEventListener(kind, (e) => { heard = Date.now(); last = e.lastEventId || last; then(JSON.parse(e.data)); });
+      then(JSON.parse(e.data));
+    });
     listen('reset', onReset);
     listen('status', onStatus);
     listen('beat', () => {});
     for (const kind of kinds) listen(kind, onEvent);
   }
 
-  function again() {
-    clearTimeout(timer);
-    timer = setTimeout(open, wait);
+  function lost(pollIn) {
+    close();
+    after(wait, open);
     wait = Math.min(wait * 2, 30_000);
+    if (polling !== null) return;
+    onState('reconnecting');
+    polling = setTimeout(poll, pollIn);
+  }
+
+  async function poll() {
+    const mine = polling;
+    const status = await get('/cluster').catch(() => null);
+    if (polling !== mine) return; // the stream is back, or nobody looks
+    polling = setTimeout(poll, pollEvery);
+    onState(status ? 'polling' : 'reconnecting');
+    if (!status) return;
+    last = ''; // the page reads everything now, so it needs no missed events
+    onStatus(status);
   }
 
   // A browser opens few connections to one server. A page that nobody sees gives
   // its one back.
   let leaving;
-  const close = () => { clearTimeout(timer); clearTimeout(leaving); source.close(); };
-  const back = () => { clearTimeout(leaving); if (source.readyState === EventSource.CLOSED) open(); };
-  addEventListener('pagehide', close);
+  const leave = () => { clearTimeout(leaving); stopPolling(); close(); };
+  const back = () => { clearTimeout(leaving); if (!source) open(); };
+  addEventListener('pagehide', leave);
   addEventListener('pageshow', (e) => { if (e.persisted) back(); });
   document.addEventListener('visibilitychange', () => {
     clearTimeout(leaving);
-    if (document.hidden) leaving = setTimeout(close, 10_000); else back();
+    if (document.hidden) leaving = setTimeout(leave, 10_000); else back();
   });
-
-  setInterval(() => {
-    if (source.readyState === EventSource.OPEN && Date.now() - heard > silence) { onState('reconnecting'); open(); }
-  }, 5000);
   addEventListener('online', open);
   open();
 }

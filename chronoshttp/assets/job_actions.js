@@ -1,0 +1,51 @@
+// The ways to the form of a job, and deleting one.
+
+import { h, path, plural } from './dom.js';
+import { may, query, write } from './api.js';
+import { backfill, canBackfill } from './backfill.js';
+import { ownerLabel } from './definition.js';
+import { toast } from './dialog.js';
+import { field, Mistake } from './fields.js';
+import { formDialog } from './form_dialog.js';
+
+// declaredNotice warns that a program declares the job. effect is what its next Declare does to a change.
+export function declaredNotice(job, effect) {
+  const owner = job.definition.labels?.[ownerLabel];
+  return owner && !job.state.retiring && h('div', { class: 'notice warn declared' },
+    h('p', { class: 'strong' }, `The next start of its program ${effect}`),
+    h('p', null, h('code', null, owner), ' sets this job with ', h('code', null, 'Declare'), '. For a lasting change, change the code. To stop the job until then, pause it.'));
+}
+
+async function remove(job) {
+  const st = job.state; const unfinished = st.unfinished + st.buffered;
+  const drop = field({ name: 'drop_triggers', type: 'checkbox', label: st.triggers ? `Also cancel ${plural(st.triggers, 'trigger')} for later` : 'Also cancel the triggers that wait' });
+  drop.node.hidden = !st.triggers;
+  const act = () => write('DELETE', `/jobs/${path(job.id)}${query({ drop_triggers: drop.value && 'true' })}`, undefined, { 'If-Match': `"${job.version}"` }).catch((problem) => {
+    if (problem.status === 412) throw new Error('Somebody has changed or deleted the job meanwhile. Close this, and look at it again.');
+    if (problem.code !== 'conflict' || drop.value) throw problem;
+    drop.node.hidden = false; // the count leaves out triggers that are due, or have just come
+    throw new Mistake([{ field: drop.name, detail: 'Triggers wait, so the job can only be deleted together with them.' }]);
+  });
+  const done = await formDialog({
+    name: 'delete', title: `Delete ${job.id}?`, danger: true, confirm: 'Delete job', fields: [drop], act,
+    body: [
+      h('p', null, 'It does not run again. ', unfinished > 0 && `This cancels ${plural(unfinished, 'unfinished execution')}. `, 'Its history and versions stay until their retention ends.'),
+      declaredNotice(job, 'brings it back'), drop.node,
+    ],
+  }).done;
+  if (done) toast(`Deleted ${job.id}`);
+  return done;
+}
+
+export const newJobLink = () => may('put') && h('a', { class: 'button', href: '#/new-job', id: 'new-job' }, 'New job');
+
+// editButtons are for the job's own page.
+export function editButtons(job, after) {
+  const name = (verb) => ({ 'aria-label': `${verb} ${job.id}`, 'data-key': `${verb} ${job.id}` });
+  const button = (verb, act, props) => h('button', { type: 'button', ...name(verb), ...props, on: { click: async () => { if (await act(job)) after(); } } }, verb);
+  return [
+    may('backfill') && canBackfill(job) && button('Backfill', backfill),
+    may('put') && !job.state.retiring && h('a', { class: 'button', href: `#/edit/${encodeURIComponent(job.id)}`, ...name('Edit') }, 'Edit'),
+    may('delete') && button('Delete', remove, { class: 'risky' }),
+  ];
+}

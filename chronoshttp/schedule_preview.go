@@ -1,0 +1,51 @@
+package chronoshttp
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/caution"
+)
+
+// scheduleJSON is the body of a preview.
+type scheduleJSON struct {
+	Schedule string `json:"schedule" doc:"in the text form of docs/schedules.md"`
+}
+
+// schedulePreviewJSON is what a schedule means.
+type schedulePreviewJSON struct {
+	Schedule  string      `json:"schedule" doc:"as it would be stored"`
+	InWords   string      `json:"in_words" doc:"when it is due, in plain English"`
+	Next      []time.Time `json:"next" doc:"the next due times; none: it has ended"`
+	Estimated bool        `json:"estimated,omitempty" doc:"it counts from the end of each execution; next assumes that they take no time"`
+	Warnings  []string    `json:"warnings,omitempty" doc:"what is valid, but probably not meant"`
+	Refused   string      `json:"refused,omitempty" doc:"why only a job that has this schedule already can be put with it"`
+}
+
+// previewSchedule explains a schedule. It reads no job, so it shows nothing that the caller has not sent.
+func previewSchedule(c *call) error {
+	n, err := c.number("limit", 5, 1, 1000)
+	if err != nil {
+		return err
+	}
+	var body scheduleJSON
+	if err := c.readBody(&body); err != nil {
+		return err
+	}
+	s, err := chronos.ParseSchedule(body.Schedule)
+	if err != nil {
+		return renameField(err, "Job.Schedule", "schedule")
+	}
+	if s.IsZero() {
+		return invalid("schedule", "is required")
+	}
+	out := schedulePreviewJSON{Schedule: s.String(), Estimated: fixedDelay(chronos.Job{Schedule: s})}
+	out.Warnings, out.Refused = caution.ReviewSchedule(body.Schedule)
+	s = s.For(cmp.Or(c.param("job"), "preview"))
+	if err := s.Err(); err != nil {
+		return renameField(err, "Job.Schedule", "schedule")
+	}
+	out.InWords, out.Next = s.Describe(), append([]time.Time{}, s.NextN(time.Now(), n)...)
+	return c.send(out)
+}
