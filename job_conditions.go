@@ -19,10 +19,12 @@ const (
 	JobOverdue JobCondition = "overdue" // JobState.Overdue
 	JobActive  JobCondition = "active"  // JobState.Unfinished or JobState.Buffered is not 0
 	JobPaused  JobCondition = "paused"  // JobState.Paused
+
+	JobDeclared JobCondition = "declared" // Declare has given it an owner (OwnerLabel)
 )
 
 // indexedConditions are those that the query index has. Whether a job is overdue depends on the clock.
-var indexedConditions = map[JobCondition]store.JobCondition{JobFailing: store.JobFailing, JobActive: store.JobActive, JobPaused: store.JobPaused}
+var indexedConditions = map[JobCondition]store.JobCondition{JobFailing: store.JobFailing, JobActive: store.JobActive, JobPaused: store.JobPaused, JobDeclared: store.JobDeclared}
 
 // holds reports whether a job in some state has the condition.
 func (c JobCondition) holds(st *JobState, unrepaired JobFailures) bool {
@@ -133,7 +135,7 @@ func (s *Scheduler) readJobsWith(r *store.Reader, c JobCondition, ids []string, 
 		if err != nil {
 			return nil, err
 		}
-		if state := stateFrom(rec, st, s.now()); c.holds(&state, unrepaired[id]) {
+		if state := stateFrom(rec, st, s.now()); c.holds(&state, unrepaired[id]) || c == JobDeclared && ownerOf(rec.Definition) != "" {
 			jobs = append(jobs, s.jobWithState(id, rec, st))
 		}
 	}

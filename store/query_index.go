@@ -220,7 +220,8 @@ const (
 	JobPaused
 	JobActive // it has unfinished executions other than triggers that wait for their time
 	JobRunsAtStart
-	jobExists // only counted
+	JobDeclared // it has an owner; not counted
+	jobExists   // only counted
 )
 
 func (c JobCondition) set() setID { return setsOfJobs | setID(c) }
@@ -260,6 +261,9 @@ func conditionsOfJob(key, value []byte, ofSchedule jobConditions) jobConditions 
 			if num == jobDefinition && runsAtStart(data) {
 				own |= 1 << JobRunsAtStart
 			}
+			if num == jobDefinition && (&JobHead{def: data}).Label(ownerLabel) != nil {
+				own |= 1 << JobDeclared
+			}
 			exists = num != jobDeleted
 			return exists
 		})
@@ -269,6 +273,9 @@ func conditionsOfJob(key, value []byte, ofSchedule jobConditions) jobConditions 
 	}
 	return ofSchedule | own
 }
+
+// ownerLabel is chronos.OwnerLabel.
+const ownerLabel = "chronos.owner"
 
 // runsAtStart reads that field of an encoded Definition.
 func runsAtStart(def []byte) (set bool) {

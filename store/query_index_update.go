@@ -235,6 +235,7 @@ func (p *indexPass) changeConditions(id []byte, was, is jobConditions) {
 		switch {
 		case was.has(c) == is.has(c):
 			continue
+		case c == JobDeclared: // the index has no count of these
 		case is.has(c):
 			p.counts[c]++
 		default:

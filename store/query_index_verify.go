@@ -75,7 +75,9 @@ func (c *indexCheck) addConditions(id []byte, conditions jobConditions) {
 		if !conditions.has(one) {
 			continue
 		}
-		c.counts[one]++
+		if one != JobDeclared {
+			c.counts[one]++
+		}
 		if one != jobExists {
 			c.balance += hashEntry(one.set(), id)
 		}
