@@ -10,6 +10,7 @@ import (
 	"go.opentelemetry.io/otel/metric"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/jobseries"
 )
 
 // reading is a number that NodeStatus holds; ok tells if it does. Names and units are
@@ -158,6 +159,8 @@ type instruments struct {
 	queue     metric.Int64ObservableGauge
 	queueAge  metric.Float64ObservableGauge
 	truncated metric.Int64ObservableGauge
+	leftOut   metric.Float64ObservableGauge
+	start     metric.Float64ObservableGauge
 }
 
 var (
@@ -192,6 +195,8 @@ func (i *instruments) create(m metric.Meter) error {
 	note(err)
 	i.truncated, err = m.Int64ObservableGauge("chronos.job_series_truncated", metric.WithDescription("1 if more jobs than Options.MaxJobs could have series."))
 	note(err)
+	i.leftOut = gauge("chronos.jobs.without_series", "", "Declared, failing or overdue jobs that have no series, because of Options.MaxJobs.")
+	i.start = gauge("chronos.start_timestamp", "s", "When the counters of this node began at zero.")
 	i.queueAge = gauge("chronos.queue.age", "s", "How long the one that is first in line has waited, of the queue where that is longest.")
 	for _, r := range readings {
 		i.readings = append(i.readings, gauge(r.name, r.unit, r.help))
@@ -203,7 +208,7 @@ func (i *instruments) create(m metric.Meter) error {
 }
 
 func (i *instruments) observables() []metric.Observable {
-	out := []metric.Observable{i.ended, i.queue, i.queueAge, i.truncated}
+	out := []metric.Observable{i.ended, i.queue, i.queueAge, i.truncated, i.leftOut, i.start}
 	for _, g := range i.readings {
 		out = append(out, g)
 	}
@@ -303,23 +308,19 @@ func sumQueues(waiting []chronos.Backlog, now time.Time) (length map[string]int6
 }
 
 // observeJobs reports the metrics of each job, for at most Options.MaxJobs jobs.
-func (t *Telemetry) observeJobs(ctx context.Context, o metric.Observer, s *chronos.Scheduler) {
-	n, more := 0, int64(0)
-	for j, err := range s.Jobs(ctx, t.options.Jobs) {
-		if err != nil {
-			return
-		}
-		if n == t.options.MaxJobs {
-			more = 1
-			break
-		}
-		n++
+func (i *instruments) observeJobs(ctx context.Context, o metric.Observer, chooser *jobseries.Chooser) {
+	choice, err := chooser.Choose(ctx)
+	if err != nil {
+		return
+	}
+	for _, j := range choice.Jobs {
 		of := metric.WithAttributes(attribute.String("job_id", j.ID))
 		for k, r := range jobReadings {
 			if v, ok := r.value(&j.State); ok {
-				o.ObserveFloat64(t.instruments.jobs[k], v, of)
+				o.ObserveFloat64(i.jobs[k], v, of)
 			}
 		}
 	}
-	o.ObserveInt64(t.instruments.truncated, more)
+	o.ObserveInt64(i.truncated, int64(truth(choice.Truncated)))
+	o.ObserveFloat64(i.leftOut, float64(choice.LeftOut))
 }

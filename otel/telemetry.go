@@ -11,6 +11,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/jobseries"
 )
 
 const scope = "github.com/chronos-go/chronos/otel"
@@ -27,8 +28,9 @@ type Options struct {
 	// MaxLinked is for how many executions the newest attempt is remembered, so that the next
 	// one can be linked to it. Default 10,000.
 	MaxLinked int
-	// MaxJobs is how many jobs have series of their own, in the order of their IDs. Default 500;
-	// -1 stands for none.
+	// MaxJobs is how many jobs have series of their own. Default 500; -1 stands for none. If there
+	// are more jobs, declared, failing and overdue ones come first, and others follow in the order of
+	// their IDs.
 	MaxJobs int
 	// Jobs selects the jobs that may have series of their own. Default: all.
 	Jobs chronos.Selector
@@ -90,11 +92,13 @@ func (t *Telemetry) Observe(s *chronos.Scheduler) error {
 	if err := t.unregister(); err != nil {
 		return err
 	}
+	since, chooser := time.Now(), jobseries.New(s, t.options.Jobs, t.options.MaxJobs)
 	reg, err := t.options.MeterProvider.Meter(scope).RegisterCallback(func(ctx context.Context, o metric.Observer) error {
 		now := time.Now()
+		o.ObserveFloat64(t.instruments.start, seconds(since))
 		t.instruments.observeStatus(o, s.Status(), now)
 		if t.options.MaxJobs > 0 {
-			t.observeJobs(ctx, o, s)
+			t.instruments.observeJobs(ctx, o, chooser)
 		}
 		return nil
 	}, t.instruments.observables()...)

@@ -316,11 +316,20 @@ func TestNumbers(t *testing.T) {
 		})
 		n.put(chronos.Job{ID: "zzz", Handler: "bad"})
 		n.want(map[string]float64{"chronos.job_series_truncated": 1, "chronos.job.paused{job_id=zzz}": absent, "chronos.job.paused{job_id=good}": 0})
+		if _, err := n.Declare(t.Context(), "shop", []chronos.Job{{ID: "z-declared", Handler: "good"}}); err != nil {
+			t.Fatal(err)
+		}
+		n.put(chronos.Job{ID: "z-failing", Handler: "bad", Schedule: minute}, chronos.Job{ID: "z-once", Handler: "bad", Schedule: minute, MaxRuns: 1})
+		time.Sleep(2 * time.Minute)
+		n.want(map[string]float64{
+			"chronos.job.paused{job_id=z-declared}": 0, "chronos.job.failures_in_a_row{job_id=z-failing}": 2, "chronos.job.paused{job_id=good}": absent,
+			"chronos.jobs.without_series": 1, "chronos.start_timestamp": float64(begin.Unix()),
+		})
 		if v := n.values(); v["chronos.disk.free"] == 0 || v["chronos.disk.size"] < v["chronos.disk.free"] {
 			t.Errorf("disk: %v of %v", v["chronos.disk.free"], v["chronos.disk.size"])
 		}
 		n.close()
-		if v := collect(t, n.reader); v["chronos.attempt.duration.sum{handler=good}"] != 6 || v["chronos.ready"] != 0 {
+		if v := collect(t, n.reader); v["chronos.attempt.duration.sum{handler=good}"] != 10 || v["chronos.ready"] != 0 {
 			t.Error("after Close:", v)
 		}
 	})

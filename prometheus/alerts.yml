@@ -1,109 +1,169 @@
-# Alerts that one should have, see docs/failures.md. The numbers are to begin with. What is of
-# the whole cluster is told by each of its nodes: if you have several clusters, add the label
-# that tells them apart to each "by" and to the aggregations without one.
+# The alerts that docs/failures.md lists. Adjust their numbers to your jobs. Each node reports the
+# metrics of the whole cluster: if you have several clusters, add the label that tells them apart
+# to each "by" and "on", and to the aggregations without one.
+#
+# Processes restart, change their names, and miss scrapes. Two patterns allow for that:
+# - "x or last_over_time(x[4m])" keeps the last value during a gap. Without it, each gap resolves
+#   the alert and restarts its "for".
+# - increase() and rate() ignore what a process has counted before its first scrape, such as the
+#   due times of an outage. So the rules subtract the value of 15 minutes ago themselves, and take
+#   the whole counter if that value is absent, or is of an earlier process.
 groups:
   - name: chronos
     rules:
       - alert: ChronosDown
-        expr: up{job="chronos"} == 0 or absent(up{job="chronos"}) # the name of the scrape job
+        expr: |
+          up{job="chronos"} == 0 # the name of the scrape job
+          or absent(up{job="chronos"})
+          # All instances are down, and none keeps its name for 5 minutes.
+          or max by (job) (up{job="chronos"}) == 0 unless on () (up{job="chronos"} == 0 and up{job="chronos"} offset 5m == 0)
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: "{{ if $labels.instance }}{{ $labels.instance }} is not scraped{{ else }}no scrape job is named chronos{{ end }}"
+          summary: "{{ if $labels.instance }}{{ $labels.instance }} is not scraped{{ else if $value }}no scrape job is named chronos{{ else }}no instance is scraped{{ end }}"
       - alert: ChronosJobOverdue
-        expr: max(chronos_jobs_overdue) > 0
+        expr: (max(chronos_jobs_overdue) or max(last_over_time(chronos_jobs_overdue[4m]))) > 0
         labels: {severity: page}
         annotations:
           summary: "{{ $value }} jobs have not succeeded in time (Status().OverdueJobs, chronos_job_overdue)"
       - alert: ChronosJobFailing
-        expr: max by (job_id) (chronos_job_failures_in_a_row) >= 3
+        expr: (max by (job_id) (chronos_job_failures_in_a_row) or max by (job_id) (last_over_time(chronos_job_failures_in_a_row[4m]))) >= 3
         labels: {severity: ticket}
         annotations:
           summary: "job {{ $labels.job_id }} has failed {{ $value }} times in a row"
       - alert: ChronosLate
         expr: |
-          1 - sum(rate(chronos_attempt_lateness_seconds_bucket{le=~"10(\\.0)?"}[15m]))
-            / sum(rate(chronos_attempt_lateness_seconds_count[15m])) > 0.01
+          1 - sum(
+            last_over_time(chronos_attempt_lateness_seconds_bucket{le=~"10(\\.0)?"}[15m]) - (
+              last_over_time(chronos_attempt_lateness_seconds_bucket{le=~"10(\\.0)?"}[1h] offset 15m)
+              unless on (job, instance) last_over_time(chronos_start_timestamp_seconds[15m]) != last_over_time(chronos_start_timestamp_seconds[1d] offset 15m)
+            ) >= 0
+            or last_over_time(chronos_attempt_lateness_seconds_bucket{le=~"10(\\.0)?"}[15m])
+          ) / sum(
+            last_over_time(chronos_attempt_lateness_seconds_count[15m]) - (
+              last_over_time(chronos_attempt_lateness_seconds_count[1h] offset 15m)
+              unless on (job, instance) last_over_time(chronos_start_timestamp_seconds[15m]) != last_over_time(chronos_start_timestamp_seconds[1d] offset 15m)
+            ) >= 0
+            or last_over_time(chronos_attempt_lateness_seconds_count[15m])
+          ) > 0.01
         for: 5m
         labels: {severity: ticket}
         annotations:
           summary: "{{ $value | humanizePercentage }} of first attempts begin more than 10 s late"
       - alert: ChronosMissed
-        expr: max(sum by (instance) (increase(chronos_executions_total{status="missed", reason!~"edit|deleted|restore"}[15m]))) > 0
+        expr: |
+          max(sum by (instance) (
+            (
+              last_over_time(chronos_executions_total{status="missed", reason!~"edit|deleted|restore"}[15m]) - (
+                last_over_time(chronos_executions_total{status="missed", reason!~"edit|deleted|restore"}[1d] offset 15m)
+                unless on (job, instance) last_over_time(chronos_start_timestamp_seconds[15m]) != last_over_time(chronos_start_timestamp_seconds[1d] offset 15m)
+              ) >= 0
+              or last_over_time(chronos_executions_total{status="missed", reason!~"edit|deleted|restore"}[15m])
+            ) > 0
+            or increase(chronos_executions_total{status="missed", reason!~"edit|deleted|restore"}[15m]) # of a process that has ended since
+          )) > 0
         labels: {severity: ticket}
         annotations:
           summary: "about {{ $value | humanize }} instants were missed"
       - alert: ChronosQueueOld
-        expr: max by (waiting) (chronos_queue_age_seconds{waiting!="nobody"}) > 300
+        expr: |
+          (
+            max by (waiting) (chronos_queue_age_seconds{waiting!="nobody"})
+            or max by (waiting) (last_over_time(chronos_queue_age_seconds{waiting!="nobody"}[4m]))
+          ) > 300
         for: 5m
         labels: {severity: ticket}
         annotations:
           summary: "what waits for {{ $labels.waiting }} has waited for {{ $value | humanizeDuration }}"
       - alert: ChronosNobody
-        expr: max(chronos_queue_length{waiting="nobody"}) > 0
+        expr: (max(chronos_queue_length{waiting="nobody"}) or max(last_over_time(chronos_queue_length{waiting="nobody"}[4m]))) > 0
         for: 5m
         labels: {severity: ticket}
         annotations:
           summary: "{{ $value }} executions wait for a handler or a label that no node has"
       - alert: ChronosStuck
-        expr: chronos_attempts_stuck > 0
+        expr: (chronos_attempts_stuck or last_over_time(chronos_attempts_stuck[4m]) and on (job, instance) up == 0) > 0
         for: 5m
         labels: {severity: ticket}
         annotations:
           summary: "{{ $value }} handlers on {{ $labels.instance }} ignore their contexts"
       - alert: ChronosNotReady
-        expr: chronos_ready == 0
+        expr: (chronos_ready or last_over_time(chronos_ready[4m]) and on (job, instance) up == 0) == 0
         for: 2m
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} does not accept writes"
       - alert: ChronosStopped
-        expr: chronos_stopped == 1
+        expr: (chronos_stopped or last_over_time(chronos_stopped[4m])) == 1
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} has stopped; Status().Err says why"
       - alert: ChronosNoLeader
-        expr: sum(chronos_leading) == 0
+        expr: |
+          (sum(chronos_leading) or sum(last_over_time(chronos_leading[4m]))) == 0
+          unless max(chronos_leader_known) == 1 # only the scrape of the leader has failed
         for: 1m
         labels: {severity: page}
         annotations:
           summary: "nobody leads: nothing can be committed"
       - alert: ChronosElections
-        expr: max(increase(chronos_term[15m])) > 3
+        expr: |
+          # The term belongs to the cluster, and outlasts its processes. A new node begins at 0.
+          max(last_over_time(chronos_term[4m])) - (
+            last_over_time((max(chronos_term) > 0)[1h:1m] offset 15m) or min_over_time((max(chronos_term) > 0)[15m:1m])
+          ) > 3
         labels: {severity: ticket}
         annotations:
           summary: "the term has grown by {{ $value | humanize }} in 15 minutes"
       - alert: ChronosLag
-        expr: chronos_applied_lag_seconds > 10 or chronos_leader_contact_age_seconds > 10
+        expr: |
+          (chronos_applied_lag_seconds or last_over_time(chronos_applied_lag_seconds[4m]) and on (job, instance) up == 0) > 10
+          or (chronos_leader_contact_age_seconds or last_over_time(chronos_leader_contact_age_seconds[4m]) and on (job, instance) up == 0) > 10
         for: 1m
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} is {{ $value | humanizeDuration }} behind its leader"
       - alert: ChronosMemberDown
-        expr: max(chronos_members_down) > 0
+        expr: (max(chronos_members_down) or max(last_over_time(chronos_members_down[4m]))) > 0
         for: 5m
         labels: {severity: ticket}
         annotations:
           summary: "{{ $value }} members are not heard of"
       - alert: ChronosDiffers
-        expr: max(chronos_members_differing) > 0
+        expr: (max(chronos_members_differing) or max(last_over_time(chronos_members_differing[4m]))) > 0
         labels: {severity: page}
         annotations:
           summary: "the state of {{ $value }} members is not the leader's"
       - alert: ChronosDiskFull
-        expr: chronos_disk_full == 1 or chronos_disk_free_bytes / chronos_disk_size_bytes < 0.05
+        expr: |
+          (chronos_disk_full or last_over_time(chronos_disk_full[4m])) == 1
+          or (chronos_disk_free_bytes or last_over_time(chronos_disk_free_bytes[4m])) / (chronos_disk_size_bytes or last_over_time(chronos_disk_size_bytes[4m])) < 0.05
         labels: {severity: page}
         annotations:
           summary: "the disk of {{ $labels.instance }} is full, or nearly"
       - alert: ChronosBackupOverdue # the age alone would also alert if nothing changes
-        expr: (min(chronos_backup_age_seconds) or vector(0)) and on() max(chronos_backup_overdue) == 1
+        expr: |
+          (min(chronos_backup_age_seconds) or min(last_over_time(chronos_backup_age_seconds[4m])) or vector(0))
+          and on () (max(chronos_backup_overdue) or max(last_over_time(chronos_backup_overdue[4m]))) == 1
         for: 5m
         labels: {severity: ticket}
         annotations:
           summary: "changes have no backup; {{ if $value }}the newest is {{ $value | humanizeDuration }} old{{ else }}none is known{{ end }}"
       - alert: ChronosTrouble
-        expr: max(chronos_jobs_in_trouble) > 0
+        expr: max(chronos_jobs_in_trouble or last_over_time(chronos_jobs_in_trouble[4m])) > 0 # the leader knows
         for: 2m
         labels: {severity: ticket}
         annotations:
           summary: "{{ $value }} jobs cannot be scheduled (Status().Trouble)"
+      - alert: ChronosSeriesTruncated
+        expr: (max(chronos_job_series_truncated) or max(last_over_time(chronos_job_series_truncated[4m]))) == 1
+        for: 5m
+        labels: {severity: info}
+        annotations:
+          summary: "there are more jobs than MaxJobs; declared, failing and overdue ones get series first"
+      - alert: ChronosJobsWithoutSeries
+        expr: (max(chronos_jobs_without_series) or max(last_over_time(chronos_jobs_without_series[4m]))) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} declared, failing or overdue jobs have no series"

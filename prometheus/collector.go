@@ -12,8 +12,9 @@ import (
 
 // Options configure a Collector. The zero value suits most programs.
 type Options struct {
-	// MaxJobs is how many jobs have series of their own, in the order of their IDs. Default 500;
-	// -1 stands for none. If there are more jobs, chronos_job_series_truncated is 1.
+	// MaxJobs is how many jobs have series of their own. Default 500; -1 stands for none. If there
+	// are more jobs, chronos_job_series_truncated is 1. Declared, failing and overdue jobs then come
+	// first, and others follow in the order of their IDs.
 	MaxJobs int
 	// Jobs selects the jobs that may have series of their own. Default: all.
 	Jobs chronos.Selector
@@ -44,8 +45,9 @@ type Collector struct {
 	lateness *prometheus.HistogramVec
 	jobs     *jobSeries
 
-	mu sync.Mutex
-	s  *chronos.Scheduler
+	mu    sync.Mutex
+	s     *chronos.Scheduler
+	since time.Time // when Observe was called
 }
 
 // New returns a collector, to be registered with Prometheus. Call Observe to connect it to a
@@ -102,16 +104,16 @@ func (c *Collector) Around(ctx context.Context, call chronos.Call) (context.Cont
 func (c *Collector) Observe(s *chronos.Scheduler) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.s = s
+	c.s, c.since = s, time.Now()
 	if c.options.MaxJobs > 0 {
-		c.jobs.follow(s.Events(context.Background()))
+		c.jobs.follow(s)
 	}
 }
 
-func (c *Collector) scheduler() *chronos.Scheduler {
+func (c *Collector) observed() (s *chronos.Scheduler, since time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.s
+	return c.s, c.since
 }
 
 // Describe lists all metrics for Prometheus (prometheus.Collector).
@@ -135,13 +137,14 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 	c.attempts.Collect(ch)
 	c.duration.Collect(ch)
 	c.lateness.Collect(ch)
-	s := c.scheduler()
+	s, since := c.observed()
 	if s == nil {
 		return
 	}
 	now := time.Now()
+	ch <- prometheus.MustNewConstMetric(startDesc, prometheus.GaugeValue, seconds(since))
 	sendStatus(ch, s.Status(), now)
 	if c.options.MaxJobs > 0 {
-		c.jobs.sendMetrics(ch, s, now)
+		c.jobs.sendMetrics(ch, now)
 	}
 }

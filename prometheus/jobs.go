@@ -3,12 +3,14 @@ package chronosprom
 import (
 	"context"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/jobseries"
 )
 
 // jobMetric is a number of one job; ok tells if it has one.
@@ -42,6 +44,7 @@ var jobMetrics = []jobMetric{
 var (
 	jobEndedDesc  = gauge("chronos_job_executions_total", "Executions of the job that have ended, and due times at which it did not run, since this node began, by events: see chronos_events_dropped_total.", "job_id", "status")
 	truncatedDesc = gauge("chronos_job_series_truncated", "1 if more jobs than Options.MaxJobs could have series.")
+	leftOutDesc   = gauge("chronos_jobs_without_series", "Declared, failing or overdue jobs that have no series, because of Options.MaxJobs.")
 	droppedDesc   = gauge("chronos_events_dropped_total", "Events that came too fast to be counted for single jobs.")
 )
 
@@ -50,28 +53,34 @@ type jobSeries struct {
 	options Options
 
 	reading sync.Mutex // one look at the jobs at a time
+	chooser *jobseries.Chooser
 
-	mu        sync.Mutex
-	ended     map[string]map[chronos.Status]uint64
-	dropped   uint64
-	jobs      []chronos.Job // of the newest look, without what is not shown
-	shown     map[string]bool
-	truncated bool // there are more than MaxJobs jobs
-	readAt    time.Time
+	mu      sync.Mutex
+	ended   map[string]map[chronos.Status]uint64
+	dropped uint64
+	choice  jobseries.Choice // of the newest look
+	shown   map[string]bool
+	readAt  time.Time
 }
 
 func newJobSeries(o Options) *jobSeries {
 	return &jobSeries{options: o, ended: map[string]map[chronos.Status]uint64{}}
 }
 
-// follow counts events until there are no more.
-func (js *jobSeries) follow(events <-chan chronos.Event) {
+// follow shows the jobs of a scheduler, and counts its events until there are no more.
+func (js *jobSeries) follow(s *chronos.Scheduler) {
+	js.reading.Lock()
+	js.chooser = jobseries.New(s, js.options.Jobs, js.options.MaxJobs)
+	js.reading.Unlock()
+	events := s.Events(context.Background())
 	go func() {
 		for ev := range events {
 			js.countEnded(ev)
 		}
 	}()
 }
+
+var failures = []chronos.Status{chronos.StatusFailed, chronos.StatusTimedOut, chronos.StatusLost}
 
 // countEnded counts the executions of each job that have ended, from the scheduler's events.
 func (js *jobSeries) countEnded(ev chronos.Event) {
@@ -83,8 +92,11 @@ func (js *jobSeries) countEnded(ev chronos.Event) {
 	}
 	byStatus := js.ended[ev.Job]
 	if byStatus == nil {
-		if len(js.ended) >= js.options.MaxJobs && !js.shown[ev.Job] {
-			return // only MaxJobs jobs get series, and this is not one so far
+		// A job that fails may get series at the next look, which must have that failure.
+		others := len(js.ended) - js.options.MaxJobs
+		hasRoom := others < 0 || others < js.options.MaxJobs && slices.Contains(failures, ev.Execution.Status)
+		if !hasRoom && !js.shown[ev.Job] {
+			return
 		}
 		byStatus = map[chronos.Status]uint64{}
 		js.ended[ev.Job] = byStatus
@@ -93,12 +105,12 @@ func (js *jobSeries) countEnded(ev chronos.Event) {
 }
 
 // sendMetrics sends the metrics of each job to Prometheus.
-func (js *jobSeries) sendMetrics(ch chan<- prometheus.Metric, s *chronos.Scheduler, now time.Time) {
-	js.readJobs(s, now)
+func (js *jobSeries) sendMetrics(ch chan<- prometheus.Metric, now time.Time) {
+	js.readJobs(now)
 	js.mu.Lock()
 	defer js.mu.Unlock()
-	for i := range js.jobs {
-		j := &js.jobs[i]
+	for i := range js.choice.Jobs {
+		j := &js.choice.Jobs[i]
 		for _, m := range jobMetrics {
 			if v, ok := m.value(j); ok {
 				ch <- prometheus.MustNewConstMetric(m.desc, prometheus.GaugeValue, v, j.ID)
@@ -108,7 +120,8 @@ func (js *jobSeries) sendMetrics(ch chan<- prometheus.Metric, s *chronos.Schedul
 			ch <- prometheus.MustNewConstMetric(jobEndedDesc, prometheus.CounterValue, float64(n), j.ID, string(status))
 		}
 	}
-	ch <- prometheus.MustNewConstMetric(truncatedDesc, prometheus.GaugeValue, truth(js.truncated))
+	ch <- prometheus.MustNewConstMetric(truncatedDesc, prometheus.GaugeValue, truth(js.choice.Truncated))
+	ch <- prometheus.MustNewConstMetric(leftOutDesc, prometheus.GaugeValue, float64(js.choice.LeftOut))
 	ch <- prometheus.MustNewConstMetric(droppedDesc, prometheus.CounterValue, float64(js.dropped))
 }
 
@@ -122,7 +135,7 @@ func (js *jobSeries) counted(job string) map[chronos.Status]uint64 {
 
 // readJobs reads the jobs, unless the last time was less than Options.Refresh ago. If it fails, the
 // metrics stay as they were.
-func (js *jobSeries) readJobs(s *chronos.Scheduler, now time.Time) {
+func (js *jobSeries) readJobs(now time.Time) {
 	js.reading.Lock()
 	defer js.reading.Unlock()
 	js.mu.Lock()
@@ -133,21 +146,17 @@ func (js *jobSeries) readJobs(s *chronos.Scheduler, now time.Time) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	var jobs []chronos.Job
-	shown, more := map[string]bool{}, false
-	for j, err := range s.Jobs(ctx, js.options.Jobs) {
-		if err != nil {
-			return
-		}
-		if more = len(jobs) == js.options.MaxJobs; more {
-			break
-		}
-		shown[j.ID] = true
-		jobs = append(jobs, chronos.Job{ID: j.ID, State: j.State})
+	choice, err := js.chooser.Choose(ctx)
+	if err != nil {
+		return
+	}
+	shown := map[string]bool{}
+	for i := range choice.Jobs {
+		shown[choice.Jobs[i].ID] = true
 	}
 	js.mu.Lock()
 	defer js.mu.Unlock()
-	js.jobs, js.shown, js.truncated, js.readAt = jobs, shown, more, now
+	js.choice, js.shown, js.readAt = choice, shown, now
 	for id := range js.ended {
 		if !shown[id] {
 			delete(js.ended, id)

@@ -120,11 +120,12 @@ func seconds(t time.Time) float64 { return float64(t.UnixNano()) / 1e9 }
 
 var (
 	endedDesc = gauge("chronos_executions_total", "Executions that have ended in the cluster, and due times at which nothing ran, since this node began.", "status", "reason")
+	startDesc = gauge("chronos_start_timestamp_seconds", "When the counters of this node began at zero.")
 	queueDesc = gauge("chronos_queue_length", "Executions that are due and wait: for free capacity on a node, for a slot of a concurrency key, or for a node that can run them when there is none (nobody).", "waiting")
 	ageDesc   = gauge("chronos_queue_age_seconds", "How long the one that is first in line has waited, of the queue where that is longest.", "waiting")
 )
 
-var otherDescs = []*prometheus.Desc{endedDesc, queueDesc, ageDesc, jobEndedDesc, truncatedDesc, droppedDesc}
+var otherDescs = []*prometheus.Desc{endedDesc, startDesc, queueDesc, ageDesc, jobEndedDesc, truncatedDesc, leftOutDesc, droppedDesc}
 
 // sendStatus sends the metrics that come from the status of the node.
 func sendStatus(ch chan<- prometheus.Metric, st chronos.NodeStatus, now time.Time) {

@@ -118,3 +118,43 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket}
             exp_annotations: {summary: "changes have no backup; none is known"}
+  - interval: 1m # a node joins, and the scrape of the leader fails
+    input_series:
+      - {series: 'chronos_term{instance="a"}', values: '57x20 stale'}
+      - {series: 'chronos_term{instance="b"}', values: '_x18 0 57x10'}
+      - {series: 'chronos_leading{instance="a"}', values: '1x20 stale'}
+      - {series: 'chronos_leading{instance="b"}', values: '_x18 0x11'}
+      - {series: 'chronos_leader_known{instance="b"}', values: '_x18 0 1x10'}
+    alert_rule_test:
+      - {eval_time: 25m, alertname: ChronosElections}
+      - {eval_time: 25m, alertname: ChronosNoLeader}
+  - interval: 1m # each process fails, and the next has another name
+    input_series:
+      - {series: 'up{job="chronos", instance="a"}', values: '0x2 stale'}
+      - {series: 'up{job="chronos", instance="b"}', values: '_x3 0x2 stale'}
+      - {series: 'up{job="chronos", instance="c"}', values: '_x6 0x2'}
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: ChronosDown
+        exp_alerts:
+          - exp_labels: {severity: page, job: chronos}
+            exp_annotations: {summary: "no instance is scraped"}
+  - interval: 1m # the last scrape of a process shows it stopping, and another takes over
+    input_series:
+      - {series: 'up{job="chronos", instance="a"}', values: '1x2 stale'}
+      - {series: 'chronos_ready{job="chronos", instance="a"}', values: '1 1 0 stale'}
+      - {series: 'chronos_queue_length{job="chronos", instance="a", waiting="nobody"}', values: '0 0 9 stale'}
+      - {series: 'chronos_queue_length{job="chronos", instance="b", waiting="nobody"}', values: '_x3 0x5'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: ChronosNotReady}
+      - {eval_time: 7m, alertname: ChronosNobody}
+  - interval: 1m # an outage of 20 minutes: the first sample has all that was missed, and the alert ends 15 minutes later
+    input_series:
+      - {series: 'chronos_executions_total{instance="a", status="missed", reason="catch_up"}', values: '0 0 stale _x19 19x20'}
+    alert_rule_test:
+      - eval_time: 22m
+        alertname: ChronosMissed
+        exp_alerts:
+          - exp_labels: {severity: ticket}
+            exp_annotations: {summary: "about 19 instants were missed"}
+      - {eval_time: 38m, alertname: ChronosMissed}
