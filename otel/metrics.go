@@ -161,6 +161,8 @@ type instruments struct {
 	truncated metric.Int64ObservableGauge
 	leftOut   metric.Float64ObservableGauge
 	start     metric.Float64ObservableGauge
+
+	unrepaired, jobUnrepaired metric.Float64ObservableGauge
 }
 
 var (
@@ -196,6 +198,8 @@ func (i *instruments) create(m metric.Meter) error {
 	i.truncated, err = m.Int64ObservableGauge("chronos.job_series_truncated", metric.WithDescription("1 if more jobs than Options.MaxJobs could have series."))
 	note(err)
 	i.leftOut = gauge("chronos.jobs.without_series", "", "Declared, failing or overdue jobs that have no series, because of Options.MaxJobs.")
+	i.unrepaired = gauge("chronos.unrepaired_failures", "", "Executions that have failed in the last 24 hours, and that nobody has redriven.")
+	i.jobUnrepaired = gauge("chronos.job.unrepaired_failures", "", "Executions of the job that have failed in the last 24 hours, and that nobody has redriven.")
 	i.start = gauge("chronos.start_timestamp", "s", "When the counters of this node began at zero.")
 	i.queueAge = gauge("chronos.queue.age", "s", "How long the one that is first in line has waited, of the queue where that is longest.")
 	for _, r := range readings {
@@ -208,7 +212,7 @@ func (i *instruments) create(m metric.Meter) error {
 }
 
 func (i *instruments) observables() []metric.Observable {
-	out := []metric.Observable{i.ended, i.queue, i.queueAge, i.truncated, i.leftOut, i.start}
+	out := []metric.Observable{i.ended, i.queue, i.queueAge, i.truncated, i.leftOut, i.start, i.unrepaired, i.jobUnrepaired}
 	for _, g := range i.readings {
 		out = append(out, g)
 	}
@@ -308,13 +312,23 @@ func sumQueues(waiting []chronos.Backlog, now time.Time) (length map[string]int6
 }
 
 // observeJobs reports the metrics of each job, for at most Options.MaxJobs jobs.
-func (i *instruments) observeJobs(ctx context.Context, o metric.Observer, chooser *jobseries.Chooser) {
+func (t *Telemetry) observeJobs(ctx context.Context, o metric.Observer, chooser *jobseries.Chooser) {
 	choice, err := chooser.Choose(ctx)
 	if err != nil {
 		return
 	}
+	i := &t.instruments
+	if choice.Counted {
+		o.ObserveFloat64(i.unrepaired, float64(choice.Unrepaired))
+	}
+	if t.options.MaxJobs < 0 {
+		return
+	}
 	for _, j := range choice.Jobs {
 		of := metric.WithAttributes(attribute.String("job_id", j.ID))
+		if choice.Counted {
+			o.ObserveFloat64(i.jobUnrepaired, float64(j.Unrepaired), of)
+		}
 		for k, r := range jobReadings {
 			if v, ok := r.value(&j.State); ok {
 				o.ObserveFloat64(i.jobs[k], v, of)

@@ -97,9 +97,7 @@ func (t *Telemetry) Observe(s *chronos.Scheduler) error {
 		now := time.Now()
 		o.ObserveFloat64(t.instruments.start, seconds(since))
 		t.instruments.observeStatus(o, s.Status(), now)
-		if t.options.MaxJobs > 0 {
-			t.instruments.observeJobs(ctx, o, chooser)
-		}
+		t.observeJobs(ctx, o, chooser)
 		return nil
 	}, t.instruments.observables()...)
 	t.registration = reg

@@ -323,6 +323,7 @@ func TestNumbers(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		n.want(map[string]float64{
 			"chronos.job.paused{job_id=z-declared}": 0, "chronos.job.failures_in_a_row{job_id=z-failing}": 2, "chronos.job.paused{job_id=good}": absent,
+			"chronos.job.unrepaired_failures{job_id=z-failing}": 2, "chronos.unrepaired_failures": 8,
 			"chronos.jobs.without_series": 1, "chronos.start_timestamp": float64(begin.Unix()),
 		})
 		if v := n.values(); v["chronos.disk.free"] == 0 || v["chronos.disk.size"] < v["chronos.disk.free"] {

@@ -31,6 +31,15 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "job {{ $labels.job_id }} has failed {{ $value }} times in a row"
+      - alert: ChronosItemsFailed # until they are redriven, or 24 hours old
+        expr: |
+          (max by (job_id) (chronos_job_unrepaired_failures) or max by (job_id) (last_over_time(chronos_job_unrepaired_failures[4m]))) > 0
+          # If none of these jobs has series:
+          or (max(chronos_unrepaired_failures) or max(last_over_time(chronos_unrepaired_failures[4m]))) > 0
+          unless on () max(last_over_time(chronos_job_unrepaired_failures[4m])) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} executions{{ if $labels.job_id }} of job {{ $labels.job_id }}{{ end }} have failed, and were not redriven"
       - alert: ChronosLate
         expr: |
           1 - sum(

@@ -45,3 +45,31 @@ func TestSeriesOfJobsThatMatter(t *testing.T) {
 		n.want(map[string]float64{"chronos_job_overdue{job_id=b-0}": 1, "chronos_jobs_without_series": 2})
 	})
 }
+
+// A failed item counts although later ones have succeeded, until it is redriven. Its job gets series for it.
+func TestUnrepairedFailures(t *testing.T) {
+	for maxJobs, ofJob := range map[int]float64{1: 1, -1: absent} {
+		synctest.Test(t, func(t *testing.T) {
+			n := open(t, chronosprom.Options{MaxJobs: maxJobs}, chronos.Options{})
+			defer n.close()
+			n.handle("mail", func(_ context.Context, x chronos.Execution) error {
+				if x.Key == "first" && x.Attempt == 1 {
+					return errors.New("down")
+				}
+				return nil
+			})
+			n.put(chronos.Job{ID: "a", Handler: "mail"}, chronos.Job{ID: "mail", Handler: "mail"})
+			n.run()
+			if _, err := n.TriggerAll(t.Context(), "mail", []chronos.TriggerRequest{{Group: "g", Key: "first"}, {Group: "g"}}); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Minute)
+			n.want(map[string]float64{"chronos_unrepaired_failures": 1, "chronos_job_unrepaired_failures{job_id=mail}": ofJob})
+			if _, err := n.RedriveAll(t.Context(), chronos.Query{Stage: chronos.StageFailed}); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Minute)
+			n.want(map[string]float64{"chronos_unrepaired_failures": 0})
+		})
+	}
+}

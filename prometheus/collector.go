@@ -105,9 +105,7 @@ func (c *Collector) Observe(s *chronos.Scheduler) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.s, c.since = s, time.Now()
-	if c.options.MaxJobs > 0 {
-		c.jobs.follow(s)
-	}
+	c.jobs.follow(s)
 }
 
 func (c *Collector) observed() (s *chronos.Scheduler, since time.Time) {
@@ -144,7 +142,5 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 	now := time.Now()
 	ch <- prometheus.MustNewConstMetric(startDesc, prometheus.GaugeValue, seconds(since))
 	sendStatus(ch, s.Status(), now)
-	if c.options.MaxJobs > 0 {
-		c.jobs.sendMetrics(ch, now)
-	}
+	c.jobs.sendMetrics(ch, now)
 }

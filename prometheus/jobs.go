@@ -16,15 +16,15 @@ import (
 // jobMetric is a number of one job; ok tells if it has one.
 type jobMetric struct {
 	desc  *prometheus.Desc
-	value func(j *chronos.Job) (v float64, ok bool)
+	value func(j *jobseries.Job) (v float64, ok bool)
 }
 
 func ofJob(name, help string, value func(st *chronos.JobState) float64) jobMetric {
-	return jobMetric{gauge(name, help, "job_id"), func(j *chronos.Job) (float64, bool) { return value(&j.State), true }}
+	return jobMetric{gauge(name, help, "job_id"), func(j *jobseries.Job) (float64, bool) { return value(&j.State), true }}
 }
 
 func instantOf(name, help string, value func(st *chronos.JobState) time.Time) jobMetric {
-	return jobMetric{gauge(name, help, "job_id"), func(j *chronos.Job) (float64, bool) {
+	return jobMetric{gauge(name, help, "job_id"), func(j *jobseries.Job) (float64, bool) {
 		at := value(&j.State)
 		return seconds(at), !at.IsZero()
 	}}
@@ -42,10 +42,12 @@ var jobMetrics = []jobMetric{
 }
 
 var (
-	jobEndedDesc  = gauge("chronos_job_executions_total", "Executions of the job that have ended, and due times at which it did not run, since this node began, by events: see chronos_events_dropped_total.", "job_id", "status")
-	truncatedDesc = gauge("chronos_job_series_truncated", "1 if more jobs than Options.MaxJobs could have series.")
-	leftOutDesc   = gauge("chronos_jobs_without_series", "Declared, failing or overdue jobs that have no series, because of Options.MaxJobs.")
-	droppedDesc   = gauge("chronos_events_dropped_total", "Events that came too fast to be counted for single jobs.")
+	jobEndedDesc      = gauge("chronos_job_executions_total", "Executions of the job that have ended, and due times at which it did not run, since this node began, by events: see chronos_events_dropped_total.", "job_id", "status")
+	truncatedDesc     = gauge("chronos_job_series_truncated", "1 if more jobs than Options.MaxJobs could have series.")
+	leftOutDesc       = gauge("chronos_jobs_without_series", "Declared, failing or overdue jobs that have no series, because of Options.MaxJobs.")
+	unrepairedDesc    = gauge("chronos_unrepaired_failures", "Executions that have failed in the last 24 hours, and that nobody has redriven.")
+	jobUnrepairedDesc = gauge("chronos_job_unrepaired_failures", "Executions of the job that have failed in the last 24 hours, and that nobody has redriven.", "job_id")
+	droppedDesc       = gauge("chronos_events_dropped_total", "Events that came too fast to be counted for single jobs.")
 )
 
 // jobSeries shows a bounded number of jobs.
@@ -72,6 +74,9 @@ func (js *jobSeries) follow(s *chronos.Scheduler) {
 	js.reading.Lock()
 	js.chooser = jobseries.New(s, js.options.Jobs, js.options.MaxJobs)
 	js.reading.Unlock()
+	if js.options.MaxJobs < 0 {
+		return
+	}
 	events := s.Events(context.Background())
 	go func() {
 		for ev := range events {
@@ -109,8 +114,17 @@ func (js *jobSeries) sendMetrics(ch chan<- prometheus.Metric, now time.Time) {
 	js.readJobs(now)
 	js.mu.Lock()
 	defer js.mu.Unlock()
+	if js.choice.Counted {
+		ch <- prometheus.MustNewConstMetric(unrepairedDesc, prometheus.GaugeValue, float64(js.choice.Unrepaired))
+	}
+	if js.options.MaxJobs < 0 {
+		return
+	}
 	for i := range js.choice.Jobs {
 		j := &js.choice.Jobs[i]
+		if js.choice.Counted {
+			ch <- prometheus.MustNewConstMetric(jobUnrepairedDesc, prometheus.GaugeValue, float64(j.Unrepaired), j.ID)
+		}
 		for _, m := range jobMetrics {
 			if v, ok := m.value(j); ok {
 				ch <- prometheus.MustNewConstMetric(m.desc, prometheus.GaugeValue, v, j.ID)

@@ -125,7 +125,7 @@ var (
 	ageDesc   = gauge("chronos_queue_age_seconds", "How long the one that is first in line has waited, of the queue where that is longest.", "waiting")
 )
 
-var otherDescs = []*prometheus.Desc{endedDesc, startDesc, queueDesc, ageDesc, jobEndedDesc, truncatedDesc, leftOutDesc, droppedDesc}
+var otherDescs = []*prometheus.Desc{endedDesc, startDesc, queueDesc, ageDesc, jobEndedDesc, truncatedDesc, leftOutDesc, unrepairedDesc, jobUnrepairedDesc, droppedDesc}
 
 // sendStatus sends the metrics that come from the status of the node.
 func sendStatus(ch chan<- prometheus.Metric, st chronos.NodeStatus, now time.Time) {

@@ -9,59 +9,74 @@ import (
 	"iter"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/chronos-go/chronos"
 )
 
 // Chooser chooses a limited number of jobs: declared, failing and overdue ones first, then others by ID.
 type Chooser struct {
-	s     *chronos.Scheduler
-	limit int
+	s        *chronos.Scheduler
+	selector chronos.Selector
+	limit    int
 
-	mu        sync.Mutex
-	preferred []*search // one for each of conditions
-	others    *search
+	mu         sync.Mutex
+	unrepaired *search[failures]
+	preferred  []*search[found] // one for each of conditions
+	others     *search[found]
+
+	failures atomic.Pointer[failures] // the result of unrepaired, for the goroutines of other searches
+}
+
+// failures are the unrepaired failures by job; nil until they are known.
+type failures = map[string]chronos.JobFailures
+
+// Job is a job with the number of its unrepaired failures.
+type Job struct {
+	chronos.Job
+	Unrepaired int
 }
 
 // conditions are those that give a job precedence.
-var conditions = []condition{
-	{chronos.JobDeclared, isDeclared},
-	{chronos.JobFailing, func(j *chronos.Job) bool { return j.State.Failures > 0 }},
-	{chronos.JobOverdue, func(j *chronos.Job) bool { return j.State.Overdue }},
-}
+var conditions = []condition{{chronos.JobDeclared, (*Job).declared}, {chronos.JobFailing, (*Job).failing}, {chronos.JobOverdue, (*Job).overdue}}
 
 type condition struct {
 	name  chronos.JobCondition
-	holds func(*chronos.Job) bool
+	holds func(*Job) bool
 }
 
-func isDeclared(j *chronos.Job) bool {
-	_, declared := j.Labels[chronos.OwnerLabel]
-	return declared
-}
+func (j *Job) declared() bool { return j.Labels[chronos.OwnerLabel] != "" }
+func (j *Job) failing() bool  { return j.State.Failures+j.Unrepaired > 0 }
+func (j *Job) overdue() bool  { return j.State.Overdue }
 
 // firstCondition returns the index of the first of conditions that a job has, -1 if it has none.
-func firstCondition(j *chronos.Job) int {
+func (j *Job) firstCondition() int {
 	return slices.IndexFunc(conditions, func(c condition) bool { return c.holds(j) })
 }
 
-// New returns a Chooser of at most limit jobs, among those with the labels of a selector.
+// New returns a Chooser of at most limit jobs, among those with the labels of a selector. If limit is not positive,
+// it only counts failures.
 func New(s *chronos.Scheduler, selector chronos.Selector, limit int) *Chooser {
-	c := &Chooser{s: s, limit: limit}
+	ctx := context.Background() // a search outlives the scrape that has started it
+	c := &Chooser{s: s, selector: selector, limit: limit}
+	c.unrepaired = &search[failures]{find: func() (failures, error) { return s.UnrepairedFailures(ctx, "") }}
 	for i := range conditions {
-		c.preferred = append(c.preferred, &search{find: func() (found, error) {
-			return mostUrgent(s.JobsWith(context.Background(), conditions[i].name, ""), i, selector, limit)
-		}})
+		c.preferred = append(c.preferred, &search[found]{find: func() (found, error) { return c.mostUrgent(ctx, i) }})
 	}
-	c.others = &search{find: func() (found, error) { return first(s.Jobs(context.Background(), selector), limit) }}
+	c.others = &search[found]{find: func() (found, error) { return first(s.Jobs(ctx, selector), limit) }}
 	return c
 }
 
 // Choice is the jobs that have series.
 type Choice struct {
-	Jobs      []chronos.Job // only ID and State are set
-	Truncated bool          // the selector picks more jobs
-	LeftOut   int           // how many declared, failing or overdue jobs are not among Jobs
+	Jobs      []Job // only ID, State and Unrepaired are set
+	Truncated bool  // the selector picks more jobs
+	LeftOut   int   // how many declared, failing or overdue jobs are not among Jobs
+
+	// Unrepaired counts the unrepaired failures of all jobs, whatever the selector and the limit. It and
+	// Job.Unrepaired are valid only if Counted is set.
+	Unrepaired int
+	Counted    bool
 }
 
 // Choose returns the chosen jobs as they are now. It reads each of them once, and waits for no search that has
@@ -69,7 +84,16 @@ type Choice struct {
 func (c *Chooser) Choose(ctx context.Context) (out Choice, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	refresh(ctx, append(slices.Clone(c.preferred), c.others))
+	refresh(ctx, c.unrepaired)
+	byJob := c.unrepaired.found
+	c.failures.Store(&byJob)
+	for _, f := range byJob {
+		out.Unrepaired += f.Count
+	}
+	if out.Counted = byJob != nil; c.limit <= 0 {
+		return out, nil
+	}
+	refresh(ctx, append(slices.Clone(c.preferred), c.others)...)
 	var lists [][]string
 	preferred, more := 0, false
 	for _, s := range c.preferred {
@@ -81,16 +105,18 @@ func (c *Chooser) Choose(ctx context.Context) (out Choice, err error) {
 	ids = distinct(append(ids, c.others.found.ids...))
 	out.Truncated = mayLeaveOut || c.others.found.more
 	for _, id := range ids[:min(len(ids), c.limit)] {
-		j, err := c.s.Get(ctx, id)
+		stored, err := c.s.Get(ctx, id)
 		if errors.Is(err, chronos.ErrNotFound) {
 			continue
 		} else if err != nil {
 			return Choice{}, err
 		}
-		if firstCondition(&j) >= 0 {
+		j := Job{stored, byJob[id].Count}
+		if j.firstCondition() >= 0 {
 			preferred--
 		}
-		out.Jobs = append(out.Jobs, chronos.Job{ID: j.ID, State: j.State})
+		j.Job = chronos.Job{ID: id, State: j.State} // a payload may be large
+		out.Jobs = append(out.Jobs, j)
 	}
 	if mayLeaveOut { // otherwise a difference comes from jobs that have changed since the search
 		out.LeftOut = max(preferred, 0)
@@ -127,6 +153,13 @@ func distinct(ids []string) []string {
 	})
 }
 
+// found is the result of a search for jobs.
+type found struct {
+	ids   []string // in the order in which they get series
+	more  bool     // the limit has cut ids
+	count int      // of all jobs, those that no search for an earlier condition counts
+}
+
 // first returns the first jobs of a list.
 func first(jobs iter.Seq2[chronos.Job, error], limit int) (out found, err error) {
 	for j, err := range jobs {
@@ -141,22 +174,24 @@ func first(jobs iter.Seq2[chronos.Job, error], limit int) (out found, err error)
 	return out, nil
 }
 
-// mostUrgent returns the most urgent jobs of a list, which is that of one of conditions.
-func mostUrgent(jobs iter.Seq2[chronos.Job, error], condition int, selector chronos.Selector, limit int) (out found, err error) {
+// mostUrgent returns the most urgent jobs with one of conditions.
+func (c *Chooser) mostUrgent(ctx context.Context, condition int) (out found, err error) {
+	limit, byJob := c.limit, *c.failures.Load()
 	var best []ranked
 	cut := func() {
 		slices.SortFunc(best, compareRanks)
 		out.more = out.more || len(best) > limit
 		best = best[:min(len(best), limit)]
 	}
-	for j, err := range jobs {
+	for stored, err := range c.s.JobsWith(ctx, conditions[condition].name, "") {
 		if err != nil {
 			return found{}, err
 		}
-		if !selects(selector, j.Labels) {
+		if !selects(c.selector, stored.Labels) {
 			continue
 		}
-		if firstCondition(&j) == condition {
+		j := Job{stored, byJob[stored.ID].Count}
+		if j.firstCondition() == condition {
 			out.count++
 		}
 		if best = append(best, rank(&j)); len(best)/2 >= limit {

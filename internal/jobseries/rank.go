@@ -1,11 +1,6 @@
 package jobseries
 
-import (
-	"cmp"
-	"slices"
-
-	"github.com/chronos-go/chronos"
-)
+import "cmp"
 
 // ranked is what decides between jobs when not all get series.
 type ranked struct {
@@ -23,12 +18,12 @@ const (
 	healthy
 )
 
-func rank(j *chronos.Job) ranked {
-	out := ranked{id: j.ID, class: inTrouble, failures: j.State.Failures}
+func rank(j *Job) ranked {
+	out := ranked{id: j.ID, class: inTrouble, failures: max(j.State.Failures, j.Unrepaired)}
 	switch {
-	case !slices.ContainsFunc(conditions, func(c condition) bool { return c.name != chronos.JobDeclared && c.holds(j) }):
+	case !j.failing() && !j.overdue():
 		out.class = healthy
-	case isDeclared(j):
+	case j.declared():
 		out.class = declaredInTrouble
 	}
 	return out

@@ -14,31 +14,24 @@ const (
 	restFactor  = 20              // a slow search is repeated after so many times its duration
 )
 
-// found is the result of a search.
-type found struct {
-	ids   []string // in the order in which they get series
-	more  bool     // the limit has cut ids
-	count int      // of all jobs, those that no search for an earlier condition counts
-}
+// search repeats a search, and keeps its last result. It ends with an error when the scheduler closes.
+type search[T any] struct {
+	find func() (T, error)
 
-// search repeats a search for jobs, and keeps its last result. It ends with an error when the scheduler closes.
-type search struct {
-	find func() (found, error)
-
-	found   found
-	running chan result // nil unless find runs, or its result was not taken yet
+	found   T
+	running chan result[T] // nil unless find runs, or its result was not taken yet
 	slow    bool
 	restTo  time.Time
 }
 
-type result struct {
-	found
+type result[T any] struct {
+	found        T
 	err          error
 	began, ended time.Time
 }
 
 // refresh starts the searches that are due, and waits for those that may be quick.
-func refresh(ctx context.Context, searches []*search) {
+func refresh[T any](ctx context.Context, searches ...*search[T]) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	for _, s := range searches {
@@ -50,21 +43,21 @@ func refresh(ctx context.Context, searches []*search) {
 	}
 }
 
-func (s *search) startIfDue() {
+func (s *search[T]) startIfDue() {
 	if s.running != nil || s.slow && time.Now().Before(s.restTo) {
 		return
 	}
-	running := make(chan result, 1)
+	running := make(chan result[T], 1)
 	s.running = running
 	go func() {
 		began := time.Now()
 		found, err := s.find()
-		running <- result{found, err, began, time.Now()}
+		running <- result[T]{found, err, began, time.Now()}
 	}()
 }
 
 // await waits for the running search, unless that is known to be slow.
-func (s *search) await(ctx context.Context) {
+func (s *search[T]) await(ctx context.Context) {
 	if s.slow {
 		return
 	}
@@ -78,7 +71,7 @@ func (s *search) await(ctx context.Context) {
 }
 
 // poll takes the result of the running search, if that has ended.
-func (s *search) poll() {
+func (s *search[T]) poll() {
 	select {
 	case r := <-s.running:
 		s.take(r)
@@ -86,7 +79,7 @@ func (s *search) poll() {
 	}
 }
 
-func (s *search) take(r result) {
+func (s *search[T]) take(r result[T]) {
 	took := r.ended.Sub(r.began)
 	s.running, s.slow, s.restTo = nil, took > quickSearch, r.ended.Add(restFactor*took)
 	if r.err == nil {

@@ -14,15 +14,15 @@ func TestSlowSearch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const takes, scrapes, interval = 10 * time.Second, 240, 15 * time.Second
 		var slowRuns, quickRuns atomic.Int64
-		slow := &search{find: func() (found, error) {
+		slow := &search[found]{find: func() (found, error) {
 			time.Sleep(takes)
 			return found{count: int(slowRuns.Add(1))}, nil
 		}}
-		quick := &search{find: func() (found, error) { return found{count: int(quickRuns.Add(1))}, nil }}
+		quick := &search[found]{find: func() (found, error) { return found{count: int(quickRuns.Add(1))}, nil }}
 		var waited time.Duration
 		for n := 1; n <= scrapes; n++ {
 			began := time.Now()
-			refresh(t.Context(), []*search{slow, quick})
+			refresh(t.Context(), slow, quick)
 			waited += time.Since(began)
 			if quick.found.count != n {
 				t.Fatalf("scrape %d has the result of search %d", n, quick.found.count)
@@ -39,10 +39,10 @@ func TestSlowSearch(t *testing.T) {
 }
 
 func TestFailedSearchKeepsTheLastResult(t *testing.T) {
-	s := &search{find: func() (found, error) { return found{ids: []string{"a"}}, nil }}
-	refresh(t.Context(), []*search{s})
+	s := &search[found]{find: func() (found, error) { return found{ids: []string{"a"}}, nil }}
+	refresh(t.Context(), s)
 	s.find = func() (found, error) { return found{}, errors.New("closed") }
-	refresh(t.Context(), []*search{s})
+	refresh(t.Context(), s)
 	if got := fmt.Sprint(s.found.ids); got != "[a]" {
 		t.Errorf("found %s", got)
 	}

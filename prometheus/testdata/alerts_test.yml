@@ -158,3 +158,19 @@ tests:
           - exp_labels: {severity: ticket}
             exp_annotations: {summary: "about 19 instants were missed"}
       - {eval_time: 38m, alertname: ChronosMissed}
+  - interval: 1m # items fail and are redriven; then those of a job without series fail
+    input_series:
+      - {series: 'chronos_job_unrepaired_failures{instance="a", job_id="mail"}', values: '0 60 60 0x5'}
+      - {series: 'chronos_unrepaired_failures{instance="a"}', values: '0 60 60 0 0 2x3'}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: ChronosItemsFailed
+        exp_alerts:
+          - exp_labels: {severity: ticket, job_id: mail}
+            exp_annotations: {summary: "60 executions of job mail have failed, and were not redriven"}
+      - {eval_time: 3m, alertname: ChronosItemsFailed}
+      - eval_time: 5m
+        alertname: ChronosItemsFailed
+        exp_alerts:
+          - exp_labels: {severity: ticket}
+            exp_annotations: {summary: "2 executions have failed, and were not redriven"}
