@@ -251,6 +251,9 @@ type job struct {
 		Concurrency struct {
 			Key string `json:"key"`
 		} `json:"concurrency"`
+		Placement struct {
+			Labels map[string]string `json:"labels"`
+		} `json:"placement"`
 		Follow *struct {
 			Job string `json:"job"`
 		} `json:"follow"`
@@ -261,12 +264,17 @@ type job struct {
 		PauseNote   string    `json:"pause_note"`
 		PausedAt    time.Time `json:"paused_at"`
 		PausedUntil time.Time `json:"paused_until"`
+		HoldsAll    bool      `json:"holds_all"`
 		SkipDue     time.Time `json:"skip_due"`
 		NextDue     time.Time `json:"next_due"`
 		Exhausted   bool      `json:"exhausted"`
 		Retiring    bool      `json:"retiring"`
 		Unfinished  int       `json:"unfinished"`
 		Buffered    int       `json:"buffered"`
+		Triggers    int       `json:"triggers"`
+		NextTrigger time.Time `json:"next_trigger"`
+		Unrepaired  int       `json:"unrepaired"`
+		SucceedBy   time.Time `json:"succeed_by"`
 		Failures    int       `json:"failures"`
 		LastStatus  string    `json:"last_status"`
 		LastEnd     time.Time `json:"last_end"`
@@ -291,15 +299,24 @@ type run struct {
 	Error   string    `json:"error"`
 	Output  string    `json:"output"` // not in lists
 	// HasPayload is set for a failed trigger whose payload only a redrive can use again.
-	HasPayload bool      `json:"has_payload"`
-	ReadyAt    time.Time `json:"ready_at"`
-	EndedAt    time.Time `json:"ended_at"`
-	Count      int       `json:"count"`
-	Attempts   []struct {
-		Started time.Time `json:"started"`
-		Ended   time.Time `json:"ended"`
-		Log     string    `json:"log"` // not in lists
-	} `json:"attempts"`
+	HasPayload   bool      `json:"has_payload"`
+	ReadyAt      time.Time `json:"ready_at"`
+	EndedAt      time.Time `json:"ended_at"`
+	Count        int       `json:"count"`
+	CountIsFloor bool      `json:"count_is_floor"`
+	At           time.Time `json:"at"` // of a trigger that names a time
+	Group        string    `json:"group"`
+	Key          string    `json:"key"`
+	Duplicate    bool      `json:"duplicate"`
+	Attempts     []attempt `json:"attempts"` // those that have ended
+}
+
+type attempt struct {
+	Started time.Time `json:"started"`
+	Ended   time.Time `json:"ended"`
+	Status  string    `json:"status"`
+	Reason  string    `json:"reason"`
+	Log     string    `json:"log"` // not in lists
 }
 
 // status is what the commands need of the scheduler's status.
@@ -312,10 +329,46 @@ type status struct {
 	Leader    string            `json:"leader"`
 	DiskFull  bool              `json:"disk_full"`
 	Trouble   map[string]string `json:"trouble"`
-	Members   []struct {
-		Capacity int      `json:"capacity"`
-		Handlers []string `json:"handlers"`
-		Expired  bool     `json:"expired"`
-		Removed  bool     `json:"removed"`
-	} `json:"members"`
+	Members   []member          `json:"members"`
+
+	Node          string  `json:"node"`
+	Ready         bool    `json:"ready"`
+	Stuck         int     `json:"stuck"`
+	BehindSeconds float64 `json:"behind_seconds"`
+	Waiting       []queue `json:"waiting"`
+	DiskFree      uint64  `json:"disk_free"`
+	DiskTotal     uint64  `json:"disk_total"`
+	Backup        *struct {
+		Newest  time.Time `json:"newest"`
+		Overdue bool      `json:"overdue"`
+		Failing bool      `json:"failing"`
+	} `json:"backup"`
+}
+
+// member is a node of a cluster.
+type member struct {
+	Node     string            `json:"node"`
+	Addr     string            `json:"addr"`
+	Capacity int               `json:"capacity"`
+	Attempts int               `json:"attempts"`
+	Handlers []string          `json:"handlers"`
+	Labels   map[string]string `json:"labels"`
+	Delay    string            `json:"delay"`
+	Held     bool              `json:"held"`
+	Differs  bool              `json:"differs"`
+	Expired  bool              `json:"expired"`
+	Removed  bool              `json:"removed"`
+}
+
+func (m member) runsJobs() bool { return m.Capacity > 0 && !m.Expired && !m.Removed }
+
+// queue is the due runs that wait for the same thing.
+type queue struct {
+	Key     string            `json:"key"`
+	Handler string            `json:"handler"`
+	Labels  map[string]string `json:"labels"`
+	Node    string            `json:"node"`
+	Count   int               `json:"count"`
+	Since   time.Time         `json:"since"`
+	Nobody  bool              `json:"nobody"`
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"runtime/debug"
 	"strings"
 	"syscall"
 	"time"
@@ -26,7 +27,7 @@ const exitCodes = `Exit codes:
   0  done
   1  it failed; standard error says why
   2  wrong use, such as an unknown flag
-  3  a file has mistakes or damage, or the triggered run did not succeed`
+  3  a file has mistakes or damage, or an awaited run did not succeed`
 
 // badResult is the error for exitBad. Its text has been written already if it is empty.
 type badResult string
@@ -97,14 +98,16 @@ CHRONOS_SERVER sets --server. A token for the server comes from CHRONOS_TOKEN or
 user's password; otherwise it is a bearer token.`
 
 const aboutExample = `  export CHRONOS_SERVER=http://127.0.0.1:8080/chronos/
+  chronos status
   chronos jobs --failing
   chronos why nightly-report
   chronos jobs --dir /var/lib/billing/chronos`
 
 // root returns the command tree.
 func (c *command) root() *cobra.Command {
+	build, _ := debug.ReadBuildInfo()
 	root := &cobra.Command{
-		Use: "chronos", Long: about, Example: aboutExample, SilenceUsage: true, SilenceErrors: true,
+		Use: "chronos", Version: versionOf(build), Long: about, Example: aboutExample, SilenceUsage: true, SilenceErrors: true,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
 			if err := notBoth(cmd, "server", "dir"); err != nil {
 				return err
@@ -113,6 +116,7 @@ func (c *command) root() *cobra.Command {
 			return nil
 		},
 	}
+	root.Flags().Bool("version", false, "show the version of this command") // without -v, which is --verbose elsewhere
 	flags := root.PersistentFlags()
 	flags.StringVar(&c.server, "server", "", "`URL` of the dashboard or the HTTP API")
 	flags.StringVar(&c.dir, "dir", "", "read the `DIRECTORY` of a program that is not running")
@@ -120,8 +124,8 @@ func (c *command) root() *cobra.Command {
 	flags.BoolVar(&c.json, "json", false, "write JSON, for programs")
 	_ = root.MarkPersistentFlagDirname("dir") // fails only for a flag that does not exist
 	root.AddCommand(
-		c.jobsCommand(), c.runsCommand(), c.whyCommand(), c.nextCommand(), c.triggerCommand(), c.redriveCommand(), c.pauseCommand(), c.resumeCommand(),
-		c.tailCommand(), c.backupCommand(), c.backupsCommand(), c.checkCommand(), c.crontabCommand(),
+		c.statusCommand(), c.jobsCommand(), c.runsCommand(), c.whyCommand(), c.nextCommand(), c.triggerCommand(), c.redriveCommand(), c.cancelCommand(),
+		c.pauseCommand(), c.resumeCommand(), c.tailCommand(), c.backupCommand(), c.backupsCommand(), c.checkCommand(), c.crontabCommand(),
 	)
 	// Make --help wrap the flags at 80 columns, and end with the exit codes.
 	cobra.AddTemplateFunc("wrappedFlags", func(f *pflag.FlagSet) string { return strings.TrimRight(f.FlagUsagesWrapped(80), "\n") })

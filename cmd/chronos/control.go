@@ -24,7 +24,7 @@ func contextWithin(ctx context.Context, d time.Duration) (context.Context, conte
 
 // triggerCommand runs a job outside its schedule.
 func (c *command) triggerCommand() *cobra.Command {
-	var at, note, key, payload string
+	var at, note, key, group, payload string
 	var wait bool
 	cmd := &cobra.Command{
 		Use: "trigger JOB", Short: "Run a job now",
@@ -37,6 +37,9 @@ func (c *command) triggerCommand() *cobra.Command {
 			body := map[string]any{}
 			if note != "" {
 				body["note"] = note
+			}
+			if group != "" {
+				body["group"] = group
 			}
 			when, err := c.timeFlag("--at", at)
 			if err != nil {
@@ -69,6 +72,10 @@ func (c *command) triggerCommand() *cobra.Command {
 			if err := a.call(cmd.Context(), http.MethodPost, jobPath(args[0], ":trigger"), body, &x, header); err != nil {
 				return err
 			}
+			if x.Duplicate {
+				c.warn("The key was in use, so nothing was triggered. This is the earlier run.")
+				return c.followRun(cmd.Context(), a, x, wait, x.Job+" is "+x.Status)
+			}
 			return c.followRun(cmd.Context(), a, x, wait, x.Job+" was triggered")
 		},
 	}
@@ -76,6 +83,7 @@ func (c *command) triggerCommand() *cobra.Command {
 	cmd.Flags().StringVar(&at, "at", "", "run it at this `TIME`, or in a duration such as 2h")
 	cmd.Flags().StringVar(&note, "note", "", "why; kept with the run")
 	cmd.Flags().StringVar(&key, "key", "", "a second call with the same `KEY` does not run it again")
+	cmd.Flags().StringVar(&group, "group", "", "what the run is about; the runs of a `GROUP` keep their order")
 	cmd.Flags().StringVar(&payload, "payload-file", "", "`FILE` with a payload for this run; - is standard input")
 	return cmd
 }
@@ -166,7 +174,9 @@ func (c *command) reportRun(x run, unfinishedText string) error {
 	text := outcomeText(x)
 	switch {
 	case !x.Final && x.ReadyAt.After(time.Now().Add(time.Second)):
-		text = x.Job + " runs " + fromNow(x.ReadyAt)
+		text = x.Job + " is " + dueText(x.ReadyAt)
+	case x.Waiting == "paused" || x.Status == "pending" && x.Missing != "":
+		text = x.Job + " does not start yet: " + pendingText(x)
 	case !x.Final:
 		text = unfinishedText
 	}
@@ -226,7 +236,7 @@ func (c *command) pauseCommand() *cobra.Command {
 func (c *command) resumeCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "resume JOB...", Short: "Let the schedule of a paused job go on",
-		Long:    "Let the schedule of a paused job go on, from now. What was due meanwhile does\nnot run.",
+		Long:    "Let the schedule of a paused job go on, from now. Its due times of the pause do\nnot run. The reminders and items that the pause has held do.",
 		Example: "  chronos resume nightly-report",
 		Args:    needsSome("the ID of a job"), ValidArgsFunction: c.completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -267,10 +277,15 @@ func (c *command) changeJobs(ctx context.Context, ids []string, action string, b
 // pauseText says whether a job is paused, and when it runs next.
 func pauseText(c *command, j job) string {
 	switch s := j.State; {
-	case s.Paused && !s.PausedUntil.IsZero():
-		return fmt.Sprintf("%s is paused until %s", j.ID, c.formatTime(s.PausedUntil))
 	case s.Paused:
-		return j.ID + " is paused"
+		text := j.ID + " is paused"
+		if !s.PausedUntil.IsZero() {
+			text += " until " + c.formatTime(s.PausedUntil)
+		}
+		if s.HoldsAll {
+			text += ", and holds all runs"
+		}
+		return text
 	case s.NextDue.IsZero():
 		return j.ID + " is not paused"
 	default:

@@ -147,6 +147,8 @@ func TestDirectory(t *testing.T) {
 		"runs import --json":                     `"status":"pending"`,
 		"runs import":                            "interrupted",
 		"why import":                             "was interrupted in attempt 1",
+		"status":                                 "No program is running with this directory",
+		"cancel import --all --dry-run":          "1 unfinished",
 		"why ping":                               "No program is running with this directory",
 		"backup " + t.TempDir() + "/jobs.backup": "bytes",
 	} {
@@ -157,7 +159,7 @@ func TestDirectory(t *testing.T) {
 	if out := w.want(exitDone, "__complete", "why", "--dir", dir, "im"); !strings.HasPrefix(out, "import\n") {
 		t.Errorf("completed: %s", out)
 	}
-	for _, line := range []string{"trigger import", "pause import", "tail"} {
+	for _, line := range []string{"trigger import", "pause import", "redrive import --all", "tail"} {
 		w.want(exitUsage, append(strings.Fields(line), "--dir", dir)...)
 	}
 	canceled, cancel := context.WithCancel(t.Context())

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -8,7 +9,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -57,18 +57,21 @@ func (c *command) jobsCommand() *cobra.Command {
 				return c.printItems(items, &more)
 			}
 			t := c.table([]string{"SCHEDULE", "LAST RUN", "NEXT", "JOB"}, "JOB", "SCHEDULE", "NEXT", "LAST RUN")
+			var cluster status
 			if a.programStopped {
 				c.warn("No program is running, so nothing runs until it starts.")
+			} else {
+				cluster = c.warnOfScheduler(cmd.Context(), a)
 			}
 			err = eachItem(items, func(j job) error {
-				t.add(cell{text: j.ID}, cell{text: scheduleOf(j)}, nextRunCell(j), lastRunCell(j))
+				t.add(cell{text: j.ID}, cell{text: scheduleOf(j)}, nextRunCell(j, cluster), lastRunCell(j))
 				return nil
 			})
 			return c.printTable(t, err, emptyListText("no job", cmd, args), more)
 		},
 	}
 	flags := cmd.Flags()
-	flags.BoolVar(&failing, "failing", false, "only jobs whose newest runs failed")
+	flags.BoolVar(&failing, "failing", false, "only jobs with a failure of the last 24 hours that nobody has redriven, or without a success since their last failure")
 	flags.BoolVar(&paused, "paused", false, "only paused jobs")
 	flags.BoolVar(&overdue, "overdue", false, "only jobs that have not succeeded in time")
 	flags.BoolVar(&unfinished, "unfinished", false, "only jobs that run or wait to run")
@@ -89,12 +92,10 @@ func labelQuery(query url.Values, labels []string) error {
 			query.Add("label", label)
 			continue
 		}
-		if _, err := chronos.ParseLabels(label); err != nil {
-			reason := err.Error()
-			if bad := (*chronos.FieldError)(nil); errors.As(err, &bad) {
-				reason = bad.Reason
+		if label != "" {
+			if err := checkSelector(label); err != nil {
+				return err
 			}
-			return usageError(fmt.Sprintf("--label is %q: %s; write it like env=prod, env!=prod, team in (a,b) or !old", label, reason))
 		}
 		selectors = append(selectors, label)
 	}
@@ -104,13 +105,41 @@ func labelQuery(query url.Values, labels []string) error {
 	return nil
 }
 
+// checkSelector refuses a value of --label that selects by nothing, or is not valid.
+func checkSelector(label string) error {
+	reason := "it is empty"
+	_, err := chronos.ParseLabels(label)
+	if bad := (*chronos.FieldError)(nil); errors.As(err, &bad) {
+		reason = bad.Reason
+	} else if err != nil {
+		reason = err.Error()
+	} else if strings.TrimSpace(label) != "" {
+		return nil
+	}
+	return usageError(fmt.Sprintf("--label is %q: %s; write it like env=prod, env!=prod, team in (a,b) or !old", label, reason))
+}
+
+// warnOfScheduler says what keeps all jobs from running, if anything does. It returns the status of the scheduler,
+// or the zero status if the user may only read jobs.
+func (c *command) warnOfScheduler(ctx context.Context, a *api) (cluster status) {
+	if a.get(ctx, "/cluster", &cluster) != nil {
+		return status{}
+	}
+	e := &explanation{command: c}
+	e.aboutScheduler(cluster)
+	for _, f := range e.findings {
+		c.warn("%s", f.Text)
+	}
+	return cluster
+}
+
 // emptyListText returns the message for an empty list, with the filters that the user gave: "no
 // job" becomes "no job matches report --failing".
 func emptyListText(message string, cmd *cobra.Command, args []string) string {
 	filters := slices.Clone(args)
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		switch f.Name {
-		case "server", "dir", "token-file", "limit", "json", "verbose": // these are not filters
+		case "server", "dir", "token-file", "limit", "json", "verbose", "all", "wait", "raise-level": // these are not filters
 		default:
 			value := " " + strings.Trim(f.Value.String(), "[]")
 			if f.Value.Type() == "bool" {
@@ -184,51 +213,6 @@ func (c *command) printItems(items iter.Seq2[json.RawMessage, error], truncated 
 	}
 	_, err := fmt.Fprintf(c.out, "%s],\"more\":%t}\n", pending, *truncated)
 	return err
-}
-
-// scheduleOf says when a job runs.
-func scheduleOf(j job) string {
-	switch f := j.Definition.Follow; {
-	case j.InWords != "":
-		return j.InWords
-	case f != nil && f.Job != "":
-		return "after " + f.Job
-	case f != nil:
-		return "after other jobs"
-	}
-	return "when triggered"
-}
-
-// nextRunCell says when a job runs next, or that it is paused or busy.
-func nextRunCell(j job) cell {
-	switch s := j.State; {
-	case s.Paused:
-		return cell{"paused", yellow}
-	case s.Unfinished > 0:
-		return cell{"busy", plain} // it runs, or waits for something
-	case s.NextDue.IsZero():
-		return cell{"-", faint}
-	case s.NextDue.Before(time.Now().Add(-time.Second)): // no program is running, or it is late
-		return cell{"due " + fromNow(s.NextDue), yellow}
-	default:
-		return cell{fromNow(s.NextDue), plain}
-	}
-}
-
-// lastRunCell says how and when a job's last run ended: "failed 5m ago, 3 in a row".
-func lastRunCell(j job) cell {
-	s := j.State
-	if s.LastStatus == "" {
-		return cell{"-", faint}
-	}
-	text := s.LastStatus + " " + fromNow(s.LastEnd)
-	switch {
-	case s.Failures > 1:
-		text += fmt.Sprintf(", %d in a row", s.Failures)
-	case s.Overdue:
-		text += ", overdue"
-	}
-	return cell{text, toneOf(s.LastStatus)}
 }
 
 // toneOf returns the color of a status.

@@ -1,79 +1,100 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
 	"net/url"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 )
 
-// redriveCommand runs a failed execution again.
+// redriveCommand runs failed executions again.
 func (c *command) redriveCommand() *cobra.Command {
-	var wait, startOver bool
+	var f redriveFlags
 	cmd := &cobra.Command{
-		Use: "redrive JOB|EXECUTION", Short: "Run a failed execution again, with its payload",
+		Use: "redrive JOB|EXECUTION | [JOB] --all", Short: "Run failed executions again, with their payloads",
 		Long: `Run a failed execution again, with the payload and the due time that it had.
 
 For a job, that is the failed run which "chronos why" shows. The IDs of others
 are in "chronos runs JOB --failed --verbose".
 
-With --wait, the exit code is 3 if the run does not succeed.`,
+With --all, each selected run that failed, timed out or was lost runs again,
+oldest first. Without --since, that is all which the history has.
+
+With --wait, the exit code is 3 if a run does not succeed.`,
 		Example: `  chronos redrive nightly-report --wait
-  chronos redrive orders:0d5c2e6f0b1f8000-7k2m`,
-		Args: needs("the ID of a job or an execution"), ValidArgsFunction: c.completeJobs,
+  chronos redrive orders:0d5c2e6f0b1f8000-7k2m
+  chronos redrive reminders --all --since 1h --dry-run`,
+		Args: mayHave("the ID of a job or an execution"), ValidArgsFunction: c.completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			a, err := c.connectToServer()
-			if err != nil {
+			if err := cmp.Or(f.check(args), notBoth(cmd, "all", "start-over")); err != nil {
 				return err
 			}
-			defer a.close()
-			id := args[0]
-			if !strings.Contains(id, ":") { // a job: only the IDs of executions have a colon
-				if id, err = a.newestFailure(cmd.Context(), id); err != nil {
-					return err
-				}
+			if f.all {
+				return c.redriveAll(cmd.Context(), &f, args)
 			}
-			body := map[string]any{}
-			if startOver {
-				body["start_over"] = true
-			}
-			var x run
-			if err := a.call(cmd.Context(), http.MethodPost, "/executions/"+escaped(id)+":redrive", body, &x, nil); err != nil {
-				return err
-			}
-			return c.followRun(cmd.Context(), a, x, wait, fmt.Sprintf("%s runs again for %s", x.Job, c.formatTime(x.Due)))
+			return c.redriveOne(cmd.Context(), &f, args[0])
 		},
 	}
-	cmd.Flags().BoolVarP(&wait, "wait", "w", false, "wait until the run has ended")
-	cmd.Flags().BoolVar(&startOver, "start-over", false, "begin anew, not at the checkpoint that it has")
+	f.addTo(cmd, redrivableStatuses, "runs with this `STATUS` instead of the failed ones, such as missed; can be repeated")
+	cmd.Flags().BoolVarP(&f.wait, "wait", "w", false, "wait until the runs have ended")
+	cmd.Flags().BoolVar(&f.startOver, "start-over", false, "begin anew, not at the checkpoint that it has")
+	cmd.Flags().BoolVar(&f.raiseLevel, "raise-level", false, "let --all end the time for going back to the previous release")
 	return cmd
 }
 
-// newestFailure returns the ID of the run that "chronos redrive JOB" repeats: the newest failed run
-// of the job whose work no later run has done. It returns an error if there is none.
-func (a *api) newestFailure(ctx context.Context, jobID string) (string, error) {
+// redriveOne runs an execution again, or the newest failure of a job.
+func (c *command) redriveOne(ctx context.Context, f *redriveFlags, id string) error {
+	a, err := f.connect(ctx, c)
+	if err != nil {
+		return err
+	}
+	defer a.close()
+	if !isExecution(id) {
+		failed, err := a.openFailures(ctx, id)
+		if err != nil {
+			return err
+		}
+		if len(failed) > 1 && !c.json {
+			c.warn("This is only the newest failed run. For all: chronos redrive %s --all --dry-run", id)
+		}
+		id = failed[0].ID
+	}
+	if f.dryRun {
+		return c.previewOne(ctx, a, id)
+	}
+	body := map[string]any{}
+	if f.startOver {
+		body["start_over"] = true
+	}
+	var x run
+	if err := a.call(ctx, http.MethodPost, "/executions/"+escaped(id)+":redrive", body, &x, nil); err != nil {
+		return err
+	}
+	return c.followRun(ctx, a, x, f.wait, fmt.Sprintf("%s runs again for %s", x.Job, c.formatTime(cmp.Or(x.At, x.Due))))
+}
+
+// openFailures returns the failed runs of a job whose work no later run has done, newest first. "chronos redrive
+// JOB" repeats the first. It returns an error if there is none.
+func (a *api) openFailures(ctx context.Context, jobID string) ([]run, error) {
 	var cluster status
 	if err := a.get(ctx, "/cluster", &cluster); err != nil {
-		return "", err
+		return nil, err
 	}
 	// If the cluster keeps the payloads of failed triggers, those count even after a later success.
 	failed, err := a.unresolvedFailures(ctx, jobID, cluster.keepsPayloads())
-	if err != nil {
-		return "", err
+	if err != nil || len(failed) > 0 {
+		return failed, err
 	}
-	if len(failed) == 0 {
-		// Fetch the job and discard it, so that a wrong ID is reported as such, not as "no failed run".
-		// With a failed run it need not exist: a redrive brings a removed job back.
-		if err := a.get(ctx, jobPath(jobID, ""), nil); err != nil {
-			return "", err
-		}
-		return "", fmt.Errorf("%s has no failed run that a later one has not made up for; to repeat another, give its ID, from: chronos runs %s --verbose", jobID, jobID)
+	// Fetch the job and discard it, so that a wrong ID is reported as such, not as "no failed run".
+	// With a failed run it need not exist: a redrive brings a removed job back.
+	if err := a.get(ctx, jobPath(jobID, ""), nil); err != nil {
+		return nil, err
 	}
-	return failed[0].ID, nil
+	return nil, fmt.Errorf("%s has no failed run that a later one has not made up for; to repeat others, add --all, or give an ID from: chronos runs %s --verbose", jobID, jobID)
 }
 
 // failuresMax is how many failed runs of a job are looked at.
@@ -85,7 +106,7 @@ func (s status) keepsPayloads() bool { return s.Level >= 4 }
 
 // unresolvedFailures returns the failed runs of a job whose work is still undone, newest first. A
 // later success resolves a failure if both have the same origin, such as the schedule or a trigger.
-// It does not resolve a run that was triggered with its own payload, provided that the scheduler
+// It does not resolve a run with a group, or one with its own payload, provided that the scheduler
 // keeps such payloads (keepsPayloads).
 func (a *api) unresolvedFailures(ctx context.Context, jobID string, keepsPayloads bool) (unresolved []run, err error) {
 	failed, err := a.runs(ctx, url.Values{"job": {jobID}, "status": unsuccessful}, failuresMax)
@@ -94,7 +115,7 @@ func (a *api) unresolvedFailures(ctx context.Context, jobID string, keepsPayload
 	}
 	lastSuccess := map[string]time.Time{} // by origin; zero if there is none
 	for _, failure := range failed {
-		if keepsPayloads && failure.HasPayload {
+		if keepsPayloads && failure.HasPayload || failure.Group != "" {
 			unresolved = append(unresolved, failure)
 			continue
 		}

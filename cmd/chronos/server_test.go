@@ -177,7 +177,7 @@ func TestDirectoryOfACluster(t *testing.T) {
 // Every --help has examples and the exit codes, and fits a terminal.
 func TestHelp(t *testing.T) {
 	w := newTerminal(t)
-	for _, name := range []string{"", "jobs", "runs", "why", "next", "trigger", "redrive", "pause", "resume", "tail", "backup", "check", "crontab import"} {
+	for _, name := range []string{"", "status", "cancel", "jobs", "runs", "why", "next", "trigger", "redrive", "pause", "resume", "tail", "backup", "check", "crontab import"} {
 		out := w.want(exitDone, append(strings.Fields(name), "--help")...)
 		for _, has := range []string{"Examples:\n  ", "Exit codes:\n"} {
 			if !strings.Contains(out, has) {

@@ -28,7 +28,7 @@ type cell struct {
 // table collects rows, and aligns them when all are there.
 type table struct {
 	command     *command
-	shrinkOrder []int // the columns that can be cut, in this order
+	shrinkOrder []string // the columns that can be cut, in this order
 	rows        [][]cell
 	linesBelow  map[int][]string // lines below a row
 }
@@ -37,10 +37,7 @@ type table struct {
 // columns named in shrinkOrder are shortened, in that order. Callers name columns with IDs last,
 // because users copy those.
 func (c *command) table(shrinkOrder []string, titles ...string) *table {
-	t := &table{command: c, linesBelow: map[int][]string{}}
-	for _, name := range shrinkOrder {
-		t.shrinkOrder = append(t.shrinkOrder, slices.Index(titles, name))
-	}
+	t := &table{command: c, shrinkOrder: shrinkOrder, linesBelow: map[int][]string{}}
 	row := make([]cell, len(titles))
 	for i, text := range titles {
 		row[i] = cell{text, faint}
@@ -55,6 +52,19 @@ func (t *table) add(row ...cell) {
 		row[i].text = escapeUnprintable(row[i].text)
 	}
 	t.rows = append(t.rows, row)
+}
+
+// remove removes the column with a title.
+func (t *table) remove(title string) {
+	column := t.column(title)
+	for i := range t.rows {
+		t.rows[i] = slices.Delete(t.rows[i], column, column+1)
+	}
+}
+
+// column returns the index of the column with a title, -1 if there is none.
+func (t *table) column(title string) int {
+	return slices.IndexFunc(t.rows[0], func(c cell) bool { return c.text == title })
 }
 
 // addBelow adds lines below the last row. They are not cut.
@@ -76,8 +86,8 @@ func (t *table) widths() []int {
 		}
 		total += widths[i]
 	}
-	for _, i := range t.shrinkOrder {
-		if t.command.terminalWidth > 0 && total > t.command.terminalWidth && widths[i] > minColumnWidth {
+	for _, title := range t.shrinkOrder {
+		if i := t.column(title); i >= 0 && t.command.terminalWidth > 0 && total > t.command.terminalWidth && widths[i] > minColumnWidth {
 			reduction := min(total-t.command.terminalWidth, widths[i]-minColumnWidth)
 			widths[i] -= reduction
 			total -= reduction

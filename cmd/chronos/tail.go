@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -145,6 +146,9 @@ func (c *command) showEvent(name string, data []byte, showMinor bool) error {
 	if x := e.Execution; e.Kind == "execution.assigned" && x != nil && x.ReadyAt.After(e.At) {
 		e.At = x.ReadyAt // show the start time, because a run is assigned shortly before it
 	}
+	if x := e.Execution; x != nil && x.Group != "" {
+		e.Job += fmt.Sprintf(" %q", x.Group)
+	}
 	_, err := fmt.Fprintf(c.out, "%s  %s  %s\n", c.paint(faint, e.At.In(c.zone).Format("15:04:05")), escapeUnprintable(e.Job), c.paint(color, escapeUnprintable(text)))
 	return err
 }
@@ -164,9 +168,12 @@ func (e event) describe() (text string, color tone, minor bool) {
 		}
 		return text, plain, false
 	case "execution.retrying":
+		if x.lastAttempt().wasCutOff() {
+			return fmt.Sprintf("attempt %d was interrupted, and is repeated", x.Attempt), yellow, false
+		}
 		return fmt.Sprintf("attempt %d failed, repeated %s: %s", x.Attempt, fromNow(x.ReadyAt), firstLine(x.Error)), yellow, false
 	case "execution.ended":
 		return strings.TrimPrefix(outcomeText(*x), x.Job+" "), toneOf(x.Status), false
 	}
-	return strings.TrimPrefix(e.Kind, "execution.") + ", due " + fromNow(x.Due), faint, true
+	return strings.TrimPrefix(e.Kind, "execution.") + ", " + dueText(cmp.Or(x.At, x.Due)), faint, true
 }

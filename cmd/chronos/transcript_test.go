@@ -15,19 +15,10 @@ var asRecorded = strings.NewReplacer(
 
 // The incident in docs/command.md goes as the page says. A comment in it brings the database back.
 func TestTranscript(t *testing.T) {
-	const page = "../../docs/command.md"
-	text, err := os.ReadFile(page)
-	if err != nil {
-		t.Fatal(err)
-	}
-	before, rest, _ := strings.Cut(string(text), "```console\n")
-	want, after, found := strings.Cut(rest, "```")
-	if !found {
-		t.Fatal("the page has no transcript")
-	}
+	page := readTranscript(t, "# Command line")
 	inIncident(t, func(t *testing.T, i *incident) {
 		var got strings.Builder
-		for _, line := range strings.SplitAfter(want, "\n") {
+		for _, line := range strings.SplitAfter(page.text, "\n") {
 			args, typed := strings.CutPrefix(strings.TrimSpace(line), "$ chronos ")
 			words := strings.Fields(args)
 			switch {
@@ -47,12 +38,38 @@ func TestTranscript(t *testing.T) {
 				got.WriteString(line + asRecorded.Replace(i.want(exitDone, words...)))
 			}
 		}
-		if *update {
-			if err := os.WriteFile(page, []byte(before+"```console\n"+got.String()+"```"+after), 0o644); err != nil {
-				t.Fatal(err)
-			}
-		} else if got.String() != want {
-			t.Errorf("the page has\n%s\nand this is\n%s\nto accept it: go test -run Transcript -update", want, got.String())
-		}
+		page.compare(t, got.String())
 	})
+}
+
+const commandPage = "../../docs/command.md"
+
+// transcript is a block of docs/command.md, with the rest of the page.
+type transcript struct{ before, text, after string }
+
+// readTranscript returns the first transcript below a heading.
+func readTranscript(t *testing.T, heading string) transcript {
+	t.Helper()
+	page, err := os.ReadFile(commandPage)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, section, _ := strings.Cut(string(page), heading+"\n")
+	_, rest, _ := strings.Cut(section, "```console\n")
+	text, after, found := strings.Cut(rest, "```")
+	if !found {
+		t.Fatalf("the page has no transcript below %q", heading)
+	}
+	return transcript{strings.TrimSuffix(string(page), rest), text, "```" + after}
+}
+
+func (p transcript) compare(t *testing.T, got string) {
+	t.Helper()
+	if *update {
+		if err := os.WriteFile(commandPage, []byte(p.before+got+p.after), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	} else if got != p.text {
+		t.Errorf("the page has\n%s\nand this is\n%s\nto accept it: go test -run Transcript -update", p.text, got)
+	}
 }

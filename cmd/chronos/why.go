@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/url"
@@ -18,7 +19,7 @@ type finding struct {
 	Do   string `json:"do,omitempty"` // what helps; a command is at its end
 
 	Execution string   `json:"execution,omitempty"` // the run that it is about, if that failed
-	Output    []string `json:"output,omitempty"`    // the end of what that run logged and wrote
+	Output    []string `json:"output,omitempty"`    // the end of what that run logged and wrote, or the errors of many
 }
 
 // whyCommand explains what a job does.
@@ -44,20 +45,25 @@ func (c *command) whyCommand() *cobra.Command {
 					Findings []finding `json:"findings"`
 				}{args[0], found})
 			}
-			for _, f := range found {
-				if err := c.paragraph(f.Text, ""); err != nil {
-					return err
-				}
-				if err := c.printBelow(f.Output); err != nil {
-					return err
-				}
-				if err := c.printAdvice(f.Do); err != nil {
-					return err
-				}
-			}
-			return nil
+			return c.printFindings(found)
 		},
 	}
+}
+
+// printFindings prints each finding with its details and its advice.
+func (c *command) printFindings(found []finding) error {
+	for _, f := range found {
+		if err := c.paragraph(f.Text, ""); err != nil {
+			return err
+		}
+		if err := c.printBelow(f.Output); err != nil {
+			return err
+		}
+		if err := c.printAdvice(f.Do); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // explain answers "chronos why". It fetches the status of the scheduler, the job and its recent
@@ -75,8 +81,7 @@ func (c *command) explain(ctx context.Context, a *api, id string) ([]finding, er
 	if err != nil {
 		return nil, err
 	}
-	const maxUnfinishedShown = 3
-	unfinished, err := a.runs(ctx, url.Values{"job": {id}, "status": {"running", "pending"}}, maxUnfinishedShown)
+	unfinished, err := a.typicalUnfinished(ctx, id)
 	if err != nil {
 		return nil, err
 	}
@@ -86,24 +91,42 @@ func (c *command) explain(ctx context.Context, a *api, id string) ([]finding, er
 	}
 	e := &explanation{command: c, job: j, programStopped: a.programStopped}
 	e.aboutScheduler(cluster)
-	e.aboutSchedule()
+	e.aboutSchedule(len(unfinished)+len(failed)+j.State.Triggers+j.State.Unrepaired == 0)
+	e.aboutPause()
 	for _, execution := range unfinished {
 		e.aboutUnfinished(execution)
 	}
-	if len(unfinished) == 0 { // otherwise a waiting run reports a missing handler
-		e.aboutHandler(cluster)
-	}
+	e.aboutBacklog(len(unfinished))
+	e.aboutHandler(cluster)
 	e.aboutLast(newest)
-	if len(failed) > 0 {
-		var execution run // fetched again, because lists omit logs and output
-		if err := a.get(ctx, "/executions/"+escaped(failed[0].ID), &execution); err != nil {
-			return nil, err
-		}
-		e.aboutFailure(execution, cluster.keepsPayloads())
-		e.aboutEarlierFailures(failed[1:])
+	if err := e.aboutFailures(ctx, a, failed, cluster.keepsPayloads()); err != nil {
+		return nil, err
 	}
-	e.aboutNext(len(unfinished) > 0 || len(failed) > 0)
+	if state := j.State; state.Overdue {
+		e.addFinding("overdue", noAdvice, "It is overdue: it had to succeed by %s.", c.formatTime(state.SucceedBy))
+	}
+	e.aboutNext(len(unfinished)+len(failed)+j.State.Unrepaired > 0 || j.State.Overdue)
 	return e.findings, nil
+}
+
+// typicalUnfinished returns a few unfinished runs of a job: running ones, and then one for each thing that the
+// newest pending ones wait for. It leaves out triggers that only wait for their time.
+func (a *api) typicalUnfinished(ctx context.Context, jobID string) ([]run, error) {
+	const runningShown, pendingRead = 3, 100
+	out, err := a.runs(ctx, url.Values{"job": {jobID}, "status": {"running"}}, runningShown)
+	if err != nil {
+		return nil, err
+	}
+	pending, err := a.runs(ctx, url.Values{"job": {jobID}, "status": {"pending"}}, pendingRead)
+	seen := map[string]bool{}
+	for _, x := range pending {
+		waitsForItsTime := x.Waiting == "instant" && x.Attempt == 0 && !x.At.IsZero()
+		if state := fmt.Sprint(x.Waiting, x.Missing, x.Attempt > 0); !seen[state] && !waitsForItsTime {
+			seen[state] = true
+			out = append(out, x)
+		}
+	}
+	return out, err
 }
 
 // runs returns the newest runs that a query selects.
@@ -143,31 +166,29 @@ func (e *explanation) addBlocker(code, advice, format string, args ...any) {
 // aboutScheduler adds findings about problems of the scheduler that keep the job from running, such
 // as a stopped program, a missing leader or a full disk.
 func (e *explanation) aboutScheduler(s status) {
-	anyNodeRunsJobs := s.Running
-	for _, member := range s.Members {
-		anyNodeRunsJobs = anyNodeRunsJobs || member.Capacity > 0 && !member.Expired && !member.Removed
-	}
 	switch {
 	case e.programStopped:
 		e.addBlocker("stopped", "start the program", "No program is running with this directory, so no job runs.")
 	case s.Error != "":
 		e.addBlocker("scheduler-error", "fix the cause, and restart the program", "The scheduler has stopped: %s", s.Error)
 	case s.Clustered && s.Leader == "":
-		e.addBlocker("no-leader", "start the missing nodes", "The cluster has no leader, because a majority of its nodes cannot be reached.")
-	case !anyNodeRunsJobs:
+		e.addBlocker("no-leader", "start the missing nodes", "Node %s knows no leader. Jobs run only where a majority of the nodes reach each other.", s.Node)
+	case s.Clustered && !s.Ready && !s.DiskFull:
+		e.addFinding("not-ready", "ask another node", "Node %s is out of touch with the cluster, so its answers may be old.", s.Node)
+	case !s.runsJobs():
 		e.addBlocker("not-running", "look for the error that Run returned", "The program is up, but runs no jobs: it has not called Run, or Run has ended.")
 	}
 	if s.DiskFull {
-		e.addBlocker("disk-full", "free space; jobs continue by themselves", "The disk is full, so no job starts.")
+		e.addBlocker("disk-full", "free space; jobs continue by themselves", "The disk of node %s is full, so it records no runs.", s.Node)
 	}
-	if why := s.Trouble[e.job.ID]; why != "" { // Trouble lists the jobs that cannot be scheduled
-		e.addBlocker("trouble", noAdvice, "The job cannot be scheduled: %s", why)
+	if why := s.Trouble[e.job.ID]; why != "" { // it cannot be scheduled, or is retiring and cannot finish
+		e.addBlocker("trouble", noAdvice, "The job cannot go on: %s", sentence(why))
 	}
 }
 
-// aboutSchedule adds findings for "chronos why" if the job does not become due. It may be paused or
-// being removed, or its schedule has ended, or it has none.
-func (e *explanation) aboutSchedule() {
+// aboutSchedule adds findings for "chronos why" if the job does not become due. It may be
+// being removed, or its schedule has ended, or it has none. Only an idle job needs a trigger.
+func (e *explanation) aboutSchedule(idle bool) {
 	j, state := e.job, e.job.State
 	switch follows := j.Definition.Follow; {
 	case state.Retiring:
@@ -177,8 +198,21 @@ func (e *explanation) aboutSchedule() {
 	case j.Definition.Schedule == "" && follows != nil:
 		e.addFinding("follows", noAdvice, "It has no schedule of its own: it runs %s.", scheduleOf(j))
 	case j.Definition.Schedule == "":
-		e.addFinding("no-schedule", "chronos trigger "+j.ID, "It has no schedule: it runs only when it is triggered.")
+		advice := noAdvice
+		if idle && !e.programStopped {
+			advice = "chronos trigger " + j.ID
+		}
+		e.addFinding("no-schedule", advice, "It has no schedule: it runs only when it is triggered.")
 	}
+	if follows := j.Definition.Follow; follows != nil && j.Definition.Schedule != "" && !state.Retiring {
+		j.InWords = ""
+		e.addFinding("follows", noAdvice, "Apart from its schedule, it runs %s.", scheduleOf(j))
+	}
+}
+
+// aboutPause adds a finding if the job is paused.
+func (e *explanation) aboutPause() {
+	j, state := e.job, e.job.State
 	if !state.Paused {
 		return
 	}
@@ -189,18 +223,23 @@ func (e *explanation) aboutSchedule() {
 	if state.PauseNote != "" {
 		text += ": " + state.PauseNote
 	}
+	if state.HoldsAll {
+		text = sentence(text) + " The pause holds all runs, also triggers and retries"
+	}
 	if !state.PausedUntil.IsZero() {
-		text += ". It resumes at " + e.command.formatTime(state.PausedUntil)
+		text = sentence(text) + " It resumes at " + e.command.formatTime(state.PausedUntil)
 	}
 	e.addBlocker("paused", "chronos resume "+j.ID, "%s", sentence(text))
 }
 
 // aboutUnfinished adds a finding that says where an unfinished run is running, or what it waits for.
 func (e *explanation) aboutUnfinished(x run) {
-	subject := "The run of " + e.command.formatTime(x.Due)
+	subject := "The " + e.command.subjectOf(x)
 	switch {
+	case e.programStopped && wasInterrupted(x):
+		e.addFinding("interrupted", noAdvice, "%s was interrupted in attempt %d. It starts again with the program.", subject, x.Attempt)
 	case x.Status == "running":
-		text := subject + " has been running for " + attemptDuration(x)
+		text := subject + " has been running for at most " + runningAtMost(x)
 		if x.Attempt > 1 {
 			text += fmt.Sprintf(", in attempt %d", x.Attempt)
 		}
@@ -214,42 +253,52 @@ func (e *explanation) aboutUnfinished(x run) {
 			"%s waits for others with the concurrency key %q.", subject, e.job.Definition.Concurrency.Key)
 	case x.Waiting == "paused":
 		e.addBlocker("held", "chronos resume "+e.job.ID, "%s waits for the end of the pause.", subject)
+	case x.Waiting == "overlap" && x.Group != "":
+		e.addFinding("group", noAdvice, "%s waits for its turn in that group.", subject)
 	case x.Waiting == "overlap":
 		e.addBlocker("overlap", noAdvice, "%s waits until the one before it has ended.", subject)
-	case e.programStopped && wasInterrupted(x):
-		e.addFinding("interrupted", noAdvice, "%s was interrupted in attempt %d. It starts again with the program.", subject, x.Attempt)
-	case x.Attempt > 0:
-		e.addFinding("retry", noAdvice, "%s failed in attempt %d, and is repeated %s: %s", subject, x.Attempt, fromNow(x.ReadyAt), sentence(firstLine(x.Error)))
+	case x.lastAttempt().wasCutOff():
+		e.addFinding("retry", noAdvice, "%s was interrupted in attempt %d. The next is %s.", subject, x.Attempt, dueText(x.ReadyAt))
+	case x.Error != "":
+		e.addFinding("retry", noAdvice, "%s has another attempt %s. Attempt %d ended with: %s", subject, dueText(x.ReadyAt), x.Attempt, sentence(firstLine(x.Error)))
 	case x.ReadyAt.After(time.Now()):
-		e.addFinding("later", noAdvice, "%s starts %s.", subject, fromNow(x.ReadyAt))
+		e.addFinding("later", noAdvice, "%s is %s.", subject, dueText(x.ReadyAt))
 	default:
 		e.addFinding("due", noAdvice, "%s is due.", subject)
+	}
+}
+
+// aboutBacklog counts the unfinished runs, if findings describe only some of them, and the triggers that wait for
+// their time.
+func (e *explanation) aboutBacklog(described int) {
+	state := e.job.State
+	if n := state.Unfinished + state.Buffered; n > described {
+		e.addFinding("backlog", "chronos runs "+e.job.ID+" --status pending", "In all, %s running or waiting to run.", runsAre(count{N: n}))
+	}
+	switch text := "It has " + plural(state.Triggers, "trigger") + " for a set time"; {
+	case state.Triggers == 0:
+	case state.Paused:
+		e.addFinding("triggers", noAdvice, "%s, which the pause holds.", text)
+	default:
+		e.addFinding("triggers", noAdvice, "%s. The first is due at %s, %s.", text, e.command.formatTime(state.NextTrigger), fromNow(state.NextTrigger))
 	}
 }
 
 // notRunReasons says for each reason why nothing ran at a due time.
 var notRunReasons = map[string]string{
 	"overlap": "an earlier run had not ended", "paused": "the job was paused", "deadline": "it could not start within start_deadline",
-	"window": "the program was down for longer than catch_up_window", "catch_up": "no program was running then, and the misfire policy chose another due time",
+	"window": "it was missed for longer than catch_up_window", "catch_up": "no node could start it then, and the misfire policy left it out",
 	"catch_up_max": "more due times were missed than catch_up_max", "buffer": "too many runs were waiting", "edit": "the job was changed",
 	"node": "no node could run it", "restore": "a backup was restored", "request": "somebody skipped it", "zone": "new time-zone data moved it",
-	"deleted": "the job was deleted",
+	"deleted": "the job was deleted", "depth": "too many jobs followed each other",
 }
 
-// aboutHandler says that no node could run the job, before it is due.
+// aboutHandler says that no node could run the job, unless a waiting run has shown that.
 func (e *explanation) aboutHandler(s status) {
-	if name := e.job.Definition.Handler; !e.blocked && name != "" && !s.hasHandler(name) {
-		e.addBlocker("nobody", "start a program that has it", "No running node has handler %q.", name)
+	said := slices.ContainsFunc(e.findings, func(f finding) bool { return f.Code == "nobody" })
+	if lacking := s.lacks(e.job); lacking != "" && !said {
+		e.addBlocker("nobody", "start a program that has it", "No running node has %s.", lacking)
 	}
-}
-
-// hasHandler reports whether a running node has a handler.
-func (s status) hasHandler(handler string) bool {
-	has := s.Running && slices.Contains(s.Handlers, handler)
-	for _, m := range s.Members {
-		has = has || m.Capacity > 0 && !m.Expired && !m.Removed && slices.Contains(m.Handlers, handler)
-	}
-	return has
 }
 
 // aboutLast adds a finding if the job did not run at its latest due time, with the reason. newest
@@ -264,46 +313,7 @@ func (e *explanation) aboutLast(newest []run) {
 		if why == "" {
 			why = record.Reason
 		}
-		e.addFinding(record.Status, noAdvice, "Nothing ran at %s, because %s.", e.command.formatTime(record.Due), why)
-	}
-}
-
-// aboutFailure adds a finding with the error of a failed run, and the command that repeats it. That
-// is normally "chronos redrive", which reuses the run's payload and due time. If the run had its own
-// payload and the scheduler does not keep those, the user must supply it again with "chronos
-// trigger".
-func (e *explanation) aboutFailure(failed run, keepsPayloads bool) {
-	verb := strings.ReplaceAll(strings.ReplaceAll(failed.Status, "lost", "was lost"), "_", " ") // such as "timed out"
-	text := fmt.Sprintf("The run of %s %s", e.command.formatTime(failed.Due), verb)
-	if n := e.job.State.Failures; n > 1 {
-		text += fmt.Sprintf(", %d in a row", n)
-	}
-	if failed.Error != "" {
-		text += ": " + firstLine(failed.Error)
-	}
-	advice := "fix the cause, then: chronos redrive " + e.job.ID + " --wait"
-	switch {
-	case e.programStopped:
-		advice = noAdvice // both commands need a running program
-	case failed.HasPayload && !keepsPayloads:
-		advice = "fix the cause, then run it with the same payload: chronos trigger " + e.job.ID + " --wait --payload-file FILE"
-	}
-	e.addFinding("failed", advice, "%s", sentence(text))
-	added := &e.findings[len(e.findings)-1]
-	added.Execution, added.Output = failed.ID, failed.lastLines()
-}
-
-// aboutEarlierFailures adds a finding that counts the older failed runs which were triggered with
-// their own payload. They matter because no later run processes that payload.
-func (e *explanation) aboutEarlierFailures(older []run) {
-	withPayload := 0
-	for _, failure := range older {
-		if failure.HasPayload {
-			withPayload++
-		}
-	}
-	if withPayload > 0 {
-		e.addFinding("failed-before", "chronos runs "+e.job.ID+" --failed --verbose", "%s with a payload of its own failed before, and did not run again.", plural(withPayload, "trigger"))
+		e.addFinding(record.Status, noAdvice, "Nothing ran at %s, because %s.", e.command.formatTime(cmp.Or(record.At, record.Due)), why)
 	}
 }
 
@@ -316,8 +326,15 @@ func (e *explanation) aboutNext(hasUnfinishedOrFailed bool) {
 		return
 	case !state.SkipDue.IsZero():
 		e.addFinding("skip", noAdvice, "Somebody asked to skip the run of %s.", e.command.formatTime(state.SkipDue))
+		if state.SkipDue.Equal(state.NextDue) {
+			return
+		}
 	case e.programStopped && state.NextDue.Before(time.Now()):
 		e.addFinding("next", noAdvice, "It was due at %s. When the program starts, its misfire policy decides whether it runs late.", e.command.formatTime(state.NextDue))
+		return
+	}
+	if state.NextDue.Before(time.Now().Add(-time.Second)) {
+		e.addFinding("next", noAdvice, "It was due at %s, %s, and has not started.", e.command.formatTime(state.NextDue), fromNow(state.NextDue))
 		return
 	}
 	opening := "It"

@@ -1,0 +1,145 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// bulk has the flags of a command that changes one run or, with --all, each one that is selected.
+type bulk struct {
+	selection
+	all, dryRun bool
+}
+
+func (b *bulk) addTo(cmd *cobra.Command, statuses []string, statusUsage string) {
+	b.selection.addTo(cmd, statuses, statusUsage)
+	cmd.Flags().BoolVar(&b.all, "all", false, cmd.Name()+" all runs that the job and the other flags select")
+	cmd.Flags().BoolVar(&b.dryRun, "dry-run", false, "only show what is selected; also works with --dir")
+}
+
+// isExecution reports whether an ID is that of an execution. Those of jobs have no colon.
+func isExecution(id string) bool { return strings.Contains(id, ":") }
+
+// check refuses arguments and flags that do not fit together. In particular, a filter is never ignored.
+func (b *bulk) check(args []string) error {
+	name, filters := b.cmd.Name(), b.given()
+	switch {
+	case !b.all && len(filters) > 0:
+		return usageError(fmt.Sprintf("--%s selects many runs, and needs --all", filters[0]))
+	case !b.all && len(args) == 0:
+		return usageError(fmt.Sprintf("%s needs the ID of a job or an execution; see %s --help", name, b.cmd.CommandPath()))
+	case b.all && len(args) == 0 && len(filters) == 0:
+		return usageError(fmt.Sprintf("%s --all needs a job, or a flag that selects runs, such as --group", name))
+	case b.all && len(args) == 1 && isExecution(args[0]):
+		return usageError(fmt.Sprintf("%q is one execution; --all takes a job", args[0]))
+	}
+	return nil
+}
+
+// connect returns the API. Only a dry run can use a directory.
+func (b *bulk) connect(ctx context.Context, c *command) (*api, error) {
+	if b.dryRun {
+		return c.connect(ctx)
+	}
+	return c.connectToServer()
+}
+
+// batch is the runs that --all has selected.
+type batch struct {
+	query   url.Values
+	matched count
+	counts  runCounts
+}
+
+// countMax is the highest number that the API counts to.
+const countMax = 10_000_000
+
+// selectBatch counts the runs of a query. Unless that names statuses, it takes the standard ones.
+func (a *api) selectBatch(ctx context.Context, query url.Values, standard []string) (b batch, err error) {
+	if b.query = query; !query.Has("status") {
+		b.query = with(query, "status", standard...)
+	}
+	if b.counts, err = a.countRuns(ctx, with(b.query, "sync", "true"), countMax); err != nil {
+		return b, err
+	}
+	if b.matched = b.counts.total(); b.matched.N == 0 && query.Has("job") {
+		// A wrong ID is reported as such. A job with runs need not exist: a redrive brings a removed job back.
+		err = a.get(ctx, jobPath(query.Get("job"), ""), nil)
+	}
+	return b, err
+}
+
+// changeBatch posts an action, such as ":cancel", for a batch, and returns how many runs have changed.
+func (a *api) changeBatch(ctx context.Context, b batch, action string, header http.Header) (int, error) {
+	if b.matched.N == 0 {
+		return 0, nil
+	}
+	var changed count
+	err := a.call(ctx, http.MethodPost, "/executions"+action+"?"+b.query.Encode(), nil, &changed, header)
+	if refused := (*apiError)(nil); err != nil && (!errors.As(err, &refused) || refused.Status >= http.StatusInternalServerError) {
+		err = fmt.Errorf("%w; some runs may have changed, and the same command continues with the rest", err)
+	}
+	return changed.N, err
+}
+
+// batchResult is what --all writes as JSON.
+type batchResult struct {
+	DryRun  bool `json:"dry_run"`
+	Matched int  `json:"matched"`
+	Changed int  `json:"changed"`
+	// Unsuccessful is set by redrive --wait.
+	Unsuccessful *int `json:"unsuccessful,omitempty"`
+}
+
+// runsPreviewed is how many runs a dry run lists.
+const runsPreviewed = 3
+
+// preview is the dry run of --all. It prints the number of runs, the lines of a summary, and the newest runs.
+func (c *command) preview(ctx context.Context, a *api, b batch, summary []string) error {
+	if c.json {
+		return c.printJSON(batchResult{DryRun: true, Matched: b.matched.N})
+	}
+	if err := c.say("Dry run: %s selected.", runsAre(b.matched)); err != nil || b.matched.N == 0 {
+		return err
+	}
+	if err := c.printBelow(summary); err != nil {
+		return err
+	}
+	more := false
+	t, err := c.runsTable(a.list(ctx, "/executions", b.query, runsPreviewed, &more), b.query.Has("job"), false, a.programStopped)
+	if err := c.printTable(t, err, "they have changed meanwhile", false); err != nil || !more {
+		return err
+	}
+	return c.say("and %d more", b.matched.N-runsPreviewed)
+}
+
+// runsAre returns the subject and the verb of a sentence about some runs.
+func runsAre(n count) string {
+	if n.N == 1 {
+		return "1 run is"
+	}
+	return n.String() + " runs are"
+}
+
+// previewOne is the dry run for one execution. It prints the run, whose status shows what would happen.
+func (c *command) previewOne(ctx context.Context, a *api, id string) error {
+	var whole json.RawMessage
+	if err := a.get(ctx, "/executions/"+escaped(id), &whole); err != nil {
+		return err
+	}
+	if c.json {
+		return c.printJSON(whole)
+	}
+	if err := c.say("Dry run: %s is selected.", id); err != nil {
+		return err
+	}
+	t, err := c.runsTable(func(yield func(json.RawMessage, error) bool) { yield(whole, nil) }, false, false, a.programStopped)
+	return c.printTable(t, err, "", false)
+}

@@ -1,0 +1,110 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+
+	"github.com/spf13/cobra"
+)
+
+// cancelCommand ends unfinished runs.
+func (c *command) cancelCommand() *cobra.Command {
+	var b bulk
+	cmd := &cobra.Command{
+		Use: "cancel EXECUTION | [JOB] --all", Short: "Cancel runs that wait or are running",
+		Long: `Cancel one execution, or with --all each unfinished one that is selected. The
+IDs of executions are in "chronos runs --verbose".
+
+A waiting run ends at once. A running one is asked to stop, and ends when its
+handler returns. The schedule goes on; "chronos pause" stops it.`,
+		Example: `  chronos cancel orders:0d5c2e6f0b1f8000-7k2m
+  chronos cancel reminders --all --group order-17
+  chronos cancel import --all --status pending --dry-run`,
+		Args: mayHave("the ID of a job or an execution"), ValidArgsFunction: c.completeJobs,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := b.check(args); err != nil {
+				return err
+			}
+			if b.all {
+				return c.cancelAll(cmd.Context(), &b, args)
+			}
+			if !isExecution(args[0]) {
+				return usageError(fmt.Sprintf("%q is no execution; to cancel all unfinished runs of a job, add --all", args[0]))
+			}
+			a, err := b.connect(cmd.Context(), c)
+			if err != nil {
+				return err
+			}
+			defer a.close()
+			if b.dryRun {
+				return c.previewOne(cmd.Context(), a, args[0])
+			}
+			return c.cancelOne(cmd.Context(), a, args[0])
+		},
+	}
+	b.addTo(cmd, unfinishedStatuses, "only runs with this `STATUS`: pending or running")
+	return cmd
+}
+
+// cancelOne cancels an execution. It fails if that has ended in another way, because its work may be done.
+func (c *command) cancelOne(ctx context.Context, a *api, id string) error {
+	var whole json.RawMessage
+	if err := a.call(ctx, http.MethodPost, "/executions/"+escaped(id)+":cancel", nil, &whole, nil); err != nil {
+		return err
+	}
+	var x run
+	if err := json.Unmarshal(whole, &x); err != nil {
+		return err
+	}
+	switch {
+	case x.Final && x.Status != "canceled":
+		return fmt.Errorf("%s cannot be canceled, because it has ended: %s", id, x.Status)
+	case c.json:
+		return c.printJSON(whole)
+	case x.Final:
+		return c.say("%s is canceled", id)
+	}
+	return c.say("%s is asked to stop, and ends when its handler returns", id)
+}
+
+func (c *command) cancelAll(ctx context.Context, b *bulk, args []string) error {
+	query, err := b.query(c, args)
+	if err != nil {
+		return err
+	}
+	a, err := b.connect(ctx, c)
+	if err != nil {
+		return err
+	}
+	defer a.close()
+	selected, err := a.selectBatch(ctx, query, unfinishedStatuses)
+	if err != nil {
+		return err
+	}
+	n := selected.counts
+	if b.dryRun {
+		return c.preview(ctx, a, selected, []string{unfinishedText(n, a.programStopped)})
+	}
+	changed, err := a.changeBatch(ctx, selected, ":cancel", nil)
+	switch {
+	case err != nil:
+		return err
+	case c.json:
+		return c.printJSON(batchResult{Matched: selected.matched.N, Changed: changed})
+	case selected.matched.N == 0:
+		return c.say("%s", emptyListText("no unfinished run", b.cmd, args))
+	case n.Running.N > 0:
+		return c.say("%s canceled or asked to stop. A running one ends when its handler returns.", runsAre(count{N: changed}))
+	}
+	return c.say("%s canceled.", runsAre(count{N: changed}))
+}
+
+// unfinishedText counts unfinished runs by their stage. Without a program, none is running.
+func unfinishedText(n runCounts, programStopped bool) string {
+	if programStopped {
+		return runCounts{Running: n.Running, Waiting: n.Waiting, Retrying: n.Retrying}.total().String() + " unfinished"
+	}
+	return fmt.Sprintf("%s running, %s waiting, %s to be retried", n.Running, n.Waiting, n.Retrying)
+}

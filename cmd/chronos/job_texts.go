@@ -1,0 +1,138 @@
+package main
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+)
+
+// scheduleOf says when a job runs.
+func scheduleOf(j job) string {
+	var when []string
+	if j.InWords != "" {
+		when = append(when, j.InWords)
+	}
+	switch f := j.Definition.Follow; {
+	case f != nil && f.Job != "":
+		when = append(when, "after "+f.Job)
+	case f != nil:
+		when = append(when, "after other jobs")
+	case len(when) == 0:
+		return "when triggered"
+	}
+	return strings.Join(when, ", and ")
+}
+
+// nextRunCell says when a job runs next, or why it does not. s is the zero status if that is not known, as for a
+// directory.
+func nextRunCell(j job, s status) cell {
+	state := j.State
+	next, suffix := state.NextDue, ""
+	if !next.IsZero() && next.Equal(state.SkipDue) {
+		suffix = ", skipped"
+	}
+	if t := state.NextTrigger; !t.IsZero() && (next.IsZero() || t.Before(next)) {
+		next, suffix = t, ""
+	}
+	if state.Triggers > 0 {
+		suffix += fmt.Sprintf(", %d waiting", state.Triggers)
+	}
+	switch unfinished := state.Unfinished + state.Buffered; {
+	case state.Paused && unfinished+state.Triggers > 0:
+		return cell{fmt.Sprintf("paused, %d unfinished", unfinished+state.Triggers), yellow}
+	case state.Paused:
+		return cell{"paused", yellow}
+	case s.lacks(j) != "":
+		return cell{"no node", red}
+	case s.Trouble[j.ID] != "":
+		return cell{"blocked", red}
+	case state.Retiring:
+		return cell{"retiring", yellow}
+	case unfinished > 0 && !s.runsJobs():
+		return cell{fmt.Sprintf("%d unfinished", unfinished), yellow}
+	case unfinished > 0:
+		return cell{"busy", plain} // it runs, or waits for something
+	case next.IsZero():
+		return cell{"-", faint}
+	case next.Before(time.Now().Add(-time.Second)): // no program is running, or it is late
+		return cell{"due " + fromNow(next) + suffix, yellow}
+	}
+	return cell{fromNow(next) + suffix, plain}
+}
+
+// runsJobs reports whether some node runs jobs.
+func (s status) runsJobs() bool { return s.Running || slices.ContainsFunc(s.Members, member.runsJobs) }
+
+// hasHandler reports whether a running node has a handler.
+func (s status) hasHandler(handler string) bool {
+	return s.Running && slices.Contains(s.Handlers, handler) ||
+		slices.ContainsFunc(s.Members, func(m member) bool { return m.runsJobs() && slices.Contains(m.Handlers, handler) })
+}
+
+// lacks names what a job needs and no running node has, such as `handler "report"`. It returns "" if some node can
+// run the job, or none is running. Only the members of a cluster show their labels.
+func (s status) lacks(j job) string {
+	handler, labels := j.Definition.Handler, j.Definition.Placement.Labels
+	fits := func(m member) bool {
+		for key, want := range labels {
+			if got, has := m.Labels[key]; !has || got != want {
+				return false
+			}
+		}
+		return m.runsJobs() && (handler == "" || slices.Contains(m.Handlers, handler))
+	}
+	switch {
+	case !s.runsJobs():
+		return ""
+	case handler != "" && !s.hasHandler(handler):
+		return fmt.Sprintf("handler %q", handler)
+	case len(labels) == 0 || len(s.Members) == 0 || slices.ContainsFunc(s.Members, fits):
+		return ""
+	}
+	return needsText(handler, labels)
+}
+
+// needsText names the handler and the labels that a node must have.
+func needsText(handler string, labels map[string]string) string {
+	var needs []string
+	if handler != "" {
+		needs = append(needs, fmt.Sprintf("handler %q", handler))
+	}
+	for _, key := range slices.Sorted(maps.Keys(labels)) {
+		needs = append(needs, fmt.Sprintf("label %s=%s", key, labels[key]))
+	}
+	return strings.Join(needs, " and ")
+}
+
+// lastRunCell says how and when a job's last run ended: "failed 5m ago, 3 in a row". Failures that this run hides
+// come first, because a narrow terminal cuts the end.
+func lastRunCell(j job) cell {
+	s := j.State
+	var parts []string
+	color, lastFailed := toneOf(s.LastStatus), slices.Contains(unsuccessful, s.LastStatus)
+	switch {
+	case s.Unrepaired > s.Failures || s.Unrepaired > 0 && !lastFailed:
+		parts, color = append(parts, fmt.Sprintf("%d failed in 24h", s.Unrepaired)), red
+	case s.Failures > 0 && !lastFailed:
+		parts, color = append(parts, fmt.Sprintf("%d failed before", s.Failures)), red
+	}
+	if s.LastStatus != "" {
+		last := s.LastStatus + " " + fromNow(s.LastEnd)
+		if len(parts) > 0 {
+			last = "last " + last
+		}
+		parts = append(parts, last)
+	}
+	if lastFailed && s.Failures > 1 {
+		parts = append(parts, fmt.Sprintf("%d in a row", s.Failures))
+	}
+	if s.Overdue {
+		parts, color = append(parts, "overdue"), red
+	}
+	if len(parts) == 0 {
+		return cell{"-", faint}
+	}
+	return cell{strings.Join(parts, ", "), color}
+}

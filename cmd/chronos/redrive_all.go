@@ -1,0 +1,175 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// redriveFlags are the flags of "chronos redrive".
+type redriveFlags struct {
+	bulk
+	wait, startOver, raiseLevel bool
+}
+
+// redriveAll runs the selected runs again, by default the failed ones.
+func (c *command) redriveAll(ctx context.Context, f *redriveFlags, args []string) error {
+	query, err := f.query(c, args)
+	if err != nil {
+		return err
+	}
+	a, err := f.connect(ctx, c)
+	if err != nil {
+		return err
+	}
+	defer a.close()
+	selected, err := a.selectBatch(ctx, query, unsuccessful)
+	if err != nil {
+		return err
+	}
+	selected.query = with(selected.query, "ended_to", timeParam(selected.counts.At)) // only what was counted
+	if f.dryRun {
+		causes, err := a.errorLines(ctx, selected.query)
+		if err != nil {
+			return err
+		}
+		return c.preview(ctx, a, selected, causes)
+	}
+	var watched watchedRuns
+	if f.wait {
+		if watched, err = a.watch(ctx, selected.query); err != nil {
+			return err
+		}
+	}
+	result := batchResult{Matched: selected.matched.N}
+	if result.Changed, err = a.redriveBatch(ctx, selected, f.raiseLevel); err != nil {
+		return err
+	}
+	if err := c.reportRedriven(result, emptyListText("no run", f.cmd, args)); err != nil {
+		return err
+	}
+	if f.wait {
+		return c.awaitBatch(ctx, a, watched, result)
+	}
+	if c.json {
+		return c.printJSON(result)
+	}
+	return nil
+}
+
+// redriveBatch redrives a batch. Unless raiseLevel is set, the user keeps the way back to the previous release.
+func (a *api) redriveBatch(ctx context.Context, b batch, raiseLevel bool) (int, error) {
+	header := http.Header{}
+	if !raiseLevel {
+		header.Set("Chronos-Keep-Level", "true")
+	}
+	n, err := a.changeBatch(ctx, b, ":redrive", header)
+	if refused := (*apiError)(nil); errors.As(err, &refused) && refused.Code == "raises-level" {
+		return 0, errors.New("nothing has changed: --all needs a new feature level, after which the previous release cannot open the data; add --raise-level, or redrive single executions")
+	}
+	return n, err
+}
+
+// reportRedriven tells a person how many runs were redriven, and how many were left.
+func (c *command) reportRedriven(r batchResult, emptyText string) error {
+	switch {
+	case c.json:
+		return nil
+	case r.Matched == 0:
+		return c.say("%s", emptyText)
+	}
+	text := runsAre(count{N: r.Changed}) + " redriven."
+	if left := r.Matched - r.Changed; left > 0 {
+		text += fmt.Sprintf(" %s left, for example because the job is deleted; a redrive of one such execution says why.", runsAre(count{N: left}))
+	}
+	return c.paragraph(text, "")
+}
+
+// watchedRuns are runs whose ends a command waits for.
+type watchedRuns struct {
+	ids   map[string]bool
+	query url.Values // selects them in any status, and few others
+}
+
+// watch notes the runs that a query selects.
+func (a *api) watch(ctx context.Context, query url.Values) (w watchedRuns, err error) {
+	w = watchedRuns{ids: map[string]bool{}, query: maps.Clone(query)}
+	for _, changing := range []string{"status", "ended_from", "ended_to", "error_group"} {
+		w.query.Del(changing)
+	}
+	err = eachItem(a.list(ctx, "/executions", query, 0, nil), func(x run) error { // newest due time first
+		if len(w.ids) == 0 {
+			w.query.Set("to", timeParam(x.Due))
+		}
+		w.query.Set("from", timeParam(x.Due))
+		w.ids[x.ID] = true
+		return nil
+	})
+	return w, err
+}
+
+// find returns up to most of the watched runs that have one of some statuses.
+func (w watchedRuns) find(ctx context.Context, a *api, statuses []string, most int) (found []run, err error) {
+	if len(w.ids) == 0 {
+		return nil, nil
+	}
+	enough := errors.New("enough")
+	err = eachItem(a.list(ctx, "/executions", with(with(w.query, "status", statuses...), "sync", "true"), 0, nil), func(x run) error {
+		if w.ids[x.ID] {
+			found = append(found, x)
+		}
+		if len(found) == most {
+			return enough
+		}
+		return nil
+	})
+	if errors.Is(err, enough) {
+		err = nil
+	}
+	return found, err
+}
+
+// awaitBatch waits until the watched runs have ended, and reports how. It looks for those that have not succeeded,
+// because retention may remove the others meanwhile.
+func (c *command) awaitBatch(ctx context.Context, a *api, w watchedRuns, result batchResult) error {
+	start, reportedState := time.Now(), ""
+	for pause := 50 * time.Millisecond; ; pause = min(2*pause, time.Second) {
+		unfinished, err := w.find(ctx, a, unfinishedStatuses, 1)
+		if err != nil {
+			return err
+		}
+		if len(unfinished) == 0 {
+			break
+		}
+		if x := unfinished[0]; time.Since(start) >= silentWait && x.Status != "running" && x.Waiting+x.Missing != reportedState {
+			reportedState = x.Waiting + x.Missing
+			c.sayWaiting(ctx, a, x)
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	failed, err := w.find(ctx, a, redrivableStatuses, len(w.ids))
+	if err != nil {
+		return err
+	}
+	n := len(failed)
+	switch result.Unsuccessful = &n; {
+	case c.json:
+		err = c.printJSON(result)
+	case n > 0:
+		err = c.say("%d of %d did not succeed, such as: %s", n, len(w.ids), outcomeText(failed[0]))
+	case len(w.ids) > 0:
+		err = c.say("%s succeeded.", plural(len(w.ids), "run"))
+	}
+	if err == nil && n > 0 {
+		return badResult("")
+	}
+	return err
+}

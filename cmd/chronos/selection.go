@@ -1,0 +1,186 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+)
+
+var (
+	// unsuccessful are the statuses of runs that were started and did not succeed.
+	unsuccessful       = []string{"failed", "timed_out", "lost"}
+	unfinishedStatuses = []string{"pending", "running"}
+	redrivableStatuses = slices.Concat(unsuccessful, []string{"canceled", "terminated", "skipped", "missed", "dropped"})
+	allStatuses        = slices.Concat(unfinishedStatuses, []string{"succeeded"}, redrivableStatuses)
+)
+
+// selection has the flags by which runs, cancel and redrive select runs.
+type selection struct {
+	cmd     *cobra.Command
+	allowed []string // values of --status
+
+	statuses, labels             []string
+	group, key, since, errorLike string
+}
+
+// selectionFlags are the names of those flags.
+var selectionFlags = []string{"status", "label", "group", "key", "since", "error"}
+
+// addTo adds the flags to a command that works on runs with some statuses.
+func (s *selection) addTo(cmd *cobra.Command, statuses []string, statusUsage string) {
+	s.cmd, s.allowed = cmd, statuses
+	flags := cmd.Flags()
+	flags.StringArrayVar(&s.statuses, "status", nil, statusUsage)
+	flags.StringArrayVar(&s.labels, "label", nil, "only runs of jobs whose labels match this `SELECTOR`, such as env=prod; can be repeated")
+	flags.StringVar(&s.group, "group", "", "only triggers of this `GROUP`")
+	flags.StringVar(&s.key, "key", "", "only triggers with this idempotency `KEY`")
+	flags.StringVar(&s.errorLike, "error", "", "only runs with this `ERROR`; its numbers, IDs and addresses may differ")
+	if slices.Contains(statuses, "failed") {
+		flags.StringVar(&s.since, "since", "", "only runs that have ended since this `TIME`, or within a duration such as 1h")
+	}
+	_ = cmd.RegisterFlagCompletionFunc("status", cobra.FixedCompletions(statuses, cobra.ShellCompDirectiveNoFileComp))
+}
+
+// given returns the names of the flags that the command line has.
+func (s *selection) given() []string {
+	return slices.DeleteFunc(slices.Clone(selectionFlags), func(name string) bool { return !s.cmd.Flags().Changed(name) })
+}
+
+// query returns the parameters of the API for the flags and for a job, which is the only argument if there is one.
+// It refuses an empty value: that is more likely an unset variable than the wish to select everything.
+func (s *selection) query(c *command, args []string) (url.Values, error) {
+	query := url.Values{}
+	if len(args) == 1 {
+		if args[0] == "" {
+			return nil, usageError("the ID of the job is empty")
+		}
+		query.Set("job", args[0])
+	}
+	for _, f := range []struct{ flag, param, value string }{{"group", "group", s.group}, {"key", "key", s.key}, {"error", "error_group", s.errorLike}, {"since", "", s.since}} {
+		if f.value == "" && s.cmd.Flags().Changed(f.flag) {
+			return nil, usageError("--" + f.flag + " is empty")
+		}
+		if f.value != "" && f.param != "" {
+			query.Set(f.param, f.value)
+		}
+	}
+	for _, status := range s.statuses {
+		if !slices.Contains(s.allowed, status) {
+			return nil, usageError(fmt.Sprintf("--status is %q; %s takes %s", status, s.cmd.Name(), strings.Join(s.allowed, ", ")))
+		}
+		query.Add("status", status)
+	}
+	for _, label := range s.labels {
+		if err := checkSelector(label); err != nil {
+			return nil, err
+		}
+		query.Set("labels", strings.Join(s.labels, ","))
+	}
+	if s.since != "" {
+		from, err := c.pastTimeFlag("--since", s.since)
+		if err != nil {
+			return nil, err
+		}
+		query.Set("ended_from", timeParam(from))
+	}
+	return query, nil
+}
+
+// pastTimeFlag is timeFlag for a time that has passed: a duration counts back, and 09:00 is the last such time.
+func (c *command) pastTimeFlag(flag, text string) (time.Time, error) {
+	now := time.Now()
+	if d, err := time.ParseDuration(text); err == nil && d > 0 {
+		return now.Add(-d), nil
+	}
+	t, err := c.timeFlag(flag, text)
+	if _, notClock := time.Parse("15:04", text); notClock == nil {
+		t = t.AddDate(0, 0, -1)
+	}
+	if err != nil || t.After(now) {
+		return t, usageError(fmt.Sprintf("%s is %q; write a duration like 90m or 48h, or a time that has passed, like %q", flag, text, c.formatTime(now.Add(-time.Hour))))
+	}
+	return t, nil
+}
+
+func timeParam(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) }
+
+// with returns a copy of a query in which a parameter has other values.
+func with(query url.Values, name string, values ...string) url.Values {
+	out := maps.Clone(query)
+	out[name] = values
+	return out
+}
+
+// count is a number of runs.
+type count struct {
+	N       int  `json:"count"`
+	IsFloor bool `json:"count_is_floor,omitempty"`
+}
+
+func (n count) String() string {
+	if n.IsFloor {
+		return "over " + strconv.Itoa(n.N)
+	}
+	return strconv.Itoa(n.N)
+}
+
+// runCounts counts runs by their stage.
+type runCounts struct {
+	Waiting   count     `json:"waiting"`
+	Running   count     `json:"running"`
+	Retrying  count     `json:"retrying"`
+	Failed    count     `json:"failed"`
+	Succeeded count     `json:"succeeded"`
+	Other     count     `json:"other"`
+	At        time.Time `json:"at"` // by the server's clock
+}
+
+func (c runCounts) total() (sum count) {
+	for _, n := range []count{c.Waiting, c.Running, c.Retrying, c.Failed, c.Succeeded, c.Other} {
+		sum.N, sum.IsFloor = sum.N+n.N, sum.IsFloor || n.IsFloor
+	}
+	return sum
+}
+
+// countRuns counts the runs that a query selects, up to a number in each stage.
+func (a *api) countRuns(ctx context.Context, query url.Values, upTo int) (out runCounts, err error) {
+	err = a.get(ctx, "/executions:counts?"+with(query, "up_to", strconv.Itoa(upTo)).Encode(), &out)
+	return out, err
+}
+
+// errorsShown is how many kinds of errors a command names.
+const errorsShown = 5
+
+// errorLines returns a line, ready to print, for each of the most frequent errors of the runs that a query selects.
+func (a *api) errorLines(ctx context.Context, query url.Values) (lines []string, err error) {
+	var found struct {
+		Items []struct {
+			Count   int `json:"count"`
+			Example run `json:"example"`
+		} `json:"items"`
+		Groups  int  `json:"groups"`
+		IsFloor bool `json:"count_is_floor"`
+	}
+	if err := a.get(ctx, "/executions:errors?"+with(query, "limit", strconv.Itoa(errorsShown)).Encode(), &found); err != nil {
+		return nil, err
+	}
+	for _, g := range found.Items {
+		line := fmt.Sprintf("%d like: %s", g.Count, escapeUnprintable(cmp.Or(firstLine(g.Example.Error), g.Example.Status)))
+		if found.IsFloor {
+			line = "at least " + line
+		}
+		lines = append(lines, line)
+	}
+	if others := found.Groups - len(found.Items); others > 0 {
+		lines = append(lines, "and "+plural(others, "other error"))
+	}
+	return lines, nil
+}

@@ -1,0 +1,271 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+)
+
+// jobCounts counts jobs by their state.
+type jobCounts struct {
+	Total   int `json:"total"`
+	Failing int `json:"failing"`
+	Overdue int `json:"overdue"`
+	Paused  int `json:"paused"`
+}
+
+// overview is the answer of "chronos status".
+type overview struct {
+	Stopped  bool            `json:"stopped"`           // it is read from a directory
+	Cluster  json.RawMessage `json:"cluster,omitempty"` // absent then, because it would describe the copy
+	Jobs     jobCounts       `json:"jobs"`
+	Runs     runCounts       `json:"runs"` // the unfinished ones, and those that have ended within recent
+	Findings []finding       `json:"findings"`
+
+	scheduler status
+}
+
+const (
+	recent         = 24 * time.Hour // as long as a failure counts against its job
+	statusCountMax = 100_000        // where "chronos status" stops counting runs
+	problemsShown  = 5              // of each kind
+)
+
+// statusCommand shows the scheduler as a whole.
+func (c *command) statusCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "status", Short: "Show the state of the scheduler, and what needs attention",
+		Long: `Show the state of the scheduler: its nodes, jobs, runs, disk and backups, and
+what needs attention. In a cluster, the node that answers says what it knows.`,
+		Example: `  chronos status
+  chronos status --json | jq -e '.findings == []'`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			a, err := c.connect(cmd.Context())
+			if err != nil {
+				return err
+			}
+			defer a.close()
+			o, err := c.readOverview(cmd.Context(), a)
+			if err != nil {
+				return err
+			}
+			if c.json {
+				return c.printJSON(o)
+			}
+			return c.printOverview(o)
+		},
+	}
+}
+
+func (c *command) readOverview(ctx context.Context, a *api) (o overview, err error) {
+	o.Stopped = a.programStopped
+	if !o.Stopped {
+		if err := a.get(ctx, "/cluster", &o.Cluster); err != nil {
+			return o, err
+		}
+		if err := json.Unmarshal(o.Cluster, &o.scheduler); err != nil {
+			return o, err
+		}
+	}
+	e := &explanation{command: c, programStopped: o.Stopped, findings: []finding{}}
+	e.aboutScheduler(o.scheduler)
+	e.aboutNodes(o.scheduler)
+	e.aboutLoad(o.scheduler)
+	e.aboutStorage(o.scheduler)
+	if err = a.get(ctx, "/jobs:summary?limit=1", &o.Jobs); err == nil {
+		o.Runs, err = a.countRuns(ctx, url.Values{"ended_from": {timeParam(time.Now().Add(-recent))}}, statusCountMax)
+	}
+	if err != nil && len(e.findings) > 0 { // a stopped scheduler may not read, and then its status matters most
+		return o, fmt.Errorf("%w\n%s", err, e.findings[0].Text)
+	}
+	e.aboutJobs(o.Jobs, o.scheduler.Trouble)
+	o.Findings = e.findings
+	return o, err
+}
+
+func (c *command) printOverview(o overview) error {
+	s, n := o.scheduler, o.Runs
+	var lines [][2]string
+	add := func(title, format string, args ...any) {
+		lines = append(lines, [2]string{title, fmt.Sprintf(format, args...)})
+	}
+	if !o.Stopped {
+		add("Node", "%s, feature level %d", s.Node, s.Level)
+	}
+	add("Jobs", "%d: %d failing, %d overdue, %d paused", o.Jobs.Total, o.Jobs.Failing, o.Jobs.Overdue, o.Jobs.Paused)
+	add("Runs", "%s", unfinishedText(n, o.Stopped))
+	add("Last 24h", "%s succeeded, %s failed, %s canceled or not run", n.Succeeded, n.Failed, n.Other)
+	if s.DiskTotal > 0 {
+		add("Disk", "%d of %d MiB free", s.DiskFree>>20, s.DiskTotal>>20)
+	}
+	switch b := s.Backup; {
+	case o.Stopped:
+	case b == nil:
+		add("Backups", "this node writes none")
+	case b.Newest.IsZero():
+		add("Backups", "none is known")
+	default:
+		add("Backups", "the newest is of %s, %s", c.formatTime(b.Newest), fromNow(b.Newest))
+	}
+	for _, line := range lines {
+		if err := c.say("%-9s %s", line[0], line[1]); err != nil {
+			return err
+		}
+	}
+	if err := c.printMembers(s); err != nil {
+		return err
+	}
+	if len(o.Findings) == 0 {
+		return c.say("\nNothing needs attention.")
+	}
+	if err := c.say(""); err != nil {
+		return err
+	}
+	return c.printFindings(o.Findings)
+}
+
+// printMembers prints a table of the cluster's nodes, if there is a cluster.
+func (c *command) printMembers(s status) error {
+	if len(s.Members) == 0 {
+		return nil
+	}
+	t := c.table([]string{"ADDRESS"}, "NODE", "ADDRESS", "STATE", "ATTEMPTS")
+	for _, m := range s.Members {
+		t.add(cell{text: m.Node}, cell{text: m.Addr}, memberCell(m, s.Leader), cell{text: strconv.Itoa(m.Attempts) + " of " + strconv.Itoa(m.Capacity)})
+	}
+	if err := c.say(""); err != nil {
+		return err
+	}
+	return t.print()
+}
+
+// memberCell says what a node does. Without a leader, nobody notices that a node is down.
+func memberCell(m member, leader string) cell {
+	role := "follower"
+	if m.Node == leader {
+		role = "leader"
+	}
+	switch {
+	case m.Removed:
+		return cell{"removed", faint}
+	case m.Expired:
+		return cell{"down", red}
+	case leader == "":
+		return cell{"unknown", yellow}
+	case m.Differs:
+		return cell{role + ", diverged", red}
+	case m.Held:
+		return cell{"not answering", yellow}
+	case m.Capacity == 0:
+		return cell{role + ", runs no jobs", yellow}
+	}
+	return cell{role, plain}
+}
+
+// lagMax is how far a node may be behind its leader before "chronos status" says so.
+const lagMax = 10 * time.Second
+
+// aboutNodes adds findings about single nodes.
+func (e *explanation) aboutNodes(s status) {
+	if s.Stuck > 0 {
+		e.addFinding("stuck", "let the handlers return when their contexts end", "Node %s has given up %s whose handler has not returned.", s.Node, plural(s.Stuck, "attempt"))
+	}
+	for _, m := range s.Members {
+		delay, _ := time.ParseDuration(m.Delay) // absent without a delay
+		switch {
+		case m.Removed:
+		case m.Expired:
+			e.addFinding("node-down", "restart or replace it", "Node %s is down.", m.Node)
+		case m.Differs:
+			e.addFinding("node-differs", "restart it", "The state of node %s differs from the leader's.", m.Node)
+		case m.Held:
+			e.addFinding("node-silent", "look at its network and load", "Node %s does not answer in time, and gets no new runs.", m.Node)
+		case delay > lagMax:
+			e.addFinding("node-behind", "look at its disk", "Node %s is %s behind the leader.", m.Node, shortDuration(delay))
+		}
+	}
+}
+
+// queueAgeMax is how long a due run may wait before "chronos status" says so.
+const queueAgeMax = 5 * time.Minute
+
+// aboutLoad adds findings about due runs that do not start.
+func (e *explanation) aboutLoad(s status) {
+	if s.BehindSeconds > 0 {
+		e.addFinding("crowd", "spread the due times with jitter", "Jobs start %s late, because so many are due at once.", shortDuration(time.Duration(s.BehindSeconds*float64(time.Second))))
+	}
+	queues := slices.DeleteFunc(slices.Clone(s.Waiting), func(q queue) bool {
+		return q.Count == 0 || !q.Nobody && (q.Since.IsZero() || time.Since(q.Since) < queueAgeMax)
+	})
+	for _, q := range queues[:min(len(queues), problemsShown)] {
+		waiting, age := runsAre(count{N: q.Count})+" waiting", shortDuration(time.Since(q.Since))
+		switch {
+		case q.Nobody:
+			e.addFinding("nobody", "start a program that has it", "%s for a running node%s.", waiting, q.needs())
+		case q.Key != "":
+			e.addFinding("concurrency-key", "wait, or raise the limit or rate of the key", "%s for the concurrency key %q, the first for %s.", waiting, q.Key, age)
+		default:
+			e.addFinding("capacity", "wait, or raise Options.Concurrency", "%s for capacity, the first for %s.", waiting, age)
+		}
+	}
+	if others := len(queues) - problemsShown; others > 0 {
+		e.addFinding("more-queues", "chronos runs --status pending", "Runs also wait in %s.", plural(others, "other queue"))
+	}
+}
+
+// needs describes the node that a queue waits for, such as ` with handler "report"`.
+func (q queue) needs() (text string) {
+	if q.Node != "" {
+		text = " named " + q.Node
+	}
+	if has := needsText(q.Handler, q.Labels); has != "" {
+		text += " with " + has
+	}
+	return text
+}
+
+// aboutStorage adds findings about the disk and the backups.
+func (e *explanation) aboutStorage(s status) {
+	if !s.DiskFull && s.DiskFree < s.DiskTotal/20 {
+		e.addFinding("disk-low", "free space", "Less than 5 %% of the disk is free.")
+	}
+	switch b := s.Backup; {
+	case b == nil:
+	case b.Overdue:
+		e.addFinding("backup-overdue", "read the program's log", "Changes have had no backup for more than two intervals.")
+	case b.Failing:
+		e.addFinding("backup-failing", "read the program's log", "The last attempt to list or write backups has failed.")
+	}
+}
+
+// aboutJobs adds findings about jobs that fail, are overdue or cannot be scheduled.
+func (e *explanation) aboutJobs(n jobCounts, trouble map[string]string) {
+	if n.Failing > 0 {
+		e.addFinding("failing", "chronos jobs --failing", "%s failing.", jobsAre(n.Failing))
+	}
+	if n.Overdue > 0 {
+		e.addFinding("overdue", "chronos jobs --overdue", "%s overdue.", jobsAre(n.Overdue))
+	}
+	ids := slices.Sorted(maps.Keys(trouble))
+	for _, id := range ids[:min(len(ids), problemsShown)] {
+		e.addFinding("trouble", "chronos why "+id, "Job %s cannot go on: %s", id, sentence(trouble[id]))
+	}
+	if others := len(ids) - problemsShown; others > 0 {
+		e.addFinding("more-trouble", "chronos status --json", "%s cannot go on either.", plural(others, "other job"))
+	}
+}
+
+func jobsAre(n int) string {
+	if n == 1 {
+		return "1 job is"
+	}
+	return plural(n, "job") + " are"
+}

@@ -1,0 +1,94 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"strings"
+	"time"
+)
+
+// aboutFailures adds the findings about failed runs. failed are those whose work no later run has done.
+func (e *explanation) aboutFailures(ctx context.Context, a *api, failed []run, keepsPayloads bool) error {
+	if len(failed) > 0 {
+		var execution run // fetched again, because lists omit logs and output
+		if err := a.get(ctx, "/executions/"+escaped(failed[0].ID), &execution); err != nil {
+			return err
+		}
+		e.aboutFailure(execution, keepsPayloads)
+	}
+	if n := e.job.State.Unrepaired; n > 1 || n == 1 && len(failed) == 0 {
+		if err := e.aboutUnrepaired(ctx, a); err != nil {
+			return err
+		}
+	}
+	if len(failed) > 1 {
+		e.aboutEarlierFailures(failed[1:])
+	}
+	return nil
+}
+
+// aboutFailure adds a finding with the error of a failed run, and the command that repeats it. That
+// is normally "chronos redrive", which reuses the run's payload and due time. If the run had its own
+// payload and the scheduler does not keep those, the user must supply it again with "chronos
+// trigger".
+func (e *explanation) aboutFailure(failed run, keepsPayloads bool) {
+	verb := strings.ReplaceAll(strings.ReplaceAll(failed.Status, "lost", "was lost"), "_", " ") // such as "timed out"
+	text := fmt.Sprintf("The %s %s", e.command.subjectOf(failed), verb)
+	if n := e.job.State.Failures; n > 1 {
+		text += fmt.Sprintf(", %d in a row", n)
+	}
+	if failed.Error != "" {
+		text += ": " + firstLine(failed.Error)
+	}
+	advice := "fix the cause, then: chronos redrive " + e.job.ID + " --wait"
+	switch {
+	case e.programStopped:
+		advice = noAdvice // both commands need a running program
+	case e.job.State.Unrepaired > 1 && keepsPayloads && (failed.HasPayload || failed.Group != ""):
+		advice = noAdvice // aboutUnrepaired has one for all
+	case failed.HasPayload && !keepsPayloads:
+		advice = "fix the cause, then run it with the same payload: chronos trigger " + e.job.ID + " --wait --payload-file FILE"
+	}
+	e.addFinding("failed", advice, "%s", sentence(text))
+	added := &e.findings[len(e.findings)-1]
+	added.Execution, added.Output = failed.ID, failed.lastLines()
+}
+
+// aboutUnrepaired adds a finding that counts the job's recent failures by their errors. They make the job a failing
+// one, whatever has succeeded since.
+func (e *explanation) aboutUnrepaired(ctx context.Context, a *api) error {
+	id := e.job.ID
+	causes, err := a.errorLines(ctx, url.Values{"job": {id}, "ended_from": {timeParam(time.Now().Add(-recent))}})
+	if err != nil {
+		return err
+	}
+	advice := "fix the cause, then: chronos redrive " + id + " --all --since 24h --dry-run"
+	if e.programStopped {
+		advice = noAdvice
+	}
+	e.addFinding("unrepaired", advice, "It counts as failing: %s of the last 24 hours ended without success.", plural(e.job.State.Unrepaired, "run"))
+	e.findings[len(e.findings)-1].Output = causes
+	return nil
+}
+
+// aboutEarlierFailures adds a finding that counts the older failed runs which were triggered with
+// their own payload or group, unless aboutUnrepaired has counted them. They matter because no later run
+// does their work.
+func (e *explanation) aboutEarlierFailures(older []run) {
+	n := 0
+	for _, failure := range older {
+		counted := e.job.State.Unrepaired > 1 && time.Since(failure.EndedAt) <= recent
+		if (failure.HasPayload || failure.Group != "") && !counted {
+			n++
+		}
+	}
+	if n == 0 {
+		return
+	}
+	triggers := plural(n, "trigger")
+	if len(older) == failuresMax-1 {
+		triggers = "At least " + triggers
+	}
+	e.addFinding("failed-before", "chronos runs "+e.job.ID+" --failed --verbose", "%s with a payload or a group failed before, and did not run again.", triggers)
+}
