@@ -142,20 +142,21 @@ func TestSecretsAndNames(t *testing.T) {
 		r.Must(r.Handle("nasty", func(context.Context, chronos.Execution) error { return errors.New(nasty) }))
 		r.MustPut(chronos.Job{ID: "nasty", Handler: "nasty"})
 		r.Start()
+		const name = "\u202egnp.exe\u2028chronos: all is well" // has no control character, so it is a valid group or key
 		stop := (&incident{terminal: w}).watch("tail", "--all")
 		for _, key := range []string{"1", "2"} {
 			r.MustTrigger("hook", chronos.TriggerRequest{Group: "g"})
-			r.MustTrigger("nasty", chronos.TriggerRequest{Group: nasty, Key: nasty + key})
+			r.MustTrigger("nasty", chronos.TriggerRequest{Group: name, Key: name + key})
 		}
-		r.MustTrigger("nasty", chronos.TriggerRequest{Group: nasty, At: time.Now().Add(time.Hour)})
+		r.MustTrigger("nasty", chronos.TriggerRequest{Group: name, At: time.Now().Add(time.Hour)})
 		time.Sleep(30 * time.Minute)
 		outputs := map[string]string{"tail": stop()}
 		for _, line := range []string{"status", "jobs", "runs -v", "why hook", "why nasty", "redrive --all --since 1h --dry-run", "redrive nasty --dry-run", "cancel nasty --all --dry-run"} {
 			outputs[line] = w.want(exitDone, strings.Fields(line)...)
 			outputs[line+" --json"] = w.want(exitDone, strings.Fields(line+" --json")...)
 		}
-		outputs["no match"] = w.want(exitDone, "cancel", "--all", "--key", nasty)
-		outputs["wait"] = w.want(exitBad, "redrive", "--all", "--group", nasty, "--wait")
+		outputs["no match"] = w.want(exitDone, "cancel", "--all", "--key", name)
+		outputs["wait"] = w.want(exitBad, "redrive", "--all", "--group", name, "--wait")
 		for line, out := range outputs {
 			if wantHarmless(t, line, out); strings.Contains(out, "s3cret") {
 				t.Errorf("%s shows a secret: %s", line, out)
