@@ -44,7 +44,7 @@ func (w *terminal) says(code int, line string, texts ...string) {
 }
 
 // outage is a scheduler whose mail server was down for ten minutes: 60 of 250 reminders have failed, and later ones have
-// succeeded. All were booked three days ago.
+// succeeded. All were booked hours ago.
 type outage struct {
 	*terminal
 	r *rig.Node
@@ -61,7 +61,7 @@ func inOutage(t *testing.T, test func(t *testing.T, o *outage)) {
 		r.Must(r.Handle("mail", o.send))
 		r.MustPut(chronos.Job{ID: "reminders", Handler: "mail"})
 		r.Start()
-		first := time.Now().Add(72 * time.Hour)
+		first := time.Now().Add(2 * time.Hour)
 		for i := range 250 {
 			order := fmt.Sprint("order-", 1000+i)
 			r.MustTrigger("reminders", chronos.TriggerRequest{At: first.Add(time.Duration(i) * 10 * time.Second), Group: order, Payload: []byte(order)})
@@ -115,7 +115,7 @@ func TestOutageTranscript(t *testing.T) {
 func TestRedriveAll(t *testing.T) {
 	inOutage(t, func(t *testing.T, o *outage) {
 		for flags, matched := range map[string]int{
-			"reminders": 60, "reminders --since 25m": 30, "reminders --since 10m": 0, "reminders --since 00:25": 10, "--group order-1100": 1,
+			"reminders": 60, "reminders --since 25m": 30, "reminders --since 10m": 0, "reminders --since 02:25": 10, "--group order-1100": 1,
 			"--group order-1000": 0, "--label team=other": 0, "reminders --key k": 0, "reminders --status missed": 0, "--error timeout": 0,
 		} {
 			o.says(exitDone, "redrive --all --dry-run --json "+flags, fmt.Sprintf(`{"dry_run":true,"matched":%d,"changed":0}`, matched))
