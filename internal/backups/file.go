@@ -3,11 +3,12 @@
 // A store has no locks, and a copy of a scheduler cannot be told from the original. So these rules keep two
 // writers apart:
 //
-//   - Before a state is written, it commits a claim with a random ticket, which the file's name repeats. A
-//     file is of a state if that knows its ticket. A restored state knows the tickets of its backup.
-//   - A scheduler writes only if the newest file is of its state. That stops a machine that comes back.
-//   - The exception is a scheduler that had the store without a break since before the writer of that file
-//     began. The other one is then a copy, which stops when it sees the original's next file.
+//   - Before a scheduler writes a backup, it commits a claim with a random ticket, and puts that ticket into
+//     the file's name. A file belongs to a state if that state knows its ticket. A restored state knows the
+//     tickets of its backup.
+//   - A scheduler writes only if the newest file belongs to its state. That stops a machine that comes back.
+//   - The exception is a scheduler that has used the store without a break since before the writer of that
+//     file began. That writer is then a copy, which stops when it sees the original's next file.
 //   - A writer removes the files of other processes only after they have had an hour to object in this way,
 //     and never within an hour after its state was restored.
 package backups

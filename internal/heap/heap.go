@@ -1,4 +1,4 @@
-// Package heap keeps values so that the smallest one is at hand.
+// Package heap is a priority queue, which returns its smallest value first.
 package heap
 
 // Heap is a binary heap. Unlike container/heap, it allocates nothing for each value. The zero value works once Less is set.

@@ -1,7 +1,7 @@
 // Package overdue finds jobs that have not succeeded in time (Job.SucceedWithin).
 //
 // Each node does so for itself, by what it has applied and by its own clock. Nothing has
-// to be committed, so it also works while nothing can be.
+// to be committed, so it also works without a leader and on a full disk.
 package overdue
 
 import (

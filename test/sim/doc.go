@@ -31,5 +31,5 @@
 // that journal is one of processes with clocks and an order of writes of their own, while
 // here all events are in one order, on one clock, and most bounds are exact.
 //
-// It is a module of its own, so that what it needs is in no host's module graph.
+// It is a module of its own, so that what it needs is in no user's module graph.
 package sim
