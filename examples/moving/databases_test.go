@@ -44,6 +44,7 @@ func TestRiverBefore(t *testing.T) {
 	if err := client.Stop(t.Context()); err != nil {
 		t.Error(err)
 	}
+	t.Run("tasks", func(t *testing.T) { testRiverTasks(t, pool) }) // here, because a server takes seconds to start
 }
 
 // TestAsynqBefore runs the code for asynq with Redis. The task is due at night, so the test enqueues

@@ -17,7 +17,7 @@ func TestPage(t *testing.T) {
 	}
 	count := 0
 	for _, f := range files {
-		if strings.HasSuffix(f, "_test.go") {
+		if strings.HasSuffix(f, "_test.go") || strings.HasSuffix(f, "_tasks.go") {
 			continue
 		}
 		count++

@@ -1,0 +1,41 @@
+package moving
+
+import (
+	"context"
+	"time"
+
+	"github.com/chronos-go/chronos"
+)
+
+// The five tasks of docs/comparison.md in Chronos.
+
+func chronosOneFunction(s *chronos.Scheduler, report func(context.Context) error) {
+	s.Func("report", chronos.Cron("0 9 * * MON-FRI"), report)
+}
+
+func chronosAtStart(s *chronos.Scheduler, report func(context.Context, chronos.Execution, struct{}) error) {
+	chronos.Define(s, chronos.Job{ID: "report", Schedule: chronos.Every(time.Hour), RunAtStart: true}, report)
+}
+
+func chronosLater(ctx context.Context, s *chronos.Scheduler, remind func(context.Context, chronos.Execution, order) error, o order, at time.Time) error {
+	reminder := chronos.Define(s, chronos.Job{ID: "remind"}, remind)
+	_, err := reminder.Trigger(ctx, o, chronos.TriggerRequest{At: at})
+	return err
+}
+
+func chronosCancel(ctx context.Context, s *chronos.Scheduler, remind func(context.Context, chronos.Execution, order) error, o order, at time.Time, id string) error {
+	reminder := chronos.Define(s, chronos.Job{ID: "remind"}, remind)
+	_, err := reminder.Trigger(ctx, o, chronos.TriggerRequest{At: at, Group: o.ID})
+	if err != nil {
+		return err
+	}
+	_, err = s.CancelAll(ctx, chronos.Query{Job: "remind", Group: id})
+	return err
+}
+
+func chronosZones(s *chronos.Scheduler, greet func(context.Context, user) error, users []user) {
+	for _, u := range users {
+		nine := chronos.Cron("CRON_TZ=" + u.Zone + " 0 9 * * *")
+		s.Func("greet/"+u.ID, nine, func(ctx context.Context) error { return greet(ctx, u) })
+	}
+}
