@@ -1,6 +1,7 @@
 package chronostest_test
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,9 +15,18 @@ import (
 
 // The tests of docs/testing-your-jobs.md; the examples are there, too.
 
+func shopJobs(s *chronos.Scheduler) {
+	s.Func("nightly", chronos.Cron("CRON_TZ=Europe/Berlin 30 2 * * *"), sendReport)
+	s.Func("often", chronos.Cron("CRON_TZ=Europe/Berlin */10 6-9 * * *"), fetchOrders)
+}
+
+func sendReport(ctx context.Context) error { return work(ctx, time.Minute) }
+
+func fetchOrders(ctx context.Context) error { return work(ctx, 15*time.Minute) }
+
 func TestNightly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k := chronostest.New(t, chronostest.Options{Declare: declareShop})
+		k := chronostest.New(t, chronostest.Options{Define: shopJobs})
 		due := k.AdvanceToDue("nightly")
 		k.AdvanceToEnd("nightly")
 		k.AssertRan("nightly", due)
@@ -30,9 +40,9 @@ func TestNightlyOnDSTSunday(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		k := chronostest.New(t, chronostest.Options{
-			Declare: declareShop,
-			Start:   time.Date(2026, 3, 28, 12, 0, 0, 0, berlin),
-			Zone:    berlin,
+			Define: shopJobs,
+			Start:  time.Date(2026, 3, 28, 12, 0, 0, 0, berlin),
+			Zone:   berlin,
 		})
 		k.Advance(24 * time.Hour)
 		k.AssertLedger("nightly", "2026-03-29T03:00:00+02:00 succeeded") // 02:30 does not exist
@@ -69,7 +79,7 @@ func TestReportAlone(t *testing.T) {
 
 func TestWeekOfTheClockChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k := chronostest.New(t, chronostest.Options{Declare: declareShop})
+		k := chronostest.New(t, chronostest.Options{Define: shopJobs})
 		from := time.Date(2026, 10, 19, 0, 0, 0, 0, time.UTC)
 		sim, err := chronos.Simulate(k.Jobs(), from, from.AddDate(0, 0, 7))
 		if err != nil {

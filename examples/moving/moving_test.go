@@ -59,7 +59,7 @@ func TestBefore(t *testing.T) {
 // After: the jobs run, in a week of virtual time, as often as they have to.
 func TestAfter(t *testing.T) {
 	for name, tc := range map[string]struct {
-		declare        func(ctx context.Context, s *chronos.Scheduler) error
+		define         func(s *chronos.Scheduler)
 		reports, polls int64
 	}{
 		"robfig": {robfigAfter, 1, 960},
@@ -72,8 +72,8 @@ func TestAfter(t *testing.T) {
 				reports.Store(0)
 				polls.Store(0)
 				k := chronostest.New(t, chronostest.Options{
-					Start:   time.Date(2026, 11, 26, 0, 0, 0, 0, time.UTC), // a Thursday
-					Declare: func(s *chronos.Scheduler) error { return tc.declare(t.Context(), s) },
+					Start:  time.Date(2026, 11, 26, 0, 0, 0, 0, time.UTC), // a Thursday
+					Define: tc.define,
 				})
 				k.Advance(24*time.Hour - time.Second)
 				if reports.Load() != tc.reports || polls.Load() < tc.polls-1 || polls.Load() > tc.polls {
