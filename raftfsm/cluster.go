@@ -145,16 +145,17 @@ func (n *Node) openTransport() {
 		_, n.trans = raft.NewInmemTransport(raft.ServerAddress(n.id))
 		return
 	}
-	n.trans = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: n.raftStreams, ServerAddressProvider: serverNames{}, MaxPool: 3, MaxRPCsInFlight: 1, // no pipelining: raft #612
 		Timeout: transportTimeout, Logger: raftLogger(allErrorsAsWarnings(n.log)), MsgpackUseNewTimeFormat: true,
 	})
+	n.trans = snapshotSender{network, n.logs}
 }
 
 // closeConnections closes the connections to other nodes. Raft must be shutting down.
 func (n *Node) closeConnections() {
 	switch t := n.trans.(type) {
-	case *raft.NetworkTransport:
+	case snapshotSender:
 		t.CloseStreams()
 		_ = t.Close()
 	case *raft.InmemTransport:

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"net"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -35,6 +37,20 @@ func (c narrow) Write(b []byte) (int, error) {
 	return sent, nil
 }
 
+// narrowLinks makes all connections of a node narrow.
+func narrowLinks(slow *atomic.Bool) func(*Config) {
+	return func(cfg *Config) {
+		dial := cfg.Cluster.Dial
+		cfg.Cluster.Dial = func(ctx context.Context, to string) (net.Conn, error) {
+			conn, err := dial(ctx, to)
+			if err != nil {
+				return nil, err
+			}
+			return narrow{conn, slow}, nil
+		}
+	}
+}
+
 // A follower that is behind by more than a slow link carries within one call's
 // time catches up all the same, in steps.
 func TestClusterSlowLink(t *testing.T) {
@@ -42,16 +58,7 @@ func TestClusterSlowLink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t, "a", "b", "c")
 		var slow atomic.Bool
-		c.change = func(cfg *Config) {
-			dial := cfg.Cluster.Dial
-			cfg.Cluster.Dial = func(ctx context.Context, to string) (net.Conn, error) {
-				conn, err := dial(ctx, to)
-				if err != nil {
-					return nil, err
-				}
-				return narrow{conn, &slow}, nil
-			}
-		}
+		c.change = narrowLinks(&slow)
 		c.start("a", "b", "c")
 		defer c.close()
 		behind := c.other(c.leader())
@@ -71,5 +78,65 @@ func TestClusterSlowLink(t *testing.T) {
 		}
 		slow.Store(false)
 		c.same()
+	})
+}
+
+// A follower catches up although the leader takes several snapshots while it sends one.
+func TestClusterSnapshotSlowerThanLog(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newTrio(t, "a", "b", "c")
+		var slow atomic.Bool
+		c.change = narrowLinks(&slow)
+		c.start("a", "b", "c")
+		defer c.close()
+		behind := c.other(c.leader())
+		c.stop(behind)
+		leader := c.nodes[c.leader()]
+		propose := func(cmd *Command) {
+			if _, err := leader.Propose(t.Context(), []*Command{cmd}); err != nil {
+				t.Error(err)
+			}
+		}
+		random := rand.NewChaCha8([32]byte{})
+		for i := range 8 { // 4 MB with the versions, which take three seconds
+			big := put(fmt.Sprint("job-", i))
+			big.GetPut().Definition.Payload = make([]byte, 250<<10)
+			_, _ = random.Read(big.GetPut().Definition.Payload)
+			propose(big)
+		}
+		outrun := func() {
+			for range trailingLogs {
+				propose(&Command{Body: &Command_Barrier{Barrier: &Barrier{}}})
+			}
+			if err := leader.Snapshot(); err != nil {
+				t.Error(err)
+			}
+		}
+		outrun()
+		outrun()
+		slow.Store(true)
+		var caughtUp atomic.Bool
+		var work sync.WaitGroup
+		work.Go(func() {
+			for ; !caughtUp.Load(); time.Sleep(time.Second) {
+				outrun()
+			}
+		})
+		func() {
+			defer work.Wait()
+			defer caughtUp.Store(true)
+			c.start(behind)
+		}()
+		slow.Store(false)
+		c.same()
+
+		time.Sleep(spareMin)
+		outrun()
+		outrun()
+		first, _ := leader.logs.FirstIndex()
+		if last, _ := leader.logs.LastIndex(); last-first > 2*trailingLogs {
+			t.Errorf("the log still has the entries %d to %d", first, last)
+		}
 	})
 }

@@ -27,7 +27,8 @@ type raftStore interface {
 //   - Entries and settings have checksums. Bolt has none for its values.
 //   - A full disk is store.ErrDiskFull. After any other write error nothing is written any
 //     more, because nobody knows what a failed fsync has left on the disk.
-//   - A compaction spares the entries that the older snapshot needs.
+//   - A compaction spares the entries that the older snapshot needs, and those after a snapshot that a
+//     follower is loading.
 //
 // Raft panics in its own goroutines if the stable store fails or a committed entry cannot be
 // read. That would end your program. So once Raft runs, such an error stops the node and ends
@@ -41,6 +42,7 @@ type LogStore struct {
 	// keepFrom returns the first entry, at least 1, that a compaction must spare; nil: Raft
 	// decides alone.
 	keepFrom func() uint64
+	spared   sparedEntries
 
 	raftRuns  atomic.Bool // Raft has started: errors stop the node
 	closing   chan struct{}
@@ -236,6 +238,9 @@ func (s *LogStore) DeleteRange(from, to uint64) error {
 	deletesEnd := to >= last
 	if !deletesEnd && s.keepFrom != nil {
 		to = min(to, s.keepFrom()-1) // spares what follows the older snapshot, in case the newer one is damaged
+	}
+	if !deletesEnd {
+		to = min(to, s.spared.first()-1)
 	}
 	if to < from {
 		return nil

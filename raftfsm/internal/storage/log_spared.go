@@ -1,0 +1,49 @@
+package storage
+
+import (
+	"math"
+	"slices"
+	"sync"
+	"time"
+)
+
+// sparedEntries are the parts of the log that followers still need.
+type sparedEntries struct {
+	mu    sync.Mutex
+	parts []*sparedPart
+}
+
+type sparedPart struct {
+	from  uint64
+	until time.Time // zero until it is released
+}
+
+// Spare keeps compactions from removing the entries from an index on, until some time after release is called.
+func (s *LogStore) Spare(from uint64) (release func(after time.Duration)) {
+	l, part := &s.spared, &sparedPart{from: max(from, 1)}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.dropReleased()
+	l.parts = append(l.parts, part)
+	return func(after time.Duration) {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		part.until = time.Now().Add(after)
+	}
+}
+
+// first returns the first entry that is spared.
+func (l *sparedEntries) first() uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.dropReleased()
+	first := uint64(math.MaxUint64)
+	for _, part := range l.parts {
+		first = min(first, part.from)
+	}
+	return first
+}
+
+func (l *sparedEntries) dropReleased() {
+	l.parts = slices.DeleteFunc(l.parts, func(p *sparedPart) bool { return !p.until.IsZero() && !time.Now().Before(p.until) })
+}
