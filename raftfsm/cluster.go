@@ -149,13 +149,13 @@ func (n *Node) openTransport() {
 		Stream: n.raftStreams, ServerAddressProvider: serverNames{}, MaxPool: 3, MaxRPCsInFlight: 1, // no pipelining: raft #612
 		Timeout: transportTimeout, Logger: raftLogger(allErrorsAsWarnings(n.log)), MsgpackUseNewTimeFormat: true,
 	})
-	n.trans = snapshotSender{network, n.logs}
+	n.trans = &transport{NetworkTransport: network, logs: n.logs}
 }
 
 // closeConnections closes the connections to other nodes. Raft must be shutting down.
 func (n *Node) closeConnections() {
 	switch t := n.trans.(type) {
-	case snapshotSender:
+	case *transport:
 		t.CloseStreams()
 		_ = t.Close()
 	case *raft.InmemTransport:

@@ -69,6 +69,9 @@ func (n *Node) writeSeat(seat storage.Seat, suffrage raft.ServerSuffrage) error 
 	if suffrage == raft.Voter {
 		add = n.raft.AddVoter
 	}
+	if t, ok := n.trans.(*transport); ok {
+		defer t.changeAddress(raft.ServerID(seat.Node), seat.Address(), n.cfg.Cluster.heartbeat())()
+	}
 	return <-n.askRaft(func() raft.Future { return add(raft.ServerID(seat.Node), seat.Address(), 0, n.cfg.EntryTimeout) })
 }
 
