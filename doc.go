@@ -3,36 +3,29 @@
 // is killed.
 //
 //	func main() {
-//		// Ctrl-C sends os.Interrupt; docker stop, Kubernetes and systemd send SIGTERM.
 //		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 //		context.AfterFunc(ctx, stop) // a second signal ends the process at once
-//		if err := run(ctx); err != nil {
+//
+//		s, err := chronos.New(chronos.Options{Dir: "data"})
+//		if err != nil {
+//			log.Fatal(err)
+//		}
+//		s.Func("greet", chronos.Every(5*time.Second), func(ctx context.Context) error {
+//			log.Println("hello")
+//			return nil
+//		})
+//		if err := errors.Join(s.Run(ctx), s.Close()); err != nil { // until Ctrl-C or SIGTERM
 //			log.Fatal(err)
 //		}
 //	}
 //
-//	func run(ctx context.Context) error {
-//		s, err := chronos.New(chronos.Options{Dir: "data"}) // opens the directory; starts no jobs yet
-//		if err != nil {
-//			return err
-//		}
-//		defer s.Close()
-//		err = s.Handle("greet", func(ctx context.Context, x chronos.Execution) error {
-//			fmt.Println("hello, it is", x.Due)
-//			return nil // an error is retried as Job.Retry says
-//		})
-//		if err != nil {
-//			return err
-//		}
-//		_, err = s.Declare(ctx, "hello", []chronos.Job{ // all jobs of this program, at every start
-//			{ID: "greet", Handler: "greet", Schedule: chronos.Every(5 * time.Second)},
-//			{ID: "morning", Handler: "greet", Schedule: chronos.Cron("CRON_TZ=Europe/Berlin 0 9 * * MON-FRI")},
-//		})
-//		if err != nil {
-//			return err
-//		}
-//		return s.Run(ctx) // runs jobs until ctx ends, then lets running ones finish
-//	}
+// [Scheduler.Func] runs a function on a schedule. [Define] takes a whole [Job], with retries and
+// other policies, and returns a value that triggers it with a typed payload:
+//
+//	remind := chronos.Define(s, chronos.Job{ID: "remind", Retry: chronos.Retry{MaxAttempts: 5}}, sendReminder)
+//	_, err := remind.Trigger(ctx, order, chronos.TriggerRequest{Group: order.ID, At: tomorrow, Replace: true})
+//
+// [Scheduler.Run] stores these jobs, and removes those that have left the code.
 //
 // # Other packages
 //
@@ -47,10 +40,11 @@
 // A [Job] says when to run, what to run, and what to do when something goes wrong. The zero
 // value of every policy is its default.
 //
-// Call [Scheduler.Declare] with all jobs of your program whenever it starts. It adds new jobs,
-// changes those that differ, and removes those that the program no longer has ([deployments]).
-// [Scheduler.Put] creates or changes a single job, such as one for each customer. Chronos keeps
-// all versions of a job; [Scheduler.Rollback] restores one.
+// Jobs can also be data. Then [Scheduler.Handle] registers a function under a name, and any number
+// of jobs name it. [Scheduler.Put] creates or changes a single job, such as one for each customer.
+// [Scheduler.Declare] takes a complete list, such as that of a file: it adds new jobs, changes those
+// that differ, and removes the rest ([deployments]). Chronos keeps all versions of a job;
+// [Scheduler.Rollback] restores one.
 //
 // [Scheduler.Trigger] runs a job now, [Scheduler.Backfill] for due times in the past.
 // [TriggerRequest.Group] orders the work for each customer, and [Scheduler.TriggerAll] stores much at once.
@@ -130,8 +124,9 @@
 //
 // Payloads, outputs and webhook secrets are stored unencrypted, in files that only their owner
 // can read. [Scheduler.Backup] writes the complete state while work continues, and
-// [Scheduler.Restore] loads it into a new scheduler. Do not copy or change the files of an open
-// directory. See [operations] for the files, and [troubleshooting] for messages.
+// [Scheduler.Restore] loads it into a new scheduler; Options.Backups does both by itself. Do not
+// copy or change the files of an open directory. See [operations] for the files, and
+// [troubleshooting] for messages.
 //
 // [chronostest]: https://pkg.go.dev/github.com/chronos-go/chronos/chronostest
 // [jobfile]: https://pkg.go.dev/github.com/chronos-go/chronos/jobfile

@@ -3,13 +3,16 @@ package chronos_test
 import (
 	"context"
 	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
 	"time"
 
 	"github.com/chronos-go/chronos"
 )
 
 func ExampleScheduler_Func() {
-	ctx, stop := context.WithCancel(context.Background())
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	s, err := chronos.New(chronos.Options{InMemory: true}) // a service has a Dir
 	if err != nil {
@@ -19,7 +22,7 @@ func ExampleScheduler_Func() {
 
 	s.Func("greet", chronos.Every(time.Second), func(context.Context) error {
 		fmt.Println("hello")
-		stop() // a service runs until it gets a signal
+		stop() // so that the example ends without a signal
 		return nil
 	})
 	if err := s.Run(ctx); err != nil { // also reports mistakes in the call of Func
@@ -30,7 +33,7 @@ func ExampleScheduler_Func() {
 
 // At start, then hourly.
 func ExampleDefine() {
-	ctx, stop := context.WithCancel(context.Background())
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	s, err := chronos.New(chronos.Options{InMemory: true}) // a service has a Dir
 	if err != nil {
@@ -52,7 +55,7 @@ func ExampleDefine() {
 
 // A reminder is booked for tomorrow, and then again for now.
 func ExampleTypedJob_Trigger() {
-	ctx, stop := context.WithCancel(context.Background())
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	s, err := chronos.New(chronos.Options{InMemory: true}) // a service has a Dir
 	if err != nil {
@@ -64,16 +67,22 @@ func ExampleTypedJob_Trigger() {
 		ID    string
 		Items int
 	}
-	remind := chronos.Define(s, chronos.Job{ID: "remind"}, func(_ context.Context, _ chronos.Execution, o Order) error {
+	sendReminder := func(_ context.Context, o Order) error {
 		fmt.Println("order", o.ID, "has", o.Items, "items")
 		stop()
 		return nil
-	})
-	tomorrow := time.Now().Add(24 * time.Hour)
-	if _, err := remind.Trigger(ctx, Order{"A7", 1}, chronos.TriggerRequest{Group: "A7", At: tomorrow}); err != nil {
+	}
+	order, tomorrow := Order{ID: "A7", Items: 1}, time.Now().Add(24*time.Hour)
+
+	remind := chronos.Define(s, chronos.Job{ID: "remind", Retry: chronos.Retry{MaxAttempts: 5}},
+		func(ctx context.Context, x chronos.Execution, o Order) error { return sendReminder(ctx, o) })
+
+	_, err = remind.Trigger(ctx, order, chronos.TriggerRequest{Group: order.ID, At: tomorrow, Replace: true})
+	if err != nil {
 		panic(err)
 	}
-	if _, err := remind.Trigger(ctx, Order{"A7", 3}, chronos.TriggerRequest{Group: "A7", Replace: true}); err != nil {
+	order.Items = 3
+	if _, err := remind.Trigger(ctx, order, chronos.TriggerRequest{Group: order.ID, Replace: true}); err != nil {
 		panic(err)
 	}
 	if err := s.Run(ctx); err != nil {

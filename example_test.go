@@ -11,7 +11,7 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// A whole program: open a directory, register handlers, declare jobs, run.
+// A whole program: open a directory, name the jobs, run.
 func Example() {
 	s, err := chronos.New(chronos.Options{InMemory: true}) // your program sets Dir
 	if err != nil {
@@ -23,24 +23,14 @@ func Example() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 
-	err = s.Handle("greet", func(_ context.Context, x chronos.Execution) error {
-		fmt.Println("hello from", x.Job)
+	s.Func("greet", chronos.Every(time.Second), func(context.Context) error {
+		fmt.Println("hello")
 		stop() // so that the example ends without a signal
 		return nil
 	})
-	if err != nil {
-		panic(err)
-	}
-	_, err = s.Declare(ctx, "hello", []chronos.Job{ // all jobs of this program, at every start
-		{ID: "greet", Handler: "greet", Schedule: chronos.Every(time.Second)},
-	})
-	if err != nil {
-		panic(err)
-	}
-
 	fmt.Println(s.Run(ctx)) // runs jobs until ctx ends, then lets running ones finish
 	// Output:
-	// hello from greet
+	// hello
 	// <nil>
 }
 

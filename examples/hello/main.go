@@ -24,6 +24,35 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
+// define gives the scheduler its jobs. A program does this at every start.
+func define(s *chronos.Scheduler, out *printer) {
+	s.Func("greet", chronos.Every(2*time.Second), func(context.Context) error {
+		out.event("greet", "says hello")
+		return nil
+	})
+
+	// It is due again while it still runs. By default, that due time is skipped.
+	s.Func("slow", chronos.Every(2*time.Second), func(ctx context.Context) error {
+		out.event("slow", "starts, and takes 3 seconds")
+		select {
+		case <-time.After(3 * time.Second):
+			return nil
+		case <-ctx.Done(): // the process is asked to stop
+			return ctx.Err()
+		}
+	})
+
+	// Define takes a whole job. This one has retries, and no payload.
+	shaky := chronos.Job{ID: "shaky", Schedule: chronos.Every(5 * time.Second), Retry: chronos.Retry{MaxAttempts: 4, NoJitter: true}}
+	chronos.Define(s, shaky, func(_ context.Context, x chronos.Execution, _ struct{}) error {
+		if x.Attempt%2 == 1 {
+			return errors.New("no luck")
+		}
+		out.event("shaky", "works this time, at attempt %d", x.Attempt)
+		return nil
+	})
+}
+
 func main() {
 	dir := flag.String("dir", defaultDir(), "where the jobs and their history are kept")
 	length := flag.Duration("for", 10*time.Second, "how long to watch")
@@ -64,9 +93,7 @@ func show(ctx context.Context, w io.Writer, dir string, length time.Duration) (e
 	if err := printEarlierStarts(ctx, out, s); err != nil {
 		return err
 	}
-	if err := declare(ctx, out, s); err != nil {
-		return err
-	}
+	define(s, out)
 
 	out.line("Running for %v:", length)
 	watching, stop := context.WithCancel(context.Background())
@@ -83,67 +110,6 @@ func show(ctx context.Context, w io.Writer, dir string, length time.Duration) (e
 		return err
 	}
 	return printHistory(context.WithoutCancel(ctx), out, s, dir)
-}
-
-// declare registers the handlers and declares the jobs. A program does this at every start.
-// Unchanged jobs stay as they are.
-func declare(ctx context.Context, out *printer, s *chronos.Scheduler) error {
-	handlers := map[string]chronos.Handler{
-		"greet": func(_ context.Context, x chronos.Execution) error {
-			out.event("greet", "says hello%s", again(x))
-			return nil
-		},
-		"shaky": func(_ context.Context, x chronos.Execution) error {
-			if x.Attempt%2 == 1 {
-				return errors.New("no luck")
-			}
-			out.event("shaky", "works this time, at attempt %d", x.Attempt)
-			return nil
-		},
-		"slow": func(ctx context.Context, x chronos.Execution) error {
-			out.event("slow", "starts, and takes 3 seconds%s", again(x))
-			select {
-			case <-time.After(3 * time.Second):
-				return nil
-			case <-ctx.Done(): // the process is asked to stop
-				return ctx.Err()
-			}
-		},
-	}
-	for name, h := range handlers {
-		if err := s.Handle(name, h); err != nil {
-			return err
-		}
-	}
-	jobs := []chronos.Job{
-		{ID: "greet", Handler: "greet", Schedule: chronos.Every(2 * time.Second), Description: "says hello"},
-		{
-			ID: "shaky", Handler: "shaky", Schedule: chronos.Every(5 * time.Second), Description: "fails first, and is retried after a second",
-			Retry: chronos.Retry{MaxAttempts: 4, Initial: time.Second, NoJitter: true},
-		},
-		{ID: "slow", Handler: "slow", Schedule: chronos.Every(2 * time.Second), Description: "takes 3 seconds, so it is due again while it still runs"},
-	}
-	declared, err := s.Declare(ctx, "hello", jobs)
-	if err != nil {
-		return err
-	}
-	out.line("The jobs (%s):", declared)
-	for job, err := range s.Jobs(ctx, nil) {
-		if err != nil {
-			return err
-		}
-		out.line("  %-6s  %-9s  %s", job.ID, job.Schedule, job.Description)
-	}
-	out.line("")
-	return nil
-}
-
-// again says why a handler runs again.
-func again(x chronos.Execution) string {
-	if x.Attempt == 1 {
-		return ""
-	}
-	return fmt.Sprintf(" (attempt %d: the process died during the one before)", x.Attempt)
 }
 
 // printEarlierStarts shows what the directory has from earlier starts.

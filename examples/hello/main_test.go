@@ -16,8 +16,6 @@ func TestShow(t *testing.T) {
 		first := watched(t, dir)
 		contains(t, first,
 			"The directory is new.",
-			"3 added",
-			"greet   @every 2s  ",
 			"greet   says hello",
 			"shaky   failed (no luck), and is retried at ",
 			"shaky   works this time, at attempt 2",
@@ -33,7 +31,6 @@ func TestShow(t *testing.T) {
 			"executions from earlier starts",
 			"The last record is 5m",
 			"slow    was due at ",
-			"3 unchanged",
 			"slow    missed 149 due times, ", // the last one of them runs
 			"missed     149 due times until ",
 			"(catch_up)",
