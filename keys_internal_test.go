@@ -25,13 +25,13 @@ var longestKeys = func() map[string]func(*store.Tx) error {
 		"PutGroupSweep": func(tx *store.Tx) error {
 			return tx.PutGroupSweep(store.GroupSweepID{Group: group}, &store.GroupSweep{})
 		},
-		"PutSweep":           func(tx *store.Tx) error { return tx.PutSweep(id, &store.Sweep{}) },
-		"PutTriggerKeyAfter": func(tx *store.Tx) error { return tx.PutTriggerKeyAfter(id, strings.Repeat("k", maxKey), exec, "") },
-		"PutActive":          func(tx *store.Tx) error { return tx.PutActive(id, exec, &store.Active{}) },
-		"PutCreation":        func(tx *store.Tx) error { return tx.PutCreation(id, math.MaxUint64) },
-		"PutBackfill":        func(tx *store.Tx) error { return tx.PutBackfill(id, &store.BackfillCount{}) },
-		"PutChange":          func(tx *store.Tx) error { return tx.PutChange(id, math.MaxUint64, &store.JobChange{}) },
-		"PutCheckpoint":      func(tx *store.Tx) error { return tx.PutCheckpoint(id, exec, &store.Checkpoint{}) },
+		"PutSweep":      func(tx *store.Tx) error { return tx.PutSweep(id, &store.Sweep{}) },
+		"PutFormerKey":  func(tx *store.Tx) error { return tx.PutFormerKey(id, exec, strings.Repeat("k", maxKey), "") },
+		"PutActive":     func(tx *store.Tx) error { return tx.PutActive(id, exec, &store.Active{}) },
+		"PutCreation":   func(tx *store.Tx) error { return tx.PutCreation(id, math.MaxUint64) },
+		"PutBackfill":   func(tx *store.Tx) error { return tx.PutBackfill(id, &store.BackfillCount{}) },
+		"PutChange":     func(tx *store.Tx) error { return tx.PutChange(id, math.MaxUint64, &store.JobChange{}) },
+		"PutCheckpoint": func(tx *store.Tx) error { return tx.PutCheckpoint(id, exec, &store.Checkpoint{}) },
 		"PutFollowNotice": func(tx *store.Tx) error {
 			return tx.PutFollowNotice(&store.FollowNotice{Parent: &store.Parent{Sequence: math.MaxUint64}})
 		},

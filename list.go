@@ -199,7 +199,8 @@ type Query struct {
 	// are left out. Use them to ask what has failed recently: a trigger is due when it is made, which may be
 	// days before it runs.
 	EndedFrom, EndedTo time.Time
-	// Group and Key select the triggers with this TriggerRequest.Group or TriggerRequest.Key.
+	// Group and Key select the triggers with this TriggerRequest.Group or TriggerRequest.Key. Key also finds one
+	// that has another key by now, because of TriggerRequest.Replace.
 	Group, Key string
 	// After is the ID of the last record that the caller has seen, for paging.
 	After string

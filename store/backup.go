@@ -142,7 +142,7 @@ func newLoadable(key []byte) Message {
 		return &Places{} // the slots of a concurrency key
 	case isJobItem && (prefix == prefixTriggers || prefix == prefixWaitingTriggers || prefix == prefixEndedTriggers):
 		return &Reference{} // an entry of an index
-	case prefix == prefixMembers && isJobItem:
+	case (prefix == prefixMembers || prefix == prefixFormerKeys) && isJobItem:
 		return &Reference{}
 	case string(key) == keyBackupClaims:
 		return &BackupClaims{}
@@ -219,7 +219,7 @@ func (t *Tx) Load(key, payload []byte) error {
 }
 
 // historyPrefixes are the kinds of records that newLoadable knows, in the order in which Unload removes them.
-var historyPrefixes = []string{prefixDue, prefixPlaces, prefixFollowers, prefixParents, prefixCheckpoints, prefixLogs, prefixMembers, prefixWaitingTriggers, prefixEndedTriggers, prefixBackfills, prefixChangeIndex, prefixChanges, prefixPayloads, prefixExecutions, prefixTriggers, prefixSchedule, prefixVersions, prefixJobs}
+var historyPrefixes = []string{prefixDue, prefixPlaces, prefixFollowers, prefixParents, prefixCheckpoints, prefixLogs, prefixMembers, prefixWaitingTriggers, prefixEndedTriggers, prefixBackfills, prefixChangeIndex, prefixChanges, prefixPayloads, prefixExecutions, prefixTriggers, prefixFormerKeys, prefixSchedule, prefixVersions, prefixJobs}
 
 // Unload removes what an aborted restore has loaded: all jobs and their history. One call removes up to
 // most records and returns their number, so repeat it until that is 0.

@@ -43,6 +43,7 @@ const (
 	SweepReplace   SweepKind = 'r' // ends the members of a group that have not started
 	SweepCancel    SweepKind = 'c' // skips those in its line, and cancels the active ones
 	SweepTerminate SweepKind = 't' // skips those in its line, and terminates the active ones
+	SweepEarly     SweepKind = 'e' // has those in its line wait for their time again, if that has not come
 	SweepAdvance   SweepKind = 'a' // looks at the lines of all groups of a job; the group has no name
 )
 
@@ -195,9 +196,4 @@ func (r records) GroupSweeps(fn func(GroupSweepID)) error {
 		}
 		return true, err
 	})
-}
-
-// PutTriggerKeyAfter is PutTriggerKey for an execution that has had another key before, earlier.
-func (t *Tx) PutTriggerKeyAfter(job, key, exec, earlier string) error {
-	return t.Put(triggerKey(job, key), &Reference{Execution: exec, EarlierKey: earlier})
 }

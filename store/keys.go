@@ -33,6 +33,7 @@ const (
 	prefixNodes           = "nodes/"       // sessions of nodes
 	prefixResults         = "results/"     // answers to commands, for repeated ones
 	prefixTriggers        = "keys/"        // idempotency keys of triggers
+	prefixFormerKeys      = "formerkeys/"  // idempotency keys that triggers had before a replacement
 	prefixPayloads        = "payloads/"    // payloads of triggers
 	prefixLoading         = "loading/"     // exists while a backup is restored
 	prefixBackups         = "backups/"     // which automatic backups are of this state

@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/chronos-go/chronos/dispatch"
@@ -57,6 +58,10 @@ func (a *Agent) assign(eff *raftfsm.Effects) {
 	for _, h := range eff.Revoked {
 		revoked[h.Token] = true
 	}
+	unwanted := map[uint64]bool{}
+	for _, h := range slices.Concat(eff.Recalled, eff.Canceled) {
+		unwanted[h.Token] = true
+	}
 	var mine []*dispatch.Attempt
 	webhooks := map[*store.Webhook]*dispatch.Webhook{}
 	for _, as := range eff.Assigned {
@@ -64,7 +69,11 @@ func (a *Agent) assign(eff *raftfsm.Effects) {
 		if x.Node != a.cfg.Name || x.Incarnation != a.Incarnation() || revoked[x.Token] {
 			continue
 		}
-		mine = append(mine, a.attemptFrom(as, webhooks))
+		at := a.attemptFrom(as, webhooks)
+		if unwanted[x.Token] { // it must not start before applyEffects withdraws it
+			at.StartAt = time.Now().Add(startAheadMax)
+		}
+		mine = append(mine, at)
 	}
 	if len(mine) > 0 {
 		a.dispatcher.Assign(mine)
@@ -146,7 +155,7 @@ func (a *Agent) requeue(at *dispatch.Attempt) {
 	a.results.add(&raftfsm.Command{Body: &raftfsm.Command_HandBack{HandBack: &raftfsm.HandBack{Job: job, Execution: exec, Token: at.Token}}})
 }
 
-// answerRecall answers the request to give an attempt back, because its job was edited. An attempt that
+// answerRecall answers the request to give an attempt back, after an edit, pause or replacement. One that
 // has not started is withdrawn. For a running one, the answer is that this node keeps it.
 func (a *Agent) answerRecall(h raftfsm.Holding) {
 	id := store.JoinID(h.Job, h.Exec)
@@ -154,6 +163,9 @@ func (a *Agent) answerRecall(h raftfsm.Holding) {
 	running := !withdrawn && a.dispatcher.Started(id, h.Token)
 	if !withdrawn && !running {
 		return // it has ended, and its result is the answer
+	}
+	if running && h.Reason == store.Reason_REASON_PAUSED {
+		return // the state does not wait for an answer
 	}
 	answer := &raftfsm.HandBack{Job: h.Job, Execution: h.Exec, Token: h.Token, Started: running, Kept: running}
 	a.results.add(&raftfsm.Command{Body: &raftfsm.Command_HandBack{HandBack: answer}})

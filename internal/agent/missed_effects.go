@@ -12,7 +12,7 @@ import (
 // assigns to it.
 func (a *Agent) effectsFromState() *raftfsm.Effects {
 	running := a.dispatcher.Live()
-	assigned, err := a.readAssignments()
+	assigned, ofPausedJobs, err := a.readAssignments()
 	if err != nil {
 		a.log.Error("chronos: cannot read what this node must run; abandoning its attempts", "error", err)
 		if a.inCluster() {
@@ -21,6 +21,7 @@ func (a *Agent) effectsFromState() *raftfsm.Effects {
 		return &raftfsm.Effects{}
 	}
 	eff, noLongerAssigned := compareAttempts(assigned, running)
+	eff.Recalled = append(eff.Recalled, ofPausedJobs...) // the state machine decides which of them the pause holds
 	for id, token := range noLongerAssigned {
 		job, exec, _ := store.SplitID(id)
 		attempt := raftfsm.Holding{Job: job, Exec: exec, Node: a.cfg.Name, Incarnation: a.Incarnation(), Token: token}
@@ -29,8 +30,9 @@ func (a *Agent) effectsFromState() *raftfsm.Effects {
 	return eff
 }
 
-// readAssignments returns the attempts that the state assigns to this node's current session.
-func (a *Agent) readAssignments() (assigned []raftfsm.Assignment, err error) {
+// readAssignments returns the attempts that the state assigns to this node's current session. ofPausedJobs
+// has those that a pause may hold, although their records show no recall.
+func (a *Agent) readAssignments() (assigned []raftfsm.Assignment, ofPausedJobs []raftfsm.Holding, err error) {
 	const allJobs, fromStart = "", ""
 	err = a.node.Store().View(func(r *store.Reader) error {
 		return r.Active(allJobs, fromStart, fromStart, func(job, exec string, x *store.Active) (more bool, err error) {
@@ -38,13 +40,20 @@ func (a *Agent) readAssignments() (assigned []raftfsm.Assignment, err error) {
 				return true, nil
 			}
 			found, err := raftfsm.ReadAssignment(r, job, exec)
-			if found != nil {
-				assigned = append(assigned, *found)
+			if found == nil {
+				return true, err
+			}
+			assigned = append(assigned, *found)
+			st, err := r.Schedule(job)
+			if rec := found.Execution; st.GetPaused() && (rec.Origin != store.Origin_ORIGIN_SCHEDULE || rec.Attempts > 1) {
+				ofPausedJobs = append(ofPausedJobs, raftfsm.Holding{
+					Job: job, Exec: exec, Node: x.Node, Incarnation: x.Incarnation, Token: x.Token, Reason: store.Reason_REASON_PAUSED,
+				})
 			}
 			return true, err
 		})
 	})
-	return assigned, err
+	return assigned, ofPausedJobs, err
 }
 
 // compareAttempts compares the attempts that are assigned to this node with those that it runs. eff says

@@ -106,8 +106,8 @@ func (l *jobList) page(r *store.Reader) (rows []Row, more bool, err error) {
 		}
 		l.read, bytes = l.read+1, bytes+len(x.Output)
 		l.beforeKey, l.lastDue = exec, x.Due
-		if !l.selectsRecord(x, now) {
-			return true, nil
+		if selected, err := l.selectsRecord(r, l.Job, exec, x, now); !selected {
+			return err == nil, err
 		}
 		row, err := newRow(&missingFinder, l.Job, exec, x, now)
 		rows = append(rows, row)

@@ -83,7 +83,9 @@ func (l *failureList) page(r *store.Reader) (rows []Row, more bool, err error) {
 		if err != nil {
 			return nil, false, err
 		}
-		if !l.selectsRecord(x, now) {
+		if selected, err := l.selectsRecord(r, failure.Job, failure.Exec, x, now); err != nil {
+			return nil, false, err
+		} else if !selected {
 			continue
 		}
 		row, err := newRow(&missingFinder, failure.Job, failure.Exec, x, now)

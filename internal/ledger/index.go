@@ -104,8 +104,9 @@ func (p *indexPage) rowOf(entry store.IndexEntry) (row Row, selected bool, err e
 	if err != nil {
 		return row, false, err
 	}
-	if p.read, p.bytes = p.read+1, p.bytes+len(x.Output); !p.selectsRecord(x, p.now) {
-		return row, false, nil
+	p.read, p.bytes = p.read+1, p.bytes+len(x.Output)
+	if selected, err := p.selectsRecord(r, job, exec, x, p.now); !selected {
+		return row, false, err
 	}
 	row, err = newRow(&p.missingFinder, job, exec, x, p.now)
 	return row, true, err
@@ -129,7 +130,11 @@ func indexedExecution(r *store.Reader, job, exec string) (*store.Execution, erro
 // open returns the parts of the index that each have all executions of the query.
 func (l *indexList) open(r *store.Reader) (all intersection, err error) {
 	if l.Key != "" {
-		all = append(all, newUnion(r.NamedCursor(store.ByKey, l.Key, l.Due)))
+		replaced, err := r.FormerKeyCursor(l.Job, l.Key, l.Due)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, newUnion(r.NamedCursor(store.ByKey, l.Key, l.Due), replaced))
 	}
 	if l.Group != "" {
 		all = append(all, newUnion(r.NamedCursor(store.ByGroup, l.Group, l.Due)))

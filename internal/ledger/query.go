@@ -85,9 +85,16 @@ func (q *Query) selectsByDetails() bool {
 }
 
 // selectsRecord reports whether the query selects an execution, apart from its job.
-func (q *Query) selectsRecord(x *store.Execution, now time.Time) bool {
+func (q *Query) selectsRecord(r *store.Reader, job, exec string, x *store.Execution, now time.Time) (bool, error) {
 	endMatches := q.Ended == store.Always || x.Status != store.Status_STATUS_PENDING && q.Ended.Has(x.EndedAt)
-	namesMatch := (q.Group == "" || x.Group == q.Group) && (q.Key == "" || x.Key == q.Key)
-	return q.Due.Has(x.Due) && endMatches && namesMatch && q.Statuses.has(x, now) && (q.Origin == nil || x.Origin == *q.Origin) &&
-		(q.ErrorGroup == "" || PatternOf(x) == q.ErrorGroup)
+	restMatches := q.Due.Has(x.Due) && endMatches && (q.Group == "" || x.Group == q.Group) && q.Statuses.has(x, now) &&
+		(q.Origin == nil || x.Origin == *q.Origin) && (q.ErrorGroup == "" || PatternOf(x) == q.ErrorGroup)
+	if !restMatches {
+		return false, nil
+	}
+	if keyMatches := q.Key == "" || x.Key == q.Key; keyMatches || x.Group == "" { // only grouped triggers are replaced
+		return keyMatches, nil
+	}
+	former, err := r.FormerKey(job, exec, q.Key)
+	return former != nil, err
 }

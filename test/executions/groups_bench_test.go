@@ -3,7 +3,9 @@ package executions
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
+	"math/rand/v2"
 	"runtime"
 	"testing"
 	"time"
@@ -13,11 +15,11 @@ import (
 )
 
 // benchItems is how many items the benchmarks of this file use. Start them with -benchtime=1x.
-const benchItems = 100_000
+var benchItems = flag.Int("items", 100_000, "items of each benchmark")
 
 // itemsIn returns benchItems requests, which are spread over so many groups. With 0 they have none.
 func itemsIn(groups int, at time.Time) []chronos.TriggerRequest {
-	out := make([]chronos.TriggerRequest, benchItems)
+	out := make([]chronos.TriggerRequest, *benchItems)
 	for i := range out {
 		if out[i].At = at; groups > 0 {
 			out[i].Group = fmt.Sprint("customer-", i%groups)
@@ -43,7 +45,7 @@ func openForItems(b *testing.B, dir string, job chronos.Job) *chronos.Scheduler 
 // BenchmarkStoreItems compares TriggerAll with PutAll, and what items cost with and without a group each:
 // the time to store them, the size of a backup, and the heap after a restart.
 func BenchmarkStoreItems(b *testing.B) {
-	jobs := make([]chronos.Job, benchItems)
+	jobs := make([]chronos.Job, *benchItems)
 	for i := range jobs {
 		jobs[i] = chronos.Job{ID: fmt.Sprint("customer-", i), Handler: "h", Schedule: chronos.Cron("0 3 1 1 *")}
 	}
@@ -52,8 +54,8 @@ func BenchmarkStoreItems(b *testing.B) {
 		name  string
 		items []chronos.TriggerRequest
 	}{
-		{"PutAll", nil}, {"later", itemsIn(0, tomorrow)}, {"later-grouped", itemsIn(benchItems, tomorrow)},
-		{"now", itemsIn(0, time.Time{})}, {"now-grouped", itemsIn(benchItems, time.Time{})},
+		{"PutAll", nil}, {"later", itemsIn(0, tomorrow)}, {"later-grouped", itemsIn(*benchItems, tomorrow)},
+		{"now", itemsIn(0, time.Time{})}, {"now-grouped", itemsIn(*benchItems, time.Time{})},
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			for b.Loop() {
@@ -70,7 +72,7 @@ func BenchmarkStoreItems(b *testing.B) {
 				if err := errors.Join(err, s.Backup(b.Context(), &size), s.Close()); err != nil {
 					b.Fatal(err)
 				}
-				b.ReportMetric(float64(size)/benchItems, "state-B/item")
+				b.ReportMetric(float64(size)/float64(*benchItems), "state-B/item")
 				before := liveHeap()
 				openForItems(b, dir, job)
 				b.ReportMetric((liveHeap()-before)/(1<<20), "heap-MiB")
@@ -102,14 +104,15 @@ func BenchmarkItemsToTheEnd(b *testing.B) {
 		job    chronos.Job
 	}{
 		{"no-groups", 0, chronos.Job{TriggerOverlap: allowAll}},
-		{"a-group-each", benchItems, chronos.Job{}},
+		{"a-group-each", *benchItems, chronos.Job{}},
 		{"1000-groups", 1000, chronos.Job{}},
 		{"no-groups-slots", 0, chronos.Job{TriggerOverlap: allowAll, Concurrency: slots}},
 		{"2-groups-slots", 2, chronos.Job{TriggerOverlap: allowAll, Concurrency: slots}},
+		{"1000-groups-slots", 1000, chronos.Job{Concurrency: slots}},
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			for b.Loop() {
-				b.ReportMetric(benchItems/runToTheEnd(b, c.job, itemsIn(c.groups, time.Time{})).Seconds(), "items/s")
+				b.ReportMetric(float64(*benchItems)/runToTheEnd(b, c.job, itemsIn(c.groups, time.Time{})).Seconds(), "items/s")
 			}
 		})
 	}
@@ -132,4 +135,28 @@ func runToTheEnd(b *testing.B, job chronos.Job, items []chronos.TriggerRequest) 
 	}
 	b.Fatal(err)
 	return 0
+}
+
+// BenchmarkDropTriggers measures the deletion of a job with triggers that wait for their time.
+func BenchmarkDropTriggers(b *testing.B) {
+	for _, order := range []string{"ascending", "shuffled"} {
+		b.Run(order, func(b *testing.B) {
+			for b.Loop() {
+				items, tomorrow := itemsIn(0, time.Time{}), time.Now().AddDate(0, 0, 1)
+				for i := range items {
+					items[i].At = tomorrow.Add(time.Duration(i) * time.Second)
+				}
+				if order == "shuffled" {
+					rand.New(rand.NewPCG(1, 1)).Shuffle(len(items), func(i, j int) { items[i], items[j] = items[j], items[i] })
+				}
+				s := openForItems(b, b.TempDir(), chronos.Job{})
+				_, err := s.TriggerAll(b.Context(), "job", items)
+				began := time.Now()
+				if err := errors.Join(err, s.DeleteWith(b.Context(), "job", chronos.DeleteOptions{DropTriggers: true})); err != nil {
+					b.Fatal(err)
+				}
+				b.ReportMetric(float64(time.Since(began).Microseconds())/float64(len(items)), "µs/trigger")
+			}
+		})
+	}
 }

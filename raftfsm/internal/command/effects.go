@@ -6,7 +6,7 @@ import "github.com/chronos-go/chronos/store"
 // finds the assignment here, so the log itself dispatches.
 type Effects struct {
 	Assigned   []Assignment
-	Recalled   []Holding // the job changed: requeue the attempt if it has not started
+	Recalled   []Holding // requeue the attempt if it has not started; if it has, say so, except for REASON_PAUSED
 	Canceled   []Holding // end the attempt; its result still counts
 	Revoked    []Holding // end the attempt; its token is void, and its result will be refused
 	Changes    []Change

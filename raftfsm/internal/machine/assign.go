@@ -97,14 +97,6 @@ func (e *entry) enqueue(job *jobState, exec string, x *store.Execution, queue st
 	return e.tx.PutExecution(job.id, exec, x)
 }
 
-// insertIntoQueue writes a new entry of a queue, and makes sure that the next search finds it.
-func (e *entry) insertIntoQueue(w store.WaitingEntry) error {
-	if e.m.searchStarts.wouldMiss(w) {
-		setKey(e, e.m.searchStarts, queueOf(w), w)
-	}
-	return e.tx.insertWaiting(w)
-}
-
 // setQueuePosition notes in an execution's record in which queue it waits. Lower ranks start first.
 func setQueuePosition(x *store.Execution, queue string, rank int64) { x.Class, x.Rank = queue, rank }
 
@@ -227,7 +219,7 @@ func (e *entry) dequeue(job *jobState, exec string, x *store.Execution) error {
 	if nameIsLong := queueOf(w) != unhashedQueueName(x); nameIsLong { // only long names are hashed
 		setQueuePosition(x, "", x.Rank) // saves space in the record
 	}
-	return e.tx.DeleteWaiting(w)
+	return e.deleteFromQueue(w)
 }
 
 // requeue moves a queued execution to the queue that its edited job calls for.
@@ -385,35 +377,4 @@ func queuedNodeNeeds(x *store.Execution) nodeNeeds { return parseNodeNeeds(unhas
 // The name of a queue encodes what its executions need of a node, such as "handler:mail".
 func nodeNeedsChanged(def *store.Definition, x *store.Execution) bool {
 	return encodeNodeNeeds(def, x) != unhashedQueueName(x)
-}
-
-// searchStarts has, for each queue, a position before which there is no execution. Searches start there.
-// Each execution that leaves a queue leaves a tombstone in the tables, and a search from the
-// beginning would pass all of them.
-//
-// A position advances only to the first execution that a search has found. It cannot move when an
-// execution leaves, because that may let in another one with any rank.
-type searchStarts map[string]store.WaitingEntry
-
-// wouldMiss reports whether searches of w's queue begin after w, or nowhere.
-func (s searchStarts) wouldMiss(w store.WaitingEntry) bool {
-	start, ok := s[queueOf(w)]
-	return !ok || w.Before(start)
-}
-
-// queueHead lists up to limit executions from the beginning of a queue, in order. It remembers where
-// the first one is (searchStarts), so that the next search need not pass deleted entries.
-func (e *entry) queueHead(queue string, limit int64) (out []store.WaitingEntry, err error) {
-	front, ok := e.m.searchStarts[queue]
-	if !ok {
-		return nil, nil // the queue is empty
-	}
-	err = e.tx.WaitingFrom(front, func(w store.WaitingEntry) (bool, error) {
-		out = append(out, w)
-		return int64(len(out)) < limit, nil
-	})
-	if len(out) > 0 && out[0] != front {
-		setKey(e, e.m.searchStarts, queue, out[0])
-	}
-	return out, err
 }

@@ -43,7 +43,7 @@ func (e *entry) removeAttachments(job *jobState, exec string, x *store.Execution
 // removeUnneededAttachments removes the checkpoint and the payload of an execution that has ended,
 // unless a caller may still run it again (a redrive). The caller writes the execution.
 func (e *entry) removeUnneededAttachments(job *jobState, exec string, x *store.Execution) error {
-	jobRemains := !job.deletedSince(x) || e.mayComeBack(job, x)
+	jobRemains := !job.deletedSince(x) || mayComeBack(job, x)
 	requested := x.Origin == store.Origin_ORIGIN_TRIGGER || x.Origin == store.Origin_ORIGIN_FOLLOW && x.Reason == store.Reason_REASON_RESTORE
 	x.KeptForRedrive = jobRemains && requested && neverRan(x.Status) && e.usesLevel(command.Level5)
 	redrivable := jobRemains && IsRedrivable(x)

@@ -151,6 +151,9 @@ func (e *entry) reopenExecution(job *jobState, c *command.Redrive, x *store.Exec
 		// attempt.
 		x.AttemptsBeforeRedrive = x.Attempts
 	}
+	if e.usesLevel(command.Level5) { // it may have ended before its node answered a recall
+		x.RecallAt, x.Replaced = notRecalled, false
+	}
 	job.noteAccepted(x)
 	x.Failures, x.Losses, x.FirstStart, x.EndedAt, x.ReadyAt = 0, 0, 0, 0, e.now
 	return nil

@@ -18,14 +18,31 @@ const groupSweepMax = workMax / 2
 
 // sweptLists has the lists of a group that each kind of sweep goes through, in order.
 var sweptLists = map[store.SweepKind][]store.GroupList{
-	store.SweepReplace:   {store.LineList, store.TimedList},
+	store.SweepReplace:   {store.ActiveList, store.LineList, store.TimedList}, // a node may give one back into the line
+	store.SweepEarly:     {store.LineList},
 	store.SweepCancel:    {store.LineList, store.ActiveList},
 	store.SweepTerminate: {store.LineList, store.ActiveList},
 }
 
-// isSwept reports whether a sweep has yet to end members of a group.
+// isSwept reports whether a sweep has yet to take members out of a group.
 func (d *derived) isSwept(id store.GroupID) bool {
+	return d.isSweptToEnd(id) || d.groupSweeps[store.GroupSweepID{Group: id, Kind: store.SweepEarly}]
+}
+
+// isSweptToEnd reports whether a sweep has yet to end members of a group.
+func (d *derived) isSweptToEnd(id store.GroupID) bool {
 	return d.groupSweeps[store.GroupSweepID{Group: id, Kind: store.SweepReplace}] || d.isSweptForOverlap(id)
+}
+
+// sweepsGroupOn reports whether a sweep is under way in a group that only one node may run. Its line may have
+// executions that no active one leads to.
+func (d *derived) sweepsGroupOn(node string) bool {
+	for id := range d.groupSweeps {
+		if id.Group.Node == node {
+			return true
+		}
+	}
+	return false
 }
 
 // isSweptForOverlap reports whether an overlap policy has yet to end members of a group.
@@ -34,14 +51,48 @@ func (d *derived) isSweptForOverlap(id store.GroupID) bool {
 	return under(store.SweepCancel) || under(store.SweepTerminate)
 }
 
-// sweepGroup ends the present members of a group as the kind of sweep says, except for spared. It begins
-// with the contender, which could start otherwise.
-func (e *entry) sweepGroup(job *jobState, id store.GroupSweepID, spared string) error {
+// countSurvivors counts the executions of a group whose time has come, without those that sweeps are about to end.
+func (e *entry) countSurvivors(g groupState) (uint64, error) {
+	if !e.m.isSweptToEnd(g.id) {
+		return g.size(), nil
+	}
+	newest, active := &store.GroupSweep{}, g.Active // none has become active since a sweep began
+	for _, after := range []struct {
+		kind   store.SweepKind
+		active uint64
+	}{{store.SweepReplace, g.Active}, {store.SweepCancel, g.Running}, {store.SweepTerminate, 0}} {
+		sweep, err := e.tx.GroupSweep(store.GroupSweepID{Group: g.id, Kind: after.kind})
+		if err != nil {
+			return 0, err
+		}
+		if sweep != nil {
+			active = after.active
+		}
+		if sweep.GetBelow() > newest.Below {
+			newest = sweep
+		}
+	}
+	inLine := g.NextPosition - min(g.NextPosition, newest.Below) // those that have joined since
+	if newest.Spared != "" {
+		x, err := e.tx.Execution(g.id.Job, newest.Spared)
+		if err != nil {
+			return 0, err
+		}
+		if x.GetWait() == waitsInJobQueue && x.GroupPosition < newest.Below {
+			inLine++
+		}
+	}
+	return active + min(inLine, g.InLine), nil
+}
+
+// sweepGroup begins a sweep through the present members of a group. It begins with the contender, which could
+// start otherwise.
+func (e *entry) sweepGroup(job *jobState, id store.GroupSweepID, sweep *store.GroupSweep) error {
 	g, err := e.loadGroup(id.Group)
 	if err != nil {
 		return err
 	}
-	sweep := &store.GroupSweep{Below: e.nextSequence(), Spared: spared}
+	sweep.Below = e.nextSequence()
 	g.NextPosition = sweep.Below
 	if err := e.saveGroup(job, g); err != nil {
 		return err
@@ -158,7 +209,7 @@ func (e *entry) sweepGroups(job *jobState, _ store.GroupSweepID, sweep *store.Gr
 // sweepMembers ends the next members of a group.
 func (e *entry) sweepMembers(job *jobState, id store.GroupSweepID, sweep *store.GroupSweep) (done bool, err error) {
 	for lists := sweptLists[id.Kind]; int(sweep.List) < len(lists); sweep.List, sweep.FromPosition = sweep.List+1, 0 {
-		members, err := e.nextToSweep(id.Group, lists[sweep.List], sweep)
+		members, err := e.nextToSweep(id, lists[sweep.List], sweep)
 		if err != nil {
 			return false, err
 		}
@@ -178,12 +229,13 @@ func (e *entry) sweepMembers(job *jobState, id store.GroupSweepID, sweep *store.
 
 // nextToSweep lists the members in one list that a sweep has yet to look at: one more than it may, if
 // there are so many.
-func (e *entry) nextToSweep(id store.GroupID, list store.GroupList, sweep *store.GroupSweep) (members []store.Member, err error) {
-	from := store.Member{Group: id, List: list, Position: sweep.FromPosition}
+func (e *entry) nextToSweep(id store.GroupSweepID, list store.GroupList, sweep *store.GroupSweep) (members []store.Member, err error) {
+	from := store.Member{Group: id.Group, List: list, Position: sweep.FromPosition}
 	if list != store.TimedList { // the group's record does not count those
-		g, err := e.loadGroup(id)
+		g, err := e.loadGroup(id.Group)
 		length, first := g.list(list)
-		if err != nil || *length == 0 {
+		noneToRecall := id.Kind == store.SweepReplace && list == store.ActiveList && (!sweep.Recalls || g.Running == 0)
+		if err != nil || *length == 0 || noneToRecall {
 			return nil, err
 		}
 		from.Position = max(from.Position, *first)
@@ -198,7 +250,7 @@ func (e *entry) nextToSweep(id store.GroupID, list store.GroupList, sweep *store
 	return members, err
 }
 
-// sweepMember ends one member of a group, if the sweep applies to it.
+// sweepMember ends or moves one member of a group, if the sweep applies to it.
 func (e *entry) sweepMember(job *jobState, id store.GroupSweepID, sweep *store.GroupSweep, exec string) error {
 	one, err := e.loadMember(id.Group, exec)
 	if err != nil {
@@ -210,6 +262,12 @@ func (e *entry) sweepMember(job *jobState, id store.GroupSweepID, sweep *store.G
 		return e.endWithoutStartingNext(job, exec, x, status, reason)
 	}
 	switch {
+	case id.Kind == store.SweepEarly && (!e.isEarly(x) || e.m.isSweptToEnd(id.Group)): // it must not escape that sweep
+		return nil
+	case id.Kind == store.SweepEarly:
+		return e.parkAgain(job, exec, x, x.TriggerTime)
+	case id.Kind == store.SweepReplace && x.Wait == store.Wait_WAIT_ASSIGNED:
+		return e.recallReplaced(job, exec, x)
 	case id.Kind == store.SweepReplace && !replaces(sweep, exec, x):
 		return nil
 	case id.Kind == store.SweepReplace:

@@ -16,7 +16,7 @@ import (
 // When that has its node, the next one takes its place at the end of the queue. So groups take turns,
 // however long their lines are.
 //
-// A pause holds the contender, and with it the line.
+// A pause holds the contender, and with it the line. It makes way for a retry that the pause lets through.
 //
 // Whatever changes a group notes it in the jobState, and saveJob gives the group its next contender.
 // So between commands, a group without a contender has nothing that may start, unless a sweep is under
@@ -51,7 +51,7 @@ func (e *entry) saveGroup(job *jobState, g groupState) error {
 	if g.size() == 0 {
 		return e.tx.DeleteGroup(g.id)
 	}
-	if g.Contender == "" && g.InLine+g.Retries > 0 {
+	if g.Contender == "" && g.InLine+g.Retries > 0 || job.state.Paused && g.Retries > 0 {
 		job.groupsToAdvance = append(job.groupsToAdvance, g.id)
 	}
 	return e.tx.PutGroup(g.id, g.Group)
@@ -175,17 +175,21 @@ func (e *entry) applyGroupOverlap(job *jobState, exec string, x *store.Execution
 	if err != nil {
 		return err
 	}
+	others, err := e.countSurvivors(g)
+	if err != nil {
+		return err
+	}
 	def := job.definition()
-	switch policy, others := groupOverlapOf(def, x), g.size(); {
+	switch policy := groupOverlapOf(def, x); {
 	case others == 0:
 	case policy == store.Overlap_OVERLAP_SKIP, policy == store.Overlap_OVERLAP_BUFFER_ONE && others > 1:
 		return e.writeEnd(job, exec, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_OVERLAP)
 	case policy == store.Overlap_OVERLAP_BUFFER_ALL && others > cmp.Or(uint64(def.BufferMax), bufferDefault):
 		return e.writeEnd(job, exec, x, store.Status_STATUS_DROPPED, store.Reason_REASON_BUFFER)
 	case policy == store.Overlap_OVERLAP_CANCEL_OTHER:
-		err = e.sweepGroup(job, store.GroupSweepID{Group: g.id, Kind: store.SweepCancel}, "")
+		err = e.sweepGroup(job, store.GroupSweepID{Group: g.id, Kind: store.SweepCancel}, &store.GroupSweep{})
 	case policy == store.Overlap_OVERLAP_TERMINATE_OTHER:
-		err = e.sweepGroup(job, store.GroupSweepID{Group: g.id, Kind: store.SweepTerminate}, "")
+		err = e.sweepGroup(job, store.GroupSweepID{Group: g.id, Kind: store.SweepTerminate}, &store.GroupSweep{})
 	}
 	if err != nil {
 		return err
@@ -196,7 +200,10 @@ func (e *entry) applyGroupOverlap(job *jobState, exec string, x *store.Execution
 // countInWayOfRedrive counts the executions of x's group that it would have to wait for.
 func (e *entry) countInWayOfRedrive(job *jobState, x *store.Execution) (uint64, error) {
 	g, err := e.loadGroup(groupOf(job, x))
-	return g.size(), err
+	if err != nil {
+		return 0, err
+	}
+	return e.countSurvivors(g)
 }
 
 // joinGroup puts an execution behind the others of its group, or starts it if none is in its way. The
@@ -291,10 +298,16 @@ func (e *entry) deactivateInGroup(job *jobState, g groupState, exec string, x *s
 func (e *entry) makeContender(job *jobState, g groupState, exec string, x *store.Execution) error {
 	g.Contender = exec
 	x.Wait = store.Wait_WAIT_NONE
-	if x.ReadyAt > e.now+aheadMax { // its time has come, so the clock that set this ran ahead
-		x.ReadyAt = e.now
+	if x.ReadyAt > e.now+aheadMax { // the clock that set this ran ahead; the node waits only for a trigger's own time
+		x.ReadyAt = max(e.now, min(x.TriggerTime, e.now+rateSlack))
 	}
 	return e.saveGroup(job, g)
+}
+
+// isEarly reports whether a trigger is in a line only because a clock ran ahead. A smaller difference may be
+// that between the clocks of two nodes, and must not change the order of the group.
+func (e *entry) isEarly(x *store.Execution) bool {
+	return x.TriggerTime > e.now+rateSlack && !store.HasStarted(x)
 }
 
 // contendOrWait reports whether an active, grouped execution may ask for a slot and a node. If another
@@ -308,9 +321,36 @@ func (e *entry) contendOrWait(job *jobState, exec string, x *store.Execution) (c
 		return true, nil
 	case g.Contender == "" && g.Retries == 0 && e.groupLetsStart(job, g, x, g.Active-1):
 		return true, e.makeContender(job, g, exec, x)
-	default:
-		return false, e.returnToGroup(job, exec, x)
 	}
+	if err := e.returnToGroup(job, exec, x); err != nil || g.Contender == "" || store.HasStarted(x) {
+		return false, err
+	}
+	// A node has given x back unstarted, so the contender may be a later one.
+	return false, e.returnContenderIf(job, g, func(c *store.Execution) bool { return c.GroupPosition > x.GroupPosition })
+}
+
+// returnContenderIf puts the contender of a group back into its line, if it has not started and is inWay.
+func (e *entry) returnContenderIf(job *jobState, g groupState, inWay func(*store.Execution) bool) error {
+	c, err := e.loadMember(g.id, g.Contender)
+	if err != nil || store.HasStarted(c.x) || !inWay(c.x) {
+		return err
+	}
+	if err := e.stopWaiting(job, c.exec, c.x); err != nil {
+		return err
+	}
+	return e.returnToGroup(job, c.exec, c.x)
+}
+
+// letRetryPassHeld has a held contender make way for the first retry of its group, if that may start.
+func (e *entry) letRetryPassHeld(job *jobState, g groupState) error {
+	if !job.state.Paused || g.Retries == 0 {
+		return nil
+	}
+	retry, err := e.firstMember(g, store.RetryList)
+	if err != nil || e.pauseHolds(job, retry.x) || !e.groupLetsStart(job, g, retry.x, g.Active) {
+		return err
+	}
+	return e.returnContenderIf(job, g, func(c *store.Execution) bool { return c.Wait == waitsForResume })
 }
 
 // startOrReturn reports whether a contender may start now that a node is free, and counts it as running.
@@ -371,24 +411,23 @@ func (e *entry) returnToGroup(job *jobState, exec string, x *store.Execution) er
 
 // advanceGroups gives each changed group of a job its next contender, if it may have one.
 func (e *entry) advanceGroups(job *jobState) error {
-	changed := job.groupsToAdvance
-	job.groupsToAdvance = nil
-	if !job.exists() {
-		return nil
-	}
-	for _, id := range changed {
-		if err := e.advanceGroup(job, id); err != nil {
+	for i := 0; i < len(job.groupsToAdvance) && job.exists(); i++ { // a step may add its group again
+		if err := e.advanceGroup(job, job.groupsToAdvance[i]); err != nil {
 			return err
 		}
 	}
+	job.groupsToAdvance = nil
 	return nil
 }
 
 // advanceGroup makes the first retry of a group its contender, or else the first in its line.
 func (e *entry) advanceGroup(job *jobState, id store.GroupID) error {
 	g, err := e.loadGroup(id)
-	if err != nil || g.Contender != "" || g.InLine+g.Retries == 0 {
+	if err != nil || g.InLine+g.Retries == 0 {
 		return err
+	}
+	if g.Contender != "" {
+		return e.letRetryPassHeld(job, g)
 	}
 	list := store.LineList
 	if g.Retries > 0 {
@@ -397,6 +436,9 @@ func (e *entry) advanceGroup(job *jobState, id store.GroupID) error {
 	next, err := e.firstMember(g, list)
 	if err != nil || !e.groupLetsStart(job, g, next.x, g.Active) {
 		return err
+	}
+	if e.isEarly(next.x) {
+		return e.sweepGroup(job, store.GroupSweepID{Group: id, Kind: store.SweepEarly}, &store.GroupSweep{})
 	}
 	if list == store.RetryList {
 		err = e.removeMember(g, list, next.x)

@@ -27,22 +27,25 @@ func heldEntry(job, exec string, x *store.Execution) store.WaitingEntry {
 
 // pauseHolds reports whether the pause of a job keeps an execution from its next attempt.
 func (e *entry) pauseHolds(job *jobState, x *store.Execution) bool {
-	st := job.state
-	switch {
-	case !st.Paused || e.belowLevel(command.Level5):
-		return false
-	case st.PauseHoldsAll, st.SelfPause != 0 && x.AcceptedInSelfPause != st.SelfPause:
+	return job.state.Paused && e.usesLevel(command.Level5) && job.pauseHoldsAttempt(x, store.HasStarted(x))
+}
+
+// pauseHoldsAttempt reports whether a paused job holds an attempt of x: its first one, or a repeated one.
+func (job *jobState) pauseHoldsAttempt(x *store.Execution, isRepeated bool) bool {
+	if st := job.state; st.PauseHoldsAll || st.SelfPause != 0 && x.AcceptedInSelfPause != st.SelfPause {
 		return true
 	}
-	return !store.HasStarted(x) && (isTimedTrigger(x) || x.Group != "" || x.Origin == store.Origin_ORIGIN_FOLLOW)
+	return !isRepeated && (isTimedTrigger(x) || x.Group != "" || x.Origin == store.Origin_ORIGIN_FOLLOW)
 }
 
 // holdEarlierWork has a job that pauses itself hold all executions that it has now. The number tells them
 // from later ones. The time could not: clocks differ, and two commands may carry the same.
-func (e *entry) holdEarlierWork(job *jobState) {
-	if job.state.SelfPause == 0 && e.usesLevel(command.Level5) {
-		job.state.SelfPause = e.nextSequence()
+func (e *entry) holdEarlierWork(job *jobState) error {
+	if job.state.SelfPause != 0 || e.belowLevel(command.Level5) {
+		return nil
 	}
+	job.state.SelfPause = e.nextSequence()
+	return e.recallHeld(job)
 }
 
 // noteAccepted marks an execution that is created or redriven now, so that it does not count as work from
@@ -76,6 +79,9 @@ func (e *entry) hold(job *jobState, exec string, x *store.Execution) error {
 	if err := e.insertIntoQueue(heldEntry(job.id, exec, x)); err != nil {
 		return err
 	}
+	if isGrouped(x) { // a retry may wait behind it
+		job.groupsToAdvance = append(job.groupsToAdvance, groupOf(job, x))
+	}
 	if keepsTurnWhileHeld(x) {
 		return e.putInActiveIndex(job, exec, x)
 	}
@@ -103,7 +109,7 @@ func (e *entry) leaveHold(job *jobState, exec string, x *store.Execution) error 
 	if addToCount(e, e.m.held, job.id, -1) == 0 {
 		deleteKey(e, e.m.searchStarts, heldQueue(job.id))
 	}
-	return e.tx.DeleteWaiting(heldEntry(job.id, exec, x))
+	return e.deleteFromQueue(heldEntry(job.id, exec, x))
 }
 
 // advanceHeld releases the held executions of a job that is not paused, as many as one entry may. It also

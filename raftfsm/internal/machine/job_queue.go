@@ -59,7 +59,7 @@ func (e *entry) leaveJobQueue(job *jobState, exec string, x *store.Execution) er
 	if addToCount(e, e.m.waitingInJobQueue, queue, -1) == 0 { // forget an empty queue
 		deleteKey(e, e.m.searchStarts, queue)
 	}
-	return e.tx.DeleteWaiting(w)
+	return e.deleteFromQueue(w)
 }
 
 // jobQueueNodes lists the nodes for which a job has a queue, with anyNode for its unbound executions.

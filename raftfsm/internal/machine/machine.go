@@ -147,7 +147,8 @@ type entry struct {
 	swept, sweptBytes int // active executions that edits and replacements have looked at
 	unbuffered        int // executions that shortenBuffer has moved
 
-	awaitedNodes map[string]bool // see othersWaitFor
+	awaitedNodes map[string]bool        // see othersWaitFor
+	fronts       map[string]*queueFront // by queue
 
 	lookedBack int // records that setPreviousSuccess has read
 	detours    detours

@@ -117,7 +117,7 @@ func (e *entry) sweepRemovedNode(node, cursor string) (*command.Result, error) {
 			return res, err
 		}
 	}
-	changed := changedEarlier || e.changedExecutions > countBefore
+	changed := changedEarlier || e.changedExecutions > countBefore || e.m.sweepsGroupOn(node)
 	if changed && e.usesLevel(command.Level4) { // older releases scan only once
 		res.Cursor = withAnotherPass(res.Cursor)
 	}
@@ -301,6 +301,9 @@ func (e *entry) afterLoss(job *jobState, exec string, x *store.Execution) error 
 func (e *entry) undoUnstartedAttempt(job *jobState, exec string, x *store.Execution, recalledAt int64) error {
 	if err := e.uncountAttempt(x); err != nil {
 		return err
+	}
+	if wasReplacedOnNode(x) {
+		return e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_REPLACED)
 	}
 	if recalledBeforeDue(x, recalledAt) {
 		return e.deleteUnstarted(job, exec, x, recalledAt)

@@ -38,6 +38,9 @@ func (e *entry) pause(c *command.Pause) (*command.Result, error) {
 			return nil, err
 		}
 	}
+	if err := e.recallHeld(job); err != nil {
+		return nil, err
+	}
 	job.stopSuccessTimer()
 	if err := e.setPauseEnd(job, c.Until); err != nil {
 		return nil, err
@@ -88,7 +91,9 @@ func (e *entry) pauseAfterFailure(job *jobState, exec string) error {
 // countdown (the success timer), but an automatic pause lets it run.
 func (e *entry) pauseAutomatically(job *jobState, note string) error {
 	const actor = "chronos"
-	e.holdEarlierWork(job)
+	if err := e.holdEarlierWork(job); err != nil {
+		return err
+	}
 	if !job.state.Paused {
 		return e.beginPause(job, actor, note)
 	}

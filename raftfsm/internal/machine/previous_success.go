@@ -19,6 +19,10 @@ import (
 // Execution.PreviousSuccessUpTo says where the node of the attempt continues.
 const lookBackMax = 1_000
 
+// triggerLookBack is how many of these the search for a trigger may read, and counts as. Triggers that run side
+// by side overtake each other all the time, and a search for each would take longer than all else.
+const triggerLookBack = 100
+
 // noPrevious is lower than every execution key: there is no previous success.
 const noPrevious = NoPreviousSuccess
 
@@ -118,10 +122,14 @@ func (e *entry) searchPreviousSuccess(job *jobState, x *store.Execution, before 
 	if e.lookedBack >= lookBackMax {
 		return before, nil
 	}
-	stoppedAt := noPrevious
+	stoppedAt, limit := noPrevious, lookBackMax
+	if x.Origin == store.Origin_ORIGIN_TRIGGER && e.usesLevel(command.Level5) {
+		limit = min(limit, e.lookedBack+triggerLookBack)
+		defer func() { e.lookedBack = limit }()
+	}
 	err := e.tx.ExecutionsBefore(job.id, before, func(exec string, old *store.Execution) (bool, error) {
 		e.lookedBack++
-		if IsSuccessOf(old, x.Generation, x.Target) || e.lookedBack >= lookBackMax {
+		if IsSuccessOf(old, x.Generation, x.Target) || e.lookedBack >= limit {
 			stoppedAt = exec
 			return false, nil
 		}

@@ -309,7 +309,6 @@ func (e *entry) delete(c *command.Delete) (*command.Result, error) {
 		if err := e.markDeleted(job); err != nil {
 			return nil, err
 		}
-		job.state.DeletedForGood = !c.Retired && e.usesLevel(command.Level5)
 	}
 	if err := e.cancelUnfinished(job); err != nil {
 		return nil, err
@@ -402,6 +401,7 @@ func (e *entry) markDeleted(job *jobState) error {
 	}
 	job.state.Paused, job.state.PausedDue, job.state.Exhausted = false, 0, true
 	automatic := e.cmd.GetDelete() == nil // RemoveAfter, not a request
+	job.state.RemovedByItself = (automatic || e.cmd.GetDelete().Retired) && e.usesLevel(command.Level5)
 	if err := e.reportJob(job, command.Change{Kind: command.JobDeleted, Version: job.record.Version,
 		Actor: e.cmd.Actor, Note: e.cmd.Note, Self: automatic}); err != nil {
 		return err

@@ -26,6 +26,23 @@ func (e *entry) recallAhead(job *jobState) error {
 	return nil
 }
 
+// recallHeld asks nodes for the attempts that the job's pause holds unless they have started. They are due, but
+// a node may lack a free processor, or its clock may be behind. Most of them run, so nothing is stored, and a
+// node that keeps one does not answer. The first attempts of scheduled runs are left to recallAhead.
+func (e *entry) recallHeld(job *jobState) error {
+	if e.belowLevel(command.Level5) {
+		return nil
+	}
+	held, err := e.listAssigned(job, func(x *store.Execution) bool {
+		isRepeated := x.Attempts > x.AttemptsBeforeRedrive+1
+		return !wasRecalled(x) && !isFreshRunDueAfter(x, never) && job.pauseHoldsAttempt(x, isRepeated)
+	})
+	for _, one := range held {
+		e.eff.Recalled = append(e.eff.Recalled, assignedAttempt(job.id, one.exec, one.x, store.Reason_REASON_PAUSED))
+	}
+	return err
+}
+
 // needsRecallOrDeletion reports whether an edit or pause of a job has to keep x from starting as planned.
 // Executions are created ahead of their start time, so x may be outdated now. If so, the caller asks x's
 // node to give it back (a recall), or deletes x if it has no node yet.
@@ -142,6 +159,8 @@ func (e *entry) afterHandBack(job *jobState, c *command.HandBack, x *store.Execu
 		return e.endExecution(job, c.Execution, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
 	case cancelRequested(x):
 		return e.endExecution(job, c.Execution, x, store.Status_STATUS_CANCELED, requestedCancelReason(x))
+	case wasReplacedOnNode(x):
+		return e.endExecution(job, c.Execution, x, store.Status_STATUS_CANCELED, store.Reason_REASON_REPLACED)
 	case c.Started && job.definition().Delivery == store.Delivery_DELIVERY_AT_MOST_ONCE:
 		return e.endExecution(job, c.Execution, x, store.Status_STATUS_LOST, store.Reason_REASON_SHUTDOWN)
 	case c.Started:

@@ -34,3 +34,27 @@ func TestLateRedriveOnEveryNode(t *testing.T) {
 	}
 	sameState(t, "restarts", dump(t, s.f.st), dump(t, replayRestarting(t, memoryStore(t), s.logs)))
 }
+
+func TestRedriveBringsBackOnlyAJobThatRemovedItself(t *testing.T) {
+	t.Parallel()
+	for _, level := range []uint32{command.Level4, command.Level5} {
+		for _, byCaller := range []bool{false, true} {
+			b := newBacklog(t, level, &store.Definition{Handler: "h", RemoveAfter: true})
+			b.trigger(1, &command.Trigger{})
+			b.commit(&command.Command{Body: &command.Command_Cancel{Cancel: &command.Cancel{Job: "j", Execution: b.newest, Terminate: true}}})
+			if byCaller {
+				b.commit(&command.Command{Body: &command.Command_Delete{Delete: &command.Delete{Job: "j"}}})
+			} else {
+				b.commit(b.edit(func(d *store.Definition) { d.Schedule = "@at 1970-01-01T00:00:01Z" }))
+			}
+			if rec, _ := b.state("j"); !rec.Deleted {
+				t.Fatal("the job is not deleted")
+			}
+			b.raiseTo(command.Level5)
+			res := b.commit(&command.Command{Body: &command.Command_Redrive{Redrive: &command.Redrive{Job: "j", Execution: b.newest}}})[0]
+			if res.Changed == byCaller {
+				t.Errorf("deleted at level %d, by a caller: %v; the redrive answers %v", level, byCaller, res)
+			}
+		}
+	}
+}

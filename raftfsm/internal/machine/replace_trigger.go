@@ -13,7 +13,11 @@ import (
 // others. So a stream of replacements has one record, and one that is due keeps its place in a queue.
 //
 // The idempotency keys of all replacements refer to that execution, so a repeated old call does not bring
-// its payload back. The execution has the newest key, and the record of each key names the one before.
+// its payload back. The execution has the newest key, and the store lists its former ones.
+//
+// Only its node knows whether an assigned attempt has started. A replacement that postpones the work asks the
+// node for it. One that runs at once, or has a MaxDelay, does not: while the node is busy, a stream of them
+// would keep the group from ever running.
 
 // replace has a trigger replace the unstarted executions of its group. It returns nil if there is none to
 // take over, so that the trigger needs its own.
@@ -21,7 +25,7 @@ func (e *entry) replace(job *jobState, c *command.Trigger, startsLater bool) (*c
 	if def := job.definition(); def.EveryNode && !startsLater && len(e.eligibleNodes(def)) == 0 {
 		return nil, nil // the trigger is refused, and must change nothing
 	}
-	first, err := e.replaceUnstarted(job, c)
+	first, err := e.replaceUnstarted(job, c, startsLater && c.MaxDelay == 0)
 	switch {
 	case err != nil:
 		return nil, err
@@ -32,13 +36,13 @@ func (e *entry) replace(job *jobState, c *command.Trigger, startsLater bool) (*c
 }
 
 // replaceUnstarted ends the unstarted executions of the trigger's group, except for the first, which it
-// returns. That has no record if there is none.
-func (e *entry) replaceUnstarted(job *jobState, c *command.Trigger) (first ledgerRecord, err error) {
+// returns. That has no record if there is none. With recalls, it also asks nodes for those that they have.
+func (e *entry) replaceUnstarted(job *jobState, c *command.Trigger, recalls bool) (first ledgerRecord, err error) {
 	id := store.GroupID{Job: job.id, Name: c.Group}
-	first, hasOthers, err := e.firstUnstarted(id)
+	first, hasOthers, err := e.firstUnstarted(id, recalls)
 	sweep := store.GroupSweepID{Group: id, Kind: store.SweepReplace}
 	if err == nil && (hasOthers || e.m.groupSweeps[sweep]) { // the sweep of an earlier replacement would end the first
-		err = e.sweepGroup(job, sweep, first.exec)
+		err = e.sweepGroup(job, sweep, &store.GroupSweep{Spared: first.exec, Recalls: recalls})
 	}
 	if err != nil || job.state.ActiveGrouped+job.state.Queued == 0 {
 		return first, err
@@ -46,7 +50,7 @@ func (e *entry) replaceUnstarted(job *jobState, c *command.Trigger) (first ledge
 	for _, id.Node = range slices.Sorted(maps.Keys(e.m.sessions)) { // the job may run on every node, or have done so
 		g, err := e.loadGroup(id)
 		if err == nil && g.size() > 0 {
-			err = e.sweepGroup(job, store.GroupSweepID{Group: id, Kind: store.SweepReplace}, "")
+			err = e.sweepGroup(job, store.GroupSweepID{Group: id, Kind: store.SweepReplace}, &store.GroupSweep{Recalls: recalls})
 		}
 		if err != nil {
 			return first, err
@@ -56,12 +60,13 @@ func (e *entry) replaceUnstarted(job *jobState, c *command.Trigger) (first ledge
 }
 
 // firstUnstarted returns the execution of a group that a replacement takes over, if there is one. hasOthers
-// reports whether the group may have further ones that have not started.
-func (e *entry) firstUnstarted(id store.GroupID) (first ledgerRecord, hasOthers bool, err error) {
+// reports whether the group may have further ones that have not started; with recalls, also on nodes.
+func (e *entry) firstUnstarted(id store.GroupID, recalls bool) (first ledgerRecord, hasOthers bool, err error) {
 	g, err := e.loadGroup(id)
 	if err != nil {
 		return first, false, err
 	}
+	onNodes := recalls && g.Running > 0
 	var candidates []string
 	if g.Contender != "" {
 		candidates = append(candidates, g.Contender)
@@ -87,10 +92,10 @@ func (e *entry) firstUnstarted(id store.GroupID) (first ledgerRecord, hasOthers 
 			return first, false, err
 		}
 		if one.x.Attempts == 0 && !boundToNode(one.x) {
-			return one, len(candidates) > 1 || g.InLine > 1, nil
+			return one, len(candidates) > 1 || g.InLine > 1 || onNodes, nil
 		}
 	}
-	return first, len(candidates) > 0, nil
+	return first, len(candidates) > 0 || onNodes, nil
 }
 
 // takeOver gives an unstarted execution the payload, time and options of a trigger that replaces it.
@@ -169,9 +174,11 @@ func (e *entry) copyRequest(job *jobState, c *command.Trigger, exec string, x *s
 	if err != nil || c.Key == "" {
 		return err
 	}
-	earlier := x.Key
+	if err := e.keepAsFormerKey(job, exec, x); err != nil {
+		return err
+	}
 	x.Key = c.Key
-	return e.tx.PutTriggerKeyAfter(job.id, c.Key, exec, earlier)
+	return e.tx.PutTriggerKey(job.id, c.Key, exec)
 }
 
 // restartDeadline writes a waiting execution, with a start deadline that counts from its new time.
@@ -185,37 +192,48 @@ func (e *entry) restartDeadline(job *jobState, exec string, x *store.Execution) 
 	return e.tx.PutExecution(job.id, exec, x)
 }
 
-// redirectTriggerKey has an idempotency key refer to another execution, with the keys before it.
-func (e *entry) redirectTriggerKey(job *jobState, key, exec string) error {
-	old, err := e.tx.TriggerKey(job.id, key)
-	if err != nil {
+// keepAsFormerKey adds the idempotency key of an execution to its former ones. The caller writes x.
+func (e *entry) keepAsFormerKey(job *jobState, exec string, x *store.Execution) error {
+	if known, err := e.tx.FormerKey(job.id, exec, x.Key); known != nil || x.Key == "" || err != nil {
 		return err
 	}
-	return e.tx.PutTriggerKeyAfter(job.id, key, exec, old.GetEarlierKey())
+	earlier := x.FormerKey
+	x.FormerKey = x.Key
+	return e.tx.PutFormerKey(job.id, exec, x.Key, earlier)
 }
 
-// removeEarlierKeys removes the idempotency keys that an execution has had before its newest one, and
+// removeFormerKeys removes the idempotency keys that an execution has had before its newest one, and
 // takes their number from budget. more reports whether that was too small.
-func (e *entry) removeEarlierKeys(job *jobState, one ledgerRecord, budget *int) (more bool, err error) {
-	if !isGrouped(one.x) || one.x.Key == "" {
+func (e *entry) removeFormerKeys(job *jobState, one ledgerRecord, budget *int) (more bool, err error) {
+	x := one.x
+	if x.FormerKey == "" {
 		return false, nil
 	}
-	newest, err := e.tx.TriggerKey(job.id, one.x.Key)
-	if err != nil || newest.GetExecution() != one.exec {
-		return false, err
-	}
-	for key := newest.EarlierKey; key != ""; *budget-- {
-		if *budget <= 0 {
-			return true, e.tx.PutTriggerKeyAfter(job.id, one.x.Key, one.exec, key)
-		}
-		ref, err := e.tx.TriggerKey(job.id, key)
-		if err != nil || ref.GetExecution() != store.KeyOccurrence(one.exec) { // a new job with the same ID uses the key
+	for ; x.FormerKey != "" && *budget > 0; *budget-- {
+		former, err := e.tx.FormerKey(job.id, one.exec, x.FormerKey)
+		if err != nil {
 			return false, err
 		}
-		if err := e.tx.DeleteTriggerKey(job.id, key); err != nil {
+		if err := e.tx.DeleteFormerKey(job.id, one.exec, x.FormerKey); err != nil {
 			return false, err
 		}
-		key = ref.EarlierKey
+		if err := e.removeTriggerKey(job, x.FormerKey, store.KeyOccurrence(one.exec)); err != nil {
+			return false, err
+		}
+		x.FormerKey = former.GetEarlierKey()
 	}
-	return false, nil
+	return x.FormerKey != "", e.tx.PutExecution(job.id, one.exec, x)
 }
+
+// recallReplaced asks the node of a first attempt to give it back, so that it can end as replaced.
+func (e *entry) recallReplaced(job *jobState, exec string, x *store.Execution) error {
+	if x.Attempts > 1 || x.Replaced { // it has started, or its node was asked already
+		return nil
+	}
+	x.Replaced = true
+	return e.recallFromNode(job, exec, x)
+}
+
+// wasReplacedOnNode reports whether an execution that has left its node ends, because a trigger has replaced
+// it before its start.
+func wasReplacedOnNode(x *store.Execution) bool { return x.Replaced && x.Attempts == 0 }

@@ -89,7 +89,7 @@ func (e *entry) removeSelected(job *jobState, c *command.Prune, selected []ledge
 		} else if kept {
 			continue
 		}
-		if more, err := e.removeEarlierKeys(job, one, &keyBudget); more || err != nil {
+		if more, err := e.removeFormerKeys(job, one, &keyBudget); more || err != nil {
 			return selected[i:], err
 		}
 		if attachmentBudget -= e.countAttachments(one.x); attachmentBudget < 0 {
@@ -130,7 +130,7 @@ func (e *entry) removeRecord(job *jobState, one ledgerRecord) error {
 	if job.state.LastRange == one.exec { // later missed due times must not be added to this record
 		job.state.LastRange = ""
 	}
-	if err := e.removeTriggerKey(job, one); err != nil {
+	if err := e.removeTriggerKey(job, one.x.Key, one.exec); err != nil {
 		return err
 	}
 	if err := e.removeAttachments(job, one.exec, one.x); err != nil {
@@ -145,16 +145,16 @@ func (e *entry) removeRecord(job *jobState, one ledgerRecord) error {
 	return e.tx.DeleteExecution(job.id, one.exec)
 }
 
-// removeTriggerKey removes the idempotency key of a record, unless a newer trigger uses it.
-func (e *entry) removeTriggerKey(job *jobState, one ledgerRecord) error {
-	if one.x.Key == "" {
+// removeTriggerKey removes an idempotency key of an execution, unless a newer trigger uses it.
+func (e *entry) removeTriggerKey(job *jobState, key, exec string) error {
+	if key == "" {
 		return nil
 	}
-	ref, err := e.tx.TriggerKey(job.id, one.x.Key)
-	if err != nil || ref.GetExecution() != one.exec {
+	ref, err := e.tx.TriggerKey(job.id, key)
+	if err != nil || ref.GetExecution() != exec {
 		return err
 	}
-	return e.tx.DeleteTriggerKey(job.id, one.x.Key)
+	return e.tx.DeleteTriggerKey(job.id, key)
 }
 
 // removeJob removes what is left of a deleted job. It begins with the oldest versions, as many as

@@ -97,7 +97,7 @@ type pruning struct {
 	triggers     []store.TriggerEntry // ended triggers that are still to be looked at, oldest end first
 	selected     []ledgerRecord
 	stoppedEarly bool // there are records that the command has not looked at
-	keyBudget    int  // how many earlier keys of records that stay it may still remove
+	keyBudget    int  // how many former keys of records that stay it may still remove
 	keysLeft     bool // that budget was too small
 }
 
@@ -176,12 +176,12 @@ func (e *entry) selectEndedTrigger(job *jobState, p *pruning, exec string) error
 	if !p.hasAgeLimit() { // with one, the caller passes a trigger with a key only once that has expired
 		return nil
 	}
-	// Only the newest key leads to the earlier ones, so it goes last.
-	if more, err := e.removeEarlierKeys(job, ledgerRecord{exec, x}, &p.keyBudget); more || err != nil {
+	// The planner asks for more while the newest key is there, so that goes last.
+	if more, err := e.removeFormerKeys(job, ledgerRecord{exec, x}, &p.keyBudget); more || err != nil {
 		p.keysLeft = true
 		return err
 	}
-	return e.removeTriggerKey(job, ledgerRecord{exec, x})
+	return e.removeTriggerKey(job, x.Key, exec)
 }
 
 func (p *pruning) hasAgeLimit() bool { return p.endedBefore > 0 }

@@ -371,9 +371,11 @@ func (e *entry) startOnEachNode(job *jobState, exec string, x *store.Execution) 
 	}
 	copyTrigger := func() *store.Execution {
 		e.countWork(x)
+		formerKey := x.FormerKey
+		x.FormerKey = "" // the first copy owns the keys
 		return &store.Execution{
 			Generation: x.Generation, Due: x.Due, ReadyAt: x.ReadyAt, TriggerTime: x.TriggerTime, Origin: x.Origin, HasPayload: x.HasPayload,
-			HasOverlap: x.HasOverlap, Overlap: x.Overlap, Key: x.Key, Group: x.Group, Actor: x.Actor, Note: x.Note,
+			HasOverlap: x.HasOverlap, Overlap: x.Overlap, Key: x.Key, FormerKey: formerKey, Group: x.Group, Actor: x.Actor, Note: x.Note,
 		}
 	}
 	copyPayload := func(exec string) error {
@@ -391,7 +393,7 @@ func (e *entry) startOnEachNode(job *jobState, exec string, x *store.Execution) 
 		return e.writeEnd(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_NODE)
 	}
 	if x.Key != "" { // the idempotency key now refers to the first copy
-		if err := e.redirectTriggerKey(job, x.Key, keys[0]); err != nil {
+		if err := e.tx.PutTriggerKey(job.id, x.Key, keys[0]); err != nil {
 			return err
 		}
 	}

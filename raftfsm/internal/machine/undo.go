@@ -30,6 +30,7 @@ func (e *entry) undo(to savepoint) {
 		revert()
 	}
 	*e, *e.eff = to.entry, to.eff
+	e.fronts = nil // the queues are read again
 	if e.belowLevel(command.Level5) {
 		e.m.recheckAllQueues()
 	}

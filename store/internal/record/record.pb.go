@@ -1602,10 +1602,10 @@ type Schedule struct {
 	LastRange          string   `protobuf:"bytes,19,opt,name=last_range,json=lastRange,proto3" json:"last_range,omitempty"`                               // execution key of the newest range record, which the next one may extend
 	PruneVersionsFrom  uint64   `protobuf:"varint,71,opt,name=prune_versions_from,json=pruneVersionsFrom,proto3" json:"prune_versions_from,omitempty"`    // versions before this one are needed: retention need not look at them
 	// Pauses and removals. From feature level 5 on.
-	PauseHoldsAll  bool   `protobuf:"varint,110,opt,name=pause_holds_all,json=pauseHoldsAll,proto3" json:"pause_holds_all,omitempty"`    // the pause lets no attempt start
-	SelfPause      uint64 `protobuf:"varint,111,opt,name=self_pause,json=selfPause,proto3" json:"self_pause,omitempty"`                  // sequence number of the moment when the job paused itself; 0 = it has not
-	DeletedForGood bool   `protobuf:"varint,112,opt,name=deleted_for_good,json=deletedForGood,proto3" json:"deleted_for_good,omitempty"` // a caller has deleted the job, so no redrive brings it back
-	SuccessRemoved bool   `protobuf:"varint,113,opt,name=success_removed,json=successRemoved,proto3" json:"success_removed,omitempty"`   // retention has removed the record of a success
+	PauseHoldsAll   bool   `protobuf:"varint,110,opt,name=pause_holds_all,json=pauseHoldsAll,proto3" json:"pause_holds_all,omitempty"`       // the pause lets no attempt start
+	SelfPause       uint64 `protobuf:"varint,111,opt,name=self_pause,json=selfPause,proto3" json:"self_pause,omitempty"`                     // sequence number of the moment when the job paused itself; 0 = it has not
+	RemovedByItself bool   `protobuf:"varint,112,opt,name=removed_by_itself,json=removedByItself,proto3" json:"removed_by_itself,omitempty"` // no caller has asked for the deletion, so a redrive can bring the job back
+	SuccessRemoved  bool   `protobuf:"varint,113,opt,name=success_removed,json=successRemoved,proto3" json:"success_removed,omitempty"`      // retention has removed the record of a success
 	// From feature level 5 on.
 	QueuedRetries     uint64 `protobuf:"varint,120,opt,name=queued_retries,json=queuedRetries,proto3" json:"queued_retries,omitempty"`                // executions in the queue of the job that have had an attempt
 	QueuedSuccessUpTo string `protobuf:"bytes,121,opt,name=queued_success_up_to,json=queuedSuccessUpTo,proto3" json:"queued_success_up_to,omitempty"` // the highest previous_success_up_to among them
@@ -1930,9 +1930,9 @@ func (x *Schedule) GetSelfPause() uint64 {
 	return 0
 }
 
-func (x *Schedule) GetDeletedForGood() bool {
+func (x *Schedule) GetRemovedByItself() bool {
 	if x != nil {
-		return x.DeletedForGood
+		return x.RemovedByItself
 	}
 	return false
 }
@@ -2156,6 +2156,8 @@ type Execution struct {
 	Group         string `protobuf:"bytes,90,opt,name=group,proto3" json:"group,omitempty"`                                       // what a trigger is about; "" = nothing
 	MayRepeat     bool   `protobuf:"varint,135,opt,name=may_repeat,json=mayRepeat,proto3" json:"may_repeat,omitempty"`            // it follows an end that may repeat one from before a restore
 	GroupPosition uint64 `protobuf:"varint,91,opt,name=group_position,json=groupPosition,proto3" json:"group_position,omitempty"` // in the lists of its group
+	FormerKey     string `protobuf:"bytes,92,opt,name=former_key,json=formerKey,proto3" json:"former_key,omitempty"`              // the newest of its keys in formerkeys/; "" = it has none
+	Replaced      bool   `protobuf:"varint,93,opt,name=replaced,proto3" json:"replaced,omitempty"`                                // it ends as replaced if its node gives its first attempt back unstarted
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2603,6 +2605,20 @@ func (x *Execution) GetGroupPosition() uint64 {
 	return 0
 }
 
+func (x *Execution) GetFormerKey() string {
+	if x != nil {
+		return x.FormerKey
+	}
+	return ""
+}
+
+func (x *Execution) GetReplaced() bool {
+	if x != nil {
+		return x.Replaced
+	}
+	return false
+}
+
 // Group is the record groups/{job}/{name}/{node}. It counts the entries that a group has in members/, and
 // exists while it has unfinished executions whose time has come. From feature level 5 on.
 type Group struct {
@@ -2723,6 +2739,7 @@ type GroupSweep struct {
 	FromPosition  uint64                 `protobuf:"varint,4,opt,name=from_position,json=fromPosition,proto3" json:"from_position,omitempty"` // where it continues in the next one
 	FromGroup     string                 `protobuf:"bytes,5,opt,name=from_group,json=fromGroup,proto3" json:"from_group,omitempty"`           // where it continues, if it goes through the groups of a job
 	FromNode      string                 `protobuf:"bytes,6,opt,name=from_node,json=fromNode,proto3" json:"from_node,omitempty"`
+	Recalls       bool                   `protobuf:"varint,7,opt,name=recalls,proto3" json:"recalls,omitempty"` // a replacement also asks nodes for the attempts that they have not started
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2797,6 +2814,13 @@ func (x *GroupSweep) GetFromNode() string {
 		return x.FromNode
 	}
 	return ""
+}
+
+func (x *GroupSweep) GetRecalls() bool {
+	if x != nil {
+		return x.Recalls
+	}
+	return false
 }
 
 // Attempt is one attempt in the history of an execution.
@@ -4974,7 +4998,7 @@ func (x *Answer) GetResult() []byte {
 type Reference struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Execution     string                 `protobuf:"bytes,1,opt,name=execution,proto3" json:"execution,omitempty"`
-	EarlierKey    string                 `protobuf:"bytes,2,opt,name=earlier_key,json=earlierKey,proto3" json:"earlier_key,omitempty"` // that the execution had before a trigger with this one replaced it. From feature level 5 on
+	EarlierKey    string                 `protobuf:"bytes,2,opt,name=earlier_key,json=earlierKey,proto3" json:"earlier_key,omitempty"` // in formerkeys/: the key that the execution had before this one. From feature level 5 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5432,7 +5456,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0erolled_back_to\x18\x06 \x01(\x04R\frolledBackTo\x12<\n" +
 	"\n" +
 	"definition\x18\a \x01(\v2\x1c.chronos.store.v1.DefinitionR\n" +
-	"definition\"\xa3\f\n" +
+	"definition\"\xa5\f\n" +
 	"\bSchedule\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -5487,8 +5511,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\x13prune_versions_from\x18G \x01(\x04R\x11pruneVersionsFrom\x12&\n" +
 	"\x0fpause_holds_all\x18n \x01(\bR\rpauseHoldsAll\x12\x1d\n" +
 	"\n" +
-	"self_pause\x18o \x01(\x04R\tselfPause\x12(\n" +
-	"\x10deleted_for_good\x18p \x01(\bR\x0edeletedForGood\x12'\n" +
+	"self_pause\x18o \x01(\x04R\tselfPause\x12*\n" +
+	"\x11removed_by_itself\x18p \x01(\bR\x0fremovedByItself\x12'\n" +
 	"\x0fsuccess_removed\x18q \x01(\bR\x0esuccessRemoved\x12%\n" +
 	"\x0equeued_retries\x18x \x01(\x04R\rqueuedRetries\x12/\n" +
 	"\x14queued_success_up_to\x18y \x01(\tR\x11queuedSuccessUpToJ\x04\bF\x10G\"\xa5\x02\n" +
@@ -5505,7 +5529,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\x93\x0f\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\xce\x0f\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -5576,7 +5600,10 @@ const file_store_record_proto_rawDesc = "" +
 	"\x05group\x18Z \x01(\tR\x05group\x12\x1e\n" +
 	"\n" +
 	"may_repeat\x18\x87\x01 \x01(\bR\tmayRepeat\x12%\n" +
-	"\x0egroup_position\x18[ \x01(\x04R\rgroupPosition\"\x90\x02\n" +
+	"\x0egroup_position\x18[ \x01(\x04R\rgroupPosition\x12\x1d\n" +
+	"\n" +
+	"former_key\x18\\ \x01(\tR\tformerKey\x12\x1a\n" +
+	"\breplaced\x18] \x01(\bR\breplaced\"\x90\x02\n" +
 	"\x05Group\x12\x16\n" +
 	"\x06active\x18\x01 \x01(\x04R\x06active\x12\x17\n" +
 	"\ain_line\x18\x02 \x01(\x04R\x06inLine\x12\x18\n" +
@@ -5587,7 +5614,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\vactive_from\x18\a \x01(\x04R\n" +
 	"activeFrom\x12\x1b\n" +
 	"\tline_from\x18\b \x01(\x04R\blineFrom\x12!\n" +
-	"\fretries_from\x18\t \x01(\x04R\vretriesFrom\"\xaf\x01\n" +
+	"\fretries_from\x18\t \x01(\x04R\vretriesFrom\"\xc9\x01\n" +
 	"\n" +
 	"GroupSweep\x12\x14\n" +
 	"\x05below\x18\x01 \x01(\x04R\x05below\x12\x16\n" +
@@ -5596,7 +5623,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\rfrom_position\x18\x04 \x01(\x04R\ffromPosition\x12\x1d\n" +
 	"\n" +
 	"from_group\x18\x05 \x01(\tR\tfromGroup\x12\x1b\n" +
-	"\tfrom_node\x18\x06 \x01(\tR\bfromNode\"\xdc\x02\n" +
+	"\tfrom_node\x18\x06 \x01(\tR\bfromNode\x12\x18\n" +
+	"\arecalls\x18\a \x01(\bR\arecalls\"\xdc\x02\n" +
 	"\aAttempt\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x05R\x06number\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x14\n" +

@@ -1009,9 +1009,9 @@ func (m *Schedule) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0x88
 	}
-	if m.DeletedForGood {
+	if m.RemovedByItself {
 		i--
-		if m.DeletedForGood {
+		if m.RemovedByItself {
 			dAtA[i] = 1
 		} else {
 			dAtA[i] = 0
@@ -1508,6 +1508,27 @@ func (m *Execution) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		dAtA[i] = 0x6
 		i--
 		dAtA[i] = 0xf0
+	}
+	if m.Replaced {
+		i--
+		if m.Replaced {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x5
+		i--
+		dAtA[i] = 0xe8
+	}
+	if len(m.FormerKey) > 0 {
+		i -= len(m.FormerKey)
+		copy(dAtA[i:], m.FormerKey)
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.FormerKey)))
+		i--
+		dAtA[i] = 0x5
+		i--
+		dAtA[i] = 0xe2
 	}
 	if m.GroupPosition != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.GroupPosition))
@@ -2048,6 +2069,16 @@ func (m *GroupSweep) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.Recalls {
+		i--
+		if m.Recalls {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x38
 	}
 	if len(m.FromNode) > 0 {
 		i -= len(m.FromNode)
@@ -4757,7 +4788,7 @@ func (m *Schedule) SizeVT() (n int) {
 	if m.SelfPause != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.SelfPause))
 	}
-	if m.DeletedForGood {
+	if m.RemovedByItself {
 		n += 3
 	}
 	if m.SuccessRemoved {
@@ -5005,6 +5036,13 @@ func (m *Execution) SizeVT() (n int) {
 	if m.GroupPosition != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.GroupPosition))
 	}
+	l = len(m.FormerKey)
+	if l > 0 {
+		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
+	if m.Replaced {
+		n += 3
+	}
 	if m.AcceptedInSelfPause != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.AcceptedInSelfPause))
 	}
@@ -5088,6 +5126,9 @@ func (m *GroupSweep) SizeVT() (n int) {
 	l = len(m.FromNode)
 	if l > 0 {
 		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
+	if m.Recalls {
+		n += 2
 	}
 	n += len(m.unknownFields)
 	return n
@@ -9475,7 +9516,7 @@ func (m *Schedule) UnmarshalVT(dAtA []byte) error {
 			}
 		case 112:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field DeletedForGood", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field RemovedByItself", wireType)
 			}
 			var v int
 			for shift := uint(0); ; shift += 7 {
@@ -9492,7 +9533,7 @@ func (m *Schedule) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
-			m.DeletedForGood = bool(v != 0)
+			m.RemovedByItself = bool(v != 0)
 		case 113:
 			if wireType != 0 {
 				return fmt.Errorf("proto: wrong wireType = %d for field SuccessRemoved", wireType)
@@ -11133,6 +11174,58 @@ func (m *Execution) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 92:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field FormerKey", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.FormerKey = string(dAtA[iNdEx:postIndex])
+			iNdEx = postIndex
+		case 93:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Replaced", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Replaced = bool(v != 0)
 		case 110:
 			if wireType != 0 {
 				return fmt.Errorf("proto: wrong wireType = %d for field AcceptedInSelfPause", wireType)
@@ -11670,6 +11763,26 @@ func (m *GroupSweep) UnmarshalVT(dAtA []byte) error {
 			}
 			m.FromNode = string(dAtA[iNdEx:postIndex])
 			iNdEx = postIndex
+		case 7:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Recalls", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Recalls = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
