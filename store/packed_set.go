@@ -186,18 +186,24 @@ type foundPage struct {
 	changes int
 }
 
-// findPages returns the pages in which the first of sorted changes belong, as long as these are neighbors. It
-// leaves out the last page of the set.
+// pageGapMax is how many pages a search passes in about the time that a new search takes.
+const pageGapMax = 32
+
+// findPages returns the pages in which the first of sorted changes belong, as long as these are near each other.
+// It leaves out the last page of the set.
 func findPages(t *Tx, set setID, changes []setChange) (pages []foundPage, err error) {
+	gap := 0
 	err = t.Scan(set.pageKey(nil), set.pageKey(changes[0].entry), func(key []byte, decode func(Message) error) (bool, error) {
 		n := 0
 		for n < len(changes) && bytes.Compare(changes[n].entry, key[pageKeyHead:]) <= 0 {
 			n++
 		}
 		if n == 0 {
-			return false, nil
+			gap++
+			return gap < pageGapMax, nil
 		}
 		page := &record.IndexPage{}
+		gap = 0
 		pages, changes = append(pages, foundPage{bytes.Clone(key), page, n}), changes[n:]
 		return len(changes) > 0, decode(page)
 	})

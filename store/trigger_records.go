@@ -86,6 +86,11 @@ func (r records) EndedTriggers(job string, kind EndedTriggerKind, fn func(Trigge
 	return r.scanTriggers(endedTriggerPrefix(job, kind), nil, fn)
 }
 
+// EndedTriggersFrom is EndedTriggers, but begins at from, or at the next one if that does not exist.
+func (r records) EndedTriggersFrom(job string, kind EndedTriggerKind, from TriggerEntry, fn func(TriggerEntry) (bool, error)) error {
+	return r.scanTriggers(endedTriggerPrefix(job, kind), endedTriggerKey(job, kind, from), fn)
+}
+
 // scanTriggers calls fn with the index entries {prefix}{time}{exec}, earliest first, starting at the
 // key from.
 func (r records) scanTriggers(prefix, from []byte, fn func(TriggerEntry) (bool, error)) error {

@@ -14,21 +14,22 @@ import (
 // All of it can be read from the store. Change it with the functions of undo.go.
 type derived struct {
 	sessions            map[string]*session
-	waitingForNode      map[string]int                // executions that wait for capacity, by queue
-	totalWaitingForNode int                           // over all queues
-	waitingForSlot      map[string]int                // executions that wait for a slot, by concurrency key
-	waitingForRate      map[string]int                // executions that have one, and wait for the key's rate
-	waitingInJobQueue   map[string]int                // executions in the queues of their jobs, by queue
-	triggerSearchStarts map[string]store.TriggerEntry // where the waiting triggers of a job begin, as far as known
-	jobsToRecheck       map[string]bool               // jobs whose queues startQueued has to look at
-	lineSearchStarts    map[string]store.Member       // where the lines of a job's groups begin, as far as known
-	groupSweeps         map[store.GroupSweepID]bool   // that are under way
-	searchStarts        searchStarts                  // of the queues for capacity and for slots
-	hashedQueues        map[string]string             // full names of the queues that are stored under a hash
-	keysToRecheck       map[string]bool               // concurrency keys whose queues startQueued has to look at
-	held                map[string]int                // executions that a pause holds, by job
-	successPins         map[ledgerKey]int             // unfinished executions that refer to a previous success
-	sweeps              map[string]*store.Sweep       // by job
+	waitingForNode      map[string]int                       // executions that wait for capacity, by queue
+	totalWaitingForNode int                                  // over all queues
+	waitingForSlot      map[string]int                       // executions that wait for a slot, by concurrency key
+	waitingForRate      map[string]int                       // executions that have one, and wait for the key's rate
+	waitingInJobQueue   map[string]int                       // executions in the queues of their jobs, by queue
+	triggerSearchStarts map[string]store.TriggerEntry        // where the waiting triggers of a job begin, as far as known
+	endedSearchStarts   map[endedTriggers]store.TriggerEntry // the same for ended triggers, while retention removes many
+	jobsToRecheck       map[string]bool                      // jobs whose queues startQueued has to look at
+	lineSearchStarts    map[string]store.Member              // where the lines of a job's groups begin, as far as known
+	groupSweeps         map[store.GroupSweepID]bool          // that are under way
+	searchStarts        searchStarts                         // of the queues for capacity and for slots
+	hashedQueues        map[string]string                    // full names of the queues that are stored under a hash
+	keysToRecheck       map[string]bool                      // concurrency keys whose queues startQueued has to look at
+	held                map[string]int                       // executions that a pause holds, by job
+	successPins         map[ledgerKey]int                    // unfinished executions that refer to a previous success
+	sweeps              map[string]*store.Sweep              // by job
 	activeIndex
 	answers            answers
 	loading            *store.Loading // nil unless a restore is under way
@@ -80,6 +81,7 @@ func derive(r records) (d derived, err error) {
 		waitingForRate:      map[string]int{},
 		waitingInJobQueue:   map[string]int{},
 		triggerSearchStarts: map[string]store.TriggerEntry{},
+		endedSearchStarts:   map[endedTriggers]store.TriggerEntry{},
 		jobsToRecheck:       map[string]bool{},
 		lineSearchStarts:    map[string]store.Member{},
 		groupSweeps:         map[store.GroupSweepID]bool{},

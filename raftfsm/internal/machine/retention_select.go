@@ -30,6 +30,9 @@ func (e *entry) indexForRetention(job *jobState, exec string, x *store.Execution
 	x.InEndedTriggers = true
 	kind := store.EndedTriggerKindOf(x)
 	*job.endedTriggerCounter(kind)++
+	if start, ok := e.m.endedSearchStarts[endedTriggers{job.id, kind}]; ok && x.EndedAt <= start.At {
+		deleteKey(e, e.m.endedSearchStarts, endedTriggers{job.id, kind})
+	}
 	return e.tx.PutEndedTrigger(job.id, kind, store.TriggerEntry{At: x.EndedAt, Exec: exec})
 }
 
@@ -83,7 +86,8 @@ func (job *jobState) revisitInRetention(exec string) {
 }
 
 // skipsBeforeStop is how many records one Prune skips in the ledger before it stops. If it has skipped
-// skipsBeforeSavingPosition, it saves its position for the next one. Below feature level 4, neither applies.
+// skipsBeforeSavingPosition, it saves its position for the next one. Below feature level 4, neither applies. From
+// level 5 on, the records that it removes count for the second, because searches pass them until a compaction.
 const (
 	skipsBeforeStop           = 5_000
 	skipsBeforeSavingPosition = 100
@@ -193,20 +197,42 @@ func (e *entry) oldestEndedTriggers(job *jobState, limit int, want func(endedAt 
 		if *job.endedTriggerCounter(kind) == 0 {
 			continue
 		}
-		read := 0
-		err := e.tx.EndedTriggers(job.id, kind, func(t store.TriggerEntry) (bool, error) {
-			if read++; read > limit || !want(t.At) {
-				return false, nil
-			}
-			out = append(out, t)
-			return true, nil
-		})
+		found, err := e.oldestEndedOfKind(endedTriggers{job.id, kind}, limit, want)
 		if err != nil {
 			return nil, err
 		}
+		out = append(out, found...)
 	}
 	slices.SortStableFunc(out, func(a, b store.TriggerEntry) int { return cmp.Compare(a.At, b.At) })
 	return out, nil
+}
+
+// endedTriggers names the index of a job's ended triggers of one kind.
+type endedTriggers struct {
+	job  string
+	kind store.EndedTriggerKind
+}
+
+// oldestEndedOfKind is oldestEndedTriggers for one index. While that has more than one command may remove,
+// the next search begins at the first that this one has found, and so passes few removed entries.
+func (e *entry) oldestEndedOfKind(index endedTriggers, limit int, want func(endedAt int64) bool) (out []store.TriggerEntry, err error) {
+	from, ok := e.m.endedSearchStarts[index]
+	if !ok {
+		from.At = math.MinInt64
+	}
+	err = e.tx.EndedTriggersFrom(index.job, index.kind, from, func(t store.TriggerEntry) (bool, error) {
+		if !want(t.At) {
+			return false, nil
+		}
+		out = append(out, t)
+		return len(out) < limit, nil
+	})
+	if len(out) == limit {
+		setKey(e, e.m.endedSearchStarts, index, out[0])
+	} else {
+		deleteKey(e, e.m.endedSearchStarts, index)
+	}
+	return out, err
 }
 
 // selectOldest selects a job's oldest records for removal, as long as they are too old or too many. It
@@ -233,9 +259,9 @@ func (e *entry) selectOldest(job *jobState, p *pruning) (err error) {
 // them again. After very many, it stops early.
 func (e *entry) eachRemovable(job *jobState, fn func(exec string, x *store.Execution) (bool, error)) (stoppedEarly bool, err error) {
 	canResume := e.usesLevel(command.Level4) // older releases in the cluster always scan in one go
-	skipped, lastSeen := 0, ""
+	skipped, seen, lastSeen := 0, 0, ""
 	err = e.tx.Executions(job.id, job.state.PruneFrom, func(exec string, x *store.Execution) (bool, error) {
-		lastSeen = exec
+		seen, lastSeen = seen+1, exec
 		mustKeep := isUnfinished(x) || e.neededAsPreviousSuccess(job, exec)
 		if mustKeep || x.InEndedTriggers { // retention finds those triggers through their own index
 			skipped++
@@ -244,6 +270,9 @@ func (e *entry) eachRemovable(job *jobState, fn func(exec string, x *store.Execu
 		}
 		return fn(exec, x)
 	})
+	if e.usesLevel(command.Level5) {
+		skipped = seen
+	}
 	if err == nil && canResume && skipped >= skipsBeforeSavingPosition {
 		job.state.PruneFrom = lastSeen
 	}

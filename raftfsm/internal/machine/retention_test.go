@@ -276,3 +276,27 @@ func TestPruneLooksAtAllBelowLevel4(t *testing.T) {
 		t.Errorf("a Prune answers with %v, and leaves %d records; the next one looks from %q", res, st.Rows, st.PruneFrom)
 	}
 }
+
+// Removed records stay in the way of a search for a while. Each step of retention begins behind them.
+func TestRetentionOfManyItemsTakesLinearWork(t *testing.T) {
+	t.Parallel()
+	const items, perStep = 2_000, 100
+	for name, with := range map[string]*command.Trigger{"plain": {}, "timed": {At: 1}} {
+		b := newBacklog(t, command.Level5, &store.Definition{Handler: "absent", Overlap: allowAll})
+		b.trigger(items, with)
+		for b.commit(&command.Command{Body: &command.Command_Delete{Delete: &command.Delete{Job: "j", DropTriggers: true}}})[0].Count > 0 {
+		}
+		tx := b.f.st.Begin()
+		var steps []int
+		for range items / perStep {
+			before := tx.Steps()
+			prune := &command.Command{Body: &command.Command_Prune{Prune: &command.Prune{Job: "j", Keep: 1, Limit: perStep}}}
+			b.applyBounded("Prune", tx, &command.Effects{}, []*command.Command{prune})
+			steps = append(steps, tx.Steps()-before)
+		}
+		tx.Discard()
+		if steps[len(steps)-2] > steps[2]+2*perStep {
+			t.Errorf("%s: the work of the steps is %v", name, steps)
+		}
+	}
+}
