@@ -23,7 +23,7 @@ type Simulation struct {
 	// share of 1,000,000, and is cut off after Until when it has used its share.
 	// SimulatedJob.Until says up to when each job was counted.
 	Until time.Time
-	// Instants is how many due times were counted, at most 2,000,000.
+	// Instants is how many due times were counted: at most 2,000,000, and the triggers.
 	Instants int
 	// Jobs has an entry for each job, in the order of the argument.
 	Jobs []SimulatedJob
@@ -63,7 +63,7 @@ type SimulatedJob struct {
 	Note string
 }
 
-// SimulatedFire is one due time of a job.
+// SimulatedFire is one due time of a job, or a trigger whose time comes.
 type SimulatedFire struct {
 	Job string
 	Due time.Time
@@ -72,10 +72,13 @@ type SimulatedFire struct {
 	Start time.Time
 	// Overlap reports whether the job would still be unfinished at Due, given its typical
 	// duration. If the execution would not run, Status is StatusSkipped or StatusDropped, and
-	// Reason says why.
+	// Reason says why. A trigger that waits for Resume has StatusPending and ReasonPaused.
 	Overlap bool
 	Status  Status
 	Reason  Reason
+	// Execution and Group are the ID and the group of a trigger. With a group, Overlap reports whether
+	// that is full at Due, and does not count in SimulatedJob.Overlaps.
+	Execution, Group string
 }
 
 // SimulatedMinute is a minute in which a job is due or an execution starts.
@@ -112,12 +115,15 @@ type ClockShift struct {
 // newest first. It uses the first 100 of each job that succeeded, failed or timed out. Without them,
 // executions take no time, and nothing overlaps.
 //
+// Among these executions may be pending triggers that have not run, such as reminders. Each counts as a due time of
+// its job: at its At, or at from if it is due already. It starts as its group, the job's policy for
+// triggers, the rate and a pause allow. To try a plan, write them yourself: set Job, Status, At and Group.
+//
 // A job that follows others (Job.Follow) runs when their executions are expected to end, as far as
 // these jobs are in the list. Simulate counts such an end as a due time.
 //
 // It assumes that a scheduler with free capacity is always running, and that every execution
 // succeeds. It ignores Job.Misfire, StartDeadline, Retry, Concurrency.Limit and the number of nodes.
-// It predicts no triggers. Those with a group never overlap with a due time, so they would skip none.
 //
 // An error matches ErrInvalid and names the jobs whose schedule or policies Put would refuse,
 // or whose ID occurs twice. The simulation then covers the other jobs. It is empty if the range
@@ -146,7 +152,7 @@ func Simulate(jobs []Job, from, to time.Time, past ...Execution) (Simulation, er
 		}
 		valid, checked = append(valid, one), append(checked, j)
 	}
-	return simulationFrom(simulate.Run(valid, followLinks(checked), from, to), from, to), errors.Join(errs...)
+	return simulationFrom(simulate.Run(valid, followLinks(checked), waitingTriggers(checked, past), from, to), from, to), errors.Join(errs...)
 }
 
 // simulated returns what a simulation needs to know about a job. It does not check the rest: a
@@ -171,6 +177,7 @@ func (j *Job) simulated(pastDurations []time.Duration, compiler *schedule.Builde
 		limit = Concurrency{}
 	}
 	return simulate.Job{
+		TriggersOverlap: cmp.Or(j.TriggerOverlap, j.Overlap) == OverlapAllowAll, PerGroup: j.mostPerGroup(),
 		Key: limit.Key, Rate: limit.Rate, Per: cmp.Or(limit.Per, time.Minute), PausedUntil: j.State.PausedUntil, SkipDue: j.State.SkipDue,
 		ID: j.ID, Schedule: sched, Overlap: overlap, BufferMax: cmp.Or(j.BufferMax, bufferMax), MaxRuns: j.MaxRuns,
 		EveryNode: j.Placement.EveryNode, Follows: j.Follow.text(), Paused: j.State.Paused, Runs: j.State.Runs, LastDue: j.State.LastDue, NextDue: j.State.NextDue,
@@ -178,13 +185,52 @@ func (j *Job) simulated(pastDurations []time.Duration, compiler *schedule.Builde
 	}, nil
 }
 
-// followLinks returns which jobs follow each other, by their positions. Those that wait for failures do
-// not, because every execution is expected to succeed.
-func followLinks(jobs []*Job) (out []simulate.Link) {
+// mostPerGroup returns how many triggers of one group may run at once, 0 if there is no limit.
+func (j *Job) mostPerGroup() int {
+	hasPolicy := j.TriggerOverlap != "" || j.Overlap != "" && j.Overlap != OverlapSkip
+	switch {
+	case !hasPolicy:
+		return max(j.Concurrency.PerGroup, 1)
+	case cmp.Or(j.TriggerOverlap, j.Overlap) == OverlapAllowAll:
+		return j.Concurrency.PerGroup
+	}
+	return 1
+}
+
+// waitingTriggers returns the triggers of the jobs that wait for their first attempt, each once.
+func waitingTriggers(jobs []*Job, executions []Execution) (out []simulate.Trigger) {
+	at, seen := positions(jobs), map[string]bool{}
+	for i := range executions {
+		x := &executions[i]
+		job, known := at[x.Job]
+		if !known || x.Status != StatusPending || x.Ran() || cmp.Or(x.Origin, OriginTrigger) != OriginTrigger || seen[x.ID] {
+			continue
+		}
+		seen[x.ID] = x.ID != ""
+		t := simulate.Trigger{Job: job, ID: x.ID, Group: x.Group, At: x.At}
+		t.IsDue = x.At.IsZero() || x.Waiting != WaitingNone && x.Waiting != WaitingInstant
+		t.Held = !x.At.IsZero() || x.Group != "" || x.Waiting == WaitingPaused || jobs[job].State.HoldsAll
+		if x.At.Before(x.Due) { // it has joined its group when it was triggered
+			t.At = x.Due
+		}
+		out = append(out, t)
+	}
+	return out
+}
+
+// positions returns the position of each job, by its ID.
+func positions(jobs []*Job) map[string]int {
 	at := make(map[string]int, len(jobs))
 	for i, j := range jobs {
 		at[j.ID] = i
 	}
+	return at
+}
+
+// followLinks returns which jobs follow each other, by their positions. Those that wait for failures do
+// not, because every execution is expected to succeed.
+func followLinks(jobs []*Job) (out []simulate.Link) {
+	at := positions(jobs)
 	for i, j := range jobs {
 		f := j.Follow
 		if f.isZero() || f.On == FollowFailure {
@@ -218,6 +264,7 @@ func simulationFrom(in simulate.Result, from, to time.Time) Simulation {
 	for _, f := range in.Fires {
 		out.Fires = append(out.Fires, SimulatedFire{
 			Job: f.Job, Due: f.Due, Start: f.Start, Overlap: f.Overlap, Status: statusNames[f.Status], Reason: reasonNames[f.Reason],
+			Execution: f.Execution, Group: f.Group,
 		})
 	}
 	for _, m := range in.Load {

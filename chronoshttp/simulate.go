@@ -192,7 +192,9 @@ func (c *call) recentExecutions(jobs []chronos.Job) (out []chronos.Execution, er
 			if err != nil {
 				return nil, err
 			}
-			out = append(out, x)
+			if x.Final() { // Simulate would predict the few waiting triggers among them
+				out = append(out, x)
+			}
 		}
 	}
 	return out, nil

@@ -34,22 +34,10 @@ func (s *simulation) link(links []Link) {
 func (s *simulation) queueFollowers(j *job, end time.Time, canceled bool, depth int) {
 	for _, link := range j.followers {
 		follower := s.jobs[link.Follower]
-		paused := follower.Paused && (follower.PausedUntil.IsZero() || end.Before(follower.PausedUntil))
 		wanted := link.Any || !canceled // Any: also follow canceled executions
-		if wanted && !paused && !end.After(s.to) && depth <= store.DepthMax {
+		if wanted && !follower.isPausedAt(end) && !end.After(s.to) && depth <= store.DepthMax {
 			s.parentEnds.Push(parentEnd{end, follower, link.Each, depth})
 		}
-	}
-}
-
-// runFollowers simulates followers: jobs that run when an execution of another job, their parent,
-// ends. It handles the queued ends before the given time in order, or all of them for the zero
-// Time.
-func (s *simulation) runFollowers(before time.Time) {
-	for s.parentEnds.Len() > 0 && (before.IsZero() || s.parentEnds.First().at.Before(before)) {
-		end := s.parentEnds.Pop()
-		s.addStarts(end.at) // the load per minute is counted in order of time
-		s.follow(end)
 	}
 }
 

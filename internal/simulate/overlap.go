@@ -16,6 +16,7 @@ type job struct {
 	runs           int
 	typical, slow  timeline
 	followers      []Link
+	groups         map[string]*group
 	sharedRunStart time.Time // start of the newest execution that stands for all ends before it
 }
 

@@ -1,5 +1,5 @@
 // Package simulate predicts what jobs will do: when they are due, when they start, and
-// where their executions would overlap. Nothing runs, and nothing is read but the jobs.
+// where their executions would overlap. Nothing runs, and nothing is read but the jobs and their triggers.
 package simulate
 
 import (
@@ -27,6 +27,9 @@ type Job struct {
 	MaxRuns   int // 0: no limit
 	EveryNode bool
 	Follows   string // describes the jobs that it follows, "" for none; the links of Run name them
+
+	TriggersOverlap bool // those without a group run side by side
+	PerGroup        int  // how many triggers of a group run at once; 0: no limit
 
 	Key  string // concurrency key that has a rate: Rate attempts start within Per
 	Rate int
@@ -79,6 +82,8 @@ type Fire struct {
 	Overlap bool
 	Status  store.Status
 	Reason  store.Reason
+
+	Execution, Group string
 }
 
 // Minute is a chronos.SimulatedMinute.

@@ -21,8 +21,11 @@ type simulation struct {
 	ends           heap.Heap[execution] // of what is unfinished, by end
 	parentEnds     heap.Heap[parentEnd] // ends that other jobs follow, by time
 	unfollowed     int                  // parentEnds beyond the bound
-	dueTimesPerJob int                  // of the bound, of each job
-	stoppedJobs    int                  // jobs that were cut off
+	triggers       []Trigger            // those that are still to come, by time
+	turns          heap.Heap[turn]      // of the groups in which triggers wait
+	turnsQueued    int
+	dueTimesPerJob int // of the bound, of each job
+	stoppedJobs    int // jobs that were cut off
 	limits         rates
 	minute         Minute
 	minutes        int
@@ -34,7 +37,7 @@ type execution struct{ at, end time.Time }
 
 // Run simulates jobs from one time up to another, both included. The links say which of them
 // follow others.
-func Run(jobs []Job, links []Link, from, to time.Time) Result {
+func Run(jobs []Job, links []Link, triggers []Trigger, from, to time.Time) Result {
 	s := &simulation{out: Result{Until: to.UTC()}, from: from, to: to, limits: rates{}}
 	s.dueJobs.Less = func(a, b *job) bool { return cmp.Or(a.due.Compare(b.due), cmp.Compare(a.ID, b.ID)) < 0 }
 	s.starts.Less = func(a, b execution) bool { return a.at.Before(b.at) }
@@ -42,11 +45,13 @@ func Run(jobs []Job, links []Link, from, to time.Time) Result {
 	s.parentEnds.Less = func(a, b parentEnd) bool {
 		return cmp.Or(a.at.Compare(b.at), cmp.Compare(a.follower.ID, b.follower.ID)) < 0
 	}
+	s.turns.Less = turn.before
 	s.jobs = make([]*job, 0, len(jobs))
 	for i := range jobs {
 		s.add(newJob(&jobs[i], s.out.Until))
 	}
 	s.link(links)
+	s.setTriggers(triggers)
 	s.run()
 	return s.out
 }
@@ -69,7 +74,7 @@ func (s *simulation) run() {
 	var lastDue time.Time
 	for s.dueJobs.Len() > 0 {
 		j := s.dueJobs.First()
-		s.runFollowers(j.due)
+		s.runUnscheduled(j.due)
 		if s.mustStop(j, lastDue) {
 			s.stopJob(j)
 			s.dueJobs.Pop()
@@ -85,7 +90,7 @@ func (s *simulation) run() {
 		}
 	}
 	var noLimit time.Time // handle all that is still queued
-	s.runFollowers(noLimit)
+	s.runUnscheduled(noLimit)
 	s.addStarts(noLimit)
 	s.endMinute()
 	s.addSummaries()

@@ -1,0 +1,168 @@
+package simulate
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// Trigger is an execution that waits for its first attempt. It is never skipped for overlap: one with a time is
+// queued, and any other has passed the overlap policy already.
+type Trigger struct {
+	Job       int // position in the list of jobs
+	ID, Group string
+	At        time.Time // when its time comes or came
+	IsDue     bool      // it waits for something else than that time
+	Held      bool      // a pause of its job holds it
+}
+
+// group runs the triggers of one group in order. As in the state machine, only the first that waits asks for its
+// job's rate, so groups take turns.
+type group struct {
+	job       *job
+	waiting   []int       // for each, its position in Result.Fires; -1 if it is not listed
+	ends      []time.Time // of those that have a start, in order
+	lastStart time.Time
+}
+
+// turn is the time from which the first waiting trigger of a group may start.
+type turn struct {
+	at     time.Time
+	number int // orders turns with the same time
+	group  *group
+}
+
+func (a turn) before(b turn) bool {
+	return cmp.Or(a.at.Compare(b.at), cmp.Compare(a.number, b.number)) < 0
+}
+
+// setTriggers selects the triggers that are due in the simulated period, or still wait at its beginning.
+func (s *simulation) setTriggers(all []Trigger) {
+	for _, t := range all {
+		j := s.jobs[t.Job]
+		stillWaits := t.IsDue || t.Held && j.isPausedAt(s.from)
+		if (stillWaits || !t.At.Before(s.from)) && !t.At.After(s.to) {
+			s.triggers = append(s.triggers, t)
+		}
+	}
+	slices.SortStableFunc(s.triggers, func(a, b Trigger) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.ID, b.ID)) })
+}
+
+// isPausedAt reports whether the job's pause lasts beyond a time.
+func (j *job) isPausedAt(at time.Time) bool {
+	return j.Paused && (j.PausedUntil.IsZero() || at.Before(j.PausedUntil))
+}
+
+// runUnscheduled simulates all that no schedule causes, in order: triggers, the turns of their groups, and jobs
+// that follow others. It handles what comes before the given time, or all for the zero Time.
+func (s *simulation) runUnscheduled(before time.Time) {
+	for {
+		var step func()
+		at := before
+		offer := func(when time.Time, do func()) {
+			if at.IsZero() || when.Before(at) {
+				at, step = when, do
+			}
+		}
+		if len(s.triggers) > 0 {
+			offer(later(s.triggers[0].At, s.from), s.addNextTrigger)
+		}
+		if s.turns.Len() > 0 {
+			offer(s.turns.First().at, s.takeNextTurn)
+		}
+		if s.parentEnds.Len() > 0 {
+			offer(s.parentEnds.First().at, func() { s.follow(s.parentEnds.Pop()) })
+		}
+		if step == nil {
+			return
+		}
+		s.addStarts(at) // the load per minute is counted in order of time
+		step()
+	}
+}
+
+// addNextTrigger simulates the trigger whose time comes next.
+func (s *simulation) addNextTrigger() {
+	t := s.triggers[0]
+	s.triggers = s.triggers[1:]
+	j, due := s.jobs[t.Job], later(t.At, s.from)
+	fire, earliest := Fire{Job: j.ID, Due: due.UTC(), Execution: t.ID, Group: t.Group}, due
+	j.countDueTime(&fire)
+	if t.Held && j.isPausedAt(due) {
+		earliest = j.PausedUntil
+	}
+	switch {
+	case earliest.IsZero():
+		fire.Status, fire.Reason = store.Status_STATUS_PENDING, store.Reason_REASON_PAUSED
+		s.addExecution(fire, due, time.Time{})
+	case t.Group != "":
+		s.joinGroup(j, fire, earliest)
+	default:
+		policy := store.Overlap_OVERLAP_QUEUE
+		if j.TriggersOverlap {
+			policy = store.Overlap_OVERLAP_ALLOW_ALL
+		}
+		j.decideStart(&fire, policy, due, earliest, s.limits)
+		s.addExecution(fire, due, fire.Start.Add(j.Typical))
+		s.queueFollowersOfTrigger(j, fire.Start)
+	}
+}
+
+func (s *simulation) queueFollowersOfTrigger(j *job, start time.Time) {
+	const canceled, depth = false, 1
+	s.queueFollowers(j, start.Add(j.Typical), canceled, depth)
+}
+
+// joinGroup puts a trigger at the end of its group. takeNextTurn sets its start.
+func (s *simulation) joinGroup(j *job, fire Fire, earliest time.Time) {
+	if j.groups == nil {
+		j.groups = map[string]*group{}
+	}
+	g := j.groups[fire.Group]
+	if g == nil {
+		g = &group{job: j}
+		j.groups[fire.Group] = g
+	}
+	fire.Overlap = g.job.PerGroup > 0 && len(g.waiting)+g.unfinishedAt(fire.Due) >= g.job.PerGroup
+	listedAt := len(s.out.Fires)
+	if s.addExecution(fire, fire.Due, time.Time{}); len(s.out.Fires) == listedAt {
+		listedAt = -1
+	}
+	if g.waiting = append(g.waiting, listedAt); len(g.waiting) == 1 {
+		s.queueTurn(g, earliest)
+	}
+}
+
+// unfinishedAt counts the group's triggers that have a start, and end after a time.
+func (g *group) unfinishedAt(at time.Time) int {
+	ended, _ := slices.BinarySearchFunc(g.ends, at.Add(1), time.Time.Compare)
+	return len(g.ends) - ended
+}
+
+// queueTurn gives a group its next turn as soon as it has room.
+func (s *simulation) queueTurn(g *group, earliest time.Time) {
+	at := later(earliest, g.lastStart)
+	if limit := g.job.PerGroup; limit > 0 && len(g.ends) >= limit {
+		at = later(at, g.ends[len(g.ends)-limit])
+	}
+	s.turnsQueued++
+	s.turns.Push(turn{at, s.turnsQueued, g})
+}
+
+// takeNextTurn starts the first waiting trigger of the group whose turn comes next.
+func (s *simulation) takeNextTurn() {
+	next := s.turns.Pop()
+	g, j := next.group, next.group.job
+	start := next.at.Add(s.limits.delay(j, next.at)).UTC()
+	if listedAt := g.waiting[0]; listedAt >= 0 {
+		s.out.Fires[listedAt].Start = start
+	}
+	g.waiting, g.ends, g.lastStart = g.waiting[1:], append(g.ends, start.Add(j.Typical)), start
+	s.starts.Push(execution{start, start.Add(j.Typical)})
+	s.queueFollowersOfTrigger(j, start)
+	if len(g.waiting) > 0 {
+		s.queueTurn(g, start)
+	}
+}
