@@ -3,6 +3,7 @@ package chronos_test
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/chronos-go/chronos"
 )
@@ -61,4 +62,40 @@ func ExampleScheduler_ErrorGroups() {
 		fmt.Printf("%q: %d of %d redriven, %v\n", g.Pattern, n, g.Count, err)
 	}
 	// Output: "*: the mail server is down": 2 of 2 redriven, <nil>
+}
+
+// Has anybody been told of a failure?
+func ExampleScheduler_Followers() {
+	s, ctx := afterOutage(), context.Background()
+	defer s.Close()
+	if _, err := s.Put(ctx, chronos.Job{ID: "alert", Handler: "page", Follow: chronos.Follow{Job: "reminder", On: chronos.FollowFailure}}); err != nil {
+		panic(err)
+	}
+	failed, err := s.Trigger(ctx, "reminder", chronos.TriggerRequest{Group: "order-4"})
+	if err != nil {
+		panic(err)
+	}
+	if _, err := s.Wait(ctx, failed.ID); err != nil {
+		panic(err)
+	}
+	for x, err := range s.Followers(ctx, failed.ID) {
+		fmt.Println(x.Job, x.Stage, err)
+	}
+	// Output: alert waiting <nil>
+}
+
+func ExampleScheduler_WaitingTriggers() {
+	s, ctx := withJobs("reminder"), context.Background()
+	defer s.Close()
+	for _, days := range []int{3, 1} {
+		if _, err := s.Trigger(ctx, "reminder", chronos.TriggerRequest{At: time.Now().Add(time.Duration(days) * 24 * time.Hour)}); err != nil {
+			panic(err)
+		}
+	}
+	for t, err := range s.WaitingTriggers(ctx, "reminder") {
+		fmt.Println(time.Until(t.At).Round(time.Hour), err)
+	}
+	// Output:
+	// 24h0m0s <nil>
+	// 72h0m0s <nil>
 }

@@ -28,6 +28,7 @@ type Execution struct {
 	Due    time.Time
 	Origin Origin
 	Status Status
+	Stage  Stage
 	Reason Reason
 	// Waiting says what a pending execution waits for.
 	Waiting Waiting
@@ -228,7 +229,7 @@ func executionFrom(job, exec string, x *store.Execution, now time.Time) Executio
 	out := Execution{
 		ID: store.JoinID(job, exec), Job: job, Generation: x.Generation, Version: x.Version,
 		Due: timeFrom(x.Due), Origin: originNames[x.Origin],
-		Status: statusAt(x, now), Reason: reasonNames[x.Reason], Waiting: waitNames[x.Wait],
+		Status: statusAt(x, now), Stage: stageAt(x, now), Reason: reasonNames[x.Reason], Waiting: waitNames[x.Wait],
 		Attempt: int(x.Attempts), FencingToken: x.Token, Node: x.Node, Target: x.Target,
 		Output: x.Output, OutputTruncated: x.Truncated, Error: x.Error,
 		CreatedAt: timeFrom(x.CreatedAt), ReadyAt: timeFrom(x.ReadyAt), EndedAt: timeFrom(x.EndedAt),
@@ -381,10 +382,15 @@ func (s *Scheduler) executionAfter(job string, res *raftfsm.Result) Execution {
 type AttemptLog struct {
 	Attempt int // its number
 	Text    string
+	// Interim reports that this was committed while the attempt ran: it still runs, or its process has died. Then
+	// Output has the first 16 KiB of its output so far (SetOutput).
+	Interim         bool
+	Output          string
+	OutputTruncated bool
 }
 
 // Logs returns what the newest four attempts of an execution have logged through NewLogHandler, oldest
-// first.
+// first. From feature level 5 on, that includes a running attempt, a few seconds late.
 func (s *Scheduler) Logs(ctx context.Context, id string) (out []AttemptLog, err error) {
 	if err := s.begin(ctx); err != nil {
 		return nil, err
@@ -403,7 +409,7 @@ func (s *Scheduler) Logs(ctx context.Context, id string) (out []AttemptLog, err 
 		}
 		logs, err := r.Logs(job, exec)
 		for _, a := range logs.GetAttempts() {
-			out = append(out, AttemptLog{Attempt: int(a.Number), Text: string(a.Text)})
+			out = append(out, AttemptLog{Attempt: int(a.Number), Text: string(a.Text), Interim: a.Interim, Output: string(a.Output), OutputTruncated: a.Truncated})
 		}
 		return err
 	})

@@ -52,7 +52,7 @@ func (s *Scheduler) register(name string, h Handler) error {
 		return ErrClosed
 	}
 	node := &handlerNode{
-		name: s.options.Node, agent: s.agent, view: s.view, parents: s.Parents,
+		name: s.options.Node, maxOutput: s.options.MaxOutput, agent: s.agent, view: s.view, parents: s.Parents,
 		commitCheckpoint: s.commitCheckpoint, tryEnableLevel: s.tryEnableLevel,
 	}
 	err := s.dispatcher.Handle(name, func(ctx context.Context, a *dispatch.Attempt) error {
@@ -166,10 +166,11 @@ func JSON[T any](fn func(ctx context.Context, x Execution, payload T) error) Han
 }
 
 // SetOutput stores b as the output of the attempt, up to Options.MaxOutput bytes. A later call
-// replaces it. Outside a handler it does nothing.
+// replaces it. While the attempt runs, Scheduler.Logs has it. Outside a handler it does nothing.
 func SetOutput(ctx context.Context, b []byte) {
 	if c, ok := ctx.Value(handlerCallKey{}).(*handlerCall); ok {
 		c.attempt.SetOutput(b)
+		c.node.agent.SetInterimOutput(c.attempt, b, c.node.maxOutput)
 	}
 }
 
@@ -185,6 +186,7 @@ func RetryAfter(d time.Duration, err error) error { return dispatch.RetryAfter(d
 // handlerNode is what a handler can use of the node that runs it.
 type handlerNode struct {
 	name             string
+	maxOutput        int
 	agent            *agent.Agent
 	view             func(func(*store.Reader) error) error
 	parents          func(ctx context.Context, id string) iter.Seq2[Parent, error]

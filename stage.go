@@ -2,6 +2,7 @@ package chronos
 
 import (
 	"slices"
+	"time"
 
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/store"
@@ -20,13 +21,32 @@ const (
 	StageOther     Stage = "other"     // canceled, terminated, skipped, missed and dropped
 )
 
+var failedStatuses = []store.Status{store.Status_STATUS_FAILED, store.Status_STATUS_TIMED_OUT, store.Status_STATUS_LOST}
+
 var stageStatuses = map[Stage]ledger.Statuses{
 	StageWaiting: {Waiting: true}, StageRunning: {Running: true}, StageRetrying: {Retrying: true},
-	StageFailed:    {Final: []store.Status{store.Status_STATUS_FAILED, store.Status_STATUS_TIMED_OUT, store.Status_STATUS_LOST}},
+	StageFailed:    {Final: failedStatuses},
 	StageSucceeded: {Final: []store.Status{store.Status_STATUS_SUCCEEDED}},
 	StageOther: {Final: []store.Status{
 		store.Status_STATUS_CANCELED, store.Status_STATUS_TERMINATED, store.Status_STATUS_SKIPPED, store.Status_STATUS_MISSED, store.Status_STATUS_DROPPED,
 	}},
+}
+
+// stageAt returns the stage of an execution at a time.
+func stageAt(x *store.Execution, now time.Time) Stage {
+	switch {
+	case ledger.IsRunning(x, now):
+		return StageRunning
+	case ledger.IsRetrying(x):
+		return StageRetrying
+	case x.Status == store.Status_STATUS_PENDING:
+		return StageWaiting
+	case x.Status == store.Status_STATUS_SUCCEEDED:
+		return StageSucceeded
+	case slices.Contains(failedStatuses, x.Status):
+		return StageFailed
+	}
+	return StageOther
 }
 
 // statuses returns the statuses that the query asks for by Status and Stage, nil if it asks for any.

@@ -15,6 +15,7 @@ type executionJSON struct {
 	Due             time.Time       `json:"due" doc:"the instant it is for"`
 	Origin          chronos.Origin  `json:"origin" doc:"where it came from"`
 	Status          chronos.Status  `json:"status" doc:"where it stands"`
+	Stage           chronos.Stage   `json:"stage,omitempty" doc:"the same, as executions:counts sorts it"`
 	Final           bool            `json:"final" doc:"it is over"`
 	Reason          chronos.Reason  `json:"reason,omitempty" doc:"why it ended as it did"`
 	Waiting         chronos.Waiting `json:"waiting,omitempty" doc:"what a pending one waits for"`
@@ -23,7 +24,7 @@ type executionJSON struct {
 	FencingToken    uint64          `json:"fencing_token" doc:"of the newest attempt"`
 	Node            string          `json:"node,omitempty" doc:"who runs it, or ran it last"`
 	Target          string          `json:"target,omitempty" doc:"the node it is for, of a job for every node"`
-	Output          *string         `json:"output,omitempty" doc:"of the last attempt, if it is text; only of a single execution, not in lists"`
+	Output          *string         `json:"output,omitempty" doc:"of the last attempt, or so far of the running one, if it is text; only of a single execution, not in lists"`
 	OutputBase64    string          `json:"output_base64,omitempty" doc:"the same, if it is no text"`
 	OutputTruncated bool            `json:"output_truncated,omitempty" doc:"the output was longer"`
 	Error           string          `json:"error,omitempty" doc:"of the newest attempt"`
@@ -31,6 +32,7 @@ type executionJSON struct {
 	ReadyAt         time.Time       `json:"ready_at,omitzero" doc:"when its current or next attempt may start"`
 	EndedAt         time.Time       `json:"ended_at,omitzero" doc:"when its end was committed"`
 	Attempts        []attemptJSON   `json:"attempts" doc:"the first and the newest nine"`
+	RunningLog      string          `json:"running_log,omitempty" doc:"what the running attempt has logged, a few seconds late; not in lists"`
 	Elided          int             `json:"elided,omitempty" doc:"how many attempts are left out between those"`
 	RangeTo         time.Time       `json:"range_to,omitzero" doc:"the last instant that the row accounts for, if there are several"`
 	Count           int             `json:"count" doc:"how many instants the row accounts for"`
@@ -74,7 +76,7 @@ type attemptJSON struct {
 func showExecution(x chronos.Execution, whole bool) executionJSON {
 	out := executionJSON{
 		ID: x.ID, Job: x.Job, Generation: x.Generation, Version: x.Version, Due: x.Due, Origin: x.Origin,
-		Status: x.Status, Final: x.Final(), Reason: x.Reason, Waiting: x.Waiting, Missing: x.Missing, Attempt: x.Attempt, FencingToken: x.FencingToken,
+		Status: x.Status, Stage: x.Stage, Final: x.Final(), Reason: x.Reason, Waiting: x.Waiting, Missing: x.Missing, Attempt: x.Attempt, FencingToken: x.FencingToken,
 		Node: x.Node, Target: x.Target, OutputTruncated: x.OutputTruncated, Error: x.Error,
 		CreatedAt: x.CreatedAt, ReadyAt: x.ReadyAt, EndedAt: x.EndedAt, Elided: x.Elided, RangeTo: x.RangeTo,
 		Count: x.Count, CountIsFloor: x.CountIsFloor, HasCheckpoint: x.HasCheckpoint, HasPayload: x.HasPayload, Parents: x.Parents, At: x.At, Key: x.Key, Duplicate: x.Duplicate, Group: x.Group, Actor: x.Actor, Note: x.Note,

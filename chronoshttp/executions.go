@@ -95,6 +95,10 @@ func getExecution(c *call) error {
 	}
 	out := showExecution(x, true)
 	for _, l := range logs {
+		if l.Interim && l.Attempt == x.Attempt && x.Status == chronos.StatusRunning {
+			out.RunningLog, out.OutputTruncated = l.Text, l.OutputTruncated
+			out.Output, out.OutputBase64 = asText([]byte(l.Output))
+		}
 		for i := range out.Attempts {
 			if out.Attempts[i].Number == l.Attempt {
 				out.Attempts[i].Log = l.Text

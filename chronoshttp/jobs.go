@@ -323,7 +323,8 @@ func (c *call) sendJobAfter(err error) error {
 
 // nextJSON is when a job is due.
 type nextJSON struct {
-	Items []time.Time `json:"items" doc:"the instants, earliest first"`
+	Items    []time.Time          `json:"items" doc:"the instants, earliest first"`
+	Triggers []waitingTriggerJSON `json:"triggers,omitempty" doc:"the first triggers that wait for their time, whatever from says"`
 }
 
 // nextDue answers with the next due times of a job.
@@ -343,7 +344,11 @@ func nextDue(c *call) error {
 	if from.IsZero() {
 		from = time.Now()
 	}
-	return c.send(nextJSON{firstN(n, simulatedDue(c.ctx, j, from.Add(time.Nanosecond), time.Time{}, 0))})
+	triggers, err := c.firstTriggers(c.id, n)
+	if err != nil {
+		return err
+	}
+	return c.send(nextJSON{firstN(n, simulatedDue(c.ctx, j, from.Add(time.Nanosecond), time.Time{}, 0)), triggers})
 }
 
 // firstN returns the first n times of a sequence.

@@ -105,7 +105,7 @@ var jobRoutes = []route{
 		body: cancelBackfillJSON{}, status: http.StatusOK, result: canceledBackfillJSON{}, run: cancelBackfill,
 	},
 	{
-		method: "GET", path: base + "/jobs/{id}:next", action: ActionRead, name: "nextDue", doc: "When a job is due next, by its schedule", status: http.StatusOK, result: nextJSON{}, run: nextDue,
+		method: "GET", path: base + "/jobs/{id}:next", action: ActionRead, name: "nextDue", doc: "When a job is due next by its schedule, and its first waiting triggers", status: http.StatusOK, result: nextJSON{}, run: nextDue,
 		query: []param{
 			{name: "limit", kind: "integer", doc: "how many due times at most; 1 to 1000, by default 10"},
 			{name: "from", kind: "time", doc: "after this time; by default now"},
@@ -167,6 +167,10 @@ var executionRoutes = []route{
 	{
 		method: "GET", path: base + "/executions/{id}:parents", action: ActionRead, name: "listParents", doc: "List the executions that an execution follows, oldest first",
 		status: http.StatusOK, result: parentsJSON{}, run: listParents, query: []param{paramLimit, paramCursor, paramSync},
+	},
+	{
+		method: "GET", path: base + "/executions/{id}:followers", action: ActionRead, name: "listFollowers", doc: "List the executions that the end of an execution has caused, by job",
+		status: http.StatusOK, result: followersJSON{}, run: listFollowers, query: []param{paramLimit, paramCursor, paramSync},
 	},
 	{
 		method: "POST", path: base + "/executions/{id}:cancel", action: ActionCancel, name: "cancelExecution", doc: "Ask an execution to end",

@@ -20,11 +20,12 @@ const (
 
 // simulateJSON is the body of a simulation.
 type simulateJSON struct {
-	From   time.Time   `json:"from,omitzero" doc:"default: now"`
-	To     time.Time   `json:"to,omitzero" doc:"not included; default: a week after from; at most 366 days"`
-	Bucket duration    `json:"bucket,omitzero" doc:"how finely the load is told, whole minutes; default 1h"`
-	Jobs   []string    `json:"jobs,omitempty" doc:"IDs of jobs; default: all that are stored, unless drafts are given"`
-	Drafts []draftJSON `json:"drafts,omitempty" doc:"jobs that are not stored, or not so: what if"`
+	From     time.Time   `json:"from,omitzero" doc:"default: now"`
+	To       time.Time   `json:"to,omitzero" doc:"not included; default: a week after from; at most 366 days"`
+	Bucket   duration    `json:"bucket,omitzero" doc:"how finely the load is told, whole minutes; default 1h"`
+	Jobs     []string    `json:"jobs,omitempty" doc:"IDs of jobs; default: all that are stored, unless drafts are given"`
+	Drafts   []draftJSON `json:"drafts,omitempty" doc:"jobs that are not stored, or not so: what if"`
+	Triggers bool        `json:"triggers,omitempty" doc:"also count the triggers of stored jobs that wait for their time"`
 }
 
 type draftJSON struct {
@@ -38,6 +39,7 @@ type simulationJSON struct {
 	To        time.Time          `json:"to" doc:"the first instant that does not count any more"`
 	Bucket    duration           `json:"bucket" doc:"how finely the load is told"`
 	Total     int                `json:"total" doc:"how often something is due"`
+	Triggers  int                `json:"triggers,omitempty" doc:"how many of those are waiting triggers"`
 	Complete  bool               `json:"complete" doc:"false: some jobs were counted in part only"`
 	CountedTo time.Time          `json:"counted_to,omitzero" doc:"up to here all jobs were counted; from here on total, load and busiest are without those that have a counted_to of their own"`
 	Jobs      []simulatedJobJSON `json:"jobs" doc:"busiest first"`
@@ -50,6 +52,7 @@ type simulationJSON struct {
 type simulatedJobJSON struct {
 	ID        string      `json:"id" doc:"the job"`
 	Count     int         `json:"count" doc:"how often it is due"`
+	Triggers  int         `json:"triggers,omitempty" doc:"how many of those are waiting triggers"`
 	First     []time.Time `json:"first" doc:"the first instants"`
 	Paused    bool        `json:"paused,omitempty" doc:"it is paused, so it is not due"`
 	Estimated bool        `json:"estimated,omitempty" doc:"it counts from the end of its executions, which is not known ahead"`
@@ -99,11 +102,17 @@ func simulate(c *call) error {
 	if err := c.ctx.Err(); err != nil {
 		return err
 	}
+	triggers, err := c.readTriggerLoad(body, jobs)
+	if err != nil {
+		return err
+	}
+	sim.Load = triggers.addedToMinutes(sim.Load)
 	out := showSimulation(body, sim)
 	if refused != nil { // some jobs are invalid, and sim covers the others
 		out.Cut = append(out.Cut, refused.Error())
 	}
 	out.Jobs = c.showSimulatedJobs(body, sim, jobs)
+	triggers.addTo(&out)
 	return c.send(out)
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/chronos-go/chronos/dispatch"
 )
@@ -23,12 +24,17 @@ type attemptLog struct {
 	lastSize int // of last
 	missing  int // lines between first and last
 	taken    bool
+
+	output       []byte // for interim logs
+	outputCut    bool
+	awaitsCommit atomic.Bool
 }
 
 // Log adds a line to what an attempt has logged. After the attempt has ended, it does nothing.
 func (a *Agent) Log(at *dispatch.Attempt, line []byte) {
 	if state, ok := at.Tag.(*attemptState); ok {
 		state.log.add(line)
+		a.noteInterim(at, &state.log)
 	}
 }
 
@@ -60,8 +66,13 @@ func (l *attemptLog) add(line []byte) {
 func (l *attemptLog) closeAndRead() []byte {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.taken = true
-	text := l.first
+	l.taken, l.output = true, nil
+	return l.textLocked()
+}
+
+// textLocked returns a copy of the log. The caller holds l.mu.
+func (l *attemptLog) textLocked() []byte {
+	text := bytes.Clone(l.first)
 	if l.missing > 0 {
 		text = fmt.Appendf(text, "(%d lines are missing here)\n", l.missing)
 	}

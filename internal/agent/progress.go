@@ -79,6 +79,7 @@ type progressReports struct {
 
 	mu       sync.Mutex
 	attempts []*dispatch.Attempt // with new values
+	logging  []*dispatch.Attempt // with new lines or a new output
 }
 
 // ReportProgress notes how far an attempt has come. The values are committed in the background.
@@ -136,7 +137,10 @@ func (r *progressReports) commit() {
 		body := &raftfsm.ReportProgress{Job: job, Execution: exec, Token: at.Token, Progress: p}
 		batch = append(batch, &raftfsm.Command{Now: now, Body: &raftfsm.Command_ReportProgress{ReportProgress: body}})
 	}
-	r.a.cfg.EnableLevel(r.a.ctx, raftfsm.Level4, "Progress")  // raises the feature level, if all members know it
+	if len(attempts) > 0 {
+		r.a.cfg.EnableLevel(r.a.ctx, raftfsm.Level4, "Progress") // raises the feature level, if all members know it
+	}
+	batch = append(batch, r.takeInterimLogs(now)...)
 	if len(batch) == 0 || r.a.node.Level() < raftfsm.Level4 { // an older member would not know the command
 		return
 	}

@@ -7,18 +7,23 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// selects reports whether the labels of a job are those that the query asks for. A deleted job has the
-// labels of its last version.
+// selects reports whether the labels of a job are those that the query asks for.
 func (q Query) selects(r *store.Reader, id string, job *store.Job) (bool, error) {
+	labels, err := labelsOf(r, id, job)
+	return err == nil && q.Labels(labels), err
+}
+
+// labelsOf returns the labels of a job. A deleted job has those of its last version.
+func labelsOf(r *store.Reader, id string, job *store.Job) ([]*store.Label, error) {
 	def := job.GetDefinition()
 	if job.GetDeleted() {
 		last, err := r.Version(id, job.Version-1)
 		if err != nil {
-			return false, err
+			return nil, err
 		}
 		def = last.GetDefinition()
 	}
-	return q.Labels(def.GetLabels()), nil
+	return def.GetLabels(), nil
 }
 
 // ifSelected returns what list returns for a query of one job, if that job has the labels that the query asks

@@ -48,6 +48,11 @@ func IsRunning(x *store.Execution, now time.Time) bool {
 	return x.Wait == store.Wait_WAIT_ASSIGNED && x.ReadyAt <= now.UnixNano()
 }
 
+// IsRetrying reports whether an execution is unfinished after an attempt that failed or was lost.
+func IsRetrying(x *store.Execution) bool {
+	return x.Status == store.Status_STATUS_PENDING && x.Failures+x.Losses > 0
+}
+
 // has reports whether the status that an execution has at a time is in the set.
 func (s *Statuses) has(x *store.Execution, now time.Time) bool {
 	switch {
@@ -55,7 +60,7 @@ func (s *Statuses) has(x *store.Execution, now time.Time) bool {
 		return true
 	case IsRunning(x, now):
 		return s.Running
-	case x.Status == store.Status_STATUS_PENDING && x.Failures+x.Losses > 0:
+	case IsRetrying(x):
 		return s.Retrying
 	case x.Status == store.Status_STATUS_PENDING:
 		return s.Waiting

@@ -3550,6 +3550,7 @@ type ReportProgress struct {
 	Execution     string                 `protobuf:"bytes,2,opt,name=execution,proto3" json:"execution,omitempty"`
 	Token         uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
 	Progress      *store.Progress        `protobuf:"bytes,4,opt,name=progress,proto3" json:"progress,omitempty"`
+	Log           *store.AttemptLog      `protobuf:"bytes,5,opt,name=log,proto3" json:"log,omitempty"` // in place of progress: its log and output so far. From feature level 5 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3608,6 +3609,13 @@ func (x *ReportProgress) GetToken() uint64 {
 func (x *ReportProgress) GetProgress() *store.Progress {
 	if x != nil {
 		return x.Progress
+	}
+	return nil
+}
+
+func (x *ReportProgress) GetLog() *store.AttemptLog {
+	if x != nil {
+		return x.Log
 	}
 	return nil
 }
@@ -4400,12 +4408,13 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x12\x16\n" +
 	"\x06number\x18\x04 \x01(\x04R\x06number\x12\x12\n" +
-	"\x04data\x18\x05 \x01(\fR\x04data\"\x8e\x01\n" +
+	"\x04data\x18\x05 \x01(\fR\x04data\"\xbe\x01\n" +
 	"\x0eReportProgress\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x126\n" +
-	"\bprogress\x18\x04 \x01(\v2\x1a.chronos.store.v1.ProgressR\bprogress\"n\n" +
+	"\bprogress\x18\x04 \x01(\v2\x1a.chronos.store.v1.ProgressR\bprogress\x12.\n" +
+	"\x03log\x18\x05 \x01(\v2\x1c.chronos.store.v1.AttemptLogR\x03log\"n\n" +
 	"\aRedrive\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x1d\n" +
@@ -4525,6 +4534,7 @@ var file_raftfsm_command_proto_goTypes = []any{
 	(store.Overlap)(0),       // 50: chronos.store.v1.Overlap
 	(*store.Progress)(nil),   // 51: chronos.store.v1.Progress
 	(*store.Label)(nil),      // 52: chronos.store.v1.Label
+	(*store.AttemptLog)(nil), // 53: chronos.store.v1.AttemptLog
 }
 var file_raftfsm_command_proto_depIdxs = []int32{
 	2,  // 0: chronos.raftfsm.v1.Batch.commands:type_name -> chronos.raftfsm.v1.Command
@@ -4580,16 +4590,17 @@ var file_raftfsm_command_proto_depIdxs = []int32{
 	30, // 50: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
 	48, // 51: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
 	51, // 52: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
-	0,  // 53: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
-	47, // 54: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
-	43, // 55: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
-	46, // 56: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
-	43, // 57: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
-	58, // [58:58] is the sub-list for method output_type
-	58, // [58:58] is the sub-list for method input_type
-	58, // [58:58] is the sub-list for extension type_name
-	58, // [58:58] is the sub-list for extension extendee
-	0,  // [0:58] is the sub-list for field type_name
+	53, // 53: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
+	0,  // 54: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
+	47, // 55: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
+	43, // 56: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
+	46, // 57: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
+	43, // 58: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
+	59, // [59:59] is the sub-list for method output_type
+	59, // [59:59] is the sub-list for method input_type
+	59, // [59:59] is the sub-list for extension type_name
+	59, // [59:59] is the sub-list for extension extendee
+	0,  // [0:59] is the sub-list for field type_name
 }
 
 func init() { file_raftfsm_command_proto_init() }

@@ -1,6 +1,8 @@
 package machine
 
 import (
+	"slices"
+
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
@@ -150,27 +152,37 @@ func (e *entry) removeCheckpoint(job *jobState, exec string, x *store.Execution)
 // logsKept is how many attempts of an execution keep their logs.
 const logsKept = 4
 
-// addLog stores what the newest attempt of an execution has logged. Only the last logsKept logs stay. The
-// caller writes the execution.
+// addLog stores what the newest attempt of an execution has logged, when it has ended. The caller writes the
+// execution.
 func (e *entry) addLog(job *jobState, exec string, x *store.Execution, text []byte) error {
-	if len(text) == 0 {
+	if len(text) == 0 && (!x.HasLogs || e.belowLevel(command.Level5)) { // there is no interim log to remove
 		return nil
 	}
+	return e.putLog(job.id, exec, x, &store.AttemptLog{Number: x.Attempts, Text: text})
+}
+
+// putLog stores the log of an execution's newest attempt in place of its interim log. Only the last logsKept logs
+// stay. The caller writes the execution.
+func (e *entry) putLog(job, exec string, x *store.Execution, log *store.AttemptLog) error {
 	logs := &store.Logs{}
 	if x.HasLogs {
-		old, err := e.tx.Logs(job.id, exec)
+		old, err := e.tx.Logs(job, exec)
 		if err != nil {
 			return err
 		}
-		logs.Attempts = old.GetAttempts()
+		logs.Attempts = slices.DeleteFunc(old.GetAttempts(), func(l *store.AttemptLog) bool { return l.Interim && l.Number == log.Number })
 	}
-	logs.Attempts = append(logs.Attempts, &store.AttemptLog{Number: x.Attempts, Text: text})
+	if len(log.Text)+len(log.Output) > 0 {
+		logs.Attempts = append(logs.Attempts, log)
+	}
+	if x.HasLogs = len(logs.Attempts) > 0; !x.HasLogs {
+		return e.tx.DeleteLogs(job, exec)
+	}
 	logs.Attempts = logs.Attempts[max(0, len(logs.Attempts)-logsKept):]
-	x.HasLogs = true
-	return e.tx.PutLogs(job.id, exec, logs)
+	return e.tx.PutLogs(job, exec, logs)
 }
 
-// reportProgress records how far an attempt has come. It refuses a report of any but the newest attempt.
+// reportProgress records how far an attempt has come, or what it has logged. It refuses a report of any but the newest attempt.
 func (e *entry) reportProgress(c *command.ReportProgress) (*command.Result, error) {
 	x, err := e.tx.Execution(c.Job, c.Execution)
 	if err != nil {
@@ -179,6 +191,13 @@ func (e *entry) reportProgress(c *command.ReportProgress) (*command.Result, erro
 	if !isCurrentAttempt(x, c.Token) {
 		return fenced(c.Token), nil
 	}
-	x.Progress = c.Progress
+	if c.Log != nil && e.usesLevel(command.Level5) {
+		log := &store.AttemptLog{Number: x.Attempts, Text: c.Log.Text, Interim: true, Output: c.Log.Output, Truncated: c.Log.Truncated}
+		if err := e.putLog(c.Job, c.Execution, x, log); err != nil {
+			return nil, err
+		}
+	} else {
+		x.Progress = c.Progress
+	}
 	return &command.Result{Changed: true}, e.tx.PutExecution(c.Job, c.Execution, x)
 }

@@ -76,6 +76,9 @@ func (s *scenario) checkpoint() *command.Command {
 		switch s.pick(8) {
 		case 2:
 			report := &command.ReportProgress{Job: c.Job, Execution: c.Execution, Token: c.Token, Progress: &store.Progress{Done: int64(s.saved), At: s.now}}
+			if s.saved%2 == 0 {
+				report.Log = &store.AttemptLog{Text: s.logged(), Output: c.Data}
+			}
 			return &command.Command{Body: &command.Command_ReportProgress{ReportProgress: report}}
 		case 0:
 			c.Token--

@@ -3110,9 +3110,13 @@ func (x *Logs) GetAttempts() []*AttemptLog {
 
 // AttemptLog is what one attempt has logged.
 type AttemptLog struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Number        int32                  `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"` // of the attempt
-	Text          []byte                 `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Number int32                  `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"` // of the attempt
+	Text   []byte                 `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
+	// From feature level 5 on.
+	Interim       bool   `protobuf:"varint,3,opt,name=interim,proto3" json:"interim,omitempty"`     // committed while the attempt ran; its result replaces it
+	Output        []byte `protobuf:"bytes,4,opt,name=output,proto3" json:"output,omitempty"`        // of an interim log: the attempt's output so far
+	Truncated     bool   `protobuf:"varint,5,opt,name=truncated,proto3" json:"truncated,omitempty"` // that output was longer
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3159,6 +3163,27 @@ func (x *AttemptLog) GetText() []byte {
 		return x.Text
 	}
 	return nil
+}
+
+func (x *AttemptLog) GetInterim() bool {
+	if x != nil {
+		return x.Interim
+	}
+	return false
+}
+
+func (x *AttemptLog) GetOutput() []byte {
+	if x != nil {
+		return x.Output
+	}
+	return nil
+}
+
+func (x *AttemptLog) GetTruncated() bool {
+	if x != nil {
+		return x.Truncated
+	}
+	return false
 }
 
 // Checkpoint is the record checkpoints/{job}/{exec}: how far an execution has come, for its next attempt.
@@ -5647,11 +5672,14 @@ const file_store_record_proto_rawDesc = "" +
 	"\x05total\x18\x02 \x01(\x03R\x05total\x12\x0e\n" +
 	"\x02at\x18\x03 \x01(\x03R\x02at\"@\n" +
 	"\x04Logs\x128\n" +
-	"\battempts\x18\x01 \x03(\v2\x1c.chronos.store.v1.AttemptLogR\battempts\"8\n" +
+	"\battempts\x18\x01 \x03(\v2\x1c.chronos.store.v1.AttemptLogR\battempts\"\x88\x01\n" +
 	"\n" +
 	"AttemptLog\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x05R\x06number\x12\x12\n" +
-	"\x04text\x18\x02 \x01(\fR\x04text\"\x92\x01\n" +
+	"\x04text\x18\x02 \x01(\fR\x04text\x12\x18\n" +
+	"\ainterim\x18\x03 \x01(\bR\ainterim\x12\x16\n" +
+	"\x06output\x18\x04 \x01(\fR\x06output\x12\x1c\n" +
+	"\ttruncated\x18\x05 \x01(\bR\ttruncated\"\x92\x01\n" +
 	"\n" +
 	"Checkpoint\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x0e\n" +

@@ -1,0 +1,30 @@
+package chronoshttp
+
+// followersJSON is a page of the executions that follow another one.
+type followersJSON struct {
+	Items      []executionJSON `json:"items" doc:"by job"`
+	NextCursor string          `json:"next_cursor,omitempty" doc:"for the next page; absent: this is the last one"`
+}
+
+// listFollowers lists the executions that the end of another one has caused. The cursor is the last job that was seen.
+func listFollowers(c *call) error {
+	limit, err := c.pageSize()
+	if err != nil {
+		return err
+	}
+	out, after := followersJSON{Items: []executionJSON{}}, c.param("cursor")
+	for x, err := range c.sched().Followers(c.ctx, c.id) {
+		if err != nil {
+			return err
+		}
+		if x.Job <= after {
+			continue
+		}
+		if len(out.Items) == limit {
+			out.NextCursor = out.Items[limit-1].Job
+			break
+		}
+		out.Items = append(out.Items, showExecution(x, false))
+	}
+	return c.send(out)
+}

@@ -1,0 +1,33 @@
+package chronoshttp
+
+import (
+	"context"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+)
+
+func TestOutputSoFarAndFollowers(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		r.handle("long", func(ctx context.Context, _ chronos.Execution) error {
+			chronos.SetOutput(ctx, []byte("so far"))
+			time.Sleep(time.Minute)
+			return nil
+		})
+		r.put(chronos.Job{ID: "import", Handler: "long"})
+		r.put(chronos.Job{ID: "a", Follow: chronos.Follow{Job: "import"}})
+		r.put(chronos.Job{ID: "b", Follow: chronos.Follow{Job: "import"}})
+		path := base + "/executions/" + decode[executionJSON](r.call("POST", base+"/jobs/import:trigger", nil)).ID
+		r.pass(10 * time.Second)
+		x := decode[executionJSON](r.get(path).want(http.StatusOK))
+		equal(t, "while it runs", [2]any{x.Stage, *x.Output}, [2]any{chronos.StageRunning, "so far"})
+
+		r.pass(time.Minute)
+		first := decode[followersJSON](r.get(path + ":followers?limit=1").want(http.StatusOK))
+		rest := decode[followersJSON](r.get(path + ":followers?cursor=" + first.NextCursor).want(http.StatusOK))
+		equal(t, "pages", [4]any{first.Items[0].Job, len(rest.Items), rest.Items[0].Job, rest.NextCursor}, [4]any{"a", 1, "b", ""})
+		r.get(base + "/executions/import:none:followers").want(http.StatusNotFound)
+	})
+}

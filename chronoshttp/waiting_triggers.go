@@ -1,0 +1,97 @@
+package chronoshttp
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/chronos-go/chronos"
+)
+
+// waitingTriggerJSON is a trigger that waits for its time.
+type waitingTriggerJSON struct {
+	ID string    `json:"id" doc:"of its execution"`
+	At time.Time `json:"at" doc:"its time; it may have passed if the job is paused"`
+}
+
+// firstTriggers returns the first n waiting triggers of a job.
+func (c *call) firstTriggers(job string, n int) (out []waitingTriggerJSON, err error) {
+	for t, err := range c.sched().WaitingTriggers(c.ctx, job) {
+		if err != nil || len(out) == n {
+			return out, err
+		}
+		out = append(out, waitingTriggerJSON(t))
+	}
+	return out, nil
+}
+
+// triggerLoad is when the waiting triggers of some jobs start.
+type triggerLoad struct {
+	total   int
+	minutes map[int64]int // by Unix minute
+	jobs    map[string]*simulatedJobJSON
+}
+
+// readTriggerLoad counts the waiting triggers of jobs that start in the window of a simulation, if it asks for them.
+func (c *call) readTriggerLoad(body simulateJSON, jobs []chronos.Job) (triggerLoad, error) {
+	load := triggerLoad{minutes: map[int64]int{}, jobs: map[string]*simulatedJobJSON{}}
+	for _, j := range jobs {
+		if !body.Triggers || j.State.Triggers == 0 || j.State.Paused && j.State.PausedUntil.IsZero() {
+			continue
+		}
+		for t, err := range c.sched().WaitingTriggers(c.ctx, j.ID) {
+			if err != nil {
+				return load, err
+			}
+			if t.At.Before(j.State.PausedUntil) { // the pause holds it
+				t.At = j.State.PausedUntil
+			}
+			if !t.At.Before(body.To) {
+				break
+			}
+			if !t.At.Before(body.From) {
+				load.add(j.ID, t.At)
+			}
+		}
+	}
+	return load, nil
+}
+
+func (l *triggerLoad) add(job string, at time.Time) {
+	l.total++
+	l.minutes[at.Unix()/60]++
+	line := l.jobs[job]
+	if line == nil {
+		line = &simulatedJobJSON{}
+		l.jobs[job] = line
+	}
+	if line.Triggers++; len(line.First) < maxFirstDue {
+		line.First = append(line.First, at)
+	}
+}
+
+// addedToMinutes returns the minutes of a simulation with the triggers among what is due.
+func (l *triggerLoad) addedToMinutes(scheduled []chronos.SimulatedMinute) (out []chronos.SimulatedMinute) {
+	due := maps.Clone(l.minutes)
+	for _, m := range scheduled {
+		due[m.At.Unix()/60] += m.Due
+	}
+	for _, minute := range slices.Sorted(maps.Keys(due)) {
+		out = append(out, chronos.SimulatedMinute{At: time.Unix(minute*60, 0).UTC(), Due: due[minute]})
+	}
+	return out
+}
+
+// addTo adds the triggers to the jobs and the total of a simulation.
+func (l *triggerLoad) addTo(out *simulationJSON) {
+	out.Total, out.Triggers = out.Total+l.total, l.total
+	for i := range out.Jobs {
+		line := &out.Jobs[i]
+		if waiting := l.jobs[line.ID]; waiting != nil {
+			line.Count, line.Triggers = line.Count+waiting.Triggers, waiting.Triggers
+			line.First = slices.SortedFunc(slices.Values(slices.Concat(line.First, waiting.First)), time.Time.Compare)[:min(maxFirstDue, len(line.First)+len(waiting.First))]
+		}
+	}
+	slices.SortStableFunc(out.Jobs, func(a, b simulatedJobJSON) int { return cmp.Compare(b.Count, a.Count) })
+}

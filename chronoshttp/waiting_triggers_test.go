@@ -1,0 +1,36 @@
+package chronoshttp
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+)
+
+func TestWaitingTriggersAreDue(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		var triggers []object
+		for i := range 300 { // one each hour
+			triggers = append(triggers, object{"at": epoch.Add(time.Duration(300-i) * time.Hour)})
+		}
+		r.put(chronos.Job{ID: "reminder"})
+		r.put(chronos.Job{ID: "daily", Schedule: chronos.Cron("30 1 * * *")})
+		r.call("POST", base+"/jobs/reminder:trigger-all", object{"triggers": triggers}).want(http.StatusAccepted)
+
+		next := decode[nextJSON](r.get(base + "/jobs/reminder:next?limit=299").want(http.StatusOK))
+		equal(t, "next", [3]any{len(next.Triggers), next.Triggers[0].At, next.Triggers[298].At}, [3]any{299, epoch.Add(time.Hour), epoch.Add(299 * time.Hour)})
+
+		week := func(triggers bool) simulationJSON {
+			return decode[simulationJSON](r.call("POST", base+"/simulate", object{"triggers": triggers}).want(http.StatusOK))
+		}
+		equal(t, "without triggers", week(false).Total, 7)
+		sim := week(true)
+		equal(t, "with them", [5]any{sim.Total, sim.Triggers, sim.Jobs[0].Count, sim.Jobs[0].First[0], sim.Load[0].Count}, [5]any{174, 167, 167, epoch.Add(time.Hour), 2})
+
+		r.call("POST", base+"/jobs/reminder:pause", object{"until": epoch.Add(10 * time.Hour)}).want(http.StatusOK)
+		equal(t, "at the end of a pause", week(true).Busiest[0], loadJSON{epoch.Add(10 * time.Hour), 10})
+		r.call("POST", base+"/jobs/reminder:pause", nil).want(http.StatusOK)
+		equal(t, "in a pause without end", week(true).Total, 7)
+	})
+}

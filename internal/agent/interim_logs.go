@@ -1,0 +1,93 @@
+package agent
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/chronos-go/chronos/dispatch"
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// What a running attempt has logged and set as its output is committed along with progress, so that every node
+// can show it. An attempt that ends before the next commit costs no command.
+const (
+	interimOutputMax = 16 << 10
+	// interimBytesMax limits one commit. The other attempts come first in the next.
+	interimBytesMax = 128 << 10
+)
+
+// SetInterimOutput notes the output that an attempt has so far, up to most bytes.
+func (a *Agent) SetInterimOutput(at *dispatch.Attempt, output []byte, most int) {
+	state, ok := at.Tag.(*attemptState)
+	if !ok || a.node.Level() < raftfsm.Level5 {
+		return
+	}
+	state.log.setOutput(output, min(most, interimOutputMax))
+	a.noteInterim(at, &state.log)
+}
+
+// noteInterim queues an attempt whose log or output has changed for the next commit.
+func (a *Agent) noteInterim(at *dispatch.Attempt, log *attemptLog) {
+	if a.node.Level() < raftfsm.Level5 || log.awaitsCommit.Swap(true) { // older members do not know interim logs
+		return
+	}
+	r := a.progress
+	r.mu.Lock()
+	r.logging = append(r.logging, at)
+	r.mu.Unlock()
+	signal(r.wake)
+}
+
+func (l *attemptLog) setOutput(output []byte, most int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.taken {
+		l.output, l.outputCut = bytes.Clone(output[:min(len(output), most)]), len(output) > most
+	}
+}
+
+// interim returns the log and the output so far, nil if the attempt has ended.
+func (l *attemptLog) interim() *store.AttemptLog {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.awaitsCommit.Store(false)
+	if l.taken {
+		return nil
+	}
+	return &store.AttemptLog{Text: l.textLocked(), Output: l.output, Truncated: l.outputCut}
+}
+
+// takeInterimLogs returns the commands for the attempts that have waited longest.
+func (r *progressReports) takeInterimLogs(now int64) (batch []*raftfsm.Command) {
+	r.mu.Lock()
+	attempts := r.logging
+	r.logging = nil
+	r.mu.Unlock()
+	for size := 0; len(attempts) > 0 && size < interimBytesMax; attempts = attempts[1:] {
+		at := attempts[0]
+		log := at.Tag.(*attemptState).log.interim()
+		if log == nil {
+			continue
+		}
+		job, exec, _ := store.SplitID(at.ID)
+		body := &raftfsm.ReportProgress{Job: job, Execution: exec, Token: at.Token, Log: log}
+		batch = append(batch, &raftfsm.Command{Now: now, Body: &raftfsm.Command_ReportProgress{ReportProgress: body}})
+		size += len(at.ID) + len(log.Text) + len(log.Output)
+	}
+	if attempts = slices.DeleteFunc(attempts, hasEnded); len(attempts) > 0 {
+		r.mu.Lock()
+		r.logging = append(attempts, r.logging...)
+		r.mu.Unlock()
+		signal(r.wake)
+	}
+	return batch
+}
+
+// hasEnded reports whether the log of an attempt has gone into its result.
+func hasEnded(at *dispatch.Attempt) bool {
+	l := &at.Tag.(*attemptState).log
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.taken
+}
