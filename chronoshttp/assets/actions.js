@@ -2,7 +2,8 @@
 
 import { ask, toast } from './dialog.js';
 import { may, post } from './api.js';
-import { at, failures, h, path, plural } from './dom.js';
+import { absolute, failures, h, path, plural } from './dom.js';
+import { statusText } from './status.js';
 import { declaredNotice } from './job_actions.js';
 import { moveButton } from './move.js';
 
@@ -10,7 +11,6 @@ const note = { name: 'note', label: 'Reason (optional, kept in the history)' };
 const newKey = () => crypto.randomUUID?.() || `${Date.now()}-${Math.random()}`; // a repeated request with it has one effect
 
 const consequences = {
-  trigger: 'in addition to the schedule.',
   pause: 'Nothing starts by schedule until you resume it, and reminders and grouped items wait. Running executions continue.',
   resume: 'The schedule continues from now, and held executions start. Due times during the pause are recorded as skipped.',
 };
@@ -20,12 +20,12 @@ export async function trigger(job) {
   const done = await ask({
     title: `Trigger ${job.id}?`,
     text: job.state.holds_all ? 'It is paused, so this runs when you resume it.'
-      : [`It runs now, ${consequences.trigger}`, job.state.paused && 'It is paused, but that does not stop a trigger without a time.'].filter(Boolean),
+      : ['It runs now, or at the time below. If the job is busy, its overlap policy applies.', job.state.paused && 'It is paused, but that does not stop a trigger without a time.'].filter(Boolean),
     confirm: 'Trigger',
     fields: [{ name: 'payload', label: 'Payload', lines: 3, placeholder: 'empty: the payload of the job' }, note, { name: 'at', label: 'Run at (optional)', type: 'datetime-local' }],
     act: (v) => post(`/jobs/${path(job.id)}:trigger`, { note: v.note || undefined, payload: v.payload || undefined, at: v.at ? new Date(v.at).toISOString() : undefined }, { 'Idempotency-Key': key }),
   });
-  if (done) toast(`Triggered ${job.id}: ${done.status}${done.reason ? `, ${done.reason}` : ''}`, done.status === 'skipped' ? 'warn' : 'good');
+  if (done) toast(`Triggered ${job.id}: ${statusText(done)}`, done.status === 'skipped' ? 'warn' : 'good');
   return done;
 }
 
@@ -54,7 +54,7 @@ export async function skip(job) {
   const back = job.state.skip_due === due;
   const done = await ask({
     title: back ? `Run ${job.id} at its next due time?` : `Skip the next run of ${job.id}?`,
-    text: back ? `The run at ${at(due)} is not skipped any more.` : `Nothing runs at ${at(due)}. The history records it as skipped.`,
+    text: back ? `The run at ${absolute(new Date(due))} is not skipped any more.` : `The schedule starts nothing at ${absolute(new Date(due))}. The history records it as skipped.`,
     confirm: back ? 'Run it' : 'Skip it',
     act: () => (back ? post(`/jobs/${path(job.id)}:resume`) : post(`/jobs/${path(job.id)}:skip`, { due })),
   });
@@ -63,7 +63,7 @@ export async function skip(job) {
 }
 
 const bulk = {
-  trigger: { verb: 'Trigger', past: 'Triggered', text: `They run now, ${consequences.trigger}`, fields: [note], send: (id, v, key) => post(`/jobs/${path(id)}:trigger`, { note: v.note || undefined }, { 'Idempotency-Key': key }) },
+  trigger: { verb: 'Trigger', past: 'Triggered', text: 'They run now, unless a job is busy or its pause holds everything.', fields: [note], send: (id, v, key) => post(`/jobs/${path(id)}:trigger`, { note: v.note || undefined }, { 'Idempotency-Key': key }) },
   pause: { verb: 'Pause', past: 'Paused', text: consequences.pause.replace('resume it', 'resume them'), fields: [note], send: (id, v) => post(`/jobs/${path(id)}:pause`, { note: v.note || undefined }) },
   resume: { verb: 'Resume', past: 'Resumed', text: consequences.resume.replace('The schedule continues', 'Their schedules continue'), send: (id) => post(`/jobs/${path(id)}:resume`) },
 };
@@ -126,7 +126,7 @@ export async function cancelBackfill(job, backfill) {
 const ends = {
   cancel: ['Cancel this execution?', 'Chronos asks its handler to stop. An execution that has not started ends at once.', 'Cancel execution', 'Canceling', 'Close'],
   terminate: ['Terminate this execution?', 'It ends in the history at once, even if its handler continues. What the handler reports later is rejected.', 'Terminate', 'Terminated'],
-  redrive: ['Run this execution again?', 'It gets new attempts under the same ID.', 'Run again', 'Running again:'],
+  redrive: ['Run this execution again?', 'It gets new attempts under the same ID.', 'Run again', 'Started again:'],
 };
 
 export async function end(x, how) {
@@ -164,7 +164,8 @@ export function executionButtons(x, after) {
   if (!x.final) {
     return h('span', { class: 'buttons' }, moveButton(x, after), button('cancel', 'Cancel', run('cancel'), name('Cancel')), x.status === 'running' && button('terminate', 'Terminate', run('terminate'), name('Terminate')));
   }
-  if (x.origin === 'trigger' ? x.status !== 'succeeded' : [...failures, 'canceled', 'terminated'].includes(x.status) && x.attempt > 0) {
+  const requested = x.origin === 'trigger' || (x.origin === 'follow' && x.reason === 'restore'); // can run again even if it never ran
+  if (requested ? x.status !== 'succeeded' : [...failures, 'canceled', 'terminated'].includes(x.status)) {
     return h('span', { class: 'buttons' }, button('redrive', 'Run again', run('redrive'), name('Run again')));
   }
   return null;

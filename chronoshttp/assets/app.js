@@ -8,13 +8,14 @@ import { jobsPage } from './jobs.js';
 import { jobPage } from './job.js';
 import { jobFormPage } from './job_form.js';
 import { executionPage } from './execution.js';
+import { executionsPage } from './executions.js';
 import { timelinePage } from './timeline.js';
 import { plotsPage } from './plots.js';
 import { weekPage } from './week.js';
 import { clusterPage } from './cluster.js';
 
 const main = document.getElementById('main');
-const pages = { jobs: jobsPage, timeline: timelinePage, plots: plotsPage, week: weekPage, cluster: clusterPage };
+const pages = { jobs: jobsPage, executions: executionsPage, timeline: timelinePage, plots: plotsPage, week: weekPage, cluster: clusterPage };
 
 let current = { update: async () => {} };
 let turn = 0;
@@ -25,7 +26,7 @@ function route() {
   if (name === 'new-job') return ['jobs', jobFormPage];
   if (name === 'edit' && id) return ['jobs', jobFormPage, decodeURIComponent(id)];
   if (name === 'jobs' && id) return ['jobs', jobPage, decodeURIComponent(id)];
-  if (name === 'executions' && id) return ['timeline', executionPage, decodeURIComponent(id)];
+  if (name === 'executions' && id) return ['executions', executionPage, decodeURIComponent(id)];
   if (pages[name]) return [name, pages[name]];
   return ['jobs', jobsPage];
 }

@@ -1,6 +1,7 @@
 // Charts as SVG. Each has a text beside it that says the same.
 
 import { clock, day, executionHref, failures, h, now, s, span } from './dom.js';
+import { statusText } from './status.js';
 
 export const ranges = [['60000', 'minute'], ['900000', '15 minutes'], ['3600000', '1 hour'], ['21600000', '6 hours'], ['86400000', '24 hours'], ['604800000', '7 days']];
 
@@ -106,8 +107,7 @@ function mark(e, x, mid, by, from) {
 }
 
 export function describe(e) {
-  const parts = [e.job, `due ${clock(new Date(e.due))}`, e.status.replace('_', ' ')];
-  if (e.reason) parts.push(e.reason.replace('_', ' '));
+  const parts = [e.job, `due ${clock(new Date(e.at || e.due))}`, statusText(e)];
   if (e.node) parts.push(`on ${e.node}`);
   if (e.attempt > 1) parts.push(`${e.attempt} attempts`);
   if (lasted(e) !== null) parts.push(`took ${span(lasted(e))}`);
@@ -154,8 +154,9 @@ export function scatter(title, points, { width, from, to }) {
 
 export function plots(xs, { width, from, to }) {
   const point = (of) => xs.map((x) => ({ t: Date.parse(x.due), v: of(x), kind: x.status, title: describe(x) })).filter((p) => p.v !== null && p.t >= from && p.t <= to);
+  const late = point(lateness).map((p) => ({ ...p, v: Math.max(0, p.v) })); // only scheduled executions have that
   return [
-    scatter('Lateness, from due to started', point(lateness).map((p) => ({ ...p, v: Math.max(0, p.v) })), { width, from, to }),
+    late.length > 0 && scatter('Lateness, from due to started', late, { width, from, to }),
     scatter('Duration of the last attempt', point(lasted), { width, from, to }),
   ];
 }

@@ -14,9 +14,9 @@ export function clusterPage() {
     swap(nodes, st.clustered ? st.members.map((m) => member(m, st)) : single(st));
     swap(waiting, st.waiting.length ? table('Waiting', ['For', { name: 'Executions', class: 'right' }, 'Since', ''], st.waiting.map((w) => [
       w.key ? ['a slot of ', h('code', null, w.key)] : [w.handler ? ['a node with ', h('code', null, w.handler)] : 'a node', w.node && ` on ${w.node}`, w.labels && ` (${Object.entries(w.labels).map(([k, v]) => `${k}=${v}`).join(', ')})`],
-      h('span', { class: 'num' }, String(w.count)), when(w.since, false), w.nobody ? chip('failed', 'no node has it') : ''])) : empty('Nothing is waiting', 'There is capacity for everything that is due.'));
+      h('span', { class: 'num' }, String(w.count)), when(w.since, false), w.nobody ? chip('failed', 'no node has it') : ''])) : empty('Nothing waits for a node or a slot'));
     const bad = Object.entries(st.trouble || {});
-    swap(trouble, bad.length > 0 && section('Cannot be scheduled', table('Jobs that cannot be scheduled', ['Job', 'Reason'], bad.slice(0, 100).map(([id, why]) => [jobLink(id), why])),
+    swap(trouble, bad.length > 0 && section('Cannot go on', table('Jobs that cannot be scheduled, or cannot finish', ['Job', 'Reason'], bad.slice(0, 100).map(([id, why]) => [jobLink(id), why])),
       bad.length > 100 && h('p', { class: 'faint' }, `and ${plural(bad.length - 100, 'other job')}.`)));
     swap(store, facts([
       ['Name', st.node], ['Writes', st.ready ? 'accepted' : 'refused'], ['Runs jobs', st.running ? 'yes' : 'no'], st.error && ['Stopped by', h('span', { class: 'wrong' }, st.error)],

@@ -93,23 +93,21 @@ export const failures = ['failed', 'timed_out', 'lost'];
 
 const marks = {
   succeeded: '✓', failed: '✕', timed_out: '✕', lost: '✕', canceled: '■', terminated: '■', running: '▶', pending: '○',
-  skipped: '◇', missed: '△', dropped: '▽', paused: '‖', waiting: '○', idle: '·', exhausted: '·',
+  skipped: '◇', missed: '△', dropped: '▽', paused: '‖', waiting: '○', retrying: '↻', idle: '·',
 };
 
 export function chip(kind, text) {
   return h('span', { class: `chip ${kind}` }, h('span', { class: 'mark', 'aria-hidden': 'true' }, marks[kind] || '·'), text || kind.replace('_', ' '));
 }
 
-const waits = { room: 'waiting for capacity', instant: 'not due yet', overlap: 'waiting for its turn', key: 'waiting for a slot', paused: 'held by the pause' };
-// progressText is how far an execution has come, '' if it does not say so.
-const progressText = ({ progress: p }) => (!p ? '' : p.total ? `${Math.floor((100 * p.done) / p.total)} %` : `${p.done.toLocaleString('en')} done`);
-
-export const statusChip = (x) => chip(x.status, x.status.replace('_', ' ') + (x.status === 'running' && x.progress ? `, ${progressText(x)}` : '') + (x.reason ? ` (${x.reason.replace('_', ' ')})` : x.waiting ? `, ${waits[x.waiting] || x.waiting}` : '') + (x.missing ? `: no node has ${x.missing}` : ''));
-
-// path writes an ID for the API. Browsers and proxies would turn a/../b into the job b, so such an ID has tildes for its slashes.
 export const path = (id) => id.split('/').map(encodeURIComponent).join(id.split('/').some((p) => p === '' || p === '.' || p === '..') ? '~' : '/');
 export const jobLink = (id) => h('a', { href: `#/jobs/${encodeURIComponent(id)}`, class: 'id', 'data-key': `job ${id}` }, id);
 export const executionHref = (id) => `#/executions/${encodeURIComponent(id)}`;
+
+export function executionsHref(filter) {
+  const params = new URLSearchParams(Object.entries(filter).filter(([, value]) => value)).toString();
+  return `#/executions${params && `?${params}`}`;
+}
 
 // one makes one node of several: a card has its label in one column, and one place beside it.
 const one = (cell) => {
@@ -140,4 +138,5 @@ export function failure(error, retry) {
 
 export const facts = (pairs) => h('dl', { class: 'facts' }, pairs.filter(Boolean).map(([name, value]) => h('div', null, h('dt', null, name), h('dd', null, value))));
 export const section = (title, ...children) => h('section', { class: 'card' }, h('h2', null, title), ...children);
-export const plural = (n, one, many) => `${n.toLocaleString('en')} ${n === 1 ? one : many || `${one}s`}`;
+export const count = (n) => n.toLocaleString('en');
+export const plural = (n, one, many) => `${count(n)} ${n === 1 ? one : many || `${one}s`}`;

@@ -1,12 +1,16 @@
 // One job: what it is, when it is due, its history and its versions.
 
-import { at, chip, empty, facts, h, jobLink, now, path, section, swap, table, when } from './dom.js';
+import { at, chip, count, empty, executionHref, executionsHref, facts, h, jobLink, now, path, plural, section, swap, table, when } from './dom.js';
 import { get, may, query } from './api.js';
 import { cancelBackfill, jobButtons, rollback, skipButton } from './actions.js';
-import { onResize, plots, timeline, wide } from './charts.js';
+import { lasted, onResize, plots, timeline, wide } from './charts.js';
 import { editButtons } from './job_actions.js';
-import { jobState } from './jobs.js';
 import { ledger } from './ledger.js';
+import { attemptsMade, dueNote, jobState, nextOf, nothingDueText, unrepairedHref, whenText } from './status.js';
+
+const dueBound = 8; // next due times that are shown
+const backlog = 5; // more executions than this that wait would hide the history
+const notPending = ['running', 'succeeded', 'failed', 'timed_out', 'lost', 'canceled', 'terminated', 'skipped', 'missed', 'dropped'];
 
 export function jobPage(id) {
   const base = `/jobs/${path(id)}`;
@@ -14,15 +18,18 @@ export function jobPage(id) {
   const head = h('div', { class: 'head' }, h('h1', null, id));
   const about = h('div'); const next = h('div'); const lanes = h('div', { class: 'chart' }); const chart = h('div', { class: 'chart' });
   const rows = h('div'); const versions = h('div'); const backfills = h('div'); const changes = h('div'); const diff = h('div', { 'aria-live': 'polite' });
-  let limit = 20; let xs = []; let chosen = null; let drawn = '';
+  const trouble = h('div'); const links = h('div', { class: 'links' });
+  let limit = 10; let xs = []; let chosen = null; let drawn = '';
   const again = () => update().catch((e) => swap(error, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message)));
 
   function draw() {
-    const ran = xs.filter((x) => x.attempt > 0);
-    if (!xs.length) { swap(lanes, empty('No executions yet')); swap(chart, empty('It has not run yet')); return; }
+    const ran = xs.filter((x) => attemptsMade(x) > 0);
+    lanes.parentElement.hidden = !ran.length;
+    chart.parentElement.hidden = !ran.some((x) => lasted(x) !== null);
+    if (!ran.length) return;
     const to = now() + 1000; const oldest = Math.min(...xs.map((x) => Date.parse(x.due))); const from = Math.min(oldest, to - 60_000) - (to - oldest) * 0.02;
     swap(lanes, timeline(xs, { width: wide(lanes), from, to, lane: (x) => x.node || 'no node', by: 'node' }));
-    swap(chart, ran.length ? plots(ran, { width: wide(chart), from, to }) : empty('It has not run yet'));
+    swap(chart, plots(ran, { width: wide(chart), from, to }));
   }
 
   async function compare(from, to) {
@@ -62,32 +69,65 @@ export function jobPage(id) {
       if (e.status !== 404) throw e;
     }
     const list = await get(`${base}:versions?limit=50`); // 404 if it never was
-    const [history, due] = await Promise.all([get(`/executions${query({ job: id, limit: Math.max(100, limit) })}`), job ? get(`${base}:next?limit=8`) : { items: [] }]);
+    const crowded = job && job.state.triggers + job.state.buffered > backlog;
+    const [history, due, cluster] = await Promise.all([get(`/executions${query({ job: id, status: crowded ? notPending : [], limit: Math.max(100, limit) })}`),
+      job ? get(`${base}:next?limit=${dueBound}`) : { items: [] }, get('/cluster')]);
     swap(error);
     body.hidden = false;
     xs = history.items.slice(0, 100);
-    swap(head, h('div', null, h('h1', null, id), job && jobState(job), job?.definition.description && h('p', { class: 'faint' }, job.definition.description)),
+    swap(head, h('div', null, h('h1', null, id), job && jobState(job, cluster), job && summary(job), job?.definition.description && h('p', { class: 'faint' }, job.definition.description)),
       job ? h('span', { class: 'buttons' }, skipButton(job, again), jobButtons(job, again), editButtons(job, again)) : h('p', { class: 'notice warn' }, 'This job was deleted. Its history stays until its retention ends.'));
     if (job) swap(about, definition(job));
-    swap(next, due.items.length ? h('ol', { class: 'times' }, due.items.map((t) => h('li', null, when(t))))
-      : empty('Nothing is due', job?.state.paused ? 'The job is paused.' : job?.definition.schedule ? 'Its schedule has ended.' : 'It runs only when it is triggered.'));
+    about.parentElement.hidden = !job;
+    swap(trouble, job?.state.unrepaired > 0 && unrepairedNotice(job), cluster.trouble?.[id] && h('p', { class: 'notice warn' }, cluster.trouble[id]));
+    swap(links, crowded && h('a', { href: executionsHref({ job: id, stage: 'waiting' }), 'data-key': 'waiting' }, 'Waiting ones are listed apart'),
+      h('a', { href: executionsHref({ job: id }), 'data-key': 'executions' }, 'Filter and count'));
+    swap(next, nextTimes(job, due));
     draw();
     swap(rows, history.items.length ? [ledger('Executions, newest first', history.items.slice(0, limit), { job: true, after: again }),
       (history.items.length > limit || history.next_cursor) && limit < 1000 && h('p', { class: 'more' }, h('button', { type: 'button', 'data-key': 'older', on: { click: () => { limit = Math.min(1000, limit + 80); again(); } } }, 'Show older'))]
-      : empty('No executions yet'));
+      : empty(crowded ? 'None has started or ended' : 'No executions are kept'));
     drawVersions(list, job);
     swap(backfills, job && await backfillsOf(id, again));
     swap(changes, await changesOf(id));
   }
 
-  const body = h('div', { hidden: true }, h('div', { class: 'columns' }, section('Definition', about), section('Next due', next)),
-    section('Where it ran', lanes), section('Lateness and duration', chart), section('History', rows), backfills, section('Versions', versions, diff), section('Changes', changes));
-  const stop = onResize(chart, draw);
+  const body = h('div', { hidden: true }, trouble, h('section', { class: 'card', id: 'history' }, h('div', { class: 'listhead' }, h('h2', null, 'History'), links), rows), backfills,
+    h('div', { class: 'columns' }, section('Definition', about), section('Next due', next)), section('Where it ran', lanes), section('Lateness and duration', chart), section('Versions', versions, diff), section('Changes', changes));
+  const stop = onResize(lanes, draw);
   return {
     title: id, error, update, leave: stop,
     node: h('div', null, h('nav', { class: 'crumbs', 'aria-label': 'Breadcrumb' }, h('a', { href: '#/jobs' }, 'Jobs'), ' / ', h('span', { 'aria-current': 'page' }, id)), head, error,
       body),
   };
+}
+
+// summary says in one line when a job runs.
+function summary(job) {
+  const next = nextOf(job);
+  return h('p', null, whenText(job), next.at && [' · next ', when(next.at, false), next.note && ` (${next.note})`]);
+}
+
+function unrepairedNotice({ id, state: st }) {
+  return h('div', { class: 'notice bad call' },
+    h('div', null, h('p', { class: 'strong' }, `${plural(st.unrepaired, 'failure')} of the last 24 hours ${st.unrepaired === 1 ? 'has' : 'have'} not been repaired`),
+      h('p', null, 'The last one ', when(st.unrepaired_at, false), st.unrepaired_error && `: ${st.unrepaired_error}`)),
+    h('a', { href: unrepairedHref(id), class: 'button', 'data-key': 'repair' }, 'Show failures'));
+}
+
+// nextTimes merges the next due times of a job's schedule with those of its waiting triggers.
+function nextTimes(job, { items, triggers = [] }) {
+  const all = [...(job?.state.retiring ? [] : items).map((t) => ({ at: t })), ...triggers].sort((a, b) => Date.parse(a.at) - Date.parse(b.at)).slice(0, dueBound);
+  if (!all.length) return empty('No next due time', nothingDueText(job));
+  const note = (t) => dueNote(job, t.at, Boolean(t.id));
+  const waiting = job.state.triggers;
+  return [h('ol', { class: 'times' }, all.map((t) => h('li', null, when(t.at), t.id ? h('a', { href: executionHref(t.id), 'data-key': `next ${t.id}` }, note(t)) : h('span', { class: 'faint' }, note(t))))),
+    waiting > 0 && h('p', { class: 'remark' }, h('a', { href: executionsHref({ job: job.id, stage: 'waiting' }), 'data-key': 'triggers' }, waiting === 1 ? '1 trigger waits' : `${count(waiting)} triggers wait`))];
+}
+
+function concurrency(c) {
+  const shared = [(c.limit || !c.rate) && `at most ${c.limit || 1} at once`, c.rate && `at most ${c.rate} in ${c.per || '1m'}`].filter(Boolean).join(', ');
+  return [c.key && `${shared} with the key ${c.key}`, c.per_group && `at most ${c.per_group} of a group at once`].filter(Boolean).join('; ');
 }
 
 // backfillsOf shows how far the backfills of a job have come, if it has any.
@@ -123,7 +163,7 @@ function definition(job) {
     ['Overlap', (d.overlap || 'skip').replace('_', ' ')], ['Misfire', d.misfire || 'latest'], ['Delivery', (d.delivery || 'at_least_once').replaceAll('_', ' ')],
     ['Retry', d.retry?.max_attempts > 1 ? `up to ${d.retry.max_attempts} attempts${d.retry.initial ? `, first after ${d.retry.initial}` : ''}` : 'none'],
     policy('Timeout', d.timeout), policy('Start deadline', d.start_deadline), policy('Priority', d.priority), policy('Max runs', d.max_runs),
-    d.concurrency && ['Concurrency', [(d.concurrency.limit || !d.concurrency.rate) && `at most ${d.concurrency.limit || 1} at once`, d.concurrency.rate && `at most ${d.concurrency.rate} in ${d.concurrency.per || '1m'}`].filter(Boolean).join(', ') + ` with the key ${d.concurrency.key}`],
+    d.concurrency && ['Concurrency', concurrency(d.concurrency)],
     d.placement && ['Placement', [d.placement.every_node && 'every node ', d.placement.sticky && 'preferably where it ran last ', d.placement.labels && pairs(d.placement.labels)]],
     policy('Must succeed within', d.succeed_within),
     d.pause_on_failure && ['After a failure', 'pause'],

@@ -1,28 +1,16 @@
 // All jobs, with their state and what is due next.
 
-import { chip, empty, h, jobLink, plural, setNow, swap, table, when } from './dom.js';
+import { chip, empty, executionsHref, h, jobLink, plural, setNow, swap, table, when } from './dom.js';
 import { get, may, most, query } from './api.js';
 import { actOnAll, jobButtons } from './actions.js';
+import { jobState, nextOf, whenText } from './status.js';
 import { newJobLink } from './job_actions.js';
-
-export function jobState(job) {
-  const st = job.state;
-  const out = [];
-  if (st.paused) out.push(chip('paused'));
-  if (st.unfinished > 0) out.push(chip('running', st.unfinished === 1 ? 'active' : `${st.unfinished} active`));
-  if (st.buffered > 0) out.push(chip('waiting', `${st.buffered} buffered`));
-  if (st.triggers > 0) out.push(chip('waiting', `${st.triggers} triggered for later`));
-  if (st.overdue) out.push(chip('missed', 'overdue'));
-  if (st.failures > 0) out.push(chip('failed', st.failures === 1 ? 'failing' : `${st.failures} failures in a row`));
-  if (!out.length) out.push(st.exhausted && job.definition.schedule ? chip('exhausted', 'ended') : chip('idle', job.definition.schedule ? 'scheduled' : 'on demand'));
-  return h('span', { class: 'chips' }, out);
-}
 
 // views are the states by which the list can be filtered, with the parameter of the API,
 // the name, the count in a summary, and the test of a job.
 const views = [
   ['', 'All', 'total', () => true], ['failing', 'Failing', 'failing', () => true], ['overdue', 'Overdue', 'overdue', (st) => st.overdue],
-  ['unfinished', 'Active', 'active', (st) => st.unfinished + st.buffered > 0], ['paused', 'Paused', 'paused', (st) => st.paused],
+  ['unfinished', 'Unfinished', 'active', (st) => st.unfinished + st.buffered > 0], ['paused', 'Paused', 'paused', (st) => st.paused],
 ];
 
 // readJobs reads the jobs of a view, failing ones first. The summary has the failing ones,
@@ -37,16 +25,25 @@ async function readJobs(view, filter, limit) {
   return { items: items.slice(0, limit), total: Math.max(summary[count], items.length), summary };
 }
 
+// executionsNamed leads to the triggers whose group or key is what somebody searches for, such as an order.
+async function executionsNamed(text) {
+  if (!text || new TextEncoder().encode(text).length > 256) return [];
+  return Promise.all(['group', 'key'].map(async (name) => {
+    const { items } = await get(`/executions${query({ [name]: text, limit: 1 })}`);
+    return items.length > 0 && h('p', { class: 'notice' }, h('a', { href: executionsHref({ [name]: text }), 'data-key': name }, `Show the executions with the ${name} ${text}`));
+  }));
+}
+
 export function jobsPage() {
   const pageSize = 100;
   let shown = pageSize; let view = views[0]; let turn = 0; let timer;
   const error = h('div');
   const tiles = h('div', { class: 'tiles' });
-  const list = h('div', { id: 'list' });
+  const list = h('div', { id: 'list' }); const items = h('div');
   const fail = (e) => swap(error, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message));
   const again = () => update().catch(fail);
   const change = () => { shown = pageSize; again(); };
-  const search = h('input', { type: 'search', id: 'search', placeholder: 'ID or description', autocomplete: 'off', on: { input: () => { clearTimeout(timer); timer = setTimeout(change, 250); } } });
+  const search = h('input', { type: 'search', id: 'search', placeholder: 'job, group or key', autocomplete: 'off', on: { input: () => { clearTimeout(timer); timer = setTimeout(change, 250); } } });
   const label = h('input', { id: 'label', placeholder: 'env=prod, !old', title: 'As a selector in Kubernetes: env!=prod, team in (a,b), !old', autocomplete: 'off', size: '16', on: { change } });
   const found = h('span', { class: 'faint', role: 'status', id: 'found' });
   const choose = (v) => () => { view = v; mark(); change(); };
@@ -57,11 +54,13 @@ export function jobsPage() {
 
   async function update() {
     const mine = ++turn;
-    const [jobs, status] = await Promise.all([readJobs(view, { q: search.value.trim(), labels: label.value.trim() }, shown), get('/cluster')]);
+    const q = search.value.trim();
+    const [jobs, status, named] = await Promise.all([readJobs(view, { q, labels: label.value.trim() }, shown), get('/cluster'), executionsNamed(q)]);
     if (mine !== turn) return; // the filter has changed since
     setNow(status.now);
     swap(error);
     swap(tiles, overview(status));
+    swap(items, named);
     tabs.forEach((tab, i) => { tab.lastChild.textContent = jobs.summary[views[i][2]].toLocaleString('en'); });
     const more = jobs.items.length < jobs.total;
     found.textContent = more ? `${jobs.items.length.toLocaleString('en')} of ${plural(jobs.total, 'job')}` : plural(jobs.total, 'job');
@@ -73,7 +72,7 @@ export function jobsPage() {
       return;
     }
     swap(list, table('Jobs', ['Job', 'Schedule', 'State', 'Next due', 'Last run', { name: 'Actions', hidden: true, class: 'end' }],
-      jobs.items.map((job) => row(job, status.trouble || {}, again, selection))),
+      jobs.items.map((job) => row(job, status, again, selection))),
     more && h('p', { class: 'more' }, h('button', { type: 'button', 'data-key': 'more', on: { click: () => { shown += pageSize; again(); } } }, 'Show more')));
   }
 
@@ -83,7 +82,7 @@ export function jobsPage() {
       h('form', { class: 'filter', role: 'search', on: { submit: (e) => e.preventDefault() } },
         h('div', { class: 'views', role: 'group', 'aria-label': 'State' }, tabs),
         h('label', { for: 'search' }, 'Search', search), h('label', { for: 'label' }, 'Labels', label), found),
-      selection.node, list),
+      items, selection.node, list),
   };
 }
 
@@ -122,15 +121,16 @@ function selectionBar(after) {
   };
 }
 
-function row(job, trouble, after, selection) {
-  const d = job.definition; const st = job.state;
+function row(job, cluster, after, selection) {
+  const d = job.definition; const st = job.state; const next = nextOf(job);
+  const trouble = cluster.trouble?.[job.id]; const error = st.unrepaired_error || st.last_error;
   return [
     h('div', { class: 'jobcell' }, h('div', { class: 'jobname' }, selection.box(job.id), jobLink(job.id)), d.description && h('div', { class: 'faint' }, d.description),
       d.labels && h('div', { class: 'labels' }, Object.entries(d.labels).map(([k, v]) => h('span', { class: 'label' }, `${k}=${v}`)))),
-    h('div', { class: 'words' }, job.schedule_in_words || (d.schedule ? '' : h('span', { class: 'faint' }, 'only when triggered')), d.schedule && h('div', { class: 'faint mono' }, d.schedule)),
-    [jobState(job), trouble[job.id] && h('div', { class: 'wrong' }, trouble[job.id]), job.state.paused && job.state.pause_note && h('div', { class: 'faint' }, job.state.pause_note)],
-    when(job.state.next_due),
-    st.last_status ? h('div', null, h('div', null, chip(st.last_status)), when(st.last_end, false), st.last_error && h('div', { class: 'wrong short', title: st.last_error }, st.last_error)) : h('span', { class: 'faint never' }, 'never ran'),
+    h('div', { class: 'words' }, h('span', { class: !d.schedule && 'faint' }, whenText(job)), d.schedule && h('div', { class: 'faint mono' }, d.schedule)),
+    [jobState(job, cluster), error && h('div', { class: 'wrong short', title: error }, error), trouble && h('div', { class: 'wrong' }, trouble), st.paused && st.pause_note && h('div', { class: 'faint' }, st.pause_note)],
+    [when(next.at), next.note && h('div', { class: 'faint note' }, next.note)],
+    st.last_status ? h('div', null, h('div', null, chip(st.last_status)), when(st.last_end, false)) : h('span', { class: 'faint never' }, 'no result yet'),
     jobButtons(job, after),
   ];
 }
@@ -147,14 +147,14 @@ export function overview(st) {
   return [
     tile('Due next', when(st.next_due), null),
     tile('Running', String(active), st.clustered ? `on ${plural(st.members.filter((m) => m.capacity > 0 && !m.expired && !m.removed).length, 'node')}` : `on ${st.node}`),
-    tile('Waiting for capacity', String(waiting), nobody ? 'some need a handler that no node has' : null, nobody ? 'warn' : ''),
+    tile('Waiting for capacity', String(waiting), nobody ? 'no node can run some of them' : null, nobody ? 'warn' : ''),
     tile('Leader', st.clustered ? st.leader || 'none' : st.node, st.clustered ? `term ${st.term}` : 'a single process', st.clustered && !st.leader ? 'bad' : ''),
     st.error && tile('Stopped', 'yes', st.error, 'bad'),
     st.disk_full && tile('Disk', 'full', 'writes are refused', 'bad'),
     st.backup && tile('Newest backup', st.backup.newest ? when(st.backup.newest, false) : 'none', st.backup.failing ? 'backups fail; see the log' : st.backup.overdue ? 'newer changes have none' : null,
       st.backup.overdue ? 'bad' : st.backup.failing ? 'warn' : ''),
     st.overdue > 0 && tile('Overdue', plural(st.overdue, 'job'), 'no success in time', 'bad'),
-    trouble > 0 && tile('Cannot be scheduled', plural(trouble, 'job'), null, 'bad'),
+    trouble > 0 && tile('Cannot go on', plural(trouble, 'job'), null, 'bad'),
     !st.running && tile('Runs jobs', 'no', `Scheduler.Run does not run on ${st.node}`, 'warn'),
   ].filter(Boolean);
 }

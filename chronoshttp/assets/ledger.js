@@ -1,21 +1,38 @@
 // Executions as a table.
 
-import { at, executionHref, h, jobLink, plural, span, statusChip, table } from './dom.js';
+import { at, executionHref, executionsHref, h, jobLink, plural, span, table } from './dom.js';
 import { executionButtons } from './actions.js';
 import { lasted, lateness } from './charts.js';
+import { attemptsMade, statusChip } from './status.js';
 
-export function ledger(caption, xs, { job, after }) {
-  const columns = ['Due', !job && 'Job', 'Status', 'Node', 'Attempts', 'Late', 'Duration', { name: 'Actions', hidden: true, class: 'end' }].filter(Boolean);
-  return table(caption, columns, xs.map((x) => [
-    h('a', { href: executionHref(x.id), 'data-key': `x ${x.id}` }, at(x.due)),
-    !job && jobLink(x.job),
-    h('div', null, statusChip(x), x.origin !== 'schedule' && h('span', { class: 'label' }, x.origin), x.count > 1 && h('div', { class: 'faint' }, `${x.count_is_floor ? 'at least ' : ''}${plural(x.count, 'due time')} up to `, at(x.range_to)),
-      x.error && h('div', { class: 'wrong clip' }, x.error)),
-    x.node || h('span', { class: 'faint' }, x.target ? `for ${x.target}` : '–'),
-    x.attempt || h('span', { class: 'faint' }, '–'),
-    number(lateness(x)), number(x.final ? lasted(x) : null),
-    executionButtons(x, after),
-  ].filter((c) => c !== false)));
+const dash = () => h('span', { class: 'faint' }, '–');
+const number = (v) => (v === null ? dash() : h('span', { class: 'num nowrap' }, v < 0 ? '0 ms' : span(v)));
+
+// ledger leaves out the columns in which no row has anything. With job, all rows are of one job.
+export function ledger(caption, xs, { job, ends, after }) {
+  const columns = [
+    ['Due', (x) => h('a', { href: executionHref(x.id), 'data-key': `x ${x.id}` }, at(x.at || x.due))],
+    !job && ['Job', (x) => h('div', { class: 'jobcell' }, jobLink(x.job))],
+    xs.some((x) => x.group || x.key) && ['Group, key', item],
+    ['Status', status],
+    ends ? xs.some((x) => x.ended_at) && ['Ended', (x) => at(x.ended_at)] : ['Node', (x) => h('span', { class: x.node ? 'nodename' : 'faint' }, x.node || (x.target ? `for ${x.target}` : '–'))],
+    ['Attempts', (x) => attemptsMade(x) || dash()],
+    !ends && xs.some((x) => lateness(x) !== null) && ['Late', (x) => number(lateness(x))],
+    ['Duration', (x) => number(x.final ? lasted(x) : null)],
+    [{ name: 'Actions', hidden: true, class: 'end' }, (x) => executionButtons(x, after)],
+  ].filter(Boolean);
+  return table(caption, columns.map(([name]) => name), xs.map((x) => columns.map(([, cell]) => cell(x))), { class: 'ledger' });
 }
 
-const number = (v) => (v === null ? h('span', { class: 'faint' }, '–') : h('span', { class: 'num' }, v < 0 ? '0 ms' : span(v)));
+// item is what a trigger is about. Its group leads to all executions of that group.
+function item(x) {
+  if (!x.group && !x.key) return dash();
+  return h('div', { class: 'item' }, x.group && h('a', { href: executionsHref({ group: x.group }), 'data-key': `group ${x.id}` }, x.group),
+    x.key && h('div', { class: 'faint mono one', title: x.key }, x.key));
+}
+
+function status(x) {
+  return h('div', null, statusChip(x), x.origin !== 'schedule' && !x.group && h('span', { class: 'label' }, x.origin),
+    x.count > 1 && h('div', { class: 'faint' }, `${x.count_is_floor ? 'at least ' : ''}${plural(x.count, 'due time')} up to `, at(x.range_to)),
+    x.error && h('div', { class: 'faint short', title: x.error }, x.final ? x.error : `earlier: ${x.error}`));
+}

@@ -3,6 +3,7 @@
 import { empty, failures, h, jobLink, now, plural, span, swap, table } from './dom.js';
 import { get, most } from './api.js';
 import { lasted, lateness, numbers, onResize, plots, quantile, ranges, wide } from './charts.js';
+import { attemptsMade } from './status.js';
 
 const bound = 5000; // executions that are read at most
 const rowBound = 100; // jobs in the table
@@ -20,7 +21,7 @@ export function plotsPage() {
 
   function draw() {
     if (xs.length) swap(chart, plots(xs, { width: wide(chart), from, to }));
-    else swap(chart, empty('Nothing ran in this period', 'Choose a longer period, or another job.'));
+    else swap(chart, empty('Nothing from this period has run', 'A trigger for a later time counts from when it was made. Choose a longer period, or another job.'));
   }
 
   async function update() {
@@ -29,7 +30,7 @@ export function plotsPage() {
     from = to - Number(range.value);
     const read = await most('/executions', { from: new Date(from).toISOString(), job: job.value.trim() }, bound);
     swap(error);
-    xs = read.items.filter((x) => x.attempt > 0);
+    xs = read.items.filter((x) => attemptsMade(x) > 0);
     found.textContent = `${plural(xs.length, 'execution')} that ran${read.more ? '; older ones are not shown' : ''}`;
     draw();
     const jobs = Object.entries(Object.groupBy(xs, (x) => x.job)).sort(([a, as], [b, bs]) => failed(bs) - failed(as) || (a < b ? -1 : 1));

@@ -38,7 +38,7 @@ export function timelinePage() {
     found.textContent = `${plural(read.items.length, 'execution')}${read.more ? '; older ones are not shown' : ''}`;
     draw();
     if (!read.items.length) {
-      swap(rows, empty('Nothing was due in this period', 'Choose a longer period, or clear the filter.'));
+      swap(rows, empty('Nothing was scheduled or triggered in this period', 'A trigger for a later time counts from when it was made. The page Executions finds it by its end.'));
       return;
     }
     swap(rows, ledger('Executions, newest first', read.items.slice(0, limit), { after: change }),

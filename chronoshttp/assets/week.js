@@ -14,24 +14,24 @@ export function weekPage() {
 
   async function update() {
     const from = Math.floor(now() / hour) * hour;
-    const body = { from: new Date(from).toISOString(), to: new Date(from + 168 * hour).toISOString(), bucket: '1h' };
+    const body = { from: new Date(from).toISOString(), to: new Date(from + 168 * hour).toISOString(), bucket: '1h', triggers: true };
     let sim = await post('/simulate', body);
-    const frequent = (j) => j.count * minute > Date.parse(j.counted_to || body.to) - from; // more than once a minute
+    const frequent = (j) => (j.count - (j.triggers || 0)) * minute > Date.parse(j.counted_to || body.to) - from; // more than once a minute
     const often = sim.jobs.filter(frequent);
     let left = '';
     if (which.value === 'rare' && often.length) {
       left = ` Left out: ${plural(often.length, 'job')} that ${often.length === 1 ? 'is' : 'are'} due more often than once a minute.`;
       const jobs = sim.jobs.filter((j) => !frequent(j)).map((j) => j.id);
-      sim = jobs.length ? await post('/simulate', { ...body, jobs }) : { ...sim, total: 0, complete: true, clock: [], cut: [] };
+      sim = jobs.length ? await post('/simulate', { ...body, jobs }) : { ...sim, total: 0, triggers: 0, complete: true, clock: [], cut: [] };
     }
     swap(error);
-    note.textContent = `${plural(sim.total, 'due time')} in the seven days from ${day(new Date(from))} ${clock(new Date(from), false)} on, if nothing changes.${left}`;
+    note.textContent = `${plural(sim.total, 'due time')} in the seven days from ${day(new Date(from))} ${clock(new Date(from), false)} on, if nothing changes.${sim.triggers ? ` Among them: ${plural(sim.triggers, 'waiting trigger')}.` : ''}${left}`;
     const short = sim.jobs.filter((j) => j.counted_to).length;
     swap(cut, !sim.complete && h('p', { class: 'notice warn' }, 'There is too much to count it all. After ', at(sim.counted_to), `, the map and the busiest minutes are without ${plural(short, 'job')}: “By job” shows how far ${short === 1 ? 'it was' : 'each was'} counted.`),
       sim.cut?.filter((text) => !text.startsWith('instants of job') && !text.startsWith('nor are')).map((text) => h('p', { class: 'notice warn' }, `Left out: ${text}`)));
     lists.hidden = !sim.total;
     if (!sim.total) {
-      swap(map, empty('Nothing is due in the week ahead', left.trim()));
+      swap(map, empty(left ? 'Nothing else is due in the week ahead' : 'Nothing is due in the week ahead', left.trim() || 'Retries, triggers that a pause holds, and runs after other jobs are not counted.'));
       swap(busy); swap(jobs); swap(shifts);
       return;
     }
@@ -41,7 +41,7 @@ export function weekPage() {
       c.times === 1 ? c.first : `${c.first} and ${plural(c.times - 1, 'other')}`, c.what]))));
     const shown = sim.jobs.slice(0, most);
     swap(jobs, table('By job', ['Job', { name: 'Due', class: 'right' }, 'First', 'Notes'], shown.map((j) => [h('div', { class: 'jobcell' }, jobLink(j.id)), h('span', { class: 'num' }, j.count.toLocaleString('en')), at(j.first[0]),
-      [j.note, j.overlaps > 0 && `${plural(j.overlaps, 'overlap')} expected if it takes ${j.typical}, as usual${j.lost ? `: ${plural(j.lost, 'due time')} will not run` : ''}`, j.counted_to && ['counted up to ', at(j.counted_to)]].filter(Boolean).map((text) => h('div', null, text))])),
+      [j.triggers > 0 && plural(j.triggers, 'waiting trigger'), j.triggers !== j.count && j.note, j.overlaps > 0 && `${plural(j.overlaps, 'overlap')} expected if it takes ${j.typical}, as usual${j.lost ? `: ${plural(j.lost, 'due time')} will not run` : ''}`, j.counted_to && ['counted up to ', at(j.counted_to)]].filter(Boolean).map((text) => h('div', null, text))])),
     sim.jobs.length > most && h('p', { class: 'faint' }, `and ${plural(sim.jobs.length - most, 'job')} that are due less often.`));
   }
 

@@ -33,6 +33,30 @@ type browser struct {
 	said []string
 }
 
+// chromium is the process in which all tests have their tabs, because its start costs more than most tests.
+var chromium struct {
+	once sync.Once
+	ctx  context.Context
+	stop context.CancelFunc
+	err  error
+}
+
+func startChromium(path string) error {
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.WSURLReadTimeout(2*patience),
+		chromedp.Flag("disable-dev-shm-usage", true), chromedp.Flag("force-color-profile", "srgb"), chromedp.WindowSize(1200, 800))
+	alloc, stop := chromedp.NewExecAllocator(context.Background(), options...)
+	chromium.stop = stop
+	chromium.ctx, _ = chromedp.NewContext(alloc, chromedp.WithErrorf(func(string, ...any) {})) // it does not know all events of a new Chromium
+	return chromedp.Run(chromium.ctx)
+}
+
+func TestMain(m *testing.M) {
+	m.Run()
+	if chromium.stop != nil {
+		chromium.stop()
+	}
+}
+
 func newBrowser(t *testing.T) *browser {
 	t.Helper()
 	path, err := exec.LookPath("chromium")
@@ -42,18 +66,18 @@ func newBrowser(t *testing.T) *browser {
 		}
 		t.Skip("chromium is missing: apt-get install chromium")
 	}
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.DisableGPU,
-		chromedp.Flag("disable-dev-shm-usage", true), chromedp.Flag("force-color-profile", "srgb"), chromedp.WindowSize(1200, 800))
-	alloc, cancelAlloc := chromedp.NewExecAllocator(context.Background(), options...)
-	t.Cleanup(cancelAlloc)
-	ctx, cancel := chromedp.NewContext(alloc, chromedp.WithErrorf(func(string, ...any) {})) // it does not know all events of a new Chromium
+	chromium.once.Do(func() { chromium.err = startChromium(path) })
+	if chromium.err != nil {
+		t.Fatal(chromium.err)
+	}
+	ctx, cancel := chromedp.NewContext(chromium.ctx)
 	t.Cleanup(cancel)
 	b := &browser{t: t, ctx: ctx}
 	chromedp.ListenTarget(ctx, b.listen)
-	if err := chromedp.Run(ctx); err != nil { // starts it; it lives as long as this context
+	if err := chromedp.Run(ctx); err != nil { // opens the tab; it lives as long as this context
 		t.Fatal(err)
 	}
-	b.run(log.Enable(), runtime.Enable(), page.Enable())
+	b.run(log.Enable(), runtime.Enable(), page.Enable(), page.BringToFront())
 	return b
 }
 
@@ -131,6 +155,28 @@ func (b *browser) open(base, fragment string) {
 	b.t.Helper()
 	b.run(chromedp.Navigate("about:blank"), chromedp.Navigate(base+"#/"+fragment))
 	b.settled()
+}
+
+// visit is open as a link does it, without loading the scripts again.
+func (b *browser) visit(fragment string) {
+	b.t.Helper()
+	eval[bool](b, "(document.querySelector('main').replaceChildren(), history.pushState(null, '', "+quote("#/"+fragment)+"), dispatchEvent(new Event('hashchange')))")
+	b.settled()
+}
+
+// quiet fails the test if the console has complained.
+func (b *browser) quiet() {
+	b.t.Helper()
+	if said := b.complaints(); len(said) > 0 {
+		b.t.Errorf("the console says:\n%s", strings.Join(said, "\n"))
+	}
+}
+
+// drawn waits until the page has adapted to its size, charts included.
+func (b *browser) drawn() {
+	b.t.Helper()
+	b.run(chromedp.Evaluate("new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))", nil,
+		func(p *runtime.EvaluateParams) *runtime.EvaluateParams { return p.WithAwaitPromise(true) }))
 }
 
 // settled waits until the page shows what it has read.

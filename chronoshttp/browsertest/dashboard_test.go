@@ -20,7 +20,10 @@ import (
 	"github.com/chronos-go/chronos/chronoshttp"
 )
 
-var images = flag.String("images", "", "the directory to write screenshots to")
+var (
+	images = flag.String("images", "", "the directory to write screenshots to")
+	renew  = flag.Bool("renew", false, "write only the screenshots that the directory has")
+)
 
 // TestDashboard goes through the pages of a cluster as a person does. Its parts
 // follow each other: the last one kills the leader.
@@ -300,8 +303,9 @@ func testViewer(t *testing.T, b *browser, w *world, base string) {
 	defer w.viewer.Store(false)
 	b.open(base, "jobs")
 	b.has("#list", "newsletter")
-	for _, page := range []string{"jobs", "timeline", "jobs/billing%2Finvoices"} {
-		b.open(base, page)
+	for _, page := range []string{"jobs", "timeline", "jobs/billing%2Finvoices", "executions?stage=failed"} {
+		b.visit(page)
+		b.wait("!document.querySelector('#all, .causes button')")
 		for _, verb := range []string{"Select", "Trigger", "Pause", "Resume", "Cancel", "Terminate", "Run again", "Roll back"} {
 			b.wait(`!document.querySelector('main [aria-label^="` + verb + `"]')`)
 		}
@@ -341,8 +345,8 @@ var pages = []struct {
 	name, fragment string
 	height         int64
 }{
-	{"jobs", "jobs", 1010}, {"job", "jobs/billing%2Finvoices", 1500}, {"timeline", "timeline", 900}, {"plots", "plots", 900},
-	{"week", "week", 900}, {"cluster", "cluster", 760}, {"execution", "", 700},
+	{"jobs", "jobs", 1100}, {"job", "jobs/billing%2Finvoices", 1500}, {"timeline", "timeline", 900}, {"plots", "plots", 900},
+	{"week", "week", 900}, {"cluster", "cluster", 760}, {"retried", "", 700},
 }
 
 // testPages looks at every page in light and dark, wide and narrow: that what is
@@ -351,9 +355,10 @@ func testPages(t *testing.T, b *browser, w *world, base string) {
 	for end := time.Now().Add(20 * time.Second); *images != "" && time.Now().Before(end); { // for some history
 		time.Sleep(time.Second)
 	}
+	b.open(base, "")
 	for _, p := range pages {
 		fragment := p.fragment
-		if p.name == "execution" {
+		if p.name == "retried" {
 			for x, err := range w.nodes[w.leader()].Executions(t.Context(), chronos.Query{Job: "sync/inventory", Status: []chronos.Status{chronos.StatusSucceeded}, Limit: 1}) {
 				if err != nil {
 					t.Fatal(err)
@@ -361,26 +366,13 @@ func testPages(t *testing.T, b *browser, w *world, base string) {
 				fragment = "executions/" + strings.ReplaceAll(x.ID, "/", "%2F")
 			}
 		}
-		for _, theme := range []string{"light", "dark"} {
-			b.look(1280, p.height, theme)
-			b.open(base, fragment)
-			if p.name == "timeline" || p.name == "plots" {
-				b.set("#range", "60000")
-				b.wait("document.querySelector('main svg')")
-				time.Sleep(300 * time.Millisecond)
-			}
-			for _, wrong := range eval[[]string](b, audit) {
-				t.Errorf("%s, %s: %s", p.name, theme, wrong)
-			}
-			b.rightLooks(p.name+", "+theme, 1280)
-			b.keep(p.name + "-" + theme)
-			b.look(390, 844, theme)
-			time.Sleep(200 * time.Millisecond)
-			b.rightLooks(p.name+", "+theme, 390)
-			if p.name == "jobs" || p.name == "timeline" {
-				b.keep(p.name + "-narrow-" + theme)
-			}
+		b.visit(fragment)
+		if p.name == "timeline" || p.name == "plots" {
+			b.set("#range", "60000")
+			b.wait("document.querySelector('main svg')")
+			time.Sleep(300 * time.Millisecond)
 		}
+		b.inspect(p.name, p.height)
 	}
 	for _, theme := range []string{"light", "dark"} {
 		b.look(1280, 760, theme)
@@ -401,9 +393,30 @@ func testPages(t *testing.T, b *browser, w *world, base string) {
 	b.look(1280, 800, "light")
 }
 
+// inspect looks at the open page in light and dark, wide and narrow, and leaves it wide and light.
+func (b *browser) inspect(name string, height int64) {
+	b.t.Helper()
+	b.look(390, 844, "dark")
+	b.rightLooks(name, 390)
+	b.keep(name + "-narrow-dark")
+	if *images != "" {
+		b.look(390, 1600, "light")
+		b.keep(name + "-narrow-light")
+	}
+	for _, theme := range []string{"dark", "light"} {
+		b.look(1280, height, theme)
+		b.rightLooks(name+", "+theme, 1280)
+		for _, wrong := range eval[[]string](b, audit) {
+			b.t.Errorf("%s, %s: %s", name, theme, wrong)
+		}
+		b.keep(name + "-" + theme)
+	}
+}
+
 // rightLooks checks what is shown on a screen of a width.
 func (b *browser) rightLooks(page string, width int) {
 	b.t.Helper()
+	b.drawn()
 	if wide := eval[int](b, "document.documentElement.scrollWidth"); wide > width {
 		b.t.Errorf("%s: %d wide on a screen of %d: %s", page, wide, width, eval[string](b, widest))
 	}
@@ -421,16 +434,17 @@ func TestLongTexts(t *testing.T) {
 	}
 	defer s.Close()
 	base := serve(t, s, func(*http.Request, chronoshttp.Access) (string, error) { return "", nil }).URL + "/ops/chronos/"
+	b.open(base, "")
 	look := func(pages ...string) {
 		for _, p := range pages {
+			b.visit(p)
 			for _, width := range []int64{320, 380, 820, 980, 1200} {
 				b.look(width, 800, "light")
-				b.open(base, p)
 				b.rightLooks(p, int(width))
 			}
 		}
 	}
-	look("jobs", "timeline", "plots", "week", "cluster") // nothing at all
+	look("jobs", "executions", "timeline", "plots", "week", "cluster") // nothing at all
 	const id = "one/with/a/very-long-name-that-goes-on-and-on-for-more-than-a-line-would-hold-on-any-telephone"
 	for _, j := range []chronos.Job{
 		{ID: id, Description: "A description in a whole sentence, and then some more of it, so that it needs several lines", Schedule: chronos.Cron("CRON_TZ=America/Argentina/Buenos_Aires 0,5,10,15,20,25 1-23/2 1,15 JAN-JUN MON-FRI"),
@@ -478,9 +492,11 @@ func TestAudit(t *testing.T) {
 // keep writes a picture, if that is asked for.
 func (b *browser) keep(name string) {
 	b.t.Helper()
-	if *images == "" {
+	file := filepath.Join(*images, "dashboard-"+name+".png")
+	if _, err := os.Stat(file); *images == "" || *renew && err != nil {
 		return
 	}
+	b.drawn()
 	img, err := png.Decode(bytes.NewReader(b.shot()))
 	if err != nil {
 		b.t.Fatal(err)
@@ -489,7 +505,7 @@ func (b *browser) keep(name string) {
 	if err := (&png.Encoder{CompressionLevel: png.BestCompression}).Encode(&out, small(img)); err != nil {
 		b.t.Fatal(err)
 	}
-	if err := os.WriteFile(filepath.Join(*images, "dashboard-"+name+".png"), out.Bytes(), 0o644); err != nil {
+	if err := os.WriteFile(file, out.Bytes(), 0o644); err != nil {
 		b.t.Fatal(err)
 	}
 }
@@ -573,8 +589,8 @@ func TestReconnect(t *testing.T) {
 	}
 	b.has("#list", "afterwards")
 	for _, page := range []string{"timeline", "plots", "week", "cluster"} {
-		b.open(server.URL+"/ops/chronos/", page)
-		b.has("main", map[string]string{"timeline": "Nothing was due", "plots": "Nothing ran", "week": "Nothing is due", "cluster": "a single process"}[page])
+		b.visit(page)
+		b.has("main", map[string]string{"timeline": "Nothing was scheduled", "plots": "Nothing from this period", "week": "Nothing is due", "cluster": "a single process"}[page])
 	}
 	b.open(server.URL+"/ops/chronos/", "jobs/none")
 	b.has("[role=alert]", "never existed")

@@ -1,0 +1,91 @@
+// Redrives or cancels all executions that a filter selects: one question that names their number, then progress.
+
+import { count, h, plural, swap } from './dom.js';
+import { get, post, query } from './api.js';
+import { ask, toast } from './dialog.js';
+
+const upTo = 10_000_000; // the most that the API counts
+
+const actions = {
+  redrive: {
+    question: (what) => `Run ${what} again?`, doing: 'Starting again', done: 'Started again', bound: 'ended_to',
+    text: 'Each gets new attempts under its ID, oldest first, and waits while its job is busy.',
+    rest: 'they have changed meanwhile, or cannot run again, like skipped due times and executions of a deleted job',
+  },
+  cancel: {
+    question: (what) => `Cancel ${what}?`, doing: 'Canceling', done: 'Canceled', bound: 'to', danger: true,
+    text: 'Waiting executions end at once. The handlers of running ones are asked to stop.',
+    rest: 'they have started, ended or been canceled meanwhile',
+  },
+};
+
+const countOf = async (selection) => (await get(`/executions:counts${query({ ...selection, up_to: upTo })}`))[selection.stage].count;
+
+// frozen returns a selection that nothing joins any more, so that the call changes only what the question has counted.
+async function frozen(selection, bound) {
+  const { at } = await get(`/executions:counts${query({ stage: 'running', up_to: 1 })}`); // the clock of the server
+  return Date.parse(selection[bound]) < Date.parse(at) ? selection : { ...selection, [bound]: at };
+}
+
+async function warningsOf(selection) {
+  if (selection.stage === 'other') return ['Executions that somebody has canceled run, too. Due times that were skipped or missed need a backfill.'];
+  const lost = selection.stage === 'failed' && ['', 'lost'].includes(selection.status) ? await countOf({ ...selection, status: 'lost' }) : 0;
+  return lost > 0 ? [`${count(lost)} of them ${lost === 1 ? 'was' : 'were'} lost, and may have done the work already.`] : [];
+}
+
+export function bulkBar(after) {
+  const node = h('div', { id: 'bulk', role: 'status' });
+  const say = (kind, ...children) => swap(node, h('div', { class: `notice ${kind}` }, children));
+  let busy = false;
+
+  async function confirmAndRun({ action, selection: open, noun, words }) {
+    const how = actions[action];
+    const selection = await frozen(open, how.bound);
+    const [total, warnings] = await Promise.all([countOf(selection), warningsOf(selection)]);
+    if (!total) { say('', 'None of them is left.'); return; }
+    const question = (name) => how.question(`${selection.stage === 'other' ? 'up to ' : ''}${plural(total, name)}`);
+    const yes = await ask({
+      title: question(noun), text: [`All ${words}.`, how.text, ...warnings], confirm: question('execution').slice(0, -1), danger: how.danger, dismiss: 'Close', act: () => true,
+    });
+    if (!yes) return;
+    const stop = showProgress(how, selection, total);
+    const changed = await post(`/executions:${action}${query({ ...selection, limit: total })}`).finally(stop);
+    const text = `${how.done}: ${count(changed.count)} of ${plural(total, 'execution')}.`;
+    if (changed.count < total) say('warn', `${text} The others stay as they are: ${how.rest}.`);
+    else say('good', text, action === 'redrive' && ' Any that fail again come back to “Failed”.');
+    if (!node.isConnected) toast(text);
+  }
+
+  // showProgress counts how many are left while the call runs. It returns the function that stops it.
+  function showProgress(how, selection, total) {
+    const bar = h('progress', { max: total, value: 0, 'aria-label': how.doing }); const text = h('span');
+    const show = (done) => { bar.value = done; text.textContent = `${how.doing}: ${count(done)} of ${count(total)}`; };
+    let stopped = false;
+    async function poll() {
+      if (stopped) return;
+      const began = Date.now();
+      show(Math.max(0, total - await countOf(selection).catch(() => total - bar.value)));
+      setTimeout(poll, Math.max(500, 5 * (Date.now() - began)));
+    }
+    show(0);
+    say('progress', text, bar);
+    node.scrollIntoView({ block: 'nearest' });
+    setTimeout(poll, 300);
+    return () => { stopped = true; };
+  }
+
+  async function start(request) {
+    if (busy) return;
+    busy = true;
+    try {
+      await confirmAndRun(request);
+    } catch (error) {
+      const partly = error.uncertain || !error.status || error.status >= 500;
+      const text = `${error.detail || error.message}${partly ? ' Some may have been changed; the list shows what is left.' : ''}`;
+      if (node.isConnected) say('bad', text); else toast(text, 'bad');
+    }
+    busy = false;
+    if (node.isConnected) after();
+  }
+  return { node, start };
+}

@@ -1,0 +1,163 @@
+// Executions of all jobs: how many are in which stage, why they have failed, and what to do about them.
+
+import { count, empty, executionHref, executionsHref, h, jobLink, now, plural, swap, when } from './dom.js';
+import { get, may, most, query } from './api.js';
+import { bulkBar } from './bulk.js';
+import { ledger } from './ledger.js';
+
+const pageSize = 50; const rowBound = 1000; const groupSize = 5;
+
+// stages have the parameter of the API, the name, and the statuses that can be told apart.
+const stages = [
+  ['', 'All'], ['waiting', 'Waiting'], ['running', 'Running'], ['retrying', 'Retrying'], ['failed', 'Failed', ['failed', 'timed_out', 'lost']], ['succeeded', 'Succeeded'],
+  ['other', 'Canceled or not run', ['canceled', 'terminated', 'skipped', 'missed', 'dropped']],
+];
+const unfinished = (stage) => ['waiting', 'running', 'retrying'].includes(stage);
+
+const hour = 3_600_000;
+const periods = [['', 'at any time'], ['1h', 'in the last hour', hour], ['24h', 'in the last 24 hours', 24 * hour], ['7d', 'in the last 7 days', 168 * hour], ['between', 'between two times']];
+
+const names = ['stage', 'job', 'group', 'key', 'status', 'ended', 'from', 'to', 'error'];
+
+// fromAddress reads the filter, which lives in the address so that it can be sent to a colleague.
+function fromAddress() {
+  const params = new URLSearchParams(location.hash.slice(location.hash.indexOf('?') + 1));
+  const f = Object.fromEntries(names.map((name) => [name, params.get(name) || '']));
+  if (!stages.some(([stage]) => stage === f.stage)) f.stage = '';
+  if (!periods.some(([period]) => period === f.ended)) f.ended = '';
+  if (!statusesOf(f.stage).includes(f.status)) f.status = '';
+  return f;
+}
+
+const statusesOf = (stage) => stages.find(([one]) => one === stage)[2] || [];
+const instant = (t) => (Number.isNaN(new Date(t).getTime()) ? undefined : new Date(t).toISOString());
+
+// scopeOf returns the parameters that all stages share.
+function scopeOf(f) {
+  const length = periods.find(([period]) => period === f.ended)[2];
+  const ends = f.ended === 'between' ? { ended_from: instant(f.from), ended_to: instant(f.to) } : { ended_from: length && instant(now() - length) };
+  return { job: f.job, group: f.group, key: f.key, ...ends };
+}
+
+// selectionOf returns the parameters of the list. Unfinished executions have no end to select by.
+const selectionOf = (f) => ({ ...scopeOf(unfinished(f.stage) ? { ...f, ended: '' } : f), stage: f.stage, status: f.status, error_group: f.error });
+
+// inWords describes a filter beyond its stage.
+function inWords(f) {
+  const period = f.ended === 'between' ? [f.from && `from ${f.from.replace('T', ' ')}`, f.to && `until ${f.to.replace('T', ' ')}`].filter(Boolean).join(' ')
+    : f.ended && periods.find(([one]) => one === f.ended)[1];
+  return [f.job ? `of the job ${f.job}` : 'of all jobs', f.group && `in the group ${f.group}`, f.key && `with the key ${f.key}`, f.status && `with the status ${f.status.replace('_', ' ')}`,
+    period && !unfinished(f.stage) && `that ended ${period}`, f.error && `with the error “${f.error}”`].filter(Boolean).join(' ');
+}
+
+const shownCount = (n) => `${count(n.count)}${n.count_is_floor ? '+' : ''}`;
+const sum = (all) => ({ count: all.reduce((total, n) => total + n.count, 0), count_is_floor: all.some((n) => n.count_is_floor) });
+const nouns = { '': '', waiting: 'waiting ', running: 'running ', retrying: 'retrying ', failed: 'failed ', succeeded: 'successful ', other: 'canceled or never started ' };
+
+export function executionsPage() {
+  const f = fromAddress();
+  let rows = pageSize; let groups = groupSize; let turn = 0;
+  const error = h('div'); const causes = h('div'); const title = h('div', { class: 'listhead' }); const list = h('div', { id: 'runs' });
+  const again = () => update().catch((e) => swap(error, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message)));
+  const bulk = bulkBar(again);
+  const form = filterForm(f, choose);
+  const tabs = stages.map(([stage, name]) => h('button', { type: 'button', class: 'stage', 'data-stage': stage || 'all', on: { click: () => choose({ stage, status: '', error: '' }) } },
+    h('span', { class: 'name' }, name), ' ', h('span', { class: 'value num' }, '–')));
+
+  function choose(changes) {
+    Object.assign(f, changes);
+    history.replaceState(null, '', executionsHref(f));
+    rows = pageSize; groups = groupSize;
+    mark();
+    again();
+  }
+
+  function mark() {
+    tabs.forEach((tab, i) => tab.setAttribute('aria-pressed', stages[i][0] === f.stage));
+    form.mark();
+  }
+
+  async function update() {
+    const mine = ++turn; const asked = { ...f }; const selection = selectionOf(asked);
+    const causesOf = ['', 'failed', 'retrying'].includes(asked.stage) && { ...asked, stage: asked.stage || 'failed' };
+    const [counts, found, errors, narrowed] = await Promise.all([
+      get(`/executions:counts${query(scopeOf(asked))}`), most('/executions', selection, rows),
+      causesOf && !asked.error && get(`/executions:errors${query({ ...selectionOf(causesOf), limit: groups })}`),
+      (asked.error || asked.status) && get(`/executions:counts${query(selection)}`),
+    ]);
+    if (mine !== turn) return; // the filter has changed since
+    swap(error);
+    const endedOnly = selection.ended_from || selection.ended_to;
+    const countOf = (all, stage) => (stage ? all[stage] : sum(stages.slice(1).filter(([one]) => !endedOnly || !unfinished(one)).map(([one]) => all[one])));
+    tabs.forEach((tab, i) => {
+      const n = stages[i][0] ? counts[stages[i][0]] : sum(stages.slice(1).filter(([one]) => !asked.ended || !unfinished(one)).map(([one]) => counts[one]));
+      tab.firstChild.textContent = i === 0 && asked.ended ? 'All that ended' : stages[i][1];
+      tab.lastChild.textContent = shownCount(n);
+      tab.classList.toggle('some', n.count > 0);
+    });
+    swap(causes, errors && errors.items.length > 0 && causesCard(causesOf, errors));
+    drawList(asked, found, countOf(narrowed || counts, asked.stage));
+  }
+
+  // actOn returns the button for all executions of a filter, if their stage has an action.
+  function actOn(filter, label, props) {
+    const action = unfinished(filter.stage) ? 'cancel' : ['failed', 'other'].includes(filter.stage) && 'redrive';
+    const start = () => bulk.start({ action, selection: selectionOf(filter), noun: `${nouns[filter.stage]}execution`, words: inWords(filter) });
+    return action && may(action) && h('button', { type: 'button', ...props, on: { click: start } }, label(action));
+  }
+
+  function causesCard(filter, errors) {
+    const cause = (g) => h('li', null,
+      h('span', { class: 'value num' }, shownCount({ count: g.count, count_is_floor: errors.count_is_floor })),
+      h('div', null, h('a', { href: executionsHref({ ...filter, error: g.pattern }), class: 'pattern', 'data-key': `error ${g.pattern}` }, g.pattern),
+        h('div', { class: 'faint' }, g.jobs === 1 ? jobLink(g.example.job) : plural(g.jobs, 'job'), g.last_end && [' · last ', when(g.last_end, false)], ' · ',
+          h('a', { href: executionHref(g.example.id), 'data-key': `example ${g.pattern}` }, 'example'))),
+      actOn({ ...filter, error: g.pattern }, (action) => (action === 'cancel' ? 'Cancel these' : 'Run these again'), { class: 'small', 'data-key': `repair ${g.pattern}` }));
+    return h('section', { class: 'card', id: 'causes' }, h('h2', null, filter.stage === 'failed' ? 'Failures by error' : 'Retries by error'), h('ul', { class: 'causes' }, errors.items.map(cause)),
+      errors.count_is_floor && h('p', { class: 'faint remark' }, 'Only the newest 10,000 were grouped. Choose a job or a shorter period to see the others.'),
+      errors.groups > errors.items.length && h('p', { class: 'more' }, groups < rowBound
+        ? h('button', { type: 'button', class: 'small', 'data-key': 'more errors', on: { click: () => { groups = Math.min(rowBound, groups + pageSize); again(); } } }, `Show more of ${plural(errors.groups, 'error')}`)
+        : `These are the most frequent of ${plural(errors.groups, 'error')}.`));
+  }
+
+  function drawList(asked, found, n) {
+    const all = n.count_is_floor ? 'all' : n.count === 1 ? 'it' : `all ${count(n.count)}`;
+    const label = (action) => (action === 'cancel' ? `Cancel ${all}` : `Run ${asked.stage === 'other' ? 'these' : all} again`);
+    swap(title, h('div', null, h('h2', { id: 'found' }, `${n.count_is_floor ? 'More than ' : ''}${plural(n.count, `${nouns[asked.stage]}execution`)}`),
+      h('p', { class: 'faint' }, inWords(asked), asked.error && [' ', h('a', { href: executionsHref({ ...asked, error: '' }), 'data-key': 'any error' }, 'Show all errors')])),
+    n.count > 0 && actOn(asked, label, { id: 'all', 'data-key': 'all', class: asked.stage === 'failed' && 'primary' }));
+    const more = rows < rowBound ? h('button', { type: 'button', 'data-key': 'more', on: { click: () => { rows = Math.min(rowBound, rows + 2 * pageSize); again(); } } }, 'Show more')
+      : `These are the newest ${count(rowBound)}. Narrow the filter to see others.`;
+    swap(list, found.items.length ? [ledger('Executions, newest first', found.items, { job: asked.job, ends: true, after: again }), found.more && h('p', { class: 'more' }, more)]
+      : empty('None', asked.job || asked.group || asked.key ? 'A job, group or key must match exactly.' : ''));
+  }
+
+  mark();
+  return {
+    title: 'Executions', error, update, leave: form.stop,
+    node: h('div', null, h('h1', null, 'Executions'), error, h('div', { class: 'stages', role: 'group', 'aria-label': 'Stage' }, tabs), form.node, bulk.node, causes,
+      h('section', { class: 'card', 'aria-labelledby': 'found' }, title, list)),
+  };
+}
+
+// filterForm has the fields of a filter, and calls choose when one of them has changed.
+function filterForm(f, choose) {
+  let timer;
+  const fields = {};
+  const send = () => { clearTimeout(timer); choose(Object.fromEntries(Object.entries(fields).map(([name, el]) => [name, el.value.trim()]))); };
+  const typed = { input: () => { clearTimeout(timer); timer = setTimeout(send, 300); } };
+  const field = (name, text, el) => { fields[name] = el; el.id = name; el.value = f[name]; return h('label', { for: name }, text, el); };
+  const exact = (name, text) => field(name, text, h('input', { type: 'search', placeholder: 'any', autocomplete: 'off', spellcheck: 'false', on: typed }));
+  const time = (name, text) => field(name, text, h('input', { type: 'datetime-local', on: typed }));
+  const node = h('form', { class: 'filter even', role: 'search', on: { submit: (e) => { e.preventDefault(); send(); } } },
+    exact('job', 'Job'), exact('group', 'Group'), exact('key', 'Key'),
+    field('ended', 'Ended', h('select', { on: { change: send } }, periods.map(([value, text]) => h('option', { value }, text)))), time('from', 'From'), time('to', 'Until'),
+    field('status', 'Status', h('select', { on: { change: send } })));
+  function mark() {
+    const statuses = statusesOf(f.stage);
+    fields.status.replaceChildren(...['', ...statuses].map((value) => h('option', { value, selected: value === f.status }, value.replace('_', ' ') || 'any')));
+    fields.status.parentElement.hidden = !statuses.length;
+    for (const el of [fields.from, fields.to]) el.parentElement.hidden = f.ended !== 'between';
+  }
+  return { node, mark, stop: () => clearTimeout(timer) };
+}
