@@ -51,11 +51,11 @@ async function show(focus) {
 // refresh reads again what the page shows. Events come in bursts: there is at most one
 // read at a time, and one a second. If a read takes long, because there are many jobs, the
 // next one waits ten times as long, so that an open page takes little of the server.
-let reading = false; let again = false; let next = 0;
+let reading = null; let again = false; let next = 0;
 async function refresh() {
-  if (reading) { again = true; return; }
-  reading = true;
+  if (reading === current) { again = true; return; }
   const page = current; const began = Date.now();
+  reading = page; // a new page does not wait for the read of the one before
   try {
     await page.update();
     if (page === current) page.error?.replaceChildren();
@@ -65,10 +65,10 @@ async function refresh() {
       else toast(error.message, 'bad');
     }
   }
+  if (page !== current) return;
   next = Date.now() + Math.min(10_000, Math.max(1000, 10 * (Date.now() - began)));
-  reading = false;
-  if (page !== current) next = 0;
-  if (again || page !== current) { again = false; soon(); }
+  reading = null;
+  if (again) { again = false; soon(); }
 }
 
 let planned;

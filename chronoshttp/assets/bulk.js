@@ -45,7 +45,7 @@ export function bulkBar(after) {
     if (!total) { say('', 'None of them is left.'); return; }
     const question = (name) => how.question(`${selection.stage === 'other' ? 'up to ' : ''}${plural(total, name)}`);
     const yes = await ask({
-      title: question(noun), text: [`All ${words}.`, how.text, ...warnings], confirm: question('execution').slice(0, -1), danger: how.danger, dismiss: 'Close', act: () => true,
+      title: question(noun), text: [`These are all ${noun}s ${words}.`, how.text, ...warnings], confirm: question('execution').slice(0, -1), danger: how.danger, dismiss: 'Close', act: () => true,
     });
     if (!yes) return;
     const stop = showProgress(how, selection, total);

@@ -78,20 +78,20 @@ export function executionsPage() {
   }
 
   async function update() {
-    const mine = ++turn; const asked = { ...f }; const selection = selectionOf(asked);
+    const mine = ++turn; const asked = { ...f }; const scope = scopeOf(asked); const selection = selectionOf(asked);
     const causesOf = ['', 'failed', 'retrying'].includes(asked.stage) && { ...asked, stage: asked.stage || 'failed' };
     const [counts, found, errors, narrowed] = await Promise.all([
-      get(`/executions:counts${query(scopeOf(asked))}`), most('/executions', selection, rows),
+      get(`/executions:counts${query(scope)}`), most('/executions', selection, rows),
       causesOf && !asked.error && get(`/executions:errors${query({ ...selectionOf(causesOf), limit: groups })}`),
       (asked.error || asked.status) && get(`/executions:counts${query(selection)}`),
     ]);
     if (mine !== turn) return; // the filter has changed since
     swap(error);
-    const endedOnly = selection.ended_from || selection.ended_to;
+    const endedOnly = scope.ended_from || scope.ended_to;
     const countOf = (all, stage) => (stage ? all[stage] : sum(stages.slice(1).filter(([one]) => !endedOnly || !unfinished(one)).map(([one]) => all[one])));
     tabs.forEach((tab, i) => {
-      const n = stages[i][0] ? counts[stages[i][0]] : sum(stages.slice(1).filter(([one]) => !asked.ended || !unfinished(one)).map(([one]) => counts[one]));
-      tab.firstChild.textContent = i === 0 && asked.ended ? 'All that ended' : stages[i][1];
+      const n = countOf(counts, stages[i][0]);
+      tab.firstChild.textContent = i === 0 && endedOnly ? 'All that ended' : stages[i][1];
       tab.lastChild.textContent = shownCount(n);
       tab.classList.toggle('some', n.count > 0);
     });

@@ -80,8 +80,8 @@ export function jobPage(id) {
     if (job) swap(about, definition(job));
     about.parentElement.hidden = !job;
     swap(trouble, job?.state.unrepaired > 0 && unrepairedNotice(job), cluster.trouble?.[id] && h('p', { class: 'notice warn' }, cluster.trouble[id]));
-    swap(links, crowded && h('a', { href: executionsHref({ job: id, stage: 'waiting' }), 'data-key': 'waiting' }, 'Waiting ones are listed apart'),
-      h('a', { href: executionsHref({ job: id }), 'data-key': 'executions' }, 'Filter and count'));
+    swap(links, crowded && h('a', { href: executionsHref({ job: id, stage: 'waiting' }), 'data-key': 'waiting' }, 'Show those that wait'),
+      h('a', { href: executionsHref({ job: id }), 'data-key': 'executions' }, 'Search and filter'));
     swap(next, nextTimes(job, due));
     draw();
     swap(rows, history.items.length ? [ledger('Executions, newest first', history.items.slice(0, limit), { job: true, after: again }),

@@ -14,10 +14,10 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// says evaluates an expression in which status is the module that has the words for states, and get reads from the API.
+// says evaluates an expression in which status is the module that has the words for states, and get and post call the API.
 func (b *browser) says(js string) (text string) {
 	b.t.Helper()
-	b.run(chromedp.Evaluate(`(async () => { const status = await import('./assets/status.js'); const { get } = await import('./assets/api.js'); return `+js+`; })()`,
+	b.run(chromedp.Evaluate(`(async () => { const status = await import('./assets/status.js'); const { get, post } = await import('./assets/api.js'); return `+js+`; })()`,
 		&text, func(p *runtime.EvaluateParams) *runtime.EvaluateParams { return p.WithAwaitPromise(true) }))
 	return text
 }
@@ -108,12 +108,15 @@ func TestStatusTexts(t *testing.T) {
 			t.Errorf("execution of %s: %q, want %q", name, got, want)
 		}
 	}
+	if got := b.says(`String((await post('/simulate', {jobs: ['retired', 'paused', 'follower'], triggers: true})).total)`); got != "0" {
+		t.Errorf("the week ahead has %s due times of jobs that are not due", got)
+	}
 	testRareStates(t, b)
 
 	for _, page := range []struct{ fragment, has, lacks string }{
 		{"jobs/reminders", "300 triggers wait", "No next due time"}, {"jobs/paused", "trigger, held by the pause", "No next due time"},
 		{"jobs/retired", "No next due time", "scheduled"}, {"jobs/follower", "It runs after self-paused", "only when"},
-		{"week", "Among them: 300 waiting triggers", "Nothing is due"}, {"week", "321 due times", "ended"},
+		{"week", "Among them: 300 waiting triggers", "Nothing is due"},
 		{executionPage(ids["reminders"]), "It has not started yet.", "never"}, {executionPage(ids["self-paused"]), "Followed by", "Follows"},
 		{"executions?stage=retrying", "Retries by error", "Failures by"},
 	} {
