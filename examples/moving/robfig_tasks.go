@@ -38,7 +38,7 @@ var entries sync.Map // by the ID of the order
 func robfigCancel(c *cron.Cron, remind func(order), o order, at time.Time, id string) {
 	entries.Store(o.ID, c.Schedule(once{at}, cron.FuncJob(func() { remind(o) })))
 	if entry, ok := entries.LoadAndDelete(id); ok {
-		c.Remove(entry.(cron.EntryID)) //nolint:errcheck,forcetypeassert // the map has nothing else
+		c.Remove(entry.(cron.EntryID)) //nolint:forcetypeassert // the map has nothing else
 	}
 }
 
