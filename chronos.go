@@ -56,7 +56,7 @@ type Options struct {
 	// same in all releases. Set it if different programs share a cluster. Default "program".
 	Owner string
 	// Revision is DeclareOptions.Revision for the jobs of Func and Define: a number that grows with the
-	// releases of the program. Default: the node that starts last decides.
+	// releases of the program. Default: the newest declaration counts.
 	Revision uint64
 	// Concurrency is how many attempts run at once on this node. Further due executions wait by
 	// priority and age. In a cluster it is a limit, not a weight (Placement). Default 10,000.
@@ -364,7 +364,7 @@ func (s *Scheduler) Run(ctx context.Context) error {
 	}
 	err = s.runJobs(ctx, runCtx, starts, defining)
 	defining.end()
-	return errors.Join(err, s.defined.mistakes(), s.agent.Drain(s.stopTimer.BeginDrain()))
+	return errors.Join(err, s.agent.Drain(s.stopTimer.BeginDrain()), s.defined.mistakes())
 }
 
 // runJobs takes attempts until runCtx ends or the scheduler stops. ctx is that of Run.

@@ -187,11 +187,11 @@ func (s *Scheduler) DeclareWith(ctx context.Context, owner string, jobs []Job, o
 	if err := s.checkOwnerIsFree(owner); err != nil {
 		return Declared{}, err
 	}
-	return s.declare(ctx, owner, jobs, o)
+	return s.declare(ctx, owner, jobs, o, false)
 }
 
-// declare is DeclareWith for any owner, also that of Func and Define.
-func (s *Scheduler) declare(ctx context.Context, owner string, jobs []Job, o DeclareOptions) (Declared, error) {
+// declare is DeclareWith for any owner, also that of Func and Define. For onlyAdd, see declaration.
+func (s *Scheduler) declare(ctx context.Context, owner string, jobs []Job, o DeclareOptions, onlyAdd bool) (Declared, error) {
 	c, err := s.beginCall(ctx, checkDeclare(owner, jobs, o))
 	if err != nil {
 		return Declared{}, err
@@ -211,15 +211,15 @@ func (s *Scheduler) declare(ctx context.Context, owner string, jobs []Job, o Dec
 	if err := s.awaitMembers(ctx, highest); err != nil {
 		return Declared{}, fmt.Errorf("job %s: %w", jobs[at].ID, err)
 	}
-	list := declaredList{owner: owner, jobs: jobs, index: index, options: o}
+	d := c.newDeclaration(declaredList{owner: owner, jobs: jobs, index: index, options: o})
+	d.onlyAdd = onlyAdd
 	s.revisions.forgetOwner(owner) // the owner's previous list must not be repeated any more
 	if o.Revision > 0 && s.options.Cluster != nil {
 		// While another node has declared a higher Revision, the list is kept for later. By then
 		// the caller may have reused its slice.
-		list.jobs = slices.Clone(jobs)
-		return s.declareRevision(ctx, c.newDeclaration(list))
+		d.jobs = slices.Clone(jobs)
+		return s.declareRevision(ctx, d)
 	}
-	d := c.newDeclaration(list)
 	err = s.retryWhileLeaderless(ctx, func() error { return d.apply(ctx) })
 	return d.report(err), c.fail(err)
 }
@@ -278,6 +278,7 @@ type declaredList struct {
 type declaration struct {
 	declaredList
 	*call
+	onlyAdd  bool            // it removes nothing, and so need not read all stored jobs
 	outcomes []jobOutcome    // of jobs
 	adopted  map[string]bool // as DeclareOptions.Adopt has decided
 	obsolete []obsolete      // jobs that are no longer declared, by ID
@@ -353,6 +354,9 @@ func (d *declaration) result(applyErr error) (out Declared) {
 // error, unless the caller adopts them.
 func (d *declaration) findChanges(ctx context.Context) error {
 	d.obsolete, d.adopted = nil, map[string]bool{}
+	if d.onlyAdd { // putCommand refuses the jobs of other owners, too
+		return nil
+	}
 	var foreign []OwnedJob
 	err := d.s.view(func(r *store.Reader) error {
 		return r.JobHeads(func(job *store.JobHead) error {

@@ -117,22 +117,36 @@ func encodePayload[T any](req *TriggerRequest, payload T) (err error) {
 	return nil
 }
 
-// decodePayload ignores unknown fields, because a newer release of the program may have added them. But if
-// nothing else is left, the payload was meant for another job, and a zero T would hide that.
+// decodePayload ignores unknown fields, because another release of the program may have them. But if there are no
+// others, the payload was meant for another job, and a zero T would hide that.
 func decodePayload[T any](data []byte) (payload T, err error) {
 	if len(data) == 0 {
 		return payload, nil
 	}
 	err = json.Unmarshal(data, &payload)
 	if v := reflect.Indirect(reflect.ValueOf(&payload).Elem()); err == nil && v.Kind() == reflect.Struct && v.NumField() > 0 && v.IsZero() {
-		strict := json.NewDecoder(bytes.NewReader(data))
-		strict.DisallowUnknownFields()
-		err = strict.Decode(new(T))
+		err = checkSomeFieldIsKnown[T](data)
 	}
 	if err != nil {
 		err = fmt.Errorf("is not a %v: %w", reflect.TypeFor[T](), err)
 	}
 	return payload, err
+}
+
+// checkSomeFieldIsKnown refuses a JSON object that has fields, but none of T. It asks the decoder about each, because
+// the rules for their names are its own.
+func checkSomeFieldIsKnown[T any](data []byte) (err error) {
+	var fields map[string]json.RawMessage
+	_ = json.Unmarshal(data, &fields) // what is no object has no fields
+	for _, name := range slices.Sorted(maps.Keys(fields)) {
+		one, _ := json.Marshal(map[string]json.RawMessage{name: fields[name]})
+		strict := json.NewDecoder(bytes.NewReader(one))
+		strict.DisallowUnknownFields()
+		if err = strict.Decode(new(T)); err == nil {
+			break
+		}
+	}
+	return err
 }
 
 // checkPayloadType refuses a type whose values JSON would lose.

@@ -158,6 +158,13 @@ func (l *definitions) mistakes() error {
 	return l.errorOf(bad...)
 }
 
+// count returns the number of calls.
+func (l *definitions) count() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.all)
+}
+
 // has reports whether a call names a job. One with a mistake counts, so that a typo removes nothing.
 func (l *definitions) has(id string) bool {
 	l.mu.Lock()
@@ -165,45 +172,48 @@ func (l *definitions) has(id string) bool {
 	return l.byID[id] != nil
 }
 
-// blame passes the refusals in an error of Declare to the calls that caused them. It reports whether there were any.
-func (l *definitions) blame(err error) (blamed bool) {
+// refuse notes why the stored state does not allow a job.
+func (l *definitions) refuse(d *definedJob, why error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if refused := (*DeclareError)(nil); errors.As(err, &refused) {
-		for _, j := range refused.Jobs {
-			if isRefusal(j.Err) {
-				l.byID[j.Job].refusal, blamed = j.Err, true
-			}
-		}
-	}
-	if foreign := (*OwnerError)(nil); errors.As(err, &foreign) {
-		for _, j := range foreign.Jobs {
-			l.byID[j.Job].refusal, blamed = fmt.Errorf("%w: it belongs to %q; choose another ID, or make that name Options.Owner", ErrConflict, j.Owner), true
-		}
-	}
-	return blamed
+	d.refusal = why
 }
 
-// checkDefined finds the jobs that Declare would refuse. Declare itself stops at the first kind of mistake.
-func (s *Scheduler) checkDefined(jobs []Job) error {
+// checkDefined finds the calls whose jobs Declare would refuse. Declare itself stops at the first kind of mistake.
+func (s *Scheduler) checkDefined(ctx context.Context) error {
+	good, jobs, _ := s.defined.split()
+	_, highest := s.highestNeed(len(jobs), func(i int) need { return jobs[i].needs() })
+	if err := s.awaitMembers(ctx, highest); err != nil && !isRefusal(err) {
+		return err
+	}
+	errs := make([]error, len(jobs))
 	_, bad := s.checkList(jobs, s.options.Owner)
-	foreign := &OwnerError{}
-	for _, job := range jobs {
-		old, err := s.readJob(job.ID)
-		if err != nil {
+	for _, j := range bad {
+		errs[j.Index] = j.Err
+	}
+	for i, d := range good {
+		switch err := cmp.Or(errs[i], s.checkMembers(jobs[i].needs()), s.checkOwnerOf(d.job.ID)); {
+		case isRefusal(err):
+			s.defined.refuse(d, err)
+		case err != nil:
 			return err
 		}
-		if owner := ownerOf(old.Job.GetDefinition()); owner != "" && owner != s.options.Owner {
-			foreign.Jobs = append(foreign.Jobs, OwnedJob{job.ID, owner})
-		}
 	}
-	s.defined.blame(errors.Join(&DeclareError{Jobs: bad}, foreign))
 	return nil
 }
 
-// declareDefined declares the jobs that have no mistake, unless there is nothing to do. remove decides about the
-// owner's stored jobs that no call names. If it is nil, they stay.
-func (s *Scheduler) declareDefined(ctx context.Context, remove func(stored Job) bool) error {
+// checkOwnerOf refuses a job that has another owner than Options.Owner.
+func (s *Scheduler) checkOwnerOf(id string) error {
+	old, err := s.readJob(id)
+	if owner := ownerOf(old.Job.GetDefinition()); owner != "" && owner != s.options.Owner {
+		return fmt.Errorf("%w: it belongs to %q; choose another ID, or make that name Options.Owner", ErrConflict, owner)
+	}
+	return err
+}
+
+// declareDefined declares the jobs that have no mistake. removes decides about the owner's stored jobs that no call
+// names. With onlyAdd, it is asked only if the declaration is repeated because a newer revision has gone.
+func (s *Scheduler) declareDefined(ctx context.Context, removes func(stored Job) bool, onlyAdd bool) error {
 	l := s.defined
 	select {
 	case l.declaring <- struct{}{}:
@@ -211,23 +221,20 @@ func (s *Scheduler) declareDefined(ctx context.Context, remove func(stored Job) 
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	options := DeclareOptions{Revision: s.options.Revision, Remove: func(stored Job) bool {
-		return remove != nil && !l.has(stored.ID) && remove(stored)
-	}}
-	for {
-		good, jobs, _ := l.split()
-		if len(good) == 0 || remove == nil && good[len(good)-1].declared.Load() {
-			return nil
-		}
-		_, err := s.declare(ctx, s.options.Owner, jobs, options)
-		if l.blame(err) {
-			continue
-		}
-		for _, d := range good {
-			d.declared.CompareAndSwap(false, err == nil)
-		}
+	if err := s.checkDefined(ctx); err != nil {
 		return err
 	}
+	good, jobs, _ := l.split()
+	if len(good) == 0 || onlyAdd && good[len(good)-1].declared.Load() {
+		return nil
+	}
+	_, err := s.declare(ctx, s.options.Owner, jobs, DeclareOptions{
+		Revision: s.options.Revision, Remove: func(stored Job) bool { return !l.has(stored.ID) && removes(stored) },
+	}, onlyAdd)
+	for _, d := range good {
+		d.declared.CompareAndSwap(false, err == nil)
+	}
+	return err
 }
 
 // awaitDefined returns when a job is stored, or with the mistake of its call.
@@ -238,7 +245,8 @@ func (s *Scheduler) awaitDefined(ctx context.Context, d *definedJob) error {
 	if err := cmp.Or(s.begin(ctx), s.defined.errorOf(d)); err != nil {
 		return err
 	}
-	if err := s.declareDefined(WithActor(ctx, ""), nil); err != nil { // whoever triggers is not the author of the jobs
+	ctx = WithActor(ctx, "") // whoever triggers is not the author of the jobs
+	if err := s.declareDefined(ctx, func(Job) bool { return false }, true); err != nil {
 		return err
 	}
 	return s.defined.errorOf(d)

@@ -2,8 +2,12 @@ package chronos
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/chronos-go/chronos/store"
 )
 
 // definingRun keeps the jobs of Func and Define declared during one call of Run.
@@ -11,8 +15,11 @@ type definingRun struct {
 	s      *Scheduler
 	starts *startRuns
 	began  time.Time
-	early  int                  // calls before Run
-	spared atomic.Bool          // a stored job waits for a late call
+	early  []*definedJob // the calls before Run
+
+	failed bool                 // the last try must be repeated
+	looked bool                 // it has looked for stored jobs that no call names
+	spared atomic.Bool          // one of them waits for a late call
 	logged map[*definedJob]bool // late calls with a mistake
 }
 
@@ -25,7 +32,7 @@ func (s *Scheduler) beginDefining(starts *startRuns) *definingRun {
 	for _, d := range l.all {
 		d.refusal = nil // the state may have changed since the last Run
 	}
-	return &definingRun{s: s, starts: starts, began: time.Now(), early: len(l.all), logged: map[*definedJob]bool{}}
+	return &definingRun{s: s, starts: starts, began: time.Now(), early: slices.Clone(l.all), logged: map[*definedJob]bool{}}
 }
 
 // end lets late calls return that still wait.
@@ -37,42 +44,69 @@ func (r *definingRun) end() {
 	l.caughtUp = nil
 }
 
-// declareFirst declares the jobs from before Run. If one of them has a mistake, it changes nothing.
+// declareFirst declares the jobs from before Run. If one of them has a mistake, it changes nothing. A full disk is
+// no error: the stored jobs run meanwhile, and one of them may be there to free it.
 func (r *definingRun) declareFirst(ctx context.Context) error {
-	if r.early == 0 {
+	if len(r.early) == 0 {
 		return nil
 	}
-	_, jobs, _ := r.s.defined.split()
-	if err := r.s.checkDefined(jobs); err != nil {
+	if err := errors.Join(r.s.checkDefined(ctx), r.s.defined.errorOf(r.early...)); err != nil {
 		return err
 	}
-	if err := r.s.defined.mistakes(); err != nil {
-		return err
+	err := r.declare(ctx)
+	if errors.Is(err, ErrDiskFull) {
+		r.noteResult(ctx, err)
+		return nil
 	}
-	if err := r.s.declareDefined(ctx, r.removes); err != nil {
-		return err
-	}
-	return r.s.defined.mistakes() // another node may have taken a job meanwhile
+	return errors.Join(err, r.s.defined.errorOf(r.early...)) // another node may have taken a job meanwhile
 }
 
-// removes decides about a stored job that no call has named so far.
+// declare declares the jobs. It looks for jobs to remove the first time, and once more for those that it has spared.
+func (r *definingRun) declare(ctx context.Context) error {
+	graceIsOver := time.Since(r.began) >= lateGrace && r.spared.Swap(false)
+	if graceIsOver {
+		r.looked = false
+	}
+	good, _, _ := r.s.defined.split()
+	err := r.s.declareDefined(ctx, r.removes, r.looked)
+	r.looked = r.looked || err == nil && len(good) > 0
+	return err
+}
+
+// removes decides about a stored job that no call has named so far. If the program may be about to, the job stays
+// for lateGrace, and beyond that while another node has its function.
 func (r *definingRun) removes(stored Job) bool {
-	mayComeLate := r.early == 0 || stored.Labels[lateLabel] != ""
-	if !mayComeLate || time.Since(r.began) >= lateGrace {
+	callsAreLate := len(r.early) == 0 || r.s.defined.count() > len(r.early)
+	switch mayComeLate := callsAreLate || stored.Labels[lateLabel] != "" || stored.State.Paused; {
+	case !mayComeLate:
 		return true
+	case time.Since(r.began) < lateGrace:
+		r.spared.Store(true)
+		return false
+	default:
+		return stored.Labels[lateLabel] == "" || !r.s.anotherNodeHas(stored.Handler)
 	}
-	r.spared.Store(true)
-	return false
 }
 
-// follow declares the jobs of late calls until ctx ends. It removes those that no call has named by lateGrace.
+// anotherNodeHas reports whether another live node has a handler, or may have it.
+func (s *Scheduler) anotherNodeHas(handler string) (found bool) {
+	err := s.view(func(r *store.Reader) error {
+		return r.Sessions(func(node string, session *store.Session) (bool, error) {
+			found = node != s.options.Node && !session.Expired && slices.Contains(session.Handlers, handler)
+			return !found, nil
+		})
+	})
+	return found || err != nil
+}
+
+// follow declares the jobs of late calls until ctx ends.
 func (r *definingRun) follow(ctx context.Context) {
-	for failed := false; ; {
+	for {
 		var again <-chan time.Time
 		switch {
-		case failed:
+		case r.failed:
 			again = time.After(redeclarePause)
-		case r.spared.Swap(false):
+		case r.spared.Load():
 			again = time.After(lateGrace - time.Since(r.began))
 		}
 		select {
@@ -81,12 +115,16 @@ func (r *definingRun) follow(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		err := r.catchUp(ctx)
-		if err != nil && !failed && ctx.Err() == nil {
-			r.s.log.Warn("chronos: cannot declare the jobs of Func and Define yet; trying again", "error", err)
-		}
-		failed = err != nil
+		r.noteResult(ctx, r.catchUp(ctx))
 	}
+}
+
+// noteResult notes whether a try has failed, and logs the first of a series that does.
+func (r *definingRun) noteResult(ctx context.Context, err error) {
+	if err != nil && !r.failed && ctx.Err() == nil {
+		r.s.log.Warn("chronos: cannot declare the jobs of Func and Define yet; trying again", "error", err)
+	}
+	r.failed = err != nil
 }
 
 // catchUp does for the late calls so far what the start of Run does for the others.
@@ -100,7 +138,7 @@ func (r *definingRun) catchUp(ctx context.Context) error {
 	if err := s.agent.AnnounceHandlers(); err != nil {
 		return err
 	}
-	if err := s.declareDefined(ctx, r.removes); err != nil {
+	if err := r.declare(ctx); err != nil {
 		return err
 	}
 	good, _, bad := l.split()

@@ -15,8 +15,8 @@ type Job struct {
 	// triggered.
 	Schedule Schedule
 	// RunAtStart also runs the job whenever Run starts, unless it is paused. The run is a trigger,
-	// to which Overlap applies. In a cluster, the start of each node counts, and Placement says
-	// where the job runs.
+	// to which Overlap applies. In a cluster, the start of each node that has the handler counts,
+	// and Placement says where the job runs.
 	RunAtStart bool
 	// Handler names the function to call. Register it with Scheduler.Handle on at least one
 	// node. Set exactly one of Handler and Webhook.

@@ -41,17 +41,19 @@ func (r *startRuns) runAll(ctx context.Context) {
 	}
 }
 
-// run triggers those of some jobs that have RunAtStart, are not paused or retired, and had no turn yet.
+// run triggers those of some jobs that have RunAtStart, are not paused or retired, and had no turn yet. A job
+// whose handler this node lacks belongs to another program.
 func (r *startRuns) run(ctx context.Context, ids []string) error {
 	ids = slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return r.done[id] })
 	sent := make([]*raftfsm.Command, len(ids)) // the same command is applied only once, however often it is sent
+	handlers := r.s.dispatcher.Handlers()
 	c := &call{s: r.s, actor: "chronos"}
 	return r.s.retryWhileLeaderless(ctx, func() error {
 		return c.commitEach(ctx, changes{
 			count: len(ids), job: func(i int) string { return ids[i] },
 			command: func(i int, old planner.StoredJob) (_ *raftfsm.Command, err error) {
 				def := old.Job.GetDefinition()
-				if !def.GetRunAtStart() || raftfsm.Retired(def) {
+				if !def.GetRunAtStart() || raftfsm.Retired(def) || def.Webhook == nil && !slices.Contains(handlers, def.Handler) {
 					return nil, nil
 				}
 				if old.State.Paused {

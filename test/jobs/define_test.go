@@ -293,7 +293,7 @@ func TestPayloadOfAnotherTypeFails(t *testing.T) {
 		r.Start()
 		for payload, want := range map[string]chronos.Status{
 			`{"Invoice":7}`: chronos.StatusFailed, `7`: chronos.StatusFailed, `{"ID":7}`: chronos.StatusFailed,
-			`{"ID":"a","AddedLater":7}`: chronos.StatusSucceeded, `{"ID":"","Customer":0}`: chronos.StatusSucceeded, ``: chronos.StatusSucceeded,
+			`{"ID":"a","AddedLater":7}`: chronos.StatusSucceeded, `{"AddedLater":7,"id":""}`: chronos.StatusSucceeded, ``: chronos.StatusSucceeded,
 		} {
 			x, err := r.Wait(r.Ctx, r.MustTrigger("remind", chronos.TriggerRequest{Payload: []byte(payload)}).ID)
 			if err != nil || x.Status != want || x.Attempt != 1 {
@@ -336,5 +336,31 @@ func TestRevisionOfFuncs(t *testing.T) {
 		c.Close("a")
 		time.Sleep(90 * time.Second)
 		rig.WantSame(t, "jobs after going back", ownedJobs(t, c.Nodes["b"]), []string{"old=program"})
+	})
+}
+
+// Replicas may define different jobs while they run, such as one for each tenant that they serve.
+func TestLateCallKeepsTheJobsOfOtherNodes(t *testing.T) {
+	t.Parallel()
+	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+		for _, name := range []string{"a", "b"} {
+			c.Nodes[name].Func("of-"+name, chronos.Every(time.Hour), nothing)
+		}
+		time.Sleep(65 * time.Second)
+		rig.WantSame(t, "jobs", ownedJobs(t, c.Nodes["c"]), []string{"of-a=program", "of-b=program"})
+	})
+}
+
+func TestDefinedJobThatAMemberDoesNotKnow(t *testing.T) {
+	rig.PlayOlder(t, 4, "c")
+	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+		s := c.Nodes["a"]
+		place := nextLine()
+		chronos.Define(s, chronos.Job{ID: "new", RunAtStart: true}, noOrder)
+		s.Func("plain", chronos.Every(time.Hour), nothing)
+		rig.WantSame(t, "jobs", ownedJobs(t, s), []string{"plain=program"})
+		if err := c.EndRun("a"); err == nil || !strings.Contains(err.Error(), place) || !strings.Contains(err.Error(), `member "c"`) {
+			t.Errorf("Run: %v", err)
+		}
 	})
 }

@@ -149,3 +149,34 @@ func TestRunOnFullDiskBehindManyJobs(t *testing.T) {
 		full.Store(nil)
 	})
 }
+
+// A release with a new job starts on a full disk: the job that frees it runs, and the new one follows.
+func TestFuncOnAFullDisk(t *testing.T) {
+	t.Parallel()
+	full, all := fillableDisks(t), everyDisk
+	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+		var runs atomic.Int64
+		define := func() {
+			job := chronos.Job{ID: "cleanup", Schedule: chronos.Every(time.Minute), RunOnFullDisk: true}
+			chronos.Define(r.Scheduler, job, func(context.Context, chronos.Execution, struct{}) error {
+				runs.Add(1)
+				return nil
+			})
+		}
+		define()
+		r.Start()
+		r.StopFor(time.Second)
+		full.Store(&all)
+		time.Sleep(5 * time.Second)
+		define()
+		r.Func("new", chronos.Every(time.Hour), func(context.Context) error { return nil })
+		r.Start()
+		r.AdvanceTo("00:02:30")
+		if _, err := r.Get(r.Ctx, "new"); err == nil || runs.Load() != 2 {
+			t.Errorf("%d runs on the full disk, and the new job: %v", runs.Load(), err)
+		}
+		full.Store(nil)
+		r.AdvanceTo("00:03:30")
+		r.MustGet("new")
+	})
+}
