@@ -65,6 +65,22 @@ race-ci:
 race-ci-build: # compiles for race-ci, and runs nothing
 	$(GO) list -race -export -test $(RACE_CI) $(RACE_CI_SOME) > /dev/null
 
+# go.mod has the lowest Raft that works. This is the other end of the range.
+NEWEST_RAFT = GOFLAGS="$$GOFLAGS -modfile=$(BIN)/newest-raft.mod"
+RAFT_TESTS     ?= . ./raftfsm/... ./test/cluster ./test/operation
+RAFT_CAMPAIGNS ?= crash-ci cluster-ci
+
+newest-raft:
+	mkdir -p $(BIN) && cp go.mod $(BIN)/newest-raft.mod && cp go.sum $(BIN)/newest-raft.sum
+	$(NEWEST_RAFT) $(GO) get github.com/hashicorp/raft@latest
+	$(NEWEST_RAFT) $(GO) test -timeout 30m $(RAFT_TESTS)
+	$(NEWEST_RAFT) $(MAKE) -C test $(RAFT_CAMPAIGNS)
+
+.PHONY: test-wine
+test-wine: MODULES = . cmd/chronos jobfile/yaml
+test-wine: # the short tests for Windows
+	$(call in-modules,$(CURDIR)/.ci/wine ./...)
+
 jsonv2: # what reads JSON, with the encoding/json that Go 1.27 brings
 	GOEXPERIMENT=jsonv2 $(GO) test ./jobfile ./dispatch
 	cd chronoshttp && GOEXPERIMENT=jsonv2 $(GO) test .
