@@ -248,6 +248,7 @@ type job struct {
 	Definition struct {
 		Schedule    string `json:"schedule"`
 		Handler     string `json:"handler"`
+		RunAtStart  bool   `json:"run_at_start"`
 		Concurrency struct {
 			Key string `json:"key"`
 		} `json:"concurrency"`
@@ -285,19 +286,20 @@ type job struct {
 
 // run is what the commands need of an execution.
 type run struct {
-	ID      string    `json:"id"`
-	Job     string    `json:"job"`
-	Due     time.Time `json:"due"`
-	Origin  string    `json:"origin"`
-	Status  string    `json:"status"`
-	Final   bool      `json:"final"`
-	Reason  string    `json:"reason"`
-	Waiting string    `json:"waiting"`
-	Missing string    `json:"missing"`
-	Attempt int       `json:"attempt"`
-	Node    string    `json:"node"`
-	Error   string    `json:"error"`
-	Output  string    `json:"output"` // not in lists
+	ID         string    `json:"id"`
+	Job        string    `json:"job"`
+	Due        time.Time `json:"due"`
+	Origin     string    `json:"origin"`
+	Status     string    `json:"status"`
+	Final      bool      `json:"final"`
+	Reason     string    `json:"reason"`
+	Waiting    string    `json:"waiting"`
+	Missing    string    `json:"missing"`
+	Attempt    int       `json:"attempt"`
+	Node       string    `json:"node"`
+	Error      string    `json:"error"`
+	Output     string    `json:"output"`      // not in lists
+	RunningLog string    `json:"running_log"` // not in lists
 	// HasPayload is set for a failed trigger whose payload only a redrive can use again.
 	HasPayload   bool      `json:"has_payload"`
 	ReadyAt      time.Time `json:"ready_at"`

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,19 +11,22 @@ import (
 
 // scheduleOf says when a job runs.
 func scheduleOf(j job) string {
-	var when []string
+	when := occasionsOf(j)
 	if j.InWords != "" {
-		when = append(when, j.InWords)
+		when = slices.Insert(when, 0, j.InWords)
 	}
-	switch f := j.Definition.Follow; {
-	case f != nil && f.Job != "":
-		when = append(when, "after "+f.Job)
-	case f != nil:
-		when = append(when, "after other jobs")
-	case len(when) == 0:
-		return "when triggered"
+	return cmp.Or(strings.Join(when, ", and "), "when triggered")
+}
+
+// occasionsOf says when a job runs apart from its schedule and its triggers.
+func occasionsOf(j job) (when []string) {
+	if f := j.Definition.Follow; f != nil {
+		when = append(when, "after "+cmp.Or(f.Job, "other jobs"))
 	}
-	return strings.Join(when, ", and ")
+	if j.Definition.RunAtStart {
+		when = append(when, "at each start")
+	}
+	return when
 }
 
 // nextRunCell says when a job runs next, or why it does not. s is the zero status if that is not known, as for a

@@ -15,11 +15,11 @@ const outputMax = 10
 // lastLines returns the last lines of the newest attempt's log and of the run's output, ready to
 // print. The run must have been fetched by its ID, because the API omits both from lists.
 func (x run) lastLines() []string {
-	var out []string
-	if n := len(x.Attempts); n > 0 {
-		out = titledTail("log", x.Attempts[n-1].Log)
+	log := x.lastAttempt().Log
+	if x.Status == "running" {
+		log = x.RunningLog
 	}
-	return append(out, titledTail("output", x.Output)...)
+	return append(titledTail("log", log), titledTail("output", x.Output)...)
 }
 
 // titledTail returns a heading, such as "log:", followed by the last lines of text, indented and

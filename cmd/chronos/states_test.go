@@ -35,6 +35,7 @@ func TestStates(t *testing.T) {
 		_, err := r.Declare(ctx, "shop", []chronos.Job{{ID: "retiring", Handler: "slow"}})
 		r.Must(err)
 		for _, j := range []chronos.Job{
+			{ID: "at-start", Handler: "ok", RunAtStart: true},
 			{ID: "canceled-retry", Handler: "fail", Retry: late},
 			{ID: "ended", Handler: "ok", Schedule: hourly, MaxRuns: 1},
 			{ID: "follower", Handler: "ok", Follow: chronos.Follow{Job: "ended"}},
@@ -55,6 +56,7 @@ func TestStates(t *testing.T) {
 			r.MustPut(j)
 		}
 		r.Start()
+		time.Sleep(time.Second)
 		trigger := func(job string, req chronos.TriggerRequest) string {
 			defer time.Sleep(time.Second)
 			return r.MustTrigger(job, req).ID

@@ -190,13 +190,14 @@ func (e *explanation) aboutScheduler(s status) {
 // being removed, or its schedule has ended, or it has none. Only an idle job needs a trigger.
 func (e *explanation) aboutSchedule(idle bool) {
 	j, state := e.job, e.job.State
-	switch follows := j.Definition.Follow; {
+	occasions := strings.Join(occasionsOf(j), ", and ")
+	switch {
 	case state.Retiring:
 		e.addBlocker("retiring", "declare it again to keep it", "No program declares the job any more. It is removed when its runs have ended.")
 	case state.Exhausted:
 		e.addBlocker("exhausted", noAdvice, "Its schedule has ended: it has no further due time.")
-	case j.Definition.Schedule == "" && follows != nil:
-		e.addFinding("follows", noAdvice, "It has no schedule of its own: it runs %s.", scheduleOf(j))
+	case j.Definition.Schedule == "" && occasions != "":
+		e.addFinding("follows", noAdvice, "It has no schedule of its own: it runs %s.", occasions)
 	case j.Definition.Schedule == "":
 		advice := noAdvice
 		if idle && !e.programStopped {
@@ -204,9 +205,8 @@ func (e *explanation) aboutSchedule(idle bool) {
 		}
 		e.addFinding("no-schedule", advice, "It has no schedule: it runs only when it is triggered.")
 	}
-	if follows := j.Definition.Follow; follows != nil && j.Definition.Schedule != "" && !state.Retiring {
-		j.InWords = ""
-		e.addFinding("follows", noAdvice, "Apart from its schedule, it runs %s.", scheduleOf(j))
+	if occasions != "" && j.Definition.Schedule != "" && !state.Retiring {
+		e.addFinding("follows", noAdvice, "Apart from its schedule, it runs %s.", occasions)
 	}
 }
 
