@@ -2,6 +2,7 @@ package chronosprom_test
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,6 +12,8 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // The trouble begins in this minute of an interruption's story. By then, what the first sample has counted is old.
@@ -104,6 +107,18 @@ func times(condition bool, n int) int {
 
 // Each rule fires for its trouble, whatever interrupts the samples, and none fires for the interruption alone.
 func TestAlertsAcrossInterruptions(t *testing.T) {
+	t.Run("with trouble", func(t *testing.T) { testInterruptions(t, true, "gap", "restart") })
+	t.Run("without", func(t *testing.T) { testInterruptions(t, false, "long gap") })
+	t.Run("all", func(t *testing.T) {
+		testlong.SkipUnlessAsked(t)
+		for _, trouble := range []bool{true, false} {
+			testInterruptions(t, trouble, slices.Collect(maps.Keys(interruptions))...)
+		}
+	})
+}
+
+func testInterruptions(t *testing.T, trouble bool, names ...string) {
+	t.Helper()
 	tool, err := exec.LookPath("promtool")
 	if err != nil {
 		t.Skip("promtool is not installed")
@@ -120,21 +135,20 @@ func TestAlertsAcrossInterruptions(t *testing.T) {
 		return map[string]any{"expr": `group by (alertname) (ALERTS{alertstate="firing"})`, "eval_time": fmt.Sprint(minute, "m"), "exp_samples": samples}
 	}
 	var tests []map[string]any
-	for name, in := range interruptions {
-		for _, trouble := range []bool{true, false} {
-			var checks []map[string]any
-			for minute, except := range in.firing {
-				checks = append(checks, firing(minute, slices.DeleteFunc(slices.Clone(alerts), func(alert string) bool {
-					return !trouble || alert == "ChronosDown" || slices.Contains(except, alert)
-				})))
-			}
-			if in.to-in.from > 5 {
-				checks = append(checks, firing(in.to-1, []string{"ChronosDown"}))
-			}
-			tests = append(tests, map[string]any{
-				"name": fmt.Sprintf("%s, trouble: %t", name, trouble), "interval": "1m", "input_series": in.series(trouble), "promql_expr_test": checks,
-			})
+	for _, name := range names {
+		in := interruptions[name]
+		var checks []map[string]any
+		for minute, except := range in.firing {
+			checks = append(checks, firing(minute, slices.DeleteFunc(slices.Clone(alerts), func(alert string) bool {
+				return !trouble || alert == "ChronosDown" || slices.Contains(except, alert)
+			})))
 		}
+		if in.to-in.from > 5 {
+			checks = append(checks, firing(in.to-1, []string{"ChronosDown"}))
+		}
+		tests = append(tests, map[string]any{
+			"name": fmt.Sprintf("%s, trouble: %t", name, trouble), "interval": "1m", "input_series": in.series(trouble), "promql_expr_test": checks,
+		})
 	}
 	rules, err := filepath.Abs("alerts.yml")
 	if err != nil {

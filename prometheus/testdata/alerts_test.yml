@@ -158,6 +158,16 @@ tests:
           - exp_labels: {severity: ticket}
             exp_annotations: {summary: "about 19 instants were missed"}
       - {eval_time: 38m, alertname: ChronosMissed}
+  - interval: 1m # the process after the outage has another name
+    input_series:
+      - {series: 'chronos_executions_total{instance="a", status="missed", reason="catch_up"}', values: '0 stale'}
+      - {series: 'chronos_executions_total{instance="b", status="missed", reason="catch_up"}', values: '_x3 2x2'}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: ChronosMissed
+        exp_alerts:
+          - exp_labels: {severity: ticket}
+            exp_annotations: {summary: "about 2 instants were missed"}
   - interval: 1m # items fail and are redriven; then those of a job without series fail
     input_series:
       - {series: 'chronos_job_unrepaired_failures{instance="a", job_id="mail"}', values: '0 60 60 0x5'}
