@@ -10,7 +10,7 @@ import (
 )
 
 // CountExecutions returns how many records Executions lists for a query. It stops at Query.Limit, so a result that
-// equals the limit means "at least so many". From feature level 5 on, it counts entries of an index, which costs
+// equals the limit means "at least so many". It counts entries of an index, which costs
 // far less than the list.
 func (s *Scheduler) CountExecutions(ctx context.Context, q Query) (int, error) {
 	selected, err := q.ledger()

@@ -390,7 +390,7 @@ type AttemptLog struct {
 }
 
 // Logs returns what the newest four attempts of an execution have logged through NewLogHandler, oldest
-// first. From feature level 5 on, that includes a running attempt, a few seconds late.
+// first. That includes a running attempt, a few seconds late.
 func (s *Scheduler) Logs(ctx context.Context, id string) (out []AttemptLog, err error) {
 	if err := s.begin(ctx); err != nil {
 		return nil, err

@@ -22,7 +22,7 @@ import (
 // that writer before Handle returns, and nowhere else: add other destinations with slog.NewMultiHandler.
 //
 // An attempt keeps up to 16 KiB: its first lines and the newest ones, and how many are missing between. A
-// line keeps its first 2 KiB. They are committed with the attempt's result, and from feature level 5 on also
+// line keeps its first 2 KiB. They are committed with the attempt's result, and also
 // every few seconds while it runs. The last lines of a process that crashes are only in out.
 func NewLogHandler(out io.Writer, newHandler func(w io.Writer) slog.Handler) slog.Handler {
 	return agent.LogHandler(newHandler(out), newHandler, attemptLogOf)

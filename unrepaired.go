@@ -33,7 +33,7 @@ type JobFailures struct {
 // An unrepaired failure is an execution in StageFailed that has ended within the last 24 hours. A later success of
 // its job does not repair it. Redrive does, unless it fails again.
 //
-// From feature level 5 on, the cost depends on the number of these failures. Above 10,000 of them, the result for
+// The cost depends on the number of these failures. Above 10,000 of them, the result for
 // all jobs may be 10 seconds old.
 func (s *Scheduler) UnrepairedFailures(ctx context.Context, job string) (map[string]JobFailures, error) {
 	if job != "" {
