@@ -13,7 +13,7 @@ export function declaredNotice(job, effect) {
   const owner = job.definition.labels?.[ownerLabel];
   return owner && !job.state.retiring && h('div', { class: 'notice warn declared' },
     h('p', { class: 'strong' }, `The next start of its program ${effect}`),
-    h('p', null, h('code', null, owner), ' sets this job with ', h('code', null, 'Declare'), '. For a lasting change, change the code. To stop the job until then, pause it.'));
+    h('p', null, 'The code declares this job (', h('code', null, 'Declare'), ', owner ', h('code', null, owner), '). For a lasting change, change the code. To stop the job until then, pause it.'));
 }
 
 async function remove(job) {
