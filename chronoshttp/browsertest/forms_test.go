@@ -2,13 +2,17 @@ package browsertest
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -21,61 +25,84 @@ import (
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/chronoshttp"
 	"github.com/chronos-go/chronos/internal/testhook"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/raftfsm"
 )
+
+var formImages = flag.String("forms", "", "the directory for screenshots of each form, in all sizes and themes")
 
 // markup is a text that must stay one.
 const markup = `<img src=x onerror=alert(1)><b>bold</b>`
 
-// desk is a browser in Berlin with the dashboard of a scheduler that runs nothing.
+// desk is a browser in Berlin with the dashboard of a scheduler that has just been upgraded, and runs nothing.
 type desk struct {
 	*browser
-	s      *chronos.Scheduler
-	base   string
-	viewer atomic.Bool
+	s        *chronos.Scheduler
+	server   *httptest.Server
+	viewer   atomic.Bool
+	obstacle atomic.Pointer[obstacle] // in the way of events
 }
 
-// TestForms shares one browser among its parts, because starting one takes most of the time.
+// TestForms shares one page among its parts, because loading one takes most of the time.
 func TestForms(t *testing.T) {
-	b := newBrowser(t)
-	b.run(emulation.SetTimezoneOverride("Europe/Berlin"))
+	d := newDesk(t)
 	for _, part := range []struct {
 		name string
 		test func(*testing.T, *desk)
 	}{
+		{"feature level", askBeforeLevelRises}, // first: later parts raise the level
 		{"create with the keyboard", createWithKeyboard}, {"errors at their fields", errorsAtFields}, {"edit keeps the rest", editKeepsTheRest},
 		{"concurrent edit", concurrentEdit}, {"delete", deleteJob}, {"backfill", startBackfill}, {"move", moveTrigger},
-		{"viewer", viewerGetsNoForms}, {"feature level", askBeforeLevelRises}, {"without events", pollWithoutEvents},
+		{"ids", reachEveryID}, {"behind a middleware", pollBehindMiddleware}, {"behind a proxy", pollBehindProxy}, {"viewer", viewerGetsNoForms},
 	} {
-		t.Run(part.name, func(t *testing.T) {
-			b.t = t
-			b.look(1280, 800, "light")
-			d := &desk{browser: b}
-			d.serve(chronos.Options{InMemory: true})
+		passed := t.Run(part.name, func(t *testing.T) {
+			d.t = t
 			part.test(t, d)
-			if eval[bool](b, "Boolean(document.querySelector('main img, main b, dialog img, dialog b'))") {
-				t.Error("a text has become markup")
-			}
-			b.run(chromedp.Navigate("about:blank"))
-			if said := unexpected(b.complaints(), "Failed to load resource"); len(said) > 0 { // refusals are a part of these tests
+			if said := unexpected(d.complaints(), "Failed to load resource"); len(said) > 0 { // refusals are a part of these tests
 				t.Errorf("the console says:\n%s", strings.Join(said, "\n"))
 			}
 		})
+		if !passed {
+			return // a dialog may be open
+		}
 	}
 }
 
-func (d *desk) serve(o chronos.Options) {
-	o.Logger = quiet
-	s, err := chronos.New(o)
+func newDesk(t *testing.T) *desk {
+	d := &desk{browser: newBrowser(t)}
+	upgraded := chronos.Options{Dir: t.TempDir(), Logger: quiet}
+	older := upgraded
+	testhook.Of(&older).Raft = func(c *raftfsm.Config) { c.MaxLevel = raftfsm.Level4 }
+	s, err := chronos.New(older)
 	d.must(err)
-	d.t.Cleanup(func() { _ = s.Close() })
-	d.s = s
-	d.base = serve(d.t, s, func(_ *http.Request, a chronoshttp.Access) (string, error) {
+	d.must(s.Close())
+	d.s, err = chronos.New(upgraded)
+	d.must(err)
+	t.Cleanup(func() { _ = d.s.Close() })
+
+	h, err := chronoshttp.New(chronoshttp.Config{Scheduler: d.s, Logger: quiet, Authorize: func(_ *http.Request, a chronoshttp.Access) (string, error) {
 		if d.viewer.Load() && a.Action != chronoshttp.ActionRead {
 			return "", errors.New("no")
 		}
 		return "ann", nil
-	}).URL + "/ops/chronos/"
+	}})
+	d.must(err)
+	mux := http.NewServeMux()
+	mux.Handle("/ops/", http.StripPrefix("/ops", d.obstructed(h)))
+	d.server = httptest.NewServer(mux)
+	t.Cleanup(func() { h.Close(); d.server.Close() })
+	d.run(emulation.SetTimezoneOverride("Europe/Berlin"), chromedp.Navigate(d.server.URL+"/ops/#/cluster"))
+	d.look(1280, 800, "light")
+	d.settled()
+	return d
+}
+
+// visit goes to another page of the dashboard, as a link does.
+func (d *desk) visit(fragment string) {
+	d.t.Helper()
+	eval[bool](d.browser, "window.before = document.querySelector('main > *'); location.hash = "+quote("#/"+fragment)+"; true")
+	d.wait("!window.before.isConnected")
+	d.settled()
 }
 
 func (d *desk) must(err error) {
@@ -100,8 +127,15 @@ func (d *desk) job(id string) chronos.Job {
 
 func control(name string) string { return `[name="` + name + `"]` }
 
+// enter waits for a field, and sets it.
+func (d *desk) enter(name, value string) {
+	d.t.Helper()
+	d.wait("document.querySelector(" + quote(control(name)) + ")")
+	d.set(control(name), value)
+}
+
 // fill sets a field of the definition.
-func (d *desk) fill(name, value string) { d.t.Helper(); d.set(control("definition."+name), value) }
+func (d *desk) fill(name, value string) { d.t.Helper(); d.enter("definition."+name, value) }
 
 // complains waits until a field has an error and the focus.
 func (d *desk) complains(name, text string) {
@@ -121,19 +155,33 @@ func (d *desk) tabToControl(name string) {
 	d.t.Fatalf("no way to %s by the tab key", name)
 }
 
+// save waits until the form has led to the page of the job.
+func (d *desk) save() {
+	d.t.Helper()
+	d.click("#save")
+	d.wait("!document.querySelector('.editor')")
+}
+
 func (d *desk) closed(dialog string) {
 	d.t.Helper()
 	d.wait("!document.getElementById('" + dialog + "')")
 }
 
-// inspect checks a page on a wide light and a narrow dark screen. With -images, it photographs all four.
+// inspect checks a page as it is. In long tests, it tries a wide and a narrow screen in both themes, and with
+// -forms it also photographs them.
 func (d *desk) inspect(name string) {
 	d.t.Helper()
+	if eval[bool](d.browser, "Boolean(document.querySelector('main img, main b, dialog img, dialog b'))") {
+		d.t.Errorf("%s: a text has become markup", name)
+	}
+	if *formImages == "" && os.Getenv("CHRONOS_LONG_TESTS") == "" {
+		for _, wrong := range eval[[]string](d.browser, audit) {
+			d.t.Errorf("%s: %s", name, wrong)
+		}
+		return
+	}
 	for _, width := range []int64{390, 1280} {
 		for _, theme := range []string{"dark", "light"} {
-			if *images == "" && (width == 390) != (theme == "dark") {
-				continue
-			}
 			d.look(width, 800, theme)
 			d.rightLooks(name, int(width))
 			for _, wrong := range eval[[]string](d.browser, audit) {
@@ -142,11 +190,11 @@ func (d *desk) inspect(name string) {
 			if eval[bool](d.browser, "[...document.querySelectorAll('dialog[open]')].some((e) => e.scrollWidth > e.clientWidth)") {
 				d.t.Errorf("%s: a dialog is cut off at %d", name, width)
 			}
-			if *images != "" {
+			if *formImages != "" {
 				if !eval[bool](d.browser, "Boolean(document.querySelector('dialog[open]'))") {
 					d.look(width, eval[int64](d.browser, "document.documentElement.scrollHeight"), theme)
 				}
-				d.must(os.WriteFile(filepath.Join(*images, fmt.Sprintf("form-%s-%d-%s.png", name, width, theme)), d.shot(), 0o644))
+				d.must(os.WriteFile(filepath.Join(*formImages, fmt.Sprintf("form-%s-%d-%s.png", name, width, theme)), d.shot(), 0o644))
 			}
 		}
 	}
@@ -155,7 +203,7 @@ func (d *desk) inspect(name string) {
 
 func createWithKeyboard(t *testing.T, d *desk) {
 	d.put(chronos.Job{ID: "b", Handler: "other"})
-	d.open(d.base, "jobs")
+	d.visit("jobs")
 	d.tabTo("New job")
 	d.keys(kb.Enter)
 	d.has("#schedule-preview", "No schedule")
@@ -187,12 +235,27 @@ func createWithKeyboard(t *testing.T, d *desk) {
 	d.job("b")
 }
 
+// TestFormPicture takes the picture for the documentation.
+func TestFormPicture(t *testing.T) {
+	if *images == "" {
+		t.Skip("needs -images")
+	}
+	d := newDesk(t)
+	_, err := d.s.Declare(t.Context(), "billing", []chronos.Job{{ID: "billing/invoices", Description: "Sends what is due today", Handler: "work"}})
+	d.must(err)
+	d.look(1200, 800, "light")
+	d.visit("edit/billing/invoices")
+	d.fill("schedule", "CRON_TZ=Europe/Berlin 0 9 * * MON-FRI")
+	d.has("#schedule-preview", "Monday to Friday")
+	d.keep("form-light")
+}
+
 func errorsAtFields(t *testing.T, d *desk) {
 	d.put(chronos.Job{ID: "taken", Handler: "first"})
-	d.open(d.base, "new-job")
+	d.visit("new-job")
 	d.click("#save")
 	d.complains("id", "is required")
-	d.set(control("id"), "taken")
+	d.enter("id", "taken")
 	d.fill("handler", "second")
 	d.fill("schedule", "* */5 * * *")
 	d.has("#schedule-preview .remark", "0 */5 * * *")
@@ -222,14 +285,14 @@ func editKeepsTheRest(t *testing.T, d *desk) {
 		Placement: chronos.Placement{Sticky: true}, Retention: chronos.Retention{Count: math.MaxInt}, Retry: chronos.Retry{MaxAttempts: 3, Multiplier: 1.5},
 		Follow: chronos.Follow{Labels: map[string]string{"x": "y"}, Each: true},
 		Webhook: &chronos.Webhook{
-			URL: d.base + "receiver", Bearer: "hush-1", SecretHeaders: map[string]chronos.Secret{"X-Key": "hush-2"},
+			URL: d.server.URL + "/receiver", Bearer: "hush-1", SecretHeaders: map[string]chronos.Secret{"X-Key": "hush-2"},
 			Secrets: []chronos.Secret{"whsec_" + chronos.Secret(strings.Repeat("hush", 8))},
 		},
 	}, {ID: "text", Handler: "h", Payload: []byte("a\r\nb")}}
 	_, err := d.s.Declare(t.Context(), "billing", declared)
 	d.must(err)
 
-	d.open(d.base, "edit/hook")
+	d.visit("edit/hook")
 	d.has(".declared", "The next start of its program undoes this edit")
 	d.has("#kept", "webhook.secret_headers")
 	d.fill("timeout", "5m")
@@ -237,12 +300,13 @@ func editKeepsTheRest(t *testing.T, d *desk) {
 	d.has("#changes", "2 changes")
 	d.has("#schedule-preview li", ":")
 	d.inspect("edit")
-	d.click("#save")
-	d.has("#toasts", "Saved version 2")
-	d.open(d.base, "edit/text")
-	d.click("#save")
-	d.has("#toasts", "Nothing has changed")
+	d.save()
+	d.visit("edit/text")
+	d.save()
 
+	if d.job("text").Version != 1 {
+		t.Error("saving without a change has made a version")
+	}
 	declared[0].Timeout, declared[0].Labels["team"] = 5*time.Minute, "shop"
 	if got, err := d.s.Declare(t.Context(), "billing", declared); err != nil || got.Unchanged != 2 { // it compares secrets, too
 		t.Errorf("the edits have changed more: %v, %v", got, err)
@@ -251,7 +315,7 @@ func editKeepsTheRest(t *testing.T, d *desk) {
 
 func concurrentEdit(t *testing.T, d *desk) {
 	d.put(chronos.Job{ID: "report", Handler: "h", Timeout: time.Minute})
-	d.open(d.base, "edit/report")
+	d.visit("edit/report")
 	d.fill("timeout", "5m")
 	d.fill("description", "mine")
 	d.put(chronos.Job{ID: "report", Handler: "h", Timeout: time.Minute, Priority: 7, Description: markup})
@@ -264,19 +328,19 @@ func concurrentEdit(t *testing.T, d *desk) {
 	d.inspect("conflict")
 	d.keys(kb.Enter)
 	d.has(".remark", "Version 2 has “"+markup)
-	d.click("#save")
-	d.has("#toasts", "Saved version 3")
+	d.save()
 	if j := d.job("report"); j.Priority != 7 || j.Timeout != 5*time.Minute || j.Description != "mine" {
 		t.Errorf("after both edits: %+v", j)
 	}
 }
 
 func deleteJob(t *testing.T, d *desk) {
-	_, err := d.s.Declare(t.Context(), "billing", []chronos.Job{{ID: "remind", Handler: "h"}})
+	testlong.SkipUnlessAsked(t) // createWithKeyboard deletes a plain job
+	_, err := d.s.Declare(t.Context(), "shop", []chronos.Job{{ID: "remind", Handler: "h"}})
 	d.must(err)
 	_, err = d.s.Trigger(t.Context(), "remind", chronos.TriggerRequest{At: time.Now().Add(time.Hour)})
 	d.must(err)
-	d.open(d.base, "jobs/remind")
+	d.visit("jobs/remind")
 	d.button("Delete remind")
 	d.has("#delete", "The next start of its program brings it back")
 	d.click("#delete [type=submit]")
@@ -303,14 +367,39 @@ func (d *desk) count(job string) (n int) {
 	return n
 }
 
+// reachEveryID reads jobs with the dashboard's own functions, because a browser cleans paths as no other client does.
+func reachEveryID(t *testing.T, d *desk) {
+	seed, err := strconv.ParseUint(os.Getenv("CHRONOS_TEST_SEED"), 10, 64)
+	if err != nil {
+		seed = 1
+	}
+	random, parts := rand.New(rand.NewPCG(seed, 0)), []string{"i", "", ".", "..", "..."}
+	ids := []string{"i", "i/", "i/.", "i/..", "i/i"}
+	for range 10 {
+		ids = append(ids, "i/"+parts[random.IntN(len(parts))]+"/"+parts[random.IntN(len(parts))])
+	}
+	for _, id := range ids {
+		d.put(chronos.Job{ID: id, Handler: "h"})
+	}
+	eval[bool](d.browser, `Promise.all([import('./assets/api.js'), import('./assets/dom.js')])
+		.then(([api, dom]) => Promise.all(`+quote(strings.Join(ids, " "))+`.split(' ').map((id) => api.get('/jobs/' + dom.path(id)).then((job) => job.id, () => 'none'))))
+		.then((got) => { window.reached = got; }); true`)
+	d.wait("window.reached")
+	if got := eval[[]string](d.browser, "window.reached"); !slices.Equal(got, ids) {
+		t.Errorf("seed %d: %v has led to %v", seed, ids, got)
+	}
+	d.visit("jobs/i/i") // as a person types it
+	d.has("h1", "i/i")
+}
+
 func startBackfill(t *testing.T, d *desk) {
 	d.put(chronos.Job{ID: "export", Handler: "h", Schedule: chronos.Cron("0 * * * *"), Overlap: chronos.OverlapBufferAll, BufferMax: 5})
-	d.open(d.base, "jobs/export")
+	d.visit("jobs/export")
 	d.button("Backfill export")
-	d.set(control("from"), "2020-01-01T00:00")
+	d.enter("from", "2020-01-01T00:00")
 	d.has(".field:has("+control("to")+") .complaint", "more than 1000")
 	d.wait("document.querySelector('#backfill [type=submit]').disabled")
-	d.set(control("to"), "2020-01-01T09:00")
+	d.enter("to", "2020-01-01T09:00")
 	d.has("#backfill .preview", "Wed 2020-01-01 09:00:00")
 	d.has("#backfill .preview", "no room for 4 of them")
 	d.inspect("backfill")
@@ -331,7 +420,7 @@ func moveTrigger(t *testing.T, d *desk) {
 	at := time.Date(time.Now().Year()+2, 1, 5, 8, 0, 0, 0, time.UTC)
 	x, err := d.s.Trigger(t.Context(), "x//y", chronos.TriggerRequest{At: at, Group: markup})
 	d.must(err)
-	d.open(d.base, "executions/"+url.PathEscape(x.ID))
+	d.visit("executions/" + url.PathEscape(x.ID))
 	d.button("Move " + x.ID)
 	d.has("#move", markup)
 	d.tabTo("An hour later")
@@ -345,12 +434,14 @@ func moveTrigger(t *testing.T, d *desk) {
 }
 
 func viewerGetsNoForms(t *testing.T, d *desk) {
-	d.put(chronos.Job{ID: "a", Handler: "h", Schedule: chronos.Every(time.Hour)})
-	_, err := d.s.Trigger(t.Context(), "a", chronos.TriggerRequest{At: time.Now().Add(time.Hour)})
+	d.put(chronos.Job{ID: "seen", Handler: "h", Schedule: chronos.Every(time.Hour)})
+	_, err := d.s.Trigger(t.Context(), "seen", chronos.TriggerRequest{At: time.Now().Add(time.Hour)})
 	d.must(err)
 	d.viewer.Store(true)
-	for _, page := range []string{"jobs", "jobs/a", "edit/a"} {
-		d.open(d.base, page)
+	d.open(d.server.URL+"/ops/", "cluster")
+	for page, loaded := range map[string]string{"jobs": "seen", "jobs/seen": "Every hour", "edit/seen": "You may not"} {
+		d.visit(page)
+		d.wait("document.querySelector('main').textContent.includes(" + quote(loaded) + ")")
 		offered := eval[[]string](d.browser, "[...document.querySelectorAll('main :is(button, a.button)')].map((e) => e.textContent)")
 		if slices.ContainsFunc(offered, func(s string) bool {
 			return slices.Contains([]string{"New job", "Edit", "Delete", "Backfill", "Move", "Save"}, s)
@@ -358,20 +449,12 @@ func viewerGetsNoForms(t *testing.T, d *desk) {
 			t.Errorf("%s offers %v", page, offered)
 		}
 	}
-	d.has("main", "You may not")
 }
 
 func askBeforeLevelRises(t *testing.T, d *desk) {
-	upgraded := chronos.Options{Dir: t.TempDir(), Logger: quiet}
-	older := upgraded
-	testhook.Of(&older).Raft = func(c *raftfsm.Config) { c.MaxLevel = raftfsm.Level4 }
-	s, err := chronos.New(older)
-	d.must(err)
-	d.must(s.Close())
-	d.serve(upgraded)
 	d.put(chronos.Job{ID: "a", Handler: "h"})
 
-	d.open(d.base, "jobs/a")
+	d.visit("jobs/a")
 	d.button("Pause a")
 	d.click("#dialog-all")
 	d.click("#dialog-confirm")

@@ -2,13 +2,11 @@ package browsertest
 
 import (
 	"net/http"
-	"net/http/httptest"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/chronoshttp"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // unflushable is the writer of a typical logging middleware.
@@ -20,29 +18,39 @@ type withholding struct{ http.ResponseWriter }
 func (withholding) Write(b []byte) (int, error)   { return len(b), nil }
 func (w withholding) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
-func pollWithoutEvents(_ *testing.T, d *desk) {
-	h, err := chronoshttp.New(chronoshttp.Config{Scheduler: d.s, Logger: quiet, Authorize: func(*http.Request, chronoshttp.Access) (string, error) { return "", nil }})
-	d.must(err)
-	var obstacle atomic.Value
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch {
-		case !strings.HasSuffix(r.URL.Path, "/events"):
-		case obstacle.Load() == "middleware":
-			w = unflushable{w}
-		case obstacle.Load() == "proxy":
-			w = withholding{w}
+type obstacle func(http.ResponseWriter) http.ResponseWriter
+
+func (d *desk) obstructed(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if wrap := d.obstacle.Load(); wrap != nil && strings.HasSuffix(r.URL.Path, "/events") {
+			w = (*wrap)(w)
 		}
-		h.ServeHTTP(w, r)
-	}))
-	defer server.Close()
-	defer h.Close()
-	for _, name := range []string{"middleware", "proxy"} {
-		obstacle.Store(name)
-		d.open(server.URL+"/", "jobs")
-		d.put(chronos.Job{ID: "behind-a-" + name, Handler: "h"})
+		next.ServeHTTP(w, r)
+	})
+}
+
+func pollBehindMiddleware(_ *testing.T, d *desk) {
+	d.poll(func(w http.ResponseWriter) http.ResponseWriter { return unflushable{w} }, "behind-a-middleware")
+}
+
+func pollBehindProxy(t *testing.T, d *desk) {
+	testlong.SkipUnlessAsked(t)
+	d.poll(func(w http.ResponseWriter) http.ResponseWriter { return withholding{w} }, "behind-a-proxy", "by-the-next-poll")
+}
+
+// poll checks that new jobs appear while no events pass, and that the stream comes back afterwards.
+func (d *desk) poll(wrap obstacle, jobs ...string) {
+	d.visit("jobs")
+	d.wait("document.querySelector('#list > *')")
+	d.obstacle.Store(&wrap)
+	d.server.CloseClientConnections()
+	for _, id := range jobs {
+		d.put(chronos.Job{ID: id, Handler: "h"})
 		d.has("#live", "polling")
-		d.has("#list", "behind-a-"+name)
+		d.has("#list", id)
 	}
-	obstacle.Store("")
+	d.obstacle.Store(nil)
+	eval[bool](d.browser, "dispatchEvent(new Event('online'))") // saves the wait for the next try
 	d.has("#live", "live")
+	d.visit("cluster")
 }
