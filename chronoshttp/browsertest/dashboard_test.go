@@ -373,6 +373,13 @@ func testPages(t *testing.T, b *browser, w *world, base string) {
 			time.Sleep(300 * time.Millisecond)
 		}
 		b.inspect(p.name, p.height)
+		for _, theme := range []string{"light", "dark"} {
+			if *images != "" && strings.HasPrefix(p.name, "job") { // their times are old after the inspection
+				b.look(1280, p.height, theme)
+				b.visit(fragment)
+				b.keep(p.name + "-" + theme)
+			}
+		}
 	}
 	for _, theme := range []string{"light", "dark"} {
 		b.look(1280, 760, theme)
