@@ -42,7 +42,7 @@ export function bulkBar(after) {
     const how = actions[action];
     const selection = await frozen(open, how.bound);
     const [total, warnings] = await Promise.all([countOf(selection), warningsOf(selection)]);
-    if (!total) { say('', 'None of them is left.'); return; }
+    if (!total) { say('', 'None of them is left.'); after(); return; }
     const question = (name) => how.question(`${selection.stage === 'other' ? 'up to ' : ''}${plural(total, name)}`);
     const yes = await ask({
       title: question(noun), text: [`These are all ${noun}s ${words}.`, how.text, ...warnings], confirm: question('execution').slice(0, -1), danger: how.danger, dismiss: 'Close', act: () => true,
@@ -50,6 +50,7 @@ export function bulkBar(after) {
     if (!yes) return;
     const stop = showProgress(how, selection, total);
     const changed = await post(`/executions:${action}${query({ ...selection, limit: total })}`).finally(stop);
+    if (node.isConnected) await after(); // the list must not contradict the message
     const text = `${how.done}: ${count(changed.count)} of ${plural(total, 'execution')}.`;
     if (changed.count < total) say('warn', `${text} The others stay as they are: ${how.rest}.`);
     else say('good', text, action === 'redrive' && ' Any that fail again come back to “Failed”.');
@@ -83,9 +84,9 @@ export function bulkBar(after) {
       const partly = error.uncertain || !error.status || error.status >= 500;
       const text = `${error.detail || error.message}${partly ? ' Some may have been changed; the list shows what is left.' : ''}`;
       if (node.isConnected) say(error.code === 'raises-level' ? 'warn' : 'bad', text); else toast(text, 'bad');
+      if (node.isConnected) after();
     }
     busy = false;
-    if (node.isConnected) after();
   }
   return { node, start };
 }

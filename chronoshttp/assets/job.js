@@ -105,7 +105,7 @@ export function jobPage(id) {
 // summary says in one line when a job runs.
 function summary(job) {
   const next = nextOf(job);
-  return h('p', null, whenText(job), next.at && [' · next ', when(next.at, false), next.note && ` (${next.note})`]);
+  return h('p', null, whenText(job), next.at && [' · next due ', when(next.at, false), next.note && ` (${next.note})`]);
 }
 
 function unrepairedNotice({ id, state: st }) {

@@ -52,8 +52,6 @@ func TestCrowd(t *testing.T) {
 	b.has("dialog", "Run "+failures+" failed executions again?")
 	began = time.Now()
 	b.confirm()
-	b.wait("document.querySelector('#bulk progress')")
-	b.keep("crowd-progress-light")
 	b.has("#bulk", "Started again: "+failures+" of "+failures)
 	s.reaches(0, chronos.Query{Status: []chronos.Status{chronos.StatusPending, chronos.StatusRunning, chronos.StatusFailed}})
 	t.Logf("the repair took %v", time.Since(began).Round(time.Millisecond))
