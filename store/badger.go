@@ -56,7 +56,7 @@ func badgerOptions(dir string, o Options, log *slog.Logger) badger.Options {
 	if o.largeCompactions {
 		// Few large compactions take half the processor time at 10,000 executions a second, but
 		// more disk space.
-		b.BaseTableSize = 4 << 20
+		b.BaseTableSize = 2 << 20
 		b.BaseLevelSize = 64 << 20
 		b.NumLevelZeroTables = 5
 		b.NumLevelZeroTablesStall = 10
