@@ -36,7 +36,8 @@ func (s *Scheduler) Func(id string, schedule Schedule, fn func(context.Context) 
 //
 // Run declares the jobs of all calls of Define and Func under Options.Owner, as [Scheduler.Declare]
 // does. So a function that leaves the code loses its job. If any of the calls has a mistake, Run starts
-// nothing, and returns all mistakes, each with the file and line of its call.
+// nothing, and returns all mistakes, each with the file and line of its call. There may be up to 5,000
+// calls. For a job for each customer, use Handle and Put.
 //
 // A call after Run has begun declares its job at once. Its mistake stops no other job: it is logged,
 // NodeStatus.Trouble shows it, and Run returns it at its end. The job has the label "chronos.late", and

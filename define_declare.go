@@ -26,6 +26,9 @@ const (
 	lateWait = 10 * time.Second
 	// redeclarePause is the time between two such tries.
 	redeclarePause = 5 * time.Second
+
+	// maxDefined is how many calls a program may make. The names of all its handlers are in one record.
+	maxDefined = 5_000
 )
 
 // A definedJob is one call of Func or Define.
@@ -81,6 +84,12 @@ func (s *Scheduler) addDefined(d *definedJob, h Handler) <-chan struct{} {
 	d.mistake = cmp.Or(d.mistake, s.checkJob(job))
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if len(l.all) >= maxDefined {
+		d.mistake = invalid("Job.ID", "is beyond the %d jobs that Func and Define take; for a job for each customer, Put jobs that share one Handler", maxDefined)
+		if len(l.all) > maxDefined { // one report is enough
+			return nil
+		}
+	}
 	switch first := l.byID[job.ID]; {
 	case first != nil:
 		d.mistake = cmp.Or(d.mistake, invalid("Job.ID", "is already defined at %s", first.place))

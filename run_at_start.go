@@ -53,7 +53,8 @@ func (r *startRuns) run(ctx context.Context, ids []string) error {
 			count: len(ids), job: func(i int) string { return ids[i] },
 			command: func(i int, old planner.StoredJob) (_ *raftfsm.Command, err error) {
 				def := old.Job.GetDefinition()
-				if !def.GetRunAtStart() || raftfsm.Retired(def) || def.Webhook == nil && !slices.Contains(handlers, def.Handler) {
+				_, hasHandler := slices.BinarySearch(handlers, def.GetHandler())
+				if !def.GetRunAtStart() || raftfsm.Retired(def) || def.Webhook == nil && !hasHandler {
 					return nil, nil
 				}
 				if old.State.Paused {

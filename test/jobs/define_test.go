@@ -364,3 +364,15 @@ func TestDefinedJobThatAMemberDoesNotKnow(t *testing.T) {
 		}
 	})
 }
+
+func TestTooManyFuncs(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		for i := range 5_100 {
+			r.Func(fmt.Sprint("job-", i), chronos.Schedule{}, nothing)
+		}
+		if err := r.Run(r.Ctx); err == nil || strings.Contains(err.Error(), "\n") || !strings.Contains(err.Error(), `"job-5000"`) {
+			t.Errorf("Run: %.300v", err)
+		}
+	})
+}
