@@ -24,6 +24,6 @@ export async function keepingLevel(send) {
   } catch (problem) {
     if (problem.code !== 'raises-level') throw problem;
     if (await mayRaise(problem.level)) return send({});
-    throw Object.assign(problem, { title: 'Not done', detail: 'you can still go back to the previous release.' });
+    throw Object.assign(problem, { title: '', detail: 'Nothing was changed, so you can still go back to the previous release.' });
   }
 }

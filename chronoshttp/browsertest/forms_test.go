@@ -454,6 +454,16 @@ func viewerGetsNoForms(t *testing.T, d *desk) {
 func askBeforeLevelRises(t *testing.T, d *desk) {
 	d.put(chronos.Job{ID: "a", Handler: "h"})
 
+	x, err := d.s.Trigger(t.Context(), "a", chronos.TriggerRequest{})
+	d.must(err)
+	d.must(d.s.Cancel(t.Context(), x.ID))
+	d.visit("executions?stage=other")
+	d.click("#all")
+	d.click("#dialog-confirm")
+	d.has("#level", "RedriveAll")
+	d.keys(kb.Escape)
+	d.has("#bulk", "Nothing was changed")
+
 	d.visit("jobs/a")
 	d.button("Pause a")
 	d.click("#dialog-all")
