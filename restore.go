@@ -239,7 +239,7 @@ func (s *Scheduler) scratchDir() string { return filepath.Join(s.options.Dir, "r
 
 // openScratch opens an empty, temporary store into which a backup is read before it is restored.
 func (s *Scheduler) openScratch() (*store.Store, error) {
-	options := store.Options{InMemory: s.options.InMemory, Logger: s.log, NoSync: true, SmallCache: true}
+	options := store.Options{InMemory: s.options.InMemory, Logger: s.log, NoSync: true, SmallCache: true, Temporary: true}
 	if !options.InMemory {
 		options.Dir, options.Guard = s.scratchDir(), s.node.Store().Guard() // both stores share the guard against a full disk
 		if err := errors.Join(os.RemoveAll(options.Dir), os.MkdirAll(options.Dir, 0o700)); err != nil {
@@ -271,6 +271,7 @@ func (s *Scheduler) removeScratch() error {
 const (
 	partBytes   = 256 << 10
 	partRecords = 1_000
+	partBlocks  = 8
 	loadTries   = 12 // for each part; each attempt waits as long as any write
 )
 
@@ -293,9 +294,7 @@ func (l *loader) load(ctx context.Context, b *preparedBackup) error {
 	if err := l.s.raiseLevel(ctx, b.needs); err != nil { // only now: a backup that is refused changes nothing
 		return err
 	}
-	err := b.scratch.View(func(r *store.Reader) error {
-		return r.Loadable(func(key, payload []byte) error { return l.add(ctx, key, payload) })
-	})
+	err := b.scratch.View(func(r *store.Reader) error { return l.addAll(ctx, r) })
 	if err == nil {
 		l.part.Last, l.part.Sequence = true, b.tokenFloor
 		err = l.send(ctx)
@@ -316,6 +315,38 @@ func (l *loader) abort(ctx context.Context) {
 	if err := l.s.unloadRestore(ctx, l.part.Restore); err != nil {
 		l.s.log.Warn("chronos: what a failed restore has left could not be taken away yet", "error", err)
 	}
+}
+
+// addAll adds the records of a backup. From feature level 5 on, most of them go in blocks, which is much faster.
+func (l *loader) addAll(ctx context.Context, r *store.Reader) error {
+	addRecord := func(key, payload []byte) error { return l.add(ctx, key, payload) }
+	if l.s.node.Level() < raftfsm.Level5 {
+		return r.Loadable(addRecord)
+	}
+	if err := r.LoadableBlocks(func(block []byte) error { return l.addBlock(ctx, block) }); err != nil {
+		return err
+	}
+	if len(l.part.Blocks) > 0 {
+		if err := l.send(ctx); err != nil {
+			return err
+		}
+		l.part.Unpack = true
+		if err := l.send(ctx); err != nil {
+			return err
+		}
+	}
+	return r.LoadableBesideBlocks(addRecord)
+}
+
+// addBlock collects one block of records. It first sends the current part if that is full.
+func (l *loader) addBlock(ctx context.Context, block []byte) error {
+	if n := len(l.part.Blocks); n > 0 && (n == partBlocks || l.size+len(block) > partBytes) {
+		if err := l.send(ctx); err != nil {
+			return err
+		}
+	}
+	l.part.Blocks, l.size = append(l.part.Blocks, block), l.size+len(block)
+	return nil
 }
 
 // add collects one record. It first sends the current part if that is full.
@@ -353,7 +384,7 @@ func (l *loader) send(ctx context.Context) error {
 			return err
 		}
 		l.part.Part++
-		l.part.Records, l.size = nil, 0
+		l.part.Records, l.part.Blocks, l.part.Unpack, l.size = nil, nil, false, 0
 		return nil
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/chronos-go/chronos/store/internal/codec"
 	"github.com/chronos-go/chronos/store/internal/damage"
+	"github.com/chronos-go/chronos/store/internal/memory"
 	"github.com/chronos-go/chronos/store/internal/record"
 )
 
@@ -146,6 +147,8 @@ func newLoadable(key []byte) Message {
 		return &Reference{}
 	case string(key) == keyBackupClaims:
 		return &BackupClaims{}
+	case string(key) == keyCarriedOn:
+		return &record.CarriedOn{}
 	case prefix == prefixDue && isJobDueKey(key):
 		return &Reference{}
 	}
@@ -161,8 +164,11 @@ func isJobDueKey(key []byte) bool {
 
 // isSkippedByLoad reports whether a record stays behind when a backup is loaded into a new scheduler,
 // which takes over only the jobs and their history.
-func isSkippedByLoad(key []byte) bool {
-	switch string(segmentOf(key)) {
+func isSkippedByLoad(key []byte) bool { return isSkippedKind(string(segmentOf(key))) }
+
+// isSkippedKind is isSkippedByLoad for all records with a prefix.
+func isSkippedKind(prefix string) bool {
+	switch prefix {
 	case prefixLocks, prefixHeld, prefixNodes, prefixResults:
 		return true // locks, sessions and answers belong to the old scheduler's nodes and callers
 	case prefixSweeps:
@@ -198,12 +204,33 @@ func decodeLoaded(key, payload []byte, into Message) (Message, error) {
 // Loadable calls fn with each record that Load can copy to another state: the jobs and their history.
 // Call CheckLoadable first, which refuses unfinished work. Slices are valid within fn only.
 func (r *Reader) Loadable(fn func(key, payload []byte) error) error {
-	return r.eachRecord(func(key, value []byte) error {
-		if isSkippedByLoad(key) {
-			return nil
+	return r.eachOfKinds(func(prefix string) bool { return !isSkippedKind(prefix) }, payloadsTo(fn))
+}
+
+// payloadsTo returns a function that passes records on to fn without their envelopes.
+func payloadsTo(fn func(key, payload []byte) error) func(key, value []byte) error {
+	return func(key, value []byte) error { return fn(key, value[codec.EnvelopeSize:]) }
+}
+
+// eachOfKinds is eachRecord for the records with a wanted prefix. It does not read the others.
+func (r *Reader) eachOfKinds(wanted func(prefix string) bool, fn func(key, value []byte) error) error {
+	for from := []byte{}; from != nil; {
+		var prefix []byte
+		err := r.Scan(nil, from, func(key []byte, _ func(Message) error) (bool, error) {
+			prefix = append([]byte{}, segmentOf(key)...)
+			return false, nil
+		})
+		if err != nil || prefix == nil {
+			return err
 		}
-		return fn(key, value[codec.EnvelopeSize:])
-	})
+		if wanted(string(prefix)) {
+			if err := r.eachWithPrefix(prefix, fn); err != nil {
+				return err
+			}
+		}
+		from = memory.PrefixEnd(prefix)
+	}
+	return nil
 }
 
 // Load writes one record of a backup, as Loadable returns it.

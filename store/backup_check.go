@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/chronos-go/chronos/store/internal/codec"
 	"github.com/chronos-go/chronos/store/internal/damage"
 	"github.com/chronos-go/chronos/store/internal/record"
 )
@@ -20,8 +21,9 @@ func (r *Reader) CheckLoadable(ctx context.Context) error {
 // run checks each record of Loadable. newRecord says which may occur, and checkWork which work.
 func (c *backupCheck) run(ctx context.Context, newRecord func(key []byte) Message, checkWork func(key []byte, m Message) error) error {
 	r := c.r
+	r.InOrder() // records refer to jobs and executions in the order of their own keys
 	err := r.Loadable(func(key, payload []byte) error {
-		m, err := decodeLoaded(key, payload, newRecord(key))
+		m, err := c.decode(key, payload, c.emptyRecord(key, newRecord))
 		if err != nil {
 			return err
 		}
@@ -40,10 +42,31 @@ func (c *backupCheck) run(ctx context.Context, newRecord func(key []byte) Messag
 	return c.checkCounts()
 }
 
+// emptyRecord is newRecord, but uses the same memory for all executions.
+func (c *backupCheck) emptyRecord(key []byte, newRecord func(key []byte) Message) Message {
+	rest, isExecution := bytes.CutPrefix(key, []byte(prefixExecutions))
+	if !isExecution || bytes.IndexByte(rest, 0) <= 0 {
+		return newRecord(key)
+	}
+	c.execution.Reset()
+	return &c.execution
+}
+
+// decode is decodeLoaded, and faster for a valid record.
+func (c *backupCheck) decode(key, payload []byte, into Message) (Message, error) {
+	if into != nil && c.text.Valid(into, payload) && into.UnmarshalVT(payload) == nil {
+		return into, nil
+	}
+	return decodeLoaded(key, payload, into)
+}
+
 // backupCheck checks that the records of a backup match each other. It takes them in key order.
 type backupCheck struct {
 	r        *Reader
 	withWork bool // executions may be unfinished
+
+	text      codec.TextChecker
+	execution Execution // see emptyRecord
 
 	jobs, schedules                 int
 	waitingTriggers, waitingEntries int // executions, and their index entries

@@ -6,7 +6,7 @@ import (
 	"github.com/chronos-go/chronos/store/internal/codec"
 )
 
-// keyBackupClaims is the key of the only record below backups/.
+// keyBackupClaims is the key of the claims.
 const keyBackupClaims = prefixBackups + "claims"
 
 // ticketsKept is how many claims a state remembers. More than one are needed, because an upload can fail or

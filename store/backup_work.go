@@ -15,6 +15,19 @@ import (
 // the state machine continues. They are defined as all that is neither history nor skipped, so a new kind
 // of queue is carried without a change here.
 
+const keyCarriedOn = prefixBackups + "carried-on"
+
+// CarriedOnAt returns the time of the last restore that carried on, 0 if there was none.
+func (r records) CarriedOnAt() (int64, error) {
+	c, err := read[record.CarriedOn](r.src, []byte(keyCarriedOn))
+	return c.GetAt(), err
+}
+
+// PutCarriedOn writes backups/carried-on.
+func (t *Tx) PutCarriedOn(at int64) error {
+	return t.Put([]byte(keyCarriedOn), &record.CarriedOn{At: at})
+}
+
 // newLoadableWithWork is newLoadable for a restore that carries on.
 func newLoadableWithWork(key []byte) Message {
 	if m := newLoadable(key); m != nil {
@@ -105,6 +118,9 @@ func (r *Reader) checkUnfinished(key []byte, job, exec string) error {
 // UnloadWithWork is Unload for every kind of record that a backup can bring. It notes in restore where the
 // next call continues, which would otherwise pass the tombstones of all records before.
 func (t *Tx) UnloadWithWork(restore *Loading, most int) (int, error) {
+	if n, err := t.unstage(); n > 0 || err != nil {
+		return n, err
+	}
 	var keys [][]byte
 	for from := append([]byte{}, restore.RemovedTo...); from != nil && len(keys) < most; {
 		var afterKind []byte // where the scan continues if it meets a kind that stays

@@ -46,8 +46,8 @@ func badgerOptions(dir string, o Options, log *slog.Logger) badger.Options {
 	b.InMemory = o.InMemory
 	b.SyncWrites = !o.NoSync // without it, crashes lose flushed writes, even with a sync before each snapshot
 	b.MemTableSize = memTableSize
-	if o.memTable > 0 {
-		b.MemTableSize = o.memTable
+	if o.Temporary && !o.InMemory {
+		b.MemTableSize /= 2 // which still takes one part of a large flush
 	}
 	b.NumMemtables = 2
 	b.BaseTableSize = 1 << 20 // what a compaction holds in memory is a multiple of it
@@ -62,7 +62,7 @@ func badgerOptions(dir string, o Options, log *slog.Logger) badger.Options {
 		b.NumLevelZeroTablesStall = 10
 	}
 	b.NumCompactors = 2
-	if o.NoCompaction {
+	if o.NoCompaction || o.Temporary && !o.InMemory {
 		b.NumCompactors = 0
 		b.NumLevelZeroTablesStall = math.MaxInt // without compactors this wait would not end
 	}

@@ -18,11 +18,11 @@ func TestRest(t *testing.T) {
 	}
 	closeResting(t, db)
 
-	db = openResting(t, Options{InMemory: true, NoCompaction: true, memTable: 8 << 20})
+	db = openResting(t, Options{InMemory: true, NoCompaction: true})
 	if removeAllocPool(db) {
 		t.Error("a simulated store is opened with the pool")
 	}
-	const n, value = 10_000, 4 << 10 // five memtables, of which two may wait
+	const n, value = 20_000, 4 << 10 // five memtables, of which two may wait
 	for from := 0; from < n; from += 100 {
 		err := db.Update(func(tx *badger.Txn) error {
 			for i := from; i < from+100; i++ {

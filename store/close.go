@@ -20,6 +20,7 @@ func (s *Store) Close() error {
 	g.retire() // admits no new readers
 	s.wg.Wait()
 	<-g.readersGone
+	s.unpacker.reset()
 	displaced := s.Displaced()
 	stayOpen, err := s.flushBeforeClose(g)
 	if stayOpen {

@@ -34,6 +34,9 @@
 // redo file and in memory, because most of them are deleted or rewritten before the next flush. That
 // flush writes the rest of them. So does Close, and the store after three seconds without a commit.
 //
+// The records of a backup take a shorter way: [Tx.Stage] keeps them in compressed blocks, and the commit
+// after [Tx.Unpack] switches to a generation whose tables were written from these.
+//
 // # Reading
 //
 // [Store.View] provides a [Reader] of the state after one commit. Tx and Reader have typed methods
@@ -111,7 +114,6 @@
 // A commit takes 0.25 ms for one fire (6 keys), 3 ms for 100 fires and 28 ms for 1,000 fires. That
 // is on a disk that syncs in about 0.15 ms. A view with one Get among 200,000 records takes 7 to 11
 // us, the disk check 1.2 us. A snapshot writes 2.4 million records per second and takes 2 MiB, or
-// 20 MiB for a million records with uncollected garbage. A restore reads 270,000 records per
-// second. It takes 150 MiB besides the old state, and up to 500 MiB with garbage, because Badger
-// keeps the buffers of the last eight memtables.
+// 20 MiB for a million records with uncollected garbage. A restore writes Badger's tables itself, one of
+// 4 MiB at a time; make restore-cost measures it.
 package store

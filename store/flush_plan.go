@@ -26,7 +26,7 @@ type flushPlan struct {
 // may keep short-lived records in memory.
 func (f *flushRun) newPlan(commits []*memory.Layer) *flushPlan {
 	merged := memory.Merge(commits)
-	p := &flushPlan{merged: merged, toBadger: merged.Changes, needsRedo: isLarge(merged)}
+	p := &flushPlan{merged: merged, toBadger: merged.Changes, needsRedo: isLarge(merged) || f.store.opts.Temporary}
 	if f.mayHoldBack(merged) {
 		heldByLastFlush := f.gen.pending.HeldBack()
 		p.holdBackShortLived(heldByLastFlush)

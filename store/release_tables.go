@@ -22,6 +22,28 @@ func (g *generation) releaseTables() {
 	}
 }
 
+// keepReleasingTables releases the pages of a temporary store until it closes. A scan would otherwise add the
+// whole state to the memory of the process. Without compactions, no table is closed while its generation is open.
+func (s *Store) keepReleasingTables() {
+	tick := time.NewTicker(50 * time.Millisecond)
+	defer tick.Stop()
+	for {
+		select {
+		case <-tick.C:
+		case <-s.ctx.Done():
+			return
+		}
+		g, err := s.pin()
+		if err != nil {
+			return
+		}
+		for _, m := range badgerfile.MappedTables(g.realDir) {
+			m.Release()
+		}
+		g.leave()
+	}
+}
+
 // pauseDueForRelease returns the current pause of Badger's background work, if it is time to release the
 // memory pages of its tables. It notes the time, so that ok is true at most once in releaseEvery.
 func (g *generation) pauseDueForRelease() (pause *backgroundPause, ok bool) {

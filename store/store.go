@@ -66,6 +66,9 @@ type Options struct {
 	// SmallCache keeps few records in memory between transactions, for a state in which each record
 	// is read about once.
 	SmallCache bool
+	// Temporary is for a state that is read a few times and then removed. Restore does not read it back. Badger
+	// has a smaller memtable, so each flush goes in parts; it never compacts, and its tables' pages are released.
+	Temporary bool
 	// NoSync turns durability off, for tests.
 	NoSync bool
 	// NoCompaction runs Badger without its compactors, in tests: their ticks take most of the time
@@ -78,8 +81,6 @@ type Options struct {
 	maxRecordsVerifiedInOpen uint64
 	// largeCompactions is set if the disk has space for them.
 	largeCompactions bool
-	// memTable is the size of the memtable during a restore to disk.
-	memTable int64
 	// sparseLogs leaves Badger's logs without disk blocks, in tests whose directory is in memory.
 	// There, each allocation clears 19 MiB.
 	sparseLogs bool
@@ -103,6 +104,7 @@ type Store struct {
 	failed    atomic.Pointer[error]
 	displaced atomic.Pointer[error]
 	txOpen    atomic.Bool
+	unpacker  unpacker
 
 	opened     time.Time
 	lastCommit atomic.Int64 // as a duration since opened, which no change of the clock affects
@@ -164,6 +166,9 @@ func (s *Store) open() (err error) {
 	s.wg.Go(s.runFlusher)
 	s.startMaintenance()
 	s.watchDisk()
+	if s.opts.Temporary && !s.opts.InMemory {
+		s.wg.Go(s.keepReleasingTables)
+	}
 	return s.verifyStart()
 }
 

@@ -34,6 +34,7 @@ type Tx struct {
 	steps        int   // see Steps
 	scans        int   // running scans
 	endErr       error // what calls return once the transaction has ended
+	staging      staging
 }
 
 // Begin starts a transaction. If that fails, each call on the transaction returns the error.
@@ -296,12 +297,23 @@ func (t *Tx) Commit() error {
 		t.abort(err)
 		return err
 	}
+	commit := t.commitToMemory
+	if t.staging.unpacks {
+		commit = t.commitUnpacking
+	}
+	err := commit()
+	if err != nil && !errors.Is(err, ErrDiskFull) {
+		t.abort(err)
+	}
+	return err
+}
+
+// commitToMemory adds the changes to those that wait for a flush.
+func (t *Tx) commitToMemory() error {
 	if err := t.s.makeRoomForCommit(t.gen); err != nil {
-		if !errors.Is(err, ErrDiskFull) {
-			t.abort(err)
-		}
 		return err
 	}
+	t.followStaging()
 	next := proto.CloneOf(t.applied)
 	changes := t.collectChangesAndDigest(next)        // writes the new checksum of the state to next
 	t.gen.pending.Add(memory.NewLayer(changes, next)) // readers see it from here on

@@ -18,12 +18,13 @@ func (c *cachedRecord) undoEntry() undoEntry {
 type Mark struct {
 	writes  int
 	applied appliedFields
+	unpacks bool
 }
 
 // Mark returns a savepoint of the transaction, to which Undo can go back. It is valid until Keep makes
 // the writes so far final.
 func (t *Tx) Mark() Mark {
-	m := Mark{applied: fieldsOf(t.applied)}
+	m := Mark{applied: fieldsOf(t.applied), unpacks: t.staging.unpacks}
 	if t.cache != nil {
 		m.writes = len(t.cache.undo)
 	}
@@ -34,6 +35,7 @@ func (t *Tx) Mark() Mark {
 // the transaction (Applied).
 func (t *Tx) Undo(m Mark) {
 	m.applied.restoreInto(t.applied)
+	t.staging.unpacks = m.unpacks
 	if t.cache == nil { // the transaction has ended
 		return
 	}

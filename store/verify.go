@@ -50,8 +50,11 @@ func (r *Reader) compareDigest(digest, count uint64) error {
 }
 
 // eachRecord calls fn with the key and the encoded value of each record, except the store's own.
-func (r *Reader) eachRecord(fn func(key, value []byte) error) error {
-	sc, err := r.view.Scan(nil, nil, false)
+func (r *Reader) eachRecord(fn func(key, value []byte) error) error { return r.eachWithPrefix(nil, fn) }
+
+// eachWithPrefix is eachRecord for the records with a prefix.
+func (r *Reader) eachWithPrefix(prefix []byte, fn func(key, value []byte) error) error {
+	sc, err := r.view.Scan(prefix, prefix, false)
 	if err != nil {
 		return err
 	}

@@ -105,7 +105,7 @@ formations: # simulated nodes start at once and form one cluster; with a planted
 
 LOSSES ?= 10
 
-.PHONY: drill drill-ci backups restore-cost
+.PHONY: drill drill-ci backups restore-cost backup-lateness
 
 drill: # three ephemeral nodes are killed and lose their disks, and new ones restore
 	$(GO) test ./drill -count=1 -timeout 1h -v -run TestDrill -losses $(LOSSES)
@@ -118,6 +118,9 @@ backups: # a real S3 server that fails, kills at each request, and many random s
 
 restore-cost: # time and memory of Restore and Backup, with HISTORY records
 	$(GO) test ./operation -count=1 -timeout 30m -v -run TestRestoreCost -restore-records $(HISTORY)
+
+backup-lateness: # how late jobs start without backups, and while one of HISTORY records follows the other
+	$(GO) test ./operation -count=1 -timeout 30m -v -run TestBackupLateness -restore-records $(HISTORY)
 
 ## Upgrades
 

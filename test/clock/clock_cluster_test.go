@@ -22,13 +22,13 @@ func TestClusterClockAhead(t *testing.T) {
 				for _, name := range c.Names {
 					clocks[name] = new(testhook.Clock)
 				}
-				clocks["b"].Set(20 * time.Second) // nobody minds
 				c.Change = func(o *chronos.Options) { useClock(o, clocks[o.Node], log) }
 				c.Open(c.Names...)
 				for _, name := range c.Names {
 					c.Run(name, "h")
 				}
 				defer c.CloseAll()
+				clocks[c.Follower()].Set(20 * time.Second) // so the two followers cannot outvote the leader
 				if _, err := c.LeaderNode().Put(t.Context(), chronos.Job{ID: "job", Handler: "h", Schedule: chronos.Every(time.Minute)}); err != nil {
 					t.Fatal(err)
 				}

@@ -184,11 +184,15 @@ func TestCarryOnFollowers(t *testing.T) {
 		r.Must(r.Backup(r.Ctx, &file))
 		r.StopFor(time.Minute)
 		r.Must(r.RestoreWith(r.Ctx, &file, carryOn))
+		// The old scheduler may have had these, too, since its last backup.
+		r.MustPut(chronos.Job{ID: "new", Follow: chronos.Follow{Job: "export"}, Delivery: chronos.AtMostOnce})
+		r.MustPut(chronos.Job{ID: "new-check", Follow: chronos.Follow{Job: "export"}})
+		r.MustPut(chronos.Job{ID: "new-mail", Follow: chronos.Follow{Job: "new-check"}, Delivery: chronos.AtMostOnce})
 		r.MustHandle(rig.Succeed)
 		r.Start()
 		r.AdvanceTo("00:03:00")
 		rig.WantSame(t, "check", r.LedgerText("check"), []string{"follow 00:01:00 succeeded", "follow 00:02:00 succeeded"})
-		for _, job := range []string{"charge", "mail"} {
+		for _, job := range []string{"charge", "mail", "new", "new-mail"} {
 			rig.WantSame(t, job, r.LedgerText(job), []string{"follow 00:01:00 missed(restore)", "follow 00:02:00 succeeded"})
 		}
 	})

@@ -3,6 +3,7 @@ package operation
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -16,12 +17,13 @@ import (
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
-// many is a backup of so many jobs.
+// many is a backup of so many jobs. Their payloads cannot be compressed, so that it takes many parts.
 func many(r *rig.Node, n int) []byte {
 	r.T.Helper()
 	jobs := make([]chronos.Job, n)
 	for i := range jobs {
-		jobs[i] = chronos.Job{ID: fmt.Sprintf("job-%05d", i), Handler: "h", Schedule: chronos.Every(time.Hour)}
+		jobs[i] = chronos.Job{ID: fmt.Sprintf("job-%05d", i), Handler: "h", Schedule: chronos.Every(time.Hour), Payload: make([]byte, 2_500_000/n)}
+		_, _ = rand.Read(jobs[i].Payload)
 	}
 	_, err := r.PutAll(r.Ctx, jobs)
 	r.Must(err)
@@ -132,8 +134,9 @@ func TestClusterRestore(t *testing.T) {
 // rig.SlowLog, or all of it may have.
 func beginRestore(ctx context.Context, s *chronos.Scheduler, file []byte) (result chan error) {
 	result = make(chan error, 1)
+	before := s.Status().Records
 	go func() { result <- s.Restore(ctx, bytes.NewReader(file)) }()
-	for s.Status().Records < 2_000 {
+	for s.Status().Records < before+3 { // the note of the restore, a block, and the answer to its part
 		time.Sleep(100 * time.Microsecond)
 	}
 	return result
@@ -144,7 +147,7 @@ func beginRestore(ctx context.Context, s *chronos.Scheduler, file []byte) (resul
 func TestClusterRestoreLeaderDies(t *testing.T) {
 	t.Parallel()
 	rig.SlowLog(t)
-	restoring(t, func(r *rig.Node) []byte { return many(r, 4_000) }, func(r *rig.Node, c *rig.Cluster, file []byte) {
+	restoring(t, func(r *rig.Node) []byte { return many(r, 1_000) }, func(r *rig.Node, c *rig.Cluster, file []byte) {
 		t := r.T
 		leader := c.Leader()
 		result := beginRestore(context.Background(), c.Nodes[c.Follower()], file)
@@ -165,7 +168,7 @@ func TestClusterRestoreLeaderDies(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		wantEqual(c)
 		for _, name := range c.Names {
-			if n := countJobs(c, name); n != 4_000 {
+			if n := countJobs(c, name); n != 1_000 {
 				t.Errorf("%s has %d jobs", name, n)
 			}
 		}
@@ -182,7 +185,7 @@ func TestClusterRestoreCallerDies(t *testing.T) {
 
 func restoreLost(t *testing.T, leader bool) {
 	rig.SlowLog(t)
-	restoring(t, func(r *rig.Node) []byte { return many(r, 4_000) }, func(r *rig.Node, c *rig.Cluster, file []byte) {
+	restoring(t, func(r *rig.Node) []byte { return many(r, 1_000) }, func(r *rig.Node, c *rig.Cluster, file []byte) {
 		t := r.T
 		caller, other := c.Leader(), c.Follower()
 		if !leader {
@@ -204,7 +207,7 @@ func restoreLost(t *testing.T, leader bool) {
 		time.Sleep(20 * time.Second)
 		wantEqual(c)
 		for _, name := range c.Names {
-			if n := countJobs(c, name); n != 4_000 {
+			if n := countJobs(c, name); n != 1_000 {
 				t.Errorf("%s has %d jobs", name, n)
 			}
 		}
@@ -217,7 +220,7 @@ func TestRestoreInterrupted(t *testing.T) {
 	t.Parallel()
 	rig.SlowLog(t)
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
-		file := many(r, 6_000)
+		file := many(r, 1_000)
 		r.Opts.InMemory, r.Opts.Dir = false, t.TempDir()
 		r.Open()
 		result := beginRestore(r.Ctx, r.Scheduler, file)
@@ -245,7 +248,7 @@ func TestRestoreInterrupted(t *testing.T) {
 		for range r.Jobs(r.Ctx, nil) {
 			n++
 		}
-		if n != 6_000 {
+		if n != 1_000 {
 			t.Errorf("%d jobs", n)
 		}
 		wantClean(r)

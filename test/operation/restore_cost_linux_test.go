@@ -20,38 +20,47 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-var restoreRecords = flag.Int("restore-records", 0, "executions in the backup of TestRestoreCost; 0 skips it")
+var (
+	restoreRecords = flag.Int("restore-records", 0, "executions in the backups of TestRestoreCost and TestBackupLateness; 0 skips them")
+	restorePerJob  = flag.Int("restore-per-job", 1_000, "executions of each job in these backups")
+)
 
 // TestRestoreCost measures a Restore on disk, and a Backup of the result. It asserts no time.
 func TestRestoreCost(t *testing.T) {
-	if *restoreRecords == 0 {
-		t.Skip("make restore-cost runs it")
-	}
-	file, err := os.Create(filepath.Join(t.TempDir(), "backup"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer file.Close()
-	if err := writeHistory(t, file, *restoreRecords); err != nil {
-		t.Fatal(err)
-	}
+	file := historyFile(t)
 	s, err := chronos.New(chronos.Options{Dir: t.TempDir(), Logger: rig.Quiet})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	measure(t, "Restore", func() error { return s.Restore(t.Context(), io.NewSectionReader(file, 0, 1<<62)) })
+	measure(t, "Restore", func() error { return s.Restore(t.Context(), file) })
 	measure(t, "Backup", func() error { return s.Backup(t.Context(), io.Discard) })
 }
 
-// writeHistory writes the backup of jobs that have 1,000 successful executions each.
+// historyFile returns a backup of the size that the flags ask for, or skips the test.
+func historyFile(t *testing.T) io.Reader {
+	if *restoreRecords == 0 {
+		t.Skip("make restore-cost and make backup-lateness run it")
+	}
+	file, err := os.Create(filepath.Join(t.TempDir(), "backup"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = file.Close() })
+	if err := writeHistory(t, file, *restoreRecords); err != nil {
+		t.Fatal(err)
+	}
+	return io.NewSectionReader(file, 0, 1<<62)
+}
+
+// writeHistory writes the backup of jobs that have only successful executions.
 func writeHistory(t *testing.T, w io.Writer, records int) error {
 	st, err := store.Open(store.Options{Dir: t.TempDir(), NoSync: true})
 	if err != nil {
 		return err
 	}
 	defer st.Close()
-	const perJob = 1_000
+	perJob := *restorePerJob
 	began := time.Now().Add(-time.Hour).UnixNano()
 	for n := range records / perJob {
 		tx, id := st.Begin(), fmt.Sprintf("customer-%06d", n)
@@ -67,7 +76,7 @@ func writeHistory(t *testing.T, w io.Writer, records int) error {
 			}))
 		}
 		job := &store.Job{Generation: 1, Version: 1, Definition: &store.Definition{Handler: "h"}}
-		if err := errors.Join(err, tx.PutJob(id, job), tx.PutSchedule(id, &store.Schedule{Generation: 1, LastDue: due, Rows: perJob}), tx.Commit()); err != nil {
+		if err := errors.Join(err, tx.PutJob(id, job), tx.PutSchedule(id, &store.Schedule{Generation: 1, LastDue: due, Rows: uint64(perJob)}), tx.Commit()); err != nil {
 			return err
 		}
 	}

@@ -2843,8 +2843,11 @@ type Load struct {
 	Last        bool                   `protobuf:"varint,6,opt,name=last,proto3" json:"last,omitempty"`
 	Sequence    uint64                 `protobuf:"varint,7,opt,name=sequence,proto3" json:"sequence,omitempty"` // with the last part: new tokens are above this
 	// From feature level 5 on, and the same in all parts.
-	CarryOn       bool `protobuf:"varint,8,opt,name=carry_on,json=carryOn,proto3" json:"carry_on,omitempty"`         // the records include unfinished executions and their indexes
-	OnlyIfNew     bool `protobuf:"varint,9,opt,name=only_if_new,json=onlyIfNew,proto3" json:"only_if_new,omitempty"` // refuse a state that has ever had a job, even if it is empty again
+	CarryOn   bool `protobuf:"varint,8,opt,name=carry_on,json=carryOn,proto3" json:"carry_on,omitempty"`         // the records include unfinished executions and their indexes
+	OnlyIfNew bool `protobuf:"varint,9,opt,name=only_if_new,json=onlyIfNew,proto3" json:"only_if_new,omitempty"` // refuse a state that has ever had a job, even if it is empty again
+	// From feature level 5 on. Blocks come first, then a part that unpacks them, and then the records.
+	Blocks        [][]byte `protobuf:"bytes,10,rep,name=blocks,proto3" json:"blocks,omitempty"`  // compressed records, which are staged: see store/staged.go
+	Unpack        bool     `protobuf:"varint,11,opt,name=unpack,proto3" json:"unpack,omitempty"` // at the end of this entry, the records of all blocks replace the blocks
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2938,6 +2941,20 @@ func (x *Load) GetCarryOn() bool {
 func (x *Load) GetOnlyIfNew() bool {
 	if x != nil {
 		return x.OnlyIfNew
+	}
+	return false
+}
+
+func (x *Load) GetBlocks() [][]byte {
+	if x != nil {
+		return x.Blocks
+	}
+	return nil
+}
+
+func (x *Load) GetUnpack() bool {
+	if x != nil {
+		return x.Unpack
 	}
 	return false
 }
@@ -4359,7 +4376,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x06Forget\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x14\n" +
-	"\x05after\x18\x03 \x01(\tR\x05after\"\x8b\x02\n" +
+	"\x05after\x18\x03 \x01(\tR\x05after\"\xbb\x02\n" +
 	"\x04Load\x12\x18\n" +
 	"\arestore\x18\x01 \x01(\fR\arestore\x12\x12\n" +
 	"\x04part\x18\x02 \x01(\x04R\x04part\x12\x12\n" +
@@ -4369,7 +4386,10 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x04last\x18\x06 \x01(\bR\x04last\x12\x1a\n" +
 	"\bsequence\x18\a \x01(\x04R\bsequence\x12\x19\n" +
 	"\bcarry_on\x18\b \x01(\bR\acarryOn\x12\x1e\n" +
-	"\vonly_if_new\x18\t \x01(\bR\tonlyIfNew\"=\n" +
+	"\vonly_if_new\x18\t \x01(\bR\tonlyIfNew\x12\x16\n" +
+	"\x06blocks\x18\n" +
+	" \x03(\fR\x06blocks\x12\x16\n" +
+	"\x06unpack\x18\v \x01(\bR\x06unpack\"=\n" +
 	"\vClaimBackup\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x16\n" +
 	"\x06ticket\x18\x02 \x01(\x06R\x06ticket\"4\n" +

@@ -50,6 +50,9 @@ func Weight(c *Command, commandBytes int) int {
 		for _, rec := range b.Load.GetRecords() {
 			n += weightOfRecord(len(rec.Key) + len(rec.Payload))
 		}
+		for _, block := range b.Load.GetBlocks() {
+			n += weightOfRecord(len(block))
+		}
 	case *Command_Unload, *Command_PruneEvents:
 		n += weightPerDeletedKey * MaxRecordsPerCommand
 	case *Command_CancelBackfill, *Command_Expire, *Command_Forget, *Command_IndexFailures:

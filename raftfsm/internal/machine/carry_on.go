@@ -21,6 +21,9 @@ func CarryOn(ctx context.Context, st *store.Store, now int64, dueSinceBackup due
 
 // beginOutage ends the sessions in a backup, and takes all attempts from their nodes.
 func (s *restorePreparer) beginOutage(ctx context.Context) error {
+	if err := s.tx.PutCarriedOn(s.now); err != nil {
+		return err
+	}
 	nodes := slices.Sorted(maps.Keys(s.m.sessions))
 	for _, node := range nodes { // all of them first, so that none gets the attempts of another
 		s.m.sessions[node].Capacity, s.m.sessions[node].Expired = 0, true
@@ -123,10 +126,10 @@ func runsAtMostOnce(job *jobState) bool {
 // markRepeat notes if an end may also have happened between a backup and its restore, and has then started
 // its followers already. That is so if the execution could start before the restore, or follows one that
 // could. A redriven one counts, too, because its redrive may be in the backup.
-func (e *entry) markRepeat(rule *followRule, ended *endedExecution) error {
-	at := rule.CarriedOnAt
-	if at == never {
-		return nil
+func (e *entry) markRepeat(ended *endedExecution) error {
+	at, err := e.tx.CarriedOnAt()
+	if err != nil || at == never {
+		return err
 	}
 	x, err := e.tx.Execution(ended.Job, ended.Execution)
 	if err != nil || x == nil {

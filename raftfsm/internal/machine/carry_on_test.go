@@ -57,13 +57,15 @@ func TestCarryOn(t *testing.T) {
 					}
 				}
 			}
-			aborted := loads(t, backup, "aborted", now)
-			load(aborted[:len(aborted)-1])
-			for s.entry(&command.Command{Now: now, Body: &command.Command_Unload{Unload: &command.Unload{Restore: []byte("aborted")}}})[0].Count > 0 {
+			aborted := loadsOf(t, backup, "aborted", now, true)
+			for _, upTo := range []int{1, len(aborted) - 1} { // with blocks that are staged, and unpacked
+				load(aborted[:upTo])
+				for s.entry(&command.Command{Now: now, Body: &command.Command_Unload{Unload: &command.Unload{Restore: []byte("aborted")}}})[0].Count > 0 {
+				}
+				sameRecords(t, memoryStore(t), s.f.st)
 			}
-			sameRecords(t, memoryStore(t), s.f.st)
 
-			load(loads(t, backup, "restore", now))
+			load(loadsOf(t, backup, "restore", now, true))
 			sameRecords(t, backup, s.f.st)
 			for range 100 {
 				if err := s.audit(); err != nil {
@@ -75,6 +77,78 @@ func TestCarryOn(t *testing.T) {
 			sameState(t, "other batches", dump(t, s.f.st), dump(t, replay(t, memoryStore(t), s.logs, rnd)))
 		})
 	}
+}
+
+// TestLastPartReadsNoQueue: the work of the part that ends a restore does not grow with the queues.
+func TestLastPartReadsNoQueue(t *testing.T) {
+	t.Parallel()
+	const queued = 3_000
+	s := newScenario(t, 1)
+	s.entry(&command.Command{Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level}}})
+	s.entry(&command.Command{Body: &command.Command_Open{Open: &command.Open{Node: "a", Incarnation: 1, Features: command.Level}}})
+	backup := memoryStore(t)
+	fill := backup.Begin()
+	for i := range queued {
+		if err := fill.PutWaiting(store.WaitingEntry{Class: "handler:h", Job: "j", Exec: fmt.Sprint(i)}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := fill.Commit(); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range loadsOf(t, backup, "restore", 1, true) {
+		c.GetLoad().CarryOn = true
+		data, _ := command.Encode(&command.Batch{Commands: []*command.Command{c}})
+		tx := s.f.st.Begin()
+		res, err := s.f.Apply(tx, &command.Effects{}, s.f.st.Index()+1, 1, data)
+		if err != nil || res[0].Code != command.Code_CODE_OK || tx.Steps() > queued/10 {
+			t.Fatalf("part %d: %v, %v, %d steps", c.GetLoad().Part, res, err, tx.Steps())
+		}
+		if err := tx.Commit(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if s.f.totalWaitingForNode != queued {
+		t.Errorf("%d wait, want %d", s.f.totalWaitingForNode, queued)
+	}
+}
+
+// TestPartsOutOfTurn: no command sees a state whose records are half unpacked, however entries are packed.
+func TestPartsOutOfTurn(t *testing.T) {
+	t.Parallel()
+	backup, now := busyBackup(t, 1)
+	if err := carryOn(t, backup, now); err != nil {
+		t.Fatal(err)
+	}
+	s := newScenario(t, 1)
+	part := func(n uint64, l *command.Load) *command.Command {
+		l.Restore, l.Node, l.Incarnation, l.Part = []byte("r"), "a", 1, n
+		return &command.Command{Body: &command.Command_Load{Load: l}}
+	}
+	want := func(code command.Code, cmds ...*command.Command) {
+		t.Helper()
+		if res := s.entry(cmds...); res[len(res)-1].Code != code {
+			t.Fatalf("%v, want %v", res, code)
+		}
+	}
+	blocks := loadsOf(t, backup, "r", now, true)[0].GetLoad().Blocks
+	s.entry(&command.Command{Body: &command.Command_Open{Open: &command.Open{Node: "a", Incarnation: 1, Features: command.Level}}})
+	if s.f.st.Level() < command.Level5 {
+		want(command.Code_CODE_INVALID, part(0, &command.Load{Blocks: blocks}))
+	}
+	s.entry(&command.Command{Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level}}})
+	want(command.Code_CODE_INVALID, part(0, &command.Load{Blocks: [][]byte{blocks[0][:len(blocks[0])/2]}}))
+	want(command.Code_CODE_OK, part(0, &command.Load{Blocks: blocks}))
+	want(command.Code_CODE_INVALID, part(1, &command.Load{Blocks: blocks})) // the same keys again
+	want(command.Code_CODE_INVALID, part(1, &command.Load{Last: true}))
+	unload := &command.Command{Body: &command.Command_Unload{Unload: &command.Unload{Restore: []byte("r")}}}
+	res := s.entry(part(1, &command.Load{Unpack: true}), part(2, &command.Load{Last: true}), unload)
+	if res[0].Code != command.Code_CODE_OK || res[1].Code != command.Code_CODE_INVALID || res[2].Count == 0 {
+		t.Fatal(res)
+	}
+	for s.entry(unload)[0].Count > 0 {
+	}
+	sameRecords(t, memoryStore(t), s.f.st)
 }
 
 // TestCarryOnRefusesStrayEntries: the state machine would stop at an entry of a queue without an execution.

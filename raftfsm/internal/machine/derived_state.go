@@ -33,6 +33,7 @@ type derived struct {
 	activeIndex
 	answers            answers
 	loading            *store.Loading // nil unless a restore is under way
+	incoming           *derived       // from the records of that restore so far; nil once it is given up
 	followers          followerIndex
 	firstPendingNotice uint64 // sequence number of the first end in the store, 0 if there is none
 }
@@ -71,10 +72,9 @@ func (m *Machine) Reload() error {
 	return nil
 }
 
-// derive computes from the store what the machine keeps in memory, except the answers to recent
-// commands.
-func derive(r records) (d derived, err error) {
-	d = derived{
+// newDerived returns what the machine keeps in memory about an empty store.
+func newDerived() derived {
+	return derived{
 		sessions:            map[string]*session{},
 		waitingForNode:      map[string]int{},
 		waitingForSlot:      map[string]int{},
@@ -93,7 +93,14 @@ func derive(r records) (d derived, err error) {
 		sweeps:              map[string]*store.Sweep{},
 		activeIndex:         newActiveIndex(),
 		answers:             newAnswers(),
+		followers:           newFollowerIndex(),
 	}
+}
+
+// derive computes from the store what the machine keeps in memory, except the answers to recent
+// commands.
+func derive(r records) (d derived, err error) {
+	d = newDerived()
 	if d.loading, err = r.Loading(); err != nil {
 		return d, err
 	}
@@ -105,9 +112,23 @@ func derive(r records) (d derived, err error) {
 		return d, err
 	}
 	if d.loading != nil { // the records of a backup count only when all have come: see completeRestore
+		if !d.loading.GivenUp {
+			if d.incoming, err = deriveIncoming(r); err != nil {
+				return d, err
+			}
+		}
 		return d, d.readFollowRules(r)
 	}
-	err = r.Active("", "", "", func(job, exec string, a *store.Active) (bool, error) {
+	if err := d.addWork(r); err != nil {
+		return d, err
+	}
+	return d, d.readFirstNotice(r)
+}
+
+// addWork adds what follows from the records of unfinished work and from the rules of followers. r may list
+// only some of them, if d has none of these yet.
+func (d *derived) addWork(r records) error {
+	err := r.Active("", "", "", func(job, exec string, a *store.Active) (bool, error) {
 		d.activeIndex.read(job, exec, a)
 		if a.PreviousSuccessUpTo != "" { // retention must keep the previous success of this execution
 			d.successPins[ledgerKey{job, a.PreviousSuccessUpTo}]++
@@ -118,18 +139,18 @@ func derive(r records) (d derived, err error) {
 		return true, nil
 	})
 	if err != nil {
-		return d, err
+		return err
 	}
 	if err := r.GroupSweeps(func(id store.GroupSweepID) { d.groupSweeps[id] = true }); err != nil {
-		return d, err
+		return err
 	}
 	if err := d.readSweeps(r); err != nil {
-		return d, err
+		return err
 	}
-	if err := d.readFollowRules(r); err != nil {
-		return d, err
+	if err := d.addFollowRules(r); err != nil {
+		return err
 	}
-	return d, d.readQueues(r)
+	return d.readQueues(r)
 }
 
 // readQueues rebuilds what is kept in memory about the queues: how many executions wait in each, and
@@ -175,7 +196,7 @@ func (d *derived) readQueues(r records) error {
 // too long for a key. Each execution in such a queue has the full name in its record.
 func (d *derived) resolveHashedQueueNames(r records) error {
 	for queue := range d.waitingForNode {
-		if !store.IsLongQueue(queue) {
+		if !store.IsLongQueue(queue) || d.hashedQueues[queue] != "" {
 			continue
 		}
 		first := d.searchStarts[queue]

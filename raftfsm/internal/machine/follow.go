@@ -203,7 +203,7 @@ func (e *entry) runFollower(f *followRule, endedRuns []*endedExecution) error {
 	}
 	var toFollow []*endedExecution
 	for _, ended := range endedRuns {
-		if err := e.markRepeat(f, ended); err != nil {
+		if err := e.markRepeat(ended); err != nil {
 			return err
 		}
 		switch {

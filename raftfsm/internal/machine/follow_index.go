@@ -197,14 +197,19 @@ func endsAs(status store.Status, want store.Ending) bool {
 // readFollowRules reads which jobs run after which others (Job.Follow). It also finds the oldest ended
 // execution whose followers have not all been notified.
 func (d *derived) readFollowRules(r records) error {
-	d.followers, d.firstPendingNotice = newFollowerIndex(), 0
-	err := r.Followers(func(job string, since uint64, f *store.Follower) (bool, error) {
+	d.followers = newFollowerIndex()
+	return cmp.Or(d.addFollowRules(r), d.readFirstNotice(r))
+}
+
+func (d *derived) addFollowRules(r records) error {
+	return r.Followers(func(job string, since uint64, f *store.Follower) (bool, error) {
 		d.followers.add(&followRule{job: job, since: since, Follower: f})
 		return true, nil
 	})
-	if err != nil {
-		return err
-	}
+}
+
+func (d *derived) readFirstNotice(r records) error {
+	d.firstPendingNotice = 0
 	return r.FollowNotices(0, func(notice *store.FollowNotice) (bool, error) {
 		d.firstPendingNotice = notice.Parent.GetSequence()
 		return false, nil
@@ -233,9 +238,6 @@ func (e *entry) updateFollowRule(job *jobState) error {
 	}
 	// Ends of executions are numbered. Only those after the current number count.
 	f := &followRule{job: job.id, since: e.applied.Sequence, Follower: &store.Follower{Generation: job.record.Generation, Follow: want}}
-	if old != nil { // an edit does not undo what the job may have run before a restore
-		f.CarriedOnAt = old.CarriedOnAt
-	}
 	e.m.followers.add(f)
 	e.onUndo(func() { e.m.followers.remove(f) })
 	return e.tx.PutFollower(f.job, f.since, f.Follower)

@@ -20,16 +20,21 @@ func (e *entry) loadPart(c *command.Load) (*command.Result, error) {
 	if res, err := e.refuseLoad(restore, c); res != nil || err != nil {
 		return res, err
 	}
+	stagedTo, err := e.tx.CheckBlocks(c.Blocks, restore.GetStagedTo())
+	if err != nil {
+		return &command.Result{Code: command.Code_CODE_INVALID, Text: err.Error()}, nil //nolint:nilerr // a refusal
+	}
 	if restore == nil {
 		restore = &store.Loading{Id: c.Restore, Node: c.Node, Incarnation: c.Incarnation, At: e.now}
-		if err := e.restartIndexes(); err != nil {
+		if err := e.beginRestore(); err != nil {
 			return nil, err
 		}
 	}
-	for _, rec := range c.Records {
-		if err := e.tx.Load(rec.Key, rec.Payload); err != nil {
-			return nil, err
-		}
+	if err := e.stageBlocks(restore, c, stagedTo); err != nil {
+		return nil, err
+	}
+	if err := e.loadRecords(c.Records); err != nil {
+		return nil, err
 	}
 	setValue(e, &restore.Parts, restore.Parts+1)
 	if !c.Last {
@@ -37,6 +42,53 @@ func (e *entry) loadPart(c *command.Load) (*command.Result, error) {
 		return &command.Result{Changed: true}, e.tx.PutLoading(restore)
 	}
 	return e.completeRestore(c)
+}
+
+// beginRestore prepares a state without jobs for the records of a backup.
+func (e *entry) beginRestore() error {
+	incoming, err := deriveIncoming(e.tx)
+	if err != nil {
+		return err
+	}
+	setValue(e, &e.m.incoming, incoming)
+	return e.restartIndexes()
+}
+
+// deriveIncoming computes what the machine will keep in memory about the records that a restore has loaded so
+// far. Each part adds its own, so that the last one need not read them all.
+func deriveIncoming(r records) (*derived, error) {
+	d := newDerived()
+	return &d, d.addWork(r)
+}
+
+// stageBlocks stages the blocks of a part, which end with the key stagedTo, and unpacks all if the part says so.
+func (e *entry) stageBlocks(restore *store.Loading, c *command.Load, stagedTo []byte) error {
+	for _, block := range c.Blocks {
+		if err := e.tx.Stage(restore.Blocks, block); err != nil {
+			return err
+		}
+		setValue(e, &restore.Blocks, restore.Blocks+1)
+	}
+	setValue(e, &restore.StagedTo, stagedTo)
+	if c.Unpack {
+		setValue(e, &restore.Blocks, 0)
+		e.tx.Unpack()
+	}
+	return nil
+}
+
+// loadRecords writes records of a backup, which come in the order of their keys. No undo takes back what it adds
+// to the memory, so that comes after the writes that can be refused.
+func (e *entry) loadRecords(records []*command.Loaded) error {
+	if len(records) == 0 {
+		return nil
+	}
+	for _, rec := range records {
+		if err := e.tx.Load(rec.Key, rec.Payload); err != nil {
+			return err
+		}
+	}
+	return e.m.incoming.addWork(e.tx.Between(records[0].Key, records[len(records)-1].Key))
 }
 
 // isPartOf reports whether c belongs to a restore that has begun and was not aborted.
@@ -52,11 +104,13 @@ func (e *entry) completeRestore(c *command.Load) (*command.Result, error) {
 	if err := e.tx.DeleteLoading(); err != nil {
 		return nil, err
 	}
-	restored, err := derive(e.tx) // as a start does: the queues, and which jobs run after others
-	if err != nil {
-		return nil, err
+	restored := *e.m.incoming
+	restored.sessions, restored.answers, restored.firstPendingNotice = e.m.sessions, e.m.answers, e.m.firstPendingNotice
+	if len(restored.followers.closed) > 0 { // of jobs that were deleted just before the restore; they may have gone since
+		if err := restored.readFollowRules(e.tx); err != nil {
+			return nil, err
+		}
 	}
-	restored.answers = e.m.answers
 	setValue(e, &e.m.derived, restored)
 	return &command.Result{Changed: true}, e.beginQueryIndex()
 }
@@ -76,7 +130,22 @@ func (e *entry) refuseLoad(restore *store.Loading, c *command.Load) (*command.Re
 	if !e.sessionLives(c.Node, c.Incarnation) {
 		return &command.Result{Code: command.Code_CODE_FENCED, Text: "the node's session has ended"}, nil
 	}
+	if !e.isInItsTurn(restore, c) {
+		return &command.Result{Code: command.Code_CODE_INVALID, Text: "this part does not fit the blocks that are staged"}, nil
+	}
 	return checkRecords(c), nil
+}
+
+// isInItsTurn reports whether a part keeps the order of a restore: blocks are unpacked, in an earlier entry, before
+// records are loaded or the restore ends.
+func (e *entry) isInItsTurn(restore *store.Loading, c *command.Load) bool {
+	if e.tx.Unpacks() {
+		return false
+	}
+	if len(c.Blocks) == 0 && !c.Unpack {
+		return restore.GetBlocks() == 0
+	}
+	return e.usesLevel(command.Level5) && len(c.Records) == 0 && !c.Last
 }
 
 // checkRecords returns a refusal if a record from a backup is invalid, and otherwise nil.
@@ -99,6 +168,11 @@ func (e *entry) unload(c *command.Unload) (*command.Result, error) {
 	restore := e.m.loading
 	if restore == nil || !bytes.Equal(restore.Id, c.Restore) {
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
+	}
+	setValue(e, &e.m.incoming, nil)
+	if e.tx.Unpacks() { // the records come at the end of this entry, so the next command removes them
+		setValue(e, &restore.GivenUp, true)
+		return &command.Result{Count: 1, Changed: true}, e.tx.PutLoading(restore)
 	}
 	removeSome := e.tx.Unload
 	if e.usesLevel(command.Level5) {

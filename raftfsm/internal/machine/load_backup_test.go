@@ -37,13 +37,32 @@ func (s *scenario) settledCopy(now int64) *store.Store {
 // loads are the commands that bring a settled state in.
 func loads(t testing.TB, from *store.Store, restore string, now int64) (cmds []*command.Command) {
 	t.Helper()
+	return loadsOf(t, from, restore, now, false)
+}
+
+// loadsOf is loads, with or without blocks.
+func loadsOf(t testing.TB, from *store.Store, restore string, now int64, inBlocks bool) (cmds []*command.Command) {
+	t.Helper()
 	body := &command.Load{Restore: []byte(restore), Node: "a", Incarnation: 1}
 	send := func() {
 		cmds = append(cmds, &command.Command{Now: now, Body: &command.Command_Load{Load: body}})
 		body = &command.Load{Restore: body.Restore, Part: body.Part + 1, Node: body.Node, Incarnation: body.Incarnation}
 	}
 	err := from.View(func(r *store.Reader) error {
-		return r.Loadable(func(key, payload []byte) error {
+		oneByOne := r.Loadable
+		if inBlocks {
+			err := r.LoadableBlocks(func(block []byte) error {
+				body.Blocks = [][]byte{block}
+				send()
+				return nil
+			})
+			if err != nil {
+				return err
+			}
+			body.Unpack, oneByOne = true, r.LoadableBesideBlocks
+			send()
+		}
+		return oneByOne(func(key, payload []byte) error {
 			body.Records = append(body.Records, &command.Loaded{Key: bytes.Clone(key), Payload: bytes.Clone(payload)})
 			if len(body.Records) == 20 {
 				send()

@@ -62,7 +62,7 @@ const (
 // unless the store holds it too.
 func Full(tx *store.Tx) bool {
 	cells, bytes := tx.Size()
-	return cells >= commitCells || bytes >= commitBytes
+	return cells >= commitCells || bytes >= commitBytes || tx.Unpacks()
 }
 
 // Advance sets the log position of a transaction to an entry. It returns false if the state has

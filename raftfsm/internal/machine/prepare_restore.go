@@ -461,11 +461,7 @@ func (s *restorePreparer) restoreFollowRule(job *jobState) error {
 	if follow == nil {
 		return nil
 	}
-	rule := &store.Follower{Generation: job.generation(), Follow: follow}
-	if s.carriesOn {
-		rule.CarriedOnAt = s.now
-	}
-	return s.tx.PutFollower(job.id, job.generation(), rule)
+	return s.tx.PutFollower(job.id, job.generation(), &store.Follower{Generation: job.generation(), Follow: follow})
 }
 
 // forgetRates removes from a backup what concurrency keys have counted for rates, because those

@@ -1,5 +1,5 @@
-// Package badgerfile reads Badger's own files without Badger. On damaged files, Badger may panic,
-// ask for gigabytes of memory, or ignore the damage.
+// Package badgerfile reads and writes Badger's own files without Badger. On damaged files, Badger may
+// panic, ask for gigabytes of memory, or ignore the damage.
 package badgerfile
 
 import (
@@ -74,7 +74,7 @@ func listedTables(dir string) ([]string, error) {
 	}
 	var paths []string
 	for id := range m.Tables {
-		paths = append(paths, filepath.Join(dir, fmt.Sprintf("%06d.sst", id)))
+		paths = append(paths, filepath.Join(dir, tableName(id)))
 	}
 	return paths, nil
 }

@@ -3971,8 +3971,7 @@ type Follower struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Generation    uint64                 `protobuf:"varint,1,opt,name=generation,proto3" json:"generation,omitempty"`
 	Follow        *Follow                `protobuf:"bytes,2,opt,name=follow,proto3" json:"follow,omitempty"`
-	Until         uint64                 `protobuf:"varint,3,opt,name=until,proto3" json:"until,omitempty"`                                    // 0 = still in force
-	CarriedOnAt   int64                  `protobuf:"varint,135,opt,name=carried_on_at,json=carriedOnAt,proto3" json:"carried_on_at,omitempty"` // time of a restore that carried on; 0 = none. From feature level 5 on
+	Until         uint64                 `protobuf:"varint,3,opt,name=until,proto3" json:"until,omitempty"` // 0 = still in force
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4024,13 +4023,6 @@ func (x *Follower) GetFollow() *Follow {
 func (x *Follower) GetUntil() uint64 {
 	if x != nil {
 		return x.Until
-	}
-	return 0
-}
-
-func (x *Follower) GetCarriedOnAt() int64 {
-	if x != nil {
-		return x.CarriedOnAt
 	}
 	return 0
 }
@@ -5227,6 +5219,51 @@ func (x *BackupClaims) GetRestoredAt() int64 {
 	return 0
 }
 
+// CarriedOn is the record backups/carried-on: the last restore that carried on. From feature level 5 on.
+type CarriedOn struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	At            int64                  `protobuf:"varint,1,opt,name=at,proto3" json:"at,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CarriedOn) Reset() {
+	*x = CarriedOn{}
+	mi := &file_store_record_proto_msgTypes[47]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CarriedOn) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CarriedOn) ProtoMessage() {}
+
+func (x *CarriedOn) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[47]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CarriedOn.ProtoReflect.Descriptor instead.
+func (*CarriedOn) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{47}
+}
+
+func (x *CarriedOn) GetAt() int64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
 // Opaque stands for a record that is copied without a look at its fields.
 type Opaque struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5236,7 +5273,7 @@ type Opaque struct {
 
 func (x *Opaque) Reset() {
 	*x = Opaque{}
-	mi := &file_store_record_proto_msgTypes[47]
+	mi := &file_store_record_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5248,7 +5285,7 @@ func (x *Opaque) String() string {
 func (*Opaque) ProtoMessage() {}
 
 func (x *Opaque) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[47]
+	mi := &file_store_record_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5261,26 +5298,29 @@ func (x *Opaque) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Opaque.ProtoReflect.Descriptor instead.
 func (*Opaque) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{47}
+	return file_store_record_proto_rawDescGZIP(), []int{48}
 }
 
 // Loading is the record loading/restore, which exists while a backup is restored into this state.
 type Loading struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            []byte                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`     // of the restore
-	Node          string                 `protobuf:"bytes,2,opt,name=node,proto3" json:"node,omitempty"` // that called Restore
-	Incarnation   uint64                 `protobuf:"varint,3,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
-	Parts         uint64                 `protobuf:"varint,4,opt,name=parts,proto3" json:"parts,omitempty"`                    // how many parts have been applied
-	GivenUp       bool                   `protobuf:"varint,5,opt,name=given_up,json=givenUp,proto3" json:"given_up,omitempty"` // the restore was aborted, and its records are being removed
-	At            int64                  `protobuf:"varint,6,opt,name=at,proto3" json:"at,omitempty"`
-	RemovedTo     []byte                 `protobuf:"bytes,7,opt,name=removed_to,json=removedTo,proto3" json:"removed_to,omitempty"` // the key up to which they are removed. From feature level 5 on
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Id          []byte                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`     // of the restore
+	Node        string                 `protobuf:"bytes,2,opt,name=node,proto3" json:"node,omitempty"` // that called Restore
+	Incarnation uint64                 `protobuf:"varint,3,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	Parts       uint64                 `protobuf:"varint,4,opt,name=parts,proto3" json:"parts,omitempty"`                    // how many parts have been applied
+	GivenUp     bool                   `protobuf:"varint,5,opt,name=given_up,json=givenUp,proto3" json:"given_up,omitempty"` // the restore was aborted, and its records are being removed
+	At          int64                  `protobuf:"varint,6,opt,name=at,proto3" json:"at,omitempty"`
+	// From feature level 5 on.
+	RemovedTo     []byte `protobuf:"bytes,7,opt,name=removed_to,json=removedTo,proto3" json:"removed_to,omitempty"` // the key up to which they are removed
+	Blocks        uint64 `protobuf:"varint,8,opt,name=blocks,proto3" json:"blocks,omitempty"`                       // how many were staged, in loading/staged/{number}
+	StagedTo      []byte `protobuf:"bytes,9,opt,name=staged_to,json=stagedTo,proto3" json:"staged_to,omitempty"`    // the last key in them
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Loading) Reset() {
 	*x = Loading{}
-	mi := &file_store_record_proto_msgTypes[48]
+	mi := &file_store_record_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5292,7 +5332,7 @@ func (x *Loading) String() string {
 func (*Loading) ProtoMessage() {}
 
 func (x *Loading) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[48]
+	mi := &file_store_record_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5305,7 +5345,7 @@ func (x *Loading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loading.ProtoReflect.Descriptor instead.
 func (*Loading) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{48}
+	return file_store_record_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Loading) GetId() []byte {
@@ -5353,6 +5393,20 @@ func (x *Loading) GetAt() int64 {
 func (x *Loading) GetRemovedTo() []byte {
 	if x != nil {
 		return x.RemovedTo
+	}
+	return nil
+}
+
+func (x *Loading) GetBlocks() uint64 {
+	if x != nil {
+		return x.Blocks
+	}
+	return 0
+}
+
+func (x *Loading) GetStagedTo() []byte {
+	if x != nil {
+		return x.StagedTo
 	}
 	return nil
 }
@@ -5736,14 +5790,13 @@ const file_store_record_proto_rawDesc = "" +
 	"\astarted\x18\x03 \x03(\v2\x19.chronos.store.v1.StartedR\astarted\"3\n" +
 	"\aStarted\x12\x12\n" +
 	"\x04last\x18\x01 \x01(\x03R\x04last\x12\x14\n" +
-	"\x05count\x18\x02 \x01(\x04R\x05count\"\x97\x01\n" +
+	"\x05count\x18\x02 \x01(\x04R\x05count\"r\n" +
 	"\bFollower\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
 	"generation\x120\n" +
 	"\x06follow\x18\x02 \x01(\v2\x18.chronos.store.v1.FollowR\x06follow\x12\x14\n" +
-	"\x05until\x18\x03 \x01(\x04R\x05until\x12#\n" +
-	"\rcarried_on_at\x18\x87\x01 \x01(\x03R\vcarriedOnAt\"\x96\x01\n" +
+	"\x05until\x18\x03 \x01(\x04R\x05until\"\x96\x01\n" +
 	"\fFollowNotice\x120\n" +
 	"\x06parent\x18\x01 \x01(\v2\x18.chronos.store.v1.ParentR\x06parent\x12/\n" +
 	"\x06labels\x18\x02 \x03(\v2\x17.chronos.store.v1.LabelR\x06labels\x12#\n" +
@@ -5840,8 +5893,10 @@ const file_store_record_proto_rawDesc = "" +
 	"\atickets\x18\x02 \x03(\x06R\atickets\x12\x1c\n" +
 	"\tinherited\x18\x03 \x01(\bR\tinherited\x12\x1f\n" +
 	"\vrestored_at\x18\x04 \x01(\x03R\n" +
-	"restoredAt\"\b\n" +
-	"\x06Opaque\"\xaf\x01\n" +
+	"restoredAt\"\x1b\n" +
+	"\tCarriedOn\x12\x0e\n" +
+	"\x02at\x18\x01 \x01(\x03R\x02at\"\b\n" +
+	"\x06Opaque\"\xe4\x01\n" +
 	"\aLoading\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12 \n" +
@@ -5850,7 +5905,9 @@ const file_store_record_proto_rawDesc = "" +
 	"\bgiven_up\x18\x05 \x01(\bR\agivenUp\x12\x0e\n" +
 	"\x02at\x18\x06 \x01(\x03R\x02at\x12\x1d\n" +
 	"\n" +
-	"removed_to\x18\a \x01(\fR\tremovedTo*@\n" +
+	"removed_to\x18\a \x01(\fR\tremovedTo\x12\x16\n" +
+	"\x06blocks\x18\b \x01(\x04R\x06blocks\x12\x1b\n" +
+	"\tstaged_to\x18\t \x01(\fR\bstagedTo*@\n" +
 	"\x06Ending\x12\x12\n" +
 	"\x0eENDING_SUCCESS\x10\x00\x12\x12\n" +
 	"\x0eENDING_FAILURE\x10\x01\x12\x0e\n" +
@@ -5943,7 +6000,7 @@ func file_store_record_proto_rawDescGZIP() []byte {
 }
 
 var file_store_record_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
+var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
 var file_store_record_proto_goTypes = []any{
 	(Ending)(0),           // 0: chronos.store.v1.Ending
 	(Overlap)(0),          // 1: chronos.store.v1.Overlap
@@ -6001,8 +6058,9 @@ var file_store_record_proto_goTypes = []any{
 	(*Reference)(nil),     // 53: chronos.store.v1.Reference
 	(*Backup)(nil),        // 54: chronos.store.v1.Backup
 	(*BackupClaims)(nil),  // 55: chronos.store.v1.BackupClaims
-	(*Opaque)(nil),        // 56: chronos.store.v1.Opaque
-	(*Loading)(nil),       // 57: chronos.store.v1.Loading
+	(*CarriedOn)(nil),     // 56: chronos.store.v1.CarriedOn
+	(*Opaque)(nil),        // 57: chronos.store.v1.Opaque
+	(*Loading)(nil),       // 58: chronos.store.v1.Loading
 }
 var file_store_record_proto_depIdxs = []int32{
 	12, // 0: chronos.store.v1.Definition.webhook:type_name -> chronos.store.v1.Webhook
@@ -6063,7 +6121,7 @@ func file_store_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_store_record_proto_rawDesc), len(file_store_record_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   49,
+			NumMessages:   50,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,106 @@
+package badgerfile
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/dgraph-io/badger/v4"
+	"github.com/dgraph-io/badger/v4/pb"
+	"github.com/dgraph-io/badger/v4/table"
+	"github.com/dgraph-io/badger/v4/y"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/chronos-go/chronos/store/internal/codec"
+)
+
+const (
+	tableSize = 4 << 20
+	// firstVersion is Badger's version of all written records. It continues after the highest one in its tables.
+	firstVersion = 1
+	// manifestHead has Badger's magic number, no number of the program, and version 8 of Badger's format.
+	manifestHead = "Bdgr\x00\x00\x00\x08"
+)
+
+// TableWriter fills an empty directory with sorted records, as the tables of Badger's lowest level. That takes a
+// tenth of the time of transactions, which pass a log, a memtable and compactions. Badger's own StreamWriter
+// writes through memory maps, and so ends the process on a full disk.
+type TableWriter struct {
+	options badger.Options
+	builder *table.Builder // nil between two tables
+	tables  []*pb.ManifestChange
+
+	key, file []byte // buffers
+}
+
+// NewTableWriter returns a writer for the Badger that will open with these options.
+func NewTableWriter(o badger.Options) *TableWriter { return &TableWriter{options: o} }
+
+// Add adds a record, whose key must be above all before. It keeps neither slice.
+func (w *TableWriter) Add(key, value []byte) error {
+	if w.builder == nil {
+		w.builder = table.NewTableBuilder(table.Options{
+			TableSize: tableSize, BlockSize: w.options.BlockSize, BloomFalsePositive: w.options.BloomFalsePositive,
+		})
+	}
+	w.key = binary.BigEndian.AppendUint64(append(w.key[:0], key...), math.MaxUint64-firstVersion) // as y.KeyWithTs
+	w.builder.Add(w.key, y.ValueStruct{Value: value}, 0)
+	if w.builder.ReachedCapacity() {
+		return w.endTable()
+	}
+	return nil
+}
+
+// endTable writes the records since the last table as the next one.
+func (w *TableWriter) endTable() error {
+	if w.builder == nil {
+		return nil
+	}
+	built := w.builder.Done()
+	w.file = slices.Grow(w.file[:0], built.Size)[:built.Size]
+	built.Copy(w.file)
+	w.Close()
+	id := uint64(len(w.tables) + 1)
+	w.tables = append(w.tables, &pb.ManifestChange{Id: id, Op: pb.ManifestChange_CREATE, Level: uint32(w.options.MaxLevels - 1)})
+	return w.writeFile(tableName(id), w.file)
+}
+
+// Finish writes the last table, and the manifest that lists them all. The caller syncs the directory.
+func (w *TableWriter) Finish() error {
+	if err := w.endTable(); err != nil {
+		return err
+	}
+	list, err := proto.Marshal(&pb.ManifestChangeSet{Changes: w.tables})
+	if err != nil {
+		return err
+	}
+	manifest := binary.BigEndian.AppendUint32([]byte(manifestHead), uint32(len(list)))
+	manifest = binary.BigEndian.AppendUint32(manifest, crc32.Checksum(list, codec.Castagnoli))
+	return w.writeFile(badger.ManifestFilename, append(manifest, list...))
+}
+
+// Close drops the records that are in no file yet.
+func (w *TableWriter) Close() {
+	if w.builder != nil {
+		w.builder.Close()
+		w.builder = nil
+	}
+}
+
+func (w *TableWriter) writeFile(name string, content []byte) error {
+	f, err := os.OpenFile(filepath.Join(w.options.Dir, name), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	if _, err = f.Write(content); err == nil && w.options.SyncWrites {
+		err = f.Sync()
+	}
+	return errors.Join(err, f.Close())
+}
+
+func tableName(id uint64) string { return fmt.Sprintf("%06d.sst", id) }
