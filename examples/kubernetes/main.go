@@ -1,8 +1,5 @@
 // Kubernetes is a node of a cluster, for a StatefulSet, a Deployment or Compose. docs/kubernetes.md describes
 // the manifests. The environment has CHRONOS_PEERS, a name with the address of every node, and CHRONOS_SECRETS.
-//
-//	go run . -secret | kubectl create -f -
-//	kubectl apply -f manifests -f manifests/statefulset
 package main
 
 import (
@@ -12,7 +9,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"log/slog"
+	"log"
 	"net/http"
 	"os"
 	"os/signal"
@@ -37,8 +34,7 @@ func main() {
 		_, _ = rand.Read(key) // never fails
 		fmt.Printf("apiVersion: v1\nkind: Secret\nmetadata: {name: chronos}\nstringData: {secrets: %q}\n", base64.StdEncoding.EncodeToString(key))
 	} else if err := run(); err != nil && !errors.Is(err, context.Canceled) {
-		slog.Error("ended", "error", err)
-		os.Exit(1)
+		log.Fatal(err)
 	}
 }
 
@@ -48,7 +44,7 @@ func run() (err error) {
 	var probes chronos.Probes
 	http.HandleFunc("GET /livez", probes.Live)
 	http.HandleFunc("GET /readyz", probes.Ready)
-	go func() { slog.Error("no probes", "error", http.ListenAndServe(*web, nil)) }()
+	go func() { log.Print("no probes: ", http.ListenAndServe(*web, nil)) }()
 
 	cluster := &chronos.Cluster{ID: "example", Listen: *listen, Discover: chronos.DNS(os.Getenv("CHRONOS_PEERS")), Replicas: 3, Ephemeral: *ephemeral}
 	for s := range strings.FieldsSeq(os.Getenv("CHRONOS_SECRETS")) { // two during a rotation
@@ -59,16 +55,10 @@ func run() (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
-	if err := s.Handle("report", report); err != nil {
-		return err
-	}
-	if _, err := s.Declare(ctx, "example", []chronos.Job{{ID: "report", Handler: "report", Schedule: chronos.Every(time.Minute)}}); err != nil {
+	report := func(_ context.Context, x chronos.Execution) error { _, err := fmt.Println("report", x.ID); return err }
+	_, err = s.Declare(ctx, "example", []chronos.Job{{ID: "report", Handler: "report", Schedule: chronos.Every(time.Minute)}})
+	if err = errors.Join(err, s.Handle("report", report)); err != nil {
 		return err
 	}
 	return s.Run(ctx)
-}
-
-func report(_ context.Context, x chronos.Execution) error {
-	slog.Info("report", "execution", x.ID, "attempt", x.Attempt)
-	return nil
 }

@@ -1,3 +1,7 @@
+//go:build manifests
+
+// The types of the Kubernetes API and a static build take a minute to compile, so only "make manifests" runs these.
+
 package main
 
 import (
@@ -5,18 +9,13 @@ import (
 	"encoding/base64"
 	"flag"
 	"fmt"
-	"net"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"reflect"
 	"regexp"
 	"slices"
-	"strings"
-	"syscall"
 	"testing"
-	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -104,9 +103,8 @@ func TestManifests(t *testing.T) {
 	}
 }
 
-// The program is built as the Dockerfile says. It prints the secret that the manifests name, is alive while
-// it waits for the others, and ends at once when its pod is deleted.
-func TestProgram(t *testing.T) {
+// The program is built as the Dockerfile says. It prints the secret that the manifests name.
+func TestImage(t *testing.T) {
 	pod := read(t).set.Spec.Template.Spec
 	dockerfile, err := os.ReadFile("Dockerfile")
 	if err != nil {
@@ -128,55 +126,7 @@ func TestProgram(t *testing.T) {
 	}
 	env := pod.Containers[0].Env[1]
 	text := printed.StringData[env.ValueFrom.SecretKeyRef.Key]
-	if key, _ := base64.StdEncoding.DecodeString(text); err != nil || printed.Name != env.ValueFrom.SecretKeyRef.Name || len(key) != 32 {
+	if key, _ := base64.StdEncoding.DecodeString(text); err != nil || printed.Name != env.ValueFrom.SecretKeyRef.Name || env.Name != "CHRONOS_SECRETS" || len(key) != 32 {
 		t.Fatalf("-secret: %v\n%s", err, out)
 	}
-
-	port, probes := freeAddr(t), freeAddr(t)
-	cmd := exec.CommandContext(t.Context(), program, "-dir", t.TempDir(), "-listen", port, "-http", probes)
-	cmd.Env = []string{"CHRONOS_PEERS=" + port, env.Name + "=" + text}
-	var said strings.Builder
-	cmd.Stderr = &said
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	for began := time.Now(); probe(t, probes, "/livez") != http.StatusOK; time.Sleep(10 * time.Millisecond) {
-		if time.Since(began) > 30*time.Second {
-			t.Error("it is not alive")
-			break
-		}
-	}
-	if code := probe(t, probes, "/readyz"); code != http.StatusServiceUnavailable {
-		t.Errorf("alone, readiness is %d", code)
-	}
-	_ = cmd.Process.Signal(syscall.SIGTERM)
-	if err := cmd.Wait(); err != nil {
-		t.Errorf("deleted while it waits: %v\n%s", err, said.String())
-	}
-}
-
-func freeAddr(t *testing.T) string {
-	t.Helper()
-	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
-}
-
-// probe returns the status of an answer, 0 if there is none.
-func probe(t *testing.T, addr, path string) int {
-	t.Helper()
-	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+addr+path, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	req.Close = true
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return 0
-	}
-	defer resp.Body.Close()
-	return resp.StatusCode
 }

@@ -1,0 +1,77 @@
+package main
+
+import (
+	"crypto/rand"
+	"encoding/base64"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/testutil/testleak"
+)
+
+// asProgram is the variable that makes the binary of the tests run main.
+const asProgram = "CHRONOS_TEST_PROGRAM"
+
+func TestMain(m *testing.M) {
+	if os.Getenv(asProgram) == "" {
+		os.Exit(testleak.Run(m))
+	}
+	main()
+}
+
+// The program is alive while it waits for the others, and ends at once when its pod is deleted.
+func TestProgram(t *testing.T) {
+	port, probes := freeAddr(t), freeAddr(t)
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-dir", t.TempDir(), "-listen", port, "-http", probes)
+	cmd.Env = []string{"CHRONOS_PEERS=" + port, "CHRONOS_SECRETS=" + base64.StdEncoding.EncodeToString([]byte(rand.Text() + rand.Text())[:32]), asProgram + "=1"}
+	var said strings.Builder
+	cmd.Stderr = &said
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	for began := time.Now(); probe(t, probes, "/livez") != http.StatusOK; time.Sleep(10 * time.Millisecond) {
+		if time.Since(began) > 30*time.Second {
+			t.Error("it is not alive")
+			break
+		}
+	}
+	if code := probe(t, probes, "/readyz"); code != http.StatusServiceUnavailable {
+		t.Errorf("alone, readiness is %d", code)
+	}
+	_ = cmd.Process.Signal(syscall.SIGTERM)
+	if err := cmd.Wait(); err != nil {
+		t.Errorf("deleted while it waits: %v\n%s", err, said.String())
+	}
+}
+
+func freeAddr(t *testing.T) string {
+	t.Helper()
+	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	return l.Addr().String()
+}
+
+// probe returns the status of an answer, 0 if there is none.
+func probe(t *testing.T, addr, path string) int {
+	t.Helper()
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+addr+path, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	req.Close = true
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return 0
+	}
+	defer resp.Body.Close()
+	return resp.StatusCode
+}
