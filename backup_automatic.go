@@ -125,13 +125,36 @@ func (s *Scheduler) claimBackup(ctx context.Context, number, ticket uint64) erro
 // closeReserve is the time that a last backup leaves to the rest of Close, unless that is more than half.
 const closeReserve = 3 * time.Second
 
-// stopBackups ends the automatic backups. It writes a last one, unless other nodes go on.
-func (s *Scheduler) stopBackups() {
+// stopBackups ends the automatic backups. It tries to write a last one, unless other nodes go on.
+func (s *Scheduler) stopBackups() (triedLast bool) {
 	if s.backups == nil {
-		return
+		return false
 	}
 	s.backups.Stop()
-	if s.node.Err() != nil || s.othersGoOn() { // a node that has stopped itself may have a wrong state
+	if s.othersGoOn() {
+		return false
+	}
+	s.writeLastBackup()
+	return true
+}
+
+// closeAsLastNode is called when an ephemeral node has found no successor. Unless a backup has its state, that is
+// an error in the log. Close does not fail: it has done all that it can, and the directory stays.
+func (s *Scheduler) closeAsLastNode(triedLastBackup bool) {
+	if s.backups != nil && !triedLastBackup { // the nodes that went on have gone, too
+		s.writeLastBackup()
+	}
+	if s.backups != nil && s.backups.HasAll() {
+		s.log.Info("chronos: ephemeral node closes without a successor; a backup has its state", "name", s.backups.Status().Newest.Name)
+		return
+	}
+	s.log.Error("chronos: ephemeral node closes without a successor; its directory may have the last copy of the state",
+		"node", s.options.Node, "path", s.options.Dir)
+}
+
+// writeLastBackup writes a backup within the time of the stop, if something has changed.
+func (s *Scheduler) writeLastBackup() {
+	if s.node.Err() != nil { // a node that has stopped itself may have a wrong state
 		return
 	}
 	left := s.stopTimer.CloseTimeout()

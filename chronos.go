@@ -307,11 +307,11 @@ func (s *Scheduler) close() error {
 	s.releaseLocks(s.locks.loseAll(ErrClosed))
 	s.revisions.stopWatchers()
 	s.overdueJobs.Stop()
-	s.stopBackups()
+	triedLastBackup := s.stopBackups()
 	s.agent.Stop()
 	s.eventLog.Stop()
-	if s.options.Cluster != nil {
-		s.node.Depart(s.stopTimer.DepartTimeout())
+	if s.options.Cluster != nil && s.node.Depart(s.stopTimer.DepartTimeout()) {
+		s.closeAsLastNode(triedLastBackup)
 	}
 	err := s.node.CloseWithin(s.stopTimer.CloseTimeout())
 	s.background.Wait()

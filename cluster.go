@@ -53,7 +53,8 @@ type Cluster struct {
 	// its leadership and its vote, and leaves. If it is killed, the leader removes it after twice Lease.
 	//
 	// The state lives only as long as a majority of the voters does. If all nodes end together, it is
-	// gone: take backups. The last node logs an error when it closes, and keeps its directory.
+	// gone: set Options.Backups. The last node keeps its directory. It logs an error when it closes, unless a
+	// backup has its state; Close returns nil either way.
 	Ephemeral bool
 	// Listener accepts connections of the other nodes, in place of Listen. The scheduler closes it.
 	//

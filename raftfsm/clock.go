@@ -12,7 +12,8 @@ import (
 
 // A cluster goes by the clock of its leader. Each answer to a lease renewal has the leader's time, so a
 // follower knows how far its own clock differs. If that is more than skewTolerance, it uses the leader's
-// time instead. If most voters agree on another time, the leader lets one of them lead.
+// time instead. If most voters agree on another time, the leader lets one of them lead. clock_survey.go
+// says by which clock an elected node goes.
 const skewTolerance = time.Second
 
 // Clock is the wall clock of a node. The zero Clock goes by time.Now.
@@ -23,6 +24,8 @@ type Clock struct {
 	leaders atomic.Pointer[clockReading] // nil while the machine's clock is right
 	skew    atomic.Int64                 // how far the machine's clock was last ahead of the leader's
 	differs lasting.Condition
+
+	reviewing atomic.Bool // see reviewClock
 }
 
 // clockReading is the leader's time at one moment. It is continued by elapsed time, so it stays right when the
@@ -98,7 +101,7 @@ func (n *Node) VoterWithBetterClock() (node string, skew time.Duration) {
 		if !m.Voter {
 			continue
 		}
-		if voters++; m.Skew.Abs() > skewTolerance && time.Since(m.Heard) < n.cfg.Cluster.absentAfter() {
+		if voters++; name != n.id && m.Skew.Abs() > skewTolerance && time.Since(m.Heard) < n.cfg.Cluster.absentAfter() {
 			differing = append(differing, name)
 		}
 	}

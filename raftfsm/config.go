@@ -98,9 +98,11 @@ type Config struct {
 	LogWrite func() error
 	// SettingWrite, if not nil, is called before Raft's term or vote is written. For tests of slow disks.
 	SettingWrite func()
+	// AtStep, if not nil, is called between the steps of a quorum recovery, and of growing into a cluster. If
+	// it returns an error, the start ends there. For tests.
+	AtStep func(step string) error
 
-	testIgnoresDivergence bool                    // for tests: do not compare checksums
-	atStep                func(step string) error // for tests, which end a quorum recovery between two steps
+	testIgnoresDivergence bool // for tests: do not compare checksums
 }
 
 const (
@@ -161,7 +163,7 @@ func (n *Node) storageConfig() storage.Config {
 		SnapshotBytes: c.SnapshotBytes, Guard: c.Guard,
 		Logger: c.Logger, RaftLogger: raftLogger(c.Logger), OnCorrupt: n.stateDamaged, OnFailed: n.stateFailed,
 		Busy: c.Busy, NoCompaction: c.NoCompaction, NoSync: c.NoSync, HoldBackAlways: c.HoldBackAlways,
-		BeforeLogWrite: c.LogWrite, BeforeSettingWrite: c.SettingWrite, AtStep: c.atStep, // hooks for tests
+		BeforeLogWrite: c.LogWrite, BeforeSettingWrite: c.SettingWrite, AtStep: c.AtStep, // hooks for tests
 	}
 	if c.Cluster != nil {
 		out.Cluster = &storage.Cluster{

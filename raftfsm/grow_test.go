@@ -23,7 +23,7 @@ func TestGrowthIsInterrupted(t *testing.T) {
 				fill(t, n, 0, 3)
 				records := n.Store().Applied().GetRecords()
 				killed := errors.New("killed")
-				cfg.atStep = func(at string) error {
+				cfg.AtStep = func(at string) error {
 					if at == step {
 						return killed
 					}

@@ -192,6 +192,10 @@ func (n *Node) nextJoinStep(ctx context.Context) error {
 	switch {
 	case n.mesh.Addr(n.id) == "":
 		return errNoOwnAddress
+	case member && n.joining && !n.hasLeader():
+		// The leader that added this node may have died before the state had the node's address. The question
+		// tells the next one, and adds the node again if it was removed for its silence.
+		return cmp.Or(n.askToJoin(joinWithoutVote), errJoining)
 	case member:
 	case n.joining || n.mayRejoin():
 		return cmp.Or(n.askToJoin(joinWithoutVote), errJoining)

@@ -25,6 +25,8 @@ type leadership struct {
 	// markNodesUnschedulable is called before this node leads, if it has neither led nor followed a leader
 	// since it was opened. It may be nil.
 	markNodesUnschedulable func() error
+	// chooseClock is called before this node leads. It may be nil.
+	chooseClock func()
 	// onBarrierResult is called with Raft's answer to each barrier. It may be nil.
 	onBarrierResult func(error)
 	leads           atomic.Bool
@@ -212,6 +214,9 @@ func (l *leadership) prepareToLead(clusterMayHaveRestarted bool) error {
 	err := l.raft.Barrier(time.Second).Error()
 	if err == nil && clusterMayHaveRestarted && l.markNodesUnschedulable != nil {
 		err = l.markNodesUnschedulable()
+	}
+	if err == nil && l.chooseClock != nil {
+		l.chooseClock()
 	}
 	return err
 }

@@ -144,7 +144,7 @@ func (n *Node) Beat(ctx context.Context, incarnation uint64) error {
 		return err
 	}
 	if n.IsLeader() {
-		n.useOwnClock()
+		n.reviewClock()
 		select {
 		case err := <-n.askRaft(n.raft.VerifyLeader):
 			return err

@@ -116,10 +116,10 @@ func (n *Node) membersReport() *Report {
 	applied := n.st.Index()
 	// An upgrade takes effect once all members have supported its feature level for long enough.
 	level, supportedFor := n.upgradeTimer.read()
-	out := &Report{Applied: applied, Level: level, LevelSupportedFor: int64(supportedFor), Time: n.cfg.Clock.own().UnixNano()}
+	out := &Report{Applied: applied, Level: level, LevelSupportedFor: int64(supportedFor), Time: n.cfg.Clock.Now().UnixNano()}
 	for _, node := range slices.Sorted(maps.Keys(n.HasVoteByMember())) {
 		if node == n.id {
-			out.Nodes = append(out.Nodes, &memberReport{Node: node, Applied: applied})
+			out.Nodes = append(out.Nodes, &memberReport{Node: node, Applied: applied, Skew: n.cfg.Clock.skew.Load()})
 		} else {
 			out.Nodes = append(out.Nodes, n.followerReport(node))
 		}

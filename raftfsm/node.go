@@ -219,6 +219,7 @@ func (n *Node) watchElections(heartbeatTimeout time.Duration) {
 	if n.cfg.Cluster != nil {
 		n.leadership.readyWithin = max(catchUpMin, heartbeatTimeout)
 		n.leadership.transferIfBehind = n.transferIfBehind
+		n.leadership.chooseClock = n.chooseClock
 		n.leadership.markNodesUnschedulable = n.markNodesUnschedulable // after a restart of the cluster, some may be dead
 	}
 	n.leadership.onBarrierResult = n.stuckTransfer.noteRaftAnswer // notices if a failed leadership transfer blocks Raft

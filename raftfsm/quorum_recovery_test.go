@@ -448,7 +448,7 @@ func TestPeersFileKilled(t *testing.T) {
 				c.listing("a")
 				copies := map[string]string{}
 				c.change = func(cfg *Config) {
-					cfg.atStep = func(step string) error {
+					cfg.AtStep = func(step string) error {
 						if copies[step] == "" {
 							copies[step] = copyDir(t, cfg.Dir)
 						}

@@ -41,6 +41,7 @@ const (
 	askContact                    // what happens if you connect to that node?
 	askDepart                     // the node that asks is closing: may it go?
 	askCanPlan                    // of how many of these jobs can you read the schedule?
+	askClock                      // what does the clock of your machine show?
 )
 
 // askApplied asks the leader up to which entry it has applied the log. Older releases refuse it.

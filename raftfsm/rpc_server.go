@@ -106,6 +106,8 @@ func (srv *rpcServer) answer(ctx context.Context, from string, f frame) (code by
 		return srv.answerContact(ctx, f.body)
 	case askCanPlan:
 		return replyDone, []byte{srv.node.countPlannable(f.body)}
+	case askClock:
+		return replyDone, srv.node.answerClock()
 	case askDepart:
 		return srv.answerDeparture(from)
 	case askJoin, askLeave, askRemove:

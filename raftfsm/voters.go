@@ -245,8 +245,9 @@ const departEvery = 25 * time.Millisecond
 
 // Depart prepares the node for Close, within limit. It hands over leadership and, if the leader decides who
 // votes, its vote. An ephemeral node leaves the cluster, unless it is the last voter. Call Depart when the
-// node has stopped renewing its lease.
-func (n *Node) Depart(limit time.Duration) {
+// node has stopped renewing its lease. It reports whether an ephemeral node has found no successor, and so may
+// have the last copy of the state.
+func (n *Node) Depart(limit time.Duration) (mayBeLast bool) {
 	c := n.cfg.Cluster
 	n.leaving.Store(true)
 	couldTakeVote := func(s raft.Server) bool {
@@ -260,19 +261,35 @@ func (n *Node) Depart(limit time.Duration) {
 		select {
 		case ok := <-left:
 			if n.left.Store(ok && c.Ephemeral); ok {
-				return
+				return false
 			}
 		case <-ctx.Done():
 		}
-		if c.Ephemeral && n.isMember(n.id) {
-			n.log.Error("chronos: ephemeral node closes without a successor; its directory may have the last copy of the state",
-				"node", n.id, "path", n.cfg.Dir)
-		}
-		return
+		return c.Ephemeral && n.isMember(n.id)
 	}
 	if err := n.TransferLeadership(); err != nil {
 		n.log.Info("chronos: cannot transfer leadership; the others elect a leader", "error", err)
 	}
+	return false
+}
+
+// CanHandOverVote reports whether the members that keep running will be a majority of the voters once this one
+// and those like it have departed, because the leader gives their votes away, or drops them.
+func (n *Node) CanHandOverVote(keepsRunning func(node string) bool) bool {
+	if !n.cfg.Cluster.traits().Has(storage.Managed) {
+		return false
+	}
+	heirs, lasting := 0, 0 // who can have a vote afterwards, and how many votes there are at least
+	for _, s := range n.configuration().Servers {
+		traits, votes, runs := storage.SeatOf(s).Traits, s.Suffrage == raft.Voter, keepsRunning(string(s.ID))
+		if runs && (votes || traits.Has(storage.Managed)) {
+			heirs++
+		}
+		if votes && (runs || !traits.Has(storage.Ephemeral)) {
+			lasting++
+		}
+	}
+	return heirs > lasting/2
 }
 
 // handOver repeats the steps of a departure, and reports whether the leader has let this node go. It gives up

@@ -94,10 +94,13 @@ cluster-history: # a node joins a cluster with a long history
 
 ROLLOUTS   ?= 20
 FORMATIONS ?= 500
+HEARTBEAT  ?= 0 # Cluster.Heartbeat, for a busy machine
 
-.PHONY: rollouts formations
-rollouts: # processes that discover each other are scaled, replaced and killed under load
-	$(GO) test ./rollout -count=1 -timeout 2h -v -rollouts $(ROLLOUTS)
+.PHONY: rollouts manifests formations
+rollouts: # processes that discover each other are scaled, replaced and killed under load; one that grows is killed at each step
+	$(GO) test ./rollout -count=1 -timeout 2h -v -rollouts $(ROLLOUTS) -growth 1 -heartbeat $(HEARTBEAT)
+manifests: # of examples/kubernetes, against the types of the Kubernetes API; and the build of its Dockerfile
+	$(GO) test -C ../examples/kubernetes . -count=1 -tags manifests
 formations: # simulated nodes start at once and form one cluster; with a planted mistake, two
 	$(GO) test -C sim . -count=1 -timeout 2h -run TestFormation -seed $(SEED) -formations $(FORMATIONS) -mutants 1
 

@@ -55,7 +55,8 @@ func (a *Agent) sleep(ctx context.Context, d time.Duration) (interrupted bool) {
 }
 
 // isVoteNeeded reports whether this node's stop would keep a peer from committing its results: a peer
-// that passes the filter still has attempts, and the voters that keep running are not a majority.
+// that passes the filter still has attempts, the voters that keep running are not a majority, and no
+// other member can take its vote over.
 func (a *Agent) isVoteNeeded(filter peerFilter) bool {
 	hasVote := a.node.HasVoteByMember()
 	if !hasVote[a.cfg.Name] {
@@ -64,7 +65,8 @@ func (a *Agent) isVoteNeeded(filter peerFilter) bool {
 	peers := a.livePeers()
 	for node, sess := range peers {
 		if filter(sess) && a.node.Load(node, sess.Incarnation) > 0 {
-			return !majorityKeepsRunning(hasVote, peers)
+			keepsRunning := func(node string) bool { return peers[node].GetCapacity() > 0 }
+			return !majorityKeepsRunning(hasVote, peers) && !a.node.CanHandOverVote(keepsRunning)
 		}
 	}
 	return false

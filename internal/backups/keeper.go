@@ -92,6 +92,15 @@ func (k *Keeper) Status() Status {
 	return out
 }
 
+// HasAll reports whether the newest backup that this node knows has all changes of the state.
+func (k *Keeper) HasAll() bool {
+	content := k.State.Snapshot()
+	defer content.Release()
+	digest, err := content.ContentDigest()
+	newest := k.Status().Newest
+	return err == nil && newest.Name != "" && newest.digest == digest
+}
+
 func (k *Keeper) lookEvery() time.Duration { return min(k.Interval, lookMax) }
 
 func (k *Keeper) run(ctx context.Context) {

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -129,6 +130,58 @@ func TestNodeWithASlowClock(t *testing.T) {
 					}
 				}
 				wantLogged(t, f, slow, "this node's clock differs from the leader's")
+			})
+		})
+	}
+}
+
+// A node with a wrong clock is elected, and at no moment is its time that of the cluster.
+func TestElectedNodeWithAWrongClock(t *testing.T) {
+	for name, wrong := range map[string]time.Duration{"ahead": time.Minute, "behind": -24 * time.Hour} {
+		t.Run(name, func(t *testing.T) {
+			rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
+				clocks := map[string]*testhook.Clock{"a": {}, "b": {}, "c": {}}
+				f.Adjust = func(o *chronos.Options) {
+					inMemory(o)
+					testhook.Of(o).Clock = clocks[o.Node]
+				}
+				f.Start("a", "b", "c")
+				f.MustPut(eachSecond)
+				began, first := time.Now(), f.Leader()
+				others := slices.DeleteFunc([]string{"a", "b", "c"}, func(name string) bool { return name == first })
+				odd, right := others[0], others[1]
+				clocks[odd].Set(wrong)
+				time.Sleep(2 * time.Second)
+				// Only the odd one gets the newest entries, so only it can win.
+				f.Net.Isolate("addr-" + right)
+				if _, err := f.Nodes[first].Put(t.Context(), chronos.Job{ID: "newest", Handler: "h"}); err != nil {
+					t.Fatal(err)
+				}
+				f.Crash(first)
+				f.Net.Join("addr-" + right)
+				for end := time.Now().Add(6 * time.Second); time.Now().Before(end); time.Sleep(250 * time.Millisecond) {
+					if x, err := f.Nodes[right].Trigger(t.Context(), "newest", chronos.TriggerRequest{}); err == nil && time.Since(x.Due).Abs() > 6*time.Second {
+						t.Fatalf("a trigger is dated %v at %v", x.Due, time.Now())
+					}
+				}
+				if f.Leader() != odd {
+					t.Fatalf("%s leads, want %s", f.Leader(), odd)
+				}
+				f.WantComplete(right, "tick", began.Add(2*time.Second), time.Now().Add(-2*time.Second))
+				for _, x := range f.Ledger(right, "tick") {
+					if time.Until(x.Due) > time.Second {
+						t.Fatalf("%s is due at %v", x.ID, x.Due)
+					}
+				}
+
+				for _, clock := range clocks { // the leader follows when the clocks that it goes by are set
+					clock.Set(time.Hour)
+				}
+				time.Sleep(2 * time.Second)
+				x, err := f.Nodes[odd].Trigger(t.Context(), "newest", chronos.TriggerRequest{})
+				if err != nil || (time.Until(x.Due)-time.Hour).Abs() > time.Second {
+					t.Errorf("after all clocks were set, a trigger is dated %v at %v: %v", x.Due, time.Now(), err)
+				}
 			})
 		})
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/backup"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
@@ -90,6 +91,50 @@ func TestRolloutsOfEphemeralNodes(t *testing.T) {
 		if log := f.Log(old[0]) + f.Log(old[1]) + f.Log(old[2]); strings.Count(log, "may have the last copy of the state") != 1 {
 			t.Errorf("the last node:\n%s", log)
 		}
+	})
+}
+
+// Voters that can hand over their votes do not wait until the nodes that stay are idle, which they may never be.
+func TestVotersStopWhileOthersAreBusy(t *testing.T) {
+	for name, c := range map[string]struct {
+		adjust      func(*chronos.Options)
+		nodes, stop int
+	}{"two of three ephemeral nodes": {ephemeral, 3, 2}, "all voters, with spares": {inMemory, 5, 3}} {
+		t.Run(name, func(t *testing.T) {
+			rig.InFleet(t, c.nodes, func(t *testing.T, f *rig.Fleet) {
+				f.Adjust = c.adjust
+				f.Start(numbered("n", c.nodes)...)
+				f.MustPut(chronos.Job{ID: "busy", Handler: "h", Schedule: chronos.Every(time.Second), Placement: chronos.Placement{EveryNode: true}})
+				time.Sleep(3 * time.Second)
+				_, voters := f.Members()
+				began := time.Now()
+				if f.Stop(voters[:c.stop]...); time.Since(began) > 3*time.Second {
+					t.Errorf("the stop took %v", time.Since(began))
+				}
+				f.MustPut(eachSecond)
+			})
+		})
+	}
+}
+
+// The last ephemeral node loses nothing if a backup has its state, and then logs no error.
+func TestLastEphemeralNodeWithBackups(t *testing.T) {
+	rig.InFleet(t, 1, func(t *testing.T, f *rig.Fleet) {
+		backups := &chronos.Backups{Store: backup.Dir(t.TempDir()), Restore: &chronos.RestoreOptions{}}
+		f.Adjust = func(o *chronos.Options) {
+			ephemeral(o)
+			o.Backups = backups
+		}
+		f.Start("a")
+		f.MustPut(eachSecond)
+		f.Stop("a")
+		if log := f.Log("a"); strings.Contains(log, "level=ERROR") || !strings.Contains(log, "a backup has its state") {
+			t.Errorf("with a backup:\n%s", log)
+		}
+		backups.ReadOnly = true
+		f.Start("b")
+		f.Stop("b")
+		wantLogged(t, f, "b", "may have the last copy of the state")
 	})
 }
 

@@ -10,12 +10,15 @@ import (
 	"net"
 	"os"
 	"os/signal"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/internal/testutil/testleak"
+	"github.com/chronos-go/chronos/raftfsm"
 )
 
 const nodeEnv = "CHRONOS_TEST_NODE"
@@ -43,12 +46,15 @@ type node struct {
 	Dir, Name, Listen, NameServer string // no cluster without Listen
 	Secrets                       []string
 	Heartbeat                     time.Duration
+	Idle                          bool // it triggers nothing
+	KillAt                        int  // the number of the step at which it kills itself; 0 is none
 }
 
 type event struct {
 	Ready        bool
 	Acknowledged string // the ID of an execution
 	Started      int64  // a due time
+	KilledAt     string // a step
 	Report       *report
 }
 
@@ -57,6 +63,7 @@ type report struct {
 	Members, Voters int
 	Records         map[int64]int // by due time
 	Executions      map[string]bool
+	Waiting         int // triggers for tomorrow
 }
 
 func emit(e event) {
@@ -73,6 +80,7 @@ func (n node) run(ctx context.Context) (err error) {
 			o.Cluster.Secrets = append(o.Cluster.Secrets, chronos.Secret(s))
 		}
 	}
+	n.killAtStep(&o)
 	s, err := chronos.NewContext(ctx, o)
 	if err != nil {
 		return err
@@ -97,8 +105,16 @@ func (n node) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	if n.Listen == "" {
+		if _, err := s.Trigger(ctx, "work", chronos.TriggerRequest{At: time.Now().Add(24 * time.Hour)}); err != nil {
+			return err
+		}
+	}
 	go func() {
 		for range time.Tick(100 * time.Millisecond) {
+			if n.Idle {
+				return
+			}
 			if x, err := s.Trigger(ctx, "work", chronos.TriggerRequest{}); err == nil {
 				emit(event{Acknowledged: x.ID})
 			}
@@ -111,6 +127,26 @@ func (n node) run(ctx context.Context) (err error) {
 	}()
 	emit(event{Ready: true})
 	return s.Run(ctx)
+}
+
+// killAtStep makes the process kill itself at step KillAt. Each write of Raft is a step, and so is each point
+// between two changes of the directory.
+func (n node) killAtStep(o *chronos.Options) {
+	var steps atomic.Int64
+	step := func(name string) error {
+		if steps.Add(1) == int64(n.KillAt) {
+			emit(event{KilledAt: name})
+			self, _ := os.FindProcess(os.Getpid())
+			_ = self.Kill()
+			select {}
+		}
+		return nil
+	}
+	testhook.Of(o).Raft = func(c *raftfsm.Config) {
+		c.AtStep = step
+		c.LogWrite = func() error { return step("a write to the log") }
+		c.SettingWrite = func() { _ = step("a write of the term or vote") }
+	}
 }
 
 func reportOf(ctx context.Context, s *chronos.Scheduler, withHistory bool) *report {
@@ -130,7 +166,9 @@ func reportOf(ctx context.Context, s *chronos.Scheduler, withHistory bool) *repo
 		return r
 	}
 	for x := range s.Executions(ctx, chronos.Query{Job: "work"}) {
-		r.Executions[x.ID] = true
+		if r.Executions[x.ID] = true; !x.Final() && time.Until(x.At) > time.Hour {
+			r.Waiting++
+		}
 	}
 	for x := range s.Executions(ctx, chronos.Query{Job: "tick"}) {
 		for i := range x.Count {

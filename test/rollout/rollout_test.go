@@ -34,6 +34,8 @@ type fleet struct {
 	dns     *nameServer
 	dir     string
 	secrets []string
+	idle    bool // see node.Idle
+	killAt  int  // for the next process: see node.KillAt
 	made    int
 	running []*process // oldest first
 
@@ -60,6 +62,7 @@ func (f *fleet) launch(name string, alone bool) *process {
 	}
 	p := &process{port: l.Addr().(*net.TCPAddr).AddrPort().Port(), ready: make(chan struct{}), reports: make(chan *report, 1), ended: make(chan struct{})}
 	p.node = node{Dir: filepath.Join(f.dir, name), Name: name, NameServer: f.dns.conn.LocalAddr().String(), Secrets: f.secrets, Heartbeat: *heartbeat}
+	p.Idle, p.KillAt, f.killAt = f.idle, f.killAt, 0
 	if _ = l.Close(); !alone {
 		p.Listen = l.Addr().String()
 		f.dns.list(p.port, true)
@@ -92,6 +95,8 @@ func (f *fleet) note(p *process, e event) {
 		close(p.ready)
 	case e.Report != nil:
 		p.reports <- e.Report
+	case e.KilledAt != "":
+		f.t.Logf("%s is killed at %s", p.Name, e.KilledAt)
 	case e.Started != 0:
 		f.started[e.Started]++
 	default:
@@ -215,7 +220,13 @@ func TestRollouts(t *testing.T) {
 			f.settle()
 		}
 	}
+	f.verify()
+	f.end(syscall.SIGTERM, f.running...)
+}
 
+// verify checks that no acknowledged write is lost, and that each due time has one record.
+func (f *fleet) verify() {
+	t := f.t
 	f.mu.Lock()
 	acknowledged, started := slices.Clone(f.acknowledged), maps.Clone(f.started)
 	f.mu.Unlock()
@@ -225,6 +236,9 @@ func TestRollouts(t *testing.T) {
 			t.Errorf("%s is lost", id)
 		}
 	}
+	if r.Waiting != 1 {
+		t.Errorf("%d triggers of the single process wait, want 1", r.Waiting)
+	}
 	dueTimes := slices.Sorted(maps.Keys(started))
 	first, last := dueTimes[0], dueTimes[len(dueTimes)-1]
 	for due := first; due <= last; due++ {
@@ -233,5 +247,4 @@ func TestRollouts(t *testing.T) {
 		}
 	}
 	t.Logf("%d nodes, %d acknowledged writes, %d due times, of which %d have run", f.made+1, len(acknowledged), last-first+1, len(started))
-	f.end(syscall.SIGTERM, f.running...)
 }

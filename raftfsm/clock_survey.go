@@ -1,0 +1,120 @@
+package raftfsm
+
+import (
+	"context"
+	"encoding/binary"
+	"time"
+)
+
+// An election says nothing about a clock, and a leader's time makes jobs due on all nodes. So an elected node asks
+// the voters what their machines' clocks show before it leads, and goes by the clock that most of them agree with.
+// Between equals, the one nearest to the cluster's time so far wins: the last leader is one more witness. But its
+// time alone never counts, or a cluster would keep a wrong one after the node that brought it has gone.
+
+// surveyMax is how long a node waits for the clocks of the others. A slower answer would prove nothing.
+const surveyMax = skewTolerance / 2
+
+// answerClock answers the question askClock.
+func (n *Node) answerClock() []byte {
+	return binary.BigEndian.AppendUint64(nil, uint64(n.cfg.Clock.own().UnixNano()))
+}
+
+// chooseClock decides by which clock this node leads. Without answers from a majority, it changes nothing.
+func (n *Node) chooseClock() {
+	c := n.cfg.Clock
+	offsets, conclusive := n.surveyClocks()
+	if !conclusive {
+		return
+	}
+	soFar := c.Now().Sub(c.own())
+	offset := mostAgreedOffset(offsets, soFar)
+	if offset.Abs() <= skewTolerance {
+		n.useOwnClock()
+		return
+	}
+	if (offset - soFar).Abs() > surveyMax/2 { // less is the error of the measurement
+		c.leaders.Store(&clockReading{shows: c.own().Add(offset), at: time.Now()})
+	}
+	c.skew.Store(int64(-offset))
+	c.differs.Warn(n.log, "chronos: this node's clock differs from those of other voters; leading by their time", "skew", (-offset).Round(time.Millisecond))
+}
+
+// reviewClock is called at intervals on the leader. One that goes by the time of others keeps asking them, because
+// their clocks or its own may be set.
+func (n *Node) reviewClock() {
+	c := n.cfg.Clock
+	if !c.Corrected() {
+		n.useOwnClock()
+	} else if c.reviewing.CompareAndSwap(false, true) {
+		n.tasks.Go(func() {
+			defer c.reviewing.Store(false)
+			n.chooseClock()
+		})
+	}
+}
+
+// surveyClocks returns how far the clocks of the voters are ahead of this machine's, which comes first, and
+// whether a majority has answered. It waits for no more answers once a majority agrees on a time.
+func (n *Node) surveyClocks() (offsets []time.Duration, conclusive bool) {
+	ctx, cancel := context.WithTimeout(context.Background(), surveyMax)
+	defer cancel()
+	members, voters := n.HasVoteByMember(), 1
+	answers := make(chan clockAnswer, len(members))
+	for node, votes := range members {
+		if votes && node != n.id {
+			voters++
+			n.tasks.Go(func() { answers <- n.askForClock(ctx, node) })
+		}
+	}
+	offsets = []time.Duration{0}
+	heard := 1
+	for range voters - 1 {
+		a := <-answers
+		if a.heard {
+			heard++
+		}
+		if a.hasOffset {
+			if offsets = append(offsets, a.offset); countAgreeing(offsets, a.offset) > voters/2 {
+				break
+			}
+		}
+	}
+	return offsets, heard > voters/2
+}
+
+// clockAnswer is what a voter has said about its clock. An older release is heard, and says nothing.
+type clockAnswer struct {
+	heard, hasOffset bool
+	offset           time.Duration
+}
+
+func (n *Node) askForClock(ctx context.Context, node string) clockAnswer {
+	sent := time.Now()
+	reply, _, err := n.controlClient.ask(ctx, node, askClock, nil)
+	if err != nil || reply.code != replyDone || len(reply.body) != 8 {
+		return clockAnswer{heard: err == nil}
+	}
+	shows := time.Unix(0, int64(binary.BigEndian.Uint64(reply.body))).Add(time.Since(sent) / 2)
+	return clockAnswer{heard: true, hasOffset: true, offset: shows.Sub(n.cfg.Clock.own())}
+}
+
+// mostAgreedOffset returns the offset with which most others agree, and of several the nearest to soFar.
+func mostAgreedOffset(offsets []time.Duration, soFar time.Duration) time.Duration {
+	best := offsets[0]
+	for _, o := range offsets[1:] {
+		more := countAgreeing(offsets, o) - countAgreeing(offsets, best)
+		if more > 0 || more == 0 && (o-soFar).Abs() < (best-soFar).Abs() {
+			best = o
+		}
+	}
+	return best
+}
+
+func countAgreeing(offsets []time.Duration, with time.Duration) (n int) {
+	for _, o := range offsets {
+		if (o - with).Abs() <= skewTolerance {
+			n++
+		}
+	}
+	return n
+}
