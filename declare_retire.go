@@ -276,9 +276,9 @@ func (s *Scheduler) trouble() map[string]string {
 }
 
 // hasTimedTriggers reports whether a job has unfinished executions that were triggered for a set time,
-// such as "tomorrow at 9". Executions that wait in the job's queue count as well.
+// such as "tomorrow at 9". Executions that wait in the job's queue, and those with a group, count as well.
 func hasTimedTriggers(r *store.Reader, id string, state *store.Schedule) (found bool, err error) {
-	if state.WaitingTriggers > 0 || state.Queued > 0 {
+	if state.WaitingTriggers > 0 || state.Queued > 0 || state.ActiveGrouped > 0 {
 		return true, nil
 	}
 	// A trigger whose time has come is among the job's active executions. Scan them from the start.
