@@ -22,6 +22,7 @@ const (
 	itemAttempts = 3
 
 	bulkGroup     = "bulk"     // its items are canceled and redriven
+	burstGroup    = "burst"    // gets many items at once; none fails, because a retry would make room for other groups
 	debounceGroup = "document" // its items replace each other
 	singlePrefix  = "single-"  // begins the name of a group that has one item
 )
@@ -90,12 +91,14 @@ func (c *caller) declareGroupJobs() {
 	}
 }
 
-// sendItems keeps sending lists of items. Now and then one group gets a burst, and a new group one item after it.
+// sendItems keeps sending lists of items. Now and then one group gets a burst, and new groups one item before and after it.
 func (c *caller) sendItems(job string) {
 	for n := 0; c.waitLong(4); n++ {
 		var groups []string
-		if job == wideJob && c.rand.IntN(5) == 0 {
-			groups = append(slices.Repeat([]string{"a"}, 2*overtakersMax), fmt.Sprint(singlePrefix, n))
+		if job == wideJob && n%5 == 1 {
+			single := func(i int) string { return fmt.Sprint(singlePrefix, n, "-", i) }
+			groups = []string{single(1), single(2), single(3)} // one more than there are slots
+			groups = append(append(groups, slices.Repeat([]string{burstGroup}, 2*overtakersMax)...), single(4))
 		}
 		for range 1 + c.rand.IntN(5) {
 			groups = append(groups, []string{"a", "a", "b", bulkGroup}[c.rand.IntN(4)])
@@ -193,7 +196,7 @@ func (p *proc) handleItem(ctx context.Context, x chronos.Execution) error {
 	p.w.log.beginItem(itemAttempt{a, string(x.Payload), x.Group})
 	r := random(p.w.seed, string(x.Payload), x.Attempt)
 	err := p.work(ctx, work{}, randomDuration(r, 0, p.w.profile.Unit/4))
-	if err == nil && r.IntN(6) == 0 {
+	if err == nil && r.IntN(6) == 0 && x.Group != burstGroup {
 		err = errWork
 	}
 	outcome := "ok"

@@ -55,10 +55,11 @@ var mutants = []mutant{
 	{"tokens come again after a restore", "restore.go", "applied.GetSequence() + tokenGap", "applied.GetSequence() + 0*tokenGap", nil, 1},
 	{"a trigger is lost when its time comes", "raftfsm/internal/machine/trigger.go", "\t\tif err := e.startTrigger(job, t.Exec, x); err != nil {", "\t\tif t.At%2 == 0 {\n\t\t\tcontinue\n\t\t}\n\t\tif err := e.startTrigger(job, t.Exec, x); err != nil {", nil, 1},
 	{"an end is forgotten", "raftfsm/internal/machine/follow.go", "\te.newNotices = append(e.newNotices, notice)\n", "\tif notice.Parent.Sequence%5 != 0 {\n\t\te.newNotices = append(e.newNotices, notice)\n\t}\n", nil, 1},
-	{"a group has room for one more", "raftfsm/internal/machine/groups.go", "return others == 0", "return others <= 1", nil, 0},
-	{"groups do not take turns", "raftfsm/internal/machine/groups.go", "return job.state.LastTurn\n", "return -job.state.LastTurn\n", nil, 0},
-	{"a pause does not hold groups", "raftfsm/internal/machine/hold.go", `x.Group != "" || x.Origin`, "x.Origin", nil, 0},
-	{"a replacement keeps the old payload", "raftfsm/internal/machine/replace_trigger.go", "\t\terr = e.tx.PutPayload(job.id, exec, c.Payload)\n", "", nil, 0},
+	{"a group has room for one more", "raftfsm/internal/machine/groups.go", "return others == 0", "return others <= 1", []string{"-nodes", "1"}, 1},
+	{"groups do not take turns", "raftfsm/internal/machine/groups.go", "return job.state.LastTurn\n", "return -job.state.LastTurn\n", []string{"-nodes", "1"}, 1},
+	{"the oldest item of all groups goes first", "raftfsm/internal/machine/assign.go", "since = e.nextTurn(job)", "since = x.CreatedAt", []string{"-nodes", "1"}, 2},
+	{"a pause does not hold groups", "raftfsm/internal/machine/hold.go", `x.Group != "" || x.Origin`, "x.Origin", []string{"-nodes", "1"}, 1},
+	{"a replacement keeps the old payload", "raftfsm/internal/machine/replace_trigger.go", "\t\terr = e.tx.PutPayload(job.id, exec, c.Payload)\n", "", []string{"-nodes", "1"}, 1},
 	{"what passed before a restore is not recorded", "internal/planner/stored_job.go", "return span, next.UnixNano(), nil", "return nil, next.UnixNano(), nil", nil, 1},
 }
 
