@@ -54,6 +54,7 @@ var longestKeys = func() map[string]func(*store.Tx) error {
 		"PutEndedTrigger": func(tx *store.Tx) error {
 			return tx.PutEndedTrigger(id, store.KeyedTrigger, store.TriggerEntry{At: math.MaxInt64, Exec: exec})
 		},
+		"PutCarriedOn":  func(tx *store.Tx) error { return tx.PutCarriedOn(math.MaxInt64) },
 		"PutLoading":    func(tx *store.Tx) error { return tx.PutLoading(&store.Loading{}) },
 		"PutLock":       func(tx *store.Tx) error { return tx.PutLock(store.TargetKey(id, node), &store.Lock{}) },
 		"PutPayload":    func(tx *store.Tx) error { return tx.PutPayload(id, exec, nil) },

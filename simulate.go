@@ -189,7 +189,7 @@ func (j *Job) simulated(pastDurations []time.Duration, compiler *schedule.Builde
 func (j *Job) mostPerGroup() int {
 	hasPolicy := j.TriggerOverlap != "" || j.Overlap != "" && j.Overlap != OverlapSkip
 	switch {
-	case !hasPolicy:
+	case !hasPolicy || cmp.Or(j.TriggerOverlap, j.Overlap) == OverlapQueue:
 		return max(j.Concurrency.PerGroup, 1)
 	case cmp.Or(j.TriggerOverlap, j.Overlap) == OverlapAllowAll:
 		return j.Concurrency.PerGroup

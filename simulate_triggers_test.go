@@ -42,7 +42,7 @@ func TestSimulatedTriggersStartWhenRealOnesDo(t *testing.T) {
 		"in order":     {},
 		"two at once":  {job: chronos.Job{Concurrency: chronos.Concurrency{PerGroup: 2}}},
 		"side by side": {job: chronos.Job{TriggerOverlap: chronos.OverlapAllowAll}},
-		"one by one":   {job: chronos.Job{TriggerOverlap: chronos.OverlapQueue, Concurrency: chronos.Concurrency{PerGroup: 2}}},
+		"wide queue":   {job: chronos.Job{TriggerOverlap: chronos.OverlapQueue, Concurrency: chronos.Concurrency{PerGroup: 2}}},
 		"paused":       {paused: true},
 	} {
 		rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {

@@ -66,9 +66,9 @@ func Weight(c *Command, commandBytes int) int {
 		if deletesOldVersions := b.Prune.GetKeepVersions() > 0; deletesOldVersions {
 			n += weightPerDeletedKey * MaxRecordsPerCommand
 		}
-	case *Command_Finish, *Command_HandBack:
+	case *Command_Finish, *Command_HandBack, *Command_ReportProgress:
 		n += weightPerRun + weightOfBytes(commandBytes)
-		if len(c.GetFinish().GetLog()) > 0 || len(c.GetHandBack().GetLog()) > 0 {
+		if len(c.GetFinish().GetLog()) > 0 || len(c.GetHandBack().GetLog()) > 0 || c.GetReportProgress().GetLog() != nil {
 			n += weightOfBytes(earlierLogsBytes) // the logs of earlier attempts are written again
 		}
 	default:
