@@ -38,7 +38,8 @@ var actions = []Action{
 
 // Access is what Config.Authorize allows or refuses. For a list of all jobs, or a stream of all
 // events, it is called once, with an empty Job. If it allows that, the caller sees all jobs. To cancel or
-// redrive the executions of several jobs, it is called with an empty Job, and then for each of them.
+// redrive the executions of several jobs, it is called with an empty Job, and then for each of them. For the
+// followers of an execution, it is also called for each follower, and those that it refuses are left out.
 type Access struct {
 	Action    Action
 	Job       string // empty: no particular one

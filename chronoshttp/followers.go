@@ -6,7 +6,8 @@ type followersJSON struct {
 	NextCursor string          `json:"next_cursor,omitempty" doc:"for the next page; absent: this is the last one"`
 }
 
-// listFollowers lists the executions that the end of another one has caused. The cursor is the last job that was seen.
+// listFollowers lists the executions that the end of another one has caused, as far as the caller may read them.
+// The cursor is the last job that was seen.
 func listFollowers(c *call) error {
 	limit, err := c.pageSize()
 	if err != nil {
@@ -18,6 +19,9 @@ func listFollowers(c *call) error {
 			return err
 		}
 		if x.Job <= after {
+			continue
+		}
+		if _, refused := c.h.authorize(c.r, Access{Action: ActionRead, Job: x.Job, Execution: x.ID}); refused != nil {
 			continue
 		}
 		if len(out.Items) == limit {

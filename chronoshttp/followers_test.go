@@ -31,3 +31,22 @@ func TestOutputSoFarAndFollowers(t *testing.T) {
 		r.get(base + "/executions/import:none:followers").want(http.StatusNotFound)
 	})
 }
+
+func TestFollowersOfRefusedJobsAreLeftOut(t *testing.T) {
+	authorize := func(_ *http.Request, a Access) (string, error) {
+		if a.Job == "a" || a.Job == "c" {
+			return "", ErrUnauthenticated
+		}
+		return "ann", nil
+	}
+	bubble(t, Config{Authorize: authorize}, func(t *testing.T, r *rig) {
+		r.put(chronos.Job{ID: "import"})
+		for _, id := range []string{"a", "b", "c"} {
+			r.put(chronos.Job{ID: id, Follow: chronos.Follow{Job: "import"}})
+		}
+		id := decode[executionJSON](r.call("POST", base+"/jobs/import:trigger", nil)).ID
+		r.pass(time.Second)
+		page := decode[followersJSON](r.get(base + "/executions/" + id + ":followers?limit=1").want(http.StatusOK))
+		equal(t, "page", [2]string{page.Items[0].Job, page.NextCursor}, [2]string{"b", ""})
+	})
+}
