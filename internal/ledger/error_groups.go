@@ -12,8 +12,8 @@ const (
 	wildcard = "*"
 	// patternMax is how many bytes the words of a pattern have at most.
 	patternMax = 200
-	// punctuation around a word is not a part of it.
-	punctuation = "\"'`()[]{}<>,;:.!?"
+	// separators end a word. JSON, URLs and key=value pairs have no spaces between a cause and an ID.
+	separators = " \"'`()[]{}<>,;:=?&|/\\"
 )
 
 // statusAsError is the pattern of a failure that has no error.
@@ -34,26 +34,38 @@ func PatternOf(x *store.Execution) string {
 func Pattern(text string) string {
 	line, _, _ := strings.Cut(strings.TrimSpace(strings.ToValidUTF8(text, "\uFFFD")), "\n")
 	var out strings.Builder
-	previous := ":"
-	for word := range strings.FieldsSeq(line) {
-		word = generalized(previous, word)
-		if out.Len() > 0 {
-			out.WriteByte(' ')
+	previous := ""
+	for rest := strings.Join(strings.Fields(line), " "); rest != ""; {
+		var gap, word string
+		gap, word, rest = nextWord(rest)
+		word = generalized(previous, gap, word)
+		if previous == wildcard && gap == ":" && word == wildcard { // an address with its port, or a time of day
+			continue
 		}
-		if out.Len()+len(word) > patternMax {
-			out.WriteString(wildcard)
-			break
+		if out.Len()+len(gap)+len(word) > patternMax {
+			return strings.TrimPrefix(out.String()+" "+wildcard, " ")
 		}
+		out.WriteString(gap)
 		out.WriteString(word)
 		previous = word
 	}
 	return out.String()
 }
 
-// generalized replaces a word that names an item or a moment by the wildcard, and keeps its punctuation.
-func generalized(previous, word string) string {
-	core := strings.Trim(word, punctuation)
-	if !strings.ContainsFunc(core, func(r rune) bool { return r == '@' || unicode.IsDigit(r) }) || isStatusCode(previous, core) {
+// nextWord splits a text into the separators at its start, the word after them, and the rest.
+func nextWord(text string) (gap, word, rest string) {
+	word = strings.TrimLeft(text, separators)
+	gap = text[:len(text)-len(word)]
+	if end := strings.IndexAny(word, separators); end >= 0 {
+		return gap, word[:end], word[end:]
+	}
+	return gap, word, ""
+}
+
+// generalized replaces a word that names an item or a moment by the wildcard, and keeps the end of a sentence.
+func generalized(previous, gap, word string) string {
+	core := strings.Trim(word, ".!")
+	if !strings.ContainsFunc(core, func(r rune) bool { return r == '@' || unicode.IsDigit(r) }) || isStatusCode(previous, gap, core) {
 		return word
 	}
 	return strings.Replace(word, core, wildcard, 1)
@@ -61,13 +73,13 @@ func generalized(previous, word string) string {
 
 // isStatusCode reports whether a word looks like a status of HTTP or SMTP, as in "status 503" and "send: 421 busy".
 // It says more about the cause than any other word.
-func isStatusCode(previous, word string) bool {
+func isStatusCode(previous, gap, word string) bool {
 	if len(word) != 3 || word[0] < '2' || word[0] > '5' || strings.Trim(word, "0123456789") != "" {
 		return false
 	}
 	switch strings.ToLower(previous) {
-	case "status", "code", "http", "smtp", "answered", "returned", "responded":
+	case "", "status", "code", "http", "smtp", "answered", "returned", "responded":
 		return true
 	}
-	return strings.HasSuffix(previous, ":")
+	return strings.Contains(gap, ": ")
 }

@@ -15,6 +15,12 @@ var patterns = map[string]string{
 	"550 no mailbox <ann@example.com>":     "550 no mailbox <*>",
 	`customer "c-17" (retry 2) is unknown`: `customer "*" (retry *) is unknown`,
 	"a " + strings.Repeat("é", 200) + " b": "a *",
+
+	`{"error":"card_stolen","code":43}`:                     `{"error":"card_stolen","code":*}`,
+	`{"status":503,"order":421}`:                            `{"status":503,"order":*}`,
+	"reason=declined,order=17":                              "reason=declined,order=*",
+	"GET https://pay.test/refunds/17?try=2 at 12:30:01":     "GET https://pay.test/refunds/*?try=* at *",
+	`{"error":"stolen","text":"` + strings.Repeat("x", 200): `{"error":"stolen","text *`,
 }
 
 func TestPattern(t *testing.T) {
