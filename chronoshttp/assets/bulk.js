@@ -1,10 +1,11 @@
 // Redrives or cancels all executions that a filter selects: one question that names their number, then progress.
 
-import { count, h, plural, swap } from './dom.js';
-import { get, post, query } from './api.js';
+import { count, h, path, plural, swap } from './dom.js';
+import { get, most, post, query } from './api.js';
 import { ask, toast } from './dialog.js';
 
 const upTo = 10_000_000; // the most that the API counts
+const callsAtOnce = 4; // leaves the browser connections for the page
 
 const actions = {
   redrive: {
@@ -27,6 +28,28 @@ async function frozen(selection, bound) {
   return Date.parse(selection[bound]) < Date.parse(at) ? selection : { ...selection, [bound]: at };
 }
 
+// Executions begin to run or to retry whatever their due times are, so no filter freezes these stages. Their IDs do.
+const idsOf = async (selection) => (['running', 'retrying'].includes(selection.stage) ? (await most('/executions', selection, Infinity)).items.map((x) => x.id) : null);
+
+// cancelEach cancels executions by their IDs, and counts in changed those that had not ended in another way.
+async function cancelEach(ids, changed) {
+  let next = 0; let failure;
+  async function work() {
+    while (next < ids.length && !failure) {
+      try {
+        const x = await post(`/executions/${path(ids[next++])}:cancel`);
+        if (!x.final || x.status === 'canceled') changed.count++;
+      } catch (error) {
+        if (error.status !== 404) failure ??= error;
+      }
+    }
+  }
+  await Promise.all(Array.from({ length: callsAtOnce }, work));
+  if (!failure) return changed;
+  failure.uncertain ||= changed.count > 0;
+  throw failure;
+}
+
 async function warningsOf(selection) {
   if (selection.stage === 'other') return ['Executions that somebody has canceled run, too. Due times that were skipped or missed need a backfill.'];
   const lost = selection.stage === 'failed' && ['', 'lost'].includes(selection.status) ? await countOf({ ...selection, status: 'lost' }) : 0;
@@ -41,15 +64,17 @@ export function bulkBar(after) {
   async function confirmAndRun({ action, selection: open, noun, words }) {
     const how = actions[action];
     const selection = await frozen(open, how.bound);
-    const [total, warnings] = await Promise.all([countOf(selection), warningsOf(selection)]);
+    const ids = await idsOf(selection);
+    const [total, warnings] = await Promise.all([ids ? ids.length : countOf(selection), warningsOf(selection)]);
     if (!total) { say('', 'None of them is left.'); after(); return; }
     const question = (name) => how.question(`${selection.stage === 'other' ? 'up to ' : ''}${plural(total, name)}`);
     const yes = await ask({
       title: question(noun), text: [`These are all ${noun}s ${words}.`, how.text, ...warnings], confirm: question('execution').slice(0, -1), danger: how.danger, dismiss: 'Close', act: () => true,
     });
     if (!yes) return;
-    const stop = showProgress(how, selection, total);
-    const changed = await post(`/executions:${action}${query({ ...selection, limit: total })}`).finally(stop);
+    const soFar = { count: 0 };
+    const stop = showProgress(how, total, async () => (ids ? soFar.count : total - await countOf(selection)));
+    const changed = await (ids ? cancelEach(ids, soFar) : post(`/executions:${action}${query({ ...selection, limit: total })}`)).finally(stop);
     if (node.isConnected) await after(); // the list must not contradict the message
     const text = `${how.done}: ${count(changed.count)} of ${plural(total, 'execution')}.`;
     if (changed.count < total) say('warn', `${text} The others stay as they are: ${how.rest}.`);
@@ -57,15 +82,15 @@ export function bulkBar(after) {
     if (!node.isConnected) toast(text);
   }
 
-  // showProgress counts how many are left while the call runs. It returns the function that stops it.
-  function showProgress(how, selection, total) {
+  // showProgress asks countDone while the call runs. It returns the function that stops it.
+  function showProgress(how, total, countDone) {
     const bar = h('progress', { max: total, value: 0, 'aria-label': how.doing }); const text = h('span');
     const show = (done) => { bar.value = done; text.textContent = `${how.doing}: ${count(done)} of ${count(total)}`; };
     let stopped = false;
     async function poll() {
       if (stopped) return;
       const began = Date.now();
-      show(Math.max(0, total - await countOf(selection).catch(() => total - bar.value)));
+      show(Math.max(0, await countDone().catch(() => bar.value)));
       setTimeout(poll, Math.max(500, 5 * (Date.now() - began)));
     }
     show(0);

@@ -1,7 +1,7 @@
 // One job: what it is, when it is due, its history and its versions.
 
 import { at, chip, count, empty, executionHref, executionsHref, facts, h, jobLink, now, path, plural, section, swap, table, when } from './dom.js';
-import { get, may, query } from './api.js';
+import { get, may, most, query } from './api.js';
 import { cancelBackfill, jobButtons, rollback, skipButton } from './actions.js';
 import { lasted, onResize, plots, timeline, wide } from './charts.js';
 import { editButtons } from './job_actions.js';
@@ -70,7 +70,7 @@ export function jobPage(id) {
     }
     const list = await get(`${base}:versions?limit=50`); // 404 if it never was
     const crowded = job && job.state.triggers + job.state.buffered > backlog;
-    const [history, due, cluster] = await Promise.all([get(`/executions${query({ job: id, status: crowded ? notPending : [], limit: Math.max(100, limit) })}`),
+    const [history, due, cluster] = await Promise.all([historyOf(id, crowded, Math.max(100, limit)),
       job ? get(`${base}:next?limit=${dueBound}`) : { items: [] }, get('/cluster')]);
     swap(error);
     body.hidden = false;
@@ -85,7 +85,7 @@ export function jobPage(id) {
     swap(next, nextTimes(job, due));
     draw();
     swap(rows, history.items.length ? [ledger('Executions, newest first', history.items.slice(0, limit), { job: true, after: again }),
-      (history.items.length > limit || history.next_cursor) && limit < 1000 && h('p', { class: 'more' }, h('button', { type: 'button', 'data-key': 'older', on: { click: () => { limit = Math.min(1000, limit + 80); again(); } } }, 'Show older'))]
+      (history.items.length > limit || history.more) && limit < 1000 && h('p', { class: 'more' }, h('button', { type: 'button', 'data-key': 'older', on: { click: () => { limit = Math.min(1000, limit + 80); again(); } } }, 'Show older'))]
       : empty(crowded ? 'None has started or ended' : 'No executions are kept'));
     drawVersions(list, job);
     swap(backfills, job && await backfillsOf(id, again));
@@ -100,6 +100,13 @@ export function jobPage(id) {
     node: h('div', null, h('nav', { class: 'crumbs', 'aria-label': 'Breadcrumb' }, h('a', { href: '#/jobs' }, 'Jobs'), ' / ', h('span', { 'aria-current': 'page' }, id)), head, error,
       body),
   };
+}
+
+// historyOf reads the newest executions of a job. If it is crowded, it leaves out those that wait for their first attempt.
+async function historyOf(job, crowded, limit) {
+  const lists = await Promise.all((crowded ? [{ stage: 'retrying' }, { status: notPending }] : [{}]).map((filter) => most('/executions', { job, ...filter }, limit)));
+  const byID = new Map(lists.flatMap((list) => list.items).map((x) => [x.id, x])); // one that starts meanwhile is in both
+  return { items: [...byID.values()].sort((a, b) => Date.parse(b.due) - Date.parse(a.due)), more: lists.some((list) => list.more) };
 }
 
 // summary says in one line when a job runs.

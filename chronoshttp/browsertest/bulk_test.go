@@ -1,0 +1,49 @@
+package browsertest
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+)
+
+// A reminder that was booked before the question, and starts after it, is not canceled in place of a stuck one.
+func TestCancelOnlyWhatWasCounted(t *testing.T) {
+	b := newBrowser(t)
+	s := newSingle(t, chronos.Options{}, map[string]chronos.Handler{
+		"stuck": func(ctx context.Context, _ chronos.Execution) error { <-ctx.Done(); return ctx.Err() },
+	})
+	s.put(chronos.Job{ID: "old", Handler: "stuck"}, chronos.Job{ID: "new", Handler: "stuck"})
+	s.trigger("old", reminders(0, 2, time.Time{})...)
+	s.must(s.PauseWith(t.Context(), "new", chronos.PauseOptions{HoldAll: true}))
+	s.trigger("new", reminders(2, 4, time.Time{})...)
+	s.reaches(2, chronos.Query{Stage: chronos.StageRunning})
+	b.open(s.base, "executions?stage=running")
+	b.has("#all", "Cancel all 2")
+	b.click("#all")
+	b.has("dialog", "Cancel 2 running executions?")
+	s.must(s.Resume(t.Context(), "new"))
+	s.reaches(4, chronos.Query{Stage: chronos.StageRunning})
+	b.confirm()
+	b.has("#bulk", "Canceled: 2 of 2")
+	s.reaches(2, chronos.Query{Job: "old", Stage: chronos.StageOther})
+	s.reaches(2, chronos.Query{Job: "new", Stage: chronos.StageRunning})
+	b.quiet()
+}
+
+func TestHistoryHasRetriesWhileManyWait(t *testing.T) {
+	b := newBrowser(t)
+	s := newSingle(t, chronos.Options{}, map[string]chronos.Handler{
+		"mail": func(context.Context, chronos.Execution) error { return errors.New("the server is down") },
+	})
+	s.put(chronos.Job{ID: "mail", Handler: "mail", Retry: chronos.Retry{MaxAttempts: 2, Initial: time.Hour, Max: time.Hour}})
+	s.trigger("mail", reminders(0, 1, time.Time{})...)
+	s.trigger("mail", reminders(1, 20, time.Now().Add(time.Hour))...)
+	s.reaches(1, chronos.Query{Stage: chronos.StageRetrying})
+	b.open(s.base, "jobs/mail")
+	b.has("#history", "the server is down")
+	b.wait("document.querySelectorAll('#history tbody tr').length === 1")
+	b.quiet()
+}
