@@ -56,6 +56,8 @@ type batch struct {
 	query   url.Values
 	matched count
 	counts  runCounts
+
+	needBackfill int // see batchResult
 }
 
 // countMax is the highest number that the API counts to.
@@ -94,6 +96,8 @@ type batchResult struct {
 	DryRun  bool `json:"dry_run"`
 	Matched int  `json:"matched"`
 	Changed int  `json:"changed"`
+	// NeedBackfill is how many of the matched runs stand for due times that never ran. It is set by redrive.
+	NeedBackfill int `json:"need_backfill,omitempty"`
 	// Unsuccessful is set by redrive --wait.
 	Unsuccessful *int `json:"unsuccessful,omitempty"`
 }
@@ -104,7 +108,7 @@ const runsPreviewed = 3
 // preview is the dry run of --all. It prints the number of runs, the lines of a summary, and the newest runs.
 func (c *command) preview(ctx context.Context, a *api, b batch, summary []string) error {
 	if c.json {
-		return c.printJSON(batchResult{DryRun: true, Matched: b.matched.N})
+		return c.printJSON(batchResult{DryRun: true, Matched: b.matched.N, NeedBackfill: b.needBackfill})
 	}
 	if err := c.say("Dry run: %s selected.", runsAre(b.matched)); err != nil || b.matched.N == 0 {
 		return err

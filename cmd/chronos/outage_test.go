@@ -134,6 +134,21 @@ func TestRedriveAll(t *testing.T) {
 	})
 }
 
+func TestRedriveAllOfDueTimesThatNeverRan(t *testing.T) {
+	rig.InMemory(t, chronos.Options{Logger: quiet}, func(r *rig.Node) {
+		w := terminalOf(r.T, r.Scheduler)
+		r.Must(r.Handle("ok", func(context.Context, chronos.Execution) error { return nil }))
+		r.MustPut(chronos.Job{ID: "report", Handler: "ok", Schedule: chronos.Cron("0 * * * *")})
+		time.Sleep(150 * time.Minute)
+		r.Start()
+		time.Sleep(time.Minute)
+		const line = "redrive report --all --status missed"
+		w.says(exitDone, line+" --dry-run", "1 run is for due times that never ran", "need a backfill")
+		w.says(exitDone, line+" --dry-run --json", `"need_backfill":1`)
+		w.says(exitDone, line, "0 runs are redriven", "need a backfill", "!deleted")
+	})
+}
+
 // The command does not end the time for going back unless the user says so.
 func TestRedriveAllKeepsTheLevel(t *testing.T) {
 	rig.Upgraded(t, chronos.Options{Logger: quiet}, func(r *rig.Node) {

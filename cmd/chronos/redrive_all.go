@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 )
 
@@ -32,10 +33,16 @@ func (c *command) redriveAll(ctx context.Context, f *redriveFlags, args []string
 		return err
 	}
 	selected.query = with(selected.query, "ended_to", timeParam(selected.counts.At)) // only what was counted
+	if selected.needBackfill, err = a.countNeverRun(ctx, selected); err != nil {
+		return err
+	}
 	if f.dryRun {
 		causes, err := a.errorLines(ctx, selected.query)
 		if err != nil {
 			return err
+		}
+		if selected.needBackfill > 0 {
+			causes = append(causes, backfillText(selected.needBackfill))
 		}
 		return c.preview(ctx, a, selected, causes)
 	}
@@ -45,7 +52,7 @@ func (c *command) redriveAll(ctx context.Context, f *redriveFlags, args []string
 			return err
 		}
 	}
-	result := batchResult{Matched: selected.matched.N}
+	result := batchResult{Matched: selected.matched.N, NeedBackfill: selected.needBackfill}
 	if result.Changed, err = a.redriveBatch(ctx, selected, f.raiseLevel); err != nil {
 		return err
 	}
@@ -59,6 +66,27 @@ func (c *command) redriveAll(ctx context.Context, f *redriveFlags, args []string
 		return c.printJSON(result)
 	}
 	return nil
+}
+
+// countNeverRun counts the runs of a batch that stand for due times that never ran. Unlike triggers, these cannot
+// be redriven.
+func (a *api) countNeverRun(ctx context.Context, b batch) (n int, err error) {
+	statuses := slices.DeleteFunc(slices.Clone(b.query["status"]), func(s string) bool { return !slices.Contains(neverRunStatuses, s) })
+	if len(statuses) == 0 {
+		return 0, nil
+	}
+	for _, origin := range []string{"schedule", "backfill"} {
+		counts, err := a.countRuns(ctx, with(with(b.query, "status", statuses...), "origin", origin), countMax)
+		if err != nil {
+			return 0, err
+		}
+		n += counts.Other.N
+	}
+	return n, nil
+}
+
+func backfillText(n int) string {
+	return runsAre(count{N: n}) + " for due times that never ran. Those cannot be redriven, and need a backfill in the dashboard or the API."
 }
 
 // redriveBatch redrives a batch. Unless raiseLevel is set, the user keeps the way back to the previous release.
@@ -83,7 +111,10 @@ func (c *command) reportRedriven(r batchResult, emptyText string) error {
 		return c.say("%s", emptyText)
 	}
 	text := runsAre(count{N: r.Changed}) + " redriven."
-	if left := r.Matched - r.Changed; left > 0 {
+	if r.NeedBackfill > 0 {
+		text += " " + backfillText(r.NeedBackfill)
+	}
+	if left := r.Matched - r.Changed - r.NeedBackfill; left > 0 {
 		text += fmt.Sprintf(" %s left, for example because the job is deleted; a redrive of one such execution says why.", runsAre(count{N: left}))
 	}
 	return c.paragraph(text, "")

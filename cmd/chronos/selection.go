@@ -18,7 +18,8 @@ var (
 	// unsuccessful are the statuses of runs that were started and did not succeed.
 	unsuccessful       = []string{"failed", "timed_out", "lost"}
 	unfinishedStatuses = []string{"pending", "running"}
-	redrivableStatuses = slices.Concat(unsuccessful, []string{"canceled", "terminated", "skipped", "missed", "dropped"})
+	neverRunStatuses   = []string{"skipped", "missed", "dropped"}
+	redrivableStatuses = slices.Concat(unsuccessful, []string{"canceled", "terminated"}, neverRunStatuses)
 	allStatuses        = slices.Concat(unfinishedStatuses, []string{"succeeded"}, redrivableStatuses)
 )
 
