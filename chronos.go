@@ -201,7 +201,7 @@ type Scheduler struct {
 	locks      heldLocks
 	revisions  revisions
 	retiring   retiring
-	unrepaired unrepairedCount
+	unrepaired unrepairedCounts
 	restoring  sync.Mutex     // one Restore at a time
 	background sync.WaitGroup // goroutines that outlive their calls, and end when the node is closed
 

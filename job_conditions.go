@@ -42,7 +42,7 @@ func (s *Scheduler) JobsWith(ctx context.Context, c JobCondition, after string) 
 		}
 		var unrepaired map[string]JobFailures
 		if err == nil && c == JobFailing {
-			unrepaired, err = s.allUnrepaired(ctx)
+			unrepaired, err = s.sharedUnrepaired(ctx, "")
 		}
 		if err != nil {
 			yield(Job{}, err)
@@ -151,7 +151,7 @@ type JobCounts struct {
 
 // CountJobs counts the jobs. Its cost depends only on the number of failures.
 func (s *Scheduler) CountJobs(ctx context.Context) (out JobCounts, err error) {
-	unrepaired, err := s.allUnrepaired(ctx)
+	unrepaired, err := s.sharedUnrepaired(ctx, "")
 	if err != nil {
 		return out, err
 	}

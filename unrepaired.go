@@ -33,47 +33,65 @@ type JobFailures struct {
 // An unrepaired failure is an execution in StageFailed that has ended within the last 24 hours. A later success of
 // its job does not repair it. Redrive does, unless it fails again.
 //
-// The cost depends on the number of these failures. Above 10,000 of them, the result for
-// all jobs may be 10 seconds old.
+// The cost depends on the number of these failures. Above 10,000 of them in all jobs together, the result may be
+// 10 seconds old.
 func (s *Scheduler) UnrepairedFailures(ctx context.Context, job string) (map[string]JobFailures, error) {
 	if job != "" {
 		if err := checkID("job", job); err != nil {
 			return nil, err
 		}
-		found, _, err := s.readUnrepaired(ctx, job)
-		return found, err
 	}
-	shared, err := s.allUnrepaired(ctx)
+	shared, err := s.sharedUnrepaired(ctx, job)
 	return maps.Clone(shared), err
 }
 
-// unrepairedCount is a result of readUnrepaired for all jobs that was costly.
+// unrepairedCounts keeps the results of readUnrepaired that were costly.
+type unrepairedCounts struct {
+	mu   sync.Mutex
+	kept map[string]unrepairedCount // by the job that was asked for; "" is all
+}
+
 type unrepairedCount struct {
-	mu    sync.Mutex
 	byJob map[string]JobFailures
 	at    time.Time
 }
 
-// allUnrepaired returns the unrepaired failures of all jobs. The caller must not change the map.
-func (s *Scheduler) allUnrepaired(ctx context.Context) (map[string]JobFailures, error) {
+// fresh returns a recent result for a job, or for all if job is "". It returns nil if there is none.
+func (c *unrepairedCounts) fresh(job string) map[string]JobFailures {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	maps.DeleteFunc(c.kept, func(_ string, one unrepairedCount) bool { return time.Since(one.at) >= reuseFailuresFor })
+	all, hasAll := c.kept[""]
+	if job == "" || !hasAll {
+		return c.kept[job].byJob
+	}
+	if failures, ok := all.byJob[job]; ok {
+		return map[string]JobFailures{job: failures}
+	}
+	return map[string]JobFailures{}
+}
+
+func (c *unrepairedCounts) keep(job string, byJob map[string]JobFailures) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.kept == nil {
+		c.kept = map[string]unrepairedCount{}
+	}
+	c.kept[job] = unrepairedCount{byJob, time.Now()}
+}
+
+// sharedUnrepaired returns the unrepaired failures of a job, or of all. The caller must not change the map.
+func (s *Scheduler) sharedUnrepaired(ctx context.Context, job string) (map[string]JobFailures, error) {
 	if err := s.begin(ctx); err != nil {
 		return nil, err
 	}
-	kept := &s.unrepaired
-	kept.mu.Lock()
-	if time.Since(kept.at) >= reuseFailuresFor {
-		kept.byJob = nil
-	}
-	byJob := kept.byJob
-	kept.mu.Unlock()
-	if byJob != nil {
+	if byJob := s.unrepaired.fresh(job); byJob != nil {
 		return byJob, nil
 	}
-	byJob, read, err := s.readUnrepaired(ctx, "")
-	if err == nil && read > manyFailures {
-		kept.mu.Lock()
-		kept.byJob, kept.at = byJob, time.Now()
-		kept.mu.Unlock()
+	var detour ledger.Detour
+	byJob, read, err := s.readUnrepaired(ledger.WithDetour(ctx, &detour), job)
+	if err == nil && read+detour.Passed > manyFailures {
+		s.unrepaired.keep(job, byJob)
 	}
 	return byJob, err
 }

@@ -1,15 +1,19 @@
 package chronoshttp
 
 import (
+	"context"
 	"slices"
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/ledger"
 )
 
 const (
 	// defaultBound is where counting stops, unless a request says otherwise; maxBound is the most that it may ask for.
 	defaultBound, maxBound = 10_000, 10_000_000
+	// passedPerCounted is how many executions of other jobs the count of one job may pass, for each that it may count.
+	passedPerCounted = 10
 )
 
 var paramBound = param{name: "up_to", kind: "integer", doc: "where counting stops; 1 to 10000000, by default 10000"}
@@ -17,7 +21,7 @@ var paramBound = param{name: "up_to", kind: "integer", doc: "where counting stop
 // countJSON is a number of executions.
 type countJSON struct {
 	Count   int  `json:"count" doc:"how many there are"`
-	IsFloor bool `json:"count_is_floor,omitempty" doc:"counting has stopped at up_to, and there are more"`
+	IsFloor bool `json:"count_is_floor,omitempty" doc:"there may be more: counting has stopped at up_to or, for one job, after ten times as many executions of other jobs"`
 }
 
 // countsJSON counts executions by stage.
@@ -50,9 +54,11 @@ func countExecutions(c *call) error {
 		if one.Stage = stage; slices.Contains(unfinishedStages, stage) {
 			one.EndedFrom, one.EndedTo = time.Time{}, time.Time{}
 		}
-		if *into, err = c.countUpTo(one, bound); err != nil {
+		detour := ledger.Detour{Max: passedPerCounted * bound}
+		if *into, err = c.countUpTo(ledger.WithDetour(c.ctx, &detour), one, bound); err != nil {
 			return err
 		}
+		into.IsFloor = into.IsFloor || detour.TooLong()
 	}
 	return c.send(out)
 }
@@ -72,9 +78,9 @@ func (c *call) boundedQuery() (q chronos.Query, bound int, err error) {
 }
 
 // countUpTo counts the executions of a query, and finds out whether there are more than bound.
-func (c *call) countUpTo(q chronos.Query, bound int) (countJSON, error) {
+func (c *call) countUpTo(ctx context.Context, q chronos.Query, bound int) (countJSON, error) {
 	q.Limit = bound + 1
-	n, err := c.sched().CountExecutions(c.ctx, q)
+	n, err := c.sched().CountExecutions(ctx, q)
 	return countJSON{Count: min(n, bound), IsFloor: n > bound}, err
 }
 
@@ -108,7 +114,7 @@ func listErrorGroups(c *call) error {
 	if len(q.Status) == 0 && q.Stage == "" {
 		q.Stage = chronos.StageFailed
 	}
-	all, err := c.countUpTo(q, bound)
+	all, err := c.countUpTo(c.ctx, q, bound)
 	if err != nil {
 		return err
 	}

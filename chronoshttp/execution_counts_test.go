@@ -2,6 +2,7 @@ package chronoshttp
 
 import (
 	"net/http"
+	"slices"
 	"testing"
 	"time"
 
@@ -53,5 +54,25 @@ func TestFindAndRepairFailures(t *testing.T) {
 		}
 		r.pass(time.Second)
 		equal(t, "failing jobs at the end", decode[summaryJSON](r.get(base+"/jobs:summary")).Failing, 0)
+	})
+}
+
+// The count of a stage that is rare in a large job does not pass all executions of other jobs.
+func TestCountOfOneJobIsBounded(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		trigger := func(job string, n int, at time.Time) {
+			_, err := r.s.TriggerAll(t.Context(), job, slices.Repeat([]chronos.TriggerRequest{{At: at}}, n))
+			equal(t, "error", err, nil)
+			r.pass(time.Second)
+		}
+		r.put(chronos.Job{ID: "large"})
+		r.put(chronos.Job{ID: "other", Overlap: chronos.OverlapAllowAll})
+		trigger("large", 1, time.Time{})
+		trigger("other", 30, time.Time{})
+		trigger("large", 300, epoch.Add(time.Hour))
+		for upTo, want := range map[string]countJSON{"2": {IsFloor: true}, "3": {Count: 1}} {
+			n := decode[countsJSON](r.get(base + "/executions:counts?job=large&up_to=" + upTo).want(http.StatusOK))
+			equal(t, "up to "+upTo, [2]countJSON{n.Succeeded, n.Failed}, [2]countJSON{want, {}})
+		}
 	})
 }

@@ -102,7 +102,7 @@ func simulate(c *call) error {
 	if err := c.ctx.Err(); err != nil {
 		return err
 	}
-	triggers, err := c.readTriggerLoad(body, jobs)
+	triggers, err := c.readTriggerLoad(body, jobs, triggerBudget)
 	if err != nil {
 		return err
 	}

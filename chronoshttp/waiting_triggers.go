@@ -26,20 +26,31 @@ func (c *call) firstTriggers(job string, n int) (out []waitingTriggerJSON, err e
 	return out, nil
 }
 
+// triggerBudget is how many waiting triggers a simulation reads.
+const triggerBudget = 100_000
+
 // triggerLoad is when the waiting triggers of some jobs start.
 type triggerLoad struct {
 	total   int
 	minutes map[int64]int // by Unix minute
 	jobs    map[string]*simulatedJobJSON
+	// countedTo has the jobs whose share of the budget was too small, with the first time that is not counted in full.
+	countedTo map[string]time.Time
 }
 
 // readTriggerLoad counts the waiting triggers of jobs that start in the window of a simulation, if it asks for them.
-func (c *call) readTriggerLoad(body simulateJSON, jobs []chronos.Job) (triggerLoad, error) {
-	load := triggerLoad{minutes: map[int64]int{}, jobs: map[string]*simulatedJobJSON{}}
-	for _, j := range jobs {
-		if !body.Triggers || j.State.Triggers == 0 || j.State.Paused && j.State.PausedUntil.IsZero() {
-			continue
+// The jobs share a budget. Those with few triggers come first, and leave the rest of their shares to the others.
+func (c *call) readTriggerLoad(body simulateJSON, jobs []chronos.Job, budget int) (triggerLoad, error) {
+	load := triggerLoad{minutes: map[int64]int{}, jobs: map[string]*simulatedJobJSON{}, countedTo: map[string]time.Time{}}
+	var waiting []*chronos.Job
+	for i := range jobs {
+		if st := &jobs[i].State; body.Triggers && st.Triggers > 0 && (!st.Paused || !st.PausedUntil.IsZero()) {
+			waiting = append(waiting, &jobs[i])
 		}
+	}
+	slices.SortStableFunc(waiting, func(a, b *chronos.Job) int { return cmp.Compare(a.State.Triggers, b.State.Triggers) })
+	for i, j := range waiting {
+		share, read := max(1, budget/(len(waiting)-i)), 0
 		for t, err := range c.sched().WaitingTriggers(c.ctx, j.ID) {
 			if err != nil {
 				return load, err
@@ -50,10 +61,15 @@ func (c *call) readTriggerLoad(body simulateJSON, jobs []chronos.Job) (triggerLo
 			if !t.At.Before(body.To) {
 				break
 			}
-			if !t.At.Before(body.From) {
+			if read == share {
+				load.countedTo[j.ID] = slices.MaxFunc([]time.Time{t.At, body.From}, time.Time.Compare)
+				break
+			}
+			if read++; !t.At.Before(body.From) {
 				load.add(j.ID, t.At)
 			}
 		}
+		budget -= read
 	}
 	return load, nil
 }
@@ -88,10 +104,21 @@ func (l *triggerLoad) addTo(out *simulationJSON) {
 	out.Total, out.Triggers = out.Total+l.total, l.total
 	for i := range out.Jobs {
 		line := &out.Jobs[i]
+		if to, cut := l.countedTo[line.ID]; cut {
+			out.Complete, out.CountedTo, line.CountedTo = false, earlierEnd(out.CountedTo, to), earlierEnd(line.CountedTo, to)
+		}
 		if waiting := l.jobs[line.ID]; waiting != nil {
 			line.Count, line.Triggers = line.Count+waiting.Triggers, waiting.Triggers
 			line.First = slices.SortedFunc(slices.Values(slices.Concat(line.First, waiting.First)), time.Time.Compare)[:min(maxFirstDue, len(line.First)+len(waiting.First))]
 		}
 	}
 	slices.SortStableFunc(out.Jobs, func(a, b simulatedJobJSON) int { return cmp.Compare(b.Count, a.Count) })
+}
+
+// earlierEnd returns the earlier of two ends. The first is zero if there is none.
+func earlierEnd(a, b time.Time) time.Time {
+	if a.IsZero() || b.Before(a) {
+		return b
+	}
+	return a
 }

@@ -1,6 +1,7 @@
 package chronoshttp
 
 import (
+	"fmt"
 	"net/http"
 	"testing"
 	"time"
@@ -32,5 +33,29 @@ func TestWaitingTriggersAreDue(t *testing.T) {
 		equal(t, "at the end of a pause", week(true).Busiest[0], loadJSON{epoch.Add(10 * time.Hour), 10})
 		r.call("POST", base+"/jobs/reminder:pause", nil).want(http.StatusOK)
 		equal(t, "in a pause without end", week(true).Total, 7)
+	})
+}
+
+func TestJobsShareTheBudgetOfTriggers(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		var jobs []chronos.Job
+		for _, n := range []int{20, 2} {
+			id := r.put(chronos.Job{ID: fmt.Sprint("has-", n)}).ID
+			for i := range n {
+				r.call("POST", base+"/jobs/"+id+":trigger", object{"at": epoch.Add(time.Duration(i+1) * time.Hour)}).want(http.StatusAccepted)
+			}
+			j, err := r.s.Get(t.Context(), id)
+			equal(t, "error", err, nil)
+			jobs = append(jobs, j)
+		}
+		for budget, end := range map[int]time.Time{10: epoch.Add(9 * time.Hour), 22: {}} {
+			c := call{h: r.h, ctx: t.Context()}
+			load, err := c.readTriggerLoad(simulateJSON{From: epoch, To: epoch.Add(24 * time.Hour), Triggers: true}, jobs, budget)
+			equal(t, "error", err, nil)
+			sim := simulationJSON{Complete: true, Jobs: []simulatedJobJSON{{ID: "has-20"}, {ID: "has-2"}}}
+			load.addTo(&sim)
+			equal(t, "counts", [3]any{sim.Total, sim.Jobs[1].Count, sim.Complete}, [3]any{budget, 2, end.IsZero()})
+			equal(t, "counted to", [3]time.Time{sim.CountedTo, sim.Jobs[0].CountedTo, sim.Jobs[1].CountedTo}, [3]time.Time{end, end, {}})
+		}
 	})
 }

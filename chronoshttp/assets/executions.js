@@ -123,9 +123,9 @@ export function executionsPage() {
   function drawList(asked, found, n) {
     const all = n.count_is_floor ? 'all' : n.count === 1 ? 'it' : `all ${count(n.count)}`;
     const label = (action) => (action === 'cancel' ? `Cancel ${all}` : `Run ${asked.stage === 'other' ? 'these' : all} again`);
-    swap(title, h('div', null, h('h2', { id: 'found' }, `${n.count_is_floor ? 'More than ' : ''}${plural(n.count, `${nouns[asked.stage]}execution`)}`),
+    swap(title, h('div', null, h('h2', { id: 'found' }, `${n.count_is_floor ? 'At least ' : ''}${plural(n.count, `${nouns[asked.stage]}execution`)}`),
       h('p', { class: 'faint' }, inWords(asked), asked.error && [' ', h('a', { href: executionsHref({ ...asked, error: '' }), 'data-key': 'any error' }, 'Show all errors')])),
-    n.count > 0 && actOn(asked, label, { id: 'all', 'data-key': 'all', class: asked.stage === 'failed' && 'primary' }));
+    (n.count > 0 || found.items.length > 0) && actOn(asked, label, { id: 'all', 'data-key': 'all', class: asked.stage === 'failed' && 'primary' }));
     const more = rows < rowBound ? h('button', { type: 'button', 'data-key': 'more', on: { click: () => { rows = Math.min(rowBound, rows + 2 * pageSize); again(); } } }, 'Show more')
       : `These are the newest ${count(rowBound)}. Narrow the filter to see others.`;
     swap(list, found.items.length ? [ledger('Executions, newest first', found.items, { job: asked.job, ends: true, after: again }), found.more && h('p', { class: 'more' }, more)]

@@ -16,7 +16,8 @@ export function weekPage() {
     const from = Math.floor(now() / hour) * hour;
     const body = { from: new Date(from).toISOString(), to: new Date(from + 168 * hour).toISOString(), bucket: '1h', triggers: true };
     let sim = await post('/simulate', body);
-    const frequent = (j) => (j.count - (j.triggers || 0)) * minute > Date.parse(j.counted_to || body.to) - from; // more than once a minute
+    // More than once a minute by its schedule. With triggers, counted_to may be about them alone.
+    const frequent = (j) => (j.count - (j.triggers || 0)) * minute > Date.parse((!j.triggers && j.counted_to) || body.to) - from;
     const often = sim.jobs.filter(frequent);
     let left = '';
     if (which.value === 'rare' && often.length) {

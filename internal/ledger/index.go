@@ -22,6 +22,7 @@ type indexList struct {
 	left  int            // how many more rows the caller reads; negative if there is no limit
 
 	labels     *selection
+	detour     *Detour
 	incomplete bool // the index is not complete, so the list has ended early
 }
 
@@ -29,7 +30,7 @@ type indexList struct {
 // lists them without it.
 func fromIndex(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	return func(yield func(Row, error) bool) {
-		list := &indexList{Source: s, Query: q, below: store.PositionAfter(q.Due.To), left: -1, labels: newSelection(q)}
+		list := &indexList{Source: s, Query: q, below: store.PositionAfter(q.Due.To), left: -1, labels: newSelection(q), detour: detourOf(ctx)}
 		if job, exec, ok := store.SplitID(q.After); ok {
 			list.below = min(list.below, store.PositionOf(q.AfterDue, job, exec))
 		}
@@ -64,6 +65,12 @@ func (l *indexList) page(r *store.Reader) (rows []Row, more bool, err error) {
 		entry, inAll, ok, err := entries.next(&l.below)
 		if err != nil || !ok {
 			return rows, false, err
+		}
+		if l.Job != "" && entry.Position.Job() != l.Job {
+			if l.detour.Passed++; l.detour.TooLong() {
+				return rows, false, nil
+			}
+			continue
 		}
 		if !inAll || !l.maySelect(entry) {
 			continue
@@ -112,10 +119,9 @@ func (p *indexPage) rowOf(entry store.IndexEntry) (row Row, selected bool, err e
 	return row, true, err
 }
 
-// maySelect reports whether the query may select an execution, as far as its entry in the index shows.
+// maySelect reports whether the query may select an execution, apart from its job, as far as its entry in the index shows.
 func (l *indexList) maySelect(entry store.IndexEntry) bool {
-	return (l.Job == "" || entry.Position.Job() == l.Job) && (l.Ended == store.Always || l.Ended.Has(entry.EndedAt)) &&
-		(l.Origin == nil || entry.Position.MayHaveOrigin(*l.Origin))
+	return (l.Ended == store.Always || l.Ended.Has(entry.EndedAt)) && (l.Origin == nil || entry.Position.MayHaveOrigin(*l.Origin))
 }
 
 // indexedExecution reads an execution that an index names.
