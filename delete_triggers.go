@@ -26,7 +26,7 @@ func (s *Scheduler) refuseUnstartedTriggers(ctx context.Context, id string, vers
 	if err != nil || count == 0 {
 		return err
 	}
-	return fmt.Errorf("%w: job %q has %d triggers that wait for their time or their turn; drop them with it, or cancel them", ErrTriggersWaiting, id, count)
+	return fmt.Errorf("%w: job %q has %d triggers that wait for their time or their turn; drop them with it (DeleteOptions.DropTriggers), or cancel them", ErrTriggersWaiting, id, count)
 }
 
 // countUnstartedTimedTriggers counts the triggers of a job that name a time and have not started. It

@@ -68,13 +68,20 @@ func (s *raftLogSink) Accept(name string, level hclog.Level, msg string, args ..
 	s.log.Log(context.Background(), to, "chronos: "+name+": "+msg, args...)
 }
 
+// routineMessages are warnings of Raft about what happens in each rollout.
+var routineMessages = map[string]bool{
+	"found temporary snapshot":                   true, // one that is being written or removed
+	"failed to get previous log":                 true, // a follower is behind
+	"appendEntries rejected, sending older logs": true, // and its leader finds out how far
+	"peer has newer term, stopping replication":  true, // the next leader has taken over
+}
+
 // levelFor returns the level at which a message of Raft is logged. Warnings and errors keep theirs, unless
 // they are harmless or were logged already. All else gets Debug.
 func (s *raftLogSink) levelFor(level hclog.Level, msg string, args []any) slog.Level {
 	isProblem := level == hclog.Warn || level == hclog.Error
-	harmless := msg == "found temporary snapshot" // one that is being written or removed
 	switch {
-	case !isProblem, harmless, aboutKnownCause(args), !s.isNew(msg):
+	case !isProblem, routineMessages[msg], aboutKnownCause(args), !s.isNew(msg):
 		return slog.LevelDebug
 	case level == hclog.Warn:
 		return slog.LevelWarn

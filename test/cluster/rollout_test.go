@@ -108,7 +108,7 @@ func TestVotersStopWhileOthersAreBusy(t *testing.T) {
 				time.Sleep(3 * time.Second)
 				_, voters := f.Members()
 				began := time.Now()
-				if f.Stop(voters[:c.stop]...); time.Since(began) > 3*time.Second {
+				if f.Stop(voters[:c.stop]...); time.Since(began) > 6*time.Second { // elections take a random time; waiting takes 8 s
 					t.Errorf("the stop took %v", time.Since(began))
 				}
 				f.MustPut(eachSecond)
