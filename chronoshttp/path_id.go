@@ -31,7 +31,7 @@ func idFromPath(written string) string {
 func refuseRedirectedID(r *http.Request) *problem {
 	from, err := url.Parse(r.Referer())
 	if err != nil {
-		return nil
+		return nil //nolint:nilerr // no redirect leaves such a header
 	}
 	for _, prefix := range []string{base + "/jobs/", base + "/executions/"} {
 		_, id, found := strings.Cut(from.Path, prefix)

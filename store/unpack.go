@@ -52,7 +52,7 @@ func (u *unpacker) catchUp(t *Tx) (err error) {
 	var noRoom error
 	err = t.Scan([]byte(prefixStaged), u.next, func(key []byte, decode func(Message) error) (bool, error) {
 		if noRoom = t.s.checkRoomForDraft(); noRoom != nil {
-			return false, nil
+			return false, nil //nolint:nilerr // noRoom is returned below, and unlike other errors keeps the draft
 		}
 		block := &Payload{}
 		if err := decode(block); err != nil {
