@@ -324,3 +324,30 @@ func ExampleWebhook() {
 	// reads show [[secret]]
 	// succeeded, HTTP 200: {"n":1} of notify is verified
 }
+
+// What a running handler has put out so far.
+func ExampleScheduler_InterimLogs() {
+	s, err := chronos.New(chronos.Options{InMemory: true, DrainTimeout: time.Millisecond})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	importer := chronos.Define(s, chronos.Job{ID: "import"}, func(ctx context.Context, _ chronos.Execution, file string) error {
+		chronos.SetOutput(ctx, []byte("reading "+file))
+		<-ctx.Done() // it takes long
+		return ctx.Err()
+	})
+	go s.Run(ctx)
+	x, err := importer.Trigger(ctx, "orders.csv", chronos.TriggerRequest{})
+	var logs []chronos.InterimLog
+	for ; err == nil && len(logs) == 0; time.Sleep(100 * time.Millisecond) {
+		logs, err = s.InterimLogs(ctx, x.ID)
+	}
+	if err != nil {
+		panic(err)
+	}
+	fmt.Printf("attempt %d: %s\n", logs[0].Attempt, logs[0].Output)
+	// Output: attempt 1: reading orders.csv
+}

@@ -378,44 +378,6 @@ func (s *Scheduler) executionAfter(job string, res *raftfsm.Result) Execution {
 	return Execution{ID: store.JoinID(job, res.Execution), Job: job, Due: timeFrom(due), Status: statusNames[res.Status], Count: 1}
 }
 
-// AttemptLog is what an attempt has logged.
-type AttemptLog struct {
-	Attempt int // its number
-	Text    string
-	// Interim reports that this was committed while the attempt ran: it still runs, or its process has died. Then
-	// Output has the first 16 KiB of its output so far (SetOutput).
-	Interim         bool
-	Output          string
-	OutputTruncated bool
-}
-
-// Logs returns what the newest four attempts of an execution have logged through NewLogHandler, oldest
-// first. That includes a running attempt, a few seconds late.
-func (s *Scheduler) Logs(ctx context.Context, id string) (out []AttemptLog, err error) {
-	if err := s.begin(ctx); err != nil {
-		return nil, err
-	}
-	job, exec, err := splitExecution(id)
-	if err != nil {
-		return nil, err
-	}
-	err = s.view(func(r *store.Reader) error {
-		x, err := r.Execution(job, exec)
-		if err != nil {
-			return err
-		}
-		if x == nil {
-			return noExecution(id)
-		}
-		logs, err := r.Logs(job, exec)
-		for _, a := range logs.GetAttempts() {
-			out = append(out, AttemptLog{Attempt: int(a.Number), Text: string(a.Text), Interim: a.Interim, Output: string(a.Output), OutputTruncated: a.Truncated})
-		}
-		return err
-	})
-	return out, err
-}
-
 // Parent is the end of an execution that another one follows.
 type Parent struct {
 	ID              string // of the execution

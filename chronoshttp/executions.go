@@ -89,16 +89,24 @@ func getExecution(c *call) error {
 	if err != nil {
 		return err
 	}
-	logs, err := c.sched().Logs(c.ctx, c.id)
+	interim, err := c.sched().InterimLogs(c.ctx, c.id)
+	if err != nil {
+		return err
+	}
+	final, err := c.sched().Logs(c.ctx, c.id) // read later, so an attempt that ends meanwhile is in one of them
 	if err != nil {
 		return err
 	}
 	out := showExecution(x, true)
-	for _, l := range logs {
-		if l.Interim && l.Attempt == x.Attempt && x.Status == chronos.StatusRunning {
+	var logs []chronos.AttemptLog
+	for _, l := range interim {
+		if l.Attempt == x.Attempt && x.Status == chronos.StatusRunning {
 			out.RunningLog, out.OutputTruncated = l.Text, l.OutputTruncated
-			out.Output, out.OutputBase64 = asText([]byte(l.Output))
+			out.Output, out.OutputBase64 = asText(l.Output)
 		}
+		logs = append(logs, l.AttemptLog)
+	}
+	for _, l := range append(logs, final...) {
 		for i := range out.Attempts {
 			if out.Attempts[i].Number == l.Attempt {
 				out.Attempts[i].Log = l.Text

@@ -9,7 +9,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"log"
+	"log/slog"
 	"net/http"
 	"os"
 	"os/signal"
@@ -34,31 +34,27 @@ func main() {
 		_, _ = rand.Read(key) // never fails
 		fmt.Printf("apiVersion: v1\nkind: Secret\nmetadata: {name: chronos}\nstringData: {secrets: %q}\n", base64.StdEncoding.EncodeToString(key))
 	} else if err := run(); err != nil && !errors.Is(err, context.Canceled) {
-		log.Fatal(err)
+		slog.Error("stopped", "error", err)
+		os.Exit(1)
 	}
 }
 
-func run() (err error) {
+func run() error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	var probes chronos.Probes
 	http.HandleFunc("GET /livez", probes.Live)
 	http.HandleFunc("GET /readyz", probes.Ready)
-	go func() { log.Print("no probes: ", http.ListenAndServe(*web, nil)) }()
+	go func() { slog.Error("no probes", "error", http.ListenAndServe(*web, nil)) }()
 
 	cluster := &chronos.Cluster{ID: "example", Listen: *listen, Discover: chronos.DNS(os.Getenv("CHRONOS_PEERS")), Replicas: 3, Ephemeral: *ephemeral}
 	for s := range strings.FieldsSeq(os.Getenv("CHRONOS_SECRETS")) { // two during a rotation
 		cluster.Secrets = append(cluster.Secrets, chronos.Secret(s))
 	}
-	s, err := chronos.NewContext(ctx, chronos.Options{Dir: *dir, Cluster: cluster, Probes: &probes})
+	s, err := chronos.NewContext(ctx, chronos.Options{Dir: *dir, Owner: "example", Cluster: cluster, Probes: &probes})
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, s.Close()) }()
-	report := func(_ context.Context, x chronos.Execution) error { _, err := fmt.Println("report", x.ID); return err }
-	_, err = s.Declare(ctx, "example", []chronos.Job{{ID: "report", Handler: "report", Schedule: chronos.Every(time.Minute)}})
-	if err = errors.Join(err, s.Handle("report", report)); err != nil {
-		return err
-	}
-	return s.Run(ctx)
+	s.Func("report", chronos.Every(time.Minute), func(context.Context) error { _, err := fmt.Println("report"); return err })
+	return errors.Join(s.Run(ctx), s.Close())
 }

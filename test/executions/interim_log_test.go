@@ -27,13 +27,19 @@ func logsText(r *rig.Node, id string) string {
 	r.T.Helper()
 	logs, err := r.Logs(r.Ctx, id)
 	r.Must(err)
-	return strings.ReplaceAll(fmt.Sprint(logs), "\n", ";")
+	text := fmt.Sprint(logs)
+	interim, err := r.InterimLogs(r.Ctx, id)
+	r.Must(err)
+	for _, l := range interim {
+		text += fmt.Sprintf(" so far %v %s %v", l.AttemptLog, l.Output, l.OutputTruncated)
+	}
+	return strings.ReplaceAll(text, "\n", ";")
 }
 
 func TestLogAndOutputWhileRunning(t *testing.T) {
 	for level, want := range map[uint32][]string{
-		5: {"[{1 msg=a; true half true}]", "[{1 msg=a;msg=b; true half true}]", "[{1 msg=a;msg=b; false  false} {2  true half true}]", "[{1 msg=a;msg=b; false  false}]"},
-		4: {"[]", "[]", "[{1 msg=a;msg=b; false  false}]", "[{1 msg=a;msg=b; false  false}]"},
+		5: {"[] so far {1 msg=a;} half true", "[] so far {1 msg=a;msg=b;} half true", "[{1 msg=a;msg=b;}] so far {2 } half true", "[{1 msg=a;msg=b;}]"},
+		4: {"[]", "[]", "[{1 msg=a;msg=b;}]", "[{1 msg=a;msg=b;}]"},
 	} {
 		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
 			rig.PlayOlder(t, level, "one")
