@@ -2,7 +2,7 @@ module github.com/chronos-go/chronos/chronoshttp
 
 go 1.25.0
 
-require github.com/chronos-go/chronos v0.0.0-20261226055909-bd98a57d28a7
+require github.com/chronos-go/chronos v0.0.0-20261226075548-490ca622c489
 
 require (
 	code.dny.dev/ssrf v0.3.0 // indirect

@@ -3,7 +3,7 @@ module github.com/chronos-go/chronos/jobfile/yaml
 go 1.25.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20261226055909-bd98a57d28a7
+	github.com/chronos-go/chronos v0.0.0-20261226075548-490ca622c489
 	go.yaml.in/yaml/v3 v3.0.6
 )
 

@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/anishathalye/porcupine v1.3.1
-	github.com/chronos-go/chronos v0.0.0-20261226055909-bd98a57d28a7
+	github.com/chronos-go/chronos v0.0.0-20261226075548-490ca622c489
 )
 
 require (
