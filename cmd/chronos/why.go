@@ -278,9 +278,9 @@ func (e *explanation) aboutBacklog(described int) {
 	switch text := "It has " + plural(state.Triggers, "trigger") + " for a set time"; {
 	case state.Triggers == 0:
 	case state.Paused:
-		e.addFinding("triggers", noAdvice, "%s, which the pause holds.", text)
+		e.addFinding("later", noAdvice, "%s, which the pause holds.", text)
 	default:
-		e.addFinding("triggers", noAdvice, "%s. The first is due at %s, %s.", text, e.command.formatTime(state.NextTrigger), fromNow(state.NextTrigger))
+		e.addFinding("later", noAdvice, "%s. The first is due at %s, %s.", text, e.command.formatTime(state.NextTrigger), fromNow(state.NextTrigger))
 	}
 }
 
