@@ -2,7 +2,7 @@ module github.com/chronos-go/chronos/chronoshttp
 
 go 1.25.0
 
-require github.com/chronos-go/chronos v0.0.0-20261226075548-490ca622c489
+require github.com/chronos-go/chronos v0.0.0-20261226084610-c3d2bd696d2e
 
 require (
 	code.dny.dev/ssrf v0.3.0 // indirect
