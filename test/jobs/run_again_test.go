@@ -272,31 +272,44 @@ func TestKeysLastWithoutAnAgeLimit(t *testing.T) {
 	})
 }
 
+// A redrive whose earlier successes have left the history continues from the job's newest. But an execution
+// that has succeeded in a redrive is the previous success of those that were due after it.
 func TestPreviousSuccessOutlastsRetention(t *testing.T) {
-	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
-		previous := map[string]time.Time{}
-		r.MustHandle(func(ctx context.Context, x chronos.Execution) error {
-			last, _ := chronos.PreviousSuccess(ctx)
-			previous[x.ID] = last.Start
-			if x.Note == "fails once" && x.Attempt == 1 {
-				return rig.ErrBoom
+	for _, failedFirst := range []bool{true, false} {
+		rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+			previous := map[string]chronos.Success{}
+			r.MustHandle(func(ctx context.Context, x chronos.Execution) error {
+				previous[x.ID], _ = chronos.PreviousSuccess(ctx)
+				if x.Note == "fails once" && x.Attempt == 1 {
+					return rig.ErrBoom
+				}
+				return nil
+			})
+			r.Start()
+			r.MustPut(chronos.Job{Schedule: chronos.Every(time.Minute), Retention: chronos.Retention{Count: 2}})
+			r.AdvanceTo("00:01:30")
+			later := r.MustTrigger("job", chronos.TriggerRequest{At: rig.At("00:40:30")})
+			failed := r.MustTrigger("job", chronos.TriggerRequest{Note: "fails once", Payload: []byte("p")})
+			canceled := r.MustTrigger("job", chronos.TriggerRequest{At: rig.At("00:01:40"), Payload: []byte("p")})
+			r.Must(r.Cancel(r.Ctx, canceled.ID))
+			r.AdvanceTo("00:40:40")
+			redrives := []chronos.Execution{canceled, failed}
+			if failedFirst {
+				slices.Reverse(redrives)
 			}
-			return nil
+			for _, x := range redrives {
+				wantRedriven(r, x.ID, "p")
+			}
+			for _, x := range []chronos.Execution{later, failed, canceled} {
+				got := previous[x.ID]
+				ok := !got.Start.Before(rig.At("00:40:00"))
+				if failedFirst && x.ID == canceled.ID {
+					ok = got.ID == failed.ID && got.Start.Equal(rig.At("00:01:30"))
+				}
+				if !ok {
+					t.Errorf("failed first: %t: the trigger for %v continues from %+v", failedFirst, x.At, got)
+				}
+			}
 		})
-		r.Start()
-		r.MustPut(chronos.Job{Schedule: chronos.Every(time.Minute), Retention: chronos.Retention{Count: 2}})
-		r.AdvanceTo("00:01:30")
-		later := r.MustTrigger("job", chronos.TriggerRequest{At: rig.At("00:40:30")})
-		failed := r.MustTrigger("job", chronos.TriggerRequest{Note: "fails once", Payload: []byte("p")})
-		canceled := r.MustTrigger("job", chronos.TriggerRequest{At: rig.At("00:01:40"), Payload: []byte("p")})
-		r.Must(r.Cancel(r.Ctx, canceled.ID))
-		r.AdvanceTo("00:40:40")
-		wantRedriven(r, canceled.ID, "p")
-		wantRedriven(r, failed.ID, "p")
-		for _, x := range []chronos.Execution{later, failed, canceled} {
-			if got := previous[x.ID]; got.Before(rig.At("00:40:00")) {
-				t.Errorf("the trigger for %v continues from %s", x.At, got)
-			}
-		}
-	})
+	}
 }
