@@ -52,19 +52,20 @@ func startsOf(r *rig.Node, prefix string) (starts []time.Time, latest time.Durat
 // A crowd that takes the planner many seconds misses nothing, and neither do the jobs beside it.
 func TestCrowdIsNoOutage(t *testing.T) {
 	t.Parallel()
-	const crowd = 9_000
+	const crowd, write = 9_000, 800 * time.Millisecond
 	delay := slowWrites(t)
 	var log rig.SafeBuffer
 	rig.InMemory(t, chronos.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(r *rig.Node) {
 		r.MustHandle(rig.Succeed)
 		_, err := r.PutAll(r.Ctx, append(customers(crowd, chronos.Job{Schedule: chronos.Cron("1 0 * * *"), Misfire: chronos.MisfireSkip}),
 			chronos.Job{ID: "important", Handler: "h", Schedule: chronos.Cron("1 0 * * *"), Priority: 1},
-			chronos.Job{ID: "often", Handler: "h", Schedule: chronos.Every(10 * time.Second), Misfire: chronos.MisfireSkip},
+			chronos.Job{ID: "often", Handler: "h", Schedule: chronos.Every(5 * time.Second), Misfire: chronos.MisfireSkip, Overlap: chronos.OverlapAllowAll},
+			chronos.Job{ID: "exclusive", Handler: "h", Schedule: chronos.Every(10 * time.Second), Misfire: chronos.MisfireSkip},
 		))
 		r.Must(err)
 		r.Start()
 		r.AdvanceTo("00:00:58")
-		delay.Store(int64(800 * time.Millisecond))
+		delay.Store(int64(write))
 		r.AdvanceTo("00:01:05")
 		if behind := r.Status().Behind; behind < 4*time.Second || behind > 5*time.Second {
 			t.Errorf("five seconds into the crowd, the status is %v behind", behind)
@@ -77,8 +78,12 @@ func TestCrowdIsNoOutage(t *testing.T) {
 		if starts, latest := startsOf(r, "important"); len(starts) != 1 || latest > time.Second {
 			t.Errorf("the higher priority started %d times, %v late", len(starts), latest)
 		}
-		if starts, _ := startsOf(r, "often"); len(starts) != 12 {
-			t.Errorf("the frequent job started %d of 12 times: %q", len(starts), r.LedgerText("often"))
+		// A job waits for the planner's current pass and for its own. Each has three entries, of up to two writes.
+		const twoPasses = 2 * 3 * 2 * write
+		for job, want := range map[string]int{"often": 24, "exclusive": 12} {
+			if starts, latest := startsOf(r, job); len(starts) != want || latest > twoPasses {
+				t.Errorf("%s started %d of %d times, at most %v late: %q", job, len(starts), want, latest, r.LedgerText(job))
+			}
 		}
 		for message, want := range map[string]int{"overloaded": 1, "caught up with": 1, "running late": 0} {
 			if got := strings.Count(log.String(), message); got != want {
