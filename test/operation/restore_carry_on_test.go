@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/chronos-go/chronos"
@@ -15,19 +15,20 @@ import (
 var carryOn = chronos.RestoreOptions{CarryOn: true}
 
 // outcomesAfterOutage lets the zoo work on with quick handlers, and returns the ledger of each job.
+//
+// The handlers come after the planner has caught up. Otherwise an interrupted attempt and a late run that
+// cancels it would race, and either may win.
 func outcomesAfterOutage(r *rig.Node) map[string][]string {
+	r.Start()
 	for _, h := range []string{"h", "slow", "long", "fail"} {
 		r.MustHandleAs(h, rig.Busy(100*time.Millisecond))
+		synctest.Wait()
 	}
-	r.Start()
 	r.AdvanceTo("00:11:05")
 	out := map[string][]string{}
 	for j, err := range r.Jobs(r.Ctx, nil) {
 		r.Must(err)
-		for _, row := range r.LedgerText(j.ID) {
-			// Goroutines decide whether an interrupted attempt is repeated before a late run cancels it.
-			out[j.ID] = append(out[j.ID], strings.Replace(row, "canceled(overlap) #2", "canceled(overlap)", 1))
-		}
+		out[j.ID] = r.LedgerText(j.ID)
 	}
 	return out
 }
