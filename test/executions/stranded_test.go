@@ -31,7 +31,7 @@ func TestWhatNoNodeCanRunHoldsNoSlot(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 				key := chronos.Concurrency{Key: "mail", Limit: 1, Rate: 100}
-				retry := chronos.Retry{MaxAttempts: 2, Initial: 20 * time.Minute, Max: 20 * time.Minute}
+				retry := chronos.Retry{MaxAttempts: 2, Initial: 20 * time.Minute, Max: 20 * time.Minute, NoJitter: true}
 				r.MustPut(chronos.Job{ID: "old", Handler: "old", Concurrency: key, Retry: retry})
 				leave(r)
 				r.AdvanceTo("00:00:10")

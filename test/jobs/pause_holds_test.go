@@ -194,7 +194,7 @@ func TestHoldAll(t *testing.T) {
 			rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 				r.MustHandle(rig.Fail)
 				r.Start()
-				r.MustPut(chronos.Job{TriggerOverlap: chronos.OverlapQueue, Retry: chronos.Retry{MaxAttempts: 2, Initial: time.Minute}})
+				r.MustPut(chronos.Job{TriggerOverlap: chronos.OverlapQueue, Retry: chronos.Retry{MaxAttempts: 2, Initial: time.Minute, NoJitter: true}})
 				retried := r.MustTrigger("job", chronos.TriggerRequest{})
 				r.AdvanceTo("00:00:01")
 				resume := pause(r)
