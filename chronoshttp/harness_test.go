@@ -29,7 +29,7 @@ var quiet = slog.New(slog.NewTextHandler(io.Discard, nil))
 
 func TestMain(m *testing.M) {
 	code := testleak.Run(m)
-	if code == 0 && flag.Lookup("test.run").Value.String() == "" {
+	if code == 0 && flag.Lookup("test.run").Value.String()+flag.Lookup("test.list").Value.String() == "" {
 		for _, rt := range routes {
 			if !tried.has(rt.name) {
 				fmt.Fprintf(os.Stderr, "no test had a good answer from %s\n", rt.name)
