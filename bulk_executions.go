@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 
+	"github.com/chronos-go/chronos/internal/caution"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
@@ -100,7 +102,7 @@ func (c *call) selectExecutions(ctx context.Context, q Query, narrow func(*ledge
 	}
 	narrow(selected.Statuses)
 	selected.Limit = 0 // it counts only wanted ones
-	for row, err := range ledger.Executions(ctx, c.s.source(), selected) {
+	for row, err := range c.s.allowedRows(ctx, selected) {
 		if err != nil {
 			return nil, err
 		}
@@ -112,6 +114,31 @@ func (c *call) selectExecutions(ctx context.Context, q Query, narrow func(*ledge
 		}
 	}
 	return found, nil
+}
+
+// allowedRows lists the executions of a query, as far as the context allows their jobs (caution.OnlyJobs). The caller
+// stops at the limit.
+func (s *Scheduler) allowedRows(ctx context.Context, q ledger.Query) iter.Seq2[ledger.Row, error] {
+	allows := caution.JobFilterOf(ctx)
+	if allows == nil {
+		return ledger.Executions(ctx, s.source(), q)
+	}
+	q.Limit = 0
+	return func(yield func(ledger.Row, error) bool) {
+		for row, err := range ledger.Executions(ctx, s.source(), q) {
+			allowed := false
+			if err == nil {
+				allowed, err = allows(row.Job)
+			}
+			if err != nil {
+				yield(ledger.Row{}, err)
+				return
+			}
+			if allowed && !yield(row, nil) {
+				return
+			}
+		}
+	}
 }
 
 // changeExecutions commits a command for each execution, in their order, and returns how many have changed one.

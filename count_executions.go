@@ -19,7 +19,7 @@ func (s *Scheduler) CountExecutions(ctx context.Context, q Query) (int, error) {
 	}
 	selected.WithoutRecords = true
 	n := 0
-	for _, err := range ledger.Executions(ctx, s.source(), selected) {
+	for _, err := range s.allowedRows(ctx, selected) {
 		if err != nil {
 			return 0, err
 		}
@@ -54,7 +54,7 @@ func (s *Scheduler) ErrorGroups(ctx context.Context, q Query) ([]ErrorGroup, err
 	}
 	var groups []ErrorGroup
 	places, read := map[string]int{}, 0
-	for row, err := range ledger.Executions(ctx, s.source(), selected) {
+	for row, err := range s.allowedRows(ctx, selected) {
 		if err != nil {
 			return nil, err
 		}

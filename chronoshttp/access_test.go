@@ -1,13 +1,16 @@
 package chronoshttp
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/chronos-go/chronos"
 	testrig "github.com/chronos-go/chronos/internal/testutil/rig"
@@ -211,6 +214,74 @@ func TestUnderAPrefix(t *testing.T) {
 			if want == 307 {
 				equal(t, "location", w.Header().Get("Location"), "bare/")
 			}
+		}
+	})
+}
+
+// Hiding the jobs of others leaves a caller all of their own, which the dashboard needs.
+func TestCallerWithOwnJobsSeesThem(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		for _, id := range []string{"billing/a", "billing/b", "hr/a"} {
+			chronos.Define(r.s, chronos.Job{ID: id, SucceedWithin: time.Second}, func(context.Context, chronos.Execution, struct{}) error { return errors.New("boom") })
+			r.call("POST", base+"/jobs/"+id+":trigger", nil).want(http.StatusAccepted)
+		}
+		r.pass(5 * time.Second)
+		own := r.as(allowing(func(a Access) bool { return a.Job == "" || ofBilling(a) }))
+		sum := decode[summaryJSON](own.get(base + "/jobs:summary?limit=1"))
+		equal(t, "summary", [4]int{sum.Total, sum.Failing, sum.Overdue, len(sum.Items)}, [4]int{2, 2, 2, 1})
+		equal(t, "jobs", len(decode[jobsJSON](own.get(base+"/jobs")).Items), 2)
+		equal(t, "changes", len(decode[changesJSON](own.get(base+"/changes")).Items), 2)
+		equal(t, "counts", decode[countsJSON](own.get(base+"/executions:counts")).Failed, countJSON{Count: 2})
+		equal(t, "errors", decode[errorGroupsJSON](own.get(base + "/executions:errors")).Items[0].Count, 2)
+		equal(t, "simulated jobs", len(decode[simulationJSON](own.call("POST", base+"/simulate", nil)).Jobs), 2)
+		first := decode[executionsJSON](own.get(base + "/executions?limit=1"))
+		rest := decode[executionsJSON](own.get(base + "/executions?limit=1&cursor=" + first.NextCursor))
+		equal(t, "executions", [3]string{first.Items[0].Job, rest.Items[0].Job, rest.NextCursor}, [3]string{"billing/b", "billing/a", ""})
+
+		status := func(r *rig) string {
+			st := decode[clusterJSON](r.get(base + "/cluster"))
+			return fmt.Sprint(st.Partial, st.Overdue, st.OverdueJobs, slices.Sorted(slices.Values(st.Handlers)))
+		}
+		equal(t, "status", status(own), "true 2 [billing/a billing/b] [billing/a billing/b fails ok waits]")
+		equal(t, "the whole status", status(r), "false 3 [billing/a billing/b hr/a] [billing/a billing/b fails hr/a ok waits]")
+	})
+}
+
+func TestMembersShowNoHandlersOfOtherJobs(t *testing.T) {
+	testrig.InCluster(t, []string{"web", "worker"}, func(t *testing.T, c *testrig.Cluster) {
+		for _, id := range []string{"billing/a", "hr/a"} {
+			c.Nodes["worker"].Func(id, chronos.Schedule{}, func(context.Context) error { return nil })
+		}
+		r := (&rig{t: t, s: c.Nodes["web"], h: &Handler{config: Config{Scheduler: c.Nodes["web"], Logger: quiet}}}).as(allowing(func(a Access) bool { return a.Job == "" || ofBilling(a) }))
+		r.pass(time.Second)
+		equal(t, "handlers", fmt.Sprint(decode[clusterJSON](r.get(base + "/cluster")).Members[1].Handlers), "[billing/a h]")
+	})
+}
+
+// A stream asks again after each heartbeat, so a job that the caller has lost disappears from it.
+func TestStreamFollowsAccess(t *testing.T) {
+	var lost atomic.Bool
+	bubble(t, Config{Authorize: allowing(func(a Access) bool { return a.Job != "job" || !lost.Load() })}, func(t *testing.T, r *rig) {
+		all, one := r.listen("/events", nil), r.as(allowing(func(a Access) bool { return a.Job == "job" })).listen("/events?job=job", nil)
+		defer all.cancel()
+		defer one.cancel()
+		equal(t, "a stream without the status can be resumed", strings.Contains(one.text.String(), "id: "), true)
+		r.put(chronos.Job{ID: "job"})
+		equal(t, "events", all.names(), "status job.put")
+		lost.Store(true)
+		r.pass(defaultHeartbeat)
+		r.put(chronos.Job{ID: "job", Description: "new"})
+		equal(t, "events", all.names(), "status job.put beat")
+		equal(t, "events of one job", one.names(), "beat job.put beat job.put")
+	})
+}
+
+func TestSessionOffersOnlyWhatConfigAllows(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		for _, c := range [][2]bool{{false, false}, {true, false}, {false, true}} {
+			r.h.config.AllowBackup, r.h.config.AllowPayloads = c[0], c[1]
+			got := decode[sessionJSON](r.get(base + "/session")).Actions
+			equal(t, "backup and payload", [2]bool{slices.Contains(got, ActionBackup), slices.Contains(got, ActionPayload)}, c)
 		}
 	})
 }

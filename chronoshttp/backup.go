@@ -11,6 +11,9 @@ func sendBackup(c *call) error {
 		return problem{Status: http.StatusForbidden, Code: codeForbidden,
 			Detail: "backups have the secrets of webhooks, so the program has to allow them: Config.AllowBackup of chronoshttp"}
 	}
+	if err := c.require(Access{Action: ActionBackup, Job: AllJobs}); err != nil {
+		return err
+	}
 	c.w.Header().Set("Content-Type", c.route.media)
 	c.w.Header().Set("Content-Disposition", `attachment; filename="chronos.backup"`)
 	if c.r.Method == http.MethodHead {

@@ -22,6 +22,7 @@ import (
 // empty body is left as it is if the call allows that.
 func (c *call) readBody(into any) error {
 	body, err := io.ReadAll(c.r.Body)
+	c.body = body
 	var large *http.MaxBytesError
 	switch {
 	case errors.As(err, &large):

@@ -31,13 +31,16 @@ func listChanges(c *call) error {
 		return err
 	}
 	out, last := changesJSON{Recorded: true, Items: []jobChangeJSON{}}, ""
-	for change, err := range c.sched().Changes(c.ctx, chronos.ChangeQuery{Job: c.param("job"), After: c.param("cursor"), Limit: limit + 1}) {
+	for change, err := range c.sched().Changes(c.ctx, chronos.ChangeQuery{Job: c.param("job"), After: c.param("cursor")}) {
 		if errors.Is(err, chronos.ErrConflict) {
 			out.Recorded = false // the cluster is below feature level 4, and records no changes
 			break
 		}
 		if err != nil {
 			return err
+		}
+		if !c.reads(change.Job) {
+			continue
 		}
 		if len(out.Items) == limit {
 			out.NextCursor = last

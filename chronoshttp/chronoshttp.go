@@ -31,7 +31,8 @@ type Config struct {
 	// versions, pauses and triggers. If it returns ErrUnauthenticated, the response is 401, and
 	// after any other error 403. The text of the error is logged, not sent.
 	//
-	// It should be fast and change nothing. While a stream of events is open, it is called again
+	// It should be fast and change nothing: a list calls it for each job (see Access), so look the
+	// caller up once, in a middleware. While a stream of events is open, it is called again
 	// every Heartbeat. The dashboard calls it for each Action to learn what it may offer
 	// (Access.Probe).
 	Authorize func(r *http.Request, a Access) (actor string, err error)
@@ -182,7 +183,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (h *Handler) runRoute(w http.ResponseWriter, r *http.Request, call call) {
 	rt := call.route
 	w.Header().Set("Cache-Control", "no-store")
-	call.h, call.w, call.r = h, w, r
+	call.h, call.w, call.r, call.answers = h, w, r, map[Access]bool{}
 	access := Access{Action: rt.action, Job: call.jobID(), Execution: call.execution()}
 	actor, refused := h.authorize(r, access)
 	if refused != nil {

@@ -2,10 +2,36 @@ package chronoshttp
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/caution"
 )
 
-func clusterStatus(c *call) error { return c.send(showStatus(c.sched().Status())) }
+func clusterStatus(c *call) error { return c.send(c.readableStatus()) }
+
+// readableStatus returns the status of the node, without what it says of jobs that the caller may not read.
+func (c *call) readableStatus() clusterJSON {
+	out := showStatus(c.sched().Status())
+	hidden := func(job string) bool { return !c.reads(job) }
+	maps.DeleteFunc(out.Trouble, func(job, _ string) bool { return hidden(job) })
+	out.OverdueJobs = slices.DeleteFunc(out.OverdueJobs, hidden)
+	if out.Partial = hidden(AllJobs); out.Partial {
+		out.Overdue, out.NextDue, out.Waiting = len(out.OverdueJobs), time.Time{}, []backlogJSON{}
+	}
+	handlers := slices.Clone(out.Handlers)
+	for _, m := range out.Members {
+		handlers = append(handlers, m.Handlers...)
+	}
+	owners := caution.JobsOfHandlers(c.ctx, c.sched(), handlers, out.Partial)
+	hiddenHandler := func(name string) bool { return owners[name] != "" && hidden(owners[name]) }
+	out.Handlers = slices.DeleteFunc(out.Handlers, hiddenHandler)
+	for i, m := range out.Members {
+		out.Members[i].Handlers = slices.DeleteFunc(m.Handlers, hiddenHandler)
+	}
+	return out
+}
 
 // sessionJSON is who asks, and what the dashboard may offer.
 type sessionJSON struct {

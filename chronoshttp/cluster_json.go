@@ -41,6 +41,7 @@ type clusterJSON struct {
 	DiskFull      bool              `json:"disk_full" doc:"writes are refused until there is room"`
 	Recovered     string            `json:"recovered,omitempty" doc:"what had to be repaired at the start"`
 	Backup        *backupJSON       `json:"backup,omitempty" doc:"the automatic backups; absent if the scheduler writes none"`
+	Partial       bool              `json:"partial,omitempty" doc:"the caller may not read all jobs: waiting is empty, next_due is absent, overdue counts only overdue_jobs, and the handlers of other jobs are left out"`
 }
 
 type backupJSON struct {

@@ -34,7 +34,7 @@ type resetJSON struct {
 }
 
 // beatJSON is the data of a beat event, which says nothing but that the stream is
-// alive. It has no ID.
+// alive.
 type beatJSON struct {
 	Now time.Time `json:"now" doc:"the clock of the node that answers"`
 }
@@ -100,7 +100,16 @@ func (s *stream) begin() error {
 	if s.resumeAfter != "" {
 		return nil // copyEvents sends the status soon
 	}
-	return s.event("status", showStatus(s.sched().Status()))
+	return s.sendStatus()
+}
+
+// sendStatus sends the answer of /cluster. A caller who may not ask for that gets a beat, with the ID from which the
+// stream can be resumed.
+func (s *stream) sendStatus() error {
+	if !s.reads("") {
+		return s.event("beat", beatJSON{time.Now().UTC()})
+	}
+	return s.event("status", s.readableStatus())
 }
 
 // copyEvents sends events until the caller hangs up or is not allowed to read any more, or until
@@ -125,12 +134,13 @@ func (s *stream) copyEvents(feed <-chan chronos.Event) {
 		case <-look.C:
 			if now := s.statusSummary(); now != mark {
 				mark = now
-				err = s.event("status", showStatus(s.sched().Status()))
+				err = s.sendStatus()
 			}
 		case <-beat.C:
-			if _, refused := s.h.authorize(s.r, Access{Action: ActionRead, Job: s.onlyJob}); refused != nil {
+			if s.require(Access{Action: ActionRead, Job: s.onlyJob}) != nil {
 				return
 			}
+			clear(s.answers)
 			err = s.beat()
 		case <-s.h.closed.Done():
 			return
@@ -153,11 +163,15 @@ func (s *stream) sendEvent(ev chronos.Event) error {
 		return s.event("reset", resetJSON{Reason: "reconnected"})
 	}
 	if ev.Dropped > 0 {
-		if err := s.event("reset", resetJSON{Reason: "dropped", Dropped: ev.Dropped}); err != nil {
+		reset := resetJSON{Reason: "dropped"}
+		if s.reads(AllJobs) {
+			reset.Dropped = ev.Dropped
+		}
+		if err := s.event("reset", reset); err != nil {
 			return err
 		}
 	}
-	if s.onlyJob != "" && s.onlyJob != ev.Job {
+	if s.onlyJob != "" && s.onlyJob != ev.Job || !s.reads(ev.Job) {
 		return nil
 	}
 	out := eventJSON{Kind: ev.Kind, At: ev.At, Job: ev.Job, Version: ev.Version}

@@ -146,6 +146,7 @@ func TestEventsReset(t *testing.T) {
 
 		stuck := make(chan struct{})
 		slow := r.listen("/events?job=job", stuck)
+		limited := r.as(seesButOwnsOnly("", "job")).listen("/events?job=job", stuck)
 		r.put(chronos.Job{ID: "job"})
 		for range 1_100 { // more than wait for a reader
 			r.s.Pause(t.Context(), "job", "")
@@ -159,7 +160,14 @@ func TestEventsReset(t *testing.T) {
 		if !strings.HasSuffix(names, "reset job.paused") {
 			t.Errorf("…%s", names[len(names)-100:])
 		}
+		if !strings.Contains(slow.text.String(), `"dropped":`) {
+			t.Error("the reset has no number")
+		}
+		if text := limited.text.String(); !strings.Contains(text, "event: reset") || strings.Contains(text, `"dropped":`) {
+			t.Error("a caller with one job gets no reset, or the number of all events")
+		}
 		slow.cancel()
+		limited.cancel()
 	})
 }
 

@@ -1,11 +1,13 @@
 package chronoshttp_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/chronoshttp"
@@ -77,4 +79,57 @@ func ExampleNew() {
 	// "vera" DELETE 403
 	// "olga" GET 200
 	// "olga" DELETE 404
+}
+
+// A team may do everything with its own jobs, and sees only those. Its jobs call no webhooks, and share slots only with
+// each other.
+func ExampleAccess() {
+	quiet := slog.New(slog.DiscardHandler)
+	s, err := chronos.New(chronos.Options{InMemory: true, Logger: quiet})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	s.Func("hr/payroll", chronos.Cron("0 9 1 * *"), func(context.Context) error { return nil })
+	if err := s.Handle("mail", func(context.Context, chronos.Execution) error { return nil }); err != nil {
+		panic(err)
+	}
+
+	authorize := func(r *http.Request, a chronoshttp.Access) (string, error) {
+		team := r.Header.Get("X-Team") // however your program knows
+		if a.Job != "" && !strings.HasPrefix(a.Job, team+"/") {
+			return "", errors.New("not a job of this team") // also for AllJobs
+		}
+		if d := a.Definition; d != nil {
+			if key := d.Concurrency.Key; d.Webhook != nil || key != "" && !strings.HasPrefix(key, team+"/") {
+				return "", errors.New("a webhook, or a key of others")
+			}
+		}
+		return team, nil
+	}
+	h, err := chronoshttp.New(chronoshttp.Config{Scheduler: s, Authorize: authorize, Logger: quiet})
+	if err != nil {
+		panic(err)
+	}
+
+	for _, definition := range []string{
+		`{"handler": "mail"}`,
+		`{"handler": "hr/payroll"}`,
+		`{"handler": "mail", "follow": {"job": "hr/payroll"}}`,
+		`{"handler": "mail", "concurrency": {"key": "database"}}`,
+		`{"webhook": {"url": "https://example.com/"}}`,
+	} {
+		r := httptest.NewRequest("PUT", "/api/v1/jobs/billing/remind", strings.NewReader(`{"definition": `+definition+`}`))
+		r.Header.Set("X-Team", "billing")
+		r.Header.Set("Content-Type", "application/json")
+		w := httptest.NewRecorder()
+		h.ServeHTTP(w, r)
+		fmt.Println(w.Code, definition)
+	}
+	// Output:
+	// 200 {"handler": "mail"}
+	// 403 {"handler": "hr/payroll"}
+	// 403 {"handler": "mail", "follow": {"job": "hr/payroll"}}
+	// 403 {"handler": "mail", "concurrency": {"key": "database"}}
+	// 403 {"webhook": {"url": "https://example.com/"}}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/caution"
 	"github.com/chronos-go/chronos/internal/ledger"
 )
 
@@ -43,6 +44,10 @@ func countExecutions(c *call) error {
 		return err
 	}
 	out := countsJSON{At: time.Now().UTC()}
+	ctx, mayPass := c.ctx, passedPerCounted*bound
+	if !c.reads(AllJobs) { // a count that has stopped would tell how many executions other jobs have
+		ctx, mayPass = c.onlyReadable(), 0
+	}
 	for stage, into := range map[chronos.Stage]*countJSON{
 		chronos.StageWaiting: &out.Waiting, chronos.StageRunning: &out.Running, chronos.StageRetrying: &out.Retrying,
 		chronos.StageFailed: &out.Failed, chronos.StageSucceeded: &out.Succeeded, chronos.StageOther: &out.Other,
@@ -54,8 +59,8 @@ func countExecutions(c *call) error {
 		if one.Stage = stage; slices.Contains(unfinishedStages, stage) {
 			one.EndedFrom, one.EndedTo = time.Time{}, time.Time{}
 		}
-		detour := ledger.Detour{Max: passedPerCounted * bound}
-		if *into, err = c.countUpTo(ledger.WithDetour(c.ctx, &detour), one, bound); err != nil {
+		detour := ledger.Detour{Max: mayPass}
+		if *into, err = c.countUpTo(ledger.WithDetour(ctx, &detour), one, bound); err != nil {
 			return err
 		}
 		into.IsFloor = into.IsFloor || detour.TooLong()
@@ -67,6 +72,11 @@ var (
 	unfinishedStages = []chronos.Stage{chronos.StageWaiting, chronos.StageRunning, chronos.StageRetrying}
 	stages           = slices.Concat(unfinishedStages, []chronos.Stage{chronos.StageFailed, chronos.StageSucceeded, chronos.StageOther})
 )
+
+// onlyReadable returns a context in which the scheduler counts only executions that the caller may read.
+func (c *call) onlyReadable() context.Context {
+	return caution.OnlyJobs(c.ctx, func(job string) (bool, error) { return c.reads(job), nil })
+}
 
 // boundedQuery reads which executions a request wants counted, and where counting stops.
 func (c *call) boundedQuery() (q chronos.Query, bound int, err error) {
@@ -114,12 +124,12 @@ func listErrorGroups(c *call) error {
 	if len(q.Status) == 0 && q.Stage == "" {
 		q.Stage = chronos.StageFailed
 	}
-	all, err := c.countUpTo(c.ctx, q, bound)
+	all, err := c.countUpTo(c.onlyReadable(), q, bound)
 	if err != nil {
 		return err
 	}
 	q.Limit = bound
-	groups, err := c.sched().ErrorGroups(c.ctx, q)
+	groups, err := c.sched().ErrorGroups(c.onlyReadable(), q)
 	if err != nil {
 		return err
 	}

@@ -63,7 +63,7 @@ func listExecutions(c *call) error {
 		return err
 	}
 	node := c.param("node")
-	if node == "" {
+	if node == "" && q.Job != "" {
 		q.Limit = limit + 1 // nothing is filtered out below; one more shows whether there is a next page
 	}
 	out := executionsJSON{Items: []executionJSON{}}
@@ -71,7 +71,7 @@ func listExecutions(c *call) error {
 		if err != nil {
 			return err
 		}
-		if node != "" && x.Node != node {
+		if node != "" && x.Node != node || !c.reads(x.Job) {
 			continue
 		}
 		if len(out.Items) == limit {

@@ -18,10 +18,7 @@ func listFollowers(c *call) error {
 		if err != nil {
 			return err
 		}
-		if x.Job <= after {
-			continue
-		}
-		if _, refused := c.h.authorize(c.r, Access{Action: ActionRead, Job: x.Job, Execution: x.ID}); refused != nil {
+		if x.Job <= after || !c.allows(Access{Action: ActionRead, Job: x.Job, Execution: x.ID}) {
 			continue
 		}
 		if len(out.Items) == limit {

@@ -2,6 +2,7 @@ package chronoshttp
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"flag"
@@ -65,6 +66,9 @@ type rig struct {
 	t *testing.T
 	s *chronos.Scheduler
 	h *Handler
+
+	stop     func() // ends Run
+	runFails bool   // it is meant to return an error
 }
 
 func anybody(*http.Request, Access) (string, error) { return "ann", nil }
@@ -93,20 +97,23 @@ func bubble(t *testing.T, c Config, test func(t *testing.T, r *rig)) {
 				return context.Cause(ctx)
 			}
 		})
-		c.Scheduler, c.Logger = s, quiet
+		c.Scheduler, c.Logger = s, cmp.Or(c.Logger, quiet)
 		if r.h, err = New(c); err != nil {
 			t.Fatal(err)
 		}
 		ctx, cancel := context.WithCancel(context.Background())
 		done := make(chan error, 1)
 		go func() { done <- s.Run(ctx) }()
+		r.stop = sync.OnceFunc(func() {
+			cancel()
+			if err := <-done; (err != nil) != r.runFails {
+				t.Errorf("Run: %v", err)
+			}
+		})
 		synctest.Wait()
 		test(t, r)
 		r.h.Close()
-		cancel()
-		if err := <-done; err != nil {
-			t.Errorf("Run: %v", err)
-		}
+		r.stop()
 	})
 }
 
@@ -114,6 +121,18 @@ func bubble(t *testing.T, c Config, test func(t *testing.T, r *rig)) {
 func open(t *testing.T, test func(t *testing.T, r *rig)) {
 	t.Helper()
 	bubble(t, Config{Authorize: anybody}, test)
+}
+
+// as returns a rig for the same scheduler, with another Config.Authorize.
+func (r *rig) as(authorize func(*http.Request, Access) (string, error)) *rig {
+	r.t.Helper()
+	c := r.h.config
+	c.Authorize, c.NoDashboard = authorize, true
+	h, err := New(c)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	return &rig{t: r.t, s: r.s, h: h}
 }
 
 func (r *rig) handle(name string, h chronos.Handler) {

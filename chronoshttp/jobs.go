@@ -26,11 +26,12 @@ type jobFilter struct {
 	paused, failing, overdue, unfinished *bool
 
 	unrepaired map[string]chronos.JobFailures // of all jobs
+	allows     func(Access) bool
 }
 
 // jobFilter reads from the parameters of a request which jobs it asks for.
 func (c *call) jobFilter() (f jobFilter, err error) {
-	f = jobFilter{labels: chronos.Selector{}, text: strings.ToLower(c.param("q")), handler: c.param("handler")}
+	f = jobFilter{labels: chronos.Selector{}, text: strings.ToLower(c.param("q")), handler: c.param("handler"), allows: c.allows}
 	for _, l := range c.params("label") {
 		key, value, ok := strings.Cut(l, "=")
 		if !ok || key == "" {
@@ -62,7 +63,8 @@ func (f jobFilter) wants(j chronos.Job) bool {
 	return is(f.paused, j.State.Paused) && is(f.failing, isFailing(j, f.unrepaired[j.ID])) && is(f.overdue, j.State.Overdue) &&
 		is(f.unfinished, j.State.Unfinished+j.State.Buffered > 0) &&
 		f.hasLabels(j) && (f.handler == "" || f.handler == j.Handler) &&
-		(f.text == "" || strings.Contains(strings.ToLower(j.ID+"\n"+j.Description), f.text))
+		(f.text == "" || strings.Contains(strings.ToLower(j.ID+"\n"+j.Description), f.text)) &&
+		f.allows(Access{Action: ActionRead, Job: j.ID})
 }
 
 // hasLabels reports whether a job has the labels that the filter asks for.
@@ -169,11 +171,7 @@ func putJob(c *call) error {
 		return err
 	}
 	j.Note = body.Note
-	stored, err := c.compareAndPut(j)
-	if err != nil {
-		return err
-	}
-	return c.sendJob(stored)
+	return c.storeIfAllowed(j, func() (chronos.Job, error) { return c.compareAndPut(j) })
 }
 
 // compareAndPut puts a job, if the stored one is at the version that the headers If-Match and

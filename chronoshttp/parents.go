@@ -27,7 +27,8 @@ type parentsJSON struct {
 	NextCursor string       `json:"next_cursor,omitempty" doc:"for the next page; absent: this is the last one"`
 }
 
-// listParents lists the executions that another one follows. The cursor is how many have been seen.
+// listParents lists the executions that another one follows, as far as the caller may read them. The cursor is how
+// many have been seen.
 func listParents(c *call) error {
 	limit, err := c.pageSize()
 	if err != nil {
@@ -43,6 +44,9 @@ func listParents(c *call) error {
 	for p, err := range c.sched().Parents(c.ctx, c.id) {
 		if err != nil {
 			return err
+		}
+		if !c.allows(Access{Action: ActionRead, Job: p.Job, Execution: p.ID}) {
+			continue
 		}
 		if n++; n <= seen {
 			continue

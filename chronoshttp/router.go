@@ -52,6 +52,9 @@ type call struct {
 	route *route
 	id    string
 	actor string
+
+	body    []byte          // once readBody has read it
+	answers map[Access]bool // of Config.Authorize
 }
 
 // jobID returns the job that a request is about, "" if it is about none or about all.

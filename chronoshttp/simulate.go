@@ -140,10 +140,13 @@ func (b *simulateJSON) checkAndFill() error {
 }
 
 // jobsToSimulate returns the jobs that a request names or describes. If it does neither, these are
-// all jobs.
+// all jobs that the caller may read.
 func (c *call) jobsToSimulate(body simulateJSON) (jobs []chronos.Job, err error) {
 	seen := map[string]bool{}
 	for _, id := range body.Jobs {
+		if err := c.require(Access{Action: ActionRead, Job: id}); err != nil {
+			return nil, err
+		}
 		j, err := c.sched().Get(c.ctx, id)
 		if err != nil {
 			return nil, err
@@ -172,7 +175,9 @@ func (c *call) jobsToSimulate(body simulateJSON) (jobs []chronos.Job, err error)
 		if err != nil {
 			return nil, err
 		}
-		jobs = append(jobs, j)
+		if c.reads(j.ID) {
+			jobs = append(jobs, j)
+		}
 	}
 	return jobs, nil
 }
@@ -197,6 +202,9 @@ func (d draftJSON) toJob() (chronos.Job, error) {
 func (c *call) recentExecutions(jobs []chronos.Job) (out []chronos.Execution, err error) {
 	each := min(maxHistoryPerJob, max(minHistoryPerJob, historyBudget/max(1, len(jobs))))
 	for _, j := range jobs {
+		if !c.reads(j.ID) { // a draft may have any ID
+			continue
+		}
 		for x, err := range c.sched().Executions(c.ctx, chronos.Query{Job: j.ID, Limit: each}) {
 			if err != nil {
 				return nil, err

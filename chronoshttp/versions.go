@@ -91,26 +91,28 @@ func diffVersions(c *call) error {
 	if out.To, err = c.version("to"); err != nil {
 		return err
 	}
-	var found [2]*chronos.Version
-	for v, err := range c.sched().Versions(c.ctx, c.id) {
-		if err != nil {
-			return err
-		}
-		for i, number := range []uint64{out.From, out.To} {
-			if v.Number == number {
-				found[i] = &v
-			}
-		}
+	from, err := c.findVersion(out.From)
+	if err != nil {
+		return err
 	}
-	for i, number := range []uint64{out.From, out.To} {
-		if found[i] == nil {
-			return fmt.Errorf("%w: job %q has no version %d", chronos.ErrNotFound, c.id, number)
-		}
+	to, err := c.findVersion(out.To)
+	if err != nil {
+		return err
 	}
-	for _, change := range definitionOf(*found[0]).Diff(definitionOf(*found[1])) {
+	for _, change := range definitionOf(from).Diff(definitionOf(to)) {
 		out.Changes = append(out.Changes, changeJSON(change))
 	}
 	return c.send(out)
+}
+
+// findVersion returns a version of the request's job.
+func (c *call) findVersion(number uint64) (chronos.Version, error) {
+	for v, err := range c.sched().Versions(c.ctx, c.id) {
+		if err != nil || v.Number == number {
+			return v, err
+		}
+	}
+	return chronos.Version{}, fmt.Errorf("%w: job %q has no version %d", chronos.ErrNotFound, c.id, number)
 }
 
 // definitionOf is empty for a deletion.
@@ -135,9 +137,12 @@ func rollbackJob(c *call) error {
 	if body.Version == 0 {
 		return invalid("version", "is required")
 	}
-	j, err := c.sched().Rollback(c.ctx, c.id, body.Version)
+	if err := c.sched().Sync(c.ctx); err != nil { // another node may have made that version just now
+		return err
+	}
+	v, err := c.findVersion(body.Version)
 	if err != nil {
 		return err
 	}
-	return c.sendJob(j)
+	return c.storeIfAllowed(v.Job, func() (chronos.Job, error) { return c.sched().Rollback(c.ctx, c.id, body.Version) })
 }

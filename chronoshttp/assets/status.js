@@ -54,7 +54,7 @@ const runningNodes = (cluster) => (cluster.clustered ? cluster.members.filter((m
 // jobLack says why none of the running nodes can take a job; '' if one can, or none runs.
 function jobLack({ definition: d }, cluster) {
   const nodes = runningNodes(cluster);
-  const able = nodes.filter((m) => !d.handler || m.handlers.includes(d.handler));
+  const able = nodes.filter((m) => !d.handler || cluster.partial || m.handlers.includes(d.handler)); // a partial status lacks some handlers
   if (nodes.length > 0 && !able.length) return `no node has handler "${d.handler}"`;
   const wanted = Object.entries(d.placement?.labels || {});
   const fit = (labels) => wanted.every(([key, value]) => labels?.[key] === value);

@@ -332,6 +332,7 @@ type status struct {
 	DiskFull  bool              `json:"disk_full"`
 	Trouble   map[string]string `json:"trouble"`
 	Members   []member          `json:"members"`
+	Partial   bool              `json:"partial"` // the handlers of jobs that the user may not read are left out
 
 	Node          string  `json:"node"`
 	Ready         bool    `json:"ready"`

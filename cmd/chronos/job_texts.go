@@ -69,9 +69,9 @@ func nextRunCell(j job, s status) cell {
 // runsJobs reports whether some node runs jobs.
 func (s status) runsJobs() bool { return s.Running || slices.ContainsFunc(s.Members, member.runsJobs) }
 
-// hasHandler reports whether a running node has a handler.
+// hasHandler reports whether a running node has a handler, or may have it.
 func (s status) hasHandler(handler string) bool {
-	return s.Running && slices.Contains(s.Handlers, handler) ||
+	return s.Partial || s.Running && slices.Contains(s.Handlers, handler) ||
 		slices.ContainsFunc(s.Members, func(m member) bool { return m.runsJobs() && slices.Contains(m.Handlers, handler) })
 }
 
@@ -85,7 +85,7 @@ func (s status) lacks(j job) string {
 				return false
 			}
 		}
-		return m.runsJobs() && (handler == "" || slices.Contains(m.Handlers, handler))
+		return m.runsJobs() && (handler == "" || s.Partial || slices.Contains(m.Handlers, handler))
 	}
 	switch {
 	case !s.runsJobs():

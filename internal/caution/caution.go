@@ -1,5 +1,5 @@
-// Package caution lets chronoshttp warn a person before a change. That is another module, and may be
-// older than this one, so the names in this package never change.
+// Package caution lets chronoshttp warn a person before a change, and keep a caller to their own jobs. That is
+// another module, and may be older than this one, so the names in this package never change.
 package caution
 
 import (

@@ -1,0 +1,117 @@
+package chronoshttp
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/chronos-go/chronos"
+)
+
+// allowing returns an Authorize that allows what a function reports as allowed.
+func allowing(allowed func(a Access) bool) func(*http.Request, Access) (string, error) {
+	return func(_ *http.Request, a Access) (string, error) {
+		if !allowed(a) {
+			return "", errors.New("no")
+		}
+		return "ann", nil
+	}
+}
+
+func ofBilling(a Access) bool { return strings.HasPrefix(a.Job, "billing/") }
+
+func TestDefinitionThatUsesOtherJobs(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		for _, id := range []string{"hr/payroll", "billing/invoice"} {
+			r.s.Func(id, chronos.Schedule{}, func(context.Context) error { return nil })
+		}
+		r.put(chronos.Job{ID: "ok"}) // a job with the name of a handler of Handle does not own that
+		r.put(chronos.Job{ID: "hr/import", Concurrency: chronos.Concurrency{Key: "database"}})
+		r.put(chronos.Job{ID: "billing/import", Concurrency: chronos.Concurrency{Key: "ledger"}})
+		const (
+			shared     = `{"handler": "ok"}`
+			webhook    = `{"webhook": {"url": "https://example.com/"}}`
+			ownHandler = `{"handler": "billing/invoice"}`
+			ownParent  = `{"handler": "ok", "follow": {"job": "billing/invoice"}}`
+			ownKey     = `{"handler": "ok", "concurrency": {"key": "ledger"}}`
+			handler    = `{"handler": "hr/payroll"}`
+			parent     = `{"handler": "ok", "follow": {"job": "hr/payroll"}}`
+			labels     = `{"handler": "ok", "follow": {"labels": {"team": "billing"}}}`
+			key        = `{"handler": "ok", "concurrency": {"key": "database"}}`
+		)
+		fields := map[string]string{handler: "definition.handler", parent: "definition.follow", labels: "definition.follow", key: "definition.concurrency.key"}
+		for name, caller := range map[string]struct {
+			allowed func(Access) bool
+			refused []string
+		}{
+			"may only put":      {func(a Access) bool { return a.Action == ActionPut }, nil},
+			"has its own jobs":  {ofBilling, []string{handler, parent, labels, key}},
+			"also reads all":    {func(a Access) bool { return ofBilling(a) || a.Action == ActionRead }, []string{handler, key}},
+			"has all except hr": {func(a Access) bool { return !strings.HasPrefix(a.Job, "hr/") }, []string{handler, parent}},
+			"is allowed the key and the labels": {func(a Access) bool {
+				d := a.Definition
+				return ofBilling(a) || a.Job == AllJobs && d != nil && (d.Concurrency.Key == "database" || d.Follow.Labels["team"] == "billing")
+			}, []string{handler, parent}},
+			"is refused webhooks": {func(a Access) bool { return a.Definition == nil || a.Definition.Webhook == nil }, []string{webhook}},
+		} {
+			limited := r.as(allowing(caller.allowed))
+			for _, definition := range []string{shared, webhook, ownHandler, ownParent, ownKey, handler, parent, labels, key} {
+				before := r.put(chronos.Job{ID: "billing/mine", Description: "before"}).Version
+				got := limited.call("PUT", base+"/jobs/billing/mine", `{"definition": `+definition+`}`)
+				got.what = "a caller who " + name + " puts " + definition
+				if !slices.Contains(caller.refused, definition) {
+					got.want(http.StatusOK)
+					continue
+				}
+				p := got.problem(http.StatusForbidden, codeForbidden, fields[definition])
+				equal(t, "the text names the field", strings.HasPrefix(p.Detail, fields[definition]), true)
+				equal(t, "version", decode[jobJSON](r.get(base+"/jobs/billing/mine")).Version, before)
+			}
+		}
+
+		limited := r.as(allowing(ofBilling))
+		r.put(chronos.Job{ID: "billing/mine", Concurrency: chronos.Concurrency{Key: "database"}})
+		edit := func(limit int) *reply {
+			return limited.call("PUT", base+"/jobs/billing/mine", object{"definition": object{"handler": "ok", "description": "new", "concurrency": object{"key": "database", "limit": limit}}})
+		}
+		edit(1).want(http.StatusOK) // the program has given it this share
+		edit(2).want(http.StatusForbidden)
+	})
+}
+
+func TestCircleNamesNoHiddenJob(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		r.put(chronos.Job{ID: "hr/check", Follow: chronos.Follow{Job: "billing/first"}})
+		r.put(chronos.Job{ID: "billing/last", Follow: chronos.Follow{Job: "hr/check"}})
+		put := func(r *rig, definition, field string) string {
+			return r.call("PUT", base+"/jobs/billing/first", `{"definition": `+definition+`}`).problem(http.StatusBadRequest, codeInvalid, field).Detail
+		}
+		const circle = `{"handler": "ok", "follow": {"job": "billing/last"}}`
+		limited := r.as(allowing(ofBilling))
+		equal(t, "it names hr/check to a caller with all jobs", strings.Contains(put(r, circle, "definition.follow.job"), "hr/check"), true)
+		equal(t, "and to one without", strings.Contains(put(limited, circle, "definition.follow.job"), "hr/check"), false)
+		const other = `{"handler": "ok", "priority": 1000}`
+		equal(t, "another mistake", put(limited, other, "definition.priority"), put(r, other, "definition.priority"))
+	})
+}
+
+// An Authorize may read the body, for example to check a signature, however often it is asked.
+func TestAuthorizeFindsTheBodyEachTime(t *testing.T) {
+	const body = `{"definition": {"handler": "ok", "follow": {"job": "other"}}}`
+	authorize := func(r *http.Request, _ Access) (string, error) {
+		got, err := io.ReadAll(r.Body)
+		if string(got) != body {
+			t.Errorf("the body is %q", got)
+		}
+		r.Body = io.NopCloser(bytes.NewReader(got))
+		return "ann", err
+	}
+	bubble(t, Config{Authorize: authorize}, func(t *testing.T, r *rig) {
+		r.call("PUT", base+"/jobs/job", body).want(http.StatusOK)
+	})
+}
