@@ -142,9 +142,9 @@ func New(cfg Config) *Dispatcher {
 		live:     make(map[key]*Attempt),
 		waiting:  newWaitlist(),
 		due:      dueQueue{lanes: make(map[laneKey]*lane)},
-		pacer:    newPacer(),
 		stuck:    make(map[*Attempt]struct{}),
 	}
+	d.pacer = newPacer(d.startHeldBack)
 	d.workers = workers{d: d, receivers: make(map[receiverKey]*receiver)}
 	d.period.Store(&activePeriod{nodeCtx: context.Background(), drainBegun: make(chan struct{})})
 	if d.client == nil {

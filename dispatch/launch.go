@@ -42,7 +42,8 @@ func (d *Dispatcher) addStartersLocked(n int) {
 	}
 }
 
-// startHeldBack looks at the attempts that the pacer has held back, because a handler has returned.
+// startHeldBack looks at the attempts that the pacer has held back, because a handler has returned or the
+// load is known.
 func (d *Dispatcher) startHeldBack() {
 	if !d.heldBack.Load() {
 		return

@@ -2,7 +2,6 @@ package dispatch
 
 import (
 	"runtime"
-	"runtime/metrics"
 	"sync/atomic"
 	"time"
 )
@@ -46,7 +45,8 @@ var pacedInProcess atomic.Int64
 type pacer struct {
 	// readLoad returns how many goroutines wait for a processor. It is nil on a simulated clock
 	// (testing/synctest), where computing takes no time, and nothing is held back.
-	readLoad func() int
+	readLoad  func() int
+	estimates bool // readLoad is that of a loadProbe
 	// countProcessors returns what processors is set to. That follows the limits of a container.
 	countProcessors func() int
 	processors      int
@@ -68,18 +68,22 @@ type pace struct {
 	tooHighSince time.Time // since when the load is too high, and may be the lane's; zero if it is not
 }
 
-func newPacer() pacer {
+// newPacer returns a pacer. It calls lookAgain when a load that was unknown is known.
+func newPacer(lookAgain func()) pacer {
 	p := pacer{countProcessors: func() int { return runtime.GOMAXPROCS(0) }, running: &pacedInProcess}
 	if now := time.Now(); now == now.Round(0) { //nolint:staticcheck // only == sees that a simulated clock has no monotonic reading
 		return p
 	}
-	sample := []metrics.Sample{{Name: "/sched/goroutines/runnable:goroutines"}}
-	p.readLoad = func() int {
-		metrics.Read(sample)
-		return int(sample[0].Value.Uint64())
+	if p.readLoad = reportedLoad(); p.readLoad == nil {
+		p.useProbe(runtime.Gosched, lookAgain)
 	}
-	p.readLoad() // the first call builds the runtime's table of metrics
 	return p
+}
+
+// useProbe makes the pacer estimate the load from how long yield takes.
+func (p *pacer) useProbe(yield, lookAgain func()) {
+	probe := &loadProbe{yield: yield, countProcessors: p.countProcessors, ready: lookAgain}
+	p.readLoad, p.estimates = probe.read, true
 }
 
 // reading is the load at one time. It is read when it is first needed.
@@ -96,7 +100,7 @@ func (r *reading) ofOthers() int { return max(r.load-r.starters, 0) }
 func (p *pacer) complete(r *reading) {
 	if r.at.IsZero() {
 		r.at, r.load = time.Now(), p.readLoad()
-		if r.ofOthers() > p.trialLoad {
+		if r.load != unknownLoad && r.ofOthers() > p.trialLoad {
 			p.trialLoad = 0
 		}
 	}
@@ -125,9 +129,13 @@ func (p *pacer) admit(l *lane, r *reading) bool {
 	running := int(l.running.Load())
 	admitted := running < p.processors && l.quick.Load()
 	if !admitted {
-		if p.complete(r); running == 0 {
+		switch p.complete(r); {
+		case p.estimates:
+			admitted = p.admitByEstimate(l, r, running)
+		case running == 0:
+			l.otherLoad, l.tooHighSince = r.load, time.Time{}
 			admitted = p.admitFirst(l, r)
-		} else {
+		default:
 			admitted = p.admitAnother(l, r, running)
 		}
 	}
@@ -150,12 +158,14 @@ func (p *pacer) release(l *lane) {
 // admitFirst is admit for a lane that has no attempt running. A program can have a handler for each job,
 // so even these must not all start at once.
 func (p *pacer) admitFirst(l *lane, r *reading) bool {
-	l.otherLoad, l.tooHighSince = r.load, time.Time{}
 	return r.ofOthers() < p.processors || int(p.running.Load()) < p.processors || l.priority > p.lastPriority || p.inTrial(r)
 }
 
 // inTrial reports whether a trial is under way, and begins one if it is time to.
 func (p *pacer) inTrial(r *reading) bool {
+	if r.load == unknownLoad {
+		return false
+	}
 	if p.trialLoad > 0 {
 		p.trialLoad = min(p.trialLoad, r.ofOthers())
 		return true
@@ -184,6 +194,29 @@ func (p *pacer) admitAnother(l *lane, r *reading, running int) bool {
 	}
 	l.tooHighSince = time.Time{}
 	return l.hasRoom(r.at, running, p.processors)
+}
+
+// admitByEstimate is admit for a load that is estimated. Unlike a reported one, an estimate is rough, takes
+// time, and looks back: the attempts that have caused it may have ended.
+func (p *pacer) admitByEstimate(l *lane, r *reading, running int) bool {
+	known := r.load != unknownLoad
+	tooHigh := known && r.load > max(estimateSpread*l.otherLoad, p.processors+trialExcessMax)
+	if tooHigh && 2*r.load >= running {
+		l.window, l.fullSince = min(l.window, running-r.load), time.Time{}
+	}
+	l.otherLoad = min(l.otherLoad, r.load)
+	switch {
+	case running == 0:
+		if l.window <= p.processors { // so few cannot have caused a high load
+			l.otherLoad = r.load
+		}
+		return p.admitFirst(l, r)
+	case !known:
+		return int(p.running.Load()) < p.processors
+	}
+	ofOthers := !tooHigh && l.otherLoad > p.processors+trialExcessMax // a lower one may be the lane's own by now
+	mayTry := r.load <= estimateSpread*(p.processors+trialExcessMax)
+	return (r.load < p.processors || ofOthers || mayTry && p.inTrial(r)) && l.hasRoom(r.at, running, p.processors)
 }
 
 // noteHighLoad reduces the window to the attempts that wait, if most compute, and not only for a moment.

@@ -47,6 +47,38 @@ func newSimulatedNode(t *testing.T, processors int) *simulatedNode {
 	return n
 }
 
+// useProbe makes the node estimate its load, as with Go 1.25. A probe waits for the goroutines ahead of it,
+// and every other time half as long again.
+func (n *simulatedNode) useProbe() {
+	n.Dispatcher.mu.Lock()
+	defer n.Dispatcher.mu.Unlock()
+	load, yields := n.pacer.readLoad, 0
+	n.pacer.useProbe(func() {
+		time.Sleep(time.Microsecond) // for those that return or wait at once
+		yields++
+		time.Sleep(time.Duration(load()*(2+yields/2%2)) * timeSlice / time.Duration(2*n.processors))
+	}, n.startHeldBack)
+	n.t.Cleanup(func() {
+		n.Close()
+		time.Sleep(time.Hour) // the last probe ends
+	})
+}
+
+// withEachSignal runs a test on a node whose load is reported, and on one that estimates it.
+func withEachSignal(t *testing.T, processors int, test func(*testing.T, *simulatedNode)) {
+	for _, signal := range []string{"reported", "estimated"} {
+		t.Run(signal, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := newSimulatedNode(t, processors)
+				if signal == "estimated" {
+					n.useProbe()
+				}
+				test(t, n)
+			})
+		})
+	}
+}
+
 // handle registers a handler that waits, and then computes. Those that compute share the processors.
 func (n *simulatedNode) handle(name string, wait, compute time.Duration) {
 	err := n.Handle(name, func(ctx context.Context, a *Attempt) error {
@@ -111,22 +143,29 @@ func TestHandlersThatComputeArePaced(t *testing.T) {
 		wait, compute              time.Duration
 		peakMax                    int
 	}{
-		"short":              {1, 1, 100, 0, 30 * time.Millisecond, 4},
-		"long":               {1, 1, 10, 0, time.Second, 4},
-		"after a query":      {1, 1, 100, 5 * time.Millisecond, 30 * time.Millisecond, 5},
-		"a handler for each": {1, 100, 1, 0, 30 * time.Millisecond, 5},
-		"four processors":    {4, 1, 200, 0, 30 * time.Millisecond, 12},
+		"short":                 {1, 1, 100, 0, 30 * time.Millisecond, 4},
+		"long":                  {1, 1, 10, 0, time.Second, 4},
+		"after a query":         {1, 1, 100, 5 * time.Millisecond, 30 * time.Millisecond, 5},
+		"briefly after a query": {1, 1, 300, 5 * time.Millisecond, 10 * time.Millisecond, 8},
+		"a handler for each":    {1, 100, 1, 0, 30 * time.Millisecond, 5},
+		"four processors":       {4, 1, 200, 0, 30 * time.Millisecond, 12},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				n := newSimulatedNode(t, c.processors)
+			withEachSignal(t, c.processors, func(t *testing.T, n *simulatedNode) {
+				peakMax := c.peakMax
+				if n.pacer.estimates {
+					if c.handlers > 1 {
+						return // it needs handlers that keep the next starter waiting: see load_test.go
+					}
+					peakMax *= estimateSpread
+				}
 				for i := range c.handlers {
 					n.handle(fmt.Sprint("render", i, "-"), c.wait, c.compute)
 					n.assign(fmt.Sprint("render", i, "-"), 0, c.each)
 				}
 				all := c.handlers * c.each
 				work := time.Duration(all) * (c.wait + c.compute) / time.Duration(c.processors)
-				if started, peak := n.after(work * 11 / 10); started != all || peak > c.peakMax {
+				if started, peak := n.after(work * 11 / 10); started != all || peak > peakMax {
 					t.Errorf("%d of %d have started, up to %d computed at once", started, all, peak)
 				}
 			})
@@ -137,8 +176,7 @@ func TestHandlersThatComputeArePaced(t *testing.T) {
 // Handlers that wait all start soon, and those that return at once start at once, whatever else computes.
 func TestOtherLoadHoldsNobodyBackForLong(t *testing.T) {
 	for _, others := range []int64{0, 1, 2, 3, 50} {
-		synctest.Test(t, func(t *testing.T) {
-			n := newSimulatedNode(t, 1)
+		withEachSignal(t, 1, func(t *testing.T, n *simulatedNode) {
 			n.others.Store(others)
 			n.handle("mail", time.Hour, 0)
 			n.handle("nothing", 0, 0)
@@ -147,7 +185,11 @@ func TestOtherLoadHoldsNobodyBackForLong(t *testing.T) {
 				t.Errorf("beside %d that compute, %d handlers that do nothing have started", others, started)
 			}
 			n.assign("mail", 0, 500)
-			if started, _ := n.after(time.Second); started != 1_000 {
+			soon := time.Second
+			if n.pacer.estimates { // each step of the window takes an estimate, and that waits for the others
+				soon += time.Duration(others) * time.Second
+			}
+			if started, _ := n.after(soon); started != 1_000 {
 				t.Errorf("beside %d that compute, %d handlers that wait have started", others, started-500)
 			}
 		})
@@ -156,8 +198,7 @@ func TestOtherLoadHoldsNobodyBackForLong(t *testing.T) {
 
 // A crowd that computes for long holds up neither a higher priority nor another handler.
 func TestCrowdHoldsUpNoOthers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := newSimulatedNode(t, 1)
+	withEachSignal(t, 1, func(t *testing.T, n *simulatedNode) {
 		n.handle("render", 0, time.Minute)
 		n.handle("mail", 50*time.Millisecond, 0)
 		n.assign("render", 0, 100)
@@ -176,8 +217,7 @@ func TestCrowdHoldsUpNoOthers(t *testing.T) {
 
 // An attempt that is due later takes turns with a crowd of the same handler.
 func TestLaterAttemptPassesCrowd(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := newSimulatedNode(t, 1)
+	withEachSignal(t, 1, func(t *testing.T, n *simulatedNode) {
 		n.handle("render", 0, 30*time.Millisecond)
 		n.assign("render", 0, 1_000)
 		n.after(time.Second)
@@ -190,8 +230,7 @@ func TestLaterAttemptPassesCrowd(t *testing.T) {
 
 // Higher priorities come first, but do not keep a lower one waiting until they are all done.
 func TestLowPriorityDoesNotStarve(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := newSimulatedNode(t, 1)
+	withEachSignal(t, 1, func(t *testing.T, n *simulatedNode) {
 		n.handle("render", 0, 30*time.Millisecond)
 		n.assign("render", 5, 1_000)
 		n.after(time.Millisecond)
@@ -232,11 +271,11 @@ func TestHeldBackAttemptsCanBeWithdrawn(t *testing.T) {
 
 // On the fake clock, computing takes no time, so that tests can expect exact start times.
 func TestNoPacingOnFakeClock(t *testing.T) {
-	if newPacer().readLoad == nil {
+	if newPacer(nil).readLoad == nil {
 		t.Error("the real clock was taken for a fake one")
 	}
 	synctest.Test(t, func(t *testing.T) {
-		if newPacer().readLoad != nil {
+		if newPacer(nil).readLoad != nil {
 			t.Error("the fake clock was taken for a real one")
 		}
 	})
