@@ -31,6 +31,11 @@ func TestDeliveryAfterACrash(t *testing.T) {
 				r.AdvanceTo("00:01:05")
 				r.WantLedger("00:01:00 running")
 				after := r.Crash()
+				stage := map[int]chronos.Stage{0: chronos.StageFailed, 1: chronos.StageRetrying}[tc.calls]
+				lost, q := after.Ledger("job")[0], chronos.Query{Stage: stage}
+				if n, err := after.CountExecutions(r.Ctx, q); lost.Stage != stage || n != 1 || err != nil || len(idsOfQuery(after, q)) != 1 {
+					t.Errorf("after its lost attempt it is %s; as %s, %d are counted (%v) and %q listed", lost.Stage, stage, n, err, idsOfQuery(after, q))
+				}
 				after.MustHandle(rig.Busy(10 * time.Second))
 				after.Start()
 				after.AdvanceTo("00:02:00")

@@ -106,6 +106,24 @@ func TestGroupPoliciesAndTurns(t *testing.T) {
 	}
 }
 
+// Handlers that take no time give all turns the same time, which must not let the oldest group run first.
+func TestGroupsTakeTurnsWhileTheClockStandsStill(t *testing.T) {
+	t.Parallel()
+	for capacity, job := range map[int]chronos.Job{1: {}, 10: {Concurrency: chronos.Concurrency{Key: "one slot"}}} {
+		rig.InMemory(t, chronos.Options{Concurrency: capacity}, func(r *rig.Node) {
+			r.MustHandle(rig.Succeed)
+			r.MustPut(job)
+			r.Start()
+			triggerItems(r, itemsOf("a", 4), itemsOf("b", 3), itemsOf("c", 2))
+			var got []string
+			for _, x := range r.Calls() {
+				got = append(got, string(x.Payload))
+			}
+			rig.WantSame(t, "calls", got, strings.Fields("a1 b1 c1 a2 b2 c2 a3 b3 a4"))
+		})
+	}
+}
+
 func TestNewestItemEndsOnlyItsGroup(t *testing.T) {
 	t.Parallel()
 	for policy, want := range map[chronos.Overlap]string{
@@ -196,6 +214,52 @@ func TestReplacementKeepsItsPlace(t *testing.T) {
 		r.MustTrigger("job", chronos.TriggerRequest{Group: "b", Replace: true, Payload: []byte("new")})
 		time.Sleep(time.Minute)
 		wantItemStarts(r, "a1@0 new@10 c1@20")
+	})
+}
+
+// An item keeps its ID, and is otherwise what its newest call says, whether it has waited for its time or its turn.
+func TestReplacementBringsItsOptions(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustHandle(rig.Busy(10 * time.Second))
+		r.MustPut(chronos.Job{Payload: []byte("of the job")})
+		r.Start()
+		const queue, allowAll = chronos.OverlapQueue, chronos.OverlapAllowAll
+		for i, c := range []struct {
+			oldPolicy chronos.Overlap
+			oldDelay  time.Duration
+			new       chronos.TriggerRequest
+			want      string
+		}{
+			{queue, 0, chronos.TriggerRequest{Payload: []byte("new"), Note: "new"}, `"new" with note "new" after 10s`},
+			{queue, 0, chronos.TriggerRequest{}, `"of the job" with note "" after 10s`},
+			{queue, 0, chronos.TriggerRequest{Payload: []byte{}}, `"" with note "" after 10s`},
+			{queue, 0, chronos.TriggerRequest{Overlap: allowAll}, `"of the job" with note "" after 0s`},
+			{queue, time.Hour, chronos.TriggerRequest{Overlap: allowAll, Note: "new"}, `"of the job" with note "new" after 0s`},
+			{allowAll, time.Hour, chronos.TriggerRequest{}, `"of the job" with note "" after 10s`},
+		} {
+			group, began := fmt.Sprint(i), time.Now()
+			r.MustTrigger("job", chronos.TriggerRequest{Group: group}) // keeps the group busy
+			req := chronos.TriggerRequest{Group: group, Payload: []byte("old"), Note: "old", Overlap: c.oldPolicy}
+			if c.oldDelay > 0 {
+				req.At = began.Add(c.oldDelay)
+			}
+			old := r.MustTrigger("job", req)
+			c.new.Group, c.new.Replace = group, true
+			x, err := r.Trigger(chronos.WithActor(r.Ctx, "grace"), "job", c.new)
+			r.Must(err)
+			if x.ID != old.ID || x.Actor != "grace" || x.HasPayload != (c.new.Payload != nil) {
+				t.Errorf("case %d: %+v replaces %s", i, x, old.ID)
+			}
+			time.Sleep(time.Minute)
+			var got []string
+			for j, x := range r.Calls() {
+				if x.ID == old.ID {
+					got = append(got, fmt.Sprintf("%q with note %q after %v", x.Payload, x.Note, r.CallTimes()[j].Sub(began)))
+				}
+			}
+			rig.WantSame(t, "case "+group, got, []string{c.want})
+		}
 	})
 }
 
