@@ -221,29 +221,30 @@ func (s *Scheduler) checkOwnerOf(id string) error {
 }
 
 // declareDefined declares the jobs that have no mistake. removes decides about the owner's stored jobs that no call
-// names. With onlyAdd, it is asked only if the declaration is repeated because a newer revision has gone.
-func (s *Scheduler) declareDefined(ctx context.Context, removes func(stored Job) bool, onlyAdd bool) error {
+// names. With onlyAdd, it is asked only if the declaration is repeated because a newer revision has gone. done is
+// false if there was nothing to declare.
+func (s *Scheduler) declareDefined(ctx context.Context, removes func(stored Job) bool, onlyAdd bool) (done bool, err error) {
 	l := s.defined
 	select {
 	case l.declaring <- struct{}{}:
 		defer func() { <-l.declaring }()
 	case <-ctx.Done():
-		return ctx.Err()
+		return false, ctx.Err()
 	}
 	if err := s.checkDefined(ctx); err != nil {
-		return err
+		return false, err
 	}
 	good, jobs, _ := l.split()
 	if len(good) == 0 || onlyAdd && good[len(good)-1].declared.Load() {
-		return nil
+		return false, nil
 	}
-	_, err := s.declare(ctx, s.options.Owner, jobs, DeclareOptions{
+	_, err = s.declare(ctx, s.options.Owner, jobs, DeclareOptions{
 		Revision: s.options.Revision, Remove: func(stored Job) bool { return !l.has(stored.ID) && removes(stored) },
 	}, onlyAdd)
 	for _, d := range good {
 		d.declared.CompareAndSwap(false, err == nil)
 	}
-	return err
+	return err == nil, err
 }
 
 // awaitDefined returns when a job is stored, or with the mistake of its call.
@@ -255,7 +256,7 @@ func (s *Scheduler) awaitDefined(ctx context.Context, d *definedJob) error {
 		return err
 	}
 	ctx = WithActor(ctx, "") // whoever triggers is not the author of the jobs
-	if err := s.declareDefined(ctx, func(Job) bool { return false }, true); err != nil {
+	if _, err := s.declareDefined(ctx, func(Job) bool { return false }, true); err != nil {
 		return err
 	}
 	return s.defined.errorOf(d)

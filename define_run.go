@@ -67,9 +67,8 @@ func (r *definingRun) declare(ctx context.Context) error {
 	if graceIsOver {
 		r.looked = false
 	}
-	good, _, _ := r.s.defined.split()
-	err := r.s.declareDefined(ctx, r.removes, r.looked)
-	r.looked = r.looked || err == nil && len(good) > 0
+	done, err := r.s.declareDefined(ctx, r.removes, r.looked)
+	r.looked = r.looked || done
 	return err
 }
 
