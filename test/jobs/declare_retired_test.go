@@ -3,7 +3,10 @@ package jobs
 import (
 	"context"
 	"errors"
+	"log/slog"
+	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -48,6 +51,45 @@ func TestUndeclaredJobWithoutHandlerGoes(t *testing.T) {
 		if got := r.LedgerText("old"); !slices.Equal(got, []string{"01:00:00 canceled(deleted) #2"}) && !slices.Equal(got, []string{"01:00:00 canceled(deleted)"}) {
 			t.Errorf("%q", got)
 		}
+	})
+}
+
+// What becomes of a job that is no longer declared depends on what is left of it. The log and the status name
+// those for which a person has to act, and the log does so once.
+func TestWhatKeepsAnUndeclaredJob(t *testing.T) {
+	t.Parallel()
+	var log rig.SafeBuffer
+	rig.InMemory(t, chronos.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(r *rig.Node) {
+		r.MustHandle(rig.Busy(time.Hour))
+		r.Start()
+		items := map[string]string{}
+		jobs := []chronos.Job{
+			{ID: "runs", Handler: "h"}, {ID: "paused", Handler: "h"}, {ID: "paused-until", Handler: "h"}, {ID: "paused-idle", Handler: "gone"},
+			{ID: "no-handler", Handler: "gone"}, {ID: "queue", Handler: "gone", TriggerOverlap: chronos.OverlapQueue},
+		}
+		declare(r, "app", jobs...)
+		for _, j := range jobs {
+			items[j.ID] = r.MustTrigger(j.ID, chronos.TriggerRequest{}).ID
+		}
+		r.MustTrigger("queue", chronos.TriggerRequest{})
+		r.Must(errors.Join(r.Pause(r.Ctx, "paused", ""), r.Pause(r.Ctx, "paused-idle", "")))
+		r.Must(r.PauseWith(r.Ctx, "paused-until", chronos.PauseOptions{Until: rig.At("05:00:00")}))
+		declare(r, "app", hourly("kept"))
+		r.Must(r.Cancel(r.Ctx, items["paused-idle"]))
+		r.AdvanceTo("00:05:00")
+		const remaining = "kept:app:1 paused:app:2 paused-until:app:2 queue:app:2 runs:app:2"
+		wantJobs(r, remaining)
+		rig.WantSame(t, "trouble", slices.Sorted(maps.Keys(r.Status().Trouble)), []string{"paused", "queue"})
+		for message, want := range map[string]int{`cannot finish" job=paused `: 1, `cannot finish" job=queue`: 1, `cannot finish" job=runs`: 0, "canceled its executions": 1} {
+			if n := strings.Count(log.String(), message); n != want {
+				t.Errorf("the log says %q %d times, want %d:\n%s", message, n, want, &log)
+			}
+		}
+
+		_, err := r.Redrive(r.Ctx, items["no-handler"]) // brings the job back, in vain
+		r.Must(err)
+		r.AdvanceTo("00:10:00")
+		wantJobs(r, remaining)
 	})
 }
 

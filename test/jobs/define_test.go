@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math/big"
+	"net/netip"
 	"runtime"
 	"strings"
 	"sync"
@@ -25,6 +27,8 @@ type order struct {
 func nothing(context.Context) error { return nil }
 
 func noOrder(context.Context, chronos.Execution, order) error { return nil }
+
+func ignore[T any](context.Context, chronos.Execution, T) error { return nil }
 
 func counting(n *atomic.Int64) func(context.Context) error {
 	return func(context.Context) error {
@@ -110,6 +114,20 @@ func TestRunReportsAllMistakesWithTheirLines(t *testing.T) {
 		chronos.Define(s, chronos.Job{ID: "error"}, func(_ context.Context, _ chronos.Execution, err error) error { return err })
 		want[nextLine()] = "Job.Payload: is not a jobs.order"
 		chronos.Define(s, chronos.Job{ID: "payload", Payload: []byte("[]")}, noOrder)
+		want[nextLine()] = "fn: is nil"
+		chronos.Define[order](s, chronos.Job{ID: "typed-nil"}, nil)
+		want[nextLine()] = "has no exported field"
+		chronos.Define(s, chronos.Job{ID: "pointer"}, ignore[*hidden])
+		want[nextLine()] = "cannot be read from JSON" // the cause, not that the payload does not fit
+		chronos.Define(s, chronos.Job{ID: "channel", Payload: []byte("1")}, ignore[chan int])
+		want[nextLine()] = "cannot be read from JSON"
+		chronos.Define(s, chronos.Job{ID: "func"}, ignore[func()])
+		// JSON can store these, and the payloads fit.
+		chronos.Define(s, chronos.Job{ID: "any"}, ignore[any])
+		chronos.Define(s, chronos.Job{ID: "own-json"}, ignore[*big.Int])
+		chronos.Define(s, chronos.Job{ID: "own-text"}, ignore[netip.Addr])
+		chronos.Define(s, chronos.Job{ID: "no-fields", Payload: []byte(`{"AddedLater":7}`)}, ignore[struct{}])
+		chronos.Define(s, chronos.Job{ID: "nested", Payload: []byte(`{"Order":{"ID":"a","AddedLater":7}}`)}, ignore[struct{ Order order }])
 		want[nextLine()] = "Job.Retry.MaxAttempts"
 		retry := chronos.Define(s, chronos.Job{ID: "retry", Retry: chronos.Retry{MaxAttempts: -1}}, noOrder)
 
@@ -128,6 +146,87 @@ func TestRunReportsAllMistakesWithTheirLines(t *testing.T) {
 			t.Errorf("not reported: %v", want)
 		}
 		rig.WantSame(t, "jobs", ownedJobs(t, s), []string{"theirs=other"})
+	})
+}
+
+// A program may build its jobs in a loop, from one set of maps.
+func TestDefineCopiesItsJob(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		labels, parents, payload := map[string]string{}, map[string]string{}, []byte("0")
+		for _, id := range []string{"1", "2", "3"} {
+			if id == "3" {
+				r.Start()
+			}
+			labels["tenant"], parents["source"], payload[0] = id, id, id[0]
+			chronos.Define(r.Scheduler, chronos.Job{
+				ID: id, Payload: payload, Labels: labels, Placement: chronos.Placement{Labels: labels}, Follow: chronos.Follow{Labels: parents},
+			}, ignore[int])
+		}
+		for _, id := range []string{"1", "2", "3"} {
+			if j := r.MustGet(id); string(j.Payload) != id || j.Labels["tenant"] != id || j.Placement.Labels["tenant"] != id || j.Follow.Labels["source"] != id {
+				t.Errorf("job %s has the payload %s, and the labels %v, %v and %v", id, j.Payload, j.Labels, j.Placement.Labels, j.Follow.Labels)
+			}
+		}
+		if len(labels) != 1 {
+			t.Errorf("the labels of the caller have become %v", labels)
+		}
+	})
+}
+
+// A job that no call names may still get one after Run has begun. Run waits a minute for that if the job was
+// defined so, or if it is paused, because its removal would end the pause.
+func TestRunSparesJobsThatMayComeLate(t *testing.T) {
+	t.Parallel()
+	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+		define := func(ids ...string) {
+			for _, id := range ids {
+				r.Func(id, chronos.Every(time.Hour), nothing)
+			}
+		}
+		define("early", "leaves", "paused", "paused-leaves")
+		r.Start()
+		define("late-leaves")
+		r.Must(errors.Join(r.Pause(r.Ctx, "paused", ""), r.Pause(r.Ctx, "paused-leaves", "")))
+		r.StopFor(time.Second)
+		define("early")
+		r.Start()
+		r.AdvanceTo("00:01:00")
+		wantJobs(r, "early:program:1 late-leaves:program:1 paused:program:1 paused-leaves:program:1")
+		define("paused")
+		r.AdvanceTo("00:01:02")
+		wantJobs(r, "early:program:1 paused:program:2")
+		if !r.MustGet("paused").State.Paused {
+			t.Error("the pause has ended")
+		}
+	})
+}
+
+// A program can call Run again, after a refusal as after a stop.
+func TestDefineBetweenRuns(t *testing.T) {
+	t.Parallel()
+	rig.SlowLog(t)
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		declare(r, "other", hourly("theirs"))
+		r.Func("theirs", chronos.Every(time.Hour), nothing)
+		rig.WantError(t, r.Run(r.Ctx), chronos.ErrConflict)
+		r.Must(r.Delete(r.Ctx, "theirs"))
+		r.Func("between", chronos.Every(time.Hour), nothing)
+
+		r.Start() // it still declares when it is stopped, so nobody serves the late call
+		var late sync.WaitGroup
+		late.Go(func() { r.Func("late", chronos.Every(time.Hour), nothing) })
+		synctest.Wait()
+		r.StopRun()
+		late.Wait()
+		r.AdvanceTo("00:00:01")
+
+		r.Start()
+		r.AdvanceTo("00:00:02")
+		rig.WantSame(t, "jobs", ownedJobs(t, r.Scheduler), []string{"between=program", "late=program", "theirs=program"})
+		if labels := r.MustGet("between").Labels; labels["chronos.late"] != "" {
+			t.Errorf("a call before Run has the labels %v", labels)
+		}
 	})
 }
 
@@ -172,6 +271,7 @@ func TestLateMistakeStopsNoOtherJob(t *testing.T) {
 	rig.OnDisk(t, chronos.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(r *rig.Node) {
 		r.Start()
 		r.Func("typo", chronos.Cron("0 9 * * *"), nothing)
+		r.Func("leaves", chronos.Cron("0 9 * * *"), nothing)
 		r.StopFor(time.Second)
 		_, err := r.Declare(r.Ctx, "other", []chronos.Job{hourly("theirs")})
 		r.Must(err)
@@ -179,6 +279,9 @@ func TestLateMistakeStopsNoOtherJob(t *testing.T) {
 		var runs atomic.Int64
 		place := nextLine()
 		r.Func("typo", chronos.Cron("0 90 * * *"), nothing)
+		if !strings.Contains(log.String(), "has a mistake") {
+			t.Errorf("the log says:\n%s", &log)
+		}
 		r.Func("theirs", chronos.Every(time.Minute), nothing)
 		r.Func("good", chronos.Every(time.Minute), counting(&runs))
 		r.AdvanceTo("00:03:30")
@@ -310,6 +413,7 @@ func TestDeclareAndFuncCannotShareAnOwner(t *testing.T) {
 		r.Must(err)
 		r.Func("other", chronos.Every(time.Hour), nothing)
 		rig.WantField(t, r.Run(r.Ctx), "Options.Owner")
+		declare(r, "shop", hourly("report")) // the mistake is that of Func, which came second
 
 		r.StopFor(time.Second) // the next release has Func in place of Declare
 		r.Func("report", chronos.Every(time.Hour), nothing)
@@ -348,6 +452,12 @@ func TestLateCallKeepsTheJobsOfOtherNodes(t *testing.T) {
 		}
 		time.Sleep(65 * time.Second)
 		rig.WantSame(t, "jobs", ownedJobs(t, c.Nodes["c"]), []string{"of-a=program", "of-b=program"})
+		c.Kill("b")
+		time.Sleep(20 * time.Second)
+		c.Nodes["a"].Func("more-of-a", chronos.Every(time.Hour), nothing) // Run has looked for jobs to remove before
+		rig.WantSame(t, "jobs after a further call", ownedJobs(t, c.Nodes["a"]), []string{"more-of-a=program", "of-a=program", "of-b=program"})
+		c.Nodes["c"].Func("of-c", chronos.Every(time.Hour), nothing)
+		rig.WantSame(t, "jobs without b", ownedJobs(t, c.Nodes["c"]), []string{"more-of-a=program", "of-a=program", "of-c=program"})
 	})
 }
 

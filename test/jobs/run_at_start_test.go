@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -70,6 +72,56 @@ func TestRunAtStartFollowsTheJob(t *testing.T) {
 		r.Must(r.Restore(r.Ctx, &backup))
 		r.Start()
 		rig.WantSame(t, "after a restore", calledJobs(r), []string{"gains", "stays"})
+	})
+}
+
+// A job whose handler or labels this node lacks belongs to another program, and is no reason to warn. A job that
+// was paused at the start has had its turn.
+func TestRunAtStartLeavesOut(t *testing.T) {
+	t.Parallel()
+	var log rig.SafeBuffer
+	opts := chronos.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}
+	rig.WithReceiver(t, opts, rig.AnswerWith(200), func(r *rig.Node, _ *rig.Receiver) {
+		r.MustHandle(rig.Succeed)
+		r.MustPut(chronos.Job{ID: "elsewhere", RunAtStart: true, Placement: chronos.Placement{EveryNode: true, Labels: map[string]string{"gpu": "yes"}}})
+		r.MustPut(chronos.Job{ID: "foreign", RunAtStart: true, Handler: "other"})
+		r.MustPut(chronos.Job{ID: "webhook", RunAtStart: true, Webhook: &chronos.Webhook{URL: "http://receiver.test/"}})
+		r.MustPut(chronos.Job{ID: "paused"})
+		r.Must(r.Pause(r.Ctx, "paused", ""))
+		chronos.Define(r.Scheduler, chronos.Job{ID: "paused", RunAtStart: true}, noOrder)
+		r.Start()
+		r.Must(r.Resume(r.Ctx, "paused"))
+		r.Func("late", chronos.Every(time.Hour), nothing)
+		for job, want := range map[string]int{"elsewhere": 0, "foreign": 0, "webhook": 1, "paused": 0} {
+			if n := r.CountRecords(job); n != want {
+				t.Errorf("%s has %d executions, want %d", job, n, want)
+			}
+		}
+		if strings.Contains(log.String(), "RunAtStart") {
+			t.Errorf("the log says:\n%s", &log)
+		}
+	})
+}
+
+// A late call that comes while Run declares another runs its new definition, not the stored one.
+func TestRunAtStartAwaitsTheDefinition(t *testing.T) {
+	t.Parallel()
+	rig.SlowLog(t)
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{Handler: "job", RunAtStart: true, Payload: []byte("1")})
+		r.Start()
+		r.AdvanceTo("00:00:01")
+		go r.Func("first", chronos.Every(time.Hour), nothing)
+		time.Sleep(1500 * time.Microsecond) // its handler is announced, and its job on the way to the log
+		var got atomic.Int64
+		chronos.Define(r.Scheduler, chronos.Job{ID: "job", RunAtStart: true, Payload: []byte("2")}, func(_ context.Context, _ chronos.Execution, n int64) error {
+			got.Add(n)
+			return nil
+		})
+		r.AdvanceTo("00:00:02")
+		if got.Load() != 2 {
+			t.Errorf("the payloads add up to %d", got.Load())
+		}
 	})
 }
 

@@ -153,8 +153,8 @@ func TestRunOnFullDiskBehindManyJobs(t *testing.T) {
 // A release with a new job starts on a full disk: the job that frees it runs, and the new one follows.
 func TestFuncOnAFullDisk(t *testing.T) {
 	t.Parallel()
-	full, all := fillableDisks(t), everyDisk
-	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+	full, all, log := fillableDisks(t), everyDisk, &logbook{}
+	rig.OnDisk(t, chronos.Options{Logger: log.logger("local")}, func(r *rig.Node) {
 		var runs atomic.Int64
 		define := func() {
 			job := chronos.Job{ID: "cleanup", Schedule: chronos.Every(time.Minute), RunOnFullDisk: true}
@@ -178,5 +178,8 @@ func TestFuncOnAFullDisk(t *testing.T) {
 		full.Store(nil)
 		r.AdvanceTo("00:03:30")
 		r.MustGet("new")
+		if lines := log.about("cannot declare"); len(lines) != 1 {
+			t.Errorf("the log says %v", lines)
+		}
 	})
 }
