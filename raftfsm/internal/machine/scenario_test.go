@@ -386,21 +386,13 @@ func (s *scenario) report() *command.Command {
 	return nil
 }
 
-// readyDue answers an entry of the due index that is not a tick.
+// readyDue answers an entry of the due index that is about an execution.
 func (s *scenario) readyDue() *command.Command {
 	var cmd *command.Command
 	err := s.f.st.View(func(r *store.Reader) error {
 		return r.Due(-1<<63, func(e store.DueEntry) (bool, error) {
 			if e.Kind != store.DueReady && e.Kind != store.DueDeadline || e.At > s.now+1e9 {
 				return true, nil
-			}
-			if e.Kind == store.DueRate {
-				cmd = &command.Command{Body: &command.Command_CheckRate{CheckRate: &command.CheckRate{Key: e.Exec, At: e.At}}}
-				return s.pick(2) == 0, nil
-			}
-			if e.Kind == store.DueResume {
-				cmd = s.endPause(e)
-				return s.pick(2) == 0, nil
 			}
 			cmd = &command.Command{Body: &command.Command_Ready{Ready: &command.Ready{
 				Job: e.Job, Execution: e.Exec, ReadyAt: e.At, Deadline: e.Kind == store.DueDeadline,

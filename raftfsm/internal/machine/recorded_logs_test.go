@@ -1,0 +1,54 @@
+package machine
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+)
+
+// recordedLogs returns the files of all recordings. testdata/logs/README.md says where they come from.
+func recordedLogs(t *testing.T) []string {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join("testdata", "logs", "*", "*.gz"))
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no recorded logs: %v", err)
+	}
+	return files
+}
+
+// TestRecordedLogs: this release makes of a log what the release made that has recorded it, entry by entry.
+// Otherwise their nodes diverge in one cluster, and a directory that was killed opens with another state.
+func TestRecordedLogs(t *testing.T) {
+	t.Parallel()
+	for _, file := range recordedLogs(t) {
+		t.Run(filepath.Base(filepath.Dir(file))+" "+strings.TrimSuffix(filepath.Base(file), ".gz"), func(t *testing.T) {
+			if err := readRecording(t, file).replayOn(newDigester(t)); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+var recordInto = flag.String("record", "", "write the logs of this release into a new `directory`")
+
+// TestRecord writes the recordings of a release.
+func TestRecord(t *testing.T) {
+	if *recordInto == "" {
+		t.Skip("it runs with -record")
+	}
+	if err := os.Mkdir(*recordInto, 0o700); err != nil { // a recording is never written again
+		t.Fatal(err)
+	}
+	for level := command.LevelFirst; level <= command.Level; level++ {
+		for seed := range uint64(4) {
+			v := newVaried(t, seed, level, 0)
+			v.steps(200)
+			writeRecording(t, filepath.Join(*recordInto, fmt.Sprintf("level%d-varied%d.gz", level, seed)), v.logs)
+		}
+	}
+}
