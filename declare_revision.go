@@ -45,7 +45,7 @@ type rememberedDeclaration struct {
 	lastTryFailed bool  // the jobs were not all declared
 }
 
-// declareUnderLock applies a list of jobs while it holds a cluster-wide lock, so that only one node at a time
+// declareUnderLock applies a list of jobs while it has a cluster-wide lock, so that only one node at a time
 // declares for the owner. If another live node has a higher revision (a newer release of the program), it
 // changes no job and returns that revision.
 func (s *Scheduler) declareUnderLock(ctx context.Context, d *rememberedDeclaration) (higher uint64, err error) {
@@ -108,9 +108,9 @@ func (s *Scheduler) revisionRecord(owner string) (noted *store.Held, err error) 
 }
 
 // announceRevision shows other nodes which revision (release number of the program) this node runs, so that older
-// releases do not overwrite its jobs. It does so by holding a lock named <prefix><revision>/<node>.
+// releases do not overwrite its jobs. It does so by keeping a lock named <prefix><revision>/<node>.
 func (d *rememberedDeclaration) announceRevision(ctx context.Context) error {
-	if d.revisionLock != nil && d.revisionLock.ctx.Err() == nil { // the lock is still held
+	if d.revisionLock != nil && d.revisionLock.ctx.Err() == nil { // it still has the lock
 		return nil
 	}
 	lock, err := d.s.Lock(ctx, fmt.Sprintf("%s%020d/%s", revisionPrefix(d.owner), d.options.Revision, digest(d.s.options.Node)))
@@ -136,7 +136,7 @@ func (s *Scheduler) higherRevision(owner string, own uint64) (higher uint64, err
 		var lockRevisions []uint64
 		prefix := revisionPrefix(owner)
 		err := r.HeldUnder(prefix, func(name string, lock *store.Held) {
-			// Each node holds a lock named <prefix><revision>/<node>.
+			// Each node has a lock named <prefix><revision>/<node>.
 			text, _, _ := strings.Cut(strings.TrimPrefix(name, prefix), "/")
 			if n, err := strconv.ParseUint(text, 10, 64); err == nil && n > own && lock.Node != s.options.Node {
 				locks, lockRevisions = append(locks, lock), append(lockRevisions, n)
@@ -144,8 +144,8 @@ func (s *Scheduler) higherRevision(owner string, own uint64) (higher uint64, err
 		})
 		for i, lock := range locks {
 			sess, readErr := r.Session(lock.Node)
-			holderIsAlive := sess != nil && !sess.Expired && sess.Incarnation == lock.Incarnation
-			if holderIsAlive {
+			nodeIsAlive := sess != nil && !sess.Expired && sess.Incarnation == lock.Incarnation
+			if nodeIsAlive {
 				higher = max(higher, lockRevisions[i])
 			}
 			err = errors.Join(err, readErr)

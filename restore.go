@@ -59,7 +59,7 @@ type RestoreOptions struct {
 	CarryOn bool
 }
 
-// needs returns the feature level that a restore needs, whatever the backup holds.
+// needs returns the feature level that a restore needs, whatever the backup contains.
 func (o RestoreOptions) needs() need {
 	if o.CarryOn {
 		return need{raftfsm.Level5, "RestoreOptions.CarryOn"}
@@ -95,7 +95,7 @@ func (s *Scheduler) RestoreWith(ctx context.Context, r io.Reader, options Restor
 
 // preparedBackup is a backup that was checked and brought up to the present. Nothing has changed yet.
 type preparedBackup struct {
-	scratch    *store.Store // holds the state, until dropScratch
+	scratch    *store.Store // has the state, until dropScratch
 	head       *store.Backup
 	needs      need
 	tokenFloor uint64 // above the fencing tokens issued since the backup
@@ -234,7 +234,7 @@ func (s *Scheduler) missedSinceBackup(scratch *store.Store, now time.Time) raftf
 	}
 }
 
-// scratchDir is the directory that holds a backup while it is read. It is removed afterwards.
+// scratchDir is the directory that contains a backup while it is read. It is removed afterwards.
 func (s *Scheduler) scratchDir() string { return filepath.Join(s.options.Dir, "restore") }
 
 // openScratch opens an empty, temporary store into which a backup is read before it is restored.

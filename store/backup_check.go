@@ -327,7 +327,7 @@ func (c *backupCheck) checkChangeGroup(key []byte, group *record.ChangeGroup) er
 // must have ended or wait for their trigger's time, because no index of the others is loaded.
 func checkNoWorkInProgress(key []byte, m Message) error {
 	switch m := m.(type) {
-	case *Places: // no execution may hold a slot of the concurrency key, or wait for its rate
+	case *Places: // no execution may have a slot of the concurrency key, or wait for its rate
 		if m.Taken != 0 || m.ReservedStarts != 0 || m.CheckAt != 0 {
 			return damage.Errorf("record %q: the concurrency key is in use, and nothing runs", key)
 		}

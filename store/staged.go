@@ -16,7 +16,7 @@ import (
 // Writing a record through a transaction, a flush and Badger's memtable costs ten times as much as reading it.
 // So from feature level 5 on, the jobs and history of a backup reach the state in two steps:
 //
-//  1. They are staged: the state holds them in compressed blocks (loading/staged/), each a single record. So
+//  1. They are staged: the state keeps them in compressed blocks (loading/staged/), each a single record. So
 //     the log, snapshots and the digest treat them like everything else.
 //  2. One commit unpacks them: it replaces the blocks by the records in them.
 //

@@ -53,7 +53,7 @@ type Keeper struct {
 	done sync.WaitGroup
 
 	// One goroutine at a time uses these.
-	heldSince  time.Time       // since when each look has found the store to be this state's; zero if the last has not
+	ownedSince time.Time       // since when each look has found the store to be this state's; zero if the last has not
 	lastRound  time.Time       // when it ended, by the wall clock, which also runs while the machine sleeps
 	writesFrom time.Time       // when this process wrote its first backup, or its first after another writer's
 	restoredAt time.Time       // when the state was last restored from a backup, as of the last look
@@ -157,10 +157,10 @@ func (v *view) ownsNewest() bool { return len(v.files) > 0 && v.owns(v.files[0])
 func (k *Keeper) look(ctx context.Context) (v view, err error) {
 	began := time.Now()
 	if began.Round(0).Sub(k.lastRound) > k.lookEvery()+lookMax { // the machine has slept
-		k.heldSince = time.Time{}
+		k.ownedSince = time.Time{}
 	}
 	if v, err = k.read(ctx); err != nil {
-		k.heldSince = time.Time{}
+		k.ownedSince = time.Time{}
 		return v, err
 	}
 	v.at = began
@@ -168,15 +168,15 @@ func (k *Keeper) look(ctx context.Context) (v view, err error) {
 	k.restoredAt = time.Unix(0, v.claims.GetRestoredAt())
 	if len(v.files) == 0 || v.ownsNewest() {
 		k.copied.Forget()
-		if k.heldSince.IsZero() {
-			k.heldSince = began
+		if k.ownedSince.IsZero() {
+			k.ownedSince = began
 		}
 		return v, nil
 	}
 	other := v.files[0]
 	k.writesFrom = time.Time{}
-	if k.heldSince.IsZero() || k.heldSince.UnixMilli() >= other.since || v.claims == nil { // the other is no copy of this one
-		k.heldSince = time.Time{}
+	if k.ownedSince.IsZero() || k.ownedSince.UnixMilli() >= other.since || v.claims == nil { // the other is no copy of this one
+		k.ownedSince = time.Time{}
 		return v, fmt.Errorf("%w: it wrote %s; give each its own store, or set Backups.ReadOnly for a copy. If this one is "+
 			"the right one, stop the other and move its backups away", ErrOtherWriter, other.Name)
 	}

@@ -98,7 +98,7 @@ func (k *Keeper) upload(ctx context.Context, v view, pace func()) (File, error) 
 	}
 	f := File{
 		Time: v.at, number: v.claims.Number, index: content.Applied().GetIndex(), ticket: v.ticket(),
-		since: max(k.heldSince.UnixMilli(), 0), digest: digest,
+		since: max(k.ownedSince.UnixMilli(), 0), digest: digest,
 	}.named()
 	return f, put(ctx, k.Store, f.Name, func(w io.Writer) error { return k.Write(ctx, content, pacedWriter{w, pace}) })
 }

@@ -14,7 +14,7 @@
 //     groups arrive at the same Plan, also if nodes restart or propose at the same time.
 //  4. A node gives no promise while a discovered address has been silent for less than Config.Patience.
 //
-// Rules 2 and 3 hold whatever the addresses say, as long as at most Config.Replicas directories take part.
-// A further group of empty nodes is held back only by rules 1 and 4: it forms a second cluster if for
+// Rules 2 and 3 apply whatever the addresses say, as long as at most Config.Replicas directories take part.
+// A further group of empty nodes is stopped only by rules 1 and 4: it forms a second cluster if for
 // all that time none of its nodes has contact with the first.
 package formation

@@ -24,7 +24,7 @@ type Config struct {
 	// Replicas is how many nodes there are to be, and Voters how many of them found the cluster. With 0
 	// replicas, the node only joins.
 	Replicas, Voters int
-	// Patience is how long a silent address holds back a formation.
+	// Patience is how long a silent address delays a formation.
 	Patience time.Duration
 	Logger   *slog.Logger
 	Mesh     *mesh.Mesh
@@ -73,7 +73,7 @@ type Finder struct {
 	silentSince  map[string]time.Time // by address, during a start; it outlasts a place that partial answers leave out
 	heardOfState time.Time            // when a node that knows of state last asked this one
 
-	promising sync.Mutex // held while promises change; taken before mu
+	promising sync.Mutex // locked while promises change; taken before mu
 	promises  promises
 
 	highestRound uint64 // of the ballots that others have promised; only Await uses it
