@@ -10,7 +10,7 @@ import (
 	"go.opentelemetry.io/otel/metric"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/jobseries"
+	"github.com/chronos-go/chronos/internal/metrics"
 )
 
 // reading is a number that NodeStatus holds; ok tells if it does. Names and units are
@@ -312,7 +312,7 @@ func sumQueues(waiting []chronos.Backlog, now time.Time) (length map[string]int6
 }
 
 // observeJobs reports the metrics of each job, for at most Options.MaxJobs jobs.
-func (t *Telemetry) observeJobs(ctx context.Context, o metric.Observer, chooser *jobseries.Chooser) {
+func (t *Telemetry) observeJobs(ctx context.Context, o metric.Observer, chooser *metrics.Chooser) {
 	choice, err := chooser.Choose(ctx)
 	if err != nil {
 		return

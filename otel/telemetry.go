@@ -11,7 +11,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/jobseries"
+	"github.com/chronos-go/chronos/internal/metrics"
 )
 
 const scope = "github.com/chronos-go/chronos/otel"
@@ -92,7 +92,7 @@ func (t *Telemetry) Observe(s *chronos.Scheduler) error {
 	if err := t.unregister(); err != nil {
 		return err
 	}
-	since, chooser := time.Now(), jobseries.New(s, t.options.Jobs, t.options.MaxJobs)
+	since, chooser := time.Now(), metrics.NewChooser(s, t.options.Jobs, t.options.MaxJobs)
 	reg, err := t.options.MeterProvider.Meter(scope).RegisterCallback(func(ctx context.Context, o metric.Observer) error {
 		now := time.Now()
 		o.ObserveFloat64(t.instruments.start, seconds(since))

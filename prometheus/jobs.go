@@ -10,21 +10,21 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/jobseries"
+	"github.com/chronos-go/chronos/internal/metrics"
 )
 
 // jobMetric is a number of one job; ok tells if it has one.
 type jobMetric struct {
 	desc  *prometheus.Desc
-	value func(j *jobseries.Job) (v float64, ok bool)
+	value func(j *metrics.Job) (v float64, ok bool)
 }
 
 func ofJob(name, help string, value func(st *chronos.JobState) float64) jobMetric {
-	return jobMetric{gauge(name, help, "job_id"), func(j *jobseries.Job) (float64, bool) { return value(&j.State), true }}
+	return jobMetric{gauge(name, help, "job_id"), func(j *metrics.Job) (float64, bool) { return value(&j.State), true }}
 }
 
 func instantOf(name, help string, value func(st *chronos.JobState) time.Time) jobMetric {
-	return jobMetric{gauge(name, help, "job_id"), func(j *jobseries.Job) (float64, bool) {
+	return jobMetric{gauge(name, help, "job_id"), func(j *metrics.Job) (float64, bool) {
 		at := value(&j.State)
 		return seconds(at), !at.IsZero()
 	}}
@@ -55,12 +55,12 @@ type jobSeries struct {
 	options Options
 
 	reading sync.Mutex // one look at the jobs at a time
-	chooser *jobseries.Chooser
+	chooser *metrics.Chooser
 
 	mu      sync.Mutex
 	ended   map[string]map[chronos.Status]uint64
 	dropped uint64
-	choice  jobseries.Choice // of the newest look
+	choice  metrics.Choice // of the newest look
 	shown   map[string]bool
 	readAt  time.Time
 }
@@ -72,7 +72,7 @@ func newJobSeries(o Options) *jobSeries {
 // follow shows the jobs of a scheduler, and counts its events until there are no more.
 func (js *jobSeries) follow(s *chronos.Scheduler) {
 	js.reading.Lock()
-	js.chooser = jobseries.New(s, js.options.Jobs, js.options.MaxJobs)
+	js.chooser = metrics.NewChooser(s, js.options.Jobs, js.options.MaxJobs)
 	js.reading.Unlock()
 	if js.options.MaxJobs < 0 {
 		return

@@ -1,4 +1,4 @@
-package jobseries
+package metrics
 
 import (
 	"context"

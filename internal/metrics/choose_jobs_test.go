@@ -1,4 +1,4 @@
-package jobseries_test
+package metrics_test
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/jobseries"
+	"github.com/chronos-go/chronos/internal/metrics"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/raftfsm"
 )
@@ -64,7 +64,7 @@ func TestChoose(t *testing.T) {
 				rig.AdjustRaft(t, func(c *raftfsm.Config) { c.MaxLevel = level })
 				synctest.Test(t, func(t *testing.T) {
 					s := running(t)
-					chooser := jobseries.New(s, c.selector, 12)
+					chooser := metrics.NewChooser(s, c.selector, 12)
 					for _, jobs := range c.put {
 						if _, err := s.PutAll(t.Context(), jobs); err != nil {
 							t.Fatal(err)
@@ -102,7 +102,7 @@ func running(t *testing.T) *chronos.Scheduler {
 	return s
 }
 
-func choose(t *testing.T, c *jobseries.Chooser) (choice jobseries.Choice, byPrefix string) {
+func choose(t *testing.T, c *metrics.Chooser) (choice metrics.Choice, byPrefix string) {
 	t.Helper()
 	choice, err := c.Choose(t.Context())
 	if err != nil {
@@ -134,7 +134,7 @@ func BenchmarkChoose(b *testing.B) {
 					b.Fatal(err)
 				}
 			}
-			chooser := jobseries.New(s, nil, 500)
+			chooser := metrics.NewChooser(s, nil, 500)
 			b.ReportAllocs()
 			for b.Loop() {
 				if choice, err := chooser.Choose(b.Context()); err != nil || len(choice.Jobs) != 500 || choice.Jobs[0].ID != "z-00" {
