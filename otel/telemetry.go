@@ -94,12 +94,13 @@ func (t *Telemetry) Observe(s *chronos.Scheduler) error {
 	}
 	since, chooser := time.Now(), metrics.NewChooser(s, t.options.Jobs, t.options.MaxJobs)
 	reg, err := t.options.MeterProvider.Meter(scope).RegisterCallback(func(ctx context.Context, o metric.Observer) error {
-		now := time.Now()
-		o.ObserveFloat64(t.instruments.start, seconds(since))
-		t.instruments.observeStatus(o, s.Status(), now)
-		t.observeJobs(ctx, o, chooser)
+		state := metrics.State{NodeStatus: s.Status(), Since: since, Now: time.Now()}
+		if choice, err := chooser.Choose(ctx); err == nil { // otherwise the metrics of jobs are left out
+			state.Choice, state.ShowsJobs = choice, t.options.MaxJobs > 0
+		}
+		t.instruments.observe(o, &state)
 		return nil
-	}, t.instruments.observables()...)
+	}, t.instruments.readings...)
 	t.registration = reg
 	return err
 }

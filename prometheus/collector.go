@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/metrics"
 )
 
 // Options configure a Collector. The zero value suits most programs.
@@ -31,10 +32,13 @@ const (
 	webhook        = "webhook" // in place of a handler's name
 )
 
-var (
-	latenessBuckets = []float64{.005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 300}
-	durationBuckets = []float64{.01, .05, .1, .5, 1, 5, 15, 60, 300, 900, 3600, 6 * 3600}
-)
+// readingDescs has a description for each of metrics.Readings.
+var readingDescs = func() (all []*prometheus.Desc) {
+	for _, r := range metrics.Readings {
+		all = append(all, prometheus.NewDesc(r.PrometheusName(r.Kind), r.Help, r.Labels, nil))
+	}
+	return all
+}()
 
 // Collector reports the metrics of one scheduler. Create it first and put its Around into the
 // scheduler's Options.Around. Then call Observe with the scheduler.
@@ -60,24 +64,21 @@ func New(o Options) *Collector {
 		o.Refresh = defaultRefresh
 	}
 	if o.LatenessBuckets == nil {
-		o.LatenessBuckets = latenessBuckets
+		o.LatenessBuckets = metrics.LatenessBuckets
 	}
 	if o.DurationBuckets == nil {
-		o.DurationBuckets = durationBuckets
+		o.DurationBuckets = metrics.DurationBuckets
 	}
+	histogram := func(m metrics.Metric, buckets []float64) *prometheus.HistogramVec {
+		return prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: m.PrometheusName(metrics.Histogram), Help: m.Help, Buckets: buckets}, m.Labels)
+	}
+	attempts := metrics.Attempts
 	return &Collector{
-		options: o,
-		attempts: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "chronos_attempts_total", Help: "Attempts on this node that are over.",
-		}, []string{"handler", "status", "reason"}),
-		duration: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "chronos_attempt_duration_seconds", Help: "How long attempts on this node took.", Buckets: o.DurationBuckets,
-		}, []string{"handler"}),
-		lateness: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "chronos_attempt_lateness_seconds", Buckets: o.LatenessBuckets,
-			Help: "From the time at which an execution was due, jitter included, to its first attempt, on this node.",
-		}, []string{"handler"}),
-		jobs: newJobSeries(o),
+		options:  o,
+		attempts: prometheus.NewCounterVec(prometheus.CounterOpts{Name: attempts.PrometheusName(metrics.Counter), Help: attempts.Help}, attempts.Labels),
+		duration: histogram(metrics.Duration, o.DurationBuckets),
+		lateness: histogram(metrics.Lateness, o.LatenessBuckets),
+		jobs:     newJobSeries(o),
 	}
 }
 
@@ -119,13 +120,9 @@ func (c *Collector) Describe(ch chan<- *prometheus.Desc) {
 	c.attempts.Describe(ch)
 	c.duration.Describe(ch)
 	c.lateness.Describe(ch)
-	for _, m := range statusMetrics {
-		ch <- m.desc
-	}
-	for _, m := range jobMetrics {
-		ch <- m.desc
-	}
-	for _, d := range otherDescs {
+	ch <- jobEndedDesc
+	ch <- droppedDesc
+	for _, d := range readingDescs {
 		ch <- d
 	}
 }
@@ -139,8 +136,15 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 	if s == nil {
 		return
 	}
-	now := time.Now()
-	ch <- prometheus.MustNewConstMetric(startDesc, prometheus.GaugeValue, seconds(since))
-	sendStatus(ch, s.Status(), now)
-	c.jobs.sendMetrics(ch, now)
+	state := metrics.State{NodeStatus: s.Status(), ShowsJobs: c.options.MaxJobs > 0, Since: since, Now: time.Now()}
+	state.Choice = c.jobs.sendCounts(ch, state.Now)
+	for i, r := range metrics.Readings {
+		kind := prometheus.GaugeValue
+		if r.Kind == metrics.Counter {
+			kind = prometheus.CounterValue
+		}
+		r.Read(&state, func(value float64, labels ...string) {
+			ch <- prometheus.MustNewConstMetric(readingDescs[i], kind, value, labels...)
+		})
+	}
 }

@@ -13,41 +13,10 @@ import (
 	"github.com/chronos-go/chronos/internal/metrics"
 )
 
-// jobMetric is a number of one job; ok tells if it has one.
-type jobMetric struct {
-	desc  *prometheus.Desc
-	value func(j *metrics.Job) (v float64, ok bool)
-}
-
-func ofJob(name, help string, value func(st *chronos.JobState) float64) jobMetric {
-	return jobMetric{gauge(name, help, "job_id"), func(j *metrics.Job) (float64, bool) { return value(&j.State), true }}
-}
-
-func instantOf(name, help string, value func(st *chronos.JobState) time.Time) jobMetric {
-	return jobMetric{gauge(name, help, "job_id"), func(j *metrics.Job) (float64, bool) {
-		at := value(&j.State)
-		return seconds(at), !at.IsZero()
-	}}
-}
-
-var jobMetrics = []jobMetric{
-	instantOf("chronos_job_next_due_timestamp_seconds", "When the job is due next.", func(st *chronos.JobState) time.Time { return st.NextDue }),
-	instantOf("chronos_job_last_success_timestamp_seconds", "When the job has succeeded last.", func(st *chronos.JobState) time.Time { return st.LastSuccess }),
-	instantOf("chronos_job_succeed_by_timestamp_seconds", "When the job has to have succeeded again.", func(st *chronos.JobState) time.Time { return st.SucceedBy }),
-	ofJob("chronos_job_failures_in_a_row", "Executions of the job in a row that have failed for good.", func(st *chronos.JobState) float64 { return float64(st.Failures) }),
-	ofJob("chronos_job_overdue", "1 if the job has not succeeded in time.", func(st *chronos.JobState) float64 { return truth(st.Overdue) }),
-	ofJob("chronos_job_paused", "1 while the job is paused.", func(st *chronos.JobState) float64 { return truth(st.Paused) }),
-	ofJob("chronos_job_unfinished", "Executions of the job that are not final.", func(st *chronos.JobState) float64 { return float64(st.Unfinished) }),
-	ofJob("chronos_job_buffered", "Executions of the job that wait for another one of it.", func(st *chronos.JobState) float64 { return float64(st.Buffered) }),
-}
-
+// These counters come from events. The module otel has none like them.
 var (
-	jobEndedDesc      = gauge("chronos_job_executions_total", "Executions of the job that have ended, and due times at which it did not run, since this node began, by events: see chronos_events_dropped_total.", "job_id", "status")
-	truncatedDesc     = gauge("chronos_job_series_truncated", "1 if more jobs than Options.MaxJobs could have series.")
-	leftOutDesc       = gauge("chronos_jobs_without_series", "Declared, failing or overdue jobs that have no series, because of Options.MaxJobs.")
-	unrepairedDesc    = gauge("chronos_unrepaired_failures", "Executions that have failed in the last 24 hours, and that nobody has redriven.")
-	jobUnrepairedDesc = gauge("chronos_job_unrepaired_failures", "Executions of the job that have failed in the last 24 hours, and that nobody has redriven.", "job_id")
-	droppedDesc       = gauge("chronos_events_dropped_total", "Events that came too fast to be counted for single jobs.")
+	jobEndedDesc = prometheus.NewDesc("chronos_job_executions_total", "Executions of the job that have ended, and due times at which it did not run, since this node began, by events: see chronos_events_dropped_total.", []string{"job_id", "status"}, nil)
+	droppedDesc  = prometheus.NewDesc("chronos_events_dropped_total", "Events that came too fast to be counted for single jobs.", nil, nil)
 )
 
 // jobSeries shows a bounded number of jobs.
@@ -109,34 +78,21 @@ func (js *jobSeries) countEnded(ev chronos.Event) {
 	byStatus[ev.Execution.Status] += uint64(ev.Instants)
 }
 
-// sendMetrics sends the metrics of each job to Prometheus.
-func (js *jobSeries) sendMetrics(ch chan<- prometheus.Metric, now time.Time) {
+// sendCounts sends the counters of each job to Prometheus, and returns the jobs that have series.
+func (js *jobSeries) sendCounts(ch chan<- prometheus.Metric, now time.Time) metrics.Choice {
 	js.readJobs(now)
 	js.mu.Lock()
 	defer js.mu.Unlock()
-	if js.choice.Counted {
-		ch <- prometheus.MustNewConstMetric(unrepairedDesc, prometheus.GaugeValue, float64(js.choice.Unrepaired))
-	}
-	if js.options.MaxJobs < 0 {
-		return
-	}
 	for i := range js.choice.Jobs {
-		j := &js.choice.Jobs[i]
-		if js.choice.Counted {
-			ch <- prometheus.MustNewConstMetric(jobUnrepairedDesc, prometheus.GaugeValue, float64(j.Unrepaired), j.ID)
-		}
-		for _, m := range jobMetrics {
-			if v, ok := m.value(j); ok {
-				ch <- prometheus.MustNewConstMetric(m.desc, prometheus.GaugeValue, v, j.ID)
-			}
-		}
-		for status, n := range js.counted(j.ID) {
-			ch <- prometheus.MustNewConstMetric(jobEndedDesc, prometheus.CounterValue, float64(n), j.ID, string(status))
+		id := js.choice.Jobs[i].ID
+		for status, n := range js.counted(id) {
+			ch <- prometheus.MustNewConstMetric(jobEndedDesc, prometheus.CounterValue, float64(n), id, string(status))
 		}
 	}
-	ch <- prometheus.MustNewConstMetric(truncatedDesc, prometheus.GaugeValue, truth(js.choice.Truncated))
-	ch <- prometheus.MustNewConstMetric(leftOutDesc, prometheus.GaugeValue, float64(js.choice.LeftOut))
-	ch <- prometheus.MustNewConstMetric(droppedDesc, prometheus.CounterValue, float64(js.dropped))
+	if js.options.MaxJobs > 0 {
+		ch <- prometheus.MustNewConstMetric(droppedDesc, prometheus.CounterValue, float64(js.dropped))
+	}
+	return js.choice
 }
 
 // counted is how often a job's executions ended in which way. The common ones are
