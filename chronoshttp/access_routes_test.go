@@ -103,8 +103,8 @@ func (w *team) setUp(crowd int) {
 	w.s.Func("hr/mistaken", chronos.Cron("SECRET"), nil) // the status shows it as trouble
 	var failedOnce atomic.Bool
 	w.handle("shared", func(_ context.Context, x chronos.Execution) error {
+		time.Sleep(100 * time.Millisecond) // so that no answer depends on how fast it is
 		if x.Job != ownJob {
-			time.Sleep(time.Second)
 			return errors.New("SECRET error")
 		}
 		if x.Origin == chronos.OriginTrigger && !failedOnce.Swap(true) {

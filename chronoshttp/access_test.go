@@ -149,6 +149,11 @@ func TestCORS(t *testing.T) {
 	bubble(t, Config{Authorize: anybody, AllowedOrigins: []string{ui}}, func(t *testing.T, r *rig) {
 		got := preflight(r, ui).want(http.StatusNoContent)
 		equal(t, "origin", header(got), ui)
+		for _, rt := range routes {
+			for _, p := range append(rt.header, headerKeepLevel) {
+				equal(t, "a page may send "+p.name, strings.Contains(got.header.Get("Access-Control-Allow-Headers"), p.name), true)
+			}
+		}
 		equal(t, "credentials", got.header.Get("Access-Control-Allow-Credentials"), "")
 		equal(t, "another", header(preflight(r, "https://evil.example")), "")
 		put := r.call("PUT", base+"/jobs/job", `{"definition": {"handler": "ok"}}`, "Origin", ui, "Sec-Fetch-Site", "cross-site").want(http.StatusOK)

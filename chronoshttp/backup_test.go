@@ -60,3 +60,9 @@ func TestHalfABackup(t *testing.T) {
 		r.h.ServeHTTP(brokenWriter{httptest.NewRecorder()}, req)
 	})
 }
+
+// The error of a user's store may have a signed URL.
+func TestStatusOfBackupsHasNoErrorText(t *testing.T) {
+	st := showStatus(chronos.NodeStatus{Backup: &chronos.BackupStatus{Newest: epoch, Name: "b1", Err: errors.New("signature=secret")}})
+	equal(t, "backup", *st.Backup, backupJSON{Newest: epoch, Name: "b1", Failing: true})
+}

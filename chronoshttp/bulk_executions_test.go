@@ -183,6 +183,9 @@ func TestPayloadHasToBeAllowed(t *testing.T) {
 				return
 			}
 			equal(t, "payload", *decode[payloadJSON](got.want(http.StatusOK)).Payload, "private")
+			for want, payload := range map[string][]byte{`{"payload":""}`: {}, `{}`: nil} {
+				equal(t, "answer", string(r.get(base+"/executions/"+r.book("a", chronos.TriggerRequest{Payload: payload})+":payload").body), want)
+			}
 		})
 	}
 }

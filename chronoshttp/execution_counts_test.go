@@ -42,6 +42,10 @@ func TestFindAndRepairFailures(t *testing.T) {
 
 		groups := decode[errorGroupsJSON](r.get(base + "/executions:errors?up_to=2").want(http.StatusOK))
 		equal(t, "groups", [4]any{groups.Groups, groups.IsFloor, groups.Items[0].Pattern, groups.Items[0].Count}, [4]any{1, true, "boom", 2})
+		for query, want := range map[string][2]any{"up_to=3": {1, false}, "up_to=3&stage=succeeded": {0, false}} { // by default, only failures count
+			groups = decode[errorGroupsJSON](r.get(base + "/executions:errors?" + query))
+			equal(t, query, [2]any{groups.Groups, groups.IsFloor}, want)
+		}
 		r.get(base+"/executions:counts?stage=late").problem(http.StatusBadRequest, codeInvalid, "stage")
 		r.get(base+"/executions:errors?up_to=0").problem(http.StatusBadRequest, codeInvalid, "up_to")
 

@@ -152,6 +152,10 @@ func TestRedirectDoesNotDeleteAnotherJob(t *testing.T) {
 				t.Errorf("%s: %d %s", written, status, body)
 			}
 		}
+		for path, from := range map[string]string{"/jobs/b": "/jobs/x/y", "/jobs/x%2F%2Fy": "/jobs/x%2F%2Fy"} { // no ID was changed
+			r.put(chronos.Job{ID: "x//y"})
+			r.call("GET", base+path, nil, "Referer", "http://host"+base+from).want(http.StatusOK)
+		}
 		for _, sloppy := range []string{"/jobs/b", "//jobs/b", "/jobs//x/y"} {
 			if status, body := fetch(t, r.mounted(), "GET", mountedAPI+sloppy); status != http.StatusOK {
 				t.Errorf("%s: %d %s", sloppy, status, body)

@@ -7,6 +7,8 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"log/slog"
+	"net/http"
 	"os"
 	"strings"
 	"testing"
@@ -102,4 +104,17 @@ func TestFieldNames(t *testing.T) {
 			t.Errorf("%s: %s, wanted %s", in, got, want)
 		}
 	}
+}
+
+// The operator learns of errors that are not the caller's fault, and of no others.
+func TestFailedRequestIsLogged(t *testing.T) {
+	var log strings.Builder
+	bubble(t, Config{Authorize: anybody, Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(t *testing.T, r *rig) {
+		r.get(base + "/jobs/none").want(http.StatusNotFound)
+		equal(t, "log", log.String(), "")
+		_ = r.s.Close()
+		r.get(base + "/jobs/none").want(http.StatusServiceUnavailable)
+		equal(t, "lines", strings.Count(log.String(), "request failed"), 1)
+		equal(t, "handlers of a closed scheduler", len(decode[clusterJSON](r.get(base+"/cluster")).Handlers), 3)
+	})
 }

@@ -32,6 +32,11 @@ func TestSummary(t *testing.T) {
 		equal(t, "limited", [2]int{few.Failing, len(few.Items)}, [2]int{2, 1})
 		late := decode[jobsJSON](r.get(base + "/jobs?overdue=true").want(http.StatusOK))
 		equal(t, "overdue jobs", len(late.Items), 1)
+		some := decode[summaryJSON](r.get(base + "/jobs:summary?limit=1&q=/"))
+		equal(t, "counted one by one", [7]any{some.Total, some.Failing, some.Overdue, some.Active, some.Paused, len(some.Items), some.Items[0].ID}, [7]any{6, 2, 1, 1, 1, 1, "e/bad"})
+		for query, want := range map[string]int{"overdue=false": 5, "failing=true&label=team=y": 0} {
+			equal(t, query, len(decode[jobsJSON](r.get(base+"/jobs?"+query)).Items), want)
+		}
 		r.get(base+"/jobs:summary?limit=0").problem(http.StatusBadRequest, codeInvalid, "limit")
 		r.get(base+"/jobs:summary?overdue=perhaps").problem(http.StatusBadRequest, codeInvalid, "overdue")
 	})

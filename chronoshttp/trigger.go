@@ -69,9 +69,6 @@ func triggerAll(c *call) error {
 	if err := c.readBody(&body); err != nil {
 		return err
 	}
-	if c.r.Header.Get("Idempotency-Key") != "" { // the caller would believe that repeating the call is safe
-		return invalid("Idempotency-Key", "does not apply to a list; give each trigger a key")
-	}
 	requests := make([]chronos.TriggerRequest, len(body.Triggers))
 	for i, t := range body.Triggers {
 		var err error

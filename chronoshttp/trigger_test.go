@@ -52,6 +52,14 @@ func TestTriggerGroups(t *testing.T) {
 		r.call("POST", base+"/jobs/job:trigger", `{"replace": true}`).problem(http.StatusBadRequest, codeInvalid, "group")
 		r.call("POST", base+"/jobs/job:trigger-all", `{"triggers": [{}, {"replace": true}]}`).problem(http.StatusBadRequest, codeInvalid, "triggers.group")
 		r.call("POST", base+"/jobs/job:trigger-all", `{"triggers": [{}]}`, "Idempotency-Key", "k").problem(http.StatusBadRequest, codeInvalid, "Idempotency-Key")
+		r.call("POST", base+"/jobs/job:trigger", `{"key": "a"}`, "Idempotency-Key", "b").problem(http.StatusBadRequest, codeInvalid, "key")
+		r.call("POST", base+"/jobs/job:trigger", `{"key": "a"}`, "Idempotency-Key", "a").want(http.StatusAccepted)
 		r.call("POST", base+"/jobs/none:trigger-all", `{"triggers": [{}]}`).problem(http.StatusNotFound, codeNotFound, "")
 	})
+}
+
+// After an interruption, the caller has to know which triggers not to repeat.
+func TestInterruptedListNamesStoredTriggers(t *testing.T) {
+	p := triggersProblem(chronos.ErrDiskFull, []chronos.Execution{{ID: "job:1"}, {ID: "job:2"}})
+	equal(t, "answer", fmt.Sprint(p.Status, p.Stored), "507 [job:1 job:2]")
 }

@@ -31,6 +31,9 @@ func TestWaitingTriggersAreDue(t *testing.T) {
 
 		r.call("POST", base+"/jobs/reminder:pause", object{"until": epoch.Add(10 * time.Hour)}).want(http.StatusOK)
 		equal(t, "at the end of a pause", week(true).Busiest[0], loadJSON{epoch.Add(10 * time.Hour), 10})
+		r.call("POST", base+"/jobs/daily:pause", object{"until": epoch.Add(time.Hour)}).want(http.StatusOK)
+		next = decode[nextJSON](r.get(base + "/jobs/daily:next?from=2000-01-03T00:00:00Z"))
+		equal(t, "long after the end of a pause", next.Items[0], epoch.Add(49*time.Hour+30*time.Minute))
 		r.call("POST", base+"/jobs/reminder:pause", nil).want(http.StatusOK)
 		equal(t, "in a pause without end", week(true).Total, 7)
 	})
@@ -48,6 +51,10 @@ func TestJobsShareTheBudgetOfTriggers(t *testing.T) {
 			equal(t, "error", err, nil)
 			jobs = append(jobs, j)
 		}
+		all := triggerLoad{countedTo: map[string]time.Time{"a": epoch.Add(2 * time.Hour), "b": epoch.Add(time.Hour), "c": epoch.Add(3 * time.Hour)}}
+		cut := simulationJSON{Jobs: []simulatedJobJSON{{ID: "a"}, {ID: "b"}, {ID: "c"}}}
+		all.addTo(&cut)
+		equal(t, "all jobs are counted to the earliest end", cut.CountedTo, epoch.Add(time.Hour))
 		for budget, end := range map[int]time.Time{10: epoch.Add(9 * time.Hour), 22: {}} {
 			c := call{h: r.h, ctx: t.Context()}
 			load, err := c.readTriggerLoad(simulateJSON{From: epoch, To: epoch.Add(24 * time.Hour), Triggers: true}, jobs, budget)
