@@ -28,10 +28,13 @@ func TestDirShowsOnlyWholeFiles(t *testing.T) {
 	if err := d.Put(ctx, "whole", strings.NewReader("x")); err != nil {
 		t.Fatal(err)
 	}
-	if names, err := d.List(ctx); err != nil || !slices.Equal(names, []string{"whole"}) {
+	if err := errors.Join(os.Chtimes(filepath.Join(path, "whole"), longAgo, longAgo), d.Put(ctx, "newer", strings.NewReader("x"))); err != nil {
+		t.Fatal(err)
+	}
+	if names, err := d.List(ctx); err != nil || !slices.Equal(names, []string{"newer", "whole"}) {
 		t.Errorf("List: %v, %v", names, err)
 	}
-	if err := errors.Join(d.Delete(ctx, "whole"), d.Delete(ctx, "whole")); err != nil {
+	if err := errors.Join(d.Delete(ctx, "newer"), d.Delete(ctx, "whole"), d.Delete(ctx, "whole")); err != nil {
 		t.Error(err)
 	}
 	if left, _ := filepath.Glob(filepath.Join(path, "*")); !slices.Equal(left, []string{growing}) {
@@ -44,11 +47,22 @@ func TestDirRefuses(t *testing.T) {
 	if err := missing.Put(t.Context(), "a", strings.NewReader("")); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("Put into a missing directory: %v", err)
 	}
-	if _, err := missing.List(t.Context()); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := missing.List(t.Context()); !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), "mount or create") {
 		t.Errorf("List of a missing directory: %v", err)
 	}
+	path := t.TempDir()
+	if err := os.MkdirAll(filepath.Join(path, "a", "not-empty"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := Dir(path).Delete(t.Context(), "a"); err == nil {
+		t.Error("Delete hides that it has failed")
+	}
+	t.Chdir(path)
+	if err := Dir("").Put(t.Context(), "b", strings.NewReader("")); err == nil || !strings.Contains(err.Error(), "is empty") {
+		t.Errorf("Put without a path: %v", err)
+	}
 	for _, name := range []string{"", "../a", "a/b", ".a"} {
-		if err := Dir(t.TempDir()).Put(t.Context(), name, strings.NewReader("")); err == nil {
+		if err := Dir(path).Put(t.Context(), name, strings.NewReader("")); err == nil {
 			t.Errorf("the name %q is accepted", name)
 		}
 	}

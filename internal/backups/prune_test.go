@@ -36,3 +36,14 @@ func TestSurplus(t *testing.T) {
 		}
 	}
 }
+
+// Nodes that stop together write under one claim. Their files count as one if they have the same content.
+func TestSurplusCountsTwinsOnce(t *testing.T) {
+	for digest, want := range map[uint64]int{1: 0, 2: 1} {
+		k := &Keeper{Config: Config{Keep: 2}, writesFrom: time.Now().Add(-2 * probation)}
+		files := []File{File{number: 2, index: 2, digest: 1}.named(), File{number: 2, index: 1, digest: digest}.named(), File{number: 1, digest: 1}.named()}
+		if got := k.surplus(files, time.Now()); len(got) != want {
+			t.Errorf("of %v, it removes %v", files, got)
+		}
+	}
+}

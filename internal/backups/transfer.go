@@ -90,7 +90,6 @@ func put(ctx context.Context, s backup.Store, name string, write func(io.Writer)
 	stored := make(chan error, 1)
 	go func() {
 		err := call(ctx, func(ctx context.Context, progress func()) error {
-			defer context.AfterFunc(ctx, func() { r.CloseWithError(context.Cause(ctx)) })()
 			return s.Put(ctx, name, progressReader{r, progress})
 		})
 		r.CloseWithError(cmp.Or(err, errors.New("the store has not read the backup to its end")))
