@@ -389,3 +389,22 @@ func TestRestoreInMemoryThenFlush(t *testing.T) {
 	}
 	flush(t, s)
 }
+
+// A snapshot that does not fit leaves the reserve to the log, and the state as it was.
+func TestRestoreStopsWhenTheDiskFills(t *testing.T) {
+	t.Parallel()
+	from := open(t, Options{InMemory: true})
+	change(t, from, func(tx *Tx) error { return tx.PutJob("large", &Job{Note: strings.Repeat("x", 2*blockSize)}) })
+	dir, disk, steps := fastDir(t), newVolume(5<<30), ""
+	o := Options{Dir: dir, Guard: guardOn(t, dir, disk)}
+	o.failpoint = func(step string) error {
+		steps += step
+		disk.free.Store(guardFloor / 2)
+		return nil
+	}
+	s := open(t, o)
+	if err := s.Restore(bytes.NewReader(snapshotOf(t, from))); !errors.Is(err, ErrDiskFull) || steps != "fill" || s.Applied().Records != 0 {
+		t.Errorf("after the steps %q, with %d records: %v", steps, s.Applied().Records, err)
+	}
+	disk.free.Store(5 << 30)
+}

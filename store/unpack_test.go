@@ -1,10 +1,12 @@
 package store
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"testing"
 
+	"github.com/klauspost/compress/s2"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/chronos-go/chronos/store/internal/codec"
@@ -138,6 +140,81 @@ func TestUnstage(t *testing.T) {
 	stageAll(t, s, loadableBlocks(t, from))
 	change(t, s, unpack)
 	wantUnpacked(t, s, from)
+}
+
+// jobBlock returns a block with one job.
+func jobBlock(id string) []byte { return s2.Encode(nil, recordsOf(0, prefixJobs+id)) }
+
+func wantJobIDs(t *testing.T, s *Store, when, want string) {
+	t.Helper()
+	got := ""
+	err := s.View(func(r *Reader) error {
+		return errors.Join(r.verify(t.Context()), r.Jobs("", func(id string, _ func() (*Job, error)) (bool, error) {
+			got += id
+			return true, nil
+		}))
+	})
+	if got != want || err != nil {
+		t.Errorf("%s: the jobs are %q, want %q: %v", when, got, want, err)
+	}
+}
+
+// Nodes commit at different entries, and some install a snapshot. All must unpack only the blocks that their
+// state has at the end.
+func TestUnpackForgetsEarlierBlocks(t *testing.T) {
+	t.Parallel()
+	s := open(t, Options{InMemory: true})
+	stageAll(t, s, [][]byte{jobBlock("x")})
+	snapshot := snapshotOf(t, s)
+	change(t, s, func(tx *Tx) error {
+		_, err := tx.UnloadWithWork(&Loading{}, 10)
+		return errors.Join(err, tx.Stage(0, jobBlock("a")), unpack(tx))
+	})
+	wantJobIDs(t, s, "after an abort in the same commit", "a")
+	stageAll(t, s, [][]byte{jobBlock("b")})
+	wantJobIDs(t, s, "while the next blocks come", "a")
+	if err := s.Restore(bytes.NewReader(snapshot)); err != nil {
+		t.Fatal(err)
+	}
+	change(t, s, unpack)
+	wantJobIDs(t, s, "after a snapshot", "x")
+}
+
+// Blocks reach the disk as they come, so that the commit which unpacks them is short. If the disk fills up
+// meanwhile, that commit waits for free space, and then unpacks them all.
+func TestUnpackWhileTheDiskFills(t *testing.T) {
+	t.Parallel()
+	dir, disk := fastDir(t), newVolume(5<<30)
+	s := open(t, Options{Dir: dir, Guard: guardOn(t, dir, disk)})
+	stageAll(t, s, [][]byte{jobBlock("a")})
+	if gens, err := s.layout.Generations(); err != nil || len(gens) != 2 {
+		t.Errorf("after the first block, there are %v: %v", gens, err)
+	}
+	disk.free.Store(guardFloor / 2)
+	tx := s.Begin()
+	defer tx.Discard()
+	tx.Applied().Index++
+	if err := errors.Join(tx.Stage(1, jobBlock("b")), unpack(tx), tx.Commit()); !errors.Is(err, ErrDiskFull) {
+		t.Fatalf("on the full disk: %v", err)
+	}
+	disk.free.Store(5 << 30)
+	commitSoon(t, tx)
+	wantJobIDs(t, s, "afterwards", "ab")
+	if err := s.gen.watermark.Compare(s.Index() - 1); err == nil {
+		t.Error("a start would not notice if Badger lost that commit")
+	}
+}
+
+// A block that cannot be read fails the commit that unpacks, also if good ones follow it.
+func TestUnpackPassesOverNoBlock(t *testing.T) {
+	t.Parallel()
+	s := open(t, Options{InMemory: true})
+	stageAll(t, s, [][]byte{jobBlock("a"), []byte("no block"), jobBlock("c")})
+	tx := s.Begin()
+	defer tx.Discard()
+	if err := errors.Join(unpack(tx), tx.Commit()); !errors.Is(err, ErrCorrupt) {
+		t.Error(err)
+	}
 }
 
 // FuzzBlock: no block ends the program, and the fast check of a record accepts only what the slow one does.
