@@ -23,7 +23,9 @@ func release(revision uint64) []chronos.Job {
 
 func declareRelease(c *rig.Cluster, node string, revision uint64) chronos.Declared {
 	c.T.Helper()
-	d, err := c.Nodes[node].DeclareWith(c.T.Context(), "app", release(revision), chronos.DeclareOptions{Revision: revision})
+	jobs := release(revision)
+	defer clear(jobs) // a program may reuse its list, although the scheduler may declare it again
+	d, err := c.Nodes[node].DeclareWith(c.T.Context(), "app", jobs, chronos.DeclareOptions{Revision: revision})
 	if err != nil {
 		c.T.Fatalf("Declare on %s: %v", node, err)
 	}

@@ -158,7 +158,7 @@ func TestRestoreAtStart(t *testing.T) {
 		r.Open()
 		wantCount(t, "errors about damaged backups", len(log.about("a backup is damaged"))-before, len(names)-1)
 		wantJobs(t, r.Scheduler, "job0")
-		synctest.Wait()
+		wantLines(t, log.about("a restore was given up")) // each New that failed has cleaned up
 		if st := r.Status().Backup; st.Err != nil || slices.Contains(names, st.Name) {
 			t.Errorf("it does not take over the store: %+v", st)
 		}
@@ -170,6 +170,19 @@ func TestRestoreAtStart(t *testing.T) {
 		r.Opts.Backups = &chronos.Backups{Store: s, Restore: &carryOn, ReadOnly: true}
 		r.StopFor(0)
 		wantJobs(t, r.Scheduler)
+	})
+}
+
+// A lock has given out a fencing token, so its scheduler is not new, although it has no job.
+func TestUsedSchedulerRestoresNothing(t *testing.T) {
+	t.Parallel()
+	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+		_, err := r.TryLock(r.Ctx, "migration")
+		r.Must(err)
+		s := newShelf()
+		s.fail(shelfFaults{down: true})
+		r.Opts.Backups = &chronos.Backups{Store: s, Restore: &carryOn, ReadOnly: true}
+		r.StopFor(0)
 	})
 }
 
@@ -298,8 +311,11 @@ func TestBackupsOfACluster(t *testing.T) {
 
 		next := rig.NewCluster(t, "x", "y", "z")
 		next.Change = c.Change
+		s.fail(shelfFaults{slow: true}) // so that all three try to restore
 		next.Open(next.Names...)
 		defer next.CloseAll()
+		s.fail(shelfFaults{})
+		wantCount(t, "nodes that wait for the restore", len(log.about("waiting while another node restores")), 2)
 		for _, name := range next.Names {
 			wantJobs(t, next.Nodes[name], "queue")
 			next.Run(name, "h")
@@ -309,6 +325,71 @@ func TestBackupsOfACluster(t *testing.T) {
 		wantCount(t, "runs of the queued work", len(next.Starts()), 2)
 		wantLines(t, slices.Concat(log.about("the newest backup"), log.about("a copy"), log.about("backups fail"), log.about("cannot complete")))
 	})
+}
+
+// A node that stops tries a last backup unless it knows that a majority of the voters goes on. The store is down,
+// so the log names each node that has tried.
+func TestLastBackupUnlessOthersGoOn(t *testing.T) {
+	t.Parallel()
+	s, log := newShelf(), &logbook{}
+	s.fail(shelfFaults{down: true})
+	rig.WithNodes(t, func(t *testing.T) *rig.Cluster {
+		c := rig.NewCluster(t, "a", "b", "c")
+		c.Change = func(o *chronos.Options) {
+			o.InMemory, o.Dir, o.Logger, o.Backups = true, "", log.logger(o.Node), &chronos.Backups{Store: s}
+		}
+		return c
+	}, func(t *testing.T, c *rig.Cluster) {
+		leader, follower := c.Leader(), c.Follower()
+		c.Names, c.Workers = append(c.Names, "v", "w"), map[string]bool{"v": true, "w": true}
+		c.Open("v", "w")
+		c.Run("v", "h")
+		c.Run("w", "h")
+		cutOff(c, follower)
+		time.Sleep(3 * time.Second)
+		c.Close(follower) // it has no leader, so it does not know
+		c.Close(leader)   // workers go on, but only one of three voters
+		wantLoggedBy(t, log, "cannot complete a last backup", follower, leader)
+	})
+}
+
+// An ephemeral node that finds no successor tries once, also if it has expected the others to go on.
+func TestLastBackupWithoutASuccessor(t *testing.T) {
+	t.Parallel()
+	s, log := newShelf(), &logbook{}
+	s.fail(shelfFaults{down: true})
+	rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
+		f.Adjust = func(o *chronos.Options) {
+			o.InMemory, o.Dir, o.Logger, o.Backups, o.Cluster.Ephemeral = true, "", log.logger(o.Node), &chronos.Backups{Store: s}, true
+		}
+		f.Start("a", "b", "c")
+		f.Names = []string{"a", "b", "c"}
+		time.Sleep(time.Second)
+		leader, follower := f.Leader(), f.Follower()
+		for _, node := range []string{follower, leader} {
+			cutOff(f.Cluster, node)
+			f.Stop(node)
+		}
+		wantLoggedBy(t, log, "cannot complete a last backup", follower, leader)
+		wantLoggedBy(t, log, "ephemeral node closes without a successor; its directory", follower, leader)
+	})
+}
+
+// cutOff ends Run on a node, and takes it off the network.
+func cutOff(c *rig.Cluster, node string) {
+	if err := c.EndRun(node); err != nil {
+		c.T.Fatal(err)
+	}
+	c.Net.Isolate("addr-" + node)
+}
+
+func wantLoggedBy(t *testing.T, log *logbook, message string, want ...string) {
+	t.Helper()
+	var got []string
+	for _, line := range log.about(message) {
+		got = append(got, line.node)
+	}
+	rig.WantSame(t, message, got, want)
 }
 
 // cutOffShelf is the way of one machine to a shelf.

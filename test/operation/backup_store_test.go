@@ -10,6 +10,7 @@ import (
 	"sync"
 	"testing/iotest"
 	"testing/synctest"
+	"time"
 
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/internal/testutil/sparse"
@@ -30,6 +31,13 @@ type shelfFaults struct {
 	stalls    bool // Put reads a byte, and waits for its context
 	cutsPuts  bool // Put stores half, and reports success
 	cutsReads bool // the connection breaks in the middle of a file
+	slow      bool // List and Open take a second
+}
+
+func (f shelfFaults) delay() {
+	if f.slow {
+		time.Sleep(time.Second)
+	}
 }
 
 func newShelf() *shelf { return &shelf{files: map[string][]byte{}} }
@@ -79,6 +87,7 @@ func (s *shelf) Open(_ context.Context, name string) (io.ReadCloser, error) {
 	if err != nil {
 		return nil, err
 	}
+	faults.delay()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	content, ok := s.files[name]
@@ -92,9 +101,11 @@ func (s *shelf) Open(_ context.Context, name string) (io.ReadCloser, error) {
 }
 
 func (s *shelf) List(context.Context) ([]string, error) {
-	if _, err := s.begin(new(int)); err != nil {
+	faults, err := s.begin(new(int))
+	if err != nil {
 		return nil, err
 	}
+	faults.delay()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Collect(maps.Keys(s.files)), nil

@@ -109,6 +109,27 @@ func TestCarryOnTriggers(t *testing.T) {
 	})
 }
 
+// The run of a job for every node stays with a node of the same name.
+func TestCarryOnOnTheSameNode(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustHandle(rig.Busy(time.Minute))
+		r.MustPut(chronos.Job{Placement: chronos.Placement{EveryNode: true}})
+		r.Start()
+		bound := r.MustTrigger("job", chronos.TriggerRequest{})
+		var file bytes.Buffer
+		r.Must(r.Backup(r.Ctx, &file))
+		r.StopFor(time.Minute)
+		r.Must(r.RestoreWith(r.Ctx, &file, carryOn))
+		r.MustHandle(rig.Succeed)
+		r.Start()
+		time.Sleep(time.Second)
+		if x := r.MustExecution(bound.ID); x.Status != chronos.StatusSucceeded {
+			t.Error(rig.RecordText(x))
+		}
+	})
+}
+
 // TestCarryOnNeedsLevel: older members would not load the queues.
 func TestCarryOnNeedsLevel(t *testing.T) {
 	rig.PlayOlder(t, 4, "local")

@@ -243,6 +243,7 @@ func TestRestoreInterrupted(t *testing.T) {
 		for j := range r.Jobs(r.Ctx, nil) {
 			t.Fatalf("%s is left of a restore that was canceled", j.ID)
 		}
+		r.Must(r.Backup(r.Ctx, io.Discard)) // it is refused while a restore is under way
 		r.Must(r.Restore(r.Ctx, bytes.NewReader(file)))
 		n := 0
 		for range r.Jobs(r.Ctx, nil) {
