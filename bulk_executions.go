@@ -61,12 +61,12 @@ func (s *Scheduler) RedriveAll(ctx context.Context, q Query) (int, error) {
 	n, err := c.changeExecutions(ctx, found, need{raftfsm.Level5, "RedriveAll"}, func(x selectedExecution) *raftfsm.Command {
 		return &raftfsm.Command{Body: &raftfsm.Command_Redrive{Redrive: &raftfsm.Redrive{Job: x.job, Execution: x.exec, Queue: true}}}
 	})
-	watched := map[string]bool{}
+	jobs := map[string]bool{}
 	for _, x := range found {
-		if !watched[x.job] {
-			watched[x.job] = true
-			s.watchIfRetired(x.job)
-		}
+		jobs[x.job] = true
+	}
+	for job := range jobs {
+		s.watchIfRetired(job)
 	}
 	return n, err
 }

@@ -31,6 +31,7 @@ func TestDefinitionThatUsesOtherJobs(t *testing.T) {
 			r.s.Func(id, chronos.Schedule{}, func(context.Context) error { return nil })
 		}
 		r.put(chronos.Job{ID: "ok"}) // a job with the name of a handler of Handle does not own that
+		r.put(chronos.Job{ID: "hr/hook", Webhook: &chronos.Webhook{URL: "https://example.com/"}, Labels: map[string]string{chronos.OwnerLabel: "program"}})
 		r.put(chronos.Job{ID: "hr/import", Concurrency: chronos.Concurrency{Key: "database"}})
 		r.put(chronos.Job{ID: "billing/import", Concurrency: chronos.Concurrency{Key: "ledger"}})
 		const (

@@ -60,3 +60,12 @@ func TestLastError(t *testing.T) {
 		equal(t, "after a success", lastError(), "")
 	})
 }
+
+// The count of failures may be some seconds old, and retention does not wait for it.
+func TestJobIsShownWhenItsFailureIsGone(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		c := call{h: r.h, ctx: t.Context()}
+		shown, err := c.showJobWithError(r.put(chronos.Job{ID: "job"}), chronos.JobFailures{Count: 1, Last: "job:gone"})
+		equal(t, "failing", [2]any{shown.State.Failing, err}, [2]any{true, nil})
+	})
+}

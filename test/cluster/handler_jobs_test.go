@@ -20,17 +20,17 @@ func TestEachNodeKnowsTheJobOfAHandler(t *testing.T) {
 		nothing := func(context.Context, chronos.Execution, struct{}) error { return nil }
 		chronos.Define(worker, chronos.Job{ID: "payroll"}, nothing)
 		chronos.Define(worker, chronos.Job{ID: "bonus", Handler: "renamed"}, nothing)
-		for _, name := range []string{"mail", "report", "export"} {
+		for _, name := range []string{"mail", "report", "export", "sync"} {
 			if err := worker.Handle(name, rig.Succeed); err != nil {
 				t.Fatal(err)
 			}
 		}
 		c.MustPut(chronos.Job{ID: "report", Handler: "report"})
-		if _, err := worker.Declare(t.Context(), "files", []chronos.Job{{ID: "digest", Handler: "mail"}, {ID: "export", Handler: "h"}}); err != nil {
+		if _, err := worker.Declare(t.Context(), "files", []chronos.Job{{ID: "digest", Handler: "mail"}, {ID: "export", Handler: "h"}, {ID: "sync", Handler: "sync"}}); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Second)
-		want := map[string]string{"payroll": "payroll", "renamed": "bonus", "h": "", "mail": "", "report": "", "export": "", "unknown": "unknown"}
+		want := map[string]string{"payroll": "payroll", "renamed": "bonus", "h": "", "mail": "", "report": "", "export": "", "sync": "", "unknown": "unknown"}
 		check := func(node string, search bool) {
 			t.Helper()
 			got := caution.JobsOfHandlers(t.Context(), c.Nodes[node], slices.Collect(maps.Keys(want)), search)
@@ -40,6 +40,7 @@ func TestEachNodeKnowsTheJobOfAHandler(t *testing.T) {
 		}
 		check("worker", false)
 		check("worker", true)
+		want["sync"] = "sync" // only the worker knows that it comes from Handle
 		check("web", true)
 		want["renamed"] = ""
 		check("web", false)

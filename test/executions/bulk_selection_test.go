@@ -77,38 +77,43 @@ func TestCancelAllOfWhatStartsMeanwhile(t *testing.T) {
 	})
 }
 
-// After an upgrade, CancelAll sends only commands that the previous release understands.
-func TestCancelAllWorksAtAnOlderLevel(t *testing.T) {
+// The previous release cannot spare an execution that starts meanwhile. After an upgrade, all nodes have to agree with it.
+func TestCancelAllAtAnOlderLevel(t *testing.T) {
 	t.Parallel()
 	rig.Upgraded(t, chronos.Options{}, func(r *rig.Node) {
-		r.MustPut(chronos.Job{ID: "job", Handler: "nobody"})
-		x, level := r.MustTrigger("job", chronos.TriggerRequest{}), r.Status().Level
-		wantChanged(r, 1)(r.CancelAll(r.Ctx, chronos.Query{Status: []chronos.Status{chronos.StatusPending}}))
+		r.MustPut(chronos.Job{ID: "job", Handler: "late"})
+		r.Start()
+		x := r.MustTrigger("job", chronos.TriggerRequest{})
+		starts := caution.OnlyJobs(r.Ctx, func(string) (bool, error) {
+			r.MustHandleAs("late", rig.Busy(time.Hour))
+			time.Sleep(time.Second)
+			wantStatus(r, chronos.StatusRunning, x)
+			return true, nil
+		})
+		wantChanged(r, 1)(r.CancelAll(starts, chronos.Query{Status: []chronos.Status{chronos.StatusPending}}))
+		time.Sleep(time.Second)
 		wantStatus(r, chronos.StatusCanceled, x)
-		if now := r.Status().Level; now != level {
-			r.T.Errorf("the level has risen from %d to %d", level, now)
-		}
 	})
 }
 
-func TestRedriveAllLetsARetiredJobGoAgain(t *testing.T) {
+// A job that has left the code may have lost its handler, too.
+func TestRedriveAllShowsARetiredJobThatCannotRun(t *testing.T) {
 	t.Parallel()
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
-		r.MustHandle(rig.Fail)
 		r.Start()
 		declare := func(id string) {
-			_, err := r.Declare(r.Ctx, "app", []chronos.Job{{ID: id, Handler: "h", TriggerOverlap: chronos.OverlapQueue}})
+			_, err := r.Declare(r.Ctx, "app", []chronos.Job{{ID: id, Handler: "gone"}})
 			r.Must(err)
-			time.Sleep(time.Minute)
 		}
 		declare("old")
-		triggerAndSleep(r, "old", chronos.TriggerRequest{})
-		r.MustTrigger("old", chronos.TriggerRequest{At: time.Now().Add(10 * time.Second)})
+		r.Must(r.Cancel(r.Ctx, r.MustTrigger("old", chronos.TriggerRequest{Payload: []byte("work"), At: rig.At("00:00:01")}).ID))
 		declare("new")
-		wantChanged(r, 2)(r.RedriveAll(r.Ctx, chronos.Query{Stage: chronos.StageFailed}))
 		time.Sleep(time.Minute)
-		_, err := r.Get(r.Ctx, "old")
-		rig.WantError(r.T, err, chronos.ErrNotFound)
+		wantChanged(r, 1)(r.RedriveAll(r.Ctx, chronos.Query{Stage: chronos.StageOther}))
+		time.Sleep(5 * time.Minute)
+		if trouble := r.Status().Trouble; trouble["old"] == "" {
+			r.T.Errorf("the status has %v", trouble)
+		}
 	})
 }
 
@@ -146,5 +151,9 @@ func TestCallsSelectOnlyAllowedJobs(t *testing.T) {
 
 		wantChanged(r, 1)(r.RedriveAll(only(nil, "mine"), newest))
 		wantStatus(r, chronos.StatusFailed, all[0], all[2])
+
+		r.MustPut(chronos.Job{ID: "waits"})
+		r.MustTrigger("waits", chronos.TriggerRequest{Key: "k"})
+		wantChanged(r, 0)(r.RedriveAll(only(refusal, "mine"), chronos.Query{Key: "k"})) // it asks only about jobs with something to redrive
 	})
 }
