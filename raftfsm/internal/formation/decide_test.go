@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/chronos-go/chronos/raftfsm/mesh"
 )
 
 // TestPatienceCountsForEachAddress: also for one that Discover names late, but only once for one that
@@ -35,5 +38,225 @@ func TestPatienceCountsForEachAddress(t *testing.T) {
 		if err := f.AwaitGrowth(ctx, time.Minute); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "new:1") {
 			t.Errorf("AwaitGrowth: %v", err)
 		}
+	})
+}
+
+// Three empty nodes form a cluster after they have looked for one, unless a fourth address gives them a reason
+// not to.
+func TestWhatKeepsNodesFromForming(t *testing.T) {
+	const settled, patient, never = 5 * time.Second, 32 * time.Second, 0
+	for name, c := range map[string]struct {
+		card    card
+		err     error
+		formsBy time.Duration
+		reason  string
+	}{
+		"a node that only joins":          {card: card{Stage: Empty}, formsBy: settled},
+		"a node of another cluster":       {err: mesh.ErrCluster, formsBy: settled},
+		"a silent address":                {err: errSilent, formsBy: patient},
+		"no state behind another secret":  {err: &mesh.SecretError{}, formsBy: patient},
+		"state behind another secret":     {err: &mesh.SecretError{PeerHasState: true}, formsBy: never, reason: "has state, and other secrets"},
+		"a node that opens":               {card: card{Stage: Opening}, formsBy: never, reason: `"x" at x is still opening`},
+		"a node in an unknown stage":      {card: card{Stage: "new"}, formsBy: never, reason: "still opening"},
+		"a node that joins":               {card: card{Stage: Joining}, formsBy: never, reason: `"x" at x has state, or knows`},
+		"a single process that grows":     {card: card{Stage: Growing}, formsBy: never, reason: `"x" at x has state, or knows`},
+		"a node with the name of another": {card: card{Node: "b", Stage: Empty, Replicas: 3}, formsBy: never, reason: `two processes have the node name "b"`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, func(w *world) {
+				if w.says("x", c.card); c.err != nil {
+					w.fails("x", c.err)
+				}
+				w.startAll("a", "b", "c")
+				a := w.node("a")
+				if c.formsBy != never {
+					if sleep(c.formsBy - 3*time.Second); a.outcome() != "" {
+						w.t.Errorf("too early, it %s", a.outcome())
+					}
+					if sleep(3 * time.Second); !strings.HasPrefix(a.outcome(), "founds") {
+						w.t.Errorf("it has founded no cluster: %q", a.outcome())
+					}
+					return
+				}
+				sleep(patient)
+				a.wantWaiting(c.reason)
+				a.wantLogged("the same node name", strings.Count(c.card.Node, "b"))
+			})
+		})
+	}
+}
+
+// A node that would form a cluster alone first needs an answer of Discover that has its own address. Only from
+// then on can a cluster find it, so only then does it begin to count.
+func TestNodeLooksBeforeItForms(t *testing.T) {
+	inWorld(t, func(w *world) {
+		for reason, answers := range map[string]func() ([]string, error){
+			"Discover has not answered (silent)":         func() ([]string, error) { return nil, errSilent },
+			"no discovered address is that of this node": func() ([]string, error) { return nil, nil },
+		} {
+			a := w.start("a", func(cfg *Config) {
+				cfg.Replicas, cfg.Discover = 1, func(context.Context) ([]string, error) { return answers() }
+			})
+			sleep(time.Minute)
+			a.wantWaiting(reason)
+		}
+		began := time.Now()
+		a := w.start("a", func(cfg *Config) {
+			cfg.Replicas, cfg.Discover = 1, func(context.Context) ([]string, error) {
+				if time.Since(began) < 10*time.Second {
+					return nil, nil
+				}
+				return []string{"a"}, nil
+			}
+		})
+		if sleep(12 * time.Second); a.outcome() != "" {
+			t.Errorf("two seconds after it has found itself, it %s", a.outcome())
+		}
+		if sleep(2 * time.Second); a.outcome() == "" {
+			t.Error("it forms no cluster")
+		}
+	})
+}
+
+// Members look for new nodes, too. Their question is a reason not to form, also if they cannot be reached.
+func TestQuestionOfAMemberDelaysAFormation(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.start("a")
+		sleep(4 * time.Second)
+		for _, c := range []struct {
+			from    Stage
+			after   time.Duration
+			willing bool
+		}{{Empty, 0, true}, {Member, 0, false}, {Joining, memoryTime - time.Second, false}, {Member, memoryTime + time.Second, true}} {
+			w.ask("a", question{From: card{Node: "x", Stage: c.from}})
+			if sleep(c.after); w.cardOf("a").Willing != c.willing {
+				t.Errorf("%+v: it says the opposite", c)
+			}
+		}
+	})
+}
+
+// An address that has answered and falls silent gets the whole patience again.
+func TestPatienceBeginsAgainAfterAnAnswer(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.fails("x", errSilent)
+		w.start("a")
+		sleep(29 * time.Second)
+		w.says("x", card{Stage: Empty})
+		sleep(2 * time.Second)
+		w.fails("x", errSilent)
+		if sleep(28 * time.Second); w.cardOf("a").Willing {
+			t.Error("it has not waited")
+		}
+	})
+}
+
+// Only an address that Discover has named lately may be that of the old cluster.
+func TestSilentAddressThatIsNotDiscovered(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.says("x", card{Stage: Empty, Knows: []string{"rumor", "gone"}})
+		w.fails("gone", errSilent)
+		w.start("a")
+		sleep(time.Second)
+		w.unlist("gone")
+		if sleep(memoryTime - time.Second); w.cardOf("a").Willing {
+			t.Error("one answer without the address was enough")
+		}
+		if sleep(3 * time.Second); !w.cardOf("a").Willing {
+			t.Error("it still waits")
+		}
+	})
+}
+
+func TestNodeJoinsTheClusterThatItFinds(t *testing.T) {
+	for name, c := range map[string]struct {
+		others func(w *world)
+		want   string // at once, and after two seconds
+	}{
+		"a member":                   {func(w *world) {}, "joins one, joins one"},
+		"one of an unknown identity": {func(w *world) { w.says("y", card{Stage: Member}) }, "joins one, joins one"},
+		"an address is down":         {func(w *world) { w.fails("y", errSilent) }, "joins one, joins one"},
+		"an address is slow":         {func(w *world) { w.hangs("y") }, ", joins one"},
+		"a second cluster":           {func(w *world) { w.says("y", card{Stage: Member, Identity: "two"}) }, ", "},
+		"an older release":           {func(w *world) { w.fails("x", &mesh.OlderError{Node: "x"}) }, "joins , joins "},
+		"a node that joins":          {func(w *world) { w.says("x", card{Stage: Joining, Identity: "one"}) }, ", "},
+	} {
+		inWorld(t, func(w *world) {
+			w.says("x", card{Stage: Member, Identity: "one"})
+			c.others(w)
+			a := w.start("a")
+			sleep(50 * time.Millisecond)
+			early := a.outcome()
+			if sleep(2 * time.Second); early+", "+a.outcome() != c.want {
+				t.Errorf("%s: %q and then %q, want %q", name, early, a.outcome(), c.want)
+			}
+			a.wantLogged("found several clusters", strings.Count(name, "second cluster"))
+		})
+	}
+}
+
+// A node that has seen a member gives no promise until it restarts, also when no member answers any more.
+func TestNodeThatHasSeenAMemberNeverForms(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.says("x", card{Stage: Member, Identity: "one"})
+		w.hangs("y") // so that it does not join at once
+		a := w.start("a", func(cfg *Config) { cfg.Replicas = 1 })
+		sleep(time.Millisecond)
+		w.fails("x", mesh.ErrCluster)
+		w.fails("y", mesh.ErrCluster)
+		sleep(10 * time.Second)
+		a.wantWaiting("this node can only join")
+	})
+}
+
+// The directory of a single process becomes the first member only if no other node has state.
+func TestGrowth(t *testing.T) {
+	for stage, want := range map[Stage]error{Empty: nil, Opening: context.DeadlineExceeded, Growing: ErrOthersHaveState, Member: ErrOthersHaveState} {
+		inWorld(t, func(w *world) {
+			w.says("x", card{Stage: stage})
+			a := w.run("a")
+			ctx, cancel := context.WithTimeout(w.t.Context(), 10*time.Second)
+			defer cancel()
+			began, err := time.Now(), a.AwaitGrowth(ctx, time.Second)
+			if !errors.Is(err, want) || err == nil && time.Since(began) < settleTime || w.cardOf("a").Stage != Growing {
+				t.Errorf("next to a node that is %s: %v after %v", stage, err, time.Since(began))
+			}
+		})
+	}
+}
+
+// The error of a start says what the node has found.
+func TestDescribe(t *testing.T) {
+	inWorld(t, func(w *world) {
+		var failure atomic.Pointer[error]
+		a := w.run("a", func(cfg *Config) {
+			cfg.Discover = func(ctx context.Context) ([]string, error) {
+				if err := failure.Load(); err != nil {
+					return nil, *err
+				}
+				return w.discover(ctx)
+			}
+		})
+		want := func(want string) {
+			t.Helper()
+			if sleep(memoryTime + 2*time.Second); a.Describe() != want {
+				t.Errorf("\n got %s\nwant %s", a.Describe(), want)
+			}
+		}
+		w.unlist("a")
+		want("discovered no other node; no discovered address is that of this node")
+		w.list("a")
+		for _, addr := range []string{"f", "e", "d", "c"} {
+			w.says(addr, card{Stage: Empty})
+			w.fails(addr+addr, errSilent)
+		}
+		w.says("c2", card{Node: "c", Process: "c", Stage: Empty})
+		const found = `discovered "c" at c (empty), "d" at d (empty), "e" at e (empty), "f" at f (empty); no answer from cc (silent), dd (silent), ee (silent), ff (silent)`
+		want(found)
+		failure.Store(&errSilent)
+		want(found + "; Discover fails (silent)")
+		a.wantLogged("cannot discover", 0)
+		sleep(10 * time.Second)
+		a.wantLogged("cannot discover", 1)
 	})
 }

@@ -57,8 +57,9 @@ const (
 type Finder struct {
 	cfg     Config
 	process string
-	found   chan struct{} // there is a new address to ask
-	changed chan struct{} // an address has answered or failed
+	survey  func(ctx context.Context, addr string, question []byte) ([]byte, error) // that of the mesh, except in tests
+	found   chan struct{}                                                           // there is a new address to ask
+	changed chan struct{}                                                           // an address has answered or failed
 
 	discoverFails, ambiguous, duplicateName, waiting lasting.Condition
 
@@ -92,7 +93,7 @@ type place struct {
 // New returns a Finder in the stage Opening.
 func New(cfg Config) *Finder {
 	f := &Finder{
-		cfg: cfg, process: rand.Text(), stage: Opening, places: map[string]*place{}, silentSince: map[string]time.Time{},
+		cfg: cfg, process: rand.Text(), survey: cfg.Mesh.Survey, stage: Opening, places: map[string]*place{}, silentSince: map[string]time.Time{},
 		found: make(chan struct{}, 1), changed: make(chan struct{}, 1),
 	}
 	f.discoverFails.Patience, f.waiting.Patience = 10*time.Second, 10*time.Second
@@ -242,7 +243,7 @@ func (f *Finder) ask(ctx context.Context, addr string, q question) (a answer, er
 	if err != nil {
 		return a, err
 	}
-	text, err = f.cfg.Mesh.Survey(ctx, addr, text)
+	text, err = f.survey(ctx, addr, text)
 	if older := (*mesh.OlderError)(nil); errors.As(err, &older) { // it forms no cluster with this node, but may be in one
 		return answer{Card: card{Node: older.Node, Process: older.Node, Stage: Member}}, nil
 	}

@@ -2,10 +2,14 @@ package formation
 
 import (
 	"encoding/json"
+	"errors"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
+	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/raftfsm/mesh"
 )
 
@@ -45,6 +49,34 @@ func TestPromisesSurviveARestart(t *testing.T) {
 	joining := willing(t, dir)
 	joining.SetStage(Joining)
 	vote(joining, question{Prepare: &ballot{4, "y"}}, false)
+}
+
+// A founder that has lost its log must not found again, and damaged promises must not count as none.
+func TestPromisesOnDisk(t *testing.T) {
+	dir := t.TempDir()
+	t.Chdir(dir)
+	if _, err := willing(t, dir).vote(question{Prepare: &ballot{2, "x"}}); err != nil {
+		t.Fatal(err)
+	}
+	inMemory := willing(t, "")
+	if a, err := inMemory.vote(question{Prepare: &ballot{1, "y"}}); !a.Granted || errors.Join(err, DropPromises("")) != nil {
+		t.Errorf("a node in memory: %+v, %v", a, err)
+	}
+	if p, err := readPromises(dir); p.Promised.Round != 2 || err != nil {
+		t.Errorf("next to a node in memory: %+v, %v", p, err)
+	}
+	if err := errors.Join(DropPromises(dir), DropPromises(dir)); err != nil || willing(t, dir).promises.Promised.Round != 0 {
+		t.Errorf("they are not dropped: %v", err)
+	}
+	if a, err := willing(t, filepath.Join(dir, "missing")).vote(question{Prepare: &ballot{1, "x"}}); a.Granted || err == nil {
+		t.Errorf("a promise that is not on disk: %+v, %v", a, err)
+	}
+	if err := os.WriteFile(promisesFile, []byte("{"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := New(Config{Dir: dir}).Await(t.Context()); !errors.As(err, new(*storage.DamageError)) {
+		t.Errorf("with damaged promises: %v", err)
+	}
 }
 
 func FuzzAnswer(f *testing.F) {
