@@ -13,7 +13,7 @@ in-modules = @for m in $(MODULES); do echo "$$m: $(1)"; (cd $$m && $(1)) || exit
 
 ## Checks of all modules
 
-.PHONY: check fmt-check tidy-check vet lint test test-long tidy verify
+.PHONY: check fmt-check tidy-check vet lint test test-long tidy verify vulncheck
 
 check: fmt-check tidy-check vet lint test
 
@@ -41,6 +41,9 @@ tidy:
 
 verify: # the downloaded dependencies are unchanged
 	$(call in-modules,$(GO) mod verify)
+
+vulncheck: $(BIN)/govulncheck # no code calls a function with a known vulnerability; it asks vuln.go.dev
+	$(call in-modules,$(BIN)/govulncheck ./...)
 
 ## The same code, built in other ways
 
@@ -76,6 +79,25 @@ newest-raft:
 	$(NEWEST_RAFT) $(GO) get github.com/hashicorp/raft@latest
 	$(NEWEST_RAFT) $(GO) test -timeout 30m $(RAFT_TESTS)
 	$(NEWEST_RAFT) $(MAKE) -C test $(RAFT_CAMPAIGNS)
+
+# The oldest Go that go.mod allows. The go command fetches it through the module proxy.
+OLDEST_GO = $(shell sed -n 's/^go //p' go.mod)
+# Some examples and tools name a newer one, for their own dependencies.
+OLDEST_MODULES = $(foreach m,$(MODULES),$(if $(shell grep -Fx 'go $(OLDEST_GO)' $(m)/go.mod),$(m)))
+
+.PHONY: oldest-go oldest-go-ci oldest-go-ci-build
+oldest-go oldest-go-ci oldest-go-ci-build: export GOTOOLCHAIN = go$(OLDEST_GO)
+
+oldest-go: oldest-go-ci
+	$(MAKE) vet test examples MODULES="$(OLDEST_MODULES)"
+
+oldest-go-ci:
+	./.ci/readme
+	$(GO) test -short ./dispatch
+
+oldest-go-ci-build: # compiles for oldest-go-ci, and runs nothing
+	$(GO) list -export . > /dev/null
+	$(GO) list -export -test ./dispatch > /dev/null
 
 .PHONY: test-wine
 test-wine: MODULES = . cmd/chronos jobfile/yaml
@@ -183,7 +205,7 @@ generate-check: $(PLUGINS)
 
 ## Tools, in a module of their own
 
-TOOLS := $(BIN)/golangci-lint $(BIN)/apidiff $(PLUGINS)
+TOOLS := $(BIN)/golangci-lint $(BIN)/apidiff $(BIN)/govulncheck $(PLUGINS)
 
 .PHONY: tools
 tools: $(TOOLS)

@@ -127,7 +127,7 @@ backup-lateness: # how late jobs start without backups, and while one of HISTORY
 
 ## Upgrades
 
-PREVIOUS ?= 7427a8a
+PREVIOUS ?= 9f600b2
 
 .PHONY: upgrade
 upgrade: # from the commit PREVIOUS to this tree and back, under load: three processes one by one, and one alone

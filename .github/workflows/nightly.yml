@@ -19,8 +19,9 @@ jobs:
       fail-fast: false
       matrix:
         sections: # all those of .ci/nightly
-          - verify cross arm64 jsonv2 licences apidiff openapi host raft release bench
+          - verify vulncheck cross arm64 jsonv2 licences apidiff openapi host raft release bench
           - wine
+          - oldest-go
           - long race
           - crash powercut disks stops soak
           - cluster failover load upgrade
