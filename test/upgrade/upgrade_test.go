@@ -100,6 +100,8 @@ type cluster struct {
 	peers []string
 	nodes map[string]*process
 
+	firstLevel int // the feature level that the older program began with
+
 	mu     sync.Mutex
 	starts map[string]int    // by job and due instant
 	events map[string][]line // starts and ends, by job
@@ -309,6 +311,7 @@ func (c *cluster) work() (begin time.Time) {
 	for i := range jobs {
 		c.put("a", chronos.Job{ID: fmt.Sprint("job-", i), Handler: "work", Schedule: chronos.Every(time.Second), Misfire: chronos.MisfireAll, Overlap: chronos.OverlapBufferAll})
 	}
+	c.firstLevel = c.level("a")
 	return time.Now().Truncate(time.Second).Add(2 * time.Second)
 }
 
@@ -328,8 +331,8 @@ const ratePeriod = 2 * time.Second
 // checkNewer checks that the job of needsMore runs as often as its rate allows.
 func (c *cluster) checkNewer(node, id string) {
 	c.t.Helper()
-	if level := c.level(node); level != newest {
-		c.t.Errorf("level %d with a job that needs %d", level, newest)
+	if level := c.level(node); level != max(c.firstLevel, newest) {
+		c.t.Errorf("level %d with a job that needs %d, and %d before", level, newest, c.firstLevel)
 	}
 	ran := successes(c.awaitLedger(node, id, "two successes", func(rows []chronos.Execution) bool { return len(successes(rows)) >= 2 }))
 	// The rate counts starts, at times that the ledger lacks. Each comes no sooner than its due time
