@@ -90,6 +90,8 @@ type order struct {
 	N   int         `json:"n"`
 	Op  string      `json:"op"`
 	Job chronos.Job `json:"job"`
+
+	Trigger chronos.TriggerRequest `json:"trigger"`
 }
 
 // cluster is some processes, with what their handlers did.
@@ -311,7 +313,9 @@ func (c *cluster) work() (begin time.Time) {
 	for i := range jobs {
 		c.put("a", chronos.Job{ID: fmt.Sprint("job-", i), Handler: "work", Schedule: chronos.Every(time.Second), Misfire: chronos.MisfireAll, Overlap: chronos.OverlapBufferAll})
 	}
-	c.firstLevel = c.level("a")
+	if c.firstLevel = c.level("a"); c.firstLevel >= groupsLevel {
+		c.bookItems()
+	}
 	return time.Now().Truncate(time.Second).Add(2 * time.Second)
 }
 
@@ -514,6 +518,9 @@ func (c *cluster) checkAll(begin time.Time) {
 	end := time.Now().Add(-2 * time.Second)
 	for i := range jobs {
 		c.check(fmt.Sprint("job-", i), begin, end)
+	}
+	if c.firstLevel >= groupsLevel {
+		c.checkItems(end)
 	}
 }
 

@@ -24,8 +24,10 @@ import (
 
 type order struct {
 	N   int         `json:"n"`
-	Op  string      `json:"op"` // put, ledger or status
+	Op  string      `json:"op"` // put, trigger, ledger or status
 	Job chronos.Job `json:"job"`
+
+	Trigger chronos.TriggerRequest `json:"trigger"`
 }
 
 // line is what the node says: that it is ready, that a handler starts or has
@@ -149,6 +151,9 @@ func carryOut(ctx context.Context, s *chronos.Scheduler, o order, a *line) error
 	switch o.Op {
 	case "put":
 		_, err := s.Put(ctx, o.Job)
+		return err
+	case "trigger":
+		_, err := s.Trigger(ctx, o.Job.ID, o.Trigger)
 		return err
 	case "status":
 		st := s.Status()
