@@ -6,7 +6,8 @@ BIN := $(CURDIR)/bin
 export PATH := $(BIN):$(PATH)
 
 # Every folder with a go.mod file. To check only some: make test MODULES="otel prometheus"
-MODULES := $(sort $(patsubst ./%,%,$(shell find . -name go.mod -not -path './bin/*' -exec dirname {} \;)))
+# cmd has no packages in a clone: see cmd/chronos/clone.mod.
+MODULES := $(filter-out cmd,$(sort $(patsubst ./%,%,$(shell find . -name go.mod -not -path './bin/*' -exec dirname {} \;))))
 
 # in-modules runs a command in each module, and stops at the first failure.
 in-modules = @for m in $(MODULES); do echo "$$m: $(1)"; (cd $$m && $(1)) || exit; done
@@ -157,7 +158,7 @@ pin: # the modules require the newest commit of each other, or PIN; commit the r
 pin-check: # the commits that they require exist, and are new enough to build with
 	./.ci/pin -check
 
-install-check: # go get of each module at main, in a new module
+install-check: # go get of each module at main, in a new module; go install of the command
 	./.ci/install-check
 
 # The commit with which apidiff compares a module that has no tag.

@@ -3,7 +3,14 @@
 
 module=github.com/chronos-go/chronos
 libraries=(prometheus otel chronoshttp jobfile/yaml gocronlock backup/s3store backup/agestore) # beside the root
-command=cmd/chronos
+command=cmd/chronos # in a clone; cmd/chronos/clone.mod says why users get it from another module
+installed_command=cmd
+
+# installed_command_mod prints the go.mod of that module.
+installed_command_mod() {
+	echo "// make pin writes this file from chronos/clone.mod, which says why there are two."
+	sed -e '/^\/\//d' -e "s,^module .*,module $module/$installed_command," -e '/^replace (/,$d' "$command/go.mod" | sed '$d'
+}
 
 # requirements [DIR...] prints "DIR PATH VERSION" for each module of this repository that one in DIR
 # requires. Without DIR, it looks at all modules.

@@ -39,6 +39,7 @@ jobs:
       run:
         shell: bash
     steps:
+      - run: git config --global core.symlinks true # cmd/chronos/go.mod is a link
       - uses: actions/checkout@v4
         with:
           persist-credentials: false

@@ -1,7 +1,7 @@
 // Chronos asks a scheduler what it does, tells it what to do, and helps to write its jobs. It uses
 // the HTTP API of a running program, or reads the directory of a program that is not running.
 //
-//	go install github.com/chronos-go/chronos/cmd/chronos@latest
+//	go install github.com/chronos-go/chronos/cmd/chronos@main
 //	chronos --help
 //
 // docs/command.md has an example.
