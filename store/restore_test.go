@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -407,4 +409,31 @@ func TestRestoreStopsWhenTheDiskFills(t *testing.T) {
 		t.Errorf("after the steps %q, with %d records: %v", steps, s.Applied().Records, err)
 	}
 	disk.free.Store(5 << 30)
+}
+
+// The state before a snapshot goes when its last reader has left. If another directory has taken the path
+// by then, its files stay.
+func TestRestoreLeavesAnotherDirectoryAlone(t *testing.T) {
+	t.Parallel()
+	if runtime.GOOS == "windows" {
+		t.Skip("an open directory cannot be moved")
+	}
+	dir := filepath.Join(fastDir(t), "data")
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	s, err := Open(Options{Dir: dir, Guard: noReserve(t, dir), sparseLogs: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	reader, path := s.Snapshot(), s.gen.dir
+	err = errors.Join(s.Restore(bytes.NewReader(snapshotOf(t, s))), os.Rename(dir, dir+"-moved"), os.MkdirAll(path, 0o700))
+	if err != nil || s.Displaced() == nil {
+		t.Errorf("the directory is not replaced: %v", err)
+	}
+	reader.Release()
+	_ = s.Close() // it reports the replacement
+	if _, err := os.Stat(path); err != nil {
+		t.Error(err)
+	}
 }

@@ -197,6 +197,9 @@ func TestUnpackWhileTheDiskFills(t *testing.T) {
 	if err := errors.Join(tx.Stage(1, jobBlock("b")), unpack(tx), tx.Commit()); !errors.Is(err, ErrDiskFull) {
 		t.Fatalf("on the full disk: %v", err)
 	}
+	if n := s.unpacker.count; n != 1 {
+		t.Errorf("%d records were written to the full disk", n-1)
+	}
 	disk.free.Store(5 << 30)
 	commitSoon(t, tx)
 	wantJobIDs(t, s, "afterwards", "ab")

@@ -202,6 +202,22 @@ func TestRunSparesJobsThatMayComeLate(t *testing.T) {
 	})
 }
 
+// A call that overtakes the first declaration shows that Run has begun too early, so more may follow.
+func TestRunSparesJobsWhileCallsGoOn(t *testing.T) {
+	t.Parallel()
+	rig.SlowLog(t)
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{ID: "comes-last", Labels: map[string]string{chronos.OwnerLabel: "program"}})
+		early := chronos.Define(r.Scheduler, chronos.Job{ID: "early"}, noOrder)
+		go early.Trigger(r.Ctx, order{}, chronos.TriggerRequest{}) //nolint:errcheck // it only keeps Run waiting
+		synctest.Wait()
+		r.Start()
+		r.Func("late", chronos.Every(time.Hour), nothing)
+		r.AdvanceTo("00:00:30")
+		r.MustGet("comes-last")
+	})
+}
+
 // A program can call Run again, after a refusal as after a stop.
 func TestDefineBetweenRuns(t *testing.T) {
 	t.Parallel()

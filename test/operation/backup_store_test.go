@@ -20,6 +20,7 @@ import (
 type shelf struct {
 	mu      sync.Mutex
 	files   map[string][]byte
+	lists   int
 	puts    int
 	opens   int
 	deletes int
@@ -101,7 +102,7 @@ func (s *shelf) Open(_ context.Context, name string) (io.ReadCloser, error) {
 }
 
 func (s *shelf) List(context.Context) ([]string, error) {
-	faults, err := s.begin(new(int))
+	faults, err := s.begin(&s.lists)
 	if err != nil {
 		return nil, err
 	}

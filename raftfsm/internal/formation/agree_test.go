@@ -185,7 +185,7 @@ func explore(t *testing.T, groups map[string]string, forget bool) (orders int, t
 func TestProposersAgreeInEachOrder(t *testing.T) {
 	for name, groups := range map[string]map[string]string{
 		"three nodes":                   {"b": "ac", "c": "ab"},
-		"five, with one in both groups": {"b": "ad", "c": "ae"},
+		"five, with one in both groups": {"b": "ae", "c": "ad"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			orders, twoPlans := explore(t, groups, false)
@@ -199,7 +199,7 @@ func TestProposersAgreeInEachOrder(t *testing.T) {
 // The control: proposers that ignore what others have accepted form two clusters.
 func TestProposersThatIgnoreAPlanDisagree(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		if _, twoPlans := explore(t, map[string]string{"b": "ad", "c": "ae"}, true); twoPlans == nil {
+		if _, twoPlans := explore(t, map[string]string{"b": "ae", "c": "ad"}, true); twoPlans == nil {
 			t.Error("no order leads to two plans")
 		}
 	})
@@ -255,8 +255,8 @@ func TestPlanOfANewCluster(t *testing.T) {
 				t.Errorf("%s %s, want %q; it says %+v", name, n.outcome(), want, c)
 			}
 		}
-		if b, c := a.cfg.Mesh.Addr("b"), a.cfg.Mesh.Addr("c"); b != "b" || c != "c" || a.cfg.Mesh.Addr("d") != "" {
-			t.Errorf("Raft looks for the other founders at %q and %q", b, c)
+		if !slices.Equal(a.foundersAt, []string{"a", "b", "c"}) {
+			t.Errorf("Raft looks for the founders at %q", a.foundersAt)
 		}
 		if proposers := w.proposers(); proposers != "a" {
 			t.Errorf("%q have proposed", proposers)
@@ -319,21 +319,35 @@ func TestFoundersWithNewDirectories(t *testing.T) {
 	}
 }
 
-// A node that has accepted a plan founds no other cluster with it.
-func TestAcceptedPlanOfAnotherCluster(t *testing.T) {
-	inWorld(t, func(w *world) {
-		a := w.start("a")
-		sleep(4 * time.Second)
-		directory := w.ask("a", question{Prepare: &ballot{Round: 1}}).Promises.Directory
-		plan := Plan{Identity: "never agreed", Founders: []Founder{{Node: "a", Directory: directory}}}
-		if !w.ask("a", question{Accept: &proposal{ballot{Round: 1}, plan}}).Granted {
-			t.Error("it does not accept")
-		}
-		w.says("x", card{Stage: Member, Identity: "other"})
-		if sleep(2 * time.Second); a.outcome() != "joins other" {
-			t.Errorf("it %s", a.outcome())
-		}
-	})
+// A founder begins when another node names the identity of the plan that it has accepted, which may be a
+// proposer that is no founder. It founds no other cluster with that plan.
+func TestFounderLearnsThatItsPlanIsAgreed(t *testing.T) {
+	for want, other := range map[string]card{
+		"founds plan with [a:] at level 0": {Stage: Joining, Identity: "plan"},
+		"joins other":                      {Stage: Member, Identity: "other"},
+		"":                                 {Stage: Joining, Identity: "other"},
+	} {
+		inWorld(t, func(w *world) {
+			a := w.start("a")
+			sleep(4 * time.Second)
+			directory := w.ask("a", question{Prepare: &ballot{Round: 1}}).Promises.Directory
+			plan := Plan{Identity: "plan", Founders: []Founder{{Node: "a", Directory: directory}}}
+			if !w.ask("a", question{Accept: &proposal{ballot{Round: 1}, plan}}).Granted {
+				t.Error("it does not accept")
+			}
+			w.says("x", other)
+			if sleep(2 * time.Second); a.outcome() != want {
+				t.Errorf("next to %+v, it %q", other, a.outcome())
+			}
+		})
+	}
+}
+
+// A new node catches up with the ballots of others in one try, however many they have been through.
+func TestProposerLearnsTheNewestBallot(t *testing.T) {
+	c := newContest(t, map[string]string{"a": "bc"}, false)
+	c.start("b", promises{Directory: "b", Promised: ballot{Round: 100}})
+	c.proposeAlone()
 }
 
 // A proposer that fails waits before it tries again, so that another can succeed.

@@ -151,6 +151,14 @@ func TestPatienceBeginsAgainAfterAnAnswer(t *testing.T) {
 	})
 }
 
+func TestErrorNamesTheSilentAddresses(t *testing.T) {
+	inWorld(t, func(w *world) {
+		a := w.start("a", discovers("z", "x", "y", "w", "a"))
+		sleep(time.Second)
+		a.wantWaiting("the old cluster may be at w (silent), x (silent), y (silent), z (silent); each new address has 30s to answer")
+	})
+}
+
 // Only an address that Discover has named lately may be that of the old cluster.
 func TestSilentAddressThatIsNotDiscovered(t *testing.T) {
 	inWorld(t, func(w *world) {

@@ -44,6 +44,8 @@ type node struct {
 	identity string
 	plan     *Plan
 	err      error
+	// foundersAt is where Raft looks for the founders when Await has returned.
+	foundersAt []string
 }
 
 func inWorld(t *testing.T, test func(w *world)) {
@@ -138,6 +140,9 @@ func (w *world) start(name string, adjust ...func(*Config)) *node {
 	w.running.Go(func() {
 		defer close(n.returned)
 		n.identity, n.plan, n.err = n.Await(ctx)
+		for _, f := range cmp.Or(n.plan, &Plan{}).Founders {
+			n.foundersAt = append(n.foundersAt, n.cfg.Mesh.Addr(f.Node))
+		}
 	})
 	return n
 }
