@@ -4,11 +4,13 @@ package jobseries
 
 import "github.com/chronos-go/chronos/internal/metrics"
 
-// These are the types of package metrics.
 type (
+	// Chooser is metrics.Chooser.
 	Chooser = metrics.Chooser
-	Choice  = metrics.Choice
-	Job     = metrics.Job
+	// Choice is metrics.Choice.
+	Choice = metrics.Choice
+	// Job is metrics.Job.
+	Job = metrics.Job
 )
 
 // New is metrics.NewChooser.

@@ -87,6 +87,39 @@ func TestChoose(t *testing.T) {
 	}
 }
 
+// More jobs need series than there are. No kind crowds another out, and the others are counted.
+func TestChooseAmongTooMany(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := running(t)
+		kind := func(name string) map[string]string { return map[string]string{"kind": name} }
+		declared := append(many("real", 7, chronos.Job{Handler: "fail", Labels: kind("declared")}), chronos.Job{ID: "stale", Handler: "fail", SucceedWithin: time.Minute, Labels: kind("declared")})
+		_, declareErr := s.Declare(t.Context(), "app", declared)
+		_, putErr := s.PutAll(t.Context(), append(
+			many("a", 7, chronos.Job{Handler: "fail", Schedule: chronos.Every(time.Minute), MaxRuns: 1, Labels: kind("failing")}),
+			many("y", 7, chronos.Job{Handler: "fail", SucceedWithin: time.Minute})...))
+		if err := errors.Join(declareErr, putErr); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(150 * time.Second)
+		for _, c := range []struct {
+			selector chronos.Selector
+			limit    int
+			want     string // the jobs, whether there are more, and how many of those matter
+		}{
+			{nil, 12, "map[a:7 real:3 stale:1 y:1] true 10"},
+			{kind("failing"), 5, "map[a:5] true 2"},
+			{kind("declared"), 1, "map[stale:1] true 7"},
+			{kind("other"), 5, "map[] false 0"},
+			{nil, -1, "map[] false 0"},
+		} {
+			choice, chosen := choose(t, metrics.NewChooser(s, c.selector, c.limit))
+			if got := fmt.Sprintf("%s %t %d", chosen, choice.Truncated, choice.LeftOut); got != c.want || choice.Unrepaired != 7 {
+				t.Errorf("%d of %v: %s with %d unrepaired failures, want %s with 7", c.limit, c.selector, got, choice.Unrepaired, c.want)
+			}
+		}
+	})
+}
+
 // running returns a scheduler whose handler "fail" does so.
 func running(t *testing.T) *chronos.Scheduler {
 	t.Helper()

@@ -27,7 +27,7 @@ func series(t *testing.T, s metrics.State) map[string]float64 {
 
 func TestReadings(t *testing.T) {
 	now := time.Unix(1000, 0)
-	ago := func(seconds time.Duration) time.Time { return now.Add(-seconds * time.Second) }
+	ago := func(seconds int64) time.Time { return time.Unix(now.Unix()-seconds, 0) }
 	job := metrics.Job{Job: chronos.Job{ID: "a", State: chronos.JobState{LastSuccess: ago(1), Paused: true}}, Unrepaired: 2}
 	const absent = "absent"
 	for name, c := range map[string]struct {
