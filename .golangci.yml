@@ -168,7 +168,7 @@ linters:
         - pattern: ^os\.Exit$
           msg: a library does not end its host
         - pattern: ^badger\.Txn\.(Get|NewIterator)$
-          msg: read through store/internal/memtable, because Badger may lack a memtable for a moment
+          msg: read through store/internal/badgerfix, because Badger may lack a memtable for a moment
         - pattern: ^(print|println)$
           msg: use log/slog
         - pattern: ^fmt\.Print(f|ln)?$
@@ -209,7 +209,7 @@ linters:
         linters: [forbidigo, noctx]
       - path: (^|/)cmd/chronos/main\.go$ # a program may end itself
         linters: [forbidigo]
-      - path: store/internal/memtable/ # it alone reads from Badger
+      - path: store/internal/badgerfix/ # it alone reads from Badger
         linters: [forbidigo]
       - path: (^|/)test/faults/ # programs of the fault tests
         linters: [forbidigo, noctx]

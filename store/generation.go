@@ -11,9 +11,9 @@ import (
 	"github.com/dgraph-io/badger/v4"
 
 	"github.com/chronos-go/chronos/internal/disk"
+	"github.com/chronos-go/chronos/store/internal/badgerfix"
 	"github.com/chronos-go/chronos/store/internal/damage"
 	"github.com/chronos-go/chronos/store/internal/memory"
-	"github.com/chronos-go/chronos/store/internal/memtable"
 	"github.com/chronos-go/chronos/store/internal/redo"
 	"github.com/chronos-go/chronos/store/internal/statedir"
 )
@@ -26,7 +26,7 @@ type generation struct {
 	realDir string // absolute and without links, as the system lists mapped files
 	db      *badger.DB
 
-	memtable  *memtable.Control   // nil in memory
+	memtable  *badgerfix.Control  // nil in memory
 	heldFile  disk.HeldFile       // shows whether dir is still in its place
 	logSpace  *logSpace           // nil in memory
 	watermark *statedir.Watermark // nil in memory
@@ -80,7 +80,7 @@ func openGeneration(name, dir string, o Options, log *slog.Logger) (*generation,
 	if g.watermark, err = statedir.OpenWatermark(dir, !o.NoSync); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
-	g.memtable = memtable.Of(db)
+	g.memtable = badgerfix.Of(db)
 	if g.heldFile, err = disk.NoteHeld(filepath.Join(dir, statedir.WatermarkName)); err == nil {
 		g.redo, err = redo.Open(dir)
 	}

@@ -6,9 +6,9 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 
+	"github.com/chronos-go/chronos/store/internal/badgerfix"
 	"github.com/chronos-go/chronos/store/internal/codec"
 	"github.com/chronos-go/chronos/store/internal/damage"
-	"github.com/chronos-go/chronos/store/internal/memtable"
 )
 
 // A lookup searches each layer and each level of Badger's tables from the start. When 100,000 jobs are due
@@ -90,7 +90,7 @@ func (t *trail) advanceTo(key []byte) (value []byte, err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	if t.it == nil {
 		// Otherwise one step would pass any number of deleted records. The newest version of a key comes first.
-		t.it = memtable.NewIterator(t.view.badgerState.txn, badger.IteratorOptions{Prefix: t.prefix, AllVersions: true})
+		t.it = badgerfix.NewIterator(t.view.badgerState.txn, badger.IteratorOptions{Prefix: t.prefix, AllVersions: true})
 	}
 	if !t.follows || !t.stepTo(key) {
 		t.it.Seek(key)

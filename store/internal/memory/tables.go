@@ -7,9 +7,9 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 
+	"github.com/chronos-go/chronos/store/internal/badgerfix"
 	"github.com/chronos-go/chronos/store/internal/codec"
 	"github.com/chronos-go/chronos/store/internal/damage"
-	"github.com/chronos-go/chronos/store/internal/memtable"
 )
 
 // Read reads the value of a key from Badger and checks its checksum. It returns nil if there is none.
@@ -18,7 +18,7 @@ import (
 func Read(txn *badger.Txn, key []byte) (value []byte, err error) {
 	defer damage.Recover(&err)
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	item, err := memtable.Get(txn, key)
+	item, err := badgerfix.Get(txn, key)
 	if errors.Is(err, badger.ErrKeyNotFound) {
 		return nil, nil
 	}
@@ -54,7 +54,7 @@ func newCursor(txn *badger.Txn, prefix []byte, reverse bool) (c *cursor, err err
 	if !reverse { // Badger's prefix option does not fit a seek from behind the prefix
 		o.Prefix = prefix
 	}
-	return &cursor{it: memtable.NewIterator(txn, o), prefix: prefix, reverse: reverse}, nil
+	return &cursor{it: badgerfix.NewIterator(txn, o), prefix: prefix, reverse: reverse}, nil
 }
 
 func (c *cursor) close() { c.it.Close() }

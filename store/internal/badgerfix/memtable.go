@@ -1,10 +1,10 @@
-// Package memtable controls the moments at which Badger creates or removes the file of a memtable.
+// Package badgerfix controls the moments at which Badger creates or removes the file of a memtable.
 //
 // A write that finds the memtable full begins the next one. If Badger cannot create its file, for lack
 // of a descriptor or an inode, it goes on without a memtable: reads panic, and the next write ends the
 // process. Badger has no call to repair that, so this package sets its unexported fields. If Badger
 // renames them, the package does nothing, and its tests fail.
-package memtable
+package badgerfix
 
 import (
 	"reflect"
