@@ -16,11 +16,6 @@ import (
 // disk is full. It also pauses it while there is nothing to write: Badger's compactors look for
 // work twenty times a second each. That takes most of the processor time of an idle program.
 
-// backgroundPause is one period in which Badger neither writes memtables nor compacts tables.
-type backgroundPause struct {
-	blocker *badger.StreamWriter // blocks that work until it is canceled
-}
-
 // isPaused reports whether Badger's background work is paused. The caller holds g.writing.
 func (g *generation) isPaused() bool { return g.currentPause != nil }
 
@@ -68,33 +63,15 @@ func (s *Store) pauseLocked(g *generation) (err error) {
 	if !g.onDisk() || g.isPaused() || g.closed {
 		return nil
 	}
-	g.currentPause, err = beginPause(g, s.format())
+	g.currentPause, err = g.fix.Pause(func() error { return writeMeta(g.db, s.format(), nil) })
 	return err
-}
-
-// beginPause stops Badger's background work.
-//
-// Badger has no call for that, so this uses PrepareIncremental, which has three steps: it stops the
-// background work, fails if the memtable has data, and may then compact all tables. Only the first step
-// is wanted. So beginPause makes the second fail, by rewriting the format record, and ignores that error.
-func beginPause(g *generation, format *Format) (*backgroundPause, error) {
-	if !g.memtable.Full() { // a full one has data, and a write would need a new file
-		if err := writeMeta(g.db, format, nil); err != nil {
-			return nil, err
-		}
-	}
-	w := g.db.NewStreamWriter()
-	if err := w.PrepareIncremental(); errors.Is(err, badger.ErrBlockedWrites) {
-		return nil, err // the first step has failed
-	}
-	return &backgroundPause{blocker: w}, nil
 }
 
 // idleAfter is how long the store writes nothing before the background work pauses. It is longer
 // than flushDelay, so that the work does not pause between two flushes.
 const idleAfter = 5 * time.Second
 
-// pauseRecordSize is an upper limit for the size of the format record, which beginPause writes.
+// pauseRecordSize is an upper limit for the size of the format record, which pauseLocked writes.
 const pauseRecordSize = 256
 
 // pauseWhenIdle stops Badger's background work until the next write, if there was none for a while
@@ -145,7 +122,7 @@ func (g *generation) resumeAfterFullDisk() {
 // writer that blocks them. The caller holds g.writing.
 func (g *generation) resumeLocked() {
 	if g.isPaused() {
-		g.currentPause.blocker.Cancel()
+		g.currentPause.Cancel()
 		g.currentPause, g.lastWrite = nil, time.Now()
 		g.pausedForFullDisk.Store(false)
 	}

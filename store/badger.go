@@ -8,7 +8,6 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-	"reflect"
 	"runtime/debug"
 	"slices"
 	"strconv"
@@ -20,6 +19,7 @@ import (
 	"github.com/dgraph-io/badger/v4/options"
 
 	"github.com/chronos-go/chronos/internal/disk"
+	"github.com/chronos-go/chronos/store/internal/badgerfix"
 	"github.com/chronos-go/chronos/store/internal/damage"
 )
 
@@ -86,23 +86,24 @@ func badgerOptions(dir string, o Options, log *slog.Logger) badger.Options {
 
 // openBadger opens Badger. Damaged files can make it panic, also by a fault on a mapped page; that
 // is returned as ErrCorrupt.
-func openBadger(dir string, o Options, log *slog.Logger) (db *badger.DB, err error) {
+func openBadger(dir string, o Options, log *slog.Logger) (db *badger.DB, fix *badgerfix.Control, err error) {
 	defer damage.Recover(&err)
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	// Badger writes the memtables that it finds to tables, in the background and with its pool.
 	idle := o.NoCompaction && (o.InMemory || !hasMemtableLog(dir))
 	db, err = badger.Open(badgerOptions(dir, o, log))
 	if err != nil {
-		return nil, damage.Classify(fmt.Errorf("opening Badger in %q: %w", dir, err))
+		return nil, nil, damage.Classify(fmt.Errorf("opening Badger in %q: %w", dir, err))
 	}
+	fix = badgerfix.Of(db, log)
 	// Only tests run without compaction. Two tickers of Badger slow them down in simulated time.
 	if idle {
-		removeAllocPool(db)
+		fix.RemoveAllocPool()
 	}
 	if o.NoCompaction {
-		stopSizeUpdates(db)
+		fix.StopSizeUpdates()
 	}
-	return db, nil
+	return db, fix, nil
 }
 
 // hasMemtableLog reports whether dir may have the log of a memtable, as it does after a crash.
@@ -112,25 +113,6 @@ func hasMemtableLog(dir string) bool {
 		return !errors.Is(err, fs.ErrNotExist)
 	}
 	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return strings.HasSuffix(e.Name(), ".mem") })
-}
-
-// stopSizeUpdates ends the goroutine of Badger that walks its directory once a minute, for metrics
-// that the store has turned off. Badger has no option for this. If it renames the field, simulations
-// are slower and a test fails.
-func stopSizeUpdates(db *badger.DB) bool {
-	closers := reflect.ValueOf(db).Elem().FieldByName("closers")
-	if closers.Kind() != reflect.Struct {
-		return false
-	}
-	f := closers.FieldByName("updateSize")
-	if f.Kind() != reflect.Pointer || f.IsNil() {
-		return false
-	}
-	closer, ok := reflect.NewAt(f.Type().Elem(), f.UnsafePointer()).Interface().(interface{ SignalAndWait() })
-	if ok {
-		closer.SignalAndWait() // Close does it again, which is harmless
-	}
-	return ok
 }
 
 // badgerLog passes Badger's messages to slog. Reports of progress have the level Debug.
@@ -150,26 +132,6 @@ func (l badgerLog) Debugf(string, ...any) {}
 // badgerText formats a message of Badger, without its final newline.
 func badgerText(format string, args []any) string {
 	return strings.TrimSpace(fmt.Sprintf(format, args...))
-}
-
-// removeAllocPool removes Badger's pool of allocators, and ends the goroutine that checks the pool
-// every two seconds. Those checks take two thirds of the time of a simulated year. Badger has no
-// option for this, but accepts a nil pool and then builds each table with a new allocator. The caller
-// makes sure that Badger is not writing a table. If Badger renames the field, simulations are slower
-// and a test fails.
-func removeAllocPool(db *badger.DB) bool {
-	f := reflect.ValueOf(db).Elem().FieldByName("allocPool")
-	if !f.IsValid() || f.Kind() != reflect.Pointer || f.IsNil() {
-		return false
-	}
-	pool := reflect.NewAt(f.Type(), f.Addr().UnsafePointer()).Elem()
-	release := pool.MethodByName("Release")
-	if !release.IsValid() {
-		return false
-	}
-	release.Call(nil)
-	pool.SetZero()
-	return true
 }
 
 // memAllocate is the maximum size of a .mem file: Badger starts the next one after the transaction

@@ -1,9 +1,11 @@
 package store
 
 import (
+	"bytes"
 	"fmt"
 	"log/slog"
 	"reflect"
+	"runtime"
 	"testing"
 
 	"github.com/dgraph-io/badger/v4"
@@ -13,13 +15,13 @@ import (
 // it, also when memtables become tables.
 func TestRest(t *testing.T) {
 	db := openResting(t, Options{InMemory: true})
-	if !removeAllocPool(db) || removeAllocPool(db) {
-		t.Error("Badger's pool of allocators is not found, or not gone: simulated time is slow")
+	if !hasAllocPool(db) {
+		t.Error("a store on the real clock lacks Badger's pool of allocators")
 	}
 	closeResting(t, db)
 
 	db = openResting(t, Options{InMemory: true, NoCompaction: true})
-	if removeAllocPool(db) {
+	if hasAllocPool(db) {
 		t.Error("a simulated store is opened with the pool")
 	}
 	const n, value = 20_000, 4 << 10 // five memtables, of which two may wait
@@ -57,11 +59,11 @@ func TestRest(t *testing.T) {
 func TestRestOnDisk(t *testing.T) {
 	o := Options{Dir: t.TempDir(), NoCompaction: true, NoSync: true}
 	db := openResting(t, o)
-	if removeAllocPool(db) {
+	if hasAllocPool(db) {
 		t.Error("a simulated store is opened with the pool")
 	}
-	if !stopSizeUpdates(db) {
-		t.Error("Badger's goroutine that measures the directory is not found: simulated time is slow")
+	if stacks := make([]byte, 4<<20); bytes.Contains(stacks[:runtime.Stack(stacks, true)], fmt.Appendf(nil, "(*DB).updateSize(%p", db)) {
+		t.Error("Badger still measures the directory: simulated time is slow")
 	}
 	if err := db.Update(func(tx *badger.Txn) error { return tx.Set([]byte("key"), nil) }); err != nil {
 		t.Fatal(err)
@@ -73,7 +75,7 @@ func TestRestOnDisk(t *testing.T) {
 	killed.write(t, o.Dir)
 	db = openResting(t, o)
 	defer closeResting(t, db)
-	if reflect.ValueOf(db).Elem().FieldByName("allocPool").IsNil() {
+	if !hasAllocPool(db) {
 		t.Error("the pool is removed while Badger may use it")
 	}
 	if err := db.View(func(tx *badger.Txn) error { _, err := tx.Get([]byte("key")); return err }); err != nil {
@@ -81,11 +83,17 @@ func TestRestOnDisk(t *testing.T) {
 	}
 }
 
+func hasAllocPool(db *badger.DB) bool {
+	return !reflect.ValueOf(db).Elem().FieldByName("allocPool").IsNil()
+}
+
+// openResting opens Badger, and demands that each work-around applies to its version.
 func openResting(t *testing.T, o Options) *badger.DB {
 	t.Helper()
-	db, err := openBadger(o.Dir, o, slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
+	var log bytes.Buffer
+	db, _, err := openBadger(o.Dir, o, slog.New(slog.NewTextHandler(&log, nil)))
+	if err != nil || bytes.Contains(log.Bytes(), []byte("cannot work around")) {
+		t.Fatal(err, &log)
 	}
 	return db
 }

@@ -51,6 +51,6 @@ func (s *Store) detach(g *generation) {
 	g.lockWriting()
 	defer g.unlockWriting()
 	if s.pauseLocked(g) == nil && g.isPaused() && !g.closed {
-		g.memtable.Detach()
+		g.fix.Detach()
 	}
 }

@@ -25,8 +25,8 @@ type generation struct {
 	dir     string
 	realDir string // absolute and without links, as the system lists mapped files
 	db      *badger.DB
+	fix     *badgerfix.Control
 
-	memtable  *badgerfix.Control  // nil in memory
 	heldFile  disk.HeldFile       // shows whether dir is still in its place
 	logSpace  *logSpace           // nil in memory
 	watermark *statedir.Watermark // nil in memory
@@ -37,12 +37,12 @@ type generation struct {
 
 	storeClosing atomic.Bool // the store closes, so scans end early
 
-	writing            channelLock      // one flush, pause or close at a time
-	lockWaiters        atomic.Int32     // how many callers wait for writing
-	plan               *flushPlan       // of the flush that runs, or that a full disk has interrupted
-	pausingForFullDisk atomic.Bool      // pauseForFullDisk is at work
-	pausedForFullDisk  atomic.Bool      // currentPause lasts until there is free space
-	currentPause       *backgroundPause // nil while Badger's background work runs
+	writing            channelLock          // one flush, pause or close at a time
+	lockWaiters        atomic.Int32         // how many callers wait for writing
+	plan               *flushPlan           // of the flush that runs, or that a full disk has interrupted
+	pausingForFullDisk atomic.Bool          // pauseForFullDisk is at work
+	pausedForFullDisk  atomic.Bool          // currentPause lasts until there is free space
+	currentPause       *badger.StreamWriter // nil while Badger's background work runs
 	lastWrite          time.Time
 	tablesReleased     time.Time // when releaseTables last released the tables
 	closed             bool      // Badger is closed
@@ -53,23 +53,18 @@ type generation struct {
 	readersGone chan struct{} // closed once it is retired and has no readers
 }
 
-// newGeneration returns a generation (one copy of the state) on an open Badger. dir is "" in memory.
-func newGeneration(name, dir string, db *badger.DB) *generation {
-	return &generation{
-		name: name, dir: dir, db: db, txCache: newTxCache(), pending: memory.NewPending(db, readApplied),
-		writing: newChannelLock(), readersGone: make(chan struct{}), lastWrite: time.Now(),
-	}
-}
-
 // openGeneration opens a generation: a directory with one copy of the state. Next to Badger's files it
 // has the watermark, which reveals lost writes, and the redo files, which complete an interrupted
-// flush.
+// flush. dir is "" in memory.
 func openGeneration(name, dir string, o Options, log *slog.Logger) (*generation, error) {
-	db, err := openBadger(dir, o, log)
+	db, fix, err := openBadger(dir, o, log)
 	if err != nil {
 		return nil, err
 	}
-	g := newGeneration(name, dir, db)
+	g := &generation{
+		name: name, dir: dir, db: db, fix: fix, txCache: newTxCache(), pending: memory.NewPending(db, readApplied),
+		writing: newChannelLock(), readersGone: make(chan struct{}), lastWrite: time.Now(),
+	}
 	if o.SmallCache {
 		g.txCache.rotateSize = smallCacheRotateSize
 	}
@@ -80,7 +75,6 @@ func openGeneration(name, dir string, o Options, log *slog.Logger) (*generation,
 	if g.watermark, err = statedir.OpenWatermark(dir, !o.NoSync); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
-	g.memtable = badgerfix.Of(db)
 	if g.heldFile, err = disk.NoteHeld(filepath.Join(dir, statedir.WatermarkName)); err == nil {
 		g.redo, err = redo.Open(dir)
 	}

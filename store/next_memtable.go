@@ -12,7 +12,7 @@ func (s *Store) prepareWrite(g *generation) error {
 	if !g.onDisk() {
 		return nil
 	}
-	if g.memtable.Full() {
+	if g.fix.Full() {
 		if err := s.beginNextMemtable(g); err != nil {
 			return s.guard.Explain(err)
 		}
@@ -23,7 +23,7 @@ func (s *Store) prepareWrite(g *generation) error {
 // beginNextMemtable replaces Badger's full memtable. It waits for Badger here, where reads continue.
 func (s *Store) beginNextMemtable(g *generation) error {
 	for polls := 0; ; polls++ {
-		waits := g.memtable.QueueFull()
+		waits := g.fix.QueueFull()
 		if !waits || polls%500 == 0 { // Badger may be waiting for a file itself
 			if err := s.checkNewFiles(); err != nil {
 				return err
@@ -37,7 +37,7 @@ func (s *Store) beginNextMemtable(g *generation) error {
 	if s.opts.beforeNextMemtable != nil {
 		s.opts.beforeNextMemtable()
 	}
-	return g.memtable.Next()
+	return g.fix.Next()
 }
 
 // checkNewFiles returns an error if the store cannot create files, or must not.

@@ -4,6 +4,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/dgraph-io/badger/v4"
+
 	"github.com/chronos-go/chronos/store/internal/badgerfile"
 )
 
@@ -46,7 +48,7 @@ func (s *Store) keepReleasingTables() {
 
 // pauseDueForRelease returns the current pause of Badger's background work, if it is time to release the
 // memory pages of its tables. It notes the time, so that ok is true at most once in releaseEvery.
-func (g *generation) pauseDueForRelease() (pause *backgroundPause, ok bool) {
+func (g *generation) pauseDueForRelease() (pause *badger.StreamWriter, ok bool) {
 	if !g.writing.TryLock() {
 		return nil, false
 	}
@@ -60,7 +62,7 @@ func (g *generation) pauseDueForRelease() (pause *backgroundPause, ok bool) {
 
 // whilePaused runs fn, unless the given pause of the background work has ended or a write is about
 // to end it. It reports whether fn ran.
-func (g *generation) whilePaused(pause *backgroundPause, fn func()) bool {
+func (g *generation) whilePaused(pause *badger.StreamWriter, fn func()) bool {
 	if !g.writing.TryLock() {
 		return false
 	}
