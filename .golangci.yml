@@ -68,12 +68,13 @@ linters:
           list-mode: lax
           files: ["**/internal/disk/**", "**/dispatch/**", "**/internal/schedule/**", "**/raftfsm/mesh/**", "!$test"]
           allow:
+            - github.com/chronos-go/chronos/internal/fakeclock
             - github.com/chronos-go/chronos/internal/heap
             - github.com/chronos-go/chronos/internal/lasting
             - github.com/chronos-go/chronos/internal/schedule/civil
           deny:
             - pkg: github.com/chronos-go/chronos
-              desc: of the module, internal/disk, dispatch, raftfsm/mesh and internal/schedule import only internal/heap, internal/lasting and internal/schedule/civil
+              desc: of the module, internal/disk, dispatch, raftfsm/mesh and internal/schedule import only internal/fakeclock, internal/heap, internal/lasting and internal/schedule/civil
         store:
           list-mode: lax
           files: ["**/store/**", "!$test"]

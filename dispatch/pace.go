@@ -4,6 +4,8 @@ import (
 	"runtime"
 	"sync/atomic"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/fakeclock"
 )
 
 // Go shares the processors equally among goroutines, in slices of 10 ms. With 100 handlers that compute on
@@ -71,7 +73,7 @@ type pace struct {
 // newPacer returns a pacer. It calls lookAgain when a load that was unknown is known.
 func newPacer(lookAgain func()) pacer {
 	p := pacer{countProcessors: func() int { return runtime.GOMAXPROCS(0) }, running: &pacedInProcess}
-	if now := time.Now(); now == now.Round(0) { //nolint:staticcheck // only == sees that a simulated clock has no monotonic reading
+	if fakeclock.InUse() {
 		return p
 	}
 	if p.readLoad = reportedLoad(); p.readLoad == nil {

@@ -1,6 +1,10 @@
 package dispatch
 
-import "time"
+import (
+	"time"
+
+	"github.com/chronos-go/chronos/internal/fakeclock"
+)
 
 // preciseTimer waits for the last millisecond before attempts are due. Go's own timers may be up to
 // 1 ms late then: when the processors are idle, Go waits for them in epoll, in whole milliseconds.
@@ -27,7 +31,9 @@ const (
 	kernelMinInterval = 5 * time.Millisecond
 )
 
-func newPreciseTimer() preciseTimer { return preciseTimer{woke: make(chan bool, 1)} }
+func newPreciseTimer() preciseTimer {
+	return preciseTimer{woke: make(chan bool, 1), disabled: fakeclock.InUse()}
+}
 
 // untilNextStep returns how long the caller must sleep on a Go timer before it calls again. Go
 // timers may be 1 ms late, so the first sleep ends kernelLead before due. The next call starts a

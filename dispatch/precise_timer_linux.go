@@ -21,8 +21,7 @@ func newKernelTimer() (*kernelTimer, error) {
 	return &kernelTimer{fd, os.NewFile(uintptr(fd), "timerfd")}, nil
 }
 
-// wait blocks until the given time, on a Linux timerfd. It returns false if the timer failed, or if
-// Go's clock did not advance meanwhile, as with the simulated clock of testing/synctest.
+// wait blocks until the given time, on a Linux timerfd. It returns false if the timer failed.
 func (k *kernelTimer) wait(at time.Time) bool {
 	left := time.Until(at)
 	if left <= 0 {
@@ -32,10 +31,8 @@ func (k *kernelTimer) wait(at time.Time) bool {
 		return false
 	}
 	var fired [8]byte // the read blocks until the timer fires, and yields a count
-	if _, err := k.file.Read(fired[:]); err != nil {
-		return false
-	}
-	return time.Until(at) < left
+	_, err := k.file.Read(fired[:])
+	return err == nil
 }
 
 func (k *kernelTimer) close() { _ = k.file.Close() }

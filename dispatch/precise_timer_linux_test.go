@@ -17,6 +17,7 @@ func TestKernelTimerFails(t *testing.T) {
 	}
 }
 
+// TestPreciseTimer: on the real clock, the kernel waits for the last millisecond.
 func TestPreciseTimer(t *testing.T) {
 	s := newPreciseTimer()
 	if d := s.untilNextStep(time.Now().Add(time.Hour)); s.waiting || d > time.Hour-kernelLead {
@@ -46,17 +47,10 @@ func TestPreciseTimer(t *testing.T) {
 	s.close() // nothing is under way
 }
 
-// TestPreciseTimerStandsStill: where time is not the machine's the kernel is not asked again.
+// TestPreciseTimerStandsStill: where time is not the machine's the kernel is not asked.
 func TestPreciseTimerStandsStill(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newPreciseTimer()
-		at := time.Now().Add(kernelLead)
-		if d := s.untilNextStep(at); d != kernelLead || !s.waiting {
-			t.Fatalf("%v, waiting %v", d, s.waiting)
-		}
-		if s.close(); !s.disabled || s.waiting {
-			t.Errorf("off %v, waiting %v", s.disabled, s.waiting)
-		}
 		for range 3 {
 			if d := s.untilNextStep(time.Now().Add(time.Minute)); d != time.Minute {
 				t.Errorf("%v to wait for a minute", d)

@@ -79,15 +79,3 @@ func holdsUpOthers(view *store.Reader, job string) (bool, error) {
 	st, err := view.Schedule(job)
 	return rec.GetDefinition().GetConcurrencyKey() != "" || len(st.GetBuffer()) > 0 || st.GetQueued() > 0, errors.Join(jobErr, err)
 }
-
-// clockRuns reports whether the clock advances by itself, unlike the fake clock of testing/synctest. A very
-// coarse clock may yield false, too, which only means that results are committed in smaller batches.
-func clockRuns() bool {
-	began := time.Now()
-	for range 1_000 {
-		if time.Since(began) > 0 {
-			return true
-		}
-	}
-	return false
-}

@@ -158,3 +158,16 @@ func TestResultsDoNotWaitInVirtualTime(t *testing.T) {
 		})
 	}
 }
+
+// On the real clock, a result waits for others. A busy machine can only make that wait longer.
+func TestResultsWaitOnTheRealClock(t *testing.T) {
+	a := agentWithLoad(t, 200, 1000)
+	defer a.Stop()
+	addResults("plain", 1)(a.results)
+	for range 3 {
+		began := time.Now()
+		if a.results.waitForLargerBatch(); time.Since(began) < batchWaitStep {
+			t.Fatal("the result has not waited")
+		}
+	}
+}

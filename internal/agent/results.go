@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/dispatch"
+	"github.com/chronos-go/chronos/internal/fakeclock"
 	"github.com/chronos-go/chronos/internal/lasting"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -18,7 +19,7 @@ import (
 type results struct {
 	a             *Agent
 	wake          chan struct{}
-	clockAdvances bool // false under testing/synctest; see clockRuns
+	clockAdvances bool // false under testing/synctest
 
 	mu           sync.Mutex
 	queue        []*raftfsm.Command
@@ -52,7 +53,7 @@ const (
 )
 
 func newResults(a *Agent) *results {
-	return &results{a: a, wake: make(chan struct{}, 1), clockAdvances: clockRuns(), commitFailures: lasting.Condition{Patience: stalledAfter}}
+	return &results{a: a, wake: make(chan struct{}, 1), clockAdvances: !fakeclock.InUse(), commitFailures: lasting.Condition{Patience: stalledAfter}}
 }
 
 // report receives the result of an attempt from the dispatcher, and queues the command that commits it.
