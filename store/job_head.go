@@ -11,25 +11,16 @@ type JobHead struct {
 	def     []byte // the encoded Definition
 }
 
-// Numbers of fields in record.proto.
-const (
-	jobVersion       = 2
-	jobDefinition    = 7
-	jobDeleted       = 8
-	definitionLabels = 5
-	labelKey         = 1
-	labelValue       = 2
-)
-
 // Label returns the value of a label of the job, nil if the job does not have it. It decodes
 // nothing else of the definition.
 func (h *JobHead) Label(key string) (value []byte) {
-	_ = eachField(h.def, func(num protowire.Number, _ uint64, label []byte) {
-		if num == definitionLabels && value == nil {
+	_ = eachField(h.def, func(num protowire.Number, _ uint64, label []byte) bool {
+		if num == definitionLabels {
 			if k, v := decodeLabel(label); string(k) == key {
 				value = v
 			}
 		}
+		return value == nil
 	})
 	return value
 }
@@ -37,13 +28,14 @@ func (h *JobHead) Label(key string) (value []byte) {
 // decodeLabel returns the key and the value of an encoded label, without copying them.
 func decodeLabel(label []byte) (key, value []byte) {
 	value = []byte{} // protobuf omits an empty value, and nil would mean "no such label"
-	_ = eachField(label, func(num protowire.Number, _ uint64, text []byte) {
+	_ = eachField(label, func(num protowire.Number, _ uint64, text []byte) bool {
 		switch num {
 		case labelKey:
 			key = text
 		case labelValue:
 			value = text
 		}
+		return true
 	})
 	return key, value
 }
@@ -75,7 +67,7 @@ func (h *jobHeadDecoder) Reset() { h.JobHead = JobHead{} }
 
 // UnmarshalVT reads from a Job only the fields that a JobHead has.
 func (h *jobHeadDecoder) UnmarshalVT(record []byte) error {
-	return eachField(record, func(num protowire.Number, n uint64, data []byte) {
+	return eachField(record, func(num protowire.Number, n uint64, data []byte) bool {
 		switch num {
 		case jobVersion:
 			h.JobHead.Version = n
@@ -84,32 +76,6 @@ func (h *jobHeadDecoder) UnmarshalVT(record []byte) error {
 		case jobDeleted:
 			h.JobHead.Deleted = n != 0
 		}
+		return true
 	})
-}
-
-// eachField calls fn with each field of an encoded message, which is a number or bytes.
-func eachField(b []byte, fn func(num protowire.Number, n uint64, data []byte)) error {
-	for len(b) > 0 {
-		num, kind, size := protowire.ConsumeTag(b)
-		if size < 0 {
-			return protowire.ParseError(size)
-		}
-		b = b[size:]
-		var n uint64
-		var data []byte
-		switch kind {
-		case protowire.VarintType:
-			n, size = protowire.ConsumeVarint(b)
-		case protowire.BytesType:
-			data, size = protowire.ConsumeBytes(b)
-		default:
-			size = protowire.ConsumeFieldValue(num, kind, b)
-		}
-		if size < 0 {
-			return protowire.ParseError(size)
-		}
-		fn(num, n, data)
-		b = b[size:]
-	}
-	return nil
 }

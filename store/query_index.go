@@ -73,28 +73,6 @@ func appendNamePrefix(key []byte, kind NameKind, name []byte) []byte {
 	return append(binary.AppendUvarint(key, uint64(len(name))), name...)
 }
 
-// Numbers of the fields in record.proto on which the query index depends.
-const (
-	executionDue      = 3
-	executionOrigin   = 4
-	executionStatus   = 5
-	executionEndedAt  = 9
-	executionWait     = 10
-	executionFailures = 15
-	executionLosses   = 16
-	executionIdemKey  = 28
-	executionGroup    = 90
-
-	definitionRunAtStart = 91
-
-	schedulePaused   = 5
-	scheduleActive   = 11
-	scheduleBuffer   = 12
-	scheduleFailures = 14
-	scheduleQueued   = 27
-	scheduleGrouped  = 90
-)
-
 // indexedExecution is what the query index says about an execution. The zero value stands for no execution.
 type indexedExecution struct {
 	exists     bool
@@ -109,7 +87,7 @@ func indexedExecutionOf(key, value []byte) (x indexedExecution) {
 		return x
 	}
 	var origin, status, endedAt, wait, setbacks uint64
-	scanFields(value, func(num protowire.Number, n uint64, data []byte) bool {
+	_ = eachField(value[codec.EnvelopeSize:], func(num protowire.Number, n uint64, data []byte) bool {
 		switch num {
 		case executionDue:
 			x.due = int64(n)
@@ -150,32 +128,6 @@ func indexedExecutionOf(key, value []byte) (x indexedExecution) {
 		x.set = setWaiting
 	}
 	return x
-}
-
-// scanFields calls fn with the fields of a stored record, until it returns false. Fields are stored in the order of
-// their numbers. The record has passed its checksum, and those who decode it report a malformed one.
-func scanFields(value []byte, fn func(num protowire.Number, n uint64, data []byte) bool) {
-	for b := value[codec.EnvelopeSize:]; len(b) > 0; {
-		tag, size := protowire.ConsumeVarint(b)
-		if size < 0 {
-			return
-		}
-		num, kind := protowire.DecodeTag(tag)
-		var n uint64
-		var data []byte
-		switch b = b[size:]; kind {
-		case protowire.VarintType:
-			n, size = protowire.ConsumeVarint(b)
-		case protowire.BytesType:
-			data, size = protowire.ConsumeBytes(b)
-		default:
-			size = protowire.ConsumeFieldValue(num, kind, b)
-		}
-		if size < 0 || !fn(num, n, data) {
-			return
-		}
-		b = b[size:]
-	}
 }
 
 // sameEntry reports whether two states of an execution have the same entry in the same set.
@@ -236,7 +188,7 @@ func conditionsOfSchedule(value []byte) (cs jobConditions) {
 	if value == nil {
 		return 0
 	}
-	scanFields(value, func(num protowire.Number, _ uint64, _ []byte) bool { // a field that is 0 is not stored
+	_ = eachField(value[codec.EnvelopeSize:], func(num protowire.Number, _ uint64, _ []byte) bool { // a field that is 0 is not stored
 		switch num {
 		case scheduleFailures:
 			cs |= 1 << JobFailing
@@ -257,7 +209,7 @@ func conditionsOfJob(key, value []byte, ofSchedule jobConditions) jobConditions 
 	}
 	exists, own := value != nil, jobConditions(1<<jobExists)
 	if exists {
-		scanFields(value, func(num protowire.Number, _ uint64, data []byte) bool {
+		_ = eachField(value[codec.EnvelopeSize:], func(num protowire.Number, _ uint64, data []byte) bool {
 			if num == jobDefinition && runsAtStart(data) {
 				own |= 1 << JobRunsAtStart
 			}
@@ -279,7 +231,10 @@ const ownerLabel = "chronos.owner"
 
 // runsAtStart reads that field of an encoded Definition.
 func runsAtStart(def []byte) (set bool) {
-	_ = eachField(def, func(num protowire.Number, _ uint64, _ []byte) { set = set || num == definitionRunAtStart })
+	_ = eachField(def, func(num protowire.Number, _ uint64, _ []byte) bool {
+		set = num == definitionRunAtStart
+		return !set
+	})
 	return set
 }
 

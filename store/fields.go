@@ -1,0 +1,63 @@
+package store
+
+import "google.golang.org/protobuf/encoding/protowire"
+
+// Scans of many jobs and the query index need few fields of a record, and read them without decoding the rest.
+
+// Numbers of those fields in record.proto. TestFieldNumbers compares them with it.
+const (
+	jobVersion    = 2
+	jobDefinition = 7
+	jobDeleted    = 8
+
+	definitionLabels     = 5
+	definitionRunAtStart = 91
+
+	labelKey   = 1
+	labelValue = 2
+
+	executionDue      = 3
+	executionOrigin   = 4
+	executionStatus   = 5
+	executionEndedAt  = 9
+	executionWait     = 10
+	executionFailures = 15
+	executionLosses   = 16
+	executionIdemKey  = 28
+	executionGroup    = 90
+
+	schedulePaused   = 5
+	scheduleActive   = 11
+	scheduleBuffer   = 12
+	scheduleFailures = 14
+	scheduleQueued   = 27
+	scheduleGrouped  = 90
+)
+
+// eachField calls fn with each field of an encoded message, a number or bytes, until fn returns false. Fields are
+// stored in the order of their numbers. A caller may ignore the error of a record that has passed its checksum,
+// because those who decode a malformed one report it.
+func eachField(b []byte, fn func(num protowire.Number, n uint64, data []byte) bool) error {
+	for len(b) > 0 {
+		tag, size := protowire.ConsumeVarint(b) // faster than ConsumeTag
+		if size < 0 {
+			return protowire.ParseError(size)
+		}
+		num, kind := protowire.DecodeTag(tag)
+		var n uint64
+		var data []byte
+		switch b = b[size:]; kind {
+		case protowire.VarintType:
+			n, size = protowire.ConsumeVarint(b)
+		case protowire.BytesType:
+			data, size = protowire.ConsumeBytes(b)
+		default:
+			size = protowire.ConsumeFieldValue(num, kind, b)
+		}
+		if size < 0 || !fn(num, n, data) {
+			return protowire.ParseError(size) // nil for a size that is not negative
+		}
+		b = b[size:]
+	}
+	return nil
+}

@@ -1,0 +1,32 @@
+package store
+
+import (
+	"testing"
+
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/reflect/protoreflect"
+)
+
+func TestFieldNumbers(t *testing.T) {
+	type numbers = map[protoreflect.Name]protowire.Number
+	for m, fields := range map[Message]numbers{
+		&Job{}:        {"version": jobVersion, "definition": jobDefinition, "deleted": jobDeleted},
+		&Definition{}: {"labels": definitionLabels, "run_at_start": definitionRunAtStart},
+		&Label{}:      {"key": labelKey, "value": labelValue},
+		&Execution{}: {
+			"due": executionDue, "origin": executionOrigin, "status": executionStatus, "ended_at": executionEndedAt, "wait": executionWait,
+			"failures": executionFailures, "losses": executionLosses, "key": executionIdemKey, "group": executionGroup,
+		},
+		&Schedule{}: {
+			"paused": schedulePaused, "active": scheduleActive, "buffer": scheduleBuffer, "failures": scheduleFailures,
+			"queued": scheduleQueued, "active_grouped": scheduleGrouped,
+		},
+	} {
+		message := m.ProtoReflect().Descriptor()
+		for name, number := range fields {
+			if f := message.Fields().ByName(name); f == nil || f.Number() != number {
+				t.Errorf("%s.%s is read as field %d, and record.proto has %v", message.Name(), name, number, f)
+			}
+		}
+	}
+}
