@@ -2,14 +2,18 @@ package chronos
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"iter"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -126,8 +130,7 @@ func (m *ledgerModel) compare(t *testing.T, s *Scheduler, queries int, when stri
 	}
 }
 
-// TestQueriesAgainstModel: each query has the same answer without an index, with the index of failures, while
-// the query index is built, and from it.
+// TestQueriesAgainstModel: each query has the same answer without the query index, while it is built, and from it.
 func TestQueriesAgainstModel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, err := New(olderDirectory(t))
@@ -143,8 +146,15 @@ func TestQueriesAgainstModel(t *testing.T) {
 			}
 		}
 		raise(raftfsm.Level4)
-		s.completeIndex(t)
+		s.completeIndex(t) // that of failures, as a leader of an older release does
 		m.compare(t, s, 40, "at level 4")
+		for _, q := range []Query{
+			{Status: []Status{StatusFailed}}, {Status: []Status{StatusTimedOut, StatusCanceled}, After: m.all[1_000].ID, Limit: 20},
+		} {
+			if got, want := idsOf(t, s.Executions(t.Context(), q), 0), m.answer(q); len(want) == 0 || !slices.Equal(got, want) {
+				t.Errorf("at level 4, %+v: %d failures, want %d", q, len(got), len(want))
+			}
+		}
 		raise(raftfsm.Level5)
 		m.compare(t, s, 20, "while the index is built")
 		s.completeIndex(t)
@@ -173,4 +183,97 @@ func (s *Scheduler) completeIndex(t testing.TB) {
 		}
 		more = res.Changed
 	}
+}
+
+// TestRunBuildsTheQueryIndex: Run completes the query index when the level has risen to 5, and builds no other before.
+func TestRunBuildsTheQueryIndex(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, err := New(olderDirectory(t))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = s.Close() }()
+		synctest.Wait()
+		tx, now := s.node.Store().Begin(), time.Now().UnixNano()
+		for i := range 2_100 { // three steps
+			x := &store.Execution{Generation: 1, Due: now, EndedAt: now, Status: store.Status_STATUS_FAILED}
+			err = errors.Join(err, tx.PutExecution(fmt.Sprint(i%3), store.ScheduledKey(now, uint64(i)), x))
+		}
+		if err := errors.Join(err, tx.Commit()); err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		ended := make(chan error)
+		go func() { ended <- s.Run(ctx) }()
+		defer func() { cancel(); <-ended }()
+		for _, level := range []uint32{raftfsm.Level4, raftfsm.Level5} {
+			time.Sleep(time.Second)
+			if err := s.node.RaiseTo(ctx, level, "the test needs it"); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Second)
+			err := s.view(func(r *store.Reader) error {
+				failures, failuresErr := r.FailureIndex()
+				queries, err := r.QueryIndex()
+				if failures != nil || queries.GetComplete() != (level == raftfsm.Level5) {
+					t.Errorf("at level %d, the index of failures is %v, and the query index %v", level, failures, queries)
+				}
+				return errors.Join(failuresErr, err)
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
+}
+
+func idsOf(t testing.TB, list iter.Seq2[Execution, error], limit int) (ids []string) {
+	t.Helper()
+	for x, err := range list {
+		if err != nil {
+			t.Fatal(err)
+		}
+		if ids = append(ids, x.ID); len(ids) == limit {
+			break
+		}
+	}
+	return ids
+}
+
+// countReads returns how often the state is read to list all executions of a query, and how many these are.
+func (s *Scheduler) countReads(t *testing.T, q Query) (reads, found int) {
+	t.Helper()
+	selected, err := q.ledger()
+	if err != nil {
+		t.Fatal(err)
+	}
+	from := s.source()
+	view := from.View
+	from.View = func(fn func(*store.Reader) error) error {
+		reads++
+		return view(fn)
+	}
+	for _, err := range ledger.Executions(t.Context(), from, selected) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		found++
+	}
+	return reads, found
+}
+
+// olderDirectory returns options with a directory that a program of feature level 2 has created.
+func olderDirectory(t testing.TB) Options {
+	t.Helper()
+	o := Options{Dir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)}
+	older := o
+	older.hooks.Raft = func(c *raftfsm.Config) { c.MaxLevel = raftfsm.Level2 }
+	s, err := New(older)
+	if err == nil {
+		err = s.Close()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return o
 }

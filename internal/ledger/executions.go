@@ -38,11 +38,8 @@ func Executions(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 
 // withoutIndex lists the executions that a query selects without the query index.
 func withoutIndex(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
-	switch {
-	case q.Job != "":
+	if q.Job != "" {
 		return Pages(ctx, s, newJobList(s, q).page)
-	case q.Statuses.onlyFailures():
-		return failures(ctx, s, q)
 	}
 	return ofAllJobs(ctx, s, q)
 }

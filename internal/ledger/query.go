@@ -74,11 +74,6 @@ func (s *Statuses) hasUnfinished() bool { return s.Waiting || s.Retrying || s.Ru
 // onlyUnfinished reports whether the set has no final status.
 func (s *Statuses) onlyUnfinished() bool { return s != nil && len(s.Final) == 0 }
 
-// onlyFailures reports whether the index of failures has all executions with a status in the set.
-func (s *Statuses) onlyFailures() bool {
-	return s != nil && !s.hasUnfinished() && !slices.ContainsFunc(s.Final, func(one store.Status) bool { return !store.InFailureIndex(one) })
-}
-
 // SelectsAll reports whether the query selects by nothing. After and Limit only say which part of the list is read.
 func (q *Query) SelectsAll() bool {
 	return q.Job == "" && q.Due == store.Always && q.Statuses == nil && !q.selectsByDetails()

@@ -8,7 +8,7 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// indexer completes the index that lists read. The state of an older release or of a backup begins without one.
+// indexer completes the query index. The state of an older release or of a backup begins without one.
 // Each command makes a step that the state keeps, so the next leader, or this node after a restart, goes on from
 // there.
 type indexer struct {
@@ -61,21 +61,11 @@ func (x *indexer) step(ctx context.Context) (extended bool, err error) {
 	return err == nil && results[0].Changed, err
 }
 
-// isComplete reports whether there is nothing to do: the index of the feature level is complete, or the level has
-// none.
+// isComplete reports whether there is nothing to do: the index is complete, or the feature level has none.
 func (x *indexer) isComplete() (complete bool, err error) {
 	err = x.cfg.View(func(r *store.Reader) error {
-		switch level := r.Applied().GetLevel(); {
-		case level < raftfsm.Level4:
-			complete = true
-			return nil
-		case level < raftfsm.Level5:
-			index, err := r.FailureIndex()
-			complete = index.GetComplete()
-			return err
-		}
 		index, err := r.QueryIndex()
-		complete = index.GetComplete()
+		complete = index.GetComplete() || r.Applied().GetLevel() < raftfsm.Level5
 		return err
 	})
 	return complete, err
