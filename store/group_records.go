@@ -158,7 +158,11 @@ func (r records) MembersOfJob(from Member, fn func(Member) bool) error {
 }
 
 func (r records) members(prefix []byte, from Member, fn func(Member) bool) error {
-	return r.src.Scan(prefix, appendMemberKey(nil, from), func(key []byte, decode func(Message) error) (bool, error) {
+	var start []byte // nil lets the store begin at the floor
+	if from.Group.Name != "" {
+		start = appendMemberKey(nil, from)
+	}
+	return r.src.Scan(prefix, start, func(key []byte, decode func(Message) error) (bool, error) {
 		m, err := parseMemberKey(key)
 		if err != nil {
 			return false, err

@@ -1,6 +1,9 @@
 package store
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"math"
+)
 
 // The indexes of triggers: later/ has those that wait for their time, and kept/ those that have ended
 // and that retention finds by their end. Their due time is that of the call, which can be long before.
@@ -78,7 +81,11 @@ func (t *Tx) DeleteEndedTrigger(job string, kind EndedTriggerKind, e TriggerEntr
 // WaitingTriggers calls fn with the triggers of a job that wait for their time, first the one that starts first.
 // It begins at from, or at the next one if that does not exist.
 func (r records) WaitingTriggers(job string, from TriggerEntry, fn func(TriggerEntry) (bool, error)) error {
-	return r.scanTriggers(jobPrefix(prefixWaitingTriggers, job), waitingTriggerKey(job, from), fn)
+	var start []byte // nil lets the store begin at the floor
+	if from != (TriggerEntry{At: math.MinInt64}) {
+		start = waitingTriggerKey(job, from)
+	}
+	return r.scanTriggers(jobPrefix(prefixWaitingTriggers, job), start, fn)
 }
 
 // EndedTriggers calls fn with the ended triggers of a kind, first the one that ended first.

@@ -239,6 +239,14 @@ func (t *Tx) Scan(prefix, from []byte, fn func(key []byte, decode func(Message) 
 	if bytes.Compare(from, start) > 0 {
 		start = from
 	}
+	if f := t.cache.floors[string(segmentOf(prefix))]; f != nil && len(f.rangeOf(prefix)) == len(prefix) {
+		return t.scanFromFloor(f, prefix, start, fn)
+	}
+	return t.scan(prefix, start, fn)
+}
+
+// scan is Scan from a key that is not below the prefix.
+func (t *Tx) scan(prefix, start []byte, fn func(key []byte, decode func(Message) error) (bool, error)) error {
 	ownWrites := asSortedChanges(t.cache.dirtyWithPrefix(prefix, start))
 	const reverse = false
 	sc, err := t.view.Scan(prefix, start, reverse, ownWrites)

@@ -49,6 +49,7 @@ type segment struct {
 	dirtyUnsorted []*cachedRecord // written, too, and not sorted yet
 	cachesAbsence bool            // keep records without a value: missing locks are read again and again
 	feedsIndex    bool            // the query index depends on these records
+	floors        *floors         // nil if its ranges have none
 }
 
 // txCache holds the records that a transaction has read or written. It outlives the transaction,
@@ -66,6 +67,7 @@ type txCache struct {
 	resting    []DueEntry      // the next due times of the jobs that Tx.EvictJob has named
 	schedule   decodedSchedule // see Tx.ReuseSchedule
 	index      indexUpdate
+	floors     map[string]*floors // by kind of record; the map itself never changes
 }
 
 // decodedSchedule is the current value of a record in decoded form.
@@ -92,7 +94,7 @@ const (
 )
 
 func newTxCache() *txCache {
-	return &txCache{segments: map[string]*segment{}, rotateSize: cacheRotateSize}
+	return &txCache{segments: map[string]*segment{}, rotateSize: cacheRotateSize, floors: newFloors()}
 }
 
 // segmentOf returns the first part of a key, which names the kind of record.
@@ -115,7 +117,7 @@ func (tc *txCache) segment(key []byte) *segment {
 	if s == nil {
 		// Missing locks are read again and again, so for locks the cache also remembers absence.
 		s = &segment{name: string(name), cachesAbsence: string(name) == prefixLocks, feedsIndex: feedsQueryIndex(string(name))}
-		tc.segments[s.name] = s
+		s.floors, tc.segments[s.name] = tc.floors[s.name], s
 	}
 	tc.byLetter[letter] = s
 	return s
@@ -232,6 +234,9 @@ func (tc *txCache) rotate() {
 func (tc *txCache) change(c *cachedRecord, value []byte, job *Job) {
 	if tc.schedule.decodedFrom == c {
 		tc.schedule = decodedSchedule{}
+	}
+	if f := c.segment.floors; f != nil && c.value == nil && value != nil {
+		f.lower(c)
 	}
 	tc.size -= c.cost()
 	c.value, c.decodedJob = value, job

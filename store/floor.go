@@ -1,0 +1,127 @@
+package store
+
+import (
+	"bytes"
+	"sync"
+)
+
+// Some ranges of keys are consumed from their beginning, such as a queue. A deleted key stays in Badger's tables
+// until a compaction, and a scan from the beginning passes all of them. So the store remembers the floor of such a
+// range: a key below which the range has no record. A transaction's scan begins there, and raises the floor to the
+// first record that it finds. Each write of a new record below the floor lowers it, and so does an undo.
+//
+// A floor changes only how long a scan takes, so it may be forgotten at any time.
+
+// rangeSuffix has the kinds of records whose ranges have floors. The prefix of a range ends so many bytes after
+// the first zero byte of its keys.
+var rangeSuffix = map[string]int{
+	prefixWaiting:         0, // a queue
+	prefixActive:          0, // a job
+	prefixWaitingTriggers: 0,
+	prefixEndedTriggers:   1, // a job and an EndedTriggerKind
+	prefixMembers:         1, // a job and a GroupList
+}
+
+const (
+	// emptyRange is the floor of a range without records. It is above every key.
+	emptyRange = "\xff"
+	// floorsKept is how many ranges of a kind keep their floors at least: those that were scanned last.
+	floorsKept = 8_192
+)
+
+// floors has the floors of one kind of record, by the prefix of the range.
+type floors struct {
+	suffix int // see rangeSuffix
+
+	mu            sync.Mutex // the open transaction writes, and Reader.FirstWaiting reads
+	recent, older map[string]string
+}
+
+// newFloors returns empty floors for each kind of record that has them.
+func newFloors() map[string]*floors {
+	all := map[string]*floors{}
+	for kind, suffix := range rangeSuffix {
+		all[kind] = &floors{suffix: suffix, recent: map[string]string{}}
+	}
+	return all
+}
+
+// rangeOf returns the prefix of the range that a key belongs to, nil if the key is too short for one.
+func (f *floors) rangeOf(key []byte) []byte {
+	zero := bytes.IndexByte(key, 0)
+	if end := zero + 1 + f.suffix; zero >= 0 && end <= len(key) {
+		return key[:end]
+	}
+	return nil
+}
+
+// of returns the floor of a range, or its prefix if none is known.
+func (f *floors) of(prefix []byte) []byte {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, known := range [...]map[string]string{f.recent, f.older} {
+		if floor, ok := known[string(prefix)]; ok {
+			return []byte(floor)
+		}
+	}
+	return prefix
+}
+
+// raise notes that a range has no record below floor.
+func (f *floors) raise(prefix, floor []byte) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.recent[string(prefix)] == string(floor) {
+		return
+	}
+	if len(f.recent) >= floorsKept {
+		f.recent, f.older = map[string]string{}, f.recent
+	}
+	f.recent[string(prefix)] = string(floor)
+}
+
+// lower notes that a record has come to exist.
+func (f *floors) lower(c *cachedRecord) {
+	prefix := c.name[:len(f.rangeOf(c.key()))]
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, known := range [...]map[string]string{f.recent, f.older} {
+		if c.name < known[prefix] {
+			known[prefix] = c.name
+		}
+	}
+}
+
+// scanFromFloor is Scan for a range that has a floor.
+func (t *Tx) scanFromFloor(f *floors, prefix, from []byte, fn func(key []byte, decode func(Message) error) (bool, error)) error {
+	floor := f.of(prefix)
+	switch {
+	case string(floor) == emptyRange:
+		return nil
+	case bytes.Compare(from, floor) > 0: // what this scan finds says nothing about the beginning
+		return t.scan(prefix, from, fn)
+	}
+	found := false
+	err := t.scan(prefix, floor, func(key []byte, decode func(Message) error) (bool, error) {
+		if !found {
+			found = true
+			f.raise(prefix, key)
+		}
+		return fn(key, decode)
+	})
+	if err == nil && !found {
+		f.raise(prefix, []byte(emptyRange))
+	}
+	return err
+}
+
+// FirstWaiting returns the first execution in a queue, without passing all that have left it. It may leave out
+// those that a later transaction has removed. ok is false if there is none.
+func (r *Reader) FirstWaiting(class string) (first WaitingEntry, ok bool, err error) {
+	prefix := jobPrefix(prefixWaiting, class)
+	err = r.waiting(prefix, r.gen.txCache.floors[prefixWaiting].of(prefix), func(w WaitingEntry) (bool, error) {
+		first, ok = w, true
+		return false, nil
+	})
+	return first, ok, err
+}
