@@ -15,9 +15,6 @@ import (
 type activeIndex struct {
 	attempts attemptsByJob
 	bound    map[jobOnNode]int // entries without a group that are bound to a node; under anyNode, the sum for the job
-	// firstActive has a key before which a job has no entries, while its executions are ended in steps. A
-	// search from the beginning would pass the tombstones of all earlier steps.
-	firstActive map[string]string
 }
 
 // attemptsByJob has the node of each assigned execution, by job and key.
@@ -32,7 +29,7 @@ type holder struct {
 type jobOnNode struct{ job, node string }
 
 func newActiveIndex() activeIndex {
-	return activeIndex{attempts: attemptsByJob{}, bound: map[jobOnNode]int{}, firstActive: map[string]string{}}
+	return activeIndex{attempts: attemptsByJob{}, bound: map[jobOnNode]int{}}
 }
 
 // read adds an entry that the store has.
@@ -52,9 +49,6 @@ func (x *activeIndex) read(job, exec string, a *store.Active) {
 
 // noteListed keeps the memory in step with an entry that is about to be written.
 func (e *entry) noteListed(job *jobState, exec string, a *store.Active) error {
-	if exec < e.m.firstActive[job.id] {
-		deleteKey(e, e.m.firstActive, job.id)
-	}
 	if a.Node == "" {
 		e.forgetAttempt(job, exec)
 	} else {
@@ -71,22 +65,8 @@ func (e *entry) noteListed(job *jobState, exec string, a *store.Active) error {
 
 // noteUnlisted keeps the memory in step with an entry that is about to be removed.
 func (e *entry) noteUnlisted(job *jobState, exec string) error {
-	if job.state.Active+job.state.ActiveGrouped == 0 && len(job.state.Buffer) == 0 {
-		deleteKey(e, e.m.firstActive, job.id)
-	}
 	e.forgetAttempt(job, exec)
 	return e.countBound(job, exec, -1)
-}
-
-// noteFirstActive has later searches of a job's entries begin at first.
-func (e *entry) noteFirstActive(job *jobState, first string) {
-	setKey(e, e.m.firstActive, job.id, first)
-}
-
-// searchActiveAfter returns a text that sorts before all entries of a job, as closely as is known.
-func (e *entry) searchActiveAfter(job *jobState) string {
-	first := e.m.firstActive[job.id]
-	return first[:max(len(first)-1, 0)]
 }
 
 // forgetAttempt notes that an execution is on no node.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
@@ -53,11 +52,9 @@ func (e *entry) waitForNode(job *jobState, exec string, x *store.Execution) erro
 	if err := e.reserveStartOrFreeSlot(job, x); err != nil {
 		return err
 	}
-	addToCount(e, e.m.waitingForNode, nameOrHash, +1)
 	if isHash := nameOrHash != queue; isHash {
 		setKey(e, e.m.hashedQueues, nameOrHash, queue)
 	}
-	setValue(e, &e.m.totalWaitingForNode, e.m.totalWaitingForNode+1)
 	return e.enqueue(job, exec, x, queue, waitsForNode)
 }
 
@@ -215,7 +212,6 @@ func (e *entry) dequeue(job *jobState, exec string, x *store.Execution) error {
 		return err
 	}
 	w := waitingEntry(job.id, exec, x)
-	e.countDequeued(x.Wait, queueOf(w))
 	if nameIsLong := queueOf(w) != unhashedQueueName(x); nameIsLong { // only long names are hashed
 		setQueuePosition(x, "", x.Rank) // saves space in the record
 	}
@@ -230,27 +226,6 @@ func (e *entry) requeue(job *jobState, exec string, x *store.Execution) error {
 	job.requeuedAt = e.m.sweeps[job.id].GetEditedAt() // so that executions from after the edit do not overtake it
 	defer func() { job.requeuedAt = never }()
 	return e.assignOrQueue(job, exec, x)
-}
-
-// countDequeued updates the counts in memory after an execution has left a queue, and forgets a queue
-// that is empty. wait says whether it waited at a concurrency key or for a node.
-func (e *entry) countDequeued(wait store.Wait, queue string) {
-	if wait == waitsAtKey {
-		counts, key := e.m.waitingForSlot, strings.TrimPrefix(queue, keyQueuePrefix)
-		if strings.HasPrefix(queue, rateQueuePrefix) {
-			counts, key = e.m.waitingForRate, strings.TrimPrefix(queue, rateQueuePrefix)
-		}
-		e.m.keysToRecheck[key] = true // another one may be the first now
-		if addToCount(e, counts, key, -1) == 0 {
-			deleteKey(e, e.m.searchStarts, queue)
-		}
-		return
-	}
-	setValue(e, &e.m.totalWaitingForNode, e.m.totalWaitingForNode-1)
-	if addToCount(e, e.m.waitingForNode, queue, -1) == 0 {
-		deleteKey(e, e.m.searchStarts, queue)
-		deleteKey(e, e.m.hashedQueues, queue)
-	}
 }
 
 // startQueued starts all queued executions that can start, as the last step of a log entry. It loops,
@@ -278,7 +253,7 @@ func (e *entry) startQueued() error {
 // assignQueuedExecutions gives free capacity on nodes to queued executions, in the order of waiting time and
 // priority. If the entry reaches its limit, the next entry does the rest.
 func (e *entry) assignQueuedExecutions() error {
-	if e.m.totalWaitingForNode == 0 {
+	if len(e.m.waitingForNode) == 0 {
 		return nil
 	}
 	heads, err := e.firstInQueues()

@@ -37,23 +37,15 @@ func TestFront(t *testing.T) {
 	}}})
 	s.now = t0 + 2600*ms
 	s.entry(&command.Command{Now: s.now, Body: &command.Command_Open{Open: &command.Open{Node: "a", Incarnation: 1, Capacity: 10, Handlers: []string{"h"}}}})
-	if s.f.totalWaitingForNode != 1 {
-		t.Fatalf("%d wait; the one that was buffered should", s.f.totalWaitingForNode)
+	if s.waitingForNode() != 1 {
+		t.Fatalf("%d wait; the one that was buffered should", s.waitingForNode())
 	}
 	if err := s.audit(); err != nil {
 		t.Error(err)
 	}
-	again := newApplier(t, s.f.st, nil)
-	for class, front := range again.searchStarts {
-		if mine, ok := s.f.searchStarts[class]; !ok || front.Before(mine) {
-			t.Errorf("the front of %s is %v, restarted %v", class, mine, front)
-		}
-	}
-	if len(again.searchStarts) != 1 {
-		t.Errorf("fronts after a restart: %v", again.searchStarts)
-	}
 	s.entry(&command.Command{Now: s.now, Body: &command.Command_Barrier{Barrier: &command.Barrier{}}})
-	if s.f.totalWaitingForNode != 0 || len(s.last.Assigned) != 1 {
-		t.Errorf("%d wait though there is room, %d were given out", s.f.totalWaitingForNode, len(s.last.Assigned))
+	if s.waitingForNode() != 0 || len(s.last.Assigned) != 1 {
+		t.Errorf("%d wait though there is room, %d were given out", s.waitingForNode(), len(s.last.Assigned))
 	}
+	sameState(t, "restarts", dump(t, s.f.st), dump(t, replayRestarting(t, memoryStore(t), s.logs)))
 }

@@ -22,7 +22,7 @@ func (s *scenario) audit() error {
 		}
 	}
 	return s.f.st.View(func(r *store.Reader) error {
-		a := &auditor{r: r, known: s.f.successPins, references: map[ledgerKey]int{}, turns: map[string]int{}, held: map[string]int{}, admitted: map[string]uint64{}, rateJobs: map[string]uint64{}, want: map[string]int{}, load: map[string]int64{}, slots: map[string]uint64{}, waitingForKey: map[string]int{}}
+		a := &auditor{r: r, known: s.f.successPins, references: map[ledgerKey]int{}, wait: map[string]int{}, turns: map[string]int{}, held: map[string]int{}, admitted: map[string]uint64{}, rateJobs: map[string]uint64{}, want: map[string]int{}, load: map[string]int64{}, slots: map[string]uint64{}, waitingForKey: map[string]int{}}
 		if err := a.jobs(); err != nil {
 			return err
 		}
@@ -55,7 +55,7 @@ type auditor struct {
 	r     *store.Reader
 	want  map[string]int // index entries that the rows call for
 	load  map[string]int64
-	wait  int
+	wait  map[string]int // executions in the queues for nodes
 	turns map[string]int // executions in the queues of jobs
 	held  map[string]int // executions that pauses hold, by job
 
@@ -397,7 +397,7 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 		if x.Slot != rec.Definition.ConcurrencyKey && !mayBeStranded {
 			return fmt.Errorf("%s waits for room with a place of %q", exec, x.Slot)
 		}
-		a.wait++
+		a.wait[store.QueueName(x.Class, id, exec)]++
 		a.want[fmt.Sprintf("waiting %s %d %s %s", store.QueueName(x.Class, id, exec), x.Rank, id, exec)]++
 		a.deadline(id, exec, x)
 	case store.Wait_WAIT_PAUSE:
@@ -488,27 +488,10 @@ func (a *auditor) indexes() error {
 	return nil
 }
 
-// lines holds the fronts of the queues against the queues: a queue has a front, and
-// nothing waits before it.
-func (a *auditor) lines(f *applier) error {
-	queues := map[string]bool{}
-	err := a.r.Waiting("", func(w store.WaitingEntry) (bool, error) {
-		queues[w.Class] = true
-		if front, ok := f.searchStarts[w.Class]; !ok || w.Before(front) {
-			return false, fmt.Errorf("%+v waits before the front of its queue, %+v", w, front)
-		}
-		return true, nil
-	})
-	if err == nil && len(queues) != len(f.searchStarts) {
-		err = fmt.Errorf("%d queues have entries, %d have a front", len(queues), len(f.searchStarts))
-	}
-	return err
-}
-
 // memory holds what the state machine keeps in memory against the rows.
 func (a *auditor) memory(f *applier) error {
-	if f.totalWaitingForNode != a.wait {
-		return fmt.Errorf("%d wait for room, memory says %d", a.wait, f.totalWaitingForNode)
+	if !maps.Equal(f.waitingForNode, a.wait) {
+		return fmt.Errorf("%v wait for a node, memory says %v", a.wait, f.waitingForNode)
 	}
 	if !maps.Equal(f.waitingInJobQueue, a.turns) {
 		return fmt.Errorf("%v wait for their turn, memory says %v", a.turns, f.waitingInJobQueue)
@@ -518,9 +501,6 @@ func (a *auditor) memory(f *applier) error {
 	}
 	if !maps.Equal(f.successPins, a.references) {
 		return fmt.Errorf("%v are referred to, memory says %v", a.references, f.successPins)
-	}
-	if err := errors.Join(a.lines(f), a.triggerSearchStarts(f)); err != nil {
-		return err
 	}
 	for node, sess := range f.sessions {
 		if got := a.load[fmt.Sprint(node, sess.Incarnation)]; got != sess.load {

@@ -108,8 +108,8 @@ func TestLastPartReadsNoQueue(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if s.f.totalWaitingForNode != queued {
-		t.Errorf("%d wait, want %d", s.f.totalWaitingForNode, queued)
+	if s.waitingForNode() != queued {
+		t.Errorf("%d wait, want %d", s.waitingForNode(), queued)
 	}
 }
 

@@ -65,16 +65,14 @@ func (e *entry) takeSlotOrQueue(job *jobState, exec string, x *store.Execution) 
 // only for the key's rate, in a queue of its own.
 func (e *entry) waitForKey(job *jobState, exec string, x *store.Execution) error {
 	key := job.definition().ConcurrencyKey
-	queue, counts := keyQueue(key), e.m.waitingForSlot
+	queue := keyQueue(key)
 	if hasSlot := keyOfSlot(x) == key; hasSlot {
-		queue, counts = rateQueue(key), e.m.waitingForRate
+		queue = rateQueue(key)
 	}
-	addToCount(e, counts, key, +1)
-	// Jobs that share a key can have different limits, so x may be able to start where others cannot.
-	if err := e.scheduleKeyRecheck(key); err != nil {
+	if err := e.enqueue(job, exec, x, queue, waitsAtKey); err != nil {
 		return err
 	}
-	return e.enqueue(job, exec, x, queue, waitsAtKey)
+	return e.scheduleKeyRecheck(key) // jobs that share a key can have different limits, so x may start where others cannot
 }
 
 // hasWaiters reports whether executions wait at a concurrency key.

@@ -13,23 +13,18 @@ import (
 // derived is the part of the state that is kept in memory, because Apply needs it often.
 // All of it can be read from the store. Change it with the functions of undo.go.
 type derived struct {
-	sessions            map[string]*session
-	waitingForNode      map[string]int                       // executions that wait for capacity, by queue
-	totalWaitingForNode int                                  // over all queues
-	waitingForSlot      map[string]int                       // executions that wait for a slot, by concurrency key
-	waitingForRate      map[string]int                       // executions that have one, and wait for the key's rate
-	waitingInJobQueue   map[string]int                       // executions in the queues of their jobs, by queue
-	triggerSearchStarts map[string]store.TriggerEntry        // where the waiting triggers of a job begin, as far as known
-	endedSearchStarts   map[endedTriggers]store.TriggerEntry // the same for ended triggers, while retention removes many
-	jobsToRecheck       map[string]bool                      // jobs whose queues startQueued has to look at
-	lineSearchStarts    map[string]store.Member              // where the lines of a job's groups begin, as far as known
-	groupSweeps         map[store.GroupSweepID]bool          // that are under way
-	searchStarts        searchStarts                         // of the queues for capacity and for slots
-	hashedQueues        map[string]string                    // full names of the queues that are stored under a hash
-	keysToRecheck       map[string]bool                      // concurrency keys whose queues startQueued has to look at
-	held                map[string]int                       // executions that a pause holds, by job
-	successPins         map[ledgerKey]int                    // unfinished executions that refer to a previous success
-	sweeps              map[string]*store.Sweep              // by job
+	sessions          map[string]*session
+	waitingForNode    map[string]int              // executions that wait for capacity, by queue
+	waitingForSlot    map[string]int              // executions that wait for a slot, by concurrency key
+	waitingForRate    map[string]int              // executions that have one, and wait for the key's rate
+	waitingInJobQueue map[string]int              // executions in the queues of their jobs, by queue
+	jobsToRecheck     map[string]bool             // jobs whose queues startQueued has to look at
+	groupSweeps       map[store.GroupSweepID]bool // that are under way
+	hashedQueues      map[string]string           // full names of the queues that are stored under a hash
+	keysToRecheck     map[string]bool             // concurrency keys whose queues startQueued has to look at
+	held              map[string]int              // executions that a pause holds, by job
+	successPins       map[ledgerKey]int           // unfinished executions that refer to a previous success
+	sweeps            map[string]*store.Sweep     // by job
 	activeIndex
 	answers            answers
 	loading            *store.Loading // nil unless a restore is under way
@@ -75,25 +70,21 @@ func (m *Machine) Reload() error {
 // newDerived returns what the machine keeps in memory about an empty store.
 func newDerived() derived {
 	return derived{
-		sessions:            map[string]*session{},
-		waitingForNode:      map[string]int{},
-		waitingForSlot:      map[string]int{},
-		waitingForRate:      map[string]int{},
-		waitingInJobQueue:   map[string]int{},
-		triggerSearchStarts: map[string]store.TriggerEntry{},
-		endedSearchStarts:   map[endedTriggers]store.TriggerEntry{},
-		jobsToRecheck:       map[string]bool{},
-		lineSearchStarts:    map[string]store.Member{},
-		groupSweeps:         map[store.GroupSweepID]bool{},
-		searchStarts:        searchStarts{},
-		hashedQueues:        map[string]string{},
-		keysToRecheck:       map[string]bool{},
-		successPins:         map[ledgerKey]int{},
-		held:                map[string]int{},
-		sweeps:              map[string]*store.Sweep{},
-		activeIndex:         newActiveIndex(),
-		answers:             newAnswers(),
-		followers:           newFollowerIndex(),
+		sessions:          map[string]*session{},
+		waitingForNode:    map[string]int{},
+		waitingForSlot:    map[string]int{},
+		waitingForRate:    map[string]int{},
+		waitingInJobQueue: map[string]int{},
+		jobsToRecheck:     map[string]bool{},
+		groupSweeps:       map[store.GroupSweepID]bool{},
+		hashedQueues:      map[string]string{},
+		keysToRecheck:     map[string]bool{},
+		successPins:       map[ledgerKey]int{},
+		held:              map[string]int{},
+		sweeps:            map[string]*store.Sweep{},
+		activeIndex:       newActiveIndex(),
+		answers:           newAnswers(),
+		followers:         newFollowerIndex(),
 	}
 }
 
@@ -153,63 +144,27 @@ func (d *derived) addWork(r records) error {
 	return d.readQueues(r)
 }
 
-// readQueues rebuilds what is kept in memory about the queues: how many executions wait in each, and
-// where it begins. The prefix of a queue's name says what they wait for. It also has the next log entry
-// check whether they can start.
+// readQueues counts the executions in each queue, and has the next log entry check whether they can start. If a
+// queue is stored under a hash, its executions have the full name in their records.
 func (d *derived) readQueues(r records) error {
-	err := r.Waiting("", func(w store.WaitingEntry) (bool, error) {
+	return r.Waiting("", func(w store.WaitingEntry) (bool, error) {
 		queue := queueOf(w)
-		if d.searchStarts.wouldMiss(w) {
-			d.searchStarts[queue] = w
-		}
-		if strings.HasPrefix(queue, jobQueuePrefix) {
-			d.waitingInJobQueue[queue]++
+		lengths, key := d.lengthsOf(queue)
+		if strings.HasPrefix(queue, jobQueuePrefix) || strings.HasPrefix(queue, heldQueuePrefix) {
 			d.jobsToRecheck[w.Job] = true
-			return true, nil
-		}
-		if strings.HasPrefix(queue, heldQueuePrefix) {
-			d.held[w.Job]++
-			d.jobsToRecheck[w.Job] = true
-			return true, nil
-		}
-		if key, ok := strings.CutPrefix(queue, rateQueuePrefix); ok {
-			d.waitingForRate[key]++
+		} else if key != queue {
 			d.keysToRecheck[key] = true
+		}
+		if lengths[key]++; !store.IsLongQueue(queue) || d.hashedQueues[queue] != "" {
 			return true, nil
 		}
-		if key, ok := strings.CutPrefix(queue, keyQueuePrefix); ok {
-			d.waitingForSlot[key]++
-			d.keysToRecheck[key] = true
-			return true, nil
+		x, err := r.Execution(w.Job, w.Exec)
+		if err == nil && x == nil {
+			err = fmt.Errorf("queued execution %s:%s %w", w.Job, w.Exec, errNoRecord)
 		}
-		d.waitingForNode[queue]++
-		d.totalWaitingForNode++
-		return true, nil
+		d.hashedQueues[queue] = x.GetClass()
+		return true, err
 	})
-	if err != nil {
-		return err
-	}
-	return d.resolveHashedQueueNames(r)
-}
-
-// resolveHashedQueueNames finds the full names of the queues that are stored under a hash, because the name is
-// too long for a key. Each execution in such a queue has the full name in its record.
-func (d *derived) resolveHashedQueueNames(r records) error {
-	for queue := range d.waitingForNode {
-		if !store.IsLongQueue(queue) || d.hashedQueues[queue] != "" {
-			continue
-		}
-		first := d.searchStarts[queue]
-		x, err := r.Execution(first.Job, first.Exec)
-		if err != nil {
-			return err
-		}
-		if x == nil {
-			return fmt.Errorf("queued execution %s:%s %w", first.Job, first.Exec, errNoRecord)
-		}
-		d.hashedQueues[queue] = unhashedQueueName(x)
-	}
-	return nil
 }
 
 // session is a node as it last announced itself.
@@ -238,19 +193,14 @@ func (m *Machine) Load(node string, incarnation uint64) int {
 	return 0
 }
 
-// queues copies the numbers of queued executions, and where their queues begin.
+// queues copies the numbers of queued executions.
 func (m *Machine) queues() derived {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	out := derived{waitingForNode: maps.Clone(m.waitingForNode), waitingForSlot: maps.Clone(m.waitingForSlot), waitingForRate: maps.Clone(m.waitingForRate), hashedQueues: maps.Clone(m.hashedQueues), searchStarts: searchStarts{}}
-	for queue := range m.waitingForNode {
-		out.searchStarts[queue] = m.searchStarts[queue]
+	return derived{
+		waitingForNode: maps.Clone(m.waitingForNode), hashedQueues: maps.Clone(m.hashedQueues),
+		waitingForSlot: maps.Clone(m.waitingForSlot), waitingForRate: maps.Clone(m.waitingForRate),
 	}
-	for _, key := range m.awaitedKeys() {
-		queue, _ := m.keyBacklog(key)
-		out.searchStarts[queue] = m.searchStarts[queue]
-	}
-	return out
 }
 
 // awaitedKeys lists the concurrency keys at which executions wait, sorted.
@@ -276,10 +226,10 @@ type Backlog struct {
 // each kind of node that they need. After an error, the counts are valid; only Since may be missing.
 func (m *Machine) Backlog(sessions map[string]*store.Session) (out []Backlog, err error) {
 	counts := m.queues()
-	var fronts [][]store.WaitingEntry // for each Backlog, where its queues begin
+	var queues [][]string // of each Backlog
 	for _, key := range counts.awaitedKeys() {
 		queue, b := counts.keyBacklog(key)
-		fronts, out = append(fronts, []store.WaitingEntry{counts.searchStarts[queue]}), append(out, b)
+		queues, out = append(queues, []string{queue}), append(out, b)
 	}
 	indexByNeeds := map[string]int{}
 	for _, queue := range slices.Sorted(maps.Keys(counts.waitingForNode)) {
@@ -287,14 +237,14 @@ func (m *Machine) Backlog(sessions map[string]*store.Session) (out []Backlog, er
 		i, known := indexByNeeds[needs]
 		if !known {
 			i, indexByNeeds[needs] = len(out), len(out)
-			fronts, out = append(fronts, nil), append(out, nodeBacklog(parseNodeNeeds(needs), sessions))
+			queues, out = append(queues, nil), append(out, nodeBacklog(parseNodeNeeds(needs), sessions))
 		}
-		fronts[i] = append(fronts[i], counts.searchStarts[queue])
+		queues[i] = append(queues[i], queue)
 		out[i].Count += counts.waitingForNode[queue]
 	}
 	return out, m.st.View(func(r *store.Reader) (err error) {
 		for i := 0; i < len(out) && err == nil; i++ {
-			out[i].Since, err = waitingSince(r, fronts[i])
+			out[i].Since, err = waitingSince(r, queues[i])
 		}
 		return err
 	})
@@ -336,17 +286,15 @@ func anyNodeCanRun(sessions map[string]*store.Session, needs nodeNeeds) bool {
 func runsJobs(sess *store.Session) bool { return sess.Capacity > 0 && !sess.Expired }
 
 // waitingSince returns when the first execution of some queues could have started, 0 if all have just left.
-func waitingSince(r *store.Reader, fronts []store.WaitingEntry) (int64, error) {
+func waitingSince(r *store.Reader, queues []string) (int64, error) {
 	var first *store.WaitingEntry
-	for _, front := range fronts {
-		err := r.WaitingFrom(front, func(w store.WaitingEntry) (bool, error) {
-			if first == nil || w.Before(*first) {
-				first = &w
-			}
-			return false, nil
-		})
+	for _, queue := range queues {
+		w, ok, err := r.FirstWaiting(queue)
 		if err != nil {
 			return 0, err
+		}
+		if ok && (first == nil || w.Before(*first)) {
+			first = &w
 		}
 	}
 	if first == nil {

@@ -238,7 +238,6 @@ func (e *entry) joinGroup(job *jobState, exec string, x *store.Execution) error 
 func (e *entry) enterLine(job *jobState, g groupState, exec string, x *store.Execution) error {
 	x.Wait, x.Node, x.Incarnation = waitsInJobQueue, "", 0
 	job.state.Queued++
-	deleteKey(e, e.m.lineSearchStarts, job.id)
 	if err := e.watchDeadline(job, exec, x); err != nil {
 		return err
 	}
@@ -250,9 +249,7 @@ func (e *entry) enterLine(job *jobState, g groupState, exec string, x *store.Exe
 
 // leaveLine takes an execution out of the line of its group. The caller saves the group.
 func (e *entry) leaveLine(job *jobState, g groupState, exec string, x *store.Execution) error {
-	if job.state.Queued--; job.state.Queued == 0 {
-		deleteKey(e, e.m.lineSearchStarts, job.id)
-	}
+	job.state.Queued--
 	if err := e.unwatchDeadline(job, exec, x); err != nil {
 		return err
 	}
@@ -496,24 +493,19 @@ func (e *entry) unlistTimedInGroup(job *jobState, exec string, x *store.Executio
 }
 
 // listLinesWhile lists the executions in the lines of a job's groups, until fits returns false. It lists
-// at most as many as one log entry may change. The next search begins where this one has found the first.
+// at most as many as one log entry may change.
 func (e *entry) listLinesWhile(job *jobState, fits func(*store.Execution) bool) (out []ledgerRecord, err error) {
 	if job.state.Queued == 0 {
 		return nil, nil
 	}
-	from, ok := e.m.lineSearchStarts[job.id]
-	if !ok {
-		from = store.Member{Group: store.GroupID{Job: job.id}, List: store.LineList}
-	}
 	var members []store.Member
-	err = e.tx.MembersOfJob(from, func(m store.Member) bool {
+	err = e.tx.MembersOfJob(store.Member{Group: store.GroupID{Job: job.id}, List: store.LineList}, func(m store.Member) bool {
 		members = append(members, m)
 		return len(members) < workMax
 	})
-	if err != nil || len(members) == 0 {
+	if err != nil {
 		return nil, err
 	}
-	setKey(e, e.m.lineSearchStarts, job.id, members[0])
 	for _, m := range members {
 		one, err := e.loadMember(m.Group, m.Exec)
 		if err != nil || !fits(one.x) {

@@ -75,7 +75,6 @@ func (e *entry) hold(job *jobState, exec string, x *store.Execution) error {
 	if err := e.tx.PutExecution(job.id, exec, x); err != nil {
 		return err
 	}
-	addToCount(e, e.m.held, job.id, +1)
 	if err := e.insertIntoQueue(heldEntry(job.id, exec, x)); err != nil {
 		return err
 	}
@@ -105,9 +104,6 @@ func (e *entry) leaveHold(job *jobState, exec string, x *store.Execution) error 
 	}
 	if isHeldAside(x) {
 		job.state.Queued--
-	}
-	if addToCount(e, e.m.held, job.id, -1) == 0 {
-		deleteKey(e, e.m.searchStarts, heldQueue(job.id))
 	}
 	return e.deleteFromQueue(heldEntry(job.id, exec, x))
 }

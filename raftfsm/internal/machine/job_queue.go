@@ -19,6 +19,9 @@ const jobQueuePrefix = "turn:"
 
 func jobQueue(job, boundNode string) string { return jobQueuePrefix + store.TargetKey(job, boundNode) }
 
+// jobOfQueue returns the job that jobQueue was called with.
+func jobOfQueue(queue string) string { return store.KeyOccurrence(queue[len(jobQueuePrefix):]) }
+
 // jobQueueEntry is an execution's entry in the queue of its job. The queue is in the order of the times
 // at which the executions could have started.
 func jobQueueEntry(job, exec string, x *store.Execution) store.WaitingEntry {
@@ -40,7 +43,6 @@ func (e *entry) enterJobQueue(job *jobState, exec string, x *store.Execution) er
 	w := jobQueueEntry(job.id, exec, x)
 	job.state.Queued++
 	job.countQueuedRetry(x)
-	addToCount(e, e.m.waitingInJobQueue, queueOf(w), +1)
 	if err := e.insertIntoQueue(w); err != nil {
 		return err
 	}
@@ -52,14 +54,9 @@ func (e *entry) leaveJobQueue(job *jobState, exec string, x *store.Execution) er
 	if err := e.unwatchDeadline(job, exec, x); err != nil {
 		return err
 	}
-	w := jobQueueEntry(job.id, exec, x)
-	queue := queueOf(w)
 	job.state.Queued--
 	job.uncountQueuedRetry(x)
-	if addToCount(e, e.m.waitingInJobQueue, queue, -1) == 0 { // forget an empty queue
-		deleteKey(e, e.m.searchStarts, queue)
-	}
-	return e.deleteFromQueue(w)
+	return e.deleteFromQueue(jobQueueEntry(job.id, exec, x))
 }
 
 // jobQueueNodes lists the nodes for which a job has a queue, with anyNode for its unbound executions.

@@ -239,15 +239,12 @@ func (e *entry) eachActiveOrBuffered(job *jobState, limit int, fn func(exec stri
 		return nil
 	}
 	var keys []string
-	err := e.tx.Active(job.id, job.id, e.searchActiveAfter(job), func(_, exec string, _ *store.Active) (bool, error) {
+	err := e.tx.Active(job.id, "", "", func(_, exec string, _ *store.Active) (bool, error) {
 		keys = append(keys, exec)
 		return len(keys) < limit, nil
 	})
 	if err != nil {
 		return err
-	}
-	if len(keys) == limit {
-		e.noteFirstActive(job, keys[0])
 	}
 	return e.eachOf(job, keys, fn)
 }

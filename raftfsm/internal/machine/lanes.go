@@ -57,7 +57,7 @@ func laneDemand(lane uint32) string {
 // othersWaitFor reports whether queued executions could use a node. Its free capacity then goes to them, at the
 // end of the log entry. The answer for each node is that of the first time in the entry.
 func (e *entry) othersWaitFor(node string) bool {
-	if e.m.totalWaitingForNode == 0 || e.belowLevel(command.Level5) {
+	if len(e.m.waitingForNode) == 0 || e.belowLevel(command.Level5) {
 		return false
 	}
 	waits, known := e.awaitedNodes[node]

@@ -1,19 +1,27 @@
 package machine
 
-import "github.com/chronos-go/chronos/store"
+import (
+	"strings"
 
-// searchStarts has, for each queue, a position before which there is no execution. Searches start there.
-// Each execution that leaves a queue leaves a tombstone in the tables, and a search from the
-// beginning would pass all of them.
-//
-// A position advances only to the first execution that a search has found. It cannot move when an
-// execution leaves, because that may let in another one with any rank.
-type searchStarts map[string]store.WaitingEntry
+	"github.com/chronos-go/chronos/store"
+)
 
-// wouldMiss reports whether searches of w's queue begin after w, or nowhere.
-func (s searchStarts) wouldMiss(w store.WaitingEntry) bool {
-	start, ok := s[queueOf(w)]
-	return !ok || w.Before(start)
+// lengthsOf returns the map that has the length of a queue, and the queue's key in it. The prefix of a queue's
+// name says what its executions wait for.
+func (d *derived) lengthsOf(queue string) (lengths map[string]int, key string) {
+	if strings.HasPrefix(queue, jobQueuePrefix) {
+		return d.waitingInJobQueue, queue
+	}
+	if job, ok := strings.CutPrefix(queue, heldQueuePrefix); ok {
+		return d.held, job
+	}
+	if key, ok := strings.CutPrefix(queue, keyQueuePrefix); ok {
+		return d.waitingForSlot, key
+	}
+	if key, ok := strings.CutPrefix(queue, rateQueuePrefix); ok {
+		return d.waitingForRate, key
+	}
+	return d.waitingForNode, queue
 }
 
 // queueFront is the beginning of a queue, as far as a log entry has read it. A search costs as much as the start
@@ -26,11 +34,10 @@ type queueFront struct {
 
 const minReadAhead, maxReadAhead = 2, 256
 
-// insertIntoQueue writes a new entry of a queue, and makes sure that the next search finds it.
+// insertIntoQueue writes a new entry of a queue.
 func (e *entry) insertIntoQueue(w store.WaitingEntry) error {
-	if e.m.searchStarts.wouldMiss(w) {
-		setKey(e, e.m.searchStarts, queueOf(w), w)
-	}
+	lengths, key := e.m.lengthsOf(queueOf(w))
+	addToCount(e, lengths, key, +1)
 	if front := e.fronts[queueOf(w)]; front != nil {
 		if n := len(front.entries); n > 0 && w.Before(front.entries[n-1]) {
 			delete(e.fronts, queueOf(w))
@@ -43,6 +50,9 @@ func (e *entry) insertIntoQueue(w store.WaitingEntry) error {
 
 // deleteFromQueue removes an entry of a queue.
 func (e *entry) deleteFromQueue(w store.WaitingEntry) error {
+	if lengths, key := e.m.lengthsOf(queueOf(w)); addToCount(e, lengths, key, -1) == 0 {
+		deleteKey(e, e.m.hashedQueues, queueOf(w))
+	}
 	if front := e.fronts[queueOf(w)]; front != nil && len(front.entries) > 0 && front.entries[0] == w {
 		front.entries = front.entries[1:]
 	} else {
@@ -51,46 +61,39 @@ func (e *entry) deleteFromQueue(w store.WaitingEntry) error {
 	return e.tx.DeleteWaiting(w)
 }
 
-// queueHead lists up to limit executions from the beginning of a queue, in order. It remembers where
-// the first one is (searchStarts), so that the next search need not pass deleted entries.
-func (e *entry) queueHead(queue string, limit int64) (out []store.WaitingEntry, err error) {
-	start, ok := e.m.searchStarts[queue]
-	switch {
-	case !ok:
-		return nil, nil // the queue is empty
+// queueHead lists up to limit executions from the beginning of a queue, in order.
+func (e *entry) queueHead(queue string, limit int64) ([]store.WaitingEntry, error) {
+	switch lengths, key := e.m.lengthsOf(queue); {
+	case lengths[key] == 0:
+		return nil, nil
 	case limit == 1:
-		out, err = e.firstOfFront(start)
-	default:
-		out, err = e.readQueue(start, limit)
+		return e.firstOfFront(queue)
 	}
-	if len(out) > 0 && out[0] != start {
-		setKey(e, e.m.searchStarts, queue, out[0])
-	}
-	return out, err
+	return e.readQueue(queue, limit)
 }
 
 // firstOfFront is readQueue with a limit of 1, from what this log entry has read ahead.
-func (e *entry) firstOfFront(start store.WaitingEntry) (_ []store.WaitingEntry, err error) {
-	front := e.fronts[queueOf(start)]
+func (e *entry) firstOfFront(queue string) (_ []store.WaitingEntry, err error) {
+	front := e.fronts[queue]
 	if front == nil {
 		if e.fronts == nil {
 			e.fronts = map[string]*queueFront{}
 		}
 		front = &queueFront{}
-		e.fronts[queueOf(start)] = front
+		e.fronts[queue] = front
 	}
 	if len(front.entries) == 0 && !front.isWhole {
 		front.readAhead = min(max(4*front.readAhead, minReadAhead), maxReadAhead)
-		front.entries, err = e.readQueue(start, front.readAhead)
+		front.entries, err = e.readQueue(queue, front.readAhead)
 		front.isWhole = int64(len(front.entries)) < front.readAhead
 	}
 	n := min(len(front.entries), 1)
 	return front.entries[:n:n], err
 }
 
-// readQueue reads up to limit entries of a queue from the store, from start on.
-func (e *entry) readQueue(start store.WaitingEntry, limit int64) (out []store.WaitingEntry, err error) {
-	err = e.tx.WaitingFrom(start, func(w store.WaitingEntry) (bool, error) {
+// readQueue reads up to limit entries of a queue from the store.
+func (e *entry) readQueue(queue string, limit int64) (out []store.WaitingEntry, err error) {
+	err = e.tx.Waiting(queue, func(w store.WaitingEntry) (bool, error) {
 		out = append(out, w)
 		return int64(len(out)) < limit, nil
 	})

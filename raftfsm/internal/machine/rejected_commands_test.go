@@ -120,7 +120,7 @@ func sameDerived(t *testing.T, f *applier) {
 		}
 	}
 	for what, pair := range map[string][2]any{
-		"nodes": {len(f.sessions), len(want.sessions)}, "waiting": {f.waitingForNode, want.waitingForNode}, "queued": {f.totalWaitingForNode, want.totalWaitingForNode},
+		"nodes": {len(f.sessions), len(want.sessions)}, "waiting": {f.waitingForNode, want.waitingForNode},
 		"gated": {f.waitingForSlot, want.waitingForSlot}, "long": {f.hashedQueues, want.hashedQueues}, "loading": {f.loading, want.loading},
 		"references": {f.successPins, want.successPins}, "rates": {f.waitingForRate, want.waitingForRate}, "held": {f.held, want.held},
 		"turns": {f.waitingInJobQueue, want.waitingInJobQueue}, "attempts": {f.attempts, want.attempts}, "bound": {f.bound, want.bound},
@@ -153,7 +153,7 @@ func TestQueuesOfLongClasses(t *testing.T) {
 			t.Fatalf("%s is not fired: %v", job, res)
 		}
 	}
-	if len(s.f.waitingForNode) != 3 || s.f.totalWaitingForNode != 3 {
+	if len(s.f.waitingForNode) != 3 || s.waitingForNode() != 3 {
 		t.Fatalf("%v wait", s.f.waitingForNode)
 	}
 	// y is edited to demand nothing, z is deleted, and the node that x asks for comes after a restart.
@@ -166,11 +166,11 @@ func TestQueuesOfLongClasses(t *testing.T) {
 	s.entry(&command.Command{Now: s.now, Body: &command.Command_Delete{Delete: &command.Delete{Job: "z"}}})
 	s.f = newApplier(t, s.f.st, s.observe)
 	s.entry(&command.Command{Now: s.now, Body: &command.Command_Open{Open: &command.Open{Node: "b", Incarnation: 1, Capacity: 5, Handlers: []string{"h"}, Labels: labels("z")}}})
-	if len(s.live) != 1 || s.f.totalWaitingForNode != 1 {
-		t.Fatalf("%d run, %d wait, after a node came with the labels of z", len(s.live), s.f.totalWaitingForNode)
+	if len(s.live) != 1 || s.waitingForNode() != 1 {
+		t.Fatalf("%d run, %d wait, after a node came with the labels of z", len(s.live), s.waitingForNode())
 	}
 	s.entry(&command.Command{Now: s.now, Body: &command.Command_Open{Open: &command.Open{Node: "c", Incarnation: 1, Capacity: 5, Handlers: []string{"h"}, Labels: labels("x")}}})
-	if len(s.live) != 2 || len(s.f.waitingForNode)+len(s.f.hashedQueues)+len(s.f.searchStarts) != 0 {
+	if len(s.live) != 2 || len(s.f.waitingForNode)+len(s.f.hashedQueues) != 0 {
 		t.Fatalf("%d run, %v wait, after a node came with the labels of x", len(s.live), s.f.waitingForNode)
 	}
 	if err := s.audit(); err != nil {
@@ -246,7 +246,7 @@ func TestQueueGoesOn(t *testing.T) {
 				t.Fatalf("what cannot be given out waits for %v, until %d: %v", x.GetWait(), x.GetReadyAt(), err)
 			}
 			_, next := s.state("next")
-			if next.Active != 1 || s.f.totalWaitingForNode+s.f.waitingForSlot["p"] != 0 {
+			if next.Active != 1 || s.waitingForNode()+s.f.waitingForSlot["p"] != 0 {
 				t.Fatalf("who is behind it still waits: %v", next)
 			}
 			s.now = x.ReadyAt

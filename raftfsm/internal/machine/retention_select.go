@@ -30,9 +30,6 @@ func (e *entry) indexForRetention(job *jobState, exec string, x *store.Execution
 	x.InEndedTriggers = true
 	kind := store.EndedTriggerKindOf(x)
 	*job.endedTriggerCounter(kind)++
-	if start, ok := e.m.endedSearchStarts[endedTriggers{job.id, kind}]; ok && x.EndedAt <= start.At {
-		deleteKey(e, e.m.endedSearchStarts, endedTriggers{job.id, kind})
-	}
 	return e.tx.PutEndedTrigger(job.id, kind, store.TriggerEntry{At: x.EndedAt, Exec: exec})
 }
 
@@ -197,42 +194,20 @@ func (e *entry) oldestEndedTriggers(job *jobState, limit int, want func(endedAt 
 		if *job.endedTriggerCounter(kind) == 0 {
 			continue
 		}
-		found, err := e.oldestEndedOfKind(endedTriggers{job.id, kind}, limit, want)
+		end := len(out) + limit
+		err := e.tx.EndedTriggers(job.id, kind, func(t store.TriggerEntry) (bool, error) {
+			if !want(t.At) {
+				return false, nil
+			}
+			out = append(out, t)
+			return len(out) < end, nil
+		})
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, found...)
 	}
 	slices.SortStableFunc(out, func(a, b store.TriggerEntry) int { return cmp.Compare(a.At, b.At) })
 	return out, nil
-}
-
-// endedTriggers names the index of a job's ended triggers of one kind.
-type endedTriggers struct {
-	job  string
-	kind store.EndedTriggerKind
-}
-
-// oldestEndedOfKind is oldestEndedTriggers for one index. While that has more than one command may remove,
-// the next search begins at the first that this one has found, and so passes few removed entries.
-func (e *entry) oldestEndedOfKind(index endedTriggers, limit int, want func(endedAt int64) bool) (out []store.TriggerEntry, err error) {
-	from, ok := e.m.endedSearchStarts[index]
-	if !ok {
-		from.At = math.MinInt64
-	}
-	err = e.tx.EndedTriggersFrom(index.job, index.kind, from, func(t store.TriggerEntry) (bool, error) {
-		if !want(t.At) {
-			return false, nil
-		}
-		out = append(out, t)
-		return len(out) < limit, nil
-	})
-	if len(out) == limit {
-		setKey(e, e.m.endedSearchStarts, index, out[0])
-	} else {
-		deleteKey(e, e.m.endedSearchStarts, index)
-	}
-	return out, err
 }
 
 // selectOldest selects a job's oldest records for removal, as long as they are too old or too many. It

@@ -423,3 +423,11 @@ func (s *scenario) someExecution(fn func(job, exec string) *command.Command) *co
 	}
 	return fn(job, keys[s.pick(len(keys))])
 }
+
+// waitingForNode counts the executions in all queues for nodes.
+func (s *scenario) waitingForNode() (n int) {
+	for _, length := range s.f.waitingForNode {
+		n += length
+	}
+	return n
+}

@@ -199,15 +199,9 @@ func (e *entry) parkTrigger(job *jobState, exec string, x *store.Execution) erro
 	return e.setNextTrigger(job, t.At)
 }
 
-// indexWaitingTrigger adds a trigger to the index of those that wait for their time. If it is the
-// earliest, searches of that index begin at it from now on.
+// indexWaitingTrigger adds a trigger to the index of those that wait for their time.
 func (e *entry) indexWaitingTrigger(job *jobState, t store.TriggerEntry) error {
 	job.state.WaitingTriggers++
-	start, known := e.m.triggerSearchStarts[job.id]
-	beforeStart := known && cmp.Or(cmp.Compare(t.At, start.At), strings.Compare(t.Exec, start.Exec)) < 0
-	if job.state.WaitingTriggers == 1 || beforeStart {
-		setKey(e, e.m.triggerSearchStarts, job.id, t)
-	}
 	if err := e.tx.AssumeNoWaitingTrigger(job.id, t); err != nil { // the entry is new, which saves the store a lookup
 		return err
 	}
@@ -217,9 +211,7 @@ func (e *entry) indexWaitingTrigger(job *jobState, t store.TriggerEntry) error {
 // unindexWaitingTrigger takes a trigger out of the index of those that wait for their time. The
 // caller sets the time of the next one.
 func (e *entry) unindexWaitingTrigger(job *jobState, exec string, x *store.Execution) error {
-	if job.state.WaitingTriggers--; job.state.WaitingTriggers == 0 {
-		deleteKey(e, e.m.triggerSearchStarts, job.id)
-	}
+	job.state.WaitingTriggers--
 	if err := e.unlistTimedInGroup(job, exec, x); err != nil {
 		return err
 	}
@@ -267,20 +259,9 @@ func (e *entry) setNextTrigger(job *jobState, at int64) error {
 }
 
 // firstTriggers lists the earliest waiting triggers of a job whose start time is not after until. most
-// limits their number. The next search begins at the first trigger that this one finds
-// (triggerSearchStarts). That saves stepping over the deletion markers that started triggers leave in
-// Badger.
+// limits their number.
 func (e *entry) firstTriggers(job *jobState, most int, until int64) (out []store.TriggerEntry, err error) {
-	from, ok := e.m.triggerSearchStarts[job.id]
-	if !ok {
-		from.At = math.MinInt64
-	}
-	first := true
-	err = e.tx.WaitingTriggers(job.id, from, func(t store.TriggerEntry) (bool, error) {
-		if first {
-			setKey(e, e.m.triggerSearchStarts, job.id, t)
-			first = false
-		}
+	err = e.tx.WaitingTriggers(job.id, store.TriggerEntry{At: math.MinInt64}, func(t store.TriggerEntry) (bool, error) {
 		if t.At > until {
 			return false, nil
 		}

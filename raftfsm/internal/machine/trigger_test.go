@@ -2,8 +2,8 @@ package machine
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
@@ -82,26 +82,6 @@ func TestDeletePayloadsInSteps(t *testing.T) {
 	}
 }
 
-// triggerSearchStarts checks that no trigger waits before the position from which it is searched for.
-func (a *auditor) triggerSearchStarts(f *applier) error {
-	for job, front := range f.triggerSearchStarts {
-		found := 0
-		err := a.r.WaitingTriggers(job, store.TriggerEntry{At: -1 << 63}, func(t store.TriggerEntry) (bool, error) {
-			if found++; cmp.Or(cmp.Compare(t.At, front.At), cmp.Compare(t.Exec, front.Exec)) < 0 {
-				return false, fmt.Errorf("%v waits before %v, where the triggers of %s begin", t, front, job)
-			}
-			return true, nil
-		})
-		if err == nil && found == 0 {
-			err = fmt.Errorf("the triggers of %s begin at %v, and none waits", job, front)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // A search for waiting triggers begins at the first one, and so does not pass all that have started or were
 // canceled.
 func TestSearchBeginsAtFirstTrigger(t *testing.T) {
@@ -114,19 +94,23 @@ func TestSearchBeginsAtFirstTrigger(t *testing.T) {
 		s.entry(&command.Command{Now: s.now, Body: &command.Command_Trigger{Trigger: &command.Trigger{Job: "job-0", Execution: one.Exec, At: one.At}}})
 		waiting = append(waiting, one)
 	}
+	tx := s.f.st.Begin() // Steps counts the deleted keys that a search passes only until they are flushed
+	defer tx.Discard()
+	b := &backlog{scenario: s.scenario}
+	var steps []int
 	for i, first := range waiting {
-		if front, ok := s.f.triggerSearchStarts["job-0"]; i > 0 && front != first {
-			t.Fatalf("after %d have gone, the search begins at %v (%v), the first is %v", i, front, ok, first)
+		cmd := &command.Command{Body: &command.Command_Cancel{Cancel: &command.Cancel{Job: "job-0", Execution: first.Exec}}}
+		if i%2 == 1 {
+			s.now, cmd.Body = first.At, &command.Command_StartTriggers{StartTriggers: &command.StartTriggers{Job: "job-0", ExpectAt: first.At}}
 		}
-		if i%2 == 0 {
-			s.entry(&command.Command{Now: s.now, Body: &command.Command_Cancel{Cancel: &command.Cancel{Job: "job-0", Execution: first.Exec}}})
-			continue
+		before := tx.Steps()
+		if res := b.applyBounded("the end of a wait", tx, &command.Effects{}, []*command.Command{cmd}); !res.Changed {
+			t.Fatalf("trigger %d: %v", i, res)
 		}
-		s.now = first.At
-		s.entry(&command.Command{Now: s.now, Body: &command.Command_StartTriggers{StartTriggers: &command.StartTriggers{Job: "job-0", ExpectAt: s.now}}})
+		steps = append(steps, tx.Steps()-before)
 	}
-	if n := len(s.f.triggerSearchStarts); n != 0 {
-		t.Errorf("%d jobs have waiting triggers", n)
+	if slices.Max(steps[80:]) > slices.Max(steps[:10])+10 {
+		t.Errorf("the work of the entries is %v", steps)
 	}
 }
 

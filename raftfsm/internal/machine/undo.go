@@ -48,7 +48,7 @@ func (d *derived) recheckAllQueues() {
 		d.keysToRecheck[key] = true
 	}
 	for queue := range d.waitingInJobQueue {
-		d.jobsToRecheck[d.searchStarts[queue].Job] = true
+		d.jobsToRecheck[jobOfQueue(queue)] = true
 	}
 }
 

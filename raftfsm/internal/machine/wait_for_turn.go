@@ -22,9 +22,6 @@ func (e *entry) mustWaitForTurn(job *jobState, exec string, x *store.Execution) 
 		return false, nil
 	}
 	own := jobQueueEntry(job.id, exec, x)
-	if !e.m.searchStarts[queueOf(own)].Before(own) { // saves the search for one that has just left that queue
-		return false, nil
-	}
 	head, err := e.queueHead(queueOf(own), 1)
 	return len(head) > 0 && head[0].Before(own), err
 }
