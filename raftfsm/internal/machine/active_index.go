@@ -47,6 +47,42 @@ func (x *activeIndex) read(job, exec string, a *store.Active) {
 	x.attempts[job][exec] = holder{a.Node, a.Incarnation}
 }
 
+// putInActiveIndex lists an unfinished execution, with its node if it has one, in the index of active and
+// buffered ones. Through that index, commands find it without reading the job's whole history.
+//
+// Its handler may ask for the job's previous successful run. So that run's record is pinned: retention
+// does not remove it while x is listed.
+func (e *entry) putInActiveIndex(job *jobState, exec string, x *store.Execution) error {
+	a := &store.Active{Grouped: isGrouped(x)}
+	if x.Wait == store.Wait_WAIT_ASSIGNED {
+		a.Node, a.Incarnation, a.Token = x.Node, x.Incarnation, x.Token
+	}
+	if hasPreviousSuccessKey(x) {
+		a.PreviousSuccessUpTo = x.PreviousSuccessUpTo
+		if err := e.pinPreviousSuccess(job, exec, x.PreviousSuccessUpTo); err != nil {
+			return err
+		}
+	}
+	if err := e.noteListed(job, exec, a); err != nil {
+		return err
+	}
+	return e.tx.PutActive(job.id, exec, a)
+}
+
+// removeFromActiveIndex removes x from the index of active and buffered executions. Its handler can no longer
+// ask for the job's previous success, so x stops protecting that record from retention.
+func (e *entry) removeFromActiveIndex(job *jobState, exec string, x *store.Execution) error {
+	if hasPreviousSuccessKey(x) {
+		if err := e.unpinPreviousSuccess(job, exec, x.PreviousSuccessUpTo); err != nil {
+			return err
+		}
+	}
+	if err := e.noteUnlisted(job, exec); err != nil {
+		return err
+	}
+	return e.tx.DeleteActive(job.id, exec)
+}
+
 // noteListed keeps the memory in step with an entry that is about to be written.
 func (e *entry) noteListed(job *jobState, exec string, a *store.Active) error {
 	if a.Node == "" {

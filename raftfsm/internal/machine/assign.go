@@ -1,7 +1,6 @@
 package machine
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -45,53 +44,12 @@ func (e *entry) findNodeOrQueue(job *jobState, exec string, x *store.Execution) 
 	return e.waitForNode(job, exec, x)
 }
 
-// waitForNode queues an execution until a node that can run it has free capacity.
-func (e *entry) waitForNode(job *jobState, exec string, x *store.Execution) error {
-	queue := encodeNodeNeeds(job.definition(), x)
-	nameOrHash := store.QueueName(queue, job.id, exec)
-	if err := e.reserveStartOrFreeSlot(job, x); err != nil {
-		return err
-	}
-	if isHash := nameOrHash != queue; isHash {
-		setKey(e, e.m.hashedQueues, nameOrHash, queue)
-	}
-	return e.enqueue(job, exec, x, queue, waitsForNode)
-}
-
 // preferredNode returns the node where a sticky job ran last, and "" for other jobs.
 func (job *jobState) preferredNode() string {
 	if job.definition().Sticky {
 		return job.state.LastNode
 	}
 	return ""
-}
-
-// enqueue adds an execution to a queue, in which it waits for a node or a concurrency key. The queue is
-// sorted by rank: the time from which the execution could start, made earlier by its priority. Before
-// the first attempt, the start deadline of the job applies.
-func (e *entry) enqueue(job *jobState, exec string, x *store.Execution, queue string, wait store.Wait) error {
-	x.Wait = wait
-	since := max(x.ReadyAt, cmp.Or(job.requeuedAt, e.now))
-	if isGrouped(x) && job.requeuedAt == 0 {
-		since = e.nextTurn(job)
-	}
-	rank := since - int64(x.Priority)*agingStep
-	setQueuePosition(x, queue, rank)
-	x.Node, x.Incarnation, x.DeadlineAt = "", 0, 0
-	if hasStartDeadline(x) && job.definition().StartDeadline > 0 {
-		x.DeadlineAt = x.ReadyAt + job.definition().StartDeadline
-		if err := e.watchDeadline(job, exec, x); err != nil {
-			return err
-		}
-	}
-	w := waitingEntry(job.id, exec, x)
-	if err := e.insertIntoQueue(w); err != nil {
-		return err
-	}
-	if err := e.putInActiveIndex(job, exec, x); err != nil {
-		return err
-	}
-	return e.tx.PutExecution(job.id, exec, x)
 }
 
 // setQueuePosition notes in an execution's record in which queue it waits. Lower ranks start first.
@@ -180,42 +138,6 @@ func (e *entry) payloadOf(job *jobState, exec string, x *store.Execution) ([]byt
 		return nil, fmt.Errorf("execution %s:%s has lost its payload", job.id, exec)
 	}
 	return p.Data, nil
-}
-
-// releaseAttempt notes that a node does not hold an attempt any more. The node's capacity is free
-// again, and so is the lock that keeps the job's executions from overlapping.
-func (e *entry) releaseAttempt(job *jobState, exec string, x *store.Execution) error {
-	if sess := e.m.sessions[x.Node]; sess != nil && sess.Incarnation == x.Incarnation { // a node that has restarted no longer counts it
-		setValue(e, &sess.load, sess.load-1)
-	}
-	x.Wait = store.Wait_WAIT_NONE
-	if isGrouped(x) {
-		return e.countAttemptEnded(job, x)
-	}
-	lock, err := e.tx.Lock(lockOf(job.id, x))
-	if err != nil {
-		return err
-	}
-	if lock != nil && lock.Execution == exec {
-		return e.tx.DeleteLock(lockOf(job.id, x))
-	}
-	return nil
-}
-
-// dequeue takes an execution out of its queue, and stops watching its start deadline. Others at its
-// concurrency key may then take its turn, or the start that it had reserved under the key's rate.
-func (e *entry) dequeue(job *jobState, exec string, x *store.Execution) error {
-	if err := e.unwatchDeadline(job, exec, x); err != nil {
-		return err
-	}
-	if err := e.updateKeyOnDequeue(x); err != nil {
-		return err
-	}
-	w := waitingEntry(job.id, exec, x)
-	if nameIsLong := queueOf(w) != unhashedQueueName(x); nameIsLong { // only long names are hashed
-		setQueuePosition(x, "", x.Rank) // saves space in the record
-	}
-	return e.deleteFromQueue(w)
 }
 
 // requeue moves a queued execution to the queue that its edited job calls for.

@@ -61,20 +61,6 @@ func (e *entry) takeSlotOrQueue(job *jobState, exec string, x *store.Execution) 
 	return false, e.waitForKey(job, exec, x)
 }
 
-// waitForKey queues an execution at its job's concurrency key. One that has a slot already waits
-// only for the key's rate, in a queue of its own.
-func (e *entry) waitForKey(job *jobState, exec string, x *store.Execution) error {
-	key := job.definition().ConcurrencyKey
-	queue := keyQueue(key)
-	if hasSlot := keyOfSlot(x) == key; hasSlot {
-		queue = rateQueue(key)
-	}
-	if err := e.enqueue(job, exec, x, queue, waitsAtKey); err != nil {
-		return err
-	}
-	return e.scheduleKeyRecheck(key) // jobs that share a key can have different limits, so x may start where others cannot
-}
-
 // hasWaiters reports whether executions wait at a concurrency key.
 func (d *derived) hasWaiters(key string) bool { return d.waitingForSlot[key]+d.waitingForRate[key] > 0 }
 

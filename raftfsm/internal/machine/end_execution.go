@@ -43,49 +43,6 @@ func (e *entry) endWithoutStartingNext(job *jobState, exec string, x *store.Exec
 	return e.removeFromActiveIndex(job, exec, x)
 }
 
-// stopWaiting removes an execution from where it is: a queue, the due index, the buffer of its job,
-// or its node.
-func (e *entry) stopWaiting(job *jobState, exec string, x *store.Execution) error {
-	switch x.Wait {
-	case waitsForNode, waitsAtKey:
-		return e.dequeue(job, exec, x)
-	case waitsForReadyTime:
-		return e.tx.DeleteDue(store.DueEntry{At: x.ReadyAt, Kind: store.DueReady, Job: job.id, Exec: exec})
-	case waitsInBuffer:
-		job.state.Buffer = without(job.state.Buffer, exec)
-		return e.unwatchDeadline(job, exec, x)
-	case waitsForGroupTurn:
-		return e.stopWaitingInGroup(job, exec, x)
-	case waitsInJobQueue:
-		if isGrouped(x) {
-			return e.stopWaitingInGroup(job, exec, x)
-		}
-		return e.leaveJobQueue(job, exec, x)
-	case waitsForResume:
-		return e.leaveHold(job, exec, x)
-	case waitsForTriggerTime:
-		return e.unparkTrigger(job, exec, x)
-	case store.Wait_WAIT_ASSIGNED:
-		return e.releaseAttempt(job, exec, x)
-	default:
-		return nil
-	}
-}
-
-// without returns a list that lacks one, and leaves the elements of list as they are.
-func without(list []string, one string) []string {
-	if len(list) > 0 && list[0] == one { // the usual case needs no copy
-		return list[1:]
-	}
-	out := list[:0:0]
-	for _, s := range list {
-		if s != one {
-			out = append(out, s)
-		}
-	}
-	return out
-}
-
 func failed(s store.Status) bool {
 	return s == store.Status_STATUS_FAILED || s == store.Status_STATUS_TIMED_OUT || s == store.Status_STATUS_LOST
 }

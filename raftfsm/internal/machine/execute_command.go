@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
@@ -220,32 +218,6 @@ func (e *entry) placeOrPostponeIfTooBig(job *jobState, exec string, x *store.Exe
 	e.undo(before)
 	unassigned.restore(job, x)
 	return e.waitUntil(job, exec, x, e.retryTime(x))
-}
-
-// beforeAssign holds what assignOrQueue may change in its arguments, which a savepoint does not cover.
-type beforeAssign struct {
-	execution *store.Execution
-	active    uint64
-	lastNode  string
-	buffer    []string
-
-	queued, queuedRetries, activeGrouped uint64
-	queuedSuccessUpTo                    string
-}
-
-// copyBeforeAssign copies all that assignOrQueue may change in job and x, so that it can be undone.
-func copyBeforeAssign(job *jobState, x *store.Execution) beforeAssign {
-	st := job.state
-	return beforeAssign{proto.CloneOf(x), st.Active, st.LastNode, st.Buffer, st.Queued, st.QueuedRetries, st.ActiveGrouped, st.QueuedSuccessUpTo}
-}
-
-// restore sets job and x back to what copyBeforeAssign has copied.
-func (b beforeAssign) restore(job *jobState, x *store.Execution) {
-	job.state.Active, job.state.LastNode, job.state.Buffer = b.active, b.lastNode, b.buffer
-	job.state.Queued, job.state.QueuedRetries, job.state.QueuedSuccessUpTo = b.queued, b.queuedRetries, b.queuedSuccessUpTo
-	job.state.ActiveGrouped = b.activeGrouped
-	proto.Reset(x)
-	proto.Merge(x, b.execution)
 }
 
 // retryTime returns when to try again to assign an execution, at the latest at its start deadline.

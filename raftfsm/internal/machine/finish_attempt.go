@@ -175,25 +175,6 @@ func retriesExhausted(r *store.Retry, x *store.Execution, c *command.Finish) boo
 	return r.GetMaxElapsed() > 0 && c.RetryAt-x.FirstStart > r.GetMaxElapsed()
 }
 
-// waitUntil has an execution wait for the time of its next attempt. It still counts as active
-// for the overlap policy.
-func (e *entry) waitUntil(job *jobState, exec string, x *store.Execution, at int64) error {
-	if isGrouped(x) || keyOfSlot(x) != "" && e.isStranded(job, x) { // a grouped one holds up only its group
-		if err := e.releaseSlot(x); err != nil {
-			return err
-		}
-	}
-	x.Wait, x.ReadyAt, x.Node, x.Incarnation = waitsForReadyTime, at, "", 0
-	x.RecallAt = notRecalled // it is on no node now, so drop any request that its node give it back
-	if err := e.putDue(store.DueEntry{At: at, Kind: store.DueReady, Job: job.id, Exec: exec}, job.definitionOrNil()); err != nil {
-		return err
-	}
-	if err := e.putInActiveIndex(job, exec, x); err != nil {
-		return err
-	}
-	return e.tx.PutExecution(job.id, exec, x)
-}
-
 // uncountAttempt notes that an assigned attempt never started, so it counts neither as an attempt nor
 // against a rate limit.
 func (e *entry) uncountAttempt(x *store.Execution) error {

@@ -234,62 +234,6 @@ func (e *entry) joinGroup(job *jobState, exec string, x *store.Execution) error 
 	return e.assignOrQueue(job, exec, x)
 }
 
-// enterLine puts an execution into the line of its group, at its position. The caller saves the group.
-func (e *entry) enterLine(job *jobState, g groupState, exec string, x *store.Execution) error {
-	x.Wait, x.Node, x.Incarnation = waitsInJobQueue, "", 0
-	job.state.Queued++
-	if err := e.watchDeadline(job, exec, x); err != nil {
-		return err
-	}
-	if err := e.addMember(g, store.LineList, exec, x); err != nil {
-		return err
-	}
-	return e.tx.PutExecution(job.id, exec, x)
-}
-
-// leaveLine takes an execution out of the line of its group. The caller saves the group.
-func (e *entry) leaveLine(job *jobState, g groupState, exec string, x *store.Execution) error {
-	job.state.Queued--
-	if err := e.unwatchDeadline(job, exec, x); err != nil {
-		return err
-	}
-	return e.removeMember(g, store.LineList, x)
-}
-
-// stopWaitingInGroup takes an execution out of the line or the retries of its group.
-func (e *entry) stopWaitingInGroup(job *jobState, exec string, x *store.Execution) error {
-	return e.changeGroup(job, x, func(g groupState) error {
-		if x.Wait == waitsForGroupTurn {
-			return e.removeMember(g, store.RetryList, x)
-		}
-		return e.leaveLine(job, g, exec, x)
-	})
-}
-
-// activateInGroup counts an execution among the active ones of its group. The caller saves the group.
-func (e *entry) activateInGroup(job *jobState, g groupState, exec string, x *store.Execution) error {
-	job.state.ActiveGrouped++
-	return e.addMember(g, store.ActiveList, exec, x)
-}
-
-// deactivate notes that an execution does not count as active any more, in its job or its group.
-func (e *entry) deactivate(job *jobState, exec string, x *store.Execution) error {
-	if !isGrouped(x) {
-		job.state.Active--
-		return nil
-	}
-	return e.changeGroup(job, x, func(g groupState) error { return e.deactivateInGroup(job, g, exec, x) })
-}
-
-// deactivateInGroup reverses activateInGroup. The caller saves the group.
-func (e *entry) deactivateInGroup(job *jobState, g groupState, exec string, x *store.Execution) error {
-	job.state.ActiveGrouped--
-	if g.Contender == exec {
-		g.Contender = ""
-	}
-	return e.removeMember(g, store.ActiveList, x)
-}
-
 // makeContender makes an active execution the one of its group that waits for a slot and a node, and
 // saves the group.
 func (e *entry) makeContender(job *jobState, g groupState, exec string, x *store.Execution) error {
@@ -373,39 +317,6 @@ func (e *entry) countAttemptEnded(job *jobState, x *store.Execution) error {
 	})
 }
 
-// returnToGroup has an active execution that is in no queue wait in its group, at its old position.
-// Only one that has started stays active.
-func (e *entry) returnToGroup(job *jobState, exec string, x *store.Execution) error {
-	clearQueuePosition(x)
-	if err := e.releaseSlot(x); err != nil {
-		return err
-	}
-	if !store.HasStarted(x) {
-		if err := e.removeFromActiveIndex(job, exec, x); err != nil {
-			return err
-		}
-		return e.changeGroup(job, x, func(g groupState) error {
-			if err := e.deactivateInGroup(job, g, exec, x); err != nil {
-				return err
-			}
-			return e.enterLine(job, g, exec, x)
-		})
-	}
-	x.Wait, x.Node, x.Incarnation = waitsForGroupTurn, "", 0
-	if err := e.putInActiveIndex(job, exec, x); err != nil {
-		return err
-	}
-	if err := e.tx.PutExecution(job.id, exec, x); err != nil {
-		return err
-	}
-	return e.changeGroup(job, x, func(g groupState) error {
-		if g.Contender == exec {
-			g.Contender = ""
-		}
-		return e.addMember(g, store.RetryList, exec, x)
-	})
-}
-
 // advanceGroups gives each changed group of a job its next contender, if it may have one.
 func (e *entry) advanceGroups(job *jobState) error {
 	for i := 0; i < len(job.groupsToAdvance) && job.exists(); i++ { // a step may add its group again
@@ -473,23 +384,6 @@ func (e *entry) nextTurn(job *jobState) int64 {
 		job.state.LastTurn++
 	}
 	return job.state.LastTurn
-}
-
-// listTimedInGroup lists a trigger that waits for its time in its group, if it has one.
-func (e *entry) listTimedInGroup(job *jobState, exec string, x *store.Execution) error {
-	if !isGrouped(x) {
-		return nil
-	}
-	x.GroupPosition = e.nextSequence()
-	return e.tx.InsertMember(store.TimedMember(job.id, exec, x))
-}
-
-// unlistTimedInGroup reverses listTimedInGroup.
-func (e *entry) unlistTimedInGroup(job *jobState, exec string, x *store.Execution) error {
-	if !isGrouped(x) {
-		return nil
-	}
-	return e.tx.DeleteMember(store.TimedMember(job.id, exec, x))
 }
 
 // listLinesWhile lists the executions in the lines of a job's groups, until fits returns false. It lists

@@ -1,8 +1,6 @@
 package machine
 
 import (
-	"fmt"
-
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
@@ -52,60 +50,12 @@ func (e *entry) holdEarlierWork(job *jobState) error {
 // before the job paused itself.
 func (job *jobState) noteAccepted(x *store.Execution) { x.AcceptedInSelfPause = job.state.SelfPause }
 
-// keepsTurnWhileHeld reports whether a held execution stays active. The later items of its group wait for
-// it, and so does all that waited while it had its earlier attempts.
-func keepsTurnWhileHeld(x *store.Execution) bool { return x.Group != "" || store.HasStarted(x) }
-
-// isHeldAside reports whether an execution is held, and not active meanwhile. It counts as queued.
-func isHeldAside(x *store.Execution) bool { return x.Wait == waitsForResume && !keepsTurnWhileHeld(x) }
-
-// hold has an active execution wait for the end of its job's pause. It must be in no queue.
-func (e *entry) hold(job *jobState, exec string, x *store.Execution) error {
-	if err := e.releaseSlot(x); err != nil {
-		return err
-	}
-	clearQueuePosition(x)
-	x.Wait, x.Node, x.Incarnation, x.DeadlineAt = waitsForResume, "", 0, 0
-	if deadline := job.definition().StartDeadline; deadline > 0 && hasStartDeadline(x) {
-		x.DeadlineAt = x.ReadyAt + deadline
-	}
-	if err := e.watchDeadline(job, exec, x); err != nil {
-		return err
-	}
-	if err := e.tx.PutExecution(job.id, exec, x); err != nil {
-		return err
-	}
-	if err := e.insertIntoQueue(heldEntry(job.id, exec, x)); err != nil {
-		return err
-	}
-	if isGrouped(x) { // a retry may wait behind it
-		job.groupsToAdvance = append(job.groupsToAdvance, groupOf(job, x))
-	}
-	if keepsTurnWhileHeld(x) {
-		return e.putInActiveIndex(job, exec, x)
-	}
-	job.state.Active--
-	job.state.Queued++
-	return e.removeFromActiveIndex(job, exec, x)
-}
-
 // holdQueued holds an execution whose turn has come in the queue for a slot or for a node.
 func (e *entry) holdQueued(job *jobState, exec string, x *store.Execution) error {
 	if err := e.dequeue(job, exec, x); err != nil {
 		return err
 	}
 	return e.hold(job, exec, x)
-}
-
-// leaveHold takes an execution out of the queue of its job's held executions.
-func (e *entry) leaveHold(job *jobState, exec string, x *store.Execution) error {
-	if err := e.unwatchDeadline(job, exec, x); err != nil {
-		return err
-	}
-	if isHeldAside(x) {
-		job.state.Queued--
-	}
-	return e.deleteFromQueue(heldEntry(job.id, exec, x))
 }
 
 // advanceHeld releases the held executions of a job that is not paused, as many as one entry may. It also
@@ -192,15 +142,6 @@ func (e *entry) olderAwaitsRelease(job *jobState, exec string, x *store.Executio
 	}
 	oldest, err := e.queueHead(heldQueue(job.id), 1)
 	return len(oldest) > 0 && oldest[0].Before(heldEntry(job.id, exec, x)), err
-}
-
-// heldExecution reads an execution that the queue of held ones names.
-func (e *entry) heldExecution(job, exec string) (*store.Execution, error) {
-	x, err := e.tx.Execution(job, exec)
-	if err == nil && x.GetWait() != waitsForResume {
-		err = fmt.Errorf("held execution %s:%s does not wait for a resume or %w", job, exec, errNoRecord)
-	}
-	return x, err
 }
 
 // listHeldAsideWhile lists the held executions of a job that are not active, until fits returns false. It

@@ -1,7 +1,6 @@
 package machine
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
@@ -31,32 +30,6 @@ func jobQueueEntry(job, exec string, x *store.Execution) store.WaitingEntry {
 // usesJobQueue reports whether an execution waits in the queue of its job while others are active.
 func usesJobQueue(def *store.Definition, x *store.Execution) bool {
 	return overlapOf(def, x) == store.Overlap_OVERLAP_QUEUE
-}
-
-// enterJobQueue adds an execution to the queue of its job, where it waits until the job's earlier ones
-// have ended (OverlapQueue).
-func (e *entry) enterJobQueue(job *jobState, exec string, x *store.Execution) error {
-	x.Wait, x.Node, x.Incarnation = waitsInJobQueue, "", 0
-	if err := e.watchDeadline(job, exec, x); err != nil {
-		return err
-	}
-	w := jobQueueEntry(job.id, exec, x)
-	job.state.Queued++
-	job.countQueuedRetry(x)
-	if err := e.insertIntoQueue(w); err != nil {
-		return err
-	}
-	return e.tx.PutExecution(job.id, exec, x)
-}
-
-// leaveJobQueue takes an execution out of the queue of its job.
-func (e *entry) leaveJobQueue(job *jobState, exec string, x *store.Execution) error {
-	if err := e.unwatchDeadline(job, exec, x); err != nil {
-		return err
-	}
-	job.state.Queued--
-	job.uncountQueuedRetry(x)
-	return e.deleteFromQueue(jobQueueEntry(job.id, exec, x))
 }
 
 // jobQueueNodes lists the nodes for which a job has a queue, with anyNode for its unbound executions.
@@ -191,15 +164,6 @@ func (e *entry) startOlderQueued(job *jobState, queue string, readyAt int64) err
 			return err
 		}
 	}
-}
-
-// queuedExecution reads an execution that an entry of a job's queue names.
-func (e *entry) queuedExecution(job, exec string) (*store.Execution, error) {
-	x, err := e.tx.Execution(job, exec)
-	if err == nil && x.GetWait() != waitsInJobQueue {
-		err = fmt.Errorf("execution %s:%s in the queue of its job does not wait there or %w", job, exec, errNoRecord)
-	}
-	return x, err
 }
 
 // mustStayInJobQueue reports whether an execution in the queue has to wait for active ones, or for older

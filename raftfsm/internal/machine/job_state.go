@@ -188,18 +188,6 @@ func (job *jobState) changedSinceProposed(c basedOnRead) bool {
 // countUnfinished counts the job's executions that have not ended.
 func (job *jobState) countUnfinished() uint64 { return store.Unfinished(job.state) }
 
-// What an unfinished execution waits for (Execution.Wait), unless a node has it.
-const (
-	waitsForNode        = store.Wait_WAIT_ROOM
-	waitsAtKey          = store.Wait_WAIT_KEY
-	waitsForReadyTime   = store.Wait_WAIT_INSTANT
-	waitsForTriggerTime = store.Wait_WAIT_TRIGGER
-	waitsForGroupTurn   = store.Wait_WAIT_GROUP
-	waitsInBuffer       = store.Wait_WAIT_OVERLAP
-	waitsInJobQueue     = store.Wait_WAIT_TURN
-	waitsForResume      = store.Wait_WAIT_PAUSE
-)
-
 // ledgerRecord is an execution with its key.
 type ledgerRecord struct {
 	exec string
@@ -264,53 +252,6 @@ func (e *entry) eachOf(job *jobState, keys []string, fn func(exec string, x *sto
 		}
 	}
 	return nil
-}
-
-// putInActiveIndex lists an unfinished execution, with its node if it has one, in the index of active and
-// buffered ones. Through that index, commands find it without reading the job's whole history.
-//
-// Its handler may ask for the job's previous successful run. So that run's record is pinned: retention
-// does not remove it while x is listed.
-func (e *entry) putInActiveIndex(job *jobState, exec string, x *store.Execution) error {
-	a := &store.Active{Grouped: isGrouped(x)}
-	if x.Wait == store.Wait_WAIT_ASSIGNED {
-		a.Node, a.Incarnation, a.Token = x.Node, x.Incarnation, x.Token
-	}
-	if hasPreviousSuccessKey(x) {
-		a.PreviousSuccessUpTo = x.PreviousSuccessUpTo
-		if err := e.pinPreviousSuccess(job, exec, x.PreviousSuccessUpTo); err != nil {
-			return err
-		}
-	}
-	if err := e.noteListed(job, exec, a); err != nil {
-		return err
-	}
-	return e.tx.PutActive(job.id, exec, a)
-}
-
-// removeFromActiveIndex removes x from the index of active and buffered executions. Its handler can no longer
-// ask for the job's previous success, so x stops protecting that record from retention.
-func (e *entry) removeFromActiveIndex(job *jobState, exec string, x *store.Execution) error {
-	if hasPreviousSuccessKey(x) {
-		if err := e.unpinPreviousSuccess(job, exec, x.PreviousSuccessUpTo); err != nil {
-			return err
-		}
-	}
-	if err := e.noteUnlisted(job, exec); err != nil {
-		return err
-	}
-	return e.tx.DeleteActive(job.id, exec)
-}
-
-// isActive reports whether an unfinished execution has passed the overlap policy of its job: it runs,
-// or waits for a slot, a node or its start time. Others may have to wait for it.
-func isActive(x *store.Execution) bool { return inActiveIndex(x) && x.Wait != waitsInBuffer }
-
-// inActiveIndex reports whether an unfinished execution is in the index of active and buffered ones.
-// Those in the queue of their job, triggers that wait for their time and most held ones are not, because
-// there can be very many.
-func inActiveIndex(x *store.Execution) bool {
-	return x.Wait != waitsInJobQueue && x.Wait != waitsForTriggerTime && !isHeldAside(x)
 }
 
 // deletedSince reports whether the job was deleted after an execution was created. A job that was

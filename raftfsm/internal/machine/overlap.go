@@ -127,35 +127,6 @@ func (e *entry) start(job *jobState, exec string, x *store.Execution) error {
 	return e.assignOrQueue(job, exec, x)
 }
 
-// buffer keeps an execution until the job's others have ended. It does not count as active,
-// so it does not block others.
-func (e *entry) buffer(job *jobState, exec string, x *store.Execution) error {
-	job.state.Buffer = append(job.state.Buffer, exec)
-	x.Wait, x.Node, x.Incarnation = waitsInBuffer, "", 0
-	if err := e.watchDeadline(job, exec, x); err != nil {
-		return err
-	}
-	if err := e.putInActiveIndex(job, exec, x); err != nil { // that index lists buffered executions, too
-		return err
-	}
-	return e.tx.PutExecution(job.id, exec, x)
-}
-
-// watchDeadline has the planner end a waiting execution when its start deadline has passed.
-func (e *entry) watchDeadline(job *jobState, exec string, x *store.Execution) error {
-	if x.DeadlineAt == 0 {
-		return nil
-	}
-	return e.putDue(store.DueEntry{At: x.DeadlineAt, Kind: store.DueDeadline, Job: job.id, Exec: exec}, job.definitionOrNil())
-}
-
-func (e *entry) unwatchDeadline(job *jobState, exec string, x *store.Execution) error {
-	if x.DeadlineAt == 0 {
-		return nil
-	}
-	return e.tx.DeleteDue(store.DueEntry{At: x.DeadlineAt, Kind: store.DueDeadline, Job: job.id, Exec: exec})
-}
-
 // replaceOthers applies the two overlap policies under which a new execution, x, ends the job's earlier
 // ones. Buffered ones end as skipped, and active ones are canceled or terminated.
 func (e *entry) replaceOthers(job *jobState, exec string, x *store.Execution, policy store.Overlap) error {
@@ -236,15 +207,6 @@ func (e *entry) skipBuffered(job *jobState, boundNode string) error {
 		}
 	}
 	return nil
-}
-
-// removeFromBuffer removes the index entries of a buffered execution. The caller has taken
-// it out of the buffer.
-func (e *entry) removeFromBuffer(job *jobState, exec string, x *store.Execution) error {
-	if err := e.unwatchDeadline(job, exec, x); err != nil {
-		return err
-	}
-	return e.removeFromActiveIndex(job, exec, x)
 }
 
 // startBuffered goes through the job's buffer: the executions that the overlap policy has made wait for

@@ -142,25 +142,6 @@ func replacedTime(c *command.Trigger, x *store.Execution) int64 {
 	return min(c.At, max(x.CreatedAt+c.MaxDelay, x.TriggerTime))
 }
 
-// withdrawUnstarted takes an unstarted execution out of all queues, indexes and counts.
-func (e *entry) withdrawUnstarted(job *jobState, exec string, x *store.Execution) error {
-	wasActive, wasIndexed := isActive(x), inActiveIndex(x)
-	if err := e.stopWaiting(job, exec, x); err != nil || !wasIndexed {
-		return err
-	}
-	if !wasActive { // it was buffered
-		return e.removeFromActiveIndex(job, exec, x)
-	}
-	clearQueuePosition(x)
-	if err := e.releaseSlot(x); err != nil {
-		return err
-	}
-	if err := e.deactivate(job, exec, x); err != nil {
-		return err
-	}
-	return e.removeFromActiveIndex(job, exec, x)
-}
-
 // copyRequest gives x the payload, key and options of a trigger. The caller writes x.
 func (e *entry) copyRequest(job *jobState, c *command.Trigger, exec string, x *store.Execution) (err error) {
 	x.HasOverlap, x.Overlap, x.Actor, x.Note = c.HasOverlap, c.Overlap, e.cmd.Actor, e.cmd.Note

@@ -87,14 +87,6 @@ func (e *entry) restartedSweep(job *jobState) *store.Sweep {
 	return sweep
 }
 
-// countActivated counts an execution that has passed the overlap policy. Earlier replacements spare it.
-func (e *entry) countActivated(job *jobState, x *store.Execution) {
-	job.state.Active++
-	if len(e.m.sweeps[job.id].GetReplacements()) > 0 {
-		x.ActivatedAfter = e.applied.Sequence
-	}
-}
-
 // replacementOf returns the newest replacement that ends an active execution, nil if there is none.
 func (e *entry) replacementOf(job *jobState, x *store.Execution) *store.Replacement {
 	for _, r := range e.m.sweeps[job.id].GetReplacements() {

@@ -178,55 +178,6 @@ func triggerEntry(exec string, x *store.Execution) store.TriggerEntry {
 // isTimedTrigger reports whether x is a trigger that names its start time.
 func isTimedTrigger(x *store.Execution) bool { return x.TriggerTime != 0 }
 
-// parkTrigger stores a trigger among those of its job that wait for their start time. The planner
-// watches only the earliest of these times (NextTrigger), and none while the job is paused.
-func (e *entry) parkTrigger(job *jobState, exec string, x *store.Execution) error {
-	x.Wait, x.Node, x.Incarnation, x.DeadlineAt = waitsForTriggerTime, "", 0, 0
-	if err := e.listTimedInGroup(job, exec, x); err != nil {
-		return err
-	}
-	t := triggerEntry(exec, x)
-	if err := e.indexWaitingTrigger(job, t); err != nil {
-		return err
-	}
-	if err := e.tx.PutExecution(job.id, exec, x); err != nil {
-		return err
-	}
-	earlierIsWatched := job.state.NextTrigger != 0 && job.state.NextTrigger <= t.At
-	if job.state.Paused || earlierIsWatched {
-		return nil
-	}
-	return e.setNextTrigger(job, t.At)
-}
-
-// indexWaitingTrigger adds a trigger to the index of those that wait for their time.
-func (e *entry) indexWaitingTrigger(job *jobState, t store.TriggerEntry) error {
-	job.state.WaitingTriggers++
-	if err := e.tx.AssumeNoWaitingTrigger(job.id, t); err != nil { // the entry is new, which saves the store a lookup
-		return err
-	}
-	return e.tx.PutWaitingTrigger(job.id, t)
-}
-
-// unindexWaitingTrigger takes a trigger out of the index of those that wait for their time. The
-// caller sets the time of the next one.
-func (e *entry) unindexWaitingTrigger(job *jobState, exec string, x *store.Execution) error {
-	job.state.WaitingTriggers--
-	if err := e.unlistTimedInGroup(job, exec, x); err != nil {
-		return err
-	}
-	return e.tx.DeleteWaitingTrigger(job.id, triggerEntry(exec, x))
-}
-
-// unparkTrigger removes a trigger from those that wait for their time. If it was the first, the
-// planner waits for the next one.
-func (e *entry) unparkTrigger(job *jobState, exec string, x *store.Execution) error {
-	if err := e.unindexWaitingTrigger(job, exec, x); err != nil || x.ReadyAt != job.state.NextTrigger {
-		return err
-	}
-	return e.scheduleFirstTrigger(job)
-}
-
 // scheduleFirstTrigger has the planner start the first waiting trigger of a job when its time has come,
 // unless the job is paused.
 func (e *entry) scheduleFirstTrigger(job *jobState) error {
@@ -314,15 +265,6 @@ func (e *entry) startTriggers(c *command.StartTriggers) (*command.Result, error)
 // planner saw, and that time has come.
 func (e *entry) firstTriggerIsDueAt(job *jobState, plannedAt int64) bool {
 	return plannedAt != never && job.state.NextTrigger == plannedAt && plannedAt <= e.now
-}
-
-// waitingTrigger reads an execution that the index of waiting triggers names.
-func (e *entry) waitingTrigger(job, exec string) (*store.Execution, error) {
-	x, err := e.tx.Execution(job, exec)
-	if err == nil && x.GetWait() != waitsForTriggerTime {
-		err = fmt.Errorf("trigger %s:%s does not wait for its time or %w", job, exec, errNoRecord)
-	}
-	return x, err
 }
 
 // startTrigger starts a trigger whose time has come, under the definition that the job has now.

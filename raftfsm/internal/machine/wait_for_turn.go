@@ -26,28 +26,6 @@ func (e *entry) mustWaitForTurn(job *jobState, exec string, x *store.Execution) 
 	return len(head) > 0 && head[0].Before(own), err
 }
 
-// waitForTurn makes an active execution wait for the others of its job. It then neither counts as active
-// nor holds a slot of a concurrency key.
-func (e *entry) waitForTurn(job *jobState, exec string, x *store.Execution) error {
-	job.state.Active--
-	if err := e.releaseSlot(x); err != nil {
-		return err
-	}
-	if e.belowLevel(command.Level5) {
-		return e.buffer(job, exec, x)
-	}
-	return e.moveToJobQueue(job, exec, x)
-}
-
-// moveToJobQueue takes an execution from the active index to the queue of its job.
-func (e *entry) moveToJobQueue(job *jobState, exec string, x *store.Execution) error {
-	if err := e.removeFromActiveIndex(job, exec, x); err != nil {
-		return err
-	}
-	clearQueuePosition(x)
-	return e.enterJobQueue(job, exec, x)
-}
-
 const (
 	// bufferMax is more than an overlap policy puts into a buffer.
 	bufferMax = 2 * bufferDefault
