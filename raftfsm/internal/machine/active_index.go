@@ -54,7 +54,7 @@ func (x *activeIndex) read(job, exec string, a *store.Active) {
 // does not remove it while x is listed.
 func (e *entry) putInActiveIndex(job *jobState, exec string, x *store.Execution) error {
 	a := &store.Active{Grouped: isGrouped(x)}
-	if x.Wait == store.Wait_WAIT_ASSIGNED {
+	if x.Wait == onNode {
 		a.Node, a.Incarnation, a.Token = x.Node, x.Incarnation, x.Token
 	}
 	if hasPreviousSuccessKey(x) {

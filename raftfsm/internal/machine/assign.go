@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -22,7 +23,7 @@ func (e *entry) assignOrQueue(job *jobState, exec string, x *store.Execution) er
 		}
 	}
 	if e.pauseHolds(job, x) {
-		return e.hold(job, exec, x)
+		return e.waitForResume(job, exec, x)
 	}
 	if passed, err := e.takeSlotOrQueue(job, exec, x); err != nil || !passed {
 		return err
@@ -52,6 +53,16 @@ func (job *jobState) preferredNode() string {
 	return ""
 }
 
+// rankOf returns the place of an execution that enters the queue for a slot or a node: the time from which it
+// could start, made earlier by its priority.
+func (e *entry) rankOf(job *jobState, x *store.Execution) int64 {
+	since := max(x.ReadyAt, cmp.Or(job.requeuedAt, e.now))
+	if isGrouped(x) && job.requeuedAt == never {
+		since = e.nextTurn(job)
+	}
+	return since - int64(x.Priority)*agingStep
+}
+
 // setQueuePosition notes in an execution's record in which queue it waits. Lower ranks start first.
 func setQueuePosition(x *store.Execution, queue string, rank int64) { x.Class, x.Rank = queue, rank }
 
@@ -73,7 +84,7 @@ func waitingEntry(job, exec string, x *store.Execution) store.WaitingEntry {
 
 // assign gives the next attempt of an execution to a node, with a new fencing token. If the job's
 // executions must not overlap, the execution also takes the job's lock. If another one still has
-// that, which happens only after an edit, this one waits for its turn instead (waitForTurn).
+// that, which happens only after an edit, this one waits for its turn instead (waitForOthers).
 func (e *entry) assign(job *jobState, exec string, x *store.Execution, node string) error {
 	if isGrouped(x) {
 		if starts, err := e.startOrReturn(job, exec, x); err != nil || !starts {
@@ -82,33 +93,19 @@ func (e *entry) assign(job *jobState, exec string, x *store.Execution, node stri
 	}
 	exclusive := !isGrouped(x) && overlapOf(job.definition(), x) != store.Overlap_OVERLAP_ALLOW_ALL
 	if exclusive {
-		if waits, err := e.mustWaitForTurn(job, exec, x); err != nil {
+		if waits, err := e.mustWaitForOthers(job, exec, x); err != nil {
 			return err
 		} else if waits {
-			return e.waitForTurn(job, exec, x)
+			return e.waitForOthers(job, exec, x)
 		}
 	}
-	sess := e.m.sessions[node]
-	setValue(e, &sess.load, sess.load+1)
-	if err := e.unwatchDeadline(job, exec, x); err != nil { // its start deadline no longer applies
-		return err
-	}
-	x.DeadlineAt = 0
-	x.Wait, x.Node, x.Incarnation, x.Token = store.Wait_WAIT_ASSIGNED, node, sess.Incarnation, e.nextSequence()
-	clearQueuePosition(x)
-	x.Version = job.version()
+	x.Token, x.Version = e.nextSequence(), job.version()
 	if err := e.setPreviousSuccess(job, x); err != nil { // the handler may ask for it
 		return err
 	}
 	x.Attempts++
 	if job.definition().Sticky { // the job prefers the node that ran it last
 		job.state.LastNode = node
-	}
-	if exclusive {
-		lock := &store.Lock{Execution: exec, Node: node, Incarnation: sess.Incarnation, Token: x.Token}
-		if err := e.tx.PutLock(lockOf(job.id, x), lock); err != nil {
-			return err
-		}
 	}
 	if err := e.countStartForRate(job, x); err != nil {
 		return err
@@ -119,10 +116,7 @@ func (e *entry) assign(job *jobState, exec string, x *store.Execution, node stri
 	}
 	e.eff.Assigned = append(e.eff.Assigned, command.Assignment{Job: job.id, Exec: exec, Execution: x, Record: job.record, Payload: payload})
 	e.report(command.ExecutionAssigned, job.id, exec, x)
-	if err := e.putInActiveIndex(job, exec, x); err != nil {
-		return err
-	}
-	return e.tx.PutExecution(job.id, exec, x)
+	return e.putOnNode(job, exec, x, node, exclusive)
 }
 
 // payloadOf returns the payload of an execution: its own, or else that of its job.
@@ -221,34 +215,22 @@ func (e *entry) firstInQueues() ([]store.WaitingEntry, error) {
 	return e.orderOfTurns(out)
 }
 
-// assignQueued removes an execution from the queue in which it waited for free capacity, and gives
-// it to a node. There are five exceptions:
+// assignQueued removes an execution from the queue in which it waited for free capacity, and gives it to a node,
+// unless there is an obstacle. There are three more exceptions:
 //
-//   - Its job was deleted, a newer one has replaced it, or its start deadline has passed: it ends.
-//   - A pause of the job holds it.
 //   - An edit of the job changed which nodes can run it: it moves to the queue for those.
 //   - It has waited without a slot, because no node could run it: it needs one first.
 //   - Attempts of other jobs have used up its rate: it goes back to its concurrency key.
 func (e *entry) assignQueued(w store.WaitingEntry) error {
-	job, x, err := e.loadExecution(w.Job, w.Exec)
+	job, x, err := e.loadQueued(w, waitsForNode)
 	if err != nil {
 		return err
 	}
-	if x == nil || x.Wait != waitsForNode {
-		return fmt.Errorf("queued execution %s:%s does not wait", w.Job, w.Exec)
-	}
-	switch {
-	case job.deletedSince(x):
-		err = e.endExecution(job, w.Exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
-	case e.wasReplaced(job, x):
-		err = e.endReplaced(job, w.Exec, x)
-	case e.pastStartDeadline(x):
-		err = e.endExecution(job, w.Exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
-	case e.pauseHolds(job, x):
-		if !e.takeDetour(job.id) {
-			return nil
-		}
-		err = e.holdQueued(job, w.Exec, x)
+	switch o := e.obstacleTo(job, x, noObstacle); {
+	case o == heldByPause && !e.mayTakeDetour(job.id):
+		return nil
+	case o != noObstacle:
+		err = e.stopAt(o, job, w.Exec, x)
 	case nodeNeedsChanged(job.definition(), x), e.awaitsSweep(job, x):
 		err = e.requeue(job, w.Exec, x)
 	case e.lacksSlot(job, x):
@@ -264,6 +246,15 @@ func (e *entry) assignQueued(w store.WaitingEntry) error {
 	}
 	e.countWork(x)
 	return e.saveAndReleaseJob(job)
+}
+
+// loadQueued reads the job and the execution that an entry of a queue names.
+func (e *entry) loadQueued(w store.WaitingEntry, state store.Wait) (job *jobState, x *store.Execution, err error) {
+	if job, err = e.loadJob(w.Job); err != nil {
+		return nil, nil, err
+	}
+	x, err = e.loadWaiting(w.Job, w.Exec, state)
+	return job, x, err
 }
 
 // queuedNodeNeeds returns what an execution that waits for a node asks of it, such as a handler. The name

@@ -88,10 +88,6 @@ func IsRedrivable(x *store.Execution) bool {
 	return canRunAgain(x.Status) || x.KeptForRedrive && neverRan(x.Status)
 }
 
-// hasStartDeadline reports whether the start deadline of its job applies to an execution. It does not after
-// the first attempt, nor after the redrive of a trigger that never ran: that asks for a late run.
-func hasStartDeadline(x *store.Execution) bool { return x.Attempts == 0 && !x.KeptForRedrive }
-
 // lostPayload reports whether an execution cannot run again, because its own payload is gone. Below
 // feature level 4, a payload was removed when its execution ended.
 func (e *entry) lostPayload(c *command.Redrive, x *store.Execution) (bool, error) {

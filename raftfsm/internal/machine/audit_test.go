@@ -404,7 +404,7 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 	case store.Wait_WAIT_GROUP:
 	case store.Wait_WAIT_INSTANT:
 		a.want[fmt.Sprintf("due %d %d %s %s", x.ReadyAt, store.DueReady, id, exec)]++
-	case store.Wait_WAIT_ASSIGNED:
+	case onNode:
 		a.load[fmt.Sprint(x.Node, x.Incarnation)]++
 		if c.byExec == nil {
 			c.byExec = map[string]uint64{}

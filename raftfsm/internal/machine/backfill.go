@@ -211,11 +211,11 @@ func (e *entry) cancelBackfilled(job *jobState, keys []string, alsoStarted bool)
 			return 0, err
 		}
 		endedOrCanceled := x.Status != store.Status_STATUS_PENDING || cancelRequested(x)
-		mayFinish := x.Attempts > 0 && !alsoStarted
+		mayFinish := wasAttempted(x) && !alsoStarted
 		if endedOrCanceled || mayFinish {
 			continue
 		}
-		if x.Wait == store.Wait_WAIT_ASSIGNED {
+		if x.Wait == onNode {
 			err = e.requestCancel(job, exec, x, store.Reason_REASON_REQUEST)
 		} else {
 			err = e.endWithoutStartingNext(job, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_REQUEST)

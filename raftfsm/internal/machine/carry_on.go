@@ -52,8 +52,8 @@ func (s *restorePreparer) beginOutage(ctx context.Context) error {
 // only lose their node, with ReasonRestore: they have probably succeeded, so their end must not pause the
 // job, or start those that follow its failures.
 func (s *restorePreparer) recoverRepeatableAttempts(cursor string) (*command.Result, error) {
-	onNode := func(_ string, a *store.Active) bool { return a.Node != "" }
-	return s.e.sweepUnfinished(cursor, onNode, func(id, exec string) error {
+	isAssigned := func(_ string, a *store.Active) bool { return a.Node != "" }
+	return s.e.sweepUnfinished(cursor, isAssigned, func(id, exec string) error {
 		job, x, err := s.e.loadExecution(id, exec)
 		if err != nil || x == nil {
 			return err

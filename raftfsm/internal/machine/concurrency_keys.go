@@ -58,7 +58,7 @@ func (e *entry) takeSlotOrQueue(job *jobState, exec string, x *store.Execution) 
 			return err == nil, err
 		}
 	}
-	return false, e.waitForKey(job, exec, x)
+	return false, e.waitAtKey(job, exec, x)
 }
 
 // hasWaiters reports whether executions wait at a concurrency key.
@@ -222,12 +222,9 @@ func (e *entry) startOrPostponeAtKey(key string, head store.WaitingEntry) (block
 // startQueuedAtKey lets head leave its queue at a concurrency key, if it gets a slot and the rate limit
 // allows a start. Otherwise it returns which of the two keeps head queued.
 func (e *entry) startQueuedAtKey(key string, head store.WaitingEntry) (blocker keyBlocker, err error) {
-	job, x, err := e.loadExecution(head.Job, head.Exec)
+	job, x, err := e.loadQueued(head, waitsAtKey)
 	if err != nil {
 		return 0, err
-	}
-	if x == nil || x.Wait != waitsAtKey {
-		return 0, fmt.Errorf("execution %s:%s does not wait for %q", head.Job, head.Exec, key)
 	}
 	if !e.mayTakeDetour(job.id) && (e.pauseHolds(job, x) || e.isStranded(job, x)) {
 		e.revisitKey(key)
@@ -251,23 +248,13 @@ func (e *entry) startQueuedAtKey(key string, head store.WaitingEntry) (blocker k
 	return notBlocked, e.saveJob(job)
 }
 
-// leaveKeyQueue finds a node for an execution that its concurrency key no longer holds back. It ends the
-// execution instead if its job was deleted or its start deadline has passed.
+// leaveKeyQueue finds a node for an execution that its concurrency key no longer holds back, unless there is an
+// obstacle.
 func (e *entry) leaveKeyQueue(job *jobState, exec string, x *store.Execution) error {
-	if job.deletedSince(x) {
-		return e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
+	if o := e.obstacleTo(job, x, noObstacle); o != noObstacle {
+		return e.stopAt(o, job, exec, x)
 	}
-	if e.wasReplaced(job, x) {
-		return e.endReplaced(job, exec, x)
-	}
-	if e.pastStartDeadline(x) {
-		return e.endExecution(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
-	}
-	if e.pauseHolds(job, x) {
-		e.takeDetour(job.id) // the caller has made sure that it may
-		return e.holdQueued(job, exec, x)
-	}
-	if err := e.dequeue(job, exec, x); err != nil {
+	if err := e.stopWaiting(job, exec, x); err != nil {
 		return err
 	}
 	return e.findNodeOrQueue(job, exec, x)

@@ -24,23 +24,13 @@ func (e *entry) endExecution(job *jobState, exec string, x *store.Execution, sta
 // endWithoutStartingNext ends an execution. Unlike endExecution, it does not start the job's executions that
 // waited for this one, and does not pause or remove the job.
 func (e *entry) endWithoutStartingNext(job *jobState, exec string, x *store.Execution, status store.Status, reason store.Reason) error {
-	wasActive, wasIndexed := isActive(x), inActiveIndex(x) // some that wait for their turn are indexed, too
-	if err := e.stopWaiting(job, exec, x); err != nil {
+	if isActive(x) {
+		e.countOutcome(job, exec, status)
+	}
+	if err := e.withdraw(job, exec, x); err != nil {
 		return err
 	}
-	if err := e.releaseSlot(x); err != nil {
-		return err
-	}
-	if wasActive {
-		if err := e.deactivate(job, exec, x); err != nil {
-			return err
-		}
-		e.countOutcome(job, status)
-	}
-	if err := e.writeEnd(job, exec, x, status, reason); err != nil || !wasIndexed {
-		return err
-	}
-	return e.removeFromActiveIndex(job, exec, x)
+	return e.writeEnd(job, exec, x, status, reason)
 }
 
 func failed(s store.Status) bool {
@@ -50,11 +40,12 @@ func failed(s store.Status) bool {
 // countOutcome notes how the newest execution of a job ended, and counts failures in a row. Too many can
 // pause the job, but those from before its last resume (FailuresAtResume) are subtracted first. So a
 // success has to reset both numbers.
-func (e *entry) countOutcome(job *jobState, status store.Status) {
+func (e *entry) countOutcome(job *jobState, exec string, status store.Status) {
 	job.state.LastStatus, job.state.LastEnd = status, e.now
 	switch {
 	case status == store.Status_STATUS_SUCCEEDED:
 		job.state.LastSuccess, job.state.Failures, job.state.FailuresAtResume = e.now, 0, 0
+		e.noteSuccess(job, exec)
 	case failed(status):
 		job.state.Failures++
 	}
@@ -145,7 +136,7 @@ func (e *entry) removeIfDone(job *jobState) error {
 // stops it. The history keeps the attempt, because it may have started. Its start time is unknown, so the
 // planned one is recorded, or now if that is earlier.
 func (e *entry) revokeToken(job, exec string, x *store.Execution, reason store.Reason) {
-	if x.Wait != store.Wait_WAIT_ASSIGNED {
+	if x.Wait != onNode {
 		return
 	}
 	e.eff.Revoked = append(e.eff.Revoked, assignedAttempt(job, exec, x, reason))
@@ -176,15 +167,12 @@ func (e *entry) createEnded(job *jobState, exec string, x *store.Execution, stat
 // the progress of its backfill, indexes, jobs that follow it, and a fixed delay. The execution must be
 // in no queue and on no node.
 func (e *entry) writeEnd(job *jobState, exec string, x *store.Execution, status store.Status, reason store.Reason) error {
-	x.Status, x.Reason, x.Wait, x.EndedAt, x.DeadlineAt = status, reason, store.Wait_WAIT_NONE, e.now, 0
+	x.Status, x.Reason, x.EndedAt, x.DeadlineAt = status, reason, e.now, never
 	if err := e.countInBackfill(job, x, +1); err != nil {
 		return err
 	}
 	if err := e.removeUnneededAttachments(job, exec, x); err != nil {
 		return err
-	}
-	if status == store.Status_STATUS_SUCCEEDED {
-		e.noteSuccess(job, exec)
 	}
 	if err := e.indexForRetention(job, exec, x); err != nil {
 		return err
@@ -213,14 +201,14 @@ func (e *entry) cancel(c *command.Cancel) (*command.Result, error) {
 		return notFound("execution", store.JoinID(c.Job, c.Execution)), nil
 	}
 	ended := x.Status != store.Status_STATUS_PENDING // PENDING means waiting or running
-	startedOrEnded := x.Attempts > 0 || ended
+	startedOrEnded := wasAttempted(x) || ended
 	if c.UnlessStarted && startedOrEnded && x.Status != store.Status_STATUS_CANCELED { // a repeated cancel is not a conflict
 		return conflict("execution %s has started or ended (%s)", store.JoinID(c.Job, c.Execution), x.Status), nil
 	}
 	if ended {
 		return &command.Result{Status: x.Status}, nil
 	}
-	if onNode := x.Wait == store.Wait_WAIT_ASSIGNED; onNode && c.Terminate {
+	if x.Wait == onNode && c.Terminate {
 		e.revokeToken(c.Job, c.Execution, x, store.Reason_REASON_REQUEST)
 		err = e.endExecution(job, c.Execution, x, store.Status_STATUS_TERMINATED, store.Reason_REASON_REQUEST)
 	} else {
@@ -234,7 +222,7 @@ func (e *entry) cancel(c *command.Cancel) (*command.Result, error) {
 
 // requestCancel ends a waiting execution, and has the context of a running one canceled.
 func (e *entry) requestCancel(job *jobState, exec string, x *store.Execution, reason store.Reason) error {
-	if x.Wait != store.Wait_WAIT_ASSIGNED {
+	if x.Wait != onNode {
 		return e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, reason)
 	}
 	if cancelRequested(x) { // its node was asked already

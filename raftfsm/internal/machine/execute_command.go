@@ -210,14 +210,14 @@ func (e *entry) assignOrPostponeIfTooBig(job *jobState, exec string, x *store.Ex
 
 // placeOrPostponeIfTooBig is assignOrPostponeIfTooBig with another way to assign or queue.
 func (e *entry) placeOrPostponeIfTooBig(job *jobState, exec string, x *store.Execution, place func(*entry, *jobState, string, *store.Execution) error) error {
-	before, unassigned := e.savepoint(), copyBeforeAssign(job, x)
+	before, restore := e.savepoint(), copyForUndo(job, x)
 	err := place(e, job, exec, x)
 	if !recordTooBig(err) {
 		return err
 	}
 	e.undo(before)
-	unassigned.restore(job, x)
-	return e.waitUntil(job, exec, x, e.retryTime(x))
+	restore()
+	return e.waitForReadyTime(job, exec, x, e.retryTime(x))
 }
 
 // retryTime returns when to try again to assign an execution, at the latest at its start deadline.
@@ -239,11 +239,11 @@ func (e *entry) postpone(w store.WaitingEntry) error {
 	late := e.pastStartDeadline(x)
 	if late {
 		err = e.endWithoutStartingNext(job, w.Exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
-	} else if err = e.dequeue(job, w.Exec, x); err == nil {
+	} else if err = e.stopWaiting(job, w.Exec, x); err == nil {
 		at := e.retryTime(x)
 		clearQueuePosition(x)
 		x.DeadlineAt = 0 // it applies only in a queue
-		err = e.waitUntil(job, w.Exec, x, at)
+		err = e.waitForReadyTime(job, w.Exec, x, at)
 	}
 	if err != nil {
 		return err

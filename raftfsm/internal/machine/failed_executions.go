@@ -44,13 +44,13 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 	switch {
 	case tooEarly:
 		x.ReadyAt = x.TriggerTime
-		err = e.parkTrigger(job, c.Execution, x)
+		err = e.waitForTriggerTime(job, c.Execution, x)
 	case isGrouped(x):
 		err = e.joinGroup(job, c.Execution, x)
 	case queues:
-		err = e.enterJobQueue(job, c.Execution, x)
+		err = e.waitInJobQueue(job, c.Execution, x)
 	default:
-		e.countActivated(job, x)
+		e.activate(job, x)
 		err = e.assignOrQueue(job, c.Execution, x)
 	}
 	if err != nil {
@@ -62,7 +62,7 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 // needsCopyPerNode reports whether x is a trigger with a start time that ended before it was copied for
 // each node. Such triggers exist from feature level 4 on.
 func needsCopyPerNode(def *store.Definition, x *store.Execution) bool {
-	return def.EveryNode && isTimedTrigger(x) && x.Attempts == 0 && !boundToNode(x)
+	return def.EveryNode && isTimedTrigger(x) && !wasAttempted(x) && !boundToNode(x)
 }
 
 // redriveOnEachNode runs an ended trigger again (a redrive), for a job that runs on every node. The trigger x
@@ -95,7 +95,7 @@ func (e *entry) refuseRedrive(job *jobState, c *command.Redrive, x *store.Execut
 		return conflict("execution %s is %s: only one that ended without success can be run again", id, x.Status), nil
 	case wouldOverlap && !allowsOrQueuesOverlap(job.definition(), x) && !redriveWaitsForTurn(c, x):
 		return conflict("execution %s has to wait: the job has another one unfinished (%s)", id, job.state.LastStatus), nil
-	case boundToNode(x) && e.m.sessions[x.Target] == nil:
+	case e.lostItsNode(x):
 		return conflict("execution %s was for a node that is no member any more (%s): trigger the job anew", id, x.Status), nil
 	case x.HasPayload && e.belowLevel(command.Level4): // older releases delete a payload at the end
 		return conflict("execution %s had a payload of its own, which is not kept after the end (%s): trigger the job anew", id, x.Status), nil

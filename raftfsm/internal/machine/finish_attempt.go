@@ -24,7 +24,7 @@ func (e *entry) finish(c *command.Finish) (*command.Result, error) {
 	if res := checkToken(x, c.Token); res != nil {
 		return res, nil
 	}
-	if err := e.releaseAttempt(job, c.Execution, x); err != nil {
+	if err := e.stopWaiting(job, c.Execution, x); err != nil {
 		return nil, err
 	}
 	if x.FirstStart == 0 {
@@ -112,7 +112,7 @@ func checkToken(x *store.Execution, token uint64) *command.Result {
 // isCurrentAttempt reports whether the attempt with a token is the newest of its execution, and has
 // not ended.
 func isCurrentAttempt(x *store.Execution, token uint64) bool {
-	return x != nil && isUnfinished(x) && x.Wait == store.Wait_WAIT_ASSIGNED && x.Token == token
+	return x != nil && isUnfinished(x) && x.Wait == onNode && x.Token == token
 }
 
 // fenced is the answer to an attempt that is not the newest any more.
@@ -139,7 +139,7 @@ func (e *entry) afterAttempt(job *jobState, c *command.Finish, x *store.Executio
 	}
 	x.Output, x.Truncated = nil, false // the record is written again, so it stays small
 	e.report(command.ExecutionRetrying, job.id, c.Execution, x)
-	return e.waitUntil(job, c.Execution, x, c.RetryAt)
+	return e.waitForReadyTime(job, c.Execution, x, c.RetryAt)
 }
 
 // cancelReason returns the reason to record for a canceled execution. stuck says that its handler did not
@@ -226,18 +226,18 @@ func (e *entry) ready(c *command.Ready) (*command.Result, error) {
 	if x.Wait != waitsForReadyTime || x.ReadyAt != c.ReadyAt {
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
 	}
-	if err := e.tx.DeleteDue(store.DueEntry{At: x.ReadyAt, Kind: store.DueReady, Job: c.Job, Exec: c.Execution}); err != nil {
+	if err := e.stopWaiting(job, c.Execution, x); err != nil {
 		return nil, err
 	}
-	switch {
-	case job.deletedSince(x):
-		err = e.endExecution(job, c.Execution, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
-	case e.wasReplaced(job, x):
-		err = e.endReplaced(job, c.Execution, x)
-	case c.Missed != store.Reason_REASON_NONE:
+	ignore := heldByPause // assignOrQueue asks, once the execution's group lets it go on
+	if wasAttempted(x) || e.belowLevel(command.Level5) {
+		ignore |= pastDeadline
+	}
+	switch o := e.obstacleTo(job, x, ignore); {
+	case c.Missed != store.Reason_REASON_NONE && (o == noObstacle || o == pastDeadline):
 		err = e.endExecution(job, c.Execution, x, store.Status_STATUS_MISSED, c.Missed)
-	case e.usesLevel(command.Level5) && x.Attempts == 0 && e.pastStartDeadline(x):
-		err = e.endExecution(job, c.Execution, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
+	case o != noObstacle:
+		err = e.stopAt(o, job, c.Execution, x)
 	default:
 		err = e.assignOrQueue(job, c.Execution, x)
 	}
@@ -251,15 +251,13 @@ func (e *entry) ready(c *command.Ready) (*command.Result, error) {
 // that the planner saw. The command is stale if that has changed, or if the execution is no longer
 // queued or buffered.
 func (e *entry) missDeadline(job *jobState, c *command.Ready, x *store.Execution) (*command.Result, error) {
-	queuedOrBuffered := x.Wait == waitsForNode || x.Wait == waitsAtKey || x.Wait == waitsInBuffer || x.Wait == waitsInJobQueue ||
-		x.Wait == waitsForResume
 	// The planner sends the command early if a wrong clock has set the deadline too far ahead.
 	// Releases below feature level 3 refuse that.
 	refusedAsEarly := e.now < x.DeadlineAt && e.belowLevel(command.Level3)
-	if !queuedOrBuffered || x.DeadlineAt != c.ReadyAt || refusedAsEarly {
+	if !canMissDeadline(x.Wait) || x.DeadlineAt != c.ReadyAt || refusedAsEarly {
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
 	}
-	if err := e.endExecution(job, c.Execution, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE); err != nil {
+	if err := e.stopAt(pastDeadline, job, c.Execution, x); err != nil {
 		return nil, err
 	}
 	return &command.Result{Changed: true}, e.saveJob(job)

@@ -29,8 +29,7 @@ const noticeBytesMax = store.MaxRecord / 2
 // queueForFollowers queues a notice that x has ended for the jobs that run after its job (Job.Follow), if
 // there are any. There is no notice if x has had no attempt since its creation or last redrive.
 func (e *entry) queueForFollowers(job *jobState, exec string, x *store.Execution) error {
-	hasRun := x.Attempts > x.AttemptsBeforeRedrive
-	if len(e.m.followers.current) == 0 || !hasRun {
+	if len(e.m.followers.current) == 0 || !store.HasStarted(x) {
 		return nil
 	}
 	labels, err := e.labelsOf(job)
@@ -311,7 +310,7 @@ func (e *entry) createFollowing(job *jobState, endedRuns []*endedExecution, x *s
 // canJoin reports whether an execution of a job that follows others has yet to start. It can then also
 // stand for executions that end in the meantime.
 func canJoin(x *store.Execution) bool {
-	return x.GetStatus() == store.Status_STATUS_PENDING && x.Wait != store.Wait_WAIT_ASSIGNED && x.Attempts == 0
+	return x.GetStatus() == store.Status_STATUS_PENDING && x.Wait != onNode && !wasAttempted(x)
 }
 
 // newFollowing returns a new execution for a job that follows others. It is due when first, the

@@ -266,7 +266,7 @@ func (e *entry) sweepMember(job *jobState, id store.GroupSweepID, sweep *store.G
 		return nil
 	case id.Kind == store.SweepEarly:
 		return e.parkAgain(job, exec, x, x.TriggerTime)
-	case id.Kind == store.SweepReplace && x.Wait == store.Wait_WAIT_ASSIGNED:
+	case id.Kind == store.SweepReplace && x.Wait == onNode:
 		return e.recallReplaced(job, exec, x)
 	case id.Kind == store.SweepReplace && !replaces(sweep, exec, x):
 		return nil
@@ -277,7 +277,7 @@ func (e *entry) sweepMember(job *jobState, id store.GroupSweepID, sweep *store.G
 	case id.Kind == store.SweepTerminate:
 		e.revokeToken(job.id, exec, x, store.Reason_REASON_OVERLAP) // its late result is refused
 		return end(store.Status_STATUS_TERMINATED, store.Reason_REASON_OVERLAP)
-	case x.Wait == store.Wait_WAIT_ASSIGNED:
+	case x.Wait == onNode:
 		return e.requestCancel(job, exec, x, store.Reason_REASON_OVERLAP)
 	default:
 		return end(store.Status_STATUS_CANCELED, store.Reason_REASON_OVERLAP)
@@ -286,7 +286,7 @@ func (e *entry) sweepMember(job *jobState, id store.GroupSweepID, sweep *store.G
 
 // replaces reports whether a sweep for TriggerRequest.Replace applies to an execution of its group.
 func replaces(sweep *store.GroupSweep, exec string, x *store.Execution) bool {
-	return x.GroupPosition < sweep.Below && exec != sweep.Spared && x.Attempts == 0
+	return x.GroupPosition < sweep.Below && exec != sweep.Spared && !wasAttempted(x)
 }
 
 // awaitsReplacement reports whether a trigger that has waited for its time was replaced by a sweep that

@@ -217,7 +217,7 @@ func (e *entry) joinGroup(job *jobState, exec string, x *store.Execution) error 
 	x.GroupPosition = cmp.Or(g.NextPosition, e.nextSequence())
 	g.NextPosition = x.GroupPosition + 1
 	if othersWait := g.Contender != "" || g.InLine+g.Retries > 0; othersWait || !e.groupLetsStart(job, g, x, g.Active) {
-		if err := e.enterLine(job, g, exec, x); err != nil {
+		if err := e.waitInLine(job, g, exec, x); err != nil {
 			return err
 		}
 		return e.saveGroup(job, g)
@@ -238,11 +238,17 @@ func (e *entry) joinGroup(job *jobState, exec string, x *store.Execution) error 
 // saves the group.
 func (e *entry) makeContender(job *jobState, g groupState, exec string, x *store.Execution) error {
 	g.Contender = exec
-	x.Wait = store.Wait_WAIT_NONE
 	if x.ReadyAt > e.now+aheadMax { // the clock that set this ran ahead; the node waits only for a trigger's own time
 		x.ReadyAt = max(e.now, min(x.TriggerTime, e.now+rateSlack))
 	}
 	return e.saveGroup(job, g)
+}
+
+// dropContender notes that an execution is not the contender of the group, if it was.
+func (g groupState) dropContender(exec string) {
+	if g.Contender == exec {
+		g.Contender = ""
+	}
 }
 
 // isEarly reports whether a trigger is in a line only because a clock ran ahead. A smaller difference may be
@@ -263,7 +269,7 @@ func (e *entry) contendOrWait(job *jobState, exec string, x *store.Execution) (c
 	case g.Contender == "" && g.Retries == 0 && e.groupLetsStart(job, g, x, g.Active-1):
 		return true, e.makeContender(job, g, exec, x)
 	}
-	if err := e.returnToGroup(job, exec, x); err != nil || g.Contender == "" || store.HasStarted(x) {
+	if err := e.waitInGroup(job, exec, x); err != nil || g.Contender == "" || store.HasStarted(x) {
 		return false, err
 	}
 	// A node has given x back unstarted, so the contender may be a later one.
@@ -279,7 +285,7 @@ func (e *entry) returnContenderIf(job *jobState, g groupState, inWay func(*store
 	if err := e.stopWaiting(job, c.exec, c.x); err != nil {
 		return err
 	}
-	return e.returnToGroup(job, c.exec, c.x)
+	return e.waitInGroup(job, c.exec, c.x)
 }
 
 // letRetryPassHeld has a held contender make way for the first retry of its group, if that may start.
@@ -302,7 +308,7 @@ func (e *entry) startOrReturn(job *jobState, exec string, x *store.Execution) (s
 		return false, err
 	}
 	if !e.groupLetsStart(job, g, x, g.Active-1) {
-		return false, e.returnToGroup(job, exec, x)
+		return false, e.waitInGroup(job, exec, x)
 	}
 	g.Contender = ""
 	g.Running++
@@ -348,9 +354,7 @@ func (e *entry) advanceGroup(job *jobState, id store.GroupID) error {
 	if e.isEarly(next.x) {
 		return e.sweepGroup(job, store.GroupSweepID{Group: id, Kind: store.SweepEarly}, &store.GroupSweep{})
 	}
-	if list == store.RetryList {
-		err = e.removeMember(g, list, next.x)
-	} else if err = e.leaveLine(job, g, next.exec, next.x); err == nil {
+	if err = e.stopWaitingInGroup(job, g, next.exec, next.x); err == nil && list == store.LineList {
 		err = e.activateInGroup(job, g, next.exec, next.x)
 	}
 	if err != nil {
@@ -366,11 +370,11 @@ func (e *entry) advanceGroup(job *jobState, id store.GroupID) error {
 // is free. Otherwise its start would lead to the next one's, and one group would take all.
 func (e *entry) queueForTurn(job *jobState, exec string, x *store.Execution) error {
 	if e.pauseHolds(job, x) {
-		return e.hold(job, exec, x)
+		return e.waitForResume(job, exec, x)
 	}
 	e.queuedContender = true
 	if job.definition().ConcurrencyKey != "" {
-		return e.waitForKey(job, exec, x)
+		return e.waitAtKey(job, exec, x)
 	}
 	return e.waitForNode(job, exec, x)
 }

@@ -82,7 +82,7 @@ func (a groupAudit) add(job, exec string, x *store.Execution) error {
 	if !isGrouped(x) || !isUnfinished(x) {
 		return nil
 	}
-	if x.Slot != "" && x.Wait != waitsForNode && x.Wait != waitsAtKey && x.Wait != store.Wait_WAIT_ASSIGNED {
+	if x.Slot != "" && x.Wait != waitsForNode && x.Wait != waitsAtKey && x.Wait != onNode {
 		return fmt.Errorf("%s holds a slot in %v", exec, x.Wait)
 	}
 	if x.Wait == waitsForTriggerTime {
@@ -112,7 +112,7 @@ func (a groupAudit) add(job, exec string, x *store.Execution) error {
 	switch x.Wait {
 	case waitsForGroupTurn:
 		list(store.RetryList, &g.Retries)
-	case store.Wait_WAIT_ASSIGNED:
+	case onNode:
 		g.Running++
 	case waitsForReadyTime:
 	default:

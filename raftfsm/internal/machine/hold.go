@@ -33,7 +33,7 @@ func (job *jobState) pauseHoldsAttempt(x *store.Execution, isRepeated bool) bool
 	if st := job.state; st.PauseHoldsAll || st.SelfPause != 0 && x.AcceptedInSelfPause != st.SelfPause {
 		return true
 	}
-	return !isRepeated && (isTimedTrigger(x) || x.Group != "" || x.Origin == store.Origin_ORIGIN_FOLLOW)
+	return !isRepeated && (isTimedTrigger(x) || isGrouped(x) || x.Origin == store.Origin_ORIGIN_FOLLOW)
 }
 
 // holdEarlierWork has a job that pauses itself hold all executions that it has now. The number tells them
@@ -49,14 +49,6 @@ func (e *entry) holdEarlierWork(job *jobState) error {
 // noteAccepted marks an execution that is created or redriven now, so that it does not count as work from
 // before the job paused itself.
 func (job *jobState) noteAccepted(x *store.Execution) { x.AcceptedInSelfPause = job.state.SelfPause }
-
-// holdQueued holds an execution whose turn has come in the queue for a slot or for a node.
-func (e *entry) holdQueued(job *jobState, exec string, x *store.Execution) error {
-	if err := e.dequeue(job, exec, x); err != nil {
-		return err
-	}
-	return e.hold(job, exec, x)
-}
 
 // advanceHeld releases the held executions of a job that is not paused, as many as one entry may. It also
 // starts buffered executions that have waited for one which is held now.
@@ -94,7 +86,7 @@ func (e *entry) releaseHeld(job *jobState) (released bool, err error) {
 		if e.atWorkLimit() || !e.takeDetour(job.id) {
 			break
 		}
-		x, err := e.heldExecution(job.id, w.Exec)
+		x, err := e.loadWaiting(job.id, w.Exec, waitsForResume)
 		if err != nil {
 			return false, err
 		}
@@ -113,23 +105,23 @@ func (e *entry) releaseHeld(job *jobState) (released bool, err error) {
 // release lets a held execution go on. If it has to wait for others of its job, it does so in the job's
 // queue, whatever its overlap policy: a pause skips nothing that it has held.
 func (e *entry) release(job *jobState, exec string, x *store.Execution) error {
-	switch {
-	case e.pastStartDeadline(x):
-		return e.endExecution(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
-	case isHeldAside(x) && boundToNode(x) && e.m.sessions[x.Target] == nil: // its node has left the cluster
+	// Releases of feature level 5 do not ask whether it was preempted. Their sweep ends it when it gets there.
+	if o := e.obstacleTo(job, x, preempted); o != noObstacle {
+		return e.stopAt(o, job, exec, x)
+	}
+	if isHeldAside(x) && e.lostItsNode(x) {
 		return e.endExecution(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_NODE)
 	}
-	if err := e.leaveHold(job, exec, x); err != nil {
+	if err := e.stopWaiting(job, exec, x); err != nil {
 		return err
 	}
 	switch {
 	case keepsTurnWhileHeld(x):
-		x.Wait = store.Wait_WAIT_NONE
 		return e.assignOrPostponeIfTooBig(job, exec, x)
 	case overlapOf(job.definition(), x) == store.Overlap_OVERLAP_ALLOW_ALL:
 		return e.startAfterWaiting(job, exec, x)
 	}
-	return e.enterJobQueue(job, exec, x)
+	return e.waitInJobQueue(job, exec, x)
 }
 
 // isReleasing reports whether a job was resumed, and still has held executions.
@@ -152,7 +144,7 @@ func (e *entry) listHeldAsideWhile(job *jobState, fits func(*store.Execution) bo
 		return nil, err
 	}
 	for _, w := range oldest {
-		x, err := e.heldExecution(job.id, w.Exec)
+		x, err := e.loadWaiting(job.id, w.Exec, waitsForResume)
 		if err != nil {
 			return nil, err
 		}

@@ -74,19 +74,14 @@ func (e *entry) advanceJobQueues() error {
 }
 
 // advanceJobQueue starts the first execution in a queue of a job, unless it has to wait for active
-// ones. It ends the execution instead if the job was deleted or the start deadline has passed. It
-// reports whether one has left the queue.
+// ones. It reports whether one has left the queue.
 func (e *entry) advanceJobQueue(id, queue string) (moved bool, err error) {
 	head, err := e.queueHead(queue, 1)
 	if err != nil || len(head) == 0 {
 		return false, err
 	}
 	exec := head[0].Exec
-	job, err := e.loadJob(id)
-	if err != nil {
-		return false, err
-	}
-	x, err := e.queuedExecution(id, exec)
+	job, x, err := e.loadQueued(head[0], waitsInJobQueue)
 	if err != nil {
 		return false, err
 	}
@@ -98,13 +93,10 @@ func (e *entry) advanceJobQueue(id, queue string) (moved bool, err error) {
 		e.revisitJob(id)
 		return false, nil
 	}
-	switch {
-	case job.deletedSince(x):
-		err = e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
-	case e.pastStartDeadline(x):
-		err = e.endExecution(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
-	default:
-		err = e.startFromJobQueue(job, exec, x)
+	if o := e.obstacleTo(job, x, forActiveOnly); o != noObstacle {
+		err = e.stopAt(o, job, exec, x)
+	} else {
+		err = e.startAfterWaiting(job, exec, x)
 	}
 	if err != nil {
 		return false, err
@@ -149,7 +141,7 @@ func (e *entry) startOlderQueued(job *jobState, queue string, readyAt int64) err
 		if e.atWorkLimit() { // one log entry may change only so many executions; the rest stays queued
 			return nil
 		}
-		x, err := e.queuedExecution(job.id, exec)
+		x, err := e.loadWaiting(job.id, exec, waitsInJobQueue)
 		if err != nil {
 			return err
 		}
@@ -157,10 +149,7 @@ func (e *entry) startOlderQueued(job *jobState, queue string, readyAt int64) err
 			return err
 		}
 		e.countWork(x)
-		if !e.pastStartDeadline(x) {
-			return e.startFromJobQueue(job, exec, x)
-		}
-		if err := e.endWithoutStartingNext(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE); err != nil {
+		if started, err := e.startOrMiss(job, exec, x); started || err != nil {
 			return err
 		}
 	}
@@ -179,14 +168,6 @@ func (e *entry) mustStayInJobQueue(job *jobState, exec string, x *store.Executio
 	return e.olderAwaitsRelease(job, exec, x)
 }
 
-// startFromJobQueue takes an execution out of the queue of its job, and makes it an active one.
-func (e *entry) startFromJobQueue(job *jobState, exec string, x *store.Execution) error {
-	if err := e.leaveJobQueue(job, exec, x); err != nil {
-		return err
-	}
-	return e.startAfterWaiting(job, exec, x)
-}
-
 // listQueuedWhile lists the executions that wait for earlier ones of their job (OverlapQueue) or for the
 // end of a pause, until fits returns false. A job has one queue for executions that any node may run, and one for each node that
 // executions are bound to.
@@ -197,7 +178,7 @@ func (e *entry) listQueuedWhile(job *jobState, fits func(*store.Execution) bool)
 			return nil, err
 		}
 		for _, w := range head {
-			x, err := e.queuedExecution(job.id, w.Exec)
+			x, err := e.loadWaiting(job.id, w.Exec, waitsInJobQueue)
 			if err != nil || !fits(x) {
 				return out, err
 			}

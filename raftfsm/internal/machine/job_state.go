@@ -269,6 +269,10 @@ func (job *jobState) deletedBefore(cutoff int64) bool {
 // isUnfinished reports whether an execution waits or runs.
 func isUnfinished(x *store.Execution) bool { return x.Status == store.Status_STATUS_PENDING }
 
+// wasAttempted reports whether a node has ever had an attempt of an execution, and has not given it back
+// unstarted. store.HasStarted asks the same about the time since the last redrive.
+func wasAttempted(x *store.Execution) bool { return x.Attempts > 0 }
+
 // reachedMaxRuns reports whether the schedule has created as many executions as MaxRuns allows.
 func (job *jobState) reachedMaxRuns() bool {
 	limit := job.definition().MaxRuns

@@ -419,6 +419,14 @@ func (t transaction) insertWaiting(w store.WaitingEntry) error {
 	return t.PutWaiting(w)
 }
 
+// insertWaitingTrigger adds a trigger to those that wait for their time. It must be new there.
+func (t transaction) insertWaitingTrigger(job string, entry store.TriggerEntry) error {
+	if err := t.AssumeNoWaitingTrigger(job, entry); err != nil {
+		return err
+	}
+	return t.PutWaitingTrigger(job, entry)
+}
+
 // insertDue writes an entry of the due index, which must be new. NoDue promises that to the store,
 // which then does not look for an old one.
 func (t transaction) insertDue(d store.DueEntry) error {

@@ -132,7 +132,7 @@ func (e *entry) endForNode(id, exec string) error {
 	if err != nil || x == nil || x.Status != store.Status_STATUS_PENDING {
 		return err
 	}
-	if x.Wait == store.Wait_WAIT_ASSIGNED {
+	if x.Wait == onNode {
 		if err := e.recoverAttempt(id, exec); err != nil {
 			return err
 		}
@@ -151,7 +151,7 @@ func (e *entry) endForNode(id, exec string) error {
 		return err
 	}
 	status := store.Status_STATUS_MISSED
-	if x.Attempts > 0 {
+	if wasAttempted(x) {
 		status = store.Status_STATUS_LOST
 	}
 	if err := e.endExecution(job, exec, x, status, store.Reason_REASON_NODE); err != nil {
@@ -246,7 +246,7 @@ func (e *entry) recoverAttempt(id, exec string) error {
 	if err != nil || x == nil {
 		return err
 	}
-	if err := e.releaseAttempt(job, exec, x); err != nil {
+	if err := e.stopWaiting(job, exec, x); err != nil {
 		return err
 	}
 	if err := e.afterLoss(job, exec, x); err != nil {
@@ -289,7 +289,7 @@ func (e *entry) afterLoss(job *jobState, exec string, x *store.Execution) error 
 	case x.Losses == 1: // only repeated losses delay the next attempt
 		return e.assignOrPostponeIfTooBig(job, exec, x)
 	default:
-		return e.waitUntil(job, exec, x, e.now+repeatedLossDelay(job.definition().Retry, x.Losses))
+		return e.waitForReadyTime(job, exec, x, e.now+repeatedLossDelay(job.definition().Retry, x.Losses))
 	}
 }
 

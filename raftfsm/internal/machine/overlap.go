@@ -1,8 +1,6 @@
 package machine
 
 import (
-	"fmt"
-
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
@@ -53,25 +51,25 @@ func (e *entry) applyOverlap(job *jobState, exec string, x *store.Execution) err
 		return err
 	}
 	if overlap == store.Overlap_OVERLAP_QUEUE && (overlapping > 0 || e.m.waitingInJobQueue[jobQueue(job.id, x.Target)] > 0 || e.isReleasing(job)) {
-		return e.enterJobQueue(job, exec, x)
+		return e.waitInJobQueue(job, exec, x)
 	}
 	if overlapping == 0 {
 		return e.start(job, exec, x)
 	}
 	if x.Origin == store.Origin_ORIGIN_FOLLOW { // a run after another job is never skipped for overlap
-		return e.buffer(job, exec, x)
+		return e.waitInBuffer(job, exec, x)
 	}
 	switch overlap {
 	case store.Overlap_OVERLAP_BUFFER_ONE:
 		if job.countBuffered(x.Target) > 0 {
 			return e.writeEnd(job, exec, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_OVERLAP)
 		}
-		return e.buffer(job, exec, x)
+		return e.waitInBuffer(job, exec, x)
 	case store.Overlap_OVERLAP_BUFFER_ALL:
 		if job.bufferIsFull(x.Target) {
 			return e.writeEnd(job, exec, x, store.Status_STATUS_DROPPED, store.Reason_REASON_BUFFER)
 		}
-		return e.buffer(job, exec, x)
+		return e.waitInBuffer(job, exec, x)
 	case store.Overlap_OVERLAP_CANCEL_OTHER, store.Overlap_OVERLAP_TERMINATE_OTHER:
 		return e.replaceOthers(job, exec, x, overlap)
 	default:
@@ -117,9 +115,9 @@ const aheadMax = 5 * second
 
 // start makes an execution an active one of its job, and gives it a node when it is ready.
 func (e *entry) start(job *jobState, exec string, x *store.Execution) error {
-	e.countActivated(job, x)
+	e.activate(job, x)
 	if x.ReadyAt > e.now+aheadMax { // too early to occupy a node
-		return e.waitUntil(job, exec, x, x.ReadyAt)
+		return e.waitForReadyTime(job, exec, x, x.ReadyAt)
 	}
 	if isTimedTrigger(x) { // one command starts many of these, and one oversized record must not fail them all
 		return e.assignOrPostponeIfTooBig(job, exec, x)
@@ -152,7 +150,7 @@ func (e *entry) cancelOther(job *jobState, exec string, x *store.Execution) erro
 	if err != nil {
 		return err
 	}
-	if err := e.buffer(job, exec, x); err != nil { // first, so that the end of the others starts it
+	if err := e.waitInBuffer(job, exec, x); err != nil { // first, so that the end of the others starts it
 		return err
 	}
 	for _, o := range others {
@@ -181,7 +179,7 @@ func (e *entry) terminateOther(job *jobState, exec string, x *store.Execution) e
 	if overlapping, err := e.countOverlapping(job, x.Target); err != nil {
 		return err
 	} else if overlapping > 0 {
-		return e.buffer(job, exec, x)
+		return e.waitInBuffer(job, exec, x)
 	}
 	return e.start(job, exec, x)
 }
@@ -189,20 +187,15 @@ func (e *entry) terminateOther(job *jobState, exec string, x *store.Execution) e
 // skipBuffered ends the executions that wait in the job's buffer as skipped, because a new one for
 // boundNode (or anyNode) replaces them. Those that are bound to other nodes keep waiting.
 func (e *entry) skipBuffered(job *jobState, boundNode string) error {
-	waiting, rest := splitBuffer(job.state.Buffer, boundNode)
-	job.state.Buffer = rest
-	for _, exec := range waiting {
-		x, err := e.tx.Execution(job.id, exec)
+	for _, exec := range job.state.Buffer {
+		if !mayShareNode(boundNode, boundNodeOf(exec)) {
+			continue
+		}
+		x, err := e.loadWaiting(job.id, exec, waitsInBuffer)
 		if err != nil {
 			return err
 		}
-		if x == nil {
-			continue
-		}
-		if err := e.removeFromBuffer(job, exec, x); err != nil {
-			return err
-		}
-		if err := e.writeEnd(job, exec, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_OVERLAP); err != nil {
+		if err := e.endWithoutStartingNext(job, exec, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_OVERLAP); err != nil {
 			return err
 		}
 	}
@@ -226,8 +219,11 @@ func (e *entry) startBuffered(job *jobState) (err error) {
 		}
 		switch {
 		case !busyOn[node]:
-			delete(job.takenFromBuffer, exec)
-			if err := e.startOneBuffered(job, exec); err != nil {
+			x, err := e.loadWaiting(job.id, exec, waitsInBuffer)
+			if err == nil {
+				_, err = e.startOrMiss(job, exec, x)
+			}
+			if err != nil {
 				return err
 			}
 		case node == anyNode: // it waits for the whole job, and later ones must not overtake it
@@ -280,40 +276,25 @@ func (e *entry) mustWait(job *jobState, boundNode string) (bool, error) {
 	return overlapping > 0, err
 }
 
-// startOneBuffered starts a buffered execution, unless its start deadline has passed.
-func (e *entry) startOneBuffered(job *jobState, exec string) error {
-	x, err := e.tx.Execution(job.id, exec)
-	if err != nil {
-		return err
+// startOrMiss starts an execution that has waited for others of its job, which must exist. If it is too late for
+// that, it ends the execution, and leaves the start of the next one to the caller.
+func (e *entry) startOrMiss(job *jobState, exec string, x *store.Execution) (started bool, err error) {
+	if e.obstacleTo(job, x, forActiveOnly) == pastDeadline {
+		return false, e.endWithoutStartingNext(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
 	}
-	if x == nil {
-		return fmt.Errorf("buffered execution %s:%s %w", job.id, exec, errNoRecord)
-	}
-	if err := e.unwatchDeadline(job, exec, x); err != nil {
-		return err
-	}
-	if e.pastStartDeadline(x) {
-		if err := e.removeFromActiveIndex(job, exec, x); err != nil { // that index lists buffered executions, too
-			return err
-		}
-		return e.writeEnd(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
-	}
-	return e.startAfterWaiting(job, exec, x)
+	return true, e.startAfterWaiting(job, exec, x)
 }
 
 // startAfterWaiting activates an execution that was buffered or queued behind others of its job, and
 // gives it a node when it is ready.
 func (e *entry) startAfterWaiting(job *jobState, exec string, x *store.Execution) error {
-	x.Wait = store.Wait_WAIT_NONE
+	if err := e.stopWaiting(job, exec, x); err != nil {
+		return err
+	}
 	e.dropTimeOfFastClock(x)
-	e.countActivated(job, x)
+	e.activate(job, x)
 	if x.ReadyAt > e.now+aheadMax { // too early to occupy a node
-		return e.waitUntil(job, exec, x, x.ReadyAt)
+		return e.waitForReadyTime(job, exec, x, x.ReadyAt)
 	}
 	return e.assignOrPostponeIfTooBig(job, exec, x)
-}
-
-// pastStartDeadline reports whether it is too late to start an execution (Job.StartDeadline).
-func (e *entry) pastStartDeadline(x *store.Execution) bool {
-	return x.DeadlineAt > 0 && e.now > x.DeadlineAt
 }

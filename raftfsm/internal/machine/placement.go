@@ -177,6 +177,11 @@ const anyNode = ""
 // of a job that runs on every node.
 func boundToNode(x *store.Execution) bool { return x.Target != anyNode }
 
+// lostItsNode reports whether the only node that may run an execution has left the cluster.
+func (e *entry) lostItsNode(x *store.Execution) bool {
+	return boundToNode(x) && e.m.sessions[x.Target] == nil
+}
+
 // boundNodeOf returns the node that the key of an execution, or the name of a job's queue, is for. It
 // returns anyNode if any node may run it.
 func boundNodeOf(key string) string { return store.KeyTarget(key) }
@@ -283,17 +288,4 @@ func lockOf(job string, x *store.Execution) string { return store.TargetKey(job,
 // onSameNode narrows a choice of executions to those without a group that may be on the same node as x.
 func onSameNode(x *store.Execution, want func(*store.Execution) bool) func(*store.Execution) bool {
 	return func(o *store.Execution) bool { return !isGrouped(o) && mayShareNode(x.Target, o.Target) && want(o) }
-}
-
-// splitBuffer splits the keys of waiting executions into those that may run on boundNode, and those that
-// are bound to another node. For anyNode, all are in sameNode.
-func splitBuffer(buffer []string, boundNode string) (sameNode, rest []string) {
-	for _, exec := range buffer {
-		if mayShareNode(boundNode, boundNodeOf(exec)) {
-			sameNode = append(sameNode, exec)
-		} else {
-			rest = append(rest, exec)
-		}
-	}
-	return sameNode, rest
 }

@@ -298,7 +298,7 @@ func (s *restorePreparer) endUnfinished(id string) (more bool, err error) {
 
 // endAsLost ends an execution that was unfinished in the backup, and its attempt if a node had one.
 func (s *restorePreparer) endAsLost(job *jobState, exec string, x *store.Execution) error {
-	if x.Wait == store.Wait_WAIT_ASSIGNED {
+	if x.Wait == onNode {
 		x.Losses++
 		addAttempt(x, &store.Attempt{
 			Number: x.Attempts, Node: x.Node, Token: x.Token, Version: x.Version, Started: min(x.ReadyAt, s.now), Ended: s.now,
@@ -376,8 +376,8 @@ func (s *restorePreparer) prepareTriggers(id string) error {
 // recountTriggers sets a job's counts of triggers from the indexes. A wrong count of waiting ones is an
 // error, because runs may be lost. The counts of ended ones only guide retention, and are corrected.
 func (s *restorePreparer) recountTriggers(job *jobState) error {
-	id, storedCount := job.id, job.state.WaitingTriggers
-	job.state.WaitingTriggers, job.state.EndedKeyedTriggers, job.state.EndedTimedTriggers = 0, 0, 0
+	id, waiting := job.id, uint64(0)
+	job.state.EndedKeyedTriggers, job.state.EndedTimedTriggers = 0, 0
 	count := func(n *uint64) func(store.TriggerEntry) (bool, error) {
 		return func(store.TriggerEntry) (bool, error) {
 			*n++
@@ -385,11 +385,11 @@ func (s *restorePreparer) recountTriggers(job *jobState) error {
 		}
 	}
 	scanFrom := store.TriggerEntry{At: s.now + 1} // the caller has ended earlier triggers as missed
-	if err := s.tx.WaitingTriggers(id, scanFrom, count(&job.state.WaitingTriggers)); err != nil {
+	if err := s.tx.WaitingTriggers(id, scanFrom, count(&waiting)); err != nil {
 		return err
 	}
-	if job.state.WaitingTriggers != storedCount {
-		return fmt.Errorf("%w: it counts %d triggers that wait for their time, and has %d", store.ErrCorrupt, storedCount, job.state.WaitingTriggers)
+	if waiting != job.state.WaitingTriggers {
+		return fmt.Errorf("%w: it counts %d triggers that wait for their time, and has %d", store.ErrCorrupt, job.state.WaitingTriggers, waiting)
 	}
 	// Ended triggers are in two indexes: those with an idempotency key, and those with only a start time.
 	if err := s.tx.EndedTriggers(id, store.KeyedTrigger, count(&job.state.EndedKeyedTriggers)); err != nil {

@@ -56,7 +56,7 @@ func (e *entry) noteSuccess(job *jobState, exec string) {
 // setPreviousSuccess stores in x where its handler finds the job's previous successful run. It does so only
 // at the first assignment, so that all attempts get the same answer.
 func (e *entry) setPreviousSuccess(job *jobState, x *store.Execution) (err error) {
-	assignedBefore := x.Attempts > 0 || x.PreviousSuccessUpTo != ""
+	assignedBefore := wasAttempted(x) || x.PreviousSuccessUpTo != ""
 	if e.usesLevel(command.Level5) { // see forgetRemovedSuccess
 		assignedBefore = store.HasStarted(x) || x.PreviousSuccessUpTo != ""
 	}

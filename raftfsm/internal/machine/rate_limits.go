@@ -3,7 +3,6 @@ package machine
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
@@ -115,11 +114,11 @@ func (e *entry) assignIfRateAllows(job *jobState, exec string, x *store.Executio
 	if err != nil {
 		return err
 	}
-	if err := e.dequeue(job, exec, x); err != nil {
+	if err := e.stopWaiting(job, exec, x); err != nil {
 		return err
 	}
 	if !allowed {
-		return e.waitForKey(job, exec, x)
+		return e.waitAtKey(job, exec, x)
 	}
 	return e.assign(job, exec, x, e.chooseNode(needs, job.preferredNode(), x))
 }
@@ -286,17 +285,6 @@ func (e *entry) reserveStart(job *jobState, x *store.Execution) error {
 	x.StartReserved = true // until it leaves the queue
 	keyRecord.ReservedStarts++
 	return e.tx.putKeyState(key, keyRecord)
-}
-
-// updateKeyOnDequeue updates the concurrency key of an execution that leaves a queue. If it waited at the
-// key, the next one there may start. If it waited for a node, it gives back the start that it had
-// reserved under the key's rate.
-func (e *entry) updateKeyOnDequeue(x *store.Execution) error {
-	if x.Wait == waitsAtKey {
-		_, key, _ := strings.Cut(unhashedQueueName(x), ":") // "key:mail" or "rate:mail"
-		return e.scheduleKeyRecheck(key)
-	}
-	return e.releaseReservedStart(x)
 }
 
 // releaseReservedStart gives back the start that an execution has reserved under the rate limit of its

@@ -14,7 +14,7 @@ func (e *entry) recallAhead(job *jobState) error {
 		return err
 	}
 	for _, one := range ahead {
-		if one.x.Wait == store.Wait_WAIT_ASSIGNED {
+		if one.x.Wait == onNode {
 			err = e.recallFromNode(job, one.exec, one.x)
 		} else {
 			err = e.deleteUnstarted(job, one.exec, one.x, e.now)
@@ -50,7 +50,7 @@ func (e *entry) needsRecallOrDeletion(x *store.Execution) bool {
 	switch {
 	case x.ReadyAt <= e.now, wasRecalled(x): // too late, or its node was asked already
 		return false
-	case x.Wait == store.Wait_WAIT_ASSIGNED: // its node has the old definition
+	case x.Wait == onNode: // its node has the old definition
 		return true
 	case x.Wait == waitsInBuffer: // it is not active, and gets the newest definition when it starts
 		return false
@@ -128,7 +128,7 @@ func (e *entry) handBack(c *command.HandBack) (*command.Result, error) {
 		x.RecallAt = notRecalled
 		return &command.Result{}, e.tx.PutExecution(c.Job, c.Execution, x)
 	}
-	if err := e.releaseAttempt(job, c.Execution, x); err != nil {
+	if err := e.stopWaiting(job, c.Execution, x); err != nil {
 		return nil, err
 	}
 	if err := e.afterHandBack(job, c, x); err != nil {
@@ -188,21 +188,17 @@ func (e *entry) deleteOrReassign(job *jobState, exec string, x *store.Execution,
 // missedDeadlineOnNode reports whether the start deadline of an execution has passed while a node had it and
 // did not start it. Releases below feature level 5 assign it again.
 func (e *entry) missedDeadlineOnNode(job *jobState, x *store.Execution) bool {
-	deadline := job.definition().StartDeadline
-	return deadline > 0 && hasStartDeadline(x) && e.now > x.ReadyAt+deadline && e.usesLevel(command.Level5)
+	deadline := startDeadlineOf(job, x)
+	return deadline != never && e.now > deadline && e.usesLevel(command.Level5)
 }
 
 // deleteUnstarted undoes the creation of a scheduled run that was prepared ahead of its due time, and
 // leaves no record. recalledAt is the time of the edit or pause that causes this, or notRecalled if the
 // cause is that the run's node stops.
 func (e *entry) deleteUnstarted(job *jobState, exec string, x *store.Execution, recalledAt int64) error {
-	if err := e.stopWaiting(job, exec, x); err != nil {
+	if err := e.withdraw(job, exec, x); err != nil {
 		return err
 	}
-	if err := e.releaseSlot(x); err != nil {
-		return err
-	}
-	job.state.Active--
 	job.state.Runs-- // it no longer counts toward MaxRuns
 	job.countRemovedRecord()
 	job.state.Withdrawn++ // counts these deletions, so that commands planned before this one are refused
@@ -213,9 +209,6 @@ func (e *entry) deleteUnstarted(job *jobState, exec string, x *store.Execution, 
 		e.tellPlanner(job.nextTick(), job.definitionOrNil())
 	}
 	e.report(command.ExecutionWithdrawn, job.id, exec, x)
-	if err := e.removeFromActiveIndex(job, exec, x); err != nil {
-		return err
-	}
 	// After a clock was set back, an execution that looks unstarted may have a checkpoint or logs.
 	if err := e.removeAttachments(job, exec, x); err != nil {
 		return err

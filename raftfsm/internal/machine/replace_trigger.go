@@ -91,7 +91,7 @@ func (e *entry) firstUnstarted(id store.GroupID, recalls bool) (first ledgerReco
 		if err != nil {
 			return first, false, err
 		}
-		if one.x.Attempts == 0 && !boundToNode(one.x) {
+		if !wasAttempted(one.x) && !boundToNode(one.x) {
 			return one, len(candidates) > 1 || g.InLine > 1 || onNodes, nil
 		}
 	}
@@ -119,12 +119,11 @@ func (e *entry) takeOver(job *jobState, c *command.Trigger, exec string, x *stor
 	x.TriggerTime, x.ReadyAt, x.DeadlineAt = at, cmp.Or(at, e.now), 0
 	switch {
 	case startsLater:
-		err = e.parkTrigger(job, exec, x)
+		err = e.waitForTriggerTime(job, exec, x)
 	case keepsPlace:
 		job.groupsToAdvance = append(job.groupsToAdvance, groupOf(job, x)) // its new policy may let it start
 		err = e.restartDeadline(job, exec, x)
 	default:
-		x.Wait = store.Wait_WAIT_NONE
 		err = e.applyOverlap(job, exec, x)
 	}
 	if err != nil {
@@ -140,6 +139,16 @@ func replacedTime(c *command.Trigger, x *store.Execution) int64 {
 		return c.At
 	}
 	return min(c.At, max(x.CreatedAt+c.MaxDelay, x.TriggerTime))
+}
+
+// withdrawUnstarted is withdraw for an execution that then begins anew.
+func (e *entry) withdrawUnstarted(job *jobState, exec string, x *store.Execution) error {
+	wasActive := isActive(x)
+	err := e.withdraw(job, exec, x)
+	if wasActive {
+		clearQueuePosition(x)
+	}
+	return err
 }
 
 // copyRequest gives x the payload, key and options of a trigger. The caller writes x.
@@ -217,4 +226,4 @@ func (e *entry) recallReplaced(job *jobState, exec string, x *store.Execution) e
 
 // wasReplacedOnNode reports whether an execution that has left its node ends, because a trigger has replaced
 // it before its start.
-func wasReplacedOnNode(x *store.Execution) bool { return x.Replaced && x.Attempts == 0 }
+func wasReplacedOnNode(x *store.Execution) bool { return x.Replaced && !wasAttempted(x) }

@@ -35,7 +35,7 @@ func (e *entry) rewindQueued(c *command.RewindQueued) (*command.Result, error) {
 	if x == nil || job.deletedSince(x) || !QueuedAfter(x, e.now) {
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
 	}
-	if x.TriggerTime > e.now && x.Attempts == 0 {
+	if x.TriggerTime > e.now && !wasAttempted(x) {
 		err = e.parkAgain(job, c.Execution, x, x.TriggerTime)
 	} else {
 		err = e.requeueEarlier(job, c.Execution, x, c.By)
@@ -48,8 +48,8 @@ func (e *entry) rewindQueued(c *command.RewindQueued) (*command.Result, error) {
 
 // requeueEarlier moves the future times of a queued execution back by so much, and at least to now.
 func (e *entry) requeueEarlier(job *jobState, exec string, x *store.Execution, by int64) error {
-	wait, inLine, rankedBy := x.Wait, isGrouped(x) && x.Wait == waitsInJobQueue, queuedAt(x)
-	if inLine { // the line of a group is not sorted by time
+	wait, rankedBy := x.Wait, queuedAt(x)
+	if isInLine(x) { // the line of a group is not sorted by time
 		return nil
 	}
 	if err := e.stopWaiting(job, exec, x); err != nil {
@@ -64,12 +64,12 @@ func (e *entry) requeueEarlier(job *jobState, exec string, x *store.Execution, b
 	}
 	switch wait {
 	case waitsInJobQueue:
-		return e.enterJobQueue(job, exec, x)
+		return e.waitInJobQueue(job, exec, x)
 	case waitsForResume:
-		if !keepsTurnWhileHeld(x) { // hold expects an active one
-			e.countActivated(job, x)
+		if !keepsTurnWhileHeld(x) { // waitForResume expects an active one
+			e.activate(job, x)
 		}
-		return e.hold(job, exec, x)
+		return e.waitForResume(job, exec, x)
 	}
 	job.requeuedAt = min(rankedBy-by, e.now)
 	defer func() { job.requeuedAt = never }()

@@ -72,7 +72,7 @@ func (e *entry) replaceInSteps(job *jobState, exec string, x *store.Execution, p
 		}
 	}
 	if waitsForOthers {
-		return e.buffer(job, exec, x)
+		return e.waitInBuffer(job, exec, x)
 	}
 	return e.start(job, exec, x)
 }

@@ -109,7 +109,7 @@ func (e *entry) triggerLater(job *jobState, c *command.Trigger) (*command.Result
 			return nil, err
 		}
 	}
-	if err := e.parkTrigger(job, c.Execution, x); err != nil {
+	if err := e.waitForTriggerTime(job, c.Execution, x); err != nil {
 		return nil, err
 	}
 	return &command.Result{Execution: c.Execution, Status: x.Status, Changed: true}, e.saveJob(job)
@@ -240,11 +240,11 @@ func (e *entry) startTriggers(c *command.StartTriggers) (*command.Result, error)
 		if e.atWorkLimit() {
 			break
 		}
-		x, err := e.waitingTrigger(job.id, t.Exec)
+		x, err := e.loadWaiting(job.id, t.Exec, waitsForTriggerTime)
 		if err != nil {
 			return nil, err
 		}
-		if err := e.unindexWaitingTrigger(job, t.Exec, x); err != nil {
+		if err := e.stopWaitingForTime(job, t.Exec, x); err != nil {
 			return nil, err
 		}
 		if err := e.startTrigger(job, t.Exec, x); err != nil {
@@ -269,14 +269,13 @@ func (e *entry) firstTriggerIsDueAt(job *jobState, plannedAt int64) bool {
 
 // startTrigger starts a trigger whose time has come, under the definition that the job has now.
 func (e *entry) startTrigger(job *jobState, exec string, x *store.Execution) error {
-	x.Wait = store.Wait_WAIT_NONE
 	e.setPriority(x, job.definition())
 	if replaced, err := e.awaitsReplacement(job, exec, x); err != nil {
 		return err
 	} else if replaced {
 		return e.writeEnd(job, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_REPLACED)
 	}
-	if boundToNode(x) && e.m.sessions[x.Target] == nil { // its node has left the cluster
+	if e.lostItsNode(x) {
 		return e.writeEnd(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_NODE)
 	}
 	if job.definition().EveryNode && !boundToNode(x) {
@@ -341,7 +340,7 @@ func (e *entry) moveTrigger(c *command.MoveTrigger) (*command.Result, error) {
 		return notFound("execution", store.JoinID(c.Job, c.Execution)), nil
 	case job.deletedSince(x):
 		return notFound("job", c.Job), nil
-	case x.Attempts > 0:
+	case wasAttempted(x):
 		return conflict("execution %s has started or ended (%s)", store.JoinID(c.Job, c.Execution), x.Status), nil
 	case !e.isMovableTrigger(x):
 		return conflict("execution %s cannot be moved: it is not a trigger that waits (%s)", store.JoinID(c.Job, c.Execution), x.Status), nil
@@ -369,7 +368,7 @@ func (e *entry) parkAgain(job *jobState, exec string, x *store.Execution, at int
 		return err
 	}
 	x.TriggerTime, x.ReadyAt = at, at
-	if err := e.parkTrigger(job, exec, x); err != nil || !wasActive {
+	if err := e.waitForTriggerTime(job, exec, x); err != nil || !wasActive {
 		return err
 	}
 	return e.startNextAfterEnd(job, boundToNode(x))
@@ -386,7 +385,7 @@ func (e *entry) listTriggersWhile(job *jobState, fits func(*store.Execution) boo
 		return nil, err
 	}
 	for _, t := range first {
-		x, err := e.waitingTrigger(job.id, t.Exec)
+		x, err := e.loadWaiting(job.id, t.Exec, waitsForTriggerTime)
 		if err != nil || !fits(x) {
 			return out, err
 		}

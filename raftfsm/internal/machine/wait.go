@@ -1,8 +1,9 @@
 package machine
 
 import (
-	"cmp"
 	"fmt"
+	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -10,348 +11,204 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// What an unfinished execution waits for (Execution.Wait), unless a node has it.
+// An unfinished execution is in one of these states. docs/design.md draws how it passes through them.
+//
+//	state                 its list                             counted in       active index  keeps its slot
+//	waitsForTriggerTime   the job's waiting triggers           WaitingTriggers  no            no
+//	waitsInBuffer         the job's buffer                     its length       yes           no
+//	waitsInJobQueue       the job's queue "turn:"              Queued           no            no
+//	  with a group        the group's line                     Queued           no            no
+//	waitsForResume        the job's queue "held:"              Queued           no            no
+//	  keepsTurnWhileHeld  the same                             Active           yes           no
+//	waitsForReadyTime     the due index                        Active           yes           unless grouped or stranded
+//	waitsForGroupTurn     the group's retries                  Active           yes           no
+//	waitsAtKey            the key's queue "key:" or "rate:"    Active           yes           in "rate:"
+//	waitsForNode          a queue such as "handler:mail"       Active           yes           unless stranded
+//	onNode                the node's load                      Active           yes           yes
+//
+// For an execution with a group, Active stands for ActiveGrouped. Only this file sets Execution.Wait and changes
+// these counts. Each state has one function that enters it, and stopWaiting leaves all of them. In between, an
+// execution is inTransit, which is never stored: its caller has it enter the next state, or ends it. It stays
+// active or not, until activate or deactivate changes that.
 const (
-	waitsForNode        = store.Wait_WAIT_ROOM
-	waitsAtKey          = store.Wait_WAIT_KEY
-	waitsForReadyTime   = store.Wait_WAIT_INSTANT
 	waitsForTriggerTime = store.Wait_WAIT_TRIGGER
-	waitsForGroupTurn   = store.Wait_WAIT_GROUP
 	waitsInBuffer       = store.Wait_WAIT_OVERLAP
 	waitsInJobQueue     = store.Wait_WAIT_TURN
 	waitsForResume      = store.Wait_WAIT_PAUSE
+	waitsForReadyTime   = store.Wait_WAIT_INSTANT
+	waitsForGroupTurn   = store.Wait_WAIT_GROUP
+	waitsAtKey          = store.Wait_WAIT_KEY
+	waitsForNode        = store.Wait_WAIT_ROOM
+	onNode              = store.Wait_WAIT_ASSIGNED
+	inTransit           = store.Wait_WAIT_NONE
 )
 
-// isActive reports whether an unfinished execution has passed the overlap policy of its job: it runs,
-// or waits for a slot, a node or its start time. Others may have to wait for it.
+// isActive reports whether an unfinished execution has passed the overlap policy of its job, so that others may
+// have to wait for it. One that is in transit counts as active.
 func isActive(x *store.Execution) bool { return inActiveIndex(x) && x.Wait != waitsInBuffer }
 
-// inActiveIndex reports whether an unfinished execution is in the index of active and buffered ones.
-// Those in the queue of their job, triggers that wait for their time and most held ones are not, because
-// there can be very many.
+// inActiveIndex reports whether an unfinished execution is in the active index. The others can be very many.
 func inActiveIndex(x *store.Execution) bool {
 	return x.Wait != waitsInJobQueue && x.Wait != waitsForTriggerTime && !isHeldAside(x)
 }
 
-// parkTrigger stores a trigger among those of its job that wait for their start time. The planner
-// watches only the earliest of these times (NextTrigger), and none while the job is paused.
-func (e *entry) parkTrigger(job *jobState, exec string, x *store.Execution) error {
-	x.Wait, x.Node, x.Incarnation, x.DeadlineAt = waitsForTriggerTime, "", 0, 0
-	if err := e.listTimedInGroup(job, exec, x); err != nil {
-		return err
-	}
-	t := triggerEntry(exec, x)
-	if err := e.indexWaitingTrigger(job, t); err != nil {
-		return err
-	}
-	if err := e.tx.PutExecution(job.id, exec, x); err != nil {
-		return err
-	}
-	earlierIsWatched := job.state.NextTrigger != 0 && job.state.NextTrigger <= t.At
-	if job.state.Paused || earlierIsWatched {
-		return nil
-	}
-	return e.setNextTrigger(job, t.At)
-}
-
-// indexWaitingTrigger adds a trigger to the index of those that wait for their time.
-func (e *entry) indexWaitingTrigger(job *jobState, t store.TriggerEntry) error {
-	job.state.WaitingTriggers++
-	if err := e.tx.AssumeNoWaitingTrigger(job.id, t); err != nil { // the entry is new, which saves the store a lookup
-		return err
-	}
-	return e.tx.PutWaitingTrigger(job.id, t)
-}
-
-// unindexWaitingTrigger takes a trigger out of the index of those that wait for their time. The
-// caller sets the time of the next one.
-func (e *entry) unindexWaitingTrigger(job *jobState, exec string, x *store.Execution) error {
-	job.state.WaitingTriggers--
-	if err := e.unlistTimedInGroup(job, exec, x); err != nil {
-		return err
-	}
-	return e.tx.DeleteWaitingTrigger(job.id, triggerEntry(exec, x))
-}
-
-// unparkTrigger removes a trigger from those that wait for their time. If it was the first, the
-// planner waits for the next one.
-func (e *entry) unparkTrigger(job *jobState, exec string, x *store.Execution) error {
-	if err := e.unindexWaitingTrigger(job, exec, x); err != nil || x.ReadyAt != job.state.NextTrigger {
-		return err
-	}
-	return e.scheduleFirstTrigger(job)
-}
-
-// waitingTrigger reads an execution that the index of waiting triggers names.
-func (e *entry) waitingTrigger(job, exec string) (*store.Execution, error) {
-	x, err := e.tx.Execution(job, exec)
-	if err == nil && x.GetWait() != waitsForTriggerTime {
-		err = fmt.Errorf("trigger %s:%s does not wait for its time or %w", job, exec, errNoRecord)
-	}
-	return x, err
-}
-
-// buffer keeps an execution until the job's others have ended. It does not count as active,
-// so it does not block others.
-func (e *entry) buffer(job *jobState, exec string, x *store.Execution) error {
-	job.state.Buffer = append(job.state.Buffer, exec)
-	x.Wait, x.Node, x.Incarnation = waitsInBuffer, "", 0
-	if err := e.watchDeadline(job, exec, x); err != nil {
-		return err
-	}
-	if err := e.putInActiveIndex(job, exec, x); err != nil { // that index lists buffered executions, too
-		return err
-	}
-	return e.tx.PutExecution(job.id, exec, x)
-}
-
-// watchDeadline has the planner end a waiting execution when its start deadline has passed.
-func (e *entry) watchDeadline(job *jobState, exec string, x *store.Execution) error {
-	if x.DeadlineAt == 0 {
-		return nil
-	}
-	return e.putDue(store.DueEntry{At: x.DeadlineAt, Kind: store.DueDeadline, Job: job.id, Exec: exec}, job.definitionOrNil())
-}
-
-func (e *entry) unwatchDeadline(job *jobState, exec string, x *store.Execution) error {
-	if x.DeadlineAt == 0 {
-		return nil
-	}
-	return e.tx.DeleteDue(store.DueEntry{At: x.DeadlineAt, Kind: store.DueDeadline, Job: job.id, Exec: exec})
-}
-
-// removeFromBuffer removes the index entries of a buffered execution. The caller has taken
-// it out of the buffer.
-func (e *entry) removeFromBuffer(job *jobState, exec string, x *store.Execution) error {
-	if err := e.unwatchDeadline(job, exec, x); err != nil {
-		return err
-	}
-	return e.removeFromActiveIndex(job, exec, x)
-}
-
-// enterJobQueue adds an execution to the queue of its job, where it waits until the job's earlier ones
-// have ended (OverlapQueue).
-func (e *entry) enterJobQueue(job *jobState, exec string, x *store.Execution) error {
-	x.Wait, x.Node, x.Incarnation = waitsInJobQueue, "", 0
-	if err := e.watchDeadline(job, exec, x); err != nil {
-		return err
-	}
-	w := jobQueueEntry(job.id, exec, x)
-	job.state.Queued++
-	job.countQueuedRetry(x)
-	if err := e.insertIntoQueue(w); err != nil {
-		return err
-	}
-	return e.tx.PutExecution(job.id, exec, x)
-}
-
-// leaveJobQueue takes an execution out of the queue of its job.
-func (e *entry) leaveJobQueue(job *jobState, exec string, x *store.Execution) error {
-	if err := e.unwatchDeadline(job, exec, x); err != nil {
-		return err
-	}
-	job.state.Queued--
-	job.uncountQueuedRetry(x)
-	return e.deleteFromQueue(jobQueueEntry(job.id, exec, x))
-}
-
-// queuedExecution reads an execution that an entry of a job's queue names.
-func (e *entry) queuedExecution(job, exec string) (*store.Execution, error) {
-	x, err := e.tx.Execution(job, exec)
-	if err == nil && x.GetWait() != waitsInJobQueue {
-		err = fmt.Errorf("execution %s:%s in the queue of its job does not wait there or %w", job, exec, errNoRecord)
-	}
-	return x, err
-}
-
-// enterLine puts an execution into the line of its group, at its position. The caller saves the group.
-func (e *entry) enterLine(job *jobState, g groupState, exec string, x *store.Execution) error {
-	x.Wait, x.Node, x.Incarnation = waitsInJobQueue, "", 0
-	job.state.Queued++
-	if err := e.watchDeadline(job, exec, x); err != nil {
-		return err
-	}
-	if err := e.addMember(g, store.LineList, exec, x); err != nil {
-		return err
-	}
-	return e.tx.PutExecution(job.id, exec, x)
-}
-
-// leaveLine takes an execution out of the line of its group. The caller saves the group.
-func (e *entry) leaveLine(job *jobState, g groupState, exec string, x *store.Execution) error {
-	job.state.Queued--
-	if err := e.unwatchDeadline(job, exec, x); err != nil {
-		return err
-	}
-	return e.removeMember(g, store.LineList, x)
-}
-
-// stopWaitingInGroup takes an execution out of the line or the retries of its group.
-func (e *entry) stopWaitingInGroup(job *jobState, exec string, x *store.Execution) error {
-	return e.changeGroup(job, x, func(g groupState) error {
-		if x.Wait == waitsForGroupTurn {
-			return e.removeMember(g, store.RetryList, x)
-		}
-		return e.leaveLine(job, g, exec, x)
-	})
-}
-
-// activateInGroup counts an execution among the active ones of its group. The caller saves the group.
-func (e *entry) activateInGroup(job *jobState, g groupState, exec string, x *store.Execution) error {
-	job.state.ActiveGrouped++
-	return e.addMember(g, store.ActiveList, exec, x)
-}
-
-// deactivate notes that an execution does not count as active any more, in its job or its group.
-func (e *entry) deactivate(job *jobState, exec string, x *store.Execution) error {
-	if !isGrouped(x) {
-		job.state.Active--
-		return nil
-	}
-	return e.changeGroup(job, x, func(g groupState) error { return e.deactivateInGroup(job, g, exec, x) })
-}
-
-// deactivateInGroup reverses activateInGroup. The caller saves the group.
-func (e *entry) deactivateInGroup(job *jobState, g groupState, exec string, x *store.Execution) error {
-	job.state.ActiveGrouped--
-	if g.Contender == exec {
-		g.Contender = ""
-	}
-	return e.removeMember(g, store.ActiveList, x)
-}
-
-// returnToGroup has an active execution that is in no queue wait in its group, at its old position.
-// Only one that has started stays active.
-func (e *entry) returnToGroup(job *jobState, exec string, x *store.Execution) error {
-	clearQueuePosition(x)
-	if err := e.releaseSlot(x); err != nil {
-		return err
-	}
-	if !store.HasStarted(x) {
-		if err := e.removeFromActiveIndex(job, exec, x); err != nil {
-			return err
-		}
-		return e.changeGroup(job, x, func(g groupState) error {
-			if err := e.deactivateInGroup(job, g, exec, x); err != nil {
-				return err
-			}
-			return e.enterLine(job, g, exec, x)
-		})
-	}
-	x.Wait, x.Node, x.Incarnation = waitsForGroupTurn, "", 0
-	if err := e.putInActiveIndex(job, exec, x); err != nil {
-		return err
-	}
-	if err := e.tx.PutExecution(job.id, exec, x); err != nil {
-		return err
-	}
-	return e.changeGroup(job, x, func(g groupState) error {
-		if g.Contender == exec {
-			g.Contender = ""
-		}
-		return e.addMember(g, store.RetryList, exec, x)
-	})
-}
-
-// listTimedInGroup lists a trigger that waits for its time in its group, if it has one.
-func (e *entry) listTimedInGroup(job *jobState, exec string, x *store.Execution) error {
-	if !isGrouped(x) {
-		return nil
-	}
-	x.GroupPosition = e.nextSequence()
-	return e.tx.InsertMember(store.TimedMember(job.id, exec, x))
-}
-
-// unlistTimedInGroup reverses listTimedInGroup.
-func (e *entry) unlistTimedInGroup(job *jobState, exec string, x *store.Execution) error {
-	if !isGrouped(x) {
-		return nil
-	}
-	return e.tx.DeleteMember(store.TimedMember(job.id, exec, x))
-}
+// isInLine reports whether an execution waits in the line of its group.
+func isInLine(x *store.Execution) bool { return x.Wait == waitsInJobQueue && isGrouped(x) }
 
 // keepsTurnWhileHeld reports whether a held execution stays active. The later items of its group wait for
 // it, and so does all that waited while it had its earlier attempts.
-func keepsTurnWhileHeld(x *store.Execution) bool { return x.Group != "" || store.HasStarted(x) }
+func keepsTurnWhileHeld(x *store.Execution) bool { return isGrouped(x) || store.HasStarted(x) }
 
-// isHeldAside reports whether an execution is held, and not active meanwhile. It counts as queued.
+// isHeldAside reports whether an execution is held, and not active meanwhile.
 func isHeldAside(x *store.Execution) bool { return x.Wait == waitsForResume && !keepsTurnWhileHeld(x) }
 
-// hold has an active execution wait for the end of its job's pause. It must be in no queue.
-func (e *entry) hold(job *jobState, exec string, x *store.Execution) error {
-	if err := e.releaseSlot(x); err != nil {
+// canMissDeadline reports whether the planner ends an execution in this state at its start deadline.
+func canMissDeadline(state store.Wait) bool {
+	return state == waitsInBuffer || state == waitsInJobQueue || state == waitsForResume || state == waitsAtKey || state == waitsForNode
+}
+
+// loadWaiting reads an execution that the list of a state names.
+func (e *entry) loadWaiting(job, exec string, state store.Wait) (*store.Execution, error) {
+	x, err := e.tx.Execution(job, exec)
+	if err == nil && x.GetWait() != state {
+		err = fmt.Errorf("execution %s:%s is not in the state %s or %w", job, exec, state, errNoRecord)
+	}
+	return x, err
+}
+
+// enter writes an execution in a new state, with the index entries that several states have.
+func (e *entry) enter(job *jobState, exec string, x *store.Execution, state store.Wait) error {
+	if x.Wait = state; state != onNode {
+		x.Node, x.Incarnation = "", 0
+	}
+	if canMissDeadline(state) {
+		if err := e.watchDeadline(job, exec, x); err != nil {
+			return err
+		}
+	}
+	if inActiveIndex(x) {
+		if err := e.putInActiveIndex(job, exec, x); err != nil {
+			return err
+		}
+	}
+	return e.tx.PutExecution(job.id, exec, x)
+}
+
+// waitForTriggerTime has a trigger wait for its start time. The planner watches only the earliest of a job's
+// times (NextTrigger), and none while the job is paused.
+func (e *entry) waitForTriggerTime(job *jobState, exec string, x *store.Execution) error {
+	x.DeadlineAt = 0
+	job.state.WaitingTriggers++
+	if isGrouped(x) {
+		x.GroupPosition = e.nextSequence()
+		if err := e.tx.InsertMember(store.TimedMember(job.id, exec, x)); err != nil {
+			return err
+		}
+	}
+	if err := e.tx.insertWaitingTrigger(job.id, triggerEntry(exec, x)); err != nil {
 		return err
 	}
-	clearQueuePosition(x)
-	x.Wait, x.Node, x.Incarnation, x.DeadlineAt = waitsForResume, "", 0, 0
-	if deadline := job.definition().StartDeadline; deadline > 0 && hasStartDeadline(x) {
-		x.DeadlineAt = x.ReadyAt + deadline
+	if earlierIsWatched := job.state.NextTrigger != never && job.state.NextTrigger <= x.ReadyAt; !earlierIsWatched && !job.state.Paused {
+		if err := e.setNextTrigger(job, x.ReadyAt); err != nil {
+			return err
+		}
 	}
-	if err := e.watchDeadline(job, exec, x); err != nil {
+	return e.enter(job, exec, x, waitsForTriggerTime)
+}
+
+// waitInBuffer has an execution wait until the job's others have ended.
+func (e *entry) waitInBuffer(job *jobState, exec string, x *store.Execution) error {
+	job.state.Buffer = append(job.state.Buffer, exec)
+	return e.enter(job, exec, x, waitsInBuffer)
+}
+
+// waitInJobQueue has an execution wait until the job's earlier ones have ended (OverlapQueue).
+func (e *entry) waitInJobQueue(job *jobState, exec string, x *store.Execution) error {
+	job.state.Queued++
+	job.countQueuedRetry(x)
+	if err := e.insertIntoQueue(jobQueueEntry(job.id, exec, x)); err != nil {
 		return err
 	}
-	if err := e.tx.PutExecution(job.id, exec, x); err != nil {
+	return e.enter(job, exec, x, waitsInJobQueue)
+}
+
+// waitInLine puts an execution into the line of its group, at its position. The caller saves the group.
+func (e *entry) waitInLine(job *jobState, g groupState, exec string, x *store.Execution) error {
+	job.state.Queued++
+	if err := e.addMember(g, store.LineList, exec, x); err != nil {
 		return err
 	}
-	if err := e.insertIntoQueue(heldEntry(job.id, exec, x)); err != nil {
+	return e.enter(job, exec, x, waitsInJobQueue)
+}
+
+// waitForResume has an active execution wait for the end of its job's pause.
+func (e *entry) waitForResume(job *jobState, exec string, x *store.Execution) (err error) {
+	if keepsTurnWhileHeld(x) {
+		err = e.releaseSlot(x)
+	} else {
+		job.state.Queued++
+		err = e.deactivate(job, exec, x)
+	}
+	if err != nil {
 		return err
 	}
 	if isGrouped(x) { // a retry may wait behind it
 		job.groupsToAdvance = append(job.groupsToAdvance, groupOf(job, x))
 	}
-	if keepsTurnWhileHeld(x) {
-		return e.putInActiveIndex(job, exec, x)
-	}
-	job.state.Active--
-	job.state.Queued++
-	return e.removeFromActiveIndex(job, exec, x)
-}
-
-// leaveHold takes an execution out of the queue of its job's held executions.
-func (e *entry) leaveHold(job *jobState, exec string, x *store.Execution) error {
-	if err := e.unwatchDeadline(job, exec, x); err != nil {
+	clearQueuePosition(x)
+	x.DeadlineAt = startDeadlineOf(job, x)
+	if err := e.insertIntoQueue(heldEntry(job.id, exec, x)); err != nil {
 		return err
 	}
-	if isHeldAside(x) {
-		job.state.Queued--
-	}
-	return e.deleteFromQueue(heldEntry(job.id, exec, x))
+	return e.enter(job, exec, x, waitsForResume)
 }
 
-// heldExecution reads an execution that the queue of held ones names.
-func (e *entry) heldExecution(job, exec string) (*store.Execution, error) {
-	x, err := e.tx.Execution(job, exec)
-	if err == nil && x.GetWait() != waitsForResume {
-		err = fmt.Errorf("held execution %s:%s does not wait for a resume or %w", job, exec, errNoRecord)
-	}
-	return x, err
-}
-
-// waitUntil has an execution wait for the time of its next attempt. It still counts as active
-// for the overlap policy.
-func (e *entry) waitUntil(job *jobState, exec string, x *store.Execution, at int64) error {
-	if isGrouped(x) || keyOfSlot(x) != "" && e.isStranded(job, x) { // a grouped one holds up only its group
+// waitForReadyTime has an active execution wait for the time of its next attempt.
+func (e *entry) waitForReadyTime(job *jobState, exec string, x *store.Execution, at int64) error {
+	if isGrouped(x) || keyOfSlot(x) != "" && e.isStranded(job, x) { // a grouped one delays only its group
 		if err := e.releaseSlot(x); err != nil {
 			return err
 		}
 	}
-	x.Wait, x.ReadyAt, x.Node, x.Incarnation = waitsForReadyTime, at, "", 0
-	x.RecallAt = notRecalled // it is on no node now, so drop any request that its node give it back
-	if err := e.putDue(store.DueEntry{At: at, Kind: store.DueReady, Job: job.id, Exec: exec}, job.definitionOrNil()); err != nil {
+	x.ReadyAt, x.RecallAt = at, notRecalled // it is on no node now that could give it back
+	if err := e.putDue(readyEntry(job.id, exec, x), job.definitionOrNil()); err != nil {
 		return err
 	}
-	if err := e.putInActiveIndex(job, exec, x); err != nil {
-		return err
-	}
-	return e.tx.PutExecution(job.id, exec, x)
+	return e.enter(job, exec, x, waitsForReadyTime)
 }
 
-// waitForKey queues an execution at its job's concurrency key. One that has a slot already waits
-// only for the key's rate, in a queue of its own.
-func (e *entry) waitForKey(job *jobState, exec string, x *store.Execution) error {
+func readyEntry(job, exec string, x *store.Execution) store.DueEntry {
+	return store.DueEntry{At: x.ReadyAt, Kind: store.DueReady, Job: job, Exec: exec}
+}
+
+// waitInGroup has an active execution wait in its group, at its old position. One that has started stays active,
+// and waits for the group's turn. Any other goes back into the line.
+func (e *entry) waitInGroup(job *jobState, exec string, x *store.Execution) error {
+	clearQueuePosition(x)
+	if err := e.releaseSlot(x); err != nil {
+		return err
+	}
+	return e.changeGroup(job, x, func(g groupState) error {
+		if !store.HasStarted(x) {
+			if err := e.deactivateInGroup(job, g, exec, x); err != nil {
+				return err
+			}
+			return e.waitInLine(job, g, exec, x)
+		}
+		g.dropContender(exec)
+		if err := e.addMember(g, store.RetryList, exec, x); err != nil {
+			return err
+		}
+		return e.enter(job, exec, x, waitsForGroupTurn)
+	})
+}
+
+// waitAtKey queues an active execution at its job's concurrency key. One that has a slot already waits only for
+// the key's rate, in a queue of its own.
+func (e *entry) waitAtKey(job *jobState, exec string, x *store.Execution) error {
 	key := job.definition().ConcurrencyKey
 	queue := keyQueue(key)
-	if hasSlot := keyOfSlot(x) == key; hasSlot {
+	if keyOfSlot(x) == key {
 		queue = rateQueue(key)
 	}
 	if err := e.enqueue(job, exec, x, queue, waitsAtKey); err != nil {
@@ -360,197 +217,240 @@ func (e *entry) waitForKey(job *jobState, exec string, x *store.Execution) error
 	return e.scheduleKeyRecheck(key) // jobs that share a key can have different limits, so x may start where others cannot
 }
 
-// waitForNode queues an execution until a node that can run it has free capacity.
+// waitForNode queues an active execution until a node that can run it has free capacity.
 func (e *entry) waitForNode(job *jobState, exec string, x *store.Execution) error {
-	queue := encodeNodeNeeds(job.definition(), x)
-	nameOrHash := store.QueueName(queue, job.id, exec)
 	if err := e.reserveStartOrFreeSlot(job, x); err != nil {
 		return err
 	}
-	if isHash := nameOrHash != queue; isHash {
-		setKey(e, e.m.hashedQueues, nameOrHash, queue)
+	queue := encodeNodeNeeds(job.definition(), x)
+	if hash := store.QueueName(queue, job.id, exec); hash != queue {
+		setKey(e, e.m.hashedQueues, hash, queue)
 	}
 	return e.enqueue(job, exec, x, queue, waitsForNode)
 }
 
-// enqueue adds an execution to a queue, in which it waits for a node or a concurrency key. The queue is
-// sorted by rank: the time from which the execution could start, made earlier by its priority. Before
-// the first attempt, the start deadline of the job applies.
-func (e *entry) enqueue(job *jobState, exec string, x *store.Execution, queue string, wait store.Wait) error {
-	x.Wait = wait
-	since := max(x.ReadyAt, cmp.Or(job.requeuedAt, e.now))
-	if isGrouped(x) && job.requeuedAt == 0 {
-		since = e.nextTurn(job)
+// enqueue adds an execution to the queue for a node or at a concurrency key.
+func (e *entry) enqueue(job *jobState, exec string, x *store.Execution, queue string, state store.Wait) error {
+	setQueuePosition(x, queue, e.rankOf(job, x))
+	x.DeadlineAt = startDeadlineOf(job, x)
+	if err := e.insertIntoQueue(waitingEntry(job.id, exec, x)); err != nil {
+		return err
 	}
-	rank := since - int64(x.Priority)*agingStep
-	setQueuePosition(x, queue, rank)
-	x.Node, x.Incarnation, x.DeadlineAt = "", 0, 0
-	if hasStartDeadline(x) && job.definition().StartDeadline > 0 {
-		x.DeadlineAt = x.ReadyAt + job.definition().StartDeadline
-		if err := e.watchDeadline(job, exec, x); err != nil {
+	return e.enter(job, exec, x, state)
+}
+
+// putOnNode gives an active execution to a node. With exclusive, it takes the lock that keeps the job's
+// executions from overlapping.
+func (e *entry) putOnNode(job *jobState, exec string, x *store.Execution, node string, exclusive bool) error {
+	sess := e.m.sessions[node]
+	setValue(e, &sess.load, sess.load+1)
+	clearQueuePosition(x)
+	x.Node, x.Incarnation, x.DeadlineAt = node, sess.Incarnation, 0
+	if exclusive {
+		if err := e.tx.PutLock(lockOf(job.id, x), &store.Lock{Execution: exec, Node: node, Incarnation: x.Incarnation, Token: x.Token}); err != nil {
 			return err
 		}
 	}
-	w := waitingEntry(job.id, exec, x)
-	if err := e.insertIntoQueue(w); err != nil {
-		return err
-	}
-	if err := e.putInActiveIndex(job, exec, x); err != nil {
-		return err
-	}
-	return e.tx.PutExecution(job.id, exec, x)
+	return e.enter(job, exec, x, onNode)
 }
 
-// releaseAttempt notes that a node does not hold an attempt any more. The node's capacity is free
-// again, and so is the lock that keeps the job's executions from overlapping.
-func (e *entry) releaseAttempt(job *jobState, exec string, x *store.Execution) error {
-	if sess := e.m.sessions[x.Node]; sess != nil && sess.Incarnation == x.Incarnation { // a node that has restarted no longer counts it
-		setValue(e, &sess.load, sess.load-1)
+// stopWaiting takes an execution out of the list of its state, if it is in one, or from its node.
+func (e *entry) stopWaiting(job *jobState, exec string, x *store.Execution) error {
+	switch {
+	case isInLine(x), x.Wait == waitsForGroupTurn:
+		return e.changeGroup(job, x, func(g groupState) error { return e.stopWaitingInGroup(job, g, exec, x) })
+	case x.Wait == waitsForTriggerTime:
+		if err := e.stopWaitingForTime(job, exec, x); err != nil || x.ReadyAt != job.state.NextTrigger {
+			return err
+		}
+		return e.scheduleFirstTrigger(job)
 	}
-	x.Wait = store.Wait_WAIT_NONE
-	if isGrouped(x) {
-		return e.countAttemptEnded(job, x)
-	}
-	lock, err := e.tx.Lock(lockOf(job.id, x))
+	state, err := e.leave(job, exec, x)
 	if err != nil {
 		return err
 	}
-	if lock != nil && lock.Execution == exec {
-		return e.tx.DeleteLock(lockOf(job.id, x))
+	switch state {
+	case waitsInBuffer:
+		job.removeFromBuffer(exec)
+	case waitsInJobQueue:
+		job.state.Queued--
+		job.uncountQueuedRetry(x)
+		return e.deleteFromQueue(jobQueueEntry(job.id, exec, x))
+	case waitsForResume:
+		if !keepsTurnWhileHeld(x) {
+			job.state.Queued--
+		}
+		return e.deleteFromQueue(heldEntry(job.id, exec, x))
+	case waitsForReadyTime:
+		return e.tx.DeleteDue(readyEntry(job.id, exec, x))
+	case waitsAtKey, waitsForNode:
+		return e.dequeue(job, exec, x, state)
+	case onNode:
+		return e.takeFromNode(job, exec, x)
 	}
 	return nil
 }
 
-// dequeue takes an execution out of its queue, and stops watching its start deadline. Others at its
-// concurrency key may then take its turn, or the start that it had reserved under the key's rate.
-func (e *entry) dequeue(job *jobState, exec string, x *store.Execution) error {
-	if err := e.unwatchDeadline(job, exec, x); err != nil {
-		return err
+// leave reverses what enter has done for a state, which it returns. The active index stays as it is.
+func (e *entry) leave(job *jobState, exec string, x *store.Execution) (state store.Wait, err error) {
+	if state, x.Wait = x.Wait, inTransit; canMissDeadline(state) {
+		err = e.unwatchDeadline(job, exec, x)
 	}
-	if err := e.updateKeyOnDequeue(x); err != nil {
+	return state, err
+}
+
+// stopWaitingInGroup is stopWaiting for the line and the retries of a group. The caller saves the group.
+func (e *entry) stopWaitingInGroup(job *jobState, g groupState, exec string, x *store.Execution) error {
+	state, err := e.leave(job, exec, x)
+	switch {
+	case err != nil:
+		return err
+	case state == waitsForGroupTurn:
+		return e.removeMember(g, store.RetryList, x)
+	}
+	job.state.Queued--
+	return e.removeMember(g, store.LineList, x)
+}
+
+// stopWaitingForTime is stopWaiting for a trigger that waits for its time. The caller sets the time of the next.
+func (e *entry) stopWaitingForTime(job *jobState, exec string, x *store.Execution) error {
+	x.Wait = inTransit
+	job.state.WaitingTriggers--
+	if isGrouped(x) {
+		if err := e.tx.DeleteMember(store.TimedMember(job.id, exec, x)); err != nil {
+			return err
+		}
+	}
+	return e.tx.DeleteWaitingTrigger(job.id, triggerEntry(exec, x))
+}
+
+// removeFromBuffer never changes the elements of the list, because an undo may bring it back.
+func (job *jobState) removeFromBuffer(exec string) {
+	switch list, last := job.state.Buffer, len(job.state.Buffer)-1; {
+	case job.takenFromBuffer[exec]:
+		delete(job.takenFromBuffer, exec)
+	case last >= 0 && list[0] == exec: // the usual cases need no copy
+		job.state.Buffer = list[1:]
+	case last >= 0 && list[last] == exec:
+		job.state.Buffer = list[:last:last]
+	default:
+		job.state.Buffer = slices.DeleteFunc(slices.Clone(list), func(one string) bool { return one == exec })
+	}
+}
+
+// dequeue takes an execution out of the queue at a concurrency key or for a node. Others at its key may then take
+// its turn, or the start that it had reserved under the key's rate.
+func (e *entry) dequeue(job *jobState, exec string, x *store.Execution, state store.Wait) (err error) {
+	if state == waitsAtKey {
+		_, key, _ := strings.Cut(unhashedQueueName(x), ":") // "key:mail" or "rate:mail"
+		err = e.scheduleKeyRecheck(key)
+	} else {
+		err = e.releaseReservedStart(x)
+	}
+	if err != nil {
 		return err
 	}
 	w := waitingEntry(job.id, exec, x)
-	if nameIsLong := queueOf(w) != unhashedQueueName(x); nameIsLong { // only long names are hashed
-		setQueuePosition(x, "", x.Rank) // saves space in the record
+	if queueOf(w) != unhashedQueueName(x) { // such a long name takes space in the record
+		setQueuePosition(x, "", x.Rank)
 	}
 	return e.deleteFromQueue(w)
 }
 
-// waitForTurn makes an active execution wait for the others of its job. It then neither counts as active
-// nor holds a slot of a concurrency key.
-func (e *entry) waitForTurn(job *jobState, exec string, x *store.Execution) error {
-	job.state.Active--
-	if err := e.releaseSlot(x); err != nil {
+// takeFromNode frees the capacity that an attempt has taken, and the lock of its job.
+func (e *entry) takeFromNode(job *jobState, exec string, x *store.Execution) error {
+	if sess := e.m.sessions[x.Node]; sess != nil && sess.Incarnation == x.Incarnation { // a node that has restarted does not count it
+		setValue(e, &sess.load, sess.load-1)
+	}
+	if isGrouped(x) {
+		return e.countAttemptEnded(job, x)
+	}
+	lock, err := e.tx.Lock(lockOf(job.id, x))
+	if err != nil || lock == nil || lock.Execution != exec {
 		return err
 	}
-	if e.belowLevel(command.Level5) {
-		return e.buffer(job, exec, x)
-	}
-	return e.moveToJobQueue(job, exec, x)
+	return e.tx.DeleteLock(lockOf(job.id, x))
 }
 
-// moveToJobQueue takes an execution from the active index to the queue of its job.
-func (e *entry) moveToJobQueue(job *jobState, exec string, x *store.Execution) error {
-	if err := e.removeFromActiveIndex(job, exec, x); err != nil {
-		return err
-	}
-	clearQueuePosition(x)
-	return e.enterJobQueue(job, exec, x)
-}
-
-// countActivated counts an execution that has passed the overlap policy. Earlier replacements spare it.
-func (e *entry) countActivated(job *jobState, x *store.Execution) {
+// activate counts an execution without a group that has passed the overlap policy. Earlier replacements spare it.
+func (e *entry) activate(job *jobState, x *store.Execution) {
 	job.state.Active++
 	if len(e.m.sweeps[job.id].GetReplacements()) > 0 {
 		x.ActivatedAfter = e.applied.Sequence
 	}
 }
 
-// stopWaiting removes an execution from where it is: a queue, the due index, the buffer of its job,
-// or its node.
-func (e *entry) stopWaiting(job *jobState, exec string, x *store.Execution) error {
-	switch x.Wait {
-	case waitsForNode, waitsAtKey:
-		return e.dequeue(job, exec, x)
-	case waitsForReadyTime:
-		return e.tx.DeleteDue(store.DueEntry{At: x.ReadyAt, Kind: store.DueReady, Job: job.id, Exec: exec})
-	case waitsInBuffer:
-		job.state.Buffer = without(job.state.Buffer, exec)
-		return e.unwatchDeadline(job, exec, x)
-	case waitsForGroupTurn:
-		return e.stopWaitingInGroup(job, exec, x)
-	case waitsInJobQueue:
-		if isGrouped(x) {
-			return e.stopWaitingInGroup(job, exec, x)
-		}
-		return e.leaveJobQueue(job, exec, x)
-	case waitsForResume:
-		return e.leaveHold(job, exec, x)
-	case waitsForTriggerTime:
-		return e.unparkTrigger(job, exec, x)
-	case store.Wait_WAIT_ASSIGNED:
-		return e.releaseAttempt(job, exec, x)
-	default:
-		return nil
-	}
+// activateInGroup is activate for an execution with a group. The caller saves the group.
+func (e *entry) activateInGroup(job *jobState, g groupState, exec string, x *store.Execution) error {
+	job.state.ActiveGrouped++
+	return e.addMember(g, store.ActiveList, exec, x)
 }
 
-// without returns a list that lacks one, and leaves the elements of list as they are.
-func without(list []string, one string) []string {
-	if len(list) > 0 && list[0] == one { // the usual case needs no copy
-		return list[1:]
-	}
-	out := list[:0:0]
-	for _, s := range list {
-		if s != one {
-			out = append(out, s)
-		}
-	}
-	return out
-}
-
-// withdrawUnstarted takes an unstarted execution out of all queues, indexes and counts.
-func (e *entry) withdrawUnstarted(job *jobState, exec string, x *store.Execution) error {
-	wasActive, wasIndexed := isActive(x), inActiveIndex(x)
-	if err := e.stopWaiting(job, exec, x); err != nil || !wasIndexed {
-		return err
-	}
-	if !wasActive { // it was buffered
-		return e.removeFromActiveIndex(job, exec, x)
-	}
-	clearQueuePosition(x)
+// deactivate has an execution in transit give up its slot, and stop counting as active.
+func (e *entry) deactivate(job *jobState, exec string, x *store.Execution) error {
 	if err := e.releaseSlot(x); err != nil {
 		return err
 	}
-	if err := e.deactivate(job, exec, x); err != nil {
+	if isGrouped(x) {
+		return e.changeGroup(job, x, func(g groupState) error { return e.deactivateInGroup(job, g, exec, x) })
+	}
+	job.state.Active--
+	return e.removeFromActiveIndex(job, exec, x)
+}
+
+// deactivateInGroup is deactivate for an execution that has a group and no slot. The caller saves the group.
+func (e *entry) deactivateInGroup(job *jobState, g groupState, exec string, x *store.Execution) error {
+	job.state.ActiveGrouped--
+	g.dropContender(exec)
+	if err := e.removeMember(g, store.ActiveList, x); err != nil {
 		return err
 	}
 	return e.removeFromActiveIndex(job, exec, x)
 }
 
-// beforeAssign holds what assignOrQueue may change in its arguments, which a savepoint does not cover.
-type beforeAssign struct {
-	execution *store.Execution
-	active    uint64
-	lastNode  string
-	buffer    []string
-
-	queued, queuedRetries, activeGrouped uint64
-	queuedSuccessUpTo                    string
+// withdraw takes an unfinished execution out of all lists, indexes and counts.
+func (e *entry) withdraw(job *jobState, exec string, x *store.Execution) error {
+	wasActive, wasIndexed := isActive(x), inActiveIndex(x)
+	if err := e.stopWaiting(job, exec, x); err != nil || !wasIndexed {
+		return err
+	}
+	if wasActive {
+		return e.deactivate(job, exec, x)
+	}
+	return e.removeFromActiveIndex(job, exec, x)
 }
 
-// copyBeforeAssign copies all that assignOrQueue may change in job and x, so that it can be undone.
-func copyBeforeAssign(job *jobState, x *store.Execution) beforeAssign {
-	st := job.state
-	return beforeAssign{proto.CloneOf(x), st.Active, st.LastNode, st.Buffer, st.Queued, st.QueuedRetries, st.ActiveGrouped, st.QueuedSuccessUpTo}
+// waitForOthers makes an active execution wait for the others of its job after all; see mustWaitForOthers.
+func (e *entry) waitForOthers(job *jobState, exec string, x *store.Execution) error {
+	if e.belowLevel(command.Level5) { // it stays in the active index
+		job.state.Active--
+		if err := e.releaseSlot(x); err != nil {
+			return err
+		}
+		return e.waitInBuffer(job, exec, x)
+	}
+	return e.moveToJobQueue(job, exec, x)
 }
 
-// restore sets job and x back to what copyBeforeAssign has copied.
-func (b beforeAssign) restore(job *jobState, x *store.Execution) {
-	job.state.Active, job.state.LastNode, job.state.Buffer = b.active, b.lastNode, b.buffer
-	job.state.Queued, job.state.QueuedRetries, job.state.QueuedSuccessUpTo = b.queued, b.queuedRetries, b.queuedSuccessUpTo
-	job.state.ActiveGrouped = b.activeGrouped
-	proto.Reset(x)
-	proto.Merge(x, b.execution)
+// moveToJobQueue takes an active or buffered execution to the queue of its job.
+func (e *entry) moveToJobQueue(job *jobState, exec string, x *store.Execution) error {
+	if err := e.withdraw(job, exec, x); err != nil {
+		return err
+	}
+	clearQueuePosition(x)
+	return e.waitInJobQueue(job, exec, x)
+}
+
+// copyForUndo returns a function that sets job and x back to what they are before x enters a state. A savepoint
+// does not cover them.
+func copyForUndo(job *jobState, x *store.Execution) (restore func()) {
+	st, old := job.state, proto.CloneOf(x)
+	active, grouped, queued, buffer := st.Active, st.ActiveGrouped, st.Queued, st.Buffer
+	retries, successUpTo, lastNode := st.QueuedRetries, st.QueuedSuccessUpTo, st.LastNode
+	return func() {
+		st.Active, st.ActiveGrouped, st.Queued, st.Buffer = active, grouped, queued, buffer
+		st.QueuedRetries, st.QueuedSuccessUpTo, st.LastNode = retries, successUpTo, lastNode
+		proto.Reset(x)
+		proto.Merge(x, old)
+	}
 }

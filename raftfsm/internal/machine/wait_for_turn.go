@@ -1,8 +1,6 @@
 package machine
 
 import (
-	"fmt"
-
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
@@ -11,14 +9,14 @@ import (
 // policy, so none is skipped: each learns that it has to wait when it is about to get a node. It then
 // moves to the queue of its job, which has no limit. Below feature level 5 it moves to the buffer.
 
-// mustWaitForTurn reports whether an execution that must not overlap has to leave a free node to others of
+// mustWaitForOthers reports whether an execution that must not overlap has to leave a free node to others of
 // its job: one has the job's lock, or an older one waits in the job's queue.
-func (e *entry) mustWaitForTurn(job *jobState, exec string, x *store.Execution) (bool, error) {
+func (e *entry) mustWaitForOthers(job *jobState, exec string, x *store.Execution) (bool, error) {
 	lock, err := e.tx.Lock(lockOf(job.id, x))
 	if err != nil || lock != nil {
 		return lock != nil && lock.Execution != exec, err
 	}
-	if job.state.Queued == 0 || x.Attempts > 0 || !usesJobQueue(job.definition(), x) || e.belowLevel(command.Level5) {
+	if job.state.Queued == 0 || wasAttempted(x) || !usesJobQueue(job.definition(), x) || e.belowLevel(command.Level5) {
 		return false, nil
 	}
 	own := jobQueueEntry(job.id, exec, x)
@@ -37,15 +35,10 @@ const (
 // edit below feature level 5 leaves such a buffer. Each later change of the job shortens it by one step.
 func (e *entry) shortenBuffer(job *jobState) error {
 	for len(job.state.Buffer) > bufferMax && e.unbuffered < unbufferMax && e.usesLevel(command.Level5) {
-		last := len(job.state.Buffer) - 1
-		exec := job.state.Buffer[last]
-		job.state.Buffer = job.state.Buffer[:last:last] // an append must not overwrite what an undo brings back
-		x, err := e.tx.Execution(job.id, exec)
+		exec := job.state.Buffer[len(job.state.Buffer)-1]
+		x, err := e.loadWaiting(job.id, exec, waitsInBuffer)
 		if err != nil {
 			return err
-		}
-		if x == nil {
-			return fmt.Errorf("buffered execution %s:%s %w", job.id, exec, errNoRecord)
 		}
 		if err := e.moveToJobQueue(job, exec, x); err != nil {
 			return err
@@ -62,14 +55,11 @@ func (e *entry) hasHadItsShare(left int) bool {
 	return left >= workMax/2 && e.usesLevel(command.Level5)
 }
 
-// isRetry reports whether an unfinished execution has had an attempt since its creation or last redrive.
-func isRetry(x *store.Execution) bool { return x.Attempts > x.AttemptsBeforeRedrive }
-
 // countQueuedRetry notes that x enters the queue of its job. Retention finds what a retry still needs in
 // the active index, which does not list that queue. So while retries are there, it keeps all versions of
 // the job, and the records up to their newest previous success.
 func (job *jobState) countQueuedRetry(x *store.Execution) {
-	if !isRetry(x) {
+	if !store.HasStarted(x) {
 		return
 	}
 	job.state.QueuedRetries++
@@ -80,7 +70,7 @@ func (job *jobState) countQueuedRetry(x *store.Execution) {
 
 // uncountQueuedRetry notes that x leaves the queue of its job.
 func (job *jobState) uncountQueuedRetry(x *store.Execution) {
-	if !isRetry(x) {
+	if !store.HasStarted(x) {
 		return
 	}
 	if job.state.QueuedRetries--; job.state.QueuedRetries == 0 {
