@@ -11,9 +11,6 @@ import (
 // These are the payload of a trigger, a checkpoint, and what attempts have logged. They are removed
 // when nobody needs them any more, at the latest with the execution's record.
 
-// attachmentsMax is how many attachments one Prune removes. Each of them can have 256 KiB.
-const attachmentsMax = 32
-
 // countAttachments counts the separate records that an ended execution has for its payload, checkpoint
 // and logs. Retention removes only a few at a time, because they can be large.
 func (e *entry) countAttachments(x *store.Execution) (n int) {

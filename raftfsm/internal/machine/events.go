@@ -54,9 +54,6 @@ func (e *entry) putEvents(rec *store.Events, list []byte) error {
 	return e.tx.PutEvents(e.applied.Events-uint64(rec.Count)+1, rec)
 }
 
-// pruneReadMax bounds the size of the records that one command reads to remove them.
-const pruneReadMax = 8 << 20
-
 // pruneEvents removes events up to the number c.Through, oldest first, as many as one command may. It
 // stores the number of the last removed one, where the next command continues.
 func (e *entry) pruneEvents(c *command.PruneEvents) (*command.Result, error) {

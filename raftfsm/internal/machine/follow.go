@@ -17,12 +17,6 @@ import (
 // endedExecution describes an execution that has ended, for the jobs that run after it.
 type endedExecution = store.Parent
 
-// These limit how much an entry does to notify followers.
-const (
-	followStepsMax   = 2_000
-	notifiedBytesMax = 256 << 10
-)
-
 // noticeBytesMax limits the record of a notice. An output that does not fit is left out.
 const noticeBytesMax = store.MaxRecord / 2
 
@@ -165,12 +159,6 @@ func (e *entry) deliverNotice(notice *store.FollowNotice, ends endsByRule) (comp
 		notice.LastNotified = rule.job
 		return true
 	})
-}
-
-// atFollowLimit reports whether this log entry must leave further notifications (Job.Follow) to the next.
-// They may use only half of its budget, so that queued executions can still start.
-func (e *entry) atFollowLimit() bool {
-	return e.followSteps >= followStepsMax || e.notifiedBytes >= notifiedBytesMax || e.changedExecutions >= workMax/2 || e.workBytes >= workBytesMax/2
 }
 
 // tryRunFollower has the job of rule f run after these ended executions (Job.Follow). If a record would
@@ -337,9 +325,6 @@ func (e *entry) addParents(job *jobState, exec string, x *store.Execution, ended
 	}
 	return nil
 }
-
-// parentsPerExecution is how many records of parents a Prune may remove per execution, on average.
-const parentsPerExecution = 2
 
 // storedParents returns how many records x has of its parents: the executions that caused it (Job.Follow).
 func storedParents(x *store.Execution) uint64 {

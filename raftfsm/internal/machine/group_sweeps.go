@@ -13,9 +13,6 @@ import (
 // entry continues it. Nothing leaves the line of a group while a sweep ends its members, so the command
 // has its effect at once.
 
-// groupSweepMax is the share of a log entry's work that sweeps may use. The rest is for starts.
-const groupSweepMax = workMax / 2
-
 // sweptLists has the lists of a group that each kind of sweep goes through, in order.
 var sweptLists = map[store.SweepKind][]store.GroupList{
 	store.SweepReplace:   {store.ActiveList, store.LineList, store.TimedList}, // a node may give one back into the line
@@ -128,14 +125,6 @@ func (e *entry) endGroupSweep(id store.GroupSweepID) error {
 	}
 	deleteKey(e, e.m.groupSweeps, id)
 	return e.tx.DeleteGroupSweep(id)
-}
-
-// groupSweepBudget returns how many more executions or groups the sweeps of this log entry may look at.
-func (e *entry) groupSweepBudget() int {
-	if e.atWorkLimit() {
-		return 0
-	}
-	return max(0, groupSweepMax-e.changedExecutions)
 }
 
 // continueGroupSweeps continues the sweeps that are under way, as far as this log entry may.

@@ -31,9 +31,6 @@ func (e *entry) extendIndex(c *command.IndexFailures) (*command.Result, error) {
 	return &command.Result{Changed: extended}, err
 }
 
-// queryIndexStep is how many records one step adds to the query index. Each may change another page.
-const queryIndexStep = 1_000
-
 // beginQueryIndex makes the first step of the query index. So a new or small state has it at once.
 func (e *entry) beginQueryIndex() error {
 	if e.belowLevel(command.Level5) || e.m.loading != nil {
@@ -68,12 +65,6 @@ func (e *entry) forgetFailureIndex() error {
 	}
 	return e.tx.DeleteFailureIndex()
 }
-
-// These bound how much of the ledger one step reads, so that other entries need not wait long.
-const (
-	indexReadMax  = 2_000
-	indexReadSize = 4 << 20
-)
 
 // failureIndexProgress is the stored position up to which the index of failures is built.
 type failureIndexProgress = store.FailureIndex

@@ -219,3 +219,45 @@ func (e *entry) endJobQueuesFor(node string, res *command.Result) error {
 	}
 	return e.processSwept(found, res, e.endForNode)
 }
+
+// An edit can forbid overlaps while many executions of the job are active. They have passed the overlap
+// policy, so none is skipped: each learns that it has to wait when it is about to get a node. It then
+// moves to the queue of its job, which has no limit. Below feature level 5 it moves to the buffer.
+
+// mustWaitForOthers reports whether an execution that must not overlap has to leave a free node to others of
+// its job: one has the job's lock, or an older one waits in the job's queue.
+func (e *entry) mustWaitForOthers(job *jobState, exec string, x *store.Execution) (bool, error) {
+	lock, err := e.tx.Lock(lockOf(job.id, x))
+	if err != nil || lock != nil {
+		return lock != nil && lock.Execution != exec, err
+	}
+	if job.state.Queued == 0 || wasAttempted(x) || !usesJobQueue(job.definition(), x) || e.belowLevel(command.Level5) {
+		return false, nil
+	}
+	own := jobQueueEntry(job.id, exec, x)
+	head, err := e.queueHead(queueOf(own), 1)
+	return len(head) > 0 && head[0].Before(own), err
+}
+
+// countQueuedRetry notes that x enters the queue of its job. Retention finds what a retry still needs in
+// the active index, which does not list that queue. So while retries are there, it keeps all versions of
+// the job, and the records up to their newest previous success.
+func (job *jobState) countQueuedRetry(x *store.Execution) {
+	if !store.HasStarted(x) {
+		return
+	}
+	job.state.QueuedRetries++
+	if hasPreviousSuccessKey(x) {
+		job.state.QueuedSuccessUpTo = max(job.state.QueuedSuccessUpTo, x.PreviousSuccessUpTo)
+	}
+}
+
+// uncountQueuedRetry notes that x leaves the queue of its job.
+func (job *jobState) uncountQueuedRetry(x *store.Execution) {
+	if !store.HasStarted(x) {
+		return
+	}
+	if job.state.QueuedRetries--; job.state.QueuedRetries == 0 {
+		job.state.QueuedSuccessUpTo, job.state.PruneFrom = "", "" // retention looks at what it has kept
+	}
+}

@@ -51,20 +51,6 @@ func (m *Machine) CheckLevel() error {
 	return command.CheckLevel(command.LevelOf(m.st.Applied()), m.level)
 }
 
-// A transaction is committed before it outgrows what Badger takes at once.
-const (
-	commitCells = 8_000 // changed records
-	commitBytes = 512 << 10
-)
-
-// Full reports whether a transaction must be committed before another entry. The state does not
-// depend on where a commit ends. Entries are applied whole, and nothing in memory outlives an entry
-// unless the store holds it too.
-func Full(tx *store.Tx) bool {
-	cells, bytes := tx.Size()
-	return cells >= commitCells || bytes >= commitBytes || tx.Unpacks()
-}
-
 // Advance sets the log position of a transaction to an entry. It returns false if the state has
 // the entry already, as after a restart.
 func Advance(tx *store.Tx, index, term uint64) bool {
@@ -158,42 +144,6 @@ type entry struct {
 	newNotices    []*store.FollowNotice // of executions that ended in this entry; not yet delivered
 	followSteps   int                   // notifications of followers, and other small steps for them
 	notifiedBytes int
-}
-
-// These bound what an entry changes. With what its commands name, it fits into one
-// transaction of the store.
-const (
-	workMax         = 1_000
-	workBytesMax    = 512 << 10
-	removedBytesMax = 8 << 20 // they are only read
-)
-
-// atWorkLimit reports whether this log entry has changed as much as one transaction should hold. Further
-// executions are left to the next entry.
-func (e *entry) atWorkLimit() bool {
-	return e.changedExecutions >= workMax || e.workBytes >= workBytesMax || e.removedBytes >= removedBytesMax
-}
-
-// continueInNextEntry asks for another log entry, to do the work that this one has to leave.
-func (e *entry) continueInNextEntry() { e.eff.More = true }
-
-// hasLeftWork reports whether this log entry has left work for another one.
-func (e *entry) hasLeftWork() bool { return e.eff.More }
-
-// countWork counts a changed execution against the limits of this log entry.
-func (e *entry) countWork(x *store.Execution) {
-	e.changedExecutions++
-	e.workBytes += x.SizeVT()
-}
-
-// tryReserveBudget takes what changing x costs from the budget of this log entry, which limits executions
-// and bytes. If too little is left, it takes nothing and returns false. The first execution always fits.
-func (e *entry) tryReserveBudget(x *store.Execution) bool {
-	if e.changedExecutions > 0 && (e.changedExecutions >= workMax || e.workBytes+x.SizeVT() > workBytesMax) {
-		return false
-	}
-	e.countWork(x)
-	return true
 }
 
 // apply carries out what the body of a command says.
@@ -395,69 +345,3 @@ func (e *entry) usesLevel(level uint32) bool { return command.LevelOf(e.applied)
 // belowLevel reports whether the cluster does not use a feature level yet. Older releases may then
 // apply the same log, so this one has to write exactly what they write.
 func (e *entry) belowLevel(level uint32) bool { return !e.usesLevel(level) }
-
-// transaction is a transaction of the store, with names for what the state machine does with it. The
-// store reads a record before its first write. The assume and insert methods save that read, but damage
-// the state's digest if the record does exist.
-type transaction struct{ *store.Tx }
-
-// assumeNoExecution promises the store that an execution has no record yet, which saves a lookup.
-func (t transaction) assumeNoExecution(job, exec string) error { return t.NoExecution(job, exec) }
-
-// assumeNotActive promises the store that an execution is not in the active index, which saves a lookup.
-func (t transaction) assumeNotActive(job, exec string) error { return t.NoActive(job, exec) }
-
-// assumeNoSchedule promises the store that a job has no schedule state, which saves a lookup.
-func (t transaction) assumeNoSchedule(job string) error { return t.NoSchedule(job) }
-
-// insertWaiting writes an entry of a queue, which must be new. NoWaiting promises that to the store,
-// which then does not look for an old one.
-func (t transaction) insertWaiting(w store.WaitingEntry) error {
-	if err := t.NoWaiting(w); err != nil {
-		return err
-	}
-	return t.PutWaiting(w)
-}
-
-// insertWaitingTrigger adds a trigger to those that wait for their time. It must be new there.
-func (t transaction) insertWaitingTrigger(job string, entry store.TriggerEntry) error {
-	if err := t.AssumeNoWaitingTrigger(job, entry); err != nil {
-		return err
-	}
-	return t.PutWaitingTrigger(job, entry)
-}
-
-// insertDue writes an entry of the due index, which must be new. NoDue promises that to the store,
-// which then does not look for an old one.
-func (t transaction) insertDue(d store.DueEntry) error {
-	if err := t.NoDue(d); err != nil {
-		return err
-	}
-	return t.PutDue(d)
-}
-
-// insertVersion writes version n of a job, which must be new. NoVersion promises that to the store,
-// which then does not look for an old one.
-func (t transaction) insertVersion(job string, n uint64, v *store.Version) error {
-	if err := t.NoVersion(job, n); err != nil {
-		return err
-	}
-	return t.PutVersion(job, n, v)
-}
-
-// scheduleForUpdate reads a job's schedule state, nil if there is none. The caller may change it.
-func (t transaction) scheduleForUpdate(job string) (*store.Schedule, error) {
-	return t.TakeSchedule(job)
-}
-
-// keyState reads the record of a concurrency key, which the store calls Places; nil if there is none.
-func (t transaction) keyState(key string) (*keyState, error) { return t.Places(key) }
-
-// putKeyState writes the record of a concurrency key, which the store calls Places.
-func (t transaction) putKeyState(key string, s *keyState) error { return t.PutPlaces(key, s) }
-
-// deleteKeyState removes the record of a concurrency key, which the store calls Places.
-func (t transaction) deleteKeyState(key string) error { return t.DeletePlaces(key) }
-
-// releaseSavepoints keeps all writes that were not undone, and frees what an undo would need.
-func (t transaction) releaseSavepoints() { t.Keep() }

@@ -15,14 +15,6 @@ import (
 // A trigger with a time counts as due then. If retention has removed the earlier successes, the newest one
 // stands in: a handler that continues from it repeats no work, and without any it would repeat all.
 
-// lookBackMax limits how many records an entry reads to find previous successes. Where it stops,
-// Execution.PreviousSuccessUpTo says where the node of the attempt continues.
-const lookBackMax = 1_000
-
-// triggerLookBack is how many of these the search for a trigger may read, and counts as. Triggers that run side
-// by side overtake each other all the time, and a search for each would take longer than all else.
-const triggerLookBack = 100
-
 // noPrevious is lower than every execution key: there is no previous success.
 const noPrevious = NoPreviousSuccess
 

@@ -82,14 +82,6 @@ func (job *jobState) revisitInRetention(exec string) {
 	}
 }
 
-// skipsBeforeStop is how many records one Prune skips in the ledger before it stops. If it has skipped
-// skipsBeforeSavingPosition, it saves its position for the next one. Below feature level 4, neither applies. From
-// level 5 on, the records that it removes count for the second, because searches pass them until a compaction.
-const (
-	skipsBeforeStop           = 5_000
-	skipsBeforeSavingPosition = 100
-)
-
 // pruning lists the records that a Prune command removes.
 type pruning struct {
 	endedBefore  int64  // the age limit; 0 if there is none

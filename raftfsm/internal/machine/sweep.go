@@ -6,7 +6,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -17,25 +16,6 @@ import (
 //
 // The change counts from its own entry on. An execution whose turn comes before the sweep has reached it
 // is moved or ended then, and never starts as if nothing had happened.
-
-// These bound what one log entry looks at for such changes. They come on top of workMax, so that a sweep
-// and the start of queued executions never hold each other up.
-const (
-	sweepMax      = workMax / 2
-	sweepBytesMax = workBytesMax / 2
-)
-
-// tryReserveSweep reports whether this log entry may look at all active and buffered executions of a job
-// at once, and counts them if so. Below feature level 5 it always may, as in older releases.
-func (e *entry) tryReserveSweep(job *jobState) bool {
-	active := job.state.Active + job.state.ActiveGrouped
-	n := int(active) + len(job.state.Buffer)
-	if active > 0 && e.swept+n > sweepMax && e.usesLevel(command.Level5) {
-		return false
-	}
-	e.swept += n
-	return true
-}
 
 // requeueInSteps begins the sweep that moves the executions of an edited job out of the queues of its old
 // definition.
@@ -135,10 +115,6 @@ func (e *entry) continueSweeps() error {
 		e.continueInNextEntry()
 	}
 	return nil
-}
-
-func (e *entry) atSweepLimit() bool {
-	return e.swept >= sweepMax || e.sweptBytes >= sweepBytesMax || e.removedBytes >= removedBytesMax
 }
 
 // continueSweep visits the next active executions of a job, and ends its sweep after the last.

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -108,4 +109,43 @@ func copySchedule(st *store.Schedule) *store.Schedule {
 	out := proto.CloneOf(st)
 	st.Buffer, out.Buffer = buffer, buffer
 	return out
+}
+
+// MayOverfillBuffer reports whether an edit below feature level 5 can make NeedsLevel5 true: it forbids
+// overlaps for a job with more active executions than the buffer of an older release can take.
+func MayOverfillBuffer(before, after *store.Definition, st *store.Schedule) bool {
+	if before == nil || int(st.GetActive())+len(st.GetBuffer()) <= overfullBuffer {
+		return false
+	}
+	for _, origin := range []store.Origin{store.Origin_ORIGIN_SCHEDULE, store.Origin_ORIGIN_TRIGGER} {
+		x := &store.Execution{Origin: origin}
+		if overlapOf(before, x) == store.Overlap_OVERLAP_ALLOW_ALL && overlapOf(after, x) != store.Overlap_OVERLAP_ALLOW_ALL {
+			return true
+		}
+	}
+	return false
+}
+
+const (
+	// bufferMax is more than an overlap policy puts into a buffer.
+	bufferMax = 2 * bufferDefault
+	// unbufferMax is how many executions one log entry takes out of buffers that are too long.
+	unbufferMax = workMax / 2
+)
+
+// shortenBuffer moves executions from the end of a buffer that is too long to the queue of the job. Only an
+// edit below feature level 5 leaves such a buffer. Each later change of the job shortens it by one step.
+func (e *entry) shortenBuffer(job *jobState) error {
+	for len(job.state.Buffer) > bufferMax && e.unbuffered < unbufferMax && e.usesLevel(command.Level5) {
+		exec := job.state.Buffer[len(job.state.Buffer)-1]
+		x, err := e.loadWaiting(job.id, exec, waitsInBuffer)
+		if err != nil {
+			return err
+		}
+		if err := e.moveToJobQueue(job, exec, x); err != nil {
+			return err
+		}
+		e.unbuffered++
+	}
+	return nil
 }
