@@ -148,7 +148,7 @@ func (e *entry) requeue(job *jobState, exec string, x *store.Execution) error {
 // because one step can unblock another: an execution that misses its deadline frees a slot, for example.
 func (e *entry) startQueued() error {
 	for {
-		detoursBefore := e.detours.total // one that leaves the queue for a node makes way for the next
+		detoursBefore := e.detours // one that leaves the queue for a node makes way for the next
 		if err := e.advanceJobQueues(); err != nil {
 			return err
 		}
@@ -159,7 +159,7 @@ func (e *entry) startQueued() error {
 		if err := e.assignQueuedExecutions(); err != nil {
 			return err
 		}
-		allChecked := len(e.m.keysToRecheck) == 0 && len(e.m.jobsToRecheck) == 0 && e.detours.total == detoursBefore
+		allChecked := len(e.m.keysToRecheck) == 0 && len(e.m.jobsToRecheck) == 0 && e.detours == detoursBefore
 		if allChecked && !e.queuedContender || e.hasLeftWork() {
 			return nil
 		}

@@ -5,143 +5,141 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// A transaction is committed before it outgrows what Badger takes at once.
+// A log entry does limited work, so that it fits into one transaction, and other entries get their turn soon. All
+// nodes must stop at the same point: a change of a limit needs a feature level.
+//
+// An execution is about six records. A transaction then holds at most
+//
+//	 8,000 records of earlier entries (commitCells)
+//	 6,000 that the commands name (command.MaxWeight, by which the proposer packs them)
+//	 6,000 of executions that no command names (workMax); followers and group sweeps may each use half
+//	 3,000 of the sweeps of jobs (sweepMax)
+//	 3,000 of old buffers (unbufferMax), and 2,000 of notices (followStepsMax)
+//
+// which is about what Badger takes at once (store.MaxCells). The store writes a larger commit in parts.
+//
+// Work that is left continues in one of five ways. New work uses one of them.
+//
+//   - A barrier. What waits in a queue stays there, and continueInNextEntry has the leader propose an empty entry.
+//   - A sweep of a job, which stores how far it has come through the job's active executions (sweep.go).
+//   - A sweep of a group, which does the same for its members (group_sweeps.go).
+//   - A notice, which stores an end until all followers have heard of it (follow.go).
+//   - A command that its proposer repeats, as long as Result.Cursor or Result.Count says that work is left.
+
+// A transaction is committed once it has so many changed records, or bytes.
 const (
-	commitCells = 8_000 // changed records
+	commitCells = 8_000
 	commitBytes = 512 << 10
 )
 
+// These limit what one entry does, beside what its commands name.
+const (
+	workMax         = 1_000 // executions
+	workBytesMax    = 512 << 10
+	removedBytesMax = 8 << 20 // of payloads and checkpoints, which are only read
+
+	// Of that, these get a part. The rest is for starts, and for other jobs.
+	groupSweepMax   = workMax / 2
+	queueShare      = workMax / 2 // of one queue
+	detoursPerJob   = 200
+	detoursPerEntry = 3 * detoursPerJob
+
+	// These come on top, so that they and the start of queued executions never delay each other.
+	sweepMax         = workMax / 2
+	sweepBytesMax    = workBytesMax / 2
+	unbufferMax      = workMax / 2
+	followStepsMax   = 2_000
+	notifiedBytesMax = 256 << 10
+
+	// lookBackMax is how many records an entry reads to find previous successes. Where it stops,
+	// Execution.PreviousSuccessUpTo says where the node of the attempt continues.
+	lookBackMax = 1_000
+	// triggerLookBack is how many of these the search for a trigger may read, and counts as. Triggers that run side
+	// by side overtake each other all the time, and a search for each would take longer than all else.
+	triggerLookBack = 100
+)
+
+// These limit one command that its proposer repeats, as command.MaxRecordsPerCommand does.
+const (
+	indexReadMax   = 2_000 // records that it reads
+	indexReadSize  = 4 << 20
+	queryIndexStep = 1_000   // records that it adds to the query index; each may change another page
+	pruneReadMax   = 8 << 20 // bytes of events that it reads to remove them
+
+	attachmentsMax      = 32 // that a Prune removes; each can have 256 KiB
+	parentsPerExecution = 2  // records of parents that a Prune removes, on average
+
+	// A Prune stops when it has skipped skipsBeforeStop records in the ledger. After skipsBeforeSavingPosition, it
+	// saves its position for the next one.
+	skipsBeforeStop           = 5_000
+	skipsBeforeSavingPosition = 100
+)
+
+// budget counts what an entry has done. An undo sets it back.
+type budget struct {
+	changedExecutions, workBytes int // those that no command names: it starts, recovers, recalls or ends them
+	removedBytes                 int
+	swept, sweptBytes            int // active executions that edits and preemptions have looked at
+	unbuffered                   int // executions that shortenBuffer has moved
+	followSteps, notifiedBytes   int // notifications of followers, and other small steps for them
+	lookedBack                   int
+
+	// A detour takes an execution to another queue, and starts nothing: a pause holds it, a resume releases it, or
+	// no node can run it. No free slot or capacity limits how many follow each other.
+	detours      int
+	detoursByJob map[string]int
+
+	jobsToRevisit, keysToRevisit []string // whose queues the next entry has to look at
+}
+
 // Full reports whether a transaction must be committed before another entry. The state does not
 // depend on where a commit ends. Entries are applied whole, and nothing in memory outlives an entry
-// unless the store holds it too.
+// unless the store has it too.
 func Full(tx *store.Tx) bool {
 	cells, bytes := tx.Size()
 	return cells >= commitCells || bytes >= commitBytes || tx.Unpacks()
 }
 
-// These bound what an entry changes. With what its commands name, it fits into one
-// transaction of the store.
-const (
-	workMax         = 1_000
-	workBytesMax    = 512 << 10
-	removedBytesMax = 8 << 20 // they are only read
-)
-
-// atWorkLimit reports whether this log entry has changed as much as one transaction should hold. Further
-// executions are left to the next entry.
-func (e *entry) atWorkLimit() bool {
-	return e.changedExecutions >= workMax || e.workBytes >= workBytesMax || e.removedBytes >= removedBytesMax
+// atWorkLimit reports whether further executions are left to the next entry.
+func (b *budget) atWorkLimit() bool {
+	return b.changedExecutions >= workMax || b.workBytes >= workBytesMax || b.removedBytes >= removedBytesMax
 }
 
-// continueInNextEntry asks for another log entry, to do the work that this one has to leave.
-func (e *entry) continueInNextEntry() { e.eff.More = true }
-
-// hasLeftWork reports whether this log entry has left work for another one.
-func (e *entry) hasLeftWork() bool { return e.eff.More }
-
-// countWork counts a changed execution against the limits of this log entry.
-func (e *entry) countWork(x *store.Execution) {
-	e.changedExecutions++
-	e.workBytes += x.SizeVT()
+// countWork counts a changed execution.
+func (b *budget) countWork(x *store.Execution) {
+	b.changedExecutions++
+	b.workBytes += x.SizeVT()
 }
 
-// tryReserveBudget takes what changing x costs from the budget of this log entry, which limits executions
-// and bytes. If too little is left, it takes nothing and returns false. The first execution always fits.
-func (e *entry) tryReserveBudget(x *store.Execution) bool {
-	if e.changedExecutions > 0 && (e.changedExecutions >= workMax || e.workBytes+x.SizeVT() > workBytesMax) {
+// tryReserveBudget is countWork, unless too little is left for x. The first execution always fits.
+func (b *budget) tryReserveBudget(x *store.Execution) bool {
+	if b.changedExecutions > 0 && (b.changedExecutions >= workMax || b.workBytes+x.SizeVT() > workBytesMax) {
 		return false
 	}
-	e.countWork(x)
+	b.countWork(x)
 	return true
 }
 
-// A detour moves an execution from one queue to another, and starts nothing: a pause holds it, a resume
-// releases it, or no node can run it. No free slot or capacity limits how many follow each other. So detours
-// get only a part of an entry's budget, and a job only a part of that. The rest is left for other jobs.
-const (
-	detoursPerJob   = 200
-	detoursPerEntry = 3 * detoursPerJob
-)
-
-// detours counts the detours of a log entry, and lists what it leaves to the next one.
-type detours struct {
-	total      int
-	byJob      map[string]int
-	jobs, keys []string // whose queues the next entry has to look at
+// atFollowLimit reports whether further notifications of followers are left to the next entry.
+func (b *budget) atFollowLimit() bool {
+	return b.followSteps >= followStepsMax || b.notifiedBytes >= notifiedBytesMax || b.changedExecutions >= workMax/2 || b.workBytes >= workBytesMax/2
 }
 
-// mayTakeDetour reports whether this log entry may move another execution of a job.
-func (e *entry) mayTakeDetour(job string) bool {
-	return e.detours.total < detoursPerEntry && e.detours.byJob[job] < detoursPerJob
-}
-
-// takeDetour counts a detour of a job's execution, unless the log entry may make no more.
-//
-// The last detour asks for another entry, and a refused one does not. A restarted node looks at more
-// queues than the others, so it may refuse more, and must come to the same result.
-func (e *entry) takeDetour(job string) bool {
-	if !e.mayTakeDetour(job) {
-		return false
-	}
-	if e.detours.byJob == nil {
-		e.detours.byJob = map[string]int{}
-	}
-	e.detours.total++
-	addToCount(e, e.detours.byJob, job, +1)
-	if !e.mayTakeDetour(job) {
-		e.continueInNextEntry()
-	}
-	return true
-}
-
-// revisitJob has the next log entry look at the queues of a job.
-func (e *entry) revisitJob(job string) {
-	e.detours.jobs = append(e.detours.jobs, job)
-	e.continueInNextEntry()
-}
-
-// revisitKey has the next log entry look at the queues of a concurrency key, which this one has not finished.
-func (e *entry) revisitKey(key string) { e.detours.keys = append(e.detours.keys, key) }
-
-// passOnRevisits marks the queues that this log entry leaves to the next one.
-func (e *entry) passOnRevisits() {
-	for _, job := range e.detours.jobs {
-		e.m.jobsToRecheck[job] = true
-	}
-	for _, key := range e.detours.keys {
-		e.m.keysToRecheck[key] = true
-	}
-}
-
-// hasHadItsShare reports whether a queue that so many executions have just left has to wait for the next
-// log entry. An edit can release a whole backlog, which must not keep the other queues waiting until its
-// end. Older releases know no such share.
-func (e *entry) hasHadItsShare(left int) bool {
-	return left >= workMax/2 && e.usesLevel(command.Level5)
-}
-
-// atFollowLimit reports whether this log entry must leave further notifications (Job.Follow) to the next.
-// They may use only half of its budget, so that queued executions can still start.
-func (e *entry) atFollowLimit() bool {
-	return e.followSteps >= followStepsMax || e.notifiedBytes >= notifiedBytesMax || e.changedExecutions >= workMax/2 || e.workBytes >= workBytesMax/2
-}
-
-// parentsPerExecution is how many records of parents a Prune may remove per execution, on average.
-const parentsPerExecution = 2
-
-// groupSweepMax is the share of a log entry's work that sweeps may use. The rest is for starts.
-const groupSweepMax = workMax / 2
-
-// groupSweepBudget returns how many more executions or groups the sweeps of this log entry may look at.
-func (e *entry) groupSweepBudget() int {
-	if e.atWorkLimit() {
+// groupSweepBudget returns how many more executions or groups the sweeps of groups may look at.
+func (b *budget) groupSweepBudget() int {
+	if b.atWorkLimit() {
 		return 0
 	}
-	return max(0, groupSweepMax-e.changedExecutions)
+	return max(0, groupSweepMax-b.changedExecutions)
 }
 
-// tryReserveSweep reports whether this log entry may look at all active and buffered executions of a job
-// at once, and counts them if so. Below feature level 5 it always may, as in older releases.
+// atSweepLimit reports whether the sweeps of jobs continue in the next entry.
+func (b *budget) atSweepLimit() bool {
+	return b.swept >= sweepMax || b.sweptBytes >= sweepBytesMax || b.removedBytes >= removedBytesMax
+}
+
+// tryReserveSweep reports whether this entry may look at all active and buffered executions of a job
+// at once, and counts them if so.
 func (e *entry) tryReserveSweep(job *jobState) bool {
 	active := job.state.Active + job.state.ActiveGrouped
 	n := int(active) + len(job.state.Buffer)
@@ -152,50 +150,57 @@ func (e *entry) tryReserveSweep(job *jobState) bool {
 	return true
 }
 
-func (e *entry) atSweepLimit() bool {
-	return e.swept >= sweepMax || e.sweptBytes >= sweepBytesMax || e.removedBytes >= removedBytesMax
+// hasHadItsShare reports whether a queue that so many executions have just left has to wait for the next
+// entry. An edit can release a whole backlog, which must not keep the other queues waiting until its end.
+func (e *entry) hasHadItsShare(left int) bool {
+	return left >= queueShare && e.usesLevel(command.Level5)
 }
 
-// lookBackMax limits how many records an entry reads to find previous successes. Where it stops,
-// Execution.PreviousSuccessUpTo says where the node of the attempt continues.
-const lookBackMax = 1_000
+// mayTakeDetour reports whether this entry may move another execution of a job.
+func (b *budget) mayTakeDetour(job string) bool {
+	return b.detours < detoursPerEntry && b.detoursByJob[job] < detoursPerJob
+}
 
-// triggerLookBack is how many of these the search for a trigger may read, and counts as. Triggers that run side
-// by side overtake each other all the time, and a search for each would take longer than all else.
-const triggerLookBack = 100
+// takeDetour counts a detour of a job's execution, unless the entry may make no more.
+//
+// The last detour asks for another entry, and a refused one does not. A restarted node looks at more
+// queues than the others, so it may refuse more, and must come to the same result.
+func (e *entry) takeDetour(job string) bool {
+	if !e.mayTakeDetour(job) {
+		return false
+	}
+	if e.detoursByJob == nil {
+		e.detoursByJob = map[string]int{}
+	}
+	e.detours++
+	addToCount(e, e.detoursByJob, job, +1)
+	if !e.mayTakeDetour(job) {
+		e.continueInNextEntry()
+	}
+	return true
+}
 
-// pruneReadMax bounds the size of the records that one command reads to remove them.
-const pruneReadMax = 8 << 20
+// continueInNextEntry asks for another entry, to do the work that this one has to leave.
+func (e *entry) continueInNextEntry() { e.eff.More = true }
 
-// attachmentsMax is how many attachments one Prune removes. Each of them can have 256 KiB.
-const attachmentsMax = 32
+// hasLeftWork reports whether this entry has left work for another one.
+func (e *entry) hasLeftWork() bool { return e.eff.More }
 
-// queryIndexStep is how many records one step adds to the query index. Each may change another page.
-const queryIndexStep = 1_000
+// revisitJob has the next entry look at the queues of a job.
+func (e *entry) revisitJob(job string) {
+	e.jobsToRevisit = append(e.jobsToRevisit, job)
+	e.continueInNextEntry()
+}
 
-// These limit how much an entry does to notify followers.
-const (
-	followStepsMax   = 2_000
-	notifiedBytesMax = 256 << 10
-)
+// revisitKey has the next entry look at the queues of a concurrency key, which this one has not finished.
+func (e *entry) revisitKey(key string) { e.keysToRevisit = append(e.keysToRevisit, key) }
 
-// These bound what one log entry looks at for such changes. They come on top of workMax, so that a sweep
-// and the start of queued executions never hold each other up.
-const (
-	sweepMax      = workMax / 2
-	sweepBytesMax = workBytesMax / 2
-)
-
-// These bound how much of the ledger one step reads, so that other entries need not wait long.
-const (
-	indexReadMax  = 2_000
-	indexReadSize = 4 << 20
-)
-
-// skipsBeforeStop is how many records one Prune skips in the ledger before it stops. If it has skipped
-// skipsBeforeSavingPosition, it saves its position for the next one. Below feature level 4, neither applies. From
-// level 5 on, the records that it removes count for the second, because searches pass them until a compaction.
-const (
-	skipsBeforeStop           = 5_000
-	skipsBeforeSavingPosition = 100
-)
+// passOnRevisits marks the queues that this entry leaves to the next one.
+func (e *entry) passOnRevisits() {
+	for _, job := range e.jobsToRevisit {
+		e.m.jobsToRecheck[job] = true
+	}
+	for _, key := range e.keysToRevisit {
+		e.m.keysToRecheck[key] = true
+	}
+}

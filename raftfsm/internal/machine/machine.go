@@ -109,8 +109,7 @@ func (m *Machine) Apply(tx *store.Tx, eff *command.Effects, index, term uint64, 
 	return results, e.saveAnswers()
 }
 
-// entry is one log entry while it is applied. Its size is limited, so long work stops at a limit
-// (atWorkLimit) and asks for another entry (Effects.More).
+// entry is one log entry while it is applied. Its work is limited; see budget.go.
 type entry struct {
 	m        *Machine
 	tx       transaction
@@ -121,29 +120,17 @@ type entry struct {
 	now      int64 // the proposer's clock
 	cmd      *command.Command
 
-	// changedExecutions counts the executions that the entry changes although no command names them. It
-	// starts queued ones, and recovers, recalls or ends others.
-	changedExecutions int
-	workBytes         int
-	removedBytes      int // payloads and checkpoints that went with an end
+	budget
 
 	journal       []func()                 // takes back the changes in memory; see undo.go
 	longSchedules map[string]*longSchedule // by job; nil if schedules are written at once
 
-	swept, sweptBytes int // active executions that edits and replacements have looked at
-	unbuffered        int // executions that shortenBuffer has moved
-
 	awaitedNodes map[string]bool        // see othersWaitFor
 	fronts       map[string]*queueFront // by queue
 
-	lookedBack int // records that setPreviousSuccess has read
-	detours    detours
-
 	queuedContender bool // a group's next execution has entered a queue, which startQueued has to look at again
 
-	newNotices    []*store.FollowNotice // of executions that ended in this entry; not yet delivered
-	followSteps   int                   // notifications of followers, and other small steps for them
-	notifiedBytes int
+	newNotices []*store.FollowNotice // of executions that ended in this entry; not yet delivered
 }
 
 // apply carries out what the body of a command says.

@@ -11,7 +11,9 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// The schedule record of a job lists its buffer. Below feature level 5 that can fill the whole record, a
+// This file has what exists only for the buffers that an edit below feature level 5 can leave.
+//
+// The schedule record of a job lists its buffer. Such a buffer can fill the whole record, a
 // megabyte, and one log entry can change the record 100,000 times. So an entry decodes a long record once,
 // and writes it once, at its end. The bytes are the same as if each change were written.
 
@@ -21,6 +23,8 @@ const (
 	// overfullBuffer is the length from which a buffer slows older releases down by seconds. Soon after, its
 	// record is full, and the job's executions block each other.
 	overfullBuffer = 10_000
+	// bufferMax is more than an overlap policy puts into a buffer.
+	bufferMax = 2 * bufferDefault
 	// envelopeSize is what the store adds to a record.
 	envelopeSize = 5
 )
@@ -125,13 +129,6 @@ func MayOverfillBuffer(before, after *store.Definition, st *store.Schedule) bool
 	}
 	return false
 }
-
-const (
-	// bufferMax is more than an overlap policy puts into a buffer.
-	bufferMax = 2 * bufferDefault
-	// unbufferMax is how many executions one log entry takes out of buffers that are too long.
-	unbufferMax = workMax / 2
-)
 
 // shortenBuffer moves executions from the end of a buffer that is too long to the queue of the job. Only an
 // edit below feature level 5 leaves such a buffer. Each later change of the job shortens it by one step.
