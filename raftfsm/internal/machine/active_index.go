@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -166,15 +165,14 @@ func (all attemptsByJob) list(after sweptExecution, want func(holder) bool) (out
 	return out
 }
 
-// listAssigned lists the executions of a job that are on a node, and for which want returns true. Below
-// feature level 5 it also offers all that wait to want, as older releases do.
+// listAssigned lists the executions of a job that are on a node, and for which want returns true.
 func (e *entry) listAssigned(job *jobState, want func(*store.Execution) bool) ([]ledgerRecord, error) {
 	return e.listAssignedAnd(job, nil, want)
 }
 
 // listAssignedOrAhead is listAssigned, but also offers the scheduled runs that are not due yet to want.
 func (e *entry) listAssignedOrAhead(job *jobState, want func(*store.Execution) bool) ([]ledgerRecord, error) {
-	if job.state.Active == 0 || e.belowLevel(command.Level5) {
+	if job.state.Active == 0 || !e.follows(editsLookOnlyAtNodes) {
 		return e.listAssigned(job, want)
 	}
 	var ahead []string
@@ -192,7 +190,7 @@ func (e *entry) listAssignedOrAhead(job *jobState, want func(*store.Execution) b
 
 // listAssignedAnd is listAssigned, but also offers the executions with these keys to want.
 func (e *entry) listAssignedAnd(job *jobState, keys []string, want func(*store.Execution) bool) (out []ledgerRecord, err error) {
-	if e.belowLevel(command.Level5) {
+	if !e.follows(editsLookOnlyAtNodes) {
 		return e.listActiveOrBuffered(job, want)
 	}
 	for exec := range e.m.attempts[job.id] {

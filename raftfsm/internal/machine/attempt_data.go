@@ -14,7 +14,7 @@ import (
 // countAttachments counts the separate records that an ended execution has for its payload, checkpoint
 // and logs. Retention removes only a few at a time, because they can be large.
 func (e *entry) countAttachments(x *store.Execution) (n int) {
-	if e.belowLevel(command.Level4) { // at these feature levels, an ended execution has no such records
+	if !e.follows(pruneCountsAttachments) {
 		return 0
 	}
 	for _, has := range []bool{x.HasPayload, x.HasCheckpoint, x.HasLogs} {
@@ -44,7 +44,7 @@ func (e *entry) removeAttachments(job *jobState, exec string, x *store.Execution
 func (e *entry) removeUnneededAttachments(job *jobState, exec string, x *store.Execution) error {
 	jobRemains := !job.deletedSince(x) || mayComeBack(job, x)
 	requested := x.Origin == store.Origin_ORIGIN_TRIGGER || x.Origin == store.Origin_ORIGIN_FOLLOW && x.Reason == store.Reason_REASON_RESTORE
-	x.KeptForRedrive = jobRemains && requested && neverRan(x.Status) && e.usesLevel(command.Level5)
+	x.KeptForRedrive = jobRemains && requested && neverRan(x.Status) && e.follows(unrunTriggersAreKept)
 	redrivable := jobRemains && IsRedrivable(x)
 	if !redrivable {
 		if err := e.removeCheckpoint(job, exec, x); err != nil {
@@ -54,7 +54,7 @@ func (e *entry) removeUnneededAttachments(job *jobState, exec string, x *store.E
 	switch {
 	case !x.HasPayload:
 		return nil
-	case e.belowLevel(command.Level4): // act like older releases: always delete it, and leave HasPayload set
+	case !e.follows(failureKeepsPayload):
 		return e.tx.DeletePayload(job.id, exec)
 	case redrivable:
 		return nil
@@ -148,7 +148,7 @@ const logsKept = 4
 // addLog stores what the newest attempt of an execution has logged, when it has ended. The caller writes the
 // execution.
 func (e *entry) addLog(job *jobState, exec string, x *store.Execution, text []byte) error {
-	if len(text) == 0 && (!x.HasLogs || e.belowLevel(command.Level5)) { // there is no interim log to remove
+	if len(text) == 0 && (!x.HasLogs || !e.follows(interimLogsAreStored)) { // there is no interim log to remove
 		return nil
 	}
 	return e.putLog(job.id, exec, x, &store.AttemptLog{Number: x.Attempts, Text: text})
@@ -184,7 +184,7 @@ func (e *entry) reportProgress(c *command.ReportProgress) (*command.Result, erro
 	if !isCurrentAttempt(x, c.Token) {
 		return fenced(c.Token), nil
 	}
-	if c.Log != nil && e.usesLevel(command.Level5) {
+	if c.Log != nil && e.follows(interimLogsAreStored) {
 		log := &store.AttemptLog{Number: x.Attempts, Text: c.Log.Text, Interim: true, Output: c.Log.Output, Truncated: c.Log.Truncated}
 		if err := e.putLog(c.Job, c.Execution, x, log); err != nil {
 			return nil, err

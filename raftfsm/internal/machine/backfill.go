@@ -63,10 +63,9 @@ func (e *entry) backfill(c *command.Backfill) (*command.Result, error) {
 }
 
 // openBackfillProgress returns the record that counts how the executions of a backfill end, and creates
-// it if needed. It returns nil if the command needs none, or if older releases in the cluster do not
-// know such records.
+// it if needed. It returns nil if the command needs none.
 func (e *entry) openBackfillProgress(job *jobState, c *command.Backfill) (*store.BackfillCount, error) {
-	if !c.Counted || len(c.Due) == 0 || e.belowLevel(command.Level4) {
+	if !c.Counted || len(c.Due) == 0 || !e.follows(backfillsAreCounted) {
 		return nil, nil
 	}
 	if progress, err := e.backfillProgress(job, c.Id); progress != nil || err != nil {

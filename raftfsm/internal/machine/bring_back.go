@@ -30,7 +30,7 @@ func (e *entry) auditSaysRemovedByItself(job *jobState) (byItself bool, err erro
 // writes nothing, because the redrive may still be refused: completeComeback does that.
 func (e *entry) planComeback(job *jobState, x *store.Execution) error {
 	isRemoved := job.record.GetDeleted() && job.countUnfinished() == 0 // otherwise its removal is under way
-	if !isRemoved || job.record.Generation != x.Generation || e.belowLevel(command.Level5) {
+	if !isRemoved || job.record.Generation != x.Generation || !e.follows(redriveBringsJobBack) {
 		return nil
 	}
 	last, err := e.tx.Version(job.id, job.record.Version-1) // the deletion is a version of its own

@@ -1,9 +1,6 @@
 package machine
 
-import (
-	"github.com/chronos-go/chronos/raftfsm/internal/command"
-	"github.com/chronos-go/chronos/store"
-)
+import "github.com/chronos-go/chronos/store"
 
 // A log entry does limited work, so that it fits into one transaction, and other entries get their turn soon. All
 // nodes must stop at the same point: a change of a limit needs a feature level.
@@ -143,7 +140,7 @@ func (b *budget) atSweepLimit() bool {
 func (e *entry) tryReserveSweep(job *jobState) bool {
 	active := job.state.Active + job.state.ActiveGrouped
 	n := int(active) + len(job.state.Buffer)
-	if active > 0 && e.swept+n > sweepMax && e.usesLevel(command.Level5) {
+	if active > 0 && e.swept+n > sweepMax && e.follows(jobsAreSweptInSteps) {
 		return false
 	}
 	e.swept += n
@@ -153,7 +150,7 @@ func (e *entry) tryReserveSweep(job *jobState) bool {
 // hasHadItsShare reports whether a queue that so many executions have just left has to wait for the next
 // entry. An edit can release a whole backlog, which must not keep the other queues waiting until its end.
 func (e *entry) hasHadItsShare(left int) bool {
-	return left >= queueShare && e.usesLevel(command.Level5)
+	return left >= queueShare && e.follows(queuesShareEntry)
 }
 
 // mayTakeDetour reports whether this entry may move another execution of a job.

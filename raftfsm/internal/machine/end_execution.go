@@ -89,7 +89,7 @@ func (e *entry) startFixedDelay(job *jobState) error {
 // scheduledRunWaits reports whether the execution for a job's newest due time waits for another execution
 // of the job to end. It waits in the job's buffer or in its queue, depending on the overlap policy.
 func (e *entry) scheduledRunWaits(job *jobState) (bool, error) {
-	if e.belowLevel(command.Level4) { // older releases lack this check, and all nodes must act alike
+	if !e.follows(delayWaitsForScheduledRun) {
 		return false, nil
 	}
 	newestRunKey := store.ScheduledKey(job.state.LastDue, job.generation())
@@ -140,8 +140,8 @@ func (e *entry) revokeToken(job, exec string, x *store.Execution, reason store.R
 		return
 	}
 	e.eff.Revoked = append(e.eff.Revoked, assignedAttempt(job, exec, x, reason))
-	if e.belowLevel(command.Level2) {
-		return // older releases in the cluster do not record the attempt
+	if !e.follows(terminatedAttemptIsRecorded) {
+		return
 	}
 	addAttempt(x, &store.Attempt{
 		Number: x.Attempts, Node: x.Node, Token: x.Token, Version: x.Version,

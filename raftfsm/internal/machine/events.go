@@ -12,7 +12,7 @@ const eventListMax = 128 << 10
 // later. One record has all of them, unless there are very many. The checksum of the entry lets a
 // reader notice an event number from another log.
 func (e *entry) saveEvents(changes []command.Change, checksum uint32) error {
-	if e.belowLevel(command.Level4) { // older releases in the cluster store no events
+	if !e.follows(eventsAreStored) {
 		return nil
 	}
 	rec, list, previous := &store.Events{Check: checksum}, e.m.eventList[:0], store.Event{}
@@ -98,7 +98,7 @@ var storedChangeKind = map[command.ChangeKind]store.Changed{
 func (e *entry) reportJob(job *jobState, c command.Change) error {
 	c.Job, c.At = job.id, e.now
 	e.eff.Changes = append(e.eff.Changes, c)
-	if e.belowLevel(command.Level4) { // older releases in the cluster do not record it
+	if !e.follows(changesAreAudited) {
 		return nil
 	}
 	return e.writeAuditRecord(job, c)
@@ -131,7 +131,7 @@ func (e *entry) writeAuditRecord(job *jobState, c command.Change) error {
 // may be left. It does not stop at the first recent record, because a clock that ran ahead can put
 // them out of order.
 func (e *entry) pruneAuditRecords(job string, isOld func(*store.JobChange) bool, limit int) (removed int, anyLeft bool, err error) {
-	if e.belowLevel(command.Level4) { // there are no such records yet
+	if !e.follows(changesAreAudited) {
 		return 0, false, nil
 	}
 	var old []store.ChangeID

@@ -29,7 +29,7 @@ func handlerOf(needs nodeNeeds) string {
 // noteOutcome updates the failures in a row of the node that has reported an attempt.
 func (e *entry) noteOutcome(job *jobState, x *store.Execution, c *command.Finish) error {
 	sess := e.m.sessions[x.Node]
-	if e.belowLevel(command.Level5) || sess == nil || sess.Incarnation != x.Incarnation || !job.exists() {
+	if !e.follows(failingNodesRest) || sess == nil || sess.Incarnation != x.Incarnation || !job.exists() {
 		return nil
 	}
 	handler := job.definition().Handler
@@ -84,9 +84,8 @@ func (e *entry) rests(sess *session, needs nodeNeeds) bool {
 }
 
 // failuresOn counts the attempts of an execution that have failed on a node, as far as its history has them.
-// Older releases do not look at that.
 func (e *entry) failuresOn(node string, x *store.Execution) (n int) {
-	if x.GetFailures() == 0 || e.belowLevel(command.Level5) {
+	if x.GetFailures() == 0 || !e.follows(retriesAvoidFailedNodes) {
 		return 0
 	}
 	for _, a := range x.History {

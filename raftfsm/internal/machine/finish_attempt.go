@@ -68,7 +68,6 @@ func (job *jobState) restsAfter(now int64) bool {
 
 // pauseAndFollowUp is afterAttempt, and also pauses the job if the attempt asks for it: a webhook answered
 // 410 (Gone), and PauseOnGone is set. The pause comes first, or the end would start the next execution.
-// Releases below feature level 5 pause afterwards.
 func (e *entry) pauseAndFollowUp(job *jobState, c *command.Finish, x *store.Execution) error {
 	if !c.PauseJob {
 		return e.afterAttempt(job, c, x)
@@ -82,7 +81,7 @@ func (e *entry) pauseAndFollowUp(job *jobState, c *command.Finish, x *store.Exec
 	first, second := pause, func() error { return e.afterAttempt(job, c, x) }
 	// Such a job may have ended with x, and a pause would keep it from being removed.
 	mayBeRemoved := job.definitionOrNil().GetRemoveAfter() && job.countUnfinished() == 1
-	if e.belowLevel(command.Level5) || mayBeRemoved {
+	if !e.follows(pauseComesBeforeEnd) || mayBeRemoved {
 		first, second = second, first
 	}
 	if err := first(); err != nil {
@@ -230,7 +229,7 @@ func (e *entry) ready(c *command.Ready) (*command.Result, error) {
 		return nil, err
 	}
 	ignore := heldByPause // assignOrQueue asks, once the execution's group lets it go on
-	if wasAttempted(x) || e.belowLevel(command.Level5) {
+	if wasAttempted(x) || !e.follows(deadlineAppliesAfterDelay) {
 		ignore |= pastDeadline
 	}
 	switch o := e.obstacleTo(job, x, ignore); {
@@ -251,9 +250,7 @@ func (e *entry) ready(c *command.Ready) (*command.Result, error) {
 // that the planner saw. The command is stale if that has changed, or if the execution is no longer
 // queued or buffered.
 func (e *entry) missDeadline(job *jobState, c *command.Ready, x *store.Execution) (*command.Result, error) {
-	// The planner sends the command early if a wrong clock has set the deadline too far ahead.
-	// Releases below feature level 3 refuse that.
-	refusedAsEarly := e.now < x.DeadlineAt && e.belowLevel(command.Level3)
+	refusedAsEarly := e.now < x.DeadlineAt && !e.follows(deadlineMayEndEarly)
 	if !canMissDeadline(x.Wait) || x.DeadlineAt != c.ReadyAt || refusedAsEarly {
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
 	}

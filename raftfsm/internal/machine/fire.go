@@ -85,16 +85,15 @@ func (e *entry) recordRangesNotRun(job *jobState, c *command.Fire) error {
 }
 
 // isClockCorrection reports whether a range of due times corrects an earlier record after the clock was
-// set back. From feature level 3 on, the planner marks such a range by giving it no status.
+// set back. The planner marks such a range by giving it no status.
 func (e *entry) isClockCorrection(span *command.Span) bool {
-	return span.Status == store.Status_STATUS_UNSPECIFIED && e.usesLevel(command.Level3)
+	return span.Status == store.Status_STATUS_UNSPECIFIED && e.follows(spanCorrectsMissed)
 }
 
 // restoresDueAfterClockSetBack reports whether a fire runs nothing, and gives a due time to a job that has
-// none. That is how the planner corrects a schedule after the clock was set back. Releases below feature
-// level 4 refuse such a fire.
+// none. That is how the planner corrects a schedule after the clock was set back.
 func (e *entry) restoresDueAfterClockSetBack(job *jobState, c *command.Fire) bool {
-	return e.usesLevel(command.Level4) && c.NextDue != 0 && len(c.Runs) == 0 &&
+	return e.follows(fireRestoresDueTime) && c.NextDue != 0 && len(c.Runs) == 0 &&
 		(job.definition().FixedDelay == 0 || job.state.Active == 0) // else the end of the active run sets it
 }
 
@@ -139,7 +138,7 @@ func (e *entry) advanceFixedDelay(job *jobState, c *command.Fire, reachedMaxRuns
 	if len(c.Runs) > 0 { // the delay begins when the run ends
 		return nil
 	}
-	if e.belowLevel(command.Level4) { // older releases in the cluster do not use c.NextDue
+	if !e.follows(fireMovesFixedDelay) {
 		return nil
 	}
 	return e.makeDueAgain(job, c.NextDue)

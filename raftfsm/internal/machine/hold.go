@@ -1,9 +1,6 @@
 package machine
 
-import (
-	"github.com/chronos-go/chronos/raftfsm/internal/command"
-	"github.com/chronos-go/chronos/store"
-)
+import "github.com/chronos-go/chronos/store"
 
 // A pause does not look for the executions that it holds, because a job may have 100,000 waiting. Each
 // is stopped at the moment when it would otherwise get a slot or a node. It then gives up its slot, and
@@ -25,7 +22,7 @@ func heldEntry(job, exec string, x *store.Execution) store.WaitingEntry {
 
 // pauseHolds reports whether the pause of a job keeps an execution from its next attempt.
 func (e *entry) pauseHolds(job *jobState, x *store.Execution) bool {
-	return job.state.Paused && e.usesLevel(command.Level5) && job.pauseHoldsAttempt(x, store.HasStarted(x))
+	return job.state.Paused && e.follows(pauseHoldsWork) && job.pauseHoldsAttempt(x, store.HasStarted(x))
 }
 
 // pauseHoldsAttempt reports whether a paused job holds an attempt of x: its first one, or a repeated one.
@@ -39,7 +36,7 @@ func (job *jobState) pauseHoldsAttempt(x *store.Execution, isRepeated bool) bool
 // holdEarlierWork has a job that pauses itself hold all executions that it has now. The number tells them
 // from later ones. The time could not: clocks differ, and two commands may carry the same.
 func (e *entry) holdEarlierWork(job *jobState) error {
-	if job.state.SelfPause != 0 || e.belowLevel(command.Level5) {
+	if job.state.SelfPause != 0 || !e.follows(selfPauseHoldsEarlierWork) {
 		return nil
 	}
 	job.state.SelfPause = e.nextSequence()
@@ -105,7 +102,7 @@ func (e *entry) releaseHeld(job *jobState) (released bool, err error) {
 // release lets a held execution go on. If it has to wait for others of its job, it does so in the job's
 // queue, whatever its overlap policy: a pause skips nothing that it has held.
 func (e *entry) release(job *jobState, exec string, x *store.Execution) error {
-	// Releases of feature level 5 do not ask whether it was preempted. Their sweep ends it when it gets there.
+	// One that is held aside cannot be preempted. Any other is left to the sweep: to ask here needs a new level rule.
 	if o := e.obstacleTo(job, x, preempted); o != noObstacle {
 		return e.stopAt(o, job, exec, x)
 	}

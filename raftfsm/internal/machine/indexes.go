@@ -21,7 +21,7 @@ func (e *entry) extendIndex(c *command.IndexFailures) (*command.Result, error) {
 		return &command.Result{Code: command.Code_CODE_BUSY}, nil
 	}
 	extend, limit := e.extendQueryIndex, queryIndexStep
-	if e.belowLevel(command.Level5) {
+	if !e.follows(queryIndexReplacesFailures) {
 		extend, limit = e.extendFailureIndex, indexReadMax
 	}
 	if c.Limit > 0 {
@@ -33,7 +33,7 @@ func (e *entry) extendIndex(c *command.IndexFailures) (*command.Result, error) {
 
 // beginQueryIndex makes the first step of the query index. So a new or small state has it at once.
 func (e *entry) beginQueryIndex() error {
-	if e.belowLevel(command.Level5) || e.m.loading != nil {
+	if !e.follows(queryIndexBeginsAtOnce) || e.m.loading != nil {
 		return nil
 	}
 	_, err := e.extendQueryIndex(queryIndexStep)

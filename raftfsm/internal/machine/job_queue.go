@@ -222,7 +222,7 @@ func (e *entry) endJobQueuesFor(node string, res *command.Result) error {
 
 // An edit can forbid overlaps while many executions of the job are active. They have passed the overlap
 // policy, so none is skipped: each learns that it has to wait when it is about to get a node. It then
-// moves to the queue of its job, which has no limit. Below feature level 5 it moves to the buffer.
+// moves to the queue of its job, which has no limit.
 
 // mustWaitForOthers reports whether an execution that must not overlap has to leave a free node to others of
 // its job: one has the job's lock, or an older one waits in the job's queue.
@@ -231,7 +231,7 @@ func (e *entry) mustWaitForOthers(job *jobState, exec string, x *store.Execution
 	if err != nil || lock != nil {
 		return lock != nil && lock.Execution != exec, err
 	}
-	if job.state.Queued == 0 || wasAttempted(x) || !usesJobQueue(job.definition(), x) || e.belowLevel(command.Level5) {
+	if job.state.Queued == 0 || wasAttempted(x) || !usesJobQueue(job.definition(), x) || !e.follows(olderQueuedGoFirst) {
 		return false, nil
 	}
 	own := jobQueueEntry(job.id, exec, x)

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -28,7 +27,7 @@ const (
 // laneOf returns the lane of a new execution. period is the time until its job is due again: 0 if the schedule
 // has not created it, negative if the job is not due again.
 func (e *entry) laneOf(def *store.Definition, period int64) uint32 {
-	if e.belowLevel(command.Level5) {
+	if !e.follows(queuesHaveLanes) {
 		return 0
 	}
 	lane := uint32(def.Priority) % priorityLanes * periodLanes
@@ -57,7 +56,7 @@ func laneDemand(lane uint32) string {
 // othersWaitFor reports whether queued executions could use a node. Its free capacity then goes to them, at the
 // end of the log entry. The answer for each node is that of the first time in the entry.
 func (e *entry) othersWaitFor(node string) bool {
-	if len(e.m.waitingForNode) == 0 || e.belowLevel(command.Level5) {
+	if len(e.m.waitingForNode) == 0 || !e.follows(queuedGoBeforeNew) {
 		return false
 	}
 	waits, known := e.awaitedNodes[node]
@@ -77,7 +76,7 @@ func (e *entry) othersWaitFor(node string) bool {
 // orderOfTurns sorts the first executions of all queues by rank. From the first member of a crowd on, those of
 // much shorter queues go first, unless their priority is lower.
 func (e *entry) orderOfTurns(heads []store.WaitingEntry) ([]store.WaitingEntry, error) {
-	if e.belowLevel(command.Level5) {
+	if !e.follows(shortQueuesPassCrowds) {
 		slices.SortStableFunc(heads, func(a, b store.WaitingEntry) int { return cmp.Compare(a.Rank, b.Rank) })
 		return heads, nil
 	}

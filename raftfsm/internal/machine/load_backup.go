@@ -145,7 +145,7 @@ func (e *entry) isInItsTurn(restore *store.Loading, c *command.Load) bool {
 	if len(c.Blocks) == 0 && !c.Unpack {
 		return restore.GetBlocks() == 0
 	}
-	return e.usesLevel(command.Level5) && len(c.Records) == 0 && !c.Last
+	return e.follows(restoreStagesBlocks) && len(c.Records) == 0 && !c.Last
 }
 
 // checkRecords returns a refusal if a record from a backup is invalid, and otherwise nil.
@@ -175,7 +175,7 @@ func (e *entry) unload(c *command.Unload) (*command.Result, error) {
 		return &command.Result{Count: 1, Changed: true}, e.tx.PutLoading(restore)
 	}
 	removeSome := e.tx.Unload
-	if e.usesLevel(command.Level5) {
+	if e.follows(unloadRemovesWork) {
 		removeSome = func(most int) (int, error) { return e.tx.UnloadWithWork(restore, most) }
 	}
 	n, err := removeSome(command.MaxRecordsPerCommand)
@@ -199,7 +199,7 @@ func (e *entry) refuseDuringRestore(c *command.Command) *command.Result {
 	if e.m.loading == nil {
 		return nil
 	}
-	changesLoaded := command.AboutJob(c) || c.GetClaimBackup() != nil || c.GetCheckRate() != nil && e.usesLevel(command.Level5)
+	changesLoaded := command.AboutJob(c) || c.GetClaimBackup() != nil || c.GetCheckRate() != nil && e.follows(restoreRefusesRates)
 	if !changesLoaded {
 		return nil
 	}

@@ -27,8 +27,9 @@ import (
 
 // Machine applies the log to a store.
 type Machine struct {
-	st    *store.Store
-	level uint32 // the feature level that this program knows
+	st       *store.Store
+	level    uint32    // the feature level that this program knows
+	tooEarly levelRule // begins a level before its time; only tests set it
 
 	// Reload derives this from the store, and Apply keeps it in step. It is guarded by mu,
 	// because others ask how much waits.
@@ -285,8 +286,7 @@ func conflict(format, executionID string, status store.Status) *command.Result {
 // execution (Job.Follow), and starts queued executions.
 func (e *entry) endEntry() error {
 	// Applying a command sets e.now. It is still 0 if the entry holds only duplicates of earlier commands.
-	// Below Level4 it stays 0, as in older releases, because all nodes must act alike.
-	if e.now == 0 && e.usesLevel(command.Level4) {
+	if e.now == 0 && e.follows(repeatedEntryHasTime) {
 		e.now = e.applied.LogTime // the latest time in the log
 	}
 	if err := e.continueGroupSweeps(); err != nil {
@@ -325,10 +325,3 @@ const (
 
 // never stands for a time that is not set.
 const never = 0
-
-// usesLevel reports whether the cluster uses a feature level, or a higher one.
-func (e *entry) usesLevel(level uint32) bool { return command.LevelOf(e.applied) >= level }
-
-// belowLevel reports whether the cluster does not use a feature level yet. Older releases may then
-// apply the same log, so this one has to write exactly what they write.
-func (e *entry) belowLevel(level uint32) bool { return !e.usesLevel(level) }

@@ -118,7 +118,7 @@ func (e *entry) sweepRemovedNode(node, cursor string) (*command.Result, error) {
 		}
 	}
 	changed := changedEarlier || e.changedExecutions > countBefore || e.m.sweepsGroupOn(node)
-	if changed && e.usesLevel(command.Level4) { // older releases scan only once
+	if changed && e.follows(nodeCleanupRepeats) {
 		res.Cursor = withAnotherPass(res.Cursor)
 	}
 	return res, nil
@@ -203,7 +203,7 @@ func (e *entry) sweepUnfinished(after string, want func(exec string, a *store.Ac
 			found = append(found, sweptExecution{job, exec})
 		}
 		read++
-		readEnough := read >= indexReadMax && e.usesLevel(command.Level5) // older releases read on
+		readEnough := read >= indexReadMax && e.follows(nodeCleanupReadsInSteps)
 		if len(found) >= command.MaxRecordsPerCommand || readEnough {
 			res.Cursor = store.JoinID(job, exec)
 			return false, nil

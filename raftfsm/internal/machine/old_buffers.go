@@ -7,7 +7,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -133,7 +132,7 @@ func MayOverfillBuffer(before, after *store.Definition, st *store.Schedule) bool
 // shortenBuffer moves executions from the end of a buffer that is too long to the queue of the job. Only an
 // edit below feature level 5 leaves such a buffer. Each later change of the job shortens it by one step.
 func (e *entry) shortenBuffer(job *jobState) error {
-	for len(job.state.Buffer) > bufferMax && e.unbuffered < unbufferMax && e.usesLevel(command.Level5) {
+	for len(job.state.Buffer) > bufferMax && e.unbuffered < unbufferMax && e.follows(longBuffersAreShortened) {
 		exec := job.state.Buffer[len(job.state.Buffer)-1]
 		x, err := e.loadWaiting(job.id, exec, waitsInBuffer)
 		if err != nil {

@@ -137,7 +137,7 @@ func (e *entry) resume(c *command.Resume) (*command.Result, error) {
 	if c.ExpectUntil != 0 && c.ExpectUntil != job.state.PauseUntil { // meant to end a timed pause that has changed since
 		return &command.Result{Code: command.Code_CODE_STALE, Version: job.version()}, nil
 	}
-	endsByItself := c.ExpectUntil != 0 && e.usesLevel(command.Level5) // nobody has asked to take the skip back
+	endsByItself := c.ExpectUntil != 0 && e.follows(timedResumeKeepsSkip) // nobody has asked to take the skip back
 	unskipped := !endsByItself && job.cancelSkip()
 	switch {
 	case !job.state.Paused && unskipped:
@@ -214,8 +214,8 @@ func (e *entry) clearPause(job *jobState) error {
 	}
 	job.state.Paused, job.state.PausedDue, job.state.PausedAt, job.state.PauseActor, job.state.PauseNote = false, 0, 0, "", ""
 	job.state.PauseHoldsAll, job.state.SelfPause = false, 0
-	job.state.SkippedFollowRun = ""  // the next pause counts its skipped Job.Follow runs in a new record
-	if e.usesLevel(command.Level4) { // older releases do not know PauseAfterFailures, which counts from here
+	job.state.SkippedFollowRun = "" // the next pause counts its skipped Job.Follow runs in a new record
+	if e.follows(resumeForgivesFailures) {
 		job.state.FailuresAtResume = job.state.Failures
 	}
 	return nil

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -242,7 +241,7 @@ func (e *entry) countOverlapping(job *jobState, boundNode string) (uint64, error
 	if boundNode == anyNode || job.state.Active == 0 {
 		return job.state.Active, nil
 	}
-	if e.usesLevel(command.Level5) {
+	if e.follows(overlapsAreCountedInMemory) {
 		return job.state.Active - e.countActiveElsewhere(job, boundNode), nil
 	}
 	// The index also lists buffered executions, which are not active. While startBuffered runs, some of

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -24,7 +23,7 @@ const NoPreviousSuccess = "0"
 // noteSuccess remembers exec as the job's newest success, which the handlers of later runs can ask for. A
 // job that runs on every node has one newest success per node, so exec replaces only that of its own node.
 func (e *entry) noteSuccess(job *jobState, exec string) {
-	if e.belowLevel(command.Level4) || !job.exists() {
+	if !e.follows(newestSuccessesAreListed) || !job.exists() {
 		return
 	}
 	boundNode := boundNodeOf(exec)
@@ -49,10 +48,10 @@ func (e *entry) noteSuccess(job *jobState, exec string) {
 // at the first assignment, so that all attempts get the same answer.
 func (e *entry) setPreviousSuccess(job *jobState, x *store.Execution) (err error) {
 	assignedBefore := wasAttempted(x) || x.PreviousSuccessUpTo != ""
-	if e.usesLevel(command.Level5) { // see forgetRemovedSuccess
+	if e.follows(redrivenFindsPreviousSuccess) {
 		assignedBefore = store.HasStarted(x) || x.PreviousSuccessUpTo != ""
 	}
-	if assignedBefore || e.belowLevel(command.Level4) { // older releases do not know the field
+	if assignedBefore || !e.follows(previousSuccessIsFixed) {
 		return nil
 	}
 	x.PreviousSuccessUpTo, err = e.locatePreviousSuccess(job, x)
@@ -79,7 +78,7 @@ func StandInSuccess(st *store.Schedule, origin store.Origin, boundNode string) s
 // forgetRemovedSuccess has a redriven execution look for its previous success again, if retention has
 // removed the one of its earlier attempts.
 func (e *entry) forgetRemovedSuccess(job *jobState, x *store.Execution) error {
-	if !hasPreviousSuccessKey(x) || e.belowLevel(command.Level5) {
+	if !hasPreviousSuccessKey(x) || !e.follows(redriveForgetsRemovedSuccess) {
 		return nil
 	}
 	old, err := e.tx.Execution(job.id, x.PreviousSuccessUpTo)
@@ -96,7 +95,7 @@ func (e *entry) locatePreviousSuccess(job *jobState, x *store.Execution) (string
 		return noPrevious, nil
 	}
 	keyAtDue := store.KeyFloor(x.Due) // keys sort by due time, so lower ones were due before x
-	if x.TriggerTime > x.Due && e.usesLevel(command.Level5) {
+	if x.TriggerTime > x.Due && e.follows(triggerLooksBackFromItsTime) {
 		keyAtDue = store.KeyFloor(x.TriggerTime)
 	}
 	for _, newest := range job.state.NewestSuccesses {
@@ -115,7 +114,7 @@ func (e *entry) searchPreviousSuccess(job *jobState, x *store.Execution, before 
 		return before, nil
 	}
 	stoppedAt, limit := noPrevious, lookBackMax
-	if x.Origin == store.Origin_ORIGIN_TRIGGER && e.usesLevel(command.Level5) {
+	if x.Origin == store.Origin_ORIGIN_TRIGGER && e.follows(triggerLooksBackLess) {
 		limit = min(limit, e.lookedBack+triggerLookBack)
 		defer func() { e.lookedBack = limit }()
 	}

@@ -166,7 +166,7 @@ func (e *entry) rescheduleEdited(job *jobState, c *command.Put) error {
 	}
 	// A job that is running missed due times late (CatchingUp) continues only if next has passed, too.
 	stillBehind := next != never && next <= e.now
-	if !stillBehind || e.belowLevel(command.Level3) { // in older releases, every edit ends a catch-up
+	if !stillBehind || !e.follows(editKeepsCatchUp) {
 		job.endCatchUp()
 	}
 	if job.state.Paused {
@@ -185,10 +185,9 @@ func scheduleHasEnded(def *store.Definition, next int64, waitsForActiveRun bool)
 }
 
 // editKeepsRunningDelay reports whether an edit keeps the next due time. Then a fixed delay that has begun
-// continues, even while an execution is active. Releases below feature level 3 always wait for that
-// execution to end.
+// continues, even while an execution is active.
 func (e *entry) editKeepsRunningDelay(c *command.Put) bool {
-	return e.usesLevel(command.Level3) && c.BaseDue != 0 && c.NextDue == c.BaseDue
+	return e.follows(editKeepsDelay) && c.BaseDue != 0 && c.NextDue == c.BaseDue
 }
 
 // hadAllRuns reports whether the job has had as many runs as MaxRuns allows. Runs are counted when they are
@@ -210,7 +209,7 @@ func (e *entry) hadAllRuns(job *jobState) (bool, error) {
 func (e *entry) writeVersion(job *jobState, rolledBackTo uint64) error {
 	// The retention limits may have changed, so retention scans from the oldest records again.
 	job.state.PruneFrom, job.state.PruneVersionsFrom = "", 0
-	if e.usesLevel(command.Level4) && job.record.Version == 2 {
+	if e.follows(firstVersionIsImplicit) && job.record.Version == 2 {
 		if err := e.tx.StoreFirstVersion(job.id); err != nil { // copies it from the record that PutJob overwrites
 			return err
 		}
@@ -234,7 +233,7 @@ func (e *entry) writeVersion(job *jobState, rolledBackTo uint64) error {
 // it to the history. Only small definitions qualify, because that copy makes the edit's transaction larger
 // than the size of its command suggests.
 func (e *entry) recordServesAsFirstVersion(job *jobState, rolledBackTo uint64) bool {
-	if e.belowLevel(command.Level4) { // older releases in the cluster write every version
+	if !e.follows(firstVersionIsImplicit) {
 		return false
 	}
 	if rolledBackTo != noRollback { // the job's record has no field for this
@@ -253,7 +252,7 @@ func (e *entry) requeueEdited(job *jobState, old *store.Definition) error {
 	if err := e.scheduleKeyRecheck(def.ConcurrencyKey); err != nil { // its limit may be higher now
 		return err
 	}
-	if e.usesLevel(command.Level5) && sameQueues(old, def) {
+	if e.follows(editKeepsSameQueues) && sameQueues(old, def) {
 		return nil
 	}
 	if !e.tryReserveSweep(job) {
@@ -401,7 +400,7 @@ func (e *entry) markDeleted(job *jobState) error {
 	}
 	job.state.Paused, job.state.PausedDue, job.state.Exhausted = false, 0, true
 	automatic := e.cmd.GetDelete() == nil // RemoveAfter, not a request
-	job.state.RemovedByItself = (automatic || e.cmd.GetDelete().Retired) && e.usesLevel(command.Level5)
+	job.state.RemovedByItself = (automatic || e.cmd.GetDelete().Retired) && e.follows(selfRemovalIsNoted)
 	if err := e.reportJob(job, command.Change{Kind: command.JobDeleted, Version: job.record.Version,
 		Actor: e.cmd.Actor, Note: e.cmd.Note, Self: automatic}); err != nil {
 		return err

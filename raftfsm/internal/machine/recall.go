@@ -30,7 +30,7 @@ func (e *entry) recallAhead(job *jobState) error {
 // a node may lack a free processor, or its clock may be behind. Most of them run, so nothing is stored, and a
 // node that keeps one does not answer. The first attempts of scheduled runs are left to recallAhead.
 func (e *entry) recallHeld(job *jobState) error {
-	if e.belowLevel(command.Level5) {
+	if !e.follows(pauseRecallsHeld) {
 		return nil
 	}
 	held, err := e.listAssigned(job, func(x *store.Execution) bool {
@@ -186,10 +186,10 @@ func (e *entry) deleteOrReassign(job *jobState, exec string, x *store.Execution,
 }
 
 // missedDeadlineOnNode reports whether the start deadline of an execution has passed while a node had it and
-// did not start it. Releases below feature level 5 assign it again.
+// did not start it.
 func (e *entry) missedDeadlineOnNode(job *jobState, x *store.Execution) bool {
 	deadline := startDeadlineOf(job, x)
-	return deadline != never && e.now > deadline && e.usesLevel(command.Level5)
+	return deadline != never && e.now > deadline && e.follows(deadlineAppliesOnNode)
 }
 
 // deleteUnstarted undoes the creation of a scheduled run that was prepared ahead of its due time, and
@@ -271,10 +271,10 @@ func (e *entry) makeDueAgain(job *jobState, due int64) error {
 }
 
 // editKeptSchedule reports whether the job was edited since the version that x has, and still has the same
-// schedule. Below feature level 3, every edit counts as a change of the schedule.
+// schedule.
 func (e *entry) editKeptSchedule(job *jobState, x *store.Execution) (bool, error) {
 	edited := x.Version != job.version()
-	if !edited || e.belowLevel(command.Level3) {
+	if !edited || !e.follows(recallKeepsDelay) {
 		return false, nil
 	}
 	v, err := e.tx.Version(job.id, x.Version)

@@ -97,7 +97,7 @@ func (e *entry) refuseRedrive(job *jobState, c *command.Redrive, x *store.Execut
 		return conflict("execution %s has to wait: the job has another one unfinished (%s)", id, job.state.LastStatus), nil
 	case e.lostItsNode(x):
 		return conflict("execution %s was for a node that is no member any more (%s): trigger the job anew", id, x.Status), nil
-	case x.HasPayload && e.belowLevel(command.Level4): // older releases delete a payload at the end
+	case x.HasPayload && !e.follows(redriveLooksForPayload):
 		return conflict("execution %s had a payload of its own, which is not kept after the end (%s): trigger the job anew", id, x.Status), nil
 	}
 	if lost, err := e.lostPayload(c, x); lost || err != nil { // it may have ended before the upgrade
@@ -146,12 +146,12 @@ func (e *entry) reopenExecution(job *jobState, c *command.Redrive, x *store.Exec
 	}
 	x.Status, x.Reason, x.Cancel = store.Status_STATUS_PENDING, store.Reason_REASON_NONE, false
 	x.Output, x.Truncated = nil, false
-	if e.usesLevel(command.Level4) { // older releases in the cluster do not know the field
+	if e.follows(redriveRemembersAttempts) {
 		// Remember the attempts so far. Jobs that run after this one run again only after a further
 		// attempt.
 		x.AttemptsBeforeRedrive = x.Attempts
 	}
-	if e.usesLevel(command.Level5) { // it may have ended before its node answered a recall
+	if e.follows(redriveClearsRecall) { // it may have ended before its node answered a recall
 		x.RecallAt, x.Replaced = notRecalled, false
 	}
 	job.noteAccepted(x)

@@ -124,7 +124,7 @@ func (e *entry) leaveToNextPrune(job *jobState, rest []ledgerRecord) (*command.R
 // removeRecord removes a record from the ledger, with the idempotency key that refers to it.
 func (e *entry) removeRecord(job *jobState, one ledgerRecord) error {
 	job.countRemovedRecord()
-	if IsSuccessOf(one.x, job.state.Generation, one.x.Target) && e.usesLevel(command.Level5) {
+	if IsSuccessOf(one.x, job.state.Generation, one.x.Target) && e.follows(removedSuccessIsNoted) {
 		job.state.SuccessRemoved = true
 	}
 	if job.state.LastRange == one.exec { // later missed due times must not be added to this record
@@ -187,9 +187,9 @@ func (e *entry) removeJob(job *jobState) error {
 
 // pruneVersions removes old versions of a job's definition, as many as one entry may. It keeps the
 // newest ones, those that were in force recently, and those that unfinished executions have used. more
-// reports whether there is more to remove. Releases below feature level 4 keep all versions.
+// reports whether there is more to remove.
 func (e *entry) pruneVersions(job *jobState, c *command.Prune) (more bool, err error) {
-	if c.KeepVersions == 0 || !job.exists() || job.version() <= c.KeepVersions || e.belowLevel(command.Level4) {
+	if c.KeepVersions == 0 || !job.exists() || job.version() <= c.KeepVersions || !e.follows(pruneRemovesVersions) {
 		return false, nil
 	}
 	if command.TooBusyForVersions(job.state) { // too many executions to read; a later command removes the versions

@@ -19,7 +19,7 @@ import (
 // has ended. Two kinds of triggers go into an index by end time instead. One with a start time may end
 // months after its creation, and one with an idempotency key must stay until the age limit.
 func (e *entry) indexForRetention(job *jobState, exec string, x *store.Execution) error {
-	if e.belowLevel(command.Level4) { // older releases have no such index, and always scan from the oldest record
+	if !e.follows(retentionFollowsEnds) {
 		return nil
 	}
 	x.KeptUntilAge = e.staysUntilAge(x)
@@ -36,7 +36,7 @@ func (e *entry) indexForRetention(job *jobState, exec string, x *store.Execution
 // staysUntilAge reports whether an ended execution is an unsuccessful trigger with its own payload or group,
 // which no number of newer records displaces. One with an idempotency key stays as long anyway.
 func (e *entry) staysUntilAge(x *store.Execution) bool {
-	return x.Status != store.Status_STATUS_SUCCEEDED && (x.HasPayload || x.Group != "") && x.Key == "" && e.usesLevel(command.Level5)
+	return x.Status != store.Status_STATUS_SUCCEEDED && (x.HasPayload || x.Group != "") && x.Key == "" && e.follows(failedTriggersStayUntilAge)
 }
 
 // keepIfOnlyTooMany saves a record from removal if it has to stay until the age limit, but has ended before
@@ -111,14 +111,13 @@ func (p *pruning) selectForRemoval(exec string, x *store.Execution) {
 func (e *entry) selectForRemoval(job *jobState, c *command.Prune) (p *pruning, err error) {
 	p = &pruning{endedBefore: c.Before, maxSelected: pruneLimit(c), keyBudget: command.MaxRecordsPerCommand}
 	byAgeOrNumber := []store.EndedTriggerKind{store.KeyedTrigger, store.TimedTrigger}
-	level := command.LevelOf(e.applied)
-	if command.KeysOutlastCount(level, c.Before != 0) {
+	if c.Before != never || e.follows(keysAlwaysOutlastCount) {
 		byAgeOrNumber = []store.EndedTriggerKind{store.TimedTrigger}
 		if err := e.selectExpiredKeyedTriggers(job, p); err != nil {
 			return nil, err
 		}
 	}
-	p.excess = job.recordsOverLimit(c, command.KeysOutlastCount(level, c.Before > 0))
+	p.excess = job.recordsOverLimit(c, p.hasAgeLimit() || e.follows(keysAlwaysOutlastCount))
 	if p.triggers, err = e.oldestEndedTriggers(job, p.maxSelected, p.shouldRemove, byAgeOrNumber...); err != nil {
 		return nil, err
 	}
@@ -225,7 +224,7 @@ func (e *entry) selectOldest(job *jobState, p *pruning) (err error) {
 // fn returns false. After skipping many others, it saves its position so that the next scan need not read
 // them again. After very many, it stops early.
 func (e *entry) eachRemovable(job *jobState, fn func(exec string, x *store.Execution) (bool, error)) (stoppedEarly bool, err error) {
-	canResume := e.usesLevel(command.Level4) // older releases in the cluster always scan in one go
+	canResume := e.follows(pruneResumes)
 	skipped, seen, lastSeen := 0, 0, ""
 	err = e.tx.Executions(job.id, job.state.PruneFrom, func(exec string, x *store.Execution) (bool, error) {
 		seen, lastSeen = seen+1, exec
@@ -237,7 +236,7 @@ func (e *entry) eachRemovable(job *jobState, fn func(exec string, x *store.Execu
 		}
 		return fn(exec, x)
 	})
-	if e.usesLevel(command.Level5) {
+	if e.follows(pruneResumesAfterRemoved) {
 		skipped = seen
 	}
 	if err == nil && canResume && skipped >= skipsBeforeSavingPosition {

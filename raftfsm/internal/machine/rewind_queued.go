@@ -80,7 +80,7 @@ func (e *entry) requeueEarlier(job *jobState, exec string, x *store.Execution, b
 // made it ready later. Scheduled runs and triggers with a time may have a reason to wait.
 func (e *entry) dropTimeOfFastClock(x *store.Execution) {
 	hasOwnTime := x.Origin == store.Origin_ORIGIN_SCHEDULE || x.TriggerTime > e.now
-	if !hasOwnTime && x.ReadyAt > e.now+aheadMax && e.usesLevel(command.Level5) {
+	if !hasOwnTime && x.ReadyAt > e.now+aheadMax && e.follows(turnDropsFastClock) {
 		x.ReadyAt = e.now
 	}
 }

@@ -36,7 +36,7 @@ func noneCanRun(nodes map[string]*session, needs nodeNeeds) (stranded bool) {
 
 // isStranded reports whether an execution has to do without a slot, because no running node can run it.
 func (e *entry) isStranded(job *jobState, x *store.Execution) bool {
-	return e.usesLevel(command.Level5) && job.exists() && noneCanRun(e.m.sessions, parseNodeNeeds(encodeNodeNeeds(job.definition(), x)))
+	return e.follows(strandedGiveUpSlots) && job.exists() && noneCanRun(e.m.sessions, parseNodeNeeds(encodeNodeNeeds(job.definition(), x)))
 }
 
 // reserveStartOrFreeSlot prepares an execution's wait for a node. While it waits, it counts against the
@@ -51,7 +51,7 @@ func (e *entry) reserveStartOrFreeSlot(job *jobState, x *store.Execution) error 
 
 // lacksSlot reports whether an execution has waited for a node without the slot that it needs.
 func (e *entry) lacksSlot(job *jobState, x *store.Execution) bool {
-	return keyOfSlot(x) == "" && job.definition().ConcurrencyKey != "" && e.usesLevel(command.Level5)
+	return keyOfSlot(x) == "" && job.definition().ConcurrencyKey != "" && e.follows(strandedGiveUpSlots)
 }
 
 // takeSlotAndAssign gives an execution that was stranded to a free node, or queues it at its concurrency key.

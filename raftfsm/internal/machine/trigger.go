@@ -136,7 +136,7 @@ func (e *entry) findTriggered(job *jobState, c *command.Trigger) (*command.Resul
 	if x != nil && x.Generation == job.generation() { // one of a deleted job with the same ID does not count
 		return &command.Result{Execution: exec, Status: x.Status}, nil
 	}
-	if x == nil && exec != proposedExec && e.usesLevel(command.Level5) { // the key of a replaced trigger, which has copies by now
+	if x == nil && exec != proposedExec && e.follows(formerKeyFindsCopies) { // the key of a replaced trigger, which has copies by now
 		if answer, err := e.findCopy(job, exec); answer != nil || err != nil {
 			return answer, err
 		}
@@ -149,7 +149,7 @@ func (e *entry) findTriggered(job *jobState, c *command.Trigger) (*command.Resul
 // one execution per node, each under keyWithoutNode plus the node's name. It scans for that prefix,
 // because the nodes or the job may have changed since. It returns the first match as the answer, or nil.
 func (e *entry) findTriggeredPerNode(job *jobState, keyWithoutNode string) (answer *command.Result, err error) {
-	if !mayHaveRecordPerNode(job, e.cmd.Now) || e.belowLevel(command.Level4) { // older releases in the cluster do not check this
+	if !mayHaveRecordPerNode(job, e.cmd.Now) || !e.follows(repeatedTriggerFindsCopies) {
 		return nil, nil
 	}
 	return e.findCopy(job, keyWithoutNode)
@@ -351,11 +351,10 @@ func (e *entry) moveTrigger(c *command.MoveTrigger) (*command.Result, error) {
 	return &command.Result{Execution: c.Execution, Status: x.Status, Changed: true}, e.saveJob(job)
 }
 
-// isMovableTrigger reports whether x is a trigger that waits for its start time, or in its job's queue.
-// From feature level 5 on, it may wait for anything.
+// isMovableTrigger reports whether x is a trigger whose time may still be changed.
 func (e *entry) isMovableTrigger(x *store.Execution) bool {
 	waits := x.Wait == waitsForTriggerTime || x.Wait == waitsInJobQueue
-	if e.usesLevel(command.Level5) && (isTimedTrigger(x) || isGrouped(x) || x.Wait == waitsForResume) {
+	if e.follows(anyWaitingTriggerMoves) && (isTimedTrigger(x) || isGrouped(x) || x.Wait == waitsForResume) {
 		waits = isUnfinished(x)
 	}
 	return x.Origin == store.Origin_ORIGIN_TRIGGER && waits

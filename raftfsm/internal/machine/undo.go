@@ -31,7 +31,7 @@ func (e *entry) undo(to savepoint) {
 	}
 	*e, *e.eff = to.entry, to.eff
 	e.fronts = nil // the queues are read again
-	if e.belowLevel(command.Level5) {
+	if !e.follows(undoRechecksNoQueue) {
 		e.m.recheckAllQueues()
 	}
 }

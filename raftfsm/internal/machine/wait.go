@@ -7,7 +7,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -422,7 +421,7 @@ func (e *entry) withdraw(job *jobState, exec string, x *store.Execution) error {
 
 // waitForOthers makes an active execution wait for the others of its job after all; see mustWaitForOthers.
 func (e *entry) waitForOthers(job *jobState, exec string, x *store.Execution) error {
-	if e.belowLevel(command.Level5) { // it stays in the active index
+	if !e.follows(forbiddenOverlapsAreQueued) { // it stays in the active index
 		job.state.Active--
 		if err := e.releaseSlot(x); err != nil {
 			return err

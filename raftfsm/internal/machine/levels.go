@@ -1,0 +1,179 @@
+package machine
+
+import "github.com/chronos-go/chronos/raftfsm/internal/command"
+
+// A levelRule is one difference between two feature levels. Below its level, nodes of an older release may apply
+// the same log, so this one has to write exactly what they write.
+//
+// A change of what an existing command writes needs a rule at a level that no release has yet. A new command, or a
+// new field of one, needs none, because its proposer raises the level first. TestLevelRules demands that a recorded
+// log notices if a rule begins a level too early.
+type levelRule uint32
+
+// rulesPerLevel spaces the rules, so that the number of each contains its level.
+const rulesPerLevel = 256
+
+// The rules of feature level 2.
+const (
+	// The history of an execution has an attempt whose token was revoked.
+	terminatedAttemptIsRecorded = levelRule(command.Level2*rulesPerLevel + iota)
+)
+
+// The rules of feature level 3.
+const (
+	// The planner may end an execution before its start deadline, if a wrong clock has set that.
+	deadlineMayEndEarly = levelRule(command.Level3*rulesPerLevel + iota)
+	// A span without a status shortens a record of missed due times, after the clock was set back.
+	spanCorrectsMissed
+	// An edit ends a catch-up only if the next due time is in the future.
+	editKeepsCatchUp
+	// An edit that keeps the next due time lets a fixed delay run on, also beside an active execution.
+	editKeepsDelay
+	// A run that an edit takes back is due at the same time again, unless the schedule has changed.
+	recallKeepsDelay
+)
+
+// The rules of feature level 4.
+const (
+	// An execution that can be redriven keeps its own payload. Before, the payload went, and HasPayload stayed.
+	failureKeepsPayload = levelRule(command.Level4*rulesPerLevel + iota)
+	// A redrive is refused for a payload only if that is really gone.
+	redriveLooksForPayload
+	// A redrive notes the attempts so far, so that followers run again only after a further one.
+	redriveRemembersAttempts
+	// A backfill has a record of its progress.
+	backfillsAreCounted
+	// The changes of an entry are stored as events.
+	eventsAreStored
+	// A record says who has changed a job.
+	changesAreAudited
+	// The record of a small job serves as its version 1, until the first edit.
+	firstVersionIsImplicit
+	// The end of an extra run begins no fixed delay while the scheduled run waits.
+	delayWaitsForScheduledRun
+	// A Fire without runs gives a due time to a job that has none, after the clock was set back.
+	fireRestoresDueTime
+	// A Fire without runs moves the due time of a job with a fixed delay.
+	fireMovesFixedDelay
+	// Failures before a resume do not count for PauseAfterFailures.
+	resumeForgivesFailures
+	// An entry of repeated commands starts queued executions at the time of the log, and not at 0.
+	repeatedEntryHasTime
+	// A repeated trigger for every node is recognized, also if the nodes have changed.
+	repeatedTriggerFindsCopies
+	// The cleanup after a removed node scans again until nothing changes.
+	nodeCleanupRepeats
+	// A job lists its newest successes, which retention keeps.
+	newestSuccessesAreListed
+	// The first assignment stores where the previous success is.
+	previousSuccessIsFixed
+	// An end tells retention where to find the record. Before, each Prune scanned from the oldest.
+	retentionFollowsEnds
+	// A Prune that skips many records saves its position, and stops after very many.
+	pruneResumes
+	// A Prune removes only a few payloads, checkpoints and logs.
+	pruneCountsAttachments
+	// A Prune removes old versions of the definition.
+	pruneRemovesVersions
+)
+
+// The rules of feature level 5.
+const (
+	// A pause holds executions when their turn comes.
+	pauseHoldsWork = levelRule(command.Level5*rulesPerLevel + iota)
+	// A job that pauses itself holds all executions that it has then.
+	selfPauseHoldsEarlierWork
+	// A pause asks nodes for the attempts that it holds.
+	pauseRecallsHeld
+	// An attempt that asks for a pause gets it before its end can start the next execution.
+	pauseComesBeforeEnd
+	// A pause that ends by itself leaves a request to skip the next run.
+	timedResumeKeepsSkip
+	// The start deadline applies when the time of a first attempt has come.
+	deadlineAppliesAfterDelay
+	// The start deadline applies when a node gives a first attempt back unstarted.
+	deadlineAppliesOnNode
+	// An execution whose turn has come does not wait for a time that only a fast clock has set.
+	turnDropsFastClock
+	// Executions with different priorities or periods wait in different queues.
+	queuesHaveLanes
+	// Free capacity goes to queued executions before new ones.
+	queuedGoBeforeNew
+	// Short queues pass a crowd, and job and key decide between equal ranks.
+	shortQueuesPassCrowds
+	// One queue uses only a part of an entry.
+	queuesShareEntry
+	// An undo does not have all queues looked at, which can change the order of starts.
+	undoRechecksNoQueue
+	// A node whose attempts fail in a row gets none for a time.
+	failingNodesRest
+	// A retry prefers the nodes on which its execution has failed least often.
+	retriesAvoidFailedNodes
+	// An execution that no running node can run waits without a slot.
+	strandedGiveUpSlots
+	// Recalls read the attempts on nodes and the runs that are not due, and not all that wait.
+	editsLookOnlyAtNodes
+	// An edit that leaves the key and the needs of a job looks at none of its queued executions.
+	editKeepsSameQueues
+	// An edit or a preemption of many executions is a sweep.
+	jobsAreSweptInSteps
+	// The overlaps on one node are counted without a scan.
+	overlapsAreCountedInMemory
+	// After an edit has forbidden overlaps, active executions wait in the job's queue, and not in its buffer.
+	forbiddenOverlapsAreQueued
+	// An active execution leaves a free node to an older one in its job's queue.
+	olderQueuedGoFirst
+	// A buffer that is too long moves to the job's queue in steps.
+	longBuffersAreShortened
+	// One command of the cleanup after a removed node reads a limited number of executions.
+	nodeCleanupReadsInSteps
+	// A trigger with a time, a group or a pause can be moved, whatever it waits for.
+	anyWaitingTriggerMoves
+	// The idempotency key of a replaced trigger finds its copies for every node.
+	formerKeyFindsCopies
+	// A running attempt stores what it has logged so far.
+	interimLogsAreStored
+	// A trigger that never ran keeps its payload for a redrive.
+	unrunTriggersAreKept
+	// A redrive forgets a recall that the node has not answered.
+	redriveClearsRecall
+	// A job notes that it has removed itself.
+	selfRemovalIsNoted
+	// A redrive brings back a job that has removed itself.
+	redriveBringsJobBack
+	// A redrive forgets a previous success that retention has removed.
+	redriveForgetsRemovedSuccess
+	// A redriven execution without a previous success looks for one.
+	redrivenFindsPreviousSuccess
+	// The previous success of a trigger is the one before its time, and not before its call.
+	triggerLooksBackFromItsTime
+	// The search for that of a trigger reads only triggerLookBack records.
+	triggerLooksBackLess
+	// A job notes that retention has removed a success, so that the newest one stands in.
+	removedSuccessIsNoted
+	// An unsuccessful trigger with a payload or a group stays until the age limit.
+	failedTriggersStayUntilAge
+	// Triggers with an idempotency key also outlast Retention.Count if the age has no limit.
+	keysAlwaysOutlastCount
+	// The records that a Prune removes count as skipped, because searches pass them until a compaction.
+	pruneResumesAfterRemoved
+	// IndexFailures extends the query index, and not the index of failures.
+	queryIndexReplacesFailures
+	// A new level, a restore and its abort make the first step of the query index.
+	queryIndexBeginsAtOnce
+	// The parts of a backup may be blocks.
+	restoreStagesBlocks
+	// No rate is checked during a restore.
+	restoreRefusesRates
+	// The abort of a restore also removes blocks and unfinished work.
+	unloadRemovesWork
+)
+
+// follows reports whether a rule applies at the feature level that the cluster uses.
+func (e *entry) follows(rule levelRule) bool {
+	since := uint32(rule / rulesPerLevel)
+	if rule == e.m.tooEarly {
+		since--
+	}
+	return command.LevelOf(e.applied) >= since
+}
