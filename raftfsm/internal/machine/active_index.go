@@ -17,10 +17,10 @@ type activeIndex struct {
 }
 
 // attemptsByJob has the node of each assigned execution, by job and key.
-type attemptsByJob map[string]map[string]holder
+type attemptsByJob map[string]map[string]assignee
 
-// holder is the incarnation of a node that has an attempt.
-type holder struct {
+// assignee is the incarnation of a node that has an attempt.
+type assignee struct {
 	node        string
 	incarnation uint64
 }
@@ -41,9 +41,9 @@ func (x *activeIndex) read(job, exec string, a *store.Active) {
 		return
 	}
 	if x.attempts[job] == nil {
-		x.attempts[job] = map[string]holder{}
+		x.attempts[job] = map[string]assignee{}
 	}
-	x.attempts[job][exec] = holder{a.Node, a.Incarnation}
+	x.attempts[job][exec] = assignee{a.Node, a.Incarnation}
 }
 
 // putInActiveIndex lists an unfinished execution, with its node if it has one, in the index of active and
@@ -88,9 +88,9 @@ func (e *entry) noteListed(job *jobState, exec string, a *store.Active) error {
 		e.forgetAttempt(job, exec)
 	} else {
 		if e.m.attempts[job.id] == nil {
-			setKey(e, e.m.attempts, job.id, map[string]holder{})
+			setKey(e, e.m.attempts, job.id, map[string]assignee{})
 		}
-		setKey(e, e.m.attempts[job.id], exec, holder{a.Node, a.Incarnation})
+		setKey(e, e.m.attempts[job.id], exec, assignee{a.Node, a.Incarnation})
 	}
 	if a.Grouped { // it overlaps only with its group
 		return nil
@@ -148,15 +148,15 @@ func (e *entry) countActiveElsewhere(job *jobState, node string) uint64 {
 	return uint64(n)
 }
 
-// list returns the assigned executions whose holder want selects, in the order of the index, beginning
+// list returns the assigned executions whose assignee want selects, in the order of the index, beginning
 // after an execution.
-func (all attemptsByJob) list(after sweptExecution, want func(holder) bool) (out []sweptExecution) {
-	compare := func(a, b sweptExecution) int {
+func (all attemptsByJob) list(after ledgerKey, want func(assignee) bool) (out []ledgerKey) {
+	compare := func(a, b ledgerKey) int {
 		return cmp.Or(strings.Compare(a.job, b.job), strings.Compare(a.exec, b.exec))
 	}
 	for job, ofJob := range all {
 		for exec, h := range ofJob {
-			if one := (sweptExecution{job, exec}); want(h) && compare(one, after) > 0 {
+			if one := (ledgerKey{job, exec}); want(h) && compare(one, after) > 0 {
 				out = append(out, one)
 			}
 		}

@@ -148,7 +148,7 @@ func (e *entry) requeue(job *jobState, exec string, x *store.Execution) error {
 // because one step can unblock another: an execution that misses its deadline frees a slot, for example.
 func (e *entry) startQueued() error {
 	for {
-		detoursBefore := e.detours // one that leaves the queue for a node makes way for the next
+		queueChangesBefore := e.queueChanges // one that leaves the queue for a node makes way for the next
 		if err := e.advanceJobQueues(); err != nil {
 			return err
 		}
@@ -159,7 +159,7 @@ func (e *entry) startQueued() error {
 		if err := e.assignQueuedExecutions(); err != nil {
 			return err
 		}
-		allChecked := len(e.m.keysToRecheck) == 0 && len(e.m.jobsToRecheck) == 0 && e.detours == detoursBefore
+		allChecked := len(e.m.keysToRecheck) == 0 && len(e.m.jobsToRecheck) == 0 && e.queueChanges == queueChangesBefore
 		if allChecked && !e.queuedContender || e.hasLeftWork() {
 			return nil
 		}
@@ -227,14 +227,14 @@ func (e *entry) assignQueued(w store.WaitingEntry) error {
 		return err
 	}
 	switch o := e.obstacleTo(job, x, noObstacle); {
-	case o == heldByPause && !e.mayTakeDetour(job.id):
+	case o == heldByPause && !e.mayChangeQueue(job.id):
 		return nil
 	case o != noObstacle:
 		err = e.stopAt(o, job, w.Exec, x)
 	case nodeNeedsChanged(job.definition(), x), e.awaitsSweep(job, x):
 		err = e.requeue(job, w.Exec, x)
 	case e.lacksSlot(job, x):
-		if !e.takeDetour(job.id) {
+		if !e.tryChangeQueue(job.id) {
 			return nil
 		}
 		err = e.takeSlotAndAssign(job, w.Exec, x)

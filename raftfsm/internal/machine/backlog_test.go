@@ -468,7 +468,7 @@ func TestEditMovesBacklogInSteps(t *testing.T) {
 }
 
 // A trigger that replaces a backlog keeps all of it from starting, and spares later triggers.
-func TestReplaceBacklogInSteps(t *testing.T) {
+func TestPreemptBacklogInSteps(t *testing.T) {
 	t.Parallel()
 	const n = 1_200
 	for policy, end := range map[store.Overlap]store.Status{

@@ -25,7 +25,7 @@ func (e *entry) obstacleTo(job *jobState, x *store.Execution, ignore obstacle) o
 	switch {
 	case job.deletedSince(x):
 		return jobDeleted
-	case ignore&preempted == 0 && e.wasReplaced(job, x):
+	case ignore&preempted == 0 && e.isPreempted(job, x):
 		return preempted
 	case ignore&pastDeadline == 0 && e.pastStartDeadline(x):
 		return pastDeadline
@@ -36,17 +36,17 @@ func (e *entry) obstacleTo(job *jobState, x *store.Execution, ignore obstacle) o
 }
 
 // stopAt ends an execution that has met an obstacle, or holds it. For a pause, the caller makes sure that the log
-// entry may take a detour.
+// entry may change its queue.
 func (e *entry) stopAt(o obstacle, job *jobState, exec string, x *store.Execution) error {
 	switch o {
 	case jobDeleted:
 		return e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
 	case preempted:
-		return e.endReplaced(job, exec, x)
+		return e.endPreempted(job, exec, x)
 	case pastDeadline:
 		return e.endExecution(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
 	}
-	e.takeDetour(job.id)
+	e.tryChangeQueue(job.id)
 	if err := e.stopWaiting(job, exec, x); err != nil {
 		return err
 	}

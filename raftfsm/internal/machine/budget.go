@@ -36,10 +36,10 @@ const (
 	removedBytesMax = 8 << 20 // of payloads and checkpoints, which are only read
 
 	// Of that, these get a part. The rest is for starts, and for other jobs.
-	groupSweepMax   = workMax / 2
-	queueShare      = workMax / 2 // of one queue
-	detoursPerJob   = 200
-	detoursPerEntry = 3 * detoursPerJob
+	groupSweepMax        = workMax / 2
+	queueShare           = workMax / 2 // of one queue
+	queueChangesPerJob   = 200
+	queueChangesPerEntry = 3 * queueChangesPerJob
 
 	// These come on top, so that they and the start of queued executions never delay each other.
 	sweepMax         = workMax / 2
@@ -81,10 +81,10 @@ type budget struct {
 	followSteps, notifiedBytes   int // notifications of followers, and other small steps for them
 	lookedBack                   int
 
-	// A detour takes an execution to another queue, and starts nothing: a pause holds it, a resume releases it, or
-	// no node can run it. No free slot or capacity limits how many follow each other.
-	detours      int
-	detoursByJob map[string]int
+	// A pause that holds an execution, a resume, and the lack of a node change its queue, and start nothing. So no
+	// free slot or capacity limits how many such changes follow each other.
+	queueChanges      int
+	queueChangesByJob map[string]int
 
 	jobsToRevisit, keysToRevisit []string // whose queues the next entry has to look at
 }
@@ -153,25 +153,25 @@ func (e *entry) hasHadItsShare(left int) bool {
 	return left >= queueShare && e.follows(queuesShareEntry)
 }
 
-// mayTakeDetour reports whether this entry may move another execution of a job.
-func (b *budget) mayTakeDetour(job string) bool {
-	return b.detours < detoursPerEntry && b.detoursByJob[job] < detoursPerJob
+// mayChangeQueue reports whether this entry may take another execution of a job to another queue.
+func (b *budget) mayChangeQueue(job string) bool {
+	return b.queueChanges < queueChangesPerEntry && b.queueChangesByJob[job] < queueChangesPerJob
 }
 
-// takeDetour counts a detour of a job's execution, unless the entry may make no more.
+// tryChangeQueue counts such a change, unless the entry may make no more.
 //
-// The last detour asks for another entry, and a refused one does not. A restarted node looks at more
+// The last one asks for another entry, and a refused one does not. A restarted node looks at more
 // queues than the others, so it may refuse more, and must come to the same result.
-func (e *entry) takeDetour(job string) bool {
-	if !e.mayTakeDetour(job) {
+func (e *entry) tryChangeQueue(job string) bool {
+	if !e.mayChangeQueue(job) {
 		return false
 	}
-	if e.detoursByJob == nil {
-		e.detoursByJob = map[string]int{}
+	if e.queueChangesByJob == nil {
+		e.queueChangesByJob = map[string]int{}
 	}
-	e.detours++
-	addToCount(e, e.detoursByJob, job, +1)
-	if !e.mayTakeDetour(job) {
+	e.queueChanges++
+	addToCount(e, e.queueChangesByJob, job, +1)
+	if !e.mayChangeQueue(job) {
 		e.continueInNextEntry()
 	}
 	return true

@@ -41,7 +41,7 @@ func (s *restorePreparer) beginOutage(ctx context.Context) error {
 		if s.isMember(node) {
 			continue
 		}
-		if err := s.inSteps(ctx, func(cursor string) (*command.Result, error) { return s.e.sweepRemovedNode(node, cursor) }); err != nil {
+		if err := s.inSteps(ctx, func(cursor string) (*command.Result, error) { return s.e.cleanUpAfterNode(node, cursor) }); err != nil {
 			return err
 		}
 	}
@@ -53,7 +53,7 @@ func (s *restorePreparer) beginOutage(ctx context.Context) error {
 // job, or start those that follow its failures.
 func (s *restorePreparer) recoverRepeatableAttempts(cursor string) (*command.Result, error) {
 	isAssigned := func(_ string, a *store.Active) bool { return a.Node != "" }
-	return s.e.sweepUnfinished(cursor, isAssigned, func(id, exec string) error {
+	return s.e.scanUnfinished(cursor, isAssigned, func(id, exec string) error {
 		job, x, err := s.e.loadExecution(id, exec)
 		if err != nil || x == nil {
 			return err
@@ -81,18 +81,18 @@ func (s *restorePreparer) finishLeftWork(ctx context.Context) error {
 // inSteps repeats a step of limited size as the log would: each in an entry of its own, from the cursor of
 // the one before, until none leaves work.
 func (s *restorePreparer) inSteps(ctx context.Context, step func(cursor string) (*command.Result, error)) error {
-	for cursor, swept := "", false; ctx.Err() == nil; {
-		if !swept {
+	for cursor, scanned := "", false; ctx.Err() == nil; {
+		if !scanned {
 			res, err := step(cursor)
 			if err != nil {
 				return err
 			}
-			cursor, swept = res.Cursor, res.Cursor == ""
+			cursor, scanned = res.Cursor, res.Cursor == ""
 		}
 		if err := s.e.endEntry(); err != nil {
 			return err
 		}
-		done := swept && !s.e.hasLeftWork()
+		done := scanned && !s.e.hasLeftWork()
 		if err := s.commitTx(); err != nil || done {
 			return err
 		}

@@ -35,7 +35,7 @@ const (
 	notBlocked keyBlocker = iota
 	blockedBySlots
 	blockedByRate
-	blockedByBudget // it would only move to another queue, and the log entry may make no more such detours
+	blockedByBudget // it would only move to another queue, and the log entry may make no more such changes
 )
 
 // takeSlotOrQueue reports whether an execution may start under its job's concurrency key, and queues it at
@@ -44,7 +44,7 @@ const (
 func (e *entry) takeSlotOrQueue(job *jobState, exec string, x *store.Execution) (mayStart bool, err error) {
 	def := job.definition()
 	key := def.ConcurrencyKey
-	if keyOfSlot(x) != key { // it may hold a slot of the key that the job had before an edit
+	if keyOfSlot(x) != key { // it may have a slot of the key that the job had before an edit
 		if err := e.releaseSlot(x); err != nil {
 			return false, err
 		}
@@ -109,7 +109,7 @@ func (e *entry) releaseSlot(x *store.Execution) error {
 		return err
 	}
 	if keyRecord.GetTaken() == 0 {
-		return fmt.Errorf("concurrency key %q has a holder and no slot taken", key)
+		return fmt.Errorf("an execution has a slot of concurrency key %q, which counts none", key)
 	}
 	keyRecord.Taken--
 	e.markForRecheck(key, keyRecord)
@@ -168,7 +168,7 @@ func (e *entry) advanceKeyQueues() error {
 }
 
 // advanceKeyQueue takes the next execution out of the queues of a concurrency key, if the key's limits
-// allow that, and reports whether it has. One that finds no free slot may be overtaken by one that holds a
+// allow that, and reports whether it has. One that finds no free slot may be overtaken by one that has a
 // slot already, such as a retry. One that waits for the rate limit is not overtaken.
 func (e *entry) advanceKeyQueue(key string) (moved bool, err error) {
 	keyRecord, err := e.tx.keyState(key)
@@ -226,7 +226,7 @@ func (e *entry) startQueuedAtKey(key string, head store.WaitingEntry) (blocker k
 	if err != nil {
 		return 0, err
 	}
-	if !e.mayTakeDetour(job.id) && (e.pauseHolds(job, x) || e.isStranded(job, x)) {
+	if !e.mayChangeQueue(job.id) && (e.pauseHolds(job, x) || e.isStranded(job, x)) {
 		e.revisitKey(key)
 		return blockedByBudget, nil
 	}
@@ -248,7 +248,7 @@ func (e *entry) startQueuedAtKey(key string, head store.WaitingEntry) (blocker k
 	return notBlocked, e.saveJob(job)
 }
 
-// leaveKeyQueue finds a node for an execution that its concurrency key no longer holds back, unless there is an
+// leaveKeyQueue finds a node for an execution that its concurrency key lets pass, unless there is an
 // obstacle.
 func (e *entry) leaveKeyQueue(job *jobState, exec string, x *store.Execution) error {
 	if o := e.obstacleTo(job, x, noObstacle); o != noObstacle {

@@ -125,7 +125,7 @@ func (d *derived) addWork(r records) error {
 			d.successPins[ledgerKey{job, a.PreviousSuccessUpTo}]++
 		}
 		if s := d.sessions[a.Node]; s != nil && s.Incarnation == a.Incarnation {
-			s.load++ // the node holds this attempt
+			s.load++ // the node has this attempt
 		}
 		return true, nil
 	})
@@ -171,7 +171,7 @@ func (d *derived) readQueues(r records) error {
 type session struct {
 	*store.Session
 	handlers map[string]bool
-	load     int64 // attempts this incarnation holds
+	load     int64 // attempts this incarnation has
 }
 
 func newSession(s *store.Session) *session {

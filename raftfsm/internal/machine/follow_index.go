@@ -116,7 +116,7 @@ func (x *followerIndex) eachUnnotified(notice *store.FollowNotice, fn func(*foll
 			continue
 		}
 		previous = f
-		if f.follows(notice) && !fn(f) {
+		if f.matches(notice) && !fn(f) {
 			return false
 		}
 	}
@@ -162,10 +162,10 @@ func rulesAfter(list []*followRule, job string) []*followRule {
 	return list[first:]
 }
 
-// follows reports whether the rule makes its job run after an ended execution. That must have ended while
+// matches reports whether the rule makes its job run after an ended execution. That must have ended while
 // the rule applied, with the status that the rule asks for. It must be of another job, which the rule
 // names or selects by labels.
-func (f *followRule) follows(notice *store.FollowNotice) bool {
+func (f *followRule) matches(notice *store.FollowNotice) bool {
 	ended := notice.Parent
 	whileFollowing := ended.Sequence > f.since && (f.Until == 0 || ended.Sequence <= f.Until) // notices are numbered in order
 	if !whileFollowing || ended.Job == f.job || !endsAs(ended.Status, f.Follow.GetEnding()) {

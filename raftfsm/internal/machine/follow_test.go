@@ -126,7 +126,7 @@ func (l *ledgerOfEnds) step(c *command.Command) {
 		for id, rec := range defs {
 			f := &followRule{job: id, Follower: &store.Follower{Follow: rec.Definition.Follow}}
 			parent := &store.Parent{Job: ended.Job, Status: x.Status, Sequence: 1}
-			if f.Follow != nil && f.follows(&store.FollowNotice{Parent: parent, Labels: defs[ended.Job].GetDefinition().GetLabels()}) {
+			if f.Follow != nil && f.matches(&store.FollowNotice{Parent: parent, Labels: defs[ended.Job].GetDefinition().GetLabels()}) {
 				l.want[rec.Generation]++
 				l.ends++
 			}

@@ -75,12 +75,12 @@ func (e *entry) advanceHeld(id string) error {
 
 // releaseHeld lets the oldest held executions of a job go on, and reports whether there were any.
 func (e *entry) releaseHeld(job *jobState) (released bool, err error) {
-	oldest, err := e.queueHead(heldQueue(job.id), detoursPerJob)
+	oldest, err := e.queueHead(heldQueue(job.id), queueChangesPerJob)
 	if err != nil {
 		return false, err
 	}
 	for _, w := range oldest {
-		if e.atWorkLimit() || !e.takeDetour(job.id) {
+		if e.atWorkLimit() || !e.tryChangeQueue(job.id) {
 			break
 		}
 		x, err := e.loadWaiting(job.id, w.Exec, waitsForResume)

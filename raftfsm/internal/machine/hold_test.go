@@ -13,7 +13,7 @@ import (
 
 var (
 	pauseSeeds   = flag.Uint64("pause-seeds", 2, "random logs of TestNothingHeldStarts")
-	pauseBacklog = flag.Int("pause-backlog", 3*detoursPerJob, "waiting executions of TestPauseWithBacklog")
+	pauseBacklog = flag.Int("pause-backlog", 3*queueChangesPerJob, "waiting executions of TestPauseWithBacklog")
 )
 
 // disturbance returns a command that pauses, resumes or repairs, which the usual mix has too seldom.
@@ -174,7 +174,7 @@ func (s *scenario) passInSteps(progress func() int) {
 		before := progress()
 		s.now++
 		s.triggerNow("other", "")
-		if step := progress() - before; step > detoursPerJob {
+		if step := progress() - before; step > queueChangesPerJob {
 			s.t.Fatalf("one entry has moved %d executions", step)
 		}
 		if s.finishAll("other") != 1 {

@@ -89,7 +89,7 @@ func (e *entry) advanceJobQueue(id, queue string) (moved bool, err error) {
 	if err != nil || busy {
 		return false, err
 	}
-	if e.pauseHolds(job, x) && !e.takeDetour(id) {
+	if e.pauseHolds(job, x) && !e.tryChangeQueue(id) {
 		e.revisitJob(id)
 		return false, nil
 	}
@@ -197,7 +197,7 @@ func (e *entry) listQueuedWhile(job *jobState, fits func(*store.Execution) bool)
 // as the command may handle beyond res.Count. If there may be more, it sets res.Cursor: the proposer
 // repeats the command until that is empty.
 func (e *entry) endJobQueuesFor(node string, res *command.Result) error {
-	var found []sweptExecution
+	var found []ledgerKey
 	budget := command.MaxRecordsPerCommand - int(res.Count)
 	for _, queue := range slices.Sorted(maps.Keys(e.m.waitingInJobQueue)) {
 		if len(found) >= budget {
@@ -211,13 +211,13 @@ func (e *entry) endJobQueuesFor(node string, res *command.Result) error {
 			return err
 		}
 		for _, w := range head {
-			found = append(found, sweptExecution{w.Job, w.Exec})
+			found = append(found, ledgerKey{w.Job, w.Exec})
 			if len(found) == budget {
 				res.Cursor = store.JoinID(w.Job, w.Exec)
 			}
 		}
 	}
-	return e.processSwept(found, res, e.endForNode)
+	return e.cleanUpEach(found, res, e.endForNode)
 }
 
 // An edit can forbid overlaps while many executions of the job are active. They have passed the overlap

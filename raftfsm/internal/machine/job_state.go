@@ -188,6 +188,9 @@ func (job *jobState) changedSinceProposed(c basedOnRead) bool {
 // countUnfinished counts the job's executions that have not ended.
 func (job *jobState) countUnfinished() uint64 { return store.Unfinished(job.state) }
 
+// ledgerKey names a record of a ledger.
+type ledgerKey struct{ job, exec string }
+
 // ledgerRecord is an execution with its key.
 type ledgerRecord struct {
 	exec string

@@ -2,15 +2,9 @@
 // clock, no randomness and no Raft, so the same entries lead to the same bytes on every
 // node, however they are batched.
 //
-// Start reading at entry.apply, which has one method for each command. The package uses these words:
-//
-//   - exec is the key of an execution in the ledger of its job, and x is its record.
-//   - The target of an execution is the only node that may run it, "" if any node may. Only jobs that
-//     run on every node have targets.
-//   - An active execution has passed the overlap policy: it runs, or waits for a slot, a node or a
-//     retry. Others wait in the buffer of their job, or in its queue (OverlapQueue).
-//   - The due index has all times at which the planner must send a command.
-//   - A recall asks a node to give back an attempt that was assigned ahead of its due time.
+// Start reading at entry.apply, which has one method for each command. wait.go has the states of an execution,
+// budget.go the limits of an entry, and levels.go the differences between feature levels. CONTRIBUTING.md explains
+// the terms. exec is the key of an execution in the ledger of its job, and x is its record.
 package machine
 
 import (

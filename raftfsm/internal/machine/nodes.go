@@ -27,7 +27,7 @@ func (e *entry) openSession(c *command.Open) (*command.Result, error) {
 	e.eff.Opened = append(e.eff.Opened, command.Opened{Node: c.Node, Addr: c.Addr, Incarnation: c.Incarnation})
 	next := newSession(rec)
 	if old := e.m.sessions[c.Node]; old != nil && old.Incarnation == c.Incarnation {
-		next.load = old.load // it still holds its attempts
+		next.load = old.load // it still has its attempts
 	}
 	setKey(e, e.m.sessions, c.Node, next)
 	return &command.Result{Changed: true}, e.tx.PutSession(c.Node, rec)
@@ -36,7 +36,7 @@ func (e *entry) openSession(c *command.Open) (*command.Result, error) {
 // recoverNode recovers the attempts of earlier incarnations of a node. It works in bounded
 // steps: Result.Cursor is where the next one begins, empty when none is left.
 func (e *entry) recoverNode(c *command.Resolve) (*command.Result, error) {
-	return e.recoverAttempts(c.After, func(h holder) bool { return h.node == c.Node && h.incarnation != c.Incarnation })
+	return e.recoverAttempts(c.After, func(h assignee) bool { return h.node == c.Node && h.incarnation != c.Incarnation })
 }
 
 // expireSession ends the session of a node whose lease has run out, and recovers its attempts. If there
@@ -58,21 +58,21 @@ func (e *entry) expireSession(c *command.Expire) (*command.Result, error) {
 		}
 	}
 	cursor := c.After // the Result.Cursor of the previous command
-	ofAnyIncarnation := func(h holder) bool { return h.node == c.Node }
+	ofAnyIncarnation := func(h assignee) bool { return h.node == c.Node }
 	return e.recoverAttempts(cursor, ofAnyIncarnation)
 }
 
-// passChangedPrefix begins the cursor of removeNode if the sweep has changed something, so that another one
+// passChangedPrefix begins the cursor of removeNode if the scan has changed something, so that another one
 // has to follow. Job IDs hold no control characters.
 const passChangedPrefix = "\x01"
 
-// newPassCursor is the cursor after a complete sweep that has changed something: the next one begins.
+// newPassCursor is the cursor after a complete scan that has changed something: the next one begins.
 const newPassCursor = passChangedPrefix
 
-// parseSweepCursor decodes where the cleanup after a removed node continues. The cleanup scans the
+// parseCleanupCursor decodes where the cleanup after a removed node continues. The cleanup scans the
 // unfinished executions, over several commands, and starts over until a whole pass changes nothing. after is
 // the last execution that the current pass has seen. changed reports whether this pass has changed any.
-func parseSweepCursor(cursor string) (after string, changed bool) {
+func parseCleanupCursor(cursor string) (after string, changed bool) {
 	if cursor == newPassCursor {
 		return "", false
 	}
@@ -89,7 +89,7 @@ func (e *entry) removeNode(c *command.Forget) (*command.Result, error) {
 	if sess == nil || sess.Incarnation != c.Incarnation || !sess.Expired {
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
 	}
-	res, err := e.sweepRemovedNode(c.Node, c.After)
+	res, err := e.cleanUpAfterNode(c.Node, c.After)
 	if err != nil || res.Cursor != "" {
 		return res, err
 	}
@@ -99,16 +99,16 @@ func (e *entry) removeNode(c *command.Forget) (*command.Result, error) {
 	return res, e.tx.DeleteSession(c.Node)
 }
 
-// sweepRemovedNode scans the unfinished executions from cursor on, and ends or recovers those of a removed
+// cleanUpAfterNode scans the unfinished executions from cursor on, and ends or recovers those of a removed
 // node. Result.Cursor says where the next command continues, "" if nothing is left.
 //
 // Ending one execution can start another that the scan has passed. So scans repeat until one changes
 // nothing.
-func (e *entry) sweepRemovedNode(node, cursor string) (*command.Result, error) {
-	after, changedEarlier := parseSweepCursor(cursor)
+func (e *entry) cleanUpAfterNode(node, cursor string) (*command.Result, error) {
+	after, changedEarlier := parseCleanupCursor(cursor)
 	countBefore := e.changedExecutions
 	assignedOrBound := func(exec string, a *store.Active) bool { return a.Node == node || boundNodeOf(exec) == node }
-	res, err := e.sweepUnfinished(after, assignedOrBound, e.endForNode)
+	res, err := e.scanUnfinished(after, assignedOrBound, e.endForNode)
 	if err != nil {
 		return res, err
 	}
@@ -177,30 +177,30 @@ func (e *entry) setUnschedulable(c *command.Hold) (*command.Result, error) {
 }
 
 // recoverAttempts recovers attempts of nodes that have ended, as many as one entry may.
-func (e *entry) recoverAttempts(after string, gone func(holder) bool) (*command.Result, error) {
+func (e *entry) recoverAttempts(after string, gone func(assignee) bool) (*command.Result, error) {
 	afterJob, afterExec, _ := store.SplitID(after)
-	found, res := e.m.attempts.list(sweptExecution{afterJob, afterExec}, gone), &command.Result{}
+	found, res := e.m.attempts.list(ledgerKey{afterJob, afterExec}, gone), &command.Result{}
 	if len(found) >= command.MaxRecordsPerCommand {
 		found = found[:command.MaxRecordsPerCommand]
 		last := found[len(found)-1]
 		res.Cursor = store.JoinID(last.job, last.exec)
 	}
-	return res, e.processSwept(found, res, e.recoverAttempt)
+	return res, e.cleanUpEach(found, res, e.recoverAttempt)
 }
 
-// sweepUnfinished calls do for the unfinished executions of all jobs that want selects, beginning
+// scanUnfinished calls do for the unfinished executions of all jobs that want selects, beginning
 // after an execution ID. If the log entry reaches its limit, Result.Cursor says where the next
 // command continues.
-func (e *entry) sweepUnfinished(after string, want func(exec string, a *store.Active) bool, do func(job, exec string) error) (*command.Result, error) {
+func (e *entry) scanUnfinished(after string, want func(exec string, a *store.Active) bool, do func(job, exec string) error) (*command.Result, error) {
 	if e.m.loading != nil { // no node has an attempt of a backup, whose records are still incomplete
 		return &command.Result{}, nil
 	}
 	afterJob, afterExec, _ := store.SplitID(after)
-	var found []sweptExecution
+	var found []ledgerKey
 	res, read := &command.Result{}, 0
 	err := e.tx.Active("", afterJob, afterExec, func(job, exec string, a *store.Active) (bool, error) {
 		if want(exec, a) {
-			found = append(found, sweptExecution{job, exec})
+			found = append(found, ledgerKey{job, exec})
 		}
 		read++
 		readEnough := read >= indexReadMax && e.follows(nodeCleanupReadsInSteps)
@@ -213,16 +213,13 @@ func (e *entry) sweepUnfinished(after string, want func(exec string, a *store.Ac
 	if err != nil {
 		return nil, err
 	}
-	return res, e.processSwept(found, res, do)
+	return res, e.cleanUpEach(found, res, do)
 }
 
-// sweptExecution names an execution that a sweep has found.
-type sweptExecution struct{ job, exec string }
-
-// processSwept cleans up after nodes that have ended or were removed. found are their unfinished
+// cleanUpEach cleans up after nodes that have ended or were removed. found are their unfinished
 // executions. It calls do for each, and counts them in res. One Raft log entry may change only so much, so
 // it may stop early. res.Cursor then names the last one handled, and the next command continues after it.
-func (e *entry) processSwept(found []sweptExecution, res *command.Result, do func(job, exec string) error) error {
+func (e *entry) cleanUpEach(found []ledgerKey, res *command.Result, do func(job, exec string) error) error {
 	for _, one := range found {
 		before := e.savepoint()
 		err := do(one.job, one.exec)
@@ -345,15 +342,15 @@ func (e *entry) acquireLock(c *command.Acquire) (*command.Result, error) {
 	if !e.sessionLives(c.Node, c.Incarnation) {
 		return &command.Result{Code: command.Code_CODE_FENCED, Text: "the node's session has ended"}, nil
 	}
-	held, err := e.tx.Held(c.Name)
+	lock, err := e.tx.Held(c.Name)
 	if err != nil {
 		return nil, err
 	}
-	if held != nil && e.sessionLives(held.Node, held.Incarnation) {
-		if held.Holder == c.Holder { // the request is repeated
-			return &command.Result{Token: held.Token}, nil
+	if lock != nil && e.sessionLives(lock.Node, lock.Incarnation) {
+		if lock.Holder == c.Holder { // the request is repeated
+			return &command.Result{Token: lock.Token}, nil
 		}
-		return &command.Result{Code: command.Code_CODE_BUSY, Text: held.Node}, nil
+		return &command.Result{Code: command.Code_CODE_BUSY, Text: lock.Node}, nil
 	}
 	token := e.nextSequence()
 	rec := &store.Held{Node: c.Node, Incarnation: c.Incarnation, Token: token, Holder: c.Holder, At: e.now}
@@ -362,11 +359,11 @@ func (e *entry) acquireLock(c *command.Acquire) (*command.Result, error) {
 
 // releaseLock releases a lock, unless another holder has it by now.
 func (e *entry) releaseLock(c *command.Release) (*command.Result, error) {
-	held, err := e.tx.Held(c.Name)
+	lock, err := e.tx.Held(c.Name)
 	if err != nil {
 		return nil, err
 	}
-	if held == nil || held.Token != c.Token {
+	if lock == nil || lock.Token != c.Token {
 		return &command.Result{Code: command.Code_CODE_FENCED, Text: "the lock is somebody else's by now"}, nil
 	}
 	e.eff.Unlocked = true // callers that wait for a lock try again

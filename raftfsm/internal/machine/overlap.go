@@ -71,7 +71,7 @@ func (e *entry) applyOverlap(job *jobState, exec string, x *store.Execution) err
 		}
 		return e.waitInBuffer(job, exec, x)
 	case store.Overlap_OVERLAP_CANCEL_OTHER, store.Overlap_OVERLAP_TERMINATE_OTHER:
-		return e.replaceOthers(job, exec, x, overlap)
+		return e.preemptOthers(job, exec, x, overlap)
 	default:
 		return e.writeEnd(job, exec, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_OVERLAP)
 	}
@@ -125,9 +125,9 @@ func (e *entry) start(job *jobState, exec string, x *store.Execution) error {
 	return e.assignOrQueue(job, exec, x)
 }
 
-// replaceOthers applies the two overlap policies under which a new execution, x, ends the job's earlier
+// preemptOthers applies the two overlap policies under which a new execution, x, ends the job's earlier
 // ones. Buffered ones end as skipped, and active ones are canceled or terminated.
-func (e *entry) replaceOthers(job *jobState, exec string, x *store.Execution, policy store.Overlap) error {
+func (e *entry) preemptOthers(job *jobState, exec string, x *store.Execution, policy store.Overlap) error {
 	// Between their end and the start of x, the job may look finished. RemoveAfter must not delete it then.
 	job.autoRemovalSuspended = true
 	defer func() { job.autoRemovalSuspended = false }()
@@ -135,7 +135,7 @@ func (e *entry) replaceOthers(job *jobState, exec string, x *store.Execution, po
 		return err
 	}
 	if !e.tryReserveSweep(job) {
-		return e.replaceInSteps(job, exec, x, policy)
+		return e.preemptInSteps(job, exec, x, policy)
 	}
 	if policy == store.Overlap_OVERLAP_CANCEL_OTHER {
 		return e.cancelOther(job, exec, x)
@@ -185,7 +185,7 @@ func (e *entry) terminateOther(job *jobState, exec string, x *store.Execution) e
 }
 
 // skipBuffered ends the executions that wait in the job's buffer as skipped, because a new one for
-// boundNode (or anyNode) replaces them. Those that are bound to other nodes keep waiting.
+// boundNode (or anyNode) preempts them. Those that are bound to other nodes keep waiting.
 func (e *entry) skipBuffered(job *jobState, boundNode string) error {
 	for _, exec := range job.state.Buffer {
 		if !mayShareNode(boundNode, boundNodeOf(exec)) {

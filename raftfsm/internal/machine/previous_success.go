@@ -135,9 +135,6 @@ func IsSuccessOf(x *store.Execution, generation uint64, boundNode string) bool {
 	return x.Status == store.Status_STATUS_SUCCEEDED && x.Generation == generation && x.Target == boundNode
 }
 
-// ledgerKey names a record of a ledger.
-type ledgerKey struct{ job, exec string }
-
 // neededAsPreviousSuccess reports whether retention has to keep a record, because a later execution can ask
 // for it: it is the newest success, or an unfinished execution refers to it.
 func (e *entry) neededAsPreviousSuccess(job *jobState, exec string) bool {
@@ -148,16 +145,16 @@ func (e *entry) neededAsPreviousSuccess(job *jobState, exec string) bool {
 // pinPreviousSuccess counts exec, once, among the executions whose handlers may ask for the successful run
 // successKey. Retention keeps that run's record while the count is above 0.
 func (e *entry) pinPreviousSuccess(job *jobState, exec, successKey string) error {
-	if counted, err := e.holdsSuccessPin(job, exec); err != nil || counted {
+	if counted, err := e.hasSuccessPin(job, exec); err != nil || counted {
 		return err
 	}
 	addToCount(e, e.m.successPins, ledgerKey{job.id, successKey}, +1)
 	return nil
 }
 
-// holdsSuccessPin reports whether exec keeps retention from removing its job's previous success. Its entry
+// hasSuccessPin reports whether exec keeps retention from removing its job's previous success. Its entry
 // in the active index records that, so pin or unpin before changing that entry.
-func (e *entry) holdsSuccessPin(job *jobState, exec string) (bool, error) {
+func (e *entry) hasSuccessPin(job *jobState, exec string) (bool, error) {
 	indexed, err := e.tx.ActiveRecord(job.id, exec)
 	return indexed.GetPreviousSuccessUpTo() != "", err
 }
@@ -165,7 +162,7 @@ func (e *entry) holdsSuccessPin(job *jobState, exec string) (bool, error) {
 // unpinPreviousSuccess notes that exec no longer needs the record successKey, so retention may remove that
 // once nothing else needs it.
 func (e *entry) unpinPreviousSuccess(job *jobState, exec, successKey string) error {
-	if counted, err := e.holdsSuccessPin(job, exec); err != nil || !counted {
+	if counted, err := e.hasSuccessPin(job, exec); err != nil || !counted {
 		return err
 	}
 	addToCount(e, e.m.successPins, ledgerKey{job.id, successKey}, -1)

@@ -374,7 +374,7 @@ func openWindow(keyRecord *keyState, period int64) *store.RateWindow {
 	return w
 }
 
-// saveOrDropKeyState writes the record of a concurrency key. If no execution holds one of its slots and no
+// saveOrDropKeyState writes the record of a concurrency key. If no execution has one of its slots and no
 // job has a rate limit with it, the record is deleted, now or later.
 func (e *entry) saveOrDropKeyState(key string, keyRecord *keyState) error {
 	keyRecord.Windows = slices.DeleteFunc(keyRecord.Windows, e.isObsoleteWindow)

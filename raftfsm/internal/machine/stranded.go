@@ -6,7 +6,7 @@ import (
 )
 
 // An execution is stranded if nodes are running, and none of them can run it: its handler is gone, say. It
-// then holds no slot of its concurrency key, because other jobs need that. It waits for a node without one,
+// then has no slot of its concurrency key, because other jobs need that. It waits for a node without one,
 // and asks for a slot again when such a node is free. While no node runs at all, nothing is stranded, so a
 // restart changes no order.
 
@@ -45,7 +45,7 @@ func (e *entry) reserveStartOrFreeSlot(job *jobState, x *store.Execution) error 
 	if keyOfSlot(x) == "" || !e.isStranded(job, x) {
 		return e.reserveStart(job, x)
 	}
-	e.takeDetour(job.id) // it only counts here: startQueuedAtKey lets no more through than may be taken
+	e.tryChangeQueue(job.id) // it only counts here: startQueuedAtKey lets no more through than may be taken
 	return e.releaseSlot(x)
 }
 
@@ -66,7 +66,7 @@ func (e *entry) takeSlotAndAssign(job *jobState, exec string, x *store.Execution
 	return e.assign(job, exec, x, e.chooseNode(needs, job.preferredNode(), x))
 }
 
-// WaitsWithSlot reports whether an execution holds a slot while it waits for a node or for a retry.
+// WaitsWithSlot reports whether an execution has a slot while it waits for a node or for a retry.
 func WaitsWithSlot(x *store.Execution) bool {
 	return x.GetSlot() != "" && (x.Wait == waitsForNode || x.Wait == waitsForReadyTime)
 }

@@ -10,12 +10,15 @@ import (
 )
 
 // Two changes concern all active executions of a job: an edit that moves them to other queues, and a new
-// execution that replaces them (OverlapCancelOther, OverlapTerminateOther). If they are too many for one
+// execution that preempts them (OverlapCancelOther, OverlapTerminateOther). If they are too many for one
 // log entry, the job gets a sweep: a record that says what is left to do. Each entry then takes one step
 // through the active index.
 //
 // The change counts from its own entry on. An execution whose turn comes before the sweep has reached it
 // is moved or ended then, and never starts as if nothing had happened.
+
+// preemption is the part of a sweep that says which executions a new one ends.
+type preemption = store.Replacement
 
 // requeueInSteps begins the sweep that moves the executions of an edited job out of the queues of its old
 // definition.
@@ -28,16 +31,16 @@ func (e *entry) requeueInSteps(job *jobState, old *store.Definition) error {
 	return e.saveSweep(job.id, sweep)
 }
 
-// replaceInSteps is cancelOther or terminateOther for a job with many active executions. Those on a node
+// preemptInSteps is cancelOther or terminateOther for a job with many active executions. Those on a node
 // are stopped at once, and a sweep ends those that wait.
-func (e *entry) replaceInSteps(job *jobState, exec string, x *store.Execution, policy store.Overlap) error {
-	r := &store.Replacement{Target: x.Target, Sequence: e.nextSequence(), Status: store.Status_STATUS_TERMINATED}
+func (e *entry) preemptInSteps(job *jobState, exec string, x *store.Execution, policy store.Overlap) error {
+	r := &preemption{Target: x.Target, Sequence: e.nextSequence(), Status: store.Status_STATUS_TERMINATED}
 	waitsForOthers := policy == store.Overlap_OVERLAP_CANCEL_OTHER
 	if waitsForOthers {
 		r.Status = store.Status_STATUS_CANCELED
 	}
 	sweep := e.restartedSweep(job)
-	others := slices.DeleteFunc(sweep.Replacements, func(o *store.Replacement) bool { return o.Target == r.Target })
+	others := slices.DeleteFunc(sweep.Replacements, func(o *preemption) bool { return o.Target == r.Target })
 	sweep.Replacements = slices.Insert(others, 0, r)
 	if err := e.saveSweep(job.id, sweep); err != nil {
 		return err
@@ -47,7 +50,7 @@ func (e *entry) replaceInSteps(job *jobState, exec string, x *store.Execution, p
 		return err
 	}
 	for _, o := range assigned {
-		if err := e.endReplaced(job, o.exec, o.x); err != nil {
+		if err := e.endPreempted(job, o.exec, o.x); err != nil {
 			return err
 		}
 	}
@@ -67,8 +70,8 @@ func (e *entry) restartedSweep(job *jobState) *store.Sweep {
 	return sweep
 }
 
-// replacementOf returns the newest replacement that ends an active execution, nil if there is none.
-func (e *entry) replacementOf(job *jobState, x *store.Execution) *store.Replacement {
+// preemptionOf returns the newest preemption that ends an active execution, nil if there is none.
+func (e *entry) preemptionOf(job *jobState, x *store.Execution) *preemption {
 	for _, r := range e.m.sweeps[job.id].GetReplacements() {
 		if !isGrouped(x) && r.Sequence > x.ActivatedAfter && mayShareNode(r.Target, x.Target) {
 			return r
@@ -77,14 +80,14 @@ func (e *entry) replacementOf(job *jobState, x *store.Execution) *store.Replacem
 	return nil
 }
 
-// wasReplaced reports whether an active execution must not start, because a sweep is about to end it.
-func (e *entry) wasReplaced(job *jobState, x *store.Execution) bool {
-	return e.replacementOf(job, x) != nil
+// isPreempted reports whether an active execution must not start, because a sweep is about to end it.
+func (e *entry) isPreempted(job *jobState, x *store.Execution) bool {
+	return e.preemptionOf(job, x) != nil
 }
 
-// endReplaced cancels or terminates an execution for which wasReplaced is true.
-func (e *entry) endReplaced(job *jobState, exec string, x *store.Execution) error {
-	if e.replacementOf(job, x).Status == store.Status_STATUS_CANCELED {
+// endPreempted cancels or terminates an execution for which isPreempted is true.
+func (e *entry) endPreempted(job *jobState, exec string, x *store.Execution) error {
+	if e.preemptionOf(job, x).Status == store.Status_STATUS_CANCELED {
 		return e.requestCancel(job, exec, x, store.Reason_REASON_OVERLAP)
 	}
 	e.revokeToken(job.id, exec, x, store.Reason_REASON_OVERLAP)
@@ -140,7 +143,7 @@ func (e *entry) continueSweep(job string) error {
 	return e.endSweep(job)
 }
 
-// visitInSweep ends an execution if it was replaced, and moves it if it is in the wrong queue.
+// visitInSweep ends an execution if it was preempted, and moves it if it is in the wrong queue.
 func (e *entry) visitInSweep(id, exec string) error {
 	job, x, err := e.loadExecution(id, exec)
 	if err != nil {
@@ -152,8 +155,8 @@ func (e *entry) visitInSweep(id, exec string) error {
 		return nil
 	}
 	change := e.requeue
-	if e.wasReplaced(job, x) {
-		change = e.endReplaced
+	if e.isPreempted(job, x) {
+		change = e.endPreempted
 	} else if !e.awaitsSweep(job, x) {
 		return nil
 	}

@@ -371,7 +371,7 @@ func (e *entry) takeFromNode(job *jobState, exec string, x *store.Execution) err
 	return e.tx.DeleteLock(lockOf(job.id, x))
 }
 
-// activate counts an execution without a group that has passed the overlap policy. Earlier replacements spare it.
+// activate counts an execution without a group that has passed the overlap policy. Earlier preemptions spare it.
 func (e *entry) activate(job *jobState, x *store.Execution) {
 	job.state.Active++
 	if len(e.m.sweeps[job.id].GetReplacements()) > 0 {
