@@ -161,9 +161,8 @@ func (e *entry) mustStayInJobQueue(job *jobState, exec string, x *store.Executio
 	if !job.exists() || overlapOf(job.definition(), x) == store.Overlap_OVERLAP_ALLOW_ALL {
 		return false, nil
 	}
-	overlapping, err := e.countOverlapping(job, x.Target)
-	if err != nil || overlapping > 0 {
-		return true, err
+	if e.countOverlapping(job, x.Target) > 0 {
+		return true, nil
 	}
 	return e.olderAwaitsRelease(job, exec, x)
 }

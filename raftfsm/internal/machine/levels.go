@@ -117,8 +117,6 @@ const (
 	editKeepsSameQueues
 	// An edit or a preemption of many executions is a sweep.
 	jobsAreSweptInSteps
-	// The overlaps on one node are counted without a scan.
-	overlapsAreCountedInMemory
 	// After an edit has forbidden overlaps, active executions wait in the job's queue, and not in its buffer.
 	forbiddenOverlapsAreQueued
 	// An active execution leaves a free node to an older one in its job's queue.
@@ -129,8 +127,6 @@ const (
 	nodeCleanupReadsInSteps
 	// A trigger with a time, a group or a pause can be moved, whatever it waits for.
 	anyWaitingTriggerMoves
-	// The idempotency key of a replaced trigger finds its copies for every node.
-	formerKeyFindsCopies
 	// A running attempt stores what it has logged so far.
 	interimLogsAreStored
 	// A trigger that never ran keeps its payload for a redrive.

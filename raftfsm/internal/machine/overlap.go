@@ -46,10 +46,7 @@ func (e *entry) applyOverlap(job *jobState, exec string, x *store.Execution) err
 	if overlap == store.Overlap_OVERLAP_ALLOW_ALL {
 		return e.start(job, exec, x)
 	}
-	overlapping, err := e.countOverlapping(job, x.Target) // x.Target: the node that x is bound to, "" for any
-	if err != nil {
-		return err
-	}
+	overlapping := e.countOverlapping(job, x.Target)
 	if overlap == store.Overlap_OVERLAP_QUEUE && (overlapping > 0 || e.m.waitingInJobQueue[jobQueue(job.id, x.Target)] > 0 || e.isReleasing(job)) {
 		return e.waitInJobQueue(job, exec, x)
 	}
@@ -176,9 +173,7 @@ func (e *entry) terminateOther(job *jobState, exec string, x *store.Execution) e
 		}
 	}
 	// Ending them may have started another, such as one from the job's queue. Then x waits for that one.
-	if overlapping, err := e.countOverlapping(job, x.Target); err != nil {
-		return err
-	} else if overlapping > 0 {
+	if e.countOverlapping(job, x.Target) > 0 {
 		return e.waitInBuffer(job, exec, x)
 	}
 	return e.start(job, exec, x)
@@ -249,12 +244,11 @@ func setOf(keys []string) map[string]bool {
 // the buffer and the queue (OverlapQueue). If the job is free, queued executions that have waited longer
 // than exec start first. stillWaits reports whether the job is busy afterwards, so that exec cannot start.
 func (e *entry) giveWayToQueued(job *jobState, exec string) (stillWaits bool, err error) {
-	waits, err := e.mustWait(job, boundNodeOf(exec))
-	if err != nil || waits || job.state.Queued == 0 {
-		return waits, err
+	if waits := e.mustWait(job, boundNodeOf(exec)); waits || job.state.Queued == 0 {
+		return waits, nil
 	}
-	x, err := e.tx.Execution(job.id, exec)
-	if err != nil || x == nil {
+	x, err := e.loadWaiting(job.id, exec, waitsInBuffer)
+	if err != nil {
 		return false, err
 	}
 	if ignoresOrEndsOthers(overlapOf(job.definition(), x)) { // its overlap policy never waits for the queue
@@ -263,17 +257,13 @@ func (e *entry) giveWayToQueued(job *jobState, exec string) (stillWaits bool, er
 	if err := e.letQueuedGoFirst(job, x); err != nil {
 		return false, err
 	}
-	return e.mustWait(job, x.Target)
+	return e.mustWait(job, x.Target), nil
 }
 
 // mustWait reports whether an execution for boundNode (or anyNode) would overlap with an active one, and
 // its job forbids that.
-func (e *entry) mustWait(job *jobState, boundNode string) (bool, error) {
-	if job.definition().Overlap == store.Overlap_OVERLAP_ALLOW_ALL {
-		return false, nil
-	}
-	overlapping, err := e.countOverlapping(job, boundNode)
-	return overlapping > 0, err
+func (e *entry) mustWait(job *jobState, boundNode string) bool {
+	return job.definition().Overlap != store.Overlap_OVERLAP_ALLOW_ALL && e.countOverlapping(job, boundNode) > 0
 }
 
 // startOrMiss starts an execution that has waited for others of its job, which must exist. If it is too late for

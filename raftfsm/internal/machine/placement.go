@@ -237,27 +237,11 @@ func (e *entry) recordNotRun(job *jobState, base string, x *store.Execution, sta
 // countOverlapping counts the active executions of a job that a new one would overlap with. boundNode
 // is the node that the new one is bound to, or anyNode. Executions that are bound to
 // other nodes do not count.
-func (e *entry) countOverlapping(job *jobState, boundNode string) (uint64, error) {
+func (e *entry) countOverlapping(job *jobState, boundNode string) uint64 {
 	if boundNode == anyNode || job.state.Active == 0 {
-		return job.state.Active, nil
+		return job.state.Active
 	}
-	if e.follows(overlapsAreCountedInMemory) {
-		return job.state.Active - e.countActiveElsewhere(job, boundNode), nil
-	}
-	// The index also lists buffered executions, which are not active. While startBuffered runs, some of
-	// them are in job.takenFromBuffer instead of the buffer.
-	buffered := make(map[string]bool, len(job.state.Buffer))
-	for _, exec := range job.state.Buffer {
-		buffered[exec] = true
-	}
-	n := uint64(0)
-	err := e.tx.Active(job.id, "", "", func(_, exec string, _ *store.Active) (bool, error) {
-		if mayShareNode(boundNode, boundNodeOf(exec)) && !buffered[exec] && !job.takenFromBuffer[exec] {
-			n++
-		}
-		return true, nil
-	})
-	return n, err
+	return job.state.Active - e.countActiveElsewhere(job, boundNode)
 }
 
 // countBuffered counts the executions in the job's buffer, where they wait for its other executions to

@@ -21,13 +21,11 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 	if err := e.planComeback(job, x); err != nil {
 		return nil, err
 	}
-	boundNode := x.Target
-	overlapping, err := e.countOverlapping(job, boundNode)
-	if isGrouped(x) && err == nil {
-		overlapping, err = e.countInWayOfRedrive(job, x)
-	}
-	if err != nil {
-		return nil, err
+	overlapping := e.countOverlapping(job, x.Target)
+	if isGrouped(x) {
+		if overlapping, err = e.countInWayOfRedrive(job, x); err != nil {
+			return nil, err
+		}
 	}
 	tooEarly := x.TriggerTime > e.now // a canceled trigger whose start time is still ahead: it waits for that again
 	wouldOverlap := overlapping > 0 && !tooEarly

@@ -136,7 +136,7 @@ func (e *entry) findTriggered(job *jobState, c *command.Trigger) (*command.Resul
 	if x != nil && x.Generation == job.generation() { // one of a deleted job with the same ID does not count
 		return &command.Result{Execution: exec, Status: x.Status}, nil
 	}
-	if x == nil && exec != proposedExec && e.follows(formerKeyFindsCopies) { // the key of a replaced trigger, which has copies by now
+	if x == nil && exec != proposedExec { // the key of a replaced trigger, which has copies by now
 		if answer, err := e.findCopy(job, exec); answer != nil || err != nil {
 			return answer, err
 		}
