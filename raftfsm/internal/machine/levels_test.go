@@ -1,0 +1,61 @@
+package machine
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// levelRules returns the rules that levels.go declares, by name. So a new one cannot be forgotten here.
+func levelRules(t *testing.T) map[string]levelRule {
+	file, err := parser.ParseFile(token.NewFileSet(), "levels.go", nil, parser.ParseComments)
+	if err != nil {
+		t.Fatal(err)
+	}
+	rules := map[string]levelRule{}
+	for _, decl := range file.Decls {
+		block, ok := decl.(*ast.GenDecl)
+		if !ok || block.Tok != token.CONST || !block.Lparen.IsValid() {
+			continue
+		}
+		level, err := strconv.Atoi(strings.Trim(strings.TrimPrefix(block.Doc.Text(), "The rules of feature level"), " .\n"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i, spec := range block.Specs {
+			rules[spec.(*ast.ValueSpec).Names[0].Name] = levelRule(level*rulesPerLevel + i)
+		}
+	}
+	if rules["timedResumeKeepsSkip"] != timedResumeKeepsSkip {
+		t.Fatalf("the rules are misread: %v", rules)
+	}
+	return rules
+}
+
+// TestLevelRules: for each rule, a recorded log notices if it begins a level too early. So nobody can remove a
+// check of the feature level, or add a rule that no log of the level before it reaches.
+func TestLevelRules(t *testing.T) {
+	t.Parallel()
+	logs := recordedLogs(t)
+	for name, rule := range levelRules(t) {
+		t.Run(name, func(t *testing.T) {
+			candidates := logs
+			if i := slices.IndexFunc(logs, func(file string) bool { return filepath.Base(file) == name+".gz" }); i >= 0 {
+				candidates = logs[i : i+1] // saves the search
+			}
+			notices := func(file string) bool {
+				d := newDigester(t)
+				d.tooEarly = rule
+				return readRecording(t, file).replayOn(d) != nil
+			}
+			if !slices.ContainsFunc(candidates, notices) {
+				t.Error("no log notices; testdata/logs/README.md says how to record one")
+			}
+		})
+	}
+}
