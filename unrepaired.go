@@ -88,9 +88,9 @@ func (s *Scheduler) sharedUnrepaired(ctx context.Context, job string) (map[strin
 	if byJob := s.unrepaired.fresh(job); byJob != nil {
 		return byJob, nil
 	}
-	var detour ledger.Detour
-	byJob, read, err := s.readUnrepaired(ledger.WithDetour(ctx, &detour), job)
-	if err == nil && read+detour.Passed > manyFailures {
+	var ofOthers ledger.Detour
+	byJob, read, err := s.readUnrepaired(ledger.WithDetour(ctx, &ofOthers), job)
+	if err == nil && read+ofOthers.Passed > manyFailures {
 		s.unrepaired.keep(job, byJob)
 	}
 	return byJob, err

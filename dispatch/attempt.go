@@ -56,10 +56,10 @@ type Attempt struct {
 	cancel         context.CancelCauseFunc
 	handlerFunc    Handler // nil: no handler of that name when the attempt came due
 
-	group        *startGroup // the group of attempts that it waits in; guarded by Dispatcher.mu
-	indexInGroup int         // its position in that group
-	lane         *lane       // set when its start time has come
-	isDue        bool        // it is in the queue of that lane; guarded by Dispatcher.mu
+	group        *startGroup   // the group of attempts that it waits in; guarded by Dispatcher.mu
+	indexInGroup int           // its position in that group
+	queue        *handlerQueue // set when its start time has come
+	isDue        bool          // it is in that queue; guarded by Dispatcher.mu
 
 	queueEntry *list.Element // in the queue of queuedFor, nil once it has left; guarded by workers.mu
 

@@ -92,8 +92,8 @@ type Dispatcher struct {
 	closeOnce    sync.Once
 	running      atomic.Int64
 	pendingCalls atomic.Int64 // attempts that are due, but whose handlers have not been called yet
-	heldBack     atomic.Bool  // attempts are due, and the pacer lets none start
-	held         heldResults
+	delayed      atomic.Bool  // attempts are due, and the pacer lets none start
+	postponed    postponedResults
 	workers      workers
 	period       atomic.Pointer[activePeriod]
 
@@ -141,10 +141,10 @@ func New(cfg Config) *Dispatcher {
 		handlers: make(map[string]Handler),
 		live:     make(map[key]*Attempt),
 		waiting:  newWaitlist(),
-		due:      dueQueue{lanes: make(map[laneKey]*lane)},
+		due:      dueQueue{queues: make(map[queueKey]*handlerQueue)},
 		stuck:    make(map[*Attempt]struct{}),
 	}
-	d.pacer = newPacer(d.startHeldBack)
+	d.pacer = newPacer(d.startDelayed)
 	d.workers = workers{d: d, receivers: make(map[receiverKey]*receiver)}
 	d.period.Store(&activePeriod{nodeCtx: context.Background(), drainBegun: make(chan struct{})})
 	if d.client == nil {
@@ -407,7 +407,7 @@ func (d *Dispatcher) dropLocked(a *Attempt) {
 }
 
 // startWhenDue waits until attempts are due, and has them started. It looks again whenever new attempts
-// were assigned, while the pacer holds some back, and every clockCheck, because the wall clock may have
+// were assigned, while the pacer delays some, and every clockCheck, because the wall clock may have
 // been set.
 func (d *Dispatcher) startWhenDue() {
 	defer close(d.done)
@@ -423,7 +423,7 @@ func (d *Dispatcher) startWhenDue() {
 		} else if dueSince.IsZero() {
 			dueSince = time.Now()
 		}
-		d.logHeldBack(dueSince)
+		d.logDelayed(dueSince)
 		sleep := clockCheck
 		if leftOver {
 			sleep = paceCheck

@@ -21,18 +21,18 @@ func (d *Dispatcher) queueDueLocked(now time.Time) {
 	d.pacer.processors = d.pacer.countProcessors()
 	load := reading{}
 	for _, a := range batch {
-		l := d.due.laneOf(a)
-		if l.size == 0 {
-			d.pacer.noteDue(l, &load)
+		h := d.due.queueOf(a)
+		if h.size == 0 {
+			d.pacer.noteDue(h, &load)
 		}
-		d.due.add(l, a)
+		d.due.add(h, a)
 	}
 	d.addStartersLocked(min(len(batch), d.pacer.processors))
 }
 
 // addStartersLocked makes sure that n starters are at work, if attempts are due.
 func (d *Dispatcher) addStartersLocked(n int) {
-	d.heldBack.Store(false)
+	d.delayed.Store(false)
 	if d.due.size == 0 {
 		return
 	}
@@ -42,10 +42,10 @@ func (d *Dispatcher) addStartersLocked(n int) {
 	}
 }
 
-// startHeldBack looks at the attempts that the pacer has held back, because a handler has returned or the
+// startDelayed looks at the attempts that the pacer has delayed, because a handler has returned or the
 // load is known.
-func (d *Dispatcher) startHeldBack() {
-	if !d.heldBack.Load() {
+func (d *Dispatcher) startDelayed() {
+	if !d.delayed.Load() {
 		return
 	}
 	d.mu.Lock()
@@ -80,9 +80,9 @@ func (d *Dispatcher) takeNext() (a *Attempt, more, yield bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if a = d.takeAdmittedLocked(); a == nil && d.starters == 1 && d.due.size > 0 {
-		d.heldBack.Store(true)
-		a = d.takeAdmittedLocked() // a handler that has returned meanwhile has not seen heldBack
-		d.heldBack.Store(a == nil)
+		d.delayed.Store(true)
+		a = d.takeAdmittedLocked() // a handler that has returned meanwhile has not seen delayed
+		d.delayed.Store(a == nil)
 	}
 	if a != nil {
 		a.handlerFunc = d.handlers[a.Handler]
@@ -113,20 +113,20 @@ const neglectedEvery = 16
 func (d *Dispatcher) takeAdmittedLocked() *Attempt {
 	load := reading{starters: d.starters - 1}
 	if d.starts%neglectedEvery == neglectedEvery-1 && len(d.due.turns) > 1 {
-		if l := d.due.mostNeglected(); d.pacer.admit(l, &load) {
-			return d.due.take(l)
+		if h := d.due.mostNeglected(); d.pacer.admit(h, &load) {
+			return d.due.take(h)
 		}
 	}
-	for _, l := range d.due.turns {
-		if d.pacer.admit(l, &load) {
-			return d.due.take(l)
+	for _, h := range d.due.turns {
+		if d.pacer.admit(h, &load) {
+			return d.due.take(h)
 		}
 	}
 	return nil
 }
 
 // expectCallsLocked sets how many attempts in the queue of due ones count as pending calls: all while
-// starters are at work, and none while they are held back.
+// starters are at work, and none while they are delayed.
 func (d *Dispatcher) expectCallsLocked(n int) {
 	if change := n - d.expectedCalls; change != 0 {
 		d.expectedCalls = n
@@ -137,21 +137,21 @@ func (d *Dispatcher) expectCallsLocked(n int) {
 // countStopped notes that an attempt which has left the queue of due ones does not run any more.
 func (d *Dispatcher) countStopped(a *Attempt) {
 	d.running.Add(-1)
-	if a.lane != nil {
-		d.pacer.release(a.lane)
+	if a.queue != nil {
+		d.pacer.release(a.queue)
 	}
 }
 
-// heldBackLong is how long due attempts are left over before the log says so.
-const heldBackLong = 10 * time.Second
+// delayedLong is how long due attempts are left over before the log says so.
+const delayedLong = 10 * time.Second
 
-// logHeldBack logs when attempts have been held back for long, and when that is over. since is the time
+// logDelayed logs when attempts have been delayed for long, and when that is over. since is the time
 // from which some were always due, or zero.
-func (d *Dispatcher) logHeldBack(since time.Time) {
+func (d *Dispatcher) logDelayed(since time.Time) {
 	switch {
 	case since.IsZero():
 		d.processorsBusy.End(d.log, "chronos: due attempts start without delay again")
-	case time.Since(since) >= heldBackLong:
+	case time.Since(since) >= delayedLong:
 		d.processorsBusy.Warn(d.log, "chronos: all processors are busy; starting due attempts as handlers return")
 	}
 }

@@ -28,7 +28,7 @@ func eachLoadSignal(t *testing.T, processors int, test func(*testing.T, *Dispatc
 	}
 	run("default", func(*Dispatcher) {})
 	if reportedLoad() != nil {
-		run("probe", func(d *Dispatcher) { d.pacer.useProbe(runtime.Gosched, d.startHeldBack) })
+		run("probe", func(d *Dispatcher) { d.pacer.useProbe(runtime.Gosched, d.startDelayed) })
 	}
 }
 

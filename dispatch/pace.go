@@ -9,13 +9,13 @@ import (
 )
 
 // Go shares the processors equally among goroutines, in slices of 10 ms. With 100 handlers that compute on
-// one processor, a heartbeat waits a second at each step, and the node loses its lease. So the pacer holds
-// due attempts back while as many goroutines wait for a processor as there are processors.
+// one processor, a heartbeat waits a second at each step, and the node loses its lease. So the pacer delays
+// due attempts while as many goroutines wait for a processor as there are processors.
 //
 // That number, the load, ignores handlers that wait, and other processes on the machine. But it includes
-// Chronos and the rest of the program, which holding handlers back does not help. So:
+// Chronos and the rest of the program, which delaying handlers does not help. So:
 //
-//   - Handlers that return at once are not held back.
+//   - Handlers that return at once are not delayed.
 //   - The load from before a handler began to run does not count against it.
 //   - From time to time there is a trial: attempts start as long as they do not raise the load.
 //   - A handler with a higher priority than the others starts at once.
@@ -24,7 +24,7 @@ import (
 // has a limit, the window, which doubles while they prove to wait.
 
 const (
-	// paceCheck is how often the load is read while attempts are held back.
+	// paceCheck is how often the load is read while attempts are delayed.
 	paceCheck = 2 * time.Millisecond
 	// quickMax is how long a handler may take and still count as one that returns at once.
 	quickMax = 2 * time.Millisecond
@@ -46,7 +46,7 @@ var pacedInProcess atomic.Int64
 // pacer decides whether a due attempt may start. Dispatcher.mu guards it.
 type pacer struct {
 	// readLoad returns how many goroutines wait for a processor. It is nil on a simulated clock
-	// (testing/synctest), where computing takes no time, and nothing is held back.
+	// (testing/synctest), where computing takes no time, and nothing is delayed.
 	readLoad  func() int
 	estimates bool // readLoad is that of a loadProbe
 	// countProcessors returns what processors is set to. That follows the limits of a container.
@@ -59,15 +59,15 @@ type pacer struct {
 	trialLoad    int // the load at which the current trial began; 0 if there is none
 }
 
-// pace is what the pacer knows about a lane.
+// pace is what the pacer knows about a handlerQueue.
 type pace struct {
 	running atomic.Int64
 	quick   atomic.Bool // the handler returned at once when it last returned
 
-	otherLoad    int // the load when none of the lane's attempts ran, or the lowest since
+	otherLoad    int // the load when none of the queue's attempts ran, or the lowest since
 	window       int
-	fullSince    time.Time // since when the window holds attempts back; zero if it does not
-	tooHighSince time.Time // since when the load is too high, and may be the lane's; zero if it is not
+	fullSince    time.Time // since when the window delays attempts; zero if it does not
+	tooHighSince time.Time // since when the load is too high, and may be the queue's; zero if it is not
 }
 
 // newPacer returns a pacer. It calls lookAgain when a load that was unknown is known.
@@ -108,59 +108,59 @@ func (p *pacer) complete(r *reading) {
 	}
 }
 
-// paces reports whether attempts of a lane can be held back. Webhooks only wait, and have their own limit.
-func (p *pacer) paces(l *lane) bool { return p.readLoad != nil && l.handler != "" }
+// paces reports whether attempts of a queue can be delayed. Webhooks only wait, and have their own limit.
+func (p *pacer) paces(h *handlerQueue) bool { return p.readLoad != nil && h.handler != "" }
 
-// noteDue is called when a lane that had no due attempts gets one.
-func (p *pacer) noteDue(l *lane, r *reading) {
-	if !p.paces(l) {
+// noteDue is called when a queue that had no due attempts gets one.
+func (p *pacer) noteDue(h *handlerQueue, r *reading) {
+	if !p.paces(h) {
 		return
 	}
-	l.fullSince, l.tooHighSince = time.Time{}, time.Time{}
-	if l.running.Load() == 0 {
+	h.fullSince, h.tooHighSince = time.Time{}, time.Time{}
+	if h.running.Load() == 0 {
 		p.complete(r)
-		l.otherLoad = r.load
+		h.otherLoad = r.load
 	}
 }
 
-// admit reports whether the next attempt of a lane starts now. Call release when it has ended.
-func (p *pacer) admit(l *lane, r *reading) bool {
-	if !p.paces(l) {
+// admit reports whether the next attempt of a queue starts now. Call release when it has ended.
+func (p *pacer) admit(h *handlerQueue, r *reading) bool {
+	if !p.paces(h) {
 		return true
 	}
-	running := int(l.running.Load())
-	admitted := running < p.processors && l.quick.Load()
+	running := int(h.running.Load())
+	admitted := running < p.processors && h.quick.Load()
 	if !admitted {
 		switch p.complete(r); {
 		case p.estimates:
-			admitted = p.admitByEstimate(l, r, running)
+			admitted = p.admitByEstimate(h, r, running)
 		case running == 0:
-			l.otherLoad, l.tooHighSince = r.load, time.Time{}
-			admitted = p.admitFirst(l, r)
+			h.otherLoad, h.tooHighSince = r.load, time.Time{}
+			admitted = p.admitFirst(h, r)
 		default:
-			admitted = p.admitAnother(l, r, running)
+			admitted = p.admitAnother(h, r, running)
 		}
 	}
 	if admitted {
-		p.lastPriority = l.priority
-		l.running.Add(1)
+		p.lastPriority = h.priority
+		h.running.Add(1)
 		p.running.Add(1)
 	}
 	return admitted
 }
 
 // release notes that an admitted attempt does not run any more. It needs no lock.
-func (p *pacer) release(l *lane) {
-	if p.paces(l) {
-		l.running.Add(-1)
+func (p *pacer) release(h *handlerQueue) {
+	if p.paces(h) {
+		h.running.Add(-1)
 		p.running.Add(-1)
 	}
 }
 
-// admitFirst is admit for a lane that has no attempt running. A program can have a handler for each job,
+// admitFirst is admit for a queue that has no attempt running. A program can have a handler for each job,
 // so even these must not all start at once.
-func (p *pacer) admitFirst(l *lane, r *reading) bool {
-	return r.ofOthers() < p.processors || int(p.running.Load()) < p.processors || l.priority > p.lastPriority || p.inTrial(r)
+func (p *pacer) admitFirst(h *handlerQueue, r *reading) bool {
+	return r.ofOthers() < p.processors || int(p.running.Load()) < p.processors || h.priority > p.lastPriority || p.inTrial(r)
 }
 
 // inTrial reports whether a trial is under way, and begins one if it is time to.
@@ -181,69 +181,69 @@ func (p *pacer) inTrial(r *reading) bool {
 	return true
 }
 
-// admitAnother is admit for a lane that has attempts running.
-func (p *pacer) admitAnother(l *lane, r *reading, running int) bool {
-	if r.load < l.otherLoad { // a reading misses goroutines that are moving between processors
-		l.otherLoad = min(l.otherLoad, max(r.load, p.readLoad()))
+// admitAnother is admit for a queue that has attempts running.
+func (p *pacer) admitAnother(h *handlerQueue, r *reading, running int) bool {
+	if r.load < h.otherLoad { // a reading misses goroutines that are moving between processors
+		h.otherLoad = min(h.otherLoad, max(r.load, p.readLoad()))
 	}
-	if l.otherLoad <= p.processors+trialExcessMax { // it may be the lane's own by now, which only a trial shows
-		l.otherLoad = 0
+	if h.otherLoad <= p.processors+trialExcessMax { // it may be the queue's own by now, which only a trial shows
+		h.otherLoad = 0
 	}
 	load := r.ofOthers()
-	if load >= p.processors && load > l.otherLoad && (load > p.processors+trialExcessMax || !p.inTrial(r)) {
-		l.noteHighLoad(r.at, running, load-l.otherLoad)
+	if load >= p.processors && load > h.otherLoad && (load > p.processors+trialExcessMax || !p.inTrial(r)) {
+		h.noteHighLoad(r.at, running, load-h.otherLoad)
 		return false
 	}
-	l.tooHighSince = time.Time{}
-	return l.hasRoom(r.at, running, p.processors)
+	h.tooHighSince = time.Time{}
+	return h.hasRoom(r.at, running, p.processors)
 }
 
 // admitByEstimate is admit for a load that is estimated. Unlike a reported one, an estimate is rough, takes
 // time, and looks back: the attempts that have caused it may have ended.
-func (p *pacer) admitByEstimate(l *lane, r *reading, running int) bool {
+func (p *pacer) admitByEstimate(h *handlerQueue, r *reading, running int) bool {
 	known := r.load != unknownLoad
-	tooHigh := known && r.load > max(estimateSpread*l.otherLoad, p.processors+trialExcessMax)
+	tooHigh := known && r.load > max(estimateSpread*h.otherLoad, p.processors+trialExcessMax)
 	if tooHigh && 2*r.load >= running {
-		l.window, l.fullSince = min(l.window, running-r.load), time.Time{}
+		h.window, h.fullSince = min(h.window, running-r.load), time.Time{}
 	}
-	l.otherLoad = min(l.otherLoad, r.load)
+	h.otherLoad = min(h.otherLoad, r.load)
 	switch {
 	case running == 0:
-		if l.window <= p.processors { // so few cannot have caused a high load
-			l.otherLoad = r.load
+		if h.window <= p.processors { // so few cannot have caused a high load
+			h.otherLoad = r.load
 		}
-		return p.admitFirst(l, r)
+		return p.admitFirst(h, r)
 	case !known:
 		return int(p.running.Load()) < p.processors
 	}
-	ofOthers := !tooHigh && l.otherLoad > p.processors+trialExcessMax // a lower one may be the lane's own by now
+	ofOthers := !tooHigh && h.otherLoad > p.processors+trialExcessMax // a lower one may be the queue's own by now
 	mayTry := r.load <= estimateSpread*(p.processors+trialExcessMax)
-	return (r.load < p.processors || ofOthers || mayTry && p.inTrial(r)) && l.hasRoom(r.at, running, p.processors)
+	return (r.load < p.processors || ofOthers || mayTry && p.inTrial(r)) && h.hasRoom(r.at, running, p.processors)
 }
 
 // noteHighLoad reduces the window to the attempts that wait, if most compute, and not only for a moment.
 // A brief peak means that many have woken up at once.
-func (l *pace) noteHighLoad(now time.Time, running, computing int) {
+func (h *pace) noteHighLoad(now time.Time, running, computing int) {
 	switch {
 	case 2*computing < running:
-		l.tooHighSince = time.Time{}
-	case l.tooHighSince.IsZero():
-		l.tooHighSince = now
-	case now.Sub(l.tooHighSince) >= windowShrinksAfter:
-		l.window, l.fullSince = min(l.window, running-computing), time.Time{}
+		h.tooHighSince = time.Time{}
+	case h.tooHighSince.IsZero():
+		h.tooHighSince = now
+	case now.Sub(h.tooHighSince) >= windowShrinksAfter:
+		h.window, h.fullSince = min(h.window, running-computing), time.Time{}
 	}
 }
 
 // hasRoom reports whether the window has room for another attempt. It doubles one that has been full for
 // a while.
-func (l *pace) hasRoom(now time.Time, running, least int) bool {
+func (h *pace) hasRoom(now time.Time, running, least int) bool {
 	switch {
-	case running < max(l.window, least):
+	case running < max(h.window, least):
 		return true
-	case l.fullSince.IsZero():
-		l.fullSince = now
-	case now.Sub(l.fullSince) >= windowGrowsAfter:
-		l.window, l.fullSince = 2*running, time.Time{}
+	case h.fullSince.IsZero():
+		h.fullSince = now
+	case now.Sub(h.fullSince) >= windowGrowsAfter:
+		h.window, h.fullSince = 2*running, time.Time{}
 		return true
 	}
 	return false

@@ -57,7 +57,7 @@ func (n *simulatedNode) useProbe() {
 		time.Sleep(time.Microsecond) // for those that return or wait at once
 		yields++
 		time.Sleep(time.Duration(load()*(2+yields/2%2)) * timeSlice / time.Duration(2*n.processors))
-	}, n.startHeldBack)
+	}, n.startDelayed)
 	n.t.Cleanup(func() {
 		n.Close()
 		time.Sleep(time.Hour) // the last probe ends
@@ -174,7 +174,7 @@ func TestHandlersThatComputeArePaced(t *testing.T) {
 }
 
 // Handlers that wait all start soon, and those that return at once start at once, whatever else computes.
-func TestOtherLoadHoldsNobodyBackForLong(t *testing.T) {
+func TestOtherLoadDelaysNobodyForLong(t *testing.T) {
 	for _, others := range []int64{0, 1, 2, 3, 50} {
 		withEachSignal(t, 1, func(t *testing.T, n *simulatedNode) {
 			n.others.Store(others)
@@ -196,8 +196,8 @@ func TestOtherLoadHoldsNobodyBackForLong(t *testing.T) {
 	}
 }
 
-// A crowd that computes for long holds up neither a higher priority nor another handler.
-func TestCrowdHoldsUpNoOthers(t *testing.T) {
+// A crowd that computes for long delays neither a higher priority nor another handler.
+func TestCrowdDelaysNoOthers(t *testing.T) {
 	withEachSignal(t, 1, func(t *testing.T, n *simulatedNode) {
 		n.handle("render", 0, time.Minute)
 		n.handle("mail", 50*time.Millisecond, 0)
@@ -241,8 +241,8 @@ func TestLowPriorityDoesNotStarve(t *testing.T) {
 	})
 }
 
-// An attempt that is held back has not started, so it can be taken back in every way.
-func TestHeldBackAttemptsCanBeWithdrawn(t *testing.T) {
+// An attempt that is delayed has not started, so it can be taken back in every way.
+func TestDelayedAttemptsCanBeWithdrawn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newSimulatedNode(t, 1)
 		n.handle("render", 0, time.Hour)

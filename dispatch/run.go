@@ -133,18 +133,18 @@ func (d *Dispatcher) handlerReturned(a *Attempt, call callResult) {
 	}
 	a.mu.Unlock()
 	at := time.Now()
-	if a.lane != nil {
-		a.lane.quick.Store(at.Sub(a.started) < quickMax)
+	if a.queue != nil {
+		a.queue.quick.Store(at.Sub(a.started) < quickMax)
 	}
-	d.startHeldBack()
+	d.startDelayed()
 	switch {
 	case abandoned:
 		d.stuckHandlerReturned(a)
 	case call.err == nil && call.httpStatus == 0: // a handler has succeeded; a webhook would have a status
 		a.output.seal()
 		a.cancel(nil) // ends what the handler left running
-		// holdResult postpones the report while other due handlers still have to be called.
-		if !d.holdResult(heldResult{a: a, at: at}) {
+		// postponeResult postpones the report while other due handlers still have to be called.
+		if !d.postponeResult(postponedResult{a: a, at: at}) {
 			d.callAfterAndReport(a, newResult(a, call, at))
 		}
 	default:
@@ -154,7 +154,7 @@ func (d *Dispatcher) handlerReturned(a *Attempt, call callResult) {
 		if mayBeInterrupted && d.interruptedByStop(call.err) {
 			res.Outcome = HandedBack
 		}
-		if !d.holdResult(heldResult{a, at, res}) {
+		if !d.postponeResult(postponedResult{a, at, res}) {
 			d.callAfterAndReport(a, res)
 		}
 	}

@@ -36,7 +36,7 @@ func (s *Store) Displaced() error {
 	if g == nil || !g.onDisk() {
 		return nil
 	}
-	for _, f := range append(files, g.heldFile) {
+	for _, f := range append(files, g.openFile) {
 		// A restore removes the files of the generation that it has replaced.
 		if err := f.Check(); err != nil && s.live() == g {
 			s.displaced.CompareAndSwap(nil, &err)

@@ -30,7 +30,7 @@
 // incomplete. A start that finds the marker writes the file to Badger; a marker without its file is
 // ErrCorrupt. A record has at most [MaxRecord] bytes; larger ones are refused with ErrTooBig.
 //
-// A large flush holds back up to 16 MiB of new records of unfinished executions: they stay in the
+// A large flush defers up to 16 MiB of new records of unfinished executions: they stay in the
 // redo file and in memory, because most of them are deleted or rewritten before the next flush. That
 // flush writes the rest of them. So does Close, and the store after three seconds without a commit.
 //

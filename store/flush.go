@@ -131,7 +131,7 @@ func (f *flushRun) writeCommits(commits []*memory.Layer) error {
 	}
 	g.plan = nil
 	g.noteFlushed(plan.merged.Applied.Index)
-	if err := g.pending.FinishFlush(plan.heldBack); err != nil {
+	if err := g.pending.FinishFlush(plan.deferred); err != nil {
 		return s.fail(err)
 	}
 	return nil
@@ -167,7 +167,7 @@ func (g *generation) writeLastPart(p *flushPlan, changes []memory.Change, size i
 	if err := addMetaRecords(w, format, p.merged.Applied); err != nil {
 		return err
 	}
-	badgerHasAll := p.heldBack == nil
+	badgerHasAll := p.deferred == nil
 	dropRedo := badgerHasAll && g.redo.InUse()
 	if dropRedo {
 		if err := w.Delete([]byte(redo.MarkerKey)); err != nil { // the record that points to the file
@@ -243,7 +243,7 @@ func (s *Store) flushInBackground() (wait time.Duration, again bool) {
 	case err != nil:
 		s.log.Error("chronos: cannot write committed changes to the state", "path", s.layout.Path, "error", err)
 		return 0, false
-	case s.live().pending.HeldBack() != nil: // a busy store keeps short-lived records out of Badger
+	case s.live().pending.Deferred() != nil: // a busy store keeps short-lived records out of Badger
 		return s.timeUntilIdle(), true
 	}
 	return 0, false

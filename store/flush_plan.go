@@ -3,21 +3,21 @@ package store
 import "github.com/chronos-go/chronos/store/internal/memory"
 
 // Under load, tens of thousands of executions are unfinished at each flush, and the next flush would
-// delete or rewrite all their records. So a large flush holds these records back: it writes them to
+// delete or rewrite all their records. So a large flush defers these records: it writes them to
 // the redo file only, and they stay in memory as the lowest layer. Most never reach Badger.
 
-// A flush holds back at most this much, and writes the rest.
+// A flush defers at most this much, and writes the rest.
 const (
-	maxHeldBackBytes   = 16 << 20
-	maxHeldBackChanges = memory.FlushChanges
+	maxDeferredBytes   = 16 << 20
+	maxDeferredChanges = memory.FlushChanges
 )
 
 // flushPlan says what one flush writes. A flush that a full disk interrupts continues with the same
-// plan. Otherwise it could hold back a record that Badger already has, and later drop its deletion.
+// plan. Otherwise it could defer a record that Badger already has, and later drop its deletion.
 type flushPlan struct {
-	merged    *memory.Layer   // what the last flush held back, and all commits since
+	merged    *memory.Layer   // what the last flush deferred, and all commits since
 	toBadger  []memory.Change // the part of merged that goes to Badger
-	heldBack  *memory.Layer   // the rest, nil if there is none
+	deferred  *memory.Layer   // the rest, nil if there is none
 	needsRedo bool            // one Badger transaction does not write all of merged
 	redoReady bool            // its redo file is written, and the marker names it
 }
@@ -27,16 +27,16 @@ type flushPlan struct {
 func (f *flushRun) newPlan(commits []*memory.Layer) *flushPlan {
 	merged := memory.Merge(commits)
 	p := &flushPlan{merged: merged, toBadger: merged.Changes, needsRedo: isLarge(merged) || f.store.opts.Temporary}
-	if f.mayHoldBack(merged) {
-		heldByLastFlush := f.gen.pending.HeldBack()
-		p.holdBackShortLived(heldByLastFlush)
+	if f.mayDefer(merged) {
+		deferredByLastFlush := f.gen.pending.Deferred()
+		p.deferShortLived(deferredByLastFlush)
 	}
 	return p
 }
 
-// mayHoldBack reports whether a flush may keep records out of Badger, in the hope that the next commits
+// mayDefer reports whether a flush may keep records out of Badger, in the hope that the next commits
 // delete them. That needs a redo file, so only a large flush does it, which writes one anyway.
-func (f *flushRun) mayHoldBack(changes *memory.Layer) bool {
+func (f *flushRun) mayDefer(changes *memory.Layer) bool {
 	if f.urgency == flushAtClose || f.store.timeUntilIdle() <= 0 {
 		return false // no further commits are expected
 	}
@@ -46,45 +46,45 @@ func (f *flushRun) mayHoldBack(changes *memory.Layer) bool {
 // isLarge reports whether a layer exceeds what one Badger transaction takes.
 func isLarge(l *memory.Layer) bool { return len(l.Changes) >= MaxCells || l.Size >= MaxBytes }
 
-// holdBackShortLived takes the records that will probably be deleted or rewritten soon out of what the flush
+// deferShortLived takes the records that will probably be deleted or rewritten soon out of what the flush
 // writes to Badger. They stay in memory, and a redo file makes them durable.
-func (p *flushPlan) holdBackShortLived(heldByLastFlush *memory.Layer) {
+func (p *flushPlan) deferShortLived(deferredByLastFlush *memory.Layer) {
 	all := p.merged.Changes
-	isHeld, count := chooseHeldBack(p.merged, heldByLastFlush)
+	isDeferred, count := chooseDeferred(p.merged, deferredByLastFlush)
 	if count == 0 {
 		return
 	}
-	held, toBadger := make([]memory.Change, 0, count), make([]memory.Change, 0, len(all)-count)
+	deferred, toBadger := make([]memory.Change, 0, count), make([]memory.Change, 0, len(all)-count)
 	for i, c := range all {
-		if isHeld[i] {
-			held = append(held, c)
+		if isDeferred[i] {
+			deferred = append(deferred, c)
 		} else {
 			toBadger = append(toBadger, c)
 		}
 	}
 	p.toBadger = toBadger
-	p.heldBack = memory.NewLayer(held, p.merged.Applied)
+	p.deferred = memory.NewLayer(deferred, p.merged.Applied)
 	p.needsRedo = true
 }
 
-// chooseHeldBack marks the changes that a flush keeps out of Badger, up to a limit: the records of
+// chooseDeferred marks the changes that a flush keeps out of Badger, up to a limit: the records of
 // unfinished executions that were created since the last flush. Most are rewritten or deleted before the
 // next one, so writing them now would be wasted work.
-func chooseHeldBack(l, heldByLastFlush *memory.Layer) (isHeld []bool, count int) {
+func chooseDeferred(l, deferredByLastFlush *memory.Layer) (isDeferred []bool, count int) {
 	const anyPrefix = ""
-	isUnfinished, heldBefore := unfinishedIn(l), heldByLastFlush.Finder(anyPrefix)
-	isHeld = make([]bool, len(l.Changes))
+	isUnfinished, deferredBefore := unfinishedIn(l), deferredByLastFlush.Finder(anyPrefix)
+	isDeferred = make([]bool, len(l.Changes))
 	size := 0
 	for i, c := range l.Changes {
-		fits := size+c.Size() <= maxHeldBackBytes && count < maxHeldBackChanges
+		fits := size+c.Size() <= maxDeferredBytes && count < maxDeferredChanges
 		inBadger := c.Existed
-		if fits && !inBadger && isUnfinished(c.Key) && !heldBefore.HasValue(c.Key) {
-			isHeld[i] = true
+		if fits && !inBadger && isUnfinished(c.Key) && !deferredBefore.HasValue(c.Key) {
+			isDeferred[i] = true
 			count++
 			size += c.Size()
 		}
 	}
-	return isHeld, count
+	return isDeferred, count
 }
 
 // unfinishedIn returns a function that reports whether a record of a layer belongs to an unfinished

@@ -16,20 +16,20 @@ import (
 	"github.com/chronos-go/chronos/store/internal/redo"
 )
 
-// holding is a store whose flushes hold records back. Use it in virtual time, so that it flushes
+// deferring is a store whose flushes defer records. Use it in virtual time, so that it flushes
 // only when the test says so.
-type holding struct {
+type deferring struct {
 	*Store
 	t      *testing.T
 	disk   *volume
 	onStep func(step string) // called after the redo file is written, and before each part
 }
 
-func withHolding(t *testing.T, test func(t *testing.T, h *holding)) {
+func withDeferring(t *testing.T, test func(t *testing.T, h *deferring)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		dir := fastDir(t)
-		h := &holding{t: t, disk: newVolume(1 << 30)}
+		h := &deferring{t: t, disk: newVolume(1 << 30)}
 		o := Options{Dir: dir, Guard: guardOn(t, dir, h.disk), NoCompaction: true, HoldBackAlways: true}
 		o.failpoint = func(step string) error {
 			if h.onStep != nil {
@@ -43,7 +43,7 @@ func withHolding(t *testing.T, test func(t *testing.T, h *holding)) {
 }
 
 // begin commits an unfinished execution with a payload of the given size.
-func (h *holding) begin(exec string, size int) {
+func (h *deferring) begin(exec string, size int) {
 	h.t.Helper()
 	change(h.t, h.Store, func(tx *Tx) error {
 		return errors.Join(
@@ -54,7 +54,7 @@ func (h *holding) begin(exec string, size int) {
 }
 
 // end commits the end of an execution with an output of the given size.
-func (h *holding) end(exec string, size int) {
+func (h *deferring) end(exec string, size int) {
 	h.t.Helper()
 	change(h.t, h.Store, func(tx *Tx) error {
 		return errors.Join(
@@ -64,9 +64,9 @@ func (h *holding) end(exec string, size int) {
 	})
 }
 
-// round begins three executions. It ends one of the round before, which is held back, and one of the
+// round begins three executions. It ends one of the round before, which is deferred, and one of the
 // round before that, which Badger has. Their outputs fill two parts of a flush.
-func (h *holding) round(n int) {
+func (h *deferring) round(n int) {
 	h.t.Helper()
 	for _, kind := range []string{"short", "long", "endless"} {
 		h.begin(fmt.Sprint(kind, n), 10)
@@ -75,7 +75,7 @@ func (h *holding) round(n int) {
 	h.end(fmt.Sprint("long", n-2), MaxBytes/7)
 }
 
-func (h *holding) inBadger(key []byte) bool {
+func (h *deferring) inBadger(key []byte) bool {
 	h.t.Helper()
 	txn := h.gen.db.NewTransaction(false)
 	defer txn.Discard()
@@ -87,7 +87,7 @@ func (h *holding) inBadger(key []byte) bool {
 }
 
 // checkKill checks the state that a start finds after a kill at this moment.
-func (h *holding) checkKill(when, want string) {
+func (h *deferring) checkKill(when, want string) {
 	h.t.Helper()
 	dir := fastDir(h.t)
 	takeImage(h.t, h.opts.Dir).write(h.t, dir)
@@ -103,7 +103,7 @@ func (h *holding) checkKill(when, want string) {
 }
 
 // checkClose closes the store, and checks that Badger alone has the whole state.
-func (h *holding) checkClose() {
+func (h *deferring) checkClose() {
 	h.t.Helper()
 	h.onStep = nil
 	want, dir := dump(h.t, h.Store), h.gen.dir
@@ -118,36 +118,36 @@ func (h *holding) checkClose() {
 	}
 }
 
-func TestHoldBackForOneFlush(t *testing.T) {
-	withHolding(t, func(t *testing.T, h *holding) {
+func TestDeferForOneFlush(t *testing.T) {
+	withDeferring(t, func(t *testing.T, h *deferring) {
 		h.round(1)
 		flush(t, h.Store)
 		for _, key := range [][]byte{activeKey("j", "long1"), executionKey("j", "long1"), payloadKey("j", "long1")} {
 			if h.inBadger(key) {
-				t.Errorf("%q is not held back", key)
+				t.Errorf("%q is not deferred", key)
 			}
 		}
 		if !h.inBadger(executionKey("j", "short0")) {
-			t.Error("an execution that has ended is held back")
+			t.Error("an execution that has ended is deferred")
 		}
 		h.round(2)
 		h.begin("long1", 20)
 		flush(t, h.Store)
 		if !h.inBadger(payloadKey("j", "long1")) || !h.inBadger(activeKey("j", "endless1")) {
-			t.Error("a record is held back twice")
+			t.Error("a record is deferred twice")
 		}
 		h.checkClose()
 	})
 }
 
-func TestOnlyLargeFlushesHoldBack(t *testing.T) {
-	withHolding(t, func(t *testing.T, h *holding) {
+func TestOnlyLargeFlushesDefer(t *testing.T) {
+	withDeferring(t, func(t *testing.T, h *deferring) {
 		h.opts.HoldBackAlways = false
 		h.begin("first", 10)
 		large(t, h.Store)
 		flush(t, h.Store)
 		if h.inBadger(activeKey("j", "first")) || !h.inBadger([]byte(redo.MarkerKey)) {
-			t.Error("a large flush holds nothing back")
+			t.Error("a large flush defers nothing")
 		}
 		h.begin("second", 10)
 		flush(t, h.Store)
@@ -157,26 +157,26 @@ func TestOnlyLargeFlushesHoldBack(t *testing.T) {
 	})
 }
 
-func TestHoldBackLimit(t *testing.T) {
+func TestDeferLimit(t *testing.T) {
 	value := make([]byte, 1<<20)
 	var changes []memory.Change
 	for n := range 20 {
 		changes = append(changes, memory.Change{Key: activeKey("j", fmt.Sprintf("%02d", n)), Value: value})
 	}
 	p := &flushPlan{merged: memory.NewLayer(changes, &Applied{})}
-	p.holdBackShortLived(nil)
-	if len(p.heldBack.Changes) != 15 || len(p.toBadger) != 5 {
-		t.Errorf("of 20 records above 1 MiB, %d are held back and %d written", len(p.heldBack.Changes), len(p.toBadger))
+	p.deferShortLived(nil)
+	if len(p.deferred.Changes) != 15 || len(p.toBadger) != 5 {
+		t.Errorf("of 20 records above 1 MiB, %d are deferred and %d written", len(p.deferred.Changes), len(p.toBadger))
 	}
 }
 
-func TestHeldBackWrittenWhenIdle(t *testing.T) {
-	withHolding(t, func(t *testing.T, h *holding) {
+func TestDeferredWrittenWhenIdle(t *testing.T) {
+	withDeferring(t, func(t *testing.T, h *deferring) {
 		time.Sleep(time.Second)
 		h.begin("a", 10)
 		time.Sleep(flushDelay - time.Millisecond)
 		if !h.inBadger([]byte(redo.MarkerKey)) {
-			t.Fatal("the flush in the background holds nothing back")
+			t.Fatal("the flush in the background defers nothing")
 		}
 		time.Sleep(2 * time.Millisecond)
 		if !h.inBadger(activeKey("j", "a")) || h.inBadger([]byte(redo.MarkerKey)) {
@@ -187,9 +187,9 @@ func TestHeldBackWrittenWhenIdle(t *testing.T) {
 
 // A kill before the marker moves leaves the state of the flush before, and any later kill that of
 // this flush. Three flushes use both redo files, and the first one again.
-func TestHeldBackKilledAtEveryStep(t *testing.T) {
+func TestDeferredKilledAtEveryStep(t *testing.T) {
 	t.Parallel()
-	withHolding(t, func(t *testing.T, h *holding) {
+	withDeferring(t, func(t *testing.T, h *deferring) {
 		for n := range 3 {
 			before := dump(t, h.Store)
 			h.round(n)
@@ -218,7 +218,7 @@ func TestHeldBackKilledAtEveryStep(t *testing.T) {
 }
 
 // flushUntilFull runs a flush during which the disk fills at a step.
-func (h *holding) flushUntilFull(step int) {
+func (h *deferring) flushUntilFull(step int) {
 	h.t.Helper()
 	h.onStep = func(string) {
 		if step--; step == 0 {
@@ -230,10 +230,10 @@ func (h *holding) flushUntilFull(step int) {
 	}
 }
 
-func TestHeldBackFullDisk(t *testing.T) {
+func TestDeferredFullDisk(t *testing.T) {
 	t.Parallel()
 	for step := 1; step <= 3; step++ {
-		withHolding(t, func(t *testing.T, h *holding) {
+		withDeferring(t, func(t *testing.T, h *deferring) {
 			h.round(1)
 			flush(t, h.Store)
 			want := dump(t, h.Store)
@@ -254,7 +254,7 @@ func TestHeldBackFullDisk(t *testing.T) {
 }
 
 func TestRedoFileDoesNotFit(t *testing.T) {
-	withHolding(t, func(t *testing.T, h *holding) {
+	withDeferring(t, func(t *testing.T, h *deferring) {
 		h.round(1)
 		flush(t, h.Store)
 		want := dump(t, h.Store)
@@ -272,9 +272,9 @@ func TestRedoFileDoesNotFit(t *testing.T) {
 	})
 }
 
-func TestKilledWhileHeldBackIsWritten(t *testing.T) {
+func TestKilledWhileDeferredIsWritten(t *testing.T) {
 	t.Parallel()
-	withHolding(t, func(t *testing.T, h *holding) {
+	withDeferring(t, func(t *testing.T, h *deferring) {
 		for n := range 3 {
 			h.begin(fmt.Sprint(n), MaxBytes/3)
 		}
@@ -288,8 +288,8 @@ func TestKilledWhileHeldBackIsWritten(t *testing.T) {
 	})
 }
 
-func TestHeldBackCountsAsPending(t *testing.T) {
-	withHolding(t, func(t *testing.T, h *holding) {
+func TestDeferredCountsAsPending(t *testing.T) {
+	withDeferring(t, func(t *testing.T, h *deferring) {
 		h.begin("a", 1_000)
 		flush(t, h.Store)
 		synctest.Wait() // the flusher does not see the next layer
@@ -297,20 +297,20 @@ func TestHeldBackCountsAsPending(t *testing.T) {
 			h.gen.pending.Add(&memory.Layer{Changes: []memory.Change{{Key: jobKey("none")}}, Size: size, Applied: h.Applied()})
 		}
 		if grow(memory.FlushBytes); h.gen.pending.IsDue() {
-			t.Error("the next flush does not wait longer for held records")
+			t.Error("the next flush does not wait longer for deferred records")
 		}
 		if grow(2*memory.FlushBytes - 1_000); !h.gen.pending.CommitMustWait() || h.gen.pending.AtHardLimit() {
-			t.Error("the limit for pending commits ignores held records, or leaves nothing for a full disk")
+			t.Error("the limit for pending commits ignores deferred records, or leaves nothing for a full disk")
 		}
 	})
 }
 
-// An interrupted flush that held nothing back must not hold back later what it has already written.
+// An interrupted flush that deferred nothing must not defer later what it has already written.
 func TestInterruptedFlushKeepsItsPlan(t *testing.T) {
-	withHolding(t, func(t *testing.T, h *holding) {
+	withDeferring(t, func(t *testing.T, h *deferring) {
 		h.begin("a", 10)
 		large(t, h.Store)
-		h.lastCommit.Add(-int64(flushDelay)) // idle, so nothing is held back
+		h.lastCommit.Add(-int64(flushDelay)) // idle, so nothing is deferred
 		h.flushUntilFull(3)
 		if !h.inBadger(activeKey("j", "a")) {
 			t.Fatal("the first part was not written")
@@ -324,9 +324,9 @@ func TestInterruptedFlushKeepsItsPlan(t *testing.T) {
 	})
 }
 
-// A commit during an interrupted flush of nothing but held records is not taken for written.
-func TestCommitDuringFlushOfHeldBack(t *testing.T) {
-	withHolding(t, func(t *testing.T, h *holding) {
+// A commit during an interrupted flush of nothing but deferred records is not taken for written.
+func TestCommitDuringFlushOfDeferred(t *testing.T) {
+	withDeferring(t, func(t *testing.T, h *deferring) {
 		for n := range 3 {
 			h.begin(fmt.Sprint(n), MaxBytes/3)
 		}
@@ -341,8 +341,8 @@ func TestCommitDuringFlushOfHeldBack(t *testing.T) {
 	})
 }
 
-func TestCloseNeedsSpaceForHeldBack(t *testing.T) {
-	withHolding(t, func(t *testing.T, h *holding) {
+func TestCloseNeedsSpaceForDeferred(t *testing.T) {
+	withDeferring(t, func(t *testing.T, h *deferring) {
 		h.begin("a", 500_000)
 		flush(t, h.Store)
 		h.disk.free.Store(h.gen.logSpace.bytesNeededToClose() + 250_000)
@@ -353,8 +353,8 @@ func TestCloseNeedsSpaceForHeldBack(t *testing.T) {
 	})
 }
 
-func TestRestoreDropsHeldBack(t *testing.T) {
-	withHolding(t, func(t *testing.T, h *holding) {
+func TestRestoreDropsDeferred(t *testing.T) {
+	withDeferring(t, func(t *testing.T, h *deferring) {
 		h.round(1)
 		flush(t, h.Store)
 		want, snapshot := dump(t, h.Store), h.Snapshot()
@@ -372,16 +372,16 @@ func TestRestoreDropsHeldBack(t *testing.T) {
 	})
 }
 
-// The same random commits lead to the same state with and without holding back, and a reader finds
+// The same random commits lead to the same state with and without deferring, and a reader finds
 // the right digest during each flush.
-func TestHeldBackReplay(t *testing.T) {
+func TestDeferredReplay(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(3) {
-		withHolding(t, func(t *testing.T, h *holding) {
-			plain := &holding{t: t, Store: open(t, Options{InMemory: true, NoCompaction: true})}
+		withDeferring(t, func(t *testing.T, h *deferring) {
+			plain := &deferring{t: t, Store: open(t, Options{InMemory: true, NoCompaction: true})}
 			rng := rand.New(rand.NewPCG(seed, 22))
 			for n := range 300 {
-				commit := []func(*holding, string, int){(*holding).begin, (*holding).end}[rng.IntN(2)]
+				commit := []func(*deferring, string, int){(*deferring).begin, (*deferring).end}[rng.IntN(2)]
 				exec := fmt.Sprint(n/10 + rng.IntN(6))
 				commit(h, exec, n)
 				commit(plain, exec, n)

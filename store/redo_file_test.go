@@ -337,7 +337,7 @@ func TestRedoOfNewerFormat(t *testing.T) {
 
 // TestRedoGone: a complete flush frees the space of its redo file.
 func TestRedoGone(t *testing.T) {
-	withHolding(t, func(t *testing.T, h *holding) {
+	withDeferring(t, func(t *testing.T, h *deferring) {
 		during := 0
 		h.onStep = func(string) { during = len(mustRead(t, redoPath(h.gen.dir))) }
 		large(t, h.Store)

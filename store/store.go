@@ -74,7 +74,7 @@ type Options struct {
 	// NoCompaction runs Badger without its compactors, in tests: their ticks take most of the time
 	// of a simulated day.
 	NoCompaction bool
-	// HoldBackAlways makes every flush hold records back, in tests. Otherwise only large flushes
+	// HoldBackAlways makes every flush defer records, in tests. Otherwise only large flushes
 	// do, which take thousands of executions a second.
 	HoldBackAlways bool
 	// maxRecordsVerifiedInOpen replaces the constant of that name in tests.
@@ -211,12 +211,12 @@ func (s *Store) openDisk() error {
 		return err
 	}
 	s.dirLock = lock
-	held, err := disk.NoteHeld(s.layout.LockFile())
+	lockFile, err := disk.NoteHeld(s.layout.LockFile())
 	if err != nil {
 		return err
 	}
-	held.MustKeepSize = true // in a copy of a closed directory, it is empty
-	s.watched = append(s.watched, held)
+	lockFile.MustKeepSize = true // in a copy of a closed directory, it is empty
+	s.watched = append(s.watched, lockFile)
 	if s.guard = s.opts.Guard; s.guard == nil {
 		if s.guard, err = NewGuard(s.opts.Dir, GuardOptions{Logger: s.log}); err != nil {
 			return err

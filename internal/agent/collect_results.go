@@ -63,7 +63,7 @@ func (r *results) mayBlockExecutions(cmds []*raftfsm.Command) (blocks bool) {
 	}
 	err := r.a.node.Store().View(func(view *store.Reader) (err error) {
 		for job := range jobs {
-			if blocks, err = holdsUpOthers(view, job); blocks || err != nil {
+			if blocks, err = blocksOthers(view, job); blocks || err != nil {
 				break
 			}
 		}
@@ -72,9 +72,9 @@ func (r *results) mayBlockExecutions(cmds []*raftfsm.Command) (blocks bool) {
 	return blocks || err != nil
 }
 
-// holdsUpOthers reports whether executions may wait for the end of a job's attempt: for the job's
+// blocksOthers reports whether executions may wait for the end of a job's attempt: for the job's
 // lock, or for a slot of its concurrency key.
-func holdsUpOthers(view *store.Reader, job string) (bool, error) {
+func blocksOthers(view *store.Reader, job string) (bool, error) {
 	rec, jobErr := view.Job(job)
 	st, err := view.Schedule(job)
 	return rec.GetDefinition().GetConcurrencyKey() != "" || len(st.GetBuffer()) > 0 || st.GetQueued() > 0, errors.Join(jobErr, err)

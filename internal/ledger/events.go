@@ -64,7 +64,7 @@ func EventsAfter(p Position) *EventReader { return &EventReader{At: p} }
 // Pass notes that the caller has seen the next event elsewhere.
 func (f *EventReader) Pass(p Position) { f.At, f.startFound, f.inGap = p, true, false }
 
-// pageEvents limits what one page reads, as pageBytes does, because a view holds up Close.
+// pageEvents limits what one page reads, as pageBytes does, because a view delays Close.
 const pageEvents = 500
 
 // Page returns the next stored events after the position f.At, up to pageEvents or about pageBytes, and

@@ -22,7 +22,7 @@ type indexList struct {
 	left  int            // how many more rows the caller reads; negative if there is no limit
 
 	labels     *selection
-	detour     *Detour
+	ofOthers   *Detour
 	incomplete bool // the index is not complete, so the list has ended early
 }
 
@@ -30,7 +30,7 @@ type indexList struct {
 // lists them without it.
 func fromIndex(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	return func(yield func(Row, error) bool) {
-		list := &indexList{Source: s, Query: q, below: store.PositionAfter(q.Due.To), left: -1, labels: newSelection(q), detour: detourOf(ctx)}
+		list := &indexList{Source: s, Query: q, below: store.PositionAfter(q.Due.To), left: -1, labels: newSelection(q), ofOthers: passedOf(ctx)}
 		if job, exec, ok := store.SplitID(q.After); ok {
 			list.below = min(list.below, store.PositionOf(q.AfterDue, job, exec))
 		}
@@ -67,7 +67,7 @@ func (l *indexList) page(r *store.Reader) (rows []Row, more bool, err error) {
 			return rows, false, err
 		}
 		if l.Job != "" && entry.Position.Job() != l.Job {
-			if l.detour.Passed++; l.detour.TooLong() {
+			if l.ofOthers.Passed++; l.ofOthers.TooLong() {
 				return rows, false, nil
 			}
 			continue

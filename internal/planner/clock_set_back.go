@@ -118,7 +118,7 @@ func (c *jobCorrector) moveTo(next int64) []*raftfsm.Command {
 // moveNote is the note of the pause during which a job is moved to another due time.
 const moveNote = "the clock was set back: the schedule goes on by the time that it shows now"
 
-// moveByPause gives the job the due time next by pausing and resuming it. This detour is for jobs that an
+// moveByPause gives the job the due time next by pausing and resuming it. That is for jobs that an
 // older state machine cannot move directly. If the planner stops between the two commands, the next
 // planner resumes the job. A pause that somebody asks for between them is lost.
 func (c *jobCorrector) moveByPause(next int64) []*raftfsm.Command {

@@ -44,7 +44,7 @@ func (x *indexer) run(ctx context.Context) {
 		}
 		var retry <-chan time.Time
 		if !complete { // after an error, or while a backup is being restored
-			retry = time.After(sweepEvery)
+			retry = time.After(pruneEvery)
 		}
 		select {
 		case <-retry:

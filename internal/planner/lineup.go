@@ -31,11 +31,11 @@ func (r rank) compare(other rank) int {
 // lineup holds the tasks of the next seconds, each until the time from which it can be planned. It may hold
 // a task twice, or one that is outdated: planning checks each against the state.
 type lineup struct {
-	lanes []*lane // by rank; none is empty
+	queues []*rankQueue // by rank; none is empty
 }
 
-// A lane holds the tasks of one rank. They come out by time, and otherwise as they came in.
-type lane struct {
+// A rankQueue holds the tasks of one rank. They come out by time, and otherwise as they came in.
+type rankQueue struct {
 	rank  rank
 	pages heap.Heap[*page]
 	open  *page // takes further tasks; nil if there is none
@@ -56,16 +56,16 @@ const pageSize = 32 << 10
 
 // add lines up a task that can be planned from a time on.
 func (l *lineup) add(t task, from int64) {
-	i, found := slices.BinarySearchFunc(l.lanes, t.rank, func(n *lane, r rank) int { return n.rank.compare(r) })
+	i, found := slices.BinarySearchFunc(l.queues, t.rank, func(n *rankQueue, r rank) int { return n.rank.compare(r) })
 	if !found {
-		n := &lane{rank: t.rank}
+		n := &rankQueue{rank: t.rank}
 		n.pages.Less = func(a, b *page) bool { return a.first < b.first || a.first == b.first && a.number < b.number }
-		l.lanes = slices.Insert(l.lanes, i, n)
+		l.queues = slices.Insert(l.queues, i, n)
 	}
-	l.lanes[i].add(t.DueEntry, from)
+	l.queues[i].add(t.DueEntry, from)
 }
 
-func (n *lane) add(e store.DueEntry, from int64) {
+func (n *rankQueue) add(e store.DueEntry, from int64) {
 	if n.open == nil || from < n.open.last || len(n.open.data) >= pageSize {
 		n.count++
 		n.open = &page{number: n.count, first: from, last: from}
@@ -116,20 +116,20 @@ const oldestShare = 8
 
 // take removes at most limit tasks that can be planned by now: the best ranks first.
 func (l *lineup) take(now int64, limit int) (tasks []task) {
-	if len(l.lanes) == 0 {
+	if len(l.queues) == 0 {
 		return nil
 	}
-	oldest := slices.MinFunc(l.lanes, func(a, b *lane) int { return cmp.Compare(a.firstTime(), b.firstTime()) })
+	oldest := slices.MinFunc(l.queues, func(a, b *rankQueue) int { return cmp.Compare(a.firstTime(), b.firstTime()) })
 	tasks = oldest.take(tasks, now, limit/oldestShare)
-	for _, n := range l.lanes {
+	for _, n := range l.queues {
 		tasks = n.take(tasks, now, limit)
 	}
-	l.lanes = slices.DeleteFunc(l.lanes, func(n *lane) bool { return n.pages.Len() == 0 })
+	l.queues = slices.DeleteFunc(l.queues, func(n *rankQueue) bool { return n.pages.Len() == 0 })
 	return tasks
 }
 
 // take appends to tasks what can be planned by now, until there are limit of them.
-func (n *lane) take(tasks []task, now int64, limit int) []task {
+func (n *rankQueue) take(tasks []task, now int64, limit int) []task {
 	for len(tasks) < limit && n.firstTime() <= now {
 		p := n.pages.First()
 		tasks = append(tasks, task{p.take(), n.rank})
@@ -142,8 +142,8 @@ func (n *lane) take(tasks []task, now int64, limit int) []task {
 	return tasks
 }
 
-// firstTime returns from when the first task of a lane can be planned, noneKnown if it has none.
-func (n *lane) firstTime() int64 {
+// firstTime returns from when the first task of a rankQueue can be planned, noneKnown if it has none.
+func (n *rankQueue) firstTime() int64 {
 	if n.pages.Len() == 0 {
 		return noneKnown
 	}
@@ -153,7 +153,7 @@ func (n *lane) firstTime() int64 {
 // firstTime returns from when the first task can be planned, noneKnown if there is none.
 func (l *lineup) firstTime() int64 {
 	first := int64(noneKnown)
-	for _, n := range l.lanes {
+	for _, n := range l.queues {
 		first = min(first, n.firstTime())
 	}
 	return first

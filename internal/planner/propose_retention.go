@@ -19,8 +19,8 @@ type Retention struct {
 }
 
 const (
-	sweepEvery          = time.Minute
-	sweepEverySimulated = time.Hour
+	pruneEvery          = time.Minute
+	pruneEverySimulated = time.Hour
 	// changesLookedAt is how many changes of a job are looked at for an old one. The first is the oldest,
 	// unless a clock ran ahead.
 	changesLookedAt = 100
@@ -28,7 +28,7 @@ const (
 	// batches: a tenth, and at least slackMin.
 	slackShare = 10
 	slackMin   = 16
-	// jobsPerScan is how many jobs a sweep looks at besides those in which something ended, because
+	// jobsPerScan is how many jobs prune looks at besides those in which something ended, because
 	// records also age in idle and deleted jobs.
 	jobsPerScan = 2_000
 )
@@ -43,7 +43,7 @@ const rememberFor = int64(time.Hour)
 type janitor struct {
 	cfg               Config
 	mu                sync.Mutex
-	jobsWithEndedRuns endedJobs // jobs in which something ended since the last sweep
+	jobsWithEndedRuns endedJobs // jobs in which something ended since the last call of prune
 	scanFrom          string    // where the scan of all jobs continues
 	running           bool      // run is active; otherwise jobsWithEndedRuns stays empty
 }
@@ -52,7 +52,7 @@ func newJanitor(cfg Config) *janitor {
 	return &janitor{cfg: cfg}
 }
 
-// observe remembers the jobs in which an execution has ended, for the next sweep of old records. It
+// observe remembers the jobs in which an execution has ended, for the next call of prune. It
 // reports whether the janitor runs, which it does only on the node that plans.
 func (j *janitor) observe(eff *raftfsm.Effects) (thisNodePlans bool) {
 	j.mu.Lock()
@@ -70,12 +70,12 @@ func (j *janitor) observe(eff *raftfsm.Effects) (thisNodePlans bool) {
 func (j *janitor) run(ctx context.Context) {
 	j.setRunning(true)
 	defer j.setRunning(false)
-	every := sweepEvery
+	every := pruneEvery
 	if j.cfg.SimulatedClock { // a test that skips years would spend most of its time here
-		every = sweepEverySimulated
+		every = pruneEverySimulated
 	}
 	for sleep(ctx, every) {
-		if err := j.sweep(ctx, j.cfg.time()); err != nil && ctx.Err() == nil {
+		if err := j.prune(ctx, j.cfg.time()); err != nil && ctx.Err() == nil {
 			j.cfg.Logger.Log(ctx, raftfsm.RetryLevel(err), "chronos: retention is held up and will be tried again", "error", err)
 		}
 		if err := j.removeOldEvents(ctx); err != nil && ctx.Err() == nil {
@@ -91,9 +91,9 @@ func (j *janitor) setRunning(on bool) {
 	j.running, j.jobsWithEndedRuns = on, endedJobs{}
 }
 
-// sweep removes old records of the jobs in which something ended since the last sweep, and of some
+// prune removes old records of the jobs in which something ended since the last call of prune, and of some
 // others. Over time, it comes to all jobs.
-func (j *janitor) sweep(ctx context.Context, now time.Time) error {
+func (j *janitor) prune(ctx context.Context, now time.Time) error {
 	j.mu.Lock()
 	ended := j.jobsWithEndedRuns
 	j.jobsWithEndedRuns = endedJobs{}

@@ -12,7 +12,7 @@ import (
 
 // A deletion ends all executions of its job, also if the program that asked for it ended after the first
 // step. Retention continues until none is left.
-func TestSweepFinishesDeletion(t *testing.T) {
+func TestPruneFinishesDeletion(t *testing.T) {
 	st, err := store.Open(store.Options{InMemory: true, NoCompaction: true})
 	if err != nil {
 		t.Fatal(err)
@@ -37,7 +37,7 @@ func TestSweepFinishesDeletion(t *testing.T) {
 		left--
 		return []*raftfsm.Result{{Count: left}}, nil
 	}})
-	if err := j.sweep(t.Context(), now); err != nil || left != 0 {
+	if err := j.prune(t.Context(), now); err != nil || left != 0 {
 		t.Errorf("%d executions are left: %v", left, err)
 	}
 }

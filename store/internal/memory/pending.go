@@ -39,7 +39,7 @@ type Pending struct {
 
 	mu              sync.Mutex
 	badgerState     *badgerState // nil until the first view
-	heldBack        *Layer       // new records that the last flush kept out of Badger, nil if none
+	deferred        *Layer       // new records that the last flush kept out of Badger, nil if none
 	inFlush         []*Layer     // being written to Badger, oldest first
 	awaitingFlush   []*Layer     // newer ones, oldest first
 	flushUnfinished bool         // between TakeForFlush and FinishFlush
@@ -78,14 +78,14 @@ func (p *Pending) View() (*View, error) {
 	}
 	p.badgerState.users++
 	v := &View{from: p, badgerState: p.badgerState, Applied: p.badgerState.applied, layers: make([]*Layer, 0, len(p.awaitingFlush)+len(p.inFlush)+1)}
-	// Newest first. The oldest are the records that the last flush kept out of Badger (heldBack).
+	// Newest first. The oldest are the records that the last flush kept out of Badger (deferred).
 	for _, list := range [2][]*Layer{p.awaitingFlush, p.inFlush} {
 		for i := len(list) - 1; i >= 0; i-- {
 			v.layers = append(v.layers, list[i])
 		}
 	}
-	if p.heldBack != nil {
-		v.layers = append(v.layers, p.heldBack)
+	if p.deferred != nil {
+		v.layers = append(v.layers, p.deferred)
 	}
 	if len(v.layers) > 0 {
 		v.Applied = v.layers[0].Applied
@@ -235,7 +235,7 @@ func (p *Pending) IsDue() bool {
 // threshold doubles if the last flush left records of unfinished executions in memory. That gives the
 // executions time to end, so that Badger never has to store those records. Call it with p.mu locked.
 func (p *Pending) flushThresholdMultiplier() int {
-	if p.heldBack != nil {
+	if p.deferred != nil {
 		return 2
 	}
 	return 1
@@ -267,17 +267,17 @@ func reachesFlushSizeTimes(times, changes, bytes int) bool {
 // sizeOutsideFlush returns the size of the commits that no flush has taken yet, plus the records that the
 // last flush kept out of Badger. Call it with p.mu locked.
 func (p *Pending) sizeOutsideFlush() (changes, bytes int) {
-	if p.heldBack == nil {
+	if p.deferred == nil {
 		return p.changes, p.bytes
 	}
-	return p.changes + len(p.heldBack.Changes), p.bytes + p.heldBack.Size
+	return p.changes + len(p.deferred.Changes), p.bytes + p.deferred.Size
 }
 
-// HeldBack returns the records that the last flush kept out of Badger, nil if there are none.
-func (p *Pending) HeldBack() *Layer {
+// Deferred returns the records that the last flush kept out of Badger, nil if there are none.
+func (p *Pending) Deferred() *Layer {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.heldBack
+	return p.deferred
 }
 
 // Size returns how much a flush would write.
@@ -301,8 +301,8 @@ func (p *Pending) TakeForFlush() (layers []*Layer, includesNewest bool) {
 		p.inFlush, p.awaitingFlush = p.awaitingFlush, nil
 		p.changes, p.bytes = 0, 0 // they measure awaitingFlush, which is now empty
 	}
-	if p.heldBack != nil { // records that the last flush kept out of Badger
-		layers = append(layers, p.heldBack)
+	if p.deferred != nil { // records that the last flush kept out of Badger
+		layers = append(layers, p.deferred)
 	}
 	layers = append(layers, p.inFlush...)
 	p.flushUnfinished = len(layers) > 0
@@ -310,9 +310,9 @@ func (p *Pending) TakeForFlush() (layers []*Layer, includesNewest bool) {
 }
 
 // FinishFlush forgets the commits that a flush has written, so that new views read them from Badger.
-// heldBack has the records that the flush did not write and that stay in memory, or is nil. Both change
+// deferred has the records that the flush did not write and that stay in memory, or is nil. Both change
 // under one lock, so that no view misses a record.
-func (p *Pending) FinishFlush(heldBack *Layer) error {
+func (p *Pending) FinishFlush(deferred *Layer) error {
 	afterFlush, err := p.openBadgerState()
 	if err != nil {
 		return err
@@ -323,7 +323,7 @@ func (p *Pending) FinishFlush(heldBack *Layer) error {
 		p.badgerState.release()
 	}
 	p.badgerState = afterFlush
-	p.heldBack = heldBack
+	p.deferred = deferred
 	p.inFlush, p.flushUnfinished = nil, false
 	return nil
 }
@@ -335,6 +335,6 @@ func (p *Pending) Close() {
 	if p.badgerState != nil {
 		p.badgerState.release()
 	}
-	p.badgerState, p.heldBack, p.inFlush, p.awaitingFlush = nil, nil, nil, nil
+	p.badgerState, p.deferred, p.inFlush, p.awaitingFlush = nil, nil, nil, nil
 	p.flushUnfinished, p.changes, p.bytes = false, 0, 0
 }

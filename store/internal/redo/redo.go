@@ -2,7 +2,7 @@
 // write what Badger lacks.
 //
 // Badger lacks a part of the state while a flush is written in several transactions, and after a
-// flush that has held records back. During that time it has a marker, which names one of two redo
+// flush that has deferred records. During that time it has a marker, which names one of two redo
 // files. The invariant is:
 //
 //	Badger plus the redo file that the marker names is the complete state at the marker's index.

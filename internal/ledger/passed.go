@@ -12,16 +12,16 @@ type Detour struct {
 // TooLong reports whether the list has ended early.
 func (d *Detour) TooLong() bool { return d.Max > 0 && d.Passed > d.Max }
 
-type detourKey struct{}
+type passedKey struct{}
 
 // WithDetour returns a context whose lists count in d.
 func WithDetour(ctx context.Context, d *Detour) context.Context {
-	return context.WithValue(ctx, detourKey{}, d)
+	return context.WithValue(ctx, passedKey{}, d)
 }
 
-// detourOf returns the Detour of a context, or a new one without a bound.
-func detourOf(ctx context.Context) *Detour {
-	if d, ok := ctx.Value(detourKey{}).(*Detour); ok {
+// passedOf returns the Detour of a context, or a new one without a bound.
+func passedOf(ctx context.Context) *Detour {
+	if d, ok := ctx.Value(passedKey{}).(*Detour); ok {
 		return d
 	}
 	return &Detour{}

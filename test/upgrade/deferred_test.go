@@ -12,7 +12,7 @@ import (
 
 // After a kill under load, a part of the state is in one of two redo files. The older program
 // completes or rebuilds that state, and loses no due time.
-func TestRollbackWithHeldBackRecords(t *testing.T) {
+func TestRollbackWithDeferredRecords(t *testing.T) {
 	older, _ := programs(t)
 	newer := program(t, "", "holdback")
 	for _, redo := range []string{"REDO", "REDO2"} {
