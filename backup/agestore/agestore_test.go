@@ -97,6 +97,9 @@ func TestCauses(t *testing.T) {
 
 func TestConfig(t *testing.T) {
 	key := must(age.GenerateX25519Identity()).String()
+	if _, err := New(nil, Config{Identities: key}); err == nil {
+		t.Error("a missing store is accepted")
+	}
 	for name, c := range map[string]Config{
 		"no key":        {},
 		"a typo":        {Identities: key + "X"},
