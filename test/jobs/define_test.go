@@ -209,7 +209,7 @@ func TestRunSparesJobsWhileCallsGoOn(t *testing.T) {
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustPut(chronos.Job{ID: "comes-last", Labels: map[string]string{chronos.OwnerLabel: "program"}})
 		early := chronos.Define(r.Scheduler, chronos.Job{ID: "early"}, noOrder)
-		go early.Trigger(r.Ctx, order{}, chronos.TriggerRequest{}) //nolint:errcheck // it only keeps Run waiting
+		go early.Trigger(r.Ctx, order{}, chronos.TriggerRequest{}) // it only keeps Run waiting
 		synctest.Wait()
 		r.Start()
 		r.Func("late", chronos.Every(time.Hour), nothing)

@@ -96,7 +96,7 @@ func (c *contest) propose(name string) {
 			return nil, errors.New("the contest has ended")
 		}
 	}
-	go c.proposeWith(f, g) //nolint:errcheck // a proposal may fail
+	go c.proposeWith(f, g)
 }
 
 func (c *contest) proposeWith(f *Finder, g group) error {
@@ -133,8 +133,12 @@ func (c *contest) proposeAlone() {
 	for _, name := range slices.Sorted(maps.Keys(c.groups)) {
 		f, g := c.nodes[name], groupWith(slices.DeleteFunc(slices.Collect(maps.Keys(c.nodes)), func(n string) bool { return n == name })...)
 		f.survey = func(_ context.Context, to string, text []byte) ([]byte, error) { return c.answer(to, text) }
-		if c.proposeWith(f, g) != nil && c.proposeWith(f, g) != nil {
-			c.t.Errorf("%s cannot form a cluster after %v", name, c.history)
+		err := c.proposeWith(f, g)
+		if err != nil {
+			err = c.proposeWith(f, g)
+		}
+		if err != nil {
+			c.t.Errorf("%s cannot form a cluster after %v: %v", name, c.history, err)
 		}
 	}
 }
