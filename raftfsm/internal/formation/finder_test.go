@@ -21,10 +21,9 @@ func inCluster(identity string) func(*Config) {
 // Each node learns the rest from the cards and the questions of the others, also its own address.
 func TestNodesWithPartialAnswersForm(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.start("a", discovers())
-		w.start("b", discovers("a"))
-		w.start("c", discovers("b"))
-		w.start("d", discovers("c", "d"))
+		for name, addrs := range map[string][]string{"a": nil, "b": {"a"}, "c": {"b"}, "d": {"c", "d"}} {
+			w.start(name, discovers(addrs...), func(cfg *Config) { cfg.Replicas = 7 }) // so that all four must agree
+		}
 		sleep(8 * time.Second)
 		for _, name := range []string{"a", "b", "c"} {
 			if got := w.node(name).outcome(); !strings.Contains(got, "with [a: b: c:]") || w.cardOf(name).Addr != name {
