@@ -24,17 +24,10 @@ func (a *auditor) companion(prefix, rest string) error {
 
 // companions holds what an execution says of its companions against the records.
 func (a *auditor) companions(job, exec string, x *store.Execution) error {
-	p, err := a.r.Payload(job, exec)
-	if err != nil {
-		return err
-	}
-	c, err := a.r.Checkpoint(job, exec)
-	if err != nil {
-		return err
-	}
-	old := x.Status != store.Status_STATUS_PENDING && command.LevelOf(a.r.Applied()) < command.Level4
-	if x.HasPayload != (p != nil) && !old || x.HasCheckpoint != (c != nil) {
-		return fmt.Errorf("%s: payload %v, checkpoint %v, and the records: %v, %v", exec, x.HasPayload, x.HasCheckpoint, p != nil, c != nil)
+	payload, checkpoint := a.attached["payloads/"+job+"\x00"+exec], a.attached["checkpoints/"+job+"\x00"+exec]
+	old := x.Status != store.Status_STATUS_PENDING && a.level < command.Level4
+	if x.HasPayload != payload && !old || x.HasCheckpoint != checkpoint {
+		return fmt.Errorf("%s: payload %v, checkpoint %v, and the records: %v, %v", exec, x.HasPayload, x.HasCheckpoint, payload, checkpoint)
 	}
 	return nil
 }

@@ -23,6 +23,9 @@ func (s *scenario) audit() error {
 	}
 	return s.f.st.View(func(r *store.Reader) error {
 		a := &auditor{r: r, known: s.f.successPins, references: map[ledgerKey]int{}, wait: map[string]int{}, turns: map[string]int{}, held: map[string]int{}, admitted: map[string]uint64{}, rateJobs: map[string]uint64{}, want: map[string]int{}, load: map[string]int64{}, slots: map[string]uint64{}, waitingForKey: map[string]int{}}
+		if err := a.readOnce(); err != nil {
+			return err
+		}
 		if err := a.jobs(); err != nil {
 			return err
 		}
@@ -65,6 +68,46 @@ type auditor struct {
 	rateJobs      map[string]uint64 // jobs with a rate, by key and period
 
 	known, references map[ledgerKey]int // unfinished executions that refer to a success: in memory, and by the rows
+
+	level        uint32
+	keys         []string        // of all records that a backup has
+	attached     map[string]bool // those of payloads and checkpoints
+	withParents  map[string]bool // jobs
+	failureIndex *store.FailureIndex
+	queryIndex   *store.QueryIndex
+}
+
+// readOnce reads what would otherwise be looked up for each execution, which takes most of the time of an audit.
+func (a *auditor) readOnce() (err error) {
+	if a.failureIndex, err = a.r.FailureIndex(); err != nil {
+		return err
+	}
+	if a.queryIndex, err = a.r.QueryIndex(); err != nil {
+		return err
+	}
+	a.level, a.attached, a.withParents = command.LevelOf(a.r.Applied()), map[string]bool{}, map[string]bool{}
+	return a.r.Loadable(func(raw, _ []byte) error {
+		key := string(raw)
+		a.keys = append(a.keys, key)
+		switch kind, rest, _ := strings.Cut(key, "/"); kind {
+		case "payloads", "checkpoints":
+			a.attached[key] = true
+		case "parents":
+			job, _, _ := strings.Cut(rest, "\x00")
+			a.withParents[job] = true
+		}
+		return nil
+	})
+}
+
+// eachKey calls fn with the keys of all records that a backup has.
+func (a *auditor) eachKey(fn func(key string) error) error {
+	for _, key := range a.keys {
+		if err := fn(key); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (a *auditor) jobs() error {
@@ -107,8 +150,8 @@ func (a *auditor) changes() error {
 			return errors.Join(err, fmt.Errorf("job %s has %d changes, %d in reverse, and %d in the index", job, forward, backward, want))
 		}
 	}
-	return a.r.Loadable(func(key, _ []byte) error {
-		rest, ok := strings.CutPrefix(string(key), "changes/")
+	return a.eachKey(func(key string) error {
+		rest, ok := strings.CutPrefix(key, "changes/")
 		if !ok {
 			return nil
 		}
@@ -126,8 +169,8 @@ func (a *auditor) changes() error {
 
 // orphans finds what no job has: a new one does not look for it (load, writeVersion).
 func (a *auditor) orphans() error {
-	return a.r.Loadable(func(key, _ []byte) error {
-		prefix, id, _ := strings.Cut(string(key), "/")
+	return a.eachKey(func(key string) error {
+		prefix, id, _ := strings.Cut(key, "/")
 		version := uint64(0)
 		switch prefix {
 		case "schedule":
@@ -318,9 +361,7 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 	} else if exec < c.st.PruneFrom && !slices.Contains(c.st.NewestSuccesses, exec) && a.known[ledgerKey{id, exec}] == 0 && x.Status != store.Status_STATUS_PENDING {
 		return fmt.Errorf("%s is before %s, and retention does not find it", exec, c.st.PruneFrom)
 	}
-	if err := a.failure(id, exec, x); err != nil {
-		return err
-	}
+	a.failure(id, exec, x)
 	if x.Status != store.Status_STATUS_PENDING {
 		if x.Slot != "" {
 			return fmt.Errorf("%s is final and holds a place of %q", exec, x.Slot)
@@ -393,7 +434,7 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 		a.want[fmt.Sprintf("waiting %s %d %s %s", store.QueueName(x.Class, id, exec), x.Rank, id, exec)]++
 		a.deadline(id, exec, x)
 	case store.Wait_WAIT_ROOM:
-		mayBeStranded := x.Slot == "" && !x.StartReserved && a.r.Applied().GetLevel() >= command.Level5
+		mayBeStranded := x.Slot == "" && !x.StartReserved && a.level >= command.Level5
 		if x.Slot != rec.Definition.ConcurrencyKey && !mayBeStranded {
 			return fmt.Errorf("%s waits for room with a place of %q", exec, x.Slot)
 		}

@@ -12,14 +12,10 @@ import (
 )
 
 // failure notes the entry that the index of failures must have for a row.
-func (a *auditor) failure(id, exec string, x *store.Execution) error {
-	i, err := a.r.FailureIndex()
-	if err != nil || i == nil {
-		return err
-	}
-	successor, err := a.r.QueryIndex()
-	if err != nil || store.QueryIndexCovers(successor, id, exec) {
-		return err
+func (a *auditor) failure(id, exec string, x *store.Execution) {
+	i := a.failureIndex
+	if i == nil || store.QueryIndexCovers(a.queryIndex, id, exec) {
+		return
 	}
 	covers := i.Complete || id < i.Job || id == i.Job && exec <= i.Execution
 	switch x.Status {
@@ -28,7 +24,6 @@ func (a *auditor) failure(id, exec string, x *store.Execution) error {
 			a.want[fmt.Sprintf("failure %v", store.Failure{Status: x.Status, Due: x.Due, Job: id, Exec: exec})]++
 		}
 	}
-	return nil
 }
 
 // failures takes away what the index of failures holds.
@@ -75,8 +70,12 @@ func failureIndex(t *testing.T, st *store.Store) (i *store.FailureIndex, entries
 func (s *scenario) auditFailures() error {
 	return s.f.st.View(func(r *store.Reader) error {
 		a := &auditor{r: r, want: map[string]int{}}
+		if err := a.readOnce(); err != nil {
+			return err
+		}
 		err := r.AllExecutions("", "", func(job, exec string, x *store.Execution) (bool, error) {
-			return true, a.failure(job, exec, x)
+			a.failure(job, exec, x)
+			return true, nil
 		})
 		if err := errors.Join(err, a.failures()); err != nil {
 			return err

@@ -36,6 +36,9 @@ func (s *scenario) output() []byte {
 // parents holds the parents of an execution against its record: there are as many as it says, in
 // the order of their ends.
 func (a *auditor) parents(job, exec string, x *store.Execution) error {
+	if !a.withParents[job] && x.ParentCount == 0 && x.Origin != store.Origin_ORIGIN_FOLLOW {
+		return nil
+	}
 	n, last, depth := uint64(0), uint64(0), int32(0)
 	err := a.r.Parents(job, exec, 0, func(number uint64, p *store.Parent) (bool, error) {
 		if n++; number != n || p.Sequence <= last {
