@@ -9,6 +9,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/chronos-go/chronos/internal/testutil/testseed"
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
@@ -76,6 +77,30 @@ func TestReplay(t *testing.T) {
 			copySnapshot(t, first, second)
 			sameState(t, "snapshot", dump(t, first), dump(t, second))
 			sameState(t, "snapshot in the middle", want, dump(t, replay(t, second, s.logs, rnd)))
+		})
+	}
+}
+
+// TestReplayVaried is TestReplay for scenarios that each dwell on a few features, and move on to the newest level.
+func TestReplayVaried(t *testing.T) {
+	t.Parallel()
+	for n := range uint64(*replayEntries / 100) {
+		seed := testseed.Seed(t)*1_000 + n
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			v := newVaried(t, seed, command.Level-uint32(n%2), 0)
+			for i := range 150 {
+				if i == 75 {
+					v.raise(command.Level)
+				}
+				v.steps(1)
+				if v.isCramped { // the audit does not expect a contender that is postponed
+					continue
+				}
+				if err := v.audit(); err != nil {
+					t.Fatalf("after entry %d: %v", len(v.logs), err)
+				}
+			}
+			sameState(t, "restarts", dump(t, v.f.st), dump(t, replayRestarting(t, memoryStore(t), v.logs)))
 		})
 	}
 }

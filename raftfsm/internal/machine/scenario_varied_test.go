@@ -20,13 +20,14 @@ import (
 // repeated commands, edits of one field, bursts, and all that the planner sends.
 type varied struct {
 	*scenario
-	kinds   []func() *command.Command // as often as each is to come
-	traits  []func(*store.Definition) // that its jobs have in common
-	burst   int                       // how many triggers come at once
-	ahead   int64                     // by how much the clock is wrong
-	drifts  bool                      // the clock jumps
-	hasty   bool                      // commands may need a higher feature level, which no proposer allows itself
-	cursors []*command.Command        // commands that have left work for a repetition
+	kinds     []func() *command.Command // as often as each is to come
+	traits    []func(*store.Definition) // that its jobs have in common
+	burst     int                       // how many triggers come at once
+	ahead     int64                     // by how much the clock is wrong
+	drifts    bool                      // the clock jumps
+	hasty     bool                      // commands may need a higher feature level, which no proposer allows itself
+	isCramped bool                      // see cramped
+	cursors   []*command.Command        // commands that have left work for a repetition
 }
 
 // newVaried begins a scenario at a feature level. burst may be 0.
@@ -34,7 +35,7 @@ func newVaried(t testing.TB, seed uint64, level uint32, burst int) *varied {
 	v := &varied{scenario: newScenario(t, seed), burst: burst}
 	v.keeps, v.saves, v.follows, v.grouped = true, v.oneIn(2), v.oneIn(3), level >= command.Level5 && v.oneIn(2)
 	v.drifts, v.hasty = v.oneIn(3), v.oneIn(8)
-	if burst == 0 && v.oneIn(8) {
+	if v.isCramped = burst == 0 && v.oneIn(8); v.isCramped {
 		v.cramped()
 	}
 	v.jobs = v.jobs[:1+v.pick(4)]
