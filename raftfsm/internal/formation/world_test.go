@@ -128,7 +128,10 @@ func (w *world) run(name string, adjust ...func(*Config)) *node {
 	}
 	w.locked(func() { w.nodes[name] = n })
 	w.serve(name, func(_ context.Context, text []byte) ([]byte, error) { return n.Answer(text) })
-	w.running.Go(func() { n.Run(w.ctx) })
+	w.running.Go(func() {
+		time.Sleep(time.Nanosecond) // until the test has set up the rest
+		n.Run(w.ctx)
+	})
 	return n
 }
 
