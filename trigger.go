@@ -4,13 +4,15 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"iter"
+	"math"
 	"time"
 
-	"github.com/google/uuid"
-
+	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
+	"github.com/google/uuid"
 )
 
 // TriggerRequest has the options of a Trigger. The zero value triggers the job as it is
@@ -166,3 +168,30 @@ func (s *Scheduler) CancelTrigger(ctx context.Context, executionID string) error
 
 // hexID formats a UUID for use in an execution's ID.
 func hexID(id uuid.UUID) string { return fmt.Sprintf("%x", id[:]) }
+
+// WaitingTrigger is a trigger that waits for its time.
+type WaitingTrigger struct {
+	ID string // of its execution
+	At time.Time
+}
+
+// WaitingTriggers lists the triggers of a job that JobState.Triggers counts, earliest TriggerRequest.At first.
+// While the job is paused, these times may have passed.
+func (s *Scheduler) WaitingTriggers(ctx context.Context, job string) iter.Seq2[WaitingTrigger, error] {
+	return func(yield func(WaitingTrigger, error) bool) {
+		if err := checkID("job", job); err != nil {
+			yield(WaitingTrigger{}, err)
+			return
+		}
+		from := store.TriggerEntry{At: math.MinInt64}
+		ledger.Pages(ctx, s.source(), func(r *store.Reader) (items []WaitingTrigger, more bool, err error) {
+			err = r.WaitingTriggers(job, from, func(t store.TriggerEntry) (bool, error) {
+				if from, more = t, len(items) == ledger.PageSize; !more {
+					items = append(items, WaitingTrigger{ID: store.JoinID(job, t.Exec), At: timeFrom(t.At)})
+				}
+				return !more, nil
+			})
+			return items, more, err
+		})(yield)
+	}
+}
