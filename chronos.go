@@ -198,7 +198,7 @@ type Scheduler struct {
 	heldListener *agent.HeldListener // nil without Cluster.FastTakeover
 
 	defined    *definitions
-	locks      heldLocks
+	locks      ownLocks
 	revisions  revisions
 	retiring   retiring
 	unrepaired unrepairedCounts

@@ -174,8 +174,8 @@ func (s *Scheduler) releaseLocks(locks []*Lock) {
 	}
 }
 
-// heldLocks has the locks that this process holds, and wakes the calls that wait for one.
-type heldLocks struct {
+// ownLocks has the locks that this process has taken, and wakes the calls that wait for one.
+type ownLocks struct {
 	mu    sync.Mutex
 	locks map[*Lock]struct{}
 	wake  chan struct{} // closed when a lock may be free; nil if nobody waits
@@ -183,7 +183,7 @@ type heldLocks struct {
 
 // addIfValid adds a lock if it is still valid, and reports whether it was. valid runs under h.mu, so
 // loseAll cannot miss the lock between the check and the addition.
-func (h *heldLocks) addIfValid(l *Lock, valid func() bool) bool {
+func (h *ownLocks) addIfValid(l *Lock, valid func() bool) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if !valid() {
@@ -197,7 +197,7 @@ func (h *heldLocks) addIfValid(l *Lock, valid func() bool) bool {
 }
 
 // drop removes a lock and ends its context. It reports whether the lock was still held.
-func (h *heldLocks) drop(l *Lock) bool {
+func (h *ownLocks) drop(l *Lock) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	_, ok := h.locks[l]
@@ -207,7 +207,7 @@ func (h *heldLocks) drop(l *Lock) bool {
 }
 
 // loseAll ends the contexts of all locks, removes them, and returns them.
-func (h *heldLocks) loseAll(cause error) []*Lock {
+func (h *ownLocks) loseAll(cause error) []*Lock {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	lost := make([]*Lock, 0, len(h.locks))
@@ -220,7 +220,7 @@ func (h *heldLocks) loseAll(cause error) []*Lock {
 }
 
 // mayBeFree returns a channel that is closed when a lock may have become free.
-func (h *heldLocks) mayBeFree() <-chan struct{} {
+func (h *ownLocks) mayBeFree() <-chan struct{} {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.wake == nil {
@@ -230,7 +230,7 @@ func (h *heldLocks) mayBeFree() <-chan struct{} {
 }
 
 // wakeWaiters wakes the callers that wait for a lock.
-func (h *heldLocks) wakeWaiters() {
+func (h *ownLocks) wakeWaiters() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.wake != nil {

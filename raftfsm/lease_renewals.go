@@ -238,9 +238,9 @@ func (n *Node) Deposed(node string, incarnation uint64) bool {
 	return !renewedSinceElection
 }
 
-// mayHoldLease reports whether a process with a node's name may still have a valid lease, as far as this
+// mayHaveLease reports whether a process with a node's name may still have a valid lease, as far as this
 // leader can know. Until that ends, another process must not take over the name.
-func (n *Node) mayHoldLease(node string) bool {
+func (n *Node) mayHaveLease(node string) bool {
 	at := n.renewals.lastRenewalOfNode(node)
 	if since := n.leadership.leadsSince.Load(); since != nil && since.After(at) {
 		at = *since // it may have renewed at the previous leader until then

@@ -17,7 +17,7 @@ import (
 )
 
 // proposer commits all commands. It packs those that wait into one log entry, so that consensus and
-// fsync cost time per entry, not per command. Several lanes take turns, so that Raft syncs the next
+// fsync cost time per entry, not per command. Several workers take turns, so that Raft syncs the next
 // entries while the state machine applies one. Each caller gets the results of its own commands.
 //
 // If Raft answers "leadership lost", or not at all, the entry may be applied or not. Then the
@@ -37,17 +37,17 @@ type proposer struct {
 	forward func(ctx context.Context, body []byte) (results []*Result, index uint64, err error)
 
 	queue        chan *request
-	packing      chan struct{}         // held by the lane that packs
-	usingReserve chan struct{}         // one element for each lane that proposes on a full disk
+	packing      chan struct{}         // held by the worker that packs
+	usingReserve chan struct{}         // one element for each worker that proposes on a full disk
 	leftOver     *request              // did not fit into the last entry; guarded by packing
 	diskFullErr  atomic.Pointer[error] // from the newest check; nil if there was free space
 
 	closing       chan struct{} // no new requests
 	abort         chan struct{} // no more waiting
-	ended         chan struct{} // the lanes have ended
+	ended         chan struct{} // the workers have ended
 	once          sync.Once
 	abortOnce     sync.Once
-	tasks         sync.WaitGroup // the lanes, and the goroutines that they start
+	tasks         sync.WaitGroup // the workers, and the goroutines that they start
 	raftCalls     sync.WaitGroup // futures that Raft still owes an answer
 	pendingInRaft atomic.Int64
 }
@@ -59,13 +59,13 @@ type stopper interface {
 }
 
 const (
-	lanes      = 4
+	workers    = 4
 	queueDepth = 1024
-	// lanesOnFullDisk is how many entries may be under way on a full disk. reserveEntry has space for them.
-	lanesOnFullDisk = 2
-	// pendingInRaftMax is how many entries Raft may owe an answer before a lane waits for its own, instead
+	// workersOnFullDisk is how many entries may be under way on a full disk. reserveEntry has space for them.
+	workersOnFullDisk = 2
+	// pendingInRaftMax is how many entries Raft may owe an answer before a worker waits for its own, instead
 	// of proposing it again. Each retry adds to the log.
-	pendingInRaftMax = 4 * lanes
+	pendingInRaftMax = 4 * workers
 	retryMin         = 5 * time.Millisecond
 	retryMax         = 250 * time.Millisecond
 	// diskPollInterval is how often the disk is checked while an entry waits. If it is full, the
@@ -76,15 +76,15 @@ const (
 var errNoAnswer = errors.New("no answer from Raft in time")
 
 // newProposer starts a proposer, whose functions and limits the caller has set. Several goroutines
-// (lanes) commit batches in turns.
+// (workers) commit batches in turns.
 func newProposer(p *proposer) *proposer {
 	p.queue = make(chan *request, queueDepth)
 	p.packing = make(chan struct{}, 1)
-	p.usingReserve = make(chan struct{}, lanesOnFullDisk)
+	p.usingReserve = make(chan struct{}, workersOnFullDisk)
 	p.closing = make(chan struct{})
 	p.abort = make(chan struct{})
 	p.ended = make(chan struct{})
-	for range lanes {
+	for range workers {
 		p.tasks.Go(p.commitBatches)
 	}
 	go func() {

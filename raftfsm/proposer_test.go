@@ -147,7 +147,7 @@ func TestProposerPacksAndAnswersInOrder(t *testing.T) {
 		if total != 20*(67+2*67+3*66) || len(f.seen()) > total/20 {
 			t.Errorf("%d commands in %d entries", total, len(f.seen()))
 		}
-		if f.most.Load() > lanes {
+		if f.most.Load() > workers {
 			t.Errorf("%d entries under way at once", f.most.Load())
 		}
 	})
@@ -212,7 +212,7 @@ func TestProposerCancel(t *testing.T) {
 			return err
 		}
 		var wg sync.WaitGroup
-		for range lanes { // the lanes are busy with these
+		for range workers { // the workers are busy with these
 			wg.Go(func() {
 				if err := try(time.Second); !errors.Is(err, cause) || !errors.Is(err, ErrUncertain) {
 					t.Errorf("under way: %v", err)
@@ -232,7 +232,7 @@ func TestProposerCancel(t *testing.T) {
 			t.Errorf("canceled before: %v", err)
 		}
 		time.Sleep(2 * time.Minute)
-		if len(f.seen()) != lanes {
+		if len(f.seen()) != workers {
 			t.Errorf("%d entries, a withdrawn command was proposed", len(f.seen()))
 		}
 	})
@@ -291,7 +291,7 @@ func TestProposerForgottenFuture(t *testing.T) {
 		if _, err := p.propose(ctx, []*Command{noted("", 0)}); !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, ErrUncertain) {
 			t.Errorf("got %v", err)
 		}
-		if len(f.seen()) > pendingInRaftMax+lanes {
+		if len(f.seen()) > pendingInRaftMax+workers {
 			t.Errorf("%d attempts: each one grows the log", len(f.seen()))
 		}
 		start := time.Now()
@@ -453,7 +453,7 @@ func fullUnderLoad(t *testing.T, with func(*fakeRaft, *proposer)) {
 		wg.Go(call)
 	}
 	wg.Wait()
-	if n := open.Load(); n < lanes || n > 2*lanes || sure.Load() != 100-n { // each lane had an entry of up to two commands
+	if n := open.Load(); n < workers || n > 2*workers || sure.Load() != 100-n { // each worker had an entry of up to two commands
 		t.Errorf("%d calls are uncertain, %d are not", open.Load(), sure.Load())
 	}
 }
@@ -468,7 +468,7 @@ func TestProposerSparesTheReserve(t *testing.T) {
 		})
 		defer f.end(p)
 		var wg sync.WaitGroup
-		for range 3 * lanes {
+		for range 3 * workers {
 			wg.Go(func() {
 				if _, err := p.propose(t.Context(), []*Command{noted("", command.MaxBytes-1_000)}); err != nil {
 					t.Error(err)

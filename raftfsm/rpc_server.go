@@ -176,7 +176,7 @@ func (srv *rpcServer) changeMembers(from string, f frame) (code byte, answer []b
 		}
 		err = srv.node.admit(from, f.body)
 	case askLeave: // the node has lost its disk, and wants to join again
-		if srv.node.mayHoldLease(from) {
+		if srv.node.mayHaveLease(from) {
 			return replyRefused, []byte(fmt.Sprintf("a process that is node %q is alive: give this one another name", from))
 		}
 		err = srv.node.removeOnce(context.Background(), from)

@@ -19,8 +19,8 @@ const (
 	lockNotice = 100 * time.Millisecond
 )
 
-// errHeld is the error of tryLock when another process has the lock.
-var errHeld = errors.New("lock is held")
+// errTaken is the error of tryLock when another process has the lock.
+var errTaken = errors.New("lock is held")
 
 // DirLock is an exclusive lock on a directory. The operating system releases it when the process
 // ends, in whatever way.
@@ -75,7 +75,7 @@ func HoldDir(dir string) (release func(), err error) {
 	}
 	if err := tryLockShared(f); err != nil {
 		_ = f.Close()
-		if errors.Is(err, errHeld) {
+		if errors.Is(err, errTaken) {
 			return nil, fmt.Errorf("%w: %q is open in %s", ErrLocked, dir, readHolder(path))
 		}
 		return nil, fmt.Errorf("cannot lock %q: %w", dir, err)
@@ -93,7 +93,7 @@ func lockWithin(interrupt <-chan struct{}, path, dir string, limit time.Duration
 	}
 	for waited := time.Duration(0); ; waited += lockRetry {
 		err = tryLock(f)
-		if !errors.Is(err, errHeld) || waited >= limit {
+		if !errors.Is(err, errTaken) || waited >= limit {
 			break
 		}
 		if waited == lockNotice { // a shorter wait is not worth a notice
@@ -111,7 +111,7 @@ func lockWithin(interrupt <-chan struct{}, path, dir string, limit time.Duration
 	}
 	if err != nil {
 		_ = f.Close()
-		if errors.Is(err, errHeld) {
+		if errors.Is(err, errTaken) {
 			return nil, &lockedError{dir, readHolder(path).String()}
 		}
 		return nil, fmt.Errorf("cannot lock %q: %w", dir, err)

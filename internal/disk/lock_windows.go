@@ -11,7 +11,7 @@ import (
 // other processes read a locked range, and they want to know who holds the lock.
 const lockOffset = 1 << 30
 
-// tryLock locks a file without waiting; errHeld if another process has it.
+// tryLock locks a file without waiting; errTaken if another process has it.
 func tryLock(f *os.File) error { return lockFile(f, windows.LOCKFILE_EXCLUSIVE_LOCK) }
 
 // tryLockShared is tryLock for a process that only reads. Several can have the lock at once.
@@ -21,7 +21,7 @@ func lockFile(f *os.File, flags uint32) error {
 	at := &windows.Overlapped{Offset: lockOffset}
 	err := windows.LockFileEx(windows.Handle(f.Fd()), flags|windows.LOCKFILE_FAIL_IMMEDIATELY, 0, 1, 0, at)
 	if errors.Is(err, windows.ERROR_LOCK_VIOLATION) || errors.Is(err, windows.ERROR_IO_PENDING) {
-		return errHeld
+		return errTaken
 	}
 	return err
 }

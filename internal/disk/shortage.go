@@ -62,9 +62,9 @@ func (g *Guard) CheckOpen(dir string) error {
 	if err != nil {
 		return g.Explain(err)
 	}
-	var held []*os.File
+	var opened []*os.File
 	defer func() {
-		for _, f := range held {
+		for _, f := range opened {
 			_ = f.Close()
 		}
 	}()
@@ -73,7 +73,7 @@ func (g *Guard) CheckOpen(dir string) error {
 		if err != nil {
 			return g.Explain(err)
 		}
-		held = append(held, f)
+		opened = append(opened, f)
 	}
 	return g.CheckNewFiles()
 }

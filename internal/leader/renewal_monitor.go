@@ -67,7 +67,7 @@ func (l *leader) updateUnschedulable(sessions map[string]*store.Session) {
 		}
 	}
 	if len(cmds) > 0 {
-		l.commitHolds(cmds)
+		l.commitSchedulable(cmds)
 	}
 }
 
@@ -89,9 +89,9 @@ func (l *leader) schedulabilityCommand(node string, sess *store.Session, now tim
 	return &raftfsm.Command{Now: now.UnixNano(), Body: &raftfsm.Command_Hold{Hold: body}}
 }
 
-// commitHolds commits Hold commands, which stop (Held) or resume the assignment of attempts to a node,
+// commitSchedulable commits Hold commands, which stop (Held) or resume the assignment of attempts to a node,
 // and logs each stop. It tries once and briefly, because the leader's next check decides again.
-func (l *leader) commitHolds(cmds []*raftfsm.Command) {
+func (l *leader) commitSchedulable(cmds []*raftfsm.Command) {
 	ctx, cancel := context.WithTimeout(l.ctx, l.Lease/RenewalsPerLease)
 	defer cancel()
 	results, err := l.Node.Propose(ctx, cmds)

@@ -11,20 +11,20 @@ import (
 // window is how much may be on the way before a writer has to wait.
 const window = 1 << 20
 
-// conn is a connection: two lanes, one for each direction, and two ends.
+// conn is a connection: two streams, one for each direction, and two ends.
 type conn struct {
 	net     *Network
 	mu      sync.Mutex
 	changed *sync.Cond // whenever anything has changed
-	lanes   [2]*lane
+	streams [2]*stream
 	ends    [2]*end
 	broken  bool
 }
 
-// lane is one direction of a connection.
-type lane struct {
+// stream is one direction of a connection.
+type stream struct {
 	way
-	held        bool // the link is cut
+	cut         bool // the link is cut
 	delay       time.Duration
 	chunks      []chunk
 	size        int
@@ -40,19 +40,19 @@ type chunk struct {
 func newConn(n *Network, from, to string) *conn {
 	c := &conn{net: n}
 	c.changed = sync.NewCond(&c.mu)
-	c.lanes = [2]*lane{{way: way{from, to}}, {way: way{to, from}}}
-	c.ends = [2]*end{{conn: c, out: c.lanes[0], in: c.lanes[1]}, {conn: c, out: c.lanes[1], in: c.lanes[0]}}
+	c.streams = [2]*stream{{way: way{from, to}}, {way: way{to, from}}}
+	c.ends = [2]*end{{conn: c, out: c.streams[0], in: c.streams[1]}, {conn: c, out: c.streams[1], in: c.streams[0]}}
 	return c
 }
 
-// setLink sets the delay of one direction of the connection, and whether its data is held back
+// setLink sets the delay of one direction of the connection, and whether its data is kept back
 // because the link is cut.
-func (c *conn) setLink(w way, held bool, delay time.Duration) {
+func (c *conn) setLink(w way, cut bool, delay time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, l := range c.lanes {
+	for _, l := range c.streams {
 		if l.way == w {
-			l.held, l.delay = held, delay
+			l.cut, l.delay = cut, delay
 		}
 	}
 	c.changed.Broadcast()
@@ -74,7 +74,7 @@ func (c *conn) wake() {
 
 // scheduleArrival returns when data that is sent now arrives, and wakes the reader then. Data never
 // overtakes earlier data.
-func (c *conn) scheduleArrival(l *lane) time.Time {
+func (c *conn) scheduleArrival(l *stream) time.Time {
 	if l.delay == 0 && !l.lastArrival.After(time.Now()) {
 		return time.Time{} // at once
 	}
@@ -88,14 +88,14 @@ func (c *conn) scheduleArrival(l *lane) time.Time {
 }
 
 // arrived tells if something sent to be there at an instant is there.
-func (l *lane) arrived(at time.Time) bool {
-	return !l.held && (at.IsZero() || !at.After(time.Now()))
+func (l *stream) arrived(at time.Time) bool {
+	return !l.cut && (at.IsZero() || !at.After(time.Now()))
 }
 
 // end is one of the two ends.
 type end struct {
 	conn          *conn
-	in, out       *lane
+	in, out       *stream
 	closed        bool
 	readDeadline  deadline
 	writeDeadline deadline

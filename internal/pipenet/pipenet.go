@@ -130,14 +130,14 @@ func (s *linkState) lag() time.Duration {
 }
 
 // connect creates and registers a connection between two addresses. Each of its two directions
-// (lanes) inherits any cut or delay that the test has set for that link.
+// (streams) inherits any cut or delay that the test has set for that link.
 func (n *Network) connect(from, to string) *conn {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	c := newConn(n, from, to)
-	for _, l := range c.lanes {
+	for _, l := range c.streams {
 		if s := n.links[l.way]; s != nil {
-			l.held, l.delay = s.cut, s.delay
+			l.cut, l.delay = s.cut, s.delay
 		}
 	}
 	if n.conns == nil {
@@ -247,7 +247,7 @@ func (n *Network) Die(addr string) {
 // returns true. The caller holds n.mu.
 func (n *Network) reset(matches func(way) bool) {
 	for c := range n.conns {
-		if matches(c.lanes[0].way) {
+		if matches(c.streams[0].way) {
 			c.reset()
 			delete(n.conns, c)
 		}
