@@ -30,3 +30,11 @@ func TestFieldNumbers(t *testing.T) {
 		}
 	}
 }
+
+func TestMalformedFieldsAreRefused(t *testing.T) {
+	for name, b := range map[string][]byte{"in a tag": {0x80}, "in a number": {jobVersion << 3, 0x80}, "in bytes": {jobDefinition<<3 | 2, 5}} {
+		if newJobHeadDecoder().UnmarshalVT(b) == nil {
+			t.Errorf("a record that ends %s is accepted", name)
+		}
+	}
+}

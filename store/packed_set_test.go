@@ -53,6 +53,63 @@ func TestPackedSetAgainstModel(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
+	wantDigest(t, s, 0x296f7e837a496eeb)
+}
+
+// Changes reach pages that are far apart, and a set that has lost all its pages takes entries again.
+func TestPackedSetWithManyPages(t *testing.T) {
+	const set, size = setID(7), 3 * pageGapMax
+	s := open(t, Options{InMemory: true})
+	entry := func(n int) []byte { return fmt.Appendf(nil, "%03d%s", n, strings.Repeat("x", pageSize)) } // a page for each
+	apply := func(add bool, numbers ...int) (written int) {
+		var changes []setChange
+		for _, n := range numbers {
+			changes = append(changes, setChange{entry(n), add})
+		}
+		change(t, s, func(tx *Tx) error {
+			err := new(setWriter).change(tx, set, changes)
+			written, _ = tx.Size()
+			return err
+		})
+		return written
+	}
+	wantFirst := func(want string) {
+		t.Helper()
+		var got []string
+		err := s.View(func(r *Reader) error {
+			return r.eachInSet(set, nil, func(e []byte) (bool, error) { got = append(got, string(e[:3])); return len(got) < 2, nil })
+		})
+		if err != nil || fmt.Sprint(got) != want {
+			t.Errorf("the set begins with %v, %v; want %s", got, err, want)
+		}
+	}
+	var all []int
+	for n := range size {
+		all = append(all, n)
+	}
+	apply(true, all...)
+	if written := apply(false, 1, 5, size-2); written != 3 {
+		t.Errorf("removing three entries has written %d pages", written)
+	}
+	wantFirst("[000 002]")
+	apply(false, all...)
+	wantFirst("[]")
+	apply(true, 3)
+	wantFirst("[003]")
+	wantDigest(t, s, 0xb72704a5297ab7db)
+}
+
+func TestMalformedPagesAreRefused(t *testing.T) {
+	for name, page := range map[string][]byte{
+		"no length":         {0},
+		"shares too much":   {1, 0},
+		"ends in an entry":  {0, 2, 'x'},
+		"too long an entry": appendEntry(nil, nil, make([]byte, entryMax+1)),
+	} {
+		if err := new(entryList).addPage(nil, page); !errors.Is(err, ErrCorrupt) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
 }
 
 // FuzzPage: a page is refused, or has entries that survive encoding.
@@ -60,6 +117,7 @@ func FuzzPage(f *testing.F) {
 	var w setWriter
 	f.Add(w.encode([][]byte{[]byte("a"), []byte("ab"), []byte("b")}))
 	f.Add([]byte{5, 1, 'x'})
+	f.Add([]byte{0, 2, 'a', 'b', 1, 0})
 	f.Fuzz(func(t *testing.T, page []byte) {
 		var first, second entryList
 		if first.addPage(nil, page) != nil {

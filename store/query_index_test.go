@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/chronos-go/chronos/store/internal/codec"
+	"github.com/chronos-go/chronos/store/internal/record"
 )
 
 // indexedStore returns a store whose query index is complete.
@@ -64,22 +65,59 @@ func TestUndoneWritesLeaveIndex(t *testing.T) {
 // TestVerifyComparesQueryIndex: an index that differs from the records is damage, although the digest is right.
 func TestVerifyComparesQueryIndex(t *testing.T) {
 	x := &Execution{Due: 1, Origin: Origin_ORIGIN_TRIGGER, Status: Status_STATUS_PENDING, Key: "k"}
-	for name, key := range map[string][]byte{
-		"executions": setWaiting.lastPageKey(),
-		"jobs":       JobPaused.set().lastPageKey(),
-		"names":      append(appendNamePrefix(nil, ByKey, []byte("k")), PositionOf(1, "j", "x")...),
-	} {
-		s := indexedStore(t)
-		change(t, s, func(tx *Tx) error {
-			return errors.Join(tx.PutJob("j", &Job{Version: 1}), tx.PutSchedule("j", &Schedule{Paused: true}), tx.PutExecution("j", "x", x))
+	s := indexedStore(t)
+	change(t, s, func(tx *Tx) error {
+		return errors.Join(tx.PutJob("j", &Job{Version: 1}), tx.PutSchedule("j", &Schedule{Paused: true}), tx.PutExecution("j", "x", x))
+	})
+	paused, jobs := JobPaused.set(), &record.IndexPage{Entries: appendEntry(nil, nil, []byte("j"))}
+	name := append(appendNamePrefix(nil, ByKey, []byte("k")), PositionOf(1, "j", "x")...)
+	waiting := &record.IndexPage{Entries: appendEntry(nil, nil, []byte(PositionOf(1, "j", "x")+"\x00\x00"))}
+	type records = map[string]Message // nil deletes
+	put := func(all records) {
+		change(t, s, func(tx *Tx) (err error) {
+			for key, m := range all {
+				if m == nil {
+					err = errors.Join(err, tx.Delete([]byte(key)))
+				} else {
+					err = errors.Join(err, tx.Put([]byte(key), m))
+				}
+			}
+			return err
 		})
+	}
+	for fault, c := range map[string]struct{ damage, repair records }{
+		"no execution": {records{string(setWaiting.lastPageKey()): nil}, records{string(setWaiting.lastPageKey()): waiting}},
+		"no job":       {records{string(paused.lastPageKey()): nil}, records{string(paused.lastPageKey()): jobs}},
+		"no name":      {records{string(name): nil}, records{string(name): empty}},
+		"short key":    {records{prefixOrder: jobs}, records{prefixOrder: nil}},
+		"wrong page": {
+			records{string(paused.lastPageKey()): nil, string(paused.pageKey([]byte("a"))): jobs},
+			records{string(paused.lastPageKey()): jobs, string(paused.pageKey([]byte("a"))): nil},
+		},
+	} {
+		if put(c.damage); !errors.Is(s.Verify(t.Context()), ErrCorrupt) {
+			t.Errorf("%s: that is not taken for damage", fault)
+		}
+		put(c.repair)
 		if err := s.Verify(t.Context()); err != nil {
-			t.Fatal(err)
+			t.Fatalf("%s, repaired: %v", fault, err)
 		}
-		change(t, s, func(tx *Tx) error { return tx.Delete(key) })
-		if err := s.Verify(t.Context()); !errors.Is(err, ErrCorrupt) {
-			t.Errorf("without its %s: %v", name, err)
-		}
+	}
+	change(t, s, func(tx *Tx) error {
+		defer tx.cache.index.forget() // or the commit would correct the counts
+		return tx.Put(keyQueryIndex, &QueryIndex{Complete: true, Jobs: 2, Paused: 1})
+	})
+	if !errors.Is(s.Verify(t.Context()), ErrCorrupt) {
+		t.Error("a wrong count is not taken for damage")
+	}
+
+	put(records{string(setWaiting.lastPageKey()): jobs})
+	err := s.View(func(r *Reader) error {
+		_, _, err := r.WaitingCursor(Always).Below(PositionAfter(Always.To))
+		return err
+	})
+	if !errors.Is(err, ErrCorrupt) {
+		t.Errorf("reading an entry that is too short: %v", err)
 	}
 }
 
