@@ -11,6 +11,8 @@ var patterns = map[string]string{
 	"  down\n\ngoroutine 7":                "down",
 	"dial tcp 10.0.0.7:25: i/o timeout":    "dial tcp *: i/o timeout",
 	"order 503: send: 421 try again":       "order *: send: 421 try again",
+	"status 103, status 603, status 5x3":   "status *, status *, status *",
+	"user 7:denied, rows 3 4":              "user *:denied, rows * *",
 	"status 503 after 1.5s":                "status 503 after *",
 	"550 no mailbox <ann@example.com>":     "550 no mailbox <*>",
 	`customer "c-17" (retry 2) is unknown`: `customer "*" (retry *) is unknown`,
