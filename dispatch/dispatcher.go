@@ -144,7 +144,7 @@ func New(cfg Config) *Dispatcher {
 		due:      dueQueue{queues: make(map[queueKey]*handlerQueue)},
 		stuck:    make(map[*Attempt]struct{}),
 	}
-	d.pacer = newPacer(d.startDelayed)
+	d.pacer = newPacer(loadMetric, d.startDelayed)
 	d.workers = workers{d: d, receivers: make(map[receiverKey]*receiver)}
 	d.period.Store(&activePeriod{nodeCtx: context.Background(), drainBegun: make(chan struct{})})
 	if d.client == nil {

@@ -11,6 +11,8 @@ import (
 // an older one, a probe estimates it from how long a goroutine waits for its turn.
 
 const (
+	// loadMetric is the runtime's name for the load.
+	loadMetric = "/sched/goroutines/runnable:goroutines"
 	// unknownLoad is the load until the probe has had its turn. It is higher than any real one.
 	unknownLoad = math.MaxInt32 / 4
 	// timeSlice is how long a goroutine computes before another gets its turn: Go allows it 10 ms, and looks
@@ -23,9 +25,9 @@ const (
 	estimateSpread = 2
 )
 
-// reportedLoad returns a function that reads the load from the runtime, nil if that does not report it.
-func reportedLoad() func() int {
-	sample := []metrics.Sample{{Name: "/sched/goroutines/runnable:goroutines"}}
+// reportedLoad returns a function that reads a metric of the runtime, nil if this release of Go lacks it.
+func reportedLoad(metric string) func() int {
+	sample := []metrics.Sample{{Name: metric}}
 	if metrics.Read(sample); sample[0].Value.Kind() != metrics.KindUint64 {
 		return nil
 	}

@@ -27,8 +27,8 @@ func eachLoadSignal(t *testing.T, processors int, test func(*testing.T, *Dispatc
 		})
 	}
 	run("default", func(*Dispatcher) {})
-	if reportedLoad() != nil {
-		run("probe", func(d *Dispatcher) { d.pacer.useProbe(runtime.Gosched, d.startDelayed) })
+	if reportedLoad(loadMetric) != nil {
+		run("probe", func(d *Dispatcher) { d.pacer = newPacer("/of/a/later/release:goroutines", d.startDelayed) })
 	}
 }
 

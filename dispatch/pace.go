@@ -70,13 +70,14 @@ type pace struct {
 	tooHighSince time.Time // since when the load is too high, and may be the queue's; zero if it is not
 }
 
-// newPacer returns a pacer. It calls lookAgain when a load that was unknown is known.
-func newPacer(lookAgain func()) pacer {
+// newPacer returns a pacer that reads the load from a metric, or else estimates it. It calls lookAgain after
+// each estimate.
+func newPacer(metric string, lookAgain func()) pacer {
 	p := pacer{countProcessors: func() int { return runtime.GOMAXPROCS(0) }, running: &pacedInProcess}
 	if fakeclock.InUse() {
 		return p
 	}
-	if p.readLoad = reportedLoad(); p.readLoad == nil {
+	if p.readLoad = reportedLoad(metric); p.readLoad == nil {
 		p.useProbe(runtime.Gosched, lookAgain)
 	}
 	return p

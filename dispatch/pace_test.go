@@ -271,12 +271,28 @@ func TestDelayedAttemptsCanBeWithdrawn(t *testing.T) {
 
 // On the fake clock, computing takes no time, so that tests can expect exact start times.
 func TestNoPacingOnFakeClock(t *testing.T) {
-	if newPacer(nil).readLoad == nil {
+	if newPacer(loadMetric, nil).readLoad == nil {
 		t.Error("the real clock was taken for a fake one")
 	}
 	synctest.Test(t, func(t *testing.T) {
-		if newPacer(nil).readLoad != nil {
+		if newPacer(loadMetric, nil).readLoad != nil {
 			t.Error("the fake clock was taken for a real one")
+		}
+	})
+}
+
+// A delayed attempt starts at the moment at which a handler returns, and not at the next look at the load.
+func TestDelayedAttemptStartsWhenAHandlerReturns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newSimulatedNode(t, 1)
+		const takes = 2*paceCheck + paceCheck/2 // too short for the window to grow
+		n.handle("mail", takes, 0)
+		n.assign("mail", 0, 3)
+		for want := 1; want <= 3; want++ {
+			if started, _ := n.after(0); started != want {
+				t.Errorf("%d have started, want %d", started, want)
+			}
+			time.Sleep(takes)
 		}
 	})
 }

@@ -1,0 +1,150 @@
+package dispatch
+
+import (
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// scriptedPacer is a pacer for one processor, whose load a test sets.
+type scriptedPacer struct {
+	pacer
+	t    *testing.T
+	load int
+}
+
+// withScriptedPacer runs a test in which no trial is due at first.
+func withScriptedPacer(t *testing.T, name string, estimates bool, test func(*scriptedPacer, *handlerQueue)) {
+	t.Run(name, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			p := &scriptedPacer{t: t}
+			p.pacer = pacer{readLoad: func() int { return p.load }, estimates: estimates, processors: 1, running: new(atomic.Int64), lastTrial: time.Now()}
+			test(p, queueOf("h", 0))
+		})
+	})
+}
+
+func queueOf(handler string, priority int) *handlerQueue {
+	return &handlerQueue{queueKey: queueKey{handler, priority}}
+}
+
+// starts checks how many attempts start in a row at a load.
+func (p *scriptedPacer) starts(h *handlerQueue, load, want int) {
+	p.t.Helper()
+	got := 0
+	for p.load = load; got <= want && p.admit(h, &reading{}); {
+		got++
+	}
+	if got != want {
+		p.t.Fatalf("at a load of %d, %d attempts of %v have started, want %d", load, got, h.queueKey, want)
+	}
+}
+
+// grows checks that the window of a handler doubles at a load, until count of its attempts run.
+func (p *scriptedPacer) grows(h *handlerQueue, load, count int) {
+	p.t.Helper()
+	for p.starts(h, load, 1); h.running.Load() < int64(count); {
+		time.Sleep(windowGrowsAfter)
+		p.starts(h, load, int(h.running.Load()))
+	}
+}
+
+func (p *scriptedPacer) end(h *handlerQueue, count int) {
+	for range count {
+		p.release(h)
+	}
+}
+
+func TestRulesOfBothLoads(t *testing.T) {
+	for signal, estimates := range map[string]bool{"reported": false, "estimated": true} {
+		withScriptedPacer(t, signal+": only a higher priority passes a high load", estimates, func(p *scriptedPacer, h *handlerQueue) {
+			p.starts(h, 0, 1)
+			p.starts(queueOf("same", 0), 9, 0)
+			p.starts(queueOf("higher", 1), 9, 1)
+			p.starts(queueOf("as high", 1), 9, 0)
+		})
+		withScriptedPacer(t, signal+": earlier load counts once it has fallen", estimates, func(p *scriptedPacer, h *handlerQueue) {
+			p.grows(h, 20, 4)
+			p.end(h, 1)
+			p.starts(h, 5, 1)
+			p.end(h, 1)
+			p.starts(h, 20, 0)
+		})
+		withScriptedPacer(t, signal+": a small earlier load needs a trial", estimates, func(p *scriptedPacer, h *handlerQueue) {
+			p.starts(h, 2, 1)
+			time.Sleep(windowGrowsAfter)
+			p.starts(h, 2, 0)
+			time.Sleep(trialEvery)
+			p.starts(h, 2, 0) // the trial begins, and finds the window full
+			time.Sleep(windowGrowsAfter)
+			p.starts(h, 1, 1)
+			p.end(h, 1)
+			p.starts(h, 2, 0) // the load has risen from its lowest
+		})
+		withScriptedPacer(t, signal+": webhooks only wait", estimates, func(p *scriptedPacer, h *handlerQueue) {
+			p.starts(h, 0, 1)
+			p.load = 9
+			due := dueQueue{queues: map[queueKey]*handlerQueue{}}
+			if !p.admit(due.queueOf(&Attempt{Handler: "h", Webhook: &Webhook{}}), &reading{}) {
+				p.t.Error("a webhook is delayed")
+			}
+		})
+	}
+}
+
+func TestRulesOfAReportedLoad(t *testing.T) {
+	withScriptedPacer(t, "only a lasting load shrinks the window", false, func(p *scriptedPacer, h *handlerQueue) {
+		p.grows(h, 0, 8)
+		p.end(h, 1)
+		p.starts(h, 7, 0)
+		p.starts(h, 0, 1)
+		time.Sleep(windowShrinksAfter)
+		p.end(h, 1)
+		p.starts(h, 7, 0)
+		p.starts(h, 0, 1)
+
+		p.end(h, 1)
+		p.starts(h, 5, 0)
+		time.Sleep(windowShrinksAfter)
+		p.starts(h, 5, 0)
+		p.end(h, 6)
+		p.starts(h, 0, 1) // two of the seven have waited
+	})
+	withScriptedPacer(t, "a window does not grow while nothing is due", false, func(p *scriptedPacer, h *handlerQueue) {
+		p.starts(h, 0, 1)
+		time.Sleep(time.Hour)
+		p.noteDue(h, &reading{})
+		p.starts(h, 0, 0)
+	})
+	withScriptedPacer(t, "a handler that was quick is not blamed for earlier load", false, func(p *scriptedPacer, h *handlerQueue) {
+		h.quick.Store(true)
+		p.load = 9
+		p.noteDue(h, &reading{})
+		p.grows(h, 9, 2)
+	})
+}
+
+func TestRulesOfAnEstimatedLoad(t *testing.T) {
+	withScriptedPacer(t, "the first estimate is the earlier load, and may double", true, func(p *scriptedPacer, h *handlerQueue) {
+		p.starts(h, unknownLoad, 1)
+		p.starts(h, 10, 0)
+		time.Sleep(windowGrowsAfter)
+		p.starts(h, 20, 1)
+		p.end(h, 1)
+		p.starts(h, 21, 0)
+	})
+	withScriptedPacer(t, "attempts that have ended are blamed, too", true, func(p *scriptedPacer, h *handlerQueue) {
+		p.grows(h, 0, 8)
+		p.end(h, 8)
+		p.starts(h, unknownLoad, 1)
+		p.starts(h, 7, 0)
+		p.starts(h, 0, 0)
+	})
+	withScriptedPacer(t, "few of many that compute leave the window", true, func(p *scriptedPacer, h *handlerQueue) {
+		p.grows(h, 0, 8)
+		p.starts(h, 3, 0)
+		p.end(h, 1)
+		p.starts(h, 0, 1)
+	})
+}
