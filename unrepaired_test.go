@@ -36,6 +36,9 @@ func TestCostlyCountsOfFailuresAreReused(t *testing.T) {
 		want("a", 1, 2)
 		want("c", 0, 0)
 		want("", 2, 2)
+		if _, err := s.UnrepairedFailures(t.Context(), "no ID"); !errors.Is(err, ErrInvalid) {
+			t.Errorf("with an invalid ID: %v", err)
+		}
 		time.Sleep(reuseFailuresFor)
 		want("a", 0, 0)
 
@@ -85,7 +88,7 @@ func TestSummariesOfFailures(t *testing.T) {
 			putExecutions(t, s, "a", i, 1, &store.Execution{Status: store.Status_STATUS_FAILED, Error: "down", EndedAt: start.Add(end).UnixNano()})
 		}
 		putExecutions(t, s, "b", 0, 1, &store.Execution{Status: store.Status_STATUS_PENDING, Failures: 1, Error: "slow"})
-		for want, q := range map[string]Query{"down 4 1ns 4ns": {}, "down 1 3ns 3ns": {Limit: 1}, "slow 1": {Stage: StageRetrying}} {
+		for want, q := range map[string]Query{"down 4 1ns 4ns": {}, "down 1 3ns 3ns": {Job: "a", Limit: 1}, "slow 1": {Stage: StageRetrying}} {
 			groups, err := s.ErrorGroups(t.Context(), q)
 			if err != nil || len(groups) != 1 {
 				t.Fatalf("%+v: %+v, %v", q, groups, err)
@@ -102,9 +105,6 @@ func TestSummariesOfFailures(t *testing.T) {
 		got, err := s.UnrepairedFailures(t.Context(), "a")
 		if last := store.JoinID("a", store.ScheduledKey(start.UnixNano()+1, 1)); err != nil || got["a"].Last != last || !got["a"].LastEnd.Equal(start.Add(4)) {
 			t.Errorf("%+v, %v; want %s as the last", got, err, last)
-		}
-		if _, err := s.UnrepairedFailures(t.Context(), "no:ID"); !errors.Is(err, ErrInvalid) {
-			t.Errorf("with an invalid ID: %v", err)
 		}
 	})
 }

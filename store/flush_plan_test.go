@@ -168,6 +168,15 @@ func TestDeferLimit(t *testing.T) {
 	if len(p.deferred.Changes) != 15 || len(p.toBadger) != 5 {
 		t.Errorf("of 20 records above 1 MiB, %d are deferred and %d written", len(p.deferred.Changes), len(p.toBadger))
 	}
+
+	changes = nil
+	for n := range maxDeferredChanges + 2 {
+		changes = append(changes, memory.Change{Key: activeKey("j", fmt.Sprintf("%07d", n)), Value: value[:1], Existed: n == 0})
+	}
+	isDeferred, count := chooseDeferred(memory.NewLayer(changes, &Applied{}), nil)
+	if count != maxDeferredChanges || isDeferred[0] {
+		t.Errorf("of %d small records, %d are deferred; one that Badger has: %v", len(changes), count, isDeferred[0])
+	}
 }
 
 func TestDeferredWrittenWhenIdle(t *testing.T) {

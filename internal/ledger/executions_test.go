@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -121,6 +122,21 @@ func TestListOutlastsTheIndex(t *testing.T) {
 	}
 	if slices.Reverse(got); len(got) != PageSize+2 || !slices.IsSorted(got) {
 		t.Errorf("%d rows: %v", len(got), got)
+	}
+}
+
+// An entry without a record is damage, and not an empty row.
+func TestEntryWithoutRecordIsDamage(t *testing.T) {
+	s := newState(t)
+	s.buildIndex()
+	exec := s.put("j", &store.Execution{Due: 1, Status: failed})
+	s.commit()
+	s.must(s.write().RestartQueryIndex()) // so that the index misses the deletion
+	s.commit()
+	s.must(s.write().DeleteExecution("j", exec))
+	s.buildIndex()
+	if _, err := s.list(t.Context(), Query{}); !errors.Is(err, store.ErrCorrupt) {
+		t.Errorf("the list has ended with %v", err)
 	}
 }
 

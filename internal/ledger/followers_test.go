@@ -43,7 +43,7 @@ func TestFollowerOf(t *testing.T) {
 	follow("buried", 1, it)
 	s.putMany("buried", 2, othersBeforeFollower, &store.Execution{Status: succeeded})
 	s.put("none", unreadable(&store.Execution{Due: 1}))
-	follow("none", 2, other(2), other(6_000), other(6_001), other(6_002), other(6_003), other(6_004), unreadable(&store.Parent{}))
+	follow("none", 2, other(2), other(6_000), other(6_001), other(6_002), other(6_003), other(6_004), unreadable(other(6_005)))
 	for job, want := range map[string]bool{"waited": true, "buried": false, "none": false} {
 		s.must(s.view(func(r *store.Reader) error {
 			row, ok, err := FollowerOf(&MissingFinder{Reader: r}, job, ended)

@@ -1,10 +1,13 @@
 package badgerfix
 
 import (
+	"errors"
 	"log/slog"
 	"reflect"
+	"runtime"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/dgraph-io/badger/v4"
 	"github.com/dgraph-io/badger/v4/skl"
@@ -46,13 +49,45 @@ type logWithoutPosition struct{}
 
 func (*logWithoutPosition) Close(int64) error { return nil }
 
-// If a newer Badger lacks a field, or has it with another type, the log says what is at risk, and nothing panics.
-func TestChangedBadgerIsLogged(t *testing.T) {
+func openSmall(t *testing.T, compactors int) *badger.DB {
 	db, err := badger.Open(badger.DefaultOptions(t.TempDir()).WithLogger(nil).WithMemTableSize(1 << 20).WithValueThreshold(1 << 10).
-		WithValueLogFileSize(1 << 20).WithBlockCacheSize(1 << 10).WithNumCompactors(0))
+		WithValueLogFileSize(1 << 20).WithBlockCacheSize(1 << 10).WithNumCompactors(compactors))
 	if err != nil {
 		t.Fatal(err)
 	}
+	return db
+}
+
+// A pause stops the compactors, and does nothing else to Badger. After Detach, its end does not start them again.
+func TestPauseAndDetach(t *testing.T) {
+	db := openSmall(t, 2)
+	defer db.Close()
+	fix := Of(db, slog.New(slog.DiscardHandler))
+	write := func() error { return db.Update(func(tx *badger.Txn) error { return tx.Set([]byte("key"), nil) }) }
+	pause, err := fix.Pause(write)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := db.View(func(tx *badger.Txn) error { _, err := Get(tx, []byte("key")); return err }); err != nil {
+		t.Errorf("the memtable was empty, so Badger may have compacted all tables: %v", err)
+	}
+	if _, err := fix.Pause(func() error { return nil }); !errors.Is(err, badger.ErrBlockedWrites) {
+		t.Errorf("a second pause: %v", err)
+	}
+	fix.Detach()
+	pause.Cancel()
+	for range 100 { // those that have stopped end
+		if stacks := make([]byte, 1<<20); !strings.Contains(string(stacks[:runtime.Stack(stacks, true)]), "startCompact") {
+			return
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
+	t.Error("the compactors run")
+}
+
+// If a newer Badger lacks a field, or has it with another type, the log says what is at risk, and nothing panics.
+func TestChangedBadgerIsLogged(t *testing.T) {
+	db := openSmall(t, 0)
 	defer db.Close()
 	const descriptors, replaced, pool, metrics = "descriptors", "is replaced", "pool", "metrics"
 	for _, c := range []struct {
@@ -65,6 +100,7 @@ func TestChangedBadgerIsLogged(t *testing.T) {
 		{"mt.sl", &part{}, []string{descriptors}},
 		{"mt.wal", nil, []string{descriptors, replaced}},
 		{"mt.wal", &logWithoutPosition{}, []string{descriptors}},
+		{"mt.wal", new(int), []string{descriptors, replaced}},
 		{"flushChan", nil, []string{descriptors}},
 		{"closers.compactors", nil, []string{replaced}},
 		{"closers.updateSize", nil, []string{metrics}},
