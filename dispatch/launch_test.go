@@ -62,3 +62,19 @@ func TestLaunch(t *testing.T) {
 		}
 	})
 }
+
+// Due attempts stay where they are while Config.Wait asks for it.
+func TestWaitKeepsDueAttempts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var over, reported atomic.Bool
+		d := New(Config{Wait: func() bool { return !over.Load() }, Report: func(Result) { reported.Store(true) }})
+		defer d.Close()
+		d.Assign([]*Attempt{{ID: "x", Token: 1, Handler: "h", StartAt: time.Now()}})
+		for _, want := range []bool{false, true} {
+			over.Store(want)
+			if time.Sleep(time.Second); reported.Load() != want {
+				t.Errorf("the wait is over: %v; the attempt has ended: %v", want, !want)
+			}
+		}
+	})
+}

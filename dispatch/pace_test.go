@@ -287,12 +287,15 @@ func TestDelayedAttemptStartsWhenAHandlerReturns(t *testing.T) {
 		n := newSimulatedNode(t, 1)
 		const takes = 2*paceCheck + paceCheck/2 // too short for the window to grow
 		n.handle("mail", takes, 0)
-		n.assign("mail", 0, 3)
-		for want := 1; want <= 3; want++ {
-			if started, _ := n.after(0); started != want {
-				t.Errorf("%d have started, want %d", started, want)
+		for _, before := range []int{0, 3} { // the window must not grow during the break, either
+			n.assign("mail", 0, 3)
+			for want := before + 1; want <= before+3; want++ {
+				if started, _ := n.after(0); started != want {
+					t.Errorf("%d have started, want %d", started, want)
+				}
+				time.Sleep(takes)
 			}
-			time.Sleep(takes)
+			time.Sleep(time.Hour)
 		}
 	})
 }

@@ -217,6 +217,19 @@ func TestQueryIndexStepsAreBounded(t *testing.T) {
 	}
 }
 
+// A job that becomes active in the log entry that completes the index is counted once.
+func TestJobStartsAsTheIndexCompletes(t *testing.T) {
+	s := open(t, Options{InMemory: true})
+	change(t, s, func(tx *Tx) error { return tx.PutJob("j", &Job{Version: 1}) })
+	change(t, s, func(tx *Tx) error {
+		_, err := tx.ExtendQueryIndex(2, 1<<20, nil)
+		return errors.Join(err, tx.PutSchedule("j", &Schedule{Active: 1}))
+	})
+	if err := s.Verify(t.Context()); err != nil {
+		t.Error(err)
+	}
+}
+
 // The cursors for a period of ends have all that ended within it, and not those whose due time rules that out.
 func TestEndedCursorsPassWhatEndedElsewhere(t *testing.T) {
 	const hour = 60 * minute

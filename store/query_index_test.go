@@ -3,6 +3,7 @@ package store
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -38,6 +39,9 @@ func TestCrowdChangesFewIndexRecords(t *testing.T) {
 			err = errors.Join(err, tx.UpdateQueryIndex())
 			if written, _ := tx.Size(); written == crowd || written > crowd+crowd/25 {
 				t.Errorf("%d executions became %v in %d records", crowd, x, written)
+			}
+			if left := slices.Concat(tx.cache.index.changes[:]...); len(left) > 0 {
+				t.Errorf("%d changes stay in memory, and are made again at each update", len(left))
 			}
 			return err
 		})
