@@ -91,8 +91,7 @@ func (s *state) putMany(job string, from, count int, x *store.Execution) {
 
 // unreadable makes decoding a record fail. So a list that succeeds has not read it.
 func unreadable[M proto.Message](m M) M {
-	const number = 1 // in each record, a number
-	m.ProtoReflect().SetUnknown(protowire.AppendBytes(protowire.AppendTag(nil, number, protowire.BytesType), nil))
+	m.ProtoReflect().SetUnknown(protowire.AppendFixed32(protowire.AppendTag(nil, 1, protowire.Fixed32Type), 0)) // no record has that type there
 	return m
 }
 
