@@ -178,3 +178,21 @@ func TestCarryOnRefusesStrayEntries(t *testing.T) {
 }
 
 var carryOnSeeds = flag.Uint64("carry-on", 1, "how many random logs TestCarryOn restores")
+
+// A node that restarts between the parts of a restore, or of its abort, comes to the same state.
+func TestRestartDuringRestore(t *testing.T) {
+	t.Parallel()
+	b := triggered(keyed(&store.Definition{Handler: "h", Overlap: allowAll}), &command.Trigger{})(t, 30)
+	backup, _ := b.restoredAfter(second, true)
+	s := &backlog{scenario: newScenario(t, 1)}
+	s.commit(announced("a", 4, "h"), &command.Command{Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level}}})
+	parts := loadsOf(t, backup.f.st, "restore", s.now, true)
+	for _, c := range parts {
+		c.GetLoad().CarryOn, c.GetLoad().OnlyIfNew = true, true
+		s.commit(c)
+	}
+	if len(parts) < 5 || len(s.live) != 2 {
+		t.Errorf("after %d parts, %d attempts run", len(parts), len(s.live))
+	}
+	s.wantSameOnAllNodes()
+}

@@ -55,3 +55,42 @@ func TestTakeBack(t *testing.T) {
 	sameState(t, "replay", want, dump(t, replay(t, memoryStore(t), s.logs, rand.New(rand.NewPCG(1, 1)))))
 	sameState(t, "restarts", want, dump(t, replayRestarting(t, memoryStore(t), s.logs)))
 }
+
+// A Fire is refused if the job is not as the planner has read it, also where the version and the due time agree.
+func TestFireFromAnOlderReadIsStale(t *testing.T) {
+	t.Parallel()
+	b := newBacklog(t, command.Level, &store.Definition{Handler: "h"})
+	b.makeDue(b.now)
+	run := []*command.Run{{Due: b.now, StartAt: b.now}}
+	wantStale := func(name string, change func(*command.Fire)) {
+		c := b.fireCommand(&command.Fire{Runs: run, NextDue: b.now + second})
+		change(c.GetFire())
+		if res := b.commit(c)[0]; res.Code != command.Code_CODE_STALE {
+			t.Errorf("%s: %v", name, res)
+		}
+	}
+	wantStale("another job with this ID", func(f *command.Fire) { f.Generation-- })
+	wantStale("a run was withdrawn since", func(f *command.Fire) { f.BaseWithdrawn++ })
+	b.makeDue(never)
+	wantStale("a run of a job that is not due", func(*command.Fire) {})
+	wantStale("nothing for a job that is not due", func(f *command.Fire) { f.Runs, f.NextDue = nil, never })
+}
+
+// Due times that do not run share a record only if they have the same status and reason.
+func TestWhichRangesShareARecord(t *testing.T) {
+	t.Parallel()
+	const missed, skipped = store.Status_STATUS_MISSED, store.Status_STATUS_SKIPPED
+	b := newBacklog(t, command.Level, &store.Definition{Handler: "h"})
+	b.makeDue(second)
+	for i, step := range []struct {
+		status  store.Status
+		count   uint64
+		records uint64
+	}{{missed, 1, 1}, {missed, 1, 1}, {skipped, 1, 2}, {skipped, 0, 2}} {
+		due := int64(i+1) * second
+		b.commit(b.fireCommand(&command.Fire{NextDue: due + second, Spans: []*command.Span{{From: due, To: due, Count: step.count, Status: step.status}}}))
+		if _, st := b.state("j"); st.Rows != step.records || st.LastDue != min(due, 3*second) {
+			t.Errorf("after range %d, there are %d records, up to %d", i, st.Rows, st.LastDue)
+		}
+	}
+}

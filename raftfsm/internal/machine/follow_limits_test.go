@@ -2,6 +2,8 @@ package machine
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
@@ -168,5 +170,37 @@ func TestForgetManyParents(t *testing.T) {
 	})
 	if err != nil {
 		t.Error(err)
+	}
+}
+
+// While an end waits to be told, a job that stops following is still told of it, and of no later one. An edit
+// that is rejected leaves it a follower.
+func TestFollowerStopsWhileAnEndWaits(t *testing.T) {
+	t.Parallel()
+	b := &backlog{scenario: newFollowing(t, map[string]*store.Follow{"p": nil, "j": {Job: "p", Each: true}, "stays": {Job: "p", Each: true}})}
+	end := func() []*command.Command {
+		clear(b.live)
+		b.commit(triggerCommand(&command.Trigger{Job: "p", Execution: fmt.Sprint(len(b.logs))}))
+		return b.finishes(succeeded)
+	}
+	stop := func(note string) *command.Command {
+		c := b.edit(func(d *store.Definition) { d.Follow = nil })
+		c.Note = note
+		return c
+	}
+	tooLong := strings.Repeat("n", store.MaxRecord)
+	if b.commit(stop(tooLong))[0].Code != command.Code_CODE_REJECTED || b.commit(append(end(), stop(tooLong))...)[1].Code != command.Code_CODE_REJECTED {
+		t.Fatal("the edits are not rejected")
+	}
+	b.commit(end()...)
+	if n := len(rowsOf(b.scenario, "j")); n != 2 {
+		t.Fatalf("after rejected edits, it has followed %d of 2 ends", n)
+	}
+	before := end()
+	clear(b.live)
+	b.commit(triggerCommand(&command.Trigger{Job: "p", Execution: "later", HasOverlap: true, Overlap: allowAll}))
+	b.commit(slices.Concat(before, []*command.Command{stop("")}, b.finishes(succeeded))...)
+	if n, all := len(rowsOf(b.scenario, "j")), len(rowsOf(b.scenario, "stays")); n != 3 || all != 4 {
+		t.Errorf("it has followed %d ends, and the other follower %d", n, all)
 	}
 }

@@ -73,3 +73,42 @@ func TestRemoveNodeWithQueues(t *testing.T) {
 	}
 	sameState(t, "other batches", dump(t, s.f.st), dump(t, replay(t, memoryStore(t), s.logs, rand.New(rand.NewPCG(1, 2)))))
 }
+
+// A node that is removed before its attempts were recovered loses them. Another node repeats them, unless they were
+// for that node alone.
+func TestRemoveNodeThatHasAttempts(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		def    *store.Definition
+		status store.Status
+		reason store.Reason
+	}{
+		"for any node":   {&store.Definition{}, pending, store.Reason_REASON_NONE},
+		"for every node": {&store.Definition{EveryNode: true}, store.Status_STATUS_LOST, store.Reason_REASON_NODE},
+		"at most once":   {&store.Definition{EveryNode: true, Delivery: store.Delivery_DELIVERY_AT_MOST_ONCE}, store.Status_STATUS_LOST, store.Reason_REASON_NONE},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c.def.Handler = "h"
+			b := triggered(c.def, &command.Trigger{})(t, 1)
+			b.commit(announced("b", 4, "h"), expireCommand("a", "z:z")) // its cursor is behind all attempts
+			b.untilSwept(func(after string) *command.Command { return forgetCommand("a", after) })
+			x := rowsOf(b.scenario, "j")[0]
+			if wantEnd(t, x, c.status, c.reason); x.Losses != 1 || c.status == pending && x.Node != "b" {
+				t.Errorf("the execution is {%v}", x)
+			}
+			b.wantSameOnAllNodes()
+		})
+	}
+}
+
+// An item that was replaced on a node, which then dies before the item's start, does not run on another one.
+func TestReplacedItemOfALostNode(t *testing.T) {
+	t.Parallel()
+	b := newBacklog(t, command.Level, &store.Definition{Handler: "h"})
+	old := b.item("old", &command.Trigger{})
+	b.commit(old)
+	b.commit(b.item("new", &command.Trigger{Replace: true, At: b.now + minute}), announced("b", 4, "h"))
+	b.now -= second // by the clock of the leader, it has not started
+	b.commit(expireCommand("a", ""))
+	wantEnd(t, b.record(old.GetTrigger().Execution), store.Status_STATUS_CANCELED, store.Reason_REASON_REPLACED)
+}

@@ -62,3 +62,25 @@ func TestBufferOverflowAtLevel4(t *testing.T) {
 		t.Errorf("%d are buffered, of %d", len(st.Buffer), store.Unfinished(st))
 	}
 }
+
+func TestMayOverfillBuffer(t *testing.T) {
+	t.Parallel()
+	all, none := &store.Definition{Overlap: allowAll}, &store.Definition{}
+	onlyScheduled := &store.Definition{Overlap: allowAll, HasTriggerOverlap: true}
+	for name, c := range map[string]struct {
+		before, after *store.Definition
+		active        uint64
+		want          bool
+	}{
+		"overlaps are forbidden":     {all, none, overfullBuffer + 1, true},
+		"only those of triggers are": {all, onlyScheduled, overfullBuffer + 1, true},
+		"few are active":             {all, none, overfullBuffer, false},
+		"they stay allowed":          {all, all, overfullBuffer + 1, false},
+		"they were forbidden":        {none, none, overfullBuffer + 1, false},
+		"the job is new":             {nil, none, overfullBuffer + 1, false},
+	} {
+		if got := MayOverfillBuffer(c.before, c.after, &store.Schedule{Active: c.active}); got != c.want {
+			t.Errorf("%s: %t", name, got)
+		}
+	}
+}

@@ -300,3 +300,55 @@ func TestRetentionOfManyItemsTakesLinearWork(t *testing.T) {
 		}
 	}
 }
+
+// Retention finds a record that it has passed while it was unfinished, and one that a budget has left.
+func TestRetentionComesBackToWhatItHasPassed(t *testing.T) {
+	t.Parallel()
+	const n = skipsBeforeSavingPosition + 20
+	b := triggered(&store.Definition{Handler: "absent", Overlap: allowAll}, &command.Trigger{})(t, n)
+	b.commit(pruneCommand(&command.Prune{Before: b.now}))
+	if _, st := b.state("j"); st.PruneFrom <= b.oldest {
+		t.Fatal("retention has not passed them")
+	}
+	b.commit(cancelCommand(b.oldest))
+	b.commit(pruneCommand(&command.Prune{Before: b.now + second}))
+	if x := b.record(b.oldest); x != nil {
+		t.Errorf("the canceled one stays: {%v}", x)
+	}
+
+	b = triggered(&store.Definition{Handler: "h", Overlap: allowAll}, &command.Trigger{})(t, n)
+	for len(b.live) > 0 {
+		reports := b.finishes(store.Status_STATUS_CANCELED)
+		for _, c := range reports {
+			c.GetFinish().Log = []byte("a line")
+		}
+		clear(b.live)
+		b.commit(reports...)
+	}
+	for b.commit(pruneCommand(&command.Prune{Before: b.now + second}))[0].Count == pruneAgain {
+	}
+	if left := b.ledger(); len(left) > 0 {
+		t.Errorf("of those with logs, %v stay", left)
+	}
+}
+
+// A Prune that has removed as many versions as it may asks for another.
+func TestPruneManyVersionsInSteps(t *testing.T) {
+	t.Parallel()
+	b := newBacklog(t, command.Level, &store.Definition{Handler: "h"})
+	var edits []*command.Command
+	for version := range uint64(command.MaxRecordsPerCommand + 5) {
+		def := &store.Definition{Handler: "h", Description: fmt.Sprint(version)}
+		edits = append(edits, &command.Command{Body: &command.Command_Put{Put: &command.Put{Job: "j", BaseVersion: version + 1, Definition: def}}})
+	}
+	b.commit(edits...)
+	for _, want := range []struct{ count, versions uint64 }{{pruneAgain, 6}, {0, 1}} {
+		res, versions := b.commit(pruneCommand(&command.Prune{Before: 1, KeepVersions: 1, ReplacedBefore: b.now + second}))[0], uint64(0)
+		b.view(func(r *store.Reader) error {
+			return r.Versions("j", 0, func(uint64, *store.Version) (bool, error) { versions++; return true, nil })
+		})
+		if res.Count != want.count || versions != want.versions {
+			t.Errorf("%v leaves %d versions, want %+v", res, versions, want)
+		}
+	}
+}

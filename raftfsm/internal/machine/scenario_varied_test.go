@@ -26,6 +26,7 @@ type varied struct {
 	ahead     int64                     // by how much the clock is wrong
 	drifts    bool                      // the clock jumps
 	hasty     bool                      // commands may need a higher feature level, which no proposer allows itself
+	busy      bool                      // most entries have no budget left, so that work stays half done
 	isCramped bool                      // see cramped
 	cursors   []*command.Command        // commands that have left work for a repetition
 }
@@ -80,6 +81,9 @@ func (v *varied) steps(n int) {
 			v.triggerBurst()
 		}
 		cmds := v.cursors
+		if v.busy && !v.oneIn(4) {
+			cmds = append(v.useUpBudget(), cmds...)
+		}
 		for range oneOf(v, 1, 1, 1, 2, 4) {
 			cmds = append(cmds, oneOf(v, v.kinds...)())
 		}
@@ -87,6 +91,19 @@ func (v *varied) steps(n int) {
 			cmds = append(cmds, v.results()...)
 		}
 		v.commit(cmds...)
+	}
+}
+
+// useUpBudget returns commands after which an entry may change no further execution, as in a crowd. They start a
+// trigger with a huge record, which is much quicker. They need feature level 5.
+func (v *varied) useUpBudget() []*command.Command {
+	if rec, _ := v.state("huge"); rec == nil {
+		v.putNow("huge", &store.Definition{Handler: "absent"})
+		v.entry(&command.Command{Now: v.now, Note: strings.Repeat("n", workBytesMax), Body: &command.Command_Trigger{Trigger: &command.Trigger{Job: "huge", Execution: "x", At: 1}}})
+	}
+	return []*command.Command{
+		{Body: &command.Command_MoveTrigger{MoveTrigger: &command.MoveTrigger{Job: "huge", Execution: "x", At: v.now}}},
+		{Body: &command.Command_StartTriggers{StartTriggers: &command.StartTriggers{Job: "huge", ExpectAt: v.now}}},
 	}
 }
 

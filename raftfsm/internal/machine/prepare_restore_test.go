@@ -1,0 +1,137 @@
+package machine
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/store"
+)
+
+// restoredAfter returns a backup of the state, as it is prepared for a restore some time later. A job with a
+// description has a schedule that cannot be read, and one with RemoveAfter or Until has no further due time.
+func (b *backlog) restoredAfter(delay int64, carriesOn bool) (*backlog, Settled) {
+	b.t.Helper()
+	restored := &backlog{scenario: newScenario(b.t, 1)}
+	restored.now = b.now + delay
+	copySnapshot(b.t, b.f.st, restored.f.st)
+	passed := func(_ string, rec *store.Job, st *store.Schedule) (*command.Span, int64, error) {
+		span := &command.Span{From: st.NextDue, To: restored.now, Count: 7, Status: store.Status_STATUS_MISSED, Reason: store.Reason_REASON_RESTORE}
+		switch def := rec.Definition; {
+		case def.Description != "":
+			return nil, 0, errors.New(def.Description)
+		case def.Until != never:
+			return span, never, nil
+		}
+		return span, restored.now + second, nil
+	}
+	var summary Settled
+	var err error
+	if carriesOn {
+		summary, err = CarryOn(b.t.Context(), restored.f.st, restored.now, passed, func(node string) bool { return node == "a" })
+	} else {
+		summary, err = Settle(b.t.Context(), restored.f.st, restored.now, passed)
+	}
+	if err = errors.Join(err, restored.f.Reload(), restored.audit()); err != nil {
+		b.t.Fatal(err)
+	}
+	return restored, summary
+}
+
+// What a restore makes of the schedule of a job.
+func TestSettleBringsSchedulesToNow(t *testing.T) {
+	t.Parallel()
+	const hour = 60 * minute
+	pausedFor := func(d int64) func(*backlog) {
+		return func(b *backlog) { b.commit(pauseCommand(&command.Pause{Until: b.now + d})) }
+	}
+	catchingUp := func(b *backlog) {
+		b.commit(b.fireCommand(&command.Fire{CatchingUp: true, NextDue: b.now + second}))
+	}
+	missed := Settled{Jobs: 1, Missed: 7}
+	for name, c := range map[string]struct {
+		def     *store.Definition
+		before  func(*backlog)
+		summary Settled
+		holds   func(st *store.Schedule, now int64) bool
+	}{
+		"due times are missed":    {&store.Definition{}, catchingUp, missed, func(st *store.Schedule, now int64) bool { return st.NextDue == now+second && st.Rows == 1 && !st.CatchingUp }},
+		"the schedule has ended":  {&store.Definition{Until: 1}, nil, missed, func(st *store.Schedule, _ int64) bool { return st.Exhausted }},
+		"a delay begins anew":     {&store.Definition{FixedDelay: minute}, nil, missed, func(st *store.Schedule, now int64) bool { return st.NextDue == now+minute }},
+		"it is not overdue":       {&store.Definition{SucceedWithin: minute}, nil, missed, func(st *store.Schedule, now int64) bool { return st.SucceedFrom == now }},
+		"its zone is unknown":     {&store.Definition{Description: "no zone"}, nil, Settled{Jobs: 1, Held: 1}, func(st *store.Schedule, _ int64) bool { return st.Paused }},
+		"a pause ends now":        {&store.Definition{}, pausedFor(minute), Settled{Jobs: 1}, func(st *store.Schedule, now int64) bool { return st.PauseUntil == now }},
+		"a longer pause goes on": {&store.Definition{}, pausedFor(2 * hour), Settled{Jobs: 1}, func(st *store.Schedule, now int64) bool { return st.PauseUntil > now }},
+	} {
+		c.def.Handler = "h"
+		b := newBacklog(t, command.Level, c.def)
+		if b.makeDue(b.now); c.before != nil {
+			c.before(b)
+		}
+		restored, summary := b.restoredAfter(hour, false)
+		if _, st := restored.state("j"); summary != c.summary || !c.holds(st, restored.now) {
+			t.Errorf("%s: %+v, {%v}", name, summary, st)
+		}
+	}
+}
+
+// A restore ends what may have run since the backup, unless it carries on and the job may run twice. Such an end
+// starts no follower.
+func TestRestoreOfUnfinishedWork(t *testing.T) {
+	t.Parallel()
+	const once, lost, restore = store.Delivery_DELIVERY_AT_MOST_ONCE, store.Status_STATUS_LOST, store.Reason_REASON_RESTORE
+	for _, c := range []struct {
+		carriesOn bool
+		delivery  store.Delivery
+	}{{false, store.Delivery_DELIVERY_AT_LEAST_ONCE}, {true, once}, {true, store.Delivery_DELIVERY_AT_LEAST_ONCE}} {
+		t.Run(fmt.Sprint(c), func(t *testing.T) {
+			b := newBacklog(t, command.Level, &store.Definition{Handler: "h", Delivery: c.delivery})
+			b.putNow("a-follower", &store.Definition{Handler: "h", Follow: &store.Follow{Job: "j", Ending: store.Ending_ENDING_ANY}})
+			at := func(exec string, at int64) *command.Command {
+				return triggerCommand(&command.Trigger{Job: "j", Execution: exec, At: at})
+			}
+			b.commit(at("runs", never), at("queued", b.now), at("passed", b.now+second), at("to come", b.now+2*minute))
+			restored, summary := b.restoredAfter(minute, c.carriesOn)
+
+			wantEnd(t, restored.record("to come"), pending, store.Reason_REASON_NONE)
+			runs, want := restored.record("runs"), Settled{Jobs: 2, Lost: 2, Missed: 1}
+			if c.carriesOn && c.delivery != once {
+				want = Settled{Jobs: 2}
+				if counts := restored.ledger(); counts[pending] != 4 || runs.Wait != waitsForNode {
+					t.Errorf("the executions are %v, and the one that ran is {%v}", counts, runs)
+				}
+			} else {
+				wantEnd(t, runs, lost, restore)
+				wantEnd(t, restored.record("queued"), lost, restore)
+				wantEnd(t, restored.record("passed"), store.Status_STATUS_MISSED, restore)
+			}
+			if runs.Losses != 1 || len(runs.History) != 1 || summary != want || len(rowsOf(restored.scenario, "a-follower")) > 0 {
+				t.Errorf("%+v; the one that ran is {%v}; followers: %v", summary, runs, rowsOf(restored.scenario, "a-follower"))
+			}
+		})
+	}
+}
+
+// A restore that carries on keeps the work for one node only if that is a member.
+func TestCarryOnWithOtherMembers(t *testing.T) {
+	t.Parallel()
+	b := newBacklog(t, command.Level, &store.Definition{Handler: "h", EveryNode: true})
+	b.commit(announced("b", 4, "h"), triggerCommand(&command.Trigger{Job: "j", Execution: "x"}))
+	restored, _ := b.restoredAfter(minute, true)
+	wantEnd(t, restored.record(store.TargetKey("x", "a")), pending, store.Reason_REASON_NONE)
+	wantEnd(t, restored.record(store.TargetKey("x", "b")), store.Status_STATUS_LOST, store.Reason_REASON_NODE)
+}
+
+// A restore prepares all jobs and triggers, also if they are more than one step takes.
+func TestSettleManyJobsAndTriggers(t *testing.T) {
+	t.Parallel()
+	const n = workMax + 5
+	b := triggered(&store.Definition{Handler: "h"}, &command.Trigger{At: 1_010 * second})(t, n)
+	b.add(n, func(id string) *command.Command {
+		return &command.Command{Body: &command.Command_Put{Put: &command.Put{Job: "k" + id, NextDue: b.now, Definition: &store.Definition{Handler: "h", Schedule: "@"}}}}
+	})
+	if _, summary := b.restoredAfter(minute, false); summary != (Settled{Jobs: n + 1, Missed: 7*n + n}) {
+		t.Errorf("%+v", summary)
+	}
+}
