@@ -183,19 +183,19 @@ type Scheduler struct {
 	options Options
 	log     *slog.Logger
 
-	node         *raftfsm.Node
-	clock        raftfsm.Clock
-	agent        *agent.Agent
-	dispatcher   *dispatch.Dispatcher // belongs to agent
-	planner      *planner.Planner
-	dueTimes     planner.DueTimes
-	overdueJobs  *overdue.Monitor
-	eventLog     *logging.Log
-	backups      *backups.Keeper // nil unless Options.Backups has the scheduler write some
-	hub          *hub
-	outcomes     outcomeCounts
-	schedules    schedule.Cache      // of stored jobs
-	heldListener *agent.HeldListener // nil without Cluster.FastTakeover
+	node        *raftfsm.Node
+	clock       raftfsm.Clock
+	agent       *agent.Agent
+	dispatcher  *dispatch.Dispatcher // belongs to agent
+	planner     *planner.Planner
+	dueTimes    planner.DueTimes
+	overdueJobs *overdue.Monitor
+	eventLog    *logging.Log
+	backups     *backups.Keeper // nil unless Options.Backups has the scheduler write some
+	hub         *hub
+	outcomes    outcomeCounts
+	schedules   schedule.Cache           // of stored jobs
+	lingering   *agent.LingeringListener // nil without Cluster.FastTakeover
 
 	defined    *definitions
 	locks      ownLocks

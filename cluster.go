@@ -241,7 +241,7 @@ func (s *Scheduler) RemoveMember(ctx context.Context, node string) error {
 // take a closed port for a dead process and repeat its attempts. Call it after the dispatcher was
 // closed.
 func (s *Scheduler) releasePort() {
-	if s.heldListener != nil {
-		s.heldListener.ReleaseAfter(s.dispatcher.Stuck)
+	if s.lingering != nil {
+		s.lingering.ReleaseAfter(s.dispatcher.Stuck)
 	}
 }

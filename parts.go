@@ -45,7 +45,7 @@ func (s *Scheduler) plannerConfig() planner.Config {
 }
 
 // nodeConfig derives the configuration of the Raft node from the options. With FastTakeover it also
-// sets s.heldListener, which keeps the port open after that node has closed.
+// sets s.lingering, which keeps the port open after that node has closed.
 func (s *Scheduler) nodeConfig() raftfsm.Config {
 	o := &s.options
 	cfg := raftfsm.Config{
@@ -57,8 +57,8 @@ func (s *Scheduler) nodeConfig() raftfsm.Config {
 		cfg.Cluster, cfg.StartTimeout = c.raftCluster(), c.JoinTimeout
 		if c.FastTakeover {
 			// The others take a closed port for a dead process, so keep it open while handlers run.
-			s.heldListener = agent.HoldListener(c.Listener)
-			cfg.Cluster.Listener = s.heldListener
+			s.lingering = agent.Linger(c.Listener)
+			cfg.Cluster.Listener = s.lingering
 		}
 		cfg.LockTimeout = min(cfg.LockTimeout, c.JoinTimeout)
 	}
@@ -78,8 +78,8 @@ func (s *Scheduler) agentConfig() agent.Config {
 		},
 		Now: s.now, ClockAhead: s.clockAhead,
 		Propose: s.propose, EnableLevel: s.tryEnableLevel, ResultError: resultError,
-		SweepRestore: s.removeAbortedRestore,
-		OriginName:   func(o store.Origin) string { return string(originNames[o]) }, LabelMap: labelsFrom,
+		RemoveAbortedRestore: s.removeAbortedRestore,
+		OriginName:           func(o store.Origin) string { return string(originNames[o]) }, LabelMap: labelsFrom,
 		ParentsPayload: s.parentsPayload,
 	}
 	if c := o.Cluster; c != nil {

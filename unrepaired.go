@@ -88,8 +88,8 @@ func (s *Scheduler) sharedUnrepaired(ctx context.Context, job string) (map[strin
 	if byJob := s.unrepaired.fresh(job); byJob != nil {
 		return byJob, nil
 	}
-	var ofOthers ledger.Detour
-	byJob, read, err := s.readUnrepaired(ledger.WithDetour(ctx, &ofOthers), job)
+	var ofOthers ledger.PassedEntries
+	byJob, read, err := s.readUnrepaired(ledger.CountPassed(ctx, &ofOthers), job)
 	if err == nil && read+ofOthers.Passed > manyFailures {
 		s.unrepaired.keep(job, byJob)
 	}

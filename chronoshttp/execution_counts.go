@@ -59,11 +59,11 @@ func countExecutions(c *call) error {
 		if one.Stage = stage; slices.Contains(unfinishedStages, stage) {
 			one.EndedFrom, one.EndedTo = time.Time{}, time.Time{}
 		}
-		detour := ledger.Detour{Max: mayPass}
-		if *into, err = c.countUpTo(ledger.WithDetour(ctx, &detour), one, bound); err != nil {
+		passed := ledger.PassedEntries{Max: mayPass}
+		if *into, err = c.countUpTo(ledger.CountPassed(ctx, &passed), one, bound); err != nil {
 			return err
 		}
-		into.IsFloor = into.IsFloor || detour.TooLong()
+		into.IsFloor = into.IsFloor || passed.TooLong()
 	}
 	return c.send(out)
 }

@@ -13,7 +13,7 @@ import (
 // its own. The caller keeps them open until it has closed the store.
 func (s *Store) Watch(paths ...string) error {
 	for _, path := range paths {
-		f, err := disk.NoteHeld(path)
+		f, err := disk.NoteOpen(path)
 		if err != nil {
 			return err
 		}

@@ -27,7 +27,7 @@ type generation struct {
 	db      *badger.DB
 	fix     *badgerfix.Control
 
-	openFile  disk.HeldFile       // shows whether dir is still in its place
+	openFile  disk.OpenFile       // shows whether dir is still in its place
 	logSpace  *logSpace           // nil in memory
 	watermark *statedir.Watermark // nil in memory
 	redo      redo.Files          // nil in memory
@@ -75,7 +75,7 @@ func openGeneration(name, dir string, o Options, log *slog.Logger) (*generation,
 	if g.watermark, err = statedir.OpenWatermark(dir, !o.NoSync); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
-	if g.openFile, err = disk.NoteHeld(filepath.Join(dir, statedir.WatermarkName)); err == nil {
+	if g.openFile, err = disk.NoteOpen(filepath.Join(dir, statedir.WatermarkName)); err == nil {
 		g.redo, err = redo.Open(dir)
 	}
 	if err != nil {

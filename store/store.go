@@ -113,7 +113,7 @@ type Store struct {
 	mu             sync.Mutex // guards the fields up to closed
 	gen            *generation
 	generations    []*generation   // every one whose Badger is open
-	watched        []disk.HeldFile // besides one of gen
+	watched        []disk.OpenFile // besides one of gen
 	closed         bool
 
 	stop      context.CancelFunc
@@ -211,7 +211,7 @@ func (s *Store) openDisk() error {
 		return err
 	}
 	s.dirLock = lock
-	lockFile, err := disk.NoteHeld(s.layout.LockFile())
+	lockFile, err := disk.NoteOpen(s.layout.LockFile())
 	if err != nil {
 		return err
 	}

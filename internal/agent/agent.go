@@ -44,8 +44,8 @@ type Config struct {
 	EnableLevel func(ctx context.Context, level uint32, call string)
 	// ResultError returns the error for a result that is not CODE_OK.
 	ResultError func(*raftfsm.Result) error
-	// SweepRestore removes what an aborted restore has left.
-	SweepRestore func(context.Context) error
+	// RemoveAbortedRestore removes what an aborted restore has left.
+	RemoveAbortedRestore func(context.Context) error
 	// OriginName and LabelMap convert what handlers see of a record.
 	OriginName func(store.Origin) string
 	LabelMap   func([]*store.Label) map[string]string
@@ -147,7 +147,7 @@ func (a *Agent) Start() {
 	a.done.Go(func() {
 		leader.Run(a.ctx, leader.Config{
 			Node: a.node, Name: a.cfg.Name, Lease: c.Lease, RemoveDeadAfter: c.RemoveDeadAfter, FastTakeover: c.FastTakeover, Logger: a.log,
-			Opened: a.lease.opened, Sessions: a.Sessions, Propose: a.cfg.Propose, Plan: c.Plan, SweepRestore: a.cfg.SweepRestore,
+			Opened: a.lease.opened, Sessions: a.Sessions, Propose: a.cfg.Propose, Plan: c.Plan, RemoveAbortedRestore: a.cfg.RemoveAbortedRestore,
 			Trouble: c.Trouble, Now: a.cfg.Now,
 		})
 	})

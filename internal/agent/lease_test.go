@@ -24,8 +24,8 @@ func TestNoRejoinWhileFencing(t *testing.T) {
 		release := make(chan struct{})
 		a := New(Config{
 			Name: "a", Logger: slog.New(slog.DiscardHandler),
-			Cluster:      &Cluster{Lease: length, Fenced: func() { <-release }},
-			SweepRestore: func(context.Context) error { return nil },
+			Cluster:              &Cluster{Lease: length, Fenced: func() { <-release }},
+			RemoveAbortedRestore: func(context.Context) error { return nil },
 			Propose: func(context.Context, *raftfsm.Command) (*raftfsm.Result, error) {
 				proposed.Add(1)
 				return &raftfsm.Result{Code: raftfsm.Code_CODE_OK}, nil

@@ -45,7 +45,7 @@ func (a *Agent) recoverAttempts(ctx context.Context) error {
 	if err := a.endOrRetryOldAttempts(ctx); err != nil {
 		return err
 	}
-	return a.cfg.SweepRestore(ctx)
+	return a.cfg.RemoveAbortedRestore(ctx)
 }
 
 // endOrRetryOldAttempts lets the state machine end or retry the attempts of this node's earlier

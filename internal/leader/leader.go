@@ -34,8 +34,8 @@ type Config struct {
 	// Trouble returns the jobs that this node cannot plan, and Now the time of the cluster.
 	Trouble func() map[string]string
 	Now     func() time.Time
-	// SweepRestore removes what an aborted restore has left.
-	SweepRestore func(context.Context) error
+	// RemoveAbortedRestore removes what an aborted restore has left.
+	RemoveAbortedRestore func(context.Context) error
 }
 
 // RenewalsPerLease is how many times a node renews its lease within the length of one lease.
@@ -51,11 +51,11 @@ type leader struct {
 	dead deadNodes
 
 	// Only the goroutine of lead uses these.
-	planner        planning
-	renewals       renewalMonitor
-	expired        expiredLeases
-	forgetFailures failuresByNode
-	sweepFailures  lasting.Condition
+	planner         planning
+	renewals        renewalMonitor
+	expired         expiredLeases
+	forgetFailures  failuresByNode
+	removalFailures lasting.Condition
 }
 
 // Run does the duties whenever the node leads, until ctx ends.
@@ -120,8 +120,8 @@ func (l *leader) doDuties() {
 	RaiseLevel(l.ctx, l.Node, l.Logger)
 	l.forgetRemovedNodes(sessions)
 	l.endRests(sessions)
-	err := l.SweepRestore(l.ctx)
-	l.logTry(&l.sweepFailures, err, "chronos: cannot remove what an aborted restore has left; retrying")
+	err := l.RemoveAbortedRestore(l.ctx)
+	l.logTry(&l.removalFailures, err, "chronos: cannot remove what an aborted restore has left; retrying")
 }
 
 // anyNodeRuns reports whether any node runs jobs.

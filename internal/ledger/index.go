@@ -22,7 +22,7 @@ type indexList struct {
 	left  int            // how many more rows the caller reads; negative if there is no limit
 
 	labels     *selection
-	ofOthers   *Detour
+	ofOthers   *PassedEntries
 	incomplete bool // the index is not complete, so the list has ended early
 }
 

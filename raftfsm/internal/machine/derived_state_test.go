@@ -27,7 +27,9 @@ func TestBacklog(t *testing.T) {
 	} {
 		job.def.Overlap = allowAll
 		b.putNow(job.id, job.def)
-		b.add(3, func(exec string) *command.Command { return triggerCommand(&command.Trigger{Job: job.id, Execution: exec}) })
+		b.add(3, func(exec string) *command.Command {
+			return triggerCommand(&command.Trigger{Job: job.id, Execution: exec})
+		})
 		since[job.id] = b.now
 	}
 	got, err := b.f.Backlog(map[string]*store.Session{

@@ -56,12 +56,14 @@ func TestSettleBringsSchedulesToNow(t *testing.T) {
 		summary Settled
 		holds   func(st *store.Schedule, now int64) bool
 	}{
-		"due times are missed":    {&store.Definition{}, catchingUp, missed, func(st *store.Schedule, now int64) bool { return st.NextDue == now+second && st.Rows == 1 && !st.CatchingUp }},
-		"the schedule has ended":  {&store.Definition{Until: 1}, nil, missed, func(st *store.Schedule, _ int64) bool { return st.Exhausted }},
-		"a delay begins anew":     {&store.Definition{FixedDelay: minute}, nil, missed, func(st *store.Schedule, now int64) bool { return st.NextDue == now+minute }},
-		"it is not overdue":       {&store.Definition{SucceedWithin: minute}, nil, missed, func(st *store.Schedule, now int64) bool { return st.SucceedFrom == now }},
-		"its zone is unknown":     {&store.Definition{Description: "no zone"}, nil, Settled{Jobs: 1, Held: 1}, func(st *store.Schedule, _ int64) bool { return st.Paused }},
-		"a pause ends now":        {&store.Definition{}, pausedFor(minute), Settled{Jobs: 1}, func(st *store.Schedule, now int64) bool { return st.PauseUntil == now }},
+		"due times are missed": {&store.Definition{}, catchingUp, missed, func(st *store.Schedule, now int64) bool {
+			return st.NextDue == now+second && st.Rows == 1 && !st.CatchingUp
+		}},
+		"the schedule has ended": {&store.Definition{Until: 1}, nil, missed, func(st *store.Schedule, _ int64) bool { return st.Exhausted }},
+		"a delay begins anew":    {&store.Definition{FixedDelay: minute}, nil, missed, func(st *store.Schedule, now int64) bool { return st.NextDue == now+minute }},
+		"it is not overdue":      {&store.Definition{SucceedWithin: minute}, nil, missed, func(st *store.Schedule, now int64) bool { return st.SucceedFrom == now }},
+		"its zone is unknown":    {&store.Definition{Description: "no zone"}, nil, Settled{Jobs: 1, Held: 1}, func(st *store.Schedule, _ int64) bool { return st.Paused }},
+		"a pause ends now":       {&store.Definition{}, pausedFor(minute), Settled{Jobs: 1}, func(st *store.Schedule, now int64) bool { return st.PauseUntil == now }},
 		"a longer pause goes on": {&store.Definition{}, pausedFor(2 * hour), Settled{Jobs: 1}, func(st *store.Schedule, now int64) bool { return st.PauseUntil > now }},
 	} {
 		c.def.Handler = "h"

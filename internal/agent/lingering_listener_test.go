@@ -18,7 +18,7 @@ import (
 func TestPortStaysOpenWhileHandlerRuns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var network pipenet.Network
-		port := HoldListener(network.Listen("node"))
+		port := Linger(network.Listen("node"))
 		var running atomic.Int64
 		running.Store(1)
 		defer running.Store(0) // ends the goroutine of ReleaseAfter if the test fails early

@@ -12,32 +12,32 @@ import (
 // ErrDisplaced means that a file which this process has open was removed, moved or replaced.
 var ErrDisplaced = errors.New("files were removed or replaced while they were open")
 
-// HeldFile is a file that this process keeps open. Writes to it go on succeeding after
+// OpenFile is a file that this process keeps open. Writes to it go on succeeding after
 // it is removed, and its lock does not keep another process from creating a file of the same name.
-type HeldFile struct {
+type OpenFile struct {
 	path string // absolute, because the program may change its working directory
 	info fs.FileInfo
 	// MustKeepSize is for a file that this process does not write again. Another size shows that something was copied over it.
 	MustKeepSize bool
 }
 
-// NoteHeld notes which file has a path at the moment.
-func NoteHeld(path string) (HeldFile, error) {
+// NoteOpen notes which file has a path at the moment.
+func NoteOpen(path string) (OpenFile, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {
-		return HeldFile{}, err
+		return OpenFile{}, err
 	}
 	info, err := os.Stat(path)
 	if err != nil {
-		return HeldFile{}, err
+		return OpenFile{}, err
 	}
 	os.SameFile(info, info) // Windows reads the file's identity at the first comparison
-	return HeldFile{path: path, info: info}, nil
+	return OpenFile{path: path, info: info}, nil
 }
 
 // Check returns an ErrDisplaced if the path does not lead to the file. It writes nothing and needs no
 // descriptor. Without an answer from the volume, it returns nil.
-func (f HeldFile) Check() error {
+func (f OpenFile) Check() error {
 	var what string
 	switch info, err := os.Stat(f.path); {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR), errors.Is(err, syscall.ESTALE):

@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// HeldListener keeps a port open after its node has closed it. With fast takeover, the other nodes
+// LingeringListener keeps a port open after its node has closed it. With fast takeover, the other nodes
 // take a refused connection as proof that nothing runs here any more. So the port must not be closed
 // while a handler runs. Once the node has closed the listener, each new connection ends at once.
-type HeldListener struct {
+type LingeringListener struct {
 	net.Listener
 	accepted             chan acceptance
 	nodeStoppedAccepting chan struct{}
@@ -24,16 +24,16 @@ type acceptance struct {
 	err  error
 }
 
-// HoldListener begins to accept connections for a node. Call Release when the node's handlers have
+// Linger begins to accept connections for a node. Call Release when the node's handlers have
 // ended.
-func HoldListener(l net.Listener) *HeldListener {
-	h := &HeldListener{Listener: l, accepted: make(chan acceptance), nodeStoppedAccepting: make(chan struct{})}
+func Linger(l net.Listener) *LingeringListener {
+	h := &LingeringListener{Listener: l, accepted: make(chan acceptance), nodeStoppedAccepting: make(chan struct{})}
 	h.accepting.Go(h.acceptUntilReleased)
 	return h
 }
 
 // Accept implements net.Listener.
-func (h *HeldListener) Accept() (net.Conn, error) {
+func (h *LingeringListener) Accept() (net.Conn, error) {
 	select {
 	case a := <-h.accepted:
 		return a.conn, a.err
@@ -43,13 +43,13 @@ func (h *HeldListener) Accept() (net.Conn, error) {
 }
 
 // Close implements net.Listener. The port stays open until Release.
-func (h *HeldListener) Close() error {
+func (h *LingeringListener) Close() error {
 	h.closeOnce.Do(func() { close(h.nodeStoppedAccepting) })
 	return nil
 }
 
 // Release closes the port.
-func (h *HeldListener) Release() error {
+func (h *LingeringListener) Release() error {
 	h.Close()
 	err := h.Listener.Close()
 	h.accepting.Wait()
@@ -58,7 +58,7 @@ func (h *HeldListener) Release() error {
 
 // ReleaseAfter closes the port once running, the number of running handlers, returns 0. Other nodes
 // take a closed port as proof that nothing runs here. It waits in the background.
-func (h *HeldListener) ReleaseAfter(running func() int) {
+func (h *LingeringListener) ReleaseAfter(running func() int) {
 	if running() == 0 {
 		_ = h.Release()
 		return
@@ -77,7 +77,7 @@ const acceptPause = 50 * time.Millisecond
 // acceptUntilReleased accepts connections until Release closes the port. It passes them to the node, or
 // hangs up if the node has stopped accepting. The port stays open that long because other nodes take a
 // closed port as proof that no handler runs here.
-func (h *HeldListener) acceptUntilReleased() {
+func (h *LingeringListener) acceptUntilReleased() {
 	for {
 		conn, err := h.Listener.Accept()
 		nodeTookIt := h.passToNode(conn, err)
@@ -96,7 +96,7 @@ func (h *HeldListener) acceptUntilReleased() {
 
 // passToNode makes conn and err the result of the node's next call of Accept, and waits for that call.
 // It returns false if the node has stopped accepting.
-func (h *HeldListener) passToNode(conn net.Conn, err error) bool {
+func (h *LingeringListener) passToNode(conn net.Conn, err error) bool {
 	select {
 	case h.accepted <- acceptance{conn, err}:
 		return true
