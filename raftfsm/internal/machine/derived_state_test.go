@@ -18,8 +18,9 @@ func TestBacklog(t *testing.T) {
 		id  string
 		def *store.Definition
 	}{
-		{"urgent", &store.Definition{Handler: "h", Priority: 1}},
 		{"plain", &store.Definition{Handler: "h"}},
+		{"urgent", &store.Definition{Handler: "h", Priority: 2}},
+		{"less urgent", &store.Definition{Handler: "h", Priority: 3 - priorityLanes}},
 		{"labeled", &store.Definition{Handler: "h", NodeLabels: labels("zone:x")}},
 		{"webhook", &store.Definition{Webhook: &store.Webhook{}}},
 		{"slot", &store.Definition{Handler: "k", ConcurrencyKey: "q", ConcurrencyLimit: 1}},
@@ -39,7 +40,7 @@ func TestBacklog(t *testing.T) {
 	want := []Backlog{
 		{Key: "p", Count: 2, Since: since["rate"]},
 		{Key: "q", Count: 2, Since: since["slot"]},
-		{Handler: "h", Count: 6, Since: since["urgent"]},
+		{Handler: "h", Count: 9, Since: since["urgent"]},
 		{Handler: "h", Labels: labels("zone:x"), Count: 3, Nobody: true, Since: since["labeled"]},
 		{Handler: "k", Count: 2, Since: since["slot"]},
 		{Count: 3, Since: since["webhook"]},

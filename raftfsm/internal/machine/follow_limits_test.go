@@ -204,3 +204,33 @@ func TestFollowerStopsWhileAnEndWaits(t *testing.T) {
 		t.Errorf("it has followed %d ends, and the other follower %d", n, all)
 	}
 }
+
+// Many ends for few followers are told in steps, too, and each once.
+func TestManyEndsAreToldInSteps(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		each        bool
+		ends, first int // how many ends each follower hears of in the first entry
+	}{
+		"one run for all": {false, 120, followStepsMax / 21},
+		"a run for each":  {true, 30, workMax / 2 / 20},
+	} {
+		b := newBacklog(t, command.Level, &store.Definition{Handler: "h", Overlap: allowAll})
+		for i := range 20 {
+			b.putNow(fmt.Sprintf("f%02d", i), &store.Definition{Handler: "absent", Follow: &store.Follow{Job: "j", Each: c.each}})
+		}
+		heard := func() (n int) {
+			for _, x := range rowsOf(b.scenario, "f19") {
+				n += int(x.ParentCount)
+			}
+			return n
+		}
+		b.commit(announced("a", int64(c.ends), "h"))
+		b.trigger(c.ends, &command.Trigger{})
+		b.finish(succeeded)
+		first := heard()
+		if b.settle(); first != c.first || heard() != c.ends {
+			t.Errorf("%s: the last follower hears of %d ends at once, and of %d in all", name, first, heard())
+		}
+	}
+}

@@ -182,3 +182,17 @@ func (s *scenario) passInSteps(progress func() int) {
 		}
 	}
 }
+
+// Beside a running item, the retry of another one passes a held contender only if the group has room for it.
+func TestRetryPassesHeldOnlyWithRoom(t *testing.T) {
+	t.Parallel()
+	b := newBacklog(t, command.Level, &store.Definition{Handler: "h", PerGroup: 3})
+	b.commit(announced("a", 2, "h"))
+	b.trigger(3, &command.Trigger{Group: "x"})
+	retry := b.finishes(store.Status_STATUS_FAILED)[0]
+	b.commit(pauseCommand(&command.Pause{}), retry)
+	b.commit(b.edit(func(d *store.Definition) { d.PerGroup = 1 }), readyCommand(&command.Ready{Execution: b.oldest, ReadyAt: retry.GetFinish().RetryAt}))
+	if first, last := b.record(b.oldest), b.record(b.newest); first.Wait != waitsForGroupTurn || last.Wait != waitsForResume {
+		t.Errorf("the retry is {%v}, and the held one {%v}", first, last)
+	}
+}

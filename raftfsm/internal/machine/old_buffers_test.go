@@ -84,3 +84,13 @@ func TestMayOverfillBuffer(t *testing.T) {
 		}
 	}
 }
+
+// A buffer that is long at the beginning of an entry and short at its end is stored as it is then.
+func TestLongBufferBecomesShort(t *testing.T) {
+	t.Parallel()
+	b := triggered(&store.Definition{Handler: "h", Overlap: store.Overlap_OVERLAP_BUFFER_ALL}, &command.Trigger{})(t, longBuffer+1)
+	b.commit(cancelCommand(b.newest))
+	if _, st := b.state("j"); len(st.Buffer) != longBuffer-1 {
+		t.Errorf("the buffer has %d", len(st.Buffer))
+	}
+}

@@ -137,3 +137,16 @@ func TestSettleManyJobsAndTriggers(t *testing.T) {
 		t.Errorf("%+v", summary)
 	}
 }
+
+// A backup whose count of waiting triggers is wrong is refused, because reminders may be lost.
+func TestSettleRefusesMissingTriggers(t *testing.T) {
+	t.Parallel()
+	b := triggered(&store.Definition{Handler: "h"}, &command.Trigger{At: 2_000 * second})(t, 2)
+	tx := b.f.st.Begin()
+	if err := errors.Join(tx.DeleteWaitingTrigger("j", store.TriggerEntry{At: 2_000 * second, Exec: b.newest}), tx.Commit()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Settle(t.Context(), b.f.st, b.now, nil); !errors.Is(err, store.ErrCorrupt) {
+		t.Errorf("got %v", err)
+	}
+}

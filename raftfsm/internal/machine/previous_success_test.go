@@ -146,3 +146,19 @@ func TestSuccessIsRemovedAfterReference(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// A redriven execution whose previous success was removed gets the newest one instead.
+func TestRedriveAfterThePreviousSuccessIsGone(t *testing.T) {
+	t.Parallel()
+	b := newBacklog(t, command.Level, &store.Definition{Handler: "h"})
+	var keys []string
+	for _, status := range []store.Status{succeeded, store.Status_STATUS_CANCELED, succeeded} {
+		b.trigger(1, &command.Trigger{})
+		b.finish(status)
+		keys = append(keys, b.newest)
+	}
+	b.commit(pruneCommand(&command.Prune{Keep: 2}), &command.Command{Body: &command.Command_Redrive{Redrive: &command.Redrive{Job: "j", Execution: keys[1]}}})
+	if got := b.record(keys[1]).PreviousSuccessUpTo; got != keys[2] {
+		t.Errorf("its previous success is %q, want the last of %q", got, keys)
+	}
+}

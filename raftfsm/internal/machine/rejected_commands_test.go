@@ -299,3 +299,14 @@ func TestBufferBehindFullRecord(t *testing.T) {
 		}
 	}
 }
+
+// A rejected command gives back the capacity that it has taken on a node.
+func TestRejectedCommandFreesItsNode(t *testing.T) {
+	t.Parallel()
+	b := newBacklog(t, command.Level, &store.Definition{Handler: "h"})
+	c := triggerCommand(&command.Trigger{Job: "j", Execution: "x"})
+	c.Note = strings.Repeat("n", store.MaxRecord)
+	if res := b.commit(c)[0]; res.Code != command.Code_CODE_REJECTED || b.f.Load("a", 1) != 0 {
+		t.Errorf("%.100v; the node has %d attempts", res, b.f.Load("a", 1))
+	}
+}

@@ -92,3 +92,18 @@ func TestKeysOfReplacementsExpireWhileTheRecordStays(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+// The key of a replaced call finds the execution also after it was copied for each node, and goes with the copies.
+func TestFormerKeyOfATriggerForEveryNode(t *testing.T) {
+	t.Parallel()
+	b := newBacklog(t, command.Level, &store.Definition{Handler: "h", EveryNode: true})
+	at := b.now + second
+	first := b.item("1", &command.Trigger{Key: "old", At: at})
+	b.commit(announced("b", 4, "h"), first, b.item("2", &command.Trigger{Key: "new", At: at, Replace: true}))
+	b.now = at
+	b.commit(&command.Command{Body: &command.Command_StartTriggers{StartTriggers: &command.StartTriggers{Job: "j", ExpectAt: at}}})
+	res := b.commit(b.item("3", &command.Trigger{Key: "old"}))[0]
+	if copies := rowsOf(b.scenario, "j"); res.Changed || res.Execution != store.TargetKey(first.GetTrigger().Execution, "a") || len(copies) != 2 || copies[1].FormerKey != "" {
+		t.Errorf("the repeated call gets {%v}, and the executions are %v", res, copies)
+	}
+}

@@ -87,3 +87,25 @@ func TestEditsOfManyJobsShareAnEntry(t *testing.T) {
 		t.Errorf("in the end, the queues have %v", b.f.waitingForNode)
 	}
 }
+
+// A sweep counts the bytes of what it looks at.
+func TestSweepOfLargeRecords(t *testing.T) {
+	t.Parallel()
+	b := newBacklog(t, command.Level, &store.Definition{Handler: "old", Overlap: allowAll})
+	b.addHeavy(&command.Trigger{})
+	b.trigger(sweepMax, &command.Trigger{})
+	b.commit(b.edit(func(d *store.Definition) { d.Handler = "new" }))
+	if moved := b.f.waitingForNode["handler:new"]; moved != sweepBytesMax/heavySize {
+		t.Errorf("one entry moves %d", moved)
+	}
+}
+
+// An execution that waits for a retry while its job is swept ends as preempted, not as missed.
+func TestPreemptedBeforeItIsMissed(t *testing.T) {
+	t.Parallel()
+	b := triggered(&store.Definition{Handler: "h", Overlap: allowAll}, &command.Trigger{})(t, sweepMax+10)
+	b.finish(store.Status_STATUS_FAILED)
+	late := &command.Ready{Execution: b.oldest, ReadyAt: b.record(b.oldest).ReadyAt, Missed: store.Reason_REASON_CATCH_UP}
+	b.commit(preempting("new", terminateOther), readyCommand(late))
+	wantEnd(t, b.record(b.oldest), store.Status_STATUS_TERMINATED, store.Reason_REASON_OVERLAP)
+}
