@@ -440,3 +440,35 @@ func TestRedriveOnEveryNode(t *testing.T) {
 		equal(t, "ID", got.ID, x.ID+"@"+got.Node)
 	})
 }
+
+func TestLogsOfAnUnfinishedExecution(t *testing.T) {
+	log := slog.New(chronos.NewLogHandler(io.Discard, func(w io.Writer) slog.Handler { return slog.NewTextHandler(w, nil) }))
+	open(t, func(t *testing.T, r *rig) {
+		r.handle("talks", func(ctx context.Context, x chronos.Execution) error {
+			log.InfoContext(ctx, fmt.Sprint("attempt-", x.Attempt))
+			time.Sleep(time.Minute)
+			return errors.New("boom")
+		})
+		r.put(chronos.Job{ID: "job", Handler: "talks", Retry: chronos.Retry{MaxAttempts: 2, Initial: time.Minute, NoJitter: true}})
+		path := base + "/executions/" + decode[executionJSON](r.call("POST", base+"/jobs/job:trigger", nil)).ID
+		logs := func(after time.Duration) (running, first string) {
+			r.pass(after)
+			x := decode[executionJSON](r.get(path))
+			for _, a := range x.Attempts[:min(1, len(x.Attempts))] {
+				first = a.Log
+			}
+			return x.RunningLog, first
+		}
+		running, _ := logs(30 * time.Second)
+		equal(t, "while it runs", strings.Contains(running, "attempt-1"), true)
+		running, first := logs(time.Minute)
+		equal(t, "while it waits for a retry", [2]any{running, strings.Contains(first, "attempt-1")}, [2]any{"", true})
+
+		path = base + "/executions/" + decode[executionJSON](r.call("POST", base+"/jobs/job:trigger", `{"overlap": "allow_all"}`)).ID
+		r.pass(10 * time.Second)
+		r.call("POST", path+":terminate", nil).want(http.StatusOK)
+		running, first = logs(0)
+		equal(t, "after it was terminated", [2]any{running, strings.Contains(first, "attempt-1")}, [2]any{"", true})
+		r.pass(3 * time.Minute)
+	})
+}
