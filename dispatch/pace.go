@@ -217,34 +217,34 @@ func (p *pacer) admitByEstimate(h *handlerQueue, r *reading, running int) bool {
 	case !known:
 		return int(p.running.Load()) < p.processors
 	}
-	ofOthers := !tooHigh && h.otherLoad > p.processors+trialExcessMax // a lower one may be the queue's own by now
+	wasHighBefore := !tooHigh && h.otherLoad > p.processors+trialExcessMax // a lower one may be the queue's own by now
 	mayTry := r.load <= estimateSpread*(p.processors+trialExcessMax)
-	return (r.load < p.processors || ofOthers || mayTry && p.inTrial(r)) && h.hasRoom(r.at, running, p.processors)
+	return (r.load < p.processors || wasHighBefore || mayTry && p.inTrial(r)) && h.hasRoom(r.at, running, p.processors)
 }
 
 // noteHighLoad reduces the window to the attempts that wait, if most compute, and not only for a moment.
 // A brief peak means that many have woken up at once.
-func (h *pace) noteHighLoad(now time.Time, running, computing int) {
+func (p *pace) noteHighLoad(now time.Time, running, computing int) {
 	switch {
 	case 2*computing < running:
-		h.tooHighSince = time.Time{}
-	case h.tooHighSince.IsZero():
-		h.tooHighSince = now
-	case now.Sub(h.tooHighSince) >= windowShrinksAfter:
-		h.window, h.fullSince = min(h.window, running-computing), time.Time{}
+		p.tooHighSince = time.Time{}
+	case p.tooHighSince.IsZero():
+		p.tooHighSince = now
+	case now.Sub(p.tooHighSince) >= windowShrinksAfter:
+		p.window, p.fullSince = min(p.window, running-computing), time.Time{}
 	}
 }
 
 // hasRoom reports whether the window has room for another attempt. It doubles one that has been full for
 // a while.
-func (h *pace) hasRoom(now time.Time, running, least int) bool {
+func (p *pace) hasRoom(now time.Time, running, least int) bool {
 	switch {
-	case running < max(h.window, least):
+	case running < max(p.window, least):
 		return true
-	case h.fullSince.IsZero():
-		h.fullSince = now
-	case now.Sub(h.fullSince) >= windowGrowsAfter:
-		h.window, h.fullSince = 2*running, time.Time{}
+	case p.fullSince.IsZero():
+		p.fullSince = now
+	case now.Sub(p.fullSince) >= windowGrowsAfter:
+		p.window, p.fullSince = 2*running, time.Time{}
 		return true
 	}
 	return false
