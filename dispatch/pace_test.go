@@ -155,7 +155,7 @@ func TestHandlersThatComputeArePaced(t *testing.T) {
 				peakMax := c.peakMax
 				if n.pacer.estimates {
 					if c.handlers > 1 {
-						return // it needs handlers that keep the next starter waiting: see load_test.go
+						t.Skip("simulated handlers do not keep the next starter waiting; TestCrowdThatComputesLetsHeartbeatThrough has real ones")
 					}
 					peakMax *= estimateSpread
 				}
@@ -186,8 +186,8 @@ func TestOtherLoadDelaysNobodyForLong(t *testing.T) {
 			}
 			n.assign("mail", 0, 500)
 			soon := time.Second
-			if n.pacer.estimates { // each step of the window takes an estimate, and that waits for the others
-				soon += time.Duration(others) * time.Second
+			if n.pacer.estimates { // each step of the window waits for an estimate; docs/compatibility.md has this figure
+				soon += time.Duration(others) * time.Second / 2
 			}
 			if started, _ := n.after(soon); started != 1_000 {
 				t.Errorf("beside %d that compute, %d handlers that wait have started", others, started-500)
