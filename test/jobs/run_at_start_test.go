@@ -9,10 +9,12 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/raftfsm"
 )
 
 func calledJobs(r *rig.Node) (ids []string) {
@@ -106,18 +108,38 @@ func TestRunAtStartLeavesOut(t *testing.T) {
 // A late call that comes while Run declares another runs its new definition, not the stored one.
 func TestRunAtStartAwaitsTheDefinition(t *testing.T) {
 	t.Parallel()
-	rig.SlowLog(t)
+	var nextWrite atomic.Pointer[chan struct{}] // while it is set, each write to the log waits for a value
+	rig.AdjustRaft(t, func(c *raftfsm.Config) {
+		c.LogWrite = func() error {
+			if next := nextWrite.Load(); next != nil {
+				<-*next
+			}
+			return nil
+		}
+	})
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustPut(chronos.Job{Handler: "job", RunAtStart: true, Payload: []byte("1")})
 		r.Start()
 		r.AdvanceTo("00:00:01")
+		next := make(chan struct{})
+		nextWrite.Store(&next)
+		writeOnce := func(storesFirst bool) {
+			next <- struct{}{}
+			synctest.Wait()
+			if _, err := r.Get(r.Ctx, "first"); (err == nil) != storesFirst {
+				t.Errorf("the second call does not come while the first job is written: %v", err)
+			}
+		}
 		go r.Func("first", chronos.Every(time.Hour), nothing)
-		time.Sleep(1500 * time.Microsecond) // its handler is announced, and its job on the way to the log
+		writeOnce(false) // it announces the handler
 		var got atomic.Int64
-		chronos.Define(r.Scheduler, chronos.Job{ID: "job", RunAtStart: true, Payload: []byte("2")}, func(_ context.Context, _ chronos.Execution, n int64) error {
+		go chronos.Define(r.Scheduler, chronos.Job{ID: "job", RunAtStart: true, Payload: []byte("2")}, func(_ context.Context, _ chronos.Execution, n int64) error {
 			got.Add(n)
 			return nil
 		})
+		synctest.Wait()
+		writeOnce(true)
+		close(next)
 		r.AdvanceTo("00:00:02")
 		if got.Load() != 2 {
 			t.Errorf("the payloads add up to %d", got.Load())
