@@ -230,7 +230,10 @@ func (w *team) requestsFor(rt *route) (all []aimedRequest) {
 
 // volatile matches what differs between any two schedulers, and the figures of a node that docs/http.md lists as
 // visible: positions in the log, and sizes.
-var volatile = regexp.MustCompile(`:[\w.-]{16,}|"[0-9a-f-]{32,}"|"(fencing_token|\w+_index|log_bytes|records)":\d+|"next_cursor":"[^"]*"`)
+var volatile = regexp.MustCompile(`:[\w.-]{16,}|"[0-9a-f-]{32,}"|"(fencing_token|\w+_index|log_bytes|records)":\d+|\nid: .*`)
+
+// cursor matches a cursor. Its text may differ between two schedulers, but not whether there is one.
+var cursor = regexp.MustCompile(`("next_cursor"):"[^"]*"`)
 
 // try makes all requests, and returns what the caller has learned.
 func (w *team) try() (learned []string) {
@@ -271,7 +274,7 @@ func (w *team) try() (learned []string) {
 	w.trigger("hr/payroll", chronos.TriggerRequest{})
 	for _, l := range streams {
 		names := l.names()
-		w.checkSilent("streamEvents", "a stream", l.text.String(), nil)
+		learned = append(learned, w.checkSilent("streamEvents", "a stream", l.text.String(), nil))
 		if w.refusesNoJobs && strings.Contains(names, "status") || !strings.Contains(names, "job.deleted") {
 			w.t.Errorf("a stream has %s", names)
 		}
@@ -291,7 +294,7 @@ func (w *team) checkSilent(route, what, answer string, sent []string) string {
 	if ofOthers.MatchString(answer) {
 		w.t.Errorf("%s shows another job: %s", what, answer)
 	}
-	return volatile.ReplaceAllString(what+": "+answer, "")
+	return volatile.ReplaceAllString(cursor.ReplaceAllString(what+": "+answer, "$1"), "")
 }
 
 // TestOneJobLearnsAndChangesNothingOfAnother makes each request with few other jobs and with more. No answer may name
@@ -314,7 +317,10 @@ func TestOneJobLearnsAndChangesNothingOfAnother(t *testing.T) {
 					r.runFails = true
 				})
 			}
-			for i := range min(len(learned[0]), len(learned[1])) {
+			if len(learned[0]) != len(learned[1]) {
+				t.Fatalf("other jobs change the number of answers from %d to %d", len(learned[0]), len(learned[1]))
+			}
+			for i := range learned[0] {
 				if learned[0][i] != learned[1][i] {
 					t.Fatalf("other jobs change an answer from\n%s\nto\n%s", learned[0][i], learned[1][i])
 				}
