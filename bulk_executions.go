@@ -117,7 +117,7 @@ func (c *call) selectExecutions(ctx context.Context, q Query, narrow func(*ledge
 }
 
 // allowedRows lists the executions of a query, as far as the context allows their jobs (caution.OnlyJobs). The caller
-// stops at the limit.
+// stops at the limit, and at an error.
 func (s *Scheduler) allowedRows(ctx context.Context, q ledger.Query) iter.Seq2[ledger.Row, error] {
 	allows := caution.JobFilterOf(ctx)
 	if allows == nil {
@@ -125,16 +125,12 @@ func (s *Scheduler) allowedRows(ctx context.Context, q ledger.Query) iter.Seq2[l
 	}
 	q.Limit = 0
 	return func(yield func(ledger.Row, error) bool) {
+		allowed := map[string]bool{}
 		for row, err := range ledger.Executions(ctx, s.source(), q) {
-			allowed := false
-			if err == nil {
-				allowed, err = allows(row.Job)
+			if _, asked := allowed[row.Job]; !asked && err == nil {
+				allowed[row.Job], err = allows(row.Job)
 			}
-			if err != nil {
-				yield(ledger.Row{}, err)
-				return
-			}
-			if allowed && !yield(row, nil) {
+			if (allowed[row.Job] || err != nil) && !yield(row, err) {
 				return
 			}
 		}

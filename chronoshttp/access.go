@@ -74,48 +74,56 @@ func (h *Handler) authorize(r *http.Request, a Access) (string, *problem) {
 	if err == nil {
 		return actor, nil
 	}
-	if a.Probe {
-		return "", &problem{Status: http.StatusForbidden}
-	}
-	h.log.Info("chronoshttp: refused", "action", a.Action, "job", a.Job, "execution", a.Execution, "remote", r.RemoteAddr, "error", err)
-	if errors.Is(err, ErrUnauthenticated) {
-		return "", &problem{Status: http.StatusUnauthorized, Code: codeUnauthenticated, Detail: "say who you are", challenge: cmp.Or(h.config.Challenge, defaultChallenge)}
-	}
-	return "", &problem{Status: http.StatusForbidden, Code: codeForbidden, Detail: "you may not do this (" + string(a.Action) + ")"}
+	refused := h.refusal(r, a, err)
+	return "", &refused
 }
 
-// request returns the request for a further question, with its body unread: Config.Authorize may check a signature.
-func (c *call) request() *http.Request {
-	if c.body != nil {
+// refusal converts an error of Config.Authorize to an answer, and logs it.
+func (h *Handler) refusal(r *http.Request, a Access, err error) problem {
+	if !a.Probe {
+		h.log.Info("chronoshttp: refused", "action", a.Action, "job", a.Job, "execution", a.Execution, "remote", r.RemoteAddr, "error", err)
+	}
+	if errors.Is(err, ErrUnauthenticated) {
+		return problem{Status: http.StatusUnauthorized, Code: codeUnauthenticated, Detail: "say who you are", challenge: cmp.Or(h.config.Challenge, defaultChallenge)}
+	}
+	return problem{Status: http.StatusForbidden, Code: codeForbidden, Detail: "you may not do this (" + string(a.Action) + ")"}
+}
+
+// ask puts a further question to Config.Authorize, and returns its error. The request goes on after a refusal. But if
+// the caller is no longer known, or the request has ended, the error says nothing about the job: the request fails.
+func (c *call) ask(a Access) error {
+	if c.failure != nil {
+		return c.failure
+	}
+	if c.body != nil { // Authorize may check its signature
 		c.r.Body = io.NopCloser(bytes.NewReader(c.body))
 	}
-	return c.r
+	_, err := c.h.config.Authorize(c.r, a)
+	switch {
+	case err == nil:
+	case errors.Is(err, ErrUnauthenticated):
+		c.failure = c.h.refusal(c.r, a, err)
+		c.cancel() // it reads and writes no more
+	case c.ctx.Err() != nil:
+		c.failure = c.ctx.Err()
+	case a.Action == ActionRead && a.Job != "" && a.Job != AllJobs && a.Definition == nil:
+		c.leftOut, c.firstRefusal = c.leftOut+1, cmp.Or(c.firstRefusal, err)
+	}
+	return err
 }
 
-// require returns the answer that refuses a request, unless the caller is allowed something.
+// require is ask for what the request cannot do without. It returns the answer that refuses the request.
 func (c *call) require(a Access) error {
-	if _, refused := c.h.authorize(c.request(), a); refused != nil {
-		return *refused
+	if err := c.ask(a); err != nil && c.failure == nil {
+		return c.h.refusal(c.r, a, err)
 	}
-	return nil
+	return c.failure
 }
 
-// allows reports whether the caller is allowed something. It logs no refusal, because the request goes on.
-func (c *call) allows(a Access) bool {
-	_, err := c.h.config.Authorize(c.request(), a)
-	return err == nil
-}
-
-// may is allows for a job that a request may meet many times. It asks only once.
-func (c *call) may(action Action, job string) bool {
-	a := Access{Action: action, Job: job}
-	allowed, known := c.answers[a]
-	if !known {
-		allowed = c.allows(a)
-		c.answers[a] = allowed
+// canRead reports whether the caller may read a job. It asks only once, because a list may meet the job many times.
+func (c *call) canRead(job string) bool {
+	if _, known := c.readable[job]; !known {
+		c.readable[job] = c.ask(Access{Action: ActionRead, Job: job}) == nil
 	}
-	return allowed
+	return c.readable[job]
 }
-
-// reads reports whether the caller may read a job.
-func (c *call) reads(job string) bool { return c.may(ActionRead, job) }

@@ -19,7 +19,7 @@ func (c *call) storeIfAllowed(j chronos.Job, store func() (chronos.Job, error)) 
 		}
 	}
 	stored, err := store()
-	if bad := (*chronos.FieldError)(nil); errors.As(err, &bad) && bad.Field == "Job.Follow.Job" && !c.reads(AllJobs) {
+	if bad := (*chronos.FieldError)(nil); errors.As(err, &bad) && bad.Field == "Job.Follow.Job" && !c.canRead(AllJobs) {
 		bad.Reason = "has to be the ID of a job that does not follow this one, not even through others" // the scheduler names those
 	}
 	if err != nil {
@@ -31,13 +31,13 @@ func (c *call) storeIfAllowed(j chronos.Job, store func() (chronos.Job, error)) 
 // requireUse refuses a definition unless the caller may do to another job what the request does to this one. So an
 // Authorize that decides by the action alone refuses none. The answer has the field, but not the other job.
 func (c *call) requireUse(j *chronos.Job, other, field string) error {
-	_, refused := c.h.authorize(c.request(), Access{Action: c.route.action, Job: other, Definition: j})
-	if refused == nil {
-		return nil
+	err := c.require(Access{Action: c.route.action, Job: other, Definition: j})
+	if refused := (problem{}); errors.As(err, &refused) {
+		refused.Errors = []fieldProblem{{field, "reaches jobs that you may not use"}}
+		refused.Detail = field + " " + refused.Errors[0].Detail
+		return refused
 	}
-	refused.Errors = []fieldProblem{{field, "reaches jobs that you may not use"}}
-	refused.Detail = field + " " + refused.Errors[0].Detail
-	return *refused
+	return err
 }
 
 // requireHandler refuses the function of another job, which the definition could call with any payload.
@@ -45,7 +45,7 @@ func (c *call) requireHandler(j *chronos.Job) error {
 	if j.Handler == "" {
 		return nil
 	}
-	owner := caution.JobsOfHandlers(c.ctx, c.sched(), []string{j.Handler}, !c.may(c.route.action, AllJobs))[j.Handler]
+	owner := caution.JobsOfHandlers(c.ctx, c.sched(), []string{j.Handler}, c.ask(Access{Action: c.route.action, Job: AllJobs}) != nil)[j.Handler]
 	if owner == "" {
 		return nil
 	}
@@ -58,7 +58,7 @@ func (c *call) requireFollowed(j *chronos.Job) error {
 	if len(j.Follow.Labels) > 0 { // any job may get these labels later
 		followed = AllJobs
 	}
-	if followed == "" || c.allows(Access{Action: ActionRead, Job: followed, Definition: j}) {
+	if followed == "" || c.ask(Access{Action: ActionRead, Job: followed, Definition: j}) == nil {
 		return nil
 	}
 	return c.requireUse(j, followed, "definition.follow")
@@ -67,7 +67,7 @@ func (c *call) requireFollowed(j *chronos.Job) error {
 // requireKey refuses the concurrency key of another job, whose slots the definition could take. Keys have no index,
 // so it reads all jobs, unless the answer is clear without that.
 func (c *call) requireKey(j *chronos.Job) error {
-	if j.Concurrency.Key == "" || c.allows(Access{Action: c.route.action, Job: AllJobs, Definition: j}) {
+	if j.Concurrency.Key == "" || c.ask(Access{Action: c.route.action, Job: AllJobs, Definition: j}) == nil {
 		return nil
 	}
 	if old, err := c.sched().Get(c.ctx, j.ID); err == nil && old.Concurrency == j.Concurrency {

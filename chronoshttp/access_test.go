@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -287,6 +288,99 @@ func TestSessionOffersOnlyWhatConfigAllows(t *testing.T) {
 			r.h.config.AllowBackup, r.h.config.AllowPayloads = c[0], c[1]
 			got := decode[sessionJSON](r.get(base + "/session")).Actions
 			equal(t, "backup and payload", [2]bool{slices.Contains(got, ActionBackup), slices.Contains(got, ActionPayload)}, c)
+		}
+	})
+}
+
+// withHiddenJob creates the jobs "hidden" and "mine", and executions of both, of which one follows another. It returns the
+// requests that ask about "hidden" without naming it.
+func (r *rig) withHiddenJob() (requests [][2]string) {
+	r.s.Func("hidden", chronos.Schedule{}, func(context.Context) error { return nil })
+	r.put(chronos.Job{ID: "mine", Follow: chronos.Follow{Job: "hidden"}})
+	parent := decode[executionJSON](r.call("POST", base+"/jobs/hidden:trigger", nil)).ID
+	r.pass(time.Second)
+	follower := decode[followersJSON](r.get(base + "/executions/" + parent + ":followers")).Items[0].ID
+	r.put(chronos.Job{ID: "mine"})
+	r.book("hidden", chronos.TriggerRequest{})
+	r.pass(time.Second)
+	r.book("mine", chronos.TriggerRequest{})
+	return [][2]string{
+		{"GET", "/jobs"}, {"GET", "/executions"}, {"GET", "/executions:errors?stage=waiting"}, {"GET", "/changes"}, {"GET", "/cluster"},
+		{"GET", "/executions/" + follower + ":parents"}, {"POST", "/simulate"}, {"POST", "/executions:cancel?status=pending"},
+	}
+}
+
+// refusing returns an Authorize that lists one forbidden job, and knows nothing of AllJobs.
+func refusing(job string, why func() error) func(*http.Request, Access) (string, error) {
+	return func(_ *http.Request, a Access) (string, error) {
+		if a.Job == job {
+			return "", why()
+		}
+		return "ann", nil
+	}
+}
+
+func TestRefusedJobIsLeftOutAndLogged(t *testing.T) {
+	var log testrig.SafeBuffer
+	logger := slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	bubble(t, Config{Authorize: anybody, Logger: logger}, func(t *testing.T, r *rig) {
+		limited := r.as(refusing("hidden", func() error { return errors.New("not-yours") }))
+		stream := limited.listen("/events", nil)
+		for i, req := range r.withHiddenJob() {
+			got := limited.call(req[0], base+req[1], nil).want(http.StatusOK)
+			equal(t, got.what+" shows it", strings.Contains(string(got.body), `"hidden`), false)
+			equal(t, got.what+": lines", [2]int{strings.Count(log.String(), "DEBUG"), strings.Count(log.String(), "count=1 error=not-yours\n")}, [2]int{i + 1, i + 1})
+		}
+		equal(t, "its waiting triggers", decode[countsJSON](r.get(base+"/executions:counts?job=hidden")).Waiting.Count, 1)
+		stream.cancel()
+		equal(t, "the stream has ended, and shows it", [2]bool{stream.ended(), strings.Contains(stream.text.String(), `"hidden`)}, [2]bool{true, false})
+
+		before := len(log.String())
+		r.as(func(_ *http.Request, a Access) (string, error) {
+			if a.Job == "" {
+				return "ann", nil
+			}
+			return "", errors.New("no-" + a.Job)
+		}).get(base + "/jobs:summary")
+		equal(t, "two jobs, the first error", strings.HasSuffix(log.String()[before:], "path=/api/v1/jobs:summary count=2 error=no-hidden\n"), true)
+	})
+}
+
+// A session that expires during a request, or a lookup that runs out of time, must not look like fewer jobs.
+func TestQuestionWithoutAnswerFailsTheRequest(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		expired := r.as(refusing("hidden", func() error { return fmt.Errorf("expired: %w", ErrUnauthenticated) }))
+		slow := r.as(refusing("hidden", func() error { time.Sleep(2 * time.Second); return errors.New("the lookup was interrupted") }))
+		stream := expired.listen("/events", nil)
+		defer stream.cancel()
+		for _, req := range r.withHiddenJob() {
+			got := expired.call(req[0], base+req[1], nil)
+			equal(t, got.what, [2]any{got.status, got.header.Get("WWW-Authenticate")}, [2]any{http.StatusUnauthorized, defaultChallenge})
+
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			w := httptest.NewRecorder()
+			slow.h.ServeHTTP(w, httptest.NewRequestWithContext(ctx, req[0], base+req[1], nil))
+			cancel()
+			equal(t, got.what+" too slowly", w.Code, http.StatusGatewayTimeout)
+		}
+		equal(t, "waiting triggers", decode[countsJSON](r.get(base+"/executions:counts")).Waiting.Count, 2)
+		equal(t, "a stream", [2]any{stream.ended(), stream.names()}, [2]any{true, "status"})
+
+		stream = expired.listen("/events", nil) // the status names the handler of that job
+		defer stream.cancel()
+		equal(t, "a stream that begins with such a question", [2]any{stream.ended(), stream.names()}, [2]any{true, ""})
+	})
+}
+
+// An Authorize that checks a signature reads the body at each question.
+func TestSimulateAsksOnceAboutEachJob(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		r.put(chronos.Job{ID: "a"})
+		r.put(chronos.Job{ID: "b"})
+		for _, body := range []string{`{}`, `{"jobs": ["a", "b"]}`, `{"jobs": ["a"], "drafts": [{"id": "b", "definition": {"handler": "ok"}}]}`} {
+			var asked []string
+			r.as(allowing(func(a Access) bool { asked = append(asked, a.Job); return true })).call("POST", base+"/simulate", body).want(http.StatusOK)
+			equal(t, body, fmt.Sprintf("%q", asked), `["" "a" "b"]`)
 		}
 	})
 }

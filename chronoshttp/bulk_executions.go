@@ -26,21 +26,20 @@ func (c *call) changeExecutions(change func(context.Context, chronos.Query) (int
 	if q.Limit, err = c.number("limit", 0, 1, math.MaxInt32); err != nil {
 		return err
 	}
-	n, err := change(caution.OnlyJobs(c.ctx, c.changes), q)
+	n, err := change(caution.OnlyJobs(c.ctx, c.bulkFilter), q)
 	if err != nil {
 		return renameField(err, "Query", "query")
 	}
 	return c.send(changedJSON{Count: n})
 }
 
-// changes reports whether a call for many executions changes those of a job. It passes a job that the caller cannot
-// see, as a list does. One that the caller sees, but may not change, refuses the whole call.
-func (c *call) changes(job string) (bool, error) {
-	switch {
-	case c.may(c.route.action, job):
-		return true, nil
-	case c.reads(job):
-		return true, c.require(Access{Action: c.route.action, Job: job})
+// bulkFilter reports whether a call for many executions includes those of a job. It skips a job that the caller may not
+// read, as a list does. One that the caller may read, but not change, refuses the whole call.
+func (c *call) bulkFilter(job string) (bool, error) {
+	a := Access{Action: c.route.action, Job: job}
+	err := c.ask(a)
+	if err != nil && c.canRead(job) {
+		return false, c.h.refusal(c.r, a, err)
 	}
-	return false, nil
+	return err == nil, c.failure
 }

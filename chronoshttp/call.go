@@ -1,6 +1,7 @@
 package chronoshttp
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -78,7 +79,7 @@ func (c *call) pageSize() (int, error) { return c.number("limit", 100, 1, 1000) 
 // send answers with a value as JSON.
 func (c *call) send(v any) error {
 	b, err := json.Marshal(v)
-	if err != nil {
+	if err := cmp.Or(c.failure, err); err != nil {
 		return err
 	}
 	c.w.Header().Set("Content-Type", "application/json")

@@ -39,7 +39,7 @@ func listChanges(c *call) error {
 		if err != nil {
 			return err
 		}
-		if !c.reads(change.Job) {
+		if !c.canRead(change.Job) {
 			continue
 		}
 		if len(out.Items) == limit {

@@ -1,6 +1,7 @@
 package chronoshttp
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,10 +32,13 @@ type Config struct {
 	// versions, pauses and triggers. If it returns ErrUnauthenticated, the response is 401, and
 	// after any other error 403. The text of the error is logged, not sent.
 	//
-	// It should be fast and change nothing: a list calls it for each job (see Access), so look the
-	// caller up once, in a middleware. While a stream of events is open, it is called again
-	// every Heartbeat. The dashboard calls it for each Action to learn what it may offer
-	// (Access.Probe).
+	// One request can mean thousands of calls: a list calls it for each job (see Access), and
+	// leaves out the refused ones. So it should be fast and change nothing. Put what is costly, such
+	// as looking up the caller or checking a signature, into a middleware. ErrUnauthenticated from
+	// any of these calls fails the whole request.
+	//
+	// While a stream of events is open, it is called again every Heartbeat. The dashboard calls it
+	// for each Action to learn what it may offer (Access.Probe).
 	Authorize func(r *http.Request, a Access) (actor string, err error)
 	// Challenge is sent as WWW-Authenticate with every 401. With `Basic realm="chronos"`,
 	// browsers ask for a password. Default `Bearer realm="chronos"`, with which they do not.
@@ -66,8 +70,8 @@ type Config struct {
 	// Heartbeat is how often a stream of events sends a sign of life, so that proxies keep it
 	// open. Default 15 s, at least 1 s.
 	Heartbeat time.Duration
-	// Logger receives refusals, and errors that are not the caller's fault. Default
-	// slog.Default().
+	// Logger receives refusals, errors that are not the caller's fault and, at the level Debug,
+	// how many jobs a request has left out. Default slog.Default().
 	Logger *slog.Logger
 }
 
@@ -183,7 +187,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (h *Handler) runRoute(w http.ResponseWriter, r *http.Request, call call) {
 	rt := call.route
 	w.Header().Set("Cache-Control", "no-store")
-	call.h, call.w, call.r, call.answers = h, w, r, map[Access]bool{}
+	call.h, call.w, call.r, call.readable = h, w, r, map[string]bool{}
 	access := Access{Action: rt.action, Job: call.jobID(), Execution: call.execution()}
 	actor, refused := h.authorize(r, access)
 	if refused != nil {
@@ -191,7 +195,8 @@ func (h *Handler) runRoute(w http.ResponseWriter, r *http.Request, call call) {
 		return
 	}
 	call.actor = actor
-	call.ctx = chronos.WithActor(r.Context(), actor)
+	call.ctx, call.cancel = context.WithCancel(chronos.WithActor(r.Context(), actor))
+	defer call.cancel()
 	r.Body = http.MaxBytesReader(w, r.Body, h.config.MaxBody)
 	err := rt.checkParams(&call)
 	if err == nil {
@@ -204,7 +209,9 @@ func (h *Handler) runRoute(w http.ResponseWriter, r *http.Request, call call) {
 		err = rt.run(&call)
 	}
 	if err != nil {
-		h.fail(w, r, err)
+		h.fail(w, r, cmp.Or(call.failure, err))
+	} else if call.leftOut > 0 {
+		h.log.Debug("chronoshttp: left out jobs that Authorize refused", "path", r.URL.Path, "count", call.leftOut, "error", call.firstRefusal)
 	}
 }
 

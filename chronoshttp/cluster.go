@@ -14,7 +14,7 @@ func clusterStatus(c *call) error { return c.send(c.readableStatus()) }
 // readableStatus returns the status of the node, without what it says of jobs that the caller may not read.
 func (c *call) readableStatus() clusterJSON {
 	out := showStatus(c.sched().Status())
-	hidden := func(job string) bool { return !c.reads(job) }
+	hidden := func(job string) bool { return !c.canRead(job) }
 	maps.DeleteFunc(out.Trouble, func(job, _ string) bool { return hidden(job) })
 	out.OverdueJobs = slices.DeleteFunc(out.OverdueJobs, hidden)
 	if out.Partial = hidden(AllJobs); out.Partial {

@@ -106,7 +106,7 @@ func (s *stream) begin() error {
 // sendStatus sends the answer of /cluster. A caller who may not ask for that gets a beat, with the ID from which the
 // stream can be resumed.
 func (s *stream) sendStatus() error {
-	if !s.reads("") {
+	if !s.canRead("") {
 		return s.event("beat", beatJSON{time.Now().UTC()})
 	}
 	return s.event("status", s.readableStatus())
@@ -140,14 +140,14 @@ func (s *stream) copyEvents(feed <-chan chronos.Event) {
 			if s.require(Access{Action: ActionRead, Job: s.onlyJob}) != nil {
 				return
 			}
-			clear(s.answers)
+			clear(s.readable)
 			err = s.beat()
 		case <-s.h.closed.Done():
 			return
 		case <-s.r.Context().Done():
 			return
 		}
-		if err != nil {
+		if err != nil || s.failure != nil {
 			return
 		}
 	}
@@ -164,14 +164,14 @@ func (s *stream) sendEvent(ev chronos.Event) error {
 	}
 	if ev.Dropped > 0 {
 		reset := resetJSON{Reason: "dropped"}
-		if s.reads(AllJobs) {
+		if s.canRead(AllJobs) {
 			reset.Dropped = ev.Dropped
 		}
 		if err := s.event("reset", reset); err != nil {
 			return err
 		}
 	}
-	if s.onlyJob != "" && s.onlyJob != ev.Job || !s.reads(ev.Job) {
+	if s.onlyJob != "" && s.onlyJob != ev.Job || !s.canRead(ev.Job) {
 		return nil
 	}
 	out := eventJSON{Kind: ev.Kind, At: ev.At, Job: ev.Job, Version: ev.Version}
@@ -185,7 +185,7 @@ func (s *stream) sendEvent(ev chronos.Event) error {
 // event sends one server-sent event, with data as JSON.
 func (s *stream) event(name string, data any) error {
 	b, err := json.Marshal(data)
-	if err != nil {
+	if err := cmp.Or(s.failure, err); err != nil {
 		return err
 	}
 	text := fmt.Sprintf("event: %s\ndata: %s\n\n", name, b)

@@ -45,7 +45,7 @@ func countExecutions(c *call) error {
 	}
 	out := countsJSON{At: time.Now().UTC()}
 	ctx, mayPass := c.ctx, passedPerCounted*bound
-	if !c.reads(AllJobs) { // a count that has stopped would tell how many executions other jobs have
+	if !c.canRead(AllJobs) { // a count that has stopped would tell how many executions other jobs have
 		ctx, mayPass = c.onlyReadable(), 0
 	}
 	for stage, into := range map[chronos.Stage]*countJSON{
@@ -75,7 +75,7 @@ var (
 
 // onlyReadable returns a context in which the scheduler counts only executions that the caller may read.
 func (c *call) onlyReadable() context.Context {
-	return caution.OnlyJobs(c.ctx, func(job string) (bool, error) { return c.reads(job), nil })
+	return caution.OnlyJobs(c.ctx, func(job string) (bool, error) { return c.canRead(job), nil })
 }
 
 // boundedQuery reads which executions a request wants counted, and where counting stops.

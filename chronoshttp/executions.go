@@ -71,7 +71,7 @@ func listExecutions(c *call) error {
 		if err != nil {
 			return err
 		}
-		if node != "" && x.Node != node || !c.reads(x.Job) {
+		if node != "" && x.Node != node || !c.canRead(x.Job) {
 			continue
 		}
 		if len(out.Items) == limit {

@@ -18,7 +18,7 @@ func listFollowers(c *call) error {
 		if err != nil {
 			return err
 		}
-		if x.Job <= after || !c.allows(Access{Action: ActionRead, Job: x.Job, Execution: x.ID}) {
+		if x.Job <= after || c.ask(Access{Action: ActionRead, Job: x.Job, Execution: x.ID}) != nil {
 			continue
 		}
 		if len(out.Items) == limit {

@@ -2,6 +2,7 @@ package chronoshttp
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"testing"
 	"time"
@@ -35,7 +36,7 @@ func TestOutputSoFarAndFollowers(t *testing.T) {
 func TestFollowersOfRefusedJobsAreLeftOut(t *testing.T) {
 	authorize := func(_ *http.Request, a Access) (string, error) {
 		if a.Job == "a" || a.Job == "c" {
-			return "", ErrUnauthenticated
+			return "", errors.New("not yours")
 		}
 		return "ann", nil
 	}

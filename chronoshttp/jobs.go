@@ -26,12 +26,12 @@ type jobFilter struct {
 	paused, failing, overdue, unfinished *bool
 
 	unrepaired map[string]chronos.JobFailures // of all jobs
-	allows     func(Access) bool
+	ask        func(Access) error
 }
 
 // jobFilter reads from the parameters of a request which jobs it asks for.
 func (c *call) jobFilter() (f jobFilter, err error) {
-	f = jobFilter{labels: chronos.Selector{}, text: strings.ToLower(c.param("q")), handler: c.param("handler"), allows: c.allows}
+	f = jobFilter{labels: chronos.Selector{}, text: strings.ToLower(c.param("q")), handler: c.param("handler"), ask: c.ask}
 	for _, l := range c.params("label") {
 		key, value, ok := strings.Cut(l, "=")
 		if !ok || key == "" {
@@ -64,7 +64,7 @@ func (f jobFilter) wants(j chronos.Job) bool {
 		is(f.unfinished, j.State.Unfinished+j.State.Buffered > 0) &&
 		f.hasLabels(j) && (f.handler == "" || f.handler == j.Handler) &&
 		(f.text == "" || strings.Contains(strings.ToLower(j.ID+"\n"+j.Description), f.text)) &&
-		f.allows(Access{Action: ActionRead, Job: j.ID})
+		f.ask(Access{Action: ActionRead, Job: j.ID}) == nil
 }
 
 // hasLabels reports whether a job has the labels that the filter asks for.

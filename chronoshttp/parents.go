@@ -45,7 +45,7 @@ func listParents(c *call) error {
 		if err != nil {
 			return err
 		}
-		if !c.allows(Access{Action: ActionRead, Job: p.Job, Execution: p.ID}) {
+		if c.ask(Access{Action: ActionRead, Job: p.Job, Execution: p.ID}) != nil {
 			continue
 		}
 		if n++; n <= seen {

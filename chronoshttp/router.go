@@ -53,8 +53,12 @@ type call struct {
 	id    string
 	actor string
 
-	body    []byte          // once readBody has read it
-	answers map[Access]bool // of Config.Authorize
+	body         []byte             // once readBody has read it
+	readable     map[string]bool    // by job, as far as canRead has asked
+	leftOut      int                // how many jobs the caller may not read
+	firstRefusal error              // of those
+	failure      error              // of a question to Config.Authorize; it takes the place of the answer
+	cancel       context.CancelFunc // ends ctx
 }
 
 // jobID returns the job that a request is about, "" if it is about none or about all.

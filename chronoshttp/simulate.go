@@ -175,7 +175,7 @@ func (c *call) jobsToSimulate(body simulateJSON) (jobs []chronos.Job, err error)
 		if err != nil {
 			return nil, err
 		}
-		if c.reads(j.ID) {
+		if c.canRead(j.ID) {
 			jobs = append(jobs, j)
 		}
 	}
@@ -202,7 +202,7 @@ func (d draftJSON) toJob() (chronos.Job, error) {
 func (c *call) recentExecutions(jobs []chronos.Job) (out []chronos.Execution, err error) {
 	each := min(maxHistoryPerJob, max(minHistoryPerJob, historyBudget/max(1, len(jobs))))
 	for _, j := range jobs {
-		if !c.reads(j.ID) { // a draft may have any ID
+		if isDraft := j.Version == 0; isDraft && !c.canRead(j.ID) { // it may have any ID
 			continue
 		}
 		for x, err := range c.sched().Executions(c.ctx, chronos.Query{Job: j.ID, Limit: each}) {

@@ -29,7 +29,7 @@ func summarizeJobs(c *call) error {
 		return err
 	}
 	out := summaryJSON{Items: []jobJSON{}}
-	countsAll := !slices.ContainsFunc(paramsOfJobs, func(p param) bool { return c.param(p.name) != "" }) && c.reads(AllJobs)
+	countsAll := !slices.ContainsFunc(paramsOfJobs, func(p param) bool { return c.param(p.name) != "" }) && c.canRead(AllJobs)
 	if countsAll { // the scheduler knows these numbers, so only the failing jobs are read
 		n, err := c.sched().CountJobs(c.ctx)
 		if err != nil {

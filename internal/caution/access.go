@@ -9,13 +9,14 @@ import "context"
 // scheduler is a *chronos.Scheduler: that package imports this one, and sets this variable.
 var JobsOfHandlers func(ctx context.Context, scheduler any, handlers []string, search bool) map[string]string
 
-// A JobFilter reports whether the executions of a job count. Its error ends the call. It may call the scheduler.
+// A JobFilter reports whether the executions of a job count. A call asks it once for each job, and ends at its error.
+// It may call the scheduler.
 type JobFilter func(job string) (bool, error)
 
 type jobFilterKey struct{}
 
 // OnlyJobs returns a context in which CountExecutions, ErrorGroups, CancelAll and RedriveAll select only executions
-// that pass a filter. Query.Limit counts those. A call that writes has asked about all of them before its first change.
+// that a filter accepts. Query.Limit counts those. A call that writes has asked about all of them before its first change.
 func OnlyJobs(ctx context.Context, f JobFilter) context.Context {
 	return context.WithValue(ctx, jobFilterKey{}, f)
 }
