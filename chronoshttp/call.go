@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"iter"
 	"net/http"
 	"strconv"
 	"time"
@@ -75,6 +76,22 @@ func (c *call) timeParam(name string) (time.Time, error) {
 
 // pageSize reads how many items are asked for.
 func (c *call) pageSize() (int, error) { return c.number("limit", 100, 1, 1000) }
+
+// readOn lists n items, which is cheap, and all after them only if the caller goes on, because it has left some out.
+// list begins after an item, at first the zero T, and takes the limit 0 for none.
+func readOn[T any](n int, list func(after T, limit int) iter.Seq2[T, error]) iter.Seq2[T, error] {
+	return func(yield func(T, error) bool) {
+		read := 0
+		for item, err := range list(*new(T), n) {
+			if !yield(item, err) {
+				return
+			}
+			if read++; read == n { // the last of this loop
+				list(item, 0)(yield)
+			}
+		}
+	}
+}
 
 // send answers with a value as JSON.
 func (c *call) send(v any) error {

@@ -1,7 +1,9 @@
 package chronoshttp
 
 import (
+	"cmp"
 	"fmt"
+	"iter"
 	"slices"
 
 	"github.com/chronos-go/chronos"
@@ -63,11 +65,11 @@ func listExecutions(c *call) error {
 		return err
 	}
 	node := c.param("node")
-	if node == "" && q.Job != "" {
-		q.Limit = limit + 1 // nothing is filtered out below; one more shows whether there is a next page
-	}
 	out := executionsJSON{Items: []executionJSON{}}
-	for x, err := range c.sched().Executions(c.ctx, q) {
+	for x, err := range readOn(limit+1, func(after chronos.Execution, n int) iter.Seq2[chronos.Execution, error] {
+		q.After, q.Limit = cmp.Or(after.ID, q.After), n
+		return c.sched().Executions(c.ctx, q)
+	}) {
 		if err != nil {
 			return err
 		}

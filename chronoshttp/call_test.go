@@ -1,0 +1,63 @@
+package chronoshttp
+
+import (
+	"fmt"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+)
+
+// allocations returns how often a GET allocates, which grows with the records that it decodes.
+func (r *rig) allocations(path string) float64 {
+	return testing.AllocsPerRun(5, func() { r.h.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", base+path, nil)) })
+}
+
+// change gives a job n more versions and executions.
+func (r *rig) change(job string, n int) {
+	for range n {
+		r.put(chronos.Job{ID: job, Description: time.Now().String()})
+		r.book(job, chronos.TriggerRequest{})
+		r.pass(time.Millisecond)
+	}
+}
+
+func TestShortPageReadsLittle(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		r.change("job", 3)
+		before := map[string]float64{}
+		for _, path := range []string{"/executions?limit=1", "/executions?limit=1&job=job", "/changes?limit=1", "/changes?limit=1&job=job"} {
+			before[path] = r.allocations(path)
+		}
+		r.change("job", 100)
+		for path, few := range before {
+			if many := r.allocations(path); many > 2*few {
+				t.Errorf("%s allocates %v times with 3 records, and %v times with 103", path, few, many)
+			}
+		}
+	})
+}
+
+func TestPageIsFullBehindHiddenJobs(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		for _, job := range []string{"billing/a", "hr/a", "billing/b", "hr/b", "billing/c", "billing/d", "hr/c"} {
+			r.change(job, 1)
+		}
+		own := r.as(allowing(func(a Access) bool { return a.Job == "" || ofBilling(a) }))
+		for _, list := range []string{"/executions", "/changes"} {
+			for limit, want := range map[int]string{1: "[d] [c] [b] [a]", 2: "[d c] [b a]", 3: "[d c b] [a]", 4: "[d c b a]", 7: "[d c b a]"} {
+				var pages []string
+				for cursor := ""; len(pages) == 0 || cursor != "" && len(pages) < 9; {
+					page := decode[struct {
+						Items      []struct{ Job string }
+						NextCursor string `json:"next_cursor"`
+					}](own.get(fmt.Sprintf("%s%s?limit=%d&cursor=%s", base, list, limit, cursor)))
+					pages, cursor = append(pages, strings.NewReplacer("{billing/", "", "}", "").Replace(fmt.Sprint(page.Items))), page.NextCursor
+				}
+				equal(t, fmt.Sprint(list, " by ", limit), strings.Join(pages, " "), want)
+			}
+		}
+	})
+}
