@@ -135,6 +135,11 @@ func (r *rig) as(authorize func(*http.Request, Access) (string, error)) *rig {
 	return &rig{t: r.t, s: r.s, h: h}
 }
 
+// on returns a rig for a node of a cluster.
+func on(t *testing.T, s *chronos.Scheduler, authorize func(*http.Request, Access) (string, error)) *rig {
+	return (&rig{t: t, s: s, h: &Handler{config: Config{Scheduler: s, Logger: quiet}}}).as(authorize)
+}
+
 func (r *rig) handle(name string, h chronos.Handler) {
 	r.t.Helper()
 	if err := r.s.Handle(name, h); err != nil {

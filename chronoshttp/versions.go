@@ -1,6 +1,7 @@
 package chronoshttp
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -91,28 +92,28 @@ func diffVersions(c *call) error {
 	if out.To, err = c.version("to"); err != nil {
 		return err
 	}
-	from, err := c.findVersion(out.From)
+	found, err := c.findVersions(out.From, out.To)
 	if err != nil {
 		return err
 	}
-	to, err := c.findVersion(out.To)
-	if err != nil {
-		return err
-	}
-	for _, change := range definitionOf(from).Diff(definitionOf(to)) {
+	for _, change := range definitionOf(found[out.From]).Diff(definitionOf(found[out.To])) {
 		out.Changes = append(out.Changes, changeJSON(change))
 	}
 	return c.send(out)
 }
 
-// findVersion returns a version of the request's job.
-func (c *call) findVersion(number uint64) (chronos.Version, error) {
+// findVersions returns versions of the request's job, by number. It reads up to the newest of them.
+func (c *call) findVersions(numbers ...uint64) (map[uint64]chronos.Version, error) {
+	found := map[uint64]chronos.Version{}
 	for v, err := range c.sched().Versions(c.ctx, c.id) {
-		if err != nil || v.Number == number {
-			return v, err
+		if slices.Contains(numbers, v.Number) {
+			found[v.Number], numbers = v, slices.DeleteFunc(numbers, func(n uint64) bool { return n == v.Number })
+		}
+		if err != nil || len(numbers) == 0 {
+			return found, err
 		}
 	}
-	return chronos.Version{}, fmt.Errorf("%w: job %q has no version %d", chronos.ErrNotFound, c.id, number)
+	return nil, fmt.Errorf("%w: job %q has no version %d", chronos.ErrNotFound, c.id, numbers[0])
 }
 
 // definitionOf is empty for a deletion.
@@ -137,12 +138,14 @@ func rollbackJob(c *call) error {
 	if body.Version == 0 {
 		return invalid("version", "is required")
 	}
-	if err := c.sched().Sync(c.ctx); err != nil { // another node may have made that version just now
-		return err
+	found, err := c.findVersions(body.Version)
+	if errors.Is(err, chronos.ErrNotFound) { // another node may have made that version just now
+		if err = c.sched().Sync(c.ctx); err == nil {
+			found, err = c.findVersions(body.Version)
+		}
 	}
-	v, err := c.findVersion(body.Version)
 	if err != nil {
 		return err
 	}
-	return c.storeIfAllowed(v.Job, func() (chronos.Job, error) { return c.sched().Rollback(c.ctx, c.id, body.Version) })
+	return c.storeIfAllowed(found[body.Version].Job, func() (chronos.Job, error) { return c.sched().Rollback(c.ctx, c.id, body.Version) })
 }
