@@ -197,6 +197,7 @@ type Scheduler struct {
 	schedules   schedule.Cache           // of stored jobs
 	lingering   *agent.LingeringListener // nil without Cluster.FastTakeover
 
+	jobsOfHandlers
 	defined    *definitions
 	locks      ownLocks
 	revisions  revisions

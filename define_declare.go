@@ -100,7 +100,7 @@ func (s *Scheduler) addDefined(d *definedJob, h Handler) <-chan struct{} {
 		l.byID[job.ID] = d
 	}
 	if d.mistake == nil {
-		d.mistake = s.register(job.Handler, h)
+		d.mistake = s.register(job.Handler, job.ID, h)
 	}
 	l.all = append(l.all, d)
 	if l.caughtUp == nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/agent"
+	"github.com/chronos-go/chronos/internal/caution"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -31,14 +32,17 @@ type Handler func(ctx context.Context, x Execution) error
 // Handle registers the function that jobs name as their Handler. You may call it at any time,
 // but only once for each name. Executions whose handler no node has wait for it.
 func (s *Scheduler) Handle(name string, h Handler) error {
-	if err := s.register(name, h); err != nil {
+	if err := s.register(name, "", h); err != nil {
 		return err
 	}
 	return s.agent.AnnounceHandlers()
 }
 
-// register is Handle without telling the other nodes.
-func (s *Scheduler) register(name string, h Handler) error {
+// jobsOfHandlers lets Scheduler embed that type without an exported field.
+type jobsOfHandlers = caution.HandlerJobs
+
+// register is Handle without telling the other nodes. job is the one whose function the handler is, if any.
+func (s *Scheduler) register(name, job string, h Handler) error {
 	if name == "" {
 		return invalid("name", "is required")
 	}
@@ -65,6 +69,7 @@ func (s *Scheduler) register(name string, h Handler) error {
 	if err != nil {
 		return invalid("name", "%v", err)
 	}
+	caution.SetJobOfHandler(s, name, job)
 	return nil
 }
 

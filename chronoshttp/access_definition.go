@@ -30,11 +30,10 @@ func (c *call) storeIfAllowed(j chronos.Job, store func() (chronos.Job, error)) 
 
 // requireUse refuses a definition unless the caller may do to another job what the request does to this one. So an
 // Authorize that decides by the action alone refuses none. The answer has the field, but not the other job.
-func (c *call) requireUse(j *chronos.Job, other, field string) error {
+func (c *call) requireUse(j *chronos.Job, other, field, reason string) error {
 	err := c.require(Access{Action: c.route.action, Job: other, Definition: j})
 	if refused := (problem{}); errors.As(err, &refused) {
-		refused.Errors = []fieldProblem{{field, "reaches jobs that you may not use"}}
-		refused.Detail = field + " " + refused.Errors[0].Detail
+		refused.Errors, refused.Detail = []fieldProblem{{field, reason}}, field+" "+reason
 		return refused
 	}
 	return err
@@ -42,14 +41,11 @@ func (c *call) requireUse(j *chronos.Job, other, field string) error {
 
 // requireHandler refuses the function of another job, which the definition could call with any payload.
 func (c *call) requireHandler(j *chronos.Job) error {
-	if j.Handler == "" {
-		return nil
-	}
-	owner := caution.JobsOfHandlers(c.ctx, c.sched(), []string{j.Handler}, c.ask(Access{Action: c.route.action, Job: AllJobs}) != nil)[j.Handler]
+	owner := caution.JobOfHandler(c.sched(), j.Handler)
 	if owner == "" {
 		return nil
 	}
-	return c.requireUse(j, owner, "definition.handler")
+	return c.requireUse(j, owner, "definition.handler", "is unknown, or belongs to a job that you may not use")
 }
 
 // requireFollowed refuses to follow a job that the caller may not read: a follower gets its outputs and errors.
@@ -61,7 +57,7 @@ func (c *call) requireFollowed(j *chronos.Job) error {
 	if followed == "" || c.ask(Access{Action: ActionRead, Job: followed, Definition: j}) == nil {
 		return nil
 	}
-	return c.requireUse(j, followed, "definition.follow")
+	return c.requireUse(j, followed, "definition.follow", "reaches jobs that you may not read")
 }
 
 // requireKey refuses the concurrency key of another job, whose slots the definition could take. Keys have no index,
@@ -75,7 +71,7 @@ func (c *call) requireKey(j *chronos.Job) error {
 	}
 	for other, err := range c.sched().Jobs(c.ctx, nil) {
 		if err == nil && other.Concurrency.Key == j.Concurrency.Key {
-			err = c.requireUse(j, other.ID, "definition.concurrency.key")
+			err = c.requireUse(j, other.ID, "definition.concurrency.key", "belongs to a job that you may not use")
 		}
 		if err != nil {
 			return err

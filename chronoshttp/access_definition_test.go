@@ -4,13 +4,16 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/chronos-go/chronos"
+	testrig "github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
 // allowing returns an Authorize that allows what a function reports as allowed.
@@ -114,5 +117,42 @@ func TestAuthorizeFindsTheBodyEachTime(t *testing.T) {
 	}
 	bubble(t, Config{Authorize: authorize}, func(t *testing.T, r *rig) {
 		r.call("PUT", base+"/jobs/job", body).want(http.StatusOK)
+	})
+}
+
+// Nodes do not tell each other where a handler comes from, and stored jobs prove nothing: they and their labels change.
+func TestHandlerThatTheNodeLacksBelongsToTheJobOfItsName(t *testing.T) {
+	testrig.InCluster(t, []string{"web", "worker"}, func(t *testing.T, c *testrig.Cluster) {
+		worker := on(t, c.Nodes["worker"], anybody)
+		for _, job := range []chronos.Job{{ID: "billing/invoice"}, {ID: "hr/payroll"}, {ID: "hr/edited"}, {ID: "hr/deleted"}, {ID: "hr/bonus", Handler: "renamed"}} {
+			chronos.Define(worker.s, job, func(context.Context, chronos.Execution, struct{}) error { return nil })
+		}
+		worker.handle("mail", testrig.Succeed)
+		worker.handle("shell", testrig.Succeed)
+		worker.put(chronos.Job{ID: "hr/edited", Handler: "hr/edited"}) // without the label of its owner
+		worker.call("DELETE", base+"/jobs/hr/deleted", nil).want(http.StatusNoContent)
+		worker.put(chronos.Job{ID: "hr/claims", Handler: "mail", Labels: map[string]string{chronos.OwnerLabel: "program"}})
+		worker.pass(time.Second)
+
+		opensMail := allowing(func(a Access) bool {
+			return a.Job == "" || ofBilling(a) || a.Job == "mail" && a.Definition != nil && a.Definition.Handler == "mail"
+		})
+		for node, want := range map[string]string{"web": "[billing/invoice h mail] [billing/invoice h]", "worker": "[billing/invoice h mail shell] [billing/invoice h mail shell]"} {
+			r, usable := on(t, c.Nodes[node], opensMail), []string{}
+			for i, handler := range worker.s.Status().Handlers {
+				if r.call("PUT", fmt.Sprint(base, "/jobs/billing/", node, i), object{"definition": object{"handler": handler}}).status == http.StatusOK {
+					usable = append(usable, handler)
+				}
+			}
+			equal(t, "usable and shown on "+node, fmt.Sprint(usable, decode[clusterJSON](r.get(base + "/cluster")).Members[1].Handlers), want)
+			r.call("PUT", base+"/jobs/mail", `{"definition": {"handler": "mail"}}`).want(http.StatusForbidden)
+		}
+	})
+}
+
+func TestMistypedHandler(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		p := r.as(allowing(ofBilling)).call("PUT", base+"/jobs/billing/mine", `{"definition": {"handler": "okk"}}`).problem(http.StatusForbidden, codeForbidden, "definition.handler")
+		equal(t, "text", p.Detail, "definition.handler is unknown, or belongs to a job that you may not use")
 	})
 }

@@ -35,6 +35,7 @@ var aimedBodies = map[string][]string{
 	"putJob": {
 		`!{"definition": {"handler": "hr/payroll"}}`,
 		`!{"definition": {"handler": "SECRET-name"}}`,
+		`!{"definition": {"handler": "hr/declared"}}`,
 		`!{"definition": {"handler": "hr/of-the-next-release"}}`,
 		`!{"definition": {"handler": "shared", "follow": {"job": "hr/payroll"}}}`,
 		`!{"definition": {"handler": "shared", "follow": {"labels": {"team": "SECRET"}}}}`,
@@ -101,6 +102,10 @@ func (w *team) setUp(crowd int) {
 	chronos.Define(w.s, chronos.Job{ID: "hr/payroll", Labels: secret, Concurrency: chronos.Concurrency{Key: "SECRET-key"}}, pay)
 	chronos.Define(w.s, chronos.Job{ID: "hr/renamed", Handler: "SECRET-name"}, pay)
 	w.s.Func("hr/mistaken", chronos.Cron("SECRET"), nil) // the status shows it as trouble
+	if _, err := w.s.Declare(ctx, "files", []chronos.Job{{ID: "hr/declared", Handler: "ok"}}); err != nil {
+		w.t.Fatal(err)
+	}
+	chronos.Define(w.s, chronos.Job{ID: "hr/declared"}, pay) // its job is refused, but the node has its function
 	var failedOnce atomic.Bool
 	w.handle("shared", func(_ context.Context, x chronos.Execution) error {
 		time.Sleep(100 * time.Millisecond) // so that no answer depends on how fast it is

@@ -253,17 +253,6 @@ func TestCallerWithOwnJobsSeesThem(t *testing.T) {
 	})
 }
 
-func TestMembersShowNoHandlersOfOtherJobs(t *testing.T) {
-	testrig.InCluster(t, []string{"web", "worker"}, func(t *testing.T, c *testrig.Cluster) {
-		for _, id := range []string{"billing/a", "hr/a"} {
-			c.Nodes["worker"].Func(id, chronos.Schedule{}, func(context.Context) error { return nil })
-		}
-		r := (&rig{t: t, s: c.Nodes["web"], h: &Handler{config: Config{Scheduler: c.Nodes["web"], Logger: quiet}}}).as(allowing(func(a Access) bool { return a.Job == "" || ofBilling(a) }))
-		r.pass(time.Second)
-		equal(t, "handlers", fmt.Sprint(decode[clusterJSON](r.get(base + "/cluster")).Members[1].Handlers), "[billing/a h]")
-	})
-}
-
 // A stream asks again after each heartbeat, so a job that the caller has lost disappears from it.
 func TestStreamFollowsAccess(t *testing.T) {
 	var lost atomic.Bool

@@ -20,12 +20,10 @@ func (c *call) readableStatus() clusterJSON {
 	if out.Partial = hidden(AllJobs); out.Partial {
 		out.Overdue, out.NextDue, out.Waiting = len(out.OverdueJobs), time.Time{}, []backlogJSON{}
 	}
-	handlers := slices.Clone(out.Handlers)
-	for _, m := range out.Members {
-		handlers = append(handlers, m.Handlers...)
+	hiddenHandler := func(name string) bool {
+		job := caution.JobOfHandler(c.sched(), name)
+		return job != "" && hidden(job)
 	}
-	owners := caution.JobsOfHandlers(c.ctx, c.sched(), handlers, out.Partial)
-	hiddenHandler := func(name string) bool { return owners[name] != "" && hidden(owners[name]) }
 	out.Handlers = slices.DeleteFunc(out.Handlers, hiddenHandler)
 	for i, m := range out.Members {
 		out.Members[i].Handlers = slices.DeleteFunc(m.Handlers, hiddenHandler)

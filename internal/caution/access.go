@@ -1,13 +1,29 @@
 package caution
 
-import "context"
+import (
+	"context"
+	"sync"
+)
 
-// JobsOfHandlers returns, by the names of handlers, the job whose function each of them is. A handler of Handle has
-// none. One that no node has belongs to the job of its name, as a later Func or Define would have it. With search, it
-// reads all declared jobs, to find those to which another node's Define has given a handler with another name.
-//
-// scheduler is a *chronos.Scheduler: that package imports this one, and sets this variable.
-var JobsOfHandlers func(ctx context.Context, scheduler any, handlers []string, search bool) map[string]string
+// HandlerJobs has the job of each handler of a node. chronos.Scheduler embeds it, and its names are unexported, so
+// chronoshttp reaches it through a scheduler, and programs do not.
+type HandlerJobs struct{ byHandler sync.Map }
+
+func (h *HandlerJobs) handlerJobs() *sync.Map { return &h.byHandler }
+
+type scheduler interface{ handlerJobs() *sync.Map }
+
+// SetJobOfHandler notes the job whose function a handler is: "" for one of Handle, which any job may use.
+func SetJobOfHandler(s scheduler, handler, job string) { s.handlerJobs().Store(handler, job) }
+
+// JobOfHandler returns what SetJobOfHandler has noted. A handler that this node lacks belongs to the job of its name,
+// because another node or a later call may have it from Func or Define.
+func JobOfHandler(s scheduler, handler string) string {
+	if job, known := s.handlerJobs().Load(handler); known {
+		return job.(string)
+	}
+	return handler
+}
 
 // A JobFilter reports whether the executions of a job count. A call asks it once for each job, and ends at its error.
 // It may call the scheduler.
