@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -77,14 +78,71 @@ func TestDefinitionThatUsesOtherJobs(t *testing.T) {
 				equal(t, "version", decode[jobJSON](r.get(base+"/jobs/billing/mine")).Version, before)
 			}
 		}
+	})
+}
 
+// An edit may keep the handler and the share of a key that the program has given a job, and gain nothing by that.
+func TestEditKeepsWhatTheJobHas(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		r.put(chronos.Job{ID: "hr/import", Concurrency: chronos.Concurrency{Key: "db"}})
 		limited := r.as(allowing(ofBilling))
-		r.put(chronos.Job{ID: "billing/mine", Concurrency: chronos.Concurrency{Key: "database"}})
-		edit := func(limit int) *reply {
-			return limited.call("PUT", base+"/jobs/billing/mine", object{"definition": object{"handler": "ok", "description": "new", "concurrency": object{"key": "database", "limit": limit}}})
+		payroll := chronos.Job{Handler: "hr/payroll", Payload: []byte("staff")}
+		slot, rate := chronos.Job{Concurrency: chronos.Concurrency{Key: "db"}}, chronos.Job{Concurrency: chronos.Concurrency{Key: "db", Rate: 5}}
+		for _, c := range []struct {
+			stored     chronos.Job
+			definition string
+			want       int
+		}{
+			{payroll, `"handler": "hr/payroll", "payload": "staff"`, 200},
+			{payroll, `"handler": "hr/payroll", "payload": "me"`, 403},
+			{payroll, `"handler": "hr/bonus", "payload": "staff"`, 403},
+			{slot, `"handler": "ok", "concurrency": {"key": "db"}`, 200},
+			{slot, `"handler": "ok", "concurrency": {"key": "db", "limit": 1, "per_group": 1}`, 200},
+			{slot, `"handler": "ok", "concurrency": {"key": "db", "limit": 2}`, 403},
+			{rate, `"handler": "ok", "concurrency": {"key": "db", "rate": 5}`, 200},
+			{rate, `"handler": "ok", "concurrency": {"key": "db", "rate": 5, "per": "1s"}`, 403},
+			{rate, `"handler": "ok", "concurrency": {"key": "db", "rate": 5, "limit": 1}`, 403},
+			{rate, `"handler": "ok", "concurrency": {"key": "db"}`, 403},
+		} {
+			c.stored.ID = "billing/mine"
+			r.put(c.stored)
+			equal(t, c.definition, limited.call("PUT", base+"/jobs/billing/mine", `{"definition": {"description": "new", `+c.definition+`}}`).status, c.want)
 		}
-		edit(1).want(http.StatusOK) // the program has given it this share
-		edit(2).want(http.StatusForbidden)
+	})
+}
+
+// The program takes a handler from a job while an edit that keeps it is on its way.
+func TestEditBringsNoHandlerBack(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		var meanwhile *chronos.Job
+		limited := r.as(allowing(func(a Access) bool {
+			if a.Job == "billing/parent" && meanwhile != nil { // the handler has been checked
+				r.put(*meanwhile)
+				meanwhile = nil
+			}
+			return ofBilling(a)
+		}))
+		given, taken := chronos.Job{ID: "billing/mine", Handler: "hr/payroll"}, chronos.Job{ID: "billing/mine", Handler: "ok"}
+		edited := chronos.Job{ID: "billing/mine", Handler: "hr/payroll", Description: "by the program"}
+		for _, c := range []struct {
+			meanwhile *chronos.Job
+			ifMatch   string // or how many versions after the present one
+			want      int
+		}{
+			{nil, "", 200}, {nil, "*", 200}, {nil, "+0", 200}, {nil, "-1", 412},
+			{&edited, "", 200}, {&edited, "*", 200}, {&edited, "+0", 412},
+			{&taken, "", 403}, {&taken, "*", 403}, {&taken, "+0", 412}, {&taken, "+1", 403},
+		} {
+			r.put(taken)
+			version, match := r.put(given).Version, c.ifMatch
+			if n, err := strconv.Atoi(match); err == nil {
+				match = etag(version + uint64(n))
+			}
+			meanwhile = c.meanwhile
+			got := limited.call("PUT", base+"/jobs/billing/mine", `{"definition": {"handler": "hr/payroll", "follow": {"job": "billing/parent"}}}`, "If-Match", match)
+			equal(t, fmt.Sprintf("If-Match %q, changed %v, taken %v", c.ifMatch, c.meanwhile != nil, c.meanwhile == &taken), got.status, c.want)
+		}
+		limited.call("POST", base+"/jobs/billing/mine:rollback", object{"version": r.put(given).Version}).want(http.StatusForbidden)
 	})
 }
 
@@ -99,8 +157,14 @@ func TestCircleNamesNoHiddenJob(t *testing.T) {
 		limited := r.as(allowing(ofBilling))
 		equal(t, "it names hr/check to a caller with all jobs", strings.Contains(put(r, circle, "definition.follow.job"), "hr/check"), true)
 		equal(t, "and to one without", strings.Contains(put(limited, circle, "definition.follow.job"), "hr/check"), false)
-		const other = `{"handler": "ok", "priority": 1000}`
-		equal(t, "another mistake", put(limited, other, "definition.priority"), put(r, other, "definition.priority"))
+		for other, field := range map[string]string{
+			`"priority": 1000`: "definition.priority", `"follow": {"on": "any"}`: "definition.follow.job", `"follow": {"job": "billing/first"}`: "definition.follow.job",
+			`"follow": {"job": "billing/\n"}`: "definition.follow.job", `"follow": {"job": "billing/last", "labels": {"a": "b"}}`: "definition.follow.job",
+		} {
+			other = `{"handler": "ok", ` + other + `}`
+			followsLabels := r.as(allowing(func(a Access) bool { return ofBilling(a) || a.Definition != nil }))
+			equal(t, "another mistake", put(followsLabels, other, field), put(r, other, field))
+		}
 	})
 }
 

@@ -160,7 +160,8 @@ func (c *call) sendJob(j chronos.Job) error {
 	return c.send(shown)
 }
 
-// putJob adds or replaces the job that a request describes.
+// putJob adds or replaces the job that a request describes, if the stored one is at the version that the headers
+// If-Match and If-None-Match ask for.
 func putJob(c *call) error {
 	var body putJSON
 	if err := c.readBody(&body); err != nil {
@@ -171,33 +172,22 @@ func putJob(c *call) error {
 		return err
 	}
 	j.Note = body.Note
-	return c.storeIfAllowed(j, func() (chronos.Job, error) { return c.compareAndPut(j) })
-}
-
-// compareAndPut puts a job, if the stored one is at the version that the headers If-Match and
-// If-None-Match ask for.
-func (c *call) compareAndPut(j chronos.Job) (chronos.Job, error) {
 	match, none := strings.Join(c.r.Header.Values("If-Match"), ", "), c.r.Header.Get("If-None-Match")
-	var err error
 	switch {
 	case match == "" && none == "":
-		return c.sched().Put(c.ctx, j)
+		return c.put(j, false)
 	case match != "" && none != "":
-		return j, invalid("If-Match", "and If-None-Match exclude each other; send one")
-	case none != "":
+		return invalid("If-Match", "and If-None-Match exclude each other; send one")
+	case none == "*":
 		j.Version = chronos.MustNotExist
-		if none != "*" {
-			return j, invalid("If-None-Match", "has to be *, which lets the job be put only if there is none")
-		}
-	case match == "*":
-		return c.putExisting(j)
-	default:
+	case none != "":
+		return invalid("If-None-Match", "has to be *, which lets the job be put only if there is none")
+	case match != "*":
 		if j.Version, err = c.expectedVersion(match, j.ID); err != nil {
-			return j, err
+			return err
 		}
 	}
-	stored, err := c.sched().Put(c.ctx, j)
-	return stored, c.asFailedPrecondition(err, j.ID)
+	return c.asFailedPrecondition(c.put(j, match == "*"), j.ID)
 }
 
 // expectedVersion returns the version that a job must have according to If-Match. If the header
@@ -215,18 +205,23 @@ func (c *call) expectedVersion(match, id string) (uint64, error) {
 	return versions[0], nil
 }
 
-// putExisting replaces a job, whatever version it has. If there is none, it returns an error.
-func (c *call) putExisting(j chronos.Job) (chronos.Job, error) {
-	for {
-		now, err := c.sched().Get(c.ctx, j.ID)
-		if err != nil {
-			return j, c.asFailedPrecondition(err, j.ID)
+// put stores a job, and answers with it. A put without a version may get the present one, for mustExist or from keeps.
+// If the job changes before it is stored, put begins again, with all questions to Config.Authorize.
+func (c *call) put(asked chronos.Job, mustExist bool) error {
+	for tried := asked.Version; ; {
+		j := asked
+		if mustExist {
+			now, err := c.sched().Get(c.ctx, j.ID)
+			if err != nil {
+				return err
+			}
+			j.Version = now.Version
 		}
-		j.Version = now.Version
-		stored, err := c.sched().Put(c.ctx, j)
-		if !errors.Is(err, chronos.ErrConflict) || c.ctx.Err() != nil {
-			return stored, err
+		err := c.storeIfAllowed(&j, func() (chronos.Job, error) { return c.sched().Put(c.ctx, j) })
+		if !errors.Is(err, chronos.ErrConflict) || j.Version == tried {
+			return err
 		}
+		tried = j.Version
 	}
 }
 

@@ -147,5 +147,6 @@ func rollbackJob(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.storeIfAllowed(found[body.Version].Job, func() (chronos.Job, error) { return c.sched().Rollback(c.ctx, c.id, body.Version) })
+	j := found[body.Version].Job
+	return c.storeIfAllowed(&j, func() (chronos.Job, error) { return c.sched().Rollback(c.ctx, c.id, body.Version) })
 }
