@@ -87,9 +87,8 @@ type Handler struct {
 
 	warnedOfFlush sync.Once
 
-	closing sync.Once
-	closed  context.Context
-	end     context.CancelFunc
+	closed context.Context
+	end    context.CancelFunc
 }
 
 // New returns the handler for the API and the dashboard. Config says who may use them.
@@ -131,18 +130,8 @@ func (c *Config) checkAndFill() error {
 	case c.Heartbeat != 0 && c.Heartbeat < time.Second:
 		return configError("Heartbeat", fmt.Sprintf("%v is below 1s", c.Heartbeat))
 	}
-	if c.MaxBody == 0 {
-		c.MaxBody = defaultMaxBody
-	}
-	if c.MaxStreams == 0 {
-		c.MaxStreams = defaultMaxStreams
-	}
-	if c.Heartbeat == 0 {
-		c.Heartbeat = defaultHeartbeat
-	}
-	if c.Logger == nil {
-		c.Logger = slog.Default()
-	}
+	c.MaxBody, c.MaxStreams = cmp.Or(c.MaxBody, defaultMaxBody), cmp.Or(c.MaxStreams, defaultMaxStreams)
+	c.Heartbeat, c.Logger = cmp.Or(c.Heartbeat, defaultHeartbeat), cmp.Or(c.Logger, slog.Default())
 	return nil
 }
 
@@ -153,7 +142,7 @@ func configError(field, reason string) error {
 
 // Close ends the streams of events. http.Server.Shutdown would wait for them, so pass Close to
 // http.Server.RegisterOnShutdown. Other requests continue.
-func (h *Handler) Close() { h.closing.Do(h.end) }
+func (h *Handler) Close() { h.end() }
 
 // ServeHTTP serves a request: a call of the API, or a file of the dashboard. It refuses requests
 // that the page of another site may have made with the credentials of a user.

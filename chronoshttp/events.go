@@ -107,9 +107,9 @@ func (s *stream) begin() error {
 // stream can be resumed.
 func (s *stream) sendStatus() error {
 	if !s.canRead("") {
-		return s.event("beat", beatJSON{time.Now().UTC()})
+		return s.event(s.id, "beat", beatJSON{time.Now().UTC()})
 	}
-	return s.event("status", s.readableStatus())
+	return s.event(s.id, "status", s.readableStatus())
 }
 
 // copyEvents sends events until the caller hangs up or is not allowed to read any more, or until
@@ -141,7 +141,7 @@ func (s *stream) copyEvents(feed <-chan chronos.Event) {
 				return
 			}
 			clear(s.readable)
-			err = s.beat()
+			err = s.event("", "beat", beatJSON{time.Now().UTC()})
 		case <-s.h.closed.Done():
 			return
 		case <-s.r.Context().Done():
@@ -160,14 +160,14 @@ func (s *stream) sendEvent(ev chronos.Event) error {
 		s.id = ev.Cursor
 	}
 	if ev.Kind == chronos.EventGap {
-		return s.event("reset", resetJSON{Reason: "reconnected"})
+		return s.event(s.id, "reset", resetJSON{Reason: "reconnected"})
 	}
 	if ev.Dropped > 0 {
 		reset := resetJSON{Reason: "dropped"}
 		if s.canRead(AllJobs) {
 			reset.Dropped = ev.Dropped
 		}
-		if err := s.event("reset", reset); err != nil {
+		if err := s.event(s.id, "reset", reset); err != nil {
 			return err
 		}
 	}
@@ -179,28 +179,20 @@ func (s *stream) sendEvent(ev chronos.Event) error {
 		x := showExecution(*ev.Execution, false)
 		out.Execution = &x
 	}
-	return s.event(string(ev.Kind), out)
+	return s.event(s.id, string(ev.Kind), out)
 }
 
 // event sends one server-sent event, with data as JSON.
-func (s *stream) event(name string, data any) error {
+func (s *stream) event(id, name string, data any) error {
 	b, err := json.Marshal(data)
 	if err := cmp.Or(s.failure, err); err != nil {
 		return err
 	}
 	text := fmt.Sprintf("event: %s\ndata: %s\n\n", name, b)
-	if s.id != "" { // without one, the caller keeps the ID that it has
-		text = "id: " + s.id + "\n" + text
+	if id != "" { // without one, the caller keeps the ID that it has
+		text = "id: " + id + "\n" + text
 	}
 	return s.write(text)
-}
-
-func (s *stream) beat() error {
-	b, err := json.Marshal(beatJSON{time.Now().UTC()})
-	if err != nil {
-		return err
-	}
-	return s.write("event: beat\ndata: " + string(b) + "\n\n")
 }
 
 // write sends text now. It moves the deadline of the connection, which the host's
