@@ -83,8 +83,9 @@ newest-raft:
 
 # The oldest Go that go.mod allows. The go command fetches it through the module proxy.
 OLDEST_GO = $(shell sed -n 's/^go //p' go.mod)
-# Some examples and tools name a newer one, for their own dependencies.
-OLDEST_MODULES = $(foreach m,$(MODULES),$(if $(shell grep -Fx 'go $(OLDEST_GO)' $(m)/go.mod),$(m)))
+# These need a newer one for their own dependencies. Any other module that names a newer one fails.
+NEWER_MODULES := .ci/tools examples/kubernetes examples/moving examples/outbox test/bench
+OLDEST_MODULES = $(filter-out $(NEWER_MODULES),$(MODULES))
 
 .PHONY: oldest-go oldest-go-ci oldest-go-ci-build
 oldest-go oldest-go-ci oldest-go-ci-build: export GOTOOLCHAIN = go$(OLDEST_GO)
@@ -93,7 +94,7 @@ oldest-go: oldest-go-ci
 	$(MAKE) vet test examples MODULES="$(OLDEST_MODULES)"
 
 oldest-go-ci:
-	./.ci/readme
+	./.ci/readme go$(OLDEST_GO)
 	$(GO) test -short ./dispatch
 
 oldest-go-ci-build: # compiles for oldest-go-ci, and runs nothing
@@ -158,7 +159,7 @@ pin: # the modules require the newest commit of each other, or PIN; commit the r
 pin-check: # the commits that they require exist, and are new enough to build with
 	./.ci/pin -check
 
-install-check: # go get of each module at main, in a new module; go install of the command
+install-check: # go get of each module at main, in a new module; go install of the command; earlier modules with this root
 	./.ci/install-check
 
 # The commit with which apidiff compares a module that has no tag.
