@@ -263,7 +263,7 @@ func (s *Scheduler) someNodeMayRun(r *store.Reader, def *store.Definition) (foun
 func (s *Scheduler) trouble() map[string]string {
 	out := map[string]string{}
 	maps.Copy(out, s.planner.Trouble())
-	_, _, bad := s.defined.split()
+	_, bad := s.defined.split()
 	for _, d := range bad {
 		out[d.job.ID] = s.defined.errorOf(d).Error()
 	}

@@ -136,18 +136,25 @@ func (s *Scheduler) checkOwnerIsFree(owner string) error {
 	return nil
 }
 
-// split returns the calls that have no mistake, with their jobs, and the others.
-func (l *definitions) split() (good []*definedJob, jobs []Job, bad []*definedJob) {
+// split returns the calls that have no mistake, and the others.
+func (l *definitions) split() (good, bad []*definedJob) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, d := range l.all {
 		if d.mistake != nil || d.refusal != nil {
 			bad = append(bad, d)
 		} else {
-			good, jobs = append(good, d), append(jobs, d.job)
+			good = append(good, d)
 		}
 	}
-	return good, jobs, bad
+	return good, bad
+}
+
+func jobsOf(calls []*definedJob) (jobs []Job) {
+	for _, d := range calls {
+		jobs = append(jobs, d.job)
+	}
+	return jobs
 }
 
 // errorOf joins the mistakes of some calls.
@@ -163,7 +170,7 @@ func (l *definitions) errorOf(calls ...*definedJob) error {
 
 // mistakes joins the mistakes of all calls.
 func (l *definitions) mistakes() error {
-	_, _, bad := l.split()
+	_, bad := l.split()
 	return l.errorOf(bad...)
 }
 
@@ -190,7 +197,8 @@ func (l *definitions) refuse(d *definedJob, why error) {
 
 // checkDefined finds the calls whose jobs Declare would refuse. Declare itself stops at the first kind of mistake.
 func (s *Scheduler) checkDefined(ctx context.Context) error {
-	good, jobs, _ := s.defined.split()
+	good, _ := s.defined.split()
+	jobs := jobsOf(good)
 	_, highest := s.highestNeed(len(jobs), func(i int) need { return jobs[i].needs() })
 	if err := s.awaitMembers(ctx, highest); err != nil && !isRefusal(err) {
 		return err
@@ -234,11 +242,11 @@ func (s *Scheduler) declareDefined(ctx context.Context, removes func(stored Job)
 	if err := s.checkDefined(ctx); err != nil {
 		return false, err
 	}
-	good, jobs, _ := l.split()
+	good, _ := l.split()
 	if len(good) == 0 || onlyAdd && good[len(good)-1].declared.Load() {
 		return false, nil
 	}
-	_, err = s.declare(ctx, s.options.Owner, jobs, DeclareOptions{
+	_, err = s.declare(ctx, s.options.Owner, jobsOf(good), DeclareOptions{
 		Revision: s.options.Revision, Remove: func(stored Job) bool { return !l.has(stored.ID) && removes(stored) },
 	}, onlyAdd)
 	for _, d := range good {

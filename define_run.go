@@ -140,7 +140,7 @@ func (r *definingRun) catchUp(ctx context.Context) error {
 	if err := r.declare(ctx); err != nil {
 		return err
 	}
-	good, _, bad := l.split()
+	good, bad := l.split()
 	for _, d := range bad {
 		if !r.logged[d] {
 			r.logged[d] = true

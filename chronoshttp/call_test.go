@@ -1,8 +1,12 @@
 package chronoshttp
 
 import (
+	"context"
 	"fmt"
+	"net/http"
 	"net/http/httptest"
+	"reflect"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -57,6 +61,28 @@ func TestPageIsFullBehindHiddenJobs(t *testing.T) {
 					pages, cursor = append(pages, strings.NewReplacer("{billing/", "", "}", "").Replace(fmt.Sprint(page.Items))), page.NextCursor
 				}
 				equal(t, fmt.Sprint(list, " by ", limit), strings.Join(pages, " "), want)
+			}
+		}
+	})
+}
+
+func TestStatusAndPutCopyNoDefinedJobs(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		r.stop()
+		const jobs = 500
+		for i := range jobs {
+			r.s.Func(fmt.Sprint("job-", i), chronos.Schedule{}, func(context.Context) error { return nil })
+		}
+		r.put(chronos.Job{ID: "job"})
+		for _, c := range [][3]string{{"GET", "/cluster"}, {"PUT", "/jobs/job", `{"definition": {"handler": "ok"}}`}} {
+			req, w := httptest.NewRequest(c[0], base+c[1], strings.NewReader(c[2])), httptest.NewRecorder()
+			req.Header.Set("Content-Type", "application/json")
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			r.h.ServeHTTP(w, req)
+			runtime.ReadMemStats(&after)
+			if each := (after.TotalAlloc - before.TotalAlloc) / jobs; w.Code != http.StatusOK || each >= uint64(reflect.TypeFor[chronos.Job]().Size()) {
+				t.Errorf("%s answers %d, and allocates %d bytes for each defined job", c[1], w.Code, each)
 			}
 		}
 	})
