@@ -6,7 +6,6 @@ import (
 	"embed"
 	"encoding/hex"
 	"io/fs"
-	"mime"
 	"net/http"
 	"path"
 	"strings"
@@ -40,12 +39,8 @@ func loadAssets() map[string]asset {
 		if err != nil {
 			return err
 		}
-		media := mediaTypes[path.Ext(name)]
-		if media == "" {
-			media = mime.TypeByExtension(path.Ext(name))
-		}
 		sum := sha256.Sum256(body)
-		out["/"+name] = asset{body: body, media: media, tag: `"` + hex.EncodeToString(sum[:8]) + `"`}
+		out["/"+name] = asset{body: body, media: mediaTypes[path.Ext(name)], tag: `"` + hex.EncodeToString(sum[:8]) + `"`}
 		return nil
 	})
 	if err != nil {

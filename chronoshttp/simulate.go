@@ -125,9 +125,7 @@ func (b *simulateJSON) checkAndFill() error {
 	if b.To.IsZero() {
 		b.To = b.From.Add(7 * 24 * time.Hour)
 	}
-	if b.Bucket == 0 {
-		b.Bucket = duration(time.Hour)
-	}
+	b.Bucket = cmp.Or(b.Bucket, duration(time.Hour))
 	switch d := time.Duration(b.Bucket); {
 	case !b.To.After(b.From):
 		return invalid("to", "is not after from")
