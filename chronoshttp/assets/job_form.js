@@ -117,7 +117,7 @@ function jobForm(id, first, firstStatus) {
   // advise remarks on a field that the user has finished.
   function advise(e) {
     const typed = e.target.value.trim(); const hook = base.definition.webhook;
-    if (e.target === handler.input) handler.remark(typed && !knownHandlers().has(typed) && 'No running node has this handler. Runs wait until one has it.');
+    if (e.target === handler.input) handler.remark(typed && !status.partial && !knownHandlers().has(typed) && 'No running node has this handler. Runs wait until one has it.');
     if (e.target === url.input) url.remark(typed && hook && originOf(typed) !== originOf(hook.url) && JSON.stringify({ ...hook, secret_url: '' }).includes(keptSecret) && 'The stored secrets will be used for this other server.');
   }
 

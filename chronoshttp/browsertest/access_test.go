@@ -38,6 +38,11 @@ func TestDashboardOfOneTeam(t *testing.T) {
 	b.open(server.URL+"/", "jobs")
 	b.has("main", "billing/bonus")
 	b.lacks("main", "no node has") // the status leaves out its handler
+	b.visit("edit/billing/bonus")
+	b.set(`[name="definition.handler"]`, "of-a-worker")
+	b.has("#changes", "andler")
+	b.lacks("main", "No running node has")
+	b.set(`[name="definition.handler"]`, "hr/payroll")
 	for _, page := range []string{"jobs/billing/remind", "edit/billing/remind", "timeline", "plots", "week", "cluster", "executions?stage=waiting"} {
 		b.visit(page)
 		b.lacks("main", "hr/")
