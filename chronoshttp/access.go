@@ -56,7 +56,8 @@ type Access struct {
 	Execution string // empty: no particular one
 	// Definition is the job that a put or a rollback is about to store; do not change it. It is nil in all other
 	// requests, and in the first question about these two, which comes before their body is read. If Definition.ID is
-	// not Job, the definition uses that other job: its handler, its results, or its concurrency key.
+	// not Job, the definition uses that other job: its handler, its results, or its concurrency key. For a handler that
+	// this node lacks, Job is the name of the handler. Check Definition.Labels yourself: they start the jobs that follow them.
 	Definition *chronos.Job
 	// Probe reports that nothing will be done: the dashboard asks which actions it may offer.
 	Probe bool

@@ -81,8 +81,9 @@ func ExampleNew() {
 	// "olga" DELETE 404
 }
 
-// A team may do everything with its own jobs, and sees only those. Its jobs call no webhooks, and share slots only with
-// each other.
+// A team may do everything with its own jobs, and sees only those. Its jobs call no webhooks, share slots only with
+// each other, and have no labels that the jobs of others may follow. They may use the handlers "mail", which this node
+// has, and "pdf", which only other nodes have.
 func ExampleAccess() {
 	quiet := slog.New(slog.DiscardHandler)
 	s, err := chronos.New(chronos.Options{InMemory: true, Logger: quiet})
@@ -97,10 +98,18 @@ func ExampleAccess() {
 
 	authorize := func(r *http.Request, a chronoshttp.Access) (string, error) {
 		team := r.Header.Get("X-Team") // however your program knows
+		if d := a.Definition; d != nil && d.Handler == "pdf" && a.Job == "pdf" {
+			return team, nil
+		}
 		if a.Job != "" && !strings.HasPrefix(a.Job, team+"/") {
 			return "", errors.New("not a job of this team") // also for AllJobs
 		}
 		if d := a.Definition; d != nil {
+			for key, value := range d.Labels {
+				if key != "team" || value != team { // so also those that begin with "chronos."
+					return "", errors.New("a label of others")
+				}
+			}
 			if key := d.Concurrency.Key; d.Webhook != nil || key != "" && !strings.HasPrefix(key, team+"/") {
 				return "", errors.New("a webhook, or a key of others")
 			}
@@ -114,6 +123,9 @@ func ExampleAccess() {
 
 	for _, definition := range []string{
 		`{"handler": "mail"}`,
+		`{"handler": "pdf", "labels": {"team": "billing"}}`,
+		`{"handler": "pdf", "labels": {"team": "hr"}}`,
+		`{"handler": "mail", "labels": {"chronos.owner": "program"}}`,
 		`{"handler": "hr/payroll"}`,
 		`{"handler": "mail", "follow": {"job": "hr/payroll"}}`,
 		`{"handler": "mail", "concurrency": {"key": "database"}}`,
@@ -128,6 +140,9 @@ func ExampleAccess() {
 	}
 	// Output:
 	// 200 {"handler": "mail"}
+	// 200 {"handler": "pdf", "labels": {"team": "billing"}}
+	// 403 {"handler": "pdf", "labels": {"team": "hr"}}
+	// 403 {"handler": "mail", "labels": {"chronos.owner": "program"}}
 	// 403 {"handler": "hr/payroll"}
 	// 403 {"handler": "mail", "follow": {"job": "hr/payroll"}}
 	// 403 {"handler": "mail", "concurrency": {"key": "database"}}

@@ -77,6 +77,8 @@ func TestCountOfOneJobIsBounded(t *testing.T) {
 		for upTo, want := range map[string]countJSON{"2": {IsFloor: true}, "3": {Count: 1}} {
 			n := decode[countsJSON](r.get(base + "/executions:counts?job=large&up_to=" + upTo).want(http.StatusOK))
 			equal(t, "up to "+upTo, [2]countJSON{n.Succeeded, n.Failed}, [2]countJSON{want, {}})
+			n = decode[countsJSON](r.as(allowing(func(a Access) bool { return a.Job == "large" })).get(base + "/executions:counts?job=large&up_to=" + upTo))
+			equal(t, "for a caller who may not learn of the others", n.Succeeded, countJSON{Count: 1})
 		}
 	})
 }
