@@ -69,7 +69,7 @@ func (s *Scheduler) register(name, job string, h Handler) error {
 	if err != nil {
 		return invalid("name", "%v", err)
 	}
-	caution.SetJobOfHandler(s, name, job)
+	caution.SetJobOfHandler(&s.jobsOfHandlers, name, job)
 	return nil
 }
 
