@@ -158,7 +158,7 @@ func TestCircleNamesNoHiddenJob(t *testing.T) {
 		equal(t, "it names hr/check to a caller with all jobs", strings.Contains(put(r, circle, "definition.follow.job"), "hr/check"), true)
 		equal(t, "and to one without", strings.Contains(put(limited, circle, "definition.follow.job"), "hr/check"), false)
 		for other, field := range map[string]string{
-			`"priority": 1000`: "definition.priority", `"follow": {"on": "any"}`: "definition.follow.job", `"follow": {"job": "billing/first"}`: "definition.follow.job",
+			`"follow": {"job": "billing/other"}, "priority": 1000`: "definition.priority", `"follow": {"on": "any"}`: "definition.follow.job", `"follow": {"job": "billing/first"}`: "definition.follow.job",
 			`"follow": {"job": "billing/\n"}`: "definition.follow.job", `"follow": {"job": "billing/last", "labels": {"a": "b"}}`: "definition.follow.job",
 		} {
 			other = `{"handler": "ok", ` + other + `}`
@@ -218,5 +218,14 @@ func TestMistypedHandler(t *testing.T) {
 	open(t, func(t *testing.T, r *rig) {
 		p := r.as(allowing(ofBilling)).call("PUT", base+"/jobs/billing/mine", `{"definition": {"handler": "okk"}}`).problem(http.StatusForbidden, codeForbidden, "definition.handler")
 		equal(t, "text", p.Detail, "definition.handler is unknown, or belongs to a job that you may not use")
+	})
+}
+
+func TestPutOfExistingJobBringsNoDeletedOneBack(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		r.put(chronos.Job{ID: "job"})
+		r.as(allowing(func(a Access) bool {
+			return a.Definition == nil || r.s.Delete(t.Context(), "job") == nil
+		})).call("PUT", base+"/jobs/job", `{"definition": {"handler": "ok"}}`, "If-Match", "*").want(http.StatusPreconditionFailed)
 	})
 }

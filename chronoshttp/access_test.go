@@ -325,6 +325,12 @@ func TestRefusedJobIsLeftOutAndLogged(t *testing.T) {
 		equal(t, "the stream has ended, and shows it", [2]bool{stream.ended(), strings.Contains(stream.text.String(), `"hidden`)}, [2]bool{true, false})
 
 		before := len(log.String())
+		onlyPuts := r.as(allowing(func(a Access) bool { return a.Action == ActionPut || a.Job == "mine" }))
+		onlyPuts.call("PUT", base+"/jobs/mine", `{"definition": {"handler": "ok", "follow": {"job": "hidden"}}}`).want(http.StatusOK)
+		stream = onlyPuts.listen("/events?job=mine", nil)
+		stream.cancel()
+		r.as(allowing(func(a Access) bool { return !a.Probe })).get(base + "/session").want(http.StatusOK)
+		equal(t, "the log of requests that leave out no job", [2]any{stream.ended(), log.String()[before:]}, [2]any{true, ""})
 		r.as(func(_ *http.Request, a Access) (string, error) {
 			if a.Job == "" {
 				return "ann", nil
@@ -332,6 +338,9 @@ func TestRefusedJobIsLeftOutAndLogged(t *testing.T) {
 			return "", errors.New("no-" + a.Job)
 		}).get(base + "/jobs:summary")
 		equal(t, "two jobs, the first error", strings.HasSuffix(log.String()[before:], "path=/api/v1/jobs:summary count=2 error=no-hidden\n"), true)
+
+		r.as(refusing("hidden", func() error { return ErrUnauthenticated })).call("POST", base+"/simulate", `{"jobs": ["hidden"]}`).want(http.StatusUnauthorized)
+		equal(t, "lines about a refused request", strings.Count(log.String(), `"chronoshttp: refused" action=read job=hidden`), 1)
 	})
 }
 
@@ -342,6 +351,10 @@ func TestQuestionWithoutAnswerFailsTheRequest(t *testing.T) {
 		slow := r.as(refusing("hidden", func() error { time.Sleep(2 * time.Second); return errors.New("the lookup was interrupted") }))
 		stream := expired.listen("/events", nil)
 		defer stream.cancel()
+		r.put(chronos.Job{ID: "hidden"})
+		equal(t, "a stream", [2]any{stream.ended(), stream.names()}, [2]any{true, "status"})
+		expired.call("PUT", base+"/jobs/new", `{"definition": {"handler": "ok", "follow": {"job": "hidden"}}}`).want(http.StatusUnauthorized)
+		r.get(base + "/jobs/new").want(http.StatusNotFound)
 		for _, req := range r.withHiddenJob() {
 			got := expired.call(req[0], base+req[1], nil)
 			equal(t, got.what, [2]any{got.status, got.header.Get("WWW-Authenticate")}, [2]any{http.StatusUnauthorized, defaultChallenge})
@@ -353,7 +366,15 @@ func TestQuestionWithoutAnswerFailsTheRequest(t *testing.T) {
 			equal(t, got.what+" too slowly", w.Code, http.StatusGatewayTimeout)
 		}
 		equal(t, "waiting triggers", decode[countsJSON](r.get(base+"/executions:counts")).Waiting.Count, 2)
-		equal(t, "a stream", [2]any{stream.ended(), stream.names()}, [2]any{true, "status"})
+
+		asked := 0
+		r.as(func(_ *http.Request, a Access) (string, error) {
+			if asked++; a.Job != "" {
+				return "", ErrUnauthenticated
+			}
+			return "ann", nil
+		}).get(base + "/jobs").want(http.StatusUnauthorized)
+		equal(t, "questions until the first without an answer", asked, 2)
 
 		stream = expired.listen("/events", nil) // the status names the handler of that job
 		defer stream.cancel()

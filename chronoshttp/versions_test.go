@@ -24,7 +24,7 @@ func TestDiffAndRollbackDoNoMoreThanNeeded(t *testing.T) {
 func TestRollbackToVersionThatTheNodeLacks(t *testing.T) {
 	testrig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *testrig.Cluster) {
 		follower := c.Follower()
-		r := on(t, c.Nodes[follower], anybody)
+		r := on(t, c.Nodes[follower], allowing(func(a Access) bool { return a.Definition == nil || a.Definition.Description == "first" }))
 		c.Net.Delay("addr-"+c.Leader(), "addr-"+follower, 100*time.Millisecond)
 		leader := on(t, c.LeaderNode(), anybody)
 		leader.put(chronos.Job{ID: "job", Description: "first"})
