@@ -91,7 +91,7 @@ func (h *Handler) refusal(r *http.Request, a Access, err error) problem {
 }
 
 // ask puts a further question to Config.Authorize, and returns its error. The request goes on after a refusal. But if
-// the caller is no longer known, or the request has ended, the error says nothing about the job: the request fails.
+// the request has ended, the error says nothing about the job: the request fails.
 func (c *call) ask(a Access) error {
 	if c.failure != nil {
 		return c.failure
@@ -102,9 +102,6 @@ func (c *call) ask(a Access) error {
 	_, err := c.h.config.Authorize(c.r, a)
 	switch {
 	case err == nil:
-	case errors.Is(err, ErrUnauthenticated):
-		c.failure = c.h.refusal(c.r, a, err)
-		c.cancel() // it reads and writes no more
 	case c.ctx.Err() != nil:
 		c.failure = c.ctx.Err()
 	case a.Action == ActionRead && a.Job != "" && a.Job != AllJobs && a.Definition == nil:

@@ -344,41 +344,49 @@ func TestRefusedJobIsLeftOutAndLogged(t *testing.T) {
 	})
 }
 
-// A session that expires during a request, or a lookup that runs out of time, must not look like fewer jobs.
+// A lookup that runs out of time must not look like fewer jobs.
 func TestQuestionWithoutAnswerFailsTheRequest(t *testing.T) {
 	open(t, func(t *testing.T, r *rig) {
-		expired := r.as(refusing("hidden", func() error { return fmt.Errorf("expired: %w", ErrUnauthenticated) }))
-		slow := r.as(refusing("hidden", func() error { time.Sleep(2 * time.Second); return errors.New("the lookup was interrupted") }))
-		stream := expired.listen("/events", nil)
-		defer stream.cancel()
+		var asked []string
+		slow := r.as(func(_ *http.Request, a Access) (string, error) {
+			if asked = append(asked, a.Job); a.Job != "hidden" {
+				return "ann", nil
+			}
+			time.Sleep(2 * time.Second)
+			return "", errors.New("the lookup was interrupted")
+		})
 		r.put(chronos.Job{ID: "hidden"})
-		equal(t, "a stream", [2]any{stream.ended(), stream.names()}, [2]any{true, "status"})
-		expired.call("PUT", base+"/jobs/new", `{"definition": {"handler": "ok", "follow": {"job": "hidden"}}}`).want(http.StatusUnauthorized)
-		r.get(base + "/jobs/new").want(http.StatusNotFound)
+		r.put(chronos.Job{ID: "later"})
 		for _, req := range r.withHiddenJob() {
-			got := expired.call(req[0], base+req[1], nil)
-			equal(t, got.what, [2]any{got.status, got.header.Get("WWW-Authenticate")}, [2]any{http.StatusUnauthorized, defaultChallenge})
-
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			w := httptest.NewRecorder()
 			slow.h.ServeHTTP(w, httptest.NewRequestWithContext(ctx, req[0], base+req[1], nil))
 			cancel()
-			equal(t, got.what+" too slowly", w.Code, http.StatusGatewayTimeout)
+			equal(t, req[0]+" "+req[1], w.Code, http.StatusGatewayTimeout)
+			equal(t, "the last question of "+req[1], asked[len(asked)-1], "hidden")
 		}
 		equal(t, "waiting triggers", decode[countsJSON](r.get(base+"/executions:counts")).Waiting.Count, 2)
 
-		asked := 0
-		r.as(func(_ *http.Request, a Access) (string, error) {
-			if asked++; a.Job != "" {
-				return "", ErrUnauthenticated
-			}
-			return "ann", nil
-		}).get(base + "/jobs").want(http.StatusUnauthorized)
-		equal(t, "questions until the first without an answer", asked, 2)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		w := httptest.NewRecorder()
+		slow.h.ServeHTTP(w, httptest.NewRequestWithContext(ctx, "GET", base+"/events", nil))
+		equal(t, "a stream sends a status that lacks the handler of that job", strings.Contains(w.Body.String(), "event: status"), false)
+	})
+}
 
-		stream = expired.listen("/events", nil) // the status names the handler of that job
-		defer stream.cancel()
-		equal(t, "a stream that begins with such a question", [2]any{stream.ended(), stream.names()}, [2]any{true, ""})
+// Some programs have only one error for all that they refuse.
+func TestUnauthenticatedHidesOneJobOfList(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		r.put(chronos.Job{ID: "hidden"})
+		r.put(chronos.Job{ID: "later"})
+		limited := r.as(refusing("hidden", func() error { return fmt.Errorf("not yours: %w", ErrUnauthenticated) }))
+		body := string(limited.get(base + "/jobs").want(http.StatusOK).body)
+		equal(t, "jobs in the list", [2]bool{strings.Contains(body, `"hidden"`), strings.Contains(body, `"later"`)}, [2]bool{false, true})
+
+		got := limited.call("PUT", base+"/jobs/new", `{"definition": {"handler": "ok", "follow": {"job": "hidden"}}}`).want(http.StatusUnauthorized)
+		equal(t, "challenge", got.header.Get("WWW-Authenticate"), defaultChallenge)
+		r.get(base + "/jobs/new").want(http.StatusNotFound)
 	})
 }
 

@@ -34,8 +34,7 @@ type Config struct {
 	//
 	// One request can mean thousands of calls: a list calls it for each job (see Access), and
 	// leaves out the refused ones. So it should be fast and change nothing. Put what is costly, such
-	// as looking up the caller or checking a signature, into a middleware. ErrUnauthenticated from
-	// any of these calls fails the whole request.
+	// as looking up the caller or checking a signature, into a middleware.
 	//
 	// While a stream of events is open, it is called again every Heartbeat. The dashboard calls it
 	// for each Action to learn what it may offer (Access.Probe).
@@ -183,9 +182,7 @@ func (h *Handler) runRoute(w http.ResponseWriter, r *http.Request, call call) {
 		h.sendProblem(w, r, *refused)
 		return
 	}
-	call.actor = actor
-	call.ctx, call.cancel = context.WithCancel(chronos.WithActor(r.Context(), actor))
-	defer call.cancel()
+	call.actor, call.ctx = actor, chronos.WithActor(r.Context(), actor)
 	r.Body = http.MaxBytesReader(w, r.Body, h.config.MaxBody)
 	err := rt.checkParams(&call)
 	if err == nil {

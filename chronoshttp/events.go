@@ -147,7 +147,7 @@ func (s *stream) copyEvents(feed <-chan chronos.Event) {
 		case <-s.r.Context().Done():
 			return
 		}
-		if err != nil || s.failure != nil {
+		if err != nil {
 			return
 		}
 	}

@@ -2,7 +2,6 @@ package chronoshttp
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"testing"
 	"time"
@@ -36,7 +35,7 @@ func TestOutputSoFarAndFollowers(t *testing.T) {
 func TestFollowersOfRefusedJobsAreLeftOut(t *testing.T) {
 	authorize := func(_ *http.Request, a Access) (string, error) {
 		if a.Job == "a" || a.Job == "c" {
-			return "", errors.New("not yours")
+			return "", ErrUnauthenticated
 		}
 		return "ann", nil
 	}

@@ -53,12 +53,11 @@ type call struct {
 	id    string
 	actor string
 
-	body         []byte             // once readBody has read it
-	readable     map[string]bool    // by job, as far as canRead has asked
-	leftOut      int                // how many jobs the caller may not read
-	firstRefusal error              // of those
-	failure      error              // of a question to Config.Authorize; it takes the place of the answer
-	cancel       context.CancelFunc // ends ctx
+	body         []byte          // once readBody has read it
+	readable     map[string]bool // by job, as far as canRead has asked
+	leftOut      int             // how many jobs the caller may not read
+	firstRefusal error           // of those
+	failure      error           // of a question to Config.Authorize; it takes the place of the answer
 }
 
 // jobID returns the job that a request is about, "" if it is about none or about all.
