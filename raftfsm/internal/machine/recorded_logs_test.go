@@ -45,8 +45,9 @@ func TestRecord(t *testing.T) {
 		t.Fatal(err)
 	}
 	for level := command.LevelFirst; level <= command.Level; level++ {
-		for seed := range uint64(4) {
-			v := newVaried(t, seed, level, 0)
+		for seed, burst := range []int{0, 0, 0, 0, 0, 0, workMax + 100} {
+			v := newVaried(t, uint64(seed), level, burst)
+			v.busy = level >= command.Level5 && seed%2 == 1
 			v.steps(200)
 			writeRecording(t, filepath.Join(*recordInto, fmt.Sprintf("level%d-varied%d.gz", level, seed)), v.logs)
 		}
