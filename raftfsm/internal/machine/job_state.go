@@ -15,7 +15,7 @@ type jobState struct {
 	record *store.Job      // also of a deleted job; nil if there never was one, or retention has removed it
 	state  *store.Schedule // next due time, pause and counters
 
-	takenFromBuffer map[string]bool // buffered executions that startBuffered has yet to look at
+	takenFromBuffer map[string]bool // see takeBuffer
 	requeuedAt      int64           // while requeue runs: the time by which the execution ranks, if that is not now
 
 	groupsToAdvance []store.GroupID // changed groups, which saveJob gives their next contender

@@ -1,6 +1,8 @@
 package machine
 
 import (
+	"slices"
+
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
@@ -182,8 +184,12 @@ func (e *entry) terminateOther(job *jobState, exec string, x *store.Execution) e
 // skipBuffered ends the executions that wait in the job's buffer as skipped, because a new one for
 // boundNode (or anyNode) preempts them. Those that are bound to other nodes keep waiting.
 func (e *entry) skipBuffered(job *jobState, boundNode string) error {
-	for _, exec := range job.state.Buffer {
-		if !mayShareNode(boundNode, boundNodeOf(exec)) {
+	waiting := job.takeBuffer()
+	defer func() { job.takenFromBuffer = nil }()
+	isPreempted := func(exec string) bool { return mayShareNode(boundNode, boundNodeOf(exec)) }
+	job.state.Buffer = slices.DeleteFunc(slices.Clone(waiting), isPreempted)
+	for _, exec := range waiting {
+		if !isPreempted(exec) {
 			continue
 		}
 		x, err := e.loadWaiting(job.id, exec, waitsInBuffer)
@@ -200,9 +206,7 @@ func (e *entry) skipBuffered(job *jobState, boundNode string) error {
 // startBuffered goes through the job's buffer: the executions that the overlap policy has made wait for
 // earlier ones. It takes them all out, starts those that may start now, and puts the others back.
 func (e *entry) startBuffered(job *jobState) (err error) {
-	waiting := job.state.Buffer
-	job.state.Buffer = nil
-	job.takenFromBuffer = setOf(waiting) // so that countOverlapping does not take them for active ones
+	waiting := job.takeBuffer()
 	defer func() { job.takenFromBuffer = nil }()
 	busyOn := map[string]bool{} // no active execution ends in the loop, so a busy node stays busy
 	for i, exec := range waiting {
@@ -229,15 +233,6 @@ func (e *entry) startBuffered(job *jobState) (err error) {
 		}
 	}
 	return nil
-}
-
-// setOf returns the keys as a set.
-func setOf(keys []string) map[string]bool {
-	set := map[string]bool{}
-	for _, key := range keys {
-		set[key] = true
-	}
-	return set
 }
 
 // giveWayToQueued prepares the start of exec, which waits in the job's buffer. A job has two waiting lists,

@@ -14,6 +14,7 @@ import (
 //
 //	state                 its list                             counted in       active index  keeps its slot
 //	waitsForTriggerTime   the job's waiting triggers           WaitingTriggers  no            no
+//	  with a group        also the group's timed list
 //	waitsInBuffer         the job's buffer                     its length       yes           no
 //	waitsInJobQueue       the job's queue "turn:"              Queued           no            no
 //	  with a group        the group's line                     Queued           no            no
@@ -26,7 +27,7 @@ import (
 //	onNode                the node's load                      Active           yes           yes
 //
 // For an execution with a group, Active stands for ActiveGrouped. Only this file sets Execution.Wait and changes
-// these counts. Each state has one function that enters it, and stopWaiting leaves all of them. In between, an
+// these counts. Each list has one function that enters it, and stopWaiting leaves all of them. In between, an
 // execution is inTransit, which is never stored: its caller has it enter the next state, or ends it. It stays
 // active or not, until activate or deactivate changes that.
 const (
@@ -321,6 +322,16 @@ func (e *entry) stopWaitingForTime(job *jobState, exec string, x *store.Executio
 		}
 	}
 	return e.tx.DeleteWaitingTrigger(job.id, triggerEntry(exec, x))
+}
+
+// takeBuffer empties the buffer for a caller that puts back those that keep waiting, and then resets takenFromBuffer.
+// To remove each from the middle would take quadratic time.
+func (job *jobState) takeBuffer() (waiting []string) {
+	waiting, job.state.Buffer, job.takenFromBuffer = job.state.Buffer, nil, map[string]bool{}
+	for _, exec := range waiting {
+		job.takenFromBuffer[exec] = true // so that countOverlapping does not take it for an active one
+	}
+	return waiting
 }
 
 // removeFromBuffer never changes the elements of the list, because an undo may bring it back.
