@@ -172,7 +172,7 @@ func (e *entry) listAssigned(job *jobState, want func(*store.Execution) bool) ([
 
 // listAssignedOrAhead is listAssigned, but also offers the scheduled runs that are not due yet to want.
 func (e *entry) listAssignedOrAhead(job *jobState, want func(*store.Execution) bool) ([]ledgerRecord, error) {
-	if job.state.Active == 0 || !e.follows(editsLookOnlyAtNodes) {
+	if job.state.Active == 0 {
 		return e.listAssigned(job, want)
 	}
 	var ahead []string

@@ -148,7 +148,7 @@ const logsKept = 4
 // addLog stores what the newest attempt of an execution has logged, when it has ended. The caller writes the
 // execution.
 func (e *entry) addLog(job *jobState, exec string, x *store.Execution, text []byte) error {
-	if len(text) == 0 && (!x.HasLogs || !e.follows(interimLogsAreStored)) { // there is no interim log to remove
+	if len(text) == 0 && !x.HasLogs { // there is no interim log to remove
 		return nil
 	}
 	return e.putLog(job.id, exec, x, &store.AttemptLog{Number: x.Attempts, Text: text})

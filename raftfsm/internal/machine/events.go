@@ -131,9 +131,6 @@ func (e *entry) writeAuditRecord(job *jobState, c command.Change) error {
 // may be left. It does not stop at the first recent record, because a clock that ran ahead can put
 // them out of order.
 func (e *entry) pruneAuditRecords(job string, isOld func(*store.JobChange) bool, limit int) (removed int, anyLeft bool, err error) {
-	if !e.follows(changesAreAudited) {
-		return 0, false, nil
-	}
 	var old []store.ChangeID
 	read := 0
 	err = e.tx.Changes(job, func(id store.ChangeID, c *store.JobChange) (bool, error) {

@@ -103,7 +103,7 @@ const (
 	shortQueuesPassCrowds
 	// One queue uses only a part of an entry.
 	queuesShareEntry
-	// An undo does not have all queues looked at, which can change the order of starts.
+	// An undo leaves the list of queues to look at as it was. Before, it added all, which can change the order of starts.
 	undoRechecksNoQueue
 	// A node whose attempts fail in a row gets none for a time.
 	failingNodesRest
@@ -143,13 +143,14 @@ const (
 	redrivenFindsPreviousSuccess
 	// The previous success of a trigger is the one before its time, and not before its call.
 	triggerLooksBackFromItsTime
-	// The search for that of a trigger reads only triggerLookBack records.
+	// The search for the previous success of a trigger reads only triggerLookBack records, and counts as that many.
 	triggerLooksBackLess
 	// A job notes that retention has removed a success, so that the newest one stands in.
 	removedSuccessIsNoted
 	// An unsuccessful trigger with a payload or a group stays until the age limit.
 	failedTriggersStayUntilAge
-	// Triggers with an idempotency key also outlast Retention.Count if the age has no limit.
+	// Triggers with an idempotency key also outlast Retention.Count if the age has no limit. The planner asks
+	// command.KeysOutlastCount.
 	keysAlwaysOutlastCount
 	// The records that a Prune removes count as skipped, because searches pass them until a compaction.
 	pruneResumesAfterRemoved
@@ -168,7 +169,7 @@ const (
 // follows reports whether a rule applies at the feature level that the cluster uses.
 func (e *entry) follows(rule levelRule) bool {
 	since := uint32(rule / rulesPerLevel)
-	if rule == e.m.tooEarly {
+	if rule == e.m.earlyRule {
 		since--
 	}
 	return command.LevelOf(e.applied) >= since

@@ -50,7 +50,7 @@ func TestLevelRules(t *testing.T) {
 			}
 			notices := func(file string) bool {
 				d := newDigester(t)
-				d.tooEarly = rule
+				d.earlyRule = rule
 				return readRecording(t, file).replayOn(d) != nil
 			}
 			if !slices.ContainsFunc(candidates, notices) {

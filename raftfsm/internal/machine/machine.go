@@ -21,9 +21,9 @@ import (
 
 // Machine applies the log to a store.
 type Machine struct {
-	st       *store.Store
-	level    uint32    // the feature level that this program knows
-	tooEarly levelRule // begins a level before its time; only tests set it
+	st        *store.Store
+	level     uint32    // the feature level that this program knows
+	earlyRule levelRule // begins a level before its time; only tests set it
 
 	// Reload derives this from the store, and Apply keeps it in step. It is guarded by mu,
 	// because others ask how much waits.

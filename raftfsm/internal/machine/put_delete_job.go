@@ -209,7 +209,8 @@ func (e *entry) hadAllRuns(job *jobState) (bool, error) {
 func (e *entry) writeVersion(job *jobState, rolledBackTo uint64) error {
 	// The retention limits may have changed, so retention scans from the oldest records again.
 	job.state.PruneFrom, job.state.PruneVersionsFrom = "", 0
-	if e.follows(firstVersionIsImplicit) && job.record.Version == 2 {
+	firstIsImplicit := e.follows(firstVersionIsImplicit)
+	if firstIsImplicit && job.record.Version == 2 {
 		if err := e.tx.StoreFirstVersion(job.id); err != nil { // copies it from the record that PutJob overwrites
 			return err
 		}
@@ -217,7 +218,9 @@ func (e *entry) writeVersion(job *jobState, rolledBackTo uint64) error {
 	if err := e.tx.PutJob(job.id, job.record); err != nil {
 		return err
 	}
-	if e.recordServesAsFirstVersion(job, rolledBackTo) {
+	// The job's record has no field for a rollback. The copy of a large definition would make the transaction of the
+	// first edit larger than its command suggests.
+	if firstIsImplicit && job.record.Version == 1 && rolledBackTo == noRollback && job.record.Definition.SizeVT() <= command.MaxImplicitVersionSize {
 		return nil
 	}
 	// insertVersion requires a number that is not stored yet. That holds, because versions only grow while
@@ -226,20 +229,6 @@ func (e *entry) writeVersion(job *jobState, rolledBackTo uint64) error {
 		Generation: job.record.Generation, At: e.now, Actor: e.cmd.Actor, Note: e.cmd.Note,
 		Deleted: job.record.Deleted, RolledBackTo: rolledBackTo, Definition: job.record.Definition,
 	})
-}
-
-// recordServesAsFirstVersion reports whether a new job needs no entry in its history of versions yet,
-// which saves a write. The store then reads version 1 from the job's record, until the first edit copies
-// it to the history. Only small definitions qualify, because that copy makes the edit's transaction larger
-// than the size of its command suggests.
-func (e *entry) recordServesAsFirstVersion(job *jobState, rolledBackTo uint64) bool {
-	if !e.follows(firstVersionIsImplicit) {
-		return false
-	}
-	if rolledBackTo != noRollback { // the job's record has no field for this
-		return false
-	}
-	return job.record.Version == 1 && job.record.Definition.SizeVT() <= command.MaxImplicitVersionSize
 }
 
 // noRollback is the rolledBackTo of a version that restores no earlier one.

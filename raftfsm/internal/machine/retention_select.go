@@ -111,13 +111,14 @@ func (p *pruning) selectForRemoval(exec string, x *store.Execution) {
 func (e *entry) selectForRemoval(job *jobState, c *command.Prune) (p *pruning, err error) {
 	p = &pruning{endedBefore: c.Before, maxSelected: pruneLimit(c), keyBudget: command.MaxRecordsPerCommand}
 	byAgeOrNumber := []store.EndedTriggerKind{store.KeyedTrigger, store.TimedTrigger}
-	if c.Before != never || e.follows(keysAlwaysOutlastCount) {
+	keysOutlastCount := p.hasAgeLimit() || e.follows(keysAlwaysOutlastCount)
+	if keysOutlastCount {
 		byAgeOrNumber = []store.EndedTriggerKind{store.TimedTrigger}
 		if err := e.selectExpiredKeyedTriggers(job, p); err != nil {
 			return nil, err
 		}
 	}
-	p.excess = job.recordsOverLimit(c, p.hasAgeLimit() || e.follows(keysAlwaysOutlastCount))
+	p.excess = job.recordsOverLimit(c, keysOutlastCount)
 	if p.triggers, err = e.oldestEndedTriggers(job, p.maxSelected, p.shouldRemove, byAgeOrNumber...); err != nil {
 		return nil, err
 	}
