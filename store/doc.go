@@ -40,7 +40,8 @@
 // # Reading
 //
 // [Store.View] provides a [Reader] of the state after one commit. Tx and Reader have typed methods
-// such as Job, Execution and Due. Reads and commits do not wait for each other.
+// such as Job, Execution and Due. Reads and commits do not wait for each other. Scans of queues
+// begin behind the keys that earlier scans have found deleted (floor.go).
 //
 // # On disk
 //

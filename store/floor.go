@@ -10,7 +10,8 @@ import (
 // range: a key below which the range has no record. A transaction's scan begins there, and raises the floor to the
 // first record that it finds. Each write of a new record below the floor lowers it, and so does an undo.
 //
-// A floor changes only how long a scan takes, so it may be forgotten at any time.
+// A floor changes only how long a scan takes, so it may be forgotten at any time. That happens at a restart, and while
+// more than floorsKept ranges of a kind are in use. The next scan then passes the deleted keys of its range again.
 
 // rangeSuffix has the kinds of records whose ranges have floors. The prefix of a range ends so many bytes after
 // the first zero byte of its keys.

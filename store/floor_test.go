@@ -90,7 +90,7 @@ func TestFloorHidesNothing(t *testing.T) {
 		committed, marked, mark := maps.Clone(live), maps.Clone(live), tx.Mark()
 		for step := range 2_000 {
 			var err error
-			switch n, what := random.IntN(5), random.IntN(12); {
+			switch n, what := random.IntN(5), random.IntN(13); {
 			case what < 6 && live[n]:
 				delete(live, n)
 				err = f.remove(tx, "j", n)
@@ -109,7 +109,16 @@ func TestFloorHidesNothing(t *testing.T) {
 				tx = s.Begin()
 				live, marked, mark = maps.Clone(committed), maps.Clone(committed), tx.Mark()
 			case what == 9: // from the middle
-				err = tx.WaitingFrom(waitingNumber("j", n), func(WaitingEntry) (bool, error) { return true, nil })
+				var got []int
+				err = tx.WaitingFrom(waitingNumber("j", n), func(w WaitingEntry) (bool, error) { got = append(got, int(w.Rank)); return true, nil })
+				if want := slices.DeleteFunc(slices.Sorted(maps.Keys(live)), func(k int) bool { return k < n }); name == "queue" && !slices.Equal(got, want) {
+					t.Fatalf("step %d: the scan from %d finds %v, want %v", step, n, got, want)
+				}
+			case what == 10: // a range whose name begins alike has a floor of its own
+				if err = f.put(tx, "jj", n); err == nil && len(f.all(t, tx, "jj")) != 1 {
+					t.Fatalf("%s, step %d: the other range has %v", name, step, f.all(t, tx, "jj"))
+				}
+				err = errors.Join(err, f.remove(tx, "jj", n))
 			default:
 				if got, want := f.all(t, tx, "j"), slices.Sorted(maps.Keys(live)); !slices.Equal(got, want) {
 					t.Fatalf("%s, step %d: the scan finds %v, want %v", name, step, got, want)
@@ -185,4 +194,29 @@ func TestFirstWaiting(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+}
+
+// That a reader begins at the floor shows when the open transaction has raised it.
+func TestFirstWaitingBeginsAtFloor(t *testing.T) {
+	t.Parallel()
+	s, queue := open(t, Options{InMemory: true, NoCompaction: true}), flooredRanges["queue"]
+	wantFirst := func(when string, want int64) {
+		t.Helper()
+		var first WaitingEntry
+		if err := s.View(func(r *Reader) (err error) { first, _, err = r.FirstWaiting("q"); return err }); err != nil || first.Rank != want {
+			t.Errorf("%s, the first is %v: %v", when, first, err)
+		}
+	}
+	tx := s.Begin()
+	if err := errors.Join(queue.put(tx, "q", 1), queue.put(tx, "q", 2), tx.Commit()); err != nil {
+		t.Fatal(err)
+	}
+	tx = s.Begin()
+	if err := queue.remove(tx, "q", 1); err != nil {
+		t.Fatal(err)
+	}
+	queue.all(t, tx, "q")
+	wantFirst("while a transaction removes one", 2)
+	tx.Discard()
+	wantFirst("after it is discarded", 1)
 }

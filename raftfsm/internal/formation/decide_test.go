@@ -50,6 +50,7 @@ func TestWhatKeepsNodesFromForming(t *testing.T) {
 		err     error
 		formsBy time.Duration
 		reason  string
+		clashes int // warnings about a node name
 	}{
 		"a node that only joins":          {card: card{Stage: Empty}, formsBy: settled},
 		"a node of another cluster":       {err: mesh.ErrCluster, formsBy: settled},
@@ -60,7 +61,7 @@ func TestWhatKeepsNodesFromForming(t *testing.T) {
 		"a node in an unknown stage":      {card: card{Stage: "new"}, formsBy: never, reason: "still opening"},
 		"a node that joins":               {card: card{Stage: Joining}, formsBy: never, reason: `"x" at x has state, or knows`},
 		"a single process that grows":     {card: card{Stage: Growing}, formsBy: never, reason: `"x" at x has state, or knows`},
-		"a node with the name of another": {card: card{Node: "b", Stage: Empty, Replicas: 3}, formsBy: never, reason: `two processes have the node name "b"`},
+		"a node with the name of another": {card: card{Node: "b", Stage: Empty, Replicas: 3}, formsBy: never, reason: `two processes have the node name "b"`, clashes: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
@@ -80,7 +81,7 @@ func TestWhatKeepsNodesFromForming(t *testing.T) {
 				}
 				sleep(patient)
 				a.wantWaiting(c.reason)
-				a.wantLogged("the same node name", strings.Count(c.card.Node, "b"))
+				a.wantLogged("the same node name", c.clashes)
 			})
 		})
 	}
@@ -180,14 +181,15 @@ func TestNodeJoinsTheClusterThatItFinds(t *testing.T) {
 	for name, c := range map[string]struct {
 		others func(w *world)
 		want   string // at once, and after two seconds
+		warns  int
 	}{
-		"a member":                   {func(w *world) {}, "joins one, joins one"},
-		"one of an unknown identity": {func(w *world) { w.says("y", card{Stage: Member}) }, "joins one, joins one"},
-		"an address is down":         {func(w *world) { w.fails("y", errSilent) }, "joins one, joins one"},
-		"an address is slow":         {func(w *world) { w.hangs("y") }, ", joins one"},
-		"a second cluster":           {func(w *world) { w.says("y", card{Stage: Member, Identity: "two"}) }, ", "},
-		"an older release":           {func(w *world) { w.fails("x", &mesh.OlderError{Node: "x"}) }, "joins , joins "},
-		"a node that joins":          {func(w *world) { w.says("x", card{Stage: Joining, Identity: "one"}) }, ", "},
+		"a member":                   {func(w *world) {}, "joins one, joins one", 0},
+		"one of an unknown identity": {func(w *world) { w.says("y", card{Stage: Member}) }, "joins one, joins one", 0},
+		"an address is down":         {func(w *world) { w.fails("y", errSilent) }, "joins one, joins one", 0},
+		"an address is slow":         {func(w *world) { w.hangs("y") }, ", joins one", 0},
+		"a second cluster":           {func(w *world) { w.says("y", card{Stage: Member, Identity: "two"}) }, ", ", 1},
+		"an older release":           {func(w *world) { w.fails("x", &mesh.OlderError{Node: "x"}) }, "joins , joins ", 0},
+		"a node that joins":          {func(w *world) { w.says("x", card{Stage: Joining, Identity: "one"}) }, ", ", 0},
 	} {
 		inWorld(t, func(w *world) {
 			w.says("x", card{Stage: Member, Identity: "one"})
@@ -198,7 +200,7 @@ func TestNodeJoinsTheClusterThatItFinds(t *testing.T) {
 			if sleep(2 * time.Second); early+", "+a.outcome() != c.want {
 				t.Errorf("%s: %q and then %q, want %q", name, early, a.outcome(), c.want)
 			}
-			a.wantLogged("found several clusters", strings.Count(name, "second cluster"))
+			a.wantLogged("found several clusters", c.warns)
 		})
 	}
 }

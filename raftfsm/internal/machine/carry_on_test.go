@@ -179,7 +179,7 @@ func TestCarryOnRefusesStrayEntries(t *testing.T) {
 
 var carryOnSeeds = flag.Uint64("carry-on", 1, "how many random logs TestCarryOn restores")
 
-// A node that restarts between the parts of a restore, or of its abort, comes to the same state.
+// A node that restarts between the parts of a restore comes to the same state.
 func TestRestartDuringRestore(t *testing.T) {
 	t.Parallel()
 	b := triggered(keyed(&store.Definition{Handler: "h", Overlap: allowAll}), &command.Trigger{})(t, 30)

@@ -9,8 +9,8 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// untilSwept repeats a command that works in steps until it is finished.
-func (s *scenario) untilSwept(step func(after string) *command.Command) {
+// untilDone repeats a command that works in steps until it is finished.
+func (s *scenario) untilDone(step func(after string) *command.Command) {
 	s.t.Helper()
 	for after, steps := "", 0; ; steps++ {
 		if steps == 100 {
@@ -51,10 +51,10 @@ func TestRemoveNodeWithQueues(t *testing.T) {
 			do(&command.Command{Body: &command.Command_Trigger{Trigger: &command.Trigger{Job: job, Execution: exec}}})
 		}
 	}
-	s.untilSwept(func(after string) *command.Command {
+	s.untilDone(func(after string) *command.Command {
 		return &command.Command{Body: &command.Command_Expire{Expire: &command.Expire{Node: "a", Incarnation: 1, Term: 1, After: after}}}
 	})
-	s.untilSwept(func(after string) *command.Command {
+	s.untilDone(func(after string) *command.Command {
 		return &command.Command{Body: &command.Command_Forget{Forget: &command.Forget{Node: "a", Incarnation: 1, After: after}}}
 	})
 	if s.f.sessions["a"] != nil {
@@ -91,7 +91,7 @@ func TestRemoveNodeThatHasAttempts(t *testing.T) {
 			c.def.Handler = "h"
 			b := triggered(c.def, &command.Trigger{})(t, 1)
 			b.commit(announced("b", 4, "h"), expireCommand("a", "z:z")) // its cursor is behind all attempts
-			b.untilSwept(func(after string) *command.Command { return forgetCommand("a", after) })
+			b.untilDone(func(after string) *command.Command { return forgetCommand("a", after) })
 			x := rowsOf(b.scenario, "j")[0]
 			if wantEnd(t, x, c.status, c.reason); x.Losses != 1 || c.status == pending && x.Node != "b" {
 				t.Errorf("the execution is {%v}", x)

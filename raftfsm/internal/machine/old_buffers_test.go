@@ -88,8 +88,9 @@ func TestMayOverfillBuffer(t *testing.T) {
 // A buffer that is long at the beginning of an entry and short at its end is stored as it is then.
 func TestLongBufferBecomesShort(t *testing.T) {
 	t.Parallel()
-	b := triggered(&store.Definition{Handler: "h", Overlap: store.Overlap_OVERLAP_BUFFER_ALL}, &command.Trigger{})(t, longBuffer+1)
-	b.commit(cancelCommand(b.newest))
+	b := triggered(&store.Definition{Handler: "h", Overlap: store.Overlap_OVERLAP_BUFFER_ALL}, &command.Trigger{})(t, longBuffer+2)
+	_, before := b.state("j")
+	b.commit(cancelCommand(before.Buffer[0]), cancelCommand(before.Buffer[1]))
 	if _, st := b.state("j"); len(st.Buffer) != longBuffer-1 {
 		t.Errorf("the buffer has %d", len(st.Buffer))
 	}

@@ -3,6 +3,7 @@ package machine
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
@@ -10,7 +11,7 @@ import (
 )
 
 // restoredAfter returns a backup of the state, as it is prepared for a restore some time later. A job with a
-// description has a schedule that cannot be read, and one with RemoveAfter or Until has no further due time.
+// description has a schedule that cannot be read, and one with Until has no further due time.
 func (b *backlog) restoredAfter(delay int64, carriesOn bool) (*backlog, Settled) {
 	b.t.Helper()
 	restored := &backlog{scenario: newScenario(b.t, 1)}
@@ -138,7 +139,7 @@ func TestSettleManyJobsAndTriggers(t *testing.T) {
 	}
 }
 
-// A backup whose count of waiting triggers is wrong is refused, because reminders may be lost.
+// A backup whose count of waiting triggers is wrong is refused, because reminders may be lost. The error says whose.
 func TestSettleRefusesMissingTriggers(t *testing.T) {
 	t.Parallel()
 	b := triggered(&store.Definition{Handler: "h"}, &command.Trigger{At: 2_000 * second})(t, 2)
@@ -146,7 +147,7 @@ func TestSettleRefusesMissingTriggers(t *testing.T) {
 	if err := errors.Join(tx.DeleteWaitingTrigger("j", store.TriggerEntry{At: 2_000 * second, Exec: b.newest}), tx.Commit()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Settle(t.Context(), b.f.st, b.now, nil); !errors.Is(err, store.ErrCorrupt) {
+	if _, err := Settle(t.Context(), b.f.st, b.now, nil); !errors.Is(err, store.ErrCorrupt) || !strings.HasPrefix(err.Error(), "job j:") {
 		t.Errorf("got %v", err)
 	}
 }
