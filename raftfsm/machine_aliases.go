@@ -138,7 +138,7 @@ func IsStranded(sessions map[string]*store.Session, def *store.Definition, bound
 	return machine.IsStranded(sessions, def, boundNode)
 }
 
-// WaitsWithSlot reports whether an execution holds a slot while it waits for a node or for a retry.
+// WaitsWithSlot reports whether an execution keeps a slot while it waits for a node or for a retry.
 func WaitsWithSlot(x *store.Execution) bool { return machine.WaitsWithSlot(x) }
 
 // QueuedAfter reports whether an execution has its place in a queue by a time after limit.

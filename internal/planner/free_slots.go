@@ -9,7 +9,7 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// An execution that no running node can run must not hold a slot of a concurrency key. The state machine
+// An execution that no running node can run must not keep a slot of a concurrency key. The state machine
 // sees to that when an execution begins to wait. But a node may leave, or the job may be edited, while the
 // execution waits. The planner then looks for such executions, because a log entry cannot.
 
@@ -20,7 +20,7 @@ const (
 	editedJobsMax = 1_000
 )
 
-// slotCheck collects the reasons to look for executions that hold a slot and cannot run.
+// slotCheck collects the reasons to look for executions that have a slot and cannot run.
 type slotCheck struct {
 	mu      sync.Mutex
 	all     bool // the nodes have changed

@@ -3,8 +3,8 @@ package machine
 import "github.com/chronos-go/chronos/store"
 
 // An obstacle keeps an execution from starting when its turn has come. A deletion, a sweep or a pause does not
-// visit all that wait at once, and the planner may be late for a deadline. So whoever takes an execution from a
-// list asks obstacleTo first. The constants are bits, so that they also form sets.
+// visit all that wait at once, and the planner may be late for a deadline. So obstacleTo is asked before
+// an execution leaves a queue for a slot or a node. The constants are bits, so that they also form sets.
 type obstacle uint8
 
 const (

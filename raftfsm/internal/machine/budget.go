@@ -9,11 +9,12 @@ import "github.com/chronos-go/chronos/store"
 //
 //	 8,000 records of earlier entries (commitCells)
 //	 6,000 that the commands name (command.MaxWeight, by which the proposer packs them)
-//	 6,000 of executions that no command names (workMax); followers and group sweeps may each use half
+//	 6,000 of executions that no command names (workMax); followers and group sweeps stop at half of that
 //	 3,000 of the sweeps of jobs (sweepMax)
 //	 3,000 of old buffers (unbufferMax), and 2,000 of notices (followStepsMax)
 //
-// which is about what Badger takes at once (store.MaxCells). The store writes a larger commit in parts.
+// beside the query index, and sweeps below feature level 5, which have no limit. That is a little more than Badger
+// takes at once (store.MaxCells), so the store writes a commit that reaches all limits in parts.
 //
 // Work that is left continues in one of five ways. New work uses one of them.
 //
@@ -22,6 +23,8 @@ import "github.com/chronos-go/chronos/store"
 //   - A sweep of a group, which does the same for its members (group_sweeps.go).
 //   - A notice, which stores an end until all followers have heard of it (follow.go).
 //   - A command that its proposer repeats, as long as Result.Cursor or Result.Count says that work is left.
+//
+// Work that nobody waits for needs none of them: shortenBuffer, and the search that stops at lookBackMax.
 
 // A transaction is committed once it has so many changed records, or bytes.
 const (

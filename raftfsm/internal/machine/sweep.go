@@ -15,7 +15,7 @@ import (
 // through the active index.
 //
 // The change counts from its own entry on. An execution whose turn comes before the sweep has reached it
-// is moved or ended then, and never starts as if nothing had happened.
+// is moved or ended then. Only one that a resume releases can start before the sweep preempts it.
 
 // preemption is the part of a sweep that says which executions a new one ends.
 type preemption = store.Replacement
