@@ -16,14 +16,7 @@ const backfillsKept = 20
 
 // backfill creates executions for due times of the past, for example those before the job existed.
 // Executions that the same backfill has created before are not created again.
-func (e *entry) backfill(c *command.Backfill) (*command.Result, error) {
-	job, err := e.loadJob(c.Job)
-	if err != nil {
-		return nil, err
-	}
-	if !job.exists() {
-		return notFound("job", c.Job), nil
-	}
+func (e *entry) backfill(job *jobState, c *command.Backfill) (*command.Result, error) {
 	progress, err := e.openBackfillProgress(job, c) // nil if the progress is not recorded
 	if err != nil {
 		return nil, err
@@ -169,14 +162,7 @@ func (e *entry) countInBackfill(job *jobState, x *store.Execution, change int64)
 // cancelBackfill cancels the next executions of a backfill, as many as one entry may, and keeps the
 // backfill from creating others. Result.Count is how many it has canceled, and Result.Cursor where the
 // next command continues.
-func (e *entry) cancelBackfill(c *command.CancelBackfill) (*command.Result, error) {
-	job, err := e.loadJob(c.Job)
-	if err != nil {
-		return nil, err
-	}
-	if !job.exists() {
-		return notFound("job", c.Job), nil
-	}
+func (e *entry) cancelBackfill(job *jobState, c *command.CancelBackfill) (*command.Result, error) {
 	progress, err := e.backfillProgress(job, c.Id)
 	if err != nil {
 		return nil, err

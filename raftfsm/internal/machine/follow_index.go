@@ -155,9 +155,6 @@ func (x *followerIndex) unnotifiedCandidates(notice *store.FollowNotice) (out []
 
 // rulesAfter returns the part of a list, sorted by job, that comes after a job; all of it for "".
 func rulesAfter(list []*followRule, job string) []*followRule {
-	if job == "" {
-		return list
-	}
 	first := sort.Search(len(list), func(i int) bool { return list[i].job > job })
 	return list[first:]
 }

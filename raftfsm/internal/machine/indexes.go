@@ -65,9 +65,6 @@ func (e *entry) forgetFailureIndex() error {
 	return e.tx.DeleteFailureIndex()
 }
 
-// failureIndexProgress is the stored position up to which the index of failures is built.
-type failureIndexProgress = store.FailureIndex
-
 // failureOf returns the entry that the index of failures has for an execution.
 func failureOf(job, exec string, x *store.Execution) store.Failure {
 	return store.Failure{Status: x.Status, Due: x.Due, Job: job, Exec: exec}
@@ -117,11 +114,11 @@ func (e *entry) extendFailureIndex(limit int) (extended bool, err error) {
 		return false, err
 	}
 	if progress == nil {
-		progress = &failureIndexProgress{}
+		progress = &store.FailureIndex{}
 	}
 	var found []store.Failure
 	read, size := 0, 0
-	newProgress := &failureIndexProgress{Complete: true}
+	newProgress := &store.FailureIndex{Complete: true}
 	err = e.tx.AllExecutions(progress.Job, progress.Execution, func(job, exec string, x *store.Execution) (bool, error) {
 		read++
 		size += proto.Size(x)
@@ -131,7 +128,7 @@ func (e *entry) extendFailureIndex(limit int) (extended bool, err error) {
 		if read < limit && size < indexReadSize && len(found) < command.MaxRecordsPerCommand {
 			return true, nil
 		}
-		newProgress = &failureIndexProgress{Job: job, Execution: exec}
+		newProgress = &store.FailureIndex{Job: job, Execution: exec}
 		return false, nil
 	})
 	if err != nil {

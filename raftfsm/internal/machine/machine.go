@@ -136,19 +136,19 @@ func (e *entry) apply(c *command.Command) (*command.Result, error) {
 	case *command.Command_Delete:
 		return e.delete(b.Delete)
 	case *command.Command_Pause:
-		return e.pause(b.Pause)
+		return onExistingJob(e, b.Pause, e.pause)
 	case *command.Command_Resume:
-		return e.resume(b.Resume)
+		return onExistingJob(e, b.Resume, e.resume)
 	case *command.Command_SkipRun:
-		return e.skipRun(b.SkipRun)
+		return onExistingJob(e, b.SkipRun, e.skipRun)
 	case *command.Command_Fire:
 		return e.fire(b.Fire)
 	case *command.Command_Trigger:
-		return e.trigger(b.Trigger)
+		return onExistingJob(e, b.Trigger, e.trigger)
 	case *command.Command_Backfill:
-		return e.backfill(b.Backfill)
+		return onExistingJob(e, b.Backfill, e.backfill)
 	case *command.Command_CancelBackfill:
-		return e.cancelBackfill(b.CancelBackfill)
+		return onExistingJob(e, b.CancelBackfill, e.cancelBackfill)
 	case *command.Command_Cancel:
 		return e.cancel(b.Cancel)
 	case *command.Command_Finish:
@@ -176,6 +176,18 @@ func (e *entry) apply(c *command.Command) (*command.Result, error) {
 	default:
 		return e.applyClusterWide(c)
 	}
+}
+
+// onExistingJob carries out a command that is refused for a job that is unknown or deleted.
+func onExistingJob[C interface{ GetJob() string }](e *entry, c C, do func(*jobState, C) (*command.Result, error)) (*command.Result, error) {
+	job, err := e.loadJob(c.GetJob())
+	if err != nil {
+		return nil, err
+	}
+	if !job.exists() {
+		return notFound("job", job.id), nil
+	}
+	return do(job, c)
 }
 
 // applyClusterWide carries out the commands that are not about one job.

@@ -12,14 +12,7 @@ import (
 // A job with SucceedWithin becomes overdue if it does not succeed in time. A requested pause stops that
 // countdown, the success timer; an automatic pause does not. So if the timer still runs, the request
 // changes even a job that is already paused.
-func (e *entry) pause(c *command.Pause) (*command.Result, error) {
-	job, err := e.loadJob(c.Job)
-	if err != nil {
-		return nil, err
-	}
-	if !job.exists() {
-		return notFound("job", c.Job), nil
-	}
+func (e *entry) pause(job *jobState, c *command.Pause) (_ *command.Result, err error) {
 	holdsMore := c.HoldAll && !job.state.PauseHoldsAll
 	switch {
 	case c.InForce(job.state):
@@ -126,14 +119,7 @@ func (e *entry) beginPause(job *jobState, actor, note string) error {
 
 // resume resumes the schedule of a paused job, and records the due times that have passed meanwhile
 // as skipped. It also takes back a request to skip the next run.
-func (e *entry) resume(c *command.Resume) (*command.Result, error) {
-	job, err := e.loadJob(c.Job)
-	if err != nil {
-		return nil, err
-	}
-	if !job.exists() {
-		return notFound("job", c.Job), nil
-	}
+func (e *entry) resume(job *jobState, c *command.Resume) (*command.Result, error) {
 	if c.ExpectUntil != 0 && c.ExpectUntil != job.state.PauseUntil { // meant to end a timed pause that has changed since
 		return &command.Result{Code: command.Code_CODE_STALE, Version: job.version()}, nil
 	}
@@ -225,14 +211,8 @@ func (e *entry) clearPause(job *jobState) error {
 // the schedule has passed it. So it is skipped whichever fire names it, on time or late.
 
 // skipRun has the next due time of a job skipped, if it is still the one that the caller saw.
-func (e *entry) skipRun(c *command.SkipRun) (*command.Result, error) {
-	job, err := e.loadJob(c.Job)
-	if err != nil {
-		return nil, err
-	}
+func (e *entry) skipRun(job *jobState, c *command.SkipRun) (*command.Result, error) {
 	switch {
-	case !job.exists():
-		return notFound("job", c.Job), nil
 	case job.state.Paused:
 		return &command.Result{Code: command.Code_CODE_CONFLICT, Text: fmt.Sprintf("job %q is paused, so it has no next run", c.Job)}, nil
 	case c.Due == 0 || job.state.NextDue != c.Due:

@@ -23,18 +23,13 @@ type Settled struct {
 // now that have no record yet, and the next one after now.
 type Passed func(job string, rec *store.Job, st *store.Schedule) (span *command.Span, next int64, err error)
 
-type (
-	dueTimesFunc   = Passed
-	restoreSummary = Settled
-)
-
 // Settle prepares a backup for a restore at the time now, without running anything. st holds the backup,
 // and nothing else may use it. Unfinished executions end as lost, because they probably ran after the
 // backup. Due times up to now are recorded as missed. dueSinceBackup computes them, because the state
 // machine does not read schedules.
 //
 // An inconsistent backup fails with store.ErrCorrupt, because the state machine later trusts the state.
-func Settle(ctx context.Context, st *store.Store, now int64, dueSinceBackup dueTimesFunc) (Settled, error) {
+func Settle(ctx context.Context, st *store.Store, now int64, dueSinceBackup Passed) (Settled, error) {
 	return settle(ctx, &restorePreparer{st: st, now: now, dueSinceBackup: dueSinceBackup})
 }
 
@@ -58,7 +53,7 @@ const sequenceMax = 1 << 62
 // prepareRestore makes a state from a backup fit to go on from now. Executions that were unfinished
 // in the backup end as lost, and due times since then are recorded as missed. At the end it checks
 // the result.
-func (s *restorePreparer) prepareRestore(ctx context.Context) (_ restoreSummary, err error) {
+func (s *restorePreparer) prepareRestore(ctx context.Context) (_ Settled, err error) {
 	if s.m, err = New(s.st, command.Level); err != nil {
 		return s.summary, asCorrupt(err)
 	}
@@ -147,8 +142,8 @@ type restorePreparer struct {
 	st             *store.Store
 	m              *Machine
 	now            int64
-	dueSinceBackup dueTimesFunc
-	summary        restoreSummary
+	dueSinceBackup Passed
+	summary        Settled
 
 	carriesOn bool                   // see CarryOn
 	isMember  func(node string) bool // of the scheduler that carries on

@@ -14,10 +14,8 @@ import (
 // A trigger with a time counts as due then. If retention has removed the earlier successes, the newest one
 // stands in: a handler that continues from it repeats no work, and without any it would repeat all.
 
-// noPrevious is lower than every execution key: there is no previous success.
-const noPrevious = NoPreviousSuccess
-
-// NoPreviousSuccess is the Execution.PreviousSuccessUpTo of an execution that has no previous success.
+// NoPreviousSuccess is the Execution.PreviousSuccessUpTo of an execution that has no previous success. It is lower
+// than every key.
 const NoPreviousSuccess = "0"
 
 // noteSuccess remembers exec as the job's newest success, which the handlers of later runs can ask for. A
@@ -55,8 +53,8 @@ func (e *entry) setPreviousSuccess(job *jobState, x *store.Execution) (err error
 		return nil
 	}
 	x.PreviousSuccessUpTo, err = e.locatePreviousSuccess(job, x)
-	if x.PreviousSuccessUpTo == noPrevious {
-		x.PreviousSuccessUpTo = cmp.Or(StandInSuccess(job.state, x.Origin, x.Target), noPrevious)
+	if x.PreviousSuccessUpTo == NoPreviousSuccess {
+		x.PreviousSuccessUpTo = cmp.Or(StandInSuccess(job.state, x.Origin, x.Target), NoPreviousSuccess)
 	}
 	return err
 }
@@ -89,10 +87,10 @@ func (e *entry) forgetRemovedSuccess(job *jobState, x *store.Execution) error {
 }
 
 // locatePreviousSuccess returns the ledger key from which a backward search finds the job's newest success
-// that was due before x, or noPrevious. Usually that is the key of the success itself.
+// that was due before x, or NoPreviousSuccess. Usually that is the key of the success itself.
 func (e *entry) locatePreviousSuccess(job *jobState, x *store.Execution) (string, error) {
 	if job.state.LastSuccess == never {
-		return noPrevious, nil
+		return NoPreviousSuccess, nil
 	}
 	keyAtDue := store.KeyFloor(x.Due) // keys sort by due time, so lower ones were due before x
 	if x.TriggerTime > x.Due && e.follows(triggerLooksBackFromItsTime) {
@@ -107,13 +105,13 @@ func (e *entry) locatePreviousSuccess(job *jobState, x *store.Execution) (string
 }
 
 // searchPreviousSuccess reads the job's ledger backward, below the key before, and returns the key of the
-// first success, or noPrevious. A log entry may read only lookBackMax records. At that limit it returns
+// first success, or NoPreviousSuccess. A log entry may read only lookBackMax records. At that limit it returns
 // the key that it has reached, and the node that runs x searches on from there.
 func (e *entry) searchPreviousSuccess(job *jobState, x *store.Execution, before string) (string, error) {
 	if e.lookedBack >= lookBackMax {
 		return before, nil
 	}
-	stoppedAt, limit := noPrevious, lookBackMax
+	stoppedAt, limit := NoPreviousSuccess, lookBackMax
 	if x.Origin == store.Origin_ORIGIN_TRIGGER && e.follows(triggerLooksBackLess) {
 		limit = min(limit, e.lookedBack+triggerLookBack)
 		defer func() { e.lookedBack = limit }()
@@ -175,5 +173,5 @@ func (e *entry) unpinPreviousSuccess(job *jobState, exec, successKey string) err
 // hasPreviousSuccessKey reports whether x has a ledger key at which to look for its job's previous
 // success. It has none before its first assignment, or if there is no such success.
 func hasPreviousSuccessKey(x *store.Execution) bool {
-	return x.PreviousSuccessUpTo != "" && x.PreviousSuccessUpTo != noPrevious
+	return x.PreviousSuccessUpTo != "" && x.PreviousSuccessUpTo != NoPreviousSuccess
 }

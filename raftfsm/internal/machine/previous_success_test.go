@@ -62,12 +62,12 @@ func TestPreviousSuccessIsFixed(t *testing.T) {
 		do(1_001, &command.Command{Body: &command.Command_Finish{Finish: &command.Finish{Job: "j", Execution: got.Exec, Token: got.Execution.Token, Status: status, Started: at(1_000)}}})
 		return got.Exec
 	}
-	none := run(10, noPrevious, store.Status_STATUS_FAILED)
-	first := run(20, noPrevious, store.Status_STATUS_SUCCEEDED)
+	none := run(10, NoPreviousSuccess, store.Status_STATUS_FAILED)
+	first := run(20, NoPreviousSuccess, store.Status_STATUS_SUCCEEDED)
 	last := run(60, first, store.Status_STATUS_SUCCEEDED)
 	between := run(40, first, store.Status_STATUS_SUCCEEDED) // the newest one is due later
 	run(50, between, store.Status_STATUS_FAILED)
-	run(15, noPrevious, store.Status_STATUS_FAILED)
+	run(15, NoPreviousSuccess, store.Status_STATUS_FAILED)
 	run(70, last, store.Status_STATUS_FAILED)
 	do(2_000, &command.Command{Body: &command.Command_Prune{Prune: &command.Prune{Job: "j", Before: at(1_999)}}})
 	for exec, kept := range map[string]bool{none: false, first: false, between: false, last: true} {

@@ -12,14 +12,7 @@ import (
 
 // trigger creates an execution outside the schedule, because somebody asked for it. If an earlier
 // trigger had the same idempotency key, it returns the execution of that one instead.
-func (e *entry) trigger(c *command.Trigger) (*command.Result, error) {
-	job, err := e.loadJob(c.Job)
-	if err != nil {
-		return nil, err
-	}
-	if !job.exists() {
-		return notFound("job", c.Job), nil
-	}
+func (e *entry) trigger(job *jobState, c *command.Trigger) (*command.Result, error) {
 	if first, err := e.findTriggered(job, c); first != nil || err != nil {
 		return first, err
 	}
