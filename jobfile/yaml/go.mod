@@ -3,7 +3,7 @@ module github.com/chronos-go/chronos/jobfile/yaml
 go 1.25.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20261226084610-c3d2bd696d2e
+	github.com/chronos-go/chronos v0.0.0-20261226145958-eda3431d4848
 	go.yaml.in/yaml/v3 v3.0.6
 )
 
