@@ -3,6 +3,7 @@ package dispatch
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -25,7 +26,12 @@ type simulatedNode struct {
 	assigned  int
 }
 
+// newSimulatedNode runs the test on one real processor. A second one would be idle while the simulated ones
+// are busy, and take up the next starter before the last has called its handler. Chance would then decide
+// what load that starter reads.
 func newSimulatedNode(t *testing.T, processors int) *simulatedNode {
+	before := runtime.GOMAXPROCS(1)
+	t.Cleanup(func() { runtime.GOMAXPROCS(before) })
 	n := &simulatedNode{t: t, processors: processors, started: map[string]time.Time{}, results: map[Outcome]int{}}
 	n.Dispatcher = New(Config{Report: func(r Result) {
 		n.mu.Lock()
