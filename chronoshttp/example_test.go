@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -95,24 +96,51 @@ func ExampleAccess() {
 	if err := s.Handle("mail", func(context.Context, chronos.Execution) error { return nil }); err != nil {
 		panic(err)
 	}
+	nightly := chronos.Job{ID: "billing/nightly", Handler: "mail", Concurrency: chronos.Concurrency{Key: "database"}}
+	if _, err := s.Declare(context.Background(), "shop", []chronos.Job{nightly}); err != nil {
+		panic(err)
+	}
 
+	// checkDefinition refuses what a team's job must not have. What the stored job has may stay, because the program or
+	// an administrator has given it.
+	checkDefinition := func(team string, d *chronos.Job, stored chronos.Job) error {
+		own := map[string]string{"team": team}
+		others := func(labels map[string]string) map[string]string {
+			labels = maps.Clone(labels)
+			maps.DeleteFunc(labels, func(key, value string) bool { return key == "team" && value == team })
+			return labels
+		}
+		switch key := d.Concurrency.Key; {
+		case !maps.Equal(others(d.Labels), others(stored.Labels)): // such as chronos.OwnerLabel, which must not go either
+			return errors.New("changes a label of others")
+		case len(d.Follow.Labels) > 0 && !maps.Equal(d.Follow.Labels, own):
+			return errors.New("follows a label of others")
+		case key != "" && !strings.HasPrefix(key, team+"/") && d.Concurrency != stored.Concurrency:
+			return errors.New("takes a key of others")
+		case d.Webhook != nil:
+			return errors.New("has a webhook")
+		}
+		return nil
+	}
 	authorize := func(r *http.Request, a chronoshttp.Access) (string, error) {
 		team := r.Header.Get("X-Team") // however your program knows
+		if d := a.Definition; d != nil {
+			stored, err := s.Get(r.Context(), d.ID)
+			if err != nil && !errors.Is(err, chronos.ErrNotFound) {
+				return "", err
+			}
+			if err := checkDefinition(team, d, stored); err != nil {
+				return "", err
+			}
+			if a.Job == chronoshttp.AllJobs { // for its key and the labels that it follows, which are checked now
+				return team, nil
+			}
+		}
 		if d := a.Definition; d != nil && d.Handler == "pdf" && a.Job == "pdf" {
 			return team, nil
 		}
 		if a.Job != "" && !strings.HasPrefix(a.Job, team+"/") {
 			return "", errors.New("not a job of this team") // also for AllJobs
-		}
-		if d := a.Definition; d != nil {
-			for key, value := range d.Labels {
-				if key != "team" || value != team { // so also those that begin with "chronos."
-					return "", errors.New("a label of others")
-				}
-			}
-			if key := d.Concurrency.Key; d.Webhook != nil || key != "" && !strings.HasPrefix(key, team+"/") {
-				return "", errors.New("a webhook, or a key of others")
-			}
 		}
 		return team, nil
 	}
@@ -121,30 +149,35 @@ func ExampleAccess() {
 		panic(err)
 	}
 
-	for _, definition := range []string{
-		`{"handler": "mail"}`,
-		`{"handler": "pdf", "labels": {"team": "billing"}}`,
-		`{"handler": "pdf", "labels": {"team": "hr"}}`,
-		`{"handler": "mail", "labels": {"chronos.owner": "program"}}`,
-		`{"handler": "hr/payroll"}`,
-		`{"handler": "mail", "follow": {"job": "hr/payroll"}}`,
-		`{"handler": "mail", "concurrency": {"key": "database"}}`,
-		`{"webhook": {"url": "https://example.com/"}}`,
-	} {
-		r := httptest.NewRequest("PUT", "/api/v1/jobs/billing/remind", strings.NewReader(`{"definition": `+definition+`}`))
+	put := func(job, definition string) {
+		r := httptest.NewRequest("PUT", "/api/v1/jobs/"+job, strings.NewReader(`{"definition": `+definition+`}`))
 		r.Header.Set("X-Team", "billing")
 		r.Header.Set("Content-Type", "application/json")
 		w := httptest.NewRecorder()
 		h.ServeHTTP(w, r)
-		fmt.Println(w.Code, definition)
+		fmt.Println(w.Code, job, definition)
 	}
+	put("billing/remind", `{"handler": "mail"}`)
+	put("billing/remind", `{"handler": "pdf", "labels": {"team": "billing"}}`)
+	put("billing/remind", `{"handler": "mail", "follow": {"labels": {"team": "billing"}}}`)
+	put("billing/remind", `{"handler": "pdf", "labels": {"team": "hr"}}`)
+	put("billing/remind", `{"handler": "hr/payroll"}`)
+	put("billing/remind", `{"handler": "mail", "follow": {"job": "hr/payroll"}}`)
+	put("billing/remind", `{"handler": "mail", "follow": {"labels": {"team": "hr"}}}`)
+	put("billing/remind", `{"handler": "mail", "concurrency": {"key": "database"}}`)
+	put("billing/remind", `{"webhook": {"url": "https://example.com/"}}`)
+	put("billing/nightly", `{"handler": "mail", "labels": {"chronos.owner": "shop"}, "concurrency": {"key": "database", "limit": 1}}`)
+	put("billing/nightly", `{"handler": "mail"}`)
 	// Output:
-	// 200 {"handler": "mail"}
-	// 200 {"handler": "pdf", "labels": {"team": "billing"}}
-	// 403 {"handler": "pdf", "labels": {"team": "hr"}}
-	// 403 {"handler": "mail", "labels": {"chronos.owner": "program"}}
-	// 403 {"handler": "hr/payroll"}
-	// 403 {"handler": "mail", "follow": {"job": "hr/payroll"}}
-	// 403 {"handler": "mail", "concurrency": {"key": "database"}}
-	// 403 {"webhook": {"url": "https://example.com/"}}
+	// 200 billing/remind {"handler": "mail"}
+	// 200 billing/remind {"handler": "pdf", "labels": {"team": "billing"}}
+	// 200 billing/remind {"handler": "mail", "follow": {"labels": {"team": "billing"}}}
+	// 403 billing/remind {"handler": "pdf", "labels": {"team": "hr"}}
+	// 403 billing/remind {"handler": "hr/payroll"}
+	// 403 billing/remind {"handler": "mail", "follow": {"job": "hr/payroll"}}
+	// 403 billing/remind {"handler": "mail", "follow": {"labels": {"team": "hr"}}}
+	// 403 billing/remind {"handler": "mail", "concurrency": {"key": "database"}}
+	// 403 billing/remind {"webhook": {"url": "https://example.com/"}}
+	// 200 billing/nightly {"handler": "mail", "labels": {"chronos.owner": "shop"}, "concurrency": {"key": "database", "limit": 1}}
+	// 403 billing/nightly {"handler": "mail"}
 }
