@@ -39,6 +39,9 @@ func TestUserWithOwnJobs(t *testing.T) {
 				t.Errorf("chronos %s:\n%s", args, out)
 			}
 		}
+		if out := i.want(0, "status"); !strings.Contains(out, "not shown to you") {
+			t.Errorf("the status does not say that it is partial:\n%s", out)
+		}
 		if j, err := i.s.Get(t.Context(), "hr/payroll"); err != nil || j.State.Triggers != 1 {
 			t.Errorf("the other job has %d triggers (%v)", j.State.Triggers, err)
 		}

@@ -102,6 +102,9 @@ func (c *command) printOverview(o overview) error {
 	}
 	add("Jobs", "%d: %d failing, %d overdue, %d paused", o.Jobs.Total, o.Jobs.Failing, o.Jobs.Overdue, o.Jobs.Paused)
 	add("Runs", "%s", unfinishedText(n, o.Stopped))
+	if s.Partial {
+		add("Queues", "not shown to you; chronos why JOB says what a run waits for")
+	}
 	add("Last 24h", "%s succeeded, %s failed, %s canceled or not run", n.Succeeded, n.Failed, n.Other)
 	if s.DiskTotal > 0 {
 		add("Disk", "%d of %d MiB free", s.DiskFree>>20, s.DiskTotal>>20)
