@@ -169,6 +169,9 @@ func TestLevelsInDocs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if !regexp.MustCompile(fmt.Sprintf(`(?m)^\| %d \|`, raftfsm.Level)).Match(page) {
+		t.Errorf("docs/compatibility.md does not say what needs feature level %d", raftfsm.Level)
+	}
 	for name, f := range jobFields {
 		if f.level <= raftfsm.LevelFirst {
 			continue
