@@ -75,6 +75,7 @@ func testRaces(t *testing.T) {
 	defer cancel()
 	_ = d.Drain(ctx) // may name those that are deaf: they have been given up
 	d.Close()
+	time.Sleep(20 * time.Millisecond) // until the last of those has returned
 	synctest.Wait()
 	for i := range attempts {
 		n, c := reports[i].Load(), calls[i].Load()
