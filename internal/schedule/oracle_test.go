@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 	_ "time/tzdata"
@@ -30,6 +31,22 @@ func random(t *testing.T, test uint64) *rand.Rand {
 
 // zones returns the IANA zones, those that are links to others left out.
 func zones(t testing.TB) map[string][]int64 {
+	t.Helper()
+	zonesMu.Lock()
+	defer zonesMu.Unlock()
+	if foundZones == nil {
+		foundZones = findZones(t)
+	}
+	return foundZones
+}
+
+// foundZones is shared by the tests, because finding the transitions takes half a second.
+var (
+	zonesMu    sync.Mutex
+	foundZones map[string][]int64
+)
+
+func findZones(t testing.TB) map[string][]int64 {
 	t.Helper()
 	names, err := os.ReadFile("testdata/zones.txt")
 	if err != nil {
