@@ -178,7 +178,7 @@ func (n *Node) standings() (members []standing) {
 		renewed := n.renewals.lastRenewalOfNode(m.node)
 		heard := later(renewed, n.renewals.lastCall(m.node))
 		m.present = m.self || !d.gone && now.Sub(later(heard, *n.leadership.leadsSince.Load())) < c.absentAfter()
-		m.confirmed = m.self || m.present && !heard.IsZero() && !heard.Before(lastDeparture) && now.Sub(heard) < c.absentAfter()
+		m.confirmed = m.self || m.present && heard.After(lastDeparture) && now.Sub(heard) < c.absentAfter()
 		if m.fit = now.Sub(renewed) < c.absentAfter() && n.isUpToDate(m.node); !m.fit {
 			delete(k.fitSince, m.node)
 		} else if since, ok := k.fitSince[m.node]; ok {
