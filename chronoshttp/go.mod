@@ -2,7 +2,7 @@ module github.com/chronos-go/chronos/chronoshttp
 
 go 1.25.0
 
-require github.com/chronos-go/chronos v0.0.0-20261226145958-eda3431d4848
+require github.com/chronos-go/chronos v0.0.0-20261226172132-6ef909630002
 
 require (
 	code.dny.dev/ssrf v0.3.0 // indirect
