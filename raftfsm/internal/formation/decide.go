@@ -276,6 +276,10 @@ func (f *Finder) AwaitGrowth(ctx context.Context, patience time.Duration) error 
 		f.mu.Unlock()
 		switch {
 		case state != "":
+			select { // until another such directory has seen this one, or chance would decide whose state is kept
+			case <-time.After(3 * eagerEvery):
+			case <-ctx.Done():
+			}
 			return fmt.Errorf("%w: %s", ErrOthersHaveState, state)
 		case doubt == "":
 			return nil

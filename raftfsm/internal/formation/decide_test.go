@@ -231,6 +231,9 @@ func TestGrowth(t *testing.T) {
 			if !errors.Is(err, want) || err == nil && time.Since(began) < settleTime || w.cardOf("a").Stage != Growing {
 				t.Errorf("next to a node that is %s: %v after %v", stage, err, time.Since(began))
 			}
+			if stage == Growing && time.Since(began) <= 2*eagerEvery {
+				t.Errorf("it has given up after %v, before the other is sure to have asked", time.Since(began))
+			}
 		})
 	}
 }
