@@ -276,7 +276,9 @@ func (f *Finder) AwaitGrowth(ctx context.Context, patience time.Duration) error 
 		f.mu.Unlock()
 		switch {
 		case state != "":
-			select { // until another such directory has seen this one, or chance would decide whose state is kept
+			// Keep answering for a moment, so that another growing node sees this one and refuses, too.
+			// Otherwise chance decides whose state is kept.
+			select {
 			case <-time.After(3 * eagerEvery):
 			case <-ctx.Done():
 			}
