@@ -3,7 +3,7 @@ module github.com/chronos-go/chronos/examples/kubernetes
 go 1.26.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20261226175235-ff93a9eb34aa
+	github.com/chronos-go/chronos v0.0.0-20261226183355-1c1a76560aed
 	k8s.io/api v0.36.6
 	k8s.io/apimachinery v0.36.6
 	sigs.k8s.io/yaml v1.6.0
