@@ -1,0 +1,50 @@
+package raftfsm
+
+import (
+	"context"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// forwardToLeader lets the leader, which is another node, commit encoded commands. It waits until this node
+// has applied them, too, so that callers can read their own writes.
+func (n *Node) forwardToLeader(ctx context.Context, body []byte) (results []*Result, index uint64, err error) {
+	_, leader := n.raft.LeaderWithID()
+	if leader == "" || string(leader) == n.id {
+		return nil, 0, raft.ErrNotLeader
+	}
+	asking, cancel := n.untilLeaderChanges(ctx, leader)
+	defer cancel()
+	results, index, err = n.commandClient.commit(asking, string(leader), body)
+	if err != nil {
+		return nil, 0, err
+	}
+	return results, index, n.fsm.applied.wait(ctx, index)
+}
+
+// leaderCheck is how often a node that waits for its leader checks that it still leads.
+const leaderCheck = 20 * time.Millisecond
+
+// untilLeaderChanges returns a context that ends when this node stops seeing the given server as the leader.
+// A leader that is suspended or cut off keeps its connections open and never answers. Waiting for
+// it would block the proposer, also for the next leader.
+func (n *Node) untilLeaderChanges(ctx context.Context, leader raft.ServerID) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	n.tasks.Go(func() {
+		tick := time.NewTicker(leaderCheck)
+		defer tick.Stop()
+		for {
+			select {
+			case <-tick.C:
+			case <-ctx.Done():
+				return
+			}
+			if _, now := n.raft.LeaderWithID(); now != leader {
+				cancel(raft.ErrLeadershipLost)
+				return
+			}
+		}
+	})
+	return ctx, func() { cancel(nil) }
+}
