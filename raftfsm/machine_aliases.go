@@ -18,6 +18,7 @@ const (
 	Level3     = command.Level3
 	Level4     = command.Level4
 	Level5     = command.Level5
+	Level6     = command.Level6
 	Level      = command.Level // the highest that this program knows
 )
 

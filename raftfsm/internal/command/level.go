@@ -31,8 +31,10 @@ const (
 	// Level5 added what crowds need: indexes of executions, groups of triggers, and pauses that hold
 	// what has not started.
 	Level5 uint32 = 5
+	// Level6 added what releases need that run side by side: an attempt that a node cannot decode goes to another.
+	Level6 uint32 = 6
 	// Level is the highest level that this program knows.
-	Level = Level5
+	Level = Level6
 )
 
 // ErrLevel means that only a newer program knows a state or a command.
