@@ -64,7 +64,9 @@ type Mesh struct {
 	addrs             map[string]string
 	knownFromHello    []string // nodes in addrs whose address is known only from their hello, oldest first
 	conns             map[net.Conn]struct{}
-	unidentified      []net.Conn // connections without a complete hello, oldest first
+	outbound          map[net.Conn]destination // the connections in conns that Dial has returned
+	announced         map[string]string        // the address in the newest hello of each node in addrs
+	unidentified      []net.Conn               // connections without a complete hello, oldest first
 	inbound           inbound
 	duplicateLoggedAt time.Time         // when another process with this node's name was logged
 	secretLoggedAt    time.Time         // a node with other secrets
@@ -81,6 +83,7 @@ func New(cfg Config, serve map[Kind]func(node string, conn net.Conn)) *Mesh {
 	m := &Mesh{
 		cfg: cfg, serve: serve, closing: make(chan struct{}), ownAddr: cfg.Peers[cfg.Node],
 		addrs: map[string]string{}, conns: map[net.Conn]struct{}{}, inbound: newInbound(),
+		outbound: map[net.Conn]destination{}, announced: map[string]string{},
 	}
 	maps.Copy(m.addrs, cfg.Peers)
 	return m
@@ -218,7 +221,7 @@ func (m *Mesh) answerHello(conn net.Conn) (serve func(string, net.Conn), node st
 	if err := conn.SetDeadline(time.Time{}); err != nil {
 		return nil, "", err
 	}
-	m.noteAddress(h.node, h.addr)
+	m.noteAddress(h)
 	return m.serve[h.kind], h.node, nil
 }
 
@@ -275,7 +278,19 @@ func (m *Mesh) dialAs(ctx context.Context, kind Kind, node, addr string) (net.Co
 		}
 		return nil, fmt.Errorf("node %q at %s: %w", node, addr, err)
 	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if _, open := m.conns[conn]; open {
+		plain, _ := kind.plain()
+		m.outbound[conn] = destination{plain, node, addr}
+	}
 	return &tracked{conn, m}, nil
+}
+
+// destination is where a connection that this node has made leads, and what it is for.
+type destination struct {
+	kind       Kind
+	node, addr string
 }
 
 // connect dials an address, and registers the connection. Its deadline is that of a hello, and it is
@@ -374,6 +389,7 @@ func (m *Mesh) Forget(node string) {
 	defer m.mu.Unlock()
 	if m.cfg.Peers[node] == "" && len(m.inbound.byNode[node]) == 0 {
 		delete(m.addrs, node)
+		delete(m.announced, node)
 	}
 }
 
@@ -391,7 +407,8 @@ func (m *Mesh) Learn(node, addr string) {
 // noteAddress notes the address that a node has given in its hello, the first message on a
 // connection. Of the nodes that are known only from that, it keeps the newest knownFromHelloMax, so
 // that ever new names cannot fill the memory.
-func (m *Mesh) noteAddress(node, addr string) {
+func (m *Mesh) noteAddress(h hello) {
+	node, addr := h.node, h.addr
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if addr == "" {
@@ -400,10 +417,25 @@ func (m *Mesh) noteAddress(node, addr string) {
 	if _, known := m.addrs[node]; !known {
 		if m.knownFromHello = append(m.knownFromHello, node); len(m.knownFromHello) > knownFromHelloMax {
 			delete(m.addrs, m.knownFromHello[0])
+			delete(m.announced, m.knownFromHello[0])
 			m.knownFromHello = m.knownFromHello[1:]
 		}
 	}
-	m.addrs[node] = addr
+	if before := m.announced[node]; before != "" && before != addr {
+		m.dropOutdatedLocked(h)
+	}
+	m.addrs[node], m.announced[node] = addr, addr
+}
+
+// dropOutdatedLocked closes the connections to earlier addresses of a node that has moved. They are dead, or
+// lead to a process that the node has replaced. A node without state needs only Raft's. It may also have the
+// name by mistake, and must not get the commands for a leader.
+func (m *Mesh) dropOutdatedLocked(moved hello) {
+	for conn, to := range m.outbound {
+		if to.node == moved.node && to.addr != moved.addr && (to.kind == Raft || moved.epoch != "") {
+			m.dropLocked(conn)
+		}
+	}
 }
 
 // Suspend takes the node off the network if off is true, for example while its disk hangs: all
@@ -432,6 +464,7 @@ func (m *Mesh) dropLocked(conn net.Conn) {
 		return
 	}
 	delete(m.conns, conn)
+	delete(m.outbound, conn)
 	online := !m.isClosed && !m.suspended
 	if node, wasLast := m.inbound.remove(conn); wasLast && online && m.cfg.OnLeave != nil {
 		m.tasks.Go(func() { m.cfg.OnLeave(node) })
