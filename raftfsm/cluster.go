@@ -116,7 +116,8 @@ func (n *Node) openMesh() error {
 			return err
 		}
 	}
-	n.raftStreams = newStreamLayer(n.cfg.ID, c.askTimeout())
+	watch := newSilenceWatch(c.askTimeout()/2, n.log)
+	n.raftStreams = newStreamLayer(n.cfg.ID, c.askTimeout(), watch)
 	n.server = newRPCServer(n)
 	handlers := map[mesh.Kind]func(string, net.Conn){mesh.Raft: n.raftStreams.passToRaft, mesh.Commands: n.server.serve}
 	n.mesh = mesh.New(mesh.Config{
@@ -130,7 +131,7 @@ func (n *Node) openMesh() error {
 	n.finder = n.newFinder()
 	n.raftStreams.mesh = n.mesh
 	// Separate connections, so that lease renewals do not wait behind large commands.
-	n.commandClient, n.controlClient = newRPCClient(n.mesh), newRPCClient(n.mesh)
+	n.commandClient, n.controlClient = newRPCClient(n.mesh, watch), newRPCClient(n.mesh, watch)
 	n.mesh.Start()
 	if c.discovers() {
 		n.stopLooking = n.startLooking()

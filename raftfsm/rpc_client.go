@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"sync"
 	"time"
 
@@ -16,7 +15,8 @@ import (
 
 // rpcClient asks questions of other nodes. It connects to each of them when needed.
 type rpcClient struct {
-	mesh *mesh.Mesh
+	mesh  *mesh.Mesh
+	watch *silenceWatch
 
 	mu     sync.Mutex
 	conns  map[string]*rpcConn
@@ -26,16 +26,27 @@ type rpcClient struct {
 
 // rpcConn is the connection to one node. Questions share it, and each waits for its own answer.
 type rpcConn struct {
-	conn    net.Conn
+	conn    *watchedConn
 	sending chan struct{} // held while a question is written
+	// slots has an element for each open question, also if nobody waits for its answer any more. It leaves
+	// one of the peer's questionsMax free, so that a busy peer still answers a ping.
+	slots chan struct{}
 
 	mu      sync.Mutex
 	next    uint64
-	waiting map[uint64]chan frame
-	broken  bool
+	waiting map[uint64]openQuestion
+	broken  chan struct{} // closed when the connection has ended
 }
 
-func newRPCClient(m *mesh.Mesh) *rpcClient { return &rpcClient{mesh: m, conns: map[string]*rpcConn{}} }
+// openQuestion is a question without an answer.
+type openQuestion struct {
+	size   int
+	answer chan frame
+}
+
+func newRPCClient(m *mesh.Mesh, watch *silenceWatch) *rpcClient {
+	return &rpcClient{mesh: m, watch: watch, conns: map[string]*rpcConn{}}
+}
 
 var errConnLost = errors.New("the connection ended before the answer came")
 
@@ -46,13 +57,19 @@ func (client *rpcClient) ask(ctx context.Context, node string, code byte, body [
 	if err != nil {
 		return frame{}, false, err
 	}
-	number, ch := c.begin()
+	if err := c.acquire(ctx, c.slots); err != nil {
+		return frame{}, false, err
+	}
+	if err := c.acquire(ctx, c.sending); err != nil {
+		<-c.slots
+		return frame{}, false, err
+	}
+	number, ch := c.begin(frameHeader + len(body))
 	if ch == nil {
 		return frame{}, false, errConnLost
 	}
-	if sent, err := c.send(ctx, frame{number, code, body}); err != nil {
-		c.abandon(number)
-		return frame{}, sent, err
+	if err := c.send(ctx, frame{number, code, body}); err != nil {
+		return frame{}, true, err
 	}
 	select {
 	case answer, ok := <-ch:
@@ -61,30 +78,42 @@ func (client *rpcClient) ask(ctx context.Context, node string, code byte, body [
 		}
 		return answer, true, nil
 	case <-ctx.Done():
-		c.abandon(number)
 		return frame{}, true, context.Cause(ctx)
 	}
 }
 
-// send writes a question to the connection. Several callers take turns. sent reports whether a part
-// of the question may have arrived.
-func (c *rpcConn) send(ctx context.Context, f frame) (sent bool, err error) {
+// acquire waits for room in slots or sending.
+func (c *rpcConn) acquire(ctx context.Context, room chan<- struct{}) error {
 	select {
-	case c.sending <- struct{}{}:
+	case room <- struct{}{}:
+		return nil
+	case <-c.broken:
+		return errConnLost
 	case <-ctx.Done():
-		return false, context.Cause(ctx)
+		return context.Cause(ctx)
 	}
+}
+
+// send writes a question to the connection, and releases sending, which the caller has acquired.
+func (c *rpcConn) send(ctx context.Context, f frame) error {
 	defer func() { <-c.sending }()
 	until := time.Now().Add(writeTimeout)
 	if d, ok := ctx.Deadline(); ok && d.Before(until) {
 		until = d
 	}
 	_ = c.conn.SetWriteDeadline(until)
-	if _, err := c.conn.Write(f.encode()); err != nil {
+	_, err := c.conn.Write(f.encode())
+	if err != nil {
 		c.closeAndFailAll() // half a frame may be sent
-		return true, err
 	}
-	return true, nil
+	return err
+}
+
+// ping makes the peer send something. No caller waits for the answer.
+func (c *rpcConn) ping() {
+	if ctx := context.Background(); c.acquire(ctx, c.sending) == nil {
+		_ = c.send(ctx, frame{code: askNothing}) // an error ends the connection
+	}
 }
 
 // connTo returns the open connection to a node, or makes one.
@@ -99,7 +128,6 @@ func (client *rpcClient) connTo(ctx context.Context, node string) (*rpcConn, err
 	if err != nil {
 		return nil, err
 	}
-	made := &rpcConn{conn: conn, sending: make(chan struct{}, 1), waiting: map[uint64]chan frame{}}
 	client.mu.Lock()
 	defer client.mu.Unlock()
 	if client.closed {
@@ -110,9 +138,26 @@ func (client *rpcClient) connTo(ctx context.Context, node string) (*rpcConn, err
 		conn.Close()
 		return c, nil
 	}
+	made := &rpcConn{
+		sending: make(chan struct{}, 1), slots: make(chan struct{}, questionsMax-1),
+		waiting: map[uint64]openQuestion{}, broken: make(chan struct{}),
+	}
+	probe := func(ctx context.Context, _ time.Duration) error { return client.probe(ctx, node) }
+	made.conn = client.watch.add(conn, node, silenceCheck{ping: made.ping, probe: probe})
 	client.conns[node] = made
 	client.tasks.Go(made.readAnswers)
 	return made, nil
+}
+
+// probe connects to a node, and hangs up.
+func (client *rpcClient) probe(ctx context.Context, node string) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*client.watch.patience)
+	defer cancel()
+	conn, err := client.mesh.Dial(ctx, mesh.Commands, node)
+	if err != nil {
+		return err
+	}
+	return conn.Close()
 }
 
 // close ends all connections and the questions that wait on them. Later questions fail.
@@ -127,30 +172,27 @@ func (client *rpcClient) close() {
 }
 
 func (c *rpcConn) isOpen() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return !c.broken
+	select {
+	case <-c.broken:
+		return false
+	default:
+		return true
+	}
 }
 
-// begin returns the number of a new question and the channel for its answer, nil if the
+// begin returns the number of a new question of so many bytes, and the channel for its answer, nil if the
 // connection has ended.
-func (c *rpcConn) begin() (uint64, chan frame) {
+func (c *rpcConn) begin(size int) (uint64, chan frame) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.broken {
+	if !c.isOpen() {
 		return 0, nil
 	}
 	c.next++
 	ch := make(chan frame, 1)
-	c.waiting[c.next] = ch
+	c.waiting[c.next] = openQuestion{size, ch}
+	c.conn.asked(size)
 	return c.next, ch
-}
-
-// abandon stops waiting for the answer to a question. If it still comes, it is dropped.
-func (c *rpcConn) abandon(number uint64) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	delete(c.waiting, number)
 }
 
 // readAnswers reads answers until the connection ends, and passes each to the caller that waits for
@@ -163,9 +205,11 @@ func (c *rpcConn) readAnswers() {
 			return
 		}
 		c.mu.Lock()
-		if ch := c.waiting[f.number]; ch != nil {
-			ch <- f
+		if q, ok := c.waiting[f.number]; ok {
+			q.answer <- f
 			delete(c.waiting, f.number)
+			c.conn.answered(int64(q.size))
+			<-c.slots
 		}
 		c.mu.Unlock()
 	}
@@ -176,9 +220,11 @@ func (c *rpcConn) closeAndFailAll() {
 	c.conn.Close()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.broken = true
-	for number, ch := range c.waiting {
-		close(ch)
+	if c.isOpen() {
+		close(c.broken)
+	}
+	for number, q := range c.waiting {
+		close(q.answer)
 		delete(c.waiting, number)
 	}
 }

@@ -44,6 +44,10 @@ const (
 	askClock                      // what does the clock of your machine show?
 )
 
+// askNothing is a question that no release knows. Each refuses it at once, which shows that the connection is
+// alive.
+const askNothing byte = 0
+
 // askApplied asks the leader up to which entry it has applied the log. Older releases refuse it.
 const askApplied byte = 32
 

@@ -2,7 +2,10 @@ package raftfsm
 
 import (
 	"context"
+	"errors"
+	"math"
 	"net"
+	"os"
 	"sync"
 	"time"
 
@@ -14,6 +17,7 @@ import (
 // streamLayer lets Raft connect through the mesh. The address of a node is its name.
 type streamLayer struct {
 	mesh   *mesh.Mesh
+	watch  *silenceWatch
 	self   string
 	tryFor time.Duration // bounds one try to connect
 	in     chan net.Conn
@@ -21,14 +25,14 @@ type streamLayer struct {
 	once   sync.Once
 }
 
-func newStreamLayer(self string, tryFor time.Duration) *streamLayer {
-	return &streamLayer{self: self, tryFor: tryFor, in: make(chan net.Conn), done: make(chan struct{})}
+func newStreamLayer(self string, tryFor time.Duration, watch *silenceWatch) *streamLayer {
+	return &streamLayer{watch: watch, self: self, tryFor: tryFor, in: make(chan net.Conn), done: make(chan struct{})}
 }
 
 // passToRaft passes an incoming connection to Raft, which must close it.
 func (l *streamLayer) passToRaft(_ string, conn net.Conn) {
 	select {
-	case l.in <- conn:
+	case l.in <- &incomingStream{Conn: conn}:
 	case <-l.done:
 		conn.Close()
 	}
@@ -67,7 +71,8 @@ func (l *streamLayer) Dial(node raft.ServerAddress, timeout time.Duration) (net.
 	for {
 		conn, err := l.dialOnce(ctx, string(node))
 		if err == nil {
-			return conn, nil
+			probe := func(ctx context.Context, wait time.Duration) error { return l.probe(ctx, string(node), wait) }
+			return outgoingStream{l.watch.add(conn, string(node), silenceCheck{probe: probe})}, nil
 		}
 		select {
 		case <-time.After(dialPause):
@@ -91,6 +96,66 @@ func (l *streamLayer) dialOnce(ctx context.Context, node string) (net.Conn, erro
 		}
 	}()
 	return l.mesh.Dial(ctx, mesh.Raft, node)
+}
+
+// emptyRaftRequest is Raft's encoding of an AppendEntries request without fields. Raft refuses it for its
+// protocol version, without any effect.
+const emptyRaftRequest = "\x00\x80"
+
+// probe sends Raft on another node a request over a new connection. Raft takes one request at a time, so it
+// answers only when it is not busy with an earlier one, such as a snapshot that it receives or loads.
+func (l *streamLayer) probe(ctx context.Context, node string, wait time.Duration) error {
+	conn, err := l.dialOnce(ctx, node)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	_ = conn.SetDeadline(time.Now().Add(wait))
+	if _, err = conn.Write([]byte(emptyRaftRequest)); err == nil {
+		_, err = conn.Read(make([]byte, 256)) // all of the refusal, or the peer would log a reset
+	}
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		return errPeerBusy
+	}
+	return err
+}
+
+// outgoingStream is a connection that Raft has made. Requests and answers alternate on it.
+type outgoingStream struct{ *watchedConn }
+
+// Write implements net.Conn.
+func (s outgoingStream) Write(b []byte) (int, error) {
+	s.asked(len(b))
+	return s.watchedConn.Write(b)
+}
+
+// Read implements net.Conn.
+func (s outgoingStream) Read(b []byte) (int, error) {
+	defer s.answered(math.MaxInt64)
+	return s.watchedConn.Read(b)
+}
+
+// incomingStream is a connection that Raft has accepted. It fails if a request breaks off: Raft does nothing
+// else while it reads a snapshot, and would wait for the rest without a limit.
+type incomingStream struct {
+	net.Conn
+	inRequest bool // bytes have come since the last answer
+}
+
+// Read implements net.Conn.
+func (s *incomingStream) Read(b []byte) (int, error) {
+	if s.inRequest {
+		_ = s.SetReadDeadline(time.Now().Add(transportTimeout))
+		defer func() { _ = s.SetReadDeadline(time.Time{}) }()
+	}
+	s.inRequest = true
+	return s.Conn.Read(b)
+}
+
+// Write implements net.Conn.
+func (s *incomingStream) Write(b []byte) (int, error) {
+	s.inRequest = false
+	return s.Conn.Write(b)
 }
 
 // nodeAddr is the name of a node as a net.Addr.

@@ -219,6 +219,20 @@ func (n *Network) Break(a, b string) {
 	n.reset(func(w way) bool { return w == way{a, b} || w == way{b, a} })
 }
 
+// Silence makes the open connections that one address has made to another carry nothing any more, in both
+// directions and without a reset, as when a firewall forgets them. New ones work.
+func (n *Network) Silence(from, to string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for c := range n.conns {
+		if c.streams[0].way == (way{from, to}) {
+			c.setLink(way{from, to}, true, 0)
+			c.setLink(way{to, from}, true, 0)
+			delete(n.conns, c) // so that nothing mends or resets it
+		}
+	}
+}
+
 // Drop closes the listener of an address and breaks its connections, as if its process had died.
 func (n *Network) Drop(addr string) {
 	n.mu.Lock()

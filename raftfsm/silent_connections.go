@@ -1,0 +1,205 @@
+package raftfsm
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"sync"
+	"time"
+)
+
+// A connection can die without a reset: a firewall forgets it, or the machine of the peer is gone. It still
+// takes writes, on Linux for 15 minutes. Silence alone does not show that, because a peer may be busy for
+// minutes. So a node that waits for an answer checks whether the peer answers on a new connection, and drops
+// the old one only then. The checks use what every release answers.
+
+const (
+	// slowestLink is how many bytes a second a connection carries at least, as far as its watch is concerned.
+	slowestLink = 64 << 10
+	// unreachableMax is how long a silent connection stays although no new one can be made.
+	unreachableMax = time.Minute
+)
+
+// errPeerBusy means that a new connection was made, and that its question still waits for its turn.
+var errPeerBusy = errors.New("the peer is busy")
+
+// silenceWatch drops connections that this node has made, when they have stopped answering.
+type silenceWatch struct {
+	patience time.Duration // for each step of a check
+	log      *slog.Logger
+
+	mu    sync.Mutex
+	conns map[*watchedConn]struct{}
+}
+
+func newSilenceWatch(patience time.Duration, log *slog.Logger) *silenceWatch {
+	return &silenceWatch{patience: patience, log: log, conns: map[*watchedConn]struct{}{}}
+}
+
+// silenceCheck has the questions that distinguish a dead connection from a busy peer.
+type silenceCheck struct {
+	// ping asks something on the connection itself that even a busy peer answers at once. It may be nil.
+	ping func()
+	// probe returns nil if the peer answers on a new connection, and so could have answered on the old one. If
+	// a busy peer delays it, it returns errPeerBusy after wait.
+	probe func(ctx context.Context, wait time.Duration) error
+}
+
+// watchedConn is a connection whose user says which questions are open.
+type watchedConn struct {
+	net.Conn
+	watch *silenceWatch
+	node  string
+	check silenceCheck
+
+	mu       sync.Mutex
+	open     int64     // bytes of the questions without an answer
+	since    time.Time // when the silence began
+	timer    *time.Timer
+	endCheck context.CancelFunc // nil unless a check runs
+	closed   bool
+}
+
+// add begins to watch a connection to a node, until it is closed.
+func (w *silenceWatch) add(conn net.Conn, node string, check silenceCheck) *watchedConn {
+	c := &watchedConn{Conn: conn, watch: w, node: node, check: check}
+	c.timer = time.AfterFunc(time.Hour, c.checkIfSilent)
+	c.timer.Stop()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.conns[c] = struct{}{}
+	return c
+}
+
+// drop closes a dead connection, and the idle ones to the same node. Those have probably died with it, and
+// each would delay another question.
+func (w *silenceWatch) drop(dead *watchedConn) {
+	w.log.Warn("chronos: a connection to another node has stopped answering; making a new one", "node", dead.node)
+	doomed := []*watchedConn{dead}
+	w.mu.Lock()
+	for c := range w.conns {
+		if c.node == dead.node && c.isIdle() {
+			doomed = append(doomed, c)
+		}
+	}
+	w.mu.Unlock()
+	for _, c := range doomed {
+		c.Close()
+	}
+}
+
+func (c *watchedConn) isIdle() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.open == 0
+}
+
+// asked notes that so many bytes of a question are about to be written.
+func (c *watchedConn) asked(bytes int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.open == 0 {
+		c.since = time.Now()
+		c.timer.Reset(c.watch.patience)
+	}
+	c.open += int64(bytes)
+}
+
+// answered notes that questions of so many bytes have their answer.
+func (c *watchedConn) answered(bytes int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.open -= min(bytes, c.open)
+}
+
+// Read implements net.Conn. Each byte shows that the connection is alive.
+func (c *watchedConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if n > 0 {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if c.since = time.Now(); c.endCheck != nil {
+			c.endCheck()
+		}
+	}
+	return n, err
+}
+
+// Close implements net.Conn.
+func (c *watchedConn) Close() error {
+	c.watch.mu.Lock()
+	delete(c.watch.conns, c)
+	c.watch.mu.Unlock()
+	c.mu.Lock()
+	if c.closed = true; c.endCheck != nil {
+		c.endCheck()
+	}
+	c.timer.Stop()
+	c.mu.Unlock()
+	return c.Conn.Close()
+}
+
+// checkIfSilent drops the connection if an answer is overdue and the connection is dead.
+func (c *watchedConn) checkIfSilent() {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	if !c.beginCheck(cancel) {
+		return
+	}
+	if c.isDead(ctx) {
+		c.watch.drop(c)
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.endCheck = nil; !c.closed {
+		c.timer.Reset(c.watch.patience)
+	}
+}
+
+// beginCheck reports whether an answer is overdue, and then has end called at the next sign of life. Large
+// questions get more time, because they may still be on their way.
+func (c *watchedConn) beginCheck(end context.CancelFunc) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.open == 0 || c.closed || c.endCheck != nil {
+		return false
+	}
+	travel := min(time.Duration(c.open)*(time.Second/slowestLink), transportTimeout)
+	if left := c.watch.patience + travel - time.Since(c.since); left > 0 {
+		c.timer.Reset(left)
+		return false
+	}
+	c.endCheck = end
+	return true
+}
+
+// isDead checks a silent connection. ctx ends at its next sign of life.
+func (c *watchedConn) isDead(ctx context.Context) bool {
+	staysSilent := func() bool {
+		select {
+		case <-time.After(c.watch.patience):
+		case <-ctx.Done():
+		}
+		return ctx.Err() == nil
+	}
+	if c.check.ping != nil {
+		go c.check.ping() // its write may block until the connection is closed
+		if !staysSilent() {
+			return false
+		}
+	}
+	for wait, reached := transportTimeout, time.Now(); ; {
+		err := c.check.probe(ctx, wait)
+		switch {
+		case !staysSilent(): // the answer may be just behind that to the probe
+			return false
+		case errors.Is(err, errPeerBusy):
+			// The peer keeps the connection of each probe until its turn comes, and accepts only so many.
+			wait, reached = 2*wait, time.Now()
+		case err == nil, time.Since(reached) >= unreachableMax:
+			return true
+		}
+	}
+}
