@@ -200,28 +200,6 @@ var (
 	errNoOwnAddress = errors.New("no discovered address is that of this node")
 )
 
-// The first byte of the question askJoin. The node's traits follow.
-const (
-	joinWithoutVote byte = 0
-	joinWithVote    byte = 1
-	onlyTraits      byte = 2 // of a node that is a member already
-)
-
-// askToJoin asks the cluster to add this node (joinWithoutVote), or to give it a vote (joinWithVote).
-// It asks all peers, because it may not know which one leads.
-func (n *Node) askToJoin(role byte) error {
-	body := append([]byte{role}, n.cfg.Cluster.traits()...)
-	if n.IsLeader() {
-		return n.admit(n.id, body)
-	}
-	for _, reply := range n.askPeers(askJoin, body) {
-		if reply.code == replyDone {
-			return nil
-		}
-	}
-	return fmt.Errorf("%w: no leader took it in", ErrNoLeader)
-}
-
 // membership returns whether a node votes, and whether it is a member of the cluster at all.
 func (n *Node) membership(node string) (raft.ServerSuffrage, bool) {
 	f := n.raft.GetConfiguration()

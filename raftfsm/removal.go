@@ -7,10 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/chronos-go/chronos/internal/lasting"
-	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -74,34 +71,6 @@ func (n *Node) watchRemoval() {
 // removedError is the error of a removed node.
 func (n *Node) removedError() error {
 	return fmt.Errorf("%w: start node %q with an empty directory to join again", ErrRemoved, n.id)
-}
-
-// admit answers the question askJoin on the leader. It adds a node without a vote, so that commits do not
-// wait while it catches up. A member that has caught up may ask for a vote.
-func (n *Node) admit(node string, question []byte) error {
-	role, traits := joinWithoutVote, storage.Traits("")
-	if len(question) > 0 {
-		role, traits = question[0], storage.Traits(question[1:])
-	}
-	if !traits.Valid() {
-		return errFrame
-	}
-	return n.changeSeats(func() error {
-		seat, member := n.seatOf(node)
-		if !member && role != joinWithoutVote {
-			return fmt.Errorf("%q is not a member", node)
-		}
-		if member && role != joinWithVote && seat.Traits == traits {
-			return nil
-		}
-		epoch, _ := n.epoch.current()
-		suffrage := raft.Nonvoter
-		if role == joinWithVote {
-			suffrage = raft.Voter
-		}
-		n.renewals.noteCall(node) // its silence counts from now
-		return n.writeSeat(storage.Seat{Node: node, Traits: traits, Identity: n.seatIdentity(), Epoch: epoch}, suffrage)
-	})
 }
 
 // Remove removes a member from the cluster permanently. Its attempts are recovered when its lease
