@@ -15,8 +15,8 @@ import (
 // Backups says where a scheduler keeps backups of itself. In a cluster, give all nodes the same.
 //
 // The leader writes one after each Interval in which something has changed, whether Run is running or not.
-// The last node that stops writes one more, if Close has the time. Each is read back and verified before an
-// old one is removed. A store that fails never stops jobs: see NodeStatus.Backup.
+// The last node that stops writes one more, if Close has the time. So does a node that stops without a leader,
+// unless the store has a newer one. Each is read back and verified before an old one is removed. A store that fails never stops jobs: see NodeStatus.Backup.
 //
 // A store belongs to one scheduler or cluster. One that finds a newer backup of another writes nothing, and
 // logs an error. docs/operations.md#automatic-backups says what can be lost, and what can run twice.
@@ -106,7 +106,8 @@ func (s *Scheduler) startBackups(ctx context.Context) error {
 	if !b.ReadOnly {
 		s.backups = backups.Start(backups.Config{
 			Store: b.Store, Interval: b.Interval, Keep: b.Keep, Logger: s.log,
-			State: s.node.Store(), Leads: s.node.IsLeader, Claim: s.claimBackup, Write: s.writeBackup, Busy: s.dispatcher.Rush,
+			State: s.node.Store(), Leads: s.node.IsLeader, Claim: s.claimBackup, WholeLog: s.wholeLogState,
+			Write: s.writeBackup, Busy: s.dispatcher.Rush,
 		})
 	}
 	return nil

@@ -113,6 +113,22 @@ func ExampleScheduler_Backup() {
 	// Output: true true
 }
 
+// A node that has lost the others saves what it has. That may lack the newest writes, so it gets a file of its own.
+func ExampleScheduler_BackupWith() {
+	ctx := context.Background()
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	var rescued bytes.Buffer
+	if err := s.BackupWith(ctx, &rescued, chronos.BackupOptions{WithoutLeader: true}); err != nil {
+		panic(err)
+	}
+	fmt.Println(rescued.Len() > 0)
+	// Output: true
+}
+
 // A machine is lost with its directory. The next one starts with the same options, and has the queued work.
 func ExampleBackups() {
 	ctx := context.Background()

@@ -13,14 +13,20 @@ import (
 
 // backupCommand writes a backup to a file.
 func (c *command) backupCommand() *cobra.Command {
-	return &cobra.Command{
+	var withoutLeader bool
+	cmd := &cobra.Command{
 		Use: "backup FILE", Short: "Write a backup",
 		Long: `Write a backup of all jobs and their history. Scheduler.Restore reads it.
 
 The file is a secret: it has payloads, outputs and the secrets of webhooks. It
 replaces an older one only when it is complete. A running program has to allow
-backups (chronoshttp.Config.AllowBackup).`,
+backups (chronoshttp.Config.AllowBackup).
+
+A cluster needs a leader for a backup. If it has lost its majority,
+--without-leader saves what the node that answers has. That may lack the newest
+writes, so give it a file of its own.`,
 		Example: `  chronos backup jobs.backup
+  chronos backup rescued.backup --without-leader
   chronos backup jobs.backup --dir /var/lib/billing/chronos`,
 		Args: needs("a file to write"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -29,7 +35,11 @@ backups (chronoshttp.Config.AllowBackup).`,
 				return err
 			}
 			defer a.close()
-			resp, err := a.send(cmd.Context(), http.MethodGet, "/backup", nil, nil)
+			path := "/backup"
+			if withoutLeader {
+				path += "?without_leader=true"
+			}
+			resp, err := a.send(cmd.Context(), http.MethodGet, path, nil, nil)
 			if err != nil {
 				return err
 			}
@@ -38,12 +48,17 @@ backups (chronoshttp.Config.AllowBackup).`,
 			if err != nil {
 				return fmt.Errorf("the backup is not complete, and was removed: %w", err)
 			}
+			if withoutLeader {
+				c.warn("This is the state of one node. It lacks the writes that have not reached that node.")
+			}
 			if c.json {
 				return c.printJSON(map[string]any{"file": args[0], "bytes": size})
 			}
 			return c.say("%s has %d bytes", args[0], size)
 		},
 	}
+	cmd.Flags().BoolVar(&withoutLeader, "without-leader", false, "save what one node has; it may lack the newest writes")
+	return cmd
 }
 
 // replaceFile writes a file that only this user can read. If that fails, the earlier file stays.

@@ -11,6 +11,13 @@
 //     file began. That writer is then a copy, which stops when it sees the original's next file.
 //   - A writer removes the files of other processes only after they have had an hour to object in this way,
 //     and never within an hour after its state was restored.
+//
+// A node without a leader cannot commit a claim, and does not know whether the others go on. Its last backup must
+// rank below all that they write:
+//
+//   - It uses the newest claim that it has applied. Files of one claim are ordered by their position in the log.
+//   - If its cluster has never claimed a backup, the file is unclaimed. That ranks above the backup from which the
+//     cluster was restored, and below its first claim. It belongs to nobody, so it stops no writer.
 package backups
 
 import (
@@ -31,25 +38,34 @@ type File struct {
 	ticket uint64
 	since  int64  // Unix milliseconds since which its writer had the store without a break
 	digest uint64 // of its content
+
+	unclaimed bool // number is that of the claim before it, and ticket is only random
 }
 
 const (
-	nameFormat = "chronos-%010d-%s-%d-%x-%x-%x.backup"
+	nameFormat = "chronos-%010d-%s-%d-%x-%x-%x"
+	// Older releases ignore the name of an unclaimed file. They would take it for that of another writer.
+	claimedEnd, unclaimedEnd = ".backup", ".unclaimed.backup"
+
 	timeFormat = "20060102T150405Z"
 )
 
 // named returns f with the name that its other fields call for.
 func (f File) named() File {
 	f.Time = f.Time.UTC().Truncate(time.Second)
-	f.Name = fmt.Sprintf(nameFormat, f.number, f.Time.Format(timeFormat), f.index, f.ticket, f.since, f.digest)
+	end := claimedEnd
+	if f.unclaimed {
+		end = unclaimedEnd
+	}
+	f.Name = fmt.Sprintf(nameFormat, f.number, f.Time.Format(timeFormat), f.index, f.ticket, f.since, f.digest) + end
 	return f
 }
 
 // parseName returns the backup with a name, or false if the file is something else.
 func parseName(name string) (File, bool) {
-	var f File
+	f := File{unclaimed: strings.HasSuffix(name, unclaimedEnd)}
 	var at string
-	if _, err := fmt.Sscanf(strings.ReplaceAll(name, "-", " "), "chronos %d %s %d %x %x %x.backup", &f.number, &at, &f.index, &f.ticket, &f.since, &f.digest); err != nil {
+	if _, err := fmt.Sscanf(strings.ReplaceAll(name, "-", " "), "chronos %d %s %d %x %x %x.", &f.number, &at, &f.index, &f.ticket, &f.since, &f.digest); err != nil {
 		return File{}, false
 	}
 	var err error
@@ -67,11 +83,26 @@ func parseNames(names []string) (files []File) {
 			files = append(files, f)
 		}
 	}
-	slices.SortFunc(files, func(a, b File) int {
-		return cmp.Or(cmp.Compare(b.number, a.number), cmp.Compare(b.index, a.index), strings.Compare(b.Name, a.Name))
-	})
+	slices.SortFunc(files, compareFiles)
 	return files
 }
 
-// Claim returns the claim by which a state counts the file as its own.
-func (f File) Claim() (number, ticket uint64) { return f.number, f.ticket }
+// compareFiles orders files by their names, newest first.
+func compareFiles(a, b File) int {
+	return cmp.Or(cmp.Compare(b.rank(), a.rank()), cmp.Compare(b.index, a.index), strings.Compare(b.Name, a.Name))
+}
+
+// rank puts an unclaimed file between the claim before it and the next one.
+func (f File) rank() uint64 {
+	if f.unclaimed {
+		return 2*f.number + 1
+	}
+	return 2 * f.number
+}
+
+// rivals reports whether only their positions in the log say which of two files is newer.
+func (f File) rivals(other File) bool { return f.rank() == other.rank() }
+
+// Claim returns the claim by which a restored state counts the file as its own. An unclaimed file uses up a
+// number, so that the files of the restored state rank above it.
+func (f File) Claim() (number, ticket uint64) { return (f.rank() + 1) / 2, f.ticket }

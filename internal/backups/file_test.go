@@ -10,6 +10,7 @@ import (
 func FuzzParseName(f *testing.F) {
 	f.Add("chronos-0000000012-20261226T031200Z-4711-180747a898c84e1-dc6acfac00-431ce5a4620db717.backup")
 	f.Add("chronos-12-20261226T031200Z-4711-1-1-1.backup.tmp")
+	f.Add("chronos-0000000000-20261226T031200Z-4711-180747a898c84e1-dc6acfac00-431ce5a4620db717.unclaimed.backup")
 	f.Add("notes.txt")
 	f.Fuzz(func(t *testing.T, name string) {
 		if file, ok := parseName(name); ok && (file.Name != name || file.named() != file) {

@@ -26,6 +26,8 @@ type Config struct {
 	Leads func() bool
 	// Claim commits a claim, and returns when this node has applied it.
 	Claim func(ctx context.Context, number, ticket uint64) error
+	// WholeLog returns the state after all entries that this node has, also those that it has not applied.
+	WholeLog func(context.Context) *store.Snapshot
 	// Write writes a state as a backup.
 	Write func(context.Context, *store.Snapshot, io.Writer) error
 	// Busy reports whether many attempts start within a time.
@@ -53,16 +55,17 @@ type Keeper struct {
 	done sync.WaitGroup
 
 	// One goroutine at a time uses these.
-	ownedSince time.Time       // since when each look has found the store to be this state's; zero if the last has not
-	lastRound  time.Time       // when it ended, by the wall clock, which also runs while the machine sleeps
-	writesFrom time.Time       // when this process wrote its first backup, or its first after another writer's
-	restoredAt time.Time       // when the state was last restored from a backup, as of the last look
-	written    map[string]bool // the files of this process; true once it has read them back
-	verified   string          // the newest file that this process has read back
-	damaged    string          // the newest file that it has found damaged, and could not remove
-	failing    lasting.Condition
-	displaced  lasting.Condition
-	copied     lasting.Condition
+	ownedSince  time.Time       // since when each look has found the store to be this state's; zero if the last has not
+	lastRound   time.Time       // when it ended, by the wall clock, which also runs while the machine sleeps
+	writesFrom  time.Time       // when this process wrote its first backup, or its first after another writer's
+	restoredAt  time.Time       // when the state was last restored from a backup, as of the last look
+	written     map[string]bool // the files of this process; true once it has read them back
+	verified    string          // the newest file that this process has read back
+	damaged     string          // the newest file that it has found damaged, and could not remove
+	unsavedFrom uint64          // the first log entry that the store may lack after WriteLast
+	failing     lasting.Condition
+	displaced   lasting.Condition
+	copied      lasting.Condition
 
 	mu      sync.Mutex
 	status  Status
@@ -92,13 +95,13 @@ func (k *Keeper) Status() Status {
 	return out
 }
 
-// HasAll reports whether the newest backup that this node knows has all changes of the state.
+// HasAll reports whether the newest backup that this node knows has all changes of the state. Call Stop first.
 func (k *Keeper) HasAll() bool {
 	content := k.State.Snapshot()
 	defer content.Release()
 	digest, err := content.ContentDigest()
 	newest := k.Status().Newest
-	return err == nil && newest.Name != "" && newest.digest == digest
+	return err == nil && newest.Name != "" && newest.digest == digest || content.Applied().GetIndex() < k.unsavedFrom
 }
 
 func (k *Keeper) lookEvery() time.Duration { return min(k.Interval, lookMax) }
@@ -122,7 +125,7 @@ func (k *Keeper) run(ctx context.Context) {
 func (k *Keeper) round(ctx context.Context) (wait time.Duration, err error) {
 	defer func() { k.lastRound = time.Now().Round(0) }()
 	wait = k.lookEvery()
-	v, err := k.look(ctx)
+	v, err := k.look(ctx, listByName)
 	if err != nil || !k.Leads() {
 		return wait, err
 	}
@@ -135,45 +138,55 @@ func (k *Keeper) round(ctx context.Context) (wait time.Duration, err error) {
 	if err := k.claim(ctx, &v); err != nil {
 		return wait, err
 	}
-	return wait, k.write(ctx, v, k.yield)
+	return wait, k.writeCurrent(ctx, v)
 }
 
 // A view is what a look has found.
 type view struct {
-	at     time.Time // when the look began
-	files  []File    // newest first
-	claims *store.BackupClaims
-	empty  bool // the state has nothing to save, or a restore is filling it
-	saved  bool // the newest file has all changes of the state
+	at      time.Time // when the look began
+	files   []File    // newest first
+	claimed []File    // those of them that have a claim
+	claims  *store.BackupClaims
+	empty   bool // the state has nothing to save, or a restore is filling it
+	saved   bool // the newest file has all changes of the state
 }
 
 // owns reports whether a file is of this state.
 func (v *view) owns(f File) bool { return slices.Contains(v.claims.GetTickets(), f.ticket) }
 
-// ownsNewest reports whether there is a file, and the newest is of this state.
-func (v *view) ownsNewest() bool { return len(v.files) > 0 && v.owns(v.files[0]) }
+// ownsNewest reports whether there is a file with a claim, and the newest such file is of this state.
+func (v *view) ownsNewest() bool { return len(v.claimed) > 0 && v.owns(v.claimed[0]) }
+
+// isOwnSeries reports whether the newest file is one that this state has claimed since it was last restored, and
+// is not known to be damaged.
+func (k *Keeper) isOwnSeries(v view) bool {
+	return v.ownsNewest() && !v.files[0].unclaimed && !v.claims.Inherited && v.files[0].Name != k.damaged
+}
+
+// lister is List or listByName.
+type lister func(context.Context, backup.Store) ([]File, error)
 
 // look compares the store with the state. It fails if this scheduler must not write there.
-func (k *Keeper) look(ctx context.Context) (v view, err error) {
+func (k *Keeper) look(ctx context.Context, list lister) (v view, err error) {
 	began := time.Now()
 	if began.Round(0).Sub(k.lastRound) > k.lookEvery()+lookMax { // the machine has slept
 		k.ownedSince = time.Time{}
 	}
-	if v, err = k.read(ctx); err != nil {
+	if v, err = k.read(ctx, list); err != nil {
 		k.ownedSince = time.Time{}
 		return v, err
 	}
 	v.at = began
 	k.noteFiles(v)
 	k.restoredAt = time.Unix(0, v.claims.GetRestoredAt())
-	if len(v.files) == 0 || v.ownsNewest() {
+	if len(v.claimed) == 0 || v.ownsNewest() {
 		k.copied.Forget()
 		if k.ownedSince.IsZero() {
 			k.ownedSince = began
 		}
 		return v, nil
 	}
-	other := v.files[0]
+	other := v.claimed[0]
 	k.writesFrom = time.Time{}
 	if k.ownedSince.IsZero() || k.ownedSince.UnixMilli() >= other.since || v.claims == nil { // the other is no copy of this one
 		k.ownedSince = time.Time{}
@@ -187,10 +200,11 @@ func (k *Keeper) look(ctx context.Context) (v view, err error) {
 }
 
 // read lists the store, and reads the state after that, which then has the claim of each of its files.
-func (k *Keeper) read(ctx context.Context) (v view, err error) {
-	if v.files, err = List(ctx, k.Store); err != nil {
+func (k *Keeper) read(ctx context.Context, list lister) (v view, err error) {
+	if v.files, err = list(ctx, k.Store); err != nil {
 		return v, err
 	}
+	v.claimed = slices.DeleteFunc(slices.Clone(v.files), func(f File) bool { return f.unclaimed })
 	err = k.State.View(func(r *store.Reader) error {
 		restore, err := r.Loading()
 		if err != nil {
@@ -200,7 +214,7 @@ func (k *Keeper) read(ctx context.Context) (v view, err error) {
 		v.claims, err = r.BackupClaims()
 		return err
 	})
-	if err != nil || !v.ownsNewest() || v.claims.Inherited || v.files[0].Name == k.damaged {
+	if err != nil || !k.isOwnSeries(v) {
 		return v, err
 	}
 	content := k.State.Snapshot()
@@ -256,7 +270,7 @@ func (k *Keeper) needsBackup(ctx context.Context, v view) (bool, error) {
 // timeUntilDue returns how long the next backup has to wait. The first one, and the first after a restore or
 // another writer, does not wait: it tells others whose the store is.
 func (k *Keeper) timeUntilDue(v view) time.Duration {
-	if !v.ownsNewest() || v.claims.Inherited || v.files[0].Name == k.damaged {
+	if !k.isOwnSeries(v) {
 		return 0
 	}
 	age := time.Since(v.files[0].Time)

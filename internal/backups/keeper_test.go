@@ -65,6 +65,7 @@ func (s *site) newKeeper(leads func() bool) *Keeper {
 			s.commit(func(tx *store.Tx) error { return tx.ClaimBackup(number, ticket) })
 			return nil
 		},
+		WholeLog: func(context.Context) *store.Snapshot { return s.state.Snapshot() },
 		Write: func(_ context.Context, content *store.Snapshot, w io.Writer) error {
 			return content.WriteBackup(w, &store.Backup{})
 		},

@@ -69,8 +69,8 @@ func (p progressReader) Read(b []byte) (int, error) {
 	return p.r.Read(b)
 }
 
-// List returns the backups in a store, newest first.
-func List(ctx context.Context, s backup.Store) ([]File, error) {
+// listByName is List without reading a file. It can err about the order within a claim.
+func listByName(ctx context.Context, s backup.Store) ([]File, error) {
 	var files atomic.Pointer[[]File]
 	err := call(ctx, func(ctx context.Context, _ func()) error {
 		names, err := s.List(ctx)

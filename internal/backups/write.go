@@ -35,35 +35,30 @@ func (v *view) hasOwnClaim() bool { return len(v.claims.GetTickets()) > 0 && !v.
 
 // canReuseClaim reports whether a backup under the newest claim would be the newest in the store.
 func (v *view) canReuseClaim() bool {
-	return v.hasOwnClaim() && (len(v.files) == 0 || v.ownsNewest() && v.files[0].number <= v.claims.Number)
+	next := File{number: v.claims.GetNumber()}
+	return v.hasOwnClaim() && (len(v.claimed) == 0 || v.ownsNewest()) && (len(v.files) == 0 || v.files[0].rank() <= next.rank())
 }
 
 // ticket returns that of the newest claim.
 func (v *view) ticket() uint64 { return v.claims.Tickets[len(v.claims.Tickets)-1] }
 
-// WriteLast writes a backup at a stop, if something has changed. Call Stop first. It needs no leader if the
-// state has written a backup before, because the last nodes of a cluster have none.
-func (k *Keeper) WriteLast(ctx context.Context, canCommit bool) {
-	v, err := k.look(ctx)
-	if err == nil && !v.empty && !v.saved {
-		if canCommit || !v.canReuseClaim() {
-			err = k.claim(ctx, &v)
-		}
-		if err == nil {
-			err = k.write(ctx, v, func() {})
-		}
+// writeCurrent writes the applied state under the newest claim.
+func (k *Keeper) writeCurrent(ctx context.Context, v view) error {
+	content := k.State.Snapshot()
+	defer content.Release()
+	f, err := k.fileFor(content, v, false)
+	if err != nil {
+		return err
 	}
-	if err != nil && !(errors.Is(err, ErrOtherWriter) && k.displaced.Holds()) {
-		k.Logger.Warn("chronos: cannot complete a last backup while stopping", "error", err)
-	}
+	return k.write(ctx, f, content, k.yield)
 }
 
-// write writes the state under the newest claim, and reads it back. Only then does it remove old backups. It
+// write uploads a state as f, releases it, and reads the file back. Only then does it remove old backups. It
 // calls pace between two pieces of work.
-func (k *Keeper) write(ctx context.Context, v view, pace func()) error {
+func (k *Keeper) write(ctx context.Context, f File, content *store.Snapshot, pace func()) error {
 	began := time.Now()
-	f, err := k.upload(ctx, v, pace)
-	if err != nil {
+	err := put(ctx, k.Store, f.Name, func(w io.Writer) error { return k.Write(ctx, content, pacedWriter{w, pace}) })
+	if content.Release(); err != nil {
 		return err
 	}
 	k.written[f.Name] = false
@@ -88,19 +83,17 @@ func (k *Keeper) write(ctx context.Context, v view, pace func()) error {
 	return k.prune(ctx, files)
 }
 
-// upload streams the current state to the store.
-func (k *Keeper) upload(ctx context.Context, v view, pace func()) (File, error) {
-	content := k.State.Snapshot()
-	defer content.Release()
+// fileFor returns the file for a state: under the newest claim, or else unclaimed.
+func (k *Keeper) fileFor(content *store.Snapshot, v view, unclaimed bool) (File, error) {
 	digest, err := content.ContentDigest()
-	if err != nil {
-		return File{}, err
-	}
 	f := File{
-		Time: v.at, number: v.claims.Number, index: content.Applied().GetIndex(), ticket: v.ticket(),
-		since: max(k.ownedSince.UnixMilli(), 0), digest: digest,
-	}.named()
-	return f, put(ctx, k.Store, f.Name, func(w io.Writer) error { return k.Write(ctx, content, pacedWriter{w, pace}) })
+		Time: v.at, number: v.claims.GetNumber(), index: content.Applied().GetIndex(), ticket: rand.Uint64(),
+		since: max(k.ownedSince.UnixMilli(), 0), digest: digest, unclaimed: unclaimed,
+	}
+	if !unclaimed {
+		f.ticket = v.ticket()
+	}
+	return f.named(), err
 }
 
 // pacedWriter calls pace before each write.

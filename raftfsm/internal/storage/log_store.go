@@ -122,22 +122,27 @@ func (s *LogStore) GetLog(index uint64, l *raft.Log) error {
 		*l = *cached
 		return nil
 	}
-	var got raft.Log
-	err := s.backend.GetLog(index, &got)
+	got, err := s.readEntry(index)
 	if errors.Is(err, raft.ErrLogNotFound) {
 		return err
-	}
-	if err == nil && got.Index != index {
-		err = fmt.Errorf("holds index %d", got.Index)
-	}
-	if err == nil {
-		err = verifyAndRemoveChecksum(&got)
 	}
 	if err != nil {
 		return s.stopNode(fmt.Errorf("%s: log entry %d: %w", s.path, index, err))
 	}
-	*l = got
+	*l = *got
 	return nil
+}
+
+// readEntry reads an entry from the backend, and checks it.
+func (s *LogStore) readEntry(index uint64) (*raft.Log, error) {
+	l := &raft.Log{}
+	if err := s.backend.GetLog(index, l); err != nil {
+		return nil, err
+	}
+	if l.Index != index {
+		return nil, fmt.Errorf("holds index %d", l.Index)
+	}
+	return l, verifyAndRemoveChecksum(l)
 }
 
 // StoreLog implements raft.LogStore.

@@ -1,0 +1,102 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// lastClaimLimit is how long the last backup of a cluster node waits for a claim. Its leader may be gone.
+const lastClaimLimit = time.Second
+
+// WriteLast writes a backup at a stop, if something has changed and the store has nothing newer. Call Stop first.
+// Unless the node is alone, it needs no leader, because the last nodes of a cluster have none.
+func (k *Keeper) WriteLast(ctx context.Context, alone bool) {
+	if err := k.writeLast(ctx, alone); err != nil && !(errors.Is(err, ErrOtherWriter) && k.displaced.Holds()) {
+		k.Logger.Warn("chronos: cannot complete a last backup while stopping", "error", err)
+	}
+}
+
+func (k *Keeper) writeLast(ctx context.Context, alone bool) error {
+	v, err := k.look(ctx, List)
+	if errors.Is(err, ErrOtherWriter) && !alone { // which may be its own cluster
+		return fmt.Errorf("%w, or the cluster has gone on without this node: %s may be newer", ErrOtherWriter, v.claimed[0].Name)
+	}
+	if err != nil {
+		return err
+	}
+	content := k.WholeLog(ctx)
+	defer func() { content.Release() }()
+	if needed, err := v.lacks(content); err != nil || !needed {
+		return err
+	}
+	unclaimed := false
+	if alone || !v.canReuseClaim() {
+		if unclaimed, err = k.claimLast(ctx, &v, alone); err != nil {
+			return err
+		}
+		content.Release()
+		content = k.WholeLog(ctx)
+	}
+	f, err := k.fileFor(content, v, unclaimed)
+	if err != nil {
+		return err
+	}
+	isNewest, err := k.wouldBeNewest(ctx, v, f, content.Applied())
+	if err != nil {
+		return err
+	}
+	if !isNewest {
+		k.Logger.Info("chronos: the newest backup is not older than the state of this node; writing no last one", "name", v.files[0].Name)
+	} else if err := k.write(ctx, f, content, func() {}); err != nil {
+		return err
+	}
+	k.unsavedFrom = f.index + 1
+	return nil
+}
+
+// lacks reports whether a state has something to save that the newest backup does not have.
+func (v *view) lacks(content *store.Snapshot) (bool, error) {
+	restore, err := content.Loading()
+	if err != nil || restore != nil || store.NeverUsed(content.Applied()) {
+		return false, err
+	}
+	digest, err := content.ContentDigest()
+	return !v.saved || digest != v.files[0].digest, err
+}
+
+// claimLast claims the last backup. If a cluster cannot commit that, and has never claimed one, it reports that the
+// backup goes without.
+func (k *Keeper) claimLast(ctx context.Context, v *view, alone bool) (unclaimed bool, err error) {
+	if alone {
+		return false, k.claim(ctx, v)
+	}
+	ctx, cancel := context.WithTimeout(ctx, lastClaimLimit)
+	defer cancel()
+	if err = k.claim(ctx, v); err == nil {
+		return false, nil
+	}
+	if len(v.claimed) > 0 && (v.hasOwnClaim() || !v.ownsNewest()) {
+		return false, fmt.Errorf("%s may be newer than the state of this node: %w", v.claimed[0].Name, err)
+	}
+	return true, nil
+}
+
+// wouldBeNewest reports whether a restore would prefer f, which has a state up to an entry, to all files in the store.
+func (k *Keeper) wouldBeNewest(ctx context.Context, v view, f File, upTo *store.Applied) (bool, error) {
+	if len(v.files) == 0 {
+		return true, nil
+	}
+	newest := v.files[0]
+	if !f.rivals(newest) {
+		return compareFiles(f, newest) < 0, nil
+	}
+	theirs, err := positionOf(ctx, k.Store, newest)
+	if IsDamage(err) || newest.Name == k.damaged {
+		return true, nil
+	}
+	return theirs.compare(position{upTo.GetTerm(), upTo.GetIndex()}) < 0, err
+}

@@ -1,0 +1,59 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"math"
+	"slices"
+
+	"github.com/chronos-go/chronos/backup"
+	"github.com/chronos-go/chronos/store"
+)
+
+// position is the last log entry that a backup has.
+type position struct{ term, index uint64 }
+
+// compare orders logs as an election does. The index alone would not do: a leader that is cut off goes on
+// appending entries that nobody commits.
+func (p position) compare(other position) int {
+	return cmp.Or(cmp.Compare(p.term, other.term), cmp.Compare(p.index, other.index))
+}
+
+// positionOf reads the position of a file from its head, because the name has no term.
+func positionOf(ctx context.Context, s backup.Store, f File) (p position, err error) {
+	err = Read(ctx, s, f.Name, func(r io.Reader) error {
+		head, err := store.ReadBackup(r)
+		p = position{head.GetTerm(), head.GetIndex()}
+		return err
+	})
+	return p, err
+}
+
+// List returns the backups in a store, newest first. If several nodes have written different states under the
+// newest claim, it reads the beginning of each.
+func List(ctx context.Context, s backup.Store) ([]File, error) {
+	files, err := listByName(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	rivals := files
+	if i := slices.IndexFunc(files, func(f File) bool { return !f.rivals(files[0]) }); i >= 0 {
+		rivals = files[:i]
+	}
+	if !slices.ContainsFunc(rivals, func(f File) bool { return f.digest != files[0].digest }) {
+		return files, nil
+	}
+	positions := map[string]position{}
+	for _, f := range rivals {
+		p, err := positionOf(ctx, s, f)
+		if IsDamage(err) {
+			p = position{term: math.MaxUint64} // it may be the newest, so a restore must report it
+		} else if err != nil {
+			return nil, err
+		}
+		positions[f.Name] = p
+	}
+	slices.SortStableFunc(rivals, func(a, b File) int { return positions[b.Name].compare(positions[a.Name]) })
+	return files, nil
+}
