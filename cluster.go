@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/chronos-go/chronos/raftfsm"
@@ -26,6 +28,13 @@ type Cluster struct {
 	// Listen is the TCP address at which this node accepts the others, such as ":7946". It requires
 	// Secrets. Set either Listen or Listener.
 	Listen string
+	// Advertise is the address at which the other nodes reach this one, such as "10.0.0.7:7946". Set it if
+	// Discover does not list this node and the others cannot reach it at the address of its own interface, as
+	// behind NAT or a mapped port. It must lead to this node alone; New fails if another one answers there.
+	//
+	// Default: the node's address in Peers. With Discover, an address at which another node has reached it,
+	// and loopback only if there is no other.
+	Advertise string
 	// Secrets keep out everyone who has none of them, and encrypt all connections (mutual TLS 1.3). Each
 	// is 32 random bytes in base64, as "openssl rand -base64 32" prints them. Never use a password: it
 	// can be guessed offline.
@@ -33,10 +42,10 @@ type Cluster struct {
 	// A node presents the first secret, and accepts all. To replace one without downtime, roll out
 	// {old, new}, then {new, old}, then {new}.
 	Secrets []Secret
-	// Discover returns the addresses of the nodes, including this one; see DNS. Set either Discover or
-	// Peers. Each address must lead to one node, not to a load balancer. Answers may be late, partial,
-	// stale or empty. A node calls Discover every two seconds, and more often while it has no leader. It
-	// must return when its context ends.
+	// Discover returns the addresses of the nodes; see DNS. Set either Discover or Peers. Each address must
+	// lead to one node, not to a load balancer. Answers may be late, partial, stale or empty, but the nodes
+	// of a new cluster must be in them before they are ready. A node calls Discover every two seconds, and
+	// more often while it has no leader. It must return when its context ends.
 	//
 	// A node that finds a cluster joins it. Options.Node defaults to the name in the directory, and for a
 	// new one to the host name.
@@ -125,6 +134,7 @@ const (
 	defaultJoin        = time.Minute
 	minRemoveDeadAfter = time.Minute
 	maxVoters          = 9
+	maxAddrBytes       = 255
 )
 
 // withDefaults checks the cluster options of a node and fills in the defaults.
@@ -132,6 +142,9 @@ func (c Cluster) withDefaults(o *Options) (Cluster, error) {
 	c.Heartbeat = cmp.Or(c.Heartbeat, defaultHeartbeat)
 	c.Lease = cmp.Or(c.Lease, max(defaultLease, 10*c.Heartbeat))
 	c.JoinTimeout = cmp.Or(c.JoinTimeout, defaultJoin)
+	if err := c.checkAdvertise(); err != nil {
+		return c, err
+	}
 	if c.Dial == nil {
 		c.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "tcp", addr)
@@ -174,6 +187,23 @@ func (c Cluster) withDefaults(o *Options) (Cluster, error) {
 	return c, c.checkPeers(o.Node)
 }
 
+// checkAdvertise refuses an address that no other node could connect to. With a Dial of the program, an
+// address need not be a host and a port.
+func (c Cluster) checkAdvertise() error {
+	const field, example = "Options.Cluster.Advertise", `write the address at which the others reach this node, such as "10.0.0.7:7946"`
+	host, port, err := net.SplitHostPort(c.Advertise)
+	number, portErr := strconv.ParseUint(port, 10, 16)
+	switch {
+	case len(c.Advertise) > maxAddrBytes:
+		return invalid(field, "has %d bytes; at most %d are allowed", len(c.Advertise), maxAddrBytes)
+	case err == nil && (host == "" || net.ParseIP(host).IsUnspecified()):
+		return invalid(field, "%q names no machine; %s", c.Advertise, example)
+	case c.Advertise != "" && c.Dial == nil && (portErr != nil || number == 0 || strings.ContainsAny(host, " \t\r\n/$")):
+		return invalid(field, "%q is not a host with a port from 1 to 65535; %s", c.Advertise, example)
+	}
+	return nil
+}
+
 // checkPeers requires a valid list of peers that names this node.
 func (c Cluster) checkPeers(node string) error {
 	seen := map[string]bool{}
@@ -183,7 +213,7 @@ func (c Cluster) checkPeers(node string) error {
 			return checkID("Options.Cluster.Peers", p.Node)
 		case seen[p.Node]:
 			return invalid("Options.Cluster.Peers", "%q is named twice", p.Node)
-		case p.Addr == "" || len(p.Addr) > 255:
+		case p.Addr == "" || len(p.Addr) > maxAddrBytes:
 			return invalid("Options.Cluster.Peers", "the address of %q has %d bytes; 1 to 255 are allowed", p.Node, len(p.Addr))
 		}
 		seen[p.Node] = true
@@ -199,7 +229,7 @@ func (c *Cluster) raftCluster() *raftfsm.Cluster {
 	secrets, _ := c.decodeSecrets() // withDefaults has checked them
 	out := &raftfsm.Cluster{
 		ID: c.ID, Listener: c.Listener, Dial: c.Dial, HeartbeatTimeout: c.Heartbeat, Lease: c.Lease, Worker: c.Worker, FastTakeover: c.FastTakeover,
-		Secrets: secrets, Discover: c.Discover, Replicas: c.Replicas, Voters: c.Voters, Ephemeral: c.Ephemeral,
+		Secrets: secrets, Advertise: c.Advertise, Discover: c.Discover, Replicas: c.Replicas, Voters: c.Voters, Ephemeral: c.Ephemeral,
 	}
 	for _, p := range c.Peers {
 		out.Peers = append(out.Peers, raftfsm.Peer{ID: p.Node, Addr: p.Addr})

@@ -135,6 +135,9 @@ func toPublic(err error) error {
 	if peers := (*raftfsm.PeersError)(nil); errors.As(err, &peers) {
 		return invalid(peers.Path, "%s", peers.Reason)
 	}
+	if address := (*raftfsm.AdvertiseError)(nil); errors.As(err, &address) {
+		return invalid("Options.Cluster.Advertise", "%v", address)
+	}
 	for _, pair := range []struct{ internal, public error }{
 		{store.ErrDiskFull, ErrDiskFull},
 		{store.ErrLocked, ErrLocked},

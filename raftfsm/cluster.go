@@ -25,6 +25,9 @@ type Cluster struct {
 	// they must keep out everyone who may not take part, for example with mutual TLS.
 	Listener net.Listener
 	Dial     func(ctx context.Context, addr string) (net.Conn, error)
+	// Advertise is the address that this node tells the others. By default it is that in Peers, or one at which
+	// they have reached it.
+	Advertise string
 	// Peers are the voters of a new cluster, this node included.
 	Peers []Peer
 	// Discover replaces Peers: it returns addresses at which nodes may be, this one included. Replicas is
@@ -109,6 +112,9 @@ func (n *Node) openMesh() error {
 	for _, p := range c.Peers {
 		addrs[p.ID] = p.Addr
 	}
+	if c.Advertise != "" {
+		addrs[n.cfg.ID] = c.Advertise
+	}
 	var keys *mesh.Keys
 	if len(c.Secrets) > 0 {
 		var err error
@@ -126,6 +132,7 @@ func (n *Node) openMesh() error {
 		OnLeave: n.probeForDeadProcess, // when a node disconnects
 		Keys:    keys, Identity: n.clusterIdentity,
 		HasState:     func() bool { return n.finder.HasState() },
+		Route:        func(node, addr string) string { return n.finder.Route(node, addr) },
 		AnswerSurvey: func(question []byte) ([]byte, error) { return n.finder.Answer(question) },
 	}, handlers)
 	n.finder = n.newFinder()
@@ -220,8 +227,10 @@ func (n *Node) awaitCluster() error {
 }
 
 // whyCannotTakePart returns an error if the cluster was recovered from a lost majority without this node,
-// or if this node has stopped.
-func (n *Node) whyCannotTakePart() error { return cmp.Or(n.epoch.supersededBy(), n.Err()) }
+// if this node has the address of another, or if it has stopped.
+func (n *Node) whyCannotTakePart() error {
+	return cmp.Or(n.epoch.supersededBy(), n.finder.CheckAdvertise(), n.Err())
+}
 
 // startTimeoutError returns the error for a start at which no leader has brought this node up to date.
 func (n *Node) startTimeoutError(applied uint64, cause error) error {

@@ -25,9 +25,11 @@ func (n *Node) newFinder() *formation.Finder {
 		Node: n.cfg.ID, Dir: n.cfg.Dir, Traits: c.traits(), Level: n.cfg.supportedLevel(), Voters: c.voters(),
 		Patience: n.cfg.StartTimeout / 2, Logger: n.log,
 		Mesh: n.mesh, Discover: c.Discover, Identity: n.clusterIdentity, Members: n.memberAddresses,
+		Advertise: c.Advertise, GuessAddr: n.mesh.GuessOwnAddr,
 	}
 	switch {
 	case !c.discovers():
+		cfg.Advertise, cfg.GuessAddr = n.mesh.Addr(n.cfg.ID), nil
 		cfg.Discover = func(context.Context) (addrs []string, _ error) {
 			for _, p := range c.Peers {
 				if p.ID != n.cfg.ID {
@@ -107,6 +109,7 @@ func (n *Node) awaitGrowth(waited time.Duration) error {
 
 // announceStage tells the finder what the node has found in its directory.
 func (n *Node) announceStage() error {
+	n.mesh.HangUp() // the connections from before did not tell this node's address
 	if n.dir.Identity != "" {
 		n.identity.Store(&n.dir.Identity)
 	}

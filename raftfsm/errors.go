@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 
+	"github.com/chronos-go/chronos/raftfsm/internal/formation"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/store"
 )
@@ -57,6 +58,9 @@ type DamageError = storage.DamageError
 
 // PeersError says why a peers file was refused. Nothing was changed.
 type PeersError = storage.PeersError
+
+// AdvertiseError means that Cluster.Advertise leads to another process.
+type AdvertiseError = formation.AdvertiseError
 
 // stoppedBy returns the error for callers of a node whose state machine has stopped: ErrClosed after
 // Close, and otherwise ErrStopped with the cause.

@@ -244,10 +244,10 @@ func (n *Node) Members() map[string]Member {
 	return out
 }
 
-// Addr returns the address of a node, "" if this one does not know it.
+// Addr returns the address at which this node reaches another, or its own. It is "" if this one does not know it.
 func (n *Node) Addr(node string) string {
 	if n.mesh == nil {
 		return ""
 	}
-	return n.mesh.Addr(node)
+	return n.mesh.DialAddr(node)
 }

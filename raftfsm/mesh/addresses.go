@@ -1,6 +1,10 @@
 package mesh
 
-import "slices"
+import (
+	"net"
+	"net/netip"
+	"slices"
+)
 
 // Addr returns the last known address of a node, "" if none is known.
 func (m *Mesh) Addr(node string) string {
@@ -12,11 +16,68 @@ func (m *Mesh) Addr(node string) string {
 	return m.addrs[node]
 }
 
-// SetOwnAddr sets the address that this node tells the others, if Config.Peers has none.
+// SetOwnAddr sets the address that this node tells the others, if Config.Peers has none. If the address
+// is new, it calls HangUp.
 func (m *Mesh) SetOwnAddr(addr string) {
 	m.mu.Lock()
-	defer m.mu.Unlock()
+	before := m.ownAddr
 	m.ownAddr = addr
+	m.mu.Unlock()
+	if before != addr {
+		m.HangUp()
+	}
+}
+
+// HangUp closes the connections for commands that this node has made. The hellos of the next ones tell the
+// others its present address.
+func (m *Mesh) HangUp() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for conn, to := range m.outbound {
+		if to.kind == Commands {
+			m.dropLocked(conn)
+		}
+	}
+}
+
+// GuessOwnAddr returns where this node probably is: at the address of its listener or, if that listens on all
+// addresses, at the one from which it reaches the others. It returns "" until it has reached one.
+func (m *Mesh) GuessOwnAddr() string {
+	listens := m.cfg.Listener.Addr().String()
+	at, err := netip.ParseAddrPort(listens)
+	if err != nil || !at.Addr().IsUnspecified() {
+		return listens
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.source.IsValid() {
+		return ""
+	}
+	return netip.AddrPortFrom(m.source, at.Port()).String()
+}
+
+// noteSource notes from which address this node has made a connection. Loopback does not replace another
+// address. Nor does IPv6 replace IPv4, because firewalls more often let it only out.
+func (m *Mesh) noteSource(conn net.Conn) {
+	local, ok := conn.LocalAddr().(*net.TCPAddr)
+	if !ok {
+		return
+	}
+	from := local.AddrPort().Addr().Unmap()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.source.IsValid() || m.source.IsLoopback() || !from.IsLoopback() && (from.Is4() || m.source.Is6()) {
+		m.source = from
+	}
+}
+
+// DialAddr returns the address at which Dial connects to a node, "" if none is known.
+func (m *Mesh) DialAddr(node string) string {
+	addr := m.Addr(node)
+	if m.cfg.Route == nil || node == m.cfg.Node || addr == "" {
+		return addr
+	}
+	return m.cfg.Route(node, addr)
 }
 
 // LastAddr is Addr, but for this node it returns what Learn has recorded.

@@ -1,9 +1,13 @@
 package mesh
 
 import (
+	"context"
 	"io"
 	"log/slog"
 	"net"
+	"net/netip"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -55,4 +59,79 @@ func TestMovedNodeLosesOldConnections(t *testing.T) {
 			})
 		})
 	}
+}
+
+type listenerAt struct {
+	net.Listener
+	at string
+}
+
+func (l listenerAt) Addr() net.Addr { return net.TCPAddrFromAddrPort(netip.MustParseAddrPort(l.at)) }
+
+type connFrom struct {
+	net.Conn
+	ip string
+}
+
+func (c connFrom) LocalAddr() net.Addr { return &net.TCPAddr{IP: net.ParseIP(c.ip), Port: 50000} }
+
+func TestGuessOwnAddr(t *testing.T) {
+	for _, c := range []struct{ listens, sources, want string }{
+		{"192.0.2.9:7946", "192.0.2.1", "192.0.2.9:7946"},
+		{"[::]:7946", "", ""},
+		{"[::]:7946", "127.0.0.1", "127.0.0.1:7946"},
+		{"0.0.0.0:7946", "127.0.0.1 192.0.2.1 127.0.0.1", "192.0.2.1:7946"},
+		{"[::]:7946", "127.0.0.1 2001:db8::1 2001:db8::2 127.0.0.1", "[2001:db8::2]:7946"},
+		{"[::]:7946", "2001:db8::1 192.0.2.1 192.0.2.2 2001:db8::1", "192.0.2.2:7946"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var p pipenet.Network
+			b := start(&p, "one", "b", "addr-b", nil)
+			defer b.Close()
+			a := New(Config{Node: "a", Listener: listenerAt{p.Listen("addr-a"), c.listens}, Dial: func(ctx context.Context, source string) (net.Conn, error) {
+				conn, err := p.Dialer("addr-a")(ctx, "addr-b")
+				return connFrom{conn, source}, err
+			}}, nil)
+			defer a.Close()
+			for source := range strings.FieldsSeq(c.sources) {
+				_, _ = a.Survey(t.Context(), source, nil)
+			}
+			if got := a.GuessOwnAddr(); got != c.want {
+				t.Errorf("%+v: got %q", c, got)
+			}
+		})
+	}
+}
+
+// A node tells its address only when it has read its files, and again when the address changes.
+func TestNodeTellsItsAddress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var p pipenet.Network
+		var isOpen atomic.Bool
+		a := start(&p, "one", "a", "addr-a", map[string]string{"b": "of-the-member"})
+		defer a.Close()
+		b := New(Config{
+			Cluster: "one", Node: "b", Listener: p.Listen("addr-b"), Dial: p.Dialer("addr-b"), Peers: map[string]string{"a": "addr-a"},
+			Epoch: func() (Epoch, bool) { return "", isOpen.Load() },
+		}, nil)
+		defer b.Close()
+		dial := func(want string) net.Conn {
+			conn, err := b.Dial(t.Context(), Commands, "a")
+			if synctest.Wait(); err != nil || a.Addr("b") != want {
+				t.Fatalf("b is at %q, want %q: %v", a.Addr("b"), want, err)
+			}
+			return conn
+		}
+		b.SetOwnAddr("first")
+		dial("of-the-member")
+		isOpen.Store(true)
+		conn := dial("first")
+		for _, addr := range []string{"first", "second"} {
+			b.SetOwnAddr(addr)
+			synctest.Wait()
+			if _, err := io.WriteString(conn, "hi"); (err == nil) != (addr == "first") {
+				t.Errorf("at %s: %v", addr, err)
+			}
+		}
+	})
 }

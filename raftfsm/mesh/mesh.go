@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"maps"
 	"net"
+	"net/netip"
 	"slices"
 	"sync"
 	"time"
@@ -38,6 +39,8 @@ type Config struct {
 	HasState func() bool
 	// Identity returns the random identity of the node's cluster, "" while it knows none. It may be nil.
 	Identity func() string
+	// Route returns the address at which to connect to a node that calls addr its own. It may be nil.
+	Route func(node, addr string) string
 	// AnswerSurvey returns the answer to the question of a Survey. If it is nil, surveys are refused.
 	AnswerSurvey func(question []byte) ([]byte, error)
 }
@@ -60,7 +63,8 @@ type Mesh struct {
 	tasks   sync.WaitGroup
 
 	mu                sync.Mutex
-	ownAddr           string // "" until it is known
+	ownAddr           string     // "" until it is known
+	source            netip.Addr // from which this node reaches the others
 	addrs             map[string]string
 	knownFromHello    []string // nodes in addrs whose address is known only from their hello, oldest first
 	conns             map[net.Conn]struct{}
@@ -249,7 +253,7 @@ func (m *Mesh) judgeHello(h hello, conn net.Conn, ourEpoch Epoch, epochKnown boo
 // Dial connects to a node at its last known address. Both nodes check that they belong to the same
 // cluster.
 func (m *Mesh) Dial(ctx context.Context, kind Kind, node string) (net.Conn, error) {
-	addr := m.Addr(node)
+	addr := m.DialAddr(node)
 	if addr == "" {
 		return nil, fmt.Errorf("%w: node %q", ErrUnknown, node)
 	}
@@ -299,6 +303,7 @@ func (m *Mesh) connect(ctx context.Context, addr string) (conn net.Conn, stop fu
 	if conn, err = m.cfg.Dial(ctx, addr); err != nil {
 		return nil, nil, err
 	}
+	m.noteSource(conn)
 	if conn = m.secure(conn, tls.Client); !m.track(conn) {
 		return nil, nil, ErrClosed
 	}
@@ -316,8 +321,12 @@ func (m *Mesh) connect(ctx context.Context, addr string) (conn net.Conn, stop fu
 // sendHello says on a new connection who this node is and what it wants, and checks that the right
 // node answers.
 func (m *Mesh) sendHello(conn net.Conn, kind Kind, node, addr string) error {
-	ours, _ := m.epoch()
-	b, err := hello{kind, m.cfg.Cluster, m.cfg.Node, m.Addr(m.cfg.Node), ours}.encode()
+	ours, isOpen := m.epoch()
+	h := hello{kind: kind, cluster: m.cfg.Cluster, node: m.cfg.Node, epoch: ours}
+	if isOpen { // until then its name may be that of a live member, whose address must stay
+		h.addr = m.Addr(m.cfg.Node)
+	}
+	b, err := h.encode()
 	if err != nil {
 		return err
 	}

@@ -175,7 +175,11 @@ func (f *Finder) Await(ctx context.Context) (identity string, plan *Plan, err er
 	var turn time.Time // when this node proposes; zero while too few are willing
 	failure := "the nodes are about to agree"
 	for {
-		if identity, found := f.clusterFound(); found {
+		identity, found := f.clusterFound()
+		if err := f.CheckAdvertise(); err != nil {
+			return "", nil, err
+		}
+		if found {
 			return identity, f.begin(identity), nil
 		}
 		group, waitsFor := f.willingGroup()

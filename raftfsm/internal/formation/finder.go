@@ -29,6 +29,10 @@ type Config struct {
 	Logger   *slog.Logger
 	Mesh     *mesh.Mesh
 	Discover func(context.Context) ([]string, error)
+	// Advertise is the node's own address. If it is "", the node finds that out.
+	Advertise string
+	// GuessAddr returns where the node probably is, or "". It may be nil.
+	GuessAddr func() string
 	// Identity returns the identity of the node's cluster, "" while it knows none.
 	Identity func() string
 	// Members returns the last known addresses of the members, and whether the node has a leader.
@@ -57,6 +61,7 @@ const (
 type Finder struct {
 	cfg     Config
 	process string
+	began   time.Time
 	survey  func(ctx context.Context, addr string, question []byte) ([]byte, error) // that of the mesh, except in tests
 	found   chan struct{}                                                           // there is a new address to ask
 	changed chan struct{}                                                           // an address has answered or failed
@@ -68,9 +73,10 @@ type Finder struct {
 	identity     string // of the cluster that this node has decided to form or join
 	places       map[string]*place
 	discoverErr  error
-	answeredAt   time.Time // when Discover first succeeded
-	lastAnswerAt time.Time // and when it last did
-	foundSelfAt  time.Time
+	answeredAt   time.Time            // when Discover first succeeded
+	lastAnswerAt time.Time            // and when it last did
+	foundSelfAt  time.Time            // when an address first led to this node
+	ownMerit     merit                // of its own address
 	silentSince  map[string]time.Time // by address, during a start; it outlasts a place that partial answers leave out
 	heardOfState time.Time            // when a node that knows of state last asked this one
 
@@ -86,6 +92,8 @@ type place struct {
 	namedAt      time.Time // when anybody last named it, or it answered
 	askedAt      time.Time
 	asking       bool
+	claimed      bool  // a node that has answered elsewhere calls it its own
+	reachesSelf  bool  // another node has reached this one there
 	card         *card // its newest answer; nil if that was an error, or if there is none yet
 	err          error
 }
@@ -93,7 +101,7 @@ type place struct {
 // New returns a Finder in the stage Opening.
 func New(cfg Config) *Finder {
 	f := &Finder{
-		cfg: cfg, process: rand.Text(), survey: cfg.Mesh.Survey, stage: Opening, places: map[string]*place{}, silentSince: map[string]time.Time{},
+		cfg: cfg, process: rand.Text(), began: time.Now(), survey: cfg.Mesh.Survey, stage: Opening, places: map[string]*place{}, silentSince: map[string]time.Time{},
 		found: make(chan struct{}, 1), changed: make(chan struct{}, 1),
 	}
 	f.discoverFails.Patience, f.waiting.Patience = 10*time.Second, 10*time.Second
@@ -153,8 +161,6 @@ func (f *Finder) members() (addrs []string, calm bool) {
 	return addrs, hasLeader && f.ownAddr() != ""
 }
 
-func (f *Finder) ownAddr() string { return f.cfg.Mesh.Addr(f.cfg.Node) }
-
 // discover calls Config.Discover once, and notes its addresses.
 func (f *Finder) discover(ctx context.Context) {
 	bounded, cancel := context.WithTimeout(ctx, discoverTimeout)
@@ -205,7 +211,7 @@ func (f *Finder) hearLocked(addrs ...string) {
 }
 
 // dueAddresses returns the addresses to ask now, and forgets those that nobody names any more. A node
-// with a leader does not ask members.
+// with a leader does not ask members, unless it has a choice of addresses for one.
 func (f *Finder) dueAddresses() (due []string) {
 	members, calm := f.members()
 	f.mu.Lock()
@@ -213,12 +219,13 @@ func (f *Finder) dueAddresses() (due []string) {
 	if !calm {
 		f.hearLocked(members...)
 	}
+	f.hearLocked(f.candidateLocked())
 	for addr, p := range f.places {
 		switch {
 		case p.asking:
 		case time.Since(p.namedAt) > memoryTime && !f.isLatestAnswerLocked(p):
 			delete(f.places, addr)
-		case calm && slices.Contains(members, addr), time.Since(p.askedAt) < eagerEvery:
+		case calm && slices.Contains(members, addr) && !p.claimed, time.Since(p.askedAt) < eagerEvery:
 		case p.card != nil && p.card.Process == f.process:
 		default:
 			p.asking, p.askedAt = true, time.Now()
@@ -269,14 +276,14 @@ func (f *Finder) noteAnswer(addr string, c card, err error) {
 	}
 	p.card, p.namedAt = &c, time.Now()
 	delete(f.silentSince, addr)
+	if c.Process != f.process && c.Addr != addr {
+		if f.hearLocked(c.Addr); f.places[c.Addr] != nil {
+			f.places[c.Addr].claimed = true
+		}
+	}
 	switch {
 	case c.Process == f.process:
-		if f.foundSelfAt.IsZero() {
-			f.foundSelfAt = time.Now()
-		}
-		if f.ownAddr() == "" { // of several, the first one stays
-			f.cfg.Mesh.SetOwnAddr(addr)
-		}
+		f.considerOwnLocked(addr)
 	case f.stage != Member:
 		f.hearLocked(c.Knows...)
 	case c.Stage == Member:
@@ -327,6 +334,10 @@ func (f *Finder) Answer(text []byte) ([]byte, error) {
 	if q.From.Process != f.process && f.cfg.Mesh.CheckIdentity(q.From.Node, q.From.Addr, q.From.Identity) == nil {
 		f.mu.Lock()
 		f.hearLocked(q.From.Addr, q.To) // To may be this node's own address, which its own answers lack
+		if p := f.places[q.To]; p != nil {
+			p.reachesSelf = true
+			f.considerOwnLocked(q.To)
+		}
 		if q.From.Stage.knowsOfState() {
 			f.heardOfState = time.Now()
 		}

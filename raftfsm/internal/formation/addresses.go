@@ -1,0 +1,98 @@
+package formation
+
+import (
+	"fmt"
+	"net"
+	"net/netip"
+	"time"
+)
+
+// A node has several addresses, and that it reaches itself at one says little: its machine may resolve its name
+// to loopback, and a firewall does not stand between a machine and itself. So it prefers an address at which
+// another node has reached it. The others, in turn, use a node's own address only if it leads to that node.
+
+// guessAfter is how long a node waits for Discover to name it, before it guesses its address.
+const guessAfter = time.Second
+
+// merit says how good an address of this node is. Each of its bits outweighs the lower ones.
+type merit uint8
+
+const (
+	reachedBySelf merit = 1 << iota
+	reachedByOther
+	notLoopback
+)
+
+func (f *Finder) ownAddr() string { return f.cfg.Mesh.Addr(f.cfg.Node) }
+
+// considerOwnLocked makes an address that has led to this node its own, if it is better than the present one.
+func (f *Finder) considerOwnLocked(addr string) {
+	if f.foundSelfAt.IsZero() {
+		f.foundSelfAt = time.Now()
+	}
+	var m merit
+	p := f.places[addr]
+	if p.card != nil && p.card.Process == f.process {
+		m |= reachedBySelf
+	}
+	if p.reachesSelf {
+		m |= reachedByOther
+	}
+	if !isLoopback(addr) {
+		m |= notLoopback
+	}
+	if m > f.ownMerit && f.cfg.Advertise == "" {
+		f.ownMerit = m
+		f.cfg.Mesh.SetOwnAddr(addr)
+	}
+}
+
+func isLoopback(addr string) bool {
+	host, _, _ := net.SplitHostPort(addr)
+	ip, _ := netip.ParseAddr(host)
+	return ip.IsLoopback() || host == "localhost"
+}
+
+// candidateLocked returns an address at which this node may be although nobody names it, "" if it needs none.
+// That is so if Discover lists only nodes that are ready. An empty node does not guess: it must not form a
+// cluster while the old one cannot discover it.
+func (f *Finder) candidateLocked() string {
+	hasCluster := f.stage == Joining || f.stage == Member
+	if f.cfg.Advertise == "" && f.cfg.GuessAddr != nil && hasCluster && f.ownMerit < notLoopback && time.Since(f.began) >= guessAfter {
+		return f.cfg.GuessAddr()
+	}
+	return f.cfg.Advertise
+}
+
+// Route returns the address at which to connect to a node that calls addr its own. That is addr, unless the
+// node has answered only elsewhere.
+func (f *Finder) Route(node, addr string) string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if p := f.places[addr]; p != nil && p.card != nil && p.card.Node == node {
+		return addr
+	}
+	for _, o := range f.othersLocked() {
+		if o.Node == node && o.Addr == addr {
+			return o.at
+		}
+	}
+	return addr
+}
+
+// AdvertiseError means that Config.Advertise leads to another process.
+type AdvertiseError struct{ Addr, Node string }
+
+func (e *AdvertiseError) Error() string {
+	return fmt.Sprintf("%q leads to another process, node %q; give each node an address that leads only to it, not that of a load balancer", e.Addr, e.Node)
+}
+
+// CheckAdvertise returns an *AdvertiseError if another process has answered at Config.Advertise.
+func (f *Finder) CheckAdvertise() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if p := f.places[f.cfg.Advertise]; p != nil && p.card != nil && p.card.Process != f.process {
+		return &AdvertiseError{f.cfg.Advertise, p.card.Node}
+	}
+	return nil
+}
