@@ -156,19 +156,28 @@ func executionOf(a *dispatch.Attempt, node string) Execution {
 	}
 }
 
-// JSON makes a Handler from a function with a typed payload. If the payload cannot be decoded,
-// the execution fails without a retry. An empty payload gives the zero T.
+// JSON makes a Handler from a function with a typed payload. An empty payload gives the zero T. A
+// payload that this node cannot decode goes to the other nodes, which may run another release. If
+// none can decode it, the execution fails without a retry.
 func JSON[T any](fn func(ctx context.Context, x Execution, payload T) error) Handler {
 	return func(ctx context.Context, x Execution) error {
 		var payload T
 		if len(x.Payload) > 0 {
 			if err := json.Unmarshal(x.Payload, &payload); err != nil {
-				return Permanent(fmt.Errorf("payload of %s is not a %T: %w", x.Job, payload, err))
+				return undecodable(fmt.Errorf("payload of %s is not a %T: %w", x.Job, payload, err))
 			}
 		}
 		return fn(ctx, x, payload)
 	}
 }
+
+// undecodableError is the error of a handler that has not called its function, because of the payload.
+type undecodableError struct{ error }
+
+func (e *undecodableError) Unwrap() error { return e.error }
+
+// undecodable marks an error of decoding. No retry on the same node can help.
+func undecodable(err error) error { return Permanent(&undecodableError{err}) }
 
 // SetOutput stores b as the output of the attempt, up to Options.MaxOutput bytes. A later call
 // replaces it. While the attempt runs, Scheduler.Logs has it. Outside a handler it does nothing.
@@ -222,6 +231,9 @@ func (c *handlerCall) run(h Handler) error {
 	err := h(context.WithValue(c.ctx, handlerCallKey{}, c), x)
 	if readErr := c.readErr.Load(); readErr != nil {
 		return errors.Join(*readErr, err)
+	}
+	if err != nil && errors.As(err, new(*undecodableError)) {
+		agent.NoteUndecodable(c.attempt)
 	}
 	return err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/chronos-go/chronos/dispatch"
@@ -35,11 +36,13 @@ type results struct {
 type attemptState struct {
 	failures    int // with retry, it decides when a failed attempt is repeated
 	retry       *store.Retry
+	handler     string
 	interrupted int    // attempts before this one that a stop or a crash has ended, in a row
 	startBy     int64  // the start deadline; 0 if there is none
 	lane        uint32 // in which it has waited for a node
 	progress    progress
 	log         attemptLog
+	undecodable atomic.Bool // see NoteUndecodable
 }
 
 const (
@@ -69,6 +72,7 @@ func (r *results) report(res dispatch.Result) {
 	}
 	finish := finishCommand(job, exec, res, r.a.cfg.Now())
 	r.a.addProgressAndLog(finish, res)
+	r.a.declineIfUndecodable(finish, res)
 	var lane uint32
 	if state, ok := res.Tag.(*attemptState); ok {
 		lane = state.lane

@@ -2012,8 +2012,9 @@ type Finish struct {
 	Started       int64                  `protobuf:"varint,14,opt,name=started,proto3" json:"started,omitempty"`
 	Ended         int64                  `protobuf:"varint,15,opt,name=ended,proto3" json:"ended,omitempty"`
 	Stuck         bool                   `protobuf:"varint,16,opt,name=stuck,proto3" json:"stuck,omitempty"`
-	Log           []byte                 `protobuf:"bytes,18,opt,name=log,proto3" json:"log,omitempty"`           // what the attempt has logged; from feature level 4 on
-	Progress      *store.Progress        `protobuf:"bytes,17,opt,name=progress,proto3" json:"progress,omitempty"` // if it is newer than what was committed; from feature level 4 on
+	Log           []byte                 `protobuf:"bytes,18,opt,name=log,proto3" json:"log,omitempty"`            // what the attempt has logged; from feature level 4 on
+	Progress      *store.Progress        `protobuf:"bytes,17,opt,name=progress,proto3" json:"progress,omitempty"`  // if it is newer than what was committed; from feature level 4 on
+	Declined      bool                   `protobuf:"varint,19,opt,name=declined,proto3" json:"declined,omitempty"` // the node cannot decode the payload, and has failed the attempt for that; from feature level 6 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2172,6 +2173,13 @@ func (x *Finish) GetProgress() *store.Progress {
 		return x.Progress
 	}
 	return nil
+}
+
+func (x *Finish) GetDeclined() bool {
+	if x != nil {
+		return x.Declined
+	}
+	return false
 }
 
 // HandBack answers for an attempt that its node will not finish, or was asked to requeue.
@@ -4304,7 +4312,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x1c\n" +
 	"\tterminate\x18\x03 \x01(\bR\tterminate\x12%\n" +
-	"\x0eunless_started\x18\x04 \x01(\bR\runlessStarted\"\x81\x04\n" +
+	"\x0eunless_started\x18\x04 \x01(\bR\runlessStarted\"\x9d\x04\n" +
 	"\x06Finish\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x14\n" +
@@ -4325,7 +4333,8 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x05ended\x18\x0f \x01(\x03R\x05ended\x12\x14\n" +
 	"\x05stuck\x18\x10 \x01(\bR\x05stuck\x12\x10\n" +
 	"\x03log\x18\x12 \x01(\fR\x03log\x126\n" +
-	"\bprogress\x18\x11 \x01(\v2\x1a.chronos.store.v1.ProgressR\bprogress\"\xfd\x01\n" +
+	"\bprogress\x18\x11 \x01(\v2\x1a.chronos.store.v1.ProgressR\bprogress\x12\x1a\n" +
+	"\bdeclined\x18\x13 \x01(\bR\bdeclined\"\xfd\x01\n" +
 	"\bHandBack\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x14\n" +

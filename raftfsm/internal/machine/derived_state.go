@@ -234,6 +234,7 @@ func (m *Machine) Backlog(sessions map[string]*store.Session) (out []Backlog, er
 	indexByNeeds := map[string]int{}
 	for _, queue := range slices.Sorted(maps.Keys(counts.waitingForNode)) {
 		needs, _, _ := strings.Cut(cmp.Or(counts.hashedQueues[queue], queue), needsSeparator+string(demandLane))
+		needs, _, _ = strings.Cut(needs, needsSeparator+string(demandAvoid))
 		i, known := indexByNeeds[needs]
 		if !known {
 			i, indexByNeeds[needs] = len(out), len(out)

@@ -76,7 +76,7 @@ func (e *entry) rests(sess *session, needs nodeNeeds) bool {
 		return false
 	}
 	for node, other := range e.m.sessions {
-		if other.Capacity > 0 && !other.Held && other.canRun(node, needs) && !other.wantsRest(needs, e.now) {
+		if other.Capacity > 0 && !other.Held && other.canRun(node, needs) && !other.hasDeclined(needs) && !other.wantsRest(needs, e.now) {
 			return true
 		}
 	}

@@ -27,6 +27,13 @@ func (e *entry) finish(c *command.Finish) (*command.Result, error) {
 	if err := e.stopWaiting(job, c.Execution, x); err != nil {
 		return nil, err
 	}
+	if c.Declined {
+		if passed, err := e.passToOtherNode(job, c, x); err != nil {
+			return nil, err
+		} else if passed {
+			return &command.Result{Status: x.Status, Changed: true}, e.saveJob(job)
+		}
+	}
 	if x.FirstStart == 0 {
 		x.FirstStart = c.Started
 	}

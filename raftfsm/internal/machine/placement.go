@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/chronos-go/chronos/store"
@@ -24,6 +25,7 @@ const (
 	labelEqual     = "\x02"
 	demandNode     = 'n'
 	demandLabel    = 'l'
+	demandAvoid    = 'a'
 	demandLane     = 't' // asks nothing of a node; it comes last
 )
 
@@ -33,6 +35,7 @@ type nodeNeeds struct {
 	handler string
 	node    string // "" = any
 	labels  []label
+	avoids  []uint64 // incarnations of nodes that have declined it
 }
 
 type label struct{ key, value string }
@@ -51,7 +54,7 @@ func encodeNodeNeeds(def *store.Definition, x *store.Execution) string {
 	for _, l := range def.NodeLabels {
 		name += needsSeparator + string(demandLabel) + l.Key + labelEqual + l.Value
 	}
-	return name + laneDemand(x.GetLane())
+	return name + avoidDemands(x.GetDeclinedBy()) + laneDemand(x.GetLane())
 }
 
 func keyQueue(key string) string { return keyQueuePrefix + key }
@@ -76,7 +79,7 @@ func nodeNeedsOfJob(def *store.Definition) nodeNeeds {
 }
 
 // parseNodeNeeds decodes what an execution needs of a node from the text that encodeNodeNeeds has made.
-// The text has the handler or the mark for webhooks first, and then a node name or labels.
+// The text has the handler or the mark for webhooks first, and then its demands.
 func parseNodeNeeds(name string) nodeNeeds {
 	base, demands, more := strings.Cut(name, needsSeparator)
 	needs := nodeNeeds{webhook: base == webhookClass, handler: strings.TrimPrefix(base, handlerPrefix)}
@@ -89,6 +92,9 @@ func parseNodeNeeds(name string) nodeNeeds {
 		case demandLabel:
 			key, value, _ := strings.Cut(demand[1:], labelEqual)
 			needs.labels = append(needs.labels, label{key, value})
+		case demandAvoid:
+			incarnation, _ := strconv.ParseUint(demand[1:], 36, 64)
+			needs.avoids = append(needs.avoids, incarnation)
 		}
 	}
 	return needs
@@ -116,7 +122,7 @@ func (s *session) hasCapacity() bool { return !s.Held && s.load < s.Capacity }
 
 // isFree reports whether a node can take an execution with these needs now.
 func (e *entry) isFree(node string, sess *session, needs nodeNeeds) bool {
-	return sess.hasCapacity() && sess.canRun(node, needs) && !e.rests(sess, needs)
+	return sess.hasCapacity() && sess.canRun(node, needs) && !e.rests(sess, needs) && !e.isAvoided(sess, needs)
 }
 
 // chooseNode returns a free node for an execution, "" if there is none. Of those on which x has failed least

@@ -381,6 +381,7 @@ func (s *scenario) report() *command.Command {
 			Job: a.Job, Execution: a.Exec, Token: token, Status: status, Started: s.now - 1e6, Ended: s.now,
 			RetryAt: s.now + int64(s.pick(5))*1e9, Permanent: s.pick(8) == 0, Snooze: s.pick(8) == 0,
 			Error: "it went wrong", Output: s.output(), Log: s.logged(), PauseJob: s.pick(20) == 0, Stuck: s.pick(20) == 0,
+			Declined: status == store.Status_STATUS_FAILED && token%2 == 0 && s.f.st.Level() >= command.Level6,
 		}}}
 	}
 	return nil

@@ -307,6 +307,7 @@ func (v *varied) results() (cmds []*command.Command) {
 		delete(v.live, key)
 		cmds = append(cmds, &command.Command{Now: v.now, Body: &command.Command_Finish{Finish: &command.Finish{
 			Job: a.Job, Execution: a.Exec, Token: a.Execution.Token, Status: status, Started: v.now, Ended: v.now, RetryAt: v.now + second,
+			Declined: status == store.Status_STATUS_FAILED && a.Execution.Token%2 == 0 && v.f.st.Level() >= command.Level6,
 		}}})
 	}
 	return cmds

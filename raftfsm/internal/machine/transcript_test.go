@@ -185,8 +185,12 @@ func (p *player) command(verb string, a map[string]string) *command.Command {
 	}
 	switch verb {
 	case "node":
+		handlers := []string{"h"}
+		if a["starting"] == "yes" {
+			handlers = nil
+		}
 		return &command.Command{Body: &command.Command_Open{Open: &command.Open{
-			Node: a["id"], Incarnation: uint64(p.int(a, "inc")), Capacity: p.int(a, "room"), Handlers: []string{"h"}, Labels: labels(a["has"]),
+			Node: a["id"], Incarnation: uint64(p.int(a, "inc")), Capacity: p.int(a, "room"), Handlers: handlers, Labels: labels(a["has"]), Features: command.Level,
 		}}}
 	case "put":
 		put := &command.Put{Job: job, NextDue: p.at(a, "next"), BaseVersion: rec.GetVersion(), BaseDue: (&jobState{state: st}).nextDue(), BaseWithdrawn: st.Withdrawn, Definition: &store.Definition{
@@ -214,7 +218,7 @@ func (p *player) command(verb string, a map[string]string) *command.Command {
 	case "finish":
 		return &command.Command{Body: &command.Command_Finish{Finish: &command.Finish{
 			Job: job, Execution: exec, Token: token, Started: seconds(p.now - 1), Ended: seconds(p.now), RetryAt: p.at(a, "retry"),
-			Status: store.Status(named(store.Status_value, "STATUS_", a["as"])),
+			Status: store.Status(named(store.Status_value, "STATUS_", a["as"])), Declined: a["declined"] == "yes", Permanent: a["declined"] == "yes",
 		}}}
 	case "back":
 		return &command.Command{Body: &command.Command_HandBack{HandBack: &command.HandBack{Job: job, Execution: exec, Token: token, Started: a["started"] == "yes", Kept: a["kept"] == "yes"}}}

@@ -2158,6 +2158,8 @@ type Execution struct {
 	GroupPosition uint64 `protobuf:"varint,91,opt,name=group_position,json=groupPosition,proto3" json:"group_position,omitempty"` // in the lists of its group
 	FormerKey     string `protobuf:"bytes,92,opt,name=former_key,json=formerKey,proto3" json:"former_key,omitempty"`              // the newest of its keys in formerkeys/; "" = it has none
 	Replaced      bool   `protobuf:"varint,93,opt,name=replaced,proto3" json:"replaced,omitempty"`                                // it ends as replaced if its node gives its first attempt back unstarted
+	// From feature level 6 on.
+	DeclinedBy    []uint64 `protobuf:"fixed64,140,rep,packed,name=declined_by,json=declinedBy,proto3" json:"declined_by,omitempty"` // incarnations of the nodes that cannot decode its payload; sorted
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2617,6 +2619,13 @@ func (x *Execution) GetReplaced() bool {
 		return x.Replaced
 	}
 	return false
+}
+
+func (x *Execution) GetDeclinedBy() []uint64 {
+	if x != nil {
+		return x.DeclinedBy
+	}
+	return nil
 }
 
 // Group is the record groups/{job}/{name}/{node}. It counts the entries that a group has in members/, and
@@ -5608,7 +5617,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\xce\x0f\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\xf0\x0f\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -5682,7 +5691,9 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0egroup_position\x18[ \x01(\x04R\rgroupPosition\x12\x1d\n" +
 	"\n" +
 	"former_key\x18\\ \x01(\tR\tformerKey\x12\x1a\n" +
-	"\breplaced\x18] \x01(\bR\breplaced\"\x90\x02\n" +
+	"\breplaced\x18] \x01(\bR\breplaced\x12 \n" +
+	"\vdeclined_by\x18\x8c\x01 \x03(\x06R\n" +
+	"declinedBy\"\x90\x02\n" +
 	"\x05Group\x12\x16\n" +
 	"\x06active\x18\x01 \x01(\x04R\x06active\x12\x17\n" +
 	"\ain_line\x18\x02 \x01(\x04R\x06inLine\x12\x18\n" +

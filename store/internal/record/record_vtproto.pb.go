@@ -1459,6 +1459,17 @@ func (m *Execution) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if len(m.DeclinedBy) > 0 {
+		for iNdEx := len(m.DeclinedBy) - 1; iNdEx >= 0; iNdEx-- {
+			i -= 8
+			binary.LittleEndian.PutUint64(dAtA[i:], uint64(m.DeclinedBy[iNdEx]))
+		}
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.DeclinedBy)*8))
+		i--
+		dAtA[i] = 0x8
+		i--
+		dAtA[i] = 0xe2
+	}
 	if m.MayRepeat {
 		i--
 		if m.MayRepeat {
@@ -5127,6 +5138,9 @@ func (m *Execution) SizeVT() (n int) {
 	}
 	if m.MayRepeat {
 		n += 3
+	}
+	if len(m.DeclinedBy) > 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(len(m.DeclinedBy)*8)) + len(m.DeclinedBy)*8
 	}
 	n += len(m.unknownFields)
 	return n
@@ -11421,6 +11435,58 @@ func (m *Execution) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.MayRepeat = bool(v != 0)
+		case 140:
+			if wireType == 1 {
+				var v uint64
+				if (iNdEx + 8) > l {
+					return io.ErrUnexpectedEOF
+				}
+				v = uint64(binary.LittleEndian.Uint64(dAtA[iNdEx:]))
+				iNdEx += 8
+				m.DeclinedBy = append(m.DeclinedBy, v)
+			} else if wireType == 2 {
+				var packedLen int
+				for shift := uint(0); ; shift += 7 {
+					if shift >= 64 {
+						return protohelpers.ErrIntOverflow
+					}
+					if iNdEx >= l {
+						return io.ErrUnexpectedEOF
+					}
+					b := dAtA[iNdEx]
+					iNdEx++
+					packedLen |= int(b&0x7F) << shift
+					if b < 0x80 {
+						break
+					}
+				}
+				if packedLen < 0 {
+					return protohelpers.ErrInvalidLength
+				}
+				postIndex := iNdEx + packedLen
+				if postIndex < 0 {
+					return protohelpers.ErrInvalidLength
+				}
+				if postIndex > l {
+					return io.ErrUnexpectedEOF
+				}
+				var elementCount int
+				elementCount = packedLen / 8
+				if elementCount != 0 && len(m.DeclinedBy) == 0 {
+					m.DeclinedBy = make([]uint64, 0, elementCount)
+				}
+				for iNdEx < postIndex {
+					var v uint64
+					if (iNdEx + 8) > l {
+						return io.ErrUnexpectedEOF
+					}
+					v = uint64(binary.LittleEndian.Uint64(dAtA[iNdEx:]))
+					iNdEx += 8
+					m.DeclinedBy = append(m.DeclinedBy, v)
+				}
+			} else {
+				return fmt.Errorf("proto: wrong wireType = %d for field DeclinedBy", wireType)
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
