@@ -55,8 +55,8 @@ type Options struct {
 	// Owner is the name under which Run declares the jobs of Func and Define (see Declare). Keep it the
 	// same in all releases. Set it if different programs share a cluster. Default "program".
 	Owner string
-	// Revision is DeclareOptions.Revision for the jobs of Func and Define: a number that grows with the
-	// releases of the program. Default: the newest declaration counts.
+	// Revision is a number that grows with the releases of the program. If live nodes differ about a job of
+	// Func or Define, the definition with the highest revision applies. Default: that of the newest Run.
 	Revision uint64
 	// Concurrency is how many attempts run at once on this node. Further due executions wait by
 	// priority and age. In a cluster it is a limit, not a weight (Placement). Default 10,000.

@@ -187,32 +187,10 @@ func (s *Scheduler) DeclareWith(ctx context.Context, owner string, jobs []Job, o
 	if err := s.checkOwnerIsFree(owner); err != nil {
 		return Declared{}, err
 	}
-	return s.declare(ctx, owner, jobs, o, false)
-}
-
-// declare is DeclareWith for any owner, also that of Func and Define. For onlyAdd, see declaration.
-func (s *Scheduler) declare(ctx context.Context, owner string, jobs []Job, o DeclareOptions, onlyAdd bool) (Declared, error) {
-	c, err := s.beginCall(ctx, checkDeclare(owner, jobs, o))
+	d, err := s.checkDeclaration(ctx, owner, jobs, o)
 	if err != nil {
 		return Declared{}, err
 	}
-	if slices.ContainsFunc(jobs, func(j Job) bool { return j.keepsSecrets() }) {
-		// Catch up, because another node may have stored the secrets a moment ago.
-		if err := s.retryWhileLeaderless(ctx, func() error { return s.syncInCluster(ctx) }); err != nil {
-			return Declared{}, err
-		}
-	}
-	index, bad := s.checkList(jobs, owner)
-	if len(bad) > 0 {
-		return Declared{}, &DeclareError{Jobs: bad}
-	}
-	// A member that is too old refuses the list before its revision is announced.
-	at, highest := s.highestNeed(len(jobs), func(i int) need { return jobs[i].needs() })
-	if err := s.awaitMembers(ctx, highest); err != nil {
-		return Declared{}, fmt.Errorf("job %s: %w", jobs[at].ID, err)
-	}
-	d := c.newDeclaration(declaredList{owner: owner, jobs: jobs, index: index, options: o})
-	d.onlyAdd = onlyAdd
 	s.revisions.forgetOwner(owner) // the owner's previous list must not be repeated any more
 	if o.Revision > 0 && s.options.Cluster != nil {
 		// While another node has declared a higher Revision, the list is kept for later. By then
@@ -220,8 +198,37 @@ func (s *Scheduler) declare(ctx context.Context, owner string, jobs []Job, o Dec
 		d.jobs = slices.Clone(jobs)
 		return s.declareRevision(ctx, d)
 	}
-	err = s.retryWhileLeaderless(ctx, func() error { return d.apply(ctx) })
-	return d.report(err), c.fail(err)
+	return d.applyAndReport(ctx)
+}
+
+// checkDeclaration returns the declaration of a list that is valid, for any owner, also that of Func and Define.
+func (s *Scheduler) checkDeclaration(ctx context.Context, owner string, jobs []Job, o DeclareOptions) (*declaration, error) {
+	c, err := s.beginCall(ctx, checkDeclare(owner, jobs, o))
+	if err != nil {
+		return nil, err
+	}
+	if slices.ContainsFunc(jobs, func(j Job) bool { return j.keepsSecrets() }) {
+		// Catch up, because another node may have stored the secrets a moment ago.
+		if err := s.retryWhileLeaderless(ctx, func() error { return s.syncInCluster(ctx) }); err != nil {
+			return nil, err
+		}
+	}
+	index, bad := s.checkList(jobs, owner)
+	if len(bad) > 0 {
+		return nil, &DeclareError{Jobs: bad}
+	}
+	// A member that is too old refuses the list before its revision is announced.
+	at, highest := s.highestNeed(len(jobs), func(i int) need { return jobs[i].needs() })
+	if err := s.awaitMembers(ctx, highest); err != nil {
+		return nil, fmt.Errorf("job %s: %w", jobs[at].ID, err)
+	}
+	return c.newDeclaration(declaredList{owner: owner, jobs: jobs, index: index, options: o}), nil
+}
+
+// applyAndReport applies the list as soon as there is a leader.
+func (d *declaration) applyAndReport(ctx context.Context) (Declared, error) {
+	err := d.s.retryWhileLeaderless(ctx, func() error { return d.apply(ctx) })
+	return d.report(err), d.fail(err)
 }
 
 // report returns the result of a Declare call, and logs who has changed jobs. The lines about single jobs
@@ -278,7 +285,11 @@ type declaredList struct {
 type declaration struct {
 	declaredList
 	*call
-	onlyAdd  bool            // it removes nothing, and so need not read all stored jobs
+
+	// Func and Define share their owner with other nodes, and so apply only a part of their list.
+	removesNothing bool                                // then it need not read all stored jobs
+	skips          func(i int, stored *store.Job) bool // nil: it puts all jobs that differ
+
 	outcomes []jobOutcome    // of jobs
 	adopted  map[string]bool // as DeclareOptions.Adopt has decided
 	obsolete []obsolete      // jobs that are no longer declared, by ID
@@ -354,7 +365,7 @@ func (d *declaration) result(applyErr error) (out Declared) {
 // error, unless the caller adopts them.
 func (d *declaration) findChanges(ctx context.Context) error {
 	d.obsolete, d.adopted = nil, map[string]bool{}
-	if d.onlyAdd { // putCommand refuses the jobs of other owners, too
+	if d.removesNothing { // putCommand refuses the jobs of other owners, too
 		return nil
 	}
 	var foreign []OwnedJob
@@ -467,6 +478,9 @@ func (d *declaration) putJobs(ctx context.Context) error {
 // store. It fails if another owner has the job. It also notes for the result whether the job is added,
 // changed or unchanged.
 func (d *declaration) putCommand(ctx context.Context, i int, stored planner.StoredJob) (*raftfsm.Command, error) {
+	if d.skips != nil && d.skips(i, stored.Job) {
+		return nil, nil
+	}
 	if !d.mayChange(d.jobs[i].ID, stored.Job) {
 		taken := OwnedJob{Job: d.jobs[i].ID, Owner: ownerOf(stored.Job.Definition)}
 		return nil, fmt.Errorf("%w: somebody else has put the job meanwhile: %s", ErrConflict, taken)

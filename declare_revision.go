@@ -77,17 +77,22 @@ func (s *Scheduler) declareUnderLock(ctx context.Context, d *rememberedDeclarati
 	return 0, d.apply(ctx)
 }
 
-// recordRevision records which revision (release number of the program) the owner's stored jobs belong to. A
-// named lock serves as the record, with the revision as its Holder, so an update is a release and an
-// acquire. It is called before any job changes, so that other nodes also notice a half-applied list.
+// recordRevision records which revision (release number of the program) the owner's stored jobs belong to. It
+// is called before any job changes, so that other nodes also notice a half-applied list.
 func (s *Scheduler) recordRevision(ctx context.Context, owner string, revision uint64) error {
 	record, err := s.revisionRecord(owner)
 	if err != nil || record.GetHolder() == strconv.FormatUint(revision, 10) {
 		return err
 	}
+	return s.replaceLock(ctx, revisionRecordName(owner), record.GetToken(), s.agent.Incarnation(), strconv.FormatUint(revision, 10))
+}
+
+// replaceLock gives a lock that serves as a record to this node, with another text as its holder. token is the one
+// that it has now.
+func (s *Scheduler) replaceLock(ctx context.Context, name string, token, incarnation uint64, text string) error {
 	now := s.now().UnixNano()
-	release := &raftfsm.Release{Name: revisionRecordName(owner), Token: record.GetToken()}
-	acquire := &raftfsm.Acquire{Name: revisionRecordName(owner), Node: s.options.Node, Incarnation: s.agent.Incarnation(), Holder: strconv.FormatUint(revision, 10)}
+	release := &raftfsm.Release{Name: name, Token: token}
+	acquire := &raftfsm.Acquire{Name: name, Node: s.options.Node, Incarnation: incarnation, Holder: text}
 	results, err := s.proposeAll(ctx, []*raftfsm.Command{
 		{Now: now, Body: &raftfsm.Command_Release{Release: release}}, {Now: now, Body: &raftfsm.Command_Acquire{Acquire: acquire}},
 	})

@@ -34,10 +34,12 @@ func (s *Scheduler) Func(id string, schedule Schedule, fn func(context.Context) 
 // Unless the job sets Overlap or TriggerOverlap, no trigger is skipped: those without a Group run one
 // after the other.
 //
-// Run declares the jobs of all calls of Define and Func under Options.Owner, as [Scheduler.Declare]
-// does. So a function that leaves the code loses its job. If any of the calls has a mistake, Run starts
-// nothing, and returns all mistakes, each with the file and line of its call. There may be up to 5,000
-// calls. For a job for each customer, use Handle and Put.
+// Run declares the jobs of all calls of Define and Func under Options.Owner. A job exists as long as a
+// live node has it in its code, with the definition of the newest such node (Options.Revision). A payload
+// that one node cannot decode goes to the others, and uses no attempt; it fails if none can.
+//
+// If any of the calls has a mistake, Run starts nothing, and returns all mistakes, each with the file and
+// line of its call. There may be up to 5,000 calls. For a job for each customer, use Handle and Put.
 //
 // A call after Run has begun declares its job at once. Its mistake stops no other job: it is logged,
 // NodeStatus.Trouble shows it, and Run returns it at its end. The job has the label "chronos.late", and
@@ -58,7 +60,7 @@ func Define[T any](s *Scheduler, job Job, fn func(ctx context.Context, x Executi
 	s.define(d, func(ctx context.Context, x Execution) error {
 		payload, err := decodePayload[T](x.Payload)
 		if err != nil {
-			return Permanent(fmt.Errorf("payload of %s %w", x.Job, err))
+			return undecodable(fmt.Errorf("payload of %s %w", x.Job, err))
 		}
 		return fn(ctx, x, payload)
 	})
@@ -66,26 +68,27 @@ func Define[T any](s *Scheduler, job Job, fn func(ctx context.Context, x Executi
 }
 
 // TypedJob triggers a job whose payload is a T. [Define] returns it. Its methods are safe for concurrent
-// use, and work before Run: they store the job if Run has not.
+// use, and work before Run: they create the job if it is missing. Only Run changes it.
 type TypedJob[T any] struct {
 	s       *Scheduler
 	defined *definedJob
 }
 
 // Trigger is [Scheduler.Trigger] with a typed payload. Leave req.Payload nil.
-func (j *TypedJob[T]) Trigger(ctx context.Context, payload T, req TriggerRequest) (Execution, error) {
+func (j *TypedJob[T]) Trigger(ctx context.Context, payload T, req TriggerRequest) (x Execution, err error) {
 	if err := encodePayload(&req, payload); err != nil {
 		return Execution{}, err
 	}
-	if err := j.s.awaitDefined(ctx, j.defined); err != nil {
-		return Execution{}, err
-	}
-	return j.s.Trigger(ctx, j.defined.job.ID, req)
+	err = j.s.triggerDefined(ctx, j.defined, func() (_ bool, err error) {
+		x, err = j.s.Trigger(ctx, j.defined.job.ID, req)
+		return err == nil, err
+	})
+	return x, err
 }
 
 // TriggerAll is [Scheduler.TriggerAll] with typed payloads. request returns the options for one of
 // them, such as its Group. If it is nil, there are none.
-func (j *TypedJob[T]) TriggerAll(ctx context.Context, payloads []T, request func(T) TriggerRequest) ([]Execution, error) {
+func (j *TypedJob[T]) TriggerAll(ctx context.Context, payloads []T, request func(T) TriggerRequest) (stored []Execution, err error) {
 	requests := make([]TriggerRequest, len(payloads))
 	for i, payload := range payloads {
 		if request != nil {
@@ -95,10 +98,11 @@ func (j *TypedJob[T]) TriggerAll(ctx context.Context, payloads []T, request func
 			return nil, fmt.Errorf("trigger %d: %w", i, err)
 		}
 	}
-	if err := j.s.awaitDefined(ctx, j.defined); err != nil {
-		return nil, err
-	}
-	return j.s.TriggerAll(ctx, j.defined.job.ID, requests)
+	err = j.s.triggerDefined(ctx, j.defined, func() (_ bool, err error) {
+		stored, err = j.s.TriggerAll(ctx, j.defined.job.ID, requests)
+		return len(stored) > 0, err
+	})
+	return stored, err
 }
 
 // placeOfCall returns the file and line from which its caller was called.

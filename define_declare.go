@@ -8,11 +8,14 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/roster"
+	"github.com/chronos-go/chronos/store"
 )
 
 // Func and Define register a handler and add a job to one list. This file passes that list to Declare: when Run
 // starts, after each later call, and when a job is triggered before Run. Only Run knows that the list is
-// complete, so only its declarations remove jobs.
+// complete, and that this process runs them, so only its declarations change and remove jobs.
 
 const (
 	defaultOwner = "program"
@@ -34,8 +37,9 @@ const (
 // A definedJob is one call of Func or Define.
 type definedJob struct {
 	job     Job
-	place   string // file and line of the call
-	mistake error  // in the call itself; fixed once the job is in the list
+	place   string       // file and line of the call
+	mistake error        // in the call itself; fixed once the job is in the list
+	entry   roster.Entry // of a call without a mistake
 
 	refusal  error // why the stored state does not allow the job; definitions.mu guards it
 	declared atomic.Bool
@@ -53,12 +57,14 @@ func (d *definedJob) err() error {
 type definitions struct {
 	declaring chan struct{} // has a value while the list is being declared, so that an older list never comes last
 	added     chan struct{} // wakes Run after a late call
+	runSince  uint64        // roster.List.Since; declaring guards it
 
 	mu          sync.Mutex
 	all         []*definedJob
 	byID        map[string]*definedJob
 	ownerIsUsed bool          // the program has called Declare with Options.Owner
 	caughtUp    chan struct{} // closed when Run has dealt with the calls so far; nil unless Run runs
+	rosters     *roster.Reader
 }
 
 func newDefinitions() *definitions {
@@ -102,19 +108,34 @@ func (s *Scheduler) addDefined(d *definedJob, h Handler) <-chan struct{} {
 	if d.mistake == nil {
 		d.mistake = s.register(job.Handler, job.ID, h)
 	}
+	if l.caughtUp != nil {
+		if job.Labels == nil {
+			job.Labels = map[string]string{}
+		}
+		job.Labels[lateLabel] = "true"
+	}
+	if d.mistake == nil {
+		d.entry, d.mistake = s.entryOf(job)
+	}
 	l.all = append(l.all, d)
 	if l.caughtUp == nil {
 		return nil
 	}
-	if job.Labels == nil {
-		job.Labels = map[string]string{}
-	}
-	job.Labels[lateLabel] = "true"
 	select {
 	case l.added <- struct{}{}:
 	default:
 	}
 	return l.caughtUp
+}
+
+// entryOf returns a job as a roster has it.
+func (s *Scheduler) entryOf(job *Job) (roster.Entry, error) {
+	def, err := job.definitionReplacing(nil)
+	if err != nil {
+		return roster.Entry{}, err
+	}
+	def.Labels = withOwner(def.Labels, s.options.Owner)
+	return roster.NewEntry(job.ID, def), nil
 }
 
 func sharedOwner(field, owner string) error {
@@ -228,10 +249,19 @@ func (s *Scheduler) checkOwnerOf(id string) error {
 	return err
 }
 
-// declareDefined declares the jobs that have no mistake. removes decides about the owner's stored jobs that no call
-// names. With onlyAdd, it is asked only if the declaration is repeated because a newer revision has gone. done is
-// false if there was nothing to declare.
-func (s *Scheduler) declareDefined(ctx context.Context, removes func(stored Job) bool, onlyAdd bool) (done bool, err error) {
+// A definePass says which changes one declaration of the list makes.
+type definePass struct {
+	beginsRun bool
+	// puts reports whether a call replaces its stored job, which is nil if there is none. If it is nil, none does.
+	puts func(d *definedJob, stored *store.Job, all roster.All) bool
+	// removes decides about a stored job of the owner that no node has in its code. If it is nil, all stay.
+	removes func(stored Job, all roster.All) bool
+	// unless reports whether another declaration has made this one needless, while it waited for its turn.
+	unless func() bool
+}
+
+// declareDefined declares the jobs that have no mistake. done is false if there was nothing to declare.
+func (s *Scheduler) declareDefined(ctx context.Context, pass definePass) (done bool, err error) {
 	l := s.defined
 	select {
 	case l.declaring <- struct{}{}:
@@ -239,33 +269,80 @@ func (s *Scheduler) declareDefined(ctx context.Context, removes func(stored Job)
 	case <-ctx.Done():
 		return false, ctx.Err()
 	}
+	if pass.unless != nil && pass.unless() {
+		return false, nil
+	}
 	if err := s.checkDefined(ctx); err != nil {
 		return false, err
 	}
 	good, _ := l.split()
-	if len(good) == 0 || onlyAdd && good[len(good)-1].declared.Load() {
+	if len(good) == 0 {
 		return false, nil
 	}
-	_, err = s.declare(ctx, s.options.Owner, jobsOf(good), DeclareOptions{
-		Revision: s.options.Revision, Remove: func(stored Job) bool { return !l.has(stored.ID) && removes(stored) },
-	}, onlyAdd)
-	for _, d := range good {
-		d.declared.CompareAndSwap(false, err == nil)
+	var all roster.All
+	err = s.retryWhileLeaderless(ctx, func() (err error) {
+		all, err = s.publishRoster(ctx, pass.beginsRun)
+		return err
+	})
+	if err != nil {
+		return false, err
 	}
-	return err == nil, err
+	d, err := s.checkDeclaration(ctx, s.options.Owner, jobsOf(good), DeclareOptions{Revision: s.options.Revision, Remove: s.removerOf(pass)})
+	if err != nil {
+		return false, err
+	}
+	d.removesNothing = pass.removes == nil
+	d.skips = func(i int, stored *store.Job) bool { return pass.puts == nil || !pass.puts(good[i], stored, all) }
+	if _, err := d.applyAndReport(ctx); err != nil {
+		return false, err
+	}
+	for _, d := range good {
+		d.declared.Store(true)
+	}
+	return true, nil
 }
 
-// awaitDefined returns when a job is stored, or with the mistake of its call.
-func (s *Scheduler) awaitDefined(ctx context.Context, d *definedJob) error {
-	if d.declared.Load() {
-		return nil
+// removerOf returns DeclareOptions.Remove for a pass. It reads the rosters when it is first asked, because the search
+// among all jobs takes long enough for another node to start.
+func (s *Scheduler) removerOf(pass definePass) func(Job) bool {
+	rosters := sync.OnceValues(s.readRosters)
+	return func(stored Job) bool {
+		all, err := rosters()
+		inCode := s.defined.has(stored.ID) || all.Keep(roster.NewEntry(stored.ID, nil), stored.Handler)
+		return err == nil && !inCode && pass.removes(stored, all)
 	}
+}
+
+// triggerDefined calls trigger when the job of a call is stored, or returns the mistake of that call. trigger reports
+// whether it has stored anything.
+func (s *Scheduler) triggerDefined(ctx context.Context, d *definedJob, trigger func() (stored bool, err error)) error {
+	if !d.declared.Load() {
+		if err := s.createDefined(ctx, d, d.declared.Load); err != nil {
+			return err
+		}
+	}
+	stored, err := trigger()
+	if stored || !isRefusal(err) || !s.wasRemoved(d) {
+		return err
+	}
+	if err := s.createDefined(ctx, d, func() bool { return !s.wasRemoved(d) }); err != nil {
+		return err
+	}
+	_, err = trigger()
+	return err
+}
+
+// createDefined creates the job of d, and those of new calls, if they are missing. It changes none, because another
+// process may be the one that runs them. It returns the mistake of d.
+func (s *Scheduler) createDefined(ctx context.Context, d *definedJob, needless func() bool) error {
 	if err := cmp.Or(s.begin(ctx), s.defined.errorOf(d)); err != nil {
 		return err
 	}
-	ctx = WithActor(ctx, "") // whoever triggers is not the author of the jobs
-	if _, err := s.declareDefined(ctx, func(Job) bool { return false }, true); err != nil {
-		return err
-	}
-	return s.defined.errorOf(d)
+	_, err := s.declareDefined(WithActor(ctx, ""), definePass{ // whoever triggers is not the author of the jobs
+		unless: needless,
+		puts: func(other *definedJob, stored *store.Job, _ roster.All) bool {
+			return isMissing(stored) && (other == d || !other.declared.Load())
+		},
+	})
+	return cmp.Or(err, s.defined.errorOf(d))
 }

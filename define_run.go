@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync/atomic"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/internal/roster"
+	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -17,10 +19,17 @@ type definingRun struct {
 	began  time.Time
 	early  []*definedJob // the calls before Run
 
-	failed bool                 // the last try must be repeated
-	looked bool                 // it has looked for stored jobs that no call names
-	spared atomic.Bool          // one of them waits for a late call
-	logged map[*definedJob]bool // late calls with a mistake
+	declared  bool                 // the list at least once
+	failed    bool                 // the last try must be repeated
+	looked    bool                 // it has looked for stored jobs that no call names
+	lookAgain time.Time            // one of them waits for a late call until then; zero if none does
+	logged    map[*definedJob]bool // late calls with a mistake
+
+	// For settle:
+	sawUnlisted bool                 // a node without a roster was live at the last look
+	orphaning   []string             // it has looked for the jobs that these rosters have left behind
+	overruled   map[*definedJob]bool // at the last look, another node's definition applied
+	unsettled   lasting.Condition
 }
 
 // beginDefining makes further calls of Func and Define late ones. Call end after it.
@@ -32,7 +41,7 @@ func (s *Scheduler) beginDefining(starts *startRuns) *definingRun {
 	for _, d := range l.all {
 		d.refusal = nil // the state may have changed since the last Run
 	}
-	return &definingRun{s: s, starts: starts, began: time.Now(), early: slices.Clone(l.all), logged: map[*definedJob]bool{}}
+	return &definingRun{s: s, starts: starts, began: time.Now(), early: slices.Clone(l.all), logged: map[*definedJob]bool{}, overruled: map[*definedJob]bool{}}
 }
 
 // end lets late calls return that still wait.
@@ -61,67 +70,89 @@ func (r *definingRun) declareFirst(ctx context.Context) error {
 	return errors.Join(err, r.s.defined.errorOf(r.early...)) // another node may have taken a job meanwhile
 }
 
-// declare declares the jobs. It looks for jobs to remove the first time, and once more for those that it has spared.
+// declare puts the jobs for which no other node has a newer definition. The first time, it looks for jobs to remove.
 func (r *definingRun) declare(ctx context.Context) error {
-	graceIsOver := time.Since(r.began) >= lateGrace && r.spared.Swap(false)
-	if graceIsOver {
+	var highest uint64
+	pass := definePass{beginsRun: !r.declared, puts: func(d *definedJob, stored *store.Job, all roster.All) bool {
+		verdict := all.Decide(d.entry)
+		highest, r.sawUnlisted, r.overruled[d] = all.HighestRevision(), all.SomeUnlisted(), verdict == roster.Other
+		return verdict == roster.Own || isMissing(stored)
+	}}
+	if !r.looked {
+		pass.removes = r.removes
+	}
+	done, err := r.s.declareDefined(ctx, pass)
+	if !done {
+		return err
+	}
+	if o := &r.s.options; highest > o.Revision && !r.declared {
+		r.s.log.Warn("chronos: a live node has declared a higher revision; its definitions apply to the jobs that both have",
+			"owner", o.Owner, "node", o.Node, "revision", o.Revision, "higher_revision", highest)
+	}
+	r.declared, r.looked = true, true
+	return nil
+}
+
+// removes decides about a stored job that no node has named so far. If a program may be about to, the job stays until
+// lateGrace after the start of that program.
+func (r *definingRun) removes(stored Job, all roster.All) bool {
+	callsAreLate := len(r.early) == 0 || r.s.defined.count() > len(r.early)
+	switch mayComeLate := callsAreLate || stored.Labels[lateLabel] != "" || stored.State.Paused; {
+	case mayComeLate && time.Since(r.began) < lateGrace:
+		r.lookAgain = r.began.Add(lateGrace)
+	case mayComeLate && all.SomePublishedWithin(lateGrace, r.s.now()):
+		r.lookAgain = time.Now().Add(lateGrace / 2)
+	default:
+		return true
+	}
+	return false
+}
+
+// removeSpared looks once more at the jobs that have waited for a late call.
+func (r *definingRun) removeSpared(ctx context.Context) error {
+	r.lookAgain = time.Time{}
+	_, err := r.s.declareDefined(ctx, definePass{removes: r.removes})
+	if err != nil {
 		r.looked = false
 	}
-	done, err := r.s.declareDefined(ctx, r.removes, r.looked)
-	r.looked = r.looked || done
 	return err
 }
 
-// removes decides about a stored job that no call has named so far. If the program may be about to, the job stays
-// for lateGrace, and beyond that while another node has its function.
-func (r *definingRun) removes(stored Job) bool {
-	callsAreLate := len(r.early) == 0 || r.s.defined.count() > len(r.early)
-	switch mayComeLate := callsAreLate || stored.Labels[lateLabel] != "" || stored.State.Paused; {
-	case !mayComeLate:
-		return true
-	case time.Since(r.began) < lateGrace:
-		r.spared.Store(true)
-		return false
-	default:
-		return stored.Labels[lateLabel] == "" || !r.s.anotherNodeHas(stored.Handler)
-	}
-}
-
-// anotherNodeHas reports whether another live node has a handler, or may have it.
-func (s *Scheduler) anotherNodeHas(handler string) (found bool) {
-	err := s.view(func(r *store.Reader) error {
-		return r.Sessions(func(node string, session *store.Session) (bool, error) {
-			found = node != s.options.Node && !session.Expired && slices.Contains(session.Handlers, handler)
-			return !found, nil
-		})
-	})
-	return found || err != nil
-}
-
-// follow declares the jobs of late calls until ctx ends.
+// follow declares the jobs of late calls, and follows the other nodes, until ctx ends.
 func (r *definingRun) follow(ctx context.Context) {
 	for {
-		var again <-chan time.Time
-		switch {
-		case r.failed:
+		var again, graceIsOver, settle <-chan time.Time
+		if r.failed {
 			again = time.After(redeclarePause)
-		case r.spared.Load():
-			again = time.After(lateGrace - time.Since(r.began))
+		} else if r.declared && r.s.options.Cluster != nil {
+			settle = time.After(settleEvery)
+		}
+		if !r.lookAgain.IsZero() {
+			graceIsOver = time.After(time.Until(r.lookAgain))
 		}
 		select {
 		case <-r.s.defined.added:
+			r.noteResult(ctx, r.catchUp(ctx))
 		case <-again:
+			r.noteResult(ctx, r.catchUp(ctx))
+		case <-graceIsOver:
+			r.noteResult(ctx, r.removeSpared(ctx))
+		case <-settle:
+			if err := r.settle(ctx); ctx.Err() == nil {
+				r.unsettled.Retried(r.s.log, raftfsm.RetryLevel(err), err, cannotDeclare)
+			}
 		case <-ctx.Done():
 			return
 		}
-		r.noteResult(ctx, r.catchUp(ctx))
 	}
 }
+
+const cannotDeclare = "chronos: cannot declare the jobs of Func and Define yet; trying again"
 
 // noteResult notes whether a try has failed, and logs the first of a series that does.
 func (r *definingRun) noteResult(ctx context.Context, err error) {
 	if err != nil && !r.failed && ctx.Err() == nil {
-		r.s.log.Warn("chronos: cannot declare the jobs of Func and Define yet; trying again", "error", err)
+		r.s.log.Warn(cannotDeclare, "error", err)
 	}
 	r.failed = err != nil
 }

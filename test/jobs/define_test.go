@@ -440,43 +440,6 @@ func TestDeclareAndFuncCannotShareAnOwner(t *testing.T) {
 	})
 }
 
-func TestRevisionOfFuncs(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		c := rig.NewCluster(t, "a", "b", "c")
-		c.Change = func(o *chronos.Options) { o.Revision = map[string]uint64{"a": 2, "b": 1, "c": 1}[o.Node] }
-		c.Open(c.Names...)
-		defer c.CloseAll()
-		for _, name := range c.Names {
-			c.Nodes[name].Func(map[string]string{"a": "new", "b": "old", "c": "old"}[name], chronos.Every(time.Hour), nothing)
-			c.Run(name)
-			time.Sleep(2 * time.Second)
-		}
-		rig.WantSame(t, "jobs", ownedJobs(t, c.Nodes["b"]), []string{"new=program"})
-		c.Close("a")
-		time.Sleep(90 * time.Second)
-		rig.WantSame(t, "jobs after going back", ownedJobs(t, c.Nodes["b"]), []string{"old=program"})
-	})
-}
-
-// Replicas may define different jobs while they run, such as one for each tenant that they serve.
-func TestLateCallKeepsTheJobsOfOtherNodes(t *testing.T) {
-	t.Parallel()
-	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
-		for _, name := range []string{"a", "b"} {
-			c.Nodes[name].Func("of-"+name, chronos.Every(time.Hour), nothing)
-		}
-		time.Sleep(65 * time.Second)
-		rig.WantSame(t, "jobs", ownedJobs(t, c.Nodes["c"]), []string{"of-a=program", "of-b=program"})
-		c.Kill("b")
-		time.Sleep(20 * time.Second)
-		c.Nodes["a"].Func("more-of-a", chronos.Every(time.Hour), nothing) // Run has looked for jobs to remove before
-		rig.WantSame(t, "jobs after a further call", ownedJobs(t, c.Nodes["a"]), []string{"more-of-a=program", "of-a=program", "of-b=program"})
-		c.Nodes["c"].Func("of-c", chronos.Every(time.Hour), nothing)
-		rig.WantSame(t, "jobs without b", ownedJobs(t, c.Nodes["c"]), []string{"more-of-a=program", "of-a=program", "of-c=program"})
-	})
-}
-
 func TestDefinedJobThatAMemberDoesNotKnow(t *testing.T) {
 	rig.PlayOlder(t, 4, "c")
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {

@@ -1,0 +1,216 @@
+package roster
+
+import (
+	"errors"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// cluster has the records that rosters are read from, as the node "me" with revision 2 sees them.
+type cluster struct {
+	t       *testing.T
+	st      *store.Store
+	reader  Reader
+	removed map[string]bool
+}
+
+const prefix, myIncarnation = "owner/", 1
+
+func inCluster(t *testing.T, test func(c *cluster)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		st, err := store.Open(store.Options{InMemory: true, Logger: slog.New(slog.DiscardHandler), NoCompaction: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer st.Close()
+		c := &cluster{t: t, st: st, reader: Reader{Prefix: prefix, Node: "me", Revision: 2}, removed: map[string]bool{}}
+		c.publish("me", myIncarnation, 2, listOf(10, "job/mine"))
+		test(c)
+	})
+}
+
+// entry returns the entry of "job/description". Without a description, the call has a mistake.
+func entry(text string) Entry {
+	job, description, valid := strings.Cut(text, "/")
+	if !valid {
+		return NewEntry(job, nil)
+	}
+	return NewEntry(job, &store.Definition{Description: description})
+}
+
+func listOf(since uint64, jobs ...string) string {
+	list := List{Since: since}
+	for _, job := range jobs {
+		list.Entries = append(list.Entries, entry(job))
+	}
+	return list.String()
+}
+
+func (c *cluster) write(change func(*store.Tx) error) {
+	c.t.Helper()
+	tx := c.st.Begin()
+	if err := errors.Join(change(tx), tx.Commit()); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func (c *cluster) session(node string, sess *store.Session) {
+	c.write(func(tx *store.Tx) error { return tx.PutSession(node, sess) })
+}
+
+// publish starts an incarnation of a node, and gives it a lock. The token is the incarnation.
+func (c *cluster) publish(node string, incarnation, revision uint64, holder string) {
+	c.session(node, &store.Session{Incarnation: incarnation, Features: raftfsm.Level6, Handlers: []string{"handler"}})
+	lock := &store.Held{Node: node, Incarnation: incarnation, Token: incarnation, Holder: holder, At: time.Now().UnixNano()}
+	c.write(func(tx *store.Tx) error { return tx.PutHeld(LockName(prefix, revision, incarnation), lock) })
+}
+
+func (c *cluster) expire(node string, incarnation uint64) {
+	c.session(node, &store.Session{Incarnation: incarnation, Features: raftfsm.Level6, Expired: true})
+}
+
+func (c *cluster) read() (all All) {
+	c.t.Helper()
+	err := c.st.View(func(r *store.Reader) (err error) {
+		all, err = c.reader.Read(r, LockName(prefix, 2, myIncarnation), func(node string) bool { return !c.removed[node] })
+		return err
+	})
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return all
+}
+
+func (c *cluster) obsolete() (tokens []uint64) {
+	for _, release := range c.read().Obsolete() {
+		tokens = append(tokens, release.Token)
+	}
+	return tokens
+}
+
+func TestWhoseDefinitionApplies(t *testing.T) {
+	type other struct {
+		revision uint64
+		holder   string
+	}
+	for name, tc := range map[string]struct {
+		others []other // the nodes x and y
+		want   Verdict
+	}{
+		"alone":                      {nil, Own},
+		"earlier run":                {[]other{{2, listOf(9, "job/theirs")}}, Own},
+		"later run":                  {[]other{{2, listOf(11, "job/theirs")}}, Other},
+		"at once: the name decides":  {[]other{{2, listOf(10, "job/theirs")}}, Other},
+		"the same definition":        {[]other{{2, listOf(11, "job/mine")}}, Same},
+		"higher revision":            {[]other{{3, listOf(9, "job/theirs")}}, Other},
+		"lower revision":             {[]other{{1, listOf(11, "job/theirs")}}, Own},
+		"it lacks the job":           {[]other{{3, listOf(11, "else/theirs")}}, Own},
+		"it only triggers":           {[]other{{3, listOf(0, "job/theirs")}}, Own},
+		"its call has a mistake":     {[]other{{3, listOf(11, "job")}}, Own},
+		"the newest of two, first":   {[]other{{2, listOf(12, "job/mine")}, {2, listOf(11, "job/theirs")}}, Same},
+		"the newest of two, last":    {[]other{{2, listOf(11, "job/mine")}, {2, listOf(12, "job/theirs")}}, Other},
+		"no list, higher revision":   {[]other{{3, "uuid"}}, Other},
+		"no list, the same revision": {[]other{{2, "uuid"}}, Own},
+	} {
+		inCluster(t, func(c *cluster) {
+			for i, o := range tc.others {
+				c.publish("xy"[i:i+1], uint64(2+i), o.revision, o.holder)
+			}
+			if got := c.read().Decide(entry("job/mine")); got != tc.want {
+				c.t.Errorf("%s: %d, want %d", name, got, tc.want)
+			}
+		})
+	}
+}
+
+func TestWhenANodeHasGone(t *testing.T) {
+	for name, tc := range map[string]struct {
+		then func(c *cluster)
+		gone bool
+	}{
+		"just now":                {func(*cluster) {}, false},
+		"almost a minute ago":     {func(*cluster) { time.Sleep(RestartTakes - 1) }, false},
+		"a minute ago":            {func(*cluster) { time.Sleep(RestartTakes) }, true},
+		"it has left the cluster": {func(c *cluster) { c.removed["x"] = true }, true},
+		"it runs other code":      {func(c *cluster) { c.publish("x", 3, 2, listOf(12, "else/1")) }, true},
+		"it has only triggered":   {func(c *cluster) { c.publish("x", 3, 2, listOf(0, "else/1")) }, false},
+		"another node starts":     {func(c *cluster) { c.publish("y", 3, 2, listOf(12, "else/1")) }, false},
+	} {
+		inCluster(t, func(c *cluster) {
+			c.publish("x", 2, 3, listOf(11, "job/theirs", "theirs/1"))
+			c.expire("x", 2)
+			c.read()
+			tc.then(c)
+			all := c.read()
+			if kept, orphaning := all.Keep(entry("theirs"), ""), all.Orphaning(); kept == tc.gone || (len(orphaning) == 1) != tc.gone {
+				c.t.Errorf("%s: its job is kept: %v; orphaning: %v", name, kept, orphaning)
+			}
+			if all.Decide(entry("job/mine")) != Own || all.HighestRevision() != 2 || !all.Made(entry("job/theirs")) || all.Made(entry("job/by hand")) {
+				c.t.Errorf("%s: the definitions are misjudged", name)
+			}
+		})
+	}
+}
+
+// The search for jobs to remove reads all jobs, so an ordinary deployment must not cause it.
+func TestJobsThatOthersHaveAreNoOrphans(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.publish("x", 2, 2, listOf(5, "job/old", "shared/1"))
+		c.publish("y", 3, 2, listOf(0, "shared"))
+		c.expire("x", 2)
+		c.removed["x"] = true
+		if got := c.read().Orphaning(); len(got) > 0 {
+			c.t.Errorf("orphaning: %v", got)
+		}
+	})
+}
+
+func TestNodesWithoutARoster(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		want := func(when string, unlisted, keepsItsHandler, keepsAny bool) {
+			c.t.Helper()
+			all := c.read()
+			got := []bool{all.SomeUnlisted(), all.Keep(entry("a"), "handler"), all.Keep(entry("a"), "else")}
+			if !slices.Equal(got, []bool{unlisted, keepsItsHandler, keepsAny}) || all.SomePublishedWithin(time.Minute, time.Now()) {
+				c.t.Errorf("%s: %v", when, got)
+			}
+		}
+		c.session("x", &store.Session{Features: raftfsm.Level6, Handlers: []string{"handler"}})
+		want("a node that only has the handler", false, false, false)
+		c.session("x", &store.Session{Features: raftfsm.Level5, Handlers: []string{"handler"}})
+		want("an older release", true, true, false)
+		c.session("x", &store.Session{Features: raftfsm.Level5, Handlers: []string{"handler"}, Expired: true})
+		want("without it", false, false, false)
+		c.publish("x", 2, 2, "uuid")
+		want("a list with the same revision", true, true, false)
+		c.publish("x", 3, 3, "uuid")
+		want("a list with a higher revision", true, true, true)
+		c.expire("x", 3)
+		want("without that", false, false, false)
+	})
+}
+
+func TestEndedRostersAreRemoved(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.publish("me", 2, 2, listOf(5, "job/mine"))
+		c.publish("me", 3, 2, listOf(6, "job/old"))
+		c.publish("me", myIncarnation, 2, listOf(10, "job/mine"))
+		c.publish("x", 4, 2, listOf(7, "job/mine"))
+		c.publish("y", 5, 2, listOf(8, "job/mine"))
+		c.expire("x", 4)
+		for _, want := range [][]uint64{{2}, {2}, {2, 3, 4}} {
+			if got := c.obsolete(); !slices.Equal(got, want) {
+				c.t.Errorf("at %v: %v, want %v", time.Now(), got, want)
+			}
+			time.Sleep(keepEnded / 2)
+		}
+	})
+}

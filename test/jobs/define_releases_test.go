@@ -1,0 +1,356 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+)
+
+// code has the jobs of one release of a program. "report/2" is the job report with the description 2.
+type code []string
+
+func (r code) define(s *chronos.Scheduler) map[string]*chronos.TypedJob[order] {
+	jobs := map[string]*chronos.TypedJob[order]{}
+	for _, job := range r {
+		id, description, _ := strings.Cut(job, "/")
+		jobs[id] = chronos.Define(s, chronos.Job{ID: id, Description: description}, noOrder)
+	}
+	return jobs
+}
+
+// deploy starts nodes with a release.
+func (r code) deploy(c *rig.Cluster, names ...string) {
+	c.T.Helper()
+	c.Open(names...)
+	for _, name := range names {
+		r.define(c.Nodes[name])
+		c.Run(name)
+		time.Sleep(time.Second)
+	}
+}
+
+// wantStored fails the test unless the stored jobs are those of a release.
+func wantStored(c *rig.Cluster, when string, want ...string) {
+	c.T.Helper()
+	var got []string
+	for j, err := range c.LeaderNode().Jobs(c.T.Context(), nil) {
+		if err != nil {
+			c.T.Fatal(err)
+		}
+		got = append(got, strings.TrimSuffix(j.ID+"/"+j.Description, "/"))
+	}
+	rig.WantSame(c.T, "jobs "+when, got, want)
+}
+
+// inDeployment runs a test with ephemeral nodes. The number in the name of a node is its revision.
+func inDeployment(t *testing.T, test func(t *testing.T, f *rig.Fleet)) {
+	t.Helper()
+	rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
+		f.Adjust = func(o *chronos.Options) {
+			o.Dir, o.InMemory, o.Cluster.Ephemeral = "", true, true
+			_, _ = fmt.Sscanf(o.Node[1:], "%d", &o.Revision)
+		}
+		test(t, f)
+	})
+}
+
+func edit(t *testing.T, s *chronos.Scheduler, id, description string) {
+	t.Helper()
+	job, err := s.Get(t.Context(), id)
+	if job.Description = description; err == nil {
+		_, err = s.Put(t.Context(), job)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// goneAfter is enough time for the others to notice that an ephemeral node was killed.
+const goneAfter = 15 * time.Second
+
+func TestRollbackKeepsTheJobsOfTheOldNodes(t *testing.T) {
+	t.Parallel()
+	for name, nodes := range map[string][]string{"no revisions": {"a", "b", "c", "n"}, "revisions": {"a1", "b1", "c1", "n2"}} {
+		t.Run(name, func(t *testing.T) {
+			inDeployment(t, func(t *testing.T, f *rig.Fleet) {
+				code{"deleted", "edited/1", "report", "shared/1", "tuned/1"}.deploy(f.Cluster, nodes[:3]...)
+				s := f.Nodes[nodes[0]]
+				if err := s.Pause(t.Context(), "report", "it charges twice"); err != nil {
+					t.Fatal(err)
+				}
+				code{"deleted", "edited/1", "report-v2", "shared/2", "tuned/2"}.deploy(f.Cluster, nodes[3])
+				edit(t, s, "edited", "by hand")
+				edit(t, s, "tuned", "2, by hand")
+				if err := s.Delete(t.Context(), "deleted"); err != nil {
+					t.Fatal(err)
+				}
+				time.Sleep(5 * time.Second)
+				wantStored(f.Cluster, "beside the new node", "edited/by hand", "report", "report-v2", "shared/2", "tuned/2, by hand")
+
+				f.Crash(nodes[3])
+				time.Sleep(goneAfter)
+				wantStored(f.Cluster, "after the rollback", "edited/by hand", "report", "shared/1", "tuned/1")
+				if j, err := s.Get(t.Context(), "report"); err != nil || !j.State.Paused || j.Version != 1 {
+					t.Errorf("report is at version %d, paused: %v (%v)", j.Version, j.State.Paused, err)
+				}
+				edit(t, s, "shared", "by hand")
+				time.Sleep(5 * time.Second)
+				wantStored(f.Cluster, "after another edit", "edited/by hand", "report", "shared/by hand", "tuned/1")
+			})
+		})
+	}
+}
+
+func TestRenameRollsOutUnderTriggers(t *testing.T) {
+	t.Parallel()
+	inDeployment(t, func(t *testing.T, f *rig.Fleet) {
+		code{"mail", "shared/1"}.deploy(f.Cluster, "a", "b", "c")
+		for i, old := range []string{"a", "b", "c"} {
+			code{"email", "shared/2"}.deploy(f.Cluster, "xyz"[i:i+1])
+			time.Sleep(8 * time.Second)
+			x, err := f.Nodes[old].Trigger(t.Context(), "mail", chronos.TriggerRequest{})
+			if err == nil {
+				x, err = f.Nodes[old].Wait(t.Context(), x.ID)
+			}
+			if err != nil || x.Status != chronos.StatusSucceeded {
+				t.Fatalf("trigger on %s: %s (%v)", old, rig.RecordText(x), err)
+			}
+			wantStored(f.Cluster, "during the rollout", "email", "mail", "shared/2")
+			f.Stop(old)
+		}
+		time.Sleep(8 * time.Second)
+		wantStored(f.Cluster, "after the rollout", "email", "shared/2")
+		if j, err := f.LeaderNode().Get(t.Context(), "shared"); err != nil || j.Version != 2 {
+			t.Errorf("shared is at version %d (%v)", j.Version, err)
+		}
+	})
+}
+
+// An old node that restarts makes the newest call, which counts unless its revision is lower.
+func TestWhoseDefinitionApplies(t *testing.T) {
+	t.Parallel()
+	inDeployment(t, func(t *testing.T, f *rig.Fleet) {
+		code{"job/first"}.deploy(f.Cluster, "a2", "b2", "c2")
+		code{"job/lower", "own"}.deploy(f.Cluster, "d1")
+		wantStored(f.Cluster, "beside a lower revision", "job/first", "own")
+		if !strings.Contains(f.Log("d1"), "higher_revision=2") || strings.Contains(f.Log("c2"), "higher_revision") {
+			t.Errorf("the log of the lower revision:\n%s", f.Log("d1"))
+		}
+		code{"job/second"}.deploy(f.Cluster, "z2")
+		code{"job/third"}.deploy(f.Cluster, "e2")
+		time.Sleep(3 * time.Second)
+		wantStored(f.Cluster, "after the newest call", "job/third", "own")
+		f.Stop("e2")
+		time.Sleep(8 * time.Second)
+		wantStored(f.Cluster, "without the newest node", "job/second", "own")
+	})
+}
+
+// A member that is down may be restarting, and removing its job would lose the job's state.
+func TestJobOutlastsTheRestartOfItsNode(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := rig.NewCluster(t, "a", "b", "c")
+		defer c.CloseAll()
+		c.Open(c.Names...)
+		for name, jobs := range map[string]code{"a": {"shared/1"}, "b": {"of-b"}, "c": {"of-c"}} {
+			jobs.define(c.Nodes[name])
+			c.Run(name)
+		}
+		time.Sleep(time.Second)
+		c.Close("c")
+		code{"new-of-c", "shared/2"}.deploy(c, "c")
+		wantStored(c, "after a restart with other code", "new-of-c", "of-b", "shared/2")
+
+		c.Close("c")
+		time.Sleep(50 * time.Second)
+		wantStored(c, "while c is down", "new-of-c", "of-b", "shared/1")
+		time.Sleep(20 * time.Second)
+		wantStored(c, "when c has been down for a minute", "of-b", "shared/1")
+	})
+}
+
+// Replicas may define different jobs while they run, such as one for each tenant that they serve.
+func TestLateJobWaitsForTheCallOfANewNode(t *testing.T) {
+	t.Parallel()
+	inDeployment(t, func(t *testing.T, f *rig.Fleet) {
+		code{"early"}.deploy(f.Cluster, "a", "b", "c")
+		code{"comes-again", "leaves"}.define(f.Nodes["c"])
+		time.Sleep(time.Minute)
+		code{"early"}.deploy(f.Cluster, "d")
+		f.Stop("c")
+		time.Sleep(20 * time.Second)
+		code{"comes-again"}.define(f.Nodes["d"])
+		wantStored(f.Cluster, "in the first minute of d", "comes-again", "early", "leaves")
+		time.Sleep(45 * time.Second)
+		wantStored(f.Cluster, "after that minute", "comes-again", "early")
+		if j, err := f.Nodes["d"].Get(t.Context(), "comes-again"); err != nil || j.Version != 1 {
+			t.Errorf("the job is at version %d (%v)", j.Version, err)
+		}
+	})
+}
+
+func TestOnlyRunChangesAJob(t *testing.T) {
+	t.Parallel()
+	inDeployment(t, func(t *testing.T, f *rig.Fleet) {
+		code{"mail/workers"}.deploy(f.Cluster, "a1", "b1", "c1")
+		f.Open("w2")
+		web := code{"mail/web", "sms/web"}.define(f.Nodes["w2"])
+		if _, err := web["mail"].Trigger(t.Context(), order{}, chronos.TriggerRequest{}); err != nil {
+			t.Fatal(err)
+		}
+		wantStored(f.Cluster, "after a trigger", "mail/workers", "sms/web")
+		code{"mail/new workers"}.deploy(f.Cluster, "d1")
+		time.Sleep(3 * time.Second)
+		wantStored(f.Cluster, "after the start of a worker", "mail/new workers", "sms/web")
+		f.Stop("w2")
+		time.Sleep(8 * time.Second)
+		wantStored(f.Cluster, "without the process that triggers", "mail/new workers")
+	})
+}
+
+func TestTriggerBeforeRunChangesNoJob(t *testing.T) {
+	t.Parallel()
+	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+		code{"mail/1"}.define(r.Scheduler)
+		r.Start()
+		r.StopFor(time.Second)
+		_, err := code{"mail/2"}.define(r.Scheduler)["mail"].Trigger(r.Ctx, order{}, chronos.TriggerRequest{})
+		r.Must(err)
+		before := r.MustGet("mail").Description
+		r.Start()
+		rig.WantSame(t, "descriptions before and after Run", []string{before, r.MustGet("mail").Description}, []string{"1", "2"})
+	})
+}
+
+// A node that declares a list knows nothing of rosters, just as one of an older release of Chronos.
+func TestJobsReturnAfterANodeWithoutARoster(t *testing.T) {
+	rig.PlayOlder(t, 5, "o")
+	inDeployment(t, func(t *testing.T, f *rig.Fleet) {
+		f.Replicas = 4
+		f.Open("a", "b", "w", "o")
+		old, ctx := f.Nodes["o"], t.Context()
+		declareOld := func() {
+			if _, err := old.Declare(ctx, "program", []chronos.Job{{ID: "old", Handler: "h"}, {ID: "shared", Handler: "shared", Description: "0"}}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		declareOld()
+		f.Run("o", "h")
+		time.Sleep(time.Second)
+		for _, name := range []string{"a", "b"} {
+			code{"new", "shared/1"}.define(f.Nodes[name])
+			f.Run(name)
+		}
+		web := code{"web"}.define(f.Nodes["w"])["web"]
+		trigger := func() error {
+			_, err := web.TriggerAll(ctx, []order{{}}, func(order) chronos.TriggerRequest { return chronos.TriggerRequest{Group: "g"} })
+			_, cancelErr := old.CancelAll(ctx, chronos.Query{Job: "web"})
+			return errors.Join(err, cancelErr)
+		}
+		if err := trigger(); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(3 * time.Second)
+		wantStored(f.Cluster, "beside the old node", "new", "old", "shared/1", "web")
+
+		declareOld()
+		time.Sleep(3 * time.Second)
+		if err := trigger(); err != nil {
+			t.Fatal(err)
+		}
+		wantStored(f.Cluster, "after it has declared again", "new", "old", "shared/0", "web")
+		if err := old.Delete(ctx, "web"); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		rig.WantError(t, trigger(), chronos.ErrNotFound) // a person has deleted it
+		f.Stop("o")
+		time.Sleep(8 * time.Second)
+		wantStored(f.Cluster, "without it", "new", "shared/1")
+	})
+}
+
+// A node that was cut off finds its job retired, or removed.
+func TestJobReturnsWithItsNode(t *testing.T) {
+	t.Parallel()
+	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+		code{"shared/1"}.define(c.Nodes["a"])
+		code{"of-c", "shared/2"}.define(c.Nodes["c"])
+		c.Net.Isolate("addr-c")
+		time.Sleep(75 * time.Second)
+		wantStored(c, "without c", "shared/1")
+		c.Net.Join("addr-c")
+		time.Sleep(20 * time.Second)
+		wantStored(c, "with c", "of-c", "shared/2")
+	})
+}
+
+func TestPayloadGoesToANodeThatCanDecodeIt(t *testing.T) {
+	type before struct{ Order int }
+	type after struct{ Order string }
+	for _, level := range []uint32{5, 6} {
+		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
+			rig.PlayOlder(t, level, "a", "b", "c")
+			rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+				job := chronos.Job{ID: "charge", Delivery: chronos.AtMostOnce}
+				attempts := map[string]int{"c": 1, "none": 1}
+				if level < 6 {
+					job.Retry.MaxAttempts, attempts = 25, map[string]int{"c": 3, "none": 3}
+				}
+				chronos.Define(c.Nodes["a"], job, ignore[before])
+				if err := c.Nodes["b"].Handle("charge", chronos.JSON(ignore[before])); err != nil {
+					t.Fatal(err)
+				}
+				charge := chronos.Define(c.Nodes["c"], job, ignore[after])
+				ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+				defer cancel()
+				items, err := charge.TriggerAll(ctx, []after{{"1"}, {"2"}, {"3"}}, nil)
+				poison, poisonErr := c.Nodes["a"].Trigger(ctx, "charge", chronos.TriggerRequest{Payload: []byte("7")})
+				if err = errors.Join(err, poisonErr); err != nil {
+					t.Fatal(err)
+				}
+				for _, x := range items {
+					if x, err = c.Nodes["c"].Wait(ctx, x.ID); err != nil || x.Status != chronos.StatusSucceeded || x.Attempt > attempts["c"] || x.Error != "" {
+						t.Errorf("%s, %q (%v)", rig.RecordText(x), x.Error, err)
+					}
+				}
+				x, err := c.Nodes["c"].Wait(ctx, poison.ID)
+				if err != nil || x.Status != chronos.StatusFailed || x.Attempt != attempts["none"] || !strings.Contains(x.Error, "payload of charge is not a") {
+					t.Errorf("what no node can decode: %s, %q (%v)", rig.RecordText(x), x.Error, err)
+				}
+				if got := c.Nodes["c"].Status().Level; got != int(level) {
+					t.Errorf("level %d", got)
+				}
+			})
+		})
+	}
+}
+
+// The error of a function that was called is its own, even if it is permanent.
+func TestPermanentErrorGoesToNoOtherNode(t *testing.T) {
+	t.Parallel()
+	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+		called := make(chan string, 3)
+		for _, name := range c.Names {
+			c.Nodes[name].Func("job", chronos.Schedule{}, func(context.Context) error {
+				called <- name
+				return chronos.Permanent(errors.New("no such customer"))
+			})
+		}
+		if _, err := c.Nodes["a"].Trigger(t.Context(), "job", chronos.TriggerRequest{}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		if len(called) != 1 {
+			t.Errorf("%d calls", len(called))
+		}
+	})
+}
