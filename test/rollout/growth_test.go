@@ -51,7 +51,7 @@ func growKilledAt(t *testing.T, step int) (killed bool) {
 	f.made = 2
 	f.awaitReady(f.running...)
 	f.settle()
-	f.verify()
+	f.verify(1)
 	f.end(syscall.SIGKILL, f.running...)
 	return killed
 }

@@ -47,6 +47,7 @@ type node struct {
 	Secrets                       []string
 	Heartbeat                     time.Duration
 	Idle                          bool // it triggers nothing
+	Release                       int  // see defineRelease; 0 is none
 	KillAt                        int  // the number of the step at which it kills itself; 0 is none
 }
 
@@ -55,12 +56,14 @@ type event struct {
 	Acknowledged string // the ID of an execution
 	Started      int64  // a due time
 	KilledAt     string // a step
+	Fault        string // what must never happen
 	Report       *report
 }
 
 // report is what a node knows.
 type report struct {
 	Members, Voters int
+	Jobs            []string      // see definedJobs
 	Records         map[int64]int // by due time
 	Executions      map[string]bool
 	Waiting         int // triggers for tomorrow
@@ -125,6 +128,7 @@ func (n node) run(ctx context.Context) (err error) {
 			emit(event{Report: reportOf(ctx, s, lines.Text() == "all")})
 		}
 	}()
+	n.defineRelease(ctx, s)
 	emit(event{Ready: true})
 	return s.Run(ctx)
 }
@@ -162,13 +166,16 @@ func reportOf(ctx context.Context, s *chronos.Scheduler, withHistory bool) *repo
 			r.Voters++
 		}
 	}
-	if !withHistory {
+	if r.Jobs = definedJobs(ctx, s); !withHistory {
 		return r
 	}
 	for x := range s.Executions(ctx, chronos.Query{Job: "work"}) {
 		if r.Executions[x.ID] = true; !x.Final() && time.Until(x.At) > time.Hour {
 			r.Waiting++
 		}
+	}
+	for x := range s.Executions(ctx, chronos.Query{Job: "charge"}) {
+		r.Executions[x.ID] = true
 	}
 	for x := range s.Executions(ctx, chronos.Query{Job: "tick"}) {
 		for i := range x.Count {

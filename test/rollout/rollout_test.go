@@ -36,6 +36,7 @@ type fleet struct {
 	secrets []string
 	idle    bool // see node.Idle
 	killAt  int  // for the next process: see node.KillAt
+	release int  // for the next processes: see node.Release
 	made    int
 	running []*process // oldest first
 
@@ -62,7 +63,7 @@ func (f *fleet) launch(name string, alone bool) *process {
 	}
 	p := &process{port: l.Addr().(*net.TCPAddr).AddrPort().Port(), ready: make(chan struct{}), reports: make(chan *report, 1), ended: make(chan struct{})}
 	p.node = node{Dir: filepath.Join(f.dir, name), Name: name, NameServer: f.dns.conn.LocalAddr().String(), Secrets: f.secrets, Heartbeat: *heartbeat}
-	p.Idle, p.KillAt, f.killAt = f.idle, f.killAt, 0
+	p.Idle, p.Release, p.KillAt, f.killAt = f.idle, f.release, f.killAt, 0
 	if _ = l.Close(); !alone {
 		p.Listen = l.Addr().String()
 		f.dns.list(p.port, true)
@@ -97,6 +98,8 @@ func (f *fleet) note(p *process, e event) {
 		p.reports <- e.Report
 	case e.KilledAt != "":
 		f.t.Logf("%s is killed at %s", p.Name, e.KilledAt)
+	case e.Fault != "":
+		f.t.Errorf("%s: %s", p.Name, e.Fault)
 	case e.Started != 0:
 		f.started[e.Started]++
 	default:
@@ -220,12 +223,13 @@ func TestRollouts(t *testing.T) {
 			f.settle()
 		}
 	}
-	f.verify()
+	f.verify(1)
 	f.end(syscall.SIGTERM, f.running...)
 }
 
-// verify checks that no acknowledged write is lost, and that each due time has one record.
-func (f *fleet) verify() {
+// verify checks that no acknowledged write is lost, and that each due time has one record. waiting is how many
+// triggers a single process has left for tomorrow.
+func (f *fleet) verify(waiting int) {
 	t := f.t
 	f.mu.Lock()
 	acknowledged, started := slices.Clone(f.acknowledged), maps.Clone(f.started)
@@ -236,8 +240,8 @@ func (f *fleet) verify() {
 			t.Errorf("%s is lost", id)
 		}
 	}
-	if r.Waiting != 1 {
-		t.Errorf("%d triggers of the single process wait, want 1", r.Waiting)
+	if r.Waiting != waiting {
+		t.Errorf("%d triggers of the single process wait, want %d", r.Waiting, waiting)
 	}
 	dueTimes := slices.Sorted(maps.Keys(started))
 	first, last := dueTimes[0], dueTimes[len(dueTimes)-1]
