@@ -304,6 +304,7 @@ func (s *Scheduler) close() error {
 	if running {
 		<-runDone
 	}
+	s.node.BeginStop(0)
 	s.agent.EndAnnouncement() // the drain may still be trying to commit that this node takes no attempts
 	s.releaseLocks(s.locks.loseAll(ErrClosed))
 	s.revisions.stopWatchers()

@@ -1,7 +1,9 @@
 package raftfsm
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -10,14 +12,61 @@ import (
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 )
 
+// A node leaves in two steps. When its stop begins, it has that written into its seat, so that every leader knows
+// it. It then loses its leadership and its vote to members that run on, and a kill takes neither with it. It stays
+// a member, so that it can commit the results of its attempts. When it closes, it asks the leader whether it may go.
+
+// BeginStop tells the cluster that this node may end within limit, or at any time if that is 0. The node hands over
+// its leadership and its vote in the background. After limit, it counts as a node that runs on.
+func (n *Node) BeginStop(limit time.Duration) {
+	var ends time.Time
+	if limit > 0 {
+		ends = time.Now().Add(limit)
+	}
+	n.seats.stopEnds.Store(&ends)
+	n.seats.wakeUp()
+}
+
+// EndStop undoes BeginStop.
+func (n *Node) EndStop() {
+	if n.seats.stopEnds.Swap(nil) != nil {
+		n.seats.wakeUp()
+	}
+}
+
+// isStopping reports whether BeginStop is in force.
+func (n *Node) isStopping() bool {
+	ends := n.seats.stopEnds.Load()
+	return ends != nil && (ends.IsZero() || time.Now().Before(*ends))
+}
+
+// yieldIfStopping transfers the leadership of a node that drains, if a voter stays. The caller holds the lock of
+// the seats.
+func (n *Node) yieldIfStopping() error {
+	if !n.isStopping() || n.leaving.Load() {
+		return nil
+	}
+	members := n.standings()
+	if !slices.ContainsFunc(members, func(m standing) bool { return m.self && m.stopping }) {
+		return nil
+	}
+	if successor := n.successorAmong(members); successor != "" {
+		return n.transferTo(successor)
+	}
+	return nil
+}
+
 // letDepart notes on the leader that a node is closing, and finds another voter for it. decide gets the
 // standing of all members afterwards.
 func (n *Node) letDepart(node string, decide func([]standing) (mayClose bool)) (mayClose bool, err error) {
 	err = n.changeSeats(func() error {
-		d := n.seats.departures[node]
-		if d.lastAsked, d.gone = time.Now(), false; d.began.IsZero() {
-			d.began = d.lastAsked
+		// While a node waits, the others may have gone without a word to this leader.
+		if _, waits := n.seats.departures[node]; !waits {
+			n.seats.noteDeparture()
+		} else if time.Since(n.seats.roll.at) > n.cfg.Cluster.heartbeat() {
+			n.callRollOfVoters()
 		}
+		d := departure{lastAsked: time.Now()}
 		n.seats.departures[node] = d
 		if err := n.adjustSeats(); err != nil {
 			return err
@@ -60,27 +109,29 @@ const departEvery = 25 * time.Millisecond
 func (n *Node) Depart(limit time.Duration) (mayBeLast bool) {
 	c := n.cfg.Cluster
 	n.leaving.Store(true)
-	couldTakeVote := func(s raft.Server) bool {
-		return s.Suffrage != raft.Voter && storage.SeatOf(s).Traits.Has(storage.Managed)
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	defer n.lingerForFollowers(ctx)
+	left := make(chan bool, 1)
+	n.tasks.Go(func() { left <- n.handOver(ctx, limit) }) // Raft's calls have no context; they end with Close
+	select {
+	case ok := <-left:
+		n.left.Store(ok && c.Ephemeral)
+	case <-ctx.Done():
 	}
-	if c.Ephemeral || c.traits() != "" && slices.ContainsFunc(n.configuration().Servers, couldTakeVote) {
-		ctx, cancel := context.WithTimeout(context.Background(), limit)
-		defer cancel()
-		left := make(chan bool, 1)
-		n.tasks.Go(func() { left <- n.handOver(ctx, limit) }) // Raft's calls have no context; they end with Close
-		select {
-		case ok := <-left:
-			if n.left.Store(ok && c.Ephemeral); ok {
-				return false
-			}
-		case <-ctx.Done():
-		}
-		return c.Ephemeral && n.isMember(n.id)
+	return c.Ephemeral && !n.left.Load() && n.isMember(n.id)
+}
+
+// lingerForFollowers keeps a node that has led for a moment. Followers learn of a commit only with the next
+// message, and of their removal when they ask again. Those that close with it may never get another leader.
+func (n *Node) lingerForFollowers(ctx context.Context) {
+	if !n.leadership.hasLed() {
+		return
 	}
-	if err := n.TransferLeadership(); err != nil {
-		n.log.Info("chronos: cannot transfer leadership; the others elect a leader", "error", err)
+	select {
+	case <-time.After(2*n.cfg.CommitTimeout + 2*departEvery): // Raft sends it within two CommitTimeouts
+	case <-ctx.Done():
 	}
-	return false
 }
 
 // CanHandOverVote reports whether the members that keep running will be a majority of the voters once this one
@@ -105,24 +156,30 @@ func (n *Node) CanHandOverVote(keepsRunning func(node string) bool) bool {
 // handOver repeats the steps of a departure, and reports whether the leader has let this node go. It gives up
 // if no leader answers for longer than an election takes.
 func (n *Node) handOver(ctx context.Context, limit time.Duration) bool {
+	c := n.cfg.Cluster
+	couldTakeVote := func(s raft.Server) bool {
+		return s.Suffrage != raft.Voter && storage.SeatOf(s).Traits.Has(storage.Managed)
+	}
+	if keepsSeat := !c.Ephemeral && (c.traits() == "" || !slices.ContainsFunc(n.configuration().Servers, couldTakeVote)); keepsSeat {
+		if err := n.TransferLeadership(); err != nil {
+			n.log.Info("chronos: cannot transfer leadership; the others elect a leader", "error", err)
+		}
+		return true
+	}
 	began := time.Now()
-	for lastAnswer := began; n.Err() == nil && time.Since(lastAnswer) < 5*n.cfg.Cluster.heartbeat(); {
-		if _, leader := n.raft.LeaderWithID(); n.IsLeader() {
+	for lastAnswer := began; n.Err() == nil && time.Since(lastAnswer) < 5*c.heartbeat(); {
+		if n.IsLeader() {
 			if isLast := n.stepDown(time.Since(began) > limit/3); isLast {
 				return false
 			}
 			lastAnswer = time.Now()
-		} else if leader != "" && string(leader) != n.id {
-			asking, cancel := n.untilLeaderChanges(ctx, leader)
-			reply, _, err := n.controlClient.ask(asking, string(leader), askDepart, nil)
-			cancel()
-			switch {
-			case err != nil:
-			case reply.code == replyDone:
+		} else {
+			switch n.askLeaderToDepart(ctx) {
+			case replyDone:
 				return true
-			case reply.code == replyRefused: // the leader runs an older release
-				return !n.cfg.Cluster.Ephemeral || n.Remove(ctx, n.id) == nil
-			default:
+			case replyRefused: // the leader runs an older release
+				return !c.Ephemeral || n.Remove(ctx, n.id) == nil
+			case replyTryAgain:
 				lastAnswer = time.Now()
 			}
 		}
@@ -135,25 +192,67 @@ func (n *Node) handOver(ctx context.Context, limit time.Duration) bool {
 	return false
 }
 
+// askLeaderToDepart asks once whether this follower may close, and returns the kind of the answer, 0 if there
+// is none. A node that was removed on its way out hears of no new leader, and perhaps not even of its removal. So
+// when its leader has fallen silent, it asks all members.
+func (n *Node) askLeaderToDepart(ctx context.Context) (code byte) {
+	members := n.HasVoteByMember()
+	if _, member := members[n.id]; !member {
+		return replyDone
+	}
+	if _, leader := n.raft.LeaderWithID(); leader != "" && string(leader) != n.id {
+		asking, cancel := n.untilLeaderChanges(ctx, leader)
+		defer cancel()
+		reply, _, _ := n.controlClient.ask(asking, string(leader), askDepart, nil)
+		code = reply.code
+	}
+	if code == replyDone || code == replyRefused || time.Since(n.raft.LastContact()) < 2*n.cfg.CommitTimeout {
+		return code
+	}
+	delete(members, n.id)
+	ask := func(ctx context.Context, node string) error {
+		reply, _, _ := n.controlClient.ask(ctx, node, askDepart, nil)
+		return reply.unlessDone()
+	}
+	for _, err := range n.askEach(slices.Collect(maps.Keys(members)), n.cfg.Cluster.heartbeat(), ask) {
+		if err == nil {
+			return replyDone
+		}
+	}
+	return code
+}
+
 // stepDown is one step of a leader's departure. It gives votes to the members that replace it, and then
-// makes a voter that stays the leader. In a hurry it does not wait for more voters than one. It reports
-// whether nobody is left who could lead.
+// makes a voter that stays the leader. In a hurry it does not wait for more voters than one, and takes
+// one that drains. It reports whether nobody is left who could lead.
 func (n *Node) stepDown(hurry bool) (isLast bool) {
-	var successor string
+	var transferErr error
 	isLast, err := n.letDepart(n.id, func(members []standing) bool {
 		sparesFollow := slices.ContainsFunc(members, standing.mayGetVote)
-		i := slices.IndexFunc(members, func(m standing) bool { return m.stays() && m.confirmed })
-		if i >= 0 && (hurry || !sparesFollow || count(members, standing.stays) >= n.cfg.Cluster.voters()) {
-			successor = members[i].node
+		successor := n.successorAmong(members)
+		if successor == "" && hurry {
+			successor = n.successorAmong(withoutStops(members))
+		}
+		if successor != "" && (hurry || !sparesFollow || count(members, standing.stillVotes) >= n.cfg.Cluster.voters()) {
+			transferErr = n.abdicate(successor)
 		}
 		othersWait := slices.ContainsFunc(members, func(m standing) bool { return !m.self && m.present && m.ephemeral && m.leaving })
-		return !sparesFollow && !othersWait && !slices.ContainsFunc(members, standing.stays)
+		return !sparesFollow && !othersWait && !slices.ContainsFunc(members, standing.stillVotes)
 	})
-	if successor != "" && err == nil {
-		err = n.TransferLeadershipTo(successor)
-	}
-	if err != nil {
+	if err = cmp.Or(err, transferErr); err != nil {
 		n.log.Debug("chronos: cannot transfer leadership", "error", err)
 	}
 	return isLast
+}
+
+// abdicate transfers the leadership of a node that closes. It first has that written into its seat: a successor that
+// closes, too, would otherwise hand the leadership back. The caller holds the lock of the seats.
+func (n *Node) abdicate(successor string) error {
+	if seat, _ := n.seatOf(n.id); !seat.Traits.Has(storage.Closing) {
+		seat.Traits += storage.Closing
+		if err := n.writeSeat(seat, raft.Voter); err != nil {
+			return err
+		}
+	}
+	return n.transferTo(successor)
 }

@@ -106,12 +106,21 @@ func (n *Node) checkForStuckTransfer() (paused bool) {
 // transferMax bounds a transfer, because a disk that hangs would hold it up indefinitely.
 const transferMax = 2 * time.Second
 
-// TransferLeadership transfers leadership to another voter, if this node leads.
+// TransferLeadership transfers leadership to another voter, if this node leads. It prefers one that stays.
 func (n *Node) TransferLeadership() error {
 	if n.cfg.Cluster == nil || !n.IsLeader() {
 		return nil
 	}
-	if err := n.transferLeadership(); err != nil {
+	err := n.changeSeats(func() error {
+		if n.raft.State() != raft.Leader { // another transfer has held the lock
+			return nil
+		}
+		if successor := n.successorAmong(n.standings()); successor != "" {
+			return n.transferTo(successor)
+		}
+		return n.transferLeadership()
+	})
+	if err != nil {
 		return errors.Join(ErrNoLeader, err)
 	}
 	return nil

@@ -27,6 +27,8 @@ type leadership struct {
 	markNodesUnschedulable func() error
 	// chooseClock is called before this node leads. It may be nil.
 	chooseClock func()
+	// onLeads is called when this node has begun to lead. It may be nil.
+	onLeads func()
 	// onBarrierResult is called with Raft's answer to each barrier. It may be nil.
 	onBarrierResult func(error)
 	leads           atomic.Bool
@@ -183,6 +185,9 @@ func (l *leadership) setLeads(leads bool) {
 	l.changes <- leads
 	if leads {
 		l.readyOnce.Do(func() { close(l.ready) })
+		if l.onLeads != nil {
+			l.onLeads()
+		}
 	}
 }
 

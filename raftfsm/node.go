@@ -90,7 +90,8 @@ func OpenNodeContext(ctx context.Context, cfg Config) (*Node, error) {
 	n := &Node{cfg: cfg, log: cfg.Logger, starting: ctx, renewals: newRenewals(), closing: make(chan struct{})}
 	n.raiseNeeded = make(chan struct{}, 1)
 	n.leadership = newLeadership(n.log)
-	n.seats.lock = make(chan struct{}, 1)
+	n.seats.lock, n.seats.wake = make(chan struct{}, 1), make(chan struct{}, 1)
+	n.leadership.onLeads = n.seats.wakeUp
 	if cfg.Cluster != nil {
 		if err := n.openMesh(); err != nil {
 			return nil, err

@@ -110,7 +110,9 @@ func (srv *rpcServer) answer(ctx context.Context, from string, f frame) (code by
 		return replyDone, srv.node.answerClock()
 	case askDepart:
 		return srv.answerDeparture(from)
-	case askJoin, askLeave, askRemove:
+	case askSeat, askJoin:
+		return srv.answerSeatRequest(from, f)
+	case askLeave, askRemove:
 		return srv.changeMembers(from, f)
 	}
 	return replyRefused, []byte("unknown question")
@@ -163,18 +165,13 @@ func (srv *rpcServer) stageFor(ctx context.Context, from string) stage {
 	return stageNotMember
 }
 
-// changeMembers adds or removes a member for a node that asks for it, if this node leads.
+// changeMembers removes a member for a node that asks for it, if this node leads.
 func (srv *rpcServer) changeMembers(from string, f frame) (code byte, answer []byte) {
 	if !srv.leads() {
 		return replyTryAgain, nil
 	}
 	var err error
 	switch f.code {
-	case askJoin:
-		if founder := srv.node.foundedAtLevel > 0; founder && !srv.node.isOpen.Load() {
-			return replyTryAgain, nil // it raises the feature level first
-		}
-		err = srv.node.admit(from, f.body)
 	case askLeave: // the node has lost its disk, and wants to join again
 		if srv.node.mayHaveLease(from) {
 			return replyRefused, []byte(fmt.Sprintf("a process that is node %q is alive: give this one another name", from))

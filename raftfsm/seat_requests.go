@@ -1,67 +1,181 @@
 package raftfsm
 
 import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
+	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 )
 
-// The first byte of the question askJoin. The node's traits follow.
+// askSeat is the question whose body is a seatRequest. Older releases refuse it, and get askJoin instead, whose
+// body has only the role and the traits.
+const askSeat byte = 40
+
+// The roles: what a node asks for.
 const (
 	joinWithoutVote byte = 0
 	joinWithVote    byte = 1
 	onlyTraits      byte = 2 // of a node that is a member already
 )
 
+// seatRequest is what a node wants its leader to write into the list of members.
+type seatRequest struct {
+	Role   byte           `json:"role"`
+	Traits storage.Traits `json:"traits"`
+}
+
+// errOlderRelease means that a node does not know a question.
+var errOlderRelease = errors.New("the node runs an older release")
+
+// seatRequest returns this node's request for a role.
+func (n *Node) seatRequest(role byte) seatRequest {
+	r := seatRequest{Role: role, Traits: n.cfg.Cluster.traits()}
+	if n.isStopping() {
+		r.Traits += storage.Stopping
+	}
+	return r
+}
+
+// isMetBy reports whether a seat says what the node asks for.
+func (r seatRequest) isMetBy(seat storage.Seat) bool { return seat.Traits == r.Traits }
+
+// decodeSeatRequest reads the question askSeat or askJoin.
+func decodeSeatRequest(f frame) (r seatRequest, err error) {
+	if f.code == askSeat {
+		err = json.Unmarshal(f.body, &r)
+	} else if len(f.body) > 0 {
+		r.Role, r.Traits = f.body[0], storage.Traits(f.body[1:])
+	}
+	if err != nil || !r.Traits.Valid() {
+		return r, errFrame
+	}
+	return r, nil
+}
+
 // askToJoin asks the cluster to add this node (joinWithoutVote), or to give it a vote (joinWithVote).
 // It asks all peers, because it may not know which one leads.
 func (n *Node) askToJoin(role byte) error {
-	body := append([]byte{role}, n.cfg.Cluster.traits()...)
+	r := n.seatRequest(role)
 	if n.IsLeader() {
-		return n.admit(n.id, body)
+		return n.admit(n.id, r)
 	}
-	for _, reply := range n.askPeers(askJoin, body) {
-		if reply.code == replyDone {
+	ask := func(ctx context.Context, node string) error { return n.askInAnyRelease(ctx, node, r) }
+	for _, err := range n.askEach(n.otherNodes(), n.cfg.Cluster.askTimeout(), ask) {
+		if err == nil {
 			return nil
 		}
 	}
 	return fmt.Errorf("%w: no leader took it in", ErrNoLeader)
 }
 
-// announceTraits tries once to have this node's traits written into its seat, if that has others. A leader
-// of an older release does not write them.
-func (n *Node) announceTraits() {
-	if seat, member := n.seatOf(n.id); member && seat.Traits != n.cfg.Cluster.traits() && n.hasLeader() {
-		_ = n.askToJoin(onlyTraits)
+// askForSeat sends a request to a node, and returns nil if that leads and has granted it.
+func (n *Node) askForSeat(ctx context.Context, node string, r seatRequest) error {
+	body, _ := json.Marshal(r) // never fails
+	reply, _, err := n.controlClient.ask(ctx, node, askSeat, body)
+	if err == nil && reply.code == replyRefused {
+		return errOlderRelease
 	}
+	return cmp.Or(err, reply.unlessDone())
 }
 
-// admit answers the question askJoin on the leader. It adds a node without a vote, so that commits do not
-// wait while it catches up. A member that has caught up may ask for a vote.
-func (n *Node) admit(node string, question []byte) error {
-	role, traits := joinWithoutVote, storage.Traits("")
-	if len(question) > 0 {
-		role, traits = question[0], storage.Traits(question[1:])
+// askInAnyRelease is askForSeat that asks a node of an older release for as much as it understands.
+func (n *Node) askInAnyRelease(ctx context.Context, node string, r seatRequest) error {
+	if err := n.askForSeat(ctx, node, r); !errors.Is(err, errOlderRelease) {
+		return err
 	}
-	if !traits.Valid() {
-		return errFrame
+	reply, _, err := n.controlClient.ask(ctx, node, askJoin, append([]byte{r.Role}, r.Traits...))
+	return cmp.Or(err, reply.unlessDone())
+}
+
+// unlessDone returns ErrNoLeader unless a leader has done what it was asked for.
+func (f frame) unlessDone() error {
+	if f.code != replyDone {
+		return ErrNoLeader
 	}
+	return nil
+}
+
+// announcement is a request that a leader has granted.
+type announcement struct {
+	request seatRequest
+	term    uint64
+	at      time.Time
+}
+
+// announceTraits tries once to have this node's traits written into its seat, if that has others. It reports
+// whether it must be called again soon. A leader of an older release may not write them, so a request that
+// was granted is repeated only after a lease.
+func (n *Node) announceTraits() (pending bool) {
+	c, last := n.cfg.Cluster, &n.seats.announced
+	r, term := n.seatRequest(onlyTraits), n.raft.CurrentTerm()
+	seat, member := n.seatOf(n.id)
+	if last.request == r && last.term == term && time.Since(last.at) < c.lease() {
+		return false
+	}
+	// The last request counts, too: this node may not have received the seat that follows from it.
+	if !member || r.isMetBy(seat) && (last.at.IsZero() || last.request == r) {
+		return false
+	}
+	err := ErrNoLeader
+	if _, leader := n.raft.LeaderWithID(); n.IsLeader() {
+		err = n.admit(n.id, r)
+	} else if leader != "" && string(leader) != n.id {
+		ctx, cancel := context.WithTimeout(context.Background(), c.askTimeout())
+		defer cancel()
+		asking, end := n.untilLeaderChanges(ctx, leader)
+		defer end()
+		err = n.askInAnyRelease(asking, string(leader), r)
+	}
+	if err == nil {
+		*last = announcement{r, term, time.Now()}
+	}
+	return err != nil
+}
+
+// answerSeatRequest answers the questions askSeat and askJoin.
+func (srv *rpcServer) answerSeatRequest(from string, f frame) (code byte, answer []byte) {
+	n := srv.node
+	if !srv.leads() || n.foundedAtLevel > 0 && !n.isOpen.Load() { // a founder raises the feature level first
+		return replyTryAgain, nil
+	}
+	r, err := decodeSeatRequest(f)
+	if err == nil {
+		err = n.admit(from, r)
+	}
+	if err != nil {
+		return replyTryAgain, []byte(err.Error())
+	}
+	return replyDone, nil
+}
+
+// admit grants a request on the leader. It adds a node without a vote, so that commits do not wait while it
+// catches up. A member that has caught up may ask for a vote.
+func (n *Node) admit(node string, r seatRequest) error {
 	return n.changeSeats(func() error {
 		seat, member := n.seatOf(node)
-		if !member && role != joinWithoutVote {
+		if !member && r.Role != joinWithoutVote {
 			return fmt.Errorf("%q is not a member", node)
 		}
-		if member && role != joinWithVote && seat.Traits == traits {
+		if member && r.Role != joinWithVote && r.isMetBy(seat) {
 			return nil
 		}
-		epoch, _ := n.epoch.current()
 		suffrage := raft.Nonvoter
-		if role == joinWithVote {
+		if r.Role == joinWithVote {
 			suffrage = raft.Voter
 		}
 		n.renewals.noteCall(node) // its silence counts from now
-		return n.writeSeat(storage.Seat{Node: node, Traits: traits, Identity: n.seatIdentity(), Epoch: epoch}, suffrage)
+		if r.Traits.Has(storage.Stopping) {
+			n.seats.noteDeparture()
+			defer n.seats.wakeUp()
+		}
+		seat.Node, seat.Traits, seat.Identity = node, r.Traits, n.seatIdentity()
+		seat.Epoch, _ = n.epoch.current()
+		return n.writeSeat(seat, suffrage)
 	})
 }

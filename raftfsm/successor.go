@@ -1,6 +1,7 @@
 package raftfsm
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -8,15 +9,47 @@ import (
 	"strings"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/storage"
+	"github.com/chronos-go/chronos/store"
 )
 
-// TransferLeadershipTo makes another voter the leader.
+// TransferLeadershipTo makes another voter the leader, unless the stop of that has begun.
 func (n *Node) TransferLeadershipTo(node string) error {
+	if seat, _ := n.seatOf(node); seat.Traits.Has(storage.Stopping) {
+		return fmt.Errorf("%q is stopping", node)
+	}
+	return n.transferTo(node)
+}
+
+// transferTo makes another voter the leader.
+func (n *Node) transferTo(node string) error {
 	seat, member := n.seatOf(node)
 	if !member {
 		return fmt.Errorf("%q is not a member", node)
 	}
 	return n.transferBy(func() raft.Future { return n.raft.LeadershipTransferToServer(raft.ServerID(node), seat.Address()) })
+}
+
+// successorAmong returns the voter that should lead after this node, "" if none is known to be alive and to stay.
+// A node of this release goes before an older one, which would leave their votes with the nodes that stop next.
+// Then the newest member goes first, because a rollout stops it last.
+func (n *Node) successorAmong(members []standing) string {
+	candidates := slices.DeleteFunc(slices.Clone(members), func(m standing) bool { return m.self || !m.stays() || !m.confirmed })
+	if len(candidates) == 0 {
+		return ""
+	}
+	older := map[string]bool{}
+	_ = n.st.View(func(r *store.Reader) error { // without the sessions, all releases count the same
+		return r.Sessions(func(node string, s *store.Session) (bool, error) {
+			older[node] = s.Features < Level6
+			return true, nil
+		})
+	})
+	slices.Reverse(candidates)
+	return slices.MinFunc(candidates, func(a, b standing) int {
+		return cmp.Or(falseFirst(!a.fit, !b.fit), falseFirst(older[a.node], older[b.node]))
+	}).node
 }
 
 // jobSeparator separates the IDs in the question askCanPlan. Job IDs hold no control characters.
@@ -28,7 +61,7 @@ func (n *Node) VoterThatCanPlan(ctx context.Context, jobs []string) (best string
 	question := []byte(strings.Join(jobs, jobSeparator))
 	most, hasVote := n.countPlannable(question), n.HasVoteByMember()
 	for _, node := range slices.Sorted(maps.Keys(hasVote)) {
-		if node == n.id || !hasVote[node] || int(most) == len(jobs) {
+		if seat, _ := n.seatOf(node); node == n.id || !hasVote[node] || seat.Traits.Has(storage.Stopping) || int(most) == len(jobs) {
 			continue
 		}
 		asking, cancel := context.WithTimeout(ctx, n.cfg.Cluster.absentAfter())

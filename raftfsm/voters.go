@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -34,18 +35,36 @@ func (c *Cluster) absentAfter() time.Duration { return c.lease() * 3 / 10 }
 func (c *Cluster) deadAfter() time.Duration   { return c.lease() * 2 }
 func (c *Cluster) stableAfter() time.Duration { return c.lease() * 4 / 10 }
 
-// seatKeeper is what a leader remembers about the members. Only a function that changeSeats calls uses it.
+// seatKeeper is what a node remembers about its own seat and, while it leads, about those of the others.
 type seatKeeper struct {
-	lock       chan struct{} // held while the list of members changes
-	term       uint64
-	fitSince   map[string]time.Time
-	departures map[string]departure
+	wake      chan struct{}             // makes keepSeats look at once
+	stopEnds  atomic.Pointer[time.Time] // see BeginStop; nil unless that was called
+	announced announcement              // only announceTraits uses it
+
+	// Only a function that changeSeats calls uses the rest.
+	lock          chan struct{} // held while the list of members changes
+	term          uint64
+	fitSince      map[string]time.Time
+	departures    map[string]departure
+	lastDeparture time.Time // when a node last began to stop or to close
+	roll          rollCall  // the newest
 }
 
 // departure says that a node is closing.
 type departure struct {
-	began, lastAsked time.Time
-	gone             bool // it was told that it may close
+	lastAsked time.Time
+	gone      bool // it was told that it may close
+}
+
+// noteDeparture notes that a node has begun to stop or to close. Others may have gone with it.
+func (k *seatKeeper) noteDeparture() { k.lastDeparture, k.roll = time.Now(), rollCall{} }
+
+// wakeUp makes keepSeats look at once.
+func (k *seatKeeper) wakeUp() {
+	select {
+	case k.wake <- struct{}{}:
+	default:
+	}
 }
 
 // changeSeats calls change when no other change of the members is under way.
@@ -58,6 +77,9 @@ func (n *Node) changeSeats(change func() error) error {
 	defer func() { <-n.seats.lock }()
 	if term := n.raft.CurrentTerm(); term != n.seats.term {
 		n.seats.term, n.seats.fitSince, n.seats.departures = term, map[string]time.Time{}, map[string]departure{}
+		if slices.ContainsFunc(n.configuration().Servers, isStoppingServer) { // the last leader was told, not this one
+			n.seats.noteDeparture()
+		}
 	}
 	return change()
 }
@@ -84,24 +106,33 @@ func (n *Node) seatOf(node string) (seat storage.Seat, member bool) {
 	return seat, false
 }
 
-// keepSeats looks after the list of members while this node leads, and after its own seat while it follows.
+// isStoppingServer reports whether the seat of a member says that its stop has begun.
+func isStoppingServer(s raft.Server) bool { return storage.SeatOf(s).Traits.Has(storage.Stopping) }
+
+// keepSeats looks after this node's own seat, and after the list of members while it leads.
 func (n *Node) keepSeats() {
 	const checksPerLease = 20
-	tick := time.NewTicker(n.cfg.Cluster.lease() / checksPerLease)
-	defer tick.Stop()
-	for ticks := 1; ; ticks++ {
+	every := n.cfg.Cluster.lease() / checksPerLease
+	timer := time.NewTimer(every)
+	defer timer.Stop()
+	for retry := departEvery; ; {
 		select {
-		case <-tick.C:
+		case <-timer.C:
+		case <-n.seats.wake:
+			retry = departEvery
 		case <-n.closing:
 			return
 		}
+		if pending := !n.leaving.Load() && n.announceTraits(); pending {
+			timer.Reset(retry)
+			retry = min(2*retry, every)
+		} else {
+			timer.Reset(every)
+		}
 		if n.IsLeader() {
-			if err := cmp.Or(n.spreadIdentity(), n.changeSeats(n.adjustSeats)); err != nil {
+			if err := cmp.Or(n.spreadIdentity(), n.changeSeats(n.adjustSeats), n.changeSeats(n.yieldIfStopping)); err != nil {
 				n.log.Debug("chronos: cannot change the members; retrying", "error", err)
 			}
-		}
-		if ticks%checksPerLease == 0 && !n.leaving.Load() {
-			n.announceTraits()
 		}
 	}
 }
@@ -144,33 +175,35 @@ func (n *Node) changeSeat(c seatChange) (err error) {
 	return err
 }
 
-// standings returns what this leader knows about each member, nothing if it does not lead. The caller holds
-// the lock of the seats.
+// standings returns what this leader knows about each member, in the order in which they have joined. It
+// returns nothing if this node does not lead. The caller holds the lock of the seats.
 func (n *Node) standings() (members []standing) {
 	c, k := n.cfg.Cluster, &n.seats
+	if k.roll.at.Before(k.lastDeparture) {
+		n.callRollOfVoters()
+	}
 	contacts, now := n.memberContacts()
 	maps.DeleteFunc(k.departures, func(node string, d departure) bool {
 		return !n.isMember(node) || n.renewals.lastRenewalOfNode(node).After(d.lastAsked) // it has started again
 	})
 	maps.DeleteFunc(k.fitSince, func(node string, _ time.Time) bool { return !n.isMember(node) })
-	var lastDeparture time.Time
-	for _, d := range k.departures {
-		lastDeparture = later(lastDeparture, d.began)
-	}
 	for _, contact := range contacts {
 		seat, _ := n.seatOf(contact.node)
 		d, leaving := k.departures[contact.node]
 		m := standing{
-			node: contact.node, self: contact.node == n.id, voter: contact.voter, leaving: leaving,
+			node: contact.node, self: contact.node == n.id, voter: contact.voter,
+			stopping: seat.Traits.Has(storage.Stopping), leaving: leaving || seat.Traits.Has(storage.Closing),
 			managed: seat.Traits.Has(storage.Managed), ephemeral: seat.Traits.Has(storage.Ephemeral),
 			dead: now.Sub(contact.heard) >= c.deadAfter(),
 		}
 		// Raft notices only after many seconds that a machine does not answer, so its heartbeats do not count.
-		renewed := n.renewals.lastRenewalOfNode(m.node)
-		heard := later(renewed, n.renewals.lastCall(m.node))
-		m.present = m.self || !d.gone && now.Sub(later(heard, *n.leadership.leadsSince.Load())) < c.absentAfter()
-		m.confirmed = m.self || m.present && heard.After(lastDeparture) && now.Sub(heard) < c.absentAfter()
-		if m.fit = now.Sub(renewed) < c.absentAfter() && n.isUpToDate(m.node); !m.fit {
+		heard := later(n.renewals.lastRenewalOfNode(m.node), n.renewals.lastCall(m.node))
+		alive, known := k.roll.alive[m.node]
+		gone := d.gone || known && !alive && !heard.After(k.roll.at)
+		m.present = m.self || !gone && now.Sub(later(heard, *n.leadership.leadsSince.Load())) < c.absentAfter()
+		m.confirmed = m.self || m.present &&
+			(heard.After(k.lastDeparture) && now.Sub(heard) < c.absentAfter() || alive && now.Sub(k.roll.at) < c.absentAfter())
+		if m.fit = n.isFit(m.node); !m.fit {
 			delete(k.fitSince, m.node)
 		} else if since, ok := k.fitSince[m.node]; ok {
 			m.fitFor = now.Sub(since)
@@ -179,14 +212,43 @@ func (n *Node) standings() (members []standing) {
 		}
 		members = append(members, m)
 	}
-	return members
+	return withLastResort(members)
 }
 
-// isUpToDate reports whether a follower has this leader's state, or had it a moment ago.
-func (n *Node) isUpToDate(node string) bool {
-	if n.Level() < Level2 { // renewals do not say
-		return true
+// callRollOfVoters finds out which of the members that vote, or could, are alive. It waits only briefly: the
+// next lease renewal confirms a member that is slow. The caller holds the lock of the seats.
+func (n *Node) callRollOfVoters() {
+	var nodes []string
+	for _, s := range n.configuration().Servers {
+		if string(s.ID) != n.id && (s.Suffrage == raft.Voter || storage.SeatOf(s).Traits.Has(storage.Managed)) {
+			nodes = append(nodes, string(s.ID))
+		}
 	}
-	report := n.followerReport(node)
-	return !report.Differs && time.Duration(report.Delay) < n.cfg.Cluster.absentAfter()
+	n.seats.roll = n.callRoll(nodes, n.cfg.Cluster.heartbeat()/3)
+}
+
+// isFit reports whether a follower renews its lease and has this leader's state, or had it a moment ago. Until
+// its first renewal here, the last report of the previous leader counts.
+func (n *Node) isFit(node string) bool {
+	recently := n.cfg.Cluster.absentAfter()
+	report, at := n.followerReport(node), time.Now()
+	if n.renewals.lastRenewalOfNode(node).Before(*n.leadership.leadsSince.Load()) {
+		report, at = n.members.lastReportOf(node)
+	}
+	if report == nil || report.Silent == neverHeard || time.Since(at)+time.Duration(report.Silent) >= recently {
+		return false
+	}
+	return n.Level() < Level2 || !report.Differs && time.Duration(report.Delay) < recently // below, renewals do not say
+}
+
+// lastReportOf returns what a leader has last told this node about a member, and when. It is nil if nothing.
+func (m *memberStatus) lastReportOf(node string) (*memberReport, time.Time) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, report := range m.report.GetNodes() {
+		if report.Node == node {
+			return report, m.reportedAt
+		}
+	}
+	return nil, time.Time{}
 }

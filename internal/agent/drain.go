@@ -19,12 +19,18 @@ const (
 	// attempts. Then the stop requeues those that have not started. Without the wait, this node
 	// could get them again.
 	announceWaitMax = 500 * time.Millisecond
+	// stopOutlastsDrain is how long a node still counts as stopping after its drain. Kubernetes and ECS kill a
+	// process within that time. One that lives longer goes on serving, and may get a vote again.
+	stopOutlastsDrain = 30 * time.Second
 )
 
 // Drain stops this node's work gracefully. It starts nothing new, lets running attempts finish, and
 // commits their results. The attempts have until DrainTimeout after begun, or until abort ends. In a
-// cluster, Drain then waits while other nodes need this one's vote to commit their results.
+// cluster, the node hands over its leadership and its vote meanwhile. If nobody can take the vote, Drain waits
+// while other nodes need it to commit their results.
 func (a *Agent) Drain(abort context.Context, begun time.Time) error {
+	a.node.BeginStop(0)
+	defer a.node.BeginStop(stopOutlastsDrain)
 	stopAnnounced := a.announceStop()
 	waitAtMost(announceWaitMax, stopAnnounced) // until then, requeued attempts could be assigned here again
 	drainErr := a.letFinish(abort, begun)

@@ -70,6 +70,7 @@ func (a *Agent) endOrRetryOldAttempts(ctx context.Context) error {
 // takes, and which handlers it has.
 func (a *Agent) Accept(ctx context.Context) error {
 	a.EndAnnouncement() // the previous stop may still be trying to commit capacity 0
+	a.node.EndStop()
 	a.dispatcher.ResumeUntil(ctx)
 	return a.setCapacity(ctx, int64(a.cfg.Concurrency))
 }

@@ -18,13 +18,15 @@ type Seat struct {
 	Epoch    mesh.Epoch
 }
 
-// Traits are the options of a member that its leader must know. Each is a letter.
+// Traits are what the leader must know about a member. Each is a letter.
 type Traits string
 
 // The traits.
 const (
 	Managed   Traits = "m" // the leader decides whether it votes
 	Ephemeral Traits = "e" // it does not come back
+	Stopping  Traits = "s" // its stop has begun, so it may be killed at any moment
+	Closing   Traits = "c" // it has given up its leadership in order to close
 )
 
 // Has reports whether one trait is among these.

@@ -1,0 +1,60 @@
+package raftfsm
+
+import (
+	"context"
+	"iter"
+	"time"
+)
+
+// askEach calls ask for some nodes at the same time, each with a context that ends after limit. It yields the
+// outcomes in the order in which they come. If the caller stops early, the remaining questions still get their
+// time, because a connection that is closed halfway looks like a fault at the other end.
+func (n *Node) askEach(nodes []string, limit time.Duration, ask func(ctx context.Context, node string) error) iter.Seq2[string, error] {
+	type outcome struct {
+		node string
+		err  error
+	}
+	return func(yield func(string, error) bool) {
+		outcomes := make(chan outcome, len(nodes))
+		for _, node := range nodes {
+			n.tasks.Go(func() {
+				ctx, cancel := context.WithTimeout(context.Background(), limit)
+				defer cancel()
+				outcomes <- outcome{node, ask(ctx, node)}
+			})
+		}
+		for range nodes {
+			if o := <-outcomes; !yield(o.node, o.err) {
+				return
+			}
+		}
+	}
+}
+
+// rollCall is what some nodes have shown of themselves at one moment.
+type rollCall struct {
+	at time.Time
+	// alive is true for a node that has answered, and false for one that cannot be connected. It lacks those
+	// that were silent.
+	alive map[string]bool
+}
+
+// callRoll finds out within limit which of some nodes are alive. Lease renewals show that only after seconds.
+func (n *Node) callRoll(nodes []string, limit time.Duration) rollCall {
+	roll := rollCall{at: time.Now(), alive: map[string]bool{}}
+	ask := func(ctx context.Context, node string) error {
+		_, _, err := n.controlClient.ask(ctx, node, askClock, nil) // every release answers that at once
+		return err
+	}
+	for node, err := range n.askEach(nodes, limit, ask) {
+		if err == nil || time.Since(roll.at) < limit {
+			roll.alive[node] = err == nil
+		}
+	}
+	return roll
+}
+
+// Answering reports which of some other nodes answer now. It takes a second if one of them is silent.
+func (n *Node) Answering(nodes []string) map[string]bool {
+	return n.callRoll(nodes, n.cfg.Cluster.askTimeout()).alive
+}
