@@ -167,19 +167,5 @@ func (s *Scheduler) writeLastBackup() {
 
 // othersGoOn reports whether a majority of the voters runs jobs without this node.
 func (s *Scheduler) othersGoOn() bool {
-	if s.options.Cluster == nil || s.node.Status().LeaderID == "" {
-		return false
-	}
-	sessions := s.agent.Sessions()
-	voters, running := 0, 0
-	for node, votes := range s.node.HasVoteByMember() {
-		if !votes {
-			continue
-		}
-		voters++
-		if node != s.options.Node && sessions[node].GetCapacity() > 0 {
-			running++
-		}
-	}
-	return running > voters/2
+	return s.options.Cluster != nil && s.node.Status().LeaderID != "" && s.agent.OthersGoOn()
 }

@@ -2,6 +2,8 @@ package raftfsm
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -20,7 +22,29 @@ func (n *Node) forwardToLeader(ctx context.Context, body []byte) (results []*Res
 	if err != nil {
 		return nil, 0, err
 	}
-	return results, index, n.fsm.applied.wait(ctx, index)
+	return results, index, n.awaitCommitted(ctx, index)
+}
+
+// ErrNotApplied accompanies ErrNoLeader on a node that stops. The commands are committed, but the leader has gone
+// before this node could apply them, and their results are not returned.
+var ErrNotApplied = errors.New("committed, but not applied on this node")
+
+// awaitCommitted waits until this node has applied an entry that a leader has committed. Only a leader can tell
+// Raft so. A node that stops does not wait long for the next one, because the other voters may have closed.
+func (n *Node) awaitCommitted(ctx context.Context, index uint64) error {
+	for hadLeader := true; ; {
+		briefly, cancel := context.WithTimeout(ctx, n.cfg.Cluster.heartbeat())
+		err := n.fsm.applied.wait(briefly, index)
+		cancel()
+		if err == nil || ctx.Err() != nil {
+			return err
+		}
+		hasLeader := n.hasLeader()
+		if !hasLeader && !hadLeader && n.isStopping() {
+			return fmt.Errorf("%w: %w", ErrNoLeader, ErrNotApplied)
+		}
+		hadLeader = hasLeader
+	}
 }
 
 // leaderCheck is how often a node that waits for its leader checks that it still leads.

@@ -103,9 +103,12 @@ func (p *proposer) propose(ctx context.Context, cmds []*Command) ([]*Result, err
 		return nil, err
 	}
 	out := make([]*Result, 0, len(cmds))
-	for _, r := range chunks {
+	for i, r := range chunks {
 		r.ctx = ctx
 		res, err := p.submit(r)
+		if errors.Is(err, ErrNotApplied) && i < len(chunks)-1 { // the rest is not committed
+			err = uncertain(ErrNoLeader)
+		}
 		if err != nil {
 			return out, err
 		}
@@ -378,7 +381,7 @@ func (p *proposer) unconfirmedBatchError(batch []*request, err error) error {
 	case errors.Is(err, raft.ErrRaftShutdown), errors.Is(err, ErrClosed):
 		markUncertain(batch)
 		return ErrClosed
-	case errors.Is(err, store.ErrDiskFull):
+	case errors.Is(err, store.ErrDiskFull), errors.Is(err, ErrNotApplied):
 		markUncertain(batch) // the log may have it nevertheless
 	}
 	return err

@@ -2,6 +2,8 @@ package agent
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/chronos-go/chronos/store"
@@ -56,20 +58,50 @@ func (a *Agent) sleep(ctx context.Context, d time.Duration) (interrupted bool) {
 
 // isVoteNeeded reports whether this node's stop would keep a peer from committing its results: a peer
 // that passes the filter still has attempts, the voters that keep running are not a majority, and no
-// other member can take its vote over.
+// other member can take its vote over. The state may still show the attempts of nodes that have closed,
+// so only those count that answer.
 func (a *Agent) isVoteNeeded(filter peerFilter) bool {
-	hasVote := a.node.HasVoteByMember()
-	if !hasVote[a.cfg.Name] {
+	hasVote, peers := a.node.HasVoteByMember(), a.livePeers()
+	if !hasVote[a.cfg.Name] || !a.anyIsBusy(peers, filter) {
 		return false
 	}
-	peers := a.livePeers()
+	peers = a.thoseThatAnswer(peers)
+	keepsRunning := func(node string) bool { return peers[node].GetCapacity() > 0 } // 0 if it stops, or is not alive
+	isThere := func(node string) bool { return node == a.cfg.Name || peers[node] != nil }
+	canCommit := a.node.Status().LeaderID != "" || isMajority(hasVote, isThere)
+	return canCommit && a.anyIsBusy(peers, filter) && !isMajority(hasVote, keepsRunning) && !a.node.CanHandOverVote(keepsRunning)
+}
+
+// anyIsBusy reports whether a peer that passes the filter has attempts.
+func (a *Agent) anyIsBusy(peers map[string]*store.Session, filter peerFilter) bool {
 	for node, sess := range peers {
 		if filter(sess) && a.node.Load(node, sess.Incarnation) > 0 {
-			keepsRunning := func(node string) bool { return peers[node].GetCapacity() > 0 }
-			return !majorityKeepsRunning(hasVote, peers) && !a.node.CanHandOverVote(keepsRunning)
+			return true
 		}
 	}
 	return false
+}
+
+// OthersGoOn reports whether a majority of the voters runs jobs without this node. It asks them, because one that
+// has closed while it was cut off could not say so.
+func (a *Agent) OthersGoOn() bool {
+	hasVote, peers := a.node.HasVoteByMember(), a.Sessions()
+	maps.DeleteFunc(peers, func(node string, sess *store.Session) bool {
+		return node == a.cfg.Name || !hasVote[node] || isStopping(sess)
+	})
+	runs := func(node string) bool { return peers[node] != nil }
+	if !isMajority(hasVote, runs) {
+		return false
+	}
+	peers = a.thoseThatAnswer(peers)
+	return isMajority(hasVote, runs)
+}
+
+// thoseThatAnswer deletes the peers that do not answer now.
+func (a *Agent) thoseThatAnswer(peers map[string]*store.Session) map[string]*store.Session {
+	answers := a.node.Answering(slices.Collect(maps.Keys(peers)))
+	maps.DeleteFunc(peers, func(node string, _ *store.Session) bool { return !answers[node] })
+	return peers
 }
 
 // livePeers returns the sessions of the other nodes that renew their leases.
@@ -83,17 +115,16 @@ func (a *Agent) livePeers() map[string]*store.Session {
 	return peers
 }
 
-// majorityKeepsRunning reports whether more than half of the voters are alive and not stopping.
-func majorityKeepsRunning(hasVoteByMember map[string]bool, alive map[string]*store.Session) bool {
-	voters, running := 0, 0
+// isMajority reports whether more than half of the voters match.
+func isMajority(hasVoteByMember map[string]bool, matches func(node string) bool) bool {
+	voters, matching := 0, 0
 	for node, hasVote := range hasVoteByMember {
 		if !hasVote {
 			continue
 		}
-		voters++
-		if alive[node].GetCapacity() > 0 { // 0 for a node that is stopping, or not alive
-			running++
+		if voters++; matches(node) {
+			matching++
 		}
 	}
-	return running > voters/2
+	return matching > voters/2
 }

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -249,6 +250,9 @@ func (r *results) commit(batch []*raftfsm.Command) bool {
 		if err == nil {
 			r.commitFailures.End(r.a.log, "chronos: results are committed again")
 			r.logRefused(batch, results)
+			return true
+		}
+		if errors.Is(err, raftfsm.ErrNotApplied) {
 			return true
 		}
 		if r.a.ctx.Err() != nil {

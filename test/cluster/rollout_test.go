@@ -101,27 +101,24 @@ func TestVotersStopWhileOthersAreBusy(t *testing.T) {
 		nodes, stop int
 	}{"two of three ephemeral nodes": {ephemeral, 3, 2}, "all voters, with spares": {inMemory, 5, 3}} {
 		t.Run(name, func(t *testing.T) {
-			// Now and then chance makes a stop take seconds longer. Waiting for the others would do so every time.
-			var took []time.Duration
-			for len(took) == 0 || len(took) < 5 && slices.Min(took) > 3*time.Second {
-				rig.InFleet(t, c.nodes, func(_ *testing.T, f *rig.Fleet) {
-					f.Adjust = c.adjust
-					f.Start(numbered("n", c.nodes)...)
-					f.MustPut(chronos.Job{ID: "busy", Handler: "h", Schedule: chronos.Every(time.Second), Placement: chronos.Placement{EveryNode: true}})
-					time.Sleep(3 * time.Second)
-					_, voters := f.Members()
-					began := time.Now()
-					f.Stop(voters[:c.stop]...)
-					took = append(took, time.Since(began))
-					f.MustPut(eachSecond)
-				})
-				if t.Failed() {
-					return
+			rig.InFleet(t, c.nodes, func(t *testing.T, f *rig.Fleet) {
+				f.Adjust = c.adjust
+				f.Start(numbered("n", c.nodes)...)
+				f.MustPut(chronos.Job{ID: "busy", Handler: "h", Schedule: chronos.Every(time.Second), Placement: chronos.Placement{EveryNode: true}})
+				time.Sleep(3 * time.Second)
+				_, voters := f.Members()
+				began := time.Now()
+				f.Stop(voters[:c.stop]...)
+				if took := time.Since(began); took > 2*time.Second {
+					t.Errorf("the stop took %v", took)
 				}
-			}
-			if slices.Min(took) > 3*time.Second || slices.Max(took) > 10*time.Second {
-				t.Errorf("the stops took %v", took)
-			}
+				f.MustPut(eachSecond)
+				began = time.Now()
+				f.Stop(slices.Collect(maps.Keys(f.Nodes))...)
+				if took := time.Since(began); took > 2*time.Second {
+					t.Errorf("the stop of the rest took %v", took)
+				}
+			})
 		})
 	}
 }

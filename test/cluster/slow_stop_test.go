@@ -1,0 +1,115 @@
+package cluster
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/backup"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+)
+
+// The leader has confirmed the result, and is lost before it tells its followers of the commit.
+func TestStopDoesNotWaitToApplyWhatIsCommitted(t *testing.T) {
+	rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
+		f.Adjust = inMemory
+		f.Start(numbered("n", 3)...)
+		names := leaderFirst(f.Cluster, numbered("n", 3))
+		returned := make(chan struct{})
+		err := f.Nodes[names[1]].Handle("long", func(context.Context, chronos.Execution) error {
+			defer close(returned)
+			time.Sleep(time.Second)
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		f.MustPut(chronos.Job{ID: "long", Handler: "long"})
+		if _, err := f.LeaderNode().Trigger(t.Context(), "long", chronos.TriggerRequest{}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(100 * time.Millisecond)
+		wait := beginStops(f.Cluster, 0, names[1])
+		<-returned
+		synctest.Wait()
+		f.Net.Isolate("addr-" + names[1])
+		began := time.Now()
+		wait()
+		if took := time.Since(began); took > 1500*time.Millisecond || strings.Contains(f.Log(names[1]), "cannot commit") {
+			t.Errorf("the stop took %v:\n%s", took, f.Log(names[1]))
+		}
+		wantSuccesses(t, f.LeaderNode(), 1)
+	})
+}
+
+func TestLeaderAnnouncesItsLastCommitBeforeItCloses(t *testing.T) {
+	rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
+		f.Adjust = func(o *chronos.Options) {
+			inMemory(o)
+			o.Cluster.Worker = o.Node == "w"
+			o.Cluster.Replicas = 1
+		}
+		f.Open("a")
+		f.Open("w")
+		put := make(chan error)
+		go func() {
+			_, err := f.Nodes["w"].Put(t.Context(), eachSecond)
+			put <- err
+		}()
+		synctest.Wait()
+		f.Stop("a")
+		if err := <-put; err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+func TestStopDoesNotWaitForPeersThatAreGone(t *testing.T) {
+	for _, gone := range [][]string{{"n0", "n1"}, {"n0", "n2", "n3"}} { // those with attempts, or the majority
+		rig.InCluster(t, numbered("n", 5), func(t *testing.T, c *rig.Cluster) {
+			beginStops(c, 0, "n2", "n3", "n4")()
+			startLongAttempts(t, c, time.Hour)
+			c.Run("n4")
+			others := beginStops(c, 0, "n0", "n1")
+			defer others()
+			time.Sleep(200 * time.Millisecond)
+			wait := beginStops(c, time.Second, "n4")
+			for _, name := range gone {
+				c.Net.Die("addr-" + name)
+			}
+			began := time.Now()
+			wait()
+			if took := time.Since(began); took < time.Millisecond || took > 1200*time.Millisecond {
+				t.Errorf("without %v, the stop took %v more", gone, took)
+			}
+		})
+	}
+}
+
+// A node that closes while it is cut off cannot say so. The others must not leave the last backup to it.
+func TestLastBackupIsNotLeftToANodeThatIsGone(t *testing.T) {
+	for cutOff, want := range map[bool]int{false: 0, true: 1} {
+		rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
+			store := backup.Dir(t.TempDir())
+			f.Adjust = func(o *chronos.Options) {
+				inMemory(o)
+				o.Backups = &chronos.Backups{Store: store, Interval: time.Hour}
+			}
+			f.Start(numbered("n", 3)...)
+			f.MustPut(eachSecond)
+			time.Sleep(2 * time.Minute)
+			names := leaderFirst(f.Cluster, numbered("n", 3))
+			before, _ := store.List(t.Context())
+			if cutOff {
+				f.Net.Isolate("addr-" + names[1])
+			}
+			f.Stop(names[2])
+			if after, err := store.List(t.Context()); err != nil || len(after)-len(before) != want {
+				t.Errorf("cut off: %v; the backups were %v, and are %v (%v)", cutOff, before, after, err)
+			}
+		})
+	}
+}
