@@ -243,7 +243,10 @@ func (c *Cluster) raftCluster() *raftfsm.Cluster {
 //
 // The removed node keeps its directory, and New refuses that directory from then on
 // (ErrConflict), unless the node is Ephemeral. The node can join again with an empty one.
-// Without a majority, RemoveMember returns ErrNoLeader after 5 seconds.
+//
+// RemoveMember returns ErrConflict if the voters that would remain have no majority that answers. If
+// the majority is lost already, it returns ErrNoLeader after 5 seconds: see Recover. The log names
+// the actor (WithActor).
 func (s *Scheduler) RemoveMember(ctx context.Context, node string) error {
 	if err := s.begin(ctx); err != nil {
 		return err
@@ -262,9 +265,20 @@ func (s *Scheduler) RemoveMember(ctx context.Context, node string) error {
 		return fmt.Errorf("%w: node %q is not a member", ErrNotFound, node)
 	}
 	if voter && votes == 1 {
-		return invalid("node", "%q is the last one that votes", node)
+		return invalid("node", "%q is the last one that votes; first start other nodes, and wait until they have votes", node)
 	}
-	return translate(s.node.Remove(ctx, node))
+	actor, err := actorOf(ctx)
+	if err != nil {
+		return err
+	}
+	if err := s.node.CheckRemoval(ctx, node); err != nil {
+		return translateRefusal(err)
+	}
+	if err := s.node.Remove(ctx, node); err != nil {
+		return translate(err)
+	}
+	s.log.Info("chronos: removed a member on request", "node", node, "actor", actor)
+	return nil
 }
 
 // releasePort closes the cluster port once no handler runs any more. With FastTakeover, the others

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -20,10 +21,11 @@ import (
 // configuration.
 type clusterEpoch struct {
 	fromFiles atomic.Pointer[mesh.Epoch]
-	raft      atomic.Pointer[raft.Raft]
+	raft      atomic.Pointer[raftInstance]
 
 	mu         sync.Mutex
-	warned     map[string]mesh.Epoch // nodes of other epochs that were logged
+	met        map[string]mesh.Epoch // nodes of other epochs
+	warned     map[string]mesh.Epoch // those that were logged
 	superseded error                 // set when a node of a later epoch was met
 }
 
@@ -31,7 +33,7 @@ type clusterEpoch struct {
 func (e *clusterEpoch) set(at mesh.Epoch) { e.fromFiles.Store(&at) }
 
 // follow makes current read the epoch from Raft's configuration from now on.
-func (e *clusterEpoch) follow(r *raft.Raft) { e.raft.Store(r) }
+func (e *clusterEpoch) follow(r *raftInstance) { e.raft.Store(r) }
 
 // current returns the node's epoch, which names the cluster's newest recovery from a lost majority.
 // It returns false until the node has read its files.
@@ -58,6 +60,12 @@ func (n *Node) foundOtherEpoch(node string, theirs mesh.Epoch) {
 	peerIs := ours.Compare(theirs)
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	if e.met == nil {
+		e.met, e.warned = map[string]mesh.Epoch{}, map[string]mesh.Epoch{}
+	}
+	if e.met[node] = theirs; n.belongsToRecovery(node, ours, theirs) {
+		return
+	}
 	message := "chronos: node belongs to another quorum recovery of the cluster; stop one of the two"
 	if peerIs == mesh.Older {
 		message = "chronos: node has files from before the quorum recovery; stop it, and start it with an empty directory"
@@ -66,9 +74,6 @@ func (n *Node) foundOtherEpoch(node string, theirs mesh.Epoch) {
 	}
 	if e.warned[node] == theirs {
 		return
-	}
-	if e.warned == nil {
-		e.warned = map[string]mesh.Epoch{}
 	}
 	e.warned[node] = theirs
 	n.log.Error(message, "node", node, "peer_epoch", theirs, "epoch", ours)
@@ -94,6 +99,29 @@ func (e *clusterEpoch) supersededBy() error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.superseded
+}
+
+// isLeftBehind reports whether a node was in an earlier epoch than this one is now, when it was last refused.
+func (e *clusterEpoch) isLeftBehind(node string) bool {
+	ours, _ := e.current()
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return ours.Compare(e.met[node]) == mesh.Older
+}
+
+// givenUpError is supersededBy for a node that is running. Only a later epoch counts, and only that of a node which
+// this one knows, because epochs are compared before the identities of two clusters.
+func (n *Node) givenUpError() error {
+	ours, _ := n.epoch.current()
+	n.epoch.mu.Lock()
+	refused := maps.Clone(n.epoch.warned)
+	n.epoch.mu.Unlock()
+	for node, theirs := range refused {
+		if ours.Compare(theirs) == mesh.Newer && (n.isMember(node) || slices.Contains(n.otherNodes(), node)) {
+			return supersededError(n.id, ours, node, theirs, mesh.Newer)
+		}
+	}
+	return nil
 }
 
 // compareEpochs finds out whether the cluster was recovered from a lost majority without this node. Each

@@ -37,8 +37,8 @@ func (n *Node) paceElections() {
 			return
 		}
 		term, hasLeader := n.raft.CurrentTerm(), n.hasLeader()
-		bystander := !n.HasVoteByMember()[n.id] // such as a joining node, which leaps to the term of its cluster
-		if hasLeader || bystander {
+		bystander := !n.HasVoteByMember()[n.id]                                          // such as a joining node, which leaps to the term of its cluster
+		if recovered := term>>32 != ledInTerm>>32; hasLeader || bystander || recovered { // each epoch has its own terms
 			ledInTerm = term
 		}
 		failed, write := term-ledInTerm, n.logs.SettingWriteTime()

@@ -45,6 +45,18 @@ var (
 	ErrForgotten = errors.New("the cluster knows this node, whose directory is empty")
 )
 
+// ErrRefused means that a recovery or a removal was refused, because the members are not as it needs them. Nothing
+// was changed.
+var ErrRefused = errors.New("refused")
+
+// refusal is ErrRefused with a text of its own, which may come from another node.
+type refusal string
+
+func (r refusal) Error() string { return string(r) }
+func (refusal) Unwrap() error   { return ErrRefused }
+
+func refusef(format string, args ...any) error { return refusal(fmt.Sprintf(format, args...)) }
+
 // entryResult is the outcome of one log entry: a result for each command, or the reason why the
 // state machine stopped.
 type entryResult struct {

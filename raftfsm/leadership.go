@@ -16,7 +16,7 @@ import (
 // leadership follows Raft's elections. An elected node leads only after it has applied a barrier,
 // because then its state has everything that earlier leaders committed.
 type leadership struct {
-	raft             *raft.Raft
+	raft             *raftInstance
 	log              *slog.Logger
 	notify           chan bool // Raft blocks on it: always drained
 	changes          chan bool // newest change, for the reader of LeaderCh
@@ -33,6 +33,7 @@ type leadership struct {
 	onBarrierResult func(error)
 	leads           atomic.Bool
 	leadsSince      atomic.Pointer[time.Time] // when it last began to lead
+	afterRecovery   atomic.Bool               // the next election is the first after a recovery, so many nodes are gone
 	ledTerm         atomic.Uint64             // newest term in which Led found it leading
 
 	lastSeenLeader    atomic.Pointer[string]            // leader that this node last sent a lease renewal to, since it led itself
@@ -75,7 +76,7 @@ func newLeadership(log *slog.Logger) *leadership {
 }
 
 // start begins to follow Raft's elections, until close.
-func (l *leadership) start(r *raft.Raft) {
+func (l *leadership) start(r *raftInstance) {
 	l.raft = r
 	l.done.Go(l.watchRaft)
 }
@@ -127,7 +128,7 @@ func (l *leadership) watchRaft() {
 func (l *leadership) handleElection(e *electionState) {
 	previousLeader := l.lastSeenLeader.Swap(nil)
 	l.suspectDeadIfSilent(previousLeader)
-	e.clusterMayHaveRestarted = previousLeader == nil && !l.hasLed()
+	e.clusterMayHaveRestarted = l.afterRecovery.Swap(false) || previousLeader == nil && !l.hasLed()
 	e.catchUpTimeout = time.After(l.readyWithin)
 	if barrierUnderWay := e.barrierResult != nil; barrierUnderWay {
 		e.barrierFromEarlierTerm = true // handleBarrierResult starts a new one when it has ended

@@ -33,7 +33,7 @@ type Node struct {
 	logs       *storage.LogStore
 	snaps      raft.SnapshotStore
 	trans      raft.Transport
-	raft       *raft.Raft
+	raft       *raftInstance
 	leadership *leadership
 	proposer   *proposer
 
@@ -44,7 +44,8 @@ type Node struct {
 	controlClient *rpcClient // for lease renewals and questions, which must not wait for commands
 	server        *rpcServer
 	epoch         clusterEpoch // counts recoveries from a lost majority
-	joining       bool         // its log is empty, so it has to join
+	recovery      *runningRecovery
+	joining       bool // its log is empty, so it has to join
 	renewals      *renewals
 	refusals      refusalStreaks
 	members       memberStatus
@@ -92,6 +93,7 @@ func OpenNodeContext(ctx context.Context, cfg Config) (*Node, error) {
 	n.leadership = newLeadership(n.log)
 	n.seats.lock, n.seats.wake = make(chan struct{}, 1), make(chan struct{}, 1)
 	n.leadership.onLeads = n.seats.wakeUp
+	n.recovery = newRunningRecovery()
 	if cfg.Cluster != nil {
 		if err := n.openMesh(); err != nil {
 			return nil, err
@@ -134,6 +136,7 @@ func (n *Node) openFiles() (err error) {
 	if n.dir, err = open(cfg); err != nil {
 		return err
 	}
+	n.recovery.pledge.Store(n.dir.Pledge())
 	n.epoch.set(n.dir.Epoch) // which recovery from a lost majority the files belong to
 	n.upgradeTimer = newUpgradeTimer(&n.cfg)
 	n.waitedAtStart = max(n.waitedAtStart, n.dir.Waited) // the wait for the lock counts toward StartTimeout
@@ -147,8 +150,7 @@ func (n *Node) openFiles() (err error) {
 	return nil
 }
 
-// startRaft starts Raft, the state machine and the proposer. Raft first restores a snapshot if the
-// state needs it. NewRaft panics on some damage, which becomes an error.
+// startRaft starts Raft, the state machine and the proposer.
 func (n *Node) startRaft() error {
 	n.openTransport()
 	n.fsm = newFSM(n.st, n.cfg.supportedLevel(), n.reportApplied, n.log)
@@ -159,20 +161,15 @@ func (n *Node) startRaft() error {
 	if n.mesh != nil {
 		n.fsm.checksums = newRecentChecksums(n.st.Applied()) // members compare them to detect divergence
 	}
-	rc := n.cfg.raftConfig(n.id, n.leadership.notify)
-	rc.NoSnapshotRestoreOnStart = !n.dir.RestoreSnapshot
 	machine := &restorer{fsm: n.fsm} // keeps the error of a failed restore
-	err := storage.PanicsAsErrors(func() (err error) {
-		n.raft, err = raft.NewRaft(rc, machine, n.logs, n.logs, n.snaps, n.trans)
-		return err
-	})
+	r, err := n.newRaft(machine, n.dir.RestoreSnapshot)
 	if err != nil {
-		n.raft = nil
-		return fmt.Errorf("start Raft: %w", errors.Join(err, machine.err))
+		return err
 	}
+	n.raft = newRaftInstance(r)
 	n.joining = n.raft.LastIndex() == 0 // with an empty log, a leader has yet to add this node
 	n.logs.RaftRuns(n.fsm.stop)         // from now on, a failure of the log stops the node
-	n.watchElections(rc.HeartbeatTimeout)
+	n.watchElections(r.ReloadableConfig().HeartbeatTimeout)
 	n.startProposer()
 	if n.server != nil {
 		n.startServingPeers()
@@ -186,6 +183,25 @@ func (n *Node) startRaft() error {
 	return n.Err()
 }
 
+// newRaft starts a Raft on the node's files, which first restores the newest snapshot if restore is set. NewRaft
+// panics on some damage, which becomes an error.
+func (n *Node) newRaft(machine *restorer, restore bool) (r *raft.Raft, err error) {
+	rc := n.cfg.raftConfig(n.id, n.leadership.notify)
+	rc.NoSnapshotRestoreOnStart = !restore
+	trans := n.trans
+	if t, ok := trans.(*transport); ok {
+		trans = sharedTransport{t}
+	}
+	err = storage.PanicsAsErrors(func() (err error) {
+		r, err = raft.NewRaft(rc, machine, n.logs, n.logs, n.snaps, trans)
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("start Raft: %w", errors.Join(err, machine.err))
+	}
+	return r, nil
+}
+
 // startServingPeers starts the parts of a cluster member that need a running Raft. From then on, the
 // node accepts commands from the others.
 func (n *Node) startServingPeers() {
@@ -193,6 +209,7 @@ func (n *Node) startServingPeers() {
 	n.epoch.follow(n.raft) // connections are now checked against the quorum recovery that Raft knows
 	n.tasks.Go(n.watchHeartbeats)
 	n.tasks.Go(n.paceElections)
+	n.tasks.Go(n.followRecoveries)
 	n.server.acceptCommands()
 }
 

@@ -51,6 +51,14 @@ const askNothing byte = 0
 // askApplied asks the leader up to which entry it has applied the log. Older releases refuse it.
 const askApplied byte = 32
 
+// The questions of a recovery of running survivors, with bodies in JSON. Older releases refuse them.
+const (
+	askSurvivor byte = 64 + iota // do you have state, and how far does your log go?
+	askRecover                   // plan a recovery, or lead it
+	askPledge                    // agree to this recovery
+	askTakeVote                  // take the vote of the node that asks, which is a worker
+)
+
 // Kinds of answers.
 const (
 	replyDone      byte = 1 + iota // committed; the results follow

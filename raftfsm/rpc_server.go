@@ -112,6 +112,12 @@ func (srv *rpcServer) answer(ctx context.Context, from string, f frame) (code by
 		return srv.answerDeparture(from)
 	case askSeat, askJoin:
 		return srv.answerSeatRequest(from, f)
+	case askSurvivor:
+		return srv.answerSurvivor()
+	case askRecover, askPledge:
+		return srv.answerRecovery(ctx, f)
+	case askTakeVote:
+		return srv.answerTakeVote(from)
 	case askLeave, askRemove:
 		return srv.changeMembers(from, f)
 	}

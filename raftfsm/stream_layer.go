@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -23,6 +24,7 @@ type streamLayer struct {
 	in     chan net.Conn
 	done   chan struct{}
 	once   sync.Once
+	paused atomic.Bool // Raft is being replaced: no connection is made or accepted
 }
 
 func newStreamLayer(self string, tryFor time.Duration, watch *silenceWatch) *streamLayer {
@@ -31,6 +33,10 @@ func newStreamLayer(self string, tryFor time.Duration, watch *silenceWatch) *str
 
 // passToRaft passes an incoming connection to Raft, which must close it.
 func (l *streamLayer) passToRaft(_ string, conn net.Conn) {
+	if l.paused.Load() {
+		conn.Close()
+		return
+	}
 	select {
 	case l.in <- &incomingStream{Conn: conn}:
 	case <-l.done:
@@ -69,6 +75,9 @@ func (l *streamLayer) Dial(node raft.ServerAddress, timeout time.Duration) (net.
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	for {
+		if l.paused.Load() {
+			return nil, net.ErrClosed
+		}
 		conn, err := l.dialOnce(ctx, string(node))
 		if err == nil {
 			probe := func(ctx context.Context, wait time.Duration) error { return l.probe(ctx, string(node), wait) }

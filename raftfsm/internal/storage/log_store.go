@@ -235,7 +235,6 @@ func (s *LogStore) write(fn func() error) error {
 // DeleteRange deletes entries for Raft (raft.LogStore): the front of the log after a snapshot, or its end
 // if a new leader has other entries.
 func (s *LogStore) DeleteRange(from, to uint64) error {
-	s.dropCachedEntries()
 	last, err := s.backend.LastIndex()
 	if err != nil {
 		return err
@@ -247,9 +246,15 @@ func (s *LogStore) DeleteRange(from, to uint64) error {
 	if !deletesEnd {
 		to = min(to, s.spared.first()-1)
 	}
+	return s.deleteEntries(from, to, deletesEnd)
+}
+
+// deleteEntries is DeleteRange that spares nothing.
+func (s *LogStore) deleteEntries(from, to uint64, deletesEnd bool) error {
 	if to < from {
 		return nil
 	}
+	s.dropCachedEntries()
 	if err := s.write(func() error { return s.backend.DeleteRange(from, to) }); err != nil {
 		return s.writeError("shorten the log", err)
 	}
@@ -406,6 +411,12 @@ func (s *LogStore) SettingWriteTime() time.Duration { return time.Duration(s.set
 func (s *LogStore) RaftRuns(stop func(error)) {
 	s.onFailure = stop
 	s.raftRuns.Store(true)
+}
+
+// RaftPauses undoes RaftRuns until resume is called, while one Raft has ended and the next has not started.
+func (s *LogStore) RaftPauses() (resume func()) {
+	s.raftRuns.Store(false)
+	return func() { s.raftRuns.Store(true) }
 }
 
 // ReservedBytes returns the size of the log's reserve: disk space that is set aside so that the log

@@ -57,6 +57,17 @@ func (m *memorySnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, er
 	return &s.meta, content{io.NopCloser(bytes.NewReader(s.data.Bytes())), s.meta.Index}, nil
 }
 
+// replaceConfiguration gives the newest snapshot other members.
+func (m *memorySnapshots) replaceConfiguration(conf raft.Configuration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.newest != nil {
+		changed := *m.newest // readers may have the old one
+		changed.meta.Configuration = conf
+		m.newest = &changed
+	}
+}
+
 func (s *memorySnapshot) ID() string    { return s.meta.ID }
 func (s *memorySnapshot) Cancel() error { return nil }
 

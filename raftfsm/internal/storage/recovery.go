@@ -129,6 +129,11 @@ func (r *recovery) readSnapshots() (err error) {
 	if !r.evidence.noUsableLog {
 		r.snaps.logID = r.logID // List then leaves out the snapshots of other logs
 	}
+	return r.noteSnapshots()
+}
+
+// noteSnapshots is readSnapshots for a store of snapshots that is open.
+func (r *recovery) noteSnapshots() error {
 	list, err := r.snaps.List()
 	if err != nil {
 		return err

@@ -177,7 +177,7 @@ func (r *recovery) writeSnapshotOfState() error {
 
 // deleteLogUpTo deletes the entries from the front of the log up to and including index.
 func (r *recovery) deleteLogUpTo(index uint64) error {
-	return r.logs.DeleteRange(r.evidence.log.first, min(r.evidence.log.last, index))
+	return r.logs.deleteEntries(r.evidence.log.first, min(r.evidence.log.last, index), index >= r.evidence.log.last)
 }
 
 // writeLogIDToState records in the state which log it belongs to. So a later start notices if the files

@@ -1,0 +1,184 @@
+package raftfsm
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/raftfsm/internal/storage"
+	"github.com/chronos-go/chronos/raftfsm/mesh"
+)
+
+// errLogChanged means that the old cluster has gone on after a pledge.
+var errLogChanged = refusef("a leader has reached this node meanwhile, so the cluster needs no recovery")
+
+// enterEpoch replaces the members of this running node, and its Raft. If the files cannot be changed, the node goes on
+// as it was. If they are changed only in part, it stops. The caller holds the lock of the recovery.
+func (n *Node) enterEpoch(pledge *storage.Pledge) error {
+	if err := n.checkSpace(); err != nil { // the state machine may be waiting for space, and Raft for it
+		return err
+	}
+	n.raftStreams.paused.Store(true)
+	defer n.raftStreams.paused.Store(false)
+	defer n.dropConnections() // they were made in the old epoch
+	return n.raft.replace(n.dropConnections, func() (*raft.Raft, error) {
+		defer n.logs.RaftPauses()()
+		last, err := n.dir.LastEntry()
+		if err == nil && last != pledge.Last {
+			err = errLogChanged
+		}
+		if err == nil {
+			err = n.dir.ReplaceMembers(n.storageConfig(), pledge.Members)
+		}
+		if errors.Is(err, storage.ErrHalfReplaced) {
+			n.fsm.stop(err)
+			return nil, n.Err()
+		}
+		r, startErr := n.restartRaft()
+		if startErr != nil {
+			n.fsm.stop(startErr)
+			return nil, n.Err()
+		}
+		return r, err
+	})
+}
+
+// restartRaft starts another Raft on the node's files.
+func (n *Node) restartRaft() (*raft.Raft, error) {
+	snapshots, err := n.snaps.List()
+	if err != nil {
+		return nil, err
+	}
+	return n.newRaft(&restorer{fsm: n.fsm}, len(snapshots) > 0 && snapshots[0].Index > n.st.Index())
+}
+
+// dropConnections closes all connections with other nodes, which then connect again.
+func (n *Node) dropConnections() {
+	n.mesh.Suspend(n.mesh.Suspend(true))
+	n.trans.(*transport).CloseStreams()
+}
+
+// belongsToRecovery reports whether a node of another epoch is so only because one of the two has yet to enter that of
+// their recovery. If that is this node, it does so now.
+func (n *Node) belongsToRecovery(node string, ours, theirs mesh.Epoch) bool {
+	pledge := n.recovery.pledge.Load()
+	switch {
+	case pledge == nil:
+		return false
+	case theirs == pledge.Epoch() && ours.Compare(theirs) == mesh.Newer:
+		select {
+		case n.recovery.begun <- struct{}{}:
+		default:
+		}
+		return true
+	}
+	isSurvivor := slices.ContainsFunc(pledge.Members.Servers, func(s raft.Server) bool { return string(s.ID) == node })
+	return ours == pledge.Epoch() && ours.Compare(theirs) == mesh.Older && isSurvivor
+}
+
+// followRecoveries does what a recovery of running survivors asks of this node, until it closes: it enters the epoch,
+// and settles its vote. If the recovery has given it up, it stops.
+func (n *Node) followRecoveries() {
+	const ticksPerLease = 5
+	tick := time.NewTicker(n.cfg.Cluster.lease() / ticksPerLease)
+	defer tick.Stop()
+	var failing lasting.Condition
+	for leaderless := 0; ; {
+		select {
+		case <-n.recovery.begun:
+			if err := n.keepPledge(); err != nil && n.Err() == nil {
+				failing.Error(n.log, "chronos: cannot join the recovered cluster; retrying", "error", err)
+			}
+			continue
+		case <-tick.C:
+		case <-n.closing:
+			return
+		}
+		if leaderless++; n.hasLeader() {
+			leaderless = 0
+			n.settleVote()
+		}
+		// A node with a leader goes on: only a person can say which of two working clusters is the right one.
+		if leaderless > ticksPerLease && n.isOpen.Load() {
+			if err := n.givenUpError(); err != nil {
+				n.fsm.stop(err)
+			}
+		}
+	}
+}
+
+// keepPledge enters the epoch to which this node has agreed. If its log has changed since, the pledge is void.
+func (n *Node) keepPledge() error {
+	n.recovery.lock <- struct{}{}
+	defer func() { <-n.recovery.lock }()
+	pledge := n.recovery.pledge.Load()
+	if ours, _ := n.epoch.current(); ours.Compare(pledge.Epoch()) != mesh.Newer || n.Err() != nil {
+		return nil
+	}
+	err := n.enterEpoch(pledge)
+	if errors.Is(err, errLogChanged) {
+		n.recovery.pledge.CompareAndSwap(pledge, nil)
+		return nil
+	}
+	if err == nil {
+		n.log.Info("chronos: joined the recovered cluster", "epoch", pledge.Epoch())
+	}
+	return err
+}
+
+// settleVote takes one step toward the vote that this node's options ask for, unless the leader decides that. A recovery
+// gives the only vote to the most complete log, also to that of a worker.
+func (n *Node) settleVote() {
+	c := n.cfg.Cluster
+	suffrage, member := n.membership(n.id)
+	epoch, _ := n.epoch.current()
+	if !member || n.recovery.pledge.Load().Epoch() != epoch || !n.isOpen.Load() || n.leaving.Load() || c.traits().Has(storage.Managed) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), c.askTimeout())
+	defer cancel()
+	var err error
+	switch votes := suffrage == raft.Voter; {
+	case !votes && !c.Worker:
+		if err = n.catchUp(ctx); err == nil {
+			err = n.askToJoin(joinWithVote)
+		}
+	case votes && c.Worker && n.IsLeader():
+		err = n.takeVoteOfWorker(n.id)
+	case votes && c.Worker:
+		_, leader := n.raft.LeaderWithID()
+		_, _, err = n.controlClient.ask(ctx, string(leader), askTakeVote, nil)
+	}
+	if err != nil {
+		n.log.Debug("chronos: cannot change the members; retrying", "error", err)
+	}
+}
+
+// takeVoteOfWorker takes the vote of a worker, on the leader, if the other voters can do without it. Otherwise it gives
+// a vote to a member that can have one.
+func (n *Node) takeVoteOfWorker(node string) error {
+	return n.changeSeats(func() error {
+		members := n.standings()
+		if change := (seatChange{demote, node}); keepsMajority(members, change) {
+			return n.changeSeat(change)
+		}
+		for _, m := range members {
+			if change := (seatChange{promote, m.node}); m.mayGetVote() && m.fit && keepsMajority(members, change) {
+				return n.changeSeat(change)
+			}
+		}
+		return nil
+	})
+}
+
+// answerTakeVote answers askTakeVote.
+func (srv *rpcServer) answerTakeVote(from string) (code byte, answer []byte) {
+	if !srv.leads() || srv.node.takeVoteOfWorker(from) != nil {
+		return replyTryAgain, nil
+	}
+	return replyDone, nil
+}

@@ -1,0 +1,118 @@
+package storage
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/hashicorp/raft"
+)
+
+// Position is the last entry of a log.
+type Position struct {
+	Term  uint64 `json:"term"`
+	Index uint64 `json:"index"`
+}
+
+// Compare orders logs as an election does: the greater one has every committed entry of the other.
+func (p Position) Compare(other Position) int {
+	return cmp.Or(cmp.Compare(p.Term, other.Term), cmp.Compare(p.Index, other.Index))
+}
+
+// LastEntry returns the end of the log, which may be that of a snapshot.
+func (d *Directory) LastEntry() (last Position, err error) {
+	snapshots, err := d.Snapshots.List()
+	if err != nil {
+		return last, err
+	}
+	if len(snapshots) > 0 {
+		last = Position{snapshots[0].Term, snapshots[0].Index}
+	}
+	index, err := d.Log.LastIndex()
+	if err != nil || index <= last.Index {
+		return last, err
+	}
+	entry, err := d.Log.readEntry(index)
+	if err != nil {
+		return last, fmt.Errorf("%s: log entry %d: %w", d.Log.path, index, err)
+	}
+	return Position{entry.Term, index}, nil
+}
+
+// RecoveredMembers returns the members with which the running survivors of a cluster begin its next epoch. Only
+// the leader votes, so that no shorter log can win. Each keeps what its seat says about it.
+func RecoveredMembers(before raft.Configuration, leader string, survivors []string) raft.Configuration {
+	var list memberList
+	for _, node := range survivors {
+		list = append(list, listedMember{Node: node, Worker: node != leader})
+	}
+	conf := list.configuration(EpochOf(before).Number()+1, IdentityOf(before))
+	for i, s := range conf.Servers {
+		if old := slices.IndexFunc(before.Servers, func(o raft.Server) bool { return o.ID == s.ID }); old >= 0 {
+			seat := SeatOf(before.Servers[old])
+			seat.Epoch = SeatOf(s).Epoch
+			conf.Servers[i].Address = seat.Address()
+		}
+	}
+	return conf
+}
+
+// ErrHalfReplaced accompanies an error of ReplaceMembers after which Raft must not start. The next Open completes
+// the steps.
+var ErrHalfReplaced = errors.New("the recovery is incomplete; start the node again")
+
+// ReplaceMembers takes the steps of a peers file on an open directory, while Raft pauses (RaftPauses). After an error other
+// than ErrHalfReplaced, the members are as they were.
+func (d *Directory) ReplaceMembers(cfg Config, conf raft.Configuration) error {
+	r := newRecovery(&cfg)
+	r.logs, r.nodeID = d.Log, d.Node
+	if inMemory, ok := d.Snapshots.(*memorySnapshots); ok {
+		return r.replaceInMemory(inMemory, conf)
+	}
+	r.snaps = d.Snapshots.(*snapshotStore)
+	r.logID = r.snaps.logID
+	defer d.Log.EndStart()
+	if err := r.readMembers(); err != nil {
+		return err
+	}
+	before := EpochOf(r.conf)
+	if err := r.replaceConfiguration(conf); err != nil {
+		if r.readMembers() == nil && EpochOf(r.conf) == before {
+			return err
+		}
+		return fmt.Errorf("%w: %w", ErrHalfReplaced, err)
+	}
+	r.conf = conf
+	err := r.crashPointForTests("committed")
+	if err == nil {
+		err = r.removeEarlierEpochs()
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrHalfReplaced, err)
+	}
+	return nil
+}
+
+// readMembers finds all lists of members in the snapshots and the log of an open directory, as a start does.
+func (r *recovery) readMembers() error {
+	r.evidence.snapshots = nil
+	r.logs.sinceSnapshot.Store(0) // the log is counted again
+	if err := r.noteSnapshots(); err != nil {
+		return err
+	}
+	return r.verifyLogEntries()
+}
+
+// replaceInMemory is ReplaceMembers where no kill can leave half of it behind.
+func (r *recovery) replaceInMemory(snapshots *memorySnapshots, conf raft.Configuration) error {
+	snapshots.replaceConfiguration(conf)
+	first, err := r.logs.FirstIndex()
+	if err == nil {
+		err = r.logs.replaceConfigurations(max(first, 1), conf)
+	}
+	if err = errors.Join(err, r.raiseTerm(firstTermOf(EpochOf(conf)))); err != nil {
+		return fmt.Errorf("%w: %w", ErrHalfReplaced, err)
+	}
+	return nil
+}

@@ -1,0 +1,419 @@
+package raftfsm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/chronos-go/chronos/raftfsm/mesh"
+	"github.com/chronos-go/chronos/store"
+)
+
+// inCluster runs a test with nodes that have formed a cluster, and have five jobs. A node "w" is a worker.
+func inCluster(t *testing.T, names string, change func(*Config), test func(t *testing.T, c *trio)) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		all := strings.Fields(names)
+		c := newTrio(t, all...)
+		c.names, c.worker, c.change = slices.DeleteFunc(slices.Clone(all), func(name string) bool { return name == "w" }), "w", change
+		c.start(c.names...)
+		defer c.close()
+		if slices.Contains(all, "w") {
+			c.names = all
+			c.start("w")
+		}
+		fill(t, c.nodes["a"], 0, 5)
+		c.same()
+		test(t, c)
+	})
+}
+
+func inMemory(cfg *Config) { cfg.InMemory, cfg.Dir = true, "" }
+
+// lose ends nodes, and waits until the others have noticed.
+func (c *trio) lose(names ...string) {
+	for _, name := range names {
+		c.wires.Isolate(c.addrs[name])
+	}
+	c.stop(names...)
+	for _, name := range names {
+		c.wires.Join(c.addrs[name])
+	}
+	time.Sleep(2 * time.Second)
+}
+
+// leaveBehind commits the jobs 5 to 9 without some nodes, and loses others before those can catch up.
+func (c *trio) leaveBehind(behind []string, lost ...string) {
+	for _, name := range behind {
+		c.wires.Isolate(c.addrs[name])
+	}
+	time.Sleep(2 * time.Second)
+	fill(c.t, c.nodes[c.leader()], 5, 10)
+	time.Sleep(100 * time.Millisecond)
+	c.lose(lost...)
+	for _, name := range behind {
+		c.wires.Join(c.addrs[name])
+	}
+}
+
+func (c *trio) plan(at string) RecoveryPlan {
+	c.t.Helper()
+	plan, err := c.nodes[at].PlanRecovery(c.t.Context())
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return plan
+}
+
+func (c *trio) recover(at string) RecoveryPlan {
+	c.t.Helper()
+	plan := c.plan(at)
+	done, err := c.nodes[at].Recover(c.t.Context(), plan.Epoch, "ann")
+	if err != nil || done.Leader != plan.Leader || !slices.Equal(done.Survivors, plan.Survivors) {
+		c.t.Fatalf("%+v instead of %+v: %v", done, plan, err)
+	}
+	return plan
+}
+
+// wantOneCluster checks that all open nodes have the same state with so many jobs, and these voters.
+func (c *trio) wantOneCluster(count int, voters ...string) {
+	c.t.Helper()
+	time.Sleep(6 * time.Second)
+	c.same()
+	for name, n := range c.nodes {
+		c.wantVoters(name, voters...)
+		if got := jobs(c.t, n); got != count || n.Err() != nil {
+			c.t.Errorf("%s has %d jobs of %d; %v", name, got, count, n.Err())
+		}
+	}
+}
+
+func wantRefusal(t *testing.T, err error, text string) {
+	t.Helper()
+	if !errors.Is(err, ErrRefused) || errors.Is(err, ErrUncertain) || !strings.Contains(err.Error(), text) {
+		t.Errorf("%v, want a refusal with %q", err, text)
+	}
+}
+
+// The lost nodes are replaced under their names, while the survivor runs. They wait until it has recovered.
+func TestRecoverOneOfThree(t *testing.T) {
+	for name, change := range map[string]func(*Config){"on disk": func(*Config) {}, "in memory": inMemory} {
+		for snapshots := range 3 {
+			t.Run(fmt.Sprint(name, snapshots), func(t *testing.T) {
+				inCluster(t, "a b c", func(cfg *Config) { change(cfg); cfg.StartTimeout = time.Minute }, func(t *testing.T, c *trio) {
+					count := 5
+					for range snapshots {
+						fill(t, c.nodes["a"], count, count+trailingLogs)
+						count += trailingLogs
+						c.snapshotAll()
+					}
+					c.lose("b", "c")
+					survivor := c.nodes["a"]
+					c.dirs["b"] = t.TempDir()
+					opened := c.startLater("b")
+					plan, err := survivor.PlanRecovery(t.Context())
+					if err != nil || !maps.Equal(plan.Lost, map[string]string{"b": lostBecause[isEmpty], "c": lostBecause[isSilent]}) {
+						t.Errorf("%+v: %v", plan, err)
+					}
+					if _, err := survivor.Recover(t.Context(), plan.Epoch, "ann"); err != nil {
+						t.Error(err)
+					}
+					opened()
+					c.wantOneCluster(count, "a", "b")
+					if term := survivor.Status().Term; term>>32 != 1 {
+						t.Errorf("term %d is not one of the epoch's", term)
+					}
+					if name == "on disk" {
+						c.refused("c", ErrLeftBehind)
+						c.stop("a", "b")
+						c.start("a", "b")
+						c.wantOneCluster(count, "a", "b")
+					}
+				})
+			})
+		}
+	}
+}
+
+// In an election, two shorter logs would be a majority of the survivors.
+func TestRecoverKeepsTheMostCompleteLog(t *testing.T) {
+	inCluster(t, "a b c d e f g", inMemory, func(t *testing.T, c *trio) {
+		c.leaveBehind([]string{"a", "b"}, "d", "e", "f", "g")
+		if plan := c.recover("a"); plan.Leader != "c" {
+			t.Errorf("%+v", plan)
+		}
+		c.wantOneCluster(10, "a", "b", "c")
+
+		c.lose("a", "c")
+		c.recover("b")
+		c.wantOneCluster(10, "b")
+	})
+}
+
+func TestRecoverRefusesWhileAMajorityAnswers(t *testing.T) {
+	inCluster(t, "a b c w", inMemory, func(t *testing.T, c *trio) {
+		c.lose("c")
+		for _, at := range []string{"a", "w"} {
+			_, err := c.nodes[at].PlanRecovery(t.Context())
+			wantRefusal(t, err, "a majority of the voters answers")
+		}
+
+		// The only voter that the worker reaches has a leader.
+		leader := c.leader()
+		follower := c.otherThan(leader, "c")
+		c.wires.Cut("addr-w", c.addrs[leader])
+		c.wires.Cut(c.addrs[leader], "addr-w")
+		time.Sleep(2 * time.Second)
+		fill(t, c.nodes[follower], 5, 6)
+		_, err := c.nodes["w"].PlanRecovery(t.Context())
+		wantRefusal(t, err, "needs no recovery")
+		c.wires.Mend("addr-w", c.addrs[leader])
+		c.wires.Mend(c.addrs[leader], "addr-w")
+		c.wantOneCluster(6, "a", "b", "c")
+	})
+}
+
+// A confirmation is for one plan.
+func TestRecoverRefusesAnotherPlan(t *testing.T) {
+	inCluster(t, "a b c d e", func(cfg *Config) { cfg.StartTimeout = time.Minute }, func(t *testing.T, c *trio) {
+		c.lose("b", "c", "d", "e")
+		alone := c.plan("a")
+		opened := c.startLater("b")
+		for _, epoch := range []string{alone.Epoch, "yes"} {
+			_, err := c.nodes["a"].Recover(t.Context(), epoch, "ann")
+			wantRefusal(t, err, `"a", "b" survive`)
+		}
+		c.recover("a")
+		opened()
+		c.wantOneCluster(5, "a", "b")
+	})
+}
+
+func TestRecoverTwiceAtOnce(t *testing.T) {
+	for _, apart := range []time.Duration{0, 2100 * time.Millisecond, 4200 * time.Millisecond, 5 * time.Second} {
+		t.Run(apart.String(), func(t *testing.T) {
+			inCluster(t, "a b c d e", inMemory, func(t *testing.T, c *trio) {
+				c.lose("c", "d", "e")
+				plan := c.plan("b")
+				var requests sync.WaitGroup
+				for _, at := range []string{"a", "a", "b", "b", "a", "b"} {
+					requests.Go(func() {
+						if _, err := c.nodes[at].Recover(t.Context(), plan.Epoch, at); err != nil {
+							t.Errorf("at %s: %v", at, err)
+						}
+					})
+					time.Sleep(apart)
+				}
+				requests.Wait()
+				c.wantOneCluster(5, "a", "b")
+				if !c.nodes["b"].isInEpoch(plan.Epoch) {
+					t.Error("the cluster was recovered again")
+				}
+			})
+		})
+	}
+}
+
+// a and b do not reach each other. Each plans a cluster with c, which knows better.
+func TestRecoverNeverSplitsTheSurvivors(t *testing.T) {
+	inCluster(t, "a b c d e f g", inMemory, func(t *testing.T, c *trio) {
+		c.lose("d", "e", "f", "g")
+		cut := func(how func(from, to string), x, y string) {
+			how(c.addrs[x], c.addrs[y])
+			how(c.addrs[y], c.addrs[x])
+		}
+		cut(c.wires.Cut, "a", "b")
+		_, err := c.nodes["a"].Recover(t.Context(), c.plan("a").Epoch, "ann")
+		wantRefusal(t, err, `node "b" would be given up, and answers node "c"`)
+
+		// a has agreed to that plan, and to no other for a while.
+		cut(c.wires.Mend, "a", "b")
+		_, err = c.nodes["b"].Recover(t.Context(), c.plan("b").Epoch, "bob")
+		wantRefusal(t, err, `node "a" has just agreed to another recovery`)
+		time.Sleep(20 * time.Second)
+		c.recover("b")
+		c.wantOneCluster(5, "a", "b", "c")
+	})
+}
+
+// A survivor that was cut off is given up like a lost node.
+func TestRecoverStopsANodeThatWasOnlyCutOff(t *testing.T) {
+	inCluster(t, "a b c", inMemory, func(t *testing.T, c *trio) {
+		c.wires.Isolate("addr-b")
+		c.lose("c")
+		c.recover("a")
+		term := c.nodes["a"].Status().Term
+		c.wires.Join("addr-b")
+		time.Sleep(15 * time.Second)
+		if err := c.nodes["b"].Err(); !errors.Is(err, ErrLeftBehind) || !strings.Contains(err.Error(), "empty directory") {
+			t.Errorf("b: %v", err)
+		}
+		c.stop("b")
+		if c.wantOneCluster(5, "a"); c.nodes["a"].Status().Term != term {
+			t.Error("b has caused an election")
+		}
+	})
+}
+
+// Two working clusters are for a person to choose from.
+func TestRecoverDoesNotStopAMajority(t *testing.T) {
+	inCluster(t, "a b c", inMemory, func(t *testing.T, c *trio) {
+		c.wires.Isolate("addr-a")
+		time.Sleep(2 * time.Second)
+		c.recover("a")
+		c.wires.Join("addr-a")
+		time.Sleep(20 * time.Second)
+		fill(t, c.nodes["b"], 5, 6)
+		if got := jobs(t, c.nodes["a"]); got != 5 {
+			t.Errorf("the clusters mix: %d jobs", got)
+		}
+	})
+}
+
+// Either survivor is killed at each step, and starts again.
+func TestRecoverKilledAtEachStep(t *testing.T) {
+	for _, victim := range []string{"a", "b"} {
+		for _, step := range []string{"written", "committed", "term lifted", "log tidied", "tidying snapshots"} {
+			t.Run(victim+" "+step, func(t *testing.T) {
+				var left atomic.Pointer[string] // the directory as the kill has left it
+				killed := func(cfg *Config) {
+					cfg.StartTimeout = 30 * time.Second
+					cfg.AtStep = func(at string) error {
+						if cfg.ID != victim || at != step || left.Load() != nil && *left.Load() == cfg.Dir {
+							return nil
+						}
+						if left.Load() == nil {
+							dir := copyDir(t, cfg.Dir)
+							left.Store(&dir)
+						}
+						return errors.New("killed")
+					}
+				}
+				inCluster(t, "a b c d", killed, func(t *testing.T, c *trio) {
+					c.snapshotAll()
+					fill(t, c.nodes["a"], 5, 10)
+					c.same()
+					c.lose("c", "d")
+					other := c.nodes[map[string]string{"a": "b", "b": "a"}[victim]]
+					epoch := c.plan("b").Epoch
+					ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+					defer cancel()
+					if _, err := c.nodes["b"].Recover(ctx, epoch, "ann"); err == nil {
+						t.Fatal("there was no such step")
+					}
+					if halfway := step != "written"; halfway != (c.nodes[victim].Err() != nil) {
+						t.Errorf("after the failure: %v", c.nodes[victim].Err())
+					}
+					c.stop(victim)
+					c.dirs[victim] = *left.Load()
+					opened := c.startLater(victim)
+					if undecided := victim == "a" && step == "written"; undecided {
+						if _, err := other.Recover(t.Context(), epoch, "ann"); err != nil {
+							t.Error(err)
+						}
+					}
+					opened()
+					c.wantOneCluster(10, "a", "b")
+				})
+			})
+		}
+	}
+}
+
+// b agrees, misses the beginning of the epoch, and goes on with the old cluster.
+func TestRecoverPledgeIsVoidAfterTheLogHasChanged(t *testing.T) {
+	var c *trio
+	cutOff := func(cfg *Config) {
+		cfg.AtStep = func(string) error {
+			c.wires.Isolate("addr-a")
+			return nil
+		}
+	}
+	inCluster(t, "a b c d e", cutOff, func(t *testing.T, cluster *trio) {
+		c = cluster
+		c.lose("c", "d", "e")
+		c.recover("a")
+		c.start("c", "d")
+		fill(t, c.nodes["b"], 5, 6)
+		c.lose("c", "d")
+		c.wires.Join("addr-a")
+		time.Sleep(30 * time.Second)
+		if err := c.nodes["b"].Err(); !errors.Is(err, ErrLeftBehind) {
+			t.Errorf("b: %v", err)
+		}
+	})
+}
+
+func TestRecoverOnAFullDisk(t *testing.T) {
+	var full atomic.Bool
+	inCluster(t, "a b c d", func(cfg *Config) {
+		node := cfg.ID
+		cfg.Guard = store.GuardOptions{Reserve: -1, Free: func(string) (free, total uint64, err error) {
+			if node == "b" && full.Load() {
+				return 0, 1 << 40, nil
+			}
+			return 1 << 40, 1 << 40, nil
+		}}
+	}, func(t *testing.T, c *trio) {
+		full.Store(true)
+		c.lose("c", "d")
+		_, err := c.nodes["a"].Recover(t.Context(), c.plan("a").Epoch, "ann")
+		wantRefusal(t, err, `node "b": disk full`)
+		full.Store(false)
+		time.Sleep(2 * time.Second)
+		c.recover("a")
+		c.wantOneCluster(5, "a", "b")
+	})
+}
+
+func TestRecoverWithASurvivorOfAnOlderRelease(t *testing.T) {
+	inCluster(t, "a b c d", inMemory, func(t *testing.T, c *trio) {
+		c.lose("b", "c", "d")
+		var isNew atomic.Bool
+		older := mesh.New(mesh.Config{Cluster: "test", Node: "b", Listener: c.wires.Listen("addr-b"), Logger: c.nodes["a"].log},
+			map[mesh.Kind]func(string, net.Conn){mesh.Commands: func(_ string, conn net.Conn) {
+				for f, err := readFrame(conn); err == nil; f, err = readFrame(conn) {
+					reply := frame{f.number, replyRefused, []byte("unknown question")}
+					if f.code == askStage && isNew.Load() {
+						reply.code, reply.body = replyStage, []byte{byte(stageNew)}
+					}
+					_, _ = conn.Write(reply.encode())
+				}
+			}})
+		older.Start()
+		defer older.Close()
+		_, err := c.nodes["a"].PlanRecovery(t.Context())
+		wantRefusal(t, err, `node "b" has survived, and its release of Chronos cannot recover while it runs`)
+		isNew.Store(true)
+		if plan := c.plan("a"); plan.Lost["b"] != lostBecause[isEmpty] {
+			t.Errorf("%+v", plan)
+		}
+	})
+}
+
+// startLater starts a node that may have to wait for a recovery, and returns the function that waits for it.
+func (c *trio) startLater(name string) (await func()) {
+	cfg, opened := c.config(name), make(chan *Node, 1)
+	go func() {
+		n, err := OpenNode(cfg)
+		if err != nil {
+			c.t.Errorf("open %s: %v", name, err)
+		}
+		opened <- n
+	}()
+	synctest.Wait()
+	return func() {
+		if n := <-opened; n != nil {
+			c.nodes[name] = n
+		}
+	}
+}

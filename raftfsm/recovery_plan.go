@@ -1,0 +1,124 @@
+package raftfsm
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/storage"
+)
+
+// RecoveryPlan says how a cluster that has lost its majority goes on.
+type RecoveryPlan struct {
+	// Epoch is the one that the recovery begins. It depends on Leader and Survivors, and confirms the plan.
+	Epoch     string   `json:"epoch"`
+	Leader    string   `json:"leader"` // the survivor with the most complete log
+	Survivors []string `json:"survivors"`
+	// Lost says for each node that is given up, why.
+	Lost map[string]string `json:"lost"`
+	// NewestWrite is the time of the newest command that Leader has applied.
+	NewestWrite time.Time `json:"newest_write"`
+}
+
+// Why a node is given up.
+var lostBecause = map[condition]string{
+	isSilent:     "it does not answer",
+	isEmpty:      "its directory is empty; it joins anew",
+	isLeftBehind: "an earlier recovery has given it up",
+	isSound:      "it was removed from the cluster",
+}
+
+// mostComplete returns the survivor that leads a recovery. All nodes choose the same.
+func mostComplete(nodes []survivor) survivor {
+	return slices.MinFunc(nodes, func(a, b survivor) int {
+		return cmp.Or(falseFirst(a.Condition != isSound, b.Condition != isSound), b.Last.Compare(a.Last),
+			falseFirst(a.Worker, b.Worker), cmp.Compare(a.Node, b.Node))
+	})
+}
+
+// planRecovery decides who goes on. members are those in the log of leader, and nodes has an answer for each of them.
+func planRecovery(members raft.Configuration, leader string, nodes []survivor) (RecoveryPlan, raft.Configuration, error) {
+	votes, answering := map[string]bool{}, map[string]bool{}
+	for _, s := range members.Servers {
+		votes[string(s.ID)] = s.Suffrage == raft.Voter
+	}
+	for _, s := range nodes {
+		answering[s.Node] = s.counts()
+	}
+	if hasMajority(votes, answering, "") {
+		return RecoveryPlan{}, members, refusef("a majority of the voters answers, so the cluster needs no recovery; " +
+			"to give up a node, run \"chronos members remove\". If no leader is elected, see the logs of the voters")
+	}
+	plan := RecoveryPlan{Leader: leader, Lost: map[string]string{}}
+	for _, s := range slices.SortedFunc(slices.Values(nodes), func(a, b survivor) int { return cmp.Compare(a.Node, b.Node) }) {
+		if err := s.obstacle(); err != nil {
+			return RecoveryPlan{}, members, err
+		}
+		_, isMember := votes[s.Node]
+		switch {
+		case s.Condition == isSound && (isMember || s.MayRejoin || s.Node == leader):
+			plan.Survivors = append(plan.Survivors, s.Node)
+		case s.Condition == isSound || isMember:
+			plan.Lost[s.Node] = lostBecause[s.Condition]
+		}
+	}
+	next := storage.RecoveredMembers(members, leader, plan.Survivors)
+	plan.Epoch = string(storage.EpochOf(next))
+	return plan, next, nil
+}
+
+// obstacle returns why no recovery can begin while a node is as it is, nil if one can.
+func (s survivor) obstacle() error {
+	switch {
+	case s.Leader != "":
+		return refusef("node %q has a leader, %q, so the cluster needs no recovery; if other nodes cannot reach that one, repair the network",
+			s.Node, s.Leader)
+	case s.Condition == isOlder:
+		return refusef("node %q has survived, and its release of Chronos cannot recover while it runs; "+
+			"start it with this release and its directory, or recover with %s. If you stop it instead, the writes that only it has are lost",
+			s.Node, storage.PeersFile)
+	case s.Condition == isAhead:
+		return fmt.Errorf("%w; send requests to node %q", errRecoveredAlready, s.Node)
+	case lostBecause[s.Condition] == "":
+		return refusef("node %q is starting, and may have state; try again in a moment, or stop it", s.Node)
+	}
+	return nil
+}
+
+// errRecoveredAlready is a refusal that may be due to the very recovery that was asked for.
+var errRecoveredAlready = refusef("the cluster was recovered already")
+
+// hasMajority reports whether more than half of the voters answer, not counting one member.
+func hasMajority(votes, answering map[string]bool, without string) bool {
+	surplus := 0
+	for node, voter := range votes {
+		switch {
+		case !voter || node == without:
+		case answering[node]:
+			surplus++
+		default:
+			surplus--
+		}
+	}
+	return surplus > 0
+}
+
+// silentVoters lists the voters that do not answer, by name.
+func silentVoters(votes, answering map[string]bool) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(votes)), func(node string) bool { return !votes[node] || answering[node] })
+}
+
+// quoted lists names for a message.
+func quoted(names []string) string {
+	var out []string
+	for _, name := range names {
+		out = append(out, strconv.Quote(name))
+	}
+	return strings.Join(out, ", ")
+}

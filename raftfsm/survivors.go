@@ -1,0 +1,164 @@
+package raftfsm
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"iter"
+	"sync"
+	"time"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/storage"
+	"github.com/chronos-go/chronos/raftfsm/mesh"
+)
+
+// condition is what a node turns out to be when it is asked whether it has survived.
+type condition string
+
+const (
+	isSilent     condition = "silent"
+	isEmpty      condition = "empty"   // it waits to join, perhaps under the name of a lost member
+	isOpening    condition = "opening" // it has not read its directory yet
+	isSound      condition = "sound"
+	isOlder      condition = "older"       // its release does not know the question
+	isLeftBehind condition = "left behind" // by an earlier recovery
+	isAhead      condition = "ahead"       // it belongs to a recovery in which this node has no part yet
+)
+
+// survivor is the answer of a node to askSurvivor, or what took its place.
+type survivor struct {
+	Node      string           `json:"-"`
+	Condition condition        `json:"condition"`
+	Last      storage.Position `json:"last"`
+	Leader    string           `json:"leader"`
+	Worker    bool             `json:"worker"`
+	MayRejoin bool             `json:"may_rejoin"`
+}
+
+// counts reports whether the node would give its vote in an election.
+func (s survivor) counts() bool { return s.Condition == isSound || s.Condition == isOlder }
+
+// describeSelf returns this node's answer to askSurvivor.
+func (n *Node) describeSelf() (survivor, error) {
+	s := survivor{Node: n.cfg.ID, Condition: isEmpty, Worker: n.cfg.Cluster.Worker}
+	if !n.server.isOpen() {
+		if n.finder.HasState() {
+			s.Condition = isOpening
+		}
+		return s, nil
+	}
+	if epoch, _ := n.epoch.current(); epoch == "" {
+		return s, nil
+	}
+	_, leader := n.raft.LeaderWithID()
+	s.Condition, s.Leader, s.MayRejoin = isSound, string(leader), n.mayRejoin()
+	var err error
+	s.Last, err = n.dir.LastEntry()
+	return s, err
+}
+
+// answerSurvivor answers askSurvivor.
+func (srv *rpcServer) answerSurvivor() (code byte, answer []byte) {
+	s, err := srv.node.describeSelf()
+	if err == nil {
+		answer, err = json.Marshal(s)
+	}
+	if err != nil {
+		return replyTryAgain, []byte(err.Error())
+	}
+	return replyDone, answer
+}
+
+// survey asks other nodes at the same time whether they have survived, and yields each answer as it comes. It asks a
+// silent one again until the time is over, because its connection may have just been dropped.
+func (n *Node) survey(ctx context.Context, nodes []string, patience time.Duration) iter.Seq[survivor] {
+	return func(yield func(survivor) bool) {
+		var asking sync.WaitGroup
+		defer asking.Wait()
+		ctx, cancel := context.WithTimeout(ctx, patience)
+		defer cancel()
+		answers := make(chan survivor, len(nodes))
+		for _, node := range nodes {
+			asking.Go(func() {
+				s := n.askSurvivor(ctx, node)
+				for s.Condition == isSilent && n.pause(ctx, dialPause) == nil {
+					s = n.askSurvivor(ctx, node)
+				}
+				s.Node = node
+				answers <- s
+			})
+		}
+		for range nodes {
+			if !yield(<-answers) {
+				return
+			}
+		}
+	}
+}
+
+// askSurvivor asks one node once.
+func (n *Node) askSurvivor(ctx context.Context, node string) (s survivor) {
+	reply, _, err := n.controlClient.ask(ctx, node, askSurvivor, nil)
+	switch {
+	case errors.Is(err, mesh.ErrEpoch):
+		if n.epoch.isLeftBehind(node) {
+			return survivor{Condition: isLeftBehind}
+		}
+		return survivor{Condition: isAhead}
+	case err != nil:
+		return survivor{Condition: isSilent}
+	case reply.code == replyRefused && n.isRunning(node):
+		return survivor{Condition: isOlder}
+	case reply.code == replyRefused:
+		return survivor{Condition: isEmpty}
+	case reply.code != replyDone || json.Unmarshal(reply.body, &s) != nil:
+		return survivor{Condition: isOpening} // it is there, and cannot say yet what it has
+	}
+	return s
+}
+
+// pause waits for a time. It fails if ctx ends or the node stops before.
+func (n *Node) pause(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-n.closing:
+		return ErrClosed
+	}
+}
+
+// CheckRemoval returns nil if a majority of the voters that would remain without a member answers. Otherwise the
+// removal could never be committed, and would stop the cluster: the error is then ErrRefused, or ErrNoLeader if the
+// majority is lost already. It waits up to Config.LeaderTimeout for voters that are silent.
+func (n *Node) CheckRemoval(ctx context.Context, member string) error {
+	var others []string
+	votes := n.HasVoteByMember()
+	for node, voter := range votes {
+		if voter && node != n.id {
+			others = append(others, node)
+		}
+	}
+	answering := map[string]bool{n.id: true}
+	if hasMajority(votes, answering, member) {
+		return nil
+	}
+	for s := range n.survey(ctx, others, n.cfg.LeaderTimeout) {
+		if answering[s.Node] = s.counts(); hasMajority(votes, answering, member) {
+			return nil
+		}
+	}
+	if err := cmp.Or(ctx.Err(), n.Err()); err != nil {
+		return err
+	}
+	silent := quoted(silentVoters(votes, answering))
+	if hasMajority(votes, answering, "") {
+		return refusef("without %q, the cluster would have no majority, because of the silent voters %s; bring these back, or remove them first",
+			member, silent)
+	}
+	return fmt.Errorf("%w: a removal needs a majority, and the voters %s do not answer; bring them back, or give them up with \"chronos recover\"",
+		ErrNoLeader, silent)
+}
