@@ -148,7 +148,7 @@ func (a *Agent) Start() {
 		leader.Run(a.ctx, leader.Config{
 			Node: a.node, Name: a.cfg.Name, Lease: c.Lease, RemoveDeadAfter: c.RemoveDeadAfter, FastTakeover: c.FastTakeover, Logger: a.log,
 			Opened: a.lease.opened, Sessions: a.Sessions, Propose: a.cfg.Propose, Plan: c.Plan, RemoveAbortedRestore: a.cfg.RemoveAbortedRestore,
-			Trouble: c.Trouble, Now: a.cfg.Now,
+			Trouble: c.Trouble, Now: a.cfg.Now, Incarnation: a.Incarnation,
 		})
 	})
 }

@@ -25,6 +25,8 @@ type Config struct {
 	Logger       *slog.Logger
 	// Opened receives a value after a node has opened a session: it may run jobs now.
 	Opened <-chan struct{}
+	// Incarnation returns that of this node, which changes when it loses its lease.
+	Incarnation func() uint64
 	// Sessions returns what the nodes last reported about themselves.
 	Sessions func() map[string]*store.Session
 	// Propose commits a command, and stamps it with the wall clock.

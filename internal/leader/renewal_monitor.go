@@ -134,6 +134,9 @@ func (l *leader) silentSince(node string, sess *store.Session) (since time.Time,
 // decideUnschedulable reports whether a node must receive no new attempts, because it misses lease
 // renewals, has only just resumed them, or was replaced as leader. It updates the node's history.
 func (l *leader) decideUnschedulable(node string, sess *store.Session, silentSince, now time.Time) bool {
+	if node == l.Name && isUnschedulable(sess) && sess.Incarnation != l.Incarnation() {
+		return true // this node has lost its lease, and starts nothing under that session
+	}
 	history := l.renewals.historyOf(node)
 	if l.Node.Deposed(node, sess.Incarnation) { // it led before, and has been silent since the election
 		history.noteDeposed(now)
