@@ -74,8 +74,7 @@ func (w *Reader) Read(r *store.Reader, own string, isMember func(node string) bo
 		rosters = append(rosters, w.rosterOf(name, lock, sessions[lock.Node]))
 	})
 	for node, sess := range sessions {
-		hasLock := slices.ContainsFunc(rosters, func(o roster) bool { return o.node == node && o.presence == live })
-		if sess.Features < raftfsm.Level6 && !sess.Expired && !hasLock && node != w.Node {
+		if sess.Features < raftfsm.Level6 && !sess.Expired && node != w.Node {
 			rosters = append(rosters, roster{node: node, unlisted: true, handlers: sess.Handlers})
 		}
 	}

@@ -184,6 +184,7 @@ func TestNodesWithoutARoster(t *testing.T) {
 			}
 		}
 		c.session("x", &store.Session{Features: raftfsm.Level6, Handlers: []string{"handler"}})
+		c.session("me", &store.Session{Incarnation: myIncarnation, Features: raftfsm.Level5})
 		want("a node that only has the handler", false, false, false)
 		c.session("x", &store.Session{Features: raftfsm.Level5, Handlers: []string{"handler"}})
 		want("an older release", true, true, false)

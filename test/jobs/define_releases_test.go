@@ -150,6 +150,9 @@ func TestWhoseDefinitionApplies(t *testing.T) {
 		f.Stop("e2")
 		time.Sleep(8 * time.Second)
 		wantStored(f.Cluster, "without the newest node", "job/second", "own")
+		edit(t, f.Nodes["d1"], "job", "lower") // as if the starts of two nodes had crossed
+		time.Sleep(3 * time.Second)
+		wantStored(f.Cluster, "after the definition of another node was stored", "job/second", "own")
 	})
 }
 
@@ -290,6 +293,108 @@ func TestJobReturnsWithItsNode(t *testing.T) {
 		c.Net.Join("addr-c")
 		time.Sleep(20 * time.Second)
 		wantStored(c, "with c", "of-c", "shared/2")
+	})
+}
+
+// A node that loses its lease publishes its jobs again, also if none of them has changed meanwhile.
+func TestJobOutlastsALostLease(t *testing.T) {
+	t.Parallel()
+	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+		code{"of-a"}.define(c.Nodes["a"])
+		code{"of-c"}.define(c.Nodes["c"])
+		c.Net.Isolate("addr-c")
+		time.Sleep(8 * time.Second)
+		c.Net.Join("addr-c")
+		time.Sleep(70 * time.Second)
+		if j, err := c.Nodes["a"].Get(t.Context(), "of-c"); err != nil || j.Version != 1 {
+			t.Errorf("the job is at version %d (%v)", j.Version, err)
+		}
+	})
+}
+
+// What a deployment leaves behind is removed, and then nothing is written.
+func TestDeploymentComesToRest(t *testing.T) {
+	t.Parallel()
+	inDeployment(t, func(t *testing.T, f *rig.Fleet) {
+		f.Open("a", "b", "c")
+		s := f.Nodes["a"]
+		once := chronos.Job{ID: "once", Schedule: chronos.Every(time.Second), MaxRuns: 1, RemoveAfter: true}
+		chronos.Define(s, once, noOrder)
+		code{"stays"}.define(s)
+		f.Run("a")
+		code{"leaves"}.deploy(f.Cluster, "d")
+		f.Stop("d")
+		time.Sleep(goneAfter)
+		wantStored(f.Cluster, "after the deployment", "stays")
+		before := s.Status()
+		time.Sleep(20 * time.Second)
+		if written := s.Status().AppliedIndex - before.AppliedIndex; written > 2 {
+			t.Errorf("%d log entries in 20 idle seconds", written)
+		}
+		time.Sleep(85 * time.Second)
+		before = s.Status()
+		time.Sleep(10 * time.Second)
+		if got := s.Status().Records; got != before.Records-1 {
+			t.Errorf("%d records after %d: the roster of d has not gone", got, before.Records)
+		}
+	})
+}
+
+// A typo in a late call must not remove the job, on any node.
+func TestCallWithAMistakeKeepsItsJob(t *testing.T) {
+	t.Parallel()
+	inDeployment(t, func(t *testing.T, f *rig.Fleet) {
+		code{"early"}.deploy(f.Cluster, "a", "b", "c")
+		code{"early", "typo/1"}.deploy(f.Cluster, "d")
+		time.Sleep(time.Minute)
+		f.Nodes["c"].Func("typo", chronos.Cron("0 90 * * *"), nothing)
+		f.Stop("d")
+		time.Sleep(8 * time.Second)
+		wantStored(f.Cluster, "beside the mistake", "early", "typo/1")
+		rig.WantError(t, f.EndRun("c"), chronos.ErrInvalid)
+	})
+}
+
+// A release may replace a list with calls of Define, or the other way round.
+func TestRevisionsOfListsAndCalls(t *testing.T) {
+	t.Parallel()
+	inDeployment(t, func(t *testing.T, f *rig.Fleet) {
+		f.Start("a2", "b2", "c2")
+		list := []chronos.Job{{ID: "listed", Handler: "elsewhere"}, {ID: "shared", Handler: "h", Description: "2"}}
+		if _, err := f.Nodes["a2"].DeclareWith(t.Context(), "program", list, chronos.DeclareOptions{Revision: 2}); err != nil {
+			t.Fatal(err)
+		}
+		code{"lower", "shared/1"}.deploy(f.Cluster, "d1")
+		wantStored(f.Cluster, "beside a lower revision", "listed", "lower", "shared/2")
+		f.Stop("d1")
+		code{"shared/3"}.deploy(f.Cluster, "e3")
+		if declared, err := f.Nodes["b2"].DeclareWith(t.Context(), "program", list, chronos.DeclareOptions{Revision: 2}); err != nil || declared.HigherRevision != 3 {
+			t.Errorf("%v (%v)", declared, err)
+		}
+		time.Sleep(8 * time.Second)
+		wantStored(f.Cluster, "beside a higher revision", "shared/3")
+		f.Stop("e3")
+		time.Sleep(80 * time.Second)
+		wantStored(f.Cluster, "after going back", "listed", "shared/2")
+	})
+}
+
+// A job whose items wait for a node is only retired. A trigger makes it go on.
+func TestTriggerBringsARetiredJobBack(t *testing.T) {
+	t.Parallel()
+	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+		tomorrow := chronos.TriggerRequest{At: time.Now().Add(24 * time.Hour)}
+		_, err := code{"mail"}.define(r.Scheduler)["mail"].Trigger(r.Ctx, order{}, tomorrow)
+		r.Must(err)
+		r.StopFor(time.Second)
+		code{"other"}.define(r.Scheduler)
+		r.Start()
+		r.StopFor(time.Second)
+		retiring := r.MustGet("mail").State.Retiring
+		_, err = code{"mail"}.define(r.Scheduler)["mail"].Trigger(r.Ctx, order{}, tomorrow)
+		if err != nil || !retiring || r.MustGet("mail").State.Retiring {
+			t.Errorf("retiring before: %v; Trigger: %v", retiring, err)
+		}
 	})
 }
 
