@@ -105,9 +105,11 @@ func (n *night) loseAllButAFollower(job string) (survivor string) {
 func TestSurvivorWritesALastBackup(t *testing.T) {
 	atNight(t, func(n *night) {
 		n.backedUp("early")
-		n.Close(n.loseAllButAFollower("last"))
+		survivor := n.loseAllButAFollower("last")
+		n.Close(survivor)
 		n.wantRestored("early", "last")
-		wantCount(n.T, "nodes whose state a backup has", len(n.log.about("ephemeral node closes without a successor; a backup")), 1)
+		lines := n.log.about("ephemeral node closes without a successor; a backup")
+		wantCount(n.T, "lines of the survivor", len(slices.DeleteFunc(lines, func(l logLine) bool { return l.node != survivor })), 1)
 	})
 }
 
