@@ -32,16 +32,44 @@ const (
 	ActionRedrive   Action = "redrive"
 	ActionBackup    Action = "backup"  // only with Config.AllowBackup
 	ActionPayload   Action = "payload" // reads the payload of a trigger; only with Config.AllowPayloads
+
+	ActionRecover      Action = "recover"       // also to see the plan; only with Config.AllowRecover
+	ActionRemoveMember Action = "remove_member" // only with Config.AllowRemoveMember
 )
 
 // actions are all there are.
 var actions = []Action{
 	ActionRead, ActionPut, ActionDelete, ActionPause, ActionResume, ActionRollback,
 	ActionTrigger, ActionBackfill, ActionCancel, ActionTerminate, ActionRedrive, ActionBackup, ActionPayload,
+	ActionRecover, ActionRemoveMember,
+}
+
+// disabled says why the program allows an action to nobody, "" if Config.Authorize decides. Each of these actions
+// is newer than some programs whose Authorize allows everything.
+func (c *Config) disabled(action Action) string {
+	switch {
+	case action == ActionBackup && !c.AllowBackup:
+		return "backups have the secrets of webhooks, so the program has to allow them: Config.AllowBackup of chronoshttp"
+	case action == ActionRecover && !c.AllowRecover:
+		return "a recovery can lose writes, so the program has to allow it: Config.AllowRecover of chronoshttp. " +
+			"Without that, save the state, and recover with peers.json or from the backup"
+	case action == ActionRemoveMember && !c.AllowRemoveMember:
+		return "the program has to allow the removal of members: Config.AllowRemoveMember of chronoshttp"
+	}
+	return ""
+}
+
+// requireForCluster refuses an action that concerns all jobs, unless the program has enabled it, and the caller may
+// take it for AllJobs.
+func (c *call) requireForCluster() error {
+	if why := c.h.config.disabled(c.route.action); why != "" {
+		return problem{Status: http.StatusForbidden, Code: codeForbidden, Detail: why}
+	}
+	return c.require(Access{Action: c.route.action, Job: AllJobs})
 }
 
 // AllJobs as Access.Job stands for every job, including future ones. No job has this ID. Config.Authorize is asked
-// about it where it cannot be asked about each job: for totals, a backup, and a definition that follows labels or has
+// about it where it cannot be asked about each job: for totals, a backup, a change of the members, and a definition that follows labels or has
 // a concurrency key. Refuse it to every caller who is refused any job.
 const AllJobs = "*"
 

@@ -30,7 +30,7 @@ var aimedBodies = map[string][]string{
 	"listVersions": nil, "diffVersions": nil, "listExecutions": nil, "countExecutions": nil, "listErrorGroups": nil,
 	"cancelExecutions": nil, "redriveExecutions": nil, "getPayload": nil, "getExecution": nil, "listParents": nil, "listFollowers": nil,
 	"cancelExecution": nil, "terminateExecution": nil, "listChanges": nil, "getCluster": nil, "getSession": nil, "streamEvents": nil,
-	"getBackup": nil, "getOpenAPI": nil,
+	"getBackup": nil, "getOpenAPI": nil, "removeMember": nil,
 
 	"putJob": {
 		`!{"definition": {"handler": "hr/payroll"}}`,
@@ -52,6 +52,7 @@ var aimedBodies = map[string][]string{
 	"cancelBackfill":   {`{"backfill": "b", "started": true}`},
 	"moveTrigger":      {`{"at": "2000-07-01T00:00:00Z"}`},
 	"redriveExecution": {`{"start_over": true}`},
+	"recoverCluster":   {`{}`, `{"confirmation": "1-5f0c93a1b2c4"}`},
 	"previewSchedule":  {`{"schedule": "H H * * *"}`},
 	"simulate": {
 		`{"triggers": true, "to": "2000-12-01T00:00:00Z"}`, `{"jobs": ["billing/mine"]}`, `!{"jobs": ["billing/mine", "hr/payroll"]}`, `!{"jobs": ["hr/none"]}`,
@@ -177,11 +178,15 @@ type aimedRequest struct {
 	refused    bool
 }
 
+func concernsAllJobs(rt *route) bool {
+	return slices.Contains([]Action{ActionBackup, ActionRecover, ActionRemoveMember}, rt.action)
+}
+
 // requestsFor returns the requests for a route: about the own job, another one and none, with each parameter and body.
 func (w *team) requestsFor(rt *route) (all []aimedRequest) {
 	var targets []aimedRequest
 	add := func(path, id string) {
-		refused := ofOthers.MatchString(id) || id == "" && w.refusesNoJobs || rt.action == ActionBackup
+		refused := ofOthers.MatchString(id) || id == "" && w.refusesNoJobs || concernsAllJobs(rt)
 		targets = append(targets, aimedRequest{path: path, refused: refused})
 	}
 	if ids := []string{"hr/payroll", "hr/none", ownJob}; strings.Contains(rt.path, "{id}") {
@@ -269,7 +274,7 @@ func (w *team) try() (learned []string) {
 				w.pass(time.Second)
 			}
 		}
-		if !served && rt.action != ActionBackup && !w.refusesNoJobs {
+		if !served && !concernsAllJobs(&rt) && !w.refusesNoJobs {
 			w.t.Errorf("no request of %s was served", rt.name)
 		}
 		if after := w.stateOfOthers(); after != before {
@@ -315,7 +320,7 @@ func TestOneJobLearnsAndChangesNothingOfAnother(t *testing.T) {
 			}
 			var learned [2][]string
 			for i, crowd := range []int{0, 2} {
-				bubble(t, Config{Authorize: authorize, AllowBackup: true, AllowPayloads: true}, func(t *testing.T, r *rig) {
+				bubble(t, Config{Authorize: authorize, AllowBackup: true, AllowPayloads: true, AllowRecover: true, AllowRemoveMember: true}, func(t *testing.T, r *rig) {
 					w := &team{rig: r, refusesNoJobs: refusesNoJobs}
 					w.setUp(crowd)
 					learned[i] = w.try()

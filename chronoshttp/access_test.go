@@ -47,7 +47,7 @@ func TestAuthorizeIsAskedForEverything(t *testing.T) {
 			}
 			return "ann", nil
 		}
-		bubble(t, Config{Authorize: authorize, AllowBackup: true, AllowPayloads: true}, func(t *testing.T, r *rig) {
+		bubble(t, Config{Authorize: authorize, AllowBackup: true, AllowPayloads: true, AllowRecover: true, AllowRemoveMember: true}, func(t *testing.T, r *rig) {
 			r.put(chronos.Job{ID: "a/b"})
 			for _, rt := range routes {
 				if rt.media == "text/event-stream" {
@@ -66,7 +66,7 @@ func TestAuthorizeIsAskedForEverything(t *testing.T) {
 					t.Errorf("%s: shows why", rt.name)
 				}
 				want := Access{Action: rt.action}
-				if strings.Contains(rt.path, "{id}") {
+				if strings.Contains(rt.path, "{id}") && !concernsAllJobs(&rt) {
 					want.Job = "a/b"
 				}
 				if strings.Contains(rt.path, "/executions/") {

@@ -11,11 +11,7 @@ var paramWithoutLeader = param{name: "without_leader", kind: "boolean", doc: "wh
 
 // sendBackup answers with a backup of the scheduler, if Config.AllowBackup is set.
 func sendBackup(c *call) error {
-	if !c.h.config.AllowBackup {
-		return problem{Status: http.StatusForbidden, Code: codeForbidden,
-			Detail: "backups have the secrets of webhooks, so the program has to allow them: Config.AllowBackup of chronoshttp"}
-	}
-	if err := c.require(Access{Action: ActionBackup, Job: AllJobs}); err != nil {
+	if err := c.requireForCluster(); err != nil {
 		return err
 	}
 	withoutLeader, err := c.isTrue(paramWithoutLeader.name)

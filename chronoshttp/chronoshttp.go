@@ -61,6 +61,13 @@ type Config struct {
 	// AllowPayloads lets callers whom Authorize allows ActionPayload read the payloads of triggers, which no
 	// other call shows. Default: nobody can.
 	AllowPayloads bool
+	// AllowRecover lets callers whom Authorize allows ActionRecover continue a cluster that has lost its majority
+	// (Scheduler.Recover). Set it before you need it: a survivor that is restarted may lose its state. Default:
+	// nobody can.
+	AllowRecover bool
+	// AllowRemoveMember lets callers whom Authorize allows ActionRemoveMember remove a node from the cluster.
+	// Default: nobody can.
+	AllowRemoveMember bool
 	// MaxBody is the maximum size of a request's body. Default 1 MiB.
 	MaxBody int64
 	// MaxStreams is how many streams of events may be open at once. Further ones get 503.

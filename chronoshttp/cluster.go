@@ -44,7 +44,7 @@ type sessionJSON struct {
 func session(c *call) error {
 	out := sessionJSON{Actor: c.actor, Actions: []Action{}, Node: c.sched().Status().Node, Now: time.Now().UTC()}
 	for _, action := range actions {
-		if action == ActionBackup && !c.h.config.AllowBackup || action == ActionPayload && !c.h.config.AllowPayloads {
+		if c.h.config.disabled(action) != "" || action == ActionPayload && !c.h.config.AllowPayloads {
 			continue
 		}
 		if _, refused := c.h.authorize(c.r, Access{Action: action, Probe: true}); refused == nil {

@@ -44,7 +44,7 @@ var (
 )
 
 // routes are all operations of the API.
-var routes = slices.Concat(jobRoutes, versionRoutes, executionRoutes, otherRoutes)
+var routes = slices.Concat(jobRoutes, versionRoutes, executionRoutes, memberRoutes, otherRoutes)
 
 var jobRoutes = []route{
 	{

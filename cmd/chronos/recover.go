@@ -1,0 +1,109 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+)
+
+// recovery is the plan by which a cluster goes on.
+type recovery struct {
+	Confirmation string   `json:"confirmation"`
+	Done         bool     `json:"done"`
+	Survivors    []string `json:"survivors"`
+	Leader       string   `json:"leader"`
+	Lost         []struct {
+		Node   string `json:"node"`
+		Reason string `json:"reason"`
+	} `json:"lost"`
+	NewestWrite time.Time `json:"newest_write"`
+}
+
+// recoverCommand continues a cluster that has lost its majority.
+func (c *command) recoverCommand() *cobra.Command {
+	var confirmation string
+	cmd := &cobra.Command{
+		Use: "recover", Short: "Continue a cluster that has lost its majority",
+		Long: `Continue a cluster that has lost its majority, from the nodes that still run.
+Do not restart them. Send this to any of them; it need not be ready.
+
+Without --confirm, this changes nothing, and shows who goes on, who is given
+up, and what can be lost. It refuses while a majority answers. The program has
+to allow it (chronoshttp.Config.AllowRecover).`,
+		Example: `  chronos recover
+  chronos recover --confirm 1-5f0c93a1b2c4`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if cmd.Flags().Changed("confirm") && confirmation == "" {
+				return usageError("--confirm is empty; run chronos recover without it to get the code")
+			}
+			a, err := c.connectToServer()
+			if err != nil {
+				return err
+			}
+			var answer json.RawMessage
+			body := map[string]string{"confirmation": confirmation}
+			if err := a.call(cmd.Context(), http.MethodPost, "/cluster:recover", body, &answer, nil); err != nil {
+				return explainRecoverError(err, confirmation != "")
+			}
+			if c.json {
+				return c.printJSON(answer)
+			}
+			var r recovery
+			if err := json.Unmarshal(answer, &r); err != nil {
+				return err
+			}
+			return c.printRecovery(r)
+		},
+	}
+	cmd.Flags().StringVar(&confirmation, "confirm", "", "carry out the plan with this `CODE`")
+	return cmd
+}
+
+// explainRecoverError adds what to do where the server cannot say it.
+func explainRecoverError(err error, confirmed bool) error {
+	var refused *apiError
+	switch isAnswer := errors.As(err, &refused); {
+	case isAnswer && refused.Status == http.StatusNotFound:
+		return errors.New("this node runs a release of Chronos that cannot recover while it runs; " +
+			"start it with this release and its directory, or recover with peers.json (docs/cluster.md)")
+	case !isAnswer && confirmed:
+		return fmt.Errorf("%w; the recovery may have begun, so repeat this command", err)
+	case !isAnswer:
+		return fmt.Errorf("%w; a load balancer leaves out nodes that are not ready, so give the address of a survivor itself", err)
+	}
+	return err
+}
+
+func (c *command) printRecovery(r recovery) error {
+	if r.Done {
+		return c.paragraph(fmt.Sprintf("The cluster goes on with %s. Nodes that start with an empty directory join by themselves.",
+			strings.Join(r.Survivors, ", ")), "")
+	}
+	t := c.table([]string{"WHY"}, "NODE", "PLAN", "WHY")
+	for _, node := range r.Survivors {
+		why := "it answers"
+		if node == r.Leader {
+			why = "it has the most complete log"
+		}
+		t.add(cell{text: node}, cell{text: "goes on"}, cell{text: why})
+	}
+	for _, lost := range r.Lost {
+		t.add(cell{text: lost.Node}, cell{text: "is given up"}, cell{text: lost.Reason})
+	}
+	loss := "Writes are lost if only the nodes that are given up have them."
+	if !r.NewestWrite.IsZero() {
+		loss = fmt.Sprintf("The newest write here is from %s, %s. Later ones are lost if only the nodes that are given up have them.",
+			c.formatTime(r.NewestWrite), fromNow(r.NewestWrite))
+	}
+	return errors.Join(t.print(), c.say(""),
+		c.paragraph(loss+" Runs from that time can be repeated, even those of jobs that run at most once.", ""), c.say(""),
+		c.paragraph("Nothing was changed yet. Make sure that the nodes that are given up are gone. If they are only cut off, "+
+			"they go on as a second cluster, and jobs run twice. Then:", ""),
+		c.say("  chronos recover --confirm %s", r.Confirmation))
+}
