@@ -55,11 +55,12 @@ type Cluster struct {
 	// three, or all if there are fewer. Later you can run any number.
 	Replicas int
 	// Voters is how many members vote: 1, 3, 5, 7 or 9. The others run jobs, and stand by. The leader
-	// gives a stable one the vote of a member that closes or falls silent. Give all members the same
+	// gives a stable one the vote of a member that stops or falls silent. Give all members the same
 	// value. Default 3; but with Peers and without Ephemeral, every node votes unless it is a Worker.
 	Voters int
-	// Ephemeral says that this node never comes back, as in a Kubernetes Deployment. At Close it hands over
-	// its leadership and its vote, and leaves. If it is killed, the leader removes it after twice Lease.
+	// Ephemeral says that this node never comes back, as in a Kubernetes Deployment. It hands over its
+	// leadership and its vote when its stop begins, and leaves at Close. If it is killed or cut off, the leader
+	// removes it after twice Lease. A node that was only cut off then rejoins by itself, while Run goes on.
 	//
 	// The state lives only as long as a majority of the voters does. If all nodes end together, it is
 	// gone: set Options.Backups. The last node keeps its directory. It logs an error when it closes, unless a
@@ -242,7 +243,8 @@ func (c *Cluster) raftCluster() *raftfsm.Cluster {
 // closed, as each job's Delivery says.
 //
 // The removed node keeps its directory, and New refuses that directory from then on
-// (ErrConflict), unless the node is Ephemeral. The node can join again with an empty one.
+// (ErrConflict). That includes an Ephemeral node, also one that the leader has removed for its silence
+// already; the call then returns ErrNotFound. The node can join again with an empty directory.
 //
 // RemoveMember returns ErrConflict if the voters that would remain have no majority that answers. If
 // the majority is lost already, it returns ErrNoLeader after 5 seconds: see Recover. The log names
@@ -262,7 +264,7 @@ func (s *Scheduler) RemoveMember(ctx context.Context, node string) error {
 	}
 	voter, ok := members[node]
 	if !ok {
-		return fmt.Errorf("%w: node %q is not a member", ErrNotFound, node)
+		return s.barNonMember(ctx, node)
 	}
 	if voter && votes == 1 {
 		return invalid("node", "%q is the last one that votes; first start other nodes, and wait until they have votes", node)
@@ -279,6 +281,19 @@ func (s *Scheduler) RemoveMember(ctx context.Context, node string) error {
 	}
 	s.log.Info("chronos: removed a member on request", "node", node, "actor", actor)
 	return nil
+}
+
+// barNonMember answers RemoveMember for a node that is no member. It may be an ephemeral one that is cut off, and
+// would rejoin.
+func (s *Scheduler) barNonMember(ctx context.Context, node string) error {
+	notFound := fmt.Errorf("%w: node %q is not a member", ErrNotFound, node)
+	if checkID("node", node) != nil {
+		return notFound
+	}
+	if err := s.node.Remove(ctx, node); err != nil {
+		return fmt.Errorf("%w; if it was one, it may still rejoin (%v)", notFound, err)
+	}
+	return fmt.Errorf("%w; if it was one, it cannot rejoin with its directory", notFound)
 }
 
 // releasePort closes the cluster port once no handler runs any more. With FastTakeover, the others

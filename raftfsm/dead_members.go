@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 )
 
 // Dead members are removed here and not by raft-autopilot. That needs the health of all members from
@@ -107,6 +109,9 @@ func (n *Node) RemoveDead(after time.Duration) (dead string, err error) {
 
 // removeLocked removes a member from the configuration. The caller holds the lock of the seats.
 func (n *Node) removeLocked(node string) error {
+	if err := n.writeBarred(storage.BarredOf(n.configuration())); err != nil { // only its seat may have the list
+		return err
+	}
 	remove := func() raft.Future { return n.raft.RemoveServer(raft.ServerID(node), 0, n.cfg.EntryTimeout) }
 	if err := <-n.askRaft(remove); err != nil {
 		return fmt.Errorf("%w: %w", ErrNoLeader, err)

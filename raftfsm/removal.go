@@ -7,7 +7,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -24,8 +27,12 @@ func (n *Node) anyAnswers(s stage) bool {
 
 // mayRejoin reports whether a starting node that is no member asks to become one, with the log that it has.
 // An ephemeral node does, because a restart of its container takes long enough to be removed. So does one
-// that discovers its peers and was stopped on its way in, before it had a session.
+// that discovers its peers and was stopped on its way in, before it had a session. The leader refuses
+// one that a person has removed.
 func (n *Node) mayRejoin() bool {
+	if n.seats.barred.Load() {
+		return false
+	}
 	if c := n.cfg.Cluster; c.Ephemeral || !c.discovers() {
 		return c.Ephemeral
 	}
@@ -37,35 +44,80 @@ func (n *Node) mayRejoin() bool {
 	return err == nil && session == nil
 }
 
-// watchRemoval stops the node if it was removed while it could not reach the others. It asks them
+// watchRemoval finds out whether this node was removed while it could not reach the others. It asks them
 // when there has been no leader for a while. If that lasts, it logs that a person must act.
 func (n *Node) watchRemoval() {
-	const leasesUntilLost = 6
+	const checksPerLease, leasesUntilLost = 5, 6
 	var majorityLost lasting.Condition
-	ticker := time.NewTicker(n.cfg.Cluster.lease())
+	lease := n.cfg.Cluster.lease()
+	ticker := time.NewTicker(lease / checksPerLease)
 	defer ticker.Stop()
-	for leaderlessTicks := 0; ; {
+	for hadLeader, askedAt := time.Now(), time.Now(); ; {
 		select {
 		case <-ticker.C:
 		case <-n.closing:
 			return
 		}
-		if _, leader := n.raft.LeaderWithID(); leader != "" || n.fsm.stopped() != nil {
-			if leaderlessTicks = 0; leader != "" {
+		if hasLeader := n.hasLeader(); hasLeader || n.fsm.stopped() != nil {
+			if hadLeader = time.Now(); hasLeader {
 				majorityLost.End(n.log, "chronos: the cluster has a leader again")
 			}
 			continue
 		}
-		leaderlessTicks++
-		if leaderlessTicks > 1 && n.wasRemoved() { // a single tick may fall into an ordinary election
-			n.fsm.stop(n.removedError())
-			return
+		mayComeBack, leaderless := n.tryToRejoin(), time.Since(hadLeader)
+		// An ordinary election takes less than a lease.
+		if !mayComeBack && leaderless > lease && time.Since(askedAt) >= lease {
+			if askedAt = time.Now(); n.wasRemoved() {
+				n.fsm.stop(n.removedError())
+				return
+			}
 		}
-		if leaderlessTicks >= leasesUntilLost {
+		if leaderless >= leasesUntilLost*lease {
 			majorityLost.Error(n.log, "chronos: no majority; nothing runs until more voters are back, or you recover the cluster",
 				"voters", n.HasVoteByMember(), "see", "docs/cluster.md#recover-from-a-lost-majority")
 		}
 	}
+}
+
+// tryToRejoin asks the cluster to take back an ephemeral node, which the leader removes for its silence. It reports
+// whether that has happened or still may. It does not ask an older release, which forgets who has removed a node.
+func (n *Node) tryToRejoin() (mayComeBack bool) {
+	if !n.cfg.Cluster.Ephemeral {
+		return false
+	}
+	if n.leaving.Load() {
+		return true // it has asked for its removal
+	}
+	err := n.askAllForSeat(n.seatRequest(joinWithoutVote), n.askForSeat)
+	return !errors.Is(err, ErrRemoved) && !errors.Is(err, errOlderRelease)
+}
+
+// checkReturn decides on the leader about a node that asks to join. If a person has removed it, it may do so only
+// without state, and is then a new node. The caller holds the lock of the seats.
+func (n *Node) checkReturn(node string, hasState bool) error {
+	barred := storage.BarredOf(n.configuration())
+	switch {
+	case barred.Has(node) && hasState:
+		return ErrRemoved
+	case barred.Has(node):
+		return n.writeBarred(barred.Without(node))
+	case hasState:
+		n.log.Info("chronos: a former member joins again", "node", node)
+	}
+	return nil
+}
+
+// writeBarred puts a list of barred nodes into the seat of this leader. The caller holds the lock of the seats.
+func (n *Node) writeBarred(barred storage.Barred) error {
+	seat, _ := n.seatOf(n.id)
+	if seat.Barred == barred {
+		return nil
+	}
+	seat.Barred = barred
+	if err := n.writeSeat(seat, raft.Voter); err != nil {
+		return fmt.Errorf("%w: %w", ErrNoLeader, err)
+	}
+	return nil
 }
 
 // removedError is the error of a removed node.
@@ -73,9 +125,9 @@ func (n *Node) removedError() error {
 	return fmt.Errorf("%w: start node %q with an empty directory to join again", ErrRemoved, n.id)
 }
 
-// Remove removes a member from the cluster permanently. Its attempts are recovered when its lease
-// expires, or at once if the member is down already. While there is no leader, Remove tries again
-// for Config.LeaderTimeout, unless ctx ends or the node closes.
+// Remove removes a node from the cluster permanently: it cannot come back with its state, also if it is no member
+// at the moment. Its attempts are recovered when its lease expires, or at once if it is down already. While there is
+// no leader, Remove tries again for Config.LeaderTimeout, unless ctx ends or the node closes.
 func (n *Node) Remove(ctx context.Context, node string) error {
 	began := time.Now()
 	for wait := retryMin; ; wait = min(2*wait, retryMax) {
@@ -100,7 +152,12 @@ func (n *Node) removeOnce(ctx context.Context, node string) error {
 		if node == n.id {
 			return errors.Join(ErrNoLeader, n.TransferLeadership())
 		}
-		return n.changeSeats(func() error { return n.removeLocked(node) })
+		return n.changeSeats(func() error {
+			if err := n.writeBarred(storage.BarredOf(n.configuration()).With(node)); err != nil {
+				return err
+			}
+			return n.removeLocked(node)
+		})
 	}
 	_, leader := n.raft.LeaderWithID()
 	if leader == "" || n.commandClient == nil {

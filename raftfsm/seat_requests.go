@@ -28,6 +28,8 @@ const (
 type seatRequest struct {
 	Role   byte           `json:"role"`
 	Traits storage.Traits `json:"traits"`
+	// HasState reports whether the node has a log from an earlier membership.
+	HasState bool `json:"has_state"`
 }
 
 // errOlderRelease means that a node does not know a question.
@@ -35,7 +37,7 @@ var errOlderRelease = errors.New("the node runs an older release")
 
 // seatRequest returns this node's request for a role.
 func (n *Node) seatRequest(role byte) seatRequest {
-	r := seatRequest{Role: role, Traits: n.cfg.Cluster.traits()}
+	r := seatRequest{Role: role, Traits: n.cfg.Cluster.traits(), HasState: !n.joining}
 	if n.isStopping() {
 		r.Traits += storage.Stopping
 	}
@@ -59,27 +61,41 @@ func decodeSeatRequest(f frame) (r seatRequest, err error) {
 }
 
 // askToJoin asks the cluster to add this node (joinWithoutVote), or to give it a vote (joinWithVote).
-// It asks all peers, because it may not know which one leads.
 func (n *Node) askToJoin(role byte) error {
-	r := n.seatRequest(role)
 	if n.IsLeader() {
-		return n.admit(n.id, r)
+		return n.admit(n.id, n.seatRequest(role))
 	}
-	ask := func(ctx context.Context, node string) error { return n.askInAnyRelease(ctx, node, r) }
-	for _, err := range n.askEach(n.otherNodes(), n.cfg.Cluster.askTimeout(), ask) {
-		if err == nil {
+	return n.askAllForSeat(n.seatRequest(role), n.askInAnyRelease)
+}
+
+// askAllForSeat sends a request to all peers, because this node may not know which one leads. It returns ErrRemoved
+// if the leader refuses it for good.
+func (n *Node) askAllForSeat(r seatRequest, ask func(context.Context, string, seatRequest) error) error {
+	failure := errors.New("no leader took it in")
+	askOne := func(ctx context.Context, node string) error { return ask(ctx, node, r) }
+	for _, err := range n.askEach(n.otherNodes(), n.cfg.Cluster.askTimeout(), askOne) {
+		switch {
+		case err == nil:
 			return nil
+		case errors.Is(err, ErrRemoved):
+			n.seats.barred.Store(true)
+			return err
+		case errors.Is(err, errOlderRelease):
+			failure = err
 		}
 	}
-	return fmt.Errorf("%w: no leader took it in", ErrNoLeader)
+	return fmt.Errorf("%w: %w", ErrNoLeader, failure)
 }
 
 // askForSeat sends a request to a node, and returns nil if that leads and has granted it.
 func (n *Node) askForSeat(ctx context.Context, node string, r seatRequest) error {
 	body, _ := json.Marshal(r) // never fails
 	reply, _, err := n.controlClient.ask(ctx, node, askSeat, body)
-	if err == nil && reply.code == replyRefused {
+	switch {
+	case reply.code == replyRefused:
 		return errOlderRelease
+	case reply.stage() == stageNotMember:
+		return ErrRemoved
 	}
 	return cmp.Or(err, reply.unlessDone())
 }
@@ -148,7 +164,10 @@ func (srv *rpcServer) answerSeatRequest(from string, f frame) (code byte, answer
 	if err == nil {
 		err = n.admit(from, r)
 	}
-	if err != nil {
+	switch {
+	case errors.Is(err, ErrRemoved):
+		return replyStage, []byte{byte(stageNotMember)}
+	case err != nil:
 		return replyTryAgain, []byte(err.Error())
 	}
 	return replyDone, nil
@@ -164,6 +183,11 @@ func (n *Node) admit(node string, r seatRequest) error {
 		}
 		if member && r.Role != joinWithVote && r.isMetBy(seat) {
 			return nil
+		}
+		if !member {
+			if err := n.checkReturn(node, r.HasState); err != nil {
+				return err
+			}
 		}
 		suffrage := raft.Nonvoter
 		if r.Role == joinWithVote {

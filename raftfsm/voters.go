@@ -39,6 +39,7 @@ func (c *Cluster) stableAfter() time.Duration { return c.lease() * 4 / 10 }
 type seatKeeper struct {
 	wake      chan struct{}             // makes keepSeats look at once
 	stopEnds  atomic.Pointer[time.Time] // see BeginStop; nil unless that was called
+	barred    atomic.Bool               // a leader has refused to take this node back
 	announced announcement              // only announceTraits uses it
 
 	// Only a function that changeSeats calls uses the rest.

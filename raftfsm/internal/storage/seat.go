@@ -1,6 +1,9 @@
 package storage
 
 import (
+	"fmt"
+	"net/url"
+	"strconv"
 	"strings"
 
 	"github.com/hashicorp/raft"
@@ -9,13 +12,15 @@ import (
 )
 
 // Seat is what Raft's configuration says about a member besides its vote. It is stored as the member's
-// address, which nobody dials: "name#traits#identity@epoch", without the parts that are empty. So all
-// members agree on it, and every leader knows it, also of dead members. Older releases read only the epoch.
+// address, which nobody dials: "name?query#traits#identity@epoch", without the parts that are empty. So all
+// members agree on it, and every leader knows it, also of dead members. Older releases skip the query, or read
+// only the epoch.
 type Seat struct {
 	Node     string
 	Traits   Traits
 	Identity string // of the cluster
 	Epoch    mesh.Epoch
+	Barred   Barred // as this member last wrote it while it led
 }
 
 // Traits are what the leader must know about a member. Each is a letter.
@@ -37,23 +42,38 @@ func (t Traits) Valid() bool {
 	return len(t) <= 26 && !strings.ContainsFunc(string(t), func(r rune) bool { return r < 'a' || r > 'z' })
 }
 
-const seatMark = "#"
+const queryMark, seatMark = "?", "#"
 
 // Address returns the seat as an address for Raft's configuration.
 func (s Seat) Address() raft.ServerAddress {
-	text := strings.TrimRight(s.Node+seatMark+string(s.Traits)+seatMark+s.Identity, seatMark)
+	name, query := s.Node, url.Values{}
+	if s.Barred.Version > 0 {
+		query.Set("barred", fmt.Sprint(s.Barred.Version, nameMark, s.Barred.names))
+	}
+	if len(query) > 0 {
+		name += queryMark + query.Encode()
+	}
+	text := strings.TrimRight(name+seatMark+string(s.Traits)+seatMark+s.Identity, seatMark)
 	if s.Epoch != mesh.Unrecovered && s.Epoch != "" {
 		text += epochMark + string(s.Epoch)
 	}
 	return raft.ServerAddress(text)
 }
 
-// SeatOf decodes the address of a member.
+// SeatOf decodes the address of a member. It skips what it cannot read.
 func SeatOf(server raft.Server) Seat {
 	text, epoch, _ := strings.Cut(string(server.Address), epochMark)
-	_, text, _ = strings.Cut(text, seatMark)
+	name, text, _ := strings.Cut(text, seatMark)
 	traits, identity, _ := strings.Cut(text, seatMark)
-	return Seat{Node: string(server.ID), Traits: Traits(traits), Identity: identity, Epoch: mesh.Epoch(epoch)}
+	seat := Seat{Node: string(server.ID), Traits: Traits(traits), Identity: identity, Epoch: mesh.Epoch(epoch)}
+	if _, encoded, ok := strings.Cut(name, queryMark); ok {
+		query, _ := url.ParseQuery(encoded)
+		version, names, _ := strings.Cut(query.Get("barred"), nameMark)
+		if number, err := strconv.ParseUint(version, 10, 64); err == nil && number > 0 {
+			seat.Barred = Barred{number, names}
+		}
+	}
+	return seat
 }
 
 // IdentityOf returns the identity of a cluster if every seat has it, and "" otherwise. A leader that adds

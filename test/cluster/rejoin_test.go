@@ -1,0 +1,126 @@
+package cluster
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testhook"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/raftfsm"
+)
+
+// wantRunsJobs checks that a node is ready, and starts attempts.
+func wantRunsJobs(t *testing.T, f *rig.Fleet, node string) {
+	t.Helper()
+	if st := f.Nodes[node].Status(); !st.Ready || !st.Running || st.Err != nil {
+		t.Fatalf("%s: ready %v, running %v, %v\n%s", node, st.Ready, st.Running, st.Err, f.Log(node))
+	}
+	job := chronos.Job{ID: "everywhere", Handler: "h", Schedule: chronos.Every(time.Second), Placement: chronos.Placement{EveryNode: true}}
+	if _, err := f.Nodes[node].Put(t.Context(), job); err != nil {
+		t.Fatal(err)
+	}
+	time.Sleep(2 * time.Second)
+	if starts := f.StartsByNode(job.ID); starts[node] == 0 {
+		t.Errorf("nothing starts on %s: %v", node, starts)
+	}
+}
+
+func TestEphemeralNodeRejoinsAfterItWasCutOff(t *testing.T) {
+	for role, i := range map[string]int{"leader": 0, "follower": 1} {
+		t.Run(role, func(t *testing.T) {
+			rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
+				f.Adjust = ephemeral
+				f.Start(numbered("n", 3)...)
+				f.MustPut(eachSecond)
+				time.Sleep(time.Second)
+				began, cut := time.Now(), leaderFirst(f.Cluster, numbered("n", 3))[i]
+				f.Net.Isolate("addr-" + cut)
+				time.Sleep(15 * time.Second)
+				if members, _ := f.Members(); slices.Contains(members, cut) {
+					t.Fatalf("%s is still a member", cut)
+				}
+				f.Net.Join("addr-" + cut)
+				time.Sleep(4 * time.Second)
+				f.WantComplete(cut, eachSecond.ID, began, time.Now().Add(-2*time.Second))
+				wantRunsJobs(t, f, cut)
+				wantSettled(t, f, 3)
+				wantLogged(t, f, f.Leader(), "a former member joins again")
+			})
+		})
+	}
+}
+
+// Meanwhile all nodes that it knows are replaced, and the log that it needs is compacted.
+func TestEphemeralNodeRejoinsAfterMinutes(t *testing.T) {
+	rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
+		f.Adjust = func(o *chronos.Options) {
+			ephemeral(o)
+			testhook.Of(o).Raft = func(c *raftfsm.Config) { c.SnapshotThreshold, c.SnapshotInterval = 16, 5*time.Second }
+		}
+		f.Start("a", "b", "cut")
+		f.MustPut(eachSecond)
+		time.Sleep(time.Second)
+		f.Net.Isolate("addr-cut")
+		time.Sleep(time.Minute)
+		f.Start("c", "d")
+		f.Stop("a", "b")
+		f.MustPut(chronos.Job{ID: "new", Handler: "h"})
+		time.Sleep(time.Minute)
+		f.Net.Join("addr-cut")
+		time.Sleep(8 * time.Second)
+		wantRunsJobs(t, f, "cut")
+		wantSettled(t, f, 3)
+		wantLogged(t, f, "cut", "snapshot")
+		if _, err := f.Nodes["cut"].Get(t.Context(), "new"); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+func TestRemovedEphemeralNodeDoesNotRejoinWithItsState(t *testing.T) {
+	for name, cutOffFor := range map[string]time.Duration{"connected": 0, "cut off": time.Second, "removed for its silence before": 15 * time.Second} {
+		t.Run(name, func(t *testing.T) {
+			rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
+				f.Adjust = func(o *chronos.Options) {
+					o.Cluster.Ephemeral = true
+					if o.Node != "gone" {
+						inMemory(o)
+					}
+				}
+				f.Start("a", "b", "gone")
+				time.Sleep(time.Second)
+				if cutOffFor > 0 {
+					f.Net.Isolate("addr-gone")
+					time.Sleep(cutOffFor)
+				}
+				err := f.Nodes["a"].RemoveMember(t.Context(), "gone")
+				if noMember := cutOffFor > 10*time.Second; noMember != errors.Is(err, chronos.ErrNotFound) || !noMember && err != nil {
+					t.Fatal(err)
+				}
+				f.Start("c", "d") // the cluster remembers longer than its nodes live
+				f.Stop("a", "b")
+				f.Net.Join("addr-gone")
+				time.Sleep(12 * time.Second)
+				if err := f.EndRun("gone"); !errors.Is(err, chronos.ErrStopped) || !strings.Contains(err.Error(), "empty directory") {
+					t.Errorf("Run: %v", err)
+				}
+				f.Stop("gone")
+				wantNoStart(t, f, chronos.ErrConflict, "empty directory", "gone")
+				wantSettled(t, f, 2)
+
+				if err := os.RemoveAll(filepath.Join(f.Dir, "gone")); err != nil {
+					t.Fatal(err)
+				}
+				f.Start("gone")
+				f.Stop("gone")
+				f.Start("gone") // its new state is welcome
+			})
+		})
+	}
+}
