@@ -93,12 +93,15 @@ cluster-history: # a node joins a cluster with a long history
 ## Rollouts
 
 ROLLOUTS   ?= 20
+ACCIDENTS  ?= 6
 FORMATIONS ?= 500
 HEARTBEAT  ?= 0 # Cluster.Heartbeat, for a busy machine
 
-.PHONY: rollouts manifests formations
+.PHONY: rollouts rollouts-ci manifests formations
 rollouts: # processes that discover each other are scaled, replaced and killed under load; one that grows is killed at each step
-	$(GO) test ./rollout -count=1 -timeout 2h -v -rollouts $(ROLLOUTS) -growth 1 -heartbeat $(HEARTBEAT)
+	$(GO) test ./rollout -count=1 -timeout 2h -v -rollouts $(ROLLOUTS) -accidents $(ACCIDENTS) -growth 1 -heartbeat $(HEARTBEAT)
+rollouts-ci: # once each: a kill during the drain, and connections that go silent
+	$(GO) test ./rollout -count=1 -run 'KilledWhileDraining|ConnectionsGoSilent' -accidents 1 -heartbeat $(HEARTBEAT)
 manifests: # of examples/kubernetes, against the types of the Kubernetes API; and the build of its Dockerfile
 	$(GO) test -C ../examples/kubernetes . -count=1 -tags manifests
 formations: # simulated nodes start at once and form one cluster; with a planted mistake, two

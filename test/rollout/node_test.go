@@ -47,6 +47,7 @@ type node struct {
 	Secrets                       []string
 	Heartbeat                     time.Duration
 	Idle                          bool // it triggers nothing
+	Cabled                        bool // its connections can go silent
 	Release                       int  // see defineRelease; 0 is none
 	KillAt                        int  // the number of the step at which it kills itself; 0 is none
 }
@@ -63,6 +64,7 @@ type event struct {
 // report is what a node knows.
 type report struct {
 	Members, Voters int
+	Running         int           // members that take attempts
 	Jobs            []string      // see definedJobs
 	Records         map[int64]int // by due time
 	Executions      map[string]bool
@@ -83,6 +85,12 @@ func (n node) run(ctx context.Context) (err error) {
 			o.Cluster.Secrets = append(o.Cluster.Secrets, chronos.Secret(s))
 		}
 	}
+	var plugged *cable
+	if n.Cabled {
+		if plugged, err = plugCable(ctx, o.Cluster); err != nil {
+			return err
+		}
+	}
 	n.killAtStep(&o)
 	s, err := chronos.NewContext(ctx, o)
 	if err != nil {
@@ -95,7 +103,7 @@ func (n node) run(ctx context.Context) (err error) {
 		}
 		return nil
 	})
-	if err != nil {
+	if err = errors.Join(err, s.Handle("long", outlastDrain)); err != nil {
 		return err
 	}
 	jobs := []chronos.Job{
@@ -125,6 +133,13 @@ func (n node) run(ctx context.Context) (err error) {
 	}()
 	go func() {
 		for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+			if err := cause(ctx, lines.Text(), s, plugged); err != nil {
+				emit(event{Fault: err.Error()})
+			}
+			if lines.Text() == silence || lines.Text() == cutOff { // without waiting for a leader
+				emit(event{Report: &report{}})
+				continue
+			}
 			emit(event{Report: reportOf(ctx, s, lines.Text() == "all")})
 		}
 	}()
@@ -161,6 +176,9 @@ func reportOf(ctx context.Context, s *chronos.Scheduler, withHistory bool) *repo
 	for _, m := range s.Status().Members {
 		if !m.Removed {
 			r.Members++
+		}
+		if !m.Removed && !m.Held && m.Capacity > 0 {
+			r.Running++
 		}
 		if m.Voter {
 			r.Voters++

@@ -35,6 +35,7 @@ type fleet struct {
 	dir     string
 	secrets []string
 	idle    bool // see node.Idle
+	cabled  bool // see node.Cabled
 	killAt  int  // for the next process: see node.KillAt
 	release int  // for the next processes: see node.Release
 	made    int
@@ -64,6 +65,7 @@ func (f *fleet) launch(name string, alone bool) *process {
 	p := &process{port: l.Addr().(*net.TCPAddr).AddrPort().Port(), ready: make(chan struct{}), reports: make(chan *report, 1), ended: make(chan struct{})}
 	p.node = node{Dir: filepath.Join(f.dir, name), Name: name, NameServer: f.dns.conn.LocalAddr().String(), Secrets: f.secrets, Heartbeat: *heartbeat}
 	p.Idle, p.Release, p.KillAt, f.killAt = f.idle, f.release, f.killAt, 0
+	p.Cabled = f.cabled
 	if _ = l.Close(); !alone {
 		p.Listen = l.Addr().String()
 		f.dns.list(p.port, true)
@@ -149,8 +151,9 @@ func (f *fleet) end(signal syscall.Signal, processes ...*process) {
 	f.t.Logf("%d ended by signal %d after %v", len(processes), signal, time.Since(began).Round(time.Millisecond))
 }
 
-func (f *fleet) ask(what string) *report {
-	p := f.running[0]
+func (f *fleet) ask(what string) *report { return f.askOf(f.running[0], what) }
+
+func (f *fleet) askOf(p *process, what string) *report {
 	_, _ = fmt.Fprintln(p.input, what)
 	select {
 	case r := <-p.reports:
