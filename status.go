@@ -36,6 +36,8 @@ type NodeStatus struct {
 	Leading     bool
 	Members     []Member
 	LastContact time.Time
+	// Warnings lists the faults of the cluster that a person must repair, the most urgent first.
+	Warnings []Warning
 
 	// NextDue is the earliest time at which something is due in the whole cluster, including
 	// retries and start deadlines. It is zero if nothing is.
@@ -178,7 +180,7 @@ func (s *Scheduler) Status() NodeStatus {
 	if s.options.Cluster != nil {
 		members = s.node.Members()
 		out.Leader, out.Leading, out.LastContact = raft.LeaderID, raft.Leader, s.agent.LastContact()
-		out.Members = s.members(sessions, members)
+		out.Members, out.Warnings = s.members(sessions, members), s.warnings()
 	}
 	out.Ready = s.ready(raft, members)
 	if next, ok := s.planner.NextDue(); ok {

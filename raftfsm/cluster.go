@@ -125,7 +125,7 @@ func (n *Node) openMesh() error {
 	watch := newSilenceWatch(c.askTimeout()/2, n.log)
 	n.raftStreams = newStreamLayer(n.cfg.ID, c.askTimeout(), watch)
 	n.server = newRPCServer(n)
-	handlers := map[mesh.Kind]func(string, net.Conn){mesh.Raft: n.raftStreams.passToRaft, mesh.Commands: n.server.serve}
+	handlers := map[mesh.Kind]func(string, net.Conn){mesh.Raft: n.raftStreams.passToRaft, mesh.Commands: n.server.serve, mesh.Outlook: n.serveOutlook}
 	n.mesh = mesh.New(mesh.Config{
 		Cluster: c.ID, Node: n.cfg.ID, Listener: c.Listener, Dial: c.Dial, Peers: addrs, Logger: n.log,
 		Epoch: n.epoch.current, OnEpoch: n.foundOtherEpoch,
@@ -191,6 +191,7 @@ func (n *Node) awaitCluster() error {
 	})
 	stall := stallTimer{applied: n.st.Index(), since: time.Now().Add(-n.waitedAtStart)}
 	lastRemovalCheck := time.Now()
+	var slow slowStart
 	for {
 		ctx, cancel := context.WithTimeout(n.starting, n.cfg.Cluster.askTimeout())
 		joinErr := n.nextJoinStep(ctx)
@@ -198,6 +199,8 @@ func (n *Node) awaitCluster() error {
 		if joinErr == nil {
 			<-epochsCompared
 			n.announceTraits()
+			n.tasks.Go(n.watchVoters)
+			n.tasks.Go(n.watchPorts)
 			return cmp.Or(n.whyCannotTakePart(), n.announceMember())
 		}
 		if err := cmp.Or(n.starting.Err(), n.whyCannotTakePart()); err != nil {
@@ -216,9 +219,11 @@ func (n *Node) awaitCluster() error {
 			}
 			lastRemovalCheck = time.Now()
 		}
-		if stall.observe(n.st.Index()) > n.cfg.StartTimeout {
+		stalled := stall.observe(n.st.Index())
+		if stalled > n.cfg.StartTimeout {
 			return n.startTimeoutError(stall.applied, joinErr)
 		}
+		slow.check(n, stalled)
 		select { // pauses, because a join step may fail at once
 		case <-time.After(10 * time.Millisecond):
 		case <-n.fsm.stopCh:

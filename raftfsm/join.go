@@ -6,16 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"strconv"
-	"strings"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/formation"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
-	"github.com/chronos-go/chronos/raftfsm/mesh"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -37,9 +33,7 @@ func (n *Node) awaitFormation(waited time.Duration) (founders *raft.Configuratio
 		n.server.setStage(stageNew) // what this node answers to the same question
 	}
 	n.finder.SetStage(formation.Empty)
-	warnOnce := sync.OnceFunc(func() {
-		n.log.Warn("chronos: the directory of a known member is empty; removing the member so that it can join again", "node", n.cfg.ID)
-	})
+	var slow slowStart
 	clusterExists, clusterKnown := c.discovers(), false // the finder also forms a cluster
 	for {
 		if clusterExists && !clusterKnown { // this node learns its identity before it asks for a change
@@ -57,8 +51,8 @@ func (n *Node) awaitFormation(waited time.Duration) (founders *raft.Configuratio
 		case clusterExists && !clusterKnown:
 			continue
 		case answers[stageMember] > 0: // the cluster knows this node, so it has lost its disk
-			warnOnce()
 			if err = n.removeSelf(); err == nil {
+				n.log.Warn("chronos: the directory of a known member is empty; removing the member so that it can join again", "node", n.cfg.ID)
 				return nil, nil
 			}
 		case answers[stageNotMember] > 0: // there is a cluster, which does not know this node
@@ -68,9 +62,9 @@ func (n *Node) awaitFormation(waited time.Duration) (founders *raft.Configuratio
 			return &conf, nil
 		}
 		if time.Since(begun) > n.cfg.StartTimeout {
-			return nil, errors.Join(err, fmt.Errorf("%w after %v: waited for all peers, with which a new cluster begins, or for the cluster to take this node in; %s",
-				ErrNoLeader, n.cfg.StartTimeout, n.Reach()))
+			return nil, n.formationTimeoutError(err)
 		}
+		slow.check(n, time.Since(begun))
 		select {
 		case <-time.After(50 * time.Millisecond):
 		case <-n.starting.Done():
@@ -78,6 +72,24 @@ func (n *Node) awaitFormation(waited time.Duration) (founders *raft.Configuratio
 		}
 	}
 }
+
+// formationTimeoutError returns the error for a node without state that has found no way in. removal is the
+// last error of removeSelf, or nil.
+func (n *Node) formationTimeoutError(removal error) error {
+	s := n.lookAround()
+	if s.nameIsInUse() {
+		return nameInUseError(s.advice())
+	}
+	return errors.Join(removal, fmt.Errorf("%w after %v: waited for a cluster to take this node in, or for all peers to begin one; %s",
+		ErrNoLeader, n.cfg.StartTimeout, n.explain(s)))
+}
+
+// nameInUseError means that another process has the name of a node without state. It matches ErrForgotten.
+type nameInUseError string
+
+func (e nameInUseError) Error() string { return string(e) }
+
+func (nameInUseError) Unwrap() error { return ErrForgotten }
 
 // removeSelf is for a node that has lost its disk. It asks the cluster to remove the member that it
 // was, so that it can join again with an empty one. The cluster refuses while another process has
@@ -118,41 +130,6 @@ func (n *Node) askPeers(question byte, body []byte) (answers []frame) {
 		answers = append(answers, <-got)
 	}
 	return answers
-}
-
-// Reach describes, for an error text, which other nodes this one can reach now, and why it cannot
-// reach the rest.
-func (n *Node) Reach() string {
-	if n.cfg.Cluster == nil {
-		return "this node has no others"
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), n.cfg.Cluster.heartbeat())
-	defer cancel()
-	others := n.otherNodes()
-	failed := make([]error, len(others))
-	var calls sync.WaitGroup
-	for i, node := range others {
-		calls.Go(func() {
-			// ErrEpoch is a refusal by the other node, so that was reached.
-			if err := n.tryConnect(ctx, node); !errors.Is(err, mesh.ErrEpoch) {
-				failed[i] = err
-			}
-		})
-	}
-	calls.Wait()
-	var reached, unreached []string
-	for i, node := range others {
-		if failed[i] == nil {
-			reached = append(reached, strconv.Quote(node))
-		} else {
-			unreached = append(unreached, fmt.Sprintf("%q at %s (%v)", node, cmp.Or(n.Addr(node), "an unknown address"), failed[i]))
-		}
-	}
-	text := "reached " + cmp.Or(strings.Join(reached, ", "), "no other node") + "; could not reach " + cmp.Or(strings.Join(unreached, ", "), "none")
-	if n.cfg.Cluster.discovers() {
-		text += "; " + n.finder.Describe()
-	}
-	return text
 }
 
 // nextJoinStep takes the next step to become a member: to be added without a vote, to catch up, and

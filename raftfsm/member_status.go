@@ -19,6 +19,8 @@ type memberStatus struct {
 	reportedAt time.Time // when it came
 
 	previousLeaderPosition, latestLeaderPosition leaderPosition // from the last two reports
+
+	warnings warnings // has its own lock
 }
 
 // leaderPosition notes what a leader had applied when it answered.

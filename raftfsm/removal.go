@@ -72,9 +72,10 @@ func (n *Node) watchRemoval() {
 				return
 			}
 		}
-		if leaderless >= leasesUntilLost*lease {
+		if leaderless >= leasesUntilLost*lease && !n.othersHaveLeader() {
 			majorityLost.Error(n.log, "chronos: no majority; nothing runs until more voters are back, or you recover the cluster",
-				"voters", n.HasVoteByMember(), "see", "docs/cluster.md#recover-from-a-lost-majority")
+				"voters", n.HasVoteByMember(), "advice", `start the missing voters; if they are gone for good, keep this node running, and run "chronos recover"`,
+				"see", "docs/cluster.md#recover-from-a-lost-majority")
 		}
 	}
 }

@@ -14,6 +14,7 @@ type Kind byte
 const (
 	Raft     Kind = 'R'
 	Commands Kind = 'C'
+	Outlook  Kind = 'O' // one question about what a node sees of its cluster
 	survey   Kind = 'S' // one question to whichever node has an address
 )
 
@@ -72,8 +73,9 @@ var (
 	// ErrIdentity means that the other node belongs to a cluster with the same ID that was formed separately.
 	ErrIdentity = errors.New("mesh: it belongs to a cluster with another identity")
 
-	errProtocol    = errors.New("mesh: not a node of this kind")
-	errUnknownKind = fmt.Errorf("%w (it does not know this kind of connection)", errProtocol)
+	errProtocol = errors.New("mesh: not a node of this kind")
+	// ErrUnknownKind means that the other node runs an older release, which lacks the kind of connection.
+	ErrUnknownKind = fmt.Errorf("%w (it does not know this kind of connection)", errProtocol)
 )
 
 // encodeFrame encodes the first message on a connection, a hello, or the answer to it. code is the
@@ -198,7 +200,7 @@ func readAnswer(r io.Reader) (node string, epoch Epoch, err error) {
 	case notYet:
 		return node, epoch, ErrNotYet
 	case unknownKind:
-		return node, epoch, errUnknownKind
+		return node, epoch, ErrUnknownKind
 	}
 	return node, epoch, fmt.Errorf("%w (verdict %d of %q)", errProtocol, f.code, node)
 }

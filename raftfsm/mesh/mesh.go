@@ -72,6 +72,7 @@ type Mesh struct {
 	announced         map[string]string        // the address in the newest hello of each node in addrs
 	unidentified      []net.Conn               // connections without a complete hello, oldest first
 	inbound           inbound
+	strangers         map[Stranger]meetings
 	duplicateLoggedAt time.Time         // when another process with this node's name was logged
 	secretLoggedAt    time.Time         // a node with other secrets
 	identityLoggedAt  time.Time         // a node of a cluster with another identity
@@ -87,7 +88,7 @@ func New(cfg Config, serve map[Kind]func(node string, conn net.Conn)) *Mesh {
 	m := &Mesh{
 		cfg: cfg, serve: serve, closing: make(chan struct{}), ownAddr: cfg.Peers[cfg.Node],
 		addrs: map[string]string{}, conns: map[net.Conn]struct{}{}, inbound: newInbound(),
-		outbound: map[net.Conn]destination{}, announced: map[string]string{},
+		outbound: map[net.Conn]destination{}, announced: map[string]string{}, strangers: map[Stranger]meetings{},
 	}
 	maps.Copy(m.addrs, cfg.Peers)
 	return m
@@ -149,7 +150,7 @@ const duplicateLogEvery = 10 * time.Minute
 // logDuplicateName logs that another process has this node's name, at most once in duplicateLogEvery.
 func (m *Mesh) logDuplicateName(node string, from net.Addr) {
 	if m.isDue(&m.duplicateLoggedAt, duplicateLogEvery) {
-		m.cfg.Logger.Error("chronos: two processes have the same node name", "node", node, "addr", from)
+		m.cfg.Logger.Error("chronos: two processes have the same node name", "node", node, "addr", from, "advice", "give each its own Options.Node and directory")
 	}
 }
 
@@ -242,7 +243,7 @@ func (m *Mesh) judgeHello(h hello, conn net.Conn, ourEpoch Epoch, epochKnown boo
 	case m.serve[h.kind] == nil:
 		return unknownKind, fmt.Errorf("mesh: unknown kind %q", byte(h.kind))
 	case ourEpoch.Compare(h.epoch) != Same: // an unknown epoch is the same as any
-		m.reportOtherEpoch(h.node, h.epoch)
+		m.reportOtherEpoch(h.node, h.addr, h.epoch)
 		return wrongEpoch, fmt.Errorf("%w: node %q is at %s, this one at %s", ErrEpoch, h.node, h.epoch, ourEpoch)
 	case h.kind == Raft && !epochKnown: // this node has not read its files yet
 		return notYet, ErrNotYet
@@ -261,7 +262,7 @@ func (m *Mesh) Dial(ctx context.Context, kind Kind, node string) (net.Conn, erro
 		return m.dialAs(ctx, kind, node, addr)
 	}
 	conn, err := m.dialAs(ctx, kind.identified(), node, addr)
-	if errors.Is(err, errUnknownKind) { // an older release, which must get far enough to learn that it is too old
+	if errors.Is(err, ErrUnknownKind) { // an older release, which must get far enough to learn that it is too old
 		return m.dialAs(ctx, kind, node, addr)
 	}
 	return conn, err
@@ -335,7 +336,7 @@ func (m *Mesh) sendHello(conn net.Conn, kind Kind, node, addr string) error {
 	}
 	name, theirs, err := readAnswer(conn)
 	if errors.Is(err, ErrEpoch) && name == node { // the two belong to different recoveries from a lost majority
-		m.reportOtherEpoch(node, theirs)
+		m.reportOtherEpoch(node, addr, theirs)
 	}
 	if err != nil {
 		return err
@@ -362,7 +363,8 @@ func (m *Mesh) epoch() (Epoch, bool) {
 
 // reportOtherEpoch tells Config.OnEpoch that a connection failed because the two nodes belong to
 // different recoveries of the cluster.
-func (m *Mesh) reportOtherEpoch(node string, theirs Epoch) {
+func (m *Mesh) reportOtherEpoch(node, addr string, theirs Epoch) {
+	m.noteStranger(node, addr)
 	if m.cfg.OnEpoch != nil {
 		m.cfg.OnEpoch(node, theirs)
 	}

@@ -76,6 +76,10 @@ func (e *SecretError) Error() string {
 	return "mesh: the other node's first secret is not among this node's secrets"
 }
 
+// SecretAdvice says what to do about a *SecretError. To share the secret would make staging join production.
+const SecretAdvice = "if that node is of another environment, give each its own DNS name or Peers, and never share a secret between them; " +
+	"only if both are of this cluster, give each the first secret of the other"
+
 // securedConn is a connection with Keys. It reports a refusal by either side as a *SecretError. In TLS
 // 1.3, the side that dials learns of its refusal only when it reads.
 type securedConn struct {
@@ -131,6 +135,6 @@ const secretLogEvery = time.Minute
 func (m *Mesh) logIfWrongSecret(err error, addr string) {
 	var wrong *SecretError
 	if errors.As(err, &wrong) && m.isDue(&m.secretLoggedAt, secretLogEvery) {
-		m.cfg.Logger.Error("chronos: another node has other secrets; refusing the connection", "addr", addr, "reason", wrong.Error())
+		m.cfg.Logger.Error("chronos: another node has other secrets; refusing the connection", "addr", addr, "reason", wrong.Error(), "advice", SecretAdvice)
 	}
 }

@@ -35,7 +35,7 @@ func (m *Mesh) Survey(ctx context.Context, addr string, question []byte) (answer
 		return nil, err
 	}
 	node, _, err := readAnswer(conn)
-	if errors.Is(err, errUnknownKind) {
+	if errors.Is(err, ErrUnknownKind) {
 		return nil, &OlderError{node}
 	}
 	if err != nil {

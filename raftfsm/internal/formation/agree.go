@@ -35,7 +35,7 @@ func (f *Finder) willingGroup() (g group, waitsFor string) {
 		}
 		if names[o.Node] {
 			f.duplicateName.Error(f.cfg.Logger, "chronos: two processes have the same node name", "node", o.Node, "addr", o.at)
-			return g, fmt.Sprintf("two processes have the node name %q", o.Node)
+			return g, fmt.Sprintf("two processes have the node name %q; give each its own Options.Node", o.Node)
 		}
 		names[o.Node], replicas = true, max(replicas, o.Replicas)
 		if o.Willing {
@@ -47,7 +47,7 @@ func (f *Finder) willingGroup() (g group, waitsFor string) {
 	}
 	g.needed = max(quorum(replicas), len(names)/2+1) // there may be more nodes than Replicas says
 	if willing := len(g.others) + 1; willing < g.needed {
-		return g, fmt.Sprintf("%d of the %d empty nodes that a new cluster needs are ready", willing, g.needed)
+		return g, fmt.Sprintf("%d of the %d empty nodes that a new cluster needs are ready; start the others, with open ports and the same secrets, or lower Cluster.Replicas if you run fewer", willing, g.needed)
 	}
 	return g, ""
 }

@@ -26,6 +26,8 @@ const (
 	turnTime = time.Second
 )
 
+const listAllAdvice = "let Discover list this node with its cluster port, also before it is ready"
+
 // other is a node that has answered at an address.
 type other struct {
 	card
@@ -91,7 +93,7 @@ func (f *Finder) stateSeenLocked() string {
 	}
 	for addr, p := range f.places {
 		if wrong := (*mesh.SecretError)(nil); errors.As(p.err, &wrong) && wrong.PeerHasState {
-			return fmt.Sprintf("a node at %s has state, and other secrets", addr)
+			return fmt.Sprintf("a node at %s has state, and other secrets (%s)", addr, mesh.SecretAdvice)
 		}
 	}
 	if !f.heardOfState.IsZero() && time.Since(f.heardOfState) < memoryTime {
@@ -130,7 +132,7 @@ func (f *Finder) obstacleLocked() string {
 		return reason
 	}
 	if f.foundSelfAt.IsZero() {
-		return "no discovered address is that of this node"
+		return "no discovered address is that of this node; " + listAllAdvice
 	}
 	if time.Since(f.foundSelfAt) < settleTime { // only since then can a cluster have discovered this node
 		return "it has only begun to look for a cluster"
@@ -150,11 +152,16 @@ func (f *Finder) Describe() string {
 	if silent := f.silentLocked(); len(silent) > 0 {
 		text += "; no answer from " + strings.Join(silent, ", ")
 	}
+	for _, addr := range slices.Sorted(maps.Keys(f.places)) {
+		if errors.Is(f.places[addr].err, mesh.ErrCluster) {
+			text += fmt.Sprintf("; the node at %s has another Cluster.ID", addr)
+		}
+	}
 	if f.discoverErr != nil {
 		text += fmt.Sprintf("; Discover fails (%v)", f.discoverErr)
 	}
 	if f.ownAddr() == "" {
-		text += "; no discovered address is that of this node"
+		text += "; no discovered address is that of this node; " + listAllAdvice + ", or set Cluster.Advertise"
 	}
 	return text
 }
@@ -196,12 +203,20 @@ func (f *Finder) Await(ctx context.Context) (identity string, plan *Plan, err er
 			turn = time.Now().Add(turnTime/2 + rand.N(turnTime*time.Duration(1+group.before)))
 			failure = err.Error()
 		}
-		waitsFor = cmp.Or(waitsFor, failure)
+		waitsFor = cmp.Or(f.ambiguity(), waitsFor, failure)
 		f.waiting.Warn(f.cfg.Logger, "chronos: no cluster yet; waiting", "reason", waitsFor)
 		if !f.awaitChange(ctx) {
 			return "", nil, fmt.Errorf("%s: %w", waitsFor, ctx.Err())
 		}
 	}
+}
+
+// ambiguity says what to do if this node has found several clusters, and is "" otherwise.
+func (f *Finder) ambiguity() string {
+	if !f.ambiguous.Holds() {
+		return ""
+	}
+	return `there are several clusters with this ID; "chronos status" against their nodes says how to keep one`
 }
 
 // awaitChange waits until it is time to decide again, and reports false if ctx has ended.
@@ -236,6 +251,7 @@ func (f *Finder) clusterFound() (identity string, found bool) {
 		f.ambiguous.Error(f.cfg.Logger, "chronos: found several clusters with the same ID; joining none", "addr", slices.Sorted(maps.Values(memberAt)))
 		return "", false
 	}
+	f.ambiguous.Forget()
 	for _, p := range f.places {
 		unasked := p.card == nil && p.err == nil
 		if unasked && (p.askedAt.IsZero() || time.Since(p.askedAt) < answersAwaited) {

@@ -257,7 +257,7 @@ func TestDescribe(t *testing.T) {
 			}
 		}
 		w.unlist("a")
-		want("discovered no other node; no discovered address is that of this node")
+		want("discovered no other node; no discovered address is that of this node; " + listAllAdvice + ", or set Cluster.Advertise")
 		w.list("a")
 		for _, addr := range []string{"f", "e", "d", "c"} {
 			w.says(addr, card{Stage: Empty})

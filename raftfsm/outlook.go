@@ -1,0 +1,124 @@
+package raftfsm
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"maps"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/chronos-go/chronos/raftfsm/mesh"
+)
+
+// One node alone cannot tell a lost majority from a blocked port, its own or the leader's. So it asks the others
+// what they see. It asks on a new connection, because a firewall often lets old ones pass.
+
+// outlookQuestion asks a node for its outlook.
+type outlookQuestion struct {
+	CallBack  bool            `json:"call_back"` // try to connect to the node that asks
+	Strangers []mesh.Stranger `json:"strangers"` // that it has met
+}
+
+// outlook is what a node sees of its cluster.
+type outlook struct {
+	Running     bool            `json:"running"` // its start has ended, so its program can serve the API
+	Leader      string          `json:"leader"`
+	Voters      []string        `json:"voters"` // none if it has no state
+	VotersMeant int             `json:"voters_meant"`
+	Strangers   []mesh.Stranger `json:"strangers"`     // that it has met, or that other nodes have told it of
+	HasLease    bool            `json:"has_lease"`     // a process with the name of the node that asks renews a lease at this leader
+	CallBackErr string          `json:"call_back_err"` // why it could not connect to the node that asks
+}
+
+// peerOutlook is what came of asking a node.
+type peerOutlook struct {
+	node, addr string
+	err        error // why it was not reached
+	answered   bool  // false for an older release, too
+	outlook
+}
+
+// ownOutlook returns the outlook of this node, which may still be opening.
+func (n *Node) ownOutlook() outlook {
+	o := outlook{Running: n.isOpen.Load()}
+	if !n.server.isOpen() {
+		return o
+	}
+	_, leader := n.raft.LeaderWithID()
+	o.Leader, o.VotersMeant, o.Strangers = string(leader), n.votersMeant(), n.members.warnings.strangers(n.mesh.Strangers())
+	votes := n.HasVoteByMember()
+	o.Voters = slices.DeleteFunc(slices.Sorted(maps.Keys(votes)), func(node string) bool { return !votes[node] })
+	return o
+}
+
+// serveOutlook answers the one question on a connection.
+func (n *Node) serveOutlook(from string, conn net.Conn) {
+	defer conn.Close()
+	limit := n.cfg.Cluster.askTimeout()
+	_ = conn.SetDeadline(time.Now().Add(2 * limit))
+	var q outlookQuestion
+	if readJSON(conn, &q) != nil {
+		return
+	}
+	o := n.ownOutlook()
+	if n.server.leads() && n.isMember(from) {
+		n.members.warnings.hear(from, q.Strangers)
+		o.HasLease = time.Since(n.renewals.lastRenewalOfNode(from)) < n.cfg.Cluster.lease()
+	}
+	if q.CallBack {
+		ctx, cancel := context.WithTimeout(context.Background(), limit*2/3) // the answer must arrive within limit
+		defer cancel()
+		if err := n.tryConnect(ctx, from); err != nil {
+			o.CallBackErr = err.Error()
+		}
+	}
+	_ = json.NewEncoder(conn).Encode(o) // the other node asks again
+}
+
+func readJSON[T outlookQuestion | outlook](r io.Reader, into *T) error {
+	return json.NewDecoder(io.LimitReader(r, frameMax)).Decode(into)
+}
+
+// askOutlooks asks nodes at the same time.
+func (n *Node) askOutlooks(nodes []string, callBack bool) []peerOutlook {
+	ctx, cancel := context.WithTimeout(context.Background(), n.cfg.Cluster.askTimeout())
+	defer cancel()
+	go func() { // so that Close does not wait for the connections
+		select {
+		case <-n.closing:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	q := outlookQuestion{CallBack: callBack, Strangers: n.mesh.Strangers()}
+	peers := make([]peerOutlook, len(nodes))
+	var asking sync.WaitGroup
+	for i, node := range nodes {
+		asking.Go(func() { peers[i] = n.askOutlook(ctx, node, q) })
+	}
+	asking.Wait()
+	return peers
+}
+
+func (n *Node) askOutlook(ctx context.Context, node string, q outlookQuestion) peerOutlook {
+	p := peerOutlook{node: node, addr: cmp.Or(n.Addr(node), "an unknown address")}
+	conn, err := n.mesh.Dial(ctx, mesh.Outlook, node)
+	if err != nil {
+		if !errors.Is(err, mesh.ErrUnknownKind) && !errors.Is(err, mesh.ErrEpoch) { // those are answers
+			p.err = err
+		}
+		return p
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	var o outlook
+	if json.NewEncoder(conn).Encode(q) == nil && readJSON(conn, &o) == nil {
+		p.answered, p.outlook = true, o
+	}
+	return p
+}

@@ -1,0 +1,280 @@
+package raftfsm
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/raftfsm/internal/storage"
+	"github.com/chronos-go/chronos/raftfsm/mesh"
+)
+
+// Warning is a lasting fault of a cluster that a person must repair. chronos.Warning describes it.
+type Warning struct {
+	Kind            string
+	Nodes           []string
+	Problem, Advice string
+}
+
+// The kinds of warnings.
+const (
+	NoSpareVoter = "no_spare_voter"
+	OtherCluster = "other_cluster"
+	Unreachable  = "unreachable"
+)
+
+const (
+	// leasesUntilNoSpare is how long the same voters must be without a spare one. A rollout replaces a node sooner.
+	leasesUntilNoSpare = 6
+	// hearsayLeases is how long a node believes what another has told it. They talk once in each lease.
+	hearsayLeases = 3
+)
+
+// warnings holds what a node has found wrong with its cluster.
+type warnings struct {
+	mu          sync.Mutex
+	noSpare     *Warning
+	unreachable *Warning
+	leaderMeans int                // how many voters the leader's options ask for; 0 if that is not known
+	hearsay     map[string]hearsay // by node: on the leader from its followers, on a follower from its leader
+	othersLead  bool               // this node has no leader, but others have one
+}
+
+// hearsay is what a node has said about other clusters.
+type hearsay struct {
+	strangers []mesh.Stranger
+	at        time.Time
+}
+
+// hear notes which nodes of other clusters a node knows of.
+func (w *warnings) hear(node string, strangers []mesh.Stranger) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.hearsay == nil {
+		w.hearsay = map[string]hearsay{}
+	}
+	w.hearsay[node] = hearsay{strangers, time.Now()}
+}
+
+// strangers adds what other nodes have said to the strangers that this one has met.
+func (w *warnings) strangers(met []mesh.Stranger) []mesh.Stranger {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, h := range w.hearsay {
+		met = append(met, h.strangers...)
+	}
+	slices.SortFunc(met, func(a, b mesh.Stranger) int { return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.Addr, b.Addr)) })
+	return slices.Compact(met)
+}
+
+func (w *warnings) update(change func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	change()
+}
+
+// Warnings returns what is wrong with the cluster of this node, the most urgent first.
+func (n *Node) Warnings() (list []Warning) {
+	if n.mesh == nil || !n.isOpen.Load() {
+		return nil
+	}
+	w := &n.members.warnings
+	other := otherClusterWarning(w.strangers(n.mesh.Strangers()))
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, warning := range []*Warning{other, w.unreachable, w.noSpare} {
+		if warning != nil {
+			list = append(list, *warning)
+		}
+	}
+	return list
+}
+
+// otherClusterWarning returns the warning about the nodes of other clusters, nil if there are none.
+func otherClusterWarning(strangers []mesh.Stranger) *Warning {
+	if len(strangers) == 0 {
+		return nil
+	}
+	w := &Warning{
+		Kind: OtherCluster,
+		Advice: "decide which cluster has the jobs that you need, stop the nodes of the other, and start them with empty directories; " +
+			"if it is another environment, give it a DNS name, an ID and secrets of its own",
+	}
+	var where []string
+	for _, s := range strangers {
+		w.Nodes, where = append(w.Nodes, s.Node), append(where, fmt.Sprintf("%q at %s", s.Node, cmp.Or(s.Addr, "an unknown address")))
+	}
+	w.Problem = "another cluster has the same ID, so jobs may run twice; its nodes include " + strings.Join(where, ", ")
+	return w
+}
+
+// votersMeant returns how many voters the options of this node ask for, 0 if they do not say.
+func (n *Node) votersMeant() int {
+	c := n.cfg.Cluster
+	if c.discovers() {
+		return min(c.Replicas, c.voters())
+	}
+	mayVote := len(c.Peers)
+	for _, s := range n.configuration().Servers {
+		isWorker := s.Suffrage != raft.Voter && !storage.SeatOf(s).Traits.Has(storage.Managed)
+		if isWorker && slices.ContainsFunc(c.Peers, func(p Peer) bool { return p.ID == string(s.ID) }) {
+			mayVote--
+		}
+	}
+	return min(mayVote, c.voters())
+}
+
+// noSpareWarning returns a warning if the loss of one more voter would stop a cluster that is meant to survive
+// that, and nil otherwise.
+func noSpareWarning(live, silent []string, meant int) *Warning {
+	const fewestThatSurvive = 3
+	voters := len(live) + len(silent)
+	if len(live)-1 > voters/2 || meant < fewestThatSurvive && voters <= max(meant, 1) {
+		return nil
+	}
+	if len(silent) > 0 {
+		return &Warning{
+			Kind: NoSpareVoter, Nodes: silent,
+			Problem: fmt.Sprintf("only %d of %d voters answer, so the cluster stops if it loses one more; missing: %s", len(live), voters, quoted(silent)),
+			Advice:  "start the missing node, and check that its port is open; if it is gone for good, start a new one and run: chronos members remove " + silent[0],
+		}
+	}
+	return &Warning{
+		Kind:    NoSpareVoter,
+		Problem: fmt.Sprintf("only %d of at least %d voters are left, so the cluster stops if it loses one more", voters, fewestThatSurvive),
+		Advice:  "start another node; if the cluster is meant to be this small, say so in Cluster.Replicas or Cluster.Peers",
+	}
+}
+
+// watchVoters keeps the warning about a missing spare voter up to date, until the node closes.
+func (n *Node) watchVoters() {
+	const checksPerLease = 5
+	lease, w := n.cfg.Cluster.lease(), &n.members.warnings
+	var logged lasting.Condition
+	var before []string // the live voters at the last check
+	since := time.Now()
+	n.every(lease/checksPerLease, func() {
+		live, silent, known := n.votersByContact()
+		if !known { // the lack of a leader is reported by itself
+			w.update(func() { w.noSpare = nil })
+			return
+		}
+		var meant int
+		if w.update(func() { meant = w.leaderMeans }); meant == 0 || n.IsLeader() {
+			meant = n.votersMeant()
+		}
+		warning := noSpareWarning(live, silent, meant)
+		if warning == nil || !slices.Equal(live, before) && !logged.Holds() { // the next step of a rollout
+			since = time.Now()
+		}
+		if before = live; time.Since(since) < leasesUntilNoSpare*lease {
+			warning = nil
+			logged.End(n.log, "chronos: the cluster has a spare voter again")
+		} else {
+			logged.Warn(n.log, "chronos: the cluster cannot lose another voter", "reason", warning.Problem, "advice", warning.Advice)
+		}
+		w.update(func() { w.noSpare = warning })
+	})
+}
+
+// votersByContact lists the voters that the leader has heard from within a lease, and the others. It reports
+// false if this node has no recent word of that.
+func (n *Node) votersByContact() (live, silent []string, known bool) {
+	members, lease := n.Members(), n.cfg.Cluster.lease()
+	for _, node := range slices.Sorted(maps.Keys(members)) {
+		switch m := members[node]; {
+		case !m.Voter:
+		case time.Since(m.Heard) < lease:
+			live = append(live, node)
+		default:
+			silent = append(silent, node)
+		}
+	}
+	return live, silent, len(live) > len(silent)
+}
+
+// watchPorts compares this node's outlook with those of others once in each lease, until the node closes.
+func (n *Node) watchPorts() {
+	lease, w := n.cfg.Cluster.lease(), &n.members.warnings
+	var logged lasting.Condition
+	var suspected *Warning // a node that has just died looks the same, so it takes two checks
+	n.every(lease, func() {
+		s := n.compareOutlooks()
+		found := s.blockedPort()
+		confirmed := found
+		if found == nil || suspected == nil || !slices.Equal(found.Nodes, suspected.Nodes) {
+			confirmed = nil
+			logged.End(n.log, "chronos: the cluster port can be reached again")
+		} else {
+			logged.Error(n.log, "chronos: a cluster port cannot be reached", "node", found.Nodes[0], "reason", found.Problem, "advice", found.Advice)
+		}
+		suspected = found
+		leader, _ := s.peer(s.own.Leader)
+		if leader.answered {
+			w.hear(leader.node, leader.Strangers)
+		}
+		w.update(func() {
+			w.unreachable, w.othersLead = confirmed, s.own.Leader == "" && s.leader() != ""
+			w.leaderMeans = cmp.Or(leader.VotersMeant, w.leaderMeans)
+			maps.DeleteFunc(w.hearsay, func(_ string, h hearsay) bool { return time.Since(h.at) > hearsayLeases*lease })
+		})
+		if confirmed != nil && s.othersCanLeadBetter() {
+			// Its heartbeats would keep this node in office, while no follower can renew its lease or write.
+			if err := n.TransferLeadership(); err != nil {
+				n.log.Debug("chronos: cannot transfer leadership", "error", err)
+			}
+		}
+	})
+}
+
+// compareOutlooks asks the nodes that matter now: a follower its leader, a leader the members that do not renew
+// their leases, and any other node all that it knows.
+func (n *Node) compareOutlooks() situation {
+	s := n.ownSituation()
+	switch s.own.Leader {
+	case "":
+		return n.lookAround()
+	case n.id:
+		members := n.Members()
+		silent := slices.DeleteFunc(slices.Sorted(maps.Keys(members)), func(node string) bool {
+			return time.Since(members[node].Heard) < n.cfg.Cluster.absentAfter()
+		})
+		s.peers = n.askOutlooks(silent, true)
+	default:
+		s.peers = n.askOutlooks([]string{s.own.Leader}, false)
+	}
+	return s
+}
+
+// othersCanLeadBetter reports whether this node leads, and a majority of the voters cannot connect to it.
+func (s situation) othersCanLeadBetter() bool {
+	cutOff := slices.DeleteFunc(s.cannotCallBack(), func(node string) bool { return !slices.Contains(s.own.Voters, node) })
+	return s.own.Leader == s.self && len(cutOff) > len(s.own.Voters)/2
+}
+
+// othersHaveLeader reports whether the cluster has a leader, although this node has none.
+func (n *Node) othersHaveLeader() (have bool) {
+	n.members.warnings.update(func() { have = n.members.warnings.othersLead })
+	return have
+}
+
+// every calls check at intervals, until the node closes.
+func (n *Node) every(interval time.Duration, check func()) {
+	tick := time.NewTicker(interval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-tick.C:
+			check()
+		case <-n.closing:
+			return
+		}
+	}
+}

@@ -1,0 +1,70 @@
+package raftfsm
+
+import (
+	"errors"
+	"strings"
+	"testing"
+)
+
+func TestWhoLacksASpareVoter(t *testing.T) {
+	for _, c := range []struct {
+		live, silent, meant int
+		warns               bool
+	}{
+		{1, 0, 0, false}, {1, 0, 1, false}, {1, 0, 2, false}, {2, 0, 2, false}, {3, 0, 3, false}, {3, 0, 1, false}, {4, 1, 5, false}, {3, 0, 5, false},
+		{1, 0, 3, true}, {2, 0, 3, true}, {2, 0, 1, true}, {2, 1, 3, true}, {2, 1, 2, true}, {3, 1, 3, true}, {3, 2, 5, true},
+	} {
+		w := noSpareWarning(make([]string, c.live), make([]string, c.silent), c.meant)
+		if (w != nil) != c.warns || w != nil && len(w.Nodes) != c.silent {
+			t.Errorf("%+v: got %+v", c, w)
+		}
+	}
+}
+
+func TestAdvice(t *testing.T) {
+	voters := []string{"a", "b", "c"}
+	member := func(node, leader string) peerOutlook {
+		return peerOutlook{node: node, answered: true, outlook: outlook{Leader: leader, Voters: voters}}
+	}
+	empty := func(node string) peerOutlook { return peerOutlook{node: node, answered: true} }
+	older := func(node string) peerOutlook { return peerOutlook{node: node} }
+	down := func(node string) peerOutlook { return peerOutlook{node: node, err: errors.New("refused")} }
+	for name, c := range map[string]struct {
+		self  string
+		own   outlook
+		peers []peerOutlook
+		want  string // how the advice begins
+	}{
+		"an election":                 {"x", outlook{}, []peerOutlook{member("a", ""), member("b", "")}, ""},
+		"an election with this node":  {"a", outlook{Voters: voters}, []peerOutlook{member("b", ""), down("c")}, "start the nodes"},
+		"a leader with few followers": {"x", outlook{}, []peerOutlook{member("a", "a")}, ""},
+		"this node leads":             {"a", outlook{Voters: voters, Leader: "a"}, []peerOutlook{member("b", "a")}, ""},
+		"a new cluster":               {"a", outlook{}, []peerOutlook{empty("b"), down("c")}, "start the nodes"},
+		"replaced disks":              {"b", outlook{}, []peerOutlook{member("a", ""), empty("c")}, `the cluster has no majority without "b", "c"`},
+		"half of four":                {"a", outlook{Voters: append([]string{"d"}, voters...)}, []peerOutlook{member("b", "")}, `the cluster has no majority without "d", "c"`},
+		"an older release":            {"x", outlook{}, []peerOutlook{older("a")}, `run "chronos status"`},
+		"an older voter":              {"a", outlook{Voters: voters}, []peerOutlook{older("b"), down("c")}, "start the nodes"},
+		"an undiscovered leader":      {"x", outlook{}, []peerOutlook{member("a", "c"), member("b", "")}, `the leader "c" is alive`},
+	} {
+		got := situation{self: c.self, hasLog: c.own.Voters != nil, own: c.own, peers: c.peers}.advice()
+		if !strings.HasPrefix(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestLeaderHandsOverOnlyToAMajority(t *testing.T) {
+	blocked := func(node string) peerOutlook {
+		return peerOutlook{node: node, outlook: outlook{CallBackErr: "timeout"}}
+	}
+	s := situation{self: "a", own: outlook{Leader: "a", Voters: []string{"a", "b", "c"}}, peers: []peerOutlook{blocked("b"), blocked("worker"), {node: "c"}}}
+	if s.othersCanLeadBetter() {
+		t.Error("one voter and a worker are enough")
+	}
+	if s.peers[2] = blocked("c"); !s.othersCanLeadBetter() {
+		t.Error("two of three voters are not enough")
+	}
+	if s.own.Leader = ""; s.othersCanLeadBetter() {
+		t.Error("a node hands over that does not lead")
+	}
+}
