@@ -63,11 +63,12 @@ func openAPI(c *call) error {
 
 // statusMark is what of the status a stream reports when it changes.
 type statusMark struct {
-	leader  string
-	term    uint64
-	ready   bool
-	running bool
-	members string
+	leader   string
+	term     uint64
+	ready    bool
+	running  bool
+	members  string
+	warnings string
 }
 
 // statusSummary returns the parts of the cluster's status whose change an open dashboard must hear
@@ -75,6 +76,9 @@ type statusMark struct {
 func (c *call) statusSummary() statusMark {
 	st := c.sched().Status()
 	m := statusMark{leader: st.Leader, term: st.Term, ready: st.Ready, running: st.Running}
+	for _, w := range st.Warnings {
+		m.warnings += w.Problem
+	}
 	for _, n := range st.Members {
 		m.members += fmt.Sprintln(n.Node, n.Voter, n.Removed, n.Held, n.Expired, n.Differs, n.Capacity > 0)
 	}

@@ -21,6 +21,7 @@ type clusterJSON struct {
 	Leader        string            `json:"leader,omitempty" doc:"who leads, as far as this node knows"`
 	Leading       bool              `json:"leading" doc:"this node leads"`
 	Members       []memberJSON      `json:"members" doc:"all nodes, by name; empty without a cluster"`
+	Warnings      []warningJSON     `json:"warnings,omitempty" doc:"faults of the cluster that a person must repair, the most urgent first"`
 	LastContact   time.Time         `json:"last_contact,omitzero" doc:"when this node last had word of a leader"`
 	NextDue       time.Time         `json:"next_due,omitzero" doc:"when anything is due next"`
 	BehindSeconds float64           `json:"behind_seconds,omitempty" doc:"how late jobs start because more is due than can be recorded at once; only the leader knows it"`
@@ -42,6 +43,13 @@ type clusterJSON struct {
 	Recovered     string            `json:"recovered,omitempty" doc:"what had to be repaired at the start"`
 	Backup        *backupJSON       `json:"backup,omitempty" doc:"the automatic backups; absent if the scheduler writes none"`
 	Partial       bool              `json:"partial,omitempty" doc:"the caller may not read all jobs: waiting is empty, next_due is absent, overdue counts only overdue_jobs, and the handlers of other jobs are left out"`
+}
+
+type warningJSON struct {
+	Kind    string   `json:"kind" doc:"other_cluster, unreachable or no_spare_voter; later releases may add kinds"`
+	Nodes   []string `json:"nodes,omitempty" doc:"that it is about"`
+	Problem string   `json:"problem" doc:"what is wrong, for people"`
+	Advice  string   `json:"advice" doc:"what to do"`
 }
 
 type backupJSON struct {
@@ -98,6 +106,9 @@ func showStatus(st chronos.NodeStatus) clusterJSON {
 	}
 	if b := st.Backup; b != nil { // without the error's text, which a user's store may fill with a signed URL
 		out.Backup = &backupJSON{Newest: b.Newest, Name: b.Name, Overdue: b.Overdue, Failing: b.Err != nil}
+	}
+	for _, w := range st.Warnings {
+		out.Warnings = append(out.Warnings, warningJSON{string(w.Kind), w.Nodes, w.Problem, w.Advice})
 	}
 	for i, m := range st.Members {
 		out.Members[i] = memberJSON{

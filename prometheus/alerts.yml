@@ -138,6 +138,23 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $value }} members are not heard of"
+      - alert: ChronosNoSpareVoter
+        expr: (max(chronos_cluster_warning{kind="no_spare_voter"}) or max(last_over_time(chronos_cluster_warning{kind="no_spare_voter"}[4m]))) == 1
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "the cluster stops if it loses one more voter: start the missing node, or a new one"
+      - alert: ChronosTwoClusters
+        expr: (max(chronos_cluster_warning{kind="other_cluster"}) or max(last_over_time(chronos_cluster_warning{kind="other_cluster"}[4m]))) == 1
+        labels: {severity: page}
+        annotations:
+          summary: "two clusters have the same ID, so jobs may run twice: chronos status names the nodes, and says how to keep one"
+      - alert: ChronosPortUnreachable
+        expr: (max(chronos_cluster_warning{kind="unreachable"}) or max(last_over_time(chronos_cluster_warning{kind="unreachable"}[4m]))) == 1
+        for: 2m
+        labels: {severity: ticket}
+        annotations:
+          summary: "a node is alive, and others cannot connect to it: open the cluster port that chronos status names"
       - alert: ChronosDiffers
         expr: (max(chronos_members_differing) or max(last_over_time(chronos_members_differing[4m]))) > 0
         labels: {severity: page}

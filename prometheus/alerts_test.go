@@ -28,7 +28,9 @@ var symptoms = map[string][2]int{
 	`chronos_attempts_stuck{`: {0, 1}, `chronos_ready{`: {1, 0}, `chronos_stopped{`: {0, 1},
 	`chronos_leading{`: {1, 0}, `chronos_leader_known{`: {1, 0}, `chronos_term{`: {7, 12}, `chronos_applied_lag_seconds{`: {0, 11},
 	`chronos_members_down{`: {0, 1}, `chronos_members_differing{`: {0, 1},
-	`chronos_disk_free_bytes{`: {50, 4}, `chronos_disk_size_bytes{`: {100, 100}, `chronos_backup_overdue{`: {0, 1},
+	`chronos_cluster_warning{kind="no_spare_voter",`: {0, 1}, `chronos_cluster_warning{kind="other_cluster",`: {0, 1},
+	`chronos_cluster_warning{kind="unreachable",`: {0, 1},
+	`chronos_disk_free_bytes{`:                    {50, 4}, `chronos_disk_size_bytes{`: {100, 100}, `chronos_backup_overdue{`: {0, 1},
 	`chronos_jobs_in_trouble{`: {0, 1}, `chronos_job_series_truncated{`: {0, 1}, `chronos_jobs_without_series{`: {0, 1},
 }
 

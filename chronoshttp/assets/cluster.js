@@ -5,11 +5,12 @@ import { get } from './api.js';
 import { overview } from './jobs.js';
 
 export function clusterPage() {
-  const error = h('div'); const tiles = h('div', { class: 'tiles' }); const nodes = h('div', { class: 'nodes' }); const waiting = h('div'); const trouble = h('div'); const store = h('div');
+  const error = h('div'); const warnings = h('div'); const tiles = h('div', { class: 'tiles' }); const nodes = h('div', { class: 'nodes' }); const waiting = h('div'); const trouble = h('div'); const store = h('div');
 
   async function update() {
     const st = await get('/cluster');
     setNow(st.now);
+    swap(warnings, (st.warnings || []).map(warning));
     swap(tiles, overview(st));
     swap(nodes, st.clustered ? st.members.map((m) => member(m, st)) : single(st));
     swap(waiting, st.waiting.length ? table('Waiting', ['For', { name: 'Executions', class: 'right' }, 'Since', ''], st.waiting.map((w) => [
@@ -28,13 +29,17 @@ export function clusterPage() {
 
   return {
     title: 'Cluster', error, update,
-    node: h('div', null, h('h1', null, 'Cluster'), error, tiles, h('section', { 'aria-label': 'Nodes' }, nodes), trouble,
+    node: h('div', null, h('h1', null, 'Cluster'), error, warnings, tiles, h('section', { 'aria-label': 'Nodes' }, nodes), trouble,
       h('div', { class: 'columns' }, section('Waiting', waiting), section('This node', store))),
   };
 }
 
 const gib = (n) => (n / (1 << 30)).toLocaleString('en', { maximumFractionDigits: 1 });
 const bytes = (n) => (n < 1 << 20 ? `${Math.round(n / 1024)} KiB` : `${(n / (1 << 20)).toFixed(1)} MiB`);
+
+const sentence = (text) => text.charAt(0).toUpperCase() + text.slice(1);
+
+const warning = (w) => h('div', { class: 'notice bad' }, h('p', null, h('strong', null, `${sentence(w.problem)}.`)), h('p', null, sentence(w.advice)));
 
 function member(m, st) {
   const leads = m.node === st.leader;

@@ -139,6 +139,8 @@ function tile(name, value, more, kind) {
   return h('div', { class: `tile ${kind || ''}` }, h('div', { class: 'name' }, name), h('div', { class: 'value' }, value), more && h('div', { class: 'faint' }, more));
 }
 
+const warningNames = { other_cluster: 'two clusters', unreachable: 'blocked port', no_spare_voter: 'no spare voter' };
+
 export function overview(st) {
   const active = st.clustered ? st.members.reduce((n, m) => n + m.attempts, 0) : st.attempts;
   const waiting = st.waiting.reduce((n, w) => n + w.count, 0);
@@ -149,6 +151,7 @@ export function overview(st) {
     tile('Running', String(active), st.clustered ? `on ${plural(st.members.filter((m) => m.capacity > 0 && !m.expired && !m.removed).length, 'node')}` : `on ${st.node}`),
     tile('Waiting for capacity', String(waiting), nobody ? 'no node can run some of them' : null, nobody ? 'warn' : ''),
     tile('Leader', st.clustered ? st.leader || 'none' : st.node, st.clustered ? `term ${st.term}` : 'a single process', st.clustered && !st.leader ? 'bad' : ''),
+    ...(st.warnings || []).map((w) => tile('Cluster', warningNames[w.kind], h('a', { href: '#/cluster' }, 'what to do'), 'bad')),
     st.error && tile('Stopped', 'yes', st.error, 'bad'),
     st.disk_full && tile('Disk', 'full', 'writes are refused', 'bad'),
     st.backup && tile('Newest backup', st.backup.newest ? when(st.backup.newest, false) : 'none', st.backup.failing ? 'backups fail; see the log' : st.backup.overdue ? 'newer changes have none' : null,

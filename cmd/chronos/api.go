@@ -15,6 +15,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/chronos-go/chronos"
 )
 
 // api calls the HTTP API of a scheduler.
@@ -334,18 +336,26 @@ type status struct {
 	Members   []member          `json:"members"`
 	Partial   bool              `json:"partial"` // the handlers of jobs that the user may not read are left out
 
-	Node          string  `json:"node"`
-	Ready         bool    `json:"ready"`
-	Stuck         int     `json:"stuck"`
-	BehindSeconds float64 `json:"behind_seconds"`
-	Waiting       []queue `json:"waiting"`
-	DiskFree      uint64  `json:"disk_free"`
-	DiskTotal     uint64  `json:"disk_total"`
+	Warnings      []warning `json:"warnings"`
+	Node          string    `json:"node"`
+	Ready         bool      `json:"ready"`
+	Stuck         int       `json:"stuck"`
+	BehindSeconds float64   `json:"behind_seconds"`
+	Waiting       []queue   `json:"waiting"`
+	DiskFree      uint64    `json:"disk_free"`
+	DiskTotal     uint64    `json:"disk_total"`
 	Backup        *struct {
 		Newest  time.Time `json:"newest"`
 		Overdue bool      `json:"overdue"`
 		Failing bool      `json:"failing"`
 	} `json:"backup"`
+}
+
+// warning is a fault of a cluster that a person must repair.
+type warning struct {
+	Kind    chronos.WarningKind `json:"kind"`
+	Problem string              `json:"problem"`
+	Advice  string              `json:"advice"`
 }
 
 // member is a node of a cluster.

@@ -8,9 +8,13 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
+
+	"github.com/chronos-go/chronos"
 )
 
 // jobCounts counts jobs by their state.
@@ -76,6 +80,7 @@ func (c *command) readOverview(ctx context.Context, a *api) (o overview, err err
 		}
 	}
 	e := &explanation{command: c, programStopped: o.Stopped, findings: []finding{}}
+	e.aboutCluster(o.scheduler)
 	e.aboutScheduler(o.scheduler)
 	e.aboutNodes(o.scheduler)
 	e.aboutLoad(o.scheduler)
@@ -173,6 +178,19 @@ func memberCell(m member, leader string) cell {
 	return cell{role, plain}
 }
 
+// aboutCluster adds a finding for each warning.
+func (e *explanation) aboutCluster(s status) {
+	for _, w := range s.Warnings {
+		_, size := utf8.DecodeRuneInString(w.Problem)
+		e.addFinding(strings.ReplaceAll(string(w.Kind), "_", "-"), w.Advice, "%s%s.", strings.ToUpper(w.Problem[:size]), w.Problem[size:])
+	}
+}
+
+// hasBlockedPort reports whether a node that is alive cannot be reached. Other nodes then seem to be down.
+func (s status) hasBlockedPort() bool {
+	return slices.ContainsFunc(s.Warnings, func(w warning) bool { return w.Kind == chronos.WarningUnreachable })
+}
+
 // lagMax is how far a node may be behind its leader before "chronos status" says so.
 const lagMax = 10 * time.Second
 
@@ -184,7 +202,7 @@ func (e *explanation) aboutNodes(s status) {
 	for _, m := range s.Members {
 		delay, _ := time.ParseDuration(m.Delay) // absent without a delay
 		switch {
-		case m.Removed:
+		case m.Removed, (m.Expired || m.Held) && s.hasBlockedPort():
 		case m.Expired:
 			e.addFinding("node-down", "restart or replace it", "Node %s is down.", m.Node)
 		case m.Differs:

@@ -171,8 +171,10 @@ func (e *explanation) aboutScheduler(s status) {
 		e.addBlocker("stopped", "start the program", "No program is running with this directory, so no job runs.")
 	case s.Error != "":
 		e.addBlocker("scheduler-error", "fix the cause, and restart the program", "The scheduler has stopped: %s", s.Error)
+	case s.Clustered && s.Leader == "" && s.hasBlockedPort():
+		e.addBlocker("no-leader", "open the cluster port that is blocked", "Node %s knows no leader.", s.Node)
 	case s.Clustered && s.Leader == "":
-		e.addBlocker("no-leader", "start the missing nodes", "Node %s knows no leader. Jobs run only where a majority of the nodes reach each other.", s.Node)
+		e.addBlocker("no-leader", "start the missing nodes; if they are gone for good, keep this one running and run: chronos recover", "Node %s knows no leader. Jobs run only where a majority of the nodes reach each other.", s.Node)
 	case s.Clustered && !s.Ready && !s.DiskFull:
 		e.addFinding("not-ready", "ask another node", "Node %s is out of touch with the cluster, so its answers may be old.", s.Node)
 	case !s.runsJobs():

@@ -136,6 +136,16 @@ func reportEnded(s *State, report Report) {
 	}
 }
 
+// reportWarnings reports for each kind of warning whether a node of a cluster has it.
+func reportWarnings(s *State, report Report) {
+	if s.Members == nil {
+		return
+	}
+	for _, kind := range []chronos.WarningKind{chronos.WarningOtherCluster, chronos.WarningUnreachable, chronos.WarningNoSpareVoter} {
+		report(truth(slices.ContainsFunc(s.Warnings, func(w chronos.Warning) bool { return w.Kind == kind })), string(kind))
+	}
+}
+
 // ownMember returns this node's entry in the list of members, or a zero Member if it has none.
 func (s *State) ownMember() chronos.Member {
 	for _, m := range s.Members {

@@ -36,12 +36,15 @@ func TestReadings(t *testing.T) {
 	}{
 		"a single process in memory": {metrics.State{}, map[string]any{
 			"ready": 0, "executions_total failed ": 0, "executions_total failed stuck": 0, "queue_length key": 0, "queue_age_seconds room": 0,
-			"leading": absent, "members": absent, "disk_free_bytes": absent, "backup_overdue": absent, "backup_age_seconds": absent,
+			"leading": absent, "members": absent, "cluster_warning unreachable": absent, "disk_free_bytes": absent, "backup_overdue": absent, "backup_age_seconds": absent,
 			"next_due_timestamp_seconds": absent, "unrepaired_failures": absent, "job_series_truncated": absent,
 		}},
 		"a member": {metrics.State{NodeStatus: chronos.NodeStatus{Node: "b", LastContact: ago(3), DiskFree: 1, DiskTotal: 2, Members: []chronos.Member{
 			{Node: "a", Behind: 9, Expired: true}, {Node: "b", Behind: 4}, {Node: "c", Expired: true, Removed: true},
 		}}}, map[string]any{"members": 2, "members_down": 1, "applied_lag_entries": 4, "leader_contact_age_seconds": 3, "disk_free_bytes": 1}},
+		"with warnings": {metrics.State{NodeStatus: chronos.NodeStatus{Members: []chronos.Member{}, Warnings: []chronos.Warning{
+			{Kind: chronos.WarningOtherCluster}, {Kind: chronos.WarningNoSpareVoter},
+		}}}, map[string]any{"cluster_warning other_cluster": 1, "cluster_warning no_spare_voter": 1, "cluster_warning unreachable": 0}},
 		"with times":              {metrics.State{Since: ago(100), NodeStatus: chronos.NodeStatus{NextDue: ago(-1)}}, map[string]any{"start_timestamp_seconds": 900, "next_due_timestamp_seconds": 1001}},
 		"before the first backup": {metrics.State{NodeStatus: chronos.NodeStatus{Backup: &chronos.BackupStatus{Overdue: true}}}, map[string]any{"backup_overdue": 1, "backup_age_seconds": absent}},
 		"after a backup":          {metrics.State{NodeStatus: chronos.NodeStatus{Backup: &chronos.BackupStatus{Newest: ago(60)}}}, map[string]any{"backup_overdue": 0, "backup_age_seconds": 60}},

@@ -1,0 +1,46 @@
+package main
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+)
+
+func TestStatusOfAClusterThatLosesVoters(t *testing.T) {
+	rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
+		f.Adjust = func(o *chronos.Options) { o.Dir, o.InMemory, o.Cluster.Ephemeral = "", true, true }
+		f.Start("a", "b", "c")
+		w := terminalOf(t, f.Nodes["a"])
+		w.says(0, "status", "Nothing needs attention")
+		f.Crash("c")
+		time.Sleep(45 * time.Second)
+		w.says(0, "status", "Only 2 of at least 3 voters are left", "loses one more. start another node", "!Nothing needs attention")
+		w.says(0, "status --json", `"code":"no-spare-voter"`, `"kind":"no_spare_voter"`)
+		f.Crash("b")
+		time.Sleep(10 * time.Second)
+		w.says(0, "status", "knows no leader", "chronos recover", "!voters are left")
+	})
+}
+
+// The followers are healthy, and a recovery would make a second cluster.
+func TestStatusBlamesTheBlockedPort(t *testing.T) {
+	for _, leader := range []string{"a", ""} {
+		s := status{
+			Node: "a", Clustered: true, Leader: leader, Ready: true, Running: true,
+			Members:  []member{{Node: "a", Capacity: 1}, {Node: "b", Expired: true}, {Node: "c", Held: true}},
+			Warnings: []warning{{Kind: chronos.WarningUnreachable, Problem: "node a is blocked", Advice: "open its port"}},
+		}
+		e := &explanation{}
+		e.aboutCluster(s)
+		e.aboutScheduler(s)
+		e.aboutNodes(s)
+		for _, f := range e.findings {
+			if !strings.HasPrefix(f.Do, "open ") {
+				t.Errorf("with the leader %q: %+v", leader, f)
+			}
+		}
+	}
+}
