@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 	"testing/synctest"
+	"time"
 )
 
 // A start that ends at any step leaves a directory that grows at the next one, with all its entries.
@@ -36,6 +37,7 @@ func TestGrowthIsInterrupted(t *testing.T) {
 					t.Fatal(err)
 				}
 				c.start("a", "b", "c")
+				time.Sleep(time.Second) // until the leader has written the identity into the seats
 				c.same()
 				if got := c.nodes["c"].Store().Applied().GetRecords(); got < records {
 					t.Errorf("a new member has %d of %d records", got, records)
