@@ -58,6 +58,11 @@ type Cluster struct {
 	// gives a stable one the vote of a member that stops or falls silent. Give all members the same
 	// value. Default 3; but with Peers and without Ephemeral, every node votes unless it is a Worker.
 	Voters int
+	// Zone names what may fail together with this node, such as its availability zone or its machine, in at
+	// most 128 bytes. The leader spreads the votes so that the loss of one zone leaves a majority. That takes
+	// three zones, and with more than three Voters enough nodes that no zone needs half of the votes. With
+	// Peers, it needs Voters or Ephemeral. Default: the node is alone in its zone.
+	Zone string
 	// Ephemeral says that this node never comes back, as in a Kubernetes Deployment. It hands over its
 	// leadership and its vote when its stop begins, and leaves at Close. If it is killed or cut off, the leader
 	// removes it after twice Lease. A node that was only cut off then rejoins by itself, while Run goes on.
@@ -179,7 +184,7 @@ func (c Cluster) withDefaults(o *Options) (Cluster, error) {
 	case c.JoinTimeout < 0:
 		return c, invalid("Options.Cluster.JoinTimeout", "is negative")
 	}
-	if err := checkID("Options.Cluster.ID", c.ID); err != nil {
+	if err := cmp.Or(checkID("Options.Cluster.ID", c.ID), checkText("Options.Cluster.Zone", c.Zone, raftfsm.ZoneMax)); err != nil {
 		return c, err
 	}
 	if _, err := c.decodeSecrets(); err != nil || c.Discover != nil {
@@ -230,7 +235,7 @@ func (c *Cluster) raftCluster() *raftfsm.Cluster {
 	secrets, _ := c.decodeSecrets() // withDefaults has checked them
 	out := &raftfsm.Cluster{
 		ID: c.ID, Listener: c.Listener, Dial: c.Dial, HeartbeatTimeout: c.Heartbeat, Lease: c.Lease, Worker: c.Worker, FastTakeover: c.FastTakeover,
-		Secrets: secrets, Advertise: c.Advertise, Discover: c.Discover, Replicas: c.Replicas, Voters: c.Voters, Ephemeral: c.Ephemeral,
+		Secrets: secrets, Advertise: c.Advertise, Discover: c.Discover, Replicas: c.Replicas, Voters: c.Voters, Zone: c.Zone, Ephemeral: c.Ephemeral,
 	}
 	for _, p := range c.Peers {
 		out.Peers = append(out.Peers, raftfsm.Peer{ID: p.Node, Addr: p.Addr})

@@ -108,6 +108,7 @@ type OutcomeCount = Ended
 type Member struct {
 	Node        string
 	Addr        string // the address at which this node reaches it
+	Zone        string // its Cluster.Zone; "" also if it was removed, or the leader runs an older release
 	Capacity    int    // how many attempts it runs at once; 0 if Run is not running
 	Attempts    int    // assigned to it: running, or waiting for their due time
 	Handlers    []string
@@ -201,7 +202,7 @@ func (s *Scheduler) members(sessions map[string]*store.Session, known map[string
 			addr = sess.Addr
 		}
 		out = append(out, Member{
-			Node: node, Addr: addr, Capacity: int(sess.Capacity), Attempts: s.node.Load(node, sess.Incarnation), Handlers: sess.Handlers,
+			Node: node, Addr: addr, Zone: s.node.Zone(node), Capacity: int(sess.Capacity), Attempts: s.node.Load(node, sess.Incarnation), Handlers: sess.Handlers,
 			Voter: m.Voter, Removed: !member, Held: sess.Held, Expired: sess.Expired, Incarnation: sess.Incarnation,
 			Labels: labelsFrom(sess.Labels), Level: int(max(sess.Features, raftfsm.LevelFirst)),
 			LastBeat: m.Heard, AppliedIndex: m.Applied, Behind: m.Behind, Delay: m.Delay, Differs: m.Differs, ClockSkew: m.Skew,

@@ -62,6 +62,7 @@ type backupJSON struct {
 type memberJSON struct {
 	Node         string            `json:"node" doc:"its name"`
 	Addr         string            `json:"addr" doc:"where the others reach it"`
+	Zone         string            `json:"zone,omitempty" doc:"what may fail together with it"`
 	Capacity     int               `json:"capacity" doc:"how many attempts it takes at once; 0: it does not run"`
 	Attempts     int               `json:"attempts" doc:"assigned to it"`
 	Handlers     []string          `json:"handlers" doc:"that it has"`
@@ -112,7 +113,7 @@ func showStatus(st chronos.NodeStatus) clusterJSON {
 	}
 	for i, m := range st.Members {
 		out.Members[i] = memberJSON{
-			Node: m.Node, Addr: m.Addr, Capacity: m.Capacity, Attempts: m.Attempts, Handlers: append([]string{}, m.Handlers...), Voter: m.Voter,
+			Node: m.Node, Addr: m.Addr, Zone: m.Zone, Capacity: m.Capacity, Attempts: m.Attempts, Handlers: append([]string{}, m.Handlers...), Voter: m.Voter,
 			Removed: m.Removed, Held: m.Held, Expired: m.Expired, Incarnation: m.Incarnation, Labels: m.Labels, Level: m.Level,
 			LastBeat: m.LastBeat, AppliedIndex: m.AppliedIndex, Behind: m.Behind, Delay: duration(m.Delay), Differs: m.Differs,
 			ClockSkew: duration(m.ClockSkew.Round(time.Second)),

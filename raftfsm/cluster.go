@@ -39,6 +39,8 @@ type Cluster struct {
 	// Voters is how many voters this node keeps while it leads. Default 3. Without Voters, Discover and
 	// Ephemeral, the node itself always votes.
 	Voters int
+	// Zone names what may fail together with the node. The leader spreads the votes over the zones.
+	Zone string
 	// Ephemeral says that the node does not come back. It leaves in Depart, or is removed when it is dead.
 	Ephemeral bool
 	// Worker makes this a node that never votes. It holds a replica, runs jobs, and joins a cluster
@@ -198,7 +200,7 @@ func (n *Node) awaitCluster() error {
 		cancel()
 		if joinErr == nil {
 			<-epochsCompared
-			n.announceTraits()
+			n.announceSeat()
 			n.tasks.Go(n.watchVoters)
 			n.tasks.Go(n.watchPorts)
 			return cmp.Or(n.whyCannotTakePart(), n.announceMember())

@@ -22,7 +22,7 @@ func (c *Cluster) discovers() bool { return c.Discover != nil }
 func (n *Node) newFinder() *formation.Finder {
 	c := n.cfg.Cluster
 	cfg := formation.Config{
-		Node: n.cfg.ID, Dir: n.cfg.Dir, Traits: c.traits(), Level: n.cfg.supportedLevel(), Voters: c.voters(),
+		Node: n.cfg.ID, Dir: n.cfg.Dir, Traits: c.traits(), Zone: c.Zone, Level: n.cfg.supportedLevel(), Voters: c.voters(),
 		Patience: n.cfg.StartTimeout / 2, Logger: n.log,
 		Mesh: n.mesh, Discover: c.Discover, Identity: n.clusterIdentity, Members: n.memberAddresses,
 		Advertise: c.Advertise, GuessAddr: n.mesh.GuessOwnAddr,

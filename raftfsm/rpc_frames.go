@@ -51,6 +51,10 @@ const askNothing byte = 0
 // askApplied asks the leader up to which entry it has applied the log. Older releases refuse it.
 const askApplied byte = 32
 
+// askSeat has a seatRequest in JSON. Older releases refuse it, and get askJoin instead. A leader that does not take
+// the node back answers with stageNotMember.
+const askSeat byte = 40
+
 // The questions of a recovery of running survivors, with bodies in JSON. Older releases refuse them.
 const (
 	askSurvivor byte = 64 + iota // do you have state, and how far does your log go?

@@ -13,10 +13,6 @@ import (
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 )
 
-// askSeat is the question whose body is a seatRequest. Older releases refuse it, and get askJoin instead, whose
-// body has only the role and the traits.
-const askSeat byte = 40
-
 // The roles: what a node asks for.
 const (
 	joinWithoutVote byte = 0
@@ -28,6 +24,7 @@ const (
 type seatRequest struct {
 	Role   byte           `json:"role"`
 	Traits storage.Traits `json:"traits"`
+	Zone   string         `json:"zone"`
 	// HasState reports whether the node has a log from an earlier membership.
 	HasState bool `json:"has_state"`
 }
@@ -37,7 +34,7 @@ var errOlderRelease = errors.New("the node runs an older release")
 
 // seatRequest returns this node's request for a role.
 func (n *Node) seatRequest(role byte) seatRequest {
-	r := seatRequest{Role: role, Traits: n.cfg.Cluster.traits(), HasState: !n.joining}
+	r := seatRequest{Role: role, Traits: n.cfg.Cluster.traits(), Zone: n.cfg.Cluster.Zone, HasState: !n.joining}
 	if n.isStopping() {
 		r.Traits += storage.Stopping
 	}
@@ -45,7 +42,9 @@ func (n *Node) seatRequest(role byte) seatRequest {
 }
 
 // isMetBy reports whether a seat says what the node asks for.
-func (r seatRequest) isMetBy(seat storage.Seat) bool { return seat.Traits == r.Traits }
+func (r seatRequest) isMetBy(seat storage.Seat) bool {
+	return seat.Traits == r.Traits && seat.Zone == r.Zone
+}
 
 // decodeSeatRequest reads the question askSeat or askJoin.
 func decodeSeatRequest(f frame) (r seatRequest, err error) {
@@ -54,7 +53,7 @@ func decodeSeatRequest(f frame) (r seatRequest, err error) {
 	} else if len(f.body) > 0 {
 		r.Role, r.Traits = f.body[0], storage.Traits(f.body[1:])
 	}
-	if err != nil || !r.Traits.Valid() {
+	if err != nil || !r.Traits.Valid() || len(r.Zone) > storage.ZoneMax {
 		return r, errFrame
 	}
 	return r, nil
@@ -124,10 +123,10 @@ type announcement struct {
 	at      time.Time
 }
 
-// announceTraits tries once to have this node's traits written into its seat, if that has others. It reports
-// whether it must be called again soon. A leader of an older release may not write them, so a request that
+// announceSeat tries once to have this node's traits and zone written into its seat, if that has others. It
+// reports whether it must be called again soon. A leader of an older release may not write them, so a request that
 // was granted is repeated only after a lease.
-func (n *Node) announceTraits() (pending bool) {
+func (n *Node) announceSeat() (pending bool) {
 	c, last := n.cfg.Cluster, &n.seats.announced
 	r, term := n.seatRequest(onlyTraits), n.raft.CurrentTerm()
 	seat, member := n.seatOf(n.id)
@@ -198,7 +197,7 @@ func (n *Node) admit(node string, r seatRequest) error {
 			n.seats.noteDeparture()
 			defer n.seats.wakeUp()
 		}
-		seat.Node, seat.Traits, seat.Identity = node, r.Traits, n.seatIdentity()
+		seat.Node, seat.Traits, seat.Zone, seat.Identity = node, r.Traits, r.Zone, n.seatIdentity()
 		seat.Epoch, _ = n.epoch.current()
 		return n.writeSeat(seat, suffrage)
 	})

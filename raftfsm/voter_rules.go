@@ -13,7 +13,7 @@ import (
 
 // standing is what the leader knows about a member.
 type standing struct {
-	node               string
+	node, zone         string
 	self, voter        bool
 	managed, ephemeral bool
 	stopping           bool // its stop has begun: it drains, and may be killed at any moment
@@ -80,9 +80,14 @@ type seatChange struct {
 func nextSeatChange(members []standing, wanted int, stableAfter time.Duration) seatChange {
 	isSpare := func(m standing) bool { return m.mayGetVote() && m.fit }
 	isStable := func(m standing) bool { return isSpare(m) && !m.stopping && m.fitFor >= stableAfter }
+	mates := map[string]int{}
+	for _, m := range members {
+		mates[m.node] = zoneMates(members, m)
+	}
 	members = slices.SortedFunc(slices.Values(members), func(a, b standing) int { // the best voter first
 		return cmp.Or(
 			falseFirst(!a.present || a.leaving, !b.present || b.leaving), falseFirst(a.stopping, b.stopping),
+			cmp.Compare(mates[a.node], mates[b.node]),
 			falseFirst(a.fitFor < stableAfter, b.fitFor < stableAfter), falseFirst(a.ephemeral, b.ephemeral),
 			cmp.Compare(b.fitFor, a.fitFor), cmp.Compare(a.node, b.node))
 	})
@@ -99,6 +104,8 @@ func nextSeatChange(members []standing, wanted int, stableAfter time.Duration) s
 	dropsVote := func(m standing) bool { return m.voter && m.ephemeral && (m.leaving || m.stopping && killEndsMajority) }
 	// It waits while a member could take the vote over.
 	awaitsSpare := staying < wanted && exists(func(m standing) bool { return isSpare(m) && !m.confirmed })
+	// Votes move between zones only while nothing else is amiss.
+	isSound := voters == wanted && count(members, func(m standing) bool { return m.stays() && m.confirmed }) == voters
 
 	rules := []struct {
 		action  seatAction
@@ -118,6 +125,9 @@ func nextSeatChange(members []standing, wanted int, stableAfter time.Duration) s
 		{dismiss, func(m standing) bool { return m.ephemeral && (m.dead || m.leaving && (!m.voter || !awaitsSpare)) }},
 		{demote, func(m standing) bool { return dropsVote(m) && !awaitsSpare }},
 		{demote, func(m standing) bool { return m.managed && m.voter && staying > wanted }},
+		{promote, func(m standing) bool { // the rule above then takes a vote from the crowded zone
+			return isSound && isStable(m) && m.confirmed && m.fitFor >= 2*stableAfter && relievesZone(members, m)
+		}},
 	}
 	for _, rule := range rules {
 		order := slices.All(members)

@@ -50,3 +50,136 @@ func TestSeatChangesConverge(t *testing.T) {
 		}
 	}
 }
+
+// settle applies steps until there are none, and calls check after each.
+func settle(t *testing.T, members []standing, wanted int, check func(before, after []standing, c seatChange)) []standing {
+	t.Helper()
+	for steps, first := 0, members; ; steps++ {
+		c := nextSeatChange(withLastResort(members), wanted, 2*time.Second)
+		if c.action == noAction {
+			return members
+		}
+		i := slices.IndexFunc(members, func(m standing) bool { return m.node == c.node })
+		if steps > 30 || members[i].self || !members[i].managed {
+			t.Fatalf("step %d is %+v, from %+v", steps, c, first)
+		}
+		after := slices.Clone(members)
+		if after[i].voter = c.action == promote; c.action == dismiss {
+			after = slices.Delete(after, i, i+1)
+		}
+		check(members, after, c)
+		members = after
+	}
+}
+
+// survives reports whether most voters are left after the loss of some members.
+func survives(members []standing, lost func(standing) bool) bool {
+	return count(members, func(m standing) bool { return m.voter && m.present && !lost(m) }) > count(members, func(m standing) bool { return m.voter })/2
+}
+
+func soundMember(i int) standing {
+	return standing{node: fmt.Sprint(i), self: i == 0, managed: true, present: true, confirmed: true, fit: true, fitFor: time.Minute}
+}
+
+// Whoever stops, the steps end and keep a majority. A stopping node gets a vote only if no other can, and a kill of
+// all those but the leader, which hands over separately, takes no majority that others could have had.
+func TestVotesLeaveNodesThatStop(t *testing.T) {
+	random := testseed.Rand(t)
+	for range 1000 {
+		wanted, ephemeral := 1+2*random.IntN(3), random.IntN(2) == 0
+		var members []standing
+		for i := range wanted + random.IntN(6) {
+			m := soundMember(i)
+			m.voter, m.ephemeral, m.stopping, m.leaving = i < wanted, ephemeral, random.IntN(2) == 0, random.IntN(6) == 0
+			if i > 0 && random.IntN(8) == 0 {
+				m.present, m.confirmed, m.fit, m.fitFor = false, false, false, 0
+			}
+			members = append(members, m)
+		}
+		if !keepsMajority(members, seatChange{}) {
+			continue
+		}
+		running := count(members, standing.runsOn)
+		end := settle(t, members, wanted, func(before, after []standing, c seatChange) {
+			m := before[slices.IndexFunc(before, func(m standing) bool { return m.node == c.node })]
+			otherCan := slices.ContainsFunc(before, func(m standing) bool { return m.runsOn() && (!m.voter || ephemeral) })
+			if !survives(after, func(standing) bool { return false }) || c.action == promote && m.stopping && otherCan {
+				t.Fatalf("%+v at %+v", c, before)
+			}
+		})
+		staying, nobodyCloses := count(end, standing.stays), count(members, func(m standing) bool { return m.leaving || !m.present }) == 0
+		switch {
+		case staying != min(running, wanted) && (staying > 1 || running > 2),
+			running == 0 && nobodyCloses && !slices.Equal(end, members),
+			running > 0 && !members[0].stopping && !members[0].leaving && (ephemeral && nobodyCloses || running > wanted/2) && !survives(end, func(m standing) bool { return !m.runsOn() }),
+			!ephemeral && count(end, standing.stillVotes) < min(wanted, count(end, func(m standing) bool { return m.present && !m.leaving })),
+			ephemeral && nobodyCloses && staying > wanted/2 && count(end, standing.stillVotes) < wanted:
+			t.Fatalf("%d voters are wanted, and\n%+v ends as\n%+v", wanted, members, end)
+		}
+	}
+}
+
+// From any voters, the moves end where the loss of each zone leaves a majority, if some choice of voters does. No
+// step makes a loss fatal that was not, and nothing moves without need.
+func TestVotesSpreadOverZones(t *testing.T) {
+	random := testseed.Rand(t)
+	for range 1000 {
+		wanted, zones := 1+2*random.IntN(5), []string{"a", "b", "c", "d", ""}[:1+random.IntN(5)]
+		var members []standing
+		for i := range wanted + random.IntN(7) {
+			m := soundMember(i)
+			m.voter, m.ephemeral, m.zone = i < wanted, random.IntN(2) == 0, zones[min(random.IntN(len(zones)), random.IntN(len(zones)))]
+			members = append(members, m)
+		}
+		fatal := func(members []standing) (zones []string) {
+			for _, m := range members {
+				if m.zone != "" && !survives(members, func(other standing) bool { return other.zone == m.zone }) {
+					zones = append(zones, m.zone)
+				}
+			}
+			return zones
+		}
+		end := settle(t, members, wanted, func(before, after []standing, c seatChange) {
+			was := fatal(before)
+			if voters := count(after, standing.stays); voters < wanted || voters > wanted+1 || len(fatal(members)) == 0 ||
+				slices.ContainsFunc(fatal(after), func(zone string) bool { return !slices.Contains(was, zone) }) {
+				t.Fatalf("%+v at %+v", c, before)
+			}
+		})
+		possible := 0 // votes, with less than half of them in each zone
+		for _, zone := range zones {
+			if there := count(members, func(m standing) bool { return m.zone == zone }); zone == "" {
+				possible += there
+			} else {
+				possible += min(there, wanted/2)
+			}
+		}
+		if count(end, standing.stays) != wanted || wanted > 1 && possible >= wanted && len(fatal(end)) > 0 {
+			t.Fatalf("%d voters are wanted, and\n%+v ends as\n%+v", wanted, members, end)
+		}
+	}
+}
+
+func TestVotesMoveBetweenZonesOnlyInCalmTimes(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(members []standing)
+		want   seatChange
+	}{
+		"calm":                    {func([]standing) {}, seatChange{promote, "3"}},
+		"the spare has just come": {func(m []standing) { m[3].fitFor = 3 * time.Second }, seatChange{}},
+		"it is not confirmed":     {func(m []standing) { m[3].confirmed = false }, seatChange{}},
+		"it stops":                {func(m []standing) { m[3].stopping = true }, seatChange{}},
+		"a voter is in doubt":     {func(m []standing) { m[2].confirmed = false }, seatChange{}},
+		"no vote can be taken":    {func(m []standing) { m[1].managed = false }, seatChange{}},
+	} {
+		var members []standing
+		for i, zone := range []string{"a", "a", "b", "c"} {
+			m := soundMember(i)
+			m.voter, m.zone, m.fitFor = i < 3, zone, 4*time.Second
+			members = append(members, m)
+		}
+		if c.change(members); nextSeatChange(members, 3, 2*time.Second) != c.want {
+			t.Errorf("%s: %+v", name, nextSeatChange(members, 3, 2*time.Second))
+		}
+	}
+}

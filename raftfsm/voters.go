@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/chronos-go/chronos/internal/lasting"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 )
 
@@ -40,7 +41,7 @@ type seatKeeper struct {
 	wake      chan struct{}             // makes keepSeats look at once
 	stopEnds  atomic.Pointer[time.Time] // see BeginStop; nil unless that was called
 	barred    atomic.Bool               // a leader has refused to take this node back
-	announced announcement              // only announceTraits uses it
+	announced announcement              // only announceSeat uses it
 
 	// Only a function that changeSeats calls uses the rest.
 	lock          chan struct{} // held while the list of members changes
@@ -48,7 +49,8 @@ type seatKeeper struct {
 	fitSince      map[string]time.Time
 	departures    map[string]departure
 	lastDeparture time.Time // when a node last began to stop or to close
-	roll          rollCall  // the newest
+	crowdedZone   lasting.Condition
+	roll          rollCall // the newest
 }
 
 // departure says that a node is closing.
@@ -114,7 +116,7 @@ func isStoppingServer(s raft.Server) bool { return storage.SeatOf(s).Traits.Has(
 func (n *Node) keepSeats() {
 	const checksPerLease = 20
 	every := n.cfg.Cluster.lease() / checksPerLease
-	timer := time.NewTimer(every)
+	timer := time.NewTimer(0) // the start may not have announced the seat
 	defer timer.Stop()
 	for retry := departEvery; ; {
 		select {
@@ -124,7 +126,7 @@ func (n *Node) keepSeats() {
 		case <-n.closing:
 			return
 		}
-		if pending := !n.leaving.Load() && n.announceTraits(); pending {
+		if pending := !n.leaving.Load() && n.announceSeat(); pending {
 			timer.Reset(retry)
 			retry = min(2*retry, every)
 		} else {
@@ -146,6 +148,7 @@ func (n *Node) adjustSeats() error {
 		members := n.standings()
 		change := nextSeatChange(members, c.voters(), c.stableAfter())
 		if change.action == noAction {
+			n.warnOfCrowdedZone(members)
 			break
 		}
 		if err := n.changeSeat(change); err != nil {
@@ -192,7 +195,7 @@ func (n *Node) standings() (members []standing) {
 		seat, _ := n.seatOf(contact.node)
 		d, leaving := k.departures[contact.node]
 		m := standing{
-			node: contact.node, self: contact.node == n.id, voter: contact.voter,
+			node: contact.node, zone: seat.Zone, self: contact.node == n.id, voter: contact.voter,
 			stopping: seat.Traits.Has(storage.Stopping), leaving: leaving || seat.Traits.Has(storage.Closing),
 			managed: seat.Traits.Has(storage.Managed), ephemeral: seat.Traits.Has(storage.Ephemeral),
 			dead: now.Sub(contact.heard) >= c.deadAfter(),

@@ -362,6 +362,7 @@ type warning struct {
 type member struct {
 	Node     string            `json:"node"`
 	Addr     string            `json:"addr"`
+	Zone     string            `json:"zone"`
 	Capacity int               `json:"capacity"`
 	Attempts int               `json:"attempts"`
 	Handlers []string          `json:"handlers"`

@@ -145,9 +145,12 @@ func (c *command) printMembers(s status) error {
 	if len(s.Members) == 0 {
 		return nil
 	}
-	t := c.table([]string{"ADDRESS"}, "NODE", "ADDRESS", "STATE", "ATTEMPTS")
+	t := c.table([]string{"ADDRESS"}, "NODE", "ADDRESS", "ZONE", "STATE", "ATTEMPTS")
 	for _, m := range s.Members {
-		t.add(cell{text: m.Node}, cell{text: m.Addr}, memberCell(m, s.Leader), cell{text: strconv.Itoa(m.Attempts) + " of " + strconv.Itoa(m.Capacity)})
+		t.add(cell{text: m.Node}, cell{text: m.Addr}, cell{text: m.Zone}, memberCell(m, s.Leader), cell{text: strconv.Itoa(m.Attempts) + " of " + strconv.Itoa(m.Capacity)})
+	}
+	if !slices.ContainsFunc(s.Members, func(m member) bool { return m.Zone != "" }) {
+		t.remove("ZONE")
 	}
 	if err := c.say(""); err != nil {
 		return err

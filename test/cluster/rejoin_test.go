@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
@@ -64,6 +65,7 @@ func TestEphemeralNodeRejoinsAfterMinutes(t *testing.T) {
 			testhook.Of(o).Raft = func(c *raftfsm.Config) { c.SnapshotThreshold, c.SnapshotInterval = 16, 5*time.Second }
 		}
 		f.Start("a", "b", "cut")
+		f.Nodes["cut"].Func("its-own", chronos.Schedule{}, func(context.Context) error { return nil })
 		f.MustPut(eachSecond)
 		time.Sleep(time.Second)
 		f.Net.Isolate("addr-cut")
@@ -77,8 +79,10 @@ func TestEphemeralNodeRejoinsAfterMinutes(t *testing.T) {
 		wantRunsJobs(t, f, "cut")
 		wantSettled(t, f, 3)
 		wantLogged(t, f, "cut", "snapshot")
-		if _, err := f.Nodes["cut"].Get(t.Context(), "new"); err != nil {
-			t.Error(err)
+		for _, job := range []string{"new", "its-own"} {
+			if _, err := f.Nodes["cut"].Trigger(t.Context(), job, chronos.TriggerRequest{}); err != nil {
+				t.Error(err)
+			}
 		}
 	})
 }

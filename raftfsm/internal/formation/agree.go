@@ -100,15 +100,22 @@ func (f *Finder) propose(ctx context.Context, g group) (*Plan, error) {
 	return &p.Plan, nil
 }
 
-// newPlan returns a plan whose founders are the first of the nodes that have promised.
+// newPlan returns a plan whose founders are nodes that have promised: the first of each zone, then the second, and
+// so on. The plan has no zones, because founders of an older release would write another first configuration.
 func (f *Finder) newPlan(promised []answer) Plan {
 	plan := Plan{Identity: NewIdentity(), Level: f.cfg.Level}
+	inZone, turn := map[string]int{}, map[string]int{}
 	for _, a := range promised {
 		plan.Level = min(plan.Level, a.Card.Level)
-		if len(plan.Founders) < f.cfg.Voters {
-			plan.Founders = append(plan.Founders, Founder{Node: a.Card.Node, Traits: a.Card.Traits, Directory: a.Promises.Directory})
+		plan.Founders = append(plan.Founders, Founder{Node: a.Card.Node, Traits: a.Card.Traits, Directory: a.Promises.Directory})
+		if zone := a.Card.Zone; zone != "" {
+			turn[a.Card.Node] = inZone[zone]
+			inZone[zone]++
 		}
 	}
+	slices.SortStableFunc(plan.Founders, func(a, b Founder) int { return cmp.Compare(turn[a.Node], turn[b.Node]) })
+	plan.Founders = plan.Founders[:min(len(plan.Founders), f.cfg.Voters)]
+	slices.SortFunc(plan.Founders, func(a, b Founder) int { return cmp.Compare(a.Node, b.Node) })
 	return plan
 }
 

@@ -20,6 +20,7 @@ type Config struct {
 	Node   string
 	Dir    string // "" in memory
 	Traits storage.Traits
+	Zone   string
 	Level  uint32
 	// Replicas is how many nodes there are to be, and Voters how many of them found the cluster. With 0
 	// replicas, the node only joins.
@@ -308,7 +309,7 @@ func (f *Finder) card() card {
 	defer f.mu.Unlock()
 	c := card{
 		Node: f.cfg.Node, Process: f.process, Addr: f.ownAddr(), Stage: f.stage, Identity: identity,
-		Traits: f.cfg.Traits, Level: f.cfg.Level, Replicas: f.cfg.Replicas, Willing: f.obstacleLocked() == "",
+		Traits: f.cfg.Traits, Zone: f.cfg.Zone, Level: f.cfg.Level, Replicas: f.cfg.Replicas, Willing: f.obstacleLocked() == "",
 	}
 	if c.Identity == "" {
 		c.Identity = f.identity

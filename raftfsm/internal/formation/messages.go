@@ -30,6 +30,7 @@ type card struct {
 	Stage    Stage          `json:"stage"`
 	Identity string         `json:"identity"`
 	Traits   storage.Traits `json:"traits"`
+	Zone     string         `json:"zone"`
 	Level    uint32         `json:"level"`
 	Replicas int            `json:"replicas"` // 0: it forms no cluster
 	Willing  bool           `json:"willing"`  // it would give a promise now

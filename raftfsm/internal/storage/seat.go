@@ -20,6 +20,7 @@ type Seat struct {
 	Traits   Traits
 	Identity string // of the cluster
 	Epoch    mesh.Epoch
+	Zone     string
 	Barred   Barred // as this member last wrote it while it led
 }
 
@@ -42,11 +43,17 @@ func (t Traits) Valid() bool {
 	return len(t) <= 26 && !strings.ContainsFunc(string(t), func(r rune) bool { return r < 'a' || r > 'z' })
 }
 
+// ZoneMax is the longest name of a zone, in bytes.
+const ZoneMax = 128
+
 const queryMark, seatMark = "?", "#"
 
 // Address returns the seat as an address for Raft's configuration.
 func (s Seat) Address() raft.ServerAddress {
 	name, query := s.Node, url.Values{}
+	if s.Zone != "" {
+		query.Set("zone", s.Zone)
+	}
 	if s.Barred.Version > 0 {
 		query.Set("barred", fmt.Sprint(s.Barred.Version, nameMark, s.Barred.names))
 	}
@@ -68,6 +75,7 @@ func SeatOf(server raft.Server) Seat {
 	seat := Seat{Node: string(server.ID), Traits: Traits(traits), Identity: identity, Epoch: mesh.Epoch(epoch)}
 	if _, encoded, ok := strings.Cut(name, queryMark); ok {
 		query, _ := url.ParseQuery(encoded)
+		seat.Zone = query.Get("zone")
 		version, names, _ := strings.Cut(query.Get("barred"), nameMark)
 		if number, err := strconv.ParseUint(version, 10, 64); err == nil && number > 0 {
 			seat.Barred = Barred{number, names}

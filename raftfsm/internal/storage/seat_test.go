@@ -11,11 +11,12 @@ import (
 // Older releases write the first two forms, and read the epoch of all.
 func TestSeatAddresses(t *testing.T) {
 	for address, seat := range map[raft.ServerAddress]Seat{
-		"a":           {Node: "a"},
-		"a@2-ab":      {Node: "a", Epoch: "2-ab"},
-		"a#me":        {Node: "a", Traits: Managed + Ephemeral},
-		"a##ID":       {Node: "a", Identity: "ID"},
-		"a#m#ID@2-ab": {Node: "a", Traits: Managed, Identity: "ID", Epoch: "2-ab"},
+		"a":                {Node: "a"},
+		"a@2-ab":           {Node: "a", Epoch: "2-ab"},
+		"a#me":             {Node: "a", Traits: Managed + Ephemeral},
+		"a##ID":            {Node: "a", Identity: "ID"},
+		"a#m#ID@2-ab":      {Node: "a", Traits: Managed, Identity: "ID", Epoch: "2-ab"},
+		"a?zone=eu+1%23#m": {Node: "a", Traits: Managed, Zone: "eu 1#"},
 	} {
 		server := raft.Server{ID: "a", Address: address}
 		epoch := EpochOf(raft.Configuration{Servers: []raft.Server{server}})
@@ -32,7 +33,7 @@ func FuzzSeat(f *testing.F) {
 	f.Fuzz(func(t *testing.T, address, text string) {
 		seat := SeatOf(raft.Server{ID: "a", Address: raft.ServerAddress(address)})
 		seat.Traits, seat.Identity, seat.Epoch = Managed, "ID", "2-ab"
-		seat.Barred = seat.Barred.With(text)
+		seat.Zone, seat.Barred = text, seat.Barred.With(text)
 		written := seat.Address()
 		if read := SeatOf(raft.Server{ID: "a", Address: written}); read != seat && seat.Barred.Version > 0 {
 			t.Errorf("%+v is written as %s, and read as %+v", seat, written, read)
