@@ -13,6 +13,7 @@ FROM gcr.io/distroless/static-debian12:nonroot
 COPY --from=build /chronos /chronos
 # A volume of Docker gets the owner of this directory.
 COPY --from=build --chown=65532:65532 /volume /var/lib/chronos
+COPY --from=build --chown=65532:65532 /volume /var/backups/chronos
 USER 65532:65532
 EXPOSE 7946 8080
 ENTRYPOINT ["/chronos"]

@@ -1,5 +1,5 @@
 # Three nodes on one machine. Each has its own anonymous volume, which Compose hands to the container
-# that replaces it, and which "docker compose down" abandons.
+# that replaces it, and which "docker compose down" abandons. The next start then restores the newest backup.
 #
 #   export CHRONOS_SECRETS=$(openssl rand -base64 32)
 #   docker compose up --build
@@ -14,5 +14,9 @@ services:
     environment:
       CHRONOS_PEERS: chronos:7946 # the name of a service has the address of each replica
       CHRONOS_SECRETS: ${CHRONOS_SECRETS:?make one with openssl rand -base64 32}
+      CHRONOS_BACKUPS: /var/backups/chronos
     volumes:
       - /var/lib/chronos
+      - backups:/var/backups/chronos
+volumes:
+  backups:

@@ -1,10 +1,16 @@
 // Kubernetes is a node of a cluster, for a StatefulSet, a Deployment or Compose. docs/kubernetes.md describes
-// the manifests. The environment has CHRONOS_PEERS, a name with the address of every node, and CHRONOS_SECRETS.
+// the manifests. The environment has:
+//
+//	CHRONOS_PEERS    a name with the address of every node
+//	CHRONOS_SECRETS  those of the cluster
+//	CHRONOS_BACKUPS  s3://BUCKET/PREFIX, or a directory that all nodes share
+//	CHRONOS_TOKEN    for the command chronos; without it, nobody has access
 package main
 
 import (
 	"context"
 	"crypto/rand"
+	"crypto/subtle"
 	"encoding/base64"
 	"errors"
 	"flag"
@@ -18,6 +24,9 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/backup"
+	"github.com/chronos-go/chronos/backup/s3store"
+	"github.com/chronos-go/chronos/chronoshttp"
 )
 
 var (
@@ -26,13 +35,15 @@ var (
 	dir       = flag.String("dir", "/var/lib/chronos/data", "the directory")
 	listen    = flag.String("listen", ":7946", "the address for the other nodes")
 	web       = flag.String("http", ":8080", "the address for probes")
+	admin     = flag.String("admin", "127.0.0.1:8081", "the address of the API, which kubectl port-forward reaches")
 )
 
 func main() {
 	if flag.Parse(); *secret {
 		key := make([]byte, 32)
 		_, _ = rand.Read(key) // never fails
-		fmt.Printf("apiVersion: v1\nkind: Secret\nmetadata: {name: chronos}\nstringData: {secrets: %q}\n", base64.StdEncoding.EncodeToString(key))
+		fmt.Printf("apiVersion: v1\nkind: Secret\nmetadata: {name: chronos}\nstringData: {secrets: %q, token: %q}\n",
+			base64.StdEncoding.EncodeToString(key), rand.Text())
 	} else if err := run(); err != nil && !errors.Is(err, context.Canceled) {
 		slog.Error("stopped", "error", err)
 		os.Exit(1)
@@ -51,10 +62,47 @@ func run() error {
 	for s := range strings.FieldsSeq(os.Getenv("CHRONOS_SECRETS")) { // two during a rotation
 		cluster.Secrets = append(cluster.Secrets, chronos.Secret(s))
 	}
-	s, err := chronos.NewContext(ctx, chronos.Options{Dir: *dir, Owner: "example", Cluster: cluster, Probes: &probes})
+	store, err := backupStore(os.Getenv("CHRONOS_BACKUPS"))
 	if err != nil {
 		return err
 	}
+	backups := &chronos.Backups{Store: store, Restore: &chronos.RestoreOptions{CarryOn: true}}
+	s, err := chronos.NewContext(ctx, chronos.Options{Dir: *dir, Owner: "example", Cluster: cluster, Backups: backups, Probes: &probes})
+	if err != nil {
+		return err
+	}
+	api, err := chronoshttp.New(chronoshttp.Config{
+		Scheduler: s, Authorize: withToken(os.Getenv("CHRONOS_TOKEN")), NoDashboard: true,
+		AllowBackup: true, AllowRecover: true, AllowRemoveMember: true,
+	})
+	if err != nil {
+		return errors.Join(err, s.Close())
+	}
+	go func() { slog.Error("no API", "error", http.ListenAndServe(*admin, api)) }()
 	s.Func("report", chronos.Every(time.Minute), func(context.Context) error { _, err := fmt.Println("report"); return err })
 	return errors.Join(s.Run(ctx), s.Close())
+}
+
+// backupStore returns the store at a place. The credentials for a bucket come from the usual variables, or from the
+// role of the pod.
+func backupStore(place string) (backup.Store, error) {
+	if place == "" {
+		return nil, errors.New("CHRONOS_BACKUPS is empty; set it to s3://BUCKET/PREFIX, or to a directory that all nodes share")
+	}
+	inS3, isS3 := strings.CutPrefix(place, "s3://")
+	if !isS3 {
+		return backup.Dir(place), nil
+	}
+	bucket, prefix, _ := strings.Cut(inS3, "/")
+	return s3store.New(s3store.Config{Bucket: bucket, Prefix: prefix, Endpoint: os.Getenv("AWS_ENDPOINT_URL"), Region: os.Getenv("AWS_REGION")})
+}
+
+// withToken allows everything to a caller who has the token.
+func withToken(token string) func(*http.Request, chronoshttp.Access) (string, error) {
+	return func(r *http.Request, _ chronoshttp.Access) (string, error) {
+		if token == "" || subtle.ConstantTimeCompare([]byte(r.Header.Get("Authorization")), []byte("Bearer "+token)) != 1 {
+			return "", chronoshttp.ErrUnauthenticated
+		}
+		return "operator", nil
+	}
 }

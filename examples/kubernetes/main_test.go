@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chronos-go/chronos/chronoshttp"
 	"github.com/chronos-go/chronos/internal/testutil/testleak"
 )
 
@@ -29,7 +31,7 @@ func TestMain(m *testing.M) {
 func TestProgram(t *testing.T) {
 	port, probes := freeAddr(t), freeAddr(t)
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "-dir", t.TempDir(), "-listen", port, "-http", probes)
-	cmd.Env = []string{"CHRONOS_PEERS=" + port, "CHRONOS_SECRETS=" + base64.StdEncoding.EncodeToString([]byte(rand.Text() + rand.Text())[:32]), asProgram + "=1"}
+	cmd.Env = []string{"CHRONOS_PEERS=" + port, "CHRONOS_SECRETS=" + base64.StdEncoding.EncodeToString([]byte(rand.Text() + rand.Text())[:32]), asProgram + "=1", "CHRONOS_BACKUPS=" + t.TempDir()}
 	var said strings.Builder
 	cmd.Stderr = &said
 	if err := cmd.Start(); err != nil {
@@ -47,6 +49,28 @@ func TestProgram(t *testing.T) {
 	_ = cmd.Process.Signal(syscall.SIGTERM)
 	if err := cmd.Wait(); err != nil {
 		t.Errorf("deleted while it waits: %v\n%s", err, said.String())
+	}
+}
+
+func TestOnlyTheTokenGivesAccess(t *testing.T) {
+	for _, c := range []struct {
+		token, header string
+		allowed       bool
+	}{{"right", "Bearer right", true}, {"right", "Bearer wrong", false}, {"right", "", false}, {"", "Bearer ", false}} {
+		r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/api/v1/cluster:recover", nil)
+		r.Header.Set("Authorization", c.header)
+		if _, err := withToken(c.token)(r, chronoshttp.Access{Action: chronoshttp.ActionRecover}); (err == nil) != c.allowed {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}
+
+// No request is sent.
+func TestPlaceOfBackups(t *testing.T) {
+	for place, valid := range map[string]bool{"": false, "s3://": false, "s3://backups/orders/production": true, "s3://backups": true, "/var/backups": true} {
+		if _, err := backupStore(place); (err == nil) != valid {
+			t.Errorf("%q: %v", place, err)
+		}
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -62,15 +63,18 @@ func read(t *testing.T) *manifests {
 func TestManifests(t *testing.T) {
 	m := read(t)
 	svc, claim, surge := m.service.Spec, m.set.Spec.VolumeClaimTemplates[0], m.deployment.Spec.Strategy.RollingUpdate
+	scratch, room := m.deployment.Spec.Template.Spec.Volumes[0].EmptyDir, m.deployment.Spec.Template.Spec.Containers[0].Resources
 	facts := map[string]bool{
-		"the service is the one of the set":           m.service.Name == m.set.Spec.ServiceName,
-		"the service is headless":                     svc.ClusterIP == corev1.ClusterIPNone,
-		"nodes find each other before they are ready": svc.PublishNotReadyAddresses,
-		"all pods of the set are created at once":     m.set.Spec.PodManagementPolicy == appsv1.ParallelPodManagement,
-		"as many pods as the program says":            *m.set.Spec.Replicas == 3 && *m.deployment.Spec.Replicas == 3,
-		"one pod at a time may be taken away":         m.pdb.Spec.MaxUnavailable.IntValue() == 1,
-		"the volume is large enough":                  claim.Spec.Resources.Requests.Storage().Cmp(resource.MustParse("256Mi")) >= 0,
-		"a new pod comes before an old one goes":      surge.MaxSurge.IntValue() == 1 && surge.MaxUnavailable.IntValue() == 0,
+		"the service is the one of the set":             m.service.Name == m.set.Spec.ServiceName,
+		"the service is headless":                       svc.ClusterIP == corev1.ClusterIPNone,
+		"nodes find each other before they are ready":   svc.PublishNotReadyAddresses,
+		"all pods of the set are created at once":       m.set.Spec.PodManagementPolicy == appsv1.ParallelPodManagement,
+		"as many pods as the program says":              *m.set.Spec.Replicas == 3 && *m.deployment.Spec.Replicas == 3,
+		"one pod at a time may be taken away":           m.pdb.Spec.MaxUnavailable.IntValue() == 1,
+		"the volume is large enough":                    claim.Spec.Resources.Requests.Storage().Cmp(resource.MustParse("256Mi")) >= 0,
+		"no limit evicts a pod before its disk is full": scratch.SizeLimit == nil && room.Limits.StorageEphemeral().IsZero(),
+		"a pod without a volume has as much room":       room.Requests.StorageEphemeral().Equal(*claim.Spec.Resources.Requests.Storage()),
+		"a new pod comes before an old one goes":        surge.MaxSurge.IntValue() == 1 && surge.MaxUnavailable.IntValue() == 0,
 		"only the Deployment is ephemeral": len(m.set.Spec.Template.Spec.Containers[0].Args) == 0 &&
 			slices.Equal(m.deployment.Spec.Template.Spec.Containers[0].Args, []string{"-ephemeral"}),
 	}
@@ -80,18 +84,27 @@ func TestManifests(t *testing.T) {
 			ports[p.Name] = fmt.Sprint(":", p.ContainerPort)
 		}
 		selects := func(labels map[string]string) bool { return reflect.DeepEqual(labels, template.Labels) }
+		env := map[string]corev1.EnvVar{}
+		for _, v := range con.Env {
+			env[v.Name] = v
+		}
+		heap, memory := resource.MustParse(strings.TrimSuffix(env["GOMEMLIMIT"].Value, "B")), con.Resources.Limits.Memory()
 		nodesOnly := m.network.Spec.Ingress[0]
 		for what, ok := range map[string]bool{
-			"the program listens at the ports":     ports["cluster"] == flag.Lookup("listen").DefValue && ports["http"] == flag.Lookup("http").DefValue,
-			"it looks for the service":             con.Env[0].Name == "CHRONOS_PEERS" && con.Env[0].Value == m.service.Name+ports["cluster"],
-			"its directory is on the volume":       filepath.Dir(flag.Lookup("dir").DefValue) == con.VolumeMounts[0].MountPath,
-			"the selectors select the pods":        selects(svc.Selector) && selects(m.pdb.Spec.Selector.MatchLabels) && selects(m.network.Spec.PodSelector.MatchLabels),
-			"only nodes reach the cluster's port":  nodesOnly.Ports[0].Port.StrVal == "cluster" && selects(nodesOnly.From[0].PodSelector.MatchLabels),
-			"there is time to end in order":        *pod.TerminationGracePeriodSeconds > 10,
-			"the pod asks nothing of the API":      !*pod.AutomountServiceAccountToken,
-			"nobody is root":                       *pod.SecurityContext.RunAsNonRoot && *con.SecurityContext.ReadOnlyRootFilesystem,
-			"the liveness probe asks the program":  con.LivenessProbe.HTTPGet.Path == "/livez" && con.LivenessProbe.HTTPGet.Port.StrVal == "http",
-			"the readiness probe asks the program": con.ReadinessProbe.HTTPGet.Path == "/readyz" && con.ReadinessProbe.HTTPGet.Port.StrVal == "http",
+			"the program listens at the ports":                       ports["cluster"] == flag.Lookup("listen").DefValue && ports["http"] == flag.Lookup("http").DefValue,
+			"it looks for the service":                               con.Env[0].Name == "CHRONOS_PEERS" && con.Env[0].Value == m.service.Name+ports["cluster"],
+			"its directory is on the volume":                         filepath.Dir(flag.Lookup("dir").DefValue) == con.VolumeMounts[0].MountPath,
+			"the selectors select the pods":                          selects(svc.Selector) && selects(m.pdb.Spec.Selector.MatchLabels) && selects(m.network.Spec.PodSelector.MatchLabels),
+			"only nodes reach the cluster's port":                    nodesOnly.Ports[0].Port.StrVal == "cluster" && selects(nodesOnly.From[0].PodSelector.MatchLabels),
+			"a crowd of a million fits, with room outside the heap":  heap.Cmp(resource.MustParse("1Gi")) >= 0 && heap.Cmp(*memory) < 0,
+			"no pod is evicted for memory that it has not asked for": con.Resources.Requests.Memory().Equal(*memory),
+			"no pod starts without a place for backups":              con.EnvFrom[0].SecretRef.Name == "chronos-backups" && con.EnvFrom[0].SecretRef.Optional == nil,
+			"only the pod itself reaches the API":                    strings.HasPrefix(flag.Lookup("admin").DefValue, "127.0.0.1:"),
+			"there is time to end in order":                          *pod.TerminationGracePeriodSeconds > 10,
+			"the pod asks nothing of the API":                        !*pod.AutomountServiceAccountToken,
+			"nobody is root":                                         *pod.SecurityContext.RunAsNonRoot && *con.SecurityContext.ReadOnlyRootFilesystem,
+			"the liveness probe asks the program":                    con.LivenessProbe.HTTPGet.Path == "/livez" && con.LivenessProbe.HTTPGet.Port.StrVal == "http",
+			"the readiness probe asks the program":                   con.ReadinessProbe.HTTPGet.Path == "/readyz" && con.ReadinessProbe.HTTPGet.Port.StrVal == "http",
 		} {
 			facts[kind+": "+what] = ok
 		}
@@ -128,5 +141,8 @@ func TestImage(t *testing.T) {
 	text := printed.StringData[env.ValueFrom.SecretKeyRef.Key]
 	if key, _ := base64.StdEncoding.DecodeString(text); err != nil || printed.Name != env.ValueFrom.SecretKeyRef.Name || env.Name != "CHRONOS_SECRETS" || len(key) != 32 {
 		t.Fatalf("-secret: %v\n%s", err, out)
+	}
+	if env = pod.Containers[0].Env[2]; env.Name != "CHRONOS_TOKEN" || len(printed.StringData[env.ValueFrom.SecretKeyRef.Key]) < 26 {
+		t.Errorf("-secret has no token for %s", env.Name)
 	}
 }

@@ -1,4 +1,4 @@
-# The state lives only in the pods: if all end together, it is gone. Take backups.
+# The state lives only in the pods: if all end together, new ones restore the newest backup.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -43,6 +43,11 @@ spec:
             - {name: CHRONOS_PEERS, value: "chronos:7946"}
             - name: CHRONOS_SECRETS
               valueFrom: {secretKeyRef: {name: chronos, key: secrets}}
+            - name: CHRONOS_TOKEN
+              valueFrom: {secretKeyRef: {name: chronos, key: token}}
+            - {name: GOMEMLIMIT, value: 1536MiB} # Go does not know the limit of the container
+          envFrom:
+            - secretRef: {name: chronos-backups} # CHRONOS_BACKUPS, and AWS_… unless the pod has a role
           ports:
             - {name: cluster, containerPort: 7946}
             - {name: http, containerPort: 8080}
@@ -54,11 +59,13 @@ spec:
             httpGet: {path: /readyz, port: http}
             periodSeconds: 2
             failureThreshold: 1
-          resources:
-            requests: {cpu: 100m, memory: 128Mi}
-            limits: {memory: 512Mi}
+          resources: # for a million jobs that are due together
+            requests: {cpu: 500m, memory: 2Gi, ephemeral-storage: 10Gi}
+            limits: {memory: 2Gi}
           volumeMounts:
             - {name: data, mountPath: /var/lib/chronos}
       volumes:
         - name: data
-          emptyDir: {sizeLimit: 2Gi}
+          # No sizeLimit, and no limit of ephemeral-storage. The file system shows neither, and all
+          # pods have the same state, so the kubelet would evict them together.
+          emptyDir: {}

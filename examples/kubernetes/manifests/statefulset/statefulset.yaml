@@ -43,6 +43,11 @@ spec:
             - {name: CHRONOS_PEERS, value: "chronos:7946"}
             - name: CHRONOS_SECRETS
               valueFrom: {secretKeyRef: {name: chronos, key: secrets}}
+            - name: CHRONOS_TOKEN
+              valueFrom: {secretKeyRef: {name: chronos, key: token}}
+            - {name: GOMEMLIMIT, value: 1536MiB} # Go does not know the limit of the container
+          envFrom:
+            - secretRef: {name: chronos-backups} # CHRONOS_BACKUPS, and AWS_… unless the pod has a role
           ports:
             - {name: cluster, containerPort: 7946}
             - {name: http, containerPort: 8080}
@@ -54,9 +59,9 @@ spec:
             httpGet: {path: /readyz, port: http}
             periodSeconds: 2
             failureThreshold: 1
-          resources:
-            requests: {cpu: 100m, memory: 128Mi}
-            limits: {memory: 512Mi}
+          resources: # for a million jobs that are due together
+            requests: {cpu: 500m, memory: 2Gi}
+            limits: {memory: 2Gi}
           volumeMounts:
             - {name: data, mountPath: /var/lib/chronos}
   volumeClaimTemplates:
@@ -65,4 +70,4 @@ spec:
       spec:
         accessModes: [ReadWriteOncePod] # a directory belongs to one process
         resources:
-          requests: {storage: 2Gi}
+          requests: {storage: 10Gi}
