@@ -62,7 +62,7 @@ func planRecovery(members raft.Configuration, leader string, nodes []survivor) (
 		}
 		_, isMember := votes[s.Node]
 		switch {
-		case s.Condition == isSound && (isMember || s.MayRejoin || s.Node == leader):
+		case s.Condition == isSound && (isMember || s.MayRejoin && !storage.BarredOf(members).Has(s.Node) || s.Node == leader):
 			plan.Survivors = append(plan.Survivors, s.Node)
 		case s.Condition == isSound || isMember:
 			plan.Lost[s.Node] = lostBecause[s.Condition]

@@ -51,7 +51,7 @@ func RecoveredMembers(before raft.Configuration, leader string, survivors []stri
 	for i, s := range conf.Servers {
 		if old := slices.IndexFunc(before.Servers, func(o raft.Server) bool { return o.ID == s.ID }); old >= 0 {
 			seat := SeatOf(before.Servers[old])
-			seat.Epoch = SeatOf(s).Epoch
+			seat.Epoch, seat.Barred = SeatOf(s).Epoch, Barred{} // the new epoch bars all earlier directories
 			conf.Servers[i].Address = seat.Address()
 		}
 	}
