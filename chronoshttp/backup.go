@@ -23,6 +23,7 @@ func sendBackup(c *call) error {
 	if c.r.Method == http.MethodHead {
 		return c.done()
 	}
+	defer c.suspendWriteDeadline()() // it may wait for a leader
 	w := &backupWriter{w: c.w, control: http.NewResponseController(c.w)}
 	err = c.sched().BackupWith(c.ctx, w, chronos.BackupOptions{WithoutLeader: withoutLeader})
 	if err != nil && w.begun {
