@@ -2,10 +2,13 @@ package raftfsm
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/chronos-go/chronos/raftfsm/mesh"
 )
 
 // situation is what a node and its peers see, at a time when it lacks a leader or cannot use it.
@@ -87,6 +90,23 @@ func (s situation) advice() string {
 	if w := s.blockedPort(); w != nil {
 		return w.Problem + ": " + w.Advice
 	}
+	var misdirected []string
+	for _, p := range s.peers {
+		if wrong := (*mesh.SecretError)(nil); errors.As(p.err, &wrong) { // that node is alive, so a recovery would do harm
+			return fmt.Sprintf("the node at %s has other secrets: %s", p.addr, mesh.SecretAdvice)
+		}
+		if errors.Is(p.err, mesh.ErrCluster) || errors.Is(p.err, mesh.ErrIdentity) || errors.Is(p.err, mesh.ErrNode) {
+			misdirected = append(misdirected, p.node)
+		}
+	}
+	if misdirected != nil { // or a lost node's address was given to another
+		return fmt.Sprintf("other nodes answer in place of %s: correct Cluster.ID or the addresses; if those are right, %s", quoted(misdirected), s.adviceForMissing())
+	}
+	return s.adviceForMissing()
+}
+
+// adviceForMissing says what to do about peers that do not answer, "" if all do.
+func (s situation) adviceForMissing() string {
 	if missing := s.lostVoters(); missing != nil {
 		text := fmt.Sprintf("the cluster has no majority without %s: start them with their directories, and check that their ports are open; if they are gone for good, ", quoted(missing))
 		if i := slices.IndexFunc(s.peers, func(p peerOutlook) bool { return p.Running }); i >= 0 {

@@ -2,8 +2,15 @@ package raftfsm
 
 import (
 	"errors"
+	"io"
+	"log/slog"
+	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/chronos-go/chronos/raftfsm/mesh"
 )
 
 func TestWhoLacksASpareVoter(t *testing.T) {
@@ -29,6 +36,7 @@ func TestAdvice(t *testing.T) {
 	empty := func(node string) peerOutlook { return peerOutlook{node: node, answered: true} }
 	older := func(node string) peerOutlook { return peerOutlook{node: node} }
 	down := func(node string) peerOutlook { return peerOutlook{node: node, err: errors.New("refused")} }
+	refuses := func(err error) []peerOutlook { return []peerOutlook{down("b"), {node: "c", addr: "there", err: err}} }
 	for name, c := range map[string]struct {
 		self  string
 		own   outlook
@@ -42,6 +50,10 @@ func TestAdvice(t *testing.T) {
 		"a new cluster":               {"a", outlook{}, []peerOutlook{empty("b"), down("c")}, "start the nodes"},
 		"replaced disks":              {"b", outlook{}, []peerOutlook{member("a", ""), empty("c")}, `the cluster has no majority without "b", "c"`},
 		"half of four":                {"a", outlook{Voters: append([]string{"d"}, voters...)}, []peerOutlook{member("b", "")}, `the cluster has no majority without "d", "c"`},
+		"a wrong secret":              {"a", outlook{Voters: voters}, refuses(&mesh.SecretError{}), "the node at there has other secrets"},
+		"a wrong ID":                  {"a", outlook{}, refuses(mesh.ErrCluster), `other nodes answer in place of "c": correct Cluster.ID`},
+		"a foreign address":           {"a", outlook{}, refuses(mesh.ErrIdentity), `other nodes answer in place of "c"`},
+		"a reused address":            {"a", outlook{Voters: voters}, refuses(mesh.ErrNode), `other nodes answer in place of "c": correct Cluster.ID or the addresses; if those are right, the cluster has no majority`},
 		"an older release":            {"x", outlook{}, []peerOutlook{older("a")}, `run "chronos status"`},
 		"an older voter":              {"a", outlook{Voters: voters}, []peerOutlook{older("b"), down("c")}, "start the nodes"},
 		"an undiscovered leader":      {"x", outlook{}, []peerOutlook{member("a", "c"), member("b", "")}, `the leader "c" is alive`},
@@ -67,4 +79,38 @@ func TestLeaderHandsOverOnlyToAMajority(t *testing.T) {
 	if s.own.Leader = ""; s.othersCanLeadBetter() {
 		t.Error("a node hands over that does not lead")
 	}
+}
+
+// An older release refuses the question, and so does a node of another epoch. A frozen one never answers it.
+func TestPeersWithoutAnOutlookAreReached(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTrio(t, "a", "b", "c")
+		c.start("a", "b", "c")
+		defer c.close()
+		c.stop("c")
+		listens := map[mesh.Kind]func(string, net.Conn){mesh.Outlook: func(_ string, conn net.Conn) { _, _ = io.Copy(io.Discard, conn) }}
+		for name, peer := range map[string]struct {
+			epoch mesh.Epoch
+			serve map[mesh.Kind]func(string, net.Conn)
+		}{"older": {"", nil}, "recovered": {"1-x", listens}, "frozen": {"", listens}} {
+			m := mesh.New(mesh.Config{
+				Cluster: "test", Node: "c", Listener: c.wires.Listen("addr-c"), Logger: slog.New(slog.DiscardHandler),
+				Epoch: func() (mesh.Epoch, bool) { return peer.epoch, true },
+			}, peer.serve)
+			m.Start()
+			began := time.Now()
+			if got := c.nodes["a"].Reach(); !strings.HasPrefix(got, `reached "b", "c"; run "chronos status"`) || time.Since(began) > time.Second {
+				t.Errorf("%s: %s, after %v", name, got, time.Since(began))
+			}
+			m.Close()
+		}
+		conn, err := c.nodes["a"].mesh.Dial(t.Context(), mesh.Outlook, "b")
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = conn.SetDeadline(time.Now().Add(3 * time.Second))
+		if _, err := conn.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
+			t.Errorf("a connection without a question: %v", err)
+		}
+	})
 }

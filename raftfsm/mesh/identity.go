@@ -60,7 +60,8 @@ func (m *Mesh) CheckIdentity(node, addr, theirs string) error {
 	m.noteStranger(node, addr)
 	if m.isDue(&m.identityLoggedAt, identityLogEvery) {
 		m.cfg.Logger.Error("chronos: node belongs to another cluster with the same ID; refusing it",
-			"node", node, "addr", addr, "peer_identity", theirs, "identity", ours)
+			"node", node, "addr", addr, "peer_identity", theirs, "identity", ours,
+			"advice", `"chronos status" says how to keep one of the two`)
 	}
 	return fmt.Errorf("%w: %q, not %q", ErrIdentity, theirs, ours)
 }

@@ -142,7 +142,7 @@ func TestAdviceAfterALostMajority(t *testing.T) {
 		f.Open("a", "b", "c")
 		f.Crash("b", "c")
 		const lost = `the cluster has no majority without "b", "c": start them with their directories`
-		_ = failedStart(t, f, "x", lost, `keep node "a" running, and run "chronos recover"`, "!none")
+		_ = failedStart(t, f, "x", lost, `keep node "a" running, and run "chronos recover"`, `discovered "a" at addr-a`, "!none")
 		if log := f.Log("x"); strings.Count(log, "cannot take part in the cluster yet") != 1 || !strings.Contains(log, "chronos recover") {
 			t.Errorf("x has logged:\n%s", log)
 		}

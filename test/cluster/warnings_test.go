@@ -130,11 +130,25 @@ func TestWarningOfTwoClusters(t *testing.T) {
 				t.Errorf("%s warns of %+v", name, s.Status().Warnings)
 			}
 		}
+		if w := f.Nodes["a"].Status().Warnings; len(w) == 0 || !strings.Contains(w[0].Problem, `"z" at addr-z`) {
+			t.Errorf("%+v", w)
+		}
 		f.Answer = nil
 		_ = failedStart(t, f, "new", `there are several clusters with this ID; "chronos status"`)
 		f.Crash("x", "y", "z")
 		f.Open("x", "y", "z") // as the advice says
 		time.Sleep(30 * time.Second)
+		wantWarnings(t, f, "")
+	})
+}
+
+func TestNoWarningForOneReplica(t *testing.T) {
+	t.Parallel()
+	rig.InFleet(t, 1, func(t *testing.T, f *rig.Fleet) {
+		f.Adjust = inMemory
+		f.Open("a")
+		f.Open("b") // that of a rollout, which gets no vote
+		time.Sleep(40 * time.Second)
 		wantWarnings(t, f, "")
 	})
 }
