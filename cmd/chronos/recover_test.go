@@ -92,3 +92,11 @@ func TestRecoverWithoutAnAnswer(t *testing.T) {
 	})}
 	wantText(t, w.want(exitFailed, "recover"), "cannot recover while it runs", "peers.json")
 }
+
+func TestStatusShowsZones(t *testing.T) {
+	rig.InFleet(t, 1, func(t *testing.T, f *rig.Fleet) {
+		f.Adjust = func(o *chronos.Options) { o.Cluster.Zone = "eu-1a" }
+		f.Start("web-1")
+		wantText(t, atSurvivor(t, f.Nodes["web-1"]).want(exitDone, "status"), "ADDRESS ZONE STATE", "web-1 addr-web-1 eu-1a leader")
+	})
+}
