@@ -4,6 +4,7 @@
 //	CHRONOS_PEERS    a name with the address of every node
 //	CHRONOS_SECRETS  those of the cluster
 //	CHRONOS_BACKUPS  s3://BUCKET/PREFIX, or a directory that all nodes share
+//	CHRONOS_ZONE     what may fail together with this node, such as its machine
 //	CHRONOS_TOKEN    for the command chronos; without it, nobody has access
 package main
 
@@ -59,6 +60,7 @@ func run() error {
 	go func() { slog.Error("no probes", "error", http.ListenAndServe(*web, nil)) }()
 
 	cluster := &chronos.Cluster{ID: "example", Listen: *listen, Discover: chronos.DNS(os.Getenv("CHRONOS_PEERS")), Replicas: 3, Ephemeral: *ephemeral}
+	cluster.Zone = os.Getenv("CHRONOS_ZONE")
 	for s := range strings.FieldsSeq(os.Getenv("CHRONOS_SECRETS")) { // two during a rotation
 		cluster.Secrets = append(cluster.Secrets, chronos.Secret(s))
 	}

@@ -99,6 +99,7 @@ func TestManifests(t *testing.T) {
 			"a crowd of a million fits, with room outside the heap":  heap.Cmp(resource.MustParse("1Gi")) >= 0 && heap.Cmp(*memory) < 0,
 			"no pod is evicted for memory that it has not asked for": con.Resources.Requests.Memory().Equal(*memory),
 			"no pod starts without a place for backups":              con.EnvFrom[0].SecretRef.Name == "chronos-backups" && con.EnvFrom[0].SecretRef.Optional == nil,
+			"the votes are spread over machines":                     env["CHRONOS_ZONE"].ValueFrom.FieldRef.FieldPath == "spec.nodeName",
 			"only the pod itself reaches the API":                    strings.HasPrefix(flag.Lookup("admin").DefValue, "127.0.0.1:"),
 			"there is time to end in order":                          *pod.TerminationGracePeriodSeconds > 10,
 			"the pod asks nothing of the API":                        !*pod.AutomountServiceAccountToken,

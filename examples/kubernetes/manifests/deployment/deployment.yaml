@@ -45,6 +45,8 @@ spec:
               valueFrom: {secretKeyRef: {name: chronos, key: secrets}}
             - name: CHRONOS_TOKEN
               valueFrom: {secretKeyRef: {name: chronos, key: token}}
+            - name: CHRONOS_ZONE
+              valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
             - {name: GOMEMLIMIT, value: 1536MiB} # Go does not know the limit of the container
           envFrom:
             - secretRef: {name: chronos-backups} # CHRONOS_BACKUPS, and AWS_… unless the pod has a role
