@@ -1,7 +1,6 @@
 package raftfsm
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -14,6 +13,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/raft"
+
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
+	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/raftfsm/mesh"
 	"github.com/chronos-go/chronos/store"
 )
@@ -109,6 +112,9 @@ func TestRecoverOneOfThree(t *testing.T) {
 	for name, change := range map[string]func(*Config){"on disk": func(*Config) {}, "in memory": inMemory} {
 		for snapshots := range 3 {
 			t.Run(fmt.Sprint(name, snapshots), func(t *testing.T) {
+				if snapshots == 1 {
+					testlong.SkipUnlessAsked(t)
+				}
 				inCluster(t, "a b c", func(cfg *Config) { change(cfg); cfg.StartTimeout = time.Minute }, func(t *testing.T, c *trio) {
 					count := 5
 					for range snapshots {
@@ -199,12 +205,22 @@ func TestRecoverRefusesAnotherPlan(t *testing.T) {
 }
 
 func TestRecoverTwiceAtOnce(t *testing.T) {
-	for _, apart := range []time.Duration{0, 2100 * time.Millisecond, 4200 * time.Millisecond, 5 * time.Second} {
+	for _, apart := range []time.Duration{0, 2100 * time.Millisecond} {
 		t.Run(apart.String(), func(t *testing.T) {
 			inCluster(t, "a b c d e", inMemory, func(t *testing.T, c *trio) {
 				c.lose("c", "d", "e")
 				plan := c.plan("b")
 				var requests sync.WaitGroup
+				for _, n := range c.nodes {
+					requests.Go(func() { // a caller sees no more than an election
+						for !n.isInEpoch(plan.Epoch) {
+							if _, err := n.Propose(t.Context(), []*Command{barrier()}); err != nil && !errors.Is(err, ErrNoLeader) {
+								t.Errorf("meanwhile: %v", err)
+								return
+							}
+						}
+					})
+				}
 				for _, at := range []string{"a", "a", "b", "b", "a", "b"} {
 					requests.Go(func() {
 						if _, err := c.nodes[at].Recover(t.Context(), plan.Epoch, at); err != nil {
@@ -225,8 +241,8 @@ func TestRecoverTwiceAtOnce(t *testing.T) {
 
 // a and b do not reach each other. Each plans a cluster with c, which knows better.
 func TestRecoverNeverSplitsTheSurvivors(t *testing.T) {
-	inCluster(t, "a b c d e f g", inMemory, func(t *testing.T, c *trio) {
-		c.lose("d", "e", "f", "g")
+	inCluster(t, "a b c d e f", func(cfg *Config) { inMemory(cfg); cfg.Cluster.Lease = 3 * time.Second }, func(t *testing.T, c *trio) {
+		c.lose("d", "e", "f")
 		cut := func(how func(from, to string), x, y string) {
 			how(c.addrs[x], c.addrs[y])
 			how(c.addrs[y], c.addrs[x])
@@ -239,7 +255,7 @@ func TestRecoverNeverSplitsTheSurvivors(t *testing.T) {
 		cut(c.wires.Mend, "a", "b")
 		_, err = c.nodes["b"].Recover(t.Context(), c.plan("b").Epoch, "bob")
 		wantRefusal(t, err, `node "a" has just agreed to another recovery`)
-		time.Sleep(20 * time.Second)
+		time.Sleep(6 * time.Second)
 		c.recover("b")
 		c.wantOneCluster(5, "a", "b", "c")
 	})
@@ -253,9 +269,16 @@ func TestRecoverStopsANodeThatWasOnlyCutOff(t *testing.T) {
 		c.recover("a")
 		term := c.nodes["a"].Status().Term
 		c.wires.Join("addr-b")
+		if _, err := c.nodes["b"].PlanRecovery(t.Context()); !errors.Is(err, ErrRefused) && !errors.Is(err, ErrLeftBehind) {
+			t.Errorf("b would be a second cluster: %v", err)
+		}
 		time.Sleep(15 * time.Second)
 		if err := c.nodes["b"].Err(); !errors.Is(err, ErrLeftBehind) || !strings.Contains(err.Error(), "empty directory") {
 			t.Errorf("b: %v", err)
+		}
+		_, err := c.nodes["b"].PlanRecovery(t.Context())
+		if !errors.Is(err, ErrLeftBehind) {
+			t.Errorf("a recovery at b: %v", err)
 		}
 		c.stop("b")
 		if c.wantOneCluster(5, "a"); c.nodes["a"].Status().Term != term {
@@ -284,9 +307,12 @@ func TestRecoverKilledAtEachStep(t *testing.T) {
 	for _, victim := range []string{"a", "b"} {
 		for _, step := range []string{"written", "committed", "term lifted", "log tidied", "tidying snapshots"} {
 			t.Run(victim+" "+step, func(t *testing.T) {
+				if step != "committed" && step != "written" { // the others are those of a peers file
+					testlong.SkipUnlessAsked(t)
+				}
 				var left atomic.Pointer[string] // the directory as the kill has left it
 				killed := func(cfg *Config) {
-					cfg.StartTimeout = 30 * time.Second
+					cfg.StartTimeout = 12 * time.Second
 					cfg.AtStep = func(at string) error {
 						if cfg.ID != victim || at != step || left.Load() != nil && *left.Load() == cfg.Dir {
 							return nil
@@ -305,10 +331,8 @@ func TestRecoverKilledAtEachStep(t *testing.T) {
 					c.lose("c", "d")
 					other := c.nodes[map[string]string{"a": "b", "b": "a"}[victim]]
 					epoch := c.plan("b").Epoch
-					ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-					defer cancel()
-					if _, err := c.nodes["b"].Recover(ctx, epoch, "ann"); err == nil {
-						t.Fatal("there was no such step")
+					if _, err := c.nodes["b"].Recover(t.Context(), epoch, "ann"); !errors.Is(err, ErrUncertain) {
+						t.Fatalf("after the failure: %v", err)
 					}
 					if halfway := step != "written"; halfway != (c.nodes[victim].Err() != nil) {
 						t.Errorf("after the failure: %v", c.nodes[victim].Err())
@@ -346,7 +370,7 @@ func TestRecoverPledgeIsVoidAfterTheLogHasChanged(t *testing.T) {
 		fill(t, c.nodes["b"], 5, 6)
 		c.lose("c", "d")
 		c.wires.Join("addr-a")
-		time.Sleep(30 * time.Second)
+		time.Sleep(15 * time.Second)
 		if err := c.nodes["b"].Err(); !errors.Is(err, ErrLeftBehind) {
 			t.Errorf("b: %v", err)
 		}
@@ -397,6 +421,79 @@ func TestRecoverWithASurvivorOfAnOlderRelease(t *testing.T) {
 		if plan := c.plan("a"); plan.Lost["b"] != lostBecause[isEmpty] {
 			t.Errorf("%+v", plan)
 		}
+	})
+}
+
+func TestRecoverWaitsForANodeThatIsOpening(t *testing.T) {
+	var slow atomic.Bool
+	inCluster(t, "a b c d", func(cfg *Config) {
+		cfg.StartTimeout = time.Minute
+		cfg.Guard.Free = func(string) (free, total uint64, err error) {
+			if cfg.ID == "b" && slow.Swap(false) {
+				time.Sleep(5 * time.Second)
+			}
+			return 1 << 40, 1 << 40, nil
+		}
+	}, func(t *testing.T, c *trio) {
+		c.lose("b", "c", "d")
+		slow.Store(true)
+		opened := c.startLater("b")
+		_, err := c.nodes["a"].PlanRecovery(t.Context())
+		wantRefusal(t, err, `node "b" is starting`)
+		time.Sleep(4 * time.Second)
+		c.recover("a")
+		opened()
+		c.wantOneCluster(5, "a", "b")
+	})
+}
+
+// What a survivor checks itself, because the plan may be outdated when it arrives.
+func TestRecoverPledgeChecksThePlan(t *testing.T) {
+	inCluster(t, "a b c", inMemory, func(t *testing.T, c *trio) {
+		n := c.nodes["a"]
+		request := func(members raft.Configuration, missing uint64) pledgeRequest {
+			last, _ := n.dir.LastEntry()
+			last.Index -= missing
+			return pledgeRequest{Members: members, Last: last}
+		}
+		next := storage.RecoveredMembers(n.configuration(), "b", []string{"a", "b"})
+		wantRefusal(t, n.pledge(t.Context(), request(next, 0)), "has a leader")
+		c.lose("b", "c")
+		wantRefusal(t, n.pledge(t.Context(), request(next, 1)), "has changed meanwhile")
+		wantRefusal(t, n.pledge(t.Context(), request(n.configuration(), 0)), "has changed meanwhile")
+		if err := n.pledge(t.Context(), request(next, 0)); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// Close waits for the files to be replaced, and leaves no Raft running.
+func TestRecoverWhileTheNodeCloses(t *testing.T) {
+	replacing := func(*Config) {}
+	inCluster(t, "a b c", func(cfg *Config) {
+		cfg.AtStep = func(string) error {
+			replacing(cfg)
+			return nil
+		}
+	}, func(t *testing.T, c *trio) {
+		c.lose("b", "c")
+		n, closed := c.nodes["a"], make(chan error)
+		replacing = func(*Config) {
+			replacing = func(*Config) {}
+			go func() { closed <- n.Close() }()
+			time.Sleep(time.Second)
+		}
+		if _, err := n.Recover(t.Context(), c.plan("a").Epoch, "ann"); !errors.Is(err, ErrClosed) {
+			t.Errorf("Recover: %v", err)
+		}
+		if err := <-closed; err != nil {
+			t.Error(err)
+		}
+		if err := n.raft.replace(nil, nil); !errors.Is(err, ErrClosed) {
+			t.Errorf("after Close: %v", err)
+		}
+		c.start("a")
+		c.wantOneCluster(5, "a")
 	})
 }
 

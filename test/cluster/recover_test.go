@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -96,8 +97,18 @@ func TestRecoverAFleet(t *testing.T) {
 					t.Errorf("a lost node comes back: %v", err)
 				}
 				f.List(lost[0], false)
-				f.Stop(survivor)
-				time.Sleep(3 * time.Second)
+				if log := f.Log(survivor); !strings.Contains(log, "files from before the quorum recovery") {
+					t.Errorf("the log does not name the lost node:\n%s", log)
+				}
+				if survivorLeads { // the new Raft notices silence, too
+					f.Crash("y")
+					time.Sleep(12 * time.Second)
+					members, _ := f.Members()
+					rig.WantSame(t, "members", members, []string{survivor, "x"})
+				} else {
+					f.Stop(survivor)
+					time.Sleep(3 * time.Second)
+				}
 				f.WantComplete("x", "each", begin, time.Now().Add(-2*time.Second).Truncate(time.Second))
 			})
 		})
@@ -107,12 +118,17 @@ func TestRecoverAFleet(t *testing.T) {
 // A worker with the most complete log leads until another node can.
 func TestRecoverFromAWorker(t *testing.T) {
 	t.Parallel()
+	var log strings.Builder
+	alarms := slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelError}))
 	withWorker := func(t *testing.T, voters int, test func(t *testing.T, c *rig.Cluster)) {
 		rig.WithNodes(t, func(t *testing.T) *rig.Cluster {
 			c := rig.NewCluster(t, "x", "y", "z")
 			c.Change = func(o *chronos.Options) {
 				if o.InMemory, o.Dir = true, ""; o.Node == "x" {
 					o.Cluster.Voters = voters
+				}
+				if o.Node == "x" || o.Node == "w" {
+					o.Logger = alarms
 				}
 			}
 			return c
@@ -125,6 +141,7 @@ func TestRecoverFromAWorker(t *testing.T) {
 	}
 	for _, voters := range []int{0, 3} { // with 0, a node asks for its vote; otherwise the leader gives it
 		t.Run(fmt.Sprint("that is ahead, with Voters ", voters), func(t *testing.T) {
+			log.Reset()
 			withWorker(t, voters, func(t *testing.T, c *rig.Cluster) {
 				c.Net.Isolate("addr-x")
 				time.Sleep(2 * time.Second)
@@ -142,6 +159,9 @@ func TestRecoverFromAWorker(t *testing.T) {
 				}
 				time.Sleep(10 * time.Second)
 				wantVoting(t, c.LeaderNode(), "x")
+				if text := log.String(); strings.Contains(text, "ERROR") {
+					t.Errorf("a survivor is taken for a lost node:\n%s", text)
+				}
 			})
 		})
 	}
@@ -161,6 +181,9 @@ func TestRecoverFromAWorker(t *testing.T) {
 			time.Sleep(time.Second)
 			recoverAt(t, c.Nodes["w"])
 			c.Open("x", "y", "z")
+			c.Net.Isolate("addr-w") // it loses its leadership before its vote
+			time.Sleep(2 * time.Second)
+			c.Net.Join("addr-w")
 			time.Sleep(5 * time.Second)
 			wantVoting(t, c.LeaderNode(), "x", "y", "z")
 		})

@@ -71,7 +71,6 @@ func (d *Directory) ReplaceMembers(cfg Config, conf raft.Configuration) error {
 		return r.replaceInMemory(inMemory, conf)
 	}
 	r.snaps = d.Snapshots.(*snapshotStore)
-	r.logID = r.snaps.logID
 	defer d.Log.EndStart()
 	if err := r.readMembers(); err != nil {
 		return err
