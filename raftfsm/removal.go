@@ -161,7 +161,7 @@ func (n *Node) removeOnce(ctx context.Context, node string) error {
 		})
 	}
 	_, leader := n.raft.LeaderWithID()
-	if leader == "" || n.commandClient == nil {
+	if leader == "" || string(leader) == n.id || n.commandClient == nil { // it may be elected, and not lead yet
 		return ErrNoLeader
 	}
 	ctx, cancel := n.untilLeaderChanges(ctx, leader)
