@@ -1,0 +1,71 @@
+package raftfsm
+
+import (
+	"errors"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/storage"
+	"github.com/chronos-go/chronos/raftfsm/mesh"
+)
+
+// A leader of an older release gets what it understands, and is not asked to take back a node that runs.
+func TestSeatRequestsToAnOlderLeader(t *testing.T) {
+	ephemeral := func(c *Config) {
+		inMemory(c)
+		c.Cluster.Ephemeral, c.Cluster.Zone = true, "z"
+	}
+	inCluster(t, "a b", ephemeral, func(t *testing.T, c *trio) {
+		c.lose("b")
+		joins := make(chan string, 100)
+		older := mesh.New(mesh.Config{Cluster: "test", Node: "b", Listener: c.wires.Listen("addr-b"), Logger: c.nodes["a"].log},
+			map[mesh.Kind]func(string, net.Conn){mesh.Commands: func(_ string, conn net.Conn) {
+				for f, err := readFrame(conn); err == nil; f, err = readFrame(conn) {
+					reply := frame{f.number, replyRefused, []byte("unknown question")}
+					switch f.code {
+					case askJoin:
+						joins <- string(f.body)
+						reply.code = replyDone
+					case askStage:
+						reply.code, reply.body = replyStage, []byte{byte(stageNotMember)}
+					}
+					_, _ = conn.Write(reply.encode())
+				}
+			}})
+		older.Start()
+		defer older.Close()
+		a := c.nodes["a"]
+		time.Sleep(2 * time.Second)
+		a.BeginStop(0)
+		if err := a.askToJoin(onlyTraits); err != nil || len(joins) != 1 || <-joins != "\x02mes" || a.Err() != nil {
+			t.Errorf("the request: %v; the node: %v", err, a.Err())
+		}
+		time.Sleep(10 * time.Second)
+		if !errors.Is(a.Err(), ErrRemoved) || len(joins) > 0 {
+			t.Errorf("after %d requests to join: %v", len(joins), a.Err())
+		}
+	})
+}
+
+// No request can put text into a seat that changes how the rest of it is read.
+func FuzzSeatRequest(f *testing.F) {
+	for _, body := range []string{"", "\x02me", "\x00#", `{"traits":"m@"}`, `{"zone":"` + strings.Repeat("z", ZoneMax+1) + `"}`, `{"role":1,"zone":"#"}`} {
+		f.Add(askJoin, []byte(body))
+		f.Add(askSeat, []byte(body))
+	}
+	f.Fuzz(func(t *testing.T, code byte, body []byte) {
+		r, err := decodeSeatRequest(frame{code: code, body: body})
+		address := string(storage.Seat{Node: "a", Traits: r.Traits, Zone: r.Zone, Identity: "ID"}.Address())
+		if err == nil && (len(r.Zone) > ZoneMax || strings.Count(address, "#") != 2 || strings.Contains(address, "@")) {
+			t.Errorf("%q becomes %s", body, address)
+		}
+	})
+}
+
+func TestSeatRequestOfAnOlderRelease(t *testing.T) {
+	if r, err := decodeSeatRequest(frame{code: askJoin, body: []byte("\x01me")}); err != nil || r != (seatRequest{Role: joinWithVote, Traits: "me"}) {
+		t.Errorf("%+v, %v", r, err)
+	}
+}
