@@ -60,7 +60,7 @@ func Define[T any](s *Scheduler, job Job, fn func(ctx context.Context, x Executi
 	s.define(d, func(ctx context.Context, x Execution) error {
 		payload, err := decodePayload[T](x.Payload)
 		if err != nil {
-			return undecodable(fmt.Errorf("payload of %s %w", x.Job, err))
+			return Permanent(&undecodableError{error: fmt.Errorf("payload of %s %w", x.Job, err), atOnce: true})
 		}
 		return fn(ctx, x, payload)
 	})

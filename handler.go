@@ -157,14 +157,14 @@ func executionOf(a *dispatch.Attempt, node string) Execution {
 }
 
 // JSON makes a Handler from a function with a typed payload. An empty payload gives the zero T. A
-// payload that this node cannot decode goes to the other nodes, which may run another release. If
-// none can decode it, the execution fails without a retry.
+// payload that this node cannot decode goes to the other nodes, which may run another release, unless
+// the job is AtMostOnce. If none can decode it, the execution fails without a retry.
 func JSON[T any](fn func(ctx context.Context, x Execution, payload T) error) Handler {
 	return func(ctx context.Context, x Execution) error {
 		var payload T
 		if len(x.Payload) > 0 {
 			if err := json.Unmarshal(x.Payload, &payload); err != nil {
-				return undecodable(fmt.Errorf("payload of %s is not a %T: %w", x.Job, payload, err))
+				return Permanent(&undecodableError{error: fmt.Errorf("payload of %s is not a %T: %w", x.Job, payload, err)})
 			}
 		}
 		return fn(ctx, x, payload)
@@ -172,12 +172,12 @@ func JSON[T any](fn func(ctx context.Context, x Execution, payload T) error) Han
 }
 
 // undecodableError is the error of a handler that has not called its function, because of the payload.
-type undecodableError struct{ error }
+type undecodableError struct {
+	error
+	atOnce bool // no code of the program has run before; another handler may call one from JSON
+}
 
 func (e *undecodableError) Unwrap() error { return e.error }
-
-// undecodable marks an error of decoding. No retry on the same node can help.
-func undecodable(err error) error { return Permanent(&undecodableError{err}) }
 
 // SetOutput stores b as the output of the attempt, up to Options.MaxOutput bytes. A later call
 // replaces it. While the attempt runs, Scheduler.Logs has it. Outside a handler it does nothing.
@@ -232,10 +232,17 @@ func (c *handlerCall) run(h Handler) error {
 	if readErr := c.readErr.Load(); readErr != nil {
 		return errors.Join(*readErr, err)
 	}
-	if err != nil && errors.As(err, new(*undecodableError)) {
+	if err != nil && c.mayDecline(err) {
 		agent.NoteUndecodable(c.attempt)
 	}
 	return err
+}
+
+// mayDecline reports whether a handler has failed for its payload, so that another node may try. With AtMostOnce, it
+// must have done nothing else.
+func (c *handlerCall) mayDecline(err error) bool {
+	var cause *undecodableError
+	return errors.As(err, &cause) && (cause.atOnce || !c.attempt.AtMostOnce)
 }
 
 // handlerCallKey is the context key of the current handlerCall.

@@ -92,7 +92,10 @@ func (a *Agent) attemptFrom(as raftfsm.Assignment, webhooks map[*store.Webhook]*
 		Payload: as.Payload, Handler: def.Handler, Timeout: time.Duration(def.Timeout),
 		AtMostOnce:    def.Delivery == store.Delivery_DELIVERY_AT_MOST_ONCE,
 		HasCheckpoint: x.HasCheckpoint, Previous: x.PreviousSuccessUpTo,
-		Tag: &attemptState{failures: int(x.Failures), retry: def.Retry, handler: def.Handler, lane: x.Lane, interrupted: interruptedInARow(x), startBy: startDeadline(def, x)},
+		Tag: &attemptState{
+			failures: int(x.Failures), retry: def.Retry, handler: def.Handler, failedOn: nodesThatFailed(x),
+			lane: x.Lane, interrupted: interruptedInARow(x), startBy: startDeadline(def, x),
+		},
 	}
 	if def.Webhook != nil {
 		if webhooks[def.Webhook] == nil {

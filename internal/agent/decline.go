@@ -27,17 +27,20 @@ func (a *Agent) declineIfUndecodable(finish *raftfsm.Finish, res dispatch.Result
 	}
 	// Older members do not know that field, and a bad payload must not end the time in which one can go back. But a
 	// retry prefers the nodes on which it has not failed.
-	if state.failures+1 < countNodesWith(a.Offers(), state.handler) {
-		finish.Permanent, finish.RetryAt = false, finish.Ended
+	for node, sess := range a.Offers() {
+		hasTried := node == a.cfg.Name || slices.Contains(state.failedOn, node)
+		if !hasTried && !sess.Expired && slices.Contains(sess.Handlers, state.handler) {
+			finish.Permanent = false
+		}
 	}
 }
 
-// countNodesWith counts the running nodes that have a handler.
-func countNodesWith(sessions map[string]*store.Session, handler string) (n int) {
-	for _, sess := range sessions {
-		if sess.Capacity > 0 && slices.Contains(sess.Handlers, handler) {
-			n++
+// nodesThatFailed returns the nodes on which attempts of an execution have failed, as far as its history has them.
+func nodesThatFailed(x *store.Execution) (nodes []string) {
+	for _, attempt := range x.History {
+		if attempt.Status == store.Status_STATUS_FAILED && attempt.Number > x.AttemptsBeforeRedrive {
+			nodes = append(nodes, attempt.Node)
 		}
 	}
-	return n
+	return nodes
 }

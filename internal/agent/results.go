@@ -38,9 +38,10 @@ type attemptState struct {
 	failures    int // with retry, it decides when a failed attempt is repeated
 	retry       *store.Retry
 	handler     string
-	interrupted int    // attempts before this one that a stop or a crash has ended, in a row
-	startBy     int64  // the start deadline; 0 if there is none
-	lane        uint32 // in which it has waited for a node
+	failedOn    []string // nodes
+	interrupted int      // attempts before this one that a stop or a crash has ended, in a row
+	startBy     int64    // the start deadline; 0 if there is none
+	lane        uint32   // in which it has waited for a node
 	progress    progress
 	log         attemptLog
 	undecodable atomic.Bool // see NoteUndecodable

@@ -13,10 +13,10 @@ import (
 // counts only if no other is left. A restart may bring another release, so it is the incarnation that declines.
 
 const (
-	// startingFor is how long a node that has joined, and has announced no handler yet, is expected to.
-	startingFor = 10 * second
-	// askAgainAfter is how long an execution waits for such a node.
-	askAgainAfter = second
+	// restartTakes is how long an execution waits for a node that starts, drains or is down.
+	restartTakes = 20 * second
+	// askAgainAfter is how often it looks whether that node runs.
+	askAgainAfter = restartTakes / 8
 )
 
 // passToOtherNode takes back an attempt that its node has declined, and reports whether it did. It does not if no
@@ -26,8 +26,14 @@ func (e *entry) passToOtherNode(job *jobState, c *command.Finish, x *store.Execu
 		return false, nil
 	}
 	x.DeclinedBy = e.withDecliner(x.DeclinedBy, x.Incarnation)
-	waitsForStart := !e.someNodeMayAccept(parseNodeNeeds(encodeNodeNeeds(job.definition(), x)))
-	if waitsForStart && !e.someNodeStarts() {
+	needs := parseNodeNeeds(encodeNodeNeeds(job.definition(), x))
+	waitsForStart := !e.someNodeMayAccept(needs)
+	if !waitsForStart {
+		x.DeclinedUntil = never
+	} else if x.DeclinedUntil == never || x.DeclinedUntil > e.now+restartTakes { // a clock may have been wrong
+		x.DeclinedUntil = e.now + restartTakes
+	}
+	if waitsForStart && (e.now >= x.DeclinedUntil || !e.someNodeMayStart(needs)) {
 		return false, nil
 	}
 	x.Error = c.Error // it says why the execution waits
@@ -81,11 +87,12 @@ func (e *entry) someNodeMayAccept(needs nodeNeeds) bool {
 	return false
 }
 
-// someNodeStarts reports whether a node has just joined, and does not run jobs yet. A program may trigger
-// at that moment.
-func (e *entry) someNodeStarts() bool {
-	for _, sess := range e.m.sessions {
-		if age := e.now - sess.At; !sess.Expired && len(sess.Handlers) == 0 && sess.Capacity == 0 && -startingFor < age && age < startingFor {
+// someNodeMayStart reports whether a node that does not run now may soon accept an execution. It has had the handler,
+// or it has just joined, and announced none yet.
+func (e *entry) someNodeMayStart(needs nodeNeeds) bool {
+	for node, sess := range e.m.sessions {
+		hasJoined := len(sess.Handlers) == 0 && e.now-sess.At < restartTakes
+		if !runsJobs(sess.Session) && !sess.hasDeclined(needs) && (hasJoined || sess.canRun(node, needs)) {
 			return true
 		}
 	}

@@ -168,7 +168,7 @@ func (e *entry) createEnded(job *jobState, exec string, x *store.Execution, stat
 // in no queue and on no node.
 func (e *entry) writeEnd(job *jobState, exec string, x *store.Execution, status store.Status, reason store.Reason) error {
 	x.Status, x.Reason, x.EndedAt, x.DeadlineAt = status, reason, e.now, never
-	x.DeclinedBy = nil // a redrive asks all nodes again
+	x.DeclinedBy, x.DeclinedUntil = nil, never // a redrive asks all nodes again
 	if err := e.countInBackfill(job, x, +1); err != nil {
 		return err
 	}

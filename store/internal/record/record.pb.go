@@ -2159,7 +2159,8 @@ type Execution struct {
 	FormerKey     string `protobuf:"bytes,92,opt,name=former_key,json=formerKey,proto3" json:"former_key,omitempty"`              // the newest of its keys in formerkeys/; "" = it has none
 	Replaced      bool   `protobuf:"varint,93,opt,name=replaced,proto3" json:"replaced,omitempty"`                                // it ends as replaced if its node gives its first attempt back unstarted
 	// From feature level 6 on.
-	DeclinedBy    []uint64 `protobuf:"fixed64,140,rep,packed,name=declined_by,json=declinedBy,proto3" json:"declined_by,omitempty"` // incarnations of the nodes that cannot decode its payload; sorted
+	DeclinedBy    []uint64 `protobuf:"fixed64,140,rep,packed,name=declined_by,json=declinedBy,proto3" json:"declined_by,omitempty"`  // incarnations of the nodes that cannot decode its payload; sorted
+	DeclinedUntil int64    `protobuf:"varint,141,opt,name=declined_until,json=declinedUntil,proto3" json:"declined_until,omitempty"` // it waits for a node that does not run now until then; 0 = it does not
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2626,6 +2627,13 @@ func (x *Execution) GetDeclinedBy() []uint64 {
 		return x.DeclinedBy
 	}
 	return nil
+}
+
+func (x *Execution) GetDeclinedUntil() int64 {
+	if x != nil {
+		return x.DeclinedUntil
+	}
+	return 0
 }
 
 // Group is the record groups/{job}/{name}/{node}. It counts the entries that a group has in members/, and
@@ -5617,7 +5625,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\xf0\x0f\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\x98\x10\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -5693,7 +5701,8 @@ const file_store_record_proto_rawDesc = "" +
 	"former_key\x18\\ \x01(\tR\tformerKey\x12\x1a\n" +
 	"\breplaced\x18] \x01(\bR\breplaced\x12 \n" +
 	"\vdeclined_by\x18\x8c\x01 \x03(\x06R\n" +
-	"declinedBy\"\x90\x02\n" +
+	"declinedBy\x12&\n" +
+	"\x0edeclined_until\x18\x8d\x01 \x01(\x03R\rdeclinedUntil\"\x90\x02\n" +
 	"\x05Group\x12\x16\n" +
 	"\x06active\x18\x01 \x01(\x04R\x06active\x12\x17\n" +
 	"\ain_line\x18\x02 \x01(\x04R\x06inLine\x12\x18\n" +

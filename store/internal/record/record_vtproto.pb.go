@@ -1459,6 +1459,13 @@ func (m *Execution) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.DeclinedUntil != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.DeclinedUntil))
+		i--
+		dAtA[i] = 0x8
+		i--
+		dAtA[i] = 0xe8
+	}
 	if len(m.DeclinedBy) > 0 {
 		for iNdEx := len(m.DeclinedBy) - 1; iNdEx >= 0; iNdEx-- {
 			i -= 8
@@ -5141,6 +5148,9 @@ func (m *Execution) SizeVT() (n int) {
 	}
 	if len(m.DeclinedBy) > 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(len(m.DeclinedBy)*8)) + len(m.DeclinedBy)*8
+	}
+	if m.DeclinedUntil != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.DeclinedUntil))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -11486,6 +11496,25 @@ func (m *Execution) UnmarshalVT(dAtA []byte) error {
 				}
 			} else {
 				return fmt.Errorf("proto: wrong wireType = %d for field DeclinedBy", wireType)
+			}
+		case 141:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field DeclinedUntil", wireType)
+			}
+			m.DeclinedUntil = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.DeclinedUntil |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
 			}
 		default:
 			iNdEx = preIndex
