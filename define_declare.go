@@ -58,6 +58,7 @@ type definitions struct {
 	declaring chan struct{} // has a value while the list is being declared, so that an older list never comes last
 	added     chan struct{} // wakes Run after a late call
 	runSince  uint64        // roster.List.Since; declaring guards it
+	keeping   sync.Once     // starts keepRoster
 
 	mu          sync.Mutex
 	all         []*definedJob
@@ -260,46 +261,50 @@ type definePass struct {
 	unless func() bool
 }
 
-// declareDefined declares the jobs that have no mistake. done is false if there was nothing to declare.
-func (s *Scheduler) declareDefined(ctx context.Context, pass definePass) (done bool, err error) {
+// declareDefined declares the jobs that have no mistake. It returns the rosters by which it has decided, nil if there
+// was nothing to declare.
+func (s *Scheduler) declareDefined(ctx context.Context, pass definePass) (*roster.All, error) {
 	l := s.defined
 	select {
 	case l.declaring <- struct{}{}:
 		defer func() { <-l.declaring }()
 	case <-ctx.Done():
-		return false, ctx.Err()
+		return nil, ctx.Err()
 	}
 	if pass.unless != nil && pass.unless() {
-		return false, nil
+		return nil, nil
 	}
 	if err := s.checkDefined(ctx); err != nil {
-		return false, err
+		return nil, err
 	}
 	good, _ := l.split()
 	if len(good) == 0 {
-		return false, nil
+		return nil, nil
 	}
 	var all roster.All
-	err = s.retryWhileLeaderless(ctx, func() (err error) {
+	err := s.retryWhileLeaderless(ctx, func() (err error) {
 		all, err = s.publishRoster(ctx, pass.beginsRun)
 		return err
 	})
 	if err != nil {
-		return false, err
+		return nil, err
+	}
+	if s.options.Cluster != nil {
+		l.keeping.Do(func() { s.background.Go(s.keepRoster) })
 	}
 	d, err := s.checkDeclaration(ctx, s.options.Owner, jobsOf(good), DeclareOptions{Revision: s.options.Revision, Remove: s.removerOf(pass)})
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	d.removesNothing = pass.removes == nil
 	d.skips = func(i int, stored *store.Job) bool { return pass.puts == nil || !pass.puts(good[i], stored, all) }
 	if _, err := d.applyAndReport(ctx); err != nil {
-		return false, err
+		return nil, err
 	}
 	for _, d := range good {
 		d.declared.Store(true)
 	}
-	return true, nil
+	return &all, nil
 }
 
 // removerOf returns DeclareOptions.Remove for a pass. It reads the rosters when it is first asked, because the search

@@ -3,7 +3,9 @@ package chronos
 import (
 	"context"
 	"errors"
+	"time"
 
+	"github.com/chronos-go/chronos/internal/lasting"
 	"github.com/chronos-go/chronos/internal/roster"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -85,8 +87,32 @@ func (l *definitions) entries() (entries []roster.Entry) {
 	return entries
 }
 
-// removeRosters removes those of other nodes that nobody needs any more. Another node may be faster.
-func (s *Scheduler) removeRosters(ctx context.Context, all roster.All) error {
+// keepRoster looks after the rosters until the node stops, also in a process that never calls Run.
+func (s *Scheduler) keepRoster() {
+	var failing lasting.Condition
+	for {
+		select {
+		case <-time.After(settleEvery):
+		case <-s.node.Stopped():
+			return
+		}
+		if err := s.renewRosters(context.Background()); !s.closed() {
+			failing.Retried(s.log, raftfsm.RetryLevel(err), err, cannotDeclare)
+		}
+	}
+}
+
+// renewRosters publishes this node's roster again after a lost lease or a restore, with the jobs that the others have
+// removed meanwhile. It also removes the rosters that nobody needs any more. Another node may be faster.
+func (s *Scheduler) renewRosters(ctx context.Context) error {
+	all, err := s.readRosters()
+	if err != nil {
+		return err
+	}
+	if _, token := all.Published(); token == 0 {
+		_, err := s.declareDefined(ctx, definePass{puts: func(d *definedJob, _ *store.Job, _ roster.All) bool { return s.wasRemoved(d) }})
+		return err
+	}
 	var cmds []*raftfsm.Command
 	for _, release := range all.Obsolete() {
 		cmds = append(cmds, &raftfsm.Command{Now: s.now().UnixNano(), Body: &raftfsm.Command_Release{Release: release}})
@@ -94,6 +120,6 @@ func (s *Scheduler) removeRosters(ctx context.Context, all roster.All) error {
 	if len(cmds) == 0 {
 		return nil
 	}
-	_, err := s.proposeAll(ctx, cmds)
+	_, err = s.proposeAll(ctx, cmds)
 	return err
 }

@@ -22,7 +22,7 @@ type definingRun struct {
 	declared  bool                 // the list at least once
 	failed    bool                 // the last try must be repeated
 	looked    bool                 // it has looked for stored jobs that no call names
-	lookAgain time.Time            // one of them waits for a late call until then; zero if none does
+	lookAgain time.Time            // it has spared one of them until then; zero if it has spared none
 	logged    map[*definedJob]bool // late calls with a mistake
 
 	// For settle:
@@ -72,43 +72,57 @@ func (r *definingRun) declareFirst(ctx context.Context) error {
 
 // declare puts the jobs for which no other node has a newer definition. The first time, it looks for jobs to remove.
 func (r *definingRun) declare(ctx context.Context) error {
-	var highest uint64
 	pass := definePass{beginsRun: !r.declared, puts: func(d *definedJob, stored *store.Job, all roster.All) bool {
-		verdict := all.Decide(d.entry)
-		highest, r.sawUnlisted, r.overruled[d] = all.HighestRevision(), all.SomeUnlisted(), verdict == roster.Other
-		return verdict == roster.Own || isMissing(stored)
+		return isMissing(stored) || !all.Overrule(d.entry)
 	}}
 	if !r.looked {
 		pass.removes = r.removes
 	}
-	done, err := r.s.declareDefined(ctx, pass)
-	if !done {
+	all, err := r.s.declareDefined(ctx, pass)
+	if all == nil {
 		return err
 	}
-	if o := &r.s.options; highest > o.Revision && !r.declared {
+	if o := &r.s.options; all.HighestRevision() > o.Revision && !r.declared {
 		r.s.log.Warn("chronos: a live node has declared a higher revision; its definitions apply to the jobs that both have",
-			"owner", o.Owner, "node", o.Node, "revision", o.Revision, "higher_revision", highest)
+			"owner", o.Owner, "node", o.Node, "revision", o.Revision, "higher_revision", all.HighestRevision())
 	}
-	r.declared, r.looked = true, true
+	r.declared, r.looked, r.sawUnlisted = true, true, all.SomeUnlisted()
+	good, _ := r.s.defined.split()
+	for _, d := range good {
+		r.overruled[d] = all.Overrule(d.entry)
+	}
 	return nil
 }
 
 // removes decides about a stored job that no node has named so far. If a program may be about to, the job stays until
-// lateGrace after the start of that program.
+// lateGrace after the start of that program. One with something to lose also waits for the replacement of its node.
 func (r *definingRun) removes(stored Job, all roster.All) bool {
 	callsAreLate := len(r.early) == 0 || r.s.defined.count() > len(r.early)
-	switch mayComeLate := callsAreLate || stored.Labels[lateLabel] != "" || stored.State.Paused; {
-	case mayComeLate && time.Since(r.began) < lateGrace:
-		r.lookAgain = r.began.Add(lateGrace)
-	case mayComeLate && all.SomePublishedWithin(lateGrace, r.s.now()):
-		r.lookAgain = time.Now().Add(lateGrace / 2)
-	default:
-		return true
+	var wait time.Duration
+	if callsAreLate || stored.Labels[lateLabel] != "" || stored.State.Paused {
+		if wait = lateGrace - time.Since(r.began); wait <= 0 && all.SomePublishedWithin(lateGrace, r.s.now()) {
+			wait = lateGrace / 2
+		}
 	}
-	return false
+	if hasStateToLose(stored) {
+		wait = max(wait, all.MayReturnWithin(roster.NewEntry(stored.ID, nil)))
+	}
+	if until := time.Now().Add(wait); wait > 0 && (r.lookAgain.IsZero() || until.Before(r.lookAgain)) {
+		r.lookAgain = until
+	}
+	return wait <= 0
 }
 
-// removeSpared looks once more at the jobs that have waited for a late call.
+// hasStateToLose reports whether a job would do harm if it were removed and defined again: it would run although it is
+// paused or has had its runs, be refused because its schedule has ended, or have lost its items.
+func hasStateToLose(j Job) bool {
+	if j.Schedule.IsZero() {
+		return j.State.Paused || j.State.Unfinished > 0
+	}
+	return j.State.Paused || j.MaxRuns > 0 || j.State.Exhausted
+}
+
+// removeSpared looks once more at the jobs that removes has spared.
 func (r *definingRun) removeSpared(ctx context.Context) error {
 	r.lookAgain = time.Time{}
 	_, err := r.s.declareDefined(ctx, definePass{removes: r.removes})

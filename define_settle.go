@@ -12,7 +12,7 @@ import (
 
 // A job exists as long as a live node has it in its code, with the definition of the newest such node. Nodes come and go
 // without a call of this one, so Run keeps comparing the stored jobs with the rosters. It leaves what a person has
-// edited or deleted as it is, until the next start.
+// edited or deleted as it is.
 
 // settleEvery is how often it does so.
 const settleEvery = 2 * time.Second
@@ -21,11 +21,7 @@ const settleEvery = 2 * time.Second
 func (r *definingRun) settle(ctx context.Context) error {
 	s := r.s
 	all, err := s.readRosters()
-	if err != nil {
-		return err
-	}
-	if _, token := all.Published(); token == 0 { // this node has lost its lease, or the state was restored
-		_, err := s.declareDefined(ctx, definePass{})
+	if _, token := all.Published(); err != nil || token == 0 { // keepRoster publishes it again
 		return err
 	}
 	if r.sawUnlisted && !all.SomeUnlisted() { // nothing says what such a node has changed
@@ -42,7 +38,7 @@ func (r *definingRun) settle(ctx context.Context) error {
 	hasNewOrphans := slices.ContainsFunc(orphaning, func(lock string) bool { return !slices.Contains(r.orphaning, lock) })
 	if len(wrong) > 0 || hasNewOrphans {
 		pass := definePass{puts: func(d *definedJob, stored *store.Job, all roster.All) bool {
-			return wrong[d] && (isMissing(stored) || all.Decide(d.entry) == roster.Own)
+			return wrong[d] && (isMissing(stored) || !all.Overrule(d.entry))
 		}}
 		if hasNewOrphans {
 			pass.removes = r.removes
@@ -55,7 +51,7 @@ func (r *definingRun) settle(ctx context.Context) error {
 	for d := range wrong {
 		r.overruled[d] = false
 	}
-	return s.removeRosters(ctx, all)
+	return nil
 }
 
 // findWrongJobs returns the calls whose jobs another node has removed, or has left with its own definition. A person's
@@ -69,8 +65,8 @@ func (r *definingRun) findWrongJobs(all roster.All) (map[*definedJob]bool, error
 			if err != nil {
 				return err
 			}
-			if verdict := all.Decide(d.entry); verdict != roster.Own || stored == nil {
-				r.overruled[d] = verdict == roster.Other
+			if overruled := all.Overrule(d.entry); overruled || stored == nil {
+				r.overruled[d] = overruled
 			} else if entry := roster.NewEntry(d.job.ID, stored.Definition); r.overruled[d] || entry != d.entry && all.Made(entry) {
 				wrong[d] = true
 			}
@@ -88,8 +84,8 @@ func (d *definedJob) read(r *store.Reader) (stored *store.Job, removed bool, err
 	if stored, err = r.Job(d.job.ID); err != nil || !stored.GetDeleted() {
 		return stored, raftfsm.Retired(stored.GetDefinition()), err
 	}
-	state, err := r.Schedule(d.job.ID)
-	return nil, state.GetRemovedByItself() && !d.job.RemoveAfter, err
+	last, err := r.Version(d.job.ID, stored.Version-1) // the deletion is a version, too
+	return nil, raftfsm.Retired(last.GetDefinition()), err
 }
 
 // wasRemoved reports whether a declaration has removed or retired the job of a call.

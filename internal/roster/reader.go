@@ -12,10 +12,12 @@ import (
 )
 
 const (
-	// RestartTakes is how long a member that is down keeps its jobs.
-	RestartTakes = time.Minute
-	// keepEnded is how long a roster stays after its session, so that all nodes see what it had.
-	keepEnded = 2 * RestartTakes
+	// restartTakes is how long a member that is down keeps its jobs.
+	restartTakes = time.Minute
+	// replacementTakes is how long a platform may need to replace a process that keeps crashing.
+	replacementTakes = 10 * time.Minute
+	// keepEnded is how long a roster stays beyond its use, so that all nodes see what it had.
+	keepEnded = 2 * restartTakes
 )
 
 // presence says whether the node of a roster still counts.
@@ -24,7 +26,7 @@ type presence int
 const (
 	live presence = iota
 	down          // its session has ended, and it may be restarting
-	gone          // it has left the cluster, runs other code, or has been down for RestartTakes
+	gone          // it has left the cluster, runs other code, or has been down for restartTakes
 )
 
 // roster is the list of one incarnation of a node.
@@ -117,7 +119,7 @@ func (w *Reader) judgeEnded(rosters []roster, isMember func(node string) bool) {
 		endedSince[o.lock], o.endedFor = since, now.Sub(since)
 		// Before Run, a program may not have made all its calls.
 		runsAgain := slices.ContainsFunc(rosters, func(n roster) bool { return n.node == o.node && n.presence == live && n.Since > 0 })
-		if o.unlisted || runsAgain || !isMember(o.node) || o.endedFor >= RestartTakes {
+		if o.unlisted || runsAgain || !isMember(o.node) || o.endedFor >= restartTakes {
 			o.presence = gone
 		}
 	}

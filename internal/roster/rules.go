@@ -29,32 +29,21 @@ func (a All) Keep(job Entry, handler string) bool {
 	return slices.ContainsFunc(a.others, func(o roster) bool { return o.presence != gone && a.has(o, job, handler) })
 }
 
-// A Verdict says whose definition of a job applies.
-type Verdict int
-
-// The verdicts.
-const (
-	Own   Verdict = iota // this node's, and it is the one to store it
-	Same                 // another node's, which is the same
-	Other                // another node's, which differs or is unknown
-)
-
-// Decide says whose definition of one of this node's jobs applies. Of the live nodes that have the job and have called
-// Run, it is the one with the highest revision, and then with the newest call.
-func (a All) Decide(job Entry) Verdict {
-	newest, verdict := a.own, Own
+// Overrule reports whether another definition of one of this node's jobs applies, or may apply. Of the live nodes that
+// have the job and have called Run, that with the highest revision counts, and then that with the newest call.
+func (a All) Overrule(job Entry) (overruled bool) {
+	newest := a.own
 	for _, o := range a.others {
 		theirs, _ := o.find(job)
-		defines := o.unlisted || o.Since > 0 && theirs.definition != 0
-		if o.presence != live || !defines || compareRanks(o, newest) <= 0 {
-			continue
-		}
-		if newest, verdict = o, Other; theirs == job {
-			verdict = Same
+		if o.declares() && (o.unlisted || theirs.definition != 0) && compareRanks(o, newest) > 0 {
+			newest, overruled = o, theirs != job
 		}
 	}
-	return verdict
+	return overruled
 }
+
+// declares reports whether a node is live, and does more than trigger.
+func (o roster) declares() bool { return o.presence == live && (o.unlisted || o.Since > 0) }
 
 func compareRanks(a, b roster) int {
 	return cmp.Or(cmp.Compare(a.revision, b.revision), cmp.Compare(a.Since, b.Since), cmp.Compare(a.node, b.node))
@@ -70,16 +59,29 @@ func (a All) Made(stored Entry) bool {
 
 // Orphaning returns the locks of the rosters that have gone, and that had a job which no node keeps.
 func (a All) Orphaning() (locks []string) {
-	isOrphan := func(e Entry) bool {
-		_, isOwn := a.own.find(e)
-		return !isOwn && !a.Keep(e, "")
-	}
 	for _, o := range a.others {
-		if o.presence == gone && slices.ContainsFunc(o.Entries, isOrphan) {
+		if a.leavesOrphans(o) {
 			locks = append(locks, o.lock)
 		}
 	}
 	return locks
+}
+
+func (a All) leavesOrphans(o roster) bool {
+	return o.presence == gone && slices.ContainsFunc(o.Entries, func(e Entry) bool {
+		_, isOwn := a.own.find(e)
+		return !isOwn && !a.Keep(e, "")
+	})
+}
+
+// MayReturnWithin returns for how much longer a job may come back with the replacement of a node that had it.
+func (a All) MayReturnWithin(job Entry) (d time.Duration) {
+	for _, o := range a.others {
+		if _, had := o.find(job); had {
+			d = max(d, replacementTakes-o.endedFor)
+		}
+	}
+	return d
 }
 
 // SomeUnlisted reports whether a live node may declare jobs without a roster.
@@ -87,11 +89,11 @@ func (a All) SomeUnlisted() bool {
 	return slices.ContainsFunc(a.others, func(o roster) bool { return o.unlisted && o.presence == live })
 }
 
-// HighestRevision returns the highest revision among the live nodes, including this one.
+// HighestRevision returns the highest revision among the nodes that declare, and this one.
 func (a All) HighestRevision() uint64 {
 	highest := a.own.revision
 	for _, o := range a.others {
-		if o.presence == live {
+		if o.declares() {
 			highest = max(highest, o.revision)
 		}
 	}
@@ -112,7 +114,11 @@ func (a All) Published() (list string, token uint64) { return a.own.String(), a.
 // tells nothing, so restarts leave none behind.
 func (a All) Obsolete() (releases []*raftfsm.Release) {
 	for _, o := range a.others {
-		if o.presence == gone && (o.endedFor >= keepEnded || o.node == a.own.node && slices.Equal(o.Entries, a.own.Entries)) {
+		keep := keepEnded
+		if a.leavesOrphans(o) {
+			keep += replacementTakes
+		}
+		if o.presence == gone && (o.endedFor >= keep || o.node == a.own.node && slices.Equal(o.Entries, a.own.Entries)) {
 			releases = append(releases, &raftfsm.Release{Name: o.lock, Token: o.token})
 		}
 	}

@@ -103,29 +103,29 @@ func TestWhoseDefinitionApplies(t *testing.T) {
 	}
 	for name, tc := range map[string]struct {
 		others []other // the nodes x and y
-		want   Verdict
+		want   bool
 	}{
-		"alone":                      {nil, Own},
-		"earlier run":                {[]other{{2, listOf(9, "job/theirs")}}, Own},
-		"later run":                  {[]other{{2, listOf(11, "job/theirs")}}, Other},
-		"at once: the name decides":  {[]other{{2, listOf(10, "job/theirs")}}, Other},
-		"the same definition":        {[]other{{2, listOf(11, "job/mine")}}, Same},
-		"higher revision":            {[]other{{3, listOf(9, "job/theirs")}}, Other},
-		"lower revision":             {[]other{{1, listOf(11, "job/theirs")}}, Own},
-		"it lacks the job":           {[]other{{3, listOf(11, "else/theirs")}}, Own},
-		"it only triggers":           {[]other{{3, listOf(0, "job/theirs")}}, Own},
-		"its call has a mistake":     {[]other{{3, listOf(11, "job")}}, Own},
-		"the newest of two, first":   {[]other{{2, listOf(12, "job/mine")}, {2, listOf(11, "job/theirs")}}, Same},
-		"the newest of two, last":    {[]other{{2, listOf(11, "job/mine")}, {2, listOf(12, "job/theirs")}}, Other},
-		"no list, higher revision":   {[]other{{3, "uuid"}}, Other},
-		"no list, the same revision": {[]other{{2, "uuid"}}, Own},
+		"alone":                      {nil, false},
+		"earlier run":                {[]other{{2, listOf(9, "job/theirs")}}, false},
+		"later run":                  {[]other{{2, listOf(11, "job/theirs")}}, true},
+		"at once: the name decides":  {[]other{{2, listOf(10, "job/theirs")}}, true},
+		"the same definition":        {[]other{{2, listOf(11, "job/mine")}}, false},
+		"higher revision":            {[]other{{3, listOf(9, "job/theirs")}}, true},
+		"lower revision":             {[]other{{1, listOf(11, "job/theirs")}}, false},
+		"it lacks the job":           {[]other{{3, listOf(11, "else/theirs")}}, false},
+		"it only triggers":           {[]other{{3, listOf(0, "job/theirs")}}, false},
+		"its call has a mistake":     {[]other{{3, listOf(11, "job")}}, false},
+		"the newest of two, first":   {[]other{{2, listOf(12, "job/mine")}, {2, listOf(11, "job/theirs")}}, false},
+		"the newest of two, last":    {[]other{{2, listOf(11, "job/mine")}, {2, listOf(12, "job/theirs")}}, true},
+		"no list, higher revision":   {[]other{{3, "uuid"}}, true},
+		"no list, the same revision": {[]other{{2, "uuid"}}, false},
 	} {
 		inCluster(t, func(c *cluster) {
 			for i, o := range tc.others {
 				c.publish("xy"[i:i+1], uint64(2+i), o.revision, o.holder)
 			}
-			if got := c.read().Decide(entry("job/mine")); got != tc.want {
-				c.t.Errorf("%s: %d, want %d", name, got, tc.want)
+			if got := c.read().Overrule(entry("job/mine")); got != tc.want {
+				c.t.Errorf("%s: overruled is %v, want %v", name, got, tc.want)
 			}
 		})
 	}
@@ -137,8 +137,8 @@ func TestWhenANodeHasGone(t *testing.T) {
 		gone bool
 	}{
 		"just now":                {func(*cluster) {}, false},
-		"almost a minute ago":     {func(*cluster) { time.Sleep(RestartTakes - 1) }, false},
-		"a minute ago":            {func(*cluster) { time.Sleep(RestartTakes) }, true},
+		"almost a minute ago":     {func(*cluster) { time.Sleep(restartTakes - 1) }, false},
+		"a minute ago":            {func(*cluster) { time.Sleep(restartTakes) }, true},
 		"it has left the cluster": {func(c *cluster) { c.removed["x"] = true }, true},
 		"it runs other code":      {func(c *cluster) { c.publish("x", 3, 2, listOf(12, "else/1")) }, true},
 		"it has only triggered":   {func(c *cluster) { c.publish("x", 3, 2, listOf(0, "else/1")) }, false},
@@ -153,7 +153,7 @@ func TestWhenANodeHasGone(t *testing.T) {
 			if kept, orphaning := all.Keep(entry("theirs"), ""), all.Orphaning(); kept == tc.gone || (len(orphaning) == 1) != tc.gone {
 				c.t.Errorf("%s: its job is kept: %v; orphaning: %v", name, kept, orphaning)
 			}
-			if all.Decide(entry("job/mine")) != Own || all.HighestRevision() != 2 || !all.Made(entry("job/theirs")) || all.Made(entry("job/by hand")) {
+			if all.Overrule(entry("job/mine")) || all.HighestRevision() != 2 || !all.Made(entry("job/theirs")) || all.Made(entry("job/by hand")) {
 				c.t.Errorf("%s: the definitions are misjudged", name)
 			}
 		})
@@ -164,10 +164,10 @@ func TestWhenANodeHasGone(t *testing.T) {
 func TestJobsThatOthersHaveAreNoOrphans(t *testing.T) {
 	inCluster(t, func(c *cluster) {
 		c.publish("x", 2, 2, listOf(5, "job/old", "shared/1"))
-		c.publish("y", 3, 2, listOf(0, "shared"))
+		c.publish("y", 3, 9, listOf(0, "shared")) // it only triggers
 		c.expire("x", 2)
 		c.removed["x"] = true
-		if got := c.read().Orphaning(); len(got) > 0 {
+		if got := c.read().Orphaning(); len(got) > 0 || c.read().HighestRevision() != 2 {
 			c.t.Errorf("orphaning: %v", got)
 		}
 	})
@@ -206,12 +206,20 @@ func TestEndedRostersAreRemoved(t *testing.T) {
 		c.publish("me", myIncarnation, 2, listOf(10, "job/mine"))
 		c.publish("x", 4, 2, listOf(7, "job/mine"))
 		c.publish("y", 5, 2, listOf(8, "job/mine"))
+		c.publish("z", 6, 2, listOf(9, "orphan/1"))
 		c.expire("x", 4)
-		for _, want := range [][]uint64{{2}, {2}, {2, 3, 4}} {
+		c.expire("z", 6)
+		var want []uint64
+		for minute := range 13 {
+			want = append(want, map[int][]uint64{0: {2}, 2: {3, 4}, 12: {6}}[minute]...)
 			if got := c.obsolete(); !slices.Equal(got, want) {
-				c.t.Errorf("at %v: %v, want %v", time.Now(), got, want)
+				c.t.Errorf("after %d minutes: %v, want %v", minute, got, want)
 			}
-			time.Sleep(keepEnded / 2)
+			all := c.read()
+			if got := all.MayReturnWithin(entry("orphan")); got != time.Duration(max(10-minute, 0))*time.Minute || all.MayReturnWithin(entry("else")) != 0 {
+				c.t.Errorf("after %d minutes, the orphan may return within %v", minute, got)
+			}
+			time.Sleep(time.Minute)
 		}
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -43,6 +44,9 @@ func wantStored(c *rig.Cluster, when string, want ...string) {
 	for j, err := range c.LeaderNode().Jobs(c.T.Context(), nil) {
 		if err != nil {
 			c.T.Fatal(err)
+		}
+		if j.State.Retiring {
+			j.Description = "retiring"
 		}
 		got = append(got, strings.TrimSuffix(j.ID+"/"+j.Description, "/"))
 	}
@@ -287,12 +291,13 @@ func TestJobReturnsWithItsNode(t *testing.T) {
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		code{"shared/1"}.define(c.Nodes["a"])
 		code{"of-c", "shared/2"}.define(c.Nodes["c"])
+		chronos.Define(c.Nodes["c"], chronos.Job{ID: "once", Schedule: chronos.At(time.Now().Add(time.Hour)), RemoveAfter: true}, noOrder)
 		c.Net.Isolate("addr-c")
 		time.Sleep(75 * time.Second)
 		wantStored(c, "without c", "shared/1")
 		c.Net.Join("addr-c")
 		time.Sleep(20 * time.Second)
-		wantStored(c, "with c", "of-c", "shared/2")
+		wantStored(c, "with c", "of-c", "once", "shared/2")
 	})
 }
 
@@ -323,7 +328,8 @@ func TestDeploymentComesToRest(t *testing.T) {
 		code{"stays"}.define(s)
 		f.Run("a")
 		code{"leaves"}.deploy(f.Cluster, "d")
-		f.Stop("d")
+		code{"stays"}.deploy(f.Cluster, "e")
+		f.Stop("d", "e")
 		time.Sleep(goneAfter)
 		wantStored(f.Cluster, "after the deployment", "stays")
 		before := s.Status()
@@ -335,7 +341,7 @@ func TestDeploymentComesToRest(t *testing.T) {
 		before = s.Status()
 		time.Sleep(10 * time.Second)
 		if got := s.Status().Records; got != before.Records-1 {
-			t.Errorf("%d records after %d: the roster of d has not gone", got, before.Records)
+			t.Errorf("%d records after %d: the roster of e has not gone", got, before.Records)
 		}
 	})
 }
@@ -405,7 +411,7 @@ func TestPayloadGoesToANodeThatCanDecodeIt(t *testing.T) {
 		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
 			rig.PlayOlder(t, level, "a", "b", "c")
 			rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
-				job := chronos.Job{ID: "charge", Delivery: chronos.AtMostOnce}
+				job := chronos.Job{ID: "charge"}
 				attempts := map[string]int{"c": 1, "none": 1}
 				if level < 6 {
 					job.Retry.MaxAttempts, attempts = 25, map[string]int{"c": 3, "none": 3}
@@ -457,5 +463,117 @@ func TestPermanentErrorGoesToNoOtherNode(t *testing.T) {
 		if len(called) != 1 {
 			t.Errorf("%d calls", len(called))
 		}
+	})
+}
+
+// A handler from JSON may be the last step of another, which must not be repeated.
+func TestAtMostOnceWithAPayloadOfAnotherType(t *testing.T) {
+	t.Parallel()
+	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+		var calls atomic.Int64
+		for _, name := range c.Names {
+			err := c.Nodes[name].Handle("nested", func(ctx context.Context, x chronos.Execution) error {
+				calls.Add(1)
+				return chronos.JSON(noOrder)(ctx, x)
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		c.MustPut(chronos.Job{ID: "nested", Handler: "nested", Delivery: chronos.AtMostOnce})
+		job := chronos.Job{ID: "defined", Delivery: chronos.AtMostOnce}
+		chronos.Define(c.Nodes["a"], job, noOrder)
+		chronos.Define(c.Nodes["c"], job, ignore[int])
+		for id, want := range map[string]chronos.Status{"nested": chronos.StatusFailed, "defined": chronos.StatusSucceeded} {
+			x, err := c.Nodes["a"].Trigger(t.Context(), id, chronos.TriggerRequest{Payload: []byte("7")})
+			if err == nil {
+				x, err = c.Nodes["a"].Wait(t.Context(), x.ID)
+			}
+			if err != nil || x.Status != want {
+				t.Errorf("%s: %s (%v)", id, rig.RecordText(x), err)
+			}
+		}
+		if calls.Load() != 1 {
+			t.Errorf("%d calls", calls.Load())
+		}
+	})
+}
+
+// The only node with some jobs crashes, and no replacement comes.
+func TestJobsWithStateWaitForAReplacement(t *testing.T) {
+	t.Parallel()
+	inDeployment(t, func(t *testing.T, f *rig.Fleet) {
+		f.Replicas = 1 // minutes pass quickly for a node that is alone
+		code{"shared"}.deploy(f.Cluster, "a")
+		f.Open("n")
+		s, every := f.Nodes["n"], chronos.Every(time.Hour)
+		items := code{"idle", "items", "paused-items"}.define(s)["items"]
+		s.Func("hourly", every, nothing)
+		s.Func("paused", every, nothing)
+		s.Func("passed", chronos.At(time.Now().Add(time.Second)), nothing)
+		chronos.Define(s, chronos.Job{ID: "counted", Schedule: every, MaxRuns: 3}, noOrder)
+		f.Run("n")
+		time.Sleep(3 * time.Second)
+		err := errors.Join(s.Pause(t.Context(), "paused", ""), s.Pause(t.Context(), "paused-items", ""), f.EndRun("n"))
+		if _, triggerErr := items.Trigger(t.Context(), order{}, chronos.TriggerRequest{}); err != nil || triggerErr != nil {
+			t.Fatal(err, triggerErr)
+		}
+		f.Crash("n")
+		time.Sleep(9 * time.Minute)
+		wantStored(f.Cluster, "while a replacement may come", "counted", "items", "passed", "paused", "paused-items", "shared")
+		time.Sleep(goneAfter + time.Minute)
+		wantStored(f.Cluster, "after ten minutes", "items/retiring", "shared")
+	})
+}
+
+// The old nodes must not take a job that has removed itself for one that another node has removed.
+func TestJobThatRemovesItselfStaysAway(t *testing.T) {
+	t.Parallel()
+	inDeployment(t, func(t *testing.T, f *rig.Fleet) {
+		f.Open("a", "b", "c")
+		for _, name := range []string{"a", "b"} {
+			chronos.Define(f.Nodes[name], chronos.Job{ID: "migrate", Schedule: chronos.Every(5 * time.Second), MaxRuns: 1, RemoveAfter: name == "b"}, noOrder)
+			f.Run(name)
+			time.Sleep(time.Second)
+		}
+		time.Sleep(15 * time.Second)
+		runs := 0
+		for range f.Nodes["a"].Executions(t.Context(), chronos.Query{Job: "migrate"}) {
+			runs++
+		}
+		if wantStored(f.Cluster, "after the run"); runs != 1 {
+			t.Errorf("%d runs", runs)
+		}
+	})
+}
+
+func TestRollbackBesideANodeThatDrains(t *testing.T) {
+	t.Parallel()
+	inDeployment(t, func(t *testing.T, f *rig.Fleet) {
+		code{"shared/1"}.deploy(f.Cluster, "a", "b", "c", "d")
+		code{"shared/2"}.deploy(f.Cluster, "n")
+		if err := f.EndRun("d"); err != nil {
+			t.Fatal(err)
+		}
+		f.Crash("n")
+		time.Sleep(goneAfter)
+		wantStored(f.Cluster, "after the rollback", "shared/1")
+	})
+}
+
+func TestProcessThatOnlyTriggersLosesItsLease(t *testing.T) {
+	t.Parallel()
+	inDeployment(t, func(t *testing.T, f *rig.Fleet) {
+		code{"shared"}.deploy(f.Cluster, "a", "b", "c")
+		f.Open("w")
+		if _, err := (code{"mail", "sms"}).define(f.Nodes["w"])["mail"].Trigger(t.Context(), order{}, chronos.TriggerRequest{}); err != nil {
+			t.Fatal(err)
+		}
+		f.Net.Isolate("addr-w")
+		time.Sleep(goneAfter)
+		wantStored(f.Cluster, "without it", "mail", "shared")
+		f.Net.Join("addr-w")
+		time.Sleep(goneAfter)
+		wantStored(f.Cluster, "with it", "mail", "shared", "sms")
 	})
 }
