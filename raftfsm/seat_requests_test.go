@@ -9,6 +9,7 @@ import (
 
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/raftfsm/mesh"
+	"github.com/chronos-go/chronos/store"
 )
 
 // A leader of an older release gets what it understands, and is not asked to take back a node that runs.
@@ -68,4 +69,28 @@ func TestSeatRequestOfAnOlderRelease(t *testing.T) {
 	if r, err := decodeSeatRequest(frame{code: askJoin, body: []byte("\x01me")}); err != nil || r != (seatRequest{Role: joinWithVote, Traits: "me"}) {
 		t.Errorf("%+v, %v", r, err)
 	}
+}
+
+func TestStoppingVoterIsNoBetterLeader(t *testing.T) {
+	onlyBCanPlan := func(c *Config) {
+		inMemory(c)
+		c.CanPlan = func(*store.Store, string) bool { return c.ID != "a" }
+	}
+	inCluster(t, "a b", onlyBCanPlan, func(t *testing.T, c *trio) {
+		a, b := c.nodes["a"], c.nodes["b"]
+		if !a.IsLeader() {
+			if err := b.TransferLeadershipTo("a"); err != nil {
+				t.Fatal(err)
+			}
+		}
+		b.BeginStop(5 * time.Second)
+		time.Sleep(time.Second)
+		if best, err := a.VoterThatCanPlan(t.Context(), []string{"job"}), a.TransferLeadershipTo("b"); best != "" || err == nil {
+			t.Errorf("%q can plan; the transfer: %v", best, err)
+		}
+		time.Sleep(5 * time.Second)
+		if best, err := a.VoterThatCanPlan(t.Context(), []string{"job"}), a.TransferLeadershipTo("b"); best != "b" || err != nil {
+			t.Errorf("after the stop, %q can plan; the transfer: %v", best, err)
+		}
+	})
 }

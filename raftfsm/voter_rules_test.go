@@ -183,3 +183,15 @@ func TestVotesMoveBetweenZonesOnlyInCalmTimes(t *testing.T) {
 		}
 	}
 }
+
+func TestStoppingSpareWaitsForOneThatCatchesUp(t *testing.T) {
+	members := []standing{soundMember(0), soundMember(1), {node: "2", managed: true}, soundMember(3), soundMember(4)}
+	members[0].voter, members[1].voter, members[2].voter = true, true, true
+	members[3].stopping, members[4].fit, members[4].fitFor = true, false, 0
+	if c := nextSeatChange(members, 3, time.Second); c.action != noAction {
+		t.Errorf("%+v", c)
+	}
+	if c := nextSeatChange(members[:4], 3, time.Second); c != (seatChange{promote, "3"}) {
+		t.Errorf("without another spare: %+v", c)
+	}
+}

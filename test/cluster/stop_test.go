@@ -219,3 +219,49 @@ func TestSuccessorIsTheNewestNodeOfThisRelease(t *testing.T) {
 		})
 	}
 }
+
+// With this lease, nodes renew every 6 s, and the leader looks at them every 3 s. A stop waits for neither, also
+// under a new leader. And it does not count on a node that was lost a moment before.
+func TestHandOverWaitsForNoTimer(t *testing.T) {
+	rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
+		f.Adjust = func(o *chronos.Options) {
+			ephemeral(o)
+			o.Cluster.Lease = time.Minute
+		}
+		f.Start(numbered("old", 3)...)
+		for _, name := range []string{"lost", "new0", "new1", "new2"} {
+			f.Start(name)
+			time.Sleep(7 * time.Second)
+		}
+		f.Net.Isolate("addr-lost")
+		wantVoters := func(want ...string) {
+			t.Helper()
+			if _, voters := f.Members(); !slices.Equal(voters, slices.Sorted(slices.Values(want))) {
+				t.Fatalf("%v vote, want %v", voters, want)
+			}
+		}
+		old := leaderFirst(f.Cluster, numbered("old", 3))
+		beginStops(f.Cluster, 600*time.Millisecond, old[1])()
+		wantVoters(old[0], old[2], "new0")
+		beginStops(f.Cluster, 600*time.Millisecond, old[0], old[2])()
+		wantVoters("new0", "new1", "new2")
+
+		f.Run(old[0])
+		time.Sleep(200 * time.Millisecond)
+		beginStops(f.Cluster, 600*time.Millisecond, leaderFirst(f.Cluster, numbered("new", 3))[1])()
+		if _, voters := f.Members(); !slices.Contains(voters, old[0]) {
+			t.Errorf("%s runs again, and %v vote", old[0], voters)
+		}
+	})
+}
+
+func TestPeerWithoutALeaderClosesAtOnce(t *testing.T) {
+	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+		c.Kill("b", "c")
+		beginStops(c, 5*time.Second, "a")()
+		began := time.Now()
+		if c.Close("a"); time.Since(began) > time.Second {
+			t.Errorf("Close took %v", time.Since(began))
+		}
+	})
+}
