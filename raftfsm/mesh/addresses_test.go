@@ -135,3 +135,12 @@ func TestNodeTellsItsAddress(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyOtherNodesAreRouted(t *testing.T) {
+	m := New(Config{Node: "a", Peers: map[string]string{"a": "own", "b": "told"}, Route: func(_, addr string) string { return "not " + addr }}, nil)
+	for node, want := range map[string]string{"a": "own", "b": "not told", "unknown": ""} {
+		if got := m.DialAddr(node); got != want {
+			t.Errorf("%s: got %q, want %q", node, got, want)
+		}
+	}
+}

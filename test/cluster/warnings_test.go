@@ -47,7 +47,10 @@ func TestWarningWhenTwoVotersAreLeft(t *testing.T) {
 		time.Sleep(15 * time.Second)
 		wantWarnings(t, f, "no_spare_voter")
 		wantLogged(t, f, "a", "the cluster cannot lose another voter")
-		f.Stop("b") // one is left
+		closed := f.Nodes["b"]
+		if f.Stop("b"); warningsOf(closed) != "" {
+			t.Error("a closed node warns")
+		}
 		time.Sleep(5 * time.Second)
 		wantWarnings(t, f, "no_spare_voter")
 		f.Open("d", "e")
