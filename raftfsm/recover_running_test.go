@@ -311,11 +311,15 @@ func TestRecoverKilledAtEachStep(t *testing.T) {
 					testlong.SkipUnlessAsked(t)
 				}
 				var left atomic.Pointer[string] // the directory as the kill has left it
+				var tries atomic.Int32
 				killed := func(cfg *Config) {
 					cfg.StartTimeout = 12 * time.Second
 					cfg.AtStep = func(at string) error {
 						if cfg.ID != victim || at != step || left.Load() != nil && *left.Load() == cfg.Dir {
 							return nil
+						}
+						if tries.Add(1) > 5 {
+							t.Error("it tries again without a pause")
 						}
 						if left.Load() == nil {
 							dir := copyDir(t, cfg.Dir)

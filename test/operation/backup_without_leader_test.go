@@ -117,7 +117,9 @@ func TestSurvivorWritesALastBackup(t *testing.T) {
 func TestSurvivorOfAYoungClusterWritesALastBackup(t *testing.T) {
 	atNight(t, func(n *night) {
 		for range 20 { // so that the later logs are shorter
-			n.Nodes["a"].Sync(n.T.Context()) //nolint:errcheck // only its entry matters
+			if err := n.Nodes["a"].Sync(n.T.Context()); err != nil {
+				n.T.Fatal(err)
+			}
 		}
 		var jobs []string
 		for _, job := range []string{"first", "second", "third"} {
