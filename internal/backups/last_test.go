@@ -104,3 +104,28 @@ func TestLastBackupWithoutAClaim(t *testing.T) {
 		s.wantLogged("may be newer", 1)
 	})
 }
+
+// The log of a restored cluster is shorter than that of its backup.
+func TestLastBackupAfterARestore(t *testing.T) {
+	atSite(t, func(s *site) {
+		s.moveTo(9, 90)
+		s.wait(1)
+		s.Stop()
+		s.restore()
+		s.moveTo(1, 5)
+		s.set(circumstances{claimErr: errBoom})
+		s.WriteLast(s.t.Context(), false)
+		s.wantPositions(5, 91)
+
+		s.otherWrites(time.Now())
+		s.moveTo(1, 6)
+		s.WriteLast(s.t.Context(), false)
+		s.wantLogged("may be newer than the state of this node", 1)
+
+		s.otherWrites(time.Now().Add(-time.Hour))
+		for _, alone := range []bool{false, true} {
+			s.WriteLast(s.t.Context(), alone)
+			s.wantLogged("has gone on without this node", 1)
+		}
+	})
+}
