@@ -110,6 +110,14 @@ func isRefusal(err error) bool {
 	return errors.Is(err, ErrInvalid) || errors.Is(err, ErrNotFound) || errors.Is(err, ErrConflict) || errors.Is(err, ErrRejected)
 }
 
+// alsoError is an error that also matches another, without naming it.
+type alsoError struct {
+	error
+	also error
+}
+
+func (e alsoError) Unwrap() []error { return []error{e.error, e.also} }
+
 // publicError adds a public error to an error of an internal package.
 type publicError struct {
 	public, cause      error
@@ -137,6 +145,9 @@ func toPublic(err error) error {
 	}
 	if address := (*raftfsm.AdvertiseError)(nil); errors.As(err, &address) {
 		return invalid("Options.Cluster.Advertise", "%v", address)
+	}
+	if errors.Is(err, raftfsm.ErrForgotten) && errors.Is(err, raftfsm.ErrNoLeader) { // the start has waited in vain for its name
+		return &publicError{public: ErrConflict, cause: alsoError{err, ErrNoLeader}}
 	}
 	for _, pair := range []struct{ internal, public error }{
 		{store.ErrDiskFull, ErrDiskFull},

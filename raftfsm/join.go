@@ -84,12 +84,13 @@ func (n *Node) formationTimeoutError(removal error) error {
 		ErrNoLeader, n.cfg.StartTimeout, n.explain(s)))
 }
 
-// nameInUseError means that another process has the name of a node without state. It matches ErrForgotten.
+// nameInUseError means that another process has the name of a node without state. It matches ErrForgotten, and
+// ErrNoLeader like every start that has timed out.
 type nameInUseError string
 
 func (e nameInUseError) Error() string { return string(e) }
 
-func (nameInUseError) Unwrap() error { return ErrForgotten }
+func (nameInUseError) Unwrap() []error { return []error{ErrForgotten, ErrNoLeader} }
 
 // removeSelf is for a node that has lost its disk. It asks the cluster to remove the member that it
 // was, so that it can join again with an empty one. The cluster refuses while another process has

@@ -198,7 +198,7 @@ func TestAdviceForADuplicateName(t *testing.T) {
 				o.Node = name
 			}
 			err := failedStart(t, f, "twin", `the node name "`+name+`" is in use`, "its own Options.Node", "!wait", "!no leader")
-			if !errors.Is(err, chronos.ErrConflict) || strings.Contains(f.Log("twin"), "removing the member") {
+			if !errors.Is(err, chronos.ErrConflict) || !errors.Is(err, chronos.ErrNoLeader) || strings.Contains(f.Log("twin"), "removing the member") {
 				t.Errorf("%v\n%s", err, f.Log("twin"))
 			}
 			wantAddresses(t, f) // the twin has not drawn the member's connections to itself
