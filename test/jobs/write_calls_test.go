@@ -188,7 +188,7 @@ var writeCalls = []writeCall{
 		call: func(ctx context.Context, f *fixture) error { return f.lock.Unlock(ctx) },
 	},
 	{
-		name: "Restore", level: raftfsm.Level5, refusal: chronos.ErrConflict, blank: true,
+		name: "Restore", level: raftfsm.Level, refusal: chronos.ErrConflict, blank: true, // the level of the backup
 		call:    func(ctx context.Context, f *fixture) error { return f.Restore(ctx, f.backup()) },
 		refused: func(ctx context.Context, f *fixture) error { return f.Restore(ctx, f.backup()) },
 	},
