@@ -8,7 +8,6 @@ import (
 	"io"
 	"time"
 
-	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -17,7 +16,11 @@ import (
 // other work. Restore reads the backup, and refuses an incomplete one.
 //
 // The backup is the state at one moment. It includes everything that any node acknowledged
-// before the call. For that, Backup needs a leader, as Sync does; BackupWith can do without.
+// before the call, if this node has a leader.
+//
+// After 5 seconds without one, Backup logs a warning, and writes all that this node has received. That saves
+// the state of a cluster that has lost its majority. But it lacks much if the node is only cut off while the
+// others go on. So call Sync first if the backup is to replace another.
 //
 // Webhook secrets, payloads and outputs are not encrypted in it. Treat the file as a secret,
 // and encrypt it where others can reach it.
@@ -25,23 +28,7 @@ import (
 // If ctx ends or w fails, what was written so far is not a usable backup. An error of w is
 // wrapped.
 func (s *Scheduler) Backup(ctx context.Context, w io.Writer) error {
-	return s.BackupWith(ctx, w, BackupOptions{})
-}
-
-// BackupOptions say which state a backup has. The zero value is that of Backup.
-type BackupOptions struct {
-	// WithoutLeader writes all that this node has received, and asks no other node. Set it to save the state of a
-	// cluster that has lost its majority.
-	//
-	// Such a backup lacks the writes that have not reached this node: usually the last milliseconds, but much more
-	// if the node is cut off while the others go on. So do not let it replace another backup. It can also have
-	// writes whose calls have returned ErrUncertain.
-	WithoutLeader bool
-}
-
-// BackupWith is Backup with options.
-func (s *Scheduler) BackupWith(ctx context.Context, w io.Writer, options BackupOptions) error {
-	content, err := s.stateForBackup(ctx, options)
+	content, err := s.stateForBackup(ctx)
 	if err != nil {
 		return err
 	}
@@ -49,26 +36,16 @@ func (s *Scheduler) BackupWith(ctx context.Context, w io.Writer, options BackupO
 	return s.writeBackup(ctx, content, w)
 }
 
-// stateForBackup returns the state that the options ask for. Release it after use.
-func (s *Scheduler) stateForBackup(ctx context.Context, options BackupOptions) (*store.Snapshot, error) {
-	if options.WithoutLeader {
-		if err := s.begin(ctx); err != nil {
-			return nil, err
-		}
-		if err := s.node.Err(); errors.Is(err, raftfsm.ErrDiverged) {
-			return nil, translate(err)
-		}
-		return s.wholeLogState(ctx), nil
-	}
-	err := s.Sync(ctx)
-	if errors.Is(err, ErrNoLeader) {
-		return nil, fmt.Errorf("%w; to save what this node has, which may lack the newest writes, "+
-			"run \"chronos backup --without-leader\", or set BackupOptions.WithoutLeader", err)
-	}
-	if err != nil {
+// stateForBackup returns the newest state that this node can get. Release it after use.
+func (s *Scheduler) stateForBackup(ctx context.Context) (*store.Snapshot, error) {
+	switch err := s.Sync(ctx); {
+	case err == nil:
+		return s.node.Store().Snapshot(), nil
+	case !errors.Is(err, ErrNoLeader) || s.begin(ctx) != nil || s.node.Err() != nil:
 		return nil, err
 	}
-	return s.node.Store().Snapshot(), nil
+	s.log.Warn("chronos: writing a backup without a leader; it lacks the writes that have not reached this node")
+	return s.wholeLogState(ctx), nil
 }
 
 // wholeLogState returns the state after all entries that this node has. It leaves half of the time of ctx to the caller.

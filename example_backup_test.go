@@ -77,6 +77,9 @@ func ExampleScheduler_Restore() {
 
 // writeBackup replaces the file at path when the new backup is complete.
 func writeBackup(ctx context.Context, s *chronos.Scheduler, path string) error {
+	if err := s.Sync(ctx); err != nil { // a node without a leader may have an older state than the file
+		return err
+	}
 	f, err := os.OpenFile(path+".new", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
@@ -111,22 +114,6 @@ func ExampleScheduler_Backup() {
 	private := info.Mode().Perm() == 0o600 || runtime.GOOS == "windows" // which has no modes
 	fmt.Println(private, info.Size() > 0)
 	// Output: true true
-}
-
-// A node that has lost the others saves what it has. That may lack the newest writes, so it gets a file of its own.
-func ExampleScheduler_BackupWith() {
-	ctx := context.Background()
-	s, err := chronos.New(chronos.Options{InMemory: true})
-	if err != nil {
-		panic(err)
-	}
-	defer s.Close()
-	var rescued bytes.Buffer
-	if err := s.BackupWith(ctx, &rescued, chronos.BackupOptions{WithoutLeader: true}); err != nil {
-		panic(err)
-	}
-	fmt.Println(rescued.Len() > 0)
-	// Output: true
 }
 
 // A machine is lost with its directory. The next one starts with the same options, and has the queued work.

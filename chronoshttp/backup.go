@@ -1,21 +1,23 @@
 package chronoshttp
 
 import (
+	"errors"
 	"net/http"
 	"time"
 
 	"github.com/chronos-go/chronos"
 )
 
-var paramWithoutLeader = param{name: "without_leader", kind: "boolean", doc: "what this node has, also without a majority; it may lack the newest writes"}
+// withoutLeaderHeader marks a backup that has only what one node has received.
+const withoutLeaderHeader = "Chronos-Without-Leader"
 
 // sendBackup answers with a backup of the scheduler, if Config.AllowBackup is set.
 func sendBackup(c *call) error {
-	if err := c.requireForCluster(); err != nil {
-		return err
+	if !c.h.config.AllowBackup {
+		return problem{Status: http.StatusForbidden, Code: codeForbidden,
+			Detail: "backups have the secrets of webhooks, so the program has to allow them: Config.AllowBackup of chronoshttp"}
 	}
-	withoutLeader, err := c.isTrue(paramWithoutLeader.name)
-	if err != nil {
+	if err := c.require(Access{Action: ActionBackup, Job: AllJobs}); err != nil {
 		return err
 	}
 	c.w.Header().Set("Content-Type", c.route.media)
@@ -23,9 +25,11 @@ func sendBackup(c *call) error {
 	if c.r.Method == http.MethodHead {
 		return c.done()
 	}
-	defer c.suspendWriteDeadline()() // it may wait for a leader
+	if errors.Is(c.sched().Sync(c.ctx), chronos.ErrNoLeader) { // Backup reports any other error
+		c.w.Header().Set(withoutLeaderHeader, "true")
+	}
 	w := &backupWriter{w: c.w, control: http.NewResponseController(c.w)}
-	err = c.sched().BackupWith(c.ctx, w, chronos.BackupOptions{WithoutLeader: withoutLeader})
+	err := c.sched().Backup(c.ctx, w)
 	if err != nil && w.begun {
 		c.h.log.Warn("chronoshttp: backup ended early; ending the connection", "error", err)
 		panic(http.ErrAbortHandler) // so that the caller does not take it for complete

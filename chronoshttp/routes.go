@@ -224,8 +224,8 @@ var otherRoutes = []route{
 	},
 	{
 		method: "GET", path: base + "/backup", action: ActionBackup, name: "getBackup", status: http.StatusOK, media: "application/octet-stream", result: []byte(nil), run: sendBackup,
-		doc:   "A backup for Scheduler.Restore, with the secrets of webhooks; only if the program allows that. If the connection ends early, it is not complete",
-		query: []param{paramWithoutLeader},
+		doc: "A backup for Scheduler.Restore, with the secrets of webhooks; only if the program allows that. If the connection ends early, it is not complete. " +
+			"With the header " + withoutLeaderHeader + ", it has only what the answering node has received",
 	},
 	{
 		method: "GET", path: base + "/openapi.json", action: ActionRead, name: "getOpenAPI", doc: "This file", status: http.StatusOK, result: map[string]any{}, run: openAPI,

@@ -13,8 +13,7 @@ import (
 
 // backupCommand writes a backup to a file.
 func (c *command) backupCommand() *cobra.Command {
-	var withoutLeader bool
-	cmd := &cobra.Command{
+	return &cobra.Command{
 		Use: "backup FILE", Short: "Write a backup",
 		Long: `Write a backup of all jobs and their history. Scheduler.Restore reads it.
 
@@ -22,11 +21,9 @@ The file is a secret: it has payloads, outputs and the secrets of webhooks. It
 replaces an older one only when it is complete. A running program has to allow
 backups (chronoshttp.Config.AllowBackup).
 
-A cluster needs a leader for a backup. If it has lost its majority,
---without-leader saves what the node that answers has. That may lack the newest
-writes, so give it a file of its own.`,
+A node without a leader sends what it has, which may lack the newest writes.
+Such a backup replaces no file.`,
 		Example: `  chronos backup jobs.backup
-  chronos backup rescued.backup --without-leader
   chronos backup jobs.backup --dir /var/lib/billing/chronos`,
 		Args: needs("a file to write"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -35,21 +32,21 @@ writes, so give it a file of its own.`,
 				return err
 			}
 			defer a.close()
-			path := "/backup"
-			if withoutLeader {
-				path += "?without_leader=true"
-			}
-			resp, err := a.send(cmd.Context(), http.MethodGet, path, nil, nil)
+			resp, err := a.send(cmd.Context(), http.MethodGet, "/backup", nil, nil)
 			if err != nil {
 				return err
 			}
 			defer resp.Body.Close()
+			withoutLeader := resp.Header.Get("Chronos-Without-Leader") != ""
+			if _, err := os.Lstat(args[0]); withoutLeader && err == nil {
+				return fmt.Errorf("the node has no leader, so its state may be older than %s; name a file that does not exist", args[0])
+			}
 			size, err := replaceFile(args[0], resp.Body)
 			if err != nil {
 				return fmt.Errorf("the backup is not complete, and was removed: %w", err)
 			}
 			if withoutLeader {
-				c.warn("This is the state of one node. It lacks the writes that have not reached that node.")
+				c.warn("The node has no leader. The backup lacks the writes that have not reached it.")
 			}
 			if c.json {
 				return c.printJSON(map[string]any{"file": args[0], "bytes": size})
@@ -57,8 +54,6 @@ writes, so give it a file of its own.`,
 			return c.say("%s has %d bytes", args[0], size)
 		},
 	}
-	cmd.Flags().BoolVar(&withoutLeader, "without-leader", false, "save what one node has; it may lack the newest writes")
-	return cmd
 }
 
 // replaceFile writes a file that only this user can read. If that fails, the earlier file stays.

@@ -49,8 +49,8 @@ func TestLostMajority(t *testing.T) {
 		}
 		c.Kill("web-2", "web-3")
 		file := filepath.Join(t.TempDir(), "rescued.backup")
-		wantText(t, w.want(exitFailed, "backup", file), "chronos backup --without-leader")
-		wantText(t, w.want(exitDone, "backup", file, "--without-leader"), "lacks the writes that have not reached")
+		wantText(t, w.want(exitDone, "backup", file), "lacks the writes that have not reached")
+		wantText(t, w.want(exitFailed, "backup", file), "name a file that does not exist")
 		w.want(exitDone, "backups", "verify", file)
 		wantText(t, w.want(exitFailed, "members", "remove", "web-2"), `"web-2", "web-3" do not answer`, "chronos recover")
 		wantText(t, w.want(exitDone, "recover", "--json"), `"done":`)

@@ -2,10 +2,10 @@ package operation
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io"
 	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -207,12 +207,14 @@ func TestSurvivorsWithDifferentStates(t *testing.T) {
 func TestBackupWithoutALeader(t *testing.T) {
 	atNight(t, func(n *night) {
 		t, s := n.T, n.Nodes[n.loseAllButAFollower("last")]
-		if err := s.Backup(t.Context(), io.Discard); !errors.Is(err, chronos.ErrNoLeader) || !strings.Contains(err.Error(), "--without-leader") {
-			t.Errorf("Backup: %v", err)
+		impatient, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if err := s.Backup(impatient, io.Discard); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("Backup within a second: %v", err)
 		}
 		var file bytes.Buffer
-		if err := s.BackupWith(t.Context(), &file, chronos.BackupOptions{WithoutLeader: true}); err != nil {
-			t.Fatal(err)
+		if err := s.Backup(t.Context(), &file); err != nil || len(n.log.about("writing a backup without a leader")) != 1 {
+			t.Fatalf("%v, and the log says %v", err, n.log.about("writing"))
 		}
 		wantJobs(t, s) // its own state must have only what is known to be committed
 		restored, err := rig.New(t, chronos.Options{InMemory: true, Logger: rig.Quiet})
@@ -223,7 +225,7 @@ func TestBackupWithoutALeader(t *testing.T) {
 			t.Error(err)
 		}
 		wantJobs(t, restored, "last")
-		if err := errors.Join(restored.Close(), restored.BackupWith(t.Context(), io.Discard, chronos.BackupOptions{WithoutLeader: true})); !errors.Is(err, chronos.ErrClosed) {
+		if err := errors.Join(restored.Close(), restored.Backup(t.Context(), io.Discard)); !errors.Is(err, chronos.ErrClosed) {
 			t.Errorf("after Close: %v", err)
 		}
 	})

@@ -21,6 +21,9 @@ func (c *caller) backups() {
 	for c.w.sleep(randomDuration(c.rand, c.w.profile.Length/20, c.w.profile.Length/5)) {
 		writer := &slowWriter{sleep: randomDuration(c.rand, 0, c.w.profile.Heartbeat)}
 		logged := c.call("backup", "", "", func(ctx context.Context, s *chronos.Scheduler, _ *call) (func(), error) {
+			if err := s.Sync(ctx); err != nil { // without a leader, a backup may lack acknowledged writes
+				return nil, err
+			}
 			return nil, s.Backup(ctx, writer)
 		})
 		if logged != nil && logged.acked() {
