@@ -89,7 +89,14 @@ func (n *Node) tryToRejoin() (mayComeBack bool) {
 	if n.leaving.Load() {
 		return true // it has asked for its removal
 	}
+	// Each request is a sign of life. A member that no leader can reach must fall silent, so that it loses its vote.
+	if time.Since(n.seats.rejoinedAt) < n.cfg.Cluster.lease() {
+		return true
+	}
 	err := n.askAllForSeat(n.seatRequest(joinWithoutVote), n.askForSeat)
+	if err == nil {
+		n.seats.rejoinedAt = time.Now()
+	}
 	return !errors.Is(err, ErrRemoved) && !errors.Is(err, errOlderRelease)
 }
 

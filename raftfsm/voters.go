@@ -38,10 +38,11 @@ func (c *Cluster) stableAfter() time.Duration { return c.lease() * 4 / 10 }
 
 // seatKeeper is what a node remembers about its own seat and, while it leads, about those of the others.
 type seatKeeper struct {
-	wake      chan struct{}             // makes keepSeats look at once
-	stopEnds  atomic.Pointer[time.Time] // see BeginStop; nil unless that was called
-	barred    atomic.Bool               // a leader has refused to take this node back
-	announced announcement              // only announceSeat uses it
+	wake       chan struct{}             // makes keepSeats look at once
+	stopEnds   atomic.Pointer[time.Time] // see BeginStop; nil unless that was called
+	barred     atomic.Bool               // a leader has refused to take this node back
+	announced  announcement              // only announceSeat uses it
+	rejoinedAt time.Time                 // when a leader last granted the request of tryToRejoin, which alone uses it
 
 	// Only a function that changeSeats calls uses the rest.
 	lock          chan struct{} // held while the list of members changes

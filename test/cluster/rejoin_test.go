@@ -3,10 +3,12 @@ package cluster
 import (
 	"context"
 	"errors"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -127,4 +129,35 @@ func TestRemovedEphemeralNodeDoesNotRejoinWithItsState(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A node that no leader can reach asks to rejoin, although it is a member. That must not pass for good health.
+func TestEphemeralVoterWithABlockedPortLosesItsVote(t *testing.T) {
+	rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
+		var blocked atomic.Value
+		f.Adjust = func(o *chronos.Options) {
+			ephemeral(o)
+			dial, self := o.Cluster.Dial, "addr-"+o.Node
+			o.Cluster.Dial = func(ctx context.Context, to string) (net.Conn, error) {
+				if to == blocked.Load() && to != self {
+					<-ctx.Done()
+					return nil, ctx.Err()
+				}
+				return dial(ctx, to)
+			}
+		}
+		f.Start(numbered("n", 3)...)
+		f.Start("spare")
+		bad := leaderFirst(f.Cluster, numbered("n", 3))[2]
+		time.Sleep(3 * time.Second)
+		blocked.Store("addr-" + bad)
+		f.Net.Drop("addr-" + bad)
+		time.Sleep(15 * time.Second)
+		for range 12 {
+			time.Sleep(time.Second)
+			if _, voters := f.Members(); len(voters) != 3 || slices.Contains(voters, bad) {
+				t.Fatalf("nobody reaches %s, and the voters are %v", bad, voters)
+			}
+		}
+	})
 }
