@@ -16,7 +16,8 @@ import (
 //
 // The leader writes one after each Interval in which something has changed, whether Run is running or not.
 // The last node that stops writes one more, if Close has the time. So does a node that stops without a leader,
-// unless the store has a newer one. Each is read back and verified before an old one is removed. A store that fails never stops jobs: see NodeStatus.Backup.
+// and an ephemeral one whose New ends without a leader, unless the store has a newer one. Each is read back and
+// verified before an old one is removed. A store that fails never stops jobs: see NodeStatus.Backup.
 //
 // A store belongs to one scheduler or cluster. One that finds a newer backup of another writes nothing, and
 // logs an error. docs/operations.md#automatic-backups says what can be lost, and what can run twice.
@@ -104,13 +105,33 @@ func (s *Scheduler) startBackups(ctx context.Context) error {
 		}
 	}
 	if !b.ReadOnly {
-		s.backups = backups.Start(backups.Config{
-			Store: b.Store, Interval: b.Interval, Keep: b.Keep, Logger: s.log,
-			State: s.node.Store(), Leads: s.node.IsLeader, Claim: s.claimBackup, WholeLog: s.wholeLogState,
-			Write: s.writeBackup, Busy: s.dispatcher.Rush,
-		})
+		s.backups = backups.Start(s.backupsConfig())
 	}
 	return nil
+}
+
+// backupsConfig connects the automatic backups with the scheduler.
+func (s *Scheduler) backupsConfig() backups.Config {
+	b := s.options.Backups
+	return backups.Config{
+		Store: b.Store, Interval: b.Interval, Keep: b.Keep, Logger: s.log,
+		State: s.node.Store(), Leads: s.node.IsLeader, Claim: s.claimBackup, WholeLog: s.wholeLogState,
+		Write: s.writeBackup, Busy: s.dispatcher.Rush,
+	}
+}
+
+// backUpFailedStart writes the last backup of an ephemeral node whose start has found no leader. It may be the only
+// survivor of its cluster, and its directory ends with its pod.
+func (s *Scheduler) backUpFailedStart() {
+	b, c := s.options.Backups, s.options.Cluster
+	if b == nil || b.ReadOnly || c == nil || !c.Ephemeral || s.node.Err() != nil {
+		return
+	}
+	cfg := s.backupsConfig()
+	cfg.Claim = func(context.Context, uint64, uint64) error { return ErrNoLeader }
+	ctx, cancel := s.lastBackupContext()
+	defer cancel()
+	backups.WriteOnlyLast(ctx, cfg)
 }
 
 // claimBackup commits that the backups with a ticket are of this state. It also works during Close.
@@ -158,11 +179,16 @@ func (s *Scheduler) writeLastBackup() {
 	if s.node.Err() != nil { // a node that has stopped itself may have a wrong state
 		return
 	}
-	left := s.stopTimer.CloseTimeout()
-	ctx, cancel := context.WithTimeout(context.Background(), max(left/2, left-closeReserve))
+	ctx, cancel := s.lastBackupContext()
 	defer cancel()
 	alone := s.options.Cluster == nil
 	s.backups.WriteLast(ctx, alone)
+}
+
+// lastBackupContext ends when the rest of the stop needs its time.
+func (s *Scheduler) lastBackupContext() (context.Context, context.CancelFunc) {
+	left := s.stopTimer.CloseTimeout()
+	return context.WithTimeout(context.Background(), max(left/2, left-closeReserve))
 }
 
 // othersGoOn reports whether a majority of the voters runs jobs without this node.

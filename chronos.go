@@ -228,7 +228,7 @@ func New(options Options) (*Scheduler, error) { return NewContext(context.Backgr
 
 // NewContext is New that can be interrupted while it waits for the directory or for other nodes. If ctx
 // ends first, it releases everything and returns an error that matches ctx.Err(). Once NewContext has
-// returned, ctx has no effect.
+// returned, ctx has no effect. Before it gives up, an ephemeral node without a leader writes a last backup (Backups).
 func NewContext(ctx context.Context, options Options) (*Scheduler, error) {
 	options.Probes.watch(nil, nil)
 	s, err := open(ctx, options)
@@ -250,7 +250,12 @@ func open(ctx context.Context, options Options) (*Scheduler, error) {
 	}
 	s := &Scheduler{options: options, log: options.Logger, hub: newHub(), defined: newDefinitions()}
 	s.makeParts()
-	s.node, err = raftfsm.OpenNodeContext(ctx, s.nodeConfig())
+	cfg := s.nodeConfig()
+	cfg.OnNoLeader = func(n *raftfsm.Node) {
+		s.node = n
+		s.backUpFailedStart()
+	}
+	s.node, err = raftfsm.OpenNodeContext(ctx, cfg)
 	if err != nil {
 		s.dispatcher.Close()
 		s.releasePort()
@@ -259,6 +264,9 @@ func open(ctx context.Context, options Options) (*Scheduler, error) {
 	s.agent.Open(s.node)
 	s.eventLog.Start()
 	if err := errors.Join(s.removeScratch(), s.join(ctx)); err != nil { // scratch: files of an interrupted restore
+		if s.node.Status().LeaderID == "" {
+			s.backUpFailedStart()
+		}
 		return nil, errors.Join(store.ExplainAccess(options.Dir, err), s.Close())
 	}
 	s.agent.Start()

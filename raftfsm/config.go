@@ -29,6 +29,9 @@ type Config struct {
 	// ReuseEffects lets the node reuse the Effects and their lists after OnApply has returned, which is
 	// faster. OnApply must then copy the elements that it keeps.
 	ReuseEffects bool
+	// OnNoLeader is called if a member of a cluster gives up its start without a leader, because StartTimeout has
+	// passed or the context has ended. It may read the node's state and log, to save them. Then the node closes.
+	OnNoLeader func(*Node)
 	// TrustView lets OpenNode start a new log from the state in state/ if raft.db is missing or
 	// damaged. OpenNode verifies the state first. The intact state of a single node has every
 	// acknowledged write, except those of the last second before a crash. If raft.db has only lost

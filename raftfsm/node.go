@@ -294,7 +294,12 @@ func (n *Node) electSelf() {
 // awaitReady waits until this node's state is up to date.
 func (n *Node) awaitReady() error {
 	if n.cfg.Cluster != nil {
-		return n.awaitCluster()
+		err := n.awaitCluster()
+		gaveUp := errors.Is(err, ErrNoLeader) || err != nil && errors.Is(err, n.starting.Err())
+		if gaveUp && n.cfg.OnNoLeader != nil && !n.joining && !n.hasLeader() && n.whyCannotTakePart() == nil && n.stateError.Load() == nil {
+			n.cfg.OnNoLeader(n)
+		}
+		return err
 	}
 	return n.awaitLeader()
 }

@@ -73,3 +73,11 @@ func (r *Reader) digestOf(prefix []byte) (digest uint64, err error) {
 		digest += codec.Hash(sc.Key, sc.Value)
 	}
 }
+
+// BackupClaims returns the claims of the snapshot's state, nil if it has claimed no backup.
+func (sn *Snapshot) BackupClaims() (*BackupClaims, error) {
+	if sn.err != nil {
+		return nil, sn.err
+	}
+	return sn.r.BackupClaims()
+}

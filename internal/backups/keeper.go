@@ -63,6 +63,7 @@ type Keeper struct {
 	verified    string          // the newest file that this process has read back
 	damaged     string          // the newest file that it has found damaged, and could not remove
 	unsavedFrom uint64          // the first log entry that the store may lack after WriteLast
+	logged      *store.Snapshot // the state after the whole log; only in WriteOnlyLast
 	failing     lasting.Condition
 	displaced   lasting.Condition
 	copied      lasting.Condition
@@ -211,8 +212,10 @@ func (k *Keeper) read(ctx context.Context, list lister) (v view, err error) {
 			return err
 		}
 		v.empty = restore != nil || store.NeverUsed(r.Applied())
-		v.claims, err = r.BackupClaims()
-		return err
+		if v.claims, err = r.BackupClaims(); err != nil {
+			return err
+		}
+		return v.addLoggedClaim(k.logged)
 	})
 	if err != nil || !k.isOwnSeries(v) {
 		return v, err

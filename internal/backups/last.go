@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/chronos-go/chronos/store"
@@ -18,6 +19,28 @@ func (k *Keeper) WriteLast(ctx context.Context, alone bool) {
 	if err := k.writeLast(ctx, alone); err != nil && !(errors.Is(err, ErrOtherWriter) && k.displaced.Holds()) {
 		k.Logger.Warn("chronos: cannot complete a last backup while stopping", "error", err)
 	}
+}
+
+// WriteOnlyLast is WriteLast for a cluster node that has not completed its start, and so has no Keeper.
+func WriteOnlyLast(ctx context.Context, cfg Config) {
+	k := &Keeper{Config: cfg, written: map[string]bool{}, logged: cfg.WholeLog(ctx)}
+	defer k.logged.Release()
+	k.WriteLast(ctx, false)
+}
+
+// addLoggedClaim takes the claim of the newest file from the log, if the state lacks it. After a kill, the state can
+// be far behind, and stays so without a leader. The file proves that this claim was committed; later ones may not be.
+func (v *view) addLoggedClaim(logged *store.Snapshot) error {
+	if logged == nil || len(v.claimed) == 0 || v.ownsNewest() {
+		return nil
+	}
+	claims, err := logged.BackupClaims()
+	if i := slices.Index(claims.GetTickets(), v.claimed[0].ticket); i >= 0 {
+		v.claims = &store.BackupClaims{
+			Number: v.claimed[0].number, Tickets: claims.Tickets[:i+1], Inherited: claims.Inherited, RestoredAt: claims.RestoredAt,
+		}
+	}
+	return err
 }
 
 func (k *Keeper) writeLast(ctx context.Context, alone bool) error {
