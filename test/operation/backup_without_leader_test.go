@@ -92,6 +92,7 @@ func (n *night) wantRestored(jobs ...string) {
 // loseAllButAFollower puts a job, and ends the other nodes before the survivor has applied it.
 func (n *night) loseAllButAFollower(job string) (survivor string) {
 	n.T.Helper()
+	time.Sleep(1100 * time.Millisecond) // an entry of the start could follow the write, and tell of its commit
 	leader, survivor := n.Leader(), n.Follower()
 	n.Net.Isolate("addr-" + n.but(leader, survivor)[0]) // or the entry could reach the survivor after its commit
 	n.put(leader, job)
