@@ -116,6 +116,9 @@ func (r *definingRun) removes(stored Job, all roster.All) bool {
 // hasStateToLose reports whether a job would do harm if it were removed and defined again: it would run although it is
 // paused or has had its runs, be refused because its schedule has ended, or have lost its items.
 func hasStateToLose(j Job) bool {
+	if j.State.Retiring { // this node has to watch it, too: the one that has retired it may go
+		return false
+	}
 	if j.Schedule.IsZero() {
 		return j.State.Paused || j.State.Unfinished > 0
 	}

@@ -577,3 +577,23 @@ func TestProcessThatOnlyTriggersLosesItsLease(t *testing.T) {
 		wantStored(f.Cluster, "with it", "mail", "shared", "sms")
 	})
 }
+
+// A run of the job waits for a node, so the job is only retired. Then the node goes that would remove it.
+func TestAnotherNodeFinishesARemoval(t *testing.T) {
+	t.Parallel()
+	inDeployment(t, func(t *testing.T, f *rig.Fleet) {
+		f.Replicas = 1
+		code{"shared"}.deploy(f.Cluster, "a")
+		f.Open("n")
+		f.Nodes["n"].Func("tick", chronos.Every(time.Second), nothing)
+		f.Run("n")
+		time.Sleep(2 * time.Second)
+		f.Crash("n")
+		time.Sleep(goneAfter)
+		code{"shared"}.deploy(f.Cluster, "b")
+		f.Stop("a")
+		wantStored(f.Cluster, "when the first node has gone", "shared", "tick/retiring")
+		time.Sleep(130 * time.Second)
+		wantStored(f.Cluster, "two minutes later", "shared")
+	})
+}
