@@ -261,6 +261,10 @@ func (s *Scheduler) RemoveMember(ctx context.Context, node string) error {
 	if s.options.Cluster == nil {
 		return invalid("node", "is no member: this scheduler has no cluster (Options.Cluster)")
 	}
+	actor, err := actorOf(ctx)
+	if err != nil {
+		return err
+	}
 	members, votes := s.node.HasVoteByMember(), 0
 	for _, voter := range members {
 		if voter {
@@ -269,20 +273,16 @@ func (s *Scheduler) RemoveMember(ctx context.Context, node string) error {
 	}
 	voter, ok := members[node]
 	if !ok {
-		return s.barNonMember(ctx, node)
+		return s.barNonMember(ctx, node, actor)
 	}
 	if voter && votes == 1 {
 		return invalid("node", "%q is the last one that votes; first start other nodes, and wait until they have votes", node)
-	}
-	actor, err := actorOf(ctx)
-	if err != nil {
-		return err
 	}
 	if err := s.node.CheckRemoval(ctx, node); err != nil {
 		return translateRefusal(err)
 	}
 	if err := s.node.Remove(ctx, node); err != nil {
-		return translate(err)
+		return translateRefusal(err)
 	}
 	s.log.Info("chronos: removed a member on request", "node", node, "actor", actor)
 	return nil
@@ -290,7 +290,7 @@ func (s *Scheduler) RemoveMember(ctx context.Context, node string) error {
 
 // barNonMember answers RemoveMember for a node that is no member. It may be an ephemeral one that is cut off, and
 // would rejoin.
-func (s *Scheduler) barNonMember(ctx context.Context, node string) error {
+func (s *Scheduler) barNonMember(ctx context.Context, node, actor string) error {
 	notFound := fmt.Errorf("%w: node %q is not a member", ErrNotFound, node)
 	if checkID("node", node) != nil {
 		return notFound
@@ -298,6 +298,7 @@ func (s *Scheduler) barNonMember(ctx context.Context, node string) error {
 	if err := s.node.Remove(ctx, node); err != nil {
 		return fmt.Errorf("%w; if it was one, it may still rejoin (%v)", notFound, err)
 	}
+	s.log.Info("chronos: barred a node from rejoining on request", "node", node, "actor", actor)
 	return fmt.Errorf("%w; if it was one, it cannot rejoin with its directory", notFound)
 }
 

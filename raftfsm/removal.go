@@ -135,7 +135,8 @@ func (n *Node) removedError() error {
 
 // Remove removes a node from the cluster permanently: it cannot come back with its state, also if it is no member
 // at the moment. Its attempts are recovered when its lease expires, or at once if it is down already. While there is
-// no leader, Remove tries again for Config.LeaderTimeout, unless ctx ends or the node closes.
+// no leader, Remove tries again for Config.LeaderTimeout, unless ctx ends or the node closes. The error is ErrRefused
+// if the voters that would remain have no majority that answers.
 func (n *Node) Remove(ctx context.Context, node string) error {
 	began := time.Now()
 	for wait := retryMin; ; wait = min(2*wait, retryMax) {
@@ -153,6 +154,14 @@ func (n *Node) Remove(ctx context.Context, node string) error {
 	}
 }
 
+// barAndRemove removes a node for good, on the leader. The caller holds the lock of the seats.
+func (n *Node) barAndRemove(node string) error {
+	if err := n.writeBarred(storage.BarredOf(n.configuration()).With(node)); err != nil {
+		return err
+	}
+	return n.removeLocked(node)
+}
+
 // removeOnce removes a member if this node leads, and asks the leader otherwise. A leader cannot
 // remove itself: it transfers leadership and returns ErrNoLeader, so that the caller tries again.
 func (n *Node) removeOnce(ctx context.Context, node string) error {
@@ -161,10 +170,13 @@ func (n *Node) removeOnce(ctx context.Context, node string) error {
 			return errors.Join(ErrNoLeader, n.TransferLeadership())
 		}
 		return n.changeSeats(func() error {
-			if err := n.writeBarred(storage.BarredOf(n.configuration()).With(node)); err != nil {
-				return err
+			// Another removal may have come first. The wait is short, because all changes of the members wait with it.
+			if n.HasVoteByMember()[node] {
+				if err := n.checkRemoval(ctx, node, n.cfg.Cluster.askTimeout()); err != nil {
+					return err
+				}
 			}
-			return n.removeLocked(node)
+			return n.barAndRemove(node)
 		})
 	}
 	_, leader := n.raft.LeaderWithID()
@@ -180,7 +192,7 @@ func (n *Node) removeOnce(ctx context.Context, node string) error {
 	case f.code == replyDone:
 		return nil
 	case f.code == replyRefused:
-		return errors.New(string(f.body))
+		return refusal(f.body)
 	case len(f.body) > 0: // the leader has tried, and says why it failed
 		return fmt.Errorf("%w: node %q answered: %s", ErrNoLeader, leader, f.body)
 	}

@@ -182,11 +182,14 @@ func (srv *rpcServer) changeMembers(from string, f frame) (code byte, answer []b
 		if srv.node.mayHaveLease(from) {
 			return replyRefused, []byte(fmt.Sprintf("a process that is node %q is alive: give this one another name", from))
 		}
-		err = srv.node.removeOnce(context.Background(), from)
+		err = srv.node.changeSeats(func() error { return srv.node.barAndRemove(from) }) // its vote is lost already
 	case askRemove:
 		err = srv.node.removeOnce(context.Background(), string(f.body))
 	}
-	if err != nil {
+	switch {
+	case errors.Is(err, ErrRefused):
+		return replyRefused, []byte(err.Error())
+	case err != nil:
 		return replyTryAgain, []byte(err.Error())
 	}
 	return replyDone, nil

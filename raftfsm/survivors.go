@@ -135,6 +135,11 @@ func (n *Node) pause(ctx context.Context, d time.Duration) error {
 // removal could never be committed, and would stop the cluster: the error is then ErrRefused, or ErrNoLeader if the
 // majority is lost already. It waits up to Config.LeaderTimeout for voters that are silent.
 func (n *Node) CheckRemoval(ctx context.Context, member string) error {
+	return n.checkRemoval(ctx, member, n.cfg.LeaderTimeout)
+}
+
+// checkRemoval is CheckRemoval with a time for which it waits.
+func (n *Node) checkRemoval(ctx context.Context, member string, patience time.Duration) error {
 	var others []string
 	votes := n.HasVoteByMember()
 	for node, voter := range votes {
@@ -146,7 +151,7 @@ func (n *Node) CheckRemoval(ctx context.Context, member string) error {
 	if hasMajority(votes, answering, member) {
 		return nil
 	}
-	for s := range n.survey(ctx, others, n.cfg.LeaderTimeout) {
+	for s := range n.survey(ctx, others, patience) {
 		if answering[s.Node] = s.counts(); hasMajority(votes, answering, member) {
 			return nil
 		}
