@@ -203,6 +203,9 @@ func (n *Node) awaitCluster() error {
 			n.announceSeat()
 			n.tasks.Go(n.watchVoters)
 			n.tasks.Go(n.watchPorts)
+			if !n.cfg.Cluster.discovers() {
+				n.tasks.Go(n.watchFormerPeers)
+			}
 			return cmp.Or(n.whyCannotTakePart(), n.announceMember())
 		}
 		if err := cmp.Or(n.starting.Err(), n.whyCannotTakePart()); err != nil {

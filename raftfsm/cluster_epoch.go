@@ -24,9 +24,15 @@ type clusterEpoch struct {
 	raft      atomic.Pointer[raftInstance]
 
 	mu         sync.Mutex
-	met        map[string]mesh.Epoch // nodes of other epochs
+	met        map[string]meeting    // with nodes of other epochs
 	warned     map[string]mesh.Epoch // those that were logged
 	superseded error                 // set when a node of a later epoch was met
+}
+
+// meeting is the last time that a node was refused for its epoch.
+type meeting struct {
+	epoch mesh.Epoch
+	at    time.Time
 }
 
 // set stores the epoch that the node's files have. current returns it until Raft runs.
@@ -61,16 +67,18 @@ func (n *Node) foundOtherEpoch(node string, theirs mesh.Epoch) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.met == nil {
-		e.met, e.warned = map[string]mesh.Epoch{}, map[string]mesh.Epoch{}
+		e.met, e.warned = map[string]meeting{}, map[string]mesh.Epoch{}
 	}
-	if e.met[node] = theirs; n.belongsToRecovery(node, ours, theirs) {
+	if e.met[node] = (meeting{theirs, time.Now()}); n.belongsToRecovery(node, ours, theirs) {
 		return
 	}
 	message := "chronos: node belongs to another quorum recovery of the cluster; stop one of the two"
 	if peerIs == mesh.Older {
 		message = "chronos: node has files from before the quorum recovery; stop it, and start it with an empty directory"
 	} else if peerIs != mesh.Same && e.superseded == nil {
-		e.superseded = supersededError(n.cfg.ID, ours, node, theirs, peerIs)
+		if e.superseded = supersededError(n.cfg.ID, ours, node, theirs, peerIs); peerIs == mesh.Newer && !n.isOpen.Load() {
+			e.superseded = fmt.Errorf("%w; only if you wrote a %s that lists this node, give it the same file instead", e.superseded, storage.PeersFile)
+		}
 	}
 	if e.warned[node] == theirs {
 		return
@@ -86,8 +94,8 @@ func supersededError(self string, ours mesh.Epoch, node string, theirs mesh.Epoc
 		return fmt.Errorf("%w: node %q is at epoch %s and this one at %s: the cluster was recovered twice, by different lists; "+
 			"stop the nodes of one of them, and start these with empty directories", ErrLeftBehind, node, theirs, ours)
 	}
-	return fmt.Errorf("%w: node %q is at epoch %s and this one at %s; start node %q with an empty directory to join again, "+
-		"or, if it is one of the survivors, with the same %s as the others", ErrLeftBehind, node, theirs, ours, self, storage.PeersFile)
+	return fmt.Errorf("%w: node %q is at epoch %s and this one at %s; start node %q with an empty directory to join again",
+		ErrLeftBehind, node, theirs, ours, self)
 }
 
 // supersededBy returns an error if another node has shown that the cluster was recovered from a lost
@@ -106,15 +114,19 @@ func (e *clusterEpoch) isLeftBehind(node string) bool {
 	ours, _ := e.current()
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return ours.Compare(e.met[node]) == mesh.Older
+	return ours.Compare(e.met[node].epoch) == mesh.Older
 }
 
 // givenUpError is supersededBy for a node that is running. Only a later epoch counts, and only that of a node which
-// this one knows, because epochs are compared before the identities of two clusters.
+// this one knows, because epochs are compared before the identities of two clusters. It must have been met lately,
+// because a person may have ended that recovery, and kept this cluster.
 func (n *Node) givenUpError() error {
 	ours, _ := n.epoch.current()
 	n.epoch.mu.Lock()
 	refused := maps.Clone(n.epoch.warned)
+	maps.DeleteFunc(refused, func(node string, _ mesh.Epoch) bool {
+		return time.Since(n.epoch.met[node].at) > hearsayLeases*n.cfg.Cluster.lease()
+	})
 	n.epoch.mu.Unlock()
 	for node, theirs := range refused {
 		if ours.Compare(theirs) == mesh.Newer && (n.isMember(node) || slices.Contains(n.otherNodes(), node)) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/chronos-go/chronos/raftfsm/internal/formation"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
+	"github.com/chronos-go/chronos/raftfsm/mesh"
 )
 
 // discovers reports whether the node finds its peers by itself.
@@ -26,6 +27,10 @@ func (n *Node) newFinder() *formation.Finder {
 		Patience: n.cfg.StartTimeout / 2, Logger: n.log,
 		Mesh: n.mesh, Discover: c.Discover, Identity: n.clusterIdentity, Members: n.memberAddresses,
 		Advertise: c.Advertise, GuessAddr: n.mesh.GuessOwnAddr,
+		Epoch: func() mesh.Epoch {
+			epoch, _ := n.epoch.current()
+			return epoch
+		},
 	}
 	switch {
 	case !c.discovers():
@@ -55,6 +60,18 @@ func (n *Node) startLooking() (stop func()) {
 	}
 }
 
+// watchFormerPeers looks for another cluster among the listed peers that are no members, until the node closes.
+// Nothing else connects to them.
+func (n *Node) watchFormerPeers() {
+	const interval = 4 * time.Second // well within the time for which the mesh remembers a stranger
+	ctx, cancel := context.WithCancel(context.Background())
+	n.tasks.Go(func() { // so that Close does not wait for the connections
+		<-n.closing
+		cancel()
+	})
+	n.every(interval, func() { n.finder.LookForStrangers(ctx) })
+}
+
 // whileLooking calls decide while the finder runs, with a context that ends when a start that began at
 // begun has to give up.
 func (n *Node) whileLooking(begun time.Time, decide func(context.Context) error) error {
@@ -65,7 +82,7 @@ func (n *Node) whileLooking(begun time.Time, decide func(context.Context) error)
 	defer cancel()
 	err := decide(ctx)
 	if errors.Is(err, context.DeadlineExceeded) && n.starting.Err() == nil {
-		return fmt.Errorf("%w after %v: waited for a cluster, or for enough nodes to begin one (%v); %s", ErrNoLeader, n.cfg.StartTimeout, err, n.finder.Describe())
+		return fmt.Errorf("%w after %v: %v; waited for a cluster, or for enough nodes to begin one; %s", ErrNoLeader, n.cfg.StartTimeout, err, n.finder.Describe())
 	}
 	return err
 }

@@ -86,15 +86,31 @@ func (n *Node) Warnings() (list []Warning) {
 		return nil
 	}
 	w := &n.members.warnings
-	other := otherClusterWarning(w.strangers(n.mesh.Strangers()))
+	other := n.otherCluster()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, warning := range []*Warning{other, w.unreachable, w.noSpare} {
+	for _, warning := range []*Warning{other, w.unreachable, besideOtherCluster(w.noSpare, other)} {
 		if warning != nil {
 			list = append(list, *warning)
 		}
 	}
 	return list
+}
+
+// otherCluster returns the warning about the strangers that this node knows of, nil if there are none.
+func (n *Node) otherCluster() *Warning {
+	return otherClusterWarning(n.members.warnings.strangers(n.mesh.Strangers()))
+}
+
+// besideOtherCluster returns the warning about a spare voter with the advice that holds while there are two clusters.
+// Either may be nil.
+func besideOtherCluster(noSpare, other *Warning) *Warning {
+	if noSpare == nil || other == nil {
+		return noSpare
+	}
+	w := *noSpare
+	w.Advice = "start no more nodes while there are two clusters; keep one of them first, and the nodes of the other can join it"
+	return &w
 }
 
 // otherClusterWarning returns the warning about the nodes of other clusters, nil if there are none.
@@ -146,9 +162,13 @@ func noSpareWarning(live, silent []string, meant int) *Warning {
 			Advice:  "start the missing node, and check that its port is open; if it is gone for good, start a new one and run: chronos members remove " + silent[0],
 		}
 	}
+	verb := "are"
+	if voters == 1 {
+		verb = "is"
+	}
 	return &Warning{
 		Kind:    NoSpareVoter,
-		Problem: fmt.Sprintf("only %d of at least %d voters are left, so the cluster stops if it loses one more", voters, fewestThatSurvive),
+		Problem: fmt.Sprintf("only %d of at least %d voters %s left, so the cluster stops if it loses one more", voters, fewestThatSurvive, verb),
 		Advice:  "start another node; if the cluster is meant to be this small, say so in Cluster.Replicas or Cluster.Peers",
 	}
 }
@@ -178,7 +198,7 @@ func (n *Node) watchVoters() {
 			warning = nil
 			logged.End(n.log, "chronos: the cluster has a spare voter again")
 		} else {
-			logged.Warn(n.log, "chronos: the cluster cannot lose another voter", "reason", warning.Problem, "advice", warning.Advice)
+			logged.Warn(n.log, "chronos: the cluster cannot lose another voter", "reason", warning.Problem, "advice", besideOtherCluster(warning, n.otherCluster()).Advice)
 		}
 		w.update(func() { w.noSpare = warning })
 	})
@@ -203,7 +223,7 @@ func (n *Node) votersByContact() (live, silent []string, known bool) {
 // watchPorts compares this node's outlook with those of others once in each lease, until the node closes.
 func (n *Node) watchPorts() {
 	lease, w := n.cfg.Cluster.lease(), &n.members.warnings
-	var logged lasting.Condition
+	var logged, split lasting.Condition
 	var suspected *Warning // a node that has just died looks the same, so it takes two checks
 	n.every(lease, func() {
 		s := n.compareOutlooks()
@@ -225,6 +245,11 @@ func (n *Node) watchPorts() {
 			w.leaderMeans = cmp.Or(leader.VotersMeant, w.leaderMeans)
 			maps.DeleteFunc(w.hearsay, func(_ string, h hearsay) bool { return time.Since(h.at) > hearsayLeases*lease })
 		})
+		if other := n.otherCluster(); other != nil {
+			split.Error(n.log, "chronos: there are two clusters", "reason", other.Problem, "advice", other.Advice)
+		} else {
+			split.End(n.log, "chronos: the other cluster no longer answers")
+		}
 		if confirmed != nil && s.othersCanLeadBetter() {
 			// Its heartbeats would keep this node in office, while no follower can renew its lease or write.
 			if err := n.TransferLeadership(); err != nil {

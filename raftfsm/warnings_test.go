@@ -28,6 +28,12 @@ func TestWhoLacksASpareVoter(t *testing.T) {
 	}
 }
 
+func TestWarningOfTheLastVoter(t *testing.T) {
+	if w := noSpareWarning([]string{"a"}, nil, 3); !strings.HasPrefix(w.Problem, "only 1 of at least 3 voters is left") {
+		t.Error(w.Problem)
+	}
+}
+
 func TestAdvice(t *testing.T) {
 	voters := []string{"a", "b", "c"}
 	member := func(node, leader string) peerOutlook {

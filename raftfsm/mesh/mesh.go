@@ -364,7 +364,7 @@ func (m *Mesh) epoch() (Epoch, bool) {
 // reportOtherEpoch tells Config.OnEpoch that a connection failed because the two nodes belong to
 // different recoveries of the cluster.
 func (m *Mesh) reportOtherEpoch(node, addr string, theirs Epoch) {
-	m.noteStranger(node, addr)
+	m.NoteStranger(node, addr)
 	if m.cfg.OnEpoch != nil {
 		m.cfg.OnEpoch(node, theirs)
 	}

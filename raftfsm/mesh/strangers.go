@@ -22,8 +22,8 @@ const (
 // meetings says when a stranger was met.
 type meetings struct{ first, last time.Time }
 
-// noteStranger notes that a node of another cluster was refused, or has refused this one.
-func (m *Mesh) noteStranger(node, addr string) {
+// NoteStranger notes that this node has met one of another cluster.
+func (m *Mesh) NoteStranger(node, addr string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.forgetStrangersLocked()

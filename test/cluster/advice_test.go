@@ -220,7 +220,10 @@ func TestAdviceForStagingUnderTheNameOfProduction(t *testing.T) {
 		f.Open("production")
 		f.MustPut(eachSecond)
 		const advice = "give each its own DNS name or Peers, and never share a secret"
-		_ = failedStart(t, f, "staging", advice)
+		err := failedStart(t, f, "staging", advice, "!no other node", "!no answer")
+		if !strings.Contains(err.Error(), "after 15s: a node at addr-production has state, and other secrets") {
+			t.Errorf("the cause is not first: %v", err)
+		}
 		wantLogged(t, f, "production", advice)
 
 		// With the secret of production and another ID, under a name that lists only production.

@@ -47,10 +47,10 @@ func (f *Finder) othersLocked() (others []other) {
 	return slices.CompactFunc(others, func(a, b other) bool { return a.Process == b.Process })
 }
 
-// silentLocked lists the discovered addresses at which the old cluster may be, with the reason for each.
+// silentLocked lists the discovered addresses that do not answer, with the reason for each.
 func (f *Finder) silentLocked() (silent []string) {
 	for addr, p := range f.places {
-		if f.isSilentLocked(p) {
+		if f.isSilentLocked(p) && !p.hasOtherSecrets() {
 			silent = append(silent, p.describeSilence(addr))
 		}
 	}
@@ -62,11 +62,13 @@ func (f *Finder) isSilentLocked(p *place) bool {
 	return p.card == nil && f.isLatestAnswerLocked(p) && !errors.Is(p.err, mesh.ErrCluster)
 }
 
+func (p *place) hasOtherSecrets() bool { return errors.As(p.err, new(*mesh.SecretError)) }
+
 func (p *place) describeSilence(addr string) string {
 	return fmt.Sprintf("%s (%v)", addr, cmp.Or(p.err, errors.New("no answer yet")))
 }
 
-// awaitedLocked is silentLocked without the addresses that were first seen silent more than patience ago.
+// awaitedLocked lists the addresses at which the old cluster may be, except those that were first seen silent more than patience ago.
 // It notes that time for new ones.
 func (f *Finder) awaitedLocked(patience time.Duration) (awaited []string) {
 	for addr, p := range f.places {
@@ -147,6 +149,11 @@ func (f *Finder) Describe() string {
 	var found []string
 	for _, o := range f.othersLocked() {
 		found = append(found, fmt.Sprintf("%q at %s (%s)", o.Node, o.at, o.Stage))
+	}
+	for _, addr := range slices.Sorted(maps.Keys(f.places)) {
+		if f.places[addr].hasOtherSecrets() {
+			found = append(found, fmt.Sprintf("a node at %s that has other secrets", addr))
+		}
 	}
 	text := "discovered " + cmp.Or(strings.Join(found, ", "), "no other node")
 	if silent := f.silentLocked(); len(silent) > 0 {

@@ -36,6 +36,8 @@ type Config struct {
 	GuessAddr func() string
 	// Identity returns the identity of the node's cluster, "" while it knows none.
 	Identity func() string
+	// Epoch returns the node's epoch, "" while it knows none. It may be nil.
+	Epoch func() mesh.Epoch
 	// Members returns the last known addresses of the members, and whether the node has a leader.
 	Members func() (addrs []string, hasLeader bool)
 }
@@ -139,6 +141,24 @@ func (f *Finder) Run(ctx context.Context) {
 				f.noteAnswer(addr, a.Card, err)
 			})
 		}
+	}
+}
+
+// LookForStrangers asks once, in place of Run, whether another cluster is at an address of Discover that no member has.
+func (f *Finder) LookForStrangers(ctx context.Context) {
+	addrs, _ := f.cfg.Discover(ctx) // the next call tries again
+	members, _ := f.cfg.Members()
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	for _, addr := range addrs {
+		if slices.Contains(members, addr) {
+			continue
+		}
+		asking.Go(func() {
+			if a, err := f.ask(ctx, addr, question{}); err == nil {
+				_ = f.checkCluster(a.Card, addr)
+			}
+		})
 	}
 }
 
@@ -265,7 +285,7 @@ func (f *Finder) ask(ctx context.Context, addr string, q question) (a answer, er
 // noteAnswer notes who has answered at an address, or why nobody has.
 func (f *Finder) noteAnswer(addr string, c card, err error) {
 	if err == nil {
-		err = f.cfg.Mesh.CheckIdentity(c.Node, addr, c.Identity)
+		err = f.checkCluster(c, addr)
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -293,6 +313,23 @@ func (f *Finder) noteAnswer(addr string, c card, err error) {
 	}
 }
 
+// checkCluster returns an error for the card of another cluster, and tells the mesh of such a stranger. Another
+// epoch is no error: it is by connecting that a survivor enters a recovery, or learns that it was left behind.
+func (f *Finder) checkCluster(c card, addr string) error {
+	err := f.cfg.Mesh.CheckIdentity(c.Node, addr, c.Identity)
+	if err == nil && f.epoch().Compare(c.Epoch) != mesh.Same {
+		f.cfg.Mesh.NoteStranger(c.Node, addr)
+	}
+	return err
+}
+
+func (f *Finder) epoch() mesh.Epoch {
+	if f.cfg.Epoch == nil {
+		return ""
+	}
+	return f.cfg.Epoch()
+}
+
 // reachedAt returns the address that a node names as its own, or else the one at which it has answered.
 func (c *card) reachedAt(addr string) string {
 	if c.Addr != "" && len(c.Addr) <= addrMax {
@@ -303,12 +340,12 @@ func (c *card) reachedAt(addr string) string {
 
 // card returns what this node says about itself.
 func (f *Finder) card() card {
-	identity := f.cfg.Identity()
+	identity, epoch := f.cfg.Identity(), f.epoch()
 	members, calm := f.members()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	c := card{
-		Node: f.cfg.Node, Process: f.process, Addr: f.ownAddr(), Stage: f.stage, Identity: identity,
+		Node: f.cfg.Node, Process: f.process, Addr: f.ownAddr(), Stage: f.stage, Identity: identity, Epoch: epoch,
 		Traits: f.cfg.Traits, Zone: f.cfg.Zone, Level: f.cfg.Level, Replicas: f.cfg.Replicas, Willing: f.obstacleLocked() == "",
 	}
 	if c.Identity == "" {
@@ -332,7 +369,7 @@ func (f *Finder) Answer(text []byte) ([]byte, error) {
 	if err := json.Unmarshal(text, &q); err != nil {
 		return nil, err
 	}
-	if q.From.Process != f.process && f.cfg.Mesh.CheckIdentity(q.From.Node, q.From.Addr, q.From.Identity) == nil {
+	if q.From.Process != f.process && f.checkCluster(q.From, q.From.Addr) == nil {
 		f.mu.Lock()
 		f.hearLocked(q.From.Addr, q.To) // To may be this node's own address, which its own answers lack
 		if p := f.places[q.To]; p != nil {

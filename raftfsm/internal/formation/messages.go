@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
+	"github.com/chronos-go/chronos/raftfsm/mesh"
 )
 
 // Stage is how far a node is from being a member.
@@ -29,6 +30,7 @@ type card struct {
 	Addr     string         `json:"addr"`
 	Stage    Stage          `json:"stage"`
 	Identity string         `json:"identity"`
+	Epoch    mesh.Epoch     `json:"epoch"` // "" without state, and from an older release
 	Traits   storage.Traits `json:"traits"`
 	Zone     string         `json:"zone"`
 	Level    uint32         `json:"level"`
