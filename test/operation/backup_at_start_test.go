@@ -98,7 +98,7 @@ func TestRescuedBackupGetsIntoANewCluster(t *testing.T) {
 		n.backedUp("early")
 		survivor := n.loseAllButAFollower("last")
 		var file bytes.Buffer
-		if err := n.Nodes[survivor].BackupWith(n.T.Context(), &file, chronos.BackupOptions{WithoutLeader: true}); err != nil {
+		if err := n.Nodes[survivor].Backup(n.T.Context(), &file); err != nil {
 			n.T.Fatal(err)
 		}
 		n.lose(survivor)
