@@ -460,7 +460,7 @@ func TestRecoverPledgeChecksThePlan(t *testing.T) {
 			last.Index -= missing
 			return pledgeRequest{Members: members, Last: last}
 		}
-		next := storage.RecoveredMembers(n.configuration(), "b", []string{"a", "b"})
+		next := storage.RecoveredMembers(n.configuration(), "b", storage.Position{}, []string{"a", "b"}, nil)
 		wantRefusal(t, n.pledge(t.Context(), request(next, 0)), "has a leader")
 		c.lose("b", "c")
 		wantRefusal(t, n.pledge(t.Context(), request(next, 1)), "has changed meanwhile")

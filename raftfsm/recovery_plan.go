@@ -16,7 +16,8 @@ import (
 
 // RecoveryPlan says how a cluster that has lost its majority goes on.
 type RecoveryPlan struct {
-	// Epoch is the one that the recovery begins. It depends on Leader and Survivors, and confirms the plan.
+	// Epoch is the one that the recovery begins. It confirms the plan, because it depends on the cluster, on the
+	// nodes of the plan and on the end of Leader's log.
 	Epoch     string   `json:"epoch"`
 	Leader    string   `json:"leader"` // the survivor with the most complete log
 	Survivors []string `json:"survivors"`
@@ -68,7 +69,8 @@ func planRecovery(members raft.Configuration, leader string, nodes []survivor) (
 			plan.Lost[s.Node] = lostBecause[s.Condition]
 		}
 	}
-	next := storage.RecoveredMembers(members, leader, plan.Survivors)
+	last := nodes[slices.IndexFunc(nodes, func(s survivor) bool { return s.Node == leader })].Last
+	next := storage.RecoveredMembers(members, leader, last, plan.Survivors, slices.Sorted(maps.Keys(plan.Lost)))
 	plan.Epoch = string(storage.EpochOf(next))
 	return plan, next, nil
 }

@@ -79,3 +79,28 @@ func TestPlanRecovery(t *testing.T) {
 		})
 	}
 }
+
+func TestConfirmationIsForOneLoss(t *testing.T) {
+	confirmation := func(identity, lost string, last storage.Position) string {
+		var members raft.Configuration
+		for _, node := range []string{"a", lost} {
+			members.Servers = append(members.Servers, raft.Server{ID: raft.ServerID(node), Address: storage.Seat{Node: node, Identity: identity}.Address()})
+		}
+		plan, _, err := planRecovery(members, "a", []survivor{{Node: lost, Condition: isSilent}, {Node: "a", Condition: isSound, Last: last}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return plan.Epoch
+	}
+	last := storage.Position{Term: 2, Index: 9}
+	for what, other := range map[string]string{
+		"cluster":   confirmation("other", "b", last),
+		"lost node": confirmation("id", "c", last),
+		"term":      confirmation("id", "b", storage.Position{Term: 3, Index: 9}),
+		"index":     confirmation("id", "b", storage.Position{Term: 2, Index: 10}),
+	} {
+		if other == confirmation("id", "b", last) {
+			t.Errorf("another %s has the same confirmation", what)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -58,10 +59,13 @@ func TestLostMajority(t *testing.T) {
 		w.want(exitUsage, "recover", "--dir", os.TempDir())
 
 		time.Sleep(time.Until(rig.Epoch.Add(2*time.Minute + 10*time.Second)))
+		codes := regexp.MustCompile(`1-[0-9a-f]{12}`) // each cluster has its own
+		code, shown := codes.FindString(w.want(exitDone, "recover")), codes.FindString(page.text)
 		var got strings.Builder
 		for _, line := range strings.SplitAfter(page.text, "\n") {
 			if args, typed := strings.CutPrefix(line, "$ chronos "); typed {
-				got.WriteString(line + strings.ReplaceAll(w.want(exitDone, strings.Fields(args)...), "2000-01-01 00:00", "2027-03-01 03:02"))
+				out := w.want(exitDone, strings.Fields(strings.ReplaceAll(args, shown, code))...)
+				got.WriteString(line + strings.NewReplacer("2000-01-01 00:00", "2027-03-01 03:02", code, shown).Replace(out))
 			}
 		}
 		page.compare(t, got.String())

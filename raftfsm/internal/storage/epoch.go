@@ -50,8 +50,11 @@ type listedMember struct {
 // epoch names the period that begins when a cluster is recovered with these members: "<number>-<hash
 // of names and roles>". number counts the recoveries. The hash leaves out addresses, so survivors
 // agree on it even if they list different ones.
-func (s memberList) epoch(number uint64) mesh.Epoch {
+//
+// occasion is hashed, too. It is empty for a peers file, whose survivors cannot agree on more than the list.
+func (s memberList) epoch(number uint64, occasion string) mesh.Epoch {
 	h := sha256.New()
+	fmt.Fprint(h, occasion)
 	for _, m := range s.sorted() {
 		fmt.Fprintf(h, "%s %t\n", m.Node, m.Worker)
 	}
@@ -60,8 +63,12 @@ func (s memberList) epoch(number uint64) mesh.Epoch {
 
 // configuration returns the list as a Raft configuration, in which workers do not vote. number counts
 // the cluster's recoveries from the loss of its majority, including this one.
-func (s memberList) configuration(number uint64, identity string) (conf raft.Configuration) {
-	e := s.epoch(number)
+func (s memberList) configuration(number uint64, identity string) raft.Configuration {
+	return s.configurationIn(s.epoch(number, ""), identity)
+}
+
+// configurationIn is configuration for a given epoch.
+func (s memberList) configurationIn(e mesh.Epoch, identity string) (conf raft.Configuration) {
 	for _, m := range s.sorted() {
 		suffrage := raft.Voter
 		if m.Worker {

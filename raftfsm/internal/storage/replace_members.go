@@ -42,12 +42,17 @@ func (d *Directory) LastEntry() (last Position, err error) {
 
 // RecoveredMembers returns the members with which the running survivors of a cluster begin its next epoch. Only
 // the leader votes, so that no shorter log can win. Each keeps what its seat says about it.
-func RecoveredMembers(before raft.Configuration, leader string, survivors []string) raft.Configuration {
+//
+// The epoch is the confirmation of the plan. So it also depends on the cluster, on the lost nodes and on the end of
+// the leader's log: that of another cluster or of an earlier outage does not match.
+func RecoveredMembers(before raft.Configuration, leader string, last Position, survivors, lost []string) raft.Configuration {
 	var list memberList
 	for _, node := range survivors {
 		list = append(list, listedMember{Node: node, Worker: node != leader})
 	}
-	conf := list.configuration(EpochOf(before).Number()+1, IdentityOf(before))
+	identity := IdentityOf(before)
+	occasion := fmt.Sprintf("%q %q %d %d\n", identity, lost, last.Term, last.Index)
+	conf := list.configurationIn(list.epoch(EpochOf(before).Number()+1, occasion), identity)
 	for i, s := range conf.Servers {
 		if old := slices.IndexFunc(before.Servers, func(o raft.Server) bool { return o.ID == s.ID }); old >= 0 {
 			seat := SeatOf(before.Servers[old])
