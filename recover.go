@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/chronos-go/chronos/raftfsm"
@@ -17,7 +18,8 @@ type RecoverRequest struct {
 
 // Recovery is the plan by which a cluster goes on after the loss of its majority.
 type Recovery struct {
-	// Confirmation carries out this plan, and no other: it is void once other nodes answer. It is not a secret.
+	// Confirmation carries out this plan, and no other: it is void once other nodes answer, or the cluster has
+	// gone on. It is not a secret.
 	Confirmation string
 	// Done reports whether the plan was carried out. Then Lost and NewestWrite are not set.
 	Done bool
@@ -42,8 +44,10 @@ type Recovery struct {
 //
 // Recover returns ErrConflict and changes nothing while a majority of the voters answers, if the confirmation is not
 // that of the present plan, or if a survivor runs a release without Recover. Otherwise it returns when this node has
-// caught up with the new leader, usually within ten seconds. You may repeat it with the same confirmation, also after
-// ErrUncertain, and on several nodes at once. The log names the actor (WithActor).
+// caught up with the new leader and renewed its lease, usually within ten seconds. You may repeat it with the same
+// confirmation, also after ErrUncertain, and on several nodes at once. The log names the actor (WithActor).
+//
+// From then on, the automatic backups of the recovered cluster count as newer than those that the lost nodes have left.
 func (s *Scheduler) Recover(ctx context.Context, req RecoverRequest) (Recovery, error) {
 	if err := s.begin(ctx); err != nil {
 		return Recovery{}, err
@@ -64,10 +68,46 @@ func (s *Scheduler) Recover(ctx context.Context, req RecoverRequest) (Recovery, 
 	if err != nil {
 		return Recovery{}, translateRefusal(err)
 	}
+	if req.Confirmation != "" {
+		s.awaitLease(ctx)
+		s.continueBackups(ctx)
+	}
 	return Recovery{
 		Confirmation: plan.Epoch, Done: req.Confirmation != "", Survivors: plan.Survivors, Leader: plan.Leader,
 		Lost: plan.Lost, NewestWrite: plan.NewestWrite,
 	}, nil
+}
+
+// awaitLease waits until this node has a lease again, and may get attempts. It gives up after the time of one lease,
+// because the recovery is done either way.
+func (s *Scheduler) awaitLease(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, s.options.Cluster.Lease)
+	defer cancel()
+	seemsSilent := func(m Member) bool { return m.Node == s.options.Node && (m.Held || m.Expired) }
+	for !s.agent.Alive() || slices.ContainsFunc(s.Status().Members, seemsSilent) {
+		select {
+		case <-time.After(leaderPause):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// continueBackups lets the automatic backups go on after a recovery, also if the lost nodes have written a newer one
+// than the survivors know. A store that fails does not fail the recovery.
+func (s *Scheduler) continueBackups(ctx context.Context) {
+	if s.backups == nil {
+		return
+	}
+	const limit = 10 * time.Second
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	name, err := s.backups.AdoptNewest(ctx, s.options.Cluster.ID)
+	if err != nil {
+		s.log.Error("chronos: cannot continue the backups after the recovery; when the store works, repeat it with the same confirmation", "error", err)
+	} else if name != "" {
+		s.log.Warn("chronos: the newest backup has writes that the recovery has lost; copy it within an hour if you need them", "name", name)
+	}
 }
 
 // translateRefusal is translate for a change of the members.

@@ -9,6 +9,7 @@
 //   - A scheduler writes only if the newest file belongs to its state. That stops a machine that comes back.
 //   - The exception is a scheduler that has used the store without a break since before the writer of that
 //     file began. That writer is then a copy, which stops when it sees the original's next file.
+//   - A recovery is a person's decision that a state goes on. That state claims the newest file of its lost nodes.
 //   - A writer removes the files of other processes only after they have had an hour to object in this way,
 //     and never within an hour after its state was restored.
 //

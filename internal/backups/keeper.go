@@ -53,6 +53,7 @@ type Keeper struct {
 	Config
 	stop context.CancelFunc
 	done sync.WaitGroup
+	wake chan struct{} // asks for a round at once
 
 	// One goroutine at a time uses these.
 	ownedSince  time.Time       // since when each look has found the store to be this state's; zero if the last has not
@@ -76,7 +77,7 @@ type Keeper struct {
 // Start returns a Keeper that works until Stop.
 func Start(cfg Config) *Keeper {
 	ctx, stop := context.WithCancel(context.Background())
-	k := &Keeper{Config: cfg, stop: stop, written: map[string]bool{}, savedAt: time.Now()}
+	k := &Keeper{Config: cfg, stop: stop, wake: make(chan struct{}, 1), written: map[string]bool{}, savedAt: time.Now()}
 	k.done.Go(func() { k.run(ctx) })
 	return k
 }
@@ -116,6 +117,7 @@ func (k *Keeper) run(ctx context.Context) {
 		k.report(err)
 		select {
 		case <-time.After(wait):
+		case <-k.wake:
 		case <-ctx.Done():
 			return
 		}
@@ -192,7 +194,8 @@ func (k *Keeper) look(ctx context.Context, list lister) (v view, err error) {
 	if k.ownedSince.IsZero() || k.ownedSince.UnixMilli() >= other.since || v.claims == nil { // the other is no copy of this one
 		k.ownedSince = time.Time{}
 		return v, fmt.Errorf("%w: it wrote %s; give each its own store, or set Backups.ReadOnly for a copy. If this one is "+
-			"the right one, stop the other and move its backups away", ErrOtherWriter, other.Name)
+			"the right one, stop the other and move its backups away. After a recovery, the other may be a node that was given up: "+
+			"move its backup away, or repeat \"chronos recover --confirm\"", ErrOtherWriter, other.Name)
 	}
 	if k.Leads() {
 		k.copied.Error(k.Logger, "chronos: a copy of this scheduler has written to its store of backups; set Backups.ReadOnly there", "name", other.Name)
@@ -200,8 +203,8 @@ func (k *Keeper) look(ctx context.Context, list lister) (v view, err error) {
 	return v, nil
 }
 
-// read lists the store, and reads the state after that, which then has the claim of each of its files.
-func (k *Keeper) read(ctx context.Context, list lister) (v view, err error) {
+// readFiles lists the store, and reads the state after that, which then has the claim of each of its files.
+func (k *Keeper) readFiles(ctx context.Context, list lister) (v view, err error) {
 	if v.files, err = list(ctx, k.Store); err != nil {
 		return v, err
 	}
@@ -217,6 +220,12 @@ func (k *Keeper) read(ctx context.Context, list lister) (v view, err error) {
 		}
 		return v.addLoggedClaim(k.logged)
 	})
+	return v, err
+}
+
+// read is readFiles that also compares the newest file with the state.
+func (k *Keeper) read(ctx context.Context, list lister) (view, error) {
+	v, err := k.readFiles(ctx, list)
 	if err != nil || !k.isOwnSeries(v) {
 		return v, err
 	}
