@@ -151,8 +151,8 @@ func (f *Finder) Describe() string {
 		found = append(found, fmt.Sprintf("%q at %s (%s)", o.Node, o.at, o.Stage))
 	}
 	for _, addr := range slices.Sorted(maps.Keys(f.places)) {
-		if f.places[addr].hasOtherSecrets() {
-			found = append(found, fmt.Sprintf("a node at %s that has other secrets", addr))
+		if p := f.places[addr]; p.hasOtherSecrets() {
+			found = append(found, fmt.Sprintf("a node at %s that has other secrets (%v)", addr, p.err))
 		}
 	}
 	text := "discovered " + cmp.Or(strings.Join(found, ", "), "no other node")
