@@ -138,8 +138,12 @@ func (n *Node) leadRecovery(ctx context.Context, req recoveryRequest) (RecoveryP
 	case err != nil || req.Epoch == "":
 		return plan, err
 	case req.Epoch != plan.Epoch:
-		return plan, refusef("the confirmation is not that of the present plan, in which %s survive; ask for the plan again",
-			quoted(plan.Survivors))
+		verb := "survive"
+		if len(plan.Survivors) == 1 {
+			verb = "survives"
+		}
+		return plan, refusef("the confirmation is not that of the present plan, in which %s %s; ask for the plan again",
+			quoted(plan.Survivors), verb)
 	}
 	pledge := pledgeRequest{Members: next, Last: self.Last}
 	for _, s := range nodes {

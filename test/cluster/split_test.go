@@ -131,3 +131,16 @@ func TestAdviceForARunningNodeThatWasLeftBehind(t *testing.T) {
 		_ = failedStart(t, f, "c", "with an empty directory to join again; only if you wrote a peers.json")
 	})
 }
+
+func TestAWrongConfirmationNamesTheOnlySurvivor(t *testing.T) {
+	t.Parallel()
+	rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
+		f.Open("a", "b", "c")
+		f.Crash("a", "b")
+		time.Sleep(3 * time.Second)
+		_, err := f.Nodes["c"].Recover(t.Context(), chronos.RecoverRequest{Confirmation: "1-000000000000"})
+		if err == nil || !strings.Contains(err.Error(), `in which "c" survives;`) {
+			t.Error(err)
+		}
+	})
+}
