@@ -211,8 +211,12 @@ func TestOneProcessGrowsAndShrinks(t *testing.T) {
 		}
 
 		wantNoStart(t, f, chronos.ErrConflict, "another node has state already", "local", "second")
-		f.Open("local", "b", "c")
-		wantSettled(t, f, 1) // the others are not stable yet
+		f.Open("local", "b")
+		time.Sleep(3 * time.Second)
+		if _, voters := f.Members(); len(voters) != 1 { // a second one would only raise the majority
+			t.Errorf("the voters are %v", voters)
+		}
+		f.Open("c")
 		time.Sleep(3 * time.Second)
 		wantSettled(t, f, 3)
 		wantNoStart(t, f, chronos.ErrConflict, "another node has state already", "second")
