@@ -98,6 +98,10 @@ func nextSeatChange(members []standing, wanted int, stableAfter time.Duration) s
 	// first. So that takes two stable members. In any other case, one more voter can only help.
 	urgent := staying < voters || voters%2 == 0
 	twoAreStable := count(members, isStable) >= 2
+	// The only voter does not wait for that: its own loss would stop the cluster meanwhile.
+	if voters == 1 && count(members, func(m standing) bool { return isSpare(m) && m.confirmed && !m.stopping }) >= 2 {
+		urgent = true
+	}
 	// An ephemeral voter gives up its vote without a successor when it closes. It does so while it drains if a
 	// kill would take the majority with it.
 	killEndsMajority := staying > 0 && staying <= voters/2

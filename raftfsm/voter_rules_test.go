@@ -195,3 +195,23 @@ func TestStoppingSpareWaitsForOneThatCatchesUp(t *testing.T) {
 		t.Errorf("without another spare: %+v", c)
 	}
 }
+
+func TestOnlyVoterSharesItsVoteWithTwoSparesAtOnce(t *testing.T) {
+	for name, c := range map[string]struct {
+		second func(*standing)
+		voters int
+	}{
+		"sound":       {func(*standing) {}, 3},
+		"behind":      {func(m *standing) { m.fit = false }, 1},
+		"unconfirmed": {func(m *standing) { m.confirmed = false }, 1},
+		"stopping":    {func(m *standing) { m.stopping = true }, 1},
+	} {
+		members := []standing{soundMember(0), soundMember(1), soundMember(2)}
+		members[0].voter, members[1].fitFor, members[2].fitFor = true, 0, 0
+		c.second(&members[2])
+		end := settle(t, members, 3, func(_, _ []standing, _ seatChange) {})
+		if got := count(end, func(m standing) bool { return m.voter }); got != c.voters {
+			t.Errorf("the second spare is %s: %d voters, want %d", name, got, c.voters)
+		}
+	}
+}
