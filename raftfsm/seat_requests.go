@@ -32,6 +32,9 @@ type seatRequest struct {
 // errOlderRelease means that a node does not know a question.
 var errOlderRelease = errors.New("the node runs an older release")
 
+// errNotGranted means that a node knows the question for a seat, but cannot grant it now.
+var errNotGranted = fmt.Errorf("%w: no leader took it in", ErrNoLeader)
+
 // seatRequest returns this node's request for a role.
 func (n *Node) seatRequest(role byte) seatRequest {
 	r := seatRequest{Role: role, Traits: n.cfg.Cluster.traits(), Zone: n.cfg.Cluster.Zone, HasState: !n.joining}
@@ -68,9 +71,9 @@ func (n *Node) askToJoin(role byte) error {
 }
 
 // askAllForSeat sends a request to all peers, because this node may not know which one leads. It returns ErrRemoved
-// if the leader refuses it for good.
+// if the leader refuses it for good, and errOlderRelease if no node that answers knows the question.
 func (n *Node) askAllForSeat(r seatRequest, ask func(context.Context, string, seatRequest) error) error {
-	failure := errors.New("no leader took it in")
+	var older, newer bool
 	askOne := func(ctx context.Context, node string) error { return ask(ctx, node, r) }
 	for _, err := range n.askEach(n.otherNodes(), n.cfg.Cluster.askTimeout(), askOne) {
 		switch {
@@ -80,10 +83,15 @@ func (n *Node) askAllForSeat(r seatRequest, ask func(context.Context, string, se
 			n.seats.barred.Store(true)
 			return err
 		case errors.Is(err, errOlderRelease):
-			failure = err
+			older = true
+		case errors.Is(err, errNotGranted):
+			newer = true
 		}
 	}
-	return fmt.Errorf("%w: %w", ErrNoLeader, failure)
+	if older && !newer {
+		return fmt.Errorf("%w: %w", ErrNoLeader, errOlderRelease)
+	}
+	return errNotGranted
 }
 
 // askForSeat sends a request to a node, and returns nil if that leads and has granted it.
@@ -95,6 +103,8 @@ func (n *Node) askForSeat(ctx context.Context, node string, r seatRequest) error
 		return errOlderRelease
 	case reply.stage() == stageNotMember:
 		return ErrRemoved
+	case err == nil && reply.code == replyTryAgain:
+		return errNotGranted
 	}
 	return cmp.Or(err, reply.unlessDone())
 }

@@ -94,3 +94,26 @@ func TestStoppingVoterIsNoBetterLeader(t *testing.T) {
 		}
 	})
 }
+
+// During a rollout, the node that refuses the question need not be the leader.
+func TestOlderFollowerEndsNoRejoin(t *testing.T) {
+	inCluster(t, "a b c", inMemory, func(t *testing.T, c *trio) {
+		a := c.nodes["a"]
+		c.lose("b")
+		c.lose("c")
+		for node, code := range map[string]byte{"b": replyRefused, "c": replyTryAgain} {
+			peer := mesh.New(mesh.Config{Cluster: "test", Node: node, Listener: c.wires.Listen("addr-" + node), Logger: a.log},
+				map[mesh.Kind]func(string, net.Conn){mesh.Commands: func(_ string, conn net.Conn) {
+					for f, err := readFrame(conn); err == nil; f, err = readFrame(conn) {
+						_, _ = conn.Write(frame{f.number, code, nil}.encode())
+					}
+				}})
+			peer.Start()
+			defer peer.Close()
+		}
+		time.Sleep(2 * time.Second)
+		if err := a.askAllForSeat(a.seatRequest(joinWithoutVote), a.askForSeat); !errors.Is(err, ErrNoLeader) || errors.Is(err, errOlderRelease) {
+			t.Error(err)
+		}
+	})
+}
