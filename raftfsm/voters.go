@@ -144,8 +144,11 @@ func (n *Node) keepSeats() {
 // adjustSeats takes all steps that nextSeatChange asks for. The caller holds the lock of the seats.
 func (n *Node) adjustSeats() error {
 	c := n.cfg.Cluster
-	hasTraits := func(s raft.Server) bool { return storage.SeatOf(s).Traits != "" }
-	for slices.ContainsFunc(n.configuration().Servers, hasTraits) {
+	needsCare := func(s raft.Server) bool {
+		seat := storage.SeatOf(s)
+		return seat.Traits != "" || seat.Zone != ""
+	}
+	for slices.ContainsFunc(n.configuration().Servers, needsCare) {
 		members := n.standings()
 		change := nextSeatChange(members, c.voters(), c.stableAfter())
 		if change.action == noAction {

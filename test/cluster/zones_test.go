@@ -96,3 +96,19 @@ func TestZoneIsChecked(t *testing.T) {
 		}
 	})
 }
+
+func TestCrowdedZoneOfFixedVoters(t *testing.T) {
+	rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
+		names := []string{"a0", "a1", "b0"}
+		f.Adjust = func(o *chronos.Options) {
+			inZones(o)
+			o.Cluster.Discover, o.Cluster.Replicas, o.Cluster.Ephemeral = nil, 0, false
+			for _, name := range names {
+				o.Cluster.Peers = append(o.Cluster.Peers, chronos.Peer{Node: name, Addr: "addr-" + name})
+			}
+		}
+		f.Start(names...)
+		time.Sleep(65 * time.Second)
+		wantLogged(t, f, f.Leader(), "one zone has most of the votes")
+	})
+}
