@@ -133,6 +133,7 @@ func (n *Node) openMesh() error {
 		Epoch: n.epoch.current, OnEpoch: n.foundOtherEpoch,
 		OnLeave: n.probeForDeadProcess, // when a node disconnects
 		Keys:    keys, Identity: n.clusterIdentity,
+		Since: n.memberSince, OnReplaced: func() { n.seats.replaced.Store(true) },
 		HasState:     func() bool { return n.finder.HasState() },
 		Route:        func(node, addr string) string { return n.finder.Route(node, addr) },
 		AnswerSurvey: func(question []byte) ([]byte, error) { return n.finder.Answer(question) },
@@ -206,7 +207,7 @@ func (n *Node) awaitCluster() error {
 			if !n.cfg.Cluster.discovers() {
 				n.tasks.Go(n.watchFormerPeers)
 			}
-			return cmp.Or(n.whyCannotTakePart(), n.announceMember())
+			return cmp.Or(n.whyCannotTakePart(), n.settleSince(), n.announceMember())
 		}
 		if err := cmp.Or(n.starting.Err(), n.whyCannotTakePart()); err != nil {
 			return err

@@ -136,6 +136,11 @@ func (n *Node) openFiles() (err error) {
 	if n.dir, err = open(cfg); err != nil {
 		return err
 	}
+	if n.cfg.Cluster != nil {
+		if err := n.loadSince(); err != nil { // before the epoch, which lets Raft's connections in
+			return errors.Join(err, n.dir.Close())
+		}
+	}
 	n.recovery.pledge.Store(n.dir.Pledge())
 	n.epoch.set(n.dir.Epoch) // which recovery from a lost majority the files belong to
 	n.upgradeTimer = newUpgradeTimer(&n.cfg)

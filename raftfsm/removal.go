@@ -17,6 +17,9 @@ import (
 // wasRemoved asks the other nodes whether the cluster has removed this one. Only nodes that reach
 // a leader can answer.
 func (n *Node) wasRemoved() bool {
+	if n.seats.replaced.Load() {
+		return true
+	}
 	return !n.joining && n.anyAnswers(stageNotMember) // with an empty log, it may not have been added yet
 }
 
@@ -30,7 +33,7 @@ func (n *Node) anyAnswers(s stage) bool {
 // that discovers its peers and was stopped on its way in, before it had a session. The leader refuses
 // one that a person has removed.
 func (n *Node) mayRejoin() bool {
-	if n.seats.barred.Load() {
+	if n.seats.barred.Load() || n.seats.replaced.Load() {
 		return false
 	}
 	if c := n.cfg.Cluster; c.Ephemeral || !c.discovers() {
@@ -60,6 +63,7 @@ func (n *Node) watchRemoval() {
 		}
 		if hasLeader := n.hasLeader(); hasLeader || n.fsm.stopped() != nil {
 			if hadLeader = time.Now(); hasLeader {
+				n.seats.replaced.Store(false) // a leader knows better than the node that has said so
 				majorityLost.End(n.log, "chronos: the cluster has a leader again")
 			}
 			continue
@@ -83,7 +87,7 @@ func (n *Node) watchRemoval() {
 // tryToRejoin asks the cluster to take back an ephemeral node, which the leader removes for its silence. It reports
 // whether that has happened or still may. It does not ask an older release, which forgets who has removed a node.
 func (n *Node) tryToRejoin() (mayComeBack bool) {
-	if !n.cfg.Cluster.Ephemeral {
+	if !n.cfg.Cluster.Ephemeral || n.seats.replaced.Load() {
 		return false
 	}
 	if n.leaving.Load() {

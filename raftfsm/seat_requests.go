@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
+	"github.com/chronos-go/chronos/raftfsm/mesh"
 )
 
 // The roles: what a node asks for.
@@ -27,6 +28,8 @@ type seatRequest struct {
 	Zone   string         `json:"zone"`
 	// HasState reports whether the node has a log from an earlier membership.
 	HasState bool `json:"has_state"`
+	// Since is for the seat of a node that is no member. For mesh.Joining, the leader chooses it.
+	Since uint64 `json:"since"`
 }
 
 // errOlderRelease means that a node does not know a question.
@@ -38,6 +41,7 @@ var errNotGranted = fmt.Errorf("%w: no leader took it in", ErrNoLeader)
 // seatRequest returns this node's request for a role.
 func (n *Node) seatRequest(role byte) seatRequest {
 	r := seatRequest{Role: role, Traits: n.cfg.Cluster.traits(), Zone: n.cfg.Cluster.Zone, HasState: !n.joining}
+	r.Since, _ = n.memberSince(n.id)
 	if n.isStopping() {
 		r.Traits += storage.Stopping
 	}
@@ -196,6 +200,9 @@ func (n *Node) admit(node string, r seatRequest) error {
 		if !member {
 			if err := n.checkReturn(node, r.HasState); err != nil {
 				return err
+			}
+			if seat.Since = r.Since; r.Since == mesh.Joining {
+				seat.Since = n.raft.CommitIndex()
 			}
 		}
 		suffrage := raft.Nonvoter

@@ -41,6 +41,8 @@ type seatKeeper struct {
 	wake       chan struct{}             // makes keepSeats look at once
 	stopEnds   atomic.Pointer[time.Time] // see BeginStop; nil unless that was called
 	barred     atomic.Bool               // a leader has refused to take this node back
+	replaced   atomic.Bool               // a node knows a later member with this one's name
+	since      atomic.Pointer[uint64]    // see memberSince
 	announced  announcement              // only announceSeat uses it
 	rejoinedAt time.Time                 // when a leader last granted the request of tryToRejoin, which alone uses it
 
@@ -127,6 +129,7 @@ func (n *Node) keepSeats() {
 		case <-n.closing:
 			return
 		}
+		n.mesh.DropReplaced(storage.SinceOf(n.configuration()))
 		if pending := !n.leaving.Load() && n.announceSeat(); pending {
 			timer.Reset(retry)
 			retry = min(2*retry, every)

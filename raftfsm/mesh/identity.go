@@ -32,7 +32,7 @@ func (m *Mesh) identity() string {
 
 // compareIdentities sends this node's identity, reads that of the other node, and refuses another one.
 func (m *Mesh) compareIdentities(conn net.Conn, node, addr string) error {
-	ours, err := encodeFrame(byte(welcome), m.identity())
+	ours, err := encodeFrame(byte(welcome), m.withNumbers(node, m.identity())...)
 	if err != nil {
 		return err
 	}
@@ -48,7 +48,10 @@ func (m *Mesh) compareIdentities(conn net.Conn, node, addr string) error {
 	if readErr != nil {
 		return readErr
 	}
-	return m.CheckIdentity(node, addr, theirs.texts[0])
+	if err := m.CheckIdentity(node, addr, theirs.texts[0]); err != nil {
+		return err
+	}
+	return m.checkNumbers(conn, node, string(theirs.epoch)) // they are where a hello has the epoch
 }
 
 // CheckIdentity returns ErrIdentity, and logs it, if a node has another identity than this one.

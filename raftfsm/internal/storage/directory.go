@@ -86,6 +86,7 @@ type Directory struct {
 	Epoch     mesh.Epoch
 	Identity  string // of the cluster, "" if the files have none
 	Grown     bool   // the directory of a single process has become this member
+	Since     uint64 // Seat.Since of this node at the start, or mesh.Joining
 	State     *store.Store
 	Log       *LogStore
 	Snapshots raft.SnapshotStore
@@ -124,7 +125,7 @@ func Open(cfg Config) (*Directory, error) {
 	if r.membersKnown {
 		d.Epoch, d.Identity = EpochOf(r.conf), IdentityOf(r.conf)
 	}
-	d.Grown = r.grown
+	d.Grown, d.Since = r.grown, d.readSince(r.conf)
 	return d, nil
 }
 

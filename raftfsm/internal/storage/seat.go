@@ -22,6 +22,9 @@ type Seat struct {
 	Epoch    mesh.Epoch
 	Zone     string
 	Barred   Barred // as this member last wrote it while it led
+	// Since is the last entry that was committed when the member joined with an empty directory, so it is greater than
+	// that of an earlier member with its name. It is 0 for the first members, and for those of an older release.
+	Since uint64
 }
 
 // Traits are what the leader must know about a member. Each is a letter.
@@ -57,6 +60,9 @@ func (s Seat) Address() raft.ServerAddress {
 	if s.Barred.Version > 0 {
 		query.Set("barred", fmt.Sprint(s.Barred.Version, nameMark, s.Barred.names))
 	}
+	if s.Since > 0 {
+		query.Set("since", strconv.FormatUint(s.Since, 10))
+	}
 	if len(query) > 0 {
 		name += queryMark + query.Encode()
 	}
@@ -76,6 +82,9 @@ func SeatOf(server raft.Server) Seat {
 	if _, encoded, ok := strings.Cut(name, queryMark); ok {
 		query, _ := url.ParseQuery(encoded)
 		seat.Zone = query.Get("zone")
+		if since, err := strconv.ParseUint(query.Get("since"), 10, 64); err == nil {
+			seat.Since = since
+		}
 		version, names, _ := strings.Cut(query.Get("barred"), nameMark)
 		if number, err := strconv.ParseUint(version, 10, 64); err == nil && number > 0 {
 			seat.Barred = Barred{number, names}
