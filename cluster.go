@@ -108,6 +108,7 @@ type Cluster struct {
 	// Voters are removed only while the others can do without them, and at least three always
 	// remain. Of three voters, a dead one stays until another node has joined in its place. A
 	// removed node can join again with an empty directory.
+// If the leader or that Ephemeral node runs an older release, the removal is not remembered.
 	RemoveDeadAfter time.Duration
 	// FastTakeover lets the others take over the jobs of a dead node within two seconds, instead of
 	// after Lease. It applies if the node's process has died and its machine still answers:
