@@ -108,7 +108,6 @@ type Cluster struct {
 	// Voters are removed only while the others can do without them, and at least three always
 	// remain. Of three voters, a dead one stays until another node has joined in its place. A
 	// removed node can join again with an empty directory.
-// If the leader or that Ephemeral node runs an older release, the removal is not remembered.
 	RemoveDeadAfter time.Duration
 	// FastTakeover lets the others take over the jobs of a dead node within two seconds, instead of
 	// after Lease. It applies if the node's process has died and its machine still answers:
@@ -251,6 +250,7 @@ func (c *Cluster) raftCluster() *raftfsm.Cluster {
 // The removed node keeps its directory, and New refuses that directory from then on
 // (ErrConflict). That includes an Ephemeral node, also one that the leader has removed for its silence
 // already; the call then returns ErrNotFound. The node can join again with an empty directory.
+// If the leader or that Ephemeral node runs an older release, the removal is not remembered.
 //
 // RemoveMember returns ErrConflict if the voters that would remain have no majority that answers. If
 // the majority is lost already, it returns ErrNoLeader after 5 seconds: see Recover. The log names
