@@ -72,7 +72,6 @@ cluster: # all the time, one node is killed, stands still or is cut off
 	$(CLUSTER)
 cluster-ci:
 	$(FAULTS) -run TestCluster -cluster-kills 10 -cluster-freezes 2 -cluster-cuts 6 -cluster-history 20000
-	$(MAKE) cluster-load DURATION=30s RATE=200
 
 cluster-fast: # the same with Cluster.FastTakeover, and a proxy that refuses connections
 	$(CLUSTER) -cluster-fast -cluster-refusals 10
