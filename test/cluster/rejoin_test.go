@@ -118,7 +118,9 @@ func TestRemovedEphemeralNodeDoesNotRejoinWithItsState(t *testing.T) {
 				}
 				f.Stop("gone")
 				wantNoStart(t, f, chronos.ErrConflict, "empty directory", "gone")
-				wantSettled(t, f, 2)
+				if members, _ := f.Members(); strings.Join(members, " ") != "c d" {
+					t.Fatalf("members: %v", members)
+				}
 
 				if err := os.RemoveAll(filepath.Join(f.Dir, "gone")); err != nil {
 					t.Fatal(err)
