@@ -157,10 +157,7 @@ func (n *Node) CanHandOverVote(keepsRunning func(node string) bool) bool {
 // if no leader answers for longer than an election takes.
 func (n *Node) handOver(ctx context.Context, limit time.Duration) bool {
 	c := n.cfg.Cluster
-	couldTakeVote := func(s raft.Server) bool {
-		return s.Suffrage != raft.Voter && storage.SeatOf(s).Traits.Has(storage.Managed)
-	}
-	if keepsSeat := !c.Ephemeral && (c.traits() == "" || !slices.ContainsFunc(n.configuration().Servers, couldTakeVote)); keepsSeat {
+	if n.keepsSeatWhileClosed() {
 		if err := n.TransferLeadership(); err != nil {
 			n.log.Info("chronos: cannot transfer leadership; the others elect a leader", "error", err)
 		}
@@ -169,8 +166,8 @@ func (n *Node) handOver(ctx context.Context, limit time.Duration) bool {
 	began := time.Now()
 	for lastAnswer := began; n.Err() == nil && time.Since(lastAnswer) < 5*c.heartbeat(); {
 		if n.IsLeader() {
-			if isLast := n.stepDown(time.Since(began) > limit/3); isLast {
-				return false
+			if n.stepDown(time.Since(began) > limit/3) {
+				return false // nobody is left who could lead
 			}
 			lastAnswer = time.Now()
 		} else {
@@ -190,6 +187,16 @@ func (n *Node) handOver(ctx context.Context, limit time.Duration) bool {
 		}
 	}
 	return false
+}
+
+// keepsSeatWhileClosed reports whether this node stays a member as it is. It does if it comes back with its directory,
+// and no other member could take over its vote.
+func (n *Node) keepsSeatWhileClosed() bool {
+	c := n.cfg.Cluster
+	couldTakeVote := func(s raft.Server) bool {
+		return s.Suffrage != raft.Voter && storage.SeatOf(s).Traits.Has(storage.Managed)
+	}
+	return !c.Ephemeral && (c.traits() == "" || !slices.ContainsFunc(n.configuration().Servers, couldTakeVote))
 }
 
 // askLeaderToDepart asks once whether this follower may close, and returns the kind of the answer, 0 if there

@@ -130,7 +130,7 @@ func (n *Node) announceStage() error {
 	if n.dir.Identity != "" {
 		n.identity.Store(&n.dir.Identity)
 	}
-	if listsMembers := n.dir.Epoch != ""; !listsMembers {
+	if !n.dir.ListsMembers() {
 		n.finder.SetStage(formation.Joining)
 		return nil
 	}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 )
 
 // A vote takes three writes to the disk of the voter, each with two syncs. If they take longer than the election
@@ -37,8 +38,8 @@ func (n *Node) paceElections() {
 			return
 		}
 		term, hasLeader := n.raft.CurrentTerm(), n.hasLeader()
-		bystander := !n.HasVoteByMember()[n.id]                                          // such as a joining node, which leaps to the term of its cluster
-		if recovered := term>>32 != ledInTerm>>32; hasLeader || bystander || recovered { // each epoch has its own terms
+		bystander := !n.HasVoteByMember()[n.id] // such as a joining node, which leaps to the term of its cluster
+		if hasLeader || bystander || !storage.SameEpoch(term, ledInTerm) {
 			ledInTerm = term
 		}
 		failed, write := term-ledInTerm, n.logs.SettingWriteTime()

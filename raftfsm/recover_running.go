@@ -75,8 +75,7 @@ func (n *Node) Recover(ctx context.Context, epoch, actor string) (RecoveryPlan, 
 	if string(pledge.Epoch()) != epoch {
 		return RecoveryPlan{}, cmp.Or(err, refusef("the recovery with this confirmation has begun without node %q", n.id))
 	}
-	// The node that begins the epoch drops its connections, so its answer is usually lost.
-	if mayHaveBegun := err == nil || errors.Is(err, ErrUncertain) || errors.Is(err, errRecoveredAlready); !mayHaveBegun && !n.isInEpoch(epoch) {
+	if !mayHaveBegun(err) && !n.isInEpoch(epoch) {
 		return RecoveryPlan{}, err
 	}
 	plan := RecoveryPlan{Epoch: epoch}
@@ -89,6 +88,12 @@ func (n *Node) Recover(ctx context.Context, epoch, actor string) (RecoveryPlan, 
 		return RecoveryPlan{}, uncertain(fmt.Errorf("%w; see the log of node %q, and ask for the plan again", err, plan.Leader))
 	}
 	return plan, nil
+}
+
+// mayHaveBegun reports whether a recovery may be under way after this result of leadRecovery. The node that begins the
+// epoch drops its connections, so its answer is usually lost.
+func mayHaveBegun(err error) bool {
+	return err == nil || errors.Is(err, ErrUncertain) || errors.Is(err, errRecoveredAlready)
 }
 
 func (n *Node) isInEpoch(epoch string) bool {

@@ -344,7 +344,7 @@ func TestRecoverKilledAtEachStep(t *testing.T) {
 					c.stop(victim)
 					c.dirs[victim] = *left.Load()
 					opened := c.startLater(victim)
-					if undecided := victim == "a" && step == "written"; undecided {
+					if victim == "a" && step == "written" { // the recovery was not decided yet
 						if _, err := other.Recover(t.Context(), epoch, "ann"); err != nil {
 							t.Error(err)
 						}

@@ -15,9 +15,9 @@ func (n *Node) memberSince(node string) (since uint64, known bool) {
 	return 0, false
 }
 
-// loadSince takes this node's number from its directory. If that lists no members, the node has yet to join.
+// loadSince takes this node's number from its directory.
 func (n *Node) loadSince() error {
-	if listsMembers := n.dir.Epoch != ""; !listsMembers {
+	if !n.dir.ListsMembers() {
 		return n.saveSince(mesh.Joining)
 	}
 	n.seats.since.Store(&n.dir.Since)

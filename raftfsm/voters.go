@@ -130,8 +130,8 @@ func (n *Node) keepSeats() {
 			return
 		}
 		n.mesh.DropReplaced(storage.SinceOf(n.configuration()))
-		if pending := !n.leaving.Load() && n.announceSeat(); pending {
-			timer.Reset(retry)
+		if !n.leaving.Load() && n.announceSeat() {
+			timer.Reset(retry) // no leader has granted it yet
 			retry = min(2*retry, every)
 		} else {
 			timer.Reset(every)

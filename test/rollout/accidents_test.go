@@ -94,8 +94,8 @@ func TestKilledWhileDraining(t *testing.T) {
 		f.ask(startLongAttempts)
 		time.Sleep(time.Second)
 		old := slices.Clone(f.running)
-		if withSuccessors := i%2 == 0; withSuccessors {
-			f.add(3)
+		if i%2 == 0 {
+			f.add(3) // their successors
 		} else {
 			old = old[:2]
 		}

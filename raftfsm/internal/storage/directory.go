@@ -233,3 +233,6 @@ func randomID() string {
 	_, _ = rand.Read(b[:]) // never fails
 	return hex.EncodeToString(b[:])
 }
+
+// ListsMembers reports whether the files had a list of members when they were opened. If not, the node has yet to join.
+func (d *Directory) ListsMembers() bool { return d.Epoch != "" }

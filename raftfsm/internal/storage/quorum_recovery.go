@@ -169,7 +169,12 @@ func (r *recovery) removeEarlierSnapshots(snapshots []*raft.SnapshotMeta, epoch 
 
 // firstTermOf returns the first Raft term after a recovery from the loss of the majority. Each
 // recovery (epoch) gets 2^32 terms of its own, so old and new leaders never share one.
-func firstTermOf(e mesh.Epoch) uint64 { return e.Number() << 32 }
+func firstTermOf(e mesh.Epoch) uint64 { return e.Number() << termBits }
+
+const termBits = 32
+
+// SameEpoch reports whether no recovery lies between two Raft terms.
+func SameEpoch(term, other uint64) bool { return term>>termBits == other>>termBits }
 
 // raiseTerm raises Raft's stored term to at least the given one. After a recovery from a lost majority, this
 // keeps new leaders from using the same term as an old one.
