@@ -63,13 +63,13 @@ func (n *Node) startLooking() (stop func()) {
 // watchFormerPeers looks for another cluster among the listed peers that are no members, until the node closes.
 // Nothing else connects to them.
 func (n *Node) watchFormerPeers() {
-	const interval = 4 * time.Second // well within the time for which the mesh remembers a stranger
+	const interval = 4 * time.Second // well within the time for which the mesh remembers a foreigner
 	ctx, cancel := context.WithCancel(context.Background())
 	n.tasks.Go(func() { // so that Close does not wait for the connections
 		<-n.closing
 		cancel()
 	})
-	n.every(interval, func() { n.finder.LookForStrangers(ctx) })
+	n.every(interval, func() { n.finder.LookForForeigners(ctx) })
 }
 
 // whileLooking calls decide while the finder runs, with a context that ends when a start that began at

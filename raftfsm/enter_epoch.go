@@ -92,7 +92,7 @@ func (n *Node) followRecoveries() {
 		case <-n.recovery.begun:
 			if err := n.keepPledge(); err != nil && n.Err() == nil {
 				failing.Error(n.log, "chronos: cannot join the recovered cluster; retrying", "error", err)
-				_ = n.pause(context.Background(), n.cfg.Cluster.lease()) // each try may copy a snapshot
+				_ = n.sleep(context.Background(), n.cfg.Cluster.lease()) // each try may copy a snapshot
 			}
 			continue
 		case <-tick.C:

@@ -20,19 +20,19 @@ import (
 
 // outlookQuestion asks a node for its outlook.
 type outlookQuestion struct {
-	CallBack  bool            `json:"call_back"` // try to connect to the node that asks
-	Strangers []mesh.Stranger `json:"strangers"` // that it has met
+	CallBack   bool             `json:"call_back"`  // try to connect to the node that asks
+	Foreigners []mesh.Foreigner `json:"foreigners"` // that it has met
 }
 
 // outlook is what a node sees of its cluster.
 type outlook struct {
-	Running     bool            `json:"running"` // its start has ended, so its program can serve the API
-	Leader      string          `json:"leader"`
-	Voters      []string        `json:"voters"` // none if it has no state
-	VotersMeant int             `json:"voters_meant"`
-	Strangers   []mesh.Stranger `json:"strangers"`     // that it has met, or that other nodes have told it of
-	HasLease    bool            `json:"has_lease"`     // a process with the name of the node that asks renews a lease at this leader
-	CallBackErr string          `json:"call_back_err"` // why it could not connect to the node that asks
+	Running     bool             `json:"running"` // its start has ended, so its program can serve the API
+	Leader      string           `json:"leader"`
+	Voters      []string         `json:"voters"` // none if it has no state
+	VotersMeant int              `json:"voters_meant"`
+	Foreigners  []mesh.Foreigner `json:"foreigners"`    // that it has met, or that other nodes have told it of
+	HasLease    bool             `json:"has_lease"`     // a process with the name of the node that asks renews a lease at this leader
+	CallBackErr string           `json:"call_back_err"` // why it could not connect to the node that asks
 }
 
 // peerOutlook is what came of asking a node.
@@ -50,7 +50,7 @@ func (n *Node) ownOutlook() outlook {
 		return o
 	}
 	_, leader := n.raft.LeaderWithID()
-	o.Leader, o.VotersMeant, o.Strangers = string(leader), n.votersMeant(), n.members.warnings.strangers(n.mesh.Strangers())
+	o.Leader, o.VotersMeant, o.Foreigners = string(leader), n.votersMeant(), n.members.warnings.foreigners(n.mesh.Foreigners())
 	votes := n.HasVoteByMember()
 	o.Voters = slices.DeleteFunc(slices.Sorted(maps.Keys(votes)), func(node string) bool { return !votes[node] })
 	return o
@@ -67,7 +67,7 @@ func (n *Node) serveOutlook(from string, conn net.Conn) {
 	}
 	o := n.ownOutlook()
 	if n.server.leads() && n.isMember(from) {
-		n.members.warnings.hear(from, q.Strangers)
+		n.members.warnings.hear(from, q.Foreigners)
 		o.HasLease = time.Since(n.renewals.lastRenewalOfNode(from)) < n.cfg.Cluster.lease()
 	}
 	if q.CallBack {
@@ -95,7 +95,7 @@ func (n *Node) askOutlooks(nodes []string, callBack bool) []peerOutlook {
 		case <-ctx.Done():
 		}
 	}()
-	q := outlookQuestion{CallBack: callBack, Strangers: n.mesh.Strangers()}
+	q := outlookQuestion{CallBack: callBack, Foreigners: n.mesh.Foreigners()}
 	peers := make([]peerOutlook, len(nodes))
 	var asking sync.WaitGroup
 	for i, node := range nodes {

@@ -107,7 +107,7 @@ func (n *Node) awaitEpoch(ctx context.Context, epoch string) error {
 		if time.Since(began) > n.cfg.StartTimeout {
 			return fmt.Errorf("%w %v after the recovery began", ErrNoLeader, n.cfg.StartTimeout)
 		}
-		if err := cmp.Or(n.Err(), n.pause(ctx, dialPause)); err != nil {
+		if err := cmp.Or(n.Err(), n.sleep(ctx, dialPause)); err != nil {
 			return err
 		}
 	}
@@ -126,7 +126,7 @@ func (n *Node) leadRecovery(ctx context.Context, req recoveryRequest) (RecoveryP
 			others = append(others, node)
 		}
 	}
-	nodes := slices.Collect(n.survey(ctx, others, n.cfg.Cluster.silentAfter()))
+	nodes := slices.Collect(n.askSurvivors(ctx, others, n.cfg.Cluster.silentAfter()))
 	self, err := n.describeSelf()
 	if err := cmp.Or(err, ctx.Err(), n.Err()); err != nil {
 		return RecoveryPlan{}, err
@@ -206,7 +206,7 @@ func (n *Node) beginEpoch(ctx context.Context, plan RecoveryPlan, req pledgeRequ
 
 // pledge is step 2 on each survivor.
 func (n *Node) pledge(ctx context.Context, req pledgeRequest) error {
-	for s := range n.survey(ctx, req.Silent, n.cfg.Cluster.silentAfter()) {
+	for s := range n.askSurvivors(ctx, req.Silent, n.cfg.Cluster.silentAfter()) {
 		if s.Condition != isSilent && s.Condition != isEmpty && s.Condition != isLeftBehind {
 			return refusef("node %q would be given up, and answers node %q; repair the network between the nodes, or stop it", s.Node, n.id)
 		}

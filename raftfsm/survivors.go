@@ -71,9 +71,9 @@ func (srv *rpcServer) answerSurvivor() (code byte, answer []byte) {
 	return replyDone, answer
 }
 
-// survey asks other nodes at the same time whether they have survived, and yields each answer as it comes. It asks a
+// askSurvivors asks other nodes at the same time whether they have survived, and yields each answer as it comes. It asks a
 // silent one again until the time is over, because its connection may have just been dropped.
-func (n *Node) survey(ctx context.Context, nodes []string, patience time.Duration) iter.Seq[survivor] {
+func (n *Node) askSurvivors(ctx context.Context, nodes []string, patience time.Duration) iter.Seq[survivor] {
 	return func(yield func(survivor) bool) {
 		var asking sync.WaitGroup
 		defer asking.Wait()
@@ -83,7 +83,7 @@ func (n *Node) survey(ctx context.Context, nodes []string, patience time.Duratio
 		for _, node := range nodes {
 			asking.Go(func() {
 				s := n.askSurvivor(ctx, node)
-				for s.Condition == isSilent && n.pause(ctx, dialPause) == nil {
+				for s.Condition == isSilent && n.sleep(ctx, dialPause) == nil {
 					s = n.askSurvivor(ctx, node)
 				}
 				s.Node = node
@@ -119,8 +119,8 @@ func (n *Node) askSurvivor(ctx context.Context, node string) (s survivor) {
 	return s
 }
 
-// pause waits for a time. It fails if ctx ends or the node stops before.
-func (n *Node) pause(ctx context.Context, d time.Duration) error {
+// sleep waits for a time. It fails if ctx ends or the node stops before.
+func (n *Node) sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-time.After(d):
 		return nil
@@ -151,7 +151,7 @@ func (n *Node) checkRemoval(ctx context.Context, member string, patience time.Du
 	if hasMajority(votes, answering, member) {
 		return nil
 	}
-	for s := range n.survey(ctx, others, patience) {
+	for s := range n.askSurvivors(ctx, others, patience) {
 		if answering[s.Node] = s.counts(); hasMajority(votes, answering, member) {
 			return nil
 		}

@@ -49,28 +49,28 @@ type warnings struct {
 
 // hearsay is what a node has said about other clusters.
 type hearsay struct {
-	strangers []mesh.Stranger
-	at        time.Time
+	foreigners []mesh.Foreigner
+	at         time.Time
 }
 
 // hear notes which nodes of other clusters a node knows of.
-func (w *warnings) hear(node string, strangers []mesh.Stranger) {
+func (w *warnings) hear(node string, foreigners []mesh.Foreigner) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.hearsay == nil {
 		w.hearsay = map[string]hearsay{}
 	}
-	w.hearsay[node] = hearsay{strangers, time.Now()}
+	w.hearsay[node] = hearsay{foreigners, time.Now()}
 }
 
-// strangers adds what other nodes have said to the strangers that this one has met.
-func (w *warnings) strangers(met []mesh.Stranger) []mesh.Stranger {
+// foreigners adds what other nodes have said to the foreigners that this one has met.
+func (w *warnings) foreigners(met []mesh.Foreigner) []mesh.Foreigner {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, h := range w.hearsay {
-		met = append(met, h.strangers...)
+		met = append(met, h.foreigners...)
 	}
-	slices.SortFunc(met, func(a, b mesh.Stranger) int { return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.Addr, b.Addr)) })
+	slices.SortFunc(met, func(a, b mesh.Foreigner) int { return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.Addr, b.Addr)) })
 	return slices.Compact(met)
 }
 
@@ -97,9 +97,9 @@ func (n *Node) Warnings() (list []Warning) {
 	return list
 }
 
-// otherCluster returns the warning about the strangers that this node knows of, nil if there are none.
+// otherCluster returns the warning about the foreigners that this node knows of, nil if there are none.
 func (n *Node) otherCluster() *Warning {
-	return otherClusterWarning(n.members.warnings.strangers(n.mesh.Strangers()))
+	return otherClusterWarning(n.members.warnings.foreigners(n.mesh.Foreigners()))
 }
 
 // besideOtherCluster returns the warning about a spare voter with the advice that holds while there are two clusters.
@@ -114,8 +114,8 @@ func besideOtherCluster(noSpare, other *Warning) *Warning {
 }
 
 // otherClusterWarning returns the warning about the nodes of other clusters, nil if there are none.
-func otherClusterWarning(strangers []mesh.Stranger) *Warning {
-	if len(strangers) == 0 {
+func otherClusterWarning(foreigners []mesh.Foreigner) *Warning {
+	if len(foreigners) == 0 {
 		return nil
 	}
 	w := &Warning{
@@ -124,7 +124,7 @@ func otherClusterWarning(strangers []mesh.Stranger) *Warning {
 			"if it is another environment, give it a DNS name, an ID and secrets of its own",
 	}
 	var where []string
-	for _, s := range strangers {
+	for _, s := range foreigners {
 		w.Nodes, where = append(w.Nodes, s.Node), append(where, fmt.Sprintf("%q at %s", s.Node, cmp.Or(s.Addr, "an unknown address")))
 	}
 	w.Problem = "another cluster has the same ID, so jobs may run twice; its nodes include " + strings.Join(where, ", ")
@@ -238,7 +238,7 @@ func (n *Node) watchPorts() {
 		suspected = found
 		leader, _ := s.peer(s.own.Leader)
 		if leader.answered {
-			w.hear(leader.node, leader.Strangers)
+			w.hear(leader.node, leader.Foreigners)
 		}
 		w.update(func() {
 			w.unreachable, w.othersLead = confirmed, s.own.Leader == "" && s.leader() != ""

@@ -60,7 +60,7 @@ func (m *Mesh) CheckIdentity(node, addr, theirs string) error {
 	if ours == "" || theirs == "" || ours == theirs {
 		return nil
 	}
-	m.NoteStranger(node, addr)
+	m.NoteForeigner(node, addr)
 	if m.isDue(&m.identityLoggedAt, identityLogEvery) {
 		m.cfg.Logger.Error("chronos: node belongs to another cluster with the same ID; refusing it",
 			"node", node, "addr", addr, "peer_identity", theirs, "identity", ours,

@@ -77,7 +77,7 @@ type Mesh struct {
 	announced         map[string]string        // the address in the newest hello of each node in addrs
 	unidentified      []net.Conn               // connections without a complete hello, oldest first
 	inbound           inbound
-	strangers         map[Stranger]meetings
+	foreigners        map[Foreigner]meetings
 	duplicateLoggedAt time.Time         // when another process with this node's name was logged
 	secretLoggedAt    time.Time         // a node with other secrets
 	identityLoggedAt  time.Time         // a node of a cluster with another identity
@@ -93,7 +93,7 @@ func New(cfg Config, serve map[Kind]func(node string, conn net.Conn)) *Mesh {
 	m := &Mesh{
 		cfg: cfg, serve: serve, closing: make(chan struct{}), ownAddr: cfg.Peers[cfg.Node],
 		addrs: map[string]string{}, conns: map[net.Conn]struct{}{}, inbound: newInbound(), holders: map[net.Conn]holder{},
-		outbound: map[net.Conn]destination{}, announced: map[string]string{}, strangers: map[Stranger]meetings{},
+		outbound: map[net.Conn]destination{}, announced: map[string]string{}, foreigners: map[Foreigner]meetings{},
 	}
 	maps.Copy(m.addrs, cfg.Peers)
 	return m
@@ -369,7 +369,7 @@ func (m *Mesh) epoch() (Epoch, bool) {
 // reportOtherEpoch tells Config.OnEpoch that a connection failed because the two nodes belong to
 // different recoveries of the cluster.
 func (m *Mesh) reportOtherEpoch(node, addr string, theirs Epoch) {
-	m.NoteStranger(node, addr)
+	m.NoteForeigner(node, addr)
 	if m.cfg.OnEpoch != nil {
 		m.cfg.OnEpoch(node, theirs)
 	}

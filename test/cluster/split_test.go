@@ -40,8 +40,8 @@ func TestWarningOfTwoClustersAfterARecovery(t *testing.T) {
 				for _, wait := range []time.Duration{15 * time.Second, 90 * time.Second} {
 					time.Sleep(wait)
 					for name, s := range f.Nodes {
-						strangers := map[bool]string{true: strings.Join(others, " "), false: survivor}[name == survivor]
-						if warningsOf(s) != "other_cluster "+strangers+" no_spare_voter" {
+						foreigners := map[bool]string{true: strings.Join(others, " "), false: survivor}[name == survivor]
+						if warningsOf(s) != "other_cluster "+foreigners+" no_spare_voter" {
 							t.Fatalf("%s warns of %+v", name, s.Status().Warnings)
 						}
 						if advice := s.Status().Warnings[1].Advice; !strings.HasPrefix(advice, "start no more nodes") {

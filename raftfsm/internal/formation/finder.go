@@ -144,8 +144,8 @@ func (f *Finder) Run(ctx context.Context) {
 	}
 }
 
-// LookForStrangers asks once, in place of Run, whether another cluster is at an address of Discover that no member has.
-func (f *Finder) LookForStrangers(ctx context.Context) {
+// LookForForeigners asks once, in place of Run, whether another cluster is at an address of Discover that no member has.
+func (f *Finder) LookForForeigners(ctx context.Context) {
 	addrs, _ := f.cfg.Discover(ctx) // the next call tries again
 	members, _ := f.cfg.Members()
 	var asking sync.WaitGroup
@@ -313,12 +313,12 @@ func (f *Finder) noteAnswer(addr string, c card, err error) {
 	}
 }
 
-// checkCluster returns an error for the card of another cluster, and tells the mesh of such a stranger. Another
+// checkCluster returns an error for the card of another cluster, and tells the mesh of such a foreigner. Another
 // epoch is no error: it is by connecting that a survivor enters a recovery, or learns that it was left behind.
 func (f *Finder) checkCluster(c card, addr string) error {
 	err := f.cfg.Mesh.CheckIdentity(c.Node, addr, c.Identity)
 	if err == nil && f.epoch().Compare(c.Epoch) != mesh.Same {
-		f.cfg.Mesh.NoteStranger(c.Node, addr)
+		f.cfg.Mesh.NoteForeigner(c.Node, addr)
 	}
 	return err
 }

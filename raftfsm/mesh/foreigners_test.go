@@ -14,7 +14,7 @@ import (
 )
 
 // A recovery has left b behind. Both sides notice, but not at the first meeting, and not for ever.
-func TestNodeOfAnotherEpochIsAStranger(t *testing.T) {
+func TestNodeOfAnotherEpochIsAForeigner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var p pipenet.Network
 		open := func(node string, epoch Epoch) *Mesh {
@@ -37,14 +37,14 @@ func TestNodeOfAnotherEpochIsAStranger(t *testing.T) {
 			if time.Sleep(step.after); step.meet {
 				_, _ = b.Dial(t.Context(), Commands, "a")
 			}
-			if got := fmt.Sprint(a.Strangers(), b.Strangers()); got != map[bool]string{true: "[{b b}] [{a a}]", false: "[] []"}[step.want] {
+			if got := fmt.Sprint(a.Foreigners(), b.Foreigners()); got != map[bool]string{true: "[{b b}] [{a a}]", false: "[] []"}[step.want] {
 				t.Errorf("%+v: got %s", step, got)
 			}
 		}
 	})
 }
 
-func TestStrangersAreLimited(t *testing.T) {
+func TestForeignersAreLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := New(Config{Logger: slog.New(slog.DiscardHandler), Identity: func() string { return "ours" }}, nil)
 		long := strings.Repeat("x", maxText+1)
@@ -55,8 +55,8 @@ func TestStrangersAreLimited(t *testing.T) {
 			}
 			time.Sleep(5 * time.Second)
 		}
-		if got := m.Strangers(); len(got) != 32 || slices.ContainsFunc(got, func(s Stranger) bool { return s.Node == long || s.Addr == long }) {
-			t.Errorf("%d strangers: %v", len(got), got)
+		if got := m.Foreigners(); len(got) != 32 || slices.ContainsFunc(got, func(s Foreigner) bool { return s.Node == long || s.Addr == long }) {
+			t.Errorf("%d foreigners: %v", len(got), got)
 		}
 	})
 }
