@@ -253,3 +253,15 @@ func (n *Node) Addr(node string) string {
 	}
 	return n.mesh.DialAddr(node)
 }
+
+// lastReportOf returns what a leader has last told this node about a member, and when. It is nil if nothing.
+func (m *memberStatus) lastReportOf(node string) (*memberReport, time.Time) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, report := range m.report.GetNodes() {
+		if report.Node == node {
+			return report, m.reportedAt
+		}
+	}
+	return nil, time.Time{}
+}

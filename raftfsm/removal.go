@@ -1,6 +1,7 @@
 package raftfsm
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -201,4 +202,41 @@ func (n *Node) removeOnce(ctx context.Context, node string) error {
 		return fmt.Errorf("%w: node %q answered: %s", ErrNoLeader, leader, f.body)
 	}
 	return ErrNoLeader
+}
+
+// CheckRemoval returns nil if a majority of the voters that would remain without a member answers. Otherwise the
+// removal could never be committed, and would stop the cluster: the error is then ErrRefused, or ErrNoLeader if the
+// majority is lost already. It waits up to Config.LeaderTimeout for voters that are silent.
+func (n *Node) CheckRemoval(ctx context.Context, member string) error {
+	return n.checkRemoval(ctx, member, n.cfg.LeaderTimeout)
+}
+
+// checkRemoval is CheckRemoval with a time for which it waits.
+func (n *Node) checkRemoval(ctx context.Context, member string, patience time.Duration) error {
+	var others []string
+	votes := n.HasVoteByMember()
+	for node, voter := range votes {
+		if voter && node != n.id {
+			others = append(others, node)
+		}
+	}
+	answering := map[string]bool{n.id: true}
+	if hasMajority(votes, answering, member) {
+		return nil
+	}
+	for s := range n.askSurvivors(ctx, others, patience) {
+		if answering[s.Node] = s.counts(); hasMajority(votes, answering, member) {
+			return nil
+		}
+	}
+	if err := cmp.Or(ctx.Err(), n.Err()); err != nil {
+		return err
+	}
+	silent := quoted(silentVoters(votes, answering))
+	if hasMajority(votes, answering, "") {
+		return refusef("without %q, the cluster would have no majority, because of the silent voters %s; bring these back, or remove them first",
+			member, silent)
+	}
+	return fmt.Errorf("%w: a removal needs a majority, and the voters %s do not answer; bring them back, or give them up with \"chronos recover\"",
+		ErrNoLeader, silent)
 }

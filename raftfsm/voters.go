@@ -251,15 +251,3 @@ func (n *Node) isFit(node string) bool {
 	}
 	return n.Level() < Level2 || !report.Differs && time.Duration(report.Delay) < recently // below, renewals do not say
 }
-
-// lastReportOf returns what a leader has last told this node about a member, and when. It is nil if nothing.
-func (m *memberStatus) lastReportOf(node string) (*memberReport, time.Time) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, report := range m.report.GetNodes() {
-		if report.Node == node {
-			return report, m.reportedAt
-		}
-	}
-	return nil, time.Time{}
-}
