@@ -41,5 +41,5 @@ func (c *command) removeMember(cmd *cobra.Command, args []string) error {
 	if c.json {
 		return c.printJSON(map[string]any{"node": args[0], "removed": true})
 	}
-	return c.say("%s is no longer a member; stop it if it runs, and delete its directory", args[0])
+	return c.say("%s is removed from the cluster; stop it if it runs, and delete its directory", args[0])
 }

@@ -72,7 +72,7 @@ func TestLostMajority(t *testing.T) {
 
 		c.Names = []string{"web-1", "web-4", "web-5"}
 		c.Open("web-4", "web-5")
-		wantText(t, w.want(exitDone, "members", "remove", "web-4"), "web-4 is no longer a member")
+		wantText(t, w.want(exitDone, "members", "remove", "web-4"), "web-4 is removed from the cluster")
 		wantText(t, w.want(exitDone, "members", "remove", "web-5", "--json"), `"removed":`)
 		wantText(t, w.want(exitFailed, "members", "remove", "web-1"), "the last one that votes")
 	})
