@@ -14,12 +14,14 @@
 //
 // # What is on disk
 //
-//	raft.db      log and term (raft-boltdb); the truth since the last snapshot
-//	snapshots/   the two newest snapshots; the truth up to there
-//	state/       the view: the state after all of these entries
-//	quarantine/  files that a start has moved aside; that start never deletes them
-//	starts       how many starts in a row failed
-//	level.json   how long all members have known a newer feature level
+//	raft.db        log and term (raft-boltdb); the truth since the last snapshot
+//	snapshots/     the two newest snapshots; the truth up to there
+//	state/         the view: the state after all of these entries
+//	quarantine/    files that a start has moved aside; that start never deletes them
+//	starts         how many starts in a row failed
+//	level.json     how long all members have known a newer feature level
+//	member-since   tells this member from an earlier one with its name
+//	recovery.json  the recovery from a lost majority to which this node has agreed
 //
 // # Guarantees
 //

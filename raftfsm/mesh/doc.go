@@ -11,7 +11,8 @@
 // The hello also has the epoch: how often the cluster was recovered from the loss of its majority.
 // A node that a recovery has left behind is refused, whichever side connects.
 //
-// Nodes that know the random identity of their cluster compare it after the hello.
+// Nodes that know the random identity of their cluster compare it after the hello. They also refuse a
+// removed node whose name another one has taken.
 //
 // The hello does not authenticate anyone. Config.Keys do, or else Config.Listener and Config.Dial must
 // keep out everyone who may not take part, for example with mutual TLS or a private network.
