@@ -42,16 +42,22 @@ type rollCall struct {
 // callRoll finds out within limit which of some nodes are alive. Lease renewals show that only after seconds.
 func (n *Node) callRoll(nodes []string, limit time.Duration) rollCall {
 	roll := rollCall{at: time.Now(), alive: map[string]bool{}}
-	ask := func(ctx context.Context, node string) error {
-		_, _, err := n.controlClient.ask(ctx, node, askClock, nil) // every release answers that at once
-		return err
-	}
-	for node, err := range n.askEach(nodes, limit, ask) {
+	for node, err := range n.askEach(nodes, limit, n.controlClient.askIfAlive) {
 		if err == nil || time.Since(roll.at) < limit {
 			roll.alive[node] = err == nil
 		}
 	}
 	return roll
+}
+
+// askIfAlive returns nil if a node answers. It asks twice, because the first failure may only be the end of one
+// connection, as when the address of the node has just changed.
+func (client *rpcClient) askIfAlive(ctx context.Context, node string) error {
+	_, _, err := client.ask(ctx, node, askClock, nil) // every release answers that at once
+	if err != nil && ctx.Err() == nil {
+		_, _, err = client.ask(ctx, node, askClock, nil)
+	}
+	return err
 }
 
 // Answering reports which of some other nodes answer now. It takes a second if one of them is silent.
