@@ -27,6 +27,22 @@ func TestRemoveReportsTheLeadersError(t *testing.T) {
 	})
 }
 
+func TestRemoveGivesUpWithoutALeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTrio(t, "a", "b", "c")
+		c.start("a", "b", "c")
+		defer c.close()
+		c.stop("b")
+		c.stop("c")
+		time.Sleep(5 * time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if err := c.nodes["a"].Remove(ctx, "b"); !errors.Is(err, ErrNoLeader) || ctx.Err() != nil {
+			t.Errorf("got %v, want ErrNoLeader before the context ends", err)
+		}
+	})
+}
+
 func TestRemoveEndsOnAClosedNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t, "a", "b", "c")
