@@ -20,7 +20,7 @@ import (
 // verified before an old one is removed. A store that fails never stops jobs: see NodeStatus.Backup.
 //
 // A store belongs to one scheduler or cluster. One that finds a newer backup of another writes nothing, and
-// logs an error. docs/operations.md#automatic-backups says what can be lost, and what can run twice.
+// logs an error. docs/backups.md#automatic-backups says what can be lost, and what can run twice.
 type Backups struct {
 	// Store keeps the backups, for example backup.Dir. Required. They contain webhook secrets, payloads
 	// and outputs; the module backup/agestore encrypts them.

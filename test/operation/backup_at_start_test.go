@@ -92,7 +92,7 @@ func (n *night) loseOneAfter(job string) (lost string) {
 	return lost
 }
 
-// The way of docs/operations.md#restore.
+// The way of docs/backups.md#restore.
 func TestRescuedBackupGetsIntoANewCluster(t *testing.T) {
 	atNight(t, func(n *night) {
 		n.backedUp("early")
