@@ -28,12 +28,13 @@ import (
 // If ctx ends or w fails, what was written so far is not a usable backup. An error of w is
 // wrapped.
 func (s *Scheduler) Backup(ctx context.Context, w io.Writer) error {
+	head := &store.Backup{At: time.Now().UnixNano()}
 	content, err := s.stateForBackup(ctx)
 	if err != nil {
 		return err
 	}
 	defer content.Release()
-	return s.writeBackup(ctx, content, w)
+	return s.writeBackup(ctx, content, head, w)
 }
 
 // stateForBackup returns the newest state that this node can get. Release it after use.
@@ -60,16 +61,20 @@ func (s *Scheduler) wholeLogState(ctx context.Context) *store.Snapshot {
 // wholeLogLimit is how long a backup waits for the end of the log, which a full or hanging disk can hold up.
 const wholeLogLimit = 10 * time.Second
 
-// writeBackup writes a state as a backup, unless a restore has brought only a part of it.
-func (s *Scheduler) writeBackup(ctx context.Context, content *store.Snapshot, w io.Writer) error {
+// writeBackup writes a state as a backup, unless a restore has brought only a part of it. The caller sets Last in
+// the head, and At to a time before it has asked for the state.
+func (s *Scheduler) writeBackup(ctx context.Context, content *store.Snapshot, head *store.Backup, w io.Writer) error {
 	if l, err := content.Loading(); err != nil {
 		return translate(err)
 	} else if l != nil {
 		return s.errRestoring(l)
 	}
-	head := &store.Backup{LogId: s.node.Store().LogID(), Node: s.options.Node, At: time.Now().UnixNano()}
+	head.LogId, head.Node = s.node.Store().LogID(), s.options.Node
 	if c := s.options.Cluster; c != nil {
 		head.Cluster = c.ID
+		if !head.Last && s.node.Status().LeaderID == "" { // the others may have gone on since this node's newest entry
+			head.At = min(head.At, content.Applied().GetLogTime())
+		}
 	}
 	out := bufio.NewWriterSize(contextWriter{ctx, w}, backupBuffer)
 	err := content.WriteBackup(out, head)

@@ -113,6 +113,8 @@ type (
 	Backup = record.Backup
 	// BackupClaims is the record backups/claims: which automatic backups are of this state.
 	BackupClaims = record.BackupClaims
+	// Restored describes one of the restores that have led to a state.
+	Restored = record.Restored
 	// Loading is the record loading/restore, which exists while a backup is restored into this
 	// state.
 	Loading = record.Loading

@@ -28,8 +28,8 @@ type Config struct {
 	Claim func(ctx context.Context, number, ticket uint64) error
 	// WholeLog returns the state after all entries that this node has, also those that it has not applied.
 	WholeLog func(context.Context) *store.Snapshot
-	// Write writes a state as a backup.
-	Write func(context.Context, *store.Snapshot, io.Writer) error
+	// Write writes a state as a backup. The caller sets At and Last in the head.
+	Write func(ctx context.Context, content *store.Snapshot, head *store.Backup, w io.Writer) error
 	// Busy reports whether many attempts start within a time.
 	Busy func(within time.Duration) bool
 }

@@ -66,8 +66,8 @@ func (s *site) newKeeper(leads func() bool) *Keeper {
 			return nil
 		},
 		WholeLog: func(context.Context) *store.Snapshot { return s.state.Snapshot() },
-		Write: func(_ context.Context, content *store.Snapshot, w io.Writer) error {
-			return content.WriteBackup(w, &store.Backup{})
+		Write: func(_ context.Context, content *store.Snapshot, head *store.Backup, w io.Writer) error {
+			return content.WriteBackup(w, head)
 		},
 		Busy: func(time.Duration) bool { return s.call(new(int)).busy },
 	})

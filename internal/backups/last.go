@@ -74,7 +74,7 @@ func (k *Keeper) writeLast(ctx context.Context, alone bool) error {
 	}
 	if !isNewest {
 		k.Logger.Info("chronos: the newest backup is not older than the state of this node; writing no last one", "name", v.files[0].Name)
-	} else if err := k.write(ctx, f, content, func() {}); err != nil {
+	} else if err := k.write(ctx, f, content, &store.Backup{At: v.at.UnixNano()}, func() {}); err != nil {
 		return err
 	}
 	k.unsavedFrom = f.index + 1

@@ -50,14 +50,14 @@ func (k *Keeper) writeCurrent(ctx context.Context, v view) error {
 	if err != nil {
 		return err
 	}
-	return k.write(ctx, f, content, k.yield)
+	return k.write(ctx, f, content, &store.Backup{At: v.at.UnixNano()}, k.yield)
 }
 
 // write uploads a state as f, releases it, and reads the file back. Only then does it remove old backups. It
 // calls pace between two pieces of work.
-func (k *Keeper) write(ctx context.Context, f File, content *store.Snapshot, pace func()) error {
+func (k *Keeper) write(ctx context.Context, f File, content *store.Snapshot, head *store.Backup, pace func()) error {
 	began := time.Now()
-	err := put(ctx, k.Store, f.Name, func(w io.Writer) error { return k.Write(ctx, content, pacedWriter{w, pace}) })
+	err := put(ctx, k.Store, f.Name, func(w io.Writer) error { return k.Write(ctx, content, head, pacedWriter{w, pace}) })
 	if content.Release(); err != nil {
 		return err
 	}

@@ -5089,7 +5089,8 @@ type Backup struct {
 	Node          string                 `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"`       // that wrote the backup
 	Index         uint64                 `protobuf:"varint,4,opt,name=index,proto3" json:"index,omitempty"`    // newest log entry in the state
 	Term          uint64                 `protobuf:"varint,5,opt,name=term,proto3" json:"term,omitempty"`
-	At            int64                  `protobuf:"varint,6,opt,name=at,proto3" json:"at,omitempty"`
+	At            int64                  `protobuf:"varint,6,opt,name=at,proto3" json:"at,omitempty"`     // the state has all that was acknowledged before this time
+	Last          bool                   `protobuf:"varint,7,opt,name=last,proto3" json:"last,omitempty"` // of a clean stop: its scheduler has acknowledged nothing since
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5166,6 +5167,13 @@ func (x *Backup) GetAt() int64 {
 	return 0
 }
 
+func (x *Backup) GetLast() bool {
+	if x != nil {
+		return x.Last
+	}
+	return false
+}
+
 // BackupClaims is the record backups/claims: which automatic backups are of this state. Others in the
 // same store are of another scheduler. From feature level 5 on.
 type BackupClaims struct {
@@ -5236,10 +5244,12 @@ func (x *BackupClaims) GetRestoredAt() int64 {
 	return 0
 }
 
-// CarriedOn is the record backups/carried-on: the last restore that carried on. From feature level 5 on.
+// CarriedOn is the record backups/carried-on: the restores that have led to this state. It is written only while
+// a backup is prepared, and loaded as bytes, so a new field needs no feature level. From feature level 5 on.
 type CarriedOn struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	At            int64                  `protobuf:"varint,1,opt,name=at,proto3" json:"at,omitempty"`
+	At            int64                  `protobuf:"varint,1,opt,name=at,proto3" json:"at,omitempty"`            // of the last restore that carried on; 0 = none did
+	Restores      []*Restored            `protobuf:"bytes,2,rep,name=restores,proto3" json:"restores,omitempty"` // the newest ones, oldest first
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5281,6 +5291,114 @@ func (x *CarriedOn) GetAt() int64 {
 	return 0
 }
 
+func (x *CarriedOn) GetRestores() []*Restored {
+	if x != nil {
+		return x.Restores
+	}
+	return nil
+}
+
+// Restored describes one restore.
+type Restored struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	At            int64                  `protobuf:"varint,1,opt,name=at,proto3" json:"at,omitempty"`
+	BackupAt      int64                  `protobuf:"varint,2,opt,name=backup_at,json=backupAt,proto3" json:"backup_at,omitempty"` // the backup has all that was acknowledged before this time
+	Sequence      uint64                 `protobuf:"varint,3,opt,name=sequence,proto3" json:"sequence,omitempty"`                 // above all numbers in the backup, and below all later ones
+	Complete      bool                   `protobuf:"varint,4,opt,name=complete,proto3" json:"complete,omitempty"`                 // nothing was acknowledged after the backup
+	Held          bool                   `protobuf:"varint,5,opt,name=held,proto3" json:"held,omitempty"`                         // the restore has paused all jobs
+	Missed        uint64                 `protobuf:"varint,6,opt,name=missed,proto3" json:"missed,omitempty"`                     // due times and triggers that it has recorded as missed
+	Lost          uint64                 `protobuf:"varint,7,opt,name=lost,proto3" json:"lost,omitempty"`                         // executions that it has ended as lost
+	Actor         string                 `protobuf:"bytes,8,opt,name=actor,proto3" json:"actor,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Restored) Reset() {
+	*x = Restored{}
+	mi := &file_store_record_proto_msgTypes[48]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Restored) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Restored) ProtoMessage() {}
+
+func (x *Restored) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[48]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Restored.ProtoReflect.Descriptor instead.
+func (*Restored) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{48}
+}
+
+func (x *Restored) GetAt() int64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
+func (x *Restored) GetBackupAt() int64 {
+	if x != nil {
+		return x.BackupAt
+	}
+	return 0
+}
+
+func (x *Restored) GetSequence() uint64 {
+	if x != nil {
+		return x.Sequence
+	}
+	return 0
+}
+
+func (x *Restored) GetComplete() bool {
+	if x != nil {
+		return x.Complete
+	}
+	return false
+}
+
+func (x *Restored) GetHeld() bool {
+	if x != nil {
+		return x.Held
+	}
+	return false
+}
+
+func (x *Restored) GetMissed() uint64 {
+	if x != nil {
+		return x.Missed
+	}
+	return 0
+}
+
+func (x *Restored) GetLost() uint64 {
+	if x != nil {
+		return x.Lost
+	}
+	return 0
+}
+
+func (x *Restored) GetActor() string {
+	if x != nil {
+		return x.Actor
+	}
+	return ""
+}
+
 // Opaque stands for a record that is copied without a look at its fields.
 type Opaque struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5290,7 +5408,7 @@ type Opaque struct {
 
 func (x *Opaque) Reset() {
 	*x = Opaque{}
-	mi := &file_store_record_proto_msgTypes[48]
+	mi := &file_store_record_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5302,7 +5420,7 @@ func (x *Opaque) String() string {
 func (*Opaque) ProtoMessage() {}
 
 func (x *Opaque) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[48]
+	mi := &file_store_record_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5315,7 +5433,7 @@ func (x *Opaque) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Opaque.ProtoReflect.Descriptor instead.
 func (*Opaque) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{48}
+	return file_store_record_proto_rawDescGZIP(), []int{49}
 }
 
 // Loading is the record loading/restore, which exists while a backup is restored into this state.
@@ -5337,7 +5455,7 @@ type Loading struct {
 
 func (x *Loading) Reset() {
 	*x = Loading{}
-	mi := &file_store_record_proto_msgTypes[49]
+	mi := &file_store_record_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5349,7 +5467,7 @@ func (x *Loading) String() string {
 func (*Loading) ProtoMessage() {}
 
 func (x *Loading) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[49]
+	mi := &file_store_record_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5362,7 +5480,7 @@ func (x *Loading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loading.ProtoReflect.Descriptor instead.
 func (*Loading) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{49}
+	return file_store_record_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Loading) GetId() []byte {
@@ -5900,22 +6018,33 @@ const file_store_record_proto_rawDesc = "" +
 	"\tReference\x12\x1c\n" +
 	"\texecution\x18\x01 \x01(\tR\texecution\x12\x1f\n" +
 	"\vearlier_key\x18\x02 \x01(\tR\n" +
-	"earlierKey\"\x87\x01\n" +
+	"earlierKey\"\x9b\x01\n" +
 	"\x06Backup\x12\x15\n" +
 	"\x06log_id\x18\x01 \x01(\tR\x05logId\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x12\n" +
 	"\x04node\x18\x03 \x01(\tR\x04node\x12\x14\n" +
 	"\x05index\x18\x04 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04term\x18\x05 \x01(\x04R\x04term\x12\x0e\n" +
-	"\x02at\x18\x06 \x01(\x03R\x02at\"\x7f\n" +
+	"\x02at\x18\x06 \x01(\x03R\x02at\x12\x12\n" +
+	"\x04last\x18\a \x01(\bR\x04last\"\x7f\n" +
 	"\fBackupClaims\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x18\n" +
 	"\atickets\x18\x02 \x03(\x06R\atickets\x12\x1c\n" +
 	"\tinherited\x18\x03 \x01(\bR\tinherited\x12\x1f\n" +
 	"\vrestored_at\x18\x04 \x01(\x03R\n" +
-	"restoredAt\"\x1b\n" +
+	"restoredAt\"S\n" +
 	"\tCarriedOn\x12\x0e\n" +
-	"\x02at\x18\x01 \x01(\x03R\x02at\"\b\n" +
+	"\x02at\x18\x01 \x01(\x03R\x02at\x126\n" +
+	"\brestores\x18\x02 \x03(\v2\x1a.chronos.store.v1.RestoredR\brestores\"\xc5\x01\n" +
+	"\bRestored\x12\x0e\n" +
+	"\x02at\x18\x01 \x01(\x03R\x02at\x12\x1b\n" +
+	"\tbackup_at\x18\x02 \x01(\x03R\bbackupAt\x12\x1a\n" +
+	"\bsequence\x18\x03 \x01(\x04R\bsequence\x12\x1a\n" +
+	"\bcomplete\x18\x04 \x01(\bR\bcomplete\x12\x12\n" +
+	"\x04held\x18\x05 \x01(\bR\x04held\x12\x16\n" +
+	"\x06missed\x18\x06 \x01(\x04R\x06missed\x12\x12\n" +
+	"\x04lost\x18\a \x01(\x04R\x04lost\x12\x14\n" +
+	"\x05actor\x18\b \x01(\tR\x05actor\"\b\n" +
 	"\x06Opaque\"\xe4\x01\n" +
 	"\aLoading\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +
@@ -6020,7 +6149,7 @@ func file_store_record_proto_rawDescGZIP() []byte {
 }
 
 var file_store_record_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
+var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 51)
 var file_store_record_proto_goTypes = []any{
 	(Ending)(0),           // 0: chronos.store.v1.Ending
 	(Overlap)(0),          // 1: chronos.store.v1.Overlap
@@ -6079,8 +6208,9 @@ var file_store_record_proto_goTypes = []any{
 	(*Backup)(nil),        // 54: chronos.store.v1.Backup
 	(*BackupClaims)(nil),  // 55: chronos.store.v1.BackupClaims
 	(*CarriedOn)(nil),     // 56: chronos.store.v1.CarriedOn
-	(*Opaque)(nil),        // 57: chronos.store.v1.Opaque
-	(*Loading)(nil),       // 58: chronos.store.v1.Loading
+	(*Restored)(nil),      // 57: chronos.store.v1.Restored
+	(*Opaque)(nil),        // 58: chronos.store.v1.Opaque
+	(*Loading)(nil),       // 59: chronos.store.v1.Loading
 }
 var file_store_record_proto_depIdxs = []int32{
 	12, // 0: chronos.store.v1.Definition.webhook:type_name -> chronos.store.v1.Webhook
@@ -6123,11 +6253,12 @@ var file_store_record_proto_depIdxs = []int32{
 	11, // 37: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
 	48, // 38: chronos.store.v1.Session.failing:type_name -> chronos.store.v1.Failing
 	52, // 39: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
-	40, // [40:40] is the sub-list for method output_type
-	40, // [40:40] is the sub-list for method input_type
-	40, // [40:40] is the sub-list for extension type_name
-	40, // [40:40] is the sub-list for extension extendee
-	0,  // [0:40] is the sub-list for field type_name
+	57, // 40: chronos.store.v1.CarriedOn.restores:type_name -> chronos.store.v1.Restored
+	41, // [41:41] is the sub-list for method output_type
+	41, // [41:41] is the sub-list for method input_type
+	41, // [41:41] is the sub-list for extension type_name
+	41, // [41:41] is the sub-list for extension extendee
+	0,  // [0:41] is the sub-list for field type_name
 }
 
 func init() { file_store_record_proto_init() }
@@ -6141,7 +6272,7 @@ func file_store_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_store_record_proto_rawDesc), len(file_store_record_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   50,
+			NumMessages:   51,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
