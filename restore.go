@@ -57,12 +57,22 @@ type RestoreOptions struct {
 	// Executions that only one node may run (Placement.EveryNode) end, unless a member
 	// has that node's name.
 	CarryOn bool
+	// Hold restores every job paused, as PauseOptions.HoldAll does, so that nothing of the backup starts
+	// before Resume or ResumeAll. Set it for a copy of production, or to look at a restore before it goes on.
+	//
+	// The pause has no end, also for a job that was paused until a time. Its note names the restore; a job
+	// that was paused in the backup keeps its own. Edits and restarts do not end the pause. A job that the
+	// backup does not have is not paused when your program creates it.
+	Hold bool
 }
 
 // needs returns the feature level that a restore needs, whatever the backup contains.
 func (o RestoreOptions) needs() need {
-	if o.CarryOn {
+	switch {
+	case o.CarryOn:
 		return need{raftfsm.Level5, "RestoreOptions.CarryOn"}
+	case o.Hold:
+		return need{raftfsm.Level5, "RestoreOptions.Hold"}
 	}
 	return need{raftfsm.Level2, "Restore"}
 }
@@ -145,12 +155,10 @@ func (s *Scheduler) settle(ctx context.Context, b *preparedBackup, options Resto
 		return translate(fmt.Errorf("restore: nothing was changed: %w", err))
 	}
 	now := s.now()
-	missed := s.missedSinceBackup(b.scratch, now)
-	if options.CarryOn {
-		b.settled, err = raftfsm.CarryOn(ctx, b.scratch, now.UnixNano(), missed, s.isMember)
-	} else {
-		b.settled, err = raftfsm.Settle(ctx, b.scratch, now.UnixNano(), missed)
-	}
+	b.settled, err = raftfsm.PrepareRestore(ctx, b.scratch, raftfsm.Preparation{
+		Now: now.UnixNano(), DueSinceBackup: s.missedSinceBackup(b.scratch, now),
+		CarryOn: options.CarryOn, IsMember: s.isMember, Hold: options.Hold,
+	})
 	if err != nil {
 		return translate(fmt.Errorf("restore: nothing was changed: %w", err))
 	}

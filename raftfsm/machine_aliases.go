@@ -115,7 +115,14 @@ type (
 	// Passed is called for a job whose next due time is not after now. It returns the due times up
 	// to now that have no record yet, and the next one after now.
 	Passed = machine.Passed
+	// Preparation says how PrepareRestore brings a backup up to the present.
+	Preparation = machine.Preparation
 )
+
+// PrepareRestore is Settle or CarryOn, and can also pause all jobs.
+func PrepareRestore(ctx context.Context, st *store.Store, p Preparation) (Settled, error) {
+	return machine.PrepareRestore(ctx, st, p)
+}
 
 // CarryOn is Settle for a scheduler that treats the time since the backup as an outage. Only jobs that run
 // at most once lose their unfinished executions and passed due times. isMember knows that scheduler's nodes.

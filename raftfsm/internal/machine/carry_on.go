@@ -16,7 +16,7 @@ import (
 // Jobs that run at most once are prepared as by Settle: whatever they could have run since the backup may
 // have run. isMember reports whether the restoring scheduler has a node of that name.
 func CarryOn(ctx context.Context, st *store.Store, now int64, dueSinceBackup Passed, isMember func(node string) bool) (Settled, error) {
-	return settle(ctx, &restorePreparer{st: st, now: now, dueSinceBackup: dueSinceBackup, carriesOn: true, isMember: isMember})
+	return PrepareRestore(ctx, st, Preparation{Now: now, DueSinceBackup: dueSinceBackup, CarryOn: true, IsMember: isMember})
 }
 
 // beginOutage ends the sessions in a backup, and takes all attempts from their nodes.

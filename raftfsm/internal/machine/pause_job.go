@@ -103,6 +103,17 @@ func (e *entry) pauseAutomatically(job *jobState, note string) error {
 // beginPause pauses a job that is not paused. Neither due times nor waiting triggers start until it is
 // resumed, and executions that were created ahead of their time are taken back.
 func (e *entry) beginPause(job *jobState, actor, note string) error {
+	if err := e.stopSchedule(job); err != nil {
+		return err
+	}
+	if err := e.recordPause(job, actor, note); err != nil {
+		return err
+	}
+	return e.recallAhead(job)
+}
+
+// stopSchedule marks a job as paused, and takes its next due time and its next trigger out of the due index.
+func (e *entry) stopSchedule(job *jobState) error {
 	due := job.state.NextDue // the resume records skipped due times from here on
 	if err := e.clearNextDue(job); err != nil {
 		return err
@@ -111,10 +122,7 @@ func (e *entry) beginPause(job *jobState, actor, note string) error {
 		return err
 	}
 	job.state.Paused, job.state.PausedDue, job.state.PausedAt = true, due, e.now
-	if err := e.recordPause(job, actor, note); err != nil {
-		return err
-	}
-	return e.recallAhead(job)
+	return nil
 }
 
 // resume resumes the schedule of a paused job, and records the due times that have passed meanwhile

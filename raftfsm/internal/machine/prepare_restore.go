@@ -30,11 +30,21 @@ type Passed func(job string, rec *store.Job, st *store.Schedule) (span *command.
 //
 // An inconsistent backup fails with store.ErrCorrupt, because the state machine later trusts the state.
 func Settle(ctx context.Context, st *store.Store, now int64, dueSinceBackup Passed) (Settled, error) {
-	return settle(ctx, &restorePreparer{st: st, now: now, dueSinceBackup: dueSinceBackup})
+	return PrepareRestore(ctx, st, Preparation{Now: now, DueSinceBackup: dueSinceBackup})
 }
 
-// settle runs a preparer, and turns what only a damaged backup causes into store.ErrCorrupt.
-func settle(ctx context.Context, s *restorePreparer) (summary Settled, err error) {
+// Preparation says how PrepareRestore brings a backup up to the present.
+type Preparation struct {
+	Now            int64
+	DueSinceBackup Passed
+	CarryOn        bool                   // as the function CarryOn does
+	IsMember       func(node string) bool // of the scheduler that carries on
+	Hold           bool                   // pauses every job, and holds all its executions
+}
+
+// PrepareRestore is Settle with options. It turns what only a damaged backup causes into store.ErrCorrupt.
+func PrepareRestore(ctx context.Context, st *store.Store, p Preparation) (summary Settled, err error) {
+	s := &restorePreparer{st: st, now: p.Now, dueSinceBackup: p.DueSinceBackup, carriesOn: p.CarryOn, isMember: p.IsMember, holds: p.Hold}
 	// The sequence counts fencing tokens. Only damage makes it this high, and new tokens could overflow.
 	if sequence := s.st.Applied().GetSequence(); sequence > sequenceMax {
 		return summary, fmt.Errorf("%w: its newest token is %d", store.ErrCorrupt, sequence)
@@ -147,6 +157,7 @@ type restorePreparer struct {
 
 	carriesOn bool                   // see CarryOn
 	isMember  func(node string) bool // of the scheduler that carries on
+	holds     bool                   // see holdJob
 
 	tx *store.Tx
 	e  *entry
@@ -229,6 +240,11 @@ func (s *restorePreparer) prepareJob(id string) error {
 
 // completeJob saves a job whose executions and due times are ready for the restore.
 func (s *restorePreparer) completeJob(job *jobState) error {
+	if s.holds && job.exists() { // the executions of a deleted job end before they can start
+		if err := s.holdJob(job); err != nil {
+			return err
+		}
+	}
 	if err := s.e.removeIfDone(job); err != nil {
 		return err
 	}
@@ -243,6 +259,27 @@ func (s *restorePreparer) completeJob(job *jobState) error {
 		return s.commitTx()
 	}
 	return nil
+}
+
+// heldNote is the note of the pause of a job that holdJob has paused.
+const heldNote = "restored from a backup with RestoreOptions.Hold; nothing starts until the job is resumed"
+
+// holdJob pauses a job as a request with HoldAll and without an end does. A job that is paused already keeps its
+// note, so that a person can tell it from the others. The history of changes has one entry for the whole restore,
+// so this writes none.
+func (s *restorePreparer) holdJob(job *jobState) error {
+	if !job.state.Paused {
+		if err := s.e.stopSchedule(job); err != nil {
+			return err
+		}
+		job.state.PauseActor, job.state.PauseNote = s.e.cmd.Actor, heldNote
+	}
+	job.state.PauseHoldsAll = true
+	job.stopSuccessTimer()
+	if err := s.e.setPauseEnd(job, never); err != nil || job.countUnfinished() == job.state.WaitingTriggers {
+		return err
+	}
+	return s.e.recallAhead(job)
 }
 
 // checkJob refuses a job, deleted or not, whose records are incomplete.
