@@ -198,6 +198,7 @@ type Scheduler struct {
 	lingering   *agent.LingeringListener // nil without Cluster.FastTakeover
 
 	jobsOfHandlers
+	storeOfBackups
 	defined    *definitions
 	locks      ownLocks
 	revisions  revisions

@@ -7,6 +7,7 @@ import (
 
 	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/agent"
+	"github.com/chronos-go/chronos/internal/caution"
 	"github.com/chronos-go/chronos/internal/logging"
 	"github.com/chronos-go/chronos/internal/overdue"
 	"github.com/chronos-go/chronos/internal/planner"
@@ -15,10 +16,16 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
+// storeOfBackups lets Scheduler embed that type without an exported field.
+type storeOfBackups = caution.BackupStore
+
 // makeParts creates the components that work on the log. It runs before the log is opened,
 // because opening it already reports committed changes to them. s.node is still nil, so they reach it
 // through closures.
 func (s *Scheduler) makeParts() {
+	if b := s.options.Backups; b != nil {
+		caution.SetStoreOfBackups(s, b.Store)
+	}
 	s.clock.Own = s.options.hooks.Clock.Now
 	s.dueTimes = planner.DueTimes{View: s.view, Schedules: &s.schedules, Level: func() uint32 { return s.node.Level() }}
 	s.planner = planner.New(s.plannerConfig())

@@ -30,7 +30,7 @@ var aimedBodies = map[string][]string{
 	"listVersions": nil, "diffVersions": nil, "listExecutions": nil, "countExecutions": nil, "listErrorGroups": nil,
 	"cancelExecutions": nil, "redriveExecutions": nil, "getPayload": nil, "getExecution": nil, "listParents": nil, "listFollowers": nil,
 	"cancelExecution": nil, "terminateExecution": nil, "listChanges": nil, "getCluster": nil, "getSession": nil, "streamEvents": nil,
-	"getBackup": nil, "getOpenAPI": nil, "removeMember": nil,
+	"getBackup": nil, "listBackups": nil, "getOpenAPI": nil, "removeMember": nil,
 
 	"putJob": {
 		`!{"definition": {"handler": "hr/payroll"}}`,
@@ -179,7 +179,7 @@ type aimedRequest struct {
 }
 
 func concernsAllJobs(rt *route) bool {
-	return slices.Contains([]Action{ActionBackup, ActionRecover, ActionRemoveMember}, rt.action)
+	return rt.name == "listBackups" || slices.Contains([]Action{ActionBackup, ActionRecover, ActionRemoveMember}, rt.action)
 }
 
 // requestsFor returns the requests for a route: about the own job, another one and none, with each parameter and body.

@@ -34,6 +34,7 @@ const (
 	codeNoStreaming     = "no-streaming"
 	codeTimeout         = "timeout"
 	codeInternal        = "internal"
+	codeStoreFailed     = "store-failed"
 )
 
 var titles = map[string]string{
@@ -55,6 +56,7 @@ var titles = map[string]string{
 	codeNoStreaming:     "Events cannot be streamed",
 	codeTimeout:         "It took too long",
 	codeInternal:        "Something went wrong",
+	codeStoreFailed:     "The store of the backups does not work",
 }
 
 const problemDocs = "https://github.com/chronos-go/chronos/blob/main/docs/http.md#"

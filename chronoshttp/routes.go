@@ -228,6 +228,10 @@ var otherRoutes = []route{
 			"With the header " + withoutLeaderHeader + ", it has only what the answering node has received",
 	},
 	{
+		method: "GET", path: base + "/backups", action: ActionRead, name: "listBackups", status: http.StatusOK, result: storedBackupsJSON{}, run: listBackups,
+		doc: "List the automatic backups in the scheduler's store; the caller must be allowed to read all jobs",
+	},
+	{
 		method: "GET", path: base + "/openapi.json", action: ActionRead, name: "getOpenAPI", doc: "This file", status: http.StatusOK, result: map[string]any{}, run: openAPI,
 	},
 }

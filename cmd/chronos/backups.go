@@ -2,8 +2,10 @@ package main
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -16,22 +18,24 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// backupsCommand reads the files of backups.
+// backupsCommand lists and checks backups.
 func (c *command) backupsCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "backups", Short: "List and verify backups",
-		Long:    `List and verify backups. This needs no scheduler.`,
+		Long:    `List and verify backups.`,
 		Example: `  chronos backups list /mnt/backups`,
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(&cobra.Command{
-		Use: "list DIRECTORY", Short: "List the automatic backups in a directory",
-		Long: `List the automatic backups in a directory (chronos.Options.Backups). The first
-is the newest, which a new scheduler restores.`,
-		Example: `  chronos backups list /mnt/backups`,
-		Args:    needs("the directory of the backups"),
-		RunE:    c.listBackups,
+		Use: "list [DIRECTORY]", Short: "List the automatic backups",
+		Long: `List the automatic backups (chronos.Options.Backups) of the running program,
+whatever its store, or those in a directory. The first is the newest, which a
+new scheduler restores.`,
+		Example: `  chronos backups list
+  chronos backups list /mnt/backups`,
+		Args: mayHave("the directory of the backups"),
+		RunE: c.listBackups,
 	}, &cobra.Command{
 		Use: "verify FILE", Short: "Check that a backup is whole",
 		Long: `Read a backup to its end, and check all its checksums. The exit code is 3 if it
@@ -48,35 +52,75 @@ is damaged or cut off. FILE may be - for standard input.`,
 type listedBackup struct {
 	Name  string    `json:"name"`
 	Time  time.Time `json:"time"`
-	Bytes int64     `json:"bytes"`
+	Bytes *int64    `json:"bytes,omitempty"` // a server does not know them
 }
 
-func (c *command) listBackups(cmd *cobra.Command, args []string) error {
-	files, err := backups.List(cmd.Context(), backup.Dir(args[0]))
-	if err != nil {
+func (c *command) listBackups(cmd *cobra.Command, args []string) (err error) {
+	var list []listedBackup
+	where := "the store"
+	if len(args) == 0 {
+		list, err = c.backupsOfServer(cmd.Context())
+	} else {
+		where = args[0]
+		list, err = backupsInDirectory(cmd.Context(), where)
+	}
+	switch {
+	case err != nil:
 		return err
-	}
-	list := []listedBackup{}
-	for _, f := range files {
-		info, err := os.Stat(filepath.Join(args[0], f.Name))
-		if errors.Is(err, os.ErrNotExist) { // its scheduler has just removed it
-			continue
-		} else if err != nil {
-			return err
-		}
-		list = append(list, listedBackup{f.Name, f.Time, info.Size()})
-	}
-	if c.json {
+	case c.json:
 		return c.printJSON(list)
-	}
-	if len(list) == 0 {
-		return c.say("%s has no automatic backups", args[0])
+	case len(list) == 0:
+		return c.say("%s has no automatic backups", where)
 	}
 	t := c.table(nil, "TIME", "AGE", "BYTES", "FILE")
 	for _, b := range list {
-		t.add(cell{text: c.formatTime(b.Time)}, cell{text: fromNow(b.Time)}, cell{text: strconv.FormatInt(b.Bytes, 10)}, cell{text: b.Name})
+		var size cell
+		if b.Bytes != nil {
+			size.text = strconv.FormatInt(*b.Bytes, 10)
+		}
+		t.add(cell{text: c.formatTime(b.Time)}, cell{text: fromNow(b.Time)}, size, cell{text: b.Name})
+	}
+	if len(args) == 0 {
+		t.remove("BYTES")
 	}
 	return t.print()
+}
+
+func (c *command) backupsOfServer(ctx context.Context) ([]listedBackup, error) {
+	if c.dir != "" || c.server == "" && c.env("CHRONOS_SERVER") == "" {
+		return nil, usageError("list needs the directory of the backups, or the --server of a running program")
+	}
+	a, err := c.connectToServer()
+	if err != nil {
+		return nil, err
+	}
+	var answer struct {
+		Items []listedBackup `json:"items"`
+	}
+	err = a.get(ctx, "/backups", &answer)
+	if refused := (*apiError)(nil); errors.As(err, &refused) && refused.Status == http.StatusNotFound {
+		return nil, errors.New("the server runs a release of Chronos that cannot list its backups; give their directory, or look into the store")
+	}
+	return answer.Items, err
+}
+
+func backupsInDirectory(ctx context.Context, dir string) ([]listedBackup, error) {
+	files, err := backups.List(ctx, backup.Dir(dir))
+	if err != nil {
+		return nil, err
+	}
+	list := []listedBackup{}
+	for _, f := range files {
+		info, err := os.Stat(filepath.Join(dir, f.Name))
+		if errors.Is(err, os.ErrNotExist) { // its scheduler has just removed it
+			continue
+		} else if err != nil {
+			return nil, err
+		}
+		size := info.Size()
+		list = append(list, listedBackup{Name: f.Name, Time: f.Time, Bytes: &size})
+	}
+	return list, nil
 }
 
 func (c *command) verifyBackup(_ *cobra.Command, args []string) error {

@@ -3,6 +3,8 @@ package main
 import (
 	"bytes"
 	"errors"
+	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,6 +13,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/backup"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
 func TestBackupsListAndVerify(t *testing.T) {
@@ -24,6 +27,7 @@ func TestBackupsListAndVerify(t *testing.T) {
 		}
 	}
 	want(exitDone, "has no automatic backups", nil, "list", dir)
+	want(exitUsage, "or the --server", nil, "list")
 	want(exitFailed, "mount or create", nil, "list", filepath.Join(dir, "missing"))
 
 	s, err := chronos.New(chronos.Options{InMemory: true, Backups: &chronos.Backups{Store: backup.Dir(dir)}})
@@ -40,9 +44,35 @@ func TestBackupsListAndVerify(t *testing.T) {
 		t.Fatal(err)
 	}
 	want(exitDone, name, nil, "list", dir)
+	want(exitDone, fmt.Sprint(" ", len(content), " "), nil, "list", dir)
 	want(exitDone, `"`+name+`"`, nil, "list", dir, "--json")
 	want(exitDone, "the backup is whole", nil, "verify", filepath.Join(dir, name))
 	want(exitDone, "the backup is whole", content, "verify", "-")
 	want(exitBad, "cut off", content[:len(content)-1], "verify", "-")
 	want(exitFailed, "encrypted", []byte("age-encryption.org/v1\n"), "verify", "-")
+}
+
+func TestBackupsListOfServer(t *testing.T) {
+	opts := chronos.Options{Backups: &chronos.Backups{Store: backup.Dir(t.TempDir())}}
+	rig.InMemory(t, opts, func(r *rig.Node) {
+		t, w := r.T, atSurvivor(r.T, r.Scheduler)
+		wantText(t, w.want(exitDone, "backups", "list"), "the store has no automatic backups")
+		wantText(t, w.want(exitDone, "backups", "list", "--json"), "[]")
+		r.MustPut(chronos.Job{})
+		time.Sleep(90 * time.Second)
+		name := r.Status().Backup.Name
+		wantText(t, w.want(exitDone, "backups", "list"), "TIME AGE FILE", "30s ago "+name)
+		if out := w.want(exitDone, "backups", "list", "--json"); !strings.Contains(out, name) || strings.Contains(out, "bytes") {
+			t.Error(out)
+		}
+		w.want(exitUsage, "backups", "list", "--dir", t.TempDir())
+
+		w.transport = inProcess{http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			http.Error(w, `{"status": 404, "code": "not-found"}`, http.StatusNotFound)
+		})}
+		wantText(t, w.want(exitFailed, "backups", "list"), "cannot list its backups")
+	})
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		wantText(r.T, atSurvivor(r.T, r.Scheduler).want(exitFailed, "backups", "list"), "has to set Options.Backups")
+	})
 }

@@ -1,0 +1,45 @@
+package chronoshttp
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/backups"
+	"github.com/chronos-go/chronos/internal/caution"
+)
+
+// listBackupsTimeout is how long a store may take for its list. One that hangs would keep the caller for ever.
+const listBackupsTimeout = 20 * time.Second
+
+type storedBackupsJSON struct {
+	Items []storedBackupJSON `json:"items" doc:"newest first"`
+}
+
+type storedBackupJSON struct {
+	Name string    `json:"name" doc:"its name in the store"`
+	Time time.Time `json:"time" doc:"it has all that was acknowledged before this time"`
+}
+
+// listBackups answers with the automatic backups that the scheduler's store has now.
+func listBackups(c *call) error {
+	if err := c.require(Access{Action: ActionRead, Job: AllJobs}); err != nil {
+		return err
+	}
+	store := caution.StoreOfBackups(c.sched())
+	if store == nil {
+		return problem{Status: http.StatusConflict, Code: codeConflict, Detail: "this scheduler has no automatic backups: the program has to set Options.Backups"}
+	}
+	ctx, cancel := context.WithTimeout(c.ctx, listBackupsTimeout)
+	defer cancel()
+	files, err := backups.List(ctx, store)
+	if err != nil { // the caller does not get its text, which a user's store may fill with a signed URL
+		c.h.log.Warn("chronoshttp: cannot list the backups", "error", err)
+		return problem{Status: http.StatusBadGateway, Code: codeStoreFailed, Detail: "the store of the backups cannot be listed; the program's log says why"}
+	}
+	out := storedBackupsJSON{Items: []storedBackupJSON{}}
+	for _, f := range files {
+		out.Items = append(out.Items, storedBackupJSON{Name: f.Name, Time: f.Time})
+	}
+	return c.send(out)
+}
