@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"sync"
 	"time"
 
@@ -90,11 +91,11 @@ func (s *raftLogSink) levelFor(level hclog.Level, msg string, args []any) slog.L
 }
 
 // aboutKnownCause reports whether the arguments of a Raft log message contain an error that needs no
-// line: a full disk, which its node logs already, or a snapshot with nothing new, which Raft logs as an
-// error before v1.8.0.
+// line: a full disk, which its node logs already, a snapshot with nothing new, which Raft logs as an
+// error before v1.8.0, or a connection that this node has closed itself.
 func aboutKnownCause(args []any) bool {
 	for _, a := range args {
-		if err, ok := a.(error); ok && (store.DiskFull(err) || errors.Is(err, raft.ErrNothingNewToSnapshot)) {
+		if err, ok := a.(error); ok && (store.DiskFull(err) || errors.Is(err, raft.ErrNothingNewToSnapshot) || errors.Is(err, net.ErrClosed)) {
 			return true
 		}
 	}
