@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/backup"
 )
 
 // Every node of the cluster runs the same lines. They are not run here: the others are on machines of
@@ -27,6 +28,29 @@ func ExampleCluster_discover() {
 		panic(err)
 	}
 	defer s.Close()
+}
+
+// One replica without a volume hands over to its successor, on a platform that stops the old instance only when
+// the new one is ready.
+func ExampleCluster_singleReplica() {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	dir, store, secret := "data", backup.Dir("/mnt/backups/chronos"), chronos.Secret(os.Getenv("CHRONOS_SECRET"))
+	var probes chronos.Probes // serve Ready and Live
+	s, err := chronos.NewContext(ctx, chronos.Options{
+		Dir: dir, Probes: &probes,
+		Cluster: &chronos.Cluster{
+			ID: "orders", Listen: ":7946", Secrets: []chronos.Secret{secret},
+			Discover: chronos.DNS("orders-peers:7946"), Replicas: 1, Voters: 1, Ephemeral: true,
+		},
+		Backups: &chronos.Backups{Store: store, Restore: &chronos.RestoreOptions{CarryOn: true}},
+	})
+	if err == nil {
+		err = errors.Join(s.Run(ctx), s.Close())
+	}
+	if err != nil {
+		panic(err) // the platform starts the program again
+	}
 }
 
 // A signal that ends the context also ends the wait for the directory or for other nodes.

@@ -62,6 +62,7 @@ func (s *Scheduler) nodeConfig() raftfsm.Config {
 	}
 	if c := o.Cluster; c != nil {
 		cfg.Cluster, cfg.StartTimeout = c.raftCluster(), c.JoinTimeout
+		cfg.SaveOrphan = s.orphanSaver()
 		if c.FastTakeover {
 			// The others take a closed port for a dead process, so keep it open while handlers run.
 			s.lingering = agent.Linger(c.Listener)

@@ -195,6 +195,7 @@ func (n *Node) awaitCluster() error {
 	stall := stallTimer{applied: n.st.Index(), since: time.Now().Add(-n.waitedAtStart)}
 	lastRemovalCheck := time.Now()
 	var slow slowStart
+	var orphan orphanWatch
 	for {
 		ctx, cancel := context.WithTimeout(n.starting, n.cfg.Cluster.askTimeout())
 		joinErr := n.nextJoinStep(ctx)
@@ -230,6 +231,7 @@ func (n *Node) awaitCluster() error {
 			return n.startTimeoutError(stall.applied, joinErr)
 		}
 		slow.check(n, stalled)
+		orphan.check(n.starting, n, stalled)
 		select { // pauses, because a join step may fail at once
 		case <-time.After(10 * time.Millisecond):
 		case <-n.fsm.stopCh:

@@ -1,6 +1,7 @@
 package raftfsm
 
 import (
+	"context"
 	"log/slog"
 	"time"
 
@@ -32,6 +33,10 @@ type Config struct {
 	// OnNoLeader is called if a member of a cluster gives up its start without a leader, because StartTimeout has
 	// passed or the context has ended. It may read the node's state and log, to save them. Then the node closes.
 	OnNoLeader func(*Node)
+	// SaveOrphan is called if the node of a single ephemeral replica has lost the only other voter. It returns nil when
+	// a start with an empty directory would get this node's state, or a newer one. The node then stops, and its next
+	// start is such a one. The context ends when the node closes. If SaveOrphan is nil, the node waits for a recovery.
+	SaveOrphan func(context.Context, *Node) error
 	// TrustView lets OpenNode start a new log from the state in state/ if raft.db is missing or
 	// damaged. OpenNode verifies the state first. The intact state of a single node has every
 	// acknowledged write, except those of the last second before a crash. If raft.db has only lost

@@ -119,7 +119,7 @@ func (n *Node) Depart(limit time.Duration) (mayBeLast bool) {
 		n.left.Store(ok && c.Ephemeral)
 	case <-ctx.Done():
 	}
-	return c.Ephemeral && !n.left.Load() && n.isMember(n.id)
+	return c.Ephemeral && !n.left.Load() && n.isMember(n.id) && !n.seats.gaveWay.Load() && !n.hasNothingToKeep()
 }
 
 // lingerForFollowers keeps a node that has led for a moment. Followers learn of a commit only with the next

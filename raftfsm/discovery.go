@@ -32,6 +32,9 @@ func (n *Node) newFinder() *formation.Finder {
 			return epoch
 		},
 	}
+	if c.isSingleReplica() { // two that start together would otherwise both vote, and the loss of either would stop the other
+		cfg.Voters = 1
+	}
 	switch {
 	case !c.discovers():
 		cfg.Advertise, cfg.GuessAddr = n.mesh.Addr(n.cfg.ID), nil

@@ -53,6 +53,7 @@ func (n *Node) mayRejoin() bool {
 func (n *Node) watchRemoval() {
 	const checksPerLease, leasesUntilLost = 5, 6
 	var majorityLost lasting.Condition
+	var orphan orphanWatch
 	lease := n.cfg.Cluster.lease()
 	ticker := time.NewTicker(lease / checksPerLease)
 	defer ticker.Stop()
@@ -77,6 +78,7 @@ func (n *Node) watchRemoval() {
 				return
 			}
 		}
+		orphan.check(context.Background(), n, leaderless)
 		if leaderless >= leasesUntilLost*lease && !n.othersHaveLeader() {
 			majorityLost.Error(n.log, "chronos: no majority; nothing runs until more voters are back, or you recover the cluster",
 				"voters", n.HasVoteByMember(), "advice", `start the missing voters; if they are gone for good, keep this node running, and run "chronos recover"`,

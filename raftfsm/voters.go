@@ -42,6 +42,7 @@ type seatKeeper struct {
 	stopEnds   atomic.Pointer[time.Time] // see BeginStop; nil unless that was called
 	barred     atomic.Bool               // a leader has refused to take this node back
 	replaced   atomic.Bool               // a node knows a later member with this one's name
+	gaveWay    atomic.Bool               // the next start begins with an empty directory
 	since      atomic.Pointer[uint64]    // see memberSince
 	announced  announcement              // only announceSeat uses it
 	rejoinedAt time.Time                 // when a leader last granted the request of tryToRejoin, which alone uses it

@@ -20,14 +20,36 @@ func MarkDiverged(dir, reason string) error {
 	return store.WriteDurably(filepath.Join(dir, divergedName), []byte(reason+"\n"))
 }
 
+// gaveWayName is the file that marks a directory whose cluster has ended, and has left nothing that is only there. It says why.
+const gaveWayName = "gave-way"
+
+// MarkGivenWay makes the next start move the content of a directory to quarantine and begin with an empty one.
+func MarkGivenWay(dir, reason string) error {
+	return store.WriteDurably(filepath.Join(dir, gaveWayName), []byte(reason+"\n"))
+}
+
+// quarantineGivenWay carries out what MarkGivenWay asks for.
+func (r *recovery) quarantineGivenWay() error {
+	return r.quarantineIfMarked(gaveWayName, func(to, why string) {
+		r.log.Info("chronos: the last process has given way; moved its files to quarantine, starting with an empty directory", "moved_to", to, "reason", why)
+	})
+}
+
 // quarantineDiverged is for a node whose state had diverged from that of the others, so that the
 // last process stopped. It moves the node's files to quarantine, and the node joins again with an
 // empty directory.
 //
-// Log and snapshots go with the state, because a snapshot may have the same fault. If the process
-// ends meanwhile, the next start completes it.
+// Log and snapshots go with the state, because a snapshot may have the same fault.
 func (r *recovery) quarantineDiverged() error {
-	name := filepath.Join(r.cfg.Dir, divergedName)
+	return r.quarantineIfMarked(divergedName, func(to, why string) {
+		r.log.Warn("chronos: this node had diverged; moved its files to quarantine, joining with an empty directory", "moved_to", to, "reason", why)
+	})
+}
+
+// quarantineIfMarked empties the directory of a cluster node if it has a file with that name, and then removes the file.
+// If the process ends meanwhile, the next start completes it.
+func (r *recovery) quarantineIfMarked(mark string, report func(movedTo, why string)) error {
+	name := filepath.Join(r.cfg.Dir, mark)
 	why, err := os.ReadFile(name)
 	if errors.Is(err, fs.ErrNotExist) || r.cfg.Cluster == nil {
 		return nil
@@ -35,11 +57,11 @@ func (r *recovery) quarantineDiverged() error {
 	if err != nil {
 		return err
 	}
-	to, err := store.QuarantineFiles(r.cfg.Dir, []string{logName, snapshotDir, "state"}, string(why), nil)
+	to, err := store.QuarantineFiles(r.cfg.Dir, []string{logName, snapshotDir, "state", sinceFile}, string(why), nil)
 	if err != nil {
 		return err
 	}
-	r.log.Warn("chronos: this node had diverged; moved its files to quarantine, joining with an empty directory", "moved_to", to, "reason", string(why))
+	report(to, string(why))
 	if err := os.Remove(name); err != nil {
 		return err
 	}

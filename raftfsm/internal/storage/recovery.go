@@ -59,7 +59,7 @@ func newRecovery(cfg *Config) *recovery {
 func (r *recovery) run() error {
 	steps := []func() error{
 		// Prepare.
-		r.lockDir, r.openDiskGuard, r.detectCrashLoop, r.quarantineDiverged,
+		r.lockDir, r.openDiskGuard, r.detectCrashLoop, r.quarantineDiverged, r.quarantineGivenWay,
 		// Inspect the files.
 		r.openAndIdentifyLog, r.loadPeersFile, r.readSnapshots, r.verifyLogEntries, r.readState,
 		r.checkCluster, r.abandonEmptyLog,

@@ -1,0 +1,107 @@
+package raftfsm
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/raftfsm/internal/storage"
+	"github.com/chronos-go/chronos/store"
+)
+
+// A single ephemeral replica is a cluster only so that it can hand over to its successor. Nobody who runs one expects
+// to repair a cluster, and its directory outlives a restart of its container. So where that directory would keep each
+// later start from working, the node gives way: its next start begins with an empty one.
+
+// isSingleReplica reports whether the node is meant to be alone, except while it is replaced.
+func (c *Cluster) isSingleReplica() bool { return c.Ephemeral && c.Replicas == 1 }
+
+// giveWayIfUnused is for a node that has departed, and applies no more entries. If its cluster has never had a job, it
+// may have formed only because the node did not discover its predecessor in time.
+func (n *Node) giveWayIfUnused() {
+	if !n.leaving.Load() || !n.hasNothingToKeep() {
+		return
+	}
+	if err := n.markGivenWay("its cluster has never had a job"); err != nil {
+		n.log.Warn("chronos: cannot mark the directory as unused", "path", n.cfg.Dir, "error", err)
+	}
+}
+
+// hasNothingToKeep reports whether the directory of a single replica has no job, and no vote that another node needs.
+func (n *Node) hasNothingToKeep() bool {
+	return n.cfg.Cluster.isSingleReplica() && store.NeverUsed(n.st.Applied()) && (n.left.Load() || len(n.HasVoteByMember()) == 1)
+}
+
+// orphanWatch decides when a node without a leader gives way. One goroutine uses it.
+type orphanWatch struct {
+	checkedAt time.Time
+	unsaved   lasting.Condition
+}
+
+// check stops a node that has been without a leader for long, if it is an orphan and Config.SaveOrphan has saved its
+// state. The node cannot take the vote by itself, because its predecessor may only be cut off. The lock on the backups
+// decides that at the next start.
+func (w *orphanWatch) check(ctx context.Context, n *Node, leaderless time.Duration) {
+	c := n.cfg.Cluster
+	if !c.isSingleReplica() || n.cfg.SaveOrphan == nil || leaderless < c.deadAfter() || time.Since(w.checkedAt) < c.lease() {
+		return
+	}
+	defer func() { w.checkedAt = time.Now() }()
+	lost, isOrphan := n.lostVoters()
+	if !isOrphan {
+		return
+	}
+	why := fmt.Sprintf("the single replica has lost %s, without which it has no leader", quoted(lost))
+	err := n.saveOrphan(ctx)
+	if err == nil {
+		err = n.markGivenWay(why)
+	}
+	if err != nil {
+		w.unsaved.Error(n.log, "chronos: cannot save the state for a new start; keep this node running", "reason", why, "error", err)
+		return
+	}
+	n.seats.gaveWay.Store(true)
+	n.fsm.stop(fmt.Errorf("%s; the backups have its state, so start it again, and it restores them", why))
+}
+
+// saveOrphan calls Config.SaveOrphan, which ends with ctx or when the node closes.
+func (n *Node) saveOrphan(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		select {
+		case <-n.closing:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	return n.cfg.SaveOrphan(ctx, n)
+}
+
+// lostVoters returns the other voters, and whether this node is an orphan: all of them are gone. Three voters or more
+// are no single replica, whatever the options say. Their survivors wait for a person.
+func (n *Node) lostVoters() (lost []string, isOrphan bool) {
+	voters := n.ownOutlook().Voters
+	if len(voters) > 2 || n.leaving.Load() || n.Err() != nil {
+		return nil, false
+	}
+	for _, node := range voters {
+		if node == n.id {
+			continue
+		}
+		if n.isRunning(node) {
+			return nil, false
+		}
+		lost = append(lost, node)
+	}
+	return lost, len(lost) > 0 && !n.hasLeader()
+}
+
+// markGivenWay makes the next start begin with an empty directory.
+func (n *Node) markGivenWay(why string) error {
+	if n.cfg.InMemory || !n.ownsDirectory() {
+		return nil
+	}
+	return storage.MarkGivenWay(n.cfg.Dir, why)
+}
