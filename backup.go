@@ -1,7 +1,6 @@
 package chronos
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -76,18 +75,13 @@ func (s *Scheduler) writeBackup(ctx context.Context, content *store.Snapshot, he
 			head.At = min(head.At, content.Applied().GetLogTime())
 		}
 	}
-	out := bufio.NewWriterSize(contextWriter{ctx, w}, backupBuffer)
-	err := content.WriteBackup(out, head)
-	if err == nil {
-		err = out.Flush()
-	}
-	if err != nil {
+	if err := content.WriteBackup(contextWriter{ctx, w}, head); err != nil {
 		return translate(fmt.Errorf("backup: %w", err))
 	}
 	return nil
 }
 
-// backupBuffer is the size of the buffers for reading and writing a backup, in bytes.
+// backupBuffer is the size of the buffer for reading a backup, in bytes.
 const backupBuffer = 256 << 10
 
 // contextWriter is a writer that fails when its context has ended.

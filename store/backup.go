@@ -1,8 +1,10 @@
 package store
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -26,7 +28,7 @@ const (
 )
 
 // WriteBackup writes a backup file: a head that says what the backup is, and the snapshot. It sets
-// index and term in the head.
+// index and term in the head. w gets one write for about every 256 KiB of the state, and needs no buffer.
 func (sn *Snapshot) WriteBackup(w io.Writer, head *Backup) error {
 	if sn.err != nil {
 		return sn.err
@@ -39,11 +41,29 @@ func (sn *Snapshot) WriteBackup(w io.Writer, head *Backup) error {
 	}
 	b := binary.BigEndian.AppendUint32([]byte(backupMagic), backupVersion)
 	b = appendUint32Bytes(b, body)
-	if _, err := w.Write(binary.BigEndian.AppendUint32(b, crc32.Checksum(b, codec.Castagnoli))); err != nil {
+	out := bufio.NewWriterSize(w, codec.FrameSize)
+	f := codec.NewFrameWriter(out)
+	writeRecords := func(content []byte) error { return f.WriteFrame(codec.FrameData, content) }
+	if formatOf(at) >= packedFormat {
+		packer, err := codec.NewPacker()
+		if err != nil {
+			return err
+		}
+		writeRecords = func(content []byte) error { return writePacked(f, packer, content) }
+	}
+	if err := f.WriteRaw(binary.BigEndian.AppendUint32(b, crc32.Checksum(b, codec.Castagnoli))); err != nil {
 		return err
 	}
-	_, err = sn.WriteTo(w)
-	return err
+	err = sn.write(f, func(content []byte) error {
+		if err := writeRecords(content); err != nil {
+			return err
+		}
+		return out.Flush()
+	})
+	if err != nil {
+		return err
+	}
+	return out.Flush()
 }
 
 // Loading returns the restore that was under way in the snapshot's state, nil if there was none.
@@ -74,8 +94,10 @@ func appendUint32Bytes(to, b []byte) []byte {
 func ReadBackup(r io.Reader) (*Backup, error) {
 	frames := codec.NewFrameReader(r)
 	fixed := make([]byte, len(backupMagic)+8)
-	if err := frames.ReadFull(fixed); err != nil {
+	if err := frames.ReadFull(fixed); errors.Is(err, ErrCorrupt) {
 		return nil, damage.Errorf("the backup is cut off, or this is none")
+	} else if err != nil {
+		return nil, err
 	}
 	version, size := binary.BigEndian.Uint32(fixed[len(backupMagic):]), binary.BigEndian.Uint32(fixed[len(backupMagic)+4:])
 	switch {
@@ -90,8 +112,10 @@ func ReadBackup(r io.Reader) (*Backup, error) {
 		return nil, damage.Errorf("the backup's head is damaged")
 	}
 	rest := make([]byte, size+4)
-	if err := frames.ReadFull(rest); err != nil {
+	if err := frames.ReadFull(rest); errors.Is(err, ErrCorrupt) {
 		return nil, damage.Errorf("the backup is cut off")
+	} else if err != nil {
+		return nil, err
 	}
 	sum := crc32.Update(crc32.Checksum(fixed, codec.Castagnoli), codec.Castagnoli, rest[:size])
 	head := &Backup{}

@@ -101,7 +101,11 @@ func FuzzBackup(f *testing.F) {
 	f.Add(file.Bytes()[:20], jobKey("a"))
 	f.Add([]byte(backupMagic), dueKey(7, DueTick, "a", ""))
 	f.Add([]byte{}, versionKey("a", 1))
+	f.Add(backupOf(f, addOmitted(f, stateAt(f, packedFormat, 3), 10)), []byte{})
 	f.Fuzz(func(t *testing.T, file, key []byte) {
+		if _, _, err := VerifyBackup(bytes.NewReader(file)); err != nil && !errors.Is(err, ErrCorrupt) && !errors.Is(err, ErrFormat) {
+			t.Fatal(err)
+		}
 		head, err := ReadBackup(bytes.NewReader(file))
 		switch {
 		case err == nil:

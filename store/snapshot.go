@@ -2,7 +2,6 @@ package store
 
 import (
 	"bytes"
-	"encoding/binary"
 	"io"
 
 	"github.com/chronos-go/chronos/store/internal/codec"
@@ -55,26 +54,25 @@ func (sn *Snapshot) WriteTo(w io.Writer) (int64, error) {
 		return 0, sn.err
 	}
 	f := codec.NewFrameWriter(w)
-	err := sn.write(f)
+	err := sn.write(f, func(content []byte) error { return f.WriteFrame(codec.FrameData, content) })
 	return f.Size(), err
 }
 
 // write writes all records of the state in frames, with a head and an end. If their digest is wrong
-// it writes no end, so that nobody can use the snapshot.
-func (sn *Snapshot) write(f *codec.FrameWriter) error {
+// it writes no end, so that nobody can use the snapshot. writeRecords gets the content of each data frame.
+func (sn *Snapshot) write(f *codec.FrameWriter, writeRecords func(content []byte) error) error {
 	if err := f.WriteMagic(); err != nil {
 		return err
 	}
 	if err := f.WriteHead(&Format{Version: formatOf(sn.r.view.Applied), LogId: sn.r.log}, sn.r.view.Applied); err != nil {
 		return err
 	}
-	var digest, count uint64
+	var all tally
 	var content []byte
 	err := sn.r.eachRecord(func(key, value []byte) error {
-		digest += codec.Hash(key, value)
-		count++
+		all.add(key, value)
 		if len(content) > 0 && len(content)+len(key)+len(value) > codec.FrameSize {
-			if err := f.WriteFrame(codec.FrameData, content); err != nil {
+			if err := writeRecords(content); err != nil {
 				return err
 			}
 			content = content[:0]
@@ -86,15 +84,22 @@ func (sn *Snapshot) write(f *codec.FrameWriter) error {
 		return err
 	}
 	if len(content) > 0 {
-		if err := f.WriteFrame(codec.FrameData, content); err != nil {
+		if err := writeRecords(content); err != nil {
 			return err
 		}
 	}
-	if err := sn.r.compareDigest(digest, count); err != nil {
+	if err := sn.r.compareDigest(all.digest, all.count); err != nil {
 		return err
 	}
-	end := binary.BigEndian.AppendUint64(nil, count)
-	return f.WriteFrame(codec.FrameEnd, binary.BigEndian.AppendUint64(end, digest))
+	return f.WriteFrame(codec.FrameEnd, all.encode())
+}
+
+// cutRecord reads the first record in the content of a data frame. ok is false if it is incomplete.
+func cutRecord(content []byte) (key, value, rest []byte, ok bool) {
+	if key, rest, ok = codec.CutBytes(content); ok {
+		value, rest, ok = codec.CutBytes(rest)
+	}
+	return key, value, rest, ok
 }
 
 // snapshotReader reads the records of a snapshot one by one. It checks their order, envelopes,
@@ -106,8 +111,8 @@ type snapshotReader struct {
 
 	content []byte // rest of the data frame
 	last    []byte // previous key
-	count   uint64
-	digest  uint64
+	read    tally
+	omitted tally // by a packed backup
 }
 
 // openSnapshot reads the head of a snapshot, and refuses the snapshot if this program cannot read
@@ -144,15 +149,19 @@ func (s *snapshotReader) next() (key, value []byte, err error) {
 			return nil, nil, err
 		case kind == codec.FrameEnd:
 			return nil, nil, s.finish(content)
+		case kind == codec.FrameOmitted:
+			more, err := decodeTally(content)
+			if err != nil {
+				return nil, nil, err
+			}
+			s.omitted = s.omitted.plus(more)
+			continue
 		case kind != codec.FrameData || len(content) == 0:
 			return nil, nil, damage.Errorf("the snapshot has a frame of kind %q where records should be", kind)
 		}
 		s.content = content
 	}
-	key, rest, ok := codec.CutBytes(s.content)
-	if ok {
-		value, rest, ok = codec.CutBytes(rest)
-	}
+	key, value, rest, ok := cutRecord(s.content)
 	if !ok {
 		return nil, nil, damage.Errorf("a snapshot frame ends within a record")
 	}
@@ -176,20 +185,24 @@ func (s *snapshotReader) check(key, value []byte) error {
 		return err
 	}
 	s.last = append(s.last[:0], key...)
-	s.digest += codec.Hash(key, value)
-	s.count++
+	s.read.add(key, value)
 	return nil
 }
 
-// finish compares the count and digest of the records with those in the end frame and the header.
-func (s *snapshotReader) finish(end []byte) error {
-	if len(end) != 16 {
-		return damage.Errorf("the snapshot's end is %d bytes long", len(end))
+// finish compares the count and digest of the records with those in the end frame and the header. From then on,
+// s.applied describes the records that were read, without the omitted ones.
+func (s *snapshotReader) finish(content []byte) error {
+	end, err := decodeTally(content)
+	if err != nil {
+		return err
 	}
-	count, digest := binary.BigEndian.Uint64(end), binary.BigEndian.Uint64(end[8:])
-	if count != s.count || digest != s.digest || s.applied.Records != s.count || s.applied.Digest != s.digest {
+	if all := s.read.plus(s.omitted); all != end || all != (tally{s.applied.Records, s.applied.Digest}) {
 		return damage.Errorf("the snapshot holds %d records with digest %016x; its header says %d with %016x, its end frame %d with %016x",
-			s.count, s.digest, s.applied.Records, s.applied.Digest, count, digest)
+			all.count, all.digest, s.applied.Records, s.applied.Digest, end.count, end.digest)
+	}
+	s.applied.Records, s.applied.Digest = s.read.count, s.read.digest
+	if s.omitted.count > 0 {
+		s.applied.EventRecords = 0
 	}
 	return s.frames.ExpectEnd()
 }

@@ -23,9 +23,14 @@ const (
 	FrameData = 'D' // records, compressed with s2
 	FrameEnd  = 'E' // count and digest, not compressed
 
+	// Only backups have these, in place of data frames.
+	FramePacked  = 'P' // records, see Packer
+	FrameOmitted = 'O' // count and digest of records that are left out, not compressed
+
 	FrameHeaderSize = 13
 	FrameSize       = 256 << 10 // a data frame holds up to this, or one larger record
 	frameMax        = MaxRecord + MaxKey + 2*binary.MaxVarintLen64
+	storedMax       = frameMax + 1<<10 // compression makes random bytes a little longer
 )
 
 // FrameWriter writes a stream of frames.
@@ -60,9 +65,14 @@ func (f *FrameWriter) WriteFrame(kind byte, content []byte) error {
 		f.stored = s2.Encode(f.stored[:cap(f.stored)], content)
 		stored = f.stored
 	}
+	return f.writeStored(kind, len(content), stored)
+}
+
+// writeStored writes a frame whose content has size bytes, in the form in which it is stored.
+func (f *FrameWriter) writeStored(kind byte, size int, stored []byte) error {
 	var head [FrameHeaderSize]byte
 	head[0] = kind
-	binary.BigEndian.PutUint32(head[1:], uint32(len(content)))
+	binary.BigEndian.PutUint32(head[1:], uint32(size))
 	binary.BigEndian.PutUint32(head[5:], uint32(len(stored)))
 	binary.BigEndian.PutUint32(head[9:], frameChecksum(head[:9], stored))
 	if err := f.WriteRaw(head[:]); err != nil {
@@ -108,6 +118,7 @@ type FrameReader struct {
 	r       io.Reader
 	stored  []byte // buffers
 	content []byte
+	packed  unpacker
 }
 
 // NewFrameReader returns a reader of frames from r.
@@ -134,7 +145,7 @@ func (f *FrameReader) ReadMagic() error {
 }
 
 // Next reads the next frame and checks it. It returns the kind and the content, which is valid
-// until the next call.
+// until the next call. It returns a packed frame as a data frame.
 func (f *FrameReader) Next() (byte, []byte, error) {
 	var head [FrameHeaderSize]byte
 	if err := f.ReadFull(head[:]); err != nil {
@@ -144,7 +155,7 @@ func (f *FrameReader) Next() (byte, []byte, error) {
 	size := int(binary.BigEndian.Uint32(head[1:]))   // of the content
 	length := int(binary.BigEndian.Uint32(head[5:])) // as stored, perhaps compressed
 	overflows := size < 0 || length < 0              // on 32 bits
-	if overflows || size > frameMax || length > s2.MaxEncodedLen(frameMax) {
+	if overflows || size > frameMax || length > storedMax {
 		return 0, nil, damage.Errorf("a snapshot frame claims %d bytes in %d", size, length)
 	}
 	f.stored = resized(f.stored, length)
@@ -153,6 +164,11 @@ func (f *FrameReader) Next() (byte, []byte, error) {
 	}
 	if frameChecksum(head[:9], f.stored) != binary.BigEndian.Uint32(head[9:]) {
 		return 0, nil, damage.Errorf("a snapshot frame does not match its checksum")
+	}
+	if kind == FramePacked {
+		var err error
+		f.content, err = f.packed.unpack(resized(f.content, size)[:0], f.stored, size)
+		return FrameData, f.content, err
 	}
 	if kind != FrameData {
 		if size != length {

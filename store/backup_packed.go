@@ -1,0 +1,61 @@
+package store
+
+import (
+	"encoding/binary"
+
+	"github.com/chronos-go/chronos/store/internal/codec"
+	"github.com/chronos-go/chronos/store/internal/damage"
+)
+
+// packedFormat is the first format, and so the first feature level, whose backups are packed. Such a backup has
+// packed frames, and omits the records that a restore neither loads nor reads. Older releases refuse it for the
+// format in the snapshot's head, before they meet a frame that they do not know.
+const packedFormat = 6
+
+// isOmitted reports whether a packed backup leaves a record out. These kinds are a third of a state with many triggers.
+func isOmitted(key []byte) bool {
+	switch string(segmentOf(key)) {
+	case prefixFailures, prefixOrder, prefixNamed, prefixIndexes, prefixEvents:
+		return true
+	}
+	return false
+}
+
+// tally is the number of some records, and their part of the digest.
+type tally struct{ count, digest uint64 }
+
+func (t *tally) add(key, value []byte) { *t = t.plus(tally{1, codec.Hash(key, value)}) }
+
+func (t tally) plus(more tally) tally { return tally{t.count + more.count, t.digest + more.digest} }
+
+// encode returns the content of an end frame, or of a frame that stands for omitted records.
+func (t tally) encode() []byte {
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, t.count), t.digest)
+}
+
+// decodeTally is the reverse of encode.
+func decodeTally(content []byte) (tally, error) {
+	if len(content) != 16 {
+		return tally{}, damage.Errorf("a count of the snapshot's records is %d bytes long", len(content))
+	}
+	return tally{binary.BigEndian.Uint64(content), binary.BigEndian.Uint64(content[8:])}, nil
+}
+
+// writePacked writes the content of a data frame in the form of a packed backup. It always writes something, so
+// the writer can pace the work, or end it, also while all records are omitted.
+func writePacked(f *codec.FrameWriter, packer *codec.Packer, content []byte) error {
+	var omitted tally
+	for len(content) > 0 {
+		var key, value []byte
+		key, value, content, _ = cutRecord(content)
+		if isOmitted(key) {
+			omitted.add(key, value)
+		} else if err := packer.Add(key, value); err != nil {
+			return err
+		}
+	}
+	if err := f.WritePacked(packer); err != nil || omitted.count == 0 {
+		return err
+	}
+	return f.WriteFrame(codec.FrameOmitted, omitted.encode())
+}
