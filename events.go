@@ -39,6 +39,9 @@ const (
 	// were of another scheduler, Restore has replaced the state, or an older release kept none. Read
 	// again what you derive from events. Only EventsAfter sends it.
 	EventGap EventKind = "gap"
+	// EventRestored is the kind of the JobChange that stands for the restore of a backup. It concerns all jobs,
+	// and names none. Only Changes lists it.
+	EventRestored EventKind = "restored"
 )
 
 var eventNames = map[raftfsm.ChangeKind]EventKind{

@@ -307,8 +307,8 @@ type Version struct {
 type JobChange struct {
 	ID   string // for paging (ChangeQuery.After)
 	At   time.Time
-	Job  string
-	Kind EventKind // EventJobPut, EventJobDeleted, EventJobPaused or EventJobResumed
+	Job  string    // empty for EventRestored
+	Kind EventKind // EventJobPut, EventJobDeleted, EventJobPaused, EventJobResumed or EventRestored
 	// Version is the job's version after the change. Versions has its definition.
 	Version uint64
 	// Actor is who asked for it (WithActor): "" if the caller named nobody, "chronos" if a policy
@@ -331,6 +331,8 @@ var changeKinds = map[store.Changed]EventKind{
 // Changes lists who created, edited, deleted, paused and resumed jobs, newest first. Changes are
 // kept for Job.Retention.Age, also after the job was deleted. For a while after an upgrade from a
 // release that recorded none, Changes returns ErrConflict (docs/compatibility.md#feature-levels).
+//
+// Without ChangeQuery.Job, the list also has the newest 20 restores (EventRestored).
 func (s *Scheduler) Changes(ctx context.Context, q ChangeQuery) iter.Seq2[JobChange, error] {
 	return func(yield func(JobChange, error) bool) {
 		before, err := q.start()
@@ -343,18 +345,14 @@ func (s *Scheduler) Changes(ctx context.Context, q ChangeQuery) iter.Seq2[JobCha
 			if level := r.Applied().GetLevel(); level < raftfsm.Level4 {
 				return nil, false, fmt.Errorf("%w: changes of jobs are recorded from feature level 4 on, and level %d is in use", ErrConflict, level)
 			}
-			err = r.ChangesReverse(q.Job, before, func(jobID string, id store.ChangeID, c *store.JobChange) (bool, error) {
-				more = len(items) == ledger.PageSize
-				if more {
-					return false, nil
+			err = changesAndRestores(r, q.Job, before, func(id store.ChangeID, c JobChange) bool {
+				if more = len(items) == ledger.PageSize; more {
+					return false
 				}
-				before = &id
-				items = append(items, JobChange{
-					ID: store.JoinID(jobID, id.String()), At: timeFrom(c.At), Job: jobID, Kind: changeKinds[c.Changed],
-					Version: c.Version, Actor: c.Actor, Note: c.Note,
-				})
+				before, c.ID = &id, store.JoinID(cmp.Or(c.Job, string(c.Kind)), id.String())
+				items = append(items, c)
 				left--
-				return left != 0, nil
+				return left != 0
 			})
 			return items, more, err
 		})(yield)

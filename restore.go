@@ -31,7 +31,7 @@ import (
 //
 // From now on, every job follows its schedule. A fixed delay (After) and SucceedWithin count from
 // now, and paused jobs stay paused. A Trigger with a key from before the backup returns its first
-// execution.
+// execution. NodeStatus.Restored has the time of the backup.
 //
 // Restore reads and checks the whole backup before it changes anything. If the backup is
 // incomplete, damaged or inconsistent, it returns ErrCorrupt. If the scheduler is not new, it
@@ -105,11 +105,11 @@ func (s *Scheduler) RestoreWith(ctx context.Context, r io.Reader, options Restor
 
 // preparedBackup is a backup that was checked and brought up to the present. Nothing has changed yet.
 type preparedBackup struct {
-	scratch    *store.Store // has the state, until dropScratch
-	head       *store.Backup
-	needs      need
-	tokenFloor uint64 // above the fencing tokens issued since the backup
-	settled    raftfsm.Settled
+	scratch *store.Store // has the state, until dropScratch
+	head    *store.Backup
+	needs   need
+	settled raftfsm.Settled
+	restore *store.Restored // what the state will say about its restore
 }
 
 // prepareBackup reads a backup into a temporary store, and brings it up to the present.
@@ -142,7 +142,6 @@ func (b *preparedBackup) read(ctx context.Context, r io.Reader) (err error) {
 	if applied.GetLevel() > b.needs.level {
 		b.needs = need{applied.GetLevel(), "Restore"}
 	}
-	b.tokenFloor = applied.GetSequence() + tokenGap
 	return nil
 }
 
@@ -155,12 +154,18 @@ func (s *Scheduler) settle(ctx context.Context, b *preparedBackup, options Resto
 		return translate(fmt.Errorf("restore: nothing was changed: %w", err))
 	}
 	now := s.now()
+	floor := aboveEarlierFloors(tokenFloor(b.scratch.Applied().GetSequence(), time.Unix(0, b.head.At), now))
 	b.settled, err = raftfsm.PrepareRestore(ctx, b.scratch, raftfsm.Preparation{
 		Now: now.UnixNano(), DueSinceBackup: s.missedSinceBackup(b.scratch, now),
 		CarryOn: options.CarryOn, IsMember: s.isMember, Hold: options.Hold,
 	})
 	if err != nil {
 		return translate(fmt.Errorf("restore: nothing was changed: %w", err))
+	}
+	b.restore = &store.Restored{
+		At: now.UnixNano(), BackupAt: b.head.At, Held: options.Hold,
+		Sequence: max(floor, b.scratch.Applied().GetSequence()+1), // the preparation takes numbers, too
+		Missed:   b.settled.Missed, Lost: uint64(b.settled.Lost),
 	}
 	return nil
 }
@@ -182,10 +187,6 @@ func (s *Scheduler) isMember(node string) bool {
 	_, member := s.node.HasVoteByMember()[node]
 	return member
 }
-
-// tokenGap is how far fencing tokens jump on a restore. The new ones must be above all that the
-// old scheduler issued after the backup.
-const tokenGap = 1 << 32
 
 // awaitBackupLevel fails if this program, or another member of the cluster, is too old for the feature
 // level that a backup needs.
@@ -302,17 +303,19 @@ func (l *loader) load(ctx context.Context, b *preparedBackup) error {
 	if err := l.s.raiseLevel(ctx, b.needs); err != nil { // only now: a backup that is refused changes nothing
 		return err
 	}
-	err := b.scratch.View(func(r *store.Reader) error { return l.addAll(ctx, r) })
+	err := b.recordRestore()
 	if err == nil {
-		l.part.Last, l.part.Sequence = true, b.tokenFloor
+		err = b.scratch.View(func(r *store.Reader) error { return l.addAll(ctx, r) })
+	}
+	if err == nil {
+		l.part.Last, l.part.Sequence = true, b.restore.Sequence
 		err = l.send(ctx)
 	}
 	if err != nil {
 		l.abort(ctx)
 		return fmt.Errorf("restore: %w", err)
 	}
-	l.s.log.Info("chronos: a backup was restored", "of", time.Unix(0, b.head.At).UTC(), "node", b.head.Node, "jobs", b.settled.Jobs,
-		"lost", b.settled.Lost, "missed", b.settled.Missed, "paused", b.settled.Held)
+	l.s.logRestore(b)
 	return nil
 }
 

@@ -73,6 +73,9 @@ type NodeStatus struct {
 	Recovered                       string // what New had to repair, empty if nothing
 	// Backup is the state of the automatic backups, nil unless Options.Backups has the scheduler write some.
 	Backup *BackupStatus
+	// Restored is the newest restore that has led to this state, nil if there was none. A restore is recorded
+	// from feature level 5 on.
+	Restored *Restored
 	// Cursor is where EventsAfter continues with what happens after this status.
 	Cursor string
 }
@@ -172,7 +175,7 @@ func (s *Scheduler) Status() NodeStatus {
 		Ended: s.outcomes.list(), Recovered: raft.Recovered,
 		Records: applied.GetRecords(), Cursor: ledger.NewestPosition(applied).String(), Level: int(s.node.Level()),
 	}
-	out.Backup = s.backupStatus()
+	out.Backup, out.Restored = s.backupStatus(), s.restored()
 	out.Overdue, out.OverdueJobs = s.overdueJobs.Overdue()
 	if err := s.node.Err(); err != nil {
 		out.Err = translate(err)

@@ -23,9 +23,36 @@ func (r records) CarriedOnAt() (int64, error) {
 	return c.GetAt(), err
 }
 
-// PutCarriedOn writes backups/carried-on.
+// PutCarriedOn notes the time of a restore that carries on.
 func (t *Tx) PutCarriedOn(at int64) error {
-	return t.Put([]byte(keyCarriedOn), &record.CarriedOn{At: at})
+	old, err := read[record.CarriedOn](t, []byte(keyCarriedOn))
+	if err != nil {
+		return err
+	}
+	return t.Put([]byte(keyCarriedOn), &record.CarriedOn{At: at, Restores: old.GetRestores()})
+}
+
+// restoresKept is how many restores a state remembers. One without a volume has one for each deployment.
+const restoresKept = 20
+
+// Restores returns the newest restores that have led to the state, oldest first. While one is under way, there
+// are none, because it may yet be aborted.
+func (r records) Restores() ([]*Restored, error) {
+	if loading, err := r.Loading(); err != nil || loading != nil {
+		return nil, err
+	}
+	c, err := read[record.CarriedOn](r.src, []byte(keyCarriedOn))
+	return c.GetRestores(), err
+}
+
+// AddRestore adds a restore to those of a backup that is being prepared for it.
+func (t *Tx) AddRestore(r *Restored) error {
+	old, err := read[record.CarriedOn](t, []byte(keyCarriedOn))
+	if err != nil {
+		return err
+	}
+	all := append(slices.Clone(old.GetRestores()), r)
+	return t.Put([]byte(keyCarriedOn), &record.CarriedOn{At: old.GetAt(), Restores: all[max(0, len(all)-restoresKept):]})
 }
 
 // newLoadableWithWork is newLoadable for a restore that carries on.

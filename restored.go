@@ -1,0 +1,126 @@
+package chronos
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// Restored describes the restore that has led to the state of a scheduler, by Backups.Restore or by a call. All
+// nodes have the same one, also after restarts, until the next restore.
+type Restored struct {
+	// Backup is the time of the backup. It has all that was acknowledged before then, by the clock of the node
+	// that wrote it. Unless Complete is set, later calls may be lost: repeat them, with their idempotency keys.
+	Backup time.Time
+	// At is the time of the restore.
+	At time.Time
+	// Complete reports whether no acknowledged call is lost: Backups.Restore has loaded the last backup of a
+	// clean stop, and the store had no newer one. It is false after a call of Restore, because a file does not
+	// tell what has happened since.
+	Complete bool
+	// Missed is how many due times and triggers the restore has recorded as missed, and Lost how many
+	// unfinished executions it has ended as lost, both with ReasonRestore. With RestoreOptions.CarryOn, they are
+	// of jobs with AtMostOnce; followers that are missed after the restore do not count.
+	Missed, Lost uint64
+}
+
+// restored returns NodeStatus.Restored.
+func (s *Scheduler) restored() *Restored {
+	var last *store.Restored
+	_ = s.viewStore(func(r *store.Reader) error {
+		all, err := r.Restores()
+		if len(all) > 0 {
+			last = all[len(all)-1]
+		}
+		return err
+	})
+	if last == nil {
+		return nil
+	}
+	return &Restored{Backup: timeFrom(last.BackupAt), At: timeFrom(last.At), Complete: last.Complete, Missed: last.Missed, Lost: last.Lost}
+}
+
+// cameFromStore adds what only the store knows about a backup: the time in its name, and whether it is the newest, with
+// no sign of a scheduler that has run since. Earlier releases put a slightly later time into the head.
+func (b *preparedBackup) cameFromStore(named time.Time, isNewest bool) {
+	b.restore.BackupAt = min(b.restore.BackupAt, named.UnixNano())
+	b.restore.Complete = b.head.Last && isNewest
+}
+
+// recordRestore adds the restore to the state that is about to be loaded. Below feature level 5, a member may run
+// a release that refuses the record.
+func (b *preparedBackup) recordRestore() error {
+	if b.scratch.Applied().GetLevel() < raftfsm.Level5 {
+		return nil
+	}
+	tx := b.scratch.Begin()
+	defer tx.Discard()
+	if err := tx.AddRestore(b.restore); err != nil {
+		return err
+	}
+	return tx.Commit()
+}
+
+// logRestore tells the operator what a restore may have lost.
+func (s *Scheduler) logRestore(b *preparedBackup) {
+	fields := []any{
+		"of", timeFrom(b.restore.BackupAt), "node", b.head.Node, "jobs", b.settled.Jobs,
+		"lost", b.restore.Lost, "missed", b.restore.Missed, "paused", b.settled.Held,
+	}
+	if b.restore.Complete {
+		s.log.Warn("chronos: a backup was restored; it is the last one of a clean stop, and has all acknowledged calls", fields...)
+		return
+	}
+	s.log.Warn("chronos: a backup was restored; triggers, edits and results that came after it are lost", fields...)
+}
+
+// changesAndRestores is Reader.ChangesReverse, with the restores at their places among the changes of all jobs. A restore
+// has a number of the same sequence.
+func changesAndRestores(r *store.Reader, job string, before *store.ChangeID, fn func(store.ChangeID, JobChange) bool) (err error) {
+	var restores []*store.Restored
+	if job == "" {
+		if restores, err = r.Restores(); err != nil {
+			return err
+		}
+	}
+	more := true
+	passRestoresAbove := func(id store.ChangeID) bool {
+		for ; more && len(restores) > 0; restores = restores[:len(restores)-1] {
+			newest := restores[len(restores)-1]
+			if store.ChangeID(newest.Sequence) < id {
+				break
+			}
+			more = fn(store.ChangeID(newest.Sequence), changeFromRestore(newest))
+		}
+		return more
+	}
+	restores = slices.DeleteFunc(slices.Clone(restores), func(one *store.Restored) bool {
+		return before != nil && store.ChangeID(one.Sequence) >= *before
+	})
+	err = r.ChangesReverse(job, before, func(job string, id store.ChangeID, c *store.JobChange) (bool, error) {
+		more = passRestoresAbove(id) && fn(id, JobChange{At: timeFrom(c.At), Job: job, Kind: changeKinds[c.Changed], Version: c.Version, Actor: c.Actor, Note: c.Note})
+		return more, nil
+	})
+	if err == nil {
+		passRestoresAbove(0)
+	}
+	return err
+}
+
+// changeFromRestore returns the entry of a restore in the list of changes.
+func changeFromRestore(r *store.Restored) JobChange {
+	note := "the backup of " + timeFrom(r.BackupAt).Format(time.RFC3339)
+	if r.Complete {
+		note += ", the last one of a clean stop"
+	} else {
+		note += "; later calls are lost"
+	}
+	note += fmt.Sprintf("; %d missed, %d lost", r.Missed, r.Lost)
+	if r.Held {
+		note += "; all jobs were paused"
+	}
+	return JobChange{At: timeFrom(r.At), Kind: EventRestored, Note: note}
+}

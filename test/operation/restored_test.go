@@ -1,0 +1,144 @@
+package operation
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/store"
+)
+
+func wantRestored(t *testing.T, s *chronos.Scheduler, want chronos.Restored) {
+	t.Helper()
+	if got := s.Status().Restored; got == nil || *got != want {
+		t.Errorf("Restored is %+v, want %+v", got, want)
+	}
+}
+
+func TestRestoredTellsWhatIsLost(t *testing.T) {
+	t.Parallel()
+	for options, want := range map[chronos.RestoreOptions][2]uint64{{}: {120, 2}, carryOn: {60, 1}} {
+		log := &logbook{}
+		rig.OnDisk(t, chronos.Options{Logger: log.logger("local")}, func(r *rig.Node) {
+			r.MustHandle(rig.Busy(time.Minute))
+			r.MustPut(chronos.Job{ID: "again", Schedule: chronos.Every(time.Minute)})
+			r.MustPut(chronos.Job{ID: "once", Schedule: chronos.Every(time.Minute), Delivery: chronos.AtMostOnce})
+			r.Start()
+			r.AdvanceTo("00:01:30")
+			var file bytes.Buffer
+			r.Must(r.Backup(r.Ctx, &file))
+			if got := r.Status().Restored; got != nil {
+				t.Errorf("without a restore: %+v", got)
+			}
+			r.Stop()
+			r.AdvanceTo("01:01:30")
+			r.Opts.Dir = t.TempDir()
+			r.Open()
+			r.Must(r.RestoreWith(r.Ctx, &file, options))
+			restored := chronos.Restored{Backup: rig.At("00:01:30"), At: rig.At("01:01:30"), Missed: want[0], Lost: want[1]}
+			wantRestored(t, r.Scheduler, restored)
+			wantLines(t, log.about("a backup was restored"), fmt.Sprintf("WARN a backup was restored; triggers, edits and results that came after it are lost "+
+				"jobs=2 lost=%d missed=%d node=local of=2000-01-01 00:01:30 +0000 UTC paused=0", want[1], want[0]))
+			r.StopFor(time.Minute)
+			wantRestored(t, r.Scheduler, restored)
+		})
+	}
+}
+
+func changesOf(r *rig.Node, q chronos.ChangeQuery) (out []chronos.JobChange) {
+	r.T.Helper()
+	for c, err := range r.Changes(r.Ctx, q) {
+		r.Must(err)
+		out = append(out, c)
+	}
+	return out
+}
+
+func TestChangesListRestores(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		restore := func(options chronos.RestoreOptions) {
+			var file bytes.Buffer
+			r.Must(r.Backup(r.Ctx, &file))
+			r.StopFor(time.Minute)
+			r.Must(r.RestoreWith(r.Ctx, &file, options))
+		}
+		restore(carryOn)
+		r.MustPut(chronos.Job{ID: "a", Schedule: chronos.Every(time.Minute)})
+		restore(chronos.RestoreOptions{})
+		restore(chronos.RestoreOptions{CarryOn: true, Hold: true})
+		r.MustPut(chronos.Job{ID: "b"})
+		all := changesOf(r, chronos.ChangeQuery{})
+		var lines []string
+		for i, c := range all {
+			lines = append(lines, strings.TrimSpace(fmt.Sprint(rig.ClockText(c.At), " ", c.Kind, " ", c.Job, c.Note)))
+			if page := changesOf(r, chronos.ChangeQuery{After: c.ID, Limit: 1}); !slices.Equal(page, all[i+1:min(i+2, len(all))]) {
+				t.Errorf("the page after %+v is %+v", c, page)
+			}
+		}
+		rig.WantSame(t, "changes", lines, []string{
+			"00:03:00 job.put b",
+			"00:03:00 restored the backup of 2000-01-01T00:02:00Z; later calls are lost; 0 missed, 0 lost; all jobs were paused",
+			"00:02:00 restored the backup of 2000-01-01T00:01:00Z; later calls are lost; 1 missed, 0 lost",
+			"00:01:00 job.put a",
+			"00:01:00 restored the backup of 2000-01-01T00:00:00Z; later calls are lost; 0 missed, 0 lost",
+		})
+		wantCount(t, "changes of one job", len(changesOf(r, chronos.ChangeQuery{Job: "a"})), 1)
+	})
+}
+
+// A cluster at feature level 5 records a restore, and every node knows of it, also one that joins later.
+func TestRestoredOnEveryNode(t *testing.T) {
+	t.Parallel()
+	rig.PlayOlder(t, 5, "a", "b", "c", "d")
+	rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
+		f.Start("a", "b", "c")
+		f.MustPut(chronos.Job{ID: "job", Handler: "h"})
+		time.Sleep(time.Second)
+		var file bytes.Buffer
+		began := time.Now()
+		if err := f.Nodes["b"].Backup(t.Context(), &file); err != nil {
+			t.Fatal(err)
+		}
+		f.Stop("a", "b", "c")
+		f.Dir = t.TempDir()
+		f.Start("a", "b", "c")
+		if err := f.Nodes["b"].Restore(t.Context(), &file); err != nil {
+			t.Fatal(err)
+		}
+		f.Start("d")
+		time.Sleep(time.Second)
+		want := f.LeaderNode().Status().Restored
+		if want == nil || !want.Backup.Equal(began) || f.LeaderNode().Status().Level != 5 {
+			t.Fatalf("%+v, with a backup of %v", want, began)
+		}
+		for _, s := range f.Nodes {
+			wantRestored(t, s, *want)
+		}
+	})
+}
+
+// The backup of a node that is cut off is of the time up to which it has everything.
+func TestBackupWithoutLeaderIsOfItsNewestEntry(t *testing.T) {
+	t.Parallel()
+	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+		put := time.Now()
+		c.MustPut(chronos.Job{ID: "job", Handler: "h"})
+		time.Sleep(time.Second)
+		cutOff := time.Now()
+		c.Kill("b", "c")
+		var file bytes.Buffer
+		if err := c.Nodes["a"].Backup(t.Context(), &file); err != nil {
+			t.Fatal(err)
+		}
+		head, err := store.ReadBackup(&file)
+		if at := time.Unix(0, head.GetAt()); err != nil || at.Before(put) || at.After(cutOff.Add(2*time.Second)) {
+			t.Errorf("the backup is of %v: %v", at, err)
+		}
+	})
+}
