@@ -37,6 +37,8 @@ type Config struct {
 // New returns a store that encrypts what it writes to s. It also reads the backups that s has from the time
 // before encryption. So it hides the content from those who can read s, but does not protect against those who
 // can write there.
+//
+// A restore passes over a damaged backup, but fails at one for which it has no key.
 func New(s backup.Store, c Config) (backup.Store, error) {
 	if s == nil {
 		return nil, errors.New("agestore: the store is nil")
@@ -45,7 +47,7 @@ func New(s backup.Store, c Config) (backup.Store, error) {
 	if err != nil { // its text may quote a part of the key
 		return nil, errors.New("agestore: invalid Config.Identities: give the content of a file that age-keygen has written")
 	}
-	out := &store{Store: s, identities: identities}
+	out := &store{Store: s, identities: append(identities, headerCheck{})}
 	switch first := identities[0].(type) {
 	case *age.X25519Identity:
 		out.recipients = append(out.recipients, first.Recipient())
@@ -70,19 +72,19 @@ func New(s backup.Store, c Config) (backup.Store, error) {
 type store struct {
 	backup.Store
 	identities []age.Identity
-	recipients []age.Recipient
+	recipients checkedRecipients
 }
 
 func (s *store) Put(ctx context.Context, name string, plain io.Reader) error {
-	encrypted, err := age.EncryptReader(plain, s.recipients...)
+	encrypted, err := age.EncryptReader(plain, s.recipients)
 	if err != nil {
 		return err
 	}
 	return s.Store.Put(ctx, name, encrypted)
 }
 
-// magic begins every encrypted file.
-const magic = "age-encryption.org/"
+// magic begins every encrypted file. A scheduler refuses a file that begins so, and tries no older one.
+const magic = "age-encryption"
 
 func (s *store) Open(ctx context.Context, name string) (io.ReadCloser, error) {
 	stored, err := s.Store.Open(ctx, name)
@@ -118,8 +120,8 @@ func (f *file) Read(p []byte) (int, error) {
 
 // explain tells the three causes of an error apart. Only damage lets a restore go on with an older backup.
 func (f *file) explain(err error) error {
-	if wrongKey := (*age.NoIdentityMatchError)(nil); errors.As(err, &wrongKey) {
-		return cmp.Or(f.source.err, fmt.Errorf("agestore: no key in Config.Identities opens the backup: %w", err))
+	if errors.Is(err, errWrongKey) {
+		return cmp.Or(f.source.err, err)
 	}
 	return cmp.Or(f.source.err, fmt.Errorf("%w: %v", backup.ErrDamaged, err))
 }

@@ -67,10 +67,10 @@ func TestCauses(t *testing.T) {
 	if got, err := read(must(New(inner, Config{Identities: other + "\n" + key}))); err != nil || !bytes.Equal(got, plain) {
 		t.Errorf("with the older of two keys: %v", err)
 	}
-	if _, err := read(must(New(inner, Config{Identities: other}))); err == nil || errors.Is(err, backup.ErrDamaged) {
+	if _, err := read(must(New(inner, Config{Identities: other}))); !errors.As(err, new(*age.NoIdentityMatchError)) || errors.Is(err, backup.ErrDamaged) {
 		t.Errorf("with a wrong key: %v", err)
 	}
-	const head, chunk = 184, 64<<10 + 16
+	const head, chunk = 211, 64<<10 + 16
 	for _, size := range []int{len(magic), 100, head, head + chunk, len(whole) - 1} {
 		inner.content, inner.cut = whole[:size], nil
 		if _, err := read(s); !errors.Is(err, backup.ErrDamaged) {
