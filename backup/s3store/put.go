@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/hex"
+	"fmt"
 	"io"
 	"time"
 
@@ -56,17 +57,20 @@ func (s *store) Put(ctx context.Context, name string, r io.Reader) error {
 	if p.isLast {
 		body, size := p.reader()
 		weak, strong := p.sums()
-		_, err := s.client.PutObject(ctx, s.bucket, key, body, size, weak, strong, minio.PutObjectOptions{DisableContentSha256: true})
+		options := minio.PutObjectOptions{DisableContentSha256: true, ServerSideEncryption: s.encryption}
+		_, err := s.client.PutObject(ctx, s.bucket, key, body, size, weak, strong, options)
 		return s.failed(err)
 	}
-	upload, err := s.client.NewMultipartUpload(ctx, s.bucket, key, minio.PutObjectOptions{})
+	upload, err := s.client.NewMultipartUpload(ctx, s.bucket, key, minio.PutObjectOptions{ServerSideEncryption: s.encryption}) // parts inherit it
 	if err != nil {
 		return s.failed(err)
 	}
 	if err = s.putParts(ctx, key, upload, p, r); err != nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortLimit)
 		defer cancel()
-		_ = s.client.AbortMultipartUpload(ctx, s.bucket, key, upload) // else the bucket's lifecycle rule does it
+		if left := s.client.AbortMultipartUpload(ctx, s.bucket, key, upload); left != nil {
+			err = fmt.Errorf("%w; its parts may stay until a lifecycle rule aborts the upload: %v", err, left)
+		}
 	}
 	return s.failed(err)
 }

@@ -14,12 +14,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
 	"net/url"
 	"strings"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/minio/minio-go/v7/pkg/encrypt"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	"github.com/chronos-go/chronos/backup"
@@ -37,8 +39,16 @@ type Config struct {
 	Region string
 	// AccessKey and SecretKey are fixed credentials. Set both or neither. By default they come from the
 	// variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, from ~/.aws/credentials, or from the role of
-	// the pod, task or machine, in this order.
+	// the pod, task or machine, in this order. If none of these has any, requests are anonymous, and their
+	// errors say what has failed in each place.
 	AccessKey, SecretKey string
+	// ServerSideEncryption asks the service to encrypt each file: "AES256" with its own keys (SSE-S3), or
+	// "aws:kms" with a key in KMS (SSE-KMS). Set it if the bucket's policy refuses uploads without the header
+	// x-amz-server-side-encryption. By default, the bucket's default encryption applies.
+	ServerSideEncryption string
+	// KMSKeyID is the ID, alias or ARN of the key for "aws:kms", and implies that setting. Write it as the bucket's
+	// policy does. The credentials must allow kms:GenerateDataKey and kms:Decrypt. Default: the key aws/s3.
+	KMSKeyID string
 	// Transport sends the requests. The default uses the proxy that the environment names.
 	Transport http.RoundTripper
 }
@@ -59,17 +69,32 @@ func New(c Config) (backup.Store, error) {
 	if (c.AccessKey == "") != (c.SecretKey == "") {
 		return nil, errors.New("s3store: invalid Config.AccessKey and SecretKey: set both or neither")
 	}
-	client, err := minio.NewCore(endpoint.Host, &minio.Options{
-		Creds: c.credentials(), Secure: endpoint.Scheme == "https", Region: c.Region, Transport: c.Transport, MaxRetries: tries,
-	})
-	if err != nil {
+	s := &store{bucket: c.Bucket, chain: newChain()}
+	if s.encryption, err = c.encryption(); err != nil {
+		return nil, err
+	}
+	if s.client, err = c.client(endpoint, s.chain); err != nil {
 		return nil, fmt.Errorf("s3store: %w", err)
 	}
-	s := &store{client: client, bucket: c.Bucket}
 	if folder := strings.Trim(c.Prefix, "/"); folder != "" {
 		s.prefix = folder + "/"
 	}
 	return s, nil
+}
+
+// client returns the client, which gets its credentials from found unless c has some.
+func (c Config) client(endpoint *url.URL, found *chain) (_ *minio.Core, err error) {
+	options := &minio.Options{Creds: credentials.New(found), Secure: endpoint.Scheme == "https", Region: c.Region, MaxRetries: tries}
+	if c.AccessKey != "" {
+		options.Creds = credentials.NewStaticV4(c.AccessKey, c.SecretKey, "")
+	}
+	if c.Transport == nil {
+		if c.Transport, err = minio.DefaultTransport(options.Secure); err != nil {
+			return nil, err
+		}
+	}
+	options.Transport = checkedListings{c.Transport}
+	return minio.NewCore(endpoint.Host, options)
 }
 
 // isBare reports whether a URL names an HTTP server, and nothing else.
@@ -78,29 +103,40 @@ func isBare(u *url.URL) bool {
 	return isHTTP && u.Host != "" && u.User == nil && strings.Trim(u.Path, "/") == "" && u.RawQuery == ""
 }
 
-func (c Config) credentials() *credentials.Credentials {
-	if c.AccessKey != "" {
-		return credentials.NewStaticV4(c.AccessKey, c.SecretKey, "")
+// encryption returns what uploads ask the service for, nil for the bucket's default.
+func (c Config) encryption() (encrypt.ServerSide, error) {
+	switch kind := c.ServerSideEncryption; {
+	case kind == "aws:kms" || kind == "" && c.KMSKeyID != "":
+		return encrypt.NewSSEKMS(c.KMSKeyID, nil)
+	case kind == "AES256" && c.KMSKeyID == "":
+		return encrypt.NewSSE(), nil
+	case kind == "":
+		return nil, nil
 	}
-	return credentials.NewChainCredentials([]credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}, &credentials.IAM{}})
+	return nil, errors.New(`s3store: invalid Config.ServerSideEncryption: give "aws:kms", or "AES256" without a KMSKeyID`)
 }
 
 type store struct {
-	client *minio.Core
-	bucket string
-	prefix string // empty, or with a slash at its end
+	client     *minio.Core
+	chain      *chain             // unused with fixed credentials
+	encryption encrypt.ServerSide // may be nil
+	bucket     string
+	prefix     string // empty, or with a slash at its end
 }
 
-// failed adds the place to an error.
+// failed adds the place to an error, and why the request had no credentials.
 func (s *store) failed(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("s3://%s/%s: %w", s.bucket, s.prefix, err)
+	return fmt.Errorf("s3://%s/%s: %w", s.bucket, s.prefix, s.chain.explain(err))
 }
 
 func (s *store) Open(ctx context.Context, name string) (io.ReadCloser, error) {
 	body, _, _, err := s.client.GetObject(ctx, s.bucket, s.prefix+name, minio.GetObjectOptions{})
+	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
+		err = fmt.Errorf("%w: %w", fs.ErrNotExist, err)
+	}
 	return body, s.failed(err)
 }
 
@@ -117,23 +153,7 @@ func (s *store) List(ctx context.Context) ([]string, error) {
 	if err := ctx.Err(); err != nil { // the iterator ends without an error then
 		return nil, err
 	}
-	if len(names) == 0 {
-		return nil, s.failed(s.confirmEmpty(ctx))
-	}
 	return names, nil
-}
-
-// confirmEmpty checks that an empty listing came from an object storage, by asking for a file that cannot be
-// there. The client takes many a web page for an empty listing.
-func (s *store) confirmEmpty(ctx context.Context) error {
-	body, _, _, err := s.client.GetObject(ctx, s.bucket, s.prefix+"chronos-never-written", minio.GetObjectOptions{})
-	if err == nil {
-		return errors.Join(errors.New("the server does not answer as an object storage; check Config.Endpoint"), body.Close())
-	}
-	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
-		return nil
-	}
-	return err
 }
 
 func (s *store) Delete(ctx context.Context, name string) error {

@@ -20,6 +20,9 @@ func TestConfig(t *testing.T) {
 		"Bucket":    func(c *Config) { c.Bucket = "" },
 		"Endpoint":  func(c *Config) { c.Endpoint = "http://user:password@127.0.0.1/bucket" },
 		"AccessKey": func(c *Config) { c.SecretKey = "" },
+
+		"ServerSideEncryption":   func(c *Config) { c.ServerSideEncryption = "kms" },
+		"ServerSideEncryption: ": func(c *Config) { c.ServerSideEncryption, c.KMSKeyID = "AES256", "a" },
 	} {
 		c := configAt("http://127.0.0.1:9000")
 		change(&c)
@@ -36,6 +39,12 @@ func TestListNeverPassesForEmpty(t *testing.T) {
 		"no bucket": func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNotFound) },
 		"no body":   func(http.ResponseWriter, *http.Request) {},
 		"a web page": func(w http.ResponseWriter, _ *http.Request) {
+			io.WriteString(w, "<html><body>Welcome</body></html>")
+		},
+		"a web site": func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.RawQuery == "" {
+				w.WriteHeader(http.StatusNotFound)
+			}
 			io.WriteString(w, "<html><body>Welcome</body></html>")
 		},
 	} {
@@ -70,7 +79,7 @@ func TestServerKeepsFiles(t *testing.T) {
 	if err := mustNew(t, below).Put(ctx, "other", strings.NewReader("x")); err != nil {
 		t.Fatal(err)
 	}
-	for _, size := range []int{1, partSize, 2*partSize + 1} {
+	for _, size := range []int{0, 1, partSize, 2*partSize + 1} {
 		want := randomBytes(size)
 		if err := s.Put(ctx, "file", bytes.NewReader(want)); err != nil {
 			t.Fatal(err)
