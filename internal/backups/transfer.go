@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -46,7 +47,7 @@ func call(ctx context.Context, fn func(ctx context.Context, progress func()) err
 	select {
 	case err := <-done:
 		if err != nil {
-			return cmp.Or(context.Cause(ctx), err)
+			return storeError{cmp.Or(context.Cause(ctx), err)}
 		}
 		return nil
 	case <-ctx.Done():
@@ -55,7 +56,7 @@ func call(ctx context.Context, fn func(ctx context.Context, progress func()) err
 	case <-done: //nolint:errcheck // the cause of the cancellation is the error to report
 	case <-time.After(cleanUpLimit):
 	}
-	return context.Cause(ctx)
+	return storeError{context.Cause(ctx)}
 }
 
 // progressReader reports each read.
@@ -69,19 +70,34 @@ func (p progressReader) Read(b []byte) (int, error) {
 	return p.r.Read(b)
 }
 
-// listByName is List without reading a file. It can err about the order within a claim.
-func listByName(ctx context.Context, s backup.Store) ([]File, error) {
-	var files atomic.Pointer[[]File]
+// listNames returns the names of all files.
+func listNames(ctx context.Context, s backup.Store) ([]string, error) {
+	var listed atomic.Pointer[[]string]
 	err := call(ctx, func(ctx context.Context, _ func()) error {
 		names, err := s.List(ctx)
-		parsed := parseNames(names)
-		files.Store(&parsed)
+		listed.Store(&names)
 		return err
 	})
 	if err != nil {
 		return nil, fmt.Errorf("listing the backups: %w", err)
 	}
-	return *files.Load(), nil
+	return *listed.Load(), nil
+}
+
+// listByName is List without reading a file. It can err about the order within a claim.
+func listByName(ctx context.Context, s backup.Store) ([]File, error) {
+	names, err := listNames(ctx, s)
+	return parseNames(names), err
+}
+
+// putEmpty stores a file whose name says everything. That is one small request, so it gets little time.
+func putEmpty(ctx context.Context, s backup.Store, name string) error {
+	ctx, cancel := context.WithTimeout(ctx, lockRound)
+	defer cancel()
+	if err := call(ctx, func(ctx context.Context, _ func()) error { return s.Put(ctx, name, strings.NewReader("")) }); err != nil {
+		return fmt.Errorf("writing %s: %w", name, err)
+	}
+	return nil
 }
 
 // put streams what write writes to a file.

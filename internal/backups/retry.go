@@ -1,0 +1,49 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"time"
+)
+
+// A storeError is a failure of a call of the store.
+type storeError struct{ error }
+
+func (e storeError) Unwrap() error { return e.error }
+
+const (
+	// retryFirst is the pause after the first failure. Each further one is twice as long.
+	retryFirst = 500 * time.Millisecond
+	// retryLimit is how long after the first failure the last try may begin.
+	retryLimit = 20 * time.Second
+)
+
+// Retry calls try again while the store fails in a way that may pass. It is for a start, which has no next round.
+func Retry(ctx context.Context, log *slog.Logger, try func() error) error {
+	var giveUp time.Time
+	for pause := retryFirst; ; pause *= 2 {
+		err := try()
+		if ctx.Err() != nil || !errors.As(err, new(storeError)) || IsDamage(err) || errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		if giveUp.IsZero() {
+			giveUp = time.Now().Add(retryLimit)
+			log.Warn("chronos: the store of backups fails; trying again", "error", err, "duration", retryLimit)
+		}
+		if time.Until(giveUp) < pause || sleep(ctx, pause) != nil {
+			return err
+		}
+	}
+}
+
+// sleep waits for a time, or until ctx ends.
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
