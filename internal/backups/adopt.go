@@ -1,11 +1,6 @@
 package backups
 
-import (
-	"context"
-	"io"
-
-	"github.com/chronos-go/chronos/store"
-)
+import "context"
 
 // AdoptNewest is for a cluster that a person has recovered from its survivors. If the lost nodes have written a backup
 // whose claim no survivor has received, it commits that claim, so that the next backups are written and rank above it.
@@ -16,11 +11,7 @@ func (k *Keeper) AdoptNewest(ctx context.Context, cluster string) (name string, 
 		return "", err
 	}
 	newest := v.claimed[0]
-	var head *store.Backup
-	err = Read(ctx, k.Store, newest.Name, func(r io.Reader) (err error) {
-		head, err = store.ReadBackup(r)
-		return err
-	})
+	head, err := headOf(ctx, k.Store, newest)
 	if err != nil || head.GetCluster() != cluster {
 		return "", err
 	}

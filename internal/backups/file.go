@@ -1,7 +1,7 @@
 // Package backups writes a scheduler's automatic backups to a store, verifies them and removes old ones.
 //
-// A store has no locks, and a copy of a scheduler cannot be told from the original. So these rules keep two
-// writers apart:
+// A Lock makes a new scheduler wait for the last backup of the old one. It cannot stop a writer that was taken for dead,
+// or a copy of its directory, which cannot be told from the original. So these rules keep two writers apart:
 //
 //   - Before a scheduler writes a backup, it commits a claim with a random ticket, and puts that ticket into
 //     the file's name. A file belongs to a state if that state knows its ticket. A restored state knows the
@@ -33,6 +33,9 @@ import (
 type File struct {
 	Name string
 	Time time.Time // in whole seconds. The file has all that was acknowledged before
+	// SetAside says that a scheduler has gone back to an older backup, so that a restore passes this one over.
+	SetAside   bool
+	setAsideAt time.Time
 
 	number uint64 // of its claim. It orders the files, whatever the clocks say
 	index  uint64 // in the log. It orders those of one claim
@@ -85,6 +88,7 @@ func parseNames(names []string) (files []File) {
 		}
 	}
 	slices.SortFunc(files, compareFiles)
+	setAside(files, parseUndoNames(names))
 	return files
 }
 

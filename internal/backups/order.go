@@ -20,23 +20,33 @@ func (p position) compare(other position) int {
 	return cmp.Or(cmp.Compare(p.term, other.term), cmp.Compare(p.index, other.index))
 }
 
-// positionOf reads the position of a file from its head, because the name has no term.
-func positionOf(ctx context.Context, s backup.Store, f File) (p position, err error) {
-	err = Read(ctx, s, f.Name, func(r io.Reader) error {
-		head, err := store.ReadBackup(r)
-		p = position{head.GetTerm(), head.GetIndex()}
+// headOf reads the head of a file.
+func headOf(ctx context.Context, s backup.Store, f File) (head *store.Backup, err error) {
+	err = Read(ctx, s, f.Name, func(r io.Reader) (err error) {
+		head, err = store.ReadBackup(r)
 		return err
 	})
-	return p, err
+	return head, err
 }
 
-// List returns the backups in a store, newest first. If several nodes have written different states under the
-// newest claim, it reads the beginning of each.
+// positionOf reads the position of a file from its head, because the name has no term.
+func positionOf(ctx context.Context, s backup.Store, f File) (position, error) {
+	head, err := headOf(ctx, s, f)
+	return position{head.GetTerm(), head.GetIndex()}, err
+}
+
+// List returns the backups in a store, newest first.
 func List(ctx context.Context, s backup.Store) ([]File, error) {
 	files, err := listByName(ctx, s)
 	if err != nil {
 		return nil, err
 	}
+	return orderRivals(ctx, s, files)
+}
+
+// orderRivals corrects the order of files. If several nodes have written different states under the newest claim, it
+// reads the beginning of each.
+func orderRivals(ctx context.Context, s backup.Store, files []File) ([]File, error) {
 	rivals := files
 	if i := slices.IndexFunc(files, func(f File) bool { return !f.rivals(files[0]) }); i >= 0 {
 		rivals = files[:i]

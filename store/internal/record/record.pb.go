@@ -5089,8 +5089,9 @@ type Backup struct {
 	Node          string                 `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"`       // that wrote the backup
 	Index         uint64                 `protobuf:"varint,4,opt,name=index,proto3" json:"index,omitempty"`    // newest log entry in the state
 	Term          uint64                 `protobuf:"varint,5,opt,name=term,proto3" json:"term,omitempty"`
-	At            int64                  `protobuf:"varint,6,opt,name=at,proto3" json:"at,omitempty"`     // the state has all that was acknowledged before this time
-	Last          bool                   `protobuf:"varint,7,opt,name=last,proto3" json:"last,omitempty"` // of a clean stop: its scheduler has acknowledged nothing since
+	At            int64                  `protobuf:"varint,6,opt,name=at,proto3" json:"at,omitempty"`         // the state has all that was acknowledged before this time
+	Until         int64                  `protobuf:"varint,7,opt,name=until,proto3" json:"until,omitempty"`   // the state has nothing that was asked for after this time; 0 = unknown
+	Locked        bool                   `protobuf:"varint,9,opt,name=locked,proto3" json:"locked,omitempty"` // its writer had a lock file in the store, which stays if it crashes
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5167,9 +5168,16 @@ func (x *Backup) GetAt() int64 {
 	return 0
 }
 
-func (x *Backup) GetLast() bool {
+func (x *Backup) GetUntil() int64 {
 	if x != nil {
-		return x.Last
+		return x.Until
+	}
+	return 0
+}
+
+func (x *Backup) GetLocked() bool {
+	if x != nil {
+		return x.Locked
 	}
 	return false
 }
@@ -6018,15 +6026,16 @@ const file_store_record_proto_rawDesc = "" +
 	"\tReference\x12\x1c\n" +
 	"\texecution\x18\x01 \x01(\tR\texecution\x12\x1f\n" +
 	"\vearlier_key\x18\x02 \x01(\tR\n" +
-	"earlierKey\"\x9b\x01\n" +
+	"earlierKey\"\xb5\x01\n" +
 	"\x06Backup\x12\x15\n" +
 	"\x06log_id\x18\x01 \x01(\tR\x05logId\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x12\n" +
 	"\x04node\x18\x03 \x01(\tR\x04node\x12\x14\n" +
 	"\x05index\x18\x04 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04term\x18\x05 \x01(\x04R\x04term\x12\x0e\n" +
-	"\x02at\x18\x06 \x01(\x03R\x02at\x12\x12\n" +
-	"\x04last\x18\a \x01(\bR\x04last\"\x7f\n" +
+	"\x02at\x18\x06 \x01(\x03R\x02at\x12\x14\n" +
+	"\x05until\x18\a \x01(\x03R\x05until\x12\x16\n" +
+	"\x06locked\x18\t \x01(\bR\x06locked\"\x7f\n" +
 	"\fBackupClaims\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x18\n" +
 	"\atickets\x18\x02 \x03(\x06R\atickets\x12\x1c\n" +

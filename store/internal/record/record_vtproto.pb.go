@@ -4086,13 +4086,18 @@ func (m *Backup) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
-	if m.Last {
+	if m.Locked {
 		i--
-		if m.Last {
+		if m.Locked {
 			dAtA[i] = 1
 		} else {
 			dAtA[i] = 0
 		}
+		i--
+		dAtA[i] = 0x48
+	}
+	if m.Until != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Until))
 		i--
 		dAtA[i] = 0x38
 	}
@@ -6140,7 +6145,10 @@ func (m *Backup) SizeVT() (n int) {
 	if m.At != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.At))
 	}
-	if m.Last {
+	if m.Until != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.Until))
+	}
+	if m.Locked {
 		n += 2
 	}
 	n += len(m.unknownFields)
@@ -17090,7 +17098,26 @@ func (m *Backup) UnmarshalVT(dAtA []byte) error {
 			}
 		case 7:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Last", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field Until", wireType)
+			}
+			m.Until = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Until |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 9:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Locked", wireType)
 			}
 			var v int
 			for shift := uint(0); ; shift += 7 {
@@ -17107,7 +17134,7 @@ func (m *Backup) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
-			m.Last = bool(v != 0)
+			m.Locked = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

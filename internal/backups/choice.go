@@ -1,0 +1,75 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/chronos-go/chronos/backup"
+)
+
+// ErrNoBackup means that a store has no backup of those that were asked for.
+var ErrNoBackup = errors.New("the store has no backup")
+
+// A Choice is what a new scheduler can restore.
+type Choice struct {
+	store backup.Store
+	undos []undo
+	// All has the backups in the store, newest first.
+	All []File
+}
+
+// Choose looks at a store.
+func Choose(ctx context.Context, s backup.Store) (*Choice, error) {
+	names, err := listNames(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	files, err := orderRivals(ctx, s, parseNames(names))
+	return &Choice{store: s, undos: parseUndoNames(names), All: files}, err
+}
+
+// WentBack reports whether the last scheduler that has gone back has asked for this time.
+func (c *Choice) WentBack(before time.Time) bool {
+	return len(c.undos) > 0 && c.undos[0].before == uint64(before.UnixNano())
+}
+
+// Newest returns the backups that are not set aside, newest first. There is at least one.
+func (c *Choice) Newest() ([]File, error) {
+	files := slices.DeleteFunc(slices.Clone(c.All), func(f File) bool { return f.SetAside })
+	if len(files) == 0 {
+		return nil, fmt.Errorf("%w that is not set aside; choose one with Backups.RestoreBefore", ErrNoBackup)
+	}
+	return files, nil
+}
+
+// Before returns the backups that have nothing from a time or later, newest first. There is at least one.
+func (c *Choice) Before(ctx context.Context, t time.Time) ([]File, error) {
+	files := slices.DeleteFunc(slices.Clone(c.All), func(f File) bool { return !f.Time.Before(t) })
+	for ; len(files) > 0; files = files[1:] {
+		head, err := headOf(ctx, c.store, files[0]) // the name has the time at which its writer began, in whole seconds
+		if IsDamage(err) || err == nil && max(head.GetAt(), head.GetUntil()) < t.UnixNano() {
+			return files, nil
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	return nil, fmt.Errorf("%w from before %s (Backups.RestoreBefore); the oldest is of %s",
+		ErrNoBackup, t.UTC().Format(time.RFC3339), c.All[len(c.All)-1].Time.Format(time.RFC3339))
+}
+
+// GoBack notes in the store that a scheduler restores a file because it was asked for the state before a time.
+func (c *Choice) GoBack(ctx context.Context, to File, before time.Time) error {
+	u := undo{
+		number: 1, time: time.Now(), before: uint64(before.UnixNano()), nonce: rand.Uint32(),
+		toRank: to.rank(), toIndex: to.index, fromRank: c.All[0].rank(),
+		fromTime: slices.MaxFunc(c.All, func(a, b File) int { return a.Time.Compare(b.Time) }).Time,
+	}
+	if len(c.undos) > 0 {
+		u.number += c.undos[0].number
+	}
+	return putEmpty(ctx, c.store, u.named().name)
+}
