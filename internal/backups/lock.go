@@ -1,0 +1,307 @@
+package backups
+
+import (
+	"context"
+	"log/slog"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/chronos-go/chronos/backup"
+	"github.com/chronos-go/chronos/internal/lasting"
+)
+
+// Each process that may write backups has a lock file in the store, until its last backup is there. A scheduler that
+// is about to restore waits until those of all other schedulers are gone, or are not renewed when it asks.
+//
+// The leader renews its file all the time, so that its age shows a crash to a process that cannot wait. The others
+// only answer, which spares requests. So does the leader if the store refuses deletes, or files would pile up.
+
+const (
+	// lockRound is how often a holder looks at the store. It does so sooner after a failure.
+	lockRound, lockRetry = 10 * time.Second, 2 * time.Second
+	// lockSilence is how long a holder has to answer. It may miss one round.
+	lockSilence = 25 * time.Second
+	// lockRefresh is how often a holder renews its file if nobody asks.
+	lockRefresh = 10 * time.Minute
+	// lockAbandoned is the age at which a file is that of a dead process, even if clocks differ by minutes.
+	lockAbandoned = 3 * lockRefresh
+)
+
+// LockConfig is what a Lock needs from its scheduler.
+type LockConfig struct {
+	Store  backup.Store
+	Logger *slog.Logger
+	Node   string
+	// Scheduler returns what tells this scheduler or cluster from all others.
+	Scheduler func() string
+	Leads     func() bool
+}
+
+// Lock is the lock of one process on a store.
+type Lock struct {
+	LockConfig
+	newest chan string // has the name of the newest backup when that has changed
+
+	stop, interrupt context.CancelFunc // nil before Hold
+	done            sync.WaitGroup
+
+	// One goroutine at a time uses these.
+	own        []lockFile      // the files of this node that may be in the store, oldest first
+	current    lockFile        // the last of them that was stored
+	answered   map[string]bool // the questions in the store when it was
+	dead       map[string]bool // the files of others that were not renewed during the wait
+	keepsFiles bool            // the last delete has failed
+	seenNewest string
+	failing    lasting.Condition
+
+	mu          sync.Mutex
+	standing    standing
+	confirmed   time.Time // the end of the last round that has succeeded, by the wall clock
+	brokenUntil time.Time // that of the first one after the last break
+}
+
+// standing is what the backups in the store say about a scheduler.
+type standing int
+
+const (
+	unproven  standing = iota // it has yet to write one
+	owner                     // the newest is its own, or there is none
+	displaced                 // it must not write, so it holds nobody up
+)
+
+// NewLock returns a Lock that is not held.
+func NewLock(cfg LockConfig) *Lock {
+	return &Lock{LockConfig: cfg, newest: make(chan string, 1), dead: map[string]bool{}, failing: lasting.Condition{Patience: lockSilence}}
+}
+
+func (l *Lock) holder() holder {
+	return holder{scheduler: hash(l.Scheduler()), node: hash(l.Node)}
+}
+
+func hash(s string) uint64 { return xxhash.Sum64String(s) }
+
+// Hold holds the lock until Release, whoever else does. It works in the background, so a store that fails stops nothing.
+func (l *Lock) Hold() {
+	if l.stop != nil {
+		return
+	}
+	calls, interrupt := context.WithCancel(context.Background())
+	rounds, stop := context.WithCancel(calls)
+	l.stop, l.interrupt = stop, interrupt
+	l.done.Go(func() {
+		for rounds.Err() == nil {
+			next := time.After(lockRound)
+			if err := l.round(calls); err != nil && rounds.Err() == nil {
+				l.failing.Warn(l.Logger, "chronos: cannot renew the lock on the store of backups; a new instance may not wait for this one", "error", err)
+				next = time.After(lockRetry)
+			} else {
+				l.failing.Forget()
+			}
+			select {
+			case <-next:
+			case <-rounds.Done():
+			}
+		}
+	})
+}
+
+// Release lets the next scheduler go on. saved says whether all changes are in a backup, or on nodes that go on.
+func (l *Lock) Release(limit time.Duration, saved bool) {
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	if l.stop != nil {
+		l.stop()
+		late := time.AfterFunc(limit/2, l.interrupt) // a Put that is interrupted may still arrive, after the delete
+		l.done.Wait()
+		late.Stop()
+		l.interrupt()
+	}
+	if !slices.ContainsFunc(l.own, lockFile.holds) {
+		return // questions stay, so that the next start can tell how long they have had no answer
+	}
+	var err error
+	if saved {
+		err = l.drop(ctx)
+	} else {
+		err = l.put(ctx, lockUnsaved)
+	}
+	if l.own = nil; err != nil {
+		l.Logger.Warn("chronos: cannot release the lock on the store of backups; the next instance waits half a minute", "error", err)
+	}
+}
+
+// round renews the lock if that is due, and removes the files that others have left.
+func (l *Lock) round(ctx context.Context) error {
+	listing, cancel := context.WithTimeout(ctx, lockRound)
+	defer cancel()
+	all, err := l.list(listing)
+	if err != nil {
+		return err
+	}
+	l.mu.Lock()
+	standing := l.standing
+	l.mu.Unlock()
+	if standing == displaced {
+		return l.drop(ctx)
+	}
+	if l.mustRenew(all) {
+		if err := l.renew(ctx, all); err != nil {
+			return err
+		}
+	}
+	l.confirm()
+	if standing == owner { // until then, they tell a restore that the newest backup may lack something
+		l.clearOthers(ctx, all)
+	}
+	return nil
+}
+
+// list reads the lock files, and tells the Keeper if there is another newest backup.
+func (l *Lock) list(ctx context.Context) (lockFiles, error) {
+	names, err := listNames(ctx, l.Store)
+	if err != nil {
+		return nil, err
+	}
+	newest := ""
+	for _, name := range names {
+		if strings.HasSuffix(name, claimedEnd) {
+			newest = max(newest, name)
+		}
+	}
+	if newest != l.seenNewest {
+		select {
+		case l.newest <- newest:
+			l.seenNewest = newest
+		default:
+		}
+	}
+	all := parseLockNames(names)
+	for _, f := range all[l.holder()] { // also those of an earlier process
+		if !slices.Contains(l.own, f) {
+			l.own = append(l.own, f)
+		}
+	}
+	return all, nil
+}
+
+// wantedKind returns the kind of file by which this process holds the lock now.
+func (l *Lock) wantedKind() lockKind {
+	if l.Leads() && !l.keepsFiles {
+		return lockRenewed
+	}
+	return lockHeld
+}
+
+func (l *Lock) mustRenew(all lockFiles) bool {
+	age := time.Since(l.current.time).Abs()
+	return all.newest(l.holder()) != l.current || l.current.kind != l.wantedKind() ||
+		age >= lockRefresh || l.current.kind == lockRenewed && age >= lockRound/2 ||
+		slices.ContainsFunc(all.questions(), func(q lockFile) bool { return !l.answered[q.name] })
+}
+
+// renew replaces the files of this node with one that holds the lock, which answers all questions so far.
+func (l *Lock) renew(ctx context.Context, all lockFiles) error {
+	if err := l.put(ctx, l.wantedKind()); err != nil {
+		return err
+	}
+	l.answered = map[string]bool{}
+	for _, q := range all.questions() {
+		l.answered[q.name] = true
+	}
+	l.own = append(l.remove(ctx, l.own[:len(l.own)-1]), l.current)
+	return nil
+}
+
+// put adds a file of this node.
+func (l *Lock) put(ctx context.Context, kind lockKind) error {
+	f := successor(l.own, l.holder(), kind)
+	l.own = append(l.own, f) // a Put that fails may have stored it
+	err := putEmpty(ctx, l.Store, f.name)
+	if err == nil {
+		l.current = f
+	} else if ctx.Err() == nil {
+		l.own = l.own[:len(l.own)-1] // the next listing shows it if so, and a long outage needs no memory
+	}
+	return err
+}
+
+// successor returns the file of a holder that comes after some others.
+func successor(files []lockFile, h holder, kind lockKind) lockFile {
+	next := lockFile{holder: h, time: time.Now(), nonce: rand.Uint32(), kind: kind}
+	for _, f := range files {
+		next.number = max(next.number, f.number)
+	}
+	next.number++
+	return next.named()
+}
+
+// remove deletes files in their order, and returns those that are left.
+func (l *Lock) remove(ctx context.Context, files []lockFile) (left []lockFile) {
+	ctx, cancel := context.WithTimeout(ctx, lockRound)
+	defer cancel()
+	for i, f := range files {
+		if l.keepsFiles = remove(ctx, l.Store, f.name) != nil; l.keepsFiles {
+			return files[i:]
+		}
+	}
+	return nil
+}
+
+// drop gives up the lock.
+func (l *Lock) drop(ctx context.Context) error {
+	if l.current.kind == lockFree {
+		return nil
+	}
+	if l.own = l.remove(ctx, l.own); len(l.own) > 0 {
+		return l.put(ctx, lockFree)
+	}
+	return nil
+}
+
+// clearOthers removes the files of processes that have ended. What it cannot remove, it marks as free.
+func (l *Lock) clearOthers(ctx context.Context, all lockFiles) {
+	self := l.holder()
+	for h, files := range all {
+		f := all.newest(h)
+		hasEnded := l.dead[f.name] || time.Since(f.time) > lockAbandoned
+		if h == self || !hasEnded {
+			continue
+		}
+		if !l.keepsFiles {
+			files = l.remove(ctx, files)
+		}
+		if len(files) > 0 && (f.holds() || f.kind == lockUnsaved) {
+			_ = putEmpty(ctx, l.Store, successor(files, h, lockFree).name) // the next round tries again
+		}
+	}
+}
+
+// confirm notes that this process holds the lock, and has answered all questions.
+func (l *Lock) confirm() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := time.Now().Round(0) // the wall clock also runs while the machine sleeps
+	if !l.confirmed.IsZero() && now.Sub(l.confirmed) >= lockSilence {
+		l.brokenUntil = now
+	}
+	l.confirmed = now
+}
+
+// state returns when the last break has ended in which somebody may have taken this process for dead, and whether it
+// holds the lock now.
+func (l *Lock) state() (brokenUntil time.Time, isHeld bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.brokenUntil, time.Now().Round(0).Sub(l.confirmed) < lockSilence
+}
+
+func (l *Lock) setStanding(s standing) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.standing = s
+}

@@ -1,0 +1,100 @@
+package backups
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// A lockFile is an empty file by which a process tells others what it does with the store. A store cannot replace a
+// file, so each change is a new one with a higher number.
+type lockFile struct {
+	name string
+	holder
+	number uint64
+	time   time.Time // in whole seconds
+	nonce  uint32    // keeps a name from being used twice
+	kind   lockKind
+}
+
+// A holder is a node of a scheduler. Both are hashes, and the same after a restart with the same directory.
+type holder struct{ scheduler, node uint64 }
+
+type lockKind string
+
+const (
+	lockRenewed lockKind = "renewed" // the process may write backups, and renews this file each lockRound
+	lockHeld    lockKind = "held"    // it may write backups, and renews this file if somebody asks
+	lockAsking  lockKind = "asking"  // it waits, and asks all holders to show that they are alive
+	lockUnsaved lockKind = "unsaved" // it has stopped with changes that no backup has
+	lockFree    lockKind = "free"    // it has stopped, and the store has refused to delete its files
+)
+
+var lockKinds = []lockKind{lockRenewed, lockHeld, lockAsking, lockUnsaved, lockFree}
+
+// holds reports whether the process may write backups, if it is alive.
+func (f lockFile) holds() bool { return f.kind == lockRenewed || f.kind == lockHeld }
+
+// named returns f with the name that its other fields call for. A later file of a holder sorts after the one that it
+// replaces, so a listing in pages cannot miss both.
+func (f lockFile) named() lockFile {
+	f.time = f.time.UTC().Truncate(time.Second)
+	f.name = fmt.Sprintf("chronos-lock-%x-%x-%010d-%s-%x-%s.lock", f.scheduler, f.node, f.number, f.time.Format(timeFormat), f.nonce, f.kind)
+	return f
+}
+
+// parseLockName returns the lock file with a name, or false if the file is something else.
+func parseLockName(name string) (f lockFile, ok bool) {
+	words, isLock := strings.CutSuffix(name, ".lock")
+	if !isLock {
+		return f, false
+	}
+	var at string
+	_, err := fmt.Sscanf(strings.ReplaceAll(words, "-", " "), "chronos lock %x %x %d %s %x %s", &f.scheduler, &f.node, &f.number, &at, &f.nonce, &f.kind)
+	if err != nil || !slices.Contains(lockKinds, f.kind) {
+		return lockFile{}, false
+	}
+	if f.time, err = time.Parse(timeFormat, at); err != nil {
+		return lockFile{}, false
+	}
+	f = f.named()
+	return f, f.name == name
+}
+
+// lockFiles are the lock files in a store, for each holder oldest first.
+type lockFiles map[holder][]lockFile
+
+func parseLockNames(names []string) lockFiles {
+	all := lockFiles{}
+	for _, name := range names {
+		if f, ok := parseLockName(name); ok {
+			all[f.holder] = append(all[f.holder], f)
+		}
+	}
+	for _, files := range all {
+		slices.SortFunc(files, func(a, b lockFile) int { return cmp.Or(cmp.Compare(a.number, b.number), cmp.Compare(a.name, b.name)) })
+	}
+	return all
+}
+
+// newest returns the file that says what a holder does now, the zero file if it has none.
+func (all lockFiles) newest(h holder) lockFile {
+	if files := all[h]; len(files) > 0 {
+		return files[len(files)-1]
+	}
+	return lockFile{}
+}
+
+// questions returns the files by which anybody has asked the holders.
+func (all lockFiles) questions() (out []lockFile) {
+	for _, files := range all {
+		for _, f := range files {
+			if f.kind == lockAsking {
+				out = append(out, f)
+			}
+		}
+	}
+	return out
+}
