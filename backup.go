@@ -60,8 +60,8 @@ func (s *Scheduler) wholeLogState(ctx context.Context) *store.Snapshot {
 // wholeLogLimit is how long a backup waits for the end of the log, which a full or hanging disk can hold up.
 const wholeLogLimit = 10 * time.Second
 
-// writeBackup writes a state as a backup, unless a restore has brought only a part of it. The caller sets Last in
-// the head, and At to a time before it has asked for the state.
+// writeBackup writes a state as a backup, unless a restore has brought only a part of it. The caller sets At in
+// the head, to a time before it has asked for the state.
 func (s *Scheduler) writeBackup(ctx context.Context, content *store.Snapshot, head *store.Backup, w io.Writer) error {
 	if l, err := content.Loading(); err != nil {
 		return translate(err)
@@ -71,7 +71,7 @@ func (s *Scheduler) writeBackup(ctx context.Context, content *store.Snapshot, he
 	head.LogId, head.Node = s.node.Store().LogID(), s.options.Node
 	if c := s.options.Cluster; c != nil {
 		head.Cluster = c.ID
-		if !head.Last && s.node.Status().LeaderID == "" { // the others may have gone on since this node's newest entry
+		if s.node.Status().LeaderID == "" { // the others may have gone on since this node's newest entry
 			head.At = min(head.At, content.Applied().GetLogTime())
 		}
 	}

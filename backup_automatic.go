@@ -15,12 +15,12 @@ import (
 // Backups says where a scheduler keeps backups of itself. In a cluster, give all nodes the same.
 //
 // The leader writes one after each Interval in which something has changed, whether Run is running or not.
-// The last node that stops writes one more, if Close has the time. So does a node that stops without a leader,
-// and an ephemeral one whose New ends without a leader, unless the store has a newer one. Each is read back and
-// verified before an old one is removed. A store that fails never stops jobs: see NodeStatus.Backup.
+// The last node that stops writes one when its drain begins, and a last one in Close. So does a node that stops
+// without a leader, and an ephemeral one whose New ends without a leader, unless the store has a newer one. Each is
+// read back and verified before an old one is removed. A store that fails never stops jobs: see NodeStatus.Backup.
 //
-// A store belongs to one scheduler or cluster. One that finds a newer backup of another writes nothing, and
-// logs an error. docs/backups.md#automatic-backups says what can be lost, and what can run twice.
+// A store belongs to one scheduler or cluster at a time, as a directory does. One that finds a newer backup of another
+// writes nothing, logs an error, and is not ready. docs/backups.md says what can be lost, and what can run twice.
 type Backups struct {
 	// Store keeps the backups, for example backup.Dir. Required. They contain webhook secrets, payloads
 	// and outputs; the module backup/agestore encrypts them.
@@ -31,15 +31,37 @@ type Backups struct {
 	// Keep is how many backups stay. Default 24. For an hour after a start or a new leader there can be
 	// more, because the earlier writer may still be alive.
 	Keep int
+	// KeepDays also keeps the last backup of each hour of the last day, and of each of that many days (UTC), so
+	// that RestoreBefore can undo a mistake that old. Default 0: only those of Keep stay. 7 is a good choice.
+	KeepDays int
+	// CloseTimeout is how long the last backup may take, with its check. Give the process that long after its drain.
+	// Default: what a stop of ten seconds leaves, which is 7 s without a drain, and 1.4 s after one of 7 s.
+	//
+	// If the last backup fails, and Restore or Cluster.Ephemeral is set, Close returns an error.
+	CloseTimeout time.Duration
 	// Restore makes New load the newest backup if the scheduler or cluster has never had a job. That
 	// happens once, on one node, and New returns on no node before it is complete. To have queued work
 	// run, set CarryOn. Default nil: a new scheduler starts empty.
 	//
-	// New fails if such a scheduler cannot read the store. It passes over a damaged backup with an error
-	// in the log, and fails with ErrCorrupt if all are damaged. Only a store without backups lets it start
+	// Before that, New waits until the scheduler that writes to the store has closed, or has been silent for 25
+	// seconds. After Options.LockTimeout, it returns ErrLocked.
+	//
+	// New fails if such a scheduler cannot read the store for 20 seconds. It passes over a damaged backup with an
+	// error in the log, and fails with ErrCorrupt if all are damaged. Only a store without backups lets it start
 	// empty. A scheduler that has state neither restores nor needs the store to start.
 	Restore *RestoreOptions
-	// ReadOnly never changes the store. Set it, with Restore, for a copy of production.
+	// Required makes New fail with ErrNotFound if it would start empty because the store has no backup, as with a
+	// mistyped prefix. Set it, with Restore, once the first backup is there.
+	Required bool
+	// RestoreBefore makes Restore take the newest backup from before this time; New fails with ErrNotFound if there is
+	// none. The newer ones are set aside: later starts pass them over, and they stay for KeepDays, at least one day.
+	// Stop all nodes first, and start them with empty directories.
+	//
+	// It applies once. While it stays the same, later starts restore the newest backup again, and log a warning. With
+	// ReadOnly, it applies each time and sets nothing aside.
+	RestoreBefore time.Time
+	// ReadOnly never changes the store, and never waits for its writer. Set it, with Restore and
+	// RestoreOptions.Hold, for a copy of production.
 	ReadOnly bool
 }
 
@@ -53,21 +75,35 @@ func (b Backups) withDefaults() (Backups, error) {
 	if b.Store == nil {
 		return b, invalid("Options.Backups.Store", "is required; backup.Dir returns one for a directory")
 	}
-	if err := cmp.Or(checkAmount("Options.Backups.Interval", b.Interval), checkAmount("Options.Backups.Keep", b.Keep)); err != nil {
+	if err := cmp.Or(
+		checkAmount("Options.Backups.Interval", b.Interval),
+		checkAmount("Options.Backups.Keep", b.Keep),
+		checkAmount("Options.Backups.KeepDays", b.KeepDays),
+		checkAmount("Options.Backups.CloseTimeout", b.CloseTimeout),
+	); err != nil {
 		return b, err
 	}
 	if b.Interval != 0 && b.Interval < time.Second {
 		return b, invalid("Options.Backups.Interval", "%v is below one second", b.Interval)
 	}
-	if b.ReadOnly && b.Restore == nil {
+	switch {
+	case b.Restore != nil:
+	case b.ReadOnly:
 		return b, invalid("Options.Backups.ReadOnly", "leaves nothing to do without Restore; set that, too")
+	case b.Required:
+		return b, invalid("Options.Backups.Required", "has no effect without Restore; set that, too")
+	case !b.RestoreBefore.IsZero():
+		return b, invalid("Options.Backups.RestoreBefore", "has no effect without Restore; set that, too")
+	}
+	if b.RestoreBefore.Year() >= 2262 { // Unix nanoseconds overflow in that year
+		return b, invalid("Options.Backups.RestoreBefore", "%s is too far ahead", b.RestoreBefore.UTC().Format(time.RFC3339))
 	}
 	b.Interval, b.Keep = cmp.Or(b.Interval, defaultBackupInterval), cmp.Or(b.Keep, defaultBackupKeep)
 	return b, nil
 }
 
-// BackupStatus is what a node knows of the automatic backups. Each node lists the store once a minute, or
-// once an Interval if that is shorter.
+// BackupStatus is what a node knows of the automatic backups. Each node compares the store with its state once a
+// minute, or once an Interval if that is shorter. It notices a backup of another writer within ten seconds.
 type BackupStatus struct {
 	// Newest is the time of this scheduler's newest backup, and Name its name in the store. They are zero
 	// if none is known. An old backup is up to date if nothing has changed since.
@@ -77,7 +113,7 @@ type BackupStatus struct {
 	// listings (by default 12 minutes), or the store could not be listed for that long.
 	Overdue bool
 	// Err is why the last listing or backup of this node failed, nil if it worked. It matches ErrConflict
-	// if another scheduler writes to the store.
+	// if another scheduler writes to the store; this one is then not ready.
 	Err error
 }
 
@@ -100,38 +136,40 @@ func (s *Scheduler) startBackups(ctx context.Context) error {
 		return nil
 	}
 	if b.Restore != nil {
-		if err := s.restoreAtStart(ctx, b.Store, *b.Restore); err != nil {
+		if err := s.restoreAtStart(ctx); err != nil {
 			return err
 		}
 	}
 	if !b.ReadOnly {
+		s.storeLock.Hold()
 		s.backups = backups.Start(s.backupsConfig())
 	}
 	return nil
 }
 
+// newStoreLock returns the lock on the store of backups, nil if the scheduler writes none.
+func (s *Scheduler) newStoreLock() *backups.Lock {
+	b := s.options.Backups
+	if b == nil || b.ReadOnly {
+		return nil
+	}
+	return backups.NewLock(backups.LockConfig{
+		Store: b.Store, Logger: s.log, Node: s.options.Node,
+		Scheduler: func() string { return s.node.Identity() }, Leads: func() bool { return s.node.IsLeader() },
+	})
+}
+
+// isDisplaced reports whether another scheduler has taken the store. What this one accepts then gets into no backup.
+func (s *Scheduler) isDisplaced() bool { return s.backups != nil && s.backups.Status().Displaced }
+
 // backupsConfig connects the automatic backups with the scheduler.
 func (s *Scheduler) backupsConfig() backups.Config {
 	b := s.options.Backups
 	return backups.Config{
-		Store: b.Store, Interval: b.Interval, Keep: b.Keep, Logger: s.log,
-		State: s.node.Store(), Leads: s.node.IsLeader, Claim: s.claimBackup, WholeLog: s.wholeLogState,
+		Store: b.Store, Interval: b.Interval, Keep: b.Keep, KeepDays: b.KeepDays, Logger: s.log, Lock: s.storeLock,
+		State: s.node.Store(), Leads: s.node.IsLeader, CatchUp: s.syncInCluster, Claim: s.claimBackup, WholeLog: s.wholeLogState,
 		Write: s.writeBackup, Busy: s.dispatcher.Rush,
 	}
-}
-
-// backUpFailedStart writes the last backup of an ephemeral node whose start has found no leader. It may be the only
-// survivor of its cluster, and its directory ends with its pod.
-func (s *Scheduler) backUpFailedStart() {
-	b, c := s.options.Backups, s.options.Cluster
-	if b == nil || b.ReadOnly || c == nil || !c.Ephemeral || s.node.Err() != nil {
-		return
-	}
-	cfg := s.backupsConfig()
-	cfg.Claim = func(context.Context, uint64, uint64) error { return ErrNoLeader }
-	ctx, cancel := s.lastBackupContext()
-	defer cancel()
-	backups.WriteOnlyLast(ctx, cfg)
 }
 
 // claimBackup commits that the backups with a ticket are of this state. It also works during Close.
@@ -142,56 +180,4 @@ func (s *Scheduler) claimBackup(ctx context.Context, number, ticket uint64) erro
 	claim := &raftfsm.ClaimBackup{Number: number, Ticket: ticket}
 	res, err := s.propose(ctx, &raftfsm.Command{Body: &raftfsm.Command_ClaimBackup{ClaimBackup: claim}})
 	return cmp.Or(err, resultError(res))
-}
-
-// closeReserve is the time that a last backup leaves to the rest of Close, unless that is more than half.
-const closeReserve = 3 * time.Second
-
-// stopBackups ends the automatic backups. It tries to write a last one, unless other nodes go on.
-func (s *Scheduler) stopBackups() (triedLast bool) {
-	if s.backups == nil {
-		return false
-	}
-	s.backups.Stop()
-	if s.othersGoOn() {
-		return false
-	}
-	s.writeLastBackup()
-	return true
-}
-
-// closeAsLastNode is called when an ephemeral node has found no successor. Unless a backup has its state, that is
-// an error in the log. Close does not fail: it has done all that it can, and the directory stays.
-func (s *Scheduler) closeAsLastNode(triedLastBackup bool) {
-	if s.backups != nil && !triedLastBackup { // the nodes that went on have gone, too
-		s.writeLastBackup()
-	}
-	if s.backups != nil && s.backups.HasAll() {
-		s.log.Info("chronos: ephemeral node closes without a successor; a backup has its state", "name", s.backups.Status().Newest.Name)
-		return
-	}
-	s.log.Error("chronos: ephemeral node closes without a successor; its directory may have the last copy of the state",
-		"node", s.options.Node, "path", s.options.Dir)
-}
-
-// writeLastBackup writes a backup within the time of the stop, if something has changed.
-func (s *Scheduler) writeLastBackup() {
-	if s.node.Err() != nil { // a node that has stopped itself may have a wrong state
-		return
-	}
-	ctx, cancel := s.lastBackupContext()
-	defer cancel()
-	alone := s.options.Cluster == nil
-	s.backups.WriteLast(ctx, alone)
-}
-
-// lastBackupContext ends when the rest of the stop needs its time.
-func (s *Scheduler) lastBackupContext() (context.Context, context.CancelFunc) {
-	left := s.stopTimer.CloseTimeout()
-	return context.WithTimeout(context.Background(), max(left/2, left-closeReserve))
-}
-
-// othersGoOn reports whether a majority of the voters runs jobs without this node.
-func (s *Scheduler) othersGoOn() bool {
-	return s.options.Cluster != nil && s.node.Status().LeaderID != "" && s.agent.OthersGoOn()
 }

@@ -35,6 +35,8 @@ type Options struct {
 	// DrainTimeout plus StuckAfter if that is longer. If it is negative, New does not wait. In
 	// a cluster, it is at most Cluster.JoinTimeout. For a Scheduler in the same process, New
 	// waits at most 2 seconds.
+	//
+	// It is also how long New waits for another scheduler that writes to the store of Backups.Restore.
 	LockTimeout time.Duration
 	// TrustView starts a new log from the existing state. Set it for a single start, after the
 	// log (raft.db) was lost or damaged and a person has decided to trust the state. New still
@@ -192,6 +194,8 @@ type Scheduler struct {
 	overdueJobs *overdue.Monitor
 	eventLog    *logging.Log
 	backups     *backups.Keeper // nil unless Options.Backups has the scheduler write some
+	storeLock   *backups.Lock   // likewise
+	lastBackup  lastBackup
 	hub         *hub
 	outcomes    outcomeCounts
 	schedules   schedule.Cache           // of stored jobs
@@ -251,6 +255,7 @@ func open(ctx context.Context, options Options) (*Scheduler, error) {
 	}
 	s := &Scheduler{options: options, log: options.Logger, hub: newHub(), defined: newDefinitions()}
 	s.makeParts()
+	s.storeLock = s.newStoreLock()
 	cfg := s.nodeConfig()
 	cfg.OnNoLeader = func(n *raftfsm.Node) {
 		s.node = n
@@ -280,7 +285,8 @@ func open(ctx context.Context, options Options) (*Scheduler, error) {
 }
 
 // Close ends Run, if it is running, and waits for its drain. Then it releases this node's locks
-// and closes the directory. Later calls of other methods return ErrClosed.
+// and closes the directory. Later calls of other methods return ErrClosed. It returns an error if the last
+// backup has failed, and the next start depends on it (Backups.CloseTimeout).
 //
 // Close may be called more than once. After ErrDiskFull, call it again when there is free
 // space, to release the directory. If the disk did not answer in time, another call waits for
@@ -295,6 +301,9 @@ func (s *Scheduler) Close() error {
 	if !s.closeFinished {
 		s.closeErr = s.close()
 		s.closeFinished = !errors.Is(s.closeErr, ErrDiskFull) && !errors.Is(s.closeErr, raftfsm.ErrNotClosed)
+	}
+	if err := s.lastBackupError(); err != nil {
+		return errors.Join(err, s.closeErr)
 	}
 	return s.closeErr
 }
@@ -318,12 +327,13 @@ func (s *Scheduler) close() error {
 	s.releaseLocks(s.locks.loseAll(ErrClosed))
 	s.revisions.stopWatchers()
 	s.overdueJobs.Stop()
-	triedLastBackup := s.stopBackups()
+	s.stopBackups()
 	s.agent.Stop()
 	s.eventLog.Stop()
 	if s.options.Cluster != nil && s.node.Depart(s.stopTimer.DepartTimeout()) {
-		s.closeAsLastNode(triedLastBackup)
+		s.closeAsLastNode()
 	}
+	s.releaseStore()
 	err := s.node.CloseWithin(s.stopTimer.CloseTimeout())
 	s.background.Wait()
 	s.dispatcher.Close()
@@ -374,6 +384,9 @@ func (s *Scheduler) Run(ctx context.Context) error {
 		declared()
 	}
 	err = s.runJobs(ctx, runCtx, starts, defining)
+	if s.backups != nil {
+		s.backups.Hurry()
+	}
 	defining.end()
 	return errors.Join(err, s.agent.Drain(s.stopTimer.BeginDrain()), s.defined.mistakes())
 }

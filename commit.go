@@ -139,6 +139,9 @@ func (c *call) commitEach(ctx context.Context, all changes) error {
 			err = errors.Join(err, batchErr) // the caller must learn that more may be committed
 		}
 	}
+	if err == nil && c.s.lastBackup.begun.Load() { // the next start may have only that backup
+		return uncertain(ErrClosed)
+	}
 	return c.fail(err)
 }
 

@@ -50,7 +50,7 @@ var (
 	// descriptors or inodes have run out; the text says which. Nothing was changed, unless
 	// ErrUncertain comes with it. Service resumes by itself when there are enough again.
 	ErrDiskFull = errors.New("chronos: disk full")
-	// ErrLocked means that another process has the directory open.
+	// ErrLocked means that another process has the directory open, or writes to the store of Backups.Restore.
 	ErrLocked = errors.New("chronos: directory in use")
 	// ErrCorrupt means that data on disk is damaged and could not be rebuilt. Nothing was
 	// deleted. The text names the file and how to recover.

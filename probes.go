@@ -37,6 +37,8 @@ func (p *Probes) Ready(w http.ResponseWriter, _ *http.Request) {
 		answerProbe(w, "not started")
 	case !start.s.accepting.Load():
 		answerProbe(w, "not running")
+	case start.s.isDisplaced():
+		answerProbe(w, "another scheduler has taken its store of backups")
 	case !start.s.ready(start.s.node.Status(), start.s.node.Members()):
 		answerProbe(w, "no leader, no free disk space, or stopped")
 	default:

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
-	"github.com/chronos-go/chronos/backup"
 	"github.com/chronos-go/chronos/internal/backups"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -21,14 +21,25 @@ import (
 const restorePoll = 100 * time.Millisecond
 
 // restoreAtStart returns when the state is not a new one, or the store has no backup to fill it with.
-func (s *Scheduler) restoreAtStart(ctx context.Context, from backup.Store, options RestoreOptions) error {
-	for announced := false; ; {
+func (s *Scheduler) restoreAtStart(ctx context.Context) error {
+	var wait *backups.Wait // for the lock on the store; nil for a copy
+	if s.storeLock != nil {
+		wait = s.storeLock.Wait(s.options.LockTimeout)
+	}
+	for first, announced := true, false; ; first = false {
 		other, isNew, err := s.awaitsRestore(ctx)
-		if err != nil || other == nil && !isNew {
+		if err != nil {
 			return err
 		}
+		if other == nil && !isNew {
+			if before := s.options.Backups.RestoreBefore; first && !before.IsZero() {
+				s.log.Warn("chronos: Backups.RestoreBefore has no effect, because this scheduler has state; to go back, stop all nodes, "+
+					"and start them with empty directories; if you have done so, remove it", "before", before)
+			}
+			return nil
+		}
 		if other == nil {
-			if done, err := s.tryRestoreNewest(ctx, from, options); done || err != nil {
+			if done, err := s.tryRestore(ctx, wait); done || err != nil {
 				return err
 			}
 		} else if !announced {
@@ -76,16 +87,79 @@ func (s *Scheduler) syncAtStart(ctx context.Context) error {
 	}
 }
 
-// tryRestoreNewest restores the newest backup that is not damaged. It returns false if another node was first.
-func (s *Scheduler) tryRestoreNewest(ctx context.Context, from backup.Store, options RestoreOptions) (done bool, err error) {
-	files, err := backups.List(ctx, from)
-	if err != nil {
-		return false, fmt.Errorf("chronos: this scheduler is new, and does not start without a look at its backups: %w", err)
+// tryLock takes the lock on the store, and returns false while another scheduler has it.
+func (s *Scheduler) tryLock(ctx context.Context, wait *backups.Wait) (bool, error) {
+	s.node.AwaitIdentity(ctx, levelPatience) // by which the nodes of one cluster know each other's locks
+	taken, err := wait.Try(ctx)
+	if errors.Is(err, backups.ErrLocked) {
+		return false, alsoError{fmt.Errorf("chronos: %w", err), ErrLocked}
+	} else if err != nil {
+		return false, errNoLook(err)
 	}
-	if len(files) == 0 {
+	return taken, nil
+}
+
+// errNoLook is the error of a start that cannot list the store.
+func errNoLook(err error) error {
+	return fmt.Errorf("chronos: this scheduler is new, and does not start without a look at its backups: %w", err)
+}
+
+// A restorePlan says which backups a start tries.
+type restorePlan struct {
+	*backups.Choice
+	files  []backups.File // best first; empty if the scheduler starts without jobs
+	before time.Time      // zero unless the scheduler goes back
+	// stopped says that no process is known to have ended with changes that the store lacks.
+	stopped bool
+}
+
+// planRestore chooses the backups that the options ask for.
+func (s *Scheduler) planRestore(ctx context.Context) (p restorePlan, err error) {
+	b := s.options.Backups
+	if p.Choice, err = backups.Choose(ctx, b.Store); err != nil {
+		return p, err
+	}
+	p.before = b.RestoreBefore
+	if !p.before.IsZero() && !b.ReadOnly && p.WentBack(p.before) {
+		s.log.Warn("chronos: Backups.RestoreBefore has been applied already, so the newest backup counts; remove it", "before", p.before)
+		p.before = time.Time{}
+	}
+	switch {
+	case len(p.All) == 0 && (b.Required || !b.RestoreBefore.IsZero()):
+		err = fmt.Errorf("%w; check its directory, bucket and prefix, or for a first start, unset Backups.Required and RestoreBefore", backups.ErrNoBackup)
+	case len(p.All) == 0:
+	case p.before.IsZero():
+		p.files, err = p.Newest()
+	default:
+		p.files, err = p.Before(ctx, p.before)
+	}
+	return p, err
+}
+
+// tryRestore restores the best backup that is not damaged. It returns false if another scheduler has the store, or
+// another node was first.
+func (s *Scheduler) tryRestore(ctx context.Context, wait *backups.Wait) (done bool, err error) {
+	if wait != nil {
+		if taken, err := s.tryLock(ctx, wait); !taken {
+			return false, err
+		}
+	}
+	var plan restorePlan
+	err = backups.Retry(ctx, s.log, func() (err error) {
+		plan, err = s.planRestore(ctx)
+		return err
+	})
+	switch {
+	case errors.Is(err, backups.ErrNoBackup):
+		return false, fmt.Errorf("%w: %w", ErrNotFound, err)
+	case err != nil:
+		return false, errNoLook(err)
+	case len(plan.files) == 0:
 		s.log.Info("chronos: the store has no backup; starting without jobs")
 		return true, nil
 	}
+	plan.stopped = wait != nil && !wait.Unsaved
+	options := *s.options.Backups.Restore
 	if err := s.enableAtStart(ctx, need{raftfsm.Level5, "Options.Backups.Restore"}); err != nil {
 		return false, err
 	}
@@ -100,10 +174,13 @@ func (s *Scheduler) tryRestoreNewest(ctx context.Context, from backup.Store, opt
 		sender.abort(ctx)
 		return false, err
 	}
-	b, err := s.prepareNewest(ctx, from, files, options)
+	b, err := s.prepareBest(ctx, plan, options)
 	if err != nil {
 		sender.abort(ctx)
 		return false, err
+	}
+	if s.options.Backups.ReadOnly && !options.Hold {
+		s.log.Warn("chronos: this copy runs the jobs of the original, with its payloads and webhook secrets; set RestoreOptions.Hold")
 	}
 	return true, errors.Join(sender.load(ctx, b), s.dropScratch(b.scratch))
 }
@@ -121,14 +198,16 @@ func (s *Scheduler) enableAtStart(ctx context.Context, n need) error {
 	}
 }
 
-// prepareNewest prepares the first of files that is not damaged. The restored state counts the damaged ones as
+// prepareBest prepares the first backup of a plan that is not damaged. The restored state counts all newer files as
 // its own, or it would take them for those of another writer.
-func (s *Scheduler) prepareNewest(ctx context.Context, from backup.Store, files []backups.File, options RestoreOptions) (*preparedBackup, error) {
-	for i, f := range files {
+func (s *Scheduler) prepareBest(ctx context.Context, plan restorePlan, options RestoreOptions) (*preparedBackup, error) {
+	for _, f := range plan.files {
 		var b *preparedBackup
-		err := backups.Read(ctx, from, f.Name, func(r io.Reader) (err error) {
-			b, err = s.prepareBackup(ctx, r, options)
-			return err
+		err := backups.Retry(ctx, s.log, func() error {
+			return backups.Read(ctx, s.options.Backups.Store, f.Name, func(r io.Reader) (err error) {
+				b, err = s.prepareBackup(ctx, r, options)
+				return err
+			})
 		})
 		if backups.IsDamage(err) {
 			s.log.Error("chronos: a backup is damaged; trying the one before it", "name", f.Name, "error", err)
@@ -137,12 +216,28 @@ func (s *Scheduler) prepareNewest(ctx context.Context, from backup.Store, files 
 		if err != nil {
 			return nil, fmt.Errorf("chronos: this scheduler is new, and does not start without its backup: %w", err)
 		}
-		if err := b.inherit(files[:i+1], s.now()); err != nil {
-			return nil, errors.Join(translate(err), s.dropScratch(b.scratch))
+		b.cameFromStore(f.Time, plan.stopped && f == plan.All[0])
+		if err = translate(b.inherit(plan.All[:slices.Index(plan.All, f)+1], s.now())); err == nil {
+			err = s.goBack(ctx, plan, f)
+		}
+		if err != nil {
+			return nil, errors.Join(err, s.dropScratch(b.scratch))
 		}
 		return b, nil
 	}
-	return nil, fmt.Errorf("%w: all %d backups in the store; to start without jobs, move them away", ErrCorrupt, len(files))
+	return nil, fmt.Errorf("%w: all %d backups in the store; to start without jobs, move them away", ErrCorrupt, len(plan.files))
+}
+
+// goBack sets the backups after f aside, if the plan asks for that.
+func (s *Scheduler) goBack(ctx context.Context, plan restorePlan, f backups.File) error {
+	if plan.before.IsZero() || s.options.Backups.ReadOnly {
+		return nil
+	}
+	if err := backups.Retry(ctx, s.log, func() error { return plan.GoBack(ctx, f, plan.before) }); err != nil {
+		return fmt.Errorf("chronos: cannot set the newer backups aside, so they would win at the next start: %w", err)
+	}
+	s.log.Warn("chronos: going back to an older backup; the newer ones are set aside", "name", f.Name, "count", slices.Index(plan.All, f))
+	return nil
 }
 
 // inherit adds the claims of files, newest first, to the state of a backup.

@@ -44,10 +44,10 @@ func (s *Scheduler) restored() *Restored {
 }
 
 // cameFromStore adds what only the store knows about a backup: the time in its name, and whether it is the newest, with
-// no sign of a scheduler that has run since. Earlier releases put a slightly later time into the head.
+// no lock of a process that has crashed or failed to save. Earlier releases put a slightly later time into the head.
 func (b *preparedBackup) cameFromStore(named time.Time, isNewest bool) {
 	b.restore.BackupAt = min(b.restore.BackupAt, named.UnixNano())
-	b.restore.Complete = b.head.Last && isNewest
+	b.restore.Complete = b.head.Locked && isNewest
 }
 
 // recordRestore adds the restore to the state that is about to be loaded. Below feature level 5, a member may run

@@ -17,7 +17,8 @@ type NodeStatus struct {
 	Node string
 	// Ready reports whether writes are accepted. The scheduler must be open and not stopped,
 	// and its disk must have free space. It must also lead, or know a leader that has answered
-	// it within 70% of the lease. A removed node is not ready. Ready does not depend on Run
+	// it within 70% of the lease. A removed node is not ready, nor is one whose store of backups
+	// another scheduler has taken (BackupStatus.Err). Ready does not depend on Run
 	// (see Running), nor on whether this node is up to date.
 	Ready   bool
 	Running bool  // Run is running, so jobs fire
@@ -145,7 +146,7 @@ type Member struct {
 // ready reports whether writes are accepted. In a cluster, this node must be a member, and either
 // lead, or know a leader and hold a valid lease.
 func (s *Scheduler) ready(raft raftfsm.Status, members map[string]raftfsm.Member) bool {
-	if s.closed() || raft.Stopped != nil || raft.DiskFull {
+	if s.closed() || raft.Stopped != nil || raft.DiskFull || s.isDisplaced() {
 		return false
 	}
 	if s.options.Cluster == nil {

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/chronos-go/chronos/backup"
@@ -20,15 +21,19 @@ type Config struct {
 	Store    backup.Store
 	Interval time.Duration
 	Keep     int
+	KeepDays int
 	Logger   *slog.Logger
 
+	Lock  *Lock
 	State *store.Store
 	Leads func() bool
+	// CatchUp returns when this node has applied all that is committed.
+	CatchUp func(context.Context) error
 	// Claim commits a claim, and returns when this node has applied it.
 	Claim func(ctx context.Context, number, ticket uint64) error
 	// WholeLog returns the state after all entries that this node has, also those that it has not applied.
 	WholeLog func(context.Context) *store.Snapshot
-	// Write writes a state as a backup. The caller sets At and Last in the head.
+	// Write writes a state as a backup. It completes the head.
 	Write func(ctx context.Context, content *store.Snapshot, head *store.Backup, w io.Writer) error
 	// Busy reports whether many attempts start within a time.
 	Busy func(within time.Duration) bool
@@ -39,6 +44,8 @@ type Status struct {
 	Newest  File // of this state; zero if there is none
 	Overdue bool
 	Err     error
+	// Displaced says that another scheduler has taken the store, so that this one writes no backups.
+	Displaced bool
 }
 
 // ErrOtherWriter means that the newest backup in the store is of another scheduler.
@@ -51,9 +58,13 @@ const lookMax = time.Minute
 // On the leader it also writes.
 type Keeper struct {
 	Config
-	stop context.CancelFunc
-	done sync.WaitGroup
-	wake chan struct{} // asks for a round at once
+	stop  context.CancelFunc
+	done  sync.WaitGroup
+	wake  chan struct{} // asks for a round at once
+	hurry chan struct{} // asks for a backup before it is due
+
+	uploading  atomic.Pointer[upload] // nil if there is none
+	uploadTook atomic.Int64           // the duration of the last one
 
 	// One goroutine at a time uses these.
 	ownedSince  time.Time       // since when each look has found the store to be this state's; zero if the last has not
@@ -68,6 +79,7 @@ type Keeper struct {
 	failing     lasting.Condition
 	displaced   lasting.Condition
 	copied      lasting.Condition
+	piling      lasting.Condition
 
 	mu      sync.Mutex
 	status  Status
@@ -77,7 +89,9 @@ type Keeper struct {
 // Start returns a Keeper that works until Stop.
 func Start(cfg Config) *Keeper {
 	ctx, stop := context.WithCancel(context.Background())
-	k := &Keeper{Config: cfg, stop: stop, wake: make(chan struct{}, 1), written: map[string]bool{}, savedAt: time.Now()}
+	k := &Keeper{
+		Config: cfg, stop: stop, wake: make(chan struct{}, 1), hurry: make(chan struct{}, 1), written: map[string]bool{}, savedAt: time.Now(),
+	}
 	k.done.Go(func() { k.run(ctx) })
 	return k
 }
@@ -109,39 +123,90 @@ func (k *Keeper) HasAll() bool {
 func (k *Keeper) lookEvery() time.Duration { return min(k.Interval, lookMax) }
 
 func (k *Keeper) run(ctx context.Context) {
-	for {
-		wait, err := k.round(ctx)
+	for hurried := false; ctx.Err() == nil; {
+		wait, err := k.round(ctx, hurried)
 		if ctx.Err() != nil {
 			return
 		}
 		k.report(err)
+		hurried = k.rest(ctx, wait)
+	}
+}
+
+// hurryDelay spares a backup if a stop comes to the last one at once, or if this node hands over its leadership.
+const hurryDelay = 250 * time.Millisecond
+
+// Hurry has the leader write a backup now, if something has changed. Call it when a drain begins.
+func (k *Keeper) Hurry() {
+	select {
+	case k.hurry <- struct{}{}:
+	default:
+	}
+}
+
+// rest waits for the next round, and reports whether Hurry has asked for it. A backup of another writer ends the wait.
+func (k *Keeper) rest(ctx context.Context, wait time.Duration) (hurried bool) {
+	for next := time.After(wait); ; {
 		select {
-		case <-time.After(wait):
+		case newest := <-k.Lock.newest:
+			_, own := k.written[newest]
+			if st := k.Status(); (own || newest == st.Newest.Name) && !st.Displaced {
+				continue
+			}
+		case <-k.hurry:
+			return sleep(ctx, hurryDelay) == nil
+		case <-next:
 		case <-k.wake:
 		case <-ctx.Done():
-			return
 		}
+		return false
 	}
 }
 
 // round looks at the store, and writes a backup if one is due. It returns the time until the next round.
-func (k *Keeper) round(ctx context.Context) (wait time.Duration, err error) {
+func (k *Keeper) round(ctx context.Context, hurried bool) (wait time.Duration, err error) {
 	defer func() { k.lastRound = time.Now().Round(0) }()
 	wait = k.lookEvery()
-	v, err := k.look(ctx, listByName)
+	v, err := k.lookAndJudge(ctx)
 	if err != nil || !k.Leads() {
 		return wait, err
 	}
 	if needed, err := k.needsBackup(ctx, v); err != nil || !needed {
 		return wait, err
 	}
-	if left := k.timeUntilDue(v); left > 0 {
+	if left := k.timeUntilDue(v); left > 0 && !hurried {
 		return min(wait, left), nil
 	}
 	if err := k.claim(ctx, &v); err != nil {
 		return wait, err
 	}
 	return wait, k.writeCurrent(ctx, v)
+}
+
+// lookAndJudge is look, and notes whose the store is. A node that is behind may not know the claim of its own leader,
+// so it counts as displaced only after it has caught up.
+func (k *Keeper) lookAndJudge(ctx context.Context) (view, error) {
+	v, err := k.look(ctx, listByName)
+	if errors.Is(err, ErrOtherWriter) {
+		if k.CatchUp(ctx) != nil {
+			return v, err
+		}
+		v, err = k.look(ctx, listByName)
+	}
+	standing := unproven
+	switch {
+	case errors.Is(err, ErrOtherWriter):
+		standing = displaced
+	case err != nil:
+		return v, err
+	case len(v.files) == 0 || k.isOwnSeries(v):
+		standing = owner
+	}
+	k.Lock.setStanding(standing)
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.status.Displaced = standing == displaced
+	return v, err
 }
 
 // A view is what a look has found.
@@ -161,9 +226,9 @@ func (v *view) owns(f File) bool { return slices.Contains(v.claims.GetTickets(),
 func (v *view) ownsNewest() bool { return len(v.claimed) > 0 && v.owns(v.claimed[0]) }
 
 // isOwnSeries reports whether the newest file is one that this state has claimed since it was last restored, and
-// is not known to be damaged.
+// is neither set aside nor known to be damaged.
 func (k *Keeper) isOwnSeries(v view) bool {
-	return v.ownsNewest() && !v.files[0].unclaimed && !v.claims.Inherited && v.files[0].Name != k.damaged
+	return v.ownsNewest() && !v.files[0].unclaimed && !v.files[0].SetAside && !v.claims.Inherited && v.files[0].Name != k.damaged
 }
 
 // lister is List or listByName.
@@ -185,13 +250,16 @@ func (k *Keeper) look(ctx context.Context, list lister) (v view, err error) {
 	if len(v.claimed) == 0 || v.ownsNewest() {
 		k.copied.Forget()
 		if k.ownedSince.IsZero() {
-			k.ownedSince = began
+			k.ownedSince = began.Add(k.nameOffset())
 		}
 		return v, nil
 	}
 	other := v.claimed[0]
 	k.writesFrom = time.Time{}
-	if k.ownedSince.IsZero() || k.ownedSince.UnixMilli() >= other.since || v.claims == nil { // the other is no copy of this one
+	brokenUntil, isLocked := k.Lock.state()
+	keptLock := isLocked && brokenUntil.Before(k.Status().Newest.Time) // or the other may have taken it
+	wasThereFirst := keptLock && !k.ownedSince.IsZero() && k.ownedSince.UnixMilli() < other.since
+	if !wasThereFirst || v.claims == nil { // the other is no copy of this one
 		k.ownedSince = time.Time{}
 		return v, fmt.Errorf("%w: it wrote %s; give each its own store, or set Backups.ReadOnly for a copy. If this one is "+
 			"the right one, stop the other and move its backups away. After a recovery, the other may be a node that was given up: "+
@@ -201,6 +269,11 @@ func (k *Keeper) look(ctx context.Context, list lister) (v view, err error) {
 		k.copied.Error(k.Logger, "chronos: a copy of this scheduler has written to its store of backups; set Backups.ReadOnly there", "name", other.Name)
 	}
 	return v, nil
+}
+
+// nameOffset keeps the names of last backups apart. Nodes that have started and stop together agree in all other parts.
+func (k *Keeper) nameOffset() time.Duration {
+	return time.Duration(hash(k.Lock.Node)%1000) * time.Millisecond
 }
 
 // readFiles lists the store, and reads the state after that, which then has the claim of each of its files.
@@ -247,7 +320,7 @@ func (k *Keeper) noteFiles(v view) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.status.Newest = File{}
-	if i := slices.IndexFunc(v.files, func(f File) bool { return v.owns(f) && !k.doubts(f) }); i >= 0 {
+	if i := slices.IndexFunc(v.files, func(f File) bool { return v.owns(f) && !k.doubts(f) && !f.SetAside }); i >= 0 {
 		k.status.Newest = v.files[i]
 	}
 	if v.saved && !k.doubts(v.files[0]) || v.empty {
@@ -265,7 +338,8 @@ func (k *Keeper) needsBackup(ctx context.Context, v view) (bool, error) {
 	}
 	newest := v.files[0]
 	if newest.Name == k.verified {
-		return false, k.prune(ctx, v.files)
+		k.prune(ctx, v.files)
+		return false, nil
 	}
 	err := verify(ctx, k.Store, newest, k.yield)
 	if IsDamage(err) {
@@ -303,7 +377,7 @@ func (k *Keeper) report(err error) {
 		k.displaced.End(k.Logger, "chronos: backups work again")
 	case !k.Leads():
 	case errors.Is(err, ErrOtherWriter):
-		k.displaced.Error(k.Logger, "chronos: the newest backup is of another scheduler; writing none", "error", err)
+		k.displaced.Error(k.Logger, "chronos: the newest backup is of another scheduler; this one writes none, and is not ready", "error", err)
 	default:
 		k.failing.Error(k.Logger, "chronos: backups fail; jobs go on, and Chronos keeps trying", "error", err)
 	}

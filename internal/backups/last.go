@@ -13,19 +13,69 @@ import (
 // lastClaimLimit is how long the last backup of a cluster node waits for a claim. Its leader may be gone.
 const lastClaimLimit = time.Second
 
+// StopForLast is Stop before WriteLast with the same context. An upload that is under way may end first, if it has
+// all changes, or if a new one would hardly be complete in time.
+func (k *Keeper) StopForLast(ctx context.Context) {
+	defer k.Stop()
+	u := k.uploading.Load()
+	if u == nil {
+		return
+	}
+	content := k.State.Snapshot()
+	digest, err := content.ContentDigest()
+	content.Release()
+	deadline, _ := ctx.Deadline()
+	expected := max(time.Duration(k.uploadTook.Load()), 2*time.Since(u.began))
+	if err == nil && digest == u.digest || expected >= time.Until(deadline) {
+		select {
+		case <-u.done:
+		case <-ctx.Done():
+		}
+	}
+}
+
 // WriteLast writes a backup at a stop, if something has changed and the store has nothing newer. Call Stop first.
-// Unless the node is alone, it needs no leader, because the last nodes of a cluster have none.
-func (k *Keeper) WriteLast(ctx context.Context, alone bool) {
-	if err := k.writeLast(ctx, alone); err != nil && !(errors.Is(err, ErrOtherWriter) && k.displaced.Holds()) {
+// Unless the node is alone, it needs no leader, because the last nodes of a cluster have none. It returns an error
+// only if the store may lack something that this node has applied.
+func (k *Keeper) WriteLast(ctx context.Context, alone bool) error {
+	applied := k.State.Applied()
+	err := k.writeLast(ctx, alone)
+	if err == nil {
+		return nil
+	}
+	if !errors.Is(err, ErrOtherWriter) || !k.displaced.Holds() {
 		k.Logger.Warn("chronos: cannot complete a last backup while stopping", "error", err)
 	}
+	switch {
+	case store.NeverUsed(applied):
+		return nil
+	case errors.Is(err, errMayBeBehind) && !k.Status().Displaced && k.newestHas(ctx, applied):
+		return nil
+	case !errors.Is(err, ErrOtherWriter) && k.HasAll():
+		return nil
+	}
+	return err
+}
+
+// errMayBeBehind means that another node of the cluster may have written a backup that this one must not outrank.
+var errMayBeBehind = errors.New("may be newer")
+
+// newestHas reports whether the newest backup has all that a node of its cluster has applied.
+func (k *Keeper) newestHas(ctx context.Context, applied *store.Applied) bool {
+	files, err := List(ctx, k.Store)
+	if err != nil || len(files) == 0 {
+		return false
+	}
+	head, err := headOf(ctx, k.Store, files[0])
+	return err == nil && head.GetLogId() == k.State.LogID() &&
+		position{head.GetTerm(), head.GetIndex()}.compare(position{applied.GetTerm(), applied.GetIndex()}) >= 0
 }
 
 // WriteOnlyLast is WriteLast for a cluster node that has not completed its start, and so has no Keeper.
 func WriteOnlyLast(ctx context.Context, cfg Config) {
 	k := &Keeper{Config: cfg, written: map[string]bool{}, logged: cfg.WholeLog(ctx)}
 	defer k.logged.Release()
-	k.WriteLast(ctx, false)
+	_ = k.WriteLast(ctx, false) // the start fails anyway, and the log has this error
 }
 
 // addLoggedClaim takes the claim of the newest file from the log, if the state lacks it. After a kill, the state can
@@ -46,7 +96,7 @@ func (v *view) addLoggedClaim(logged *store.Snapshot) error {
 func (k *Keeper) writeLast(ctx context.Context, alone bool) error {
 	v, err := k.look(ctx, List)
 	if errors.Is(err, ErrOtherWriter) && !alone { // which may be its own cluster
-		return fmt.Errorf("%w, or the cluster has gone on without this node: %s may be newer", ErrOtherWriter, v.claimed[0].Name)
+		return fmt.Errorf("%w, or the cluster has gone on without this node: %s %w", ErrOtherWriter, v.claimed[0].Name, errMayBeBehind)
 	}
 	if err != nil {
 		return err
@@ -103,7 +153,7 @@ func (k *Keeper) claimLast(ctx context.Context, v *view, alone bool) (unclaimed 
 		return false, nil
 	}
 	if len(v.claimed) > 0 && (v.hasOwnClaim() || !v.ownsNewest()) {
-		return false, fmt.Errorf("%s may be newer than the state of this node: %w", v.claimed[0].Name, err)
+		return false, fmt.Errorf("%s %w than the state of this node: %w", v.claimed[0].Name, errMayBeBehind, err)
 	}
 	return true, nil
 }

@@ -9,18 +9,22 @@ import (
 // probation is how long another writer has to object before its backups are removed.
 const probation = time.Hour
 
-// prune removes the backups beyond Keep, oldest first, provided that the newest one is verified.
-func (k *Keeper) prune(ctx context.Context, files []File) error {
+// prune removes the backups that are not to be kept, oldest first, provided that the newest one is verified. A store
+// that refuses that has good backups all the same.
+func (k *Keeper) prune(ctx context.Context, files []File) {
 	if len(files) == 0 || files[0].Name != k.verified {
-		return nil
+		return
 	}
 	for _, f := range slices.Backward(k.surplus(files, time.Now())) {
-		if err := remove(ctx, k.Store, f.Name); err != nil {
-			return err
+		if err := remove(ctx, k.Store, f.Name); ctx.Err() != nil {
+			return
+		} else if err != nil {
+			k.piling.Warn(k.Logger, "chronos: cannot remove old backups; allow deletes, or let the store expire its files", "error", err)
+			return
 		}
+		k.piling.End(k.Logger, "chronos: old backups can be removed again")
 		delete(k.written, f.Name)
 	}
-	return nil
 }
 
 // surplus returns the files that may be removed, newest first. Several nodes can write the same content when
@@ -28,19 +32,35 @@ func (k *Keeper) prune(ctx context.Context, files []File) error {
 func (k *Keeper) surplus(files []File, now time.Time) (out []File) {
 	undisputed := !k.writesFrom.IsZero() && now.Sub(k.writesFrom) > probation
 	mayBeCopy := now.Sub(k.restoredAt) <= probation // the original may have restarted, and has yet to object
-	kept := 0
+	kept, replacedAt := 0, now
 	for i, f := range files {
 		if i > 0 && files[i-1].since != f.since && now.Sub(files[i-1].Time) > probation {
 			undisputed = true // another writer followed long ago, and none of the older ones has objected
 		}
 		isTwin := i > 0 && f.number == files[i-1].number && f.digest == files[i-1].digest
 		isOld := kept >= k.Keep
-		if !isTwin && !k.doubts(f) {
-			kept++
+		switch {
+		case f.SetAside:
+			isOld = wholeDays(now.Sub(f.setAsideAt)) >= max(k.KeepDays, 1)
+		case !isTwin && !k.doubts(f):
+			isOld = isOld && !k.isMilestone(f.Time, replacedAt, now)
+			kept, replacedAt = kept+1, f.Time
 		}
 		if _, own := k.written[f.Name]; isOld && (own || undisputed && !mayBeCopy) {
 			out = append(out, f)
 		}
 	}
 	return out
+}
+
+const day = 24 * time.Hour
+
+func wholeDays(d time.Duration) int { return int(d / day) }
+
+// isMilestone reports whether KeepDays keeps a backup that was the newest from one time until another. It does if that
+// span has a full hour of the last day, or a midnight (UTC) of the last KeepDays days. Both reach one step further
+// back, so that there is a backup from before each moment of that time.
+func (k *Keeper) isMilestone(from, until, now time.Time) bool {
+	hour, midnight := until.Truncate(time.Hour), until.Truncate(day)
+	return k.KeepDays > 0 && (hour.After(from) && now.Sub(hour) < day+time.Hour || midnight.After(from) && wholeDays(now.Sub(midnight)) <= k.KeepDays)
 }

@@ -57,7 +57,7 @@ func (k *Keeper) writeCurrent(ctx context.Context, v view) error {
 // calls pace between two pieces of work.
 func (k *Keeper) write(ctx context.Context, f File, content *store.Snapshot, head *store.Backup, pace func()) error {
 	began := time.Now()
-	err := put(ctx, k.Store, f.Name, func(w io.Writer) error { return k.Write(ctx, content, head, pacedWriter{w, pace}) })
+	err := k.upload(ctx, f, content, head, pace)
 	if content.Release(); err != nil {
 		return err
 	}
@@ -75,12 +75,34 @@ func (k *Keeper) write(ctx context.Context, f File, content *store.Snapshot, hea
 	k.mu.Lock()
 	k.status.Newest, k.savedAt = f, began
 	k.mu.Unlock()
+	k.Lock.setStanding(owner)
 	k.Logger.Debug("chronos: wrote a backup", "name", f.Name, "duration", time.Since(began))
-	files, err := List(ctx, k.Store) // again, because another writer may have come meanwhile
-	if err != nil {
-		return err
+	if files, err := List(ctx, k.Store); err == nil { // again, because another writer may have come meanwhile
+		k.prune(ctx, files)
 	}
-	return k.prune(ctx, files)
+	return nil
+}
+
+// An upload is a backup on its way to the store.
+type upload struct {
+	began  time.Time
+	digest uint64
+	done   chan struct{}
+}
+
+// upload stores a state as f.
+func (k *Keeper) upload(ctx context.Context, f File, content *store.Snapshot, head *store.Backup, pace func()) error {
+	u := &upload{began: time.Now(), digest: f.digest, done: make(chan struct{})}
+	k.uploading.Store(u)
+	defer close(u.done)
+	defer k.uploading.Store(nil)
+	head.Until = u.began.UnixNano()
+	_, head.Locked = k.Lock.state()
+	err := put(ctx, k.Store, f.Name, func(w io.Writer) error { return k.Write(ctx, content, head, pacedWriter{w, pace}) })
+	if err == nil {
+		k.uploadTook.Store(int64(time.Since(u.began)))
+	}
+	return err
 }
 
 // fileFor returns the file for a state: under the newest claim, or else unclaimed.

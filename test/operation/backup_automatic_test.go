@@ -1,13 +1,11 @@
 package operation
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -118,7 +116,7 @@ func TestBackupStoreFails(t *testing.T) {
 				s.fail(faults)
 				r.MustPut(chronos.Job{ID: "last"})
 				began := time.Now()
-				r.Stop()
+				_ = r.StopWithError()
 				if took := time.Since(began); took > 9*time.Second || len(log.about("cannot complete a last backup")) != 1 {
 					t.Errorf("the stop took %v, and logged %v", took, log.about("cannot"))
 				}
@@ -166,7 +164,8 @@ func TestRestoreAtStart(t *testing.T) {
 
 		r.Must(r.Delete(r.Ctx, "job0"))
 		s.fail(shelfFaults{down: true})
-		r.StopFor(0) // it has state, so it needs no store
+		rig.WantError(t, r.StopWithError(), rig.ErrBoom)
+		r.Open() // it has state, so it needs no store
 		s.fail(shelfFaults{})
 		r.Opts.Backups = &chronos.Backups{Store: s, Restore: &carryOn, ReadOnly: true}
 		r.StopFor(0)
@@ -265,8 +264,13 @@ func TestBackupsOfACopy(t *testing.T) {
 					t.Errorf("the copy has written: %v", wrote)
 				}
 				work(staging, "more", 3)
-				staging.Stop()
-				if writes {
+				if ready := staging.Status().Ready; ready != (from == "read-only") || !r.Status().Ready {
+					t.Errorf("the copy is ready: %t; production: %t", ready, r.Status().Ready)
+				}
+				if !writes {
+					staging.Stop()
+				} else {
+					rig.WantError(t, staging.StopWithError(), chronos.ErrConflict)
 					wantCount(t, "errors of production", len(log.about("a copy of this scheduler")), 1)
 				}
 				if from != "read-only" {
@@ -298,13 +302,14 @@ func TestBackupsOfAnOldMachine(t *testing.T) {
 			work(successor, "new", 1)
 			link.cut.Store(false)
 			if restarts {
-				old.StopFor(0)
+				rig.WantError(t, old.StopWithError(), chronos.ErrConflict)
+				old.Open()
 			}
 			work(old, "stale", 3)
 			successor.StopFor(10 * time.Second)
 			before := s.names()
 			work(old, "staler", 3)
-			old.Stop()
+			rig.WantError(t, old.StopWithError(), chronos.ErrConflict)
 			rig.WantSame(t, "backups", s.names(), before)
 			if lines := log.about("the newest backup is of another"); len(lines) != 1 || !strings.Contains(lines[0].String(), "ReadOnly") {
 				t.Errorf("the old machine logs %v", lines)
@@ -434,25 +439,16 @@ func wantLoggedBy(t *testing.T, log *logbook, message string, want ...string) {
 	rig.WantSame(t, message, got, want)
 }
 
-// cutOffShelf is the way of one machine to a shelf.
-type cutOffShelf struct {
-	*shelf
-	cut atomic.Bool
-}
-
-func (c *cutOffShelf) List(ctx context.Context) ([]string, error) {
-	if c.cut.Load() {
-		return nil, rig.ErrBoom
-	}
-	return c.shelf.List(ctx)
-}
-
 func TestBackupOptions(t *testing.T) {
 	s := newShelf()
 	for field, b := range map[string]chronos.Backups{
 		"Store": {}, "Interval": {Store: s, Interval: time.Millisecond}, "Keep": {Store: s, Keep: -1}, "ReadOnly": {Store: s, ReadOnly: true},
+		"KeepDays": {Store: s, KeepDays: -1}, "CloseTimeout": {Store: s, CloseTimeout: -1}, "Required": {Store: s, Required: true},
+		"RestoreBefore": {Store: s, RestoreBefore: time.Now()},
 	} {
 		_, err := chronos.New(chronos.Options{InMemory: true, Backups: &b})
 		rig.WantField(t, err, "Options.Backups."+field)
 	}
+	_, err := chronos.New(chronos.Options{InMemory: true, Backups: &chronos.Backups{Store: s, Restore: &carryOn, RestoreBefore: time.Now().AddDate(300, 0, 0)}})
+	rig.WantField(t, err, "Options.Backups.RestoreBefore")
 }

@@ -7,7 +7,9 @@ import (
 	"io/fs"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing/iotest"
 	"testing/synctest"
 	"time"
@@ -18,21 +20,26 @@ import (
 
 // shelf is a store of backups in memory, which a test can break.
 type shelf struct {
-	mu      sync.Mutex
-	files   map[string][]byte
-	lists   int
-	puts    int
-	opens   int
-	deletes int
-	faults  shelfFaults
+	mu        sync.Mutex
+	files     map[string][]byte
+	used      map[string]bool // all names that it has had
+	lists     int
+	puts      int // of backups
+	otherPuts int
+	opens     int
+	deletes   int
+	faults    shelfFaults
 }
 
 type shelfFaults struct {
-	down      bool // every call fails
-	stalls    bool // Put reads a byte, and waits for its context
-	cutsPuts  bool // Put stores half, and reports success
-	cutsReads bool // the connection breaks in the middle of a file
-	slow      bool // List and Open take a second
+	down        bool // every call fails
+	stalls      bool // Put reads a byte, and waits for its context
+	cutsPuts    bool // Put stores half, and reports success
+	cutsReads   bool // the connection breaks in the middle of a file
+	slow        bool // List and Open take a second
+	keepsAll    bool // Delete fails
+	refusesPuts bool
+	upload      time.Duration // how long Put takes for a backup
 }
 
 func (f shelfFaults) delay() {
@@ -41,7 +48,7 @@ func (f shelfFaults) delay() {
 	}
 }
 
-func newShelf() *shelf { return &shelf{files: map[string][]byte{}} }
+func newShelf() *shelf { return &shelf{files: map[string][]byte{}, used: map[string]bool{}} }
 
 func (s *shelf) fail(f shelfFaults) {
 	s.mu.Lock()
@@ -61,7 +68,11 @@ func (s *shelf) begin(count *int) (shelfFaults, error) {
 }
 
 func (s *shelf) Put(ctx context.Context, name string, r io.Reader) error {
-	faults, err := s.begin(&s.puts)
+	count := &s.puts
+	if !isBackup(name) {
+		count = &s.otherPuts
+	}
+	faults, err := s.begin(count)
 	if err != nil {
 		return err
 	}
@@ -70,16 +81,29 @@ func (s *shelf) Put(ctx context.Context, name string, r io.Reader) error {
 		<-ctx.Done()
 		return ctx.Err()
 	}
+	if faults.refusesPuts {
+		return rig.ErrBoom
+	}
 	content, err := io.ReadAll(r)
 	if err != nil {
 		return err
+	}
+	if isBackup(name) && faults.upload > 0 {
+		select {
+		case <-time.After(faults.upload):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
 	}
 	if faults.cutsPuts {
 		content = content[:len(content)/2]
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.files[name] = content
+	if s.used[name] {
+		panic(name + " is used twice")
+	}
+	s.files[name], s.used[name] = content, true
 	return nil
 }
 
@@ -113,8 +137,8 @@ func (s *shelf) List(context.Context) ([]string, error) {
 }
 
 func (s *shelf) Delete(_ context.Context, name string) error {
-	if _, err := s.begin(&s.deletes); err != nil {
-		return err
+	if faults, err := s.begin(&s.deletes); err != nil || faults.keepsAll {
+		return rig.ErrBoom
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -122,8 +146,14 @@ func (s *shelf) Delete(_ context.Context, name string) error {
 	return nil
 }
 
-// names lists the files, oldest first.
+func isBackup(name string) bool { return strings.HasSuffix(name, ".backup") }
+
+// names lists the files except for locks, oldest first.
 func (s *shelf) names() []string {
+	return slices.DeleteFunc(s.allNames(), func(name string) bool { return strings.HasSuffix(name, ".lock") })
+}
+
+func (s *shelf) allNames() []string {
 	synctest.Wait()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -144,6 +174,33 @@ func (s *shelf) damage(name string) {
 	defer s.mu.Unlock()
 	s.files[name] = bytes.Clone(s.files[name])
 	s.files[name][len(s.files[name])/2] ^= 1
+}
+
+// cutOffShelf is the way of one machine to a shelf.
+type cutOffShelf struct {
+	*shelf
+	cut atomic.Bool
+}
+
+func (c *cutOffShelf) List(ctx context.Context) ([]string, error) {
+	if c.cut.Load() {
+		return nil, rig.ErrBoom
+	}
+	return c.shelf.List(ctx)
+}
+
+func (c *cutOffShelf) Put(ctx context.Context, name string, r io.Reader) error {
+	if c.cut.Load() {
+		return rig.ErrBoom
+	}
+	return c.shelf.Put(ctx, name, r)
+}
+
+func (c *cutOffShelf) Delete(ctx context.Context, name string) error {
+	if c.cut.Load() {
+		return rig.ErrBoom
+	}
+	return c.shelf.Delete(ctx, name)
 }
 
 // copyState copies the directory of a node, as a snapshot of its disk does.

@@ -22,6 +22,8 @@ type night struct {
 	shelf *shelf
 	log   *logbook
 	ways  map[string]*cutOffShelf
+
+	before time.Time // Backups.RestoreBefore
 }
 
 const nightInterval = 12 * time.Second
@@ -48,7 +50,7 @@ func (n *night) start(names ...string) {
 	n.Change = func(o *chronos.Options) {
 		n.ways[o.Node] = &cutOffShelf{shelf: n.shelf}
 		o.InMemory, o.Dir, o.Logger, o.Cluster.Ephemeral = true, "", n.log.logger(o.Node), true
-		o.Backups = &chronos.Backups{Store: n.ways[o.Node], Interval: nightInterval, Keep: 1, Restore: &carryOn}
+		o.Backups = &chronos.Backups{Store: n.ways[o.Node], Interval: nightInterval, Keep: 1, Restore: &carryOn, RestoreBefore: n.before}
 	}
 	n.Open(names...)
 }

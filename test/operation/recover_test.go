@@ -77,7 +77,7 @@ func TestBackupsGoOnAfterARecoveryBehindTheNewest(t *testing.T) {
 						n.T.Errorf("the status: %v", err)
 					}
 				}
-				before, _ := n.shelf.List(n.T.Context())
+				before := n.shelf.names()
 				n.recover(survivor, req)
 				time.Sleep(time.Second)
 				if err := s.Status().Backup.Err; err != nil {
@@ -88,7 +88,7 @@ func TestBackupsGoOnAfterARecoveryBehindTheNewest(t *testing.T) {
 				wantCount(n.T, "warnings", len(n.log.about("the newest backup has writes that the recovery")), 1)
 				n.lose(survivor)
 				n.wantRestored("early", "recovered")
-				if after, _ := n.shelf.List(n.T.Context()); !slices.Contains(after, slices.Max(before)) {
+				if after := n.shelf.names(); !slices.Contains(after, slices.Max(before)) {
 					n.T.Errorf("the backup of the lost nodes is gone: %v", after)
 				}
 			})
@@ -112,6 +112,8 @@ func TestRecoveryLeavesTheStoreOfAnotherScheduler(t *testing.T) {
 		n.recover("a", n.confirmation("a"))
 		n.backedUp("recovered")
 		n.wantRestored("other")
+		rig.WantError(n.T, n.Nodes["a"].Close(), chronos.ErrConflict)
+		delete(n.Nodes, "a")
 	})
 }
 

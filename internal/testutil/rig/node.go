@@ -24,6 +24,8 @@ type Node struct {
 	mu    sync.Mutex
 	calls []chronos.Execution
 	times []time.Time
+
+	closeErr error // that the test has taken from StopWithError
 }
 
 // InMemory runs a test with an open scheduler that keeps nothing on disk. The fake clock
@@ -67,7 +69,7 @@ func (r *Node) Open() {
 	if err != nil {
 		r.T.Fatalf("New: %v", err)
 	}
-	r.Scheduler = s
+	r.Scheduler, r.closeErr = s, nil
 	r.T.Cleanup(func() { _ = s.Close() })
 }
 
@@ -107,9 +109,19 @@ func (r *Node) StopRun() {
 func (r *Node) Stop() {
 	r.T.Helper()
 	r.StopRun()
-	if err := r.Close(); err != nil {
+	if err := r.Close(); err != nil && r.closeErr == nil {
 		r.T.Errorf("Close: %v", err)
 	}
+}
+
+// StopWithError is Stop for a Close that must fail, and returns its error.
+func (r *Node) StopWithError() error {
+	r.T.Helper()
+	r.StopRun()
+	if r.closeErr = r.Close(); r.closeErr == nil {
+		r.T.Error("Close has not failed")
+	}
+	return r.closeErr
 }
 
 // StopFor stops the scheduler for some time and opens it again. The test has to register

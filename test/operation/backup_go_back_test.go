@@ -1,0 +1,196 @@
+package operation
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+)
+
+func before(t time.Time) func(*chronos.Options) {
+	return func(o *chronos.Options) { o.Backups.RestoreBefore = t }
+}
+
+func keepTwo(o *chronos.Options) { o.Backups.Keep, o.Backups.Interval = 2, time.Minute }
+
+// withAMistake leaves a store whose backups have 1, 2 and 3 jobs. It returns the times before the second and the third.
+func (s *site) withAMistake() (second, third time.Time) {
+	live := s.start()
+	s.backedUp(live)
+	second = time.Now()
+	s.backedUp(live)
+	third = time.Now()
+	s.book(live)
+	s.must(live.Close())
+	time.Sleep(time.Second)
+	return second, third
+}
+
+func TestGoBack(t *testing.T) {
+	atSite(t, func(s *site) {
+		mistake, _ := s.withAMistake()
+		all := s.shelf.names()
+		live := s.start(before(mistake), keepTwo)
+		s.wantBooked(live, 1)
+		s.wantComplete(live, false)
+		s.book(live)
+		s.must(live.Close())
+
+		live = s.start(before(mistake), keepTwo) // somebody has forgotten to remove it
+		s.wantBooked(live, 2)
+		wantCount(s.t, "warnings about the option", len(s.log.about("Backups.RestoreBefore has been applied")), 1)
+		s.wantBooked(s.start(before(mistake), readOnly), 1)
+		s.must(live.Close())
+
+		live = s.start(keepTwo)
+		wantJobs(s.t, live.Scheduler, "job1", "job4")
+		isThere := func(name string) bool { return slices.Contains(s.shelf.names(), name) }
+		time.Sleep(23 * time.Hour)
+		if !isThere(all[1]) || !isThere(all[2]) || isThere(all[0]) {
+			s.t.Errorf("within a day, the store has %v of %v", s.shelf.names(), all)
+		}
+		time.Sleep(62 * time.Minute)
+		if isThere(all[1]) || isThere(all[2]) {
+			s.t.Errorf("after a day, the store has %v of %v", s.shelf.names(), all)
+		}
+	})
+}
+
+// The newer backups lose even if the scheduler that has gone back leaves no good one of its own.
+func TestGoingBackOutlastsACrashAndDamage(t *testing.T) {
+	atSite(t, func(s *site) {
+		mistake, _ := s.withAMistake()
+		s.shelf.fail(shelfFaults{upload: time.Minute})
+		live := s.start(before(mistake))
+		time.Sleep(time.Second)
+		if st := live.Status().Backup; st.Name != s.shelf.names()[0] {
+			s.t.Errorf("the status names a backup that is set aside: %+v", st)
+		}
+		live.crash()
+		s.shelf.fail(shelfFaults{})
+		live = s.start()
+		s.wantBooked(live, 1)
+		s.must(live.Close())
+		s.shelf.damage(live.Status().Backup.Name)
+		s.wantBooked(s.start(), 1)
+	})
+}
+
+func TestGoingBackTooFarCanBeCorrected(t *testing.T) {
+	atSite(t, func(s *site) {
+		tooEarly, mistake := s.withAMistake()
+		s.must(s.start(before(tooEarly)).Close())
+		s.shelf.fail(shelfFaults{upload: time.Minute})
+		live := s.start(before(mistake))
+		s.wantBooked(live, 2)
+		live.crash()
+		s.wantBooked(s.start(readOnly), 2)
+		s.wantBooked(s.start(before(tooEarly)), 1)
+	})
+}
+
+// The name of a backup has whole seconds.
+func TestGoBackToJustBeforeABackup(t *testing.T) {
+	atSite(t, func(s *site) {
+		live := s.start()
+		s.backedUp(live)
+		time.Sleep(time.Until(time.Now().Truncate(time.Second).Add(1200 * time.Millisecond)))
+		mistake := time.Now()
+		time.Sleep(time.Millisecond)
+		s.book(live)
+		s.must(live.Close())
+		s.wantBooked(s.start(before(mistake), readOnly), 1)
+		time.Sleep(time.Millisecond)
+		s.wantBooked(s.start(before(time.Now()), readOnly), 2)
+		s.shelf.files[s.shelf.names()[1]] = nil
+		s.wantBooked(s.start(before(time.Now()), readOnly), 1)
+	})
+}
+
+func TestGoBackInVain(t *testing.T) {
+	atSite(t, func(s *site) {
+		began := time.Now()
+		rig.WantError(s.t, s.try(before(began)).err, chronos.ErrNotFound)
+		mistake, _ := s.withAMistake()
+		if err := s.try(before(began)).err; !errors.Is(err, chronos.ErrNotFound) || !strings.Contains(err.Error(), "the oldest is of 2000-01-01T00:01:00Z") {
+			s.t.Errorf("before the oldest backup: %v", err)
+		}
+		s.shelf.fail(shelfFaults{refusesPuts: true})
+		rig.WantError(s.t, s.try(before(mistake)).err, rig.ErrBoom)
+		s.shelf.fail(shelfFaults{})
+
+		dir := s.t.TempDir()
+		onDisk := func(o *chronos.Options) { o.InMemory, o.Dir = false, dir }
+		live := s.start(onDisk)
+		rig.WantError(s.t, s.try(before(mistake)).err, chronos.ErrLocked)
+		s.must(live.Close())
+		live = s.start(onDisk, before(mistake))
+		s.wantBooked(live, 3)
+		wantCount(s.t, "warnings", len(s.log.about("Backups.RestoreBefore has no effect")), 1)
+		s.must(live.Close())
+
+		// Somebody goes back, and then thinks better of it and starts the old directory.
+		s.shelf.fail(shelfFaults{upload: time.Minute})
+		s.start(before(mistake)).crash()
+		s.shelf.fail(shelfFaults{})
+		s.must(s.shelf.Delete(s.t.Context(), s.shelf.names()[0]))
+		rig.WantError(s.t, s.try(readOnly).err, chronos.ErrNotFound)
+		s.must(s.start(onDisk).Close())
+		s.wantBooked(s.start(readOnly), 3)
+	})
+}
+
+func TestClusterGoesBack(t *testing.T) {
+	atNight(t, func(n *night) {
+		n.put("a", "good")
+		n.CloseAll()
+		time.Sleep(time.Second)
+		n.start("a", "b", "c")
+		time.Sleep(time.Second)
+		mistake := time.Now()
+		n.put("a", "bad")
+		n.CloseAll()
+		n.before = mistake
+		n.start("x", "y", "z")
+		wantJobs(n.T, n.Nodes["y"], "good")
+		n.put("x", "new")
+		n.CloseAll()
+		n.wantRestored("good", "new")
+		wantCount(n.T, "lines", len(n.log.about("going back to an older backup")), 1)
+		wantLines(n.T, n.log.about("Backups.RestoreBefore has"))
+	})
+}
+
+// The service is deployed twice a day, and each instance leaves the backups that later ones need.
+func TestKeepDaysAcrossDeployments(t *testing.T) {
+	atSite(t, func(s *site) {
+		options := func(o *chronos.Options) { o.Backups.Keep, o.Backups.KeepDays, o.Backups.Interval = 2, 1, time.Minute }
+		var times []time.Time
+		for range 3 {
+			live := s.start(options)
+			for range 20 {
+				time.Sleep(time.Minute)
+				s.book(live)
+				time.Sleep(30 * time.Minute)
+				times = append(times, time.Now())
+			}
+			s.must(live.Close())
+		}
+		if n := len(s.shelf.names()); n < 24 || n > 2+25+1 {
+			s.t.Errorf("the store has %d backups", n)
+		}
+		for _, i := range []int{14, 40} { // 23 and 10 hours ago
+			copied, n := s.start(before(times[i]), readOnly), 0
+			for range copied.Jobs(s.t.Context(), nil) {
+				n++
+			}
+			if n > i+1 || n < i-1 {
+				s.t.Errorf("the backup before %v has %d jobs, and there were %d", times[i], n, i+1)
+			}
+		}
+	})
+}

@@ -1,0 +1,338 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+)
+
+// The new instance starts before the old one stops.
+func TestOverlappingDeploymentsLoseNothing(t *testing.T) {
+	eachStore(t, func(s *site) {
+		live := s.start()
+		for _, overlap := range []time.Duration{0, 2 * time.Second, 27 * time.Second, 55 * time.Second} {
+			next := s.deploy()
+			time.Sleep(overlap)
+			s.book(live)
+			s.must(live.Close())
+			closed := time.Now()
+			live = <-next
+			s.must(live.err)
+			wantAfter(s.t, "the next has started", closed, live.at, 0, time.Second)
+			s.wantBooked(live, s.booked)
+			s.wantComplete(live, true)
+			s.backedUp(live)
+			if st := live.Status(); !st.Ready || st.Backup.Err != nil {
+				s.t.Errorf("%+v", st.Backup)
+			}
+		}
+		wantLines(s.t, slices.Concat(s.log.about("the newest backup is of"), s.log.about("a copy"), s.log.about("backups fail"), s.log.about("cannot release")))
+	})
+}
+
+func TestNewGivesUpBesideALiveWriter(t *testing.T) {
+	eachStore(t, func(s *site) {
+		live := s.start()
+		s.backedUp(live)
+		for limit, want := range map[time.Duration]time.Duration{0: time.Minute, -1: 0, 3 * time.Second: 3 * time.Second, 2 * time.Minute: 2 * time.Minute} {
+			began := time.Now()
+			next := s.try(lockTimeout(limit))
+			if !errors.Is(next.err, chronos.ErrLocked) || !strings.Contains(next.err.Error(), "Ephemeral") || !strings.Contains(next.err.Error(), "ReadOnly") {
+				s.t.Errorf("with LockTimeout %v: %v", limit, next.err)
+			}
+			wantAfter(s.t, "New has failed", began, next.at, want, want+time.Second)
+			time.Sleep(time.Minute)
+		}
+		wantCount(s.t, "lines about the wait", len(s.log.about("waiting until another scheduler")), 3)
+
+		ctx, cancel := context.WithTimeout(s.t.Context(), 5*time.Second)
+		defer cancel()
+		_, err := chronos.NewContext(ctx, chronos.Options{InMemory: true, Logger: rig.Quiet, Backups: &chronos.Backups{Store: s.shelf, Restore: &carryOn}})
+		rig.WantError(s.t, err, context.DeadlineExceeded)
+
+		began := time.Now()
+		copied := s.start(readOnly)
+		wantAfter(s.t, "a copy has started", began, copied.at, 0, time.Second)
+		s.wantBooked(copied, 1)
+		s.wantComplete(copied, false)
+
+		s.must(live.Close())
+		s.wantBooked(s.start(lockTimeout(-1)), 1) // those that have given up hold nobody up
+	})
+}
+
+func TestNewGoesOnAfterACrash(t *testing.T) {
+	eachStore(t, func(s *site) {
+		live := s.start()
+		for name, c := range map[string]struct{ startsAt, crashAt, least, most time.Duration }{
+			"before the start":   {startsAt: time.Minute, least: 85 * time.Second, most: 87 * time.Second},
+			"during the wait":    {crashAt: 22 * time.Second, least: 37 * time.Second, most: 49 * time.Second},
+			"long ago, at night": {startsAt: time.Hour, least: time.Hour, most: time.Hour + time.Second},
+		} {
+			s.backedUp(live)
+			began := time.Now()
+			time.AfterFunc(c.crashAt, live.crash)
+			time.Sleep(c.startsAt)
+			live = s.start()
+			wantAfter(s.t, name+": the next has started", began, live.at, c.least, c.most)
+			s.wantBooked(live, s.booked)
+			s.wantComplete(live, false)
+		}
+		time.Sleep(time.Minute)
+		s.must(live.Close())
+		began := time.Now()
+		live = s.start()
+		wantAfter(s.t, "after a clean stop, the next has started", began, live.at, 0, time.Second)
+		s.wantComplete(live, true)
+	})
+}
+
+// A start that fails after it has taken the lock does not hide the crash before it.
+func TestCrashIsKnownUntilTheNextBackup(t *testing.T) {
+	atSite(t, func(s *site) {
+		live := s.start()
+		s.backedUp(live)
+		live.crash()
+		s.shelf.fail(shelfFaults{cutsReads: true})
+		if s.try().err == nil {
+			s.t.Fatal("New has succeeded")
+		}
+		s.shelf.fail(shelfFaults{})
+		s.wantComplete(s.start(), false)
+	})
+}
+
+// A writer without a lock, such as an older release, leaves no sign of a crash.
+func TestBackupWithoutALockIsNotKnownToBeComplete(t *testing.T) {
+	atSite(t, func(s *site) {
+		live := s.start(func(o *chronos.Options) { o.Backups.Store = onlyBackups{s.shelf} })
+		s.book(live)
+		s.must(live.Close())
+		s.wantComplete(s.start(), false)
+	})
+}
+
+// onlyBackups is a shelf that refuses other files.
+type onlyBackups struct{ *shelf }
+
+func (o onlyBackups) Put(ctx context.Context, name string, r io.Reader) error {
+	if !isBackup(name) {
+		return rig.ErrBoom
+	}
+	return o.shelf.Put(ctx, name, r)
+}
+
+// A LockTimeout that is too short to watch the lock must not lock a service out for good.
+func TestImpatientStartAfterACrash(t *testing.T) {
+	eachStore(t, func(s *site) {
+		live := s.start()
+		s.backedUp(live)
+		live.crash()
+		time.Sleep(2 * time.Second)
+		rig.WantError(s.t, s.try(lockTimeout(-1)).err, chronos.ErrLocked)
+		time.Sleep(10 * time.Second)
+		rig.WantError(s.t, s.try(lockTimeout(-1)).err, chronos.ErrLocked)
+		time.Sleep(17 * time.Second)
+		s.wantBooked(s.start(lockTimeout(-1)), 1)
+	})
+	t.Run("at the first try", func(t *testing.T) {
+		atSite(t, func(s *site) {
+			live := s.start()
+			s.backedUp(live)
+			live.crash()
+			time.Sleep(30 * time.Second)
+			s.wantBooked(s.start(lockTimeout(-1)), 1)
+		})
+	})
+}
+
+// The holder cannot answer while the store fails, so that time proves nothing.
+func TestOutageOfTheStoreEndsNoLock(t *testing.T) {
+	for name, faults := range map[string]shelfFaults{"down": {down: true}, "refuses writes": {refusesPuts: true}} {
+		t.Run(name, func(t *testing.T) {
+			atSite(t, func(s *site) {
+				s.backedUp(s.start())
+				if faults.refusesPuts {
+					s.shelf.fail(faults)
+					err := s.try().err
+					rig.WantError(t, err, chronos.ErrLocked)
+					rig.WantError(t, err, rig.ErrBoom)
+					wantCount(t, "warnings of the holder", len(s.log.about("cannot renew the lock")), 1)
+					return
+				}
+				next := s.deploy()
+				time.Sleep(8 * time.Second)
+				s.shelf.fail(faults)
+				time.Sleep(15 * time.Second)
+				s.shelf.fail(shelfFaults{})
+				rig.WantError(s.t, (<-next).err, chronos.ErrLocked)
+			})
+		})
+	}
+}
+
+// A store that refuses writes never stops jobs.
+func TestNewNeedsNoLockOfItsOwn(t *testing.T) {
+	atSite(t, func(s *site) {
+		live := s.start()
+		s.book(live)
+		s.must(live.Close())
+		s.shelf.fail(shelfFaults{refusesPuts: true})
+		s.wantBooked(s.start(), 1)
+		s.shelf.fail(shelfFaults{})
+		time.Sleep(3 * time.Second)
+		rig.WantError(s.t, s.try().err, chronos.ErrLocked)
+	})
+}
+
+func TestOnlyOneOfSeveralNewSchedulersStarts(t *testing.T) {
+	eachStore(t, func(s *site) {
+		s.shelf.fail(shelfFaults{slow: true, keepsAll: s.shelf.faults.keepsAll}) // so that each finds the store free
+		started := 0
+		for _, next := range []<-chan *instance{s.deploy(), s.deploy(), s.deploy()} {
+			if err := (<-next).err; err == nil {
+				started++
+			} else {
+				rig.WantError(s.t, err, chronos.ErrLocked)
+			}
+		}
+		wantCount(s.t, "schedulers that have started", started, 1)
+	})
+}
+
+// A writer that could not reach the store is taken for dead. When it is back, it steps aside, however short the break was.
+func TestWriterThatWasTakenForDead(t *testing.T) {
+	atSite(t, func(s *site) {
+		var probes chronos.Probes
+		old := s.start(func(o *chronos.Options) { o.Probes = &probes })
+		defer s.run(old)()
+		s.backedUp(old)
+		old.way.cut.Store(true)
+		next := s.start()
+		old.way.cut.Store(false)
+		s.book(next)
+		time.Sleep(11 * time.Second)
+		ready := httptest.NewRecorder()
+		probes.Ready(ready, nil)
+		if st := old.Status(); st.Ready || !errors.Is(st.Backup.Err, chronos.ErrConflict) || ready.Code != http.StatusServiceUnavailable ||
+			!strings.Contains(ready.Body.String(), "store of backups") {
+			s.t.Errorf("the old one: %+v; its probe says %s", st.Backup, ready.Body)
+		}
+		wantCount(s.t, "errors", len(s.log.about("the newest backup is of another")), 1)
+		s.shelf.fail(shelfFaults{down: true})
+		time.Sleep(2 * time.Minute)
+		if s.shelf.fail(shelfFaults{}); old.Status().Ready || !next.Status().Ready {
+			s.t.Errorf("while the store is down, the old one is ready: %t; the new one: %t", old.Status().Ready, next.Status().Ready)
+		}
+		time.Sleep(11 * time.Second)
+		s.must(next.Close())
+		last := s.start(lockTimeout(-1)) // the old one holds nobody up
+		s.wantBooked(last, s.booked)
+
+		s.must(last.Close())
+		for _, name := range s.shelf.names() { // as the error advises, if the old one is the right one
+			if name > old.Status().Backup.Name {
+				s.must(s.shelf.Delete(s.t.Context(), name))
+			}
+		}
+		time.Sleep(21 * time.Second)
+		if !old.Status().Ready {
+			s.t.Errorf("after the repair: %+v", old.Status().Backup)
+		}
+		rig.WantError(s.t, s.try().err, chronos.ErrLocked)
+	})
+}
+
+func TestLockLeavesFewFiles(t *testing.T) {
+	eachStore(t, func(s *site) {
+		keepsAll := s.shelf.faults.keepsAll
+		crashed := s.start()
+		s.backedUp(crashed)
+		rig.WantError(s.t, s.try().err, chronos.ErrLocked)
+		crashed.crash()
+		live := s.start()
+		before := len(s.locks())
+		time.Sleep(time.Hour)
+		if n := len(s.locks()); keepsAll && n > before+12 || !keepsAll && n != 1 {
+			s.t.Errorf("%d lock files after an hour, and %d before", n, before)
+		}
+		s.must(live.Close())
+		if left := s.locks(); !keepsAll && len(left) > 0 {
+			s.t.Errorf("after Close: %v", left)
+		}
+	})
+}
+
+// A process that restarts with its directory has state, or finds only its own lock.
+func TestRestartDoesNotWaitForItself(t *testing.T) {
+	atSite(t, func(s *site) {
+		dir := s.t.TempDir()
+		onDisk := func(o *chronos.Options) { o.InMemory, o.Dir = false, dir }
+		s.start(onDisk).crash()
+		began := time.Now()
+		live := s.start(onDisk)
+		s.book(live)
+		live.crash()
+		live = s.start(onDisk)
+		wantAfter(s.t, "two restarts have ended", began, live.at, 0, 10*time.Second)
+		wantCount(s.t, "lock files", len(s.locks()), 1)
+	})
+}
+
+// The new cluster waits for the last node of the old one, which may not be its leader.
+func TestSwitchBetweenClusters(t *testing.T) {
+	atNight(t, func(n *night) {
+		n.backedUp("early")
+		old := n.Cluster
+		time.Sleep(15 * time.Second)
+		puts := n.shelf.count(&n.shelf.otherPuts)
+		time.Sleep(time.Minute)
+		wantCount(n.T, "renewals of three nodes in a minute", n.shelf.count(&n.shelf.otherPuts)-puts, 6)
+
+		next := &night{shelf: n.shelf, log: n.log, Cluster: old}
+		var starting sync.WaitGroup
+		starting.Go(func() { next.start("x", "y", "z") })
+		time.Sleep(5 * time.Second)
+		old.Close(old.Leader())
+		time.Sleep(40 * time.Second)
+		n.put(old.Leader(), "late")
+		old.CloseAll()
+		closed := time.Now()
+		starting.Wait()
+		defer next.CloseAll()
+		wantAfter(n.T, "the new cluster has started", closed, time.Now(), 0, 3*time.Second)
+		wantJobs(n.T, next.Nodes["z"], "early", "late")
+		next.backedUp("new")
+		n.wantRestored("early", "late", "new")
+		wantLines(n.T, slices.Concat(n.log.about("the newest backup is of"), n.log.about("a copy of"), n.log.about("backups fail")))
+	})
+}
+
+// A follower that is behind sees a backup whose claim it does not know.
+func TestFollowerIsNotDisplacedByItsLeader(t *testing.T) {
+	atNight(t, func(n *night) {
+		follower, leader := n.Follower(), n.Leader()
+		n.Net.Isolate("addr-" + follower)
+		n.put(leader, "job")
+		time.Sleep(3 * nightInterval)
+		synctest.Wait()
+		if !slices.ContainsFunc(n.shelf.allNames(), isBackup) {
+			n.T.Fatal("there is no backup")
+		}
+		locks := slices.DeleteFunc(n.shelf.allNames(), isBackup)
+		wantCount(n.T, "nodes that hold the lock", len(locks), 3)
+		n.Net.Join("addr-" + follower)
+		time.Sleep(10 * time.Second)
+	})
+}
