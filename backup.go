@@ -75,6 +75,7 @@ func (s *Scheduler) writeBackup(ctx context.Context, content *store.Snapshot, he
 			head.At = min(head.At, content.Applied().GetLogTime())
 		}
 	}
+	head.KnownLevel = s.node.KnownLevel(time.Unix(0, head.At))
 	if err := content.WriteBackup(contextWriter{ctx, w}, head); err != nil {
 		return translate(fmt.Errorf("backup: %w", err))
 	}

@@ -139,6 +139,9 @@ func (s *Scheduler) startBackups(ctx context.Context) error {
 		if err := s.restoreAtStart(ctx); err != nil {
 			return err
 		}
+		if err := s.node.SettleFirstLevel(ctx); err != nil {
+			return translate(err)
+		}
 	}
 	if !b.ReadOnly {
 		s.storeLock.Hold()

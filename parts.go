@@ -60,6 +60,7 @@ func (s *Scheduler) nodeConfig() raftfsm.Config {
 		TrustView: o.TrustView, LockTimeout: o.LockTimeout, Clock: &s.clock, CanPlan: s.canPlan,
 		Busy: s.dispatcher.Rush, // reports that many attempts are about to start, so flushes wait
 	}
+	cfg.MayRestore = o.Backups != nil && o.Backups.Restore != nil
 	if c := o.Cluster; c != nil {
 		cfg.Cluster, cfg.StartTimeout = c.raftCluster(), c.JoinTimeout
 		cfg.SaveOrphan = s.orphanSaver()

@@ -165,7 +165,7 @@ func (s *Scheduler) settle(ctx context.Context, b *preparedBackup, options Resto
 	b.restore = &store.Restored{
 		At: now.UnixNano(), BackupAt: b.head.At, Held: options.Hold,
 		Sequence: max(floor, b.scratch.Applied().GetSequence()+1), // the preparation takes numbers, too
-		Missed:   b.settled.Missed, Lost: uint64(b.settled.Lost),
+		Missed:   b.settled.Missed, Lost: uint64(b.settled.Lost), KnownLevel: raftfsm.KnownLevelNow(b.head),
 	}
 	return nil
 }

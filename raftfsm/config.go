@@ -99,6 +99,9 @@ type Config struct {
 	// uses it, unless a call needs it. Until then you can go back to the previous release. Default
 	// 7 days.
 	RollbackPeriod time.Duration
+	// MayRestore keeps a new directory from the newest feature level until Node.SettleFirstLevel, because the
+	// backup of an older release may fill it.
+	MayRestore bool
 	// Guard sets how much free space the disk must have. Tests simulate a full disk with it.
 	Guard store.GuardOptions
 	// LogWrite, if not nil, is called before each write to the log. If it returns an error, the

@@ -105,12 +105,15 @@ func (n *Node) RaiseDue(ctx context.Context) error {
 		return err
 	}
 	wait := n.upgradeTimer.observe(supported, inUse)
-	if someUnannounced || supported <= inUse {
+	if someUnannounced {
 		return nil
 	}
-	neverRaised := inUse < Level2
-	if isNewDirectory := neverRaised && wait.NeverOnOldRelease; isNewDirectory { // it has no release to go back to
-		return n.raiseAndLog(ctx, supported, slog.LevelDebug, "the directory is new")
+	if supported <= inUse { // a member runs an older release, so the next level has a rollback period
+		n.upgradeTimer.endCatchUp()
+		return nil
+	}
+	if first := n.upgradeTimer.firstLevel(supported, inUse); first != 0 {
+		return n.raiseAndLog(ctx, first, slog.LevelDebug, "the directory is new")
 	}
 	if inUse < Level5 && supported >= Level5 && n.fsm.machine.NeedsLevel5() {
 		return n.raiseAndLog(ctx, Level5, slog.LevelInfo, "an edit has left a job with more buffered executions than older releases can handle")
@@ -119,18 +122,6 @@ func (n *Node) RaiseDue(ctx context.Context) error {
 		return n.raiseAndLog(ctx, supported, slog.LevelInfo, fmt.Sprintf("all members have known it for %v", n.cfg.RollbackPeriod))
 	}
 	return nil
-}
-
-// AwaitFirstLevel waits until a new cluster has left the first feature level, or ctx ends. It does so as
-// soon as all its members have announced theirs. In any other cluster, AwaitFirstLevel returns at once.
-func (n *Node) AwaitFirstLevel(ctx context.Context) {
-	for n.Level() < min(Level2, n.cfg.supportedLevel()) && n.upgradeTimer.isNewDirectory() && n.RaiseDue(ctx) == nil && n.Level() < Level2 {
-		select {
-		case <-time.After(10 * time.Millisecond):
-		case <-ctx.Done():
-			return
-		}
-	}
 }
 
 // raiseIfNeededAtOnce has a node that is alone raise the feature level, if its state cannot wait for that.
@@ -145,9 +136,9 @@ func (n *Node) raiseIfNeededAtOnce() {
 	}
 }
 
-// raiseOnce is RaiseDue for raiseIfNeededAtOnce. After a failure, the next log entry asks again.
-func (n *Node) raiseOnce() {
-	ctx, cancel := context.WithTimeout(context.Background(), n.cfg.EntryTimeout)
+// raiseOnce is RaiseDue for a caller that need not know of a failure, because RaiseDue is called again anyway.
+func (n *Node) raiseOnce(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, n.cfg.EntryTimeout)
 	defer cancel()
 	if err := n.RaiseDue(ctx); err != nil {
 		n.log.Debug("chronos: cannot raise the feature level yet; retrying", "error", err)
@@ -201,6 +192,7 @@ type upgradeTimer struct {
 	level             uint32
 	supportedSince    time.Time        // since when all members know it, by elapsed time
 	neverOnOldRelease bool             // no older program can have seen the directory
+	content           firstContent
 	inFile            storage.LevelAge // what level.json says
 
 	unsaved chan struct{} // signals that save has something to write
@@ -209,20 +201,23 @@ type upgradeTimer struct {
 // newUpgradeTimer returns the timer that measures how long all members have supported a new feature
 // level. The cluster waits before it uses one, so that you can go back to the previous release. The
 // timer continues from the age in level.json.
-func newUpgradeTimer(cfg *Config) *upgradeTimer {
+func newUpgradeTimer(cfg *Config, state *store.Applied) *upgradeTimer {
 	t := &upgradeTimer{log: cfg.Logger, period: cfg.RollbackPeriod, unsaved: make(chan struct{}, 1)}
 	if cfg.InMemory {
 		t.level = cfg.supportedLevel()
 		t.supportedSince = time.Now()
 		t.neverOnOldRelease = true // it has no files that an older release could need
-		return t
+	} else {
+		t.dir = cfg.Dir
+		t.inFile = storage.ReadLevelAge(t.dir)
+		now := time.Now()
+		t.level = t.inFile.Level
+		t.supportedSince = now.Add(-t.inFile.SupportedForAt(now))
+		t.neverOnOldRelease = t.inFile.NeverOnOldRelease
 	}
-	t.dir = cfg.Dir
-	t.inFile = storage.ReadLevelAge(t.dir)
-	now := time.Now()
-	t.level = t.inFile.Level
-	t.supportedSince = now.Add(-t.inFile.SupportedForAt(now))
-	t.neverOnOldRelease = t.inFile.NeverOnOldRelease
+	if cfg.MayRestore && t.neverOnOldRelease && store.NeverUsed(state) {
+		t.content = contentUndecided
+	}
 	return t
 }
 
@@ -235,14 +230,19 @@ func (t *upgradeTimer) observe(supportedByAll, inUse uint32) storage.LevelAge {
 	if supportedByAll != t.level {
 		t.level, t.supportedSince = supportedByAll, time.Now()
 		if supportedByAll > inUse {
-			t.log.Info("chronos: newer feature level available; you can go back to the previous release until it is in use",
-				"level", supportedByAll, "duration", t.period)
+			t.logAvailableLocked()
 		}
 	}
 	t.noteIfMemberRunsOldReleaseLocked(supportedByAll)
 	current := t.currentValuesLocked()
 	t.requestSaveLocked(current)
 	return current
+}
+
+// logAvailableLocked logs for how long the cluster still waits before it uses the level that all members support.
+func (t *upgradeTimer) logAvailableLocked() {
+	t.log.Info("chronos: newer feature level available; you can go back to the previous release until it is in use",
+		"level", t.level, "duration", max(t.period-time.Since(t.supportedSince), 0).Round(time.Second))
 }
 
 // copyFromLeader sets this timer to the leader's: how long all members have supported a feature level.

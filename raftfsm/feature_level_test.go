@@ -12,7 +12,7 @@ import (
 // lease renewals. It signals that save must do that.
 func TestUpgradeTimerWritesLater(t *testing.T) {
 	dir := t.TempDir()
-	c := newUpgradeTimer(&Config{Dir: dir, Logger: slog.New(slog.DiscardHandler)})
+	c := newUpgradeTimer(&Config{Dir: dir, Logger: slog.New(slog.DiscardHandler)}, nil)
 	c.copyFromLeader(Level3, time.Hour)
 	if a := storage.ReadLevelAge(dir); a.Level != 0 {
 		t.Errorf("written at once: %+v", a)

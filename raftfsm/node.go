@@ -143,7 +143,7 @@ func (n *Node) openFiles() (err error) {
 	}
 	n.recovery.pledge.Store(n.dir.Pledge())
 	n.epoch.set(n.dir.Epoch) // which recovery from a lost majority the files belong to
-	n.upgradeTimer = newUpgradeTimer(&n.cfg)
+	n.upgradeTimer = newUpgradeTimer(&n.cfg, n.dir.State.Applied())
 	n.waitedAtStart = max(n.waitedAtStart, n.dir.Waited) // the wait for the lock counts toward StartTimeout
 	n.id, n.guard, n.st, n.logs, n.snaps = n.dir.Node, n.dir.Guard, n.dir.State, n.dir.Log, n.dir.Snapshots
 	if n.cfg.Cluster == nil {
@@ -399,7 +399,7 @@ func (n *Node) maintain() {
 				n.markStateForRebuild(err)
 			}
 		case <-n.raiseNeeded:
-			n.raiseOnce()
+			n.raiseOnce(context.Background())
 		case <-n.upgradeTimer.unsaved:
 			n.saveUpgradeTimer()
 		case <-n.closing:

@@ -111,6 +111,8 @@ type (
 	Reference = record.Reference
 	// Backup is the head of a backup file; the state follows it.
 	Backup = record.Backup
+	// KnownLevel says for how long all members have known a feature level.
+	KnownLevel = record.KnownLevel
 	// BackupClaims is the record backups/claims: which automatic backups are of this state.
 	BackupClaims = record.BackupClaims
 	// Restored describes one of the restores that have led to a state.

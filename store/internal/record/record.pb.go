@@ -5089,9 +5089,10 @@ type Backup struct {
 	Node          string                 `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"`       // that wrote the backup
 	Index         uint64                 `protobuf:"varint,4,opt,name=index,proto3" json:"index,omitempty"`    // newest log entry in the state
 	Term          uint64                 `protobuf:"varint,5,opt,name=term,proto3" json:"term,omitempty"`
-	At            int64                  `protobuf:"varint,6,opt,name=at,proto3" json:"at,omitempty"`         // the state has all that was acknowledged before this time
-	Until         int64                  `protobuf:"varint,7,opt,name=until,proto3" json:"until,omitempty"`   // the state has nothing that was asked for after this time; 0 = unknown
-	Locked        bool                   `protobuf:"varint,9,opt,name=locked,proto3" json:"locked,omitempty"` // its writer had a lock file in the store, which stays if it crashes
+	At            int64                  `protobuf:"varint,6,opt,name=at,proto3" json:"at,omitempty"`                                   // the state has all that was acknowledged before this time
+	Until         int64                  `protobuf:"varint,7,opt,name=until,proto3" json:"until,omitempty"`                             // the state has nothing that was asked for after this time; 0 = unknown
+	Locked        bool                   `protobuf:"varint,9,opt,name=locked,proto3" json:"locked,omitempty"`                           // its writer had a lock file in the store, which stays if it crashes
+	KnownLevel    *KnownLevel            `protobuf:"bytes,16,opt,name=known_level,json=knownLevel,proto3" json:"known_level,omitempty"` // at the time at
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5182,6 +5183,67 @@ func (x *Backup) GetLocked() bool {
 	return false
 }
 
+func (x *Backup) GetKnownLevel() *KnownLevel {
+	if x != nil {
+		return x.KnownLevel
+	}
+	return nil
+}
+
+// KnownLevel is the highest feature level that all members know, and its age: for how long they have known it.
+// With it, the time in which a service can go back to its previous release continues through a restore.
+type KnownLevel struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Level         uint32                 `protobuf:"varint,1,opt,name=level,proto3" json:"level,omitempty"`
+	Age           int64                  `protobuf:"varint,2,opt,name=age,proto3" json:"age,omitempty"` // in nanoseconds
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KnownLevel) Reset() {
+	*x = KnownLevel{}
+	mi := &file_store_record_proto_msgTypes[46]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KnownLevel) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KnownLevel) ProtoMessage() {}
+
+func (x *KnownLevel) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[46]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KnownLevel.ProtoReflect.Descriptor instead.
+func (*KnownLevel) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{46}
+}
+
+func (x *KnownLevel) GetLevel() uint32 {
+	if x != nil {
+		return x.Level
+	}
+	return 0
+}
+
+func (x *KnownLevel) GetAge() int64 {
+	if x != nil {
+		return x.Age
+	}
+	return 0
+}
+
 // BackupClaims is the record backups/claims: which automatic backups are of this state. Others in the
 // same store are of another scheduler. From feature level 5 on.
 type BackupClaims struct {
@@ -5196,7 +5258,7 @@ type BackupClaims struct {
 
 func (x *BackupClaims) Reset() {
 	*x = BackupClaims{}
-	mi := &file_store_record_proto_msgTypes[46]
+	mi := &file_store_record_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5208,7 +5270,7 @@ func (x *BackupClaims) String() string {
 func (*BackupClaims) ProtoMessage() {}
 
 func (x *BackupClaims) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[46]
+	mi := &file_store_record_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5221,7 +5283,7 @@ func (x *BackupClaims) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupClaims.ProtoReflect.Descriptor instead.
 func (*BackupClaims) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{46}
+	return file_store_record_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *BackupClaims) GetNumber() uint64 {
@@ -5264,7 +5326,7 @@ type CarriedOn struct {
 
 func (x *CarriedOn) Reset() {
 	*x = CarriedOn{}
-	mi := &file_store_record_proto_msgTypes[47]
+	mi := &file_store_record_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5276,7 +5338,7 @@ func (x *CarriedOn) String() string {
 func (*CarriedOn) ProtoMessage() {}
 
 func (x *CarriedOn) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[47]
+	mi := &file_store_record_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5289,7 +5351,7 @@ func (x *CarriedOn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CarriedOn.ProtoReflect.Descriptor instead.
 func (*CarriedOn) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{47}
+	return file_store_record_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *CarriedOn) GetAt() int64 {
@@ -5317,13 +5379,14 @@ type Restored struct {
 	Missed        uint64                 `protobuf:"varint,6,opt,name=missed,proto3" json:"missed,omitempty"`                     // due times and triggers that it has recorded as missed
 	Lost          uint64                 `protobuf:"varint,7,opt,name=lost,proto3" json:"lost,omitempty"`                         // executions that it has ended as lost
 	Actor         string                 `protobuf:"bytes,8,opt,name=actor,proto3" json:"actor,omitempty"`
+	KnownLevel    *KnownLevel            `protobuf:"bytes,16,opt,name=known_level,json=knownLevel,proto3" json:"known_level,omitempty"` // of the backup, at the time of the restore
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_store_record_proto_msgTypes[48]
+	mi := &file_store_record_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5335,7 +5398,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[48]
+	mi := &file_store_record_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5348,7 +5411,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{48}
+	return file_store_record_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Restored) GetAt() int64 {
@@ -5407,6 +5470,13 @@ func (x *Restored) GetActor() string {
 	return ""
 }
 
+func (x *Restored) GetKnownLevel() *KnownLevel {
+	if x != nil {
+		return x.KnownLevel
+	}
+	return nil
+}
+
 // Opaque stands for a record that is copied without a look at its fields.
 type Opaque struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5416,7 +5486,7 @@ type Opaque struct {
 
 func (x *Opaque) Reset() {
 	*x = Opaque{}
-	mi := &file_store_record_proto_msgTypes[49]
+	mi := &file_store_record_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5428,7 +5498,7 @@ func (x *Opaque) String() string {
 func (*Opaque) ProtoMessage() {}
 
 func (x *Opaque) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[49]
+	mi := &file_store_record_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5441,7 +5511,7 @@ func (x *Opaque) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Opaque.ProtoReflect.Descriptor instead.
 func (*Opaque) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{49}
+	return file_store_record_proto_rawDescGZIP(), []int{50}
 }
 
 // Loading is the record loading/restore, which exists while a backup is restored into this state.
@@ -5463,7 +5533,7 @@ type Loading struct {
 
 func (x *Loading) Reset() {
 	*x = Loading{}
-	mi := &file_store_record_proto_msgTypes[50]
+	mi := &file_store_record_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5475,7 +5545,7 @@ func (x *Loading) String() string {
 func (*Loading) ProtoMessage() {}
 
 func (x *Loading) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[50]
+	mi := &file_store_record_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5488,7 +5558,7 @@ func (x *Loading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loading.ProtoReflect.Descriptor instead.
 func (*Loading) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{50}
+	return file_store_record_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Loading) GetId() []byte {
@@ -6026,7 +6096,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\tReference\x12\x1c\n" +
 	"\texecution\x18\x01 \x01(\tR\texecution\x12\x1f\n" +
 	"\vearlier_key\x18\x02 \x01(\tR\n" +
-	"earlierKey\"\xb5\x01\n" +
+	"earlierKey\"\xf4\x01\n" +
 	"\x06Backup\x12\x15\n" +
 	"\x06log_id\x18\x01 \x01(\tR\x05logId\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x12\n" +
@@ -6035,7 +6105,13 @@ const file_store_record_proto_rawDesc = "" +
 	"\x04term\x18\x05 \x01(\x04R\x04term\x12\x0e\n" +
 	"\x02at\x18\x06 \x01(\x03R\x02at\x12\x14\n" +
 	"\x05until\x18\a \x01(\x03R\x05until\x12\x16\n" +
-	"\x06locked\x18\t \x01(\bR\x06locked\"\x7f\n" +
+	"\x06locked\x18\t \x01(\bR\x06locked\x12=\n" +
+	"\vknown_level\x18\x10 \x01(\v2\x1c.chronos.store.v1.KnownLevelR\n" +
+	"knownLevel\"4\n" +
+	"\n" +
+	"KnownLevel\x12\x14\n" +
+	"\x05level\x18\x01 \x01(\rR\x05level\x12\x10\n" +
+	"\x03age\x18\x02 \x01(\x03R\x03age\"\x7f\n" +
 	"\fBackupClaims\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x18\n" +
 	"\atickets\x18\x02 \x03(\x06R\atickets\x12\x1c\n" +
@@ -6044,7 +6120,7 @@ const file_store_record_proto_rawDesc = "" +
 	"restoredAt\"S\n" +
 	"\tCarriedOn\x12\x0e\n" +
 	"\x02at\x18\x01 \x01(\x03R\x02at\x126\n" +
-	"\brestores\x18\x02 \x03(\v2\x1a.chronos.store.v1.RestoredR\brestores\"\xc5\x01\n" +
+	"\brestores\x18\x02 \x03(\v2\x1a.chronos.store.v1.RestoredR\brestores\"\x84\x02\n" +
 	"\bRestored\x12\x0e\n" +
 	"\x02at\x18\x01 \x01(\x03R\x02at\x12\x1b\n" +
 	"\tbackup_at\x18\x02 \x01(\x03R\bbackupAt\x12\x1a\n" +
@@ -6053,7 +6129,9 @@ const file_store_record_proto_rawDesc = "" +
 	"\x04held\x18\x05 \x01(\bR\x04held\x12\x16\n" +
 	"\x06missed\x18\x06 \x01(\x04R\x06missed\x12\x12\n" +
 	"\x04lost\x18\a \x01(\x04R\x04lost\x12\x14\n" +
-	"\x05actor\x18\b \x01(\tR\x05actor\"\b\n" +
+	"\x05actor\x18\b \x01(\tR\x05actor\x12=\n" +
+	"\vknown_level\x18\x10 \x01(\v2\x1c.chronos.store.v1.KnownLevelR\n" +
+	"knownLevel\"\b\n" +
 	"\x06Opaque\"\xe4\x01\n" +
 	"\aLoading\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +
@@ -6158,7 +6236,7 @@ func file_store_record_proto_rawDescGZIP() []byte {
 }
 
 var file_store_record_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 51)
+var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 52)
 var file_store_record_proto_goTypes = []any{
 	(Ending)(0),           // 0: chronos.store.v1.Ending
 	(Overlap)(0),          // 1: chronos.store.v1.Overlap
@@ -6215,11 +6293,12 @@ var file_store_record_proto_goTypes = []any{
 	(*Answer)(nil),        // 52: chronos.store.v1.Answer
 	(*Reference)(nil),     // 53: chronos.store.v1.Reference
 	(*Backup)(nil),        // 54: chronos.store.v1.Backup
-	(*BackupClaims)(nil),  // 55: chronos.store.v1.BackupClaims
-	(*CarriedOn)(nil),     // 56: chronos.store.v1.CarriedOn
-	(*Restored)(nil),      // 57: chronos.store.v1.Restored
-	(*Opaque)(nil),        // 58: chronos.store.v1.Opaque
-	(*Loading)(nil),       // 59: chronos.store.v1.Loading
+	(*KnownLevel)(nil),    // 55: chronos.store.v1.KnownLevel
+	(*BackupClaims)(nil),  // 56: chronos.store.v1.BackupClaims
+	(*CarriedOn)(nil),     // 57: chronos.store.v1.CarriedOn
+	(*Restored)(nil),      // 58: chronos.store.v1.Restored
+	(*Opaque)(nil),        // 59: chronos.store.v1.Opaque
+	(*Loading)(nil),       // 60: chronos.store.v1.Loading
 }
 var file_store_record_proto_depIdxs = []int32{
 	12, // 0: chronos.store.v1.Definition.webhook:type_name -> chronos.store.v1.Webhook
@@ -6262,12 +6341,14 @@ var file_store_record_proto_depIdxs = []int32{
 	11, // 37: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
 	48, // 38: chronos.store.v1.Session.failing:type_name -> chronos.store.v1.Failing
 	52, // 39: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
-	57, // 40: chronos.store.v1.CarriedOn.restores:type_name -> chronos.store.v1.Restored
-	41, // [41:41] is the sub-list for method output_type
-	41, // [41:41] is the sub-list for method input_type
-	41, // [41:41] is the sub-list for extension type_name
-	41, // [41:41] is the sub-list for extension extendee
-	0,  // [0:41] is the sub-list for field type_name
+	55, // 40: chronos.store.v1.Backup.known_level:type_name -> chronos.store.v1.KnownLevel
+	58, // 41: chronos.store.v1.CarriedOn.restores:type_name -> chronos.store.v1.Restored
+	55, // 42: chronos.store.v1.Restored.known_level:type_name -> chronos.store.v1.KnownLevel
+	43, // [43:43] is the sub-list for method output_type
+	43, // [43:43] is the sub-list for method input_type
+	43, // [43:43] is the sub-list for extension type_name
+	43, // [43:43] is the sub-list for extension extendee
+	0,  // [0:43] is the sub-list for field type_name
 }
 
 func init() { file_store_record_proto_init() }
@@ -6281,7 +6362,7 @@ func file_store_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_store_record_proto_rawDesc), len(file_store_record_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   51,
+			NumMessages:   52,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
