@@ -101,6 +101,7 @@ type cluster struct {
 	dir   string
 	peers []string
 	nodes map[string]*process
+	args  []string // further ones for the next start
 
 	firstLevel int // the feature level that the older program began with
 
@@ -166,6 +167,7 @@ func (c *cluster) start(node, binary string) {
 	}
 	p := &process{ready: make(chan struct{}), gone: make(chan struct{}), answers: map[int]chan line{}, held: map[string]int{}, log: log}
 	p.cmd = exec.Command(binary, "-node", node, "-dir", filepath.Join(c.dir, node), "-peers", strings.Join(c.peers, ",")) //nolint:gosec // of this test's making
+	p.cmd.Args = append(p.cmd.Args, c.args...)
 	p.cmd.Stderr = log
 	if p.in, err = p.cmd.StdinPipe(); err != nil {
 		c.t.Fatal(err)

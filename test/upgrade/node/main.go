@@ -71,6 +71,9 @@ func main() {
 // adjustOptions is replaced by files with a build tag, which need not compile in older trees.
 var adjustOptions = func(*chronos.Options) {}
 
+// addBackups is replaced in the same way.
+var addBackups = func(*chronos.Options) {}
+
 // run runs one node of a cluster, or a scheduler of its own if peers is empty. The test that
 // started this process sends it orders on standard input.
 func run(node, dir, peers string) error {
@@ -97,6 +100,7 @@ func run(node, dir, peers string) error {
 		Logger: slog.New(slog.NewTextHandler(os.Stderr, nil)),
 	}
 	adjustOptions(&options)
+	addBackups(&options)
 	s, err := chronos.New(options)
 	if err != nil {
 		return err
