@@ -138,9 +138,9 @@ func (c *jobCorrector) resumeAt(next int64) *raftfsm.Command {
 }
 
 // isPausedForMove reports whether a planner has paused a job to give it another due time, and has
-// stopped before it resumed the job.
+// stopped before it resumed the job. A restore may have taken the pause over, to hold the job.
 func isPausedForMove(st *store.Schedule) bool {
-	return st.Paused && st.PauseActor == plannerActor && st.PauseNote == moveNote
+	return st.Paused && !st.PauseHoldsAll && st.PauseActor == plannerActor && st.PauseNote == moveNote
 }
 
 // finishMoveByPause completes an interrupted moveByPause, which changes a job's due time by pausing and
