@@ -175,6 +175,24 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "changes have no backup; {{ if $value }}the newest is {{ $value | humanizeDuration }} old{{ else }}none is known{{ end }}"
+      - alert: ChronosRestored # for an hour; not for a deployment that restores the last backup of a clean stop
+        expr: |
+          max(
+            (last_over_time(chronos_restore_timestamp_seconds[4m]) > time() - 3600) - last_over_time(chronos_restore_backup_timestamp_seconds[4m])
+            and last_over_time(chronos_restore_complete[4m]) == 0
+          )
+        labels: {severity: page}
+        annotations:
+          summary: "a backup was restored that was {{ $value | humanizeDuration }} old; calls that came after it are lost (Status().Restored)"
+      - alert: ChronosRestoreLeftOut # for an hour
+        expr: |
+          max by (status) (
+            last_over_time(chronos_restore_executions[4m]) > 0
+            and ignoring (status) last_over_time(chronos_restore_timestamp_seconds[4m]) > time() - 3600
+          )
+        labels: {severity: ticket}
+        annotations:
+          summary: "a restore has recorded {{ $value }} executions as {{ $labels.status }}(restore); see chronos runs --status {{ $labels.status }}"
       - alert: ChronosTrouble
         expr: max(chronos_jobs_in_trouble or last_over_time(chronos_jobs_in_trouble[4m])) > 0 # the leader knows
         for: 2m

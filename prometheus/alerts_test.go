@@ -31,7 +31,9 @@ var symptoms = map[string][2]int{
 	`chronos_cluster_warning{kind="no_spare_voter",`: {0, 1}, `chronos_cluster_warning{kind="other_cluster",`: {0, 1},
 	`chronos_cluster_warning{kind="unreachable",`: {0, 1},
 	`chronos_disk_free_bytes{`:                    {50, 4}, `chronos_disk_size_bytes{`: {100, 100}, `chronos_backup_overdue{`: {0, 1},
-	`chronos_jobs_in_trouble{`: {0, 1}, `chronos_job_series_truncated{`: {0, 1}, `chronos_jobs_without_series{`: {0, 1},
+	`chronos_restore_timestamp_seconds{`: {0, 1200}, `chronos_restore_backup_timestamp_seconds{`: {0, 900}, `chronos_restore_complete{`: {1, 0},
+	`chronos_restore_executions{status="missed",`: {0, 5},
+	`chronos_jobs_in_trouble{`:                    {0, 1}, `chronos_job_series_truncated{`: {0, 1}, `chronos_jobs_without_series{`: {0, 1},
 }
 
 // counters have what one trouble adds to them. The first process had such a trouble long ago, so after a restart a

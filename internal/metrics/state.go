@@ -51,6 +51,15 @@ func ifCounted(read reader) reader {
 	}
 }
 
+// ofRestore returns a reader of the newest restore, which reports nothing if there was none.
+func ofRestore(read func(r *chronos.Restored, report Report)) reader {
+	return func(s *State, report Report) {
+		if s.Restored != nil {
+			read(s.Restored, report)
+		}
+	}
+}
+
 // members returns a reader of the number of some members.
 func members(counts func(chronos.Member) bool) reader {
 	return inCluster(func(s *State) (n float64) {

@@ -84,6 +84,13 @@ var Readings = []Reading{
 			report(truth(s.Backup.Overdue))
 		}
 	}},
+	{Metric{"chronos.restore.timestamp", "s", "When the state was last restored from a backup.", nil}, Gauge, ofRestore(func(r *chronos.Restored, report Report) { reportTime(report, r.At) })},
+	{Metric{"chronos.restore.backup_timestamp", "s", "Time of the backup that was restored.", nil}, Gauge, ofRestore(func(r *chronos.Restored, report Report) { reportTime(report, r.Backup) })},
+	{Metric{"chronos.restore.complete", "", "1 if that backup was the last one of a clean stop, so that no acknowledged call is lost.", nil}, Gauge, ofRestore(func(r *chronos.Restored, report Report) { report(truth(r.Complete)) })},
+	{Metric{"chronos.restore.executions", "", "Executions and due times that the restore has recorded as missed or lost.", []string{"status"}}, IntGauge, ofRestore(func(r *chronos.Restored, report Report) {
+		report(float64(r.Missed), string(chronos.StatusMissed))
+		report(float64(r.Lost), string(chronos.StatusLost))
+	})},
 
 	{Metric{"chronos.leading", "", "1 if this node leads.", nil}, Gauge, inCluster(func(s *State) float64 { return truth(s.Leading) })},
 	{Metric{"chronos.leader_known", "", "1 if this node knows of a leader.", nil}, Gauge, inCluster(func(s *State) float64 { return truth(s.Leader != "") })},

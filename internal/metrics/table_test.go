@@ -37,7 +37,7 @@ func TestReadings(t *testing.T) {
 		"a single process in memory": {metrics.State{}, map[string]any{
 			"ready": 0, "executions_total failed ": 0, "executions_total failed stuck": 0, "queue_length key": 0, "queue_age_seconds room": 0,
 			"leading": absent, "members": absent, "cluster_warning unreachable": absent, "disk_free_bytes": absent, "backup_overdue": absent, "backup_age_seconds": absent,
-			"next_due_timestamp_seconds": absent, "unrepaired_failures": absent, "job_series_truncated": absent,
+			"next_due_timestamp_seconds": absent, "unrepaired_failures": absent, "job_series_truncated": absent, "restore_complete": absent,
 		}},
 		"a member": {metrics.State{NodeStatus: chronos.NodeStatus{Node: "b", LastContact: ago(3), DiskFree: 1, DiskTotal: 2, Members: []chronos.Member{
 			{Node: "a", Behind: 9, Expired: true}, {Node: "b", Behind: 4}, {Node: "c", Expired: true, Removed: true},
@@ -48,6 +48,10 @@ func TestReadings(t *testing.T) {
 		"with times":              {metrics.State{Since: ago(100), NodeStatus: chronos.NodeStatus{NextDue: ago(-1)}}, map[string]any{"start_timestamp_seconds": 900, "next_due_timestamp_seconds": 1001}},
 		"before the first backup": {metrics.State{NodeStatus: chronos.NodeStatus{Backup: &chronos.BackupStatus{Overdue: true}}}, map[string]any{"backup_overdue": 1, "backup_age_seconds": absent}},
 		"after a backup":          {metrics.State{NodeStatus: chronos.NodeStatus{Backup: &chronos.BackupStatus{Newest: ago(60)}}}, map[string]any{"backup_overdue": 0, "backup_age_seconds": 60}},
+		"after a crash": {metrics.State{NodeStatus: chronos.NodeStatus{Restored: &chronos.Restored{Backup: ago(300), At: ago(10), Missed: 3, Lost: 2}}}, map[string]any{
+			"restore_timestamp_seconds": 990, "restore_backup_timestamp_seconds": 700, "restore_complete": 0, "restore_executions missed": 3, "restore_executions lost": 2,
+		}},
+		"after a deployment": {metrics.State{NodeStatus: chronos.NodeStatus{Restored: &chronos.Restored{Complete: true}}}, map[string]any{"restore_complete": 1, "restore_executions lost": 0}},
 		"under load": {metrics.State{NodeStatus: chronos.NodeStatus{
 			Ended: []chronos.Ended{{Status: chronos.StatusFailed, Count: 5}},
 			Waiting: []chronos.Backlog{

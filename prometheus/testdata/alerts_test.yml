@@ -98,6 +98,34 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, job: chronos, instance: a}
             exp_annotations: {summary: "a is not scraped"}
+  - interval: 1m # a deployment restores in minute 5 and loses nothing; a crash in minute 15 does; a deployment follows in minute 90
+    input_series:
+      - {series: 'chronos_restore_timestamp_seconds{instance="a"}', values: '_x5 300x9 900x74 5400x10'}
+      - {series: 'chronos_restore_backup_timestamp_seconds{instance="a"}', values: '_x5 290x9 600x74 5390x10'}
+      - {series: 'chronos_restore_complete{instance="a"}', values: '_x5 1x9 0x74 1x10'}
+      - {series: 'chronos_restore_executions{instance="a",status="missed"}', values: '_x5 0x9 7x74 1x10'}
+      - {series: 'chronos_restore_executions{instance="a",status="lost"}', values: '_x5 0x95'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: ChronosRestored}
+      - {eval_time: 10m, alertname: ChronosRestoreLeftOut}
+      - eval_time: 70m
+        alertname: ChronosRestored
+        exp_alerts:
+          - exp_labels: {severity: page}
+            exp_annotations: {summary: "a backup was restored that was 5m 0s old; calls that came after it are lost (Status().Restored)"}
+      - eval_time: 70m
+        alertname: ChronosRestoreLeftOut
+        exp_alerts:
+          - exp_labels: {severity: ticket, status: missed}
+            exp_annotations: {summary: "a restore has recorded 7 executions as missed(restore); see chronos runs --status missed"}
+      - {eval_time: 76m, alertname: ChronosRestored}
+      - {eval_time: 76m, alertname: ChronosRestoreLeftOut}
+      - {eval_time: 95m, alertname: ChronosRestored}
+      - eval_time: 95m
+        alertname: ChronosRestoreLeftOut
+        exp_alerts:
+          - exp_labels: {severity: ticket, status: missed}
+            exp_annotations: {summary: "a restore has recorded 1 executions as missed(restore); see chronos runs --status missed"}
   - interval: 1m # an old backup is fine until something changes
     input_series:
       - {series: 'chronos_backup_age_seconds{instance="a"}', values: '3600+60x30'}
