@@ -217,7 +217,8 @@ type Scheduler struct {
 	closeCalled atomic.Bool
 	accepting   atomic.Bool // Run takes attempts, and has not begun to drain
 
-	stopTimer agent.StopTimer
+	stopTimer   agent.StopTimer
+	lastRestore atomic.Pointer[store.Restored] // as Status has last read it
 
 	closeMu       sync.Mutex
 	closeFinished bool

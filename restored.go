@@ -27,16 +27,16 @@ type Restored struct {
 	Missed, Lost uint64
 }
 
-// restored returns NodeStatus.Restored.
+// restored returns NodeStatus.Restored. If the state cannot be read any more, it repeats its last answer.
 func (s *Scheduler) restored() *Restored {
-	var last *store.Restored
 	_ = s.viewStore(func(r *store.Reader) error {
 		all, err := r.Restores()
 		if len(all) > 0 {
-			last = all[len(all)-1]
+			s.lastRestore.Store(all[len(all)-1])
 		}
 		return err
 	})
+	last := s.lastRestore.Load()
 	if last == nil {
 		return nil
 	}

@@ -3,6 +3,7 @@ package operation
 import (
 	"bytes"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"testing"
@@ -18,6 +19,32 @@ func wantRestored(t *testing.T, s *chronos.Scheduler, want chronos.Restored) {
 	if got := s.Status().Restored; got == nil || *got != want {
 		t.Errorf("Restored is %+v, want %+v", got, want)
 	}
+}
+
+// withHead returns a backup with a changed head.
+func withHead(t *testing.T, file []byte, change func(*store.Backup)) []byte {
+	t.Helper()
+	in := bytes.NewReader(file)
+	head, err := store.ReadBackup(in)
+	if err != nil {
+		t.Fatal(err)
+	}
+	st, err := store.Open(store.Options{InMemory: true, Logger: rig.Quiet})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer st.Close()
+	if err := st.Restore(in); err != nil {
+		t.Fatal(err)
+	}
+	content := st.Snapshot()
+	defer content.Release()
+	change(head)
+	var out bytes.Buffer
+	if err := content.WriteBackup(&out, head); err != nil {
+		t.Fatal(err)
+	}
+	return out.Bytes()
 }
 
 func TestRestoredTellsWhatIsLost(t *testing.T) {
@@ -46,8 +73,51 @@ func TestRestoredTellsWhatIsLost(t *testing.T) {
 				"jobs=2 lost=%d missed=%d node=local of=2000-01-01 00:01:30 +0000 UTC paused=0", want[1], want[0]))
 			r.StopFor(time.Minute)
 			wantRestored(t, r.Scheduler, restored)
+			r.Stop()
+			wantRestored(t, r.Scheduler, restored)
+			r.Open()
 		})
 	}
+}
+
+// The log and the changes tell a deployment from a loss. The time of a backup is that in its name, because earlier
+// releases put a later one into the head.
+func TestRestoredIsComplete(t *testing.T) {
+	t.Parallel()
+	s, log := newShelf(), &logbook{}
+	rig.InMemory(t, backedUpTo(s, log), func(r *rig.Node) {
+		restore := func(backup string, complete bool) {
+			t.Helper()
+			r.Open()
+			wantRestored(t, r.Scheduler, chronos.Restored{Backup: rig.At(backup), At: time.Now().UTC(), Complete: complete})
+			lines := log.about("a backup was restored")
+			if last := lines[len(lines)-1]; last.level != slog.LevelWarn || strings.Contains(last.message, "clean stop") != complete {
+				t.Errorf("the log says %s", last)
+			}
+			if note := changesOf(r, chronos.ChangeQuery{})[0].Note; strings.Contains(note, "clean stop") != complete {
+				t.Errorf("the change says %q", note)
+			}
+		}
+		stop := func(job, at string) (name string) {
+			r.AdvanceTo(at)
+			r.MustPut(chronos.Job{ID: job})
+			r.Stop()
+			time.Sleep(10 * time.Second)
+			names := slices.DeleteFunc(s.names(), func(name string) bool { return !strings.HasSuffix(name, ".backup") })
+			return names[len(names)-1]
+		}
+		first := stop("a", "00:00:10")
+		s.files[first] = withHead(t, s.files[first], func(head *store.Backup) { head.At += int64(time.Second) })
+		restore("00:00:10", true)
+		s.damage(stop("b", "00:00:30"))
+		restore("00:00:20", false)
+		last := s.files[stop("c", "00:01:00")]
+
+		r.Opts.Backups = nil
+		r.Open()
+		r.Must(r.Restore(r.Ctx, bytes.NewReader(last)))
+		wantRestored(t, r.Scheduler, chronos.Restored{Backup: rig.At("00:01:00"), At: rig.At("00:01:10")})
+	})
 }
 
 func changesOf(r *rig.Node, q chronos.ChangeQuery) (out []chronos.JobChange) {
