@@ -134,8 +134,9 @@ func ExampleBackups() {
 			panic(err)
 		}
 		s, err := chronos.New(chronos.Options{Dir: dir, Backups: &chronos.Backups{
-			Store:   backup.Dir(filepath.Join(volume, "chronos")),
-			Restore: &chronos.RestoreOptions{CarryOn: true},
+			Store:    backup.Dir(filepath.Join(volume, "chronos")),
+			Restore:  &chronos.RestoreOptions{CarryOn: true},
+			KeepDays: 7,
 		}})
 		if err != nil {
 			panic(err)

@@ -121,7 +121,7 @@ func (s *Scheduler) planRestore(ctx context.Context) (p restorePlan, err error) 
 	}
 	p.before = b.RestoreBefore
 	if !p.before.IsZero() && !b.ReadOnly && p.WentBack(p.before) {
-		s.log.Warn("chronos: Backups.RestoreBefore has been applied already, so the newest backup counts; remove it", "before", p.before)
+		s.log.Warn("chronos: Backups.RestoreBefore has been applied already; the newest backup counts, so remove it", "before", p.before)
 		p.before = time.Time{}
 	}
 	switch {

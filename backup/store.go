@@ -12,7 +12,9 @@ import (
 )
 
 // Store keeps files under names. The scheduler chooses the names, which consist of at most 200 ASCII letters,
-// digits, hyphens and dots. It never uses one twice, and leaves files with other names alone.
+// digits, hyphens and dots. It never uses one twice, and leaves files with other names alone. The names of
+// backups end in ".backup". Other files are empty, and are never opened: the scheduler writes one about every ten
+// seconds, as its lock. List must show a file as soon as Put has returned, or two schedulers can miss each other's locks.
 //
 // The methods must be safe for concurrent use, and should return when their context ends. The scheduler ends
 // it after two minutes without progress, and repeats what has failed.
@@ -26,7 +28,7 @@ type Store interface {
 	// List returns the names of all files, in any order. A store that is missing or cannot be reached must
 	// return an error: an empty list lets a new scheduler start without jobs.
 	List(ctx context.Context) ([]string, error)
-	// Delete removes a file. It is not an error if there is none.
+	// Delete removes a file. It is not an error if there is none. If it always fails, backups still work.
 	Delete(ctx context.Context, name string) error
 }
 
