@@ -181,11 +181,9 @@ func (l *Lock) list(ctx context.Context) (lockFiles, error) {
 		}
 	}
 	all := parseLockNames(names)
-	for _, f := range all[l.holder()] { // also those of an earlier process
-		if !slices.Contains(l.own, f) {
-			l.own = append(l.own, f)
-		}
-	}
+	l.own = append(l.own, all[l.holder()]...) // also those of an earlier process
+	slices.SortFunc(l.own, compareLockFiles)
+	l.own = slices.Compact(l.own)
 	return all, nil
 }
 

@@ -74,9 +74,14 @@ func parseLockNames(names []string) lockFiles {
 		}
 	}
 	for _, files := range all {
-		slices.SortFunc(files, func(a, b lockFile) int { return cmp.Or(cmp.Compare(a.number, b.number), cmp.Compare(a.name, b.name)) })
+		slices.SortFunc(files, compareLockFiles)
 	}
 	return all
+}
+
+// compareLockFiles orders the files of a holder, oldest first.
+func compareLockFiles(a, b lockFile) int {
+	return cmp.Or(cmp.Compare(a.number, b.number), cmp.Compare(a.name, b.name))
 }
 
 // newest returns the file that says what a holder does now, the zero file if it has none.
