@@ -4349,13 +4349,6 @@ func (m *Restored) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0x82
 	}
-	if len(m.Actor) > 0 {
-		i -= len(m.Actor)
-		copy(dAtA[i:], m.Actor)
-		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.Actor)))
-		i--
-		dAtA[i] = 0x42
-	}
 	if m.Lost != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Lost))
 		i--
@@ -6309,10 +6302,6 @@ func (m *Restored) SizeVT() (n int) {
 	}
 	if m.Lost != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Lost))
-	}
-	l = len(m.Actor)
-	if l > 0 {
-		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
 	if m.KnownLevel != nil {
 		l = m.KnownLevel.SizeVT()
@@ -17802,38 +17791,6 @@ func (m *Restored) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
-		case 8:
-			if wireType != 2 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Actor", wireType)
-			}
-			var stringLen uint64
-			for shift := uint(0); ; shift += 7 {
-				if shift >= 64 {
-					return protohelpers.ErrIntOverflow
-				}
-				if iNdEx >= l {
-					return io.ErrUnexpectedEOF
-				}
-				b := dAtA[iNdEx]
-				iNdEx++
-				stringLen |= uint64(b&0x7F) << shift
-				if b < 0x80 {
-					break
-				}
-			}
-			intStringLen := int(stringLen)
-			if intStringLen < 0 {
-				return protohelpers.ErrInvalidLength
-			}
-			postIndex := iNdEx + intStringLen
-			if postIndex < 0 {
-				return protohelpers.ErrInvalidLength
-			}
-			if postIndex > l {
-				return io.ErrUnexpectedEOF
-			}
-			m.Actor = string(dAtA[iNdEx:postIndex])
-			iNdEx = postIndex
 		case 16:
 			if wireType != 2 {
 				return fmt.Errorf("proto: wrong wireType = %d for field KnownLevel", wireType)
