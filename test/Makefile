@@ -108,14 +108,18 @@ formations: # simulated nodes start at once and form one cluster; with a planted
 
 ## Backups
 
-LOSSES ?= 10
+LOSSES      ?= 10
+DEPLOYMENTS ?= 10
+
+# The drills mostly wait, so they run at the same time. Without CHRONOS_RCLONE, their backups are in a directory.
+DRILL = $(GO) test -C drill . -count=1 -timeout 1h -v -parallel 4
 
 .PHONY: drill drill-ci backups restore-cost backup-lateness
 
-drill: # three ephemeral nodes are killed and lose their disks, and new ones restore
-	$(GO) test ./drill -count=1 -timeout 1h -v -run TestDrill -losses $(LOSSES)
-drill-ci:
-	$(MAKE) drill LOSSES=1
+drill: # processes without a volume are deployed and killed under load: one, a cluster, and a single replica
+	$(DRILL) -losses $(LOSSES) -deployments $(DEPLOYMENTS)
+drill-ci: # one loss, and meanwhile two clean deployments of each kind
+	$(MAKE) drill LOSSES=1 DEPLOYMENTS=2
 
 backups: # a real S3 server that fails, kills at each request, and many random states that carry on
 	$(GO) test -C ../backup/s3store . -count=1 -timeout 30m -v

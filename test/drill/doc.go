@@ -1,3 +1,3 @@
-// Package drill loses a whole cluster of real processes with their disks, and starts a new one from the
-// automatic backups. "make drill" runs it.
+// Package drill deploys, kills and loses real processes that have no disk but their automatic backups, and judges
+// from a journal outside what they have lost. It is a module of its own because of the S3 client. "make drill" runs it.
 package drill
