@@ -20,11 +20,8 @@ func (c *Cluster) isSingleReplica() bool { return c.Ephemeral && c.Replicas == 1
 // giveWayIfUnused is for a node that has departed, and applies no more entries. If its cluster has never had a job, it
 // may have formed only because the node did not discover its predecessor in time.
 func (n *Node) giveWayIfUnused() {
-	if !n.leaving.Load() || !n.hasNothingToKeep() {
-		return
-	}
-	if err := n.markGivenWay("its cluster has never had a job"); err != nil {
-		n.log.Warn("chronos: cannot mark the directory as unused", "path", n.cfg.Dir, "error", err)
+	if n.leaving.Load() && n.hasNothingToKeep() {
+		n.giveWay("its cluster has never had a job")
 	}
 }
 
@@ -53,15 +50,11 @@ func (w *orphanWatch) check(ctx context.Context, n *Node, leaderless time.Durati
 		return
 	}
 	why := fmt.Sprintf("the single replica has lost %s, without which it has no leader", quoted(lost))
-	err := n.saveOrphan(ctx)
-	if err == nil {
-		err = n.markGivenWay(why)
-	}
-	if err != nil {
+	if err := n.saveOrphan(ctx); err != nil {
 		w.unsaved.Error(n.log, "chronos: cannot save the state for a new start; keep this node running", "reason", why, "error", err)
 		return
 	}
-	n.seats.gaveWay.Store(true)
+	n.giveWay(why)
 	n.fsm.stop(fmt.Errorf("%s; the backups have its state, so start it again, and it restores them", why))
 }
 
@@ -98,10 +91,13 @@ func (n *Node) lostVoters() (lost []string, isOrphan bool) {
 	return lost, len(lost) > 0 && !n.hasLeader()
 }
 
-// markGivenWay makes the next start begin with an empty directory.
-func (n *Node) markGivenWay(why string) error {
+// giveWay makes the next start begin with an empty directory. If that fails, the next start comes to the same conclusion.
+func (n *Node) giveWay(why string) {
+	n.seats.gaveWay.Store(true)
 	if n.cfg.InMemory || !n.ownsDirectory() {
-		return nil
+		return
 	}
-	return storage.MarkGivenWay(n.cfg.Dir, why)
+	if err := storage.MarkGivenWay(n.cfg.Dir, why); err != nil {
+		n.log.Warn("chronos: cannot mark the directory as unused", "path", n.cfg.Dir, "error", err)
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -318,6 +319,83 @@ func TestSingleReplicaIsKilledBeforeItsStop(t *testing.T) {
 		p.stop("new")
 		p.wantAlone("next")
 	})
+}
+
+// For some round trips of a handover, both instances vote. Whichever is killed then, the other goes on or saves the state.
+func TestSingleReplicaIsKilledAtEachStepOfItsHandover(t *testing.T) {
+	testlong.SkipUnlessAsked(t)
+	for _, victim := range []string{"old", "new"} {
+		for after := time.Duration(0); after < 200*time.Millisecond; after += 18 * time.Millisecond {
+			t.Run(fmt.Sprint(victim, " after ", after), func(t *testing.T) {
+				onPlatform(t, 1, func(t *testing.T, p *platform) { p.killInHandover(victim, after) })
+			})
+		}
+	}
+}
+
+func (p *platform) killInHandover(victim string, after time.Duration) {
+	p.deploy("new")
+	p.Net.Delay("addr-old", "addr-new", 5*time.Millisecond)
+	p.Net.Delay("addr-new", "addr-old", 5*time.Millisecond)
+	p.instances["old"].mayRefuse.Store(true)
+	p.instances["new"].mayRefuse.Store(true)
+	time.Sleep(time.Second)
+	p.instances[victim].endLoad() // its last writes may be nowhere else
+	p.keepBusy()
+	drained := make(chan error)
+	go func() { drained <- p.EndRun("old") }()
+	time.Sleep(after)
+	p.kill(victim)
+	<-drained
+	if victim == "new" {
+		p.instances["old"].endLoad()
+		p.Stop("old")
+		p.deploy("next")
+		p.wantOrders("next")
+		return
+	}
+	time.Sleep(15 * time.Second)
+	if !passes(p.instances["new"].probes.Live) {
+		_ = p.EndRun("new") // it says why it has stopped
+		p.stop("new")
+		p.deploy("new")
+	}
+	p.wantOrders("new")
+}
+
+// Only a single replica whose next start restores gives way. Any other survivor waits for its voters, or for a person.
+func TestSurvivorsThatDoNotGiveWay(t *testing.T) {
+	for name, c := range map[string]struct {
+		nodes  int
+		adjust func(*chronos.Options)
+	}{
+		"without Restore": {2, func(o *chronos.Options) { o.Backups.Restore = nil }},
+		"a copy":          {2, func(o *chronos.Options) { o.Backups.ReadOnly = true }},
+		"not ephemeral":   {2, func(o *chronos.Options) { o.Cluster.Ephemeral = false }},
+		"two replicas":    {2, func(o *chronos.Options) { o.Cluster.Replicas = 2 }},
+		"three voters":    {3, func(*chronos.Options) {}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			rig.InFleet(t, 1, func(t *testing.T, f *rig.Fleet) {
+				store := backup.Dir(t.TempDir())
+				f.Adjust = func(o *chronos.Options) {
+					ephemeral(o)
+					o.Backups = &chronos.Backups{Store: store, Restore: &chronos.RestoreOptions{}}
+					c.adjust(o)
+				}
+				names := numbered("n", c.nodes)
+				f.Open(names...)
+				time.Sleep(3 * time.Second)
+				leader := f.Leader()
+				others := slices.DeleteFunc(names, func(name string) bool { return name == leader })
+				f.Crash(append(others[1:], leader)...)
+				time.Sleep(17 * time.Second)
+				if err := f.Nodes[others[0]].Status().Err; err != nil {
+					t.Error(err)
+				}
+			})
+		})
+	}
 }
 
 // An instance gives its directory up only when the store has its state.
