@@ -53,6 +53,7 @@ func (s *Scheduler) closeAsLastNode() {
 // writeLastBackup writes a backup within the time of the stop, if something has changed. It tries only once.
 func (s *Scheduler) writeLastBackup() {
 	if s.lastBackup.begun.Swap(true) {
+		s.backups.Stop() // an orphan has written its last one beside them
 		return
 	}
 	ctx, cancel := s.lastBackupContext()

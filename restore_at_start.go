@@ -95,8 +95,10 @@ func (s *Scheduler) tryLock(ctx context.Context, wait *backups.Wait) (bool, erro
 		return false, alsoError{fmt.Errorf("chronos: %w", err), ErrLocked}
 	} else if err != nil {
 		return false, errNoLook(err)
+	} else if !taken {
+		return false, s.lateDiscovery()
 	}
-	return taken, nil
+	return true, nil
 }
 
 // errNoLook is the error of a start that cannot list the store.

@@ -26,6 +26,8 @@ type platform struct {
 	store     backup.Store
 	instances map[string]*instance
 	began     time.Time
+	// hiddenUntil is the time, in Unix nanoseconds, until which each instance discovers only itself.
+	hiddenUntil atomic.Int64
 
 	mu     sync.Mutex
 	orders map[string]string // the instance that has acknowledged each
@@ -72,6 +74,12 @@ func onPlatform(t *testing.T, voters int, test func(t *testing.T, p *platform)) 
 			p.instances[o.Node], o.Probes = in, &in.probes
 			o.Cluster.Ephemeral, o.Cluster.Voters = true, voters
 			o.Backups = &chronos.Backups{Store: in, Restore: &chronos.RestoreOptions{CarryOn: true}}
+		}
+		f.Answer = func(node string, listed []string) []string {
+			if time.Now().UnixNano() < p.hiddenUntil.Load() {
+				return []string{"addr-" + node}
+			}
+			return listed
 		}
 		defer func() {
 			for _, in := range p.instances {
@@ -456,6 +464,35 @@ func TestSingleReplicaFormsWithOneVote(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		wantSettled(t, f, 1)
 	})
+}
+
+// An instance that does not discover the old one in time forms a cluster of its own, which the lock on the store keeps
+// from running. Its restart joins the old one.
+func TestSingleReplicaDiscoversLate(t *testing.T) {
+	for name, c := range map[string]struct{ hidden, failsAfter time.Duration }{
+		"during its wait": {6 * time.Second, 10 * time.Second},
+		"after its wait":  {65 * time.Second, 65 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onPlatform(t, 1, func(t *testing.T, p *platform) {
+				p.instances["old"].endLoad()
+				began := time.Now()
+				p.hiddenUntil.Store(began.Add(c.hidden).UnixNano())
+				if _, err := rig.New(t, p.Options("new")); !errors.Is(err, chronos.ErrLocked) || time.Since(began) > c.failsAfter {
+					t.Fatalf("New after %v: %v", time.Since(began), err)
+				}
+				time.Sleep(c.hidden - time.Since(began))
+				p.deploy("new")
+				time.Sleep(20 * time.Second)
+				if warnings := p.Nodes["old"].Status().Warnings; len(warnings) > 0 {
+					t.Errorf("the old instance warns: %v", warnings)
+				}
+				p.stop("old")
+				p.wantAlone("new")
+				p.wantNoTickMissed(time.Second)
+			})
+		})
+	}
 }
 
 // A cluster that has never had a job does not keep its node from joining the one that has.

@@ -1,0 +1,44 @@
+package chronos
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/chronos-go/chronos/internal/backups"
+	"github.com/chronos-go/chronos/raftfsm"
+)
+
+// orphanSaver returns raftfsm.Config.SaveOrphan. It is nil unless the next start restores what it saves.
+func (s *Scheduler) orphanSaver() func(context.Context, *raftfsm.Node) error {
+	b := s.options.Backups
+	if b == nil || b.Restore == nil || b.ReadOnly {
+		return nil
+	}
+	return func(ctx context.Context, n *raftfsm.Node) error {
+		if s.node == nil { // New has not returned, and this is its goroutine
+			s.node = n
+		}
+		cfg := s.backupsConfig()
+		cfg.Claim = func(context.Context, uint64, uint64) error { return ErrNoLeader }
+		err := backups.SaveOrphan(ctx, cfg)
+		if err == nil { // that was the last backup: the node stops now
+			s.lastBackup.begun.Store(true)
+		}
+		return err
+	}
+}
+
+// lateDiscovery returns an error if a single replica that waits for the lock on the store has found another cluster. It
+// has then formed its own by mistake, and the platform may keep the other until this node is ready.
+func (s *Scheduler) lateDiscovery() error {
+	if c := s.options.Cluster; c == nil || !c.Ephemeral || c.Replicas != 1 {
+		return nil
+	}
+	for _, w := range s.node.Warnings() {
+		if w.Kind == raftfsm.OtherCluster {
+			return alsoError{fmt.Errorf("chronos: %w, and this node has discovered %q only after it had formed a cluster of its own; start it "+
+				"again, and it joins that node. If this repeats, let Cluster.Discover list instances sooner", backups.ErrLocked, w.Nodes[0]), ErrLocked}
+		}
+	}
+	return nil
+}
