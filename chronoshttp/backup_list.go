@@ -17,8 +17,9 @@ type storedBackupsJSON struct {
 }
 
 type storedBackupJSON struct {
-	Name string    `json:"name" doc:"its name in the store"`
-	Time time.Time `json:"time" doc:"it has all that was acknowledged before this time"`
+	Name     string    `json:"name" doc:"its name in the store"`
+	Time     time.Time `json:"time" doc:"it has all that was acknowledged before this time"`
+	SetAside bool      `json:"set_aside" doc:"somebody has gone back to an older backup, so a new scheduler does not restore this one"`
 }
 
 // listBackups answers with the automatic backups that the scheduler's store has now.
@@ -39,7 +40,7 @@ func listBackups(c *call) error {
 	}
 	out := storedBackupsJSON{Items: []storedBackupJSON{}}
 	for _, f := range files {
-		out.Items = append(out.Items, storedBackupJSON{Name: f.Name, Time: f.Time})
+		out.Items = append(out.Items, storedBackupJSON{Name: f.Name, Time: f.Time, SetAside: f.SetAside})
 	}
 	return c.send(out)
 }

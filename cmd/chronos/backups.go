@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 
@@ -30,8 +31,13 @@ func (c *command) backupsCommand() *cobra.Command {
 	cmd.AddCommand(&cobra.Command{
 		Use: "list [DIRECTORY]", Short: "List the automatic backups",
 		Long: `List the automatic backups (chronos.Options.Backups) of the running program,
-whatever its store, or those in a directory. The first is the newest, which a
-new scheduler restores.`,
+whatever its store, or those in a directory. The first is the newest. A new
+scheduler restores the first that is not set aside.
+
+To go back, stop all nodes, and start them with empty directories and with
+Backups.RestoreBefore. That takes the newest backup from before its time, so
+to get a listed backup, give it the time in the line above. The times are in
+your zone; --json has them in UTC. The newer backups are then set aside.`,
 		Example: `  chronos backups list
   chronos backups list /mnt/backups`,
 		Args: mayHave("the directory of the backups"),
@@ -50,9 +56,10 @@ is damaged or cut off. FILE may be - for standard input.`,
 
 // listedBackup is a line of the list.
 type listedBackup struct {
-	Name  string    `json:"name"`
-	Time  time.Time `json:"time"`
-	Bytes *int64    `json:"bytes,omitempty"` // a server does not know them
+	Name     string    `json:"name"`
+	Time     time.Time `json:"time"`
+	SetAside bool      `json:"set_aside"`
+	Bytes    *int64    `json:"bytes,omitempty"` // a server does not know them
 }
 
 func (c *command) listBackups(cmd *cobra.Command, args []string) (err error) {
@@ -72,16 +79,22 @@ func (c *command) listBackups(cmd *cobra.Command, args []string) (err error) {
 	case len(list) == 0:
 		return c.say("%s has no automatic backups", where)
 	}
-	t := c.table(nil, "TIME", "AGE", "BYTES", "FILE")
+	t := c.table(nil, "TIME", "AGE", "BYTES", "STATE", "FILE")
 	for _, b := range list {
-		var size cell
+		var size, state cell
+		if b.SetAside {
+			state.text = "set aside"
+		}
 		if b.Bytes != nil {
 			size.text = strconv.FormatInt(*b.Bytes, 10)
 		}
-		t.add(cell{text: c.formatTime(b.Time)}, cell{text: fromNow(b.Time)}, size, cell{text: b.Name})
+		t.add(cell{text: c.formatTime(b.Time)}, cell{text: fromNow(b.Time)}, size, state, cell{text: b.Name})
 	}
 	if len(args) == 0 {
 		t.remove("BYTES")
+	}
+	if !slices.ContainsFunc(list, func(b listedBackup) bool { return b.SetAside }) {
+		t.remove("STATE")
 	}
 	return t.print()
 }
@@ -118,7 +131,7 @@ func backupsInDirectory(ctx context.Context, dir string) ([]listedBackup, error)
 			return nil, err
 		}
 		size := info.Size()
-		list = append(list, listedBackup{Name: f.Name, Time: f.Time, Bytes: &size})
+		list = append(list, listedBackup{Name: f.Name, Time: f.Time, SetAside: f.SetAside, Bytes: &size})
 	}
 	return list, nil
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -74,5 +75,30 @@ func TestBackupsListOfServer(t *testing.T) {
 	})
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		wantText(r.T, atSurvivor(r.T, r.Scheduler).want(exitFailed, "backups", "list"), "has to set Options.Backups")
+	})
+}
+
+// One can go back as the help says, and both forms of the list then show what is set aside.
+func TestBackupsListAfterGoingBack(t *testing.T) {
+	dir := t.TempDir()
+	options := chronos.Backups{Store: backup.Dir(dir), Interval: time.Minute, Restore: &chronos.RestoreOptions{}}
+	rig.InMemory(t, chronos.Options{Backups: &options}, func(r *rig.Node) {
+		t := r.T
+		for _, id := range []string{"good", "bad"} {
+			r.MustPut(chronos.Job{ID: id})
+			time.Sleep(90 * time.Second)
+		}
+		var before []listedBackup
+		r.Must(json.Unmarshal([]byte(atSurvivor(t, r.Scheduler).want(exitDone, "backups", "list", "--json")), &before))
+		options.RestoreBefore = before[0].Time
+		r.StopFor(time.Second)
+		r.MustGet("good")
+		w := atSurvivor(t, r.Scheduler)
+		for _, args := range [][]string{{"backups", "list"}, {"backups", "list", dir}} {
+			out := w.want(exitDone, args...)
+			if wantText(t, out, "STATE FILE", "set aside "+before[0].Name, before[1].Name); strings.Count(out, "set aside") != 1 {
+				t.Error(out)
+			}
+		}
 	})
 }
