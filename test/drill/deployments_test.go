@@ -34,7 +34,7 @@ func (d *drill) awaitTakeover(release int, how string, ended time.Time, fresh []
 	d.t.Helper()
 	d.awaitReady(fresh)
 	took := time.Since(ended)
-	d.t.Logf("deployment %d, %s: ready %.1f s after the old one has ended", release, how, took.Seconds())
+	d.t.Logf("deployment %d, %s: ready %.1f s later", release, how, took.Seconds())
 	if len(d.excusedFrom) > 0 && took > afterKillMax { // the short drill has no kills, and may run on a machine that is overloaded
 		d.t.Errorf("that is more than %v", afterKillMax)
 	}
@@ -102,12 +102,13 @@ func TestDeploymentsOfSingleReplica(t *testing.T) {
 		how, ended := "a clean stop", time.Time{}
 		switch release % 7 {
 		case 3:
-			how, mayRefuse[fresh[0].Name], restores = "a kill", true, restores+1
+			mayRefuse[fresh[0].Name], restores = true, restores+1
 			time.Sleep(time.Second)
 			ended = time.Now()
 			d.kill(old)
 			d.excusedFrom[old[0].Name] = ended.Add(-500 * time.Millisecond) // the new instance has received the rest
 			d.awaitEnd(fresh)
+			how, ended = fmt.Sprintf("a kill, %.1f s after which the new one ends, too", time.Since(ended).Seconds()), time.Now()
 			fresh = []*process{d.launch(fresh[0].nodeConfig)}
 		case 6:
 			how = "a kill during the drain"
