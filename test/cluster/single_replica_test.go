@@ -35,17 +35,21 @@ type platform struct {
 
 // instance is one process of the replica.
 type instance struct {
-	backup.Store // its way to the backups
-	storeIsDown  atomic.Bool
-	mayRefuse    atomic.Bool
-	probes       chronos.Probes
-	endLoad      func()
+	backup.Store  // its way to the backups
+	storeIsDown   atomic.Bool
+	failedBackups atomic.Int32
+	mayRefuse     atomic.Bool
+	probes        chronos.Probes
+	endLoad       func()
 }
 
 var errStoreIsDown = errors.New("the store is down")
 
 func (in *instance) Put(ctx context.Context, name string, r io.Reader) error {
 	if in.storeIsDown.Load() {
+		if strings.HasSuffix(name, ".backup") {
+			in.failedBackups.Add(1)
+		}
 		return errStoreIsDown
 	}
 	return in.Store.Put(ctx, name, r)
@@ -205,7 +209,7 @@ func (p *platform) wantOrders(name string) {
 func (p *platform) wantAlone(name string) {
 	p.T.Helper()
 	p.wantOrders(name)
-	time.Sleep(45 * time.Second)
+	time.Sleep(35 * time.Second) // a warning about voters takes 30 s
 	wantSettled(p.T, p.Fleet, 1)
 	st := p.Nodes[name].Status()
 	if !passes(p.instances[name].probes.Ready) || len(st.Warnings) > 0 || st.Backup.Err != nil {
@@ -323,6 +327,7 @@ func TestSingleReplicaIsKilledBeforeItsStop(t *testing.T) {
 			t.Errorf("the log:\n%s", log)
 		}
 		p.deploy("new")
+		wantLogged(t, p.Fleet, "new", "has given way")
 		p.deploy("next")
 		p.stop("new")
 		p.wantAlone("next")
@@ -420,6 +425,9 @@ func TestSingleReplicaKeepsWhatItCannotSave(t *testing.T) {
 		if wantLogged(t, p.Fleet, "new", "cannot save the state"); !passes(in.probes.Live) {
 			t.Error("it has stopped")
 		}
+		if tries := in.failedBackups.Load(); tries > 12 {
+			t.Errorf("%d uploads in a minute", tries)
+		}
 		p.kill("new")
 		if _, err := rig.New(t, p.Options("new")); !errors.Is(err, chronos.ErrStopped) {
 			t.Errorf("the restart that saves the state: %v", err)
@@ -429,20 +437,25 @@ func TestSingleReplicaKeepsWhatItCannotSave(t *testing.T) {
 	})
 }
 
-// The container of the old instance is restarted at once, with its directory.
+// The old instance is cut off for some seconds, and later its container is restarted at once, with its directory.
 func TestSingleReplicaRestartsBesideItsSuccessor(t *testing.T) {
 	onPlatform(t, 1, func(t *testing.T, p *platform) {
 		p.deploy("new")
 		p.instances["new"].mayRefuse.Store(true)
+		p.Net.Isolate("addr-old")
+		time.Sleep(7 * time.Second)
+		p.Net.Join("addr-old")
+		time.Sleep(5 * time.Second)
 		p.kill("old")
 		p.deploy("old")
-		time.Sleep(15 * time.Second)
+		time.Sleep(12 * time.Second)
 		p.stop("old")
 		p.wantAlone("new")
 	})
 }
 
 func TestSingleReplicaIsKilledWithoutSuccessor(t *testing.T) {
+	testlong.SkipUnlessAsked(t) // it waits for a backup
 	onPlatform(t, 1, func(t *testing.T, p *platform) {
 		p.instances["old"].endLoad()
 		time.Sleep(5*time.Minute + 10*time.Second) // for a backup
@@ -470,7 +483,7 @@ func TestSingleReplicaFormsWithOneVote(t *testing.T) {
 // from running. Its restart joins the old one.
 func TestSingleReplicaDiscoversLate(t *testing.T) {
 	for name, c := range map[string]struct{ hidden, failsAfter time.Duration }{
-		"during its wait": {6 * time.Second, 10 * time.Second},
+		"during its wait": {6 * time.Second, 15 * time.Second},
 		"after its wait":  {65 * time.Second, 65 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
