@@ -43,7 +43,7 @@ func ExampleCluster_singleReplica() {
 			ID: "orders", Listen: ":7946", Secrets: []chronos.Secret{secret},
 			Discover: chronos.DNS("orders-peers:7946"), Replicas: 1, Voters: 1, Ephemeral: true,
 		},
-		Backups: &chronos.Backups{Store: store, Restore: &chronos.RestoreOptions{CarryOn: true}},
+		Backups: &chronos.Backups{Store: store, Restore: &chronos.RestoreOptions{CarryOn: true}, KeepDays: 7},
 	})
 	if err == nil {
 		err = errors.Join(s.Run(ctx), s.Close())

@@ -17,7 +17,7 @@ func ExampleNew() {
 	if err != nil {
 		panic(err)
 	}
-	options := chronos.Options{Dir: "data", Backups: &chronos.Backups{Store: bucket, Restore: &chronos.RestoreOptions{CarryOn: true}}}
+	options := chronos.Options{Dir: "data", Backups: &chronos.Backups{Store: bucket, Restore: &chronos.RestoreOptions{CarryOn: true}, KeepDays: 7}}
 	fmt.Println(options.Backups.Store != nil)
 	// Output: true
 }

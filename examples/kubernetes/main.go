@@ -68,7 +68,7 @@ func run() error {
 	if err != nil {
 		return err
 	}
-	backups := &chronos.Backups{Store: store, Restore: &chronos.RestoreOptions{CarryOn: true}}
+	backups := &chronos.Backups{Store: store, Restore: &chronos.RestoreOptions{CarryOn: true}, KeepDays: 7}
 	s, err := chronos.NewContext(ctx, chronos.Options{Dir: *dir, Owner: "example", Cluster: cluster, Backups: backups, Probes: &probes})
 	if err != nil {
 		return err

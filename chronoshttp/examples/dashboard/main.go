@@ -46,7 +46,7 @@ func main() {
 }
 
 // serve runs the scheduler and the server until ctx ends.
-func serve(ctx context.Context, l net.Listener, dir, password string) error {
+func serve(ctx context.Context, l net.Listener, dir, password string) (err error) {
 	if password == "" {
 		return errors.New("set CHRONOS_PASSWORD: without a password anybody could run jobs")
 	}
@@ -54,7 +54,7 @@ func serve(ctx context.Context, l net.Listener, dir, password string) error {
 	if err != nil {
 		return err
 	}
-	defer s.Close()
+	defer func() { err = errors.Join(err, s.Close()) }()
 	if err := declare(ctx, s); err != nil {
 		return err
 	}
