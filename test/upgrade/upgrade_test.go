@@ -42,7 +42,8 @@ func program(t *testing.T, commit string, tags ...string) string {
 	}
 	tree := root
 	if commit != "" {
-		tree = t.TempDir()
+		tree = filepath.Join(programDir, url.PathEscape("tree-"+commit)) // the same for all tags, so that it compiles once
+		must(t, command(t, root, "mkdir", "-p", tree))
 		archive := command(t, root, "git", "archive", "--format=tar", "-o", filepath.Join(tree, "tree.tar"), commit)
 		if out, err := archive.CombinedOutput(); err != nil {
 			t.Skipf("the older program is in the history of the repository, which is not here: %v\n%s", err, out)
