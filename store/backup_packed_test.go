@@ -175,3 +175,23 @@ func TestBackupWritesWhileItOmits(t *testing.T) {
 		t.Error("it restores to another state")
 	}
 }
+
+// TestSnapshotWithAnotherHead: the records must match the head as well as the end.
+func TestSnapshotWithAnotherHead(t *testing.T) {
+	var other []byte
+	reframe(t, snapshotOf(t, stateAt(t, 6, 2)), func(_ int, kind byte, content []byte) (byte, []byte) {
+		if kind == codec.FrameHead {
+			other = content
+		}
+		return kind, content
+	})
+	stream := reframe(t, snapshotOf(t, stateAt(t, 6, 3)), func(_ int, kind byte, content []byte) (byte, []byte) {
+		if kind == codec.FrameHead {
+			return kind, other
+		}
+		return kind, content
+	})
+	if _, err := VerifySnapshot(bytes.NewReader(stream)); !errors.Is(err, ErrCorrupt) {
+		t.Error(err)
+	}
+}

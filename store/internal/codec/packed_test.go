@@ -2,9 +2,12 @@ package codec
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
+	"io"
 	"runtime"
 	"testing"
+	"testing/iotest"
 
 	"github.com/chronos-go/chronos/store/internal/damage"
 )
@@ -106,4 +109,39 @@ func FuzzPackedFrame(f *testing.F) {
 			}
 		}
 	})
+}
+
+// TestPackedLayout freezes the parts of a frame. Each frame stands alone, so its first key shares nothing.
+func TestPackedLayout(t *testing.T) {
+	var stream bytes.Buffer
+	p, w := newPacker(t), NewFrameWriter(&stream)
+	for range 2 {
+		err := errors.Join(p.Add([]byte("ab"), SealPayload([]byte("ab"), []byte("x"))), p.Add([]byte("ac"), SealPayload([]byte("ac"), []byte("y"))))
+		if err = errors.Join(err, w.WritePacked(p)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := w.writeStored(FramePacked, 10, p.encoder.EncodeAll([]byte("\x03\x01\x01d\x01z"), nil)); err != nil {
+		t.Fatal(err)
+	}
+	r := NewFrameReader(&stream)
+	for range 2 {
+		if _, _, err := r.Next(); err != nil || string(r.packed.parts) != twoRecords {
+			t.Errorf("%q, %v", r.packed.parts, err)
+		}
+	}
+	if _, _, err := r.Next(); !errors.Is(err, damage.ErrCorrupt) {
+		t.Errorf("a key that continues one of the frame before: %v", err)
+	}
+}
+
+// TestFrameClaimsTooMuch: the reader refuses a length before it reads or allocates that much.
+func TestFrameClaimsTooMuch(t *testing.T) {
+	for _, lengths := range [][2]uint32{{frameMax + 1, 1}, {1, storedMax + 1}} {
+		head := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32([]byte{FramePacked}, lengths[0]), lengths[1])
+		r := io.MultiReader(bytes.NewReader(append(head, "crc."...)), iotest.ErrReader(errors.New("it reads on")))
+		if _, _, err := NewFrameReader(r).Next(); !errors.Is(err, damage.ErrCorrupt) {
+			t.Errorf("%v: %v", lengths, err)
+		}
+	}
 }
