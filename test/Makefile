@@ -114,7 +114,7 @@ DEPLOYMENTS ?= 10
 # The drills mostly wait, so they run at the same time. Without CHRONOS_RCLONE, their backups are in a directory.
 DRILL = $(GO) test -C drill . -count=1 -timeout 1h -v -parallel 4
 
-.PHONY: drill drill-ci backups restore-cost backup-lateness
+.PHONY: drill drill-ci backups restore-cost backup-cost backup-lateness
 
 drill: # processes without a volume are deployed and killed under load: one, a cluster, and a single replica
 	$(DRILL) -losses $(LOSSES) -deployments $(DEPLOYMENTS)
@@ -127,6 +127,10 @@ backups: # a real S3 server that fails, kills at each request, and many random s
 
 restore-cost: # time and memory of Restore and Backup, with HISTORY records
 	$(GO) test ./operation -count=1 -timeout 30m -v -run TestRestoreCost -restore-records $(HISTORY)
+
+CUSTOMERS ?= 200000
+backup-cost: # size of a backup, and time of Backup and Restore, with a reminder for each of CUSTOMERS
+	$(GO) test ./operation -count=1 -timeout 1h -v -run TestCostPerCustomer -customers $(CUSTOMERS)
 
 backup-lateness: # how late jobs start without backups, and while one of HISTORY records follows the other
 	$(GO) test ./operation -count=1 -timeout 30m -v -run TestBackupLateness -restore-records $(HISTORY)
