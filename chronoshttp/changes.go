@@ -11,9 +11,9 @@ import (
 
 // jobChangeJSON is one change of a job.
 type jobChangeJSON struct {
-	Kind    chronos.EventKind `json:"kind" doc:"job.put, job.deleted, job.paused or job.resumed"`
+	Kind    chronos.EventKind `json:"kind" doc:"job.put, job.deleted, job.paused or job.resumed; without the parameter job also restored, for the restore of a backup"`
 	At      time.Time         `json:"at" doc:"when it was committed"`
-	Job     string            `json:"job" doc:"which job"`
+	Job     string            `json:"job" doc:"which job; empty for a restore"`
 	Version uint64            `json:"version" doc:"of the job, after the change"`
 	Actor   string            `json:"actor,omitempty" doc:"who asked for it; chronos: a policy of the job"`
 	Note    string            `json:"note,omitempty" doc:"and why"`
@@ -43,7 +43,7 @@ func listChanges(c *call) error {
 		if err != nil {
 			return err
 		}
-		if !c.canRead(change.Job) {
+		if !c.canRead(cmp.Or(change.Job, AllJobs)) { // a restore has totals of all jobs
 			continue
 		}
 		if len(out.Items) == limit {

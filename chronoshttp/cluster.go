@@ -19,6 +19,9 @@ func (c *call) readableStatus() clusterJSON {
 	out.OverdueJobs = slices.DeleteFunc(out.OverdueJobs, hidden)
 	if out.Partial = hidden(AllJobs); out.Partial {
 		out.Overdue, out.NextDue, out.Waiting = len(out.OverdueJobs), time.Time{}, []backlogJSON{}
+		if r := out.Restored; r != nil {
+			r.Missed, r.Lost = 0, 0
+		}
 	}
 	hiddenHandler := func(name string) bool {
 		job := caution.JobOfHandler(c.sched(), name)

@@ -42,7 +42,8 @@ type clusterJSON struct {
 	DiskFull      bool              `json:"disk_full" doc:"writes are refused until there is room"`
 	Recovered     string            `json:"recovered,omitempty" doc:"what had to be repaired at the start"`
 	Backup        *backupJSON       `json:"backup,omitempty" doc:"the automatic backups; absent if the scheduler writes none"`
-	Partial       bool              `json:"partial,omitempty" doc:"the caller may not read all jobs: waiting is empty, next_due is absent, overdue counts only overdue_jobs, and the handlers of other jobs are left out"`
+	Restored      *restoredJSON     `json:"restored,omitempty" doc:"the newest restore that has led to this state; absent if there was none"`
+	Partial       bool              `json:"partial,omitempty" doc:"the caller may not read all jobs: waiting is empty, next_due is absent, restored has no counts, overdue counts only overdue_jobs, and the handlers of other jobs are left out"`
 }
 
 type warningJSON struct {
@@ -57,6 +58,14 @@ type backupJSON struct {
 	Name    string    `json:"name,omitempty" doc:"its name in the store"`
 	Overdue bool      `json:"overdue" doc:"changes have had no backup for more than two intervals"`
 	Failing bool      `json:"failing" doc:"the last listing or backup of this node failed; the log says why"`
+}
+
+type restoredJSON struct {
+	Backup   time.Time `json:"backup" doc:"time of the backup; it has all that was acknowledged before"`
+	At       time.Time `json:"at" doc:"time of the restore"`
+	Complete bool      `json:"complete" doc:"it was the last backup of a clean stop, so no acknowledged call is lost"`
+	Missed   uint64    `json:"missed,omitempty" doc:"due times and triggers that the restore has recorded as missed"`
+	Lost     uint64    `json:"lost,omitempty" doc:"unfinished executions that it has ended as lost"`
 }
 
 type memberJSON struct {
@@ -107,6 +116,9 @@ func showStatus(st chronos.NodeStatus) clusterJSON {
 	}
 	if b := st.Backup; b != nil { // without the error's text, which a user's store may fill with a signed URL
 		out.Backup = &backupJSON{Newest: b.Newest, Name: b.Name, Overdue: b.Overdue, Failing: b.Err != nil}
+	}
+	if r := st.Restored; r != nil {
+		out.Restored = &restoredJSON{Backup: r.Backup, At: r.At, Complete: r.Complete, Missed: r.Missed, Lost: r.Lost}
 	}
 	for _, w := range st.Warnings {
 		out.Warnings = append(out.Warnings, warningJSON{string(w.Kind), w.Nodes, w.Problem, w.Advice})

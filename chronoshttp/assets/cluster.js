@@ -3,6 +3,7 @@
 import { chip, empty, facts, h, jobLink, plural, section, setNow, swap, table, when } from './dom.js';
 import { get } from './api.js';
 import { overview } from './jobs.js';
+import { restoreNotice, restoreText } from './restored.js';
 
 export function clusterPage() {
   const error = h('div'); const warnings = h('div'); const tiles = h('div', { class: 'tiles' }); const nodes = h('div', { class: 'nodes' }); const waiting = h('div'); const trouble = h('div'); const store = h('div');
@@ -10,7 +11,7 @@ export function clusterPage() {
   async function update() {
     const st = await get('/cluster');
     setNow(st.now);
-    swap(warnings, (st.warnings || []).map(warning));
+    swap(warnings, (st.warnings || []).map(warning), restoreNotice(st.restored));
     swap(tiles, overview(st));
     swap(nodes, st.clustered ? st.members.map((m) => member(m, st)) : single(st));
     swap(waiting, st.waiting.length ? table('Waiting', ['For', { name: 'Executions', class: 'right' }, 'Since', ''], st.waiting.map((w) => [
@@ -24,6 +25,7 @@ export function clusterPage() {
       ['Log applied', `${st.applied_index.toLocaleString('en')} of ${st.commit_index.toLocaleString('en')}`], ['Log since the snapshot', bytes(st.log_bytes)], ['Records', st.records.toLocaleString('en')],
       ['Commands waiting', String(st.queue)], st.stuck > 0 && ['Stuck handlers', String(st.stuck)], ['Disk', st.disk_full ? h('span', { class: 'wrong' }, 'full') : st.disk_total ? `${gib(st.disk_free)} of ${gib(st.disk_total)} GiB free` : 'has space'],
       ['Feature level', String(st.level)], st.clustered && ['Last contact with the leader', when(st.last_contact, false)], st.recovered && ['Repaired at start', st.recovered],
+      st.restored && ['Last restore', h('span', null, restoreText(st.restored))],
     ]));
   }
 

@@ -89,7 +89,7 @@ export function jobPage(id) {
       : empty(crowded ? 'None has started or ended' : 'No executions are kept'));
     drawVersions(list, job);
     swap(backfills, job && await backfillsOf(id, again));
-    swap(changes, await changesOf(id));
+    swap(changes, await changesOf(id, cluster.restored));
   }
 
   const body = h('div', { hidden: true }, trouble, h('section', { class: 'card', id: 'history' }, h('div', { class: 'listhead' }, h('h2', null, 'History'), links), rows), backfills,
@@ -146,13 +146,15 @@ async function backfillsOf(job, after) {
     b.waiting > 0 && may('cancel') && h('button', { type: 'button', class: 'small danger', 'aria-label': `Cancel the backfill from ${b.first}`, 'data-key': `backfill ${b.id}`, on: { click: async () => { if (await cancelBackfill(job, b)) after(); } } }, 'Cancel')])));
 }
 
-// changesOf shows who changed, paused and resumed a job.
-async function changesOf(job) {
+// changesOf shows who changed, paused and resumed a job, and the newest restore if the job is older.
+async function changesOf(job, restored) {
   const list = await get(`/changes${query({ job, limit: 20 })}`);
   if (!list.recorded) return empty('Not recorded yet', 'The cluster records changes once all of its nodes have run this release for seven days.');
   if (!list.items.length) return empty('No changes');
+  const before = restored ? list.items.findIndex((c) => Date.parse(c.at) < Date.parse(restored.at)) : -1;
+  if (before >= 0) list.items.splice(before, 0, { kind: 'restored', at: restored.at, note: h('span', null, 'from the backup of ', at(restored.backup)) });
   return table('Changes, newest first', ['What', 'When', 'By', 'Note'], list.items.map((c) => [
-    { 'job.put': `version ${c.version}`, 'job.deleted': 'deleted', 'job.paused': 'paused', 'job.resumed': 'resumed' }[c.kind],
+    { restored: 'restored', 'job.put': `version ${c.version}`, 'job.deleted': 'deleted', 'job.paused': 'paused', 'job.resumed': 'resumed' }[c.kind],
     when(c.at), c.actor || h('span', { class: 'faint' }, '–'), c.note || h('span', { class: 'faint' }, '–')]));
 }
 

@@ -2,6 +2,7 @@
 
 import { chip, empty, executionsHref, h, jobLink, plural, setNow, swap, table, when } from './dom.js';
 import { get, may, most, query } from './api.js';
+import { restoreNotice } from './restored.js';
 import { actOnAll, jobButtons } from './actions.js';
 import { jobState, nextOf, whenText } from './status.js';
 import { newJobLink } from './job_actions.js';
@@ -38,7 +39,7 @@ export function jobsPage() {
   const pageSize = 100;
   let shown = pageSize; let view = views[0]; let turn = 0; let timer;
   const error = h('div');
-  const tiles = h('div', { class: 'tiles' });
+  const tiles = h('div', { class: 'tiles' }); const restored = h('div');
   const list = h('div', { id: 'list' }); const items = h('div');
   const fail = (e) => swap(error, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message));
   const again = () => update().catch(fail);
@@ -59,6 +60,7 @@ export function jobsPage() {
     if (mine !== turn) return; // the filter has changed since
     setNow(status.now);
     swap(error);
+    swap(restored, restoreNotice(status.restored));
     swap(tiles, overview(status));
     swap(items, named);
     tabs.forEach((tab, i) => { tab.lastChild.textContent = jobs.summary[views[i][2]].toLocaleString('en'); });
@@ -78,7 +80,7 @@ export function jobsPage() {
 
   return {
     title: 'Jobs', error, update,
-    node: h('div', null, h('div', { class: 'head' }, h('h1', null, 'Jobs'), newJobLink()), error, tiles,
+    node: h('div', null, h('div', { class: 'head' }, h('h1', null, 'Jobs'), newJobLink()), error, restored, tiles,
       h('form', { class: 'filter', role: 'search', on: { submit: (e) => e.preventDefault() } },
         h('div', { class: 'views', role: 'group', 'aria-label': 'State' }, tabs),
         h('label', { for: 'search' }, 'Search', search), h('label', { for: 'label' }, 'Labels', label), found),

@@ -1,0 +1,25 @@
+// What the pages say about the restore of a backup.
+
+import { at, clock, day, executionsHref, h, now, plural } from './dom.js';
+
+const loudFor = 24 * 3_600_000; // afterwards only the page of the cluster mentions a restore
+
+// endedByHref leads to the executions that a restore has ended. They all have its time.
+function endedByHref(r, stage, status) {
+  const local = (ms) => `${day(new Date(ms))}T${clock(new Date(ms))}`;
+  return executionsHref({ stage, status, ended: 'between', from: local(Date.parse(r.at)), to: local(Date.parse(r.at) + 1000) });
+}
+
+// restoreText says which backup was restored, and what is lost.
+export const restoreText = (r) => [
+  'The backup of ', at(r.backup), ' was restored at ', at(r.at), '. ',
+  r.complete ? 'It is the last one of a clean stop, and has all acknowledged calls. ' : 'Triggers, edits and results that came after it are lost. ',
+  r.missed > 0 && [h('a', { href: endedByHref(r, 'other', 'missed'), 'data-key': 'restore missed' }, `${plural(r.missed, 'run')} missed`), '. '],
+  r.lost > 0 && [h('a', { href: endedByHref(r, 'failed', 'lost'), 'data-key': 'restore lost' }, `${plural(r.lost, 'unfinished execution')} lost`), '.'],
+];
+
+// restoreNotice is shown for a day after a restore that has left something out.
+export function restoreNotice(r) {
+  const needsLook = r && (!r.complete || r.missed > 0 || r.lost > 0) && now() - Date.parse(r.at) < loudFor;
+  return needsLook && h('p', { class: `notice ${r.complete ? 'warn' : 'bad'}` }, restoreText(r));
+}
