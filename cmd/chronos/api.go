@@ -349,6 +349,13 @@ type status struct {
 		Overdue bool      `json:"overdue"`
 		Failing bool      `json:"failing"`
 	} `json:"backup"`
+	Restored *struct {
+		Backup   time.Time `json:"backup"`
+		At       time.Time `json:"at"`
+		Complete bool      `json:"complete"`
+		Missed   int       `json:"missed"`
+		Lost     int       `json:"lost"`
+	} `json:"restored"`
 }
 
 // warning is a fault of a cluster that a person must repair.

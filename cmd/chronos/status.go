@@ -85,6 +85,7 @@ func (c *command) readOverview(ctx context.Context, a *api) (o overview, err err
 	e.aboutNodes(o.scheduler)
 	e.aboutLoad(o.scheduler)
 	e.aboutStorage(o.scheduler)
+	e.aboutRestore(o.scheduler)
 	if err = a.get(ctx, "/jobs:summary?limit=1", &o.Jobs); err == nil {
 		o.Runs, err = a.countRuns(ctx, url.Values{"ended_from": {timeParam(time.Now().Add(-recent))}}, statusCountMax)
 	}
@@ -122,6 +123,9 @@ func (c *command) printOverview(o overview) error {
 		add("Backups", "none is known")
 	default:
 		add("Backups", "the newest is of %s, %s", c.formatTime(b.Newest), fromNow(b.Newest))
+	}
+	if r := s.Restored; r != nil {
+		add("Restored", "%s, from the backup of %s", c.formatTime(r.At), c.formatTime(r.Backup))
 	}
 	for _, line := range lines {
 		if err := c.say("%-9s %s", line[0], line[1]); err != nil {
@@ -267,6 +271,21 @@ func (e *explanation) aboutStorage(s status) {
 		e.addFinding("backup-overdue", "read the program's log", "Changes have had no backup for more than two intervals.")
 	case b.Failing:
 		e.addFinding("backup-failing", "read the program's log", "The last attempt to list or write backups has failed.")
+	}
+}
+
+// aboutRestore adds findings about what a recent restore has left out.
+func (e *explanation) aboutRestore(s status) {
+	r := s.Restored
+	if r == nil || time.Since(r.At) > recent {
+		return
+	}
+	if !r.Complete {
+		e.addFinding("restored", "repeat the program's calls since then", "A backup was restored. Triggers, edits and results after %s are lost.", e.command.formatTime(r.Backup))
+	}
+	if r.Missed+r.Lost > 0 {
+		e.addFinding("restore-left-out", "chronos runs --status missed --status lost --since "+r.At.Format(time.RFC3339),
+			"The restore has recorded %s as missed, and %d as lost.", plural(r.Missed, "run"), r.Lost)
 	}
 }
 

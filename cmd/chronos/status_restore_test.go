@@ -1,0 +1,39 @@
+package main
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+)
+
+// For a day, status says what a restore has lost, and its advice leads to the runs.
+func TestStatusAfterRestore(t *testing.T) {
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{})
+		r.MustTrigger("job", chronos.TriggerRequest{})
+		for range 2 {
+			r.MustTrigger("job", chronos.TriggerRequest{At: time.Now().Add(time.Minute)})
+		}
+		var file bytes.Buffer
+		r.Must(r.Backup(r.Ctx, &file))
+		r.StopFor(time.Hour)
+		r.Must(r.Restore(r.Ctx, &file))
+		r.MustHandle(rig.Succeed)
+		r.Start()
+		w := terminalOf(r.T, r.Scheduler)
+		w.width = 0
+		const advice = "runs --status missed --status lost --since 2000-01-01T01:00:00Z"
+		w.says(exitDone, "status", "from the backup of", "Triggers, edits and results after", "2 runs as missed, and 1 as lost", advice)
+		if out := w.want(exitDone, strings.Fields(advice)...); strings.Count(out, "backup was restored") != 3 {
+			r.T.Errorf("the advice leads to %s", out)
+		}
+		time.Sleep(23 * time.Hour)
+		w.says(exitDone, "status", "are lost")
+		time.Sleep(2 * time.Hour)
+		w.says(exitDone, "status", "from the backup of", "!are lost", "!as missed")
+	})
+}
