@@ -82,6 +82,9 @@ func TestHoldStartsNothing(t *testing.T) {
 					t.Fatalf("calls: %v; webhooks: %s; overdue: %v", calls, rc.Starts(), r.Status().OverdueJobs)
 				}
 				held := wantAllHeld(r, map[string]string{"paused": "by test", "until": "for a migration", "broken": "ended as failed"})
+				if counts, err := r.CountJobs(r.Ctx); err != nil || counts.Paused != held {
+					t.Errorf("%d jobs are held, and the counts are %+v: %v", held, counts, err)
+				}
 
 				n, err := r.ResumeAll(r.Ctx, nil)
 				r.Must(err)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/fakeclock"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
@@ -45,6 +46,9 @@ func restoreInAnyOrder(t *testing.T) {
 			r.Must(err)
 			if x.FencingToken <= highest || lock.FencingToken() <= x.FencingToken || lock.FencingToken() >= 1<<53 {
 				t.Errorf("life %d: the tokens %d and %d come after %d", life, x.FencingToken, lock.FencingToken(), highest)
+			}
+			if !fakeclock.InUse() && lock.FencingToken() > uint64(time.Now().UnixMicro()) {
+				t.Errorf("life %d: the token %d is ahead of the clock, where another process would go on", life, lock.FencingToken())
 			}
 			highest = lock.FencingToken()
 			r.Must(lock.Unlock(r.Ctx))

@@ -23,6 +23,7 @@ func TestRestoreHolds(t *testing.T) {
 			if _, err := PrepareRestore(t.Context(), backup, p); err != nil {
 				t.Fatal(err)
 			}
+			wantOnlyExistingJobsPaused(t, backup)
 			s := newScenario(t, seed)
 			s.entry(&command.Command{Now: now, Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level}}})
 			commit := func(c *command.Command) {
@@ -60,5 +61,22 @@ func TestRestoreHolds(t *testing.T) {
 				t.Fatal(err)
 			}
 		})
+	}
+}
+
+func wantOnlyExistingJobsPaused(t *testing.T, backup *store.Store) {
+	t.Helper()
+	err := backup.View(func(r *store.Reader) error {
+		return r.Jobs("", func(id string, decode func() (*store.Job, error)) (bool, error) {
+			job, jobErr := decode()
+			st, err := r.Schedule(id)
+			if st.GetPaused() == job.GetDeleted() {
+				t.Errorf("job %s: deleted %v, paused %v", id, job.GetDeleted(), st.GetPaused())
+			}
+			return true, errors.Join(jobErr, err)
+		})
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
 }

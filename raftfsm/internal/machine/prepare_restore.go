@@ -276,7 +276,7 @@ func (s *restorePreparer) holdJob(job *jobState) error {
 	}
 	job.state.PauseHoldsAll = true
 	job.stopSuccessTimer()
-	if err := s.e.setPauseEnd(job, never); err != nil || job.countUnfinished() == job.state.WaitingTriggers {
+	if err := s.e.setPauseEnd(job, never); err != nil {
 		return err
 	}
 	return s.e.recallAhead(job)
