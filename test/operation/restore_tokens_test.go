@@ -64,11 +64,11 @@ func TestTokensGrowThroughAutomaticRestores(t *testing.T) {
 	rig.InMemory(t, backedUpTo(newShelf(), &logbook{}), func(r *rig.Node) {
 		r.MustPut(chronos.Job{Schedule: chronos.Every(time.Second)})
 		r.Opts.Backups = &chronos.Backups{Store: r.Opts.Backups.Store, Restore: &carryOn, ReadOnly: true}
-		for _, seconds := range []time.Duration{3, 2, 1} {
+		for _, life := range []time.Duration{3 * time.Second, 2 * time.Second, time.Second} {
 			r.StopFor(0)
 			r.MustHandle(rig.Succeed)
 			r.Start()
-			time.Sleep(seconds*time.Second + time.Millisecond)
+			time.Sleep(life + time.Millisecond)
 		}
 		var tokens []uint64
 		for _, x := range r.Calls() {
