@@ -9,6 +9,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/backup"
+	"github.com/chronos-go/chronos/internal/backups"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
@@ -102,12 +103,12 @@ func TestLastBackupIsNotLeftToANodeThatIsGone(t *testing.T) {
 			f.MustPut(eachSecond)
 			time.Sleep(2 * time.Minute)
 			names := leaderFirst(f.Cluster, numbered("n", 3))
-			before, _ := store.List(t.Context())
+			before, _ := backups.List(t.Context(), store)
 			if cutOff {
 				f.Net.Isolate("addr-" + names[1])
 			}
 			f.Stop(names[2])
-			if after, err := store.List(t.Context()); err != nil || len(after)-len(before) != want {
+			if after, err := backups.List(t.Context(), store); err != nil || len(after)-len(before) != want {
 				t.Errorf("cut off: %v; the backups were %v, and are %v (%v)", cutOff, before, after, err)
 			}
 		})
