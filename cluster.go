@@ -69,7 +69,7 @@ type Cluster struct {
 	//
 	// The state lives only as long as a majority of the voters does. If all nodes end together, it is
 	// gone: set Options.Backups. The last node keeps its directory. It logs an error when it closes, unless a
-	// backup has its state; Close returns nil either way.
+	// backup has its state. Close returns an error if that backup has failed.
 	//
 	// With Replicas 1 and Backups.Restore, a node that has lost its predecessor before it got the vote writes a
 	// backup and stops with ErrStopped. Its next start restores that (docs/deployments.md#one-replica-without-a-volume).
