@@ -194,7 +194,8 @@ func (d *drill) stop(group []*process) {
 	d.awaitEnd(group)
 	for _, p := range group {
 		if p.err != nil {
-			d.t.Errorf("the clean stop of %s has ended with %v", p.Name, p.err)
+			lines := regexp.MustCompile(`.*\b`+p.Name+`\b.*\n`).FindAllString(d.readLog(), -1)
+			d.t.Errorf("the clean stop of %s has ended with %v:\n%s", p.Name, p.err, strings.Join(lines[max(0, len(lines)-12):], ""))
 		}
 		d.must(os.RemoveAll(filepath.Join(d.path("disks"), p.Name)))
 	}
