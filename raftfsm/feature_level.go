@@ -190,8 +190,8 @@ type upgradeTimer struct {
 
 	mu                sync.Mutex
 	level             uint32
-	supportedSince    time.Time        // since when all members know it, by elapsed time
-	neverOnOldRelease bool             // no older program can have seen the directory
+	supportedSince    time.Time // since when all members know it, by elapsed time
+	neverOnOldRelease bool      // no older program can have seen the directory
 	content           firstContent
 	inFile            storage.LevelAge // what level.json says
 
