@@ -57,6 +57,7 @@ func TestMissingCredentialsShowTheirCause(t *testing.T) {
 		"no token":          {brokenRole, "AWS_WEB_IDENTITY_TOKEN_FILE", filepath.Join(t.TempDir(), "missing-token"), "missing-token"},
 		"no variables":      {brokenRole, "AWS_PROFILE", "", "AWS_SECRET_ACCESS_KEY: none"},
 		"half a key":        {brokenRole, "AWS_SECRET_ACCESS_KEY", secret, "AWS_SECRET_ACCESS_KEY: the key or its secret is missing)"},
+		"no secret":         {brokenRole, "AWS_ACCESS_KEY_ID", "a", "its secret is missing)"},
 		"no profile":        {brokenRole, "AWS_SHARED_CREDENTIALS_FILE", filepath.Join(t.TempDir(), "missing-file"), "missing-file: "},
 		"a broken line":     {brokenRole, "AWS_SHARED_CREDENTIALS_FILE", fileWith(t, "[default]\n"+secret), "delimiter not found"},
 		"an open quote":     {brokenRole, "AWS_SHARED_CREDENTIALS_FILE", fileWith(t, "[default]\nkey=`"+secret), "missing closing"},
