@@ -34,10 +34,13 @@ func TestCostPerCustomer(t *testing.T) {
 	addReminders(t, old, *customers)
 	measure(t, "Backup", func() error { return old.Backup(t.Context(), file) })
 	size, err := file.Seek(0, io.SeekCurrent)
-	if err != nil || old.Close() != nil {
-		t.Fatal(err, old.Close())
+	if err != nil {
+		t.Fatal(err)
 	}
 	t.Logf("size: %.1f MB, %d bytes for each customer", float64(size)/1e6, size/int64(*customers))
+	if err := old.Close(); err != nil {
+		t.Fatal(err)
+	}
 	s, err := chronos.New(chronos.Options{Dir: t.TempDir(), Logger: rig.Quiet})
 	if err != nil {
 		t.Fatal(err)
