@@ -20,7 +20,8 @@ import (
 // read back and verified before an old one is removed. A store that fails never stops jobs: see NodeStatus.Backup.
 //
 // A store belongs to one scheduler or cluster at a time, as a directory does. One that finds a newer backup of another
-// writes nothing, logs an error, and is not ready. docs/backups.md says what can be lost, and what can run twice.
+// writes nothing, and logs an error. It is not ready while the other runs, and with Restore or Cluster.Ephemeral, until
+// that backup is gone. docs/backups.md says what can be lost, and what can run twice.
 type Backups struct {
 	// Store keeps the backups, for example backup.Dir. Required. They contain webhook secrets, payloads
 	// and outputs; the module backup/agestore encrypts them.
@@ -113,7 +114,7 @@ type BackupStatus struct {
 	// listings (by default 12 minutes), or the store could not be listed for that long.
 	Overdue bool
 	// Err is why the last listing or backup of this node failed, nil if it worked. It matches ErrConflict
-	// if another scheduler writes to the store; this one is then not ready.
+	// if another scheduler writes to the store.
 	Err error
 }
 
@@ -162,8 +163,11 @@ func (s *Scheduler) newStoreLock() *backups.Lock {
 	})
 }
 
-// isDisplaced reports whether another scheduler has taken the store. What this one accepts then gets into no backup.
-func (s *Scheduler) isDisplaced() bool { return s.backups != nil && s.backups.Status().Displaced }
+// isDisplaced reports whether another scheduler has taken the store, and this one should get no more work: the other
+// runs beside it, or the next start would lack all that it accepts.
+func (s *Scheduler) isDisplaced() bool {
+	return s.backups != nil && s.backups.Status().Displaced && (s.livesOnBackups() || s.storeLock.HasRival())
+}
 
 // backupsConfig connects the automatic backups with the scheduler.
 func (s *Scheduler) backupsConfig() backups.Config {

@@ -14,7 +14,8 @@ import (
 type lastBackup struct {
 	// begun says that the state may be on its way to the store, so that no call may be acknowledged any more.
 	begun atomic.Bool
-	err   error // why the store may lack something; closeMu guards it
+	ends  time.Time // when its time is up
+	err   error     // why the store may lack something; closeMu guards it
 }
 
 // closeReserve is the time that a last backup leaves to the rest of Close, unless that is more than half.
@@ -58,6 +59,7 @@ func (s *Scheduler) writeLastBackup() {
 	}
 	ctx, cancel := s.lastBackupContext()
 	defer cancel()
+	s.lastBackup.ends, _ = ctx.Deadline()
 	s.backups.StopForLast(ctx)
 	if err := s.node.Err(); err == nil {
 		alone := s.options.Cluster == nil
@@ -79,16 +81,28 @@ func (s *Scheduler) lastBackupContext() (context.Context, context.CancelFunc) {
 
 // releaseStore lets the next scheduler restore, while this one closes its files.
 func (s *Scheduler) releaseStore() {
-	if s.storeLock != nil {
-		limit, saved := min(s.stopTimer.CloseTimeout()/2, closeReserve), s.lastBackup.err == nil
-		s.background.Go(func() { s.storeLock.Release(limit, saved) })
+	if s.storeLock == nil {
+		return
 	}
+	limit, end := min(s.stopTimer.CloseTimeout()/2, closeReserve), backups.Left
+	if last := &s.lastBackup; last.err != nil {
+		end = backups.Unsaved
+	} else if !last.ends.IsZero() {
+		limit, end = max(limit, time.Until(last.ends)), backups.Saved
+	}
+	s.background.Go(func() { s.storeLock.Release(limit, end) })
+}
+
+// livesOnBackups reports whether the next start may have nothing else.
+func (s *Scheduler) livesOnBackups() bool {
+	c := s.options.Cluster
+	return s.options.Backups.Restore != nil || c != nil && c.Ephemeral
 }
 
 // lastBackupError is the error of Close if the last backup has failed, and the next start depends on it.
 func (s *Scheduler) lastBackupError() error {
-	err, c := s.lastBackup.err, s.options.Cluster
-	if err == nil || s.options.Backups.Restore == nil && (c == nil || !c.Ephemeral) {
+	err := s.lastBackup.err
+	if err == nil || !s.livesOnBackups() {
 		return nil
 	}
 	if errors.Is(err, backups.ErrOtherWriter) {

@@ -32,11 +32,12 @@ type Options struct {
 	Dir string
 	// LockTimeout is how long New waits for another process to release Dir. This happens in a
 	// deployment, when the old process drains while the new one starts. Default 1 minute, or
-	// DrainTimeout plus StuckAfter if that is longer. If it is negative, New does not wait. In
+	// the sum of DrainTimeout, StuckAfter and Backups.CloseTimeout if that is longer. If it is negative, New does not wait. In
 	// a cluster, it is at most Cluster.JoinTimeout. For a Scheduler in the same process, New
 	// waits at most 2 seconds.
 	//
-	// It is also how long New waits for another scheduler that writes to the store of Backups.Restore.
+	// It is also how long New waits for another scheduler that writes to the store of Backups.Restore, whatever
+	// JoinTimeout says.
 	LockTimeout time.Duration
 	// TrustView starts a new log from the existing state. Set it for a single start, after the
 	// log (raft.db) was lost or damaged and a person has decided to trust the state. New still
@@ -170,7 +171,11 @@ func (o Options) withDefaults() (Options, error) {
 	o.Concurrency = cmp.Or(o.Concurrency, defaultConcurrency)
 	o.DrainTimeout = cmp.Or(o.DrainTimeout, agent.DefaultDrainTimeout)
 	o.StuckAfter = cmp.Or(o.StuckAfter, defaultStuck)
-	o.LockTimeout = cmp.Or(o.LockTimeout, max(defaultLock, o.DrainTimeout+o.StuckAfter)) // an old process may hold Dir that long
+	stop := o.DrainTimeout + o.StuckAfter // an old process may hold Dir, or the store of backups, that long
+	if o.Backups != nil {
+		stop += o.Backups.CloseTimeout
+	}
+	o.LockTimeout = cmp.Or(o.LockTimeout, max(defaultLock, stop))
 	o.MaxOutput = cmp.Or(o.MaxOutput, defaultMaxOutput)
 	o.Retention.Age = cmp.Or(o.Retention.Age, defaultKeepAge)
 	o.Retention.Count = cmp.Or(o.Retention.Count, defaultKeepCount)

@@ -111,8 +111,7 @@ type restorePlan struct {
 	*backups.Choice
 	files  []backups.File // best first; empty if the scheduler starts without jobs
 	before time.Time      // zero unless the scheduler goes back
-	// stopped says that no process is known to have ended with changes that the store lacks.
-	stopped bool
+	last   backups.File   // the newest one, if it is that of a clean stop
 }
 
 // planRestore chooses the backups that the options ask for.
@@ -123,7 +122,7 @@ func (s *Scheduler) planRestore(ctx context.Context) (p restorePlan, err error) 
 	}
 	p.before = b.RestoreBefore
 	if !p.before.IsZero() && !b.ReadOnly && p.WentBack(p.before) {
-		s.log.Warn("chronos: Backups.RestoreBefore has been applied already; the newest backup counts, so remove it", "before", p.before)
+		s.log.Warn("chronos: Backups.RestoreBefore has been applied already; the newest backup counts. Remove it, or to go back again, change it", "before", p.before)
 		p.before = time.Time{}
 	}
 	switch {
@@ -160,7 +159,9 @@ func (s *Scheduler) tryRestore(ctx context.Context, wait *backups.Wait) (done bo
 		s.log.Info("chronos: the store has no backup; starting without jobs")
 		return true, nil
 	}
-	plan.stopped = wait != nil && !wait.Unsaved
+	if wait != nil && wait.IsLast(plan.All[0]) {
+		plan.last = plan.All[0]
+	}
 	options := *s.options.Backups.Restore
 	if err := s.enableAtStart(ctx, need{raftfsm.Level5, "Options.Backups.Restore"}); err != nil {
 		return false, err
@@ -218,7 +219,7 @@ func (s *Scheduler) prepareBest(ctx context.Context, plan restorePlan, options R
 		if err != nil {
 			return nil, fmt.Errorf("chronos: this scheduler is new, and does not start without its backup: %w", err)
 		}
-		b.cameFromStore(f.Time, plan.stopped && f == plan.All[0])
+		b.cameFromStore(f.Time, f == plan.last)
 		if err = translate(b.inherit(plan.All[:slices.Index(plan.All, f)+1], s.now())); err == nil {
 			err = s.goBack(ctx, plan, f)
 		}
@@ -237,6 +238,10 @@ func (s *Scheduler) goBack(ctx context.Context, plan restorePlan, f backups.File
 	}
 	if err := backups.Retry(ctx, s.log, func() error { return plan.GoBack(ctx, f, plan.before) }); err != nil {
 		return fmt.Errorf("chronos: cannot set the newer backups aside, so they would win at the next start: %w", err)
+	}
+	if f == plan.All[0] {
+		s.log.Warn("chronos: Backups.RestoreBefore is after the newest backup; nothing is undone, so check its time zone", "before", plan.before.UTC(), "name", f.Name)
+		return nil
 	}
 	s.log.Warn("chronos: going back to an older backup; the newer ones are set aside", "name", f.Name, "count", slices.Index(plan.All, f))
 	return nil

@@ -19,7 +19,7 @@ type Restored struct {
 	At time.Time
 	// Complete reports whether no acknowledged call is lost: Backups.Restore has loaded the last backup of a
 	// clean stop, and the store had no newer one. It is false after a call of Restore, because a file does not
-	// tell what has happened since.
+	// tell what has happened since. Nor does the store tell of a process that could never change it.
 	Complete bool
 	// Missed is how many due times and triggers the restore has recorded as missed, and Lost how many
 	// unfinished executions it has ended as lost, both with ReasonRestore. With RestoreOptions.CarryOn, they are
@@ -43,11 +43,11 @@ func (s *Scheduler) restored() *Restored {
 	return &Restored{Backup: timeFrom(last.BackupAt), At: timeFrom(last.At), Complete: last.Complete, Missed: last.Missed, Lost: last.Lost}
 }
 
-// cameFromStore adds what only the store knows about a backup: the time in its name, and whether it is the newest, with
-// no lock of a process that has crashed or failed to save. Earlier releases put a slightly later time into the head.
-func (b *preparedBackup) cameFromStore(named time.Time, isNewest bool) {
+// cameFromStore adds what only the store knows about a backup: the time in its name, and whether it is the last one of
+// a clean stop. Earlier releases put a slightly later time into the head.
+func (b *preparedBackup) cameFromStore(named time.Time, isLast bool) {
 	b.restore.BackupAt = min(b.restore.BackupAt, named.UnixNano())
-	b.restore.Complete = b.head.Locked && isNewest
+	b.restore.Complete = isLast
 }
 
 // recordRestore adds the restore to the state that is about to be loaded. Below feature level 5, a member may run

@@ -32,9 +32,9 @@ func Choose(ctx context.Context, s backup.Store) (*Choice, error) {
 	return &Choice{store: s, undos: parseUndoNames(names), All: files}, err
 }
 
-// WentBack reports whether the last scheduler that has gone back has asked for this time.
+// WentBack reports whether a scheduler has gone back to before this time.
 func (c *Choice) WentBack(before time.Time) bool {
-	return len(c.undos) > 0 && c.undos[0].before == uint64(before.UnixNano())
+	return slices.ContainsFunc(c.undos, func(u undo) bool { return u.before == uint64(before.UnixNano()) })
 }
 
 // Newest returns the backups that are not set aside, newest first. There is at least one.

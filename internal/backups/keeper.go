@@ -247,18 +247,22 @@ func (k *Keeper) look(ctx context.Context, list lister) (v view, err error) {
 	v.at = began
 	k.noteFiles(v)
 	k.restoredAt = time.Unix(0, v.claims.GetRestoredAt())
+	brokenFrom, lockBroke := k.Lock.brokenSince(k.Status().Newest.Time)
 	if len(v.claimed) == 0 || v.ownsNewest() {
+		if lockBroke {
+			if err := k.checkNoSuccessor(ctx, brokenFrom); err != nil {
+				return v, err
+			}
+		}
 		k.copied.Forget()
 		if k.ownedSince.IsZero() {
-			k.ownedSince = began.Add(k.nameOffset())
+			k.ownedSince = began.Truncate(time.Second).Add(k.nameOffset())
 		}
 		return v, nil
 	}
 	other := v.claimed[0]
 	k.writesFrom = time.Time{}
-	brokenUntil, isLocked := k.Lock.state()
-	keptLock := isLocked && brokenUntil.Before(k.Status().Newest.Time) // or the other may have taken it
-	wasThereFirst := keptLock && !k.ownedSince.IsZero() && k.ownedSince.UnixMilli() < other.since
+	wasThereFirst := !lockBroke && !k.ownedSince.IsZero() && k.ownedSince.UnixMilli() < other.since
 	if !wasThereFirst || v.claims == nil { // the other is no copy of this one
 		k.ownedSince = time.Time{}
 		return v, fmt.Errorf("%w: it wrote %s; give each its own store, or set Backups.ReadOnly for a copy. If this one is "+
@@ -269,6 +273,16 @@ func (k *Keeper) look(ctx context.Context, list lister) (v view, err error) {
 		k.copied.Error(k.Logger, "chronos: a copy of this scheduler has written to its store of backups; set Backups.ReadOnly there", "name", other.Name)
 	}
 	return v, nil
+}
+
+// checkNoSuccessor fails if a scheduler has taken this one for dead since a time. Its first backup may still be on
+// its way, and would then compete with the next of this one.
+func (k *Keeper) checkNoSuccessor(ctx context.Context, since time.Time) error {
+	name, err := k.Lock.takenSince(ctx, since)
+	if name != "" {
+		return fmt.Errorf("%w: it has taken over while this one could not reach the store; its lock is %s. Stop one of the two", ErrOtherWriter, name)
+	}
+	return err
 }
 
 // nameOffset keeps the names of last backups apart. Nodes that have started and stop together agree in all other parts.
@@ -341,16 +355,21 @@ func (k *Keeper) needsBackup(ctx context.Context, v view) (bool, error) {
 		k.prune(ctx, v.files)
 		return false, nil
 	}
-	err := verify(ctx, k.Store, newest, k.yield)
+	return false, k.readBack(ctx, newest, k.yield)
+}
+
+// readBack verifies a file that is in the store, and remembers the result.
+func (k *Keeper) readBack(ctx context.Context, f File, pace func()) error {
+	err := verify(ctx, k.Store, f, pace)
 	if IsDamage(err) {
-		k.damaged = newest.Name
+		k.damaged = f.Name
 	} else if err == nil {
-		k.verified = newest.Name
-		if _, own := k.written[newest.Name]; own {
-			k.written[newest.Name] = true
+		k.verified = f.Name
+		if _, own := k.written[f.Name]; own {
+			k.written[f.Name] = true
 		}
 	}
-	return false, err
+	return err
 }
 
 // timeUntilDue returns how long the next backup has to wait. The first one, and the first after a restore or
@@ -377,7 +396,7 @@ func (k *Keeper) report(err error) {
 		k.displaced.End(k.Logger, "chronos: backups work again")
 	case !k.Leads():
 	case errors.Is(err, ErrOtherWriter):
-		k.displaced.Error(k.Logger, "chronos: the newest backup is of another scheduler; this one writes none, and is not ready", "error", err)
+		k.displaced.Error(k.Logger, "chronos: the newest backup is of another scheduler; this one writes none, and may not be ready", "error", err)
 	default:
 		k.failing.Error(k.Logger, "chronos: backups fail; jobs go on, and Chronos keeps trying", "error", err)
 	}

@@ -56,11 +56,9 @@ func atSite(t *testing.T, test func(s *site)) {
 
 // newKeeper starts a further node with the same state.
 func (s *site) newKeeper(leads func() bool) *Keeper {
-	lock := NewLock(LockConfig{})
-	lock.confirmed = time.Now().AddDate(1, 0, 0) // it is held without a break
 	return Start(Config{
 		Store: s, Interval: 5 * time.Minute, Keep: 2, Logger: slog.New(slog.NewTextHandler(&s.log, nil)), State: s.state, Leads: leads,
-		Lock: lock, CatchUp: func(context.Context) error { return nil },
+		Lock: NewLock(LockConfig{}), CatchUp: func(context.Context) error { return nil },
 		Claim: func(_ context.Context, number, ticket uint64) error {
 			if err := s.call(&s.calls.claims).claimErr; err != nil {
 				return err

@@ -95,11 +95,18 @@ func (v *view) addLoggedClaim(logged *store.Snapshot) error {
 
 func (k *Keeper) writeLast(ctx context.Context, alone bool) error {
 	v, err := k.look(ctx, List)
-	if errors.Is(err, ErrOtherWriter) && !alone { // which may be its own cluster
+	if errors.Is(err, ErrOtherWriter) && !alone && len(v.claimed) > 0 && !v.ownsNewest() { // which may be its own cluster
 		return fmt.Errorf("%w, or the cluster has gone on without this node: %s %w", ErrOtherWriter, v.claimed[0].Name, errMayBeBehind)
 	}
 	if err != nil {
 		return err
+	}
+	if v.saved && k.doubts(v.files[0]) { // the stop has interrupted its check
+		if err := k.readBack(ctx, v.files[0], func() {}); err != nil && !IsDamage(err) {
+			return err
+		}
+		v.saved = !k.doubts(v.files[0])
+		k.noteFiles(v)
 	}
 	content := k.WholeLog(ctx)
 	defer func() { content.Release() }()

@@ -57,13 +57,19 @@ type Lock struct {
 	dead       map[string]bool // the files of others that were not renewed during the wait
 	keepsFiles bool            // the last delete has failed
 	seenNewest string
+	patience   time.Duration // how long a request may take
+	slowest    time.Duration // how long one has taken
 	failing    lasting.Condition
 
-	mu          sync.Mutex
-	standing    standing
-	confirmed   time.Time // the end of the last round that has succeeded, by the wall clock
-	brokenUntil time.Time // that of the first one after the last break
+	mu        sync.Mutex
+	standing  standing
+	confirmed time.Time // the end of the last round that has succeeded, by the wall clock
+	lastBreak span      // in which somebody may have taken this process for dead
+	hasRival  bool
 }
+
+// A span is the time between two moments.
+type span struct{ from, until time.Time }
 
 // standing is what the backups in the store say about a scheduler.
 type standing int
@@ -76,7 +82,9 @@ const (
 
 // NewLock returns a Lock that is not held.
 func NewLock(cfg LockConfig) *Lock {
-	return &Lock{LockConfig: cfg, newest: make(chan string, 1), dead: map[string]bool{}, failing: lasting.Condition{Patience: lockSilence}}
+	return &Lock{
+		LockConfig: cfg, newest: make(chan string, 1), dead: map[string]bool{}, patience: lockRound, failing: lasting.Condition{Patience: lockSilence},
+	}
 }
 
 func (l *Lock) holder() holder {
@@ -110,8 +118,17 @@ func (l *Lock) Hold() {
 	})
 }
 
-// Release lets the next scheduler go on. saved says whether all changes are in a backup, or on nodes that go on.
-func (l *Lock) Release(limit time.Duration, saved bool) {
+// An End is how the process that releases a Lock has ended.
+type End int
+
+const (
+	Left    End = iota // other nodes go on, or it has accepted nothing
+	Saved              // a backup has all its changes
+	Unsaved            // its last backup has failed
+)
+
+// Release lets the next scheduler go on, and tells it how this process has ended.
+func (l *Lock) Release(limit time.Duration, end End) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	if l.stop != nil {
@@ -125,26 +142,51 @@ func (l *Lock) Release(limit time.Duration, saved bool) {
 		return // questions stay, so that the next start can tell how long they have had no answer
 	}
 	var err error
-	if saved {
-		err = l.drop(ctx)
-	} else {
+	switch {
+	case end == Unsaved:
 		err = l.put(ctx, lockUnsaved)
+	case end == Saved && l.putClosed(ctx, limit*2/3) == nil:
+		l.remove(ctx, l.own[:len(l.own)-1])
+	default:
+		err = l.drop(ctx)
 	}
 	if l.own = nil; err != nil {
 		l.Logger.Warn("chronos: cannot release the lock on the store of backups; the next instance waits half a minute", "error", err)
 	}
 }
 
+// putClosed says that the newest backup is complete. It leaves time to drop the lock if the store is slow.
+func (l *Lock) putClosed(ctx context.Context, limit time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	return l.put(ctx, lockClosed)
+}
+
+// request makes one call of the store. It gives up soon, so that a connection that hangs does not cost the lock, but
+// has more patience each time, so that a slow store works.
+func (l *Lock) request(ctx context.Context, do func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, l.patience)
+	defer cancel()
+	began := time.Now()
+	err := do(ctx)
+	if took := time.Since(began); err == nil {
+		l.slowest = max(l.slowest, took)
+	} else if took >= l.patience {
+		l.patience = min(2*l.patience, stallLimit)
+	}
+	return err
+}
+
 // round renews the lock if that is due, and removes the files that others have left.
 func (l *Lock) round(ctx context.Context) error {
-	listing, cancel := context.WithTimeout(ctx, lockRound)
-	defer cancel()
-	all, err := l.list(listing)
+	all, err := l.list(ctx)
 	if err != nil {
 		return err
 	}
+	self := l.holder()
 	l.mu.Lock()
 	standing := l.standing
+	_, l.hasRival = all.rival(self, time.Time{})
 	l.mu.Unlock()
 	if standing == displaced {
 		return l.drop(ctx)
@@ -163,7 +205,11 @@ func (l *Lock) round(ctx context.Context) error {
 
 // list reads the lock files, and tells the Keeper if there is another newest backup.
 func (l *Lock) list(ctx context.Context) (lockFiles, error) {
-	names, err := listNames(ctx, l.Store)
+	var names []string
+	err := l.request(ctx, func(ctx context.Context) (err error) {
+		names, err = listNames(ctx, l.Store)
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -219,13 +265,17 @@ func (l *Lock) renew(ctx context.Context, all lockFiles) error {
 func (l *Lock) put(ctx context.Context, kind lockKind) error {
 	f := successor(l.own, l.holder(), kind)
 	l.own = append(l.own, f) // a Put that fails may have stored it
-	err := putEmpty(ctx, l.Store, f.name)
+	err := l.store(ctx, f)
 	if err == nil {
 		l.current = f
 	} else if ctx.Err() == nil {
 		l.own = l.own[:len(l.own)-1] // the next listing shows it if so, and a long outage needs no memory
 	}
 	return err
+}
+
+func (l *Lock) store(ctx context.Context, f lockFile) error {
+	return l.request(ctx, func(ctx context.Context) error { return putEmpty(ctx, l.Store, f.name) })
 }
 
 // successor returns the file of a holder that comes after some others.
@@ -240,10 +290,9 @@ func successor(files []lockFile, h holder, kind lockKind) lockFile {
 
 // remove deletes files in their order, and returns those that are left.
 func (l *Lock) remove(ctx context.Context, files []lockFile) (left []lockFile) {
-	ctx, cancel := context.WithTimeout(ctx, lockRound)
-	defer cancel()
 	for i, f := range files {
-		if l.keepsFiles = remove(ctx, l.Store, f.name) != nil; l.keepsFiles {
+		err := l.request(ctx, func(ctx context.Context) error { return remove(ctx, l.Store, f.name) })
+		if l.keepsFiles = err != nil; l.keepsFiles {
 			return files[i:]
 		}
 	}
@@ -274,7 +323,7 @@ func (l *Lock) clearOthers(ctx context.Context, all lockFiles) {
 			files = l.remove(ctx, files)
 		}
 		if len(files) > 0 && (f.holds() || f.kind == lockUnsaved) {
-			_ = putEmpty(ctx, l.Store, successor(files, h, lockFree).name) // the next round tries again
+			_ = l.store(ctx, successor(files, h, lockFree)) // the next round tries again
 		}
 	}
 }
@@ -285,17 +334,33 @@ func (l *Lock) confirm() {
 	defer l.mu.Unlock()
 	now := time.Now().Round(0) // the wall clock also runs while the machine sleeps
 	if !l.confirmed.IsZero() && now.Sub(l.confirmed) >= lockSilence {
-		l.brokenUntil = now
+		l.lastBreak = span{l.confirmed, now}
 	}
 	l.confirmed = now
 }
 
-// state returns when the last break has ended in which somebody may have taken this process for dead, and whether it
-// holds the lock now.
-func (l *Lock) state() (brokenUntil time.Time, isHeld bool) {
+// brokenSince reports whether somebody may have taken this process for dead since a time, and from when.
+func (l *Lock) brokenSince(t time.Time) (from time.Time, broken bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.brokenUntil, time.Now().Round(0).Sub(l.confirmed) < lockSilence
+	if !l.confirmed.IsZero() && time.Now().Round(0).Sub(l.confirmed) >= lockSilence {
+		return l.confirmed, true
+	}
+	return l.lastBreak.from, l.lastBreak.until.After(t)
+}
+
+// takenSince returns the name of the lock that another scheduler has taken after a time, "" if there is none.
+func (l *Lock) takenSince(ctx context.Context, t time.Time) (string, error) {
+	names, err := listNames(ctx, l.Store)
+	f, _ := parseLockNames(names).rival(l.holder(), t)
+	return f.name, err
+}
+
+// HasRival reports whether another scheduler held the lock at the last look.
+func (l *Lock) HasRival() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.hasRival
 }
 
 func (l *Lock) setStanding(s standing) {

@@ -28,11 +28,12 @@ const (
 	lockRenewed lockKind = "renewed" // the process may write backups, and renews this file each lockRound
 	lockHeld    lockKind = "held"    // it may write backups, and renews this file if somebody asks
 	lockAsking  lockKind = "asking"  // it waits, and asks all holders to show that they are alive
+	lockClosed  lockKind = "closed"  // it has stopped, and a backup has all its changes
 	lockUnsaved lockKind = "unsaved" // it has stopped with changes that no backup has
-	lockFree    lockKind = "free"    // it has stopped, and the store has refused to delete its files
+	lockFree    lockKind = "free"    // it has ended, and the store has refused to delete its files
 )
 
-var lockKinds = []lockKind{lockRenewed, lockHeld, lockAsking, lockUnsaved, lockFree}
+var lockKinds = []lockKind{lockRenewed, lockHeld, lockAsking, lockClosed, lockUnsaved, lockFree}
 
 // holds reports whether the process may write backups, if it is alive.
 func (f lockFile) holds() bool { return f.kind == lockRenewed || f.kind == lockHeld }
@@ -90,6 +91,18 @@ func (all lockFiles) newest(h holder) lockFile {
 		return files[len(files)-1]
 	}
 	return lockFile{}
+}
+
+// rival returns the lock that another scheduler has taken or renewed after a time, if its age does not show a crash.
+func (all lockFiles) rival(self holder, after time.Time) (lockFile, bool) {
+	for h := range all {
+		f := all.newest(h)
+		isFresh := time.Since(f.time) < lockSilence || f.kind == lockHeld && time.Since(f.time) < lockAbandoned
+		if h.scheduler != self.scheduler && f.holds() && isFresh && f.time.After(after) {
+			return f, true
+		}
+	}
+	return lockFile{}, false
 }
 
 // questions returns the files by which anybody has asked the holders.

@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,15 +18,20 @@ const lockPoll = 500 * time.Millisecond
 
 // A Wait is the wait of a process for the lock.
 type Wait struct {
-	lock   *Lock
-	limit  time.Duration
-	began  time.Time
-	asked  map[string]time.Time // for each file of a rival: when this process asked after it had seen that
-	askErr error
-	logged bool
+	lock  *Lock
+	limit time.Duration
+	began time.Time
 
-	// Unsaved reports, once Try has succeeded, whether a process has ended with changes that no backup may have.
-	Unsaved bool
+	first    lockFiles            // what the first look has found
+	asked    map[string]time.Time // for each file of a rival: when this process first asked after it had seen that
+	askedAt  time.Time            // when it last did
+	question lockFile             // its first one, which stays, so that a later start can tell how long it has had no answer
+	putErr   error                // of its last Put
+	failedAt time.Time            // when the store last failed
+	logged   bool
+
+	closedAt time.Time // of the newest clean stop
+	crashed  bool
 }
 
 // Wait begins a wait of at most limit.
@@ -42,15 +48,17 @@ func (w *Wait) Try(ctx context.Context) (taken bool, err error) {
 	}
 	isLate := time.Since(w.began) >= w.limit
 	all, rivals, err := w.look(ctx, isLate)
-	if err == nil && len(rivals) == 0 && l.put(ctx, l.wantedKind()) == nil { // a store that refuses writes has no writer to fear
-		// Of two that come at once, at least one sees the other now, and steps back by its question.
+	if err == nil && len(rivals) == 0 {
+		// Of two that come at once, at least one sees the other now, and steps back by its question. A store that
+		// refuses the file stops no start, but then a rival's silence proves nothing.
+		w.put(ctx, l.wantedKind())
 		all, rivals, err = w.look(ctx, isLate)
 	}
 	if err != nil {
 		return false, err
 	}
 	if len(rivals) == 0 {
-		w.take(all)
+		w.take(ctx, all)
 		return true, nil
 	}
 	if w.ask(ctx, rivals); isLate {
@@ -64,11 +72,16 @@ func (w *Wait) Try(ctx context.Context) (taken bool, err error) {
 	return false, sleep(ctx, min(lockPoll/2+rand.N(lockPoll), w.limit-time.Since(w.began)))
 }
 
+// IsLast reports, once Try has succeeded, whether the writers of the store have stopped cleanly after a backup.
+func (w *Wait) IsLast(f File) bool { return !w.crashed && !w.closedAt.Before(f.Time) }
+
 // look returns the lock files, and the newest of each live holder of another scheduler.
 func (w *Wait) look(ctx context.Context, isLate bool) (all lockFiles, rivals []lockFile, err error) {
 	err = Retry(ctx, w.lock.Logger, func() (err error) {
 		if all, err = w.lock.list(ctx); err != nil {
-			clear(w.asked) // the holders may not have reached the store either
+			w.forgetSilence()
+		} else if w.first == nil {
+			w.first = all
 		}
 		return err
 	})
@@ -81,58 +94,82 @@ func (w *Wait) look(ctx context.Context, isLate bool) (all lockFiles, rivals []l
 	return all, rivals, err
 }
 
-// isDead reports whether the holder of a file has ended. Clocks may differ, so the age of a young file counts only if
-// the wait is too short to see that nobody renews it.
-func (w *Wait) isDead(f lockFile, all lockFiles, isLate bool) bool {
-	asked, wasAsked := w.asked[f.name]
-	if wasAsked && time.Since(asked) >= lockSilence || time.Since(f.time) > lockAbandoned {
-		return true
-	}
-	if !isLate || w.limit > lockSilence {
-		return false
-	}
-	return f.kind == lockRenewed && time.Since(f.time) > lockSilence ||
-		slices.ContainsFunc(all.questions(), func(q lockFile) bool { return q.time.After(f.time) && time.Since(q.time) > lockSilence })
+// forgetSilence is called when the store fails, because the holders may not have reached it either.
+func (w *Wait) forgetSilence() {
+	clear(w.asked)
+	w.failedAt = time.Now()
 }
 
-// ask asks the rivals to renew their files, unless it waits for the answer of each.
+// requestsPerAnswer is how many requests a holder may need until its answer is there.
+const requestsPerAnswer = 6
+
+// isDead reports whether the holder of a file has ended. Clocks may differ, so the age of a young file counts only if
+// the wait was too short to tell, and nobody has renewed the file during it.
+func (w *Wait) isDead(f lockFile, all lockFiles, isLate bool) bool {
+	silence := max(lockSilence, requestsPerAnswer*w.lock.slowest)
+	if asked, ok := w.asked[f.name]; ok && time.Since(asked) >= silence || time.Since(f.time) > lockAbandoned {
+		return true
+	}
+	if !isLate || w.first.newest(f.holder) != f || time.Since(w.failedAt) < lockRound {
+		return false
+	}
+	return f.kind == lockRenewed && time.Since(f.time) > silence ||
+		slices.ContainsFunc(all.questions(), func(q lockFile) bool { return q.time.After(f.time) && time.Since(q.time) > silence })
+}
+
+// ask asks the rivals to renew their files. It repeats that each round, which shows if the store refuses their answers.
 func (w *Wait) ask(ctx context.Context, rivals []lockFile) {
-	isOpen := func(f lockFile) bool { return w.asked[f.name].IsZero() }
-	if !slices.ContainsFunc(rivals, isOpen) && !w.lock.current.holds() {
-		return
-	}
+	isNew := func(f lockFile) bool { return w.asked[f.name].IsZero() }
 	previous := w.lock.current
-	if w.askErr = w.lock.put(ctx, lockAsking); w.askErr != nil {
+	if !slices.ContainsFunc(rivals, isNew) && previous.kind == lockAsking && time.Since(w.askedAt) < lockRound {
 		return
 	}
-	if previous.name != "" {
-		w.lock.remove(ctx, []lockFile{previous})
+	if !w.put(ctx, lockAsking) {
+		return
 	}
+	w.askedAt = time.Now()
 	for _, f := range rivals {
-		if isOpen(f) {
-			w.asked[f.name] = time.Now()
+		if isNew(f) {
+			w.asked[f.name] = w.askedAt
 		}
 	}
+	if previous.name != "" && previous != w.question {
+		w.lock.remove(ctx, []lockFile{previous})
+	}
+	w.question = cmp.Or(w.question, w.lock.current)
+}
+
+// put adds a file of this process, and reports whether that has worked.
+func (w *Wait) put(ctx context.Context, kind lockKind) bool {
+	if w.putErr = w.lock.put(ctx, kind); w.putErr != nil {
+		w.forgetSilence()
+	}
+	return w.putErr == nil
 }
 
 // take ends the wait. The files of other schedulers that are left are those of processes that have ended.
-func (w *Wait) take(all lockFiles) {
+func (w *Wait) take(ctx context.Context, all lockFiles) {
 	self := w.lock.holder()
 	for h := range all {
-		if f := all.newest(h); h.scheduler != self.scheduler {
-			w.lock.dead[f.name] = true
-			w.Unsaved = w.Unsaved || f.holds() || f.kind == lockUnsaved
+		if h.scheduler == self.scheduler {
+			continue
 		}
-	}
-	if w.lock.current.holds() {
-		w.lock.confirm()
+		f := all.newest(h)
+		w.lock.dead[f.name] = true
+		w.crashed = w.crashed || f.holds() || f.kind == lockUnsaved
+		if f.kind == lockClosed && f.time.After(w.closedAt) {
+			w.closedAt = f.time
+		}
+		if f.kind == lockClosed && w.putErr != nil { // or nothing would tell that a scheduler has run since
+			w.lock.remove(ctx, all[h])
+		}
 	}
 	w.lock.Hold()
 }
 
 func (w *Wait) errLocked(rival lockFile) error {
-	if w.askErr != nil {
-		return fmt.Errorf("%w, unless its writer has crashed; cannot find that out: %w", ErrLocked, w.askErr)
+	if w.putErr != nil {
+		return fmt.Errorf("%w, unless its writer has crashed; cannot find that out: %w", ErrLocked, w.putErr)
 	}
 	return fmt.Errorf("%w by another scheduler, and this one has waited for %v (Options.LockTimeout); its lock is %s. Stop that one, and start "+
 		"this one again; after a crash, the lock ends within half a minute. If your platform stops the old instance only when the new one "+

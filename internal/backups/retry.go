@@ -32,7 +32,7 @@ func Retry(ctx context.Context, log *slog.Logger, try func() error) error {
 			giveUp = time.Now().Add(retryLimit)
 			log.Warn("chronos: the store of backups fails; trying again", "error", err, "duration", retryLimit)
 		}
-		if time.Until(giveUp) < pause || sleep(ctx, pause) != nil {
+		if left := time.Until(giveUp); left <= 0 || sleep(ctx, min(pause, left)) != nil {
 			return err
 		}
 	}

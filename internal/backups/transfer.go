@@ -90,10 +90,8 @@ func listByName(ctx context.Context, s backup.Store) ([]File, error) {
 	return parseNames(names), err
 }
 
-// putEmpty stores a file whose name says everything. That is one small request, so it gets little time.
+// putEmpty stores a file whose name says everything.
 func putEmpty(ctx context.Context, s backup.Store, name string) error {
-	ctx, cancel := context.WithTimeout(ctx, lockRound)
-	defer cancel()
 	if err := call(ctx, func(ctx context.Context, _ func()) error { return s.Put(ctx, name, strings.NewReader("")) }); err != nil {
 		return fmt.Errorf("writing %s: %w", name, err)
 	}

@@ -62,13 +62,11 @@ func (k *Keeper) write(ctx context.Context, f File, content *store.Snapshot, hea
 		return err
 	}
 	k.written[f.Name] = false
-	if err := verify(ctx, k.Store, f, pace); IsDamage(err) {
-		k.damaged = f.Name
+	if err := k.readBack(ctx, f, pace); IsDamage(err) {
 		return errors.Join(err, remove(ctx, k.Store, f.Name))
 	} else if err != nil {
 		return err
 	}
-	k.verified, k.written[f.Name] = f.Name, true
 	if k.writesFrom.IsZero() {
 		k.writesFrom = began
 	}
@@ -97,7 +95,6 @@ func (k *Keeper) upload(ctx context.Context, f File, content *store.Snapshot, he
 	defer close(u.done)
 	defer k.uploading.Store(nil)
 	head.Until = u.began.UnixNano()
-	_, head.Locked = k.Lock.state()
 	err := put(ctx, k.Store, f.Name, func(w io.Writer) error { return k.Write(ctx, content, head, pacedWriter{w, pace}) })
 	if err == nil {
 		k.uploadTook.Store(int64(time.Since(u.began)))

@@ -89,7 +89,12 @@ func TestGoingBackTooFarCanBeCorrected(t *testing.T) {
 		s.wantBooked(live, 2)
 		live.crash()
 		s.wantBooked(s.start(readOnly), 2)
-		s.wantBooked(s.start(before(tooEarly)), 1)
+		s.shelf.fail(shelfFaults{})
+		live = s.start(before(tooEarly)) // a rollback has brought an old manifest
+		s.wantBooked(live, 2)
+		s.must(live.Close())
+		s.wantBooked(s.start(before(time.Now().Add(time.Hour))), 2)
+		wantCount(s.t, "warnings about a late time", len(s.log.about("Backups.RestoreBefore is after the newest")), 1)
 	})
 }
 

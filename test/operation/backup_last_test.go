@@ -94,6 +94,23 @@ func TestCloseDuringAnUpload(t *testing.T) {
 	}
 }
 
+// The upload of the drain has all changes, so Close takes it for the last backup. The store has cut it off.
+func TestCloseChecksTheBackupOfTheDrain(t *testing.T) {
+	atSite(t, func(s *site) {
+		live := s.start()
+		ctx, cancel := context.WithCancel(s.t.Context())
+		go func() { _ = live.Run(ctx) }()
+		s.backedUp(live)
+		s.book(live)
+		s.shelf.fail(shelfFaults{cutsPuts: true, upload: 2 * time.Second, slow: true})
+		cancel()
+		time.Sleep(2 * time.Second)
+		s.shelf.fail(shelfFaults{slow: true})
+		s.must(live.Close())
+		s.wantBooked(s.start(), 2)
+	})
+}
+
 func TestCloseFailsOnlyIfTheNextStartLacksSomething(t *testing.T) {
 	noRestore := func(o *chronos.Options) { o.Backups.Restore = nil }
 	ephemeral := func(o *chronos.Options) {

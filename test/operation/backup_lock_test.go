@@ -3,7 +3,6 @@ package operation
 import (
 	"context"
 	"errors"
-	"io"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -113,24 +112,121 @@ func TestCrashIsKnownUntilTheNextBackup(t *testing.T) {
 	})
 }
 
-// A writer without a lock, such as an older release, leaves no sign of a crash.
-func TestBackupWithoutALockIsNotKnownToBeComplete(t *testing.T) {
+// Only the lock files tell of a crash, and they may be missing: somebody has deleted them, or an older release has
+// written the backups.
+func TestBackupIsCompleteOnlyAfterACleanStop(t *testing.T) {
 	atSite(t, func(s *site) {
-		live := s.start(func(o *chronos.Options) { o.Backups.Store = onlyBackups{s.shelf} })
+		live := s.start()
 		s.book(live)
 		s.must(live.Close())
+		closed := s.locks()
+		time.Sleep(time.Second)
+		live = s.start()
+		s.wantComplete(live, true)
+		s.backedUp(live)
+		live.crash()
+		for _, name := range s.locks() {
+			delete(s.shelf.files, name)
+		}
+		s.shelf.files[closed[0]] = nil
 		s.wantComplete(s.start(), false)
 	})
 }
 
-// onlyBackups is a shelf that refuses other files.
-type onlyBackups struct{ *shelf }
+// On a full volume, an instance leaves neither a backup nor a lock.
+func TestInstanceThatCouldWriteNothingIsNoCleanStop(t *testing.T) {
+	atSite(t, func(s *site) {
+		live := s.start()
+		s.book(live)
+		s.must(live.Close())
+		s.shelf.fail(shelfFaults{refusesPuts: true})
+		live = s.start()
+		s.book(live)
+		rig.WantError(s.t, live.Close(), rig.ErrBoom)
+		s.shelf.fail(shelfFaults{})
+		s.wantComplete(s.start(), false)
+	})
+}
 
-func (o onlyBackups) Put(ctx context.Context, name string, r io.Reader) error {
-	if !isBackup(name) {
-		return rig.ErrBoom
+func TestLockInASlowStore(t *testing.T) {
+	for name, faults := range map[string]shelfFaults{
+		"3 s": {latency: 3 * time.Second}, "without deletes": {latency: 4 * time.Second, keepsAll: true}, "11 s": {latency: 11 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			atSite(t, func(s *site) {
+				s.shelf.fail(faults)
+				patient := func(o *chronos.Options) { o.Backups.CloseTimeout = 4 * time.Minute }
+				live := s.start(patient)
+				s.backedUp(live)
+				next := s.deploy(patient)
+				time.Sleep(3 * time.Minute) // CloseTimeout adds to the default of LockTimeout
+				s.book(live)
+				s.must(live.Close())
+				live = <-next
+				s.must(live.err)
+				s.wantBooked(live, 2)
+				s.wantComplete(live, true)
+
+				s.backedUp(live)
+				live.crash()
+				if live = s.try(lockTimeout(26 * time.Second)); live.err != nil { // too short to watch the lock
+					time.Sleep(time.Minute)
+					live = s.start(lockTimeout(26 * time.Second))
+				}
+				s.wantBooked(live, 3)
+			})
+		})
 	}
-	return o.shelf.Put(ctx, name, r)
+}
+
+// The first backup of the new one and the last of the old one would have the same number, and one would be lost.
+func TestWriterThatIsBackBeforeItsSuccessorHasWritten(t *testing.T) {
+	for name, successorDies := range map[string]bool{"the successor goes on": false, "it dies": true} {
+		t.Run(name, func(t *testing.T) {
+			atSite(t, func(s *site) {
+				old := s.start()
+				s.backedUp(old)
+				old.way.cut.Store(true)
+				s.shelf.fail(shelfFaults{upload: 3 * time.Minute / 2})
+				next := s.start()
+				time.Sleep(time.Second)
+				s.shelf.fail(shelfFaults{})
+				old.way.cut.Store(false)
+				s.book(old)
+				time.Sleep(time.Minute)
+				if old.Status().Ready {
+					t.Error("the old one is ready")
+				}
+				if successorDies {
+					next.crash()
+					time.Sleep(2 * time.Minute)
+					s.must(old.Close())
+					s.wantBooked(s.start(), 2)
+					return
+				}
+				rig.WantError(t, old.Close(), chronos.ErrConflict)
+				if s.backedUp(next); !next.Status().Ready {
+					t.Errorf("the new one: %+v", next.Status().Backup)
+				}
+			})
+		})
+	}
+}
+
+// Without Restore, a scheduler that has lost its directory finds the backups of the one before.
+func TestSchedulerWithoutRestoreIsReadyWhenItIsAlone(t *testing.T) {
+	atSite(t, func(s *site) {
+		first := s.start()
+		s.backedUp(first)
+		second := s.start(func(o *chronos.Options) { o.Backups.Restore = nil })
+		time.Sleep(time.Second)
+		beside := second.Status().Ready
+		first.crash()
+		time.Sleep(40 * time.Second)
+		if st := second.Status(); beside || !st.Ready || !errors.Is(st.Backup.Err, chronos.ErrConflict) {
+			s.t.Errorf("ready beside the first: %t; after its end: %t, with %+v", beside, st.Ready, st.Backup)
+		}
+	})
 }
 
 // A LockTimeout that is too short to watch the lock must not lock a service out for good.
@@ -159,24 +255,25 @@ func TestImpatientStartAfterACrash(t *testing.T) {
 
 // The holder cannot answer while the store fails, so that time proves nothing.
 func TestOutageOfTheStoreEndsNoLock(t *testing.T) {
-	for name, faults := range map[string]shelfFaults{"down": {down: true}, "refuses writes": {refusesPuts: true}} {
+	for name, c := range map[string]struct {
+		faults      shelfFaults
+		from, until time.Duration
+	}{
+		"down":                        {shelfFaults{down: true}, 8 * time.Second, 27 * time.Second},
+		"refuses writes for a while":  {shelfFaults{refusesPuts: true}, 3 * time.Second, 27 * time.Second},
+		"refuses writes till the end": {shelfFaults{refusesPuts: true}, 0, 59 * time.Second},
+		"refuses writes":              {shelfFaults{refusesPuts: true}, 0, 2 * time.Minute},
+	} {
 		t.Run(name, func(t *testing.T) {
 			atSite(t, func(s *site) {
 				s.backedUp(s.start())
-				if faults.refusesPuts {
-					s.shelf.fail(faults)
-					err := s.try().err
-					rig.WantError(t, err, chronos.ErrLocked)
+				time.AfterFunc(c.from, func() { s.shelf.fail(c.faults) })
+				time.AfterFunc(c.until, func() { s.shelf.fail(shelfFaults{}) })
+				err := s.try().err
+				if rig.WantError(t, err, chronos.ErrLocked); c.until > time.Minute {
 					rig.WantError(t, err, rig.ErrBoom)
 					wantCount(t, "warnings of the holder", len(s.log.about("cannot renew the lock")), 1)
-					return
 				}
-				next := s.deploy()
-				time.Sleep(8 * time.Second)
-				s.shelf.fail(faults)
-				time.Sleep(15 * time.Second)
-				s.shelf.fail(shelfFaults{})
-				rig.WantError(s.t, (<-next).err, chronos.ErrLocked)
 			})
 		})
 	}
@@ -268,7 +365,7 @@ func TestLockLeavesFewFiles(t *testing.T) {
 			s.t.Errorf("%d lock files after an hour, and %d before", n, before)
 		}
 		s.must(live.Close())
-		if left := s.locks(); !keepsAll && len(left) > 0 {
+		if left := s.locks(); !keepsAll && (len(left) != 1 || !strings.HasSuffix(left[0], "closed.lock")) {
 			s.t.Errorf("after Close: %v", left)
 		}
 	})

@@ -69,7 +69,7 @@ func TestStartOutlastsAShortFailure(t *testing.T) {
 			if live = s.try(); live.err == nil {
 				s.t.Errorf("New has succeeded with %+v", faults)
 			}
-			wantAfter(s.t, "New has failed", began, live.at, 10*time.Second, 21*time.Second)
+			wantAfter(s.t, "New has failed", began, live.at, 20*time.Second, 21*time.Second)
 		}
 		began := time.Now()
 		missing := s.try(func(o *chronos.Options) { o.Backups.Store = backup.Dir(s.t.TempDir() + "/missing") })

@@ -2,6 +2,7 @@ package operation
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"io"
 	"io/fs"
@@ -40,11 +41,25 @@ type shelfFaults struct {
 	keepsAll    bool // Delete fails
 	refusesPuts bool
 	upload      time.Duration // how long Put takes for a backup
+	latency     time.Duration // of each List, Put and Delete
 }
 
 func (f shelfFaults) delay() {
 	if f.slow {
 		time.Sleep(time.Second)
+	}
+}
+
+// pass lets time pass, unless ctx ends.
+func pass(ctx context.Context, d time.Duration) error {
+	if d == 0 {
+		return nil
+	}
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 }
 
@@ -88,12 +103,11 @@ func (s *shelf) Put(ctx context.Context, name string, r io.Reader) error {
 	if err != nil {
 		return err
 	}
-	if isBackup(name) && faults.upload > 0 {
-		select {
-		case <-time.After(faults.upload):
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+	if !isBackup(name) {
+		faults.upload = 0
+	}
+	if err := pass(ctx, faults.latency+faults.upload); err != nil {
+		return err
 	}
 	if faults.cutsPuts {
 		content = content[:len(content)/2]
@@ -125,9 +139,9 @@ func (s *shelf) Open(_ context.Context, name string) (io.ReadCloser, error) {
 	return io.NopCloser(bytes.NewReader(content)), nil
 }
 
-func (s *shelf) List(context.Context) ([]string, error) {
+func (s *shelf) List(ctx context.Context) ([]string, error) {
 	faults, err := s.begin(&s.lists)
-	if err != nil {
+	if err := cmp.Or(err, pass(ctx, faults.latency)); err != nil {
 		return nil, err
 	}
 	faults.delay()
@@ -136,8 +150,8 @@ func (s *shelf) List(context.Context) ([]string, error) {
 	return slices.Collect(maps.Keys(s.files)), nil
 }
 
-func (s *shelf) Delete(_ context.Context, name string) error {
-	if faults, err := s.begin(&s.deletes); err != nil || faults.keepsAll {
+func (s *shelf) Delete(ctx context.Context, name string) error {
+	if faults, err := s.begin(&s.deletes); err != nil || faults.keepsAll || pass(ctx, faults.latency) != nil {
 		return rig.ErrBoom
 	}
 	s.mu.Lock()

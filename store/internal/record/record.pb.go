@@ -5091,7 +5091,6 @@ type Backup struct {
 	Term          uint64                 `protobuf:"varint,5,opt,name=term,proto3" json:"term,omitempty"`
 	At            int64                  `protobuf:"varint,6,opt,name=at,proto3" json:"at,omitempty"`                                   // the state has all that was acknowledged before this time
 	Until         int64                  `protobuf:"varint,7,opt,name=until,proto3" json:"until,omitempty"`                             // the state has nothing that was asked for after this time; 0 = unknown
-	Locked        bool                   `protobuf:"varint,9,opt,name=locked,proto3" json:"locked,omitempty"`                           // its writer had a lock file in the store, which stays if it crashes
 	KnownLevel    *KnownLevel            `protobuf:"bytes,16,opt,name=known_level,json=knownLevel,proto3" json:"known_level,omitempty"` // at the time at
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5174,13 +5173,6 @@ func (x *Backup) GetUntil() int64 {
 		return x.Until
 	}
 	return 0
-}
-
-func (x *Backup) GetLocked() bool {
-	if x != nil {
-		return x.Locked
-	}
-	return false
 }
 
 func (x *Backup) GetKnownLevel() *KnownLevel {
@@ -6088,7 +6080,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\tReference\x12\x1c\n" +
 	"\texecution\x18\x01 \x01(\tR\texecution\x12\x1f\n" +
 	"\vearlier_key\x18\x02 \x01(\tR\n" +
-	"earlierKey\"\xf4\x01\n" +
+	"earlierKey\"\xdc\x01\n" +
 	"\x06Backup\x12\x15\n" +
 	"\x06log_id\x18\x01 \x01(\tR\x05logId\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x12\n" +
@@ -6096,8 +6088,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x05index\x18\x04 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04term\x18\x05 \x01(\x04R\x04term\x12\x0e\n" +
 	"\x02at\x18\x06 \x01(\x03R\x02at\x12\x14\n" +
-	"\x05until\x18\a \x01(\x03R\x05until\x12\x16\n" +
-	"\x06locked\x18\t \x01(\bR\x06locked\x12=\n" +
+	"\x05until\x18\a \x01(\x03R\x05until\x12=\n" +
 	"\vknown_level\x18\x10 \x01(\v2\x1c.chronos.store.v1.KnownLevelR\n" +
 	"knownLevel\"4\n" +
 	"\n" +
