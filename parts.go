@@ -24,7 +24,7 @@ type storeOfBackups = caution.BackupStore
 // through closures.
 func (s *Scheduler) makeParts() {
 	if b := s.options.Backups; b != nil {
-		caution.SetStoreOfBackups(s, b.Store)
+		caution.SetStoreOfBackups(&s.storeOfBackups, b.Store)
 	}
 	s.clock.Own = s.options.hooks.Clock.Now
 	s.dueTimes = planner.DueTimes{View: s.view, Schedules: &s.schedules, Level: func() uint32 { return s.node.Level() }}

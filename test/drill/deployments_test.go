@@ -99,7 +99,8 @@ func TestDeploymentsOfSingleReplica(t *testing.T) {
 		}
 		fresh := d.start(release, 1, "service")
 		d.awaitReady(fresh)
-		how, ended := "a clean stop", time.Time{}
+		how := "a clean stop"
+		var ended time.Time
 		switch release % 7 {
 		case 3:
 			mayRefuse[fresh[0].Name], restores = true, restores+1
