@@ -13,6 +13,9 @@ import (
 // lastClaimLimit is how long the last backup of a cluster node waits for a claim. Its leader may be gone.
 const lastClaimLimit = time.Second
 
+// A last backup is repeated after a failure of the store. The pause gives it another name.
+const lastTries, lastPause = 3, time.Second
+
 // StopForLast is Stop before WriteLast with the same context. An upload that is under way may end first, if it has
 // all changes, or if a new one would hardly be complete in time.
 func (k *Keeper) StopForLast(ctx context.Context) {
@@ -40,6 +43,9 @@ func (k *Keeper) StopForLast(ctx context.Context) {
 func (k *Keeper) WriteLast(ctx context.Context, alone bool) error {
 	applied := k.State.Applied()
 	err := k.writeLast(ctx, alone)
+	for try := 1; try < lastTries && errors.As(err, new(storeError)) && sleep(ctx, lastPause) == nil; try++ {
+		err = k.writeLast(ctx, alone)
+	}
 	if err == nil {
 		return nil
 	}

@@ -56,6 +56,7 @@ type Lock struct {
 	answered   map[string]bool // the questions in the store when it was
 	dead       map[string]bool // the files of others that were not renewed during the wait
 	keepsFiles bool            // the last delete has failed
+	seen       lockFiles       // at the last look
 	seenNewest string
 	patience   time.Duration // how long a request may take
 	slowest    time.Duration // how long one has taken
@@ -150,6 +151,7 @@ func (l *Lock) Release(limit time.Duration, end End) {
 	default:
 		err = l.drop(ctx)
 	}
+	l.clearOthers(ctx)
 	if l.own = nil; err != nil {
 		l.Logger.Warn("chronos: cannot release the lock on the store of backups; the next instance waits half a minute", "error", err)
 	}
@@ -197,9 +199,7 @@ func (l *Lock) round(ctx context.Context) error {
 		}
 	}
 	l.confirm()
-	if standing == owner { // until then, they tell a restore that the newest backup may lack something
-		l.clearOthers(ctx, all)
-	}
+	l.clearOthers(ctx)
 	return nil
 }
 
@@ -227,6 +227,7 @@ func (l *Lock) list(ctx context.Context) (lockFiles, error) {
 		}
 	}
 	all := parseLockNames(names)
+	l.seen = all
 	l.own = append(l.own, all[l.holder()]...) // also those of an earlier process
 	slices.SortFunc(l.own, compareLockFiles)
 	l.own = slices.Compact(l.own)
@@ -310,9 +311,17 @@ func (l *Lock) drop(ctx context.Context) error {
 	return nil
 }
 
-// clearOthers removes the files of processes that have ended. What it cannot remove, it marks as free.
-func (l *Lock) clearOthers(ctx context.Context, all lockFiles) {
-	self := l.holder()
+// clearOthers removes the files of processes that have ended. What it cannot remove, it marks as free. It waits for
+// the first backup of this scheduler, because until then they tell a restore whether the newest one is complete.
+func (l *Lock) clearOthers(ctx context.Context) {
+	l.mu.Lock()
+	standing := l.standing
+	l.mu.Unlock()
+	if standing != owner {
+		return
+	}
+	self, all := l.holder(), l.seen
+	l.seen = nil
 	for h, files := range all {
 		f := all.newest(h)
 		hasEnded := l.dead[f.name] || time.Since(f.time) > lockAbandoned

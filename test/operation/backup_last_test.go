@@ -111,6 +111,18 @@ func TestCloseChecksTheBackupOfTheDrain(t *testing.T) {
 	})
 }
 
+func TestLastBackupOutlastsAShortFailure(t *testing.T) {
+	atSite(t, func(s *site) {
+		live := s.start()
+		s.backedUp(live)
+		s.book(live)
+		s.shelf.fail(shelfFaults{refusesPuts: true})
+		time.AfterFunc(1500*time.Millisecond, func() { s.shelf.fail(shelfFaults{}) })
+		s.must(live.Close())
+		s.wantBooked(s.start(), 2)
+	})
+}
+
 func TestCloseFailsOnlyIfTheNextStartLacksSomething(t *testing.T) {
 	noRestore := func(o *chronos.Options) { o.Backups.Restore = nil }
 	ephemeral := func(o *chronos.Options) {

@@ -88,8 +88,7 @@ func TestNewGoesOnAfterACrash(t *testing.T) {
 			s.wantBooked(live, s.booked)
 			s.wantComplete(live, false)
 		}
-		time.Sleep(time.Minute)
-		s.must(live.Close())
+		s.must(live.Close()) // before its second look at the locks
 		began := time.Now()
 		live = s.start()
 		wantAfter(s.t, "after a clean stop, the next has started", began, live.at, 0, time.Second)
