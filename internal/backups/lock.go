@@ -122,6 +122,7 @@ func (l *Lock) Hold() {
 // An End is how the process that releases a Lock has ended.
 type End int
 
+// The ends of a process.
 const (
 	Left    End = iota // other nodes go on, or it has accepted nothing
 	Saved              // a backup has all its changes
