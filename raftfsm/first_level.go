@@ -64,7 +64,7 @@ func (n *Node) SettleFirstLevel(ctx context.Context) error {
 		restores, err = r.Restores()
 		return err
 	})
-	if err != nil || !n.upgradeTimer.settle(restores, n.Level()) {
+	if err != nil || !n.upgradeTimer.settle(restores, n.Level(), store.NeverUsed(n.st.Applied())) {
 		return err
 	}
 	n.raiseOnce(ctx)
@@ -72,17 +72,20 @@ func (n *Node) SettleFirstLevel(ctx context.Context) error {
 }
 
 // settle notes what the directory has begun with, and reports whether that was undecided.
-func (t *upgradeTimer) settle(restores []*store.Restored, inUse uint32) bool {
+func (t *upgradeTimer) settle(restores []*store.Restored, inUse uint32, isEmpty bool) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.content != contentUndecided {
 		return false
 	}
-	if len(restores) == 0 {
+	if isEmpty {
 		t.content = contentEmpty
 		return true
 	}
 	t.content = contentSettled
+	if len(restores) == 0 { // the state has come from other nodes, whose rollback period goes on
+		return true
+	}
 	if known := restores[len(restores)-1].KnownLevel; known.GetLevel() == t.level {
 		t.supportedSince = time.Now().Add(-time.Duration(known.Age))
 	}
