@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/backups"
+	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // lastBackup is how far a stop has come with its last backup.
@@ -54,7 +55,6 @@ func (s *Scheduler) closeAsLastNode() {
 // writeLastBackup writes a backup within the time of the stop, if something has changed. It tries only once.
 func (s *Scheduler) writeLastBackup() {
 	if s.lastBackup.begun.Swap(true) {
-		s.backups.Stop() // an orphan has written its last one beside them
 		return
 	}
 	ctx, cancel := s.lastBackupContext()
@@ -64,7 +64,7 @@ func (s *Scheduler) writeLastBackup() {
 	if err := s.node.Err(); err == nil {
 		alone := s.options.Cluster == nil
 		s.lastBackup.err = s.backups.WriteLast(ctx, alone)
-	} else if !s.backups.HasAll() { // a node that has stopped itself may have a wrong state
+	} else if !errors.Is(err, raftfsm.ErrSaved) && !s.backups.HasAll() { // a node that has stopped itself may have a wrong state
 		s.lastBackup.err = translate(err)
 	}
 }

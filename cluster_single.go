@@ -20,11 +20,7 @@ func (s *Scheduler) orphanSaver() func(context.Context, *raftfsm.Node) error {
 		}
 		cfg := s.backupsConfig()
 		cfg.Claim = func(context.Context, uint64, uint64) error { return ErrNoLeader }
-		err := backups.SaveOrphan(ctx, cfg)
-		if err == nil { // that was the last backup: the node stops now
-			s.lastBackup.begun.Store(true)
-		}
-		return err
+		return backups.SaveOrphan(ctx, cfg)
 	}
 }
 

@@ -2,6 +2,7 @@ package raftfsm
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -13,6 +14,9 @@ import (
 // A single ephemeral replica is a cluster only so that it can hand over to its successor. Nobody who runs one expects
 // to repair a cluster, and its directory outlives a restart of its container. So where that directory would keep each
 // later start from working, the node gives way: its next start begins with an empty one.
+
+// ErrSaved is in the error of an orphan that has stopped itself after its last backup.
+var ErrSaved = errors.New("the backups have its state")
 
 // isSingleReplica reports whether the node is meant to be alone, except while it is replaced.
 func (c *Cluster) isSingleReplica() bool { return c.Ephemeral && c.Replicas == 1 }
@@ -50,12 +54,16 @@ func (w *orphanWatch) check(ctx context.Context, n *Node, leaderless time.Durati
 		return
 	}
 	why := fmt.Sprintf("the single replica has lost %s, without which it has no leader", quoted(lost))
+	saved := n.raft.LastIndex()
 	if err := n.saveOrphan(ctx); err != nil {
 		w.unsaved.Error(n.log, "chronos: cannot save the state for a new start; keep this node running", "reason", why, "error", err)
 		return
 	}
+	if _, isOrphan := n.lostVoters(); !isOrphan || n.raft.LastIndex() != saved { // its predecessor has come back during the upload
+		return
+	}
 	n.giveWay(why)
-	n.fsm.stop(fmt.Errorf("%s; the backups have its state, so start it again, and it restores them", why))
+	n.fsm.stop(fmt.Errorf("%s; %w, so start it again, and it restores them", why, ErrSaved))
 }
 
 // saveOrphan calls Config.SaveOrphan, which ends with ctx or when the node closes.

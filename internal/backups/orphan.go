@@ -10,7 +10,7 @@ import (
 func SaveOrphan(ctx context.Context, cfg Config) error {
 	k := &Keeper{Config: cfg, written: map[string]bool{}, logged: cfg.WholeLog(ctx)}
 	defer k.logged.Release()
-	if err := k.writeLast(ctx, false); !errors.Is(err, ErrOtherWriter) {
+	if err := k.writeLast(ctx, false); !errors.Is(err, ErrOtherWriter) || !errors.Is(err, errMayBeBehind) {
 		return err
 	}
 	return nil

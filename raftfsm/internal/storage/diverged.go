@@ -28,8 +28,17 @@ func MarkGivenWay(dir, reason string) error {
 	return store.WriteDurably(filepath.Join(dir, gaveWayName), []byte(reason+"\n"))
 }
 
-// quarantineGivenWay carries out what MarkGivenWay asks for.
+// quarantineGivenWay carries out what MarkGivenWay asks for. A start without a cluster withdraws the mark, because the
+// directory may then get jobs that are only there.
 func (r *recovery) quarantineGivenWay() error {
+	if r.cfg.Cluster == nil {
+		if err := os.Remove(filepath.Join(r.cfg.Dir, gaveWayName)); errors.Is(err, fs.ErrNotExist) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		return disk.SyncDir(r.cfg.Dir)
+	}
 	return r.quarantineIfMarked(gaveWayName, func(to, why string) {
 		r.log.Info("chronos: the last process has given way; moved its files to quarantine, starting with an empty directory", "moved_to", to, "reason", why)
 	})
