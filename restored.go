@@ -74,7 +74,7 @@ func (s *Scheduler) logRestore(b *preparedBackup) {
 		s.log.Warn("chronos: a backup was restored; it is the last one of a clean stop, and has all acknowledged calls", fields...)
 		return
 	}
-	s.log.Warn("chronos: a backup was restored; triggers, edits and results that came after it are lost", fields...)
+	s.log.Warn("chronos: a backup was restored; triggers, edits and results that came after it may be lost", fields...)
 }
 
 // changesAndRestores is Reader.ChangesReverse, with the restores at their places among the changes of all jobs. A restore
@@ -116,7 +116,7 @@ func changeFromRestore(r *store.Restored) JobChange {
 	if r.Complete {
 		note += ", the last one of a clean stop"
 	} else {
-		note += "; later calls are lost"
+		note += "; later calls may be lost"
 	}
 	note += fmt.Sprintf("; %d missed, %d lost", r.Missed, r.Lost)
 	if r.Held {

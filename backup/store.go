@@ -13,7 +13,7 @@ import (
 
 // Store keeps files under names. The scheduler chooses the names, which consist of at most 200 ASCII letters,
 // digits, hyphens and dots. It never uses one twice, and leaves files with other names alone. The names of
-// backups end in ".backup". Other files are empty, and are never opened: the scheduler writes one about every ten
+// backups end in ".backup". Other files have no content, and are never opened: the scheduler writes one about every ten
 // seconds, as its lock. List must show a file as soon as Put has returned, or two schedulers can miss each other's locks.
 //
 // The methods must be safe for concurrent use, and should return when their context ends. The scheduler ends

@@ -23,7 +23,7 @@ func TestRestoreIsShown(t *testing.T) {
 	s.must(s.Restore(t.Context(), &file))
 
 	b.open(s.base, "jobs")
-	b.has(".notice.bad", "Triggers, edits and results that came after it are lost")
+	b.has(".notice.bad", "Triggers, edits and results that came after it may be lost")
 	b.click(`[data-key="restore missed"]`)
 	b.has("#runs", "missed (restore)")
 	b.visit("cluster")

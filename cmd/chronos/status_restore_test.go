@@ -32,8 +32,8 @@ func TestStatusAfterRestore(t *testing.T) {
 			r.T.Errorf("the advice leads to %s", out)
 		}
 		time.Sleep(23 * time.Hour)
-		w.says(exitDone, "status", "are lost")
+		w.says(exitDone, "status", "may be lost")
 		time.Sleep(2 * time.Hour)
-		w.says(exitDone, "status", "from the backup of", "!are lost", "!as missed")
+		w.says(exitDone, "status", "from the backup of", "!may be lost", "!as missed")
 	})
 }

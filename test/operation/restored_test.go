@@ -69,7 +69,7 @@ func TestRestoredTellsWhatIsLost(t *testing.T) {
 			r.Must(r.RestoreWith(r.Ctx, &file, options))
 			restored := chronos.Restored{Backup: rig.At("00:01:30"), At: rig.At("01:01:30"), Missed: want[0], Lost: want[1]}
 			wantRestored(t, r.Scheduler, restored)
-			wantLines(t, log.about("a backup was restored"), fmt.Sprintf("WARN a backup was restored; triggers, edits and results that came after it are lost "+
+			wantLines(t, log.about("a backup was restored"), fmt.Sprintf("WARN a backup was restored; triggers, edits and results that came after it may be lost "+
 				"jobs=2 lost=%d missed=%d node=local of=2000-01-01 00:01:30 +0000 UTC paused=0", want[1], want[0]))
 			r.StopFor(time.Minute)
 			wantRestored(t, r.Scheduler, restored)
@@ -153,10 +153,10 @@ func TestChangesListRestores(t *testing.T) {
 		}
 		rig.WantSame(t, "changes", lines, []string{
 			"00:03:00 job.put b",
-			"00:03:00 restored the backup of 2000-01-01T00:02:00Z; later calls are lost; 0 missed, 0 lost; all jobs were paused",
-			"00:02:00 restored the backup of 2000-01-01T00:01:00Z; later calls are lost; 1 missed, 0 lost",
+			"00:03:00 restored the backup of 2000-01-01T00:02:00Z; later calls may be lost; 0 missed, 0 lost; all jobs were paused",
+			"00:02:00 restored the backup of 2000-01-01T00:01:00Z; later calls may be lost; 1 missed, 0 lost",
 			"00:01:00 job.put a",
-			"00:01:00 restored the backup of 2000-01-01T00:00:00Z; later calls are lost; 0 missed, 0 lost",
+			"00:01:00 restored the backup of 2000-01-01T00:00:00Z; later calls may be lost; 0 missed, 0 lost",
 		})
 		wantCount(t, "changes of one job", len(changesOf(r, chronos.ChangeQuery{Job: "a"})), 1)
 	})
