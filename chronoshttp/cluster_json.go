@@ -1,6 +1,7 @@
 package chronoshttp
 
 import (
+	"errors"
 	"time"
 
 	"github.com/chronos-go/chronos"
@@ -58,6 +59,7 @@ type backupJSON struct {
 	Name    string    `json:"name,omitempty" doc:"its name in the store"`
 	Overdue bool      `json:"overdue" doc:"changes have had no backup for more than two intervals"`
 	Failing bool      `json:"failing" doc:"the last listing or backup of this node failed; the log says why"`
+	Taken   bool      `json:"taken,omitempty" doc:"another scheduler has taken the store, so this one writes no backups"`
 }
 
 type restoredJSON struct {
@@ -115,7 +117,7 @@ func showStatus(st chronos.NodeStatus) clusterJSON {
 		out.Error = st.Err.Error()
 	}
 	if b := st.Backup; b != nil { // without the error's text, which a user's store may fill with a signed URL
-		out.Backup = &backupJSON{Newest: b.Newest, Name: b.Name, Overdue: b.Overdue, Failing: b.Err != nil}
+		out.Backup = &backupJSON{Newest: b.Newest, Name: b.Name, Overdue: b.Overdue, Failing: b.Err != nil, Taken: errors.Is(b.Err, chronos.ErrConflict)}
 	}
 	if r := st.Restored; r != nil {
 		out.Restored = &restoredJSON{Backup: r.Backup, At: r.At, Complete: r.Complete, Missed: r.Missed, Lost: r.Lost}

@@ -348,6 +348,7 @@ type status struct {
 		Newest  time.Time `json:"newest"`
 		Overdue bool      `json:"overdue"`
 		Failing bool      `json:"failing"`
+		Taken   bool      `json:"taken"`
 	} `json:"backup"`
 	Restored *struct {
 		Backup   time.Time `json:"backup"`

@@ -267,6 +267,9 @@ func (e *explanation) aboutStorage(s status) {
 	}
 	switch b := s.Backup; {
 	case b == nil:
+	case b.Taken:
+		e.addFinding("backup-taken", "stop one of the two; the program's log says how to go on",
+			"Another scheduler has taken the store of backups. This one writes none, and may not be ready.")
 	case b.Overdue:
 		e.addFinding("backup-overdue", "read the program's log", "Changes have had no backup for more than two intervals.")
 	case b.Failing:

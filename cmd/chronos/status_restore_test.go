@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/backup"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
@@ -35,5 +36,17 @@ func TestStatusAfterRestore(t *testing.T) {
 		w.says(exitDone, "status", "may be lost")
 		time.Sleep(2 * time.Hour)
 		w.says(exitDone, "status", "from the backup of", "!may be lost", "!as missed")
+	})
+}
+
+func TestStatusNamesAnotherWriter(t *testing.T) {
+	o := chronos.Options{Backups: &chronos.Backups{Store: backup.Dir(t.TempDir())}}
+	rig.InMemory(t, o, func(r *rig.Node) {
+		r.MustPut(chronos.Job{})
+		r.StopFor(0) // in memory and without Restore, so the backup is that of another scheduler
+		r.Start()
+		w := terminalOf(r.T, r.Scheduler)
+		w.width = 0
+		w.says(exitDone, "status", "Another scheduler has taken the store")
 	})
 }
