@@ -36,8 +36,8 @@ scheduler restores the first that is not set aside.
 
 To go back, stop all nodes, and start them with empty directories and with
 Backups.RestoreBefore. That takes the newest backup from before its time, so
-to get a listed backup, give it the time in the line above. The times are in
-your zone; --json has them in UTC. The newer backups are then set aside.`,
+to get a listed backup, give it the time in the line above. The newer backups are
+then set aside.`,
 		Example: `  chronos backups list
   chronos backups list /mnt/backups`,
 		Args: mayHave("the directory of the backups"),
@@ -88,7 +88,7 @@ func (c *command) listBackups(cmd *cobra.Command, args []string) (err error) {
 		if b.Bytes != nil {
 			size.text = strconv.FormatInt(*b.Bytes, 10)
 		}
-		t.add(cell{text: c.formatTime(b.Time)}, cell{text: fromNow(b.Time)}, size, state, cell{text: b.Name})
+		t.add(cell{text: b.Time.In(c.zone).Format(time.RFC3339)}, cell{text: fromNow(b.Time)}, size, state, cell{text: b.Name})
 	}
 	if len(args) == 0 {
 		t.remove("BYTES")

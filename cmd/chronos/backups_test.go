@@ -59,10 +59,11 @@ func TestBackupsListOfServer(t *testing.T) {
 		t, w := r.T, atSurvivor(r.T, r.Scheduler)
 		wantText(t, w.want(exitDone, "backups", "list"), "the store has no automatic backups")
 		wantText(t, w.want(exitDone, "backups", "list", "--json"), "[]")
+		time.Sleep(time.Second) // after the first look at the store
 		r.MustPut(chronos.Job{})
-		time.Sleep(90 * time.Second)
+		time.Sleep(89 * time.Second)
 		name := r.Status().Backup.Name
-		wantText(t, w.want(exitDone, "backups", "list"), "TIME AGE FILE", "30s ago "+name)
+		wantText(t, w.want(exitDone, "backups", "list"), "TIME AGE FILE", "2000-01-01T00:01:00Z 30s ago "+name)
 		if out := w.want(exitDone, "backups", "list", "--json"); !strings.Contains(out, name) || strings.Contains(out, "bytes") {
 			t.Error(out)
 		}

@@ -287,7 +287,7 @@ func pauseText(c *command, j job) string {
 		}
 		return text
 	case s.NextDue.IsZero():
-		return j.ID + " is not paused"
+		return j.ID + " is not paused now, and has no next due time"
 	default:
 		return fmt.Sprintf("%s is due next at %s", j.ID, c.formatTime(s.NextDue))
 	}
