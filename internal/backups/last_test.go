@@ -2,6 +2,7 @@ package backups
 
 import (
 	"bytes"
+	"context"
 	"slices"
 	"testing"
 	"time"
@@ -126,6 +127,57 @@ func TestLastBackupAfterARestore(t *testing.T) {
 		for _, alone := range []bool{false, true} {
 			s.WriteLast(s.t.Context(), alone)
 			s.wantLogged("has gone on without this node", 1)
+		}
+	})
+}
+
+// A node that has stopped with the others finds a backup whose claim it has not received.
+func TestLastBackupBehindANewerOne(t *testing.T) {
+	for name, c := range map[string]struct {
+		then    func(s *site)
+		wantErr bool
+	}{
+		"it has all that this node has applied": {then: func(*site) {}},
+		"this node has applied more":            {then: func(s *site) { s.moveTo(1, 11) }, wantErr: true},
+		"it is of another cluster":              {then: func(s *site) { _ = s.state.SetLogID("other") }, wantErr: true},
+		"this node knows that it is displaced":  {then: func(s *site) { s.restart() }, wantErr: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			atSite(t, func(s *site) {
+				s.work(1)
+				s.Stop()
+				s.change()
+				s.moveTo(1, 10)
+				content, f := s.state.Snapshot(), s.otherWrites(time.Now().Add(-time.Hour))
+				var file bytes.Buffer
+				err := content.WriteBackup(&file, &store.Backup{LogId: s.state.LogID()})
+				if content.Release(); err != nil {
+					t.Fatal(err)
+				}
+				s.locked(func() { s.files[f.Name] = file.Bytes() })
+				c.then(s)
+				s.Stop()
+				if err := s.WriteLast(s.t.Context(), false); (err != nil) != c.wantErr {
+					t.Errorf("WriteLast: %v", err)
+				}
+			})
+		})
+	}
+}
+
+// The claim of the newest backup reaches a follower only when it catches up.
+func TestKeeperCatchesUpBeforeItCountsAsDisplaced(t *testing.T) {
+	atSite(t, func(s *site) {
+		s.work(1)
+		s.Stop()
+		f := s.otherWrites(time.Now().Add(-time.Hour))
+		cfg := s.Config
+		cfg.Leads = func() bool { return false }
+		cfg.CatchUp = func(ctx context.Context) error { return cfg.Claim(ctx, f.number, f.ticket) }
+		s.Keeper = Start(cfg)
+		s.wait(0)
+		if st := s.Status(); st.Displaced || st.Err != nil || st.Newest.Name != f.Name {
+			t.Errorf("%+v", st)
 		}
 	})
 }

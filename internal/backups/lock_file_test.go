@@ -17,6 +17,9 @@ func FuzzParseOtherNames(f *testing.F) {
 	if got, ok := parseUndoName(u.name); !ok || got != u {
 		f.Errorf("%s is read as %+v", u.name, got)
 	}
+	if _, ok := parseUndoName(strings.Replace(u.name, "undo-1", "undo-01", 1)); ok {
+		f.Error("an undo has two names")
+	}
 	for _, name := range []string{lock.name, u.name} {
 		f.Add(name)
 		f.Add(name + claimedEnd)
