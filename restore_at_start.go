@@ -26,16 +26,13 @@ func (s *Scheduler) restoreAtStart(ctx context.Context) error {
 	if s.storeLock != nil {
 		wait = s.storeLock.Wait(s.options.LockTimeout)
 	}
-	for first, announced := true, false; ; first = false {
+	for announced := false; ; {
 		other, isNew, err := s.awaitsRestore(ctx)
 		if err != nil {
 			return err
 		}
 		if other == nil && !isNew {
-			if before := s.options.Backups.RestoreBefore; first && !before.IsZero() {
-				s.log.Warn("chronos: Backups.RestoreBefore has no effect, because this scheduler has state; to go back, stop all nodes, "+
-					"and start them with empty directories; if you have done so, remove it", "before", before)
-			}
+			s.warnIfNotGoingBack()
 			return nil
 		}
 		if other == nil {
@@ -51,6 +48,18 @@ func (s *Scheduler) restoreAtStart(ctx context.Context) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		}
+	}
+}
+
+// warnIfNotGoingBack is for a scheduler that has state. It is silent if another node has just gone back.
+func (s *Scheduler) warnIfNotGoingBack() {
+	before := s.options.Backups.RestoreBefore
+	if before.IsZero() {
+		return
+	}
+	if r := s.restored(); r == nil || !r.Backup.Before(before) || s.now().Sub(r.At) > time.Hour {
+		s.log.Warn("chronos: Backups.RestoreBefore has no effect, because this scheduler has state; to go back, stop all nodes, "+
+			"and start them with empty directories; if you have done so, remove it", "before", before)
 	}
 }
 
@@ -122,7 +131,6 @@ func (s *Scheduler) planRestore(ctx context.Context) (p restorePlan, err error) 
 	}
 	p.before = b.RestoreBefore
 	if !p.before.IsZero() && !b.ReadOnly && p.WentBack(p.before) {
-		s.log.Warn("chronos: Backups.RestoreBefore has been applied already; the newest backup counts. Remove it, or to go back again, change it", "before", p.before)
 		p.before = time.Time{}
 	}
 	switch {
@@ -155,6 +163,9 @@ func (s *Scheduler) tryRestore(ctx context.Context, wait *backups.Wait) (done bo
 		return false, fmt.Errorf("%w: %w", ErrNotFound, err)
 	case err != nil:
 		return false, errNoLook(err)
+	case len(plan.files) == 0 && wait != nil && wait.Crashed():
+		s.log.Warn("chronos: an earlier scheduler has ended without a backup; starting without its jobs")
+		return true, nil
 	case len(plan.files) == 0:
 		s.log.Info("chronos: the store has no backup; starting without jobs")
 		return true, nil
@@ -181,6 +192,9 @@ func (s *Scheduler) tryRestore(ctx context.Context, wait *backups.Wait) (done bo
 	if err != nil {
 		sender.abort(ctx)
 		return false, err
+	}
+	if before := s.options.Backups.RestoreBefore; !before.Equal(plan.before) {
+		s.log.Warn("chronos: Backups.RestoreBefore has been applied already; the newest backup counts. Remove it, or to go back again, change it", "before", before)
 	}
 	if s.options.Backups.ReadOnly && !options.Hold {
 		s.log.Warn("chronos: this copy runs the jobs of the original, with its payloads and webhook secrets; set RestoreOptions.Hold")

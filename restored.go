@@ -70,11 +70,14 @@ func (s *Scheduler) logRestore(b *preparedBackup) {
 		"of", timeFrom(b.restore.BackupAt), "node", b.head.Node, "jobs", b.settled.Jobs,
 		"lost", b.restore.Lost, "missed", b.restore.Missed, "paused", b.settled.Held,
 	}
+	if b.restore.Held {
+		s.log.Warn("chronos: RestoreOptions.Hold has paused all jobs; nothing runs until you resume them", "jobs", b.settled.Jobs)
+	}
 	if b.restore.Complete {
 		s.log.Warn("chronos: a backup was restored; it is the last one of a clean stop, and has all acknowledged calls", fields...)
 		return
 	}
-	s.log.Warn("chronos: a backup was restored; triggers, edits and results that came after it may be lost", fields...)
+	s.log.Warn("chronos: a backup was restored; later triggers and edits may be lost, and with CarryOn, work that has finished since runs again", fields...)
 }
 
 // changesAndRestores is Reader.ChangesReverse, with the restores at their places among the changes of all jobs. A restore

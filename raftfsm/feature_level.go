@@ -168,6 +168,9 @@ func (n *Node) raiseAndLog(ctx context.Context, level uint32, importance slog.Le
 	if err != nil || !results[0].Changed {
 		return err
 	}
+	if n.upgradeTimer.isNewDirectory() && store.NeverUsed(n.st.Applied()) { // it has no release to go back to
+		importance = slog.LevelDebug
+	}
 	n.log.Log(ctx, importance, "chronos: raised the feature level; releases that do not know it cannot open this directory any more", "level", level, "reason", reason)
 	return nil
 }

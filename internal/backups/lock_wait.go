@@ -66,11 +66,14 @@ func (w *Wait) Try(ctx context.Context) (taken bool, err error) {
 	}
 	if !w.logged {
 		w.logged = true
-		l.Logger.Info("chronos: waiting until another scheduler has written its last backup, or has been silent for half a minute",
-			"name", rivals[0].name, "duration", w.limit)
+		l.Logger.Info("chronos: waiting until another scheduler has written its last backup, or has been silent for 25 seconds",
+			"name", rivals[0].name, "timeout", w.limit)
 	}
 	return false, sleep(ctx, min(lockPoll/2+rand.N(lockPoll), w.limit-time.Since(w.began)))
 }
+
+// Crashed reports, once Try has succeeded, whether a process has ended with changes that no backup may have.
+func (w *Wait) Crashed() bool { return w.crashed }
 
 // IsLast reports, once Try has succeeded, whether the writers of the store have stopped cleanly after a backup.
 func (w *Wait) IsLast(f File) bool { return !w.crashed && !w.closedAt.Before(f.Time) }

@@ -3,6 +3,8 @@ package operation
 import (
 	"context"
 	"errors"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -123,6 +125,26 @@ func TestLastBackupOutlastsAShortFailure(t *testing.T) {
 	})
 }
 
+// A scheduler that has stopped itself may have a wrong state, and writes no last backup.
+func TestCloseOfAStoppedSchedulerReportsWhatIsUnsaved(t *testing.T) {
+	atSite(t, func(s *site) {
+		dir := filepath.Join(s.t.TempDir(), "chronos")
+		live := s.start(func(o *chronos.Options) { o.InMemory, o.Dir = false, dir })
+		s.backedUp(live)
+		s.book(live)
+		if err := os.Rename(dir, dir+".moved"); err != nil {
+			s.t.Skip("this system moves no open directory:", err)
+		}
+		time.Sleep(3 * time.Second)
+		if err := live.Close(); !errors.Is(err, chronos.ErrStopped) || !strings.Contains(err.Error(), "the last backup has failed") {
+			s.t.Errorf("Close: %v", err)
+		}
+		live = s.start()
+		s.wantBooked(live, 1)
+		s.wantComplete(live, false)
+	})
+}
+
 func TestCloseFailsOnlyIfTheNextStartLacksSomething(t *testing.T) {
 	noRestore := func(o *chronos.Options) { o.Backups.Restore = nil }
 	ephemeral := func(o *chronos.Options) {
@@ -135,12 +157,13 @@ func TestCloseFailsOnlyIfTheNextStartLacksSomething(t *testing.T) {
 		saved, unsaved  bool
 		wantErrContains string
 	}{
-		"with Restore":           {saved: true, unsaved: true, wantErrContains: "the changes since 2000-01-01T00:01:00Z"},
-		"before any backup":      {unsaved: true, wantErrContains: "lack all changes"},
-		"with Ephemeral":         {change: ephemeral, unsaved: true, wantErrContains: "the last backup has failed"},
-		"with neither":           {change: noRestore, saved: true, unsaved: true},
-		"the newest has all":     {saved: true},
-		"there is nothing to do": {},
+		"with Restore":              {saved: true, unsaved: true, wantErrContains: "the changes since 2000-01-01T00:01:00Z"},
+		"before any backup":         {unsaved: true, wantErrContains: "lack all changes"},
+		"with Ephemeral":            {change: ephemeral, unsaved: true, wantErrContains: "the last backup has failed"},
+		"with neither":              {change: noRestore, saved: true, unsaved: true},
+		"in a cluster with volumes": {change: func(o *chronos.Options) { ephemeral(o); o.Cluster.Ephemeral = false }, unsaved: true},
+		"the newest has all":        {saved: true},
+		"there is nothing to do":    {},
 	} {
 		t.Run(name, func(t *testing.T) {
 			atSite(t, func(s *site) {
@@ -149,7 +172,7 @@ func TestCloseFailsOnlyIfTheNextStartLacksSomething(t *testing.T) {
 						c.change(o)
 					}
 				})
-				if time.Sleep(time.Second); c.saved {
+				if c.saved {
 					s.backedUp(live)
 				}
 				if c.unsaved {
@@ -172,7 +195,6 @@ func TestNoCallIsAcknowledgedAfterTheLastBackup(t *testing.T) {
 	atSite(t, func(s *site) {
 		s.shelf.fail(shelfFaults{upload: 3 * time.Second})
 		live := s.start()
-		time.Sleep(time.Second) // after the first look at the store
 		s.book(live)
 		result := make(chan error, 1)
 		go func() {

@@ -383,6 +383,7 @@ func TestRestartDoesNotWaitForItself(t *testing.T) {
 		live = s.start(onDisk)
 		wantAfter(s.t, "two restarts have ended", began, live.at, 0, 10*time.Second)
 		wantCount(s.t, "lock files", len(s.locks()), 1)
+		wantLines(s.t, s.log.about("Backups.RestoreBefore"))
 	})
 }
 

@@ -53,6 +53,7 @@ func (s *site) start(changes ...func(*chronos.Options)) *instance {
 	s.t.Helper()
 	i := s.try(changes...)
 	s.must(i.err)
+	synctest.Wait() // for its first look at the store
 	return i
 }
 

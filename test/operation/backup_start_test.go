@@ -30,6 +30,17 @@ func TestRequiredBackups(t *testing.T) {
 	})
 }
 
+func TestCrashBeforeTheFirstBackupIsReported(t *testing.T) {
+	atSite(t, func(s *site) {
+		live := s.start()
+		s.book(live)
+		wantLines(s.t, s.log.about("an earlier scheduler has ended"))
+		live.crash()
+		s.wantBooked(s.start(), 0)
+		wantCount(s.t, "warnings", len(s.log.about("an earlier scheduler has ended")), 1)
+	})
+}
+
 // failsOnce is a shelf whose n-th call of List or Open fails.
 type failsOnce struct {
 	*shelf
@@ -106,6 +117,8 @@ func TestCopyWithoutHoldWarns(t *testing.T) {
 		s.start(readOnly)
 		s.start()
 		wantLines(s.t, s.log.about("this copy runs"))
+		wantCount(s.t, "warnings about Hold", len(s.log.about("RestoreOptions.Hold has paused")), 1)
+		wantLines(s.t, s.log.about("raised the feature level"))
 		s.start(func(o *chronos.Options) { o.Backups.ReadOnly = true })
 		wantCount(s.t, "warnings", len(s.log.about("this copy runs")), 1)
 	})

@@ -69,7 +69,7 @@ func TestRestoredTellsWhatIsLost(t *testing.T) {
 			r.Must(r.RestoreWith(r.Ctx, &file, options))
 			restored := chronos.Restored{Backup: rig.At("00:01:30"), At: rig.At("01:01:30"), Missed: want[0], Lost: want[1]}
 			wantRestored(t, r.Scheduler, restored)
-			wantLines(t, log.about("a backup was restored"), fmt.Sprintf("WARN a backup was restored; triggers, edits and results that came after it may be lost "+
+			wantLines(t, log.about("a backup was restored"), fmt.Sprintf("WARN a backup was restored; later triggers and edits may be lost, and with CarryOn, work that has finished since runs again "+
 				"jobs=2 lost=%d missed=%d node=local of=2000-01-01 00:01:30 +0000 UTC paused=0", want[1], want[0]))
 			r.StopFor(time.Minute)
 			wantRestored(t, r.Scheduler, restored)
