@@ -3,7 +3,7 @@ module github.com/chronos-go/chronos/prometheus
 go 1.25.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20261226210112-b1e7168c74cf
+	github.com/chronos-go/chronos v0.0.0-20261227011443-2aec915d6995
 	go.yaml.in/yaml/v3 v3.0.6
 )
 
