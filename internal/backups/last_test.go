@@ -3,6 +3,7 @@ package backups
 import (
 	"bytes"
 	"context"
+	"errors"
 	"slices"
 	"testing"
 	"time"
@@ -178,6 +179,23 @@ func TestKeeperCatchesUpBeforeItCountsAsDisplaced(t *testing.T) {
 		s.wait(0)
 		if st := s.Status(); st.Displaced || st.Err != nil || st.Newest.Name != f.Name {
 			t.Errorf("%+v", st)
+		}
+	})
+}
+
+// An orphan gives up its directory only if the store has its state, or that of a successor.
+func TestSaveOrphan(t *testing.T) {
+	atSite(t, func(s *site) {
+		s.work(1)
+		s.Stop()
+		s.change()
+		s.set(circumstances{putErr: errBoom})
+		if err := SaveOrphan(s.t.Context(), s.Config); !errors.Is(err, errBoom) {
+			t.Errorf("while the store fails: %v", err)
+		}
+		s.otherWrites(time.Now().Add(-time.Hour))
+		if err := SaveOrphan(s.t.Context(), s.Config); err != nil {
+			t.Errorf("after a backup of a successor: %v", err)
 		}
 	})
 }

@@ -149,6 +149,20 @@ func TestGoBackInVain(t *testing.T) {
 	})
 }
 
+// Right after going back, the option is what the operator has meant. Later, it is one that somebody has forgotten, or set anew.
+func TestRestartWithRestoreBefore(t *testing.T) {
+	atSite(t, func(s *site) {
+		mistake, _ := s.withAMistake()
+		dir := s.t.TempDir()
+		onDisk := func(o *chronos.Options) { o.InMemory, o.Dir = false, dir }
+		for _, warnings := range []int{0, 0, 1} {
+			s.must(s.start(onDisk, before(mistake)).Close())
+			wantCount(s.t, "warnings", len(s.log.about("Backups.RestoreBefore has no effect")), warnings)
+			time.Sleep(40 * time.Minute)
+		}
+	})
+}
+
 func TestClusterGoesBack(t *testing.T) {
 	atNight(t, func(n *night) {
 		n.put("a", "good")

@@ -19,6 +19,7 @@ func TestRequiredBackups(t *testing.T) {
 		rig.WantError(s.t, s.try(required, readOnly).err, chronos.ErrNotFound)
 		rig.WantSame(s.t, "files", s.shelf.allNames(), nil)
 
+		s.wantBooked(s.start(readOnly), 0)
 		live := s.start()
 		s.book(live)
 		next := s.deploy(required) // the first backup is the last one of the old instance
