@@ -112,7 +112,7 @@ LOSSES      ?= 10
 DEPLOYMENTS ?= 10
 
 # The drills mostly wait, so they run at the same time. Without CHRONOS_RCLONE, their backups are in a directory.
-DRILL = $(GO) test -C drill . -count=1 -timeout 1h -v -parallel 4
+DRILL = $(GO) test -C drill/processes . -count=1 -timeout 1h -v -parallel 4
 
 .PHONY: drill drill-ci backups restore-cost backup-cost backup-lateness
 

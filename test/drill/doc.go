@@ -1,3 +1,3 @@
-// Package drill deploys, kills and loses real processes that have no disk but their automatic backups, and judges
-// from a journal outside what they have lost. It is a module of its own because of the S3 client. "make drill" runs it.
+// Package drill is where backups are tried as an operator depends on them. "make drill" runs the tests. They are in the
+// module processes, so that programs which import Chronos do not require the S3 client.
 package drill

@@ -1,4 +1,4 @@
-package drill
+package processes
 
 import (
 	"context"

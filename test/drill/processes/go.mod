@@ -1,4 +1,4 @@
-module github.com/chronos-go/chronos/test/drill
+module github.com/chronos-go/chronos/test/drill/processes
 
 go 1.25.0
 
@@ -57,6 +57,6 @@ require (
 require github.com/chronos-go/chronos/backup/s3store v0.0.0-20261227011443-2aec915d6995
 
 replace (
-	github.com/chronos-go/chronos => ../..
-	github.com/chronos-go/chronos/backup/s3store => ../../backup/s3store
+	github.com/chronos-go/chronos => ../../..
+	github.com/chronos-go/chronos/backup/s3store => ../../../backup/s3store
 )
