@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/chronos-go/chronos"
@@ -91,6 +92,7 @@ func onPlatform(t *testing.T, voters int, test func(t *testing.T, p *platform)) 
 			}
 		}()
 		p.Open("old")
+		synctest.Wait() // for its first look at the store, which would otherwise sometimes write a backup of the jobs
 		tick := eachSecond
 		tick.Delivery = chronos.AtMostOnce
 		p.MustPut(tick, chronos.Job{ID: "order", Handler: "h"}, chronos.Job{ID: "slow", Handler: "slow", Placement: chronos.Placement{EveryNode: true}})
