@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -127,14 +128,15 @@ func TestLastBackupOutlastsAShortFailure(t *testing.T) {
 
 // A scheduler that has stopped itself may have a wrong state, and writes no last backup.
 func TestCloseOfAStoppedSchedulerReportsWhatIsUnsaved(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows moves no open directory")
+	}
 	atSite(t, func(s *site) {
 		dir := filepath.Join(s.t.TempDir(), "chronos")
 		live := s.start(func(o *chronos.Options) { o.InMemory, o.Dir = false, dir })
 		s.backedUp(live)
 		s.book(live)
-		if err := os.Rename(dir, dir+".moved"); err != nil {
-			s.t.Skip("this system moves no open directory:", err)
-		}
+		s.must(os.Rename(dir, dir+".moved"))
 		time.Sleep(3 * time.Second)
 		if err := live.Close(); !errors.Is(err, chronos.ErrStopped) || !strings.Contains(err.Error(), "the last backup has failed") {
 			s.t.Errorf("Close: %v", err)
