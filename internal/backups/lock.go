@@ -69,18 +69,6 @@ type Lock struct {
 	hasRival  bool
 }
 
-// A span is the time between two moments.
-type span struct{ from, until time.Time }
-
-// standing is what the backups in the store say about a scheduler.
-type standing int
-
-const (
-	unproven  standing = iota // it has yet to write one
-	owner                     // the newest is its own, or there is none
-	displaced                 // it must not write, so it holds nobody up
-)
-
 // NewLock returns a Lock that is not held.
 func NewLock(cfg LockConfig) *Lock {
 	return &Lock{
@@ -336,45 +324,4 @@ func (l *Lock) clearOthers(ctx context.Context) {
 			_ = l.store(ctx, successor(files, h, lockFree)) // the next round tries again
 		}
 	}
-}
-
-// confirm notes that this process holds the lock, and has answered all questions.
-func (l *Lock) confirm() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	now := time.Now().Round(0) // the wall clock also runs while the machine sleeps
-	if !l.confirmed.IsZero() && now.Sub(l.confirmed) >= lockSilence {
-		l.lastBreak = span{l.confirmed, now}
-	}
-	l.confirmed = now
-}
-
-// brokenSince reports whether somebody may have taken this process for dead since a time, and from when.
-func (l *Lock) brokenSince(t time.Time) (from time.Time, broken bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if !l.confirmed.IsZero() && time.Now().Round(0).Sub(l.confirmed) >= lockSilence {
-		return l.confirmed, true
-	}
-	return l.lastBreak.from, l.lastBreak.until.After(t)
-}
-
-// takenSince returns the name of the lock that another scheduler has taken after a time, "" if there is none.
-func (l *Lock) takenSince(ctx context.Context, t time.Time) (string, error) {
-	names, err := listNames(ctx, l.Store)
-	f, _ := parseLockNames(names).rival(l.holder(), t)
-	return f.name, err
-}
-
-// HasRival reports whether another scheduler held the lock at the last look.
-func (l *Lock) HasRival() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.hasRival
-}
-
-func (l *Lock) setStanding(s standing) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.standing = s
 }
