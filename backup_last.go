@@ -122,9 +122,14 @@ func (s *Scheduler) backUpFailedStart() {
 	if b == nil || b.ReadOnly || c == nil || !c.Ephemeral || s.node.Err() != nil {
 		return
 	}
-	cfg := s.backupsConfig()
-	cfg.Claim = func(context.Context, uint64, uint64) error { return ErrNoLeader }
 	ctx, cancel := s.lastBackupContext()
 	defer cancel()
-	backups.WriteOnlyLast(ctx, cfg)
+	backups.WriteOnlyLast(ctx, s.leaderlessBackupsConfig())
+}
+
+// leaderlessBackupsConfig is backupsConfig for a node that knows that it cannot commit a claim.
+func (s *Scheduler) leaderlessBackupsConfig() backups.Config {
+	cfg := s.backupsConfig()
+	cfg.Claim = func(context.Context, uint64, uint64) error { return ErrNoLeader }
+	return cfg
 }

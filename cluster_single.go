@@ -18,9 +18,7 @@ func (s *Scheduler) orphanSaver() func(context.Context, *raftfsm.Node) error {
 		if s.node == nil { // New has not returned, and this is its goroutine
 			s.node = n
 		}
-		cfg := s.backupsConfig()
-		cfg.Claim = func(context.Context, uint64, uint64) error { return ErrNoLeader }
-		return backups.SaveOrphan(ctx, cfg)
+		return backups.SaveOrphan(ctx, s.leaderlessBackupsConfig())
 	}
 }
 
