@@ -15,7 +15,7 @@ import (
 type lastBackup struct {
 	// begun says that the state may be on its way to the store, so that no call may be acknowledged any more.
 	begun atomic.Bool
-	ends  time.Time // when its time is up
+	ends  time.Time // the deadline of the last backup; zero if none was tried
 	err   error     // why the store may lack something; closeMu guards it
 }
 

@@ -32,9 +32,9 @@ type Options struct {
 	Dir string
 	// LockTimeout is how long New waits for another process to release Dir. This happens in a
 	// deployment, when the old process drains while the new one starts. Default 1 minute, or
-	// the sum of DrainTimeout, StuckAfter and Backups.CloseTimeout if that is longer. If it is negative, New does not wait. In
-	// a cluster, it is at most Cluster.JoinTimeout. For a Scheduler in the same process, New
-	// waits at most 2 seconds.
+	// the sum of DrainTimeout, StuckAfter and Backups.CloseTimeout if that is longer. If it is
+	// negative, New does not wait. In a cluster, it is at most Cluster.JoinTimeout. For a
+	// Scheduler in the same process, New waits at most 2 seconds.
 	//
 	// It is also how long New waits for another scheduler that writes to the store of Backups.Restore, whatever
 	// JoinTimeout says.

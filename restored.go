@@ -19,7 +19,8 @@ type Restored struct {
 	At time.Time
 	// Complete reports whether no acknowledged call is lost: Backups.Restore has loaded the last backup of a
 	// clean stop, and the store had no newer one. It is false after a call of Restore, because a file does not
-	// tell what has happened since. Nor does the store tell of a process that could never change it.
+	// tell what has happened since. It can be wrong if a process ran while it could neither write to the store
+	// nor delete from it.
 	Complete bool
 	// Missed is how many due times and triggers the restore has recorded as missed, and Lost how many
 	// unfinished executions it has ended as lost, both with ReasonRestore. With RestoreOptions.CarryOn, they are

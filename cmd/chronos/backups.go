@@ -36,8 +36,8 @@ scheduler restores the first that is not set aside.
 
 To go back, stop all nodes, and start them with empty directories and with
 Backups.RestoreBefore. That takes the newest backup from before its time, so
-to get a listed backup, give it the time in the line above. The newer backups are
-then set aside.`,
+to get a listed backup, give it the time in the line above. The newer backups
+are then set aside.`,
 		Example: `  chronos backups list
   chronos backups list /mnt/backups`,
 		Args: mayHave("the directory of the backups"),

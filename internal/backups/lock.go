@@ -53,13 +53,13 @@ type Lock struct {
 	// One goroutine at a time uses these.
 	own        []lockFile      // the files of this node that may be in the store, oldest first
 	current    lockFile        // the last of them that was stored
-	answered   map[string]bool // the questions in the store when it was
+	answered   map[string]bool // the questions that current answers
 	dead       map[string]bool // the files of others that were not renewed during the wait
 	keepsFiles bool            // the last delete has failed
 	seen       lockFiles       // at the last look
-	seenNewest string
-	patience   time.Duration // how long a request may take
-	slowest    time.Duration // how long one has taken
+	seenNewest string          // the last name that was sent to newest
+	patience   time.Duration   // how long a request may take
+	slowest    time.Duration   // the longest time that one has taken
 	failing    lasting.Condition
 
 	mu        sync.Mutex
@@ -123,7 +123,8 @@ func (l *Lock) Release(limit time.Duration, end End) {
 	defer cancel()
 	if l.stop != nil {
 		l.stop()
-		late := time.AfterFunc(limit/2, l.interrupt) // a Put that is interrupted may still arrive, after the delete
+		// A renewal gets time to end, because an interrupted Put may still arrive, and would then hold the lock again.
+		late := time.AfterFunc(limit/2, l.interrupt)
 		l.done.Wait()
 		late.Stop()
 		l.interrupt()
@@ -141,7 +142,8 @@ func (l *Lock) Release(limit time.Duration, end End) {
 		err = l.drop(ctx)
 	}
 	l.clearOthers(ctx)
-	if l.own = nil; err != nil {
+	l.own = nil
+	if err != nil {
 		l.Logger.Warn("chronos: cannot release the lock on the store of backups; the next instance waits half a minute", "error", err)
 	}
 }

@@ -28,9 +28,9 @@ const (
 	lockRenewed lockKind = "renewed" // the process may write backups, and renews this file each lockRound
 	lockHeld    lockKind = "held"    // it may write backups, and renews this file if somebody asks
 	lockAsking  lockKind = "asking"  // it waits, and asks all holders to show that they are alive
-	lockClosed  lockKind = "closed"  // it has stopped, and a backup has all its changes
-	lockUnsaved lockKind = "unsaved" // it has stopped with changes that no backup has
-	lockFree    lockKind = "free"    // it has ended, and the store has refused to delete its files
+	lockClosed  lockKind = "closed"  // it is closed, and a backup has all its changes
+	lockUnsaved lockKind = "unsaved" // it is closed, with changes that no backup has
+	lockFree    lockKind = "free"    // it holds no lock, in a store that refuses deletes
 )
 
 var lockKinds = []lockKind{lockRenewed, lockHeld, lockAsking, lockClosed, lockUnsaved, lockFree}

@@ -25,7 +25,7 @@ type Wait struct {
 	first    lockFiles            // what the first look has found
 	asked    map[string]time.Time // for each file of a rival: when this process first asked after it had seen that
 	askedAt  time.Time            // when it last did
-	question lockFile             // its first one, which stays, so that a later start can tell how long it has had no answer
+	question lockFile             // its first question, which stays, so that a later start can tell how long it has had no answer
 	putErr   error                // of its last Put
 	failedAt time.Time            // when the store last failed
 	logged   bool

@@ -128,7 +128,7 @@ func TestRollbackPeriodContinuesInARestoredCluster(t *testing.T) {
 	})
 }
 
-// A cluster that was founded with a node of the previous release can go back to it.
+// A new cluster with a member at a lower feature level keeps that level for the rollback period.
 func TestEmptyStoreOfAMixedCluster(t *testing.T) {
 	t.Parallel()
 	upgrade := rig.PlayOlder(t, raftfsm.Level5, "c")
