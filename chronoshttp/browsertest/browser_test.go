@@ -191,8 +191,8 @@ func (b *browser) click(selector string) {
 	b.t.Helper()
 	b.wait(fmt.Sprintf(`(() => { const e = document.querySelector(%s); if (!e || e.disabled) return false;
 		e.scrollIntoView({ block: 'center', inline: 'center', behavior: 'instant' });
-		const r = e.getBoundingClientRect(); const top = document.elementFromPoint(r.left + r.width / 2, r.top + r.height / 2);
-		if (!e.contains(top)) return false;
+		const [r] = e.getClientRects(); // of a link that wraps, the first line
+		if (!r || !e.contains(document.elementFromPoint(r.left + r.width / 2, r.top + r.height / 2))) return false;
 		e.focus(); e.click(); return true; })()`, quote(selector)))
 }
 
