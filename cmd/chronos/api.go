@@ -30,6 +30,16 @@ type api struct {
 	close          func()
 }
 
+// requestsMax is how many requests a command has under way at once.
+const requestsMax = 64
+
+// newTransport returns a transport that keeps a connection for each of them. Otherwise a million requests would use up the ports.
+func newTransport() http.RoundTripper {
+	t := http.DefaultTransport.(*http.Transport).Clone()
+	t.MaxIdleConnsPerHost = requestsMax
+	return t
+}
+
 // apiError is a problem that the API reports.
 type apiError struct {
 	Status int    `json:"status"`

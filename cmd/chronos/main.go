@@ -21,7 +21,7 @@ func main() {
 	// Do not die of a closed terminal or pipe: the temporary copy of --dir must still be removed.
 	signal.Ignore(syscall.SIGPIPE)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
-	c := &command{out: os.Stdout, errOut: os.Stderr, in: os.Stdin, env: os.Getenv, zone: time.Local}
+	c := &command{out: os.Stdout, errOut: os.Stderr, in: os.Stdin, env: os.Getenv, zone: time.Local, transport: newTransport()}
 	if fd := int(os.Stdout.Fd()); term.IsTerminal(fd) {
 		c.terminal = true
 		c.color = os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"

@@ -89,6 +89,9 @@ func (c *command) readOverview(ctx context.Context, a *api) (o overview, err err
 	if err = a.get(ctx, "/jobs:summary?limit=1", &o.Jobs); err == nil {
 		o.Runs, err = a.countRuns(ctx, url.Values{"ended_from": {timeParam(time.Now().Add(-recent))}}, statusCountMax)
 	}
+	if err == nil && o.scheduler.Restored != nil && o.Jobs.Paused > 0 {
+		err = e.aboutHold(ctx, a)
+	}
 	if err != nil && len(e.findings) > 0 { // a stopped scheduler may not read, and then its status matters most
 		return o, fmt.Errorf("%w\n%s", err, e.findings[0].Text)
 	}
@@ -290,6 +293,23 @@ func (e *explanation) aboutRestore(s status) {
 		e.addFinding("restore-left-out", "chronos runs --status missed --status lost --since "+r.At.Format(time.RFC3339),
 			"The restore has recorded %s as missed, and %d as lost.", plural(r.Missed, "run"), r.Lost)
 	}
+}
+
+// aboutHold adds a finding while jobs wait that a restore has paused. A restore pauses all, so the first page of the
+// paused ones tells.
+func (e *explanation) aboutHold(ctx context.Context, a *api) error {
+	var held job
+	err := eachItem(a.list(ctx, "/jobs", url.Values{"paused": {"true"}}, pageMax, new(bool)), func(j job) error {
+		if strings.Contains(j.State.PauseNote, heldMark) {
+			held = j
+		}
+		return nil
+	})
+	if held.ID != "" {
+		e.addFinding("restore-held", "unless this is a copy, remove the option, and run: "+resumeHeld,
+			"%s has paused the jobs at %s, and some still wait, such as %s.", heldMark, e.command.formatTime(held.State.PausedAt), held.ID)
+	}
+	return err
 }
 
 // aboutJobs adds findings about jobs that fail, are overdue or cannot be scheduled.

@@ -1,0 +1,91 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"github.com/spf13/cobra"
+)
+
+// pauseCommand stops the schedules of jobs.
+func (c *command) pauseCommand() *cobra.Command {
+	var until, note string
+	var holdAll bool
+	cmd := &cobra.Command{
+		Use: "pause JOB...", Short: "Stop the schedule of a job",
+		Long: "Stop the schedule of a job until somebody resumes it. Its reminders and grouped\nitems wait, too. What is running continues.",
+		Example: `  chronos pause nightly-report --note "the database moves"
+  chronos pause nightly-report --until "2027-01-04 09:00"`,
+		Args: needsSome("the ID of a job"), ValidArgsFunction: c.completeJobs,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			body := map[string]any{}
+			if note != "" {
+				body["note"] = note
+			}
+			end, err := c.timeFlag("--until", until)
+			if err != nil {
+				return err
+			}
+			if !end.IsZero() {
+				body["until"] = end
+			}
+			if holdAll {
+				body["hold_all"] = true
+			}
+			return c.changeJobs(cmd.Context(), args, ":pause", body)
+		},
+	}
+	cmd.Flags().StringVar(&until, "until", "", "resume at this `TIME`, or after a duration such as 2h")
+	cmd.Flags().BoolVar(&holdAll, "hold-all", false, "let nothing start, not even triggers and retries")
+	cmd.Flags().StringVar(&note, "note", "", "why; others see it")
+	return cmd
+}
+
+// changeJobs posts an action, such as ":pause", for each job, and prints the job's new state.
+func (c *command) changeJobs(ctx context.Context, ids []string, action string, body any) error {
+	a, err := c.connectToServer()
+	if err != nil {
+		return err
+	}
+	defer a.close()
+	for _, id := range ids {
+		var response map[string]any
+		if err := a.call(ctx, http.MethodPost, jobPath(id, action), body, &response, nil); err != nil {
+			return err
+		}
+		if c.json {
+			if err := c.printJSON(response); err != nil {
+				return err
+			}
+			continue
+		}
+		var j job
+		if err := a.get(ctx, jobPath(id, ""), &j); err != nil {
+			return err
+		}
+		if err := c.say("%s", pauseText(c, j)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// pauseText says whether a job is paused, and when it runs next.
+func pauseText(c *command, j job) string {
+	switch s := j.State; {
+	case s.Paused:
+		text := j.ID + " is paused"
+		if !s.PausedUntil.IsZero() {
+			text += " until " + c.formatTime(s.PausedUntil)
+		}
+		if s.HoldsAll {
+			text += ", and holds all runs"
+		}
+		return text
+	case s.NextDue.IsZero():
+		return j.ID + " is not paused now, and has no next due time"
+	default:
+		return fmt.Sprintf("%s is due next at %s", j.ID, c.formatTime(s.NextDue))
+	}
+}

@@ -1,0 +1,107 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/spf13/cobra"
+)
+
+// resumeCommand lets the schedules of jobs go on.
+func (c *command) resumeCommand() *cobra.Command {
+	var all bool
+	var note string
+	cmd := &cobra.Command{
+		Use: "resume JOB... | --all", Short: "Let the schedule of a paused job go on",
+		Long: "Let the schedule of a paused job go on, from now. Its due times of the pause do\nnot run. The reminders and items that the pause has held do.",
+		Example: `  chronos resume nightly-report
+  chronos resume --all --note "the database moves"
+  ` + resumeHeld,
+		ValidArgsFunction: c.completeJobs,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			switch hasNote := cmd.Flags().Changed("note"); {
+			case hasNote && !all:
+				return usageError("--note selects many jobs, and needs --all")
+			case hasNote && note == "":
+				return usageError("--note is empty")
+			case all && len(args) > 0:
+				return usageError("--all takes no job")
+			case all:
+				return c.resumeAll(cmd.Context(), note)
+			}
+			if err := needsSome("the ID of a job")(cmd, args); err != nil {
+				return err
+			}
+			return c.changeJobs(cmd.Context(), args, ":resume", nil)
+		},
+	}
+	cmd.Flags().BoolVar(&all, "all", false, "resume every paused job")
+	cmd.Flags().StringVar(&note, "note", "", "only jobs whose pause has this `TEXT` in its note")
+	return cmd
+}
+
+// heldMark is in the note of each job that a restore has paused. Jobs that were paused before keep their own notes.
+const (
+	heldMark   = "RestoreOptions.Hold"
+	resumeHeld = "chronos resume --all --note " + heldMark
+)
+
+func (c *command) resumeAll(ctx context.Context, note string) error {
+	a, err := c.connectToServer()
+	if err != nil {
+		return err
+	}
+	defer a.close()
+	n, err := a.resumePaused(ctx, note)
+	switch {
+	case err != nil && n > 0:
+		return fmt.Errorf("%w; %s resumed, and the same command continues with the rest", err, jobsAre(n))
+	case err != nil:
+		return err
+	case c.json:
+		return c.printJSON(count{N: n})
+	}
+	return c.say("%s resumed.", jobsAre(n))
+}
+
+// resumePaused resumes each job whose pause has a text in its note, until one fails, and returns how many. Its requests
+// run side by side, so that the scheduler commits them together.
+func (a *api) resumePaused(ctx context.Context, note string) (int, error) {
+	listing, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	var resumed atomic.Int64
+	var requests sync.WaitGroup
+	slots := make(chan struct{}, requestsMax)
+	paused := a.list(listing, "/jobs", url.Values{"paused": {"true"}, "sync": {"true"}}, 0, nil)
+	err := eachItem(paused, func(j job) error {
+		if !strings.Contains(j.State.PauseNote, note) {
+			return nil
+		}
+		slots <- struct{}{}
+		if listing.Err() != nil {
+			return listing.Err()
+		}
+		requests.Go(func() {
+			defer func() { <-slots }()
+			var refused *apiError
+			switch err := a.call(ctx, http.MethodPost, jobPath(j.ID, ":resume"), nil, new(job), nil); {
+			case err == nil:
+				resumed.Add(1)
+			case !errors.As(err, &refused) || refused.Status != http.StatusNotFound: // which means: deleted meanwhile
+				stop(fmt.Errorf("job %s: %w", j.ID, err))
+			}
+		})
+		return nil
+	})
+	requests.Wait()
+	if cause := context.Cause(listing); cause != nil {
+		err = cause
+	}
+	return int(resumed.Load()), err
+}

@@ -1,0 +1,95 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+)
+
+// afterHold runs a test after a restore with Hold of some customers' jobs, and of one that a person had paused.
+func afterHold(t *testing.T, customers int, test func(r *rig.Node, w *terminal)) {
+	t.Helper()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		jobs := []chronos.Job{{ID: "billing", Handler: "h"}}
+		for n := range customers {
+			jobs = append(jobs, chronos.Job{ID: fmt.Sprintf("digest/%04d", n), Handler: "h"})
+		}
+		_, err := r.PutAll(r.Ctx, jobs)
+		r.Must(err)
+		r.Must(r.Pause(r.Ctx, "billing", "the tax rate changes"))
+		var file bytes.Buffer
+		r.Must(r.Backup(r.Ctx, &file))
+		r.StopFor(time.Hour)
+		r.Must(r.RestoreWith(r.Ctx, &file, chronos.RestoreOptions{CarryOn: true, Hold: true}))
+		r.Start()
+		w := terminalOf(r.T, r.Scheduler)
+		w.width = 0
+		test(r, w)
+	})
+}
+
+// Status shows a hold for as long as it lasts, and its advice resumes only what the restore has paused.
+func TestHoldIsShownAndEnded(t *testing.T) {
+	afterHold(t, 3, func(r *rig.Node, w *terminal) {
+		const advice = "resume --all --note RestoreOptions.Hold"
+		w.says(exitDone, "status", advice)
+		w.says(exitDone, "resume digest/0000", "not paused")
+		time.Sleep(25 * time.Hour)
+		w.says(exitDone, "status", "RestoreOptions.Hold has paused the jobs at 2000-01-01 01:00", "such as digest/", advice)
+		w.says(exitDone, advice, "2 jobs are resumed.")
+		w.says(exitDone, "status", " 1 paused", "Nothing needs attention")
+		w.says(exitDone, "jobs --paused", "billing")
+		w.says(exitDone, "resume --all --json", `"count":1`)
+		w.says(exitDone, "resume --all", "0 jobs are resumed.")
+	})
+}
+
+func TestResumeAllContinuesAfterAFailure(t *testing.T) {
+	const customers = pageMax + 300 // so that the rest has two pages
+	afterHold(t, customers, func(r *rig.Node, w *terminal) {
+		server := w.transport
+		w.transport = roundTripper(func(req *http.Request) (*http.Response, error) {
+			switch {
+			case strings.HasSuffix(req.URL.Path, "digest/0003:resume"):
+				if err := r.Delete(r.Ctx, "digest/0003"); err != nil {
+					return nil, err
+				}
+			case strings.HasSuffix(req.URL.Path, "digest/0200:resume"):
+				return nil, rig.ErrBoom
+			}
+			time.Sleep(time.Second)
+			return server.RoundTrip(req)
+		})
+		began := time.Now()
+		out := w.want(exitFailed, "resume", "--all")
+		var first int
+		if _, rest, _ := strings.Cut(out, "job digest/0200: cannot reach the server: "+rig.ErrBoom.Error()+"; "); !strings.Contains(rest, "continues with the rest") {
+			r.T.Fatalf("the command says: %s", out)
+		} else if _, err := fmt.Sscanf(rest, "%d jobs", &first); err != nil || first < 200 || first > 200+requestsMax {
+			r.T.Errorf("it has not stopped at the failure: %s", out)
+		}
+		if took := time.Since(began); took != 5*time.Second {
+			r.T.Errorf("a listing and four rounds of requests take %v", took)
+		}
+		w.transport = server
+		w.says(exitDone, "resume --all", fmt.Sprintf("%d jobs are resumed.", customers-first))
+	})
+}
+
+func TestResumeRefusesWrongUse(t *testing.T) {
+	w := newTerminal(t)
+	for line, want := range map[string]string{
+		"resume":                    "needs the ID of a job",
+		"resume --all billing":      "--all takes no job",
+		"resume --all --note=":      "--note is empty",
+		"resume billing --note tax": "needs --all",
+	} {
+		w.says(exitUsage, line, want)
+	}
+}
