@@ -197,4 +197,3 @@ func outcomeText(x run) string {
 	}
 	return text
 }
-
