@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/iotest"
 
 	"github.com/chronos-go/chronos/store/internal/codec"
 )
@@ -193,5 +194,23 @@ func TestSnapshotWithAnotherHead(t *testing.T) {
 	})
 	if _, err := VerifySnapshot(bytes.NewReader(stream)); !errors.Is(err, ErrCorrupt) {
 		t.Error(err)
+	}
+}
+
+// A restore passes over a file that ends in its head, but not over one whose download has failed there.
+func TestHeadEndsEarly(t *testing.T) {
+	t.Parallel()
+	file, failure := backupOf(t, stateAt(t, 6, 1)), errors.New("connection reset")
+	rest := bytes.NewReader(file)
+	if _, err := ReadBackup(rest); err != nil {
+		t.Fatal(err)
+	}
+	for size := range len(file) - rest.Len() {
+		if _, err := ReadBackup(bytes.NewReader(file[:size])); !errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), "the backup is cut off") {
+			t.Errorf("a file of %d bytes: %v", size, err)
+		}
+		if _, err := ReadBackup(io.MultiReader(bytes.NewReader(file[:size]), iotest.ErrReader(failure))); !errors.Is(err, failure) || errors.Is(err, ErrCorrupt) {
+			t.Errorf("a failure after %d bytes: %v", size, err)
+		}
 	}
 }
