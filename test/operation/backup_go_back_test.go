@@ -144,6 +144,7 @@ func TestGoBackInVain(t *testing.T) {
 		s.shelf.fail(shelfFaults{})
 		s.must(s.shelf.Delete(s.t.Context(), s.shelf.names()[0]))
 		rig.WantError(s.t, s.try(readOnly).err, chronos.ErrNotFound)
+		time.Sleep(25 * time.Second) // until then, the lock may be that of a live successor
 		s.must(s.start(onDisk).Close())
 		s.wantBooked(s.start(readOnly), 3)
 	})
