@@ -59,7 +59,7 @@ func (s *Scheduler) warnIfNotGoingBack() {
 	}
 	if r := s.restored(); r == nil || !r.Backup.Before(before) || s.now().Sub(r.At) > time.Hour {
 		s.log.Warn("chronos: Backups.RestoreBefore has no effect, because this scheduler has state; to go back, stop all nodes, "+
-			"and start them with empty directories; if you have done so, remove it", "before", before)
+			"and start them with empty directories; otherwise remove it, or a later start without state may go back", "before", before)
 	}
 }
 
@@ -241,6 +241,9 @@ func (s *Scheduler) prepareBest(ctx context.Context, plan restorePlan, options R
 			return nil, errors.Join(err, s.dropScratch(b.scratch))
 		}
 		return b, nil
+	}
+	if !plan.before.IsZero() {
+		return nil, fmt.Errorf("%w: each backup from before %s; choose a later Backups.RestoreBefore", ErrCorrupt, plan.before.UTC().Format(time.RFC3339))
 	}
 	return nil, fmt.Errorf("%w: all %d backups in the store; to start without jobs, move them away", ErrCorrupt, len(plan.files))
 }

@@ -46,9 +46,10 @@ func (c *Choice) Newest() ([]File, error) {
 	return files, nil
 }
 
-// Before returns the backups that have nothing from a time or later, newest first. There is at least one.
+// Before returns the backups that have nothing from a time or later, newest first. There is at least one. Those that
+// were set aside by then are of a state that the scheduler did not have at that time.
 func (c *Choice) Before(ctx context.Context, t time.Time) ([]File, error) {
-	files := slices.DeleteFunc(slices.Clone(c.All), func(f File) bool { return !f.Time.Before(t) })
+	files := slices.DeleteFunc(slices.Clone(c.All), func(f File) bool { return !f.Time.Before(t) || f.SetAside && f.setAsideAt.Before(t) })
 	for ; len(files) > 0; files = files[1:] {
 		head, err := headOf(ctx, c.store, files[0]) // the name has the time at which its writer began, in whole seconds
 		if IsDamage(err) || err == nil && max(head.GetAt(), head.GetUntil()) < t.UnixNano() {

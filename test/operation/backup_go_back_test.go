@@ -98,6 +98,38 @@ func TestGoingBackTooFarCanBeCorrected(t *testing.T) {
 	})
 }
 
+// By then, the backups after the first way back are removed, and those that it has set aside are still there.
+func TestGoingBackAgainPassesOverTheFirstMistake(t *testing.T) {
+	atSite(t, func(s *site) {
+		days := func(o *chronos.Options) { o.Backups.Keep, o.Backups.KeepDays = 2, 7 }
+		live := s.start(days)
+		s.book(live)
+		time.Sleep(65 * time.Minute) // so that KeepDays keeps this backup
+		first := time.Now()
+		s.must(live.Delete(s.t.Context(), "job1"))
+		s.must(live.Close())
+		time.Sleep(time.Minute)
+		live = s.start(days, before(first))
+		s.backedUp(live)
+		second := time.Now()
+		for range 4 {
+			s.backedUp(live)
+		}
+		s.must(live.Close())
+		wantJobs(s.t, s.start(days, before(second)).Scheduler, "job1")
+	})
+}
+
+func TestGoBackToADamagedBackup(t *testing.T) {
+	atSite(t, func(s *site) {
+		mistake, _ := s.withAMistake()
+		s.shelf.damage(s.shelf.names()[0])
+		if err := s.try(before(mistake)).err; !errors.Is(err, chronos.ErrCorrupt) || !strings.Contains(err.Error(), "choose a later") {
+			t.Errorf("New: %v", err)
+		}
+	})
+}
+
 // The name of a backup has whole seconds.
 func TestGoBackToJustBeforeABackup(t *testing.T) {
 	atSite(t, func(s *site) {
