@@ -173,7 +173,7 @@ func (s *Scheduler) isDisplaced() bool {
 func (s *Scheduler) backupsConfig() backups.Config {
 	b := s.options.Backups
 	return backups.Config{
-		Store: b.Store, Interval: b.Interval, Keep: b.Keep, KeepDays: b.KeepDays, Logger: s.log, Lock: s.storeLock,
+		Store: b.Store, Interval: b.Interval, Keep: b.Keep, KeepDays: b.KeepDays, Logger: s.log, Vital: s.livesOnBackups(), Lock: s.storeLock,
 		State: s.node.Store(), Leads: s.node.IsLeader, CatchUp: s.syncInCluster, Claim: s.claimBackup, WholeLog: s.wholeLogState,
 		Write: s.writeBackup, Busy: s.dispatcher.Rush,
 	}

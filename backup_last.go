@@ -52,7 +52,7 @@ func (s *Scheduler) closeAsLastNode() {
 		"node", s.options.Node, "path", s.options.Dir)
 }
 
-// writeLastBackup writes a backup within the time of the stop, if something has changed. It tries only once.
+// writeLastBackup writes a backup within the time of the stop, if something has changed. Only the first call does.
 func (s *Scheduler) writeLastBackup() {
 	if s.lastBackup.begun.Swap(true) {
 		return

@@ -23,6 +23,8 @@ type Config struct {
 	Keep     int
 	KeepDays int
 	Logger   *slog.Logger
+	// Vital says that the next start may have nothing but the backups, so that the last one is worth all its time.
+	Vital bool
 
 	Lock  *Lock
 	State *store.Store
@@ -250,9 +252,13 @@ func (k *Keeper) look(ctx context.Context, list lister) (v view, err error) {
 	brokenFrom, lockBroke := k.Lock.brokenSince(k.Status().Newest.Time)
 	if len(v.claimed) == 0 || v.ownsNewest() {
 		if lockBroke {
-			if err := k.checkNoSuccessor(ctx, brokenFrom); err != nil {
-				return v, err
-			}
+			err = k.checkNoSuccessor(ctx, brokenFrom)
+		} else if k.ownedSince.IsZero() && v.ownsNewest() && k.logged == nil { // without a leader, it may not know its own cluster
+			// This is a start, or the store has failed. Nothing tells how long the lock was silent.
+			err = k.checkNoSuccessor(ctx, slices.MaxFunc([]time.Time{v.claimed[0].Time, k.restoredAt}, time.Time.Compare))
+		}
+		if err != nil {
+			return v, err
 		}
 		k.copied.Forget()
 		if k.ownedSince.IsZero() {
@@ -280,7 +286,8 @@ func (k *Keeper) look(ctx context.Context, list lister) (v view, err error) {
 func (k *Keeper) checkNoSuccessor(ctx context.Context, since time.Time) error {
 	name, err := k.Lock.takenSince(ctx, since)
 	if name != "" {
-		return fmt.Errorf("%w: it has taken over while this one could not reach the store; its lock is %s. Stop one of the two", ErrOtherWriter, name)
+		return fmt.Errorf("%w: it has taken over while this one was down or could not reach the store; its lock is %s. "+
+			"Stop one of the two; if the other is gone, delete that file", ErrOtherWriter, name)
 	}
 	return err
 }

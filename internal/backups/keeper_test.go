@@ -58,7 +58,7 @@ func atSite(t *testing.T, test func(s *site)) {
 func (s *site) newKeeper(leads func() bool) *Keeper {
 	return Start(Config{
 		Store: s, Interval: 5 * time.Minute, Keep: 2, Logger: slog.New(slog.NewTextHandler(&s.log, nil)), State: s.state, Leads: leads,
-		Lock: NewLock(LockConfig{}), CatchUp: func(context.Context) error { return nil },
+		Lock: NewLock(LockConfig{Store: s, Scheduler: func() string { return "own" }}), CatchUp: func(context.Context) error { return nil },
 		Claim: func(_ context.Context, number, ticket uint64) error {
 			if err := s.call(&s.calls.claims).claimErr; err != nil {
 				return err

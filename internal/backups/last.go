@@ -13,11 +13,10 @@ import (
 // lastClaimLimit is how long the last backup of a cluster node waits for a claim. Its leader may be gone.
 const lastClaimLimit = time.Second
 
-// A last backup is repeated after a failure of the store. The pause gives it another name.
-const lastTries, lastPause = 3, time.Second
+// lastPause is the time between two tries of a last backup. It gives the second another name.
+const lastPause = time.Second
 
-// StopForLast is Stop before WriteLast with the same context. An upload that is under way may end first, if it has
-// all changes, or if a new one would hardly be complete in time.
+// StopForLast is Stop before WriteLast with the same context. An upload that is under way may end first.
 func (k *Keeper) StopForLast(ctx context.Context) {
 	defer k.Stop()
 	u := k.uploading.Load()
@@ -28,23 +27,42 @@ func (k *Keeper) StopForLast(ctx context.Context) {
 	digest, err := content.ContentDigest()
 	content.Release()
 	deadline, _ := ctx.Deadline()
-	expected := max(time.Duration(k.uploadTook.Load()), 2*time.Since(u.began))
-	if err == nil && digest == u.digest || expected >= time.Until(deadline) {
-		select {
-		case <-u.done:
-		case <-ctx.Done():
-		}
+	wait := waitForUpload(time.Since(u.began), time.Duration(k.uploadTook.Load()), time.Until(deadline), err == nil && digest == u.digest)
+	select {
+	case <-u.done:
+	case <-time.After(wait):
 	}
+}
+
+// waitForUpload returns how much of the time that is left an upload gets, before a new one replaces it. usual is the
+// duration of the one before, and hasAll says that this one has all changes.
+func waitForUpload(elapsed, usual, left time.Duration, hasAll bool) time.Duration {
+	expected := usual
+	if elapsed > usual { // the store has become slower, or the connection hangs
+		expected = 2 * elapsed
+	}
+	if !hasAll && expected < left {
+		return 0
+	}
+	// If it still runs when a new one has to begin, and has taken far too long by then, it probably hangs.
+	if wait := left - max(2*usual, left/4); wait >= 0 && elapsed+wait > 2*usual {
+		return wait
+	}
+	return left
 }
 
 // WriteLast writes a backup at a stop, if something has changed and the store has nothing newer. Call Stop first.
 // Unless the node is alone, it needs no leader, because the last nodes of a cluster have none. It returns an error
 // only if the store may lack something that this node has applied.
 func (k *Keeper) WriteLast(ctx context.Context, alone bool) error {
+	defer func() { k.Lock.noteNewest(k.Status().Newest) }()
 	applied := k.State.Applied()
 	err := k.writeLast(ctx, alone)
-	for try := 1; try < lastTries && errors.As(err, new(storeError)) && sleep(ctx, lastPause) == nil; try++ {
-		err = k.writeLast(ctx, alone)
+	for k.isWorthAnotherTry(err, alone) && sleep(ctx, lastPause) == nil {
+		earlier := err
+		if err = k.writeLast(ctx, alone); err != nil && ctx.Err() != nil {
+			err = fmt.Errorf("%w; before that: %w", err, earlier)
+		}
 	}
 	if err == nil {
 		return nil
@@ -61,6 +79,13 @@ func (k *Keeper) WriteLast(ctx context.Context, alone bool) error {
 		return nil
 	}
 	return err
+}
+
+// isWorthAnotherTry reports whether a last backup has failed in a way that may pass, and the next start may miss it.
+// A node of a cluster can have more in its log than it has applied.
+func (k *Keeper) isWorthAnotherTry(err error, alone bool) bool {
+	mayPass := errors.As(err, new(storeError)) || IsDamage(err)
+	return mayPass && k.Vital && !store.NeverUsed(k.State.Applied()) && (!alone || !k.HasAll())
 }
 
 // errMayBeBehind means that another node of the cluster may have written a backup that this one must not outrank.

@@ -199,3 +199,33 @@ func TestSaveOrphan(t *testing.T) {
 		}
 	})
 }
+
+func TestWaitForUpload(t *testing.T) {
+	for name, c := range map[string]struct {
+		elapsed, usual, left, want time.Duration
+		hasAll                     bool
+	}{
+		"a new one is complete in time":        {elapsed: 7, usual: 11, left: 12, want: 0},
+		"a new one is not":                     {elapsed: 7, usual: 12, left: 12, want: 12},
+		"it has all, and is not overdue":       {elapsed: 1, usual: 5, left: 12, want: 12, hasAll: true},
+		"it has all, and would be overdue":     {elapsed: 1, usual: 2, left: 12, want: 8, hasAll: true},
+		"it is slow, and a slow new one fits":  {elapsed: 5, usual: 1, left: 12, want: 0},
+		"it is slow, and only a fast one fits": {elapsed: 7, usual: 1, left: 12, want: 9},
+		"it is slow, and no new one fits":      {elapsed: 40, usual: 13, left: 12, want: 12},
+	} {
+		if got := waitForUpload(c.elapsed*time.Second, c.usual*time.Second, c.left*time.Second, c.hasAll); got != c.want*time.Second {
+			t.Errorf("%s: %v", name, got)
+		}
+	}
+}
+
+func TestBackupMarksAreOrdered(t *testing.T) {
+	marks := []backupMark{{}, {2, 7}, {2, 8}, {3, 1}}
+	for i, a := range marks {
+		for j, b := range marks {
+			if a.isAfter(b) != (i > j) {
+				t.Errorf("%v after %v: %t", a, b, a.isAfter(b))
+			}
+		}
+	}
+}

@@ -67,6 +67,7 @@ type Lock struct {
 	confirmed time.Time // the end of the last round that has succeeded, by the wall clock
 	lastBreak span      // in which somebody may have taken this process for dead
 	hasRival  bool
+	saved     backupMark // of the backup that has all changes at the end
 }
 
 // NewLock returns a Lock that is not held.
@@ -156,7 +157,7 @@ func (l *Lock) putClosed(ctx context.Context, limit time.Duration) error {
 }
 
 // request makes one call of the store. It gives up soon, so that a connection that hangs does not cost the lock, but
-// has more patience each time, so that a slow store works.
+// has more patience each time, so that a slow store works. A success shows how much it needs.
 func (l *Lock) request(ctx context.Context, do func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, l.patience)
 	defer cancel()
@@ -164,6 +165,7 @@ func (l *Lock) request(ctx context.Context, do func(context.Context) error) erro
 	err := do(ctx)
 	if took := time.Since(began); err == nil {
 		l.slowest = max(l.slowest, took)
+		l.patience = min(max(lockRound, 2*l.slowest), l.patience)
 	} else if took >= l.patience {
 		l.patience = min(2*l.patience, stallLimit)
 	}
@@ -256,6 +258,10 @@ func (l *Lock) renew(ctx context.Context, all lockFiles) error {
 // put adds a file of this node.
 func (l *Lock) put(ctx context.Context, kind lockKind) error {
 	f := successor(l.own, l.holder(), kind)
+	if kind == lockClosed {
+		f.saved = l.savedIn()
+		f = f.named()
+	}
 	l.own = append(l.own, f) // a Put that fails may have stored it
 	err := l.store(ctx, f)
 	if err == nil {

@@ -17,6 +17,16 @@ type lockFile struct {
 	time   time.Time // in whole seconds
 	nonce  uint32    // keeps a name from being used twice
 	kind   lockKind
+	saved  backupMark // with lockClosed: of the backup that has all changes
+}
+
+// A backupMark is the place of a backup among the others.
+type backupMark struct{ rank, index uint64 }
+
+func (f File) mark() backupMark { return backupMark{f.rank(), f.index} }
+
+func (m backupMark) isAfter(other backupMark) bool {
+	return m.rank > other.rank || m.rank == other.rank && m.index > other.index
 }
 
 // A holder is a node of a scheduler. Both are hashes, and the same after a restart with the same directory.
@@ -42,7 +52,8 @@ func (f lockFile) holds() bool { return f.kind == lockRenewed || f.kind == lockH
 // replaces, so a listing in pages cannot miss both.
 func (f lockFile) named() lockFile {
 	f.time = f.time.UTC().Truncate(time.Second)
-	f.name = fmt.Sprintf("chronos-lock-%x-%x-%010d-%s-%x-%s.lock", f.scheduler, f.node, f.number, f.time.Format(timeFormat), f.nonce, f.kind)
+	f.name = fmt.Sprintf("chronos-lock-%x-%x-%010d-%s-%x-%d-%d-%s.lock",
+		f.scheduler, f.node, f.number, f.time.Format(timeFormat), f.nonce, f.saved.rank, f.saved.index, f.kind)
 	return f
 }
 
@@ -53,7 +64,8 @@ func parseLockName(name string) (f lockFile, ok bool) {
 		return f, false
 	}
 	var at string
-	_, err := fmt.Sscanf(strings.ReplaceAll(words, "-", " "), "chronos lock %x %x %d %s %x %s", &f.scheduler, &f.node, &f.number, &at, &f.nonce, &f.kind)
+	_, err := fmt.Sscanf(strings.ReplaceAll(words, "-", " "), "chronos lock %x %x %d %s %x %d %d %s",
+		&f.scheduler, &f.node, &f.number, &at, &f.nonce, &f.saved.rank, &f.saved.index, &f.kind)
 	if err != nil || !slices.Contains(lockKinds, f.kind) {
 		return lockFile{}, false
 	}

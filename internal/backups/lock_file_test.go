@@ -9,7 +9,7 @@ import (
 // Each name is of one kind of file at most, and is the one that its fields call for.
 func FuzzParseOtherNames(f *testing.F) {
 	at := time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
-	lock := lockFile{holder: holder{1 << 63, 2}, number: 3, time: at, nonce: 4, kind: lockHeld}.named()
+	lock := lockFile{holder: holder{1 << 63, 2}, number: 3, time: at, nonce: 4, kind: lockHeld, saved: backupMark{5, 6}}.named()
 	u := undo{number: 1, time: at, before: 1 << 62, toRank: 2, toIndex: 3, fromRank: 4, fromTime: at.Add(time.Hour), nonce: 5}.named()
 	if got, ok := parseLockName(lock.name); !ok || got != lock {
 		f.Errorf("%s is read as %+v", lock.name, got)

@@ -59,3 +59,16 @@ func (l *Lock) setStanding(s standing) {
 	defer l.mu.Unlock()
 	l.standing = s
 }
+
+// noteNewest says which backup a clean stop leaves.
+func (l *Lock) noteNewest(f File) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.saved = f.mark()
+}
+
+func (l *Lock) savedIn() backupMark {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.saved
+}

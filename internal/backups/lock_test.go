@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -308,4 +309,32 @@ func TestWaitBeginsAgainAfterAFailure(t *testing.T) {
 			}
 		})
 	}
+}
+
+// hangingLists is a store of which some listings get no answer.
+type hangingLists struct {
+	*site
+	count atomic.Int32
+}
+
+func (h *hangingLists) List(ctx context.Context) ([]string, error) {
+	if h.count.Add(-1) >= 0 {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	return h.site.List(ctx)
+}
+
+func TestLockLosesItsPatienceWhenTheStoreAnswers(t *testing.T) {
+	withLocks(t, func(s *site) {
+		hangs, l := &hangingLists{site: s}, s.newLock("old/a")
+		l.Store = hangs
+		hangs.count.Store(3)
+		l.Hold()
+		time.Sleep(10*time.Minute + time.Second)
+		hangs.count.Store(1)
+		if _, took, err := s.await("new/a", time.Minute); !errors.Is(err, ErrLocked) {
+			t.Errorf("one request that hangs has cost a live holder its lock after %v: %v", took, err)
+		}
+	})
 }

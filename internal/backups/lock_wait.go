@@ -30,8 +30,8 @@ type Wait struct {
 	failedAt time.Time            // when the store last failed
 	logged   bool
 
-	closedAt time.Time // of the newest clean stop
-	crashed  bool
+	closed  []lockFile // of the processes that have stopped cleanly
+	crashed bool
 }
 
 // Wait begins a wait of at most limit.
@@ -75,8 +75,12 @@ func (w *Wait) Try(ctx context.Context) (taken bool, err error) {
 // Crashed reports, once Try has succeeded, whether a process has ended with changes that no backup may have.
 func (w *Wait) Crashed() bool { return w.crashed }
 
-// IsLast reports, once Try has succeeded, whether the writers of the store have stopped cleanly after a backup.
-func (w *Wait) IsLast(f File) bool { return !w.crashed && !w.closedAt.Before(f.Time) }
+// IsLast reports, once Try has succeeded, whether the writers of the store have stopped cleanly after a backup, and none of
+// them has left a newer one, which somebody may have removed.
+func (w *Wait) IsLast(f File) bool {
+	since := slices.DeleteFunc(slices.Clone(w.closed), func(c lockFile) bool { return c.time.Before(f.Time) })
+	return !w.crashed && len(since) > 0 && !slices.ContainsFunc(since, func(c lockFile) bool { return c.saved.isAfter(f.mark()) })
+}
 
 // look returns the lock files, and the newest of each live holder of another scheduler.
 func (w *Wait) look(ctx context.Context, isLate bool) (all lockFiles, rivals []lockFile, err error) {
@@ -160,8 +164,8 @@ func (w *Wait) take(ctx context.Context, all lockFiles) {
 		f := all.newest(h)
 		w.lock.dead[f.name] = true
 		w.crashed = w.crashed || f.holds() || f.kind == lockUnsaved
-		if f.kind == lockClosed && f.time.After(w.closedAt) {
-			w.closedAt = f.time
+		if f.kind == lockClosed {
+			w.closed = append(w.closed, f)
 		}
 		if f.kind == lockClosed && w.putErr != nil { // or nothing would tell that a scheduler has run since
 			w.lock.remove(ctx, all[h])

@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"os"
@@ -27,7 +28,7 @@ func TestLastBackupAfterALongDrain(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			atSite(t, func(s *site) {
-				live := s.start(func(o *chronos.Options) { o.Backups.CloseTimeout = c.closeTimeout })
+				live := s.start(closeTimeout(c.closeTimeout))
 				stop := s.run(live)
 				time.Sleep(2 * time.Minute)
 				s.book(live)
@@ -114,15 +115,94 @@ func TestCloseChecksTheBackupOfTheDrain(t *testing.T) {
 	})
 }
 
-func TestLastBackupOutlastsAShortFailure(t *testing.T) {
+func closeTimeout(d time.Duration) func(*chronos.Options) {
+	return func(o *chronos.Options) { o.Backups.CloseTimeout = d }
+}
+
+func TestLastBackupOutlastsAFailure(t *testing.T) {
+	for name, c := range map[string]struct {
+		faults       shelfFaults
+		lasts, limit time.Duration
+	}{
+		"writes are refused":   {faults: shelfFaults{refusesPuts: true}, lasts: 5500 * time.Millisecond},
+		"the store is down":    {faults: shelfFaults{down: true}, lasts: 50 * time.Second, limit: time.Minute},
+		"an upload is damaged": {faults: shelfFaults{cutsPuts: true}, lasts: 500 * time.Millisecond},
+	} {
+		t.Run(name, func(t *testing.T) {
+			atSite(t, func(s *site) {
+				live := s.start(closeTimeout(c.limit))
+				s.backedUp(live)
+				s.book(live)
+				s.shelf.fail(c.faults)
+				time.AfterFunc(c.lasts, func() { s.shelf.fail(shelfFaults{}) })
+				s.must(live.Close())
+				s.wantBooked(s.start(), 2)
+			})
+		})
+	}
+}
+
+// The time ends during a try. The error also has the failure that has used it up.
+func TestCloseNamesTheFirstFailure(t *testing.T) {
 	atSite(t, func(s *site) {
 		live := s.start()
-		s.backedUp(live)
 		s.book(live)
-		s.shelf.fail(shelfFaults{refusesPuts: true})
-		time.AfterFunc(1500*time.Millisecond, func() { s.shelf.fail(shelfFaults{}) })
-		s.must(live.Close())
-		s.wantBooked(s.start(), 2)
+		s.shelf.fail(shelfFaults{down: true})
+		time.AfterFunc(5500*time.Millisecond, func() { s.shelf.fail(shelfFaults{upload: 3 * time.Second}) })
+		err := live.Close()
+		rig.WantError(s.t, err, context.DeadlineExceeded)
+		rig.WantError(s.t, err, rig.ErrBoom)
+	})
+}
+
+func TestUploadOfTheDrainLeavesTimeForTheLastBackup(t *testing.T) {
+	for name, c := range map[string]struct{ usual, inDrain, limit time.Duration }{
+		"it hangs":                     {inDrain: time.Hour},
+		"it hangs, with CloseTimeout":  {usual: time.Second, inDrain: time.Hour, limit: 10 * time.Second},
+		"CloseTimeout is just as long": {usual: 11 * time.Second, inDrain: 11 * time.Second, limit: 12 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			atSite(t, func(s *site) {
+				s.shelf.fail(shelfFaults{upload: c.usual})
+				live := s.start(closeTimeout(c.limit))
+				stop := s.run(live)
+				time.Sleep(2 * time.Minute)
+				s.book(live)
+				s.shelf.fail(shelfFaults{upload: c.inDrain})
+				stop()
+				s.shelf.fail(shelfFaults{upload: c.usual})
+				s.book(live)
+				s.must(live.Close())
+				s.wantBooked(s.start(), s.booked)
+			})
+		})
+	}
+}
+
+// The manual's way to give a file to nodes that restore from their store.
+func TestFileGetsIntoAStore(t *testing.T) {
+	atSite(t, func(s *site) {
+		var file bytes.Buffer
+		source := s.start(func(o *chronos.Options) { o.Backups = nil })
+		s.book(source)
+		written := time.Now()
+		s.must(source.Backup(s.t.Context(), &file))
+		s.must(source.Close())
+		time.Sleep(72 * time.Hour)
+		s.shelf.fail(shelfFaults{upload: 22 * time.Second})
+		small := s.start(closeTimeout(5 * time.Minute))
+		s.must(small.RestoreWith(s.t.Context(), &file, carryOn))
+		s.must(small.Close())
+		live := s.start()
+		s.wantBooked(live, 1)
+		var notes string
+		for change, err := range live.Changes(s.t.Context(), chronos.ChangeQuery{}) {
+			s.must(err)
+			notes += change.Note
+		}
+		if !strings.Contains(notes, "the backup of "+written.UTC().Format(time.RFC3339)+"; later calls may be lost") {
+			s.t.Errorf("the changes say: %s", notes)
+		}
 	})
 }
 
@@ -181,9 +261,11 @@ func TestCloseFailsOnlyIfTheNextStartLacksSomething(t *testing.T) {
 					s.book(live)
 				}
 				s.shelf.fail(shelfFaults{down: true})
+				began := time.Now()
 				err := live.Close()
 				if c.wantErrContains == "" {
 					s.must(err)
+					wantAfter(s.t, "Close has returned", began, time.Now(), 0, time.Second)
 				} else if !errors.Is(err, rig.ErrBoom) || !strings.Contains(err.Error(), c.wantErrContains) {
 					s.t.Errorf("Close: %v", err)
 				}

@@ -212,6 +212,65 @@ func TestWriterThatIsBackBeforeItsSuccessorHasWritten(t *testing.T) {
 	}
 }
 
+// The old container restarts with its directory, after its successor has taken the lock.
+func TestWriterThatRestartsBeforeItsSuccessorHasWritten(t *testing.T) {
+	for name, faults := range map[string]shelfFaults{"during the restore": {download: time.Minute}, "during the first upload": {upload: time.Minute}} {
+		t.Run(name, func(t *testing.T) {
+			atSite(t, func(s *site) {
+				dir := s.t.TempDir()
+				onDisk := func(o *chronos.Options) { o.InMemory, o.Dir = false, dir }
+				old := s.start(onDisk)
+				s.backedUp(old)
+				old.crash()
+				s.shelf.fail(faults)
+				coming := s.deploy()
+				time.Sleep(40 * time.Second)
+				s.shelf.fail(shelfFaults{})
+				if old = s.start(onDisk); old.Status().Ready {
+					t.Error("the old one is ready")
+				}
+				_, err := old.Put(s.t.Context(), chronos.Job{ID: "lost", Handler: "h"})
+				s.must(err)
+				rig.WantError(t, old.Close(), chronos.ErrConflict)
+				next := <-coming
+				s.must(next.err)
+				s.backedUp(next)
+				s.must(next.Close())
+				wantJobs(s.t, s.start().Scheduler, "job1", "job2")
+			})
+		})
+	}
+}
+
+// A follower's lock counts as alive for half an hour. One from before the restore is not that of a successor.
+func TestRestartIgnoresTheLockOfAPredecessor(t *testing.T) {
+	atSite(t, func(s *site) {
+		s.shelf.fail(shelfFaults{keepsAll: true}) // so that a leader's lock is like that of a follower
+		old := s.start()
+		s.backedUp(old)
+		time.Sleep(10 * time.Minute)
+		old.crash()
+		dir := s.t.TempDir()
+		onDisk := func(o *chronos.Options) { o.InMemory, o.Dir = false, dir }
+		s.shelf.fail(shelfFaults{keepsAll: true, upload: time.Minute})
+		s.start(onDisk).crash()
+		if st := s.start(onDisk).Status(); !st.Ready {
+			t.Errorf("%+v", st.Backup)
+		}
+	})
+}
+
+// Somebody has moved the last backup away, or it has not reached this replica of the bucket.
+func TestBackupBeforeTheLastIsNotComplete(t *testing.T) {
+	atSite(t, func(s *site) {
+		s.withAMistake()
+		s.must(s.shelf.Delete(s.t.Context(), s.shelf.names()[2]))
+		live := s.start()
+		s.wantBooked(live, 2)
+		s.wantComplete(live, false)
+	})
+}
+
 // Without Restore, a scheduler that has lost its directory finds the backups of the one before.
 func TestSchedulerWithoutRestoreIsReadyWhenItIsAlone(t *testing.T) {
 	atSite(t, func(s *site) {

@@ -41,6 +41,7 @@ type shelfFaults struct {
 	keepsAll    bool // Delete fails
 	refusesPuts bool
 	upload      time.Duration // how long Put takes for a backup
+	download    time.Duration // how long Open takes
 	latency     time.Duration // of each List, Put and Delete
 }
 
@@ -121,9 +122,9 @@ func (s *shelf) Put(ctx context.Context, name string, r io.Reader) error {
 	return nil
 }
 
-func (s *shelf) Open(_ context.Context, name string) (io.ReadCloser, error) {
+func (s *shelf) Open(ctx context.Context, name string) (io.ReadCloser, error) {
 	faults, err := s.begin(&s.opens)
-	if err != nil {
+	if err := cmp.Or(err, pass(ctx, faults.download)); err != nil {
 		return nil, err
 	}
 	faults.delay()
