@@ -102,6 +102,9 @@ func (n *Node) findCluster(begun time.Time) (founders *raft.Configuration, err e
 			return err
 		}
 		n.foundedAtLevel, founders = plan.Level, &raft.Configuration{}
+		if n.cfg.MayRestore { // the backup may be of a release that somebody wants to go back to: see SettleFirstLevel
+			n.foundedAtLevel = min(plan.Level, Level5)
+		}
 		for _, f := range plan.Founders {
 			seat := storage.Seat{Node: f.Node, Traits: f.Traits, Identity: identity}
 			founders.Servers = append(founders.Servers, raft.Server{Suffrage: raft.Voter, ID: raft.ServerID(f.Node), Address: seat.Address()})

@@ -129,3 +129,46 @@ func TestHandoversKeepTheWayBack(t *testing.T) {
 		}
 	})
 }
+
+// Nodes that discover each other agree on a feature level before they know whether they will restore a backup.
+func TestFoundersKeepTheWayBack(t *testing.T) {
+	for name, c := range map[string]struct {
+		nodes    []string
+		restores bool
+		want     uint32
+	}{
+		"one that restores":   {[]string{"a"}, true, raftfsm.Level5},
+		"three that restore":  {[]string{"a", "b", "c"}, true, raftfsm.Level5},
+		"with an empty store": {[]string{"a", "b", "c"}, false, raftfsm.Level},
+	} {
+		t.Run(name, func(t *testing.T) {
+			rig.PlayOlder(t, raftfsm.Level5, "old", "old-again")
+			rig.InFleet(t, 1, func(t *testing.T, f *rig.Fleet) {
+				store := backup.Dir(t.TempDir())
+				f.Adjust = func(o *chronos.Options) {
+					ephemeral(o)
+					o.Backups = &chronos.Backups{Store: store, Restore: &chronos.RestoreOptions{CarryOn: true}}
+				}
+				if c.restores {
+					f.Open("old")
+					f.MustPut(chronos.Job{ID: "order", Handler: "h"})
+					f.Stop("old")
+				}
+				f.Replicas = len(c.nodes)
+				f.Open(c.nodes...)
+				f.MustPut(chronos.Job{ID: "new", Handler: "h"})
+				time.Sleep(5 * time.Second)
+				if level := f.LeaderNode().Status().Level; level != int(c.want) {
+					t.Fatalf("level %d", level)
+				}
+				if f.Stop(c.nodes...); c.restores {
+					f.Replicas = 1
+					f.Open("old-again")
+					if _, err := f.Nodes["old-again"].Get(t.Context(), "new"); err != nil {
+						t.Errorf("after the rollback: %v", err)
+					}
+				}
+			})
+		})
+	}
+}
