@@ -15,9 +15,10 @@ import (
 // Backups says where a scheduler keeps backups of itself. In a cluster, give all nodes the same.
 //
 // The leader writes one after each Interval in which something has changed, whether Run is running or not.
-// The last node that stops writes one when its drain begins, and a last one in Close. So does a node that stops
-// without a leader, and an ephemeral one whose New ends without a leader, unless the store has a newer one. Each is
-// read back and verified before an old one is removed. A store that fails never stops jobs: see NodeStatus.Backup.
+// The last node that stops writes one when its drain begins, and a last one in Close. So does a single
+// replica that hands over, a node that stops without a leader, and an ephemeral one whose New ends without a leader,
+// unless the store has a newer one. Each is read back and verified before an old one is removed. A store that fails
+// never stops jobs: see NodeStatus.Backup.
 //
 // A store belongs to one scheduler or cluster at a time, as a directory does. One that finds a newer backup of another
 // writes nothing, and logs an error. It is not ready while the other runs, and with Restore or Cluster.Ephemeral, until

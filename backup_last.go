@@ -22,11 +22,12 @@ type lastBackup struct {
 // closeReserve is the time that a last backup leaves to the rest of Close, unless that is more than half.
 const closeReserve = 3 * time.Second
 
-// stopBackups ends the automatic backups. It tries to write a last one, unless other nodes go on.
+// stopBackups ends the automatic backups. It tries to write a last one, unless other nodes go on. The successor
+// of a single replica does not count: it has the only copy, and a new release is most likely to crash at first.
 func (s *Scheduler) stopBackups() {
 	switch {
 	case s.backups == nil:
-	case s.othersGoOn():
+	case s.othersGoOn() && !s.isSingleReplica():
 		s.backups.Stop()
 	default:
 		s.writeLastBackup()

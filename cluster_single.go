@@ -8,6 +8,12 @@ import (
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
+// isSingleReplica reports whether the scheduler is a cluster only so that it can hand over to its successor.
+func (s *Scheduler) isSingleReplica() bool {
+	c := s.options.Cluster
+	return c != nil && c.Ephemeral && c.Replicas == 1
+}
+
 // orphanSaver returns raftfsm.Config.SaveOrphan. It is nil unless the next start restores what it saves.
 func (s *Scheduler) orphanSaver() func(context.Context, *raftfsm.Node) error {
 	b := s.options.Backups
@@ -25,7 +31,7 @@ func (s *Scheduler) orphanSaver() func(context.Context, *raftfsm.Node) error {
 // lateDiscovery returns an error if a single replica that waits for the lock on the store has found another cluster. It
 // has then formed its own by mistake, and the platform may keep the other until this node is ready.
 func (s *Scheduler) lateDiscovery() error {
-	if c := s.options.Cluster; c == nil || !c.Ephemeral || c.Replicas != 1 {
+	if !s.isSingleReplica() {
 		return nil
 	}
 	for _, w := range s.node.Warnings() {

@@ -274,6 +274,18 @@ func TestSingleReplicaHandsOver(t *testing.T) {
 	})
 }
 
+func TestSingleReplicaLosesNothingOfACleanStopIfItsSuccessorCrashes(t *testing.T) {
+	onPlatform(t, 1, func(t *testing.T, p *platform) {
+		p.deploy("new")
+		p.instances["new"].endLoad()
+		p.keepBusy()
+		p.stop("old")
+		p.kill("new")
+		p.deploy("next")
+		p.wantOrders("next")
+	})
+}
+
 func TestSingleReplicaIsKilledWhileItDrains(t *testing.T) {
 	withEachVoters(t, func(t *testing.T, p *platform) {
 		p.deploy("new")
