@@ -16,7 +16,7 @@ import (
 // later start from working, the node gives way: its next start begins with an empty one.
 
 // ErrSaved is in the error of an orphan that has stopped itself after its last backup.
-var ErrSaved = errors.New("the backups have its state")
+var ErrSaved = errors.New("it has given way to the backups")
 
 // isSingleReplica reports whether the node is meant to be alone, except while it is replaced.
 func (c *Cluster) isSingleReplica() bool { return c.Ephemeral && c.Replicas == 1 }

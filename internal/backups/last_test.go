@@ -161,6 +161,9 @@ func TestLastBackupBehindANewerOne(t *testing.T) {
 				if err := s.WriteLast(s.t.Context(), false); (err != nil) != c.wantErr {
 					t.Errorf("WriteLast: %v", err)
 				}
+				if !c.wantErr && SaveOrphan(s.t.Context(), s.Config) == nil {
+					s.wantLogged("without the newest writes", 0)
+				}
 			})
 		})
 	}
@@ -197,6 +200,7 @@ func TestSaveOrphan(t *testing.T) {
 		if err := SaveOrphan(s.t.Context(), s.Config); err != nil {
 			t.Errorf("after a backup of a successor: %v", err)
 		}
+		s.wantLogged("without the newest writes", 1)
 	})
 }
 
