@@ -63,6 +63,9 @@ type RestoreOptions struct {
 	// The pause has no end, also for a job that was paused until a time. Its note names the restore; a job
 	// that was paused in the backup keeps its own. Edits and restarts do not end the pause. A job that the
 	// backup does not have is not paused when your program creates it.
+	//
+	// As in any pause, triggers wait, and due times are skipped. With CarryOn, that includes the due times
+	// since the backup. Backfill runs them.
 	Hold bool
 }
 
@@ -110,6 +113,7 @@ type preparedBackup struct {
 	needs   need
 	settled raftfsm.Settled
 	restore *store.Restored // what the state will say about its restore
+	stopped time.Time       // of the clean stop whose last backup this is; zero if that is not known
 }
 
 // prepareBackup reads a backup into a temporary store, and brings it up to the present.

@@ -118,9 +118,9 @@ func errNoLook(err error) error {
 // A restorePlan says which backups a start tries.
 type restorePlan struct {
 	*backups.Choice
-	files  []backups.File // best first; empty if the scheduler starts without jobs
-	before time.Time      // zero unless the scheduler goes back
-	last   backups.File   // the newest one, if it is that of a clean stop
+	files   []backups.File // best first; empty if the scheduler starts without jobs
+	before  time.Time      // zero unless the scheduler goes back
+	stopped time.Time      // of the clean stop whose last backup is the newest one; zero if there was none
 }
 
 // planRestore chooses the backups that the options ask for.
@@ -170,8 +170,8 @@ func (s *Scheduler) tryRestore(ctx context.Context, wait *backups.Wait) (done bo
 		s.log.Info("chronos: the store has no backup; starting without jobs")
 		return true, nil
 	}
-	if wait != nil && wait.IsLast(plan.All[0]) {
-		plan.last = plan.All[0]
+	if wait != nil {
+		plan.stopped = wait.StoppedAfter(plan.All[0])
 	}
 	options := *s.options.Backups.Restore
 	if err := s.enableAtStart(ctx, need{raftfsm.Level5, "Options.Backups.Restore"}); err != nil {
@@ -233,7 +233,10 @@ func (s *Scheduler) prepareBest(ctx context.Context, plan restorePlan, options R
 		if err != nil {
 			return nil, fmt.Errorf("chronos: this scheduler is new, and does not start without its backup: %w", err)
 		}
-		b.cameFromStore(f.Time, f == plan.last)
+		if f != plan.All[0] {
+			plan.stopped = time.Time{}
+		}
+		b.cameFromStore(f.Time, plan.stopped)
 		if err = translate(b.inherit(plan.All[:slices.Index(plan.All, f)+1], s.now())); err == nil {
 			err = s.goBack(ctx, plan, f)
 		}

@@ -1,6 +1,7 @@
 package chronos
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -13,7 +14,7 @@ import (
 // nodes have the same one, also after restarts, until the next restore.
 type Restored struct {
 	// Backup is the time of the backup. It has all that was acknowledged before then, by the clock of the node
-	// that wrote it. Unless Complete is set, later calls may be lost: repeat them, with their idempotency keys.
+	// that wrote it.
 	Backup time.Time
 	// At is the time of the restore.
 	At time.Time
@@ -22,6 +23,11 @@ type Restored struct {
 	// tell what has happened since. It can be wrong if a process ran while it could neither write to the store
 	// nor delete from it.
 	Complete bool
+	// RepeatFrom is the time from which calls may be lost: repeat them, with their idempotency keys. It is zero if
+	// Complete is set, and otherwise usually Backup. But if a scheduler ends within ten minutes after a restore
+	// that was not complete, it may not have repeated the calls. The next restore then keeps that time, and is not
+	// complete either.
+	RepeatFrom time.Time
 	// Missed is how many due times and triggers the restore has recorded as missed, and Lost how many
 	// unfinished executions it has ended as lost, both with ReasonRestore. With RestoreOptions.CarryOn, they are
 	// of jobs with AtMostOnce; followers that are missed after the restore do not count.
@@ -41,14 +47,28 @@ func (s *Scheduler) restored() *Restored {
 	if last == nil {
 		return nil
 	}
-	return &Restored{Backup: timeFrom(last.BackupAt), At: timeFrom(last.At), Complete: last.Complete, Missed: last.Missed, Lost: last.Lost}
+	return &Restored{
+		Backup: timeFrom(last.BackupAt), At: timeFrom(last.At), Complete: last.Complete, RepeatFrom: timeFrom(repeatFrom(last)),
+		Missed: last.Missed, Lost: last.Lost,
+	}
 }
 
-// cameFromStore adds what only the store knows about a backup: the time in its name, and whether it is the last one of
-// a clean stop. Earlier releases put a slightly later time into the head.
-func (b *preparedBackup) cameFromStore(named time.Time, isLast bool) {
+// repeatFrom returns Restored.RepeatFrom.
+func repeatFrom(r *store.Restored) int64 {
+	if r.Complete {
+		return 0
+	}
+	return cmp.Or(r.EarlierLoss, r.BackupAt)
+}
+
+// timeToRepeat is how long a program is given after a restore to repeat the calls that are lost.
+const timeToRepeat = 10 * time.Minute
+
+// cameFromStore adds what only the store knows about a backup: the time in its name, and that of the clean
+// stop whose last one it is, if any. Earlier releases put a slightly later time into the head.
+func (b *preparedBackup) cameFromStore(named, stopped time.Time) {
 	b.restore.BackupAt = min(b.restore.BackupAt, named.UnixNano())
-	b.restore.Complete = isLast
+	b.restore.Complete, b.stopped = !stopped.IsZero(), stopped
 }
 
 // recordRestore adds the restore to the state that is about to be loaded. Below feature level 5, a member may run
@@ -59,10 +79,28 @@ func (b *preparedBackup) recordRestore() error {
 	}
 	tx := b.scratch.Begin()
 	defer tx.Discard()
+	earlier, err := tx.Restores()
+	if err != nil {
+		return err
+	}
+	if len(earlier) > 0 {
+		b.keepLossOf(earlier[len(earlier)-1])
+	}
 	if err := tx.AddRestore(b.restore); err != nil {
 		return err
 	}
 	return tx.Commit()
+}
+
+// keepLossOf takes over what the restore before has lost, unless the backup is of a scheduler that had time to repeat it.
+func (b *preparedBackup) keepLossOf(previous *store.Restored) {
+	ranUntil := timeFrom(b.restore.BackupAt)
+	if !b.stopped.IsZero() {
+		ranUntil = b.stopped // it writes no backup while nothing changes
+	}
+	if !previous.Complete && ranUntil.Sub(timeFrom(previous.At)) < timeToRepeat {
+		b.restore.Complete, b.restore.EarlierLoss = false, repeatFrom(previous)
+	}
 }
 
 // logRestore tells the operator what a restore may have lost.
@@ -78,7 +116,8 @@ func (s *Scheduler) logRestore(b *preparedBackup) {
 		s.log.Warn("chronos: a backup was restored; it is the last one of a clean stop, and has all acknowledged calls", fields...)
 		return
 	}
-	s.log.Warn("chronos: a backup was restored; later triggers and edits may be lost, and with CarryOn, work that has finished since runs again", fields...)
+	s.log.Warn("chronos: a backup was restored; later triggers and edits may be lost, and with CarryOn, work that has finished since runs again",
+		append(fields, "repeat_from", timeFrom(repeatFrom(b.restore)))...)
 }
 
 // changesAndRestores is Reader.ChangesReverse, with the restores at their places among the changes of all jobs. A restore
@@ -117,9 +156,12 @@ func changesAndRestores(r *store.Reader, job string, before *store.ChangeID, fn 
 // changeFromRestore returns the entry of a restore in the list of changes.
 func changeFromRestore(r *store.Restored) JobChange {
 	note := "the backup of " + timeFrom(r.BackupAt).Format(time.RFC3339)
-	if r.Complete {
+	switch {
+	case r.Complete:
 		note += ", the last one of a clean stop"
-	} else {
+	case r.EarlierLoss != 0:
+		note += "; calls since " + timeFrom(r.EarlierLoss).Format(time.RFC3339) + " may be lost"
+	default:
 		note += "; later calls may be lost"
 	}
 	note += fmt.Sprintf("; %d missed, %d lost", r.Missed, r.Lost)

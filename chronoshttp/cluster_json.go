@@ -63,11 +63,12 @@ type backupJSON struct {
 }
 
 type restoredJSON struct {
-	Backup   time.Time `json:"backup" doc:"time of the backup; it has all that was acknowledged before"`
-	At       time.Time `json:"at" doc:"time of the restore"`
-	Complete bool      `json:"complete" doc:"it was the last backup of a clean stop, so no acknowledged call is lost"`
-	Missed   uint64    `json:"missed,omitempty" doc:"due times and triggers that the restore has recorded as missed"`
-	Lost     uint64    `json:"lost,omitempty" doc:"unfinished executions that it has ended as lost"`
+	Backup     time.Time `json:"backup" doc:"time of the backup; it has all that was acknowledged before"`
+	At         time.Time `json:"at" doc:"time of the restore"`
+	Complete   bool      `json:"complete" doc:"it was the last backup of a clean stop, so no acknowledged call is lost"`
+	RepeatFrom time.Time `json:"repeat_from,omitzero" doc:"unless it is complete, calls from this time on may be lost; before the backup if an earlier restore has just lost some"`
+	Missed     uint64    `json:"missed,omitempty" doc:"due times and triggers that the restore has recorded as missed"`
+	Lost       uint64    `json:"lost,omitempty" doc:"unfinished executions that it has ended as lost"`
 }
 
 type memberJSON struct {
@@ -120,7 +121,7 @@ func showStatus(st chronos.NodeStatus) clusterJSON {
 		out.Backup = &backupJSON{Newest: b.Newest, Name: b.Name, Overdue: b.Overdue, Failing: b.Err != nil, Taken: errors.Is(b.Err, chronos.ErrConflict)}
 	}
 	if r := st.Restored; r != nil {
-		out.Restored = &restoredJSON{Backup: r.Backup, At: r.At, Complete: r.Complete, Missed: r.Missed, Lost: r.Lost}
+		out.Restored = &restoredJSON{Backup: r.Backup, At: r.At, Complete: r.Complete, RepeatFrom: r.RepeatFrom, Missed: r.Missed, Lost: r.Lost}
 	}
 	for _, w := range st.Warnings {
 		out.Warnings = append(out.Warnings, warningJSON{string(w.Kind), w.Nodes, w.Problem, w.Advice})

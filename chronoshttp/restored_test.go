@@ -30,7 +30,7 @@ func TestRestoreIsShown(t *testing.T) {
 		if err := r.s.Restore(t.Context(), &file); err != nil {
 			t.Fatal(err)
 		}
-		want := restoredJSON{Backup: backup, At: time.Now().UTC(), Missed: 5, Lost: 1}
+		want := restoredJSON{Backup: backup, At: time.Now().UTC(), RepeatFrom: backup, Missed: 5, Lost: 1}
 		equal(t, "restored", *decode[clusterJSON](r.get(base + "/cluster")).Restored, want)
 		equal(t, "newest change", decode[changesJSON](r.get(base + "/changes?limit=1")).Items[0].Kind, chronos.EventRestored)
 

@@ -183,7 +183,7 @@ groups:
           )
         labels: {severity: page}
         annotations:
-          summary: "a backup was restored that was {{ $value | humanizeDuration }} old; calls that came after it may be lost (Status().Restored)"
+          summary: "a backup was restored that was {{ $value | humanizeDuration }} old; calls may be lost (Status().Restored.RepeatFrom)"
       - alert: ChronosRestoreLeftOut # for an hour
         expr: |
           max by (status) (

@@ -13,7 +13,8 @@ function endedByHref(r, stage, status) {
 // restoreText says which backup was restored, and what is lost.
 export const restoreText = (r) => [
   'The backup of ', at(r.backup), ' was restored at ', at(r.at), '. ',
-  r.complete ? 'It is the last one of a clean stop, and has all acknowledged calls. ' : 'Triggers, edits and results that came after it may be lost. ',
+  r.complete ? 'It is the last one of a clean stop, and has all acknowledged calls. '
+    : ['Triggers, edits and results that came after ', r.repeat_from === r.backup ? 'it' : at(r.repeat_from), ' may be lost. '],
   r.missed > 0 && [h('a', { href: endedByHref(r, 'other', 'missed'), 'data-key': 'restore missed' }, `${plural(r.missed, 'run')} missed`), '. '],
   r.lost > 0 && [h('a', { href: endedByHref(r, 'failed', 'lost'), 'data-key': 'restore lost' }, `${plural(r.lost, 'unfinished execution')} lost`), '.'],
 ];

@@ -45,7 +45,12 @@ func TestRestoreIsShown(t *testing.T) {
 		b.has("main", "Last restore")
 		b.wait(`!document.querySelector('.notice')`)
 	}
+	b.says(`(window.restored = { repeat_from: '2020-01-01T00:00:00Z' }, '')`)
+	b.visit("jobs")
+	b.has(".notice.bad", "may be lost")
+	b.lacks(".notice.bad", "came after it")
 	b.says(`(window.restored = { complete: true }, '')`)
+	b.visit("timeline")
 	b.visit("jobs")
 	b.has(".notice.warn", "1 run missed")
 }

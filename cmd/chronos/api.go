@@ -361,11 +361,12 @@ type status struct {
 		Taken   bool      `json:"taken"`
 	} `json:"backup"`
 	Restored *struct {
-		Backup   time.Time `json:"backup"`
-		At       time.Time `json:"at"`
-		Complete bool      `json:"complete"`
-		Missed   int       `json:"missed"`
-		Lost     int       `json:"lost"`
+		Backup     time.Time `json:"backup"`
+		At         time.Time `json:"at"`
+		Complete   bool      `json:"complete"`
+		RepeatFrom time.Time `json:"repeat_from"`
+		Missed     int       `json:"missed"`
+		Lost       int       `json:"lost"`
 	} `json:"restored"`
 }
 

@@ -287,7 +287,7 @@ func (e *explanation) aboutRestore(s status) {
 		return
 	}
 	if !r.Complete {
-		e.addFinding("restored", "repeat the program's calls since then", "A backup was restored. Triggers, edits and results after %s may be lost.", e.command.formatTime(r.Backup))
+		e.addFinding("restored", "repeat the program's calls since then", "A backup was restored. Triggers, edits and results after %s may be lost.", e.command.formatTime(r.RepeatFrom))
 	}
 	if r.Missed+r.Lost > 0 {
 		e.addFinding("restore-left-out", "chronos runs --status missed --status lost --since "+r.At.Format(time.RFC3339),

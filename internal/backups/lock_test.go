@@ -167,7 +167,7 @@ func TestReleaseSaysHowAProcessHasEnded(t *testing.T) {
 			s.wantLocks(fmt.Sprintf("%+v", c), "old/a", c.want)
 			s.wantLogged("cannot release", map[string]int{"1renewed": 1}[c.want])
 			w, _, err := s.await("new/a", time.Minute)
-			if err != nil || w.IsLast(newest) != c.isLast || w.Crashed() != c.crashed {
+			if err != nil || w.StoppedAfter(newest).IsZero() == c.isLast || w.Crashed() != c.crashed {
 				t.Errorf("%+v: %v, and the wait is %+v", c, err, w)
 			}
 		})
@@ -214,7 +214,7 @@ func TestLockClearsTheFilesOfOthers(t *testing.T) {
 			s.leave("new/c", lockHeld, lockAbandoned-2*time.Minute)
 			s.set(circumstances{deleteErr: deleteErr})
 			w, took, err := s.await("new/a", time.Minute)
-			if err != nil || took < lockSilence || took > lockSilence+time.Second || w.IsLast(File{}) {
+			if err != nil || took < lockSilence || took > lockSilence+time.Second || !w.StoppedAfter(File{}).IsZero() {
 				t.Errorf("after %v: %v, and the wait is %+v", took, err, w)
 			}
 			time.Sleep(time.Minute)

@@ -75,11 +75,19 @@ func (w *Wait) Try(ctx context.Context) (taken bool, err error) {
 // Crashed reports, once Try has succeeded, whether a process has ended with changes that no backup may have.
 func (w *Wait) Crashed() bool { return w.crashed }
 
-// IsLast reports, once Try has succeeded, whether the writers of the store have stopped cleanly after a backup, and none of
-// them has left a newer one, which somebody may have removed.
-func (w *Wait) IsLast(f File) bool {
-	since := slices.DeleteFunc(slices.Clone(w.closed), func(c lockFile) bool { return c.time.Before(f.Time) })
-	return !w.crashed && len(since) > 0 && !slices.ContainsFunc(since, func(c lockFile) bool { return c.saved.isAfter(f.mark()) })
+// StoppedAfter returns, once Try has succeeded, when the writers of the store have stopped cleanly after a backup. It
+// returns the zero time if they have not, or if one of them has left a newer backup, which somebody may have removed.
+func (w *Wait) StoppedAfter(f File) (at time.Time) {
+	for _, closed := range w.closed {
+		switch {
+		case closed.time.Before(f.Time):
+		case w.crashed || closed.saved.isAfter(f.mark()):
+			return time.Time{}
+		case closed.time.After(at):
+			at = closed.time
+		}
+	}
+	return at
 }
 
 // look returns the lock files, and the newest of each live holder of another scheduler.

@@ -112,7 +112,7 @@ tests:
         alertname: ChronosRestored
         exp_alerts:
           - exp_labels: {severity: page}
-            exp_annotations: {summary: "a backup was restored that was 5m 0s old; calls that came after it may be lost (Status().Restored)"}
+            exp_annotations: {summary: "a backup was restored that was 5m 0s old; calls may be lost (Status().Restored.RepeatFrom)"}
       - eval_time: 70m
         alertname: ChronosRestoreLeftOut
         exp_alerts:

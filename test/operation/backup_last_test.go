@@ -195,13 +195,8 @@ func TestFileGetsIntoAStore(t *testing.T) {
 		s.must(small.Close())
 		live := s.start()
 		s.wantBooked(live, 1)
-		var notes string
-		for change, err := range live.Changes(s.t.Context(), chronos.ChangeQuery{}) {
-			s.must(err)
-			notes += change.Note
-		}
-		if !strings.Contains(notes, "the backup of "+written.UTC().Format(time.RFC3339)+"; later calls may be lost") {
-			s.t.Errorf("the changes say: %s", notes)
+		if r := live.Status().Restored; r.Complete || !r.RepeatFrom.Equal(written) {
+			t.Errorf("the file is of %v: %+v", written, r)
 		}
 	})
 }

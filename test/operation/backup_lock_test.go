@@ -89,10 +89,15 @@ func TestNewGoesOnAfterACrash(t *testing.T) {
 			s.wantComplete(live, false)
 		}
 		s.must(live.Close()) // before its second look at the locks
+		if !s.shelf.faults.keepsAll {
+			wantCount(s.t, "lock files", len(s.locks()), 1)
+		}
 		began := time.Now()
 		live = s.start()
 		wantAfter(s.t, "after a clean stop, the next has started", began, live.at, 0, time.Second)
-		s.wantComplete(live, true)
+		time.Sleep(10*time.Minute + time.Second) // to repeat the calls that the crashes have lost
+		s.must(live.Close())
+		s.wantComplete(s.start(), true)
 	})
 }
 

@@ -16,6 +16,9 @@ import (
 
 func wantRestored(t *testing.T, s *chronos.Scheduler, want chronos.Restored) {
 	t.Helper()
+	if !want.Complete && want.RepeatFrom.IsZero() {
+		want.RepeatFrom = want.Backup
+	}
 	if got := s.Status().Restored; got == nil || *got != want {
 		t.Errorf("Restored is %+v, want %+v", got, want)
 	}
@@ -70,7 +73,7 @@ func TestRestoredTellsWhatIsLost(t *testing.T) {
 			restored := chronos.Restored{Backup: rig.At("00:01:30"), At: rig.At("01:01:30"), Missed: want[0], Lost: want[1]}
 			wantRestored(t, r.Scheduler, restored)
 			wantLines(t, log.about("a backup was restored"), fmt.Sprintf("WARN a backup was restored; later triggers and edits may be lost, and with CarryOn, work that has finished since runs again "+
-				"jobs=2 lost=%d missed=%d node=local of=2000-01-01 00:01:30 +0000 UTC paused=0", want[1], want[0]))
+				"jobs=2 lost=%d missed=%d node=local of=2000-01-01 00:01:30 +0000 UTC paused=0 repeat_from=2000-01-01 00:01:30 +0000 UTC", want[1], want[0]))
 			r.StopFor(time.Minute)
 			wantRestored(t, r.Scheduler, restored)
 			r.Stop()
@@ -116,7 +119,42 @@ func TestRestoredIsComplete(t *testing.T) {
 		r.Opts.Backups = nil
 		r.Open()
 		r.Must(r.Restore(r.Ctx, bytes.NewReader(last)))
-		wantRestored(t, r.Scheduler, chronos.Restored{Backup: rig.At("00:01:00"), At: rig.At("00:01:10")})
+		wantRestored(t, r.Scheduler, chronos.Restored{Backup: rig.At("00:01:00"), At: rig.At("00:01:10"), RepeatFrom: rig.At("00:00:20")})
+	})
+}
+
+// A crash loses a call, and the instances after it end before they can have repeated it.
+func TestLossIsKeptThroughACrashLoop(t *testing.T) {
+	atSite(t, func(s *site) {
+		live := s.start()
+		s.backedUp(live)
+		lostFrom := live.Status().Backup.Newest
+		s.book(live)
+		live.crash()
+		for _, crashes := range []bool{true, false, true, false} {
+			time.Sleep(time.Hour)
+			live = s.start()
+			if r := live.Status().Restored; r.Complete || !r.RepeatFrom.Equal(lostFrom) {
+				t.Errorf("calls are lost from %v: %+v", lostFrom, r)
+			}
+			if time.Sleep(9 * time.Minute); crashes {
+				live.crash()
+			} else {
+				s.must(live.Close())
+			}
+		}
+		live = s.start()
+		for c, err := range live.Changes(s.t.Context(), chronos.ChangeQuery{Limit: 1}) {
+			if !strings.Contains(c.Note, "calls since "+lostFrom.Format(time.RFC3339)) {
+				t.Errorf("the change says %q: %v", c.Note, err)
+			}
+		}
+		time.Sleep(11 * time.Minute) // in which nothing changes
+		s.must(live.Close())
+		live = s.start()
+		if r := live.Status().Restored; !r.Complete || !r.RepeatFrom.IsZero() {
+			t.Errorf("after enough time: %+v", r)
+		}
 	})
 }
 
@@ -153,8 +191,8 @@ func TestChangesListRestores(t *testing.T) {
 		}
 		rig.WantSame(t, "changes", lines, []string{
 			"00:03:00 job.put b",
-			"00:03:00 restored the backup of 2000-01-01T00:02:00Z; later calls may be lost; 0 missed, 0 lost; all jobs were paused",
-			"00:02:00 restored the backup of 2000-01-01T00:01:00Z; later calls may be lost; 1 missed, 0 lost",
+			"00:03:00 restored the backup of 2000-01-01T00:02:00Z; calls since 2000-01-01T00:00:00Z may be lost; 0 missed, 0 lost; all jobs were paused",
+			"00:02:00 restored the backup of 2000-01-01T00:01:00Z; calls since 2000-01-01T00:00:00Z may be lost; 1 missed, 0 lost",
 			"00:01:00 job.put a",
 			"00:01:00 restored the backup of 2000-01-01T00:00:00Z; later calls may be lost; 0 missed, 0 lost",
 		})

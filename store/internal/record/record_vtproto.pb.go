@@ -4339,6 +4339,11 @@ func (m *Restored) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0x82
 	}
+	if m.EarlierLoss != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.EarlierLoss))
+		i--
+		dAtA[i] = 0x40
+	}
 	if m.Lost != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Lost))
 		i--
@@ -6289,6 +6294,9 @@ func (m *Restored) SizeVT() (n int) {
 	}
 	if m.Lost != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Lost))
+	}
+	if m.EarlierLoss != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.EarlierLoss))
 	}
 	if m.KnownLevel != nil {
 		l = m.KnownLevel.SizeVT()
@@ -17754,6 +17762,25 @@ func (m *Restored) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.Lost |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 8:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field EarlierLoss", wireType)
+			}
+			m.EarlierLoss = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.EarlierLoss |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
