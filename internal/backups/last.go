@@ -28,14 +28,21 @@ func (k *Keeper) StopForLast(ctx context.Context) {
 	content.Release()
 	deadline, _ := ctx.Deadline()
 	wait := waitForUpload(time.Since(u.began), time.Duration(k.uploadTook.Load()), time.Until(deadline), err == nil && digest == u.digest)
+	sent := u.sent.Load()
 	select {
 	case <-u.done:
 	case <-time.After(wait):
 	}
+	if wait > 0 && u.sent.Load() > sent { // it is slow, and a new one would be, too
+		select {
+		case <-u.done:
+		case <-ctx.Done():
+		}
+	}
 }
 
 // waitForUpload returns how much of the time that is left an upload gets, before a new one replaces it. usual is the
-// duration of the one before, and hasAll says that this one has all changes.
+// duration of the one before, 0 if there was none, and hasAll says that this one has all changes.
 func waitForUpload(elapsed, usual, left time.Duration, hasAll bool) time.Duration {
 	expected := usual
 	if elapsed > usual { // the store has become slower, or the connection hangs
@@ -45,7 +52,7 @@ func waitForUpload(elapsed, usual, left time.Duration, hasAll bool) time.Duratio
 		return 0
 	}
 	// If it still runs when a new one has to begin, and has taken far too long by then, it probably hangs.
-	if wait := left - max(2*usual, left/4); wait >= 0 && elapsed+wait > 2*usual {
+	if wait := left - max(2*usual, left/4); usual > 0 && wait >= 0 && elapsed+wait > 2*usual {
 		return wait
 	}
 	return left

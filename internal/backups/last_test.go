@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
 	"slices"
 	"testing"
 	"time"
@@ -215,6 +216,7 @@ func TestWaitForUpload(t *testing.T) {
 		"it has all, and would be overdue":     {elapsed: 1, usual: 2, left: 12, want: 8, hasAll: true},
 		"it is slow, and a slow new one fits":  {elapsed: 5, usual: 1, left: 12, want: 0},
 		"it is slow, and only a fast one fits": {elapsed: 7, usual: 1, left: 12, want: 9},
+		"it is the first, and has all":         {elapsed: 1, left: 12, want: 12, hasAll: true},
 		"it is slow, and no new one fits":      {elapsed: 40, usual: 13, left: 12, want: 12},
 	} {
 		if got := waitForUpload(c.elapsed*time.Second, c.usual*time.Second, c.left*time.Second, c.hasAll); got != c.want*time.Second {
@@ -232,4 +234,31 @@ func TestBackupMarksAreOrdered(t *testing.T) {
 			}
 		}
 	}
+}
+
+// The state has grown since the last upload. This one takes much longer, but the store reads it all the time.
+func TestStopWaitsForAnUploadThatMoves(t *testing.T) {
+	atSite(t, func(s *site) {
+		s.work(1)
+		s.Stop()
+		cfg := s.Config
+		cfg.Write = func(ctx context.Context, content *store.Snapshot, head *store.Backup, w io.Writer) error {
+			for range 18 {
+				if _, err := w.Write(nil); err != nil || sleep(ctx, time.Second) != nil {
+					return errBoom
+				}
+			}
+			return content.WriteBackup(w, head)
+		}
+		s.change()
+		s.Keeper = Start(cfg)
+		s.uploadTook.Store(int64(time.Second))
+		s.Hurry()
+		time.Sleep(time.Second)
+		ctx, cancel := context.WithTimeout(s.t.Context(), 20*time.Second)
+		defer cancel()
+		if s.StopForLast(ctx); s.WriteLast(ctx, true) != nil {
+			t.Errorf("the upload was given up: %s", &s.log)
+		}
+	})
 }

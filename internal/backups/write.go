@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"math/rand/v2"
+	"sync/atomic"
 	"time"
 
 	"github.com/chronos-go/chronos/store"
@@ -85,6 +86,7 @@ func (k *Keeper) write(ctx context.Context, f File, content *store.Snapshot, hea
 type upload struct {
 	began  time.Time
 	digest uint64
+	sent   atomic.Int64 // how many pieces the store has been offered
 	done   chan struct{}
 }
 
@@ -95,9 +97,13 @@ func (k *Keeper) upload(ctx context.Context, f File, content *store.Snapshot, he
 	defer close(u.done)
 	defer k.uploading.Store(nil)
 	head.Until = u.began.UnixNano()
-	err := put(ctx, k.Store, f.Name, func(w io.Writer) error { return k.Write(ctx, content, head, pacedWriter{w, pace}) })
+	countAndPace := func() {
+		u.sent.Add(1)
+		pace()
+	}
+	err := put(ctx, k.Store, f.Name, func(w io.Writer) error { return k.Write(ctx, content, head, pacedWriter{w, countAndPace}) })
 	if err == nil {
-		k.uploadTook.Store(int64(time.Since(u.began)))
+		k.uploadTook.Store(max(int64(time.Since(u.began)), 1))
 	}
 	return err
 }
