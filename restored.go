@@ -24,9 +24,9 @@ type Restored struct {
 	// nor delete from it.
 	Complete bool
 	// RepeatFrom is the time from which calls may be lost: repeat them, with their idempotency keys. It is zero if
-	// Complete is set, and otherwise usually Backup. But if a scheduler ends within ten minutes after a restore
-	// that was not complete, it may not have repeated the calls. The next restore then keeps that time, and is not
-	// complete either.
+	// Complete is set, and otherwise usually Backup. But a scheduler that ends soon after a restore may not have
+	// repeated the calls. So the next restores keep that time, and are not complete either, until schedulers
+	// have run for ten minutes since the last loss.
 	RepeatFrom time.Time
 	// Missed is how many due times and triggers the restore has recorded as missed, and Lost how many
 	// unfinished executions it has ended as lost, both with ReasonRestore. With RestoreOptions.CarryOn, they are
@@ -92,15 +92,20 @@ func (b *preparedBackup) recordRestore() error {
 	return tx.Commit()
 }
 
-// keepLossOf takes over what the restore before has lost, unless the backup is of a scheduler that had time to repeat it.
+// keepLossOf takes over what the restore before has lost, unless the schedulers since had the time to repeat it.
 func (b *preparedBackup) keepLossOf(previous *store.Restored) {
 	ranUntil := timeFrom(b.restore.BackupAt)
 	if !b.stopped.IsZero() {
 		ranUntil = b.stopped // it writes no backup while nothing changes
 	}
-	if !previous.Complete && ranUntil.Sub(timeFrom(previous.At)) < timeToRepeat {
-		b.restore.Complete, b.restore.EarlierLoss = false, repeatFrom(previous)
+	ran := time.Duration(previous.RanSinceLoss) + max(ranUntil.Sub(timeFrom(previous.At)), 0)
+	if previous.Complete || ran >= timeToRepeat {
+		return
 	}
+	if b.restore.Complete {
+		b.restore.RanSinceLoss = int64(ran)
+	}
+	b.restore.Complete, b.restore.EarlierLoss = false, repeatFrom(previous)
 }
 
 // logRestore tells the operator what a restore may have lost.

@@ -131,13 +131,13 @@ func TestLossIsKeptThroughACrashLoop(t *testing.T) {
 		lostFrom := live.Status().Backup.Newest
 		s.book(live)
 		live.crash()
-		for _, crashes := range []bool{true, false, true, false} {
+		for _, crashes := range []bool{true, false, false, true, false} {
 			time.Sleep(time.Hour)
 			live = s.start()
 			if r := live.Status().Restored; r.Complete || !r.RepeatFrom.Equal(lostFrom) {
 				t.Errorf("calls are lost from %v: %+v", lostFrom, r)
 			}
-			if time.Sleep(9 * time.Minute); crashes {
+			if time.Sleep(4 * time.Minute); crashes {
 				live.crash()
 			} else {
 				s.must(live.Close())
@@ -149,7 +149,7 @@ func TestLossIsKeptThroughACrashLoop(t *testing.T) {
 				t.Errorf("the change says %q: %v", c.Note, err)
 			}
 		}
-		time.Sleep(11 * time.Minute) // in which nothing changes
+		time.Sleep(7 * time.Minute) // in which nothing changes; eleven since the last crash
 		s.must(live.Close())
 		live = s.start()
 		if r := live.Status().Restored; !r.Complete || !r.RepeatFrom.IsZero() {

@@ -5364,14 +5364,15 @@ func (x *CarriedOn) GetRestores() []*Restored {
 type Restored struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	At            int64                  `protobuf:"varint,1,opt,name=at,proto3" json:"at,omitempty"`
-	BackupAt      int64                  `protobuf:"varint,2,opt,name=backup_at,json=backupAt,proto3" json:"backup_at,omitempty"`          // the backup has all that was acknowledged before this time
-	Sequence      uint64                 `protobuf:"varint,3,opt,name=sequence,proto3" json:"sequence,omitempty"`                          // above all numbers in the backup, and below all later ones
-	Complete      bool                   `protobuf:"varint,4,opt,name=complete,proto3" json:"complete,omitempty"`                          // nothing was acknowledged after the backup, and there is no earlier loss
-	Held          bool                   `protobuf:"varint,5,opt,name=held,proto3" json:"held,omitempty"`                                  // the restore has paused all jobs
-	Missed        uint64                 `protobuf:"varint,6,opt,name=missed,proto3" json:"missed,omitempty"`                              // due times and triggers that it has recorded as missed
-	Lost          uint64                 `protobuf:"varint,7,opt,name=lost,proto3" json:"lost,omitempty"`                                  // executions that it has ended as lost
-	EarlierLoss   int64                  `protobuf:"varint,8,opt,name=earlier_loss,json=earlierLoss,proto3" json:"earlier_loss,omitempty"` // from when an earlier restore may have lost calls that nobody had time to repeat; 0 = none
-	KnownLevel    *KnownLevel            `protobuf:"bytes,16,opt,name=known_level,json=knownLevel,proto3" json:"known_level,omitempty"`    // of the backup, at the time of the restore
+	BackupAt      int64                  `protobuf:"varint,2,opt,name=backup_at,json=backupAt,proto3" json:"backup_at,omitempty"`               // the backup has all that was acknowledged before this time
+	Sequence      uint64                 `protobuf:"varint,3,opt,name=sequence,proto3" json:"sequence,omitempty"`                               // above all numbers in the backup, and below all later ones
+	Complete      bool                   `protobuf:"varint,4,opt,name=complete,proto3" json:"complete,omitempty"`                               // nothing was acknowledged after the backup, and there is no earlier loss
+	Held          bool                   `protobuf:"varint,5,opt,name=held,proto3" json:"held,omitempty"`                                       // the restore has paused all jobs
+	Missed        uint64                 `protobuf:"varint,6,opt,name=missed,proto3" json:"missed,omitempty"`                                   // due times and triggers that it has recorded as missed
+	Lost          uint64                 `protobuf:"varint,7,opt,name=lost,proto3" json:"lost,omitempty"`                                       // executions that it has ended as lost
+	EarlierLoss   int64                  `protobuf:"varint,8,opt,name=earlier_loss,json=earlierLoss,proto3" json:"earlier_loss,omitempty"`      // from when an earlier restore may have lost calls that nobody had time to repeat; 0 = none
+	RanSinceLoss  int64                  `protobuf:"varint,9,opt,name=ran_since_loss,json=ranSinceLoss,proto3" json:"ran_since_loss,omitempty"` // how long schedulers have run since the newest restore that has lost calls itself
+	KnownLevel    *KnownLevel            `protobuf:"bytes,16,opt,name=known_level,json=knownLevel,proto3" json:"known_level,omitempty"`         // of the backup, at the time of the restore
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5458,6 +5459,13 @@ func (x *Restored) GetLost() uint64 {
 func (x *Restored) GetEarlierLoss() int64 {
 	if x != nil {
 		return x.EarlierLoss
+	}
+	return 0
+}
+
+func (x *Restored) GetRanSinceLoss() int64 {
+	if x != nil {
+		return x.RanSinceLoss
 	}
 	return 0
 }
@@ -6111,7 +6119,7 @@ const file_store_record_proto_rawDesc = "" +
 	"restoredAt\"S\n" +
 	"\tCarriedOn\x12\x0e\n" +
 	"\x02at\x18\x01 \x01(\x03R\x02at\x126\n" +
-	"\brestores\x18\x02 \x03(\v2\x1a.chronos.store.v1.RestoredR\brestores\"\x91\x02\n" +
+	"\brestores\x18\x02 \x03(\v2\x1a.chronos.store.v1.RestoredR\brestores\"\xb7\x02\n" +
 	"\bRestored\x12\x0e\n" +
 	"\x02at\x18\x01 \x01(\x03R\x02at\x12\x1b\n" +
 	"\tbackup_at\x18\x02 \x01(\x03R\bbackupAt\x12\x1a\n" +
@@ -6120,7 +6128,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\x04held\x18\x05 \x01(\bR\x04held\x12\x16\n" +
 	"\x06missed\x18\x06 \x01(\x04R\x06missed\x12\x12\n" +
 	"\x04lost\x18\a \x01(\x04R\x04lost\x12!\n" +
-	"\fearlier_loss\x18\b \x01(\x03R\vearlierLoss\x12=\n" +
+	"\fearlier_loss\x18\b \x01(\x03R\vearlierLoss\x12$\n" +
+	"\x0eran_since_loss\x18\t \x01(\x03R\franSinceLoss\x12=\n" +
 	"\vknown_level\x18\x10 \x01(\v2\x1c.chronos.store.v1.KnownLevelR\n" +
 	"knownLevel\"\b\n" +
 	"\x06Opaque\"\xe4\x01\n" +

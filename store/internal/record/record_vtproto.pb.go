@@ -4339,6 +4339,11 @@ func (m *Restored) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0x82
 	}
+	if m.RanSinceLoss != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.RanSinceLoss))
+		i--
+		dAtA[i] = 0x48
+	}
 	if m.EarlierLoss != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.EarlierLoss))
 		i--
@@ -6297,6 +6302,9 @@ func (m *Restored) SizeVT() (n int) {
 	}
 	if m.EarlierLoss != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.EarlierLoss))
+	}
+	if m.RanSinceLoss != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.RanSinceLoss))
 	}
 	if m.KnownLevel != nil {
 		l = m.KnownLevel.SizeVT()
@@ -17781,6 +17789,25 @@ func (m *Restored) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.EarlierLoss |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 9:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field RanSinceLoss", wireType)
+			}
+			m.RanSinceLoss = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.RanSinceLoss |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
