@@ -61,8 +61,8 @@ type RestoreOptions struct {
 	// before Resume or ResumeAll. Set it for a copy of production, or to look at a restore before it goes on.
 	//
 	// The pause has no end, also for a job that was paused until a time. Its note names the restore; a job
-	// that was paused in the backup keeps its own. Edits and restarts do not end the pause. A job that the
-	// backup does not have is not paused when your program creates it.
+	// that was paused in the backup keeps its own, with the former end. Edits and restarts do not end the pause.
+	// A job that the backup does not have is not paused when your program creates it.
 	//
 	// As in any pause, triggers wait, and due times are skipped. With CarryOn, that includes the due times
 	// since the backup. Backfill runs them.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/spf13/cobra"
 )
@@ -58,7 +59,7 @@ func (c *command) resumeAll(ctx context.Context, note string) error {
 		return err
 	}
 	defer a.close()
-	n, err := a.resumePaused(ctx, note)
+	n, err := a.resumePaused(ctx, note, func(n int) { c.warn("%d so far", n) })
 	switch {
 	case err != nil && n > 0:
 		return fmt.Errorf("%w; %s resumed, and the same command continues with the rest", err, jobsAre(n))
@@ -71,8 +72,10 @@ func (c *command) resumeAll(ctx context.Context, note string) error {
 }
 
 // resumePaused resumes each job whose pause has a text in its note, until one fails, and returns how many. Its requests
-// run side by side, so that the scheduler commits them together.
-func (a *api) resumePaused(ctx context.Context, note string) (int, error) {
+// run side by side, so that the scheduler commits them together. From time to time it reports its count.
+func (a *api) resumePaused(ctx context.Context, note string, report func(int)) (int, error) {
+	const reportEvery = 10 * time.Second
+	reported := time.Now()
 	listing, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	var resumed atomic.Int64
@@ -86,6 +89,10 @@ func (a *api) resumePaused(ctx context.Context, note string) (int, error) {
 		slots <- struct{}{}
 		if listing.Err() != nil {
 			return listing.Err()
+		}
+		if time.Since(reported) >= reportEvery {
+			reported = time.Now()
+			report(int(resumed.Load()))
 		}
 		requests.Go(func() {
 			defer func() { <-slots }()

@@ -53,14 +53,14 @@ func TestHoldIsShownAndEnded(t *testing.T) {
 func TestResumeAllContinuesAfterAFailure(t *testing.T) {
 	const customers = pageMax + 300 // so that the rest has two pages
 	afterHold(t, customers, func(r *rig.Node, w *terminal) {
-		server := w.transport
+		server, isBroken := w.transport, true
 		w.transport = roundTripper(func(req *http.Request) (*http.Response, error) {
 			switch {
 			case strings.HasSuffix(req.URL.Path, "digest/0003:resume"):
 				if err := r.Delete(r.Ctx, "digest/0003"); err != nil {
 					return nil, err
 				}
-			case strings.HasSuffix(req.URL.Path, "digest/0200:resume"):
+			case isBroken && strings.HasSuffix(req.URL.Path, "digest/0200:resume"):
 				return nil, rig.ErrBoom
 			}
 			time.Sleep(time.Second)
@@ -77,8 +77,11 @@ func TestResumeAllContinuesAfterAFailure(t *testing.T) {
 		if took := time.Since(began); took != 5*time.Second {
 			r.T.Errorf("a listing and four rounds of requests take %v", took)
 		}
-		w.transport = server
-		w.says(exitDone, "resume --all", fmt.Sprintf("%d jobs are resumed.", customers-first))
+		isBroken = false
+		out = w.want(exitDone, "resume", "--all") // takes between 10 and 20 s
+		if !strings.Contains(out, fmt.Sprintf("%d jobs are resumed.", customers-first)) || strings.Count(out, "so far") != 1 {
+			r.T.Errorf("the second time, it says: %s", out)
+		}
 	})
 }
 

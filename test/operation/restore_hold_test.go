@@ -81,7 +81,7 @@ func TestHoldStartsNothing(t *testing.T) {
 				if calls := r.Calls(); len(calls) > 0 || rc.Starts() != "" || r.Status().Overdue > 0 {
 					t.Fatalf("calls: %v; webhooks: %s; overdue: %v", calls, rc.Starts(), r.Status().OverdueJobs)
 				}
-				held := wantAllHeld(r, map[string]string{"paused": "by test", "until": "for a migration", "broken": "ended as failed"})
+				held := wantAllHeld(r, map[string]string{"paused": "by test", "until": "for a migration (until 2000-01-01T00:", "broken": "ended as failed"})
 				if counts, err := r.CountJobs(r.Ctx); err != nil || counts.Paused != held {
 					t.Errorf("%d jobs are held, and the counts are %+v: %v", held, counts, err)
 				}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
@@ -273,6 +274,8 @@ func (s *restorePreparer) holdJob(job *jobState) error {
 			return err
 		}
 		job.state.PauseActor, job.state.PauseNote = s.e.cmd.Actor, heldNote
+	} else if until := job.state.PauseUntil; until != 0 {
+		job.state.PauseNote += " (until " + time.Unix(0, until).UTC().Format(time.RFC3339) + ", but a restore has taken the end away)"
 	}
 	job.state.PauseHoldsAll = true
 	job.stopSuccessTimer()
