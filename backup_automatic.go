@@ -39,7 +39,7 @@ type Backups struct {
 	// CloseTimeout is how long the last backup may take, with its check. Give the process that long after its drain.
 	// Default: what a stop of ten seconds leaves, which is 7 s without a drain, and 1.4 s after one of 7 s.
 	//
-	// If the last backup fails, and Restore or Cluster.Ephemeral is set, Close returns an error.
+	// If the last backup fails, no other node goes on, and Restore or Cluster.Ephemeral is set, Close returns an error.
 	CloseTimeout time.Duration
 	// Restore makes New load the newest backup if the scheduler or cluster has never had a job. That
 	// happens once, on one node, and New returns on no node before it is complete. To have queued work
@@ -174,7 +174,8 @@ func (s *Scheduler) isDisplaced() bool {
 func (s *Scheduler) backupsConfig() backups.Config {
 	b := s.options.Backups
 	return backups.Config{
-		Store: b.Store, Interval: b.Interval, Keep: b.Keep, KeepDays: b.KeepDays, Logger: s.log, Vital: s.livesOnBackups(), Lock: s.storeLock,
+		Store: b.Store, Interval: b.Interval, Keep: b.Keep, KeepDays: b.KeepDays, Logger: s.log,
+		Vital: s.livesOnBackups(), Single: s.isSingleReplica(), Lock: s.storeLock,
 		State: s.node.Store(), Leads: s.node.IsLeader, CatchUp: s.syncInCluster, Claim: s.claimBackup, WholeLog: s.wholeLogState,
 		Write: s.writeBackup, Busy: s.dispatcher.Rush,
 	}

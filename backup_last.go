@@ -17,21 +17,25 @@ type lastBackup struct {
 	begun atomic.Bool
 	ends  time.Time // the deadline of the last backup; zero if none was tried
 	err   error     // why the store may lack something; closeMu guards it
+	// isSpare says that other nodes go on with the state, so that no start depends on the last backup.
+	isSpare bool
 }
 
 // closeReserve is the time that a last backup leaves to the rest of Close, unless that is more than half.
 const closeReserve = 3 * time.Second
 
-// stopBackups ends the automatic backups. It tries to write a last one, unless other nodes go on. The successor
-// of a single replica does not count: it has the only copy, and a new release is most likely to crash at first.
+// stopBackups ends the automatic backups. It tries to write a last one, unless other nodes go on. A single replica
+// tries even then: its successor has the only copy, and a new release is most likely to crash at first.
 func (s *Scheduler) stopBackups() {
-	switch {
-	case s.backups == nil:
-	case s.othersGoOn() && !s.isSingleReplica():
-		s.backups.Stop()
-	default:
-		s.writeLastBackup()
+	if s.backups == nil {
+		return
 	}
+	s.lastBackup.isSpare = s.othersGoOn()
+	if s.lastBackup.isSpare && !s.isSingleReplica() {
+		s.backups.Stop()
+		return
+	}
+	s.writeLastBackup()
 }
 
 // othersGoOn reports whether a majority of the voters runs jobs without this node.
@@ -43,6 +47,7 @@ func (s *Scheduler) othersGoOn() bool {
 // an error in the log.
 func (s *Scheduler) closeAsLastNode() {
 	if s.backups != nil { // the nodes that went on may have gone, too
+		s.lastBackup.isSpare = false
 		s.writeLastBackup()
 	}
 	if s.backups != nil && s.backups.HasAll() {
@@ -86,9 +91,11 @@ func (s *Scheduler) releaseStore() {
 		return
 	}
 	limit, end := min(s.stopTimer.CloseTimeout()/2, closeReserve), backups.Left
-	if last := &s.lastBackup; last.err != nil {
+	switch last := &s.lastBackup; {
+	case last.isSpare:
+	case last.err != nil:
 		end = backups.Unsaved
-	} else if !last.ends.IsZero() {
+	case !last.ends.IsZero():
 		limit, end = max(limit, time.Until(last.ends)), backups.Saved
 	}
 	s.background.Go(func() { s.storeLock.Release(limit, end) })
@@ -103,7 +110,7 @@ func (s *Scheduler) livesOnBackups() bool {
 // lastBackupError is the error of Close if the last backup has failed, and the next start depends on it.
 func (s *Scheduler) lastBackupError() error {
 	err := s.lastBackup.err
-	if err == nil || !s.livesOnBackups() {
+	if err == nil || s.lastBackup.isSpare || !s.livesOnBackups() {
 		return nil
 	}
 	if errors.Is(err, backups.ErrOtherWriter) {

@@ -25,6 +25,8 @@ type Config struct {
 	Logger   *slog.Logger
 	// Vital says that the next start may have nothing but the backups, so that the last one is worth all its time.
 	Vital bool
+	// Single says that the state has one copy, except during a handover. Hurry then also works on a node that does not lead.
+	Single bool
 
 	Lock  *Lock
 	State *store.Store
@@ -66,9 +68,10 @@ type Keeper struct {
 	hurry chan struct{} // asks for a backup before it is due
 
 	uploading  atomic.Pointer[upload] // nil if there is none
-	uploadTook atomic.Int64           // the duration of the last one
+	uploadTook atomic.Int64           // the duration of the last one; 0 before the first
 
 	// One goroutine at a time uses these.
+	wasDown     bool            // the process has started with state, and a successor may have taken the lock before that
 	ownedSince  time.Time       // since when each look has found the store to be this state's; zero if the last has not
 	lastRound   time.Time       // when it ended, by the wall clock, which also runs while the machine sleeps
 	writesFrom  time.Time       // when this process wrote its first backup, or its first after another writer's
@@ -93,6 +96,7 @@ func Start(cfg Config) *Keeper {
 	ctx, stop := context.WithCancel(context.Background())
 	k := &Keeper{
 		Config: cfg, stop: stop, wake: make(chan struct{}, 1), hurry: make(chan struct{}, 1), written: map[string]bool{}, savedAt: time.Now(),
+		wasDown: !cfg.Lock.wasFree,
 	}
 	k.done.Go(func() { k.run(ctx) })
 	return k
@@ -170,7 +174,7 @@ func (k *Keeper) round(ctx context.Context, hurried bool) (wait time.Duration, e
 	defer func() { k.lastRound = time.Now().Round(0) }()
 	wait = k.lookEvery()
 	v, err := k.lookAndJudge(ctx)
-	if err != nil || !k.Leads() {
+	if writes := k.Leads() || hurried && k.Single; err != nil || !writes {
 		return wait, err
 	}
 	if needed, err := k.needsBackup(ctx, v); err != nil || !needed {
@@ -253,13 +257,13 @@ func (k *Keeper) look(ctx context.Context, list lister) (v view, err error) {
 	if len(v.claimed) == 0 || v.ownsNewest() {
 		if lockBroke {
 			err = k.checkNoSuccessor(ctx, brokenFrom)
-		} else if k.ownedSince.IsZero() && v.ownsNewest() && k.logged == nil { // without a leader, it may not know its own cluster
-			// This is a start, or the store has failed. Nothing tells how long the lock was silent.
+		} else if k.wasDown && v.ownsNewest() {
 			err = k.checkNoSuccessor(ctx, slices.MaxFunc([]time.Time{v.claimed[0].Time, k.restoredAt}, time.Time.Compare))
 		}
 		if err != nil {
 			return v, err
 		}
+		k.wasDown = false
 		k.copied.Forget()
 		if k.ownedSince.IsZero() {
 			k.ownedSince = began.Truncate(time.Second).Add(k.nameOffset())

@@ -49,6 +49,7 @@ type Lock struct {
 
 	stop, interrupt context.CancelFunc // nil before Hold
 	done            sync.WaitGroup
+	wasFree         bool // a Wait has taken it; set before Hold
 
 	// One goroutine at a time uses these.
 	own        []lockFile      // the files of this node that may be in the store, oldest first

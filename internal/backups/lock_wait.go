@@ -179,6 +179,7 @@ func (w *Wait) take(ctx context.Context, all lockFiles) {
 			w.lock.remove(ctx, all[h])
 		}
 	}
+	w.lock.wasFree = true
 	w.lock.Hold()
 }
 

@@ -39,6 +39,7 @@ type instance struct {
 	backup.Store  // its way to the backups
 	storeIsDown   atomic.Bool
 	failedBackups atomic.Int32
+	upload        atomic.Int64 // how long a backup takes
 	mayRefuse     atomic.Bool
 	probes        chronos.Probes
 	endLoad       func()
@@ -52,6 +53,13 @@ func (in *instance) Put(ctx context.Context, name string, r io.Reader) error {
 			in.failedBackups.Add(1)
 		}
 		return errStoreIsDown
+	}
+	if took := time.Duration(in.upload.Load()); took > 0 && strings.HasSuffix(name, ".backup") {
+		select {
+		case <-time.After(took):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
 	}
 	return in.Store.Put(ctx, name, r)
 }
@@ -284,6 +292,62 @@ func TestSingleReplicaLosesNothingOfACleanStopIfItsSuccessorCrashes(t *testing.T
 		p.deploy("next")
 		p.wantOrders("next")
 	})
+}
+
+// The drain has the time for a backup, and Close has not. That is no error, because the successor has everything.
+func TestSingleReplicaHandsOverWithSlowBackups(t *testing.T) {
+	for name, successorCrashes := range map[string]bool{"the successor crashes": true, "it stops": false} {
+		t.Run(name, func(t *testing.T) {
+			onPlatform(t, 1, func(t *testing.T, p *platform) {
+				p.deploy("new")
+				p.instances["new"].endLoad()
+				p.instances["old"].endLoad()
+				p.instances["old"].upload.Store(int64(3 * time.Second))
+				p.keepBusy()
+				if err := p.EndRun("old"); err != nil {
+					t.Fatal(err)
+				}
+				p.instances["old"].upload.Store(int64(time.Minute))
+				p.Stop("old")
+				wantLogged(t, p.Fleet, "old", "cannot complete a last backup")
+				if successorCrashes {
+					p.kill("new")
+				} else {
+					p.stop("new")
+				}
+				p.deploy("next")
+				p.wantOrders("next")
+				if r := p.Nodes["next"].Status().Restored; r.Complete == successorCrashes {
+					t.Errorf("%+v", r)
+				}
+			})
+		})
+	}
+}
+
+// A node with a volume, or one of several replicas, leaves the backups to those that go on.
+func TestOthersWriteNoBackupWhenTheyHandOver(t *testing.T) {
+	for name, adjust := range map[string]func(*chronos.Cluster){
+		"not ephemeral": func(c *chronos.Cluster) { c.Ephemeral = false },
+		"two replicas":  func(c *chronos.Cluster) { c.Replicas = 2 },
+	} {
+		t.Run(name, func(t *testing.T) {
+			rig.InFleet(t, 1, func(t *testing.T, f *rig.Fleet) {
+				store := backup.Dir(t.TempDir())
+				f.Adjust = func(o *chronos.Options) {
+					o.Cluster.Ephemeral, o.Backups = true, &chronos.Backups{Store: store}
+					adjust(o.Cluster)
+				}
+				f.Start("a", "b", "c")
+				time.Sleep(3 * time.Second)
+				f.MustPut(eachSecond)
+				f.Stop("c")
+				if names, err := store.List(t.Context()); err != nil || strings.Contains(strings.Join(names, " "), ".backup") {
+					t.Errorf("%v: %v", names, err)
+				}
+			})
+		})
+	}
 }
 
 func TestSingleReplicaIsKilledWhileItDrains(t *testing.T) {

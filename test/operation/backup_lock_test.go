@@ -265,6 +265,26 @@ func TestRestartIgnoresTheLockOfAPredecessor(t *testing.T) {
 	})
 }
 
+// A scheduler that has waited for the lock knows that the others are dead, whatever times their files have.
+func TestPredecessorWithAFastClock(t *testing.T) {
+	atSite(t, func(s *site) {
+		old := s.start()
+		s.backedUp(old)
+		old.crash()
+		name := s.locks()[0]
+		words := strings.Split(name, "-")
+		words[5] = time.Now().Add(2 * time.Minute).UTC().Format("20060102T150405Z")
+		delete(s.shelf.files, name)
+		s.shelf.files[strings.Join(words, "-")] = nil
+		began := time.Now()
+		live := s.start()
+		wantAfter(t, "it has started", began, live.at, 25*time.Second, 27*time.Second)
+		if st := live.Status(); !st.Ready {
+			t.Errorf("%+v", st.Backup)
+		}
+	})
+}
+
 // Somebody has moved the last backup away, or it has not reached this replica of the bucket.
 func TestBackupBeforeTheLastIsNotComplete(t *testing.T) {
 	atSite(t, func(s *site) {
