@@ -193,6 +193,8 @@ func TestRecoverRefusesAnotherPlan(t *testing.T) {
 	inCluster(t, "a b c d e", func(cfg *Config) { cfg.StartTimeout = time.Minute }, func(t *testing.T, c *trio) {
 		c.lose("b", "c", "d", "e")
 		alone := c.plan("a")
+		_, err := c.nodes["a"].Recover(t.Context(), "yes", "ann")
+		wantRefusal(t, err, `"a" survives;`)
 		opened := c.startLater("b")
 		for _, epoch := range []string{alone.Epoch, "yes"} {
 			_, err := c.nodes["a"].Recover(t.Context(), epoch, "ann")

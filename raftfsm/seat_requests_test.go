@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -114,6 +115,68 @@ func TestOlderFollowerEndsNoRejoin(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		if err := a.askAllForSeat(a.seatRequest(joinWithoutVote), a.askForSeat); !errors.Is(err, ErrNoLeader) || errors.Is(err, errOlderRelease) {
 			t.Error(err)
+		}
+	})
+}
+
+func TestLeaderDatesASeatAndWritesItOnce(t *testing.T) {
+	inCluster(t, "a b c", inMemory, func(t *testing.T, c *trio) {
+		leader := c.nodes[c.leader()]
+		committed, request := leader.raft.CommitIndex(), seatRequest{Role: joinWithoutVote, Zone: "z", Since: mesh.Joining}
+		for range 3 {
+			if err := leader.admit("d", request); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if seat, _ := leader.seatOf("d"); seat.Since != committed || leader.raft.LastIndex() != committed+1 {
+			t.Errorf("after entry %d, the seat is %+v, and the log ends at %d", committed, seat, leader.raft.LastIndex())
+		}
+	})
+}
+
+// The only node that runs on is not fit for a vote. The others need a leader for their results.
+func TestClosingLeaderHandsOverToADrainingVoter(t *testing.T) {
+	inCluster(t, "a b c", func(c *Config) { inMemory(c); c.Cluster.Ephemeral, c.Cluster.Voters = true, 3 }, func(t *testing.T, c *trio) {
+		c.names = append(c.names, "d")
+		c.addrs["d"] = "addr-d"
+		c.start("d")
+		for _, name := range []string{"a", "b", "c"} {
+			c.nodes[name].BeginStop(0)
+		}
+		leader := c.nodes[c.leader()]
+		var calls sync.WaitGroup
+		defer calls.Wait()
+		calls.Go(func() { // in place of their agents
+			for range 50 {
+				for _, name := range c.names {
+					leader.renewals.noteCall(name)
+				}
+				time.Sleep(100 * time.Millisecond)
+			}
+		})
+		time.Sleep(time.Second)
+		if mayBeLast := leader.Depart(3 * time.Second); mayBeLast || leader.IsLeader() {
+			t.Errorf("it may have the last copy: %t; it leads: %t", mayBeLast, leader.IsLeader())
+		}
+	})
+}
+
+// A member with a disk still gets entries after its departure, so its Close waits for what it has proposed.
+func TestDepartedMemberLearnsItsLastOutcome(t *testing.T) {
+	inCluster(t, "a b c", inMemory, func(t *testing.T, c *trio) {
+		leader := c.leader()
+		name := c.other(leader)
+		n := c.nodes[name]
+		n.Depart(time.Second)
+		c.wires.Delay(c.addrs[leader], c.addrs[name], 50*time.Millisecond)
+		outcome := make(chan error, 1)
+		go func() {
+			_, err := n.Propose(t.Context(), []*Command{barrier()})
+			outcome <- err
+		}()
+		time.Sleep(10 * time.Millisecond)
+		if c.stop(name); <-outcome != nil {
+			t.Error("the outcome is unknown")
 		}
 	})
 }

@@ -215,3 +215,17 @@ func TestOnlyVoterSharesItsVoteWithTwoSparesAtOnce(t *testing.T) {
 		}
 	}
 }
+
+// An ephemeral node that drains gets no vote, unless all drain: they still need a majority for their results.
+func TestLostVoterIsReplacedWhileAllDrain(t *testing.T) {
+	for othersDrain, wantVote := range map[bool]bool{true: true, false: false} {
+		members := []standing{soundMember(0), soundMember(1), {node: "2", managed: true}, soundMember(3)}
+		for i := range members {
+			members[i].voter, members[i].ephemeral, members[i].stopping = i < 3, true, othersDrain || i == 3
+		}
+		end := settle(t, members, 3, func(_, _ []standing, _ seatChange) {})
+		if spare := end[len(end)-1]; spare.voter != wantVote {
+			t.Errorf("the others drain: %t; %+v", othersDrain, end)
+		}
+	}
+}

@@ -317,7 +317,7 @@ func TestSingleReplicaHandsOverWithSlowBackups(t *testing.T) {
 				}
 				p.deploy("next")
 				p.wantOrders("next")
-				if r := p.Nodes["next"].Status().Restored; r.Complete == successorCrashes {
+				if r := p.Nodes["next"].Status().Restored; r == nil || r.Complete == successorCrashes {
 					t.Errorf("%+v", r)
 				}
 			})
