@@ -2,7 +2,7 @@ module github.com/chronos-go/chronos/chronoshttp
 
 go 1.25.0
 
-require github.com/chronos-go/chronos v0.0.0-20261227042142-79c73b1522c2
+require github.com/chronos-go/chronos v0.0.0-20261227064341-3803dffd7a9c
 
 require (
 	code.dny.dev/ssrf v0.3.0 // indirect
