@@ -19,6 +19,7 @@ type lastBackup struct {
 	err   error     // why the store may lack something; closeMu guards it
 	// isSpare says that other nodes go on with the state, so that no start depends on the last backup.
 	isSpare bool
+	isFinal bool // one that is no spare has been tried
 }
 
 // closeReserve is the time that a last backup leaves to the rest of Close, unless that is more than half.
@@ -58,11 +59,14 @@ func (s *Scheduler) closeAsLastNode() {
 		"node", s.options.Node, "path", s.options.Dir)
 }
 
-// writeLastBackup writes a backup within the time of the stop, if something has changed. Only the first call does.
+// writeLastBackup writes a backup within the time of the stop, if something has changed. Another one
+// follows only a spare one, because the successor may have sent more before it has gone.
 func (s *Scheduler) writeLastBackup() {
-	if s.lastBackup.begun.Swap(true) {
+	if s.lastBackup.isFinal {
 		return
 	}
+	s.lastBackup.isFinal = !s.lastBackup.isSpare
+	s.lastBackup.begun.Store(true)
 	ctx, cancel := s.lastBackupContext()
 	defer cancel()
 	s.lastBackup.ends, _ = ctx.Deadline()

@@ -255,10 +255,10 @@ func (k *Keeper) look(ctx context.Context, list lister) (v view, err error) {
 	k.restoredAt = time.Unix(0, v.claims.GetRestoredAt())
 	brokenFrom, lockBroke := k.Lock.brokenSince(k.Status().Newest.Time)
 	if len(v.claimed) == 0 || v.ownsNewest() {
-		if lockBroke {
-			err = k.checkNoSuccessor(ctx, brokenFrom)
-		} else if k.wasDown && v.ownsNewest() {
+		if k.wasDown && v.ownsNewest() {
 			err = k.checkNoSuccessor(ctx, slices.MaxFunc([]time.Time{v.claimed[0].Time, k.restoredAt}, time.Time.Compare))
+		} else if lockBroke {
+			err = k.checkNoSuccessor(ctx, brokenFrom)
 		}
 		if err != nil {
 			return v, err

@@ -10,7 +10,8 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// lastClaimLimit is how long the last backup of a cluster node waits for a claim. Its leader may be gone.
+// lastClaimLimit is how long the last backup of a cluster node waits for a claim, unless that is more than half of its
+// time. Its leader may be gone.
 const lastClaimLimit = time.Second
 
 // lastPause is the time between two tries of a last backup. It gives the second another name.
@@ -192,7 +193,11 @@ func (k *Keeper) claimLast(ctx context.Context, v *view, alone bool) (unclaimed 
 	if alone {
 		return false, k.claim(ctx, v)
 	}
-	ctx, cancel := context.WithTimeout(ctx, lastClaimLimit)
+	limit := lastClaimLimit
+	if deadline, ok := ctx.Deadline(); ok {
+		limit = min(limit, time.Until(deadline)/2)
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	if err = k.claim(ctx, v); err == nil {
 		return false, nil

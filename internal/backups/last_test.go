@@ -108,6 +108,22 @@ func TestLastBackupWithoutAClaim(t *testing.T) {
 	})
 }
 
+func TestWaitForAClaimLeavesTimeForTheLastBackup(t *testing.T) {
+	atSite(t, func(s *site) {
+		s.Stop()
+		s.change()
+		s.Claim = func(ctx context.Context, _, _ uint64) error {
+			<-ctx.Done()
+			return ctx.Err()
+		}
+		ctx, cancel := context.WithTimeout(s.t.Context(), 600*time.Millisecond)
+		defer cancel()
+		if err := s.WriteLast(ctx, false); err != nil || ctx.Err() != nil {
+			t.Errorf("WriteLast: %v; its time: %v", err, ctx.Err())
+		}
+	})
+}
+
 // The log of a restored cluster is shorter than that of its backup.
 func TestLastBackupAfterARestore(t *testing.T) {
 	atSite(t, func(s *site) {

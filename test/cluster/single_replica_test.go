@@ -325,6 +325,30 @@ func TestSingleReplicaHandsOverWithSlowBackups(t *testing.T) {
 	}
 }
 
+// The successor acknowledges orders while the old instance writes its last backup, and is then killed.
+func TestSingleReplicaLosesItsSuccessorDuringItsLastBackup(t *testing.T) {
+	onPlatform(t, 1, func(t *testing.T, p *platform) {
+		p.deploy("new")
+		if err := p.EndRun("old"); err != nil {
+			t.Fatal(err)
+		}
+		p.instances["old"].endLoad()
+		time.Sleep(time.Second)
+		p.instances["old"].upload.Store(int64(time.Second))
+		var killing sync.WaitGroup
+		killing.Go(func() {
+			time.Sleep(500 * time.Millisecond)
+			p.instances["new"].endLoad()
+			time.Sleep(100 * time.Millisecond)
+			p.kill("new")
+		})
+		p.Stop("old")
+		killing.Wait()
+		p.deploy("next")
+		p.wantOrders("next")
+	})
+}
+
 // A node with a volume, or one of several replicas, leaves the backups to those that go on.
 func TestOthersWriteNoBackupWhenTheyHandOver(t *testing.T) {
 	for name, adjust := range map[string]func(*chronos.Cluster){

@@ -219,7 +219,10 @@ func TestWriterThatIsBackBeforeItsSuccessorHasWritten(t *testing.T) {
 
 // The old container restarts with its directory, after its successor has taken the lock.
 func TestWriterThatRestartsBeforeItsSuccessorHasWritten(t *testing.T) {
-	for name, faults := range map[string]shelfFaults{"during the restore": {download: time.Minute}, "during the first upload": {upload: time.Minute}} {
+	for name, faults := range map[string]shelfFaults{
+		"during the restore": {download: 3 * time.Minute / 2}, "during the first upload": {upload: 3 * time.Minute / 2},
+		"without deletes, so that the lock is not renewed": {download: 3 * time.Minute / 2, keepsAll: true},
+	} {
 		t.Run(name, func(t *testing.T) {
 			atSite(t, func(s *site) {
 				dir := s.t.TempDir()
@@ -229,10 +232,14 @@ func TestWriterThatRestartsBeforeItsSuccessorHasWritten(t *testing.T) {
 				old.crash()
 				s.shelf.fail(faults)
 				coming := s.deploy()
-				time.Sleep(40 * time.Second)
-				s.shelf.fail(shelfFaults{})
-				if old = s.start(onDisk); old.Status().Ready {
-					t.Error("the old one is ready")
+				time.Sleep(50 * time.Second)
+				s.shelf.fail(shelfFaults{keepsAll: faults.keepsAll})
+				old = s.start(onDisk)
+				for range 2 {
+					if old.Status().Ready {
+						t.Error("the old one is ready")
+					}
+					time.Sleep(31 * time.Second)
 				}
 				_, err := old.Put(s.t.Context(), chronos.Job{ID: "lost", Handler: "h"})
 				s.must(err)
@@ -260,6 +267,23 @@ func TestRestartIgnoresTheLockOfAPredecessor(t *testing.T) {
 		s.shelf.fail(shelfFaults{keepsAll: true, upload: time.Minute})
 		s.start(onDisk).crash()
 		if st := s.start(onDisk).Status(); !st.Ready {
+			t.Errorf("%+v", st.Backup)
+		}
+	})
+}
+
+// Only a start looks for a successor. A second scheduler that comes later is the one that stops writing.
+func TestRestartedWriterKeepsTheStore(t *testing.T) {
+	atSite(t, func(s *site) {
+		dir := s.t.TempDir()
+		onDisk := func(o *chronos.Options) { o.InMemory, o.Dir = false, dir }
+		live := s.start(onDisk)
+		s.backedUp(live)
+		s.must(live.Close())
+		live = s.start(onDisk)
+		s.shelf.files["chronos-lock-1-1-0000000001-"+time.Now().Add(time.Minute).UTC().Format("20060102T150405Z")+"-1-0-0-held.lock"] = nil
+		s.backedUp(live)
+		if st := live.Status(); !st.Ready || st.Backup.Err != nil {
 			t.Errorf("%+v", st.Backup)
 		}
 	})
