@@ -3,8 +3,12 @@ package main
 import (
 	"bytes"
 	"fmt"
+	"net"
 	"net/http"
+	"net/http/httptest"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -83,6 +87,40 @@ func TestResumeAllContinuesAfterAFailure(t *testing.T) {
 			r.T.Errorf("the second time, it says: %s", out)
 		}
 	})
+}
+
+// Each of a million requests would otherwise open a connection of its own.
+func TestTransportKeepsAConnectionForEachRequest(t *testing.T) {
+	var connections atomic.Int32
+	var arrived sync.WaitGroup
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+		arrived.Done()
+		arrived.Wait()
+	}))
+	server.Config.ConnState = func(_ net.Conn, state http.ConnState) {
+		if state == http.StateNew {
+			connections.Add(1)
+		}
+	}
+	server.Start()
+	defer server.Close()
+	a := &api{client: &http.Client{Transport: newTransport()}, base: server.URL}
+	defer a.client.CloseIdleConnections()
+	for range 3 {
+		var requests sync.WaitGroup
+		arrived.Add(requestsMax)
+		for range requestsMax {
+			requests.Go(func() {
+				if err := a.get(t.Context(), "/", nil); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		requests.Wait()
+	}
+	if n := connections.Load(); n > 2*requestsMax {
+		t.Errorf("%d connections for three rounds of %d requests", n, requestsMax)
+	}
 }
 
 func TestResumeRefusesWrongUse(t *testing.T) {

@@ -610,6 +610,19 @@ func TestSingleReplicaDiscoversLate(t *testing.T) {
 	}
 }
 
+// Any other cluster may be meant to replace the one that it discovers, and waits for its lock.
+func TestSecondClusterWaitsForOneThatItDiscoversLate(t *testing.T) {
+	onPlatform(t, 1, func(t *testing.T, p *platform) {
+		p.instances["old"].endLoad()
+		began, o := time.Now(), p.Options("new")
+		o.Cluster.Ephemeral, o.LockTimeout = false, 20*time.Second
+		p.hiddenUntil.Store(began.Add(6 * time.Second).UnixNano())
+		if _, err := rig.New(t, o); !errors.Is(err, chronos.ErrLocked) || time.Since(began) < o.LockTimeout {
+			t.Errorf("New after %v: %v", time.Since(began), err)
+		}
+	})
+}
+
 // A cluster that has never had a job does not keep its node from joining the one that has.
 func TestUnusedSingleReplicaGivesWay(t *testing.T) {
 	rig.InFleet(t, 1, func(t *testing.T, f *rig.Fleet) {
