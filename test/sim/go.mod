@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/anishathalye/porcupine v1.3.1
-	github.com/chronos-go/chronos v0.0.0-20261227064341-3803dffd7a9c
+	github.com/chronos-go/chronos v0.0.0-20261227070602-5ca4868df49a
 )
 
 require (
