@@ -162,6 +162,7 @@ func (s *Scheduler) settle(ctx context.Context, b *preparedBackup, options Resto
 	b.settled, err = raftfsm.PrepareRestore(ctx, b.scratch, raftfsm.Preparation{
 		Now: now.UnixNano(), DueSinceBackup: s.missedSinceBackup(b.scratch, now),
 		CarryOn: options.CarryOn, IsMember: s.isMember, Hold: options.Hold,
+		TimeText: func(at int64) string { return timeFrom(at).Format(time.RFC3339) },
 	})
 	if err != nil {
 		return translate(fmt.Errorf("restore: nothing was changed: %w", err))

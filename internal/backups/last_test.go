@@ -222,8 +222,9 @@ func TestSaveOrphan(t *testing.T) {
 }
 
 func TestWaitForUpload(t *testing.T) {
+	seconds := func(n int) time.Duration { return time.Duration(n) * time.Second }
 	for name, c := range map[string]struct {
-		elapsed, usual, left, want time.Duration
+		elapsed, usual, left, want int // seconds
 		hasAll                     bool
 	}{
 		"a new one is complete in time":        {elapsed: 7, usual: 11, left: 12, want: 0},
@@ -235,7 +236,7 @@ func TestWaitForUpload(t *testing.T) {
 		"it is the first, and has all":         {elapsed: 1, left: 12, want: 12, hasAll: true},
 		"it is slow, and no new one fits":      {elapsed: 40, usual: 13, left: 12, want: 12},
 	} {
-		if got := waitForUpload(c.elapsed*time.Second, c.usual*time.Second, c.left*time.Second, c.hasAll); got != c.want*time.Second {
+		if got := waitForUpload(seconds(c.elapsed), seconds(c.usual), seconds(c.left), c.hasAll); got != seconds(c.want) {
 			t.Errorf("%s: %v", name, got)
 		}
 	}

@@ -19,7 +19,7 @@ func TestRestoreHolds(t *testing.T) {
 			missed := func(_ string, _ *store.Job, st *store.Schedule) (*command.Span, int64, error) {
 				return &command.Span{From: st.NextDue, To: now, Count: 1, Status: store.Status_STATUS_MISSED, Reason: store.Reason_REASON_RESTORE}, now + second, nil
 			}
-			p := Preparation{Now: now, DueSinceBackup: missed, CarryOn: seed%4 > 0, IsMember: func(node string) bool { return node == "a" }, Hold: true}
+			p := Preparation{Now: now, DueSinceBackup: missed, CarryOn: seed%4 > 0, IsMember: func(node string) bool { return node == "a" }, Hold: true, TimeText: func(at int64) string { return fmt.Sprint(at) }}
 			if _, err := PrepareRestore(t.Context(), backup, p); err != nil {
 				t.Fatal(err)
 			}

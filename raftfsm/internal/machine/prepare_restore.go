@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
@@ -41,11 +40,12 @@ type Preparation struct {
 	CarryOn        bool                   // as the function CarryOn does
 	IsMember       func(node string) bool // of the scheduler that carries on
 	Hold           bool                   // pauses every job, and holds all its executions
+	TimeText       func(int64) string     // writes a time into a note; required with Hold
 }
 
 // PrepareRestore is Settle with options. It turns what only a damaged backup causes into store.ErrCorrupt.
 func PrepareRestore(ctx context.Context, st *store.Store, p Preparation) (summary Settled, err error) {
-	s := &restorePreparer{st: st, now: p.Now, dueSinceBackup: p.DueSinceBackup, carriesOn: p.CarryOn, isMember: p.IsMember, holds: p.Hold}
+	s := &restorePreparer{st: st, now: p.Now, dueSinceBackup: p.DueSinceBackup, carriesOn: p.CarryOn, isMember: p.IsMember, holds: p.Hold, timeText: p.TimeText}
 	// The sequence counts fencing tokens. Only damage makes it this high, and new tokens could overflow.
 	if sequence := s.st.Applied().GetSequence(); sequence > sequenceMax {
 		return summary, fmt.Errorf("%w: its newest token is %d", store.ErrCorrupt, sequence)
@@ -159,6 +159,7 @@ type restorePreparer struct {
 	carriesOn bool                   // see CarryOn
 	isMember  func(node string) bool // of the scheduler that carries on
 	holds     bool                   // see holdJob
+	timeText  func(int64) string
 
 	tx *store.Tx
 	e  *entry
@@ -275,7 +276,7 @@ func (s *restorePreparer) holdJob(job *jobState) error {
 		}
 		job.state.PauseActor, job.state.PauseNote = s.e.cmd.Actor, heldNote
 	} else if until := job.state.PauseUntil; until != 0 {
-		job.state.PauseNote += " (until " + time.Unix(0, until).UTC().Format(time.RFC3339) + ", but a restore has taken the end away)"
+		job.state.PauseNote += " (until " + s.timeText(until) + ", but a restore has taken the end away)"
 	}
 	job.state.PauseHoldsAll = true
 	job.stopSuccessTimer()
