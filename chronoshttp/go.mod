@@ -2,7 +2,7 @@ module github.com/chronos-go/chronos/chronoshttp
 
 go 1.25.0
 
-require github.com/chronos-go/chronos v0.0.0-20261227070602-5ca4868df49a
+require github.com/chronos-go/chronos v0.0.0-20261227071914-432ad988bf04
 
 require (
 	code.dny.dev/ssrf v0.3.0 // indirect
