@@ -4,9 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"os"
-	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -198,27 +195,6 @@ func TestFileGetsIntoAStore(t *testing.T) {
 		if r := live.Status().Restored; r.Complete || !r.RepeatFrom.Equal(written) {
 			t.Errorf("the file is of %v: %+v", written, r)
 		}
-	})
-}
-
-// A scheduler that has stopped itself may have a wrong state, and writes no last backup.
-func TestCloseOfAStoppedSchedulerReportsWhatIsUnsaved(t *testing.T) {
-	if runtime.GOOS == "windows" {
-		t.Skip("Windows moves no open directory")
-	}
-	atSite(t, func(s *site) {
-		dir := filepath.Join(s.t.TempDir(), "chronos")
-		live := s.start(func(o *chronos.Options) { o.InMemory, o.Dir = false, dir })
-		s.backedUp(live)
-		s.book(live)
-		s.must(os.Rename(dir, dir+".moved"))
-		time.Sleep(3 * time.Second)
-		if err := live.Close(); !errors.Is(err, chronos.ErrStopped) || !strings.Contains(err.Error(), "the last backup has failed") {
-			s.t.Errorf("Close: %v", err)
-		}
-		live = s.start()
-		s.wantBooked(live, 1)
-		s.wantComplete(live, false)
 	})
 }
 

@@ -83,3 +83,21 @@ func TestDisplacedDirectory(t *testing.T) {
 		})
 	}
 }
+
+// A scheduler that has stopped itself may have a wrong state, and writes no last backup.
+func TestCloseOfAStoppedSchedulerReportsWhatIsUnsaved(t *testing.T) {
+	atSite(t, func(s *site) {
+		dir := filepath.Join(s.t.TempDir(), "chronos")
+		live := s.start(func(o *chronos.Options) { o.InMemory, o.Dir = false, dir })
+		s.backedUp(live)
+		s.book(live)
+		s.must(os.Rename(dir, dir+".moved"))
+		time.Sleep(3 * time.Second)
+		if err := live.Close(); !errors.Is(err, chronos.ErrStopped) || !strings.Contains(err.Error(), "the last backup has failed") {
+			s.t.Errorf("Close: %v", err)
+		}
+		live = s.start()
+		s.wantBooked(live, 1)
+		s.wantComplete(live, false)
+	})
+}
