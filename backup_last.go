@@ -17,9 +17,9 @@ type lastBackup struct {
 	begun atomic.Bool
 	ends  time.Time // the deadline of the last backup; zero if none was tried
 	err   error     // why the store may lack something; closeMu guards it
-	// isSpare says that other nodes go on with the state, so that no start depends on the last backup.
-	isSpare bool
-	isFinal bool // one that is no spare has been tried
+	// isOptional says that other nodes go on with the state, so that no start depends on the last backup.
+	isOptional bool
+	isFinal    bool // a backup that was not optional has been tried, and no other follows
 }
 
 // closeReserve is the time that a last backup leaves to the rest of Close, unless that is more than half.
@@ -31,8 +31,8 @@ func (s *Scheduler) stopBackups() {
 	if s.backups == nil {
 		return
 	}
-	s.lastBackup.isSpare = s.othersGoOn()
-	if s.lastBackup.isSpare && !s.isSingleReplica() {
+	s.lastBackup.isOptional = s.othersGoOn()
+	if s.lastBackup.isOptional && !s.isSingleReplica() {
 		s.backups.Stop()
 		return
 	}
@@ -48,7 +48,7 @@ func (s *Scheduler) othersGoOn() bool {
 // an error in the log.
 func (s *Scheduler) closeAsLastNode() {
 	if s.backups != nil { // the nodes that went on may have gone, too
-		s.lastBackup.isSpare = false
+		s.lastBackup.isOptional = false
 		s.writeLastBackup()
 	}
 	if s.backups != nil && s.backups.HasAll() {
@@ -59,13 +59,13 @@ func (s *Scheduler) closeAsLastNode() {
 		"node", s.options.Node, "path", s.options.Dir)
 }
 
-// writeLastBackup writes a backup within the time of the stop, if something has changed. Another one
-// follows only a spare one, because the successor may have sent more before it has gone.
+// writeLastBackup writes a backup within the time of the stop, if something has changed. After an optional one,
+// it can be called again: the successor may have accepted more writes, and then died.
 func (s *Scheduler) writeLastBackup() {
 	if s.lastBackup.isFinal {
 		return
 	}
-	s.lastBackup.isFinal = !s.lastBackup.isSpare
+	s.lastBackup.isFinal = !s.lastBackup.isOptional
 	s.lastBackup.begun.Store(true)
 	ctx, cancel := s.lastBackupContext()
 	defer cancel()
@@ -96,7 +96,7 @@ func (s *Scheduler) releaseStore() {
 	}
 	limit, end := min(s.stopTimer.CloseTimeout()/2, closeReserve), backups.Left
 	switch last := &s.lastBackup; {
-	case last.isSpare:
+	case last.isOptional:
 	case last.err != nil:
 		end = backups.Unsaved
 	case !last.ends.IsZero():
@@ -114,7 +114,7 @@ func (s *Scheduler) livesOnBackups() bool {
 // lastBackupError is the error of Close if the last backup has failed, and the next start depends on it.
 func (s *Scheduler) lastBackupError() error {
 	err := s.lastBackup.err
-	if err == nil || s.lastBackup.isSpare || !s.livesOnBackups() {
+	if err == nil || s.lastBackup.isOptional || !s.livesOnBackups() {
 		return nil
 	}
 	if errors.Is(err, backups.ErrOtherWriter) {

@@ -255,7 +255,7 @@ func (k *Keeper) look(ctx context.Context, list lister) (v view, err error) {
 	k.restoredAt = time.Unix(0, v.claims.GetRestoredAt())
 	brokenFrom, lockBroke := k.Lock.brokenSince(k.Status().Newest.Time)
 	if len(v.claimed) == 0 || v.ownsNewest() {
-		if k.wasDown && v.ownsNewest() {
+		if k.wasDown && v.ownsNewest() { // a lock from before its newest backup or its restore is that of a predecessor
 			err = k.checkNoSuccessor(ctx, slices.MaxFunc([]time.Time{v.claimed[0].Time, k.restoredAt}, time.Time.Compare))
 		} else if lockBroke {
 			err = k.checkNoSuccessor(ctx, brokenFrom)

@@ -34,7 +34,7 @@ func (k *Keeper) StopForLast(ctx context.Context) {
 	case <-u.done:
 	case <-time.After(wait):
 	}
-	if wait > 0 && u.sent.Load() > sent { // it is slow, and a new one would be, too
+	if wait > 0 && u.sent.Load() > sent { // the store still reads it, so a new one would be just as slow
 		select {
 		case <-u.done:
 		case <-ctx.Done():

@@ -49,7 +49,7 @@ type Lock struct {
 
 	stop, interrupt context.CancelFunc // nil before Hold
 	done            sync.WaitGroup
-	wasFree         bool // a Wait has taken it; set before Hold
+	wasFree         bool // this process has waited until no other scheduler held the lock; set before Hold
 
 	// One goroutine at a time uses these.
 	own        []lockFile      // the files of this node that may be in the store, oldest first
@@ -158,7 +158,7 @@ func (l *Lock) putClosed(ctx context.Context, limit time.Duration) error {
 }
 
 // request makes one call of the store. It gives up soon, so that a connection that hangs does not cost the lock, but
-// has more patience each time, so that a slow store works. A success shows how much it needs.
+// has more patience each time, so that a slow store works. After a success, twice the slowest request is enough.
 func (l *Lock) request(ctx context.Context, do func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, l.patience)
 	defer cancel()

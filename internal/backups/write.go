@@ -103,7 +103,7 @@ func (k *Keeper) upload(ctx context.Context, f File, content *store.Snapshot, he
 	}
 	err := put(ctx, k.Store, f.Name, func(w io.Writer) error { return k.Write(ctx, content, head, pacedWriter{w, countAndPace}) })
 	if err == nil {
-		k.uploadTook.Store(max(int64(time.Since(u.began)), 1))
+		k.uploadTook.Store(max(int64(time.Since(u.began)), 1)) // 0 would mean that there was none
 	}
 	return err
 }
