@@ -66,7 +66,7 @@ type restoredJSON struct {
 	Backup     time.Time `json:"backup" doc:"time of the backup; it has all that was acknowledged before"`
 	At         time.Time `json:"at" doc:"time of the restore"`
 	Complete   bool      `json:"complete" doc:"it was the last backup of a clean stop, so no acknowledged call is lost"`
-	RepeatFrom time.Time `json:"repeat_from,omitzero" doc:"unless it is complete, calls from this time on may be lost; before the backup if an earlier restore has just lost some"`
+	RepeatFrom time.Time `json:"repeat_from,omitzero" doc:"calls from this time on may be lost; absent if the restore is complete. It is earlier than backup if the restore before has lost calls, and there was no time to repeat them"`
 	Missed     uint64    `json:"missed,omitempty" doc:"due times and triggers that the restore has recorded as missed"`
 	Lost       uint64    `json:"lost,omitempty" doc:"unfinished executions that it has ended as lost"`
 }
