@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"testing/synctest"
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
@@ -33,6 +34,7 @@ func wantSecondCallWritesNothing(t *testing.T, s *chronos.Scheduler, jobs []chro
 		if n, err := c.call(); n != len(jobs) || err != nil {
 			t.Fatalf("%s has changed %d jobs: %v", c.name, n, err)
 		}
+		synctest.Wait() // until nodes that start have announced themselves, and the status has the last entry
 		before := s.Status().AppliedIndex
 		if n, err := c.call(); n != 0 || err != nil || s.Status().AppliedIndex != before {
 			t.Errorf("%s has changed %d jobs again, in %d entries: %v", c.name, n, s.Status().AppliedIndex-before, err)
