@@ -100,6 +100,12 @@ type (
 	FreeSlot = command.FreeSlot
 	// RewindQueued moves a queued execution back in time, after a clock that ran ahead was set back.
 	RewindQueued = command.RewindQueued
+	// RetryNow ends the wait of an execution for the time of its next attempt.
+	RetryNow = command.RetryNow
+	// PauseGroup keeps all executions of a group from their next attempt.
+	PauseGroup = command.PauseGroup
+	// ResumeGroup ends the pause of a group.
+	ResumeGroup = command.ResumeGroup
 	// Result is the answer to one command.
 	Result = command.Result
 	// Mark is the checksum of a node's state after it has applied an entry.
@@ -152,6 +158,9 @@ type (
 	Command_CancelBackfill = command.Command_CancelBackfill
 	Command_FreeSlot       = command.Command_FreeSlot
 	Command_RewindQueued   = command.Command_RewindQueued
+	Command_RetryNow       = command.Command_RetryNow
+	Command_PauseGroup     = command.Command_PauseGroup
+	Command_ResumeGroup    = command.Command_ResumeGroup
 )
 
 // Code says whether a command was carried out, and if not, why.

@@ -163,6 +163,8 @@ func newLoadable(key []byte) Message {
 		return &Logs{}
 	case prefix == prefixPayloads && isJobItem:
 		return &Payload{}
+	case prefix == prefixGroupPauses && isJobItem:
+		return &GroupPause{}
 	case prefix == prefixPlaces && len(rest) > 0:
 		return &Places{} // the slots of a concurrency key
 	case isJobItem && (prefix == prefixTriggers || prefix == prefixWaitingTriggers || prefix == prefixEndedTriggers):
@@ -270,7 +272,7 @@ func (t *Tx) Load(key, payload []byte) error {
 }
 
 // historyPrefixes are the kinds of records that newLoadable knows, in the order in which Unload removes them.
-var historyPrefixes = []string{prefixDue, prefixPlaces, prefixFollowers, prefixParents, prefixCheckpoints, prefixLogs, prefixMembers, prefixWaitingTriggers, prefixEndedTriggers, prefixBackfills, prefixChangeIndex, prefixChanges, prefixPayloads, prefixExecutions, prefixTriggers, prefixFormerKeys, prefixSchedule, prefixVersions, prefixJobs}
+var historyPrefixes = []string{prefixDue, prefixPlaces, prefixFollowers, prefixParents, prefixCheckpoints, prefixLogs, prefixMembers, prefixGroupPauses, prefixWaitingTriggers, prefixEndedTriggers, prefixBackfills, prefixChangeIndex, prefixChanges, prefixPayloads, prefixExecutions, prefixTriggers, prefixFormerKeys, prefixSchedule, prefixVersions, prefixJobs}
 
 // Unload removes what an aborted restore has loaded: all jobs and their history. One call removes up to
 // most records and returns their number, so repeat it until that is 0.

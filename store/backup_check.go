@@ -72,6 +72,7 @@ type backupCheck struct {
 	waitingTriggers, waitingEntries int // executions, and their index entries
 	endedTriggers, endedEntries     int
 	groupedTriggers, members        int
+	pausedGroups, groupPauses       uint64 // as the jobs count them, and their records
 
 	// These save reading the same job or execution for consecutive records.
 	lastJobID      string
@@ -86,6 +87,9 @@ func (c *backupCheck) count(key []byte, m Message) {
 		c.jobs++
 	case prefixSchedule:
 		c.schedules++
+		c.pausedGroups += m.(*Schedule).PausedGroups
+	case prefixGroupPauses:
+		c.groupPauses++
 	case prefixWaitingTriggers:
 		c.waitingEntries++
 	case prefixEndedTriggers:
@@ -116,6 +120,9 @@ func (c *backupCheck) checkCounts() error {
 	}
 	if c.groupedTriggers != c.members {
 		return damage.Errorf("%d waiting triggers have a group, and groups list %d", c.groupedTriggers, c.members)
+	}
+	if c.pausedGroups != c.groupPauses {
+		return damage.Errorf("the jobs count %d paused groups, and there are %d", c.pausedGroups, c.groupPauses)
 	}
 	waiting, ended := c.waitingTriggers-c.waitingEntries, c.endedTriggers-c.endedEntries
 	if waiting != 0 || ended != 0 {
@@ -221,18 +228,21 @@ func (c *backupCheck) checkWaitingTrigger(key []byte) error {
 	})
 }
 
-// checkMember checks an entry of members/: the execution must be a trigger of that group, and wait for its time.
+// checkMember checks an entry of members/: the execution must be a trigger of that group, and wait for its time
+// or be unsuccessful.
 func (c *backupCheck) checkMember(key []byte, exec string) error {
 	m, err := parseMemberKey(key)
 	if err != nil {
 		return damage.Errorf("record %q: %w", key, err)
 	}
 	m.Exec = exec
-	if c.withWork && m.List != TimedList {
+	if c.withWork && m.List != TimedList && m.List != UnsuccessfulList {
 		return c.r.checkUnfinished(key, m.Group.Job, exec)
 	}
 	x, err := c.r.Execution(m.Group.Job, exec)
-	if err == nil && (x.GetWait() != Wait_WAIT_TRIGGER || TimedMember(m.Group.Job, exec, x) != m || m.Position > c.r.view.Applied.GetSequence()) {
+	isTimed := x.GetWait() == Wait_WAIT_TRIGGER && TimedMember(m.Group.Job, exec, x) == m
+	isUnsuccessful := x.GetStatus() > Status_STATUS_PENDING && UnsuccessfulMember(m.Group.Job, exec, x) == m
+	if err == nil && (!isTimed && !isUnsuccessful || m.Position > c.r.view.Applied.GetSequence()) {
 		return damage.Errorf("record %q: no execution %s has it", key, JoinID(m.Group.Job, exec))
 	}
 	return err

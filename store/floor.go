@@ -19,6 +19,7 @@ var rangeSuffix = map[string]int{
 	prefixWaiting:         0, // a queue
 	prefixActive:          0, // a job
 	prefixWaitingTriggers: 0,
+	prefixGroupPauses:     0,
 	prefixEndedTriggers:   1, // a job and an EndedTriggerKind
 	prefixMembers:         1, // a job and a GroupList
 }

@@ -7,12 +7,13 @@ import (
 
 // The records of groups of triggers: members/ lists the unfinished executions of each group, groups/
 // counts those whose time has come, and groupsweeps/ has work on groups that one log entry could not finish.
-// A group without unfinished executions has no record. From feature level 5 on.
+// A group without unfinished executions has no record there. From feature level 5 on; grouppauses/ and the
+// UnsuccessfulList from level 6 on.
 
 // GroupID names a group. Name and Node contain no zero byte.
 type GroupID struct {
 	Job  string
-	Name string
+	Name string // "" is the plain group, of the triggers that name none
 	Node string // a job that runs on every node has the group once for each; "" = any
 }
 
@@ -25,6 +26,8 @@ const (
 	LineList   GroupList = 'l' // executions that wait for earlier ones of the group
 	ActiveList GroupList = 'a' // executions that have left the line
 	RetryList  GroupList = 'r' // active ones whose next attempt waits for the group's turn
+
+	UnsuccessfulList GroupList = 'u' // ended executions that can be redriven, until a trigger supersedes them
 )
 
 // Member is an entry of a group's list. Lists are in the order of positions.
@@ -40,10 +43,11 @@ type SweepKind byte
 
 // The kinds of sweeps.
 const (
-	SweepReplace   SweepKind = 'r' // ends the members of a group that have not started
+	SweepReplace   SweepKind = 'r' // ends or supersedes the members of a group
 	SweepCancel    SweepKind = 'c' // skips those in its line, and cancels the active ones
 	SweepTerminate SweepKind = 't' // skips those in its line, and terminates the active ones
 	SweepEarly     SweepKind = 'e' // has those in its line wait for their time again, if that has not come
+	SweepLostNode  SweepKind = 'n' // ends those in its line, because their node was removed while it was paused
 	SweepAdvance   SweepKind = 'a' // looks at the lines of all groups of a job; the group has no name
 )
 
@@ -107,6 +111,11 @@ func TimedMember(job, exec string, x *Execution) Member {
 	return Member{Group: GroupID{Job: job, Name: x.Group}, List: TimedList, Position: x.GroupPosition, Exec: exec}
 }
 
+// UnsuccessfulMember returns the entry of an execution in the UnsuccessfulList of its group.
+func UnsuccessfulMember(job, exec string, x *Execution) Member {
+	return Member{Group: GroupID{Job: job, Name: x.Group, Node: x.Target}, List: UnsuccessfulList, Position: x.UnsuccessfulPosition, Exec: exec}
+}
+
 // Group reads the record of a group.
 func (r records) Group(g GroupID) (*Group, error) {
 	return read[Group](r.src, appendGroupRecordKey(r.keyBuffer, g))
@@ -159,7 +168,7 @@ func (r records) MembersOfJob(from Member, fn func(Member) bool) error {
 
 func (r records) members(prefix []byte, from Member, fn func(Member) bool) error {
 	var start []byte // nil lets the store begin at the floor
-	if from.Group.Name != "" {
+	if from.Group.Name != "" || from.Position != 0 {
 		start = appendMemberKey(nil, from)
 	}
 	return r.src.Scan(prefix, start, func(key []byte, decode func(Message) error) (bool, error) {
@@ -199,5 +208,41 @@ func (r records) GroupSweeps(fn func(GroupSweepID)) error {
 			fn(GroupSweepID{Group: g, Kind: SweepKind(rest[0])})
 		}
 		return true, err
+	})
+}
+
+// appendGroupPauseKey appends grouppauses/{job}\x00{name}.
+func appendGroupPauseKey(key []byte, job, name string) []byte {
+	return append(appendJobPrefix(key, prefixGroupPauses, job), name...)
+}
+
+// GroupPause reads the pause of a group, nil if it is not paused.
+func (r records) GroupPause(job, name string) (*GroupPause, error) {
+	return read[GroupPause](r.src, appendGroupPauseKey(r.keyBuffer, job, name))
+}
+
+// PutGroupPause writes the pause of a group.
+func (t *Tx) PutGroupPause(job, name string, p *GroupPause) error {
+	return t.Put(appendGroupPauseKey(t.keyBuffer, job, name), p)
+}
+
+// DeleteGroupPause removes the pause of a group.
+func (t *Tx) DeleteGroupPause(job, name string) error {
+	return t.Delete(appendGroupPauseKey(t.keyBuffer, job, name))
+}
+
+// GroupPauses calls fn with the paused groups of a job, in the order of their names, from the name from on.
+func (r records) GroupPauses(job, from string, fn func(name string, p *GroupPause) bool) error {
+	prefix := jobPrefix(prefixGroupPauses, job)
+	var start []byte // nil lets the store begin at the floor
+	if from != "" {
+		start = appendGroupPauseKey(nil, job, from)
+	}
+	return r.src.Scan(prefix, start, func(key []byte, decode func(Message) error) (bool, error) {
+		p := &GroupPause{}
+		if err := decode(p); err != nil {
+			return false, err
+		}
+		return fn(string(key[len(prefix):]), p), nil
 	})
 }

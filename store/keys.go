@@ -28,7 +28,8 @@ const (
 	prefixWaiting         = "waiting/"     // queues of executions
 	prefixSweeps          = "sweeps/"      // changes that have yet to reach all active executions of a job
 	prefixGroups          = "groups/"      // counts of groups of triggers
-	prefixMembers         = "members/"     // index of unfinished executions, by group
+	prefixMembers         = "members/"     // index of unfinished and unsuccessful executions, by group
+	prefixGroupPauses     = "grouppauses/" // pauses of groups
 	prefixGroupSweeps     = "groupsweeps/" // work on groups that later log entries continue
 	prefixNodes           = "nodes/"       // sessions of nodes
 	prefixResults         = "results/"     // answers to commands, for repeated ones

@@ -95,6 +95,10 @@ type (
 	Group = record.Group
 	// GroupSweep is a record of groupsweeps/: work on groups that later log entries continue.
 	GroupSweep = record.GroupSweep
+	// GroupPause is the record grouppauses/{job}/{name}, which exists while a group is paused.
+	GroupPause = record.GroupPause
+	// Trace is the W3C trace context of a trigger's call.
+	Trace = record.Trace
 	// Session is the record nodes/{id}: what a node last reported about itself.
 	Session = record.Session
 	// Applied is the record meta/applied: the position in the log that the state has reached. Every

@@ -112,3 +112,6 @@ func (r records) scanTriggers(prefix, from []byte, fn func(TriggerEntry) (bool, 
 
 // HasStarted reports whether an execution has had an attempt since it was created or last redriven.
 func HasStarted(x *Execution) bool { return x.Attempts > x.AttemptsBeforeRedrive }
+
+// AwaitsRetry reports whether an execution has started, and waits for the time of a further attempt.
+func AwaitsRetry(x *Execution) bool { return x.GetWait() == Wait_WAIT_INSTANT && HasStarted(x) }

@@ -180,6 +180,9 @@ type Command struct {
 	//	*Command_CancelBackfill
 	//	*Command_FreeSlot
 	//	*Command_RewindQueued
+	//	*Command_RetryNow
+	//	*Command_PauseGroup
+	//	*Command_ResumeGroup
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -574,6 +577,33 @@ func (x *Command) GetRewindQueued() *RewindQueued {
 	return nil
 }
 
+func (x *Command) GetRetryNow() *RetryNow {
+	if x != nil {
+		if x, ok := x.Body.(*Command_RetryNow); ok {
+			return x.RetryNow
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetPauseGroup() *PauseGroup {
+	if x != nil {
+		if x, ok := x.Body.(*Command_PauseGroup); ok {
+			return x.PauseGroup
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetResumeGroup() *ResumeGroup {
+	if x != nil {
+		if x, ok := x.Body.(*Command_ResumeGroup); ok {
+			return x.ResumeGroup
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -722,6 +752,18 @@ type Command_RewindQueued struct {
 	RewindQueued *RewindQueued `protobuf:"bytes,111,opt,name=rewind_queued,json=rewindQueued,proto3,oneof"`
 }
 
+type Command_RetryNow struct {
+	RetryNow *RetryNow `protobuf:"bytes,140,opt,name=retry_now,json=retryNow,proto3,oneof"`
+}
+
+type Command_PauseGroup struct {
+	PauseGroup *PauseGroup `protobuf:"bytes,141,opt,name=pause_group,json=pauseGroup,proto3,oneof"`
+}
+
+type Command_ResumeGroup struct {
+	ResumeGroup *ResumeGroup `protobuf:"bytes,142,opt,name=resume_group,json=resumeGroup,proto3,oneof"`
+}
+
 func (*Command_Put) isCommand_Body() {}
 
 func (*Command_Delete) isCommand_Body() {}
@@ -793,6 +835,12 @@ func (*Command_CancelBackfill) isCommand_Body() {}
 func (*Command_FreeSlot) isCommand_Body() {}
 
 func (*Command_RewindQueued) isCommand_Body() {}
+
+func (*Command_RetryNow) isCommand_Body() {}
+
+func (*Command_PauseGroup) isCommand_Body() {}
+
+func (*Command_ResumeGroup) isCommand_Body() {}
 
 // Span accounts for due times that do not run.
 type Span struct {
@@ -1434,9 +1482,10 @@ type Trigger struct {
 	Overlap    store.Overlap          `protobuf:"varint,7,opt,name=overlap,proto3,enum=chronos.store.v1.Overlap" json:"overlap,omitempty"`
 	At         int64                  `protobuf:"varint,8,opt,name=at,proto3" json:"at,omitempty"` // when it starts; 0 = now. From feature level 4 on
 	// From feature level 5 on.
-	Group         string `protobuf:"bytes,20,opt,name=group,proto3" json:"group,omitempty"`
-	Replace       bool   `protobuf:"varint,21,opt,name=replace,proto3" json:"replace,omitempty"`                   // it replaces the executions of its group that have not started
-	MaxDelay      int64  `protobuf:"varint,22,opt,name=max_delay,json=maxDelay,proto3" json:"max_delay,omitempty"` // after the first of these was created, by when it starts; 0 = no limit
+	Group         string       `protobuf:"bytes,20,opt,name=group,proto3" json:"group,omitempty"`
+	Replace       bool         `protobuf:"varint,21,opt,name=replace,proto3" json:"replace,omitempty"`                   // it replaces the executions of its group that have not started
+	MaxDelay      int64        `protobuf:"varint,22,opt,name=max_delay,json=maxDelay,proto3" json:"max_delay,omitempty"` // after the first of these was created, by when it starts; 0 = no limit
+	Trace         *store.Trace `protobuf:"bytes,23,opt,name=trace,proto3" json:"trace,omitempty"`                        // of the call; from feature level 6 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1548,6 +1597,180 @@ func (x *Trigger) GetMaxDelay() int64 {
 	return 0
 }
 
+func (x *Trigger) GetTrace() *store.Trace {
+	if x != nil {
+		return x.Trace
+	}
+	return nil
+}
+
+// PauseGroup keeps all executions of a group from their next attempt. From feature level 6 on.
+type PauseGroup struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Group         string                 `protobuf:"bytes,2,opt,name=group,proto3" json:"group,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PauseGroup) Reset() {
+	*x = PauseGroup{}
+	mi := &file_raftfsm_command_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PauseGroup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PauseGroup) ProtoMessage() {}
+
+func (x *PauseGroup) ProtoReflect() protoreflect.Message {
+	mi := &file_raftfsm_command_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PauseGroup.ProtoReflect.Descriptor instead.
+func (*PauseGroup) Descriptor() ([]byte, []int) {
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *PauseGroup) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *PauseGroup) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+// ResumeGroup ends the pause of a group. From feature level 6 on.
+type ResumeGroup struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Group         string                 `protobuf:"bytes,2,opt,name=group,proto3" json:"group,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResumeGroup) Reset() {
+	*x = ResumeGroup{}
+	mi := &file_raftfsm_command_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResumeGroup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResumeGroup) ProtoMessage() {}
+
+func (x *ResumeGroup) ProtoReflect() protoreflect.Message {
+	mi := &file_raftfsm_command_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResumeGroup.ProtoReflect.Descriptor instead.
+func (*ResumeGroup) Descriptor() ([]byte, []int) {
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *ResumeGroup) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *ResumeGroup) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+// RetryNow ends the wait of an execution for the time of its next attempt. From feature level 6 on.
+type RetryNow struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Execution     string                 `protobuf:"bytes,2,opt,name=execution,proto3" json:"execution,omitempty"`
+	Attempts      int32                  `protobuf:"varint,3,opt,name=attempts,proto3" json:"attempts,omitempty"` // that the caller saw: one that has failed again since keeps its delay
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RetryNow) Reset() {
+	*x = RetryNow{}
+	mi := &file_raftfsm_command_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RetryNow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RetryNow) ProtoMessage() {}
+
+func (x *RetryNow) ProtoReflect() protoreflect.Message {
+	mi := &file_raftfsm_command_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RetryNow.ProtoReflect.Descriptor instead.
+func (*RetryNow) Descriptor() ([]byte, []int) {
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *RetryNow) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *RetryNow) GetExecution() string {
+	if x != nil {
+		return x.Execution
+	}
+	return ""
+}
+
+func (x *RetryNow) GetAttempts() int32 {
+	if x != nil {
+		return x.Attempts
+	}
+	return 0
+}
+
 // StartTriggers starts triggers of a job whose time has come, in bounded steps.
 type StartTriggers struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1559,7 +1782,7 @@ type StartTriggers struct {
 
 func (x *StartTriggers) Reset() {
 	*x = StartTriggers{}
-	mi := &file_raftfsm_command_proto_msgTypes[10]
+	mi := &file_raftfsm_command_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1571,7 +1794,7 @@ func (x *StartTriggers) String() string {
 func (*StartTriggers) ProtoMessage() {}
 
 func (x *StartTriggers) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[10]
+	mi := &file_raftfsm_command_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1584,7 +1807,7 @@ func (x *StartTriggers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartTriggers.ProtoReflect.Descriptor instead.
 func (*StartTriggers) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{10}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *StartTriggers) GetJob() string {
@@ -1613,7 +1836,7 @@ type MoveTrigger struct {
 
 func (x *MoveTrigger) Reset() {
 	*x = MoveTrigger{}
-	mi := &file_raftfsm_command_proto_msgTypes[11]
+	mi := &file_raftfsm_command_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1625,7 +1848,7 @@ func (x *MoveTrigger) String() string {
 func (*MoveTrigger) ProtoMessage() {}
 
 func (x *MoveTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[11]
+	mi := &file_raftfsm_command_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1638,7 +1861,7 @@ func (x *MoveTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveTrigger.ProtoReflect.Descriptor instead.
 func (*MoveTrigger) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{11}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *MoveTrigger) GetJob() string {
@@ -1673,7 +1896,7 @@ type SkipRun struct {
 
 func (x *SkipRun) Reset() {
 	*x = SkipRun{}
-	mi := &file_raftfsm_command_proto_msgTypes[12]
+	mi := &file_raftfsm_command_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1685,7 +1908,7 @@ func (x *SkipRun) String() string {
 func (*SkipRun) ProtoMessage() {}
 
 func (x *SkipRun) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[12]
+	mi := &file_raftfsm_command_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1698,7 +1921,7 @@ func (x *SkipRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkipRun.ProtoReflect.Descriptor instead.
 func (*SkipRun) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{12}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *SkipRun) GetJob() string {
@@ -1727,7 +1950,7 @@ type CheckRate struct {
 
 func (x *CheckRate) Reset() {
 	*x = CheckRate{}
-	mi := &file_raftfsm_command_proto_msgTypes[13]
+	mi := &file_raftfsm_command_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1739,7 +1962,7 @@ func (x *CheckRate) String() string {
 func (*CheckRate) ProtoMessage() {}
 
 func (x *CheckRate) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[13]
+	mi := &file_raftfsm_command_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1752,7 +1975,7 @@ func (x *CheckRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRate.ProtoReflect.Descriptor instead.
 func (*CheckRate) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{13}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *CheckRate) GetKey() string {
@@ -1784,7 +2007,7 @@ type Backfill struct {
 
 func (x *Backfill) Reset() {
 	*x = Backfill{}
-	mi := &file_raftfsm_command_proto_msgTypes[14]
+	mi := &file_raftfsm_command_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1796,7 +2019,7 @@ func (x *Backfill) String() string {
 func (*Backfill) ProtoMessage() {}
 
 func (x *Backfill) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[14]
+	mi := &file_raftfsm_command_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1809,7 +2032,7 @@ func (x *Backfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backfill.ProtoReflect.Descriptor instead.
 func (*Backfill) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{14}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Backfill) GetJob() string {
@@ -1868,7 +2091,7 @@ type CancelBackfill struct {
 
 func (x *CancelBackfill) Reset() {
 	*x = CancelBackfill{}
-	mi := &file_raftfsm_command_proto_msgTypes[15]
+	mi := &file_raftfsm_command_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1880,7 +2103,7 @@ func (x *CancelBackfill) String() string {
 func (*CancelBackfill) ProtoMessage() {}
 
 func (x *CancelBackfill) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[15]
+	mi := &file_raftfsm_command_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1893,7 +2116,7 @@ func (x *CancelBackfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelBackfill.ProtoReflect.Descriptor instead.
 func (*CancelBackfill) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{15}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *CancelBackfill) GetJob() string {
@@ -1937,7 +2160,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_raftfsm_command_proto_msgTypes[16]
+	mi := &file_raftfsm_command_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1949,7 +2172,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[16]
+	mi := &file_raftfsm_command_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1962,7 +2185,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{16}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Cancel) GetJob() string {
@@ -2021,7 +2244,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_raftfsm_command_proto_msgTypes[17]
+	mi := &file_raftfsm_command_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2033,7 +2256,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[17]
+	mi := &file_raftfsm_command_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2046,7 +2269,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{17}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Finish) GetJob() string {
@@ -2201,7 +2424,7 @@ type HandBack struct {
 
 func (x *HandBack) Reset() {
 	*x = HandBack{}
-	mi := &file_raftfsm_command_proto_msgTypes[18]
+	mi := &file_raftfsm_command_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2213,7 +2436,7 @@ func (x *HandBack) String() string {
 func (*HandBack) ProtoMessage() {}
 
 func (x *HandBack) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[18]
+	mi := &file_raftfsm_command_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2226,7 +2449,7 @@ func (x *HandBack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandBack.ProtoReflect.Descriptor instead.
 func (*HandBack) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{18}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *HandBack) GetJob() string {
@@ -2315,7 +2538,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_raftfsm_command_proto_msgTypes[19]
+	mi := &file_raftfsm_command_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2327,7 +2550,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[19]
+	mi := &file_raftfsm_command_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2340,7 +2563,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{19}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Open) GetNode() string {
@@ -2406,7 +2629,7 @@ type Resolve struct {
 
 func (x *Resolve) Reset() {
 	*x = Resolve{}
-	mi := &file_raftfsm_command_proto_msgTypes[20]
+	mi := &file_raftfsm_command_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2418,7 +2641,7 @@ func (x *Resolve) String() string {
 func (*Resolve) ProtoMessage() {}
 
 func (x *Resolve) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[20]
+	mi := &file_raftfsm_command_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2431,7 +2654,7 @@ func (x *Resolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resolve.ProtoReflect.Descriptor instead.
 func (*Resolve) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{20}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Resolve) GetNode() string {
@@ -2483,7 +2706,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_raftfsm_command_proto_msgTypes[21]
+	mi := &file_raftfsm_command_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2495,7 +2718,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[21]
+	mi := &file_raftfsm_command_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2508,7 +2731,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{21}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Expire) GetNode() string {
@@ -2549,7 +2772,7 @@ type Raise struct {
 
 func (x *Raise) Reset() {
 	*x = Raise{}
-	mi := &file_raftfsm_command_proto_msgTypes[22]
+	mi := &file_raftfsm_command_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2561,7 +2784,7 @@ func (x *Raise) String() string {
 func (*Raise) ProtoMessage() {}
 
 func (x *Raise) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[22]
+	mi := &file_raftfsm_command_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2574,7 +2797,7 @@ func (x *Raise) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Raise.ProtoReflect.Descriptor instead.
 func (*Raise) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{22}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Raise) GetLevel() uint32 {
@@ -2599,7 +2822,7 @@ type Hold struct {
 
 func (x *Hold) Reset() {
 	*x = Hold{}
-	mi := &file_raftfsm_command_proto_msgTypes[23]
+	mi := &file_raftfsm_command_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2611,7 +2834,7 @@ func (x *Hold) String() string {
 func (*Hold) ProtoMessage() {}
 
 func (x *Hold) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[23]
+	mi := &file_raftfsm_command_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2624,7 +2847,7 @@ func (x *Hold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hold.ProtoReflect.Descriptor instead.
 func (*Hold) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{23}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Hold) GetNode() string {
@@ -2668,7 +2891,7 @@ type Acquire struct {
 
 func (x *Acquire) Reset() {
 	*x = Acquire{}
-	mi := &file_raftfsm_command_proto_msgTypes[24]
+	mi := &file_raftfsm_command_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2680,7 +2903,7 @@ func (x *Acquire) String() string {
 func (*Acquire) ProtoMessage() {}
 
 func (x *Acquire) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[24]
+	mi := &file_raftfsm_command_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2693,7 +2916,7 @@ func (x *Acquire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acquire.ProtoReflect.Descriptor instead.
 func (*Acquire) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{24}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Acquire) GetName() string {
@@ -2735,7 +2958,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_raftfsm_command_proto_msgTypes[25]
+	mi := &file_raftfsm_command_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2747,7 +2970,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[25]
+	mi := &file_raftfsm_command_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2760,7 +2983,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{25}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Release) GetName() string {
@@ -2790,7 +3013,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_raftfsm_command_proto_msgTypes[26]
+	mi := &file_raftfsm_command_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2802,7 +3025,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[26]
+	mi := &file_raftfsm_command_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2815,7 +3038,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{26}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Forget) GetNode() string {
@@ -2862,7 +3085,7 @@ type Load struct {
 
 func (x *Load) Reset() {
 	*x = Load{}
-	mi := &file_raftfsm_command_proto_msgTypes[27]
+	mi := &file_raftfsm_command_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2874,7 +3097,7 @@ func (x *Load) String() string {
 func (*Load) ProtoMessage() {}
 
 func (x *Load) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[27]
+	mi := &file_raftfsm_command_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2887,7 +3110,7 @@ func (x *Load) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Load.ProtoReflect.Descriptor instead.
 func (*Load) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{27}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Load) GetRestore() []byte {
@@ -2978,7 +3201,7 @@ type ClaimBackup struct {
 
 func (x *ClaimBackup) Reset() {
 	*x = ClaimBackup{}
-	mi := &file_raftfsm_command_proto_msgTypes[28]
+	mi := &file_raftfsm_command_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2990,7 +3213,7 @@ func (x *ClaimBackup) String() string {
 func (*ClaimBackup) ProtoMessage() {}
 
 func (x *ClaimBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[28]
+	mi := &file_raftfsm_command_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3003,7 +3226,7 @@ func (x *ClaimBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimBackup.ProtoReflect.Descriptor instead.
 func (*ClaimBackup) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{28}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ClaimBackup) GetNumber() uint64 {
@@ -3031,7 +3254,7 @@ type Loaded struct {
 
 func (x *Loaded) Reset() {
 	*x = Loaded{}
-	mi := &file_raftfsm_command_proto_msgTypes[29]
+	mi := &file_raftfsm_command_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3043,7 +3266,7 @@ func (x *Loaded) String() string {
 func (*Loaded) ProtoMessage() {}
 
 func (x *Loaded) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[29]
+	mi := &file_raftfsm_command_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3056,7 +3279,7 @@ func (x *Loaded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loaded.ProtoReflect.Descriptor instead.
 func (*Loaded) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{29}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Loaded) GetKey() []byte {
@@ -3085,7 +3308,7 @@ type IndexFailures struct {
 
 func (x *IndexFailures) Reset() {
 	*x = IndexFailures{}
-	mi := &file_raftfsm_command_proto_msgTypes[30]
+	mi := &file_raftfsm_command_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3097,7 +3320,7 @@ func (x *IndexFailures) String() string {
 func (*IndexFailures) ProtoMessage() {}
 
 func (x *IndexFailures) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[30]
+	mi := &file_raftfsm_command_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3110,7 +3333,7 @@ func (x *IndexFailures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IndexFailures.ProtoReflect.Descriptor instead.
 func (*IndexFailures) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{30}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *IndexFailures) GetLimit() uint32 {
@@ -3131,7 +3354,7 @@ type PruneEvents struct {
 
 func (x *PruneEvents) Reset() {
 	*x = PruneEvents{}
-	mi := &file_raftfsm_command_proto_msgTypes[31]
+	mi := &file_raftfsm_command_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3143,7 +3366,7 @@ func (x *PruneEvents) String() string {
 func (*PruneEvents) ProtoMessage() {}
 
 func (x *PruneEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[31]
+	mi := &file_raftfsm_command_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3156,7 +3379,7 @@ func (x *PruneEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PruneEvents.ProtoReflect.Descriptor instead.
 func (*PruneEvents) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{31}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *PruneEvents) GetThrough() uint64 {
@@ -3177,7 +3400,7 @@ type Unload struct {
 
 func (x *Unload) Reset() {
 	*x = Unload{}
-	mi := &file_raftfsm_command_proto_msgTypes[32]
+	mi := &file_raftfsm_command_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3189,7 +3412,7 @@ func (x *Unload) String() string {
 func (*Unload) ProtoMessage() {}
 
 func (x *Unload) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[32]
+	mi := &file_raftfsm_command_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3202,7 +3425,7 @@ func (x *Unload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unload.ProtoReflect.Descriptor instead.
 func (*Unload) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{32}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Unload) GetRestore() []byte {
@@ -3226,7 +3449,7 @@ type Ready struct {
 
 func (x *Ready) Reset() {
 	*x = Ready{}
-	mi := &file_raftfsm_command_proto_msgTypes[33]
+	mi := &file_raftfsm_command_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3238,7 +3461,7 @@ func (x *Ready) String() string {
 func (*Ready) ProtoMessage() {}
 
 func (x *Ready) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[33]
+	mi := &file_raftfsm_command_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3251,7 +3474,7 @@ func (x *Ready) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ready.ProtoReflect.Descriptor instead.
 func (*Ready) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{33}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Ready) GetJob() string {
@@ -3301,7 +3524,7 @@ type FreeSlot struct {
 
 func (x *FreeSlot) Reset() {
 	*x = FreeSlot{}
-	mi := &file_raftfsm_command_proto_msgTypes[34]
+	mi := &file_raftfsm_command_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3313,7 +3536,7 @@ func (x *FreeSlot) String() string {
 func (*FreeSlot) ProtoMessage() {}
 
 func (x *FreeSlot) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[34]
+	mi := &file_raftfsm_command_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3326,7 +3549,7 @@ func (x *FreeSlot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreeSlot.ProtoReflect.Descriptor instead.
 func (*FreeSlot) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{34}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *FreeSlot) GetJob() string {
@@ -3356,7 +3579,7 @@ type RewindQueued struct {
 
 func (x *RewindQueued) Reset() {
 	*x = RewindQueued{}
-	mi := &file_raftfsm_command_proto_msgTypes[35]
+	mi := &file_raftfsm_command_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3368,7 +3591,7 @@ func (x *RewindQueued) String() string {
 func (*RewindQueued) ProtoMessage() {}
 
 func (x *RewindQueued) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[35]
+	mi := &file_raftfsm_command_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3381,7 +3604,7 @@ func (x *RewindQueued) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RewindQueued.ProtoReflect.Descriptor instead.
 func (*RewindQueued) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{35}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *RewindQueued) GetJob() string {
@@ -3421,7 +3644,7 @@ type Prune struct {
 
 func (x *Prune) Reset() {
 	*x = Prune{}
-	mi := &file_raftfsm_command_proto_msgTypes[36]
+	mi := &file_raftfsm_command_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3433,7 +3656,7 @@ func (x *Prune) String() string {
 func (*Prune) ProtoMessage() {}
 
 func (x *Prune) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[36]
+	mi := &file_raftfsm_command_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3446,7 +3669,7 @@ func (x *Prune) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prune.ProtoReflect.Descriptor instead.
 func (*Prune) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{36}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Prune) GetJob() string {
@@ -3505,7 +3728,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_raftfsm_command_proto_msgTypes[37]
+	mi := &file_raftfsm_command_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3517,7 +3740,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[37]
+	mi := &file_raftfsm_command_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3530,7 +3753,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{37}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Checkpoint) GetJob() string {
@@ -3582,7 +3805,7 @@ type ReportProgress struct {
 
 func (x *ReportProgress) Reset() {
 	*x = ReportProgress{}
-	mi := &file_raftfsm_command_proto_msgTypes[38]
+	mi := &file_raftfsm_command_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3594,7 +3817,7 @@ func (x *ReportProgress) String() string {
 func (*ReportProgress) ProtoMessage() {}
 
 func (x *ReportProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[38]
+	mi := &file_raftfsm_command_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3607,7 +3830,7 @@ func (x *ReportProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProgress.ProtoReflect.Descriptor instead.
 func (*ReportProgress) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{38}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ReportProgress) GetJob() string {
@@ -3658,7 +3881,7 @@ type Redrive struct {
 
 func (x *Redrive) Reset() {
 	*x = Redrive{}
-	mi := &file_raftfsm_command_proto_msgTypes[39]
+	mi := &file_raftfsm_command_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3670,7 +3893,7 @@ func (x *Redrive) String() string {
 func (*Redrive) ProtoMessage() {}
 
 func (x *Redrive) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[39]
+	mi := &file_raftfsm_command_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3683,7 +3906,7 @@ func (x *Redrive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Redrive.ProtoReflect.Descriptor instead.
 func (*Redrive) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{39}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Redrive) GetJob() string {
@@ -3723,7 +3946,7 @@ type Barrier struct {
 
 func (x *Barrier) Reset() {
 	*x = Barrier{}
-	mi := &file_raftfsm_command_proto_msgTypes[40]
+	mi := &file_raftfsm_command_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3735,7 +3958,7 @@ func (x *Barrier) String() string {
 func (*Barrier) ProtoMessage() {}
 
 func (x *Barrier) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[40]
+	mi := &file_raftfsm_command_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3748,7 +3971,7 @@ func (x *Barrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Barrier.ProtoReflect.Descriptor instead.
 func (*Barrier) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{40}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{43}
 }
 
 // Result is the answer to one command.
@@ -3770,7 +3993,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_raftfsm_command_proto_msgTypes[41]
+	mi := &file_raftfsm_command_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3782,7 +4005,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[41]
+	mi := &file_raftfsm_command_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3795,7 +4018,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{41}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Result) GetCode() Code {
@@ -3879,7 +4102,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_raftfsm_command_proto_msgTypes[42]
+	mi := &file_raftfsm_command_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3891,7 +4114,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[42]
+	mi := &file_raftfsm_command_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3904,7 +4127,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{42}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -3932,7 +4155,7 @@ type Beat struct {
 
 func (x *Beat) Reset() {
 	*x = Beat{}
-	mi := &file_raftfsm_command_proto_msgTypes[43]
+	mi := &file_raftfsm_command_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3944,7 +4167,7 @@ func (x *Beat) String() string {
 func (*Beat) ProtoMessage() {}
 
 func (x *Beat) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[43]
+	mi := &file_raftfsm_command_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3957,7 +4180,7 @@ func (x *Beat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Beat.ProtoReflect.Descriptor instead.
 func (*Beat) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{43}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Beat) GetMarks() []*Mark {
@@ -3989,7 +4212,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_raftfsm_command_proto_msgTypes[44]
+	mi := &file_raftfsm_command_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4001,7 +4224,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[44]
+	mi := &file_raftfsm_command_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4014,7 +4237,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{44}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Report) GetNodes() []*Heard {
@@ -4075,7 +4298,7 @@ type Heard struct {
 
 func (x *Heard) Reset() {
 	*x = Heard{}
-	mi := &file_raftfsm_command_proto_msgTypes[45]
+	mi := &file_raftfsm_command_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4087,7 +4310,7 @@ func (x *Heard) String() string {
 func (*Heard) ProtoMessage() {}
 
 func (x *Heard) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[45]
+	mi := &file_raftfsm_command_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4100,7 +4323,7 @@ func (x *Heard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heard.ProtoReflect.Descriptor instead.
 func (*Heard) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{45}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Heard) GetNode() string {
@@ -4158,7 +4381,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\n" +
 	"\x15raftfsm/command.proto\x12\x12chronos.raftfsm.v1\x1a\x12store/record.proto\"@\n" +
 	"\x05Batch\x127\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\xaa\x11\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\xf3\x12\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x10\n" +
 	"\x03now\x18\x02 \x01(\x03R\x03now\x12\x14\n" +
@@ -4203,7 +4426,11 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\fprune_events\x18G \x01(\v2\x1f.chronos.raftfsm.v1.PruneEventsH\x00R\vpruneEvents\x12M\n" +
 	"\x0fcancel_backfill\x18P \x01(\v2\".chronos.raftfsm.v1.CancelBackfillH\x00R\x0ecancelBackfill\x12;\n" +
 	"\tfree_slot\x18n \x01(\v2\x1c.chronos.raftfsm.v1.FreeSlotH\x00R\bfreeSlot\x12G\n" +
-	"\rrewind_queued\x18o \x01(\v2 .chronos.raftfsm.v1.RewindQueuedH\x00R\frewindQueuedB\x06\n" +
+	"\rrewind_queued\x18o \x01(\v2 .chronos.raftfsm.v1.RewindQueuedH\x00R\frewindQueued\x12<\n" +
+	"\tretry_now\x18\x8c\x01 \x01(\v2\x1c.chronos.raftfsm.v1.RetryNowH\x00R\bretryNow\x12B\n" +
+	"\vpause_group\x18\x8d\x01 \x01(\v2\x1e.chronos.raftfsm.v1.PauseGroupH\x00R\n" +
+	"pauseGroup\x12E\n" +
+	"\fresume_group\x18\x8e\x01 \x01(\v2\x1f.chronos.raftfsm.v1.ResumeGroupH\x00R\vresumeGroupB\x06\n" +
 	"\x04body\"\xb8\x01\n" +
 	"\x04Span\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x03R\x04from\x12\x0e\n" +
@@ -4267,7 +4494,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x0ebase_withdrawn\x18\t \x01(\x04R\rbaseWithdrawn\"2\n" +
 	"\x03Run\x12\x10\n" +
 	"\x03due\x18\x01 \x01(\x03R\x03due\x12\x19\n" +
-	"\bstart_at\x18\x02 \x01(\x03R\astartAt\"\xb9\x02\n" +
+	"\bstart_at\x18\x02 \x01(\x03R\astartAt\"\xe8\x02\n" +
 	"\aTrigger\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1c\n" +
@@ -4281,7 +4508,19 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x02at\x18\b \x01(\x03R\x02at\x12\x14\n" +
 	"\x05group\x18\x14 \x01(\tR\x05group\x12\x18\n" +
 	"\areplace\x18\x15 \x01(\bR\areplace\x12\x1b\n" +
-	"\tmax_delay\x18\x16 \x01(\x03R\bmaxDelay\">\n" +
+	"\tmax_delay\x18\x16 \x01(\x03R\bmaxDelay\x12-\n" +
+	"\x05trace\x18\x17 \x01(\v2\x17.chronos.store.v1.TraceR\x05trace\"4\n" +
+	"\n" +
+	"PauseGroup\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
+	"\x05group\x18\x02 \x01(\tR\x05group\"5\n" +
+	"\vResumeGroup\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
+	"\x05group\x18\x02 \x01(\tR\x05group\"V\n" +
+	"\bRetryNow\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
+	"\texecution\x18\x02 \x01(\tR\texecution\x12\x1a\n" +
+	"\battempts\x18\x03 \x01(\x05R\battempts\">\n" +
 	"\rStartTriggers\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1b\n" +
 	"\texpect_at\x18\x02 \x01(\x03R\bexpectAt\"M\n" +
@@ -4508,7 +4747,7 @@ func file_raftfsm_command_proto_rawDescGZIP() []byte {
 }
 
 var file_raftfsm_command_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
+var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
 var file_raftfsm_command_proto_goTypes = []any{
 	(Code)(0),                // 0: chronos.raftfsm.v1.Code
 	(*Batch)(nil),            // 1: chronos.raftfsm.v1.Batch
@@ -4521,49 +4760,53 @@ var file_raftfsm_command_proto_goTypes = []any{
 	(*Fire)(nil),             // 8: chronos.raftfsm.v1.Fire
 	(*Run)(nil),              // 9: chronos.raftfsm.v1.Run
 	(*Trigger)(nil),          // 10: chronos.raftfsm.v1.Trigger
-	(*StartTriggers)(nil),    // 11: chronos.raftfsm.v1.StartTriggers
-	(*MoveTrigger)(nil),      // 12: chronos.raftfsm.v1.MoveTrigger
-	(*SkipRun)(nil),          // 13: chronos.raftfsm.v1.SkipRun
-	(*CheckRate)(nil),        // 14: chronos.raftfsm.v1.CheckRate
-	(*Backfill)(nil),         // 15: chronos.raftfsm.v1.Backfill
-	(*CancelBackfill)(nil),   // 16: chronos.raftfsm.v1.CancelBackfill
-	(*Cancel)(nil),           // 17: chronos.raftfsm.v1.Cancel
-	(*Finish)(nil),           // 18: chronos.raftfsm.v1.Finish
-	(*HandBack)(nil),         // 19: chronos.raftfsm.v1.HandBack
-	(*Open)(nil),             // 20: chronos.raftfsm.v1.Open
-	(*Resolve)(nil),          // 21: chronos.raftfsm.v1.Resolve
-	(*Expire)(nil),           // 22: chronos.raftfsm.v1.Expire
-	(*Raise)(nil),            // 23: chronos.raftfsm.v1.Raise
-	(*Hold)(nil),             // 24: chronos.raftfsm.v1.Hold
-	(*Acquire)(nil),          // 25: chronos.raftfsm.v1.Acquire
-	(*Release)(nil),          // 26: chronos.raftfsm.v1.Release
-	(*Forget)(nil),           // 27: chronos.raftfsm.v1.Forget
-	(*Load)(nil),             // 28: chronos.raftfsm.v1.Load
-	(*ClaimBackup)(nil),      // 29: chronos.raftfsm.v1.ClaimBackup
-	(*Loaded)(nil),           // 30: chronos.raftfsm.v1.Loaded
-	(*IndexFailures)(nil),    // 31: chronos.raftfsm.v1.IndexFailures
-	(*PruneEvents)(nil),      // 32: chronos.raftfsm.v1.PruneEvents
-	(*Unload)(nil),           // 33: chronos.raftfsm.v1.Unload
-	(*Ready)(nil),            // 34: chronos.raftfsm.v1.Ready
-	(*FreeSlot)(nil),         // 35: chronos.raftfsm.v1.FreeSlot
-	(*RewindQueued)(nil),     // 36: chronos.raftfsm.v1.RewindQueued
-	(*Prune)(nil),            // 37: chronos.raftfsm.v1.Prune
-	(*Checkpoint)(nil),       // 38: chronos.raftfsm.v1.Checkpoint
-	(*ReportProgress)(nil),   // 39: chronos.raftfsm.v1.ReportProgress
-	(*Redrive)(nil),          // 40: chronos.raftfsm.v1.Redrive
-	(*Barrier)(nil),          // 41: chronos.raftfsm.v1.Barrier
-	(*Result)(nil),           // 42: chronos.raftfsm.v1.Result
-	(*Mark)(nil),             // 43: chronos.raftfsm.v1.Mark
-	(*Beat)(nil),             // 44: chronos.raftfsm.v1.Beat
-	(*Report)(nil),           // 45: chronos.raftfsm.v1.Report
-	(*Heard)(nil),            // 46: chronos.raftfsm.v1.Heard
-	(store.Status)(0),        // 47: chronos.store.v1.Status
-	(store.Reason)(0),        // 48: chronos.store.v1.Reason
-	(*store.Definition)(nil), // 49: chronos.store.v1.Definition
-	(store.Overlap)(0),       // 50: chronos.store.v1.Overlap
-	(*store.Progress)(nil),   // 51: chronos.store.v1.Progress
-	(*store.Label)(nil),      // 52: chronos.store.v1.Label
-	(*store.AttemptLog)(nil), // 53: chronos.store.v1.AttemptLog
+	(*PauseGroup)(nil),       // 11: chronos.raftfsm.v1.PauseGroup
+	(*ResumeGroup)(nil),      // 12: chronos.raftfsm.v1.ResumeGroup
+	(*RetryNow)(nil),         // 13: chronos.raftfsm.v1.RetryNow
+	(*StartTriggers)(nil),    // 14: chronos.raftfsm.v1.StartTriggers
+	(*MoveTrigger)(nil),      // 15: chronos.raftfsm.v1.MoveTrigger
+	(*SkipRun)(nil),          // 16: chronos.raftfsm.v1.SkipRun
+	(*CheckRate)(nil),        // 17: chronos.raftfsm.v1.CheckRate
+	(*Backfill)(nil),         // 18: chronos.raftfsm.v1.Backfill
+	(*CancelBackfill)(nil),   // 19: chronos.raftfsm.v1.CancelBackfill
+	(*Cancel)(nil),           // 20: chronos.raftfsm.v1.Cancel
+	(*Finish)(nil),           // 21: chronos.raftfsm.v1.Finish
+	(*HandBack)(nil),         // 22: chronos.raftfsm.v1.HandBack
+	(*Open)(nil),             // 23: chronos.raftfsm.v1.Open
+	(*Resolve)(nil),          // 24: chronos.raftfsm.v1.Resolve
+	(*Expire)(nil),           // 25: chronos.raftfsm.v1.Expire
+	(*Raise)(nil),            // 26: chronos.raftfsm.v1.Raise
+	(*Hold)(nil),             // 27: chronos.raftfsm.v1.Hold
+	(*Acquire)(nil),          // 28: chronos.raftfsm.v1.Acquire
+	(*Release)(nil),          // 29: chronos.raftfsm.v1.Release
+	(*Forget)(nil),           // 30: chronos.raftfsm.v1.Forget
+	(*Load)(nil),             // 31: chronos.raftfsm.v1.Load
+	(*ClaimBackup)(nil),      // 32: chronos.raftfsm.v1.ClaimBackup
+	(*Loaded)(nil),           // 33: chronos.raftfsm.v1.Loaded
+	(*IndexFailures)(nil),    // 34: chronos.raftfsm.v1.IndexFailures
+	(*PruneEvents)(nil),      // 35: chronos.raftfsm.v1.PruneEvents
+	(*Unload)(nil),           // 36: chronos.raftfsm.v1.Unload
+	(*Ready)(nil),            // 37: chronos.raftfsm.v1.Ready
+	(*FreeSlot)(nil),         // 38: chronos.raftfsm.v1.FreeSlot
+	(*RewindQueued)(nil),     // 39: chronos.raftfsm.v1.RewindQueued
+	(*Prune)(nil),            // 40: chronos.raftfsm.v1.Prune
+	(*Checkpoint)(nil),       // 41: chronos.raftfsm.v1.Checkpoint
+	(*ReportProgress)(nil),   // 42: chronos.raftfsm.v1.ReportProgress
+	(*Redrive)(nil),          // 43: chronos.raftfsm.v1.Redrive
+	(*Barrier)(nil),          // 44: chronos.raftfsm.v1.Barrier
+	(*Result)(nil),           // 45: chronos.raftfsm.v1.Result
+	(*Mark)(nil),             // 46: chronos.raftfsm.v1.Mark
+	(*Beat)(nil),             // 47: chronos.raftfsm.v1.Beat
+	(*Report)(nil),           // 48: chronos.raftfsm.v1.Report
+	(*Heard)(nil),            // 49: chronos.raftfsm.v1.Heard
+	(store.Status)(0),        // 50: chronos.store.v1.Status
+	(store.Reason)(0),        // 51: chronos.store.v1.Reason
+	(*store.Definition)(nil), // 52: chronos.store.v1.Definition
+	(store.Overlap)(0),       // 53: chronos.store.v1.Overlap
+	(*store.Trace)(nil),      // 54: chronos.store.v1.Trace
+	(*store.Progress)(nil),   // 55: chronos.store.v1.Progress
+	(*store.Label)(nil),      // 56: chronos.store.v1.Label
+	(*store.AttemptLog)(nil), // 57: chronos.store.v1.AttemptLog
 }
 var file_raftfsm_command_proto_depIdxs = []int32{
 	2,  // 0: chronos.raftfsm.v1.Batch.commands:type_name -> chronos.raftfsm.v1.Command
@@ -4573,63 +4816,67 @@ var file_raftfsm_command_proto_depIdxs = []int32{
 	7,  // 4: chronos.raftfsm.v1.Command.resume:type_name -> chronos.raftfsm.v1.Resume
 	8,  // 5: chronos.raftfsm.v1.Command.fire:type_name -> chronos.raftfsm.v1.Fire
 	10, // 6: chronos.raftfsm.v1.Command.trigger:type_name -> chronos.raftfsm.v1.Trigger
-	15, // 7: chronos.raftfsm.v1.Command.backfill:type_name -> chronos.raftfsm.v1.Backfill
-	17, // 8: chronos.raftfsm.v1.Command.cancel:type_name -> chronos.raftfsm.v1.Cancel
-	18, // 9: chronos.raftfsm.v1.Command.finish:type_name -> chronos.raftfsm.v1.Finish
-	19, // 10: chronos.raftfsm.v1.Command.hand_back:type_name -> chronos.raftfsm.v1.HandBack
-	20, // 11: chronos.raftfsm.v1.Command.open:type_name -> chronos.raftfsm.v1.Open
-	21, // 12: chronos.raftfsm.v1.Command.resolve:type_name -> chronos.raftfsm.v1.Resolve
-	34, // 13: chronos.raftfsm.v1.Command.ready:type_name -> chronos.raftfsm.v1.Ready
-	37, // 14: chronos.raftfsm.v1.Command.prune:type_name -> chronos.raftfsm.v1.Prune
-	40, // 15: chronos.raftfsm.v1.Command.redrive:type_name -> chronos.raftfsm.v1.Redrive
-	41, // 16: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
-	22, // 17: chronos.raftfsm.v1.Command.expire:type_name -> chronos.raftfsm.v1.Expire
-	25, // 18: chronos.raftfsm.v1.Command.acquire:type_name -> chronos.raftfsm.v1.Acquire
-	26, // 19: chronos.raftfsm.v1.Command.release:type_name -> chronos.raftfsm.v1.Release
-	23, // 20: chronos.raftfsm.v1.Command.raise:type_name -> chronos.raftfsm.v1.Raise
-	28, // 21: chronos.raftfsm.v1.Command.load:type_name -> chronos.raftfsm.v1.Load
-	33, // 22: chronos.raftfsm.v1.Command.unload:type_name -> chronos.raftfsm.v1.Unload
-	29, // 23: chronos.raftfsm.v1.Command.claim_backup:type_name -> chronos.raftfsm.v1.ClaimBackup
-	27, // 24: chronos.raftfsm.v1.Command.forget:type_name -> chronos.raftfsm.v1.Forget
-	24, // 25: chronos.raftfsm.v1.Command.hold:type_name -> chronos.raftfsm.v1.Hold
-	11, // 26: chronos.raftfsm.v1.Command.start_triggers:type_name -> chronos.raftfsm.v1.StartTriggers
-	12, // 27: chronos.raftfsm.v1.Command.move_trigger:type_name -> chronos.raftfsm.v1.MoveTrigger
-	13, // 28: chronos.raftfsm.v1.Command.skip_run:type_name -> chronos.raftfsm.v1.SkipRun
-	14, // 29: chronos.raftfsm.v1.Command.check_rate:type_name -> chronos.raftfsm.v1.CheckRate
-	38, // 30: chronos.raftfsm.v1.Command.checkpoint:type_name -> chronos.raftfsm.v1.Checkpoint
-	39, // 31: chronos.raftfsm.v1.Command.report_progress:type_name -> chronos.raftfsm.v1.ReportProgress
-	31, // 32: chronos.raftfsm.v1.Command.index_failures:type_name -> chronos.raftfsm.v1.IndexFailures
-	32, // 33: chronos.raftfsm.v1.Command.prune_events:type_name -> chronos.raftfsm.v1.PruneEvents
-	16, // 34: chronos.raftfsm.v1.Command.cancel_backfill:type_name -> chronos.raftfsm.v1.CancelBackfill
-	35, // 35: chronos.raftfsm.v1.Command.free_slot:type_name -> chronos.raftfsm.v1.FreeSlot
-	36, // 36: chronos.raftfsm.v1.Command.rewind_queued:type_name -> chronos.raftfsm.v1.RewindQueued
-	47, // 37: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
-	48, // 38: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
-	49, // 39: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
-	3,  // 40: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
-	3,  // 41: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
-	3,  // 42: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
-	3,  // 43: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
-	9,  // 44: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
-	50, // 45: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
-	50, // 46: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
-	47, // 47: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
-	51, // 48: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
-	52, // 49: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
-	30, // 50: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
-	48, // 51: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
-	51, // 52: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
-	53, // 53: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
-	0,  // 54: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
-	47, // 55: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
-	43, // 56: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
-	46, // 57: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
-	43, // 58: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
-	59, // [59:59] is the sub-list for method output_type
-	59, // [59:59] is the sub-list for method input_type
-	59, // [59:59] is the sub-list for extension type_name
-	59, // [59:59] is the sub-list for extension extendee
-	0,  // [0:59] is the sub-list for field type_name
+	18, // 7: chronos.raftfsm.v1.Command.backfill:type_name -> chronos.raftfsm.v1.Backfill
+	20, // 8: chronos.raftfsm.v1.Command.cancel:type_name -> chronos.raftfsm.v1.Cancel
+	21, // 9: chronos.raftfsm.v1.Command.finish:type_name -> chronos.raftfsm.v1.Finish
+	22, // 10: chronos.raftfsm.v1.Command.hand_back:type_name -> chronos.raftfsm.v1.HandBack
+	23, // 11: chronos.raftfsm.v1.Command.open:type_name -> chronos.raftfsm.v1.Open
+	24, // 12: chronos.raftfsm.v1.Command.resolve:type_name -> chronos.raftfsm.v1.Resolve
+	37, // 13: chronos.raftfsm.v1.Command.ready:type_name -> chronos.raftfsm.v1.Ready
+	40, // 14: chronos.raftfsm.v1.Command.prune:type_name -> chronos.raftfsm.v1.Prune
+	43, // 15: chronos.raftfsm.v1.Command.redrive:type_name -> chronos.raftfsm.v1.Redrive
+	44, // 16: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
+	25, // 17: chronos.raftfsm.v1.Command.expire:type_name -> chronos.raftfsm.v1.Expire
+	28, // 18: chronos.raftfsm.v1.Command.acquire:type_name -> chronos.raftfsm.v1.Acquire
+	29, // 19: chronos.raftfsm.v1.Command.release:type_name -> chronos.raftfsm.v1.Release
+	26, // 20: chronos.raftfsm.v1.Command.raise:type_name -> chronos.raftfsm.v1.Raise
+	31, // 21: chronos.raftfsm.v1.Command.load:type_name -> chronos.raftfsm.v1.Load
+	36, // 22: chronos.raftfsm.v1.Command.unload:type_name -> chronos.raftfsm.v1.Unload
+	32, // 23: chronos.raftfsm.v1.Command.claim_backup:type_name -> chronos.raftfsm.v1.ClaimBackup
+	30, // 24: chronos.raftfsm.v1.Command.forget:type_name -> chronos.raftfsm.v1.Forget
+	27, // 25: chronos.raftfsm.v1.Command.hold:type_name -> chronos.raftfsm.v1.Hold
+	14, // 26: chronos.raftfsm.v1.Command.start_triggers:type_name -> chronos.raftfsm.v1.StartTriggers
+	15, // 27: chronos.raftfsm.v1.Command.move_trigger:type_name -> chronos.raftfsm.v1.MoveTrigger
+	16, // 28: chronos.raftfsm.v1.Command.skip_run:type_name -> chronos.raftfsm.v1.SkipRun
+	17, // 29: chronos.raftfsm.v1.Command.check_rate:type_name -> chronos.raftfsm.v1.CheckRate
+	41, // 30: chronos.raftfsm.v1.Command.checkpoint:type_name -> chronos.raftfsm.v1.Checkpoint
+	42, // 31: chronos.raftfsm.v1.Command.report_progress:type_name -> chronos.raftfsm.v1.ReportProgress
+	34, // 32: chronos.raftfsm.v1.Command.index_failures:type_name -> chronos.raftfsm.v1.IndexFailures
+	35, // 33: chronos.raftfsm.v1.Command.prune_events:type_name -> chronos.raftfsm.v1.PruneEvents
+	19, // 34: chronos.raftfsm.v1.Command.cancel_backfill:type_name -> chronos.raftfsm.v1.CancelBackfill
+	38, // 35: chronos.raftfsm.v1.Command.free_slot:type_name -> chronos.raftfsm.v1.FreeSlot
+	39, // 36: chronos.raftfsm.v1.Command.rewind_queued:type_name -> chronos.raftfsm.v1.RewindQueued
+	13, // 37: chronos.raftfsm.v1.Command.retry_now:type_name -> chronos.raftfsm.v1.RetryNow
+	11, // 38: chronos.raftfsm.v1.Command.pause_group:type_name -> chronos.raftfsm.v1.PauseGroup
+	12, // 39: chronos.raftfsm.v1.Command.resume_group:type_name -> chronos.raftfsm.v1.ResumeGroup
+	50, // 40: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
+	51, // 41: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
+	52, // 42: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
+	3,  // 43: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
+	3,  // 44: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
+	3,  // 45: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
+	3,  // 46: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
+	9,  // 47: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
+	53, // 48: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
+	54, // 49: chronos.raftfsm.v1.Trigger.trace:type_name -> chronos.store.v1.Trace
+	53, // 50: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
+	50, // 51: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
+	55, // 52: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
+	56, // 53: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
+	33, // 54: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
+	51, // 55: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
+	55, // 56: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
+	57, // 57: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
+	0,  // 58: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
+	50, // 59: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
+	46, // 60: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
+	49, // 61: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
+	46, // 62: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
+	63, // [63:63] is the sub-list for method output_type
+	63, // [63:63] is the sub-list for method input_type
+	63, // [63:63] is the sub-list for extension type_name
+	63, // [63:63] is the sub-list for extension extendee
+	0,  // [0:63] is the sub-list for field type_name
 }
 
 func init() { file_raftfsm_command_proto_init() }
@@ -4674,6 +4921,9 @@ func file_raftfsm_command_proto_init() {
 		(*Command_CancelBackfill)(nil),
 		(*Command_FreeSlot)(nil),
 		(*Command_RewindQueued)(nil),
+		(*Command_RetryNow)(nil),
+		(*Command_PauseGroup)(nil),
+		(*Command_ResumeGroup)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -4681,7 +4931,7 @@ func file_raftfsm_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftfsm_command_proto_rawDesc), len(file_raftfsm_command_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   46,
+			NumMessages:   49,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -153,7 +153,7 @@ func (e *entry) withdrawUnstarted(job *jobState, exec string, x *store.Execution
 
 // copyRequest gives x the payload, key and options of a trigger. The caller writes x.
 func (e *entry) copyRequest(job *jobState, c *command.Trigger, exec string, x *store.Execution) (err error) {
-	x.HasOverlap, x.Overlap, x.Actor, x.Note = c.HasOverlap, c.Overlap, e.cmd.Actor, e.cmd.Note
+	x.HasOverlap, x.Overlap, x.Actor, x.Note, x.Trace = c.HasOverlap, c.Overlap, e.cmd.Actor, e.cmd.Note, c.Trace
 	switch {
 	case c.HasPayload:
 		x.HasPayload = true

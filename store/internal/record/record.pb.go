@@ -632,8 +632,11 @@ type Definition struct {
 	KeepVersions       int64   `protobuf:"varint,70,opt,name=keep_versions,json=keepVersions,proto3" json:"keep_versions,omitempty"` // newest versions of the definition to keep; 0 = the scheduler's default
 	PerGroup           int64   `protobuf:"varint,90,opt,name=per_group,json=perGroup,proto3" json:"per_group,omitempty"`             // at most so many executions of a group are active; 0 = as the overlap policy says. From feature level 5 on
 	RunAtStart         bool    `protobuf:"varint,91,opt,name=run_at_start,json=runAtStart,proto3" json:"run_at_start,omitempty"`     // each start of Run triggers the job. From feature level 5 on
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// From feature level 6 on.
+	Parallel            int64 `protobuf:"varint,92,opt,name=parallel,proto3" json:"parallel,omitempty"` // at most so many attempts are on each node, and plain triggers join the plain group; 0 = neither
+	PauseGroupOnFailure bool  `protobuf:"varint,93,opt,name=pause_group_on_failure,json=pauseGroupOnFailure,proto3" json:"pause_group_on_failure,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *Definition) Reset() {
@@ -935,6 +938,20 @@ func (x *Definition) GetPerGroup() int64 {
 func (x *Definition) GetRunAtStart() bool {
 	if x != nil {
 		return x.RunAtStart
+	}
+	return false
+}
+
+func (x *Definition) GetParallel() int64 {
+	if x != nil {
+		return x.Parallel
+	}
+	return 0
+}
+
+func (x *Definition) GetPauseGroupOnFailure() bool {
+	if x != nil {
+		return x.PauseGroupOnFailure
 	}
 	return false
 }
@@ -1609,6 +1626,11 @@ type Schedule struct {
 	// From feature level 5 on.
 	QueuedRetries     uint64 `protobuf:"varint,120,opt,name=queued_retries,json=queuedRetries,proto3" json:"queued_retries,omitempty"`                // executions in the queue of the job that have had an attempt
 	QueuedSuccessUpTo string `protobuf:"bytes,121,opt,name=queued_success_up_to,json=queuedSuccessUpTo,proto3" json:"queued_success_up_to,omitempty"` // the highest previous_success_up_to among them
+	// From feature level 6 on.
+	PausedGroups      uint64 `protobuf:"varint,140,opt,name=paused_groups,json=pausedGroups,proto3" json:"paused_groups,omitempty"`                  // records grouppauses/{job}/
+	LastBehindOverdue int64  `protobuf:"varint,141,opt,name=last_behind_overdue,json=lastBehindOverdue,proto3" json:"last_behind_overdue,omitempty"` // time by which the newest trigger waits behind those whose time has passed
+	ListsUnsuccessful bool   `protobuf:"varint,142,opt,name=lists_unsuccessful,json=listsUnsuccessful,proto3" json:"lists_unsuccessful,omitempty"`   // a group has had an entry in its list of unsuccessful executions
+	LastSuperseded    int64  `protobuf:"varint,143,opt,name=last_superseded,json=lastSuperseded,proto3" json:"last_superseded,omitempty"`            // when a failure was last superseded; 0 = never
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -1958,6 +1980,34 @@ func (x *Schedule) GetQueuedSuccessUpTo() string {
 	return ""
 }
 
+func (x *Schedule) GetPausedGroups() uint64 {
+	if x != nil {
+		return x.PausedGroups
+	}
+	return 0
+}
+
+func (x *Schedule) GetLastBehindOverdue() int64 {
+	if x != nil {
+		return x.LastBehindOverdue
+	}
+	return 0
+}
+
+func (x *Schedule) GetListsUnsuccessful() bool {
+	if x != nil {
+		return x.ListsUnsuccessful
+	}
+	return false
+}
+
+func (x *Schedule) GetLastSuperseded() int64 {
+	if x != nil {
+		return x.LastSuperseded
+	}
+	return 0
+}
+
 // BackfillCount is the record backfills/{job}/{number}: what became of the executions that a backfill
 // created. From feature level 4 on.
 type BackfillCount struct {
@@ -2159,10 +2209,15 @@ type Execution struct {
 	FormerKey     string `protobuf:"bytes,92,opt,name=former_key,json=formerKey,proto3" json:"former_key,omitempty"`              // the newest of its keys in formerkeys/; "" = it has none
 	Replaced      bool   `protobuf:"varint,93,opt,name=replaced,proto3" json:"replaced,omitempty"`                                // it ends as replaced if its node gives its first attempt back unstarted
 	// From feature level 6 on.
-	DeclinedBy    []uint64 `protobuf:"fixed64,140,rep,packed,name=declined_by,json=declinedBy,proto3" json:"declined_by,omitempty"`  // incarnations of the nodes that cannot decode its payload; sorted
-	DeclinedUntil int64    `protobuf:"varint,141,opt,name=declined_until,json=declinedUntil,proto3" json:"declined_until,omitempty"` // it waits for a node that does not run now until then; 0 = it does not
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	DeclinedBy           []uint64 `protobuf:"fixed64,140,rep,packed,name=declined_by,json=declinedBy,proto3" json:"declined_by,omitempty"`                       // incarnations of the nodes that cannot decode its payload; sorted
+	DeclinedUntil        int64    `protobuf:"varint,141,opt,name=declined_until,json=declinedUntil,proto3" json:"declined_until,omitempty"`                      // it waits for a node that does not run now until then; 0 = it does not
+	InPlainGroup         bool     `protobuf:"varint,142,opt,name=in_plain_group,json=inPlainGroup,proto3" json:"in_plain_group,omitempty"`                       // it has no group of its own, and is a member of its job's group without a name
+	Superseded           bool     `protobuf:"varint,143,opt,name=superseded,proto3" json:"superseded,omitempty"`                                                 // a trigger has replaced it after a node got it, or after its end
+	UnsuccessfulPosition uint64   `protobuf:"varint,144,opt,name=unsuccessful_position,json=unsuccessfulPosition,proto3" json:"unsuccessful_position,omitempty"` // in its group's list of unsuccessful executions; 0 = it is not there
+	PausedGroup          uint64   `protobuf:"varint,145,opt,name=paused_group,json=pausedGroup,proto3" json:"paused_group,omitempty"`                            // number of the pause of its group that waits for its repair; 0 = none
+	Trace                *Trace   `protobuf:"bytes,146,opt,name=trace,proto3" json:"trace,omitempty"`                                                            // of the call that has triggered it
+	unknownFields        protoimpl.UnknownFields
+	sizeCache            protoimpl.SizeCache
 }
 
 func (x *Execution) Reset() {
@@ -2636,6 +2691,180 @@ func (x *Execution) GetDeclinedUntil() int64 {
 	return 0
 }
 
+func (x *Execution) GetInPlainGroup() bool {
+	if x != nil {
+		return x.InPlainGroup
+	}
+	return false
+}
+
+func (x *Execution) GetSuperseded() bool {
+	if x != nil {
+		return x.Superseded
+	}
+	return false
+}
+
+func (x *Execution) GetUnsuccessfulPosition() uint64 {
+	if x != nil {
+		return x.UnsuccessfulPosition
+	}
+	return 0
+}
+
+func (x *Execution) GetPausedGroup() uint64 {
+	if x != nil {
+		return x.PausedGroup
+	}
+	return 0
+}
+
+func (x *Execution) GetTrace() *Trace {
+	if x != nil {
+		return x.Trace
+	}
+	return nil
+}
+
+// Trace is a W3C trace context. From feature level 6 on.
+type Trace struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Parent        string                 `protobuf:"bytes,1,opt,name=parent,proto3" json:"parent,omitempty"` // traceparent
+	State         string                 `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`   // tracestate
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Trace) Reset() {
+	*x = Trace{}
+	mi := &file_store_record_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Trace) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Trace) ProtoMessage() {}
+
+func (x *Trace) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Trace.ProtoReflect.Descriptor instead.
+func (*Trace) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *Trace) GetParent() string {
+	if x != nil {
+		return x.Parent
+	}
+	return ""
+}
+
+func (x *Trace) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+// GroupPause is the record grouppauses/{job}/{name}. It exists while the group is paused, on all nodes. From feature
+// level 6 on.
+type GroupPause struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Number        uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"` // tells it from earlier pauses
+	At            int64                  `protobuf:"varint,2,opt,name=at,proto3" json:"at,omitempty"`
+	Actor         string                 `protobuf:"bytes,3,opt,name=actor,proto3" json:"actor,omitempty"`
+	Note          string                 `protobuf:"bytes,4,opt,name=note,proto3" json:"note,omitempty"`
+	Failures      uint64                 `protobuf:"varint,5,opt,name=failures,proto3" json:"failures,omitempty"` // executions whose repair ends the pause; 0 = only a request does
+	Failed        string                 `protobuf:"bytes,6,opt,name=failed,proto3" json:"failed,omitempty"`      // execution key of the first of them
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupPause) Reset() {
+	*x = GroupPause{}
+	mi := &file_store_record_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupPause) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupPause) ProtoMessage() {}
+
+func (x *GroupPause) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupPause.ProtoReflect.Descriptor instead.
+func (*GroupPause) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *GroupPause) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *GroupPause) GetAt() int64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
+func (x *GroupPause) GetActor() string {
+	if x != nil {
+		return x.Actor
+	}
+	return ""
+}
+
+func (x *GroupPause) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
+}
+
+func (x *GroupPause) GetFailures() uint64 {
+	if x != nil {
+		return x.Failures
+	}
+	return 0
+}
+
+func (x *GroupPause) GetFailed() string {
+	if x != nil {
+		return x.Failed
+	}
+	return ""
+}
+
 // Group is the record groups/{job}/{name}/{node}. It counts the entries that a group has in members/, and
 // exists while it has unfinished executions whose time has come. From feature level 5 on.
 type Group struct {
@@ -2655,7 +2884,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_store_record_proto_msgTypes[11]
+	mi := &file_store_record_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2667,7 +2896,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[11]
+	mi := &file_store_record_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2680,7 +2909,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{11}
+	return file_store_record_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Group) GetActive() uint64 {
@@ -2763,7 +2992,7 @@ type GroupSweep struct {
 
 func (x *GroupSweep) Reset() {
 	*x = GroupSweep{}
-	mi := &file_store_record_proto_msgTypes[12]
+	mi := &file_store_record_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2775,7 +3004,7 @@ func (x *GroupSweep) String() string {
 func (*GroupSweep) ProtoMessage() {}
 
 func (x *GroupSweep) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[12]
+	mi := &file_store_record_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2788,7 +3017,7 @@ func (x *GroupSweep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupSweep.ProtoReflect.Descriptor instead.
 func (*GroupSweep) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{12}
+	return file_store_record_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *GroupSweep) GetBelow() uint64 {
@@ -2861,7 +3090,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_store_record_proto_msgTypes[13]
+	mi := &file_store_record_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2873,7 +3102,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[13]
+	mi := &file_store_record_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2886,7 +3115,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{13}
+	return file_store_record_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Attempt) GetNumber() int32 {
@@ -2984,7 +3213,7 @@ type Payload struct {
 
 func (x *Payload) Reset() {
 	*x = Payload{}
-	mi := &file_store_record_proto_msgTypes[14]
+	mi := &file_store_record_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2996,7 +3225,7 @@ func (x *Payload) String() string {
 func (*Payload) ProtoMessage() {}
 
 func (x *Payload) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[14]
+	mi := &file_store_record_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3009,7 +3238,7 @@ func (x *Payload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Payload.ProtoReflect.Descriptor instead.
 func (*Payload) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{14}
+	return file_store_record_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Payload) GetData() []byte {
@@ -3031,7 +3260,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_store_record_proto_msgTypes[15]
+	mi := &file_store_record_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3043,7 +3272,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[15]
+	mi := &file_store_record_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3056,7 +3285,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{15}
+	return file_store_record_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Progress) GetDone() int64 {
@@ -3090,7 +3319,7 @@ type Logs struct {
 
 func (x *Logs) Reset() {
 	*x = Logs{}
-	mi := &file_store_record_proto_msgTypes[16]
+	mi := &file_store_record_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3102,7 +3331,7 @@ func (x *Logs) String() string {
 func (*Logs) ProtoMessage() {}
 
 func (x *Logs) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[16]
+	mi := &file_store_record_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3115,7 +3344,7 @@ func (x *Logs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Logs.ProtoReflect.Descriptor instead.
 func (*Logs) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{16}
+	return file_store_record_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Logs) GetAttempts() []*AttemptLog {
@@ -3140,7 +3369,7 @@ type AttemptLog struct {
 
 func (x *AttemptLog) Reset() {
 	*x = AttemptLog{}
-	mi := &file_store_record_proto_msgTypes[17]
+	mi := &file_store_record_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3152,7 +3381,7 @@ func (x *AttemptLog) String() string {
 func (*AttemptLog) ProtoMessage() {}
 
 func (x *AttemptLog) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[17]
+	mi := &file_store_record_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3165,7 +3394,7 @@ func (x *AttemptLog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptLog.ProtoReflect.Descriptor instead.
 func (*AttemptLog) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{17}
+	return file_store_record_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *AttemptLog) GetNumber() int32 {
@@ -3218,7 +3447,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_store_record_proto_msgTypes[18]
+	mi := &file_store_record_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3230,7 +3459,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[18]
+	mi := &file_store_record_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3243,7 +3472,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{18}
+	return file_store_record_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Checkpoint) GetData() []byte {
@@ -3299,7 +3528,7 @@ type ChangeGroup struct {
 
 func (x *ChangeGroup) Reset() {
 	*x = ChangeGroup{}
-	mi := &file_store_record_proto_msgTypes[19]
+	mi := &file_store_record_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3311,7 +3540,7 @@ func (x *ChangeGroup) String() string {
 func (*ChangeGroup) ProtoMessage() {}
 
 func (x *ChangeGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[19]
+	mi := &file_store_record_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3324,7 +3553,7 @@ func (x *ChangeGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeGroup.ProtoReflect.Descriptor instead.
 func (*ChangeGroup) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{19}
+	return file_store_record_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ChangeGroup) GetChanges() []*ListedChange {
@@ -3345,7 +3574,7 @@ type ListedChange struct {
 
 func (x *ListedChange) Reset() {
 	*x = ListedChange{}
-	mi := &file_store_record_proto_msgTypes[20]
+	mi := &file_store_record_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3357,7 +3586,7 @@ func (x *ListedChange) String() string {
 func (*ListedChange) ProtoMessage() {}
 
 func (x *ListedChange) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[20]
+	mi := &file_store_record_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3370,7 +3599,7 @@ func (x *ListedChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedChange.ProtoReflect.Descriptor instead.
 func (*ListedChange) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{20}
+	return file_store_record_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ListedChange) GetNumber() uint64 {
@@ -3401,7 +3630,7 @@ type JobChange struct {
 
 func (x *JobChange) Reset() {
 	*x = JobChange{}
-	mi := &file_store_record_proto_msgTypes[21]
+	mi := &file_store_record_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3413,7 +3642,7 @@ func (x *JobChange) String() string {
 func (*JobChange) ProtoMessage() {}
 
 func (x *JobChange) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[21]
+	mi := &file_store_record_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3426,7 +3655,7 @@ func (x *JobChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobChange.ProtoReflect.Descriptor instead.
 func (*JobChange) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{21}
+	return file_store_record_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *JobChange) GetAt() int64 {
@@ -3476,7 +3705,7 @@ type Events struct {
 
 func (x *Events) Reset() {
 	*x = Events{}
-	mi := &file_store_record_proto_msgTypes[22]
+	mi := &file_store_record_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3488,7 +3717,7 @@ func (x *Events) String() string {
 func (*Events) ProtoMessage() {}
 
 func (x *Events) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[22]
+	mi := &file_store_record_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3501,7 +3730,7 @@ func (x *Events) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Events.ProtoReflect.Descriptor instead.
 func (*Events) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{22}
+	return file_store_record_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Events) GetCheck() uint32 {
@@ -3536,7 +3765,7 @@ type RemovedEvents struct {
 
 func (x *RemovedEvents) Reset() {
 	*x = RemovedEvents{}
-	mi := &file_store_record_proto_msgTypes[23]
+	mi := &file_store_record_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3548,7 +3777,7 @@ func (x *RemovedEvents) String() string {
 func (*RemovedEvents) ProtoMessage() {}
 
 func (x *RemovedEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[23]
+	mi := &file_store_record_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3561,7 +3790,7 @@ func (x *RemovedEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedEvents.ProtoReflect.Descriptor instead.
 func (*RemovedEvents) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{23}
+	return file_store_record_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RemovedEvents) GetNumber() uint64 {
@@ -3592,7 +3821,7 @@ type FailureIndex struct {
 
 func (x *FailureIndex) Reset() {
 	*x = FailureIndex{}
-	mi := &file_store_record_proto_msgTypes[24]
+	mi := &file_store_record_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3604,7 +3833,7 @@ func (x *FailureIndex) String() string {
 func (*FailureIndex) ProtoMessage() {}
 
 func (x *FailureIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[24]
+	mi := &file_store_record_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3617,7 +3846,7 @@ func (x *FailureIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailureIndex.ProtoReflect.Descriptor instead.
 func (*FailureIndex) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{24}
+	return file_store_record_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *FailureIndex) GetJob() string {
@@ -3658,7 +3887,7 @@ type QueryIndex struct {
 
 func (x *QueryIndex) Reset() {
 	*x = QueryIndex{}
-	mi := &file_store_record_proto_msgTypes[25]
+	mi := &file_store_record_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3670,7 +3899,7 @@ func (x *QueryIndex) String() string {
 func (*QueryIndex) ProtoMessage() {}
 
 func (x *QueryIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[25]
+	mi := &file_store_record_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3683,7 +3912,7 @@ func (x *QueryIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryIndex.ProtoReflect.Descriptor instead.
 func (*QueryIndex) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{25}
+	return file_store_record_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *QueryIndex) GetUpTo() []byte {
@@ -3746,7 +3975,7 @@ type IndexPage struct {
 
 func (x *IndexPage) Reset() {
 	*x = IndexPage{}
-	mi := &file_store_record_proto_msgTypes[26]
+	mi := &file_store_record_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3758,7 +3987,7 @@ func (x *IndexPage) String() string {
 func (*IndexPage) ProtoMessage() {}
 
 func (x *IndexPage) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[26]
+	mi := &file_store_record_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3771,7 +4000,7 @@ func (x *IndexPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IndexPage.ProtoReflect.Descriptor instead.
 func (*IndexPage) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{26}
+	return file_store_record_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *IndexPage) GetEntries() []byte {
@@ -3804,7 +4033,7 @@ type Places struct {
 
 func (x *Places) Reset() {
 	*x = Places{}
-	mi := &file_store_record_proto_msgTypes[27]
+	mi := &file_store_record_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3816,7 +4045,7 @@ func (x *Places) String() string {
 func (*Places) ProtoMessage() {}
 
 func (x *Places) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[27]
+	mi := &file_store_record_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3829,7 +4058,7 @@ func (x *Places) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Places.ProtoReflect.Descriptor instead.
 func (*Places) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{27}
+	return file_store_record_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Places) GetTaken() uint64 {
@@ -3879,7 +4108,7 @@ type RateWindow struct {
 
 func (x *RateWindow) Reset() {
 	*x = RateWindow{}
-	mi := &file_store_record_proto_msgTypes[28]
+	mi := &file_store_record_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3891,7 +4120,7 @@ func (x *RateWindow) String() string {
 func (*RateWindow) ProtoMessage() {}
 
 func (x *RateWindow) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[28]
+	mi := &file_store_record_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3904,7 +4133,7 @@ func (x *RateWindow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RateWindow.ProtoReflect.Descriptor instead.
 func (*RateWindow) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{28}
+	return file_store_record_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *RateWindow) GetPeriod() int64 {
@@ -3939,7 +4168,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_store_record_proto_msgTypes[29]
+	mi := &file_store_record_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3951,7 +4180,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[29]
+	mi := &file_store_record_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3964,7 +4193,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{29}
+	return file_store_record_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Started) GetLast() int64 {
@@ -3995,7 +4224,7 @@ type Follower struct {
 
 func (x *Follower) Reset() {
 	*x = Follower{}
-	mi := &file_store_record_proto_msgTypes[30]
+	mi := &file_store_record_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4007,7 +4236,7 @@ func (x *Follower) String() string {
 func (*Follower) ProtoMessage() {}
 
 func (x *Follower) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[30]
+	mi := &file_store_record_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4020,7 +4249,7 @@ func (x *Follower) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Follower.ProtoReflect.Descriptor instead.
 func (*Follower) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{30}
+	return file_store_record_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Follower) GetGeneration() uint64 {
@@ -4057,7 +4286,7 @@ type FollowNotice struct {
 
 func (x *FollowNotice) Reset() {
 	*x = FollowNotice{}
-	mi := &file_store_record_proto_msgTypes[31]
+	mi := &file_store_record_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4069,7 +4298,7 @@ func (x *FollowNotice) String() string {
 func (*FollowNotice) ProtoMessage() {}
 
 func (x *FollowNotice) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[31]
+	mi := &file_store_record_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4082,7 +4311,7 @@ func (x *FollowNotice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowNotice.ProtoReflect.Descriptor instead.
 func (*FollowNotice) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{31}
+	return file_store_record_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *FollowNotice) GetParent() *Parent {
@@ -4126,7 +4355,7 @@ type Parent struct {
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_store_record_proto_msgTypes[32]
+	mi := &file_store_record_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4138,7 +4367,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[32]
+	mi := &file_store_record_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4151,7 +4380,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{32}
+	return file_store_record_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Parent) GetJob() string {
@@ -4245,7 +4474,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_store_record_proto_msgTypes[33]
+	mi := &file_store_record_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4257,7 +4486,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[33]
+	mi := &file_store_record_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4270,7 +4499,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{33}
+	return file_store_record_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Lock) GetExecution() string {
@@ -4316,7 +4545,7 @@ type Held struct {
 
 func (x *Held) Reset() {
 	*x = Held{}
-	mi := &file_store_record_proto_msgTypes[34]
+	mi := &file_store_record_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4328,7 +4557,7 @@ func (x *Held) String() string {
 func (*Held) ProtoMessage() {}
 
 func (x *Held) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[34]
+	mi := &file_store_record_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4341,7 +4570,7 @@ func (x *Held) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Held.ProtoReflect.Descriptor instead.
 func (*Held) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{34}
+	return file_store_record_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Held) GetNode() string {
@@ -4392,7 +4621,7 @@ type Sweep struct {
 
 func (x *Sweep) Reset() {
 	*x = Sweep{}
-	mi := &file_store_record_proto_msgTypes[35]
+	mi := &file_store_record_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4404,7 +4633,7 @@ func (x *Sweep) String() string {
 func (*Sweep) ProtoMessage() {}
 
 func (x *Sweep) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[35]
+	mi := &file_store_record_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4417,7 +4646,7 @@ func (x *Sweep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sweep.ProtoReflect.Descriptor instead.
 func (*Sweep) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{35}
+	return file_store_record_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Sweep) GetAfter() string {
@@ -4453,7 +4682,7 @@ type Replacement struct {
 
 func (x *Replacement) Reset() {
 	*x = Replacement{}
-	mi := &file_store_record_proto_msgTypes[36]
+	mi := &file_store_record_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4465,7 +4694,7 @@ func (x *Replacement) String() string {
 func (*Replacement) ProtoMessage() {}
 
 func (x *Replacement) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[36]
+	mi := &file_store_record_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4478,7 +4707,7 @@ func (x *Replacement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replacement.ProtoReflect.Descriptor instead.
 func (*Replacement) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{36}
+	return file_store_record_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Replacement) GetTarget() string {
@@ -4517,7 +4746,7 @@ type Active struct {
 
 func (x *Active) Reset() {
 	*x = Active{}
-	mi := &file_store_record_proto_msgTypes[37]
+	mi := &file_store_record_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4529,7 +4758,7 @@ func (x *Active) String() string {
 func (*Active) ProtoMessage() {}
 
 func (x *Active) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[37]
+	mi := &file_store_record_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4542,7 +4771,7 @@ func (x *Active) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Active.ProtoReflect.Descriptor instead.
 func (*Active) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{37}
+	return file_store_record_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Active) GetNode() string {
@@ -4599,7 +4828,7 @@ type Session struct {
 
 func (x *Session) Reset() {
 	*x = Session{}
-	mi := &file_store_record_proto_msgTypes[38]
+	mi := &file_store_record_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4611,7 +4840,7 @@ func (x *Session) String() string {
 func (*Session) ProtoMessage() {}
 
 func (x *Session) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[38]
+	mi := &file_store_record_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4624,7 +4853,7 @@ func (x *Session) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Session.ProtoReflect.Descriptor instead.
 func (*Session) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{38}
+	return file_store_record_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Session) GetIncarnation() uint64 {
@@ -4709,7 +4938,7 @@ type Failing struct {
 
 func (x *Failing) Reset() {
 	*x = Failing{}
-	mi := &file_store_record_proto_msgTypes[39]
+	mi := &file_store_record_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4721,7 +4950,7 @@ func (x *Failing) String() string {
 func (*Failing) ProtoMessage() {}
 
 func (x *Failing) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[39]
+	mi := &file_store_record_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4734,7 +4963,7 @@ func (x *Failing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failing.ProtoReflect.Descriptor instead.
 func (*Failing) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{39}
+	return file_store_record_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Failing) GetHandler() string {
@@ -4778,7 +5007,7 @@ type Applied struct {
 
 func (x *Applied) Reset() {
 	*x = Applied{}
-	mi := &file_store_record_proto_msgTypes[40]
+	mi := &file_store_record_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4790,7 +5019,7 @@ func (x *Applied) String() string {
 func (*Applied) ProtoMessage() {}
 
 func (x *Applied) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[40]
+	mi := &file_store_record_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4803,7 +5032,7 @@ func (x *Applied) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Applied.ProtoReflect.Descriptor instead.
 func (*Applied) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{40}
+	return file_store_record_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Applied) GetIndex() uint64 {
@@ -4887,7 +5116,7 @@ type Format struct {
 
 func (x *Format) Reset() {
 	*x = Format{}
-	mi := &file_store_record_proto_msgTypes[41]
+	mi := &file_store_record_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4899,7 +5128,7 @@ func (x *Format) String() string {
 func (*Format) ProtoMessage() {}
 
 func (x *Format) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[41]
+	mi := &file_store_record_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4912,7 +5141,7 @@ func (x *Format) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Format.ProtoReflect.Descriptor instead.
 func (*Format) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{41}
+	return file_store_record_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Format) GetVersion() uint32 {
@@ -4940,7 +5169,7 @@ type Answers struct {
 
 func (x *Answers) Reset() {
 	*x = Answers{}
-	mi := &file_store_record_proto_msgTypes[42]
+	mi := &file_store_record_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4952,7 +5181,7 @@ func (x *Answers) String() string {
 func (*Answers) ProtoMessage() {}
 
 func (x *Answers) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[42]
+	mi := &file_store_record_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4965,7 +5194,7 @@ func (x *Answers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answers.ProtoReflect.Descriptor instead.
 func (*Answers) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{42}
+	return file_store_record_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Answers) GetAnswers() []*Answer {
@@ -4986,7 +5215,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_store_record_proto_msgTypes[43]
+	mi := &file_store_record_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4998,7 +5227,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[43]
+	mi := &file_store_record_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5011,7 +5240,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{43}
+	return file_store_record_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Answer) GetCommand() []byte {
@@ -5039,7 +5268,7 @@ type Reference struct {
 
 func (x *Reference) Reset() {
 	*x = Reference{}
-	mi := &file_store_record_proto_msgTypes[44]
+	mi := &file_store_record_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5051,7 +5280,7 @@ func (x *Reference) String() string {
 func (*Reference) ProtoMessage() {}
 
 func (x *Reference) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[44]
+	mi := &file_store_record_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5064,7 +5293,7 @@ func (x *Reference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reference.ProtoReflect.Descriptor instead.
 func (*Reference) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{44}
+	return file_store_record_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Reference) GetExecution() string {
@@ -5098,7 +5327,7 @@ type Backup struct {
 
 func (x *Backup) Reset() {
 	*x = Backup{}
-	mi := &file_store_record_proto_msgTypes[45]
+	mi := &file_store_record_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5110,7 +5339,7 @@ func (x *Backup) String() string {
 func (*Backup) ProtoMessage() {}
 
 func (x *Backup) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[45]
+	mi := &file_store_record_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5123,7 +5352,7 @@ func (x *Backup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backup.ProtoReflect.Descriptor instead.
 func (*Backup) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{45}
+	return file_store_record_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Backup) GetLogId() string {
@@ -5194,7 +5423,7 @@ type KnownLevel struct {
 
 func (x *KnownLevel) Reset() {
 	*x = KnownLevel{}
-	mi := &file_store_record_proto_msgTypes[46]
+	mi := &file_store_record_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5206,7 +5435,7 @@ func (x *KnownLevel) String() string {
 func (*KnownLevel) ProtoMessage() {}
 
 func (x *KnownLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[46]
+	mi := &file_store_record_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5219,7 +5448,7 @@ func (x *KnownLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnownLevel.ProtoReflect.Descriptor instead.
 func (*KnownLevel) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{46}
+	return file_store_record_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *KnownLevel) GetLevel() uint32 {
@@ -5250,7 +5479,7 @@ type BackupClaims struct {
 
 func (x *BackupClaims) Reset() {
 	*x = BackupClaims{}
-	mi := &file_store_record_proto_msgTypes[47]
+	mi := &file_store_record_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5262,7 +5491,7 @@ func (x *BackupClaims) String() string {
 func (*BackupClaims) ProtoMessage() {}
 
 func (x *BackupClaims) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[47]
+	mi := &file_store_record_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5275,7 +5504,7 @@ func (x *BackupClaims) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupClaims.ProtoReflect.Descriptor instead.
 func (*BackupClaims) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{47}
+	return file_store_record_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *BackupClaims) GetNumber() uint64 {
@@ -5318,7 +5547,7 @@ type CarriedOn struct {
 
 func (x *CarriedOn) Reset() {
 	*x = CarriedOn{}
-	mi := &file_store_record_proto_msgTypes[48]
+	mi := &file_store_record_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5330,7 +5559,7 @@ func (x *CarriedOn) String() string {
 func (*CarriedOn) ProtoMessage() {}
 
 func (x *CarriedOn) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[48]
+	mi := &file_store_record_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5343,7 +5572,7 @@ func (x *CarriedOn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CarriedOn.ProtoReflect.Descriptor instead.
 func (*CarriedOn) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{48}
+	return file_store_record_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *CarriedOn) GetAt() int64 {
@@ -5379,7 +5608,7 @@ type Restored struct {
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_store_record_proto_msgTypes[49]
+	mi := &file_store_record_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5391,7 +5620,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[49]
+	mi := &file_store_record_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5404,7 +5633,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{49}
+	return file_store_record_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Restored) GetAt() int64 {
@@ -5486,7 +5715,7 @@ type Opaque struct {
 
 func (x *Opaque) Reset() {
 	*x = Opaque{}
-	mi := &file_store_record_proto_msgTypes[50]
+	mi := &file_store_record_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5498,7 +5727,7 @@ func (x *Opaque) String() string {
 func (*Opaque) ProtoMessage() {}
 
 func (x *Opaque) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[50]
+	mi := &file_store_record_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5511,7 +5740,7 @@ func (x *Opaque) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Opaque.ProtoReflect.Descriptor instead.
 func (*Opaque) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{50}
+	return file_store_record_proto_rawDescGZIP(), []int{52}
 }
 
 // Loading is the record loading/restore, which exists while a backup is restored into this state.
@@ -5533,7 +5762,7 @@ type Loading struct {
 
 func (x *Loading) Reset() {
 	*x = Loading{}
-	mi := &file_store_record_proto_msgTypes[51]
+	mi := &file_store_record_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5545,7 +5774,7 @@ func (x *Loading) String() string {
 func (*Loading) ProtoMessage() {}
 
 func (x *Loading) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[51]
+	mi := &file_store_record_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5558,7 +5787,7 @@ func (x *Loading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loading.ProtoReflect.Descriptor instead.
 func (*Loading) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{51}
+	return file_store_record_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Loading) GetId() []byte {
@@ -5628,7 +5857,7 @@ var File_store_record_proto protoreflect.FileDescriptor
 
 const file_store_record_proto_rawDesc = "" +
 	"\n" +
-	"\x12store/record.proto\x12\x10chronos.store.v1\"\xe7\v\n" +
+	"\x12store/record.proto\x12\x10chronos.store.v1\"\xb8\f\n" +
 	"\n" +
 	"Definition\x12\x1a\n" +
 	"\bschedule\x18\x01 \x01(\tR\bschedule\x12\x18\n" +
@@ -5679,7 +5908,9 @@ const file_store_record_proto_rawDesc = "" +
 	"\rkeep_versions\x18F \x01(\x03R\fkeepVersions\x12\x1b\n" +
 	"\tper_group\x18Z \x01(\x03R\bperGroup\x12 \n" +
 	"\frun_at_start\x18[ \x01(\bR\n" +
-	"runAtStart\"\x91\x01\n" +
+	"runAtStart\x12\x1a\n" +
+	"\bparallel\x18\\ \x01(\x03R\bparallel\x123\n" +
+	"\x16pause_group_on_failure\x18] \x01(\bR\x13pauseGroupOnFailure\"\x91\x01\n" +
 	"\x06Follow\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12/\n" +
 	"\x06labels\x18\x02 \x03(\v2\x17.chronos.store.v1.LabelR\x06labels\x120\n" +
@@ -5748,7 +5979,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0erolled_back_to\x18\x06 \x01(\x04R\frolledBackTo\x12<\n" +
 	"\n" +
 	"definition\x18\a \x01(\v2\x1c.chronos.store.v1.DefinitionR\n" +
-	"definition\"\xa5\f\n" +
+	"definition\"\xd6\r\n" +
 	"\bSchedule\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -5807,7 +6038,11 @@ const file_store_record_proto_rawDesc = "" +
 	"\x11removed_by_itself\x18p \x01(\bR\x0fremovedByItself\x12'\n" +
 	"\x0fsuccess_removed\x18q \x01(\bR\x0esuccessRemoved\x12%\n" +
 	"\x0equeued_retries\x18x \x01(\x04R\rqueuedRetries\x12/\n" +
-	"\x14queued_success_up_to\x18y \x01(\tR\x11queuedSuccessUpToJ\x04\bF\x10G\"\xa5\x02\n" +
+	"\x14queued_success_up_to\x18y \x01(\tR\x11queuedSuccessUpTo\x12$\n" +
+	"\rpaused_groups\x18\x8c\x01 \x01(\x04R\fpausedGroups\x12/\n" +
+	"\x13last_behind_overdue\x18\x8d\x01 \x01(\x03R\x11lastBehindOverdue\x12.\n" +
+	"\x12lists_unsuccessful\x18\x8e\x01 \x01(\bR\x11listsUnsuccessful\x12(\n" +
+	"\x0flast_superseded\x18\x8f\x01 \x01(\x03R\x0elastSupersededJ\x04\bF\x10G\"\xa5\x02\n" +
 	"\rBackfillCount\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x0e\n" +
@@ -5821,7 +6056,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\x98\x10\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\xea\x11\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -5898,7 +6133,25 @@ const file_store_record_proto_rawDesc = "" +
 	"\breplaced\x18] \x01(\bR\breplaced\x12 \n" +
 	"\vdeclined_by\x18\x8c\x01 \x03(\x06R\n" +
 	"declinedBy\x12&\n" +
-	"\x0edeclined_until\x18\x8d\x01 \x01(\x03R\rdeclinedUntil\"\x90\x02\n" +
+	"\x0edeclined_until\x18\x8d\x01 \x01(\x03R\rdeclinedUntil\x12%\n" +
+	"\x0ein_plain_group\x18\x8e\x01 \x01(\bR\finPlainGroup\x12\x1f\n" +
+	"\n" +
+	"superseded\x18\x8f\x01 \x01(\bR\n" +
+	"superseded\x124\n" +
+	"\x15unsuccessful_position\x18\x90\x01 \x01(\x04R\x14unsuccessfulPosition\x12\"\n" +
+	"\fpaused_group\x18\x91\x01 \x01(\x04R\vpausedGroup\x12.\n" +
+	"\x05trace\x18\x92\x01 \x01(\v2\x17.chronos.store.v1.TraceR\x05trace\"5\n" +
+	"\x05Trace\x12\x16\n" +
+	"\x06parent\x18\x01 \x01(\tR\x06parent\x12\x14\n" +
+	"\x05state\x18\x02 \x01(\tR\x05state\"\x92\x01\n" +
+	"\n" +
+	"GroupPause\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x0e\n" +
+	"\x02at\x18\x02 \x01(\x03R\x02at\x12\x14\n" +
+	"\x05actor\x18\x03 \x01(\tR\x05actor\x12\x12\n" +
+	"\x04note\x18\x04 \x01(\tR\x04note\x12\x1a\n" +
+	"\bfailures\x18\x05 \x01(\x04R\bfailures\x12\x16\n" +
+	"\x06failed\x18\x06 \x01(\tR\x06failed\"\x90\x02\n" +
 	"\x05Group\x12\x16\n" +
 	"\x06active\x18\x01 \x01(\x04R\x06active\x12\x17\n" +
 	"\ain_line\x18\x02 \x01(\x04R\x06inLine\x12\x18\n" +
@@ -6236,7 +6489,7 @@ func file_store_record_proto_rawDescGZIP() []byte {
 }
 
 var file_store_record_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 52)
+var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 54)
 var file_store_record_proto_goTypes = []any{
 	(Ending)(0),           // 0: chronos.store.v1.Ending
 	(Overlap)(0),          // 1: chronos.store.v1.Overlap
@@ -6258,47 +6511,49 @@ var file_store_record_proto_goTypes = []any{
 	(*Schedule)(nil),      // 17: chronos.store.v1.Schedule
 	(*BackfillCount)(nil), // 18: chronos.store.v1.BackfillCount
 	(*Execution)(nil),     // 19: chronos.store.v1.Execution
-	(*Group)(nil),         // 20: chronos.store.v1.Group
-	(*GroupSweep)(nil),    // 21: chronos.store.v1.GroupSweep
-	(*Attempt)(nil),       // 22: chronos.store.v1.Attempt
-	(*Payload)(nil),       // 23: chronos.store.v1.Payload
-	(*Progress)(nil),      // 24: chronos.store.v1.Progress
-	(*Logs)(nil),          // 25: chronos.store.v1.Logs
-	(*AttemptLog)(nil),    // 26: chronos.store.v1.AttemptLog
-	(*Checkpoint)(nil),    // 27: chronos.store.v1.Checkpoint
-	(*ChangeGroup)(nil),   // 28: chronos.store.v1.ChangeGroup
-	(*ListedChange)(nil),  // 29: chronos.store.v1.ListedChange
-	(*JobChange)(nil),     // 30: chronos.store.v1.JobChange
-	(*Events)(nil),        // 31: chronos.store.v1.Events
-	(*RemovedEvents)(nil), // 32: chronos.store.v1.RemovedEvents
-	(*FailureIndex)(nil),  // 33: chronos.store.v1.FailureIndex
-	(*QueryIndex)(nil),    // 34: chronos.store.v1.QueryIndex
-	(*IndexPage)(nil),     // 35: chronos.store.v1.IndexPage
-	(*Places)(nil),        // 36: chronos.store.v1.Places
-	(*RateWindow)(nil),    // 37: chronos.store.v1.RateWindow
-	(*Started)(nil),       // 38: chronos.store.v1.Started
-	(*Follower)(nil),      // 39: chronos.store.v1.Follower
-	(*FollowNotice)(nil),  // 40: chronos.store.v1.FollowNotice
-	(*Parent)(nil),        // 41: chronos.store.v1.Parent
-	(*Lock)(nil),          // 42: chronos.store.v1.Lock
-	(*Held)(nil),          // 43: chronos.store.v1.Held
-	(*Sweep)(nil),         // 44: chronos.store.v1.Sweep
-	(*Replacement)(nil),   // 45: chronos.store.v1.Replacement
-	(*Active)(nil),        // 46: chronos.store.v1.Active
-	(*Session)(nil),       // 47: chronos.store.v1.Session
-	(*Failing)(nil),       // 48: chronos.store.v1.Failing
-	(*Applied)(nil),       // 49: chronos.store.v1.Applied
-	(*Format)(nil),        // 50: chronos.store.v1.Format
-	(*Answers)(nil),       // 51: chronos.store.v1.Answers
-	(*Answer)(nil),        // 52: chronos.store.v1.Answer
-	(*Reference)(nil),     // 53: chronos.store.v1.Reference
-	(*Backup)(nil),        // 54: chronos.store.v1.Backup
-	(*KnownLevel)(nil),    // 55: chronos.store.v1.KnownLevel
-	(*BackupClaims)(nil),  // 56: chronos.store.v1.BackupClaims
-	(*CarriedOn)(nil),     // 57: chronos.store.v1.CarriedOn
-	(*Restored)(nil),      // 58: chronos.store.v1.Restored
-	(*Opaque)(nil),        // 59: chronos.store.v1.Opaque
-	(*Loading)(nil),       // 60: chronos.store.v1.Loading
+	(*Trace)(nil),         // 20: chronos.store.v1.Trace
+	(*GroupPause)(nil),    // 21: chronos.store.v1.GroupPause
+	(*Group)(nil),         // 22: chronos.store.v1.Group
+	(*GroupSweep)(nil),    // 23: chronos.store.v1.GroupSweep
+	(*Attempt)(nil),       // 24: chronos.store.v1.Attempt
+	(*Payload)(nil),       // 25: chronos.store.v1.Payload
+	(*Progress)(nil),      // 26: chronos.store.v1.Progress
+	(*Logs)(nil),          // 27: chronos.store.v1.Logs
+	(*AttemptLog)(nil),    // 28: chronos.store.v1.AttemptLog
+	(*Checkpoint)(nil),    // 29: chronos.store.v1.Checkpoint
+	(*ChangeGroup)(nil),   // 30: chronos.store.v1.ChangeGroup
+	(*ListedChange)(nil),  // 31: chronos.store.v1.ListedChange
+	(*JobChange)(nil),     // 32: chronos.store.v1.JobChange
+	(*Events)(nil),        // 33: chronos.store.v1.Events
+	(*RemovedEvents)(nil), // 34: chronos.store.v1.RemovedEvents
+	(*FailureIndex)(nil),  // 35: chronos.store.v1.FailureIndex
+	(*QueryIndex)(nil),    // 36: chronos.store.v1.QueryIndex
+	(*IndexPage)(nil),     // 37: chronos.store.v1.IndexPage
+	(*Places)(nil),        // 38: chronos.store.v1.Places
+	(*RateWindow)(nil),    // 39: chronos.store.v1.RateWindow
+	(*Started)(nil),       // 40: chronos.store.v1.Started
+	(*Follower)(nil),      // 41: chronos.store.v1.Follower
+	(*FollowNotice)(nil),  // 42: chronos.store.v1.FollowNotice
+	(*Parent)(nil),        // 43: chronos.store.v1.Parent
+	(*Lock)(nil),          // 44: chronos.store.v1.Lock
+	(*Held)(nil),          // 45: chronos.store.v1.Held
+	(*Sweep)(nil),         // 46: chronos.store.v1.Sweep
+	(*Replacement)(nil),   // 47: chronos.store.v1.Replacement
+	(*Active)(nil),        // 48: chronos.store.v1.Active
+	(*Session)(nil),       // 49: chronos.store.v1.Session
+	(*Failing)(nil),       // 50: chronos.store.v1.Failing
+	(*Applied)(nil),       // 51: chronos.store.v1.Applied
+	(*Format)(nil),        // 52: chronos.store.v1.Format
+	(*Answers)(nil),       // 53: chronos.store.v1.Answers
+	(*Answer)(nil),        // 54: chronos.store.v1.Answer
+	(*Reference)(nil),     // 55: chronos.store.v1.Reference
+	(*Backup)(nil),        // 56: chronos.store.v1.Backup
+	(*KnownLevel)(nil),    // 57: chronos.store.v1.KnownLevel
+	(*BackupClaims)(nil),  // 58: chronos.store.v1.BackupClaims
+	(*CarriedOn)(nil),     // 59: chronos.store.v1.CarriedOn
+	(*Restored)(nil),      // 60: chronos.store.v1.Restored
+	(*Opaque)(nil),        // 61: chronos.store.v1.Opaque
+	(*Loading)(nil),       // 62: chronos.store.v1.Loading
 }
 var file_store_record_proto_depIdxs = []int32{
 	12, // 0: chronos.store.v1.Definition.webhook:type_name -> chronos.store.v1.Webhook
@@ -6321,34 +6576,35 @@ var file_store_record_proto_depIdxs = []int32{
 	4,  // 17: chronos.store.v1.Execution.status:type_name -> chronos.store.v1.Status
 	5,  // 18: chronos.store.v1.Execution.reason:type_name -> chronos.store.v1.Reason
 	7,  // 19: chronos.store.v1.Execution.wait:type_name -> chronos.store.v1.Wait
-	22, // 20: chronos.store.v1.Execution.history:type_name -> chronos.store.v1.Attempt
+	24, // 20: chronos.store.v1.Execution.history:type_name -> chronos.store.v1.Attempt
 	1,  // 21: chronos.store.v1.Execution.overlap:type_name -> chronos.store.v1.Overlap
-	24, // 22: chronos.store.v1.Execution.progress:type_name -> chronos.store.v1.Progress
-	4,  // 23: chronos.store.v1.Attempt.status:type_name -> chronos.store.v1.Status
-	5,  // 24: chronos.store.v1.Attempt.reason:type_name -> chronos.store.v1.Reason
-	26, // 25: chronos.store.v1.Logs.attempts:type_name -> chronos.store.v1.AttemptLog
-	29, // 26: chronos.store.v1.ChangeGroup.changes:type_name -> chronos.store.v1.ListedChange
-	8,  // 27: chronos.store.v1.JobChange.changed:type_name -> chronos.store.v1.Changed
-	37, // 28: chronos.store.v1.Places.windows:type_name -> chronos.store.v1.RateWindow
-	38, // 29: chronos.store.v1.RateWindow.started:type_name -> chronos.store.v1.Started
-	10, // 30: chronos.store.v1.Follower.follow:type_name -> chronos.store.v1.Follow
-	41, // 31: chronos.store.v1.FollowNotice.parent:type_name -> chronos.store.v1.Parent
-	11, // 32: chronos.store.v1.FollowNotice.labels:type_name -> chronos.store.v1.Label
-	4,  // 33: chronos.store.v1.Parent.status:type_name -> chronos.store.v1.Status
-	5,  // 34: chronos.store.v1.Parent.reason:type_name -> chronos.store.v1.Reason
-	45, // 35: chronos.store.v1.Sweep.replacements:type_name -> chronos.store.v1.Replacement
-	4,  // 36: chronos.store.v1.Replacement.status:type_name -> chronos.store.v1.Status
-	11, // 37: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
-	48, // 38: chronos.store.v1.Session.failing:type_name -> chronos.store.v1.Failing
-	52, // 39: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
-	55, // 40: chronos.store.v1.Backup.known_level:type_name -> chronos.store.v1.KnownLevel
-	58, // 41: chronos.store.v1.CarriedOn.restores:type_name -> chronos.store.v1.Restored
-	55, // 42: chronos.store.v1.Restored.known_level:type_name -> chronos.store.v1.KnownLevel
-	43, // [43:43] is the sub-list for method output_type
-	43, // [43:43] is the sub-list for method input_type
-	43, // [43:43] is the sub-list for extension type_name
-	43, // [43:43] is the sub-list for extension extendee
-	0,  // [0:43] is the sub-list for field type_name
+	26, // 22: chronos.store.v1.Execution.progress:type_name -> chronos.store.v1.Progress
+	20, // 23: chronos.store.v1.Execution.trace:type_name -> chronos.store.v1.Trace
+	4,  // 24: chronos.store.v1.Attempt.status:type_name -> chronos.store.v1.Status
+	5,  // 25: chronos.store.v1.Attempt.reason:type_name -> chronos.store.v1.Reason
+	28, // 26: chronos.store.v1.Logs.attempts:type_name -> chronos.store.v1.AttemptLog
+	31, // 27: chronos.store.v1.ChangeGroup.changes:type_name -> chronos.store.v1.ListedChange
+	8,  // 28: chronos.store.v1.JobChange.changed:type_name -> chronos.store.v1.Changed
+	39, // 29: chronos.store.v1.Places.windows:type_name -> chronos.store.v1.RateWindow
+	40, // 30: chronos.store.v1.RateWindow.started:type_name -> chronos.store.v1.Started
+	10, // 31: chronos.store.v1.Follower.follow:type_name -> chronos.store.v1.Follow
+	43, // 32: chronos.store.v1.FollowNotice.parent:type_name -> chronos.store.v1.Parent
+	11, // 33: chronos.store.v1.FollowNotice.labels:type_name -> chronos.store.v1.Label
+	4,  // 34: chronos.store.v1.Parent.status:type_name -> chronos.store.v1.Status
+	5,  // 35: chronos.store.v1.Parent.reason:type_name -> chronos.store.v1.Reason
+	47, // 36: chronos.store.v1.Sweep.replacements:type_name -> chronos.store.v1.Replacement
+	4,  // 37: chronos.store.v1.Replacement.status:type_name -> chronos.store.v1.Status
+	11, // 38: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
+	50, // 39: chronos.store.v1.Session.failing:type_name -> chronos.store.v1.Failing
+	54, // 40: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
+	57, // 41: chronos.store.v1.Backup.known_level:type_name -> chronos.store.v1.KnownLevel
+	60, // 42: chronos.store.v1.CarriedOn.restores:type_name -> chronos.store.v1.Restored
+	57, // 43: chronos.store.v1.Restored.known_level:type_name -> chronos.store.v1.KnownLevel
+	44, // [44:44] is the sub-list for method output_type
+	44, // [44:44] is the sub-list for method input_type
+	44, // [44:44] is the sub-list for extension type_name
+	44, // [44:44] is the sub-list for extension extendee
+	0,  // [0:44] is the sub-list for field type_name
 }
 
 func init() { file_store_record_proto_init() }
@@ -6362,7 +6618,7 @@ func file_store_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_store_record_proto_rawDesc), len(file_store_record_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   52,
+			NumMessages:   54,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
