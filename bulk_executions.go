@@ -19,7 +19,7 @@ import (
 // running ones, it leaves those whose first attempt starts meanwhile.
 //
 // It works in steps, newest first, while other calls and jobs go on. It refuses a Query that selects by nothing;
-// to cancel everything, name both statuses.
+// to cancel everything, name both statuses. For one group, use CancelGroup: an empty Query.Group selects all.
 func (s *Scheduler) CancelAll(ctx context.Context, q Query) (int, error) {
 	c, err := s.beginCall(ctx, q.checkSelective())
 	if err != nil {
@@ -33,15 +33,15 @@ func (s *Scheduler) CancelAll(ctx context.Context, q Query) (int, error) {
 	statuses := q.statuses()
 	onlyPending := statuses != nil && !statuses.Running && s.node.Level() >= raftfsm.Level4
 	return c.changeExecutions(ctx, found, need{}, func(x selectedExecution) *raftfsm.Command {
-		body := &raftfsm.Cancel{Job: x.job, Execution: x.exec, UnlessStarted: onlyPending && !x.attempted}
+		body := &raftfsm.Cancel{Job: x.job, Execution: x.exec, UnlessStarted: onlyPending && x.attempts == 0}
 		return &raftfsm.Command{Body: &raftfsm.Command_Cancel{Cancel: body}}
 	})
 }
 
 // RedriveAll is Redrive for each execution that the query selects when the call begins, so one that fails again
 // meanwhile is not repeated. It returns how many it has redriven, also with an error. It leaves those that
-// Redrive refuses, such as executions of a deleted job. But where a job is busy, they wait for their turn, oldest
-// first.
+// Redrive refuses, such as executions of a deleted job, and those that a trigger with Replace has followed. But where a job is busy, they
+// wait for their turn, oldest first.
 //
 // Set Query.Stage or Query.Status: without them, executions that somebody has canceled run, too. RedriveAll works in steps, while
 // other calls and jobs go on. It refuses a Query that selects by nothing.
@@ -53,7 +53,9 @@ func (s *Scheduler) RedriveAll(ctx context.Context, q Query) (int, error) {
 	unsuccessful := func(status *ledger.Statuses) {
 		*status = ledger.Statuses{Final: slices.DeleteFunc(status.Final, func(one store.Status) bool { return one == store.Status_STATUS_SUCCEEDED })}
 	}
-	found, err := c.selectExecutions(ctx, q, unsuccessful, raftfsm.IsRedrivable)
+	found, err := c.selectExecutions(ctx, q, unsuccessful, func(x *store.Execution) bool {
+		return raftfsm.IsRedrivable(x) && !x.Superseded && x.Reason != store.Reason_REASON_REPLACED
+	})
 	if err != nil {
 		return 0, err
 	}
@@ -71,6 +73,29 @@ func (s *Scheduler) RedriveAll(ctx context.Context, q Query) (int, error) {
 	return n, err
 }
 
+// RetryNow ends the delay of each execution that the query selects when the call begins, and that waits for the time
+// of a further attempt: after a failure, a lost attempt or RetryAfter. It returns how many, also with an error.
+//
+// Each keeps its place in its group and the attempts that it has left. Limits and pauses still apply. RetryNow works in steps,
+// oldest first, while other calls and jobs go on. It refuses a Query that selects by nothing.
+func (s *Scheduler) RetryNow(ctx context.Context, q Query) (int, error) {
+	c, err := s.beginCall(ctx, q.checkSelective())
+	if err != nil {
+		return 0, err
+	}
+	found, err := c.selectExecutions(ctx, q, func(status *ledger.Statuses) { status.Final, status.Running = nil, false }, store.AwaitsRetry)
+	if err != nil {
+		return 0, err
+	}
+	if id := caution.ExecutionOf(ctx); id != "" {
+		found = slices.DeleteFunc(found, func(x selectedExecution) bool { return store.JoinID(x.job, x.exec) != id })
+	}
+	slices.Reverse(found)
+	return c.changeExecutions(ctx, found, need{raftfsm.Level6, "RetryNow"}, func(x selectedExecution) *raftfsm.Command {
+		return &raftfsm.Command{Body: &raftfsm.Command_RetryNow{RetryNow: &raftfsm.RetryNow{Job: x.job, Execution: x.exec, Attempts: x.attempts}}}
+	})
+}
+
 // checkSelective refuses a query that is invalid, or that selects all executions. Such a one is more likely a
 // variable that was left empty than an intention.
 func (q Query) checkSelective() error {
@@ -84,7 +109,7 @@ func (q Query) checkSelective() error {
 // selectedExecution is an execution that a call for many is going to change.
 type selectedExecution struct {
 	job, exec string
-	attempted bool // a node has had it
+	attempts  int32 // that nodes have had
 }
 
 // selectExecutions lists the executions of a query, newest first. narrow removes the statuses for which the call
@@ -109,7 +134,7 @@ func (c *call) selectExecutions(ctx context.Context, q Query, narrow func(*ledge
 		if wanted != nil && !wanted(row.Record) {
 			continue
 		}
-		if found = append(found, selectedExecution{row.Job, row.Exec, row.Record.Attempts > 0}); len(found) == q.Limit {
+		if found = append(found, selectedExecution{row.Job, row.Exec, row.Record.Attempts}); len(found) == q.Limit {
 			break
 		}
 	}

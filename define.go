@@ -32,7 +32,7 @@ func (s *Scheduler) Func(id string, schedule Schedule, fn func(context.Context) 
 //	_, err := remind.Trigger(ctx, order, chronos.TriggerRequest{Group: order.ID, At: tomorrow})
 //
 // Unless the job sets Overlap or TriggerOverlap, no trigger is skipped: those without a Group run one
-// after the other.
+// after the other, or side by side with Job.Parallel.
 //
 // Run declares the jobs of all calls of Define and Func under Options.Owner. A job exists as long as a
 // live node has it in its code, with the definition of the newest such node (Options.Revision). A payload
@@ -103,6 +103,18 @@ func (j *TypedJob[T]) TriggerAll(ctx context.Context, payloads []T, request func
 		return len(stored) > 0, err
 	})
 	return stored, err
+}
+
+// Cancel is [Scheduler.CancelGroup] for this job.
+func (j *TypedJob[T]) Cancel(ctx context.Context, group string) (n int, err error) {
+	if err := checkGroup(group); err != nil {
+		return 0, err
+	}
+	err = j.s.triggerDefined(ctx, j.defined, func() (_ bool, err error) {
+		n, err = j.s.CancelGroup(ctx, j.defined.job.ID, group)
+		return n > 0, err
+	})
+	return n, err
 }
 
 // placeOfCall returns the file and line from which its caller was called.

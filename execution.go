@@ -183,7 +183,7 @@ const (
 	WaitingInstant  Waiting = "instant" // the time of its next attempt, or of its trigger
 	WaitingOverlap  Waiting = "overlap" // another execution of the job, or of its group
 	WaitingKey      Waiting = "key"     // a slot of the job's concurrency key, or its rate
-	WaitingPaused   Waiting = "paused"  // the end of the job's pause
+	WaitingPaused   Waiting = "paused"  // the end of the pause of its job or group
 )
 
 // WaitingRoom is another name for WaitingCapacity.
@@ -302,6 +302,9 @@ func (s *Scheduler) cancel(ctx context.Context, id string, needs need, body *raf
 // (Job.Follow) that was missed because of a restore. If its job is busy, it waits for its turn, whatever
 // Job.StartDeadline says. A job that Job.RemoveAfter or Declare has removed comes back, without a due
 // time, until the execution has ended. After Delete, Redrive returns ErrNotFound.
+//
+// A trigger with a Group joins the end of its group. If it has had an attempt, and the group is paused or the job has
+// PauseGroupOnFailure, it returns to its old place instead.
 //
 // A trigger that was canceled before its time waits for that time again. In one case the ID changes:
 // if that time has passed and the job runs on every node, the trigger is replaced by one execution

@@ -38,6 +38,11 @@ type Job struct {
 	// after the other. Default: that of Overlap, which by default skips a trigger while the job is
 	// busy.
 	TriggerOverlap Overlap
+	// Parallel is how many attempts of the job run at once on each node. With it, triggers without a
+	// Group run side by side, oldest first, whatever the job's overlap policies are. None is skipped, one that
+	// waits for a retry holds up nothing, and a Pause holds them. Groups keep their order, and take
+	// turns with each other and with those triggers. Default: no such limit, and the overlap policy applies.
+	Parallel int
 	// BufferMax is how many executions may wait with OverlapBufferAll. Default and maximum
 	// 1,000.
 	BufferMax int
@@ -68,7 +73,7 @@ type Job struct {
 	// Concurrency makes the job share a number of slots with other jobs. Default: it shares
 	// none.
 	Concurrency Concurrency
-	// Priority orders executions that wait for capacity: higher goes first. Each minute of
+	// Priority orders executions that wait for capacity, a slot or a rate: higher goes first. Each minute of
 	// waiting outweighs one step, so that no execution waits indefinitely. But a crowd, such as
 	// a million jobs that are due at 09:00, does not outweigh a few with a higher priority. From -100 to 100.
 	Priority int
@@ -76,7 +81,7 @@ type Job struct {
 	// neither do due times that were skipped, missed or dropped. Default: no limit.
 	MaxRuns int
 	// RemoveAfter deletes the job when its schedule has no further due time and its last
-	// execution has ended. A paused job stays. The history stays as Retention says. Your
+	// execution has ended. A job stays while it or one of its groups is paused. The history stays as Retention says. Your
 	// program may put such a job at every start: it does not come back. Redrive still runs
 	// an execution that has failed.
 	RemoveAfter bool
@@ -88,6 +93,10 @@ type Job struct {
 	// retries. After a Resume, it counts from the beginning. It excludes PauseOnFailure, which
 	// means 1. Default: never. At most 10,000.
 	PauseAfterFailures int
+	// PauseGroupOnFailure pauses the group of a trigger (PauseGroup) that has failed or timed out after all
+	// retries, or is lost, so that later ones do not run without it. Redrive puts it back at the head of its
+	// group, and ends that pause. ResumeGroup goes on without it.
+	PauseGroupOnFailure bool
 	// RunOnFullDisk lets the job start while the disk is so full that no other job does.
 	// It is for jobs that report the condition or delete files. See
 	// docs/operations.md#full-disk.
@@ -138,6 +147,7 @@ type JobState struct {
 	Buffered             int
 	Triggers             int       // triggers that wait for their time (TriggerRequest.At)
 	NextTrigger          time.Time // when the first of them starts; zero if there is none, or the job is paused
+	PausedGroups         int       // how many of its groups are paused (Scheduler.PausedGroups)
 	Failures             int       // final failures in a row
 	LastStatus           Status
 	LastEnd, LastSuccess time.Time
@@ -215,8 +225,8 @@ type Placement struct {
 // cluster. Jobs with the same key share these slots.
 //
 // An execution takes its slot when it is ready to start, and keeps it until it has ended. It
-// also keeps it while it waits for a node or, unless it has a group, for its next attempt.
-// Executions without a slot wait (WaitingKey), by priority and age.
+// also keeps it while it waits for a node or, unless it is a trigger with a group or Job.Parallel, for its next attempt.
+// Executions without a slot wait (WaitingKey), by priority and age: see Job.Priority.
 type Concurrency struct {
 	// Key names what the jobs share, for example "tenant-7". If it is empty, there is no limit.
 	// At most 128 bytes.

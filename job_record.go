@@ -56,7 +56,7 @@ func (j *Job) definition(old *store.Definition) *store.Definition {
 		Retry:      j.Retry.record(),
 		NodeLabels: labelRecords(j.Placement.Labels), EveryNode: j.Placement.EveryNode, Sticky: j.Placement.Sticky,
 		RunOnFullDisk: j.RunOnFullDisk, RunAtStart: j.RunAtStart, Follow: j.Follow.record(),
-		PauseAfterFailures: int32(j.PauseAfterFailures),
+		PauseAfterFailures: int32(j.PauseAfterFailures), PauseGroupOnFailure: j.PauseGroupOnFailure, Parallel: int64(j.Parallel),
 	}
 	def.PerGroup = int64(j.Concurrency.PerGroup)
 	if j.Concurrency.Key != "" {
@@ -157,7 +157,7 @@ func (s *Scheduler) jobFrom(id string, def *store.Definition) Job {
 		RunOnFullDisk:      def.RunOnFullDisk,
 		RunAtStart:         def.RunAtStart,
 		Follow:             followFrom(def.Follow),
-		PauseAfterFailures: int(def.PauseAfterFailures),
+		PauseAfterFailures: int(def.PauseAfterFailures), PauseGroupOnFailure: def.PauseGroupOnFailure, Parallel: int(def.Parallel),
 	}
 	if r := def.Retry; r != nil {
 		j.Retry = Retry{
@@ -215,7 +215,7 @@ func stateFrom(rec *store.Job, st *store.Schedule, now time.Time) JobState {
 	out.PausedUntil, out.HoldsAll, out.SkipDue = timeFrom(st.PauseUntil), st.PauseHoldsAll, timeFrom(st.SkipDue)
 	out.NextDue, out.LastDue, out.Exhausted = timeFrom(st.NextDue), timeFrom(st.LastDue), st.Exhausted
 	out.Runs, out.Unfinished, out.Buffered = int(st.Runs), int(st.Active+st.ActiveGrouped), len(st.Buffer)+int(st.Queued)
-	out.Triggers, out.NextTrigger = int(st.WaitingTriggers), timeFrom(st.NextTrigger)
+	out.Triggers, out.NextTrigger, out.PausedGroups = int(st.WaitingTriggers), timeFrom(st.NextTrigger), int(st.PausedGroups)
 	out.Failures, out.LastStatus = int(st.Failures), statusNames[st.LastStatus]
 	out.LastEnd, out.LastSuccess = timeFrom(st.LastEnd), timeFrom(st.LastSuccess)
 	out.SucceedBy = timeFrom(raftfsm.SucceedBy(rec.Definition, st))

@@ -196,6 +196,10 @@ func (s *Scheduler) tryEnableLevel(ctx context.Context, level uint32, feature st
 func (j *Job) needs() need {
 	p := j.Placement
 	switch {
+	case j.Parallel != 0:
+		return need{raftfsm.Level6, "Job.Parallel"}
+	case j.PauseGroupOnFailure:
+		return need{raftfsm.Level6, "Job.PauseGroupOnFailure"}
 	case j.Webhook != nil && j.Webhook.SecretURL != "":
 		return need{raftfsm.Level5, "Job.Webhook.SecretURL"}
 	case j.RunAtStart:

@@ -153,23 +153,29 @@ func (s *Scheduler) Execution(ctx context.Context, id string) (Execution, error)
 
 // readExecution reads one record of the ledger by its key.
 func (s *Scheduler) readExecution(job, exec string) (Execution, error) {
-	var x *store.Execution
-	var lacks string
-	err := s.viewStore(func(r *store.Reader) (err error) {
-		if x, err = r.Execution(job, exec); err == nil && x != nil {
-			lacks, err = (&ledger.MissingFinder{Reader: r, Sessions: s.agent.Offers()}).Of(job, x) // a handler or label that no node has
+	var row ledger.Row
+	err := s.viewStore(func(r *store.Reader) error {
+		x, err := r.Execution(job, exec)
+		if err == nil && x != nil {
+			row, err = ledger.NewRow(&ledger.MissingFinder{Reader: r, Sessions: s.agent.Offers()}, job, exec, x, s.now())
 		}
 		return err
 	})
 	if err != nil {
 		return Execution{}, translate(err)
 	}
-	if x == nil {
+	if row.Record == nil {
 		return Execution{}, noExecution(store.JoinID(job, exec))
 	}
-	out := executionFrom(job, exec, x, s.now())
-	out.Missing = lacks
-	return out, nil
+	return executionOfRow(row), nil
+}
+
+func executionOfRow(row ledger.Row) Execution {
+	x := executionFrom(row.Job, row.Exec, row.Record, row.ReadAt)
+	if x.Missing = row.Missing; row.GroupPaused {
+		x.Waiting = WaitingPaused
+	}
+	return x
 }
 
 // Query selects records of the ledger: those that match all of its fields. The zero Query selects all.
@@ -222,9 +228,7 @@ func (s *Scheduler) Executions(ctx context.Context, q Query) iter.Seq2[Execution
 				yield(Execution{}, err)
 				return
 			}
-			x := executionFrom(row.Job, row.Exec, row.Record, row.ReadAt)
-			x.Missing = row.Missing
-			if !yield(x, nil) {
+			if !yield(executionOfRow(row), nil) {
 				return
 			}
 			if n++; q.Limit > 0 && n == q.Limit {

@@ -14,7 +14,8 @@ import (
 )
 
 // Pause stops the job's schedule. Until Resume, it also holds each execution that has not started
-// and has a time (TriggerRequest.At) or a group, or follows another job. Other executions continue,
+// and has a time (TriggerRequest.At) or a group, follows another job, or is a trigger of a job with
+// Parallel. Other executions continue,
 // and a plain Trigger works: PauseWith can hold those, too. The note, at most 1 KiB, says why.
 //
 // Pausing a paused job changes nothing, with two exceptions. After PauseUntil, the pause has no

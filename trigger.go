@@ -36,24 +36,27 @@ type TriggerRequest struct {
 	// in which their time comes, and none is skipped. Different groups run side by side, and take
 	// turns for slots, rates and the capacity of nodes. See docs/queue.md.
 	Group string
-	// Replace replaces the triggers of the Group that have not started. The first of them keeps its ID,
-	// and gets this payload, time and note. Any others end as canceled, with ReasonReplaced.
+	// Replace replaces the earlier triggers of the Group. The first that has not started keeps its ID,
+	// and gets this payload, time and note. Others that wait, also for a retry, end as canceled, with
+	// ReasonReplaced. A running one finishes its attempt, and is not retried. Only one with a checkpoint
+	// is completed. Those that have failed get ReasonReplaced: they need no repair, and RedriveAll leaves them.
 	Replace bool
 	// MaxDelay limits how far Replace postpones a trigger: to this long after the first call of those
 	// that have replaced each other, or to the time that it has, if that is later. Default: no limit.
 	MaxDelay time.Duration
 	// Payload replaces the job's payload if it is not nil. At most 256 KiB.
 	Payload []byte
-	// Overlap replaces the job's policy for triggers (Job.TriggerOverlap) for this execution.
+	// Overlap replaces the job's policy for triggers (Job.TriggerOverlap) for this execution. Without a Group,
+	// it also applies if the job has Parallel.
 	Overlap Overlap
 	// Note is stored with the execution, and the handler sees it. At most 1 KiB.
 	Note string
 }
 
 // Trigger runs the job outside its schedule: now, or at TriggerRequest.At. Without At or Group
-// it works while the job is paused, unless the pause holds all (PauseOptions.HoldAll). The overlap
+// it works while the job is paused, unless the job has Parallel or the pause holds all (PauseOptions.HoldAll). The overlap
 // policy applies: the Status of the returned execution says whether it was skipped. See
-// Job.TriggerOverlap for triggers that must not be skipped.
+// Job.Parallel and Job.TriggerOverlap for triggers that must not be skipped.
 func (s *Scheduler) Trigger(ctx context.Context, id string, req TriggerRequest) (Execution, error) {
 	c, err := s.beginCall(ctx, checkID("id", id), req.check())
 	if err != nil {

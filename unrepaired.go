@@ -1,6 +1,7 @@
 package chronos
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -31,7 +32,7 @@ type JobFailures struct {
 // Jobs that have none are left out, and so are deleted jobs.
 //
 // An unrepaired failure is an execution in StageFailed that has ended within the last 24 hours. A later success of
-// its job does not repair it. Redrive does, unless it fails again.
+// its job does not repair it. Redrive does, unless it fails again, and so does a later trigger with Replace.
 //
 // The cost depends on the number of these failures. Above 10,000 of them in all jobs together, the result may be
 // 10 seconds old.
@@ -96,10 +97,10 @@ func (s *Scheduler) sharedUnrepaired(ctx context.Context, job string) (map[strin
 	return byJob, err
 }
 
-// endsOfJob are the recent failures under one job ID.
-type endsOfJob struct {
-	all  []int64
-	last ledger.Row
+// failureEnd is a recent failure.
+type failureEnd struct {
+	exec string
+	at   int64
 }
 
 // readUnrepaired reads the unrepaired failures of a job, or of all. read is how many failures it has looked at.
@@ -109,19 +110,12 @@ func (s *Scheduler) readUnrepaired(ctx context.Context, job string) (byJob map[s
 		return nil, 0, err
 	}
 	selected.WithoutRecords = true
-	ends := map[string]*endsOfJob{}
+	ends := map[string][]failureEnd{}
 	for row, err := range ledger.Executions(ctx, s.source(), selected) {
 		if err != nil {
 			return nil, 0, err
 		}
-		e := ends[row.Job]
-		if e == nil {
-			e = &endsOfJob{}
-			ends[row.Job] = e
-		}
-		if e.all, read = append(e.all, row.EndedAt), read+1; row.EndedAt > e.last.EndedAt {
-			e.last = ledger.Row{ID: row.ID, EndedAt: row.EndedAt}
-		}
+		ends[row.Job], read = append(ends[row.Job], failureEnd{row.Exec, row.EndedAt}), read+1
 	}
 	byJob = make(map[string]JobFailures, len(ends))
 	for ids := range slices.Chunk(slices.Sorted(maps.Keys(ends)), ledger.PageSize) {
@@ -137,7 +131,7 @@ func (s *Scheduler) readUnrepaired(ctx context.Context, job string) (byJob map[s
 
 // addUnrepaired adds the failures of some jobs to byJob. It leaves out those of a deleted job, even if a new one
 // has its ID, because nobody can redrive them.
-func addUnrepaired(r *store.Reader, ids []string, ends map[string]*endsOfJob, byJob map[string]JobFailures) error {
+func addUnrepaired(r *store.Reader, ids []string, ends map[string][]failureEnd, byJob map[string]JobFailures) error {
 	for _, id := range ids {
 		rec, err := r.Job(id)
 		if err != nil {
@@ -146,10 +140,34 @@ func addUnrepaired(r *store.Reader, ids []string, ends map[string]*endsOfJob, by
 		if rec == nil || rec.Deleted {
 			continue
 		}
-		e := ends[id]
-		if own := slices.DeleteFunc(e.all, func(at int64) bool { return at < rec.CreatedAt }); len(own) > 0 {
-			byJob[id] = JobFailures{Count: len(own), Last: e.last.ID, LastEnd: timeFrom(e.last.EndedAt)}
+		own, err := withoutSuperseded(r, id, slices.DeleteFunc(ends[id], func(e failureEnd) bool { return e.at < rec.CreatedAt }))
+		if err != nil {
+			return err
+		}
+		if len(own) > 0 {
+			last := slices.MaxFunc(own, func(a, b failureEnd) int { return cmp.Compare(a.at, b.at) })
+			byJob[id] = JobFailures{Count: len(own), Last: store.JoinID(id, last.exec), LastEnd: timeFrom(last.at)}
 		}
 	}
 	return nil
+}
+
+// withoutSuperseded removes the failures of a job that a trigger with Replace has followed. Only their records say so,
+// and the job says when that last happened.
+func withoutSuperseded(r *store.Reader, job string, ends []failureEnd) (kept []failureEnd, _ error) {
+	st, err := r.Schedule(job)
+	if err != nil || st.GetLastSuperseded() == 0 {
+		return ends, err
+	}
+	for _, e := range ends {
+		if e.at <= st.LastSuperseded {
+			if x, err := r.Execution(job, e.exec); err != nil {
+				return nil, err
+			} else if x.GetSuperseded() {
+				continue
+			}
+		}
+		kept = append(kept, e)
+	}
+	return kept, nil
 }

@@ -232,6 +232,8 @@ func (j *Job) checkConcurrency() error {
 		return invalid("Job.Concurrency.Per", "%v is not between 1s and %v", c.Per, maxDuration)
 	case c.Rate != 0 && j.RunOnFullDisk:
 		return invalid("Job.Concurrency.Rate", "excludes RunOnFullDisk: attempts cannot be counted while the disk is full")
+	case j.Parallel < 0 || j.Parallel > maxSlots:
+		return invalid("Job.Parallel", "%d is not between 0 and %d", j.Parallel, maxSlots)
 	case c.PerGroup < 0 || c.PerGroup > maxSlots:
 		return invalid("Job.Concurrency.PerGroup", "%d is not between 0 and %d", c.PerGroup, maxSlots)
 	case c.Limit < 0 || c.Limit > maxSlots:

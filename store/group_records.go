@@ -138,6 +138,17 @@ func (r records) Groups(from GroupID, fn func(GroupID) bool) error {
 	})
 }
 
+// GroupsNamed lists the groups of a job with a name that have a record: one, or one for each node.
+func (r records) GroupsNamed(job, name string) (found []GroupID, err error) {
+	ofJob := jobPrefix(prefixGroups, job)
+	err = r.src.Scan(append(append(ofJob, name...), 0), nil, func(key []byte, _ func(Message) error) (bool, error) {
+		g, _, err := cutGroup(job, string(key[len(ofJob):]))
+		found = append(found, g)
+		return true, err
+	})
+	return found, err
+}
+
 // InsertMember adds an entry to a group's list. The list must not have one at its position; see NoExecution.
 func (t *Tx) InsertMember(m Member) error {
 	key := appendMemberKey(t.keyBuffer, m)

@@ -31,7 +31,7 @@ type JobFilter func(job string) (bool, error)
 
 type jobFilterKey struct{}
 
-// OnlyJobs returns a context in which CountExecutions, ErrorGroups, CancelAll and RedriveAll select only executions
+// OnlyJobs returns a context in which CountExecutions, ErrorGroups, CancelAll, RedriveAll and RetryNow select only executions
 // that a filter accepts. Query.Limit counts those. A call that writes has asked about all of them before its first change.
 func OnlyJobs(ctx context.Context, f JobFilter) context.Context {
 	return context.WithValue(ctx, jobFilterKey{}, f)
@@ -41,4 +41,18 @@ func OnlyJobs(ctx context.Context, f JobFilter) context.Context {
 func JobFilterOf(ctx context.Context) JobFilter {
 	f, _ := ctx.Value(jobFilterKey{}).(JobFilter)
 	return f
+}
+
+type executionKey struct{}
+
+// OnlyExecution returns a context in which RetryNow leaves all executions but one. No Query tells apart
+// two triggers of the same instant.
+func OnlyExecution(ctx context.Context, id string) context.Context {
+	return context.WithValue(ctx, executionKey{}, id)
+}
+
+// ExecutionOf returns the ID that OnlyExecution has set, "" if there is none.
+func ExecutionOf(ctx context.Context) string {
+	id, _ := ctx.Value(executionKey{}).(string)
+	return id
 }

@@ -17,6 +17,7 @@ type Row struct {
 	Due, EndedAt int64
 	Record       *store.Execution // may be nil with Query.WithoutRecords
 	Missing      string           // what no running node has; see package missing
+	GroupPaused  bool             // it waits for the end of its group's pause
 	ReadAt       time.Time        // when the record was read
 }
 
@@ -106,16 +107,31 @@ func (l *jobList) page(r *store.Reader) (rows []Row, more bool, err error) {
 		if selected, err := l.selectsRecord(r, l.Job, exec, x, now); !selected {
 			return err == nil, err
 		}
-		row, err := newRow(&missingFinder, l.Job, exec, x, now)
+		row, err := NewRow(&missingFinder, l.Job, exec, x, now)
 		rows = append(rows, row)
 		return err == nil, err
 	})
 	return rows, more, err
 }
 
-func newRow(missingFinder *MissingFinder, job, exec string, x *store.Execution, now time.Time) (Row, error) {
-	lack, err := missingFinder.Of(job, x)
-	return Row{ID: store.JoinID(job, exec), Job: job, Exec: exec, Due: x.Due, EndedAt: x.EndedAt, Record: x, Missing: lack, ReadAt: now}, err
+// NewRow returns the row of a record, with the reasons for its wait that the record does not have.
+func NewRow(missingFinder *MissingFinder, job, exec string, x *store.Execution, now time.Time) (Row, error) {
+	row := Row{ID: store.JoinID(job, exec), Job: job, Exec: exec, Due: x.Due, EndedAt: x.EndedAt, Record: x, ReadAt: now}
+	var err error
+	if row.Missing, err = missingFinder.Of(job, x); err == nil {
+		row.GroupPaused, err = isInPausedGroup(missingFinder.Reader, job, x, now)
+	}
+	return row, err
+}
+
+// isInPausedGroup reports whether the time of an execution has come, and the pause of its group keeps it waiting.
+func isInPausedGroup(r *store.Reader, job string, x *store.Execution, now time.Time) (bool, error) {
+	isDue := x.Wait == store.Wait_WAIT_TURN || x.Wait == store.Wait_WAIT_GROUP || x.Wait == store.Wait_WAIT_TRIGGER && x.ReadyAt <= now.UnixNano()
+	if x.Group == "" || !isDue {
+		return false, nil
+	}
+	pause, err := r.GroupPause(job, x.Group)
+	return pause != nil, err
 }
 
 // jobCursor is where the list of one job stands while those of all jobs are merged.

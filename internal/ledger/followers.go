@@ -43,7 +43,7 @@ func FollowerOf(f *MissingFinder, job string, ended Row) (found Row, ok bool, er
 		}
 		var err error
 		if ok, err = hasParent(f.Reader, job, exec, x, ended); ok {
-			found, err = newRow(f, job, exec, x, ended.ReadAt)
+			found, err = NewRow(f, job, exec, x, ended.ReadAt)
 		}
 		return !ok && x.Due == ended.EndedAt, err // of the earlier ones, only the newest can have waited
 	})

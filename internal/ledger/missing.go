@@ -27,7 +27,7 @@ type blocker struct {
 // earlier one needs.
 func (f *MissingFinder) Of(job string, x *store.Execution) (string, error) {
 	waitsForNode, waitsForTriggerTime := x.Wait == store.Wait_WAIT_ROOM, x.Wait == store.Wait_WAIT_TRIGGER
-	waitsInGroup := x.Group != "" && (x.Wait == store.Wait_WAIT_TURN || x.Wait == store.Wait_WAIT_GROUP) // the earlier one needs the same
+	waitsInGroup := (x.Group != "" || x.InPlainGroup) && (x.Wait == store.Wait_WAIT_TURN || x.Wait == store.Wait_WAIT_GROUP) // the earlier one needs the same
 	if waitsForNode || waitsForTriggerTime || waitsInGroup {
 		return f.missingForNode(job, x)
 	}

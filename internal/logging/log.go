@@ -62,6 +62,8 @@ type Log struct {
 	nextSummaryAt  time.Time // when the next summary is due, zero if none is open
 	lineLimits     map[string]*lineLimit
 	failing        map[string]*jobFailures // by job
+	advised        map[string]bool         // jobs about whose triggers the log has warned
+	retries        map[string]plainRetry   // by job
 	outage         outage
 	bulk           bulk
 }
@@ -70,7 +72,7 @@ type Log struct {
 func New(cfg Config) *Log {
 	return &Log{
 		cfg: cfg, writer: newWriter(cfg.Logger), missingWatcher: newMissing(cfg), wake: make(chan struct{}, 1), quit: make(chan struct{}),
-		lineLimits: map[string]*lineLimit{}, failing: map[string]*jobFailures{},
+		lineLimits: map[string]*lineLimit{}, failing: map[string]*jobFailures{}, advised: map[string]bool{}, retries: map[string]plainRetry{},
 	}
 }
 
@@ -106,8 +108,8 @@ func (l *Log) Stop() {
 // every node. All nodes count the changes, but only the leader of that time writes the lines, so that each
 // appears once.
 func (l *Log) Observe(eff *raftfsm.Effects) {
-	l.missingWatcher.observe(eff)                   // executions may now wait for a handler that no node has
-	if len(eff.Changes) == 0 || !l.started.Load() { // changes before Start are replayed ones, not news
+	l.missingWatcher.observe(eff)                                        // executions may now wait for a handler that no node has
+	if len(eff.Changes)+len(eff.GroupPauses) == 0 || !l.started.Load() { // changes before Start are replayed ones, not news
 		return
 	}
 	wasLeader := l.cfg.WasLeaderAtLastEntry()
@@ -122,6 +124,7 @@ func (l *Log) Observe(eff *raftfsm.Effects) {
 	for i := range eff.Changes {
 		l.logChange(now, &eff.Changes[i], summarizeJobs)
 	}
+	l.logGroupPauses(now, eff)
 }
 
 // Say writes a line about something that is not committed, within the same limits. It does not wait for a
@@ -141,12 +144,15 @@ func (l *Log) logChange(now time.Time, c *raftfsm.Change, summarizeJobs bool) {
 		l.logJobChange(now, c, summarizeJobs)
 	case raftfsm.ExecutionCreated:
 		l.logIfLate(now, c)
+		l.adviseAtCreation(now, c)
 	case raftfsm.ExecutionRetrying:
 		l.logPanic(now, c)
+		l.adviseAtRetry(now, c)
 	case raftfsm.AttemptLost:
 		l.logAttemptLost(now, c)
 	case raftfsm.ExecutionEnded:
 		l.logEnded(now, c)
+		l.forgetRetry(c)
 	}
 }
 

@@ -183,7 +183,7 @@ func (j *janitor) findJobsToPrune(jobs []string, scan bool, now int64) ([]*raftf
 }
 
 // cleanupCommand returns the command that cleans up after a job, nil if none is needed. Normally that
-// removes old records. For a deleted job with unfinished executions it repeats the Delete, which ends
+// removes old records. For a deleted job with unfinished executions or paused groups it repeats the Delete, which ends
 // them: the node that began the deletion may be gone.
 func (j *janitor) cleanupCommand(r *store.Reader, id string, job *store.Job, now int64) (*raftfsm.Command, error) {
 	if job == nil {
@@ -193,7 +193,7 @@ func (j *janitor) cleanupCommand(r *store.Reader, id string, job *store.Job, now
 	if err != nil || st == nil {
 		return nil, err
 	}
-	if job.Deleted && store.Unfinished(st) > 0 {
+	if job.Deleted && store.Unfinished(st)+st.PausedGroups > 0 {
 		// HasExpect without a version means "only if no such job exists", so a new job with this ID stays.
 		return &raftfsm.Command{Now: now, Body: &raftfsm.Command_Delete{Delete: &raftfsm.Delete{Job: id, HasExpect: true}}}, nil
 	}

@@ -5,23 +5,32 @@ import "github.com/chronos-go/chronos/store"
 // Effects is what follows from one committed batch. A node starts an attempt when it
 // finds the assignment here, so the log itself dispatches.
 type Effects struct {
-	Assigned   []Assignment
-	Recalled   []Holding // requeue the attempt if it has not started; if it has, say so, except for REASON_PAUSED
-	Canceled   []Holding // end the attempt; its result still counts
-	Revoked    []Holding // end the attempt; its token is void, and its result will be refused
-	Changes    []Change
-	Due        int64      // earliest time that entered the due index, 0 if none
-	DueEntries []DueEntry // what entered the due index, or is to be planned again
-	Freed      []string   // jobs whose last unfinished execution ended
-	More       bool       // work was left for the next entry: propose a Barrier
-	LogTime    int64
-	Opened     []Opened
-	Expired    []Opened // sessions that were ended
-	Forgotten  []string // nodes whose sessions were removed
-	Unlocked   bool     // a lock of your program may be free
-	Raised     bool     // the feature level rose
-	Restored   bool     // the whole state was replaced: read it again
-	Loaded     bool     // a backup was loaded completely: all jobs are new
+	Assigned    []Assignment
+	Recalled    []Holding // requeue the attempt if it has not started; if it has, say so, except for REASON_PAUSED
+	Canceled    []Holding // end the attempt; its result still counts
+	Revoked     []Holding // end the attempt; its token is void, and its result will be refused
+	Changes     []Change
+	GroupPauses []GroupPauseChange
+	Due         int64      // earliest time that entered the due index, 0 if none
+	DueEntries  []DueEntry // what entered the due index, or is to be planned again
+	Freed       []string   // jobs whose last unfinished execution ended
+	More        bool       // work was left for the next entry: propose a Barrier
+	LogTime     int64
+	Opened      []Opened
+	Expired     []Opened // sessions that were ended
+	Forgotten   []string // nodes whose sessions were removed
+	Unlocked    bool     // a lock of your program may be free
+	Raised      bool     // the feature level rose
+	Restored    bool     // the whole state was replaced: read it again
+	Loaded      bool     // a backup was loaded completely: all jobs are new
+}
+
+// GroupPauseChange says that a group was paused or resumed. It is no event.
+type GroupPauseChange struct {
+	Job, Group  string
+	Paused      bool
+	Self        bool // a failure or its repair has done it
+	Actor, Note string
 }
 
 // DueEntry is an entry of the due index with the definition of its job, nil if it has none.
@@ -110,11 +119,12 @@ type Change struct {
 	Number    uint64 // among all events of the log, 0 if it is not one or the feature level is below 4
 	Check     uint32 // checksum of its log entry
 	Limited   bool   // of JobPut and JobResumed: the job has to succeed within some time
+	Blocks    bool   // of ExecutionRetrying: executions without a group wait for its turn or its slot
 
 	// Actor and Note are of the request that changed a job. Self reports whether a policy
 	// of the job changed it instead.
 	Actor, Note string
 	Self        bool
 	Replaces    uint64            // of JobPut: the version before, 0 if there was no such job
-	Definition  *store.Definition // of ExecutionCreated and AttemptLost: the job's
+	Definition  *store.Definition // of ExecutionCreated, ExecutionRetrying and AttemptLost: the job's
 }

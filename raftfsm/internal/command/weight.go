@@ -58,7 +58,7 @@ func Weight(c *Command, commandBytes int) int {
 	case *Command_CancelBackfill, *Command_Expire, *Command_Forget, *Command_IndexFailures:
 		n += weightPerEndedExecution * MaxRecordsPerCommand
 	case *Command_Delete:
-		n += weightPerEndedExecution*MaxRecordsPerCommand + weightPerJobChange
+		n += (weightPerEndedExecution+weightPerDeletedKey)*MaxRecordsPerCommand + weightPerJobChange // and pauses of groups
 	case *Command_Resolve:
 		n += weightPerEndedExecution * effectiveLimit(b.Resolve.GetLimit())
 	case *Command_Prune:

@@ -87,6 +87,7 @@ func (e *entry) noteListed(job *jobState, exec string, a *store.Active) error {
 	if a.Node == "" {
 		e.forgetAttempt(job, exec)
 	} else {
+		e.recountAttempt(job.id, exec, a.Node)
 		if e.m.attempts[job.id] == nil {
 			setKey(e, e.m.attempts, job.id, map[string]assignee{})
 		}
@@ -106,6 +107,7 @@ func (e *entry) noteUnlisted(job *jobState, exec string) error {
 
 // forgetAttempt notes that an execution is on no node.
 func (e *entry) forgetAttempt(job *jobState, exec string) {
+	e.recountAttempt(job.id, exec, "")
 	ofJob := e.m.attempts[job.id]
 	if _, assigned := ofJob[exec]; assigned && len(ofJob) == 1 {
 		deleteKey(e, e.m.attempts, job.id)

@@ -35,10 +35,10 @@ func (e *entry) assignOrQueue(job *jobState, exec string, x *store.Execution) er
 // queued already, it queues the execution. Executions that need the same of a node share a queue, which is
 // named after those needs, such as "handler:mail".
 func (e *entry) findNodeOrQueue(job *jobState, exec string, x *store.Execution) error {
-	queue := encodeNodeNeeds(job.definition(), x)
+	queue := e.queueForNode(job, exec, x)
 	nameOrHash := store.QueueName(queue, job.id, exec) // a hash if the three are too long for one store key
 	if e.m.waitingForNode[nameOrHash] == 0 {
-		if node := e.chooseNode(parseNodeNeeds(queue), job.preferredNode(), x); node != "" && !e.othersWaitFor(node) {
+		if node := e.chooseNode(parseNodeNeeds(queue).within(job), job.preferredNode(), x); node != "" && !e.othersWaitFor(node) {
 			return e.assign(job, exec, x, node)
 		}
 	}
@@ -183,7 +183,9 @@ func (e *entry) assignQueuedExecutions() error {
 			e.continueInNextEntry()
 			return nil
 		}
-		if !e.hasFreeNode(e.m.nodeNeedsOfQueue(queueOf(w))) {
+		if needs, err := e.needsOfQueue(queueOf(w)); err != nil {
+			return err
+		} else if !e.hasFreeNode(needs) {
 			continue // earlier ones have filled the nodes that can run it
 		}
 		postponed, err := e.tryOrPostponeIfTooBig(w, func() error { return e.assignQueued(w) })
@@ -202,11 +204,15 @@ func (e *entry) assignQueuedExecutions() error {
 func (e *entry) firstInQueues() ([]store.WaitingEntry, error) {
 	var out []store.WaitingEntry
 	for _, queue := range slices.Sorted(maps.Keys(e.m.waitingForNode)) {
-		free := e.freeCapacity(e.m.nodeNeedsOfQueue(queue))
+		needs, err := e.needsOfQueue(queue)
+		if err != nil {
+			return nil, err
+		}
+		free := e.freeCapacity(needs)
 		if free == 0 {
 			continue
 		}
-		head, err := e.queueHead(queue, min(free, workMax+1)) // one beyond the limit shows that work is left
+		head, err := e.queueHead(queue, min(free, int64(e.m.waitingForNode[queue]), workMax+1)) // one beyond the limit shows that work is left
 		if err != nil {
 			return nil, err
 		}
@@ -216,9 +222,10 @@ func (e *entry) firstInQueues() ([]store.WaitingEntry, error) {
 }
 
 // assignQueued removes an execution from the queue in which it waited for free capacity, and gives it to a node,
-// unless there is an obstacle. There are three more exceptions:
+// unless there is an obstacle. There are four more exceptions:
 //
 //   - An edit of the job changed which nodes can run it: it moves to the queue for those.
+//   - Its job is at its limit on the free nodes: it moves to the job's own queue.
 //   - It has waited without a slot, because no node could run it: it needs one first.
 //   - Attempts of other jobs have used up its rate: it goes back to its concurrency key.
 func (e *entry) assignQueued(w store.WaitingEntry) error {
@@ -233,13 +240,18 @@ func (e *entry) assignQueued(w store.WaitingEntry) error {
 		err = e.stopAt(o, job, w.Exec, x)
 	case nodeNeedsChanged(job.definition(), x), e.awaitsSweep(job, x):
 		err = e.requeue(job, w.Exec, x)
+	case job.definition().Parallel > 0 && !e.hasFreeNode(queuedNodeNeeds(job, x)):
+		if !e.tryChangeQueue(job.id) {
+			return nil
+		}
+		err = e.moveToOwnQueue(job, w.Exec, x)
 	case e.lacksSlot(job, x):
 		if !e.tryChangeQueue(job.id) {
 			return nil
 		}
 		err = e.takeSlotAndAssign(job, w.Exec, x)
 	default:
-		err = e.assignIfRateAllows(job, w.Exec, x, queuedNodeNeeds(x))
+		err = e.assignIfRateAllows(job, w.Exec, x, queuedNodeNeeds(job, x))
 	}
 	if err != nil {
 		return err
@@ -259,10 +271,12 @@ func (e *entry) loadQueued(w store.WaitingEntry, state store.Wait) (job *jobStat
 
 // queuedNodeNeeds returns what an execution that waits for a node asks of it, such as a handler. The name
 // of its queue encodes that.
-func queuedNodeNeeds(x *store.Execution) nodeNeeds { return parseNodeNeeds(unhashedQueueName(x)) }
+func queuedNodeNeeds(job *jobState, x *store.Execution) nodeNeeds {
+	return parseNodeNeeds(unhashedQueueName(x)).within(job)
+}
 
 // nodeNeedsChanged reports whether def asks for another kind of node than the one that x is queued for.
 // The name of a queue encodes what its executions need of a node, such as "handler:mail".
 func nodeNeedsChanged(def *store.Definition, x *store.Execution) bool {
-	return encodeNodeNeeds(def, x) != unhashedQueueName(x)
+	return encodeNodeNeeds(def, x) != withoutDemand(unhashedQueueName(x), demandJob)
 }

@@ -428,7 +428,8 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 	case store.Wait_WAIT_KEY:
 		key := rec.Definition.ConcurrencyKey
 		a.waitingForKey[key]++
-		if x.Class != keyQueue(key) && x.Class != rateQueue(key) || x.Slot != "" && x.Slot != key || (x.Slot == "") != (x.Class == keyQueue(key)) {
+		queue := strings.TrimSuffix(x.Class, laneDemand(x.Lane))
+		if queue != keyQueue(key) && queue != rateQueue(key) || x.Slot != "" && x.Slot != key || (x.Slot == "") != (queue == keyQueue(key)) {
 			return fmt.Errorf("%s waits at %s with a place of %q", exec, x.Class, x.Slot)
 		}
 		a.want[fmt.Sprintf("waiting %s %d %s %s", store.QueueName(x.Class, id, exec), x.Rank, id, exec)]++
@@ -468,25 +469,43 @@ func (a *auditor) gates(f *applier) error {
 		if err != nil {
 			return err
 		}
-		waits := f.waitingForSlot[key] + f.waitingForRate[key]
+		waits := f.keyBacklog(key).Count
 		if p.GetTaken() != a.slots[key] || waits != a.waitingForKey[key] {
 			return fmt.Errorf("key %s: %d places are taken, the record says %d; %d wait, memory says %d", key, a.slots[key], p.GetTaken(), a.waitingForKey[key], waits)
 		}
 		if err := a.rates(key, p); err != nil {
 			return fmt.Errorf("key %s: %w", key, err)
 		}
-		err = a.r.Waiting(keyQueue(key), func(w store.WaitingEntry) (bool, error) {
-			rec, err := a.r.Job(w.Job)
-			if err == nil && p.GetTaken() < uint64(rec.Definition.ConcurrencyLimit) && !f.keysToRecheck[key] && !mayAwaitRate(p, f.waitingForRate[key], rec.Definition) {
-				err = fmt.Errorf("key %s: %d of %d places are taken, and %s:%s waits", key, p.GetTaken(), rec.Definition.ConcurrencyLimit, w.Job, w.Exec)
-			}
-			return false, err
-		})
-		if err != nil {
+		if err := a.firstAtKeyIsBlocked(f, key, p); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// firstAtKeyIsBlocked fails if each lane of a key begins with an execution that could take a slot.
+func (a *auditor) firstAtKeyIsBlocked(f *applier, key string, p *keyState) (free error) {
+	withSlot := 0
+	for _, queue := range f.queuesAtKey[key] {
+		if strings.HasPrefix(queue, rateQueuePrefix) {
+			withSlot++
+		}
+	}
+	for _, queue := range f.queuesAtKey[key] {
+		if !strings.HasPrefix(queue, keyQueuePrefix) {
+			continue
+		}
+		w, _, err := a.r.FirstWaiting(queue)
+		if err != nil {
+			return err
+		}
+		rec, err := a.r.Job(w.Job)
+		if err != nil || p.GetTaken() >= uint64(rec.Definition.ConcurrencyLimit) || f.keysToRecheck[key] || mayAwaitRate(p, withSlot, rec.Definition) {
+			return err
+		}
+		free = fmt.Errorf("key %s: %d of %d places are taken, and %s:%s waits", key, p.GetTaken(), rec.Definition.ConcurrencyLimit, w.Job, w.Exec)
+	}
+	return free
 }
 
 func (a *auditor) deadline(id, exec string, x *store.Execution) {

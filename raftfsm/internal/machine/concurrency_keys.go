@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/chronos-go/chronos/store"
 )
@@ -15,7 +16,7 @@ import (
 //
 // A key can have a rate, too (rate_limits.go). An execution that has a slot, and only waits until
 // its next attempt may start, is in a second queue of the key. So it never waits behind one that
-// waits for its slot.
+// waits for its slot. Both queues have lanes (lanes.go).
 //
 // The set of keys to look at (keysToRecheck) is not stored, so a restarted node looks at all keys while
 // the others do not. Looking at an unchanged key must therefore change nothing, whatever the time is.
@@ -62,7 +63,7 @@ func (e *entry) takeSlotOrQueue(job *jobState, exec string, x *store.Execution) 
 }
 
 // hasWaiters reports whether executions wait at a concurrency key.
-func (d *derived) hasWaiters(key string) bool { return d.waitingForSlot[key]+d.waitingForRate[key] > 0 }
+func (d *derived) hasWaiters(key string) bool { return len(d.queuesAtKey[key]) > 0 }
 
 // checkRateAndTakeSlot gives an execution a slot of its job's concurrency key, if one is free and the
 // key's rate limit allows a start. Otherwise it returns which of the two blocks the execution.
@@ -179,7 +180,12 @@ func (e *entry) advanceKeyQueue(key string) (moved bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	noSlot := false
 	for _, head := range heads {
+		needsSlot := strings.HasPrefix(queueOf(head), keyQueuePrefix)
+		if needsSlot && noSlot { // its job may have a higher limit, and would leave none for the first
+			continue
+		}
 		blocker, err := e.startOrPostponeAtKey(key, head)
 		if err != nil || blocker == blockedByRate || blocker == blockedByBudget {
 			return false, err
@@ -187,22 +193,21 @@ func (e *entry) advanceKeyQueue(key string) (moved bool, err error) {
 		if blocker == notBlocked {
 			return true, nil
 		}
+		noSlot = noSlot || needsSlot
 	}
 	return false, nil
 }
 
-// firstAtKey returns the first execution in each of the two queues of a concurrency key: for a slot,
-// and for the rate limit. The one whose turn is earlier comes first.
-func (e *entry) firstAtKey(key string) ([]store.WaitingEntry, error) {
-	forSlot, err := e.queueHead(keyQueue(key), 1)
-	if err != nil {
-		return nil, err
+// firstAtKey returns the first execution in each queue of a concurrency key, in the order of their turns.
+func (e *entry) firstAtKey(key string) (heads []store.WaitingEntry, _ error) {
+	for _, queue := range e.m.queuesAtKey[key] {
+		head, err := e.queueHead(queue, 1)
+		if err != nil {
+			return nil, err
+		}
+		heads = append(heads, head...)
 	}
-	forRate, err := e.queueHead(rateQueue(key), 1)
-	if len(forRate) > 0 && len(forSlot) > 0 && forRate[0].Before(forSlot[0]) {
-		return append(forRate, forSlot...), err
-	}
-	return append(forSlot, forRate...), err
+	return e.orderOfTurnsAtKey(heads)
 }
 
 // startOrPostponeAtKey tries to start head, which is queued at a concurrency key, and returns the limit

@@ -37,7 +37,7 @@ func (e *entry) passToOtherNode(job *jobState, c *command.Finish, x *store.Execu
 		return false, nil
 	}
 	x.Error = c.Error // it says why the execution waits
-	if !waitsForStart || x.RecallAt != notRecalled {
+	if !waitsForStart || x.RecallAt != notRecalled || x.Superseded && !x.HasCheckpoint {
 		return true, e.afterHandBack(job, &command.HandBack{Job: c.Job, Execution: c.Execution, Token: c.Token}, x)
 	}
 	if err := e.uncountAttempt(x); err != nil {

@@ -15,8 +15,9 @@ import (
 type derived struct {
 	sessions          map[string]*session
 	waitingForNode    map[string]int              // executions that wait for capacity, by queue
-	waitingForSlot    map[string]int              // executions that wait for a slot, by concurrency key
+	waitingForSlot    map[string]int              // executions that wait for a slot, by concurrency key and lane
 	waitingForRate    map[string]int              // executions that have one, and wait for the key's rate
+	queuesAtKey       map[string][]string         // the queues of these two, by concurrency key; sorted
 	waitingInJobQueue map[string]int              // executions in the queues of their jobs, by queue
 	jobsToRecheck     map[string]bool             // jobs whose queues startQueued has to look at
 	groupSweeps       map[store.GroupSweepID]bool // that are under way
@@ -74,6 +75,7 @@ func newDerived() derived {
 		waitingForNode:    map[string]int{},
 		waitingForSlot:    map[string]int{},
 		waitingForRate:    map[string]int{},
+		queuesAtKey:       map[string][]string{},
 		waitingInJobQueue: map[string]int{},
 		jobsToRecheck:     map[string]bool{},
 		groupSweeps:       map[store.GroupSweepID]bool{},
@@ -152,8 +154,8 @@ func (d *derived) readQueues(r records) error {
 		lengths, key := d.lengthsOf(queue)
 		if strings.HasPrefix(queue, jobQueuePrefix) || strings.HasPrefix(queue, heldQueuePrefix) {
 			d.jobsToRecheck[w.Job] = true
-		} else if key != queue {
-			d.keysToRecheck[key] = true
+		} else if at := keyOfQueue(queue); at != "" && lengths[key] == 0 {
+			d.keysToRecheck[at], d.queuesAtKey[at] = true, withQueue(d.queuesAtKey[at], queue)
 		}
 		if lengths[key]++; !store.IsLongQueue(queue) || d.hashedQueues[queue] != "" {
 			return true, nil
@@ -199,15 +201,8 @@ func (m *Machine) queues() derived {
 	defer m.mu.Unlock()
 	return derived{
 		waitingForNode: maps.Clone(m.waitingForNode), hashedQueues: maps.Clone(m.hashedQueues),
-		waitingForSlot: maps.Clone(m.waitingForSlot), waitingForRate: maps.Clone(m.waitingForRate),
+		waitingForSlot: maps.Clone(m.waitingForSlot), waitingForRate: maps.Clone(m.waitingForRate), queuesAtKey: maps.Clone(m.queuesAtKey),
 	}
-}
-
-// awaitedKeys lists the concurrency keys at which executions wait, sorted.
-func (d *derived) awaitedKeys() []string {
-	keys := slices.AppendSeq(slices.Collect(maps.Keys(d.waitingForSlot)), maps.Keys(d.waitingForRate))
-	slices.Sort(keys)
-	return slices.Compact(keys)
 }
 
 // Backlog counts executions that wait for the same thing: a slot of a concurrency key, or free
@@ -227,14 +222,15 @@ type Backlog struct {
 func (m *Machine) Backlog(sessions map[string]*store.Session) (out []Backlog, err error) {
 	counts := m.queues()
 	var queues [][]string // of each Backlog
-	for _, key := range counts.awaitedKeys() {
-		queue, b := counts.keyBacklog(key)
-		queues, out = append(queues, []string{queue}), append(out, b)
+	for _, key := range slices.Sorted(maps.Keys(counts.queuesAtKey)) {
+		queues, out = append(queues, counts.queuesAtKey[key]), append(out, counts.keyBacklog(key))
 	}
 	indexByNeeds := map[string]int{}
 	for _, queue := range slices.Sorted(maps.Keys(counts.waitingForNode)) {
-		needs, _, _ := strings.Cut(cmp.Or(counts.hashedQueues[queue], queue), needsSeparator+string(demandLane))
-		needs, _, _ = strings.Cut(needs, needsSeparator+string(demandAvoid))
+		needs := cmp.Or(counts.hashedQueues[queue], queue)
+		for _, kind := range []rune{demandJob, demandLane, demandAvoid} {
+			needs = withoutDemand(needs, kind)
+		}
 		i, known := indexByNeeds[needs]
 		if !known {
 			i, indexByNeeds[needs] = len(out), len(out)
@@ -251,14 +247,14 @@ func (m *Machine) Backlog(sessions map[string]*store.Session) (out []Backlog, er
 	})
 }
 
-// keyBacklog counts the executions that wait at a concurrency key, for a slot or for the rate limit. The
-// first execution in the returned queue shows since when they wait.
-func (d *derived) keyBacklog(key string) (queue string, b Backlog) {
-	b = Backlog{Key: key, Count: d.waitingForSlot[key] + d.waitingForRate[key]}
-	if d.waitingForSlot[key] > 0 {
-		return keyQueue(key), b
+// keyBacklog counts the executions that wait at a concurrency key, for a slot or for the rate limit.
+func (d *derived) keyBacklog(key string) Backlog {
+	b := Backlog{Key: key}
+	for _, queue := range d.queuesAtKey[key] {
+		lengths, name := d.lengthsOf(queue)
+		b.Count += lengths[name]
 	}
-	return rateQueue(key), b
+	return b
 }
 
 // nodeBacklog describes what a node must offer to executions that wait.

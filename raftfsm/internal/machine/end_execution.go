@@ -14,6 +14,9 @@ func (e *entry) endExecution(job *jobState, exec string, x *store.Execution, sta
 		if err := e.pauseAfterFailure(job, exec); err != nil {
 			return err
 		}
+		if err := e.pauseGroupAfterFailure(job, exec, x); err != nil {
+			return err
+		}
 	}
 	if isGrouped(x) { // saveJob starts the next of its group, and no other has waited for it
 		return e.removeIfDone(job)
@@ -119,14 +122,14 @@ func (e *entry) startNextAfterEnd(job *jobState, wasBoundToNode bool) error {
 	return nil
 }
 
-// removeIfDone deletes a job with RemoveAfter, once it has no further due time and no unfinished
-// execution.
+// removeIfDone deletes a job with RemoveAfter, once it has no further due time, no unfinished
+// execution and no pause.
 func (e *entry) removeIfDone(job *jobState) error {
 	if job.autoRemovalSuspended || !job.exists() || !job.definition().RemoveAfter {
 		return nil
 	}
 	scheduleEnded := job.state.Exhausted && job.state.NextDue == 0
-	if !scheduleEnded || job.state.Paused || job.countUnfinished() > 0 {
+	if !scheduleEnded || job.state.Paused || job.leftToDelete() > 0 {
 		return nil
 	}
 	return e.markDeleted(job)
@@ -173,6 +176,9 @@ func (e *entry) writeEnd(job *jobState, exec string, x *store.Execution, status 
 		return err
 	}
 	if err := e.removeUnneededAttachments(job, exec, x); err != nil {
+		return err
+	}
+	if err := e.listIfUnsuccessful(job, exec, x); err != nil {
 		return err
 	}
 	if err := e.indexForRetention(job, exec, x); err != nil {

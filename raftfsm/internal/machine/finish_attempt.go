@@ -143,9 +143,19 @@ func (e *entry) afterAttempt(job *jobState, c *command.Finish, x *store.Executio
 	if job.deletedSince(x) || c.Permanent || retriesExhausted(job.definition().Retry, x, c) {
 		return e.endExecution(job, c.Execution, x, c.Status, stuckReason(c.Stuck))
 	}
+	if wasReplacedOnNode(x) {
+		return e.endExecution(job, c.Execution, x, store.Status_STATUS_CANCELED, store.Reason_REASON_REPLACED)
+	}
 	x.Output, x.Truncated = nil, false // the record is written again, so it stays small
-	e.report(command.ExecutionRetrying, job.id, c.Execution, x)
+	e.reportRetry(job, c.Execution, x)
 	return e.waitForReadyTime(job, c.Execution, x, c.RetryAt)
+}
+
+// reportRetry reports that an execution is going to wait for a retry, and whether others wait behind it.
+func (e *entry) reportRetry(job *jobState, exec string, x *store.Execution) {
+	e.reportWithJob(job, command.ExecutionRetrying, exec, x)
+	e.eff.Changes[len(e.eff.Changes)-1].Blocks = !isGrouped(x) &&
+		(len(job.state.Buffer) > 0 || e.m.waitingInJobQueue[jobQueue(job.id, x.Target)] > 0 || job.state.Active > 1 && e.m.hasWaiters(keyOfSlot(x)))
 }
 
 // cancelReason returns the reason to record for a canceled execution. stuck says that its handler did not
@@ -213,56 +223,4 @@ func clip(s string, n int) string {
 		n--
 	}
 	return s[:n]
-}
-
-// ready carries out the planner's notice that a time has come for an execution. It starts the next
-// attempt, or ends the execution at its start deadline. The command is stale if the execution no
-// longer waits for that time.
-func (e *entry) ready(c *command.Ready) (*command.Result, error) {
-	job, x, err := e.loadExecution(c.Job, c.Execution)
-	if err != nil {
-		return nil, err
-	}
-	if x == nil || x.Status != store.Status_STATUS_PENDING {
-		return &command.Result{Code: command.Code_CODE_STALE}, nil
-	}
-	if c.Deadline {
-		return e.missDeadline(job, c, x)
-	}
-	if x.Wait != waitsForReadyTime || x.ReadyAt != c.ReadyAt {
-		return &command.Result{Code: command.Code_CODE_STALE}, nil
-	}
-	if err := e.stopWaiting(job, c.Execution, x); err != nil {
-		return nil, err
-	}
-	ignore := heldByPause // assignOrQueue asks, once the execution's group lets it go on
-	if wasAttempted(x) || !e.follows(deadlineAppliesAfterDelay) {
-		ignore |= pastDeadline
-	}
-	switch o := e.obstacleTo(job, x, ignore); {
-	case c.Missed != store.Reason_REASON_NONE && (o == noObstacle || o == pastDeadline):
-		err = e.endExecution(job, c.Execution, x, store.Status_STATUS_MISSED, c.Missed)
-	case o != noObstacle:
-		err = e.stopAt(o, job, c.Execution, x)
-	default:
-		err = e.assignOrQueue(job, c.Execution, x)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return &command.Result{Changed: true}, e.saveJob(job)
-}
-
-// missDeadline ends an execution that has waited until its start deadline. c.ReadyAt is the deadline
-// that the planner saw. The command is stale if that has changed, or if the execution is no longer
-// queued or buffered.
-func (e *entry) missDeadline(job *jobState, c *command.Ready, x *store.Execution) (*command.Result, error) {
-	refusedAsEarly := e.now < x.DeadlineAt && !e.follows(deadlineMayEndEarly)
-	if !canMissDeadline(x.Wait) || x.DeadlineAt != c.ReadyAt || refusedAsEarly {
-		return &command.Result{Code: command.Code_CODE_STALE}, nil
-	}
-	if err := e.stopAt(pastDeadline, job, c.Execution, x); err != nil {
-		return nil, err
-	}
-	return &command.Result{Changed: true}, e.saveJob(job)
 }

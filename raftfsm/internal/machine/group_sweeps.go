@@ -15,8 +15,9 @@ import (
 
 // sweptLists has the lists of a group that each kind of sweep goes through, in order.
 var sweptLists = map[store.SweepKind][]store.GroupList{
-	store.SweepReplace:   {store.ActiveList, store.LineList, store.TimedList}, // a node may give one back into the line
+	store.SweepReplace:   {store.ActiveList, store.LineList, store.TimedList, store.UnsuccessfulList}, // a node may give one back into the line
 	store.SweepEarly:     {store.LineList},
+	store.SweepLostNode:  {store.LineList},
 	store.SweepCancel:    {store.LineList, store.ActiveList},
 	store.SweepTerminate: {store.LineList, store.ActiveList},
 }
@@ -28,7 +29,12 @@ func (d *derived) isSwept(id store.GroupID) bool {
 
 // isSweptToEnd reports whether a sweep has yet to end members of a group.
 func (d *derived) isSweptToEnd(id store.GroupID) bool {
-	return d.groupSweeps[store.GroupSweepID{Group: id, Kind: store.SweepReplace}] || d.isSweptForOverlap(id)
+	return d.isSweptToReplace(id) || d.isSweptForOverlap(id) || d.groupSweeps[store.GroupSweepID{Group: id, Kind: store.SweepLostNode}]
+}
+
+// isSweptToReplace reports whether a trigger with Replace has yet to reach members of a group.
+func (d *derived) isSweptToReplace(id store.GroupID) bool {
+	return d.groupSweeps[store.GroupSweepID{Group: id, Kind: store.SweepReplace}]
 }
 
 // sweepsGroupOn reports whether a sweep is under way in a group that only one node may run. Its line may have
@@ -106,7 +112,7 @@ func (e *entry) sweepGroup(job *jobState, id store.GroupSweepID, sweep *store.Gr
 // executions of a group may run at once.
 func (e *entry) advanceGroupsAfterEdit(job *jobState, old *store.Definition) error {
 	def := job.definition()
-	sameLimit := def.PerGroup == old.PerGroup && def.Overlap == old.Overlap &&
+	sameLimit := def.PerGroup == old.PerGroup && (def.Parallel > 0) == (old.Parallel > 0) && def.Overlap == old.Overlap &&
 		def.HasTriggerOverlap == old.HasTriggerOverlap && def.TriggerOverlap == old.TriggerOverlap
 	if sameLimit || job.state.ActiveGrouped == 0 {
 		return nil
@@ -198,7 +204,7 @@ func (e *entry) sweepGroups(job *jobState, _ store.GroupSweepID, sweep *store.Gr
 // sweepMembers ends the next members of a group.
 func (e *entry) sweepMembers(job *jobState, id store.GroupSweepID, sweep *store.GroupSweep) (done bool, err error) {
 	for lists := sweptLists[id.Kind]; int(sweep.List) < len(lists); sweep.List, sweep.FromPosition = sweep.List+1, 0 {
-		members, err := e.nextToSweep(id, lists[sweep.List], sweep)
+		members, err := e.nextToSweep(job, id, lists[sweep.List], sweep)
 		if err != nil {
 			return false, err
 		}
@@ -207,7 +213,12 @@ func (e *entry) sweepMembers(job *jobState, id store.GroupSweepID, sweep *store.
 				sweep.FromPosition = m.Position
 				return false, nil
 			}
-			if err := e.sweepMember(job, id, sweep, m.Exec); err != nil {
+			if m.List == store.UnsuccessfulList {
+				err = e.supersedeUnsuccessful(job, m.Exec)
+			} else {
+				err = e.sweepMember(job, id, sweep, m.Exec)
+			}
+			if err != nil {
 				return false, err
 			}
 		}
@@ -218,12 +229,15 @@ func (e *entry) sweepMembers(job *jobState, id store.GroupSweepID, sweep *store.
 
 // nextToSweep lists the members in one list that a sweep has yet to look at: one more than it may, if
 // there are so many.
-func (e *entry) nextToSweep(id store.GroupSweepID, list store.GroupList, sweep *store.GroupSweep) (members []store.Member, err error) {
+func (e *entry) nextToSweep(job *jobState, id store.GroupSweepID, list store.GroupList, sweep *store.GroupSweep) (members []store.Member, err error) {
 	from := store.Member{Group: id.Group, List: list, Position: sweep.FromPosition}
-	if list != store.TimedList { // the group's record does not count those
+	if list == store.UnsuccessfulList && !job.state.ListsUnsuccessful {
+		return nil, nil
+	}
+	if list != store.TimedList && list != store.UnsuccessfulList { // the group's record does not count those
 		g, err := e.loadGroup(id.Group)
 		length, first := g.list(list)
-		noneToRecall := id.Kind == store.SweepReplace && list == store.ActiveList && (!sweep.Recalls || g.Running == 0)
+		noneToRecall := id.Kind == store.SweepReplace && list == store.ActiveList && (!sweep.Recalls || g.Running == 0) && !e.follows(replaceReachesStarted)
 		if err != nil || *length == 0 || noneToRecall {
 			return nil, err
 		}
@@ -255,12 +269,10 @@ func (e *entry) sweepMember(job *jobState, id store.GroupSweepID, sweep *store.G
 		return nil
 	case id.Kind == store.SweepEarly:
 		return e.parkAgain(job, exec, x, x.TriggerTime)
-	case id.Kind == store.SweepReplace && x.Wait == onNode:
-		return e.recallReplaced(job, exec, x)
-	case id.Kind == store.SweepReplace && !replaces(sweep, exec, x):
-		return nil
 	case id.Kind == store.SweepReplace:
-		return end(store.Status_STATUS_CANCELED, store.Reason_REASON_REPLACED)
+		return e.replaceMember(job, sweep, exec, x)
+	case id.Kind == store.SweepLostNode:
+		return end(statusWithoutNode(x), store.Reason_REASON_NODE)
 	case x.Wait == waitsInJobQueue:
 		return end(store.Status_STATUS_SKIPPED, store.Reason_REASON_OVERLAP)
 	case id.Kind == store.SweepTerminate:
@@ -271,20 +283,4 @@ func (e *entry) sweepMember(job *jobState, id store.GroupSweepID, sweep *store.G
 	default:
 		return end(store.Status_STATUS_CANCELED, store.Reason_REASON_OVERLAP)
 	}
-}
-
-// replaces reports whether a sweep for TriggerRequest.Replace applies to an execution of its group.
-func replaces(sweep *store.GroupSweep, exec string, x *store.Execution) bool {
-	return x.GroupPosition < sweep.Below && exec != sweep.Spared && !wasAttempted(x)
-}
-
-// awaitsReplacement reports whether a trigger that has waited for its time was replaced by a sweep that
-// has not reached it yet.
-func (e *entry) awaitsReplacement(job *jobState, exec string, x *store.Execution) (bool, error) {
-	id := store.GroupSweepID{Group: store.TimedMember(job.id, exec, x).Group, Kind: store.SweepReplace}
-	if !isGrouped(x) || !e.m.groupSweeps[id] {
-		return false, nil
-	}
-	sweep, err := e.tx.GroupSweep(id)
-	return err == nil && replaces(sweep, exec, x), err
 }

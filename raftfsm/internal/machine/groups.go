@@ -16,7 +16,8 @@ import (
 // When that has its node, the next one takes its place at the end of the queue. So groups take turns,
 // however long their lines are.
 //
-// A pause holds the contender, and with it the line. It makes way for a retry that the pause lets through.
+// A pause of the job holds the contender, and with it the line. It makes way for a retry that the pause lets through.
+// A paused group has no contender (pause_group.go).
 //
 // Whatever changes a group notes it in the jobState, and saveJob gives the group its next contender.
 // So between commands, a group without a contender has nothing that may start, unless a sweep is under
@@ -25,7 +26,8 @@ import (
 // Grouped executions count in Schedule.ActiveGrouped instead of Active, so they block none of the job's
 // other executions.
 
-func isGrouped(x *store.Execution) bool { return x.Group != "" }
+// isGrouped reports whether an execution is in a group: the one that it names, or the plain group (parallel.go).
+func isGrouped(x *store.Execution) bool { return x.Group != "" || x.InPlainGroup }
 
 // groupState is a group while a step works on it.
 type groupState struct {
@@ -135,6 +137,8 @@ func (e *entry) loadMember(id store.GroupID, exec string) (ledgerRecord, error) 
 func groupOverlapOf(def *store.Definition, x *store.Execution) store.Overlap {
 	named := def.Overlap
 	switch {
+	case x.InPlainGroup:
+		return plainGroupOverlapOf(def, x)
 	case x.HasOverlap:
 		named = x.Overlap
 	case def.HasTriggerOverlap:
@@ -157,16 +161,26 @@ func hasRoomFor(def *store.Definition, x *store.Execution, others uint64) bool {
 	if groupOverlapOf(def, x) != store.Overlap_OVERLAP_ALLOW_ALL {
 		return others == 0
 	}
-	return others < cmp.Or(uint64(def.PerGroup), math.MaxUint64)
+	return x.InPlainGroup || others < cmp.Or(uint64(def.PerGroup), math.MaxUint64)
 }
 
 // groupLetsStart reports whether x may have its next attempt. One that has started is ahead of the line,
 // and waits only for running ones. Any other waits for all that are active.
 func (e *entry) groupLetsStart(job *jobState, g groupState, x *store.Execution, otherActive uint64) bool {
 	if store.HasStarted(x) {
-		return hasRoomFor(job.definition(), x, g.Running)
+		mayBeReplaced := e.m.isSweptToReplace(g.id) && e.follows(replaceReachesStarted)
+		return !mayBeReplaced && hasRoomFor(job.definition(), x, g.Running)
 	}
 	return !e.m.isSwept(g.id) && hasRoomFor(job.definition(), x, otherActive)
+}
+
+// mayContend reports whether x may become the contender of its group, which has none.
+func (e *entry) mayContend(job *jobState, g groupState, x *store.Execution, otherActive uint64) (bool, error) {
+	if !e.groupLetsStart(job, g, x, otherActive) {
+		return false, nil
+	}
+	pause, err := e.groupPause(job, g.id.Name)
+	return pause == nil && err == nil, err
 }
 
 // applyGroupOverlap is applyOverlap for a grouped execution.
@@ -216,7 +230,13 @@ func (e *entry) joinGroup(job *jobState, exec string, x *store.Execution) error 
 	// Each position uses up a sequence number, so no position is above the next one of these.
 	x.GroupPosition = cmp.Or(g.NextPosition, e.nextSequence())
 	g.NextPosition = x.GroupPosition + 1
-	if othersWait := g.Contender != "" || g.InLine+g.Retries > 0; othersWait || !e.groupLetsStart(job, g, x, g.Active) {
+	contends := g.Contender == "" && g.InLine+g.Retries == 0
+	if contends {
+		if contends, err = e.mayContend(job, g, x, g.Active); err != nil {
+			return err
+		}
+	}
+	if !contends {
 		if err := e.waitInLine(job, g, exec, x); err != nil {
 			return err
 		}
@@ -228,10 +248,26 @@ func (e *entry) joinGroup(job *jobState, exec string, x *store.Execution) error 
 	if err := e.makeContender(job, g, exec, x); err != nil {
 		return err
 	}
-	if isTimedTrigger(x) { // one command starts many of these, and one oversized record must not fail them all
+	if e.startsAmongMany(x) {
 		return e.assignOrPostponeIfTooBig(job, exec, x)
 	}
 	return e.assignOrQueue(job, exec, x)
+}
+
+// returnToPlace puts a redriven execution into the line of its group, ahead of all that joined after it.
+func (e *entry) returnToPlace(job *jobState, exec string, x *store.Execution) error {
+	g, err := e.loadGroup(groupOf(job, x))
+	if err != nil {
+		return err
+	}
+	g.NextPosition = cmp.Or(g.NextPosition, e.nextSequence())
+	if err := e.waitInLine(job, g, exec, x); err != nil {
+		return err
+	}
+	if err := e.saveGroup(job, g); err != nil || g.Contender == "" {
+		return err
+	}
+	return e.returnContenderIf(job, g, func(c *store.Execution) bool { return !store.HasStarted(c) && c.GroupPosition > x.GroupPosition })
 }
 
 // makeContender makes an active execution the one of its group that waits for a slot and a node, and
@@ -266,20 +302,24 @@ func (e *entry) contendOrWait(job *jobState, exec string, x *store.Execution) (c
 		return false, err
 	case g.Contender == exec:
 		return true, nil
-	case g.Contender == "" && g.Retries == 0 && e.groupLetsStart(job, g, x, g.Active-1):
-		return true, e.makeContender(job, g, exec, x)
+	case g.Contender == "" && g.Retries == 0:
+		if contends, err = e.mayContend(job, g, x, g.Active-1); err != nil {
+			return false, err
+		} else if contends {
+			return true, e.makeContender(job, g, exec, x)
+		}
 	}
 	if err := e.waitInGroup(job, exec, x); err != nil || g.Contender == "" || store.HasStarted(x) {
 		return false, err
 	}
 	// A node has given x back unstarted, so the contender may be a later one.
-	return false, e.returnContenderIf(job, g, func(c *store.Execution) bool { return c.GroupPosition > x.GroupPosition })
+	return false, e.returnContenderIf(job, g, func(c *store.Execution) bool { return !store.HasStarted(c) && c.GroupPosition > x.GroupPosition })
 }
 
-// returnContenderIf puts the contender of a group back into its line, if it has not started and is inWay.
+// returnContenderIf has the contender of a group wait in the group again, if it is inWay.
 func (e *entry) returnContenderIf(job *jobState, g groupState, inWay func(*store.Execution) bool) error {
 	c, err := e.loadMember(g.id, g.Contender)
-	if err != nil || store.HasStarted(c.x) || !inWay(c.x) {
+	if err != nil || !inWay(c.x) {
 		return err
 	}
 	if err := e.stopWaiting(job, c.exec, c.x); err != nil {
@@ -297,7 +337,7 @@ func (e *entry) letRetryPassHeld(job *jobState, g groupState) error {
 	if err != nil || e.pauseHolds(job, retry.x) || !e.groupLetsStart(job, g, retry.x, g.Active) {
 		return err
 	}
-	return e.returnContenderIf(job, g, func(c *store.Execution) bool { return c.Wait == waitsForResume })
+	return e.returnContenderIf(job, g, func(c *store.Execution) bool { return !store.HasStarted(c) && c.Wait == waitsForResume })
 }
 
 // startOrReturn reports whether a contender may start now that a node is free, and counts it as running.
@@ -348,7 +388,10 @@ func (e *entry) advanceGroup(job *jobState, id store.GroupID) error {
 		list = store.RetryList
 	}
 	next, err := e.firstMember(g, list)
-	if err != nil || !e.groupLetsStart(job, g, next.x, g.Active) {
+	if err != nil {
+		return err
+	}
+	if contends, err := e.mayContend(job, g, next.x, g.Active); err != nil || !contends {
 		return err
 	}
 	if e.isEarly(next.x) {

@@ -162,7 +162,9 @@ func (e *entry) mustStayInJobQueue(job *jobState, exec string, x *store.Executio
 		return false, nil
 	}
 	if e.countOverlapping(job, x.Target) > 0 {
-		return true, nil
+		if moves, err := e.movesToPlainGroup(job, x); err != nil || !moves {
+			return true, err
+		}
 	}
 	return e.olderAwaitsRelease(job, exec, x)
 }

@@ -17,6 +17,7 @@ type jobState struct {
 
 	takenFromBuffer map[string]bool // see takeBuffer
 	requeuedAt      int64           // while requeue runs: the time by which the execution ranks, if that is not now
+	isAtLimit       bool            // while moveToOwnQueue runs
 
 	groupsToAdvance []store.GroupID // changed groups, which saveJob gives their next contender
 
@@ -187,6 +188,9 @@ func (job *jobState) changedSinceProposed(c basedOnRead) bool {
 
 // countUnfinished counts the job's executions that have not ended.
 func (job *jobState) countUnfinished() uint64 { return store.Unfinished(job.state) }
+
+// leftToDelete counts what has to go before the ID of a deleted job is free.
+func (job *jobState) leftToDelete() uint64 { return job.countUnfinished() + job.state.PausedGroups }
 
 // ledgerKey names a record of a ledger.
 type ledgerKey struct{ job, exec string }

@@ -12,7 +12,7 @@ import (
 // Executions that wait for a node start in the order of their ranks. Behind a million that are due at 09:00,
 // a job that is due each second would lose its runs, and after some minutes even a higher priority would not
 // help. So from feature level 5 on, executions with different priorities or periods wait in different queues,
-// the lanes, and a short queue passes a crowd.
+// the lanes, and a short queue passes a crowd. From level 6 on, the same holds at a concurrency key.
 
 const (
 	// priorityLanes bounds the number of queues. Priorities that share a lane are still ordered by rank.
@@ -73,8 +73,7 @@ func (e *entry) othersWaitFor(node string) bool {
 	return waits
 }
 
-// orderOfTurns sorts the first executions of all queues by rank. From the first member of a crowd on, those of
-// much shorter queues go first, unless their priority is lower.
+// orderOfTurns sorts the first executions of all queues for a node by their turns.
 func (e *entry) orderOfTurns(heads []store.WaitingEntry) ([]store.WaitingEntry, error) {
 	if !e.follows(shortQueuesPassCrowds) {
 		slices.SortStableFunc(heads, func(a, b store.WaitingEntry) int { return cmp.Compare(a.Rank, b.Rank) })
@@ -83,20 +82,45 @@ func (e *entry) orderOfTurns(heads []store.WaitingEntry) ([]store.WaitingEntry, 
 	if len(e.m.waitingForNode) == 1 {
 		return heads, nil
 	}
+	return e.passCrowd(heads, e.applied.Sequence, func(w store.WaitingEntry) int { return e.m.waitingForNode[queueOf(w)] })
+}
+
+// orderOfTurnsAtKey is orderOfTurns for the queues of one concurrency key. The order depends on these queues alone,
+// because a restarted node looks at keys that the others do not.
+func (e *entry) orderOfTurnsAtKey(heads []store.WaitingEntry) ([]store.WaitingEntry, error) {
+	if len(heads) == 1 {
+		return heads, nil
+	}
+	var lot uint64
+	for _, w := range heads {
+		for i := range len(w.Exec) {
+			lot = lot*31 + uint64(w.Exec[i])
+		}
+		lot += uint64(w.Rank)
+	}
+	return e.passCrowd(heads, lot, func(w store.WaitingEntry) int { // those with and without a slot are one lane
+		_, keyAndLane := e.m.lengthsOf(queueOf(w))
+		return e.m.waitingForSlot[keyAndLane] + e.m.waitingForRate[keyAndLane]
+	})
+}
+
+// passCrowd sorts queued executions by rank. From the first member of a crowd on, those of much shorter lanes go first,
+// unless their priority is lower. lot decides which turns the crowd keeps.
+func (e *entry) passCrowd(heads []store.WaitingEntry, lot uint64, laneLength func(store.WaitingEntry) int) ([]store.WaitingEntry, error) {
 	slices.SortFunc(heads, func(a, b store.WaitingEntry) int {
 		return cmp.Or(cmp.Compare(a.Rank, b.Rank), cmp.Compare(a.Job, b.Job), cmp.Compare(a.Exec, b.Exec))
 	})
-	first := slices.IndexFunc(heads, func(w store.WaitingEntry) bool { return e.m.waitingForNode[queueOf(w)] >= crowdMin })
+	first := slices.IndexFunc(heads, func(w store.WaitingEntry) bool { return laneLength(w) >= crowdMin })
 	if first < 0 {
 		return heads, nil
 	}
-	passing, passed, err := e.splitAtCrowd(heads[first:])
+	passing, passed, err := e.splitAtCrowd(heads[first:], laneLength)
 	if err != nil {
 		return nil, err
 	}
 	const scatter = 0x9E3779B97F4A7C15 // so that no rhythm of the log favors either side
 	order := heads[:first]
-	for turn := e.applied.Sequence * scatter >> 32; len(passing) > 0; turn++ {
+	for turn := lot * scatter >> 32; len(passing) > 0; turn++ {
 		if turn%crowdShare == 0 && len(passed) > 0 {
 			order, passed = append(order, passed[0]), passed[1:]
 		} else {
@@ -108,15 +132,15 @@ func (e *entry) orderOfTurns(heads []store.WaitingEntry) ([]store.WaitingEntry, 
 
 // splitAtCrowd divides queued executions, of which the first belongs to a crowd, into those that pass it and
 // the others. Both keep their order.
-func (e *entry) splitAtCrowd(heads []store.WaitingEntry) (passing, passed []store.WaitingEntry, _ error) {
+func (e *entry) splitAtCrowd(heads []store.WaitingEntry, laneLength func(store.WaitingEntry) int) (passing, passed []store.WaitingEntry, _ error) {
 	crowd, err := e.tx.Execution(heads[0].Job, heads[0].Exec)
 	if err != nil {
 		return nil, nil, err
 	}
-	shortMax, passes := e.m.waitingForNode[queueOf(heads[0])]/2, map[string]bool{}
+	shortMax, passes := laneLength(heads[0])/2, map[string]bool{}
 	for _, w := range heads {
 		queue := queueOf(w)
-		if _, known := passes[queue]; !known && e.m.waitingForNode[queue] <= shortMax {
+		if _, known := passes[queue]; !known && laneLength(w) <= shortMax {
 			x, err := e.tx.Execution(w.Job, w.Exec)
 			if err != nil {
 				return nil, nil, err

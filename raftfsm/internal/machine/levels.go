@@ -166,6 +166,18 @@ const (
 	unloadRemovesWork
 )
 
+// The rules of feature level 6.
+const (
+	// Replace also applies to the members of a group that have started.
+	replaceReachesStarted = levelRule(command.Level6*rulesPerLevel + iota)
+	// A group lists its unsuccessful executions, so that Replace can supersede them.
+	unsuccessfulAreListed
+	// A new trigger waits behind earlier ones whose time has passed, and that the planner has yet to start.
+	triggersWaitBehindOverdue
+	// The queues of a concurrency key have lanes, and short ones pass a crowd.
+	keysHaveLanes
+)
+
 // follows reports whether a rule applies at the feature level that the cluster uses.
 func (e *entry) follows(rule levelRule) bool {
 	since := uint32(rule / rulesPerLevel)

@@ -120,8 +120,9 @@ type entry struct {
 	journal       []func()                 // takes back the changes in memory; see undo.go
 	longSchedules map[string]*longSchedule // by job; nil if schedules are written at once
 
-	awaitedNodes map[string]bool        // see othersWaitFor
-	fronts       map[string]*queueFront // by queue
+	awaitedNodes    map[string]bool             // see othersWaitFor
+	fronts          map[string]*queueFront      // by queue
+	attemptsOnNodes map[string]map[string]int64 // by job and node; see countAttemptsOn
 
 	queuedContender bool // a group's next execution has entered a queue, which startQueued has to look at again
 
@@ -173,6 +174,12 @@ func (e *entry) apply(c *command.Command) (*command.Result, error) {
 		return e.rewindQueued(b.RewindQueued)
 	case *command.Command_MoveTrigger:
 		return e.moveTrigger(b.MoveTrigger)
+	case *command.Command_RetryNow:
+		return e.retryNow(b.RetryNow)
+	case *command.Command_PauseGroup:
+		return onExistingJob(e, b.PauseGroup, e.pauseGroup)
+	case *command.Command_ResumeGroup:
+		return onExistingJob(e, b.ResumeGroup, e.resumeGroup)
 	default:
 		return e.applyClusterWide(c)
 	}

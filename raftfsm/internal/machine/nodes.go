@@ -150,15 +150,19 @@ func (e *entry) endForNode(id, exec string) error {
 	if err != nil {
 		return err
 	}
-	status := store.Status_STATUS_MISSED
-	if wasAttempted(x) {
-		status = store.Status_STATUS_LOST
-	}
-	if err := e.endExecution(job, exec, x, status, store.Reason_REASON_NODE); err != nil {
+	if err := e.endExecution(job, exec, x, statusWithoutNode(x), store.Reason_REASON_NODE); err != nil {
 		return err
 	}
 	e.countWork(x)
 	return e.saveJob(job)
+}
+
+// statusWithoutNode returns how an execution ends whose only node was removed.
+func statusWithoutNode(x *store.Execution) store.Status {
+	if wasAttempted(x) {
+		return store.Status_STATUS_LOST
+	}
+	return store.Status_STATUS_MISSED
 }
 
 // setUnschedulable sets whether a node receives no new attempts (Held), because it has missed lease
@@ -283,6 +287,8 @@ func (e *entry) afterLoss(job *jobState, exec string, x *store.Execution) error 
 		return e.endExecution(job, exec, x, store.Status_STATUS_LOST, store.Reason_REASON_NONE)
 	case tooManyLost(job.definition().Retry, x):
 		return e.endExecution(job, exec, x, store.Status_STATUS_LOST, store.Reason_REASON_MAX_LOST)
+	case wasReplacedOnNode(x):
+		return e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_REPLACED)
 	case x.Losses == 1: // only repeated losses delay the next attempt
 		return e.assignOrPostponeIfTooBig(job, exec, x)
 	default:

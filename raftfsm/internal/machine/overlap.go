@@ -44,6 +44,11 @@ func (e *entry) applyOverlap(job *jobState, exec string, x *store.Execution) err
 	if isGrouped(x) {
 		return e.applyGroupOverlap(job, exec, x)
 	}
+	if joins, err := e.belongsInPlainGroup(job, x); err != nil {
+		return err
+	} else if joins {
+		return e.joinPlainGroup(job, exec, x)
+	}
 	overlap := overlapOf(def, x)
 	if overlap == store.Overlap_OVERLAP_ALLOW_ALL {
 		return e.start(job, exec, x)
@@ -118,10 +123,15 @@ func (e *entry) start(job *jobState, exec string, x *store.Execution) error {
 	if x.ReadyAt > e.now+aheadMax { // too early to occupy a node
 		return e.waitForReadyTime(job, exec, x, x.ReadyAt)
 	}
-	if isTimedTrigger(x) { // one command starts many of these, and one oversized record must not fail them all
+	if e.startsAmongMany(x) {
 		return e.assignOrPostponeIfTooBig(job, exec, x)
 	}
 	return e.assignOrQueue(job, exec, x)
+}
+
+// startsAmongMany reports whether one step may start many executions like x. An oversized record must not fail them all.
+func (e *entry) startsAmongMany(x *store.Execution) bool {
+	return isTimedTrigger(x) || x.InPlainGroup || e.cmd.GetStartTriggers() != nil && e.follows(triggersWaitBehindOverdue)
 }
 
 // preemptOthers applies the two overlap policies under which a new execution, x, ends the job's earlier
@@ -271,8 +281,13 @@ func (e *entry) startOrMiss(job *jobState, exec string, x *store.Execution) (sta
 }
 
 // startAfterWaiting activates an execution that was buffered or queued behind others of its job, and
-// gives it a node when it is ready.
+// gives it a node when it is ready. After an edit, it may join the plain group instead.
 func (e *entry) startAfterWaiting(job *jobState, exec string, x *store.Execution) error {
+	if moves, err := e.movesToPlainGroup(job, x); err != nil {
+		return err
+	} else if moves {
+		return e.moveToPlainGroup(job, exec, x)
+	}
 	if err := e.stopWaiting(job, exec, x); err != nil {
 		return err
 	}

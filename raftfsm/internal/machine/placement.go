@@ -26,7 +26,8 @@ const (
 	demandNode     = 'n'
 	demandLabel    = 'l'
 	demandAvoid    = 'a'
-	demandLane     = 't' // asks nothing of a node; it comes last
+	demandLane     = 't' // asks nothing of a node
+	demandJob      = 'j' // names the job that owns the queue (parallel.go); it comes last
 )
 
 // nodeNeeds is what an execution needs of a node: a class in parsed form.
@@ -36,6 +37,9 @@ type nodeNeeds struct {
 	node    string // "" = any
 	labels  []label
 	avoids  []uint64 // incarnations of nodes that have declined it
+
+	job      string
+	parallel int64 // how many attempts of that job a node may have; 0 = any number
 }
 
 type label struct{ key, value string }
@@ -60,6 +64,21 @@ func encodeNodeNeeds(def *store.Definition, x *store.Execution) string {
 func keyQueue(key string) string { return keyQueuePrefix + key }
 
 func rateQueue(key string) string { return rateQueuePrefix + key }
+
+// keyOfQueue returns the concurrency key at which the executions of a queue wait, "" if they wait for something else.
+func keyOfQueue(queue string) string {
+	if !strings.HasPrefix(queue, keyQueuePrefix) && !strings.HasPrefix(queue, rateQueuePrefix) {
+		return ""
+	}
+	_, keyAndLane, _ := strings.Cut(queue, ":")
+	return withoutDemand(keyAndLane, demandLane)
+}
+
+// withoutDemand returns the name of a queue up to the first demand of a kind.
+func withoutDemand(queue string, kind rune) string {
+	before, _, _ := strings.Cut(queue, needsSeparator+string(kind))
+	return before
+}
 
 // nodeNeedsOfQueue returns what the executions in a queue ask of a node. That is the name of the queue,
 // unless it was too long and the name is a hash.
@@ -89,6 +108,8 @@ func parseNodeNeeds(name string) nodeNeeds {
 		switch demand[0] { // the first byte says what kind it is
 		case demandNode:
 			needs.node = demand[1:]
+		case demandJob:
+			needs.job = demand[1:]
 		case demandLabel:
 			key, value, _ := strings.Cut(demand[1:], labelEqual)
 			needs.labels = append(needs.labels, label{key, value})
@@ -122,7 +143,7 @@ func (s *session) hasCapacity() bool { return !s.Held && s.load < s.Capacity }
 
 // isFree reports whether a node can take an execution with these needs now.
 func (e *entry) isFree(node string, sess *session, needs nodeNeeds) bool {
-	return sess.hasCapacity() && sess.canRun(node, needs) && !e.rests(sess, needs) && !e.isAvoided(sess, needs)
+	return sess.hasCapacity() && sess.canRun(node, needs) && !e.rests(sess, needs) && !e.isAvoided(sess, needs) && e.roomOn(node, needs) > 0
 }
 
 // chooseNode returns a free node for an execution, "" if there is none. Of those on which x has failed least
@@ -152,7 +173,7 @@ func (e *entry) hasFreeNode(needs nodeNeeds) bool { return e.freeCapacity(needs)
 func (e *entry) freeCapacity(needs nodeNeeds) (free int64) {
 	for node, sess := range e.m.sessions {
 		if e.isFree(node, sess, needs) {
-			free += min(sess.Capacity-sess.load, math.MaxInt64-free)
+			free += min(sess.Capacity-sess.load, e.roomOn(node, needs), math.MaxInt64-free)
 		}
 	}
 	return free

@@ -58,8 +58,8 @@ func (e *entry) refusePut(job *jobState, c *command.Put) *command.Result {
 	if job.exists() && proto.Equal(job.definition(), c.Definition) {
 		return &command.Result{Version: cur}
 	}
-	if !job.exists() && job.countUnfinished() > 0 {
-		return &command.Result{Code: command.Code_CODE_STALE, Count: job.countUnfinished()} // a deleted job with this ID still has Count executions to end
+	if !job.exists() && job.leftToDelete() > 0 {
+		return &command.Result{Code: command.Code_CODE_STALE, Count: job.leftToDelete()} // the deletion of a job with this ID is under way
 	}
 	if c.BaseVersion != cur || job.exists() && job.changedSinceProposed(c) {
 		return &command.Result{Code: command.Code_CODE_STALE, Version: cur}
@@ -273,12 +273,12 @@ func inWrongQueue(def *store.Definition, x *store.Execution) bool {
 		keyChanged := keyOfSlot(x) != key // it took a slot of its concurrency key before it queued for a node
 		return nodeNeedsChanged(def, x) || keyChanged
 	case waitsAtKey:
-		return queue != keyQueue(key) && queue != rateQueue(key)
+		return keyOfQueue(queue) != key
 	}
 	return false
 }
 
-// delete removes the job and ends its unfinished executions, as many as one entry may.
+// delete removes the job and ends its unfinished executions and the pauses of its groups, as many as one entry may.
 // Result.Count is how many are left; the same command ends the next ones.
 func (e *entry) delete(c *command.Delete) (*command.Result, error) {
 	job, err := e.loadJob(c.Job)
@@ -301,7 +301,10 @@ func (e *entry) delete(c *command.Delete) (*command.Result, error) {
 	if err := e.cancelUnfinished(job); err != nil {
 		return nil, err
 	}
-	return &command.Result{Version: job.record.Version, Changed: true, Count: job.countUnfinished()}, e.saveJob(job)
+	if err := e.removeGroupPauses(job); err != nil {
+		return nil, err
+	}
+	return &command.Result{Version: job.record.Version, Changed: true, Count: job.leftToDelete()}, e.saveJob(job)
 }
 
 // refuseDelete returns why a job cannot be deleted, or nil. A conflict goes back to the user. Stale makes
@@ -311,7 +314,7 @@ func refuseDelete(job *jobState, c *command.Delete) *command.Result {
 	userExpectsOtherVersion := c.HasExpect && c.ExpectVersion != version
 	changedSinceNodeRead := c.BaseVersion != 0 && job.changedSinceProposed(c) // 0: the node has not read the job
 	switch {
-	case !job.exists() && job.countUnfinished() == 0:
+	case !job.exists() && job.leftToDelete() == 0:
 		return notFound("job", c.Job)
 	case userExpectsOtherVersion:
 		return &command.Result{Code: command.Code_CODE_CONFLICT, Version: version, Text: versionText(c.Job, version, c.ExpectVersion)}

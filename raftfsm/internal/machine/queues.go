@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/chronos-go/chronos/store"
@@ -37,7 +38,9 @@ const minReadAhead, maxReadAhead = 2, 256
 // insertIntoQueue writes a new entry of a queue.
 func (e *entry) insertIntoQueue(w store.WaitingEntry) error {
 	lengths, key := e.m.lengthsOf(queueOf(w))
-	addToCount(e, lengths, key, +1)
+	if addToCount(e, lengths, key, +1) == 1 {
+		e.noteQueueAtKey(queueOf(w), true)
+	}
 	if front := e.fronts[queueOf(w)]; front != nil {
 		if n := len(front.entries); n > 0 && w.Before(front.entries[n-1]) {
 			delete(e.fronts, queueOf(w))
@@ -52,6 +55,7 @@ func (e *entry) insertIntoQueue(w store.WaitingEntry) error {
 func (e *entry) deleteFromQueue(w store.WaitingEntry) error {
 	if lengths, key := e.m.lengthsOf(queueOf(w)); addToCount(e, lengths, key, -1) == 0 {
 		deleteKey(e, e.m.hashedQueues, queueOf(w))
+		e.noteQueueAtKey(queueOf(w), false)
 	}
 	if front := e.fronts[queueOf(w)]; front != nil && len(front.entries) > 0 && front.entries[0] == w {
 		front.entries = front.entries[1:]
@@ -59,6 +63,26 @@ func (e *entry) deleteFromQueue(w store.WaitingEntry) error {
 		delete(e.fronts, queueOf(w))
 	}
 	return e.tx.DeleteWaiting(w)
+}
+
+// noteQueueAtKey notes that a queue has got its first entry or lost its last, if it is one of a concurrency key.
+func (e *entry) noteQueueAtKey(queue string, hasEntries bool) {
+	key := keyOfQueue(queue)
+	switch old := e.m.queuesAtKey[key]; {
+	case key == "":
+	case hasEntries:
+		setKey(e, e.m.queuesAtKey, key, withQueue(old, queue))
+	case len(old) == 1:
+		deleteKey(e, e.m.queuesAtKey, key)
+	default:
+		setKey(e, e.m.queuesAtKey, key, slices.DeleteFunc(slices.Clone(old), func(q string) bool { return q == queue }))
+	}
+}
+
+// withQueue returns a sorted list with one more queue. It leaves the old one as it is, because an undo may bring it back.
+func withQueue(sorted []string, queue string) []string {
+	i, _ := slices.BinarySearch(sorted, queue)
+	return slices.Insert(slices.Clone(sorted), i, queue)
 }
 
 // queueHead lists up to limit executions from the beginning of a queue, in order.

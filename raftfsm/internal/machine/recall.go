@@ -33,10 +33,15 @@ func (e *entry) recallHeld(job *jobState) error {
 	if !e.follows(pauseRecallsHeld) {
 		return nil
 	}
-	held, err := e.listAssigned(job, func(x *store.Execution) bool {
+	return e.recallForPause(job, func(x *store.Execution) bool {
 		isRepeated := x.Attempts > x.AttemptsBeforeRedrive+1
-		return !wasRecalled(x) && !isFreshRunDueAfter(x, never) && job.pauseHoldsAttempt(x, isRepeated)
+		return !isFreshRunDueAfter(x, never) && job.pauseHoldsAttempt(x, isRepeated)
 	})
+}
+
+// recallForPause asks nodes for the attempts of a job that a pause holds, unless they were asked already.
+func (e *entry) recallForPause(job *jobState, holds func(*store.Execution) bool) error {
+	held, err := e.listAssigned(job, func(x *store.Execution) bool { return !wasRecalled(x) && holds(x) })
 	for _, one := range held {
 		e.eff.Recalled = append(e.eff.Recalled, assignedAttempt(job.id, one.exec, one.x, store.Reason_REASON_PAUSED))
 	}
@@ -159,10 +164,10 @@ func (e *entry) afterHandBack(job *jobState, c *command.HandBack, x *store.Execu
 		return e.endExecution(job, c.Execution, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
 	case cancelRequested(x):
 		return e.endExecution(job, c.Execution, x, store.Status_STATUS_CANCELED, requestedCancelReason(x))
-	case wasReplacedOnNode(x):
-		return e.endExecution(job, c.Execution, x, store.Status_STATUS_CANCELED, store.Reason_REASON_REPLACED)
 	case c.Started && job.definition().Delivery == store.Delivery_DELIVERY_AT_MOST_ONCE:
 		return e.endExecution(job, c.Execution, x, store.Status_STATUS_LOST, store.Reason_REASON_SHUTDOWN)
+	case wasReplacedOnNode(x):
+		return e.endExecution(job, c.Execution, x, store.Status_STATUS_CANCELED, store.Reason_REASON_REPLACED)
 	case c.Started:
 		return e.assignOrPostponeIfTooBig(job, c.Execution, x)
 	default:

@@ -21,6 +21,13 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 	if err := e.planComeback(job, x); err != nil {
 		return nil, err
 	}
+	if x.InPlainGroup, err = e.belongsInPlainGroup(job, x); err != nil {
+		return nil, err
+	}
+	returns, err := e.returnsToPlace(job, x)
+	if err != nil {
+		return nil, err
+	}
 	overlapping := e.countOverlapping(job, x.Target)
 	if isGrouped(x) {
 		if overlapping, err = e.countInWayOfRedrive(job, x); err != nil {
@@ -28,7 +35,7 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 		}
 	}
 	tooEarly := x.TriggerTime > e.now // a canceled trigger whose start time is still ahead: it waits for that again
-	wouldOverlap := overlapping > 0 && !tooEarly
+	wouldOverlap := overlapping > 0 && !tooEarly && !returns
 	if res, err := e.refuseRedrive(job, c, x, wouldOverlap); res != nil || err != nil {
 		return res, err
 	}
@@ -43,6 +50,8 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 	case tooEarly:
 		x.ReadyAt = x.TriggerTime
 		err = e.waitForTriggerTime(job, c.Execution, x)
+	case returns:
+		err = e.returnToPlace(job, c.Execution, x)
 	case isGrouped(x):
 		err = e.joinGroup(job, c.Execution, x)
 	case queues:
@@ -55,6 +64,16 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 		return nil, err
 	}
 	return &command.Result{Execution: c.Execution, Status: x.Status, Changed: true}, e.saveJob(job)
+}
+
+// returnsToPlace reports whether a redrive puts x back at its position in its group, and not at the end. That keeps
+// the order of a group which waits for its repair. Only an execution that has started has a position in the line.
+func (e *entry) returnsToPlace(job *jobState, x *store.Execution) (bool, error) {
+	if x.Group == "" || !store.HasStarted(x) || !job.exists() || e.m.isSweptToEnd(groupOf(job, x)) { // that sweep would end it
+		return false, nil
+	}
+	pause, err := e.groupPause(job, x.Group)
+	return pause != nil || job.definition().PauseGroupOnFailure, err
 }
 
 // needsCopyPerNode reports whether x is a trigger with a start time that ended before it was copied for
@@ -97,6 +116,9 @@ func (e *entry) refuseRedrive(job *jobState, c *command.Redrive, x *store.Execut
 		return conflict("execution %s was for a node that is no member any more (%s): trigger the job anew", id, x.Status), nil
 	case x.HasPayload && !e.follows(redriveLooksForPayload):
 		return conflict("execution %s had a payload of its own, which is not kept after the end (%s): trigger the job anew", id, x.Status), nil
+	}
+	if superseded, err := e.isSuperseded(job, c.Execution, x); err != nil || superseded && c.Queue && e.follows(unsuccessfulAreListed) { // a person may still ask for this one
+		return conflict("execution %s was replaced by a later trigger (%s)", id, x.Status), err
 	}
 	if lost, err := e.lostPayload(c, x); lost || err != nil { // it may have ended before the upgrade
 		return conflict("execution %s had a payload of its own, which an older release did not keep after the end (%s): trigger the job again", id, x.Status), err
@@ -142,7 +164,13 @@ func (e *entry) reopenExecution(job *jobState, c *command.Redrive, x *store.Exec
 	if err := e.countInBackfill(job, x, -1); err != nil { // its backfill has counted how it ended
 		return err
 	}
-	x.Status, x.Reason, x.Cancel = store.Status_STATUS_PENDING, store.Reason_REASON_NONE, false
+	if err := e.unlistUnsuccessful(job, c.Execution, x); err != nil {
+		return err
+	}
+	if err := e.noteRepair(job, x); err != nil {
+		return err
+	}
+	x.Status, x.Reason, x.Cancel, x.Superseded = store.Status_STATUS_PENDING, store.Reason_REASON_NONE, false, false
 	x.Output, x.Truncated = nil, false
 	if e.follows(redriveRemembersAttempts) {
 		// Remember the attempts so far. Jobs that run after this one run again only after a further

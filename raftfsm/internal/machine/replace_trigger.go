@@ -9,8 +9,8 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// A trigger with Replace takes over the first execution of its group that has not started, and ends the
-// others. So a stream of replacements has one record, and one that is due keeps its place in a queue.
+// A trigger with Replace takes over the first execution of its group that has not started, and ends or
+// supersedes the others (supersede.go). So a stream of replacements has one record, and one that is due keeps its place in a queue.
 //
 // The idempotency keys of all replacements refer to that execution, so a repeated old call does not bring
 // its payload back. The execution has the newest key, and the store lists its former ones.
@@ -41,15 +41,22 @@ func (e *entry) replaceUnstarted(job *jobState, c *command.Trigger, recalls bool
 	id := store.GroupID{Job: job.id, Name: c.Group}
 	first, hasOthers, err := e.firstUnstarted(id, recalls)
 	sweep := store.GroupSweepID{Group: id, Kind: store.SweepReplace}
+	if err == nil && !hasOthers {
+		hasOthers, err = e.hasUnsuccessful(job, id)
+	}
 	if err == nil && (hasOthers || e.m.groupSweeps[sweep]) { // the sweep of an earlier replacement would end the first
 		err = e.sweepGroup(job, sweep, &store.GroupSweep{Spared: first.exec, Recalls: recalls})
 	}
-	if err != nil || job.state.ActiveGrouped+job.state.Queued == 0 {
+	if err != nil || job.state.ActiveGrouped+job.state.Queued == 0 && !job.definition().EveryNode {
 		return first, err
 	}
 	for _, id.Node = range slices.Sorted(maps.Keys(e.m.sessions)) { // the job may run on every node, or have done so
 		g, err := e.loadGroup(id)
-		if err == nil && g.size() > 0 {
+		hasAny := g.size() > 0
+		if err == nil && !hasAny && job.definition().EveryNode {
+			hasAny, err = e.hasUnsuccessful(job, id)
+		}
+		if err == nil && hasAny {
 			err = e.sweepGroup(job, store.GroupSweepID{Group: id, Kind: store.SweepReplace}, &store.GroupSweep{Recalls: recalls})
 		}
 		if err != nil {
@@ -60,17 +67,17 @@ func (e *entry) replaceUnstarted(job *jobState, c *command.Trigger, recalls bool
 }
 
 // firstUnstarted returns the execution of a group that a replacement takes over, if there is one. hasOthers
-// reports whether the group may have further ones that have not started; with recalls, also on nodes.
+// reports whether the group may have further unfinished ones to replace.
 func (e *entry) firstUnstarted(id store.GroupID, recalls bool) (first ledgerRecord, hasOthers bool, err error) {
 	g, err := e.loadGroup(id)
 	if err != nil {
 		return first, false, err
 	}
-	onNodes := recalls && g.Running > 0
 	var candidates []string
 	if g.Contender != "" {
 		candidates = append(candidates, g.Contender)
 	}
+	hasStarted := recalls && g.Running > 0 || g.Active > uint64(len(candidates)) && e.follows(replaceReachesStarted)
 	if g.InLine > 0 {
 		head, err := e.firstMember(g, store.LineList)
 		if err != nil {
@@ -92,10 +99,10 @@ func (e *entry) firstUnstarted(id store.GroupID, recalls bool) (first ledgerReco
 			return first, false, err
 		}
 		if !wasAttempted(one.x) && !boundToNode(one.x) {
-			return one, len(candidates) > 1 || g.InLine > 1 || onNodes, nil
+			return one, len(candidates) > 1 || g.InLine > 1 || hasStarted, nil
 		}
 	}
-	return first, len(candidates) > 0 || onNodes, nil
+	return first, len(candidates) > 0 || hasStarted, nil
 }
 
 // takeOver gives an unstarted execution the payload, time and options of a trigger that replaces it.
@@ -214,16 +221,3 @@ func (e *entry) removeFormerKeys(job *jobState, one ledgerRecord, budget *int) (
 	}
 	return x.FormerKey != "", e.tx.PutExecution(job.id, one.exec, x)
 }
-
-// recallReplaced asks the node of a first attempt to give it back, so that it can end as replaced.
-func (e *entry) recallReplaced(job *jobState, exec string, x *store.Execution) error {
-	if x.Attempts > 1 || x.Replaced { // it has started, or its node was asked already
-		return nil
-	}
-	x.Replaced = true
-	return e.recallFromNode(job, exec, x)
-}
-
-// wasReplacedOnNode reports whether an execution that has left its node ends, because a trigger has replaced
-// it before its start.
-func wasReplacedOnNode(x *store.Execution) bool { return x.Replaced && !wasAttempted(x) }

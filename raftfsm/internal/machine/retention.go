@@ -52,7 +52,7 @@ func (e *entry) finishPrune(job *jobState, c *command.Prune, res *command.Result
 	if removed == pruneLimit(c) {
 		res.Count = pruneAgain
 	}
-	historyEmpty := job.ledgerSize() == 0 && job.state.Active == 0 && !anyLeft
+	historyEmpty := job.ledgerSize() == 0 && job.state.Active == 0 && job.state.PausedGroups == 0 && !anyLeft
 	if deletedLongAgo && historyEmpty {
 		return e.removeJob(job)
 	}
@@ -140,6 +140,9 @@ func (e *entry) removeRecord(job *jobState, one ledgerRecord) error {
 		return err
 	}
 	if err := e.unindexFailure(job.id, one.exec, one.x); err != nil {
+		return err
+	}
+	if err := e.unlistUnsuccessful(job, one.exec, one.x); err != nil {
 		return err
 	}
 	return e.tx.DeleteExecution(job.id, one.exec)

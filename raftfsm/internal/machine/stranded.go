@@ -56,7 +56,7 @@ func (e *entry) lacksSlot(job *jobState, x *store.Execution) bool {
 
 // takeSlotAndAssign gives an execution that was stranded to a free node, or queues it at its concurrency key.
 func (e *entry) takeSlotAndAssign(job *jobState, exec string, x *store.Execution) error {
-	needs := queuedNodeNeeds(x)
+	needs := queuedNodeNeeds(job, x)
 	if err := e.stopWaiting(job, exec, x); err != nil {
 		return err
 	}

@@ -25,8 +25,13 @@ func (e *entry) trigger(job *jobState, c *command.Trigger) (*command.Result, err
 			return res, err
 		}
 	}
+	if behind, err := e.isBehindOverdue(job, c); err != nil {
+		return nil, err
+	} else if behind {
+		return e.triggerLater(job, c, e.placeBehindOverdue(job))
+	}
 	if startsLater {
-		return e.triggerLater(job, c)
+		return e.triggerLater(job, c, c.At)
 	}
 	return e.triggerNow(job, c)
 }
@@ -84,11 +89,10 @@ func (e *entry) newTriggered(job *jobState, c *command.Trigger) *store.Execution
 	}
 }
 
-// triggerLater creates an execution that starts at the time which the trigger names. If the job is
-// paused, it waits for the resume.
-func (e *entry) triggerLater(job *jobState, c *command.Trigger) (*command.Result, error) {
+// triggerLater creates an execution that waits for a time. If the job is paused, it waits for the resume.
+func (e *entry) triggerLater(job *jobState, c *command.Trigger, at int64) (*command.Result, error) {
 	x := e.newTriggered(job, c)
-	x.Status, x.Version, x.CreatedAt = store.Status_STATUS_PENDING, job.version(), e.now
+	x.Status, x.Version, x.CreatedAt, x.ReadyAt = store.Status_STATUS_PENDING, job.version(), e.now, at
 	e.setPriority(x, job.definition())
 	job.countNewRecord()
 	e.reportWithJob(job, command.ExecutionCreated, c.Execution, x)
@@ -263,6 +267,9 @@ func (e *entry) firstTriggerIsDueAt(job *jobState, plannedAt int64) bool {
 // startTrigger starts a trigger whose time has come, under the definition that the job has now.
 func (e *entry) startTrigger(job *jobState, exec string, x *store.Execution) error {
 	e.setPriority(x, job.definition())
+	if isTimedTrigger(x) && e.follows(triggersWaitBehindOverdue) { // it may have waited for a later time
+		x.ReadyAt = x.TriggerTime
+	}
 	if replaced, err := e.awaitsReplacement(job, exec, x); err != nil {
 		return err
 	} else if replaced {

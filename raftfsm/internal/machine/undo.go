@@ -30,7 +30,7 @@ func (e *entry) undo(to savepoint) {
 		revert()
 	}
 	*e, *e.eff = to.entry, to.eff
-	e.fronts = nil // the queues are read again
+	e.fronts, e.attemptsOnNodes = nil, nil // they are read again
 	if !e.follows(undoRechecksNoQueue) {
 		e.m.recheckAllQueues()
 	}
@@ -41,10 +41,7 @@ func (e *entry) undo(to savepoint) {
 func (d *derived) recheckAllQueues() {
 	clear(d.keysToRecheck)
 	clear(d.jobsToRecheck)
-	for key := range d.waitingForSlot {
-		d.keysToRecheck[key] = true
-	}
-	for key := range d.waitingForRate {
+	for key := range d.queuesAtKey {
 		d.keysToRecheck[key] = true
 	}
 	for queue := range d.waitingInJobQueue {

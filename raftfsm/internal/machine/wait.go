@@ -3,7 +3,6 @@ package machine
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -97,7 +96,7 @@ func (e *entry) enter(job *jobState, exec string, x *store.Execution, state stor
 // waitForTriggerTime has a trigger wait for its start time. The planner watches only the earliest of a job's
 // times (NextTrigger), and none while the job is paused.
 func (e *entry) waitForTriggerTime(job *jobState, exec string, x *store.Execution) error {
-	x.DeadlineAt = 0
+	x.DeadlineAt, x.InPlainGroup = 0, false // the job may have another definition by then
 	job.state.WaitingTriggers++
 	if isGrouped(x) {
 		x.GroupPosition = e.nextSequence()
@@ -165,7 +164,8 @@ func (e *entry) waitForResume(job *jobState, exec string, x *store.Execution) (e
 
 // waitForReadyTime has an active execution wait for the time of its next attempt.
 func (e *entry) waitForReadyTime(job *jobState, exec string, x *store.Execution, at int64) error {
-	if isGrouped(x) || keyOfSlot(x) != "" && e.isStranded(job, x) { // a grouped one delays only its group
+	delaysOnlyItsGroup := isGrouped(x) || runsInParallel(job.definitionOrNil(), x)
+	if delaysOnlyItsGroup || keyOfSlot(x) != "" && e.isStranded(job, x) {
 		if err := e.releaseSlot(x); err != nil {
 			return err
 		}
@@ -211,6 +211,9 @@ func (e *entry) waitAtKey(job *jobState, exec string, x *store.Execution) error 
 	if keyOfSlot(x) == key {
 		queue = rateQueue(key)
 	}
+	if e.follows(keysHaveLanes) {
+		queue += laneDemand(x.Lane)
+	}
 	if err := e.enqueue(job, exec, x, queue, waitsAtKey); err != nil {
 		return err
 	}
@@ -222,7 +225,7 @@ func (e *entry) waitForNode(job *jobState, exec string, x *store.Execution) erro
 	if err := e.reserveStartOrFreeSlot(job, x); err != nil {
 		return err
 	}
-	queue := encodeNodeNeeds(job.definition(), x)
+	queue := e.queueForNode(job, exec, x)
 	if hash := store.QueueName(queue, job.id, exec); hash != queue {
 		setKey(e, e.m.hashedQueues, hash, queue)
 	}
@@ -352,8 +355,7 @@ func (job *jobState) removeFromBuffer(exec string) {
 // its turn, or the start that it had reserved under the key's rate.
 func (e *entry) dequeue(job *jobState, exec string, x *store.Execution, state store.Wait) (err error) {
 	if state == waitsAtKey {
-		_, key, _ := strings.Cut(unhashedQueueName(x), ":") // "key:mail" or "rate:mail"
-		err = e.scheduleKeyRecheck(key)
+		err = e.scheduleKeyRecheck(keyOfQueue(unhashedQueueName(x)))
 	} else {
 		err = e.releaseReservedStart(x)
 	}

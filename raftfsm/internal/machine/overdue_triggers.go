@@ -1,0 +1,79 @@
+package machine
+
+import (
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/store"
+)
+
+// A trigger joins its group or its job's queue when the planner says that its time has come. During a pause or an
+// outage nobody does, and afterward there may be more than one command can start. A new trigger must not overtake these
+// overdue ones. So it waits among them, for a time that sorts it behind them, and the planner starts all in order.
+
+// timedReadMax is how many waiting triggers of a group are read to find an overdue one. Their list is not sorted by
+// time. If it is longer, a new trigger waits in any case.
+const timedReadMax = 8
+
+// isBehindOverdue reports whether a trigger whose time has come has to wait for overdue ones.
+func (e *entry) isBehindOverdue(job *jobState, c *command.Trigger) (bool, error) {
+	if c.At > e.now || job.state.WaitingTriggers == 0 || !e.follows(triggersWaitBehindOverdue) {
+		return false, nil
+	}
+	by := max(e.now, e.lastBehindOverdue(job))
+	if !job.state.Paused && job.state.NextTrigger > by || c.Group == "" && !e.keepsOrderOfJob(job, c) {
+		return false, nil
+	}
+	if job.state.Paused { // it has no NextTrigger
+		if first, err := e.firstTriggers(job, 1, by); err != nil || len(first) == 0 {
+			return false, err
+		}
+	}
+	if c.Group == "" {
+		return true, nil
+	}
+	return e.mayHaveOverdue(store.GroupID{Job: job.id, Name: c.Group}, by)
+}
+
+// keepsOrderOfJob reports whether a trigger without a group starts after the earlier ones of its job. One that a pause
+// lets through does not, nor one for every node, whose caller gets the ID of a copy.
+func (e *entry) keepsOrderOfJob(job *jobState, c *command.Trigger) bool {
+	def, x := job.definition(), e.newTriggered(job, c)
+	return !def.EveryNode && (runsInParallel(def, x) || usesJobQueue(def, x) && !job.state.Paused)
+}
+
+// mayHaveOverdue reports whether a group may have a waiting trigger whose time is not after by.
+func (e *entry) mayHaveOverdue(id store.GroupID, by int64) (bool, error) {
+	var execs []string
+	err := e.tx.Members(store.Member{Group: id, List: store.TimedList}, func(m store.Member) bool {
+		execs = append(execs, m.Exec)
+		return len(execs) <= timedReadMax
+	})
+	if err != nil || len(execs) > timedReadMax {
+		return err == nil, err
+	}
+	for _, exec := range execs {
+		if one, err := e.loadMember(id, exec); err != nil || one.x.ReadyAt <= by {
+			return err == nil, err
+		}
+	}
+	return false, nil
+}
+
+// lastBehindOverdue returns the time of the newest trigger that has waited behind overdue ones, unless a clock that
+// ran far ahead has set it.
+func (e *entry) lastBehindOverdue(job *jobState) int64 {
+	if last := job.state.LastBehindOverdue; last <= e.now+rateSlack {
+		return last
+	}
+	return never
+}
+
+// placeBehindOverdue returns the time for which a new trigger waits behind overdue ones. These times follow the order
+// of the log, even if the clocks of the callers differ. Equal ones are in the order of their keys, that of the calls.
+func (e *entry) placeBehindOverdue(job *jobState) int64 {
+	if last := e.lastBehindOverdue(job); last > e.now {
+		job.state.LastBehindOverdue = last + 1
+	} else {
+		job.state.LastBehindOverdue = e.now
+	}
+	return job.state.LastBehindOverdue
+}

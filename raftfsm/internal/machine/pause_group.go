@@ -1,0 +1,169 @@
+package machine
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/store"
+)
+
+// A paused group has no contender, so its members stay where they are: in its line, or among its retries. The pause
+// has a record of its own, because it also applies to a group without members, and to that of each node.
+//
+// A failure can pause its group (Job.PauseGroupOnFailure). That pause counts its failures, and ends when the last is
+// repaired: redriven, or superseded.
+
+// groupPause returns the pause of a group, nil if it is not paused.
+func (e *entry) groupPause(job *jobState, name string) (*store.GroupPause, error) {
+	if job.state.PausedGroups == 0 || name == "" {
+		return nil, nil
+	}
+	return e.tx.GroupPause(job.id, name)
+}
+
+// pauseGroup pauses a group on request. It takes the place of a pause that failures have caused.
+func (e *entry) pauseGroup(job *jobState, c *command.PauseGroup) (*command.Result, error) {
+	if c.Group == "" || strings.ContainsRune(c.Group, 0) { // that byte separates the parts of keys
+		return &command.Result{Code: command.Code_CODE_INVALID, Text: "the group is empty or contains a zero byte"}, nil
+	}
+	old, err := e.groupPause(job, c.Group)
+	if err != nil || old != nil && old.Failures == 0 {
+		return &command.Result{}, err
+	}
+	if old == nil {
+		if err := e.stopGroup(job, c.Group); err != nil {
+			return nil, err
+		}
+	}
+	if err := e.recordGroupPause(job, c.Group, &store.GroupPause{Actor: e.cmd.Actor, Note: e.cmd.Note}); err != nil {
+		return nil, err
+	}
+	return &command.Result{Changed: true}, e.saveJob(job)
+}
+
+// pauseGroupAfterFailure pauses the group of an execution that has just failed, if its job asks for that. It does not
+// for one that nobody needs to repair, or can.
+func (e *entry) pauseGroupAfterFailure(job *jobState, exec string, x *store.Execution) error {
+	if !job.definition().PauseGroupOnFailure || x.Group == "" || x.Superseded || x.Reason == store.Reason_REASON_NODE {
+		return nil
+	}
+	pause, err := e.groupPause(job, x.Group)
+	switch {
+	case err != nil:
+		return err
+	case pause == nil:
+		pause = &store.GroupPause{Actor: "chronos", Note: fmt.Sprintf("execution %s ended as failed", store.JoinID(job.id, exec)), Failures: 1, Failed: exec}
+		if err = e.stopGroup(job, x.Group); err == nil {
+			err = e.recordGroupPause(job, x.Group, pause)
+		}
+	case pause.Failures == 0: // a person has paused it, and ends that
+		return nil
+	default:
+		pause.Failures++
+		err = e.tx.PutGroupPause(job.id, x.Group, pause)
+	}
+	if err != nil {
+		return err
+	}
+	x.PausedGroup = pause.Number
+	return e.tx.PutExecution(job.id, exec, x)
+}
+
+// stopGroup begins the pause of a group. It takes its contender back, and asks nodes for the attempts that they have
+// not started, as recallHeld does.
+func (e *entry) stopGroup(job *jobState, name string) error {
+	job.state.PausedGroups++
+	ids, err := e.tx.GroupsNamed(job.id, name)
+	if err != nil {
+		return err
+	}
+	running := uint64(0)
+	for _, id := range ids {
+		g, err := e.loadGroup(id)
+		if running += g.Running; err == nil && g.Contender != "" {
+			err = e.returnContenderIf(job, g, func(*store.Execution) bool { return true })
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if running == 0 {
+		return nil
+	}
+	return e.recallForPause(job, func(x *store.Execution) bool { return x.Group == name })
+}
+
+// recordGroupPause stores a new pause, and reports it.
+func (e *entry) recordGroupPause(job *jobState, name string, pause *store.GroupPause) error {
+	pause.Number, pause.At = e.nextSequence(), e.now
+	e.eff.GroupPauses = append(e.eff.GroupPauses, command.GroupPauseChange{
+		Job: job.id, Group: name, Paused: true, Self: pause.Failures > 0, Actor: pause.Actor, Note: pause.Note,
+	})
+	return e.tx.PutGroupPause(job.id, name, pause)
+}
+
+// resumeGroup ends the pause of a group on request.
+func (e *entry) resumeGroup(job *jobState, c *command.ResumeGroup) (*command.Result, error) {
+	if pause, err := e.groupPause(job, c.Group); err != nil || pause == nil {
+		return &command.Result{}, err
+	}
+	if err := e.endGroupPause(job, c.Group); err != nil {
+		return nil, err
+	}
+	if err := e.removeIfDone(job); err != nil {
+		return nil, err
+	}
+	return &command.Result{Changed: true}, e.saveJob(job)
+}
+
+// noteRepair ends the pause that x has caused, unless that has further failures. The caller writes x.
+func (e *entry) noteRepair(job *jobState, x *store.Execution) error {
+	number := x.PausedGroup
+	if x.PausedGroup = 0; number == 0 {
+		return nil
+	}
+	pause, err := e.groupPause(job, x.Group)
+	if err != nil || pause.GetNumber() != number {
+		return err
+	}
+	if pause.Failures--; pause.Failures > 0 {
+		return e.tx.PutGroupPause(job.id, x.Group, pause)
+	}
+	return e.endGroupPause(job, x.Group)
+}
+
+// endGroupPause lets a paused group go on, when the caller saves the job.
+func (e *entry) endGroupPause(job *jobState, name string) error {
+	job.state.PausedGroups--
+	e.eff.GroupPauses = append(e.eff.GroupPauses, command.GroupPauseChange{Job: job.id, Group: name, Self: e.cmd.GetResumeGroup() == nil, Actor: e.cmd.Actor})
+	if err := e.tx.DeleteGroupPause(job.id, name); err != nil {
+		return err
+	}
+	ids, err := e.tx.GroupsNamed(job.id, name)
+	for i := 0; i < len(ids) && err == nil; i++ {
+		if node := ids[i].Node; node != anyNode && e.m.sessions[node] == nil { // its cleanup has found no contender that leads to the line
+			err = e.sweepGroup(job, store.GroupSweepID{Group: ids[i], Kind: store.SweepLostNode}, &store.GroupSweep{})
+		} else {
+			job.groupsToAdvance = append(job.groupsToAdvance, ids[i])
+		}
+	}
+	return err
+}
+
+// removeGroupPauses removes the pauses of a deleted job's groups, as many as one command may.
+func (e *entry) removeGroupPauses(job *jobState) error {
+	if job.state.PausedGroups == 0 {
+		return nil
+	}
+	var names []string
+	err := e.tx.GroupPauses(job.id, "", func(name string, _ *store.GroupPause) bool {
+		names = append(names, name)
+		return len(names) < command.MaxRecordsPerCommand
+	})
+	for i := 0; i < len(names) && err == nil; i++ {
+		job.state.PausedGroups--
+		err = e.tx.DeleteGroupPause(job.id, names[i])
+	}
+	return err
+}
