@@ -34,7 +34,7 @@ var jobFields = map[string]jobField{
 	"Description":           {set: func(j *Job) { j.Description = "x" }},
 	"Overlap":               {set: func(j *Job) { j.Overlap = OverlapAllowAll }, simulated: true},
 	"TriggerOverlap":        {set: func(j *Job) { j.TriggerOverlap = OverlapAllowAll }, level: raftfsm.Level4, simulated: true},
-	"Parallel":              {set: func(j *Job) { j.Parallel = 7 }, level: raftfsm.Level6},
+	"Parallel":              {set: func(j *Job) { j.Parallel = 7 }, level: raftfsm.Level6, simulated: true},
 	"PauseGroupOnFailure":   {set: func(j *Job) { j.PauseGroupOnFailure = true }, level: raftfsm.Level6},
 	"BufferMax":             {set: func(j *Job) { j.BufferMax = 7 }, with: func(j *Job) { j.Overlap = OverlapBufferAll }, simulated: true},
 	"Misfire":               {set: func(j *Job) { j.Misfire = MisfireSkip }},

@@ -177,7 +177,7 @@ func (j *Job) simulated(pastDurations []time.Duration, compiler *schedule.Builde
 		limit = Concurrency{}
 	}
 	return simulate.Job{
-		TriggersOverlap: cmp.Or(j.TriggerOverlap, j.Overlap) == OverlapAllowAll, PerGroup: j.mostPerGroup(),
+		TriggersOverlap: cmp.Or(j.TriggerOverlap, j.Overlap) == OverlapAllowAll, PerGroup: j.mostPerGroup(), Parallel: j.Parallel,
 		Key: limit.Key, Rate: limit.Rate, Per: cmp.Or(limit.Per, time.Minute), PausedUntil: j.State.PausedUntil, SkipDue: j.State.SkipDue,
 		ID: j.ID, Schedule: sched, Overlap: overlap, BufferMax: cmp.Or(j.BufferMax, bufferMax), MaxRuns: j.MaxRuns,
 		EveryNode: j.Placement.EveryNode, Follows: j.Follow.text(), Paused: j.State.Paused, Runs: j.State.Runs, LastDue: j.State.LastDue, NextDue: j.State.NextDue,
@@ -209,7 +209,8 @@ func waitingTriggers(jobs []*Job, executions []Execution) (out []simulate.Trigge
 		seen[x.ID] = x.ID != ""
 		t := simulate.Trigger{Job: job, ID: x.ID, Group: x.Group, At: x.At}
 		t.IsDue = x.At.IsZero() || x.Waiting != WaitingNone && x.Waiting != WaitingInstant
-		t.Held = !x.At.IsZero() || x.Group != "" || x.Waiting == WaitingPaused || jobs[job].State.HoldsAll
+		t.Held = !x.At.IsZero() || x.Group != "" || jobs[job].Parallel > 0 || x.Waiting == WaitingPaused || jobs[job].State.HoldsAll
+		t.GroupPaused = x.Group != "" && x.Waiting == WaitingPaused && !jobs[job].State.Paused
 		if x.At.Before(x.Due) { // it has joined its group when it was triggered
 			t.At = x.Due
 		}

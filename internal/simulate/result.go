@@ -30,6 +30,7 @@ type Job struct {
 
 	TriggersOverlap bool // those without a group run side by side
 	PerGroup        int  // how many triggers of a group run at once; 0: no limit
+	Parallel        int  // how many triggers without a group run at once; 0 = as the overlap policy says
 
 	Key  string // concurrency key that has a rate: Rate attempts start within Per
 	Rate int

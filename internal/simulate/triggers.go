@@ -11,17 +11,19 @@ import (
 // Trigger is an execution that waits for its first attempt. It is never skipped for overlap: one with a time is
 // queued, and any other has passed the overlap policy already.
 type Trigger struct {
-	Job       int // position in the list of jobs
-	ID, Group string
-	At        time.Time // when its time comes or came
-	IsDue     bool      // it waits for something else than that time
-	Held      bool      // a pause of its job holds it
+	Job         int // position in the list of jobs
+	ID, Group   string
+	At          time.Time // when its time comes or came
+	IsDue       bool      // it waits for something else than that time
+	Held        bool      // a pause of its job holds it
+	GroupPaused bool
 }
 
 // group runs the triggers of one group in order. As in the state machine, only the first that waits asks for its
 // job's rate, so groups take turns.
 type group struct {
 	job       *job
+	limit     int         // how many run at once; 0 = any number
 	waiting   []int       // for each, its position in Result.Fires; -1 if it is not listed
 	ends      []time.Time // of those that have a start, in order
 	lastStart time.Time
@@ -94,10 +96,10 @@ func (s *simulation) addNextTrigger() {
 		earliest = j.PausedUntil
 	}
 	switch {
-	case earliest.IsZero():
+	case earliest.IsZero(), t.GroupPaused:
 		fire.Status, fire.Reason = store.Status_STATUS_PENDING, store.Reason_REASON_PAUSED
 		s.addExecution(fire, due, time.Time{})
-	case t.Group != "":
+	case t.Group != "" || j.Parallel > 0:
 		s.joinGroup(j, fire, earliest)
 	default:
 		policy := store.Overlap_OVERLAP_QUEUE
@@ -122,10 +124,13 @@ func (s *simulation) joinGroup(j *job, fire Fire, earliest time.Time) {
 	}
 	g := j.groups[fire.Group]
 	if g == nil {
-		g = &group{job: j}
+		g = &group{job: j, limit: j.PerGroup}
+		if fire.Group == "" {
+			g.limit = j.Parallel
+		}
 		j.groups[fire.Group] = g
 	}
-	fire.Overlap = g.job.PerGroup > 0 && len(g.waiting)+g.unfinishedAt(fire.Due) >= g.job.PerGroup
+	fire.Overlap = g.limit > 0 && len(g.waiting)+g.unfinishedAt(fire.Due) >= g.limit
 	listedAt := len(s.out.Fires)
 	if s.addExecution(fire, fire.Due, time.Time{}); len(s.out.Fires) == listedAt {
 		listedAt = -1
@@ -144,8 +149,8 @@ func (g *group) unfinishedAt(at time.Time) int {
 // queueTurn gives a group its next turn as soon as it has room.
 func (s *simulation) queueTurn(g *group, earliest time.Time) {
 	at := later(earliest, g.lastStart)
-	if limit := g.job.PerGroup; limit > 0 && len(g.ends) >= limit {
-		at = later(at, g.ends[len(g.ends)-limit])
+	if g.limit > 0 && len(g.ends) >= g.limit {
+		at = later(at, g.ends[len(g.ends)-g.limit])
 	}
 	s.turnsQueued++
 	s.turns.Push(turn{at, s.turnsQueued, g})

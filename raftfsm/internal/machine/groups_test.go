@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -12,6 +13,9 @@ import (
 
 // groupCommand triggers a job for one of few groups, or helps such triggers along.
 func (s *scenario) groupCommand() *command.Command {
+	if s.level() >= command.Level6 && s.pick(3) == 0 {
+		return s.repairCommand()
+	}
 	switch s.pick(8) {
 	case 0:
 		return s.startTriggers()
@@ -33,17 +37,50 @@ func (s *scenario) groupCommand() *command.Command {
 	return cmd
 }
 
+// repairCommand is a plain trigger, or one of the commands with which a person repairs groups.
+func (s *scenario) repairCommand() *command.Command {
+	job, group := s.job(), []string{"x", "xy"}[s.pick(2)]
+	switch s.pick(8) {
+	case 0:
+		return &command.Command{Body: &command.Command_PauseGroup{PauseGroup: &command.PauseGroup{Job: job, Group: group}}}
+	case 1, 2:
+		return &command.Command{Body: &command.Command_ResumeGroup{ResumeGroup: &command.ResumeGroup{Job: job, Group: group}}}
+	case 3, 4, 5:
+		var all []*command.Command
+		err := s.f.st.View(func(r *store.Reader) error {
+			return r.Executions(job, "", func(exec string, x *store.Execution) (bool, error) {
+				if store.AwaitsRetry(x) {
+					all = append(all, &command.Command{Body: &command.Command_RetryNow{RetryNow: &command.RetryNow{Job: job, Execution: exec, Attempts: x.Attempts}}})
+				} else if isGrouped(x) && failed(x.Status) {
+					all = append(all, &command.Command{Body: &command.Command_Redrive{Redrive: &command.Redrive{Job: job, Execution: exec, Queue: s.pick(2) == 0}}})
+				}
+				return true, nil
+			})
+		})
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		if len(all) > 0 {
+			return all[s.pick(len(all))]
+		}
+	}
+	cmd := s.trigger()
+	cmd.GetTrigger().Key, cmd.GetTrigger().HasOverlap, cmd.GetTrigger().Overlap = "", false, 0
+	return cmd
+}
+
 // groupAudit has what the executions say about their groups.
 type groupAudit struct {
 	members map[store.Member]bool
 	counts  map[store.GroupID]*store.Group
 	first   map[store.GroupID]*store.Execution // the next contender
 	active  map[string]uint64                  // by job
+	failed  map[uint64]uint64                  // by the number of the pause that waits for their repair
 }
 
 // auditGroups holds the records of groups against the executions, and finds groups that could go on.
 func auditGroups(r *store.Reader, f *applier) error {
-	a := groupAudit{map[store.Member]bool{}, map[store.GroupID]*store.Group{}, map[store.GroupID]*store.Execution{}, map[string]uint64{}}
+	a := groupAudit{map[store.Member]bool{}, map[store.GroupID]*store.Group{}, map[store.GroupID]*store.Execution{}, map[string]uint64{}, map[uint64]uint64{}}
 	err := r.AllExecutions("", "", func(job, exec string, x *store.Execution) (bool, error) { return true, a.add(job, exec, x) })
 	if err != nil {
 		return err
@@ -54,13 +91,16 @@ func auditGroups(r *store.Reader, f *applier) error {
 	}
 	listed, recorded := map[store.Member]bool{}, 0
 	err = r.Jobs("", func(job string, _ func() (*store.Job, error)) (bool, error) {
-		for _, list := range []store.GroupList{store.TimedList, store.LineList, store.ActiveList, store.RetryList} {
+		for _, list := range []store.GroupList{store.TimedList, store.LineList, store.ActiveList, store.RetryList, store.UnsuccessfulList} {
 			if err := r.MembersOfJob(store.Member{Group: store.GroupID{Job: job}, List: list}, func(m store.Member) bool { listed[m] = true; return true }); err != nil {
 				return false, err
 			}
 		}
 		if st, err := r.Schedule(job); err != nil || st.ActiveGrouped != a.active[job] {
 			return false, fmt.Errorf("job %s counts %d active in groups, has %d (%v)", job, st.GetActiveGrouped(), a.active[job], err)
+		}
+		if err := a.checkPauses(r, job); err != nil {
+			return false, err
 		}
 		return true, r.Groups(store.GroupID{Job: job}, func(store.GroupID) bool { recorded++; return true })
 	})
@@ -78,7 +118,29 @@ func auditGroups(r *store.Reader, f *applier) error {
 	return nil
 }
 
+// checkPauses holds the pauses of a job's groups against its count, and against their failures.
+func (a groupAudit) checkPauses(r *store.Reader, job string) (wrong error) {
+	found := uint64(0)
+	err := r.GroupPauses(job, "", func(name string, p *store.GroupPause) bool {
+		if found++; a.failed[p.Number] > p.Failures { // retention may have removed some
+			wrong = fmt.Errorf("the pause of group %s is {%v}, and %d failures name it", name, p, a.failed[p.Number])
+		}
+		return true
+	})
+	if st, _ := r.Schedule(job); st.GetPausedGroups() != found {
+		wrong = fmt.Errorf("job %s counts %d paused groups, and has %d", job, st.GetPausedGroups(), found)
+	}
+	return errors.Join(err, wrong)
+}
+
 func (a groupAudit) add(job, exec string, x *store.Execution) error {
+	a.failed[x.PausedGroup]++
+	if x.UnsuccessfulPosition != 0 {
+		a.members[store.UnsuccessfulMember(job, exec, x)] = true
+	}
+	if isUnfinished(x) && (x.PausedGroup != 0 || x.UnsuccessfulPosition != 0 || x.Superseded && !x.HasCheckpoint && x.Wait != onNode) {
+		return fmt.Errorf("%s is unfinished: %v", exec, x)
+	}
 	if !isGrouped(x) || !isUnfinished(x) {
 		return nil
 	}
@@ -133,6 +195,12 @@ func (a groupAudit) check(r *store.Reader, id store.GroupID, swept bool) error {
 	if g.GetActive() != want.Active || g.GetInLine() != want.InLine || g.GetRetries() != want.Retries || g.GetRunning() != want.Running || g.GetContender() != want.Contender {
 		return fmt.Errorf("its record is {%v}, and its executions say {%v}", g, want)
 	}
+	if pause, err := r.GroupPause(id.Job, id.Name); err != nil || pause != nil {
+		if g.Contender != "" {
+			return errors.New("it is paused, and has a contender")
+		}
+		return err
+	}
 	rec, err := r.Job(id.Job)
 	next := a.first[id]
 	if err != nil || next == nil || g.Contender != "" || swept {
@@ -157,7 +225,10 @@ func TestGroupsInRandomLogs(t *testing.T) {
 			s := newScenario(t, 100+seed)
 			s.grouped, s.keeps, s.crowded, s.jobs = true, true, seed%5 == 4, s.jobs[:2+seed%2]
 			s.entry(&command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level5}}})
-			for range 300 {
+			for i := range 450 {
+				if i == 150 {
+					s.entry(&command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level}}})
+				}
 				s.step()
 				if err := s.audit(); err != nil {
 					t.Fatalf("after entry %d: %v", len(s.logs), err)

@@ -263,6 +263,9 @@ func (s *scenario) put() *command.Command {
 	if s.grouped {
 		def.PerGroup = int64(s.pick(4))
 	}
+	if s.grouped && s.level() >= command.Level6 {
+		def.Parallel, def.PauseGroupOnFailure = int64(s.pick(3)), s.pick(2) == 0
+	}
 	put := &command.Put{Job: job, Definition: def, NextDue: s.now + int64(s.pick(3000))*1e6, BaseDue: st.NextDue, BaseWithdrawn: st.Withdrawn}
 	if rec != nil && !rec.Deleted {
 		put.BaseVersion = rec.Version

@@ -189,6 +189,11 @@ func (v *varied) allTraits() []func(*store.Definition) {
 		func(d *store.Definition) { d.Payload = make([]byte, v.pick(2)*command.MaxImplicitVersionSize) },
 		func(d *store.Definition) { d.BufferMax, d.PerGroup = int64(v.pick(3)), int64(v.pick(3)) },
 		v.follow,
+		func(d *store.Definition) {
+			if v.level() >= command.Level6 {
+				d.Parallel, d.PauseGroupOnFailure = int64(v.pick(3)), v.oneIn(2)
+			}
+		},
 	}
 }
 

@@ -144,6 +144,14 @@ func (p *player) running(job string) (exec string, token uint64) {
 	return exec, token
 }
 
+func (p *player) execution(job, exec string) (x *store.Execution) {
+	_ = p.f.st.View(func(r *store.Reader) (err error) {
+		x, err = r.Execution(job, exec)
+		return err
+	})
+	return x
+}
+
 // follow reads follow=job or follow=key:value, and ending=.
 func (p *player) follow(a map[string]string) *store.Follow {
 	if a["follow"] == "" {
@@ -180,7 +188,9 @@ func (p *player) command(verb string, a map[string]string) *command.Command {
 		exec = a["exec"]
 	}
 	token := uint64(p.int(a, "token"))
-	if verb == "finish" && a["due"] == "" {
+	if a["exec"] != "" && token == 0 {
+		token = p.execution(job, exec).GetToken()
+	} else if verb == "finish" && a["due"] == "" {
 		exec, token = p.running(job)
 	}
 	switch verb {
@@ -201,6 +211,7 @@ func (p *player) command(verb string, a map[string]string) *command.Command {
 			SucceedWithin: p.at(a, "within"),
 			Labels:        labels(a["labels"]), Follow: p.follow(a),
 			ConcurrencyKey: a["key"], ConcurrencyLimit: p.int(a, "limit"), PerGroup: p.int(a, "each"),
+			Parallel: p.int(a, "parallel"), PauseGroupOnFailure: a["pausing"] == "group", Priority: int32(p.int(a, "priority")),
 			Retry: &store.Retry{MaxAttempts: int32(max(1, p.int(a, "attempts"))), Initial: 1e9, Multiplier: 2, Max: 60e9},
 		}}
 		return &command.Command{Body: &command.Command_Put{Put: put}}
@@ -244,7 +255,15 @@ func (p *player) rest(verb string, a map[string]string, exec string) *command.Co
 	case "cancel":
 		return &command.Command{Body: &command.Command_Cancel{Cancel: &command.Cancel{Job: job, Execution: exec, Terminate: a["terminate"] == "yes", UnlessStarted: a["waiting"] == "yes"}}}
 	case "redrive":
-		return &command.Command{Body: &command.Command_Redrive{Redrive: &command.Redrive{Job: job, Execution: exec}}}
+		return &command.Command{Body: &command.Command_Redrive{Redrive: &command.Redrive{Job: job, Execution: exec, Queue: a["all"] == "yes"}}}
+	case "retry":
+		return &command.Command{Body: &command.Command_RetryNow{RetryNow: &command.RetryNow{Job: job, Execution: exec, Attempts: int32(p.int(a, "attempts"))}}}
+	case "checkpoint":
+		return &command.Command{Body: &command.Command_Checkpoint{Checkpoint: &command.Checkpoint{Job: job, Execution: exec, Token: p.execution(job, exec).GetToken()}}}
+	case "pause-group":
+		return &command.Command{Body: &command.Command_PauseGroup{PauseGroup: &command.PauseGroup{Job: job, Group: a["group"]}}}
+	case "resume-group":
+		return &command.Command{Body: &command.Command_ResumeGroup{ResumeGroup: &command.ResumeGroup{Job: job, Group: a["group"]}}}
 	case "delete":
 		return &command.Command{Body: &command.Command_Delete{Delete: &command.Delete{Job: job, DropTriggers: a["drop"] == "yes"}}}
 	case "pause":
@@ -299,6 +318,9 @@ func (p *player) result(res *command.Result) {
 			due, _ := store.KeyDue(h.Exec)
 			fmt.Fprintf(&p.out, "  %s: due %s, token %d at %s/%d\n", list.what, short(due), h.Token, h.Node, h.Incarnation)
 		}
+	}
+	for _, c := range p.eff.GroupPauses {
+		fmt.Fprintf(&p.out, "  group %s: paused %t, by itself %t\n", c.Group, c.Paused, c.Self)
 	}
 	for _, c := range p.eff.Changes {
 		if c.Kind == command.ExecutionEnded {
