@@ -47,7 +47,7 @@
 // [Scheduler.Rollback] restores one.
 //
 // [Scheduler.Trigger] runs a job now, [Scheduler.Backfill] for due times in the past.
-// [TriggerRequest.Group] orders the work for each customer, and [Scheduler.TriggerAll] stores much at once.
+// [Job.Parallel] runs items side by side, [TriggerRequest.Group] orders the work for each customer, and [Scheduler.TriggerAll] stores much at once.
 // [Follow] runs a job after other jobs. [Scheduler.Pause], [Scheduler.Resume], [Scheduler.Cancel]
 // and [Scheduler.Delete] do what their names say.
 //

@@ -89,10 +89,10 @@ func Example_debounce() {
 	// Output: document-3: Hello
 }
 
-// The bookings of an account run in order. Those of other accounts would run beside them.
+// The bookings of an account run in order, and stop at one that fails for good. Those of other accounts would run beside them.
 func ExampleScheduler_TriggerAll() {
 	ctx := context.Background()
-	s := openWith(chronos.Job{ID: "book", Handler: "book", Retry: chronos.Retry{MaxAttempts: 10}}, printPayload)
+	s := openWith(chronos.Job{ID: "book", Handler: "book", Retry: chronos.Retry{MaxAttempts: 10}, PauseGroupOnFailure: true}, printPayload)
 	defer s.Close()
 
 	stored, err := s.TriggerAll(ctx, "book", []chronos.TriggerRequest{

@@ -39,11 +39,12 @@ func TestSimulatedTriggersStartWhenRealOnesDo(t *testing.T) {
 		job    chronos.Job
 		paused bool
 	}{
-		"in order":     {},
-		"two at once":  {job: chronos.Job{Concurrency: chronos.Concurrency{PerGroup: 2}}},
-		"side by side": {job: chronos.Job{TriggerOverlap: chronos.OverlapAllowAll}},
-		"wide queue":   {job: chronos.Job{TriggerOverlap: chronos.OverlapQueue, Concurrency: chronos.Concurrency{PerGroup: 2}}},
-		"paused":       {paused: true},
+		"in order":         {},
+		"two at once":      {job: chronos.Job{Concurrency: chronos.Concurrency{PerGroup: 2}}},
+		"side by side":     {job: chronos.Job{TriggerOverlap: chronos.OverlapAllowAll}},
+		"wide queue":       {job: chronos.Job{TriggerOverlap: chronos.OverlapQueue, Concurrency: chronos.Concurrency{PerGroup: 2}}},
+		"paused":           {paused: true},
+		"parallel, paused": {job: chronos.Job{Parallel: 9}, paused: true},
 	} {
 		rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 			from := time.Now()
@@ -100,4 +101,17 @@ func TestSimulatedTriggersAmongOtherJobs(t *testing.T) {
 	if due != 10 || starts != 8 {
 		t.Errorf("%d are due, and %d start", due, starts)
 	}
+}
+
+func TestSimulateKnowsParallelAndPausedGroups(t *testing.T) {
+	t.Parallel()
+	from := rig.Epoch
+	plain := chronos.Execution{Job: "job", Status: chronos.StatusPending, Due: from}
+	paused := chronos.Execution{Job: "job", Status: chronos.StatusPending, Due: from, Group: "a", Waiting: chronos.WaitingPaused}
+	sim := simulate(t, []chronos.Job{{ID: "job", Parallel: 2}}, from, from.Add(time.Hour), took("job", time.Minute, chronos.StatusSucceeded), plain, plain, plain, paused)
+	var got []string
+	for _, f := range sim.Fires {
+		got = append(got, f.Start.Format("15:04 2006")+string(f.Reason))
+	}
+	rig.WantSame(t, "starts", got, []string{"00:00 2000", "00:00 2000", "00:01 2000", "00:00 0001paused"})
 }

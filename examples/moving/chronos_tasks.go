@@ -29,7 +29,7 @@ func chronosCancel(ctx context.Context, s *chronos.Scheduler, remind func(contex
 	if err != nil {
 		return err
 	}
-	_, err = s.CancelAll(ctx, chronos.Query{Job: "remind", Group: id})
+	_, err = s.CancelGroup(ctx, "remind", id)
 	return err
 }
 

@@ -104,7 +104,7 @@ func TestReminderOfAnOrder(t *testing.T) {
 		order := Order{"A7", "canceled"}
 		book(Order{"A7", "replaced"})
 		book(order)
-		n, err := s.CancelAll(ctx, chronos.Query{Job: "remind", Group: order.ID})
+		n, err := remind.Cancel(ctx, order.ID)
 		if n != 1 || err != nil {
 			t.Errorf("%d were canceled: %v", n, err)
 		}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"runtime"
+	"strings"
 	"testing"
 	"time"
 
@@ -106,6 +107,10 @@ func BenchmarkItemsToTheEnd(b *testing.B) {
 		{"no-groups", 0, chronos.Job{TriggerOverlap: allowAll}},
 		{"a-group-each", *benchItems, chronos.Job{}},
 		{"1000-groups", 1000, chronos.Job{}},
+		{"parallel-20", 0, chronos.Job{Parallel: 20}},
+		{"20-groups", 20, chronos.Job{}},
+		{"parallel-1000", 0, chronos.Job{Parallel: 1000}},
+		{"parallel-a-group-each", *benchItems, chronos.Job{Parallel: 1000}},
 		{"no-groups-slots", 0, chronos.Job{TriggerOverlap: allowAll, Concurrency: slots}},
 		{"2-groups-slots", 2, chronos.Job{TriggerOverlap: allowAll, Concurrency: slots}},
 		{"1000-groups-slots", 1000, chronos.Job{Concurrency: slots}},
@@ -135,6 +140,50 @@ func runToTheEnd(b *testing.B, job chronos.Job, items []chronos.TriggerRequest) 
 	}
 	b.Fatal(err)
 	return 0
+}
+
+// BenchmarkPausedGroups has a group for each item, and a tenth of them pause themselves. It measures a second item for each
+// group, of which those wait, and then the repair.
+func BenchmarkPausedGroups(b *testing.B) {
+	for b.Loop() {
+		s := openForItems(b, b.TempDir(), chronos.Job{PauseGroupOnFailure: true})
+		ctx, stop := context.WithCancel(b.Context())
+		items, paused := itemsIn(*benchItems, time.Time{}), *benchItems/10
+		err := s.Handle("h", func(_ context.Context, x chronos.Execution) error {
+			if x.Attempt == 1 && x.Note == "first" && strings.HasSuffix(x.Group, "0") {
+				return rig.ErrBoom
+			}
+			return nil
+		})
+		go s.Run(ctx)
+		measure := func(unit string, count, left int, call func() error) {
+			began := time.Now()
+			for err = errors.Join(err, call()); err == nil; time.Sleep(5 * time.Millisecond) {
+				var job chronos.Job
+				if job, err = s.Get(ctx, "job"); err == nil && job.State.Unfinished == 0 && job.State.Buffered == left {
+					b.ReportMetric(float64(count)/time.Since(began).Seconds(), unit)
+					return
+				}
+			}
+			b.Fatal(err)
+		}
+		triggerAll := func(note string) func() error {
+			return func() error {
+				for i := range items {
+					items[i].Note = note
+				}
+				_, err := s.TriggerAll(ctx, "job", items)
+				return err
+			}
+		}
+		measure("first/s", len(items), 0, triggerAll("first"))
+		measure("second/s", len(items), paused, triggerAll("second"))
+		measure("repaired-groups/s", paused, 0, func() error {
+			_, err := s.RedriveAll(ctx, chronos.Query{Stage: chronos.StageFailed})
+			return err
+		})
+		stop()
+	}
 }
 
 // BenchmarkDropTriggers measures the deletion of a job with triggers that wait for their time.

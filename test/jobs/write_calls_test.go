@@ -154,6 +154,21 @@ var writeCalls = []writeCall{
 		},
 		refused: func(ctx context.Context, f *fixture) error { return errOf(f.RedriveAll(ctx, chronos.Query{})) },
 	},
+	{
+		name: "PauseGroup", level: raftfsm.Level6, refusal: chronos.ErrNotFound,
+		call:    func(ctx context.Context, f *fixture) error { return f.PauseGroup(ctx, f.id("job"), "a", "") },
+		refused: func(ctx context.Context, f *fixture) error { return f.PauseGroup(ctx, f.id("none"), "a", "") },
+	},
+	{
+		name: "ResumeGroup", level: raftfsm.Level6,
+		prepare: func(f *fixture) { f.must(f.PauseGroup(f.ctx, f.id("job"), "a", "")) },
+		call:    func(ctx context.Context, f *fixture) error { return f.ResumeGroup(ctx, f.id("job"), "a") },
+	},
+	{
+		name: "CancelGroup", level: raftfsm.Level5,
+		prepare: func(f *fixture) { f.trigger(chronos.TriggerRequest{Group: "a"}) },
+		call:    func(ctx context.Context, f *fixture) error { return errOf(f.CancelGroup(ctx, f.id("job"), "a")) },
+	},
 	{name: "Backfill in several steps", call: func(ctx context.Context, f *fixture) error {
 		return errOf(f.Backfill(ctx, f.id("job"), lastDays(300)))
 	}},
@@ -283,7 +298,7 @@ func (f *fixture) state() string {
 	var lines []string
 	for j, err := range f.Jobs(f.ctx, f.selector()) {
 		f.must(err)
-		lines = append(lines, fmt.Sprintln(strings.TrimPrefix(j.ID, f.name), j.Version, j.State.Paused, j.State.PausedUntil, j.State.SkipDue))
+		lines = append(lines, fmt.Sprintln(strings.TrimPrefix(j.ID, f.name), j.Version, j.State.Paused, j.State.PausedUntil, j.State.SkipDue, j.State.PausedGroups))
 	}
 	executions := map[string]int{}
 	for x, err := range f.Executions(f.ctx, chronos.Query{Job: f.id("job")}) {

@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/chronos-go/chronos/store"
@@ -147,10 +148,10 @@ func (e *entry) supersedeUnsuccessful(job *jobState, exec string) error {
 	return e.tx.PutExecution(job.id, exec, x)
 }
 
-// markSuperseded notes that an ended execution needs no repair. A failure keeps its status, and its reason tells a
-// person. The job's note tells those who count failures that they have to read the records.
+// markSuperseded notes that an ended execution needs no repair. A failure keeps its status, and gets a reason for people
+// unless it has one. The job's note tells those who count failures that they have to read the records.
 func (e *entry) markSuperseded(job *jobState, x *store.Execution) {
 	if x.Superseded = true; failed(x.Status) {
-		x.Reason, job.state.LastSuperseded = store.Reason_REASON_REPLACED, max(job.state.LastSuperseded, e.now, x.EndedAt)
+		x.Reason, job.state.LastSuperseded = cmp.Or(x.Reason, store.Reason_REASON_REPLACED), max(job.state.LastSuperseded, e.now, x.EndedAt)
 	}
 }

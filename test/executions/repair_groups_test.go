@@ -1,0 +1,316 @@
+package executions
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+)
+
+// wantCount returns a check for the result of a call that changes many executions.
+func wantCount(r *rig.Node, want int) func(int, error) {
+	return func(n int, err error) {
+		r.T.Helper()
+		if n != want || err != nil {
+			r.T.Errorf("it has changed %d, not %d: %v", n, want, err)
+		}
+	}
+}
+
+func pausedGroups(r *rig.Node) (all []chronos.PausedGroup) {
+	r.T.Helper()
+	for g, err := range r.PausedGroups(r.Ctx, "job") {
+		r.Must(err)
+		all = append(all, g)
+	}
+	if counted := r.MustGet("job").State.PausedGroups; counted != len(all) {
+		r.T.Errorf("the job counts %d paused groups, and lists %d", counted, len(all))
+	}
+	return all
+}
+
+func TestRetryNow(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{Retry: retryInAnHour, Parallel: 9})
+		r.MustHandle(failsFirst("a1", "b1", "c1", "p1"))
+		r.Start()
+		triggerItems(r, itemsOf("a", 2), itemsOf("b", 1), itemsOf("c", 1), plainItems(1), []chronos.TriggerRequest{{At: rig.At("05:00:00")}})
+		r.AdvanceTo("00:01:00")
+		_, err := r.RetryNow(r.Ctx, chronos.Query{})
+		rig.WantField(r.T, err, "Query")
+		wantCount(r, 1)(r.RetryNow(r.Ctx, chronos.Query{Group: "b"}))
+		r.AdvanceTo("00:02:00")
+		r.Must(r.PauseGroup(r.Ctx, "job", "c", ""))
+		wantCount(r, 3)(r.RetryNow(r.Ctx, chronos.Query{Job: "job"}))
+		wantCount(r, 0)(r.RetryNow(r.Ctx, chronos.Query{Job: "job"}))
+		r.AdvanceTo("00:03:00")
+		r.Must(r.ResumeGroup(r.Ctx, "job", "c"))
+		r.AdvanceTo("02:00:00")
+		wantItemStarts(r, "a1@0 b1@0 c1@0 p1@0 b1@60 a1@120 p1@120 a2@130 c1@180")
+	})
+}
+
+func TestRetryNowForScheduledRunAndPoll(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{Schedule: chronos.Cron("1 0 * * *"), Payload: []byte("run")})
+		r.MustHandle(func(context.Context, chronos.Execution) error { return chronos.RetryAfter(time.Hour, nil) })
+		r.Start()
+		r.AdvanceTo("00:02:00")
+		wantCount(r, 1)(r.RetryNow(r.Ctx, chronos.Query{Job: "job"}))
+		r.AdvanceTo("01:01:30")
+		wantItemStarts(r, "run@60 run@120")
+	})
+}
+
+func TestPausedGroupIsVisible(t *testing.T) {
+	t.Parallel()
+	var log rig.SafeBuffer
+	rig.OnDisk(t, chronos.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{PauseGroupOnFailure: true})
+		r.MustHandle(failsFirst("a1"))
+		r.Start()
+		r.Must(r.PauseGroup(chronos.WithActor(r.Ctx, "on call"), "job", "b", "unpaid"))
+		items := triggerItems(r, itemsOf("a", 2), itemsOf("b", 1), []chronos.TriggerRequest{{Group: "b", At: rig.At("05:00:00")}})
+		r.AdvanceTo("00:01:00")
+		r.StopFor(0)
+		r.MustHandle(failsFirst())
+		r.Start()
+		rig.WantSame(r.T, "pauses", []string{fmt.Sprint(pausedGroups(r))}, []string{fmt.Sprint([]chronos.PausedGroup{
+			{Group: "a", PausedAt: rig.At("00:00:10"), PausedBy: "chronos", PauseNote: "execution " + items[0].ID + " ended as failed", Failed: items[0].ID},
+			{Group: "b", PausedAt: rig.Epoch, PausedBy: "on call", PauseNote: "unpaid"},
+		})})
+		for i, want := range []chronos.Waiting{"", chronos.WaitingPaused, chronos.WaitingPaused, chronos.WaitingInstant} {
+			if one, listed := r.MustExecution(items[i].ID).Waiting, r.Ledger("job")[i].Waiting; one != want || listed != want {
+				r.T.Errorf("item %d waits for %q, and in a list for %q; want %q", i, one, listed, want)
+			}
+		}
+		wantCount(r, 1)(r.RedriveAll(r.Ctx, chronos.Query{Stage: chronos.StageFailed}))
+		r.AdvanceTo("00:02:00")
+		wantItemStarts(r, "a1@0 a1@60 a2@70")
+	})
+	for _, want := range []string{
+		`level=INFO msg="chronos: group paused" job=job group=b actor="on call" note=unpaid`,
+		`level=WARN msg="chronos: group paused itself; it waits for Redrive or ResumeGroup" job=job group=a reason=`,
+		`level=INFO msg="chronos: group resumed" job=job group=a`,
+	} {
+		if strings.Count(log.String(), want) != 1 {
+			t.Errorf("want %s once, in:\n%s", want, log.String())
+		}
+	}
+}
+
+func TestCallsForOneGroupRefuseMistakes(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		typed := chronos.Define(r.Scheduler, chronos.Job{ID: "job"}, func(context.Context, chronos.Execution, int) error { return nil })
+		wantCount(r, 0)(typed.Cancel(r.Ctx, "a"))
+		triggerItems(r, itemsOf("a", 3), itemsOf("b", 2), plainItems(1))
+		cancel := func(job, group string) error {
+			_, err := r.CancelGroup(r.Ctx, job, group)
+			return err
+		}
+		for _, call := range []func(job, group string) error{
+			cancel,
+			func(job, group string) error { return r.PauseGroup(r.Ctx, job, group, "") },
+			func(job, group string) error { return r.ResumeGroup(r.Ctx, job, group) },
+		} {
+			rig.WantField(r.T, call("job", ""), "group")
+			rig.WantField(r.T, call("job", strings.Repeat("x", 257)), "group")
+			rig.WantField(r.T, call("", "a"), "job")
+			rig.WantError(r.T, call("jbo", "a"), chronos.ErrNotFound)
+			r.Must(call("job", "unknown"))
+		}
+		_, err := typed.Cancel(r.Ctx, "")
+		rig.WantField(r.T, err, "group")
+		wantCount(r, 3)(typed.Cancel(r.Ctx, "a"))
+		wantOutcomes(r, "map[canceled request:3 pending:3]")
+	})
+}
+
+// There are more pauses than one command removes, and than one page lists.
+func TestPausesOfGroupsEndWithTheirJob(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{})
+		for i := range 600 {
+			r.Must(r.PauseGroup(r.Ctx, "job", fmt.Sprintf("g%03d", i), ""))
+		}
+		if all := pausedGroups(r); len(all) != 600 || all[599].Group != "g599" {
+			r.T.Errorf("%d are paused", len(all))
+		}
+		r.Must(r.Delete(r.Ctx, "job"))
+		r.MustPut(chronos.Job{Schedule: chronos.At(rig.At("00:00:10")), RemoveAfter: true})
+		r.Must(r.PauseGroup(r.Ctx, "job", "a", ""))
+		r.MustHandle(rig.Succeed)
+		r.Start()
+		r.AdvanceTo("00:01:00")
+		if all := pausedGroups(r); len(all) != 1 {
+			r.T.Errorf("%d are paused", len(all))
+		}
+		r.Must(r.ResumeGroup(r.Ctx, "job", "a"))
+		_, err := r.Get(r.Ctx, "job")
+		rig.WantError(r.T, err, chronos.ErrNotFound)
+	})
+}
+
+// A restore keeps the pause, the place of the failure, and what a later replacement has to supersede.
+func TestRepairAfterRestore(t *testing.T) {
+	t.Parallel()
+	for carryOn, want := range map[bool]string{true: "a1@0 b1@0 a1@60 new@60 a2@70", false: "a1@0 b1@0 a1@60 new@60"} {
+		rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+			r.MustPut(chronos.Job{PauseGroupOnFailure: true})
+			r.MustHandle(failsFirst("a1", "b1"))
+			r.Start()
+			items := triggerItems(r, itemsOf("a", 2), itemsOf("b", 2))
+			r.AdvanceTo("00:01:00")
+			var backup bytes.Buffer
+			r.Must(r.Backup(r.Ctx, &backup))
+			r.StopFor(0)
+			r.Must(r.RestoreWith(r.Ctx, &backup, chronos.RestoreOptions{CarryOn: carryOn}))
+			r.MustHandle(failsFirst())
+			r.Start()
+			if all := pausedGroups(r); len(all) != 2 {
+				r.T.Errorf("paused: %v", all)
+			}
+			_, err := r.Redrive(r.Ctx, items[0].ID)
+			r.Must(err)
+			r.MustTrigger("job", chronos.TriggerRequest{Group: "b", Replace: true, Payload: []byte("new")})
+			wantCount(r, 0)(r.RedriveAll(r.Ctx, chronos.Query{Group: "b"}))
+			r.AdvanceTo("00:02:00")
+			wantItemStarts(r, want)
+		})
+	}
+}
+
+func TestReplaceSupersedesFailures(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{Retention: chronos.Retention{Age: time.Hour}, Concurrency: chronos.Concurrency{PerGroup: 1_000}})
+		r.MustHandle(func(_ context.Context, x chronos.Execution) error {
+			if string(x.Payload) == "new" || x.Attempt > 1 {
+				return nil
+			}
+			return rig.ErrBoom
+		})
+		r.Start()
+		failed := triggerItems(r, itemsOf("b", 1), itemsOf("a", 700)) // more than one log entry reaches
+		r.Must(r.Cancel(r.Ctx, r.MustTrigger("job", chronos.TriggerRequest{Group: "a", At: rig.At("05:00:00")}).ID))
+		r.AdvanceTo("00:01:00")
+		wantFailing(r, "job 701")
+		r.MustTrigger("job", chronos.TriggerRequest{Group: "a", Replace: true, Payload: []byte("new")})
+		r.AdvanceTo("00:02:00")
+		wantFailing(r, "job 1")
+		if all, err := r.UnrepairedFailures(r.Ctx, "job"); all["job"].Last != failed[0].ID {
+			r.T.Errorf("%v, %v", all, err)
+		}
+		wantCount(r, 1)(r.RedriveAll(r.Ctx, chronos.Query{Job: "job"}))
+		triggerItems(r, itemsOf("c", 1))
+		r.AdvanceTo("00:03:00")
+		wantOutcomes(r, "map[canceled request:1 failed:1 failed replaced:700 succeeded:2]")
+
+		r.AdvanceTo("02:00:00") // retention removes the failure that its group lists
+		r.MustTrigger("job", chronos.TriggerRequest{Group: "c", Replace: true, Payload: []byte("new")})
+		r.AdvanceTo("02:01:00")
+		wantFailing(r)
+	})
+}
+
+// More retries wait than one log entry ends, and none of them starts meanwhile.
+func TestReplaceEndsManyRetries(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{Retry: retryInAnHour, TriggerOverlap: chronos.OverlapAllowAll})
+		r.MustHandle(rig.Fail)
+		r.Start()
+		triggerItems(r, itemsOf("a", 700))
+		r.AdvanceTo("00:01:00")
+		r.Must(r.PauseGroup(r.Ctx, "job", "a", ""))
+		wantCount(r, 700)(r.RetryNow(r.Ctx, chronos.Query{Job: "job"}))
+		r.MustTrigger("job", chronos.TriggerRequest{Group: "a", Replace: true, At: rig.At("05:00:00")})
+		r.Must(r.ResumeGroup(r.Ctx, "job", "a"))
+		r.AdvanceTo("02:00:00")
+		wantOutcomes(r, "map[canceled replaced:700 pending:1]")
+	})
+}
+
+// An item whose time passes during a pause or an outage runs before one that comes later.
+func TestOverdueItemsKeepTheirPlace(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		job     chronos.Job
+		group   string
+		distant int // items of the group that stay in the future
+		paused  bool
+	}{
+		"group, pause":       {group: "a", paused: true},
+		"group, restart":     {group: "a"},
+		"large group":        {group: "a", distant: 20},
+		"queue, restart":     {job: chronos.Job{TriggerOverlap: chronos.OverlapQueue}},
+		"parallel, pause":    {job: chronos.Job{Parallel: 1}, paused: true},
+		"parallel, restart":  {job: chronos.Job{Parallel: 1}},
+		"every node, paused": {job: chronos.Job{Placement: chronos.Placement{EveryNode: true}}, group: "a", paused: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+				item := func(payload string, at time.Time) {
+					r.MustTrigger("job", chronos.TriggerRequest{Group: c.group, Payload: []byte(payload), At: at})
+				}
+				r.MustPut(c.job)
+				for range c.distant {
+					item("distant", rig.At("05:00:00"))
+				}
+				item("second", rig.At("00:00:20"))
+				item("first", rig.At("00:00:10"))
+				if c.paused {
+					r.Must(r.Pause(r.Ctx, "job", ""))
+				}
+				r.StopFor(time.Minute)
+				item("third", time.Time{})
+				item("fourth", time.Now())
+				r.MustHandle(rig.Busy(10 * time.Second))
+				r.Start()
+				r.Must(r.Resume(r.Ctx, "job"))
+				r.AdvanceTo("00:03:00")
+				wantItemStarts(r, "first@60 second@70 third@80 fourth@90")
+			})
+		})
+	}
+}
+
+// A crowd has waited for an hour, which outweighs any priority. Each attempt takes a minute.
+func TestFewPassCrowdAtKey(t *testing.T) {
+	t.Parallel()
+	for name, limit := range map[string]chronos.Concurrency{"slot": {Key: "k"}, "rate": {Key: "k", Rate: 1}} {
+		t.Run(name, func(t *testing.T) {
+			rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+				r.MustHandle(rig.Busy(time.Minute))
+				r.MustPut(chronos.Job{Concurrency: limit, TriggerOverlap: chronos.OverlapAllowAll})
+				r.MustPut(chronos.Job{ID: "login", Concurrency: limit, TriggerOverlap: chronos.OverlapAllowAll, Priority: 1})
+				r.MustPut(chronos.Job{ID: "cleanup", Concurrency: limit, Priority: -1})
+				triggerItems(r, plainItems(400))
+				r.Start()
+				r.AdvanceTo("01:00:30")
+				r.ForgetCalls()
+				r.MustTrigger("cleanup", chronos.TriggerRequest{})
+				_, err := r.TriggerAll(r.Ctx, "login", plainItems(100))
+				r.Must(err)
+				r.AdvanceTo("02:40:30")
+				starts := map[string]int{}
+				for _, x := range r.Calls() {
+					starts[x.Job]++
+				}
+				if starts["login"] < 60 || starts["job"] == 0 || starts["cleanup"] > 0 { // by lot, the crowd gets one turn in eight
+					r.T.Errorf("of 100 turns: %v", starts)
+				}
+			})
+		})
+	}
+}
