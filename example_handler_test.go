@@ -145,6 +145,42 @@ func ExamplePermanent() {
 	// failed 1 the card is stolen
 }
 
+// Around hears of each execution that fails for good, once.
+func ExampleAround_finalFailures() {
+	capture := func(job string, err error) { fmt.Println(job, "has failed:", err) }
+	report := func(ctx context.Context, c chronos.Call) (context.Context, func(chronos.Attempt)) {
+		return ctx, func(a chronos.Attempt) {
+			if a.Final {
+				capture(c.Execution.Job, a.Err) // the error itself, for errors.Is and errors.As
+			}
+		}
+	}
+	s, err := chronos.New(chronos.Options{InMemory: true, Around: []chronos.Around{report}})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	job := chronos.Job{ID: "mail", Retry: chronos.Retry{MaxAttempts: 2, Initial: time.Millisecond}}
+	mail := chronos.Define(s, job, func(_ context.Context, x chronos.Execution, _ struct{}) error {
+		fmt.Println("last attempt:", x.LastAttempt)
+		return errors.New("no such mailbox")
+	})
+	go s.Run(ctx)
+	x, err := mail.Trigger(ctx, struct{}{}, chronos.TriggerRequest{})
+	if err != nil {
+		panic(err)
+	}
+	if _, err := s.Wait(ctx, x.ID); err != nil {
+		panic(err)
+	}
+	// Output:
+	// last attempt: false
+	// last attempt: true
+	// mail has failed: no such mailbox
+}
+
 // RetryAfter sets the time of the next attempt. Without an error, it does not count as a failure.
 func ExampleRetryAfter() {
 	s, err := chronos.New(chronos.Options{InMemory: true})
@@ -180,12 +216,12 @@ func ExampleRetryAfter() {
 		panic(err)
 	}
 	for _, a := range x.Attempts {
-		fmt.Println(a.Number, a.Status, a.Error)
+		fmt.Printf("%d %s %q %q\n", a.Number, a.Status, a.Reason, a.Error)
 	}
 	// Output:
-	// 1 failed too many requests
-	// 2 failed put off by 10ms
-	// 3 succeeded
+	// 1 failed "" "too many requests"
+	// 2 pending "postponed" ""
+	// 3 succeeded "" ""
 }
 
 // What a handler logs with its context is shown next to the attempt that failed.

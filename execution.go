@@ -43,6 +43,13 @@ type Execution struct {
 	Node         string // the node that runs it, or ran it last
 	Target       string // the node that it is for, if the job runs on every node
 
+	// LastAttempt reports that no retry follows if this attempt fails. Only a handler and Around see it. Unlike
+	// Attempt, it counts only failures, and only since the last redrive.
+	//
+	// Retry.MaxElapsed sets it if the job's next delay is too long already. RetryAfter with a shorter delay then
+	// still gets a retry, and an attempt that runs past the limit is the last without it.
+	LastAttempt bool
+
 	Payload         []byte // only inside a handler
 	Output          []byte // of the last attempt, when the execution has ended or a stop interrupted the attempt
 	OutputTruncated bool
@@ -103,6 +110,13 @@ type Attempt struct {
 	HTTPStatus   int
 	Stuck        bool   // the handler ignored its ended context, and the attempt was abandoned
 	Stack        string // of a panic, while the attempt is the newest
+
+	// Err is the error that the handler has returned, and nil if the attempt has succeeded or is postponed. For a
+	// panic, a webhook or a stuck handler, errors.Is and errors.As find the cause in it. Only Around gets it.
+	Err error
+	// Final reports that the execution has failed for good with this attempt (StageFailed). Err is not nil then.
+	// Only Around gets it.
+	Final bool
 }
 
 // These are the causes (context.Cause) that a handler sees when its context ends early.
@@ -160,6 +174,7 @@ const (
 	ReasonMaxLost    Reason = "max_lost"     // as many attempts were lost as Job.Retry.MaxLost allows
 	ReasonReplaced   Reason = "replaced"     // by a newer trigger of its group (TriggerRequest.Replace)
 	ReasonDepth      Reason = "depth"        // more than 16 jobs followed each other (Job.Follow)
+	ReasonPostponed  Reason = "postponed"    // of an attempt with StatusPending: it has returned RetryAfter(d, nil)
 )
 
 // Origin says where an execution came from.
@@ -200,8 +215,8 @@ var (
 		store.Status_STATUS_MISSED: StatusMissed, store.Status_STATUS_DROPPED: StatusDropped,
 	}
 	reasonNames = map[store.Reason]Reason{
-		store.Reason_REASON_REPLACED: ReasonReplaced,
-		store.Reason_REASON_OVERLAP:  ReasonOverlap, store.Reason_REASON_DEADLINE: ReasonDeadline,
+		store.Reason_REASON_REPLACED: ReasonReplaced, store.Reason_REASON_POSTPONED: ReasonPostponed,
+		store.Reason_REASON_OVERLAP: ReasonOverlap, store.Reason_REASON_DEADLINE: ReasonDeadline,
 		store.Reason_REASON_PAUSED: ReasonPaused, store.Reason_REASON_WINDOW: ReasonWindow,
 		store.Reason_REASON_CATCH_UP: ReasonCatchUp, store.Reason_REASON_CATCH_UP_MAX: ReasonCatchUpMax,
 		store.Reason_REASON_BUFFER: ReasonBuffer, store.Reason_REASON_EDIT: ReasonEdit,

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"iter"
 	"net/http"
+	"reflect"
 	"sync/atomic"
 	"time"
 
@@ -96,7 +97,7 @@ type Call struct {
 // function is called once, when the attempt has ended on this node. It receives what is
 // reported about the attempt, with StatusTerminated if the result would be refused, and with
 // Stuck if the handler has not returned. The report waits for the function, but at most for
-// Options.StuckAfter.
+// Options.StuckAfter. To report each failed execution once, look at Attempt.Final and Attempt.Err.
 //
 // Both return values may be nil. A panic in either function is logged and does not affect the
 // attempt.
@@ -115,6 +116,7 @@ func (s *Scheduler) dispatchMiddleware() (out []func(context.Context, *dispatch.
 		}
 		out = append(out, func(ctx context.Context, a *dispatch.Attempt, h http.Header) (context.Context, func(dispatch.Result)) {
 			call := Call{Execution: executionOf(a, s.options.Node), Handler: a.Handler, Header: h}
+			call.Execution.LastAttempt = s.agent.IsLast(a)
 			if a.Webhook != nil {
 				call.Method, call.URL = a.Webhook.Target()
 			}
@@ -122,7 +124,7 @@ func (s *Scheduler) dispatchMiddleware() (out []func(context.Context, *dispatch.
 			if done == nil {
 				return ctx, nil
 			}
-			return ctx, func(res dispatch.Result) { done(attemptOf(a, s.options.Node, res)) }
+			return ctx, func(res dispatch.Result) { done(attemptOf(a, s.options.Node, res, s.agent.Judge(res))) }
 		})
 	}
 	return out
@@ -130,11 +132,11 @@ func (s *Scheduler) dispatchMiddleware() (out []func(context.Context, *dispatch.
 
 // attemptOf predicts the record that the ledger will have of an attempt, from what this node
 // knows.
-func attemptOf(a *dispatch.Attempt, node string, res dispatch.Result) Attempt {
+func attemptOf(a *dispatch.Attempt, node string, res dispatch.Result, verdict agent.Verdict) Attempt {
 	out := Attempt{
 		Number: a.Number, Node: node, FencingToken: a.Token, Version: a.Version,
 		Started: res.Started.Round(0).UTC(), Ended: res.Ended.Round(0).UTC(), Status: statusNames[agent.StatusOf(res.Outcome)],
-		Error: res.Error, HTTPStatus: res.HTTPStatus, Stuck: res.Stuck, Stack: res.Stack,
+		Error: res.Error, HTTPStatus: res.HTTPStatus, Stuck: res.Stuck, Stack: res.Stack, Err: comparableError(res.Err), Final: verdict.Final,
 	}
 	switch {
 	case res.Revoked: // its result will be refused
@@ -143,8 +145,20 @@ func attemptOf(a *dispatch.Attempt, node string, res dispatch.Result) Attempt {
 		out.Status, out.Reason = StatusCanceled, ReasonShutdown
 	case res.Stuck:
 		out.Reason = ReasonStuck
+	case verdict.TooLate != nil:
+		out.Err, out.Error = verdict.TooLate, verdict.TooLate.Error()
+	case res.Snooze:
+		out.Status, out.Reason, out.Err, out.Error = StatusPending, ReasonPostponed, nil, ""
 	}
 	return out
+}
+
+// comparableError wraps an error such as a slice of errors, with which == on an Attempt would panic.
+func comparableError(err error) error {
+	if err == nil || reflect.ValueOf(err).Comparable() {
+		return err
+	}
+	return fmt.Errorf("%w", err)
 }
 
 // executionOf returns the Execution that a handler receives, without the payload.
@@ -193,8 +207,8 @@ func SetOutput(ctx context.Context, b []byte) {
 func Permanent(err error) error { return dispatch.Permanent(err) }
 
 // RetryAfter requests the next attempt after d, instead of the delay of Job.Retry. There is one only
-// if Retry.MaxAttempts allows it. With a nil err it postpones the execution, and the attempt does not
-// count.
+// if Retry.MaxAttempts allows it. With a nil err it postpones the execution: the attempt is no failure, and
+// has StatusPending with ReasonPostponed. The execution fails only if Retry.MaxElapsed allows no attempt after d.
 func RetryAfter(d time.Duration, err error) error { return dispatch.RetryAfter(d, err) }
 
 // handlerNode is what a handler can use of the node that runs it.
@@ -227,6 +241,7 @@ func (c *handlerCall) fail(err error) { c.readErr.CompareAndSwap(nil, &err) }
 // the attempt fails whatever the handler returns, because it has worked with a wrong answer.
 func (c *handlerCall) run(h Handler) error {
 	x := executionOf(c.attempt, c.node.name)
+	x.LastAttempt = c.node.agent.IsLast(c.attempt)
 	x.Payload = bytes.Clone(c.attempt.Payload) // a copy, because the job's attempts share it
 	err := h(context.WithValue(c.ctx, handlerCallKey{}, c), x)
 	if readErr := c.readErr.Load(); readErr != nil {

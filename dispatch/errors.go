@@ -57,6 +57,17 @@ func (e *retryError) Error() string {
 
 func (e *retryError) Unwrap() error { return e.err }
 
+// describedError gives a cause another text. It has no Unwrap, because error trackers print the whole chain, and
+// the cause of a webhook's failure may quote a secret.
+type describedError struct {
+	text  string
+	cause error // may be nil
+}
+
+func (e *describedError) Error() string        { return e.text }
+func (e *describedError) Is(target error) bool { return errors.Is(e.cause, target) }
+func (e *describedError) As(target any) bool   { return errors.As(e.cause, target) }
+
 // FieldError says which field of a Webhook is not valid, and why. It never quotes a secret.
 type FieldError struct {
 	Field  string // as in the struct, with the key for maps: Headers[X-Tenant]

@@ -56,6 +56,9 @@ type Result struct {
 	Snooze        bool // postponed by RetryAfter; the attempt does not count
 	PauseJob      bool // the receiver answered 410 (Gone), and PauseOnGone is set
 
+	// Err is what the handler has returned. For a panic, a webhook and a stuck handler it has the text of
+	// Error, and errors.Is and errors.As find the cause.
+	Err        error
 	Error      string // valid UTF-8, at most 4 KiB, no secrets of the webhook in it
 	Stack      string // of a panic, at most 8 KiB
 	HTTPStatus int    // of a webhook's answer; 0 if there was none
@@ -74,6 +77,7 @@ type Result struct {
 type callResult struct {
 	err         error
 	panicked    bool
+	panicErr    error // the value of the panic, if that is an error
 	stack       string
 	httpStatus  int
 	httpVersion int // major HTTP version of the response; 0 if there was none
@@ -135,6 +139,14 @@ func newResult(a *Attempt, call callResult, at time.Time) *Result {
 	res.PauseJob = call.pause
 	res.Error = a.errorText(addCause(a.ctx, errInfo.text, a.stopReason))
 	res.Stack = capText(call.stack, maxStack)
+	switch {
+	case call.panicked:
+		res.Err = &describedError{res.Error, call.panicErr}
+	case a.Webhook != nil:
+		res.Err = &describedError{res.Error, call.err}
+	default:
+		res.Err = call.err
+	}
 	return res
 }
 
@@ -177,7 +189,7 @@ func notStartedResult(a *Attempt, o Outcome, reason error) *Result {
 	res := a.commonResult(time.Now())
 	res.Outcome = o
 	res.NotStarted = true
-	res.Error = a.errorText(readError(reason).text)
+	res.Err, res.Error = reason, a.errorText(readError(reason).text)
 	return res
 }
 
@@ -197,6 +209,7 @@ func stuckResult(a *Attempt, grace time.Duration) *Result {
 	}
 	res.Error = a.errorText(fmt.Sprintf("stuck: still running %v after %s; "+
 		"its context is done, and the %s must return then", grace, why, a.target()))
+	res.Err = &describedError{res.Error, context.Cause(a.ctx)}
 	return res
 }
 

@@ -95,6 +95,7 @@ func (d *Dispatcher) invoke(a *Attempt, r *callResult) {
 				panicked: true,
 				stack:    stackOfPanic(),
 			}
+			r.panicErr, _ = p.(error) // not wrapped in err, where Permanent and RetryAfter would take effect
 		}
 	}()
 	ctx := d.callBeforeAttempt(a)

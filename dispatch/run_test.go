@@ -111,6 +111,10 @@ func TestOutcomes(t *testing.T) {
 				if wantStack := strings.HasPrefix(c.want.Error, "panic: "); wantStack != (got.Stack != "") {
 					t.Errorf("stack %q", got.Stack)
 				}
+				if (got.Err == nil) != (got.Outcome == Succeeded) {
+					t.Errorf("Err is a %T", got.Err)
+				}
+				got.Err = nil
 				got.Error = strings.TrimSuffix(got.Error, " (use GODEBUG=panicnil=1 to disable)")
 				got.ID, got.Job, got.Token, got.Stack = "", "", 0, ""
 				got.Started, got.Ended = time.Time{}, time.Time{}

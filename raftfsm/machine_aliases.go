@@ -103,6 +103,14 @@ func Unpause(job string, rec *store.Job, st *store.Schedule, now int64) *Command
 // ended and the job has succeeded after its last due time.
 func SucceedBy(def *store.Definition, st *store.Schedule) int64 { return machine.SucceedBy(def, st) }
 
+// Forecast says what the report of an attempt will do to its execution.
+type Forecast = machine.Forecast
+
+// ForecastReport returns what a Finish or a HandBack does if it is the next command.
+func ForecastReport(r *store.Reader, level uint32, c *Command) (Forecast, error) {
+	return machine.ForecastReport(r, level, c)
+}
+
 // IsSuccessOf reports whether an execution is a success of a generation of its job, on a node if target
 // is not empty.
 func IsSuccessOf(x *store.Execution, generation uint64, target string) bool {

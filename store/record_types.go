@@ -207,6 +207,7 @@ const (
 	Reason_REASON_NODE         = record.Reason_REASON_NODE
 	Reason_REASON_RESTORE      = record.Reason_REASON_RESTORE
 	Reason_REASON_REPLACED     = record.Reason_REASON_REPLACED
+	Reason_REASON_POSTPONED    = record.Reason_REASON_POSTPONED
 	Reason_REASON_MAX_LOST     = record.Reason_REASON_MAX_LOST
 	Reason_REASON_DEPTH        = record.Reason_REASON_DEPTH
 )

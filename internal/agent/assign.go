@@ -93,7 +93,8 @@ func (a *Agent) attemptFrom(as raftfsm.Assignment, webhooks map[*store.Webhook]*
 		AtMostOnce:    def.Delivery == store.Delivery_DELIVERY_AT_MOST_ONCE,
 		HasCheckpoint: x.HasCheckpoint, Previous: x.PreviousSuccessUpTo,
 		Tag: &attemptState{
-			failures: int(x.Failures), retry: def.Retry, handler: def.Handler, failedOn: nodesThatFailed(x),
+			failures: int(x.Failures), retry: def.Retry, delay: retryDelay(def.Retry, int(x.Failures)+1), firstStart: x.FirstStart,
+			handler: def.Handler, failedOn: nodesThatFailed(x),
 			lane: x.Lane, interrupted: interruptedInARow(x), startBy: startDeadline(def, x),
 		},
 	}

@@ -35,8 +35,10 @@ type results struct {
 
 // attemptState is what the agent knows of an attempt that the dispatcher runs.
 type attemptState struct {
-	failures    int // with retry, it decides when a failed attempt is repeated
+	failures    int // since the last redrive
 	retry       *store.Retry
+	delay       time.Duration // after a failure; drawn in advance, so that IsLast knows it
+	firstStart  int64         // of the attempts since the last redrive; 0 if this is the first
 	handler     string
 	failedOn    []string // nodes
 	interrupted int      // attempts before this one that a stop or a crash has ended, in a row
@@ -45,6 +47,9 @@ type attemptState struct {
 	progress    progress
 	log         attemptLog
 	undecodable atomic.Bool // see NoteUndecodable
+
+	judged  sync.Once
+	verdict Verdict
 }
 
 const (
@@ -64,6 +69,7 @@ func newResults(a *Agent) *results {
 // report receives the result of an attempt from the dispatcher, and queues the command that commits it.
 func (r *results) report(res dispatch.Result) {
 	job, exec, _ := store.SplitID(res.ID)
+	verdict := r.a.Judge(res)
 	res.Started, res.Ended = r.wallTime(res.Started), r.wallTime(res.Ended)
 	if res.Outcome == dispatch.HandedBack {
 		r.handBack(job, exec, res)
@@ -72,9 +78,11 @@ func (r *results) report(res dispatch.Result) {
 	if res.Stuck {
 		r.a.log.Error("chronos: handler did not return after its context ended; attempt abandoned", r.attemptAttrs(res)...)
 	}
-	finish := finishCommand(job, exec, res, r.a.cfg.Now())
+	finish := verdict.finish
+	if finish == nil {
+		finish = finishCommand(job, exec, res, r.a.cfg.Now())
+	}
 	r.a.addProgressAndLog(finish, res)
-	r.a.declineIfUndecodable(finish, res)
 	var lane uint32
 	if state, ok := res.Tag.(*attemptState); ok {
 		lane = state.lane
@@ -146,7 +154,7 @@ func finishCommand(job, exec string, res dispatch.Result, now time.Time) *raftfs
 		Output: res.Output, Truncated: res.Truncated, Stuck: res.Stuck,
 		Started: nanos(res.Started), Ended: nanos(ended),
 	}
-	delay := retryDelay(state.retry, state.failures+1)
+	delay := state.delay
 	if res.HasRetryAfter {
 		delay = min(res.RetryAfter, retryAfterMax)
 	}

@@ -2238,6 +2238,7 @@ type Finish struct {
 	Log           []byte                 `protobuf:"bytes,18,opt,name=log,proto3" json:"log,omitempty"`            // what the attempt has logged; from feature level 4 on
 	Progress      *store.Progress        `protobuf:"bytes,17,opt,name=progress,proto3" json:"progress,omitempty"`  // if it is newer than what was committed; from feature level 4 on
 	Declined      bool                   `protobuf:"varint,19,opt,name=declined,proto3" json:"declined,omitempty"` // the node cannot decode the payload, and has failed the attempt for that; from feature level 6 on
+	Retry         *store.Retry           `protobuf:"bytes,20,opt,name=retry,proto3" json:"retry,omitempty"`        // the limits that the attempt began with; they decide in place of the job's. From feature level 6 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2403,6 +2404,13 @@ func (x *Finish) GetDeclined() bool {
 		return x.Declined
 	}
 	return false
+}
+
+func (x *Finish) GetRetry() *store.Retry {
+	if x != nil {
+		return x.Retry
+	}
+	return nil
 }
 
 // HandBack answers for an attempt that its node will not finish, or was asked to requeue.
@@ -4551,7 +4559,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x1c\n" +
 	"\tterminate\x18\x03 \x01(\bR\tterminate\x12%\n" +
-	"\x0eunless_started\x18\x04 \x01(\bR\runlessStarted\"\x9d\x04\n" +
+	"\x0eunless_started\x18\x04 \x01(\bR\runlessStarted\"\xcc\x04\n" +
 	"\x06Finish\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x14\n" +
@@ -4573,7 +4581,8 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x05stuck\x18\x10 \x01(\bR\x05stuck\x12\x10\n" +
 	"\x03log\x18\x12 \x01(\fR\x03log\x126\n" +
 	"\bprogress\x18\x11 \x01(\v2\x1a.chronos.store.v1.ProgressR\bprogress\x12\x1a\n" +
-	"\bdeclined\x18\x13 \x01(\bR\bdeclined\"\xfd\x01\n" +
+	"\bdeclined\x18\x13 \x01(\bR\bdeclined\x12-\n" +
+	"\x05retry\x18\x14 \x01(\v2\x17.chronos.store.v1.RetryR\x05retry\"\xfd\x01\n" +
 	"\bHandBack\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x14\n" +
@@ -4805,8 +4814,9 @@ var file_raftfsm_command_proto_goTypes = []any{
 	(store.Overlap)(0),       // 53: chronos.store.v1.Overlap
 	(*store.Trace)(nil),      // 54: chronos.store.v1.Trace
 	(*store.Progress)(nil),   // 55: chronos.store.v1.Progress
-	(*store.Label)(nil),      // 56: chronos.store.v1.Label
-	(*store.AttemptLog)(nil), // 57: chronos.store.v1.AttemptLog
+	(*store.Retry)(nil),      // 56: chronos.store.v1.Retry
+	(*store.Label)(nil),      // 57: chronos.store.v1.Label
+	(*store.AttemptLog)(nil), // 58: chronos.store.v1.AttemptLog
 }
 var file_raftfsm_command_proto_depIdxs = []int32{
 	2,  // 0: chronos.raftfsm.v1.Batch.commands:type_name -> chronos.raftfsm.v1.Command
@@ -4862,21 +4872,22 @@ var file_raftfsm_command_proto_depIdxs = []int32{
 	53, // 50: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
 	50, // 51: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
 	55, // 52: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
-	56, // 53: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
-	33, // 54: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
-	51, // 55: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
-	55, // 56: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
-	57, // 57: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
-	0,  // 58: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
-	50, // 59: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
-	46, // 60: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
-	49, // 61: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
-	46, // 62: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
-	63, // [63:63] is the sub-list for method output_type
-	63, // [63:63] is the sub-list for method input_type
-	63, // [63:63] is the sub-list for extension type_name
-	63, // [63:63] is the sub-list for extension extendee
-	0,  // [0:63] is the sub-list for field type_name
+	56, // 53: chronos.raftfsm.v1.Finish.retry:type_name -> chronos.store.v1.Retry
+	57, // 54: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
+	33, // 55: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
+	51, // 56: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
+	55, // 57: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
+	58, // 58: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
+	0,  // 59: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
+	50, // 60: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
+	46, // 61: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
+	49, // 62: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
+	46, // 63: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
+	64, // [64:64] is the sub-list for method output_type
+	64, // [64:64] is the sub-list for method input_type
+	64, // [64:64] is the sub-list for extension type_name
+	64, // [64:64] is the sub-list for extension extendee
+	0,  // [0:64] is the sub-list for field type_name
 }
 
 func init() { file_raftfsm_command_proto_init() }

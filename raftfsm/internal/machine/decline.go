@@ -22,18 +22,8 @@ const (
 // passToOtherNode takes back an attempt that its node has declined, and reports whether it did. It does not if no
 // other node is left to ask.
 func (e *entry) passToOtherNode(job *jobState, c *command.Finish, x *store.Execution) (passed bool, _ error) {
-	if job.deletedSince(x) || cancelRequested(x) || boundToNode(x) {
-		return false, nil
-	}
-	x.DeclinedBy = e.withDecliner(x.DeclinedBy, x.Incarnation)
-	needs := parseNodeNeeds(encodeNodeNeeds(job.definition(), x))
-	waitsForStart := !e.someNodeMayAccept(needs)
-	if !waitsForStart {
-		x.DeclinedUntil = never
-	} else if x.DeclinedUntil == never || x.DeclinedUntil > e.now+restartTakes { // a clock may have been wrong
-		x.DeclinedUntil = e.now + restartTakes
-	}
-	if waitsForStart && (e.now >= x.DeclinedUntil || !e.someNodeMayStart(needs)) {
+	passes, waitsForStart := e.noteDecline(job, x)
+	if !passes {
 		return false, nil
 	}
 	x.Error = c.Error // it says why the execution waits
@@ -44,6 +34,23 @@ func (e *entry) passToOtherNode(job *jobState, c *command.Finish, x *store.Execu
 		return false, err
 	}
 	return true, e.waitForReadyTime(job, c.Execution, x, e.now+askAgainAfter)
+}
+
+// noteDecline notes in an execution that its node has declined it. It reports whether another node is left to ask,
+// and whether that has yet to start.
+func (e *entry) noteDecline(job *jobState, x *store.Execution) (passes, waitsForStart bool) {
+	if job.deletedSince(x) || cancelRequested(x) || boundToNode(x) {
+		return false, false
+	}
+	x.DeclinedBy = e.withDecliner(x.DeclinedBy, x.Incarnation)
+	needs := parseNodeNeeds(encodeNodeNeeds(job.definition(), x))
+	waitsForStart = !e.someNodeMayAccept(needs)
+	if !waitsForStart {
+		x.DeclinedUntil = never
+	} else if x.DeclinedUntil == never || x.DeclinedUntil > e.now+restartTakes { // a clock may have been wrong
+		x.DeclinedUntil = e.now + restartTakes
+	}
+	return !waitsForStart || e.now < x.DeclinedUntil && e.someNodeMayStart(needs), waitsForStart
 }
 
 // withDecliner adds an incarnation to those that have declined an execution, and drops those that have ended. So

@@ -52,6 +52,10 @@ func (e *entry) finish(c *command.Finish) (*command.Result, error) {
 		})
 	}
 	x.Error, x.Output, x.Truncated = c.Error, c.Output, c.Truncated
+	if c.Started != 0 && e.postpones(job, c, x) {
+		a := x.History[len(x.History)-1]
+		a.Status, a.Reason, a.Error, x.Error = store.Status_STATUS_PENDING, store.Reason_REASON_POSTPONED, "", ""
+	}
 	if err := e.addLog(job, c.Execution, x, c.Log); err != nil {
 		return nil, err
 	}
@@ -140,6 +144,9 @@ func (e *entry) afterAttempt(job *jobState, c *command.Finish, x *store.Executio
 	if !c.Snooze { // a handler that asks to be called later has not failed
 		x.Failures++
 	}
+	if job.deletedSince(x) && e.postpones(job, c, x) {
+		return e.endExecution(job, c.Execution, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
+	}
 	if job.deletedSince(x) || c.Permanent || retriesExhausted(job.definition().Retry, x, c) {
 		return e.endExecution(job, c.Execution, x, c.Status, stuckReason(c.Stuck))
 	}
@@ -185,10 +192,18 @@ func stuckReason(stuck bool) store.Reason {
 // retriesExhausted reports whether a failed attempt was the last, by number or by elapsed time. An
 // attempt that only postpones the execution (Snooze) does not count.
 func retriesExhausted(r *store.Retry, x *store.Execution, c *command.Finish) bool {
+	if c.Retry != nil { // the handler has been told whether it is the last, so an edit since then does not apply
+		r = c.Retry
+	}
 	if !c.Snooze && x.Failures >= max(r.GetMaxAttempts(), 1) {
 		return true
 	}
 	return r.GetMaxElapsed() > 0 && c.RetryAt-x.FirstStart > r.GetMaxElapsed()
+}
+
+// postpones reports whether an attempt has only asked to be called later, at a time that its job allows.
+func (e *entry) postpones(job *jobState, c *command.Finish, x *store.Execution) bool {
+	return c.Snooze && !c.Permanent && e.follows(postponingIsNoFailure) && !retriesExhausted(job.definitionOrNil().GetRetry(), x, c)
 }
 
 // uncountAttempt notes that an assigned attempt never started, so it counts neither as an attempt nor

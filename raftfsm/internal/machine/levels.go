@@ -176,6 +176,8 @@ const (
 	triggersWaitBehindOverdue
 	// The queues of a concurrency key have lanes, and short ones pass a crowd.
 	keysHaveLanes
+	// An attempt that only postpones its execution is recorded as pending, and without an error.
+	postponingIsNoFailure
 )
 
 // follows reports whether a rule applies at the feature level that the cluster uses.

@@ -328,36 +328,38 @@ const (
 	Reason_REASON_REQUEST      Reason = 10 // a person or the program asked for it
 	Reason_REASON_STUCK        Reason = 11
 	Reason_REASON_CATCH_UP_MAX Reason = 12
-	Reason_REASON_ZONE         Reason = 13 // new time-zone data moved it to a time that had passed
-	Reason_REASON_NODE         Reason = 14 // no node was eligible, or the node that it was for was removed
-	Reason_REASON_RESTORE      Reason = 15 // the job was restored from an older backup
-	Reason_REASON_MAX_LOST     Reason = 16 // the job allows no more lost attempts
-	Reason_REASON_DEPTH        Reason = 17 // too many jobs followed one another. From feature level 4 on
-	Reason_REASON_REPLACED     Reason = 90 // a newer trigger of its group replaced it. From feature level 5 on
+	Reason_REASON_ZONE         Reason = 13  // new time-zone data moved it to a time that had passed
+	Reason_REASON_NODE         Reason = 14  // no node was eligible, or the node that it was for was removed
+	Reason_REASON_RESTORE      Reason = 15  // the job was restored from an older backup
+	Reason_REASON_MAX_LOST     Reason = 16  // the job allows no more lost attempts
+	Reason_REASON_DEPTH        Reason = 17  // too many jobs followed one another. From feature level 4 on
+	Reason_REASON_REPLACED     Reason = 90  // a newer trigger of its group replaced it. From feature level 5 on
+	Reason_REASON_POSTPONED    Reason = 100 // of a pending attempt: its handler has asked to be called later. From feature level 6 on
 )
 
 // Enum value maps for Reason.
 var (
 	Reason_name = map[int32]string{
-		0:  "REASON_NONE",
-		1:  "REASON_OVERLAP",
-		2:  "REASON_DEADLINE",
-		3:  "REASON_PAUSED",
-		4:  "REASON_WINDOW",
-		5:  "REASON_CATCH_UP",
-		6:  "REASON_BUFFER",
-		7:  "REASON_EDIT",
-		8:  "REASON_DELETED",
-		9:  "REASON_SHUTDOWN",
-		10: "REASON_REQUEST",
-		11: "REASON_STUCK",
-		12: "REASON_CATCH_UP_MAX",
-		13: "REASON_ZONE",
-		14: "REASON_NODE",
-		15: "REASON_RESTORE",
-		16: "REASON_MAX_LOST",
-		17: "REASON_DEPTH",
-		90: "REASON_REPLACED",
+		0:   "REASON_NONE",
+		1:   "REASON_OVERLAP",
+		2:   "REASON_DEADLINE",
+		3:   "REASON_PAUSED",
+		4:   "REASON_WINDOW",
+		5:   "REASON_CATCH_UP",
+		6:   "REASON_BUFFER",
+		7:   "REASON_EDIT",
+		8:   "REASON_DELETED",
+		9:   "REASON_SHUTDOWN",
+		10:  "REASON_REQUEST",
+		11:  "REASON_STUCK",
+		12:  "REASON_CATCH_UP_MAX",
+		13:  "REASON_ZONE",
+		14:  "REASON_NODE",
+		15:  "REASON_RESTORE",
+		16:  "REASON_MAX_LOST",
+		17:  "REASON_DEPTH",
+		90:  "REASON_REPLACED",
+		100: "REASON_POSTPONED",
 	}
 	Reason_value = map[string]int32{
 		"REASON_NONE":         0,
@@ -379,6 +381,7 @@ var (
 		"REASON_MAX_LOST":     16,
 		"REASON_DEPTH":        17,
 		"REASON_REPLACED":     90,
+		"REASON_POSTPONED":    100,
 	}
 )
 
@@ -6430,7 +6433,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0eSTATUS_SKIPPED\x10\t\x12\x11\n" +
 	"\rSTATUS_MISSED\x10\n" +
 	"\x12\x12\n" +
-	"\x0eSTATUS_DROPPED\x10\v*\xfb\x02\n" +
+	"\x0eSTATUS_DROPPED\x10\v*\x91\x03\n" +
 	"\x06Reason\x12\x0f\n" +
 	"\vREASON_NONE\x10\x00\x12\x12\n" +
 	"\x0eREASON_OVERLAP\x10\x01\x12\x13\n" +
@@ -6451,7 +6454,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0eREASON_RESTORE\x10\x0f\x12\x13\n" +
 	"\x0fREASON_MAX_LOST\x10\x10\x12\x10\n" +
 	"\fREASON_DEPTH\x10\x11\x12\x13\n" +
-	"\x0fREASON_REPLACED\x10Z*Y\n" +
+	"\x0fREASON_REPLACED\x10Z\x12\x14\n" +
+	"\x10REASON_POSTPONED\x10d*Y\n" +
 	"\x06Origin\x12\x13\n" +
 	"\x0fORIGIN_SCHEDULE\x10\x00\x12\x12\n" +
 	"\x0eORIGIN_TRIGGER\x10\x01\x12\x13\n" +

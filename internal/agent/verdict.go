@@ -1,0 +1,77 @@
+package agent
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/chronos-go/chronos/dispatch"
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// IsLast reports whether an attempt that fails now gets no retry, unless it chooses the delay itself.
+func (a *Agent) IsLast(at *dispatch.Attempt) bool {
+	state := at.Tag.(*attemptState)
+	elapsed := time.Duration(0)
+	if state.firstStart != 0 {
+		elapsed = a.cfg.Now().Sub(timeOf(state.firstStart))
+	}
+	limit := time.Duration(state.retry.GetMaxElapsed())
+	return state.failures+1 >= int(state.retry.GetMaxAttempts()) || limit > 0 && state.delay > limit-elapsed
+}
+
+// Verdict is what this node knows about the consequences of an attempt before it reports the attempt.
+type Verdict struct {
+	Final   bool  // the execution ends as a failure
+	TooLate error // the failure of an attempt that postpones its execution beyond Retry.MaxElapsed
+
+	finish *raftfsm.Finish // the report of a failed attempt, on which the verdict rests
+}
+
+// Judge returns the verdict on the result of an attempt. All calls for one attempt get the same one, so that
+// what Around hears is what the node reports.
+func (a *Agent) Judge(res dispatch.Result) Verdict {
+	state, ok := res.Tag.(*attemptState)
+	mayFail := res.Outcome == dispatch.Failed || res.Outcome == dispatch.TimedOut ||
+		res.Outcome == dispatch.HandedBack && !res.NotStarted && !res.Stuck // with AtMostOnce
+	if !ok || !mayFail || res.Revoked || !a.opened.Load() {
+		return Verdict{}
+	}
+	state.judged.Do(func() { state.verdict = a.judge(state, res) })
+	return state.verdict
+}
+
+func (a *Agent) judge(state *attemptState, res dispatch.Result) Verdict {
+	job, exec, _ := store.SplitID(res.ID)
+	if res.Outcome == dispatch.HandedBack {
+		back := &raftfsm.HandBack{Job: job, Execution: exec, Token: res.Token, Started: true}
+		return Verdict{Final: a.forecast(&raftfsm.Command{Body: &raftfsm.Command_HandBack{HandBack: back}}).Fails}
+	}
+	res.Started, res.Ended = a.results.wallTime(res.Started), a.results.wallTime(res.Ended)
+	finish := finishCommand(job, exec, res, a.cfg.Now())
+	if a.node.Level() >= raftfsm.Level6 { // older members do not know the field
+		finish.Retry = &store.Retry{MaxAttempts: state.retry.GetMaxAttempts(), MaxElapsed: state.retry.GetMaxElapsed()}
+	}
+	a.declineIfUndecodable(finish, res)
+	forecast := a.forecast(&raftfsm.Command{Body: &raftfsm.Command_Finish{Finish: finish}})
+	verdict := Verdict{Final: forecast.Fails, finish: finish}
+	if forecast.Fails {
+		finish.Declined = false // a node that joins now must not undo the verdict
+	}
+	if forecast.PostponesTooFar {
+		verdict.TooLate = fmt.Errorf("chronos: Retry.MaxElapsed allows no further attempt: the handler asked to run again after %v", res.RetryAfter)
+		finish.Error = verdict.TooLate.Error()
+	}
+	return verdict
+}
+
+// forecast asks this node's state what a report will do. A node that cannot read its state commits nothing either.
+func (a *Agent) forecast(report *raftfsm.Command) (forecast raftfsm.Forecast) {
+	report.Now = a.cfg.Now().UnixNano()
+	level := a.node.Level()
+	_ = a.node.Store().View(func(r *store.Reader) (err error) {
+		forecast, err = raftfsm.ForecastReport(r, level, report)
+		return err
+	})
+	return forecast
+}
