@@ -25,6 +25,7 @@ const progressText = (p) => (p.total ? `${Math.floor((100 * p.done) / p.total)} 
 
 // statusText is for executions, their attempts and their parents.
 export function statusText(x) {
+  if (x.reason === 'postponed') return 'postponed'; // an attempt
   if (x.status === 'running') return x.progress ? `running, ${progressText(x.progress)}` : 'running';
   const text = x.status === 'pending' ? pendingText(x) : words(x.status) + (x.reason ? ` (${words(x.reason)})` : '');
   return x.missing ? `${text}: ${lack(x.missing)}` : text;

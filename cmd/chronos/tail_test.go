@@ -105,3 +105,10 @@ func TestTailEndsWhenTheTokenExpires(t *testing.T) {
 		}
 	})
 }
+
+func TestTailOfPostponedAttempt(t *testing.T) {
+	x := run{Attempt: 2, ReadyAt: time.Now().Add(time.Hour), Attempts: []attempt{{Status: "pending", Reason: "postponed"}}}
+	if text, _, _ := (event{Kind: "execution.retrying", Execution: &x}).describe(); !strings.HasPrefix(text, "attempt 2 asked to run again in ") {
+		t.Error(text)
+	}
+}
