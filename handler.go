@@ -16,6 +16,7 @@ import (
 	"github.com/chronos-go/chronos/internal/agent"
 	"github.com/chronos-go/chronos/internal/caution"
 	"github.com/chronos-go/chronos/internal/ledger"
+	"github.com/chronos-go/chronos/internal/tracing"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -119,6 +120,9 @@ func (s *Scheduler) dispatchMiddleware() (out []func(context.Context, *dispatch.
 			call.Execution.LastAttempt = s.agent.IsLast(a)
 			if a.Webhook != nil {
 				call.Method, call.URL = a.Webhook.Target()
+			}
+			if trace := agent.TraceOf(a); trace != nil {
+				ctx = tracing.WithTrigger(ctx, tracing.Context{Parent: trace.Parent, State: trace.State})
 			}
 			ctx, done := fn(ctx, call)
 			if done == nil {

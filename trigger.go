@@ -10,6 +10,7 @@ import (
 
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/planner"
+	"github.com/chronos-go/chronos/internal/tracing"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 	"github.com/google/uuid"
@@ -67,7 +68,7 @@ func (s *Scheduler) Trigger(ctx context.Context, id string, req TriggerRequest) 
 		return Execution{}, err
 	}
 	o, err := c.commit(ctx, change{needs: req.needs(), command: func(planner.StoredJob) (*raftfsm.Command, error) {
-		return req.command(id, s.now().UnixNano())
+		return req.command(id, s.now().UnixNano(), s.traceOf(ctx))
 	}})
 	if err != nil {
 		return Execution{}, err
@@ -83,8 +84,18 @@ func (o outcome) isDuplicate() bool {
 	return !o.res.Changed && store.KeyOccurrence(o.res.Execution) != o.cmd.GetTrigger().GetExecution()
 }
 
+// traceOf returns the trace context that a trigger stores, nil if its call has none. Older members do not know
+// the field, and a trace is no reason to raise the feature level.
+func (s *Scheduler) traceOf(ctx context.Context) *store.Trace {
+	c := tracing.OfCall(ctx)
+	if c.Parent == "" || s.node.Level() < raftfsm.Level6 {
+		return nil
+	}
+	return &store.Trace{Parent: c.Parent, State: c.State}
+}
+
 // command makes the command that triggers a job.
-func (req TriggerRequest) command(job string, now int64) (*raftfsm.Command, error) {
+func (req TriggerRequest) command(job string, now int64, trace *store.Trace) (*raftfsm.Command, error) {
 	unique, err := commandID()
 	if err != nil {
 		return nil, err
@@ -93,7 +104,7 @@ func (req TriggerRequest) command(job string, now int64) (*raftfsm.Command, erro
 	body := &raftfsm.Trigger{
 		Job: job, Key: req.Key, Execution: store.ExecutionKey(now, store.Origin_ORIGIN_TRIGGER, hexID(unique)),
 		HasPayload: req.Payload != nil, Payload: req.Payload, HasOverlap: req.Overlap != "", Overlap: overlap,
-		At: triggerTime(req.At), Group: req.Group, Replace: req.Replace, MaxDelay: int64(req.MaxDelay),
+		At: triggerTime(req.At), Group: req.Group, Replace: req.Replace, MaxDelay: int64(req.MaxDelay), Trace: trace,
 	}
 	return &raftfsm.Command{Now: now, Note: req.Note, Body: &raftfsm.Command_Trigger{Trigger: body}}, nil
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -46,15 +48,17 @@ func (s *Scheduler) TriggerAll(ctx context.Context, job string, requests []Trigg
 		newest = max(newest, s.now().UnixNano())
 		return newest
 	}
+	trace := s.traceOf(ctx)
+	sharedBytes := len(job) + len(c.actor) + proto.Size(&raftfsm.Trigger{Trace: trace})
 	out := make([]Execution, 0, len(requests))
 	for len(out) < len(requests) {
 		rest := requests[len(out):]
-		part := rest[:partLength(rest, len(job)+len(c.actor))]
+		part := rest[:partLength(rest, sharedBytes)]
 		if err := s.begin(ctx); err != nil {
 			return out, err
 		}
 		// Each part is a call of its own: the result names what the earlier ones have stored.
-		stored, err := (&call{s: s, actor: c.actor}).triggerPart(patient, job, needs, part, now)
+		stored, err := (&call{s: s, actor: c.actor}).triggerPart(patient, job, needs, part, now, trace)
 		if out = s.appendTriggered(out, job, stored); err != nil {
 			return out, fmt.Errorf("after %d of %d triggers: %w", len(out), len(requests), err)
 		}
@@ -88,13 +92,13 @@ func partLength(requests []TriggerRequest, sharedBytes int) (n int) {
 }
 
 // triggerPart commits triggers in one log entry. It returns their outcomes, up to the last that was stored.
-func (c *call) triggerPart(ctx context.Context, job string, needs need, part []TriggerRequest, now func() int64) ([]outcome, error) {
+func (c *call) triggerPart(ctx context.Context, job string, needs need, part []TriggerRequest, now func() int64, trace *store.Trace) ([]outcome, error) {
 	outcomes, stored := make([]outcome, len(part)), 0
 	err := c.commitEach(ctx, changes{
 		count:   len(part),
 		needs:   func(int) need { return needs },
 		job:     func(int) string { return "" },
-		command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) { return part[i].command(job, now()) },
+		command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) { return part[i].command(job, now(), trace) },
 		done: func(i int, o outcome) error {
 			if o.err == nil {
 				outcomes[i], stored = o, max(stored, i+1)

@@ -12,7 +12,8 @@
 //	err = t.Observe(s)
 //
 // Each attempt is a span in a trace of its own, because hours can lie between two attempts. It is
-// linked to the attempt before it. The handler's context contains the span, and a webhook's
+// linked to the attempt before it, and to the span in which Trigger was called.
+// The handler's context contains the span, and a webhook's
 // request carries it (traceparent). To have all attempts of an execution in one trace, also on
 // other nodes and after a restart, give the SDK's tracer provider the IDs of [NewIDs].
 //

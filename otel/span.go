@@ -14,7 +14,7 @@ import (
 )
 
 // startSpan begins the span of an attempt. It puts the span into the context for the handler, and
-// into the headers of a webhook. The span links to that of the attempt before.
+// into the headers of a webhook. The span links to that of the attempt before, and to that of its trigger.
 func (t *Telemetry) startSpan(ctx context.Context, c chronos.Call) (context.Context, trace.Span) {
 	x := c.Execution
 	name, kind := c.Handler, trace.SpanKindInternal
@@ -40,6 +40,9 @@ func (t *Telemetry) startSpan(ctx context.Context, c chronos.Call) (context.Cont
 	before, known := t.newest.of(x.ID)
 	if known {
 		options = append(options, trace.WithLinks(trace.Link{SpanContext: before}))
+	}
+	if call := triggerSpan(ctx); call.IsValid() {
+		options = append(options, trace.WithLinks(trace.Link{SpanContext: call}))
 	}
 	inner, ref := withAttempt(ctx, x.ID, x.Attempt) // for the ID generator; the handler's spans must not inherit it
 	_, span := t.tracer.Start(inner, "attempt "+name, options...)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/metrics"
+	"github.com/chronos-go/chronos/internal/tracing"
 )
 
 const scope = "github.com/chronos-go/chronos/otel"
@@ -55,6 +56,8 @@ type Telemetry struct {
 }
 
 // New creates a Telemetry with all metrics. An error comes from the meter provider.
+//
+// From then on, the triggers of this process store the span in their context, so that their attempts can link to it.
 func New(o Options) (*Telemetry, error) {
 	if o.TracerProvider == nil {
 		o.TracerProvider = otel.GetTracerProvider()
@@ -71,6 +74,7 @@ func New(o Options) (*Telemetry, error) {
 	if o.MaxJobs == 0 {
 		o.MaxJobs = defaultMaxJobs
 	}
+	tracing.SetReader(traceOfCall)
 	t := &Telemetry{options: o, tracer: o.TracerProvider.Tracer(scope), newest: newNewest(o.MaxLinked)}
 	return t, t.instruments.create(o.MeterProvider.Meter(scope))
 }

@@ -93,7 +93,7 @@ func (a *Agent) attemptFrom(as raftfsm.Assignment, webhooks map[*store.Webhook]*
 		AtMostOnce:    def.Delivery == store.Delivery_DELIVERY_AT_MOST_ONCE,
 		HasCheckpoint: x.HasCheckpoint, Previous: x.PreviousSuccessUpTo,
 		Tag: &attemptState{
-			failures: int(x.Failures), retry: def.Retry, delay: retryDelay(def.Retry, int(x.Failures)+1), firstStart: x.FirstStart,
+			failures: int(x.Failures), retry: def.Retry, delay: retryDelay(def.Retry, int(x.Failures)+1), firstStart: x.FirstStart, trace: x.Trace,
 			handler: def.Handler, failedOn: nodesThatFailed(x),
 			lane: x.Lane, interrupted: interruptedInARow(x), startBy: startDeadline(def, x),
 		},
@@ -109,6 +109,9 @@ func (a *Agent) attemptFrom(as raftfsm.Assignment, webhooks map[*store.Webhook]*
 	}
 	return out
 }
+
+// TraceOf returns the trace context of the call that has triggered an attempt, nil if there is none.
+func TraceOf(at *dispatch.Attempt) *store.Trace { return at.Tag.(*attemptState).trace }
 
 // startAt returns when the dispatcher starts an attempt: normally at readyAt. Attempts are assigned
 // only shortly before their start, so a readyAt far ahead comes from a wrong clock. Such an attempt

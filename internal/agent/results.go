@@ -44,6 +44,7 @@ type attemptState struct {
 	interrupted int      // attempts before this one that a stop or a crash has ended, in a row
 	startBy     int64    // the start deadline; 0 if there is none
 	lane        uint32   // in which it has waited for a node
+	trace       *store.Trace
 	progress    progress
 	log         attemptLog
 	undecodable atomic.Bool // see NoteUndecodable
