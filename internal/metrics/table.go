@@ -126,6 +126,7 @@ var Readings = []Reading{
 	{Metric{"chronos.job.failures_in_a_row", "", "Executions of the job in a row that have failed for good.", jobID}, Gauge, ofJob(func(j *Job) float64 { return float64(j.State.Failures) })},
 	{Metric{"chronos.job.overdue", "", "1 if the job has not succeeded in time.", jobID}, Gauge, ofJob(func(j *Job) float64 { return truth(j.State.Overdue) })},
 	{Metric{"chronos.job.paused", "", "1 while the job is paused.", jobID}, Gauge, ofJob(func(j *Job) float64 { return truth(j.State.Paused) })},
+	{Metric{"chronos.job.paused_groups", "", "Groups of the job that are paused, by a person or by a failure.", jobID}, Gauge, ofJob(func(j *Job) float64 { return float64(j.State.PausedGroups) })},
 	{Metric{"chronos.job.unfinished", "", "Executions of the job that are not final.", jobID}, Gauge, ofJob(func(j *Job) float64 { return float64(j.State.Unfinished) })},
 	{Metric{"chronos.job.buffered", "", "Executions of the job that wait for another one of it.", jobID}, Gauge, ofJob(func(j *Job) float64 { return float64(j.State.Buffered) })},
 }
