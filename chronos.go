@@ -220,6 +220,7 @@ type Scheduler struct {
 	cancelRun   context.CancelFunc // not nil while Run is running
 	runDone     chan struct{}
 	closeCalled atomic.Bool
+	callsEnded  atomic.Bool // Close has waited for the drain, so calls are refused
 	accepting   atomic.Bool // Run takes attempts, and has not begun to drain
 
 	stopTimer   agent.StopTimer
@@ -290,9 +291,10 @@ func open(ctx context.Context, options Options) (*Scheduler, error) {
 	return s, nil
 }
 
-// Close ends Run, if it is running, and waits for its drain. Then it releases this node's locks
-// and closes the directory. Later calls of other methods return ErrClosed. It returns an error if the last
-// backup has failed, and the next start depends on it (Backups.CloseTimeout).
+// Close ends Run, if it is running, and waits for its drain. Until then, other methods work, so that
+// handlers can finish; afterwards they return ErrClosed. Then Close releases this node's locks and closes the
+// directory. It returns an error if the last backup has failed, and the next start depends on it
+// (Backups.CloseTimeout).
 //
 // Close may be called more than once. After ErrDiskFull, call it again when there is free
 // space, to release the directory. If the disk did not answer in time, another call waits for
@@ -328,6 +330,7 @@ func (s *Scheduler) close() error {
 	if running {
 		<-runDone
 	}
+	s.callsEnded.Store(true)
 	s.node.BeginStop(0)
 	s.agent.EndAnnouncement() // the drain may still be trying to commit that this node takes no attempts
 	s.releaseLocks(s.locks.loseAll(ErrClosed))
@@ -351,7 +354,8 @@ func (s *Scheduler) close() error {
 	return nil
 }
 
-func (s *Scheduler) closed() bool { return s.closeCalled.Load() }
+// closed reports whether calls are refused. They work during the drain, because handlers make them.
+func (s *Scheduler) closed() bool { return s.callsEnded.Load() }
 
 // begin refuses a public call if the scheduler is closed or ctx has ended.
 func (s *Scheduler) begin(ctx context.Context) error {

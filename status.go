@@ -146,7 +146,7 @@ type Member struct {
 // ready reports whether writes are accepted. In a cluster, this node must be a member, and either
 // lead, or know a leader and hold a valid lease.
 func (s *Scheduler) ready(raft raftfsm.Status, members map[string]raftfsm.Member) bool {
-	if s.closed() || raft.Stopped != nil || raft.DiskFull || s.isDisplaced() {
+	if s.closeCalled.Load() || raft.Stopped != nil || raft.DiskFull || s.isDisplaced() {
 		return false
 	}
 	if s.options.Cluster == nil {
@@ -165,7 +165,7 @@ func (s *Scheduler) Status() NodeStatus {
 	sessions := s.agent.Sessions()
 	applied := s.node.Store().Applied()
 	out := NodeStatus{
-		Node: s.options.Node, Running: running && !s.closed(),
+		Node: s.options.Node, Running: running && !s.closeCalled.Load(),
 		Attempts: s.dispatcher.Running(), Assigned: s.dispatcher.Pending(), Stuck: s.dispatcher.Stuck(),
 		Handlers:     slices.Clone(s.dispatcher.Handlers()),
 		Waiting:      s.backlog(sessions),
