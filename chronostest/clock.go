@@ -145,7 +145,7 @@ func (k *Kit) AdvanceToEnd(job string) chronos.Execution {
 	k.tb.Helper()
 	rows := k.Executions(job)
 	for i := len(rows) - 1; i >= 0; i-- {
-		if !rows[i].Due.After(time.Now()) {
+		if !rows[i].Due.After(time.Now()) && (rows[i].Reason != chronos.ReasonReplaced || i == 0) { // its successor may have the same Due
 			return k.awaitEnd(rows[i].ID)
 		}
 	}

@@ -32,5 +32,43 @@ func TestLedgerNamesGroups(t *testing.T) {
 		}
 		item := began.Format(time.RFC3339Nano) + ` trigger for "order-7" `
 		k.AssertLedger("remind", item+"succeeded", item+"canceled(replaced)")
+		if x := k.AdvanceToEnd("remind"); x.Status != chronos.StatusSucceeded {
+			t.Errorf("the newest item is %s", x.Status)
+		}
+	})
+}
+
+func TestAssertionsKnowItems(t *testing.T) {
+	progress := func(ctx context.Context, x chronos.Execution) error {
+		chronos.Progress(ctx, int64(len(x.Payload)), 9)
+		return busy(time.Duration(len(x.Payload)-1)*time.Hour)(ctx, x)
+	}
+	observed(t, chronostest.Options{Declare: declare(progress, chronos.Job{})}, func(t *testing.T, f *fake, k *chronostest.Kit) {
+		trigger := func(group, payload string, in time.Duration) time.Time {
+			k.Advance(time.Second)
+			at := time.Now().Truncate(time.Hour).Add(in)
+			if _, err := k.Scheduler().Trigger(t.Context(), "job", chronos.TriggerRequest{Group: group, Payload: []byte(payload), At: at, Replace: payload == "y"}); err != nil {
+				t.Fatal(err)
+			}
+			return at
+		}
+		long := trigger("a", "xx", 3*time.Minute)
+		calledOff := trigger("b", "x", time.Minute)
+		trigger("b", "x", time.Minute)
+		trigger("b", "x", 2*time.Minute)
+		trigger("b", "x", 2*time.Minute)
+		trigger("b", "y", 2*time.Minute)
+		f.fails(t, func() { k.AssertNotDue("job", long) }, "will be due")
+		f.passes(t, func() {
+			k.AssertRan("job", k.AdvanceToTrigger("job"))
+			k.AssertNotDue("job", calledOff)
+			k.AssertStatus("job", k.AdvanceToTrigger("job"), chronos.StatusRunning, chronos.ReasonNone)
+			k.Advance(time.Minute)
+			k.AssertProgress("job", 2, 9) // it has run last, although it was triggered first
+		})
+		f.fails(t, func() { k.AssertNotDue("job", long) }, "was due")
+		f.fails(t, func() { k.AssertRan("job", long.Add(time.Second)) }, "no item for that time")
+		k.Advance(time.Hour)
+		f.passes(t, func() { k.AssertRan("job", k.RunNow("job", []byte("x")).Due) })
 	})
 }

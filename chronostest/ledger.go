@@ -152,6 +152,9 @@ func formatLines(lines []string, focus int) string {
 
 // AssertRan fails the test unless the job was due at the given time, ran and succeeded. It
 // returns the record. The message says why the job did not run.
+//
+// If the schedule has no record for that time, the job's other executions count. An item is due at
+// its TriggerRequest.At, or else when it was triggered. One that Replace has superseded counts only if no other is due.
 func (k *Kit) AssertRan(job string, due time.Time) chronos.Execution {
 	k.tb.Helper()
 	return k.AssertStatus(job, due, chronos.StatusSucceeded, chronos.ReasonNone)
@@ -159,8 +162,8 @@ func (k *Kit) AssertRan(job string, due time.Time) chronos.Execution {
 
 // AssertStatus fails the test unless the job was due at the given time with this result: for
 // example StatusSkipped with ReasonOverlap, StatusMissed with ReasonCatchUp, or StatusFailed
-// with ReasonNone. It returns the record. If the job runs on every node, all of its records must
-// have this result.
+// with ReasonNone. It returns the record. If there are several, as for a job on every node, all
+// must have this result. Items count as for AssertRan.
 func (k *Kit) AssertStatus(job string, due time.Time, status chronos.Status, reason chronos.Reason) chronos.Execution {
 	k.tb.Helper()
 	rows := k.recordsAt(job, due)
@@ -179,29 +182,60 @@ func (k *Kit) AssertStatus(job string, due time.Time, status chronos.Status, rea
 }
 
 // AssertNotDue fails the test if the job was or will be due at the given time, whether it runs
-// or not.
+// or not. Items count as for AssertRan, unless they were canceled before that time.
 func (k *Kit) AssertNotDue(job string, at time.Time) {
 	k.tb.Helper()
-	if rows := k.recordsAt(job, at); len(rows) > 0 {
-		k.tb.Errorf("chronostest: %s was due at %s, and should not have been: %s%s", job, k.formatTime(at), outcome(rows[0].Status, rows[0].Reason), k.describeAround(job, at))
-		return
+	calledOff := func(x chronos.Execution) bool {
+		return x.Origin != chronos.OriginSchedule && x.Status == chronos.StatusCanceled && x.EndedAt.Before(at)
 	}
-	if s := k.job(job).Schedule; at.After(time.Now()) && isDue(s, at) {
+	if rows := slices.DeleteFunc(k.recordsAt(job, at), calledOff); len(rows) > 0 && !at.After(time.Now()) {
+		k.tb.Errorf("chronostest: %s was due at %s, and should not have been: %s%s", job, k.formatTime(at), outcome(rows[0].Status, rows[0].Reason), k.describeAround(job, at))
+	} else if len(rows) > 0 || at.After(time.Now()) && isDue(k.job(job).Schedule, at) {
 		k.tb.Errorf("chronostest: %s will be due at %s, and should not be%s", job, k.formatTime(at), k.describeAround(job, at))
 	}
 }
 
 // recordsAt returns the records for one due time of a job's schedule. That includes a record for a
-// range of due times, such as ten missed ones, if at is one of them.
+// range of due times, such as ten missed ones, if at is one of them. Without any, it returns the job's
+// other executions that are due then.
 func (k *Kit) recordsAt(job string, at time.Time) (rows []chronos.Execution) {
 	k.tb.Helper()
 	s := k.job(job).Schedule
+	var others, replaced []chronos.Execution
 	for _, x := range k.Executions(job) {
 		inside := x.Count > 1 && !at.Before(x.Due) && !at.After(x.RangeTo) && isDue(s, at)
-		if x.Origin == chronos.OriginSchedule && (x.Due.Equal(at) || inside) {
+		switch {
+		case !dueOf(x).Equal(at) && !x.At.Equal(at) && !inside:
+		case x.Origin == chronos.OriginSchedule:
 			rows = append(rows, x)
+		case x.Reason == chronos.ReasonReplaced:
+			replaced = append(replaced, x)
+		default:
+			others = append(others, x)
 		}
 	}
+	if len(rows) == 0 {
+		rows = others
+	}
+	if len(rows) == 0 {
+		rows = replaced
+	}
+	return rows
+}
+
+// dueOf returns when an execution is due. The Due of an item is the time of its trigger, even if it is to start later.
+func dueOf(x chronos.Execution) time.Time {
+	if x.At.After(x.Due) {
+		return x.At
+	}
+	return x.Due
+}
+
+// byDueTime returns a job's Executions in the order of dueOf.
+func (k *Kit) byDueTime(job string) []chronos.Execution {
+	k.tb.Helper()
+	rows := k.Executions(job)
+	slices.SortStableFunc(rows, func(a, b chronos.Execution) int { return dueOf(a).Compare(dueOf(b)) })
 	return rows
 }
 
@@ -215,6 +249,8 @@ func (k *Kit) whyNoRecord(job string, at time.Time) string {
 	k.tb.Helper()
 	j := k.job(job)
 	switch {
+	case j.Schedule.IsZero():
+		return "it was not due then: the job has no schedule, and no item for that time"
 	case !isDue(j.Schedule, at):
 		return "it was not due then: " + k.describeNearestDue(j.Schedule, at)
 	case at.After(time.Now()):
@@ -231,9 +267,6 @@ func (k *Kit) whyNoRecord(job string, at time.Time) string {
 
 // describeNearestDue names the due times before and after at, for a failure message.
 func (k *Kit) describeNearestDue(s chronos.Schedule, at time.Time) string {
-	if s.IsZero() {
-		return "the job has no schedule"
-	}
 	next, ok := s.Next(at)
 	after := "never afterwards"
 	if ok {
@@ -269,12 +302,15 @@ func previousDue(s chronos.Schedule, at time.Time) (time.Time, bool) {
 // before and after at.
 func (k *Kit) describeAround(job string, at time.Time) string {
 	k.tb.Helper()
-	rows := k.Executions(job)
-	i, _ := slices.BinarySearchFunc(rows, at, func(x chronos.Execution, at time.Time) int { return x.Due.Compare(at) })
+	rows := k.byDueTime(job)
+	i, _ := slices.BinarySearchFunc(rows, at, func(x chronos.Execution, at time.Time) int { return dueOf(x).Compare(at) })
 	from, to := max(0, i-recordsAround), min(len(rows), i+recordsAround+1)
 	var lines []string
 	for _, x := range rows[from:to] {
 		line := k.formatRecord(x)
+		if !x.At.IsZero() {
+			line += ", due at " + k.formatTime(x.At)
+		}
 		if x.Error != "" {
 			line += fmt.Sprintf(" (%.200s)", x.Error)
 		}

@@ -13,7 +13,7 @@ import (
 // newer records, which were skipped.
 func (k *Kit) newestRun(job string) chronos.Execution {
 	k.tb.Helper()
-	for _, x := range slices.Backward(k.Executions(job)) {
+	for _, x := range slices.Backward(k.byDueTime(job)) {
 		if x.Status == chronos.StatusRunning || len(x.Attempts) > 0 {
 			return x
 		}
