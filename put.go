@@ -23,6 +23,9 @@ import (
 // decides whether they run. After a change of the schedule, that applies only to the missed due
 // times that both schedules have.
 //
+// If only the zone of a schedule with fixed times changes, the job has each time on the clock once. It does not
+// repeat one that it had in the old zone, and Misfire decides about those that have passed in the new zone.
+//
 // A new job may have no due time left, for example if it is deployed late. If its last due time
 // was in the last 15 minutes, it runs once, immediately. If that time was earlier, Put returns
 // ErrInvalid, unless the job has RemoveAfter. Then Put stores nothing, and returns the job with
@@ -89,6 +92,9 @@ func (s *Scheduler) Check(ctx context.Context, job Job) (stored Job, changes boo
 	stored.Version, stored.Note = currentVersion, job.Note
 	if old.Job != nil {
 		stored.State = stateFrom(old.Job, old.State, s.now())
+	}
+	if !stored.State.NextDue.IsZero() && s.dueTimes.IsMove(job.ID, put.Definition, old) {
+		stored.State.NextDue = timeFrom(put.NextDue) // the schedule alone does not tell
 	}
 	return stored, old.Job == nil || !proto.Equal(old.Job.Definition, put.Definition), nil
 }
@@ -209,7 +215,7 @@ func (s *Scheduler) putCommand(ctx context.Context, job *Job, def *store.Definit
 		}
 	}
 	if !unchanged { // an edit could drop a run that is about to start, so it may wait up to a second
-		if err := s.letImminentRunStart(ctx, def, old); err != nil {
+		if err := s.letImminentRunStart(ctx, job.ID, def, old); err != nil {
 			return nil, err
 		}
 	}
@@ -227,6 +233,9 @@ func (s *Scheduler) putCommand(ctx context.Context, job *Job, def *store.Definit
 		return nil, nil
 	}
 	put.NextDue = due.Next
+	if s.node.Level() >= raftfsm.Level6 {
+		put.MovedDue = due.MovedDue
+	}
 	put.Overdue = due.Missed // missed due times that are recorded, and do not run
 	cmd.Id = due.CommandID   // set if several nodes may put this job at once, so that it is created only once
 	return cmd, nil
@@ -267,14 +276,16 @@ func (s *Scheduler) dueAfterPut(job *Job, def *store.Definition, old planner.Sto
 
 // letImminentRunStart delays the edit of a job with a fixed delay (After) by up to a second, if an
 // execution is about to start. Below feature level 3, the edit would delete that execution, and the
-// whole delay would begin again.
-func (s *Scheduler) letImminentRunStart(ctx context.Context, def *store.Definition, old planner.StoredJob) error {
+// whole delay would begin again. A move to another zone waits likewise, at any level.
+func (s *Scheduler) letImminentRunStart(ctx context.Context, id string, def *store.Definition, old planner.StoredJob) error {
 	in, soon := old.StartsSoon(def, s.now())
-	if s.node.Level() >= raftfsm.Level3 || !soon {
+	if prepared := old.PreparedFor(s.now()); prepared > 0 && s.dueTimes.IsMove(id, def, old) {
+		in = prepared + time.Millisecond // a timer and the clock can differ slightly
+	} else if in = min(in, time.Second); s.node.Level() >= raftfsm.Level3 || !soon {
 		return nil
 	}
 	select {
-	case <-time.After(min(in, time.Second)):
+	case <-time.After(in):
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()

@@ -109,7 +109,7 @@ type ClockShift struct {
 // inclusive. It shows the due times, how many executions start in each minute, which overlaps
 // to expect, and what happens at daylight-saving changes. The jobs may come from code that is
 // not deployed yet, or from Scheduler.Jobs. For a stored job, its State is respected (Paused, SkipDue,
-// Runs, and NextDue of a fixed delay).
+// Runs, and NextDue of a fixed delay or after a move to another zone).
 //
 // Simulate estimates durations from past executions, such as those of Scheduler.Executions,
 // newest first. It uses the first 100 of each job that succeeded, failed or timed out. Without them,
@@ -181,7 +181,7 @@ func (j *Job) simulated(pastDurations []time.Duration, compiler *schedule.Builde
 		Key: limit.Key, Rate: limit.Rate, Per: cmp.Or(limit.Per, time.Minute), PausedUntil: j.State.PausedUntil, SkipDue: j.State.SkipDue,
 		ID: j.ID, Schedule: sched, Overlap: overlap, BufferMax: cmp.Or(j.BufferMax, bufferMax), MaxRuns: j.MaxRuns,
 		EveryNode: j.Placement.EveryNode, Follows: j.Follow.text(), Paused: j.State.Paused, Runs: j.State.Runs, LastDue: j.State.LastDue, NextDue: j.State.NextDue,
-		Typical: percentile(pastDurations, 50), Slow: percentile(pastDurations, 95), Samples: len(pastDurations),
+		UpdatedAt: j.State.UpdatedAt, Typical: percentile(pastDurations, 50), Slow: percentile(pastDurations, 95), Samples: len(pastDurations),
 	}, nil
 }
 

@@ -393,7 +393,15 @@ func dueTimes(j chronos.Job, from, to time.Time, takes time.Duration) iter.Seq[t
 		if next := j.State.NextDue; j.MaxRuns != 0 && !next.IsZero() && next.Before(from) {
 			from = next
 		}
-		return j.Schedule.Between(from, to)
+		return func(yield func(time.Time) bool) {
+			for at := range j.Schedule.Between(from, to) {
+				// After a move to another zone, the job omits the times on the clock that it has had.
+				omitted := at.After(j.State.UpdatedAt) && at.After(j.State.LastDue) && at.Before(j.State.NextDue) && !j.State.LastDue.IsZero()
+				if !omitted && !yield(at) {
+					return
+				}
+			}
+		}
 	}
 	return func(yield func(time.Time) bool) {
 		at, ok := j.State.NextDue, true

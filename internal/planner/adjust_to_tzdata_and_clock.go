@@ -279,7 +279,7 @@ func (p *Planner) newJobCorrector(r *store.Reader, id string, decode func() (*st
 	if err != nil || st == nil {
 		return c, false
 	}
-	sched, err := p.cfg.Schedules.Get(job.Definition.Schedule, id)
+	sched, err := scheduleAfterMoves(r, p.cfg.Schedules, id, StoredJob{Job: job, State: st}, now)
 	return jobCorrector{r: r, schedules: p.cfg.Schedules, id: id, job: job, st: st, sched: sched, now: now}, err == nil
 }
 

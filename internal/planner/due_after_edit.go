@@ -7,19 +7,20 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// scheduleAcrossEdits returns the schedule of a job from the due time due on. If the job was edited since
+// scheduleAcrossEdits returns the schedule of a job from its next due time on. If the job was edited since
 // then, the result also knows the schedules that the edits replaced, so that nothing runs late that was
 // never due.
 //
 // Example: an hourly job misses 1:00 and 2:00, and is then changed to "at 1:30 and 2:00". The result is
 // due at 1:00 and 2:00. Only 2:00, which both schedules have, may still run.
-func scheduleAcrossEdits(r *store.Reader, schedules *schedule.Cache, id string, job *store.Job, due, now int64) (*schedule.Schedule, error) {
-	sched, err := schedules.Get(job.Definition.Schedule, id)
+func scheduleAcrossEdits(r *store.Reader, schedules *schedule.Cache, id string, stored StoredJob, now int64) (*schedule.Schedule, error) {
+	job, due := stored.Job, stored.Due()
+	sched, err := scheduleAfterMoves(r, schedules, id, stored, now)
 	editedSinceDue := due <= job.UpdatedAt && job.UpdatedAt <= now
 	if err != nil || !editedSinceDue || job.Definition.FixedDelay > 0 {
 		return sched, err
 	}
-	former, err := formerSchedules(r, id, job, due)
+	former, err := formerSchedules(r, schedules, id, job, due)
 	if err != nil {
 		return nil, err
 	}
@@ -33,12 +34,12 @@ type formerSchedule struct {
 }
 
 // formerSchedules returns the schedules of a job that edits have replaced at or after the time since, newest
-// first. Edits that kept the schedule add nothing.
-func formerSchedules(r *store.Reader, id string, job *store.Job, since int64) (former []formerSchedule, _ error) {
+// first. Edits that kept the schedule add nothing. The list ends at a move, which has converted the due times.
+func formerSchedules(r *store.Reader, schedules *schedule.Cache, id string, job *store.Job, since int64) (former []formerSchedule, _ error) {
 	successor := &store.Version{At: job.UpdatedAt, Definition: job.Definition}
 	for n := job.Version - 1; n > 0 && successor.At >= since; n-- {
 		v, err := r.Version(id, n)
-		if err != nil || !hasComparableSchedule(v, job) {
+		if err != nil || !hasComparableSchedule(v, job) || isMove(schedules, id, v.Definition, successor.Definition) {
 			return former, err
 		}
 		if v.Definition.Schedule != successor.Definition.Schedule {

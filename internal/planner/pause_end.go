@@ -8,7 +8,7 @@ import (
 )
 
 // Resume returns the command that resumes a paused job. The command records the due times that passed
-// during the pause as skipped, and sets the next one. Its only error is an invalid schedule.
+// during the pause as skipped, and sets the next one. It fails if the schedule is invalid, or cannot be read.
 //
 // A pause whose end has come was over at that time, however late this is. The next due time may then have
 // passed, and the misfire policy applies to it.
@@ -30,7 +30,7 @@ func (d *DueTimes) Resume(job string, stored StoredJob, now time.Time) (*raftfsm
 	if def.Schedule == "" || nextDueAtPause == 0 {
 		return out, nil
 	}
-	sched, err := d.Schedules.Get(def.Schedule, job)
+	sched, err := d.currentSchedule(job, stored, now)
 	if err != nil {
 		return nil, err
 	}

@@ -25,6 +25,8 @@ type DueAfterPut struct {
 	Next int64
 	// Missed are missed due times that do not count any more.
 	Missed *raftfsm.Span
+	// MovedDue is what the job's next due time has become by a move to another zone, else 0.
+	MovedDue int64
 	// Ended means that the job does not exist, and has nothing left to do.
 	Ended bool
 	// CommandID is the ID for the command of the Put. All nodes of a cluster may put the same new
@@ -36,7 +38,7 @@ type DueAfterPut struct {
 // AfterPut decides when a job is next due after it is created or edited (a Put). def is the new definition,
 // and old the job before. If startOver is set, a job that was removed because it had finished begins again.
 //
-// An edit keeps the job's pending due time where it can. Otherwise the missed due times are recorded, and
+// An edit keeps the job's pending due time where it can, also in another zone. Otherwise the missed due times are recorded, and
 // the new schedule applies from now on.
 func (d *DueTimes) AfterPut(job string, def *store.Definition, old StoredJob, startOver bool, now time.Time) (DueAfterPut, error) {
 	if old.Job == nil {
@@ -50,9 +52,16 @@ func (d *DueTimes) AfterPut(job string, def *store.Definition, old StoredJob, st
 		return DueAfterPut{}, err
 	}
 	sameSchedule := d.sameDueTimes(job, old.Job.Definition, def)
+	if sameSchedule { // an earlier move still applies
+		if sched, err = d.currentSchedule(job, old, now); err != nil {
+			return DueAfterPut{}, err
+		}
+	}
 	reasonIfMissed := store.Reason_REASON_EDIT
 	if why := d.whyMissedAreDropped(def, old, now); why != store.Reason_REASON_NONE {
 		reasonIfMissed = why // a limit forbids further late runs
+	} else if d.IsMove(job, def, old) {
+		return d.dueAfterMove(job, sched, old, now)
 	} else if out, ok := d.carryOverDueTime(job, def, sched, old, sameSchedule, now); ok {
 		return out, nil
 	}

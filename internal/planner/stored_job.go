@@ -119,7 +119,12 @@ func (d *DueTimes) unrecordedSpan(maxCount uint64, job string, stored StoredJob,
 		span.From = next.UnixNano()
 	}
 	span.Count, span.To, span.More = countDue(sched, span.From, now.UnixNano(), maxCount)
-	return stored.withoutRecorded(span, sched)
+	stored.recorded = stored.recorded.withoutOtherZones(sched)
+	if span = stored.withoutRecorded(span, sched); span != nil && sched.PassedAtMove(span.From) {
+		// Without an answer the span keeps its start, and at worst counts one due time less.
+		_ = d.View(func(r *store.Reader) error { return avoidOtherZonesInSpan(r, job, span, sched, stored.State) })
+	}
+	return span
 }
 
 // withoutRecorded takes the due times that already have a record out of a range of missed ones (span),
@@ -154,11 +159,11 @@ func (d *DueTimes) scheduleOfMissed(job string, stored StoredJob, now time.Time)
 		return stored.cachedScheduleOfMissed, nil
 	}
 	if editedSinceDue := stored.Job.UpdatedAt >= stored.Due(); !editedSinceDue {
-		return d.Schedules.Get(stored.Job.Definition.Schedule, job)
+		return d.currentSchedule(job, stored, now)
 	}
 	var sched *schedule.Schedule
 	err := d.View(func(r *store.Reader) (err error) {
-		sched, err = scheduleAcrossEdits(r, d.Schedules, job, stored.Job, stored.Due(), now.UnixNano())
+		sched, err = scheduleAcrossEdits(r, d.Schedules, job, stored, now.UnixNano())
 		return err
 	})
 	return sched, err
@@ -179,11 +184,11 @@ func (d *DueTimes) AfterRestore(r *store.Reader, job string, rec *store.Job, st 
 	if def.FixedDelay > 0 || def.Schedule == "" {
 		return d.unrecordedSpan(countAll, job, stored, now, store.Reason_REASON_RESTORE), 0, nil
 	}
-	sched, err := d.Schedules.Get(def.Schedule, job)
+	sched, err := scheduleAfterMoves(r, d.Schedules, job, stored, now.UnixNano())
 	if err != nil {
 		return nil, 0, err
 	}
-	scheduleInBackup, err := scheduleAcrossEdits(r, d.Schedules, job, rec, stored.Due(), now.UnixNano())
+	scheduleInBackup, err := scheduleAcrossEdits(r, d.Schedules, job, stored, now.UnixNano())
 	if err != nil {
 		return nil, 0, err
 	}

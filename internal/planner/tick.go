@@ -52,7 +52,7 @@ func (p *Planner) planFire(r *store.Reader, e task, t present) (*raftfsm.Fire, e
 // job has to wait for a backfill, which runs due times that a fast clock has wrongly recorded as missed.
 func (p *Planner) fireBySchedule(r *store.Reader, e task, job *store.Job, st *store.Schedule, t present) (*raftfsm.Fire, error) {
 	def, due, now := job.Definition, st.NextDue, t.now
-	sched, err := scheduleAcrossEdits(r, p.cfg.Schedules, e.Job, job, due, now)
+	sched, err := scheduleAcrossEdits(r, p.cfg.Schedules, e.Job, StoredJob{Job: job, State: st}, now)
 	if err != nil {
 		if _, invalid := p.cfg.Schedules.Get(def.Schedule, e.Job); invalid != nil {
 			return nil, &scheduleError{def.Schedule, invalid}
@@ -110,8 +110,11 @@ func newFire(r *store.Reader, id string, job *store.Job, st *store.Schedule, sch
 	default:
 		fireOnTime(fire, sched, st.NextDue)
 	}
+	if err != nil {
+		return nil, err
+	}
 	spreadMissedRuns(fire, job.Definition, t)
-	return fire, err
+	return fire, avoidOtherZones(r, fire, sched, st)
 }
 
 // fireAfterDelay makes a Fire run a job whose fixed delay is over. It sets no next due time: the end of the
@@ -125,6 +128,9 @@ func fireAfterDelay(r *store.Reader, fire *raftfsm.Fire, st *store.Schedule) err
 // fireLate makes a Fire catch up on a job's missed due times. But if the job only seems late, because a wrong
 // clock made it due in 1970 for example, the Fire just moves it ahead.
 func fireLate(r *store.Reader, fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition, st *store.Schedule, t present) error {
+	if st.NextDue < st.LastDue && sched.PassedAtMove(st.NextDue) { // a move has set it back, not a wrong clock
+		return firePassedDueTimes(r, fire, sched, def, st, t)
+	}
 	validFrom, err := firstValidDue(r, fire.Job, st, t.now)
 	if err != nil {
 		return err
@@ -141,7 +147,7 @@ func fireLate(r *store.Reader, fire *raftfsm.Fire, sched *schedule.Schedule, def
 func firePassedDueTimes(r *store.Reader, fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition, st *store.Schedule, t present) error {
 	recorded, err := dueTimesWithRecord(r, sched, fire.Job, st, st.NextDue, t.now)
 	if err == nil {
-		catchUp(fire, sched, def, st, recorded, t)
+		catchUp(fire, sched, def, st, recorded.withoutOtherZones(sched), t)
 	}
 	return err
 }

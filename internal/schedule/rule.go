@@ -17,6 +17,10 @@ type rule struct {
 	except         *civil.Days // KindEvery; a cron has them in its localTimes
 	window         *dayWindow  // KindEvery: nil for the whole day
 	searchSteps    stepCounter
+
+	// Set by Schedule.Continuing, for fixed times.
+	movedAt      int64 // when the job moved to the zone, Unix nanoseconds
+	clockReached int64 // it has had the times up to here, in seconds on the clock
 }
 
 // never is the answer of a rule that is not due any more.

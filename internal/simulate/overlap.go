@@ -64,12 +64,23 @@ func (j *job) begin(from, to time.Time) bool {
 	switch {
 	case !j.isFixedDelay():
 		j.due, ok = j.Schedule.Next(from.Add(-time.Nanosecond)) // from itself may be due
+		if ok && j.hadInOtherZone(j.due) {
+			j.due = j.NextDue
+		}
 	case j.NextDue.Before(from):
 		j.due, ok = j.Schedule.Next(from) // as if an execution had just ended
 	default:
 		j.due = j.NextDue // the delay is already running
 	}
 	return ok && !j.due.After(to) && j.hasRunsLeft()
+}
+
+// hadInOtherZone reports whether the job omits a due time soon after an edit, because it has had that time on the
+// clock before it moved. The stored next due time is then a later one of its schedule.
+func (j *job) hadInOtherZone(due time.Time) bool {
+	soonAfterEdit := due.After(j.UpdatedAt) && due.Sub(j.UpdatedAt) <= schedule.MaxMove
+	omitted := !j.LastDue.IsZero() && due.After(j.LastDue) && due.Before(j.NextDue)
+	return soonAfterEdit && omitted && j.Schedule.HasFixedTimes() && j.Schedule.Due(j.NextDue)
 }
 
 // hasRunsLeft reports whether MaxRuns allows another run. Due times up to LastDue are among the

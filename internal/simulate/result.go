@@ -41,7 +41,8 @@ type Job struct {
 	SkipDue     time.Time // this due time is skipped
 	Runs        int       // that it has had
 	LastDue     time.Time // up to here due times are among the Runs
-	NextDue     time.Time // of a fixed delay
+	NextDue     time.Time // of a fixed delay, or after a move to another zone
+	UpdatedAt   time.Time // of its last edit
 
 	// How long its past executions took: the median, the 95th percentile, and how many
 	// there were.

@@ -940,6 +940,7 @@ type Put struct {
 	Overdue       *Span                  `protobuf:"bytes,9,opt,name=overdue,proto3" json:"overdue,omitempty"`                                   // due times of the old schedule that this edit passes
 	RollbackTo    uint64                 `protobuf:"varint,10,opt,name=rollback_to,json=rollbackTo,proto3" json:"rollback_to,omitempty"`
 	BaseWithdrawn uint64                 `protobuf:"varint,11,opt,name=base_withdrawn,json=baseWithdrawn,proto3" json:"base_withdrawn,omitempty"` // schedule.withdrawn it saw: the span leaves out due times that had a record then
+	MovedDue      int64                  `protobuf:"varint,20,opt,name=moved_due,json=movedDue,proto3" json:"moved_due,omitempty"`                // what base_due has become in another zone; a request to skip it follows. From feature level 6 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1040,6 +1041,13 @@ func (x *Put) GetRollbackTo() uint64 {
 func (x *Put) GetBaseWithdrawn() uint64 {
 	if x != nil {
 		return x.BaseWithdrawn
+	}
+	return 0
+}
+
+func (x *Put) GetMovedDue() int64 {
+	if x != nil {
+		return x.MovedDue
 	}
 	return 0
 }
@@ -4446,7 +4454,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x05count\x18\x03 \x01(\x04R\x05count\x12\x12\n" +
 	"\x04more\x18\x04 \x01(\bR\x04more\x120\n" +
 	"\x06status\x18\x05 \x01(\x0e2\x18.chronos.store.v1.StatusR\x06status\x120\n" +
-	"\x06reason\x18\x06 \x01(\x0e2\x18.chronos.store.v1.ReasonR\x06reason\"\xf0\x02\n" +
+	"\x06reason\x18\x06 \x01(\x0e2\x18.chronos.store.v1.ReasonR\x06reason\"\x8d\x03\n" +
 	"\x03Put\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12<\n" +
 	"\n" +
@@ -4462,7 +4470,8 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\vrollback_to\x18\n" +
 	" \x01(\x04R\n" +
 	"rollbackTo\x12%\n" +
-	"\x0ebase_withdrawn\x18\v \x01(\x04R\rbaseWithdrawn\"\xb8\x02\n" +
+	"\x0ebase_withdrawn\x18\v \x01(\x04R\rbaseWithdrawn\x12\x1b\n" +
+	"\tmoved_due\x18\x14 \x01(\x03R\bmovedDue\"\xb8\x02\n" +
 	"\x06Delete\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1d\n" +
 	"\n" +

@@ -157,6 +157,9 @@ func (e *entry) editJob(job *jobState, c *command.Put) error {
 // rescheduleEdited gives an edited job the next due time that the proposer has computed. The job gets none
 // if it has reached MaxRuns, or if its fixed delay begins only when the active run ends.
 func (e *entry) rescheduleEdited(job *jobState, c *command.Put) error {
+	if c.MovedDue != 0 && job.state.SkipDue == c.BaseDue { // the same run, in another zone
+		job.state.SkipDue = c.MovedDue
+	}
 	next := c.NextDue
 	waitsForActiveRun := c.Definition.FixedDelay > 0 && job.state.Active > 0 && !e.editKeepsRunningDelay(c)
 	if reachedMaxRuns, err := e.hadAllRuns(job); err != nil {
