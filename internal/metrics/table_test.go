@@ -28,7 +28,7 @@ func series(t *testing.T, s metrics.State) map[string]float64 {
 func TestReadings(t *testing.T) {
 	now := time.Unix(1000, 0)
 	ago := func(seconds int64) time.Time { return time.Unix(now.Unix()-seconds, 0) }
-	job := metrics.Job{Job: chronos.Job{ID: "a", State: chronos.JobState{LastSuccess: ago(1), Paused: true}}, Unrepaired: 2}
+	job := metrics.Job{Job: chronos.Job{ID: "a", State: chronos.JobState{LastSuccess: ago(1), Paused: true, PausedGroups: 7}}, Unrepaired: 2}
 	const absent = "absent"
 	for name, c := range map[string]struct {
 		state metrics.State
@@ -62,7 +62,7 @@ func TestReadings(t *testing.T) {
 			"queue_age_seconds key": 20, "queue_age_seconds nobody": 5, "queue_age_seconds room": 0,
 		}},
 		"before failures are counted": {metrics.State{ShowsJobs: true, Choice: metrics.Choice{Jobs: []metrics.Job{job}, Truncated: true}}, map[string]any{
-			"job_paused a": 1, "job_last_success_timestamp_seconds a": 999, "job_next_due_timestamp_seconds a": absent, "job_series_truncated": 1, "job_unrepaired_failures a": absent,
+			"job_paused a": 1, "job_paused_groups a": 7, "job_last_success_timestamp_seconds a": 999, "job_next_due_timestamp_seconds a": absent, "job_series_truncated": 1, "job_unrepaired_failures a": absent,
 		}},
 		"after that": {metrics.State{Choice: metrics.Choice{Jobs: []metrics.Job{job}, Unrepaired: 3, Counted: true}}, map[string]any{"job_unrepaired_failures a": 2, "unrepaired_failures": 3}},
 	} {
