@@ -175,3 +175,17 @@ func TestWarningsNameParallel(t *testing.T) {
 		})
 	}
 }
+
+// Items that no node could run have waited without a slot. They get theirs one by one.
+func TestParallelAfterTheHandlerWasMissing(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{Parallel: 1, Concurrency: chronos.Concurrency{Key: "k", Rate: 10}})
+		r.Start()
+		triggerItems(r, itemsOf("a", 1), itemsOf("b", 1), itemsOf("c", 1))
+		r.AdvanceTo("00:01:00")
+		r.MustHandle(rig.Busy(10 * time.Second))
+		r.AdvanceTo("00:02:00")
+		wantItemStarts(r, "a1@60 b1@70 c1@80")
+	})
+}

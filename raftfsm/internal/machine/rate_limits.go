@@ -274,10 +274,10 @@ func (e *entry) uncountStartForRate(x *store.Execution) error {
 // reserveStart reserves one start of the job's rate limit for an execution that waits for a node.
 // Otherwise more executions could wait than the limit lets start when a node becomes free.
 func (e *entry) reserveStart(job *jobState, x *store.Execution) error {
-	if !hasRate(job.definition()) {
+	key := keyOfSlot(x)
+	if !hasRate(job.definition()) || key == "" { // one that was stranded asks for its slot and its start later
 		return nil
 	}
-	key := keyOfSlot(x)
 	keyRecord, err := e.tx.keyState(key)
 	if err != nil {
 		return err
