@@ -33,6 +33,7 @@ type definitionJSON struct {
 	Description    string            `json:"description,omitempty" doc:"free text"`
 	Overlap        chronos.Overlap   `json:"overlap,omitempty" doc:"what to do when the job is due while it still runs; default skip"`
 	TriggerOverlap chronos.Overlap   `json:"trigger_overlap,omitempty" doc:"the same for triggers; default: as overlap says"`
+	Parallel       int               `json:"parallel,omitempty" doc:"how many attempts run at once on each node; with it, triggers without a group run side by side, and none is skipped; default: the overlap policy applies"`
 	BufferMax      int               `json:"buffer_max,omitempty" doc:"how many executions may wait for their turn; default and maximum 1000"`
 	Misfire        chronos.Misfire   `json:"misfire,omitempty" doc:"which due times to run late that were missed while no scheduler ran; default latest"`
 	CatchUpMax     int               `json:"catch_up_max,omitempty" doc:"how many due times misfire all runs late; default 100"`
@@ -49,6 +50,7 @@ type definitionJSON struct {
 	RemoveAfter    bool              `json:"remove_after,omitempty" doc:"deletes the job when its schedule and its executions have ended"`
 	PauseOnFailure bool              `json:"pause_on_failure,omitempty" doc:"pauses the job when an execution failed after all retries"`
 	PauseAfter     int               `json:"pause_after_failures,omitempty" doc:"pauses the job when this many executions in a row failed after all retries; default: never"`
+	PauseGroup     bool              `json:"pause_group_on_failure,omitempty" doc:"pauses the group of a trigger that failed after all retries, until that is redriven or the group is resumed"`
 	RunAtStart     bool              `json:"run_at_start,omitempty" doc:"also runs the job whenever a node starts to run jobs"`
 	RunOnFullDisk  bool              `json:"run_on_full_disk,omitempty" doc:"lets the job start while the disk is so full that no other job does"`
 	SucceedWithin  duration          `json:"succeed_within,omitzero" doc:"the job is overdue when it has not succeeded for this long; default: never"`
@@ -166,10 +168,10 @@ func showJob(j chronos.Job) jobJSON {
 func showDefinition(j chronos.Job) definitionJSON {
 	d := definitionJSON{
 		Schedule: j.Schedule.String(), Handler: j.Handler, Labels: j.Labels, Description: j.Description,
-		Overlap: j.Overlap, TriggerOverlap: j.TriggerOverlap, BufferMax: j.BufferMax, Misfire: j.Misfire, CatchUpMax: j.CatchUpMax,
+		Overlap: j.Overlap, TriggerOverlap: j.TriggerOverlap, Parallel: j.Parallel, BufferMax: j.BufferMax, Misfire: j.Misfire, CatchUpMax: j.CatchUpMax,
 		CatchUpWindow: duration(j.CatchUpWindow), StartDeadline: duration(j.StartDeadline), Delivery: j.Delivery,
 		Timeout: duration(j.Timeout), Priority: j.Priority, MaxRuns: j.MaxRuns, RemoveAfter: j.RemoveAfter, PauseOnFailure: j.PauseOnFailure, PauseAfter: j.PauseAfterFailures, RunOnFullDisk: j.RunOnFullDisk, RunAtStart: j.RunAtStart,
-		SucceedWithin: duration(j.SucceedWithin),
+		SucceedWithin: duration(j.SucceedWithin), PauseGroup: j.PauseGroupOnFailure,
 	}
 	d.Payload, d.PayloadBase64 = asText(j.Payload)
 	if w := j.Webhook; w != nil {
@@ -201,10 +203,10 @@ func showDefinition(j chronos.Job) definitionJSON {
 func (d definitionJSON) toJob(id string) (chronos.Job, error) {
 	j := chronos.Job{
 		ID: id, Handler: d.Handler, Labels: d.Labels, Description: d.Description,
-		Overlap: d.Overlap, TriggerOverlap: d.TriggerOverlap, BufferMax: d.BufferMax, Misfire: d.Misfire, CatchUpMax: d.CatchUpMax,
+		Overlap: d.Overlap, TriggerOverlap: d.TriggerOverlap, Parallel: d.Parallel, BufferMax: d.BufferMax, Misfire: d.Misfire, CatchUpMax: d.CatchUpMax,
 		CatchUpWindow: time.Duration(d.CatchUpWindow), StartDeadline: time.Duration(d.StartDeadline), Delivery: d.Delivery,
 		Timeout: time.Duration(d.Timeout), Priority: d.Priority, MaxRuns: d.MaxRuns, RemoveAfter: d.RemoveAfter, PauseOnFailure: d.PauseOnFailure, PauseAfterFailures: d.PauseAfter, RunOnFullDisk: d.RunOnFullDisk, RunAtStart: d.RunAtStart,
-		SucceedWithin: time.Duration(d.SucceedWithin),
+		SucceedWithin: time.Duration(d.SucceedWithin), PauseGroupOnFailure: d.PauseGroup,
 	}
 	var err error
 	if d.Schedule != "" {

@@ -94,16 +94,18 @@ func jobFields(j *chronos.Job, content *payload) fields {
 			chronos.OverlapCancelOther, chronos.OverlapTerminateOther, chronos.OverlapAllowAll, chronos.OverlapQueue),
 		"trigger_overlap": oneOf(&j.TriggerOverlap, chronos.OverlapSkip, chronos.OverlapBufferOne, chronos.OverlapBufferAll,
 			chronos.OverlapCancelOther, chronos.OverlapTerminateOther, chronos.OverlapAllowAll, chronos.OverlapQueue),
+		"parallel":     integer(&j.Parallel),
 		"buffer_max":   integer(&j.BufferMax),
 		"misfire":      oneOf(&j.Misfire, chronos.MisfireLatest, chronos.MisfireEarliest, chronos.MisfireAll, chronos.MisfireSkip),
 		"catch_up_max": integer(&j.CatchUpMax), "catch_up_window": duration(&j.CatchUpWindow), "start_deadline": duration(&j.StartDeadline),
 		"retry": retry(&j.Retry), "delivery": oneOf(&j.Delivery, chronos.AtLeastOnce, chronos.AtMostOnce), "timeout": duration(&j.Timeout),
 		"placement": placement(&j.Placement), "follow": follow(&j.Follow), "concurrency": concurrency(&j.Concurrency), "priority": integer(&j.Priority),
 		"max_runs": integer(&j.MaxRuns), "remove_after": boolean(&j.RemoveAfter), "pause_on_failure": boolean(&j.PauseOnFailure),
-		"pause_after_failures": integer(&j.PauseAfterFailures),
-		"run_at_start":         boolean(&j.RunAtStart),
-		"run_on_full_disk":     boolean(&j.RunOnFullDisk),
-		"succeed_within":       duration(&j.SucceedWithin), "retention": retention(&j.Retention),
+		"pause_after_failures":   integer(&j.PauseAfterFailures),
+		"pause_group_on_failure": boolean(&j.PauseGroupOnFailure),
+		"run_at_start":           boolean(&j.RunAtStart),
+		"run_on_full_disk":       boolean(&j.RunOnFullDisk),
+		"succeed_within":         duration(&j.SucceedWithin), "retention": retention(&j.Retention),
 	}
 }
 

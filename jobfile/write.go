@@ -62,6 +62,7 @@ type jobJSON struct {
 	Labels         map[string]string `json:"labels,omitempty"`
 	Overlap        chronos.Overlap   `json:"overlap,omitempty"`
 	TriggerOverlap chronos.Overlap   `json:"trigger_overlap,omitempty"`
+	Parallel       int               `json:"parallel,omitempty"`
 	BufferMax      int               `json:"buffer_max,omitempty"`
 	Misfire        chronos.Misfire   `json:"misfire,omitempty"`
 	CatchUpMax     int               `json:"catch_up_max,omitempty"`
@@ -78,6 +79,7 @@ type jobJSON struct {
 	RemoveAfter    bool              `json:"remove_after,omitempty"`
 	PauseOnFailure bool              `json:"pause_on_failure,omitempty"`
 	PauseAfter     int               `json:"pause_after_failures,omitempty"`
+	PauseGroup     bool              `json:"pause_group_on_failure,omitempty"`
 	RunAtStart     bool              `json:"run_at_start,omitempty"`
 	RunOnFullDisk  bool              `json:"run_on_full_disk,omitempty"`
 	SucceedWithin  durationJSON      `json:"succeed_within,omitzero"`
@@ -156,14 +158,14 @@ func jobToJSON(j chronos.Job, o WriteOptions) (jobJSON, error) {
 	}
 	out := jobJSON{
 		ID: j.ID, Description: j.Description, Schedule: string(text), Handler: j.Handler, Labels: j.Labels, Note: j.Note,
-		Overlap: j.Overlap, TriggerOverlap: j.TriggerOverlap, BufferMax: j.BufferMax, Misfire: j.Misfire, CatchUpMax: j.CatchUpMax, Delivery: j.Delivery,
+		Overlap: j.Overlap, TriggerOverlap: j.TriggerOverlap, Parallel: j.Parallel, BufferMax: j.BufferMax, Misfire: j.Misfire, CatchUpMax: j.CatchUpMax, Delivery: j.Delivery,
 		CatchUpWindow: durationJSON(j.CatchUpWindow), StartDeadline: durationJSON(j.StartDeadline), Timeout: durationJSON(j.Timeout), SucceedWithin: durationJSON(j.SucceedWithin),
 		Retry: retryJSON{
 			MaxAttempts: j.Retry.MaxAttempts, Initial: durationJSON(j.Retry.Initial), Multiplier: j.Retry.Multiplier,
 			Max: durationJSON(j.Retry.Max), MaxElapsed: durationJSON(j.Retry.MaxElapsed), NoJitter: j.Retry.NoJitter, MaxLost: j.Retry.MaxLost,
 		},
 		Concurrency: concurrencyJSON{j.Concurrency.Key, j.Concurrency.Limit, j.Concurrency.Rate, durationJSON(j.Concurrency.Per), j.Concurrency.PerGroup}, Retention: retentionJSON{durationJSON(j.Retention.Age), j.Retention.Count, j.Retention.Versions},
-		Priority: j.Priority, MaxRuns: j.MaxRuns, RemoveAfter: j.RemoveAfter, PauseOnFailure: j.PauseOnFailure, PauseAfter: j.PauseAfterFailures, RunOnFullDisk: j.RunOnFullDisk, RunAtStart: j.RunAtStart,
+		Priority: j.Priority, MaxRuns: j.MaxRuns, RemoveAfter: j.RemoveAfter, PauseOnFailure: j.PauseOnFailure, PauseAfter: j.PauseAfterFailures, PauseGroup: j.PauseGroupOnFailure, RunOnFullDisk: j.RunOnFullDisk, RunAtStart: j.RunAtStart,
 	}
 	if _, owned := j.Labels[OwnerLabel]; owned {
 		out.Labels = maps.Clone(j.Labels)

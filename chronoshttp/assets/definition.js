@@ -89,6 +89,7 @@ export const groups = {
     ['follow.job', 'Also run after this job', word, { mono: true }],
     ['follow.on', 'When that job', choice([['success', 'has succeeded'], ['failure', 'has failed'], ['any', 'has ended in any way']])],
     ['trigger_overlap', 'If it is triggered while it still runs', choice([['', 'As when it is due'], ...overlaps])],
+    ['parallel', 'Attempts at once on each node', number, { hint: 'With it, triggers without a group run side by side, and none is skipped.' }],
     ['delivery', 'If its process dies', choice([['at_least_once', 'Repeat the attempt'], ['at_most_once', 'Do not repeat it']])],
     ['start_deadline', 'Give up if it cannot start within', duration, { placeholder: 'no limit' }],
     ['catch_up_window', 'Make up missed due times of the last', duration],
@@ -100,6 +101,7 @@ export const groups = {
     ['concurrency.per', 'Within', duration, { placeholder: '1m' }],
     ['run_at_start', 'Also run whenever a node starts', flag],
     ['pause_on_failure', 'Pause after the first failure', flag],
+    ['pause_group_on_failure', 'Pause the group of a trigger that has failed', flag],
   ],
 };
 
