@@ -54,7 +54,7 @@ func (s *Scheduler) RedriveAll(ctx context.Context, q Query) (int, error) {
 		*status = ledger.Statuses{Final: slices.DeleteFunc(status.Final, func(one store.Status) bool { return one == store.Status_STATUS_SUCCEEDED })}
 	}
 	found, err := c.selectExecutions(ctx, q, unsuccessful, func(x *store.Execution) bool {
-		return raftfsm.IsRedrivable(x) && !x.Superseded && x.Reason != store.Reason_REASON_REPLACED
+		return raftfsm.IsRedrivable(x) && !ledger.IsReplaced(x)
 	})
 	if err != nil {
 		return 0, err

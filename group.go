@@ -5,6 +5,7 @@ import (
 	"iter"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/caution"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
@@ -88,7 +89,7 @@ func (s *Scheduler) PausedGroups(ctx context.Context, job string) iter.Seq2[Paus
 			yield(PausedGroup{}, err)
 			return
 		}
-		from := ""
+		from := caution.FirstGroupOf(ctx)
 		ledger.Pages(ctx, s.source(), func(r *store.Reader) (items []PausedGroup, more bool, err error) {
 			err = r.GroupPauses(job, from, func(name string, p *store.GroupPause) bool {
 				if from, more = name, len(items) == ledger.PageSize; !more {

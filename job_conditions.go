@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/chronos-go/chronos/internal/caution"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/store"
 )
@@ -29,7 +30,7 @@ var indexedConditions = map[JobCondition]store.JobCondition{JobFailing: store.Jo
 // holds reports whether a job in some state has the condition.
 func (c JobCondition) holds(st *JobState, unrepaired JobFailures) bool {
 	return c == JobFailing && st.Failures+unrepaired.Count > 0 || c == JobOverdue && st.Overdue ||
-		c == JobActive && st.Unfinished+st.Buffered > 0 || c == JobPaused && st.Paused
+		c == JobActive && st.Unfinished+st.Buffered > 0 || c == JobPaused && st.Paused || c == caution.JobHasPausedGroups && st.PausedGroups > 0
 }
 
 // JobsWith lists the jobs that have a condition, sorted by ID. It begins after the ID after, or with the first
@@ -37,7 +38,7 @@ func (c JobCondition) holds(st *JobState, unrepaired JobFailures) bool {
 func (s *Scheduler) JobsWith(ctx context.Context, c JobCondition, after string) iter.Seq2[Job, error] {
 	return func(yield func(Job, error) bool) {
 		from, err := firstIDAfter(after)
-		if _, indexed := indexedConditions[c]; !indexed && c != JobOverdue {
+		if _, indexed := indexedConditions[c]; !indexed && c != JobOverdue && c != caution.JobHasPausedGroups {
 			err = invalid("condition", "%q is not a JobCondition", c)
 		}
 		var unrepaired map[string]JobFailures
@@ -90,10 +91,25 @@ func (s *Scheduler) candidatesFor(c JobCondition) jobIDs {
 			return func(_ *store.Reader, from string) ([]string, error) { return pageOfIDs(all, from), nil }
 		}
 	}
+	if c == caution.JobHasPausedGroups {
+		return jobsWithGroupPauses
+	}
 	if stored, indexed := indexedConditions[c]; indexed {
 		return func(r *store.Reader, from string) ([]string, error) { return indexedJobs(r, stored, from) }
 	}
 	return allJobs
+}
+
+// jobsWithGroupPauses reads a page of the IDs of jobs that have a paused group.
+func jobsWithGroupPauses(r *store.Reader, from string) (ids []string, _ error) {
+	for len(ids) < ledger.PageSize {
+		id, err := r.NextJobWithGroupPause(from)
+		if err != nil || id == "" {
+			return ids, err
+		}
+		ids, from = append(ids, id), id+"\x00"
+	}
+	return ids, nil
 }
 
 // indexedJobs reads a page of the IDs of jobs that may have a condition: all, until the query index is complete.

@@ -242,6 +242,17 @@ func (t *Tx) DeleteGroupPause(job, name string) error {
 	return t.Delete(appendGroupPauseKey(t.keyBuffer, job, name))
 }
 
+// NextJobWithGroupPause returns the first job from an ID on that has a paused group, "" if there is none. As
+// elsewhere, an ID with a zero byte at its end stands for the next one.
+func (r *Reader) NextJobWithGroupPause(from string) (job string, err error) {
+	start := prefixGroupPauses + strings.ReplaceAll(from, "\x00", "\x01") // passes the groups of that job
+	err = r.src.Scan([]byte(prefixGroupPauses), []byte(start), func(key []byte, _ func(Message) error) (bool, error) {
+		job, _, _ = strings.Cut(string(key[len(prefixGroupPauses):]), "\x00")
+		return false, nil
+	})
+	return job, err
+}
+
 // GroupPauses calls fn with the paused groups of a job, in the order of their names, from the name from on.
 func (r records) GroupPauses(job, from string, fn func(name string, p *GroupPause) bool) error {
 	prefix := jobPrefix(prefixGroupPauses, job)

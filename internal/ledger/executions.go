@@ -24,6 +24,9 @@ type Row struct {
 // Executions lists the executions that a query selects, newest first. Query.Limit only reduces how much is
 // read, so the caller must stop at the limit itself.
 func Executions(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
+	if q.narrowing, _ = ctx.Value(narrowingKey{}).(Narrowing); q.narrowing != (Narrowing{}) {
+		q.WithoutRecords = false
+	}
 	_, afterKey, _ := store.SplitID(q.After)
 	_, afterHasPosition := store.KeyDue(afterKey)
 	switch {

@@ -26,6 +26,8 @@ type Query struct {
 	Limit int
 	// WithoutRecords says that the caller needs no Row.Record, which saves reading it where the index suffices.
 	WithoutRecords bool
+
+	narrowing Narrowing // from the context
 }
 
 // Statuses is a set of statuses.
@@ -87,7 +89,7 @@ func (q *Query) selectsByDetails() bool {
 // selectsRecord reports whether the query selects an execution, apart from its job.
 func (q *Query) selectsRecord(r *store.Reader, job, exec string, x *store.Execution, now time.Time) (bool, error) {
 	endMatches := q.Ended == store.Always || x.Status != store.Status_STATUS_PENDING && q.Ended.Has(x.EndedAt)
-	restMatches := q.Due.Has(x.Due) && endMatches && (q.Group == "" || x.Group == q.Group) && q.Statuses.has(x, now) &&
+	restMatches := q.Due.Has(x.Due) && endMatches && (q.Group == "" || x.Group == q.Group) && q.Statuses.has(x, now) && q.narrowing.selects(x) &&
 		(q.Origin == nil || x.Origin == *q.Origin) && (q.ErrorGroup == "" || PatternOf(x) == q.ErrorGroup)
 	if !restMatches {
 		return false, nil
