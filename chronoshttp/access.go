@@ -22,14 +22,14 @@ const (
 	ActionRead      Action = "read" // every GET, the pages, and simulate
 	ActionPut       Action = "put"
 	ActionDelete    Action = "delete"
-	ActionPause     Action = "pause"
+	ActionPause     Action = "pause" // a job, or one of its groups
 	ActionResume    Action = "resume"
 	ActionRollback  Action = "rollback"
 	ActionTrigger   Action = "trigger"
 	ActionBackfill  Action = "backfill"
 	ActionCancel    Action = "cancel"
 	ActionTerminate Action = "terminate"
-	ActionRedrive   Action = "redrive"
+	ActionRedrive   Action = "redrive" // also ends the delay of a retry
 	ActionBackup    Action = "backup"  // only with Config.AllowBackup
 	ActionPayload   Action = "payload" // reads the payload of a trigger; only with Config.AllowPayloads
 

@@ -30,7 +30,7 @@ var aimedBodies = map[string][]string{
 	"listVersions": nil, "diffVersions": nil, "listExecutions": nil, "countExecutions": nil, "listErrorGroups": nil,
 	"cancelExecutions": nil, "redriveExecutions": nil, "getPayload": nil, "getExecution": nil, "listParents": nil, "listFollowers": nil,
 	"cancelExecution": nil, "terminateExecution": nil, "listChanges": nil, "getCluster": nil, "getSession": nil, "streamEvents": nil,
-	"getBackup": nil, "listBackups": nil, "getOpenAPI": nil, "removeMember": nil,
+	"getBackup": nil, "listBackups": nil, "getOpenAPI": nil, "removeMember": nil, "listPausedGroups": nil, "retryExecutions": nil, "retryExecution": nil,
 
 	"putJob": {
 		`!{"definition": {"handler": "hr/payroll"}}`,
@@ -45,6 +45,9 @@ var aimedBodies = map[string][]string{
 	},
 	"rollbackJob":      {`!{"version": 1}`, `!{"version": 2}`, `!{"version": 3}`, `{"version": 4}`},
 	"pauseJob":         {`{"hold_all": true}`},
+	"pauseGroup":       {`{"group": "g", "note": "n"}`},
+	"resumeGroup":      {`{"group": "g"}`},
+	"cancelGroup":      {`{"group": "h"}`},
 	"skipRun":          {`{"due": "2001-01-01T00:00:00Z"}`},
 	"triggerJob":       {`{"key": "k"}`, `{"group": "g", "replace": true, "at": "2000-06-01T00:00:00Z"}`, `{"overlap": "terminate_other"}`},
 	"triggerAll":       {`{"triggers": [{"key": "k"}, {"group": "g", "replace": true, "at": "2000-06-01T00:00:00Z"}]}`},
@@ -69,7 +72,7 @@ var aimedParams = map[string][]string{
 	"group": {"g"}, "key": {"k"}, "status": {"pending", "failed"}, "stage": {"running", "failed"}, "error_group": {"SECRET error"}, "origin": {"trigger"},
 	"from": {"1999-01-01T00:00:00Z", "4&to=4"}, "to": {"2001-01-01T00:00:00Z"}, "ended_from": {"1999-01-01T00:00:00Z"}, "ended_to": {"2001-01-01T00:00:00Z"},
 	"node": {"{node}"}, "limit": {"1", "1&origin=trigger"}, "up_to": {"1"}, "cursor": {"hr/crowd", "{other}"}, "after": {"{start}"},
-	"sync": {"true"}, "drop_triggers": {"true"}, "unless_started": {"true"},
+	"sync": {"true"}, "drop_triggers": {"true"}, "unless_started": {"true"}, "paused_groups": {"true"}, "replaced": {"false"}, "awaits_retry": {"true"},
 }
 
 // team is a scheduler with the caller's job among others.
@@ -113,6 +116,10 @@ func (w *team) setUp(crowd int) {
 		if x.Job != ownJob {
 			return errors.New("SECRET error")
 		}
+		if x.Key == "polls" {
+			time.Sleep(100 * time.Millisecond) // two ends at one instant would have no order
+			return chronos.RetryAfter(time.Hour, nil)
+		}
 		if x.Origin == chronos.OriginTrigger && !failedOnce.Swap(true) {
 			return errors.New("own error")
 		}
@@ -129,6 +136,7 @@ func (w *team) setUp(crowd int) {
 	w.put(chronos.Job{ID: ownJob, Handler: "shared", Schedule: chronos.Cron("@yearly"), Overlap: chronos.OverlapAllowAll, Labels: map[string]string{"team": "billing"}})
 	w.put(chronos.Job{ID: "hr/after", Follow: chronos.Follow{Job: ownJob, On: chronos.FollowFailure}})
 	w.own = append(w.own, w.trigger(ownJob, chronos.TriggerRequest{}), w.trigger(ownJob, chronos.TriggerRequest{At: later, Group: "g", Key: "k"}))
+	w.own = append(w.own, w.trigger(ownJob, chronos.TriggerRequest{Group: "h", Key: "polls"}))
 	w.backfill(ownJob)
 
 	w.handle("blocks", func(ctx context.Context, _ chronos.Execution) error { <-ctx.Done(); return nil })
@@ -141,7 +149,9 @@ func (w *team) setUp(crowd int) {
 		w.trigger(id, chronos.TriggerRequest{At: later, Group: "g", Key: "k"})
 		w.put(chronos.Job{ID: id + "/waits", Handler: "SECRET-missing", Schedule: chronos.Cron("@yearly")})
 		w.backfill(id + "/waits")
-		if err := w.s.Pause(ctx, id+"/waits", "SECRET"); err != nil {
+		w.put(chronos.Job{ID: id + "/retries", Handler: "shared", Retry: hourly})
+		w.trigger(id+"/retries", chronos.TriggerRequest{Group: "h"})
+		if err := errors.Join(w.s.Pause(ctx, id+"/waits", "SECRET"), w.s.PauseGroup(ctx, id, "g", "SECRET")); err != nil {
 			w.t.Fatal(err)
 		}
 	}
@@ -247,7 +257,7 @@ var cursor = regexp.MustCompile(`("next_cursor"):"[^"]*"`)
 
 // try makes all requests, and returns what the caller has learned.
 func (w *team) try() (learned []string) {
-	place := map[string]int{"GET": -2, "skipRun": -1, "moveTrigger": -1, "cancelExecutions": 1, "DELETE": 2} // so that each has something to do
+	place := map[string]int{"GET": -2, "skipRun": -1, "moveTrigger": -1, "retryExecution": -1, "cancelExecutions": 1, "DELETE": 2} // so that each has something to do
 	inOrder := slices.SortedStableFunc(slices.Values(routes), func(a, b route) int {
 		return cmp.Compare(place[a.method]+place[a.name], place[b.method]+place[b.name])
 	})

@@ -17,11 +17,16 @@ func cancelExecutions(c *call) error { return c.changeExecutions(c.sched().Cance
 
 func redriveExecutions(c *call) error { return c.changeExecutions(c.sched().RedriveAll) }
 
+func retryExecutions(c *call) error { return c.changeExecutions(c.sched().RetryNow) }
+
 // changeExecutions makes a call for the executions that the parameters of a request select.
 func (c *call) changeExecutions(change func(context.Context, chronos.Query) (int, error)) error {
 	q, err := c.executionQuery()
 	if err != nil {
 		return err
+	}
+	if c.hasEmptyParam("group") {
+		return emptyGroup("group")
 	}
 	if q.Limit, err = c.number("limit", 0, 1, math.MaxInt32); err != nil {
 		return err

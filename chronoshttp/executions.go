@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"iter"
+	"net/http"
 	"slices"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/caution"
+	"github.com/chronos-go/chronos/internal/ledger"
 )
 
 // executionsJSON is a page of the ledger.
@@ -15,8 +18,17 @@ type executionsJSON struct {
 	NextCursor string          `json:"next_cursor,omitempty" doc:"for the next page; absent: this is the last one"`
 }
 
-// executionQuery reads from the parameters of a request which executions it asks for.
+// executionQuery reads from the parameters of a request which executions it asks for. Filters that a Query lacks go
+// into the context of the call.
 func (c *call) executionQuery() (q chronos.Query, err error) {
+	var narrowing ledger.Narrowing
+	if narrowing.Replaced, err = c.flag("replaced"); err != nil {
+		return q, err
+	}
+	if narrowing.AwaitsRetry, err = c.isTrue("awaits_retry"); err != nil {
+		return q, err
+	}
+	c.ctx = ledger.Narrow(c.ctx, narrowing)
 	q = chronos.Query{Job: c.param("job"), Group: c.param("group"), Key: c.param("key"), Origin: chronos.Origin(c.param("origin")), After: c.param("cursor")}
 	switch q.Origin {
 	case "", chronos.OriginSchedule, chronos.OriginTrigger, chronos.OriginBackfill, chronos.OriginFollow:
@@ -147,6 +159,19 @@ func redriveExecution(c *call) error {
 	x, err := c.sched().RedriveWith(c.ctx, c.id, chronos.RedriveOptions{StartOver: body.StartOver})
 	if err == nil {
 		c.id = x.ID // a trigger for every node is replaced by one execution for each
+	}
+	return c.sendExecutionAfter(err)
+}
+
+// retryExecution ends the delay of one execution that waits for a retry.
+func retryExecution(c *call) error {
+	x, err := c.sched().Execution(c.ctx, c.id)
+	if err != nil {
+		return err
+	}
+	n, err := c.sched().RetryNow(caution.OnlyExecution(c.ctx, x.ID), chronos.Query{Job: x.Job, Group: x.Group, From: x.Due, To: x.Due})
+	if err == nil && n == 0 {
+		err = problem{Status: http.StatusConflict, Code: codeConflict, Detail: fmt.Sprintf("execution %s does not wait for the time of a retry (%s)", x.ID, x.Status)}
 	}
 	return c.sendExecutionAfter(err)
 }

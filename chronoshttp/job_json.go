@@ -124,6 +124,7 @@ type stateJSON struct {
 	PausedAt        time.Time      `json:"paused_at,omitzero" doc:"and when"`
 	PausedUntil     time.Time      `json:"paused_until,omitzero" doc:"when it resumes by itself; absent: it does not"`
 	HoldsAll        bool           `json:"holds_all,omitempty" doc:"the pause lets no attempt start"`
+	PausedGroups    int            `json:"paused_groups,omitempty" doc:"how many of its groups are paused"`
 	SkipDue         time.Time      `json:"skip_due,omitzero" doc:"the next run that is skipped, as somebody asked; absent: none is"`
 	NextDue         time.Time      `json:"next_due,omitzero" doc:"absent: nothing is due"`
 	LastDue         time.Time      `json:"last_due,omitzero" doc:"the newest due time in the history"`
@@ -136,7 +137,7 @@ type stateJSON struct {
 	NextTrigger     time.Time      `json:"next_trigger,omitzero" doc:"when the first of them runs; absent: none waits, or the job is paused"`
 	Failures        int            `json:"failures" doc:"final failures in a row"`
 	Failing         bool           `json:"failing,omitempty" doc:"failures or unrepaired is not 0"`
-	Unrepaired      int            `json:"unrepaired,omitempty" doc:"executions that failed, timed out or were lost in the last 24 hours, and that nobody has redriven"`
+	Unrepaired      int            `json:"unrepaired,omitempty" doc:"executions that failed, timed out or were lost in the last 24 hours, and that nobody has redriven or replaced"`
 	UnrepairedError string         `json:"unrepaired_error,omitempty" doc:"the error of the one that ended last"`
 	UnrepairedAt    time.Time      `json:"unrepaired_at,omitzero" doc:"when that one ended"`
 	LastError       string         `json:"last_error,omitempty" doc:"the error of the newest failed execution; absent if there are no failures"`
@@ -155,7 +156,7 @@ func showJob(j chronos.Job) jobJSON {
 		State: stateJSON{
 			CreatedAt: s.CreatedAt, UpdatedAt: s.UpdatedAt, Actor: s.Actor, Generation: s.Generation,
 			Paused: s.Paused, PausedBy: s.PausedBy, PauseNote: s.PauseNote, PausedAt: s.PausedAt,
-			PausedUntil: s.PausedUntil, HoldsAll: s.HoldsAll, SkipDue: s.SkipDue,
+			PausedUntil: s.PausedUntil, HoldsAll: s.HoldsAll, SkipDue: s.SkipDue, PausedGroups: s.PausedGroups,
 			NextDue: s.NextDue, LastDue: s.LastDue, Exhausted: s.Exhausted, Retiring: s.Retiring, Runs: s.Runs,
 			Unfinished: s.Unfinished, Buffered: s.Buffered, Triggers: s.Triggers, NextTrigger: s.NextTrigger, Failures: s.Failures,
 			LastStatus: s.LastStatus, LastEnd: s.LastEnd, LastSuccess: s.LastSuccess,

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/caution"
 )
 
 // jobsJSON is a page of jobs.
@@ -24,6 +25,7 @@ type jobFilter struct {
 	query                                chronos.LabelQuery
 	text, handler                        string
 	paused, failing, overdue, unfinished *bool
+	pausedGroups                         *bool
 
 	unrepaired map[string]chronos.JobFailures // of all jobs
 	ask        func(Access) error
@@ -45,6 +47,9 @@ func (c *call) jobFilter() (f jobFilter, err error) {
 	if f.paused, err = c.flag("paused"); err != nil {
 		return f, err
 	}
+	if f.pausedGroups, err = c.flag("paused_groups"); err != nil {
+		return f, err
+	}
 	if f.failing, err = c.flag("failing"); err != nil {
 		return f, err
 	}
@@ -61,7 +66,7 @@ func (c *call) jobFilter() (f jobFilter, err error) {
 func (f jobFilter) wants(j chronos.Job) bool {
 	is := func(want *bool, got bool) bool { return want == nil || *want == got }
 	return is(f.paused, j.State.Paused) && is(f.failing, isFailing(j, f.unrepaired[j.ID])) && is(f.overdue, j.State.Overdue) &&
-		is(f.unfinished, j.State.Unfinished+j.State.Buffered > 0) &&
+		is(f.unfinished, j.State.Unfinished+j.State.Buffered > 0) && is(f.pausedGroups, j.State.PausedGroups > 0) &&
 		f.hasLabels(j) && (f.handler == "" || f.handler == j.Handler) &&
 		(f.text == "" || strings.Contains(strings.ToLower(j.ID+"\n"+j.Description), f.text)) &&
 		f.ask(Access{Action: ActionRead, Job: j.ID}) == nil
@@ -82,6 +87,8 @@ func (f jobFilter) hasLabels(j chronos.Job) bool {
 func (c *call) candidates(f jobFilter, after string) iter.Seq2[chronos.Job, error] {
 	is := func(flag *bool) bool { return flag != nil && *flag }
 	switch {
+	case is(f.pausedGroups):
+		return c.sched().JobsWith(c.ctx, caution.JobHasPausedGroups, after)
 	case is(f.overdue):
 		return c.sched().JobsWith(c.ctx, chronos.JobOverdue, after)
 	case is(f.failing):

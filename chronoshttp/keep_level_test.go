@@ -47,6 +47,8 @@ func TestKeepLevel(t *testing.T) {
 			{"POST", "/jobs/a:trigger-all", `{"triggers": [{}, {"group": "g"}]}`, 5, nil},
 			{"POST", "/jobs/a:backfill", `{"from": "1999-12-30T00:00:00Z", "to": "2000-01-01T00:00:00Z", "overlap": "queue"}`, 4, nil},
 			{"POST", "/executions:redrive?job=a", "", 5, nil},
+			{"POST", "/jobs/a:pause-group", `{"group": "g"}`, 6, nil},
+			{"PUT", "/jobs/new", `{"definition": {"handler": "h", "parallel": 2}}`, 6, nil},
 		} {
 			before := r.s.Status()
 			p := r.call(c.method, base+c.path, c.body, append(c.headers, keep...)...).problem(http.StatusConflict, codeRaisesLevel, "")

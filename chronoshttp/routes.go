@@ -21,6 +21,7 @@ var (
 		{name: "q", kind: "string", doc: "only jobs with this text in their ID or description, in any case"},
 		{name: "handler", kind: "string", doc: "only jobs of this handler"},
 		{name: "paused", kind: "boolean", doc: "only jobs that are paused, or are not"},
+		{name: "paused_groups", kind: "boolean", doc: "only jobs that have paused groups, or have none"},
 		{name: "failing", kind: "boolean", doc: "only jobs that are failing (state.failing), or are not"},
 		{name: "overdue", kind: "boolean", doc: "only jobs that have not succeeded in time (succeed_within), or have"},
 		{name: "unfinished", kind: "boolean", doc: "only jobs that have unfinished executions, or have none"},
@@ -29,7 +30,7 @@ var (
 	// paramsOfExecutions select executions (executionQuery).
 	paramsOfExecutions = []param{
 		paramJob, paramLabels,
-		{name: "group", kind: "string", doc: "only triggers of this group"},
+		{name: "group", kind: "string", doc: "only triggers of this group; a call that writes refuses an empty one"},
 		{name: "key", kind: "string", doc: "only triggers with this idempotency key"},
 		{name: "status", kind: "string", many: true, enum: chronos.Status(""), doc: "only with one of these"},
 		{name: "stage", kind: "string", enum: chronos.Stage(""), doc: "only in this stage"},
@@ -39,12 +40,14 @@ var (
 		{name: "to", kind: "time", doc: "due at this time or earlier"},
 		{name: "ended_from", kind: "time", doc: "ended at this time or later"},
 		{name: "ended_to", kind: "time", doc: "ended at this time or earlier"},
+		{name: "replaced", kind: "boolean", doc: "only those that a trigger with replace has followed, or only the others; executions:redrive runs only the others"},
+		{name: "awaits_retry", kind: "boolean", doc: "true: only those that wait for the time of a retry, which executions:retry starts"},
 	}
 	paramsOfBulkCalls = slices.Concat(paramsOfExecutions, []param{{name: "limit", kind: "integer", doc: "only the newest so many; by default all"}})
 )
 
 // routes are all operations of the API.
-var routes = slices.Concat(jobRoutes, versionRoutes, executionRoutes, memberRoutes, otherRoutes)
+var routes = slices.Concat(jobRoutes, groupRoutes, versionRoutes, executionRoutes, memberRoutes, otherRoutes)
 
 var jobRoutes = []route{
 	{
@@ -114,6 +117,26 @@ var jobRoutes = []route{
 	},
 }
 
+var groupRoutes = []route{
+	{
+		method: "GET", path: base + "/jobs/{id}:paused-groups", action: ActionRead, name: "listPausedGroups", doc: "List a job's paused groups, by name, and the failures that have paused them",
+		status: http.StatusOK, result: pausedGroupsJSON{}, run: listPausedGroups,
+		query: []param{{name: "group", kind: "string", doc: "only this one, if it is paused"}, paramLimit, paramCursor, paramSync},
+	},
+	{
+		method: "POST", path: base + "/jobs/{id}:pause-group", action: ActionPause, name: "pauseGroup", doc: "Hold the retries and later triggers of one group, until somebody resumes it",
+		body: pauseGroupJSON{}, status: http.StatusOK, result: jobJSON{}, run: pauseGroup,
+	},
+	{
+		method: "POST", path: base + "/jobs/{id}:resume-group", action: ActionResume, name: "resumeGroup", doc: "Let a paused group go on; an execution whose failure has paused it stays failed",
+		body: groupJSON{}, status: http.StatusOK, result: jobJSON{}, run: resumeGroup,
+	},
+	{
+		method: "POST", path: base + "/jobs/{id}:cancel-group", action: ActionCancel, name: "cancelGroup", doc: "Cancel the unfinished executions of one group; a paused group stays paused",
+		body: groupJSON{}, status: http.StatusOK, result: changedJSON{}, run: cancelGroup,
+	},
+}
+
 var versionRoutes = []route{
 	{
 		method: "GET", path: base + "/jobs/{id}:versions", action: ActionRead, name: "listVersions", doc: "List the definitions that a job had, newest first, also of a deleted one",
@@ -157,6 +180,10 @@ var executionRoutes = []route{
 		status: http.StatusOK, result: changedJSON{}, run: redriveExecutions, query: paramsOfBulkCalls,
 	},
 	{
+		method: "POST", path: base + "/executions:retry", action: ActionRedrive, name: "retryExecutions", doc: "End the delay of the executions that wait for a retry and that the parameters select; at least one has to select",
+		status: http.StatusOK, result: changedJSON{}, run: retryExecutions, query: paramsOfBulkCalls,
+	},
+	{
 		method: "GET", path: base + "/executions/{id}:payload", action: ActionPayload, name: "getPayload", doc: "Read the payload of a trigger, while it is kept; only if the program allows that",
 		status: http.StatusOK, result: payloadJSON{}, run: getPayload, query: []param{paramSync},
 	},
@@ -188,6 +215,10 @@ var executionRoutes = []route{
 	{
 		method: "POST", path: base + "/executions/{id}:redrive", action: ActionRedrive, name: "redriveExecution", doc: "Give an execution that ended without success a new round of attempts",
 		body: redriveJSON{}, empty: true, status: http.StatusOK, result: executionJSON{}, run: redriveExecution,
+	},
+	{
+		method: "POST", path: base + "/executions/{id}:retry", action: ActionRedrive, name: "retryExecution", doc: "End the delay of an execution that waits for a retry; 409 if it does not",
+		status: http.StatusOK, result: executionJSON{}, run: retryExecution,
 	},
 }
 

@@ -1,0 +1,120 @@
+package chronoshttp
+
+import (
+	"errors"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/caution"
+)
+
+// The name of a group is any text, so it is never a part of a path, which clients and proxies clean.
+
+// groupJSON is the body of a call for one group.
+type groupJSON struct {
+	Group string `json:"group" doc:"its name; not empty"`
+}
+
+// pauseGroupJSON is the body of a request to pause a group.
+type pauseGroupJSON struct {
+	Group string `json:"group" doc:"its name; not empty. It need not have executions yet"`
+	Note  string `json:"note,omitempty" doc:"why; at most 1 KiB"`
+}
+
+// emptyGroup refuses a group that is named, but empty. That is more likely an unset variable than the wish for all
+// groups, or for none.
+func emptyGroup(field string) error { return invalid(field, "is empty; name a group, or leave it out") }
+
+func pauseGroup(c *call) error {
+	var body pauseGroupJSON
+	if err := c.readBody(&body); err != nil {
+		return err
+	}
+	return c.sendJobAfter(c.sched().PauseGroup(c.ctx, c.id, body.Group, body.Note))
+}
+
+func resumeGroup(c *call) error {
+	var body groupJSON
+	if err := c.readBody(&body); err != nil {
+		return err
+	}
+	return c.sendJobAfter(c.sched().ResumeGroup(c.ctx, c.id, body.Group))
+}
+
+func cancelGroup(c *call) error {
+	var body groupJSON
+	if err := c.readBody(&body); err != nil {
+		return err
+	}
+	n, err := c.sched().CancelGroup(c.ctx, c.id, body.Group)
+	if err != nil {
+		return err
+	}
+	return c.send(changedJSON{Count: n})
+}
+
+// pausedGroupJSON describes the pause of a group.
+type pausedGroupJSON struct {
+	Group     string         `json:"group" doc:"its name"`
+	PausedAt  time.Time      `json:"paused_at" doc:"since when it is paused"`
+	PausedBy  string         `json:"paused_by,omitempty" doc:"who paused it"`
+	PauseNote string         `json:"pause_note,omitempty" doc:"and why"`
+	Failed    string         `json:"failed,omitempty" doc:"the ID of the execution whose failure has paused it, or of the first of several; absent: somebody has paused it"`
+	Failure   *executionJSON `json:"failure,omitempty" doc:"that execution, while it is kept and not repaired"`
+}
+
+// pausedGroupsJSON is a page of paused groups.
+type pausedGroupsJSON struct {
+	Items      []pausedGroupJSON `json:"items" doc:"by name"`
+	NextCursor string            `json:"next_cursor,omitempty" doc:"for the next page; absent: this is the last one"`
+}
+
+// listPausedGroups answers with one page of a job's paused groups, or with the one that the request names.
+func listPausedGroups(c *call) error {
+	limit, err := c.pageSize()
+	if err != nil {
+		return err
+	}
+	only := c.param("group")
+	if c.hasEmptyParam("group") {
+		return emptyGroup("group")
+	}
+	if _, err := c.sched().Get(c.ctx, c.id); err != nil { // a mistyped job must not look like one without pauses
+		return err
+	}
+	out := pausedGroupsJSON{Items: []pausedGroupJSON{}}
+	for g, err := range c.sched().PausedGroups(caution.GroupsFrom(c.ctx, max(only, c.param("cursor"))), c.id) {
+		if err != nil {
+			return err
+		}
+		if only != "" && g.Group != only {
+			break
+		}
+		if len(out.Items) == limit {
+			out.NextCursor = g.Group
+			break
+		}
+		shown, err := c.showPausedGroup(g)
+		if err != nil {
+			return err
+		}
+		out.Items = append(out.Items, shown)
+	}
+	return c.send(out)
+}
+
+func (c *call) showPausedGroup(g chronos.PausedGroup) (pausedGroupJSON, error) {
+	out := pausedGroupJSON{Group: g.Group, PausedAt: g.PausedAt, PausedBy: g.PausedBy, PauseNote: g.PauseNote, Failed: g.Failed}
+	if g.Failed == "" {
+		return out, nil
+	}
+	x, err := c.sched().Execution(c.ctx, g.Failed)
+	if err != nil && !errors.Is(err, chronos.ErrNotFound) {
+		return out, err
+	}
+	if failed(x.Status) && x.Reason != chronos.ReasonReplaced {
+		shown := showExecution(x, false)
+		out.Failure = &shown
+	}
+	return out, nil
+}
