@@ -260,6 +260,7 @@ type job struct {
 	Definition struct {
 		Schedule    string `json:"schedule"`
 		Handler     string `json:"handler"`
+		Parallel    int    `json:"parallel"`
 		RunAtStart  bool   `json:"run_at_start"`
 		Concurrency struct {
 			Key string `json:"key"`
@@ -272,27 +273,28 @@ type job struct {
 		} `json:"follow"`
 	} `json:"definition"`
 	State struct {
-		Paused      bool      `json:"paused"`
-		PausedBy    string    `json:"paused_by"`
-		PauseNote   string    `json:"pause_note"`
-		PausedAt    time.Time `json:"paused_at"`
-		PausedUntil time.Time `json:"paused_until"`
-		HoldsAll    bool      `json:"holds_all"`
-		SkipDue     time.Time `json:"skip_due"`
-		NextDue     time.Time `json:"next_due"`
-		Exhausted   bool      `json:"exhausted"`
-		Retiring    bool      `json:"retiring"`
-		Unfinished  int       `json:"unfinished"`
-		Buffered    int       `json:"buffered"`
-		Triggers    int       `json:"triggers"`
-		NextTrigger time.Time `json:"next_trigger"`
-		Unrepaired  int       `json:"unrepaired"`
-		SucceedBy   time.Time `json:"succeed_by"`
-		Failures    int       `json:"failures"`
-		LastStatus  string    `json:"last_status"`
-		LastEnd     time.Time `json:"last_end"`
-		LastSuccess time.Time `json:"last_success"`
-		Overdue     bool      `json:"overdue"`
+		Paused       bool      `json:"paused"`
+		PausedBy     string    `json:"paused_by"`
+		PauseNote    string    `json:"pause_note"`
+		PausedAt     time.Time `json:"paused_at"`
+		PausedUntil  time.Time `json:"paused_until"`
+		HoldsAll     bool      `json:"holds_all"`
+		PausedGroups int       `json:"paused_groups"`
+		SkipDue      time.Time `json:"skip_due"`
+		NextDue      time.Time `json:"next_due"`
+		Exhausted    bool      `json:"exhausted"`
+		Retiring     bool      `json:"retiring"`
+		Unfinished   int       `json:"unfinished"`
+		Buffered     int       `json:"buffered"`
+		Triggers     int       `json:"triggers"`
+		NextTrigger  time.Time `json:"next_trigger"`
+		Unrepaired   int       `json:"unrepaired"`
+		SucceedBy    time.Time `json:"succeed_by"`
+		Failures     int       `json:"failures"`
+		LastStatus   string    `json:"last_status"`
+		LastEnd      time.Time `json:"last_end"`
+		LastSuccess  time.Time `json:"last_success"`
+		Overdue      bool      `json:"overdue"`
 	} `json:"state"`
 }
 

@@ -57,7 +57,7 @@ type batch struct {
 	matched count
 	counts  runCounts
 
-	needBackfill int // see batchResult
+	needBackfill, replaced int // see batchResult
 }
 
 // countMax is the highest number that the API counts to.
@@ -98,6 +98,8 @@ type batchResult struct {
 	Changed int  `json:"changed"`
 	// NeedBackfill is how many of the matched runs stand for due times that never ran. It is set by redrive.
 	NeedBackfill int `json:"need_backfill,omitempty"`
+	// Replaced is how many further runs redrive leaves out, because newer triggers have replaced them.
+	Replaced int `json:"replaced,omitempty"`
 	// Unsuccessful is set by redrive --wait.
 	Unsuccessful *int `json:"unsuccessful,omitempty"`
 }
@@ -108,7 +110,7 @@ const runsPreviewed = 3
 // preview is the dry run of --all. It prints the number of runs, the lines of a summary, and the newest runs.
 func (c *command) preview(ctx context.Context, a *api, b batch, summary []string) error {
 	if c.json {
-		return c.printJSON(batchResult{DryRun: true, Matched: b.matched.N, NeedBackfill: b.needBackfill})
+		return c.printJSON(batchResult{DryRun: true, Matched: b.matched.N, NeedBackfill: b.needBackfill, Replaced: b.replaced})
 	}
 	if err := c.say("Dry run: %s selected.", runsAre(b.matched)); err != nil || b.matched.N == 0 {
 		return err

@@ -52,6 +52,8 @@ func nextRunCell(j job, s status) cell {
 		return cell{"no node", red}
 	case s.Trouble[j.ID] != "":
 		return cell{"blocked", red}
+	case state.PausedGroups > 0:
+		return cell{plural(state.PausedGroups, "group") + " paused", yellow}
 	case state.Retiring:
 		return cell{"retiring", yellow}
 	case unfinished > 0 && !s.runsJobs():

@@ -20,7 +20,7 @@ import (
 func (c *command) jobsCommand() *cobra.Command {
 	var labels []string
 	var text, handler string
-	var failing, paused, overdue, unfinished bool
+	var failing, paused, pausedGroups, overdue, unfinished bool
 	var limit int
 	cmd := &cobra.Command{
 		Use: "jobs [TEXT]", Short: "List jobs",
@@ -41,7 +41,7 @@ func (c *command) jobsCommand() *cobra.Command {
 			if err := labelQuery(query, labels); err != nil {
 				return err
 			}
-			for name, set := range map[string]bool{"failing": failing, "paused": paused, "overdue": overdue, "unfinished": unfinished} {
+			for name, set := range map[string]bool{"failing": failing, "paused": paused, "paused_groups": pausedGroups, "overdue": overdue, "unfinished": unfinished} {
 				if set {
 					query.Set(name, "true")
 				}
@@ -54,7 +54,7 @@ func (c *command) jobsCommand() *cobra.Command {
 			more := false
 			items := a.list(cmd.Context(), "/jobs", query, limit, &more)
 			if c.json {
-				return c.printItems(items, &more)
+				return explainOlderServer(c.printItems(items, &more))
 			}
 			t := c.table([]string{"SCHEDULE", "LAST RUN", "NEXT", "JOB"}, "JOB", "SCHEDULE", "NEXT", "LAST RUN")
 			var cluster status
@@ -67,12 +67,13 @@ func (c *command) jobsCommand() *cobra.Command {
 				t.add(cell{text: j.ID}, cell{text: scheduleOf(j)}, nextRunCell(j, cluster), lastRunCell(j))
 				return nil
 			})
-			return c.printTable(t, err, emptyListText("no job", cmd, args), more)
+			return c.printTable(t, explainOlderServer(err), emptyListText("no job", cmd, args), more)
 		},
 	}
 	flags := cmd.Flags()
 	flags.BoolVar(&failing, "failing", false, "only jobs with a failure of the last 24 hours that nobody has redriven, or without a success since their last failure")
 	flags.BoolVar(&paused, "paused", false, "only paused jobs")
+	flags.BoolVar(&pausedGroups, "paused-groups", false, "only jobs that have paused groups")
 	flags.BoolVar(&overdue, "overdue", false, "only jobs that have not succeeded in time")
 	flags.BoolVar(&unfinished, "unfinished", false, "only jobs that run or wait to run")
 	flags.StringVar(&handler, "handler", "", "only jobs of this handler")

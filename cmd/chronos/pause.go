@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -10,18 +11,33 @@ import (
 
 // pauseCommand stops the schedules of jobs.
 func (c *command) pauseCommand() *cobra.Command {
-	var until, note string
+	var until, note, group string
+	var level levelGuard
 	var holdAll bool
 	cmd := &cobra.Command{
-		Use: "pause JOB...", Short: "Stop the schedule of a job",
-		Long: "Stop the schedule of a job until somebody resumes it. Its reminders and grouped\nitems wait, too. What is running continues.",
+		Use: "pause JOB...", Short: "Stop the schedule of a job, or one of its groups",
+		Long: `Stop the schedule of a job until somebody resumes it. Its reminders and grouped
+items wait, too, and with Job.Parallel all its triggers. What is running
+continues.
+
+With --group, only that group stops, with its retries and later items.`,
 		Example: `  chronos pause nightly-report --note "the database moves"
-  chronos pause nightly-report --until "2027-01-04 09:00"`,
+  chronos pause nightly-report --until "2027-01-04 09:00"
+  chronos pause bookings --group account-17 --note "disputed"`,
 		Args: needsSome("the ID of a job"), ValidArgsFunction: c.completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := cmp.Or(checkGroupFlag(cmd, group, args), notBoth(cmd, "group", "until"), notBoth(cmd, "group", "hold-all")); err != nil {
+				return err
+			}
 			body := map[string]any{}
 			if note != "" {
 				body["note"] = note
+			}
+			if group != "" {
+				body["group"] = group
+				return level.guard("--group", "pause the whole job", func(header http.Header) error {
+					return c.changeGroup(cmd.Context(), args, ":pause-group", body, header, "is paused")
+				})
 			}
 			end, err := c.timeFlag("--until", until)
 			if err != nil {
@@ -39,6 +55,8 @@ func (c *command) pauseCommand() *cobra.Command {
 	cmd.Flags().StringVar(&until, "until", "", "resume at this `TIME`, or after a duration such as 2h")
 	cmd.Flags().BoolVar(&holdAll, "hold-all", false, "let nothing start, not even triggers and retries")
 	cmd.Flags().StringVar(&note, "note", "", "why; others see it")
+	cmd.Flags().StringVar(&group, "group", "", "pause only this `GROUP`, even if it has no runs yet")
+	level.addFlag(cmd, "--group")
 	return cmd
 }
 

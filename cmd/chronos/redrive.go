@@ -22,7 +22,8 @@ For a job, that is the failed run which "chronos why" shows. The IDs of others
 are in "chronos runs JOB --failed --verbose".
 
 With --all, each selected run that failed, timed out or was lost runs again,
-oldest first. Without --since, that is all which the history has.
+oldest first. Without --since, that is all which the history has. Runs that a
+newer trigger has replaced are left out.
 
 With --wait, the exit code is 3 if a run does not succeed.`,
 		Example: `  chronos redrive nightly-report --wait
@@ -42,7 +43,7 @@ With --wait, the exit code is 3 if a run does not succeed.`,
 	f.addTo(cmd, redrivableStatuses, "runs with this `STATUS` instead of the failed ones, such as missed; can be repeated")
 	cmd.Flags().BoolVarP(&f.wait, "wait", "w", false, "wait until the runs have ended")
 	cmd.Flags().BoolVar(&f.startOver, "start-over", false, "begin anew, not at the checkpoint that it has")
-	cmd.Flags().BoolVar(&f.raiseLevel, "raise-level", false, "let --all end the time for going back to the previous release")
+	f.addFlag(cmd, "--all")
 	return cmd
 }
 
@@ -109,7 +110,11 @@ func (s status) keepsPayloads() bool { return s.Level >= 4 }
 // It does not resolve a run with a group, or one with its own payload, provided that the scheduler
 // keeps such payloads (keepsPayloads).
 func (a *api) unresolvedFailures(ctx context.Context, jobID string, keepsPayloads bool) (unresolved []run, err error) {
-	failed, err := a.runs(ctx, url.Values{"job": {jobID}, "status": unsuccessful}, failuresMax)
+	var failed []run
+	err = withoutReplaced(url.Values{"job": {jobID}, "status": unsuccessful}, func(query url.Values) (err error) {
+		failed, err = a.runs(ctx, query, failuresMax)
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}

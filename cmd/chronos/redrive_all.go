@@ -14,7 +14,8 @@ import (
 // redriveFlags are the flags of "chronos redrive".
 type redriveFlags struct {
 	bulk
-	wait, startOver, raiseLevel bool
+	levelGuard
+	wait, startOver bool
 }
 
 // redriveAll runs the selected runs again, by default the failed ones.
@@ -33,6 +34,9 @@ func (c *command) redriveAll(ctx context.Context, f *redriveFlags, args []string
 		return err
 	}
 	selected.query = with(selected.query, "ended_to", timeParam(selected.counts.At)) // only what was counted
+	if err := a.leaveOutReplaced(ctx, &selected); err != nil {
+		return err
+	}
 	if selected.needBackfill, err = a.countNeverRun(ctx, selected); err != nil {
 		return err
 	}
@@ -44,7 +48,10 @@ func (c *command) redriveAll(ctx context.Context, f *redriveFlags, args []string
 		if selected.needBackfill > 0 {
 			causes = append(causes, backfillText(selected.needBackfill))
 		}
-		return c.preview(ctx, a, selected, causes)
+		if err := c.preview(ctx, a, selected, causes); err != nil {
+			return err
+		}
+		return c.reportReplaced(selected.replaced)
 	}
 	var watched watchedRuns
 	if f.wait {
@@ -52,11 +59,18 @@ func (c *command) redriveAll(ctx context.Context, f *redriveFlags, args []string
 			return err
 		}
 	}
-	result := batchResult{Matched: selected.matched.N, NeedBackfill: selected.needBackfill}
-	if result.Changed, err = a.redriveBatch(ctx, selected, f.raiseLevel); err != nil {
+	result := batchResult{Matched: selected.matched.N, NeedBackfill: selected.needBackfill, Replaced: selected.replaced}
+	err = f.guard("--all", "redrive single executions", func(header http.Header) (err error) {
+		result.Changed, err = a.changeBatch(ctx, selected, ":redrive", header)
+		return err
+	})
+	if err != nil {
 		return err
 	}
 	if err := c.reportRedriven(result, emptyListText("no run", f.cmd, args)); err != nil {
+		return err
+	}
+	if err := c.reportReplaced(result.Replaced); err != nil {
 		return err
 	}
 	if f.wait {
@@ -66,6 +80,24 @@ func (c *command) redriveAll(ctx context.Context, f *redriveFlags, args []string
 		return c.printJSON(result)
 	}
 	return nil
+}
+
+// leaveOutReplaced takes the runs out of a batch that a newer trigger has replaced, because no redrive of many runs them.
+func (a *api) leaveOutReplaced(ctx context.Context, b *batch) error {
+	counts, err := a.countRuns(ctx, with(b.query, "replaced", "true"), countMax)
+	if isUnknownCall(err) { // an older server redrives them, too
+		return nil
+	}
+	b.query, b.replaced = with(b.query, "replaced", "false"), counts.total().N
+	b.matched.N = max(0, b.matched.N-b.replaced)
+	return err
+}
+
+func (c *command) reportReplaced(n int) error {
+	if c.json || n == 0 {
+		return nil
+	}
+	return c.say("%s left out, because newer triggers have replaced that work.", runsAre(count{N: n}))
 }
 
 // countNeverRun counts the runs of a batch that stand for due times that never ran. Unlike triggers, these cannot
@@ -89,25 +121,12 @@ func backfillText(n int) string {
 	return runsAre(count{N: n}) + " for due times that never ran. Those cannot be redriven, and need a backfill in the dashboard or the API."
 }
 
-// redriveBatch redrives a batch. Unless raiseLevel is set, the user keeps the way back to the previous release.
-func (a *api) redriveBatch(ctx context.Context, b batch, raiseLevel bool) (int, error) {
-	header := http.Header{}
-	if !raiseLevel {
-		header.Set("Chronos-Keep-Level", "true")
-	}
-	n, err := a.changeBatch(ctx, b, ":redrive", header)
-	if refused := (*apiError)(nil); errors.As(err, &refused) && refused.Code == "raises-level" {
-		return 0, errors.New("nothing has changed: --all needs a new feature level, after which the previous release cannot open the data; add --raise-level, or redrive single executions")
-	}
-	return n, err
-}
-
 // reportRedriven tells a person how many runs were redriven, and how many were left.
 func (c *command) reportRedriven(r batchResult, emptyText string) error {
 	switch {
 	case c.json:
 		return nil
-	case r.Matched == 0:
+	case r.Matched+r.Replaced == 0:
 		return c.say("%s", emptyText)
 	}
 	text := runsAre(count{N: r.Changed}) + " redriven."
@@ -129,7 +148,7 @@ type watchedRuns struct {
 // watch notes the runs that a query selects.
 func (a *api) watch(ctx context.Context, query url.Values) (w watchedRuns, err error) {
 	w = watchedRuns{ids: map[string]bool{}, query: maps.Clone(query)}
-	for _, changing := range []string{"status", "ended_from", "ended_to", "error_group"} {
+	for _, changing := range []string{"status", "ended_from", "ended_to", "error_group", "replaced"} {
 		w.query.Del(changing)
 	}
 	err = eachItem(a.list(ctx, "/executions", query, 0, nil), func(x run) error { // newest due time first

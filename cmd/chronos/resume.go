@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,15 +18,19 @@ import (
 // resumeCommand lets the schedules of jobs go on.
 func (c *command) resumeCommand() *cobra.Command {
 	var all bool
-	var note string
+	var note, group string
 	cmd := &cobra.Command{
-		Use: "resume JOB... | --all", Short: "Let the schedule of a paused job go on",
-		Long: "Let the schedule of a paused job go on, from now. Its due times of the pause do\nnot run. The reminders and items that the pause has held do.",
+		Use: "resume JOB... | --all", Short: "Let a paused job or group go on",
+		Long: "Let the schedule of a paused job go on, from now. Its due times of the pause do\nnot run. The reminders and items that the pause has held do.\n\nWith --group, that group goes on. A run whose failure has paused it stays\nfailed: to run that first, use \"chronos redrive\" instead.",
 		Example: `  chronos resume nightly-report
+  chronos resume bookings --group account-17
   chronos resume --all --note "the database moves"
   ` + resumeHeld,
 		ValidArgsFunction: c.completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := cmp.Or(checkGroupFlag(cmd, group, args), notBoth(cmd, "group", "all")); err != nil {
+				return err
+			}
 			switch hasNote := cmd.Flags().Changed("note"); {
 			case hasNote && !all:
 				return usageError("--note selects many jobs, and needs --all")
@@ -39,11 +44,15 @@ func (c *command) resumeCommand() *cobra.Command {
 			if err := needsSome("the ID of a job")(cmd, args); err != nil {
 				return err
 			}
+			if group != "" {
+				return c.changeGroup(cmd.Context(), args, ":resume-group", map[string]any{"group": group}, nil, "is not paused now")
+			}
 			return c.changeJobs(cmd.Context(), args, ":resume", nil)
 		},
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "resume every paused job")
 	cmd.Flags().StringVar(&note, "note", "", "only jobs whose pause has this `TEXT` in its note")
+	cmd.Flags().StringVar(&group, "group", "", "resume only this `GROUP` of the job")
 	return cmd
 }
 

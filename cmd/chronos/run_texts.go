@@ -24,6 +24,11 @@ func wasInterrupted(x run) bool {
 
 func (a attempt) wasCutOff() bool { return a.Status == "lost" || a.Reason == "shutdown" }
 
+// awaitsRetry reports whether "chronos retry" would end the wait of a run.
+func (x run) awaitsRetry() bool {
+	return x.Waiting == "instant" && len(x.Attempts) > 0 && x.ReadyAt.After(time.Now())
+}
+
 // attemptDuration formats how long the newest attempt of a run took, or has been running. It returns
 // "" if that is not known. Earlier attempts do not count, because a user may repeat a failed run
 // days later.
@@ -55,6 +60,8 @@ func reasonOf(x run) string {
 		return "starts again with the program"
 	case x.Status == "lost" && (x.Reason == "" || x.Reason == "shutdown"):
 		return "its process ended"
+	case x.Reason == "replaced" && slices.Contains(unsuccessful, x.Status):
+		return strings.TrimSuffix("replaced since: "+firstLine(x.Error), ": ")
 	case x.Error != "" && x.Status != "lost" && slices.Contains(unsuccessful, x.Status):
 		return firstLine(x.Error)
 	case x.Missing != "": // what the run needs, such as `handler "report"`

@@ -92,6 +92,9 @@ func (c *command) readOverview(ctx context.Context, a *api) (o overview, err err
 	if err == nil && o.scheduler.Restored != nil && o.Jobs.Paused > 0 {
 		err = e.aboutHold(ctx, a)
 	}
+	if err == nil {
+		err = e.aboutJobsWithPausedGroups(ctx, a)
+	}
 	if err != nil && len(e.findings) > 0 { // a stopped scheduler may not read, and then its status matters most
 		return o, fmt.Errorf("%w\n%s", err, e.findings[0].Text)
 	}
@@ -111,6 +114,9 @@ func (c *command) printOverview(o overview) error {
 	}
 	add("Jobs", "%d: %d failing, %d overdue, %d paused", o.Jobs.Total, o.Jobs.Failing, o.Jobs.Overdue, o.Jobs.Paused)
 	add("Runs", "%s", unfinishedText(n, o.Stopped))
+	if n.Retrying.N > 0 && !o.Stopped { // no finding, because retries need no attention
+		add("Retries", "to start them now: chronos retry --all --status pending")
+	}
 	if s.Partial {
 		add("Queues", "not shown to you; chronos why JOB says what a run waits for")
 	}
@@ -244,7 +250,7 @@ func (e *explanation) aboutLoad(s status) {
 		case q.Key != "":
 			e.addFinding("concurrency-key", "wait, or raise the limit or rate of the key", "%s for the concurrency key %q, the first for %s.", waiting, q.Key, age)
 		default:
-			e.addFinding("capacity", "wait, or raise Options.Concurrency", "%s for capacity, the first for %s.", waiting, age)
+			e.addFinding("capacity", "wait, or raise Options.Concurrency, or Job.Parallel if the job has it", "%s for capacity, the first for %s.", waiting, age)
 		}
 	}
 	if others := len(queues) - problemsShown; others > 0 {

@@ -91,8 +91,11 @@ func (c *command) explain(ctx context.Context, a *api, id string) ([]finding, er
 	}
 	e := &explanation{command: c, job: j, programStopped: a.programStopped}
 	e.aboutScheduler(cluster)
-	e.aboutSchedule(len(unfinished)+len(failed)+j.State.Triggers+j.State.Unrepaired == 0)
+	e.aboutSchedule(len(unfinished)+len(failed)+j.State.Triggers+j.State.Unrepaired+j.State.PausedGroups == 0)
 	e.aboutPause()
+	if err := e.aboutPausedGroups(ctx, a); err != nil {
+		return nil, err
+	}
 	for _, execution := range unfinished {
 		e.aboutUnfinished(execution)
 	}
@@ -236,7 +239,12 @@ func (e *explanation) aboutPause() {
 
 // aboutUnfinished adds a finding that says where an unfinished run is running, or what it waits for.
 func (e *explanation) aboutUnfinished(x run) {
-	subject := "The " + e.command.subjectOf(x)
+	subject, parallel := "The "+e.command.subjectOf(x), e.job.Definition.Parallel
+	inParallel := parallel > 0 && x.Waiting == "overlap" && x.Origin == "trigger" && x.Group == ""
+	retryAdvice := noAdvice
+	if x.awaitsRetry() && !e.programStopped {
+		retryAdvice = "if the cause is gone, end the wait: chronos retry " + e.job.ID + " --all"
+	}
 	switch {
 	case e.programStopped && wasInterrupted(x):
 		e.addFinding("interrupted", noAdvice, "%s was interrupted in attempt %d. It starts again with the program.", subject, x.Attempt)
@@ -248,21 +256,27 @@ func (e *explanation) aboutUnfinished(x run) {
 		e.addFinding("running", noAdvice, "%s on node %s.", text, x.Node)
 	case x.Missing != "": // what the run needs, such as `handler "report"`
 		e.addBlocker("nobody", "start a program that has it", "%s waits: no running node has %s.", subject, x.Missing)
+	case x.Waiting == "room" && !e.programStopped && parallel > 0:
+		e.addBlocker("capacity", "wait, or raise Job.Parallel or Options.Concurrency", "%s waits until a node has capacity, and fewer than %s of the job.", subject, plural(parallel, "attempt"))
 	case x.Waiting == "room" && !e.programStopped: // "room" is the API's word for free capacity
 		e.addBlocker("capacity", "wait, or raise Options.Concurrency", "%s waits until a node has capacity.", subject)
 	case x.Waiting == "key":
 		e.addBlocker("concurrency-key", "wait, or raise the limit or rate of the key",
 			"%s waits for others with the concurrency key %q.", subject, e.job.Definition.Concurrency.Key)
-	case x.Waiting == "paused":
+	case x.Waiting == "paused" && x.Group != "" && !e.job.State.Paused:
+		e.addBlocker("group-held", groupCommand("paused-groups", e.job.ID, x.Group), "%s waits for the end of that group's pause.", subject)
+	case x.Waiting == "paused", inParallel && e.job.State.Paused:
 		e.addBlocker("held", "chronos resume "+e.job.ID, "%s waits for the end of the pause.", subject)
+	case inParallel:
+		e.addFinding("parallel", noAdvice, "%s waits for its turn: triggers start oldest first, at most %d at once on each node (Job.Parallel).", subject, parallel)
 	case x.Waiting == "overlap" && x.Group != "":
 		e.addFinding("group", noAdvice, "%s waits for its turn in that group.", subject)
 	case x.Waiting == "overlap":
 		e.addBlocker("overlap", noAdvice, "%s waits until the one before it has ended.", subject)
 	case x.lastAttempt().wasCutOff():
-		e.addFinding("retry", noAdvice, "%s was interrupted in attempt %d. The next is %s.", subject, x.Attempt, dueText(x.ReadyAt))
+		e.addFinding("retry", retryAdvice, "%s was interrupted in attempt %d. The next is %s.", subject, x.Attempt, dueText(x.ReadyAt))
 	case x.Error != "":
-		e.addFinding("retry", noAdvice, "%s has another attempt %s. Attempt %d ended with: %s", subject, dueText(x.ReadyAt), x.Attempt, sentence(firstLine(x.Error)))
+		e.addFinding("retry", retryAdvice, "%s has another attempt %s. Attempt %d ended with: %s", subject, dueText(x.ReadyAt), x.Attempt, sentence(firstLine(x.Error)))
 	case x.ReadyAt.After(time.Now()):
 		e.addFinding("later", noAdvice, "%s is %s.", subject, dueText(x.ReadyAt))
 	default:

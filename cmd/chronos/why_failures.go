@@ -4,13 +4,14 @@ import (
 	"context"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 )
 
 // aboutFailures adds the findings about failed runs. failed are those whose work no later run has done.
 func (e *explanation) aboutFailures(ctx context.Context, a *api, failed []run, keepsPayloads bool) error {
-	if len(failed) > 0 {
+	if len(failed) > 0 && !slices.ContainsFunc(e.findings, func(f finding) bool { return f.Execution == failed[0].ID }) { // it may have paused its group
 		var execution run // fetched again, because lists omit logs and output
 		if err := a.get(ctx, "/executions/"+escaped(failed[0].ID), &execution); err != nil {
 			return err
@@ -59,7 +60,11 @@ func (e *explanation) aboutFailure(failed run, keepsPayloads bool) {
 // one, whatever has succeeded since.
 func (e *explanation) aboutUnrepaired(ctx context.Context, a *api) error {
 	id := e.job.ID
-	causes, err := a.errorLines(ctx, url.Values{"job": {id}, "ended_from": {timeParam(time.Now().Add(-recent))}})
+	var causes []string
+	err := withoutReplaced(url.Values{"job": {id}, "ended_from": {timeParam(time.Now().Add(-recent))}}, func(query url.Values) (err error) {
+		causes, err = a.errorLines(ctx, query)
+		return err
+	})
 	if err != nil {
 		return err
 	}

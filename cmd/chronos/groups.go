@@ -1,0 +1,219 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"iter"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+)
+
+// pausedGroup is what the commands need of the pause of a group.
+type pausedGroup struct {
+	Group     string    `json:"group"`
+	PausedAt  time.Time `json:"paused_at"`
+	PausedBy  string    `json:"paused_by"`
+	PauseNote string    `json:"pause_note"`
+	Failed    string    `json:"failed"`
+	Failure   *run      `json:"failure"` // nil if that run is repaired or removed
+}
+
+// pausedGroupsCommand lists the paused groups of a job.
+func (c *command) pausedGroupsCommand() *cobra.Command {
+	var group string
+	var limit int
+	cmd := &cobra.Command{
+		Use: "paused-groups JOB", Short: "List the paused groups of a job",
+		Long: "List the paused groups of a job, by name. With --group, explain the pause of\none, and say what ends it.",
+		Example: `  chronos paused-groups bookings
+  chronos paused-groups bookings --group account-17`,
+		Args: needs("the ID of a job"), ValidArgsFunction: c.completeJobs,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			query := url.Values{}
+			if err := checkGroupFlag(cmd, group, args); err != nil {
+				return err
+			}
+			if group != "" {
+				query.Set("group", group)
+			}
+			a, err := c.connect(cmd.Context())
+			if err != nil {
+				return err
+			}
+			defer a.close()
+			more := false
+			items := a.list(cmd.Context(), jobPath(args[0], ":paused-groups"), query, limit, &more)
+			switch {
+			case c.json:
+				err = c.printItems(items, &more)
+			case group != "":
+				err = c.printPauseOfGroup(a, args[0], group, items)
+			default:
+				t, readErr := c.pausedGroupsTable(items)
+				err = c.printTable(t, readErr, args[0]+" has no paused group", more)
+			}
+			return explainOlderServer(err)
+		},
+	}
+	cmd.Flags().StringVar(&group, "group", "", "only this `GROUP`")
+	limitFlag(cmd, &limit, 100)
+	return cmd
+}
+
+func (c *command) pausedGroupsTable(items iter.Seq2[json.RawMessage, error]) (*table, error) {
+	t := c.table([]string{"WHY", "BY", "GROUP"}, "GROUP", "SINCE", "BY", "WHY")
+	return t, eachItem(items, func(g pausedGroup) error {
+		why := cell{text: g.PauseNote}
+		if x := g.Failure; x != nil {
+			why = cell{strings.TrimSuffix(x.Status+": "+firstLine(x.Error), ": "), red}
+		}
+		t.add(cell{text: g.Group}, cell{text: c.formatTime(g.PausedAt)}, cell{text: g.PausedBy}, why)
+		return nil
+	})
+}
+
+func (c *command) printPauseOfGroup(a *api, jobID, group string, items iter.Seq2[json.RawMessage, error]) error {
+	e := &explanation{command: c, job: job{ID: jobID}, programStopped: a.programStopped}
+	if err := eachItem(items, e.aboutPausedGroup); err != nil {
+		return err
+	}
+	if len(e.findings) == 0 {
+		c.warn("group %q of %s is not paused", group, jobID)
+	}
+	return c.printFindings(e.findings)
+}
+
+// checkGroupFlag refuses an empty --group, which is more likely an unset variable than the wish to do without one.
+// It also refuses an empty ID among jobs.
+func checkGroupFlag(cmd *cobra.Command, group string, jobs []string) error {
+	if group == "" && cmd.Flags().Changed("group") {
+		return usageError("--group is empty")
+	}
+	for _, id := range jobs {
+		if id == "" {
+			return usageError("the ID of the job is empty")
+		}
+	}
+	return nil
+}
+
+// changeGroup posts an action, such as ":pause-group", for a group of each job. result says what the group is then.
+func (c *command) changeGroup(ctx context.Context, ids []string, action string, body map[string]any, header http.Header, result string) error {
+	a, err := c.connectToServer()
+	if err != nil {
+		return err
+	}
+	defer a.close()
+	for _, id := range ids {
+		var whole json.RawMessage
+		if err := a.call(ctx, http.MethodPost, jobPath(id, action), body, &whole, header); err != nil {
+			return explainOlderServer(err)
+		}
+		var j job
+		switch err = json.Unmarshal(whole, &j); {
+		case err != nil:
+		case c.json:
+			err = c.printJSON(whole)
+		case j.State.Paused:
+			err = c.say("group %s of %s %s; %s", fmt.Sprintf("%q", body["group"]), id, result, pauseText(c, j))
+		default:
+			err = c.say("group %s of %s %s; the job has %s", fmt.Sprintf("%q", body["group"]), id, result, plural(j.State.PausedGroups, "paused group"))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// groupsExplained is how many paused groups "chronos why" describes.
+const groupsExplained = 3
+
+// aboutPausedGroups adds the findings about the job's paused groups.
+func (e *explanation) aboutPausedGroups(ctx context.Context, a *api) error {
+	id, n := e.job.ID, e.job.State.PausedGroups
+	if n == 0 {
+		return nil
+	}
+	if n > groupsExplained {
+		e.addFinding("groups-paused", "chronos paused-groups "+id, "%d of its groups are paused. These are the first %d.", n, groupsExplained)
+	}
+	return eachItem(a.list(ctx, jobPath(id, ":paused-groups"), url.Values{}, groupsExplained, new(bool)), e.aboutPausedGroup)
+}
+
+// aboutPausedGroup says why a group is paused, and what ends that.
+func (e *explanation) aboutPausedGroup(g pausedGroup) error {
+	advice := func(text string) string {
+		if e.programStopped { // the commands need a running program
+			return noAdvice
+		}
+		return text
+	}
+	text, resume := fmt.Sprintf("Group %q is paused since %s", g.Group, e.command.formatTime(g.PausedAt)), advice(groupCommand("resume", e.job.ID, g.Group))
+	switch x := g.Failure; {
+	case x != nil:
+		e.addBlocker("group-failed", advice("fix the cause, then: chronos redrive "+x.ID),
+			"%s, because a run has failed: %s A redrive puts it back at the head of the group, and ends the pause.", text, sentence(cmp.Or(firstLine(x.Error), x.Status)))
+		e.findings[len(e.findings)-1].Execution = x.ID
+	case g.Failed != "":
+		e.addBlocker("group-failed", groupCommand("runs", e.job.ID, g.Group)+" --failed --verbose", "%s, because runs have failed. The pause ends when each is redriven.", text)
+	default:
+		if g.PausedBy != "" {
+			text += " by " + g.PausedBy
+		}
+		if g.PauseNote != "" {
+			text += ": " + g.PauseNote
+		}
+		e.addBlocker("group-paused", resume, "%s", sentence(text))
+		return nil
+	}
+	e.addFinding("group-resume", resume, "Or let the group go on without the failed work.")
+	return nil
+}
+
+// aboutJobsWithPausedGroups adds the findings of "chronos status" about paused groups. An older server has none.
+func (e *explanation) aboutJobsWithPausedGroups(ctx context.Context, a *api) error {
+	more := false
+	err := eachItem(a.list(ctx, "/jobs", url.Values{"paused_groups": {"true"}}, problemsShown, &more), func(j job) error {
+		e.addFinding("groups-paused", "chronos why "+j.ID, "Job %s has %s, whose runs wait.", j.ID, plural(j.State.PausedGroups, "paused group"))
+		return nil
+	})
+	if more {
+		e.addFinding("more-groups-paused", "chronos jobs --paused-groups", "Other jobs have paused groups, too.")
+	}
+	if isUnknownCall(err) {
+		return nil
+	}
+	return err
+}
+
+// groupCommand returns a command for a group, which the user can paste into a shell.
+func groupCommand(name, jobID, group string) string {
+	return "chronos " + name + " " + jobID + " --group " + shellWord(group)
+}
+
+// shellWord quotes a text, so that a shell passes it on as it is. Unprintable characters need the form $'…'.
+func shellWord(s string) string {
+	const harmless = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-/:@"
+	switch {
+	case s != "" && strings.Trim(s, harmless) == "":
+		return s
+	case strings.IndexFunc(s, isUnprintable) < 0:
+		return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+	}
+	var b strings.Builder
+	for _, c := range []byte(s) {
+		if strings.IndexByte(harmless, c) >= 0 {
+			b.WriteByte(c)
+		} else {
+			fmt.Fprintf(&b, `\%03o`, c)
+		}
+	}
+	return "$'" + b.String() + "'"
+}

@@ -1,0 +1,106 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"github.com/spf13/cobra"
+)
+
+// retryFlags are the flags of "chronos retry".
+type retryFlags struct {
+	bulk
+	levelGuard
+}
+
+// retryCommand ends the delays of retries.
+func (c *command) retryCommand() *cobra.Command {
+	var f retryFlags
+	cmd := &cobra.Command{
+		Use: "retry EXECUTION | [JOB] --all", Short: "Start runs now that wait for a retry",
+		Long: `End the delay of one execution that waits for a retry, or with --all of each one
+that is selected. The IDs of executions are in "chronos runs --verbose".
+
+Each keeps its place in its group and the attempts that it has left. Limits and
+pauses still apply. For a run that has no attempts left, use "chronos redrive".`,
+		Example: `  chronos retry mail --all --dry-run
+  chronos retry bookings --all --group account-17
+  chronos retry orders:0d5c2e6f0b1f8000-7k2m`,
+		Args: mayHave("the ID of a job or an execution"), ValidArgsFunction: c.completeJobs,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := f.check(args); err != nil {
+				return err
+			}
+			if f.all {
+				return explainOlderServer(c.retryAll(cmd.Context(), &f, args))
+			}
+			if !isExecution(args[0]) {
+				return usageError(fmt.Sprintf("%q is no execution; to start all retries of a job, add --all", args[0]))
+			}
+			return explainOlderServer(c.retryOne(cmd.Context(), &f, args[0]))
+		},
+	}
+	f.addTo(cmd, []string{"pending"}, "the `STATUS` pending selects the retries of all jobs")
+	f.addFlag(cmd, "it")
+	return cmd
+}
+
+func (f *retryFlags) send(send func(http.Header) error) error {
+	return f.guard("retry", "wait for the retries", send)
+}
+
+func (c *command) retryOne(ctx context.Context, f *retryFlags, id string) error {
+	a, err := f.connect(ctx, c)
+	if err != nil {
+		return err
+	}
+	defer a.close()
+	if f.dryRun {
+		return c.previewOne(ctx, a, id)
+	}
+	var x run
+	if err := f.send(func(header http.Header) error {
+		return a.call(ctx, http.MethodPost, "/executions/"+escaped(id)+":retry", nil, &x, header)
+	}); err != nil {
+		return err
+	}
+	return c.followRun(ctx, a, x, false, id+" is due now")
+}
+
+func (c *command) retryAll(ctx context.Context, f *retryFlags, args []string) error {
+	query, err := f.query(c, args)
+	if err != nil {
+		return err
+	}
+	a, err := f.connect(ctx, c)
+	if err != nil {
+		return err
+	}
+	defer a.close()
+	selected, err := a.selectBatch(ctx, with(query, "awaits_retry", "true"), f.allowed)
+	if err != nil {
+		return err
+	}
+	if f.dryRun {
+		causes, err := a.errorLines(ctx, selected.query)
+		if err != nil {
+			return err
+		}
+		return c.preview(ctx, a, selected, causes)
+	}
+	result := batchResult{Matched: selected.matched.N}
+	err = f.send(func(header http.Header) (err error) {
+		result.Changed, err = a.changeBatch(ctx, selected, ":retry", header)
+		return err
+	})
+	switch {
+	case err != nil:
+		return err
+	case c.json:
+		return c.printJSON(result)
+	case result.Matched == 0:
+		return c.say("%s", emptyListText("no waiting retry", f.cmd, args))
+	}
+	return c.say("%s due now. Limits and pauses still apply.", runsAre(count{N: result.Changed}))
+}
