@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"maps"
 	"net/http"
 	"net/url"
 	"os"
@@ -210,6 +211,7 @@ const pageMax = 1_000 // items that the API gives at once
 // limit items, unless limit is 0, and then sets *truncated if the server has more.
 func (a *api) list(ctx context.Context, path string, query url.Values, limit int, truncated *bool) iter.Seq2[json.RawMessage, error] {
 	return func(yield func(json.RawMessage, error) bool) {
+		query := maps.Clone(query) // the caller's gets no limit and cursor
 		for yielded := 0; ; {
 			size := pageMax
 			if limit > 0 {

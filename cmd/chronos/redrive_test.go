@@ -125,3 +125,14 @@ func TestWaitSaysWhatFor(t *testing.T) {
 func atLevel2(t *testing.T) {
 	rig.AdjustRaft(t, func(c *raftfsm.Config) { c.MaxLevel = raftfsm.Level2 })
 }
+
+// The list of the runs to wait for must not leave its paging in the request that redrives them.
+func TestRedriveWaitsForMoreThanOnePage(t *testing.T) {
+	inBank(t, chronos.Job{Parallel: 100}, func(t *testing.T, b *bank) {
+		_, err := b.r.TriggerAll(t.Context(), "book", make([]chronos.TriggerRequest, pageMax+1))
+		b.r.Must(err)
+		time.Sleep(time.Minute)
+		b.mend()
+		b.says(exitDone, "redrive book --all --wait", "1001 runs succeeded")
+	})
+}
