@@ -3,7 +3,7 @@
 import { ask, toast } from './dialog.js';
 import { may, post } from './api.js';
 import { absolute, failures, h, path, plural } from './dom.js';
-import { statusText } from './status.js';
+import { awaitsRetry, statusText } from './status.js';
 import { declaredNotice } from './job_actions.js';
 import { moveButton } from './move.js';
 
@@ -11,7 +11,7 @@ const note = { name: 'note', label: 'Reason (optional, kept in the history)' };
 const newKey = () => crypto.randomUUID?.() || `${Date.now()}-${Math.random()}`; // a repeated request with it has one effect
 
 const consequences = {
-  pause: 'Nothing starts by schedule until you resume it, and reminders and grouped items wait. Running executions continue.',
+  pause: 'Nothing starts by schedule until you resume it, and reminders, grouped items and the triggers of a job with Parallel wait. Running executions continue.',
   resume: 'The schedule continues from now, and held executions start. Due times during the pause are recorded as skipped.',
 };
 
@@ -19,7 +19,8 @@ export async function trigger(job) {
   const key = newKey();
   const done = await ask({
     title: `Trigger ${job.id}?`,
-    text: job.state.holds_all ? 'It is paused, so this runs when you resume it.'
+    text: job.state.holds_all || (job.state.paused && job.definition.parallel) ? 'It is paused, so this runs when you resume it.'
+      : job.definition.parallel ? 'It runs now, or at the time below. If the job is at its limit, it waits for its turn.'
       : ['It runs now, or at the time below. If the job is busy, its overlap policy applies.', job.state.paused && 'It is paused, but that does not stop a trigger without a time.'].filter(Boolean),
     confirm: 'Trigger',
     fields: [{ name: 'payload', label: 'Payload', lines: 3, placeholder: 'empty: the payload of the job' }, note, { name: 'at', label: 'Run at (optional)', type: 'datetime-local' }],
@@ -127,13 +128,16 @@ const ends = {
   cancel: ['Cancel this execution?', 'Chronos asks its handler to stop. An execution that has not started ends at once.', 'Cancel execution', 'Canceling', 'Close'],
   terminate: ['Terminate this execution?', 'It ends in the history at once, even if its handler continues. What the handler reports later is rejected.', 'Terminate', 'Terminated'],
   redrive: ['Run this execution again?', 'It gets new attempts under the same ID.', 'Run again', 'Started again:'],
+  retry: ['Retry this execution now?', 'It keeps its place in its group and the attempts that it has left. Limits and pauses still apply.', 'Retry now', 'Due now:'],
 };
 
-export async function end(x, how) {
+// end asks before it acts on one execution. remark is a further text for the question.
+export async function end(x, how, remark) {
   const [title, text, confirm, said, dismiss] = ends[how];
   const fields = how === 'redrive' && x.has_checkpoint ? [{ name: 'over', type: 'checkbox', label: 'Start over, instead of continuing from its checkpoint' }] : [];
   const act = (v) => post(`/executions/${path(x.id)}:${how}`, v.over ? { start_over: true } : undefined);
-  const done = await ask({ title, text: [x.id, text], confirm, dismiss, danger: how !== 'redrive', fields, act });
+  const replaced = x.reason === 'replaced' && 'A newer trigger has replaced it. Running it again may undo the work of that one.';
+  const done = await ask({ title, text: [x.id, text, remark, replaced].filter(Boolean), confirm, dismiss, danger: replaced || ['cancel', 'terminate'].includes(how), fields, act });
   if (done) toast(`${said} ${x.id}`);
   return done;
 }
@@ -162,7 +166,7 @@ export function executionButtons(x, after) {
   const run = (how) => async () => { if (await end(x, how)) after(); };
   const name = (verb) => ({ 'aria-label': `${verb} ${x.id}`, 'data-key': `${verb} ${x.id}`, class: 'small' });
   if (!x.final) {
-    return h('span', { class: 'buttons' }, moveButton(x, after), button('cancel', 'Cancel', run('cancel'), name('Cancel')), x.status === 'running' && button('terminate', 'Terminate', run('terminate'), name('Terminate')));
+    return h('span', { class: 'buttons' }, awaitsRetry(x) && button('redrive', 'Retry now', run('retry'), name('Retry now')), moveButton(x, after), button('cancel', 'Cancel', run('cancel'), name('Cancel')), x.status === 'running' && button('terminate', 'Terminate', run('terminate'), name('Terminate')));
   }
   const requested = x.origin === 'trigger' || (x.origin === 'follow' && x.reason === 'restore'); // can run again even if it never ran
   if (requested ? x.status !== 'succeeded' : [...failures, 'canceled', 'terminated'].includes(x.status)) {

@@ -1,4 +1,4 @@
-// Redrives or cancels all executions that a filter selects: one question that names their number, then progress.
+// Redrives, retries or cancels all executions that a filter selects: one question that names their number, then progress.
 
 import { count, h, path, plural, swap } from './dom.js';
 import { get, most, post, query } from './api.js';
@@ -9,9 +9,14 @@ const callsAtOnce = 4; // leaves the browser connections for the page
 
 const actions = {
   redrive: {
-    question: (what) => `Run ${what} again?`, doing: 'Starting again', done: 'Started again', bound: 'ended_to',
-    text: 'Each gets new attempts under its ID, oldest first, and waits while its job is busy.',
-    rest: 'they have changed meanwhile, or cannot run again, like skipped due times and executions of a deleted job',
+    question: (what) => `Run ${what} again?`, doing: 'Starting again', done: 'Started again', bound: 'ended_to', only: { replaced: false },
+    text: 'Each gets new attempts under its ID, oldest first, and waits while its job is busy. Those that a newer trigger has replaced are left out.',
+    rest: 'they have changed meanwhile, or cannot run again, like skipped due times and executions of a deleted job', none: 'None of them is left, apart from any that newer triggers have replaced.',
+  },
+  retry: {
+    question: (what) => `Retry ${what} now?`, doing: 'Retrying', done: 'Due now', bound: 'to', only: { awaits_retry: true },
+    text: 'Each keeps its place in its group and the attempts that it has left. Those that wait for a limit or a pause are left out.',
+    rest: 'they have started or ended meanwhile', none: 'None of them waits for the time of its retry.',
   },
   cancel: {
     question: (what) => `Cancel ${what}?`, doing: 'Canceling', done: 'Canceled', bound: 'to', danger: true,
@@ -63,10 +68,10 @@ export function bulkBar(after) {
 
   async function confirmAndRun({ action, selection: open, noun, words }) {
     const how = actions[action];
-    const selection = await frozen(open, how.bound);
-    const ids = await idsOf(selection);
+    const selection = await frozen({ ...open, ...how.only }, how.bound);
+    const ids = action === 'cancel' && await idsOf(selection);
     const [total, warnings] = await Promise.all([ids ? ids.length : countOf(selection), warningsOf(selection)]);
-    if (!total) { say('', 'None of them is left.'); after(); return; }
+    if (!total) { say('', how.none || 'None of them is left.'); after(); return; }
     const question = (name) => how.question(`${selection.stage === 'other' ? 'up to ' : ''}${plural(total, name)}`);
     const yes = await ask({
       title: question(noun), text: [`These are all ${noun}s ${words}.`, how.text, ...warnings], confirm: question('execution').slice(0, -1), danger: how.danger, dismiss: 'Close', act: () => true,

@@ -4,6 +4,7 @@ import { at, count, executionHref, executionsHref, facts, h, jobLink, path, plur
 import { get, may } from './api.js';
 import { executionButtons } from './actions.js';
 import { lasted, lateness } from './charts.js';
+import { groupNotice } from './groups.js';
 import { noAttemptText, noOutputText, statusChip } from './status.js';
 
 const pollEvery = 3000; // no event tells of progress, logs and output
@@ -12,7 +13,7 @@ const related = 50; // parents and followers that are shown
 export function executionPage(id) {
   const base = `/executions/${path(id)}`;
   const error = h('div'); const head = h('div', { class: 'head' }, h('h1', null, 'Execution'));
-  const about = h('div'); const attempts = h('div'); const parents = h('div'); const followers = h('div');
+  const group = h('div'); const about = h('div'); const attempts = h('div'); const parents = h('div'); const followers = h('div');
   const output = textCard('Output'); const log = textCard('Log of the running attempt'); const payload = textCard('Payload');
   const again = () => update().catch((e) => swap(error, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message)));
   let timer; let left = false; let drawn = ''; let read = null;
@@ -20,7 +21,8 @@ export function executionPage(id) {
   async function update() {
     clearTimeout(timer);
     const x = await get(base);
-    const [before, after] = await Promise.all([x.parents && get(`${base}:parents?limit=${related}`), x.final && get(`${base}:followers?limit=${related}`)]);
+    const [before, after, ofGroup] = await Promise.all([x.parents && get(`${base}:parents?limit=${related}`), x.final && get(`${base}:followers?limit=${related}`),
+      x.group && groupNotice(x.job, x.group, again)]);
     if (!x.has_payload || !x.attempt) read = null; // a newer trigger can replace one that has not started
     if (x.has_payload && may('payload')) read ??= await get(`${base}:payload`).catch((e) => { if (e.status === 403) return null; throw e; });
     clearTimeout(timer);
@@ -28,6 +30,7 @@ export function executionPage(id) {
     swap(error);
     body.hidden = false;
     swap(head, h('div', null, h('h1', null, 'Execution of ', jobLink(x.job)), statusChip(x)), executionButtons(x, again));
+    swap(group, ofGroup);
     swap(about, details(x));
     swap(parents, before && parentsCard(x, before.items));
     swap(followers, after && followersCard(after));
@@ -39,7 +42,7 @@ export function executionPage(id) {
     payload.show(read && (read.payload ?? read.payload_base64), payloadNote(x, read));
   }
 
-  const body = h('div', { hidden: true }, section('Details', about), section('Attempts', attempts), log.node, output.node, payload.node, parents, followers);
+  const body = h('div', { hidden: true }, group, section('Details', about), section('Attempts', attempts), log.node, output.node, payload.node, parents, followers);
   return {
     title: 'Execution', error, update, leave: () => { left = true; clearTimeout(timer); },
     node: h('div', null, h('nav', { class: 'crumbs', 'aria-label': 'Breadcrumb' }, h('a', { href: '#/executions' }, 'Executions'), ' / ', h('span', { 'aria-current': 'page' }, id)), error, head,

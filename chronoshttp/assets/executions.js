@@ -3,6 +3,7 @@
 import { count, empty, executionHref, executionsHref, h, jobLink, now, plural, swap, when } from './dom.js';
 import { get, may, most, query } from './api.js';
 import { bulkBar } from './bulk.js';
+import { groupNotice } from './groups.js';
 import { ledger } from './ledger.js';
 
 const pageSize = 50; const rowBound = 1000; const groupSize = 5;
@@ -57,7 +58,7 @@ const nouns = { '': '', waiting: 'waiting ', running: 'running ', retrying: 'ret
 export function executionsPage() {
   const f = fromAddress();
   let rows = pageSize; let groups = groupSize; let turn = 0;
-  const error = h('div'); const causes = h('div'); const title = h('div', { class: 'listhead' }); const list = h('div', { id: 'runs' });
+  const error = h('div'); const causes = h('div'); const group = h('div'); const title = h('div', { class: 'listhead' }); const list = h('div', { id: 'runs' });
   const again = () => update().catch((e) => swap(error, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message)));
   const bulk = bulkBar(again);
   const form = filterForm(f, choose);
@@ -80,10 +81,12 @@ export function executionsPage() {
   async function update() {
     const mine = ++turn; const asked = { ...f }; const scope = scopeOf(asked); const selection = selectionOf(asked);
     const causesOf = ['', 'failed', 'retrying'].includes(asked.stage) && { ...asked, stage: asked.stage || 'failed' };
-    const [counts, found, errors, narrowed] = await Promise.all([
+    const [counts, found, errors, narrowed, replaced, ofGroup] = await Promise.all([
       get(`/executions:counts${query(scope)}`), most('/executions', selection, rows),
       causesOf && !asked.error && get(`/executions:errors${query({ ...selectionOf(causesOf), limit: groups })}`),
       (asked.error || asked.status) && get(`/executions:counts${query(selection)}`),
+      asked.stage === 'failed' && get(`/executions:counts${query({ ...selection, replaced: true })}`),
+      asked.job && asked.group && groupNotice(asked.job, asked.group, again),
     ]);
     if (mine !== turn) return; // the filter has changed since
     swap(error);
@@ -96,14 +99,14 @@ export function executionsPage() {
       tab.classList.toggle('some', n.count > 0);
     });
     swap(causes, errors && errors.items.length > 0 && causesCard(causesOf, errors));
-    drawList(asked, found, countOf(narrowed || counts, asked.stage));
+    swap(group, ofGroup);
+    drawList(asked, found, countOf(narrowed || counts, asked.stage), replaced ? replaced.failed.count : 0);
   }
 
   // actOn returns the button for all executions of a filter, if their stage has an action.
-  function actOn(filter, label, props) {
-    const action = unfinished(filter.stage) ? 'cancel' : ['failed', 'other'].includes(filter.stage) && 'redrive';
+  function actOn(filter, label, props, action = unfinished(filter.stage) ? 'cancel' : ['failed', 'other'].includes(filter.stage) && 'redrive') {
     const start = () => bulk.start({ action, selection: selectionOf(filter), noun: `${nouns[filter.stage]}execution`, words: inWords(filter) });
-    return action && may(action) && h('button', { type: 'button', ...props, on: { click: start } }, label(action));
+    return action && may(action === 'retry' ? 'redrive' : action) && h('button', { type: 'button', ...props, on: { click: start } }, label(action));
   }
 
   function causesCard(filter, errors) {
@@ -112,7 +115,8 @@ export function executionsPage() {
       h('div', null, h('a', { href: executionsHref({ ...filter, error: g.pattern }), class: 'pattern', 'data-key': `error ${g.pattern}` }, g.pattern),
         h('div', { class: 'faint' }, g.jobs === 1 ? jobLink(g.example.job) : plural(g.jobs, 'job'), g.last_end && [' · last ', when(g.last_end, false)], ' · ',
           h('a', { href: executionHref(g.example.id), 'data-key': `example ${g.pattern}` }, 'example'))),
-      actOn({ ...filter, error: g.pattern }, (action) => (action === 'cancel' ? 'Cancel these' : 'Run these again'), { class: 'small', 'data-key': `repair ${g.pattern}` }));
+      h('span', { class: 'buttons' }, filter.stage === 'retrying' && actOn({ ...filter, error: g.pattern }, () => 'Retry these now', { class: 'small', 'data-key': `retry ${g.pattern}` }, 'retry'),
+        actOn({ ...filter, error: g.pattern }, (action) => (action === 'cancel' ? 'Cancel these' : 'Run these again'), { class: 'small', 'data-key': `repair ${g.pattern}` })));
     return h('section', { class: 'card', id: 'causes' }, h('h2', null, filter.stage === 'failed' ? 'Failures by error' : 'Retries by error'), h('ul', { class: 'causes' }, errors.items.map(cause)),
       errors.count_is_floor && h('p', { class: 'faint remark' }, 'Only the newest 10,000 were grouped. Choose a job or a shorter period to see the others.'),
       errors.groups > errors.items.length && h('p', { class: 'more' }, groups < rowBound
@@ -120,12 +124,16 @@ export function executionsPage() {
         : `These are the most frequent of ${plural(errors.groups, 'error')}.`));
   }
 
-  function drawList(asked, found, n) {
-    const all = n.count_is_floor ? 'all' : n.count === 1 ? 'it' : `all ${count(n.count)}`;
+  // drawList shows n executions. The button for all leaves out the replaced ones among them.
+  function drawList(asked, found, n, replaced) {
+    const all = n.count_is_floor ? 'all' : replaced ? `the other ${count(n.count - replaced)}` : n.count === 1 ? 'it' : `all ${count(n.count)}`;
     const label = (action) => (action === 'cancel' ? `Cancel ${all}` : `Run ${asked.stage === 'other' ? 'these' : all} again`);
     swap(title, h('div', null, h('h2', { id: 'found' }, `${n.count_is_floor ? 'At least ' : ''}${plural(n.count, `${nouns[asked.stage]}execution`)}`),
-      h('p', { class: 'faint' }, inWords(asked), asked.error && [' ', h('a', { href: executionsHref({ ...asked, error: '' }), 'data-key': 'any error' }, 'Show all errors')])),
-    (n.count > 0 || found.items.length > 0) && actOn(asked, label, { id: 'all', 'data-key': 'all', class: asked.stage === 'failed' && 'primary' }));
+      h('p', { class: 'faint' }, inWords(asked), asked.error && [' ', h('a', { href: executionsHref({ ...asked, error: '' }), 'data-key': 'any error' }, 'Show all errors')]),
+      replaced > 0 && h('p', { class: 'faint' }, `Newer triggers have replaced ${n.count_is_floor ? 'at least ' : ''}${count(replaced)} of them, which ${replaced === 1 ? 'needs' : 'need'} no repair.`)),
+    (n.count > replaced || n.count_is_floor || (!replaced && found.items.length > 0)) && h('span', { class: 'buttons' },
+      asked.stage === 'retrying' && actOn(asked, () => 'Retry now', { id: 'retry-all', 'data-key': 'retry all', class: 'primary' }, 'retry'),
+      actOn(asked, label, { id: 'all', 'data-key': 'all', class: asked.stage === 'failed' && 'primary' })));
     const more = rows < rowBound ? h('button', { type: 'button', 'data-key': 'more', on: { click: () => { rows = Math.min(rowBound, rows + 2 * pageSize); again(); } } }, 'Show more')
       : `These are the newest ${count(rowBound)}. Narrow the filter to see others.`;
     swap(list, found.items.length ? [ledger('Executions, newest first', found.items, { job: asked.job, ends: true, after: again }), found.more && h('p', { class: 'more' }, more)]
@@ -135,7 +143,7 @@ export function executionsPage() {
   mark();
   return {
     title: 'Executions', error, update, leave: form.stop,
-    node: h('div', null, h('h1', null, 'Executions'), error, h('div', { class: 'stages', role: 'group', 'aria-label': 'Stage' }, tabs), form.node, bulk.node, causes,
+    node: h('div', null, h('h1', null, 'Executions'), error, h('div', { class: 'stages', role: 'group', 'aria-label': 'Stage' }, tabs), form.node, group, bulk.node, causes,
       h('section', { class: 'card', 'aria-labelledby': 'found' }, title, list)),
   };
 }
@@ -144,7 +152,9 @@ export function executionsPage() {
 function filterForm(f, choose) {
   let timer;
   const fields = {};
-  const send = () => { clearTimeout(timer); choose(Object.fromEntries(Object.entries(fields).map(([name, el]) => [name, el.value.trim()]))); };
+  // A field drops line ends, and typed texts are trimmed. The name of a group may have both, so one from the address stays until it is edited.
+  const valueOf = (name, el) => (el.value === f[name].replace(/[\r\n]/g, '') ? f[name] : el.value.trim());
+  const send = () => { clearTimeout(timer); choose(Object.fromEntries(Object.entries(fields).map(([name, el]) => [name, valueOf(name, el)]))); };
   const typed = { input: () => { clearTimeout(timer); timer = setTimeout(send, 300); } };
   const field = (name, text, el) => { fields[name] = el; el.id = name; el.value = f[name]; return h('label', { for: name }, text, el); };
   const exact = (name, text) => field(name, text, h('input', { type: 'search', placeholder: 'any', autocomplete: 'off', spellcheck: 'false', on: typed }));

@@ -4,9 +4,10 @@ import { at, chip, count, empty, executionHref, executionsHref, facts, h, jobLin
 import { get, may, most, query } from './api.js';
 import { cancelBackfill, jobButtons, rollback, skipButton } from './actions.js';
 import { lasted, onResize, plots, timeline, wide } from './charts.js';
+import { pausedGroupsCard, pauseGroupButton } from './groups.js';
 import { editButtons } from './job_actions.js';
 import { ledger } from './ledger.js';
-import { attemptsMade, dueNote, jobState, nextOf, nothingDueText, unrepairedHref, whenText } from './status.js';
+import { attemptsMade, awaitsRetry, dueNote, jobState, nextOf, nothingDueText, unrepairedHref, whenText } from './status.js';
 
 const dueBound = 8; // next due times that are shown
 const backlog = 5; // more executions than this that wait would hide the history
@@ -21,6 +22,7 @@ export function jobPage(id) {
   const trouble = h('div'); const links = h('div', { class: 'links' });
   let limit = 10; let xs = []; let chosen = null; let drawn = '';
   const again = () => update().catch((e) => swap(error, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message)));
+  const groups = pausedGroupsCard(id, again);
 
   function draw() {
     const ran = xs.filter((x) => attemptsMade(x) > 0);
@@ -71,15 +73,15 @@ export function jobPage(id) {
     const list = await get(`${base}:versions?limit=50`); // 404 if it never was
     const crowded = job && job.state.triggers + job.state.buffered > backlog;
     const [history, due, cluster] = await Promise.all([historyOf(id, crowded, Math.max(100, limit)),
-      job ? get(`${base}:next?limit=${dueBound}`) : { items: [] }, get('/cluster')]);
+      job ? get(`${base}:next?limit=${dueBound}`) : { items: [] }, get('/cluster'), groups.update(job)]);
     swap(error);
     body.hidden = false;
     xs = history.items.slice(0, 100);
     swap(head, h('div', null, h('h1', null, id), job && jobState(job, cluster), job && summary(job), job?.definition.description && h('p', { class: 'faint' }, job.definition.description)),
-      job ? h('span', { class: 'buttons' }, skipButton(job, again), jobButtons(job, again), editButtons(job, again)) : h('p', { class: 'notice warn' }, 'This job was deleted. Its history stays until its retention ends.'));
+      job ? h('span', { class: 'buttons' }, skipButton(job, again), jobButtons(job, again), mayHaveGroups(job, xs) && pauseGroupButton(id, again), editButtons(job, again)) : h('p', { class: 'notice warn' }, 'This job was deleted. Its history stays until its retention ends.'));
     if (job) swap(about, definition(job));
     about.parentElement.hidden = !job;
-    swap(trouble, job?.state.unrepaired > 0 && unrepairedNotice(job), cluster.trouble?.[id] && h('p', { class: 'notice warn' }, cluster.trouble[id]));
+    swap(trouble, job?.state.unrepaired > 0 && unrepairedNotice(job), xs.some((x) => x.stage === 'retrying' && awaitsRetry(x)) && retryNotice(id), cluster.trouble?.[id] && h('p', { class: 'notice warn' }, cluster.trouble[id]));
     swap(links, crowded && h('a', { href: executionsHref({ job: id, stage: 'waiting' }), 'data-key': 'waiting' }, 'Show those that wait'),
       h('a', { href: executionsHref({ job: id }), 'data-key': 'executions' }, 'Search and filter'));
     swap(next, nextTimes(job, due));
@@ -92,7 +94,7 @@ export function jobPage(id) {
     swap(changes, await changesOf(id, cluster.restored));
   }
 
-  const body = h('div', { hidden: true }, trouble, h('section', { class: 'card', id: 'history' }, h('div', { class: 'listhead' }, h('h2', null, 'History'), links), rows), backfills,
+  const body = h('div', { hidden: true }, trouble, groups.node, h('section', { class: 'card', id: 'history' }, h('div', { class: 'listhead' }, h('h2', null, 'History'), links), rows), backfills,
     h('div', { class: 'columns' }, section('Definition', about), section('Next due', next)), section('Where it ran', lanes), section('Lateness and duration', chart), section('Versions', versions, diff), section('Changes', changes));
   const stop = onResize(lanes, draw);
   return {
@@ -121,6 +123,11 @@ function unrepairedNotice({ id, state: st }) {
       h('p', null, 'The last one ', when(st.unrepaired_at, false), st.unrepaired_error && `: ${st.unrepaired_error}`)),
     h('a', { href: unrepairedHref(id), class: 'button', 'data-key': 'repair' }, 'Show failures'));
 }
+
+const mayHaveGroups = ({ definition: d, state: st }, xs) => !d.schedule || d.pause_group_on_failure || st.paused_groups > 0 || st.triggers > 0 || xs.some((x) => x.group);
+
+const retryNotice = (job) => h('div', { class: 'notice call' }, h('div', null, h('p', null, 'Executions wait for a retry. If the cause is gone, “Retry now” ends the wait, and keeps their order.')),
+  h('a', { href: executionsHref({ job, stage: 'retrying' }), class: 'button', 'data-key': 'retries' }, 'Show retries'));
 
 // nextTimes merges the next due times of a job's schedule with those of its waiting triggers.
 function nextTimes(job, { items, triggers = [] }) {
@@ -172,7 +179,7 @@ function definition(job) {
     ['Overlap', (d.overlap || 'skip').replace('_', ' ')], ['Misfire', d.misfire || 'latest'], ['Delivery', (d.delivery || 'at_least_once').replaceAll('_', ' ')],
     ['Retry', d.retry?.max_attempts > 1 ? `up to ${d.retry.max_attempts} attempts${d.retry.initial ? `, first after ${d.retry.initial}` : ''}` : 'none'],
     policy('Timeout', d.timeout), policy('Start deadline', d.start_deadline), policy('Priority', d.priority), policy('Max runs', d.max_runs),
-    d.parallel && ['Parallel', `at most ${plural(d.parallel, 'attempt')} at once on each node`],
+    d.parallel && ['Parallel', `at most ${plural(d.parallel, 'attempt')} at once on each node; triggers without a group run side by side, oldest first`],
     d.concurrency && ['Concurrency', concurrency(d.concurrency)],
     d.placement && ['Placement', [d.placement.every_node && 'every node ', d.placement.sticky && 'preferably where it ran last ', d.placement.labels && pairs(d.placement.labels)]],
     policy('Must succeed within', d.succeed_within),

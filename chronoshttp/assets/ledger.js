@@ -27,7 +27,7 @@ export function ledger(caption, xs, { job, ends, after }) {
 // item is what a trigger is about. Its group leads to all executions of that group.
 function item(x) {
   if (!x.group && !x.key) return dash();
-  return h('div', { class: 'item' }, x.group && h('a', { href: executionsHref({ group: x.group }), 'data-key': `group ${x.id}` }, x.group),
+  return h('div', { class: 'item' }, x.group && h('a', { href: executionsHref({ group: x.group }), class: 'group', 'data-key': `group ${x.id}` }, x.group),
     x.key && h('div', { class: 'faint mono one', title: x.key }, x.key));
 }
 

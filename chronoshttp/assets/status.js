@@ -36,6 +36,9 @@ export const statusChip = (x) => chip(x.stage === 'retrying' ? 'retrying' : x.st
 // attemptsMade leaves out an attempt that a node has been given ahead of its time.
 export const attemptsMade = (x) => (x.status === 'pending' ? x.attempts.at(-1)?.number ?? 0 : x.attempt);
 
+// awaitsRetry reports whether “Retry now” would end the wait of an execution.
+export const awaitsRetry = (x) => x.waiting === 'instant' && x.attempts.length > 0 && Date.parse(x.ready_at) > now();
+
 // noAttemptText says why an execution lists no attempt.
 export function noAttemptText(x) {
   if (!x.final) return 'It has not started yet.';
@@ -83,6 +86,7 @@ export function jobStates(job, cluster) {
     !st.retiring && cluster.trouble?.[job.id] && ['missed', 'cannot be scheduled'],
     st.retiring && ['canceled', 'no longer declared'],
     st.paused && ['paused', pauseText(st)],
+    st.paused_groups > 0 && ['paused', `${plural(st.paused_groups, 'group')} paused`],
     st.unfinished > 0 && ['waiting', `${count(st.unfinished)} unfinished`],
     st.buffered > 0 && ['waiting', `${count(st.buffered)} in line`],
     st.triggers > 0 && ['waiting', `${plural(st.triggers, 'trigger')} ${st.paused ? 'held' : 'for later'}`],

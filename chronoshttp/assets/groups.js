@@ -1,0 +1,108 @@
+// The paused groups of a job, and what a user can do with one group.
+
+import { count, executionHref, executionsHref, h, path, plural, swap, table, when } from './dom.js';
+import { get, post, query } from './api.js';
+import { button, end } from './actions.js';
+import { ask, toast } from './dialog.js';
+
+const pageSize = 10;
+const note = { name: 'note', label: 'Reason (optional)' };
+
+const pausedGroups = (job, params) => get(`/jobs/${path(job)}:paused-groups${query(params)}`);
+const send = (job, action, body) => post(`/jobs/${path(job)}:${action}-group`, body);
+const named = (job, group) => ['The group ', h('code', { class: 'group' }, group), ` of ${job}`];
+
+// pause asks for the name, unless it has one.
+async function pause(job, group) {
+  const done = await ask({
+    title: group ? 'Pause this group?' : `Pause a group of ${job}?`, confirm: 'Pause group', fields: group ? [note] : [{ name: 'group', label: 'Group' }, note],
+    text: [group && h('span', null, named(job, group)), 'Its retries and later triggers wait until you resume it. Running attempts and other groups continue.'].filter(Boolean),
+    act: (v) => send(job, 'pause', { group: group || v.group, note: v.note || undefined }),
+  });
+  if (done) toast('Paused the group');
+  return done;
+}
+
+async function resume(job, { group, failed }) {
+  const done = await ask({
+    title: failed ? 'Resume this group without its failed work?' : 'Resume this group?', confirm: 'Resume group', danger: Boolean(failed),
+    text: [h('span', null, named(job, group)), failed ? 'What has failed stays failed, and later triggers run without it. To keep the order, run it again instead.' : 'Its waiting executions start, in their order.'],
+    act: () => send(job, 'resume', { group }),
+  });
+  if (done) toast('Resumed the group');
+  return done;
+}
+
+async function cancel(job, group) {
+  const counts = await get(`/executions:counts${query({ job, group, status: ['pending', 'running'], up_to: 10_000_000 })}`);
+  const total = counts.waiting.count + counts.retrying.count + counts.running.count;
+  if (!total) { toast('The group has no unfinished execution', 'warn'); return null; }
+  const done = await ask({
+    title: `Cancel ${plural(total, 'unfinished execution')} of this group?`, confirm: 'Cancel executions', dismiss: 'Close', danger: true,
+    text: [h('span', null, named(job, group)), 'Waiting executions end at once, also those that arrive before you confirm. The handlers of running ones are asked to stop. A paused group stays paused.'],
+    act: () => send(job, 'cancel', { group }),
+  });
+  if (done) toast(`Canceled ${plural(done.count, 'execution')}`);
+  return done;
+}
+
+const then = (act, after) => async () => {
+  try {
+    if (await act()) after();
+  } catch (error) {
+    toast(error.detail || error.message, 'bad');
+  }
+};
+
+export const pauseGroupButton = (job, after) => button('pause', 'Pause a group', then(() => pause(job), after), { 'aria-label': `Pause a group of ${job}`, 'data-key': 'pause a group' });
+
+// groupButtons are for one group. paused describes its pause, if it has one.
+function groupButtons(job, group, paused, after) {
+  const one = (action, label, act, name = label) => button(action, label, then(act, after), { class: 'small', 'aria-label': `${name} ${group}`, 'data-key': `${name} ${group}` });
+  return h('span', { class: 'buttons' },
+    paused?.failure && one('redrive', 'Run again', () => end(paused.failure, 'redrive', 'It returns to the head of its group. The pause ends, unless others of the group have failed, too.'), 'Run again the failure of'),
+    paused ? one('resume', 'Resume group', () => resume(job, paused)) : one('pause', 'Pause group', () => pause(job, group)),
+    one('cancel', 'Cancel group', () => cancel(job, group)));
+}
+
+function cause(job, { group, failed, failure, paused_by: by, pause_note: why }) {
+  if (!failed) return h('span', null, by ? `Paused by ${by}` : 'Paused on request', why && `: ${why}`);
+  if (!failure) return h('a', { href: executionsHref({ job, group, stage: 'failed' }), 'data-key': `cause ${group}` }, 'Executions have failed');
+  return h('span', null, h('a', { href: executionHref(failure.id), 'data-key': `cause ${group}` }, 'An execution has failed'), failure.error && [': ', h('span', { class: 'wrong' }, failure.error.slice(0, 300))]);
+}
+
+const repairs = '“Run again” puts a failed execution back at the head of its group, and ends the pause. “Resume group” goes on without it.';
+
+// groupNotice says whether a group is paused, and has its buttons. It is nothing if the job does not exist.
+export async function groupNotice(job, group, after) {
+  const found = await pausedGroups(job, { group }).catch((e) => { if (e.status === 404) return null; throw e; });
+  if (!found) return null;
+  const [paused] = found.items;
+  return h('div', { class: `notice call${paused ? ' warn' : ''}`, id: 'group-state' },
+    h('div', null, h('p', { class: paused && 'strong' }, named(job, group), paused && [' was paused ', when(paused.paused_at, false)]),
+      paused && h('p', null, cause(job, paused)), paused?.failed && h('p', { class: 'faint' }, repairs)),
+    groupButtons(job, group, paused, after));
+}
+
+// pausedGroupsCard lists the paused groups of a job, one page at a time.
+export function pausedGroupsCard(id, after) {
+  const node = h('section', { class: 'card', id: 'paused-groups', hidden: true });
+  const cursors = []; let turn = 0; // cursors: of the pages after the first, up to the one that is shown
+  const go = (label, move) => h('button', { type: 'button', class: 'small', 'aria-label': `${label} paused groups`, 'data-key': `groups ${label}`, on: { click: () => { move(); after(); } } }, label);
+
+  async function update(job) {
+    const mine = ++turn; const total = job?.state.paused_groups;
+    const page = total ? await pausedGroups(id, { cursor: cursors.at(-1), limit: pageSize }) : { items: [] };
+    if (mine !== turn) return;
+    if (!page.items.length && cursors.length) { cursors.length = 0; await update(job); return; } // those of this page are resumed
+    node.hidden = !page.items.length;
+    const next = page.next_cursor;
+    swap(node, !node.hidden && [h('h2', null, `${count(total)} paused ${total === 1 ? 'group' : 'groups'}`), page.items.some((g) => g.failed) && h('p', { class: 'faint' }, repairs),
+      table('Paused groups, by name', ['Group', 'Since', { name: 'Why', class: 'most' }, { name: 'Actions', hidden: true, class: 'end' }], page.items.map((g) => [
+        h('div', { class: 'item' }, h('a', { href: executionsHref({ job: id, group: g.group }), class: 'group', 'data-key': `paused ${g.group}` }, g.group)),
+        when(g.paused_at, false), h('div', { class: 'item' }, cause(id, g)), groupButtons(id, g.group, g, after)])),
+      (cursors.length > 0 || next) && h('p', { class: 'more' }, h('span', { class: 'buttons' },
+        cursors.length > 0 && go('Previous', () => cursors.pop()), next && go('Next', () => { if (cursors.at(-1) !== next) cursors.push(next); })))]);
+  }
+  return { node, update };
+}
