@@ -79,11 +79,10 @@ func TestEmptyGroupIsRefused(t *testing.T) {
 		for _, action := range []string{"cancel", "redrive", "retry"} {
 			r.call("POST", base+"/executions:"+action+"?job=a&group=", nil).problem(http.StatusBadRequest, codeInvalid, "group")
 		}
-		r.call("POST", base+"/jobs/a:trigger", `{"group": ""}`).problem(http.StatusBadRequest, codeInvalid, "group")
-		r.call("POST", base+"/jobs/a:trigger-all", `{"triggers": [{}, {"group": ""}]}`).problem(http.StatusBadRequest, codeInvalid, "triggers[1].group")
 		r.get(base+"/jobs/a:paused-groups?group=").problem(http.StatusBadRequest, codeInvalid, "group")
 		equal(t, "status", r.executionOf(x).Status, chronos.StatusPending)
 		equal(t, "executions", len(decode[executionsJSON](r.get(base+"/executions?group=")).Items), 1)
+		equal(t, "the status of a trigger with an empty group", r.call("POST", base+"/jobs/a:trigger", `{"group": ""}`).status/100, 2)
 	})
 }
 

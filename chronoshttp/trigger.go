@@ -18,24 +18,18 @@ type triggerJSON struct {
 	At            time.Time       `json:"at,omitzero" doc:"when to run it; default: now"`
 	Note          string          `json:"note,omitempty" doc:"kept with the execution; at most 1 KiB"`
 	Key           string          `json:"key,omitempty" doc:"the idempotency key; a single trigger may have it in the header Idempotency-Key instead"`
-	Group         *string         `json:"group,omitempty" doc:"what it is about, such as an order or a tenant; a group's triggers run in order, and groups take turns; not empty, and at most 256 bytes"`
-	Replace       bool            `json:"replace,omitempty" doc:"replaces the group's triggers that have not started"`
+	Group         string          `json:"group,omitempty" doc:"what it is about, such as an order or a tenant; a group's triggers run in order, and groups take turns; at most 256 bytes"`
+	Replace       bool            `json:"replace,omitempty" doc:"replaces the group's earlier triggers; a running one finishes its attempt, and one with a checkpoint is completed"`
 	MaxDelay      duration        `json:"max_delay,omitzero" doc:"how long after the first call replacements may postpone it; default: no limit"`
 }
 
 // request converts the body to a request. path precedes the fields in errors.
 func (t triggerJSON) request(path string) (chronos.TriggerRequest, error) {
 	payload, err := textOrBase64(path+"payload", t.Payload, t.PayloadBase64)
-	req := chronos.TriggerRequest{
+	return chronos.TriggerRequest{
 		Key: t.Key, Payload: payload, Overlap: t.Overlap, At: t.At, Note: t.Note,
-		Replace: t.Replace, MaxDelay: time.Duration(t.MaxDelay),
-	}
-	if t.Group != nil {
-		if req.Group = *t.Group; req.Group == "" {
-			return req, emptyGroup(path + "group")
-		}
-	}
-	return req, err
+		Group: t.Group, Replace: t.Replace, MaxDelay: time.Duration(t.MaxDelay),
+	}, err
 }
 
 // triggerJob runs a job now, outside its schedule.

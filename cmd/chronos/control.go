@@ -34,9 +34,6 @@ func (c *command) triggerCommand() *cobra.Command {
   chronos trigger import --payload-file customers.json --key customers-2027-01`,
 		Args: needs("the ID of a job"), ValidArgsFunction: c.completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := checkGroupFlag(cmd, group, args); err != nil {
-				return err
-			}
 			body := map[string]any{}
 			if note != "" {
 				body["note"] = note

@@ -118,7 +118,7 @@ func TestPauseGroup(t *testing.T) {
 
 func TestWrongUseOfGroups(t *testing.T) {
 	w := newTerminal(t)
-	for _, line := range []string{"pause book", "resume book", "trigger book", "paused-groups book", "cancel book --all", "redrive book --all", "retry book --all"} {
+	for _, line := range []string{"pause book", "resume book", "paused-groups book", "cancel book --all", "redrive book --all", "retry book --all"} {
 		w.says(exitUsage, line+" --group=", "--group is empty")
 	}
 	for _, line := range []string{"pause book --group g --until 1h", "pause book --group g --hold-all", "resume --all --group g"} {
