@@ -237,7 +237,8 @@ func TestRandomMovesRunEachOccurrenceOnce(t *testing.T) {
 	schedules := []string{"30 2 * * *", "30 2,8,14 * * *", "30 23 * * * | 30 2 * * *"}
 	for i, text := range schedules {
 		random := rand.New(rand.NewPCG(testseed.Seed(t), uint64(i)))
-		job := chronos.Job{Misfire: chronos.MisfireAll, Overlap: chronos.OverlapAllowAll}
+		// A stop and a move east can make a run later than the default window allows.
+		job := chronos.Job{Misfire: chronos.MisfireAll, CatchUpWindow: 7 * 24 * time.Hour, Overlap: chronos.OverlapAllowAll}
 		withMover(t, fmt.Sprint(i), text, "UTC", job, func(m *mover) {
 			m.Must(m.Delete(m.Ctx, "job"))
 			m.restart(time.Until(time.Date(2000, []time.Month{3, 10}[i%2], 24, 0, 0, 0, 0, time.UTC))) // clocks change soon
