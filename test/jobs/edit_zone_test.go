@@ -2,9 +2,12 @@ package jobs
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -183,6 +186,21 @@ func TestMoveKeepsEachOccurrence(t *testing.T) {
 		m.AdvanceTo("2 15:00:00")
 		m.wantHistory("1 08:00 succeeded", "2 14:00 succeeded")
 	})
+	withMover(t, "restart before the late run", "0 9 1 * *", newYorkZone, chronos.Job{}, func(m *mover) {
+		m.AdvanceTo("10:00:00")
+		m.StopRun()
+		m.moveTo(berlinZone)
+		m.restart(72 * time.Hour)
+		time.Sleep(time.Minute)
+		m.wantHistory("1 08:00 succeeded")
+	})
+	withMover(t, "run waits for its jitter", daily+"; jitter=50m", berlinZone, chronos.Job{}, func(m *mover) {
+		m.AdvanceTo("08:00:01")
+		m.moveTo(newYorkZone)
+		m.Node.AdvanceTo("08:51:00")
+		m.AdvanceTo("15:00:00")
+		m.wantHistory("1 08:00 succeeded")
+	})
 	withMover(t, "paused", "0 9,15 1 * *", newYorkZone, chronos.Job{}, func(m *mover) {
 		m.AdvanceTo("16:00:00")
 		m.Must(m.Pause(m.Ctx, "job", ""))
@@ -296,4 +314,70 @@ func TestSkipRunFollowsMove(t *testing.T) {
 			m.wantHistory(c.want...)
 		})
 	}
+}
+
+func TestEveryWayToEditIsAMove(t *testing.T) {
+	for name, put := range map[string]func(r *rig.Node, job chronos.Job){
+		"PutAll": func(r *rig.Node, job chronos.Job) {
+			_, err := r.PutAll(r.Ctx, []chronos.Job{job, {ID: "other", Handler: "h"}})
+			r.Must(err)
+		},
+		"Declare": func(r *rig.Node, job chronos.Job) {
+			_, err := r.Declare(r.Ctx, "owner", []chronos.Job{job})
+			r.Must(err)
+		},
+		"Define": func(r *rig.Node, job chronos.Job) {
+			job.Handler = ""
+			chronos.Define(r.Scheduler, job, func(context.Context, chronos.Execution, struct{}) error { return nil })
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+				deploy := func(at, zone string) {
+					r.StopFor(time.Until(rig.At(at)))
+					r.MustHandle(rig.Succeed)
+					put(r, chronos.Job{ID: "job", Handler: "h", Schedule: chronos.Cron(zone + "0 9 * * *; jitter=1m")})
+					r.Start()
+					time.Sleep(3 * time.Minute)
+				}
+				deploy("08:59:00", "") // UTC
+				deploy("13:59:00", "TZ="+newYorkZone+" ")
+				deploy("2 10:00:00", "TZ="+berlinZone+" ")
+				(&mover{Node: r}).wantHistory("1 09:00 succeeded", "2 08:00 succeeded")
+			})
+		})
+	}
+}
+
+// All replicas put the same move, and the next leader knows of it.
+func TestMoveInCluster(t *testing.T) {
+	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+		const east, west = "Asia/Kathmandu", "Asia/Kolkata" // due at 00:00:20 and 00:15:20 UTC
+		in := func(id, zone string) chronos.Job {
+			return chronos.Job{ID: id, Handler: "h", Schedule: chronos.Cron("20 45 5 * * *").In(rig.Zone(zone))}
+		}
+		c.MustPut(in("to-west", east), in("to-east", west))
+		time.Sleep(time.Until(rig.At("00:00:19.5"))) // the run of to-west is prepared
+		var putting sync.WaitGroup
+		for _, s := range c.Nodes {
+			putting.Go(func() {
+				if _, err := s.PutAll(t.Context(), []chronos.Job{in("to-west", west), in("to-east", east)}); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		putting.Wait()
+		time.Sleep(time.Second)
+		c.Close(c.Leader())
+		time.Sleep(10 * time.Second)
+		for id, next := range map[string]string{"to-west": "2 00:15:20", "to-east": "2 00:00:20"} {
+			edited := in(id, map[string]string{"to-west": west, "to-east": east}[id])
+			edited.Payload = []byte("x")
+			job, err := c.LeaderNode().Put(t.Context(), edited)
+			starts := slices.DeleteFunc(c.Starts(), func(s rig.Start) bool { return s.Job != id })
+			if err != nil || len(starts) != 1 || !job.State.NextDue.Equal(rig.At(next)) {
+				t.Errorf("%s has the starts %v, and is next due at %v (%v)", id, starts, job.State.NextDue, err)
+			}
+		}
+	})
 }
