@@ -49,3 +49,37 @@ func TestCallsWorkUntilCloseHasDrained(t *testing.T) {
 		}
 	})
 }
+
+// What a handler adds during the drain is stored, and waits for the next start.
+func TestDrainOfCloseStartsNothingNew(t *testing.T) {
+	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+		s := r.Scheduler
+		r.MustHandle(func(ctx context.Context, _ chronos.Execution) error {
+			time.Sleep(time.Second)
+			events := s.Events(ctx)
+			_, locked := s.Lock(ctx, "lock")
+			late := chronos.Define(s, chronos.Job{ID: "late"}, func(context.Context, chronos.Execution, int) error { return nil })
+			_, triggered := late.Trigger(ctx, 1, chronos.TriggerRequest{})
+			if err := errors.Join(locked, triggered, s.Handle("other", rig.Succeed)); err != nil {
+				t.Error(err)
+			}
+			if _, open := <-events; !open {
+				t.Error("Events has ended")
+			}
+			time.Sleep(time.Second)
+			return nil
+		})
+		r.MustPut(chronos.Job{})
+		r.Start()
+		r.MustTrigger("job", chronos.TriggerRequest{})
+		synctest.Wait()
+		r.Must(s.Close())
+
+		r.StopFor(time.Second)
+		if got := r.Ledger("late"); len(got) != 1 || got[0].Attempt != 0 {
+			t.Errorf("the late job has the items %+v", got)
+		}
+		_, err := r.TryLock(r.Ctx, "lock")
+		r.Must(err)
+	})
+}
