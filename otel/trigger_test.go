@@ -107,3 +107,22 @@ func TestPostponedAttemptIsNoError(t *testing.T) {
 		}
 	})
 }
+
+// The first trigger of a typed job also creates the job.
+func TestTypedTriggerIsLinked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		spans := tracetest.NewInMemoryExporter()
+		n := open(t, spans, chronosotel.Options{}, chronos.Options{Dir: t.TempDir()})
+		defer n.close()
+		job := chronos.Define(n.Scheduler, chronos.Job{ID: "job", Parallel: 2}, func(context.Context, chronos.Execution, int) error { return nil })
+		ctx, call := request(t, 1)
+		if _, err := job.Trigger(ctx, 1, chronos.TriggerRequest{At: time.Now().Add(time.Second)}); err != nil {
+			t.Fatal(err)
+		}
+		n.run()
+		time.Sleep(time.Minute)
+		if got := attempts(spans); len(got) != 1 || len(got[0].Links) != 1 || !got[0].Links[0].SpanContext.Equal(call) {
+			t.Errorf("spans %+v, want a link to %+v", got, call)
+		}
+	})
+}
