@@ -58,6 +58,10 @@ func TestAssertionsKnowItems(t *testing.T) {
 		trigger("b", "x", 2*time.Minute)
 		trigger("b", "x", 2*time.Minute)
 		trigger("b", "y", 2*time.Minute)
+		trigger("c", "x", 2*time.Minute)
+		if _, err := k.Scheduler().CancelGroup(t.Context(), "job", "c"); err != nil {
+			t.Fatal(err)
+		}
 		f.fails(t, func() { k.AssertNotDue("job", long) }, "will be due")
 		f.passes(t, func() {
 			k.AssertRan("job", k.AdvanceToTrigger("job"))
@@ -70,5 +74,23 @@ func TestAssertionsKnowItems(t *testing.T) {
 		f.fails(t, func() { k.AssertRan("job", long.Add(time.Second)) }, "no item for that time")
 		k.Advance(time.Hour)
 		f.passes(t, func() { k.AssertRan("job", k.RunNow("job", []byte("x")).Due) })
+	})
+}
+
+func TestAssertNotDueOfSchedule(t *testing.T) {
+	job := chronos.Job{ID: "job", Handler: "h", Schedule: chronos.Cron("1 0 * * *")}
+	observed(t, chronostest.Options{Declare: declare(busy(0), job)}, func(t *testing.T, f *fake, k *chronostest.Kit) {
+		f.passes(t, func() { k.AssertNotDue("job", k.RunNow("job", nil).Due) }) // a run by hand is no due time
+
+		due := time.Now().Add(time.Minute)
+		k.AdvanceTo(due.Add(-time.Second / 2))
+		f.fails(t, func() { k.AssertNotDue("job", due) }, "will be due")
+		k.AdvanceTo(due)
+		job.Schedule = chronos.Cron("TZ=Etc/GMT+1 1 0 * * *")
+		if _, err := k.Scheduler().Put(t.Context(), job); err != nil {
+			t.Fatal(err)
+		}
+		f.passes(t, func() { k.AssertNotDue("job", due.Add(time.Hour)) }) // it has had 00:01 before it moved
+		f.fails(t, func() { k.AssertNotDue("job", due.Add(25*time.Hour)) }, "will be due")
 	})
 }

@@ -154,7 +154,8 @@ func formatLines(lines []string, focus int) string {
 // returns the record. The message says why the job did not run.
 //
 // If the schedule has no record for that time, the job's other executions count. An item is due at
-// its TriggerRequest.At, or else when it was triggered. One that Replace has superseded counts only if no other is due.
+// its TriggerRequest.At, or else when it was triggered. One that was replaced, or canceled before that time, counts
+// only if no other is due.
 func (k *Kit) AssertRan(job string, due time.Time) chronos.Execution {
 	k.tb.Helper()
 	return k.AssertStatus(job, due, chronos.StatusSucceeded, chronos.ReasonNone)
@@ -182,17 +183,24 @@ func (k *Kit) AssertStatus(job string, due time.Time, status chronos.Status, rea
 }
 
 // AssertNotDue fails the test if the job was or will be due at the given time, whether it runs
-// or not. Items count as for AssertRan, unless they were canceled before that time.
+// or not. Items count as for AssertRan, unless they were canceled before that time. If the job has a schedule,
+// only items with a TriggerRequest.At count.
 func (k *Kit) AssertNotDue(job string, at time.Time) {
 	k.tb.Helper()
-	calledOff := func(x chronos.Execution) bool {
-		return x.Origin != chronos.OriginSchedule && x.Status == chronos.StatusCanceled && x.EndedAt.Before(at)
-	}
-	if rows := slices.DeleteFunc(k.recordsAt(job, at), calledOff); len(rows) > 0 && !at.After(time.Now()) {
+	j := k.job(job)
+	rows := slices.DeleteFunc(k.recordsAt(job, at), func(x chronos.Execution) bool {
+		return x.Origin != chronos.OriginSchedule && (canceledBefore(x, at) || x.At.IsZero() && !j.Schedule.IsZero())
+	})
+	omitted := at.After(j.State.LastDue) && at.Before(j.State.NextDue) // after a move to another zone
+	if len(rows) > 0 && !at.After(time.Now()) {
 		k.tb.Errorf("chronostest: %s was due at %s, and should not have been: %s%s", job, k.formatTime(at), outcome(rows[0].Status, rows[0].Reason), k.describeAround(job, at))
-	} else if len(rows) > 0 || at.After(time.Now()) && isDue(k.job(job).Schedule, at) {
+	} else if len(rows) > 0 || at.After(time.Now()) && isDue(j.Schedule, at) && !omitted {
 		k.tb.Errorf("chronostest: %s will be due at %s, and should not be%s", job, k.formatTime(at), k.describeAround(job, at))
 	}
+}
+
+func canceledBefore(x chronos.Execution, t time.Time) bool {
+	return x.Status == chronos.StatusCanceled && x.EndedAt.Before(t)
 }
 
 // recordsAt returns the records for one due time of a job's schedule. That includes a record for a
@@ -201,15 +209,15 @@ func (k *Kit) AssertNotDue(job string, at time.Time) {
 func (k *Kit) recordsAt(job string, at time.Time) (rows []chronos.Execution) {
 	k.tb.Helper()
 	s := k.job(job).Schedule
-	var others, replaced []chronos.Execution
+	var others, calledOff []chronos.Execution
 	for _, x := range k.Executions(job) {
 		inside := x.Count > 1 && !at.Before(x.Due) && !at.After(x.RangeTo) && isDue(s, at)
 		switch {
 		case !dueOf(x).Equal(at) && !x.At.Equal(at) && !inside:
 		case x.Origin == chronos.OriginSchedule:
 			rows = append(rows, x)
-		case x.Reason == chronos.ReasonReplaced:
-			replaced = append(replaced, x)
+		case x.Reason == chronos.ReasonReplaced || canceledBefore(x, at):
+			calledOff = append(calledOff, x)
 		default:
 			others = append(others, x)
 		}
@@ -218,7 +226,7 @@ func (k *Kit) recordsAt(job string, at time.Time) (rows []chronos.Execution) {
 		rows = others
 	}
 	if len(rows) == 0 {
-		rows = replaced
+		rows = calledOff
 	}
 	return rows
 }
