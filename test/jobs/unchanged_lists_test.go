@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
@@ -58,6 +59,7 @@ func TestUnchangedListOnFollower(t *testing.T) {
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		ctx, jobs := context.Background(), hourlyJobs(3)
 		leader, follower := c.LeaderNode(), c.Nodes[c.Follower()]
+		time.Sleep(10 * time.Second) // until the cluster has written what a start needs
 		wantSecondCallWritesNothing(t, follower, jobs)
 		edited := jobs[0]
 		edited.Description = "edited"
