@@ -29,10 +29,10 @@ func (d *declaration) retireObsolete(ctx context.Context) error {
 			if old.Job == nil || old.Job.Version != d.obsolete[i].version {
 				return nil, nil // somebody has removed it, or declared it again
 			}
-			if old.State.Paused {
+			if old.State.Paused || old.State.PausedGroups > 0 {
 				paused[id(i)] = true
 			}
-			if old.State.Paused || store.Unfinished(old.State) > 0 {
+			if paused[id(i)] || store.Unfinished(old.State) > 0 {
 				d.s.watchRetiring(id(i)) // it may get stuck, so check on it in the background
 			}
 			if raftfsm.Retired(old.Job.Definition) { // by an earlier call or try
@@ -217,7 +217,7 @@ type retiredJob struct {
 	stuck     string // why a person has to act; "" if nobody has to
 }
 
-// readRetired looks at a job that was retired. Only a person ends its pause, so a paused job stays as long
+// readRetired looks at a job that was retired. Only a person ends its pause or that of a group, so such a job stays as long
 // as it has unfinished executions.
 func (s *Scheduler) readRetired(id string) (job retiredJob, err error) {
 	err = s.view(func(r *store.Reader) (err error) {
@@ -233,6 +233,12 @@ func (s *Scheduler) readRetired(id string) (job retiredJob, err error) {
 			job.removable = unfinished == 0
 			if unfinished > 0 && st.PauseUntil == 0 {
 				job.stuck = fmt.Sprintf("it is no longer declared, and is paused with %d unfinished executions; call Resume to run them, or DeleteWith to drop them", unfinished)
+			}
+			return nil
+		}
+		if st.PausedGroups > 0 {
+			if job.removable = unfinished == 0; !job.removable {
+				job.stuck = fmt.Sprintf("it is no longer declared, and has %d paused groups and %d unfinished executions; call ResumeGroup to run them, or DeleteWith to drop them", st.PausedGroups, unfinished)
 			}
 			return nil
 		}

@@ -318,8 +318,8 @@ func (s *Scheduler) cancel(ctx context.Context, id string, needs need, body *raf
 // Job.StartDeadline says. A job that Job.RemoveAfter or Declare has removed comes back, without a due
 // time, until the execution has ended. After Delete, Redrive returns ErrNotFound.
 //
-// A trigger with a Group joins the end of its group. If it has had an attempt, and the group is paused or the job has
-// PauseGroupOnFailure, it returns to its old place instead.
+// A trigger with a Group joins the end of its group. If the group is paused or the job has PauseGroupOnFailure,
+// one that had joined the group returns to its old place instead.
 //
 // A trigger that was canceled before its time waits for that time again. In one case the ID changes:
 // if that time has passed and the job runs on every node, the trigger is replaced by one execution

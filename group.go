@@ -77,7 +77,7 @@ type PausedGroup struct {
 	Group               string
 	PausedAt            time.Time
 	PausedBy, PauseNote string
-	// Failed is the ID of the execution whose failure has paused the group (Job.PauseGroupOnFailure), or of the first
+	// Failed is the ID of the execution whose failure has paused the group (Job.PauseGroupOnFailure), or of one
 	// of several. It is empty after PauseGroup.
 	Failed string
 }

@@ -3,7 +3,6 @@ package machine
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
@@ -25,6 +24,9 @@ func (e *entry) assignOrQueue(job *jobState, exec string, x *store.Execution) er
 	if e.pauseHolds(job, x) {
 		return e.waitForResume(job, exec, x)
 	}
+	if e.beginsInOwnQueue(job, exec, x) {
+		return e.waitInOwnQueue(job, exec, x)
+	}
 	if passed, err := e.takeSlotOrQueue(job, exec, x); err != nil || !passed {
 		return err
 	}
@@ -35,11 +37,15 @@ func (e *entry) assignOrQueue(job *jobState, exec string, x *store.Execution) er
 // queued already, it queues the execution. Executions that need the same of a node share a queue, which is
 // named after those needs, such as "handler:mail".
 func (e *entry) findNodeOrQueue(job *jobState, exec string, x *store.Execution) error {
-	queue := e.queueForNode(job, exec, x)
+	queue := encodeNodeNeeds(job.definition(), x)
 	nameOrHash := store.QueueName(queue, job.id, exec) // a hash if the three are too long for one store key
 	if e.m.waitingForNode[nameOrHash] == 0 {
-		if node := e.chooseNode(parseNodeNeeds(queue).within(job), job.preferredNode(), x); node != "" && !e.othersWaitFor(node) {
-			return e.assign(job, exec, x, node)
+		if node := e.chooseNode(parseNodeNeeds(queue).within(job), job.preferredNode(), x); node != "" {
+			if awaited, err := e.othersWaitFor(node); err != nil {
+				return err
+			} else if !awaited {
+				return e.assign(job, exec, x, node)
+			}
 		}
 	}
 	return e.waitForNode(job, exec, x)
@@ -136,6 +142,9 @@ func (e *entry) payloadOf(job *jobState, exec string, x *store.Execution) ([]byt
 
 // requeue moves a queued execution to the queue that its edited job calls for.
 func (e *entry) requeue(job *jobState, exec string, x *store.Execution) error {
+	if x.Wait == waitsForReadyTime { // it only has a slot too many
+		return cmp.Or(e.releaseSlot(x), e.tx.PutExecution(job.id, exec, x))
+	}
 	if err := e.stopWaiting(job, exec, x); err != nil {
 		return err
 	}
@@ -183,9 +192,9 @@ func (e *entry) assignQueuedExecutions() error {
 			e.continueInNextEntry()
 			return nil
 		}
-		if needs, err := e.needsOfQueue(queueOf(w)); err != nil {
+		if room, err := e.roomForQueue(queueOf(w)); err != nil {
 			return err
-		} else if !e.hasFreeNode(needs) {
+		} else if room == 0 {
 			continue // earlier ones have filled the nodes that can run it
 		}
 		postponed, err := e.tryOrPostponeIfTooBig(w, func() error { return e.assignQueued(w) })
@@ -202,13 +211,16 @@ func (e *entry) assignQueuedExecutions() error {
 // firstInQueues lists the executions that wait for a node and may start now: of each queue, as many as
 // suitable nodes have free capacity for. They come in the order of their turns.
 func (e *entry) firstInQueues() ([]store.WaitingEntry, error) {
+	queues, err := e.checkedQueues()
+	if err != nil {
+		return nil, err
+	}
 	var out []store.WaitingEntry
-	for _, queue := range slices.Sorted(maps.Keys(e.m.waitingForNode)) {
-		needs, err := e.needsOfQueue(queue)
+	for _, queue := range queues {
+		free, err := e.roomForQueue(queue)
 		if err != nil {
 			return nil, err
 		}
-		free := e.freeCapacity(needs)
 		if free == 0 {
 			continue
 		}
@@ -226,7 +238,7 @@ func (e *entry) firstInQueues() ([]store.WaitingEntry, error) {
 //
 //   - An edit of the job changed which nodes can run it: it moves to the queue for those.
 //   - Its job is at its limit on the free nodes: it moves to the job's own queue.
-//   - It has waited without a slot, because no node could run it: it needs one first.
+//   - It has waited without a slot, in that queue or because no node could run it: it needs one first.
 //   - Attempts of other jobs have used up its rate: it goes back to its concurrency key.
 func (e *entry) assignQueued(w store.WaitingEntry) error {
 	job, x, err := e.loadQueued(w, waitsForNode)
@@ -246,7 +258,7 @@ func (e *entry) assignQueued(w store.WaitingEntry) error {
 		}
 		err = e.moveToOwnQueue(job, w.Exec, x)
 	case e.lacksSlot(job, x):
-		if !e.tryChangeQueue(job.id) {
+		if job.definition().Parallel == 0 && !e.tryChangeQueue(job.id) { // else the limit bounds how many go to the key
 			return nil
 		}
 		err = e.takeSlotAndAssign(job, w.Exec, x)

@@ -265,6 +265,8 @@ func (a *auditor) job(id string) error {
 		return fmt.Errorf("is not paused, and holds %d executions", a.held[id])
 	case st.Queued != c.queued:
 		return fmt.Errorf("counts %d in its queue, has %d", st.Queued, c.queued)
+	case uint64(st.PastLimit) != c.pastLimit:
+		return fmt.Errorf("counts %d past its limit on nodes, has %d", st.PastLimit, c.pastLimit)
 	case st.Rows != c.rows:
 		return fmt.Errorf("counts %d rows, has %d", st.Rows, c.rows)
 	case c.buffered > 0 && c.active == 0:
@@ -324,7 +326,7 @@ type counts struct {
 	buffered               int
 	byExec                 map[string]uint64
 	on                     map[string]bool // nodes that unfinished executions are for; "" = any
-	queued                 uint64
+	queued, pastLimit      uint64
 	triggers, keyed, timed uint64
 	firstTrigger           int64
 	queuedOn               map[string]bool   // nodes for which executions wait for their turn
@@ -338,6 +340,11 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 	}
 	if x.Slot != "" {
 		a.slots[x.Slot]++
+	}
+	if x.PastLimit {
+		if c.pastLimit++; x.Wait != waitsAtKey && x.Wait != waitsForNode {
+			return fmt.Errorf("%s is past the limit of its job on nodes, and is in %s", exec, x.Wait)
+		}
 	}
 	if x.StartReserved {
 		a.admitted[x.Slot]++

@@ -20,6 +20,8 @@ type derived struct {
 	queuesAtKey       map[string][]string         // the queues of these two, by concurrency key; sorted
 	waitingInJobQueue map[string]int              // executions in the queues of their jobs, by queue
 	jobsToRecheck     map[string]bool             // jobs whose queues startQueued has to look at
+	nodeQueuesToCheck map[string]bool             // all queues for a node but those in queuesAtLimit; some may be empty
+	queuesAtLimit     map[string][]string         // own queues of jobs that are at their limit on all nodes, by job
 	groupSweeps       map[store.GroupSweepID]bool // that are under way
 	hashedQueues      map[string]string           // full names of the queues that are stored under a hash
 	keysToRecheck     map[string]bool             // concurrency keys whose queues startQueued has to look at
@@ -78,6 +80,8 @@ func newDerived() derived {
 		queuesAtKey:       map[string][]string{},
 		waitingInJobQueue: map[string]int{},
 		jobsToRecheck:     map[string]bool{},
+		nodeQueuesToCheck: map[string]bool{},
+		queuesAtLimit:     map[string][]string{},
 		groupSweeps:       map[store.GroupSweepID]bool{},
 		hashedQueues:      map[string]string{},
 		keysToRecheck:     map[string]bool{},
@@ -154,7 +158,9 @@ func (d *derived) readQueues(r records) error {
 		lengths, key := d.lengthsOf(queue)
 		if strings.HasPrefix(queue, jobQueuePrefix) || strings.HasPrefix(queue, heldQueuePrefix) {
 			d.jobsToRecheck[w.Job] = true
-		} else if at := keyOfQueue(queue); at != "" && lengths[key] == 0 {
+		} else if at := keyOfQueue(queue); at == "" {
+			d.nodeQueuesToCheck[queue] = true
+		} else if lengths[key] == 0 {
 			d.keysToRecheck[at], d.queuesAtKey[at] = true, withQueue(d.queuesAtKey[at], queue)
 		}
 		if lengths[key]++; !store.IsLongQueue(queue) || d.hashedQueues[queue] != "" {

@@ -26,7 +26,7 @@ import (
 // Grouped executions count in Schedule.ActiveGrouped instead of Active, so they block none of the job's
 // other executions.
 
-// isGrouped reports whether an execution is in a group: the one that it names, or the plain group (parallel.go).
+// isGrouped reports whether an execution is in a group: the one that it names, or the plain group (plain_group.go).
 func isGrouped(x *store.Execution) bool { return x.Group != "" || x.InPlainGroup }
 
 // groupState is a group while a step works on it.
@@ -196,6 +196,8 @@ func (e *entry) applyGroupOverlap(job *jobState, exec string, x *store.Execution
 	def := job.definition()
 	switch policy := groupOverlapOf(def, x); {
 	case others == 0:
+	case x.IsReplacement && policy != store.Overlap_OVERLAP_CANCEL_OTHER && policy != store.Overlap_OVERLAP_TERMINATE_OTHER:
+		// Those that it has superseded are not retried, so it must not be skipped for them.
 	case policy == store.Overlap_OVERLAP_SKIP, policy == store.Overlap_OVERLAP_BUFFER_ONE && others > 1:
 		return e.writeEnd(job, exec, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_OVERLAP)
 	case policy == store.Overlap_OVERLAP_BUFFER_ALL && others > cmp.Or(uint64(def.BufferMax), bufferDefault):
@@ -227,9 +229,7 @@ func (e *entry) joinGroup(job *jobState, exec string, x *store.Execution) error 
 	if err != nil {
 		return err
 	}
-	// Each position uses up a sequence number, so no position is above the next one of these.
-	x.GroupPosition = cmp.Or(g.NextPosition, e.nextSequence())
-	g.NextPosition = x.GroupPosition + 1
+	x.GroupPosition = e.takePosition(g)
 	contends := g.Contender == "" && g.InLine+g.Retries == 0
 	if contends {
 		if contends, err = e.mayContend(job, g, x, g.Active); err != nil {
@@ -254,6 +254,14 @@ func (e *entry) joinGroup(job *jobState, exec string, x *store.Execution) error 
 	return e.assignOrQueue(job, exec, x)
 }
 
+// takePosition returns a position behind all members of a group. Each uses up a sequence number, so no position is
+// above the next one of these.
+func (e *entry) takePosition(g groupState) uint64 {
+	position := cmp.Or(g.NextPosition, e.nextSequence())
+	g.NextPosition = position + 1
+	return position
+}
+
 // returnToPlace puts a redriven execution into the line of its group, ahead of all that joined after it.
 func (e *entry) returnToPlace(job *jobState, exec string, x *store.Execution) error {
 	g, err := e.loadGroup(groupOf(job, x))
@@ -273,7 +281,7 @@ func (e *entry) returnToPlace(job *jobState, exec string, x *store.Execution) er
 // makeContender makes an active execution the one of its group that waits for a slot and a node, and
 // saves the group.
 func (e *entry) makeContender(job *jobState, g groupState, exec string, x *store.Execution) error {
-	g.Contender = exec
+	g.Contender, g.LineHasTurn = exec, x.InPlainGroup && store.HasStarted(x)
 	if x.ReadyAt > e.now+aheadMax { // the clock that set this ran ahead; the node waits only for a trigger's own time
 		x.ReadyAt = max(e.now, min(x.TriggerTime, e.now+rateSlack))
 	}
@@ -383,10 +391,7 @@ func (e *entry) advanceGroup(job *jobState, id store.GroupID) error {
 	if g.Contender != "" {
 		return e.letRetryPassHeld(job, g)
 	}
-	list := store.LineList
-	if g.Retries > 0 {
-		list = store.RetryList
-	}
+	list := nextList(job, g)
 	next, err := e.firstMember(g, list)
 	if err != nil {
 		return err
@@ -416,6 +421,9 @@ func (e *entry) queueForTurn(job *jobState, exec string, x *store.Execution) err
 		return e.waitForResume(job, exec, x)
 	}
 	e.queuedContender = true
+	if e.beginsInOwnQueue(job, exec, x) {
+		return e.waitInOwnQueue(job, exec, x)
+	}
 	if job.definition().ConcurrencyKey != "" {
 		return e.waitAtKey(job, exec, x)
 	}

@@ -158,13 +158,16 @@ func (e *entry) startOlderQueued(job *jobState, queue string, readyAt int64) err
 // mustStayInJobQueue reports whether an execution in the queue has to wait for active ones, or for older
 // ones that a pause has held.
 func (e *entry) mustStayInJobQueue(job *jobState, exec string, x *store.Execution) (bool, error) {
+	if moves, err := e.movesToPlainGroup(job, x); err != nil {
+		return false, err
+	} else if moves { // it waits for no active one
+		return e.olderBacklogIsHeld(job, exec, x)
+	}
 	if !job.exists() || overlapOf(job.definition(), x) == store.Overlap_OVERLAP_ALLOW_ALL {
 		return false, nil
 	}
 	if e.countOverlapping(job, x.Target) > 0 {
-		if moves, err := e.movesToPlainGroup(job, x); err != nil || !moves {
-			return true, err
-		}
+		return true, nil
 	}
 	return e.olderAwaitsRelease(job, exec, x)
 }

@@ -17,7 +17,6 @@ type jobState struct {
 
 	takenFromBuffer map[string]bool // see takeBuffer
 	requeuedAt      int64           // while requeue runs: the time by which the execution ranks, if that is not now
-	isAtLimit       bool            // while moveToOwnQueue runs
 
 	groupsToAdvance []store.GroupID // changed groups, which saveJob gives their next contender
 

@@ -55,22 +55,29 @@ func laneDemand(lane uint32) string {
 
 // othersWaitFor reports whether queued executions could use a node. Its free capacity then goes to them, at the
 // end of the log entry. The answer for each node is that of the first time in the entry.
-func (e *entry) othersWaitFor(node string) bool {
+func (e *entry) othersWaitFor(node string) (bool, error) {
 	if len(e.m.waitingForNode) == 0 || !e.follows(queuedGoBeforeNew) {
-		return false
+		return false, nil
 	}
 	waits, known := e.awaitedNodes[node]
 	if known {
-		return waits
+		return waits, nil
 	}
-	for queue := range e.m.waitingForNode {
-		waits = waits || e.m.sessions[node].canRun(node, e.m.nodeNeedsOfQueue(queue))
+	for queue := range e.m.nodeQueuesToCheck {
+		if waits || e.m.waitingForNode[queue] == 0 {
+			continue
+		}
+		needs, _, err := e.needsOfQueue(queue)
+		if err != nil {
+			return false, err
+		}
+		waits = e.m.sessions[node].canRun(node, needs) && e.roomOn(node, needs) > 0
 	}
 	if e.awaitedNodes == nil {
 		e.awaitedNodes = map[string]bool{}
 	}
 	e.awaitedNodes[node] = waits
-	return waits
+	return waits, nil
 }
 
 // orderOfTurns sorts the first executions of all queues for a node by their turns.

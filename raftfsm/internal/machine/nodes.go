@@ -30,6 +30,9 @@ func (e *entry) openSession(c *command.Open) (*command.Result, error) {
 		next.load = old.load // it still has its attempts
 	}
 	setKey(e, e.m.sessions, c.Node, next)
+	for job := range e.m.queuesAtLimit {
+		e.m.recheckOwnQueues(job)
+	}
 	return &command.Result{Changed: true}, e.tx.PutSession(c.Node, rec)
 }
 

@@ -37,7 +37,7 @@ func (e *entry) isBehindOverdue(job *jobState, c *command.Trigger) (bool, error)
 // lets through does not, nor one for every node, whose caller gets the ID of a copy.
 func (e *entry) keepsOrderOfJob(job *jobState, c *command.Trigger) bool {
 	def, x := job.definition(), e.newTriggered(job, c)
-	return !def.EveryNode && (runsInParallel(def, x) || usesJobQueue(def, x) && !job.state.Paused)
+	return !def.EveryNode && (runsInParallel(def, x) || usesJobQueue(def, x) && (!job.state.Paused || job.state.PauseHoldsAll))
 }
 
 // mayHaveOverdue reports whether a group may have a waiting trigger whose time is not after by.

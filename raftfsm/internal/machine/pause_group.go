@@ -43,9 +43,9 @@ func (e *entry) pauseGroup(job *jobState, c *command.PauseGroup) (*command.Resul
 }
 
 // pauseGroupAfterFailure pauses the group of an execution that has just failed, if its job asks for that. It does not
-// for one that nobody needs to repair, or can.
+// for one that nobody can repair.
 func (e *entry) pauseGroupAfterFailure(job *jobState, exec string, x *store.Execution) error {
-	if !job.definition().PauseGroupOnFailure || x.Group == "" || x.Superseded || x.Reason == store.Reason_REASON_NODE {
+	if !job.definition().PauseGroupOnFailure || x.Group == "" || x.Reason == store.Reason_REASON_NODE {
 		return nil
 	}
 	pause, err := e.groupPause(job, x.Group)
@@ -118,19 +118,53 @@ func (e *entry) resumeGroup(job *jobState, c *command.ResumeGroup) (*command.Res
 }
 
 // noteRepair ends the pause that x has caused, unless that has further failures. The caller writes x.
-func (e *entry) noteRepair(job *jobState, x *store.Execution) error {
+func (e *entry) noteRepair(job *jobState, exec string, x *store.Execution) error {
+	if wasLast, err := e.uncountFailure(job, exec, x); err != nil || !wasLast {
+		return err
+	}
+	return e.endGroupPause(job, x.Group)
+}
+
+// uncountFailure takes x from the failures of the pause that it has caused, if that still lasts. x must have left its
+// group's list. A pause without failures lasts until a request ends it.
+func (e *entry) uncountFailure(job *jobState, exec string, x *store.Execution) (wasLast bool, _ error) {
 	number := x.PausedGroup
 	if x.PausedGroup = 0; number == 0 {
-		return nil
+		return false, nil
 	}
 	pause, err := e.groupPause(job, x.Group)
 	if err != nil || pause.GetNumber() != number {
-		return err
+		return false, err
 	}
-	if pause.Failures--; pause.Failures > 0 {
-		return e.tx.PutGroupPause(job.id, x.Group, pause)
+	if pause.Failures--; pause.Failed == exec {
+		if pause.Failed, err = e.findFailure(groupOf(job, x), pause); err != nil {
+			return false, err
+		}
 	}
-	return e.endGroupPause(job, x.Group)
+	return pause.Failures == 0, e.tx.PutGroupPause(job.id, x.Group, pause)
+}
+
+// failuresReadMax is how many unsuccessful executions findFailure reads. The failures come first, because they were
+// running when the pause began.
+const failuresReadMax = 16
+
+// findFailure returns the key of an execution whose repair a pause waits for, "" if it finds none.
+func (e *entry) findFailure(id store.GroupID, pause *store.GroupPause) (exec string, _ error) {
+	if pause.Failures == 0 {
+		return "", nil
+	}
+	var since []string
+	err := e.tx.Members(store.Member{Group: id, List: store.UnsuccessfulList, Position: pause.Number}, func(m store.Member) bool {
+		since = append(since, m.Exec)
+		return len(since) < failuresReadMax
+	})
+	for i := 0; i < len(since) && err == nil; i++ {
+		var x *store.Execution
+		if x, err = e.tx.Execution(id.Job, since[i]); x.GetPausedGroup() == pause.Number {
+			return since[i], err
+		}
+	}
+	return "", err
 }
 
 // endGroupPause lets a paused group go on, when the caller saves the job.

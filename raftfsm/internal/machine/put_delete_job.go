@@ -128,6 +128,7 @@ func (e *entry) editJob(job *jobState, c *command.Put) error {
 	job.record.UpdatedAt, job.record.Actor, job.record.Note = e.now, e.cmd.Actor, e.cmd.Note
 	old := job.record.Definition
 	job.record.Definition = c.Definition
+	e.m.recheckOwnQueues(job.id)
 	if err := e.updateRateLimit(old, c.Definition); err != nil {
 		return err
 	}
@@ -244,7 +245,13 @@ func (e *entry) requeueEdited(job *jobState, old *store.Definition) error {
 	if err := e.scheduleKeyRecheck(def.ConcurrencyKey); err != nil { // its limit may be higher now
 		return err
 	}
-	if e.follows(editKeepsSameQueues) && sameQueues(old, def) {
+	addsParallel := old.Parallel == 0 && def.Parallel > 0
+	if addsParallel {
+		if err := e.unbufferPlain(job); err != nil {
+			return err
+		}
+	}
+	if e.follows(editKeepsSameQueues) && sameQueues(old, def) && (!addsParallel || def.ConcurrencyKey == "") {
 		return nil
 	}
 	if !e.tryReserveSweep(job) {
@@ -268,15 +275,17 @@ func sameQueues(a, b *store.Definition) bool {
 }
 
 // inWrongQueue reports whether an execution is queued for another kind of node, or under another
-// concurrency key, than the definition asks for.
+// concurrency key, than the definition asks for, or has a slot that it must not keep.
 func inWrongQueue(def *store.Definition, x *store.Execution) bool {
 	queue, key := unhashedQueueName(x), def.ConcurrencyKey
 	switch x.Wait {
 	case waitsForNode:
-		keyChanged := keyOfSlot(x) != key // it took a slot of its concurrency key before it queued for a node
+		keyChanged := keyOfSlot(x) != key && !isOwnQueue(queue) // it took a slot of its concurrency key before it queued for a node
 		return nodeNeedsChanged(def, x) || keyChanged
 	case waitsAtKey:
 		return keyOfQueue(queue) != key
+	case waitsForReadyTime:
+		return keyOfSlot(x) != "" && runsInParallel(def, x)
 	}
 	return false
 }
@@ -325,7 +334,7 @@ func refuseDelete(job *jobState, c *command.Delete) *command.Result {
 		return nil // an earlier Delete has left executions to end
 	case changedSinceNodeRead:
 		return &command.Result{Code: command.Code_CODE_STALE, Version: version}
-	case c.Retired && job.state.Paused && job.countUnfinished() > 0:
+	case c.Retired && (job.state.Paused || job.state.PausedGroups > 0) && job.countUnfinished() > 0:
 		return &command.Result{Code: command.Code_CODE_CONFLICT, Version: version, Text: fmt.Sprintf("job %q is paused, and has unfinished executions", c.Job)}
 	case triggers > 0 && !c.DropTriggers:
 		text := fmt.Sprintf("job %q has %d triggers that wait for their time; drop them with it, or cancel them", c.Job, triggers)
@@ -381,6 +390,7 @@ func (e *entry) markDeleted(job *jobState) error {
 	if err := e.endSweep(job.id); err != nil {
 		return err
 	}
+	e.m.recheckOwnQueues(job.id)
 	job.makeRecordWritable()
 	job.record.Deleted = true
 	job.record.Version++

@@ -275,7 +275,7 @@ func (e *entry) uncountStartForRate(x *store.Execution) error {
 // Otherwise more executions could wait than the limit lets start when a node becomes free.
 func (e *entry) reserveStart(job *jobState, x *store.Execution) error {
 	key := keyOfSlot(x)
-	if !hasRate(job.definition()) || key == "" { // one that was stranded asks for its slot and its start later
+	if !hasRate(job.definition()) {
 		return nil
 	}
 	keyRecord, err := e.tx.keyState(key)

@@ -39,7 +39,7 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 	if res, err := e.refuseRedrive(job, c, x, wouldOverlap); res != nil || err != nil {
 		return res, err
 	}
-	if !tooEarly && needsCopyPerNode(job.definition(), x) {
+	if !tooEarly && e.needsCopyPerNode(job.definition(), x) {
 		return e.redriveOnEachNode(job, c, x)
 	}
 	queues := wouldOverlap && (usesJobQueue(job.definition(), x) || redriveWaitsForTurn(c, x))
@@ -67,19 +67,20 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 }
 
 // returnsToPlace reports whether a redrive puts x back at its position in its group, and not at the end. That keeps
-// the order of a group which waits for its repair. Only an execution that has started has a position in the line.
+// the order of a group which waits for its repair. Below feature level 6, only an attempt shows that x had a place.
 func (e *entry) returnsToPlace(job *jobState, x *store.Execution) (bool, error) {
-	if x.Group == "" || !store.HasStarted(x) || !job.exists() || e.m.isSweptToEnd(groupOf(job, x)) { // that sweep would end it
+	if x.Group == "" || !x.LeftLine && !store.HasStarted(x) || !job.exists() || e.m.isSweptToEnd(groupOf(job, x)) { // that sweep would end it
 		return false, nil
 	}
 	pause, err := e.groupPause(job, x.Group)
 	return pause != nil || job.definition().PauseGroupOnFailure, err
 }
 
-// needsCopyPerNode reports whether x is a trigger with a start time that ended before it was copied for
+// needsCopyPerNode reports whether x is a trigger that waited for a time, and ended before it was copied for
 // each node. Such triggers exist from feature level 4 on.
-func needsCopyPerNode(def *store.Definition, x *store.Execution) bool {
-	return def.EveryNode && isTimedTrigger(x) && !wasAttempted(x) && !boundToNode(x)
+func (e *entry) needsCopyPerNode(def *store.Definition, x *store.Execution) bool {
+	waited := isTimedTrigger(x) || x.Group != "" && e.follows(triggersWaitBehindOverdue)
+	return def.EveryNode && waited && !wasAttempted(x) && !boundToNode(x)
 }
 
 // redriveOnEachNode runs an ended trigger again (a redrive), for a job that runs on every node. The trigger x
@@ -167,10 +168,11 @@ func (e *entry) reopenExecution(job *jobState, c *command.Redrive, x *store.Exec
 	if err := e.unlistUnsuccessful(job, c.Execution, x); err != nil {
 		return err
 	}
-	if err := e.noteRepair(job, x); err != nil {
+	if err := e.noteRepair(job, c.Execution, x); err != nil {
 		return err
 	}
-	x.Status, x.Reason, x.Cancel, x.Superseded = store.Status_STATUS_PENDING, store.Reason_REASON_NONE, false, false
+	x.Status, x.Reason, x.Cancel = store.Status_STATUS_PENDING, store.Reason_REASON_NONE, false
+	x.Superseded, x.LeftLine, x.IsReplacement = false, false, false
 	x.Output, x.Truncated = nil, false
 	if e.follows(redriveRemembersAttempts) {
 		// Remember the attempts so far. Jobs that run after this one run again only after a further

@@ -111,7 +111,13 @@ func (e *entry) takeOver(job *jobState, c *command.Trigger, exec string, x *stor
 	startsLater := at > e.now || job.definition().EveryNode // the planner's command chooses the nodes
 	hasPlace := x.Wait == waitsInJobQueue || x.Wait == waitsAtKey || x.Wait == waitsForNode
 	keepsPlace := hasPlace && !startsLater && !e.m.isSweptForOverlap(groupOf(job, x)) // that sweep would end it there
-	var err error
+	g, err := e.loadGroup(groupOf(job, x))
+	if err != nil {
+		return nil, err
+	}
+	if othersInLine := g.InLine > 1 || g.InLine == 1 && !isInLine(x); othersInLine && e.follows(replaceReachesStarted) {
+		keepsPlace = false // one with a checkpoint may be behind it, and would undo its work
+	}
 	if keepsPlace {
 		err = e.unwatchDeadline(job, exec, x)
 	} else {
@@ -161,6 +167,7 @@ func (e *entry) withdrawUnstarted(job *jobState, exec string, x *store.Execution
 // copyRequest gives x the payload, key and options of a trigger. The caller writes x.
 func (e *entry) copyRequest(job *jobState, c *command.Trigger, exec string, x *store.Execution) (err error) {
 	x.HasOverlap, x.Overlap, x.Actor, x.Note, x.Trace = c.HasOverlap, c.Overlap, e.cmd.Actor, e.cmd.Note, c.Trace
+	x.IsReplacement = e.follows(replaceReachesStarted)
 	switch {
 	case c.HasPayload:
 		x.HasPayload = true

@@ -145,6 +145,9 @@ func (e *entry) removeRecord(job *jobState, one ledgerRecord) error {
 	if err := e.unlistUnsuccessful(job, one.exec, one.x); err != nil {
 		return err
 	}
+	if _, err := e.uncountFailure(job, one.exec, one.x); err != nil { // nobody has repaired it, so its pause stays
+		return err
+	}
 	return e.tx.DeleteExecution(job.id, one.exec)
 }
 

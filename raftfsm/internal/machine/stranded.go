@@ -87,5 +87,11 @@ func (e *entry) freeSlot(c *command.FreeSlot) (*command.Result, error) {
 	if err := e.releaseSlot(x); err != nil {
 		return nil, err
 	}
+	if x.PastLimit {
+		job.uncountPastLimit(x)
+		if err := e.saveJob(job); err != nil {
+			return nil, err
+		}
+	}
 	return &command.Result{Changed: true}, e.tx.PutExecution(c.Job, c.Execution, x)
 }

@@ -142,7 +142,7 @@ func (e *entry) supersedeUnsuccessful(job *jobState, exec string) error {
 	if err := e.unlistUnsuccessful(job, exec, x); err != nil {
 		return err
 	}
-	if err := e.noteRepair(job, x); err != nil {
+	if err := e.noteRepair(job, exec, x); err != nil {
 		return err
 	}
 	return e.tx.PutExecution(job.id, exec, x)

@@ -12,7 +12,7 @@ import (
 // however large the state is.
 //
 // Every change to Machine.derived must therefore go through a function of this file. Only additions to
-// keysToRecheck and jobsToRecheck need not, because a needless look at a queue changes nothing.
+// the sets of queues to check need not, because a needless look at a queue changes nothing.
 
 // savepoint holds an entry as it was before one of its steps.
 type savepoint struct {

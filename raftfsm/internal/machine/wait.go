@@ -22,7 +22,7 @@ import (
 //	waitsForReadyTime     the due index                        Active           yes           unless grouped or stranded
 //	waitsForGroupTurn     the group's retries                  Active           yes           no
 //	waitsAtKey            the key's queue "key:" or "rate:"    Active           yes           in "rate:"
-//	waitsForNode          a queue such as "handler:mail"       Active           yes           unless stranded
+//	waitsForNode          a queue such as "handler:mail"       Active           yes           unless stranded, or in the job's own
 //	onNode                the node's load                      Active           yes           yes
 //
 // For an execution with a group, Active stands for ActiveGrouped. Only this file sets Execution.Wait and changes
@@ -196,6 +196,11 @@ func (e *entry) waitInGroup(job *jobState, exec string, x *store.Execution) erro
 			return e.waitInLine(job, g, exec, x)
 		}
 		g.dropContender(exec)
+		if x.InPlainGroup {
+			if err := e.moveToEnd(g, exec, x); err != nil {
+				return err
+			}
+		}
 		if err := e.addMember(g, store.RetryList, exec, x); err != nil {
 			return err
 		}
@@ -225,10 +230,23 @@ func (e *entry) waitForNode(job *jobState, exec string, x *store.Execution) erro
 	if err := e.reserveStartOrFreeSlot(job, x); err != nil {
 		return err
 	}
-	queue := e.queueForNode(job, exec, x)
-	if hash := store.QueueName(queue, job.id, exec); hash != queue {
-		setKey(e, e.m.hashedQueues, hash, queue)
+	return e.enqueueForNode(job, exec, x, encodeNodeNeeds(job.definition(), x))
+}
+
+// waitInOwnQueue is waitForNode for an execution that also waits for its job's limit; see parallel.go.
+func (e *entry) waitInOwnQueue(job *jobState, exec string, x *store.Execution) error {
+	if err := e.releaseSlot(x); err != nil {
+		return err
 	}
+	return e.enqueueForNode(job, exec, x, ownQueue(job, x))
+}
+
+func (e *entry) enqueueForNode(job *jobState, exec string, x *store.Execution, queue string) error {
+	stored := store.QueueName(queue, job.id, exec)
+	if stored != queue {
+		setKey(e, e.m.hashedQueues, stored, queue)
+	}
+	e.m.nodeQueuesToCheck[stored] = true
 	return e.enqueue(job, exec, x, queue, waitsForNode)
 }
 
@@ -236,6 +254,9 @@ func (e *entry) waitForNode(job *jobState, exec string, x *store.Execution) erro
 func (e *entry) enqueue(job *jobState, exec string, x *store.Execution, queue string, state store.Wait) error {
 	setQueuePosition(x, queue, e.rankOf(job, x))
 	x.DeadlineAt = startDeadlineOf(job, x)
+	if x.PastLimit = job.definition().Parallel > 0 && (state == waitsAtKey || keyOfSlot(x) != ""); x.PastLimit {
+		job.state.PastLimit++
+	}
 	if err := e.insertIntoQueue(waitingEntry(job.id, exec, x)); err != nil {
 		return err
 	}
@@ -362,11 +383,20 @@ func (e *entry) dequeue(job *jobState, exec string, x *store.Execution, state st
 	if err != nil {
 		return err
 	}
+	job.uncountPastLimit(x)
 	w := waitingEntry(job.id, exec, x)
 	if queueOf(w) != unhashedQueueName(x) { // such a long name takes space in the record
 		setQueuePosition(x, "", x.Rank)
 	}
 	return e.deleteFromQueue(w)
+}
+
+// uncountPastLimit notes that an execution no longer takes the room that Job.Parallel has given it, if it did.
+func (job *jobState) uncountPastLimit(x *store.Execution) {
+	if x.PastLimit {
+		x.PastLimit = false
+		job.state.PastLimit--
+	}
 }
 
 // takeFromNode frees the capacity that an attempt has taken, and the lock of its job.
@@ -458,10 +488,10 @@ func (e *entry) moveToJobQueue(job *jobState, exec string, x *store.Execution) e
 func copyForUndo(job *jobState, x *store.Execution) (restore func()) {
 	st, old := job.state, proto.CloneOf(x)
 	active, grouped, queued, buffer := st.Active, st.ActiveGrouped, st.Queued, st.Buffer
-	retries, successUpTo, lastNode := st.QueuedRetries, st.QueuedSuccessUpTo, st.LastNode
+	retries, successUpTo, lastNode, pastLimit := st.QueuedRetries, st.QueuedSuccessUpTo, st.LastNode, st.PastLimit
 	return func() {
 		st.Active, st.ActiveGrouped, st.Queued, st.Buffer = active, grouped, queued, buffer
-		st.QueuedRetries, st.QueuedSuccessUpTo, st.LastNode = retries, successUpTo, lastNode
+		st.QueuedRetries, st.QueuedSuccessUpTo, st.LastNode, st.PastLimit = retries, successUpTo, lastNode, pastLimit
 		proto.Reset(x)
 		proto.Merge(x, old)
 	}

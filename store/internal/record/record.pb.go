@@ -1634,6 +1634,7 @@ type Schedule struct {
 	LastBehindOverdue int64  `protobuf:"varint,141,opt,name=last_behind_overdue,json=lastBehindOverdue,proto3" json:"last_behind_overdue,omitempty"` // time by which the newest trigger waits behind those whose time has passed
 	ListsUnsuccessful bool   `protobuf:"varint,142,opt,name=lists_unsuccessful,json=listsUnsuccessful,proto3" json:"lists_unsuccessful,omitempty"`   // a group has had an entry in its list of unsuccessful executions
 	LastSuperseded    int64  `protobuf:"varint,143,opt,name=last_superseded,json=lastSuperseded,proto3" json:"last_superseded,omitempty"`            // when a failure was last superseded; 0 = never
+	PastLimit         uint64 `protobuf:"varint,144,opt,name=past_limit,json=pastLimit,proto3" json:"past_limit,omitempty"`                           // executions with past_limit
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -2011,6 +2012,13 @@ func (x *Schedule) GetLastSuperseded() int64 {
 	return 0
 }
 
+func (x *Schedule) GetPastLimit() uint64 {
+	if x != nil {
+		return x.PastLimit
+	}
+	return 0
+}
+
 // BackfillCount is the record backfills/{job}/{number}: what became of the executions that a backfill
 // created. From feature level 4 on.
 type BackfillCount struct {
@@ -2218,6 +2226,9 @@ type Execution struct {
 	Superseded           bool     `protobuf:"varint,143,opt,name=superseded,proto3" json:"superseded,omitempty"`                                                 // a trigger has replaced it after a node got it, or after its end
 	UnsuccessfulPosition uint64   `protobuf:"varint,144,opt,name=unsuccessful_position,json=unsuccessfulPosition,proto3" json:"unsuccessful_position,omitempty"` // in its group's list of unsuccessful executions; 0 = it is not there
 	PausedGroup          uint64   `protobuf:"varint,145,opt,name=paused_group,json=pausedGroup,proto3" json:"paused_group,omitempty"`                            // number of the pause of its group that waits for its repair; 0 = none
+	PastLimit            bool     `protobuf:"varint,147,opt,name=past_limit,json=pastLimit,proto3" json:"past_limit,omitempty"`                                  // its job's parallel has let it go on, and it waits at the concurrency key, or with a slot for a node
+	IsReplacement        bool     `protobuf:"varint,148,opt,name=is_replacement,json=isReplacement,proto3" json:"is_replacement,omitempty"`                      // its trigger had replace
+	LeftLine             bool     `protobuf:"varint,149,opt,name=left_line,json=leftLine,proto3" json:"left_line,omitempty"`                                     // it has ended after it had joined its group, so group_position is a place in the line
 	Trace                *Trace   `protobuf:"bytes,146,opt,name=trace,proto3" json:"trace,omitempty"`                                                            // of the call that has triggered it
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
@@ -2722,6 +2733,27 @@ func (x *Execution) GetPausedGroup() uint64 {
 	return 0
 }
 
+func (x *Execution) GetPastLimit() bool {
+	if x != nil {
+		return x.PastLimit
+	}
+	return false
+}
+
+func (x *Execution) GetIsReplacement() bool {
+	if x != nil {
+		return x.IsReplacement
+	}
+	return false
+}
+
+func (x *Execution) GetLeftLine() bool {
+	if x != nil {
+		return x.LeftLine
+	}
+	return false
+}
+
 func (x *Execution) GetTrace() *Trace {
 	if x != nil {
 		return x.Trace
@@ -2791,7 +2823,7 @@ type GroupPause struct {
 	Actor         string                 `protobuf:"bytes,3,opt,name=actor,proto3" json:"actor,omitempty"`
 	Note          string                 `protobuf:"bytes,4,opt,name=note,proto3" json:"note,omitempty"`
 	Failures      uint64                 `protobuf:"varint,5,opt,name=failures,proto3" json:"failures,omitempty"` // executions whose repair ends the pause; 0 = only a request does
-	Failed        string                 `protobuf:"bytes,6,opt,name=failed,proto3" json:"failed,omitempty"`      // execution key of the first of them
+	Failed        string                 `protobuf:"bytes,6,opt,name=failed,proto3" json:"failed,omitempty"`      // execution key of one of them
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2881,6 +2913,7 @@ type Group struct {
 	ActiveFrom    uint64                 `protobuf:"varint,7,opt,name=active_from,json=activeFrom,proto3" json:"active_from,omitempty"` // the list has no entry before this position
 	LineFrom      uint64                 `protobuf:"varint,8,opt,name=line_from,json=lineFrom,proto3" json:"line_from,omitempty"`
 	RetriesFrom   uint64                 `protobuf:"varint,9,opt,name=retries_from,json=retriesFrom,proto3" json:"retries_from,omitempty"`
+	LineHasTurn   bool                   `protobuf:"varint,10,opt,name=line_has_turn,json=lineHasTurn,proto3" json:"line_has_turn,omitempty"` // of the plain group: its last contender was a retry. From feature level 6 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2976,6 +3009,13 @@ func (x *Group) GetRetriesFrom() uint64 {
 		return x.RetriesFrom
 	}
 	return 0
+}
+
+func (x *Group) GetLineHasTurn() bool {
+	if x != nil {
+		return x.LineHasTurn
+	}
+	return false
 }
 
 // GroupSweep is the record groupsweeps/{job}/{kind}{name}/{node}: work on groups that later log entries
@@ -5982,7 +6022,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0erolled_back_to\x18\x06 \x01(\x04R\frolledBackTo\x12<\n" +
 	"\n" +
 	"definition\x18\a \x01(\v2\x1c.chronos.store.v1.DefinitionR\n" +
-	"definition\"\xd6\r\n" +
+	"definition\"\xf6\r\n" +
 	"\bSchedule\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -6045,7 +6085,9 @@ const file_store_record_proto_rawDesc = "" +
 	"\rpaused_groups\x18\x8c\x01 \x01(\x04R\fpausedGroups\x12/\n" +
 	"\x13last_behind_overdue\x18\x8d\x01 \x01(\x03R\x11lastBehindOverdue\x12.\n" +
 	"\x12lists_unsuccessful\x18\x8e\x01 \x01(\bR\x11listsUnsuccessful\x12(\n" +
-	"\x0flast_superseded\x18\x8f\x01 \x01(\x03R\x0elastSupersededJ\x04\bF\x10G\"\xa5\x02\n" +
+	"\x0flast_superseded\x18\x8f\x01 \x01(\x03R\x0elastSuperseded\x12\x1e\n" +
+	"\n" +
+	"past_limit\x18\x90\x01 \x01(\x04R\tpastLimitJ\x04\bF\x10G\"\xa5\x02\n" +
 	"\rBackfillCount\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x0e\n" +
@@ -6059,7 +6101,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\xea\x11\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\xd0\x12\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -6142,7 +6184,11 @@ const file_store_record_proto_rawDesc = "" +
 	"superseded\x18\x8f\x01 \x01(\bR\n" +
 	"superseded\x124\n" +
 	"\x15unsuccessful_position\x18\x90\x01 \x01(\x04R\x14unsuccessfulPosition\x12\"\n" +
-	"\fpaused_group\x18\x91\x01 \x01(\x04R\vpausedGroup\x12.\n" +
+	"\fpaused_group\x18\x91\x01 \x01(\x04R\vpausedGroup\x12\x1e\n" +
+	"\n" +
+	"past_limit\x18\x93\x01 \x01(\bR\tpastLimit\x12&\n" +
+	"\x0eis_replacement\x18\x94\x01 \x01(\bR\risReplacement\x12\x1c\n" +
+	"\tleft_line\x18\x95\x01 \x01(\bR\bleftLine\x12.\n" +
 	"\x05trace\x18\x92\x01 \x01(\v2\x17.chronos.store.v1.TraceR\x05trace\"5\n" +
 	"\x05Trace\x12\x16\n" +
 	"\x06parent\x18\x01 \x01(\tR\x06parent\x12\x14\n" +
@@ -6154,7 +6200,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x05actor\x18\x03 \x01(\tR\x05actor\x12\x12\n" +
 	"\x04note\x18\x04 \x01(\tR\x04note\x12\x1a\n" +
 	"\bfailures\x18\x05 \x01(\x04R\bfailures\x12\x16\n" +
-	"\x06failed\x18\x06 \x01(\tR\x06failed\"\x90\x02\n" +
+	"\x06failed\x18\x06 \x01(\tR\x06failed\"\xb4\x02\n" +
 	"\x05Group\x12\x16\n" +
 	"\x06active\x18\x01 \x01(\x04R\x06active\x12\x17\n" +
 	"\ain_line\x18\x02 \x01(\x04R\x06inLine\x12\x18\n" +
@@ -6165,7 +6211,9 @@ const file_store_record_proto_rawDesc = "" +
 	"\vactive_from\x18\a \x01(\x04R\n" +
 	"activeFrom\x12\x1b\n" +
 	"\tline_from\x18\b \x01(\x04R\blineFrom\x12!\n" +
-	"\fretries_from\x18\t \x01(\x04R\vretriesFrom\"\xc9\x01\n" +
+	"\fretries_from\x18\t \x01(\x04R\vretriesFrom\x12\"\n" +
+	"\rline_has_turn\x18\n" +
+	" \x01(\bR\vlineHasTurn\"\xc9\x01\n" +
 	"\n" +
 	"GroupSweep\x12\x14\n" +
 	"\x05below\x18\x01 \x01(\x04R\x05below\x12\x16\n" +

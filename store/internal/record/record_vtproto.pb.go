@@ -1000,6 +1000,13 @@ func (m *Schedule) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.PastLimit != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.PastLimit))
+		i--
+		dAtA[i] = 0x9
+		i--
+		dAtA[i] = 0x80
+	}
 	if m.LastSuperseded != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.LastSuperseded))
 		i--
@@ -1510,6 +1517,42 @@ func (m *Execution) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.LeftLine {
+		i--
+		if m.LeftLine {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x9
+		i--
+		dAtA[i] = 0xa8
+	}
+	if m.IsReplacement {
+		i--
+		if m.IsReplacement {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x9
+		i--
+		dAtA[i] = 0xa0
+	}
+	if m.PastLimit {
+		i--
+		if m.PastLimit {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x9
+		i--
+		dAtA[i] = 0x98
 	}
 	if m.Trace != nil {
 		size, err := m.Trace.MarshalToSizedBufferVT(dAtA[:i])
@@ -2225,6 +2268,16 @@ func (m *Group) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.LineHasTurn {
+		i--
+		if m.LineHasTurn {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x50
 	}
 	if m.RetriesFrom != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.RetriesFrom))
@@ -5297,6 +5350,9 @@ func (m *Schedule) SizeVT() (n int) {
 	if m.LastSuperseded != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.LastSuperseded))
 	}
+	if m.PastLimit != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.PastLimit))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -5576,6 +5632,15 @@ func (m *Execution) SizeVT() (n int) {
 		l = m.Trace.SizeVT()
 		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
+	if m.PastLimit {
+		n += 3
+	}
+	if m.IsReplacement {
+		n += 3
+	}
+	if m.LeftLine {
+		n += 3
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -5662,6 +5727,9 @@ func (m *Group) SizeVT() (n int) {
 	}
 	if m.RetriesFrom != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.RetriesFrom))
+	}
+	if m.LineHasTurn {
+		n += 2
 	}
 	n += len(m.unknownFields)
 	return n
@@ -10385,6 +10453,25 @@ func (m *Schedule) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 144:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field PastLimit", wireType)
+			}
+			m.PastLimit = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.PastLimit |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -12289,6 +12376,66 @@ func (m *Execution) UnmarshalVT(dAtA []byte) error {
 				return err
 			}
 			iNdEx = postIndex
+		case 147:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field PastLimit", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.PastLimit = bool(v != 0)
+		case 148:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field IsReplacement", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.IsReplacement = bool(v != 0)
+		case 149:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field LeftLine", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.LeftLine = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -12843,6 +12990,26 @@ func (m *Group) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 10:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field LineHasTurn", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.LineHasTurn = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -1,0 +1,135 @@
+package machine
+
+import (
+	"slices"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// With Job.Parallel, a job's plain triggers, which name neither a group nor an overlap policy, are the members of one
+// group without a name: the plain group. That lets any number run, so they start in order, free their slots between
+// attempts, and take turns with the job's other groups. parallel.go limits how many run.
+
+// isPlainTrigger reports whether x is a trigger to which only the policies of its job apply.
+func isPlainTrigger(x *store.Execution) bool {
+	return x.Origin == store.Origin_ORIGIN_TRIGGER && x.Group == "" && !x.HasOverlap
+}
+
+// runsInParallel reports whether Job.Parallel has x run beside others, whatever the job's overlap policies are.
+func runsInParallel(def *store.Definition, x *store.Execution) bool {
+	return def.GetParallel() > 0 && isPlainTrigger(x)
+}
+
+// plainGroupOverlapOf returns the overlap policy of a member of the plain group. After an edit has removed
+// Job.Parallel, those that are left run one by one, unless the job allows more. None is skipped.
+func plainGroupOverlapOf(def *store.Definition, x *store.Execution) store.Overlap {
+	if def.Parallel > 0 || triggerOverlapOf(def, x) == store.Overlap_OVERLAP_ALLOW_ALL {
+		return store.Overlap_OVERLAP_ALLOW_ALL
+	}
+	return store.Overlap_OVERLAP_QUEUE
+}
+
+// belongsInPlainGroup reports whether an execution that is about to begin joins the plain group. Without
+// Job.Parallel, one that keeps its order does so as long as earlier ones are left there.
+func (e *entry) belongsInPlainGroup(job *jobState, x *store.Execution) (bool, error) {
+	if !isPlainTrigger(x) || !job.exists() {
+		return false, nil
+	}
+	if def := job.definition(); def.Parallel > 0 || job.state.ActiveGrouped == 0 || !usesJobQueue(def, x) {
+		return def.Parallel > 0, nil
+	}
+	g, err := e.loadGroup(groupOf(job, x))
+	return g.size() > 0, err
+}
+
+// movesToPlainGroup reports whether an execution that has waited for others of its job no longer has to, because an
+// edit has added Job.Parallel.
+func (e *entry) movesToPlainGroup(job *jobState, x *store.Execution) (bool, error) {
+	if store.HasStarted(x) {
+		return false, nil
+	}
+	return e.belongsInPlainGroup(job, x)
+}
+
+// moveToPlainGroup takes an execution for which movesToPlainGroup is true to the end of that group.
+func (e *entry) moveToPlainGroup(job *jobState, exec string, x *store.Execution) error {
+	if x.Wait != inTransit {
+		if err := e.withdraw(job, exec, x); err != nil {
+			return err
+		}
+	}
+	x.InPlainGroup = true
+	return e.joinGroup(job, exec, x)
+}
+
+// joinPlainGroup puts a new execution into the plain group. While a backlog has yet to move there, it goes the same
+// way, through the job's queue, and so stays behind it.
+func (e *entry) joinPlainGroup(job *jobState, exec string, x *store.Execution) error {
+	behind, err := e.beginsWithBacklog(job, jobQueue(job.id, x.Target), waitsInJobQueue)
+	if err == nil && !behind {
+		behind, err = e.beginsWithBacklog(job, heldQueue(job.id), waitsForResume)
+	}
+	switch {
+	case err != nil:
+		return err
+	case behind:
+		return e.waitInJobQueue(job, exec, x)
+	}
+	x.InPlainGroup = true
+	return e.joinGroup(job, exec, x)
+}
+
+// beginsWithBacklog reports whether the first execution in a queue of a job has yet to move to the plain group.
+func (e *entry) beginsWithBacklog(job *jobState, queue string, state store.Wait) (bool, error) {
+	head, err := e.queueHead(queue, 1)
+	if err != nil || len(head) == 0 {
+		return false, err
+	}
+	first, err := e.loadWaiting(job.id, head[0].Exec, state)
+	return err == nil && isPlainTrigger(first) && !first.InPlainGroup && !store.HasStarted(first), err
+}
+
+// olderBacklogIsHeld reports whether x would overtake a held execution on their way to the plain group.
+func (e *entry) olderBacklogIsHeld(job *jobState, exec string, x *store.Execution) (bool, error) {
+	oldest, err := e.queueHead(heldQueue(job.id), 1)
+	if err != nil || len(oldest) == 0 || !oldest[0].Before(heldEntry(job.id, exec, x)) {
+		return false, err
+	}
+	return e.beginsWithBacklog(job, heldQueue(job.id), waitsForResume)
+}
+
+// unbufferPlain takes the plain triggers of a job that has got Job.Parallel from its buffer to its queue, which leads
+// to the plain group.
+func (e *entry) unbufferPlain(job *jobState) error {
+	for _, exec := range slices.Clone(job.state.Buffer[:min(len(job.state.Buffer), bufferDefault)]) {
+		x, err := e.loadWaiting(job.id, exec, waitsInBuffer)
+		if err == nil && isPlainTrigger(x) && !store.HasStarted(x) {
+			err = e.moveToJobQueue(job, exec, x)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// The retries of the plain group are in the order in which they became ready, and take turns with its line. Otherwise
+// a few items that poll would keep all others from running.
+
+// moveToEnd gives an active member of the plain group a position behind all others.
+func (e *entry) moveToEnd(g groupState, exec string, x *store.Execution) error {
+	if err := e.removeMember(g, store.ActiveList, x); err != nil {
+		return err
+	}
+	x.GroupPosition = e.takePosition(g)
+	return e.addMember(g, store.ActiveList, exec, x)
+}
+
+// nextList returns the list from which a group takes its next contender. Retries go first if the line could not start.
+func nextList(job *jobState, g groupState) store.GroupList {
+	lineHasTurn := g.LineHasTurn && g.InLine > 0 && job.definition().Parallel > 0 && !job.state.Paused
+	if g.Retries == 0 || lineHasTurn {
+		return store.LineList
+	}
+	return store.RetryList
+}
