@@ -1,0 +1,405 @@
+package items
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/chronos-go/chronos"
+)
+
+// All jobs have the same Retry, and those with a key share it.
+const (
+	maxAttempts = 3
+	retryDelay  = 20 * time.Second
+	keySlots    = 3
+)
+
+// model says what the manual promises. It does not choose which item starts next: it hears of each
+// start and judges it (start), and it knows when an item has been left waiting (idle).
+type model struct {
+	jobs   map[string]job
+	pauses map[lane]groupPause
+	items  []*item         // oldest first
+	nodes  map[string]bool // that run
+	places int             // how many have been given out
+}
+
+type job struct {
+	parallel, perGroup     int
+	hasKey, pauseOnFailure bool
+	paused, holdsAll       bool
+}
+
+// A lane is a group of a job. The plain items of the job are the lane without a group.
+type lane struct{ job, group string }
+
+type groupPause struct {
+	byPerson bool
+	failed   []*item // that keep the group paused
+}
+
+type state string
+
+const (
+	timed   state = "timed"   // its At has not come
+	ready   state = "ready"   // it waits in its lane
+	running state = "running" // a handler has it
+	delayed state = "delayed" // it waits for the time of a retry
+	ended   state = "ended"
+)
+
+type item struct {
+	lane
+	id, payload string
+	state       state
+	at          time.Time // TriggerRequest.At
+	until       time.Time // the end of the state timed or delayed
+	place       int       // in its lane
+	node        string    // while it runs
+	status      chronos.Status
+	reason      chronos.Reason
+
+	failures   int  // since its last redrive
+	started    bool // since its last redrive
+	attempted  bool // ever
+	wasLost    bool
+	checkpoint bool
+	superseded bool     // a trigger with Replace has followed it
+	inTurn     bool     // at the last quiet moment, it waited only for a node or a slot
+	passedBy   []string // the groups that have started an item since then
+}
+
+func (x *item) String() string { return fmt.Sprintf("%s(%s/%s)", x.payload, x.job, x.group) }
+
+func (x *item) failed() bool {
+	return x.state == ended && (x.status == chronos.StatusFailed || x.status == chronos.StatusLost)
+}
+
+// obsolete reports whether the item must get no further attempt because of a Replace.
+func (x *item) obsolete() bool { return x.superseded && !x.checkpoint }
+
+func (x *item) end(status chronos.Status, reason chronos.Reason) {
+	x.state, x.status, x.reason = ended, status, reason
+}
+
+func (m *model) item(id string) *item {
+	for _, x := range m.items {
+		if x.id == id {
+			return x
+		}
+	}
+	return nil
+}
+
+func (m *model) where(is func(*item) bool) []*item {
+	return slices.DeleteFunc(slices.Clone(m.items), func(x *item) bool { return !is(x) })
+}
+
+func (m *model) count(is func(*item) bool) (n int) {
+	for _, x := range m.items {
+		if is(x) {
+			n++
+		}
+	}
+	return n
+}
+
+// What calls do.
+
+// join puts an item at the end of its lane, or lets it wait for its time.
+func (m *model) join(x *item, now time.Time) {
+	m.places++
+	x.state, x.place, x.inTurn, x.passedBy = ready, m.places, false, nil
+	if x.at.After(now) {
+		x.state, x.until = timed, x.at
+	}
+}
+
+// timers lists the items that wait for a time, the earliest first.
+func (m *model) timers() []*item {
+	all := m.where(func(x *item) bool { return x.state == timed || x.state == delayed })
+	slices.SortStableFunc(all, func(a, b *item) int { return a.until.Compare(b.until) })
+	return all
+}
+
+// advance lets time pass. An item joins at its time, even if its job is paused or no node runs then.
+func (m *model) advance(now time.Time) {
+	for _, x := range m.timers() {
+		switch {
+		case x.until.After(now):
+		case x.state == timed:
+			m.join(x, now)
+		default:
+			x.state = ready
+		}
+	}
+}
+
+// trigger adds an item. With Replace, it reuses one that has not started: the ID from the call says which.
+func (m *model) trigger(job string, req chronos.TriggerRequest, id string, now time.Time) error {
+	l, x := lane{job, req.Group}, m.item(id)
+	reusable := func(y *item) bool { return req.Replace && y.lane == l && y.state != ended && !y.attempted }
+	switch {
+	case x == nil && m.count(reusable) > 0:
+		return fmt.Errorf("%s has a new ID, not that of one of %v", req.Payload, m.where(reusable))
+	case x == nil:
+		x = &item{lane: l, id: id}
+		m.items = append(m.items, x)
+	case !reusable(x):
+		return fmt.Errorf("%s has the ID of %v", req.Payload, x)
+	}
+	x.payload, x.at = string(req.Payload), req.At
+	m.join(x, now)
+	if req.Replace {
+		m.replace(x)
+	}
+	return nil
+}
+
+// replace supersedes the other items of a group.
+func (m *model) replace(kept *item) {
+	for _, x := range m.where(func(x *item) bool { return x.lane == kept.lane }) {
+		x.superseded = x != kept
+		switch {
+		case x.failed():
+			x.reason = cmp.Or(x.reason, chronos.ReasonReplaced)
+			m.repaired(x)
+		case x.state != ended && x.state != running && x.obsolete():
+			x.end(chronos.StatusCanceled, chronos.ReasonReplaced)
+		}
+	}
+}
+
+// again gives an item a further attempt after a delay, unless it has been replaced.
+func (m *model) again(x *item, at time.Time) {
+	x.state, x.until = delayed, at
+	if x.obsolete() {
+		x.end(chronos.StatusCanceled, chronos.ReasonReplaced)
+	}
+}
+
+// fail records a failed attempt. If it is the last, it may pause the group.
+func (m *model) fail(x *item, permanent bool, retryAt time.Time) {
+	x.failures++
+	switch {
+	case !permanent && x.failures < maxAttempts:
+		m.again(x, retryAt)
+	case x.superseded:
+		x.end(chronos.StatusFailed, chronos.ReasonReplaced)
+	default:
+		x.end(chronos.StatusFailed, chronos.ReasonNone)
+		if p := m.pauses[x.lane]; x.group != "" && m.jobs[x.job].pauseOnFailure {
+			p.failed = append(slices.Clone(p.failed), x)
+			m.pauses[x.lane] = p
+		}
+	}
+}
+
+// repaired ends the pause of a group if it has no other cause than this item.
+func (m *model) repaired(x *item) {
+	p := m.pauses[x.lane]
+	p.failed = slices.DeleteFunc(slices.Clone(p.failed), func(y *item) bool { return y.id == x.id })
+	m.pauses[x.lane] = p
+	if !p.byPerson && len(p.failed) == 0 {
+		delete(m.pauses, x.lane)
+	}
+}
+
+func (m *model) redrive(x *item, now time.Time) {
+	_, paused := m.pauses[x.lane]
+	if x.group != "" && x.attempted && (paused || m.jobs[x.job].pauseOnFailure) {
+		x.state = ready // at its old place
+	} else {
+		m.join(x, now)
+	}
+	x.failures, x.started, x.superseded = 0, false, false
+	m.repaired(x)
+}
+
+// stop takes a node away. Its attempts do not count, and are repeated at once.
+func (m *model) stop(node string, crash bool, now time.Time) {
+	delete(m.nodes, node)
+	for _, x := range m.where(func(x *item) bool { return x.state == running && x.node == node }) {
+		x.wasLost = x.wasLost || crash
+		m.again(x, now)
+	}
+}
+
+// backup returns a copy that later changes do not reach.
+func (m *model) backup() *model {
+	c := &model{jobs: maps.Clone(m.jobs), pauses: maps.Clone(m.pauses), nodes: maps.Clone(m.nodes), places: m.places}
+	for _, x := range m.items {
+		y := *x
+		y.inTurn, y.passedBy = false, nil
+		c.items = append(c.items, &y)
+	}
+	return c
+}
+
+// restore turns a backup into what a new scheduler has. An item that has not started may be lost or missed:
+// that depends on whether it had joined its lane in the backup.
+func (m *model) restore(o chronos.RestoreOptions, now time.Time, isMissed func(*item) bool) {
+	for _, x := range m.items {
+		switch {
+		case o.CarryOn, x.state == ended, x.state == timed && x.at.After(now):
+		case x.state == timed, !x.started && isMissed(x):
+			x.end(chronos.StatusMissed, chronos.ReasonRestore)
+		default:
+			x.end(chronos.StatusLost, chronos.ReasonRestore)
+		}
+	}
+	for node := range m.nodes {
+		m.stop(node, true, now)
+	}
+	for id, j := range m.jobs {
+		j.paused, j.holdsAll = j.paused || o.Hold, j.holdsAll || o.Hold
+		m.jobs[id] = j
+	}
+}
+
+// What may run.
+
+// held reports whether a pause holds an item.
+func (m *model) held(x *item) bool {
+	j := m.jobs[x.job]
+	_, groupPaused := m.pauses[x.lane]
+	return groupPaused || j.holdsAll || j.paused && !x.started && (x.group != "" || !x.at.IsZero() || j.parallel > 0)
+}
+
+// obstacle says why it is not an item's turn in its lane, or "" if it is.
+func (m *model) obstacle(x *item) string {
+	switch {
+	case x.state != ready:
+		return "it is " + string(x.state)
+	case m.held(x):
+		return "a pause holds it"
+	case x.started:
+		return ""
+	case m.begun(x.lane) >= m.width(x.lane):
+		return "its lane is full"
+	}
+	for _, y := range m.items {
+		if y.lane == x.lane && y.state == ready && !y.started && y.place < x.place && !m.held(y) {
+			return fmt.Sprint(y, " is before it")
+		}
+	}
+	return ""
+}
+
+// begun counts the items of a lane that run or wait for a retry, and width is how many may.
+func (m *model) begun(l lane) int {
+	return m.count(func(x *item) bool { return x.lane == l && x.started && x.state != ended })
+}
+
+func (m *model) width(l lane) int {
+	switch j := m.jobs[l.job]; {
+	case l.group != "":
+		return j.perGroup
+	case j.parallel > 0:
+		return math.MaxInt
+	}
+	return 1
+}
+
+// hasRoom reports whether a node may start an attempt of a job.
+func (m *model) hasRoom(node, job string) bool {
+	limit := m.jobs[job].parallel
+	return m.nodes[node] && (limit == 0 || m.count(func(x *item) bool { return x.state == running && x.job == job && x.node == node }) < limit)
+}
+
+func (m *model) anyRoom(job string) bool {
+	for node := range m.nodes {
+		if m.hasRoom(node, job) {
+			return true
+		}
+	}
+	return false
+}
+
+// start judges the start of an attempt.
+func (m *model) start(x *item, node string) error {
+	withKey := func(y *item) bool { return y.state == running && m.jobs[y.job].hasKey }
+	switch why := m.obstacle(x); {
+	case why != "":
+		return fmt.Errorf("%v starts, but %s", x, why)
+	case !m.hasRoom(node, x.job):
+		return fmt.Errorf("%v starts on %s, which has no room", x, node)
+	case m.jobs[x.job].hasKey && m.count(withKey) >= keySlots:
+		return fmt.Errorf("%v starts without a slot", x)
+	}
+	for _, y := range m.items { // lanes take turns: none starts two items while another waits with one
+		switch {
+		case y.lane == x.lane:
+			y.passedBy = nil
+		case y.job != x.job || x.started || y.started || !y.inTurn || m.obstacle(y) != "":
+		case slices.Contains(y.passedBy, x.group):
+			return fmt.Errorf("%v is the second of its lane to pass %v", x, y)
+		default:
+			y.passedBy = append(y.passedBy, x.group)
+		}
+	}
+	x.state, x.node, x.started, x.attempted = running, node, true, true
+	return nil
+}
+
+// idle judges a moment at which nothing more starts.
+func (m *model) idle() error {
+	slots := m.count(m.mayHaveSlot)
+	for _, x := range m.items {
+		switch x.inTurn = len(m.nodes) > 0 && m.obstacle(x) == "" && !m.overLimit(x); {
+		case !x.inTurn:
+			x.passedBy = nil
+		case m.anyRoom(x.job) && (!m.jobs[x.job].hasKey || slots < keySlots):
+			return fmt.Errorf("%v waits, but could run", x)
+		}
+	}
+	return nil
+}
+
+// overLimit reports whether more items of a lane have started than an edit has left room for. Their retries may
+// wait for each other.
+func (m *model) overLimit(x *item) bool {
+	return m.begun(x.lane) > m.width(x.lane)
+}
+
+// mayHaveSlot reports whether an item may keep others from a slot of the key: while it runs or waits for a
+// node, and between its attempts if it has neither a group nor Parallel.
+func (m *model) mayHaveSlot(x *item) bool {
+	j := m.jobs[x.job]
+	return j.hasKey && (x.state == running || m.obstacle(x) == "" && !m.anyRoom(x.job) || x.state == delayed && x.group == "" && j.parallel == 0)
+}
+
+// What reads return.
+
+// record returns the status and reason of an item.
+func (x *item) record() (chronos.Status, chronos.Reason) {
+	switch x.state {
+	case ended:
+		return x.status, x.reason
+	case running:
+		return chronos.StatusRunning, chronos.ReasonNone
+	}
+	return chronos.StatusPending, chronos.ReasonNone
+}
+
+func (m *model) unrepaired(job string) int {
+	return m.count(func(x *item) bool { return x.job == job && x.failed() && !x.superseded })
+}
+
+// pausedGroups returns PausedGroup.Failed by group.
+func (m *model) pausedGroups(job string) map[string]string {
+	out := map[string]string{}
+	for l, p := range m.pauses {
+		if l.job == job {
+			out[l.group] = ""
+			if !p.byPerson {
+				out[l.group] = p.failed[0].id
+			}
+		}
+	}
+	return out
+}
