@@ -189,3 +189,75 @@ func TestParallelAfterTheHandlerWasMissing(t *testing.T) {
 		wantItemStarts(r, "a1@60 b1@70 c1@80")
 	})
 }
+
+func itemOf(payload string) chronos.TriggerRequest {
+	return chronos.TriggerRequest{Payload: []byte(payload)}
+}
+
+// Items that wait for the limit take neither slots nor starts from another job.
+func TestParallelLeavesTheKeyToOthers(t *testing.T) {
+	t.Parallel()
+	for name, limit := range map[string]chronos.Concurrency{"slots": {Key: "k", Limit: 8}, "rate": {Key: "k", Rate: 10}} {
+		t.Run(name, func(t *testing.T) {
+			rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+				r.MustPut(chronos.Job{Parallel: 1, Concurrency: limit})
+				r.MustPut(chronos.Job{ID: "login", Concurrency: limit})
+				r.MustHandle(rig.Busy(time.Hour))
+				r.Start()
+				for i := range 12 {
+					triggerItems(r, itemsOf(fmt.Sprintf("g%02d-", i), 1))
+				}
+				r.AdvanceTo("00:05:00")
+				r.MustTrigger("login", itemOf("login"))
+				r.AdvanceTo("01:10:00")
+				wantItemStarts(r, "g00-1@0 login@300 g01-1@3600")
+			})
+		})
+	}
+}
+
+// Whatever has kept a backlog behind a retry, Parallel frees it in its order.
+func TestParallelAddedBehindRetry(t *testing.T) {
+	t.Parallel()
+	slot := chronos.Concurrency{Key: "k"}
+	for name, job := range map[string]chronos.Job{
+		"slot":           {TriggerOverlap: chronos.OverlapAllowAll, Concurrency: slot},
+		"buffer":         {TriggerOverlap: chronos.OverlapBufferAll},
+		"queue and slot": {TriggerOverlap: chronos.OverlapQueue, Concurrency: slot},
+	} {
+		t.Run(name, func(t *testing.T) {
+			rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+				job.Retry = retryInAnHour
+				r.MustPut(job)
+				r.MustHandle(failsFirst("p1"))
+				r.Start()
+				triggerItems(r, plainItems(3))
+				r.AdvanceTo("00:01:00")
+				job.Parallel = 1
+				r.MustPut(job)
+				r.MustTrigger("job", itemOf("new"))
+				r.AdvanceTo("02:00:00")
+				wantItemStarts(r, "p1@0 p2@60 p3@70 new@80 p1@3610")
+			})
+		})
+	}
+}
+
+// More items poll than the limit lets run. Each of the backlog still gets its turn.
+func TestRetriesTakeTurnsWithBacklog(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{Parallel: 2})
+		r.MustHandle(func(_ context.Context, x chronos.Execution) error {
+			time.Sleep(time.Second)
+			if string(x.Payload) == "last" {
+				return nil
+			}
+			return chronos.RetryAfter(5*time.Second, nil)
+		})
+		r.Start()
+		triggerItems(r, plainItems(20), []chronos.TriggerRequest{itemOf("last")})
+		r.AdvanceTo("00:01:00")
+		wantOutcomes(r, "map[pending:18 running:2 succeeded:1]")
+	})
+}

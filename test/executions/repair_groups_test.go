@@ -3,6 +3,7 @@ package executions
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -313,4 +314,172 @@ func TestFewPassCrowdAtKey(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestPlainItemWaitsForOverdueUnderHoldAll(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{TriggerOverlap: chronos.OverlapQueue})
+		r.MustHandle(rig.Busy(10 * time.Second))
+		r.Start()
+		r.MustTrigger("job", chronos.TriggerRequest{Payload: []byte("suspend"), At: rig.At("00:01:00")})
+		r.Must(r.PauseWith(r.Ctx, "job", chronos.PauseOptions{HoldAll: true}))
+		r.AdvanceTo("00:02:00")
+		r.MustTrigger("job", itemOf("reactivate"))
+		r.AdvanceTo("00:03:00")
+		r.Must(r.Resume(r.Ctx, "job"))
+		r.AdvanceTo("00:04:00")
+		wantItemStarts(r, "suspend@180 reactivate@190")
+	})
+}
+
+// An item that has waited behind an overdue one was never copied for each node. Its redrive is.
+func TestRedriveForEveryNodeBehindOverdue(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{Node: "one"}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{Placement: chronos.Placement{EveryNode: true}})
+		r.MustHandle(rig.Busy(10 * time.Second))
+		r.Start()
+		r.MustTrigger("job", chronos.TriggerRequest{Group: "a", At: rig.At("00:01:00")})
+		r.Must(r.Pause(r.Ctx, "job", ""))
+		r.AdvanceTo("00:02:00")
+		behind := r.MustTrigger("job", chronos.TriggerRequest{Group: "a"})
+		r.Must(r.Cancel(r.Ctx, behind.ID))
+		r.Must(r.Resume(r.Ctx, "job"))
+		if x, err := r.Redrive(r.Ctx, behind.ID); err != nil || x.ID == behind.ID {
+			r.T.Errorf("%s is redriven as %s: %v", behind.ID, x.ID, err)
+		}
+	})
+}
+
+// Version 1 fails while version 2 waits. No policy may lose version 2 for that.
+func TestReplacementRunsAfterFailure(t *testing.T) {
+	t.Parallel()
+	for name, job := range map[string]chronos.Job{
+		"skip":               {TriggerOverlap: chronos.OverlapSkip, Retry: retryInAnHour},
+		"pause of the job":   {PauseOnFailure: true},
+		"pause of the group": {PauseGroupOnFailure: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+				r.MustPut(job)
+				r.MustHandle(failsFirst("v1"))
+				r.Start()
+				r.MustTrigger("job", chronos.TriggerRequest{Group: "v", Payload: []byte("v1"), Replace: true})
+				r.AdvanceTo("00:00:05")
+				r.MustTrigger("job", chronos.TriggerRequest{Group: "v", Payload: []byte("v2"), Replace: true})
+				r.AdvanceTo("03:00:00")
+				wantItemStarts(r, "v1@0 v2@10")
+				wantFailing(r)
+			})
+		})
+	}
+}
+
+// A redriven item with a checkpoint is completed. It does so before the replacement, whose work it would undo.
+func TestReplacementRunsAfterCheckpoint(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{})
+		r.MustHandle(func(ctx context.Context, x chronos.Execution) error {
+			return errors.Join(chronos.Checkpoint(ctx, []byte("half")), failsFirst("v1")(ctx, x))
+		})
+		r.Start()
+		xs := triggerItems(r, itemsOf("v", 3))
+		r.AdvanceTo("00:00:15")
+		_, err := r.Redrive(r.Ctx, xs[0].ID)
+		r.Must(err)
+		r.MustTrigger("job", chronos.TriggerRequest{Group: "v", Payload: []byte("v4"), Replace: true})
+		r.AdvanceTo("00:02:00")
+		wantItemStarts(r, "v1@0 v2@10 v1@20 v4@30")
+	})
+}
+
+// The first item fails after ten seconds, and its job pauses groups.
+func TestRepairOfPausedGroup(t *testing.T) {
+	t.Parallel()
+	redriveAll := func(r *rig.Node, want int) {
+		wantCount(r, want)(r.RedriveAll(r.Ctx, chronos.Query{Job: "job", Group: "a"}))
+	}
+	for name, c := range map[string]struct {
+		job    chronos.Job
+		repair func(r *rig.Node, xs []chronos.Execution)
+		want   string
+	}{
+		"a later one was canceled": {chronos.Job{}, func(r *rig.Node, xs []chronos.Execution) {
+			r.AdvanceTo("00:01:00")
+			r.Must(r.Cancel(r.Ctx, xs[1].ID))
+			redriveAll(r, 2)
+		}, "a1@0 a1@60 a2@70 a3@80"},
+		"later ones have missed their deadline": {chronos.Job{StartDeadline: time.Minute}, func(r *rig.Node, _ []chronos.Execution) {
+			r.AdvanceTo("00:05:00")
+			r.MustTrigger("job", chronos.TriggerRequest{Group: "a", Payload: []byte("a4")})
+			redriveAll(r, 3)
+		}, "a1@0 a1@300 a2@310 a3@320 a4@330"},
+		"a person has paused it before": {chronos.Job{}, func(r *rig.Node, _ []chronos.Execution) {
+			r.AdvanceTo("00:00:05")
+			r.Must(r.PauseGroup(r.Ctx, "job", "a", ""))
+			r.AdvanceTo("00:01:00")
+			redriveAll(r, 1)
+			r.AdvanceTo("00:02:00")
+			r.Must(r.ResumeGroup(r.Ctx, "job", "a"))
+		}, "a1@0 a1@120 a2@130 a3@140"},
+		"retention has removed the failure": {chronos.Job{Retention: chronos.Retention{Age: time.Hour}}, func(r *rig.Node, _ []chronos.Execution) {
+			r.AdvanceTo("05:00:00")
+			if all := pausedGroups(r); len(all) != 1 || all[0].Failed != "" {
+				r.T.Errorf("paused: %+v", all)
+			}
+			r.Must(r.ResumeGroup(r.Ctx, "job", "a"))
+		}, "a1@0 a2@18000 a3@18010"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+				c.job.PauseGroupOnFailure = true
+				r.MustPut(c.job)
+				r.MustHandle(failsFirst("a1"))
+				r.Start()
+				c.repair(r, triggerItems(r, itemsOf("a", 3)))
+				r.AdvanceTo("05:01:00")
+				wantItemStarts(r, c.want)
+			})
+		})
+	}
+}
+
+// Only a person ends the pause of a group. So its job is reported if items wait for that, and otherwise removed.
+func TestRetiredJobWithPausedGroup(t *testing.T) {
+	t.Parallel()
+	for items, stays := range map[int]bool{1: false, 2: true} {
+		rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+			r.MustHandle(failsFirst("a1"))
+			_, err := r.Declare(r.Ctx, "app", []chronos.Job{{ID: "job", Handler: "h", PauseGroupOnFailure: true}})
+			r.Must(err)
+			r.Start()
+			triggerItems(r, itemsOf("a", items))
+			r.AdvanceTo("00:01:00")
+			_, err = r.Declare(r.Ctx, "app", []chronos.Job{{ID: "other", Handler: "h"}})
+			r.Must(err)
+			r.AdvanceTo("01:00:00")
+			_, err = r.Get(r.Ctx, "job")
+			if trouble := fmt.Sprint(r.Status().Trouble); errors.Is(err, chronos.ErrNotFound) == stays || strings.Contains(trouble, "call ResumeGroup") != stays {
+				r.T.Errorf("with %d items: %v, %s", items, err, trouble)
+			}
+		})
+	}
+}
+
+// A job with a higher limit would find a slot, and leave none for the one that has waited longer.
+func TestHigherLimitDoesNotPassAtKey(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{Concurrency: chronos.Concurrency{Key: "k"}, TriggerOverlap: chronos.OverlapAllowAll})
+		r.MustPut(chronos.Job{ID: "wide", Priority: -1, Concurrency: chronos.Concurrency{Key: "k", Limit: 2}})
+		r.MustHandle(rig.Busy(10 * time.Second))
+		r.Start()
+		triggerItems(r, plainItems(2))
+		r.AdvanceTo("00:00:05")
+		r.MustTrigger("wide", itemOf("wide"))
+		r.AdvanceTo("00:01:00")
+		wantItemStarts(r, "p1@0 p2@10 wide@10")
+	})
 }

@@ -22,6 +22,8 @@ const (
 	crowdMin = 16
 	// A crowd gets one in crowdShare of the turns that it would lose, so that it never stands still.
 	crowdShare = 8
+	// scatter spreads the lots for those turns, so that no rhythm of the log favors either side.
+	scatter = 0x9E3779B97F4A7C15
 )
 
 // laneOf returns the lane of a new execution. period is the time until its job is due again: 0 if the schedule
@@ -103,7 +105,7 @@ func (e *entry) orderOfTurnsAtKey(heads []store.WaitingEntry) ([]store.WaitingEn
 		for i := range len(w.Exec) {
 			lot = lot*31 + uint64(w.Exec[i])
 		}
-		lot += uint64(w.Rank)
+		lot = bits.ReverseBytes64((lot + uint64(w.Rank)) * scatter) // not linear, because items often come at equal distances
 	}
 	return e.passCrowd(heads, lot, func(w store.WaitingEntry) int { // those with and without a slot are one lane
 		_, keyAndLane := e.m.lengthsOf(queueOf(w))
@@ -125,7 +127,6 @@ func (e *entry) passCrowd(heads []store.WaitingEntry, lot uint64, laneLength fun
 	if err != nil {
 		return nil, err
 	}
-	const scatter = 0x9E3779B97F4A7C15 // so that no rhythm of the log favors either side
 	order := heads[:first]
 	for turn := lot * scatter >> 32; len(passing) > 0; turn++ {
 		if turn%crowdShare == 0 && len(passed) > 0 {
