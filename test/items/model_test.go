@@ -139,13 +139,24 @@ func (m *model) advance(now time.Time) {
 	}
 }
 
-// trigger adds an item. With Replace, it reuses one that has not started: the ID from the call says which.
+// next returns the first item of a lane that has not started, or nil.
+func (m *model) next(l lane) *item {
+	for _, s := range []state{ready, timed} {
+		if all := m.where(func(x *item) bool { return x.lane == l && x.state == s && !x.started }); len(all) > 0 {
+			return slices.MinFunc(all, func(a, b *item) int { return cmp.Compare(a.place, b.place) })
+		}
+	}
+	return nil
+}
+
+// trigger adds an item. With Replace, it reuses one that has had no attempt: the ID from the call says which.
+// It must do so if such an item is next.
 func (m *model) trigger(job string, req chronos.TriggerRequest, id string, now time.Time) error {
 	l, x := lane{job, req.Group}, m.item(id)
 	reusable := func(y *item) bool { return req.Replace && y.lane == l && y.state != ended && !y.attempted }
-	switch {
-	case x == nil && m.count(reusable) > 0:
-		return fmt.Errorf("%s has a new ID, not that of one of %v", req.Payload, m.where(reusable))
+	switch next := m.next(l); {
+	case x == nil && next != nil && reusable(next):
+		return fmt.Errorf("%s has a new ID, not that of %v", req.Payload, next)
 	case x == nil:
 		x = &item{lane: l, id: id}
 		m.items = append(m.items, x)
