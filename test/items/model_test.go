@@ -67,6 +67,7 @@ type item struct {
 	started    bool // since its last redrive
 	attempted  bool // ever
 	wasLost    bool
+	overdue    bool // it is ready, but joins its lane only when its job's pause or the outage is over
 	checkpoint bool
 	superseded bool     // a trigger with Replace has followed it
 	inTurn     bool     // at the last quiet moment, it waited only for a node or a slot
@@ -113,7 +114,7 @@ func (m *model) count(is func(*item) bool) (n int) {
 // join puts an item at the end of its lane, or lets it wait for its time.
 func (m *model) join(x *item, now time.Time) {
 	m.places++
-	x.state, x.place, x.inTurn, x.passedBy = ready, m.places, false, nil
+	x.state, x.place, x.overdue, x.inTurn, x.passedBy = ready, m.places, false, false, nil
 	if x.at.After(now) {
 		x.state, x.until = timed, x.at
 	}
@@ -126,24 +127,48 @@ func (m *model) timers() []*item {
 	return all
 }
 
-// advance lets time pass. An item joins at its time, even if its job is paused or no node runs then.
+// advance lets time pass. An item gets its place at its time, even if its job is paused or no node runs then.
 func (m *model) advance(now time.Time) {
 	for _, x := range m.timers() {
 		switch {
 		case x.until.After(now):
 		case x.state == timed:
 			m.join(x, now)
+			x.overdue = true
 		default:
 			x.state = ready
 		}
 	}
+	for _, x := range m.overdue() {
+		if len(m.nodes) > 0 && !m.jobs[x.job].paused {
+			m.join(x, now)
+		}
+	}
 }
+
+// overdueBefore reports whether a new item of a lane waits among overdue ones. A plain item waits for those of its
+// whole job, unless the pause lets it run.
+func (m *model) overdueBefore(l lane) bool {
+	if j := m.jobs[l.job]; l.group == "" && j.paused && !j.holdsAll && j.parallel == 0 {
+		return false
+	}
+	return slices.ContainsFunc(m.overdue(), func(x *item) bool { return x.job == l.job && (l.group == "" || x.group == l.group) })
+}
+
+// overdue lists the items that have yet to join, in order.
+func (m *model) overdue() []*item {
+	all := m.where(func(x *item) bool { return x.overdue && x.state == ready })
+	slices.SortFunc(all, byPlace)
+	return all
+}
+
+func byPlace(a, b *item) int { return cmp.Compare(a.place, b.place) }
 
 // next returns the first item of a lane that has not started, or nil.
 func (m *model) next(l lane) *item {
 	for _, s := range []state{ready, timed} {
 		if all := m.where(func(x *item) bool { return x.lane == l && x.state == s && !x.started }); len(all) > 0 {
-			return slices.MinFunc(all, func(a, b *item) int { return cmp.Compare(a.place, b.place) })
+			return slices.MinFunc(all, byPlace)
 		}
 	}
 	return nil
@@ -164,7 +189,9 @@ func (m *model) trigger(job string, req chronos.TriggerRequest, id string, now t
 		return fmt.Errorf("%s has the ID of %v", req.Payload, x)
 	}
 	x.payload, x.at = string(req.Payload), req.At
+	behind := m.overdueBefore(l)
 	m.join(x, now)
+	x.overdue = behind
 	if req.Replace {
 		m.replace(x)
 	}
@@ -226,6 +253,10 @@ func (m *model) redrive(x *item, now time.Time) {
 		x.state = ready // at its old place
 	} else {
 		m.join(x, now)
+		for _, y := range m.overdue() { // a redrive joins before these
+			m.places++
+			y.place = m.places
+		}
 	}
 	x.failures, x.started, x.superseded = 0, false, false
 	m.repaired(x)
