@@ -67,6 +67,7 @@ type item struct {
 	started    bool // since its last redrive
 	attempted  bool // ever
 	wasLost    bool
+	hadJoined  bool // when it ended
 	overdue    bool // it is ready, but joins its lane only when its job's pause or the outage is over
 	checkpoint bool
 	superseded bool     // a trigger with Replace has followed it
@@ -84,6 +85,7 @@ func (x *item) failed() bool {
 func (x *item) obsolete() bool { return x.superseded && !x.checkpoint }
 
 func (x *item) end(status chronos.Status, reason chronos.Reason) {
+	x.hadJoined = x.state != timed && !x.overdue
 	x.state, x.status, x.reason = ended, status, reason
 }
 
@@ -249,7 +251,7 @@ func (m *model) repaired(x *item) {
 
 func (m *model) redrive(x *item, now time.Time) {
 	_, paused := m.pauses[x.lane]
-	if x.group != "" && x.attempted && (paused || m.jobs[x.job].pauseOnFailure) {
+	if x.group != "" && x.hadJoined && (paused || m.jobs[x.job].pauseOnFailure) {
 		x.state = ready // at its old place
 	} else {
 		m.join(x, now)
