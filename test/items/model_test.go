@@ -67,6 +67,7 @@ type item struct {
 	started    bool // since its last redrive
 	attempted  bool // ever
 	wasLost    bool
+	inBacklog  bool // it is plain, and Parallel applies or has applied to it
 	hadJoined  bool // when it ended
 	overdue    bool // it is ready, but joins its lane only when its job's pause or the outage is over
 	checkpoint bool
@@ -113,9 +114,20 @@ func (m *model) count(is func(*item) bool) (n int) {
 
 // What calls do.
 
+// put stores a job. Parallel also applies to the plain items that wait.
+func (m *model) put(id string, j job) {
+	m.jobs[id] = j
+	for _, x := range m.items {
+		x.inBacklog = x.inBacklog || j.parallel > 0 && x.lane == lane{id, ""} && !x.started
+	}
+}
+
 // join puts an item at the end of its lane, or lets it wait for its time.
 func (m *model) join(x *item, now time.Time) {
 	m.places++
+	x.inBacklog = x.group == "" && (m.jobs[x.job].parallel > 0 || slices.ContainsFunc(m.items, func(y *item) bool {
+		return y != x && y.lane == x.lane && y.inBacklog && !y.overdue && y.state != timed && y.state != ended
+	}))
 	x.state, x.place, x.overdue, x.inTurn, x.passedBy = ready, m.places, false, false, nil
 	if x.at.After(now) {
 		x.state, x.until = timed, x.at
@@ -311,7 +323,7 @@ func (m *model) restore(o chronos.RestoreOptions, now time.Time, isMissed func(*
 func (m *model) held(x *item) bool {
 	j := m.jobs[x.job]
 	_, groupPaused := m.pauses[x.lane]
-	return groupPaused || j.holdsAll || j.paused && !x.started && (x.group != "" || !x.at.IsZero() || j.parallel > 0)
+	return groupPaused || j.holdsAll || j.paused && !x.started && (x.group != "" || !x.at.IsZero() || x.inBacklog)
 }
 
 // obstacle says why it is not an item's turn in its lane, or "" if it is.
@@ -323,7 +335,7 @@ func (m *model) obstacle(x *item) string {
 		return "a pause holds it"
 	case x.started:
 		return ""
-	case m.begun(x.lane) >= m.width(x.lane):
+	case m.begun(x) >= m.width(x.lane):
 		return "its lane is full"
 	}
 	for _, y := range m.items {
@@ -334,9 +346,12 @@ func (m *model) obstacle(x *item) string {
 	return ""
 }
 
-// begun counts the items of a lane that run or wait for a retry, and width is how many may.
-func (m *model) begun(l lane) int {
-	return m.count(func(x *item) bool { return x.lane == l && x.started && x.state != ended })
+// begun counts the items in the lane of x that run or wait for a retry, and width is how many may. The backlog of
+// Parallel does not wait for an item that started before it.
+func (m *model) begun(x *item) int {
+	return m.count(func(y *item) bool {
+		return y.lane == x.lane && y.started && y.state != ended && (y.inBacklog || !x.inBacklog)
+	})
 }
 
 func (m *model) width(l lane) int {
@@ -407,7 +422,7 @@ func (m *model) idle() error {
 // overLimit reports whether more items of a lane have started than an edit has left room for. Their retries may
 // wait for each other.
 func (m *model) overLimit(x *item) bool {
-	return m.begun(x.lane) > m.width(x.lane)
+	return m.begun(x) > m.width(x.lane)
 }
 
 // mayHaveSlot reports whether an item may keep others from a slot of the key: while it runs or waits for a

@@ -163,7 +163,7 @@ func (w *world) drain() {
 
 func (w *world) put(id string, j job) {
 	w.note("put %s %+v", id, j)
-	w.m.jobs[id] = j
+	w.m.put(id, j)
 	def := chronos.Job{
 		ID: id, Handler: "h", TriggerOverlap: chronos.OverlapQueue, Parallel: j.parallel, PauseGroupOnFailure: j.pauseOnFailure,
 		Retry:       chronos.Retry{MaxAttempts: maxAttempts, Initial: retryDelay, Multiplier: 1, NoJitter: true},
