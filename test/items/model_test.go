@@ -425,11 +425,11 @@ func (m *model) overLimit(x *item) bool {
 	return m.begun(x) > m.width(x.lane)
 }
 
-// mayHaveSlot reports whether an item may keep others from a slot of the key: while it runs or waits for a
-// node, and between its attempts if it has neither a group nor Parallel.
+// mayHaveSlot reports whether an item may keep others from a slot of the key: while it runs, and between
+// its attempts if it has neither a group nor Parallel.
 func (m *model) mayHaveSlot(x *item) bool {
 	j := m.jobs[x.job]
-	return j.hasKey && (x.state == running || m.obstacle(x) == "" && !m.anyRoom(x.job) || x.state == delayed && x.group == "" && j.parallel == 0)
+	return j.hasKey && (x.state == running || x.state == delayed && x.group == "" && j.parallel == 0 && !x.inBacklog)
 }
 
 // What reads return.
