@@ -72,6 +72,7 @@ type item struct {
 	overdue    bool // it is ready, but joins its lane only when its job's pause or the outage is over
 	checkpoint bool
 	superseded bool     // a trigger with Replace has followed it
+	mayPass    []string // the IDs of earlier items whose order with it is left open
 	inTurn     bool     // at the last quiet moment, it waited only for a node or a slot
 	passedBy   []string // the groups that have started an item since then
 }
@@ -125,12 +126,32 @@ func (m *model) put(id string, j job) {
 // join puts an item at the end of its lane, or lets it wait for its time.
 func (m *model) join(x *item, now time.Time) {
 	m.places++
-	x.inBacklog = x.group == "" && (m.jobs[x.job].parallel > 0 || slices.ContainsFunc(m.items, func(y *item) bool {
-		return y != x && y.lane == x.lane && y.inBacklog && !y.overdue && y.state != timed && y.state != ended
-	}))
-	x.state, x.place, x.overdue, x.inTurn, x.passedBy = ready, m.places, false, false, nil
+	x.inBacklog = m.joinsBacklog(x)
+	x.state, x.place, x.overdue, x.mayPass, x.inTurn, x.passedBy = ready, m.places, false, nil, false, nil
 	if x.at.After(now) {
 		x.state, x.until = timed, x.at
+	}
+}
+
+// joinsBacklog reports whether an item that joins now is plain, and has Parallel or waits behind what that has left.
+func (m *model) joinsBacklog(x *item) bool {
+	return x.group == "" && (m.jobs[x.job].parallel > 0 || slices.ContainsFunc(m.items, func(y *item) bool {
+		return y != x && y.lane == x.lane && y.inBacklog && !y.overdue && y.state != timed && y.state != ended
+	}))
+}
+
+// passOverdue notes that an item has joined before the overdue ones of its lane. A plain one without Parallel may
+// still start after them, because those are in the order of their times.
+func (m *model) passOverdue(x *item) {
+	for _, y := range m.overdue() {
+		switch {
+		case y.lane != x.lane || x.state != ready:
+		case x.group == "" && !x.inBacklog:
+			x.mayPass = append(x.mayPass, y.id)
+		default:
+			m.places++
+			y.place = m.places
+		}
 	}
 }
 
@@ -155,7 +176,7 @@ func (m *model) advance(now time.Time) {
 	}
 	for _, x := range m.overdue() {
 		if len(m.nodes) > 0 && !m.jobs[x.job].paused {
-			m.join(x, now)
+			x.overdue, x.inBacklog = false, m.joinsBacklog(x)
 		}
 	}
 }
@@ -205,7 +226,9 @@ func (m *model) trigger(job string, req chronos.TriggerRequest, id string, now t
 	x.payload, x.at = string(req.Payload), req.At
 	behind := m.overdueBefore(l)
 	m.join(x, now)
-	x.overdue = behind
+	if x.overdue = behind; !behind {
+		m.passOverdue(x)
+	}
 	if req.Replace {
 		m.replace(x)
 	}
@@ -267,10 +290,7 @@ func (m *model) redrive(x *item, now time.Time) {
 		x.state = ready // at its old place
 	} else {
 		m.join(x, now)
-		for _, y := range m.overdue() { // a redrive joins before these
-			m.places++
-			y.place = m.places
-		}
+		m.passOverdue(x)
 	}
 	x.failures, x.started, x.superseded = 0, false, false
 	m.repaired(x)
@@ -339,7 +359,7 @@ func (m *model) obstacle(x *item) string {
 		return "its lane is full"
 	}
 	for _, y := range m.items {
-		if y.lane == x.lane && y.state == ready && !y.started && y.place < x.place && !m.held(y) {
+		if y.lane == x.lane && y.state == ready && !y.started && y.place < x.place && !m.held(y) && !slices.Contains(x.mayPass, y.id) {
 			return fmt.Sprint(y, " is before it")
 		}
 	}
