@@ -224,13 +224,20 @@ func (m *model) trigger(job string, req chronos.TriggerRequest, id string, now t
 		return fmt.Errorf("%s has the ID of %v", req.Payload, x)
 	}
 	x.payload, x.at = string(req.Payload), req.At
-	behind := m.overdueBefore(l)
+	behind, waited := m.overdueBefore(l), *x
 	m.join(x, now)
 	if x.overdue = behind; !behind {
 		m.passOverdue(x)
 	}
 	if req.Replace {
 		m.replace(x)
+	}
+	if waited.state == ready && x.state == ready { // it may have kept its place, which shows if a replaced item returns to its own
+		for _, y := range m.where(func(y *item) bool { return y.lane == l && y.state == ended }) {
+			if y.place > waited.place || slices.Contains(waited.mayPass, y.id) {
+				x.mayPass = append(x.mayPass, y.id)
+			}
+		}
 	}
 	return nil
 }
