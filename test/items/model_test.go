@@ -224,7 +224,7 @@ func (m *model) trigger(job string, req chronos.TriggerRequest, id string, now t
 		return fmt.Errorf("%s has the ID of %v", req.Payload, x)
 	}
 	x.payload, x.at = string(req.Payload), req.At
-	behind, waited := m.overdueBefore(l), *x
+	behind, waited := m.overdueBefore(l) && !req.Replace, *x
 	m.join(x, now)
 	if x.overdue = behind; !behind {
 		m.passOverdue(x)
