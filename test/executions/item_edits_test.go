@@ -36,6 +36,22 @@ func TestItemsAfterEditsAndRepairs(t *testing.T) {
 		r.Must(err)
 	}
 	twoSlots := chronos.Concurrency{Key: "k", Limit: 2}
+	waitForBoth := func(parallel int) func(*rig.Node) { // "first" reaches the key while its job is at its limit
+		return func(r *rig.Node) {
+			r.MustPut(chronos.Job{ID: "a", Parallel: parallel, Concurrency: twoSlots})
+			r.MustPut(chronos.Job{ID: "b", Concurrency: twoSlots})
+			one, two := send(r, "b", "1", "long1"), send(r, "b", "2", "long2")
+			three := send(r, "a", "x", "long3")
+			send(r, "a", "y", "first")
+			send(r, "b", "3", "long4")
+			send(r, "a", "z", "second")
+			r.MustPut(chronos.Job{ID: "a", Parallel: 1, Concurrency: twoSlots})
+			for _, id := range []string{one, two, three} {
+				r.Must(r.Cancel(r.Ctx, id))
+				time.Sleep(time.Second)
+			}
+		}
+	}
 	for _, c := range []struct {
 		name, starts string
 		do           func(*rig.Node)
@@ -86,19 +102,8 @@ func TestItemsAfterEditsAndRepairs(t *testing.T) {
 			redrive(r, id)
 			r.Must(r.ResumeGroup(r.Ctx, "job", "g"))
 		}},
-		{"a group keeps its turn while it waits for both a slot and Parallel", "long1 long2 long3 long4 first second", func(r *rig.Node) {
-			r.MustPut(chronos.Job{ID: "a", Parallel: 1, Concurrency: twoSlots})
-			r.MustPut(chronos.Job{ID: "b", Concurrency: twoSlots})
-			one, two := send(r, "b", "1", "long1"), send(r, "b", "2", "long2")
-			three := send(r, "a", "x", "long3")
-			send(r, "a", "y", "first")
-			send(r, "b", "3", "long4")
-			send(r, "a", "z", "second")
-			for _, id := range []string{one, two, three} {
-				r.Must(r.Cancel(r.Ctx, id))
-				time.Sleep(time.Second)
-			}
-		}},
+		{"a group keeps its turn between the key and Parallel", "long1 long2 long3 long4 first second", waitForBoth(1)},
+		{"a group keeps its turn when Parallel is lowered", "long1 long2 long3 long4 first second", waitForBoth(2)},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
