@@ -101,6 +101,8 @@ func pauseText(c *command, j job) string {
 			text += ", and holds all runs"
 		}
 		return text
+	case s.PausedGroups > 0:
+		return fmt.Sprintf("%s is not paused now, but has %s; see chronos paused-groups %[1]s", j.ID, plural(s.PausedGroups, "paused group"))
 	case s.NextDue.IsZero():
 		return j.ID + " is not paused now, and has no next due time"
 	default:
