@@ -261,3 +261,22 @@ func TestRetriesTakeTurnsWithBacklog(t *testing.T) {
 		wantOutcomes(r, "map[pending:18 running:2 succeeded:1]")
 	})
 }
+
+func TestPauseHoldsBacklogFromBeforeParallel(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		job := chronos.Job{TriggerOverlap: chronos.OverlapAllowAll, Concurrency: chronos.Concurrency{Key: "k"}}
+		r.MustPut(job)
+		r.MustHandle(rig.Busy(10 * time.Second))
+		r.Start()
+		triggerItems(r, plainItems(3))
+		r.AdvanceTo("00:00:05")
+		job.Parallel = 1
+		r.MustPut(job)
+		r.Must(r.Pause(r.Ctx, "job", ""))
+		r.AdvanceTo("00:01:00")
+		r.Must(r.Resume(r.Ctx, "job"))
+		r.AdvanceTo("00:02:00")
+		wantItemStarts(r, "p1@0 p2@60 p3@70")
+	})
+}

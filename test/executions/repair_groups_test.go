@@ -446,6 +446,57 @@ func TestRepairOfPausedGroup(t *testing.T) {
 	}
 }
 
+// Two items fail, and retention removes the first. The repair of the second does not make up for it.
+func TestPauseOutlastsRepairOfOtherFailure(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{PauseGroupOnFailure: true, Concurrency: chronos.Concurrency{PerGroup: 2}, Retention: chronos.Retention{Age: 2 * time.Hour}})
+		r.MustHandle(func(ctx context.Context, x chronos.Execution) error {
+			if string(x.Payload) == "a2" {
+				time.Sleep(110 * time.Minute)
+			}
+			return rig.ErrBoom
+		})
+		r.Start()
+		triggerItems(r, itemsOf("a", 2))
+		r.AdvanceTo("03:30:00")
+		wantCount(r, 1)(r.RedriveAll(r.Ctx, chronos.Query{Job: "job"}))
+		if all := pausedGroups(r); len(all) != 1 {
+			r.T.Errorf("paused: %+v", all)
+		}
+	})
+}
+
+func TestPauseNamesFailureOnEachNode(t *testing.T) {
+	t.Parallel()
+	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+		s := c.LeaderNode()
+		for _, node := range c.Nodes {
+			if err := node.Handle("fails", failsFirst("a1")); err != nil {
+				t.Fatal(err)
+			}
+		}
+		time.Sleep(5 * time.Second)
+		c.MustPut(chronos.Job{ID: "job", Handler: "fails", PauseGroupOnFailure: true, Placement: chronos.Placement{EveryNode: true}})
+		if _, err := s.TriggerAll(t.Context(), "job", itemsOf("a", 1)); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(15 * time.Second)
+		repaired := 0
+		for range 4 {
+			for g, err := range s.PausedGroups(t.Context(), "job") {
+				if _, redriveErr := s.Redrive(t.Context(), g.Failed); err != nil || redriveErr != nil {
+					t.Fatalf("%+v: %v, %v", g, err, redriveErr)
+				}
+				repaired++
+			}
+		}
+		if repaired != 3 {
+			t.Errorf("the pause has ended after %d repairs", repaired)
+		}
+	})
+}
+
 // Only a person ends the pause of a group. So its job is reported if items wait for that, and otherwise removed.
 func TestRetiredJobWithPausedGroup(t *testing.T) {
 	t.Parallel()

@@ -199,13 +199,9 @@ var sortsOfBacklog = map[string]func(t *testing.T, n int) *backlog{
 	"buffered": func(t *testing.T, _ int) *backlog { // a buffer holds no more
 		return triggered(&store.Definition{Handler: "h", Overlap: store.Overlap_OVERLAP_BUFFER_ALL}, &command.Trigger{})(t, bufferDefault)
 	},
-	"many groups": func(t *testing.T, n int) *backlog {
-		b := newBacklog(t, command.Level, &store.Definition{Handler: "h"})
-		b.add(n, func(exec string) *command.Command {
-			return triggerCommand(&command.Trigger{Job: "j", Execution: exec, Group: exec})
-		})
-		return b
-	},
+	"many groups":         groupForEach(&store.Definition{Handler: "h"}),
+	"with a limit":        triggered(&store.Definition{Handler: "h", Parallel: 2}, &command.Trigger{}),
+	"with limit, grouped": groupForEach(keyed(&store.Definition{Handler: "h", Parallel: 1})),
 	"retrying": func(t *testing.T, n int) *backlog {
 		b := newBacklog(t, command.Level, &store.Definition{Handler: "h", Overlap: allowAll})
 		b.commit(announced("a", 250, "h", "k"))
@@ -253,6 +249,16 @@ func triggered(def *store.Definition, with *command.Trigger) func(*testing.T, in
 	return func(t *testing.T, n int) *backlog {
 		b := newBacklog(t, command.Level, proto.CloneOf(def))
 		b.trigger(n, with)
+		return b
+	}
+}
+
+func groupForEach(def *store.Definition) func(*testing.T, int) *backlog {
+	return func(t *testing.T, n int) *backlog {
+		b := newBacklog(t, command.Level, proto.CloneOf(def))
+		b.add(n, func(exec string) *command.Command {
+			return triggerCommand(&command.Trigger{Job: "j", Execution: exec, Group: exec})
+		})
 		return b
 	}
 }
@@ -322,15 +328,19 @@ func (b *backlog) calls() map[string][]*command.Command {
 	resume := &command.Command{Body: &command.Command_Resume{Resume: &command.Resume{Job: "j", BaseVersion: rec.Version, BaseDue: st.PausedDue}}}
 	cancel := &command.Command{Body: &command.Command_Cancel{Cancel: &command.Cancel{Job: "j", Execution: b.newest}}}
 	calls := map[string][]*command.Command{
-		"Pause":              one(pause(false)),
-		"Pause with hold":    one(pause(true)),
-		"Resume":             {pause(false), resume},
-		"Cancel, Redrive":    {cancel, {Body: &command.Command_Redrive{Redrive: &command.Redrive{Job: "j", Execution: b.newest}}}},
-		"Terminate":          one(&command.Command{Body: &command.Command_Cancel{Cancel: &command.Cancel{Job: "j", Execution: b.oldest, Terminate: true}}}),
-		"MoveTrigger":        one(&command.Command{Body: &command.Command_MoveTrigger{MoveTrigger: &command.MoveTrigger{Job: "j", Execution: b.newest, At: b.now + minute}}}),
-		"CancelBackfill":     one(&command.Command{Body: &command.Command_CancelBackfill{CancelBackfill: &command.CancelBackfill{Job: "j", Id: "f"}}}),
-		"Backfill":           one(&command.Command{Body: &command.Command_Backfill{Backfill: &command.Backfill{Job: "j", Id: "g", Due: []int64{1, 2, 3}}}}),
-		"Replace":            one(triggerCommand(&command.Trigger{Job: "j", Execution: "new", Group: "g", Replace: true})),
+		"Pause":           one(pause(false)),
+		"Pause with hold": one(pause(true)),
+		"Resume":          {pause(false), resume},
+		"Cancel, Redrive": {cancel, {Body: &command.Command_Redrive{Redrive: &command.Redrive{Job: "j", Execution: b.newest}}}},
+		"Terminate":       one(&command.Command{Body: &command.Command_Cancel{Cancel: &command.Cancel{Job: "j", Execution: b.oldest, Terminate: true}}}),
+		"MoveTrigger":     one(&command.Command{Body: &command.Command_MoveTrigger{MoveTrigger: &command.MoveTrigger{Job: "j", Execution: b.newest, At: b.now + minute}}}),
+		"CancelBackfill":  one(&command.Command{Body: &command.Command_CancelBackfill{CancelBackfill: &command.CancelBackfill{Job: "j", Id: "f"}}}),
+		"Backfill":        one(&command.Command{Body: &command.Command_Backfill{Backfill: &command.Backfill{Job: "j", Id: "g", Due: []int64{1, 2, 3}}}}),
+		"Replace":         one(triggerCommand(&command.Trigger{Job: "j", Execution: "new", Group: "g", Replace: true})),
+		"PauseGroup, ResumeGroup": {
+			{Body: &command.Command_PauseGroup{PauseGroup: &command.PauseGroup{Job: "j", Group: "g"}}},
+			{Body: &command.Command_ResumeGroup{ResumeGroup: &command.ResumeGroup{Job: "j", Group: "g"}}},
+		},
 		"a node is lost":     one(expire),
 		"a node restarts":    one(&command.Command{Body: &command.Command_Resolve{Resolve: &command.Resolve{Node: "a", Incarnation: 2}}}),
 		"a node is removed":  {expire, {Body: &command.Command_Forget{Forget: &command.Forget{Node: "a", Incarnation: 1}}}},
@@ -348,7 +358,7 @@ func (b *backlog) calls() map[string][]*command.Command {
 // TestWorkIsBoundedWithBacklog tries every edit and every call on each sort of backlog, and then deletes the
 // job. No log entry may do work that depends on the size of the backlog, so all that is linear.
 //
-// The short test tries a third of the combinations, and all for those that wait for a slot.
+// The short test tries a third of the combinations, and all for those that wait for a slot or in one group.
 func TestWorkIsBoundedWithBacklog(t *testing.T) {
 	t.Parallel()
 	tryOnBacklogs(t, shortBacklog, 3)
@@ -373,7 +383,7 @@ func tryOnBacklogs(t *testing.T, size, every int) {
 				tries["edit of "+name] = []*command.Command{b.edit(change)}
 			}
 			for n, name := range sortedKeys(tries) {
-				if (n+i)%every == 0 || sort == "slot" {
+				if (n+i)%every == 0 || sort == "slot" || sort == "one group" {
 					b.rehearse(name, tries[name]...)
 				}
 			}

@@ -168,8 +168,7 @@ func hasRoomFor(def *store.Definition, x *store.Execution, others uint64) bool {
 // and waits only for running ones. Any other waits for all that are active.
 func (e *entry) groupLetsStart(job *jobState, g groupState, x *store.Execution, otherActive uint64) bool {
 	if store.HasStarted(x) {
-		mayBeReplaced := e.m.isSweptToReplace(g.id) && e.follows(replaceReachesStarted)
-		return !mayBeReplaced && hasRoomFor(job.definition(), x, g.Running)
+		return !e.mayAllBeReplaced(g.id) && hasRoomFor(job.definition(), x, g.Running)
 	}
 	return !e.m.isSwept(g.id) && hasRoomFor(job.definition(), x, otherActive)
 }
@@ -390,6 +389,9 @@ func (e *entry) advanceGroup(job *jobState, id store.GroupID) error {
 	}
 	if g.Contender != "" {
 		return e.letRetryPassHeld(job, g)
+	}
+	if e.mayAllBeReplaced(id) { // none may start, and a search for the first would pass all that the sweep has ended
+		return nil
 	}
 	list := nextList(job, g)
 	next, err := e.firstMember(g, list)

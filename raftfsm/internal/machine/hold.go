@@ -30,7 +30,7 @@ func (job *jobState) pauseHoldsAttempt(x *store.Execution, isRepeated bool) bool
 	if st := job.state; st.PauseHoldsAll || st.SelfPause != 0 && x.AcceptedInSelfPause != st.SelfPause {
 		return true
 	}
-	return !isRepeated && (isTimedTrigger(x) || isGrouped(x) || x.Origin == store.Origin_ORIGIN_FOLLOW)
+	return !isRepeated && (isTimedTrigger(x) || isGrouped(x) || runsInParallel(job.definitionOrNil(), x) || x.Origin == store.Origin_ORIGIN_FOLLOW)
 }
 
 // holdEarlierWork has a job that pauses itself hold all executions that it has now. The number tells them

@@ -1,7 +1,10 @@
 package machine
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
@@ -117,31 +120,44 @@ func (e *entry) resumeGroup(job *jobState, c *command.ResumeGroup) (*command.Res
 	return &command.Result{Changed: true}, e.saveJob(job)
 }
 
-// noteRepair ends the pause that x has caused, unless that has further failures. The caller writes x.
+// noteRepair ends the pause that x has caused, unless that has further failures. x must have left its group's list, and
+// the caller writes it.
 func (e *entry) noteRepair(job *jobState, exec string, x *store.Execution) error {
-	if wasLast, err := e.uncountFailure(job, exec, x); err != nil || !wasLast {
+	pause, err := e.pauseThatAwaits(job, x)
+	if x.PausedGroup = 0; err != nil || pause == nil {
 		return err
 	}
-	return e.endGroupPause(job, x.Group)
-}
-
-// uncountFailure takes x from the failures of the pause that it has caused, if that still lasts. x must have left its
-// group's list. A pause without failures lasts until a request ends it.
-func (e *entry) uncountFailure(job *jobState, exec string, x *store.Execution) (wasLast bool, _ error) {
-	number := x.PausedGroup
-	if x.PausedGroup = 0; number == 0 {
-		return false, nil
+	if pause.Failures--; pause.Failures == 0 {
+		return e.endGroupPause(job, x.Group)
 	}
-	pause, err := e.groupPause(job, x.Group)
-	if err != nil || pause.GetNumber() != number {
-		return false, err
-	}
-	if pause.Failures--; pause.Failed == exec {
+	if pause.Failed == exec {
 		if pause.Failed, err = e.findFailure(groupOf(job, x), pause); err != nil {
-			return false, err
+			return err
 		}
 	}
-	return pause.Failures == 0, e.tx.PutGroupPause(job.id, x.Group, pause)
+	return e.tx.PutGroupPause(job.id, x.Group, pause)
+}
+
+// noteBeyondRepair has the pause that x has caused last until a request ends it, because x is removed.
+func (e *entry) noteBeyondRepair(job *jobState, x *store.Execution) error {
+	pause, err := e.pauseThatAwaits(job, x)
+	if err != nil || pause == nil {
+		return err
+	}
+	pause.Failures, pause.Failed = 0, ""
+	return e.tx.PutGroupPause(job.id, x.Group, pause)
+}
+
+// pauseThatAwaits returns the pause that waits for the repair of x, nil if there is none.
+func (e *entry) pauseThatAwaits(job *jobState, x *store.Execution) (*store.GroupPause, error) {
+	if x.PausedGroup == 0 {
+		return nil, nil
+	}
+	pause, err := e.groupPause(job, x.Group)
+	if err != nil || pause.GetNumber() != x.PausedGroup || pause.Failures == 0 {
+		return nil, err
+	}
+	return pause, nil
 }
 
 // failuresReadMax is how many unsuccessful executions findFailure reads. The failures come first, because they were
@@ -150,14 +166,15 @@ const failuresReadMax = 16
 
 // findFailure returns the key of an execution whose repair a pause waits for, "" if it finds none.
 func (e *entry) findFailure(id store.GroupID, pause *store.GroupPause) (exec string, _ error) {
-	if pause.Failures == 0 {
-		return "", nil
-	}
 	var since []string
-	err := e.tx.Members(store.Member{Group: id, List: store.UnsuccessfulList, Position: pause.Number}, func(m store.Member) bool {
-		since = append(since, m.Exec)
-		return len(since) < failuresReadMax
-	})
+	var err error
+	for _, id.Node = range append([]string{anyNode}, slices.Sorted(maps.Keys(e.m.sessions))...) { // the job may run on every node
+		end := len(since) + failuresReadMax
+		err = cmp.Or(err, e.tx.Members(store.Member{Group: id, List: store.UnsuccessfulList, Position: pause.Number}, func(m store.Member) bool {
+			since = append(since, m.Exec)
+			return len(since) < end
+		}))
+	}
 	for i := 0; i < len(since) && err == nil; i++ {
 		var x *store.Execution
 		if x, err = e.tx.Execution(id.Job, since[i]); x.GetPausedGroup() == pause.Number {

@@ -145,7 +145,7 @@ func (e *entry) removeRecord(job *jobState, one ledgerRecord) error {
 	if err := e.unlistUnsuccessful(job, one.exec, one.x); err != nil {
 		return err
 	}
-	if _, err := e.uncountFailure(job, one.exec, one.x); err != nil { // nobody has repaired it, so its pause stays
+	if err := e.noteBeyondRepair(job, one.x); err != nil {
 		return err
 	}
 	return e.tx.DeleteExecution(job.id, one.exec)

@@ -70,6 +70,11 @@ func (e *entry) replacementUnderWay(id store.GroupID) (*store.GroupSweep, error)
 	return e.tx.GroupSweep(store.GroupSweepID{Group: id, Kind: store.SweepReplace})
 }
 
+// mayAllBeReplaced reports whether a sweep is under way that can end any waiting member of a group, even a retry.
+func (e *entry) mayAllBeReplaced(id store.GroupID) bool {
+	return e.m.isSweptToReplace(id) && e.follows(replaceReachesStarted)
+}
+
 // awaitsReplacement reports whether a trigger that has waited for its time was replaced by a sweep that
 // has not reached it yet.
 func (e *entry) awaitsReplacement(job *jobState, exec string, x *store.Execution) (bool, error) {

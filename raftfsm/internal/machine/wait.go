@@ -254,7 +254,8 @@ func (e *entry) enqueueForNode(job *jobState, exec string, x *store.Execution, q
 func (e *entry) enqueue(job *jobState, exec string, x *store.Execution, queue string, state store.Wait) error {
 	setQueuePosition(x, queue, e.rankOf(job, x))
 	x.DeadlineAt = startDeadlineOf(job, x)
-	if x.PastLimit = job.definition().Parallel > 0 && (state == waitsAtKey || keyOfSlot(x) != ""); x.PastLimit {
+	takesRoomOfAnyNode := state == waitsAtKey || keyOfSlot(x) != "" && !boundToNode(x)
+	if x.PastLimit = job.definition().Parallel > 0 && takesRoomOfAnyNode; x.PastLimit {
 		job.state.PastLimit++
 	}
 	if err := e.insertIntoQueue(waitingEntry(job.id, exec, x)); err != nil {
