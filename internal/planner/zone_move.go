@@ -145,7 +145,7 @@ func recentMoves(r *store.Reader, schedules *schedule.Cache, id string, job *sto
 			return moves, v != nil, err
 		}
 		old, err := schedules.Get(v.Definition.Schedule, id)
-		if err != nil || !sched.SameButZones(old) {
+		if isSame := err == nil && sched.SameButZones(old); !isSame { // one that does not parse is another schedule
 			break
 		}
 		if sched.IsMoveOf(old) {

@@ -128,7 +128,7 @@ func failAtRandom(r *rig.Node, p *reporter, seed uint64) {
 			x, heard := r.MustExecution(id), p.take(id)
 			wantAgreement(r.T, x, heard)
 			for _, a := range heard {
-				canRelyOnIt := r.Status().Level >= 6 && a.Err != nil && a.Err == rig.ErrBoom //nolint:errorlint // not RetryAfter
+				canRelyOnIt := r.Status().Level >= 6 && a.Err != nil && a.Err == rig.ErrBoom // and not RetryAfter
 				if canRelyOnIt && a.last && a.Status == chronos.StatusFailed && !a.Final {
 					r.T.Errorf("%s: a retry has followed the last attempt %+v", id, a)
 				}
@@ -233,7 +233,7 @@ func TestAroundGetsTheError(t *testing.T) {
 		handler chronos.Handler
 		check   func(error) bool
 	}{
-		"itself":  {rig.Fail, func(err error) bool { return err == rig.ErrBoom }}, //nolint:errorlint // nothing wraps it
+		"itself":  {rig.Fail, func(err error) bool { return err == rig.ErrBoom }}, // nothing wraps it
 		"timeout": {rig.Busy(time.Hour), is(context.DeadlineExceeded)},
 		"stuck":   {rig.IgnoreContext(time.Minute, nil), is(context.DeadlineExceeded)},
 		"panic with an error": {
