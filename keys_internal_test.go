@@ -25,6 +25,7 @@ var longestKeys = func() map[string]func(*store.Tx) error {
 		"PutGroupSweep": func(tx *store.Tx) error {
 			return tx.PutGroupSweep(store.GroupSweepID{Group: group}, &store.GroupSweep{})
 		},
+		"PutGroupPause": func(tx *store.Tx) error { return tx.PutGroupPause(id, group.Name, &store.GroupPause{}) },
 		"PutSweep":      func(tx *store.Tx) error { return tx.PutSweep(id, &store.Sweep{}) },
 		"PutFormerKey":  func(tx *store.Tx) error { return tx.PutFormerKey(id, exec, strings.Repeat("k", maxKey), "") },
 		"PutActive":     func(tx *store.Tx) error { return tx.PutActive(id, exec, &store.Active{}) },

@@ -36,7 +36,7 @@ var mutants = []mutant{
 	{"a fire is dropped", "raftfsm/internal/machine/fire.go", "for _, run := range c.Runs {\n\t\tif job.reachedMaxRuns", "for _, run := range c.Runs {\n\t\tif run.Due/1e9%11 == 3 {\n\t\t\tcontinue\n\t\t}\n\t\tif job.reachedMaxRuns", nil, 1},
 	{"an attempt is run twice", "handler.go", "return call.run(h)",
 		"if a.Token%7 == 0 {\n\t\t\t_ = call.run(h)\n\t\t}\n\t\treturn call.run(h)", nil, 1},
-	{"a checkpoint is forgotten when its attempt fails", "raftfsm/internal/machine/finish_attempt.go", "\te.report(command.ExecutionRetrying, job.id, c.Execution, x)", "\tx.HasCheckpoint = false\n\te.report(command.ExecutionRetrying, job.id, c.Execution, x)", nil, 1},
+	{"a checkpoint is forgotten when its attempt fails", "raftfsm/internal/machine/finish_attempt.go", "\te.reportRetry(job, c.Execution, x)", "\tx.HasCheckpoint = false\n\te.reportRetry(job, c.Execution, x)", nil, 1},
 	{"a stale token is accepted", "raftfsm/internal/machine/finish_attempt.go", "x.Wait == onNode && x.Token == token", "x.Wait == onNode", []string{"-nodes", "3", "-faults", "cut off"}, 0},
 	{"acknowledged writes are lost with the process", "", "", "", []string{"-lies", "10s"}, 0},
 	{"Sync does not wait", "commit.go", "return s.barrier(ctx)", "return nil", []string{"-nodes", "3"}, 0},
@@ -58,7 +58,7 @@ var mutants = []mutant{
 	{"a group has room for one more", "raftfsm/internal/machine/groups.go", "return others == 0", "return others <= 1", []string{"-nodes", "1"}, 1},
 	{"groups do not take turns", "raftfsm/internal/machine/groups.go", "return job.state.LastTurn\n", "return -job.state.LastTurn\n", []string{"-nodes", "1"}, 1},
 	{"the oldest item of all groups goes first", "raftfsm/internal/machine/assign.go", "since = e.nextTurn(job)", "since = x.CreatedAt", []string{"-nodes", "1"}, 2},
-	{"a pause does not hold groups", "raftfsm/internal/machine/hold.go", "isGrouped(x) || x.Origin", "x.Origin", []string{"-nodes", "1"}, 1},
+	{"a pause does not hold groups", "raftfsm/internal/machine/hold.go", "isGrouped(x) || runsInParallel", "runsInParallel", []string{"-nodes", "1"}, 1},
 	{"a replacement keeps the old payload", "raftfsm/internal/machine/replace_trigger.go", "\t\terr = e.tx.PutPayload(job.id, exec, c.Payload)\n", "", []string{"-nodes", "1"}, 1},
 	{"what passed before a restore is not recorded", "internal/planner/stored_job.go", "return span, next.UnixNano(), nil", "return nil, next.UnixNano(), nil", nil, 1},
 }
