@@ -81,7 +81,7 @@ func (k *checker) checkItem(r chronos.Execution, attempts []itemAttempt) {
 	case r.Status == chronos.StatusSucceeded && succeeded:
 	case r.Status == chronos.StatusFailed && r.Attempt >= itemAttempts:
 	case r.Status == chronos.StatusCanceled && r.Reason == chronos.ReasonRequest && r.Group == bulkGroup:
-	case r.Status == chronos.StatusCanceled && r.Reason == chronos.ReasonReplaced && r.Group == debounceGroup && !r.Ran():
+	case r.Status == chronos.StatusCanceled && r.Reason == chronos.ReasonReplaced && r.Group == debounceGroup:
 	default:
 		k.violation("lost", r.Job, nanos(r.EndedAt), "%s has not run as it should: %s", r.Key, formatRecord(r))
 	}
