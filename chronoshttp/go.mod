@@ -2,7 +2,7 @@ module github.com/chronos-go/chronos/chronoshttp
 
 go 1.25.0
 
-require github.com/chronos-go/chronos v0.0.0-20261227103731-f23a49aaa731
+require github.com/chronos-go/chronos v0.0.0-20261227105556-08a0d6f5becf
 
 require (
 	code.dny.dev/ssrf v0.3.0 // indirect
