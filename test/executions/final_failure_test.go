@@ -317,3 +317,27 @@ func TestPostponingIsNoFailure(t *testing.T) {
 		}
 	})
 }
+
+// A node that is cut off loses its lease. The end of its attempt is not final, although the job has no retries.
+func TestLostAttemptIsNotFinal(t *testing.T) {
+	t.Parallel()
+	var p reporter
+	rig.WithNodes(t, func(t *testing.T) *rig.Cluster {
+		c := rig.NewCluster(t, "a", "b", "c")
+		c.Change = func(o *chronos.Options) { o.Around = p.options().Around }
+		return c
+	}, func(t *testing.T, c *rig.Cluster) {
+		name := c.Follower()
+		if err := c.Nodes[name].Handle("long", rig.Busy(time.Hour)); err != nil {
+			t.Fatal(err)
+		}
+		c.MustPut(chronos.Job{ID: "job", Handler: "long"})
+		x, err := c.LeaderNode().Trigger(t.Context(), "job", chronos.TriggerRequest{})
+		time.Sleep(5 * time.Second)
+		c.Net.Isolate("addr-" + name)
+		time.Sleep(time.Minute)
+		if heard := p.take(x.ID); err != nil || len(heard) != 1 || heard[0].Final || heard[0].Status != chronos.StatusTerminated {
+			t.Errorf("%+v, %v", heard, err)
+		}
+	})
+}
