@@ -99,7 +99,7 @@ func (w *world) randomSchedule(r *rand.Rand) scheduleSpec {
 	case unit < 10*time.Second: // a short simulation
 		return scheduleSpec{SecondStep: []int{2, 3, 5, 7, 10}[r.IntN(5)]}
 	case unit > 30*time.Minute: // a long simulation
-		return scheduleSpec{Minutes: []int{r.IntN(60)}, Hours: []int{1, 2, 3, r.IntN(24), r.IntN(24)}, Zone: zones[r.IntN(len(zones))]}
+		return inRandomZone(r, scheduleSpec{Minutes: []int{r.IntN(60)}, Hours: []int{1, 2, 3, r.IntN(24), r.IntN(24)}})
 	case choice < 5:
 		return scheduleSpec{MinuteStep: 1 + r.IntN(10), Zone: zones[r.IntN(len(zones))]}
 	case choice < 6: // twice an hour
@@ -107,7 +107,16 @@ func (w *world) randomSchedule(r *rand.Rand) scheduleSpec {
 	case choice < 7: // except for two hours at night and tomorrow's weekday
 		return scheduleSpec{MinuteStep: 1 + r.IntN(10), NotHours: []int{2, 3}, NotDays: []int{int(time.Now().Weekday()+1) % 7}, Zone: zones[r.IntN(len(zones))]}
 	}
-	return scheduleSpec{Minutes: []int{0, 15, 30, 45}, Hours: []int{0, 1, 2, 3, 4, 8, 12, 16, 20, 23}, Zone: zones[r.IntN(len(zones))]}
+	return inRandomZone(r, scheduleSpec{Minutes: []int{0, 15, 30, 45}, Hours: []int{0, 1, 2, 3, 4, 8, 12, 16, 20, 23}})
+}
+
+// inRandomZone gives a schedule with fixed times a zone, and a first minute that only this zone has. So no edit changes
+// only the zone. The checker counts due times from each edit, which does not hold for such a move.
+func inRandomZone(r *rand.Rand, spec scheduleSpec) scheduleSpec {
+	n := r.IntN(len(zones))
+	spec.Zone = zones[n]
+	spec.Minutes[0] += n - spec.Minutes[0]%len(zones)
+	return spec
 }
 
 var zones = []string{"", "Europe/Berlin", "America/New_York", "Asia/Kathmandu"}
