@@ -145,7 +145,10 @@ func recentMoves(r *store.Reader, schedules *schedule.Cache, id string, job *sto
 			return moves, v != nil, err
 		}
 		old, err := schedules.Get(v.Definition.Schedule, id)
-		if isSame := err == nil && sched.SameButZones(old); !isSame { // one that does not parse is another schedule
+		if err != nil {
+			return moves, true, nil //nolint:nilerr // sched parses, so a text that does not is another schedule
+		}
+		if !sched.SameButZones(old) {
 			break
 		}
 		if sched.IsMoveOf(old) {
