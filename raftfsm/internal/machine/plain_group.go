@@ -42,8 +42,8 @@ func (e *entry) belongsInPlainGroup(job *jobState, x *store.Execution) (bool, er
 	return g.size() > 0, err
 }
 
-// movesToPlainGroup reports whether an execution that has waited for others of its job no longer has to, because an
-// edit has added Job.Parallel.
+// movesToPlainGroup reports whether an execution that waits for others of its job belongs in the plain group instead,
+// because an edit has added Job.Parallel.
 func (e *entry) movesToPlainGroup(job *jobState, x *store.Execution) (bool, error) {
 	if store.HasStarted(x) {
 		return false, nil

@@ -254,8 +254,9 @@ func (e *entry) enqueueForNode(job *jobState, exec string, x *store.Execution, q
 func (e *entry) enqueue(job *jobState, exec string, x *store.Execution, queue string, state store.Wait) error {
 	setQueuePosition(x, queue, e.rankOf(job, x))
 	x.DeadlineAt = startDeadlineOf(job, x)
-	takesRoomOfAnyNode := state == waitsAtKey || keyOfSlot(x) != "" && !boundToNode(x)
-	if x.PastLimit = job.definition().Parallel > 0 && takesRoomOfAnyNode; x.PastLimit {
+	// One that waits for its own node takes no room from the job's executions on other nodes.
+	x.PastLimit = job.definition().Parallel > 0 && (state == waitsAtKey || keyOfSlot(x) != "" && !boundToNode(x))
+	if x.PastLimit {
 		job.state.PastLimit++
 	}
 	if err := e.insertIntoQueue(waitingEntry(job.id, exec, x)); err != nil {
@@ -392,7 +393,7 @@ func (e *entry) dequeue(job *jobState, exec string, x *store.Execution, state st
 	return e.deleteFromQueue(w)
 }
 
-// uncountPastLimit notes that an execution no longer takes the room that Job.Parallel has given it, if it did.
+// uncountPastLimit frees the room under Job.Parallel that an execution holds while it waits, if it holds any.
 func (job *jobState) uncountPastLimit(x *store.Execution) {
 	if x.PastLimit {
 		x.PastLimit = false
