@@ -201,6 +201,8 @@ func isSkippedKind(prefix string) bool {
 		return true // a restore ends the executions that they are about
 	case prefixEnds, prefixEvents:
 		return true // these report what happened in the old scheduler, to following jobs and to readers of events
+	case prefixTicks:
+		return true // a restore writes each next due time to due/
 	case prefixFailures, prefixOrder, prefixNamed, prefixIndexes:
 		return true // the new scheduler builds these indexes itself
 	}

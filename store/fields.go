@@ -21,17 +21,21 @@ const (
 	executionStatus   = 5
 	executionEndedAt  = 9
 	executionWait     = 10
+	executionToken    = 13
 	executionFailures = 15
 	executionLosses   = 16
 	executionIdemKey  = 28
 	executionGroup    = 90
+	executionLockMode = 150
 
+	scheduleNextDue  = 2
 	schedulePaused   = 5
 	scheduleActive   = 11
 	scheduleBuffer   = 12
 	scheduleFailures = 14
 	scheduleQueued   = 27
 	scheduleGrouped  = 90
+	schedulePacked   = 145
 )
 
 // eachField calls fn with each field of an encoded message, a number or bytes, until fn returns false. Fields are

@@ -16,10 +16,11 @@ func TestFieldNumbers(t *testing.T) {
 		&Execution{}: {
 			"due": executionDue, "origin": executionOrigin, "status": executionStatus, "ended_at": executionEndedAt, "wait": executionWait,
 			"failures": executionFailures, "losses": executionLosses, "key": executionIdemKey, "group": executionGroup,
+			"token": executionToken, "lock_mode": executionLockMode,
 		},
 		&Schedule{}: {
 			"paused": schedulePaused, "active": scheduleActive, "buffer": scheduleBuffer, "failures": scheduleFailures,
-			"queued": scheduleQueued, "active_grouped": scheduleGrouped,
+			"queued": scheduleQueued, "active_grouped": scheduleGrouped, "next_due": scheduleNextDue, "next_due_is_packed": schedulePacked,
 		},
 	} {
 		message := m.ProtoReflect().Descriptor()

@@ -78,7 +78,7 @@ func chooseDeferred(l, deferredByLastFlush *memory.Layer) (isDeferred []bool, co
 	for i, c := range l.Changes {
 		fits := size+c.Size() <= maxDeferredBytes && count < maxDeferredChanges
 		inBadger := c.Existed
-		if fits && !inBadger && isUnfinished(c.Key) && !deferredBefore.HasValue(c.Key) {
+		if fits && !inBadger && isUnfinished(c) && deferredBefore.Value(c.Key) == nil {
 			isDeferred[i] = true
 			count++
 			size += c.Size()
@@ -87,20 +87,21 @@ func chooseDeferred(l, deferredByLastFlush *memory.Layer) (isDeferred []bool, co
 	return isDeferred, count
 }
 
-// unfinishedIn returns a function that reports whether a record of a layer belongs to an unfinished
-// execution. Call it with keys in ascending order. A wrong answer costs only time.
-func unfinishedIn(l *memory.Layer) func(key []byte) bool {
-	// executions/X and payloads/X belong to an unfinished execution if active/X exists. A finder only
-	// moves forward, so each of the two kinds needs its own pass over active/.
-	activeForExecutions, activeForPayloads := l.Finder(prefixActive), l.Finder(prefixActive)
-	return func(key []byte) bool {
-		switch kind := segmentOf(key); string(kind) {
-		case prefixActive, prefixWaiting, prefixGroups:
+// unfinishedIn returns a function that reports whether a change of a layer belongs to an unfinished
+// execution. Call it in ascending order of keys. A wrong answer costs only time.
+func unfinishedIn(l *memory.Layer) func(memory.Change) bool {
+	// An execution is unfinished if active/ lists it, or if it has a lock. A finder only moves forward, so each kind
+	// of record needs its own.
+	activeForExecutions, activeForPayloads, executions := l.Finder(prefixActive), l.Finder(prefixActive), l.Finder(prefixExecutions)
+	hasLock := func(execution []byte) bool { return indexedExecutionOf(nil, execution).set == setLocks }
+	return func(c memory.Change) bool {
+		switch kind := segmentOf(c.Key); string(kind) {
+		case prefixActive, prefixWaiting, prefixGroups, prefixLocks:
 			return true
 		case prefixExecutions:
-			return activeForExecutions.HasValue(key[len(kind):])
+			return activeForExecutions.Value(c.Key[len(kind):]) != nil || hasLock(c.Value)
 		case prefixPayloads:
-			return activeForPayloads.HasValue(key[len(kind):])
+			return activeForPayloads.Value(c.Key[len(kind):]) != nil || hasLock(executions.Value(c.Key[len(kind):]))
 		}
 		return false
 	}

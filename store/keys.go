@@ -20,11 +20,12 @@ const (
 	prefixVersions        = "versions/"    // definitions that jobs have had
 	prefixSchedule        = "schedule/"    // how far each job has come
 	prefixExecutions      = "executions/"  // the ledger
-	prefixLocks           = "locks/"       // jobs whose running attempt excludes others
+	prefixLocks           = "locks/"       // attempts on nodes; see lock_set.go
 	prefixHeld            = "held/"        // locks that the program has acquired
 	prefixPlaces          = "places/"      // slots and rates of concurrency keys
 	prefixDue             = "due/"         // index of what is due, by time
-	prefixActive          = "active/"      // index of unfinished executions, by job
+	prefixTicks           = "ticks/"       // the part of that index for crowds; see tick_set.go
+	prefixActive          = "active/"      // index of active and buffered executions, by job
 	prefixWaiting         = "waiting/"     // queues of executions
 	prefixSweeps          = "sweeps/"      // changes that have yet to reach all active executions of a job
 	prefixGroups          = "groups/"      // counts of groups of triggers

@@ -16,6 +16,8 @@ import (
 //	order/{set}\x00{bound}  a page with the entries up to bound that no page before it has
 //	order/{set}\x01         the last page, which has all further entries
 //
+// Two sets have another prefix of the same length in place of order/{set}.
+//
 // A page that grows too large is split, and an empty one is deleted. The last page stays, and knows where it
 // begins. Most changes are there, and so need no search.
 
@@ -32,7 +34,42 @@ const (
 	pageKeyHead         = len(prefixOrder) + 2 // the bytes before the bound
 )
 
-func (s setID) prefix() []byte      { return append([]byte(prefixOrder), byte(s)) }
+// The sets outside the query index. No job's ID begins with a zero byte, so no page has the key locks/{job}.
+const (
+	setLocks, lockPages = setID(0xee), prefixLocks + "\x00"
+	setTicks, tickPages = setID(0xef), prefixTicks + "\x00"
+)
+
+func (s setID) prefix() []byte {
+	switch s {
+	case setLocks:
+		return []byte(lockPages)
+	case setTicks:
+		return []byte(tickPages)
+	}
+	return append([]byte(prefixOrder), byte(s))
+}
+
+// setOfPage returns the set of which a record is a page, false if it is none.
+func setOfPage(key []byte) (setID, bool) {
+	if len(key) < pageKeyHead {
+		return 0, false
+	}
+	switch head := string(key[:pageKeyHead-1]); {
+	case head == lockPages:
+		return setLocks, true
+	case head == tickPages:
+		return setTicks, true
+	case head[:len(prefixOrder)] == prefixOrder:
+		return setID(head[len(prefixOrder)]), true
+	}
+	return 0, false
+}
+
+// Packable reports whether an execution, or with an empty exec a job, has an ID that fits into the pages of locks/
+// and ticks/.
+func Packable(job, exec string) bool { return len(job)+len(exec) <= entryMax/2 }
+
 func (s setID) lastPageKey() []byte { return append(s.prefix(), lastPage) }
 func (s setID) pageKey(bound []byte) []byte {
 	return append(append(s.prefix(), innerPage), bound...)

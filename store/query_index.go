@@ -13,7 +13,8 @@ import (
 // The query index finds executions and jobs without reading the others. From feature level 5 on, it has:
 //
 //   - Each execution, in exactly one packed set (order/). An unfinished one is in the set of those that wait, of
-//     those that wait after a failed attempt, or of those that a node has.
+//     those that wait after a failed attempt, or of those that a node has. For an attempt with a LockMode, its
+//     entry in locks/ serves.
 //     An ended one is in the set of its status and of its delay, the time from its due
 //     time to its end. Each set is in the order of due times, so a list merges the sets that it needs. The delays
 //     of a set say at which due times it can have executions that ended within a period.
@@ -78,6 +79,7 @@ type indexedExecution struct {
 	exists     bool
 	set        setID
 	due, delay int64
+	token      uint64 // only in setLocks
 	key, group []byte
 }
 
@@ -86,7 +88,7 @@ func indexedExecutionOf(key, value []byte) (x indexedExecution) {
 	if value == nil {
 		return x
 	}
-	var origin, status, endedAt, wait, setbacks uint64
+	var origin, status, endedAt, wait, setbacks, token, lockMode uint64
 	_ = eachField(value[codec.EnvelopeSize:], func(num protowire.Number, n uint64, data []byte) bool {
 		switch num {
 		case executionDue:
@@ -99,6 +101,10 @@ func indexedExecutionOf(key, value []byte) (x indexedExecution) {
 			endedAt = n
 		case executionWait:
 			wait = n
+		case executionToken:
+			token = n
+		case executionLockMode:
+			lockMode = n
 		case executionFailures, executionLosses:
 			setbacks += n
 		case executionIdemKey:
@@ -106,13 +112,18 @@ func indexedExecutionOf(key, value []byte) (x indexedExecution) {
 		case executionGroup:
 			x.group = data
 		}
-		return num < executionLosses || Origin(origin) == Origin_ORIGIN_TRIGGER // only triggers have names
+		// Only triggers have names, and only attempts have locks.
+		return num < executionLosses || Origin(origin) == Origin_ORIGIN_TRIGGER || Wait(wait) == Wait_WAIT_ASSIGNED
 	})
 	const room = 32 // for times and separators
 	if len(key)+max(len(x.key), len(x.group))+room > entryMax {
-		return indexedExecution{}
+		if x.key, x.group = nil, nil; lockMode == 0 {
+			return indexedExecution{}
+		}
 	}
 	switch x.exists = true; {
+	case lockMode != 0:
+		x.set, x.token = setLocks, token
 	case Status(status) != Status_STATUS_PENDING:
 		x.delay = int64(endedAt) - x.due
 		class := 0
@@ -130,9 +141,22 @@ func indexedExecutionOf(key, value []byte) (x indexedExecution) {
 	return x
 }
 
+// coveredBy returns what the indexes say about the execution with a key of executions/, if the query index has come
+// so far. The locks are complete from the start.
+func (x indexedExecution) coveredBy(index *QueryIndex, key []byte) indexedExecution {
+	switch {
+	case covers(index, key):
+		return x
+	case x.set == setLocks:
+		x.key, x.group = nil, nil
+		return x
+	}
+	return indexedExecution{}
+}
+
 // sameEntry reports whether two states of an execution have the same entry in the same set.
 func (x *indexedExecution) sameEntry(o *indexedExecution) bool {
-	return x.exists == o.exists && x.set == o.set && x.due == o.due && x.delay == o.delay
+	return x.exists == o.exists && x.set == o.set && x.due == o.due && x.delay == o.delay && x.token == o.token
 }
 
 // sameNames reports whether two states of an execution have the same keys in named/.
@@ -142,6 +166,9 @@ func (x *indexedExecution) sameNames(o *indexedExecution) bool {
 
 // appendEntry appends {Position}\x00{delay}, the entry of the execution with a key of executions/.
 func (x *indexedExecution) appendEntry(b, key []byte) []byte {
+	if x.set == setLocks {
+		return appendLockEntry(b, x.token, x.due, key)
+	}
 	return binary.AppendVarint(append(x.appendPosition(b, key), 0), x.delay)
 }
 

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math"
+	"slices"
 	"strings"
+	"sync"
 
 	"github.com/chronos-go/chronos/store/internal/damage"
 )
@@ -142,7 +144,7 @@ func (p Period) Has(at int64) bool { return p.From <= at && at <= p.To }
 
 func (r *Reader) setCursor(set setID, due Period) *Cursor {
 	each := func(below []byte, fn func([]byte) bool) error { return r.eachInSetBelow(set, below, fn) }
-	return &Cursor{each: each, from: due.From, to: due.To, assigned: set == setAssigned}
+	return &Cursor{each: each, from: due.From, to: due.To}
 }
 
 // WaitingCursor returns a cursor over the unfinished executions that no node has, except those of RetryingCursor.
@@ -152,7 +154,37 @@ func (r *Reader) WaitingCursor(due Period) *Cursor { return r.setCursor(setWaiti
 func (r *Reader) RetryingCursor(due Period) *Cursor { return r.setCursor(setRetrying, due) }
 
 // AssignedCursor returns a cursor over the unfinished executions that a node has.
-func (r *Reader) AssignedCursor(due Period) *Cursor { return r.setCursor(setAssigned, due) }
+// The capacity of the nodes bounds their number, so it reads all at once.
+func (r *Reader) AssignedCursor(due Period) *Cursor {
+	readAll := sync.OnceValues(r.assignedEntries)
+	each := func(below []byte, fn func([]byte) bool) error {
+		list, err := readAll()
+		for _, entry := range slices.Backward(list.entries[:list.countBelow(below)]) {
+			if !fn(entry) {
+				break
+			}
+		}
+		return err
+	}
+	return &Cursor{each: each, from: due.From, to: due.To, assigned: true}
+}
+
+// assignedEntries returns the entries of setAssigned, and the positions of the attempts in locks/, sorted.
+func (r *Reader) assignedEntries() (list entryList, err error) {
+	locks, err := r.allLocks()
+	if err != nil {
+		return list, err
+	}
+	for _, l := range locks {
+		list.entries = append(list.entries, appendPosition(nil, l.due, []byte(l.job), []byte(l.exec)))
+	}
+	err = r.eachInSet(setAssigned, nil, func(entry []byte) (bool, error) {
+		list.entries = append(list.entries, bytes.Clone(entry))
+		return true, nil
+	})
+	slices.SortFunc(list.entries, bytes.Compare)
+	return list, err
+}
 
 // EndedCursors returns cursors that together have the executions that ended with a status within a period. They
 // also have some that ended outside of it, as IndexEntry.EndedAt shows.

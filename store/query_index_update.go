@@ -54,9 +54,9 @@ func (u *indexUpdate) forget() {
 	u.noted = u.noted[:0]
 }
 
-// UpdateQueryIndex brings the query index in step with the records that the transaction has written. Commit does
-// so, too. But how pages split depends on when it happens, so the state machine calls it after each log entry.
-// Earlier marks become invalid, as with Keep.
+// UpdateQueryIndex brings the query index, and the pages of locks/ and ticks/, in step with the records that the
+// transaction has written. Commit does so, too. But how pages split depends on when it happens, so the state machine
+// calls it after each log entry. Earlier marks become invalid, as with Keep.
 func (t *Tx) UpdateQueryIndex() error {
 	if t.endErr != nil {
 		return t.endErr
@@ -75,7 +75,7 @@ func (t *Tx) UpdateQueryIndex() error {
 	if pass.was, err = decodeQueryIndex(u.before(progress)); err != nil {
 		return err
 	}
-	if pass.is, err = decodeQueryIndex(progress.value); err != nil || pass.was == nil && pass.is == nil {
+	if pass.is, err = decodeQueryIndex(progress.value); err != nil {
 		return err
 	}
 	return pass.run()
@@ -106,6 +106,7 @@ func (p *indexPass) run() (err error) {
 		case prefixJobs:
 			err = p.job(c)
 		case prefixSchedule:
+			p.changeTick(c, n.before)
 			err = p.schedule(c, n.before)
 		}
 		if err != nil {
@@ -130,13 +131,7 @@ func (p *indexPass) run() (err error) {
 
 // execution follows the change of an execution's record.
 func (p *indexPass) execution(key, before, after []byte) error {
-	var was, is indexedExecution
-	if covers(p.was, key) {
-		was = indexedExecutionOf(key, before)
-	}
-	if covers(p.is, key) {
-		is = indexedExecutionOf(key, after)
-	}
+	was, is := indexedExecutionOf(key, before).coveredBy(p.was, key), indexedExecutionOf(key, after).coveredBy(p.is, key)
 	if !was.sameEntry(&is) {
 		p.changeEntry(&was, key, false)
 		p.changeEntry(&is, key, true)
@@ -179,7 +174,7 @@ func (p *indexPass) changeNames(key []byte, was, is *indexedExecution) error {
 // schedule follows the change of a job's schedule state.
 func (p *indexPass) schedule(schedule *cachedRecord, before []byte) error {
 	was, is := conditionsOfSchedule(before), conditionsOfSchedule(schedule.value)
-	if was == is {
+	if was == is || p.was == nil && p.is == nil {
 		return nil
 	}
 	id := schedule.key()[len(prefixSchedule):]
@@ -204,6 +199,9 @@ func (p *indexPass) hasOnlyRun(before, after jobConditions) bool {
 
 // job follows the change of a job's record, and of its schedule state.
 func (p *indexPass) job(job *cachedRecord) error {
+	if p.was == nil && p.is == nil {
+		return nil
+	}
 	schedule, err := p.t.cachedRecord(p.t.tempJobKey(prefixSchedule, job.name[len(prefixJobs):]))
 	if err != nil {
 		return err

@@ -8,8 +8,8 @@ import (
 	"github.com/chronos-go/chronos/store/internal/record"
 )
 
-// indexCheck compares the query index with the records that it covers. It takes all records in key order, adds a
-// hash for each entry that they call for, and subtracts one for each entry that the index has.
+// indexCheck compares the query index and the other packed sets with the records that they cover. It takes all records
+// in key order, adds a hash for each entry that they call for, and subtracts one for each entry that a set has.
 type indexCheck struct {
 	r       *Reader
 	index   *QueryIndex
@@ -29,23 +29,26 @@ func hashEntry(set setID, entry []byte) uint64 { return codec.Hash([]byte{byte(s
 
 // add takes the next record.
 func (c *indexCheck) add(key, value []byte) error {
+	if set, ok := setOfPage(key); ok {
+		return c.addPage(set, key, value)
+	}
 	switch prefix := string(segmentOf(key)); {
-	case prefix == prefixExecutions && covers(c.index, key):
+	case prefix == prefixExecutions:
 		c.addExecution(key, value)
 	case prefix == prefixJobs && covers(c.index, key):
 		c.addConditions(key[len(prefixJobs):], conditionsOfJob(key, value, 0))
-	case prefix == prefixSchedule && c.index != nil:
+	case prefix == prefixSchedule:
 		return c.addSchedule(key[len(prefixSchedule):], value)
 	case prefix == prefixNamed:
 		c.balance -= codec.Hash(key, nil)
-	case prefix == prefixOrder:
-		return c.addPage(key, value)
+	case prefix == prefixOrder, prefix == prefixTicks:
+		return damage.Errorf("record %q: %w", key, errKey)
 	}
 	return nil
 }
 
 func (c *indexCheck) addExecution(key, value []byte) {
-	x := indexedExecutionOf(key, value)
+	x := indexedExecutionOf(key, value).coveredBy(c.index, key)
 	if !x.exists {
 		return
 	}
@@ -57,8 +60,12 @@ func (c *indexCheck) addExecution(key, value []byte) {
 }
 
 func (c *indexCheck) addSchedule(id, value []byte) error {
+	if at := packedTickOf(value); at != 0 {
+		c.entry = appendTickEntry(c.entry[:0], at, id)
+		c.balance += hashEntry(setTicks, c.entry)
+	}
 	conditions := conditionsOfSchedule(value)
-	if conditions == 0 {
+	if conditions == 0 || c.index == nil {
 		return nil
 	}
 	key := jobKey(string(id))
@@ -84,11 +91,8 @@ func (c *indexCheck) addConditions(id []byte, conditions jobConditions) {
 	}
 }
 
-func (c *indexCheck) addPage(key, value []byte) error {
+func (c *indexCheck) addPage(set setID, key, value []byte) error {
 	var page record.IndexPage
-	if len(key) < pageKeyHead {
-		return damage.Errorf("record %q: %w", key, errKey)
-	}
 	if err := codec.Decode(key, value[codec.EnvelopeSize:], &page); err != nil {
 		return err
 	}
@@ -100,7 +104,7 @@ func (c *indexCheck) addPage(key, value []byte) error {
 		if key[pageKeyHead-1] == innerPage && bytes.Compare(entry, key[pageKeyHead:]) > 0 {
 			return damage.Errorf("record %q: entry %q belongs in a later page", key, entry)
 		}
-		c.balance -= hashEntry(setID(key[len(prefixOrder)]), entry)
+		c.balance -= hashEntry(set, entry)
 	}
 	return nil
 }

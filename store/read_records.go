@@ -17,7 +17,8 @@ type source interface {
 // records reads typed records. It returns nil for records that do not exist.
 type records struct {
 	src       source
-	keyBuffer []byte // for tempKey; nil in a Reader, which goroutines may share
+	keyBuffer []byte     // for tempKey; nil in a Reader, which goroutines may share
+	lockCache *lockCache // nil in a Tx, whose records change
 }
 
 // tempKey returns the key {prefix}{job}\x00{exec}. It is valid until the next use of keyBuffer.
@@ -82,12 +83,12 @@ func (r records) Execution(job, exec string) (*Execution, error) {
 	return read[Execution](r.src, r.tempKey(prefixExecutions, job, exec))
 }
 
-// ActiveRecord reads active/{job}/{exec}.
+// ActiveRecord reads active/{job}/{exec}. An attempt with a LockMode has none.
 func (r records) ActiveRecord(job, exec string) (*Active, error) {
 	return read[Active](r.src, r.tempKey(prefixActive, job, exec))
 }
 
-// Lock reads locks/{job}.
+// Lock reads locks/{job}. An attempt with a LockMode has none.
 func (r records) Lock(job string) (*Lock, error) { return read[Lock](r.src, lockKey(job)) }
 
 // Held reads held/{name}, a lock that the program has acquired.
@@ -179,53 +180,6 @@ func (r records) ExecutionKeys(job, from string, fn func(exec string) bool) erro
 	prefix := jobPrefix(prefixExecutions, job)
 	return r.src.Scan(prefix, executionKey(job, from), func(key []byte, _ func(Message) error) (bool, error) {
 		return fn(string(key[len(prefix):])), nil
-	})
-}
-
-// Due calls fn with the entries of the due index, which says when the planner has to act, from a time
-// on. Entries of one time come in the order of their DueKind.
-func (r records) Due(from int64, fn func(DueEntry) (bool, error)) error {
-	return r.DueFrom(DueEntry{At: from}, fn)
-}
-
-// HasDue reports whether the due index has an entry.
-func (r records) HasDue(e DueEntry) (bool, error) {
-	value, err := r.src.value(appendDueKey(r.keyBuffer, e))
-	return value != nil, err
-}
-
-// DueFrom is like Due. It starts at an entry, or at the next one if that does not exist.
-func (r records) DueFrom(from DueEntry, fn func(DueEntry) (bool, error)) error {
-	return r.src.Scan([]byte(prefixDue), dueKey(from.At, from.Kind, from.Job, from.Exec), func(key []byte, _ func(Message) error) (bool, error) {
-		e, err := parseDueKey(key)
-		if err != nil {
-			return false, err
-		}
-		return fn(e)
-	})
-}
-
-// Active calls fn with the unfinished executions of a job, or of all jobs if job is empty. It
-// begins after the execution afterExec of the job afterJob, so that a caller can continue later.
-func (r records) Active(job, afterJob, afterExec string, fn func(job, exec string, a *Active) (bool, error)) error {
-	prefix := []byte(prefixActive)
-	if job != "" {
-		prefix = jobPrefix(prefixActive, job)
-	}
-	from := prefix
-	if afterJob != "" {
-		from = append(activeKey(afterJob, afterExec), 0) // the first possible key after it
-	}
-	return r.src.Scan(prefix, from, func(key []byte, decode func(Message) error) (bool, error) {
-		j, exec, err := parseJobKey(prefixActive, key)
-		if err != nil {
-			return false, err
-		}
-		a := &Active{}
-		if err := decode(a); err != nil {
-			return false, err
-		}
-		return fn(j, exec, a)
 	})
 }
 

@@ -15,6 +15,8 @@ type Reader struct {
 	gen  *generation
 	view *memory.View
 	log  string // the log ID
+
+	locks lockCache
 }
 
 // View calls fn with a reader of the current state. Commits do not wait for it; Close does.
@@ -40,6 +42,7 @@ func (s *Store) newReader(g *generation) (*Reader, error) {
 	}
 	r := &Reader{gen: g, view: v, log: s.LogID()}
 	r.src = r // the typed reads, such as Job, go through r
+	r.lockCache = &r.locks
 	return r, nil
 }
 

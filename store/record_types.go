@@ -144,6 +144,8 @@ type (
 	Origin = record.Origin
 	// Wait says why an unfinished execution does not run.
 	Wait = record.Wait
+	// LockMode says which lock an attempt has on its job.
+	LockMode = record.LockMode
 	// Ending is how an execution has to end so that other jobs follow it.
 	Ending = record.Ending
 )
@@ -247,6 +249,13 @@ const (
 	Wait_WAIT_TRIGGER  = record.Wait_WAIT_TRIGGER
 	Wait_WAIT_TURN     = record.Wait_WAIT_TURN
 	Wait_WAIT_PAUSE    = record.Wait_WAIT_PAUSE
+)
+
+// The values of LockMode.
+const (
+	LockMode_LOCK_MODE_NONE      = record.LockMode_LOCK_MODE_NONE
+	LockMode_LOCK_MODE_SHARED    = record.LockMode_LOCK_MODE_SHARED
+	LockMode_LOCK_MODE_EXCLUSIVE = record.LockMode_LOCK_MODE_EXCLUSIVE
 )
 
 // The names of values, and the values by name.

@@ -1,9 +1,7 @@
 package machine
 
 import (
-	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/chronos-go/chronos/store"
 )
@@ -11,9 +9,13 @@ import (
 // activeIndex answers questions about the index of active and buffered executions without a scan of it,
 // because one job can have 100,000 entries there that wait for a slot or a node. Its own size depends on
 // the capacity of the nodes, and not on how many executions wait.
+//
+// An attempt with a lock mode has no record in active/. The store lists it only at the end of the log entry, and
+// not by job, so the state machine knows it from here alone.
 type activeIndex struct {
 	attempts attemptsByJob
-	bound    map[jobOnNode]int // entries without a group that are bound to a node; under anyNode, the sum for the job
+	excluder map[jobOnNode]string // the attempt with LockMode_LOCK_MODE_EXCLUSIVE, by job and target
+	bound    map[jobOnNode]int    // entries without a group that are bound to a node; under anyNode, the sum for the job
 }
 
 // attemptsByJob has the node of each assigned execution, by job and key.
@@ -23,12 +25,20 @@ type attemptsByJob map[string]map[string]assignee
 type assignee struct {
 	node        string
 	incarnation uint64
+	listing     *store.Active // nil unless the attempt has a lock mode
+}
+
+func assigneeOf(a *store.Active) assignee {
+	if a.LockMode == noLockMode {
+		return assignee{a.Node, a.Incarnation, nil}
+	}
+	return assignee{a.Node, a.Incarnation, a}
 }
 
 type jobOnNode struct{ job, node string }
 
 func newActiveIndex() activeIndex {
-	return activeIndex{attempts: attemptsByJob{}, bound: map[jobOnNode]int{}}
+	return activeIndex{attempts: attemptsByJob{}, excluder: map[jobOnNode]string{}, bound: map[jobOnNode]int{}}
 }
 
 // read adds an entry that the store has.
@@ -43,7 +53,47 @@ func (x *activeIndex) read(job, exec string, a *store.Active) {
 	if x.attempts[job] == nil {
 		x.attempts[job] = map[string]assignee{}
 	}
-	x.attempts[job][exec] = assignee{a.Node, a.Incarnation}
+	x.attempts[job][exec] = assigneeOf(a)
+	if a.LockMode == exclusiveLock {
+		x.excluder[jobOnNode{job, boundNodeOf(exec)}] = exec
+	}
+}
+
+// listingOf returns the entry of an execution in the active index, nil if it has none.
+func (e *entry) listingOf(job *jobState, exec string) (*store.Active, error) {
+	if e.lacksActiveRecord(job, exec) {
+		return e.m.attempts[job.id][exec].listing, nil
+	}
+	return e.tx.ActiveRecord(job.id, exec)
+}
+
+// lacksActiveRecord reports whether an execution is known, without a lookup, to have no record in active/.
+func (e *entry) lacksActiveRecord(job *jobState, exec string) bool {
+	return e.unlisted == ledgerKey{job.id, exec} || e.m.attempts[job.id][exec].listing != nil
+}
+
+// eachListed calls fn with the entries of the active index that come after an execution, until it returns false. It
+// takes those of one job, or of all if job is empty.
+func (e *entry) eachListed(job string, after ledgerKey, fn func(ledgerKey, *store.Active) bool) error {
+	attempts := e.m.attempts
+	if job != "" {
+		attempts = attemptsByJob{job: attempts[job]}
+	}
+	locked, more := attempts.list(after, func(a assignee) bool { return a.listing != nil }), true
+	passLocked := func() {
+		more, locked = fn(locked[0], attempts[locked[0].job][locked[0].exec].listing), locked[1:]
+	}
+	err := e.tx.ActiveWithoutLock(job, after.job, after.exec, func(job, exec string, a *store.Active) (bool, error) {
+		for more && len(locked) > 0 && locked[0].compare(ledgerKey{job, exec}) < 0 {
+			passLocked()
+		}
+		more = more && fn(ledgerKey{job, exec}, a)
+		return more, nil
+	})
+	for err == nil && more && len(locked) > 0 {
+		passLocked()
+	}
+	return err
 }
 
 // putInActiveIndex lists an unfinished execution, with its node if it has one, in the index of active and
@@ -52,12 +102,13 @@ func (x *activeIndex) read(job, exec string, a *store.Active) {
 // Its handler may ask for the job's previous successful run. So that run's record is pinned: retention
 // does not remove it while x is listed.
 func (e *entry) putInActiveIndex(job *jobState, exec string, x *store.Execution) error {
-	a := &store.Active{Grouped: isGrouped(x)}
-	if x.Wait == onNode {
-		a.Node, a.Incarnation, a.Token = x.Node, x.Incarnation, x.Token
+	a, lacksRecord := store.ActiveOf(x), e.lacksActiveRecord(job, exec)
+	if lacksRecord && a.LockMode == noLockMode {
+		if err := e.tx.assumeNoActiveRecord(job.id, exec); err != nil {
+			return err
+		}
 	}
 	if hasPreviousSuccessKey(x) {
-		a.PreviousSuccessUpTo = x.PreviousSuccessUpTo
 		if err := e.pinPreviousSuccess(job, exec, x.PreviousSuccessUpTo); err != nil {
 			return err
 		}
@@ -65,7 +116,13 @@ func (e *entry) putInActiveIndex(job *jobState, exec string, x *store.Execution)
 	if err := e.noteListed(job, exec, a); err != nil {
 		return err
 	}
-	return e.tx.PutActive(job.id, exec, a)
+	switch {
+	case a.LockMode == noLockMode:
+		return e.tx.PutActive(job.id, exec, a)
+	case lacksRecord:
+		return nil
+	}
+	return e.tx.DeleteActive(job.id, exec)
 }
 
 // removeFromActiveIndex removes x from the index of active and buffered executions. Its handler can no longer
@@ -76,7 +133,8 @@ func (e *entry) removeFromActiveIndex(job *jobState, exec string, x *store.Execu
 			return err
 		}
 	}
-	if err := e.noteUnlisted(job, exec); err != nil {
+	lacksRecord := e.lacksActiveRecord(job, exec)
+	if err := e.noteUnlisted(job, exec); err != nil || lacksRecord {
 		return err
 	}
 	return e.tx.DeleteActive(job.id, exec)
@@ -84,25 +142,30 @@ func (e *entry) removeFromActiveIndex(job *jobState, exec string, x *store.Execu
 
 // noteListed keeps the memory in step with an entry that is about to be written.
 func (e *entry) noteListed(job *jobState, exec string, a *store.Active) error {
-	if a.Node == "" {
-		e.forgetAttempt(job, exec)
-	} else {
-		e.recountAttempt(job.id, exec, a.Node)
-		if e.m.attempts[job.id] == nil {
-			setKey(e, e.m.attempts, job.id, map[string]assignee{})
+	if !a.Grouped { // else it overlaps only with its group
+		if err := e.countBound(job, exec, +1); err != nil {
+			return err
 		}
-		setKey(e, e.m.attempts[job.id], exec, assignee{a.Node, a.Incarnation})
 	}
-	if a.Grouped { // it overlaps only with its group
+	if e.unlisted = (ledgerKey{}); a.Node == "" {
+		e.forgetAttempt(job, exec)
 		return nil
 	}
-	return e.countBound(job, exec, +1)
+	e.recountAttempt(job.id, exec, a.Node)
+	if e.m.attempts[job.id] == nil {
+		setKey(e, e.m.attempts, job.id, map[string]assignee{})
+	}
+	setKey(e, e.m.attempts[job.id], exec, assigneeOf(a))
+	return nil
 }
 
 // noteUnlisted keeps the memory in step with an entry that is about to be removed.
 func (e *entry) noteUnlisted(job *jobState, exec string) error {
+	if err := e.countBound(job, exec, -1); err != nil {
+		return err
+	}
 	e.forgetAttempt(job, exec)
-	return e.countBound(job, exec, -1)
+	return nil
 }
 
 // forgetAttempt notes that an execution is on no node.
@@ -122,7 +185,7 @@ func (e *entry) countBound(job *jobState, exec string, change int) error {
 	if node == anyNode {
 		return nil
 	}
-	old, err := e.tx.ActiveRecord(job.id, exec)
+	old, err := e.listingOf(job, exec)
 	if wasListed, willBeListed := old != nil, change > 0; err != nil || wasListed == willBeListed || old.GetGrouped() {
 		return err
 	}
@@ -153,17 +216,14 @@ func (e *entry) countActiveElsewhere(job *jobState, node string) uint64 {
 // list returns the assigned executions whose assignee want selects, in the order of the index, beginning
 // after an execution.
 func (all attemptsByJob) list(after ledgerKey, want func(assignee) bool) (out []ledgerKey) {
-	compare := func(a, b ledgerKey) int {
-		return cmp.Or(strings.Compare(a.job, b.job), strings.Compare(a.exec, b.exec))
-	}
 	for job, ofJob := range all {
 		for exec, h := range ofJob {
-			if one := (ledgerKey{job, exec}); want(h) && compare(one, after) > 0 {
+			if one := (ledgerKey{job, exec}); want(h) && one.compare(after) > 0 {
 				out = append(out, one)
 			}
 		}
 	}
-	slices.SortFunc(out, compare)
+	slices.SortFunc(out, ledgerKey.compare)
 	return out
 }
 
@@ -178,7 +238,7 @@ func (e *entry) listAssignedOrAhead(job *jobState, want func(*store.Execution) b
 		return e.listAssigned(job, want)
 	}
 	var ahead []string
-	err := e.tx.Active(job.id, job.id, store.KeyFloor(e.now+1), func(_, exec string, a *store.Active) (bool, error) { // keys sort by due time
+	err := e.tx.ActiveWithoutLock(job.id, job.id, store.KeyFloor(e.now+1), func(_, exec string, a *store.Active) (bool, error) { // keys sort by due time
 		if isScheduled := store.KeyGeneration(exec) != 0; isScheduled && a.Node == "" {
 			ahead = append(ahead, exec)
 		}

@@ -41,6 +41,7 @@ type records interface {
 	Loading() (*store.Loading, error)
 	Sessions(fn func(node string, s *store.Session) (bool, error)) error
 	Active(job, afterJob, afterExec string, fn func(job, exec string, a *store.Active) (bool, error)) error
+	ActiveWithoutLock(job, afterJob, afterExec string, fn func(job, exec string, a *store.Active) (bool, error)) error
 	Waiting(queue string, fn func(store.WaitingEntry) (bool, error)) error
 	Sweeps(fn func(job string, s *store.Sweep) (bool, error)) error
 	Execution(job, exec string) (*store.Execution, error)
@@ -116,28 +117,38 @@ func derive(r records) (d derived, err error) {
 		}
 		return d, d.readFollowRules(r)
 	}
-	if err := d.addWork(r); err != nil {
+	if err := r.Active("", "", "", d.addActive); err != nil {
+		return d, err
+	}
+	if err := d.addOtherWork(r); err != nil {
 		return d, err
 	}
 	return d, d.readFirstNotice(r)
 }
 
-// addWork adds what follows from the records of unfinished work and from the rules of followers. r may list
-// only some of them, if d has none of these yet.
+// addWork adds what follows from a backup's records of unfinished work and from its rules of followers. r may list
+// only some of them, if d has none of these yet. No node has an attempt of a backup.
 func (d *derived) addWork(r records) error {
-	err := r.Active("", "", "", func(job, exec string, a *store.Active) (bool, error) {
-		d.activeIndex.read(job, exec, a)
-		if a.PreviousSuccessUpTo != "" { // retention must keep the previous success of this execution
-			d.successPins[ledgerKey{job, a.PreviousSuccessUpTo}]++
-		}
-		if s := d.sessions[a.Node]; s != nil && s.Incarnation == a.Incarnation {
-			s.load++ // the node has this attempt
-		}
-		return true, nil
-	})
-	if err != nil {
+	if err := r.ActiveWithoutLock("", "", "", d.addActive); err != nil {
 		return err
 	}
+	return d.addOtherWork(r)
+}
+
+// addActive adds what follows from an entry of the active index.
+func (d *derived) addActive(job, exec string, a *store.Active) (more bool, _ error) {
+	d.activeIndex.read(job, exec, a)
+	if a.PreviousSuccessUpTo != "" { // retention must keep the previous success of this execution
+		d.successPins[ledgerKey{job, a.PreviousSuccessUpTo}]++
+	}
+	if s := d.sessions[a.Node]; s != nil && s.Incarnation == a.Incarnation {
+		s.load++ // the node has this attempt
+	}
+	return true, nil
+}
+
+// addOtherWork adds what follows from sweeps, queues and the rules of followers.
+func (d *derived) addOtherWork(r records) error {
 	if err := r.GroupSweeps(func(id store.GroupSweepID) { d.groupSweeps[id] = true }); err != nil {
 		return err
 	}

@@ -231,9 +231,8 @@ func (e *entry) endJobQueuesFor(node string, res *command.Result) error {
 // mustWaitForOthers reports whether an execution that must not overlap has to leave a free node to others of
 // its job: one has the job's lock, or an older one waits in the job's queue.
 func (e *entry) mustWaitForOthers(job *jobState, exec string, x *store.Execution) (bool, error) {
-	lock, err := e.tx.Lock(lockOf(job.id, x))
-	if err != nil || lock != nil {
-		return lock != nil && lock.Execution != exec, err
+	if holder, err := e.excluderOf(job, x); err != nil || holder != "" {
+		return holder != exec, err
 	}
 	if job.state.Queued == 0 || wasAttempted(x) || !usesJobQueue(job.definition(), x) || !e.follows(olderQueuedGoFirst) {
 		return false, nil

@@ -1,8 +1,10 @@
 package machine
 
 import (
+	"cmp"
 	"fmt"
 	"math"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -135,34 +137,6 @@ func (job *jobState) version() uint64 {
 	return job.record.Version
 }
 
-// setNextDue sets when the schedule is due next, also in the due index.
-func (e *entry) setNextDue(job *jobState, due int64) error {
-	if err := e.clearNextDue(job); err != nil {
-		return err
-	}
-	job.state.NextDue = due
-	if due == 0 {
-		return nil
-	}
-	e.tellPlanner(job.nextTick(), job.definitionOrNil())
-	return e.tx.insertDue(job.nextTick())
-}
-
-// nextTick returns the schedule's entry in the due index.
-func (job *jobState) nextTick() store.DueEntry {
-	return store.DueEntry{At: job.state.NextDue, Kind: store.DueTick, Job: job.id}
-}
-
-// clearNextDue removes the schedule from the due index.
-func (e *entry) clearNextDue(job *jobState) error {
-	if job.state.NextDue == 0 {
-		return nil
-	}
-	old := job.nextTick()
-	job.state.NextDue = 0
-	return e.tx.DeleteDue(old)
-}
-
 // nextDue returns the next due time of the schedule. For a paused job, it is the one from before
 // the pause.
 func (job *jobState) nextDue() int64 {
@@ -193,6 +167,10 @@ func (job *jobState) leftToDelete() uint64 { return job.countUnfinished() + job.
 
 // ledgerKey names a record of a ledger.
 type ledgerKey struct{ job, exec string }
+
+func (k ledgerKey) compare(o ledgerKey) int {
+	return cmp.Or(strings.Compare(k.job, o.job), strings.Compare(k.exec, o.exec))
+}
 
 // ledgerRecord is an execution with its key.
 type ledgerRecord struct {
@@ -233,9 +211,9 @@ func (e *entry) eachActiveOrBuffered(job *jobState, limit int, fn func(exec stri
 		return nil
 	}
 	var keys []string
-	err := e.tx.Active(job.id, "", "", func(_, exec string, _ *store.Active) (bool, error) {
-		keys = append(keys, exec)
-		return len(keys) < limit, nil
+	err := e.eachListed(job.id, ledgerKey{}, func(one ledgerKey, _ *store.Active) bool {
+		keys = append(keys, one.exec)
+		return len(keys) < limit
 	})
 	if err != nil {
 		return err

@@ -178,6 +178,10 @@ const (
 	keysHaveLanes
 	// An attempt that only postpones its execution is recorded as pending, and without an error.
 	postponingIsNoFailure
+	// An attempt has an entry in the pages of locks/, and no record in active/ or locks/.
+	attemptsHaveLockModes
+	// The next due times of a crowd are in the pages of ticks/.
+	crowdsArePacked
 )
 
 // follows reports whether a rule applies at the feature level that the cluster uses.

@@ -124,6 +124,9 @@ type entry struct {
 	fronts          map[string]*queueFront      // by queue
 	attemptsOnNodes map[string]map[string]int64 // by job and node; see countAttemptsOn
 
+	unlisted ledgerKey         // a new execution, until it enters the active index; saves looking for it there
+	tickRuns map[int64]tickRun // by due time
+
 	queuedContender bool // a group's next execution has entered a queue, which startQueued has to look at again
 
 	newNotices []*store.FollowNotice // of executions that ended in this entry; not yet delivered

@@ -205,17 +205,17 @@ func (e *entry) scanUnfinished(after string, want func(exec string, a *store.Act
 	afterJob, afterExec, _ := store.SplitID(after)
 	var found []ledgerKey
 	res, read := &command.Result{}, 0
-	err := e.tx.Active("", afterJob, afterExec, func(job, exec string, a *store.Active) (bool, error) {
-		if want(exec, a) {
-			found = append(found, ledgerKey{job, exec})
+	err := e.eachListed("", ledgerKey{afterJob, afterExec}, func(one ledgerKey, a *store.Active) bool {
+		if want(one.exec, a) {
+			found = append(found, one)
 		}
 		read++
 		readEnough := read >= indexReadMax && e.follows(nodeCleanupReadsInSteps)
 		if len(found) >= command.MaxRecordsPerCommand || readEnough {
-			res.Cursor = store.JoinID(job, exec)
-			return false, nil
+			res.Cursor = store.JoinID(one.job, one.exec)
+			return false
 		}
-		return true, nil
+		return true
 	})
 	if err != nil {
 		return nil, err

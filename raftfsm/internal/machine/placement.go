@@ -232,9 +232,7 @@ func (e *entry) createExecutions(job *jobState, base string, newExecution func()
 		if old != nil {
 			continue // it was created before
 		}
-		if err := e.tx.assumeNotActive(job.id, exec); err != nil { // it is new, which saves the store a lookup
-			return nil, 0, err
-		}
+		e.unlisted = ledgerKey{job.id, exec}
 		if err := savePayload(exec); err != nil {
 			return nil, 0, err
 		}
@@ -290,10 +288,6 @@ func mayShareNode(a, b string) bool { return a == anyNode || b == anyNode || a =
 func (job *jobState) hasNodeBoundBuffered() bool {
 	return slices.ContainsFunc(job.state.Buffer, func(exec string) bool { return boundNodeOf(exec) != anyNode })
 }
-
-// lockOf names the lock that keeps a job's executions from overlapping. A job that runs on every node
-// has one for each node.
-func lockOf(job string, x *store.Execution) string { return store.TargetKey(job, x.Target) }
 
 // onSameNode narrows a choice of executions to those without a group that may be on the same node as x.
 func onSameNode(x *store.Execution, want func(*store.Execution) bool) func(*store.Execution) bool {

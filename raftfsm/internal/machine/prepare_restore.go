@@ -253,6 +253,9 @@ func (s *restorePreparer) completeJob(job *jobState) error {
 	if err := s.restoreFollowRule(job); err != nil {
 		return err
 	}
+	if err := s.e.unpackNextDue(job); err != nil {
+		return err
+	}
 	s.dueEntries += expectedDueEntries(job.state)
 	if err := s.e.saveJob(job); err != nil {
 		return err

@@ -16,7 +16,7 @@ import (
 
 // NoPreviousSuccess is the Execution.PreviousSuccessUpTo of an execution that has no previous success. It is lower
 // than every key.
-const NoPreviousSuccess = "0"
+const NoPreviousSuccess = store.NoPreviousSuccess
 
 // noteSuccess remembers exec as the job's newest success, which the handlers of later runs can ask for. A
 // job that runs on every node has one newest success per node, so exec replaces only that of its own node.
@@ -153,7 +153,7 @@ func (e *entry) pinPreviousSuccess(job *jobState, exec, successKey string) error
 // hasSuccessPin reports whether exec keeps retention from removing its job's previous success. Its entry
 // in the active index records that, so pin or unpin before changing that entry.
 func (e *entry) hasSuccessPin(job *jobState, exec string) (bool, error) {
-	indexed, err := e.tx.ActiveRecord(job.id, exec)
+	indexed, err := e.listingOf(job, exec)
 	return indexed.GetPreviousSuccessUpTo() != "", err
 }
 

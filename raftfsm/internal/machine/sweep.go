@@ -124,9 +124,9 @@ func (e *entry) continueSweeps() error {
 func (e *entry) continueSweep(job string) error {
 	var keys []string
 	limit := sweepMax - e.swept
-	err := e.tx.Active(job, job, e.m.sweeps[job].After, func(_, exec string, _ *store.Active) (bool, error) {
-		keys = append(keys, exec)
-		return len(keys) <= limit, nil // one beyond the limit shows that more are left
+	err := e.eachListed(job, ledgerKey{job, e.m.sweeps[job].After}, func(one ledgerKey, _ *store.Active) bool {
+		keys = append(keys, one.exec)
+		return len(keys) <= limit // one beyond the limit shows that more are left
 	})
 	if err != nil {
 		return err

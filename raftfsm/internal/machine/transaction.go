@@ -10,8 +10,8 @@ type transaction struct{ *store.Tx }
 // assumeNoExecution promises the store that an execution has no record yet, which saves a lookup.
 func (t transaction) assumeNoExecution(job, exec string) error { return t.NoExecution(job, exec) }
 
-// assumeNotActive promises the store that an execution is not in the active index, which saves a lookup.
-func (t transaction) assumeNotActive(job, exec string) error { return t.NoActive(job, exec) }
+// assumeNoActiveRecord promises the store that an execution has no record in active/, which saves a lookup.
+func (t transaction) assumeNoActiveRecord(job, exec string) error { return t.NoActive(job, exec) }
 
 // assumeNoSchedule promises the store that a job has no schedule state, which saves a lookup.
 func (t transaction) assumeNoSchedule(job string) error { return t.NoSchedule(job) }

@@ -272,10 +272,8 @@ func (e *entry) putOnNode(job *jobState, exec string, x *store.Execution, node s
 	setValue(e, &sess.load, sess.load+1)
 	clearQueuePosition(x)
 	x.Node, x.Incarnation, x.DeadlineAt = node, sess.Incarnation, 0
-	if exclusive {
-		if err := e.tx.PutLock(lockOf(job.id, x), &store.Lock{Execution: exec, Node: node, Incarnation: x.Incarnation, Token: x.Token}); err != nil {
-			return err
-		}
+	if err := e.takeLock(job, exec, x, exclusive); err != nil {
+		return err
 	}
 	return e.enter(job, exec, x, onNode)
 }
@@ -406,14 +404,10 @@ func (e *entry) takeFromNode(job *jobState, exec string, x *store.Execution) err
 	if sess := e.m.sessions[x.Node]; sess != nil && sess.Incarnation == x.Incarnation { // a node that has restarted does not count it
 		setValue(e, &sess.load, sess.load-1)
 	}
-	if isGrouped(x) {
-		return e.countAttemptEnded(job, x)
-	}
-	lock, err := e.tx.Lock(lockOf(job.id, x))
-	if err != nil || lock == nil || lock.Execution != exec {
+	if err := e.dropLock(job, exec, x); err != nil || !isGrouped(x) {
 		return err
 	}
-	return e.tx.DeleteLock(lockOf(job.id, x))
+	return e.countAttemptEnded(job, x)
 }
 
 // activate counts an execution without a group that has passed the overlap policy. Earlier preemptions spare it.

@@ -70,16 +70,18 @@ func (l *Layer) Finder(prefix string) *Finder {
 	return &Finder{l.changesWithin([]byte(prefix), nil, false).Changes, len(prefix)}
 }
 
-// HasValue reports whether the finder's sorted changes write the record with a key; a deletion does not
-// count. Pass the key without the prefix for which the finder was made. The finder only moves forward,
+// Value returns what the finder's sorted changes write to the record with a key, nil for nothing or a
+// deletion. Pass the key without the prefix for which the finder was made. The finder only moves forward,
 // so ask for keys in ascending order.
-func (f *Finder) HasValue(key []byte) bool {
+func (f *Finder) Value(key []byte) []byte {
 	for ; len(f.rest) > 0; f.rest = f.rest[1:] {
-		if order := bytes.Compare(f.rest[0].Key[f.prefix:], key); order >= 0 {
-			return order == 0 && f.rest[0].Value != nil
+		if order := bytes.Compare(f.rest[0].Key[f.prefix:], key); order == 0 {
+			return f.rest[0].Value
+		} else if order > 0 {
+			break
 		}
 	}
-	return false
+	return nil
 }
 
 // Merge merges layers (sorted lists of changes), which come oldest first, into one. Where several

@@ -589,6 +589,56 @@ func (Changed) EnumDescriptor() ([]byte, []int) {
 	return file_store_record_proto_rawDescGZIP(), []int{8}
 }
 
+// From feature level 6 on, each attempt on a node has a lock on its job, which the pages of locks/ list.
+type LockMode int32
+
+const (
+	LockMode_LOCK_MODE_NONE      LockMode = 0 // no node has an attempt, or it is listed in active/, and in locks/{job} if it excludes others
+	LockMode_LOCK_MODE_SHARED    LockMode = 1
+	LockMode_LOCK_MODE_EXCLUSIVE LockMode = 2 // no other attempt of the job gets an exclusive lock, for the same target
+)
+
+// Enum value maps for LockMode.
+var (
+	LockMode_name = map[int32]string{
+		0: "LOCK_MODE_NONE",
+		1: "LOCK_MODE_SHARED",
+		2: "LOCK_MODE_EXCLUSIVE",
+	}
+	LockMode_value = map[string]int32{
+		"LOCK_MODE_NONE":      0,
+		"LOCK_MODE_SHARED":    1,
+		"LOCK_MODE_EXCLUSIVE": 2,
+	}
+)
+
+func (x LockMode) Enum() *LockMode {
+	p := new(LockMode)
+	*p = x
+	return p
+}
+
+func (x LockMode) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (LockMode) Descriptor() protoreflect.EnumDescriptor {
+	return file_store_record_proto_enumTypes[9].Descriptor()
+}
+
+func (LockMode) Type() protoreflect.EnumType {
+	return &file_store_record_proto_enumTypes[9]
+}
+
+func (x LockMode) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use LockMode.Descriptor instead.
+func (LockMode) EnumDescriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{9}
+}
+
 // Definition is a job as the program put it: everything that a version keeps.
 // Durations are nanoseconds, times are nanoseconds since the Unix epoch.
 type Definition struct {
@@ -1635,6 +1685,7 @@ type Schedule struct {
 	ListsUnsuccessful bool   `protobuf:"varint,142,opt,name=lists_unsuccessful,json=listsUnsuccessful,proto3" json:"lists_unsuccessful,omitempty"`   // a group has had an entry in its list of unsuccessful executions
 	LastSuperseded    int64  `protobuf:"varint,143,opt,name=last_superseded,json=lastSuperseded,proto3" json:"last_superseded,omitempty"`            // when a failure was last superseded; 0 = never
 	PastLimit         uint64 `protobuf:"varint,144,opt,name=past_limit,json=pastLimit,proto3" json:"past_limit,omitempty"`                           // executions with past_limit
+	NextDueIsPacked   bool   `protobuf:"varint,145,opt,name=next_due_is_packed,json=nextDueIsPacked,proto3" json:"next_due_is_packed,omitempty"`     // next_due is in a page of ticks/, and not in due/
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -2019,6 +2070,13 @@ func (x *Schedule) GetPastLimit() uint64 {
 	return 0
 }
 
+func (x *Schedule) GetNextDueIsPacked() bool {
+	if x != nil {
+		return x.NextDueIsPacked
+	}
+	return false
+}
+
 // BackfillCount is the record backfills/{job}/{number}: what became of the executions that a backfill
 // created. From feature level 4 on.
 type BackfillCount struct {
@@ -2230,6 +2288,7 @@ type Execution struct {
 	IsReplacement        bool     `protobuf:"varint,148,opt,name=is_replacement,json=isReplacement,proto3" json:"is_replacement,omitempty"`                      // its trigger had replace
 	LeftLine             bool     `protobuf:"varint,149,opt,name=left_line,json=leftLine,proto3" json:"left_line,omitempty"`                                     // it has ended after it had joined its group, so group_position is a place in the line
 	Trace                *Trace   `protobuf:"bytes,146,opt,name=trace,proto3" json:"trace,omitempty"`                                                            // of the call that has triggered it
+	LockMode             LockMode `protobuf:"varint,150,opt,name=lock_mode,json=lockMode,proto3,enum=chronos.store.v1.LockMode" json:"lock_mode,omitempty"`      // of its attempt, while a node has that
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -2759,6 +2818,13 @@ func (x *Execution) GetTrace() *Trace {
 		return x.Trace
 	}
 	return nil
+}
+
+func (x *Execution) GetLockMode() LockMode {
+	if x != nil {
+		return x.LockMode
+	}
+	return LockMode_LOCK_MODE_NONE
 }
 
 // Trace is a W3C trace context. From feature level 6 on.
@@ -4783,6 +4849,7 @@ type Active struct {
 	Token               uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
 	PreviousSuccessUpTo string                 `protobuf:"bytes,4,opt,name=previous_success_up_to,json=previousSuccessUpTo,proto3" json:"previous_success_up_to,omitempty"` // as in the execution; "" = not fixed, or there is none
 	Grouped             bool                   `protobuf:"varint,90,opt,name=grouped,proto3" json:"grouped,omitempty"`                                                      // the execution has a group. From feature level 5 on
+	LockMode            LockMode               `protobuf:"varint,91,opt,name=lock_mode,json=lockMode,proto3,enum=chronos.store.v1.LockMode" json:"lock_mode,omitempty"`     // as in the execution. An entry that has one is not stored: readers make it from the execution
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
@@ -4850,6 +4917,13 @@ func (x *Active) GetGrouped() bool {
 		return x.Grouped
 	}
 	return false
+}
+
+func (x *Active) GetLockMode() LockMode {
+	if x != nil {
+		return x.LockMode
+	}
+	return LockMode_LOCK_MODE_NONE
 }
 
 // Session is the record nodes/{id}: what a node last reported about itself.
@@ -6022,7 +6096,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0erolled_back_to\x18\x06 \x01(\x04R\frolledBackTo\x12<\n" +
 	"\n" +
 	"definition\x18\a \x01(\v2\x1c.chronos.store.v1.DefinitionR\n" +
-	"definition\"\xf6\r\n" +
+	"definition\"\xa4\x0e\n" +
 	"\bSchedule\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -6087,7 +6161,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\x12lists_unsuccessful\x18\x8e\x01 \x01(\bR\x11listsUnsuccessful\x12(\n" +
 	"\x0flast_superseded\x18\x8f\x01 \x01(\x03R\x0elastSuperseded\x12\x1e\n" +
 	"\n" +
-	"past_limit\x18\x90\x01 \x01(\x04R\tpastLimitJ\x04\bF\x10G\"\xa5\x02\n" +
+	"past_limit\x18\x90\x01 \x01(\x04R\tpastLimit\x12,\n" +
+	"\x12next_due_is_packed\x18\x91\x01 \x01(\bR\x0fnextDueIsPackedJ\x04\bF\x10G\"\xa5\x02\n" +
 	"\rBackfillCount\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x0e\n" +
@@ -6101,7 +6176,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\xd0\x12\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\x8a\x13\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -6189,7 +6264,8 @@ const file_store_record_proto_rawDesc = "" +
 	"past_limit\x18\x93\x01 \x01(\bR\tpastLimit\x12&\n" +
 	"\x0eis_replacement\x18\x94\x01 \x01(\bR\risReplacement\x12\x1c\n" +
 	"\tleft_line\x18\x95\x01 \x01(\bR\bleftLine\x12.\n" +
-	"\x05trace\x18\x92\x01 \x01(\v2\x17.chronos.store.v1.TraceR\x05trace\"5\n" +
+	"\x05trace\x18\x92\x01 \x01(\v2\x17.chronos.store.v1.TraceR\x05trace\x128\n" +
+	"\tlock_mode\x18\x96\x01 \x01(\x0e2\x1a.chronos.store.v1.LockModeR\blockMode\"5\n" +
 	"\x05Trace\x12\x16\n" +
 	"\x06parent\x18\x01 \x01(\tR\x06parent\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\"\x92\x01\n" +
@@ -6353,13 +6429,14 @@ const file_store_record_proto_rawDesc = "" +
 	"\vReplacement\x12\x16\n" +
 	"\x06target\x18\x01 \x01(\tR\x06target\x12\x1a\n" +
 	"\bsequence\x18\x02 \x01(\x04R\bsequence\x120\n" +
-	"\x06status\x18\x03 \x01(\x0e2\x18.chronos.store.v1.StatusR\x06status\"\xa3\x01\n" +
+	"\x06status\x18\x03 \x01(\x0e2\x18.chronos.store.v1.StatusR\x06status\"\xdc\x01\n" +
 	"\x06Active\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x123\n" +
 	"\x16previous_success_up_to\x18\x04 \x01(\tR\x13previousSuccessUpTo\x12\x18\n" +
-	"\agrouped\x18Z \x01(\bR\agrouped\"\xb7\x02\n" +
+	"\agrouped\x18Z \x01(\bR\agrouped\x127\n" +
+	"\tlock_mode\x18[ \x01(\x0e2\x1a.chronos.store.v1.LockModeR\blockMode\"\xb7\x02\n" +
 	"\aSession\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\bhandlers\x18\x02 \x03(\tR\bhandlers\x12\x1a\n" +
@@ -6526,7 +6603,11 @@ const file_store_record_proto_rawDesc = "" +
 	"\vCHANGED_PUT\x10\x00\x12\x13\n" +
 	"\x0fCHANGED_DELETED\x10\x01\x12\x12\n" +
 	"\x0eCHANGED_PAUSED\x10\x02\x12\x13\n" +
-	"\x0fCHANGED_RESUMED\x10\x03B5Z3github.com/chronos-go/chronos/store/internal/recordb\x06proto3"
+	"\x0fCHANGED_RESUMED\x10\x03*M\n" +
+	"\bLockMode\x12\x12\n" +
+	"\x0eLOCK_MODE_NONE\x10\x00\x12\x14\n" +
+	"\x10LOCK_MODE_SHARED\x10\x01\x12\x17\n" +
+	"\x13LOCK_MODE_EXCLUSIVE\x10\x02B5Z3github.com/chronos-go/chronos/store/internal/recordb\x06proto3"
 
 var (
 	file_store_record_proto_rawDescOnce sync.Once
@@ -6540,7 +6621,7 @@ func file_store_record_proto_rawDescGZIP() []byte {
 	return file_store_record_proto_rawDescData
 }
 
-var file_store_record_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
+var file_store_record_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
 var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 54)
 var file_store_record_proto_goTypes = []any{
 	(Ending)(0),           // 0: chronos.store.v1.Ending
@@ -6552,111 +6633,114 @@ var file_store_record_proto_goTypes = []any{
 	(Origin)(0),           // 6: chronos.store.v1.Origin
 	(Wait)(0),             // 7: chronos.store.v1.Wait
 	(Changed)(0),          // 8: chronos.store.v1.Changed
-	(*Definition)(nil),    // 9: chronos.store.v1.Definition
-	(*Follow)(nil),        // 10: chronos.store.v1.Follow
-	(*Label)(nil),         // 11: chronos.store.v1.Label
-	(*Webhook)(nil),       // 12: chronos.store.v1.Webhook
-	(*Header)(nil),        // 13: chronos.store.v1.Header
-	(*Retry)(nil),         // 14: chronos.store.v1.Retry
-	(*Job)(nil),           // 15: chronos.store.v1.Job
-	(*Version)(nil),       // 16: chronos.store.v1.Version
-	(*Schedule)(nil),      // 17: chronos.store.v1.Schedule
-	(*BackfillCount)(nil), // 18: chronos.store.v1.BackfillCount
-	(*Execution)(nil),     // 19: chronos.store.v1.Execution
-	(*Trace)(nil),         // 20: chronos.store.v1.Trace
-	(*GroupPause)(nil),    // 21: chronos.store.v1.GroupPause
-	(*Group)(nil),         // 22: chronos.store.v1.Group
-	(*GroupSweep)(nil),    // 23: chronos.store.v1.GroupSweep
-	(*Attempt)(nil),       // 24: chronos.store.v1.Attempt
-	(*Payload)(nil),       // 25: chronos.store.v1.Payload
-	(*Progress)(nil),      // 26: chronos.store.v1.Progress
-	(*Logs)(nil),          // 27: chronos.store.v1.Logs
-	(*AttemptLog)(nil),    // 28: chronos.store.v1.AttemptLog
-	(*Checkpoint)(nil),    // 29: chronos.store.v1.Checkpoint
-	(*ChangeGroup)(nil),   // 30: chronos.store.v1.ChangeGroup
-	(*ListedChange)(nil),  // 31: chronos.store.v1.ListedChange
-	(*JobChange)(nil),     // 32: chronos.store.v1.JobChange
-	(*Events)(nil),        // 33: chronos.store.v1.Events
-	(*RemovedEvents)(nil), // 34: chronos.store.v1.RemovedEvents
-	(*FailureIndex)(nil),  // 35: chronos.store.v1.FailureIndex
-	(*QueryIndex)(nil),    // 36: chronos.store.v1.QueryIndex
-	(*IndexPage)(nil),     // 37: chronos.store.v1.IndexPage
-	(*Places)(nil),        // 38: chronos.store.v1.Places
-	(*RateWindow)(nil),    // 39: chronos.store.v1.RateWindow
-	(*Started)(nil),       // 40: chronos.store.v1.Started
-	(*Follower)(nil),      // 41: chronos.store.v1.Follower
-	(*FollowNotice)(nil),  // 42: chronos.store.v1.FollowNotice
-	(*Parent)(nil),        // 43: chronos.store.v1.Parent
-	(*Lock)(nil),          // 44: chronos.store.v1.Lock
-	(*Held)(nil),          // 45: chronos.store.v1.Held
-	(*Sweep)(nil),         // 46: chronos.store.v1.Sweep
-	(*Replacement)(nil),   // 47: chronos.store.v1.Replacement
-	(*Active)(nil),        // 48: chronos.store.v1.Active
-	(*Session)(nil),       // 49: chronos.store.v1.Session
-	(*Failing)(nil),       // 50: chronos.store.v1.Failing
-	(*Applied)(nil),       // 51: chronos.store.v1.Applied
-	(*Format)(nil),        // 52: chronos.store.v1.Format
-	(*Answers)(nil),       // 53: chronos.store.v1.Answers
-	(*Answer)(nil),        // 54: chronos.store.v1.Answer
-	(*Reference)(nil),     // 55: chronos.store.v1.Reference
-	(*Backup)(nil),        // 56: chronos.store.v1.Backup
-	(*KnownLevel)(nil),    // 57: chronos.store.v1.KnownLevel
-	(*BackupClaims)(nil),  // 58: chronos.store.v1.BackupClaims
-	(*CarriedOn)(nil),     // 59: chronos.store.v1.CarriedOn
-	(*Restored)(nil),      // 60: chronos.store.v1.Restored
-	(*Opaque)(nil),        // 61: chronos.store.v1.Opaque
-	(*Loading)(nil),       // 62: chronos.store.v1.Loading
+	(LockMode)(0),         // 9: chronos.store.v1.LockMode
+	(*Definition)(nil),    // 10: chronos.store.v1.Definition
+	(*Follow)(nil),        // 11: chronos.store.v1.Follow
+	(*Label)(nil),         // 12: chronos.store.v1.Label
+	(*Webhook)(nil),       // 13: chronos.store.v1.Webhook
+	(*Header)(nil),        // 14: chronos.store.v1.Header
+	(*Retry)(nil),         // 15: chronos.store.v1.Retry
+	(*Job)(nil),           // 16: chronos.store.v1.Job
+	(*Version)(nil),       // 17: chronos.store.v1.Version
+	(*Schedule)(nil),      // 18: chronos.store.v1.Schedule
+	(*BackfillCount)(nil), // 19: chronos.store.v1.BackfillCount
+	(*Execution)(nil),     // 20: chronos.store.v1.Execution
+	(*Trace)(nil),         // 21: chronos.store.v1.Trace
+	(*GroupPause)(nil),    // 22: chronos.store.v1.GroupPause
+	(*Group)(nil),         // 23: chronos.store.v1.Group
+	(*GroupSweep)(nil),    // 24: chronos.store.v1.GroupSweep
+	(*Attempt)(nil),       // 25: chronos.store.v1.Attempt
+	(*Payload)(nil),       // 26: chronos.store.v1.Payload
+	(*Progress)(nil),      // 27: chronos.store.v1.Progress
+	(*Logs)(nil),          // 28: chronos.store.v1.Logs
+	(*AttemptLog)(nil),    // 29: chronos.store.v1.AttemptLog
+	(*Checkpoint)(nil),    // 30: chronos.store.v1.Checkpoint
+	(*ChangeGroup)(nil),   // 31: chronos.store.v1.ChangeGroup
+	(*ListedChange)(nil),  // 32: chronos.store.v1.ListedChange
+	(*JobChange)(nil),     // 33: chronos.store.v1.JobChange
+	(*Events)(nil),        // 34: chronos.store.v1.Events
+	(*RemovedEvents)(nil), // 35: chronos.store.v1.RemovedEvents
+	(*FailureIndex)(nil),  // 36: chronos.store.v1.FailureIndex
+	(*QueryIndex)(nil),    // 37: chronos.store.v1.QueryIndex
+	(*IndexPage)(nil),     // 38: chronos.store.v1.IndexPage
+	(*Places)(nil),        // 39: chronos.store.v1.Places
+	(*RateWindow)(nil),    // 40: chronos.store.v1.RateWindow
+	(*Started)(nil),       // 41: chronos.store.v1.Started
+	(*Follower)(nil),      // 42: chronos.store.v1.Follower
+	(*FollowNotice)(nil),  // 43: chronos.store.v1.FollowNotice
+	(*Parent)(nil),        // 44: chronos.store.v1.Parent
+	(*Lock)(nil),          // 45: chronos.store.v1.Lock
+	(*Held)(nil),          // 46: chronos.store.v1.Held
+	(*Sweep)(nil),         // 47: chronos.store.v1.Sweep
+	(*Replacement)(nil),   // 48: chronos.store.v1.Replacement
+	(*Active)(nil),        // 49: chronos.store.v1.Active
+	(*Session)(nil),       // 50: chronos.store.v1.Session
+	(*Failing)(nil),       // 51: chronos.store.v1.Failing
+	(*Applied)(nil),       // 52: chronos.store.v1.Applied
+	(*Format)(nil),        // 53: chronos.store.v1.Format
+	(*Answers)(nil),       // 54: chronos.store.v1.Answers
+	(*Answer)(nil),        // 55: chronos.store.v1.Answer
+	(*Reference)(nil),     // 56: chronos.store.v1.Reference
+	(*Backup)(nil),        // 57: chronos.store.v1.Backup
+	(*KnownLevel)(nil),    // 58: chronos.store.v1.KnownLevel
+	(*BackupClaims)(nil),  // 59: chronos.store.v1.BackupClaims
+	(*CarriedOn)(nil),     // 60: chronos.store.v1.CarriedOn
+	(*Restored)(nil),      // 61: chronos.store.v1.Restored
+	(*Opaque)(nil),        // 62: chronos.store.v1.Opaque
+	(*Loading)(nil),       // 63: chronos.store.v1.Loading
 }
 var file_store_record_proto_depIdxs = []int32{
-	12, // 0: chronos.store.v1.Definition.webhook:type_name -> chronos.store.v1.Webhook
-	11, // 1: chronos.store.v1.Definition.labels:type_name -> chronos.store.v1.Label
+	13, // 0: chronos.store.v1.Definition.webhook:type_name -> chronos.store.v1.Webhook
+	12, // 1: chronos.store.v1.Definition.labels:type_name -> chronos.store.v1.Label
 	1,  // 2: chronos.store.v1.Definition.overlap:type_name -> chronos.store.v1.Overlap
 	2,  // 3: chronos.store.v1.Definition.misfire:type_name -> chronos.store.v1.Misfire
-	14, // 4: chronos.store.v1.Definition.retry:type_name -> chronos.store.v1.Retry
+	15, // 4: chronos.store.v1.Definition.retry:type_name -> chronos.store.v1.Retry
 	3,  // 5: chronos.store.v1.Definition.delivery:type_name -> chronos.store.v1.Delivery
-	11, // 6: chronos.store.v1.Definition.node_labels:type_name -> chronos.store.v1.Label
-	10, // 7: chronos.store.v1.Definition.follow:type_name -> chronos.store.v1.Follow
+	12, // 6: chronos.store.v1.Definition.node_labels:type_name -> chronos.store.v1.Label
+	11, // 7: chronos.store.v1.Definition.follow:type_name -> chronos.store.v1.Follow
 	1,  // 8: chronos.store.v1.Definition.trigger_overlap:type_name -> chronos.store.v1.Overlap
-	11, // 9: chronos.store.v1.Follow.labels:type_name -> chronos.store.v1.Label
+	12, // 9: chronos.store.v1.Follow.labels:type_name -> chronos.store.v1.Label
 	0,  // 10: chronos.store.v1.Follow.ending:type_name -> chronos.store.v1.Ending
-	13, // 11: chronos.store.v1.Webhook.headers:type_name -> chronos.store.v1.Header
-	13, // 12: chronos.store.v1.Webhook.secret_headers:type_name -> chronos.store.v1.Header
-	9,  // 13: chronos.store.v1.Job.definition:type_name -> chronos.store.v1.Definition
-	9,  // 14: chronos.store.v1.Version.definition:type_name -> chronos.store.v1.Definition
+	14, // 11: chronos.store.v1.Webhook.headers:type_name -> chronos.store.v1.Header
+	14, // 12: chronos.store.v1.Webhook.secret_headers:type_name -> chronos.store.v1.Header
+	10, // 13: chronos.store.v1.Job.definition:type_name -> chronos.store.v1.Definition
+	10, // 14: chronos.store.v1.Version.definition:type_name -> chronos.store.v1.Definition
 	4,  // 15: chronos.store.v1.Schedule.last_status:type_name -> chronos.store.v1.Status
 	6,  // 16: chronos.store.v1.Execution.origin:type_name -> chronos.store.v1.Origin
 	4,  // 17: chronos.store.v1.Execution.status:type_name -> chronos.store.v1.Status
 	5,  // 18: chronos.store.v1.Execution.reason:type_name -> chronos.store.v1.Reason
 	7,  // 19: chronos.store.v1.Execution.wait:type_name -> chronos.store.v1.Wait
-	24, // 20: chronos.store.v1.Execution.history:type_name -> chronos.store.v1.Attempt
+	25, // 20: chronos.store.v1.Execution.history:type_name -> chronos.store.v1.Attempt
 	1,  // 21: chronos.store.v1.Execution.overlap:type_name -> chronos.store.v1.Overlap
-	26, // 22: chronos.store.v1.Execution.progress:type_name -> chronos.store.v1.Progress
-	20, // 23: chronos.store.v1.Execution.trace:type_name -> chronos.store.v1.Trace
-	4,  // 24: chronos.store.v1.Attempt.status:type_name -> chronos.store.v1.Status
-	5,  // 25: chronos.store.v1.Attempt.reason:type_name -> chronos.store.v1.Reason
-	28, // 26: chronos.store.v1.Logs.attempts:type_name -> chronos.store.v1.AttemptLog
-	31, // 27: chronos.store.v1.ChangeGroup.changes:type_name -> chronos.store.v1.ListedChange
-	8,  // 28: chronos.store.v1.JobChange.changed:type_name -> chronos.store.v1.Changed
-	39, // 29: chronos.store.v1.Places.windows:type_name -> chronos.store.v1.RateWindow
-	40, // 30: chronos.store.v1.RateWindow.started:type_name -> chronos.store.v1.Started
-	10, // 31: chronos.store.v1.Follower.follow:type_name -> chronos.store.v1.Follow
-	43, // 32: chronos.store.v1.FollowNotice.parent:type_name -> chronos.store.v1.Parent
-	11, // 33: chronos.store.v1.FollowNotice.labels:type_name -> chronos.store.v1.Label
-	4,  // 34: chronos.store.v1.Parent.status:type_name -> chronos.store.v1.Status
-	5,  // 35: chronos.store.v1.Parent.reason:type_name -> chronos.store.v1.Reason
-	47, // 36: chronos.store.v1.Sweep.replacements:type_name -> chronos.store.v1.Replacement
-	4,  // 37: chronos.store.v1.Replacement.status:type_name -> chronos.store.v1.Status
-	11, // 38: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
-	50, // 39: chronos.store.v1.Session.failing:type_name -> chronos.store.v1.Failing
-	54, // 40: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
-	57, // 41: chronos.store.v1.Backup.known_level:type_name -> chronos.store.v1.KnownLevel
-	60, // 42: chronos.store.v1.CarriedOn.restores:type_name -> chronos.store.v1.Restored
-	57, // 43: chronos.store.v1.Restored.known_level:type_name -> chronos.store.v1.KnownLevel
-	44, // [44:44] is the sub-list for method output_type
-	44, // [44:44] is the sub-list for method input_type
-	44, // [44:44] is the sub-list for extension type_name
-	44, // [44:44] is the sub-list for extension extendee
-	0,  // [0:44] is the sub-list for field type_name
+	27, // 22: chronos.store.v1.Execution.progress:type_name -> chronos.store.v1.Progress
+	21, // 23: chronos.store.v1.Execution.trace:type_name -> chronos.store.v1.Trace
+	9,  // 24: chronos.store.v1.Execution.lock_mode:type_name -> chronos.store.v1.LockMode
+	4,  // 25: chronos.store.v1.Attempt.status:type_name -> chronos.store.v1.Status
+	5,  // 26: chronos.store.v1.Attempt.reason:type_name -> chronos.store.v1.Reason
+	29, // 27: chronos.store.v1.Logs.attempts:type_name -> chronos.store.v1.AttemptLog
+	32, // 28: chronos.store.v1.ChangeGroup.changes:type_name -> chronos.store.v1.ListedChange
+	8,  // 29: chronos.store.v1.JobChange.changed:type_name -> chronos.store.v1.Changed
+	40, // 30: chronos.store.v1.Places.windows:type_name -> chronos.store.v1.RateWindow
+	41, // 31: chronos.store.v1.RateWindow.started:type_name -> chronos.store.v1.Started
+	11, // 32: chronos.store.v1.Follower.follow:type_name -> chronos.store.v1.Follow
+	44, // 33: chronos.store.v1.FollowNotice.parent:type_name -> chronos.store.v1.Parent
+	12, // 34: chronos.store.v1.FollowNotice.labels:type_name -> chronos.store.v1.Label
+	4,  // 35: chronos.store.v1.Parent.status:type_name -> chronos.store.v1.Status
+	5,  // 36: chronos.store.v1.Parent.reason:type_name -> chronos.store.v1.Reason
+	48, // 37: chronos.store.v1.Sweep.replacements:type_name -> chronos.store.v1.Replacement
+	4,  // 38: chronos.store.v1.Replacement.status:type_name -> chronos.store.v1.Status
+	9,  // 39: chronos.store.v1.Active.lock_mode:type_name -> chronos.store.v1.LockMode
+	12, // 40: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
+	51, // 41: chronos.store.v1.Session.failing:type_name -> chronos.store.v1.Failing
+	55, // 42: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
+	58, // 43: chronos.store.v1.Backup.known_level:type_name -> chronos.store.v1.KnownLevel
+	61, // 44: chronos.store.v1.CarriedOn.restores:type_name -> chronos.store.v1.Restored
+	58, // 45: chronos.store.v1.Restored.known_level:type_name -> chronos.store.v1.KnownLevel
+	46, // [46:46] is the sub-list for method output_type
+	46, // [46:46] is the sub-list for method input_type
+	46, // [46:46] is the sub-list for extension type_name
+	46, // [46:46] is the sub-list for extension extendee
+	0,  // [0:46] is the sub-list for field type_name
 }
 
 func init() { file_store_record_proto_init() }
@@ -6669,7 +6753,7 @@ func file_store_record_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_store_record_proto_rawDesc), len(file_store_record_proto_rawDesc)),
-			NumEnums:      9,
+			NumEnums:      10,
 			NumMessages:   54,
 			NumExtensions: 0,
 			NumServices:   0,

@@ -1000,6 +1000,18 @@ func (m *Schedule) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.NextDueIsPacked {
+		i--
+		if m.NextDueIsPacked {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x9
+		i--
+		dAtA[i] = 0x88
+	}
 	if m.PastLimit != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.PastLimit))
 		i--
@@ -1517,6 +1529,13 @@ func (m *Execution) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.LockMode != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.LockMode))
+		i--
+		dAtA[i] = 0x9
+		i--
+		dAtA[i] = 0xb0
 	}
 	if m.LeftLine {
 		i--
@@ -3857,6 +3876,13 @@ func (m *Active) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.LockMode != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.LockMode))
+		i--
+		dAtA[i] = 0x5
+		i--
+		dAtA[i] = 0xd8
+	}
 	if m.Grouped {
 		i--
 		if m.Grouped {
@@ -5353,6 +5379,9 @@ func (m *Schedule) SizeVT() (n int) {
 	if m.PastLimit != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.PastLimit))
 	}
+	if m.NextDueIsPacked {
+		n += 3
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -5640,6 +5669,9 @@ func (m *Execution) SizeVT() (n int) {
 	}
 	if m.LeftLine {
 		n += 3
+	}
+	if m.LockMode != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.LockMode))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -6363,6 +6395,9 @@ func (m *Active) SizeVT() (n int) {
 	}
 	if m.Grouped {
 		n += 3
+	}
+	if m.LockMode != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.LockMode))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -10472,6 +10507,26 @@ func (m *Schedule) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 145:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field NextDueIsPacked", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.NextDueIsPacked = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -12436,6 +12491,25 @@ func (m *Execution) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.LeftLine = bool(v != 0)
+		case 150:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field LockMode", wireType)
+			}
+			m.LockMode = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.LockMode |= LockMode(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -16919,6 +16993,25 @@ func (m *Active) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Grouped = bool(v != 0)
+		case 91:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field LockMode", wireType)
+			}
+			m.LockMode = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.LockMode |= LockMode(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -1,0 +1,71 @@
+package machine
+
+import "github.com/chronos-go/chronos/store"
+
+// The store keeps a schedule's next due time as a record of the due index, or packed into a page with its neighbors.
+// A page pays only if a log entry changes several of its entries. So a due time is packed if it continues a run: the
+// entry has given the same time to several jobs, in the order of their IDs, as it does for a crowd.
+//
+// Each due time decides anew. So the jobs of an older release or a backup move to pages one by one, as they run.
+
+// tickRun is the end of a sequence of jobs that have got the same next due time.
+type tickRun struct {
+	lastJob string
+	length  int
+}
+
+// packedRunMin is the length from which a run is packed. One in 24 jobs with random IDs ends such a run.
+const packedRunMin = 4
+
+// setNextDue sets when the schedule is due next, also in the due index.
+func (e *entry) setNextDue(job *jobState, due int64) error {
+	if err := e.clearNextDue(job); err != nil {
+		return err
+	}
+	job.state.NextDue = due
+	if due == 0 {
+		return nil
+	}
+	e.tellPlanner(job.nextTick(), job.definitionOrNil())
+	if e.follows(crowdsArePacked) && store.Packable(job.id, "") && e.extendTickRun(job.id, due) >= packedRunMin {
+		job.state.NextDueIsPacked = true
+		return nil
+	}
+	return e.tx.insertDue(job.nextTick())
+}
+
+// extendTickRun adds a job to the run for its next due time, or begins a new run, and returns the length.
+func (e *entry) extendTickRun(job string, due int64) int {
+	if e.tickRuns == nil {
+		e.tickRuns = map[int64]tickRun{}
+	}
+	run := e.tickRuns[due]
+	if job <= run.lastJob {
+		run.length = 0
+	}
+	e.tickRuns[due] = tickRun{job, run.length + 1}
+	return run.length + 1
+}
+
+// nextTick returns the schedule's entry in the due index.
+func (job *jobState) nextTick() store.DueEntry {
+	return store.DueEntry{At: job.state.NextDue, Kind: store.DueTick, Job: job.id}
+}
+
+// clearNextDue removes the schedule from the due index.
+func (e *entry) clearNextDue(job *jobState) error {
+	old, wasPacked := job.nextTick(), job.state.NextDueIsPacked
+	if job.state.NextDue, job.state.NextDueIsPacked = 0, false; old.At == 0 || wasPacked {
+		return nil
+	}
+	return e.tx.DeleteDue(old)
+}
+
+// unpackNextDue gives a packed next due time a record of its own. A restore loads no pages.
+func (e *entry) unpackNextDue(job *jobState) error {
+	wasPacked := job.state.NextDueIsPacked
+	if job.state.NextDueIsPacked = false; !wasPacked || job.state.NextDue == 0 {
+		return nil
+	}
+	return e.tx.PutDue(job.nextTick())
+}

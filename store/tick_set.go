@@ -1,0 +1,165 @@
+package store
+
+import (
+	"encoding/binary"
+
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/chronos-go/chronos/store/internal/codec"
+	"github.com/chronos-go/chronos/store/internal/damage"
+	"github.com/chronos-go/chronos/store/internal/memory"
+)
+
+// The due index has a record in due/ for each entry, except for the next due time of a schedule with NextDueIsPacked.
+// That is in the packed set below ticks/, which the store derives from the schedule. For a crowd, a share of a page is
+// cheaper than a record and its tombstone. For a job that is due alone it is dearer, so the writer chooses.
+
+// packedTickOf returns the next due time of a stored schedule, which may be nil, if that is packed, and 0 otherwise.
+func packedTickOf(schedule []byte) (packed int64) {
+	if schedule == nil {
+		return 0
+	}
+	var at int64
+	_ = eachField(schedule[codec.EnvelopeSize:], func(num protowire.Number, n uint64, _ []byte) bool { // a field that is 0 is not stored
+		switch num {
+		case scheduleNextDue:
+			at = int64(n)
+		case schedulePacked:
+			packed = at
+		}
+		return num < scheduleNextDue || at != 0
+	})
+	return packed
+}
+
+// appendTickEntry appends {due time}{job}, an entry of setTicks.
+func appendTickEntry(b []byte, at int64, job []byte) []byte {
+	return append(binary.BigEndian.AppendUint64(b, orderedTime(at)), job...)
+}
+
+// changeTick follows the change of a job's next due time.
+func (p *indexPass) changeTick(schedule *cachedRecord, before []byte) {
+	change := func(at int64, add bool) {
+		if at != 0 {
+			start := len(p.text)
+			p.text = appendTickEntry(p.text, at, schedule.key()[len(prefixSchedule):])
+			p.changes[setTicks] = append(p.changes[setTicks], setChange{p.text[start:], add})
+		}
+	}
+	if was, is := packedTickOf(before), packedTickOf(schedule.value); was != is {
+		change(was, false)
+		change(is, true)
+	}
+}
+
+// Due calls fn with the entries of the due index, which says when the planner has to act, from a time
+// on. Entries of one time come in the order of their DueKind.
+func (r records) Due(from int64, fn func(DueEntry) (bool, error)) error {
+	return r.DueFrom(DueEntry{At: from}, fn)
+}
+
+// HasDue reports whether the due index has an entry.
+func (r records) HasDue(e DueEntry) (bool, error) {
+	if e.Kind == DueTick && e.Exec == "" {
+		schedule, err := r.src.value(scheduleKey(e.Job))
+		if at := packedTickOf(schedule); err != nil || at != 0 {
+			return at == e.At, err
+		}
+	}
+	value, err := r.src.value(appendDueKey(r.keyBuffer, e))
+	return value != nil, err
+}
+
+// DueFrom is like Due. It starts at an entry, or at the next one if that does not exist. In a transaction, call
+// UpdateQueryIndex first.
+func (r records) DueFrom(from DueEntry, fn func(DueEntry) (bool, error)) error {
+	ticks, more := newTickReader(r, from), true
+	passTicksWhile := func(next func(tick DueEntry) bool) error {
+		for more {
+			tick, ok, err := ticks.peek()
+			if err != nil || !ok || !next(tick) {
+				return err
+			}
+			ticks.ahead = ticks.ahead[1:]
+			if more, err = fn(tick); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	err := r.src.Scan([]byte(prefixDue), dueKey(from.At, from.Kind, from.Job, from.Exec), func(key []byte, _ func(Message) error) (bool, error) {
+		e, err := parseDueKey(key)
+		if err == nil {
+			err = passTicksWhile(func(tick DueEntry) bool { return tickIsBefore(tick, e) })
+		}
+		if more && err == nil {
+			more, err = fn(e)
+		}
+		return more, err
+	})
+	if err != nil {
+		return err
+	}
+	return passTicksWhile(func(DueEntry) bool { return true })
+}
+
+// tickIsBefore reports whether the next due time of a job comes before another entry of the due index.
+func tickIsBefore(tick, e DueEntry) bool {
+	switch {
+	case tick.At != e.At:
+		return tick.At < e.At
+	case e.Kind != DueTick:
+		return DueTick < e.Kind
+	}
+	return tick.Job < e.Job
+}
+
+// tickReader reads setTicks in ascending order, more entries at a time the further it goes.
+type tickReader struct {
+	r         records
+	from      []byte // where the next read begins; nil at the end of the set
+	ahead     []DueEntry
+	readAhead int
+}
+
+// newTickReader returns a reader of the ticks that are not before an entry of the due index.
+func newTickReader(r records, from DueEntry) *tickReader {
+	first := appendTickEntry(nil, from.At, nil)
+	switch {
+	case from.Kind > DueTick:
+		first = memory.PrefixEnd(first)
+	case from.Kind == DueTick && from.Exec == "":
+		first = append(first, from.Job...)
+	case from.Kind == DueTick: // just after the job's tick
+		first = append(append(first, from.Job...), 0)
+	}
+	return &tickReader{r: r, from: first}
+}
+
+// peek returns the next tick, false if there is none.
+func (t *tickReader) peek() (tick DueEntry, ok bool, err error) {
+	if len(t.ahead) == 0 && t.from != nil {
+		err = t.read()
+	}
+	if len(t.ahead) == 0 {
+		return tick, false, err
+	}
+	return t.ahead[0], true, err
+}
+
+func (t *tickReader) read() error {
+	from := t.from
+	t.from, t.readAhead = nil, min(max(2*t.readAhead, minReadAhead), maxReadAhead)
+	t.ahead = make([]DueEntry, 0, t.readAhead)
+	return t.r.eachInSet(setTicks, from, func(entry []byte) (bool, error) {
+		switch {
+		case len(entry) <= 8:
+			return false, damage.Errorf("ticks/ has the entry %q", entry)
+		case len(t.ahead) == t.readAhead:
+			t.from = append(t.from, entry...)
+			return false, nil
+		}
+		t.ahead = append(t.ahead, DueEntry{At: timeOfKey(binary.BigEndian.Uint64(entry)), Kind: DueTick, Job: string(entry[8:])})
+		return true, nil
+	})
+}
