@@ -1,26 +1,37 @@
 package agent
 
 import (
+	"slices"
+	"sync"
+
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
-// splitMin is the size from which a batch is split. It is about what one log entry holds, so splitting
-// adds few entries.
-const splitMin = 512
+const (
+	// splitMin is the size from which a batch is split. It is about what one log entry holds, so splitting
+	// adds few entries.
+	splitMin = 512
+	// partsMax is how many entries the proposer has under way.
+	partsMax = 4
+)
 
-// commitInParts commits a large batch of results as two parts at the same time. The log then syncs an
-// entry of one part while the state machine applies an entry of the other. It returns false when the
+// commitInParts commits a large batch of results as several parts at the same time. The log then syncs an entry of
+// one part while the state machine applies that of another. And many callers of Trigger do not get more of the log
+// than the results, which would fill the nodes and send all further work through a queue. It returns false when the
 // scheduler closes.
 func (r *results) commitInParts(batch []*raftfsm.Command) bool {
-	first, second := splitByJob(batch)
-	if len(second) == 0 || r.orderAcrossJobsMatters() {
+	parts := splitByJob(batch)
+	if len(parts) == 1 || r.orderAcrossJobsMatters() {
 		return r.commit(batch)
 	}
-	secondCommitted := make(chan bool, 1)
-	go func() { secondCommitted <- r.commit(second) }()
-	firstCommitted := r.commit(first)
-	return <-secondCommitted && firstCommitted
+	committed := make([]bool, len(parts))
+	var committing sync.WaitGroup
+	for i, part := range parts {
+		committing.Go(func() { committed[i] = r.commit(part) })
+	}
+	committing.Wait()
+	return !slices.Contains(committed, false)
 }
 
 // orderAcrossJobsMatters reports whether a job may follow several others, and so has to learn of their
@@ -36,28 +47,28 @@ func (r *results) orderAcrossJobsMatters() (matters bool) {
 	return matters || err != nil
 }
 
-// splitByJob divides a large batch into two parts. The results of a job stay in one part, in their order.
-// second is empty if the batch is small, or has other commands than results.
-func splitByJob(batch []*raftfsm.Command) (first, second []*raftfsm.Command) {
-	if len(batch) < splitMin {
-		return batch, nil
+// splitByJob divides a batch into parts, none of them empty. The results of a job stay in one part, in their order.
+// There is only one part if the batch is small, or has other commands than results.
+func splitByJob(batch []*raftfsm.Command) [][]*raftfsm.Command {
+	parts := make([][]*raftfsm.Command, min(2*len(batch)/splitMin, partsMax))
+	// For example, a lock must be released after the results before it.
+	if len(parts) < 2 || slices.ContainsFunc(batch, func(c *raftfsm.Command) bool { return c.GetFinish() == nil }) {
+		return [][]*raftfsm.Command{batch}
 	}
-	inSecond := map[string]bool{} // by job
+	resultsOf := map[string]int{}
 	for _, c := range batch {
-		finish := c.GetFinish()
-		if finish == nil { // for example, a lock must be released after the results before it
-			return batch, nil
-		}
-		toSecond, seen := inSecond[finish.Job]
-		if !seen {
-			toSecond = len(second) < len(first)
-			inSecond[finish.Job] = toSecond
-		}
-		if toSecond {
-			second = append(second, c)
-		} else {
-			first = append(first, c)
-		}
+		resultsOf[c.GetFinish().Job]++
 	}
-	return first, second
+	// Neighbors stay together, because they share pages of the store.
+	partOf, planned := make(map[string]int, len(resultsOf)), 0
+	for _, c := range batch {
+		job := c.GetFinish().Job
+		part, seen := partOf[job]
+		if !seen {
+			part = (planned + resultsOf[job]/2) * len(parts) / len(batch)
+			partOf[job], planned = part, planned+resultsOf[job]
+		}
+		parts[part] = append(parts[part], c)
+	}
+	return slices.DeleteFunc(parts, func(part []*raftfsm.Command) bool { return len(part) == 0 })
 }

@@ -24,12 +24,15 @@ func randomResults(n, jobs int) []*raftfsm.Command {
 func TestSplitKeepsTheOrderOfEachJob(t *testing.T) {
 	for _, jobs := range []int{2, 7, 5_000} {
 		batch := randomResults(batchMax, jobs)
-		first, second := splitByJob(batch)
-		if len(first)+len(second) != len(batch) || min(len(first), len(second)) < len(batch)/4 {
-			t.Fatalf("%d jobs: %d results are split into %d and %d", jobs, len(batch), len(first), len(second))
+		parts := splitByJob(batch)
+		if want := min(jobs, partsMax); len(parts) != want || len(slices.Concat(parts...)) != len(batch) {
+			t.Fatalf("%d jobs: %d results are split into %d parts with %d", jobs, len(batch), len(parts), len(slices.Concat(parts...)))
 		}
 		partOf, newestToken := map[string]int{}, map[string]uint64{}
-		for part, cmds := range [][]*raftfsm.Command{first, second} {
+		for part, cmds := range parts {
+			if len(cmds) < len(batch)/len(parts)/2 {
+				t.Errorf("%d jobs: part %d has %d of %d results", jobs, part, len(cmds), len(batch))
+			}
 			for _, c := range cmds {
 				f := c.GetFinish()
 				if earlierPart, seen := partOf[f.Job]; seen && (earlierPart != part || newestToken[f.Job] >= f.Token) {
@@ -48,8 +51,8 @@ func TestBatchesThatStayWhole(t *testing.T) {
 		"one job":            randomResults(splitMin, 1),
 		"a lock is released": append(randomResults(splitMin, 10), release),
 	} {
-		if first, second := splitByJob(batch); !slices.Equal(first, batch) || len(second) != 0 {
-			t.Errorf("%s: %d results are split into %d and %d", name, len(batch), len(first), len(second))
+		if parts := splitByJob(batch); len(parts) != 1 || !slices.Equal(parts[0], batch) {
+			t.Errorf("%s: %d results are split into %d parts", name, len(batch), len(parts))
 		}
 	}
 }
@@ -72,7 +75,7 @@ func resultsOfAll(t *testing.T, a *Agent, jobs ...string) (batch []*raftfsm.Comm
 	return batch
 }
 
-// TestCommitInParts: both parts are applied when the call returns, which a stopping node relies on.
+// TestCommitInParts: all parts are applied when the call returns, which a stopping node relies on.
 func TestCommitInParts(t *testing.T) {
 	a := agentWithLoad(t, 1, 10*splitMin)
 	putAndTrigger(t, a, "long", 4*splitMin, &store.Definition{Overlap: store.Overlap_OVERLAP_ALLOW_ALL})
