@@ -91,6 +91,9 @@ func noExecution(id string) error {
 // translate converts an error of an internal package to the public errors. It adds ErrUncertain if the
 // call may have taken effect.
 func translate(err error) error {
+	if err == nil { // errors.As would allocate
+		return nil
+	}
 	if errors.Is(err, raftfsm.ErrUncertain) && !errors.Is(err, ErrUncertain) {
 		return uncertain(toPublic(err))
 	}

@@ -3,7 +3,8 @@ package chronos
 import (
 	"cmp"
 	"context"
-	"fmt"
+	"encoding/hex"
+	"errors"
 	"iter"
 	"math"
 	"time"
@@ -64,12 +65,17 @@ func (s *Scheduler) Trigger(ctx context.Context, id string, req TriggerRequest) 
 	if err != nil {
 		return Execution{}, err
 	}
-	if err := s.refuseRetired(id); err != nil {
-		return Execution{}, err
+	if s.node.Level() < raftfsm.Level6 { // from then on the state machine refuses, which saves a read
+		if err := s.refuseRetired(id); err != nil {
+			return Execution{}, err
+		}
 	}
 	o, err := c.commit(ctx, change{needs: req.needs(), command: func(planner.StoredJob) (*raftfsm.Command, error) {
 		return req.command(id, s.now().UnixNano(), s.traceOf(ctx))
 	}})
+	if errors.Is(err, ErrConflict) {
+		err = cmp.Or(s.refuseRetired(id), err) // it names the owner, and what to do
+	}
 	if err != nil {
 		return Execution{}, err
 	}
@@ -106,7 +112,7 @@ func (req TriggerRequest) command(job string, now int64, trace *store.Trace) (*r
 		HasPayload: req.Payload != nil, Payload: req.Payload, HasOverlap: req.Overlap != "", Overlap: overlap,
 		At: triggerTime(req.At), Group: req.Group, Replace: req.Replace, MaxDelay: int64(req.MaxDelay), Trace: trace,
 	}
-	return &raftfsm.Command{Now: now, Note: req.Note, Body: &raftfsm.Command_Trigger{Trigger: body}}, nil
+	return &raftfsm.Command{Id: unique[:], Now: now, Note: req.Note, Body: &raftfsm.Command_Trigger{Trigger: body}}, nil
 }
 
 // check refuses options that are too long or not valid.
@@ -182,7 +188,7 @@ func (s *Scheduler) CancelTrigger(ctx context.Context, executionID string) error
 }
 
 // hexID formats a UUID for use in an execution's ID.
-func hexID(id uuid.UUID) string { return fmt.Sprintf("%x", id[:]) }
+func hexID(id uuid.UUID) string { return hex.EncodeToString(id[:]) }
 
 // WaitingTrigger is a trigger that waits for its time.
 type WaitingTrigger struct {

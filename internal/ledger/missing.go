@@ -136,6 +136,9 @@ func NameMissing(sessions map[string]*store.Session, handler, target string, lab
 // unmet names the handler and the labels that none of the nodes has, "" if one node has them all.
 // If each is on some node, but no node has all, it returns "one node with" and the whole list.
 func unmet(nodes []*store.Session, handler string, labels []*store.Label) string {
+	if len(labels) == 0 && slices.ContainsFunc(nodes, func(s *store.Session) bool { return slices.Contains(s.Handlers, handler) }) {
+		return "" // the usual case, which each Trigger asks about, needs no texts
+	}
 	var required, nowhere []string
 	eligible := slices.Clone(nodes)
 	require := func(name string, has func(*store.Session) bool) {

@@ -67,7 +67,7 @@ func (m *Machine) Reload() error {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.derived = d
+	m.derived, m.highestTriggerKey = d, store.KeyFloor(m.st.Applied().GetLogTime()+1)
 	return nil
 }
 

@@ -88,13 +88,7 @@ func (e *entry) firstAnswer(c *command.Command) (*command.Result, error) {
 	if len(c.Id) != 16 { // a command without an ID is safe to repeat
 		return nil, nil
 	}
-	id := [16]byte(c.Id)
-	for _, one := range e.answered { // a retry packed into the same entry
-		if [16]byte(one.Command) == id {
-			return command.DecodeResult(one.Result)
-		}
-	}
-	raw, ok := e.m.answers.byID[id]
+	raw, ok := e.m.answers.byID[[16]byte(c.Id)]
 	if !ok {
 		return nil, nil
 	}
@@ -111,6 +105,7 @@ func (e *entry) keepAnswer(c *command.Command, res *command.Result) error {
 		return err
 	}
 	e.answered = append(e.answered, &store.Answer{Command: c.Id, Result: raw})
+	e.m.answers.byID[[16]byte(c.Id)] = raw // for a retry in the same entry; no undo follows this step
 	return nil
 }
 

@@ -182,6 +182,8 @@ const (
 	attemptsHaveLockModes
 	// The next due times of a crowd are in the pages of ticks/.
 	crowdsArePacked
+	// A trigger of a retired job is refused. Before, only its proposer looked.
+	retiredJobRefusesTriggers
 )
 
 // follows reports whether a rule applies at the feature level that the cluster uses.

@@ -30,6 +30,8 @@ type Machine struct {
 	mu sync.Mutex
 	derived
 
+	highestTriggerKey string // no trigger has had a higher key; "" if that is not known
+
 	hasOverfullBuffer atomic.Bool // see NeedsLevel5
 
 	eventList []byte // saveEvents encodes into it

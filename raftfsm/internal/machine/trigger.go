@@ -13,6 +13,12 @@ import (
 // trigger creates an execution outside the schedule, because somebody asked for it. If an earlier
 // trigger had the same idempotency key, it returns the execution of that one instead.
 func (e *entry) trigger(job *jobState, c *command.Trigger) (*command.Result, error) {
+	if command.Retired(job.definition()) && e.follows(retiredJobRefusesTriggers) {
+		return &command.Result{Code: command.Code_CODE_CONFLICT, Text: fmt.Sprintf("job %q is not declared any more", job.id)}, nil
+	}
+	if err := e.noteTriggerKey(job, c); err != nil {
+		return nil, err
+	}
 	if first, err := e.findTriggered(job, c); first != nil || err != nil {
 		return first, err
 	}
@@ -56,7 +62,7 @@ func (e *entry) triggerNow(job *jobState, c *command.Trigger) (*command.Result, 
 			return nil, err
 		}
 	}
-	return &command.Result{Execution: exec, Status: firstNew.Status, Changed: true}, e.saveJob(job)
+	return &command.Result{Execution: exec, Status: firstNew.Status, Changed: true}, e.saveAndReleaseJob(job)
 }
 
 // createTriggered creates the execution that a trigger asks for, or one per node if the job runs on every
@@ -109,7 +115,20 @@ func (e *entry) triggerLater(job *jobState, c *command.Trigger, at int64) (*comm
 	if err := e.waitForTriggerTime(job, c.Execution, x); err != nil {
 		return nil, err
 	}
-	return &command.Result{Execution: c.Execution, Status: x.Status, Changed: true}, e.saveJob(job)
+	return &command.Result{Execution: c.Execution, Status: x.Status, Changed: true}, e.saveAndReleaseJob(job)
+}
+
+// noteTriggerKey saves the store a search of all its tables for the record of a trigger that is certainly new: its key
+// is higher than that of each trigger before. Keys begin with the time of their command, so most are.
+func (e *entry) noteTriggerKey(job *jobState, c *command.Trigger) error {
+	if e.m.highestTriggerKey == "" || c.Execution <= e.m.highestTriggerKey {
+		return nil
+	}
+	e.m.highestTriggerKey = c.Execution // an undo may leave it: it is only a bound
+	if !strings.HasPrefix(c.Execution, store.ExecutionKey(e.now, store.Origin_ORIGIN_TRIGGER, "")) {
+		return nil
+	}
+	return e.tx.assumeNoExecution(job.id, c.Execution)
 }
 
 // findTriggered returns the answer to a trigger that was carried out before, and nil for a new one.
