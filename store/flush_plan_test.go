@@ -118,6 +118,27 @@ func (h *deferring) checkClose() {
 	}
 }
 
+// An attempt with a lock mode has no record in active/. One that waits for its time is not about to end.
+func TestAttemptWithLockIsDeferred(t *testing.T) {
+	withDeferring(t, func(t *testing.T, h *deferring) {
+		change(t, h.Store, func(tx *Tx) error {
+			return errors.Join(
+				tx.PutExecution("j", "runs", &Execution{Status: Status_STATUS_PENDING, Wait: Wait_WAIT_ASSIGNED, LockMode: LockMode_LOCK_MODE_SHARED}),
+				tx.PutExecution("j", "waits", &Execution{Status: Status_STATUS_PENDING, Wait: Wait_WAIT_TRIGGER}),
+				tx.PutPayload("j", "runs", []byte("p")), tx.PutPayload("j", "waits", []byte("p")))
+		})
+		flush(t, h.Store)
+		for _, key := range [][]byte{executionKey("j", "runs"), payloadKey("j", "runs"), setLocks.lastPageKey()} {
+			if h.inBadger(key) {
+				t.Errorf("%q is not deferred", key)
+			}
+		}
+		if !h.inBadger(executionKey("j", "waits")) || !h.inBadger(payloadKey("j", "waits")) {
+			t.Error("a trigger that waits for its time is deferred")
+		}
+	})
+}
+
 func TestDeferForOneFlush(t *testing.T) {
 	withDeferring(t, func(t *testing.T, h *deferring) {
 		h.round(1)

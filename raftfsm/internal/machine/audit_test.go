@@ -338,6 +338,9 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 	if x.Target != store.KeyTarget(exec) {
 		return fmt.Errorf("%s is for %q", exec, x.Target)
 	}
+	if x.LockMode != noLockMode && x.Wait != onNode {
+		return fmt.Errorf("%s has a lock, and is in %s", exec, x.Wait)
+	}
 	if x.Slot != "" {
 		a.slots[x.Slot]++
 	}

@@ -123,8 +123,8 @@ func sameDerived(t *testing.T, f *applier) {
 		"nodes": {len(f.sessions), len(want.sessions)}, "waiting": {f.waitingForNode, want.waitingForNode},
 		"gated": {f.waitingForSlot, want.waitingForSlot}, "long": {f.hashedQueues, want.hashedQueues}, "loading": {f.loading, want.loading},
 		"references": {f.successPins, want.successPins}, "rates": {f.waitingForRate, want.waitingForRate}, "held": {f.held, want.held},
-		"queues at keys": {f.queuesAtKey, want.queuesAtKey},
-		"turns":          {f.waitingInJobQueue, want.waitingInJobQueue}, "attempts": {f.attempts, want.attempts}, "bound": {f.bound, want.bound},
+		"queues at keys": {f.queuesAtKey, want.queuesAtKey}, "exclusive locks": {f.excluder, want.excluder},
+		"turns": {f.waitingInJobQueue, want.waitingInJobQueue}, "attempts": {f.attempts, want.attempts}, "bound": {f.bound, want.bound},
 		"sweeps": {sortedKeys(f.sweeps), sortedKeys(want.sweeps)}, "group sweeps": {f.groupSweeps, want.groupSweeps},
 		"followers": {sortedKeys(f.followers.current), sortedKeys(want.followers.current)},
 	} {

@@ -161,3 +161,39 @@ func TestRepeatedTriggerAfterChange(t *testing.T) {
 		})
 	}
 }
+
+// The shortcut for a new trigger's key never takes a repeated trigger for a new one, however it comes back.
+func TestRepeatedTriggerWithoutID(t *testing.T) {
+	for _, restarts := range []bool{false, true} {
+		s := newCrowd(t, 1, command.Level6, 0)
+		s.putNow("j", &store.Definition{Handler: "h", Overlap: store.Overlap_OVERLAP_ALLOW_ALL})
+		s.now++
+		for _, id := range []string{"1", "3", "2"} {
+			s.triggerNow("j", id)
+		}
+		s.finishAll("j") // the store's cache forgets them
+		s.now = 1_000*second + 1
+		if restarts {
+			s.f = newApplier(t, s.f.st, s.observe)
+		}
+		for _, id := range []string{"1", "2", "3"} {
+			s.triggerNow("j", id)
+		}
+		if err := s.f.st.Verify(t.Context()); err != nil || len(s.live) > 0 {
+			t.Errorf("restart %t: %d triggers run again; %v", restarts, len(s.live), err)
+		}
+	}
+}
+
+func TestRetiredJobRefusesTriggers(t *testing.T) {
+	s := newCrowd(t, 1, command.Level6, 0)
+	def := &store.Definition{Handler: "h", Overlap: store.Overlap_OVERLAP_ALLOW_ALL}
+	s.putNow("j", def)
+	s.triggerNow("j", "1")
+	retire := &command.Put{Job: "j", BaseVersion: 1, Definition: command.Retire(def)}
+	late := &command.Trigger{Job: "j", Execution: store.ExecutionKey(s.now, store.Origin_ORIGIN_TRIGGER, "2")}
+	res := s.entry(&command.Command{Now: s.now, Body: &command.Command_Put{Put: retire}}, &command.Command{Now: s.now, Body: &command.Command_Trigger{Trigger: late}})
+	if !res[0].Changed || res[1].Code != command.Code_CODE_CONFLICT || recordIn(t, s.f.st, "j", late.Execution) != nil {
+		t.Errorf("results: %v", res)
+	}
+}
