@@ -287,6 +287,9 @@ func hasTimedTriggers(r *store.Reader, id string, state *store.Schedule) (found 
 	if state.WaitingTriggers > 0 || state.Queued > 0 || state.ActiveGrouped > 0 {
 		return true, nil
 	}
+	if store.Unfinished(state) == 0 {
+		return false, nil
+	}
 	// A trigger whose time has come is among the job's active executions. Scan them from the start.
 	err = r.Active(id, "", "", func(_, exec string, _ *store.Active) (bool, error) {
 		x, err := r.Execution(id, exec)

@@ -101,7 +101,7 @@ func (z *sizes) flags(f *flag.FlagSet) {
 	f.DurationVar(&z.Warm, "warm", z.Warm, "late-*: how long they are not, at first")
 	f.DurationVar(&z.One, "one", z.One, "late-one: how long starts are measured")
 	f.DurationVar(&z.Rate, "rate", z.Rate, "rate, nodes: how long executions are fed")
-	f.IntVar(&z.Crowd, "crowd", z.Crowd, "rate, crowd: jobs due at one instant")
+	f.IntVar(&z.Crowd, "crowd", z.Crowd, "rate, crowd, webhooks: jobs due at one instant")
 	f.IntVar(&z.Stored, "stored", z.Stored, "rate, crowd: among so many jobs")
 	f.IntVar(&z.Feeds, "feeds", z.Feeds, "rate, nodes: jobs that are fed")
 	f.IntVar(&z.Ahead, "ahead", z.Ahead, "rate, nodes: executions under way at once")
@@ -115,7 +115,7 @@ func (z *sizes) flags(f *flag.FlagSet) {
 	f.IntVar(&z.KillJobs, "killjobs", z.KillJobs, "failover: jobs, each due once a second")
 	f.IntVar(&z.History, "history", z.History, "snapshot, history, retention: executions in the ledger")
 	f.IntVar(&z.HistJobs, "histjobs", z.HistJobs, "snapshot, history, retention: jobs that they belong to")
-	f.DurationVar(&z.Hooks, "hooks", z.Hooks, "webhooks: how long")
+	f.DurationVar(&z.Hooks, "hooks", z.Hooks, "webhooks: how long net/http alone sends")
 	f.DurationVar(&z.Retention, "retention", z.Retention, "retention: how long; rows go once a minute")
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -107,42 +108,42 @@ func hooksConcurrency(c *child) error {
 	return c.hooks(chronos.Options{Concurrency: c.Settings.Sizes.Callers})
 }
 
-// hooks measures how many webhooks Chronos calls in a second.
+// hooks measures how many webhooks Chronos calls in a second, for daily jobs that are all due at one instant.
 func (c *child) hooks(o chronos.Options) error {
 	r, err := c.startReceiver()
 	if err != nil {
 		return err
 	}
 	defer r.server.Close()
-	jobs := jobsToBackfill(c.Settings.Sizes.Feeds)
-	for i := range jobs {
-		jobs[i].Handler, jobs[i].Webhook, jobs[i].Payload = "", &chronos.Webhook{URL: r.url}, []byte(`{"hello":"world"}`)
-	}
-	o.Dir, o.Retention = c.path("data"), keepAllRecords
+	o.Dir = c.path("data")
 	s, err := c.open(o)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
-	counter := &execCounter{}
-	stop, err := s.putAndRun(counter.handle, jobs)
+	jobs := make([]chronos.Job, c.Settings.Sizes.Crowd)
+	due := time.Now().Add(5*time.Second + time.Duration(len(jobs))*50*time.Microsecond).Truncate(time.Second).UTC()
+	daily := chronos.Cron(fmt.Sprintf("%d %d %d * * *", due.Second(), due.Minute(), due.Hour()))
+	for i := range jobs {
+		jobs[i] = chronos.Job{ID: jobName(i), Schedule: daily, Webhook: &chronos.Webhook{URL: r.url}, Payload: []byte(`{"hello":"world"}`)}
+	}
+	stop, err := s.putAndRun(new(execCounter).handle, jobs)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(c.ctx, c.Settings.Sizes.Hooks)
-	defer cancel()
-	began, cpuTime := time.Now(), processorTime()
-	const maxBacklog = 8 * backfillBatch
-	undelivered := func() int64 { return counter.created.Load() - r.got.Load() }
-	err = s.backfillWhile(ctx, counter, jobs, maxBacklog, unlimited, undelivered)
-	if err == nil {
-		err = s.awaitEnds(c.ctx, jobs)
+	if time.Until(due) < time.Second {
+		return errors.Join(errors.New("the jobs were not stored in time"), stop())
 	}
-	c.reportRequests(r, time.Since(began), processorTime()-cpuTime)
-	if err := errors.Join(err, stop()); err != nil {
+	cpuTime := processorTime()
+	ctx, cancel := context.WithDeadline(c.ctx, due.Add(time.Minute+time.Duration(len(jobs))*time.Millisecond))
+	defer cancel()
+	awaitCount(ctx, &r.got, len(jobs))
+	c.reportRequests(r, time.Since(due), processorTime()-cpuTime)
+	if err := stop(); err != nil {
 		return err
 	}
 	ended, err := s.countSucceeded(c.ctx)
-	c.checkCount("rows that succeeded, for as many requests", c.minusSimulatedLoss(r.got.Load()), ended)
+	c.checkCount("requests that arrived", c.minusSimulatedLoss(r.got.Load()), int64(len(jobs)))
+	c.checkCount("rows that succeeded", ended, int64(len(jobs)))
 	return err
 }
