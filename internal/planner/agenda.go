@@ -198,11 +198,11 @@ func (a *agenda) barrierStillNeeded() {
 	a.machineHasWorkLeft = true
 }
 
-// planAgain lines up a task for the next pass.
-func (a *agenda) planAgain(t task, now int64) {
+// planAgain lines up a task for the first pass from a time on, or from its due time if that is earlier.
+func (a *agenda) planAgain(t task, from int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.lineup.add(t, min(t.At, now))
+	a.lineup.add(t, min(t.At, from))
 }
 
 // revisitAt puts a task aside until the time at.
@@ -252,10 +252,9 @@ func (a *agenda) wakeAt(lookAhead int64) int64 {
 	return min(a.lineup.firstTime(), a.unread.At-lookAhead)
 }
 
-// waitingSince returns from when the task that has waited longest could have been planned, noneKnown if
-// there is none.
-func (a *agenda) waitingSince() int64 {
+// dueSince returns since when the task that has waited longest is due, noneKnown if there is none.
+func (a *agenda) dueSince() int64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.lineup.firstTime()
+	return a.lineup.dueSince()
 }

@@ -12,7 +12,8 @@
 // # Crowds
 //
 // What is due within the next seconds is read once, and waits in the lineup. Each pass plans a small part
-// of it: the highest priority first, and among equals the jobs that are due again soonest.
+// of it: the highest priority first, and among equals the jobs that are due again soonest. What exceeds
+// the capacity of the nodes is not fired ahead, but at its due time; see surplus.go.
 //
 // # Misfires
 //

@@ -158,3 +158,14 @@ func (l *lineup) firstTime() int64 {
 	}
 	return first
 }
+
+// dueSince returns the earliest due time of the tasks that come first in their ranks, noneKnown if there is none.
+// A task that is put aside beyond its due time counts from the end of that wait.
+func (l *lineup) dueSince() int64 {
+	since := int64(noneKnown)
+	for _, n := range l.queues {
+		p := *n.pages.First() // a copy, from which the number is taken
+		since = min(since, p.first+max(p.takeNumber(), 0))
+	}
+	return since
+}

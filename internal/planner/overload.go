@@ -10,11 +10,11 @@ const overloadPatience = 10 * time.Second
 // outages. It is 0 on a node that does not plan, and up to a second.
 func (p *Planner) Behind() time.Duration {
 	t := p.attendance.at(p.now())
-	since := max(p.agenda.waitingSince(), t.outageEnd)
-	if since == noneKnown || t.now-since-int64(p.cfg.LookAhead) <= misfireAfter {
+	since := max(p.agenda.dueSince(), t.outageEnd+int64(p.cfg.LookAhead))
+	if since == noneKnown || t.now-since <= misfireAfter {
 		return 0
 	}
-	return time.Duration(t.now-since) - p.cfg.LookAhead
+	return time.Duration(t.now - since)
 }
 
 // logOverload logs when the planner has been behind for a while, and when it has caught up.

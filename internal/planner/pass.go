@@ -17,6 +17,9 @@ func (p *Planner) pass(ctx context.Context) error {
 	if err == nil && len(work) > 0 {
 		err = p.propose(ctx, work)
 	}
+	if err != nil {
+		p.crowd = crowd{} // it has counted runs that were not created
+	}
 	took := p.now() - began
 	handedOver := ctx.Err() != nil && took <= misfireAfter
 	p.attendance.notePass(began, (err == nil && took <= stalledAfter || handedOver) && !p.diskFull)
@@ -81,6 +84,9 @@ func (p *Planner) planAll(tasks []task, t present) ([]item, error) {
 	slices.SortFunc(tasks, byDueThenPriority)
 	work := make([]item, 0, len(tasks)+1)
 	err := p.viewInOrder(func(r *store.Reader) error {
+		if err := p.crowd.watch(r, tasks, t.now); err != nil {
+			return err
+		}
 		for _, e := range tasks {
 			if cmd := p.plan(r, e, t); cmd != nil {
 				work = append(work, item{e, cmd})

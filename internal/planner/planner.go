@@ -49,6 +49,7 @@ type Planner struct {
 	cfg            Config
 	agenda         agenda
 	attendance     attendance
+	crowd          crowd
 	overload       lasting.Condition
 	firstDueFinder firstDueFinder
 	janitor        *janitor

@@ -19,7 +19,7 @@ const (
 // schedule moves and nothing runs.
 //
 // The Fire is nil if the job is not due any more, or is put aside until later: the clock is
-// not set, the job is busy, or another command has to be committed first.
+// not set, the job is busy, the nodes are full, or another command has to be committed first.
 func (p *Planner) planFire(r *store.Reader, e task, t present) (*raftfsm.Fire, error) {
 	st, err := r.Schedule(e.Job)
 	if err != nil || st == nil || st.Paused || st.NextDue != e.At { // another due time has its own entry
@@ -45,7 +45,12 @@ func (p *Planner) planFire(r *store.Reader, e task, t present) (*raftfsm.Fire, e
 		p.agenda.revisitAt(e, due)
 		return nil, nil
 	}
-	return p.fireBySchedule(r, e, job, st, t)
+	fire, err := p.fireBySchedule(r, e, job, st, t)
+	if err == nil && p.crowd.isSurplus(e, job.Definition, fire, now) {
+		p.agenda.planAgain(e, due)
+		return nil, nil
+	}
+	return fire, err
 }
 
 // fireBySchedule returns the Fire for a job whose next due time can be committed now. It returns nil if the

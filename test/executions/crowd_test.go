@@ -201,3 +201,38 @@ func TestJitterAcrossOutage(t *testing.T) {
 		})
 	}
 }
+
+// Of a crowd that exceeds the capacity, few enter the queue ahead of their time. From the due time on, a backlog has
+// records, and all that were held back run, also after an outage.
+func TestCrowdEntersQueueWhenDue(t *testing.T) {
+	t.Parallel()
+	const crowd, capacity, queuedAhead = 2_000, 500, 1_000
+	for _, outage := range []bool{false, true} {
+		rig.InMemory(t, chronos.Options{Concurrency: capacity}, func(r *rig.Node) {
+			wantWaiting := func(want int) {
+				t.Helper()
+				if waiting := r.Status().Waiting; len(waiting) != 1 || waiting[0].Count != want {
+					t.Errorf("at %s, the status has %+v waiting, want %d", rig.ClockText(time.Now()), waiting, want)
+				}
+			}
+			r.MustHandle(rig.Busy(time.Second))
+			_, err := r.PutAll(r.Ctx, customers(crowd, chronos.Job{Schedule: chronos.Cron("1 0 * * *")}))
+			r.Must(err)
+			r.Start()
+			r.AdvanceTo("00:00:59.9")
+			wantWaiting(queuedAhead)
+			if outage {
+				r.StopRun()
+				r.AdvanceTo("00:01:30")
+				r.Start()
+			} else {
+				r.AdvanceTo("00:01:00.1")
+				wantWaiting(crowd - capacity)
+			}
+			r.AdvanceTo("00:02:00")
+			if starts, _ := startsOf(r, "customer/"); len(starts) != crowd {
+				t.Errorf("%d of %d started", len(starts), crowd)
+			}
+		})
+	}
+}
