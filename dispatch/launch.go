@@ -91,6 +91,9 @@ func (d *Dispatcher) takeNext() (a *Attempt, more, yield bool) {
 		d.pendingCalls.Add(1)
 		d.starts++
 		more, yield = d.due.size > 0, d.starts%yieldEvery == 0
+		if more && d.starters < d.pacer.processors && d.pacer.admitsQuick(a.queue) {
+			d.addStartersLocked(d.starters + 1) // in place of one that has ended at a delay
+		}
 	}
 	if !more {
 		d.starters--

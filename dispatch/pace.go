@@ -129,9 +129,9 @@ func (p *pacer) admit(h *handlerQueue, r *reading) bool {
 	if !p.paces(h) {
 		return true
 	}
-	running := int(h.running.Load())
-	admitted := running < p.processors && h.quick.Load()
+	admitted := p.admitsQuick(h)
 	if !admitted {
+		running := int(h.running.Load())
 		switch p.complete(r); {
 		case p.estimates:
 			admitted = p.admitByEstimate(h, r, running)
@@ -148,6 +148,12 @@ func (p *pacer) admit(h *handlerQueue, r *reading) bool {
 		p.running.Add(1)
 	}
 	return admitted
+}
+
+// admitsQuick reports whether the next attempt of a queue starts whatever the load is: its handler returns at
+// once, and does not have all processors.
+func (p *pacer) admitsQuick(h *handlerQueue) bool {
+	return int(h.running.Load()) < p.processors && h.quick.Load()
 }
 
 // release notes that an admitted attempt does not run any more. It needs no lock.

@@ -305,3 +305,30 @@ func TestDelayedAttemptStartsWhenAHandlerReturns(t *testing.T) {
 		}
 	})
 }
+
+// Starters end when the pacer delays an attempt. The rest of a batch of quick ones must get all processors back.
+func TestStartersReturnAfterADelay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const processors, count = 3, 100
+		n := newSimulatedNode(t, processors)
+		var calls, most atomic.Int64
+		_ = n.Handle("h", func(context.Context, *Attempt) error {
+			call := calls.Add(1)
+			if call > count/2 && call < count {
+				n.Dispatcher.mu.Lock()
+				most.Store(max(most.Load(), int64(n.starters)))
+				n.Dispatcher.mu.Unlock()
+			}
+			if call == 1 { // the next attempts are delayed until it has returned
+				n.others.Store(10 * processors)
+				time.Sleep(quickMax / 2)
+			}
+			return nil
+		})
+		n.assign("h", 0, count)
+		n.after(quickMax / 2)
+		if calls.Load() != count || most.Load() != processors {
+			t.Errorf("%d of %d have started, the later ones by %d starters", calls.Load(), count, most.Load())
+		}
+	})
+}
