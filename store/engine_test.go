@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"hash/crc32"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -111,20 +112,41 @@ type imageFile struct {
 
 func takeImage(t testing.TB, dir string) image {
 	t.Helper()
-	im := image{}
+	for { // Badger may turn a memtable into a table meanwhile, and no kill leaves a mix of before and after
+		im, before := image{}, fileSizes(t, dir)
+		var errs []error
+		for name := range before {
+			content, size, err := sparse.Read(filepath.Join(dir, name))
+			im[name], errs = imageFile{size, bytes.Clone(content)}, append(errs, err)
+		}
+		if !maps.Equal(before, fileSizes(t, dir)) {
+			continue
+		}
+		if err := errors.Join(errs...); err != nil {
+			t.Fatal(err)
+		}
+		return im
+	}
+}
+
+// fileSizes returns the sizes of the files below dir, without the reserve.
+func fileSizes(t testing.TB, dir string) map[string]int64 {
+	t.Helper()
+	sizes := map[string]int64{}
 	err := filepath.WalkDir(dir, func(path string, d os.DirEntry, err error) error {
 		if err != nil || d.IsDir() || d.Name() == disk.ReserveName {
 			return err
 		}
-		content, size, err := sparse.Read(path)
-		name, _ := filepath.Rel(dir, path)
-		im[name] = imageFile{size, bytes.Clone(content)}
-		return err
+		if info, err := d.Info(); err == nil { // else it was just removed
+			name, _ := filepath.Rel(dir, path)
+			sizes[name] = info.Size()
+		}
+		return nil
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return im
+	return sizes
 }
 
 func (im image) write(t testing.TB, dir string) {
