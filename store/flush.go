@@ -120,6 +120,7 @@ func (f *flushRun) writeCommits(commits []*memory.Layer) error {
 	s, g := f.store, f.gen
 	if g.plan == nil { // a retry after ErrDiskFull keeps its plan
 		g.plan = f.newPlan(commits)
+		g.pending.UseMerged(g.plan.merged)
 	}
 	plan := g.plan
 	err := f.writePlan(plan)

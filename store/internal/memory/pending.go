@@ -309,6 +309,14 @@ func (p *Pending) TakeForFlush() (layers []*Layer, includesNewest bool) {
 	return layers, len(p.awaitingFlush) == 0
 }
 
+// UseMerged replaces the layers that TakeForFlush has returned by the result of merging them. A flush takes up to
+// seconds, in which they and the values that they have overwritten would stay in memory.
+func (p *Pending) UseMerged(merged *Layer) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.inFlush, p.deferred = []*Layer{merged}, nil
+}
+
 // FinishFlush forgets the commits that a flush has written, so that new views read them from Badger.
 // deferred has the records that the flush did not write and that stay in memory, or is nil. Both change
 // under one lock, so that no view misses a record.

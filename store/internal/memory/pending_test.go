@@ -114,3 +114,18 @@ func TestLastJob(t *testing.T) {
 	}
 	p.Close()
 }
+
+// During a flush, views read the merged layer alone. So a deferred record that a later commit has deleted stays deleted.
+func TestViewsUseMerged(t *testing.T) {
+	p := NewPending(nil, nil)
+	p.badgerState = &badgerState{users: 1}
+	p.deferred = NewLayer([]Change{{Key: []byte("a"), Value: []byte("x")}}, &record.Applied{})
+	p.Add(NewLayer([]Change{{Key: []byte("a"), Existed: true}}, &record.Applied{}))
+	p.Add(NewLayer([]Change{{Key: []byte("b"), Value: []byte("x")}}, &record.Applied{}))
+	layers, _ := p.TakeForFlush()
+	merged := Merge(layers)
+	p.UseMerged(merged)
+	if v, err := p.View(); err != nil || len(v.layers) != 1 || v.layers[0] != merged {
+		t.Errorf("the view is %+v, %v", v, err)
+	}
+}
