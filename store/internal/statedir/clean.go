@@ -3,6 +3,7 @@ package statedir
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -10,8 +11,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -75,17 +79,35 @@ func (l Layout) CheckClean(gen string) (bool, error) {
 	if !same {
 		return false, damage.Errorf("the files of %q are not those that the last stop left", l.GenerationDir(gen))
 	}
-	for _, f := range want {
-		path := filepath.Join(l.GenerationDir(gen), f.name)
-		hash, err := hashFile(path)
-		if err != nil {
-			return false, damage.Classify(err)
-		}
-		if hash != f.hash {
-			return false, damage.Errorf("%q has changed since the last stop", path)
-		}
+	if err := checkHashes(l.GenerationDir(gen), want); err != nil {
+		return false, err
 	}
 	return true, nil
+}
+
+// hashersMax limits the goroutines of checkHashes, each of which needs a file descriptor.
+const hashersMax = 4
+
+// checkHashes returns the error of the first file that cannot be read, or does not have its hash. A start waits for
+// that, so it uses several processors.
+func checkHashes(dir string, files []listedFile) error {
+	errs := make([]error, len(files))
+	var taken atomic.Int64
+	var hashers sync.WaitGroup
+	for range min(runtime.GOMAXPROCS(0), hashersMax) {
+		hashers.Go(func() {
+			for i := taken.Add(1) - 1; i < int64(len(files)); i = taken.Add(1) - 1 {
+				path := filepath.Join(dir, files[i].name)
+				if hash, err := hashFile(path); err != nil {
+					errs[i] = damage.Classify(err)
+				} else if hash != files[i].hash {
+					errs[i] = damage.Errorf("%q has changed since the last stop", path)
+				}
+			}
+		})
+	}
+	hashers.Wait()
+	return cmp.Or(errs...)
 }
 
 // parseClean returns the files that CLEAN lists. It returns ErrCorrupt if the content does not
