@@ -26,16 +26,37 @@ import (
 // These sizes are part of format version 1. Badger ends the process if it opens a log with a
 // smaller memtable than the one that the log was written with (its issue 2002).
 const (
-	memTableSize = 16 << 20
+	memTableSize = 16 << 20 // the largest; see memTableSizeFor
 	// maxValue is the largest value that Badger keeps in its tables. The store accepts no larger
 	// ones, so the value log stays empty.
 	maxValue         = 1 << 20
 	valueLogFileSize = 2 << 20
-	// batchBytes and batchRecords are the limits of one Badger transaction: 15 % of the memtable, and
+	// batchBytes and batchRecords are the limits of one Badger transaction with that memtable: 15 % of it, and
 	// the nodes of a skip list that fit there.
 	batchBytes   = memTableSize * 15 / 100
 	batchRecords = batchBytes / 96
 )
+
+// A memtable usually has usualQuarters of memTableSize. Badger builds tables in a pool of eight buffers, each of
+// which grows from 4 to 12 and then to 28 MiB, and does not shrink under load. The table of a usual memtable fits
+// into 12 MiB, which saves a crowd up to 128 MiB of heap.
+const usualQuarters = 3
+
+// memTableSizeFor returns the size of the memtable for a Badger in dir.
+func memTableSizeFor(dir string, o Options) int64 {
+	switch {
+	case o.Temporary && !o.InMemory:
+		return memTableSize / 2 // which still takes one part of a large flush
+	case !o.InMemory && hasMemtableLog(dir): // it may have been written with the largest
+		return memTableSize
+	}
+	return memTableSize / 4 * usualQuarters
+}
+
+// fitsOneTransaction reports whether Badger takes so many changes and bytes at once, with the usual memtable.
+func fitsOneTransaction(changes, size int) bool {
+	return changes < MaxCells/4*usualQuarters && size < MaxBytes/4*usualQuarters
+}
 
 // badgerOptions returns options that use little memory. There are no caches, because Badger reads
 // uncompressed blocks from mapped files. At most two memtables wait to be written, so that a bulk load
@@ -45,10 +66,8 @@ func badgerOptions(dir string, o Options, log *slog.Logger) badger.Options {
 	b := badger.DefaultOptions(dir)
 	b.InMemory = o.InMemory
 	b.SyncWrites = !o.NoSync // without it, crashes lose flushed writes, even with a sync before each snapshot
-	b.MemTableSize = memTableSize
-	if o.Temporary && !o.InMemory {
-		b.MemTableSize /= 2 // which still takes one part of a large flush
-	}
+	b.MemTableSize = memTableSizeFor(dir, o)
+	b.BlockSize = 8 << 10 // with 4 KiB, the unused ends of blocks take a sixth of a buffer, and a table does not fit
 	b.NumMemtables = 2
 	b.BaseTableSize = 1 << 20 // what a compaction holds in memory is a multiple of it
 	b.NumLevelZeroTables = 2

@@ -104,3 +104,54 @@ func closeResting(t *testing.T, db *badger.DB) {
 		t.Fatal(err)
 	}
 }
+
+// A crash can leave the log of the largest memtable, nearly full. A smaller memtable could not take it.
+func TestLargestMemtableAfterCrash(t *testing.T) {
+	o := Options{Dir: t.TempDir(), NoCompaction: true, NoSync: true}
+	db, err := badger.Open(badgerOptions(o.Dir, o, slog.New(slog.DiscardHandler)).WithMemTableSize(memTableSize))
+	if err != nil {
+		t.Fatal(err)
+	}
+	const values = memTableSize / maxValue
+	for i := range values {
+		if err := db.Update(func(tx *badger.Txn) error { return tx.Set(fmt.Append(nil, i), make([]byte, maxValue-100)) }); err != nil {
+			t.Fatal(err)
+		}
+	}
+	killed := takeImage(t, o.Dir)
+	closeResting(t, db)
+
+	o.Dir = t.TempDir()
+	killed.write(t, o.Dir)
+	db = openResting(t, o)
+	if err := db.View(func(tx *badger.Txn) error { _, err := tx.Get(fmt.Append(nil, values-1)); return err }); err != nil {
+		t.Error(err)
+	}
+	closeResting(t, db)
+}
+
+// The table of a full memtable fits into the buffers that Badger has before it adds one of 16 MiB. What counts as one
+// transaction is one.
+func TestUsualMemtable(t *testing.T) {
+	db := openResting(t, Options{InMemory: true, NoCompaction: true})
+	defer closeResting(t, db)
+	const bufferSize, wastedShare = 12 << 20, 10
+	for n := 0; len(db.Tables()) == 0; n++ {
+		err := db.Update(func(tx *badger.Txn) (err error) {
+			for i := 0; i < 1_000 && err == nil; i++ {
+				err = tx.Set(fmt.Appendf(nil, "executions/customer/%04d%04d/20261227", n, i), make([]byte, 200))
+			}
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if size := db.Tables()[0].OnDiskSize; size+size/wastedShare > bufferSize {
+		t.Errorf("a table of level 0 has %d bytes", size)
+	}
+	const metaRecords, metaBytes = 8, 2_048
+	if fitsOneTransaction(int(db.MaxBatchCount())-metaRecords, 0) || fitsOneTransaction(0, int(db.MaxBatchSize())-metaBytes) {
+		t.Errorf("Badger takes only %d records and %d bytes at once", db.MaxBatchCount(), db.MaxBatchSize())
+	}
+}

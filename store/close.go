@@ -81,7 +81,7 @@ func (s *Store) checkSpaceToClose(g *generation) error {
 		return nil
 	}
 	changes, size := g.pending.Size()
-	if changes >= MaxCells || size >= MaxBytes {
+	if !fitsOneTransaction(changes, size) {
 		size *= 2 // a large flush is written twice: to a redo file, and to Badger
 	}
 	return s.guard.CheckLast(g.logSpace.bytesNeededToClose() + int64(size))

@@ -24,7 +24,7 @@
 // Commit updates the number of records and a digest that does not depend on the order of writes.
 // Two nodes at the same index have the same digest, or one of them is wrong.
 //
-// One Badger transaction takes [MaxCells] changed keys and [MaxBytes] bytes; [Tx.Size] returns how
+// One Badger transaction takes at most [MaxCells] changed keys and [MaxBytes] bytes; [Tx.Size] returns how
 // much is in a Tx. Larger flushes, which are most under load, are written in several transactions.
 // First the flush goes to a redo file, and a marker in Badger names that file while Badger is
 // incomplete. A start that finds the marker writes the file to Badger; a marker without its file is

@@ -44,7 +44,7 @@ func (f *flushRun) mayDefer(changes *memory.Layer) bool {
 }
 
 // isLarge reports whether a layer exceeds what one Badger transaction takes.
-func isLarge(l *memory.Layer) bool { return len(l.Changes) >= MaxCells || l.Size >= MaxBytes }
+func isLarge(l *memory.Layer) bool { return !fitsOneTransaction(len(l.Changes), l.Size) }
 
 // deferShortLived takes the records that will probably be deleted or rewritten soon out of what the flush
 // writes to Badger. They stay in memory, and a redo file makes them durable.

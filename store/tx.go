@@ -77,7 +77,7 @@ func (t *Tx) Size() (cells, bytes int) { return t.dirtyRecords, t.bytes }
 // It measures work without a clock.
 func (t *Tx) Steps() int { return t.steps }
 
-// MaxCells and MaxBytes are the limits of one Badger transaction. Commit accepts more, and the
+// MaxCells and MaxBytes are the highest limits of one Badger transaction. Commit accepts more, and the
 // store writes that in parts; see large_flush.go.
 const (
 	MaxCells = batchRecords - 16

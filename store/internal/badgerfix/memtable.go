@@ -9,7 +9,7 @@ import (
 )
 
 // changing is locked while a database may be without a memtable. All databases share it, because a
-// transaction does not tell to which it belongs. Each locks it for one small write in 16 MiB.
+// transaction does not tell to which it belongs. Each locks it for one small write in 12 MiB.
 var changing sync.RWMutex
 
 // Get is txn.Get, for a database whose memtable may change meanwhile.
