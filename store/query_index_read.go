@@ -190,13 +190,7 @@ func (r *Reader) assignedEntries() (list entryList, err error) {
 // also have some that ended outside of it, as IndexEntry.EndedAt shows.
 func (r *Reader) EndedCursors(s Status, due, ended Period) (out []*Cursor, err error) {
 	for class := range delayClasses {
-		possible := due
-		if ended.From != Always.From && class < delayClasses-1 {
-			possible.From = max(due.From, minus(ended.From, delayLimits[class+1]))
-		}
-		if ended.To != Always.To && class > 0 {
-			possible.To = min(due.To, minus(ended.To, delayLimits[class]))
-		}
+		possible := possibleDue(class, due, ended)
 		// Most sets never had an entry, and a lookup is cheaper than a scan.
 		set := endedSet(s, class)
 		last, err := r.value(set.lastPageKey())
@@ -208,6 +202,17 @@ func (r *Reader) EndedCursors(s Status, due, ended Period) (out []*Cursor, err e
 		}
 	}
 	return out, nil
+}
+
+// possibleDue returns the part of due in which an execution with a class of delay can end within a period.
+func possibleDue(class int, due, ended Period) Period {
+	if ended.From != Always.From && class < delayClasses-1 {
+		due.From = max(due.From, minus(ended.From, delayLimits[class+1]))
+	}
+	if ended.To != Always.To && class > 0 {
+		due.To = min(due.To, minus(ended.To, delayLimits[class]))
+	}
+	return due
 }
 
 // minus returns a-b, or the nearest number that exists.
