@@ -94,6 +94,8 @@ type (
 	IndexFailures = command.IndexFailures
 	// PruneEvents removes old events, in bounded steps.
 	PruneEvents = command.PruneEvents
+	// PruneExpired removes named old records of many jobs.
+	PruneExpired = command.PruneExpired
 	// CancelBackfill ends executions of a backfill.
 	CancelBackfill = command.CancelBackfill
 	// FreeSlot takes the slot of a concurrency key from an execution that no running node can run.
@@ -155,6 +157,7 @@ type (
 	Command_ReportProgress = command.Command_ReportProgress
 	Command_IndexFailures  = command.Command_IndexFailures
 	Command_PruneEvents    = command.Command_PruneEvents
+	Command_PruneExpired   = command.Command_PruneExpired
 	Command_CancelBackfill = command.Command_CancelBackfill
 	Command_FreeSlot       = command.Command_FreeSlot
 	Command_RewindQueued   = command.Command_RewindQueued
@@ -193,6 +196,9 @@ var File_raftfsm_propose_proto = command.File_raftfsm_command_proto
 // TooBusyForVersions reports whether a job has too many unfinished executions for the removal of old
 // versions.
 func TooBusyForVersions(st *store.Schedule) bool { return command.TooBusyForVersions(st) }
+
+// HasDefaultAge reports whether a job exists, and has no age limit of its own.
+func HasDefaultAge(job *store.Job) bool { return command.HasDefaultAge(job) }
 
 // KeysOutlastCount reports whether retention removes triggers with an idempotency key by their age alone.
 func KeysOutlastCount(level uint32, hasAgeLimit bool) bool {

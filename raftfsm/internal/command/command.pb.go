@@ -177,6 +177,7 @@ type Command struct {
 	//	*Command_ReportProgress
 	//	*Command_IndexFailures
 	//	*Command_PruneEvents
+	//	*Command_PruneExpired
 	//	*Command_CancelBackfill
 	//	*Command_FreeSlot
 	//	*Command_RewindQueued
@@ -550,6 +551,15 @@ func (x *Command) GetPruneEvents() *PruneEvents {
 	return nil
 }
 
+func (x *Command) GetPruneExpired() *PruneExpired {
+	if x != nil {
+		if x, ok := x.Body.(*Command_PruneExpired); ok {
+			return x.PruneExpired
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetCancelBackfill() *CancelBackfill {
 	if x != nil {
 		if x, ok := x.Body.(*Command_CancelBackfill); ok {
@@ -740,6 +750,10 @@ type Command_PruneEvents struct {
 	PruneEvents *PruneEvents `protobuf:"bytes,71,opt,name=prune_events,json=pruneEvents,proto3,oneof"`
 }
 
+type Command_PruneExpired struct {
+	PruneExpired *PruneExpired `protobuf:"bytes,72,opt,name=prune_expired,json=pruneExpired,proto3,oneof"`
+}
+
 type Command_CancelBackfill struct {
 	CancelBackfill *CancelBackfill `protobuf:"bytes,80,opt,name=cancel_backfill,json=cancelBackfill,proto3,oneof"`
 }
@@ -829,6 +843,8 @@ func (*Command_ReportProgress) isCommand_Body() {}
 func (*Command_IndexFailures) isCommand_Body() {}
 
 func (*Command_PruneEvents) isCommand_Body() {}
+
+func (*Command_PruneExpired) isCommand_Body() {}
 
 func (*Command_CancelBackfill) isCommand_Body() {}
 
@@ -3730,6 +3746,61 @@ func (x *Prune) GetReplacedBefore() int64 {
 	return 0
 }
 
+// PruneExpired removes named records of many jobs, as far as a Prune with the same age limit may. It leaves out deleted
+// jobs, and those with an age limit of their own. Result.count is how many of the names it is done with. From feature
+// level 6 on.
+type PruneExpired struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Before        int64                  `protobuf:"varint,1,opt,name=before,proto3" json:"before,omitempty"`        // ended before this time
+	Executions    []string               `protobuf:"bytes,2,rep,name=executions,proto3" json:"executions,omitempty"` // IDs, which include the job
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PruneExpired) Reset() {
+	*x = PruneExpired{}
+	mi := &file_raftfsm_command_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PruneExpired) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PruneExpired) ProtoMessage() {}
+
+func (x *PruneExpired) ProtoReflect() protoreflect.Message {
+	mi := &file_raftfsm_command_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PruneExpired.ProtoReflect.Descriptor instead.
+func (*PruneExpired) Descriptor() ([]byte, []int) {
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{40}
+}
+
+func (x *PruneExpired) GetBefore() int64 {
+	if x != nil {
+		return x.Before
+	}
+	return 0
+}
+
+func (x *PruneExpired) GetExecutions() []string {
+	if x != nil {
+		return x.Executions
+	}
+	return nil
+}
+
 // Checkpoint saves how far an attempt has come, for the next attempt of its execution.
 type Checkpoint struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3744,7 +3815,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_raftfsm_command_proto_msgTypes[40]
+	mi := &file_raftfsm_command_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3756,7 +3827,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[40]
+	mi := &file_raftfsm_command_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3769,7 +3840,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{40}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Checkpoint) GetJob() string {
@@ -3821,7 +3892,7 @@ type ReportProgress struct {
 
 func (x *ReportProgress) Reset() {
 	*x = ReportProgress{}
-	mi := &file_raftfsm_command_proto_msgTypes[41]
+	mi := &file_raftfsm_command_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3833,7 +3904,7 @@ func (x *ReportProgress) String() string {
 func (*ReportProgress) ProtoMessage() {}
 
 func (x *ReportProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[41]
+	mi := &file_raftfsm_command_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3846,7 +3917,7 @@ func (x *ReportProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProgress.ProtoReflect.Descriptor instead.
 func (*ReportProgress) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{41}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ReportProgress) GetJob() string {
@@ -3897,7 +3968,7 @@ type Redrive struct {
 
 func (x *Redrive) Reset() {
 	*x = Redrive{}
-	mi := &file_raftfsm_command_proto_msgTypes[42]
+	mi := &file_raftfsm_command_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3909,7 +3980,7 @@ func (x *Redrive) String() string {
 func (*Redrive) ProtoMessage() {}
 
 func (x *Redrive) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[42]
+	mi := &file_raftfsm_command_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3922,7 +3993,7 @@ func (x *Redrive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Redrive.ProtoReflect.Descriptor instead.
 func (*Redrive) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{42}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Redrive) GetJob() string {
@@ -3962,7 +4033,7 @@ type Barrier struct {
 
 func (x *Barrier) Reset() {
 	*x = Barrier{}
-	mi := &file_raftfsm_command_proto_msgTypes[43]
+	mi := &file_raftfsm_command_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3974,7 +4045,7 @@ func (x *Barrier) String() string {
 func (*Barrier) ProtoMessage() {}
 
 func (x *Barrier) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[43]
+	mi := &file_raftfsm_command_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3987,7 +4058,7 @@ func (x *Barrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Barrier.ProtoReflect.Descriptor instead.
 func (*Barrier) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{43}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{44}
 }
 
 // Result is the answer to one command.
@@ -4009,7 +4080,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_raftfsm_command_proto_msgTypes[44]
+	mi := &file_raftfsm_command_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4021,7 +4092,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[44]
+	mi := &file_raftfsm_command_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4034,7 +4105,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{44}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Result) GetCode() Code {
@@ -4118,7 +4189,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_raftfsm_command_proto_msgTypes[45]
+	mi := &file_raftfsm_command_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4130,7 +4201,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[45]
+	mi := &file_raftfsm_command_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4143,7 +4214,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{45}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -4171,7 +4242,7 @@ type Beat struct {
 
 func (x *Beat) Reset() {
 	*x = Beat{}
-	mi := &file_raftfsm_command_proto_msgTypes[46]
+	mi := &file_raftfsm_command_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4183,7 +4254,7 @@ func (x *Beat) String() string {
 func (*Beat) ProtoMessage() {}
 
 func (x *Beat) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[46]
+	mi := &file_raftfsm_command_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4196,7 +4267,7 @@ func (x *Beat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Beat.ProtoReflect.Descriptor instead.
 func (*Beat) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{46}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Beat) GetMarks() []*Mark {
@@ -4228,7 +4299,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_raftfsm_command_proto_msgTypes[47]
+	mi := &file_raftfsm_command_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4240,7 +4311,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[47]
+	mi := &file_raftfsm_command_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4253,7 +4324,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{47}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Report) GetNodes() []*Heard {
@@ -4314,7 +4385,7 @@ type Heard struct {
 
 func (x *Heard) Reset() {
 	*x = Heard{}
-	mi := &file_raftfsm_command_proto_msgTypes[48]
+	mi := &file_raftfsm_command_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4326,7 +4397,7 @@ func (x *Heard) String() string {
 func (*Heard) ProtoMessage() {}
 
 func (x *Heard) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[48]
+	mi := &file_raftfsm_command_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4339,7 +4410,7 @@ func (x *Heard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heard.ProtoReflect.Descriptor instead.
 func (*Heard) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{48}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Heard) GetNode() string {
@@ -4397,7 +4468,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\n" +
 	"\x15raftfsm/command.proto\x12\x12chronos.raftfsm.v1\x1a\x12store/record.proto\"@\n" +
 	"\x05Batch\x127\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\xf3\x12\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\xbc\x13\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x10\n" +
 	"\x03now\x18\x02 \x01(\x03R\x03now\x12\x14\n" +
@@ -4439,7 +4510,8 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"checkpoint\x12M\n" +
 	"\x0freport_progress\x183 \x01(\v2\".chronos.raftfsm.v1.ReportProgressH\x00R\x0ereportProgress\x12J\n" +
 	"\x0eindex_failures\x18F \x01(\v2!.chronos.raftfsm.v1.IndexFailuresH\x00R\rindexFailures\x12D\n" +
-	"\fprune_events\x18G \x01(\v2\x1f.chronos.raftfsm.v1.PruneEventsH\x00R\vpruneEvents\x12M\n" +
+	"\fprune_events\x18G \x01(\v2\x1f.chronos.raftfsm.v1.PruneEventsH\x00R\vpruneEvents\x12G\n" +
+	"\rprune_expired\x18H \x01(\v2 .chronos.raftfsm.v1.PruneExpiredH\x00R\fpruneExpired\x12M\n" +
 	"\x0fcancel_backfill\x18P \x01(\v2\".chronos.raftfsm.v1.CancelBackfillH\x00R\x0ecancelBackfill\x12;\n" +
 	"\tfree_slot\x18n \x01(\v2\x1c.chronos.raftfsm.v1.FreeSlotH\x00R\bfreeSlot\x12G\n" +
 	"\rrewind_queued\x18o \x01(\v2 .chronos.raftfsm.v1.RewindQueuedH\x00R\frewindQueued\x12<\n" +
@@ -4687,7 +4759,12 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x04keep\x18\x03 \x01(\x04R\x04keep\x12\x14\n" +
 	"\x05limit\x18\x04 \x01(\rR\x05limit\x12#\n" +
 	"\rkeep_versions\x18\x05 \x01(\x04R\fkeepVersions\x12'\n" +
-	"\x0freplaced_before\x18\x06 \x01(\x03R\x0ereplacedBefore\"~\n" +
+	"\x0freplaced_before\x18\x06 \x01(\x03R\x0ereplacedBefore\"F\n" +
+	"\fPruneExpired\x12\x16\n" +
+	"\x06before\x18\x01 \x01(\x03R\x06before\x12\x1e\n" +
+	"\n" +
+	"executions\x18\x02 \x03(\tR\n" +
+	"executions\"~\n" +
 	"\n" +
 	"Checkpoint\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
@@ -4765,7 +4842,7 @@ func file_raftfsm_command_proto_rawDescGZIP() []byte {
 }
 
 var file_raftfsm_command_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
+var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
 var file_raftfsm_command_proto_goTypes = []any{
 	(Code)(0),                // 0: chronos.raftfsm.v1.Code
 	(*Batch)(nil),            // 1: chronos.raftfsm.v1.Batch
@@ -4808,24 +4885,25 @@ var file_raftfsm_command_proto_goTypes = []any{
 	(*FreeSlot)(nil),         // 38: chronos.raftfsm.v1.FreeSlot
 	(*RewindQueued)(nil),     // 39: chronos.raftfsm.v1.RewindQueued
 	(*Prune)(nil),            // 40: chronos.raftfsm.v1.Prune
-	(*Checkpoint)(nil),       // 41: chronos.raftfsm.v1.Checkpoint
-	(*ReportProgress)(nil),   // 42: chronos.raftfsm.v1.ReportProgress
-	(*Redrive)(nil),          // 43: chronos.raftfsm.v1.Redrive
-	(*Barrier)(nil),          // 44: chronos.raftfsm.v1.Barrier
-	(*Result)(nil),           // 45: chronos.raftfsm.v1.Result
-	(*Mark)(nil),             // 46: chronos.raftfsm.v1.Mark
-	(*Beat)(nil),             // 47: chronos.raftfsm.v1.Beat
-	(*Report)(nil),           // 48: chronos.raftfsm.v1.Report
-	(*Heard)(nil),            // 49: chronos.raftfsm.v1.Heard
-	(store.Status)(0),        // 50: chronos.store.v1.Status
-	(store.Reason)(0),        // 51: chronos.store.v1.Reason
-	(*store.Definition)(nil), // 52: chronos.store.v1.Definition
-	(store.Overlap)(0),       // 53: chronos.store.v1.Overlap
-	(*store.Trace)(nil),      // 54: chronos.store.v1.Trace
-	(*store.Progress)(nil),   // 55: chronos.store.v1.Progress
-	(*store.Retry)(nil),      // 56: chronos.store.v1.Retry
-	(*store.Label)(nil),      // 57: chronos.store.v1.Label
-	(*store.AttemptLog)(nil), // 58: chronos.store.v1.AttemptLog
+	(*PruneExpired)(nil),     // 41: chronos.raftfsm.v1.PruneExpired
+	(*Checkpoint)(nil),       // 42: chronos.raftfsm.v1.Checkpoint
+	(*ReportProgress)(nil),   // 43: chronos.raftfsm.v1.ReportProgress
+	(*Redrive)(nil),          // 44: chronos.raftfsm.v1.Redrive
+	(*Barrier)(nil),          // 45: chronos.raftfsm.v1.Barrier
+	(*Result)(nil),           // 46: chronos.raftfsm.v1.Result
+	(*Mark)(nil),             // 47: chronos.raftfsm.v1.Mark
+	(*Beat)(nil),             // 48: chronos.raftfsm.v1.Beat
+	(*Report)(nil),           // 49: chronos.raftfsm.v1.Report
+	(*Heard)(nil),            // 50: chronos.raftfsm.v1.Heard
+	(store.Status)(0),        // 51: chronos.store.v1.Status
+	(store.Reason)(0),        // 52: chronos.store.v1.Reason
+	(*store.Definition)(nil), // 53: chronos.store.v1.Definition
+	(store.Overlap)(0),       // 54: chronos.store.v1.Overlap
+	(*store.Trace)(nil),      // 55: chronos.store.v1.Trace
+	(*store.Progress)(nil),   // 56: chronos.store.v1.Progress
+	(*store.Retry)(nil),      // 57: chronos.store.v1.Retry
+	(*store.Label)(nil),      // 58: chronos.store.v1.Label
+	(*store.AttemptLog)(nil), // 59: chronos.store.v1.AttemptLog
 }
 var file_raftfsm_command_proto_depIdxs = []int32{
 	2,  // 0: chronos.raftfsm.v1.Batch.commands:type_name -> chronos.raftfsm.v1.Command
@@ -4843,8 +4921,8 @@ var file_raftfsm_command_proto_depIdxs = []int32{
 	24, // 12: chronos.raftfsm.v1.Command.resolve:type_name -> chronos.raftfsm.v1.Resolve
 	37, // 13: chronos.raftfsm.v1.Command.ready:type_name -> chronos.raftfsm.v1.Ready
 	40, // 14: chronos.raftfsm.v1.Command.prune:type_name -> chronos.raftfsm.v1.Prune
-	43, // 15: chronos.raftfsm.v1.Command.redrive:type_name -> chronos.raftfsm.v1.Redrive
-	44, // 16: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
+	44, // 15: chronos.raftfsm.v1.Command.redrive:type_name -> chronos.raftfsm.v1.Redrive
+	45, // 16: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
 	25, // 17: chronos.raftfsm.v1.Command.expire:type_name -> chronos.raftfsm.v1.Expire
 	28, // 18: chronos.raftfsm.v1.Command.acquire:type_name -> chronos.raftfsm.v1.Acquire
 	29, // 19: chronos.raftfsm.v1.Command.release:type_name -> chronos.raftfsm.v1.Release
@@ -4858,45 +4936,46 @@ var file_raftfsm_command_proto_depIdxs = []int32{
 	15, // 27: chronos.raftfsm.v1.Command.move_trigger:type_name -> chronos.raftfsm.v1.MoveTrigger
 	16, // 28: chronos.raftfsm.v1.Command.skip_run:type_name -> chronos.raftfsm.v1.SkipRun
 	17, // 29: chronos.raftfsm.v1.Command.check_rate:type_name -> chronos.raftfsm.v1.CheckRate
-	41, // 30: chronos.raftfsm.v1.Command.checkpoint:type_name -> chronos.raftfsm.v1.Checkpoint
-	42, // 31: chronos.raftfsm.v1.Command.report_progress:type_name -> chronos.raftfsm.v1.ReportProgress
+	42, // 30: chronos.raftfsm.v1.Command.checkpoint:type_name -> chronos.raftfsm.v1.Checkpoint
+	43, // 31: chronos.raftfsm.v1.Command.report_progress:type_name -> chronos.raftfsm.v1.ReportProgress
 	34, // 32: chronos.raftfsm.v1.Command.index_failures:type_name -> chronos.raftfsm.v1.IndexFailures
 	35, // 33: chronos.raftfsm.v1.Command.prune_events:type_name -> chronos.raftfsm.v1.PruneEvents
-	19, // 34: chronos.raftfsm.v1.Command.cancel_backfill:type_name -> chronos.raftfsm.v1.CancelBackfill
-	38, // 35: chronos.raftfsm.v1.Command.free_slot:type_name -> chronos.raftfsm.v1.FreeSlot
-	39, // 36: chronos.raftfsm.v1.Command.rewind_queued:type_name -> chronos.raftfsm.v1.RewindQueued
-	13, // 37: chronos.raftfsm.v1.Command.retry_now:type_name -> chronos.raftfsm.v1.RetryNow
-	11, // 38: chronos.raftfsm.v1.Command.pause_group:type_name -> chronos.raftfsm.v1.PauseGroup
-	12, // 39: chronos.raftfsm.v1.Command.resume_group:type_name -> chronos.raftfsm.v1.ResumeGroup
-	50, // 40: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
-	51, // 41: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
-	52, // 42: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
-	3,  // 43: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
-	3,  // 44: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
-	3,  // 45: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
-	3,  // 46: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
-	9,  // 47: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
-	53, // 48: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
-	54, // 49: chronos.raftfsm.v1.Trigger.trace:type_name -> chronos.store.v1.Trace
-	53, // 50: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
-	50, // 51: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
-	55, // 52: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
-	56, // 53: chronos.raftfsm.v1.Finish.retry:type_name -> chronos.store.v1.Retry
-	57, // 54: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
-	33, // 55: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
-	51, // 56: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
-	55, // 57: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
-	58, // 58: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
-	0,  // 59: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
-	50, // 60: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
-	46, // 61: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
-	49, // 62: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
-	46, // 63: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
-	64, // [64:64] is the sub-list for method output_type
-	64, // [64:64] is the sub-list for method input_type
-	64, // [64:64] is the sub-list for extension type_name
-	64, // [64:64] is the sub-list for extension extendee
-	0,  // [0:64] is the sub-list for field type_name
+	41, // 34: chronos.raftfsm.v1.Command.prune_expired:type_name -> chronos.raftfsm.v1.PruneExpired
+	19, // 35: chronos.raftfsm.v1.Command.cancel_backfill:type_name -> chronos.raftfsm.v1.CancelBackfill
+	38, // 36: chronos.raftfsm.v1.Command.free_slot:type_name -> chronos.raftfsm.v1.FreeSlot
+	39, // 37: chronos.raftfsm.v1.Command.rewind_queued:type_name -> chronos.raftfsm.v1.RewindQueued
+	13, // 38: chronos.raftfsm.v1.Command.retry_now:type_name -> chronos.raftfsm.v1.RetryNow
+	11, // 39: chronos.raftfsm.v1.Command.pause_group:type_name -> chronos.raftfsm.v1.PauseGroup
+	12, // 40: chronos.raftfsm.v1.Command.resume_group:type_name -> chronos.raftfsm.v1.ResumeGroup
+	51, // 41: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
+	52, // 42: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
+	53, // 43: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
+	3,  // 44: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
+	3,  // 45: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
+	3,  // 46: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
+	3,  // 47: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
+	9,  // 48: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
+	54, // 49: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
+	55, // 50: chronos.raftfsm.v1.Trigger.trace:type_name -> chronos.store.v1.Trace
+	54, // 51: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
+	51, // 52: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
+	56, // 53: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
+	57, // 54: chronos.raftfsm.v1.Finish.retry:type_name -> chronos.store.v1.Retry
+	58, // 55: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
+	33, // 56: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
+	52, // 57: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
+	56, // 58: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
+	59, // 59: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
+	0,  // 60: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
+	51, // 61: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
+	47, // 62: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
+	50, // 63: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
+	47, // 64: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
+	65, // [65:65] is the sub-list for method output_type
+	65, // [65:65] is the sub-list for method input_type
+	65, // [65:65] is the sub-list for extension type_name
+	65, // [65:65] is the sub-list for extension extendee
+	0,  // [0:65] is the sub-list for field type_name
 }
 
 func init() { file_raftfsm_command_proto_init() }
@@ -4938,6 +5017,7 @@ func file_raftfsm_command_proto_init() {
 		(*Command_ReportProgress)(nil),
 		(*Command_IndexFailures)(nil),
 		(*Command_PruneEvents)(nil),
+		(*Command_PruneExpired)(nil),
 		(*Command_CancelBackfill)(nil),
 		(*Command_FreeSlot)(nil),
 		(*Command_RewindQueued)(nil),
@@ -4951,7 +5031,7 @@ func file_raftfsm_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftfsm_command_proto_rawDesc), len(file_raftfsm_command_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   49,
+			NumMessages:   50,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -66,6 +66,9 @@ func Weight(c *Command, commandBytes int) int {
 		if deletesOldVersions := b.Prune.GetKeepVersions() > 0; deletesOldVersions {
 			n += weightPerDeletedKey * MaxRecordsPerCommand
 		}
+	case *Command_PruneExpired:
+		const weightPerSchedule = 1 // each record may be of another job
+		n += (weightPerEndedExecution + weightPerSchedule) * MaxRecordsPerCommand
 	case *Command_Finish, *Command_HandBack, *Command_ReportProgress:
 		n += weightPerRun + weightOfBytes(commandBytes)
 		if len(c.GetFinish().GetLog()) > 0 || len(c.GetHandBack().GetLog()) > 0 || c.GetReportProgress().GetLog() != nil {

@@ -204,7 +204,7 @@ func TestEachEndCountedOnce(t *testing.T) {
 		for i := range 3_000 {
 			s.now += int64(s.pick(900)) * 1_000_000
 			c := s.busyCommand(i)
-			if c.GetPrune() != nil { // it removes what is counted
+			if c.GetPrune() != nil || c.GetPruneExpired() != nil { // it removes what is counted
 				continue
 			}
 			if l.step(c); s.f.firstPendingNotice != 0 {

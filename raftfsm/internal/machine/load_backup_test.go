@@ -201,6 +201,7 @@ func TestLoadRefused(t *testing.T) {
 	another := &command.Load{Restore: []byte("another"), Node: "a", Incarnation: 1, Last: true}
 	answer(command.Code_CODE_CONFLICT, &command.Command{Body: &command.Command_Load{Load: another}})
 	answer(command.Code_CODE_CONFLICT, put)
+	answer(command.Code_CODE_CONFLICT, pruneExpiredCommand(1))
 	for _, c := range []*command.Command{{Body: &command.Command_Fire{Fire: &command.Fire{Job: "j"}}}, {Body: &command.Command_Ready{Ready: &command.Ready{Job: "j"}}}} {
 		answer(command.Code_CODE_CONFLICT, c)
 	}

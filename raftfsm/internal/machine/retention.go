@@ -25,7 +25,7 @@ func (e *entry) prune(c *command.Prune) (*command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	rest, err := e.removeSelected(job, c, found.selected)
+	rest, err := e.removeSelected(job, found)
 	if err != nil {
 		return nil, err
 	}
@@ -77,32 +77,31 @@ func auditRecordExpired(job *jobState, c *command.Prune, change *store.JobChange
 	return change.At < c.Before || versionRemoved
 }
 
-// removeSelected removes executions, each with its attachments (payload, checkpoint, logs) and the records
-// of its parents (the runs that caused it, see Job.Follow). Both have a budget, so that the command fits
-// into one transaction. When one is used up, rest is left to the next command.
-func (e *entry) removeSelected(job *jobState, c *command.Prune, selected []ledgerRecord) (rest []ledgerRecord, err error) {
-	attachmentBudget, parentBudget := attachmentsMax, uint64(parentsPerExecution*pruneLimit(c))
-	keyBudget := command.MaxRecordsPerCommand
+// removeSelected removes the executions that p has selected, each with its attachments (payload, checkpoint, logs)
+// and the records of its parents (the runs that caused it, see Job.Follow). Both have a budget, so that the command
+// fits into one transaction. When one is used up, rest is left to the next command.
+func (e *entry) removeSelected(job *jobState, p *pruning) (rest []ledgerRecord, err error) {
+	selected, left := p.selected, &p.removalBudget
 	for i, one := range selected {
-		if kept, err := e.keepIfOnlyTooMany(job, c, one); err != nil {
+		if kept, err := e.keepIfOnlyTooMany(job, p, one); err != nil {
 			return nil, err
 		} else if kept {
 			continue
 		}
-		if more, err := e.removeFormerKeys(job, one, &keyBudget); more || err != nil {
+		if more, err := e.removeFormerKeys(job, one, &left.formerKeys); more || err != nil {
 			return selected[i:], err
 		}
-		if attachmentBudget -= e.countAttachments(one.x); attachmentBudget < 0 {
+		if left.attachments -= e.countAttachments(one.x); left.attachments < 0 {
 			return selected[i:], nil
 		}
 		parents := storedParents(one.x)
-		if err := e.removeParents(job, one, min(parents, parentBudget)); err != nil {
+		if err := e.removeParents(job, one, min(parents, left.parents)); err != nil {
 			return nil, err
 		}
-		if parents > parentBudget {
+		if parents > left.parents {
 			return selected[i:], e.tx.PutExecution(job.id, one.exec, one.x) // saves how many parents are left
 		}
-		parentBudget -= parents
+		left.parents -= parents
 		if err := e.removeRecord(job, one); err != nil {
 			return nil, err
 		}

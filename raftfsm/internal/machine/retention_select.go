@@ -41,8 +41,8 @@ func (e *entry) staysUntilAge(x *store.Execution) bool {
 
 // keepIfOnlyTooMany saves a record from removal if it has to stay until the age limit, but has ended before
 // the feature level rose, and so was counted like any other. It reports whether it has.
-func (e *entry) keepIfOnlyTooMany(job *jobState, c *command.Prune, one ledgerRecord) (kept bool, err error) {
-	if tooOld := one.x.EndedAt < c.Before; tooOld || one.x.KeptUntilAge || !e.staysUntilAge(one.x) {
+func (e *entry) keepIfOnlyTooMany(job *jobState, p *pruning, one ledgerRecord) (kept bool, err error) {
+	if tooOld := one.x.EndedAt < p.endedBefore; tooOld || one.x.KeptUntilAge || !e.staysUntilAge(one.x) {
 		return false, nil
 	}
 	if err := e.unindexEndedTrigger(job, one.exec, one.x); err != nil {
@@ -82,7 +82,7 @@ func (job *jobState) revisitInRetention(exec string) {
 	}
 }
 
-// pruning lists the records that a Prune command removes.
+// pruning lists the records that a Prune or PruneExpired command removes.
 type pruning struct {
 	endedBefore  int64  // the age limit; 0 if there is none
 	excess       uint64 // how many records are too many, whatever their age
@@ -92,6 +92,22 @@ type pruning struct {
 	stoppedEarly bool // there are records that the command has not looked at
 	keyBudget    int  // how many former keys of records that stay it may still remove
 	keysLeft     bool // that budget was too small
+
+	removalBudget removalBudget
+}
+
+// removalBudget is how much a command may still remove along with the records that it has selected.
+type removalBudget struct {
+	attachments, formerKeys int
+	parents                 uint64
+}
+
+// newPruning begins the work of a command that removes at most limit records.
+func newPruning(endedBefore int64, limit int) *pruning {
+	return &pruning{
+		endedBefore: endedBefore, maxSelected: limit, keyBudget: command.MaxRecordsPerCommand,
+		removalBudget: removalBudget{attachments: attachmentsMax, formerKeys: command.MaxRecordsPerCommand, parents: uint64(parentsPerExecution * limit)},
+	}
 }
 
 // shouldRemove reports whether a record is too old or one too many, and the command may select another.
@@ -109,7 +125,7 @@ func (p *pruning) selectForRemoval(exec string, x *store.Execution) {
 // selectForRemoval selects the records of a job that ended before c.Before, and the oldest ended ones beyond
 // the number c.Keep. A value of 0 turns that rule off.
 func (e *entry) selectForRemoval(job *jobState, c *command.Prune) (p *pruning, err error) {
-	p = &pruning{endedBefore: c.Before, maxSelected: pruneLimit(c), keyBudget: command.MaxRecordsPerCommand}
+	p = newPruning(c.Before, pruneLimit(c))
 	byAgeOrNumber := []store.EndedTriggerKind{store.KeyedTrigger, store.TimedTrigger}
 	keysOutlastCount := p.hasAgeLimit() || e.follows(keysAlwaysOutlastCount)
 	if keysOutlastCount {

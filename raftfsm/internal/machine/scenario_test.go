@@ -182,6 +182,9 @@ func (s *scenario) command() *command.Command {
 		if s.level() >= command.Level4 {
 			prune.KeepVersions, prune.ReplacedBefore = uint64(s.pick(4)), s.now-int64(s.pick(5))*1e9
 		}
+		if k == 92 && s.level() >= command.Level6 {
+			return s.pruneExpired(prune.Before)
+		}
 		return &command.Command{Body: &command.Command_Prune{Prune: prune}}
 	case k < 97:
 		node := s.node()

@@ -402,6 +402,9 @@ func (v *varied) correct() *command.Command {
 }
 
 func (v *varied) prune() *command.Command {
+	if v.level() >= command.Level6 && v.oneIn(2) {
+		return v.pruneExpired(oneOf(v, v.now, v.now-10*second))
+	}
 	return &command.Command{Body: &command.Command_Prune{Prune: &command.Prune{
 		Job: v.job(), Before: oneOf(v, never, v.now, v.now-10*second), Keep: oneOf[uint64](v, 0, 1, 5), Limit: oneOf[uint32](v, 0, 0, 2),
 		KeepVersions: uint64(v.pick(3)), ReplacedBefore: v.now - int64(v.pick(5))*second,
@@ -466,7 +469,7 @@ var fieldLevels = map[uint32]string{
 		"Definition.rate_limit Definition.rate_period",
 	command.Level5: "Command.free_slot Command.rewind_queued Trigger.group Trigger.replace Trigger.max_delay Pause.hold_all Delete.retired " +
 		"Ready.missed Redrive.queue ReportProgress.log Definition.per_group",
-	command.Level6: "Finish.retry",
+	command.Level6: "Command.prune_expired Finish.retry",
 }
 
 // fitLevel clears the fields of a command that a feature level does not know, and reports whether a command is left.

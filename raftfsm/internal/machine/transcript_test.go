@@ -208,8 +208,8 @@ func (p *player) command(verb string, a map[string]string) *command.Command {
 			Overlap:    store.Overlap(named(store.Overlap_value, "OVERLAP_", a["overlap"])),
 			Delivery:   store.Delivery(named(store.Delivery_value, "DELIVERY_", a["delivery"])),
 			NodeLabels: labels(a["on"]), EveryNode: a["every"] == "yes", Sticky: a["sticky"] == "yes",
-			SucceedWithin: p.at(a, "within"),
-			Labels:        labels(a["labels"]), Follow: p.follow(a),
+			SucceedWithin: p.at(a, "within"), KeepAge: p.at(a, "age"),
+			Labels: labels(a["labels"]), Follow: p.follow(a),
 			ConcurrencyKey: a["key"], ConcurrencyLimit: p.int(a, "limit"), PerGroup: p.int(a, "each"),
 			Parallel: p.int(a, "parallel"), PauseGroupOnFailure: a["pausing"] == "group", Priority: int32(p.int(a, "priority")),
 			Retry: &store.Retry{MaxAttempts: int32(max(1, p.int(a, "attempts"))), Initial: 1e9, Multiplier: 2, Max: 60e9},
@@ -285,6 +285,13 @@ func (p *player) rest(verb string, a map[string]string, exec string) *command.Co
 		return &command.Command{Body: &command.Command_StartTriggers{StartTriggers: &command.StartTriggers{Job: job, ExpectAt: st.NextTrigger}}}
 	case "postpone":
 		return &command.Command{Body: &command.Command_MoveTrigger{MoveTrigger: &command.MoveTrigger{Job: job, Execution: exec, At: p.at(a, "at")}}}
+	case "prune-expired": // names=job:due,job:due
+		prune := &command.PruneExpired{Before: p.at(a, "before")}
+		for _, name := range labels(a["names"]) {
+			rec, _ := p.state(name.Key)
+			prune.Executions = append(prune.Executions, store.JoinID(name.Key, store.ScheduledKey(seconds(p.number(name.Value)), rec.GetGeneration())))
+		}
+		return &command.Command{Body: &command.Command_PruneExpired{PruneExpired: prune}}
 	case "level":
 		return &command.Command{Body: &command.Command_Raise{Raise: &command.Raise{Level: uint32(p.int(a, "to"))}}}
 	case "show":
