@@ -35,7 +35,7 @@ const (
 	// ascendingMin is after how many ascending keys an iterator pays. It costs as much as several lookups.
 	ascendingMin = 8
 	// stepsMax is how many steps of an iterator cost about as much as a seek.
-	stepsMax = 32
+	stepsMax = 12
 	// After jumpsMax seeks in a row, lookupsAfterJumps keys are looked up, which is cheaper than a seek.
 	jumpsMax          = 3
 	lookupsAfterJumps = 100
