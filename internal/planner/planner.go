@@ -62,7 +62,8 @@ type Planner struct {
 
 // New returns a planner. It does nothing until Run.
 func New(cfg Config) *Planner {
-	p := &Planner{cfg: cfg, janitor: newJanitor(cfg), indexer: newIndexer(cfg), clock: newClock(), wake: make(chan struct{}, 1)}
+	p := &Planner{cfg: cfg, indexer: newIndexer(cfg), clock: newClock(), wake: make(chan struct{}, 1)}
+	p.janitor = newJanitor(cfg, p.Behind)
 	p.slots.changed = make(chan struct{}, 1)
 	p.overload.Patience = overloadPatience
 	p.agenda.reset()

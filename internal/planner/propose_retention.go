@@ -31,6 +31,10 @@ const (
 	// jobsPerScan is how many jobs prune looks at besides those in which something ended, because
 	// records also age in idle and deleted jobs.
 	jobsPerScan = 2_000
+	// giveWayMax is how long one round of retention waits in all for a planner that is behind. That outlasts a
+	// crowd of a million, and a lasting overload does not fill the disk.
+	giveWayMax  = 5 * time.Minute
+	giveWayStep = time.Second
 )
 
 // rememberFor is how long at least a deleted job is remembered, whatever its retention. A Put of
@@ -38,31 +42,52 @@ const (
 // than latePutMax, with a margin because clocks may differ.
 const rememberFor = int64(time.Hour)
 
-// janitor proposes what retention demands. It only finds the jobs and reads the clock; the state
+// janitor proposes what retention demands. It only finds jobs and records, and reads the clock; the state
 // machine decides which records to remove.
 type janitor struct {
-	cfg               Config
-	mu                sync.Mutex
-	jobsWithEndedRuns endedJobs // jobs in which something ended since the last call of prune
-	scanFrom          string    // where the scan of all jobs continues
-	running           bool      // run is active; otherwise jobsWithEndedRuns stays empty
+	cfg      Config
+	behind   func() time.Duration // Planner.Behind
+	patience time.Duration        // what this round has left of giveWayMax
+	scanFrom string               // where the scan of all jobs continues
+	// expiredBefore is the end before which pruneExpired has seen all records.
+	expiredBefore int64
+
+	mu      sync.Mutex
+	running bool // run is active; otherwise observe notes nothing
+	news    news
+	// expiredKeys is a key above those of all records that pruneExpired may have seen, "" if there are none.
+	expiredKeys string
 }
 
-func newJanitor(cfg Config) *janitor {
-	return &janitor{cfg: cfg}
+// news is what has happened since the last round of retention.
+type news struct {
+	jobsWithEndedRuns packedIDs
+	oldSuccesses      packedIDs // previous successes that have expired, and that an ended execution has held back
+	stateReplaced     bool
 }
 
-// observe remembers the jobs in which an execution has ended, for the next call of prune. It
+func newJanitor(cfg Config, behind func() time.Duration) *janitor {
+	return &janitor{cfg: cfg, behind: behind, expiredBefore: minTime}
+}
+
+// observe remembers the executions that have ended, for the next call of prune. It
 // reports whether the janitor runs, which it does only on the node that plans.
 func (j *janitor) observe(eff *raftfsm.Effects) (thisNodePlans bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	if !j.running {
+		return false
+	}
+	j.news.stateReplaced = j.news.stateReplaced || replacesState(eff)
 	for i := range eff.Changes {
-		if c := &eff.Changes[i]; j.running && c.Kind == raftfsm.ExecutionEnded {
-			j.jobsWithEndedRuns.add(c.Job)
+		if c := &eff.Changes[i]; c.Kind == raftfsm.ExecutionEnded {
+			j.news.jobsWithEndedRuns.add(c.Job)
+			if success := c.Execution.PreviousSuccessUpTo; raftfsm.NoPreviousSuccess < success && success < j.expiredKeys {
+				j.news.oldSuccesses.add(store.JoinID(c.Job, success))
+			}
 		}
 	}
-	return j.running
+	return true
 }
 
 // run removes old records and events once a minute, until ctx ends. It has its own goroutine, so that this
@@ -75,7 +100,7 @@ func (j *janitor) run(ctx context.Context) {
 		every = pruneEverySimulated
 	}
 	for sleep(ctx, every) {
-		if err := j.prune(ctx, j.cfg.time()); err != nil && ctx.Err() == nil {
+		if err := j.prune(ctx); err != nil && ctx.Err() == nil {
 			j.cfg.Logger.Log(ctx, raftfsm.RetryLevel(err), "chronos: retention is held up and will be tried again", "error", err)
 		}
 		if err := j.removeOldEvents(ctx); err != nil && ctx.Err() == nil {
@@ -84,24 +109,37 @@ func (j *janitor) run(ctx context.Context) {
 	}
 }
 
-// setRunning notes whether retention runs on this node, and forgets the jobs seen so far.
+// setRunning notes whether retention runs on this node, and forgets what it has seen so far.
 func (j *janitor) setRunning(on bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.running, j.jobsWithEndedRuns = on, endedJobs{}
+	j.running, j.news, j.expiredBefore, j.expiredKeys = on, news{}, minTime, ""
 }
 
-// prune removes old records of the jobs in which something ended since the last call of prune, and of some
-// others. Over time, it comes to all jobs.
-func (j *janitor) prune(ctx context.Context, now time.Time) error {
+// takeNews returns what has happened since its last call.
+func (j *janitor) takeNews() (taken news) {
 	j.mu.Lock()
-	ended := j.jobsWithEndedRuns
-	j.jobsWithEndedRuns = endedJobs{}
-	j.mu.Unlock()
+	defer j.mu.Unlock()
+	taken, j.news = j.news, news{}
+	return taken
+}
+
+// prune is one round of retention. It removes the old records that the query index lists. Then it looks at the
+// jobs in which something has ended since the last round, and at some others. Over time, it comes to all jobs.
+func (j *janitor) prune(ctx context.Context) error {
+	j.patience = giveWayMax
+	j.giveWay(ctx)
+	news := j.takeNews()
+	byIndex, err := j.pruneExpired(ctx, &news)
+	if err != nil {
+		j.expiredBefore = minTime // the next round finds news.oldSuccesses in the index
+		return err
+	}
 	for last := false; !last; {
-		jobs := ended.takePart()
-		last = len(ended.packed) == 0
-		work, err := j.findJobsToPrune(jobs, last, now.UnixNano())
+		j.giveWay(ctx)
+		jobs := news.jobsWithEndedRuns.takePart()
+		last = news.jobsWithEndedRuns.isEmpty()
+		work, err := j.findJobsToPrune(jobs, byIndex, last)
 		if err == nil {
 			err = j.commitUntilDone(ctx, work)
 		}
@@ -110,6 +148,14 @@ func (j *janitor) prune(ctx context.Context, now time.Time) error {
 		}
 	}
 	return nil
+}
+
+// giveWay waits while the planner is behind, so that retention does not slow down a crowd. Call it before reading
+// the state, because a Prune carries limits that an edit can outdate.
+func (j *janitor) giveWay(ctx context.Context) {
+	for j.patience > 0 && j.behind() > 0 && sleep(ctx, giveWayStep) {
+		j.patience -= giveWayStep
+	}
 }
 
 // commitUntilDone commits the commands of queue in batches. One command does limited work, so it goes to
@@ -145,11 +191,13 @@ func hasWorkLeft(cmd *raftfsm.Command, res *raftfsm.Result) bool {
 }
 
 // findJobsToPrune returns the commands for jobs with too many or too old records. It looks at the
-// given jobs and, with scan, at the next jobsPerScan jobs in the order of IDs.
-func (j *janitor) findJobsToPrune(jobs []string, scan bool, now int64) ([]*raftfsm.Command, error) {
+// given jobs and, with scan, at the next jobsPerScan jobs in the order of IDs. byIndex means that pruneExpired is
+// at work, so that most of the given jobs need no search for old records.
+func (j *janitor) findJobsToPrune(jobs []string, byIndex, scan bool) ([]*raftfsm.Command, error) {
 	var work []*raftfsm.Command
-	check := func(r *store.Reader, id string, job *store.Job) error {
-		c, err := j.cleanupCommand(r, id, job, now)
+	now := j.cfg.time().UnixNano()
+	check := func(r *store.Reader, id string, job *store.Job, byIndex bool) error {
+		c, err := j.cleanupCommand(r, id, job, byIndex, now)
 		if c != nil {
 			work = append(work, c)
 		}
@@ -162,7 +210,7 @@ func (j *janitor) findJobsToPrune(jobs []string, scan bool, now int64) ([]*raftf
 			if err != nil {
 				return err
 			}
-			if err := check(r, id, job); err != nil {
+			if err := check(r, id, job, byIndex); err != nil {
 				return err
 			}
 		}
@@ -174,7 +222,7 @@ func (j *janitor) findJobsToPrune(jobs []string, scan bool, now int64) ([]*raftf
 			if err != nil {
 				return err
 			}
-			return check(r, id, job)
+			return check(r, id, job, false) // this finds what the index does not list, such as old changes
 		})
 		j.scanFrom = next
 		return err
@@ -185,7 +233,7 @@ func (j *janitor) findJobsToPrune(jobs []string, scan bool, now int64) ([]*raftf
 // cleanupCommand returns the command that cleans up after a job, nil if none is needed. Normally that
 // removes old records. For a deleted job with unfinished executions or paused groups it repeats the Delete, which ends
 // them: the node that began the deletion may be gone.
-func (j *janitor) cleanupCommand(r *store.Reader, id string, job *store.Job, now int64) (*raftfsm.Command, error) {
+func (j *janitor) cleanupCommand(r *store.Reader, id string, job *store.Job, byIndex bool, now int64) (*raftfsm.Command, error) {
 	if job == nil {
 		return nil, nil
 	}
@@ -197,5 +245,5 @@ func (j *janitor) cleanupCommand(r *store.Reader, id string, job *store.Job, now
 		// HasExpect without a version means "only if no such job exists", so a new job with this ID stays.
 		return &raftfsm.Command{Now: now, Body: &raftfsm.Command_Delete{Delete: &raftfsm.Delete{Job: id, HasExpect: true}}}, nil
 	}
-	return j.pruneCommandIfNeeded(r, id, job, st, now)
+	return j.pruneCommandIfNeeded(r, id, job, st, byIndex, now)
 }

@@ -29,15 +29,15 @@ func TestPruneFinishesDeletion(t *testing.T) {
 		t.Fatal(err)
 	}
 	left := uint64(3)
-	j := newJanitor(Config{View: st.View, Propose: func(_ context.Context, cmds []*raftfsm.Command) ([]*raftfsm.Result, error) {
+	j := newJanitor(Config{View: st.View, Now: func() time.Time { return now }, Propose: func(_ context.Context, cmds []*raftfsm.Command) ([]*raftfsm.Result, error) {
 		d := cmds[0].GetDelete()
 		if len(cmds) != 1 || d.GetJob() != "deleted" || !d.HasExpect || d.ExpectVersion != 0 || left == 0 {
 			t.Fatalf("with %d executions left, retention proposes %v", left, cmds)
 		}
 		left--
 		return []*raftfsm.Result{{Count: left}}, nil
-	}})
-	if err := j.prune(t.Context(), now); err != nil || left != 0 {
+	}}, func() time.Duration { return 0 })
+	if err := j.prune(t.Context()); err != nil || left != 0 {
 		t.Errorf("%d executions are left: %v", left, err)
 	}
 }

@@ -9,7 +9,8 @@ import (
 
 // pruneCommandIfNeeded returns the command that removes old records and versions of a job. It returns
 // nil if the job keeps to its limits for their number and age, with some slack. A limit of 0 means none.
-func (j *janitor) pruneCommandIfNeeded(r *store.Reader, id string, job *store.Job, st *store.Schedule, now int64) (*raftfsm.Command, error) {
+// With byIndex, it leaves the age to pruneExpired where it can.
+func (j *janitor) pruneCommandIfNeeded(r *store.Reader, id string, job *store.Job, st *store.Schedule, byIndex bool, now int64) (_ *raftfsm.Command, err error) {
 	maxAge := effectiveLimit(job.Definition.KeepAge, int64(j.cfg.Retention.Age))
 	maxRecords := effectiveLimit(job.Definition.KeepCount, j.cfg.Retention.Count)
 	maxVersions := effectiveLimit(job.Definition.KeepVersions, j.cfg.Retention.Versions)
@@ -20,18 +21,18 @@ func (j *janitor) pruneCommandIfNeeded(r *store.Reader, id string, job *store.Jo
 		}
 		maxRecords += ahead // records of future due times are kept in addition
 	}
-	cutoff := retentionCutoff(job, maxAge, now)
-	tooOld, err := hasOldHistory(r, id, job, st, cutoff, now)
-	if err != nil {
-		return nil, err
+	cutoff, tooOld := retentionCutoff(job, maxAge, now), false
+	if hasAgeLimit := cutoff != 0; hasAgeLimit && (!byIndex || !expiresByIndex(job, st)) {
+		if tooOld, err = hasOldHistory(r, id, job, st, cutoff, now); err != nil {
+			return nil, err
+		}
 	}
 	tooManyVersions, err := hasRemovableVersion(r, id, job, st, maxVersions, now)
 	if err != nil {
 		return nil, err
 	}
 	canForgetJob := job.Deleted && st.Rows == 0 && job.UpdatedAt < cutoff // deleted long ago, and no record is left
-	keysOutlastCount := raftfsm.KeysOutlastCount(r.Applied().GetLevel(), maxAge > 0)
-	if needed := tooOld || tooManyVersions || canForgetJob || hasTooManyRecords(st, keysOutlastCount, maxRecords); !needed {
+	if needed := tooOld || tooManyVersions || canForgetJob || hasTooManyRecords(r, st, maxAge, maxRecords); !needed {
 		return nil, nil
 	}
 	limit := uint32(min(st.Rows+slackMin, 500)) // the lower it is, the more commands share a log entry
@@ -57,9 +58,9 @@ func retentionCutoff(job *store.Job, maxAge, now int64) (cutoff int64) {
 
 // hasTooManyRecords reports whether a job has clearly more ended executions on record than maxCount.
 // Tolerating a few more (slack) lets one command remove many records. A limit of 0 means none.
-func hasTooManyRecords(st *store.Schedule, keysOutlastCount bool, maxCount uint64) bool {
+func hasTooManyRecords(r *store.Reader, st *store.Schedule, maxAge int64, maxCount uint64) bool {
 	ended := st.Rows - min(st.Rows, store.Unfinished(st)) // Rows counts all records; min prevents an underflow
-	if keysOutlastCount {
+	if st.EndedKeyedTriggers > 0 && raftfsm.KeysOutlastCount(r.Applied().GetLevel(), maxAge > 0) {
 		ended -= min(ended, st.EndedKeyedTriggers) // triggers with an idempotency key are removed by age only
 	}
 	slack := max(maxCount/slackShare, slackMin)
@@ -76,13 +77,13 @@ func hasOldHistory(r *store.Reader, id string, job *store.Job, st *store.Schedul
 	if job.Deleted {
 		exempt = nil
 	}
-	if hasAgeLimit := cutoff != 0; hasAgeLimit {
+	if hasOthers := st.Rows > uint64(len(exempt)); hasOthers {
 		if found, err := executionsNeedPrune(r, id, st, exempt, cutoff); found || err != nil {
 			return found, err
 		}
-		if found, err := hasOldTrigger(r, id, st, exempt, cutoff); found || err != nil {
-			return found, err
-		}
+	}
+	if found, err := hasOldTrigger(r, id, st, exempt, cutoff); found || err != nil {
+		return found, err
 	}
 	return hasOldChange(r, id, cutoff)
 }

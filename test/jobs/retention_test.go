@@ -2,6 +2,7 @@ package jobs
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -65,6 +66,32 @@ func TestRetentionByAge(t *testing.T) {
 		}
 		if y := r.MustTrigger("keyed", chronos.TriggerRequest{Key: "k"}); y.ID == x.ID {
 			t.Error("the key outlives its row")
+		}
+	})
+}
+
+// The scan of all jobs needs several rounds for so many. Their records go in the first round after they expire, or
+// after a newer success has released them.
+func TestRetentionOfManyJobs(t *testing.T) {
+	t.Parallel()
+	const n = 2_500
+	rig.InMemory(t, chronos.Options{Retention: chronos.Retention{Age: 5 * time.Minute}}, func(r *rig.Node) {
+		r.MustHandleAs("h", rig.Succeed)
+		jobs := make([]chronos.Job, n)
+		for i := range jobs {
+			jobs[i] = chronos.Job{ID: fmt.Sprint("job-", i), Handler: "h", Schedule: chronos.Cron("30 1,2,10 * * * *")}
+		}
+		_, err := r.PutAll(r.Ctx, jobs)
+		r.Must(err)
+		r.Start()
+		for _, step := range []struct {
+			at   string
+			want int
+		}{{"00:06:10", 2 * n}, {"00:07:10", n}, {"00:10:50", 2 * n}, {"00:11:10", n}} {
+			r.AdvanceTo(step.at)
+			if got := r.CountRecords(""); got != step.want {
+				t.Errorf("at %s there are %d records, want %d", step.at, got, step.want)
+			}
 		}
 	})
 }

@@ -1,0 +1,45 @@
+package planner
+
+import (
+	"maps"
+	"slices"
+	"strings"
+)
+
+// packedIDs collects the IDs of jobs or executions. After a crowd there may be a million, so they are packed
+// in sorted parts.
+type packedIDs struct {
+	packed []string // each has IDs in ascending order, with zero bytes between them
+	recent map[string]struct{}
+}
+
+// idsPerPart is how many IDs a part has. An ID that is added often may be in several.
+const idsPerPart = 32_768
+
+func (e *packedIDs) add(id string) {
+	if e.recent == nil {
+		e.recent = map[string]struct{}{}
+	}
+	if e.recent[id] = struct{}{}; len(e.recent) == idsPerPart {
+		e.pack()
+	}
+}
+
+func (e *packedIDs) pack() {
+	if len(e.recent) > 0 {
+		e.packed = append(e.packed, strings.Join(slices.Sorted(maps.Keys(e.recent)), "\x00"))
+		clear(e.recent)
+	}
+}
+
+func (e *packedIDs) isEmpty() bool { return len(e.packed)+len(e.recent) == 0 }
+
+// takePart removes some IDs, and returns them in ascending order. It returns nil if there are none.
+func (e *packedIDs) takePart() []string {
+	if e.pack(); len(e.packed) == 0 {
+		return nil
+	}
+	part := e.packed[0]
+	e.packed = e.packed[1:]
+	return strings.Split(part, "\x00")
+}
