@@ -44,6 +44,7 @@ type sizes struct {
 	History, HistJobs int
 	Hooks             time.Duration
 	Retention         time.Duration
+	Customers         int // daily jobs with a month of history
 }
 
 var full = sizes{
@@ -51,6 +52,7 @@ var full = sizes{
 	Crowd: 100_000, Rate: time.Minute, Feeds: 32, Ahead: 16_000, Bulk: 100_000, Put: 10 * time.Second, Callers: 64,
 	Idle: 1_000_000, Empty: 30 * time.Second, Opens: 20, Kills: 10, KillJobs: 60,
 	History: 1_000_000, HistJobs: 1_000, Hooks: 20 * time.Second, Retention: 3 * time.Minute,
+	Customers: 100_000,
 }
 
 // short proves that every case works; its figures mean nothing. Rows are pruned once
@@ -60,6 +62,7 @@ var short = sizes{
 	Crowd: 500, Rate: 2 * time.Second, Feeds: 8, Ahead: 4_000, Bulk: 2_000, Put: time.Second, Callers: 16,
 	Idle: 10_000, Empty: time.Second, Opens: 3, Kills: 1, KillJobs: 12,
 	History: 20_000, HistJobs: 50, Hooks: time.Second, Retention: 66 * time.Second,
+	Customers: 500,
 }
 
 // parse reads the command line. With -short, all sizes are small unless they are set.
@@ -117,6 +120,7 @@ func (z *sizes) flags(f *flag.FlagSet) {
 	f.IntVar(&z.HistJobs, "histjobs", z.HistJobs, "snapshot, history, retention: jobs that they belong to")
 	f.DurationVar(&z.Hooks, "hooks", z.Hooks, "webhooks: how long net/http alone sends")
 	f.DurationVar(&z.Retention, "retention", z.Retention, "retention: how long; rows go once a minute")
+	f.IntVar(&z.Customers, "customers", z.Customers, "expiry, day31: daily jobs, each with 30 days of history")
 }
 
 // prepare checks the settings, and creates the directories that they name.

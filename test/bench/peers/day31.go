@@ -1,0 +1,249 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testhook"
+)
+
+// day31Cases lists the benchmarks of daily jobs whose history is as old as the default retention allows, so that
+// each execution also costs the removal of a record.
+func day31Cases() []bench {
+	return []bench{
+		{name: "expiry", about: "day 31 of daily jobs: the crowd, then its retention, then nothing", mainFigure: "removal",
+			engines: []engine{{name: "chronos", run: expiryChronos}},
+			goals:   []goal{{figure: "removal", limit: 32}}}, // µs
+		{name: "day31", about: "the same with retention in the middle of the crowd: what a day takes", mainFigure: "cpu",
+			engines: []engine{{name: "chronos", run: day31Chronos}}},
+	}
+}
+
+// retentionEvery is the time from the start of a scheduler to its first round of retention, and between rounds.
+const retentionEvery = time.Minute
+
+// day31 is a scheduler with a month of history, an hour before its next crowd.
+type day31 struct {
+	*child
+	s       *scheduler
+	stop    func() error
+	dir     string
+	clock   testhook.Clock
+	started time.Time
+	counter execCounter
+	latest  atomic.Int64 // how late the bystander has started at most
+}
+
+// openDay31 runs a scheduler on a copy of the directory of fillWithMonth, and waits until it has checked its state.
+func (c *child) openDay31() (*day31, error) {
+	from, err := c.prepareOnce("month", fmt.Sprintf("month-%d", c.Settings.Sizes.Customers), nil)
+	if err != nil {
+		return nil, err
+	}
+	d := &day31{child: c, dir: c.path("copy")}
+	d.counter.loseEvery = int64(c.Settings.Lose)
+	if err := os.CopyFS(d.dir, os.DirFS(from)); err != nil {
+		return nil, err
+	}
+	// With this age, no record has expired an hour before the crowd, and a whole day has when it begins.
+	options := chronos.Options{Dir: d.dir, Retention: chronos.Retention{Age: daysKept*day - 30*time.Minute}}
+	testhook.Of(&options).Clock = &d.clock
+	d.clock.Set(time.Until(crowdOfDay(daysKept + 1).Add(-time.Hour)))
+	if d.s, err = c.open(options); err != nil {
+		return nil, err
+	}
+	if d.stop, err = d.s.putAndRun(d.handle, nil); err != nil {
+		return nil, errors.Join(err, d.s.Close())
+	}
+	d.started = time.Now()
+	awaitQuiet(c.ctx)
+	memoryAtRest()
+	return d, nil
+}
+
+func (d *day31) handle(_ context.Context, x chronos.Execution) error {
+	if x.Job == "bystander" {
+		d.latest.Store(max(d.latest.Load(), int64(d.clock.Now().Sub(x.Due))))
+	} else {
+		d.counter.count()
+	}
+	return nil
+}
+
+// close checks that each job has run once and has lost one record, and closes the scheduler.
+func (d *day31) close() error {
+	n, rows := d.Settings.Sizes.Customers, int64(0)
+	d.checkCount("starts", d.counter.reportedRuns(), int64(n))
+	const samples = 100
+	var failed error
+	for i := range samples {
+		for _, err := range d.s.Executions(d.ctx, chronos.Query{Job: customerID(i * (n - 1) / (samples - 1))}) {
+			rows, failed = rows+1, errors.Join(failed, err)
+		}
+	}
+	d.checkCount("records of 100 jobs", rows, samples*daysKept)
+	return errors.Join(failed, d.stop(), d.s.Close())
+}
+
+// untilRound returns the time until the next round of retention, as long as no round has had much to do.
+func (d *day31) untilRound() time.Duration {
+	return retentionEvery - time.Since(d.started)%retentionEvery
+}
+
+// runCrowd sets the clock to just before the crowd, and returns how long after its due time the last job has started.
+func (d *day31) runCrowd() time.Duration {
+	due := crowdOfDay(daysKept + 1)
+	d.clock.Set(time.Until(due.Add(-crowdLead)))
+	ctx, cancel := context.WithTimeout(d.ctx, time.Minute+time.Duration(d.Settings.Sizes.Customers)*time.Millisecond)
+	defer cancel()
+	awaitCount(ctx, &d.counter.ran, d.Settings.Sizes.Customers)
+	return d.clock.Now().Sub(due)
+}
+
+// hasFirstDay reports whether a record of the first day is left.
+func (d *day31) hasFirstDay() (bool, error) {
+	for _, err := range d.s.Executions(d.ctx, chronos.Query{To: crowdOfDay(1), Limit: 1}) {
+		return true, err
+	}
+	return false, nil
+}
+
+// awaitRemoval waits until retention has removed the records of the first day, and the process has come to rest.
+func (d *day31) awaitRemoval() error {
+	ctx, cancel := context.WithTimeout(d.ctx, 3*retentionEvery+time.Duration(d.Settings.Sizes.Customers)*time.Millisecond)
+	defer cancel()
+	for pause(ctx, time.Second) {
+		if left, err := d.hasFirstDay(); err != nil || !left {
+			awaitQuiet(d.ctx)
+			return err
+		}
+	}
+	return errors.New("retention has not removed the first day")
+}
+
+// expiryChronos measures the crowd, the removal of as many records, and a minute without work, one after the other.
+func expiryChronos(c *child) error {
+	d, err := c.openDay31()
+	if err != nil {
+		return err
+	}
+	return errors.Join(d.measureApart(), d.close())
+}
+
+func (d *day31) measureApart() error {
+	n := float64(d.Settings.Sizes.Customers)
+	if d.untilRound() < retentionEvery*2/3 && !d.Settings.Short { // the crowd has to end before the next round
+		pause(d.ctx, d.untilRound()+2*time.Second)
+	}
+	round, began := time.Now().Add(d.untilRound()), spentSoFar()
+	d.runCrowd()
+	awaitQuiet(d.ctx)
+	crowd := began.since()
+	if time.Until(round) < time.Second && !d.Settings.Short {
+		return errors.New("the crowd has lasted until retention began; choose fewer -customers")
+	}
+	pause(d.ctx, time.Until(round)-time.Second)
+	began = spentSoFar()
+	if err := d.awaitRemoval(); err != nil {
+		return err
+	}
+	removal := began.since()
+	d.addFigure("execution", crowd.processor.Seconds()*1e6/n, "µs")
+	d.addFigure("removal", removal.processor.Seconds()*1e6/n, "µs")
+	d.addFigure("ratio", removal.processor.Seconds()/crowd.processor.Seconds(), "×")
+	d.addFigure("execution writes", float64(crowd.written)/n, "B")
+	d.addFigure("removal writes", float64(removal.written)/n, "B")
+	d.measureIdle()
+	return nil
+}
+
+// measureIdle measures the time between two rounds of retention, with one round that finds nothing.
+func (d *day31) measureIdle() {
+	period := retentionEvery
+	if d.Settings.Short {
+		period = time.Second
+	}
+	began := spentSoFar()
+	pause(d.ctx, period)
+	idle := began.since()
+	d.addFigure("idle", idle.processor.Seconds()/period.Hours(), "s/hour")
+	d.addFigure("idle writes", float64(idle.written)/(1<<20)/period.Hours(), "MiB/hour")
+}
+
+// day31Chronos measures a crowd in whose first seconds a round of retention begins, until both are done. Meanwhile
+// a job with a high priority is due each second.
+func day31Chronos(c *child) error {
+	d, err := c.openDay31()
+	if err != nil {
+		return err
+	}
+	return errors.Join(d.measureTogether(), d.close())
+}
+
+func (d *day31) measureTogether() error {
+	const headStart = crowdLead + 2*time.Second
+	if d.untilRound() < headStart {
+		pause(d.ctx, headStart)
+	}
+	pause(d.ctx, d.untilRound()-headStart)
+	due := crowdOfDay(daysKept + 1)
+	bystander := chronos.Job{ID: "bystander", Handler: "noop", Schedule: chronos.Every(time.Second).From(due), Priority: 100}
+	if _, err := d.s.Put(d.ctx, bystander); err != nil {
+		return err
+	}
+	began, memory := spentSoFar(), watchMemory(50*time.Millisecond)
+	lastStart := d.runCrowd()
+	err := errors.Join(d.s.Delete(d.ctx, "bystander"), d.awaitRemoval())
+	spent, n := began.since(), float64(d.Settings.Sizes.Customers)
+	d.addFigure("crowd", lastStart.Seconds(), "s")
+	d.addFigure("at rest", d.clock.Now().Sub(due).Seconds(), "s")
+	d.addFigure("bystander", float64(d.latest.Load())/1e6, "ms")
+	d.addFigure("cpu", spent.processor.Seconds()*1e6/n, "µs/job")
+	d.addFigure("written", float64(spent.written)/(1<<20), "MiB")
+	d.addPeaks(memory.end())
+	d.addFigure("disk", mebibytesIn(d.dir), "MiB")
+	d.note("on disk: state %.0f MiB, snapshots %.0f, raft.db %.0f", mebibytesIn(filepath.Join(d.dir, "state")),
+		mebibytesIn(filepath.Join(d.dir, "snapshots")), mebibytesIn(filepath.Join(d.dir, "raft.db")))
+	d.measureIdle()
+	return err
+}
+
+// spent is processor time, and bytes that were written to disk.
+type spent struct {
+	processor time.Duration
+	written   int64
+}
+
+// spentSoFar returns what this process has spent. The bytes need Linux.
+func spentSoFar() spent { return spent{processorTime(), procField("/proc/self/io", "write_bytes")} }
+
+func (s spent) since() spent {
+	now := spentSoFar()
+	return spent{now.processor - s.processor, now.written - s.written}
+}
+
+// awaitQuiet waits until this process has used next to no processor time for longer than the store puts off a flush.
+func awaitQuiet(ctx context.Context) {
+	const period, busy = 4 * time.Second, 60 * time.Millisecond
+	for began := processorTime(); pause(ctx, period) && processorTime()-began > busy; {
+		began = processorTime()
+	}
+}
+
+// mebibytesIn returns the size of a file, or of all files in a directory.
+func mebibytesIn(path string) (size float64) {
+	_ = filepath.Walk(path, func(_ string, info fs.FileInfo, err error) error {
+		if err == nil { // a compaction may have removed the file
+			size += float64(info.Size()) / (1 << 20)
+		}
+		return nil
+	})
+	return size
+}
