@@ -143,6 +143,7 @@ func historyCases() []bench {
 			engines: []engine{{name: "chronos", run: retentionChronos}},
 			// A job may have 1.25 times as many records as its retention allows.
 			goals: []goal{{figure: "kept", limit: 1.25}}},
+		restoreCase(),
 	}
 }
 

@@ -78,7 +78,7 @@ func childMain(ctx context.Context, taskJSON string) error {
 func steps() map[string]func(*child) error {
 	return map[string]func(*child) error{
 		"fill": fillWithJobs, "rest": measureAtRest, "leave": leaveDueJob, "first": awaitFirstFire, "node": node, "past": fillWithHistory,
-		"month": fillWithMonth,
+		"month": fillWithMonth, "backup": backUpMonth,
 	}
 }
 
