@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/binary"
 	"fmt"
+	"strings"
 
 	"github.com/chronos-go/chronos/store/internal/codec"
 	"github.com/chronos-go/chronos/store/internal/damage"
@@ -22,8 +24,9 @@ func (r *Reader) CheckLoadable(ctx context.Context) error {
 func (c *backupCheck) run(ctx context.Context, newRecord func(key []byte) Message, checkWork func(key []byte, m Message) error) error {
 	r := c.r
 	r.InOrder() // records refer to jobs and executions in the order of their own keys
-	err := r.Loadable(func(key, payload []byte) error {
-		m, err := c.decode(key, payload, c.emptyRecord(key, newRecord))
+	err := r.eachWithValidText(newRecord, func(key, payload []byte) error {
+		m := c.memory.emptyRecord(key, newRecord)
+		err := codec.Decode(key, payload, m)
 		if err != nil {
 			return err
 		}
@@ -42,22 +45,47 @@ func (c *backupCheck) run(ctx context.Context, newRecord func(key []byte) Messag
 	return c.checkCounts()
 }
 
-// emptyRecord is newRecord, but uses the same memory for all executions.
-func (c *backupCheck) emptyRecord(key []byte, newRecord func(key []byte) Message) Message {
+// eachWithValidText is Loadable for records that newRecord knows, and whose text is valid; any other is an error.
+// Another goroutine reads and checks them, which takes as long as all that fn does. It only scans, so it can share r.
+func (r *Reader) eachWithValidText(newRecord func(key []byte) Message, fn func(key, payload []byte) error) error {
+	const partsAhead, partSize = 4, 64 << 10
+	return readAhead(partsAhead, func(emit func([]byte) error) error {
+		var text codec.TextChecker
+		var memory recordMemory
+		var part []byte
+		err := r.Loadable(func(key, payload []byte) (err error) {
+			if m := memory.emptyRecord(key, newRecord); m == nil || !text.Valid(m, payload) {
+				if _, err := decodeLoaded(key, payload, m); err != nil {
+					return err
+				}
+			}
+			if len(part)+len(key)+len(payload) > partSize {
+				err, part = emit(part), make([]byte, 0, partSize+2*binary.MaxVarintLen32)
+			}
+			part = codec.AppendBytes(codec.AppendBytes(part, key), payload)
+			return err
+		})
+		return cmp.Or(err, emit(part))
+	}, func(part []byte) (err error) {
+		for len(part) > 0 && err == nil {
+			var key, payload []byte
+			key, payload, part, _ = cutRecord(part)
+			err = fn(key, payload)
+		}
+		return err
+	})
+}
+
+// recordMemory uses the same memory for all executions.
+type recordMemory struct{ execution Execution }
+
+// emptyRecord is newRecord, for a record that is decoded next. An execution is valid until the next call.
+func (m *recordMemory) emptyRecord(key []byte, newRecord func(key []byte) Message) Message {
 	rest, isExecution := bytes.CutPrefix(key, []byte(prefixExecutions))
 	if !isExecution || bytes.IndexByte(rest, 0) <= 0 {
 		return newRecord(key)
 	}
-	c.execution.Reset()
-	return &c.execution
-}
-
-// decode is decodeLoaded, and faster for a valid record.
-func (c *backupCheck) decode(key, payload []byte, into Message) (Message, error) {
-	if into != nil && c.text.Valid(into, payload) && into.UnmarshalVT(payload) == nil {
-		return into, nil
-	}
-	return decodeLoaded(key, payload, into)
+	return &m.execution
 }
 
 // backupCheck checks that the records of a backup match each other. It takes them in key order.
@@ -65,8 +93,7 @@ type backupCheck struct {
 	r        *Reader
 	withWork bool // executions may be unfinished
 
-	text      codec.TextChecker
-	execution Execution // see emptyRecord
+	memory recordMemory
 
 	jobs, schedules                 int
 	waitingTriggers, waitingEntries int // executions, and their index entries
@@ -78,6 +105,8 @@ type backupCheck struct {
 	lastJobID      string
 	lastJobVersion uint64
 	lastChildID    string
+	ledgerJobID    string
+	lastScheduled  string // the key for the last due time of that job; "" if there is no such job
 }
 
 // count counts the records that must come in pairs: a job and its schedule, a trigger and its index entry.
@@ -134,6 +163,8 @@ func (c *backupCheck) checkCounts() error {
 // checkReferences checks a record of a backup against the job, execution or index that it belongs to.
 func (c *backupCheck) checkReferences(key []byte, m Message) error {
 	switch string(segmentOf(key)) {
+	case prefixExecutions:
+		return c.checkJobOfExecution(key)
 	case prefixVersions:
 		return c.checkJobOfVersion(key)
 	case prefixBackfills:
@@ -156,6 +187,31 @@ func (c *backupCheck) checkReferences(key []byte, m Message) error {
 		return c.checkChangeListed(key)
 	case prefixChangeIndex:
 		return c.checkChangeGroup(key, m.(*record.ChangeGroup))
+	}
+	return nil
+}
+
+// checkJobOfExecution checks that an execution is not scheduled after Schedule.LastDue, the last due time that its
+// job has handled. The state machine creates later ones without checking whether they exist.
+func (c *backupCheck) checkJobOfExecution(key []byte) error {
+	id, exec, _ := bytes.Cut(key[len(prefixExecutions):], []byte{0})
+	if string(id) != c.ledgerJobID {
+		if bytes.IndexByte(id, ':') >= 0 { // two executions could have the same Position
+			return damage.Errorf("record %q: the ID of its job has a colon", key)
+		}
+		c.ledgerJobID, c.lastScheduled = string(id), ""
+		st, err := c.r.Schedule(c.ledgerJobID)
+		if st == nil {
+			return err
+		}
+		c.lastScheduled = ScheduledKey(st.LastDue, st.Generation)
+	}
+	// The keys of triggers and of earlier generations differ after the due time.
+	occurrence := KeyOccurrence(string(exec))
+	_, origin, _ := strings.Cut(occurrence, "-")
+	_, scheduled, hasJob := strings.Cut(c.lastScheduled, "-")
+	if hasJob && origin == scheduled && occurrence > c.lastScheduled {
+		return damage.Errorf("record %q: the execution is due after the last due time of its job", key)
 	}
 	return nil
 }
@@ -378,6 +434,9 @@ func checkPlausible(key []byte, m Message, highestSequence uint64) error {
 		_, exec, err := parseJobKey(prefixExecutions, key)
 		if err != nil {
 			return err
+		}
+		if m.LockMode != LockMode_LOCK_MODE_NONE { // no page of locks/ is loaded
+			return damage.Errorf("record %q: the execution has a lock, and no node has it", key)
 		}
 		generation = max(m.Generation, KeyGeneration(exec))
 	}

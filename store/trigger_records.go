@@ -1,8 +1,10 @@
 package store
 
 import (
+	"cmp"
 	"encoding/binary"
 	"math"
+	"strings"
 )
 
 // The indexes of triggers: later/ has those that wait for their time, and kept/ those that have ended
@@ -96,6 +98,18 @@ func (r records) EndedTriggers(job string, kind EndedTriggerKind, fn func(Trigge
 // EndedTriggersFrom is EndedTriggers, but begins at from, or at the next one if that does not exist.
 func (r records) EndedTriggersFrom(job string, kind EndedTriggerKind, from TriggerEntry, fn func(TriggerEntry) (bool, error)) error {
 	return r.scanTriggers(endedTriggerPrefix(job, kind), endedTriggerKey(job, kind, from), fn)
+}
+
+// ListsTriggers reports whether later/ or kept/ has an entry of a job from first to last.
+func (r records) ListsTriggers(first, last string) (found bool, err error) {
+	for _, prefix := range []string{prefixWaitingTriggers, prefixEndedTriggers} {
+		err = cmp.Or(err, r.src.Scan([]byte(prefix), jobPrefix(prefix, first), func(key []byte, _ func(Message) error) (bool, error) {
+			job, _, _ := strings.Cut(string(key[len(prefix):]), "\x00")
+			found = found || job <= last
+			return false, nil
+		}))
+	}
+	return found, err
 }
 
 // scanTriggers calls fn with the index entries {prefix}{time}{exec}, earliest first, starting at the

@@ -579,3 +579,22 @@ func (a *auditor) memory(f *applier) error {
 	}
 	return nil
 }
+
+// checkNoneAfterLastDue returns an error if a job has a scheduled execution after st.LastDue, the
+// last due time that it has handled. fireRun creates later executions without checking whether they
+// exist.
+func checkNoneAfterLastDue(r *store.Reader, job string, st *store.Schedule) (err error) {
+	beyond := ""
+	readErr := r.ExecutionKeys(job, store.KeyFloor(st.LastDue), func(exec string) bool {
+		due, ok := store.KeyDue(exec)
+		// Compare the key without its node. Triggers and executions of earlier generations do not match.
+		if ok && due > st.LastDue && store.KeyOccurrence(exec) == store.ScheduledKey(due, st.Generation) {
+			beyond = exec
+		}
+		return beyond == ""
+	})
+	if readErr == nil && beyond != "" {
+		return fmt.Errorf("it has an execution %s, and none should be due after %d", beyond, st.LastDue)
+	}
+	return readErr
+}

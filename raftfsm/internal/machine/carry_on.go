@@ -113,9 +113,6 @@ func (s *restorePreparer) carryJob(id string) (carried bool, err error) {
 	if job.exists() {
 		s.summary.Jobs++
 	}
-	if err := checkNoneAfterLastDue(s.tx, id, job.state); err != nil {
-		return false, err
-	}
 	return true, s.completeJob(job)
 }
 

@@ -212,30 +212,6 @@ func (e *entry) claimBackup(c *command.ClaimBackup) (*command.Result, error) {
 	return &command.Result{Changed: true}, e.tx.ClaimBackup(c.Number, c.Ticket)
 }
 
-// keyReader lists the keys of a ledger, of a store or as a transaction sees it.
-type keyReader interface {
-	ExecutionKeys(job, from string, fn func(exec string) bool) error
-}
-
-// checkNoneAfterLastDue refuses a backup in which a job has a scheduled execution after st.LastDue, the
-// last due time that it has handled. fireRun creates later executions without checking whether they
-// exist.
-func checkNoneAfterLastDue(r keyReader, job string, st *store.Schedule) (err error) {
-	beyond := ""
-	readErr := r.ExecutionKeys(job, store.KeyFloor(st.LastDue), func(exec string) bool {
-		due, ok := store.KeyDue(exec)
-		// Compare the key without its node. Triggers and executions of earlier generations do not match.
-		if ok && due > st.LastDue && store.KeyOccurrence(exec) == store.ScheduledKey(due, st.Generation) {
-			beyond = exec
-		}
-		return beyond == ""
-	})
-	if readErr == nil && beyond != "" {
-		return fmt.Errorf("%w: it has an execution %s, and none should be due after %d", store.ErrCorrupt, beyond, st.LastDue)
-	}
-	return readErr
-}
-
 // checkDueIndex checks, during a restore, that the index of due times has exactly the times that the jobs'
 // schedules store. Nothing would ever remove a stray entry.
 func (s *restorePreparer) checkDueIndex(r *store.Reader) error {

@@ -319,6 +319,15 @@ func TestSettleMadeUp(t *testing.T) {
 		"the same of no job, for a node": {true, func(tx *store.Tx) error {
 			return tx.PutExecution("k", store.TargetKey(store.ScheduledKey(4, 10), "a"), done)
 		}},
+		"an ended row with a lock": {true, func(tx *store.Tx) error {
+			return tx.PutExecution("j", store.ScheduledKey(4, 2), &store.Execution{Status: done.Status, LockMode: store.LockMode_LOCK_MODE_SHARED})
+		}},
+		"two rows with one position": {true, func(tx *store.Tx) error {
+			return errors.Join(tx.PutExecution("k", "x:=y", done), tx.PutExecution("k:=x", "y", done))
+		}},
+		"a later row of a job that is gone": {false, func(tx *store.Tx) error {
+			return errors.Join(tx.PutExecution("j", store.ScheduledKey(5, 2), done), tx.PutExecution("k", store.ScheduledKey(6, 2), done), tx.PutExecution("k", "x", done))
+		}},
 		"an unfinished row that no index has": {true, func(tx *store.Tx) error {
 			return tx.PutExecution("j", store.ScheduledKey(4, 2), &store.Execution{Generation: 2, Due: 4, Status: store.Status_STATUS_PENDING})
 		}},

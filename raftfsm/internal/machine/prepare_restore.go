@@ -122,7 +122,10 @@ func (s *restorePreparer) finishGroupSweeps() error {
 func (s *restorePreparer) prepareJobs(ctx context.Context) error {
 	for from := ""; ; {
 		ids, next, err := s.jobsFrom(from)
-		if err != nil {
+		if err != nil || len(ids) == 0 {
+			return err
+		}
+		if s.pageHasTriggers, err = s.tx.ListsTriggers(ids[0], ids[len(ids)-1]); err != nil {
 			return err
 		}
 		for _, id := range ids {
@@ -164,7 +167,8 @@ type restorePreparer struct {
 	tx *store.Tx
 	e  *entry
 
-	dueEntries uint64 // entries of the due index that the schedules call for
+	dueEntries      uint64 // entries of the due index that the schedules call for
+	pageHasTriggers bool   // the backup lists triggers of the jobs that prepareJobs has read last
 }
 
 func (s *restorePreparer) beginTx() {
@@ -227,9 +231,6 @@ func (s *restorePreparer) prepareJob(id string) error {
 		if err := s.advanceToNow(job); err != nil {
 			return err
 		}
-	}
-	if err := checkNoneAfterLastDue(s.tx, id, job.state); err != nil {
-		return err
 	}
 	// Register the rate limit first, because removeIfDone may delete the job, which unregisters it.
 	if !s.carriesOn { // else forgetRates has left it
@@ -415,6 +416,9 @@ func (s *restorePreparer) prepareTriggers(id string) error {
 // recountTriggers sets a job's counts of triggers from the indexes. A wrong count of waiting ones is an
 // error, because runs may be lost. The counts of ended ones only guide retention, and are corrected.
 func (s *restorePreparer) recountTriggers(job *jobState) error {
+	if st := job.state; !s.pageHasTriggers && st.WaitingTriggers|st.EndedKeyedTriggers|st.EndedTimedTriggers == 0 {
+		return nil // the scans would take longer than all else for the job
+	}
 	id, waiting := job.id, uint64(0)
 	job.state.EndedKeyedTriggers, job.state.EndedTimedTriggers = 0, 0
 	count := func(n *uint64) func(store.TriggerEntry) (bool, error) {

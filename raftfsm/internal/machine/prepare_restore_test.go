@@ -151,3 +151,46 @@ func TestSettleRefusesMissingTriggers(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+// A restore recounts the triggers of a job, also if only its counts or only the indexes know of any.
+func TestSettleRecountsTriggers(t *testing.T) {
+	t.Parallel()
+	ended := &store.Execution{Origin: store.Origin_ORIGIN_TRIGGER, Key: "k", Status: store.Status_STATUS_SUCCEEDED, EndedAt: 1, InEndedTriggers: true}
+	waiting := &store.Execution{Origin: store.Origin_ORIGIN_TRIGGER, Status: store.Status_STATUS_PENDING, Wait: store.Wait_WAIT_TRIGGER, ReadyAt: minute}
+	for name, c := range map[string]struct {
+		counts *store.Schedule
+		listed *store.Execution
+		keyed  uint64
+		want   error
+	}{
+		"an ended one is listed":   {&store.Schedule{}, ended, 1, nil},
+		"ended ones are counted":   {&store.Schedule{EndedKeyedTriggers: 2}, nil, 0, nil},
+		"a timed one is counted":   {&store.Schedule{EndedTimedTriggers: 1}, nil, 0, nil},
+		"a waiting one is listed":  {&store.Schedule{}, waiting, 0, store.ErrCorrupt},
+		"a waiting one is counted": {&store.Schedule{WaitingTriggers: 1}, nil, 0, store.ErrCorrupt},
+	} {
+		st := memoryStore(t)
+		tx := st.Begin()
+		tx.Applied().Sequence, c.counts.Generation = 1, 1
+		err := errors.Join(tx.PutJob("j", &store.Job{Generation: 1, Definition: &store.Definition{}}), tx.PutSchedule("j", c.counts))
+		switch c.listed {
+		case ended:
+			err = errors.Join(err, tx.PutExecution("j", "x", ended), tx.PutEndedTrigger("j", store.KeyedTrigger, store.TriggerEntry{At: 1, Exec: "x"}))
+		case waiting:
+			err = errors.Join(err, tx.PutExecution("j", "x", waiting), tx.PutWaitingTrigger("j", store.TriggerEntry{At: minute, Exec: "x"}))
+		}
+		if err := errors.Join(err, tx.Commit()); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := Settle(t.Context(), st, second, nil); !errors.Is(err, c.want) || err != nil && !strings.Contains(err.Error(), "triggers that wait") {
+			t.Errorf("%s: %v", name, err)
+		}
+		err = st.View(func(r *store.Reader) (err error) {
+			c.counts, err = r.Schedule("j")
+			return err
+		})
+		if err != nil || c.counts.EndedKeyedTriggers != c.keyed || c.counts.EndedTimedTriggers != 0 {
+			t.Errorf("%s: the schedule is %v: %v", name, c.counts, err)
+		}
+	}
+}

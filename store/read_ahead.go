@@ -1,0 +1,29 @@
+package store
+
+import "context"
+
+// readAhead is each(fn), but runs each in another goroutine, up to most parts ahead of fn. That goroutine has ended
+// when readAhead does, also if fn panics.
+func readAhead(most int, each func(func(part []byte) error) error, fn func(part []byte) error) error {
+	parts := make(chan []byte, most)
+	ctx, stop := context.WithCancel(context.Background())
+	var eachErr error
+	go func() {
+		defer close(parts)
+		eachErr = each(func(part []byte) error {
+			parts <- part
+			return ctx.Err()
+		})
+	}()
+	defer func() {
+		stop()
+		for range parts { //nolint:revive // until the goroutine ends
+		}
+	}()
+	for part := range parts {
+		if err := fn(part); err != nil {
+			return err
+		}
+	}
+	return eachErr
+}
