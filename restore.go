@@ -310,7 +310,7 @@ func (l *loader) load(ctx context.Context, b *preparedBackup) error {
 	}
 	err := b.recordRestore()
 	if err == nil {
-		err = b.scratch.View(func(r *store.Reader) error { return l.addAll(ctx, r) })
+		err = l.addAll(ctx, b.scratch)
 	}
 	if err == nil {
 		l.part.Last, l.part.Sequence = true, b.restore.Sequence
@@ -334,24 +334,39 @@ func (l *loader) abort(ctx context.Context) {
 }
 
 // addAll adds the records of a backup. From feature level 5 on, most of them go in blocks, which is much faster.
-func (l *loader) addAll(ctx context.Context, r *store.Reader) error {
+func (l *loader) addAll(ctx context.Context, scratch *store.Store) error {
 	addRecord := func(key, payload []byte) error { return l.add(ctx, key, payload) }
-	if l.s.node.Level() < raftfsm.Level5 {
-		return r.Loadable(addRecord)
+	level := l.s.node.Level()
+	return scratch.View(func(r *store.Reader) error {
+		if level < raftfsm.Level5 {
+			return r.Loadable(addRecord)
+		}
+		eachBlock := r.LoadableBlocks
+		if level >= raftfsm.Level6 {
+			eachBlock = scratch.IndexedBlocks
+		}
+		if err := l.sendBlocks(ctx, eachBlock); err != nil {
+			return err
+		}
+		return r.LoadableBesideBlocks(addRecord)
+	})
+}
+
+// sendBlocks commits all blocks, and then has them unpacked.
+func (l *loader) sendBlocks(ctx context.Context, eachBlock func(func(block []byte) error) error) error {
+	var sendErr error
+	err := eachBlock(func(block []byte) error {
+		sendErr = l.addBlock(ctx, block)
+		return sendErr
+	})
+	if err != nil || len(l.part.Blocks) == 0 {
+		return cmp.Or(sendErr, translate(err))
 	}
-	if err := r.LoadableBlocks(func(block []byte) error { return l.addBlock(ctx, block) }); err != nil {
+	if err := l.send(ctx); err != nil {
 		return err
 	}
-	if len(l.part.Blocks) > 0 {
-		if err := l.send(ctx); err != nil {
-			return err
-		}
-		l.part.Unpack = true
-		if err := l.send(ctx); err != nil {
-			return err
-		}
-	}
-	return r.LoadableBesideBlocks(addRecord)
+	l.part.Unpack = true
+	return l.send(ctx)
 }
 
 // addBlock collects one block of records. It first sends the current part if that is full.

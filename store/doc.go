@@ -35,7 +35,8 @@
 // flush writes the rest of them. So does Close, and the store after three seconds without a commit.
 //
 // The records of a backup take a shorter way: [Tx.Stage] keeps them in compressed blocks, and the commit
-// after [Tx.Unpack] switches to a generation whose tables were written from these.
+// after [Tx.Unpack] switches to a generation whose tables were written from these. Those of
+// [Store.IndexedBlocks] include the query index.
 //
 // # Reading
 //

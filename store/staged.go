@@ -39,30 +39,48 @@ func isStagedKind(prefix string) bool {
 
 // LoadableBlocks calls fn with the records of Loadable that can be staged, in blocks for Stage.
 func (r *Reader) LoadableBlocks(fn func(block []byte) error) error {
-	var content, buffer []byte
-	endBlock := func() error {
-		if len(content) == 0 {
-			return nil
-		}
-		buffer, content = s2.Encode(buffer[:cap(buffer)], content), content[:0]
-		return fn(bytes.Clone(buffer))
-	}
-	err := r.eachOfKinds(isStagedKind, func(key, value []byte) (err error) {
-		if len(content)+len(key)+len(value) > blockSize {
-			err = endBlock()
-		}
-		content = codec.AppendBytes(codec.AppendBytes(content, key), value)
-		return err
-	})
-	if err != nil {
+	out := &blockWriter{emit: fn}
+	if err := r.eachOfKinds(isStagedKind, out.add); err != nil {
 		return err
 	}
-	return endBlock()
+	return out.endBlock()
 }
 
 // LoadableBesideBlocks is Loadable for the records that LoadableBlocks leaves out.
 func (r *Reader) LoadableBesideBlocks(fn func(key, payload []byte) error) error {
 	return r.eachOfKinds(func(prefix string) bool { return !isSkippedKind(prefix) && !isStagedKind(prefix) }, payloadsTo(fn))
+}
+
+// blockWriter packs records into blocks. Their keys must ascend.
+type blockWriter struct {
+	emit            func(block []byte) error
+	content, buffer []byte
+}
+
+func (w *blockWriter) add(key, value []byte) (err error) {
+	if len(w.content)+len(key)+len(value) > blockSize {
+		err = w.endBlock()
+	}
+	w.content = codec.AppendBytes(codec.AppendBytes(w.content, key), value)
+	return err
+}
+
+// put is add for a record that is not encoded yet.
+func (w *blockWriter) put(key []byte, m Message) error {
+	value, err := codec.Seal(key, m)
+	if err != nil {
+		return err
+	}
+	return w.add(key, value)
+}
+
+// endBlock emits the records since the last block, if there are any.
+func (w *blockWriter) endBlock() error {
+	if len(w.content) == 0 {
+		return nil
+	}
+	w.buffer, w.content = s2.Encode(w.buffer[:cap(w.buffer)], w.content), w.content[:0]
+	return w.emit(bytes.Clone(w.buffer))
 }
 
 // blockReader reads blocks, and reuses its memory.
@@ -97,11 +115,20 @@ func (b *blockReader) each(block []byte, fn func(key, value []byte) error) (err 
 // right kinds, and match their checksums. It returns the last key. What the records say is not checked, as in
 // a snapshot: the node that restores has done that.
 func (t *Tx) CheckBlocks(blocks [][]byte, after []byte) (last []byte, err error) {
+	return t.checkBlocks(blocks, after, isStagedKind)
+}
+
+// CheckIndexedBlocks is CheckBlocks for those of IndexedBlocks.
+func (t *Tx) CheckIndexedBlocks(blocks [][]byte, after []byte) (last []byte, err error) {
+	return t.checkBlocks(blocks, after, func(prefix string) bool { return isStagedKind(prefix) || isQueryIndexKind(prefix) })
+}
+
+func (t *Tx) checkBlocks(blocks [][]byte, after []byte, isAllowed func(prefix string) bool) (last []byte, err error) {
 	last = bytes.Clone(after)
 	kind := ""
 	check := func(key, value []byte) error {
 		if prefix := segmentOf(key); string(prefix) != kind || kind == "" {
-			if kind = string(prefix); !isStagedKind(kind) {
+			if kind = string(prefix); !isAllowed(kind) {
 				return fmt.Errorf("%w: record %.64q is not one that can be staged", ErrFormat, key)
 			}
 		}

@@ -41,11 +41,17 @@ func TestCheckBlocks(t *testing.T) {
 		"long key":         {recordsOf(1, b+strings.Repeat("x", codec.MaxKey)), ErrCorrupt, "too large"},
 		"large record":     {recordsOf(MaxRecord, b), ErrCorrupt, "too large"},
 		"session":          {recordsOf(1, b, prefixNodes+"a"), ErrFormat, ""},
+		"query index":      {recordsOf(1, b, prefixOrder+"a"), ErrFormat, ""},
 		"key without kind": {recordsOf(1, ""), ErrFormat, ""},
 	} {
 		last, err := tx.CheckBlocks([][]byte{s2.Encode(nil, tc.content)}, []byte(a))
 		if !errors.Is(err, tc.want) || err == nil && string(last) != c || err != nil && !strings.Contains(err.Error(), tc.text) {
 			t.Errorf("%s: up to %q, %v", name, last, err)
+		}
+	}
+	for key, want := range map[string]error{prefixOrder + "a": nil, prefixNodes + "a": ErrFormat} {
+		if _, err := tx.CheckIndexedBlocks([][]byte{s2.Encode(nil, recordsOf(1, b, key))}, nil); !errors.Is(err, want) {
+			t.Errorf("with the query index, %s: %v", key, err)
 		}
 	}
 	if last, err := tx.CheckBlocks(nil, []byte(a)); string(last) != a || err != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// indexer completes the query index. The state of an older release or of a backup begins without one.
+// indexer completes the query index. The state of an older release, or of a restore below level 6, begins without one.
 // Each command makes a step that the state keeps, so the next leader, or this node after a restart, goes on from
 // there.
 type indexer struct {

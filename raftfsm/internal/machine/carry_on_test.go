@@ -63,10 +63,16 @@ func TestCarryOn(t *testing.T) {
 				for s.entry(&command.Command{Now: now, Body: &command.Command_Unload{Unload: &command.Unload{Restore: []byte("aborted")}}})[0].Count > 0 {
 				}
 				sameRecords(t, memoryStore(t), s.f.st)
+				if err := s.f.st.Verify(t.Context()); err != nil || !s.queryIndex().GetComplete() {
+					t.Fatalf("after the abort, the query index is %v: %v", s.queryIndex(), err)
+				}
 			}
 
 			load(loadsOf(t, backup, "restore", now, true))
 			sameRecords(t, backup, s.f.st)
+			if err := s.f.st.Verify(t.Context()); err != nil {
+				t.Fatal(err)
+			}
 			for range 100 {
 				if err := s.audit(); err != nil {
 					t.Fatalf("after entry %d: %v", len(s.logs), err)

@@ -10,9 +10,10 @@ import (
 )
 
 // From feature level 5 on, lists read the store's query index. At level 4, entries keep up the index of failures,
-// which only older releases read. A state from an older release or a backup gets its index in steps, in the order
-// of jobs and keys. Until it is complete, an index covers the records up to the last one that a step has seen, and
-// is exact for these at any time. The steps of the query index remove the index of failures as they go.
+// which only older releases read. A state from an older release, or one that is restored below level 6, gets its
+// index in steps, in the order of jobs and keys. Until it is complete, an index covers the records up to the last one
+// that a step has seen, and is exact for these at any time. The steps of the query index remove the index of failures
+// as they go.
 
 // extendIndex makes the next step of the index that belongs to the feature level.
 func (e *entry) extendIndex(c *command.IndexFailures) (*command.Result, error) {

@@ -184,6 +184,8 @@ const (
 	crowdsArePacked
 	// A trigger of a retired job is refused. Before, only its proposer looked.
 	retiredJobRefusesTriggers
+	// The blocks of a restore may have the query index of their records.
+	restoreBringsQueryIndex
 )
 
 // follows reports whether a rule applies at the feature level that the cluster uses.

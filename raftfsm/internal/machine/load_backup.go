@@ -20,7 +20,11 @@ func (e *entry) loadPart(c *command.Load) (*command.Result, error) {
 	if res, err := e.refuseLoad(restore, c); res != nil || err != nil {
 		return res, err
 	}
-	stagedTo, err := e.tx.CheckBlocks(c.Blocks, restore.GetStagedTo())
+	checkBlocks := e.tx.CheckBlocks
+	if e.follows(restoreBringsQueryIndex) {
+		checkBlocks = e.tx.CheckIndexedBlocks
+	}
+	stagedTo, err := checkBlocks(c.Blocks, restore.GetStagedTo())
 	if err != nil {
 		return &command.Result{Code: command.Code_CODE_INVALID, Text: err.Error()}, nil //nolint:nilerr // a refusal
 	}

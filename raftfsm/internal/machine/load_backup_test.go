@@ -40,7 +40,7 @@ func loads(t testing.TB, from *store.Store, restore string, now int64) (cmds []*
 	return loadsOf(t, from, restore, now, false)
 }
 
-// loadsOf is loads, with or without blocks.
+// loadsOf is loads, with or without blocks. Those of a state at level 6 have its query index.
 func loadsOf(t testing.TB, from *store.Store, restore string, now int64, inBlocks bool) (cmds []*command.Command) {
 	t.Helper()
 	body := &command.Load{Restore: []byte(restore), Node: "a", Incarnation: 1}
@@ -51,7 +51,11 @@ func loadsOf(t testing.TB, from *store.Store, restore string, now int64, inBlock
 	err := from.View(func(r *store.Reader) error {
 		oneByOne := r.Loadable
 		if inBlocks {
-			err := r.LoadableBlocks(func(block []byte) error {
+			eachBlock := r.LoadableBlocks
+			if from.Level() >= command.Level6 {
+				eachBlock = from.IndexedBlocks
+			}
+			err := eachBlock(func(block []byte) error {
 				body.Blocks = [][]byte{block}
 				send()
 				return nil

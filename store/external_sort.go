@@ -1,0 +1,132 @@
+package store
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"os"
+	"slices"
+
+	"github.com/chronos-go/chronos/store/internal/codec"
+)
+
+const (
+	// sortMemory is how many bytes of entries make a run.
+	sortMemory = 4 << 20
+	// framesPerRun is in about how many frames a run is written. A merge has one of each run in memory.
+	framesPerRun = 256
+)
+
+// externalSort sorts more entries than fit into memory. It writes them in sorted runs to a file in the directory of a
+// store, and then merges these. For a store in memory, it keeps them all. Call close after use.
+type externalSort struct {
+	s       *Store
+	runSize int
+
+	unsorted entryList
+	file     *os.File // nil before the first run
+	frames   *codec.FrameWriter
+	runs     []*sortedRun
+}
+
+// sortedRun reads a run, frame by frame.
+type sortedRun struct {
+	frames *codec.FrameReader
+	left   int      // frames
+	all    [][]byte // the entries of a frame
+	rest   [][]byte // those that the merge has yet to pass
+}
+
+// add adds a copy of an entry.
+func (e *externalSort) add(entry []byte) error {
+	l, start := &e.unsorted, len(e.unsorted.text)
+	l.text = append(l.text, entry...)
+	l.entries = append(l.entries, l.text[start:])
+	if len(l.text) < e.runSize || e.s.opts.InMemory {
+		return nil
+	}
+	if err := e.s.checkRoomForDraft(); err != nil {
+		return err
+	}
+	return e.s.guard.Explain(e.writeRun())
+}
+
+// writeRun moves the unsorted entries to a new run.
+func (e *externalSort) writeRun() (err error) {
+	defer e.unsorted.reset()
+	if e.file == nil {
+		if e.file, err = os.CreateTemp(e.s.opts.Dir, "sort"); err != nil {
+			return err
+		}
+		e.frames = codec.NewFrameWriter(e.file)
+	}
+	slices.SortFunc(e.unsorted.entries, bytes.Compare)
+	run, start := &sortedRun{}, e.frames.Size()
+	var content []byte
+	for i, entry := range e.unsorted.entries {
+		if content = codec.AppendBytes(content, entry); len(content) < e.runSize/framesPerRun && i < len(e.unsorted.entries)-1 {
+			continue
+		}
+		if err := e.frames.WriteFrame(codec.FrameData, content); err != nil {
+			return err
+		}
+		content, run.left = content[:0], run.left+1
+	}
+	run.frames = codec.NewFrameReader(io.NewSectionReader(e.file, start, e.frames.Size()-start))
+	e.runs = append(e.runs, run)
+	return nil
+}
+
+// each calls fn with all entries in ascending order. They are valid within fn only. It can be called once.
+func (e *externalSort) each(fn func(entry []byte) error) (err error) {
+	slices.SortFunc(e.unsorted.entries, bytes.Compare)
+	var queue runQueue
+	for _, run := range append(e.runs, &sortedRun{rest: e.unsorted.entries}) {
+		if err := queue.insert(run); err != nil {
+			return err
+		}
+	}
+	for len(queue) > 0 && err == nil {
+		run := queue[len(queue)-1]
+		if err = fn(run.rest[0]); err == nil {
+			queue, run.rest = queue[:len(queue)-1], run.rest[1:]
+			err = queue.insert(run)
+		}
+	}
+	return err
+}
+
+// close removes the file.
+func (e *externalSort) close() error {
+	if e.file == nil {
+		return nil
+	}
+	return errors.Join(e.file.Close(), os.Remove(e.file.Name()))
+}
+
+// runQueue has runs in descending order of their next entries.
+type runQueue []*sortedRun
+
+// insert adds a run, unless it has ended.
+func (q *runQueue) insert(run *sortedRun) error {
+	if err := run.fill(); err != nil || len(run.rest) == 0 {
+		return err
+	}
+	at, _ := slices.BinarySearchFunc(*q, run.rest[0], func(other *sortedRun, entry []byte) int { return bytes.Compare(entry, other.rest[0]) })
+	*q = slices.Insert(*q, at, run)
+	return nil
+}
+
+// fill reads the next frame, if the one before is used up and there is another.
+func (run *sortedRun) fill() error {
+	if len(run.rest) > 0 || run.left == 0 {
+		return nil
+	}
+	_, content, err := run.frames.Next()
+	run.all = run.all[:0]
+	for entry, rest, ok := codec.CutBytes(content); ok; entry, rest, ok = codec.CutBytes(rest) {
+		run.all = append(run.all, entry)
+	}
+	run.left, run.rest = run.left-1, run.all
+	return err
+}
