@@ -3,6 +3,7 @@ package raftfsm
 import (
 	"context"
 	"log/slog"
+	"math"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -65,13 +66,15 @@ type Config struct {
 	LeaderTimeout time.Duration
 	// CloseTimeout bounds Close. Default 10 s.
 	CloseTimeout time.Duration
-	// SnapshotThreshold is how many new log entries make a snapshot due. Default 8192.
+	// SnapshotThreshold is how many new log entries make a snapshot due. Default: 8192, if they also
+	// have two thirds of the bytes of the last snapshot.
 	SnapshotThreshold uint64
-	// SnapshotInterval is how often Raft checks SnapshotThreshold. Default 2 minutes.
+	// SnapshotInterval is how often the node checks SnapshotThreshold, and how long it waits after a
+	// snapshot has failed. Default 2 minutes.
 	SnapshotInterval time.Duration
-	// SnapshotBytes is how many bytes of new log entries make a snapshot due at once. raft.db grows
-	// with the entries between snapshots and never shrinks. Default 64 MiB. Each million records
-	// add as much, up to eight times.
+	// SnapshotBytes is how many bytes of new log entries make a snapshot due at once. Each million
+	// records add as much, up to eight times. raft.db grows with the entries between snapshots and
+	// never shrinks. Default: two thirds of the last snapshot, and at least 64 MiB.
 	SnapshotBytes int64
 
 	// CommitTimeout is how often an idle leader tells its followers how far the log is committed. A
@@ -140,12 +143,6 @@ func (c Config) withDefaults() Config {
 	if c.LockTimeout == 0 {
 		c.LockTimeout = 2 * time.Second
 	}
-	if c.SnapshotThreshold == 0 {
-		c.SnapshotThreshold = 8192
-	}
-	if c.SnapshotBytes == 0 {
-		c.SnapshotBytes = 64 << 20
-	}
 	for _, d := range []struct {
 		at  *time.Duration
 		def time.Duration
@@ -171,8 +168,7 @@ func (n *Node) storageConfig() storage.Config {
 	c := &n.cfg
 	out := storage.Config{
 		Dir: c.Dir, Node: c.ID, AcceptLostWrites: c.TrustView, LockTimeout: c.LockTimeout, Level: c.supportedLevel(),
-		SnapshotBytes: c.SnapshotBytes, Guard: c.Guard,
-		Logger: c.Logger, RaftLogger: raftLogger(c.Logger), OnCorrupt: n.stateDamaged, OnFailed: n.stateFailed,
+		Guard: c.Guard, Logger: c.Logger, RaftLogger: raftLogger(c.Logger), OnCorrupt: n.stateDamaged, OnFailed: n.stateFailed,
 		Busy: c.Busy, NoCompaction: c.NoCompaction, NoSync: c.NoSync, HoldBackAlways: c.HoldBackAlways,
 		BeforeLogWrite: c.LogWrite, BeforeSettingWrite: c.SettingWrite, AtStep: c.AtStep, // hooks for tests
 	}
@@ -200,8 +196,7 @@ func (c *Config) raftConfig(id string, notify chan<- bool) *raft.Config {
 	// forgotten when Raft shuts down (raft #498).
 	rc.BatchApplyCh = false
 	rc.ShutdownOnRemove = false
-	rc.SnapshotThreshold = c.SnapshotThreshold
-	rc.SnapshotInterval = c.SnapshotInterval
+	rc.SnapshotThreshold, rc.SnapshotInterval = math.MaxUint64, 24*time.Hour // Node.takeSnapshots decides
 	// LogStore.DeleteRange decides how many entries remain after a compaction: as many as the older
 	// of the two snapshots needs. TrailingLogs only prevents that a compaction empties the log.
 	rc.TrailingLogs = trailingLogs

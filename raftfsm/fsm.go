@@ -29,6 +29,9 @@ type fsm struct {
 	reuseEffects bool      // see Config.ReuseEffects
 	spareEffects sync.Pool // of *Effects; a pool, so that an idle node frees them
 
+	// emptySnapshots is set if nobody ever reads a snapshot. It then only lets Raft shorten the log.
+	emptySnapshots bool
+
 	applied   progress
 	checksums *recentChecksums // nil on a node that is alone
 

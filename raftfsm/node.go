@@ -62,6 +62,7 @@ type Node struct {
 
 	upgradeTimer *upgradeTimer
 	raiseNeeded  chan struct{} // see raiseIfNeededAtOnce
+	logIsLarge   chan struct{} // see noteLogGrowth
 
 	transfers             transfers
 	stuckTransfer         stuckTransfer
@@ -89,7 +90,7 @@ func OpenNode(cfg Config) (*Node, error) { return OpenNodeContext(context.Backgr
 func OpenNodeContext(ctx context.Context, cfg Config) (*Node, error) {
 	cfg = cfg.withDefaults()
 	n := &Node{cfg: cfg, log: cfg.Logger, starting: ctx, renewals: newRenewals(), closing: make(chan struct{})}
-	n.raiseNeeded = make(chan struct{}, 1)
+	n.raiseNeeded, n.logIsLarge = make(chan struct{}, 1), make(chan struct{}, 1)
 	n.leadership = newLeadership(n.log)
 	n.seats.lock, n.seats.wake = make(chan struct{}, 1), make(chan struct{}, 1)
 	n.leadership.onLeads = n.seats.wakeUp
@@ -117,6 +118,7 @@ func OpenNodeContext(ctx context.Context, cfg Config) (*Node, error) {
 		n.fsm.stop(*damage)
 	}
 	n.tasks.Go(n.maintain)
+	n.tasks.Go(n.takeSnapshots)
 	if n.mesh != nil {
 		n.tasks.Go(n.watchHealth)
 		n.tasks.Go(n.watchRemoval)
@@ -160,6 +162,8 @@ func (n *Node) startRaft() error {
 	n.openTransport()
 	n.fsm = newFSM(n.st, n.cfg.supportedLevel(), n.reportApplied, n.log)
 	n.fsm.reuseEffects = n.cfg.ReuseEffects
+	n.fsm.emptySnapshots = n.cfg.InMemory && n.cfg.Cluster == nil
+	n.logs.WatchGrowth(n.noteLogGrowth)
 	if err := n.cfg.checkLevel(n.st.Applied()); err != nil {
 		return err
 	}
@@ -375,22 +379,15 @@ func (n *Node) markStateForRebuild(err error) {
 	storage.RebuildState(n.cfg.Dir, err)
 }
 
-// maintain does the background work of an open node. It takes a snapshot when the log is long. It also
-// writes to disk what the next start must know: that this start has succeeded, that the state is damaged,
-// and how long the cluster has waited to use a new feature level (upgradeTimer).
+// maintain does the background work of an open node. It writes to disk what the next start must know: that
+// this start has succeeded, that the state is damaged, and how long the cluster has waited to use a new
+// feature level (upgradeTimer).
 func (n *Node) maintain() {
 	healthy := time.NewTimer(healthyAfter)
 	defer healthy.Stop()
 	stopped := n.fsm.stopCh
 	for {
 		select {
-		case <-n.logs.SnapshotDue():
-			if !n.snapshotPays() {
-				continue // the next entry asks again
-			}
-			if err := n.Snapshot(); err != nil {
-				n.log.Log(context.Background(), RetryLevel(err), "chronos: cannot take a snapshot; the log keeps growing", "error", err)
-			}
 		case <-healthy.C: // a crash from now on does not count as a failed start
 			n.startSucceeded()
 		case <-stopped:
@@ -443,14 +440,6 @@ func (n *Node) IsLeader() bool { return n.leadership.leads.Load() && n.fsm.stopp
 // LeaderCh returns a channel that delivers changes of IsLeader. Only one reader may use it. A slow
 // reader sees at least the newest change.
 func (n *Node) LeaderCh() <-chan bool { return n.leadership.changes }
-
-// snapshotPays reports whether the log has grown enough for the size of the state. A snapshot writes all
-// records, so with a fixed limit, ten times the jobs would cost a hundred times the work.
-func (n *Node) snapshotPays() bool {
-	const recordsPerShare, sharesMax = 1 << 20, 8
-	shares := min(n.st.Applied().GetRecords()/recordsPerShare+1, sharesMax)
-	return shares == 1 || n.Status().LogBytes > int64(shares)*n.cfg.SnapshotBytes
-}
 
 // Snapshot takes a snapshot now, so that the log can be shortened. It returns
 // when the snapshot is on disk.

@@ -20,6 +20,9 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	if err := f.stopped(); err != nil {
 		return nil, stoppedBy(err)
 	}
+	if f.emptySnapshots {
+		return emptySnapshot{}, nil
+	}
 	if g := f.st.Guard(); g != nil {
 		if err := g.Check(); err != nil {
 			return nil, err
@@ -90,6 +93,12 @@ func (s *snapshotter) Persist(sink raft.SnapshotSink) error {
 
 // Release implements raft.FSMSnapshot.
 func (s *snapshotter) Release() { s.content.Release() }
+
+// emptySnapshot is a raft.FSMSnapshot without content.
+type emptySnapshot struct{}
+
+func (emptySnapshot) Persist(sink raft.SnapshotSink) error { return sink.Close() }
+func (emptySnapshot) Release()                             {}
 
 // abortable is a writer that fails as soon as stop is closed.
 type abortable struct {

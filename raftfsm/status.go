@@ -37,7 +37,7 @@ func (n *Node) Status() Status {
 		LastIndex:    n.raft.LastIndex(),
 		CommitIndex:  n.raft.CommitIndex(),
 		AppliedIndex: n.st.Index(),
-		LogBytes:     n.logs.BytesSinceSnapshot(),
+		LogBytes:     n.logs.Growth().Bytes,
 		Queue:        n.proposer.depth(),
 		DiskFull:     n.guard != nil && n.guard.Full(),
 		Recovered:    n.dir.Recovered,

@@ -33,9 +33,7 @@ type Config struct {
 	Interrupt <-chan struct{}
 	// Level is the highest feature level that this program knows.
 	Level uint32
-	// SnapshotBytes is how many bytes of log entries make a new snapshot due.
-	SnapshotBytes int64
-	Guard         store.GuardOptions
+	Guard store.GuardOptions
 
 	Logger     *slog.Logger
 	RaftLogger hclog.Logger
@@ -133,7 +131,15 @@ func Open(cfg Config) (*Directory, error) {
 // disk space aside (the reserve), so that the log can still grow when the disk is full.
 func (r *recovery) prepareLog() error {
 	logs, snaps := r.logs, r.snaps
-	snaps.onSnapshotTaken = logs.snapshotTaken // restarts the count of bytes until the next snapshot
+	snaps.onSnapshotTaken = logs.snapshotTaken
+	if list, err := snaps.List(); err != nil {
+		return err
+	} else if len(list) > 0 {
+		logs.growth.snapshot.Store(list[0])
+		if writtenByRepair := list[0].Index > r.evidence.newestSnapshotIndex(); writtenByRepair {
+			logs.growth.bytes.Store(0)
+		}
+	}
 	// The entries after the older snapshot stay, in case the newer one is damaged.
 	logs.keepFrom = func() uint64 { return snaps.oldest() + 1 }
 	logs.beforeWrite, logs.beforeSet = r.cfg.BeforeLogWrite, r.cfg.BeforeSettingWrite
@@ -160,8 +166,8 @@ func OpenMemory(cfg Config) (*Directory, error) {
 		return nil, err
 	}
 	d := &Directory{Node: cmp.Or(cfg.Node, randomID()), State: state}
-	d.Log = newLogStore(raft.NewInmemStore(), "memory", cfg.SnapshotBytes)
-	d.Snapshots = &memorySnapshots{keepContent: cfg.Cluster != nil, onSnapshotTaken: d.Log.snapshotTaken}
+	d.Log = newLogStore(raft.NewInmemStore(), "memory")
+	d.Snapshots = &memorySnapshots{onSnapshotTaken: d.Log.snapshotTaken}
 	const alreadyWaited = 0 // there was no directory lock to wait for
 	founders, err := cfg.awaitFounders(d.Node, alreadyWaited)
 	if err != nil {

@@ -71,7 +71,7 @@ func (c *logDraft) write() (err error) {
 	if err != nil {
 		return err
 	}
-	l := newLogStore(b, c.path(), 0)
+	l := newLogStore(b, c.path())
 	defer func() { err = errors.Join(err, l.Close()) }()
 	if err := c.writeTo(l); err != nil || c.noSync {
 		return err
@@ -112,8 +112,8 @@ func (c *logDraft) rename() error {
 }
 
 // openLog checks and opens raft.db. The error is fs.ErrNotExist if there is none, and a DamageError
-// if it cannot be used. snapshotBytes is how many new bytes make a snapshot due.
-func openLog(dir string, noSync bool, snapshotBytes int64) (*LogStore, error) {
+// if it cannot be used.
+func openLog(dir string, noSync bool) (*LogStore, error) {
 	path := filepath.Join(dir, logName)
 	if err := checkBoltFile(path); err != nil {
 		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || disk.LacksDescriptors(err) {
@@ -129,7 +129,7 @@ func openLog(dir string, noSync bool, snapshotBytes int64) (*LogStore, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", path, err)
 	}
-	l := newLogStore(b, path, snapshotBytes)
+	l := newLogStore(b, path)
 	l.boltTxIDBeforeOpen = found
 	return l, nil
 }

@@ -34,10 +34,9 @@ type raftStore interface {
 // read. That would end your program. So once Raft runs, such an error stops the node and ends
 // the goroutine instead of returning.
 type LogStore struct {
-	backend       raftStore
-	file          io.Closer // the backend, if it must be closed
-	path          string
-	snapshotBytes int64 // bytes after the newest snapshot that make another one due
+	backend raftStore
+	file    io.Closer // the backend, if it must be closed
+	path    string
 
 	// keepFrom returns the first entry, at least 1, that a compaction must spare; nil: Raft
 	// decides alone.
@@ -71,23 +70,19 @@ type LogStore struct {
 
 	writing stopwatch // operations that Raft's main loop waits for
 
-	sinceSnapshot atomic.Int64  // bytes appended since the newest snapshot
-	snapshotDue   chan struct{} // signals that sinceSnapshot has exceeded snapshotBytes
+	growth growth
 }
 
-// newLogStore returns a LogStore on a backend. path is for errors, and snapshotBytes is how many new
-// bytes make a snapshot due.
-func newLogStore(backend raftStore, path string, snapshotBytes int64) *LogStore {
+// newLogStore returns a LogStore on a backend. path is for errors.
+func newLogStore(backend raftStore, path string) *LogStore {
 	file, _ := backend.(io.Closer)
 	return &LogStore{
-		backend:       backend,
-		file:          file,
-		path:          path,
-		snapshotBytes: snapshotBytes,
-		closing:       make(chan struct{}),
-		writeLock:     make(chan struct{}, 1),
-		onFailure:     func(error) {},
-		snapshotDue:   make(chan struct{}, 1),
+		backend:   backend,
+		file:      file,
+		path:      path,
+		closing:   make(chan struct{}),
+		writeLock: make(chan struct{}, 1),
+		onFailure: func(error) {},
 	}
 }
 
@@ -162,7 +157,7 @@ func (s *LogStore) StoreLogs(logs []*raft.Log) error {
 	var size int64
 	for i, l := range logs {
 		checksummed[i] = withChecksum(l)
-		size += int64(len(checksummed[i].Data) + len(checksummed[i].Extensions))
+		size += storedSize(l)
 	}
 	if err := s.appendOrAwaitSpace(checksummed); err != nil {
 		return err
@@ -192,18 +187,16 @@ func (s *LogStore) appendOrAwaitSpace(logs []*raft.Log) error {
 }
 
 // noteGrowth is called when the log has grown by size bytes. It refills the space that is set aside
-// for a full disk, and signals when a snapshot is due.
+// for a full disk, and counts the bytes toward the next snapshot.
 func (s *LogStore) noteGrowth(size int64) {
 	if s.reserve != nil {
 		if refillDue := s.reserve.countAppended(size); refillDue && !s.diskFull() {
 			s.reserve.fill()
 		}
 	}
-	if s.sinceSnapshot.Add(size) > s.snapshotBytes && s.snapshotBytes > 0 {
-		select {
-		case s.snapshotDue <- struct{}{}:
-		default:
-		}
+	s.growth.bytes.Add(size)
+	if s.growth.watch != nil {
+		s.growth.watch()
 	}
 }
 
@@ -393,13 +386,6 @@ func (s *LogStore) EndStart() { s.dropCachedEntries() }
 
 func (s *LogStore) dropCachedEntries() { s.cachedAtStart.Store(nil) }
 
-// BytesSinceSnapshot returns how many bytes were appended since the newest snapshot.
-func (s *LogStore) BytesSinceSnapshot() int64 { return s.sinceSnapshot.Load() }
-
-// SnapshotDue returns a channel that signals when the log has grown so much that it needs a
-// snapshot.
-func (s *LogStore) SnapshotDue() <-chan struct{} { return s.snapshotDue }
-
 // LongestWrite returns how long the oldest write that has not ended has taken so far.
 func (s *LogStore) LongestWrite() time.Duration { return s.writing.longest() }
 
@@ -428,6 +414,3 @@ func (s *LogStore) ReservedBytes(diskFree uint64) (left, total int64) {
 	}
 	return s.reserve.bytesLeft(diskFree), s.reserve.size
 }
-
-// snapshotTaken resets the count of appended bytes that makes the next snapshot due.
-func (s *LogStore) snapshotTaken() { s.sinceSnapshot.Store(0) }

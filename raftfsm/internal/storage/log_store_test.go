@@ -79,7 +79,7 @@ func eachBackend(t *testing.T, fn func(t *testing.T, b raftStore)) {
 
 func TestLogStoreRoundTrip(t *testing.T) {
 	eachBackend(t, func(t *testing.T, b raftStore) {
-		s := newLogStore(b, "x", 0)
+		s := newLogStore(b, "x")
 		in := sampleLog(1)
 		in.Extensions = []byte("ext")
 		if err := s.StoreLogs([]*raft.Log{in, sampleLog(2)}); err != nil {
@@ -114,7 +114,7 @@ func TestLogStoreNoticesChangedEntry(t *testing.T) {
 	for name, fn := range change {
 		t.Run(name, func(t *testing.T) {
 			b := raft.NewInmemStore()
-			s := newLogStore(b, "x", 0)
+			s := newLogStore(b, "x")
 			if err := s.StoreLog(sampleLog(1)); err != nil {
 				t.Fatal(err)
 			}
@@ -140,7 +140,7 @@ func TestLogStoreNoticesChangedEntry(t *testing.T) {
 
 func TestLogStoreStableValues(t *testing.T) {
 	eachBackend(t, func(t *testing.T, b raftStore) {
-		s := newLogStore(b, "x", 0)
+		s := newLogStore(b, "x")
 		for _, get := range []func() error{
 			func() error { _, err := s.Get([]byte("absent")); return err },
 			func() error { _, err := s.GetUint64([]byte("absent")); return err },
@@ -172,7 +172,7 @@ func TestLogStoreStableValues(t *testing.T) {
 func TestLogStoreFullDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &faultyBackend{raftStore: raft.NewInmemStore()}
-		s := newLogStore(b, "x", 0)
+		s := newLogStore(b, "x")
 		s.RaftRuns(func(err error) { t.Errorf("a full disk stopped the node: %v", err) })
 		for _, full := range []error{syscall.ENOSPC, fmt.Errorf("file resize error: %s", syscall.ENOSPC), syscall.EDQUOT} {
 			b.breakWith(full)
@@ -202,7 +202,7 @@ func TestLogStoreFullDisk(t *testing.T) {
 func TestLogStoreCutEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &faultyBackend{raftStore: raft.NewInmemStore()}
-		s := newLogStore(b, "x", 0)
+		s := newLogStore(b, "x")
 		var stops atomic.Int32
 		s.RaftRuns(func(error) { stops.Add(1) })
 		replace := func() error {
@@ -256,7 +256,7 @@ func TestLogStoreCutEnd(t *testing.T) {
 // and where Raft would panic its goroutine ends instead.
 func TestLogStoreFailedWrite(t *testing.T) {
 	b := &faultyBackend{raftStore: raft.NewInmemStore()}
-	s := newLogStore(b, "x", 0)
+	s := newLogStore(b, "x")
 	var stops atomic.Int32
 	s.RaftRuns(func(error) { stops.Add(1) })
 	b.breakWith(syscall.EIO)
@@ -285,7 +285,7 @@ func TestLogStoreFailedWrite(t *testing.T) {
 
 func TestLogStoreKeepsWhatTheOlderSnapshotNeeds(t *testing.T) {
 	eachBackend(t, func(t *testing.T, b raftStore) {
-		s := newLogStore(b, "x", 0)
+		s := newLogStore(b, "x")
 		keep := uint64(1)
 		s.keepFrom = func() uint64 { return keep }
 		for i := range uint64(20) {
@@ -323,25 +323,6 @@ func TestLogStoreKeepsWhatTheOlderSnapshotNeeds(t *testing.T) {
 	})
 }
 
-func TestLogStoreAsksForSnapshot(t *testing.T) {
-	s := newLogStore(raft.NewInmemStore(), "x", 100)
-	for i := range uint64(30) {
-		_ = s.StoreLog(sampleLog(i + 1))
-	}
-	select {
-	case <-s.snapshotDue:
-	default:
-		t.Error("the log grew over the limit and nobody was told")
-	}
-	s.snapshotTaken()
-	_ = s.StoreLog(sampleLog(31))
-	select {
-	case <-s.snapshotDue:
-		t.Error("asked again right after a snapshot")
-	default:
-	}
-}
-
 // TestBoltFileAccepts: whatever Bolt writes is well-formed to the checker.
 func TestBoltFileAccepts(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "raft.db")
@@ -362,7 +343,7 @@ func TestBoltFileAccepts(t *testing.T) {
 		if b, err = openBolt(path, true); err != nil {
 			t.Fatal(err)
 		}
-		return newLogStore(b, path, 0)
+		return newLogStore(b, path)
 	}
 	next := uint64(1)
 	for round := range 40 {

@@ -12,10 +12,7 @@ import (
 // memorySnapshots keeps the newest snapshot of a node in memory. Raft's own store for that would list
 // a snapshot before it is complete.
 type memorySnapshots struct {
-	// keepContent is set in a cluster, where members that are behind need the content. For a single
-	// node, a snapshot only lets Raft shorten the log.
-	keepContent     bool
-	onSnapshotTaken func()
+	onSnapshotTaken func(*raft.SnapshotMeta)
 
 	mu     sync.Mutex
 	newest *memorySnapshot // nil if there is none
@@ -51,7 +48,7 @@ func (m *memorySnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, er
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s := m.newest
-	if s == nil || s.meta.ID != id || !m.keepContent {
+	if s == nil || s.meta.ID != id {
 		return nil, nil, fmt.Errorf("snapshot %s is not in memory", id)
 	}
 	return &s.meta, content{io.NopCloser(bytes.NewReader(s.data.Bytes())), s.meta.Index}, nil
@@ -72,9 +69,6 @@ func (s *memorySnapshot) ID() string    { return s.meta.ID }
 func (s *memorySnapshot) Cancel() error { return nil }
 
 func (s *memorySnapshot) Write(p []byte) (int, error) {
-	if !s.store.keepContent {
-		return len(p), nil
-	}
 	s.meta.Size += int64(len(p))
 	return s.data.Write(p)
 }
@@ -86,7 +80,7 @@ func (s *memorySnapshot) Close() error {
 	if m.newest == nil || m.newest.meta.Index <= s.meta.Index {
 		m.newest = s
 	}
+	m.onSnapshotTaken(&m.newest.meta)
 	m.mu.Unlock()
-	m.onSnapshotTaken()
 	return nil
 }

@@ -170,7 +170,7 @@ func (r *recovery) readSnapshotNames() error {
 // openAndIdentifyLog opens raft.db, and checks that it belongs to this node and has lost no entry.
 // With AcceptLostWrites, a damaged log is abandoned, and lost entries are ignored.
 func (r *recovery) openAndIdentifyLog() (err error) {
-	r.logs, err = openLog(r.cfg.Dir, r.cfg.NoSync, r.cfg.SnapshotBytes)
+	r.logs, err = openLog(r.cfg.Dir, r.cfg.NoSync)
 	if err == nil {
 		r.logID, r.nodeID, err = r.logs.identity()
 	}
@@ -237,7 +237,7 @@ func (r *recovery) verifyLogEntries() error {
 			r.noteConfiguration(l, snapshotIndex)
 		}
 		if l.Index > snapshotIndex {
-			r.logs.sinceSnapshot.Add(int64(len(l.Data))) // enough new bytes cause the next snapshot
+			r.logs.growth.bytes.Add(storedSize(l)) // a restart does not put off the next snapshot
 		}
 	})
 	if disk.LacksDescriptors(err) {

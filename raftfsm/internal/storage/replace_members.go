@@ -101,7 +101,7 @@ func (d *Directory) ReplaceMembers(cfg Config, conf raft.Configuration) error {
 // readMembers finds all lists of members in the snapshots and the log of an open directory, as a start does.
 func (r *recovery) readMembers() error {
 	r.evidence.snapshots = nil
-	r.logs.sinceSnapshot.Store(0) // the log is counted again
+	r.logs.growth.bytes.Store(0) // the log is counted again
 	if err := r.noteSnapshots(); err != nil {
 		return err
 	}

@@ -42,7 +42,7 @@ type snapshotStore struct {
 	dir             string
 	log             *slog.Logger
 	logID           string // of the log in raft.db; "" while that is unknown
-	onSnapshotTaken func()
+	onSnapshotTaken func(*raft.SnapshotMeta)
 
 	listing sync.RWMutex // no snapshot disappears while List reads it
 }
@@ -54,7 +54,7 @@ func openSnapshots(dir string, log *slog.Logger, raftLog hclog.Logger) (*snapsho
 	if err != nil {
 		return nil, err
 	}
-	s := &snapshotStore{files: files, dir: filepath.Join(dir, snapshotDir), log: log, onSnapshotTaken: func() {}}
+	s := &snapshotStore{files: files, dir: filepath.Join(dir, snapshotDir), log: log, onSnapshotTaken: func(*raft.SnapshotMeta) {}}
 	// Snapshots contain secrets of webhooks, and Raft makes them readable for everybody.
 	if err := os.Chmod(s.dir, 0o700); err != nil {
 		return nil, err
@@ -167,8 +167,11 @@ func (s *snapshotSink) Close() error {
 	if err := s.store.syncAndRemoveOld(s.ID()); err != nil {
 		return err
 	}
-	s.store.onSnapshotTaken()
-	return nil
+	kept, err := s.store.listKept()
+	if len(kept) > 0 {
+		s.store.onSnapshotTaken(kept[0])
+	}
+	return err
 }
 
 // List returns the usable snapshots, newest first (raft.SnapshotStore). It leaves out those with a

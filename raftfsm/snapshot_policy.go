@@ -1,0 +1,82 @@
+package raftfsm
+
+import (
+	"context"
+	"math/rand/v2"
+	"time"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/storage"
+)
+
+// A snapshot writes the whole state, so by default the log must pay for it: the next one is due only when the log has
+// grown by two thirds of its size. Snapshots then write 1.5 times the bytes of the log, at any size, and up to twice
+// while the state grows. A longer log would save more, but each start verifies it. So where snapshots are small, the
+// default limits alone decide.
+const (
+	defaultSnapshotThreshold = 8192
+	defaultSnapshotBytes     = 64 << 20
+)
+
+func paysForSnapshot(g storage.Growth) bool { return 3*g.Bytes >= 2*g.SnapshotSize }
+
+// hasEntriesForSnapshot reports whether a log that ends at lastIndex has reached SnapshotThreshold.
+func (c *Config) hasEntriesForSnapshot(g storage.Growth, lastIndex uint64) bool {
+	entries := max(lastIndex, g.SnapshotIndex) - g.SnapshotIndex
+	if c.SnapshotThreshold == 0 {
+		return entries >= defaultSnapshotThreshold && paysForSnapshot(g)
+	}
+	return entries >= c.SnapshotThreshold
+}
+
+// hasBytesForSnapshot reports whether the log has reached SnapshotBytes.
+func (n *Node) hasBytesForSnapshot() bool {
+	const recordsPerShare, sharesMax = 1 << 20, 8
+	g, limit := n.logs.Growth(), n.cfg.SnapshotBytes
+	if limit == 0 {
+		return g.Bytes > defaultSnapshotBytes && paysForSnapshot(g)
+	}
+	return limit > 0 && g.Bytes > limit && g.Bytes > limit*int64(min(n.st.Applied().GetRecords()/recordsPerShare+1, sharesMax))
+}
+
+// noteLogGrowth wakes takeSnapshots if the log has reached SnapshotBytes.
+func (n *Node) noteLogGrowth() {
+	if n.hasBytesForSnapshot() {
+		signal(n.logIsLarge)
+	}
+}
+
+// takeSnapshots takes a snapshot whenever one is due, until the node closes.
+func (n *Node) takeSnapshots() {
+	// The interval varies, so that the members of a cluster do not all take theirs at once.
+	interval := func() time.Duration { return n.cfg.SnapshotInterval + rand.N(n.cfg.SnapshotInterval) }
+	check := time.NewTimer(interval())
+	defer check.Stop()
+	for logIsLarge := n.logIsLarge; ; {
+		due := false
+		select {
+		case <-logIsLarge: // the signal may be from before the last snapshot
+		case <-check.C:
+			check.Reset(interval())
+			logIsLarge, due = n.logIsLarge, n.cfg.hasEntriesForSnapshot(n.logs.Growth(), n.raft.LastIndex())
+		case <-n.closing:
+			return
+		}
+		if !due && !n.hasBytesForSnapshot() {
+			continue
+		}
+		if err := n.Snapshot(); err != nil && n.Err() == nil {
+			n.log.Log(context.Background(), RetryLevel(err), "chronos: cannot take a snapshot; the log keeps growing", "error", err)
+			// Otherwise each entry would begin another one, and fill the disk again that has no room for it.
+			logIsLarge = nil
+			check.Reset(interval())
+		}
+	}
+}
+
+// signal wakes the goroutine that receives from ch, without waiting. One pending signal is enough.
+func signal(ch chan<- struct{}) {
+	select {
+	case ch <- struct{}{}:
+	default:
+	}
+}
