@@ -111,7 +111,6 @@ func OpenNodeContext(ctx context.Context, cfg Config) (*Node, error) {
 	if err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
-	n.logs.EndStart() // frees the entries that were cached for the start
 	n.joining = false // it is a member now
 	n.isOpen.Store(true)
 	if damage := n.stateError.Load(); damage != nil { // the store reported it while the node opened
@@ -171,7 +170,7 @@ func (n *Node) startRaft() error {
 		n.fsm.checksums = newRecentChecksums(n.st.Applied()) // members compare them to detect divergence
 	}
 	machine := &restorer{fsm: n.fsm} // keeps the error of a failed restore
-	r, err := n.newRaft(machine, n.dir.RestoreSnapshot)
+	r, err := n.newRaft(machine, n.dir.SnapshotsForStart(), n.dir.RestoreSnapshot)
 	if err != nil {
 		return err
 	}
@@ -194,7 +193,7 @@ func (n *Node) startRaft() error {
 
 // newRaft starts a Raft on the node's files, which first restores the newest snapshot if restore is set. NewRaft
 // panics on some damage, which becomes an error.
-func (n *Node) newRaft(machine *restorer, restore bool) (r *raft.Raft, err error) {
+func (n *Node) newRaft(machine *restorer, snaps raft.SnapshotStore, restore bool) (r *raft.Raft, err error) {
 	rc := n.cfg.raftConfig(n.id, n.leadership.notify)
 	rc.NoSnapshotRestoreOnStart = !restore
 	trans := n.trans
@@ -202,7 +201,7 @@ func (n *Node) newRaft(machine *restorer, restore bool) (r *raft.Raft, err error
 		trans = sharedTransport{t}
 	}
 	err = storage.PanicsAsErrors(func() (err error) {
-		r, err = raft.NewRaft(rc, machine, n.logs, n.logs, n.snaps, trans)
+		r, err = raft.NewRaft(rc, machine, n.logs, n.logs, snaps, trans)
 		return err
 	})
 	if err != nil {

@@ -21,9 +21,10 @@ type boltFile struct {
 	size      int64
 	pageSize  int
 	pages     uint64 // number of pages in use; all references are below
-	usedPages map[uint64]struct{}
-	buckets   map[string][]string     // keys of the small buckets; "" is the root
-	onEntry   func(key, value []byte) // receives the entries of the log, in order; may be nil
+	usedPages []bool
+	buffers   [boltDepthMax + 1][]byte // for the page that is read at each depth
+	buckets   map[string][]string      // keys of the small buckets; "" is the root
+	onEntry   func(key, value []byte)  // receives the entries of the log, in order, and must not keep them; may be nil
 }
 
 // All names that raft-boltdb, Raft and this package use in the file. Others are an error, because
@@ -43,6 +44,7 @@ const (
 	boltOverflowAt = 12 // offset of the number of pages that continue it
 	boltChildAt    = 8  // offset of the child's page ID in an element of a branch
 	boltMetaSize   = 64
+	boltDepthMax   = 32
 	boltBranch     = 0x01
 	boltLeaf       = 0x02
 	boltMeta       = 0x04
@@ -82,7 +84,7 @@ func readBoltFile(path string, entry func(key, value []byte)) error {
 	if err != nil {
 		return err
 	}
-	b := &boltFile{f: f, size: info.Size(), usedPages: map[uint64]struct{}{}, buckets: map[string][]string{}, onEntry: entry}
+	b := &boltFile{f: f, size: info.Size(), buckets: map[string][]string{}, onEntry: entry}
 	h, err := b.newestMeta()
 	if err != nil {
 		return err
@@ -94,6 +96,7 @@ func readBoltFile(path string, entry func(key, value []byte)) error {
 	if h.freelist != boltNoFreelist { // openBolt tells Bolt not to write one
 		return fmt.Errorf("unexpected free list at page %d", h.freelist)
 	}
+	b.usedPages = make([]bool, h.pages)
 	const rootDepth = 0
 	if _, err := b.checkTree(h.root, anyKey, rootBucket, rootDepth); err != nil {
 		return err
@@ -167,10 +170,10 @@ func (b *boltFile) readMeta(offset int64) (boltHeader, error) {
 
 // checkTree checks a page and all pages below it, and returns their last key.
 func (b *boltFile) checkTree(id uint64, allowed keyRange, bucket string, depth int) ([]byte, error) {
-	if depth > 32 {
+	if depth > boltDepthMax {
 		return nil, fmt.Errorf("page %d: tree too deep", id)
 	}
-	p, err := b.readPage(id)
+	p, err := b.readPage(id, depth)
 	if err != nil {
 		return nil, err
 	}
@@ -182,13 +185,13 @@ func (b *boltFile) checkTree(id uint64, allowed keyRange, bucket string, depth i
 }
 
 // readPage reads a page, with those that continue it, and marks them as used. A page that is used
-// twice is an error.
-func (b *boltFile) readPage(id uint64) ([]byte, error) {
+// twice is an error. The next page of the same depth overwrites the result.
+func (b *boltFile) readPage(id uint64, depth int) ([]byte, error) {
 	if id < 2 || id >= b.pages { // 0 and 1 are the meta pages
 		return nil, fmt.Errorf("page %d: reference out of bounds", id)
 	}
 	offset := int64(id) * int64(b.pageSize)
-	p := make([]byte, b.pageSize)
+	p := slices.Grow(b.buffers[depth][:0], b.pageSize)[:b.pageSize]
 	if _, err := b.f.ReadAt(p, offset); err != nil {
 		return nil, fmt.Errorf("page %d: %w", id, err)
 	}
@@ -200,16 +203,15 @@ func (b *boltFile) readPage(id uint64) ([]byte, error) {
 		return nil, fmt.Errorf("page %d: overflow out of bounds", id)
 	}
 	for i := id; i <= id+overflow; i++ {
-		if _, ok := b.usedPages[i]; ok {
+		if b.usedPages[i] {
 			return nil, fmt.Errorf("page %d: used twice", i)
 		}
-		b.usedPages[i] = struct{}{}
+		b.usedPages[i] = true
 	}
-	if overflow == 0 {
-		return p, nil
-	}
-	p = make([]byte, (1+int(overflow))*b.pageSize)
-	if _, err := b.f.ReadAt(p, offset); err != nil {
+	rest := int(overflow) * b.pageSize
+	p = slices.Grow(p, rest)[:b.pageSize+rest]
+	b.buffers[depth] = p
+	if _, err := b.f.ReadAt(p[b.pageSize:], offset+int64(b.pageSize)); err != nil {
 		return nil, fmt.Errorf("page %d: %w", id, err)
 	}
 	return p, nil

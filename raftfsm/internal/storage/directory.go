@@ -97,9 +97,10 @@ type Directory struct {
 	// Waited is how long another process kept the directory locked.
 	Waited time.Duration
 
-	path      string
-	lock      *store.DirLock // nil in memory
-	lastIndex uint64         // last entry in the log and the snapshots
+	path       string
+	lock       *store.DirLock     // nil in memory
+	lastIndex  uint64             // last entry in the log and the snapshots
+	startPoint *raft.SnapshotMeta // see SnapshotsForStart; nil if there is none
 }
 
 // Open opens the directory of a node, and repairs it where that loses no acknowledged write.
@@ -124,6 +125,7 @@ func Open(cfg Config) (*Directory, error) {
 		d.Epoch, d.Identity = EpochOf(r.conf), IdentityOf(r.conf)
 	}
 	d.Grown, d.Since = r.grown, d.readSince(r.conf)
+	d.startPoint = r.startPoint
 	return d, nil
 }
 
@@ -132,14 +134,17 @@ func Open(cfg Config) (*Directory, error) {
 func (r *recovery) prepareLog() error {
 	logs, snaps := r.logs, r.snaps
 	snaps.onSnapshotTaken = logs.snapshotTaken
-	if list, err := snaps.List(); err != nil {
+	list, err := snaps.List()
+	if err != nil {
 		return err
-	} else if len(list) > 0 {
-		logs.growth.snapshot.Store(list[0])
-		if writtenByRepair := list[0].Index > r.evidence.newestSnapshotIndex(); writtenByRepair {
-			logs.growth.bytes.Store(0)
-		}
 	}
+	var newest *raft.SnapshotMeta
+	if len(list) > 0 {
+		newest = list[0]
+		logs.snapshotTaken(newest)
+	}
+	logs.growth.bytes.Store(r.contents.bytesAfter(logs.Growth().SnapshotIndex))
+	r.startPoint = r.findStartPoint(newest)
 	// The entries after the older snapshot stay, in case the newer one is damaged.
 	logs.keepFrom = func() uint64 { return snaps.oldest() + 1 }
 	logs.beforeWrite, logs.beforeSet = r.cfg.BeforeLogWrite, r.cfg.BeforeSettingWrite

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -111,27 +112,25 @@ func (c *logDraft) rename() error {
 	return disk.SyncDir(c.dir)
 }
 
-// openLog checks and opens raft.db. The error is fs.ErrNotExist if there is none, and a DamageError
+// openLog reads and opens raft.db. The error is fs.ErrNotExist if there is none, and a DamageError
 // if it cannot be used.
-func openLog(dir string, noSync bool) (*LogStore, error) {
+func openLog(dir string, noSync bool) (*LogStore, *logContents, error) {
 	path := filepath.Join(dir, logName)
-	if err := checkBoltFile(path); err != nil {
-		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || disk.LacksDescriptors(err) {
-			return nil, err
-		}
-		return nil, &DamageError{Path: path, Reason: err.Error(), Remedy: remedyNoLog}
+	contents, err := readLog(path)
+	if err != nil {
+		return nil, nil, err
 	}
 	found, err := newestTransactionIn(path) // now, because opening adds one
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	b, err := openBolt(path, noSync)
 	if err != nil {
-		return nil, fmt.Errorf("open %s: %w", path, err)
+		return nil, nil, fmt.Errorf("open %s: %w", path, err)
 	}
 	l := newLogStore(b, path)
 	l.boltTxIDBeforeOpen = found
-	return l, nil
+	return l, contents, nil
 }
 
 // newestTransactionIn returns the number of the newest transaction in a Bolt file that is not open.
@@ -164,34 +163,47 @@ func (s *LogStore) identity() (logID, nodeID string, err error) {
 	return string(log), string(node), nil
 }
 
-// readAll passes every intact entry of the log to visit, and returns which entries are there. It parses
-// the file itself, because Bolt is slow. It caches entries after cacheAfter, which Raft reads again when
-// it starts.
-func (s *LogStore) readAll(cacheAfter uint64, visit func(*raft.Log)) (logExtent, error) {
-	var extent logExtent
-	cache := map[uint64]*raft.Log{}
-	bytesRead := 0
+// logContents is what a start must know about the entries of raft.db.
+type logContents struct {
+	extent  logExtent
+	members []*raft.Log // the intact entries that list the members, in order
+	sizes   []int32     // of the intact entries, in order
+}
+
+// readLog checks the pages and the entries of raft.db, in one pass. It parses the file itself, because Bolt is slow,
+// and trusts its pages. Its errors are those of openLog.
+func readLog(path string) (*logContents, error) {
+	c := &logContents{}
 	decode := newEntryDecoder()
-	err := readBoltFile(s.path, func(key, value []byte) {
+	err := readBoltFile(path, func(key, value []byte) {
 		index := binary.BigEndian.Uint64(key)
-		extent.extendTo(index)
+		c.extent.extendTo(index)
 		entry, err := decode(value)
 		if err == nil {
-			err = checkPosition(entry, index, extent.term)
+			err = checkPosition(entry, index, c.extent.term)
 		}
 		if err != nil {
-			extent.intactFrom, extent.damage = index+1, fmt.Sprintf("entry %d: %v", index, err)
+			c.extent.intactFrom, c.extent.damage = index+1, fmt.Sprintf("entry %d: %v", index, err)
 			return
 		}
-		extent.term = entry.Term
-		visit(entry)
-		bytesRead += len(entry.Data)
-		if index > cacheAfter && bytesRead < startCacheBytes {
-			cache[index] = entry
+		c.extent.term, c.sizes = entry.Term, append(c.sizes, int32(storedSize(entry)))
+		if entry.Type == raft.LogConfiguration {
+			c.members = append(c.members, &raft.Log{Index: index, Data: bytes.Clone(entry.Data)})
 		}
 	})
-	s.cachedAtStart.Store(&cache)
-	return extent, err
+	if err == nil || errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || disk.LacksDescriptors(err) {
+		return c, err
+	}
+	return nil, &DamageError{Path: path, Reason: err.Error(), Remedy: remedyNoLog}
+}
+
+// bytesAfter returns the size of the entries after an index.
+func (c *logContents) bytesAfter(index uint64) (sum int64) {
+	count := min(c.extent.last-min(index, c.extent.last), uint64(len(c.sizes)))
+	for _, size := range c.sizes[len(c.sizes)-int(count):] {
+		sum += int64(size)
+	}
+	return sum
 }
 
 // extendTo notes the next entry that was found in the log. After a gap, the log is intact only from there.
@@ -215,20 +227,19 @@ func checkPosition(entry *raft.Log, storedAt, previousTerm uint64) error {
 	return nil
 }
 
-// startCacheBytes bounds the entries that are kept in memory while the node opens.
-const startCacheBytes = 64 << 20
-
-// newEntryDecoder returns a function that reads entries as raft-boltdb writes them.
+// newEntryDecoder returns a function that reads entries as raft-boltdb writes them. Each call reuses the
+// memory of the entry before.
 func newEntryDecoder() func([]byte) (*raft.Log, error) {
 	var handle codec.MsgpackHandle
 	dec := codec.NewDecoderBytes(nil, &handle)
-	return func(value []byte) (l *raft.Log, err error) {
+	l := &raft.Log{}
+	return func(value []byte) (_ *raft.Log, err error) {
 		defer func() {
 			if p := recover(); p != nil {
 				err = fmt.Errorf("unreadable: %v", p)
 			}
 		}()
-		l = &raft.Log{}
+		*l = raft.Log{Data: l.Data[:0]}
 		dec.ResetBytes(value)
 		if err := dec.Decode(l); err != nil {
 			return nil, err

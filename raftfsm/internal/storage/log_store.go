@@ -63,8 +63,6 @@ type LogStore struct {
 
 	boltTxIDBeforeOpen uint64 // newest transaction in the file, before it was opened
 
-	cachedAtStart atomic.Pointer[map[uint64]*raft.Log] // read already, while the node opens
-
 	// replacingEnd is set from when Raft has deleted the end of the log until it has stored another.
 	replacingEnd atomic.Bool
 
@@ -113,10 +111,6 @@ func (s *LogStore) LastIndex() (uint64, error) { return s.backend.LastIndex() }
 // GetLog reads an entry for Raft (raft.LogStore). If it is damaged, the node stops: Raft would
 // apply a wrong entry, or panic.
 func (s *LogStore) GetLog(index uint64, l *raft.Log) error {
-	if cached := s.cachedEntry(index); cached != nil {
-		*l = *cached
-		return nil
-	}
 	got, err := s.readEntry(index)
 	if errors.Is(err, raft.ErrLogNotFound) {
 		return err
@@ -149,9 +143,6 @@ func (s *LogStore) StoreLogs(logs []*raft.Log) error {
 	defer stopTiming()
 	if err := s.failure(); err != nil {
 		return err
-	}
-	if overwritesCached := len(logs) > 0 && s.cachedEntry(logs[0].Index) != nil; overwritesCached {
-		s.dropCachedEntries()
 	}
 	checksummed := make([]*raft.Log, len(logs))
 	var size int64
@@ -232,22 +223,27 @@ func (s *LogStore) DeleteRange(from, to uint64) error {
 	if err != nil {
 		return err
 	}
-	deletesEnd := to >= last
-	if !deletesEnd && s.keepFrom != nil {
+	if deletesEnd := to >= last; deletesEnd {
+		return s.deleteEntries(from, to, true)
+	}
+	if s.keepFrom != nil {
 		to = min(to, s.keepFrom()-1) // spares what follows the older snapshot, in case the newer one is damaged
 	}
-	if !deletesEnd {
-		to = min(to, s.spared.first()-1)
+	for to = min(to, s.spared.first()-1); from <= to && err == nil; from += compactionStep {
+		err = s.deleteEntries(from, min(to, from+compactionStep-1), false)
 	}
-	return s.deleteEntries(from, to, deletesEnd)
+	return err
 }
+
+// compactionStep is how many entries a compaction deletes in one transaction. New entries wait for that, and the log
+// of a large state has millions.
+const compactionStep = 8192
 
 // deleteEntries is DeleteRange that spares nothing.
 func (s *LogStore) deleteEntries(from, to uint64, deletesEnd bool) error {
 	if to < from {
 		return nil
 	}
-	s.dropCachedEntries()
 	if err := s.write(func() error { return s.backend.DeleteRange(from, to) }); err != nil {
 		return s.writeError("shorten the log", err)
 	}
@@ -371,20 +367,6 @@ func (s *LogStore) stopNode(err error) error {
 	runtime.Goexit()
 	return err
 }
-
-// cachedEntry returns a log entry from the cache that spares Raft's start a second read of the file. It
-// returns nil if the entry is not cached.
-func (s *LogStore) cachedEntry(index uint64) *raft.Log {
-	if cache := s.cachedAtStart.Load(); cache != nil {
-		return (*cache)[index]
-	}
-	return nil
-}
-
-// EndStart drops the entries that readAll has cached for Raft's start. Later reads go to the file.
-func (s *LogStore) EndStart() { s.dropCachedEntries() }
-
-func (s *LogStore) dropCachedEntries() { s.cachedAtStart.Store(nil) }
 
 // LongestWrite returns how long the oldest write that has not ended has taken so far.
 func (s *LogStore) LongestWrite() time.Duration { return s.writing.longest() }

@@ -371,9 +371,11 @@ func TestBoltFileAccepts(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	e, err := reopen().readAll(0, func(*raft.Log) {})
-	if err != nil || e.last != next-1 || e.intactFrom != e.first || e.damage != "" {
-		t.Errorf("extent %+v, %v", e, err)
+	contents, err := readLog(path)
+	if err != nil {
+		t.Fatal(err)
 	}
-	b.Close()
+	if e := contents.extent; e.last != next-1 || e.intactFrom != e.first || e.damage != "" {
+		t.Errorf("extent %+v", e)
+	}
 }

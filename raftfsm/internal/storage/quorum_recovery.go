@@ -262,6 +262,5 @@ func (s *LogStore) replaceConfigurations(from uint64, conf raft.Configuration) e
 	if len(changed) == 0 {
 		return nil
 	}
-	s.dropCachedEntries()
 	return s.StoreLogs(changed)
 }

@@ -30,6 +30,7 @@ type recovery struct {
 	waitedForLock time.Duration
 	snaps         *snapshotStore
 	logs          *LogStore
+	contents      *logContents // of logs, when it was opened
 	state         *store.Store
 
 	evidence evidence
@@ -44,6 +45,7 @@ type recovery struct {
 	logDamage     error         // why raft.db is unusable, if AcceptLostWrites allows a new one
 	grown         bool          // the log has begun as that of a single process
 	plan          plan
+	startPoint    *raft.SnapshotMeta
 }
 
 // newRecovery prepares to open the directory of cfg. It reads no file yet.
@@ -61,7 +63,7 @@ func (r *recovery) run() error {
 		// Prepare.
 		r.lockDir, r.openDiskGuard, r.detectCrashLoop, r.quarantineDiverged, r.quarantineGivenWay,
 		// Inspect the files.
-		r.openAndIdentifyLog, r.loadPeersFile, r.readSnapshots, r.verifyLogEntries, r.readState,
+		r.openAndIdentifyLog, r.loadPeersFile, r.readSnapshots, r.noteLogContents, r.readState,
 		r.checkCluster, r.abandonEmptyLog,
 		// Repair them.
 		r.choosePlan, r.carryOutPlan, r.writeLogIDToState, r.resetLevelAgeAfterRollback,
@@ -170,7 +172,7 @@ func (r *recovery) readSnapshotNames() error {
 // openAndIdentifyLog opens raft.db, and checks that it belongs to this node and has lost no entry.
 // With AcceptLostWrites, a damaged log is abandoned, and lost entries are ignored.
 func (r *recovery) openAndIdentifyLog() (err error) {
-	r.logs, err = openLog(r.cfg.Dir, r.cfg.NoSync)
+	r.logs, r.contents, err = openLog(r.cfg.Dir, r.cfg.NoSync)
 	if err == nil {
 		r.logID, r.nodeID, err = r.logs.identity()
 	}
@@ -224,28 +226,17 @@ func (r *recovery) openWatermark() (err error) {
 	return err
 }
 
-// verifyLogEntries reads the whole Raft log, and notes for the repair plan which entries are intact. The
-// same pass finds the cluster's current members (r.conf).
-func (r *recovery) verifyLogEntries() error {
+// noteLogContents notes for the repair plan which entries are intact, and finds the cluster's current members
+// (r.conf).
+func (r *recovery) noteLogContents() error {
 	if r.evidence.noUsableLog {
 		return nil
 	}
-	snapshotIndex := r.evidence.newestSnapshotIndex()
 	r.epochByIndex = map[uint64]mesh.Epoch{}
-	extent, err := r.logs.readAll(snapshotIndex, func(l *raft.Log) {
-		if l.Type == raft.LogConfiguration {
-			r.noteConfiguration(l, snapshotIndex)
-		}
-		if l.Index > snapshotIndex {
-			r.logs.growth.bytes.Add(storedSize(l)) // a restart does not put off the next snapshot
-		}
-	})
-	if disk.LacksDescriptors(err) {
-		return err
+	for _, l := range r.contents.members {
+		r.noteConfiguration(l, r.evidence.newestSnapshotIndex())
 	}
-	if err != nil {
-		return &DamageError{Path: r.logs.path, Reason: err.Error(), Remedy: remedyNoLog}
-	}
+	extent := r.contents.extent
 	if len(r.conf.Servers) == 0 { // no file lists members
 		r.conf = onlyMember(r.nodeID)
 	}

@@ -76,7 +76,6 @@ func (d *Directory) ReplaceMembers(cfg Config, conf raft.Configuration) error {
 		return r.replaceInMemory(inMemory, conf)
 	}
 	r.snaps = d.Snapshots.(*snapshotStore)
-	defer d.Log.EndStart()
 	if err := r.readMembers(); err != nil {
 		return err
 	}
@@ -101,11 +100,14 @@ func (d *Directory) ReplaceMembers(cfg Config, conf raft.Configuration) error {
 // readMembers finds all lists of members in the snapshots and the log of an open directory, as a start does.
 func (r *recovery) readMembers() error {
 	r.evidence.snapshots = nil
-	r.logs.growth.bytes.Store(0) // the log is counted again
 	if err := r.noteSnapshots(); err != nil {
 		return err
 	}
-	return r.verifyLogEntries()
+	var err error
+	if r.contents, err = readLog(r.logs.path); err != nil {
+		return err
+	}
+	return r.noteLogContents()
 }
 
 // replaceInMemory is ReplaceMembers where no kill can leave half of it behind.

@@ -1,0 +1,55 @@
+package storage
+
+import (
+	"sync/atomic"
+
+	"github.com/hashicorp/raft"
+)
+
+// SnapshotsForStart returns the snapshots for the first Raft on this directory. Raft reads each entry after its newest
+// snapshot twice when it starts, although the state has nearly all of them, and the log of a large state has millions.
+// So the first list that Raft asks for shows the state itself as the newest snapshot. Raft does not open that one,
+// because it restores none.
+func (d *Directory) SnapshotsForStart() raft.SnapshotStore {
+	s := &startingSnapshots{SnapshotStore: d.Snapshots}
+	s.startPoint.Store(d.startPoint)
+	return s
+}
+
+type startingSnapshots struct {
+	raft.SnapshotStore
+	startPoint atomic.Pointer[raft.SnapshotMeta]
+}
+
+// List implements raft.SnapshotStore.
+func (s *startingSnapshots) List() ([]*raft.SnapshotMeta, error) {
+	if point := s.startPoint.Swap(nil); point != nil {
+		return []*raft.SnapshotMeta{point}, nil
+	}
+	return s.SnapshotStore.List()
+}
+
+// findStartPoint describes the state as a snapshot of it would. newest is the newest snapshot, nil if there is none.
+// It returns nil if Raft must start from that.
+func (r *recovery) findStartPoint(newest *raft.SnapshotMeta) *raft.SnapshotMeta {
+	var point raft.SnapshotMeta
+	if newest != nil {
+		point = *newest
+	}
+	applied := r.state.Applied()
+	if r.plan.restore || applied.GetIndex() <= point.Index {
+		return nil
+	}
+	for _, listed := range r.contents.members {
+		if listed.Index <= point.Index || listed.Index > applied.GetIndex() {
+			continue
+		}
+		l, err := r.logs.readEntry(listed.Index) // a recovery from a lost majority may have replaced it
+		if err != nil {
+			return nil
+		}
+		point.Configuration, point.ConfigurationIndex = raft.DecodeConfiguration(l.Data), l.Index
+	}
+	point.Version, point.Index, point.Term = raft.SnapshotVersionMax, applied.GetIndex(), applied.GetTerm()
+	return &point
+}
