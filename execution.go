@@ -337,14 +337,17 @@ func (s *Scheduler) Wait(ctx context.Context, id string) (Execution, error) {
 			s.hub.waiting.remove(id, ended)
 			return x, err
 		}
+		stopAwaiting := s.node.Await(x.Job)
 		select {
 		case <-ended:
+			stopAwaiting()
 			continue
 		case <-ctx.Done():
 			err = ctx.Err()
 		case <-s.node.Stopped():
 			err = translate(s.node.Err())
 		}
+		stopAwaiting()
 		s.hub.waiting.remove(id, ended)
 		return x, err
 	}

@@ -90,6 +90,8 @@ type Config struct {
 	NoCompaction bool
 	// HoldBackAlways makes the store defer writes at every flush, as it does under load. For tests.
 	HoldBackAlways bool
+	// DeferOnFakeClock lets Node.Defer work under testing/synctest, too. For tests.
+	DeferOnFakeClock bool
 	// SingleTimeout is the timeout of Raft's elections and heartbeats on a node that is alone. It
 	// does not delay the start, because such a node elects itself at once. Default 500 ms.
 	// Simulations of years set it higher, because a leader checks itself at this interval.

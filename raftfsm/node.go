@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/chronos-go/chronos/internal/fakeclock"
 	"github.com/chronos-go/chronos/raftfsm/internal/formation"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/raftfsm/mesh"
@@ -36,6 +37,11 @@ type Node struct {
 	raft       *raftInstance
 	leadership *leadership
 	proposer   *proposer
+
+	// For Defer:
+	clockAdvances bool // false under testing/synctest, where programs expect results without advancing it
+	pace          logPace
+	awaited       awaitedJobs
 
 	// For a node that is one of several:
 	mesh          *mesh.Mesh
@@ -91,6 +97,8 @@ func OpenNodeContext(ctx context.Context, cfg Config) (*Node, error) {
 	cfg = cfg.withDefaults()
 	n := &Node{cfg: cfg, log: cfg.Logger, starting: ctx, renewals: newRenewals(), closing: make(chan struct{})}
 	n.raiseNeeded, n.logIsLarge = make(chan struct{}, 1), make(chan struct{}, 1)
+	n.clockAdvances = cfg.DeferOnFakeClock || !fakeclock.InUse()
+	n.awaited.renewed, n.awaited.hasUntold = map[string]time.Time{}, make(chan struct{}, 1)
 	n.leadership = newLeadership(n.log)
 	n.seats.lock, n.seats.wake = make(chan struct{}, 1), make(chan struct{}, 1)
 	n.leadership.onLeads = n.seats.wakeUp
@@ -122,6 +130,7 @@ func OpenNodeContext(ctx context.Context, cfg Config) (*Node, error) {
 		n.tasks.Go(n.watchHealth)
 		n.tasks.Go(n.watchRemoval)
 		n.tasks.Go(n.keepSeats)
+		n.tasks.Go(n.tellAwaitedJobs)
 	}
 	return n, nil
 }
@@ -271,6 +280,8 @@ func (n *Node) reportApplied(e *Effects) {
 	}
 	if n.isOpen.Load() {
 		n.raiseIfNeededAtOnce()
+		n.pace.noteEntry()
+		n.releaseIfAwaited() // the entry was under way when they were deferred
 		n.cfg.OnApply(e)
 	}
 }

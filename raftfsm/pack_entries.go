@@ -14,8 +14,9 @@ import (
 type request struct {
 	ctx          context.Context
 	body         []byte
-	commandCount int // commands in body
-	weight       int // how many records they may write (command.Weight)
+	commands     []*Command // those in body, if the request may be deferred
+	commandCount int        // commands in body
+	weight       int        // how many records they may write (command.Weight)
 	state        atomic.Int32
 	mayBeInLog   atomic.Bool // proposed at least once, with unknown outcome
 	done         chan answer
@@ -62,8 +63,9 @@ func splitIntoRequests(cmds []*Command) ([]*request, error) {
 	return out, nil
 }
 
-// pack makes the next batch. It waits for a request, and adds the others that wait, as long as they
-// fit into one log entry. It returns false when the proposer closes.
+// pack makes the next batch. It waits for a request, or until the deferred ones are due. Those come
+// first, and then the others that wait, as long as they fit into one log entry. It returns false when
+// the proposer closes. The batch may be empty.
 func (p *proposer) pack() ([]*request, bool) {
 	select {
 	case p.packing <- struct{}{}: // a lock: one goroutine packs at a time
@@ -71,27 +73,29 @@ func (p *proposer) pack() ([]*request, bool) {
 		return nil, false
 	}
 	defer func() { <-p.packing }()
-	first := p.leftOver // it did not fit into the previous batch
+	r := p.leftOver // it did not fit into the previous batch
 	p.leftOver = nil
-	for first == nil || !first.claim() { // skips requests whose callers no longer wait
+	if r == nil {
 		select {
-		case first = <-p.queue:
+		case r = <-p.queue:
 			runtime.Gosched() // lets callers that are about to propose share the entry
+		case <-p.deferred.due:
 		case <-p.closing:
 			return nil, false
 		}
 	}
-	batch, size, weight := []*request{first}, len(first.body), first.weight // weight: records that it may write
+	batch, size, weight := p.deferred.take() // weight: records that it may write
 	for {
+		switch {
+		case r == nil:
+		case len(batch) > 0 && (size+len(r.body) > command.MaxBytes || weight+r.weight > command.MaxWeight):
+			p.leftOver = r
+			return batch, true
+		case r.claim(): // skips requests whose callers no longer wait
+			batch, size, weight = append(batch, r), size+len(r.body), weight+r.weight
+		}
 		select {
-		case r := <-p.queue:
-			if size+len(r.body) > command.MaxBytes || weight+r.weight > command.MaxWeight {
-				p.leftOver = r
-				return batch, true
-			}
-			if r.claim() {
-				batch, size, weight = append(batch, r), size+len(r.body), weight+r.weight
-			}
+		case r = <-p.queue:
 		default:
 			return batch, true
 		}

@@ -37,6 +37,7 @@ type proposer struct {
 	forward func(ctx context.Context, body []byte) (results []*Result, index uint64, err error)
 
 	queue        chan *request
+	deferred     deferredRequests
 	packing      chan struct{}         // held by the worker that packs
 	usingReserve chan struct{}         // one element for each worker that proposes on a full disk
 	leftOver     *request              // did not fit into the last entry; guarded by packing
@@ -79,6 +80,7 @@ var errNoAnswer = errors.New("no answer from Raft in time")
 // (workers) commit batches in turns.
 func newProposer(p *proposer) *proposer {
 	p.queue = make(chan *request, queueDepth)
+	p.deferred.due = make(chan struct{}, 1)
 	p.packing = make(chan struct{}, 1)
 	p.usingReserve = make(chan struct{}, workersOnFullDisk)
 	p.closing = make(chan struct{})

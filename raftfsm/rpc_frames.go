@@ -55,6 +55,12 @@ const askApplied byte = 32
 // the node back answers with stageNotMember.
 const askSeat byte = 40
 
+// Questions from feature level 6 on.
+const (
+	askDefer byte = 48 + iota // commit these results with the next entry; the answer does not wait for that
+	askAwait                  // callers wait for executions of these jobs, one on each line
+)
+
 // The questions of a recovery of running survivors, with bodies in JSON. Older releases refuse them.
 const (
 	askSurvivor byte = 64 + iota // do you have state, and how far does your log go?
@@ -164,7 +170,7 @@ func decodeCommands(body []byte, supportedLevel uint32) (*request, error) {
 	if err := command.Validate(batch, body); err != nil {
 		return nil, err
 	}
-	r := &request{body: body, commandCount: len(batch.Commands), done: make(chan answer, 1)}
+	r := &request{body: body, commands: batch.Commands, commandCount: len(batch.Commands), done: make(chan answer, 1)}
 	for _, c := range batch.Commands {
 		// Once in the log, a Raise to an unsupported feature level would stop this node at every start.
 		if err := command.CheckLevel(c.GetRaise().GetLevel(), supportedLevel); err != nil {

@@ -96,6 +96,10 @@ func (srv *rpcServer) answer(ctx context.Context, from string, f frame) (code by
 		return replyStage, []byte{byte(srv.stageFor(ctx, from))}
 	case askCommands:
 		return srv.commit(ctx, f.body)
+	case askDefer:
+		return srv.answerDefer(f.body)
+	case askAwait:
+		return srv.answerAwait(f.body)
 	case askRenewLease:
 		return srv.renewLease(from, f.body)
 	case askApplied:

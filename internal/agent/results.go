@@ -28,6 +28,7 @@ type results struct {
 	passing      []*raftfsm.Command // go before the queue; see addResult
 	crowd        majority           // of the lanes of the results in the queue
 	pending      int                // taken from the queue, not committed yet
+	deferred     []deferredResult   // oldest first
 	flushWaiters []chan struct{}    // closed when all is committed
 
 	commitFailures lasting.Condition // results cannot be committed
@@ -203,12 +204,19 @@ func (r *results) commitQueued() {
 		case <-r.a.ctx.Done():
 			return
 		case <-r.wake:
+		case <-r.nextConfirmation():
 		}
 		for {
+			if again := r.takeUnconfirmed(); len(again) > 0 && !r.commit(again) {
+				return
+			}
 			r.letHandlersStart() // due handlers get the processor first
 			batch := r.nextBatch()
 			if len(batch) == 0 {
 				break
+			}
+			if r.tryDefer(batch) {
+				continue
 			}
 			if !r.commitInParts(batch) {
 				return
@@ -226,7 +234,7 @@ func (r *results) letHandlersStart() {
 	}
 }
 
-// nextBatch takes up to batchMax results from the queue. If there are none, it wakes the callers of
+// nextBatch takes up to batchMax results from the queue. If all are committed, it wakes the callers of
 // flush.
 func (r *results) nextBatch() []*raftfsm.Command {
 	r.mu.Lock()
@@ -240,6 +248,8 @@ func (r *results) nextBatch() []*raftfsm.Command {
 	r.pending = len(batch) // taken, but not committed yet: flush waits for them, too
 	if n == 0 {
 		r.queue, r.crowd = nil, majority{}
+	}
+	if n == 0 && len(r.deferred) == 0 {
 		for _, ch := range r.flushWaiters {
 			close(ch)
 		}
@@ -252,10 +262,7 @@ func (r *results) nextBatch() []*raftfsm.Command {
 // to a second. It returns false when the scheduler closes.
 func (r *results) commit(batch []*raftfsm.Command) bool {
 	for wait := 10 * time.Millisecond; ; wait = min(2*wait, time.Second) {
-		now := r.a.cfg.Now().UnixNano()
-		for _, c := range batch {
-			c.Now = now
-		}
+		r.stamp(batch)
 		results, err := r.a.node.Propose(r.a.ctx, batch)
 		if err == nil {
 			r.commitFailures.End(r.a.log, "chronos: results are committed again")
@@ -277,6 +284,14 @@ func (r *results) commit(batch []*raftfsm.Command) bool {
 	}
 }
 
+// stamp gives commands the time of the wall clock.
+func (r *results) stamp(batch []*raftfsm.Command) {
+	now := r.a.cfg.Now().UnixNano()
+	for _, c := range batch {
+		c.Now = now
+	}
+}
+
 // logRefused logs results that were refused because their attempt was abandoned.
 func (r *results) logRefused(batch []*raftfsm.Command, results []*raftfsm.Result) {
 	for i, res := range results {
@@ -293,13 +308,14 @@ func (r *results) logRefused(batch []*raftfsm.Command, results []*raftfsm.Result
 // flush waits until all results are committed. It returns an error if ctx or the node ends before.
 func (r *results) flush(ctx context.Context) error {
 	r.mu.Lock()
-	if len(r.queue) == 0 && r.pending == 0 {
+	if len(r.queue) == 0 && r.pending == 0 && len(r.deferred) == 0 {
 		r.mu.Unlock()
 		return nil
 	}
 	done := make(chan struct{})
 	r.flushWaiters = append(r.flushWaiters, done)
 	r.mu.Unlock()
+	signal(r.wake) // for the deferred ones
 	select {
 	case <-done:
 		return nil

@@ -1,0 +1,84 @@
+package agent
+
+import (
+	"time"
+
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+const (
+	// confirmAfter is how long the leader has to commit a deferred result, before this node proposes it.
+	confirmAfter = 200 * time.Millisecond
+	// deferBatchMax and unconfirmedMax limit deferring to moderate rates. At higher ones, results that come during a
+	// commit share the next entry anyway.
+	deferBatchMax  = 16
+	unconfirmedMax = 400
+)
+
+// deferredResult is a result that the leader has taken, and may lose.
+type deferredResult struct {
+	command *raftfsm.Command
+	at      time.Time
+}
+
+// tryDefer lets a batch share the leader's next entry, and reports whether it does. See raftfsm.Node.Defer.
+func (r *results) tryDefer(batch []*raftfsm.Command) bool {
+	r.mu.Lock()
+	declines := len(batch) > deferBatchMax || len(r.deferred) >= unconfirmedMax || len(r.flushWaiters) > 0
+	r.mu.Unlock()
+	if declines {
+		return false
+	}
+	r.stamp(batch)
+	if !r.a.node.Defer(r.a.ctx, batch) {
+		return false
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, c := range batch {
+		r.deferred = append(r.deferred, deferredResult{c, time.Now()})
+	}
+	return true
+}
+
+// takeUnconfirmed forgets the deferred results that have had their time, or all if a flush waits. It returns those that
+// are not committed.
+func (r *results) takeUnconfirmed() (again []*raftfsm.Command) {
+	r.mu.Lock()
+	n := 0
+	for n < len(r.deferred) && (len(r.flushWaiters) > 0 || time.Since(r.deferred[n].at) >= confirmAfter) {
+		n++
+	}
+	old := r.deferred[:n]
+	r.deferred, r.pending = r.deferred[n:], r.pending+n
+	r.mu.Unlock()
+	for _, d := range old {
+		if f := d.command.GetFinish(); r.mayBeAssigned(f) {
+			// The leader may still read the first one.
+			again = append(again, &raftfsm.Command{Body: &raftfsm.Command_Finish{Finish: f}})
+		}
+	}
+	clear(old)
+	return again
+}
+
+// mayBeAssigned reports whether the state lacks the result of an attempt, or cannot be read.
+func (r *results) mayBeAssigned(f *raftfsm.Finish) (assigned bool) {
+	err := r.a.node.Store().View(func(view *store.Reader) error {
+		x, err := view.Execution(f.Job, f.Execution)
+		assigned = x.GetWait() == store.Wait_WAIT_ASSIGNED && x.Token == f.Token
+		return err
+	})
+	return assigned || err != nil
+}
+
+// nextConfirmation returns a channel that delivers when all deferred results have had their time, nil if there are none.
+func (r *results) nextConfirmation() <-chan time.Time {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.deferred) == 0 {
+		return nil
+	}
+	return time.After(confirmAfter)
+}

@@ -1,0 +1,142 @@
+package raftfsm
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// The leader defers no result of a job for which a caller on any node waits, or has waited within the last seconds. A
+// program that triggers and waits may begin to wait only after a quick handler has returned. That is why the whole job
+// counts, and for a while.
+const (
+	// awaitRenewal is how often a caller that waits says so again. The leader hears of a job at most that often from
+	// one node, so there may be twice that time in between.
+	awaitRenewal = time.Second
+	awaitLasts   = 3 * awaitRenewal
+	// jobsPerQuestion keeps a question about awaited jobs far below frameMax.
+	jobsPerQuestion = 1_000
+)
+
+// Await says that a caller waits for the end of an execution of a job, until it calls done. Defer then delays none of
+// the job's results, and those that wait are committed at once.
+func (n *Node) Await(job string) (done func()) {
+	if !n.defersResults() {
+		return func() {}
+	}
+	ctx, done := context.WithCancel(context.Background())
+	var renew func()
+	renew = func() {
+		if ctx.Err() != nil {
+			return
+		}
+		if n.awaited.renew(job, n.cfg.Cluster != nil) {
+			n.releaseIfAwaited()
+		}
+		time.AfterFunc(awaitRenewal, renew)
+	}
+	renew()
+	return done
+}
+
+// tellAwaitedJobs tells the leader for which jobs callers on this node wait, until the node closes. If the leader misses
+// that, a result is at most deferMax late until the next renewal.
+func (n *Node) tellAwaitedJobs() {
+	for {
+		select {
+		case <-n.awaited.hasUntold:
+		case <-n.closing:
+			return
+		}
+		for jobs := range slices.Chunk(n.awaited.takeUntold(), jobsPerQuestion) {
+			n.tellLeader(context.Background(), n.controlClient, askAwait, []byte(strings.Join(jobs, "\n")))
+		}
+	}
+}
+
+// answerAwait notes for which jobs callers on another node wait.
+func (srv *rpcServer) answerAwait(body []byte) (code byte, answer []byte) {
+	if !srv.isOpen() {
+		return replyTryAgain, nil
+	}
+	srv.node.awaited.add(strings.Split(string(body), "\n"))
+	srv.node.releaseIfAwaited()
+	return replyDone, nil
+}
+
+// knowsWhatIsAwaited reports whether this leader has had the time to hear from the callers that began to wait under
+// the leader before it.
+func (n *Node) knowsWhatIsAwaited() bool {
+	if n.cfg.Cluster == nil {
+		return true
+	}
+	a, term := &n.awaited, n.raft.CurrentTerm()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.term != term {
+		a.term, a.termSeen = term, time.Now()
+	}
+	return time.Since(a.termSeen) > awaitLasts
+}
+
+// awaitedJobs has the jobs for which callers wait: those of this node, and on the leader those of all.
+type awaitedJobs struct {
+	hasUntold chan struct{}
+
+	mu       sync.Mutex
+	renewed  map[string]time.Time // by job
+	swept    time.Time            // when the expired ones were last removed
+	untold   []string             // renewed here, and not sent to the leader yet
+	term     uint64               // the newest in which this node was asked to defer
+	termSeen time.Time
+}
+
+// renew notes a caller on this node, unless one was noted a moment ago. It reports whether it has.
+func (a *awaitedJobs) renew(job string, tellLeader bool) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if time.Since(a.renewed[job]) < awaitRenewal {
+		return false
+	}
+	a.note(job)
+	if tellLeader {
+		a.untold = append(a.untold, job)
+		signal(a.hasUntold)
+	}
+	return true
+}
+
+// add notes callers on another node.
+func (a *awaitedJobs) add(jobs []string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, job := range jobs {
+		a.note(job)
+	}
+}
+
+// note needs mu.
+func (a *awaitedJobs) note(job string) {
+	now := time.Now()
+	if now.Sub(a.swept) > awaitLasts {
+		maps.DeleteFunc(a.renewed, func(_ string, at time.Time) bool { return now.Sub(at) > awaitLasts })
+		a.swept = now
+	}
+	a.renewed[job] = now
+}
+
+func (a *awaitedJobs) has(job string) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return time.Since(a.renewed[job]) <= awaitLasts
+}
+
+func (a *awaitedJobs) takeUntold() (jobs []string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	jobs, a.untold = a.untold, nil
+	return jobs
+}

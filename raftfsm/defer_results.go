@@ -1,0 +1,160 @@
+package raftfsm
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+)
+
+// A log entry costs far more than a command in it. So the leader defers a result that nothing waits for, and puts it
+// at the front of the next entry. No later command can then tell that the result was deferred: a trigger finds its job
+// or group idle, as if the result had had an entry of its own.
+
+const (
+	// deferMax is how long a result waits for the next entry.
+	deferMax = 20 * time.Millisecond
+	// busyAfter is by how many entries the log must be ahead of one in each deferMax to be busy. It counts as at
+	// most twice as many.
+	busyAfter = 5
+)
+
+// Defer hands results of attempts to the leader, which commits them with its next entry, or after 20 ms. It does not
+// wait for that, and they are lost if the leader fails: the caller must see them applied, or propose them again.
+//
+// It returns false if the caller should propose them at once: if something waits for one of them, or if the log is so
+// quiet that no entry is likely to follow. In a cluster it needs feature level 6, because older members do not tell the
+// leader of their calls of Await.
+func (n *Node) Defer(ctx context.Context, results []*Command) bool {
+	if !n.defersResults() || !n.pace.isBusy() || !n.nothingWaitsFor(results) {
+		return false
+	}
+	requests, err := splitIntoRequests(results)
+	if err != nil || len(requests) != 1 {
+		return false
+	}
+	r := requests[0]
+	r.commands = results
+	if n.IsLeader() || n.cfg.Cluster == nil {
+		return n.deferAsLeader(r)
+	}
+	return n.checkSpace() == nil && n.tellLeader(ctx, n.commandClient, askDefer, r.body)
+}
+
+func (n *Node) defersResults() bool {
+	return n.clockAdvances && (n.cfg.Cluster == nil || n.Level() >= Level6)
+}
+
+// tellLeader sends a question to the leader, and reports whether that has accepted it.
+func (n *Node) tellLeader(ctx context.Context, client *rpcClient, code byte, body []byte) bool {
+	_, leader := n.raft.LeaderWithID()
+	if leader == "" || string(leader) == n.id {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, n.cfg.Cluster.askTimeout())
+	defer cancel()
+	asking, cancel := n.untilLeaderChanges(ctx, leader)
+	defer cancel()
+	reply, _, err := client.ask(asking, string(leader), code, body)
+	return err == nil && reply.code == replyDone
+}
+
+// answerDefer defers the results of another node.
+func (srv *rpcServer) answerDefer(body []byte) (code byte, answer []byte) {
+	r, err := decodeCommands(body, srv.node.cfg.supportedLevel())
+	if err != nil || !srv.leads() || !srv.node.deferAsLeader(r) {
+		return replyTryAgain, nil
+	}
+	return replyDone, nil
+}
+
+// deferAsLeader leaves a request for the next entry, and reports whether it could.
+func (n *Node) deferAsLeader(r *request) bool {
+	r.ctx = context.Background()
+	if n.proposer.whyRefused(r) != nil || !n.knowsWhatIsAwaited() || !n.proposer.deferred.add(r) {
+		return false
+	}
+	n.releaseIfAwaited() // the sender may know less, and an entry may have been applied since its check
+	return true
+}
+
+// releaseIfAwaited commits the deferred results at once if something waits for one of them.
+func (n *Node) releaseIfAwaited() {
+	if results := n.proposer.deferred.commands(); len(results) > 0 && !n.nothingWaitsFor(results) {
+		signal(n.proposer.deferred.due)
+	}
+}
+
+func (n *Node) nothingWaitsFor(results []*Command) bool {
+	return !slices.ContainsFunc(results, func(c *Command) bool { return n.awaited.has(c.GetFinish().GetJob()) }) &&
+		n.fsm.machine.NothingWaitsFor(results)
+}
+
+// deferredRequests wait for the next entry. Nobody waits for their answers.
+type deferredRequests struct {
+	due chan struct{} // signals that they wait no longer
+
+	mu           sync.Mutex
+	requests     []*request
+	size, weight int
+	timer        *time.Timer // runs while there are requests
+}
+
+// add returns false if r does not fit into one entry with the others.
+func (d *deferredRequests) add(r *request) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.size+len(r.body) > command.MaxBytes || d.weight+r.weight > command.MaxWeight {
+		return false
+	}
+	if len(d.requests) == 0 {
+		d.timer = time.AfterFunc(deferMax, func() { signal(d.due) })
+	}
+	d.requests, d.size, d.weight = append(d.requests, r), d.size+len(r.body), d.weight+r.weight
+	return true
+}
+
+// take removes all requests, and returns them with their bytes and weight.
+func (d *deferredRequests) take() (requests []*request, size, weight int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if len(d.requests) > 0 {
+		d.timer.Stop()
+	}
+	requests, size, weight = d.requests, d.size, d.weight
+	d.requests, d.size, d.weight = nil, 0, 0
+	return requests, size, weight
+}
+
+func (d *deferredRequests) commands() (all []*Command) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, r := range d.requests {
+		all = append(all, r.commands...)
+	}
+	return all
+}
+
+// logPace measures whether entries follow each other within deferMax.
+type logPace struct {
+	// reaches is where the recent entries would end if each took deferMax; nil before the first.
+	reaches atomic.Pointer[time.Time]
+}
+
+// noteEntry counts an entry. Only the state machine's goroutine calls it.
+func (p *logPace) noteEntry() {
+	reaches := time.Now().Add(min(p.ahead()+deferMax, 2*busyAfter*deferMax))
+	p.reaches.Store(&reaches)
+}
+
+func (p *logPace) ahead() time.Duration {
+	if reaches := p.reaches.Load(); reaches != nil {
+		return max(time.Until(*reaches), 0)
+	}
+	return 0
+}
+
+func (p *logPace) isBusy() bool { return p.ahead() > busyAfter*deferMax }

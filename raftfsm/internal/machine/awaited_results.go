@@ -1,0 +1,68 @@
+package machine
+
+import (
+	"slices"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/store"
+)
+
+// NothingWaitsFor reports whether commands are all successes of current attempts for which nothing in the state waits.
+// To commit them a moment later then delays no other execution, as long as no other command gets ahead of them. It
+// reports false if the state cannot be read.
+func (m *Machine) NothingWaitsFor(cmds []*command.Command) bool {
+	awaited := false
+	err := m.st.View(func(r *store.Reader) (err error) {
+		for i := 0; i < len(cmds) && !awaited && err == nil; i++ {
+			awaited, err = m.isAwaited(r, cmds[i].GetFinish(), cmds[i].Now)
+		}
+		return err
+	})
+	return !awaited && err == nil
+}
+
+func (m *Machine) isAwaited(r *store.Reader, c *command.Finish, now int64) (bool, error) {
+	if c.GetStatus() != store.Status_STATUS_SUCCEEDED { // its retry may be due at once
+		return true, nil
+	}
+	x, err := r.Execution(c.Job, c.Execution)
+	if err != nil || !isCurrentAttempt(x, c.Token) || cancelRequested(x) || x.RecallAt != 0 {
+		return true, err
+	}
+	job := &jobState{id: c.Job}
+	if job.record, err = r.Job(c.Job); err != nil || job.deletedSince(x) {
+		return true, err
+	}
+	if job.state, err = r.Schedule(c.Job); err != nil || job.waitsForAnyEnd(now) {
+		return true, err
+	}
+	inLine := len(job.state.Buffer) > 0 || job.state.Queued > 0
+	if isGrouped(x) {
+		g, err := r.Group(groupOf(job, x))
+		if err != nil {
+			return true, err
+		}
+		inLine = g.GetInLine()+g.GetRetries() > 0
+	}
+	return inLine || m.otherJobsMayWaitFor(job, x), nil
+}
+
+// waitsForAnyEnd reports whether the end of any attempt of the job may be what its next start waits for. The planner
+// commits a run ahead of its time only if the job is idle.
+func (job *jobState) waitsForAnyEnd(now int64) bool {
+	def, st := job.definition(), job.state
+	isDueSoon := def.FixedDelay > 0 || st.NextDue != 0 && st.NextDue < now+aheadMax
+	return isDueSoon || def.Parallel > 0 && st.Active+st.ActiveGrouped > uint64(def.Parallel)
+}
+
+// otherJobsMayWaitFor reports whether x takes the last of its node's capacity, has a slot that others wait for, or has
+// a follower. A node that stops has no capacity.
+func (m *Machine) otherJobsMayWaitFor(job *jobState, x *store.Execution) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	sess := m.sessions[x.Node]
+	return sess == nil || !sess.hasCapacity() || m.hasWaiters(keyOfSlot(x)) || len(m.followers.lists[jobOrLabel{job: job.id}]) > 0 ||
+		slices.ContainsFunc(job.definition().Labels, func(l *store.Label) bool {
+			return len(m.followers.lists[jobOrLabel{label: l.Key, value: l.Value}]) > 0
+		})
+}
