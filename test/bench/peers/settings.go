@@ -45,6 +45,7 @@ type sizes struct {
 	Hooks             time.Duration
 	Retention         time.Duration
 	Customers         int // daily jobs with a month of history
+	Trickle, Log      time.Duration
 }
 
 var full = sizes{
@@ -53,6 +54,7 @@ var full = sizes{
 	Idle: 1_000_000, Empty: 30 * time.Second, Opens: 20, Kills: 10, KillJobs: 60,
 	History: 1_000_000, HistJobs: 1_000, Hooks: 20 * time.Second, Retention: 3 * time.Minute,
 	Customers: 100_000,
+	Trickle:   time.Minute, Log: 10 * time.Minute,
 }
 
 // short proves that every case works; its figures mean nothing. Rows are pruned once
@@ -63,6 +65,7 @@ var short = sizes{
 	Idle: 10_000, Empty: time.Second, Opens: 3, Kills: 1, KillJobs: 12,
 	History: 20_000, HistJobs: 50, Hooks: time.Second, Retention: 66 * time.Second,
 	Customers: 500,
+	Trickle:   2 * time.Second, Log: 2 * time.Second,
 }
 
 // parse reads the command line. With -short, all sizes are small unless they are set.
@@ -118,6 +121,8 @@ func (z *sizes) flags(f *flag.FlagSet) {
 	f.IntVar(&z.KillJobs, "killjobs", z.KillJobs, "failover: jobs, each due once a second")
 	f.IntVar(&z.History, "history", z.History, "snapshot, history, retention: executions in the ledger")
 	f.IntVar(&z.HistJobs, "histjobs", z.HistJobs, "snapshot, history, retention: jobs that they belong to")
+	f.DurationVar(&z.Trickle, "trickle", z.Trickle, "trickle: how long, after -warm")
+	f.DurationVar(&z.Log, "log", z.Log, "log: how long; snapshots are considered every two to four minutes")
 	f.DurationVar(&z.Hooks, "hooks", z.Hooks, "webhooks: how long net/http alone sends")
 	f.DurationVar(&z.Retention, "retention", z.Retention, "retention: how long; rows go once a minute")
 	f.IntVar(&z.Customers, "customers", z.Customers, "expiry, day31: daily jobs, each with 30 days of history")
