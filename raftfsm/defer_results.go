@@ -83,9 +83,27 @@ func (n *Node) deferAsLeader(r *request) bool {
 
 // releaseIfAwaited commits the deferred results at once if something waits for one of them.
 func (n *Node) releaseIfAwaited() {
-	if results := n.proposer.deferred.commands(); len(results) > 0 && !n.nothingWaitsFor(results) {
+	if results := n.proposer.deferred.commands(); len(results) > 0 && (n.commitIsAwaited.Load() || !n.nothingWaitsFor(results)) {
 		signal(n.proposer.deferred.due)
 	}
+}
+
+// endsAWait reports whether applied entries end an execution of an awaited job, or end one and start another that
+// they have not created.
+func (n *Node) endsAWait(e *Effects) bool {
+	ended, created := 0, 0
+	for _, c := range e.Changes {
+		switch {
+		case c.Kind == ExecutionCreated:
+			created++
+		case c.Kind != ExecutionEnded:
+		case n.awaited.has(c.Job):
+			return true
+		default:
+			ended++
+		}
+	}
+	return ended > 0 && len(e.Assigned) > created
 }
 
 func (n *Node) nothingWaitsFor(results []*Command) bool {
@@ -140,13 +158,16 @@ func (d *deferredRequests) commands() (all []*Command) {
 
 // logPace measures whether entries follow each other within deferMax.
 type logPace struct {
+	applied uint64
 	// reaches is where the recent entries would end if each took deferMax; nil before the first.
 	reaches atomic.Pointer[time.Time]
 }
 
-// noteEntry counts an entry. Only the state machine's goroutine calls it.
-func (p *logPace) noteEntry() {
-	reaches := time.Now().Add(min(p.ahead()+deferMax, 2*busyAfter*deferMax))
+// noteApplied counts the entries up to an index. Only the state machine's goroutine calls it.
+func (p *logPace) noteApplied(index uint64) {
+	took := deferMax * time.Duration(min(index-p.applied, 2*busyAfter))
+	p.applied = index
+	reaches := time.Now().Add(min(p.ahead()+took, 2*busyAfter*deferMax))
 	p.reaches.Store(&reaches)
 }
 

@@ -42,6 +42,9 @@ type Node struct {
 	clockAdvances bool // false under testing/synctest, where programs expect results without advancing it
 	pace          logPace
 	awaited       awaitedJobs
+	// commitIsAwaited is set in a cluster while the newest entry has a result that something waited for. Followers learn
+	// of its commit only with the next entry, so deferring must not put that off.
+	commitIsAwaited atomic.Bool
 
 	// For a node that is one of several:
 	mesh          *mesh.Mesh
@@ -278,9 +281,10 @@ func (n *Node) reportApplied(e *Effects) {
 			n.mesh.Forget(node)
 		}
 	}
+	n.pace.noteApplied(n.st.Index())
 	if n.isOpen.Load() {
 		n.raiseIfNeededAtOnce()
-		n.pace.noteEntry()
+		n.commitIsAwaited.Store(n.mesh != nil && n.IsLeader() && n.endsAWait(e))
 		n.releaseIfAwaited() // the entry was under way when they were deferred
 		n.cfg.OnApply(e)
 	}

@@ -27,11 +27,7 @@ func (r *results) tryDefer(batch []*raftfsm.Command) bool {
 	r.mu.Lock()
 	declines := len(batch) > deferBatchMax || len(r.deferred) >= unconfirmedMax || len(r.flushWaiters) > 0
 	r.mu.Unlock()
-	if declines {
-		return false
-	}
-	r.stamp(batch)
-	if !r.a.node.Defer(r.a.ctx, batch) {
+	if declines || !r.a.node.Defer(r.a.ctx, batch) {
 		return false
 	}
 	r.mu.Lock()
@@ -55,8 +51,7 @@ func (r *results) takeUnconfirmed() (again []*raftfsm.Command) {
 	r.mu.Unlock()
 	for _, d := range old {
 		if f := d.command.GetFinish(); r.mayBeAssigned(f) {
-			// The leader may still read the first one.
-			again = append(again, &raftfsm.Command{Body: &raftfsm.Command_Finish{Finish: f}})
+			again = append(again, &raftfsm.Command{Now: d.command.Now, Body: d.command.Body}) // the node may still read the first
 		}
 	}
 	clear(old)

@@ -215,6 +215,7 @@ func (r *results) commitQueued() {
 			if len(batch) == 0 {
 				break
 			}
+			r.stamp(batch)
 			if r.tryDefer(batch) {
 				continue
 			}
@@ -262,7 +263,6 @@ func (r *results) nextBatch() []*raftfsm.Command {
 // to a second. It returns false when the scheduler closes.
 func (r *results) commit(batch []*raftfsm.Command) bool {
 	for wait := 10 * time.Millisecond; ; wait = min(2*wait, time.Second) {
-		r.stamp(batch)
 		results, err := r.a.node.Propose(r.a.ctx, batch)
 		if err == nil {
 			r.commitFailures.End(r.a.log, "chronos: results are committed again")
@@ -280,6 +280,7 @@ func (r *results) commit(batch []*raftfsm.Command) bool {
 		case <-r.a.ctx.Done():
 			return false
 		case <-time.After(wait):
+			r.stamp(batch)
 		}
 	}
 }
