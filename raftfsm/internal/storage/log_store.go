@@ -63,6 +63,8 @@ type LogStore struct {
 
 	boltTxIDBeforeOpen uint64 // newest transaction in the file, before it was opened
 
+	beforeFirst *raft.Log // see showTermOf; set before Raft starts
+
 	// replacingEnd is set from when Raft has deleted the end of the log until it has stored another.
 	replacingEnd atomic.Bool
 
@@ -113,7 +115,10 @@ func (s *LogStore) LastIndex() (uint64, error) { return s.backend.LastIndex() }
 func (s *LogStore) GetLog(index uint64, l *raft.Log) error {
 	got, err := s.readEntry(index)
 	if errors.Is(err, raft.ErrLogNotFound) {
-		return err
+		if s.beforeFirst == nil || s.beforeFirst.Index != index {
+			return err
+		}
+		got, err = s.beforeFirst, nil
 	}
 	if err != nil {
 		return s.stopNode(fmt.Errorf("%s: log entry %d: %w", s.path, index, err))

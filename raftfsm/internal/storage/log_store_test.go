@@ -379,3 +379,54 @@ func TestBoltFileAccepts(t *testing.T) {
 		t.Errorf("extent %+v", e)
 	}
 }
+
+// deleteCounter notes the largest range that is deleted at once.
+type deleteCounter struct {
+	raftStore
+	most uint64
+}
+
+func (c *deleteCounter) DeleteRange(from, to uint64) error {
+	c.most = max(c.most, to-from+1)
+	return c.raftStore.DeleteRange(from, to)
+}
+
+func TestLongLogIsCompactedInSteps(t *testing.T) {
+	const last = 2*compactionStep + 10
+	backend := &deleteCounter{raftStore: raft.NewInmemStore()}
+	s := newLogStore(backend, "x")
+	for i := range uint64(last) {
+		_ = s.StoreLog(sampleLog(i + 1))
+	}
+	if err := s.DeleteRange(1, last-2); err != nil {
+		t.Fatal(err)
+	}
+	if first, _ := s.FirstIndex(); first != last-1 || backend.most != compactionStep {
+		t.Errorf("the log begins at %d; %d entries were deleted at once", first, backend.most)
+	}
+}
+
+func TestLogShowsTermOfSnapshot(t *testing.T) {
+	term := sampleLog(5).Term
+	for name, c := range map[string]struct {
+		entries     []uint64
+		index, term uint64
+		want        bool
+	}{
+		"the log has the entry":        {[]uint64{5, 6}, 5, term, true},
+		"the log has another one":      {[]uint64{5, 6}, 5, term + 1, false},
+		"the log begins after it":      {[]uint64{6}, 5, term, true},
+		"Raft would send a stand-in":   {[]uint64{4, 6}, 5, term, false},
+		"Raft would send it, as first": {[]uint64{2}, 1, term, false},
+	} {
+		s := newLogStore(raft.NewInmemStore(), "x")
+		for _, index := range c.entries {
+			_ = s.StoreLog(sampleLog(index))
+		}
+		var l raft.Log
+		got := s.showTermOf(&raft.SnapshotMeta{Index: c.index, Term: c.term})
+		if shows := s.GetLog(c.index, &l) == nil && l.Term == c.term; got != c.want || shows != c.want {
+			t.Errorf("%s: it reports %v, and shows the term: %v", name, got, shows)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"errors"
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
@@ -37,7 +38,7 @@ func (r *recovery) findStartPoint(newest *raft.SnapshotMeta) *raft.SnapshotMeta 
 		point = *newest
 	}
 	applied := r.state.Applied()
-	if r.plan.restore || applied.GetIndex() <= point.Index {
+	if r.plan.restore || applied.GetIndex() <= point.Index || newest != nil && !r.logs.showTermOf(newest) {
 		return nil
 	}
 	for _, listed := range r.contents.members {
@@ -52,4 +53,20 @@ func (r *recovery) findStartPoint(newest *raft.SnapshotMeta) *raft.SnapshotMeta 
 	}
 	point.Version, point.Index, point.Term = raft.SnapshotVersionMax, applied.GetIndex(), applied.GetTerm()
 	return &point
+}
+
+// showTermOf lets Raft read the term of a snapshot's last entry from the log, and reports whether it can. A leader
+// needs that to go on after it has sent the snapshot, and remembers it only for the one that it has started from.
+//
+// If the log begins after that entry, an empty one stands in for it. Raft sends an entry only if it can read the one
+// before, so it never sends this one.
+func (s *LogStore) showTermOf(m *raft.SnapshotMeta) bool {
+	if l, err := s.readEntry(m.Index); !errors.Is(err, raft.ErrLogNotFound) {
+		return err == nil && l.Term == m.Term
+	}
+	if _, err := s.readEntry(m.Index - 1); m.Index <= 1 || !errors.Is(err, raft.ErrLogNotFound) {
+		return false
+	}
+	s.beforeFirst = &raft.Log{Index: m.Index, Term: m.Term, Type: raft.LogNoop}
+	return true
 }
