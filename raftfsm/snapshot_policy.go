@@ -9,9 +9,9 @@ import (
 )
 
 // A snapshot writes the whole state, so by default the log must pay for it: the next one is due only when the log has
-// grown by two thirds of its size. Snapshots then write 1.5 times the bytes of the log, at any size, and up to twice
-// while the state grows. A longer log would save more, but each start verifies it. So where snapshots are small, the
-// default limits alone decide.
+// grown by two thirds of its size. Snapshots then write 1.5 times the bytes of the log at any size, plus what the state
+// has grown. A longer log would save more, but each start verifies it, and a new member applies it. So where snapshots
+// are small, the default limits alone decide.
 const (
 	defaultSnapshotThreshold = 8192
 	defaultSnapshotBytes     = 64 << 20
@@ -28,19 +28,22 @@ func (c *Config) hasEntriesForSnapshot(g storage.Growth, lastIndex uint64) bool 
 	return entries >= c.SnapshotThreshold
 }
 
-// hasBytesForSnapshot reports whether the log has reached SnapshotBytes.
-func (n *Node) hasBytesForSnapshot() bool {
+// hasBytesForSnapshot reports whether a log has reached SnapshotBytes. records counts those of the state.
+func (c *Config) hasBytesForSnapshot(g storage.Growth, records func() uint64) bool {
 	const recordsPerShare, sharesMax = 1 << 20, 8
-	g, limit := n.logs.Growth(), n.cfg.SnapshotBytes
-	if limit == 0 {
+	if c.SnapshotBytes == 0 {
 		return g.Bytes > defaultSnapshotBytes && paysForSnapshot(g)
 	}
-	return limit > 0 && g.Bytes > limit && g.Bytes > limit*int64(min(n.st.Applied().GetRecords()/recordsPerShare+1, sharesMax))
+	return c.SnapshotBytes > 0 && g.Bytes/int64(min(records()/recordsPerShare+1, sharesMax)) > c.SnapshotBytes
+}
+
+func (n *Node) hasLargeLog() bool {
+	return n.cfg.hasBytesForSnapshot(n.logs.Growth(), func() uint64 { return n.st.Applied().GetRecords() })
 }
 
 // noteLogGrowth wakes takeSnapshots if the log has reached SnapshotBytes.
 func (n *Node) noteLogGrowth() {
-	if n.hasBytesForSnapshot() {
+	if n.hasLargeLog() {
 		signal(n.logIsLarge)
 	}
 }
@@ -61,7 +64,7 @@ func (n *Node) takeSnapshots() {
 		case <-n.closing:
 			return
 		}
-		if !due && !n.hasBytesForSnapshot() {
+		if !due && !n.hasLargeLog() {
 			continue
 		}
 		if err := n.Snapshot(); err != nil && n.Err() == nil {
