@@ -10,7 +10,8 @@
 // and the time zone, so every node applies the same change. Node.Propose packs the commands that
 // wait into one log entry, of less than 512 KiB. At most four entries are under way. When an entry
 // is committed, the state machine applies it to the store in one transaction, which also sets the
-// applied index. Then each caller gets the results of its own commands.
+// applied index. Then each caller gets the results of its own commands. Node.Defer leaves the result
+// of an attempt for the next entry, if nothing waits for it.
 //
 // # What is on disk
 //
