@@ -26,7 +26,7 @@ func (m *Machine) isAwaited(r *store.Reader, c *command.Finish, now int64) (bool
 		return true, nil
 	}
 	x, err := r.Execution(c.Job, c.Execution)
-	if err != nil || !isCurrentAttempt(x, c.Token) || cancelRequested(x) || x.RecallAt != 0 {
+	if err != nil || !isCurrentAttempt(x, c.Token) {
 		return true, err
 	}
 	job := &jobState{id: c.Job}
