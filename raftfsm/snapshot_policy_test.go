@@ -219,3 +219,23 @@ func TestRaftStartsWhereTheStateIs(t *testing.T) {
 		}
 	}
 }
+
+// Raft warns if a leader tells it of a commit that its snapshot has already, and the state stands in for that.
+func TestRestartOfAFollowerLogsNoOldEntry(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		warnings := &lineCounter{text: "old log"}
+		c := newTrio(t, "a", "b", "c")
+		c.change = func(cfg *Config) { cfg.Logger = slog.New(slog.NewTextHandler(warnings, nil)) }
+		c.start("a", "b", "c")
+		defer c.close()
+		c.same()
+		follower := c.other(c.leader())
+		c.stop(follower)
+		c.start(follower)
+		c.same()
+		if got := warnings.count.Load(); got > 0 {
+			t.Errorf("%d warnings", got)
+		}
+	})
+}
