@@ -86,7 +86,7 @@ func newLogStore(backend raftStore, path string) *LogStore {
 	}
 }
 
-// StopWaiting ends every wait for free space, so that Raft can shut down.
+// StopWaiting ends every wait for free space and a long compaction, so that Raft can shut down.
 func (s *LogStore) StopWaiting() { s.once.Do(func() { close(s.closing) }) }
 
 // Close closes the file of the log, and the files next to it. Raft must be down.
@@ -236,6 +236,11 @@ func (s *LogStore) DeleteRange(from, to uint64) error {
 	}
 	for to = min(to, s.spared.first()-1); from <= to && err == nil; from += compactionStep {
 		err = s.deleteEntries(from, min(to, from+compactionStep-1), false)
+		select {
+		case <-s.closing: // Close waits for this call; the next compaction deletes the rest
+			return err
+		default:
+		}
 	}
 	return err
 }

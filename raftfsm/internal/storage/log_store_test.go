@@ -406,6 +406,21 @@ func TestLongLogIsCompactedInSteps(t *testing.T) {
 	}
 }
 
+func TestCompactionEndsWhenTheNodeCloses(t *testing.T) {
+	const last = 2*compactionStep + 10
+	s := newLogStore(raft.NewInmemStore(), "x")
+	for i := range uint64(last) {
+		_ = s.StoreLog(sampleLog(i + 1))
+	}
+	s.StopWaiting()
+	if err := s.DeleteRange(1, last-2); err != nil {
+		t.Fatal(err)
+	}
+	if first, _ := s.FirstIndex(); first != compactionStep+1 {
+		t.Errorf("the log begins at %d", first)
+	}
+}
+
 func TestLogShowsTermOfSnapshot(t *testing.T) {
 	term := sampleLog(5).Term
 	for name, c := range map[string]struct {
