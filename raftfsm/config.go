@@ -67,14 +67,15 @@ type Config struct {
 	// CloseTimeout bounds Close. Default 10 s.
 	CloseTimeout time.Duration
 	// SnapshotThreshold is how many new log entries make a snapshot due. Default: 8192, if they also
-	// have two thirds of the bytes of the last snapshot.
+	// have two thirds of the bytes of the last snapshot. Below feature level 6, 250,000 always do.
 	SnapshotThreshold uint64
 	// SnapshotInterval is how often the node checks SnapshotThreshold, and how long it waits after a
 	// snapshot has failed. Default 2 minutes.
 	SnapshotInterval time.Duration
 	// SnapshotBytes is how many bytes of new log entries make a snapshot due at once. Each million
 	// records add as much, up to eight times. raft.db grows with the entries between snapshots and
-	// never shrinks. Default: two thirds of the last snapshot, and at least 64 MiB.
+	// never shrinks. Default: two thirds of the last snapshot, and at least 64 MiB. Below feature
+	// level 6, it is at most 512 MiB.
 	SnapshotBytes int64
 
 	// CommitTimeout is how often an idle leader tells its followers how far the log is committed. A

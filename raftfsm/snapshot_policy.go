@@ -17,28 +17,35 @@ const (
 	defaultSnapshotBytes     = 64 << 20
 )
 
+// Below feature level 6, an older release may open the directory. It reads the log after the snapshot again, at about
+// 7 µs for each entry, and fails to start if that takes StartTimeout. So there these limits hold for a state of any size.
+const (
+	olderReleaseEntries = 250_000
+	olderReleaseBytes   = 512 << 20
+)
+
 func paysForSnapshot(g storage.Growth) bool { return 3*g.Bytes >= 2*g.SnapshotSize }
 
 // hasEntriesForSnapshot reports whether a log that ends at lastIndex has reached SnapshotThreshold.
-func (c *Config) hasEntriesForSnapshot(g storage.Growth, lastIndex uint64) bool {
+func (c *Config) hasEntriesForSnapshot(g storage.Growth, lastIndex uint64, level uint32) bool {
 	entries := max(lastIndex, g.SnapshotIndex) - g.SnapshotIndex
 	if c.SnapshotThreshold == 0 {
-		return entries >= defaultSnapshotThreshold && paysForSnapshot(g)
+		return entries >= defaultSnapshotThreshold && paysForSnapshot(g) || level < Level6 && entries >= olderReleaseEntries
 	}
 	return entries >= c.SnapshotThreshold
 }
 
 // hasBytesForSnapshot reports whether a log has reached SnapshotBytes. records counts those of the state.
-func (c *Config) hasBytesForSnapshot(g storage.Growth, records func() uint64) bool {
+func (c *Config) hasBytesForSnapshot(g storage.Growth, records func() uint64, level uint32) bool {
 	const recordsPerShare, sharesMax = 1 << 20, 8
 	if c.SnapshotBytes == 0 {
-		return g.Bytes > defaultSnapshotBytes && paysForSnapshot(g)
+		return g.Bytes > defaultSnapshotBytes && paysForSnapshot(g) || level < Level6 && g.Bytes > olderReleaseBytes
 	}
 	return c.SnapshotBytes > 0 && g.Bytes/int64(min(records()/recordsPerShare+1, sharesMax)) > c.SnapshotBytes
 }
 
 func (n *Node) hasLargeLog() bool {
-	return n.cfg.hasBytesForSnapshot(n.logs.Growth(), func() uint64 { return n.st.Applied().GetRecords() })
+	return n.cfg.hasBytesForSnapshot(n.logs.Growth(), func() uint64 { return n.st.Applied().GetRecords() }, n.Level())
 }
 
 // noteLogGrowth wakes takeSnapshots if the log has reached SnapshotBytes.
@@ -60,7 +67,7 @@ func (n *Node) takeSnapshots() {
 		case <-logIsLarge: // the signal may be from before the last snapshot
 		case <-check.C:
 			check.Reset(interval())
-			logIsLarge, due = n.logIsLarge, n.cfg.hasEntriesForSnapshot(n.logs.Growth(), n.raft.LastIndex())
+			logIsLarge, due = n.logIsLarge, n.cfg.hasEntriesForSnapshot(n.logs.Growth(), n.raft.LastIndex(), n.Level())
 		case <-n.closing:
 			return
 		}
