@@ -53,7 +53,7 @@ func (n *Node) restartRaft() (*raft.Raft, error) {
 	if err != nil {
 		return nil, err
 	}
-	return n.newRaft(&restorer{fsm: n.fsm}, n.snaps, len(snapshots) > 0 && snapshots[0].Index > n.st.Index())
+	return n.newRaft(&restorer{fsm: n.fsm}, len(snapshots) > 0 && snapshots[0].Index > n.st.Index())
 }
 
 // dropConnections closes all connections with other nodes, which then connect again.

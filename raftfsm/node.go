@@ -182,7 +182,7 @@ func (n *Node) startRaft() error {
 		n.fsm.checksums = newRecentChecksums(n.st.Applied()) // members compare them to detect divergence
 	}
 	machine := &restorer{fsm: n.fsm} // keeps the error of a failed restore
-	r, err := n.newRaft(machine, n.dir.SnapshotsForStart(), n.dir.RestoreSnapshot)
+	r, err := n.newRaft(machine, n.dir.RestoreSnapshot)
 	if err != nil {
 		return err
 	}
@@ -205,7 +205,7 @@ func (n *Node) startRaft() error {
 
 // newRaft starts a Raft on the node's files, which first restores the newest snapshot if restore is set. NewRaft
 // panics on some damage, which becomes an error.
-func (n *Node) newRaft(machine *restorer, snaps raft.SnapshotStore, restore bool) (r *raft.Raft, err error) {
+func (n *Node) newRaft(machine *restorer, restore bool) (r *raft.Raft, err error) {
 	rc := n.cfg.raftConfig(n.id, n.leadership.notify)
 	rc.NoSnapshotRestoreOnStart = !restore
 	trans := n.trans
@@ -213,7 +213,7 @@ func (n *Node) newRaft(machine *restorer, snaps raft.SnapshotStore, restore bool
 		trans = sharedTransport{t}
 	}
 	err = storage.PanicsAsErrors(func() (err error) {
-		r, err = raft.NewRaft(rc, machine, n.logs, n.logs, snaps, trans)
+		r, err = raft.NewRaft(rc, machine, n.logs, n.logs, n.dir.SnapshotsForStart(), trans)
 		return err
 	})
 	if err != nil {

@@ -244,3 +244,21 @@ func TestRestartOfAFollowerLogsNoOldEntry(t *testing.T) {
 		}
 	})
 }
+
+func TestRaftGoesOnWhereTheStateIsAfterARecovery(t *testing.T) {
+	inCluster(t, "a b c", nil, func(t *testing.T, c *trio) {
+		c.snapshotAll()
+		fill(t, c.nodes["a"], 5, 10)
+		c.lose("b", "c")
+		n := c.nodes["a"]
+		before := n.Status()
+		c.recover("a")
+		if got := n.raft.now().Stats()["last_snapshot_index"]; got != fmt.Sprint(before.AppliedIndex) {
+			t.Errorf("Raft has read the log from entry %s on; the state was at %d", got, before.AppliedIndex)
+		}
+		if got := n.Status().LogBytes; got < before.LogBytes {
+			t.Errorf("%d bytes of log, and %d before", got, before.LogBytes)
+		}
+		c.wantOneCluster(10, "a")
+	})
+}

@@ -134,17 +134,9 @@ func Open(cfg Config) (*Directory, error) {
 func (r *recovery) prepareLog() error {
 	logs, snaps := r.logs, r.snaps
 	snaps.onSnapshotTaken = logs.snapshotTaken
-	list, err := snaps.List()
-	if err != nil {
+	if err := r.prepareStart(); err != nil {
 		return err
 	}
-	var newest *raft.SnapshotMeta
-	if len(list) > 0 {
-		newest = list[0]
-		logs.snapshotTaken(newest)
-	}
-	logs.growth.bytes.Store(r.contents.bytesAfter(logs.Growth().SnapshotIndex))
-	r.startPoint = r.findStartPoint(newest)
 	// The entries after the older snapshot stay, in case the newer one is damaged.
 	logs.keepFrom = func() uint64 { return snaps.oldest() + 1 }
 	logs.beforeWrite, logs.beforeSet = r.cfg.BeforeLogWrite, r.cfg.BeforeSettingWrite

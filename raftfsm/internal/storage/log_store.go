@@ -63,7 +63,7 @@ type LogStore struct {
 
 	boltTxIDBeforeOpen uint64 // newest transaction in the file, before it was opened
 
-	beforeFirst *raft.Log // see showTermOf; set before Raft starts
+	beforeFirst *raft.Log // see showTermOf; set while no Raft runs
 
 	// replacingEnd is set from when Raft has deleted the end of the log until it has stored another.
 	replacingEnd atomic.Bool

@@ -71,7 +71,7 @@ var ErrHalfReplaced = errors.New("the recovery is incomplete; start the node aga
 // than ErrHalfReplaced, the members are as they were.
 func (d *Directory) ReplaceMembers(cfg Config, conf raft.Configuration) error {
 	r := newRecovery(&cfg)
-	r.logs, r.nodeID = d.Log, d.Node
+	r.logs, r.state, r.nodeID = d.Log, d.State, d.Node
 	if inMemory, ok := d.Snapshots.(*memorySnapshots); ok {
 		return r.replaceInMemory(inMemory, conf)
 	}
@@ -91,9 +91,13 @@ func (d *Directory) ReplaceMembers(cfg Config, conf raft.Configuration) error {
 	if err == nil {
 		err = r.removeEarlierEpochs()
 	}
+	if err == nil {
+		err = r.prepareStart()
+	}
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrHalfReplaced, err)
 	}
+	d.startPoint = r.startPoint
 	return nil
 }
 

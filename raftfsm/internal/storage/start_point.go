@@ -7,13 +7,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// SnapshotsForStart returns the snapshots for the first Raft on this directory. Raft reads each entry after its newest
+// SnapshotsForStart returns the snapshots for a Raft that is about to start. Raft reads each entry after its newest
 // snapshot twice when it starts, although the state has nearly all of them, and the log of a large state has millions.
-// So the first list that Raft asks for shows the state itself as the newest snapshot. Raft does not open that one,
-// because it restores none.
+// So after Open and ReplaceMembers, the first list that Raft asks for shows the state itself as the newest snapshot. Raft
+// does not open that one, because it restores none.
 func (d *Directory) SnapshotsForStart() raft.SnapshotStore {
 	s := &startingSnapshots{SnapshotStore: d.Snapshots}
 	s.startPoint.Store(d.startPoint)
+	d.startPoint = nil // the state moves on
 	return s
 }
 
@@ -28,6 +29,22 @@ func (s *startingSnapshots) List() ([]*raft.SnapshotMeta, error) {
 		return []*raft.SnapshotMeta{point}, nil
 	}
 	return s.SnapshotStore.List()
+}
+
+// prepareStart counts how far the log has grown since the newest snapshot, and finds where Raft can start.
+func (r *recovery) prepareStart() error {
+	list, err := r.snaps.List()
+	if err != nil {
+		return err
+	}
+	var newest *raft.SnapshotMeta
+	if len(list) > 0 {
+		newest = list[0]
+	}
+	r.logs.snapshotTaken(newest)
+	r.logs.growth.bytes.Store(r.contents.bytesAfter(r.logs.Growth().SnapshotIndex))
+	r.startPoint = r.findStartPoint(newest)
+	return nil
 }
 
 // findStartPoint describes the state as a snapshot of it would. newest is the newest snapshot, nil if there is none.
