@@ -6,10 +6,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Growth says how far the log has grown since the newest snapshot. The files determine it, so a restart does not
-// change it.
+// Growth says how far the log has grown since the newest snapshot. A start counts it from the files.
 type Growth struct {
-	Bytes int64 // of the entries after the snapshot, as they are stored
+	Bytes int64 // of the entries after the snapshot, as they are stored; it may lack those that came while that was written
 	// SnapshotIndex and SnapshotSize are the last entry and the bytes of that snapshot, 0 if there is none.
 	SnapshotIndex uint64
 	SnapshotSize  int64
