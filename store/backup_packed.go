@@ -15,7 +15,7 @@ const packedFormat = 6
 // isOmitted reports whether a packed backup leaves a record out. These kinds are a third of a state with many triggers.
 func isOmitted(key []byte) bool {
 	switch string(segmentOf(key)) {
-	case prefixFailures, prefixOrder, prefixNamed, prefixIndexes, prefixEvents, prefixTicks:
+	case prefixFailures, prefixOrder, prefixNamed, prefixIndexes, prefixEvents:
 		return true
 	}
 	return false

@@ -214,3 +214,12 @@ func TestHeadEndsEarly(t *testing.T) {
 		}
 	}
 }
+
+// A backup is a whole state, also if its due times are in pages.
+func TestBackupHasPackedDueTimes(t *testing.T) {
+	s := stateAt(t, 6, 1)
+	change(t, s, func(tx *Tx) error { return tx.PutSchedule("j", &Schedule{NextDue: 1, NextDueIsPacked: true}) })
+	if got := restored(t, backupOf(t, s)); dump(t, got) != dump(t, s) {
+		t.Error("the backup restores to another state")
+	}
+}
