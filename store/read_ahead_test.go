@@ -29,3 +29,10 @@ func TestReadAheadEndsAtAnError(t *testing.T) {
 		}
 	}
 }
+
+// A damaged backup must not end the program, and the caller cannot recover from a panic in another goroutine.
+func TestReadAheadTakesAPanicForDamage(t *testing.T) {
+	if err := readAhead(1, func(func([]byte) error) error { panic("damaged") }, nil); !errors.Is(err, ErrCorrupt) {
+		t.Errorf("got %v", err)
+	}
+}
