@@ -14,8 +14,7 @@ import (
 //
 //   - Each execution, in exactly one packed set (order/). An unfinished one is in the set of those that wait, of
 //     those that wait after a failed attempt, or of those that a node has. For an attempt with a LockMode, its
-//     entry in locks/ serves.
-//     An ended one is in the set of its status and of its delay, the time from its due
+//     entry in locks/ serves. An ended one is in the set of its status and of its delay, the time from its due
 //     time to its end. Each set is in the order of due times, so a list merges the sets that it needs. The delays
 //     of a set say at which due times it can have executions that ended within a period.
 //   - Each execution with a group or an idempotency key under that name (named/).

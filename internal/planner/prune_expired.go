@@ -10,8 +10,10 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// Most records expire by the default age, one in each of many jobs. The query index lists them by their end, so
-// each round reads only what has expired since the round before, and one command names hundreds.
+// Most records expire by the default age, one in each of many jobs. The query index tells their ends, so
+// each round reads only the records that have expired since the round before, and one command names hundreds.
+// The index is in the order of due times, so a round also passes the entries of all that may have ended then. For
+// executions that end days after their due time, those are the entries of days.
 //
 // So a record that has to stay is read once. If it stays as a previous success, the end of the execution that
 // releases it brings it up again (janitor.observe). In rarer cases, such as an edit of the job's limit, the

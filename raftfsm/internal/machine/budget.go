@@ -13,7 +13,7 @@ import "github.com/chronos-go/chronos/store"
 //	 3,000 of the sweeps of jobs (sweepMax)
 //	 3,000 of old buffers (unbufferMax), and 2,000 of notices (followStepsMax)
 //
-// beside the query index, and sweeps below feature level 5, which have no limit. That is a little more than Badger
+// beside the query index, and sweeps below feature level 5, which have no limit. That is more than Badger
 // takes at once (store.MaxCells), so the store writes a commit that reaches all limits in parts.
 //
 // Work that is left continues in one of five ways. New work uses one of them.

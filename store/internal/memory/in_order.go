@@ -15,7 +15,7 @@ import (
 // together, their records are read in the order of IDs, and the next one is a few steps from the last.
 
 // InOrder makes Get continue from the last key of the same kind where that is faster than a lookup. Only one
-// goroutine may use the view afterwards.
+// goroutine may call Get afterwards.
 func (v *View) InOrder() { v.inOrder = true }
 
 // A trail remembers where the last key of one kind, such as "jobs/", was found.
