@@ -94,7 +94,7 @@ func (k *checker) completeUntil(id string, j *jobDump, p *plan) (requiredUntil, 
 	switch {
 	case j.Paused && k.settled && k.caughtUpAt(id, j) != 0:
 		// Just before the final pause, the test saw that no job was more than toleratedLag behind.
-		return k.caughtUpAt(id, j) - int64(toleratedLag), j.PausedAt + lookAhead
+		return k.caughtUpAt(id, j) - int64(toleratedLag), max(j.PausedAt, k.allPausedAt) + lookAhead
 	case j.Paused && k.settled:
 		// The test did not observe the lag at this pause. Estimate it, with a second to spare.
 		return j.PausedAt - int64(time.Second) - lagBeforePause(j), j.PausedAt + lookAhead
@@ -124,8 +124,8 @@ const toleratedLag = time.Second
 // afterwards, which makes that observation stale.
 func (k *checker) caughtUpAt(id string, j *jobDump) (at int64) {
 	caughtUpPos := -1
-	for _, e := range k.journal {
-		if e.Kind == "even" && e.T <= j.PausedAt { // "even" is the event for "no job is behind"
+	for _, e := range k.caughtUp {
+		if e.T <= j.PausedAt {
 			at, caughtUpPos = e.T, e.pos
 		}
 	}

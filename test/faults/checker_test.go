@@ -25,13 +25,16 @@ func (c *call) acked() bool { return c.end != nil && c.end.Kind == "ack" }
 
 // checker holds what a directory says against what the journal says.
 type checker struct {
-	dump       *dump
-	journal    []event
-	calls      map[string]*call
-	byJob      map[string][]event
-	settled    bool            // nothing may be unfinished
-	nodes      *overlapTracker // not nil: the journal is that of a cluster
-	violations []violation
+	dump        *dump
+	journal     []event
+	calls       map[string]*call
+	callsOf     map[string]map[string]*call // by job
+	byJob       map[string][]event
+	caughtUp    []event         // at which no job was behind
+	allPausedAt int64           // when a slow pause of all jobs returned; their PausedAt is when it began
+	settled     bool            // nothing may be unfinished
+	nodes       *overlapTracker // not nil: the journal is that of a cluster
+	violations  []violation
 }
 
 // check is the whole of it. The dump was taken by a process after every one
@@ -46,12 +49,17 @@ func check(journal []event, d *dump, settled bool) *checker {
 // it (the journal). settled says that nothing was running any more when the dump was made.
 func newChecker(journal []event, d *dump, settled bool) *checker {
 	k := &checker{dump: d, journal: journal, settled: settled, calls: map[string]*call{}, byJob: map[string][]event{}}
+	k.callsOf = map[string]map[string]*call{}
 	for i := range journal {
 		journal[i].pos = i
 		e := journal[i]
 		switch e.Kind {
 		case "begin":
 			k.calls[e.Seq] = &call{begin: e}
+		case "paused":
+			k.allPausedAt = e.T
+		case "even":
+			k.caughtUp = append(k.caughtUp, e)
 		case "ack", "err":
 			if c := k.calls[e.Seq]; c != nil {
 				c.end = &journal[i]
@@ -62,6 +70,12 @@ func newChecker(journal []event, d *dump, settled bool) *checker {
 		if e.Job != "" {
 			k.byJob[e.Job] = append(k.byJob[e.Job], e)
 		}
+	}
+	for callID, c := range k.calls {
+		if k.callsOf[c.begin.Job] == nil {
+			k.callsOf[c.begin.Job] = map[string]*call{}
+		}
+		k.callsOf[c.begin.Job][callID] = c
 	}
 	for id := range k.byJob {
 		if d.Jobs[id] == nil {
@@ -114,9 +128,9 @@ func (k *checker) checkVersions(id string, j *jobDump) {
 			k.fault("lost", id, v.At, "version %d has payload %s, put was %s", v.Number, v.Payload, c.begin.Plan.payload())
 		}
 	}
-	for callID, c := range k.calls {
+	for callID, c := range k.callsOf[id] {
 		makesVersion := c.begin.Op == "put" || c.begin.Op == "delete"
-		if c.begin.Job != id || !c.acked() || !makesVersion {
+		if !c.acked() || !makesVersion {
 			continue
 		}
 		v, ok := byCallID[callID]
@@ -190,8 +204,8 @@ func (k *checker) checkRequests(id string, j *jobDump) {
 			k.fault("double", id, 0, "trigger %s has %d executions", key, n)
 		}
 	}
-	for callID, c := range k.calls {
-		if c.begin.Job != id || !c.acked() {
+	for callID, c := range k.callsOf[id] {
+		if !c.acked() {
 			continue
 		}
 		returnedExecMissing := c.end.Exec != "" && !byID[c.end.Exec]

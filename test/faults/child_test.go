@@ -17,6 +17,7 @@ import (
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/test/faults/trap"
 )
 
 // childEnv carries a childConfig to the child, and tells it that it is one.
@@ -36,6 +37,8 @@ type childConfig struct {
 	AckEarly bool // control: answers are given before the write
 	HoldBack bool // every flush holds records back, as under load
 	Fill     int  // size of the descriptions of edited jobs, to grow the log
+
+	MaxLevel uint32 // not 0: be a program that knows no higher feature level
 
 	Cluster *nodeConfig // not nil: be a node of a cluster, and do what the parent orders
 }
@@ -89,6 +92,7 @@ type child struct {
 	mu        sync.Mutex
 	rng       *rand.Rand
 	calls     int
+	trap      trap.Trap
 }
 
 func (c *child) random(n int) int {
@@ -116,6 +120,8 @@ func (c *child) logger() *slog.Logger {
 func (c *child) newScheduler(options chronos.Options) (*chronos.Scheduler, error) {
 	testhook.Of(&options).Raft = func(node *raftfsm.Config) {
 		node.NoSync, node.HoldBackAlways = c.cfg.NoSync, c.cfg.HoldBack
+		node.MaxLevel = c.cfg.MaxLevel
+		c.trap.Install(node)
 		node.SnapshotThreshold, node.SnapshotInterval = 60, 150*time.Millisecond
 		if c.cfg.Cluster != nil {
 			node.SnapshotThreshold, node.SnapshotInterval = c.cfg.Cluster.Snapshot, time.Second

@@ -29,7 +29,7 @@ func newCallers(c *cluster, plans []*plan) *callers {
 func (w *callers) putAll() {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	places := make(chan struct{}, 12)
+	places := make(chan struct{}, max(12, len(w.plans)/20))
 	for i, p := range w.plans {
 		places <- struct{}{}
 		wg.Go(func() {

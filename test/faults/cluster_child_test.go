@@ -21,7 +21,7 @@ import (
 // nodeConfig says which node of a cluster a child is.
 type nodeConfig struct {
 	Node             string
-	Peers            []chronos.Peer
+	Peers            []chronos.Peer // none: the node is alone
 	Heartbeat, Lease time.Duration
 	Snapshot         uint64             // entries between snapshots
 	Identity         authority.Identity // for mutual TLS
@@ -62,8 +62,15 @@ func (c *nodeConfig) dialer(config *tls.Config) func(context.Context, string) (n
 }
 
 // openNode opens this process's node of the cluster.
-func (c *child) openNode() error {
+func (c *child) openNode() (err error) {
 	n := c.cfg.Cluster
+	options := chronos.Options{
+		Dir: c.cfg.Dir, Node: n.Node, Retention: chronos.Retention{Age: -1, Count: -1}, Logger: c.logger(), DrainTimeout: 2 * time.Second,
+	}
+	if len(n.Peers) == 0 {
+		c.scheduler, err = c.newScheduler(options)
+		return err
+	}
 	config, err := n.Identity.TLS()
 	if err != nil {
 		return err
@@ -72,13 +79,11 @@ func (c *child) openNode() error {
 	if err != nil {
 		return err
 	}
-	c.scheduler, err = c.newScheduler(chronos.Options{
-		Dir: c.cfg.Dir, Node: n.Node, Retention: chronos.Retention{Age: -1, Count: -1}, Logger: c.logger(), DrainTimeout: 2 * time.Second,
-		Cluster: &chronos.Cluster{
-			ID: "faults", Listener: tls.NewListener(l, config), Dial: n.dialer(config),
-			Peers: n.Peers, Heartbeat: n.Heartbeat, Lease: n.Lease, FastTakeover: n.FastTakeover,
-		},
-	})
+	options.Cluster = &chronos.Cluster{
+		ID: "faults", Listener: tls.NewListener(l, config), Dial: n.dialer(config),
+		Peers: n.Peers, Heartbeat: n.Heartbeat, Lease: n.Lease, FastTakeover: n.FastTakeover,
+	}
+	c.scheduler, err = c.newScheduler(options)
 	return err
 }
 

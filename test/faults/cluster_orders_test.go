@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/test/faults/trap"
 )
 
 // order is what the parent wants of a node of a cluster: one line of its
@@ -18,12 +19,13 @@ import (
 type order struct {
 	N    uint64
 	Op   string
-	Seq  string `json:",omitempty"` // the call's name: actor of a put, key of a trigger
-	Job  string `json:",omitempty"`
-	Plan *plan  `json:",omitempty"`
-	Path string `json:",omitempty"`
-	From int64  `json:",omitempty"`
-	To   int64  `json:",omitempty"`
+	Seq  string   `json:",omitempty"` // the call's name: actor of a put, key of a trigger
+	Job  string   `json:",omitempty"`
+	Plan *plan    `json:",omitempty"`
+	Path string   `json:",omitempty"`
+	From int64    `json:",omitempty"`
+	To   int64    `json:",omitempty"`
+	Aim  trap.Aim `json:",omitzero"`
 }
 
 // What a node can be told.
@@ -36,11 +38,14 @@ const (
 	opPause        = "pause all"     // jobs
 	opUnfinished   = "unfinished"    // how many executions are
 	opUnfinishedOf = "unfinished of" // a job
+	opRetriesOf    = "retries of"    // a job: how many executions wait for one
 	opDump         = "dump"
 	opProfile      = "profile" // of the processor, for ten seconds
 	opBackfill     = "backfill"
 	opRows         = "rows" // how many backfilled executions of a job have succeeded
 	opMemory       = "memory"
+	opDueBy        = "due by" // how many jobs have a next due time up to To
+	opTrap         = "trap"   // stop the state machine in the middle of a crowd
 )
 
 type answer struct {
@@ -54,6 +59,9 @@ type answer struct {
 	Applied uint64 `json:",omitempty"`
 	Voters  int    `json:",omitempty"`
 	Heap    uint64 `json:",omitempty"`
+	Level   int    `json:",omitempty"`
+
+	Census *trap.Census `json:",omitempty"`
 }
 
 func (a answer) err() error {
@@ -85,6 +93,12 @@ func (c *child) carryOut(o order, a *answer) error {
 	case opPause:
 		_, err := c.scheduler.PauseAll(ctx, nil, "settling")
 		return err
+	case opTrap:
+		patient, cancel := context.WithTimeout(context.Background(), crowdPatience)
+		defer cancel()
+		census, err := c.trap.Spring(patient, c.scheduler, o.Aim)
+		a.Census = &census
+		return err
 	}
 	return c.answerQuestion(ctx, o, a)
 }
@@ -98,10 +112,14 @@ func (c *child) answerQuestion(ctx context.Context, o order, a *answer) error {
 		return c.scheduler.Sync(ctx)
 	case opBehind:
 		return c.sumOverJobs(ctx, a, func(j chronos.Job) int { return btoi(behind(j)) })
+	case opDueBy:
+		return c.sumOverJobs(ctx, a, func(j chronos.Job) int { return btoi(!j.State.NextDue.IsZero() && nanos(j.State.NextDue) <= o.To) })
 	case opUnfinishedOf:
 		j, err := c.scheduler.Get(ctx, o.Job)
 		a.Count = j.State.Unfinished
 		return err
+	case opRetriesOf:
+		return c.countRetries(ctx, o.Job, a)
 	case opUnfinished:
 		return c.sumOverJobs(ctx, a, func(j chronos.Job) int { return j.State.Unfinished + j.State.Buffered })
 	case opDump:
@@ -121,7 +139,8 @@ func (c *child) answerQuestion(ctx context.Context, o order, a *answer) error {
 
 func (c *child) status(a *answer) error {
 	st := c.scheduler.Status()
-	a.Ready, a.Leading, a.Applied = st.Ready && st.Running, st.Leading, st.AppliedIndex
+	a.Ready, a.Leading, a.Applied = st.Ready && st.Running, st.Leading || len(c.cfg.Cluster.Peers) == 0, st.AppliedIndex
+	a.Level = st.Level
 	for _, m := range st.Members {
 		a.Voters += btoi(m.Voter)
 	}
@@ -135,6 +154,17 @@ func (c *child) countBackfilled(job string, a *answer) error {
 			return err
 		}
 		a.Count += btoi(x.Status == chronos.StatusSucceeded && x.Origin == chronos.OriginBackfill)
+	}
+	return nil
+}
+
+// countRetries adds to a.Count the number of executions of a job that wait for a further attempt.
+func (c *child) countRetries(ctx context.Context, job string, a *answer) error {
+	for x, err := range c.scheduler.Executions(ctx, chronos.Query{Job: job}) {
+		if err != nil {
+			return err
+		}
+		a.Count += btoi(x.Status == chronos.StatusPending && len(x.Attempts) > 0)
 	}
 	return nil
 }

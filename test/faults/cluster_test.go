@@ -152,27 +152,34 @@ func (c *cluster) awaitReady() (leader *member) {
 func (c *cluster) bringToRest() {
 	c.t.Helper()
 	c.awaitReady()
-	count := func(op string) (int, error) {
-		a, err := c.members[0].ask(order{Op: op})
-		return a.Count, err
-	}
 	c.eventually("no job is behind", time.Minute, func() bool {
 		if _, err := c.members[0].ask(order{Op: opSync}); err != nil {
 			return false // what it says of jobs may be old
 		}
 		now := time.Now()
-		n, err := count(opBehind)
+		n, err := c.count(opBehind)
 		if err != nil || n > 0 {
 			return false
 		}
 		c.rec.writeCaughtUp(now)
 		return true
 	})
-	c.eventually("all jobs are paused", time.Minute, func() bool {
+	c.pauseAll(time.Minute)
+	c.drain(func() (int, error) { return c.count(opUnfinished) })
+}
+
+func (c *cluster) count(op string) (int, error) {
+	a, err := c.members[0].ask(order{Op: op})
+	return a.Count, err
+}
+
+// pauseAll pauses all jobs. Each try continues the one before.
+func (c *cluster) pauseAll(limit time.Duration) {
+	c.t.Helper()
+	c.eventually("all jobs are paused", limit, func() bool {
 		_, err := c.members[0].ask(order{Op: opPause})
 		return err == nil
 	})
-	c.drain(func() (int, error) { return count(opUnfinished) })
 }
 
 // drain waits until nothing is unfinished. As long as it gets less, it may take

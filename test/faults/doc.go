@@ -25,12 +25,13 @@
 //	TestClusterHistory -cluster-history 5000  a node joins, by a snapshot, while jobs are due; only on Linux
 //	TestClusterLoad    -cluster-load 5m    1,000 jobs a second, a kill every ten
 //	TestClusterLeaders -cluster-leaders 100  kills of leaders only
+//	TestKillInCrowd, TestPowerCutInCrowd, TestClusterCrowd  -crowd 3000  in the middle of a crowd, and of its migration to level 6
 //	TestBitRot    -flips 40      flipped bits and truncations in every kind of file
 //	TestFullDisk  -fills 1       a volume that fills up while it is written to
 //	TestLeaks     -reopens 30    goroutines, descriptors and files after Close
 //	TestSoak      -soak 10m      1,000 jobs a second for real time
 //
-// TestSoak and the tests of a cluster run only if their flag is given.
+// TestSoak and the tests of a cluster or a crowd run only if their flag is given.
 //
 // Each proof has a control, in which the fault is one that must be noticed: an
 // answer given before the write, a disk without fsync, a ledger with a row

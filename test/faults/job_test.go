@@ -24,6 +24,7 @@ type plan struct {
 	CatchUpMax int             `json:"catchup,omitempty"`
 	AtMostOnce bool            `json:"once,omitempty"`
 	Attempts   int             `json:"attempts,omitempty"`
+	RetryAfter time.Duration   `json:"retry,omitempty"` // 0: soon
 	Deadline   time.Duration   `json:"deadline,omitempty"`
 	Remove     bool            `json:"remove,omitempty"`
 	Bulk       int             `json:"bulk,omitempty"` // bytes of description, to make entries large
@@ -82,6 +83,9 @@ func (p *plan) job() chronos.Job {
 		Overlap: p.Overlap, Misfire: p.Misfire, CatchUpMax: p.CatchUpMax, StartDeadline: p.Deadline,
 		RemoveAfter: p.Remove, Timeout: p.Timeout,
 		Retry: chronos.Retry{MaxAttempts: p.Attempts, Initial: 20 * time.Millisecond, Max: 200 * time.Millisecond},
+	}
+	if p.RetryAfter > 0 {
+		j.Retry.Initial, j.Retry.Max = p.RetryAfter, p.RetryAfter
 	}
 	if p.Quiet { // use the handler that does nothing and logs nothing
 		j.Handler = "quiet"

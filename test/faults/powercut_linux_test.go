@@ -11,13 +11,13 @@ import (
 
 const volumeSize = 320 << 20
 
-func firstImage(t *testing.T) []byte {
+func firstImage(t *testing.T, size int64) []byte {
 	t.Helper()
 	need(t)
 	if _, err := os.Stat("/dev/fuse"); err != nil {
 		t.Skipf("needs FUSE: %v", err)
 	}
-	image, err := os.ReadFile(newImage(t, memory(t), volumeSize))
+	image, err := os.ReadFile(newImage(t, memory(t), size))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,7 +61,7 @@ func forgetAfter(path string, at int64) error {
 	if err != nil {
 		return err
 	}
-	if err := os.Remove(path); err != nil {
+	if err := os.Truncate(path, 0); err != nil { // the parent may have it open
 		return err
 	}
 	rec, err := openRecorder(path)
@@ -82,7 +82,7 @@ func forgetAfter(path string, at int64) error {
 func TestPowerCut(t *testing.T) {
 	t.Parallel()
 	rng := random(t)
-	image := firstImage(t)
+	image := firstImage(t, volumeSize)
 	cfg := configIn(scratch(t), rng)
 	var err error
 	for i := range *cuts {
@@ -97,12 +97,39 @@ func TestPowerCut(t *testing.T) {
 	checkNotRebuilt(t, cfg)
 }
 
+// TestPowerCutInCrowd: what TestKillInCrowd shows holds when the power fails there, too.
+func TestPowerCutInCrowd(t *testing.T) {
+	t.Parallel()
+	runCrowd(t, func(c *crowd) {
+		c.alone()
+		var host *machine
+		switchOn := func(image []byte) {
+			host = boot(t, image)
+			c.members[0].cfg.Dir = filepath.Join(host.vol.dir, "data")
+		}
+		switchOn(firstImage(t, volumeSize+int64(*crowdJobs)*20_000)) // for their history, its log and snapshots
+		c.fault = func(m *member) int64 {
+			host.disk.cutAtWrite(1+c.rng.IntN(10), flushInterval)
+			mode := cutMode(1+len(c.hits)) % cutModes
+			left, at, unflushed := host.disk.afterCut(mode, c.rng)
+			m.process().kill()
+			t.Logf("power cut: %s, %d writes were not flushed", mode, unflushed)
+			if err := errors.Join(forgetAfter(c.journal(), at), host.off()); err != nil {
+				t.Fatal(err)
+			}
+			c.rec.write(event{Kind: "down", Node: m.name()})
+			switchOn(left)
+			return at
+		}
+	})
+}
+
 // TestPowerCutControl: a child that does not fsync must be caught with
 // acknowledged writes missing.
 func TestPowerCutControl(t *testing.T) {
 	t.Parallel()
 	rng := random(t)
-	image := firstImage(t)
+	image := firstImage(t, volumeSize)
 	cfg := configIn(t.TempDir(), rng)
 	cfg.NoSync = true
 	for range 10 {

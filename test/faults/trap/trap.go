@@ -1,0 +1,187 @@
+// Package trap stops the state machine of a test's child process in the middle of a crowd, so that the test can break
+// the process there, however slow the machine is. All else goes on meanwhile: handlers, flushes and the log.
+package trap
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// Prefix begins the IDs of the crowd's jobs, which have the same schedule.
+const Prefix = "crowd/"
+
+// JobID returns the ID of a job of the crowd.
+func JobID(i int) string { return fmt.Sprintf("%s%06d", Prefix, i) }
+
+// Period returns the period for a crowd: 2,000 jobs a second, unless the machine needs longer for it.
+func Period(jobs int, needs time.Duration) time.Duration {
+	const longest = 30 * time.Second
+	return max(time.Duration(jobs)*time.Second/2_000, min(needs, longest)).Round(100 * time.Millisecond)
+}
+
+// Aim says where the state machine stops.
+type Aim struct {
+	// Migration raises the feature level to 6, and stops while jobs move to its form. Without it, the state machine
+	// stops in a crowd that has this form.
+	Migration bool
+	// Jobs is how many jobs must at least have moved, or have passed the due time for which others wait.
+	Jobs int
+	// Retry may name a job whose retries start as soon as Migration has raised the level.
+	Retry string
+}
+
+// Census describes the state at which the state machine has stopped.
+type Census struct {
+	Waiting, Passed int // jobs that have the crowd's earliest next due time, and jobs with a later one
+	Packed          int // jobs whose next due time is packed
+
+	// Witness is the job whose turn comes last among those that have not moved or, after the migration, that wait with
+	// a packed due time. Entries that are on their way may still fire it. So a fault has met the middle only if its
+	// record for Due, its next due time, is younger than the fault.
+	Witness string
+	Due     int64
+
+	OldAttempts, NewAttempts int // on a node: without a lock mode, and with one
+}
+
+// MidMigration reports whether some jobs have the form of feature level 6, while a job and an attempt have the old one.
+func (c Census) MidMigration() bool { return c.Packed > 0 && c.Witness != "" && c.OldAttempts > 0 }
+
+// Trap belongs to one scheduler. The zero value is ready for Install.
+type Trap struct{ armed atomic.Pointer[armed] }
+
+type armed struct {
+	Aim
+	node   *raftfsm.Node
+	fired  map[string]bool // jobs, at level 6; only the state machine uses it
+	caught chan catch
+}
+
+type catch struct {
+	census Census
+	err    error
+}
+
+// Install lets the trap see each log entry that a node applies.
+func (t *Trap) Install(c *raftfsm.Config) {
+	next := c.OnApply
+	c.OnApply = func(e *raftfsm.Effects) {
+		if a := t.armed.Load(); a != nil {
+			if found, ends := a.look(e); ends && t.armed.CompareAndSwap(a, nil) {
+				if a.caught <- found; found.err == nil {
+					select {} // the test kills this process
+				}
+			}
+		}
+		next(e)
+	}
+}
+
+// Spring waits until the state machine has stopped for good. After an error it goes on.
+func (t *Trap) Spring(ctx context.Context, s *chronos.Scheduler, aim Aim) (Census, error) {
+	a := &armed{Aim: aim, node: nodeOf(s), fired: map[string]bool{}, caught: make(chan catch, 1)}
+	t.armed.Store(a)
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	if aim.Migration {
+		go func() { // the answer may be behind the entry at which the state machine stops
+			if err := aim.raise(ctx, s); err != nil {
+				fail(err)
+			}
+		}()
+	}
+	context.AfterFunc(ctx, func() {
+		if t.armed.CompareAndSwap(a, nil) {
+			a.caught <- catch{err: context.Cause(ctx)}
+		}
+	})
+	found := <-a.caught
+	return found.census, found.err
+}
+
+// raise makes calls that need feature level 6.
+func (aim Aim) raise(ctx context.Context, s *chronos.Scheduler) error {
+	if aim.Retry != "" {
+		if _, err := s.RetryNow(ctx, chronos.Query{Job: aim.Retry}); err != nil {
+			return err
+		}
+	}
+	_, err := s.Put(ctx, chronos.Job{ID: "level-6", Handler: "quiet", Parallel: 1})
+	return err
+}
+
+// nodeOf returns the node of a scheduler. The public API does not tell in which form a record is.
+func nodeOf(s *chronos.Scheduler) *raftfsm.Node {
+	return (*raftfsm.Node)(reflect.ValueOf(s).Elem().FieldByName("node").UnsafePointer())
+}
+
+// look reports whether the wait ends with an applied entry.
+func (a *armed) look(e *raftfsm.Effects) (found catch, ends bool) {
+	if !a.node.IsLeader() {
+		return catch{err: errors.New("the node does not lead")}, true
+	}
+	if a.node.Level() < raftfsm.Level6 {
+		return catch{}, false
+	}
+	firesCrowd := false
+	for _, d := range e.DueEntries {
+		if d.Entry.Kind == store.DueTick && strings.HasPrefix(d.Entry.Job, Prefix) {
+			a.fired[d.Entry.Job], firesCrowd = true, true
+		}
+	}
+	if !firesCrowd || len(a.fired) < a.Jobs {
+		return catch{}, false
+	}
+	c := &found.census
+	found.err = a.node.Store().View(func(r *store.Reader) error { return a.count(r, c) })
+	return found, found.err != nil || a.Migration && c.Packed > 0 || !a.Migration && c.Passed >= a.Jobs && c.Witness != ""
+}
+
+// count fills in a census.
+func (a *armed) count(r *store.Reader, c *Census) error {
+	jobs, earliest := 0, int64(0)
+	err := r.Jobs(Prefix, func(id string, _ func() (*store.Job, error)) (bool, error) {
+		if !strings.HasPrefix(id, Prefix) {
+			return false, nil
+		}
+		s, err := r.Schedule(id)
+		if err != nil {
+			return false, err
+		}
+		if jobs++; jobs == 1 || s.NextDue < earliest {
+			earliest, c.Waiting = s.NextDue, 0
+		}
+		if s.NextDue == earliest {
+			c.Waiting++
+		}
+		if a.Migration && !a.fired[id] && s.NextDue >= c.Due || !a.Migration && s.NextDueIsPacked && s.NextDue == earliest {
+			c.Witness, c.Due = id, s.NextDue
+		}
+		if s.NextDueIsPacked {
+			c.Packed++
+		}
+		return true, nil
+	})
+	c.Passed = jobs - c.Waiting
+	if !a.Migration && c.Due != earliest {
+		c.Witness = ""
+	}
+	return errors.Join(err, r.Active("", "", "", func(_, _ string, x *store.Active) (bool, error) {
+		switch {
+		case x.LockMode != store.LockMode_LOCK_MODE_NONE:
+			c.NewAttempts++
+		case x.Node != "":
+			c.OldAttempts++
+		}
+		return true, nil
+	}))
+}
