@@ -24,6 +24,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/test/faults/trap"
 )
 
 var previous = flag.String("previous", "", "the commit to upgrade from; without it the test is skipped")
@@ -79,6 +80,7 @@ type line struct {
 	At     time.Time
 	Token  uint64
 	Rows   []chronos.Execution
+	Census trap.Census
 	Status *struct {
 		Level   int
 		Ready   bool
@@ -93,6 +95,7 @@ type order struct {
 	Job chronos.Job `json:"job"`
 
 	Trigger chronos.TriggerRequest `json:"trigger"`
+	Jobs    []chronos.Job          `json:"jobs,omitempty"`
 }
 
 // cluster is some processes, with what their handlers did.
@@ -367,7 +370,7 @@ func successes(rows []chronos.Execution) []chronos.Execution {
 func (c *cluster) awaitLedger(node, job, wanted string, has func([]chronos.Execution) bool) []chronos.Execution {
 	c.t.Helper()
 	for began := time.Now(); time.Since(began) < patience; time.Sleep(100 * time.Millisecond) {
-		l, err := c.ask(node, order{Op: "ledger", Job: chronos.Job{ID: job}})
+		l, err := c.ask(node, order{Op: "ledger", Jobs: []chronos.Job{{ID: job}}})
 		if err != nil {
 			c.t.Fatal(err)
 		}

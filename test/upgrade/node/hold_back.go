@@ -11,6 +11,9 @@ import (
 // Only this tree has the hook, so older ones are built without the tag.
 func init() {
 	adjustOptions = func(o *chronos.Options) {
-		testhook.Of(o).Raft = func(c *raftfsm.Config) { c.HoldBackAlways = true }
+		testhook.Of(o).Raft = func(c *raftfsm.Config) {
+			c.HoldBackAlways = true
+			crowdTrap.Install(c)
+		}
 	}
 }

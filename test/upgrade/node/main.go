@@ -8,6 +8,7 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"log/slog"
@@ -24,10 +25,11 @@ import (
 
 type order struct {
 	N   int         `json:"n"`
-	Op  string      `json:"op"` // put, trigger, ledger or status
+	Op  string      `json:"op"` // see carryOut
 	Job chronos.Job `json:"job"`
 
 	Trigger chronos.TriggerRequest `json:"trigger"`
+	Jobs    []chronos.Job          `json:"jobs"`
 }
 
 // line is what the node says: that it is ready, that a handler starts or has
@@ -42,6 +44,7 @@ type line struct {
 	Token  uint64              `json:"token,omitempty"`
 	Rows   []chronos.Execution `json:"rows,omitempty"`
 	Status *chronos.NodeStatus `json:"status,omitempty"`
+	Census json.RawMessage     `json:"census,omitempty"`
 }
 
 var out struct {
@@ -74,6 +77,9 @@ var adjustOptions = func(*chronos.Options) {}
 // addBackups is replaced in the same way.
 var addBackups = func(*chronos.Options) {}
 
+// stopMidMigration is set in the same way.
+var stopMidMigration func(context.Context, *chronos.Scheduler) (census json.RawMessage, err error)
+
 // run runs one node of a cluster, or a scheduler of its own if peers is empty. The test that
 // started this process sends it orders on standard input.
 func run(node, dir, peers string) error {
@@ -105,7 +111,7 @@ func run(node, dir, peers string) error {
 	if err != nil {
 		return err
 	}
-	if err := s.Handle("work", work); err != nil {
+	if err := errors.Join(s.Handle("work", work), s.Handle("hold", hold)); err != nil {
 		return err
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
@@ -131,9 +137,18 @@ func work(ctx context.Context, x chronos.Execution) error {
 	}
 }
 
+// hold runs until its context ends.
+func hold(ctx context.Context, x chronos.Execution) error {
+	say(line{Kind: "start", Job: x.Job, Due: x.Due, Token: x.FencingToken})
+	defer say(line{Kind: "end", Job: x.Job, Due: x.Due, Token: x.FencingToken})
+	<-ctx.Done()
+	return context.Cause(ctx)
+}
+
 // carryOutOrders reads orders from standard input, and writes an answer to each.
 func carryOutOrders(ctx context.Context, s *chronos.Scheduler) {
 	in := bufio.NewScanner(os.Stdin)
+	in.Buffer(nil, 16<<20)
 	for in.Scan() {
 		var o order
 		err := json.Unmarshal(in.Bytes(), &o)
@@ -149,12 +164,18 @@ func carryOutOrders(ctx context.Context, s *chronos.Scheduler) {
 }
 
 // carryOut does what one order of the test says, and adds the outcome to the answer.
-func carryOut(ctx context.Context, s *chronos.Scheduler, o order, a *line) error {
-	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
+func carryOut(ctx context.Context, s *chronos.Scheduler, o order, a *line) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, 50*time.Second)
 	defer cancel()
 	switch o.Op {
 	case "put":
 		_, err := s.Put(ctx, o.Job)
+		return err
+	case "put all":
+		_, err := s.PutAll(ctx, o.Jobs)
+		return err
+	case "stop mid migration":
+		a.Census, err = stopMidMigration(ctx, s)
 		return err
 	case "trigger":
 		_, err := s.Trigger(ctx, o.Job.ID, o.Trigger)
@@ -170,12 +191,14 @@ func carryOut(ctx context.Context, s *chronos.Scheduler, o order, a *line) error
 		if err := s.Sync(ctx); err != nil {
 			return err
 		}
-		for x, err := range s.Executions(ctx, chronos.Query{Job: o.Job.ID}) {
-			if err != nil {
-				return err
+		for _, job := range o.Jobs {
+			for x, err := range s.Executions(ctx, chronos.Query{Job: job.ID}) {
+				if err != nil {
+					return err
+				}
+				x.Attempts = nil
+				a.Rows = append(a.Rows, x)
 			}
-			x.Attempts = nil
-			a.Rows = append(a.Rows, x)
 		}
 		return nil
 	}
