@@ -370,11 +370,7 @@ func successes(rows []chronos.Execution) []chronos.Execution {
 func (c *cluster) awaitLedger(node, job, wanted string, has func([]chronos.Execution) bool) []chronos.Execution {
 	c.t.Helper()
 	for began := time.Now(); time.Since(began) < patience; time.Sleep(100 * time.Millisecond) {
-		l, err := c.ask(node, order{Op: "ledger", Jobs: []chronos.Job{{ID: job}}})
-		if err != nil {
-			c.t.Fatal(err)
-		}
-		if has(l.Rows) {
+		if l := c.insist(node, order{Op: "ledger", Jobs: []chronos.Job{{ID: job}}}); has(l.Rows) {
 			return l.Rows
 		}
 	}
