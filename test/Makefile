@@ -25,17 +25,24 @@ FLIPS  ?= 1000
 FILLS  ?= 20
 SOAK   ?= 10m
 
+# CROWD jobs are due at once; a flush of 30,000 has several parts. One fault comes in the middle of their migration to
+# feature level 6, and STRIKES in the middle of later crowds.
+CROWD   ?= 30000
+STRIKES ?= 6
+IN_CROWD = -crowd $(CROWD) -crowd-faults $(STRIKES)
+CI_CROWD = CROWD=3000 STRIKES=1
+
 .PHONY: crash crash-ci powercut powercut-ci bitrot bitrot-ci fulldisk fulldisk-ci soak stops stops-ci
 
 crash: # kill -9 at random moments
-	$(FAULTS) -run TestKill -cycles $(CYCLES)
+	$(FAULTS) -run TestKill -cycles $(CYCLES) $(IN_CROWD)
 crash-ci:
-	$(MAKE) crash CYCLES=20
+	$(MAKE) crash CYCLES=20 $(CI_CROWD)
 
 powercut: # a disk that loses what was not flushed
-	$(FAULTS) -run TestPowerCut -cuts $(CUTS)
+	$(FAULTS) -run TestPowerCut -cuts $(CUTS) $(IN_CROWD)
 powercut-ci:
-	$(MAKE) powercut CUTS=10
+	$(MAKE) powercut CUTS=10 $(CI_CROWD)
 
 bitrot: # flipped bits and truncated files
 	$(FAULTS) -run TestBitRot -flips $(FLIPS)
@@ -69,9 +76,9 @@ CLUSTER = $(FAULTS) -run TestCluster -cluster-kills $(KILLS) -cluster-jobs $(JOB
 .PHONY: cluster cluster-ci cluster-fast cluster-load cluster-leaders cluster-takeover cluster-history
 
 cluster: # all the time, one node is killed, stands still or is cut off
-	$(CLUSTER)
+	$(CLUSTER) $(IN_CROWD)
 cluster-ci:
-	$(FAULTS) -run TestCluster -cluster-kills 10 -cluster-freezes 2 -cluster-cuts 6 -cluster-history 20000
+	$(FAULTS) -run TestCluster -cluster-kills 10 -cluster-freezes 2 -cluster-cuts 6 -cluster-history 20000 -crowd 3000
 
 cluster-fast: # the same with Cluster.FastTakeover, and a proxy that refuses connections
 	$(CLUSTER) -cluster-fast -cluster-refusals 10
@@ -139,9 +146,11 @@ backup-lateness: # how late jobs start without backups, and while one of HISTORY
 
 PREVIOUS ?= 9f600b2
 
-.PHONY: upgrade
+.PHONY: upgrade upgrade-crowd
 upgrade: # from the commit PREVIOUS to this tree and back, under load: three processes one by one, and one alone
 	$(GO) test ./upgrade -count=1 -timeout 20m -v -previous $(PREVIOUS)
+upgrade-crowd: # the leader dies while CROWD jobs of that commit move to feature level 6; "upgrade" has a small crowd in one process
+	$(GO) test ./upgrade -count=1 -timeout 1h -v -previous $(PREVIOUS) -run TestKillInMigration -crowd $(CROWD) -crowd-nodes 3
 
 ## Simulated clusters
 
