@@ -71,7 +71,7 @@ func speedCases() []bench {
 			engines: []engine{{name: "chronos", run: crowdChronos}, {name: "chronos-tenfold", run: crowdTenfold}},
 			goals: []goal{
 				{figure: "cpu", engine: "chronos-tenfold", timesPeer: 1.25, peerPattern: "^chronos$"},
-				{figure: "peak", engine: "chronos-tenfold", limit: 500}, {figure: "bystander", engine: "chronos-tenfold", limit: 1000}, // MiB; ms
+				{figure: "unmapped", engine: "chronos-tenfold", limit: 400}, {figure: "bystander", engine: "chronos-tenfold", limit: 1000}, // MiB; ms
 			}},
 		{name: "bulk", about: "many jobs in one call or stream", mainFigure: "rate",
 			engines: []engine{
