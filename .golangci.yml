@@ -115,14 +115,15 @@ linters:
           files: ["**/raftfsm/**", "!$test"]
           allow:
             - github.com/chronos-go/chronos/internal/disk
+            - github.com/chronos-go/chronos/internal/fakeclock
             - github.com/chronos-go/chronos/internal/lasting
           deny:
             - pkg: github.com/chronos-go/chronos$
-              desc: of the module, raftfsm imports only store, internal/disk and internal/lasting
+              desc: of the module, raftfsm imports only store, and internal/disk, fakeclock and lasting
             - pkg: github.com/chronos-go/chronos/dispatch
-              desc: of the module, raftfsm imports only store, internal/disk and internal/lasting
+              desc: of the module, raftfsm imports only store, and internal/disk, fakeclock and lasting
             - pkg: github.com/chronos-go/chronos/internal
-              desc: of the module, raftfsm imports only store, internal/disk and internal/lasting
+              desc: of the module, raftfsm imports only store, and internal/disk, fakeclock and lasting
         below-root:
           list-mode: lax
           files: ["**/internal/heap/**", "**/internal/ledger/**", "**/internal/simulate/**", "!$test"]
