@@ -22,7 +22,7 @@ func readAhead(most int, each func(func(part []byte) error) error, fn func(part 
 	}()
 	defer func() {
 		stop()
-		for range parts { //nolint:revive // until the goroutine ends
+		for range parts { // until the goroutine ends
 		}
 	}()
 	for part := range parts {
