@@ -2,7 +2,7 @@ module github.com/chronos-go/chronos/chronoshttp
 
 go 1.25.0
 
-require github.com/chronos-go/chronos v0.0.0-20261227105556-08a0d6f5becf
+require github.com/chronos-go/chronos v0.0.0-20261227194850-594304d87b50
 
 require (
 	code.dny.dev/ssrf v0.3.0 // indirect
