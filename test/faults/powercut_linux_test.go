@@ -107,10 +107,11 @@ func TestPowerCutInCrowd(t *testing.T) {
 			host = boot(t, image)
 			c.members[0].cfg.Dir = filepath.Join(host.vol.dir, "data")
 		}
-		switchOn(firstImage(t, volumeSize+int64(*crowdJobs)*20_000)) // for their history, its log and snapshots
+		switchOn(firstImage(t, volumeSize+int64(*crowdJobs)*20<<10)) // whole sectors for their history, its log and snapshots
+		firstMode := c.rng.IntN(int(cutModes))
 		c.fault = func(m *member) int64 {
 			host.disk.cutAtWrite(1+c.rng.IntN(10), flushInterval)
-			mode := cutMode(1+len(c.hits)) % cutModes
+			mode := cutMode(firstMode+len(c.hits)) % cutModes
 			left, at, unflushed := host.disk.afterCut(mode, c.rng)
 			m.process().kill()
 			t.Logf("power cut: %s, %d writes were not flushed", mode, unflushed)

@@ -38,6 +38,9 @@ func command(name string, args ...string) (string, error) {
 // newImage is an empty ext4 file system.
 func newImage(t *testing.T, dir string, size int64) string {
 	t.Helper()
+	if size%512 != 0 {
+		t.Fatalf("a loop device needs whole sectors, not %d bytes", size)
+	}
 	path := filepath.Join(dir, "image")
 	if err := errors.Join(os.WriteFile(path, nil, 0o600), os.Truncate(path, size)); err != nil {
 		t.Fatal(err)
