@@ -240,7 +240,7 @@ func awaitLargeFlush(dir string) {
 // finish lets each job fire once more, brings all to rest, and checks the ledger and the directories.
 func (c *crowd) finish() *checker {
 	c.endLockHolder()
-	fired := time.Now().Add(toleratedLag) // further than the scheduler looks ahead
+	fired := time.Now().Add(max(c.period, toleratedLag)) // also further than the scheduler looks ahead
 	c.awaitCrowdAfter(fired)
 	c.rec.writeCaughtUp(time.Now().Add(min(0, time.Until(fired.Add(toleratedLag)))))
 	c.pauseAll(crowdPatience)
@@ -288,9 +288,27 @@ func (c *crowd) verify(m *member) {
 			return true, nil
 		})
 	})
-	if err := errors.Join(err, s.Verify(c.t.Context())); err != nil {
+	if err := errors.Join(err, s.View(checkJobsAreFree), s.Verify(c.t.Context())); err != nil {
 		c.t.Fatalf("node %s: %v", m.name(), err)
 	}
+}
+
+// checkJobsAreFree returns an error if a job of the crowd looks busy. All its due times would have records, but none would run.
+func checkJobsAreFree(r *store.Reader) error {
+	for i := range *crowdJobs {
+		job := trap.JobID(i)
+		state, stateErr := r.Schedule(job)
+		lock, lockErr := r.Lock(job)
+		if err := errors.Join(stateErr, lockErr); err != nil {
+			return err
+		}
+		if lock != nil || state.GetActive() > 0 || len(state.GetBuffer()) > 0 {
+			return fmt.Errorf("%s has ended, but has the lock {%v} and the state {%v}", job, lock, state)
+		}
+	}
+	return r.Active("", "", "", func(job, exec string, _ *store.Active) (bool, error) {
+		return false, fmt.Errorf("%s of %s has ended, but is listed as active", exec, job)
+	})
 }
 
 // largeFlushesCompleted counts the starts in a log that found a flush unfinished which no single transaction takes.

@@ -82,6 +82,11 @@ func killInMigration(c *cluster, older, newer string) (inMiddle bool) {
 			}
 		}
 	}
+	c.awaitAttempt("held")
+	held := c.insist("a", order{Op: "ledger", Jobs: []chronos.Job{{ID: "held"}}}).Rows
+	if ran := slices.DeleteFunc(held, func(x chronos.Execution) bool { return x.Attempt == 0 }); len(ran) != 1 {
+		c.t.Fatalf("the first execution of held never ends, but %d have started: %+v", len(ran), ran)
+	}
 	for _, n := range c.names {
 		c.stop(n, syscall.SIGKILL)
 		c.verify(n)
@@ -160,11 +165,11 @@ func (c *cluster) awaitLeader() string {
 	return ""
 }
 
-// awaitCrowd waits until each job of the crowd has a record for a due time after end, and returns their ledgers.
+// awaitCrowd waits until each job of the crowd has started for a due time after end, and returns their ledgers.
 func (c *cluster) awaitCrowd(node string, end time.Time) map[string][]chronos.Execution {
 	c.t.Helper()
 	ledgers := map[string][]chronos.Execution{}
-	isAfterEnd := func(x chronos.Execution) bool { return x.Due.After(end) || x.RangeTo.After(end) }
+	isAfterEnd := func(x chronos.Execution) bool { return x.Due.After(end) && x.Attempt > 0 }
 	var open []chronos.Job
 	for i := range *crowdJobs {
 		open = append(open, chronos.Job{ID: trap.JobID(*crowdJobs - 1 - i)}) // the last job fires last
@@ -182,7 +187,7 @@ func (c *cluster) awaitCrowd(node string, end time.Time) map[string][]chronos.Ex
 		case len(open) < before:
 			progress, count = time.Now(), min(500, len(open))
 		case time.Since(progress) > 3*patience:
-			c.t.Fatalf("%s is not scheduled any more:\n%s", open[0].ID, c.logOf(node))
+			c.t.Fatalf("%s does not run any more:\n%s", open[0].ID, c.logOf(node))
 		default:
 			count = 1
 			time.Sleep(100 * time.Millisecond)
