@@ -4,8 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -93,7 +95,7 @@ func (r *recovery) replaceConfiguration(conf raft.Configuration) error {
 	if !r.evidence.log.isIntactFrom(1) {
 		return r.evidence.errUnrecoverable("no snapshot is intact, and the log does not begin at entry 1")
 	}
-	return r.logs.replaceConfigurations(1, conf)
+	return r.logs.replaceConfigurations(r.listsAfter(0), conf)
 }
 
 // rewriteSnapshot copies a snapshot with another list of members, for a recovery from a lost majority. It
@@ -203,7 +205,7 @@ func (r *recovery) removeEarlierFromLog(newest *raft.SnapshotMeta, epoch mesh.Ep
 		}
 	}
 	if oldAfterSnapshot {
-		if err := r.logs.replaceConfigurations(newest.Index+1, newest.Configuration); err != nil {
+		if err := r.logs.replaceConfigurations(r.listsAfter(newest.Index), newest.Configuration); err != nil {
 			return err
 		}
 		if err := r.crashPointForTests("log rewritten"); err != nil {
@@ -223,7 +225,7 @@ func (r *recovery) removeEarlierFromLog(newest *raft.SnapshotMeta, epoch mesh.Ep
 // replaced its members since. Each such recovery begins a new epoch.
 func (r *recovery) noteConfiguration(l *raft.Log, snapshotIndex uint64) {
 	conf := raft.DecodeConfiguration(l.Data)
-	r.epochByIndex[l.Index] = EpochOf(conf) // for removeEarlierFromLog
+	r.epochByIndex[l.Index] = EpochOf(conf)
 	replaced := isEarlierEpoch(EpochOf(conf), EpochOf(r.conf))
 	if l.Index > snapshotIndex && !replaced {
 		r.conf, r.membersKnown = conf, true
@@ -238,19 +240,15 @@ func (r *recovery) crashPointForTests(step string) error {
 	return r.cfg.AtStep(step)
 }
 
-// replaceConfigurations overwrites the old lists of members in the log with conf, from an entry on, in
+// replaceConfigurations overwrites the old lists of members among some log entries with conf, in
 // one transaction. conf comes from a recovery from a lost majority, which begins a new epoch. Lists of an
 // earlier epoch name the lost members, and Raft must not use them again.
-func (s *LogStore) replaceConfigurations(from uint64, conf raft.Configuration) error {
-	last, err := s.LastIndex()
-	if err != nil {
-		return err
-	}
+func (s *LogStore) replaceConfigurations(indexes []uint64, conf raft.Configuration) error {
 	epoch := EpochOf(conf)
 	var changed []*raft.Log
-	for i := from; i <= last; i++ {
+	for _, i := range indexes {
 		l := &raft.Log{}
-		if err := s.GetLog(i, l); err != nil {
+		if err := s.GetLog(i, l); err != nil && !errors.Is(err, raft.ErrLogNotFound) { // a repair may have removed it
 			return err
 		}
 		if l.Type != raft.LogConfiguration || !isEarlierEpoch(EpochOf(raft.DecodeConfiguration(l.Data)), epoch) {
@@ -263,4 +261,9 @@ func (s *LogStore) replaceConfigurations(from uint64, conf raft.Configuration) e
 		return nil
 	}
 	return s.StoreLogs(changed)
+}
+
+// listsAfter returns the indexes of the log entries after one that list the members, in order.
+func (r *recovery) listsAfter(index uint64) []uint64 {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(r.epochByIndex)), func(i uint64) bool { return i <= index })
 }

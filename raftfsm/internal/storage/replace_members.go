@@ -117,9 +117,15 @@ func (r *recovery) readMembers() error {
 // replaceInMemory is ReplaceMembers where no kill can leave half of it behind.
 func (r *recovery) replaceInMemory(snapshots *memorySnapshots, conf raft.Configuration) error {
 	snapshots.replaceConfiguration(conf)
-	first, err := r.logs.FirstIndex()
+	first, firstErr := r.logs.FirstIndex()
+	last, lastErr := r.logs.LastIndex()
+	var all []uint64
+	for i := max(first, 1); i <= last; i++ {
+		all = append(all, i)
+	}
+	err := errors.Join(firstErr, lastErr)
 	if err == nil {
-		err = r.logs.replaceConfigurations(max(first, 1), conf)
+		err = r.logs.replaceConfigurations(all, conf)
 	}
 	if err = errors.Join(err, r.raiseTerm(firstTermOf(EpochOf(conf)))); err != nil {
 		return fmt.Errorf("%w: %w", ErrHalfReplaced, err)
