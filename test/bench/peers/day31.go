@@ -38,7 +38,8 @@ type day31 struct {
 	clock   testhook.Clock
 	started time.Time
 	counter execCounter
-	latest  atomic.Int64 // how late the bystander has started at most
+	// The bystander's first due time that has not started, and how long such a one has waited at most.
+	next, latest atomic.Int64
 }
 
 // openDay31 runs a scheduler on a copy of the directory of fillWithMonth, and waits until it has checked its state.
@@ -70,7 +71,7 @@ func (c *child) openDay31() (*day31, error) {
 
 func (d *day31) handle(_ context.Context, x chronos.Execution) error {
 	if x.Job == "bystander" {
-		d.latest.Store(max(d.latest.Load(), int64(d.clock.Now().Sub(x.Due))))
+		d.latest.Store(max(d.latest.Load(), d.clock.Now().UnixNano()-d.next.Swap(x.Due.Add(time.Second).UnixNano())))
 	} else {
 		d.counter.count()
 	}
@@ -115,13 +116,12 @@ func (d *day31) hasFirstDay() (bool, error) {
 	return false, nil
 }
 
-// awaitRemoval waits until retention has removed the records of the first day, and the process has come to rest.
+// awaitRemoval waits until retention has removed the records of the first day.
 func (d *day31) awaitRemoval() error {
 	ctx, cancel := context.WithTimeout(d.ctx, 3*retentionEvery+time.Duration(d.Settings.Sizes.Customers)*time.Millisecond)
 	defer cancel()
 	for pause(ctx, time.Second) {
 		if left, err := d.hasFirstDay(); err != nil || !left {
-			awaitQuiet(d.ctx)
 			return err
 		}
 	}
@@ -154,6 +154,7 @@ func (d *day31) measureApart() error {
 	if err := d.awaitRemoval(); err != nil {
 		return err
 	}
+	awaitQuiet(d.ctx)
 	removal := began.since()
 	d.addFigure("execution", crowd.processor.Seconds()*1e6/n, "µs")
 	d.addFigure("removal", removal.processor.Seconds()*1e6/n, "µs")
@@ -198,21 +199,37 @@ func (d *day31) measureTogether() error {
 	if _, err := d.s.Put(d.ctx, bystander); err != nil {
 		return err
 	}
-	began, memory := spentSoFar(), watchMemory(50*time.Millisecond)
+	d.next.Store(due.UnixNano())
+	began, before, memory := spentSoFar(), d.s.Status(), watchMemory(50*time.Millisecond)
 	lastStart := d.runCrowd()
-	err := errors.Join(d.s.Delete(d.ctx, "bystander"), d.awaitRemoval())
+	err := d.awaitRemoval()
+	latest := max(d.latest.Load(), d.clock.Now().UnixNano()-d.next.Load())
+	err = errors.Join(err, d.s.Delete(d.ctx, "bystander"))
+	awaitQuiet(d.ctx)
 	spent, n := began.since(), float64(d.Settings.Sizes.Customers)
 	d.addFigure("crowd", lastStart.Seconds(), "s")
 	d.addFigure("at rest", d.clock.Now().Sub(due).Seconds(), "s")
-	d.addFigure("bystander", float64(d.latest.Load())/1e6, "ms")
+	d.addFigure("bystander", float64(latest)/1e6, "ms")
 	d.addFigure("cpu", spent.processor.Seconds()*1e6/n, "µs/job")
 	d.addFigure("written", float64(spent.written)/(1<<20), "MiB")
 	d.addPeaks(memory.end())
-	d.addFigure("disk", mebibytesIn(d.dir), "MiB")
-	d.note("on disk: state %.0f MiB, snapshots %.0f, raft.db %.0f", mebibytesIn(filepath.Join(d.dir, "state")),
-		mebibytesIn(filepath.Join(d.dir, "snapshots")), mebibytesIn(filepath.Join(d.dir, "raft.db")))
+	d.addSizes(before)
 	d.measureIdle()
 	return err
+}
+
+// addSizes adds what one day does not show: its share of the next snapshot, and the disk that a log of many days and
+// that snapshot need. The factors are those of docs/operations.md.
+func (d *day31) addSizes(before chronos.NodeStatus) {
+	const snapshotPerLog, snapshotsOnDisk = 1.5, 6
+	now := d.s.Status()
+	if now.SnapshotIndex == before.SnapshotIndex { // otherwise the day has written a whole one
+		d.addFigure("for snapshots", snapshotPerLog*float64(now.LogBytes-before.LogBytes)/(1<<20), "MiB")
+	}
+	state, snapshot := mebibytesIn(filepath.Join(d.dir, "state")), float64(sizeOfSnapshot(d.dir, now.SnapshotIndex))/(1<<20)
+	d.addFigure("state", state, "MiB")
+	d.addFigure("snapshot", snapshot, "MiB")
+	d.addFigure("disk to allow", state+snapshotsOnDisk*snapshot, "MiB")
 }
 
 // spent is processor time, and bytes that were written to disk.

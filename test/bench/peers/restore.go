@@ -78,6 +78,7 @@ func restoreChronos(c *child) error {
 	if err != nil {
 		return err
 	}
+	awaitQuiet(c.ctx)
 	began, cpuTime := time.Now(), processorTime()
 	if err := s.backUpTo(c.ctx, c.path("backup")); err != nil {
 		return err

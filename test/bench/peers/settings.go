@@ -122,7 +122,7 @@ func (z *sizes) flags(f *flag.FlagSet) {
 	f.IntVar(&z.History, "history", z.History, "snapshot, history, retention: executions in the ledger")
 	f.IntVar(&z.HistJobs, "histjobs", z.HistJobs, "snapshot, history, retention: jobs that they belong to")
 	f.DurationVar(&z.Trickle, "trickle", z.Trickle, "trickle: how long, after -warm")
-	f.DurationVar(&z.Log, "log", z.Log, "log: how long; snapshots are considered every two to four minutes")
+	f.DurationVar(&z.Log, "log", z.Log, "log: how long at least; it goes on until there is a snapshot")
 	f.DurationVar(&z.Hooks, "hooks", z.Hooks, "webhooks: how long net/http alone sends")
 	f.DurationVar(&z.Retention, "retention", z.Retention, "retention: how long; rows go once a minute")
 	f.IntVar(&z.Customers, "customers", z.Customers, "expiry, day31: daily jobs, each with 30 days of history")

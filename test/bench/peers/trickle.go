@@ -219,14 +219,13 @@ func snapshotsAgainstLog(c *child) error {
 	}
 	last := s.Status()
 	var snapshots, snapshotBytes, logBytes int64
-	for began := time.Now(); time.Since(began) < c.Settings.Sizes.Log && err == nil; {
+	for began := time.Now(); err == nil && (time.Since(began) < c.Settings.Sizes.Log || logBytes == 0 && !c.Settings.Short); {
 		err = t.feed(50, time.Second)
 		now := s.Status()
 		if now.SnapshotIndex != last.SnapshotIndex {
-			files, _ := filepath.Glob(filepath.Join(dir, "snapshots", fmt.Sprintf("*-%d-*", now.SnapshotIndex), "*"))
-			snapshots, snapshotBytes = snapshots+1, snapshotBytes+sizeOfFiles(files...)
+			snapshots, snapshotBytes = snapshots+1, snapshotBytes+sizeOfSnapshot(dir, now.SnapshotIndex)
 		}
-		if now.LogBytes < last.LogBytes {
+		if now.LogBytes < last.LogBytes { // only a log that has led to a snapshot counts
 			logBytes += last.LogBytes
 		}
 		last = now
@@ -234,8 +233,7 @@ func snapshotsAgainstLog(c *child) error {
 	if err := errors.Join(err, stop(), s.Close()); err != nil {
 		return err
 	}
-	logBytes += last.LogBytes
-	c.addFigure("ratio", float64(snapshotBytes)/float64(logBytes), "")
+	c.addFigure("ratio", float64(snapshotBytes)/float64(max(logBytes, 1)), "")
 	c.addFigure("snapshots", float64(snapshotBytes)/1e6, "MB")
 	c.addFigure("log", float64(logBytes)/1e6, "MB")
 	c.addFigure("raft.db", float64(sizeOfFiles(filepath.Join(dir, "raft.db")))/1e6, "MB")
@@ -247,6 +245,12 @@ func snapshotsAgainstLog(c *child) error {
 	}
 	c.addFigure("new", float64(time.Since(began))/1e6, "ms")
 	return s.Close()
+}
+
+// sizeOfSnapshot returns the bytes of a directory's snapshot that ends at a log entry.
+func sizeOfSnapshot(dir string, index uint64) int64 {
+	files, _ := filepath.Glob(filepath.Join(dir, "snapshots", fmt.Sprintf("*-%d-*", index), "*"))
+	return sizeOfFiles(files...)
 }
 
 func sizeOfFiles(paths ...string) (sum int64) {
