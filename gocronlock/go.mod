@@ -3,7 +3,7 @@ module github.com/chronos-go/chronos/gocronlock
 go 1.25.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20261227194850-594304d87b50
+	github.com/chronos-go/chronos v0.0.0-20261227201119-3dacdf8acad0
 	github.com/go-co-op/gocron/v2 v2.23.2
 )
 

@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/anishathalye/porcupine v1.3.1
-	github.com/chronos-go/chronos v0.0.0-20261227194850-594304d87b50
+	github.com/chronos-go/chronos v0.0.0-20261227201119-3dacdf8acad0
 )
 
 require (
