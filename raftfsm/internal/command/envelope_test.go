@@ -191,6 +191,9 @@ func FuzzDecode(f *testing.F) {
 				t.Fatalf("weight %d", w)
 			}
 		}
+		if proto.Unmarshal(Payload(data), &Batch{}) != nil {
+			return // Decode does not check that text is UTF-8, because Append writes no other
+		}
 		again, err := Encode(b)
 		if err != nil {
 			t.Fatal(err)
