@@ -41,8 +41,13 @@ func guardOn(t *testing.T, dir string, d *volume) *Guard {
 // commitSoon commits as the state machine does: again while it is refused.
 func commitSoon(t *testing.T, tx *Tx) {
 	t.Helper()
+	writeSoon(t, tx.Commit)
+}
+
+func writeSoon(t *testing.T, write func() error) {
+	t.Helper()
 	for range 100 {
-		err := tx.Commit()
+		err := write()
 		if err == nil {
 			return
 		}
@@ -143,8 +148,9 @@ func TestFullDiskBoundsMemory(t *testing.T) {
 	}
 	d.free.Store(1 << 30)
 	commitSoon(t, tx)
-	if err := s.Flush(); err != nil || s.Applied().Records != uint64(n) {
-		t.Fatal(err, s.Applied())
+	writeSoon(t, s.Flush) // the store may only now be pausing Badger, for the full disk that it has seen
+	if s.Applied().Records != uint64(n) {
+		t.Fatal(s.Applied())
 	}
 }
 
