@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/chronos-go/chronos/internal/kinds"
 	"github.com/chronos-go/chronos/internal/schedule"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -170,6 +171,7 @@ func toPublic(err error) error {
 		{raftfsm.ErrRemoved, ErrConflict},
 		{raftfsm.ErrLevel, ErrConflict},
 		{raftfsm.ErrLeftBehind, ErrConflict},
+		{kinds.ErrNotCounted, ErrConflict},
 	} {
 		if errors.Is(err, pair.internal) {
 			// If both errors have the same text, the message says it only once.

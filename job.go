@@ -158,6 +158,8 @@ type JobState struct {
 	// Retiring reports whether the job's owner no longer declares it (Declare). It starts
 	// nothing new, and is removed when its executions have ended.
 	Retiring bool
+	// Kind is the name of its kind of work (Kind.Name). It is empty below feature level 6.
+	Kind string
 }
 
 // Overlap is what happens when a job is due while one of its executions is unfinished on any

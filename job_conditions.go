@@ -138,7 +138,15 @@ func allJobs(r *store.Reader, from string) (ids []string, err error) {
 }
 
 // readJobsWith reads those of some jobs that exist and have a condition.
-func (s *Scheduler) readJobsWith(r *store.Reader, c JobCondition, ids []string, unrepaired map[string]JobFailures) (jobs []Job, err error) {
+func (s *Scheduler) readJobsWith(r *store.Reader, c JobCondition, ids []string, unrepaired map[string]JobFailures) ([]Job, error) {
+	return s.readJobs(r, ids, func(id string, rec *store.Job, st *store.Schedule) bool {
+		state := stateFrom(rec, st, s.now())
+		return c.holds(&state, unrepaired[id]) || c == JobDeclared && ownerOf(rec.Definition) != ""
+	})
+}
+
+// readJobs reads those of some jobs that exist and are wanted.
+func (s *Scheduler) readJobs(r *store.Reader, ids []string, wanted func(id string, rec *store.Job, st *store.Schedule) bool) (jobs []Job, err error) {
 	for _, id := range ids {
 		rec, err := r.Job(id)
 		if err != nil {
@@ -151,7 +159,7 @@ func (s *Scheduler) readJobsWith(r *store.Reader, c JobCondition, ids []string, 
 		if err != nil {
 			return nil, err
 		}
-		if state := stateFrom(rec, st, s.now()); c.holds(&state, unrepaired[id]) || c == JobDeclared && ownerOf(rec.Definition) != "" {
+		if wanted(id, rec, st) {
 			jobs = append(jobs, s.jobWithState(id, rec, st))
 		}
 	}

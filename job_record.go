@@ -199,6 +199,7 @@ func (s *Scheduler) jobWithState(id string, rec *store.Job, st *store.Schedule) 
 	j := s.jobFrom(id, rec.Definition)
 	j.Version, j.Note = rec.Version, rec.Note
 	j.State = stateFrom(rec, st, s.now())
+	j.State.Kind = raftfsm.KindOf(rec)
 	return j
 }
 

@@ -151,20 +151,26 @@ func (s *Scheduler) Execution(ctx context.Context, id string) (Execution, error)
 }
 
 // readExecution reads one record of the ledger by its key.
-func (s *Scheduler) readExecution(job, exec string) (Execution, error) {
-	var row ledger.Row
-	err := s.viewStore(func(r *store.Reader) error {
-		x, err := r.Execution(job, exec)
-		if err == nil && x != nil {
-			row, err = ledger.NewRow(&ledger.MissingFinder{Reader: r, Sessions: s.agent.Offers()}, job, exec, x, s.now())
-		}
+func (s *Scheduler) readExecution(job, exec string) (x Execution, err error) {
+	err = s.view(func(r *store.Reader) error {
+		x, err = s.executionIn(r, job, exec)
 		return err
 	})
-	if err != nil {
-		return Execution{}, translate(err)
+	if err == nil && x.ID == "" {
+		err = noExecution(store.JoinID(job, exec))
 	}
-	if row.Record == nil {
-		return Execution{}, noExecution(store.JoinID(job, exec))
+	return x, err
+}
+
+// executionIn is readExecution within a view. It returns the zero Execution if there is none.
+func (s *Scheduler) executionIn(r *store.Reader, job, exec string) (Execution, error) {
+	x, err := r.Execution(job, exec)
+	if x == nil {
+		return Execution{}, err
+	}
+	row, err := ledger.NewRow(&ledger.MissingFinder{Reader: r, Sessions: s.agent.Offers()}, job, exec, x, s.now())
+	if err != nil {
+		return Execution{}, err
 	}
 	return executionOfRow(row), nil
 }
@@ -184,6 +190,8 @@ func executionOfRow(row ledger.Row) Execution {
 type Query struct {
 	// Job selects the records of one job. Default: those of all jobs.
 	Job string
+	// Kind selects the records of the jobs with this Kind.Name. As with Labels, the kind that a job has now decides.
+	Kind string
 	// Labels selects the records of jobs with these labels (ParseLabels). The labels that a job has
 	// now decide, also for older records. Those of a deleted job are the last that it had. Default:
 	// all.
@@ -239,13 +247,13 @@ func (s *Scheduler) Executions(ctx context.Context, q Query) iter.Seq2[Execution
 
 // ledger checks a query, and converts it for the ledger.
 func (q Query) ledger() (out ledger.Query, err error) {
-	out = ledger.Query{Job: q.Job, Group: q.Group, Key: q.Key, After: q.After, Limit: q.Limit}
+	out = ledger.Query{Job: q.Job, Kind: q.Kind, Group: q.Group, Key: q.Key, After: q.After, Limit: q.Limit}
 	if q.Job != "" {
 		if err := checkID("Query.Job", q.Job); err != nil {
 			return out, err
 		}
 	}
-	if err := cmp.Or(checkText("Query.Group", q.Group, maxKey), checkText("Query.Key", q.Key, maxKey)); err != nil {
+	if err := cmp.Or(checkText("Query.Kind", q.Kind, maxKey), checkText("Query.Group", q.Group, maxKey), checkText("Query.Key", q.Key, maxKey)); err != nil {
 		return out, err
 	}
 	if q.Origin != "" {

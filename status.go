@@ -47,8 +47,8 @@ type NodeStatus struct {
 	// million are due at 09:00. None is missed for that. It is zero up to a second. In a cluster, only the
 	// leader knows it.
 	Behind time.Duration
-	// Waiting counts due executions that wait for capacity, or for a slot or the rate of a
-	// concurrency key.
+	// Waiting counts the backlog: the executions that are due and have not started, whatever they wait for. Below
+	// feature level 6, it has only those that wait for capacity or at a concurrency key. Kinds says more.
 	Waiting []Backlog
 	// Overdue is how many jobs have not succeeded within Job.SucceedWithin, as far as this node
 	// knows. OverdueJobs names those that have been overdue longest, at most 100.
@@ -81,11 +81,13 @@ type NodeStatus struct {
 	Cursor string
 }
 
-// Backlog is how many executions wait for the same thing: a slot of a concurrency key, or
-// capacity on a node that can run them.
+// Backlog is how many executions wait for the same thing: a slot of a concurrency key, capacity on a node that can
+// run them, or, within one kind of work, others of their jobs and groups or the end of a pause.
 type Backlog struct {
-	Key     string            // the concurrency key; empty if they wait for capacity
-	Handler string            // the handler that a node must have; empty for webhooks, or if Key is set
+	Waiting Waiting           // what they wait for; see Kind.Waiting
+	Kind    string            // their Kind.Name; empty if they wait for capacity or at a key
+	Key     string            // the concurrency key; empty if they wait for something else
+	Handler string            // the handler that a node must have; empty for webhooks, or if they do not wait for capacity
 	Labels  map[string]string // the labels that a node must have (Placement.Labels)
 	Node    string            // the only node that may run them, if the job runs on every node
 	Count   int
@@ -219,11 +221,15 @@ func (s *Scheduler) members(sessions map[string]*store.Session, known map[string
 // backlog lists what due executions wait for.
 func (s *Scheduler) backlog(sessions map[string]*store.Session) (out []Backlog) {
 	for _, b := range s.node.Backlog(sessions) {
+		what := WaitingCapacity
+		if b.Key != "" {
+			what = WaitingKey
+		}
 		out = append(out, Backlog{
-			Key: b.Key, Handler: b.Handler, Node: b.Node, Labels: labelsFrom(b.Labels), Count: b.Count, Nobody: b.Nobody, Since: timeFrom(b.Since),
+			Waiting: what, Key: b.Key, Handler: b.Handler, Node: b.Node, Labels: labelsFrom(b.Labels), Count: b.Count, Nobody: b.Nobody, Since: timeFrom(b.Since),
 		})
 	}
-	return out
+	return append(out, s.backlogOfKinds()...)
 }
 
 // outcomeCounts counts how executions end, for metrics. It counts as the log is applied, because a

@@ -85,3 +85,12 @@ func (n *Node) Backlog(sessions map[string]*store.Session) []Backlog {
 	}
 	return out
 }
+
+// JobQueue is the queue of a job, for all nodes or for one.
+type JobQueue = machine.JobQueue
+
+// JobQueues lists the queues in which executions wait for others of a job, or of all jobs if that is "", in no order.
+func (n *Node) JobQueues(job string) []JobQueue { return n.fsm.machine.JobQueues(job) }
+
+// KindOf returns the name of the kind of work of a job that is not deleted, "" if it has none yet.
+func KindOf(job *store.Job) string { return machine.KindOf(job) }

@@ -173,6 +173,10 @@ func newLoadable(key []byte) Message {
 		return &Reference{} // an entry of an index
 	case (prefix == prefixMembers || prefix == prefixFormerKeys) && isJobItem:
 		return &Reference{}
+	case string(key) == keyKinds:
+		return &Kinds{}
+	case isActivityKey(key):
+		return &Activity{}
 	case string(key) == keyBackupClaims:
 		return &BackupClaims{}
 	case string(key) == keyCarriedOn:
@@ -276,7 +280,7 @@ func (t *Tx) Load(key, payload []byte) error {
 }
 
 // historyPrefixes are the kinds of records that newLoadable knows, in the order in which Unload removes them.
-var historyPrefixes = []string{prefixDue, prefixPlaces, prefixFollowers, prefixParents, prefixCheckpoints, prefixLogs, prefixMembers, prefixGroupPauses, prefixWaitingTriggers, prefixEndedTriggers, prefixBackfills, prefixErasures, prefixChangeIndex, prefixChanges, prefixPayloads, prefixExecutions, prefixTriggers, prefixFormerKeys, prefixSchedule, prefixVersions, prefixJobs}
+var historyPrefixes = []string{prefixDue, prefixPlaces, prefixFollowers, prefixParents, prefixCheckpoints, prefixLogs, prefixMembers, prefixGroupPauses, prefixWaitingTriggers, prefixEndedTriggers, prefixBackfills, prefixKinds, prefixErasures, prefixChangeIndex, prefixChanges, prefixPayloads, prefixExecutions, prefixTriggers, prefixFormerKeys, prefixSchedule, prefixVersions, prefixJobs}
 
 // Unload removes what an aborted restore has loaded: all jobs and their history. One call removes up to
 // most records and returns their number, so repeat it until that is 0.

@@ -426,6 +426,10 @@ func checkPlausible(key []byte, m Message, highestSequence uint64) error {
 		if m.Definition == nil {
 			return damage.Errorf("record %q: the version has no definition", key)
 		}
+	case *Kinds, *Activity:
+		if !isPlausibleKindRecord(m) {
+			return damage.Errorf("record %q: its numbers are out of range", key)
+		}
 	case *BackfillCount:
 		if n, _ := numberAtEnd(key); n != m.Number || n > highestSequence {
 			return damage.Errorf("record %q: the backfill has the number %d", key, m.Number)

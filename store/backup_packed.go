@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"encoding/binary"
 
 	"github.com/chronos-go/chronos/store/internal/codec"
@@ -16,7 +17,7 @@ const packedFormat = 6
 func isOmitted(key []byte) bool {
 	switch string(segmentOf(key)) {
 	case prefixFailures, prefixOrder, prefixNamed, prefixIndexes, prefixEvents:
-		return true
+		return !bytes.HasPrefix(key, []byte(prefixCounts)) // what a restore ends leaves these counts
 	}
 	return false
 }

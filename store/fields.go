@@ -9,6 +9,7 @@ const (
 	jobVersion    = 2
 	jobDefinition = 7
 	jobDeleted    = 8
+	jobKind       = 9
 
 	definitionLabels     = 5
 	definitionRunAtStart = 91
@@ -19,14 +20,19 @@ const (
 	executionDue      = 3
 	executionOrigin   = 4
 	executionStatus   = 5
+	executionReadyAt  = 8
 	executionEndedAt  = 9
 	executionWait     = 10
 	executionToken    = 13
+	executionAttempts = 14
 	executionFailures = 15
 	executionLosses   = 16
 	executionIdemKey  = 28
+	executionRedriven = 43
 	executionGroup    = 90
 	executionLockMode = 150
+	executionSleeping = 151
+	executionKind     = 180
 
 	scheduleNextDue  = 2
 	schedulePaused   = 5

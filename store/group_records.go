@@ -138,6 +138,23 @@ func (r records) Groups(from GroupID, fn func(GroupID) bool) error {
 	})
 }
 
+// AllGroups calls fn with the records of the groups of a job, or of all jobs if that is "", from the group from on.
+// The record is valid within fn only.
+func (r *Reader) AllGroups(job string, from GroupID, fn func(GroupID, *Group) bool) error {
+	prefix, rec := []byte(prefixGroups), &Group{}
+	if job != "" {
+		prefix = jobPrefix(prefixGroups, job)
+	}
+	return r.Scan(prefix, appendGroupRecordKey(nil, from), func(key []byte, decode func(Message) error) (bool, error) {
+		job, rest, _ := strings.Cut(string(key[len(prefixGroups):]), "\x00")
+		g, _, err := cutGroup(job, rest)
+		if err == nil {
+			err = decode(rec)
+		}
+		return err == nil && fn(g, rec), err
+	})
+}
+
 // GroupsNamed lists the groups of a job with a name that have a record: one, or one for each node.
 func (r records) GroupsNamed(job, name string) (found []GroupID, err error) {
 	ofJob := jobPrefix(prefixGroups, job)

@@ -54,6 +54,7 @@ const (
 	prefixChangeIndex     = "changed/"     // index of these changes, newest of all jobs last
 	prefixErasures        = "erasures/"    // who erased how many executions
 	prefixBackfills       = "backfills/"   // how far backfills have come
+	prefixKinds           = "kinds/"       // kinds of work, and what each has done
 	prefixEvents          = "events/"      // what log entries have changed, by number
 	prefixMeta            = "meta/"        // records of the store itself
 )

@@ -19,6 +19,7 @@ import (
 //     of a set say at which due times it can have executions that ended within a period.
 //   - Each execution with a group or an idempotency key under that name (named/).
 //   - The jobs of each JobCondition in a packed set, and the numbers of jobs (indexes/queries).
+//   - From level 6 on, the jobs of each kind of work, and its counts (kind_index.go).
 //
 // The index is a function of the records, which this file defines. A transaction derives its changes from those of
 // the records (UpdateQueryIndex), so no writer of records has to know of it.
@@ -80,6 +81,7 @@ type indexedExecution struct {
 	due, delay int64
 	token      uint64 // only in setLocks
 	key, group []byte
+	cell       cell
 }
 
 // indexedExecutionOf reads a stored execution, which may be nil, without decoding more than it needs.
@@ -88,6 +90,7 @@ func indexedExecutionOf(key, value []byte) (x indexedExecution) {
 		return x
 	}
 	var origin, status, endedAt, wait, setbacks, token, lockMode uint64
+	var counted countedFields
 	_ = eachField(value[codec.EnvelopeSize:], func(num protowire.Number, n uint64, data []byte) bool {
 		switch num {
 		case executionDue:
@@ -110,10 +113,13 @@ func indexedExecutionOf(key, value []byte) (x indexedExecution) {
 			x.key = data
 		case executionGroup:
 			x.group = data
+		default:
+			counted.take(num, n)
 		}
-		// Only triggers have names, and only attempts have locks.
-		return num < executionLosses || Origin(origin) == Origin_ORIGIN_TRIGGER || Wait(wait) == Wait_WAIT_ASSIGNED
+		// Only triggers have names, and only unfinished executions have locks and kinds.
+		return num < executionLosses || Origin(origin) == Origin_ORIGIN_TRIGGER || Wait(wait) != Wait_WAIT_NONE
 	})
+	x.cell = counted.cell(Wait(wait))
 	const room = 32 // for times and separators
 	if len(key)+max(len(x.key), len(x.group))+room > entryMax {
 		if x.key, x.group = nil, nil; lockMode == 0 {

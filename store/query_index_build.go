@@ -53,6 +53,7 @@ type indexBuilder struct {
 	entries externalSort // keys of named/, and {inSet}{set}{entry}
 	out     *blockWriter
 	entry   []byte
+	tallies tallies
 }
 
 // inSet sorts the entries of sets after the keys of named/, as order/ does.
@@ -67,6 +68,7 @@ func (b *indexBuilder) pass(key, value []byte) error {
 	if !x.exists {
 		return nil
 	}
+	b.tallies.add(x.cell, 1)
 	b.entry = x.appendEntry(append(b.entry[:0], inSet, byte(x.set)), key)
 	err := b.entries.add(b.entry)
 	for _, name := range x.appendNameKeys(nil, key) {
@@ -75,12 +77,17 @@ func (b *indexBuilder) pass(key, value []byte) error {
 	return err
 }
 
-// writeCounts collects the entries of all jobs, and writes indexes/queries.
+// writeCounts collects the entries of all jobs, and writes indexes/kinds/ and indexes/queries.
 func (b *indexBuilder) writeCounts(r *Reader) error {
 	var counts jobCounts
 	err := r.eachWithPrefix([]byte(prefixJobs), func(key, value []byte) error {
 		id := key[len(prefixJobs):]
 		schedule, err := r.value(scheduleKey(string(id)))
+		if job := kindOfJob(key, value); job.kind != 0 {
+			b.tallies.add(job.cell(), 1)
+			b.entry = appendKindEntry(append(b.entry[:0], inSet, byte(setKinds)), job.kind, id)
+			err = cmp.Or(err, b.entries.add(b.entry))
+		}
 		conditions := conditionsOfJob(key, value, conditionsOfSchedule(schedule))
 		for c := range jobExists + 1 {
 			if !conditions.has(c) {
@@ -93,6 +100,9 @@ func (b *indexBuilder) writeCounts(r *Reader) error {
 		}
 		return err
 	})
+	if err == nil {
+		err = b.writeTallies()
+	}
 	if err != nil {
 		return err
 	}

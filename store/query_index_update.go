@@ -17,6 +17,7 @@ type indexUpdate struct {
 	text     []byte           // their entries
 	writer   setWriter
 	nameKeys [][]byte
+	tallies  tallies
 }
 
 type notedRecord struct {
@@ -99,11 +100,13 @@ type indexPass struct {
 
 func (p *indexPass) run() (err error) {
 	p.counts, p.text = countsOf(p.was), p.text[:0]
+	p.tallies.reset()
 	for _, n := range p.noted {
 		switch c := n.record; c.segment.name {
 		case prefixExecutions:
 			err = p.execution(c.key(), n.before, c.value)
 		case prefixJobs:
+			p.changeKind(c, n.before)
 			err = p.job(c)
 		case prefixSchedule:
 			p.changeTick(c, n.before)
@@ -122,6 +125,9 @@ func (p *indexPass) run() (err error) {
 			p.changes[set] = changes[:0]
 		}
 	}
+	if err == nil {
+		err = p.writeTallies()
+	}
 	if err != nil || p.is == nil || p.counts == countsOf(p.is) {
 		return err
 	}
@@ -131,7 +137,9 @@ func (p *indexPass) run() (err error) {
 
 // execution follows the change of an execution's record.
 func (p *indexPass) execution(key, before, after []byte) error {
-	was, is := indexedExecutionOf(key, before).coveredBy(p.was, key), indexedExecutionOf(key, after).coveredBy(p.is, key)
+	was, is := indexedExecutionOf(key, before), indexedExecutionOf(key, after)
+	p.tallies.move(was.cell, is.cell)
+	was, is = was.coveredBy(p.was, key), is.coveredBy(p.is, key)
 	if !was.sameEntry(&is) {
 		p.changeEntry(&was, key, false)
 		p.changeEntry(&is, key, true)

@@ -35,8 +35,10 @@ func (c *indexCheck) add(key, value []byte) error {
 	switch prefix := string(segmentOf(key)); {
 	case prefix == prefixExecutions:
 		c.addExecution(key, value)
-	case prefix == prefixJobs && covers(c.index, key):
-		c.addConditions(key[len(prefixJobs):], conditionsOfJob(key, value, 0))
+	case prefix == prefixJobs:
+		c.addJob(key, value)
+	case bytes.HasPrefix(key, []byte(prefixCounts)):
+		return c.addCounts(key, value)
 	case prefix == prefixSchedule:
 		return c.addSchedule(key[len(prefixSchedule):], value)
 	case prefix == prefixNamed:
@@ -48,8 +50,9 @@ func (c *indexCheck) add(key, value []byte) error {
 }
 
 func (c *indexCheck) addExecution(key, value []byte) {
-	x := indexedExecutionOf(key, value).coveredBy(c.index, key)
-	if !x.exists {
+	x := indexedExecutionOf(key, value)
+	c.addCell(x.cell)
+	if x = x.coveredBy(c.index, key); !x.exists {
 		return
 	}
 	c.entry = x.appendEntry(c.entry[:0], key)
@@ -57,6 +60,39 @@ func (c *indexCheck) addExecution(key, value []byte) {
 	for _, name := range x.appendNameKeys(nil, key) {
 		c.balance += codec.Hash(name, nil)
 	}
+}
+
+func (c *indexCheck) addJob(key, value []byte) {
+	id := key[len(prefixJobs):]
+	if job := kindOfJob(key, value); job.kind != 0 {
+		c.addCell(job.cell())
+		if c.index != nil { // a backup omits the sets
+			c.entry = appendKindEntry(c.entry[:0], job.kind, id)
+			c.balance += hashEntry(setKinds, c.entry)
+		}
+	}
+	if covers(c.index, key) {
+		c.addConditions(id, conditionsOfJob(key, value, 0))
+	}
+}
+
+func (c *indexCheck) addCell(t cell) {
+	for one := range t.counters {
+		c.entry = append(one.appendKey(c.entry[:0]), one.place)
+		c.balance += codec.Hash(c.entry, nil)
+	}
+}
+
+func (c *indexCheck) addCounts(key, value []byte) error {
+	var rec record.Counts
+	if err := codec.Decode(key, value[codec.EnvelopeSize:], &rec); err != nil {
+		return err
+	}
+	for place, n := range rec.Counts {
+		c.entry = append(append(c.entry[:0], key...), byte(place))
+		c.balance -= n * codec.Hash(c.entry, nil)
+	}
+	return nil
 }
 
 func (c *indexCheck) addSchedule(id, value []byte) error {

@@ -67,6 +67,14 @@ type (
 	FailureIndex = record.FailureIndex
 	// QueryIndex is the record indexes/queries: how far the query index has come, and the numbers of jobs.
 	QueryIndex = record.QueryIndex
+	// Kinds is the record kinds/table: the kinds of work.
+	Kinds = record.Kinds
+	// Kind is a kind of work.
+	Kind = record.Kind
+	// Activity is what a kind has done in one minute or hour.
+	Activity = record.Activity
+	// Histogram counts durations.
+	Histogram = record.Histogram
 	// Places is the record places/{concurrency key}. It exists while slots are taken, while a job
 	// with a rate has the key, or while attempts count against a rate.
 	Places = record.Places

@@ -35,6 +35,8 @@ type Tx struct {
 	scans        int   // running scans
 	endErr       error // what calls return once the transaction has ended
 	staging      staging
+
+	backlogChanges map[uint32]int64 // see TakeBacklogChanges
 }
 
 // Begin starts a transaction. If that fails, each call on the transaction returns the error.

@@ -27,6 +27,14 @@ func Executions(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	if q.narrowing, _ = ctx.Value(narrowingKey{}).(Narrowing); q.narrowing != (Narrowing{}) {
 		q.WithoutRecords = false
 	}
+	if q.Kind != "" {
+		return ofKind(ctx, s, q)
+	}
+	return bestList(ctx, s, q)
+}
+
+// bestList chooses how to find the executions of a query.
+func bestList(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	_, afterKey, _ := store.SplitID(q.After)
 	_, afterHasPosition := store.KeyDue(afterKey)
 	switch {
@@ -234,7 +242,7 @@ func jobs(ctx context.Context, s Source, q Query) iter.Seq2[string, error] {
 					return true, err
 				}
 			}
-			if q.Labels != nil {
+			if q.selectsJobs() {
 				job, err := decode()
 				if err != nil {
 					return false, err

@@ -7,8 +7,14 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// selects reports whether the labels of a job are those that the query asks for.
+// selectsJobs reports whether the query selects jobs by their labels or their kind.
+func (q Query) selectsJobs() bool { return q.Labels != nil || q.Kind != "" }
+
+// selects reports whether the labels and the kind of a job are those that the query asks for.
 func (q Query) selects(r *store.Reader, id string, job *store.Job) (bool, error) {
+	if ofKind := q.Kind == "" || job.GetKind() == q.ofKind.number; !ofKind || q.Labels == nil {
+		return ofKind, nil
+	}
 	labels, err := labelsOf(r, id, job)
 	return err == nil && q.Labels(labels), err
 }
@@ -29,7 +35,7 @@ func labelsOf(r *store.Reader, id string, job *store.Job) ([]*store.Label, error
 // ifSelected returns what list returns for a query of one job, if that job has the labels that the query asks
 // for. Otherwise the sequence is empty.
 func ifSelected(ctx context.Context, s Source, q Query, list func(context.Context, Source, Query) iter.Seq2[Row, error]) iter.Seq2[Row, error] {
-	if q.Labels == nil {
+	if !q.selectsJobs() {
 		return list(ctx, s, q)
 	}
 	return func(yield func(Row, error) bool) {
@@ -70,8 +76,11 @@ func newSelection(q Query) *selection { return &selection{query: q, known: map[s
 // matches reports whether a job's labels match the query. It looks up single jobs, until those that do not
 // match have cost as much as reading all jobs.
 func (s *selection) matches(r *store.Reader, id string) (bool, error) {
-	if s.query.Labels == nil {
+	if !s.query.selectsJobs() {
 		return true, nil
+	}
+	if few := s.query.ofKind.few; few != nil && (!few[id] || s.query.Labels == nil) {
+		return few[id], nil
 	}
 	if s.all != nil {
 		return s.all[id], nil
@@ -93,7 +102,7 @@ func (s *selection) matches(r *store.Reader, id string) (bool, error) {
 	if s.known[id] = selected; selected {
 		return true, nil
 	}
-	if s.refused++; s.refused%PageSize != 0 {
+	if s.refused++; s.refused%PageSize != 0 || s.query.Labels == nil { // a kind with more than a few jobs may have a million
 		return false, nil
 	}
 	if index, err := r.QueryIndex(); !index.GetComplete() || uint64(s.refused*jobsPerLookup) < index.Jobs {

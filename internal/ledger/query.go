@@ -10,6 +10,7 @@ import (
 // Query selects executions.
 type Query struct {
 	Job        string // "": all jobs
+	Kind       string // the name of a kind of work; "": any
 	Group, Key string // "": any
 	ErrorGroup string // a Pattern; "": any
 	Due        store.Period
@@ -28,6 +29,7 @@ type Query struct {
 	WithoutRecords bool
 
 	narrowing Narrowing // from the context
+	ofKind    kindJobs  // what Executions has found for Kind
 }
 
 // Statuses is a set of statuses.
@@ -83,7 +85,7 @@ func (q *Query) SelectsAll() bool {
 
 // selectsByDetails reports whether the query selects by more than job, due time and status.
 func (q *Query) selectsByDetails() bool {
-	return q.Group != "" || q.Key != "" || q.ErrorGroup != "" || q.Ended != store.Always || q.Origin != nil || q.Labels != nil
+	return q.Group != "" || q.Key != "" || q.ErrorGroup != "" || q.Ended != store.Always || q.Origin != nil || q.selectsJobs()
 }
 
 // selectsRecord reports whether the query selects an execution, apart from its job.

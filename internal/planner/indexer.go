@@ -8,7 +8,7 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// indexer completes the query index. The state of an older release, or of a restore below level 6, begins without one.
+// indexer completes the query index, and then the kinds of work. The state of an older release, or of its backup, lacks them.
 // Each command makes a step that the state keeps, so the next leader, or this node after a restart, goes on from
 // there.
 type indexer struct {
@@ -65,7 +65,12 @@ func (x *indexer) step(ctx context.Context) (extended bool, err error) {
 func (x *indexer) isComplete() (complete bool, err error) {
 	err = x.cfg.View(func(r *store.Reader) error {
 		index, err := r.QueryIndex()
-		complete = index.GetComplete() || r.Applied().GetLevel() < raftfsm.Level5
+		level := r.Applied().GetLevel()
+		if complete = index.GetComplete() || level < raftfsm.Level5; err != nil || !complete || level < raftfsm.Level6 {
+			return err
+		}
+		kinds, err := r.Kinds()
+		complete = kinds.GetComplete()
 		return err
 	})
 	return complete, err

@@ -173,6 +173,8 @@ func (e *entry) createEnded(job *jobState, exec string, x *store.Execution, stat
 func (e *entry) writeEnd(job *jobState, exec string, x *store.Execution, status store.Status, reason store.Reason) error {
 	x.Status, x.Reason, x.EndedAt, x.DeadlineAt = status, reason, e.now, never
 	x.DeclinedBy, x.DeclinedUntil = nil, never // a redrive asks all nodes again
+	x.Kind = noKind
+	e.countEnds(job, status, 1)
 	if err := e.countInBackfill(job, x, +1); err != nil {
 		return err
 	}

@@ -162,5 +162,6 @@ func (e *entry) eraseDeletedJob(job *jobState) (*command.Result, error) {
 	if left != nil {
 		res.Count = 1
 	}
+	e.erasedJob = true
 	return res, err
 }

@@ -46,6 +46,7 @@ func (e *entry) finish(c *command.Finish) (*command.Result, error) {
 		if err := e.noteOutcome(job, x, c); err != nil {
 			return nil, err
 		}
+		e.countAttempt(job, c.Started-x.ReadyAt, c.Ended-c.Started)
 		addAttempt(x, &store.Attempt{
 			Number: x.Attempts, Node: x.Node, Token: c.Token, Version: x.Version,
 			Started: c.Started, Ended: c.Ended, Status: c.Status, Error: c.Error,
@@ -160,6 +161,9 @@ func (e *entry) afterAttempt(job *jobState, c *command.Finish, x *store.Executio
 	x.Output, x.Truncated = nil, false // the record is written again, so it stays small
 	if c.Sleep {                       // what follows it has a retry budget of its own
 		x.Sleeping, x.Failures, x.Losses, x.FirstStart = true, 0, 0, 0
+	}
+	if !c.Snooze {
+		e.countRetry(job)
 	}
 	e.reportRetry(job, c.Execution, x)
 	return e.waitForReadyTime(job, c.Execution, x, c.RetryAt)

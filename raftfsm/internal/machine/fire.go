@@ -296,7 +296,7 @@ func (e *entry) recordRange(job *jobState, c *command.Span) error {
 		if sameKind && x.RangeTo == job.state.LastDue && c.From > x.RangeTo { // nothing was due in between
 			x.RangeTo, x.RangeCount, x.RangeMore = c.To, x.RangeCount+c.Count, x.RangeMore || c.More // More: the count is only a lower bound
 			x.EndedAt = e.now
-			e.reportRunsNotMade(job.id, job.state.LastRange, x, c.Count)
+			e.reportRunsNotMade(job, job.state.LastRange, x, c.Count)
 			return e.tx.PutExecution(job.id, job.state.LastRange, x)
 		}
 	}
@@ -318,7 +318,7 @@ func (e *entry) recordNewRange(job *jobState, c *command.Span) error {
 	job.countNewRecord()
 	job.state.LastRange = exec
 	job.revisitInRetention(exec) // retention's scan may have passed this key already
-	e.reportRunsNotMade(job.id, exec, x, count)
+	e.reportRunsNotMade(job, exec, x, count)
 	return e.tx.PutExecution(job.id, exec, x)
 }
 

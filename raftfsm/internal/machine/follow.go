@@ -230,7 +230,7 @@ func (e *entry) countEndsDuringPause(job *jobState, endedRuns []*endedExecution)
 		}
 		if x != nil { // retention may have removed it
 			x.ParentCount, x.EndedAt = x.ParentCount+count, e.now
-			e.reportRunsNotMade(job.id, exec, x, count)
+			e.reportRunsNotMade(job, exec, x, count)
 			return e.tx.PutExecution(job.id, exec, x)
 		}
 	}

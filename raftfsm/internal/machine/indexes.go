@@ -20,7 +20,7 @@ func (e *entry) extendIndex(c *command.IndexFailures) (*command.Result, error) {
 	if e.m.loading != nil { // a backup is being restored
 		return &command.Result{Code: command.Code_CODE_BUSY}, nil
 	}
-	extend, limit := e.extendQueryIndex, queryIndexStep
+	extend, limit := e.extendIndexThenKinds, queryIndexStep
 	if !e.follows(queryIndexReplacesFailures) {
 		extend, limit = e.extendFailureIndex, indexReadMax
 	}
@@ -36,8 +36,17 @@ func (e *entry) beginQueryIndex() error {
 	if !e.follows(queryIndexBeginsAtOnce) || e.m.loading != nil {
 		return nil
 	}
-	_, err := e.extendQueryIndex(queryIndexStep)
+	_, err := e.extendIndexThenKinds(queryIndexStep)
 	return err
+}
+
+// extendIndexThenKinds makes a step of the query index. Once that is complete, it gives older records their kinds.
+func (e *entry) extendIndexThenKinds(limit int) (extended bool, err error) {
+	if extended, err = e.extendQueryIndex(limit); err != nil {
+		return false, err
+	}
+	gave, err := e.giveKinds(limit)
+	return extended || gave, err
 }
 
 // extendQueryIndex adds up to limit records to the query index, and takes them out of the index of failures. It
@@ -55,7 +64,7 @@ func (e *entry) extendQueryIndex(limit int) (extended bool, err error) {
 // restartIndexes has the indexes begin again. The ledger is empty, and a backup that follows brings executions of
 // which they do not know.
 func (e *entry) restartIndexes() error {
-	return cmp.Or(e.forgetFailureIndex(), e.tx.RestartQueryIndex())
+	return cmp.Or(e.forgetFailureIndex(), e.tx.RestartQueryIndex(), e.tx.DeleteKinds())
 }
 
 // forgetFailureIndex removes the progress of the index of failures, which must have no entries.

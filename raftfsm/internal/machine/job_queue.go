@@ -21,6 +21,25 @@ func jobQueue(job, boundNode string) string { return jobQueuePrefix + store.Targ
 // jobOfQueue returns the job that jobQueue was called with.
 func jobOfQueue(queue string) string { return store.KeyOccurrence(queue[len(jobQueuePrefix):]) }
 
+// JobQueue is the queue of a job, for all nodes or for one.
+type JobQueue struct {
+	Name      string // for Reader.FirstWaiting
+	Job, Node string
+	Length    int
+}
+
+// JobQueues lists the queues of a job, or of all jobs if that is "", in no order.
+func (m *Machine) JobQueues(job string) (queues []JobQueue) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for name, length := range m.waitingInJobQueue {
+		if of := jobOfQueue(name); job == "" || job == of {
+			queues = append(queues, JobQueue{Name: name, Job: of, Node: store.KeyTarget(name), Length: length})
+		}
+	}
+	return queues
+}
+
 // jobQueueEntry is an execution's entry in the queue of its job. The queue is in the order of the times
 // at which the executions could have started.
 func jobQueueEntry(job, exec string, x *store.Execution) store.WaitingEntry {

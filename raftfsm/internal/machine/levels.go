@@ -192,6 +192,10 @@ const (
 	unlistedForgetsPreviousSuccess
 	// A redrive waits behind its job's queue, also if the same entry has ended the execution that this waited for.
 	redriveStaysBehindQueue
+	// Jobs have a kind of work, under which their executions are counted.
+	jobsHaveKinds
+	// A group notes since when its line waits.
+	linesHaveAge
 )
 
 // follows reports whether a rule applies at the feature level that the cluster uses.

@@ -34,7 +34,8 @@ type Machine struct {
 
 	hasOverfullBuffer atomic.Bool // see NeedsLevel5
 
-	eventList []byte // saveEvents encodes into it
+	eventList []byte        // saveEvents encodes into it
+	observed  []observation // memory for entry.observed
 }
 
 // New returns the machine of a store. level is the highest feature level that this program knows.
@@ -81,7 +82,7 @@ func (m *Machine) Apply(tx *store.Tx, eff *command.Effects, index, term uint64, 
 	eff.More = false
 	defer func() { eff.More = eff.More || leftByEarlier }()
 	e := &entry{m: m, tx: transaction{tx}, eff: eff, index: index, applied: tx.Applied(), cmd: &command.Command{}}
-	e.longSchedules = map[string]*longSchedule{}
+	e.longSchedules, e.observed = map[string]*longSchedule{}, m.observed[:0]
 	firstChange := len(eff.Changes)
 	e.growEventBuffer(len(batch.Commands))
 	results := make([]*command.Result, len(batch.Commands))
@@ -98,6 +99,12 @@ func (m *Machine) Apply(tx *store.Tx, eff *command.Effects, index, term uint64, 
 		return nil, err
 	}
 	if err := tx.UpdateQueryIndex(); err != nil {
+		return nil, err
+	}
+	if err := e.saveActivity(); err != nil {
+		return nil, err
+	}
+	if err := e.forgetErasedHosts(); err != nil {
 		return nil, err
 	}
 	if err := e.saveEvents(eff.Changes[firstChange:], command.Checksum(data)); err != nil {
@@ -132,6 +139,10 @@ type entry struct {
 	queuedContender bool // a group's next execution has entered a queue, which startQueued has to look at again
 
 	newNotices []*store.FollowNotice // of executions that ended in this entry; not yet delivered
+
+	observed    []observation     // for saveActivity
+	kindNumbers map[string]uint32 // by name; see kindNamed
+	erasedJob   bool              // see forgetErasedHosts
 }
 
 // apply carries out what the body of a command says.
@@ -274,8 +285,9 @@ func (e *entry) reportWithJob(job *jobState, kind command.ChangeKind, exec strin
 }
 
 // reportRunsNotMade reports that the record x now stands for count more runs that did not take place.
-func (e *entry) reportRunsNotMade(job, exec string, x *store.Execution, count uint64) {
-	e.report(command.ExecutionEnded, job, exec, x)
+func (e *entry) reportRunsNotMade(job *jobState, exec string, x *store.Execution, count uint64) {
+	e.countEnds(job, x.Status, count)
+	e.report(command.ExecutionEnded, job.id, exec, x)
 	e.eff.Changes[len(e.eff.Changes)-1].Instants = count
 }
 

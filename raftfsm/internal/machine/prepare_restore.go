@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -92,7 +93,7 @@ func (s *restorePreparer) prepareRestore(ctx context.Context) (_ Settled, err er
 	if err := s.prepareJobs(ctx); err != nil {
 		return s.summary, err
 	}
-	if err := s.tx.Commit(); err != nil {
+	if err := s.commit(); err != nil {
 		return s.summary, err
 	}
 	return s.summary, s.st.View(func(r *store.Reader) error {
@@ -183,8 +184,13 @@ func (s *restorePreparer) beginTx() {
 	}
 }
 
+// commit commits the transaction, with the counts of what it has ended.
+func (s *restorePreparer) commit() error {
+	return cmp.Or(s.tx.UpdateQueryIndex(), s.e.saveActivity(), s.tx.Commit())
+}
+
 func (s *restorePreparer) commitTx() error {
-	if err := s.tx.Commit(); err != nil {
+	if err := s.commit(); err != nil {
 		return err
 	}
 	s.beginTx()

@@ -219,6 +219,9 @@ func (e *entry) writeVersion(job *jobState, rolledBackTo uint64) error {
 			return err
 		}
 	}
+	if err := e.setKind(job); err != nil {
+		return err
+	}
 	if err := e.tx.PutJob(job.id, job.record); err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ func (e *entry) undo(to savepoint) {
 		revert()
 	}
 	*e, *e.eff = to.entry, to.eff
-	e.fronts, e.attemptsOnNodes = nil, nil // they are read again
+	e.fronts, e.attemptsOnNodes, e.kindNumbers = nil, nil, nil // they are read again
 	if !e.follows(undoRechecksNoQueue) {
 		e.m.recheckAllQueues()
 	}

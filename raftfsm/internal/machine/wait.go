@@ -80,6 +80,7 @@ func (e *entry) enter(job *jobState, exec string, x *store.Execution, state stor
 	if x.Wait = state; state != onNode {
 		x.Node, x.Incarnation = "", 0
 	}
+	x.Kind = job.kind()
 	if canMissDeadline(state) {
 		if err := e.watchDeadline(job, exec, x); err != nil {
 			return err

@@ -1445,6 +1445,7 @@ type Job struct {
 	Note          string                 `protobuf:"bytes,6,opt,name=note,proto3" json:"note,omitempty"`
 	Definition    *Definition            `protobuf:"bytes,7,opt,name=definition,proto3" json:"definition,omitempty"`
 	Deleted       bool                   `protobuf:"varint,8,opt,name=deleted,proto3" json:"deleted,omitempty"` // the record stays as long as the history, so that the count of versions continues
+	Kind          uint32                 `protobuf:"varint,9,opt,name=kind,proto3" json:"kind,omitempty"`       // its number in kinds/table; 0 = it has none yet. From feature level 6 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1533,6 +1534,13 @@ func (x *Job) GetDeleted() bool {
 		return x.Deleted
 	}
 	return false
+}
+
+func (x *Job) GetKind() uint32 {
+	if x != nil {
+		return x.Kind
+	}
+	return 0
 }
 
 // Version is the record versions/{job}/{version}.
@@ -2302,6 +2310,7 @@ type Execution struct {
 	KeysAreTemporary     bool     `protobuf:"varint,170,opt,name=keys_are_temporary,json=keysAreTemporary,proto3" json:"keys_are_temporary,omitempty"`           // it has had idempotency keys, and only temporary ones
 	MarkedKey            string   `protobuf:"bytes,171,opt,name=marked_key,json=markedKey,proto3" json:"marked_key,omitempty"`                                   // one of its former keys: those before it were replaced by marked_at
 	MarkedAt             int64    `protobuf:"varint,172,opt,name=marked_at,json=markedAt,proto3" json:"marked_at,omitempty"`
+	Kind                 uint32   `protobuf:"varint,180,opt,name=kind,proto3" json:"kind,omitempty"` // of its job when it began its present wait or attempt; 0 = it has ended, or is not counted
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -2875,6 +2884,13 @@ func (x *Execution) GetMarkedAt() int64 {
 	return 0
 }
 
+func (x *Execution) GetKind() uint32 {
+	if x != nil {
+		return x.Kind
+	}
+	return 0
+}
+
 // Trace is a W3C trace context. From feature level 6 on.
 type Trace struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3028,6 +3044,7 @@ type Group struct {
 	LineFrom      uint64                 `protobuf:"varint,8,opt,name=line_from,json=lineFrom,proto3" json:"line_from,omitempty"`
 	RetriesFrom   uint64                 `protobuf:"varint,9,opt,name=retries_from,json=retriesFrom,proto3" json:"retries_from,omitempty"`
 	LineHasTurn   bool                   `protobuf:"varint,10,opt,name=line_has_turn,json=lineHasTurn,proto3" json:"line_has_turn,omitempty"` // of the plain group: its last contender was a retry. From feature level 6 on
+	LineSince     int64                  `protobuf:"varint,11,opt,name=line_since,json=lineSince,proto3" json:"line_since,omitempty"`         // the first in the line is not due before this time; 0 = unknown. From feature level 6 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3130,6 +3147,13 @@ func (x *Group) GetLineHasTurn() bool {
 		return x.LineHasTurn
 	}
 	return false
+}
+
+func (x *Group) GetLineSince() int64 {
+	if x != nil {
+		return x.LineSince
+	}
+	return 0
 }
 
 // GroupSweep is the record groupsweeps/{job}/{kind}{name}/{node}: work on groups that later log entries
@@ -4383,6 +4407,367 @@ func (x *QueryIndex) GetRunAtStart() uint64 {
 	return 0
 }
 
+// Kinds is the record kinds/table: the kinds of work, and how far older records have got theirs. From feature level 6 on.
+type Kinds struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	List          []*Kind                `protobuf:"bytes,1,rep,name=list,proto3" json:"list,omitempty"`
+	NextJob       string                 `protobuf:"bytes,2,opt,name=next_job,json=nextJob,proto3" json:"next_job,omitempty"` // the first job that may have no kind
+	JobsDone      bool                   `protobuf:"varint,3,opt,name=jobs_done,json=jobsDone,proto3" json:"jobs_done,omitempty"`
+	NextExecution []byte                 `protobuf:"bytes,4,opt,name=next_execution,json=nextExecution,proto3" json:"next_execution,omitempty"` // see store.UnfinishedFrom
+	Complete      bool                   `protobuf:"varint,5,opt,name=complete,proto3" json:"complete,omitempty"`                               // all jobs and unfinished executions have a kind
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Kinds) Reset() {
+	*x = Kinds{}
+	mi := &file_store_record_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Kinds) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Kinds) ProtoMessage() {}
+
+func (x *Kinds) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Kinds.ProtoReflect.Descriptor instead.
+func (*Kinds) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *Kinds) GetList() []*Kind {
+	if x != nil {
+		return x.List
+	}
+	return nil
+}
+
+func (x *Kinds) GetNextJob() string {
+	if x != nil {
+		return x.NextJob
+	}
+	return ""
+}
+
+func (x *Kinds) GetJobsDone() bool {
+	if x != nil {
+		return x.JobsDone
+	}
+	return false
+}
+
+func (x *Kinds) GetNextExecution() []byte {
+	if x != nil {
+		return x.NextExecution
+	}
+	return nil
+}
+
+func (x *Kinds) GetComplete() bool {
+	if x != nil {
+		return x.Complete
+	}
+	return false
+}
+
+// Kind is a kind of work.
+type Kind struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`                       // "" = it is forgotten, and its place in the list is free
+	Number        uint32                 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`                  // no other kind has had it
+	LastPut       int64                  `protobuf:"varint,3,opt,name=last_put,json=lastPut,proto3" json:"last_put,omitempty"` // when a job last got it, to the hour
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Kind) Reset() {
+	*x = Kind{}
+	mi := &file_store_record_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Kind) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Kind) ProtoMessage() {}
+
+func (x *Kind) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Kind.ProtoReflect.Descriptor instead.
+func (*Kind) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *Kind) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Kind) GetNumber() uint32 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *Kind) GetLastPut() int64 {
+	if x != nil {
+		return x.LastPut
+	}
+	return 0
+}
+
+// Counts is a record below indexes/kinds/; see kind_index.go. From feature level 6 on.
+type Counts struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Counts        []uint64               `protobuf:"varint,1,rep,packed,name=counts,proto3" json:"counts,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Counts) Reset() {
+	*x = Counts{}
+	mi := &file_store_record_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Counts) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Counts) ProtoMessage() {}
+
+func (x *Counts) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Counts.ProtoReflect.Descriptor instead.
+func (*Counts) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *Counts) GetCounts() []uint64 {
+	if x != nil {
+		return x.Counts
+	}
+	return nil
+}
+
+// Activity is a record below kinds/activity/: what a kind has done in one minute or hour. From feature level 6 on.
+type Activity struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kind          uint32                 `protobuf:"varint,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	Period        int64                  `protobuf:"varint,2,opt,name=period,proto3" json:"period,omitempty"`      // minutes or hours since the Unix epoch
+	Ended         []uint64               `protobuf:"varint,3,rep,packed,name=ended,proto3" json:"ended,omitempty"` // executions, by Status
+	Retried       uint64                 `protobuf:"varint,4,opt,name=retried,proto3" json:"retried,omitempty"`    // attempts that failed, and were not the last
+	Wait          *Histogram             `protobuf:"bytes,5,opt,name=wait,proto3" json:"wait,omitempty"`           // of attempts, from ready_at to their start
+	Run           *Histogram             `protobuf:"bytes,6,opt,name=run,proto3" json:"run,omitempty"`
+	BacklogBefore uint64                 `protobuf:"varint,7,opt,name=backlog_before,json=backlogBefore,proto3" json:"backlog_before,omitempty"`
+	BacklogPeak   uint64                 `protobuf:"varint,8,opt,name=backlog_peak,json=backlogPeak,proto3" json:"backlog_peak,omitempty"`
+	PeakAt        int64                  `protobuf:"varint,9,opt,name=peak_at,json=peakAt,proto3" json:"peak_at,omitempty"` // when the backlog was last that high
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Activity) Reset() {
+	*x = Activity{}
+	mi := &file_store_record_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Activity) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Activity) ProtoMessage() {}
+
+func (x *Activity) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Activity.ProtoReflect.Descriptor instead.
+func (*Activity) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *Activity) GetKind() uint32 {
+	if x != nil {
+		return x.Kind
+	}
+	return 0
+}
+
+func (x *Activity) GetPeriod() int64 {
+	if x != nil {
+		return x.Period
+	}
+	return 0
+}
+
+func (x *Activity) GetEnded() []uint64 {
+	if x != nil {
+		return x.Ended
+	}
+	return nil
+}
+
+func (x *Activity) GetRetried() uint64 {
+	if x != nil {
+		return x.Retried
+	}
+	return 0
+}
+
+func (x *Activity) GetWait() *Histogram {
+	if x != nil {
+		return x.Wait
+	}
+	return nil
+}
+
+func (x *Activity) GetRun() *Histogram {
+	if x != nil {
+		return x.Run
+	}
+	return nil
+}
+
+func (x *Activity) GetBacklogBefore() uint64 {
+	if x != nil {
+		return x.BacklogBefore
+	}
+	return 0
+}
+
+func (x *Activity) GetBacklogPeak() uint64 {
+	if x != nil {
+		return x.BacklogPeak
+	}
+	return 0
+}
+
+func (x *Activity) GetPeakAt() int64 {
+	if x != nil {
+		return x.PeakAt
+	}
+	return 0
+}
+
+// Histogram counts durations in microseconds; see histogram.go.
+type Histogram struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	First         uint32                 `protobuf:"varint,1,opt,name=first,proto3" json:"first,omitempty"` // the bucket with which counts begins
+	Counts        []uint64               `protobuf:"varint,2,rep,packed,name=counts,proto3" json:"counts,omitempty"`
+	Sum           uint64                 `protobuf:"varint,3,opt,name=sum,proto3" json:"sum,omitempty"`
+	Max           uint64                 `protobuf:"varint,4,opt,name=max,proto3" json:"max,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Histogram) Reset() {
+	*x = Histogram{}
+	mi := &file_store_record_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Histogram) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Histogram) ProtoMessage() {}
+
+func (x *Histogram) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Histogram.ProtoReflect.Descriptor instead.
+func (*Histogram) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *Histogram) GetFirst() uint32 {
+	if x != nil {
+		return x.First
+	}
+	return 0
+}
+
+func (x *Histogram) GetCounts() []uint64 {
+	if x != nil {
+		return x.Counts
+	}
+	return nil
+}
+
+func (x *Histogram) GetSum() uint64 {
+	if x != nil {
+		return x.Sum
+	}
+	return 0
+}
+
+func (x *Histogram) GetMax() uint64 {
+	if x != nil {
+		return x.Max
+	}
+	return 0
+}
+
 // IndexPage is a record below order/: neighboring entries of a sorted set. From feature level 5 on.
 type IndexPage struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4394,7 +4779,7 @@ type IndexPage struct {
 
 func (x *IndexPage) Reset() {
 	*x = IndexPage{}
-	mi := &file_store_record_proto_msgTypes[32]
+	mi := &file_store_record_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4406,7 +4791,7 @@ func (x *IndexPage) String() string {
 func (*IndexPage) ProtoMessage() {}
 
 func (x *IndexPage) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[32]
+	mi := &file_store_record_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4419,7 +4804,7 @@ func (x *IndexPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IndexPage.ProtoReflect.Descriptor instead.
 func (*IndexPage) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{32}
+	return file_store_record_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *IndexPage) GetEntries() []byte {
@@ -4452,7 +4837,7 @@ type Places struct {
 
 func (x *Places) Reset() {
 	*x = Places{}
-	mi := &file_store_record_proto_msgTypes[33]
+	mi := &file_store_record_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4464,7 +4849,7 @@ func (x *Places) String() string {
 func (*Places) ProtoMessage() {}
 
 func (x *Places) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[33]
+	mi := &file_store_record_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4477,7 +4862,7 @@ func (x *Places) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Places.ProtoReflect.Descriptor instead.
 func (*Places) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{33}
+	return file_store_record_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Places) GetTaken() uint64 {
@@ -4527,7 +4912,7 @@ type RateWindow struct {
 
 func (x *RateWindow) Reset() {
 	*x = RateWindow{}
-	mi := &file_store_record_proto_msgTypes[34]
+	mi := &file_store_record_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4539,7 +4924,7 @@ func (x *RateWindow) String() string {
 func (*RateWindow) ProtoMessage() {}
 
 func (x *RateWindow) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[34]
+	mi := &file_store_record_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4552,7 +4937,7 @@ func (x *RateWindow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RateWindow.ProtoReflect.Descriptor instead.
 func (*RateWindow) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{34}
+	return file_store_record_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *RateWindow) GetPeriod() int64 {
@@ -4587,7 +4972,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_store_record_proto_msgTypes[35]
+	mi := &file_store_record_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4599,7 +4984,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[35]
+	mi := &file_store_record_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4612,7 +4997,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{35}
+	return file_store_record_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Started) GetLast() int64 {
@@ -4643,7 +5028,7 @@ type Follower struct {
 
 func (x *Follower) Reset() {
 	*x = Follower{}
-	mi := &file_store_record_proto_msgTypes[36]
+	mi := &file_store_record_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4655,7 +5040,7 @@ func (x *Follower) String() string {
 func (*Follower) ProtoMessage() {}
 
 func (x *Follower) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[36]
+	mi := &file_store_record_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4668,7 +5053,7 @@ func (x *Follower) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Follower.ProtoReflect.Descriptor instead.
 func (*Follower) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{36}
+	return file_store_record_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Follower) GetGeneration() uint64 {
@@ -4705,7 +5090,7 @@ type FollowNotice struct {
 
 func (x *FollowNotice) Reset() {
 	*x = FollowNotice{}
-	mi := &file_store_record_proto_msgTypes[37]
+	mi := &file_store_record_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4717,7 +5102,7 @@ func (x *FollowNotice) String() string {
 func (*FollowNotice) ProtoMessage() {}
 
 func (x *FollowNotice) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[37]
+	mi := &file_store_record_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4730,7 +5115,7 @@ func (x *FollowNotice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowNotice.ProtoReflect.Descriptor instead.
 func (*FollowNotice) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{37}
+	return file_store_record_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *FollowNotice) GetParent() *Parent {
@@ -4775,7 +5160,7 @@ type Parent struct {
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_store_record_proto_msgTypes[38]
+	mi := &file_store_record_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4787,7 +5172,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[38]
+	mi := &file_store_record_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4800,7 +5185,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{38}
+	return file_store_record_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Parent) GetJob() string {
@@ -4901,7 +5286,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_store_record_proto_msgTypes[39]
+	mi := &file_store_record_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4913,7 +5298,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[39]
+	mi := &file_store_record_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4926,7 +5311,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{39}
+	return file_store_record_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Lock) GetExecution() string {
@@ -4972,7 +5357,7 @@ type Held struct {
 
 func (x *Held) Reset() {
 	*x = Held{}
-	mi := &file_store_record_proto_msgTypes[40]
+	mi := &file_store_record_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4984,7 +5369,7 @@ func (x *Held) String() string {
 func (*Held) ProtoMessage() {}
 
 func (x *Held) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[40]
+	mi := &file_store_record_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4997,7 +5382,7 @@ func (x *Held) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Held.ProtoReflect.Descriptor instead.
 func (*Held) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{40}
+	return file_store_record_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Held) GetNode() string {
@@ -5048,7 +5433,7 @@ type Sweep struct {
 
 func (x *Sweep) Reset() {
 	*x = Sweep{}
-	mi := &file_store_record_proto_msgTypes[41]
+	mi := &file_store_record_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5060,7 +5445,7 @@ func (x *Sweep) String() string {
 func (*Sweep) ProtoMessage() {}
 
 func (x *Sweep) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[41]
+	mi := &file_store_record_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5073,7 +5458,7 @@ func (x *Sweep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sweep.ProtoReflect.Descriptor instead.
 func (*Sweep) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{41}
+	return file_store_record_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Sweep) GetAfter() string {
@@ -5109,7 +5494,7 @@ type Replacement struct {
 
 func (x *Replacement) Reset() {
 	*x = Replacement{}
-	mi := &file_store_record_proto_msgTypes[42]
+	mi := &file_store_record_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5121,7 +5506,7 @@ func (x *Replacement) String() string {
 func (*Replacement) ProtoMessage() {}
 
 func (x *Replacement) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[42]
+	mi := &file_store_record_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5134,7 +5519,7 @@ func (x *Replacement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replacement.ProtoReflect.Descriptor instead.
 func (*Replacement) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{42}
+	return file_store_record_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Replacement) GetTarget() string {
@@ -5174,7 +5559,7 @@ type Active struct {
 
 func (x *Active) Reset() {
 	*x = Active{}
-	mi := &file_store_record_proto_msgTypes[43]
+	mi := &file_store_record_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5186,7 +5571,7 @@ func (x *Active) String() string {
 func (*Active) ProtoMessage() {}
 
 func (x *Active) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[43]
+	mi := &file_store_record_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5199,7 +5584,7 @@ func (x *Active) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Active.ProtoReflect.Descriptor instead.
 func (*Active) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{43}
+	return file_store_record_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Active) GetNode() string {
@@ -5263,7 +5648,7 @@ type Session struct {
 
 func (x *Session) Reset() {
 	*x = Session{}
-	mi := &file_store_record_proto_msgTypes[44]
+	mi := &file_store_record_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5275,7 +5660,7 @@ func (x *Session) String() string {
 func (*Session) ProtoMessage() {}
 
 func (x *Session) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[44]
+	mi := &file_store_record_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5288,7 +5673,7 @@ func (x *Session) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Session.ProtoReflect.Descriptor instead.
 func (*Session) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{44}
+	return file_store_record_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Session) GetIncarnation() uint64 {
@@ -5373,7 +5758,7 @@ type Failing struct {
 
 func (x *Failing) Reset() {
 	*x = Failing{}
-	mi := &file_store_record_proto_msgTypes[45]
+	mi := &file_store_record_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5385,7 +5770,7 @@ func (x *Failing) String() string {
 func (*Failing) ProtoMessage() {}
 
 func (x *Failing) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[45]
+	mi := &file_store_record_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5398,7 +5783,7 @@ func (x *Failing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failing.ProtoReflect.Descriptor instead.
 func (*Failing) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{45}
+	return file_store_record_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Failing) GetHandler() string {
@@ -5442,7 +5827,7 @@ type Applied struct {
 
 func (x *Applied) Reset() {
 	*x = Applied{}
-	mi := &file_store_record_proto_msgTypes[46]
+	mi := &file_store_record_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5454,7 +5839,7 @@ func (x *Applied) String() string {
 func (*Applied) ProtoMessage() {}
 
 func (x *Applied) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[46]
+	mi := &file_store_record_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5467,7 +5852,7 @@ func (x *Applied) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Applied.ProtoReflect.Descriptor instead.
 func (*Applied) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{46}
+	return file_store_record_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Applied) GetIndex() uint64 {
@@ -5551,7 +5936,7 @@ type Format struct {
 
 func (x *Format) Reset() {
 	*x = Format{}
-	mi := &file_store_record_proto_msgTypes[47]
+	mi := &file_store_record_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5563,7 +5948,7 @@ func (x *Format) String() string {
 func (*Format) ProtoMessage() {}
 
 func (x *Format) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[47]
+	mi := &file_store_record_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5576,7 +5961,7 @@ func (x *Format) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Format.ProtoReflect.Descriptor instead.
 func (*Format) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{47}
+	return file_store_record_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Format) GetVersion() uint32 {
@@ -5604,7 +5989,7 @@ type Answers struct {
 
 func (x *Answers) Reset() {
 	*x = Answers{}
-	mi := &file_store_record_proto_msgTypes[48]
+	mi := &file_store_record_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5616,7 +6001,7 @@ func (x *Answers) String() string {
 func (*Answers) ProtoMessage() {}
 
 func (x *Answers) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[48]
+	mi := &file_store_record_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5629,7 +6014,7 @@ func (x *Answers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answers.ProtoReflect.Descriptor instead.
 func (*Answers) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{48}
+	return file_store_record_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Answers) GetAnswers() []*Answer {
@@ -5650,7 +6035,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_store_record_proto_msgTypes[49]
+	mi := &file_store_record_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5662,7 +6047,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[49]
+	mi := &file_store_record_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5675,7 +6060,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{49}
+	return file_store_record_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Answer) GetCommand() []byte {
@@ -5703,7 +6088,7 @@ type Reference struct {
 
 func (x *Reference) Reset() {
 	*x = Reference{}
-	mi := &file_store_record_proto_msgTypes[50]
+	mi := &file_store_record_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5715,7 +6100,7 @@ func (x *Reference) String() string {
 func (*Reference) ProtoMessage() {}
 
 func (x *Reference) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[50]
+	mi := &file_store_record_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5728,7 +6113,7 @@ func (x *Reference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reference.ProtoReflect.Descriptor instead.
 func (*Reference) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{50}
+	return file_store_record_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Reference) GetExecution() string {
@@ -5762,7 +6147,7 @@ type Backup struct {
 
 func (x *Backup) Reset() {
 	*x = Backup{}
-	mi := &file_store_record_proto_msgTypes[51]
+	mi := &file_store_record_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5774,7 +6159,7 @@ func (x *Backup) String() string {
 func (*Backup) ProtoMessage() {}
 
 func (x *Backup) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[51]
+	mi := &file_store_record_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5787,7 +6172,7 @@ func (x *Backup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backup.ProtoReflect.Descriptor instead.
 func (*Backup) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{51}
+	return file_store_record_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Backup) GetLogId() string {
@@ -5858,7 +6243,7 @@ type KnownLevel struct {
 
 func (x *KnownLevel) Reset() {
 	*x = KnownLevel{}
-	mi := &file_store_record_proto_msgTypes[52]
+	mi := &file_store_record_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5870,7 +6255,7 @@ func (x *KnownLevel) String() string {
 func (*KnownLevel) ProtoMessage() {}
 
 func (x *KnownLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[52]
+	mi := &file_store_record_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5883,7 +6268,7 @@ func (x *KnownLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnownLevel.ProtoReflect.Descriptor instead.
 func (*KnownLevel) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{52}
+	return file_store_record_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *KnownLevel) GetLevel() uint32 {
@@ -5914,7 +6299,7 @@ type BackupClaims struct {
 
 func (x *BackupClaims) Reset() {
 	*x = BackupClaims{}
-	mi := &file_store_record_proto_msgTypes[53]
+	mi := &file_store_record_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5926,7 +6311,7 @@ func (x *BackupClaims) String() string {
 func (*BackupClaims) ProtoMessage() {}
 
 func (x *BackupClaims) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[53]
+	mi := &file_store_record_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5939,7 +6324,7 @@ func (x *BackupClaims) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupClaims.ProtoReflect.Descriptor instead.
 func (*BackupClaims) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{53}
+	return file_store_record_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *BackupClaims) GetNumber() uint64 {
@@ -5982,7 +6367,7 @@ type CarriedOn struct {
 
 func (x *CarriedOn) Reset() {
 	*x = CarriedOn{}
-	mi := &file_store_record_proto_msgTypes[54]
+	mi := &file_store_record_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5994,7 +6379,7 @@ func (x *CarriedOn) String() string {
 func (*CarriedOn) ProtoMessage() {}
 
 func (x *CarriedOn) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[54]
+	mi := &file_store_record_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6007,7 +6392,7 @@ func (x *CarriedOn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CarriedOn.ProtoReflect.Descriptor instead.
 func (*CarriedOn) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{54}
+	return file_store_record_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *CarriedOn) GetAt() int64 {
@@ -6043,7 +6428,7 @@ type Restored struct {
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_store_record_proto_msgTypes[55]
+	mi := &file_store_record_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6055,7 +6440,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[55]
+	mi := &file_store_record_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6068,7 +6453,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{55}
+	return file_store_record_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Restored) GetAt() int64 {
@@ -6150,7 +6535,7 @@ type Opaque struct {
 
 func (x *Opaque) Reset() {
 	*x = Opaque{}
-	mi := &file_store_record_proto_msgTypes[56]
+	mi := &file_store_record_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6162,7 +6547,7 @@ func (x *Opaque) String() string {
 func (*Opaque) ProtoMessage() {}
 
 func (x *Opaque) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[56]
+	mi := &file_store_record_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6175,7 +6560,7 @@ func (x *Opaque) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Opaque.ProtoReflect.Descriptor instead.
 func (*Opaque) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{56}
+	return file_store_record_proto_rawDescGZIP(), []int{61}
 }
 
 // Loading is the record loading/restore, which exists while a backup is restored into this state.
@@ -6197,7 +6582,7 @@ type Loading struct {
 
 func (x *Loading) Reset() {
 	*x = Loading{}
-	mi := &file_store_record_proto_msgTypes[57]
+	mi := &file_store_record_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6209,7 +6594,7 @@ func (x *Loading) String() string {
 func (*Loading) ProtoMessage() {}
 
 func (x *Loading) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[57]
+	mi := &file_store_record_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6222,7 +6607,7 @@ func (x *Loading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loading.ProtoReflect.Descriptor instead.
 func (*Loading) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{57}
+	return file_store_record_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Loading) GetId() []byte {
@@ -6387,7 +6772,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\vmax_elapsed\x18\x05 \x01(\x03R\n" +
 	"maxElapsed\x12\x1b\n" +
 	"\tno_jitter\x18\x06 \x01(\bR\bnoJitter\x12\x19\n" +
-	"\bmax_lost\x18\a \x01(\x05R\amaxLost\"\xff\x01\n" +
+	"\bmax_lost\x18\a \x01(\x05R\amaxLost\"\x93\x02\n" +
 	"\x03Job\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -6402,7 +6787,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\n" +
 	"definition\x18\a \x01(\v2\x1c.chronos.store.v1.DefinitionR\n" +
 	"definition\x12\x18\n" +
-	"\adeleted\x18\b \x01(\bR\adeleted\"\xe1\x01\n" +
+	"\adeleted\x18\b \x01(\bR\adeleted\x12\x12\n" +
+	"\x04kind\x18\t \x01(\rR\x04kind\"\xe1\x01\n" +
 	"\aVersion\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -6495,7 +6881,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\xb0\x14\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\xc5\x14\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -6590,7 +6976,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\x12keys_are_temporary\x18\xaa\x01 \x01(\bR\x10keysAreTemporary\x12\x1e\n" +
 	"\n" +
 	"marked_key\x18\xab\x01 \x01(\tR\tmarkedKey\x12\x1c\n" +
-	"\tmarked_at\x18\xac\x01 \x01(\x03R\bmarkedAt\"5\n" +
+	"\tmarked_at\x18\xac\x01 \x01(\x03R\bmarkedAt\x12\x13\n" +
+	"\x04kind\x18\xb4\x01 \x01(\rR\x04kind\"5\n" +
 	"\x05Trace\x12\x16\n" +
 	"\x06parent\x18\x01 \x01(\tR\x06parent\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\"\x92\x01\n" +
@@ -6601,7 +6988,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x05actor\x18\x03 \x01(\tR\x05actor\x12\x12\n" +
 	"\x04note\x18\x04 \x01(\tR\x04note\x12\x1a\n" +
 	"\bfailures\x18\x05 \x01(\x04R\bfailures\x12\x16\n" +
-	"\x06failed\x18\x06 \x01(\tR\x06failed\"\xb4\x02\n" +
+	"\x06failed\x18\x06 \x01(\tR\x06failed\"\xd3\x02\n" +
 	"\x05Group\x12\x16\n" +
 	"\x06active\x18\x01 \x01(\x04R\x06active\x12\x17\n" +
 	"\ain_line\x18\x02 \x01(\x04R\x06inLine\x12\x18\n" +
@@ -6614,7 +7001,9 @@ const file_store_record_proto_rawDesc = "" +
 	"\tline_from\x18\b \x01(\x04R\blineFrom\x12!\n" +
 	"\fretries_from\x18\t \x01(\x04R\vretriesFrom\x12\"\n" +
 	"\rline_has_turn\x18\n" +
-	" \x01(\bR\vlineHasTurn\"\xc9\x01\n" +
+	" \x01(\bR\vlineHasTurn\x12\x1d\n" +
+	"\n" +
+	"line_since\x18\v \x01(\x03R\tlineSince\"\xc9\x01\n" +
 	"\n" +
 	"GroupSweep\x12\x14\n" +
 	"\x05below\x18\x01 \x01(\x04R\x05below\x12\x16\n" +
@@ -6715,7 +7104,34 @@ const file_store_record_proto_rawDesc = "" +
 	"\x06paused\x18\x05 \x01(\x04R\x06paused\x12\x16\n" +
 	"\x06active\x18\x06 \x01(\x04R\x06active\x12 \n" +
 	"\frun_at_start\x18\x14 \x01(\x04R\n" +
-	"runAtStart\";\n" +
+	"runAtStart\"\xae\x01\n" +
+	"\x05Kinds\x12*\n" +
+	"\x04list\x18\x01 \x03(\v2\x16.chronos.store.v1.KindR\x04list\x12\x19\n" +
+	"\bnext_job\x18\x02 \x01(\tR\anextJob\x12\x1b\n" +
+	"\tjobs_done\x18\x03 \x01(\bR\bjobsDone\x12%\n" +
+	"\x0enext_execution\x18\x04 \x01(\fR\rnextExecution\x12\x1a\n" +
+	"\bcomplete\x18\x05 \x01(\bR\bcomplete\"M\n" +
+	"\x04Kind\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06number\x18\x02 \x01(\rR\x06number\x12\x19\n" +
+	"\blast_put\x18\x03 \x01(\x03R\alastPut\" \n" +
+	"\x06Counts\x12\x16\n" +
+	"\x06counts\x18\x01 \x03(\x04R\x06counts\"\xa9\x02\n" +
+	"\bActivity\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\rR\x04kind\x12\x16\n" +
+	"\x06period\x18\x02 \x01(\x03R\x06period\x12\x14\n" +
+	"\x05ended\x18\x03 \x03(\x04R\x05ended\x12\x18\n" +
+	"\aretried\x18\x04 \x01(\x04R\aretried\x12/\n" +
+	"\x04wait\x18\x05 \x01(\v2\x1b.chronos.store.v1.HistogramR\x04wait\x12-\n" +
+	"\x03run\x18\x06 \x01(\v2\x1b.chronos.store.v1.HistogramR\x03run\x12%\n" +
+	"\x0ebacklog_before\x18\a \x01(\x04R\rbacklogBefore\x12!\n" +
+	"\fbacklog_peak\x18\b \x01(\x04R\vbacklogPeak\x12\x17\n" +
+	"\apeak_at\x18\t \x01(\x03R\x06peakAt\"]\n" +
+	"\tHistogram\x12\x14\n" +
+	"\x05first\x18\x01 \x01(\rR\x05first\x12\x16\n" +
+	"\x06counts\x18\x02 \x03(\x04R\x06counts\x12\x10\n" +
+	"\x03sum\x18\x03 \x01(\x04R\x03sum\x12\x10\n" +
+	"\x03max\x18\x04 \x01(\x04R\x03max\";\n" +
 	"\tIndexPage\x12\x18\n" +
 	"\aentries\x18\x01 \x01(\fR\aentries\x12\x14\n" +
 	"\x05above\x18\x02 \x01(\fR\x05above\"\xbf\x01\n" +
@@ -6969,7 +7385,7 @@ func file_store_record_proto_rawDescGZIP() []byte {
 }
 
 var file_store_record_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
-var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 58)
+var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 63)
 var file_store_record_proto_goTypes = []any{
 	(Ending)(0),           // 0: chronos.store.v1.Ending
 	(Overlap)(0),          // 1: chronos.store.v1.Overlap
@@ -7013,32 +7429,37 @@ var file_store_record_proto_goTypes = []any{
 	(*RemovedEvents)(nil), // 39: chronos.store.v1.RemovedEvents
 	(*FailureIndex)(nil),  // 40: chronos.store.v1.FailureIndex
 	(*QueryIndex)(nil),    // 41: chronos.store.v1.QueryIndex
-	(*IndexPage)(nil),     // 42: chronos.store.v1.IndexPage
-	(*Places)(nil),        // 43: chronos.store.v1.Places
-	(*RateWindow)(nil),    // 44: chronos.store.v1.RateWindow
-	(*Started)(nil),       // 45: chronos.store.v1.Started
-	(*Follower)(nil),      // 46: chronos.store.v1.Follower
-	(*FollowNotice)(nil),  // 47: chronos.store.v1.FollowNotice
-	(*Parent)(nil),        // 48: chronos.store.v1.Parent
-	(*Lock)(nil),          // 49: chronos.store.v1.Lock
-	(*Held)(nil),          // 50: chronos.store.v1.Held
-	(*Sweep)(nil),         // 51: chronos.store.v1.Sweep
-	(*Replacement)(nil),   // 52: chronos.store.v1.Replacement
-	(*Active)(nil),        // 53: chronos.store.v1.Active
-	(*Session)(nil),       // 54: chronos.store.v1.Session
-	(*Failing)(nil),       // 55: chronos.store.v1.Failing
-	(*Applied)(nil),       // 56: chronos.store.v1.Applied
-	(*Format)(nil),        // 57: chronos.store.v1.Format
-	(*Answers)(nil),       // 58: chronos.store.v1.Answers
-	(*Answer)(nil),        // 59: chronos.store.v1.Answer
-	(*Reference)(nil),     // 60: chronos.store.v1.Reference
-	(*Backup)(nil),        // 61: chronos.store.v1.Backup
-	(*KnownLevel)(nil),    // 62: chronos.store.v1.KnownLevel
-	(*BackupClaims)(nil),  // 63: chronos.store.v1.BackupClaims
-	(*CarriedOn)(nil),     // 64: chronos.store.v1.CarriedOn
-	(*Restored)(nil),      // 65: chronos.store.v1.Restored
-	(*Opaque)(nil),        // 66: chronos.store.v1.Opaque
-	(*Loading)(nil),       // 67: chronos.store.v1.Loading
+	(*Kinds)(nil),         // 42: chronos.store.v1.Kinds
+	(*Kind)(nil),          // 43: chronos.store.v1.Kind
+	(*Counts)(nil),        // 44: chronos.store.v1.Counts
+	(*Activity)(nil),      // 45: chronos.store.v1.Activity
+	(*Histogram)(nil),     // 46: chronos.store.v1.Histogram
+	(*IndexPage)(nil),     // 47: chronos.store.v1.IndexPage
+	(*Places)(nil),        // 48: chronos.store.v1.Places
+	(*RateWindow)(nil),    // 49: chronos.store.v1.RateWindow
+	(*Started)(nil),       // 50: chronos.store.v1.Started
+	(*Follower)(nil),      // 51: chronos.store.v1.Follower
+	(*FollowNotice)(nil),  // 52: chronos.store.v1.FollowNotice
+	(*Parent)(nil),        // 53: chronos.store.v1.Parent
+	(*Lock)(nil),          // 54: chronos.store.v1.Lock
+	(*Held)(nil),          // 55: chronos.store.v1.Held
+	(*Sweep)(nil),         // 56: chronos.store.v1.Sweep
+	(*Replacement)(nil),   // 57: chronos.store.v1.Replacement
+	(*Active)(nil),        // 58: chronos.store.v1.Active
+	(*Session)(nil),       // 59: chronos.store.v1.Session
+	(*Failing)(nil),       // 60: chronos.store.v1.Failing
+	(*Applied)(nil),       // 61: chronos.store.v1.Applied
+	(*Format)(nil),        // 62: chronos.store.v1.Format
+	(*Answers)(nil),       // 63: chronos.store.v1.Answers
+	(*Answer)(nil),        // 64: chronos.store.v1.Answer
+	(*Reference)(nil),     // 65: chronos.store.v1.Reference
+	(*Backup)(nil),        // 66: chronos.store.v1.Backup
+	(*KnownLevel)(nil),    // 67: chronos.store.v1.KnownLevel
+	(*BackupClaims)(nil),  // 68: chronos.store.v1.BackupClaims
+	(*CarriedOn)(nil),     // 69: chronos.store.v1.CarriedOn
+	(*Restored)(nil),      // 70: chronos.store.v1.Restored
+	(*Opaque)(nil),        // 71: chronos.store.v1.Opaque
+	(*Loading)(nil),       // 72: chronos.store.v1.Loading
 }
 var file_store_record_proto_depIdxs = []int32{
 	13, // 0: chronos.store.v1.Definition.webhook:type_name -> chronos.store.v1.Webhook
@@ -7072,27 +7493,30 @@ var file_store_record_proto_depIdxs = []int32{
 	32, // 28: chronos.store.v1.Steps.list:type_name -> chronos.store.v1.Step
 	34, // 29: chronos.store.v1.ChangeGroup.changes:type_name -> chronos.store.v1.ListedChange
 	8,  // 30: chronos.store.v1.JobChange.changed:type_name -> chronos.store.v1.Changed
-	44, // 31: chronos.store.v1.Places.windows:type_name -> chronos.store.v1.RateWindow
-	45, // 32: chronos.store.v1.RateWindow.started:type_name -> chronos.store.v1.Started
-	11, // 33: chronos.store.v1.Follower.follow:type_name -> chronos.store.v1.Follow
-	48, // 34: chronos.store.v1.FollowNotice.parent:type_name -> chronos.store.v1.Parent
-	12, // 35: chronos.store.v1.FollowNotice.labels:type_name -> chronos.store.v1.Label
-	4,  // 36: chronos.store.v1.Parent.status:type_name -> chronos.store.v1.Status
-	5,  // 37: chronos.store.v1.Parent.reason:type_name -> chronos.store.v1.Reason
-	52, // 38: chronos.store.v1.Sweep.replacements:type_name -> chronos.store.v1.Replacement
-	4,  // 39: chronos.store.v1.Replacement.status:type_name -> chronos.store.v1.Status
-	9,  // 40: chronos.store.v1.Active.lock_mode:type_name -> chronos.store.v1.LockMode
-	12, // 41: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
-	55, // 42: chronos.store.v1.Session.failing:type_name -> chronos.store.v1.Failing
-	59, // 43: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
-	62, // 44: chronos.store.v1.Backup.known_level:type_name -> chronos.store.v1.KnownLevel
-	65, // 45: chronos.store.v1.CarriedOn.restores:type_name -> chronos.store.v1.Restored
-	62, // 46: chronos.store.v1.Restored.known_level:type_name -> chronos.store.v1.KnownLevel
-	47, // [47:47] is the sub-list for method output_type
-	47, // [47:47] is the sub-list for method input_type
-	47, // [47:47] is the sub-list for extension type_name
-	47, // [47:47] is the sub-list for extension extendee
-	0,  // [0:47] is the sub-list for field type_name
+	43, // 31: chronos.store.v1.Kinds.list:type_name -> chronos.store.v1.Kind
+	46, // 32: chronos.store.v1.Activity.wait:type_name -> chronos.store.v1.Histogram
+	46, // 33: chronos.store.v1.Activity.run:type_name -> chronos.store.v1.Histogram
+	49, // 34: chronos.store.v1.Places.windows:type_name -> chronos.store.v1.RateWindow
+	50, // 35: chronos.store.v1.RateWindow.started:type_name -> chronos.store.v1.Started
+	11, // 36: chronos.store.v1.Follower.follow:type_name -> chronos.store.v1.Follow
+	53, // 37: chronos.store.v1.FollowNotice.parent:type_name -> chronos.store.v1.Parent
+	12, // 38: chronos.store.v1.FollowNotice.labels:type_name -> chronos.store.v1.Label
+	4,  // 39: chronos.store.v1.Parent.status:type_name -> chronos.store.v1.Status
+	5,  // 40: chronos.store.v1.Parent.reason:type_name -> chronos.store.v1.Reason
+	57, // 41: chronos.store.v1.Sweep.replacements:type_name -> chronos.store.v1.Replacement
+	4,  // 42: chronos.store.v1.Replacement.status:type_name -> chronos.store.v1.Status
+	9,  // 43: chronos.store.v1.Active.lock_mode:type_name -> chronos.store.v1.LockMode
+	12, // 44: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
+	60, // 45: chronos.store.v1.Session.failing:type_name -> chronos.store.v1.Failing
+	64, // 46: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
+	67, // 47: chronos.store.v1.Backup.known_level:type_name -> chronos.store.v1.KnownLevel
+	70, // 48: chronos.store.v1.CarriedOn.restores:type_name -> chronos.store.v1.Restored
+	67, // 49: chronos.store.v1.Restored.known_level:type_name -> chronos.store.v1.KnownLevel
+	50, // [50:50] is the sub-list for method output_type
+	50, // [50:50] is the sub-list for method input_type
+	50, // [50:50] is the sub-list for extension type_name
+	50, // [50:50] is the sub-list for extension extendee
+	0,  // [0:50] is the sub-list for field type_name
 }
 
 func init() { file_store_record_proto_init() }
@@ -7106,7 +7530,7 @@ func file_store_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_store_record_proto_rawDesc), len(file_store_record_proto_rawDesc)),
 			NumEnums:      10,
-			NumMessages:   58,
+			NumMessages:   63,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

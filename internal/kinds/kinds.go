@@ -1,0 +1,67 @@
+// Package kinds reads what the state says about the kinds of work: their names, their backlog, what they have done, and
+// the lines in which executions wait for each other. The state machine writes all of that (kinds.go and activity.go there).
+package kinds
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// ErrNotCounted says that the state has no complete counts by kind yet.
+var ErrNotCounted = errors.New("work is not counted by kind yet")
+
+// notCounted is ErrNotCounted with its reason.
+type notCounted string
+
+func (n notCounted) Error() string      { return ErrNotCounted.Error() + ": " + string(n) }
+func (notCounted) Is(target error) bool { return target == ErrNotCounted }
+
+// Table has the kinds of work.
+type Table []*store.Kind
+
+// Read returns the kinds, sorted by name. If not all records have theirs yet, it also returns ErrNotCounted.
+func Read(r *store.Reader) (Table, error) {
+	rec, err := r.Kinds()
+	if err != nil {
+		return nil, err
+	}
+	table := slices.DeleteFunc(rec.GetList(), func(k *store.Kind) bool { return k.Name == "" })
+	table = append(table, &store.Kind{Name: store.OtherKindName, Number: store.OtherKind})
+	slices.SortFunc(table, func(a, b *store.Kind) int { return strings.Compare(a.Name, b.Name) })
+	switch {
+	case r.Applied().GetLevel() < raftfsm.Level6:
+		err = notCounted("that begins with feature level 6 (docs/compatibility.md#feature-levels)")
+	case !rec.GetComplete():
+		err = notCounted("the jobs from before an upgrade or a restore are still being counted")
+	}
+	return table, err
+}
+
+// ReadSoFar is Read for a caller that can do without some kinds.
+func ReadSoFar(r *store.Reader) (Table, error) {
+	table, err := Read(r)
+	if errors.Is(err, ErrNotCounted) {
+		return table, nil
+	}
+	return table, err
+}
+
+// Number returns the number of a kind, 0 if there is none with the name.
+func (t Table) Number(name string) uint32 {
+	if i := slices.IndexFunc(t, func(k *store.Kind) bool { return k.Name == name }); i >= 0 {
+		return t[i].Number
+	}
+	return 0
+}
+
+// Name returns the name of a kind, "" if there is none with the number.
+func (t Table) Name(number uint32) string {
+	if i := slices.IndexFunc(t, func(k *store.Kind) bool { return k.Number == number }); i >= 0 {
+		return t[i].Name
+	}
+	return ""
+}

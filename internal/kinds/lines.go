@@ -1,0 +1,95 @@
+package kinds
+
+import (
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// A Line has executions that wait for others: those in the line of a group, or in the queue of a job.
+type Line struct {
+	store.GroupID
+	Length int
+	// Since is when the first of them was due. Until ReadSince, it is only a time before which that was not.
+	Since int64
+
+	queue                string // the name of a job's queue; "" for a group
+	lineFrom, activeFrom uint64
+}
+
+// LineOfQueue returns the line of a job's queue.
+func LineOfQueue(q raftfsm.JobQueue) Line {
+	return Line{GroupID: store.GroupID{Job: q.Job, Node: q.Node}, Length: q.Length, queue: q.Name}
+}
+
+// groupsPerPage is how many groups a page looks at.
+const groupsPerPage = 4096
+
+// GroupLines returns a function that reads the next page of the lines of a job's groups, or of all jobs if that is "".
+func GroupLines(job string) func(*store.Reader) (lines []Line, more bool, err error) {
+	from := store.GroupID{Job: job}
+	return func(r *store.Reader) (lines []Line, more bool, err error) {
+		read := 0
+		err = r.AllGroups(job, from, func(id store.GroupID, g *store.Group) bool {
+			if from, more, read = id, read == groupsPerPage, read+1; !more && g.InLine > 0 {
+				lines = append(lines, Line{GroupID: id, Length: int(g.InLine), Since: g.LineSince, lineFrom: g.LineFrom, activeFrom: g.ActiveFrom})
+			}
+			return !more
+		})
+		return lines, more, err
+	}
+}
+
+// ReadSince sets Since. It returns false if the line has become empty.
+func (l *Line) ReadSince(r *store.Reader) (waits bool, err error) {
+	var exec string
+	if l.queue != "" {
+		var first store.WaitingEntry
+		first, _, err = r.FirstWaiting(l.queue)
+		exec = first.Exec
+	} else {
+		exec, err = l.firstOf(r, store.LineList, l.lineFrom)
+	}
+	if exec == "" {
+		return false, err
+	}
+	x, err := r.Execution(l.Job, exec)
+	l.Since = x.GetReadyAt()
+	return x != nil, err
+}
+
+// firstOf returns the first execution in a list of the group, "" if there is none.
+func (l *Line) firstOf(r *store.Reader, list store.GroupList, from uint64) (exec string, err error) {
+	err = r.Members(store.Member{Group: l.GroupID, List: list, Position: from}, func(m store.Member) bool {
+		exec = m.Exec
+		return false
+	})
+	return exec, err
+}
+
+// Blocker returns the key of the execution that the line waits for, "" if there is none, and whether a pause holds it.
+func (l *Line) Blocker(r *store.Reader) (exec string, paused bool, err error) {
+	st, err := r.Schedule(l.Job)
+	if err != nil {
+		return "", false, err
+	}
+	if l.queue != "" {
+		exec, err = l.firstActive(r)
+		return exec, st.GetPaused(), err
+	}
+	pause, err := r.GroupPause(l.Job, l.Name)
+	if exec = pause.GetFailed(); exec == "" && err == nil {
+		exec, err = l.firstOf(r, store.ActiveList, l.activeFrom)
+	}
+	return exec, pause != nil || st.GetPaused(), err
+}
+
+// firstActive returns the oldest active execution of the job that has no group, and is for the same node.
+func (l *Line) firstActive(r *store.Reader) (first string, err error) {
+	err = r.Active(l.Job, "", "", func(_, exec string, a *store.Active) (bool, error) {
+		if !a.Grouped && store.KeyTarget(exec) == l.Node {
+			first = exec
+		}
+		return first == "", nil
+	})
+	return first, err
+}

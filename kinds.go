@@ -1,0 +1,156 @@
+package chronos
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/kinds"
+	"github.com/chronos-go/chronos/internal/ledger"
+	"github.com/chronos-go/chronos/store"
+)
+
+// KindOther is the name of the kind that has all jobs beyond 200 handlers and 100 hosts of webhooks.
+const KindOther = "*"
+
+// Kind is a kind of work: all jobs with one handler, or all webhooks to one host. Its numbers are those of the whole
+// cluster, and the same on every node.
+type Kind struct {
+	// Name is the name of the handler, or "webhook:" and the host, or KindOther. Secret URLs have no host.
+	Name string
+	Jobs int
+
+	// Backlog is how many executions are due and have not started their first or next attempt.
+	Backlog int
+	// Waiting divides the backlog by what it waits for. WaitingOverlap includes those behind a pause of their group, or
+	// behind one that a pause holds. WaitingInstant has the triggers whose time has passed during a pause of their job.
+	Waiting map[Waiting]int
+	// Since is when the oldest of the backlog was due, to the second. It is zero without a backlog.
+	Since time.Time
+	// Growth is by how many executions a second the backlog has grown in the last five minutes, or since its peak within
+	// these. If it is negative, DoneAt is when the backlog ends at that pace. Both are zero without a backlog.
+	Growth float64
+	DoneAt time.Time
+
+	// These are the other unfinished executions. The last three wait for a time: that of a retry, the end of Sleep, or
+	// that of their first attempt, as with TriggerRequest.At.
+	Running, Retrying, Sleeping, Booked int
+
+	// LastWeek ends where LastDay begins, so that the present can be compared with it.
+	LastHour, LastDay, LastWeek Activity
+}
+
+// Kinds lists the kinds of work that have jobs or unfinished executions, or that have done something in the last week,
+// sorted by name. Its cost does not depend on the number of jobs or executions.
+//
+// For a while after an upgrade, Kinds returns ErrConflict (docs/compatibility.md#feature-levels). So do Activity,
+// JobsOfKind, and a Query with a Kind.
+func (s *Scheduler) Kinds(ctx context.Context) (list []Kind, err error) {
+	err = s.eachKind(ctx, "", s.now(), func(r *store.Reader, name string, p kinds.Present) error {
+		sum, err := kinds.Summarize(r, p)
+		if err != nil {
+			return err
+		}
+		k := kindFrom(name, p, sum)
+		if k.Backlog > 0 {
+			k.Growth, err = p.Growth(r)
+		}
+		if left := float64(k.Backlog) / -k.Growth; k.Growth < 0 && left < doneWithinMax.Seconds() {
+			k.DoneAt = timeFrom(p.Now).Add(time.Duration(left * float64(time.Second)))
+		}
+		if p.Counts != (store.KindCounts{}) || len(k.LastDay.Ended)+len(k.LastWeek.Ended) > 0 {
+			list = append(list, k)
+		}
+		return err
+	})
+	return list, err
+}
+
+// doneWithinMax keeps Kind.DoneAt within the range of a Duration.
+const doneWithinMax = 100 * 365 * 24 * time.Hour
+
+// eachKind calls fn with the kind that has a name, or with each if that is "". All are read from one state.
+func (s *Scheduler) eachKind(ctx context.Context, name string, now time.Time, fn func(r *store.Reader, name string, p kinds.Present) error) error {
+	if err := s.begin(ctx); err != nil {
+		return err
+	}
+	return s.view(func(r *store.Reader) error {
+		table, err := kinds.Read(r)
+		for i := 0; i < len(table) && err == nil; i++ {
+			if kind := table[i]; name == "" || name == kind.Name {
+				var p kinds.Present
+				if p, err = kinds.ReadPresent(r, kind.Number, now.UnixNano()); err == nil {
+					err = cmp.Or(fn(r, kind.Name, p), ctx.Err())
+				}
+			}
+		}
+		return err
+	})
+}
+
+var tallyNames = map[store.Tally]Waiting{
+	store.TallyBooked: WaitingInstant, store.TallyRoom: WaitingCapacity, store.TallyKey: WaitingKey,
+	store.TallyOverlap: WaitingOverlap, store.TallyPaused: WaitingPaused,
+}
+
+func kindFrom(name string, p kinds.Present, sum kinds.Summary) Kind {
+	k := Kind{
+		Name: name, Jobs: int(p.Counts[store.TallyJobs]), Backlog: p.Backlog(), Waiting: map[Waiting]int{},
+		Running: int(p.Counts[store.TallyRunning]), Retrying: int(p.Counts[store.TallyRetrying]), Sleeping: int(p.Counts[store.TallySleeping]), Booked: p.Booked(),
+		LastHour: activityFrom(sum.Hour), LastDay: activityFrom(sum.Day), LastWeek: activityFrom(sum.Week),
+	}
+	for _, w := range p.Waits {
+		if k.Waiting[tallyNames[w.Tally]] = w.Count; k.Since.IsZero() || timeFrom(w.Since).Before(k.Since) {
+			k.Since = timeFrom(w.Since)
+		}
+	}
+	return k
+}
+
+// backlogOfKinds returns the part of the backlog that is in no queue for a node or at a key. A scheduler that is closed
+// has none.
+func (s *Scheduler) backlogOfKinds() (rows []Backlog) {
+	now := s.now().UnixNano()
+	_ = s.viewStore(func(r *store.Reader) error { // Status never fails, and has the error of a broken store in Err
+		table, err := kinds.ReadSoFar(r)
+		for i := 0; i < len(table) && err == nil; i++ {
+			var p kinds.Present
+			p, err = kinds.ReadPresent(r, table[i].Number, now)
+			for _, w := range p.Waits {
+				if w.Tally != store.TallyRoom && w.Tally != store.TallyKey {
+					rows = append(rows, Backlog{Waiting: tallyNames[w.Tally], Kind: table[i].Name, Count: w.Count, Since: timeFrom(w.Since)})
+				}
+			}
+		}
+		return err
+	})
+	return rows
+}
+
+// JobsOfKind lists the jobs of a kind (Kind.Name), sorted by ID. It begins after the ID after, or with the first job if
+// that is empty. It reads no jobs of other kinds.
+func (s *Scheduler) JobsOfKind(ctx context.Context, kind, after string) iter.Seq2[Job, error] {
+	return func(yield func(Job, error) bool) {
+		from, err := firstIDAfter(after)
+		if err != nil {
+			yield(Job{}, err)
+			return
+		}
+		ledger.Pages(ctx, s.source(), func(r *store.Reader) (jobs []Job, more bool, err error) {
+			table, err := kinds.Read(r)
+			if err != nil {
+				return nil, false, err
+			}
+			var ids []string
+			err = r.JobsOfKind(table.Number(kind), from, func(id string) bool {
+				ids, from = append(ids, id), id+"\x00"
+				return len(ids) < ledger.PageSize
+			})
+			if err == nil {
+				jobs, err = s.readJobs(r, ids, func(string, *store.Job, *store.Schedule) bool { return true })
+			}
+			return jobs, len(ids) == ledger.PageSize, err
+		})(yield)
+	}
+}

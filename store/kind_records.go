@@ -1,0 +1,156 @@
+package store
+
+import (
+	"bytes"
+	"encoding/binary"
+
+	"github.com/chronos-go/chronos/store/internal/damage"
+)
+
+// The records of kinds of work, from feature level 6 on:
+//
+//	kinds/table                                  their names and numbers
+//	kinds/activity/{place}{resolution}{slot}     what one has done in a minute or an hour
+//
+// Activity is in rings: a period takes the slot of an older one, and a new kind takes the place of a forgotten one.
+// So nothing has to be removed, and the size is bounded. A record says which kind and period it is of.
+
+const (
+	keyKinds       = prefixKinds + "table"
+	prefixActivity = prefixKinds + "activity/"
+
+	// KindPlaces is above the length of the table. The number of a kind, modulo this, is its place in it, from 1.
+	KindPlaces = 512
+	// OtherKind and OtherKindName are the kind of the jobs for whose own kinds the table has no place. It is not in it.
+	OtherKind, OtherKindName = KindPlaces - 1, "*"
+)
+
+// Kinds reads kinds/table, nil if there is none.
+func (r records) Kinds() (*Kinds, error) { return read[Kinds](r.src, []byte(keyKinds)) }
+
+// PutKinds writes kinds/table.
+func (t *Tx) PutKinds(k *Kinds) error { return t.Put([]byte(keyKinds), k) }
+
+// DeleteKinds removes kinds/table.
+func (t *Tx) DeleteKinds() error {
+	if k, err := t.Kinds(); k == nil {
+		return err
+	}
+	return t.Delete([]byte(keyKinds))
+}
+
+// Resolution is the length of the periods of a ring of activity.
+type Resolution int64
+
+// The resolutions.
+const (
+	ByMinute = Resolution(minute)
+	ByHour   = 60 * ByMinute
+)
+
+// slots returns the length of a ring. Each has some more than a day or a week, for nodes whose clocks differ.
+func (res Resolution) slots() int64 {
+	if res == ByMinute {
+		return 25 * 60
+	}
+	return 8 * 24
+}
+
+// Period returns the number of the period that has a time.
+func (res Resolution) Period(at int64) int64 { return max(at, 0) / int64(res) }
+
+func activityKey(kind uint32, res Resolution, period int64) []byte {
+	key := append(make([]byte, 0, len(prefixActivity)+5), prefixActivity...)
+	key = append(binary.BigEndian.AppendUint16(key, uint16(kind%KindPlaces)), byte(res/ByMinute))
+	return binary.BigEndian.AppendUint16(key, uint16(period%res.slots()))
+}
+
+func isActivityKey(key []byte) bool {
+	return len(key) == len(prefixActivity)+5 && bytes.HasPrefix(key, []byte(prefixActivity))
+}
+
+// Activity reads what a kind has done in a period, nil if nothing.
+func (t *Tx) Activity(kind uint32, res Resolution, period int64) (*Activity, error) {
+	a, err := read[Activity](t, activityKey(kind, res, period))
+	if a.GetKind() != kind || a.GetPeriod() != period {
+		return nil, err
+	}
+	return a, err
+}
+
+// PutActivity writes what a kind has done in a period.
+func (t *Tx) PutActivity(res Resolution, a *Activity) error {
+	return t.Put(activityKey(a.Kind, res, a.Period), a)
+}
+
+// AddActivity adds the executions and attempts of one record to another.
+func AddActivity(into, a *Activity) {
+	for status, n := range a.Ended {
+		if n > 0 {
+			into.Ended = AddAt(into.Ended, status, n)
+		}
+	}
+	into.Retried, into.Wait, into.Run = into.Retried+a.Retried, merged(into.Wait, a.Wait), merged(into.Run, a.Run)
+}
+
+// EachActivity calls fn with the periods from first to last in which a kind has done something, oldest first. They
+// must be fewer than the ring has. The record is valid within fn only.
+func (r *Reader) EachActivity(kind uint32, res Resolution, first, last int64, fn func(*Activity)) error {
+	a := &Activity{}
+	for first = max(first, 0); first <= last; {
+		to := min(last, first-first%res.slots()+res.slots()-1) // the ring may end before the last
+		from, end := activityKey(kind, res, first), activityKey(kind, res, to)
+		err := r.Scan(from[:len(from)-2], from, func(key []byte, decode func(Message) error) (bool, error) {
+			if bytes.Compare(key, end) > 0 {
+				return false, nil
+			}
+			err := decode(a)
+			if err == nil && a.Kind == kind && first <= a.Period && a.Period <= to {
+				fn(a)
+			}
+			return true, err
+		})
+		if err != nil {
+			return err
+		}
+		first = to + 1
+	}
+	return nil
+}
+
+// isPlausibleKindRecord reports whether a record below kinds/ can be used without further checks.
+func isPlausibleKindRecord(m Message) bool {
+	if a, ok := m.(*Activity); ok {
+		return len(a.Ended) <= int(Status_STATUS_DROPPED)+1 && isPlausibleHistogram(a.Wait) && isPlausibleHistogram(a.Run)
+	}
+	for i, kind := range m.(*Kinds).List {
+		if int(kind.Number%KindPlaces) != i+1 || i+1 == OtherKind {
+			return false
+		}
+	}
+	return true
+}
+
+// UnfinishedFrom lists up to limit unfinished executions from the query index, which must be complete. It leaves out
+// attempts with a LockMode. from is nil at first, and then the next of the call before, which is nil at the end.
+func (t *Tx) UnfinishedFrom(from []byte, limit int) (found []Position, next []byte, err error) {
+	set := setWaiting
+	if len(from) > 0 {
+		set, from = setID(from[0]), from[1:]
+	}
+	for ; set <= setRetrying && next == nil && err == nil; set, from = set+1, nil {
+		err = t.eachInSet(set, from, func(entry []byte) (bool, error) {
+			switch {
+			case len(entry) < 8:
+				return false, damage.Errorf("the query index has the entry %q", entry)
+			case len(found) == limit:
+				next = append([]byte{byte(set)}, entry...)
+				return false, nil
+			}
+			id, _, _ := bytes.Cut(entry[8:], []byte{0})
+			found = append(found, Position(entry[:8+len(id)]))
+			return true, nil
+		})
+	}
+	return found, next, err
+}
