@@ -164,7 +164,9 @@ func sameRecords(t *testing.T, want, got *store.Store) {
 					out[string(key)] = p.String()
 					return err
 				}
-				out[string(key)] = string(payload)
+				if isEmptyTable := string(key) == "kinds/table" && len(payload) <= 4; !isEmptyTable { // it has only its flags
+					out[string(key)] = string(payload)
+				}
 				return nil
 			})
 		})
