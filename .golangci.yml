@@ -132,7 +132,7 @@ linters:
               desc: of the module, raftfsm imports only store, and internal/disk, fakeclock and lasting
         below-root:
           list-mode: lax
-          files: ["**/internal/heap/**", "**/internal/ledger/**", "**/internal/simulate/**", "!$test"]
+          files: ["**/internal/heap/**", "**/internal/kinds/**", "**/internal/ledger/**", "**/internal/simulate/**", "!$test"]
           deny:
             - pkg: github.com/chronos-go/chronos$
               desc: the root wires its internal packages; they import what is below them

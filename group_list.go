@@ -16,7 +16,7 @@ import (
 // Group is a group of a job in which executions wait for others.
 type Group struct {
 	Job string
-	// Name is their TriggerRequest.Group. It is empty for those without one, which wait in the queue of their job.
+	// Name is their TriggerRequest.Group. It is empty for those without one, which wait for others of their job.
 	Name    string
 	Node    string    // the node that they are for, if the job runs on every node
 	Kind    string    // JobState.Kind
@@ -40,6 +40,8 @@ const defaultGroups, maxGroups = 10, 1_000
 
 // Groups lists the largest or the oldest groups in which executions wait, each with what blocks it. It reads one small
 // record for each group that has executions whose time has come.
+//
+// While more than 10,000 jobs are active, only a query for one job finds the buffer of OverlapBufferOne and OverlapBufferAll.
 func (s *Scheduler) Groups(ctx context.Context, q GroupQuery) (groups []Group, err error) {
 	if err := cmp.Or(s.begin(ctx), q.check()); err != nil {
 		return nil, err
@@ -114,6 +116,11 @@ func (s *Scheduler) lines(ctx context.Context, job string) iter.Seq2[kinds.Line,
 	return func(yield func(kinds.Line, error) bool) {
 		for _, queue := range s.node.JobQueues(job) {
 			if !yield(kinds.LineOfQueue(queue), ctx.Err()) {
+				return
+			}
+		}
+		for line, err := range ledger.Pages(ctx, s.source(), kinds.BufferLines(job)) {
+			if !yield(line, err) {
 				return
 			}
 		}

@@ -25,7 +25,11 @@ var longestKeys = func() map[string]func(*store.Tx) error {
 		"PutGroupSweep": func(tx *store.Tx) error {
 			return tx.PutGroupSweep(store.GroupSweepID{Group: group}, &store.GroupSweep{})
 		},
-		"PutGroupPause":    func(tx *store.Tx) error { return tx.PutGroupPause(id, group.Name, &store.GroupPause{}) },
+		"PutGroupPause": func(tx *store.Tx) error { return tx.PutGroupPause(id, group.Name, &store.GroupPause{}) },
+		"PutKinds":      func(tx *store.Tx) error { return tx.PutKinds(&store.Kinds{}) },
+		"PutActivity": func(tx *store.Tx) error {
+			return tx.PutActivity(store.ByHour, &store.Activity{Kind: math.MaxUint32, Period: math.MaxInt64})
+		},
 		"PutErasure":       func(tx *store.Tx) error { return tx.PutErasure(math.MaxUint64, &store.Erasure{}) },
 		"PutErasureRounds": func(tx *store.Tx) error { return tx.PutErasureRounds(&store.ErasureRounds{}) },
 		"PutSweep":         func(tx *store.Tx) error { return tx.PutSweep(id, &store.Sweep{}) },

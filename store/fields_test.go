@@ -10,13 +10,14 @@ import (
 func TestFieldNumbers(t *testing.T) {
 	type numbers = map[protoreflect.Name]protowire.Number
 	for m, fields := range map[Message]numbers{
-		&Job{}:        {"version": jobVersion, "definition": jobDefinition, "deleted": jobDeleted},
+		&Job{}:        {"version": jobVersion, "definition": jobDefinition, "deleted": jobDeleted, "kind": jobKind},
 		&Definition{}: {"labels": definitionLabels, "run_at_start": definitionRunAtStart},
 		&Label{}:      {"key": labelKey, "value": labelValue},
 		&Execution{}: {
 			"due": executionDue, "origin": executionOrigin, "status": executionStatus, "ended_at": executionEndedAt, "wait": executionWait,
 			"failures": executionFailures, "losses": executionLosses, "key": executionIdemKey, "group": executionGroup,
-			"token": executionToken, "lock_mode": executionLockMode,
+			"token": executionToken, "lock_mode": executionLockMode, "ready_at": executionReadyAt, "attempts": executionAttempts,
+			"attempts_before_redrive": executionRedriven, "sleeping": executionSleeping, "kind": executionKind,
 		},
 		&Schedule{}: {
 			"paused": schedulePaused, "active": scheduleActive, "buffer": scheduleBuffer, "failures": scheduleFailures,

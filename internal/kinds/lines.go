@@ -1,24 +1,54 @@
 package kinds
 
 import (
+	"slices"
+
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
-// A Line has executions that wait for others: those in the line of a group, or in the queue of a job.
+// A Line has executions that wait for others: those in the line of a group, or in the queue or the buffer of a job.
 type Line struct {
 	store.GroupID
 	Length int
 	// Since is when the first of them was due. Until ReadSince, it is only a time before which that was not.
 	Since int64
 
-	queue                string // the name of a job's queue; "" for a group
+	queue                string // the name of a job's queue; "" for other lines
+	firstBuffered        string // the key of the first in a job's buffer; "" for other lines
 	lineFrom, activeFrom uint64
 }
 
 // LineOfQueue returns the line of a job's queue.
 func LineOfQueue(q raftfsm.JobQueue) Line {
 	return Line{GroupID: store.GroupID{Job: q.Job, Node: q.Node}, Length: q.Length, queue: q.Name}
+}
+
+// bufferedJobsMax is how many jobs may be active for BufferLines to look at each.
+const bufferedJobsMax = 10_000
+
+// BufferLines returns a function that reads the line of a job's buffer, or those of all jobs if that is "". No index has
+// these, so it finds none of all jobs while more than bufferedJobsMax are active.
+func BufferLines(job string) func(*store.Reader) (lines []Line, more bool, err error) {
+	return func(r *store.Reader) (lines []Line, more bool, err error) {
+		add := func(job string) (bool, error) {
+			st, err := r.Schedule(job)
+			if buffer := st.GetBuffer(); len(buffer) > 0 {
+				id := store.GroupID{Job: job, Node: store.KeyTarget(buffer[0])}
+				lines = append(lines, Line{GroupID: id, Length: len(buffer), firstBuffered: buffer[0]})
+			}
+			return true, err
+		}
+		if job != "" {
+			_, err = add(job)
+			return lines, false, err
+		}
+		index, err := r.QueryIndex()
+		if index.GetComplete() && index.Active <= bufferedJobsMax {
+			err = r.JobsWith(store.JobActive, "", add)
+		}
+		return lines, false, err
+	}
 }
 
 // groupsPerPage is how many groups a page looks at.
@@ -41,12 +71,12 @@ func GroupLines(job string) func(*store.Reader) (lines []Line, more bool, err er
 
 // ReadSince sets Since. It returns false if the line has become empty.
 func (l *Line) ReadSince(r *store.Reader) (waits bool, err error) {
-	var exec string
+	exec := l.firstBuffered
 	if l.queue != "" {
 		var first store.WaitingEntry
 		first, _, err = r.FirstWaiting(l.queue)
 		exec = first.Exec
-	} else {
+	} else if exec == "" {
 		exec, err = l.firstOf(r, store.LineList, l.lineFrom)
 	}
 	if exec == "" {
@@ -72,8 +102,8 @@ func (l *Line) Blocker(r *store.Reader) (exec string, paused bool, err error) {
 	if err != nil {
 		return "", false, err
 	}
-	if l.queue != "" {
-		exec, err = l.firstActive(r)
+	if l.queue != "" || l.firstBuffered != "" {
+		exec, err = l.firstActive(r, st.GetBuffer())
 		return exec, st.GetPaused(), err
 	}
 	pause, err := r.GroupPause(l.Job, l.Name)
@@ -84,9 +114,9 @@ func (l *Line) Blocker(r *store.Reader) (exec string, paused bool, err error) {
 }
 
 // firstActive returns the oldest active execution of the job that has no group, and is for the same node.
-func (l *Line) firstActive(r *store.Reader) (first string, err error) {
+func (l *Line) firstActive(r *store.Reader, buffer []string) (first string, err error) {
 	err = r.Active(l.Job, "", "", func(_, exec string, a *store.Active) (bool, error) {
-		if !a.Grouped && store.KeyTarget(exec) == l.Node {
+		if !a.Grouped && store.KeyTarget(exec) == l.Node && !slices.Contains(buffer, exec) {
 			first = exec
 		}
 		return first == "", nil

@@ -33,6 +33,9 @@ func (s *scenario) audit() error {
 		if err := auditGroups(r, s.f); err != nil {
 			return err
 		}
+		if err := auditKinds(r); err != nil {
+			return err
+		}
 		if err := a.orphans(); err != nil {
 			return err
 		}

@@ -81,6 +81,10 @@ func (p *player) line(words []string) {
 	if v, ok := args["t"]; ok {
 		p.now = p.number(v)
 	}
+	if words[0] == "kinds" {
+		p.showKinds()
+		return
+	}
 	cmd := p.command(words[0], args)
 	if cmd == nil {
 		p.show(args["job"])
