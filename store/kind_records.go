@@ -131,26 +131,44 @@ func isPlausibleKindRecord(m Message) bool {
 	return true
 }
 
-// UnfinishedFrom lists up to limit unfinished executions from the query index, which must be complete. It leaves out
-// attempts with a LockMode. from is nil at first, and then the next of the call before, which is nil at the end.
-func (t *Tx) UnfinishedFrom(from []byte, limit int) (found []Position, next []byte, err error) {
-	set := setWaiting
-	if len(from) > 0 {
-		set, from = setID(from[0]), from[1:]
-	}
-	for ; set <= setRetrying && next == nil && err == nil; set, from = set+1, nil {
-		err = t.eachInSet(set, from, func(entry []byte) (bool, error) {
-			switch {
-			case len(entry) < 8:
-				return false, damage.Errorf("the query index has the entry %q", entry)
-			case len(found) == limit:
-				next = append([]byte{byte(set)}, entry...)
-				return false, nil
+// Listed is an unfinished execution in the query index.
+type Listed struct {
+	Job, Exec string
+	Place     []byte // {set}{entry}
+}
+
+// UnfinishedFrom lists up to limit unfinished executions from the query index, which must be complete and up to date.
+// It begins with the first, or at a Listed.Place.
+func (t *Tx) UnfinishedFrom(place []byte, limit int) (found []Listed, _ error) {
+	for _, set := range []setID{setWaiting, setAssigned, setRetrying, setLocks} { // ascending
+		from, continues := bytes.CutPrefix(place, []byte{byte(set)})
+		if !continues {
+			if from = nil; len(place) > 0 && setID(place[0]) > set {
+				continue
 			}
-			id, _, _ := bytes.Cut(entry[8:], []byte{0})
-			found = append(found, Position(entry[:8+len(id)]))
-			return true, nil
+		}
+		err := t.eachInSet(set, from, func(entry []byte) (bool, error) {
+			one, err := listedIn(set, entry)
+			found = append(found, one)
+			return len(found) < limit, err
 		})
+		if err != nil || len(found) == limit {
+			return found, err
+		}
 	}
-	return found, next, err
+	return found, nil
+}
+
+func listedIn(set setID, entry []byte) (Listed, error) {
+	place := append([]byte{byte(set)}, entry...)
+	if set == setLocks {
+		l, err := parseLockEntry(entry)
+		return Listed{l.job, l.exec, place}, err
+	}
+	if len(entry) < 8 {
+		return Listed{}, damage.Errorf("the query index has the entry %q", entry)
+	}
+	id, _, _ := bytes.Cut(entry[8:], []byte{0})
+	p := Position(entry[:8+len(id)])
+	return Listed{p.Job(), p.Exec(), place}, nil
 }

@@ -34,6 +34,15 @@ func appendLockEntry(b []byte, token uint64, due int64, key []byte) []byte {
 	return append(b, key[len(prefixExecutions):]...)
 }
 
+// parseLockEntry reverses appendLockEntry.
+func parseLockEntry(entry []byte) (lockEntry, error) {
+	if bytes.IndexByte(entry[min(len(entry), lockEntryHead):], 0) < 0 {
+		return lockEntry{}, damage.Errorf("locks/ has the entry %q", entry)
+	}
+	job, exec, _ := strings.Cut(string(entry[lockEntryHead:]), "\x00")
+	return lockEntry{job, exec, timeOfKey(binary.BigEndian.Uint64(entry[8:]))}, nil
+}
+
 // compare orders an entry and an execution as active/ does.
 func (l lockEntry) compare(job, exec string) int {
 	return cmp.Or(strings.Compare(l.job, job), strings.Compare(l.exec, exec))
@@ -58,12 +67,9 @@ func (r records) allLocks() ([]lockEntry, error) {
 
 func (r records) readLocks() (all []lockEntry, err error) {
 	err = r.eachInSet(setLocks, nil, func(entry []byte) (bool, error) {
-		if bytes.IndexByte(entry[min(len(entry), lockEntryHead):], 0) < 0 {
-			return false, damage.Errorf("locks/ has the entry %q", entry)
-		}
-		job, exec, _ := strings.Cut(string(entry[lockEntryHead:]), "\x00")
-		all = append(all, lockEntry{job, exec, timeOfKey(binary.BigEndian.Uint64(entry[8:]))})
-		return true, nil
+		l, err := parseLockEntry(entry)
+		all = append(all, l)
+		return true, err
 	})
 	slices.SortFunc(all, func(a, b lockEntry) int { return a.compare(b.job, b.exec) })
 	return all, err

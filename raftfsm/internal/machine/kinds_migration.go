@@ -91,31 +91,27 @@ func (e *entry) giveKindsToExecutions(progress *store.Kinds, limit int) error {
 	if err := e.tx.UpdateQueryIndex(); err != nil {
 		return err
 	}
-	size := 0
-	err := e.eachUnfinishedFrom(&progress.NextExecution, limit, func(id, exec string) (more bool, _ error) {
-		job, x, err := e.loadExecution(id, exec)
-		if x == nil || x.Kind != noKind {
-			return true, err
-		}
-		x.Kind, size = job.kind(), size+x.SizeVT()
-		return size < kindStepSize, unlessTooBig(e.tx.PutExecution(id, exec, x))
-	})
-	progress.Complete = progress.NextExecution == nil
-	return err
-}
-
-// eachUnfinishedFrom calls fn with up to limit unfinished executions, until it returns false, and moves from past them.
-func (e *entry) eachUnfinishedFrom(from *[]byte, limit int, fn func(job, exec string) (bool, error)) error {
-	found, next, err := e.tx.UnfinishedFrom(*from, limit)
-	for i, more := 0, true; i < len(found) && err == nil; i++ {
-		if !more {
-			_, next, err = e.tx.UnfinishedFrom(*from, i)
-			break
-		}
-		more, err = fn(found[i].Job(), found[i].Exec())
+	found, err := e.tx.UnfinishedFrom(progress.NextExecution, limit+1)
+	if err != nil {
+		return err
 	}
-	*from = next
-	return err
+	size := 0
+	for i, one := range found {
+		if i == limit || size >= kindStepSize {
+			progress.NextExecution = one.Place
+			return nil
+		}
+		job, x, err := e.loadExecution(one.Job, one.Exec)
+		if x != nil && x.Kind == noKind {
+			x.Kind, size = job.kind(), size+x.SizeVT()
+			err = unlessTooBig(e.tx.PutExecution(one.Job, one.Exec, x))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	progress.NextExecution, progress.Complete = nil, true
+	return nil
 }
 
 // unlessTooBig drops the error of a write that has changed nothing, because the record has no room for its kind. No call

@@ -33,7 +33,8 @@ func auditKinds(r *store.Reader) error {
 	}
 	return r.AllExecutions("", "", func(job, exec string, x *store.Execution) (bool, error) {
 		if isUnfinished(x) != (x.Kind != noKind) {
-			return false, fmt.Errorf("execution %s:%s is %s, and has the kind %d", job, exec, x.Status, x.Kind)
+			rec, _ := r.Job(job)
+			return false, fmt.Errorf("execution %s:%s has a wrong kind: %v; its job is %v", job, exec, x, rec)
 		}
 		return true, nil
 	})
