@@ -49,7 +49,7 @@ func TestClusterStatus(t *testing.T) {
 			if st.Leader != lead || !st.Ready || !st.Running || time.Since(st.LastContact) > time.Second {
 				t.Errorf("%s: leader %s, ready %v, running %v, contact %v ago", name, st.Leader, st.Ready, st.Running, time.Since(st.LastContact))
 			}
-			if want := []chronos.Backlog{{Handler: "z", Count: 2, Nobody: true, Since: first.ReadyAt}}; !reflect.DeepEqual(st.Waiting, want) {
+			if want := []chronos.Backlog{{Waiting: chronos.WaitingCapacity, Handler: "z", Count: 2, Nobody: true, Since: first.ReadyAt}}; !reflect.DeepEqual(st.Waiting, want) {
 				t.Errorf("%s: waiting %+v", name, st.Waiting)
 			}
 			if wait := time.Until(st.NextDue); wait < -time.Second || wait > 2*time.Second {
