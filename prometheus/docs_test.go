@@ -93,7 +93,7 @@ func expressions(t *testing.T, all map[string]string) (seen map[string]bool) {
 			}
 		}
 		expr = strings.ReplaceAll(strings.ReplaceAll(expr, "$__rate_interval", "5m"), "$job", "chronos")
-		if strings.Contains(expr, "$") {
+		if strings.Contains(strings.ReplaceAll(expr, `"$1"`, ""), "$") { // "$1" is an argument of label_replace
 			t.Errorf("%s: an unknown variable in %s", where, expr)
 		}
 		rules = append(rules, rule{fmt.Sprintf("rule_%d", len(rules)), expr})
