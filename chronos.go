@@ -208,6 +208,7 @@ type Scheduler struct {
 
 	jobsOfHandlers
 	storeOfBackups
+	sourceOfBacklog
 	defined    *definitions
 	locks      ownLocks
 	revisions  revisions

@@ -3,13 +3,12 @@ package chronos
 import (
 	"cmp"
 	"context"
-	"iter"
 	"slices"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/backlog"
 	"github.com/chronos-go/chronos/internal/caution"
 	"github.com/chronos-go/chronos/internal/kinds"
-	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -86,7 +85,7 @@ func (s *Scheduler) firstLines(ctx context.Context, q GroupQuery) (first []kinds
 		return nil, err
 	}
 	limit := cmp.Or(q.Limit, defaultGroups)
-	for line, err := range s.lines(ctx, q.Job) {
+	for line, err := range backlog.Lines(ctx, s, q.Job) {
 		if err != nil {
 			return nil, err
 		}
@@ -109,23 +108,6 @@ func (s *Scheduler) firstLines(ctx context.Context, q GroupQuery) (first []kinds
 		}
 	}
 	return first, nil
-}
-
-// lines lists the lines of a job, or of all jobs if that is "".
-func (s *Scheduler) lines(ctx context.Context, job string) iter.Seq2[kinds.Line, error] {
-	return func(yield func(kinds.Line, error) bool) {
-		for _, queue := range s.node.JobQueues(job) {
-			if !yield(kinds.LineOfQueue(queue), ctx.Err()) {
-				return
-			}
-		}
-		for line, err := range ledger.Pages(ctx, s.source(), kinds.BufferLines(job)) {
-			if !yield(line, err) {
-				return
-			}
-		}
-		ledger.Pages(ctx, s.source(), kinds.GroupLines(job))(yield)
-	}
 }
 
 // jobChooser returns a function that reports whether a job is of a kind, if that is not "", and whether the caller may

@@ -7,6 +7,7 @@ import (
 
 	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/agent"
+	"github.com/chronos-go/chronos/internal/backlog"
 	"github.com/chronos-go/chronos/internal/caution"
 	"github.com/chronos-go/chronos/internal/logging"
 	"github.com/chronos-go/chronos/internal/overdue"
@@ -19,6 +20,9 @@ import (
 // storeOfBackups lets Scheduler embed that type without an exported field.
 type storeOfBackups = caution.BackupStore
 
+// sourceOfBacklog lets Scheduler embed that type without an exported field.
+type sourceOfBacklog = backlog.Source
+
 // makeParts creates the components that work on the log. It runs before the log is opened,
 // because opening it already reports committed changes to them. s.node is still nil, so they reach it
 // through closures.
@@ -26,6 +30,7 @@ func (s *Scheduler) makeParts() {
 	if b := s.options.Backups; b != nil {
 		caution.SetStoreOfBackups(&s.storeOfBackups, b.Store)
 	}
+	s.sourceOfBacklog = backlog.NewSource(s.source(), func(job string) []raftfsm.JobQueue { return s.node.JobQueues(job) })
 	s.clock.Own = s.options.hooks.Clock.Now
 	s.dueTimes = planner.DueTimes{View: s.view, Schedules: &s.schedules, Level: func() uint32 { return s.node.Level() }}
 	s.planner = planner.New(s.plannerConfig())

@@ -15,8 +15,8 @@
 // directory of this package has a dashboard for Grafana (grafana.json) and alert rules
 // (alerts.yml).
 //
-// The number of series is limited: by the handlers that your program registers and, for series of
-// single jobs, by Options.MaxJobs.
+// The number of series is limited: by the handlers that your program registers, by 300 kinds of
+// work and, for series of single jobs, by Options.MaxJobs.
 //
 // [telemetry]: https://github.com/chronos-go/chronos/blob/main/docs/telemetry.md
 package chronosprom

@@ -111,6 +111,17 @@ func (f *countedFields) cell(wait Wait) cell {
 	return t
 }
 
+// TallyOf returns where an execution is counted: its tally and, from TallyBooked on, its time as EachSecond gives it.
+// The tally is TallyJobs if the execution is in none.
+func TallyOf(x *Execution) (_ Tally, at int64) {
+	f := countedFields{readyAt: uint64(x.ReadyAt), attempts: uint64(x.Attempts), redriven: uint64(x.AttemptsBeforeRedrive), kind: uint64(x.Kind)}
+	if x.Sleeping {
+		f.sleeping = 1
+	}
+	c := f.cell(x.Wait)
+	return c.tally, c.second * second
+}
+
 // countsID names a record below indexes/kinds/. That of a kind's totals has TallyJobs.
 type countsID struct {
 	kind   uint32

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/backlog"
 )
 
 // Chooser chooses a limited number of jobs: declared, failing and overdue ones first, then others by ID.
@@ -21,6 +22,7 @@ type Chooser struct {
 	unrepaired *search[failures]
 	preferred  []*search[found] // one for each of conditions
 	others     *search[found]
+	survey     *search[backlog.Survey]
 
 	failures atomic.Pointer[failures] // the result of unrepaired, for the goroutines of other searches
 }
@@ -35,7 +37,11 @@ type Job struct {
 }
 
 // conditions are those that give a job precedence.
-var conditions = []condition{{chronos.JobDeclared, (*Job).declared}, {chronos.JobFailing, (*Job).failing}, {chronos.JobOverdue, (*Job).overdue}}
+var conditions = []condition{
+	declaredJobs: {chronos.JobDeclared, (*Job).declared}, failingJobs: {chronos.JobFailing, (*Job).failing}, overdueJobs: {chronos.JobOverdue, (*Job).overdue},
+}
+
+const declaredJobs, failingJobs, overdueJobs = 0, 1, 2
 
 type condition struct {
 	name  chronos.JobCondition
@@ -52,7 +58,7 @@ func (j *Job) firstCondition() int {
 }
 
 // NewChooser returns a Chooser of at most limit jobs, among those with the labels of a selector. If limit is not positive,
-// it only counts failures.
+// it only counts failures and the work of each kind.
 func NewChooser(s *chronos.Scheduler, selector chronos.Selector, limit int) *Chooser {
 	ctx := context.Background() // a search outlives the scrape that has started it
 	c := &Chooser{s: s, selector: selector, limit: limit}
@@ -61,6 +67,7 @@ func NewChooser(s *chronos.Scheduler, selector chronos.Selector, limit int) *Cho
 		c.preferred = append(c.preferred, &search[found]{find: func() (found, error) { return c.mostUrgent(ctx, i) }})
 	}
 	c.others = &search[found]{find: func() (found, error) { return first(s.Jobs(ctx, selector), limit) }}
+	c.survey = &search[backlog.Survey]{find: func() (backlog.Survey, error) { return backlog.Take(ctx, s) }}
 	return c
 }
 
@@ -74,6 +81,8 @@ type Choice struct {
 	// Job.Unrepaired are valid only if Counted is set.
 	Unrepaired int
 	Counted    bool
+
+	kinds workByKind // of all jobs, too
 }
 
 // Choose returns the chosen jobs as they are now. It reads each of them once, and waits for no search that has
@@ -81,16 +90,25 @@ type Choice struct {
 func (c *Chooser) Choose(ctx context.Context) (out Choice, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	var surveyed sync.WaitGroup
+	surveyed.Go(func() { refresh(ctx, c.survey) })
 	refresh(ctx, c.unrepaired)
 	byJob := c.unrepaired.found
 	c.failures.Store(&byJob)
 	for _, f := range byJob {
 		out.Unrepaired += f.Count
 	}
+	failing, overdue := c.preferred[failingJobs], c.preferred[overdueJobs]
+	if c.limit > 0 {
+		refresh(ctx, append(slices.Clone(c.preferred), c.others)...)
+	} else {
+		refresh(ctx, failing, overdue)
+	}
+	surveyed.Wait()
+	out.kinds = joinKinds(c.survey.found, failing.found.byKind, overdue.found.byKind)
 	if out.Counted = byJob != nil; c.limit <= 0 {
 		return out, nil
 	}
-	refresh(ctx, append(slices.Clone(c.preferred), c.others)...)
 	var lists [][]string
 	preferred, more := 0, false
 	for _, s := range c.preferred {
@@ -155,6 +173,8 @@ type found struct {
 	ids   []string // in the order in which they get series
 	more  bool     // the limit has cut ids
 	count int      // of all jobs, those that no search for an earlier condition counts
+
+	byKind jobsByKind // all jobs with the condition, whatever the selector; nil until they are known
 }
 
 // first returns the first jobs of a list.
@@ -173,7 +193,8 @@ func first(jobs iter.Seq2[chronos.Job, error], limit int) (out found, err error)
 
 // mostUrgent returns the most urgent jobs with one of conditions.
 func (c *Chooser) mostUrgent(ctx context.Context, condition int) (out found, err error) {
-	limit, byJob := c.limit, *c.failures.Load()
+	limit, byJob := max(c.limit, 0), *c.failures.Load()
+	out.byKind = jobsByKind{}
 	var best []ranked
 	cut := func() {
 		slices.SortFunc(best, compareRanks)
@@ -184,10 +205,10 @@ func (c *Chooser) mostUrgent(ctx context.Context, condition int) (out found, err
 		if err != nil {
 			return found{}, err
 		}
-		if !selects(c.selector, stored.Labels) {
+		j := Job{stored, byJob[stored.ID].Count}
+		if out.byKind.add(&j); !selects(c.selector, stored.Labels) {
 			continue
 		}
-		j := Job{stored, byJob[stored.ID].Count}
 		if j.firstCondition() == condition {
 			out.count++
 		}

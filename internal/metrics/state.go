@@ -93,27 +93,6 @@ func reportTime(report Report, t time.Time, labels ...string) {
 	}
 }
 
-// ofQueues returns a reader that combines the queues by what they wait for: free capacity ("room"), a concurrency key,
-// or a node that can run them ("nobody"). All keys share the label "key", to limit the number of series.
-func ofQueues(combine func(s *State, soFar float64, b chronos.Backlog) float64) reader {
-	return func(s *State, report Report) {
-		values := map[string]float64{"room": 0, "key": 0, "nobody": 0}
-		for _, b := range s.Waiting {
-			what := "room"
-			switch {
-			case b.Key != "":
-				what = "key"
-			case b.Nobody:
-				what = "nobody"
-			}
-			values[what] = combine(s, values[what], b)
-		}
-		for what, v := range values {
-			report(v, what)
-		}
-	}
-}
-
 // outcomes are the statuses with which executions end, and the reasons for each.
 var outcomes = map[chronos.Status][]chronos.Reason{
 	chronos.StatusSucceeded:  {chronos.ReasonNone},

@@ -53,7 +53,7 @@ type Reading struct {
 // Report receives the value of one series, with a value for each of Metric.Labels.
 type Report func(value float64, labels ...string)
 
-var jobID, waiting = []string{"job_id"}, []string{"waiting"}
+var jobID, waiting, kindName, kindAndWaiting = []string{"job_id"}, []string{"waiting"}, []string{"kind"}, []string{"kind", "waiting"}
 
 // Readings are all such metrics.
 var Readings = []Reading{
@@ -107,14 +107,21 @@ var Readings = []Reading{
 	{Metric{"chronos.jobs.overdue", "", "Jobs that have not succeeded within Job.SucceedWithin, as far as this node knows.", nil}, Gauge, always(func(s *State) float64 { return float64(s.Overdue) })},
 	{Metric{"chronos.jobs.in_trouble", "", "Jobs that cannot be scheduled; the leader knows.", nil}, Gauge, always(func(s *State) float64 { return float64(len(s.Trouble)) })},
 	{Metric{"chronos.executions", "", "Executions that have ended in the cluster, and due times at which nothing ran, since this node began.", []string{"status", "reason"}}, Counter, reportEnded},
-	{Metric{"chronos.queue.length", "", "Executions that are due and wait: for free capacity on a node, for a slot of a concurrency key, or for a node that can run them when there is none (nobody).", waiting}, IntGauge,
-		ofQueues(func(_ *State, sum float64, b chronos.Backlog) float64 { return sum + float64(b.Count) })},
-	{Metric{"chronos.queue.age", "s", "How long the one that is first in line has waited, of the queue where that is longest.", waiting}, Gauge, ofQueues(func(s *State, longest float64, b chronos.Backlog) float64 {
-		if b.Since.IsZero() {
-			return longest
-		}
-		return max(longest, s.age(b.Since))
-	})},
+	{Metric{"chronos.queue.length", "", "Executions that are due and have not started, by what they wait for.", waiting}, IntGauge, ofQueues(length)},
+	{Metric{"chronos.queue.age", "s", "How long the one that is first in line has waited, of the queue where that is longest.", waiting}, Gauge, ofQueues(age)},
+
+	{Metric{"chronos.kind.backlog", "", "Executions of the kind of work that are due and have not started, by what they wait for.", kindAndWaiting}, IntGauge, ofBacklog(length)},
+	{Metric{"chronos.kind.backlog_age", "s", "For how long the oldest of them has been due.", kindAndWaiting}, Gauge, ofBacklog(age)},
+	{Metric{"chronos.kind.running", "", "Executions of the kind that a node has.", kindName}, IntGauge, ofCounts(func(k *kindOfWork) float64 { return float64(k.Running) })},
+	{Metric{"chronos.kind.retrying", "", "Executions of the kind that wait for the time of a retry.", kindName}, IntGauge, ofCounts(func(k *kindOfWork) float64 { return float64(k.Retrying) })},
+	{Metric{"chronos.kind.sleeping", "", "Executions of the kind that wait for the end of Sleep.", kindName}, IntGauge, ofCounts(func(k *kindOfWork) float64 { return float64(k.Sleeping) })},
+	{Metric{"chronos.kind.booked", "", "Executions of the kind whose first attempt is for a later time.", kindName}, IntGauge, ofCounts(func(k *kindOfWork) float64 { return float64(k.Booked) })},
+	{Metric{"chronos.kind.lateness_p99", "s", "99th percentile of how late the attempts of the kind had started that have ended in the last 15 minutes.", kindName}, Gauge, ofCounts(func(k *kindOfWork) float64 { return k.LatenessP99.Seconds() })},
+	{Metric{"chronos.kind.jobs", "", "Jobs of the kind.", kindName}, IntGauge, ofCounts(func(k *kindOfWork) float64 { return float64(k.Jobs) })},
+	{Metric{"chronos.kind.failing_jobs", "", "Jobs of the kind that have unrepaired failures, or no success since their last failure.", kindName}, IntGauge, ofFailing(func(n jobsOfKind) int { return n.jobs })},
+	{Metric{"chronos.kind.failures_in_a_row", "", "The most executions in a row that have failed for good in one job of the kind.", kindName}, IntGauge, ofFailing(func(n jobsOfKind) int { return n.failuresInARow })},
+	{Metric{"chronos.kind.unrepaired_failures", "", "Executions of the kind that have failed in the last 24 hours, and that nobody has redriven.", kindName}, IntGauge, ifCounted(ofFailing(func(n jobsOfKind) int { return n.unrepaired }))},
+	{Metric{"chronos.kind.overdue_jobs", "", "Jobs of the kind that have not succeeded within Job.SucceedWithin.", kindName}, IntGauge, reportOverdueJobs},
 
 	{Metric{"chronos.unrepaired_failures", "", "Executions that have failed in the last 24 hours, and that nobody has redriven.", nil}, Gauge, ifCounted(always(func(s *State) float64 { return float64(s.Unrepaired) }))},
 	{Metric{"chronos.job_series_truncated", "", "1 if more jobs than Options.MaxJobs could have series.", nil}, IntGauge, withJobs(func(s *State) float64 { return truth(s.Truncated) })},

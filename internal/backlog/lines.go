@@ -1,0 +1,62 @@
+package backlog
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/kinds"
+	"github.com/chronos-go/chronos/internal/ledger"
+	"github.com/chronos-go/chronos/store"
+)
+
+// KindOfHandler names the kind of a job that has none yet. All webhooks share one, because their hosts have no bound.
+func KindOfHandler(handler string) string { return cmp.Or(handler, "webhook:") }
+
+// surveyLines surveys a state without counts by kind. It reads the first execution of each line.
+func surveyLines(ctx context.Context, s *Source) (Survey, error) {
+	survey, now := Survey{Kinds: map[string]Kind{}}, s.records.Now().UnixNano()
+	for line, err := range Lines(ctx, s, "") {
+		if err == nil {
+			err = s.records.View(func(r *store.Reader) error { return survey.addLine(r, line, now) })
+		}
+		if err != nil {
+			return Survey{}, err
+		}
+	}
+	return survey, nil
+}
+
+func (s Survey) addLine(r *store.Reader, line kinds.Line, now int64) error {
+	if waits, err := line.ReadSince(r); !waits || err != nil {
+		return err
+	}
+	job, jobErr := r.Job(line.Job)
+	st, stateErr := r.Schedule(line.Job)
+	pause, pauseErr := r.GroupPause(line.Job, line.Name)
+	name := KindOfHandler(job.GetDefinition().GetHandler())
+	if s.Kinds[name].Backlog == nil {
+		s.Kinds[name] = Kind{Backlog: Parts{}}
+	}
+	s.Kinds[name].Backlog.Add(causeOf(st, pause), Part{line.Length, time.Duration(now - line.Since)})
+	return cmp.Or(jobErr, stateErr, pauseErr)
+}
+
+// Lines lists the lines of a job, or of all jobs if that is "": the queues and buffers of jobs, and then the lines of groups.
+func Lines(ctx context.Context, of scheduler, job string) iter.Seq2[kinds.Line, error] {
+	s := of.backlogSource()
+	return func(yield func(kinds.Line, error) bool) {
+		for _, queue := range s.jobQueues(job) {
+			if !yield(kinds.LineOfQueue(queue), ctx.Err()) {
+				return
+			}
+		}
+		for line, err := range ledger.Pages(ctx, s.records, kinds.BufferLines(job)) {
+			if !yield(line, err) {
+				return
+			}
+		}
+		ledger.Pages(ctx, s.records, kinds.GroupLines(job))(yield)
+	}
+}

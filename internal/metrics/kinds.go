@@ -1,0 +1,100 @@
+package metrics
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/backlog"
+)
+
+// kindsMax is how many kinds have series besides chronos.KindOther. It equals the bound of the state, which holds only
+// from feature level 6 on.
+const kindsMax = 300
+
+// workByKind has what is known of each kind of work. Its parts come from different searches.
+type workByKind struct {
+	byName                                     map[string]*kindOfWork
+	hasSurvey, counted, hasFailing, hasOverdue bool // counted is backlog.Survey.Counted
+}
+
+type kindOfWork struct {
+	backlog.Kind
+	failing, overdue jobsOfKind
+}
+
+// jobsOfKind sums up those jobs of a kind that have some condition.
+type jobsOfKind struct{ jobs, unrepaired, failuresInARow int }
+
+func (n jobsOfKind) plus(m jobsOfKind) jobsOfKind {
+	return jobsOfKind{n.jobs + m.jobs, n.unrepaired + m.unrepaired, max(n.failuresInARow, m.failuresInARow)}
+}
+
+type jobsByKind map[string]jobsOfKind
+
+func (all jobsByKind) add(j *Job) {
+	name := cmp.Or(j.State.Kind, backlog.KindOfHandler(j.Handler))
+	all[name] = all[name].plus(jobsOfKind{1, j.Unrepaired, j.State.Failures})
+}
+
+// joinKinds joins the results of the searches. One that has none yet is zero.
+func joinKinds(survey backlog.Survey, failing, overdue jobsByKind) workByKind {
+	w := workByKind{map[string]*kindOfWork{}, survey.Kinds != nil, survey.Counted, failing != nil, overdue != nil}
+	for _, name := range slices.Sorted(maps.Keys(survey.Kinds)) {
+		k, into := survey.Kinds[name], w.named(name)
+		for cause, part := range k.Backlog {
+			into.Backlog.Add(cause, part)
+		}
+		into.Jobs, into.Running, into.Retrying = into.Jobs+k.Jobs, into.Running+k.Running, into.Retrying+k.Retrying
+		into.Sleeping, into.Booked, into.LatenessP99 = into.Sleeping+k.Sleeping, into.Booked+k.Booked, max(into.LatenessP99, k.LatenessP99)
+	}
+	for _, name := range slices.Sorted(maps.Keys(failing)) {
+		into := w.named(name)
+		into.failing = into.failing.plus(failing[name])
+	}
+	for _, name := range slices.Sorted(maps.Keys(overdue)) {
+		into := w.named(name)
+		into.overdue = into.overdue.plus(overdue[name])
+	}
+	return w
+}
+
+// named returns the kind whose series count for a name.
+func (w workByKind) named(name string) *kindOfWork {
+	name = strings.ToValidUTF8(name, "\uFFFD") // Prometheus' client panics at any other label
+	others := len(w.byName)
+	if w.byName[chronos.KindOther] != nil {
+		others--
+	}
+	if w.byName[name] == nil && others == kindsMax {
+		name = chronos.KindOther
+	}
+	if w.byName[name] == nil {
+		w.byName[name] = &kindOfWork{Kind: backlog.Kind{Backlog: backlog.Parts{}}}
+	}
+	return w.byName[name]
+}
+
+// ofKinds returns a reader of a value for each kind, which exists once some search has a result.
+func ofKinds(isKnown func(w *workByKind) bool, value func(k *kindOfWork) float64) reader {
+	return func(s *State, report Report) {
+		if !isKnown(&s.kinds) {
+			return
+		}
+		for name, k := range s.kinds.byName {
+			report(value(k), name)
+		}
+	}
+}
+
+func ofCounts(value func(k *kindOfWork) float64) reader {
+	return ofKinds(func(w *workByKind) bool { return w.counted }, value)
+}
+
+func ofFailing(value func(n jobsOfKind) int) reader {
+	return ofKinds(func(w *workByKind) bool { return w.hasFailing }, func(k *kindOfWork) float64 { return float64(value(k.failing)) })
+}
+
+var reportOverdueJobs = ofKinds(func(w *workByKind) bool { return w.hasOverdue }, func(k *kindOfWork) float64 { return float64(k.overdue.jobs) })
