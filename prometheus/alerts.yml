@@ -8,6 +8,9 @@
 # - increase() and rate() ignore what a process has counted before its first scrape, such as the
 #   due times of an outage. So the rules subtract the value of 15 minutes ago themselves, and take
 #   the whole counter if that value is absent, or is of an earlier process.
+#
+# A fault raises an alert for each kind of work, never one for each job. "by kind or on () in all"
+# falls back on one alert without a kind, if no series of a kind shows the fault.
 groups:
   - name: chronos
     rules:
@@ -22,43 +25,56 @@ groups:
         annotations:
           summary: "{{ if $labels.instance }}{{ $labels.instance }} is not scraped{{ else if $value }}no scrape job is named chronos{{ else }}no instance is scraped{{ end }}"
       - alert: ChronosJobOverdue
-        expr: (max(chronos_jobs_overdue) or max(last_over_time(chronos_jobs_overdue[4m]))) > 0
+        expr: |
+          (max by (kind) (chronos_kind_overdue_jobs) or max by (kind) (last_over_time(chronos_kind_overdue_jobs[4m]))) > 0
+          and on () (max(chronos_jobs_overdue) or max(last_over_time(chronos_jobs_overdue[4m]))) > 0
+          or on () (max(chronos_jobs_overdue) or max(last_over_time(chronos_jobs_overdue[4m]))) > 0
+          unless on () max(min_over_time(chronos_jobs_overdue[2m])) == 0 # the series of kinds are a scrape behind
         labels: {severity: page}
         annotations:
-          summary: "{{ $value }} jobs have not succeeded in time (Status().OverdueJobs, chronos_job_overdue)"
+          summary: "{{ $value }} jobs{{ with $labels.kind }} of kind {{ . }}{{ end }} have not succeeded in time: chronos jobs --overdue"
       - alert: ChronosJobFailing
-        expr: (max by (job_id) (chronos_job_failures_in_a_row) or max by (job_id) (last_over_time(chronos_job_failures_in_a_row[4m]))) >= 3
+        expr: |
+          (
+            max by (kind) (chronos_kind_failures_in_a_row) or max by (kind) (last_over_time(chronos_kind_failures_in_a_row[4m]))
+            or on () (max(chronos_job_failures_in_a_row) or max(last_over_time(chronos_job_failures_in_a_row[4m])))
+          ) >= 3
         labels: {severity: ticket}
         annotations:
-          summary: "job {{ $labels.job_id }} has failed {{ $value }} times in a row"
+          summary: "a job{{ with $labels.kind }} of kind {{ . }}{{ end }} has failed {{ $value }} times in a row: chronos jobs --failing"
       - alert: ChronosItemsFailed # until they are redriven, or 24 hours old
         expr: |
-          (max by (job_id) (chronos_job_unrepaired_failures) or max by (job_id) (last_over_time(chronos_job_unrepaired_failures[4m]))) > 0
-          # If none of these jobs has series:
-          or (max(chronos_unrepaired_failures) or max(last_over_time(chronos_unrepaired_failures[4m]))) > 0
-          unless on () max(last_over_time(chronos_job_unrepaired_failures[4m])) > 0
+          (max by (kind) (chronos_kind_unrepaired_failures) or max by (kind) (last_over_time(chronos_kind_unrepaired_failures[4m]))) > 0
+          or on () (max(chronos_unrepaired_failures) or max(last_over_time(chronos_unrepaired_failures[4m]))) > 0
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $value }} executions{{ if $labels.job_id }} of job {{ $labels.job_id }}{{ end }} have failed, and were not redriven"
+          summary: "{{ $value }} executions{{ with $labels.kind }} of kind {{ . }}{{ end }} have failed, and were not redriven"
       - alert: ChronosLate
         expr: |
-          1 - sum(
-            last_over_time(chronos_attempt_lateness_seconds_bucket{le=~"10(\\.0)?"}[15m]) - (
-              last_over_time(chronos_attempt_lateness_seconds_bucket{le=~"10(\\.0)?"}[1h] offset 15m)
-              unless on (job, instance) last_over_time(chronos_start_timestamp_seconds[15m]) != last_over_time(chronos_start_timestamp_seconds[1d] offset 15m)
-            ) >= 0
-            or last_over_time(chronos_attempt_lateness_seconds_bucket{le=~"10(\\.0)?"}[15m])
-          ) / sum(
-            last_over_time(chronos_attempt_lateness_seconds_count[15m]) - (
-              last_over_time(chronos_attempt_lateness_seconds_count[1h] offset 15m)
-              unless on (job, instance) last_over_time(chronos_start_timestamp_seconds[15m]) != last_over_time(chronos_start_timestamp_seconds[1d] offset 15m)
-            ) >= 0
-            or last_over_time(chronos_attempt_lateness_seconds_count[15m])
-          ) > 0.01
+          # The histogram has all webhooks as one handler. From feature level 6 on, their hosts take its place.
+          label_replace(max by (kind) (last_over_time(chronos_kind_lateness_p99_seconds{kind=~"webhook:.*"}[4m])) > 10, "handler", "webhook", "", "")
+          or on (handler) label_replace(
+            1 - sum by (handler) (
+              last_over_time(chronos_attempt_lateness_seconds_bucket{le=~"10(\\.0)?"}[15m]) - (
+                last_over_time(chronos_attempt_lateness_seconds_bucket{le=~"10(\\.0)?"}[1h] offset 15m)
+                unless on (job, instance) last_over_time(chronos_start_timestamp_seconds[15m]) != last_over_time(chronos_start_timestamp_seconds[1d] offset 15m)
+              ) >= 0
+              or last_over_time(chronos_attempt_lateness_seconds_bucket{le=~"10(\\.0)?"}[15m])
+            ) / sum by (handler) (
+              last_over_time(chronos_attempt_lateness_seconds_count[15m]) - (
+                last_over_time(chronos_attempt_lateness_seconds_count[1h] offset 15m)
+                unless on (job, instance) last_over_time(chronos_start_timestamp_seconds[15m]) != last_over_time(chronos_start_timestamp_seconds[1d] offset 15m)
+              ) >= 0
+              or last_over_time(chronos_attempt_lateness_seconds_count[15m])
+            ) > 0.01,
+            "kind", "$1", "handler", "(.*)"
+          )
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of first attempts begin more than 10 s late"
+          summary: >-
+            {{ if eq $labels.kind $labels.handler }}{{ $value | humanizePercentage }} of first attempts of kind {{ $labels.kind }} begin more than 10 s late
+            {{- else }}1% of attempts of kind {{ $labels.kind }} begin more than {{ $value | humanizeDuration }} late{{ end }}
       - alert: ChronosMissed
         expr: |
           max(sum by (instance) (
@@ -74,16 +90,38 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "about {{ $value | humanize }} instants were missed"
-      - alert: ChronosQueueOld
+      - alert: ChronosQueueOld # not for what a person has paused
         expr: |
           (
-            max by (waiting) (chronos_queue_age_seconds{waiting!="nobody"})
-            or max by (waiting) (last_over_time(chronos_queue_age_seconds{waiting!="nobody"}[4m]))
+            max by (kind, waiting) (chronos_kind_backlog_age_seconds{waiting!="paused"})
+            or max by (kind, waiting) (last_over_time(chronos_kind_backlog_age_seconds{waiting!="paused"}[4m]))
+          ) > 300
+          # For a kind, "room" includes what ChronosNobody reports.
+          unless on (waiting) (max by (waiting) (last_over_time(chronos_queue_age_seconds{waiting="room"}[4m])) <= 300
+            and on () max(last_over_time(chronos_queue_length{waiting="nobody"}[4m])) > 0)
+          or on (waiting) (
+            max by (waiting) (chronos_queue_age_seconds{waiting!~"nobody|paused"})
+            or max by (waiting) (last_over_time(chronos_queue_age_seconds{waiting!~"nobody|paused"}[4m]))
           ) > 300
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "what waits for {{ $labels.waiting }} has waited for {{ $value | humanizeDuration }}"
+          summary: >-
+            work{{ with $labels.kind }} of kind {{ . }}{{ end }} has waited for {{ $value | humanizeDuration }}
+            {{ if eq $labels.waiting "overlap" }}behind another execution
+            {{- else if eq $labels.waiting "failure" }}in a pause that a failure has caused
+            {{- else if eq $labels.waiting "room" }}for capacity
+            {{- else if eq $labels.waiting "key" }}at a concurrency key
+            {{- else }}after its time{{ end }}: chronos status
+      - alert: ChronosPauseHolds
+        expr: |
+          (
+            max by (kind) (chronos_kind_backlog_age_seconds{waiting="paused"})
+            or max by (kind) (last_over_time(chronos_kind_backlog_age_seconds{waiting="paused"}[4m]))
+          ) > 3600
+        labels: {severity: info}
+        annotations:
+          summary: "somebody has paused work of kind {{ $labels.kind }}, and the oldest has waited for {{ $value | humanizeDuration }}"
       - alert: ChronosNobody
         expr: (max(chronos_queue_length{waiting="nobody"}) or max(last_over_time(chronos_queue_length{waiting="nobody"}[4m]))) > 0
         for: 5m
@@ -213,6 +251,6 @@ groups:
       - alert: ChronosJobsWithoutSeries
         expr: (max(chronos_jobs_without_series) or max(last_over_time(chronos_jobs_without_series[4m]))) > 0
         for: 5m
-        labels: {severity: ticket}
+        labels: {severity: info} # the alerts of kinds cover these jobs
         annotations:
           summary: "{{ $value }} declared, failing or overdue jobs have no series"

@@ -23,8 +23,8 @@ const troubleFrom = 20
 // rule but ChronosDown.
 var symptoms = map[string][2]int{
 	`chronos_jobs_overdue{`: {0, 1}, `chronos_job_failures_in_a_row{job_id="x",`: {2, 3},
-	`chronos_job_unrepaired_failures{job_id="x",`: {0, 60},
-	`chronos_queue_age_seconds{waiting="room",`:   {1, 400}, `chronos_queue_length{waiting="nobody",`: {0, 1},
+	`chronos_kind_unrepaired_failures{kind="x",`: {0, 60}, `chronos_kind_backlog_age_seconds{kind="x",waiting="paused",`: {0, 4000},
+	`chronos_queue_age_seconds{waiting="room",`: {1, 400}, `chronos_queue_length{waiting="nobody",`: {0, 1},
 	`chronos_attempts_stuck{`: {0, 1}, `chronos_ready{`: {1, 0}, `chronos_stopped{`: {0, 1},
 	`chronos_leading{`: {1, 0}, `chronos_leader_known{`: {1, 0}, `chronos_term{`: {7, 12}, `chronos_applied_lag_seconds{`: {0, 11},
 	`chronos_members_down{`: {0, 1}, `chronos_members_differing{`: {0, 1},

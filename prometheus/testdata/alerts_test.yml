@@ -44,7 +44,7 @@ tests:
         alertname: ChronosJobOverdue
         exp_alerts:
           - exp_labels: {severity: page}
-            exp_annotations: {summary: "1 jobs have not succeeded in time (Status().OverdueJobs, chronos_job_overdue)"}
+            exp_annotations: {summary: "1 jobs have not succeeded in time: chronos jobs --overdue"}
       - eval_time: 8m
         alertname: ChronosNoLeader
         exp_alerts:
@@ -53,13 +53,13 @@ tests:
       - eval_time: 8m
         alertname: ChronosJobFailing
         exp_alerts:
-          - exp_labels: {severity: ticket, job_id: x}
-            exp_annotations: {summary: "job x has failed 3 times in a row"}
+          - exp_labels: {severity: ticket}
+            exp_annotations: {summary: "a job has failed 3 times in a row: chronos jobs --failing"}
       - eval_time: 25m
         alertname: ChronosLate
         exp_alerts:
-          - exp_labels: {severity: ticket}
-            exp_annotations: {summary: "5% of first attempts begin more than 10 s late"}
+          - exp_labels: {severity: ticket, kind: h, handler: h}
+            exp_annotations: {summary: "5% of first attempts of kind h begin more than 10 s late"}
       - eval_time: 20m
         alertname: ChronosMissed
         exp_alerts:
@@ -78,8 +78,8 @@ tests:
       - eval_time: 25m
         alertname: ChronosLate
         exp_alerts:
-          - exp_labels: {severity: ticket}
-            exp_annotations: {summary: "5% of first attempts begin more than 10 s late"}
+          - exp_labels: {severity: ticket, kind: h, handler: h}
+            exp_annotations: {summary: "5% of first attempts of kind h begin more than 10 s late"}
   - interval: 1m # the scrape job has another name than the rule expects
     input_series:
       - {series: 'up{job="billing", instance="a"}', values: '1x30'}
@@ -196,19 +196,127 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket}
             exp_annotations: {summary: "about 2 instants were missed"}
-  - interval: 1m # items fail and are redriven; then those of a job without series fail
+  - interval: 1m # items fail and are redriven; then others fail, which no kind shows yet
     input_series:
-      - {series: 'chronos_job_unrepaired_failures{instance="a", job_id="mail"}', values: '0 60 60 0x5'}
+      - {series: 'chronos_kind_unrepaired_failures{instance="a", kind="mail"}', values: '0 60 60 0x5'}
       - {series: 'chronos_unrepaired_failures{instance="a"}', values: '0 60 60 0 0 2x3'}
     alert_rule_test:
       - eval_time: 2m
         alertname: ChronosItemsFailed
         exp_alerts:
-          - exp_labels: {severity: ticket, job_id: mail}
-            exp_annotations: {summary: "60 executions of job mail have failed, and were not redriven"}
+          - exp_labels: {severity: ticket, kind: mail}
+            exp_annotations: {summary: "60 executions of kind mail have failed, and were not redriven"}
       - {eval_time: 3m, alertname: ChronosItemsFailed}
       - eval_time: 5m
         alertname: ChronosItemsFailed
         exp_alerts:
           - exp_labels: {severity: ticket}
             exp_annotations: {summary: "2 executions have failed, and were not redriven"}
+  - interval: 1m # a mail outage: each rule has one alert, for the kind. The total of overdue jobs is a scrape ahead
+    input_series:
+      - {series: 'chronos_job_failures_in_a_row{instance="a", job_id="digest-1"}', values: '0 0 3x9'}
+      - {series: 'chronos_job_failures_in_a_row{instance="a", job_id="digest-2"}', values: '0 0 3x9'}
+      - {series: 'chronos_job_unrepaired_failures{instance="a", job_id="digest-1"}', values: '0 0 3x9'}
+      - {series: 'chronos_job_unrepaired_failures{instance="a", job_id="digest-2"}', values: '0 0 3x9'}
+      - {series: 'chronos_unrepaired_failures{instance="a"}', values: '0 0 1476x9'}
+      - {series: 'chronos_jobs_overdue{instance="a"}', values: '0 0 492x9'}
+      - {series: 'chronos_kind_failures_in_a_row{instance="a", kind="mail"}', values: '0 0 3x9'}
+      - {series: 'chronos_kind_failures_in_a_row{instance="b", kind="mail"}', values: '0 0 3x9'}
+      - {series: 'chronos_kind_unrepaired_failures{instance="a", kind="mail"}', values: '0 0 1476x9'}
+      - {series: 'chronos_kind_unrepaired_failures{instance="b", kind="mail"}', values: '0 0 1476x9'}
+      - {series: 'chronos_kind_overdue_jobs{instance="a", kind="mail"}', values: '0 0 0 492x8'}
+      - {series: 'chronos_kind_overdue_jobs{instance="b", kind="mail"}', values: '0 0 0 492x8'}
+      - {series: 'chronos_kind_unrepaired_failures{instance="a", kind="report"}', values: '0x11'}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: ChronosJobOverdue}
+      - eval_time: 9m
+        alertname: ChronosJobOverdue
+        exp_alerts:
+          - exp_labels: {severity: page, kind: mail}
+            exp_annotations: {summary: "492 jobs of kind mail have not succeeded in time: chronos jobs --overdue"}
+      - eval_time: 9m
+        alertname: ChronosJobFailing
+        exp_alerts:
+          - exp_labels: {severity: ticket, kind: mail}
+            exp_annotations: {summary: "a job of kind mail has failed 3 times in a row: chronos jobs --failing"}
+      - eval_time: 9m
+        alertname: ChronosItemsFailed
+        exp_alerts:
+          - exp_labels: {severity: ticket, kind: mail}
+            exp_annotations: {summary: "1476 executions of kind mail have failed, and were not redriven"}
+  - interval: 1m # a poisoned item blocks a group, a failure has paused another, and a person a third
+    input_series:
+      - {series: 'chronos_kind_backlog_age_seconds{instance="a", kind="book", waiting="overlap"}', values: '0+60x70'}
+      - {series: 'chronos_queue_age_seconds{instance="a", waiting="overlap"}', values: '0+60x70'}
+      - {series: 'chronos_kind_backlog_age_seconds{instance="a", kind="bill", waiting="failure"}', values: '0+60x70'}
+      - {series: 'chronos_queue_age_seconds{instance="a", waiting="failure"}', values: '0+60x70'}
+      - {series: 'chronos_kind_backlog_age_seconds{instance="a", kind="mail", waiting="paused"}', values: '0+60x70'}
+      - {series: 'chronos_queue_age_seconds{instance="a", waiting="paused"}', values: '0+60x70'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: ChronosQueueOld}
+      - eval_time: 11m
+        alertname: ChronosQueueOld
+        exp_alerts:
+          - exp_labels: {severity: ticket, kind: book, waiting: overlap}
+            exp_annotations: {summary: "work of kind book has waited for 11m 0s behind another execution: chronos status"}
+          - exp_labels: {severity: ticket, kind: bill, waiting: failure}
+            exp_annotations: {summary: "work of kind bill has waited for 11m 0s in a pause that a failure has caused: chronos status"}
+      - {eval_time: 60m, alertname: ChronosPauseHolds}
+      - eval_time: 61m
+        alertname: ChronosPauseHolds
+        exp_alerts:
+          - exp_labels: {severity: info, kind: mail}
+            exp_annotations: {summary: "somebody has paused work of kind mail, and the oldest has waited for 1h 1m 0s"}
+  - interval: 1m # below feature level 6, kinds have no series for capacity and keys
+    input_series:
+      - {series: 'chronos_kind_backlog_age_seconds{instance="a", kind="book", waiting="overlap"}', values: '0+60x20'}
+      - {series: 'chronos_queue_age_seconds{instance="a", waiting="overlap"}', values: '0+60x20'}
+      - {series: 'chronos_queue_age_seconds{instance="a", waiting="room"}', values: '0+60x20'}
+      - {series: 'chronos_queue_age_seconds{instance="a", waiting="key"}', values: '0+60x20'}
+    alert_rule_test:
+      - eval_time: 11m
+        alertname: ChronosQueueOld
+        exp_alerts:
+          - exp_labels: {severity: ticket, kind: book, waiting: overlap}
+            exp_annotations: {summary: "work of kind book has waited for 11m 0s behind another execution: chronos status"}
+          - exp_labels: {severity: ticket, waiting: room}
+            exp_annotations: {summary: "work has waited for 11m 0s for capacity: chronos status"}
+          - exp_labels: {severity: ticket, waiting: key}
+            exp_annotations: {summary: "work has waited for 11m 0s at a concurrency key: chronos status"}
+  - interval: 1m # no node has the handler; later one has, and takes work of a higher priority first
+    input_series:
+      - {series: 'chronos_kind_backlog_age_seconds{instance="a", kind="book", waiting="room"}', values: '0+60x30'}
+      - {series: 'chronos_queue_age_seconds{instance="a", waiting="room"}', values: '0x30'}
+      - {series: 'chronos_queue_length{instance="a", waiting="nobody"}', values: '9x15 0x15'}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: ChronosQueueOld}
+      - eval_time: 30m
+        alertname: ChronosQueueOld
+        exp_alerts:
+          - exp_labels: {severity: ticket, kind: book, waiting: room}
+            exp_annotations: {summary: "work of kind book has waited for 30m 0s for capacity: chronos status"}
+  - interval: 1m # a few late exports among many punctual mails, and one slow host of webhooks, which has a series from minute 20 on
+    input_series:
+      - {series: 'chronos_attempt_lateness_seconds_bucket{instance="a", handler="mail", le="10"}', values: '0+6000x30'}
+      - {series: 'chronos_attempt_lateness_seconds_count{instance="a", handler="mail"}', values: '0+6000x30'}
+      - {series: 'chronos_attempt_lateness_seconds_bucket{instance="a", handler="export", le="10"}', values: '0x30'}
+      - {series: 'chronos_attempt_lateness_seconds_count{instance="a", handler="export"}', values: '0+1x30'}
+      - {series: 'chronos_attempt_lateness_seconds_bucket{instance="a", handler="webhook", le="10"}', values: '0+1x30'}
+      - {series: 'chronos_attempt_lateness_seconds_count{instance="a", handler="webhook"}', values: '0+2x30'}
+      - {series: 'chronos_kind_lateness_p99_seconds{instance="a", kind="webhook:crm.example"}', values: '_x20 240x10'}
+      - {series: 'chronos_kind_lateness_p99_seconds{instance="a", kind="webhook:shop.example"}', values: '_x20 1x10'}
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: ChronosLate
+        exp_alerts:
+          - exp_labels: {severity: ticket, kind: export, handler: export}
+            exp_annotations: {summary: "100% of first attempts of kind export begin more than 10 s late"}
+          - exp_labels: {severity: ticket, kind: webhook, handler: webhook}
+            exp_annotations: {summary: "50% of first attempts of kind webhook begin more than 10 s late"}
+      - eval_time: 28m
+        alertname: ChronosLate
+        exp_alerts:
+          - exp_labels: {severity: ticket, kind: export, handler: export}
+            exp_annotations: {summary: "100% of first attempts of kind export begin more than 10 s late"}
+          - exp_labels: {severity: ticket, kind: "webhook:crm.example", handler: webhook}
+            exp_annotations: {summary: "1% of attempts of kind webhook:crm.example begin more than 4m 0s late"}
