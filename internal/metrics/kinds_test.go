@@ -3,12 +3,15 @@ package metrics_test
 import (
 	"context"
 	"fmt"
+	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/backlog"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/metrics"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
@@ -211,4 +214,34 @@ func TestSeriesOfKindsAreBounded(t *testing.T) {
 			r.T.Errorf("%d kinds have %v overdue jobs, want at most 301 with 400", kinds, overdue)
 		}
 	})
+}
+
+// BenchmarkSurvey measures what a scrape reads of a backlog of 100,000 items in 1,000 groups, of which some are paused.
+func BenchmarkSurvey(b *testing.B) {
+	s, err := chronos.New(chronos.Options{Dir: b.TempDir(), Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer s.Close()
+	must := func(_ any, err error) {
+		if err != nil {
+			b.Fatal(err)
+		}
+	}
+	must(s.Put(b.Context(), chronos.Job{ID: "job", Handler: "h"}))
+	for group := range 1_000 {
+		must(s.TriggerAll(b.Context(), "job", slices.Repeat([]chronos.TriggerRequest{{Group: fmt.Sprint(group)}}, 100)))
+	}
+	paused := 0
+	for _, groups := range []int{0, 10, 1_000} {
+		b.Run(fmt.Sprint("paused=", groups), func(b *testing.B) {
+			for ; paused < groups; paused++ {
+				must(nil, s.PauseGroup(b.Context(), "job", fmt.Sprint(paused), ""))
+			}
+			b.ReportAllocs()
+			for b.Loop() {
+				must(backlog.Take(b.Context(), s))
+			}
+		})
+	}
 }
