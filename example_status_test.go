@@ -28,7 +28,9 @@ func ExampleScheduler_Status() {
 	st := s.Status()
 	fmt.Println("ready:", st.Ready, "running:", st.Running, "due next:", !st.NextDue.IsZero())
 	for _, w := range st.Waiting {
-		fmt.Printf("%d waits for capacity; no node has handler %q: %v\n", w.Count, w.Handler, w.Nobody)
+		if w.Waiting == chronos.WaitingCapacity {
+			fmt.Printf("%d waits for capacity; no node has handler %q: %v\n", w.Count, w.Handler, w.Nobody)
+		}
 	}
 	// Output:
 	// ready: true running: false due next: false
