@@ -453,6 +453,7 @@ func (m member) runsJobs() bool { return m.Capacity > 0 && !m.Expired && !m.Remo
 
 // queue is the due runs that wait for the same thing.
 type queue struct {
+	Kind    string            `json:"kind"` // set if they wait for other runs or a pause, and not for a node or at a key
 	Key     string            `json:"key"`
 	Handler string            `json:"handler"`
 	Labels  map[string]string `json:"labels"`

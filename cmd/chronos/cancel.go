@@ -29,7 +29,7 @@ handler returns. The schedule goes on; "chronos pause" stops it.`,
 				return err
 			}
 			if b.all {
-				return c.cancelAll(cmd.Context(), &b, args)
+				return explainOlderServer(c.cancelAll(cmd.Context(), &b, args))
 			}
 			if !isExecution(args[0]) {
 				return usageError(fmt.Sprintf("%q is no execution; to cancel all unfinished runs of a job, add --all", args[0]))

@@ -206,17 +206,17 @@ func TestGroupsAndRetriesKeepTheLevel(t *testing.T) {
 	}
 }
 
-// previousRelease answers as a server that knows neither paused groups nor retry.
+// previousRelease answers as a server that knows no paused groups, retry or kinds.
 type previousRelease struct{ http.RoundTripper }
 
 func (p previousRelease) RoundTrip(r *http.Request) (*http.Response, error) {
-	for _, name := range []string{"replaced", "awaits_retry", "paused_groups"} {
+	for _, name := range []string{"replaced", "awaits_retry", "paused_groups", "kind"} {
 		if r.URL.Query().Has(name) {
 			body := fmt.Sprintf(`{"status": 400, "code": "invalid", "detail": "%s is no parameter of this call"}`, name)
 			return &http.Response{StatusCode: http.StatusBadRequest, Body: io.NopCloser(strings.NewReader(body))}, nil
 		}
 	}
-	for _, action := range []string{"-group", "-groups", ":retry"} {
+	for _, action := range []string{"-group", "-groups", ":retry", "/kinds", "/groups"} {
 		if strings.HasSuffix(r.URL.Path, action) {
 			r = r.Clone(r.Context())
 			r.URL.Path += "-unknown"

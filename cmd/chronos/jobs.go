@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -19,7 +20,7 @@ import (
 // jobsCommand lists jobs.
 func (c *command) jobsCommand() *cobra.Command {
 	var labels []string
-	var text, handler string
+	var text, handler, kind string
 	var failing, paused, pausedGroups, overdue, unfinished bool
 	var limit int
 	cmd := &cobra.Command{
@@ -38,7 +39,7 @@ func (c *command) jobsCommand() *cobra.Command {
 			if handler != "" {
 				query.Set("handler", handler)
 			}
-			if err := labelQuery(query, labels); err != nil {
+			if err := cmp.Or(labelQuery(query, labels), kindQuery(cmd, query, kind)); err != nil {
 				return err
 			}
 			for name, set := range map[string]bool{"failing": failing, "paused": paused, "paused_groups": pausedGroups, "overdue": overdue, "unfinished": unfinished} {
@@ -51,6 +52,9 @@ func (c *command) jobsCommand() *cobra.Command {
 				return err
 			}
 			defer a.close()
+			if err := a.requireKinds(cmd.Context(), kind); err != nil {
+				return err
+			}
 			more := false
 			items := a.list(cmd.Context(), "/jobs", query, limit, &more)
 			if c.json {
@@ -77,6 +81,7 @@ func (c *command) jobsCommand() *cobra.Command {
 	flags.BoolVar(&overdue, "overdue", false, "only jobs that have not succeeded in time")
 	flags.BoolVar(&unfinished, "unfinished", false, "only jobs that run or wait to run")
 	flags.StringVar(&handler, "handler", "", "only jobs of this handler")
+	flags.StringVar(&kind, "kind", "", "only jobs of this `KIND` of work, as \"chronos kinds\" names it")
 	flags.StringArrayVar(&labels, "label", nil, "only jobs with these labels: KEY=VALUE or another `SELECTOR`, such as env!=prod; can be repeated")
 	limitFlag(cmd, &limit, 100)
 	return cmd

@@ -35,7 +35,7 @@ With --wait, the exit code is 3 if a run does not succeed.`,
 				return err
 			}
 			if f.all {
-				return c.redriveAll(cmd.Context(), &f, args)
+				return explainOlderServer(c.redriveAll(cmd.Context(), &f, args))
 			}
 			return c.redriveOne(cmd.Context(), &f, args[0])
 		},

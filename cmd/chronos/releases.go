@@ -11,10 +11,11 @@ import (
 )
 
 // isUnknownCall reports whether the server has refused a request because its release lacks the route or a parameter.
-// It takes an unknown action for a part of the ID, and so misses the method.
+// It takes an unknown action for a part of the ID, and so misses the method. An unknown path has no code of its own.
 func isUnknownCall(err error) bool {
 	var refused *apiError
-	return errors.As(err, &refused) && (refused.Status == http.StatusMethodNotAllowed || strings.HasSuffix(refused.Detail, "is no parameter of this call"))
+	return errors.As(err, &refused) && (refused.Status == http.StatusMethodNotAllowed || strings.HasSuffix(refused.Detail, "is no parameter of this call") ||
+		strings.HasPrefix(refused.Detail, "there is nothing at this path"))
 }
 
 // explainOlderServer replaces the error of a request that only newer releases know.

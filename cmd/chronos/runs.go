@@ -51,10 +51,10 @@ by when it was made. Times are in this machine's zone; TZ=UTC changes that.`,
 				items = a.withDetails(cmd.Context(), items)
 			}
 			if c.json {
-				return c.printItems(items, &truncated)
+				return explainOlderServer(c.printItems(items, &truncated))
 			}
 			t, err := c.runsTable(items, query.Has("job"), verbose, a.programStopped)
-			return c.printTable(t, err, emptyListText("no run", cmd, args), truncated)
+			return c.printTable(t, explainOlderServer(err), emptyListText("no run", cmd, args), truncated)
 		},
 	}
 	selected.addTo(cmd, allStatuses, "only runs with this `STATUS`, such as running; can be repeated")

@@ -28,12 +28,13 @@ type selection struct {
 	cmd     *cobra.Command
 	allowed []string // values of --status
 
+	kind                         string
 	statuses, labels             []string
 	group, key, since, errorLike string
 }
 
 // selectionFlags are the names of those flags.
-var selectionFlags = []string{"status", "label", "group", "key", "since", "error"}
+var selectionFlags = []string{"status", "kind", "label", "group", "key", "since", "error"}
 
 // addTo adds the flags to a command that works on runs with some statuses.
 func (s *selection) addTo(cmd *cobra.Command, statuses []string, statusUsage string) {
@@ -41,6 +42,7 @@ func (s *selection) addTo(cmd *cobra.Command, statuses []string, statusUsage str
 	flags := cmd.Flags()
 	flags.StringArrayVar(&s.statuses, "status", nil, statusUsage)
 	flags.StringArrayVar(&s.labels, "label", nil, "only runs of jobs whose labels match this `SELECTOR`, such as env=prod; can be repeated")
+	flags.StringVar(&s.kind, "kind", "", "only runs of this `KIND` of work, as \"chronos kinds\" names it")
 	flags.StringVar(&s.group, "group", "", "only triggers of this `GROUP`")
 	flags.StringVar(&s.key, "key", "", "only triggers with this idempotency `KEY`")
 	flags.StringVar(&s.errorLike, "error", "", "only runs with this `ERROR`; its numbers, IDs and addresses may differ")
@@ -72,6 +74,9 @@ func (s *selection) query(c *command, args []string) (url.Values, error) {
 		if f.value != "" && f.param != "" {
 			query.Set(f.param, f.value)
 		}
+	}
+	if err := kindQuery(s.cmd, query, s.kind); err != nil {
+		return nil, err
 	}
 	for _, status := range s.statuses {
 		if !slices.Contains(s.allowed, status) {

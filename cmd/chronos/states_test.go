@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"regexp"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -89,7 +90,7 @@ func TestStates(t *testing.T) {
 			r.Must(err)
 			show("why", j.ID)
 		}
-		golden(t, "states.txt", all.String())
+		golden(t, "states.txt", regexp.MustCompile(`-t[0-9a-f]{32}`).ReplaceAllString(all.String(), "-tRANDOM")) // the end of a trigger's ID
 
 		w.says(exitDone, "trigger reminders --key once --at 1h", "is due in 60m")
 		w.says(exitDone, "trigger reminders --key once", "nothing was triggered")

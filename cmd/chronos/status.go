@@ -32,6 +32,7 @@ type overview struct {
 	Jobs     jobCounts       `json:"jobs"`
 	Runs     runCounts       `json:"runs"` // the unfinished ones, and those that have ended within recent
 	Findings []finding       `json:"findings"`
+	work
 
 	scheduler status
 }
@@ -46,8 +47,11 @@ const (
 func (c *command) statusCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "status", Short: "Show the state of the scheduler, and what needs attention",
-		Long: `Show the state of the scheduler: its nodes, jobs, runs, disk and backups, and
-what needs attention. In a cluster, the node that answers says what it knows.`,
+		Long: `Show the state of the scheduler: its nodes, jobs, runs, disk and backups, the
+kinds of work, the oldest and the largest groups with what they wait for, and
+what needs attention. In a cluster, the node that answers says what it knows.
+
+"chronos kinds --help" explains the columns of the kinds.`,
 		Example: `  chronos status
   chronos status --json | jq -e '.findings == []'`,
 		Args: cobra.NoArgs,
@@ -93,6 +97,9 @@ func (c *command) readOverview(ctx context.Context, a *api) (o overview, err err
 		err = e.aboutHold(ctx, a)
 	}
 	if err == nil {
+		o.work, err = e.readWork(ctx, a)
+	}
+	if err == nil {
 		err = e.aboutJobsWithPausedGroups(ctx, a)
 	}
 	if err != nil && len(e.findings) > 0 { // a stopped scheduler may not read, and then its status matters most
@@ -104,7 +111,7 @@ func (c *command) readOverview(ctx context.Context, a *api) (o overview, err err
 }
 
 func (c *command) printOverview(o overview) error {
-	s, n := o.scheduler, o.Runs
+	s, n := o.scheduler, o.trueCounts(o.Runs)
 	var lines [][2]string
 	add := func(title, format string, args ...any) {
 		lines = append(lines, [2]string{title, fmt.Sprintf(format, args...)})
@@ -114,6 +121,7 @@ func (c *command) printOverview(o overview) error {
 	}
 	add("Jobs", "%d: %d failing, %d overdue, %d paused", o.Jobs.Total, o.Jobs.Failing, o.Jobs.Overdue, o.Jobs.Paused)
 	add("Runs", "%s", unfinishedText(n, o.Stopped))
+	o.addLines(add)
 	if n.Retrying.N > 0 && !o.Stopped { // no finding, because retries need no attention
 		add("Retries", "to start them now: chronos retry --all --status pending")
 	}
@@ -142,6 +150,9 @@ func (c *command) printOverview(o overview) error {
 		}
 	}
 	if err := c.printMembers(s); err != nil {
+		return err
+	}
+	if err := c.printWork(o.work); err != nil {
 		return err
 	}
 	if len(o.Findings) == 0 {
@@ -234,13 +245,13 @@ func (e *explanation) aboutNodes(s status) {
 // queueAgeMax is how long a due run may wait before "chronos status" says so.
 const queueAgeMax = 5 * time.Minute
 
-// aboutLoad adds findings about due runs that do not start.
+// aboutLoad adds findings about due runs that wait for the leader, a node or a concurrency key.
 func (e *explanation) aboutLoad(s status) {
 	if s.BehindSeconds > 0 {
 		e.addFinding("crowd", "spread the due times with jitter", "Jobs start %s late, because so many are due at once.", shortDuration(time.Duration(s.BehindSeconds*float64(time.Second))))
 	}
 	queues := slices.DeleteFunc(slices.Clone(s.Waiting), func(q queue) bool {
-		return q.Count == 0 || !q.Nobody && (q.Since.IsZero() || time.Since(q.Since) < queueAgeMax)
+		return q.Count == 0 || q.Kind != "" || !q.Nobody && (q.Since.IsZero() || time.Since(q.Since) < queueAgeMax)
 	})
 	for _, q := range queues[:min(len(queues), problemsShown)] {
 		waiting, age := runsAre(count{N: q.Count})+" waiting", shortDuration(time.Since(q.Since))

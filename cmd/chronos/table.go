@@ -62,6 +62,15 @@ func (t *table) remove(title string) {
 	}
 }
 
+// removeEmpty removes the columns that have only a title, unless the table has no rows.
+func (t *table) removeEmpty() {
+	for column := len(t.rows[0]) - 1; column >= 0 && len(t.rows) > 1; column-- {
+		if !slices.ContainsFunc(t.rows[1:], func(row []cell) bool { return row[column].text != "" }) {
+			t.remove(t.rows[0][column].text)
+		}
+	}
+}
+
 // column returns the index of the column with a title, -1 if there is none.
 func (t *table) column(title string) int {
 	return slices.IndexFunc(t.rows[0], func(c cell) bool { return c.text == title })

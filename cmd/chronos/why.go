@@ -102,6 +102,9 @@ func (c *command) explain(ctx context.Context, a *api, id string) ([]finding, er
 	if err := e.aboutPausedGroups(ctx, a); err != nil {
 		return nil, err
 	}
+	if err := e.aboutLinesOfJob(ctx, a); err != nil {
+		return nil, err
+	}
 	for _, execution := range unfinished {
 		e.aboutUnfinished(execution)
 		if e.findings[len(e.findings)-1].Steps, err = a.stepsOf(ctx, execution); err != nil {
@@ -148,7 +151,8 @@ func (c *command) explainRun(ctx context.Context, a *api, id string) ([]finding,
 	}
 	last := &e.findings[len(e.findings)-1]
 	last.Execution, last.Steps = id, x.Steps
-	return e.findings, nil
+	err := e.aboutLineOfRun(ctx, a, x)
+	return e.findings, err
 }
 
 // typicalUnfinished returns a few unfinished runs of a job: running ones, and then one for each thing that the

@@ -1,0 +1,118 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+)
+
+// work is the part of "chronos status" about kinds of work and blocked groups.
+type work struct {
+	Kinds  json.RawMessage   `json:"kinds,omitempty"`  // absent if the server does not tell
+	Groups []json.RawMessage `json:"groups,omitempty"` // the oldest and the largest
+
+	kinds   []kind
+	noKinds string // why there are none, if the user should know
+	lines   []line
+}
+
+// kindsShown is how many kinds "chronos status" lists.
+const kindsShown = 10
+
+// readWork reads what the server can tell, and adds the findings about it.
+func (e *explanation) readWork(ctx context.Context, a *api) (w work, err error) {
+	w.kinds, w.Kinds, err = a.kinds(ctx)
+	switch refused := new(apiError); {
+	case err == nil:
+	case isUnknownCall(err):
+		w.noKinds = "the server is too old to count by kind, or to list blocked groups"
+	case errors.As(err, &refused) && refused.Status == http.StatusConflict:
+		w.noKinds = "not counted yet: after an upgrade, that begins at feature level 6"
+	case refused.Status != http.StatusForbidden: // the line Queues explains that
+		return w, err
+	}
+	w.lines, err = e.aboutStuckLines(ctx, a)
+	for _, l := range w.lines {
+		w.Groups = append(w.Groups, l.whole)
+	}
+	e.aboutKinds(w.kinds)
+	return w, err
+}
+
+// trueCounts corrects the counts of stored runs by those of the kinds. Only the backlog counts as waiting, and retention
+// removes no ended run. But kinds have counted only since the upgrade, so the higher number of ended runs is the better one.
+func (w work) trueCounts(stored runCounts) runCounts {
+	if w.Kinds == nil {
+		return stored
+	}
+	var backlog, succeeded, failed, other int
+	for _, k := range w.kinds {
+		day := k.LastDay
+		backlog, succeeded, failed = backlog+k.Backlog, succeeded+day.Ended["succeeded"], failed+day.failed()
+		other += day.endedAs("canceled", "terminated") + day.endedAs(neverRunStatuses...)
+	}
+	higher := func(stored count, n int) count {
+		if n > stored.N {
+			return count{N: n}
+		}
+		return stored
+	}
+	n := stored
+	n.Waiting, n.Succeeded, n.Failed, n.Other = count{N: backlog}, higher(n.Succeeded, succeeded), higher(n.Failed, failed), higher(n.Other, other)
+	return n
+}
+
+// addLines adds the lines of the summary about the backlog, and about runs whose time is ahead.
+func (w work) addLines(add func(title, format string, args ...any)) {
+	var all kind
+	var notShrinking int
+	for _, k := range w.kinds {
+		all.Booked, all.Sleeping = all.Booked+k.Booked, all.Sleeping+k.Sleeping
+		if k.Backlog == 0 {
+			continue
+		}
+		if all.Backlog == 0 || k.Since.Before(all.Since) {
+			all.Since = k.Since
+		}
+		if all.Backlog += k.Backlog; k.DoneAt.IsZero() {
+			notShrinking += k.Backlog
+		} else if k.DoneAt.After(all.DoneAt) {
+			all.DoneAt = k.DoneAt
+		}
+	}
+	if all.Backlog > 0 {
+		end := "it does not shrink"
+		if notShrinking == 0 {
+			end = "it ends " + endsIn(all.DoneAt)
+		} else if notShrinking < all.Backlog {
+			end = fmt.Sprintf("%d stay, the rest ends %s", notShrinking, endsIn(all.DoneAt))
+		}
+		add("Backlog", "%s, the oldest due for %s; %s", plural(all.Backlog, "run"), shortDuration(time.Since(all.Since)), end)
+	}
+	if all.Booked+all.Sleeping > 0 {
+		add("Later", "%d booked, %d asleep", all.Booked, all.Sleeping)
+	}
+	if w.noKinds != "" {
+		add("Kinds", "%s", w.noKinds)
+	}
+}
+
+// printWork prints the tables of kinds and of groups, if they have rows.
+func (c *command) printWork(w work) error {
+	kinds := c.kindsTable(w.kinds[:min(len(w.kinds), kindsShown)])
+	if others := len(w.kinds) - kindsShown; others > 0 {
+		kinds.addBelow([]string{"and " + plural(others, "other kind") + ": chronos kinds"})
+	}
+	for _, t := range []*table{kinds, c.linesTable(w.lines)} {
+		if len(t.rows) == 1 { // only the header
+			continue
+		}
+		if err := errors.Join(c.say(""), t.print()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
