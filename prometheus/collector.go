@@ -19,7 +19,7 @@ type Options struct {
 	MaxJobs int
 	// Jobs selects the jobs that may have series of their own. Default: all.
 	Jobs chronos.Selector
-	// Refresh is the maximum age of the values for single jobs. Default 15 s.
+	// Refresh is the maximum age of the values for single jobs and for kinds of work. Default 15 s.
 	Refresh time.Duration
 	// LatenessBuckets and DurationBuckets are the bounds of the histograms, in seconds. Default:
 	// from 5 ms to 5 min, and from 10 ms to 6 h.
