@@ -17,7 +17,8 @@ const KindOther = "*"
 // Kind is a kind of work: all jobs with one handler, or all webhooks to one host. Its numbers are those of the whole
 // cluster, and the same on every node.
 type Kind struct {
-	// Name is the name of the handler, or "webhook:" and the host, or KindOther. Secret URLs have no host.
+	// Name is the name of the handler, or "webhook:" and the host, or KindOther. Secret URLs have no host. A handler
+	// whose name looks like one of the others gets "handler:" before it.
 	Name string
 	Jobs int
 

@@ -401,6 +401,25 @@ func TestQueryByKind(t *testing.T) {
 	})
 }
 
+func TestHandlersAreNoHostsAndNotTheOtherKind(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{ID: "hook", Webhook: &chronos.Webhook{URL: "http://billing/"}})
+		r.MustTrigger("hook", chronos.TriggerRequest{})
+		for i, name := range []string{"webhook:billing", "handler:webhook:billing", "handler:mail", "*"} {
+			r.MustTrigger(r.MustPut(chronos.Job{ID: fmt.Sprint("own/", i), Handler: name}).ID, chronos.TriggerRequest{})
+		}
+		for kind, want := range map[string]int{"webhook:billing": 1, chronos.KindOther: 0} {
+			if n, err := r.CancelAll(r.Ctx, chronos.Query{Kind: kind}); n != want || err != nil {
+				t.Errorf("the kind %s had %d executions to cancel, want %d: %v", kind, n, want, err)
+			}
+		}
+		for i, kind := range []string{"handler:webhook:billing", "handler:handler:webhook:billing", "handler:mail", "handler:*"} {
+			rig.WantSame(t, kind, jobsOfKind(r, kind, ""), []string{fmt.Sprint("own/", i)})
+		}
+	})
+}
+
 func firstOf(r *rig.Node, q chronos.Query) (chronos.Execution, bool) {
 	r.T.Helper()
 	for x, err := range r.Executions(r.Ctx, q) {

@@ -16,6 +16,8 @@ const (
 	// hostKind begins the names of the kinds of webhooks. Hosts have places of their own, so that those of ten thousand
 	// customers take none from a new handler.
 	hostKind = "webhook:"
+	// handlerKind goes before the name of a handler that looks like another kind.
+	handlerKind = "handler:"
 
 	handlerKindsMax, hostKindsMax = 200, 100
 
@@ -42,9 +44,21 @@ func KindOf(job *store.Job) string {
 // kindName returns the name of the kind that a definition calls for. A secret URL gives no host.
 func kindName(def *store.Definition) string {
 	if def.GetWebhook() == nil {
-		return clip(cmp.Or(def.GetHandler(), store.OtherKindName), kindNameMax)
+		return kindOfHandler(def.GetHandler())
 	}
 	return clip(hostKind+hostOf(def.Webhook.Url), kindNameMax)
+}
+
+// kindOfHandler returns the name of a handler's kind. That is its own name, unless another kind could have it.
+func kindOfHandler(handler string) string {
+	bare := handler
+	for strings.HasPrefix(bare, handlerKind) {
+		bare = bare[len(handlerKind):]
+	}
+	if isHostKind(bare) || bare == store.OtherKindName {
+		handler = handlerKind + handler
+	}
+	return clip(cmp.Or(handler, store.OtherKindName), kindNameMax)
 }
 
 // hostOf returns the host and port of a valid URL, in lower case. Unlike net/url and strings.ToLower, it gives the
