@@ -420,6 +420,17 @@ func TestHandlersAreNoHostsAndNotTheOtherKind(t *testing.T) {
 	})
 }
 
+func TestQueryTakesTheLongestKind(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{ID: "hook", Webhook: &chronos.Webhook{URL: "https://" + strings.Repeat("shop.", 49) + "example:8443/"}})
+		r.MustTrigger("hook", chronos.TriggerRequest{})
+		if n, err := r.CountExecutions(r.Ctx, chronos.Query{Kind: kindsOf(r)[0].Name}); n != 1 || err != nil {
+			t.Errorf("the kind has %d executions: %v", n, err)
+		}
+	})
+}
+
 func firstOf(r *rig.Node, q chronos.Query) (chronos.Execution, bool) {
 	r.T.Helper()
 	for x, err := range r.Executions(r.Ctx, q) {

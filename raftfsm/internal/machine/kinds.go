@@ -21,7 +21,7 @@ const (
 
 	handlerKindsMax, hostKindsMax = 200, 100
 
-	kindNameMax = 300
+	kindNameMax = 256 // as long as Query.Kind may be
 	noKind      = 0
 
 	hour = 60 * minute
