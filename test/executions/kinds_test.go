@@ -353,6 +353,20 @@ func TestKindsKeepNoSecretAndNoErasedHost(t *testing.T) {
 	})
 }
 
+func TestErasureForgetsTheHostOfAJobThatRetentionHasRemoved(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{Retention: chronos.Retention{Age: time.Hour}}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{ID: "ann", Webhook: &chronos.Webhook{URL: "https://ann.example/"}})
+		r.MustTrigger("ann", chronos.TriggerRequest{At: rig.At("09:00:00")})
+		r.Must(r.DeleteWith(r.Ctx, "ann", chronos.DeleteOptions{DropTriggers: true}))
+		r.Start()
+		time.Sleep(30 * time.Hour)
+		wantKinds(r, "webhook:ann.example: 0 jobs")
+		rig.WantError(t, r.DeleteWith(r.Ctx, "ann", chronos.DeleteOptions{Erase: true}), chronos.ErrNotFound)
+		wantKinds(r)
+	})
+}
+
 func TestQueryByKind(t *testing.T) {
 	t.Parallel()
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {

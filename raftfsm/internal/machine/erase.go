@@ -28,6 +28,7 @@ func (e *entry) beginErasure(c *command.BeginErasure) (*command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	e.erasesJob = e.erasesJob || c.OfJob // no Erase follows if retention has removed the job
 	number := e.nextSequence()
 	if err := e.tx.PutErasure(store.ChangeID(number), &store.Erasure{At: e.now, Actor: e.cmd.Actor, OfJob: c.OfJob}); err != nil {
 		return nil, err
@@ -53,6 +54,7 @@ func (e *entry) openErasureRound() error {
 
 // erase removes one thing for an erasure.
 func (e *entry) erase(c *command.Erase) (*command.Result, error) {
+	e.erasesJob = e.erasesJob || c.GetDeletedJob()
 	job, err := e.loadJob(c.Job)
 	if err != nil || job.record == nil {
 		return notFound("job", c.Job), err
@@ -162,6 +164,5 @@ func (e *entry) eraseDeletedJob(job *jobState) (*command.Result, error) {
 	if left != nil {
 		res.Count = 1
 	}
-	e.erasedJob = true
 	return res, err
 }

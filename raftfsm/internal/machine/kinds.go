@@ -170,10 +170,10 @@ func (e *entry) forgetIdleKind(kinds []*store.Kind) (freed bool, _ error) {
 	return false, nil
 }
 
-// forgetErasedHosts runs after the query index is updated. If the entry has erased a job, it forgets the hosts that no
+// forgetErasedHosts runs after the query index is updated. If the entry erases a job, it forgets the hosts that no
 // record refers to, because one of them may have been a customer's.
 func (e *entry) forgetErasedHosts() error {
-	if !e.erasedJob {
+	if !e.erasesJob {
 		return nil
 	}
 	table, err := e.tx.Kinds()

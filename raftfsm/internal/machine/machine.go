@@ -142,7 +142,7 @@ type entry struct {
 
 	observed    []observation     // for saveActivity
 	kindNumbers map[string]uint32 // by name; see kindNamed
-	erasedJob   bool              // see forgetErasedHosts
+	erasesJob   bool              // see forgetErasedHosts
 }
 
 // apply carries out what the body of a command says.
