@@ -125,6 +125,20 @@ func TestBacklogIsAllThatIsDue(t *testing.T) {
 	})
 }
 
+func TestBacklogFollowsAnEditToItsNewHandler(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{Concurrency: 1}, func(r *rig.Node) {
+		r.MustHandleAs("mail", rig.Busy(time.Minute))
+		r.MustPut(chronos.Job{ID: "mail", Handler: "mial", Overlap: chronos.OverlapAllowAll})
+		r.Start()
+		triggerMany(r, "mail", 5, chronos.TriggerRequest{})
+		r.MustPut(chronos.Job{ID: "mail", Handler: "mail", Overlap: chronos.OverlapAllowAll})
+		if k := kindNamed(r, "mail"); k.Backlog == 0 || k.Backlog+k.Running != 5 {
+			t.Errorf("of five executions, the new kind has %d that wait and %d that run", k.Backlog, k.Running)
+		}
+	})
+}
+
 func TestPauseHoldsBacklog(t *testing.T) {
 	t.Parallel()
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {

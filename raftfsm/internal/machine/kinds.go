@@ -82,7 +82,7 @@ func isHostKind(name string) bool { return strings.HasPrefix(name, hostKind) }
 // kind returns the number of the job's kind, noKind if it has none yet.
 func (job *jobState) kind() uint32 { return job.record.GetKind() }
 
-// setKind gives a job whose record is about to be written the kind of its definition. A deleted one keeps its kind.
+// setKind gives a job whose record is going to be written the kind of its definition. A deleted one keeps its kind.
 func (e *entry) setKind(job *jobState) (err error) {
 	if job.exists() && e.follows(jobsHaveKinds) {
 		job.record.Kind, err = e.kindNamed(kindName(job.definition()))

@@ -128,6 +128,9 @@ func (e *entry) editJob(job *jobState, c *command.Put) error {
 	job.record.UpdatedAt, job.record.Actor, job.record.Note = e.now, e.cmd.Actor, e.cmd.Note
 	old := job.record.Definition
 	job.record.Definition = c.Definition
+	if err := e.setKind(job); err != nil { // the executions that the edit moves take it along
+		return err
+	}
 	e.m.recheckOwnQueues(job.id)
 	if err := e.updateRateLimit(old, c.Definition); err != nil {
 		return err
