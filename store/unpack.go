@@ -119,14 +119,15 @@ func (t *Tx) unpackedGeneration() (*generation, *Applied, error) {
 }
 
 // copyUnstaged copies what the state has besides the blocks to g, and adds it to the digest. That is little,
-// because a restore needs a state without jobs. If g has a record already, that of the backup counts.
+// because a restore needs a state without jobs. If g has a record already, that of the backup counts. The
+// activity of earlier kinds stays behind, because the kinds of the backup have the same numbers.
 func (t *Tx) copyUnstaged(g *generation, applied *Applied) error {
 	unpacked := g.db.NewTransaction(false)
 	defer unpacked.Discard()
 	w := &batchWriter{s: t.s, gen: g}
 	defer w.discard()
 	copyRecord := func(key, value []byte) error {
-		if have, err := memory.Read(unpacked, key); have != nil || err != nil {
+		if have, err := memory.Read(unpacked, key); have != nil || err != nil || isActivityKey(key) {
 			return err
 		}
 		applied.Digest, applied.Records = applied.Digest+codec.Hash(key, value), applied.Records+1

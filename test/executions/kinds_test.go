@@ -235,6 +235,23 @@ func TestRestoreKeepsOrEndsTheBacklog(t *testing.T) {
 	}
 }
 
+func TestRestoredKindsInheritNothingFromErasedJobs(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{ID: "mail", Handler: "mail"})
+		var backup bytes.Buffer
+		r.Must(r.Backup(r.Ctx, &backup))
+		r.StopFor(time.Minute)
+		r.MustPut(chronos.Job{ID: "trial", Handler: "trial"})
+		triggerMany(r, "trial", 3, chronos.TriggerRequest{})
+		r.Must(r.DeleteWith(r.Ctx, "trial", chronos.DeleteOptions{Erase: true}))
+		r.Must(r.Restore(r.Ctx, &backup))
+		if hour := kindNamed(r, "mail").LastHour; len(hour.Ended)+hour.Backlog > 0 {
+			t.Errorf("a kind that has done nothing has %+v", hour)
+		}
+	})
+}
+
 func TestWaitIncludesTriggersAndTheirLine(t *testing.T) {
 	t.Parallel()
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
