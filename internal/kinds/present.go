@@ -112,10 +112,12 @@ const (
 // Growth returns by how many executions a second the backlog has grown in the last minutes. One that is past its peak
 // is measured from there, or a crowd that has just arrived would seem to grow while it drains. But a backlog that gets a
 // batch every minute also falls in between, so a recent peak counts only if the backlog is new, or lower than before.
+// A crowd that has passed must promise no end to what is stuck, so a backlog that is back at its height, or stalls, does not shrink.
 func (p Present) Growth(r *store.Reader) (float64, error) {
 	last := store.ByMinute.Period(p.Now)
 	first, stored := last-growthMinutes, int(p.Counts.Backlog())
 	start, peak, peakAt, seen := stored, 0, int64(0), false
+	lately := 0 // the peak of this minute and the one before
 	err := r.EachActivity(p.Number, store.ByMinute, first, last, func(a *store.Activity) {
 		if !seen {
 			start, seen = int(a.BacklogBefore), true
@@ -123,11 +125,17 @@ func (p Present) Growth(r *store.Reader) (float64, error) {
 		if int(a.BacklogPeak) >= peak {
 			peak, peakAt = int(a.BacklogPeak), a.PeakAt
 		}
+		if a.Period >= last-1 {
+			lately = max(lately, int(a.BacklogPeak))
+		}
 	})
 	window := time.Duration(p.Now - first*int64(store.ByMinute)).Seconds()
 	arrivals := float64(p.Backlog()-stored-p.passedBefore(first)) / window
 	since, isNew := p.Now-peakAt, start <= stored/10
-	if stored < peak && since >= peakSettles && (since >= peakEnds || isNew || stored < start) {
+	if stalls := stored >= lately && p.Counts[store.TallyRunning] == 0; stalls {
+		return arrivals + float64(max(stored-start, 0))/window, err
+	}
+	if stored < peak && stored != start && since >= peakSettles && (since >= peakEnds || isNew || stored < start) {
 		return arrivals + float64(stored-peak)/time.Duration(since).Seconds(), err
 	}
 	return arrivals + float64(stored-start)/window, err

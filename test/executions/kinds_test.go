@@ -320,6 +320,23 @@ func TestKindSaysWhenItsBacklogEnds(t *testing.T) {
 	})
 }
 
+func TestPassingCrowdPromisesNoEndOfAStuckBacklog(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustHandleAs("book", failsOnPayload)
+		r.MustPut(chronos.Job{ID: "book", Handler: "book", Retry: retriesHourly})
+		r.Start()
+		triggerMany(r, "book", 11, chronos.TriggerRequest{Group: "hotel", Payload: []byte("no hotel")})
+		r.AdvanceTo("00:20:10")
+		triggerMany(r, "book", 2, chronos.TriggerRequest{Group: "ann"}) // the second waits for a minute
+		for r.AdvanceTo("00:21:15"); time.Now().Before(rig.At("00:28:00")); time.Sleep(10 * time.Second) {
+			if k := kindNamed(r, "book"); k.Backlog != 10 || !k.DoneAt.IsZero() {
+				t.Fatalf("at %s, a backlog of %d that does not move ends at %v", rig.ClockText(time.Now()), k.Backlog, k.DoneAt)
+			}
+		}
+	})
+}
+
 func jobsOfKind(r *rig.Node, kind, after string) (ids []string) {
 	r.T.Helper()
 	for job, err := range r.JobsOfKind(r.Ctx, kind, after) {
