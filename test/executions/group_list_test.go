@@ -79,6 +79,26 @@ func TestGroupsNameWhatBlocksThem(t *testing.T) {
 	}
 }
 
+func TestOldestGroupIsFoundAfterARedrive(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustHandleAs("ship", failsOnPayload)
+		r.MustPut(chronos.Job{ID: "ship", Handler: "ship", PauseGroupOnFailure: true})
+		r.Start()
+		poison := chronos.TriggerRequest{Group: "old", Payload: []byte("no address")}
+		failed := r.MustTrigger("ship", poison)
+		triggerMany(r, "ship", 2, poison)
+		r.AdvanceTo("00:10:00")
+		poison.Group = "new"
+		triggerMany(r, "ship", 2, poison)
+		r.AdvanceTo("00:20:00")
+		_, err := r.Redrive(r.Ctx, failed.ID) // it returns to the front of the line, and is younger than those behind it
+		r.Must(err)
+		time.Sleep(time.Second)
+		wantGroups(r, chronos.GroupQuery{Oldest: true, Limit: 1}, `ship/old: 2 since 00:00:00 behind failed "no address", paused`)
+	})
+}
+
 func TestBufferIsListedLikeAGroup(t *testing.T) {
 	t.Parallel()
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {

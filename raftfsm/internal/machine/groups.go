@@ -93,16 +93,13 @@ func (e *entry) addMember(g groupState, list store.GroupList, exec string, x *st
 		*from = x.GroupPosition
 	}
 	if list == store.LineList && e.follows(linesHaveAge) && (*length == 1 || x.ReadyAt < g.LineSince) {
-		g.LineSince = x.ReadyAt
+		g.LineSince = x.ReadyAt // it rises only with a new line, because an item may be older than those before it
 	}
 	return e.tx.InsertMember(store.Member{Group: g.id, List: list, Position: x.GroupPosition, Exec: exec})
 }
 
 func (e *entry) removeMember(g groupState, list store.GroupList, x *store.Execution) error {
 	length, from := g.list(list)
-	if list == store.LineList && e.follows(linesHaveAge) && x.GroupPosition == *from { // those behind it came later
-		g.LineSince = min(x.ReadyAt, e.now)
-	}
 	if *length--; *length == 0 {
 		*from = 0
 	} else if x.GroupPosition == *from {
