@@ -33,10 +33,7 @@ func BufferLines(job string) func(*store.Reader) (lines []Line, more bool, err e
 	return func(r *store.Reader) (lines []Line, more bool, err error) {
 		add := func(job string) (bool, error) {
 			st, err := r.Schedule(job)
-			if buffer := st.GetBuffer(); len(buffer) > 0 {
-				id := store.GroupID{Job: job, Node: store.KeyTarget(buffer[0])}
-				lines = append(lines, Line{GroupID: id, Length: len(buffer), firstBuffered: buffer[0]})
-			}
+			lines = append(lines, linesOfBuffer(job, st.GetBuffer())...)
 			return true, err
 		}
 		if job != "" {
@@ -49,6 +46,19 @@ func BufferLines(job string) func(*store.Reader) (lines []Line, more bool, err e
 		}
 		return lines, false, err
 	}
+}
+
+// linesOfBuffer divides a buffer by the nodes that its executions are for.
+func linesOfBuffer(job string, buffer []string) (lines []Line) {
+	for _, exec := range buffer {
+		node := store.KeyTarget(exec)
+		if i := slices.IndexFunc(lines, func(l Line) bool { return l.Node == node }); i >= 0 {
+			lines[i].Length++
+		} else {
+			lines = append(lines, Line{GroupID: store.GroupID{Job: job, Node: node}, Length: 1, firstBuffered: exec})
+		}
+	}
+	return lines
 }
 
 // groupsPerPage is how many groups a page looks at.

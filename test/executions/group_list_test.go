@@ -112,6 +112,32 @@ func TestBufferIsListedLikeAGroup(t *testing.T) {
 	})
 }
 
+func TestEachNodeHasItsOwnPartOfABuffer(t *testing.T) {
+	t.Parallel()
+	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+		for _, s := range c.Nodes {
+			if err := s.Handle("fail", rig.Fail); err != nil {
+				t.Fatal(err)
+			}
+		}
+		time.Sleep(time.Until(time.Now().Truncate(time.Minute).Add(90 * time.Second)))
+		c.MustPut(chronos.Job{
+			ID: "tick", Handler: "fail", Schedule: chronos.Cron("* * * * *"), Overlap: chronos.OverlapBufferAll, Retry: retriesHourly,
+			Placement: chronos.Placement{EveryNode: true},
+		})
+		time.Sleep(3 * time.Minute)
+		groups, err := c.LeaderNode().Groups(t.Context(), chronos.GroupQuery{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var got []string
+		for _, g := range groups {
+			got = append(got, fmt.Sprintf("%s: %d behind one of %s", g.Node, g.Backlog, g.Blocker.Attempts[0].Node))
+		}
+		rig.WantSame(t, "groups", got, []string{"a: 2 behind one of a", "b: 2 behind one of b", "c: 2 behind one of c"})
+	})
+}
+
 func TestPausedGroupsAreListedWithTheirFailure(t *testing.T) {
 	t.Parallel()
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
