@@ -43,7 +43,9 @@ func readHeld(ctx context.Context, s ledger.Source) (heldCounts, error) {
 			if err != nil {
 				return nil, err
 			}
-			waiting := ledger.Query{Job: p.job, Group: p.group, Due: store.Always, Ended: store.Always, Statuses: &ledger.Statuses{Waiting: true, Retrying: true}}
+			waiting := ledger.Query{
+				Job: p.job, Group: p.group, Due: store.Always, Ended: store.Always, Statuses: &ledger.Statuses{Waiting: true, Retrying: true}, WithoutReasons: true,
+			}
 			for row, err := range ledger.Executions(ctx, s, waiting) {
 				if err != nil {
 					return nil, err

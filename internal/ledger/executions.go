@@ -118,7 +118,7 @@ func (l *jobList) page(r *store.Reader) (rows []Row, more bool, err error) {
 		if selected, err := l.selectsRecord(r, l.Job, exec, x, now); !selected {
 			return err == nil, err
 		}
-		row, err := NewRow(&missingFinder, l.Job, exec, x, now)
+		row, err := l.newRow(&missingFinder, l.Job, exec, x, now)
 		rows = append(rows, row)
 		return err == nil, err
 	})
@@ -127,7 +127,15 @@ func (l *jobList) page(r *store.Reader) (rows []Row, more bool, err error) {
 
 // NewRow returns the row of a record, with the reasons for its wait that the record does not have.
 func NewRow(missingFinder *MissingFinder, job, exec string, x *store.Execution, now time.Time) (Row, error) {
+	return (&Query{}).newRow(missingFinder, job, exec, x, now)
+}
+
+// newRow is NewRow for a query, which may do without the reasons.
+func (q *Query) newRow(missingFinder *MissingFinder, job, exec string, x *store.Execution, now time.Time) (Row, error) {
 	row := Row{ID: store.JoinID(job, exec), Job: job, Exec: exec, Due: x.Due, EndedAt: x.EndedAt, Record: x, ReadAt: now}
+	if q.WithoutReasons {
+		return row, nil
+	}
 	var err error
 	if row.Missing, err = missingFinder.Of(job, x); err == nil {
 		row.GroupPaused, err = isInPausedGroup(missingFinder.Reader, job, x, now)

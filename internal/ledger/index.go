@@ -115,7 +115,7 @@ func (p *indexPage) rowOf(entry store.IndexEntry) (row Row, selected bool, err e
 	if selected, err := p.selectsRecord(r, job, exec, x, p.now); !selected {
 		return row, false, err
 	}
-	row, err = NewRow(&p.missingFinder, job, exec, x, p.now)
+	row, err = p.newRow(&p.missingFinder, job, exec, x, p.now)
 	return row, true, err
 }
 

@@ -27,6 +27,8 @@ type Query struct {
 	Limit int
 	// WithoutRecords says that the caller needs no Row.Record, which saves reading it where the index suffices.
 	WithoutRecords bool
+	// WithoutReasons leaves Row.Missing and Row.GroupPaused empty, which cost more than the record.
+	WithoutReasons bool
 
 	narrowing Narrowing // from the context
 	ofKind    kindJobs  // what Executions has found for Kind
