@@ -21,8 +21,10 @@ const (
 
 	// KindPlaces is above the length of the table. The number of a kind, modulo this, is its place in it, from 1.
 	KindPlaces = 512
-	// OtherKind and OtherKindName are the kind of the jobs for whose own kinds the table has no place. It is not in it.
-	OtherKind, OtherKindName = KindPlaces - 1, "*"
+	// OtherKind is the kind of the jobs for whose own kinds the table has no place. It is not in it.
+	OtherKind = KindPlaces - 1
+	// OtherKindName is its name.
+	OtherKindName = "*"
 )
 
 // Kinds reads kinds/table, nil if there is none.
