@@ -101,7 +101,7 @@ func (s *Scheduler) RetryNow(ctx context.Context, q Query) (int, error) {
 func (q Query) checkSelective() error {
 	selected, err := q.ledger()
 	if err == nil && selected.SelectsAll() {
-		return invalid("Query", "selects all executions; name a job, group, key, labels, status, stage, error, origin or time")
+		return invalid("Query", "selects all executions; name a job, kind, group, key, labels, status, stage, error, origin or time")
 	}
 	return err
 }
