@@ -145,6 +145,20 @@ func TestKindsOfLargeRecordsComeInSmallSteps(t *testing.T) {
 	}
 }
 
+// TestUndoTakesBackANewKind: the entry must not remember the number of a kind that a rejected command has added.
+func TestUndoTakesBackANewKind(t *testing.T) {
+	t.Parallel()
+	s := newScenario(t, 1)
+	s.raiseTo(command.Level6)
+	results := s.entry(
+		putCommand(s.now, "first", &store.Definition{Handler: "other"}), // so that the savepoint has a map of numbers
+		putCommand(s.now, "large", &store.Definition{Handler: "mail", Payload: make([]byte, store.MaxRecord)}),
+		putCommand(s.now, "small", &store.Definition{Handler: "mail"}))
+	if err := s.audit(); err != nil || results[1].Code != command.Code_CODE_REJECTED || results[2].Code != command.Code_CODE_OK {
+		t.Errorf("after %v: %v", results, err)
+	}
+}
+
 func FuzzHostOf(f *testing.F) {
 	for _, seed := range []string{"https://Example.com", "http://ann:p@ss@example.com:8080/a@b?c", "http://[::1]:80#x@y", "https://example.com?to=a@b/c"} {
 		f.Add(seed)
