@@ -1,11 +1,12 @@
 // All jobs, with their state and what is due next.
 
-import { chip, empty, executionsHref, h, jobLink, plural, setNow, swap, table, when } from './dom.js';
+import { chip, empty, h, jobLink, plural, setNow, swap, table, when } from './dom.js';
 import { get, may, most, query } from './api.js';
 import { restoreNotice } from './restored.js';
 import { actOnAll, jobButtons } from './actions.js';
 import { jobState, nextOf, whenText } from './status.js';
 import { newJobLink } from './job_actions.js';
+import { searchBox } from './search.js';
 
 // views are the states by which the list can be filtered, with the parameter of the API,
 // the name, the count in a summary, and the test of a job.
@@ -26,25 +27,16 @@ async function readJobs(view, filter, limit) {
   return { items: items.slice(0, limit), total: Math.max(summary[count], items.length), summary };
 }
 
-// executionsNamed leads to the triggers whose group or key is what somebody searches for, such as an order.
-async function executionsNamed(text) {
-  if (!text || new TextEncoder().encode(text).length > 256) return [];
-  return Promise.all(['group', 'key'].map(async (name) => {
-    const { items } = await get(`/executions${query({ [name]: text, limit: 1 })}`);
-    return items.length > 0 && h('p', { class: 'notice' }, h('a', { href: executionsHref({ [name]: text }), 'data-key': name }, `Show the executions with the ${name} ${text}`));
-  }));
-}
-
 export function jobsPage() {
   const pageSize = 100;
-  let shown = pageSize; let view = views[0]; let turn = 0; let timer;
+  let shown = pageSize; let view = views[0]; let turn = 0;
   const error = h('div');
   const tiles = h('div', { class: 'tiles' }); const restored = h('div');
-  const list = h('div', { id: 'list' }); const items = h('div');
+  const list = h('div', { id: 'list' });
   const fail = (e) => swap(error, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message));
   const again = () => update().catch(fail);
   const change = () => { shown = pageSize; again(); };
-  const search = h('input', { type: 'search', id: 'search', placeholder: 'job, group or key', autocomplete: 'off', on: { input: () => { clearTimeout(timer); timer = setTimeout(change, 250); } } });
+  const search = searchBox(change);
   const label = h('input', { id: 'label', placeholder: 'env=prod, !old', title: 'As a selector in Kubernetes: env!=prod, team in (a,b), !old', autocomplete: 'off', size: '16', on: { change } });
   const found = h('span', { class: 'faint', role: 'status', id: 'found' });
   const choose = (v) => () => { view = v; mark(); change(); };
@@ -55,20 +47,19 @@ export function jobsPage() {
 
   async function update() {
     const mine = ++turn;
-    const q = search.value.trim();
-    const [jobs, status, named] = await Promise.all([readJobs(view, { q, labels: label.value.trim() }, shown), get('/cluster'), executionsNamed(q)]);
+    const q = search.text();
+    const [jobs, status] = await Promise.all([readJobs(view, { q, labels: label.value.trim() }, shown), get('/cluster'), search.update()]);
     if (mine !== turn) return; // the filter has changed since
     setNow(status.now);
     swap(error);
     swap(restored, restoreNotice(status.restored));
     swap(tiles, overview(status));
-    swap(items, named);
     tabs.forEach((tab, i) => { tab.lastChild.textContent = jobs.summary[views[i][2]].toLocaleString('en'); });
     const more = jobs.items.length < jobs.total;
     found.textContent = more ? `${jobs.items.length.toLocaleString('en')} of ${plural(jobs.total, 'job')}` : plural(jobs.total, 'job');
     selection.show(jobs.items.map((job) => job.id));
     if (!jobs.items.length) {
-      const filtered = search.value || view[0] || label.value;
+      const filtered = q || view[0] || label.value;
       swap(list, filtered ? empty('No matching jobs', 'Change or clear the filter above.')
         : empty('There are no jobs yet', 'A program declares its jobs with Scheduler.Put; PUT api/v1/jobs/ID does the same.'));
       return;
@@ -79,12 +70,12 @@ export function jobsPage() {
   }
 
   return {
-    title: 'Jobs', error, update,
+    title: 'Jobs', error, update, leave: search.stop,
     node: h('div', null, h('div', { class: 'head' }, h('h1', null, 'Jobs'), newJobLink()), error, restored, tiles,
       h('form', { class: 'filter', role: 'search', on: { submit: (e) => e.preventDefault() } },
         h('div', { class: 'views', role: 'group', 'aria-label': 'State' }, tabs),
-        h('label', { for: 'search' }, 'Search', search), h('label', { for: 'label' }, 'Labels', label), found),
-      items, selection.node, list),
+        h('label', { for: 'search' }, 'Search', search.field), h('label', { for: 'label' }, 'Labels', label), found),
+      search.results, selection.node, list),
   };
 }
 
