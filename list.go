@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"math"
+	"strings"
 	"time"
 
 	"github.com/chronos-go/chronos/internal/ledger"
@@ -203,6 +204,8 @@ type Query struct {
 	// ErrorGroup selects the records with this ErrorGroup.Pattern, or with the pattern of this error. It has no
 	// index, so name a Stage, too.
 	ErrorGroup string
+	// Error selects the records whose Execution.Error contains this text, in any case. It has no index either.
+	Error string
 	// Origin selects records with this origin. Default: all.
 	Origin Origin
 	// From and To limit the due time; both are inclusive. A record for a range of due times
@@ -266,8 +269,11 @@ func (q Query) ledger() (out ledger.Query, err error) {
 	if _, known := stageStatuses[q.Stage]; !known && q.Stage != "" {
 		return out, invalid("Query.Stage", "%q is not a stage", q.Stage)
 	}
-	if out.ErrorGroup = ledger.Pattern(q.ErrorGroup); out.ErrorGroup == "" && q.ErrorGroup != "" {
+	if out.ErrorGroup = ledger.PatternToSelect(q.ErrorGroup); out.ErrorGroup == "" && q.ErrorGroup != "" {
 		return out, invalid("Query.ErrorGroup", "has only spaces")
+	}
+	if out.Error = strings.ToLower(q.Error); q.Error != "" && strings.TrimSpace(q.Error) == "" {
+		return out, invalid("Query.Error", "has only spaces")
 	}
 	if q.Limit < 0 {
 		return out, invalid("Query.Limit", "is negative")

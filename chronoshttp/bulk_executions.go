@@ -28,6 +28,9 @@ func (c *call) changeExecutions(change func(context.Context, chronos.Query) (int
 	if c.hasEmptyParam("group") {
 		return emptyGroup("group")
 	}
+	if c.hasEmptyParam("error") {
+		return invalid("error", "is empty; leave it out to select any error")
+	}
 	if q.Limit, err = c.number("limit", 0, 1, math.MaxInt32); err != nil {
 		return err
 	}

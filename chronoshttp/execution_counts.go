@@ -96,7 +96,7 @@ func (c *call) countUpTo(ctx context.Context, q chronos.Query, bound int) (count
 
 // errorGroupJSON stands for executions with similar errors.
 type errorGroupJSON struct {
-	Pattern  string        `json:"pattern" doc:"their error, with * for numbers, IDs and addresses; the parameter error_group selects by it"`
+	Pattern  string        `json:"pattern" doc:"their error, with * for numbers, IDs and addresses, and @name for a name; the parameter error_group selects by it"`
 	Count    int           `json:"count" doc:"how many executions"`
 	Jobs     int           `json:"jobs" doc:"of how many jobs"`
 	FirstEnd time.Time     `json:"first_end,omitzero" doc:"the earliest of their ends"`

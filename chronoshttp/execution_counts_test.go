@@ -38,6 +38,8 @@ func TestFindAndRepairFailures(t *testing.T) {
 		equal(t, "at the bound", counts("up_to=3"), [3]countJSON{{Count: 1}, {Count: 3}, {Count: 1}})
 		equal(t, "above it", counts("up_to=2&stage=failed"), [3]countJSON{{}, {Count: 2, IsFloor: true}, {}})
 		equal(t, "by end", counts("ended_from=2000-01-01T00:00:02Z"), [3]countJSON{{Count: 1}, {Count: 1}, {Count: 1}})
+		equal(t, "by a part of the error", counts("error=OO"), [3]countJSON{{}, {Count: 3}, {}})
+		r.call("POST", base+"/executions:redrive?stage=failed&error=", nil).problem(http.StatusBadRequest, codeInvalid, "error")
 		equal(t, "of another job", counts("job=fine"), [3]countJSON{})
 
 		groups := decode[errorGroupsJSON](r.get(base + "/executions:errors?up_to=2").want(http.StatusOK))

@@ -35,6 +35,7 @@ var (
 		{name: "status", kind: "string", many: true, enum: chronos.Status(""), doc: "only with one of these"},
 		{name: "stage", kind: "string", enum: chronos.Stage(""), doc: "only in this stage"},
 		{name: "error_group", kind: "string", doc: "only with this pattern of executions:errors, or with an error like this one"},
+		{name: "error", kind: "string", doc: "only with this text in their error, in any case; a call that writes refuses an empty one"},
 		{name: "origin", kind: "string", enum: chronos.Origin(""), doc: "only what came from there"},
 		{name: "from", kind: "time", doc: "due at this time or later"},
 		{name: "to", kind: "time", doc: "due at this time or earlier"},

@@ -18,7 +18,7 @@ const unfinished = (stage) => ['waiting', 'running', 'retrying'].includes(stage)
 const hour = 3_600_000;
 const periods = [['', 'at any time'], ['1h', 'in the last hour', hour], ['24h', 'in the last 24 hours', 24 * hour], ['7d', 'in the last 7 days', 168 * hour], ['between', 'between two times']];
 
-const names = ['stage', 'job', 'group', 'key', 'status', 'ended', 'from', 'to', 'error'];
+const names = ['stage', 'job', 'group', 'key', 'status', 'ended', 'from', 'to', 'error', 'text'];
 
 // fromAddress reads the filter, which lives in the address so that it can be sent to a colleague.
 function fromAddress() {
@@ -37,7 +37,7 @@ const instant = (t) => (Number.isNaN(new Date(t).getTime()) ? undefined : new Da
 function scopeOf(f) {
   const length = periods.find(([period]) => period === f.ended)[2];
   const ends = f.ended === 'between' ? { ended_from: instant(f.from), ended_to: instant(f.to) } : { ended_from: length && instant(now() - length) };
-  return { job: f.job, group: f.group, key: f.key, ...ends };
+  return { job: f.job, group: f.group, key: f.key, error: f.text, ...ends };
 }
 
 // selectionOf returns the parameters of the list. Unfinished executions have no end to select by.
@@ -48,7 +48,7 @@ function inWords(f) {
   const period = f.ended === 'between' ? [f.from && `from ${f.from.replace('T', ' ')}`, f.to && `until ${f.to.replace('T', ' ')}`].filter(Boolean).join(' ')
     : f.ended && periods.find(([one]) => one === f.ended)[1];
   return [f.job ? `of the job ${f.job}` : 'of all jobs', f.group && `in the group ${f.group}`, f.key && `with the key ${f.key}`, f.status && `with the status ${f.status.replace('_', ' ')}`,
-    period && !unfinished(f.stage) && `that ended ${period}`, f.error && `with the error “${f.error}”`].filter(Boolean).join(' ');
+    period && !unfinished(f.stage) && `that ended ${period}`, f.error && `with the error “${f.error}”`, f.text && `whose error contains “${f.text}”`].filter(Boolean).join(' ');
 }
 
 const shownCount = (n) => `${count(n.count)}${n.count_is_floor ? '+' : ''}`;
@@ -160,7 +160,7 @@ function filterForm(f, choose) {
   const exact = (name, text) => field(name, text, h('input', { type: 'search', placeholder: 'any', autocomplete: 'off', spellcheck: 'false', on: typed }));
   const time = (name, text) => field(name, text, h('input', { type: 'datetime-local', on: typed }));
   const node = h('form', { class: 'filter even', role: 'search', on: { submit: (e) => { e.preventDefault(); send(); } } },
-    exact('job', 'Job'), exact('group', 'Group'), exact('key', 'Key'),
+    exact('job', 'Job'), exact('group', 'Group'), exact('key', 'Key'), exact('text', 'Error contains'),
     field('ended', 'Ended', h('select', { on: { change: send } }, periods.map(([value, text]) => h('option', { value }, text)))), time('from', 'From'), time('to', 'Until'),
     field('status', 'Status', h('select', { on: { change: send } })));
   function mark() {

@@ -47,3 +47,22 @@ func TestHistoryHasRetriesWhileManyWait(t *testing.T) {
 	b.wait("document.querySelectorAll('#history tbody tr').length === 1")
 	b.quiet()
 }
+
+func TestRepairByPartOfError(t *testing.T) {
+	b := newBrowser(t)
+	s := newSingle(t, chronos.Options{}, map[string]chronos.Handler{
+		"fails": func(_ context.Context, x chronos.Execution) error { return errors.New(x.Note) },
+	})
+	s.put(chronos.Job{ID: "mail", Handler: "fails", Overlap: chronos.OverlapAllowAll})
+	s.trigger("mail", chronos.TriggerRequest{Note: "send: status 503"}, chronos.TriggerRequest{Note: "status 503, busy"}, chronos.TriggerRequest{Note: "status 404"})
+	s.reaches(3, chronos.Query{Stage: chronos.StageFailed})
+	b.open(s.base, "executions?stage=failed")
+	b.set("#text", "status 503")
+	b.has("#found", "2 failed executions")
+	b.lacks("#causes", "404")
+	b.click("#all")
+	b.has("dialog", "whose error contains “status 503”")
+	b.confirm()
+	b.has("#bulk", "Started again: 2 of 2")
+	b.quiet()
+}

@@ -80,7 +80,7 @@ func (c *command) cancelAll(ctx context.Context, b *bulk, args []string) error {
 		return err
 	}
 	defer a.close()
-	selected, err := a.selectBatch(ctx, query, unfinishedStatuses)
+	selected, err := c.selectBatch(ctx, a, query, unfinishedStatuses)
 	if err != nil {
 		return err
 	}

@@ -117,6 +117,7 @@ func TestRedriveAll(t *testing.T) {
 		for flags, matched := range map[string]int{
 			"reminders": 60, "reminders --since 25m": 30, "reminders --since 10m": 0, "reminders --since 02:25": 10, "--group order-1100": 1,
 			"--group order-1000": 0, "--label team=other": 0, "reminders --key k": 0, "reminders --status missed": 0, "--error timeout": 0,
+			"--error refused": 60, "--error-part ORDER-110": 10, "--until 25m": 30, "--since 02:20 --until 02:21": 7,
 		} {
 			o.says(exitDone, "redrive --all --dry-run --json "+flags, fmt.Sprintf(`{"dry_run":true,"matched":%d,"changed":0}`, matched))
 		}
@@ -131,6 +132,25 @@ func TestRedriveAll(t *testing.T) {
 		}
 		o.r.Must(o.r.Delete(t.Context(), "reminders"))
 		o.says(exitDone, "redrive reminders --all", "0 runs are redriven. 59 runs are left")
+	})
+}
+
+// --error means a whole error where there is one, and says what that leaves out.
+func TestRedriveByErrorAndEnd(t *testing.T) {
+	rig.InMemory(t, chronos.Options{Logger: quiet}, func(r *rig.Node) {
+		w := terminalOf(r.T, r.Scheduler)
+		r.Must(r.Handle("fails", func(_ context.Context, x chronos.Execution) error { return errors.New(x.Note) }))
+		r.MustPut(chronos.Job{ID: "job", Handler: "fails"})
+		r.Start()
+		for _, text := range []string{"timeout", "read: timeout", "mail: busy", "pay: busy"} {
+			r.MustTrigger("job", chronos.TriggerRequest{Note: text})
+			time.Sleep(time.Hour)
+		}
+		w.says(exitDone, "runs --error busy", "mail: busy", "pay: busy", "!timeout")
+		w.says(exitDone, "redrive --all --error-part timeout --dry-run", "2 runs are selected")
+		w.says(exitDone, "redrive --all --error timeout", "1 run is redriven", "1 run is left out", "--error-part")
+		w.says(exitBad, "redrive --all --error busy --until 90m --wait", "1 run is redriven", "1 of 1 did not succeed", "mail: busy")
+		w.says(exitUsage, "redrive --all --since 1h --until 2h", "before --since")
 	})
 }
 

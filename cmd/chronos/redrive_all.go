@@ -29,11 +29,13 @@ func (c *command) redriveAll(ctx context.Context, f *redriveFlags, args []string
 		return err
 	}
 	defer a.close()
-	selected, err := a.selectBatch(ctx, query, unsuccessful)
+	selected, err := c.selectBatch(ctx, a, query, unsuccessful)
 	if err != nil {
 		return err
 	}
-	selected.query = with(selected.query, "ended_to", timeParam(selected.counts.At)) // only what was counted
+	if !selected.query.Has("ended_to") { // --until has passed
+		selected.query = with(selected.query, "ended_to", timeParam(selected.counts.At)) // only what was counted
+	}
 	if err := a.leaveOutReplaced(ctx, &selected); err != nil {
 		return err
 	}
@@ -148,7 +150,7 @@ type watchedRuns struct {
 // watch notes the runs that a query selects.
 func (a *api) watch(ctx context.Context, query url.Values) (w watchedRuns, err error) {
 	w = watchedRuns{ids: map[string]bool{}, query: maps.Clone(query)}
-	for _, changing := range []string{"status", "ended_from", "ended_to", "error_group", "replaced"} {
+	for _, changing := range []string{"status", "ended_from", "ended_to", "error_group", "error", "replaced"} {
 		w.query.Del(changing)
 	}
 	err = eachItem(a.list(ctx, "/executions", query, 0, nil), func(x run) error { // newest due time first

@@ -78,7 +78,7 @@ func (c *command) retryAll(ctx context.Context, f *retryFlags, args []string) er
 		return err
 	}
 	defer a.close()
-	selected, err := a.selectBatch(ctx, with(query, "awaits_retry", "true"), f.allowed)
+	selected, err := c.selectBatch(ctx, a, with(query, "awaits_retry", "true"), f.allowed)
 	if err != nil {
 		return err
 	}

@@ -45,6 +45,9 @@ by when it was made. Times are in this machine's zone; TZ=UTC changes that.`,
 				return err
 			}
 			defer a.close()
+			if err := c.settleError(cmd.Context(), a, query); err != nil {
+				return err
+			}
 			truncated := false
 			items := a.list(cmd.Context(), "/executions", query, limit, &truncated)
 			if verbose {

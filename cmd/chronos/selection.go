@@ -28,12 +28,13 @@ type selection struct {
 	cmd     *cobra.Command
 	allowed []string // values of --status
 
-	statuses, labels             []string
-	group, key, since, errorLike string
+	statuses, labels         []string
+	group, key, since, until string
+	errorLike, errorPart     string
 }
 
 // selectionFlags are the names of those flags.
-var selectionFlags = []string{"status", "label", "group", "key", "since", "error"}
+var selectionFlags = []string{"status", "label", "group", "key", "since", "until", "error", "error-part"}
 
 // addTo adds the flags to a command that works on runs with some statuses.
 func (s *selection) addTo(cmd *cobra.Command, statuses []string, statusUsage string) {
@@ -43,9 +44,11 @@ func (s *selection) addTo(cmd *cobra.Command, statuses []string, statusUsage str
 	flags.StringArrayVar(&s.labels, "label", nil, "only runs of jobs whose labels match this `SELECTOR`, such as env=prod; can be repeated")
 	flags.StringVar(&s.group, "group", "", "only triggers of this `GROUP`")
 	flags.StringVar(&s.key, "key", "", "only triggers with this idempotency `KEY`")
-	flags.StringVar(&s.errorLike, "error", "", "only runs with this `ERROR`; its numbers, IDs and addresses may differ")
+	flags.StringVar(&s.errorLike, "error", "", "only runs with an error like this `TEXT`; if there are none, runs whose error contains it")
+	flags.StringVar(&s.errorPart, "error-part", "", "only runs whose error contains this `TEXT`, in any case")
 	if slices.Contains(statuses, "failed") {
 		flags.StringVar(&s.since, "since", "", "only runs that have ended since this `TIME`, or within a duration such as 1h")
+		flags.StringVar(&s.until, "until", "", "only runs that had ended by this `TIME`, or a duration such as 10m ago")
 	}
 	_ = cmd.RegisterFlagCompletionFunc("status", cobra.FixedCompletions(statuses, cobra.ShellCompDirectiveNoFileComp))
 }
@@ -65,7 +68,10 @@ func (s *selection) query(c *command, args []string) (url.Values, error) {
 		}
 		query.Set("job", args[0])
 	}
-	for _, f := range []struct{ flag, param, value string }{{"group", "group", s.group}, {"key", "key", s.key}, {"error", "error_group", s.errorLike}, {"since", "", s.since}} {
+	for _, f := range []struct{ flag, param, value string }{
+		{"group", "group", s.group}, {"key", "key", s.key}, {"error", "error_group", s.errorLike}, {"error-part", "error", s.errorPart},
+		{"since", "", s.since}, {"until", "", s.until},
+	} {
 		if f.value == "" && s.cmd.Flags().Changed(f.flag) {
 			return nil, usageError("--" + f.flag + " is empty")
 		}
@@ -85,14 +91,62 @@ func (s *selection) query(c *command, args []string) (url.Values, error) {
 		}
 		query.Set("labels", strings.Join(s.labels, ","))
 	}
+	return query, s.addEnds(c, query)
+}
+
+// addEnds adds the parameters for --since and --until.
+func (s *selection) addEnds(c *command, query url.Values) (err error) {
+	var from, to time.Time
 	if s.since != "" {
-		from, err := c.pastTimeFlag("--since", s.since)
-		if err != nil {
-			return nil, err
+		if from, err = c.pastTimeFlag("--since", s.since); err != nil {
+			return err
 		}
 		query.Set("ended_from", timeParam(from))
 	}
-	return query, nil
+	if s.until != "" {
+		if to, err = c.pastTimeFlag("--until", s.until); err != nil {
+			return err
+		}
+		if to.Before(from) {
+			return usageError(fmt.Sprintf("--until is %s, which is before --since, %s", c.formatTime(to), c.formatTime(from)))
+		}
+		query.Set("ended_to", timeParam(to))
+	}
+	return nil
+}
+
+// settleError decides what --error means, and changes the query accordingly. The text is a whole error or its pattern
+// if a selected run has such an error, so a script does not change more runs than it names. Otherwise it is a part.
+func (c *command) settleError(ctx context.Context, a *api, query url.Values) error {
+	text := query.Get("error_group")
+	if text == "" || query.Has("error") {
+		return nil
+	}
+	counted := maps.Clone(query)
+	counted.Del("node") // only lists know it
+	byPart := with(counted, "error", text)
+	byPart.Del("error_group")
+	containing, err := a.countRuns(ctx, byPart, countMax)
+	if isUnknownCall(err) { // an older server knows only whole errors
+		return nil
+	}
+	if err != nil || containing.total().N == 0 {
+		return err
+	}
+	alike, err := a.runs(ctx, query, 1)
+	if err != nil {
+		return err
+	}
+	if len(alike) == 0 {
+		query.Del("error_group")
+		query.Set("error", text)
+		return nil
+	}
+	both, err := a.countRuns(ctx, with(counted, "error", text), countMax)
+	if others := containing.total().N - both.total().N; err == nil && others > 0 {
+		c.warn("%s left out, where this text is only a part of the error. --error-part selects by a part.", runsAre(count{N: others}))
+	}
+	return err
 }
 
 // pastTimeFlag is timeFlag for a time that has passed: a duration counts back, and 09:00 is the last such time.

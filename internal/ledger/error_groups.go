@@ -1,6 +1,8 @@
 package ledger
 
 import (
+	"cmp"
+	"strconv"
 	"strings"
 	"unicode"
 
@@ -12,6 +14,8 @@ const (
 	wildcard = "*"
 	// patternMax is how many bytes the words of a pattern have at most.
 	patternMax = 200
+	// firstClientPort is the lowest port that Linux picks for the client's side of a connection.
+	firstClientPort = 32768
 	// separators end a word. JSON, URLs and key=value pairs have no spaces between a cause and an ID.
 	separators = " \"'`()[]{}<>,;:=?&|/\\"
 )
@@ -23,34 +27,86 @@ var statusAsError = map[store.Status]string{
 
 // PatternOf returns the pattern of an execution's error, "" if it has neither an error nor failed.
 func PatternOf(x *store.Execution) string {
-	if pattern := Pattern(x.Error); pattern != "" {
-		return pattern
+	return cmp.Or(Pattern(x.Error), statusAsError[x.Status])
+}
+
+// hasPattern reports whether a pattern selects an execution. A pattern without a port stands for any port: programs
+// have saved such patterns.
+func hasPattern(x *store.Execution, pattern string) bool {
+	own := PatternOf(x)
+	if strings.Contains(pattern, nameWildcard) {
+		return fitsTemplate(own, pattern)
 	}
-	return statusAsError[x.Status]
+	return own == pattern || hasDigit(own) && patternWithoutPorts(x.Error) == pattern
+}
+
+// PatternToSelect returns the Query.ErrorGroup for a text, which is a pattern or an error.
+func PatternToSelect(text string) string {
+	for rest := text; rest != ""; {
+		var word string
+		if _, word, rest = nextWord(rest); strings.Trim(word, ".!") == nameWildcard {
+			return text
+		}
+	}
+	return Pattern(text)
 }
 
 // Pattern returns what errors with the same cause have in common: the first line, with a wildcard for each word
-// that has a digit or an @. The pattern of a pattern is that pattern.
+// that has a digit or an @, apart from status codes and the ports of servers. The pattern of a pattern is that pattern.
 func Pattern(text string) string {
+	pattern, lostPort := generalize(text, true)
+	if lostPort {
+		return patternWithoutPorts(text)
+	}
+	return pattern
+}
+
+// patternWithoutPorts is Pattern with wildcards for ports. Its results never change, because programs have saved them.
+func patternWithoutPorts(text string) string {
+	pattern, _ := generalize(text, false)
+	return pattern
+}
+
+// generalize returns the pattern of a text. lostPort reports whether it ends at a port for which it has no room.
+func generalize(text string, keepPorts bool) (pattern string, lostPort bool) {
 	line, _, _ := strings.Cut(strings.TrimSpace(strings.ToValidUTF8(text, "\uFFFD")), "\n")
 	var out strings.Builder
 	previous := ""
 	for rest := strings.Join(strings.Fields(line), " "); rest != ""; {
 		var gap, word string
 		gap, word, rest = nextWord(rest)
-		word = generalized(previous, gap, word)
+		isPort := keepPorts && isServerPort(out.String(), gap, word, rest)
+		if !isPort {
+			word = generalized(previous, gap, word)
+		}
 		if previous == wildcard && gap == ":" && word == wildcard { // an address with its port, or a time of day
 			continue
 		}
 		if out.Len()+len(gap)+len(word) > patternMax {
-			return strings.TrimPrefix(out.String()+" "+wildcard, " ")
+			return strings.TrimPrefix(out.String()+" "+wildcard, " "), isPort
 		}
 		out.WriteString(gap)
 		out.WriteString(word)
 		previous = word
 	}
-	return out.String()
+	return out.String(), false
 }
+
+// isServerPort reports whether a word is the port of the other side in an error of package net, such as "dial tcp
+// 10.0.0.7:25: i/o timeout". It tells the mail server from the database, whose addresses may change.
+func isServerPort(before, gap, word, rest string) bool {
+	if gap != ":" && gap != "]:" || !strings.HasPrefix(rest, ": ") {
+		return false
+	}
+	port, err := strconv.ParseUint(word, 10, 16)
+	operation := before[:max(0, strings.LastIndexByte(before, ' '))]
+	is := func(name string) bool {
+		return strings.HasSuffix(operation, name+" tcp") || strings.HasSuffix(operation, name+" udp")
+	}
+	return err == nil && (is("dial") || is("") && port < firstClientPort)
+}
+
+func hasDigit(text string) bool { return strings.ContainsFunc(text, unicode.IsDigit) }
 
 // nextWord splits a text into the separators at its start, the word after them, and the rest.
 func nextWord(text string) (gap, word, rest string) {

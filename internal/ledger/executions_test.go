@@ -179,6 +179,7 @@ func TestSelectsAll(t *testing.T) {
 		func(q *Query) { q.Group = "g" },
 		func(q *Query) { q.Key = "k" },
 		func(q *Query) { q.ErrorGroup = "e" },
+		func(q *Query) { q.Error = "e" },
 		func(q *Query) { q.Due.From = 0 },
 		func(q *Query) { q.Ended.To = 0 },
 		func(q *Query) { q.Statuses = AnyStatus() },

@@ -104,7 +104,7 @@ func (p *indexPage) rowOf(entry store.IndexEntry) (row Row, selected bool, err e
 		return row, false, err
 	}
 	// Whether an execution that a node has is running depends on the time in its record.
-	if p.WithoutRecords && !entry.Assigned && p.Origin == nil && p.ErrorGroup == "" {
+	if p.WithoutRecords && !entry.Assigned && p.Origin == nil && !p.selectsByError() {
 		return Row{ID: store.JoinID(job, exec), Job: job, Exec: exec, Due: entry.Position.Due(), EndedAt: entry.EndedAt}, true, nil
 	}
 	x, err := indexedExecution(r, job, exec)

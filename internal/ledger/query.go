@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/chronos-go/chronos/store"
@@ -12,7 +13,8 @@ type Query struct {
 	Job        string // "": all jobs
 	Kind       string // the name of a kind of work; "": any
 	Group, Key string // "": any
-	ErrorGroup string // a Pattern; "": any
+	ErrorGroup string // from PatternToSelect; "": any
+	Error      string // a part of the error, in lower case; "": any
 	Due        store.Period
 	Ended      store.Period  // any period but store.Always leaves out unfinished executions
 	Statuses   *Statuses     // nil: any
@@ -85,14 +87,20 @@ func (q *Query) SelectsAll() bool {
 
 // selectsByDetails reports whether the query selects by more than job, due time and status.
 func (q *Query) selectsByDetails() bool {
-	return q.Group != "" || q.Key != "" || q.ErrorGroup != "" || q.Ended != store.Always || q.Origin != nil || q.selectsJobs()
+	return q.Group != "" || q.Key != "" || q.selectsByError() || q.Ended != store.Always || q.Origin != nil || q.selectsJobs()
+}
+
+func (q *Query) selectsByError() bool { return q.ErrorGroup != "" || q.Error != "" }
+
+func (q *Query) selectsError(x *store.Execution) bool {
+	return (q.Error == "" || strings.Contains(strings.ToLower(x.Error), q.Error)) && (q.ErrorGroup == "" || hasPattern(x, q.ErrorGroup))
 }
 
 // selectsRecord reports whether the query selects an execution, apart from its job.
 func (q *Query) selectsRecord(r *store.Reader, job, exec string, x *store.Execution, now time.Time) (bool, error) {
 	endMatches := q.Ended == store.Always || x.Status != store.Status_STATUS_PENDING && q.Ended.Has(x.EndedAt)
 	restMatches := q.Due.Has(x.Due) && endMatches && (q.Group == "" || x.Group == q.Group) && q.Statuses.has(x, now) && q.narrowing.selects(x) &&
-		(q.Origin == nil || x.Origin == *q.Origin) && (q.ErrorGroup == "" || PatternOf(x) == q.ErrorGroup)
+		(q.Origin == nil || x.Origin == *q.Origin) && q.selectsError(x)
 	if !restMatches {
 		return false, nil
 	}

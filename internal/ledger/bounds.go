@@ -1,0 +1,24 @@
+package ledger
+
+import "context"
+
+// Bounds keep the memory of a call from growing with the number of jobs. chronoshttp sets them for its requests. A zero
+// field is no bound.
+type Bounds struct {
+	NoOutputs bool // the examples of ErrorGroups have no outputs, which may be large
+}
+
+type boundsKey struct{}
+
+// WithBounds returns a context in which calls keep within b.
+func WithBounds(ctx context.Context, b *Bounds) context.Context {
+	return context.WithValue(ctx, boundsKey{}, b)
+}
+
+// BoundsOf returns the bounds of a context, or zero ones.
+func BoundsOf(ctx context.Context) *Bounds {
+	if b, ok := ctx.Value(boundsKey{}).(*Bounds); ok {
+		return b
+	}
+	return &Bounds{}
+}
