@@ -63,12 +63,9 @@ func (s *Scheduler) RedriveAll(ctx context.Context, q Query) (int, error) {
 	n, err := c.changeExecutions(ctx, found, need{raftfsm.Level5, "RedriveAll"}, func(x selectedExecution) *raftfsm.Command {
 		return &raftfsm.Command{Body: &raftfsm.Command_Redrive{Redrive: &raftfsm.Redrive{Job: x.job, Execution: x.exec, Queue: true}}}
 	})
-	jobs := map[string]bool{}
+	var watched ledger.Memo
 	for _, x := range found {
-		jobs[x.job] = true
-	}
-	for job := range jobs {
-		s.watchIfRetired(job)
+		_, _ = watched.Of(x.job, func(job string) (bool, error) { s.watchIfRetired(job); return true, nil })
 	}
 	return n, err
 }
@@ -134,6 +131,9 @@ func (c *call) selectExecutions(ctx context.Context, q Query, narrow func(*ledge
 		if wanted != nil && !wanted(row.Record) {
 			continue
 		}
+		if most := ledger.BoundsOf(ctx).Selected; most > 0 && len(found) == most {
+			return nil, invalid("Query", "selects more than %d executions, and nothing was changed; take them in parts, by a shorter period or a limit", most)
+		}
 		if found = append(found, selectedExecution{row.Job, row.Exec, row.Record.Attempts}); len(found) == q.Limit {
 			break
 		}
@@ -150,12 +150,13 @@ func (s *Scheduler) allowedRows(ctx context.Context, q ledger.Query) iter.Seq2[l
 	}
 	q.Limit = 0
 	return func(yield func(ledger.Row, error) bool) {
-		allowed := map[string]bool{}
+		var known ledger.Memo
 		for row, err := range ledger.Executions(ctx, s.source(), q) {
-			if _, asked := allowed[row.Job]; !asked && err == nil {
-				allowed[row.Job], err = allows(row.Job)
+			allowed := false
+			if err == nil {
+				allowed, err = known.Of(row.Job, allows)
 			}
-			if (allowed[row.Job] || err != nil) && !yield(row, err) {
+			if (allowed || err != nil) && !yield(row, err) {
 				return
 			}
 		}

@@ -208,6 +208,7 @@ type Scheduler struct {
 
 	jobsOfHandlers
 	storeOfBackups
+	sourceOfLists
 	defined    *definitions
 	locks      ownLocks
 	revisions  revisions

@@ -8,6 +8,9 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
+// followersAtOnce is how many IDs of following jobs a list keeps in memory.
+const followersAtOnce = 2048
+
 // Followers is the opposite of Parents: it lists the executions that the end of execution id has caused, by job ID.
 // It looks in the jobs that follow its job now (Job.Follow). After a Redrive, only the newest end counts.
 func (s *Scheduler) Followers(ctx context.Context, id string) iter.Seq2[Execution, error] {
@@ -28,12 +31,16 @@ func (s *Scheduler) Followers(ctx context.Context, id string) iter.Seq2[Executio
 					return nil, false, err
 				}
 				ended.EndedAt = x.EndedAt
-				jobs, err = ledger.FollowingJobs(r, job)
+				jobs, err = ledger.FollowingJobs(r, job, "", followersAtOnce)
 				return nil, len(jobs) > 0, err
 			}
 			ended.ReadAt = s.now()
 			row, ok, err := ledger.FollowerOf(&ledger.MissingFinder{Reader: r}, jobs[0], ended)
-			if jobs = jobs[1:]; ok {
+			last := jobs[0]
+			if jobs = jobs[1:]; len(jobs) == 0 && err == nil {
+				jobs, err = ledger.FollowingJobs(r, job, last, followersAtOnce)
+			}
+			if ok {
 				x := executionFrom(row.Job, row.Exec, row.Record, row.ReadAt)
 				x.Missing = row.Missing
 				items = append(items, x)

@@ -19,6 +19,9 @@ import (
 // storeOfBackups lets Scheduler embed that type without an exported field.
 type storeOfBackups = caution.BackupStore
 
+// sourceOfLists does the same for its type.
+type sourceOfLists = caution.LedgerSource
+
 // makeParts creates the components that work on the log. It runs before the log is opened,
 // because opening it already reports committed changes to them. s.node is still nil, so they reach it
 // through closures.
@@ -26,6 +29,7 @@ func (s *Scheduler) makeParts() {
 	if b := s.options.Backups; b != nil {
 		caution.SetStoreOfBackups(&s.storeOfBackups, b.Store)
 	}
+	caution.SetSource(&s.sourceOfLists, s.source())
 	s.clock.Own = s.options.hooks.Clock.Now
 	s.dueTimes = planner.DueTimes{View: s.view, Schedules: &s.schedules, Level: func() uint32 { return s.node.Level() }}
 	s.planner = planner.New(s.plannerConfig())

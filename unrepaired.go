@@ -49,8 +49,11 @@ func (s *Scheduler) UnrepairedFailures(ctx context.Context, job string) (map[str
 // unrepairedCounts keeps the results of readUnrepaired that were costly.
 type unrepairedCounts struct {
 	mu   sync.Mutex
-	kept map[string]unrepairedCount // by the job that was asked for; "" is all
+	kept map[string]unrepairedCount // by the job that was asked for; "" is all, and newestOnly the newest of all
 }
+
+// newestOnly is no ID of a job. It stands for a result that ledger.Bounds has cut.
+const newestOnly = "*"
 
 type unrepairedCount struct {
 	byJob map[string]JobFailures
@@ -63,7 +66,7 @@ func (c *unrepairedCounts) fresh(job string) map[string]JobFailures {
 	defer c.mu.Unlock()
 	maps.DeleteFunc(c.kept, func(_ string, one unrepairedCount) bool { return time.Since(one.at) >= reuseFailuresFor })
 	all, hasAll := c.kept[""]
-	if job == "" || !hasAll {
+	if job == "" || job == newestOnly || !hasAll {
 		return c.kept[job].byJob
 	}
 	if failures, ok := all.byJob[job]; ok {
@@ -86,11 +89,22 @@ func (s *Scheduler) sharedUnrepaired(ctx context.Context, job string) (map[strin
 	if err := s.begin(ctx); err != nil {
 		return nil, err
 	}
-	if byJob := s.unrepaired.fresh(job); byJob != nil {
+	bounds := &ledger.Bounds{}
+	if job == "" {
+		bounds = ledger.BoundsOf(ctx)
+	}
+	if byJob := s.unrepaired.fresh(job); byJob != nil && (bounds.Failures == 0 || len(byJob) <= bounds.Failures) {
+		return byJob, nil
+	}
+	if byJob := s.unrepaired.fresh(newestOnly); byJob != nil && bounds.Failures > 0 {
+		bounds.FailuresCut = true
 		return byJob, nil
 	}
 	var ofOthers ledger.PassedEntries
-	byJob, read, err := s.readUnrepaired(ledger.CountPassed(ctx, &ofOthers), job)
+	byJob, read, err := s.readUnrepaired(ledger.CountPassed(ctx, &ofOthers), job, bounds.Failures)
+	if bounds.Failures > 0 && read > bounds.Failures {
+		job, bounds.FailuresCut = newestOnly, true
+	}
 	if err == nil && read+ofOthers.Passed > manyFailures {
 		s.unrepaired.keep(job, byJob)
 	}
@@ -103,8 +117,9 @@ type failureEnd struct {
 	at   int64
 }
 
-// readUnrepaired reads the unrepaired failures of a job, or of all. read is how many failures it has looked at.
-func (s *Scheduler) readUnrepaired(ctx context.Context, job string) (byJob map[string]JobFailures, read int, err error) {
+// readUnrepaired reads the unrepaired failures of a job, or of all. read is how many failures it has looked at. Unless
+// most is 0, it takes only so many of the newest; read is then higher if there are more.
+func (s *Scheduler) readUnrepaired(ctx context.Context, job string, most int) (byJob map[string]JobFailures, read int, err error) {
 	selected, err := Query{Job: job, Stage: StageFailed, EndedFrom: s.now().Add(-unrepairedFor)}.ledger()
 	if err != nil {
 		return nil, 0, err
@@ -115,7 +130,10 @@ func (s *Scheduler) readUnrepaired(ctx context.Context, job string) (byJob map[s
 		if err != nil {
 			return nil, 0, err
 		}
-		ends[row.Job], read = append(ends[row.Job], failureEnd{row.Exec, row.EndedAt}), read+1
+		if read++; most > 0 && read > most {
+			break
+		}
+		ends[row.Job] = append(ends[row.Job], failureEnd{row.Exec, row.EndedAt})
 	}
 	byJob = make(map[string]JobFailures, len(ends))
 	for ids := range slices.Chunk(slices.Sorted(maps.Keys(ends)), ledger.PageSize) {

@@ -157,10 +157,8 @@ func (c *call) require(a Access) error {
 	return c.failure
 }
 
-// canRead reports whether the caller may read a job. It asks only once, because a list may meet the job many times.
+// canRead reports whether the caller may read a job. It remembers recent answers, because a list may meet the job many times.
 func (c *call) canRead(job string) bool {
-	if _, known := c.readable[job]; !known {
-		c.readable[job] = c.ask(Access{Action: ActionRead, Job: job}) == nil
-	}
-	return c.readable[job]
+	allowed, _ := c.readable.Of(job, func(job string) (bool, error) { return c.ask(Access{Action: ActionRead, Job: job}) == nil, nil })
+	return allowed
 }

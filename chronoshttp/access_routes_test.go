@@ -26,7 +26,7 @@ var ofOthers = regexp.MustCompile(`(?i)hr/|SECRET`)
 // aimedBodies has, for each route, the bodies with which a request could reach another job. Those that begin with "!"
 // have to be refused.
 var aimedBodies = map[string][]string{
-	"listJobs": nil, "summarizeJobs": nil, "getJob": nil, "deleteJob": nil, "resumeJob": nil, "listBackfills": nil, "nextDue": nil,
+	"search": nil, "listJobs": nil, "summarizeJobs": nil, "getJob": nil, "deleteJob": nil, "resumeJob": nil, "listBackfills": nil, "nextDue": nil,
 	"listVersions": nil, "diffVersions": nil, "listExecutions": nil, "countExecutions": nil, "listErrorGroups": nil,
 	"cancelExecutions": nil, "redriveExecutions": nil, "getPayload": nil, "getExecution": nil, "listParents": nil, "listFollowers": nil,
 	"cancelExecution": nil, "terminateExecution": nil, "listChanges": nil, "getCluster": nil, "getSession": nil, "streamEvents": nil,
@@ -73,7 +73,7 @@ var aimedParams = map[string][]string{
 	"group": {"g"}, "key": {"k"}, "status": {"pending", "failed"}, "stage": {"running", "failed"}, "error_group": {"SECRET error"}, "error": {"SECRET"}, "origin": {"trigger"},
 	"from": {"1999-01-01T00:00:00Z", "4&to=4"}, "to": {"2001-01-01T00:00:00Z"}, "ended_from": {"1999-01-01T00:00:00Z"}, "ended_to": {"2001-01-01T00:00:00Z"},
 	"node": {"{node}"}, "limit": {"1", "1&origin=trigger"}, "up_to": {"1"}, "cursor": {"hr/crowd", "{other}"}, "after": {"{start}"},
-	"wait": {"1s"}, "sync": {"true"}, "drop_triggers": {"true"}, "unless_started": {"true"}, "paused_groups": {"true"}, "replaced": {"false"}, "awaits_retry": {"true"},
+	"exact": {"true&q=hr/payroll", "false&q=g", "false&q=k"}, "wait": {"1s"}, "sync": {"true"}, "drop_triggers": {"true"}, "unless_started": {"true"}, "paused_groups": {"true"}, "replaced": {"false"}, "awaits_retry": {"true"},
 }
 
 // team is a scheduler with the caller's job among others.

@@ -34,6 +34,7 @@ func (c *call) changeExecutions(change func(context.Context, chronos.Query) (int
 	if q.Limit, err = c.number("limit", 0, 1, math.MaxInt32); err != nil {
 		return err
 	}
+	c.bounds.Selected = c.h.limits.selected
 	n, err := change(caution.OnlyJobs(c.ctx, c.bulkFilter), q)
 	if err != nil {
 		return renameField(err, "Query", "query")

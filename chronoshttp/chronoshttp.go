@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/ledger"
 )
 
 // Defaults of a Config.
@@ -88,6 +89,7 @@ type Config struct {
 // use http.StripPrefix.
 type Handler struct {
 	config  Config
+	limits  limits
 	log     *slog.Logger
 	guard   *http.CrossOriginProtection
 	origins map[string]bool // that CORS lets in
@@ -106,7 +108,7 @@ func New(c Config) (*Handler, error) {
 		return nil, err
 	}
 	h := &Handler{
-		config: c, log: c.Logger, guard: http.NewCrossOriginProtection(),
+		config: c, limits: defaultLimits, log: c.Logger, guard: http.NewCrossOriginProtection(),
 		origins: map[string]bool{}, streams: make(chan struct{}, c.MaxStreams),
 	}
 	for _, origin := range c.AllowedOrigins {
@@ -185,14 +187,15 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (h *Handler) runRoute(w http.ResponseWriter, r *http.Request, call call) {
 	rt := call.route
 	w.Header().Set("Cache-Control", "no-store")
-	call.h, call.w, call.r, call.readable = h, w, r, map[string]bool{}
+	call.h, call.w, call.r = h, w, r
 	access := Access{Action: rt.action, Job: call.jobID(), Execution: call.execution()}
 	actor, refused := h.authorize(r, access)
 	if refused != nil {
 		h.sendProblem(w, r, *refused)
 		return
 	}
-	call.actor, call.ctx = actor, chronos.WithActor(r.Context(), actor)
+	call.bounds = ledger.Bounds{NoOutputs: true, Failures: h.limits.failures}
+	call.actor, call.ctx = actor, ledger.WithBounds(chronos.WithActor(r.Context(), actor), &call.bounds)
 	r.Body = http.MaxBytesReader(w, r.Body, h.config.MaxBody)
 	err := rt.checkParams(&call)
 	if err == nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/ledger"
 )
 
 const (
@@ -140,7 +141,7 @@ func (s *stream) copyEvents(feed <-chan chronos.Event) {
 			if s.require(Access{Action: ActionRead, Job: s.onlyJob}) != nil {
 				return
 			}
-			clear(s.readable)
+			s.readable = ledger.Memo{}
 			err = s.event("", "beat", beatJSON{time.Now().UTC()})
 		case <-s.h.closed.Done():
 			return

@@ -108,7 +108,7 @@ type errorGroupJSON struct {
 type errorGroupsJSON struct {
 	Items   []errorGroupJSON `json:"items" doc:"largest first; as many as limit allows"`
 	Groups  int              `json:"groups" doc:"how many groups were found, including those beyond limit"`
-	IsFloor bool             `json:"count_is_floor,omitempty" doc:"only the newest up_to executions were read, so there may be more in each group, and more groups"`
+	IsFloor bool             `json:"count_is_floor,omitempty" doc:"only the newest up_to executions were read, at most 25000, so there may be more in each group, and more groups"`
 }
 
 // listErrorGroups answers with executions grouped by their errors.
@@ -124,6 +124,7 @@ func listErrorGroups(c *call) error {
 	if len(q.Status) == 0 && q.Stage == "" {
 		q.Stage = chronos.StageFailed
 	}
+	bound = min(bound, c.h.limits.grouped)
 	all, err := c.countUpTo(c.onlyReadable(), q, bound)
 	if err != nil {
 		return err

@@ -15,8 +15,9 @@ import (
 
 // jobsJSON is a page of jobs.
 type jobsJSON struct {
-	Items      []jobJSON `json:"items" doc:"by ID"`
-	NextCursor string    `json:"next_cursor,omitempty" doc:"for the next page; absent: this is the last one"`
+	Items       []jobJSON `json:"items" doc:"by ID"`
+	NextCursor  string    `json:"next_cursor,omitempty" doc:"for the next page; absent: this is the last one"`
+	FailuresCut bool      `json:"failures_cut,omitempty" doc:"there are more than 50000 unrepaired failures, and only the newest count here: state.unrepaired may be too low, and a job that has succeeded since may not count as failing"`
 }
 
 // jobFilter picks jobs beyond what a chronos.Selector does.
@@ -97,6 +98,8 @@ func (c *call) candidates(f jobFilter, after string) iter.Seq2[chronos.Job, erro
 		return c.sched().JobsWith(c.ctx, chronos.JobPaused, after)
 	case is(f.unfinished):
 		return c.sched().JobsWith(c.ctx, chronos.JobActive, after)
+	case f.text != "":
+		return c.jobsContaining(f.text, after)
 	case len(f.labels) > 0:
 		return c.sched().JobsAfter(c.ctx, f.labels, after)
 	}
@@ -113,7 +116,7 @@ func listJobs(c *call) error {
 	if err != nil {
 		return err
 	}
-	out := jobsJSON{Items: []jobJSON{}}
+	out := jobsJSON{Items: []jobJSON{}, FailuresCut: c.bounds.FailuresCut}
 	for j, err := range c.candidates(filter, c.param("cursor")) {
 		if err != nil {
 			return renameField(err, "id", "cursor")

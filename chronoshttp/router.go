@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"github.com/chronos-go/chronos/internal/ledger"
 )
 
 // base is where the API is, below the place at which the handler is mounted.
@@ -53,11 +55,12 @@ type call struct {
 	id    string
 	actor string
 
-	body         []byte          // once readBody has read it
-	readable     map[string]bool // by job, as far as canRead has asked
-	leftOut      int             // how many jobs the caller may not read
-	firstRefusal error           // of those
-	failure      error           // of a question to Config.Authorize; it takes the place of the answer
+	body         []byte        // once readBody has read it
+	bounds       ledger.Bounds // of ctx
+	readable     ledger.Memo   // of canRead
+	leftOut      int           // how many jobs the caller may not read
+	firstRefusal error         // of those
+	failure      error         // of a question to Config.Authorize; it takes the place of the answer
 }
 
 // jobID returns the job that a request is about, "" if it is about none or about all.

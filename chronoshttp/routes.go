@@ -48,7 +48,7 @@ var (
 )
 
 // routes are all operations of the API.
-var routes = slices.Concat(jobRoutes, groupRoutes, eraseRoutes, versionRoutes, executionRoutes, memberRoutes, otherRoutes)
+var routes = slices.Concat(jobRoutes, groupRoutes, eraseRoutes, versionRoutes, executionRoutes, memberRoutes, searchRoutes, otherRoutes)
 
 var jobRoutes = []route{
 	{
@@ -57,7 +57,7 @@ var jobRoutes = []route{
 	},
 	{
 		method: "GET", path: base + "/jobs:summary", action: ActionRead, name: "summarizeJobs", doc: "Count jobs by state, and list those that fail",
-		status: http.StatusOK, result: summaryJSON{}, run: summarizeJobs, query: slices.Concat(paramsOfJobs, []param{paramLimit, paramSync}),
+		status: http.StatusOK, result: summaryJSON{}, run: summarizeJobs, query: slices.Concat(paramsOfJobs, []param{paramJobBound, paramLimit, paramSync}),
 	},
 	{
 		method: "GET", path: base + "/jobs/{id}", action: ActionRead, name: "getJob", doc: "Read a job", status: http.StatusOK, result: jobJSON{}, run: getJob,

@@ -2,6 +2,10 @@ package chronoshttp
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +17,8 @@ const (
 	simulateSpan     = 366 * 24 * time.Hour
 	maxBusiest       = 10
 	maxFirstDue      = 5
+	maxShifts        = 1000
+	frequentAfter    = 60     // due times within as many minutes
 	historyBudget    = 20_000 // rows of the ledger that are read for how long jobs take
 	maxHistoryPerJob = 200    // and of one job
 	minHistoryPerJob = 10     // however many jobs there are
@@ -26,6 +32,9 @@ type simulateJSON struct {
 	Jobs     []string    `json:"jobs,omitempty" doc:"IDs of jobs; default: all that are stored, unless drafts are given"`
 	Drafts   []draftJSON `json:"drafts,omitempty" doc:"jobs that are not stored, or not so: what if"`
 	Triggers bool        `json:"triggers,omitempty" doc:"also count the triggers of stored jobs that wait for their time"`
+
+	Sample       int  `json:"sample,omitempty" doc:"if more jobs are stored, simulate at most so many, and estimate the others from them; required above 20000 jobs, and at most that many are taken. It has no effect with jobs or drafts"`
+	SkipFrequent bool `json:"skip_frequent,omitempty" doc:"leave out the jobs that are due more than 60 times in the hour from their first due time"`
 }
 
 type draftJSON struct {
@@ -47,6 +56,10 @@ type simulationJSON struct {
 	Busiest   []loadJSON         `json:"busiest" doc:"the minutes in which most is due, busiest first"`
 	Clock     []shiftJSON        `json:"clock" doc:"daylight-saving shifts that jobs have due times in, earliest first, at most 1000"`
 	Cut       []string           `json:"cut,omitempty" doc:"what was left out because of a bound, in words"`
+
+	AllJobs  int  `json:"all_jobs,omitempty" doc:"how many jobs the answer is about"`
+	Sampled  bool `json:"sampled,omitempty" doc:"the largest kinds of work were sampled: total, triggers, frequent, load and busiest are estimates, jobs and clock have only the simulated jobs, and what follows a sampled job may be missing"`
+	Frequent int  `json:"frequent,omitempty" doc:"how many jobs skip_frequent has left out"`
 }
 
 type simulatedJobJSON struct {
@@ -90,9 +103,42 @@ func simulate(c *call) error {
 	if err := body.checkAndFill(); err != nil {
 		return err
 	}
-	jobs, err := c.jobsToSimulate(body)
+	parts, err := c.partsToSimulate(body)
 	if err != nil {
 		return err
+	}
+	out := simulationJSON{
+		From: body.From, To: body.To, Bucket: body.Bucket, Complete: true, Jobs: []simulatedJobJSON{}, Load: []loadJSON{}, Busiest: []loadJSON{}, Clock: []shiftJSON{},
+	}
+	minutes := map[int64]int{}
+	for _, part := range parts {
+		if err := c.addPart(&out, minutes, body, part, len(parts)); err != nil {
+			return err
+		}
+	}
+	out.addLoad(minutes)
+	slices.SortStableFunc(out.Jobs, func(a, b simulatedJobJSON) int { return cmp.Compare(b.Count, a.Count) })
+	slices.SortStableFunc(out.Clock, func(a, b shiftJSON) int { return a.At.Compare(b.At) })
+	out.Clock = out.Clock[:min(len(out.Clock), maxShifts)]
+	return c.send(out)
+}
+
+// simulatedPart is jobs that are simulated together. Each stands for weight jobs.
+type simulatedPart struct {
+	jobs   []chronos.Job
+	of     int // how many jobs they stand for in all
+	weight float64
+}
+
+func (p simulatedPart) scaled(n int) int { return int(math.Round(float64(n) * p.weight)) }
+
+// addPart simulates one of some parts. It adds the result to out, and what is due to the Unix minutes.
+func (c *call) addPart(out *simulationJSON, minutes map[int64]int, body simulateJSON, part simulatedPart, parts int) error {
+	out.AllJobs, out.Sampled = out.AllJobs+part.of, out.Sampled || part.weight != 1
+	jobs := part.jobs
+	if body.SkipFrequent {
+		jobs = c.withoutFrequentSchedules(body, jobs)
+		out.Frequent += part.scaled(len(part.jobs) - len(jobs))
 	}
 	past, err := c.recentExecutions(jobs)
 	if err != nil {
@@ -102,18 +148,46 @@ func simulate(c *call) error {
 	if err := c.ctx.Err(); err != nil {
 		return err
 	}
-	triggers, err := c.readTriggerLoad(body, jobs, triggerBudget)
+	triggers, err := c.readTriggerLoad(body, jobs, triggerBudget/parts)
 	if err != nil {
 		return err
 	}
-	sim.Load = triggers.addedToMinutes(sim.Load)
-	out := showSimulation(body, sim)
+	own := showSimulation(sim)
 	if refused != nil { // some jobs are invalid, and sim covers the others
-		out.Cut = append(out.Cut, refused.Error())
+		own.Cut = append(own.Cut, refused.Error())
 	}
-	out.Jobs = c.showSimulatedJobs(body, sim, jobs)
-	triggers.addTo(&out)
-	return c.send(out)
+	own.Jobs = c.showSimulatedJobs(body, sim, jobs)
+	triggers.addTo(&own)
+	for _, m := range triggers.addedToMinutes(sim.Load) {
+		minutes[m.At.Unix()/60] += part.scaled(m.Due)
+	}
+	out.Total, out.Triggers = out.Total+part.scaled(own.Total), out.Triggers+part.scaled(own.Triggers)
+	out.Jobs, out.Clock, out.Cut = append(out.Jobs, own.Jobs...), append(out.Clock, own.Clock...), append(out.Cut, own.Cut...)
+	if !own.Complete {
+		out.Complete, out.CountedTo = false, earlierEnd(out.CountedTo, own.CountedTo)
+	}
+	return nil
+}
+
+// withoutFrequentSchedules returns the jobs apart from those that are due more than once a minute. It looks at the
+// first frequentAfter due times of each.
+func (c *call) withoutFrequentSchedules(body simulateJSON, jobs []chronos.Job) []chronos.Job {
+	return slices.DeleteFunc(slices.Clone(jobs), func(j chronos.Job) bool {
+		var first time.Time
+		n := 0
+		for at := range simulatedDue(c.ctx, j, body.From, body.To, 0) {
+			if n == 0 {
+				first = at
+			}
+			if at.Sub(first) >= frequentAfter*time.Minute {
+				break
+			}
+			if n++; n > frequentAfter {
+				return true
+			}
+		}
+		return false
+	})
 }
 
 // checkAndFill sets defaults for the range and the buckets of a simulation, and refuses invalid
@@ -127,6 +201,8 @@ func (b *simulateJSON) checkAndFill() error {
 	}
 	b.Bucket = cmp.Or(b.Bucket, duration(time.Hour))
 	switch d := time.Duration(b.Bucket); {
+	case b.Sample < 0:
+		return invalid("sample", "is negative")
 	case !b.To.After(b.From):
 		return invalid("to", "is not after from")
 	case b.To.Sub(b.From) > simulateSpan:
@@ -137,9 +213,8 @@ func (b *simulateJSON) checkAndFill() error {
 	return nil
 }
 
-// jobsToSimulate returns the jobs that a request names or describes. If it does neither, these are
-// all jobs that the caller may read.
-func (c *call) jobsToSimulate(body simulateJSON) (jobs []chronos.Job, err error) {
+// namedJobs returns the jobs that a request names or describes.
+func (c *call) namedJobs(body simulateJSON) (jobs []chronos.Job, err error) {
 	seen := map[string]bool{}
 	for _, id := range body.Jobs {
 		if err := c.require(Access{Action: ActionRead, Job: id}); err != nil {
@@ -166,18 +241,44 @@ func (c *call) jobsToSimulate(body simulateJSON) (jobs []chronos.Job, err error)
 		seen[d.ID] = true
 		jobs = append(jobs, j)
 	}
-	if jobs != nil {
-		return jobs, nil
-	}
-	for j, err := range c.sched().Jobs(c.ctx, nil) {
-		if err != nil {
-			return nil, err
-		}
-		if c.canRead(j.ID) {
-			jobs = append(jobs, j)
-		}
-	}
 	return jobs, nil
+}
+
+// partsToSimulate returns the jobs that a request names or describes. If it does neither, these are all jobs that the
+// caller may read, or a sample of them.
+func (c *call) partsToSimulate(body simulateJSON) (parts []simulatedPart, _ error) {
+	most := c.h.limits.simulated
+	if len(body.Jobs)+len(body.Drafts) > most {
+		return nil, invalid("jobs", fmt.Sprintf("and drafts are more than %d; simulate them in parts", most))
+	}
+	if named, err := c.namedJobs(body); err != nil || named != nil {
+		return []simulatedPart{{jobs: named, of: len(named), weight: 1}}, err
+	}
+	strata, err := c.sampleJobs(min(most, cmp.Or(body.Sample, most)))
+	if err != nil {
+		return nil, err
+	}
+	if len(strata) > 1 && body.Sample == 0 {
+		return nil, invalid("sample", fmt.Sprintf("is required with more than %d jobs; set it to get an estimate, or name some in jobs", most))
+	}
+	for _, s := range strata {
+		part := simulatedPart{weight: float64(s.jobs) / float64(max(1, len(s.ids)))}
+		if s.level == 0 {
+			part.weight = 1
+		}
+		slices.Sort(s.ids)
+		for _, id := range s.ids {
+			j, err := c.sched().Get(c.ctx, id)
+			if err == nil {
+				part.jobs = append(part.jobs, j)
+			} else if !errors.Is(err, chronos.ErrNotFound) {
+				return nil, err
+			}
+		}
+		part.of = s.jobs - part.scaled(len(s.ids)-len(part.jobs)) // without deleted ones
+		parts = append(parts, part)
+	}
+	return parts, nil
 }
 
 // toJob converts a draft to a job. It refuses a draft that cannot be simulated.
@@ -195,7 +296,7 @@ func (d draftJSON) toJob() (chronos.Job, error) {
 	return j, err
 }
 
-// recentExecutions returns the newest executions of jobs, which show how long they take. Each job
+// recentExecutions returns the newest executions of jobs, with only what shows how long they take. Each job
 // has an equal share of what is read, so that one that runs all the time does not hide the others.
 func (c *call) recentExecutions(jobs []chronos.Job) (out []chronos.Execution, err error) {
 	each := min(maxHistoryPerJob, max(minHistoryPerJob, historyBudget/max(1, len(jobs))))
@@ -207,20 +308,17 @@ func (c *call) recentExecutions(jobs []chronos.Job) (out []chronos.Execution, er
 			if err != nil {
 				return nil, err
 			}
-			if x.Final() { // Simulate would predict the few waiting triggers among them
-				out = append(out, x)
+			if x.Final() && len(x.Attempts) > 0 { // Simulate would predict the few waiting triggers among them
+				out = append(out, chronos.Execution{Job: x.Job, Status: x.Status, EndedAt: x.EndedAt, Attempts: []chronos.Attempt{{Started: x.Attempts[0].Started}}})
 			}
 		}
 	}
 	return out, nil
 }
 
-// showSimulation converts a simulation to the form that the API returns.
-func showSimulation(body simulateJSON, sim chronos.Simulation) simulationJSON {
-	out := simulationJSON{
-		From: body.From, To: body.To, Bucket: body.Bucket, Total: sim.Instants, Complete: true,
-		Load: []loadJSON{}, Busiest: []loadJSON{}, Clock: []shiftJSON{},
-	}
+// showSimulation converts the total, the cuts and the clock changes of a simulation to the form that the API returns.
+func showSimulation(sim chronos.Simulation) simulationJSON {
+	out := simulationJSON{Total: sim.Instants, Complete: true}
 	if sim.Until.Before(sim.To) {
 		out.Complete, out.CountedTo = false, sim.Until.Add(time.Nanosecond)
 	}
@@ -232,24 +330,23 @@ func showSimulation(body simulateJSON, sim chronos.Simulation) simulationJSON {
 	for _, x := range sim.Clock {
 		out.Clock = append(out.Clock, shiftJSON{x.Job, x.At, x.Zone, duration(x.By), x.First, x.Times, x.What})
 	}
-	out.addLoad(sim.Load)
 	return out
 }
 
 // addLoad adds the due times of each minute to its bucket, and picks the busiest minutes.
-func (s *simulationJSON) addLoad(minutes []chronos.SimulatedMinute) {
+func (s *simulationJSON) addLoad(minutes map[int64]int) {
 	size := int64(time.Duration(s.Bucket) / time.Minute)
-	for _, m := range minutes {
-		if m.Due == 0 { // the minute has only late starts
+	for _, at := range slices.Sorted(maps.Keys(minutes)) {
+		due := minutes[at]
+		if due == 0 { // the minute has only late starts
 			continue
 		}
-		s.Busiest = append(s.Busiest, loadJSON{m.At, m.Due})
-		at := m.At.Unix() / 60
+		s.Busiest = append(s.Busiest, loadJSON{time.Unix(at*60, 0).UTC(), due})
 		bucket := time.Unix((at-at%size)*60, 0).UTC()
 		if n := len(s.Load); n == 0 || !s.Load[n-1].At.Equal(bucket) {
 			s.Load = append(s.Load, loadJSON{At: bucket})
 		}
-		s.Load[len(s.Load)-1].Count += m.Due
+		s.Load[len(s.Load)-1].Count += due
 	}
 	slices.SortStableFunc(s.Busiest, func(a, b loadJSON) int { return cmp.Compare(b.Count, a.Count) })
 	s.Busiest = s.Busiest[:min(maxBusiest, len(s.Busiest))]

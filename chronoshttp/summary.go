@@ -2,10 +2,13 @@ package chronoshttp
 
 import (
 	"errors"
+	"math"
 	"slices"
 
 	"github.com/chronos-go/chronos"
 )
+
+var paramJobBound = param{name: "up_to", kind: "integer", doc: "where counting stops if there is a filter; 1 to 10000000, by default nowhere"}
 
 // summaryJSON counts jobs by state. A job can be in several.
 type summaryJSON struct {
@@ -15,6 +18,9 @@ type summaryJSON struct {
 	Active  int       `json:"active" doc:"that have unfinished executions"`
 	Paused  int       `json:"paused" doc:"whose schedule is paused"`
 	Items   []jobJSON `json:"items" doc:"the failing jobs, by ID; as many as limit allows"`
+
+	IsFloor     bool `json:"count_is_floor,omitempty" doc:"counting has stopped at up_to jobs, so the numbers and items may lack some"`
+	FailuresCut bool `json:"failures_cut,omitempty" doc:"as in the list of jobs: failing may be too low"`
 }
 
 // summarizeJobs answers with how many jobs there are, fail, are overdue or paused, and with the
@@ -28,7 +34,11 @@ func summarizeJobs(c *call) error {
 	if err != nil {
 		return err
 	}
-	out := summaryJSON{Items: []jobJSON{}}
+	bound, err := c.number(paramJobBound.name, math.MaxInt, 1, maxBound)
+	if err != nil {
+		return err
+	}
+	out := summaryJSON{Items: []jobJSON{}, FailuresCut: c.bounds.FailuresCut}
 	countsAll := !slices.ContainsFunc(paramsOfJobs, func(p param) bool { return c.param(p.name) != "" }) && c.canRead(AllJobs)
 	if countsAll { // the scheduler knows these numbers, so only the failing jobs are read
 		n, err := c.sched().CountJobs(c.ctx)
@@ -48,6 +58,9 @@ func summarizeJobs(c *call) error {
 		}
 		if !filter.wants(j) {
 			continue
+		}
+		if out.IsFloor = !countsAll && out.Total == bound; out.IsFloor {
+			break
 		}
 		failing := isFailing(j, filter.unrepaired[j.ID])
 		if !countsAll {

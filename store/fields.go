@@ -11,8 +11,9 @@ const (
 	jobDeleted    = 8
 	jobKind       = 9
 
-	definitionLabels     = 5
-	definitionRunAtStart = 91
+	definitionDescription = 23
+	definitionLabels      = 5
+	definitionRunAtStart  = 91
 
 	labelKey   = 1
 	labelValue = 2

@@ -11,7 +11,7 @@ func TestFieldNumbers(t *testing.T) {
 	type numbers = map[protoreflect.Name]protowire.Number
 	for m, fields := range map[Message]numbers{
 		&Job{}:        {"version": jobVersion, "definition": jobDefinition, "deleted": jobDeleted, "kind": jobKind},
-		&Definition{}: {"labels": definitionLabels, "run_at_start": definitionRunAtStart},
+		&Definition{}: {"description": definitionDescription, "labels": definitionLabels, "run_at_start": definitionRunAtStart},
 		&Label{}:      {"key": labelKey, "value": labelValue},
 		&Execution{}: {
 			"due": executionDue, "origin": executionOrigin, "status": executionStatus, "ended_at": executionEndedAt, "wait": executionWait,

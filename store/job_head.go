@@ -25,6 +25,17 @@ func (h *JobHead) Label(key string) (value []byte) {
 	return value
 }
 
+// Description returns the description of the job, without decoding the rest of its definition.
+func (h *JobHead) Description() (text []byte) {
+	_ = eachField(h.def, func(num protowire.Number, _ uint64, data []byte) bool {
+		if num == definitionDescription {
+			text = data
+		}
+		return num < definitionDescription
+	})
+	return text
+}
+
 // decodeLabel returns the key and the value of an encoded label, without copying them.
 func decodeLabel(label []byte) (key, value []byte) {
 	value = []byte{} // protobuf omits an empty value, and nil would mean "no such label"
@@ -43,13 +54,18 @@ func decodeLabel(label []byte) (key, value []byte) {
 // JobHeads calls fn with a few fields of each job (ID, version, whether it is deleted), in the order of
 // IDs. It is faster than Jobs, because it does not decode definitions. h is valid within fn only.
 func (r records) JobHeads(fn func(h *JobHead) error) error {
+	return r.JobHeadsFrom("", func(h *JobHead) (bool, error) { return true, fn(h) })
+}
+
+// JobHeadsFrom is JobHeads from an ID on, while fn returns true.
+func (r records) JobHeadsFrom(from string, fn func(h *JobHead) (bool, error)) error {
 	decoder := newJobHeadDecoder()
-	return r.src.Scan([]byte(prefixJobs), nil, func(key []byte, decode func(Message) error) (bool, error) {
+	return r.src.Scan([]byte(prefixJobs), jobKey(from), func(key []byte, decode func(Message) error) (bool, error) {
 		if err := decode(decoder); err != nil {
 			return false, err
 		}
 		decoder.ID = key[len(prefixJobs):]
-		return true, fn(&decoder.JobHead)
+		return fn(&decoder.JobHead)
 	})
 }
 

@@ -239,6 +239,16 @@ func (r *Reader) NamedCursor(kind NameKind, name string, due Period) *Cursor {
 	return &Cursor{each: each, from: due.From, to: due.To}
 }
 
+// GroupNames calls fn with the group of each trigger whose group has so many bytes, in ascending order, starting at
+// from. A name is valid only within fn.
+func (r *Reader) GroupNames(length int, from string, fn func(name []byte) bool) error {
+	prefix := appendNamePrefix(nil, ByGroup, make([]byte, length))
+	prefix = prefix[: len(prefix)-length : len(prefix)-length]
+	return r.Scan(prefix, append(prefix, from...), func(key []byte, _ func(Message) error) (bool, error) {
+		return fn(key[len(prefix):][:length]), nil
+	})
+}
+
 // JobsWith calls fn with the IDs of the jobs that have a condition, in ascending order, starting at from. The
 // query index must be complete.
 func (r *Reader) JobsWith(c JobCondition, from string, fn func(id string) (bool, error)) error {

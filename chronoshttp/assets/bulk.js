@@ -5,6 +5,7 @@ import { get, most, post, query } from './api.js';
 import { ask, toast } from './dialog.js';
 
 const upTo = 10_000_000; // the most that the API counts
+const idsAtMost = 10_000; // that are canceled one by one
 const callsAtOnce = 4; // leaves the browser connections for the page
 
 const actions = {
@@ -34,7 +35,7 @@ async function frozen(selection, bound) {
 }
 
 // Executions begin to run or to retry whatever their due times are, so no filter freezes these stages. Their IDs do.
-const idsOf = async (selection) => (['running', 'retrying'].includes(selection.stage) ? (await most('/executions', selection, Infinity)).items.map((x) => x.id) : null);
+const listOf = async (selection) => ['running', 'retrying'].includes(selection.stage) && most('/executions', selection, idsAtMost);
 
 // cancelEach cancels executions by their IDs, and counts in changed those that had not ended in another way.
 async function cancelEach(ids, changed) {
@@ -69,12 +70,13 @@ export function bulkBar(after) {
   async function confirmAndRun({ action, selection: open, noun, words }) {
     const how = actions[action];
     const selection = await frozen({ ...open, ...how.only }, how.bound);
-    const ids = action === 'cancel' && await idsOf(selection);
+    const listed = action === 'cancel' && await listOf(selection);
+    const ids = listed && listed.items.map((x) => x.id);
     const [total, warnings] = await Promise.all([ids ? ids.length : countOf(selection), warningsOf(selection)]);
     if (!total) { say('', how.none || 'None of them is left.'); after(); return; }
     const question = (name) => how.question(`${selection.stage === 'other' ? 'up to ' : ''}${plural(total, name)}`);
     const yes = await ask({
-      title: question(noun), text: [`These are all ${noun}s ${words}.`, how.text, ...warnings], confirm: question('execution').slice(0, -1), danger: how.danger, dismiss: 'Close', act: () => true,
+      title: question(noun), text: [listed.more ? `These are the newest ${noun}s ${words}. Repeat this for the others.` : `These are all ${noun}s ${words}.`, how.text, ...warnings], confirm: question('execution').slice(0, -1), danger: how.danger, dismiss: 'Close', act: () => true,
     });
     if (!yes) return;
     const soFar = { count: 0 };

@@ -133,7 +133,7 @@ export function failure(error, retry) {
   return h('div', { class: 'notice bad', role: 'alert' },
     h('p', { class: 'strong' }, error.title || 'Cannot read this'),
     h('p', null, error.detail || error.message || String(error)),
-    retry && h('button', { type: 'button', on: { click: retry } }, 'Try again'));
+    retry && h('button', { type: 'button', on: { click: error.retry || retry } }, 'Try again'));
 }
 
 export const facts = (pairs) => h('dl', { class: 'facts' }, pairs.filter(Boolean).map(([name, value]) => h('div', null, h('dt', null, name), h('dd', null, value))));

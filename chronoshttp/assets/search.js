@@ -1,23 +1,26 @@
-// The search of a page: its field, and what has exactly that name.
+// The search of a page: its field, what has exactly that name, and groups that contain it.
 
-import { executionsHref, h, swap } from './dom.js';
+import { executionsHref, h, jobLink, swap } from './dom.js';
 import { get, query } from './api.js';
 
-// executionsNamed leads to the triggers whose group or key is what somebody searches for, such as an order.
-async function executionsNamed(text) {
-  if (!text || new TextEncoder().encode(text).length > 256) return [];
-  return Promise.all(['group', 'key'].map(async (name) => {
-    const { items } = await get(`/executions${query({ [name]: text, limit: 1 })}`);
-    return items.length > 0 && h('p', { class: 'notice' }, h('a', { href: executionsHref({ [name]: text }), 'data-key': name }, `Show the executions with the ${name} ${text}`));
-  }));
+const executionsOf = (name, value, text) => h('a', { href: executionsHref({ [name]: value }), 'data-key': `${name} ${value}` }, text);
+
+const exactMatches = (found, text) => [
+  found.job && ['Open the job ', jobLink(text)],
+  ...['group', 'key'].map((name) => found[name] && executionsOf(name, text, `Show the executions with the ${name} ${text}`)),
+].filter(Boolean).map((link) => h('p', { class: 'notice' }, link));
+
+function similarGroups({ groups, groups_cut: cut }) {
+  if (!groups.length) return cut && h('p', { class: 'faint' }, 'Not all groups were searched. A whole name always finds its group.');
+  return h('p', { class: 'notice' }, groups.length === 1 ? 'Group: ' : 'Groups: ', groups.map((name, i) => [i > 0 && ', ', executionsOf('group', name, name)]), cut && ' (there may be more)');
 }
 
 // searchBox returns the field of a search, and the node for its results. The text lives in the address as q, so that
 // Back returns to it. The page calls update with its own, and stop when it is left; changed tells it of a new text.
 export function searchBox(changed) {
-  let timer; let turn = 0;
+  let timer; let turn = 0; let shown = '';
   const address = () => new URLSearchParams(location.hash.split('?').slice(1).join('?'));
-  const results = h('div', { id: 'results' });
+  const exact = h('div'); const similar = h('div');
   const field = h('input', {
     type: 'search', id: 'search', placeholder: 'job, group or key', autocomplete: 'off', value: address().get('q') || '',
     on: { input: () => { remember(); clearTimeout(timer); timer = setTimeout(changed, 250); } },
@@ -28,11 +31,18 @@ export function searchBox(changed) {
     history.replaceState(null, '', `${location.hash.split('?')[0] || '#/'}${query({ ...Object.fromEntries(address()), q: text() })}`);
   }
 
+  // update shows each answer as it comes, so that a slow one does not hold back the exact match.
   async function update() {
-    const mine = ++turn;
-    const named = await executionsNamed(text());
-    if (mine === turn) swap(results, named);
+    const mine = ++turn; const q = text();
+    if (q !== shown) { swap(exact); swap(similar); }
+    shown = q;
+    if (!q) return;
+    const show = async (node, params, draw) => {
+      const found = await get(`/search${query({ q, ...params })}`);
+      if (mine === turn) swap(node, draw(found, q));
+    };
+    await Promise.all([show(exact, { exact: true }, exactMatches), show(similar, {}, similarGroups)]);
   }
 
-  return { field, results, text, update, stop: () => clearTimeout(timer) };
+  return { field, results: h('div', { id: 'results' }, exact, similar), text, update, stop: () => clearTimeout(timer) };
 }

@@ -1,34 +1,46 @@
 // What is due in the week ahead, hour by hour.
 
-import { at, clock, day, empty, h, jobLink, now, plural, section, swap, table } from './dom.js';
+import { at, clock, count, day, empty, failure, h, jobLink, now, plural, section, swap, table } from './dom.js';
 import { post } from './api.js';
 
-const most = 20;
+const most = 20; // rows of a table
+const sample = 2000; // of more jobs, the server estimates the week from so many
 const minute = 60_000; const hour = 60 * minute;
 
 export function weekPage() {
   const error = h('div'); const map = h('div'); const shifts = h('div'); const cut = h('div'); const busy = h('div'); const jobs = h('div'); const note = h('p', { class: 'faint', role: 'status' });
   const lists = h('div', { class: 'columns wide' }, h('section', { class: 'card' }, h('h2', null, 'By job'), jobs), h('section', { class: 'card' }, h('h2', null, 'Busiest minutes'), busy));
-  const change = () => update().catch((e) => swap(error, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message)));
+  const change = () => read().catch((e) => swap(error, failure(e, change)));
+  let turn = 0; let nextRead = 0; let failed; let timer;
   const which = h('select', { id: 'which', on: { change } }, h('option', { value: 'rare' }, 'hide very frequent jobs'), h('option', { value: 'all' }, 'all jobs'));
 
+  // update reads less often than events ask for it, because an answer is costly. After an error, only a person asks again.
   async function update() {
-    const from = Math.floor(now() / hour) * hour;
-    const body = { from: new Date(from).toISOString(), to: new Date(from + 168 * hour).toISOString(), bucket: '1h', triggers: true };
-    let sim = await post('/simulate', body);
-    // More than once a minute by its schedule. With triggers, counted_to may be about them alone.
-    const frequent = (j) => (j.count - (j.triggers || 0)) * minute > Date.parse((!j.triggers && j.counted_to) || body.to) - from;
-    const often = sim.jobs.filter(frequent);
-    let left = '';
-    if (which.value === 'rare' && often.length) {
-      left = ` Left out: ${plural(often.length, 'job')} that ${often.length === 1 ? 'is' : 'are'} due more often than once a minute.`;
-      const jobs = sim.jobs.filter((j) => !frequent(j)).map((j) => j.id);
-      sim = jobs.length ? await post('/simulate', { ...body, jobs }) : { ...sim, total: 0, triggers: 0, complete: true, clock: [], cut: [] };
-    }
+    clearTimeout(timer);
+    if (failed) throw failed;
+    if (Date.now() >= nextRead) await read(); else if (nextRead < Infinity) timer = setTimeout(change, nextRead - Date.now());
+  }
+
+  async function read() {
+    const mine = ++turn; const began = Date.now(); const from = Math.floor(now() / hour) * hour;
+    const body = { from: new Date(from).toISOString(), to: new Date(from + 168 * hour).toISOString(), bucket: '1h', triggers: true, sample, skip_frequent: which.value === 'rare' };
+    clearTimeout(timer);
+    failed = undefined; nextRead = Infinity;
+    const sim = await post('/simulate', body).catch((e) => { if (mine === turn) failed = Object.assign(e, { retry: change }); throw e; });
+    if (mine !== turn) return; // the filter has changed since
+    nextRead = Date.now() + Math.min(5 * minute, 50 * (Date.now() - began));
+    draw(sim, from);
+  }
+
+  function draw(sim, from) {
+    const about = sim.sampled ? 'about ' : '';
+    const left = sim.frequent ? ` Left out: ${about}${plural(sim.frequent, 'job')} that ${sim.frequent === 1 ? 'is' : 'are'} due more often than once a minute.` : '';
     swap(error);
-    note.textContent = `${plural(sim.total, 'due time')} in the seven days from ${day(new Date(from))} ${clock(new Date(from), false)} on, if nothing changes.${sim.triggers ? ` Among them: ${plural(sim.triggers, 'waiting trigger')}.` : ''}${left}`;
+    note.textContent = `${sim.sampled ? 'About ' : ''}${plural(sim.total, 'due time')} in the seven days from ${day(new Date(from))} ${clock(new Date(from), false)} on, if nothing changes.${sim.triggers ? ` Among them: ${about}${plural(sim.triggers, 'waiting trigger')}.` : ''}${left}`;
     const short = sim.jobs.filter((j) => j.counted_to).length;
-    swap(cut, !sim.complete && h('p', { class: 'notice warn' }, 'There is too much to count it all. After ', at(sim.counted_to), `, the map and the busiest minutes are without ${plural(short, 'job')}: “By job” shows how far ${short === 1 ? 'it was' : 'each was'} counted.`),
+    swap(cut, sim.sampled && h('p', { class: 'notice', id: 'sampled' }, `This is an estimate from ${count(sim.jobs.length)} of ${plural(sim.all_jobs, 'job')}. `,
+      'Small kinds of work are counted in full, and large ones by a sample. “By job” and “Clock changes” have only those jobs.'),
+    !sim.complete && h('p', { class: 'notice warn' }, 'There is too much to count it all. After ', at(sim.counted_to), `, the map and the busiest minutes are without ${plural(short, 'job')}: “By job” shows how far ${short === 1 ? 'it was' : 'each was'} counted.`),
       sim.cut?.filter((text) => !text.startsWith('instants of job') && !text.startsWith('nor are')).map((text) => h('p', { class: 'notice warn' }, `Left out: ${text}`)));
     lists.hidden = !sim.total;
     if (!sim.total) {
@@ -37,17 +49,18 @@ export function weekPage() {
       return;
     }
     swap(map, heat(sim, from));
-    swap(busy, table('Busiest minutes', ['Minute', { name: 'Due', class: 'right' }], sim.busiest.map((b) => [at(b.at), h('span', { class: 'num' }, String(b.count))])));
-    swap(shifts, sim.clock.length > 0 && section('Clock changes', table('Clock changes', ['Job', 'When', 'Zone', 'Times', 'What happens'], sim.clock.map((c) => [jobLink(c.job), at(c.at), c.zone,
-      c.times === 1 ? c.first : `${c.first} and ${plural(c.times - 1, 'other')}`, c.what]))));
+    swap(busy, table('Busiest minutes', ['Minute', { name: 'Due', class: 'right' }], sim.busiest.map((b) => [at(b.at), h('span', { class: 'num' }, count(b.count))])));
+    swap(shifts, sim.clock.length > 0 && section('Clock changes', table('Clock changes', ['Job', 'When', 'Zone', 'Times', 'What happens'], sim.clock.slice(0, most).map((c) => [jobLink(c.job), at(c.at), c.zone,
+      c.times === 1 ? c.first : `${c.first} and ${plural(c.times - 1, 'other')}`, c.what])),
+    sim.clock.length > most && h('p', { class: 'faint' }, `and at least ${count(sim.clock.length - most)} more.`)));
     const shown = sim.jobs.slice(0, most);
     swap(jobs, table('By job', ['Job', { name: 'Due', class: 'right' }, 'First', 'Notes'], shown.map((j) => [h('div', { class: 'jobcell' }, jobLink(j.id)), h('span', { class: 'num' }, j.count.toLocaleString('en')), at(j.first[0]),
       [j.triggers > 0 && plural(j.triggers, 'waiting trigger'), j.triggers !== j.count && j.note, j.overlaps > 0 && `${plural(j.overlaps, 'overlap')} expected if it takes ${j.typical}, as usual${j.lost ? `: ${plural(j.lost, 'due time')} will not run` : ''}`, j.counted_to && ['counted up to ', at(j.counted_to)]].filter(Boolean).map((text) => h('div', null, text))])),
-    sim.jobs.length > most && h('p', { class: 'faint' }, `and ${plural(sim.jobs.length - most, 'job')} that are due less often.`));
+    sim.jobs.length > most && h('p', { class: 'faint' }, `and ${plural(sim.jobs.length - most, 'job')} that are due as often or less${sim.sampled ? ', in the sample' : ''}.`));
   }
 
   return {
-    title: 'Week ahead', error, update,
+    title: 'Week ahead', error, update, leave: () => { clearTimeout(timer); turn++; },
     node: h('div', null, h('h1', null, 'Week ahead'), error,
       h('form', { class: 'filter', on: { submit: (e) => e.preventDefault() } }, h('label', { for: 'which' }, 'Jobs', which)), note, cut, h('section', { class: 'card', 'aria-label': 'Heat map' }, map), shifts,
       lists),
@@ -73,14 +86,14 @@ function heat(sim, from) {
   const top = Math.max(...counts.values());
   const level = (n) => (n === 0 ? 0 : 1 + Math.min(4, Math.floor(Math.sqrt(n / top) * 4.999)));
   const hours = [...Array(24).keys()];
-  const short = (n) => (n < 1000 ? String(n) : n < 10_000 ? `${(n / 1000).toFixed(1)}k` : `${Math.round(n / 1000)}k`);
+  const short = (n) => (n < 1000 ? String(n) : n < 10_000 ? `${(n / 1000).toFixed(1)}k` : n < 999_500 ? `${Math.round(n / 1000)}k` : `${(n / 1e6).toFixed(1)}M`);
   const weekday = (d) => new Date(`${d}T12:00:00`).toLocaleDateString('en', { weekday: 'short' });
   return h('div', { class: 'table scroll', tabindex: 0, role: 'region', 'aria-label': 'Heat map of the week ahead, scrolls sideways' }, h('table', { class: 'heat' },
     h('caption', { class: 'hidden' }, 'How often something is due, by day and hour'),
     h('thead', null, h('tr', null, h('th', { scope: 'col' }, h('span', { class: 'hidden' }, 'Day')), hours.map((n) => h('th', { scope: 'col' }, String(n).padStart(2, '0'))))),
     h('tbody', null, days.map((d) => h('tr', null, h('th', { scope: 'row' }, `${weekday(d)} ${d.slice(5)}`), hours.map((n) => {
-      const count = counts.get(`${d} ${n}`);
-      if (count === undefined) return h('td', { class: 'none' });
-      return h('td', { class: `h${level(count)}`, title: `${d} ${String(n).padStart(2, '0')}:00, ${partly.has(`${d} ${n}`) ? 'at least ' : ''}${plural(count, 'due time')}` }, count ? short(count) : h('span', { class: 'hidden' }, '0'));
+      const due = counts.get(`${d} ${n}`);
+      if (due === undefined) return h('td', { class: 'none' });
+      return h('td', { class: `h${level(due)}`, title: `${d} ${String(n).padStart(2, '0')}:00, ${partly.has(`${d} ${n}`) ? 'at least ' : ''}${sim.sampled ? 'about ' : ''}${plural(due, 'due time')}` }, due ? short(due) : h('span', { class: 'hidden' }, '0'));
     }))))));
 }

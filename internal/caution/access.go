@@ -25,7 +25,7 @@ func JobOfHandler(s scheduler, handler string) string {
 	return handler
 }
 
-// A JobFilter reports whether the executions of a job count. A call asks it once for each job, and ends at its error.
+// A JobFilter reports whether the executions of a job count. A call asks it about each job, perhaps again, and ends at its error.
 // It may call the scheduler.
 type JobFilter func(job string) (bool, error)
 

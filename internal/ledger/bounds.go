@@ -6,6 +6,10 @@ import "context"
 // field is no bound.
 type Bounds struct {
 	NoOutputs bool // the examples of ErrorGroups have no outputs, which may be large
+	Selected  int  // CancelAll, RedriveAll and RetryNow refuse to select more executions
+	// Failures is how many of the newest failures of all jobs count as unrepaired. A call sets FailuresCut if there are more.
+	Failures    int
+	FailuresCut bool
 }
 
 type boundsKey struct{}

@@ -160,44 +160,66 @@ func (a *Row) before(b *Row) bool {
 	return a.ID > b.ID
 }
 
-// ofAllJobs merges the executions of all jobs into one list, newest first. A heap holds the next
-// execution of each job.
+// mergeMax is how many jobs a merge has open at once. Each costs a coroutine.
+const mergeMax = 10_000
+
+// ofAllJobs merges the executions of all jobs into one list, newest first.
 func ofAllJobs(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
+	return inRounds(ctx, s, q, mergeMax)
+}
+
+// inRounds is ofAllJobs with at most so many open jobs. Each round visits all jobs, and merges those with the newest executions.
+func inRounds(ctx context.Context, s Source, q Query, most int) iter.Seq2[Row, error] {
 	return func(yield func(Row, error) bool) {
-		cursors, err := openCursors(ctx, s, q)
-		defer func() {
-			for _, cursor := range cursors.All() {
-				cursor.stop()
-			}
-		}()
-		if err != nil {
-			yield(Row{}, err)
-			return
-		}
-		for cursors.Len() > 0 {
-			cursor := cursors.First()
-			if !yield(cursor.current, nil) {
-				return
-			}
-			row, err, ok := cursor.next()
-			if err != nil {
-				yield(Row{}, err)
-				return
-			}
-			if cursor.current = row; ok {
-				cursors.Fix(0)
-			} else {
-				cursors.Pop().stop()
-			}
+		for q, more := q, true; more; {
+			m := &merge{most: most}
+			m.cursors.Less = func(a, b *jobCursor) bool { return a.current.before(&b.current) }
+			more = m.round(ctx, s, &q, yield)
 		}
 	}
 }
 
-// openCursors prepares the merge of all jobs' executions. It returns a heap with one cursor for each job, with
-// the newest execution on top. If the query continues an earlier list, the cursors begin after its last
-// execution, q.After. The caller must stop them, also after an error.
-func openCursors(ctx context.Context, s Source, q Query) (*heap.Heap[*jobCursor], error) {
-	cursors := &heap.Heap[*jobCursor]{Less: func(a, b *jobCursor) bool { return a.current.before(&b.current) }}
+// merge has a heap with the next execution of each open job, the newest on top.
+type merge struct {
+	cursors heap.Heap[*jobCursor]
+	most    int
+	end     *Row // the newest execution of the jobs that are not open; nil if all are
+}
+
+// round lists the executions before m.end, and moves q.After along. It reports whether another round must follow.
+func (m *merge) round(ctx context.Context, s Source, q *Query, yield func(Row, error) bool) bool {
+	defer func() {
+		for _, cursor := range m.cursors.All() {
+			cursor.stop()
+		}
+	}()
+	err := m.open(ctx, s, *q)
+	for err == nil && m.cursors.Len() > 0 && m.covers(&m.cursors.First().current) {
+		cursor := m.cursors.First()
+		if !yield(cursor.current, nil) {
+			return false
+		}
+		q.After, q.AfterDue = cursor.current.ID, cursor.current.Due
+		row, failure, ok := cursor.next()
+		if err = failure; ok && err == nil {
+			cursor.current = row
+			m.cursors.Fix(0)
+		} else {
+			m.cursors.Pop().stop()
+		}
+	}
+	if err != nil {
+		yield(Row{}, err)
+	}
+	return err == nil && m.end != nil
+}
+
+// covers reports whether an execution belongs to this round.
+func (m *merge) covers(row *Row) bool { return m.end == nil || row.before(m.end) }
+
+// open opens the jobs with the newest executions. If the query continues an earlier list, their cursors begin after
+// its last execution, q.After.
+func (m *merge) open(ctx context.Context, s Source, q Query) error {
 	ofJob := q
 	ofJob.After, ofJob.Limit = "", 1 // keeps only one execution of each job in memory
 	if q.After != "" {
@@ -205,7 +227,7 @@ func openCursors(ctx context.Context, s Source, q Query) (*heap.Heap[*jobCursor]
 	}
 	for job, err := range jobs(ctx, s, q) {
 		if err != nil {
-			return cursors, err
+			return err
 		}
 		ofJob.Job = job
 		next, stop := iter.Pull2(Pages(ctx, s, newJobList(s, ofJob).page))
@@ -213,16 +235,31 @@ func openCursors(ctx context.Context, s Source, q Query) (*heap.Heap[*jobCursor]
 		for err == nil && ok && q.After != "" && row.Record.Due == q.AfterDue && row.ID >= q.After {
 			row, err, ok = next() // it was listed before
 		}
-		if err != nil || !ok {
+		if err != nil || !ok || !m.covers(&row) {
 			stop()
 			if err != nil {
-				return cursors, err
+				return err
 			}
 			continue
 		}
-		cursors.Push(&jobCursor{current: row, next: next, stop: stop})
+		if m.cursors.Push(&jobCursor{current: row, next: next, stop: stop}); m.cursors.Len() > m.most {
+			m.closeOlderHalf()
+		}
 	}
-	return cursors, nil
+	return nil
+}
+
+// closeOlderHalf leaves the jobs with the older executions to a later round.
+func (m *merge) closeOlderHalf() {
+	newer := heap.Heap[*jobCursor]{Less: m.cursors.Less}
+	for newer.Len() < m.cursors.Len() {
+		newer.Push(m.cursors.Pop())
+	}
+	m.end = &m.cursors.First().current
+	for _, cursor := range m.cursors.All() {
+		cursor.stop()
+	}
+	m.cursors = newer
 }
 
 // jobs lists the IDs of the jobs that may have executions of a query. It includes deleted jobs, because their

@@ -193,3 +193,26 @@ func TestSelectsAll(t *testing.T) {
 		}
 	}
 }
+
+// Without the index, a list of more jobs than are merged at once has the same order.
+func TestMergeInRounds(t *testing.T) {
+	s := newState(t)
+	for i := range 23 {
+		job := fmt.Sprint("job", i)
+		s.job(job)
+		s.putMany(job, i*7%10, i%4, &store.Execution{Status: succeeded})
+	}
+	ids := func(most int) (out []string) {
+		for row, err := range inRounds(t.Context(), s.source(), Query{Due: store.Always, Ended: store.Always}, most) {
+			s.must(err)
+			out = append(out, row.ID)
+		}
+		return out
+	}
+	want := ids(mergeMax)
+	for most := 1; most < 8; most++ {
+		if got := ids(most); len(got) != 33 || fmt.Sprint(got) != fmt.Sprint(want) {
+			t.Errorf("with %d jobs at once: %v, want %v", most, got, want)
+		}
+	}
+}

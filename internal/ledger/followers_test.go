@@ -18,9 +18,11 @@ func TestFollowingJobs(t *testing.T) {
 		s.must(s.write().PutFollower(follower, 1, &store.Follower{Follow: rule}))
 	}
 	s.must(s.view(func(r *store.Reader) error {
-		jobs, err := FollowingJobs(r, "parent")
-		if fmt.Sprint(jobs) != "[by-id by-label]" {
-			t.Errorf("the followers are %v", jobs)
+		jobs, err := FollowingJobs(r, "parent", "", 3)
+		first, _ := FollowingJobs(r, "parent", "", 1)
+		rest, _ := FollowingJobs(r, "parent", "by-id", 3)
+		if fmt.Sprint(jobs, first, rest) != "[by-id by-label] [by-id] [by-label]" {
+			t.Errorf("the followers are %v: %v and %v", jobs, first, rest)
 		}
 		return err
 	}))

@@ -62,6 +62,7 @@ type selection struct {
 	known   map[string]bool // jobs that were looked up; at most selectionMax
 	refused int             // lookups of jobs that are not selected
 	all     map[string]bool // all selected jobs; nil until they are read
+	tooMany bool            // they are more than selectionMax, so all stays nil
 }
 
 const (
@@ -102,7 +103,7 @@ func (s *selection) matches(r *store.Reader, id string) (bool, error) {
 	if s.known[id] = selected; selected {
 		return true, nil
 	}
-	if s.refused++; s.refused%PageSize != 0 || s.query.Labels == nil { // a kind with more than a few jobs may have a million
+	if s.refused++; s.refused%PageSize != 0 || s.tooMany || s.query.Labels == nil { // a kind with more than a few jobs may have a million
 		return false, nil
 	}
 	if index, err := r.QueryIndex(); !index.GetComplete() || uint64(s.refused*jobsPerLookup) < index.Jobs {
@@ -111,7 +112,7 @@ func (s *selection) matches(r *store.Reader, id string) (bool, error) {
 	return false, s.readAll(r)
 }
 
-// readAll finds all jobs that the query selects.
+// readAll finds all jobs that the query selects, unless they are too many.
 func (s *selection) readAll(r *store.Reader) error {
 	s.all = map[string]bool{}
 	return r.Jobs("", func(id string, decode func() (*store.Job, error)) (bool, error) {
@@ -123,7 +124,10 @@ func (s *selection) readAll(r *store.Reader) error {
 		if selected {
 			s.all[id] = true
 		}
-		return true, err
+		if s.tooMany = len(s.all) > selectionMax; s.tooMany {
+			s.all = nil
+		}
+		return !s.tooMany, err
 	})
 }
 

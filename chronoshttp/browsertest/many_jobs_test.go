@@ -1,0 +1,64 @@
+package browsertest
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+)
+
+// interfere lets the page's requests for a part of an address end in a script, and counts them in window.met.
+func (b *browser) interfere(part, script string) {
+	b.t.Helper()
+	eval[bool](b, fmt.Sprintf(`(() => { const real = window.realFetch ??= window.fetch; window.met = 0;
+		window.fetch = (url, init) => { if (!url.includes(%s)) return real(url, init); window.met++; return %s; }; return true; })()`, quote(part), script))
+}
+
+func TestWeekOfManyJobs(t *testing.T) {
+	b := newBrowser(t)
+	s := newSingle(t, chronos.Options{}, nil)
+	jobs := make([]chronos.Job, 2100)
+	for i := range jobs {
+		jobs[i] = chronos.Job{ID: fmt.Sprint("customer/", i), Handler: "digest", Schedule: chronos.Cron(fmt.Sprintf("0 %d * * *", (time.Now().UTC().Hour()+12)%24))}
+	}
+	s.put(jobs...)
+	b.open(s.base, "cluster")
+	b.interfere("/simulate", `Promise.resolve(new Response('{"title": "Broken"}', { status: 500 }))`)
+	b.visit("week")
+	b.has("main [role=alert]", "Broken")
+	eval[bool](b, "(document.querySelector('main [role=alert]').id = 'first', true)")
+	s.put(chronos.Job{ID: "causes-an-event", Handler: "digest"})
+	b.wait("document.querySelector('main [role=alert]:not(#first)')") // the page has been told to read again
+	if n := eval[int](b, "window.met"); n != 1 {
+		t.Errorf("the page has asked %d times", n)
+	}
+	eval[bool](b, "(window.fetch = window.realFetch, true)")
+	b.click("main [role=alert] button")
+	b.has("#sampled", "of 2,101 jobs")
+	b.has("main [role=status]", "About 14,")
+	b.lacks("main", "Broken")
+	b.keep("week-sampled-light")
+	b.quiet()
+}
+
+func TestSearchShowsTheExactMatchFirst(t *testing.T) {
+	b := newBrowser(t)
+	s := newSingle(t, chronos.Options{}, nil)
+	s.put(chronos.Job{ID: "mail", Handler: "mail"})
+	s.trigger("mail", chronos.TriggerRequest{Group: "customer-4711", At: time.Now().Add(time.Hour)})
+	b.open(s.base, "jobs")
+	b.set("#search", "4711")
+	b.has("#results", "Group: customer-4711")
+	b.click("#results a")
+	b.has("#found", "1 execution")
+	eval[bool](b, "(history.back(), true)")
+	b.wait("document.querySelector('#search')?.value === '4711'")
+	b.has("#results", "Group: customer-4711")
+
+	b.interfere("/jobs", "new Promise(() => {})") // the list never comes
+	b.set("#search", "mail")
+	b.has("#results", "Open the job mail")
+	b.lacks("#results", "4711")
+	b.quiet()
+}

@@ -1,0 +1,12 @@
+package chronoshttp
+
+// limits keep the memory and the time of a request from growing with the number of jobs. docs/limits.md states them.
+type limits struct {
+	simulated int // stored jobs in one simulation
+	grouped   int // executions whose errors one request groups
+	failures  int // newest failures that make jobs count as failing in lists
+	selected  int // executions that one call for many changes
+	searched  int // entries of the index that a search for groups passes
+}
+
+var defaultLimits = limits{simulated: 20_000, grouped: 25_000, failures: 50_000, selected: 1_000_000, searched: 200_000}

@@ -1,0 +1,73 @@
+package chronoshttp
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+)
+
+func TestLimitsAreDocumented(t *testing.T) {
+	page, err := os.ReadFile("../docs/limits.md")
+	equal(t, "error", err, nil)
+	l, table := defaultLimits, strings.ReplaceAll(string(page), ",000", "000")
+	for row, n := range map[string]int{"simulat": l.simulated, ":errors": l.grouped, "unrepaired": l.failures, ":redrive": l.selected, "/search": l.searched} {
+		if !regexp.MustCompile(fmt.Sprintf(`%s[^|]*\| %d\b`, row, n)).MatchString(table) {
+			t.Errorf("the row for %s lacks %d", row, n)
+		}
+	}
+}
+
+// At its limit, an answer is whole. Beyond it, it says what it lacks, or changes nothing.
+func TestAnswersAtTheirLimits(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		r.putCustomers(30)
+		for _, limit := range []int{29, 30} {
+			cut := limit < 30
+			r.h.limits.failures, r.h.limits.grouped, r.h.limits.selected = limit, limit, limit
+			equal(t, "list", decode[jobsJSON](r.get(base+"/jobs")).FailuresCut, cut)
+			sum := decode[summaryJSON](r.get(base + fmt.Sprint("/jobs:summary?q=CUSTOMER&up_to=", limit)))
+			equal(t, "summary", [3]any{sum.FailuresCut, sum.IsFloor, sum.Total}, [3]any{cut, cut, limit})
+			groups := decode[errorGroupsJSON](r.get(base + "/executions:errors"))
+			equal(t, "errors", [2]any{groups.IsFloor, groups.Items[0].Count}, [2]any{cut, limit})
+			if got := r.call("POST", base+"/executions:cancel?stage=waiting", nil); cut {
+				got.problem(http.StatusBadRequest, codeInvalid, "query")
+			} else {
+				equal(t, "canceled", decode[changedJSON](got).Count, 30)
+			}
+		}
+	})
+}
+
+func TestSimulationOfASample(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		jobs := []chronos.Job{{ID: "report", Handler: "report", Schedule: chronos.Cron("30 2 * * *")}, {ID: "poll", Handler: "report", Schedule: chronos.Every(59 * time.Second)}}
+		for i := range 3000 {
+			jobs = append(jobs, chronos.Job{ID: fmt.Sprint("customer/", i), Handler: "ok", Schedule: chronos.Cron(fmt.Sprintf("0 %d * * *", 8+i%2))})
+		}
+		_, err := r.s.PutAll(t.Context(), jobs)
+		equal(t, "error", err, nil)
+		week := func(r *rig, body object) simulationJSON {
+			return decode[simulationJSON](r.call("POST", base+"/simulate", body).want(http.StatusOK))
+		}
+		r.h.limits.simulated = len(jobs)
+		sim := week(r, object{"skip_frequent": true})
+		equal(t, "at the limit", [4]any{sim.Sampled, sim.Total, len(sim.Jobs), sim.Frequent}, [4]any{false, 7 * 3001, 3001, 1})
+
+		r.h.limits.simulated--
+		r.call("POST", base+"/simulate", nil).problem(http.StatusBadRequest, codeInvalid, "sample")
+		sim = week(r, object{"sample": 500, "skip_frequent": true})
+		equal(t, "estimate", [4]any{sim.Sampled, sim.AllJobs, sim.Total, sim.Frequent}, [4]any{true, 3002, 7 * 3001, 1})
+		equal(t, "the small kind", sim.Load[0], loadJSON{epoch.Add(2 * time.Hour), 1})
+		if at8 := sim.Load[1].Count; len(sim.Jobs) > 500 || at8 < 1300 || at8 > 1700 {
+			t.Errorf("%d jobs were simulated, and %d are due at 08:00", len(sim.Jobs), at8)
+		}
+		sim = week(r.as(allowing(func(a Access) bool { return a.Job == "report" || a.Job == "" })), object{"sample": 5})
+		equal(t, "for a caller with one job", [3]any{sim.Sampled, sim.AllJobs, sim.Total}, [3]any{false, 1, 7})
+	})
+}

@@ -1,0 +1,114 @@
+package chronoshttp
+
+import (
+	"errors"
+	"iter"
+	"net/http"
+	"slices"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/caution"
+	"github.com/chronos-go/chronos/internal/ledger"
+)
+
+const (
+	maxSearchText   = 256 // bytes; no job, group or key is longer
+	maxSimilarNames = 10
+)
+
+var searchRoutes = []route{{
+	method: "GET", path: base + "/search", action: ActionRead, name: "search", status: http.StatusOK, result: searchJSON{}, run: search,
+	doc:   "Find the job, group and key with a name, and groups that contain it; the effort is bounded",
+	query: []param{{name: "q", kind: "string", doc: "the name; required"}, {name: "exact", kind: "boolean", doc: "true: leave out groups, which takes less time"}, paramSync},
+}}
+
+// searchJSON is what has a name.
+type searchJSON struct {
+	Job       bool     `json:"job" doc:"a job has this ID"`
+	Group     bool     `json:"group" doc:"executions have this group"`
+	Key       bool     `json:"key" doc:"executions have this idempotency key"`
+	Groups    []string `json:"groups" doc:"other groups that contain the name, at most 10; first those like customer-4711 for 4711"`
+	GroupsCut bool     `json:"groups_cut,omitempty" doc:"there may be more: the list is full, or there were too many groups to read them all"`
+}
+
+// search answers with what has a name, as far as the caller may read it.
+func search(c *call) error {
+	text, out := c.param("q"), searchJSON{Groups: []string{}}
+	if text == "" {
+		return invalid("q", "is required")
+	}
+	exact, err := c.isTrue("exact")
+	if err != nil {
+		return err
+	}
+	if len(text) > maxSearchText {
+		return c.send(out)
+	}
+	_, err = c.sched().Get(c.ctx, text)
+	if out.Job = err == nil && c.canRead(text); err != nil && !errors.Is(err, chronos.ErrNotFound) && !errors.Is(err, chronos.ErrInvalid) {
+		return err
+	}
+	if out.Group, err = c.hasExecutions(chronos.Query{Group: text}); err != nil {
+		return renameField(err, "Query.Group", "q")
+	}
+	if out.Key, err = c.hasExecutions(chronos.Query{Key: text}); err == nil && !exact {
+		err = c.addSimilarGroups(&out, text)
+	}
+	if err != nil {
+		return err
+	}
+	return c.send(out)
+}
+
+// hasExecutions reports whether a query selects an execution that the caller may read.
+func (c *call) hasExecutions(q chronos.Query) (bool, error) {
+	q.Limit = 1
+	n, err := c.sched().CountExecutions(c.onlyReadable(), q)
+	return n > 0, err
+}
+
+// addSimilarGroups adds the groups that contain a text.
+func (c *call) addSimilarGroups(out *searchJSON, text string) error {
+	groups := ledger.GroupSearch{Text: text, Budget: c.h.limits.searched}
+	for name, err := range groups.Names(c.ctx, caution.SourceOf(c.sched())) {
+		if err != nil {
+			return err
+		}
+		if name == text || slices.Contains(out.Groups, name) {
+			continue
+		}
+		readable, err := c.hasExecutions(chronos.Query{Group: name})
+		if err != nil {
+			return err
+		}
+		if out.GroupsCut = readable && len(out.Groups) == maxSimilarNames; out.GroupsCut {
+			return nil
+		}
+		if readable {
+			out.Groups = append(out.Groups, name)
+		}
+	}
+	out.GroupsCut = groups.Incomplete || !c.canRead(AllJobs) // the answer must not tell how many groups others have
+	return nil
+}
+
+// jobsContaining lists the jobs after an ID that have a text in their ID or description. It decodes no others.
+func (c *call) jobsContaining(text, after string) iter.Seq2[chronos.Job, error] {
+	return func(yield func(chronos.Job, error) bool) {
+		if after != "" { // Get refuses what is no ID
+			if _, err := c.sched().Get(c.ctx, after); errors.Is(err, chronos.ErrInvalid) {
+				yield(chronos.Job{}, err)
+				return
+			}
+		}
+		for id, err := range ledger.JobsContaining(c.ctx, caution.SourceOf(c.sched()), text, after) {
+			var j chronos.Job
+			if err == nil {
+				j, err = c.sched().Get(c.ctx, id)
+			}
+			if !errors.Is(err, chronos.ErrNotFound) && !yield(j, err) { // it may just have been deleted
+				return
+			}
+		}
+	}
+}

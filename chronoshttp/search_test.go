@@ -1,0 +1,53 @@
+package chronoshttp
+
+import (
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+)
+
+func TestSearch(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		r.put(chronos.Job{ID: "mail", Description: "Für KÜSTE"})
+		r.put(chronos.Job{ID: "other"})
+		later := epoch.Add(time.Hour)
+		requests := slices.Repeat([]chronos.TriggerRequest{{Group: "a-long-line", At: later}}, 900)
+		for i := range 300 {
+			requests = append(requests, chronos.TriggerRequest{Group: fmt.Sprint("customer-", 4500+i), At: later})
+		}
+		for _, group := range []string{"order/004711", "tenant-acme", "mail", "x-Blue-7"} {
+			requests = append(requests, chronos.TriggerRequest{Group: group, Key: "key of " + group, At: later})
+		}
+		_, err := r.s.TriggerAll(t.Context(), "mail", requests)
+		equal(t, "error", err, nil)
+		found := func(r *rig, text string) string {
+			return fmt.Sprint(decode[searchJSON](r.get(base + "/search?q=" + url.QueryEscape(text)).want(http.StatusOK)))
+		}
+		r.h.limits.searched = 400 // enough for the names, but not for each trigger
+		for text, want := range map[string]string{
+			"mail": "{true true false [] false}", "key of mail": "{false false true [] false}", "bLUE": "{false false false [x-Blue-7] false}",
+			"711": "{false false false [order/004711 customer-4711] false}",
+		} {
+			equal(t, text, found(r, text), want)
+		}
+		many := decode[searchJSON](r.get(base + "/search?q=customer"))
+		equal(t, "many", [2]any{len(many.Groups), many.GroupsCut}, [2]any{10, true})
+
+		r.h.limits.searched = 1
+		for text, want := range map[string]string{"4711": "[order/004711 customer-4711]", "acme": "[tenant-acme]", "711": "[]"} {
+			equal(t, text+" among too many", found(r, text), "{false false false "+want+" true}")
+		}
+		stranger := r.as(allowing(func(a Access) bool { return a.Job == "other" || a.Job == "" }))
+		for _, text := range []string{"mail", "key of mail", "4711"} {
+			equal(t, text+" of another job", found(stranger, text), "{false false false [] true}")
+		}
+		r.get(base+"/search").problem(http.StatusBadRequest, codeInvalid, "q")
+		equal(t, "by description", len(decode[jobsJSON](r.get(base+"/jobs?q=k%C3%BCste")).Items), 1)
+		equal(t, "after a cursor", len(decode[jobsJSON](r.get(base+"/jobs?q=k%C3%BCste&cursor=mail")).Items), 0)
+	})
+}

@@ -1,0 +1,102 @@
+package ledger
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"iter"
+	"strings"
+
+	"github.com/chronos-go/chronos/internal/kinds"
+	"github.com/chronos-go/chronos/store"
+)
+
+// headsPerPage is how many jobs one page of a scan passes. It decodes none, so it can be far longer than PageSize.
+const headsPerPage = 64 * PageSize
+
+// JobsContaining lists the IDs of the jobs that have a text in their ID or description, in any case, after an ID.
+func JobsContaining(ctx context.Context, s Source, text, after string) iter.Seq2[string, error] {
+	wanted := []byte(strings.ToLower(text))
+	var both []byte
+	return jobsWhere(ctx, s, after, func(h *store.JobHead) bool {
+		both = append(append(append(both[:0], h.ID...), '\n'), h.Description()...)
+		return containsInAnyCase(both, wanted)
+	})
+}
+
+// containsInAnyCase reports whether a text has a part that is in lower case. It changes the text, and allocates
+// nothing if that is ASCII.
+func containsInAnyCase(text, part []byte) bool {
+	for i, c := range text {
+		if c >= 0x80 {
+			return bytes.Contains(bytes.ToLower(text), part)
+		}
+		if 'A' <= c && c <= 'Z' {
+			text[i] += 'a' - 'A'
+		}
+	}
+	return bytes.Contains(text, part)
+}
+
+// jobsWhere lists the IDs of the wanted jobs after an ID.
+func jobsWhere(ctx context.Context, s Source, after string, wanted func(*store.JobHead) bool) iter.Seq2[string, error] {
+	from := after + "\x00"
+	return Pages(ctx, s, func(r *store.Reader) (ids []string, more bool, err error) {
+		read := 0
+		err = r.JobHeadsFrom(from, func(h *store.JobHead) (bool, error) {
+			if read++; read > headsPerPage || len(ids) == PageSize {
+				from, more = string(h.ID), true
+			} else if !h.Deleted && wanted(h) {
+				ids = append(ids, string(h.ID))
+			}
+			return !more, nil
+		})
+		return ids, more, err
+	})
+}
+
+// JobsByKind returns a list of job IDs for each kind of work. These may name deleted jobs. Until the state has
+// kinds, it returns one list of all jobs.
+func JobsByKind(ctx context.Context, s Source) (lists []iter.Seq2[string, error], err error) {
+	var numbers []uint32
+	if err = s.CheckOpen(ctx); err == nil {
+		err = s.View(func(r *store.Reader) (err error) {
+			numbers, err = kindNumbers(r)
+			return err
+		})
+	}
+	if len(numbers) == 0 {
+		return append(lists, jobsWhere(ctx, s, "", func(*store.JobHead) bool { return true })), err
+	}
+	for _, number := range numbers {
+		from := ""
+		lists = append(lists, Pages(ctx, s, func(r *store.Reader) (ids []string, more bool, err error) {
+			ids = make([]string, 0, idsPerPage)
+			err = r.JobsOfKind(number, from, func(id string) bool {
+				if more = len(ids) == idsPerPage; more {
+					from = id
+				} else {
+					ids = append(ids, id)
+				}
+				return !more
+			})
+			return ids, more, err
+		}))
+	}
+	return lists, err
+}
+
+// idsPerPage is how many IDs one page takes from an index.
+const idsPerPage = 4 * PageSize
+
+// kindNumbers returns the numbers of all kinds, or none unless each job is listed under its kind.
+func kindNumbers(r *store.Reader) (numbers []uint32, _ error) {
+	table, err := kinds.Read(r)
+	if errors.Is(err, kinds.ErrNotCounted) {
+		return nil, nil
+	}
+	for _, k := range table {
+		numbers = append(numbers, k.Number)
+	}
+	return numbers, err
+}

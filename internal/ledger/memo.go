@@ -1,0 +1,23 @@
+package ledger
+
+// memoMax is how many jobs a Memo remembers.
+const memoMax = 1024
+
+// A Memo remembers a yes or no for the jobs that a list has met lately. Its zero value is empty.
+type Memo struct{ answers map[string]bool }
+
+// Of returns the answer for a job. It calls ask unless it remembers one.
+func (m *Memo) Of(job string, ask func(job string) (bool, error)) (bool, error) {
+	if answer, known := m.answers[job]; known {
+		return answer, nil
+	}
+	answer, err := ask(job)
+	if err != nil {
+		return false, err
+	}
+	if m.answers == nil || len(m.answers) == memoMax {
+		m.answers = map[string]bool{}
+	}
+	m.answers[job] = answer
+	return answer, nil
+}
