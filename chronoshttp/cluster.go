@@ -70,6 +70,7 @@ type statusMark struct {
 	term     uint64
 	ready    bool
 	running  bool
+	stale    bool
 	members  string
 	warnings string
 }
@@ -78,7 +79,7 @@ type statusMark struct {
 // of at once.
 func (c *call) statusSummary() statusMark {
 	st := c.sched().Status()
-	m := statusMark{leader: st.Leader, term: st.Term, ready: st.Ready, running: st.Running}
+	m := statusMark{leader: st.Leader, term: st.Term, ready: st.Ready, running: st.Running, stale: isStale(st)}
 	for _, w := range st.Warnings {
 		m.warnings += w.Problem
 	}

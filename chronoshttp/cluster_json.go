@@ -24,6 +24,7 @@ type clusterJSON struct {
 	Members       []memberJSON      `json:"members" doc:"all nodes, by name; empty without a cluster"`
 	Warnings      []warningJSON     `json:"warnings,omitempty" doc:"faults of the cluster that a person must repair, the most urgent first"`
 	LastContact   time.Time         `json:"last_contact,omitzero" doc:"when this node last had word of a leader"`
+	Stale         bool              `json:"stale,omitempty" doc:"this node has lost its leader: what it says of jobs, executions and other nodes is as of last_contact"`
 	NextDue       time.Time         `json:"next_due,omitzero" doc:"when anything is due next"`
 	BehindSeconds float64           `json:"behind_seconds,omitempty" doc:"how late jobs start because more is due than can be recorded at once; only the leader knows it"`
 	Waiting       []backlogJSON     `json:"waiting" doc:"what is due and waits"`
@@ -90,6 +91,7 @@ type memberJSON struct {
 	Behind       uint64            `json:"behind" doc:"entries that the leader had applied beyond that"`
 	Delay        duration          `json:"delay,omitzero" doc:"how long ago the leader had applied the first of those"`
 	Differs      bool              `json:"differs,omitempty" doc:"its state was not the leader's"`
+	Stale        bool              `json:"stale,omitempty" doc:"there is no recent word of it, so its log, attempts and clock may have changed since last_beat"`
 	ClockSkew    duration          `json:"clock_skew,omitzero" doc:"how far its clock is ahead of the leader's"`
 }
 
@@ -103,6 +105,14 @@ type backlogJSON struct {
 	Nobody  bool              `json:"nobody,omitempty" doc:"no node that runs can run them"`
 }
 
+// staleAfter is how long a node that is not ready may have had no word of its leader, before its state counts as old.
+const staleAfter = 5 * time.Second
+
+// isStale reports whether the state of a node may be older than that of its cluster.
+func isStale(st chronos.NodeStatus) bool {
+	return st.Members != nil && (st.Leader == "" || !st.Ready && time.Since(st.LastContact) > staleAfter)
+}
+
 // showStatus converts the status of a node to the form that the API returns.
 func showStatus(st chronos.NodeStatus) clusterJSON {
 	out := clusterJSON{
@@ -114,6 +124,7 @@ func showStatus(st chronos.NodeStatus) clusterJSON {
 		Level: st.Level, Term: st.Term, AppliedIndex: st.AppliedIndex, CommitIndex: st.CommitIndex, SnapshotIndex: st.SnapshotIndex,
 		LogBytes: st.LogBytes, Queue: st.Queue, Records: st.Records, DiskFull: st.DiskFull, Recovered: st.Recovered,
 	}
+	out.Stale = isStale(st)
 	if st.Err != nil {
 		out.Error = st.Err.Error()
 	}
@@ -131,7 +142,7 @@ func showStatus(st chronos.NodeStatus) clusterJSON {
 			Node: m.Node, Addr: m.Addr, Zone: m.Zone, Capacity: m.Capacity, Attempts: m.Attempts, Handlers: append([]string{}, m.Handlers...), Voter: m.Voter,
 			Removed: m.Removed, Held: m.Held, Expired: m.Expired, Incarnation: m.Incarnation, Labels: m.Labels, Level: m.Level,
 			LastBeat: m.LastBeat, AppliedIndex: m.AppliedIndex, Behind: m.Behind, Delay: duration(m.Delay), Differs: m.Differs,
-			ClockSkew: duration(m.ClockSkew.Round(time.Second)),
+			ClockSkew: duration(m.ClockSkew.Round(time.Second)), Stale: out.Stale || m.Removed || m.Held || m.Expired || m.LastBeat.IsZero(),
 		}
 	}
 	for i, b := range st.Waiting {

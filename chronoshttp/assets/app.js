@@ -4,6 +4,7 @@ import { failure, h, setNow, swap } from './dom.js';
 import { get, session } from './api.js';
 import { connect } from './live.js';
 import { toast } from './dialog.js';
+import { noteStale } from './stale.js';
 import { jobsPage } from './jobs.js';
 import { jobPage } from './job.js';
 import { jobFormPage } from './job_form.js';
@@ -89,6 +90,7 @@ function theme() {
 let leader;
 function noted(status) {
   setNow(status.now);
+  noteStale(status);
   if (status.clustered && leader !== undefined && leader !== status.leader) {
     toast(status.leader ? `${status.leader} is the leader now` : 'The cluster has no leader', status.leader ? 'good' : 'bad');
   }

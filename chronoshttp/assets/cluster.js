@@ -44,17 +44,24 @@ const sentence = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 const warning = (w) => h('div', { class: 'notice bad' }, h('p', null, h('strong', null, `${sentence(w.problem)}.`)), h('p', null, sentence(w.advice)));
 
 function member(m, st) {
-  const leads = m.node === st.leader;
+  const leads = m.node === st.leader && !st.stale;
   const away = m.removed || m.expired || m.held;
-  return h('article', { class: `node ${leads ? 'leads' : ''} ${away ? 'away' : ''}`, 'aria-label': m.node },
+  const unknown = m.stale && m.node !== st.node;
+  return h('article', { class: `node ${leads ? 'leads' : ''} ${away || unknown ? 'away' : ''}`, 'aria-label': m.node },
     h('div', { class: 'nodehead' }, h('h2', null, m.node), h('span', { class: 'chips' },
-      leads && chip('succeeded', 'leader'), m.removed ? chip('canceled', 'removed') : m.expired ? chip('failed', 'lease expired') : m.held ? chip('missed', 'unschedulable') : !leads && chip('idle', m.voter ? 'voter' : 'worker'),
-      m.differs && chip('failed', 'state has diverged'), m.clock_skew && chip('missed', `clock off by ${m.clock_skew}`))),
-    meter(m),
+      leads && chip('succeeded', 'leader'), m.removed ? chip('canceled', 'removed') : m.expired ? chip('failed', 'lease expired') : m.held ? chip('missed', 'unschedulable') : !leads && role(m, st),
+      m.differs && chip('failed', 'state has diverged'), !m.stale && m.clock_skew && chip('missed', `clock off by ${m.clock_skew}`))),
+    !m.stale && meter(m),
     facts([
-      ['Address', h('code', { class: 'clip' }, m.addr || '–')], ['Log', m.behind ? [plural(m.behind, 'entry', 'entries'), ' behind', m.delay && `, ${m.delay.replace(/\.\d+/, '')}`] : 'up to date'], ['Last renewal', when(m.last_beat, false)],
+      ['Address', h('code', { class: 'clip' }, m.addr || '–')], ['Log', m.stale ? 'unknown' : m.behind ? [plural(m.behind, 'entry', 'entries'), ' behind', m.delay && `, ${m.delay.replace(/\.\d+/, '')}`] : 'up to date'], ['Last renewal', when(m.last_beat, false)],
       ['Handlers', m.handlers.length ? m.handlers.join(', ') : '–'], m.labels && ['Labels', Object.entries(m.labels).map(([k, v]) => `${k}=${v}`).join(', ')],
     ]));
+}
+
+// role says what a node is that does not lead. Only a leader hears from the others, so without one nobody knows who is alive.
+function role(m, st) {
+  if (!m.stale) return chip('idle', m.voter ? 'voter' : 'worker');
+  return chip('missed', m.node !== st.node ? 'state unknown' : st.stale ? 'has no leader' : 'joining');
 }
 
 function meter(m) {

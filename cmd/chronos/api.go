@@ -406,6 +406,8 @@ type status struct {
 	Node          string    `json:"node"`
 	Ready         bool      `json:"ready"`
 	Stuck         int       `json:"stuck"`
+	Stale         bool      `json:"stale"`
+	LastContact   time.Time `json:"last_contact"`
 	BehindSeconds float64   `json:"behind_seconds"`
 	Waiting       []queue   `json:"waiting"`
 	DiskFree      uint64    `json:"disk_free"`
@@ -447,6 +449,7 @@ type member struct {
 	Differs  bool              `json:"differs"`
 	Expired  bool              `json:"expired"`
 	Removed  bool              `json:"removed"`
+	Stale    bool              `json:"stale"`
 }
 
 func (m member) runsJobs() bool { return m.Capacity > 0 && !m.Expired && !m.Removed }

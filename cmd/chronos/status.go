@@ -112,6 +112,9 @@ func (c *command) printOverview(o overview) error {
 	if !o.Stopped {
 		add("Node", "%s, feature level %d", s.Node, s.Level)
 	}
+	if s.isStale() {
+		add("As of", "%s: this node has lost its leader, so what follows may be old", c.lastContactText(s))
+	}
 	add("Jobs", "%d: %d failing, %d overdue, %d paused", o.Jobs.Total, o.Jobs.Failing, o.Jobs.Overdue, o.Jobs.Paused)
 	add("Runs", "%s", unfinishedText(n, o.Stopped))
 	if n.Retrying.N > 0 && !o.Stopped { // no finding, because retries need no attention
@@ -160,7 +163,7 @@ func (c *command) printMembers(s status) error {
 	}
 	t := c.table([]string{"ADDRESS"}, "NODE", "ADDRESS", "ZONE", "STATE", "ATTEMPTS")
 	for _, m := range s.Members {
-		t.add(cell{text: m.Node}, cell{text: m.Addr}, cell{text: m.Zone}, memberCell(m, s.Leader), cell{text: strconv.Itoa(m.Attempts) + " of " + strconv.Itoa(m.Capacity)})
+		t.add(cell{text: m.Node}, cell{text: m.Addr}, cell{text: m.Zone}, memberCell(m, s.Leader), attemptsCell(m, s))
 	}
 	if !slices.ContainsFunc(s.Members, func(m member) bool { return m.Zone != "" }) {
 		t.remove("ZONE")
@@ -169,6 +172,24 @@ func (c *command) printMembers(s status) error {
 		return err
 	}
 	return t.print()
+}
+
+// isStale reports whether the node that answers knows only the past. Older servers do not say so.
+func (s status) isStale() bool { return s.Stale || s.Clustered && s.Leader == "" }
+
+func (c *command) lastContactText(s status) string {
+	if s.LastContact.IsZero() {
+		return "before its start"
+	}
+	return c.formatTime(s.LastContact) + ", " + fromNow(s.LastContact)
+}
+
+// attemptsCell says how busy a node is, if that is known.
+func attemptsCell(m member, s status) cell {
+	if m.Stale || s.isStale() {
+		return cell{"-", faint}
+	}
+	return cell{text: strconv.Itoa(m.Attempts) + " of " + strconv.Itoa(m.Capacity)}
 }
 
 // memberCell says what a node does. Without a leader, nobody notices that a node is down.
@@ -182,7 +203,7 @@ func memberCell(m member, leader string) cell {
 		return cell{"removed", faint}
 	case m.Expired:
 		return cell{"down", red}
-	case leader == "":
+	case leader == "", m.Stale && !m.Held:
 		return cell{"unknown", yellow}
 	case m.Differs:
 		return cell{role + ", diverged", red}
@@ -225,7 +246,7 @@ func (e *explanation) aboutNodes(s status) {
 			e.addFinding("node-differs", "restart it", "The state of node %s differs from the leader's.", m.Node)
 		case m.Held:
 			e.addFinding("node-silent", "look at its network and load", "Node %s does not answer in time, and gets no new runs.", m.Node)
-		case delay > lagMax:
+		case delay > lagMax && !m.Stale:
 			e.addFinding("node-behind", "look at its disk", "Node %s is %s behind the leader.", m.Node, shortDuration(delay))
 		}
 	}

@@ -14,14 +14,14 @@ func TestStatusOfAClusterThatLosesVoters(t *testing.T) {
 		f.Adjust = func(o *chronos.Options) { o.Dir, o.InMemory, o.Cluster.Ephemeral = "", true, true }
 		f.Start("a", "b", "c")
 		w := terminalOf(t, f.Nodes["a"])
-		w.says(0, "status", "Nothing needs attention")
+		w.says(0, "status", "Nothing needs attention", "0 of 10000", "!As of", "!unknown")
 		f.Crash("c")
 		time.Sleep(45 * time.Second)
 		w.says(0, "status", "Only 2 of at least 3 voters are left", "loses one more. start another node", "!Nothing needs attention")
 		w.says(0, "status --json", `"code":"no-spare-voter"`, `"kind":"no_spare_voter"`)
 		f.Crash("b")
 		time.Sleep(10 * time.Second)
-		w.says(0, "status", "knows no leader", "chronos recover", "!voters are left")
+		w.says(0, "status", "knows no leader", "chronos recover", "!voters are left", "As of 2000-01-01", "unknown -", "!0 of 10000")
 	})
 }
 
