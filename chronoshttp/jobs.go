@@ -27,6 +27,7 @@ type jobFilter struct {
 	text, handler                        string
 	paused, failing, overdue, unfinished *bool
 	pausedGroups                         *bool
+	byLabels                             bool // labels or query is set
 
 	unrepaired map[string]chronos.JobFailures // of all jobs
 	ask        func(Access) error
@@ -45,6 +46,7 @@ func (c *call) jobFilter() (f jobFilter, err error) {
 	if f.query, err = chronos.ParseLabels(c.param("labels")); err != nil {
 		return f, err
 	}
+	f.byLabels = len(f.labels) > 0 || c.param("labels") != ""
 	if f.paused, err = c.flag("paused"); err != nil {
 		return f, err
 	}
@@ -68,19 +70,19 @@ func (f jobFilter) wants(j chronos.Job) bool {
 	is := func(want *bool, got bool) bool { return want == nil || *want == got }
 	return is(f.paused, j.State.Paused) && is(f.failing, isFailing(j, f.unrepaired[j.ID])) && is(f.overdue, j.State.Overdue) &&
 		is(f.unfinished, j.State.Unfinished+j.State.Buffered > 0) && is(f.pausedGroups, j.State.PausedGroups > 0) &&
-		f.hasLabels(j) && (f.handler == "" || f.handler == j.Handler) &&
+		f.hasLabels(j.Labels) && (f.handler == "" || f.handler == j.Handler) &&
 		(f.text == "" || strings.Contains(strings.ToLower(j.ID+"\n"+j.Description), f.text)) &&
 		f.ask(Access{Action: ActionRead, Job: j.ID}) == nil
 }
 
 // hasLabels reports whether a job has the labels that the filter asks for.
-func (f jobFilter) hasLabels(j chronos.Job) bool {
+func (f jobFilter) hasLabels(labels map[string]string) bool {
 	for key, want := range f.labels {
-		if got, ok := j.Labels[key]; !ok || got != want {
+		if got, ok := labels[key]; !ok || got != want {
 			return false
 		}
 	}
-	return f.query.Matches(j.Labels)
+	return f.query.Matches(labels)
 }
 
 // candidates lists jobs after an ID, among which are all that a filter wants. It takes the shortest list that the
@@ -98,12 +100,10 @@ func (c *call) candidates(f jobFilter, after string) iter.Seq2[chronos.Job, erro
 		return c.sched().JobsWith(c.ctx, chronos.JobPaused, after)
 	case is(f.unfinished):
 		return c.sched().JobsWith(c.ctx, chronos.JobActive, after)
-	case f.text != "":
-		return c.jobsContaining(f.text, after)
-	case len(f.labels) > 0:
-		return c.sched().JobsAfter(c.ctx, f.labels, after)
+	case f.text != "" || f.byLabels:
+		return c.searchJobs(f, after)
 	}
-	return c.sched().JobsMatching(c.ctx, f.query, after)
+	return c.sched().JobsAfter(c.ctx, nil, after)
 }
 
 // listJobs answers with one page of jobs.

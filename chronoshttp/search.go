@@ -92,8 +92,12 @@ func (c *call) addSimilarGroups(out *searchJSON, text string) error {
 	return nil
 }
 
-// jobsContaining lists the jobs after an ID that have a text in their ID or description. It decodes no others.
-func (c *call) jobsContaining(text, after string) iter.Seq2[chronos.Job, error] {
+// searchJobs lists the jobs after an ID that have the text and the labels of a filter. It decodes no others.
+func (c *call) searchJobs(f jobFilter, after string) iter.Seq2[chronos.Job, error] {
+	q := ledger.JobSearch{Text: f.text}
+	if f.byLabels {
+		q.Labels = f.hasLabels
+	}
 	return func(yield func(chronos.Job, error) bool) {
 		if after != "" { // Get refuses what is no ID
 			if _, err := c.sched().Get(c.ctx, after); errors.Is(err, chronos.ErrInvalid) {
@@ -101,7 +105,7 @@ func (c *call) jobsContaining(text, after string) iter.Seq2[chronos.Job, error] 
 				return
 			}
 		}
-		for id, err := range ledger.JobsContaining(c.ctx, caution.SourceOf(c.sched()), text, after) {
+		for id, err := range q.IDs(c.ctx, caution.SourceOf(c.sched()), after) {
 			var j chronos.Job
 			if err == nil {
 				j, err = c.sched().Get(c.ctx, id)

@@ -25,6 +25,18 @@ func (h *JobHead) Label(key string) (value []byte) {
 	return value
 }
 
+// ReadLabels replaces the content of a map by the labels of the job.
+func (h *JobHead) ReadLabels(into map[string]string) {
+	clear(into)
+	_ = eachField(h.def, func(num protowire.Number, _ uint64, label []byte) bool {
+		if num == definitionLabels {
+			key, value := decodeLabel(label)
+			into[string(key)] = string(value)
+		}
+		return num <= definitionLabels
+	})
+}
+
 // Description returns the description of the job, without decoding the rest of its definition.
 func (h *JobHead) Description() (text []byte) {
 	_ = eachField(h.def, func(num protowire.Number, _ uint64, data []byte) bool {

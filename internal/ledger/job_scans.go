@@ -14,11 +14,22 @@ import (
 // headsPerPage is how many jobs one page of a scan passes. It decodes none, so it can be far longer than PageSize.
 const headsPerPage = 64 * PageSize
 
-// JobsContaining lists the IDs of the jobs that have a text in their ID or description, in any case, after an ID.
-func JobsContaining(ctx context.Context, s Source, text, after string) iter.Seq2[string, error] {
-	wanted := []byte(strings.ToLower(text))
+// JobSearch selects jobs by what has no index.
+type JobSearch struct {
+	Text   string                       // a part of the ID or the description, in any case
+	Labels func(map[string]string) bool // nil: any
+}
+
+// IDs lists the selected jobs after an ID.
+func (q JobSearch) IDs(ctx context.Context, s Source, after string) iter.Seq2[string, error] {
+	wanted, labels := []byte(strings.ToLower(q.Text)), map[string]string{}
 	var both []byte
 	return jobsWhere(ctx, s, after, func(h *store.JobHead) bool {
+		if q.Labels != nil {
+			if h.ReadLabels(labels); !q.Labels(labels) {
+				return false
+			}
+		}
 		both = append(append(append(both[:0], h.ID...), '\n'), h.Description()...)
 		return containsInAnyCase(both, wanted)
 	})
