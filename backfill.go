@@ -103,6 +103,7 @@ func (s *Scheduler) backfill(ctx context.Context, id string, req BackfillRequest
 		needs = need{raftfsm.Level4, "BackfillRequest.Overlap"}
 	}
 	out.ID = req.id(unique)
+	c.partOf = &store.Notable{Kind: store.NotableKind_NOTABLE_BACKFILLED, Selection: periodInWords("due", req.From, req.To), Note: req.Note}
 	overlap, _ := storedValue(overlapNames, cmp.Or(req.Overlap, OverlapBufferAll))
 	duesPerCommand := backfillChunk
 	if old.Job.Definition.EveryNode { // a due time has an execution for each member, also those without a vote
@@ -257,6 +258,7 @@ func (s *Scheduler) CancelBackfill(ctx context.Context, job, keyOrID string, o C
 	if err != nil {
 		return 0, err
 	}
+	c.partOf = &store.Notable{Kind: store.NotableKind_NOTABLE_BACKFILL_CANCELED, Selection: periodInWords("due", b.First, b.Last), Note: noteOf(ctx)}
 	// Cancel the waiting executions first, because the end of a running one would start the next.
 	rounds := []bool{false}
 	if o.Started {

@@ -29,6 +29,7 @@ func (s *Scheduler) CancelAll(ctx context.Context, q Query) (int, error) {
 	if err != nil {
 		return 0, err
 	}
+	c.partOf = q.notable(ctx, store.NotableKind_NOTABLE_CANCELED)
 	// Older releases cannot refuse an execution that has started.
 	statuses := q.statuses()
 	onlyPending := statuses != nil && !statuses.Running && s.node.Level() >= raftfsm.Level4
@@ -60,6 +61,7 @@ func (s *Scheduler) RedriveAll(ctx context.Context, q Query) (int, error) {
 		return 0, err
 	}
 	slices.Reverse(found)
+	c.partOf = q.notable(ctx, store.NotableKind_NOTABLE_REDRIVEN)
 	n, err := c.changeExecutions(ctx, found, need{raftfsm.Level5, "RedriveAll"}, func(x selectedExecution) *raftfsm.Command {
 		return &raftfsm.Command{Body: &raftfsm.Command_Redrive{Redrive: &raftfsm.Redrive{Job: x.job, Execution: x.exec, Queue: true}}}
 	})
@@ -88,6 +90,7 @@ func (s *Scheduler) RetryNow(ctx context.Context, q Query) (int, error) {
 		found = slices.DeleteFunc(found, func(x selectedExecution) bool { return store.JoinID(x.job, x.exec) != id })
 	}
 	slices.Reverse(found)
+	c.partOf = q.notable(ctx, store.NotableKind_NOTABLE_RETRIED)
 	return c.changeExecutions(ctx, found, need{raftfsm.Level6, "RetryNow"}, func(x selectedExecution) *raftfsm.Command {
 		return &raftfsm.Command{Body: &raftfsm.Command_RetryNow{RetryNow: &raftfsm.RetryNow{Job: x.job, Execution: x.exec, Attempts: x.attempts}}}
 	})

@@ -61,6 +61,10 @@ type Options struct {
 	// Revision is a number that grows with the releases of the program. If live nodes differ about a job of
 	// Func or Define, the definition with the highest revision applies. Default: that of the newest Run.
 	Revision uint64
+	// Release names this build of the program, such as "v1.4.2". When Run begins with another one than the
+	// node had, NotableChanges lists a deployment. At most 256 bytes. Default: the version or commit that go build has
+	// recorded, or else a checksum of the executable.
+	Release string
 	// Concurrency is how many attempts run at once on this node. Further due executions wait by
 	// priority and age. In a cluster it is a limit, not a weight (Placement). Default 10,000.
 	Concurrency int
@@ -156,6 +160,7 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	if err := cmp.Or(
 		checkText("Options.Owner", o.Owner, maxLabelValue),
+		checkText("Options.Release", o.Release, maxLabelValue),
 		checkAmount("Options.Concurrency", o.Concurrency),
 		checkNoOverflow("Options.DrainTimeout", o.DrainTimeout), // a negative one means no limit
 		checkAmount("Options.StuckAfter", o.StuckAfter),
@@ -223,6 +228,7 @@ type Scheduler struct {
 	closeCalled atomic.Bool
 	callsEnded  atomic.Bool // Close has waited for the drain, so calls are refused
 	accepting   atomic.Bool // Run takes attempts, and has not begun to drain
+	hasAccepted atomic.Bool // the log has had that once, and with it the release
 
 	stopTimer   agent.StopTimer
 	lastRestore atomic.Pointer[store.Restored] // as Status has last read it

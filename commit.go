@@ -36,14 +36,15 @@ import (
 type call struct {
 	s          *Scheduler
 	actor      string
-	tookEffect bool // one of its commands has changed something
+	partOf     *store.Notable // what its commands count in; nil unless it is a bulk action
+	tookEffect bool           // one of its commands has changed something
 }
 
 // beginCall refuses a call if the scheduler is closed or ctx has ended, and then with the first error
 // of the checks of its arguments.
 func (s *Scheduler) beginCall(ctx context.Context, checks ...error) (*call, error) {
 	actor, actorErr := actorOf(ctx)
-	if err := cmp.Or(s.begin(ctx), cmp.Or(checks...), actorErr); err != nil {
+	if err := cmp.Or(s.begin(ctx), cmp.Or(checks...), actorErr, checkText("note", noteOf(ctx), maxNote)); err != nil {
 		return nil, err
 	}
 	return &call{s: s, actor: actor}, nil
@@ -165,6 +166,9 @@ func (c *call) buildCommand(all *changes, i int, old planner.StoredJob) (*raftfs
 		cmd.Now = c.s.now().UnixNano()
 	}
 	cmd.Actor = cmp.Or(cmd.Actor, c.actor)
+	if cmd.PartOf, err = c.notable(); err != nil {
+		return nil, err
+	}
 	if cmd.Id == nil && needsID(cmd, all.count) {
 		id, err := commandID()
 		if err != nil {
@@ -379,7 +383,7 @@ func (s *Scheduler) retryWhileLeaderless(ctx context.Context, do func() error) e
 type actorKey struct{}
 
 // WithActor returns a context that names the person or program on whose behalf calls are made.
-// Versions, pauses, triggers and backfills store the actor, and a handler sees it in
+// Versions, pauses, triggers, backfills, cancels and redrives store the actor, and a handler sees it in
 // Execution.Actor. At most 256 bytes.
 func WithActor(ctx context.Context, actor string) context.Context {
 	return context.WithValue(ctx, actorKey{}, actor)

@@ -297,6 +297,7 @@ type declaration struct {
 }
 
 func (c *call) newDeclaration(list declaredList) *declaration {
+	c.partOf = list.notable()
 	return &declaration{declaredList: list, call: c, outcomes: make([]jobOutcome, len(list.jobs))}
 }
 

@@ -32,6 +32,9 @@ func (s *Scheduler) Erase(ctx context.Context, group string) (int, error) {
 	if err == nil { // last, so that the group's line does not start meanwhile
 		err = e.removeGroupPauses(ctx, group)
 	}
+	if err == nil {
+		err = e.removeFromNotable(ctx, "", group)
+	}
 	return e.removed, c.fail(err)
 }
 
@@ -66,6 +69,9 @@ func (s *Scheduler) eraseJob(ctx context.Context, id string, version uint64) err
 	if err = e.begin(ctx, &raftfsm.BeginErasure{OfJob: true}); err == nil {
 		err = e.removeExecutions(ctx, Query{Job: id})
 	}
+	if err == nil {
+		err = e.removeFromNotable(ctx, id, id)
+	}
 	switch {
 	case err != nil:
 		return c.fail(err)
@@ -84,6 +90,7 @@ type erasure struct {
 
 // begin records the erasure. This node then has all earlier writes.
 func (e *erasure) begin(ctx context.Context, body *raftfsm.BeginErasure) error {
+	e.partOf = &store.Notable{Kind: store.NotableKind_NOTABLE_ERASED, Selection: erasedInWords(body.OfJob)}
 	if age := e.s.options.Retention.Age; age > 0 {
 		body.ForgetBefore = e.s.now().Add(-age).UnixNano()
 	}
@@ -222,9 +229,12 @@ func (e *erasure) commitAll(ctx context.Context, left []*raftfsm.Erase) error {
 
 // changeFromErasure returns the entry of an erasure in the list of changes.
 func changeFromErasure(e *store.Erasure) JobChange {
-	note := "a group"
-	if e.OfJob {
-		note = "a job"
+	return JobChange{At: timeFrom(e.At), Kind: EventErased, Erased: int(e.Executions), Actor: e.Actor, Note: erasedInWords(e.OfJob)}
+}
+
+func erasedInWords(isJob bool) string {
+	if isJob {
+		return "a job"
 	}
-	return JobChange{At: timeFrom(e.At), Kind: EventErased, Erased: int(e.Executions), Actor: e.Actor, Note: note}
+	return "a group"
 }

@@ -90,6 +90,10 @@ type Execution struct {
 	Group       string            // TriggerRequest.Group of a trigger
 	Actor, Note string            // the caller (WithActor) and the note of a trigger or backfill
 	Labels      map[string]string // of the job; only inside a handler
+
+	// CanceledBy is who has canceled or terminated it (WithActor), and RedrivenBy who has asked for its last redrive.
+	// A redrive empties CanceledBy. A handler sees neither.
+	CanceledBy, RedrivenBy string
 }
 
 // Final reports whether the execution has ended.
@@ -252,6 +256,7 @@ func executionFrom(job, exec string, x *store.Execution, now time.Time) Executio
 		CreatedAt: timeFrom(x.CreatedAt), ReadyAt: timeFrom(x.ReadyAt), EndedAt: timeFrom(x.EndedAt),
 		Elided: int(x.Elided), RangeTo: timeFrom(x.RangeTo), Count: max(1, int(x.RangeCount)), CountIsFloor: x.RangeMore,
 		At: timeFrom(x.TriggerTime), Key: x.Key, Group: x.Group, Actor: x.Actor, Note: x.Note, Parents: int(x.ParentCount), HasCheckpoint: x.HasCheckpoint, HasPayload: x.HasPayload,
+		CanceledBy: x.CanceledBy, RedrivenBy: x.RedrivenBy,
 	}
 	if p := x.Progress; p != nil {
 		out.Progress = ProgressReport{Done: p.Done, Total: p.Total, At: timeFrom(p.At)}

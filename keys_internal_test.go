@@ -32,13 +32,18 @@ var longestKeys = func() map[string]func(*store.Tx) error {
 		},
 		"PutErasure":       func(tx *store.Tx) error { return tx.PutErasure(math.MaxUint64, &store.Erasure{}) },
 		"PutErasureRounds": func(tx *store.Tx) error { return tx.PutErasureRounds(&store.ErasureRounds{}) },
-		"PutSweep":         func(tx *store.Tx) error { return tx.PutSweep(id, &store.Sweep{}) },
-		"PutFormerKey":     func(tx *store.Tx) error { return tx.PutFormerKey(id, exec, strings.Repeat("k", maxKey), "") },
-		"PutActive":        func(tx *store.Tx) error { return tx.PutActive(id, exec, &store.Active{}) },
-		"PutCreation":      func(tx *store.Tx) error { return tx.PutCreation(id, math.MaxUint64) },
-		"PutBackfill":      func(tx *store.Tx) error { return tx.PutBackfill(id, &store.BackfillCount{}) },
-		"PutChange":        func(tx *store.Tx) error { return tx.PutChange(id, math.MaxUint64, &store.JobChange{}) },
-		"PutCheckpoint":    func(tx *store.Tx) error { return tx.PutCheckpoint(id, exec, &store.Checkpoint{}) },
+		"PutNotable":       func(tx *store.Tx) error { return tx.PutNotable(&store.Notable{Kind: store.NotableKind_NOTABLE_ERASED}) },
+		"PutNotableList": func(tx *store.Tx) error {
+			return tx.PutNotableList(store.NotableKind_NOTABLE_ERASED, &store.NotableList{})
+		},
+		"PutPruned":     func(tx *store.Tx) error { return tx.PutPruned(&store.Pruned{}) },
+		"PutSweep":      func(tx *store.Tx) error { return tx.PutSweep(id, &store.Sweep{}) },
+		"PutFormerKey":  func(tx *store.Tx) error { return tx.PutFormerKey(id, exec, strings.Repeat("k", maxKey), "") },
+		"PutActive":     func(tx *store.Tx) error { return tx.PutActive(id, exec, &store.Active{}) },
+		"PutCreation":   func(tx *store.Tx) error { return tx.PutCreation(id, math.MaxUint64) },
+		"PutBackfill":   func(tx *store.Tx) error { return tx.PutBackfill(id, &store.BackfillCount{}) },
+		"PutChange":     func(tx *store.Tx) error { return tx.PutChange(id, math.MaxUint64, &store.JobChange{}) },
+		"PutCheckpoint": func(tx *store.Tx) error { return tx.PutCheckpoint(id, exec, &store.Checkpoint{}) },
 		"PutFollowNotice": func(tx *store.Tx) error {
 			return tx.PutFollowNotice(&store.FollowNotice{Parent: &store.Parent{Sequence: math.MaxUint64}})
 		},

@@ -90,7 +90,7 @@ func (s *Scheduler) agentConfig() agent.Config {
 			Grace: o.StuckAfter, // how long a canceled handler may take to return
 		},
 		Now: s.now, ClockAhead: s.clockAhead,
-		Propose: s.propose, EnableLevel: s.tryEnableLevel, ResultError: resultError,
+		Propose: s.proposeWithRelease, EnableLevel: s.tryEnableLevel, ResultError: resultError,
 		RemoveAbortedRestore: s.removeAbortedRestore,
 		OriginName:           func(o store.Origin) string { return string(originNames[o]) }, LabelMap: labelsFrom,
 		ParentsPayload: s.parentsPayload,

@@ -169,6 +169,7 @@ func (s *Scheduler) pauseAll(ctx context.Context, sel Selector, o PauseOptions, 
 	if err != nil {
 		return 0, err
 	}
+	c.partOf = &store.Notable{Kind: store.NotableKind_NOTABLE_JOBS_PAUSED, Selection: sel.inWords(), Note: o.Note}
 	pause := o.command("").GetPause()
 	return c.setPaused(ctx, sel, pauseChange{
 		pauses:  true,
@@ -184,6 +185,7 @@ func (s *Scheduler) ResumeAll(ctx context.Context, sel Selector) (int, error) {
 	if err != nil {
 		return 0, err
 	}
+	c.partOf = &store.Notable{Kind: store.NotableKind_NOTABLE_JOBS_RESUMED, Selection: sel.inWords(), Note: noteOf(ctx)}
 	return c.setPaused(ctx, sel, pauseChange{
 		changes: func(st *store.Schedule) bool { return st.GetPaused() || st.GetSkipDue() != 0 },
 		command: s.resumeCommand,

@@ -29,7 +29,7 @@ var aimedBodies = map[string][]string{
 	"search": nil, "listJobs": nil, "summarizeJobs": nil, "getJob": nil, "deleteJob": nil, "resumeJob": nil, "listBackfills": nil, "nextDue": nil,
 	"listVersions": nil, "diffVersions": nil, "listExecutions": nil, "countExecutions": nil, "listErrorGroups": nil,
 	"cancelExecutions": nil, "redriveExecutions": nil, "getPayload": nil, "getExecution": nil, "listParents": nil, "listFollowers": nil,
-	"cancelExecution": nil, "terminateExecution": nil, "listChanges": nil, "getCluster": nil, "getSession": nil, "streamEvents": nil,
+	"cancelExecution": nil, "terminateExecution": nil, "listChanges": nil, "listNotableChanges": nil, "getCluster": nil, "getSession": nil, "streamEvents": nil,
 	"getBackup": nil, "listBackups": nil, "getOpenAPI": nil, "removeMember": nil, "eraseJob": nil, "listPausedGroups": nil, "retryExecutions": nil, "retryExecution": nil,
 
 	"putJob": {
@@ -74,6 +74,8 @@ var aimedParams = map[string][]string{
 	"from": {"1999-01-01T00:00:00Z", "4&to=4"}, "to": {"2001-01-01T00:00:00Z"}, "ended_from": {"1999-01-01T00:00:00Z"}, "ended_to": {"2001-01-01T00:00:00Z"},
 	"node": {"{node}"}, "limit": {"1", "1&origin=trigger"}, "up_to": {"1"}, "cursor": {"hr/crowd", "{other}"}, "after": {"{start}"},
 	"exact": {"true&q=hr/payroll", "false&q=g", "false&q=k"}, "wait": {"1s"}, "sync": {"true"}, "drop_triggers": {"true"}, "unless_started": {"true"}, "paused_groups": {"true"}, "replaced": {"false"}, "awaits_retry": {"true"},
+
+	"kind": {"jobs.edited", "deployed"}, "note": {"why"},
 }
 
 // team is a scheduler with the caller's job among others.

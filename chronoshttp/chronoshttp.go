@@ -195,7 +195,7 @@ func (h *Handler) runRoute(w http.ResponseWriter, r *http.Request, call call) {
 		return
 	}
 	call.bounds = ledger.Bounds{NoOutputs: true, Failures: h.limits.failures}
-	call.actor, call.ctx = actor, ledger.WithBounds(chronos.WithActor(r.Context(), actor), &call.bounds)
+	call.actor, call.ctx = actor, ledger.WithBounds(chronos.WithNote(chronos.WithActor(r.Context(), actor), call.param(paramNote.name)), &call.bounds)
 	r.Body = http.MaxBytesReader(w, r.Body, h.config.MaxBody)
 	err := rt.checkParams(&call)
 	if err == nil {

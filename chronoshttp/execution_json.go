@@ -49,6 +49,8 @@ type executionJSON struct {
 	Duplicate       bool            `json:"duplicate,omitempty" doc:"in the answer to a trigger: its key was in use, so this is the earlier execution"`
 	Actor           string          `json:"actor,omitempty" doc:"who asked, for triggers and backfills"`
 	Note            string          `json:"note,omitempty" doc:"and why"`
+	CanceledBy      string          `json:"canceled_by,omitempty" doc:"who has canceled or terminated it, since its last redrive"`
+	RedrivenBy      string          `json:"redriven_by,omitempty" doc:"who has asked for its last redrive"`
 }
 
 type progressJSON struct {
@@ -88,6 +90,7 @@ func showExecution(x chronos.Execution, whole bool) executionJSON {
 		Node: x.Node, Target: x.Target, OutputTruncated: x.OutputTruncated, Error: x.Error,
 		CreatedAt: x.CreatedAt, ReadyAt: x.ReadyAt, EndedAt: x.EndedAt, Elided: x.Elided, RangeTo: x.RangeTo,
 		Count: x.Count, CountIsFloor: x.CountIsFloor, HasCheckpoint: x.HasCheckpoint, HasPayload: x.HasPayload, Parents: x.Parents, At: x.At, Key: x.Key, Duplicate: x.Duplicate, Group: x.Group, Actor: x.Actor, Note: x.Note,
+		CanceledBy: x.CanceledBy, RedrivenBy: x.RedrivenBy,
 		Attempts: make([]attemptJSON, len(x.Attempts)),
 	}
 	if p := x.Progress; !p.At.IsZero() {

@@ -17,6 +17,9 @@ import (
 type executionsJSON struct {
 	Items      []executionJSON `json:"items" doc:"newest due instant first"`
 	NextCursor string          `json:"next_cursor,omitempty" doc:"for the next page; absent: this is the last one"`
+
+	PrunedUpTo    time.Time `json:"pruned_up_to,omitzero" doc:"retention may have removed executions of this list that ended up to then; absent: it has removed none"`
+	PrunedUnknown bool      `json:"pruned_unknown,omitempty" doc:"pruned_up_to is noted from feature level 6 on, and the cluster does not use that yet"`
 }
 
 // executionQuery reads from the parameters of a request which executions it asks for. Filters that a Query lacks go
@@ -80,6 +83,9 @@ func listExecutions(c *call) error {
 	}
 	node := c.param("node")
 	out := executionsJSON{Items: []executionJSON{}}
+	if err := c.addPruned(&out, q); err != nil {
+		return err
+	}
 	for x, err := range readOn(limit+1, func(after chronos.Execution, n int) iter.Seq2[chronos.Execution, error] {
 		q.After, q.Limit = cmp.Or(after.ID, q.After), n
 		return c.sched().Executions(c.ctx, q)

@@ -44,11 +44,11 @@ var (
 		{name: "replaced", kind: "boolean", doc: "only those that a trigger with replace has followed, or only the others; executions:redrive runs only the others"},
 		{name: "awaits_retry", kind: "boolean", doc: "true: only those that wait for the time of a retry, which executions:retry starts"},
 	}
-	paramsOfBulkCalls = slices.Concat(paramsOfExecutions, []param{{name: "limit", kind: "integer", doc: "only the newest so many; by default all"}})
+	paramsOfBulkCalls = slices.Concat(paramsOfExecutions, []param{{name: "limit", kind: "integer", doc: "only the newest so many; by default all"}, paramNote})
 )
 
 // routes are all operations of the API.
-var routes = slices.Concat(jobRoutes, groupRoutes, eraseRoutes, versionRoutes, executionRoutes, memberRoutes, searchRoutes, otherRoutes)
+var routes = slices.Concat(jobRoutes, groupRoutes, eraseRoutes, versionRoutes, executionRoutes, memberRoutes, searchRoutes, notableRoutes, otherRoutes)
 
 var jobRoutes = []route{
 	{
@@ -106,7 +106,7 @@ var jobRoutes = []route{
 	},
 	{
 		method: "POST", path: base + "/jobs/{id}:cancel-backfill", action: ActionCancel, name: "cancelBackfill", doc: "Cancel the executions of a backfill that have not started",
-		body: cancelBackfillJSON{}, status: http.StatusOK, result: canceledBackfillJSON{}, run: cancelBackfill,
+		body: cancelBackfillJSON{}, status: http.StatusOK, result: canceledBackfillJSON{}, run: cancelBackfill, query: []param{paramNote},
 	},
 	{
 		method: "GET", path: base + "/jobs/{id}:next", action: ActionRead, name: "nextDue", doc: "When a job is due next by its schedule, and its first waiting triggers", status: http.StatusOK, result: nextJSON{}, run: nextDue,
@@ -134,7 +134,7 @@ var groupRoutes = []route{
 	},
 	{
 		method: "POST", path: base + "/jobs/{id}:cancel-group", action: ActionCancel, name: "cancelGroup", doc: "Cancel the unfinished executions of one group; a paused group stays paused",
-		body: groupJSON{}, status: http.StatusOK, result: changedJSON{}, run: cancelGroup,
+		body: groupJSON{}, status: http.StatusOK, result: changedJSON{}, run: cancelGroup, query: []param{paramNote},
 	},
 }
 

@@ -98,6 +98,8 @@ type (
 	BeginErasure = command.BeginErasure
 	// Erase removes one thing for an erasure.
 	Erase = command.Erase
+	// ErasedNotable is a notable change that names what is erased.
+	ErasedNotable = command.ErasedNotable
 	// ErasedParent is a follower's copy of the result of an erased execution.
 	ErasedParent = command.ErasedParent
 	// PruneExpired removes named old records of many jobs.
@@ -166,6 +168,7 @@ type (
 	Command_BeginErasure   = command.Command_BeginErasure
 	Command_Erase          = command.Command_Erase
 	Erase_Execution        = command.Erase_Execution
+	Erase_Notable          = command.Erase_Notable
 	Erase_Parent           = command.Erase_Parent
 	Erase_GroupPause       = command.Erase_GroupPause
 	Erase_DeletedJob       = command.Erase_DeletedJob

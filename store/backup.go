@@ -161,6 +161,12 @@ func newLoadable(key []byte) Message {
 		return &record.ChangeGroup{}
 	case prefix == prefixErasures && len(rest) == changeIDSize:
 		return &Erasure{}
+	case prefix == prefixNotable && len(rest) == notableKeySize:
+		return &Notable{}
+	case prefix == prefixNotableLists && len(rest) == 1:
+		return &NotableList{}
+	case string(key) == keyPruned:
+		return &Pruned{}
 	case prefix == prefixLogs && isJobItem:
 		return &Logs{}
 	case prefix == prefixPayloads && isJobItem:
@@ -280,7 +286,7 @@ func (t *Tx) Load(key, payload []byte) error {
 }
 
 // historyPrefixes are the kinds of records that newLoadable knows, in the order in which Unload removes them.
-var historyPrefixes = []string{prefixDue, prefixPlaces, prefixFollowers, prefixParents, prefixCheckpoints, prefixLogs, prefixMembers, prefixGroupPauses, prefixWaitingTriggers, prefixEndedTriggers, prefixBackfills, prefixKinds, prefixErasures, prefixChangeIndex, prefixChanges, prefixPayloads, prefixExecutions, prefixTriggers, prefixFormerKeys, prefixSchedule, prefixVersions, prefixJobs}
+var historyPrefixes = []string{prefixDue, prefixPlaces, prefixFollowers, prefixParents, prefixCheckpoints, prefixLogs, prefixMembers, prefixGroupPauses, prefixWaitingTriggers, prefixEndedTriggers, prefixBackfills, prefixKinds, prefixErasures, prefixNotable, prefixNotableLists, prefixPruned, prefixChangeIndex, prefixChanges, prefixPayloads, prefixExecutions, prefixTriggers, prefixFormerKeys, prefixSchedule, prefixVersions, prefixJobs}
 
 // Unload removes what an aborted restore has loaded: all jobs and their history. One call removes up to
 // most records and returns their number, so repeat it until that is 0.

@@ -20,6 +20,7 @@ var rangeSuffix = map[string]int{
 	prefixActive:          0, // a job
 	prefixWaitingTriggers: 0,
 	prefixGroupPauses:     0,
+	prefixNotable:         0, // a NotableKind
 	prefixEndedTriggers:   1, // a job and an EndedTriggerKind
 	prefixMembers:         1, // a job and a GroupList
 }

@@ -53,6 +53,9 @@ const (
 	prefixChanges         = "changes/"     // who changed a job, by job
 	prefixChangeIndex     = "changed/"     // index of these changes, newest of all jobs last
 	prefixErasures        = "erasures/"    // who erased how many executions
+	prefixNotable         = "journal/"     // deployments, bulk actions and other changes but sign-ups, by kind and time
+	prefixNotableLists    = "journals/"    // counts of these
+	prefixPruned          = "pruned/"      // up to when retention has removed executions
 	prefixBackfills       = "backfills/"   // how far backfills have come
 	prefixKinds           = "kinds/"       // kinds of work, and what each has done
 	prefixEvents          = "events/"      // what log entries have changed, by number

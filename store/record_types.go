@@ -59,6 +59,14 @@ type (
 	Erasure = record.Erasure
 	// ErasureRounds is the record indexes/erasures, which says when the nodes purge their files.
 	ErasureRounds = record.ErasureRounds
+	// Notable is a record of journal/: a deployment, or what one call or a quick series of calls has done.
+	Notable = record.Notable
+	// NotableKind says what a Notable is about.
+	NotableKind = record.NotableKind
+	// NotableList is the record journals/{kind}, which counts the records journal/ of one kind.
+	NotableList = record.NotableList
+	// Pruned says up to which time retention has removed executions, of one job or of all.
+	Pruned = record.Pruned
 	// Events is the record events/{number of the first}: what a log entry has changed.
 	Events = record.Events
 	// RemovedEvents is the record indexes/events: the newest event that retention has removed.
@@ -294,3 +302,22 @@ var (
 
 // File_store_record_proto describes record.proto.
 var File_store_record_proto = record.File_store_record_proto
+
+// The kinds of notable changes.
+const (
+	NotableKind_NOTABLE_DEPLOYED          = record.NotableKind_NOTABLE_DEPLOYED
+	NotableKind_NOTABLE_DECLARED          = record.NotableKind_NOTABLE_DECLARED
+	NotableKind_NOTABLE_JOBS_EDITED       = record.NotableKind_NOTABLE_JOBS_EDITED
+	NotableKind_NOTABLE_JOBS_DELETED      = record.NotableKind_NOTABLE_JOBS_DELETED
+	NotableKind_NOTABLE_JOBS_PAUSED       = record.NotableKind_NOTABLE_JOBS_PAUSED
+	NotableKind_NOTABLE_JOBS_RESUMED      = record.NotableKind_NOTABLE_JOBS_RESUMED
+	NotableKind_NOTABLE_GROUP_PAUSED      = record.NotableKind_NOTABLE_GROUP_PAUSED
+	NotableKind_NOTABLE_GROUP_RESUMED     = record.NotableKind_NOTABLE_GROUP_RESUMED
+	NotableKind_NOTABLE_CANCELED          = record.NotableKind_NOTABLE_CANCELED
+	NotableKind_NOTABLE_REDRIVEN          = record.NotableKind_NOTABLE_REDRIVEN
+	NotableKind_NOTABLE_RETRIED           = record.NotableKind_NOTABLE_RETRIED
+	NotableKind_NOTABLE_BACKFILLED        = record.NotableKind_NOTABLE_BACKFILLED
+	NotableKind_NOTABLE_BACKFILL_CANCELED = record.NotableKind_NOTABLE_BACKFILL_CANCELED
+	NotableKind_NOTABLE_ERASED            = record.NotableKind_NOTABLE_ERASED
+	NotableKind_NOTABLE_RESTORED          = record.NotableKind_NOTABLE_RESTORED
+)

@@ -20,6 +20,12 @@ func Narrow(ctx context.Context, n Narrowing) context.Context {
 	return context.WithValue(ctx, narrowingKey{}, n)
 }
 
+// NarrowingOf returns what Narrow has set.
+func NarrowingOf(ctx context.Context) Narrowing {
+	n, _ := ctx.Value(narrowingKey{}).(Narrowing)
+	return n
+}
+
 func (n Narrowing) selects(x *store.Execution) bool {
 	return (n.Replaced == nil || *n.Replaced == IsReplaced(x)) && (!n.AwaitsRetry || store.AwaitsRetry(x))
 }

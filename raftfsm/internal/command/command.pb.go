@@ -142,6 +142,9 @@ type Command struct {
 	Now   int64                  `protobuf:"varint,2,opt,name=now,proto3" json:"now,omitempty"` // proposer's clock, nanoseconds since the epoch
 	Actor string                 `protobuf:"bytes,3,opt,name=actor,proto3" json:"actor,omitempty"`
 	Note  string                 `protobuf:"bytes,4,opt,name=note,proto3" json:"note,omitempty"`
+	// The change that this command is a part of. Each part has it, so the count is right wherever a call is
+	// interrupted. With an Open, it is the node's release. From feature level 6 on.
+	PartOf *store.Notable `protobuf:"bytes,190,opt,name=part_of,json=partOf,proto3" json:"part_of,omitempty"`
 	// Types that are valid to be assigned to Body:
 	//
 	//	*Command_Put
@@ -247,6 +250,13 @@ func (x *Command) GetNote() string {
 		return x.Note
 	}
 	return ""
+}
+
+func (x *Command) GetPartOf() *store.Notable {
+	if x != nil {
+		return x.PartOf
+	}
+	return nil
 }
 
 func (x *Command) GetBody() isCommand_Body {
@@ -3923,6 +3933,7 @@ type Erase struct {
 	//	*Erase_Parent
 	//	*Erase_GroupPause
 	//	*Erase_DeletedJob
+	//	*Erase_Notable
 	What          isErase_What `protobuf_oneof:"what"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4015,6 +4026,15 @@ func (x *Erase) GetDeletedJob() bool {
 	return false
 }
 
+func (x *Erase) GetNotable() *ErasedNotable {
+	if x != nil {
+		if x, ok := x.What.(*Erase_Notable); ok {
+			return x.Notable
+		}
+	}
+	return nil
+}
+
 type isErase_What interface {
 	isErase_What()
 }
@@ -4035,6 +4055,10 @@ type Erase_DeletedJob struct {
 	DeletedJob bool `protobuf:"varint,6,opt,name=deleted_job,json=deletedJob,proto3,oneof"` // its record, versions and changes; it has no executions left
 }
 
+type Erase_Notable struct {
+	Notable *ErasedNotable `protobuf:"bytes,190,opt,name=notable,proto3,oneof"`
+}
+
 func (*Erase_Execution) isErase_What() {}
 
 func (*Erase_Parent) isErase_What() {}
@@ -4042,6 +4066,69 @@ func (*Erase_Parent) isErase_What() {}
 func (*Erase_GroupPause) isErase_What() {}
 
 func (*Erase_DeletedJob) isErase_What() {}
+
+func (*Erase_Notable) isErase_What() {}
+
+// ErasedNotable is a notable change that names what is erased. It loses the job of the Erase, if that has one.
+type ErasedNotable struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            []byte                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Texts         bool                   `protobuf:"varint,2,opt,name=texts,proto3" json:"texts,omitempty"` // it loses its group, selection, owner and note
+	Actor         bool                   `protobuf:"varint,3,opt,name=actor,proto3" json:"actor,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ErasedNotable) Reset() {
+	*x = ErasedNotable{}
+	mi := &file_raftfsm_command_proto_msgTypes[43]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ErasedNotable) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ErasedNotable) ProtoMessage() {}
+
+func (x *ErasedNotable) ProtoReflect() protoreflect.Message {
+	mi := &file_raftfsm_command_proto_msgTypes[43]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ErasedNotable.ProtoReflect.Descriptor instead.
+func (*ErasedNotable) Descriptor() ([]byte, []int) {
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{43}
+}
+
+func (x *ErasedNotable) GetId() []byte {
+	if x != nil {
+		return x.Id
+	}
+	return nil
+}
+
+func (x *ErasedNotable) GetTexts() bool {
+	if x != nil {
+		return x.Texts
+	}
+	return false
+}
+
+func (x *ErasedNotable) GetActor() bool {
+	if x != nil {
+		return x.Actor
+	}
+	return false
+}
 
 // ErasedParent is the copy of an erased execution's result that a follower has.
 type ErasedParent struct {
@@ -4054,7 +4141,7 @@ type ErasedParent struct {
 
 func (x *ErasedParent) Reset() {
 	*x = ErasedParent{}
-	mi := &file_raftfsm_command_proto_msgTypes[43]
+	mi := &file_raftfsm_command_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4066,7 +4153,7 @@ func (x *ErasedParent) String() string {
 func (*ErasedParent) ProtoMessage() {}
 
 func (x *ErasedParent) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[43]
+	mi := &file_raftfsm_command_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4079,7 +4166,7 @@ func (x *ErasedParent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedParent.ProtoReflect.Descriptor instead.
 func (*ErasedParent) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{43}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ErasedParent) GetExecution() string {
@@ -4111,7 +4198,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_raftfsm_command_proto_msgTypes[44]
+	mi := &file_raftfsm_command_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4123,7 +4210,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[44]
+	mi := &file_raftfsm_command_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4136,7 +4223,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{44}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Checkpoint) GetJob() string {
@@ -4195,7 +4282,7 @@ type ReportProgress struct {
 
 func (x *ReportProgress) Reset() {
 	*x = ReportProgress{}
-	mi := &file_raftfsm_command_proto_msgTypes[45]
+	mi := &file_raftfsm_command_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4207,7 +4294,7 @@ func (x *ReportProgress) String() string {
 func (*ReportProgress) ProtoMessage() {}
 
 func (x *ReportProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[45]
+	mi := &file_raftfsm_command_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4220,7 +4307,7 @@ func (x *ReportProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProgress.ProtoReflect.Descriptor instead.
 func (*ReportProgress) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{45}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ReportProgress) GetJob() string {
@@ -4271,7 +4358,7 @@ type Redrive struct {
 
 func (x *Redrive) Reset() {
 	*x = Redrive{}
-	mi := &file_raftfsm_command_proto_msgTypes[46]
+	mi := &file_raftfsm_command_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4283,7 +4370,7 @@ func (x *Redrive) String() string {
 func (*Redrive) ProtoMessage() {}
 
 func (x *Redrive) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[46]
+	mi := &file_raftfsm_command_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4296,7 +4383,7 @@ func (x *Redrive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Redrive.ProtoReflect.Descriptor instead.
 func (*Redrive) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{46}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Redrive) GetJob() string {
@@ -4336,7 +4423,7 @@ type Barrier struct {
 
 func (x *Barrier) Reset() {
 	*x = Barrier{}
-	mi := &file_raftfsm_command_proto_msgTypes[47]
+	mi := &file_raftfsm_command_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4348,7 +4435,7 @@ func (x *Barrier) String() string {
 func (*Barrier) ProtoMessage() {}
 
 func (x *Barrier) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[47]
+	mi := &file_raftfsm_command_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4361,7 +4448,7 @@ func (x *Barrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Barrier.ProtoReflect.Descriptor instead.
 func (*Barrier) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{47}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{48}
 }
 
 // Result is the answer to one command.
@@ -4383,7 +4470,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_raftfsm_command_proto_msgTypes[48]
+	mi := &file_raftfsm_command_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4395,7 +4482,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[48]
+	mi := &file_raftfsm_command_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4408,7 +4495,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{48}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Result) GetCode() Code {
@@ -4492,7 +4579,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_raftfsm_command_proto_msgTypes[49]
+	mi := &file_raftfsm_command_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4504,7 +4591,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[49]
+	mi := &file_raftfsm_command_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4517,7 +4604,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{49}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -4545,7 +4632,7 @@ type Beat struct {
 
 func (x *Beat) Reset() {
 	*x = Beat{}
-	mi := &file_raftfsm_command_proto_msgTypes[50]
+	mi := &file_raftfsm_command_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4557,7 +4644,7 @@ func (x *Beat) String() string {
 func (*Beat) ProtoMessage() {}
 
 func (x *Beat) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[50]
+	mi := &file_raftfsm_command_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4570,7 +4657,7 @@ func (x *Beat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Beat.ProtoReflect.Descriptor instead.
 func (*Beat) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{50}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Beat) GetMarks() []*Mark {
@@ -4602,7 +4689,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_raftfsm_command_proto_msgTypes[51]
+	mi := &file_raftfsm_command_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4614,7 +4701,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[51]
+	mi := &file_raftfsm_command_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4627,7 +4714,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{51}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Report) GetNodes() []*Heard {
@@ -4688,7 +4775,7 @@ type Heard struct {
 
 func (x *Heard) Reset() {
 	*x = Heard{}
-	mi := &file_raftfsm_command_proto_msgTypes[52]
+	mi := &file_raftfsm_command_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4700,7 +4787,7 @@ func (x *Heard) String() string {
 func (*Heard) ProtoMessage() {}
 
 func (x *Heard) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[52]
+	mi := &file_raftfsm_command_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4713,7 +4800,7 @@ func (x *Heard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heard.ProtoReflect.Descriptor instead.
 func (*Heard) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{52}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Heard) GetNode() string {
@@ -4771,12 +4858,13 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\n" +
 	"\x15raftfsm/command.proto\x12\x12chronos.raftfsm.v1\x1a\x12store/record.proto\"@\n" +
 	"\x05Batch\x127\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\xba\x14\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\xef\x14\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x10\n" +
 	"\x03now\x18\x02 \x01(\x03R\x03now\x12\x14\n" +
 	"\x05actor\x18\x03 \x01(\tR\x05actor\x12\x12\n" +
-	"\x04note\x18\x04 \x01(\tR\x04note\x12+\n" +
+	"\x04note\x18\x04 \x01(\tR\x04note\x123\n" +
+	"\apart_of\x18\xbe\x01 \x01(\v2\x19.chronos.store.v1.NotableR\x06partOf\x12+\n" +
 	"\x03put\x18\n" +
 	" \x01(\v2\x17.chronos.raftfsm.v1.PutH\x00R\x03put\x124\n" +
 	"\x06delete\x18\v \x01(\v2\x1a.chronos.raftfsm.v1.DeleteH\x00R\x06delete\x121\n" +
@@ -5075,7 +5163,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"executions\"J\n" +
 	"\fBeginErasure\x12\x15\n" +
 	"\x06of_job\x18\x01 \x01(\bR\x05ofJob\x12#\n" +
-	"\rforget_before\x18\x02 \x01(\x03R\fforgetBefore\"\xdd\x01\n" +
+	"\rforget_before\x18\x02 \x01(\x03R\fforgetBefore\"\x9d\x02\n" +
 	"\x05Erase\x12\x18\n" +
 	"\aerasure\x18\x01 \x01(\x04R\aerasure\x12\x10\n" +
 	"\x03job\x18\x02 \x01(\tR\x03job\x12\x1e\n" +
@@ -5084,8 +5172,13 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\vgroup_pause\x18\x05 \x01(\tH\x00R\n" +
 	"groupPause\x12!\n" +
 	"\vdeleted_job\x18\x06 \x01(\bH\x00R\n" +
-	"deletedJobB\x06\n" +
-	"\x04what\"D\n" +
+	"deletedJob\x12>\n" +
+	"\anotable\x18\xbe\x01 \x01(\v2!.chronos.raftfsm.v1.ErasedNotableH\x00R\anotableB\x06\n" +
+	"\x04what\"K\n" +
+	"\rErasedNotable\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\fR\x02id\x12\x14\n" +
+	"\x05texts\x18\x02 \x01(\bR\x05texts\x12\x14\n" +
+	"\x05actor\x18\x03 \x01(\bR\x05actor\"D\n" +
 	"\fErasedParent\x12\x1c\n" +
 	"\texecution\x18\x01 \x01(\tR\texecution\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\"\x96\x01\n" +
@@ -5167,7 +5260,7 @@ func file_raftfsm_command_proto_rawDescGZIP() []byte {
 }
 
 var file_raftfsm_command_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 53)
+var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 54)
 var file_raftfsm_command_proto_goTypes = []any{
 	(Code)(0),                // 0: chronos.raftfsm.v1.Code
 	(*Batch)(nil),            // 1: chronos.raftfsm.v1.Batch
@@ -5213,100 +5306,104 @@ var file_raftfsm_command_proto_goTypes = []any{
 	(*PruneExpired)(nil),     // 41: chronos.raftfsm.v1.PruneExpired
 	(*BeginErasure)(nil),     // 42: chronos.raftfsm.v1.BeginErasure
 	(*Erase)(nil),            // 43: chronos.raftfsm.v1.Erase
-	(*ErasedParent)(nil),     // 44: chronos.raftfsm.v1.ErasedParent
-	(*Checkpoint)(nil),       // 45: chronos.raftfsm.v1.Checkpoint
-	(*ReportProgress)(nil),   // 46: chronos.raftfsm.v1.ReportProgress
-	(*Redrive)(nil),          // 47: chronos.raftfsm.v1.Redrive
-	(*Barrier)(nil),          // 48: chronos.raftfsm.v1.Barrier
-	(*Result)(nil),           // 49: chronos.raftfsm.v1.Result
-	(*Mark)(nil),             // 50: chronos.raftfsm.v1.Mark
-	(*Beat)(nil),             // 51: chronos.raftfsm.v1.Beat
-	(*Report)(nil),           // 52: chronos.raftfsm.v1.Report
-	(*Heard)(nil),            // 53: chronos.raftfsm.v1.Heard
-	(store.Status)(0),        // 54: chronos.store.v1.Status
-	(store.Reason)(0),        // 55: chronos.store.v1.Reason
-	(*store.Definition)(nil), // 56: chronos.store.v1.Definition
-	(store.Overlap)(0),       // 57: chronos.store.v1.Overlap
-	(*store.Trace)(nil),      // 58: chronos.store.v1.Trace
-	(*store.Progress)(nil),   // 59: chronos.store.v1.Progress
-	(*store.Retry)(nil),      // 60: chronos.store.v1.Retry
-	(*store.Label)(nil),      // 61: chronos.store.v1.Label
-	(*store.AttemptLog)(nil), // 62: chronos.store.v1.AttemptLog
+	(*ErasedNotable)(nil),    // 44: chronos.raftfsm.v1.ErasedNotable
+	(*ErasedParent)(nil),     // 45: chronos.raftfsm.v1.ErasedParent
+	(*Checkpoint)(nil),       // 46: chronos.raftfsm.v1.Checkpoint
+	(*ReportProgress)(nil),   // 47: chronos.raftfsm.v1.ReportProgress
+	(*Redrive)(nil),          // 48: chronos.raftfsm.v1.Redrive
+	(*Barrier)(nil),          // 49: chronos.raftfsm.v1.Barrier
+	(*Result)(nil),           // 50: chronos.raftfsm.v1.Result
+	(*Mark)(nil),             // 51: chronos.raftfsm.v1.Mark
+	(*Beat)(nil),             // 52: chronos.raftfsm.v1.Beat
+	(*Report)(nil),           // 53: chronos.raftfsm.v1.Report
+	(*Heard)(nil),            // 54: chronos.raftfsm.v1.Heard
+	(*store.Notable)(nil),    // 55: chronos.store.v1.Notable
+	(store.Status)(0),        // 56: chronos.store.v1.Status
+	(store.Reason)(0),        // 57: chronos.store.v1.Reason
+	(*store.Definition)(nil), // 58: chronos.store.v1.Definition
+	(store.Overlap)(0),       // 59: chronos.store.v1.Overlap
+	(*store.Trace)(nil),      // 60: chronos.store.v1.Trace
+	(*store.Progress)(nil),   // 61: chronos.store.v1.Progress
+	(*store.Retry)(nil),      // 62: chronos.store.v1.Retry
+	(*store.Label)(nil),      // 63: chronos.store.v1.Label
+	(*store.AttemptLog)(nil), // 64: chronos.store.v1.AttemptLog
 }
 var file_raftfsm_command_proto_depIdxs = []int32{
 	2,  // 0: chronos.raftfsm.v1.Batch.commands:type_name -> chronos.raftfsm.v1.Command
-	4,  // 1: chronos.raftfsm.v1.Command.put:type_name -> chronos.raftfsm.v1.Put
-	5,  // 2: chronos.raftfsm.v1.Command.delete:type_name -> chronos.raftfsm.v1.Delete
-	6,  // 3: chronos.raftfsm.v1.Command.pause:type_name -> chronos.raftfsm.v1.Pause
-	7,  // 4: chronos.raftfsm.v1.Command.resume:type_name -> chronos.raftfsm.v1.Resume
-	8,  // 5: chronos.raftfsm.v1.Command.fire:type_name -> chronos.raftfsm.v1.Fire
-	10, // 6: chronos.raftfsm.v1.Command.trigger:type_name -> chronos.raftfsm.v1.Trigger
-	18, // 7: chronos.raftfsm.v1.Command.backfill:type_name -> chronos.raftfsm.v1.Backfill
-	20, // 8: chronos.raftfsm.v1.Command.cancel:type_name -> chronos.raftfsm.v1.Cancel
-	21, // 9: chronos.raftfsm.v1.Command.finish:type_name -> chronos.raftfsm.v1.Finish
-	22, // 10: chronos.raftfsm.v1.Command.hand_back:type_name -> chronos.raftfsm.v1.HandBack
-	23, // 11: chronos.raftfsm.v1.Command.open:type_name -> chronos.raftfsm.v1.Open
-	24, // 12: chronos.raftfsm.v1.Command.resolve:type_name -> chronos.raftfsm.v1.Resolve
-	37, // 13: chronos.raftfsm.v1.Command.ready:type_name -> chronos.raftfsm.v1.Ready
-	40, // 14: chronos.raftfsm.v1.Command.prune:type_name -> chronos.raftfsm.v1.Prune
-	47, // 15: chronos.raftfsm.v1.Command.redrive:type_name -> chronos.raftfsm.v1.Redrive
-	48, // 16: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
-	25, // 17: chronos.raftfsm.v1.Command.expire:type_name -> chronos.raftfsm.v1.Expire
-	28, // 18: chronos.raftfsm.v1.Command.acquire:type_name -> chronos.raftfsm.v1.Acquire
-	29, // 19: chronos.raftfsm.v1.Command.release:type_name -> chronos.raftfsm.v1.Release
-	26, // 20: chronos.raftfsm.v1.Command.raise:type_name -> chronos.raftfsm.v1.Raise
-	31, // 21: chronos.raftfsm.v1.Command.load:type_name -> chronos.raftfsm.v1.Load
-	36, // 22: chronos.raftfsm.v1.Command.unload:type_name -> chronos.raftfsm.v1.Unload
-	32, // 23: chronos.raftfsm.v1.Command.claim_backup:type_name -> chronos.raftfsm.v1.ClaimBackup
-	30, // 24: chronos.raftfsm.v1.Command.forget:type_name -> chronos.raftfsm.v1.Forget
-	27, // 25: chronos.raftfsm.v1.Command.hold:type_name -> chronos.raftfsm.v1.Hold
-	14, // 26: chronos.raftfsm.v1.Command.start_triggers:type_name -> chronos.raftfsm.v1.StartTriggers
-	15, // 27: chronos.raftfsm.v1.Command.move_trigger:type_name -> chronos.raftfsm.v1.MoveTrigger
-	16, // 28: chronos.raftfsm.v1.Command.skip_run:type_name -> chronos.raftfsm.v1.SkipRun
-	17, // 29: chronos.raftfsm.v1.Command.check_rate:type_name -> chronos.raftfsm.v1.CheckRate
-	45, // 30: chronos.raftfsm.v1.Command.checkpoint:type_name -> chronos.raftfsm.v1.Checkpoint
-	46, // 31: chronos.raftfsm.v1.Command.report_progress:type_name -> chronos.raftfsm.v1.ReportProgress
-	34, // 32: chronos.raftfsm.v1.Command.index_failures:type_name -> chronos.raftfsm.v1.IndexFailures
-	35, // 33: chronos.raftfsm.v1.Command.prune_events:type_name -> chronos.raftfsm.v1.PruneEvents
-	41, // 34: chronos.raftfsm.v1.Command.prune_expired:type_name -> chronos.raftfsm.v1.PruneExpired
-	19, // 35: chronos.raftfsm.v1.Command.cancel_backfill:type_name -> chronos.raftfsm.v1.CancelBackfill
-	38, // 36: chronos.raftfsm.v1.Command.free_slot:type_name -> chronos.raftfsm.v1.FreeSlot
-	39, // 37: chronos.raftfsm.v1.Command.rewind_queued:type_name -> chronos.raftfsm.v1.RewindQueued
-	13, // 38: chronos.raftfsm.v1.Command.retry_now:type_name -> chronos.raftfsm.v1.RetryNow
-	11, // 39: chronos.raftfsm.v1.Command.pause_group:type_name -> chronos.raftfsm.v1.PauseGroup
-	12, // 40: chronos.raftfsm.v1.Command.resume_group:type_name -> chronos.raftfsm.v1.ResumeGroup
-	42, // 41: chronos.raftfsm.v1.Command.begin_erasure:type_name -> chronos.raftfsm.v1.BeginErasure
-	43, // 42: chronos.raftfsm.v1.Command.erase:type_name -> chronos.raftfsm.v1.Erase
-	54, // 43: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
-	55, // 44: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
-	56, // 45: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
-	3,  // 46: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
-	3,  // 47: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
-	3,  // 48: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
-	3,  // 49: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
-	9,  // 50: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
-	57, // 51: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
-	58, // 52: chronos.raftfsm.v1.Trigger.trace:type_name -> chronos.store.v1.Trace
-	57, // 53: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
-	54, // 54: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
-	59, // 55: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
-	60, // 56: chronos.raftfsm.v1.Finish.retry:type_name -> chronos.store.v1.Retry
-	61, // 57: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
-	33, // 58: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
-	55, // 59: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
-	44, // 60: chronos.raftfsm.v1.Erase.parent:type_name -> chronos.raftfsm.v1.ErasedParent
-	59, // 61: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
-	62, // 62: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
-	0,  // 63: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
-	54, // 64: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
-	50, // 65: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
-	53, // 66: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
-	50, // 67: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
-	68, // [68:68] is the sub-list for method output_type
-	68, // [68:68] is the sub-list for method input_type
-	68, // [68:68] is the sub-list for extension type_name
-	68, // [68:68] is the sub-list for extension extendee
-	0,  // [0:68] is the sub-list for field type_name
+	55, // 1: chronos.raftfsm.v1.Command.part_of:type_name -> chronos.store.v1.Notable
+	4,  // 2: chronos.raftfsm.v1.Command.put:type_name -> chronos.raftfsm.v1.Put
+	5,  // 3: chronos.raftfsm.v1.Command.delete:type_name -> chronos.raftfsm.v1.Delete
+	6,  // 4: chronos.raftfsm.v1.Command.pause:type_name -> chronos.raftfsm.v1.Pause
+	7,  // 5: chronos.raftfsm.v1.Command.resume:type_name -> chronos.raftfsm.v1.Resume
+	8,  // 6: chronos.raftfsm.v1.Command.fire:type_name -> chronos.raftfsm.v1.Fire
+	10, // 7: chronos.raftfsm.v1.Command.trigger:type_name -> chronos.raftfsm.v1.Trigger
+	18, // 8: chronos.raftfsm.v1.Command.backfill:type_name -> chronos.raftfsm.v1.Backfill
+	20, // 9: chronos.raftfsm.v1.Command.cancel:type_name -> chronos.raftfsm.v1.Cancel
+	21, // 10: chronos.raftfsm.v1.Command.finish:type_name -> chronos.raftfsm.v1.Finish
+	22, // 11: chronos.raftfsm.v1.Command.hand_back:type_name -> chronos.raftfsm.v1.HandBack
+	23, // 12: chronos.raftfsm.v1.Command.open:type_name -> chronos.raftfsm.v1.Open
+	24, // 13: chronos.raftfsm.v1.Command.resolve:type_name -> chronos.raftfsm.v1.Resolve
+	37, // 14: chronos.raftfsm.v1.Command.ready:type_name -> chronos.raftfsm.v1.Ready
+	40, // 15: chronos.raftfsm.v1.Command.prune:type_name -> chronos.raftfsm.v1.Prune
+	48, // 16: chronos.raftfsm.v1.Command.redrive:type_name -> chronos.raftfsm.v1.Redrive
+	49, // 17: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
+	25, // 18: chronos.raftfsm.v1.Command.expire:type_name -> chronos.raftfsm.v1.Expire
+	28, // 19: chronos.raftfsm.v1.Command.acquire:type_name -> chronos.raftfsm.v1.Acquire
+	29, // 20: chronos.raftfsm.v1.Command.release:type_name -> chronos.raftfsm.v1.Release
+	26, // 21: chronos.raftfsm.v1.Command.raise:type_name -> chronos.raftfsm.v1.Raise
+	31, // 22: chronos.raftfsm.v1.Command.load:type_name -> chronos.raftfsm.v1.Load
+	36, // 23: chronos.raftfsm.v1.Command.unload:type_name -> chronos.raftfsm.v1.Unload
+	32, // 24: chronos.raftfsm.v1.Command.claim_backup:type_name -> chronos.raftfsm.v1.ClaimBackup
+	30, // 25: chronos.raftfsm.v1.Command.forget:type_name -> chronos.raftfsm.v1.Forget
+	27, // 26: chronos.raftfsm.v1.Command.hold:type_name -> chronos.raftfsm.v1.Hold
+	14, // 27: chronos.raftfsm.v1.Command.start_triggers:type_name -> chronos.raftfsm.v1.StartTriggers
+	15, // 28: chronos.raftfsm.v1.Command.move_trigger:type_name -> chronos.raftfsm.v1.MoveTrigger
+	16, // 29: chronos.raftfsm.v1.Command.skip_run:type_name -> chronos.raftfsm.v1.SkipRun
+	17, // 30: chronos.raftfsm.v1.Command.check_rate:type_name -> chronos.raftfsm.v1.CheckRate
+	46, // 31: chronos.raftfsm.v1.Command.checkpoint:type_name -> chronos.raftfsm.v1.Checkpoint
+	47, // 32: chronos.raftfsm.v1.Command.report_progress:type_name -> chronos.raftfsm.v1.ReportProgress
+	34, // 33: chronos.raftfsm.v1.Command.index_failures:type_name -> chronos.raftfsm.v1.IndexFailures
+	35, // 34: chronos.raftfsm.v1.Command.prune_events:type_name -> chronos.raftfsm.v1.PruneEvents
+	41, // 35: chronos.raftfsm.v1.Command.prune_expired:type_name -> chronos.raftfsm.v1.PruneExpired
+	19, // 36: chronos.raftfsm.v1.Command.cancel_backfill:type_name -> chronos.raftfsm.v1.CancelBackfill
+	38, // 37: chronos.raftfsm.v1.Command.free_slot:type_name -> chronos.raftfsm.v1.FreeSlot
+	39, // 38: chronos.raftfsm.v1.Command.rewind_queued:type_name -> chronos.raftfsm.v1.RewindQueued
+	13, // 39: chronos.raftfsm.v1.Command.retry_now:type_name -> chronos.raftfsm.v1.RetryNow
+	11, // 40: chronos.raftfsm.v1.Command.pause_group:type_name -> chronos.raftfsm.v1.PauseGroup
+	12, // 41: chronos.raftfsm.v1.Command.resume_group:type_name -> chronos.raftfsm.v1.ResumeGroup
+	42, // 42: chronos.raftfsm.v1.Command.begin_erasure:type_name -> chronos.raftfsm.v1.BeginErasure
+	43, // 43: chronos.raftfsm.v1.Command.erase:type_name -> chronos.raftfsm.v1.Erase
+	56, // 44: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
+	57, // 45: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
+	58, // 46: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
+	3,  // 47: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
+	3,  // 48: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
+	3,  // 49: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
+	3,  // 50: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
+	9,  // 51: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
+	59, // 52: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
+	60, // 53: chronos.raftfsm.v1.Trigger.trace:type_name -> chronos.store.v1.Trace
+	59, // 54: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
+	56, // 55: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
+	61, // 56: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
+	62, // 57: chronos.raftfsm.v1.Finish.retry:type_name -> chronos.store.v1.Retry
+	63, // 58: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
+	33, // 59: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
+	57, // 60: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
+	45, // 61: chronos.raftfsm.v1.Erase.parent:type_name -> chronos.raftfsm.v1.ErasedParent
+	44, // 62: chronos.raftfsm.v1.Erase.notable:type_name -> chronos.raftfsm.v1.ErasedNotable
+	61, // 63: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
+	64, // 64: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
+	0,  // 65: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
+	56, // 66: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
+	51, // 67: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
+	54, // 68: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
+	51, // 69: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
+	70, // [70:70] is the sub-list for method output_type
+	70, // [70:70] is the sub-list for method input_type
+	70, // [70:70] is the sub-list for extension type_name
+	70, // [70:70] is the sub-list for extension extendee
+	0,  // [0:70] is the sub-list for field type_name
 }
 
 func init() { file_raftfsm_command_proto_init() }
@@ -5363,6 +5460,7 @@ func file_raftfsm_command_proto_init() {
 		(*Erase_Parent)(nil),
 		(*Erase_GroupPause)(nil),
 		(*Erase_DeletedJob)(nil),
+		(*Erase_Notable)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -5370,7 +5468,7 @@ func file_raftfsm_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftfsm_command_proto_rawDesc), len(file_raftfsm_command_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   53,
+			NumMessages:   54,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

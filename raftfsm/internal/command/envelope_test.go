@@ -110,7 +110,7 @@ func TestEnvelopeUnknownEverywhere(t *testing.T) {
 	places := 0
 	for path := range messagePaths((&Command{}).ProtoReflect().Descriptor()) {
 		places++
-		c := &Command{}
+		c := &Command{Body: &Command_Barrier{Barrier: &Barrier{}}} // for a path that leads to no body
 		m := c.ProtoReflect()
 		for i, f := range path {
 			if i == len(path)-1 && f.IsList() { // behind one that is right

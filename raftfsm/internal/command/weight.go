@@ -36,6 +36,9 @@ var _ = [store.MaxBytes - MaxWeight*bytesPerWeightUnit - (1 << 20)]struct{}{}
 // each fits into one transaction. One small record weighs 1.
 func Weight(c *Command, commandBytes int) int {
 	n := weightPerCommand
+	if c.PartOf != nil { // the commands of a call share its record
+		n++
+	}
 	switch b := c.Body.(type) {
 	case *Command_Barrier:
 		return 1

@@ -200,6 +200,7 @@ func (e *entry) cancelBackfilled(job *jobState, keys []string, alsoStarted bool)
 		if endedOrCanceled || mayFinish {
 			continue
 		}
+		x.CanceledBy = e.actorForExecution()
 		if x.Wait == onNode {
 			err = e.requestCancel(job, exec, x, store.Reason_REASON_REQUEST)
 		} else {

@@ -218,6 +218,7 @@ func (e *entry) cancel(c *command.Cancel) (*command.Result, error) {
 	if ended {
 		return &command.Result{Status: x.Status}, nil
 	}
+	x.CanceledBy = e.actorForExecution()
 	if x.Wait == onNode && c.Terminate {
 		e.revokeToken(c.Job, c.Execution, x, store.Reason_REASON_REQUEST)
 		err = e.endExecution(job, c.Execution, x, store.Status_STATUS_TERMINATED, store.Reason_REASON_REQUEST)

@@ -53,6 +53,9 @@ func (e *entry) openErasureRound() error {
 
 // erase removes one thing for an erasure.
 func (e *entry) erase(c *command.Erase) (*command.Result, error) {
+	if c.GetNotable() != nil { // it outlasts the job
+		return e.eraseInNotable(c.Job, c.GetNotable())
+	}
 	job, err := e.loadJob(c.Job)
 	if err != nil || job.record == nil {
 		return notFound("job", c.Job), err

@@ -68,6 +68,9 @@ func TestEraseAnything(t *testing.T) {
 				for _, exec := range v.executionKeys(job) {
 					v.finishWork(eraseCommand(&command.Erase{Job: job, What: &command.Erase_Execution{Execution: exec}}))
 				}
+				for _, n := range v.notable() {
+					v.finishWork(eraseCommand(&command.Erase{Job: job, What: &command.Erase_Notable{Notable: &command.ErasedNotable{Id: []byte(store.NotableIDOf(n))}}}))
+				}
 				v.finishWork(eraseCommand(&command.Erase{Job: job, What: &command.Erase_DeletedJob{DeletedJob: true}}))
 			}
 			if err := cmp.Or(v.audit(), v.f.st.Verify(t.Context())); err != nil {

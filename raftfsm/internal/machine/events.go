@@ -101,6 +101,9 @@ func (e *entry) reportJob(job *jobState, c command.Change) error {
 	if !e.follows(changesAreAudited) {
 		return nil
 	}
+	if err := e.noteJobChange(c); err != nil {
+		return err
+	}
 	return e.writeAuditRecord(job, c)
 }
 

@@ -31,6 +31,9 @@ func (e *entry) carryOut(c *command.Command) (*command.Result, error) {
 		if res, err = e.apply(c); err != nil {
 			return nil, err
 		}
+		if err = e.noteCommand(c, res); err != nil {
+			return nil, err
+		}
 	}
 	return res, e.keepAnswer(c, res)
 }

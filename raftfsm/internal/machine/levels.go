@@ -196,6 +196,12 @@ const (
 	jobsHaveKinds
 	// A group notes since when its line waits.
 	linesHaveAge
+	// Changes by calls for one job, group or execution are among the notable ones.
+	singleChangesAreNotable
+	// An execution says who has canceled it, and who has redriven it.
+	executionsNameActors
+	// A job, and a record for all jobs, say up to which time retention has removed executions.
+	pruningIsNoted
 )
 
 // follows reports whether a rule applies at the feature level that the cluster uses.

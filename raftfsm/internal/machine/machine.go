@@ -92,6 +92,9 @@ func (m *Machine) Apply(tx *store.Tx, eff *command.Effects, index, term uint64, 
 		}
 		results[i].Index = index
 	}
+	if err := e.saveBulkAction(); err != nil {
+		return nil, err
+	}
 	if err := e.endEntry(); err != nil {
 		return nil, err
 	}
@@ -137,6 +140,8 @@ type entry struct {
 	tickRuns map[int64]tickRun // by due time
 
 	queuedContender bool // a group's next execution has entered a queue, which startQueued has to look at again
+
+	bulkAction *store.Notable // the last that a command has counted in; saveBulkAction writes it
 
 	newNotices []*store.FollowNotice // of executions that ended in this entry; not yet delivered
 

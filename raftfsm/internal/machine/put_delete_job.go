@@ -114,7 +114,7 @@ func (job *jobState) resetState() {
 	keyed, timed := job.state.EndedKeyedTriggers, job.state.EndedTimedTriggers
 	*job.state = store.Schedule{
 		Generation: job.record.Generation,
-		Rows:       records, PruneFrom: pruneFrom, EndedKeyedTriggers: keyed, EndedTimedTriggers: timed,
+		Rows:       records, PruneFrom: pruneFrom, EndedKeyedTriggers: keyed, EndedTimedTriggers: timed, Pruned: job.state.Pruned,
 	}
 }
 

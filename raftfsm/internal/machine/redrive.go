@@ -178,6 +178,7 @@ func (e *entry) reopenExecution(job *jobState, c *command.Redrive, x *store.Exec
 	x.Status, x.Reason, x.Cancel = store.Status_STATUS_PENDING, store.Reason_REASON_NONE, false
 	x.Superseded, x.LeftLine, x.IsReplacement = false, false, false
 	x.Output, x.Truncated = nil, false
+	x.CanceledBy, x.RedrivenBy = "", e.actorForExecution()
 	if e.follows(redriveRemembersAttempts) {
 		// Remember the attempts so far. Jobs that run after this one run again only after a further
 		// attempt.

@@ -102,6 +102,9 @@ func (e *entry) removeSelected(job *jobState, p *pruning) (rest []ledgerRecord, 
 			return selected[i:], e.tx.PutExecution(job.id, one.exec, one.x) // saves how many parents are left
 		}
 		left.parents -= parents
+		if err := e.notePruned(job, one.x); err != nil {
+			return nil, err
+		}
 		if err := e.removeRecord(job, one); err != nil {
 			return nil, err
 		}

@@ -536,6 +536,95 @@ func (Wait) EnumDescriptor() ([]byte, []int) {
 	return file_store_record_proto_rawDescGZIP(), []int{7}
 }
 
+// NotableKind says what a Notable is about.
+type NotableKind int32
+
+const (
+	NotableKind_NOTABLE_NONE              NotableKind = 0
+	NotableKind_NOTABLE_DEPLOYED          NotableKind = 1
+	NotableKind_NOTABLE_DECLARED          NotableKind = 2
+	NotableKind_NOTABLE_JOBS_EDITED       NotableKind = 3
+	NotableKind_NOTABLE_JOBS_DELETED      NotableKind = 4
+	NotableKind_NOTABLE_JOBS_PAUSED       NotableKind = 5
+	NotableKind_NOTABLE_JOBS_RESUMED      NotableKind = 6
+	NotableKind_NOTABLE_GROUP_PAUSED      NotableKind = 7
+	NotableKind_NOTABLE_GROUP_RESUMED     NotableKind = 8
+	NotableKind_NOTABLE_CANCELED          NotableKind = 9
+	NotableKind_NOTABLE_REDRIVEN          NotableKind = 10
+	NotableKind_NOTABLE_RETRIED           NotableKind = 11
+	NotableKind_NOTABLE_BACKFILLED        NotableKind = 12
+	NotableKind_NOTABLE_BACKFILL_CANCELED NotableKind = 13
+	NotableKind_NOTABLE_ERASED            NotableKind = 14
+	NotableKind_NOTABLE_RESTORED          NotableKind = 15 // has no records: readers make them from CarriedOn
+)
+
+// Enum value maps for NotableKind.
+var (
+	NotableKind_name = map[int32]string{
+		0:  "NOTABLE_NONE",
+		1:  "NOTABLE_DEPLOYED",
+		2:  "NOTABLE_DECLARED",
+		3:  "NOTABLE_JOBS_EDITED",
+		4:  "NOTABLE_JOBS_DELETED",
+		5:  "NOTABLE_JOBS_PAUSED",
+		6:  "NOTABLE_JOBS_RESUMED",
+		7:  "NOTABLE_GROUP_PAUSED",
+		8:  "NOTABLE_GROUP_RESUMED",
+		9:  "NOTABLE_CANCELED",
+		10: "NOTABLE_REDRIVEN",
+		11: "NOTABLE_RETRIED",
+		12: "NOTABLE_BACKFILLED",
+		13: "NOTABLE_BACKFILL_CANCELED",
+		14: "NOTABLE_ERASED",
+		15: "NOTABLE_RESTORED",
+	}
+	NotableKind_value = map[string]int32{
+		"NOTABLE_NONE":              0,
+		"NOTABLE_DEPLOYED":          1,
+		"NOTABLE_DECLARED":          2,
+		"NOTABLE_JOBS_EDITED":       3,
+		"NOTABLE_JOBS_DELETED":      4,
+		"NOTABLE_JOBS_PAUSED":       5,
+		"NOTABLE_JOBS_RESUMED":      6,
+		"NOTABLE_GROUP_PAUSED":      7,
+		"NOTABLE_GROUP_RESUMED":     8,
+		"NOTABLE_CANCELED":          9,
+		"NOTABLE_REDRIVEN":          10,
+		"NOTABLE_RETRIED":           11,
+		"NOTABLE_BACKFILLED":        12,
+		"NOTABLE_BACKFILL_CANCELED": 13,
+		"NOTABLE_ERASED":            14,
+		"NOTABLE_RESTORED":          15,
+	}
+)
+
+func (x NotableKind) Enum() *NotableKind {
+	p := new(NotableKind)
+	*p = x
+	return p
+}
+
+func (x NotableKind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (NotableKind) Descriptor() protoreflect.EnumDescriptor {
+	return file_store_record_proto_enumTypes[8].Descriptor()
+}
+
+func (NotableKind) Type() protoreflect.EnumType {
+	return &file_store_record_proto_enumTypes[8]
+}
+
+func (x NotableKind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use NotableKind.Descriptor instead.
+func (NotableKind) EnumDescriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{8}
+}
+
 // Changed says what happened to a job.
 type Changed int32
 
@@ -573,11 +662,11 @@ func (x Changed) String() string {
 }
 
 func (Changed) Descriptor() protoreflect.EnumDescriptor {
-	return file_store_record_proto_enumTypes[8].Descriptor()
+	return file_store_record_proto_enumTypes[9].Descriptor()
 }
 
 func (Changed) Type() protoreflect.EnumType {
-	return &file_store_record_proto_enumTypes[8]
+	return &file_store_record_proto_enumTypes[9]
 }
 
 func (x Changed) Number() protoreflect.EnumNumber {
@@ -586,7 +675,7 @@ func (x Changed) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Changed.Descriptor instead.
 func (Changed) EnumDescriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{8}
+	return file_store_record_proto_rawDescGZIP(), []int{9}
 }
 
 // From feature level 6 on, each attempt on a node has a lock on its job, which the pages of locks/ list.
@@ -623,11 +712,11 @@ func (x LockMode) String() string {
 }
 
 func (LockMode) Descriptor() protoreflect.EnumDescriptor {
-	return file_store_record_proto_enumTypes[9].Descriptor()
+	return file_store_record_proto_enumTypes[10].Descriptor()
 }
 
 func (LockMode) Type() protoreflect.EnumType {
-	return &file_store_record_proto_enumTypes[9]
+	return &file_store_record_proto_enumTypes[10]
 }
 
 func (x LockMode) Number() protoreflect.EnumNumber {
@@ -636,7 +725,7 @@ func (x LockMode) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LockMode.Descriptor instead.
 func (LockMode) EnumDescriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{9}
+	return file_store_record_proto_rawDescGZIP(), []int{10}
 }
 
 // Definition is a job as the program put it: everything that a version keeps.
@@ -1688,13 +1777,14 @@ type Schedule struct {
 	QueuedRetries     uint64 `protobuf:"varint,120,opt,name=queued_retries,json=queuedRetries,proto3" json:"queued_retries,omitempty"`                // executions in the queue of the job that have had an attempt
 	QueuedSuccessUpTo string `protobuf:"bytes,121,opt,name=queued_success_up_to,json=queuedSuccessUpTo,proto3" json:"queued_success_up_to,omitempty"` // the highest previous_success_up_to among them
 	// From feature level 6 on.
-	PausedGroups      uint64 `protobuf:"varint,140,opt,name=paused_groups,json=pausedGroups,proto3" json:"paused_groups,omitempty"`                  // records grouppauses/{job}/
-	LastBehindOverdue int64  `protobuf:"varint,141,opt,name=last_behind_overdue,json=lastBehindOverdue,proto3" json:"last_behind_overdue,omitempty"` // time by which the newest trigger waits behind those whose time has passed
-	ListsUnsuccessful bool   `protobuf:"varint,142,opt,name=lists_unsuccessful,json=listsUnsuccessful,proto3" json:"lists_unsuccessful,omitempty"`   // a group has had an entry in its list of unsuccessful executions
-	LastSuperseded    int64  `protobuf:"varint,143,opt,name=last_superseded,json=lastSuperseded,proto3" json:"last_superseded,omitempty"`            // when a failure was last superseded; 0 = never
-	PastLimit         uint64 `protobuf:"varint,144,opt,name=past_limit,json=pastLimit,proto3" json:"past_limit,omitempty"`                           // executions with past_limit
-	NextDueIsPacked   bool   `protobuf:"varint,145,opt,name=next_due_is_packed,json=nextDueIsPacked,proto3" json:"next_due_is_packed,omitempty"`     // next_due is in a page of ticks/, and not in due/
-	KeysExpiredTo     int64  `protobuf:"varint,170,opt,name=keys_expired_to,json=keysExpiredTo,proto3" json:"keys_expired_to,omitempty"`             // temporary keys that were stored up to this time may be gone; later ones have not expired
+	PausedGroups      uint64  `protobuf:"varint,140,opt,name=paused_groups,json=pausedGroups,proto3" json:"paused_groups,omitempty"`                  // records grouppauses/{job}/
+	LastBehindOverdue int64   `protobuf:"varint,141,opt,name=last_behind_overdue,json=lastBehindOverdue,proto3" json:"last_behind_overdue,omitempty"` // time by which the newest trigger waits behind those whose time has passed
+	ListsUnsuccessful bool    `protobuf:"varint,142,opt,name=lists_unsuccessful,json=listsUnsuccessful,proto3" json:"lists_unsuccessful,omitempty"`   // a group has had an entry in its list of unsuccessful executions
+	LastSuperseded    int64   `protobuf:"varint,143,opt,name=last_superseded,json=lastSuperseded,proto3" json:"last_superseded,omitempty"`            // when a failure was last superseded; 0 = never
+	PastLimit         uint64  `protobuf:"varint,144,opt,name=past_limit,json=pastLimit,proto3" json:"past_limit,omitempty"`                           // executions with past_limit
+	NextDueIsPacked   bool    `protobuf:"varint,145,opt,name=next_due_is_packed,json=nextDueIsPacked,proto3" json:"next_due_is_packed,omitempty"`     // next_due is in a page of ticks/, and not in due/
+	KeysExpiredTo     int64   `protobuf:"varint,170,opt,name=keys_expired_to,json=keysExpiredTo,proto3" json:"keys_expired_to,omitempty"`             // temporary keys that were stored up to this time may be gone; later ones have not expired
+	Pruned            *Pruned `protobuf:"bytes,190,opt,name=pruned,proto3" json:"pruned,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -2093,6 +2183,13 @@ func (x *Schedule) GetKeysExpiredTo() int64 {
 	return 0
 }
 
+func (x *Schedule) GetPruned() *Pruned {
+	if x != nil {
+		return x.Pruned
+	}
+	return nil
+}
+
 // BackfillCount is the record backfills/{job}/{number}: what became of the executions that a backfill
 // created. From feature level 4 on.
 type BackfillCount struct {
@@ -2310,7 +2407,9 @@ type Execution struct {
 	KeysAreTemporary     bool     `protobuf:"varint,170,opt,name=keys_are_temporary,json=keysAreTemporary,proto3" json:"keys_are_temporary,omitempty"`           // it has had idempotency keys, and only temporary ones
 	MarkedKey            string   `protobuf:"bytes,171,opt,name=marked_key,json=markedKey,proto3" json:"marked_key,omitempty"`                                   // one of its former keys: those before it were replaced by marked_at
 	MarkedAt             int64    `protobuf:"varint,172,opt,name=marked_at,json=markedAt,proto3" json:"marked_at,omitempty"`
-	Kind                 uint32   `protobuf:"varint,180,opt,name=kind,proto3" json:"kind,omitempty"` // of its job when it began its present wait or attempt; 0 = it has ended, or is not counted
+	Kind                 uint32   `protobuf:"varint,180,opt,name=kind,proto3" json:"kind,omitempty"`                              // of its job when it began its present wait or attempt; 0 = it has ended, or is not counted
+	CanceledBy           string   `protobuf:"bytes,190,opt,name=canceled_by,json=canceledBy,proto3" json:"canceled_by,omitempty"` // who has asked for its end, since its last redrive
+	RedrivenBy           string   `protobuf:"bytes,191,opt,name=redriven_by,json=redrivenBy,proto3" json:"redriven_by,omitempty"` // who has asked for its last redrive
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -2889,6 +2988,20 @@ func (x *Execution) GetKind() uint32 {
 		return x.Kind
 	}
 	return 0
+}
+
+func (x *Execution) GetCanceledBy() string {
+	if x != nil {
+		return x.CanceledBy
+	}
+	return ""
+}
+
+func (x *Execution) GetRedrivenBy() string {
+	if x != nil {
+		return x.RedrivenBy
+	}
+	return ""
 }
 
 // Trace is a W3C trace context. From feature level 6 on.
@@ -4136,6 +4249,319 @@ func (x *ErasureRounds) GetPreviousClosedAt() int64 {
 	return 0
 }
 
+// Notable is the record journal/{kind}{at}{index}{number}: a deployment, or what one call or a quick series of
+// calls has done. From feature level 6 on.
+type Notable struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kind          NotableKind            `protobuf:"varint,1,opt,name=kind,proto3,enum=chronos.store.v1.NotableKind" json:"kind,omitempty"`
+	At            int64                  `protobuf:"varint,2,opt,name=at,proto3" json:"at,omitempty"`
+	Index         uint64                 `protobuf:"varint,3,opt,name=index,proto3" json:"index,omitempty"`   // of the log; it orders those of one instant
+	Number        uint64                 `protobuf:"varint,4,opt,name=number,proto3" json:"number,omitempty"` // tells apart those of one index
+	Actor         string                 `protobuf:"bytes,5,opt,name=actor,proto3" json:"actor,omitempty"`
+	Note          string                 `protobuf:"bytes,6,opt,name=note,proto3" json:"note,omitempty"`
+	Selection     string                 `protobuf:"bytes,7,opt,name=selection,proto3" json:"selection,omitempty"` // in words; "" = a series of calls, each for one job, group or execution
+	Group         string                 `protobuf:"bytes,8,opt,name=group,proto3" json:"group,omitempty"`
+	Count         uint64                 `protobuf:"varint,9,opt,name=count,proto3" json:"count,omitempty"`
+	LastAt        int64                  `protobuf:"varint,10,opt,name=last_at,json=lastAt,proto3" json:"last_at,omitempty"`       // of its newest effect
+	Jobs          []string               `protobuf:"bytes,11,rep,name=jobs,proto3" json:"jobs,omitempty"`                          // the first that it has reached
+	MoreJobs      bool                   `protobuf:"varint,12,opt,name=more_jobs,json=moreJobs,proto3" json:"more_jobs,omitempty"` // it has reached others
+	Owner         string                 `protobuf:"bytes,13,opt,name=owner,proto3" json:"owner,omitempty"`                        // of a deployment or a declaration
+	Release       string                 `protobuf:"bytes,14,opt,name=release,proto3" json:"release,omitempty"`                    // of a deployment
+	Nodes         []string               `protobuf:"bytes,15,rep,name=nodes,proto3" json:"nodes,omitempty"`                        // the first that have started that release
+	Erased        bool                   `protobuf:"varint,16,opt,name=erased,proto3" json:"erased,omitempty"`                     // an erasure has removed a name or a text
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Notable) Reset() {
+	*x = Notable{}
+	mi := &file_store_record_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Notable) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Notable) ProtoMessage() {}
+
+func (x *Notable) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Notable.ProtoReflect.Descriptor instead.
+func (*Notable) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *Notable) GetKind() NotableKind {
+	if x != nil {
+		return x.Kind
+	}
+	return NotableKind_NOTABLE_NONE
+}
+
+func (x *Notable) GetAt() int64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
+func (x *Notable) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *Notable) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *Notable) GetActor() string {
+	if x != nil {
+		return x.Actor
+	}
+	return ""
+}
+
+func (x *Notable) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
+}
+
+func (x *Notable) GetSelection() string {
+	if x != nil {
+		return x.Selection
+	}
+	return ""
+}
+
+func (x *Notable) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *Notable) GetCount() uint64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *Notable) GetLastAt() int64 {
+	if x != nil {
+		return x.LastAt
+	}
+	return 0
+}
+
+func (x *Notable) GetJobs() []string {
+	if x != nil {
+		return x.Jobs
+	}
+	return nil
+}
+
+func (x *Notable) GetMoreJobs() bool {
+	if x != nil {
+		return x.MoreJobs
+	}
+	return false
+}
+
+func (x *Notable) GetOwner() string {
+	if x != nil {
+		return x.Owner
+	}
+	return ""
+}
+
+func (x *Notable) GetRelease() string {
+	if x != nil {
+		return x.Release
+	}
+	return ""
+}
+
+func (x *Notable) GetNodes() []string {
+	if x != nil {
+		return x.Nodes
+	}
+	return nil
+}
+
+func (x *Notable) GetErased() bool {
+	if x != nil {
+		return x.Erased
+	}
+	return false
+}
+
+// NotableList is the record journals/{kind}: it counts the records journal/ of one kind. From feature level 6 on.
+type NotableList struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Added         uint64                 `protobuf:"varint,1,opt,name=added,proto3" json:"added,omitempty"`
+	Removed       uint64                 `protobuf:"varint,2,opt,name=removed,proto3" json:"removed,omitempty"`
+	Joinable      [][]byte               `protobuf:"bytes,3,rep,name=joinable,proto3" json:"joinable,omitempty"` // IDs of the newest that later commands may join, newest first
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NotableList) Reset() {
+	*x = NotableList{}
+	mi := &file_store_record_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NotableList) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NotableList) ProtoMessage() {}
+
+func (x *NotableList) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NotableList.ProtoReflect.Descriptor instead.
+func (*NotableList) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{29}
+}
+
+func (x *NotableList) GetAdded() uint64 {
+	if x != nil {
+		return x.Added
+	}
+	return 0
+}
+
+func (x *NotableList) GetRemoved() uint64 {
+	if x != nil {
+		return x.Removed
+	}
+	return 0
+}
+
+func (x *NotableList) GetJoinable() [][]byte {
+	if x != nil {
+		return x.Joinable
+	}
+	return nil
+}
+
+// Pruned says up to which time retention has removed executions: the latest end or due time among them; 0 = none.
+// It is in the schedule of a job, and for all jobs the record pruned/all. From feature level 6 on.
+type Pruned struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Any           int64                  `protobuf:"varint,1,opt,name=any,proto3" json:"any,omitempty"`
+	Triggers      int64                  `protobuf:"varint,2,opt,name=triggers,proto3" json:"triggers,omitempty"`
+	WithKey       int64                  `protobuf:"varint,3,opt,name=with_key,json=withKey,proto3" json:"with_key,omitempty"`
+	WithGroup     int64                  `protobuf:"varint,4,opt,name=with_group,json=withGroup,proto3" json:"with_group,omitempty"`
+	Unsuccessful  int64                  `protobuf:"varint,5,opt,name=unsuccessful,proto3" json:"unsuccessful,omitempty"`
+	Failed        int64                  `protobuf:"varint,6,opt,name=failed,proto3" json:"failed,omitempty"` // or timed out, or lost
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Pruned) Reset() {
+	*x = Pruned{}
+	mi := &file_store_record_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Pruned) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Pruned) ProtoMessage() {}
+
+func (x *Pruned) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Pruned.ProtoReflect.Descriptor instead.
+func (*Pruned) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *Pruned) GetAny() int64 {
+	if x != nil {
+		return x.Any
+	}
+	return 0
+}
+
+func (x *Pruned) GetTriggers() int64 {
+	if x != nil {
+		return x.Triggers
+	}
+	return 0
+}
+
+func (x *Pruned) GetWithKey() int64 {
+	if x != nil {
+		return x.WithKey
+	}
+	return 0
+}
+
+func (x *Pruned) GetWithGroup() int64 {
+	if x != nil {
+		return x.WithGroup
+	}
+	return 0
+}
+
+func (x *Pruned) GetUnsuccessful() int64 {
+	if x != nil {
+		return x.Unsuccessful
+	}
+	return 0
+}
+
+func (x *Pruned) GetFailed() int64 {
+	if x != nil {
+		return x.Failed
+	}
+	return 0
+}
+
 // Events is the record events/{number of the first}: what a log entry has changed. From feature level 4 on.
 type Events struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4148,7 +4574,7 @@ type Events struct {
 
 func (x *Events) Reset() {
 	*x = Events{}
-	mi := &file_store_record_proto_msgTypes[28]
+	mi := &file_store_record_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4160,7 +4586,7 @@ func (x *Events) String() string {
 func (*Events) ProtoMessage() {}
 
 func (x *Events) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[28]
+	mi := &file_store_record_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4173,7 +4599,7 @@ func (x *Events) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Events.ProtoReflect.Descriptor instead.
 func (*Events) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{28}
+	return file_store_record_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Events) GetCheck() uint32 {
@@ -4208,7 +4634,7 @@ type RemovedEvents struct {
 
 func (x *RemovedEvents) Reset() {
 	*x = RemovedEvents{}
-	mi := &file_store_record_proto_msgTypes[29]
+	mi := &file_store_record_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4220,7 +4646,7 @@ func (x *RemovedEvents) String() string {
 func (*RemovedEvents) ProtoMessage() {}
 
 func (x *RemovedEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[29]
+	mi := &file_store_record_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4233,7 +4659,7 @@ func (x *RemovedEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedEvents.ProtoReflect.Descriptor instead.
 func (*RemovedEvents) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{29}
+	return file_store_record_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RemovedEvents) GetNumber() uint64 {
@@ -4264,7 +4690,7 @@ type FailureIndex struct {
 
 func (x *FailureIndex) Reset() {
 	*x = FailureIndex{}
-	mi := &file_store_record_proto_msgTypes[30]
+	mi := &file_store_record_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4276,7 +4702,7 @@ func (x *FailureIndex) String() string {
 func (*FailureIndex) ProtoMessage() {}
 
 func (x *FailureIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[30]
+	mi := &file_store_record_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4289,7 +4715,7 @@ func (x *FailureIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailureIndex.ProtoReflect.Descriptor instead.
 func (*FailureIndex) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{30}
+	return file_store_record_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *FailureIndex) GetJob() string {
@@ -4330,7 +4756,7 @@ type QueryIndex struct {
 
 func (x *QueryIndex) Reset() {
 	*x = QueryIndex{}
-	mi := &file_store_record_proto_msgTypes[31]
+	mi := &file_store_record_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4342,7 +4768,7 @@ func (x *QueryIndex) String() string {
 func (*QueryIndex) ProtoMessage() {}
 
 func (x *QueryIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[31]
+	mi := &file_store_record_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4355,7 +4781,7 @@ func (x *QueryIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryIndex.ProtoReflect.Descriptor instead.
 func (*QueryIndex) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{31}
+	return file_store_record_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *QueryIndex) GetUpTo() []byte {
@@ -4421,7 +4847,7 @@ type Kinds struct {
 
 func (x *Kinds) Reset() {
 	*x = Kinds{}
-	mi := &file_store_record_proto_msgTypes[32]
+	mi := &file_store_record_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4433,7 +4859,7 @@ func (x *Kinds) String() string {
 func (*Kinds) ProtoMessage() {}
 
 func (x *Kinds) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[32]
+	mi := &file_store_record_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4446,7 +4872,7 @@ func (x *Kinds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kinds.ProtoReflect.Descriptor instead.
 func (*Kinds) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{32}
+	return file_store_record_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Kinds) GetList() []*Kind {
@@ -4496,7 +4922,7 @@ type Kind struct {
 
 func (x *Kind) Reset() {
 	*x = Kind{}
-	mi := &file_store_record_proto_msgTypes[33]
+	mi := &file_store_record_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4508,7 +4934,7 @@ func (x *Kind) String() string {
 func (*Kind) ProtoMessage() {}
 
 func (x *Kind) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[33]
+	mi := &file_store_record_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4521,7 +4947,7 @@ func (x *Kind) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kind.ProtoReflect.Descriptor instead.
 func (*Kind) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{33}
+	return file_store_record_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Kind) GetName() string {
@@ -4555,7 +4981,7 @@ type Counts struct {
 
 func (x *Counts) Reset() {
 	*x = Counts{}
-	mi := &file_store_record_proto_msgTypes[34]
+	mi := &file_store_record_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4567,7 +4993,7 @@ func (x *Counts) String() string {
 func (*Counts) ProtoMessage() {}
 
 func (x *Counts) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[34]
+	mi := &file_store_record_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4580,7 +5006,7 @@ func (x *Counts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Counts.ProtoReflect.Descriptor instead.
 func (*Counts) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{34}
+	return file_store_record_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Counts) GetCounts() []uint64 {
@@ -4608,7 +5034,7 @@ type Activity struct {
 
 func (x *Activity) Reset() {
 	*x = Activity{}
-	mi := &file_store_record_proto_msgTypes[35]
+	mi := &file_store_record_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4620,7 +5046,7 @@ func (x *Activity) String() string {
 func (*Activity) ProtoMessage() {}
 
 func (x *Activity) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[35]
+	mi := &file_store_record_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4633,7 +5059,7 @@ func (x *Activity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Activity.ProtoReflect.Descriptor instead.
 func (*Activity) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{35}
+	return file_store_record_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Activity) GetKind() uint32 {
@@ -4712,7 +5138,7 @@ type Histogram struct {
 
 func (x *Histogram) Reset() {
 	*x = Histogram{}
-	mi := &file_store_record_proto_msgTypes[36]
+	mi := &file_store_record_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4724,7 +5150,7 @@ func (x *Histogram) String() string {
 func (*Histogram) ProtoMessage() {}
 
 func (x *Histogram) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[36]
+	mi := &file_store_record_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4737,7 +5163,7 @@ func (x *Histogram) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Histogram.ProtoReflect.Descriptor instead.
 func (*Histogram) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{36}
+	return file_store_record_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Histogram) GetFirst() uint32 {
@@ -4779,7 +5205,7 @@ type IndexPage struct {
 
 func (x *IndexPage) Reset() {
 	*x = IndexPage{}
-	mi := &file_store_record_proto_msgTypes[37]
+	mi := &file_store_record_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4791,7 +5217,7 @@ func (x *IndexPage) String() string {
 func (*IndexPage) ProtoMessage() {}
 
 func (x *IndexPage) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[37]
+	mi := &file_store_record_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4804,7 +5230,7 @@ func (x *IndexPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IndexPage.ProtoReflect.Descriptor instead.
 func (*IndexPage) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{37}
+	return file_store_record_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *IndexPage) GetEntries() []byte {
@@ -4837,7 +5263,7 @@ type Places struct {
 
 func (x *Places) Reset() {
 	*x = Places{}
-	mi := &file_store_record_proto_msgTypes[38]
+	mi := &file_store_record_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4849,7 +5275,7 @@ func (x *Places) String() string {
 func (*Places) ProtoMessage() {}
 
 func (x *Places) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[38]
+	mi := &file_store_record_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4862,7 +5288,7 @@ func (x *Places) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Places.ProtoReflect.Descriptor instead.
 func (*Places) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{38}
+	return file_store_record_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Places) GetTaken() uint64 {
@@ -4912,7 +5338,7 @@ type RateWindow struct {
 
 func (x *RateWindow) Reset() {
 	*x = RateWindow{}
-	mi := &file_store_record_proto_msgTypes[39]
+	mi := &file_store_record_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4924,7 +5350,7 @@ func (x *RateWindow) String() string {
 func (*RateWindow) ProtoMessage() {}
 
 func (x *RateWindow) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[39]
+	mi := &file_store_record_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4937,7 +5363,7 @@ func (x *RateWindow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RateWindow.ProtoReflect.Descriptor instead.
 func (*RateWindow) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{39}
+	return file_store_record_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *RateWindow) GetPeriod() int64 {
@@ -4972,7 +5398,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_store_record_proto_msgTypes[40]
+	mi := &file_store_record_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4984,7 +5410,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[40]
+	mi := &file_store_record_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4997,7 +5423,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{40}
+	return file_store_record_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Started) GetLast() int64 {
@@ -5028,7 +5454,7 @@ type Follower struct {
 
 func (x *Follower) Reset() {
 	*x = Follower{}
-	mi := &file_store_record_proto_msgTypes[41]
+	mi := &file_store_record_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5040,7 +5466,7 @@ func (x *Follower) String() string {
 func (*Follower) ProtoMessage() {}
 
 func (x *Follower) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[41]
+	mi := &file_store_record_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5053,7 +5479,7 @@ func (x *Follower) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Follower.ProtoReflect.Descriptor instead.
 func (*Follower) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{41}
+	return file_store_record_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Follower) GetGeneration() uint64 {
@@ -5090,7 +5516,7 @@ type FollowNotice struct {
 
 func (x *FollowNotice) Reset() {
 	*x = FollowNotice{}
-	mi := &file_store_record_proto_msgTypes[42]
+	mi := &file_store_record_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5102,7 +5528,7 @@ func (x *FollowNotice) String() string {
 func (*FollowNotice) ProtoMessage() {}
 
 func (x *FollowNotice) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[42]
+	mi := &file_store_record_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5115,7 +5541,7 @@ func (x *FollowNotice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowNotice.ProtoReflect.Descriptor instead.
 func (*FollowNotice) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{42}
+	return file_store_record_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *FollowNotice) GetParent() *Parent {
@@ -5160,7 +5586,7 @@ type Parent struct {
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_store_record_proto_msgTypes[43]
+	mi := &file_store_record_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5172,7 +5598,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[43]
+	mi := &file_store_record_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5185,7 +5611,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{43}
+	return file_store_record_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Parent) GetJob() string {
@@ -5286,7 +5712,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_store_record_proto_msgTypes[44]
+	mi := &file_store_record_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5298,7 +5724,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[44]
+	mi := &file_store_record_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5311,7 +5737,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{44}
+	return file_store_record_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Lock) GetExecution() string {
@@ -5357,7 +5783,7 @@ type Held struct {
 
 func (x *Held) Reset() {
 	*x = Held{}
-	mi := &file_store_record_proto_msgTypes[45]
+	mi := &file_store_record_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5369,7 +5795,7 @@ func (x *Held) String() string {
 func (*Held) ProtoMessage() {}
 
 func (x *Held) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[45]
+	mi := &file_store_record_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5382,7 +5808,7 @@ func (x *Held) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Held.ProtoReflect.Descriptor instead.
 func (*Held) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{45}
+	return file_store_record_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Held) GetNode() string {
@@ -5433,7 +5859,7 @@ type Sweep struct {
 
 func (x *Sweep) Reset() {
 	*x = Sweep{}
-	mi := &file_store_record_proto_msgTypes[46]
+	mi := &file_store_record_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5445,7 +5871,7 @@ func (x *Sweep) String() string {
 func (*Sweep) ProtoMessage() {}
 
 func (x *Sweep) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[46]
+	mi := &file_store_record_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5458,7 +5884,7 @@ func (x *Sweep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sweep.ProtoReflect.Descriptor instead.
 func (*Sweep) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{46}
+	return file_store_record_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Sweep) GetAfter() string {
@@ -5494,7 +5920,7 @@ type Replacement struct {
 
 func (x *Replacement) Reset() {
 	*x = Replacement{}
-	mi := &file_store_record_proto_msgTypes[47]
+	mi := &file_store_record_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5506,7 +5932,7 @@ func (x *Replacement) String() string {
 func (*Replacement) ProtoMessage() {}
 
 func (x *Replacement) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[47]
+	mi := &file_store_record_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5519,7 +5945,7 @@ func (x *Replacement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replacement.ProtoReflect.Descriptor instead.
 func (*Replacement) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{47}
+	return file_store_record_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Replacement) GetTarget() string {
@@ -5559,7 +5985,7 @@ type Active struct {
 
 func (x *Active) Reset() {
 	*x = Active{}
-	mi := &file_store_record_proto_msgTypes[48]
+	mi := &file_store_record_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5571,7 +5997,7 @@ func (x *Active) String() string {
 func (*Active) ProtoMessage() {}
 
 func (x *Active) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[48]
+	mi := &file_store_record_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5584,7 +6010,7 @@ func (x *Active) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Active.ProtoReflect.Descriptor instead.
 func (*Active) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{48}
+	return file_store_record_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Active) GetNode() string {
@@ -5648,7 +6074,7 @@ type Session struct {
 
 func (x *Session) Reset() {
 	*x = Session{}
-	mi := &file_store_record_proto_msgTypes[49]
+	mi := &file_store_record_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5660,7 +6086,7 @@ func (x *Session) String() string {
 func (*Session) ProtoMessage() {}
 
 func (x *Session) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[49]
+	mi := &file_store_record_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5673,7 +6099,7 @@ func (x *Session) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Session.ProtoReflect.Descriptor instead.
 func (*Session) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{49}
+	return file_store_record_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Session) GetIncarnation() uint64 {
@@ -5758,7 +6184,7 @@ type Failing struct {
 
 func (x *Failing) Reset() {
 	*x = Failing{}
-	mi := &file_store_record_proto_msgTypes[50]
+	mi := &file_store_record_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5770,7 +6196,7 @@ func (x *Failing) String() string {
 func (*Failing) ProtoMessage() {}
 
 func (x *Failing) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[50]
+	mi := &file_store_record_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5783,7 +6209,7 @@ func (x *Failing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failing.ProtoReflect.Descriptor instead.
 func (*Failing) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{50}
+	return file_store_record_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Failing) GetHandler() string {
@@ -5827,7 +6253,7 @@ type Applied struct {
 
 func (x *Applied) Reset() {
 	*x = Applied{}
-	mi := &file_store_record_proto_msgTypes[51]
+	mi := &file_store_record_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5839,7 +6265,7 @@ func (x *Applied) String() string {
 func (*Applied) ProtoMessage() {}
 
 func (x *Applied) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[51]
+	mi := &file_store_record_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5852,7 +6278,7 @@ func (x *Applied) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Applied.ProtoReflect.Descriptor instead.
 func (*Applied) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{51}
+	return file_store_record_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Applied) GetIndex() uint64 {
@@ -5936,7 +6362,7 @@ type Format struct {
 
 func (x *Format) Reset() {
 	*x = Format{}
-	mi := &file_store_record_proto_msgTypes[52]
+	mi := &file_store_record_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5948,7 +6374,7 @@ func (x *Format) String() string {
 func (*Format) ProtoMessage() {}
 
 func (x *Format) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[52]
+	mi := &file_store_record_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5961,7 +6387,7 @@ func (x *Format) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Format.ProtoReflect.Descriptor instead.
 func (*Format) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{52}
+	return file_store_record_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Format) GetVersion() uint32 {
@@ -5989,7 +6415,7 @@ type Answers struct {
 
 func (x *Answers) Reset() {
 	*x = Answers{}
-	mi := &file_store_record_proto_msgTypes[53]
+	mi := &file_store_record_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6001,7 +6427,7 @@ func (x *Answers) String() string {
 func (*Answers) ProtoMessage() {}
 
 func (x *Answers) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[53]
+	mi := &file_store_record_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6014,7 +6440,7 @@ func (x *Answers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answers.ProtoReflect.Descriptor instead.
 func (*Answers) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{53}
+	return file_store_record_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Answers) GetAnswers() []*Answer {
@@ -6035,7 +6461,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_store_record_proto_msgTypes[54]
+	mi := &file_store_record_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6047,7 +6473,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[54]
+	mi := &file_store_record_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6060,7 +6486,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{54}
+	return file_store_record_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Answer) GetCommand() []byte {
@@ -6088,7 +6514,7 @@ type Reference struct {
 
 func (x *Reference) Reset() {
 	*x = Reference{}
-	mi := &file_store_record_proto_msgTypes[55]
+	mi := &file_store_record_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6100,7 +6526,7 @@ func (x *Reference) String() string {
 func (*Reference) ProtoMessage() {}
 
 func (x *Reference) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[55]
+	mi := &file_store_record_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6113,7 +6539,7 @@ func (x *Reference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reference.ProtoReflect.Descriptor instead.
 func (*Reference) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{55}
+	return file_store_record_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Reference) GetExecution() string {
@@ -6147,7 +6573,7 @@ type Backup struct {
 
 func (x *Backup) Reset() {
 	*x = Backup{}
-	mi := &file_store_record_proto_msgTypes[56]
+	mi := &file_store_record_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6159,7 +6585,7 @@ func (x *Backup) String() string {
 func (*Backup) ProtoMessage() {}
 
 func (x *Backup) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[56]
+	mi := &file_store_record_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6172,7 +6598,7 @@ func (x *Backup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backup.ProtoReflect.Descriptor instead.
 func (*Backup) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{56}
+	return file_store_record_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Backup) GetLogId() string {
@@ -6243,7 +6669,7 @@ type KnownLevel struct {
 
 func (x *KnownLevel) Reset() {
 	*x = KnownLevel{}
-	mi := &file_store_record_proto_msgTypes[57]
+	mi := &file_store_record_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6255,7 +6681,7 @@ func (x *KnownLevel) String() string {
 func (*KnownLevel) ProtoMessage() {}
 
 func (x *KnownLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[57]
+	mi := &file_store_record_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6268,7 +6694,7 @@ func (x *KnownLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnownLevel.ProtoReflect.Descriptor instead.
 func (*KnownLevel) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{57}
+	return file_store_record_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *KnownLevel) GetLevel() uint32 {
@@ -6299,7 +6725,7 @@ type BackupClaims struct {
 
 func (x *BackupClaims) Reset() {
 	*x = BackupClaims{}
-	mi := &file_store_record_proto_msgTypes[58]
+	mi := &file_store_record_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6311,7 +6737,7 @@ func (x *BackupClaims) String() string {
 func (*BackupClaims) ProtoMessage() {}
 
 func (x *BackupClaims) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[58]
+	mi := &file_store_record_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6324,7 +6750,7 @@ func (x *BackupClaims) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupClaims.ProtoReflect.Descriptor instead.
 func (*BackupClaims) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{58}
+	return file_store_record_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *BackupClaims) GetNumber() uint64 {
@@ -6367,7 +6793,7 @@ type CarriedOn struct {
 
 func (x *CarriedOn) Reset() {
 	*x = CarriedOn{}
-	mi := &file_store_record_proto_msgTypes[59]
+	mi := &file_store_record_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6379,7 +6805,7 @@ func (x *CarriedOn) String() string {
 func (*CarriedOn) ProtoMessage() {}
 
 func (x *CarriedOn) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[59]
+	mi := &file_store_record_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6392,7 +6818,7 @@ func (x *CarriedOn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CarriedOn.ProtoReflect.Descriptor instead.
 func (*CarriedOn) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{59}
+	return file_store_record_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *CarriedOn) GetAt() int64 {
@@ -6428,7 +6854,7 @@ type Restored struct {
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_store_record_proto_msgTypes[60]
+	mi := &file_store_record_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6440,7 +6866,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[60]
+	mi := &file_store_record_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6453,7 +6879,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{60}
+	return file_store_record_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Restored) GetAt() int64 {
@@ -6535,7 +6961,7 @@ type Opaque struct {
 
 func (x *Opaque) Reset() {
 	*x = Opaque{}
-	mi := &file_store_record_proto_msgTypes[61]
+	mi := &file_store_record_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6547,7 +6973,7 @@ func (x *Opaque) String() string {
 func (*Opaque) ProtoMessage() {}
 
 func (x *Opaque) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[61]
+	mi := &file_store_record_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6560,7 +6986,7 @@ func (x *Opaque) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Opaque.ProtoReflect.Descriptor instead.
 func (*Opaque) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{61}
+	return file_store_record_proto_rawDescGZIP(), []int{64}
 }
 
 // Loading is the record loading/restore, which exists while a backup is restored into this state.
@@ -6582,7 +7008,7 @@ type Loading struct {
 
 func (x *Loading) Reset() {
 	*x = Loading{}
-	mi := &file_store_record_proto_msgTypes[62]
+	mi := &file_store_record_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6594,7 +7020,7 @@ func (x *Loading) String() string {
 func (*Loading) ProtoMessage() {}
 
 func (x *Loading) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[62]
+	mi := &file_store_record_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6607,7 +7033,7 @@ func (x *Loading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loading.ProtoReflect.Descriptor instead.
 func (*Loading) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{62}
+	return file_store_record_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Loading) GetId() []byte {
@@ -6800,7 +7226,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0erolled_back_to\x18\x06 \x01(\x04R\frolledBackTo\x12<\n" +
 	"\n" +
 	"definition\x18\a \x01(\v2\x1c.chronos.store.v1.DefinitionR\n" +
-	"definition\"\xcd\x0e\n" +
+	"definition\"\x80\x0f\n" +
 	"\bSchedule\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -6867,7 +7293,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\n" +
 	"past_limit\x18\x90\x01 \x01(\x04R\tpastLimit\x12,\n" +
 	"\x12next_due_is_packed\x18\x91\x01 \x01(\bR\x0fnextDueIsPacked\x12'\n" +
-	"\x0fkeys_expired_to\x18\xaa\x01 \x01(\x03R\rkeysExpiredToJ\x04\bF\x10G\"\xa5\x02\n" +
+	"\x0fkeys_expired_to\x18\xaa\x01 \x01(\x03R\rkeysExpiredTo\x121\n" +
+	"\x06pruned\x18\xbe\x01 \x01(\v2\x18.chronos.store.v1.PrunedR\x06prunedJ\x04\bF\x10G\"\xa5\x02\n" +
 	"\rBackfillCount\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x0e\n" +
@@ -6881,7 +7308,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\xc5\x14\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\x89\x15\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -6977,7 +7404,11 @@ const file_store_record_proto_rawDesc = "" +
 	"\n" +
 	"marked_key\x18\xab\x01 \x01(\tR\tmarkedKey\x12\x1c\n" +
 	"\tmarked_at\x18\xac\x01 \x01(\x03R\bmarkedAt\x12\x13\n" +
-	"\x04kind\x18\xb4\x01 \x01(\rR\x04kind\"5\n" +
+	"\x04kind\x18\xb4\x01 \x01(\rR\x04kind\x12 \n" +
+	"\vcanceled_by\x18\xbe\x01 \x01(\tR\n" +
+	"canceledBy\x12 \n" +
+	"\vredriven_by\x18\xbf\x01 \x01(\tR\n" +
+	"redrivenBy\"5\n" +
 	"\x05Trace\x12\x16\n" +
 	"\x06parent\x18\x01 \x01(\tR\x06parent\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\"\x92\x01\n" +
@@ -7083,7 +7514,37 @@ const file_store_record_proto_rawDesc = "" +
 	"executions\"Z\n" +
 	"\rErasureRounds\x12\x1b\n" +
 	"\tcloses_at\x18\x01 \x01(\x03R\bclosesAt\x12,\n" +
-	"\x12previous_closed_at\x18\x02 \x01(\x03R\x10previousClosedAt\"H\n" +
+	"\x12previous_closed_at\x18\x02 \x01(\x03R\x10previousClosedAt\"\x96\x03\n" +
+	"\aNotable\x121\n" +
+	"\x04kind\x18\x01 \x01(\x0e2\x1d.chronos.store.v1.NotableKindR\x04kind\x12\x0e\n" +
+	"\x02at\x18\x02 \x01(\x03R\x02at\x12\x14\n" +
+	"\x05index\x18\x03 \x01(\x04R\x05index\x12\x16\n" +
+	"\x06number\x18\x04 \x01(\x04R\x06number\x12\x14\n" +
+	"\x05actor\x18\x05 \x01(\tR\x05actor\x12\x12\n" +
+	"\x04note\x18\x06 \x01(\tR\x04note\x12\x1c\n" +
+	"\tselection\x18\a \x01(\tR\tselection\x12\x14\n" +
+	"\x05group\x18\b \x01(\tR\x05group\x12\x14\n" +
+	"\x05count\x18\t \x01(\x04R\x05count\x12\x17\n" +
+	"\alast_at\x18\n" +
+	" \x01(\x03R\x06lastAt\x12\x12\n" +
+	"\x04jobs\x18\v \x03(\tR\x04jobs\x12\x1b\n" +
+	"\tmore_jobs\x18\f \x01(\bR\bmoreJobs\x12\x14\n" +
+	"\x05owner\x18\r \x01(\tR\x05owner\x12\x18\n" +
+	"\arelease\x18\x0e \x01(\tR\arelease\x12\x14\n" +
+	"\x05nodes\x18\x0f \x03(\tR\x05nodes\x12\x16\n" +
+	"\x06erased\x18\x10 \x01(\bR\x06erased\"Y\n" +
+	"\vNotableList\x12\x14\n" +
+	"\x05added\x18\x01 \x01(\x04R\x05added\x12\x18\n" +
+	"\aremoved\x18\x02 \x01(\x04R\aremoved\x12\x1a\n" +
+	"\bjoinable\x18\x03 \x03(\fR\bjoinable\"\xac\x01\n" +
+	"\x06Pruned\x12\x10\n" +
+	"\x03any\x18\x01 \x01(\x03R\x03any\x12\x1a\n" +
+	"\btriggers\x18\x02 \x01(\x03R\btriggers\x12\x19\n" +
+	"\bwith_key\x18\x03 \x01(\x03R\awithKey\x12\x1d\n" +
+	"\n" +
+	"with_group\x18\x04 \x01(\x03R\twithGroup\x12\"\n" +
+	"\funsuccessful\x18\x05 \x01(\x03R\funsuccessful\x12\x16\n" +
+	"\x06failed\x18\x06 \x01(\x03R\x06failed\"H\n" +
 	"\x06Events\x12\x14\n" +
 	"\x05check\x18\x01 \x01(\aR\x05check\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x12\n" +
@@ -7361,7 +7822,25 @@ const file_store_record_proto_rawDesc = "" +
 	"\tWAIT_TURN\x10\a\x12\x0e\n" +
 	"\n" +
 	"WAIT_PAUSE\x10\v\x12\x11\n" +
-	"\rWAIT_ASSIGNED\x10\x04*X\n" +
+	"\rWAIT_ASSIGNED\x10\x04*\x88\x03\n" +
+	"\vNotableKind\x12\x10\n" +
+	"\fNOTABLE_NONE\x10\x00\x12\x14\n" +
+	"\x10NOTABLE_DEPLOYED\x10\x01\x12\x14\n" +
+	"\x10NOTABLE_DECLARED\x10\x02\x12\x17\n" +
+	"\x13NOTABLE_JOBS_EDITED\x10\x03\x12\x18\n" +
+	"\x14NOTABLE_JOBS_DELETED\x10\x04\x12\x17\n" +
+	"\x13NOTABLE_JOBS_PAUSED\x10\x05\x12\x18\n" +
+	"\x14NOTABLE_JOBS_RESUMED\x10\x06\x12\x18\n" +
+	"\x14NOTABLE_GROUP_PAUSED\x10\a\x12\x19\n" +
+	"\x15NOTABLE_GROUP_RESUMED\x10\b\x12\x14\n" +
+	"\x10NOTABLE_CANCELED\x10\t\x12\x14\n" +
+	"\x10NOTABLE_REDRIVEN\x10\n" +
+	"\x12\x13\n" +
+	"\x0fNOTABLE_RETRIED\x10\v\x12\x16\n" +
+	"\x12NOTABLE_BACKFILLED\x10\f\x12\x1d\n" +
+	"\x19NOTABLE_BACKFILL_CANCELED\x10\r\x12\x12\n" +
+	"\x0eNOTABLE_ERASED\x10\x0e\x12\x14\n" +
+	"\x10NOTABLE_RESTORED\x10\x0f*X\n" +
 	"\aChanged\x12\x0f\n" +
 	"\vCHANGED_PUT\x10\x00\x12\x13\n" +
 	"\x0fCHANGED_DELETED\x10\x01\x12\x12\n" +
@@ -7384,8 +7863,8 @@ func file_store_record_proto_rawDescGZIP() []byte {
 	return file_store_record_proto_rawDescData
 }
 
-var file_store_record_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
-var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 63)
+var file_store_record_proto_enumTypes = make([]protoimpl.EnumInfo, 11)
+var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 66)
 var file_store_record_proto_goTypes = []any{
 	(Ending)(0),           // 0: chronos.store.v1.Ending
 	(Overlap)(0),          // 1: chronos.store.v1.Overlap
@@ -7395,128 +7874,134 @@ var file_store_record_proto_goTypes = []any{
 	(Reason)(0),           // 5: chronos.store.v1.Reason
 	(Origin)(0),           // 6: chronos.store.v1.Origin
 	(Wait)(0),             // 7: chronos.store.v1.Wait
-	(Changed)(0),          // 8: chronos.store.v1.Changed
-	(LockMode)(0),         // 9: chronos.store.v1.LockMode
-	(*Definition)(nil),    // 10: chronos.store.v1.Definition
-	(*Follow)(nil),        // 11: chronos.store.v1.Follow
-	(*Label)(nil),         // 12: chronos.store.v1.Label
-	(*Webhook)(nil),       // 13: chronos.store.v1.Webhook
-	(*Header)(nil),        // 14: chronos.store.v1.Header
-	(*Retry)(nil),         // 15: chronos.store.v1.Retry
-	(*Job)(nil),           // 16: chronos.store.v1.Job
-	(*Version)(nil),       // 17: chronos.store.v1.Version
-	(*Schedule)(nil),      // 18: chronos.store.v1.Schedule
-	(*BackfillCount)(nil), // 19: chronos.store.v1.BackfillCount
-	(*Execution)(nil),     // 20: chronos.store.v1.Execution
-	(*Trace)(nil),         // 21: chronos.store.v1.Trace
-	(*GroupPause)(nil),    // 22: chronos.store.v1.GroupPause
-	(*Group)(nil),         // 23: chronos.store.v1.Group
-	(*GroupSweep)(nil),    // 24: chronos.store.v1.GroupSweep
-	(*Attempt)(nil),       // 25: chronos.store.v1.Attempt
-	(*Payload)(nil),       // 26: chronos.store.v1.Payload
-	(*Progress)(nil),      // 27: chronos.store.v1.Progress
-	(*Logs)(nil),          // 28: chronos.store.v1.Logs
-	(*AttemptLog)(nil),    // 29: chronos.store.v1.AttemptLog
-	(*Checkpoint)(nil),    // 30: chronos.store.v1.Checkpoint
-	(*Steps)(nil),         // 31: chronos.store.v1.Steps
-	(*Step)(nil),          // 32: chronos.store.v1.Step
-	(*ChangeGroup)(nil),   // 33: chronos.store.v1.ChangeGroup
-	(*ListedChange)(nil),  // 34: chronos.store.v1.ListedChange
-	(*JobChange)(nil),     // 35: chronos.store.v1.JobChange
-	(*Erasure)(nil),       // 36: chronos.store.v1.Erasure
-	(*ErasureRounds)(nil), // 37: chronos.store.v1.ErasureRounds
-	(*Events)(nil),        // 38: chronos.store.v1.Events
-	(*RemovedEvents)(nil), // 39: chronos.store.v1.RemovedEvents
-	(*FailureIndex)(nil),  // 40: chronos.store.v1.FailureIndex
-	(*QueryIndex)(nil),    // 41: chronos.store.v1.QueryIndex
-	(*Kinds)(nil),         // 42: chronos.store.v1.Kinds
-	(*Kind)(nil),          // 43: chronos.store.v1.Kind
-	(*Counts)(nil),        // 44: chronos.store.v1.Counts
-	(*Activity)(nil),      // 45: chronos.store.v1.Activity
-	(*Histogram)(nil),     // 46: chronos.store.v1.Histogram
-	(*IndexPage)(nil),     // 47: chronos.store.v1.IndexPage
-	(*Places)(nil),        // 48: chronos.store.v1.Places
-	(*RateWindow)(nil),    // 49: chronos.store.v1.RateWindow
-	(*Started)(nil),       // 50: chronos.store.v1.Started
-	(*Follower)(nil),      // 51: chronos.store.v1.Follower
-	(*FollowNotice)(nil),  // 52: chronos.store.v1.FollowNotice
-	(*Parent)(nil),        // 53: chronos.store.v1.Parent
-	(*Lock)(nil),          // 54: chronos.store.v1.Lock
-	(*Held)(nil),          // 55: chronos.store.v1.Held
-	(*Sweep)(nil),         // 56: chronos.store.v1.Sweep
-	(*Replacement)(nil),   // 57: chronos.store.v1.Replacement
-	(*Active)(nil),        // 58: chronos.store.v1.Active
-	(*Session)(nil),       // 59: chronos.store.v1.Session
-	(*Failing)(nil),       // 60: chronos.store.v1.Failing
-	(*Applied)(nil),       // 61: chronos.store.v1.Applied
-	(*Format)(nil),        // 62: chronos.store.v1.Format
-	(*Answers)(nil),       // 63: chronos.store.v1.Answers
-	(*Answer)(nil),        // 64: chronos.store.v1.Answer
-	(*Reference)(nil),     // 65: chronos.store.v1.Reference
-	(*Backup)(nil),        // 66: chronos.store.v1.Backup
-	(*KnownLevel)(nil),    // 67: chronos.store.v1.KnownLevel
-	(*BackupClaims)(nil),  // 68: chronos.store.v1.BackupClaims
-	(*CarriedOn)(nil),     // 69: chronos.store.v1.CarriedOn
-	(*Restored)(nil),      // 70: chronos.store.v1.Restored
-	(*Opaque)(nil),        // 71: chronos.store.v1.Opaque
-	(*Loading)(nil),       // 72: chronos.store.v1.Loading
+	(NotableKind)(0),      // 8: chronos.store.v1.NotableKind
+	(Changed)(0),          // 9: chronos.store.v1.Changed
+	(LockMode)(0),         // 10: chronos.store.v1.LockMode
+	(*Definition)(nil),    // 11: chronos.store.v1.Definition
+	(*Follow)(nil),        // 12: chronos.store.v1.Follow
+	(*Label)(nil),         // 13: chronos.store.v1.Label
+	(*Webhook)(nil),       // 14: chronos.store.v1.Webhook
+	(*Header)(nil),        // 15: chronos.store.v1.Header
+	(*Retry)(nil),         // 16: chronos.store.v1.Retry
+	(*Job)(nil),           // 17: chronos.store.v1.Job
+	(*Version)(nil),       // 18: chronos.store.v1.Version
+	(*Schedule)(nil),      // 19: chronos.store.v1.Schedule
+	(*BackfillCount)(nil), // 20: chronos.store.v1.BackfillCount
+	(*Execution)(nil),     // 21: chronos.store.v1.Execution
+	(*Trace)(nil),         // 22: chronos.store.v1.Trace
+	(*GroupPause)(nil),    // 23: chronos.store.v1.GroupPause
+	(*Group)(nil),         // 24: chronos.store.v1.Group
+	(*GroupSweep)(nil),    // 25: chronos.store.v1.GroupSweep
+	(*Attempt)(nil),       // 26: chronos.store.v1.Attempt
+	(*Payload)(nil),       // 27: chronos.store.v1.Payload
+	(*Progress)(nil),      // 28: chronos.store.v1.Progress
+	(*Logs)(nil),          // 29: chronos.store.v1.Logs
+	(*AttemptLog)(nil),    // 30: chronos.store.v1.AttemptLog
+	(*Checkpoint)(nil),    // 31: chronos.store.v1.Checkpoint
+	(*Steps)(nil),         // 32: chronos.store.v1.Steps
+	(*Step)(nil),          // 33: chronos.store.v1.Step
+	(*ChangeGroup)(nil),   // 34: chronos.store.v1.ChangeGroup
+	(*ListedChange)(nil),  // 35: chronos.store.v1.ListedChange
+	(*JobChange)(nil),     // 36: chronos.store.v1.JobChange
+	(*Erasure)(nil),       // 37: chronos.store.v1.Erasure
+	(*ErasureRounds)(nil), // 38: chronos.store.v1.ErasureRounds
+	(*Notable)(nil),       // 39: chronos.store.v1.Notable
+	(*NotableList)(nil),   // 40: chronos.store.v1.NotableList
+	(*Pruned)(nil),        // 41: chronos.store.v1.Pruned
+	(*Events)(nil),        // 42: chronos.store.v1.Events
+	(*RemovedEvents)(nil), // 43: chronos.store.v1.RemovedEvents
+	(*FailureIndex)(nil),  // 44: chronos.store.v1.FailureIndex
+	(*QueryIndex)(nil),    // 45: chronos.store.v1.QueryIndex
+	(*Kinds)(nil),         // 46: chronos.store.v1.Kinds
+	(*Kind)(nil),          // 47: chronos.store.v1.Kind
+	(*Counts)(nil),        // 48: chronos.store.v1.Counts
+	(*Activity)(nil),      // 49: chronos.store.v1.Activity
+	(*Histogram)(nil),     // 50: chronos.store.v1.Histogram
+	(*IndexPage)(nil),     // 51: chronos.store.v1.IndexPage
+	(*Places)(nil),        // 52: chronos.store.v1.Places
+	(*RateWindow)(nil),    // 53: chronos.store.v1.RateWindow
+	(*Started)(nil),       // 54: chronos.store.v1.Started
+	(*Follower)(nil),      // 55: chronos.store.v1.Follower
+	(*FollowNotice)(nil),  // 56: chronos.store.v1.FollowNotice
+	(*Parent)(nil),        // 57: chronos.store.v1.Parent
+	(*Lock)(nil),          // 58: chronos.store.v1.Lock
+	(*Held)(nil),          // 59: chronos.store.v1.Held
+	(*Sweep)(nil),         // 60: chronos.store.v1.Sweep
+	(*Replacement)(nil),   // 61: chronos.store.v1.Replacement
+	(*Active)(nil),        // 62: chronos.store.v1.Active
+	(*Session)(nil),       // 63: chronos.store.v1.Session
+	(*Failing)(nil),       // 64: chronos.store.v1.Failing
+	(*Applied)(nil),       // 65: chronos.store.v1.Applied
+	(*Format)(nil),        // 66: chronos.store.v1.Format
+	(*Answers)(nil),       // 67: chronos.store.v1.Answers
+	(*Answer)(nil),        // 68: chronos.store.v1.Answer
+	(*Reference)(nil),     // 69: chronos.store.v1.Reference
+	(*Backup)(nil),        // 70: chronos.store.v1.Backup
+	(*KnownLevel)(nil),    // 71: chronos.store.v1.KnownLevel
+	(*BackupClaims)(nil),  // 72: chronos.store.v1.BackupClaims
+	(*CarriedOn)(nil),     // 73: chronos.store.v1.CarriedOn
+	(*Restored)(nil),      // 74: chronos.store.v1.Restored
+	(*Opaque)(nil),        // 75: chronos.store.v1.Opaque
+	(*Loading)(nil),       // 76: chronos.store.v1.Loading
 }
 var file_store_record_proto_depIdxs = []int32{
-	13, // 0: chronos.store.v1.Definition.webhook:type_name -> chronos.store.v1.Webhook
-	12, // 1: chronos.store.v1.Definition.labels:type_name -> chronos.store.v1.Label
+	14, // 0: chronos.store.v1.Definition.webhook:type_name -> chronos.store.v1.Webhook
+	13, // 1: chronos.store.v1.Definition.labels:type_name -> chronos.store.v1.Label
 	1,  // 2: chronos.store.v1.Definition.overlap:type_name -> chronos.store.v1.Overlap
 	2,  // 3: chronos.store.v1.Definition.misfire:type_name -> chronos.store.v1.Misfire
-	15, // 4: chronos.store.v1.Definition.retry:type_name -> chronos.store.v1.Retry
+	16, // 4: chronos.store.v1.Definition.retry:type_name -> chronos.store.v1.Retry
 	3,  // 5: chronos.store.v1.Definition.delivery:type_name -> chronos.store.v1.Delivery
-	12, // 6: chronos.store.v1.Definition.node_labels:type_name -> chronos.store.v1.Label
-	11, // 7: chronos.store.v1.Definition.follow:type_name -> chronos.store.v1.Follow
+	13, // 6: chronos.store.v1.Definition.node_labels:type_name -> chronos.store.v1.Label
+	12, // 7: chronos.store.v1.Definition.follow:type_name -> chronos.store.v1.Follow
 	1,  // 8: chronos.store.v1.Definition.trigger_overlap:type_name -> chronos.store.v1.Overlap
-	12, // 9: chronos.store.v1.Follow.labels:type_name -> chronos.store.v1.Label
+	13, // 9: chronos.store.v1.Follow.labels:type_name -> chronos.store.v1.Label
 	0,  // 10: chronos.store.v1.Follow.ending:type_name -> chronos.store.v1.Ending
-	14, // 11: chronos.store.v1.Webhook.headers:type_name -> chronos.store.v1.Header
-	14, // 12: chronos.store.v1.Webhook.secret_headers:type_name -> chronos.store.v1.Header
-	10, // 13: chronos.store.v1.Job.definition:type_name -> chronos.store.v1.Definition
-	10, // 14: chronos.store.v1.Version.definition:type_name -> chronos.store.v1.Definition
+	15, // 11: chronos.store.v1.Webhook.headers:type_name -> chronos.store.v1.Header
+	15, // 12: chronos.store.v1.Webhook.secret_headers:type_name -> chronos.store.v1.Header
+	11, // 13: chronos.store.v1.Job.definition:type_name -> chronos.store.v1.Definition
+	11, // 14: chronos.store.v1.Version.definition:type_name -> chronos.store.v1.Definition
 	4,  // 15: chronos.store.v1.Schedule.last_status:type_name -> chronos.store.v1.Status
-	6,  // 16: chronos.store.v1.Execution.origin:type_name -> chronos.store.v1.Origin
-	4,  // 17: chronos.store.v1.Execution.status:type_name -> chronos.store.v1.Status
-	5,  // 18: chronos.store.v1.Execution.reason:type_name -> chronos.store.v1.Reason
-	7,  // 19: chronos.store.v1.Execution.wait:type_name -> chronos.store.v1.Wait
-	25, // 20: chronos.store.v1.Execution.history:type_name -> chronos.store.v1.Attempt
-	1,  // 21: chronos.store.v1.Execution.overlap:type_name -> chronos.store.v1.Overlap
-	27, // 22: chronos.store.v1.Execution.progress:type_name -> chronos.store.v1.Progress
-	21, // 23: chronos.store.v1.Execution.trace:type_name -> chronos.store.v1.Trace
-	9,  // 24: chronos.store.v1.Execution.lock_mode:type_name -> chronos.store.v1.LockMode
-	4,  // 25: chronos.store.v1.Attempt.status:type_name -> chronos.store.v1.Status
-	5,  // 26: chronos.store.v1.Attempt.reason:type_name -> chronos.store.v1.Reason
-	29, // 27: chronos.store.v1.Logs.attempts:type_name -> chronos.store.v1.AttemptLog
-	32, // 28: chronos.store.v1.Steps.list:type_name -> chronos.store.v1.Step
-	34, // 29: chronos.store.v1.ChangeGroup.changes:type_name -> chronos.store.v1.ListedChange
-	8,  // 30: chronos.store.v1.JobChange.changed:type_name -> chronos.store.v1.Changed
-	43, // 31: chronos.store.v1.Kinds.list:type_name -> chronos.store.v1.Kind
-	46, // 32: chronos.store.v1.Activity.wait:type_name -> chronos.store.v1.Histogram
-	46, // 33: chronos.store.v1.Activity.run:type_name -> chronos.store.v1.Histogram
-	49, // 34: chronos.store.v1.Places.windows:type_name -> chronos.store.v1.RateWindow
-	50, // 35: chronos.store.v1.RateWindow.started:type_name -> chronos.store.v1.Started
-	11, // 36: chronos.store.v1.Follower.follow:type_name -> chronos.store.v1.Follow
-	53, // 37: chronos.store.v1.FollowNotice.parent:type_name -> chronos.store.v1.Parent
-	12, // 38: chronos.store.v1.FollowNotice.labels:type_name -> chronos.store.v1.Label
-	4,  // 39: chronos.store.v1.Parent.status:type_name -> chronos.store.v1.Status
-	5,  // 40: chronos.store.v1.Parent.reason:type_name -> chronos.store.v1.Reason
-	57, // 41: chronos.store.v1.Sweep.replacements:type_name -> chronos.store.v1.Replacement
-	4,  // 42: chronos.store.v1.Replacement.status:type_name -> chronos.store.v1.Status
-	9,  // 43: chronos.store.v1.Active.lock_mode:type_name -> chronos.store.v1.LockMode
-	12, // 44: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
-	60, // 45: chronos.store.v1.Session.failing:type_name -> chronos.store.v1.Failing
-	64, // 46: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
-	67, // 47: chronos.store.v1.Backup.known_level:type_name -> chronos.store.v1.KnownLevel
-	70, // 48: chronos.store.v1.CarriedOn.restores:type_name -> chronos.store.v1.Restored
-	67, // 49: chronos.store.v1.Restored.known_level:type_name -> chronos.store.v1.KnownLevel
-	50, // [50:50] is the sub-list for method output_type
-	50, // [50:50] is the sub-list for method input_type
-	50, // [50:50] is the sub-list for extension type_name
-	50, // [50:50] is the sub-list for extension extendee
-	0,  // [0:50] is the sub-list for field type_name
+	41, // 16: chronos.store.v1.Schedule.pruned:type_name -> chronos.store.v1.Pruned
+	6,  // 17: chronos.store.v1.Execution.origin:type_name -> chronos.store.v1.Origin
+	4,  // 18: chronos.store.v1.Execution.status:type_name -> chronos.store.v1.Status
+	5,  // 19: chronos.store.v1.Execution.reason:type_name -> chronos.store.v1.Reason
+	7,  // 20: chronos.store.v1.Execution.wait:type_name -> chronos.store.v1.Wait
+	26, // 21: chronos.store.v1.Execution.history:type_name -> chronos.store.v1.Attempt
+	1,  // 22: chronos.store.v1.Execution.overlap:type_name -> chronos.store.v1.Overlap
+	28, // 23: chronos.store.v1.Execution.progress:type_name -> chronos.store.v1.Progress
+	22, // 24: chronos.store.v1.Execution.trace:type_name -> chronos.store.v1.Trace
+	10, // 25: chronos.store.v1.Execution.lock_mode:type_name -> chronos.store.v1.LockMode
+	4,  // 26: chronos.store.v1.Attempt.status:type_name -> chronos.store.v1.Status
+	5,  // 27: chronos.store.v1.Attempt.reason:type_name -> chronos.store.v1.Reason
+	30, // 28: chronos.store.v1.Logs.attempts:type_name -> chronos.store.v1.AttemptLog
+	33, // 29: chronos.store.v1.Steps.list:type_name -> chronos.store.v1.Step
+	35, // 30: chronos.store.v1.ChangeGroup.changes:type_name -> chronos.store.v1.ListedChange
+	9,  // 31: chronos.store.v1.JobChange.changed:type_name -> chronos.store.v1.Changed
+	8,  // 32: chronos.store.v1.Notable.kind:type_name -> chronos.store.v1.NotableKind
+	47, // 33: chronos.store.v1.Kinds.list:type_name -> chronos.store.v1.Kind
+	50, // 34: chronos.store.v1.Activity.wait:type_name -> chronos.store.v1.Histogram
+	50, // 35: chronos.store.v1.Activity.run:type_name -> chronos.store.v1.Histogram
+	53, // 36: chronos.store.v1.Places.windows:type_name -> chronos.store.v1.RateWindow
+	54, // 37: chronos.store.v1.RateWindow.started:type_name -> chronos.store.v1.Started
+	12, // 38: chronos.store.v1.Follower.follow:type_name -> chronos.store.v1.Follow
+	57, // 39: chronos.store.v1.FollowNotice.parent:type_name -> chronos.store.v1.Parent
+	13, // 40: chronos.store.v1.FollowNotice.labels:type_name -> chronos.store.v1.Label
+	4,  // 41: chronos.store.v1.Parent.status:type_name -> chronos.store.v1.Status
+	5,  // 42: chronos.store.v1.Parent.reason:type_name -> chronos.store.v1.Reason
+	61, // 43: chronos.store.v1.Sweep.replacements:type_name -> chronos.store.v1.Replacement
+	4,  // 44: chronos.store.v1.Replacement.status:type_name -> chronos.store.v1.Status
+	10, // 45: chronos.store.v1.Active.lock_mode:type_name -> chronos.store.v1.LockMode
+	13, // 46: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
+	64, // 47: chronos.store.v1.Session.failing:type_name -> chronos.store.v1.Failing
+	68, // 48: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
+	71, // 49: chronos.store.v1.Backup.known_level:type_name -> chronos.store.v1.KnownLevel
+	74, // 50: chronos.store.v1.CarriedOn.restores:type_name -> chronos.store.v1.Restored
+	71, // 51: chronos.store.v1.Restored.known_level:type_name -> chronos.store.v1.KnownLevel
+	52, // [52:52] is the sub-list for method output_type
+	52, // [52:52] is the sub-list for method input_type
+	52, // [52:52] is the sub-list for extension type_name
+	52, // [52:52] is the sub-list for extension extendee
+	0,  // [0:52] is the sub-list for field type_name
 }
 
 func init() { file_store_record_proto_init() }
@@ -7529,8 +8014,8 @@ func file_store_record_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_store_record_proto_rawDesc), len(file_store_record_proto_rawDesc)),
-			NumEnums:      10,
-			NumMessages:   63,
+			NumEnums:      11,
+			NumMessages:   66,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

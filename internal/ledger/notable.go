@@ -1,0 +1,46 @@
+package ledger
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// NotableList is a position in a list of notable changes.
+type NotableList struct {
+	Kinds  []store.NotableKind
+	From   int64           // it ends before changes that began earlier
+	Before store.NotableID // it continues below this
+	// Unstored has changes without records, such as restores. The list has those that it selects.
+	Unstored []*store.Notable
+}
+
+// Next returns up to n changes, newest first, and moves the position behind them.
+func (l *NotableList) Next(r *store.Reader, n int) (page []*store.Notable, err error) {
+	for _, one := range l.Unstored {
+		if slices.Contains(l.Kinds, one.Kind) && one.At >= l.From && store.NotableIDOf(one) < l.Before {
+			page = append(page, one)
+		}
+	}
+	for _, kind := range l.Kinds {
+		end := len(page) + n
+		err := r.NotableReverse(kind, l.Before, func(one *store.Notable) bool {
+			if one.At < l.From {
+				return false
+			}
+			page = append(page, one)
+			return len(page) < end
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	slices.SortFunc(page, func(a, b *store.Notable) int {
+		return cmp.Or(cmp.Compare(b.At, a.At), cmp.Compare(store.NotableIDOf(b), store.NotableIDOf(a)))
+	})
+	if page = page[:min(len(page), n)]; len(page) > 0 {
+		l.Before = store.NotableIDOf(page[len(page)-1])
+	}
+	return page, nil
+}

@@ -1,0 +1,70 @@
+package chronos
+
+import (
+	"reflect"
+	"runtime/debug"
+	"strings"
+	"testing"
+	"time"
+	"unicode/utf8"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// A field that the description left out would make a bulk action look wider than it was.
+func TestEachFieldOfAQueryIsInItsDescription(t *testing.T) {
+	describe := func(q Query) string {
+		n := q.notable(t.Context(), store.NotableKind_NOTABLE_CANCELED)
+		return n.Group + n.Selection
+	}
+	labels, _ := ParseLabels("a=b")
+	for i := range reflect.TypeFor[Query]().NumField() {
+		var q Query
+		switch field := reflect.ValueOf(&q).Elem().Field(i); value := field.Addr().Interface().(type) {
+		case *time.Time:
+			*value = time.Unix(1, 0)
+		case *LabelQuery:
+			*value = labels
+		case *[]Status:
+			*value = []Status{StatusFailed}
+		case *int:
+			*value = 1
+		default:
+			field.SetString("x")
+		}
+		if describe(q) == describe(Query{}) {
+			t.Errorf("Query.%s is missing", reflect.TypeFor[Query]().Field(i).Name)
+		}
+	}
+}
+
+func TestLongSelectionIsCutBetweenWords(t *testing.T) {
+	got := shortSelection(strings.Repeat("kundé-4711 ", 100) + "\xff")
+	if len(got) > maxSelection+len("…") || !utf8.ValidString(got) || !strings.HasSuffix(got, "kundé-4711 …") {
+		t.Errorf("%q", got)
+	}
+}
+
+func TestMentions(t *testing.T) {
+	for text, want := range map[string]bool{"c-47": true, "for c-47.": true, "c-471 and c-47": true, "job/c-47/x": true, "c-471": false, "éc-47": false, "": false} {
+		if mentions(text, "c-47") != want {
+			t.Errorf("%q: want %t", text, want)
+		}
+	}
+}
+
+func TestReleaseOfABuild(t *testing.T) {
+	build := func(version, commit, modified string) *debug.BuildInfo {
+		return &debug.BuildInfo{Main: debug.Module{Version: version}, Settings: []debug.BuildSetting{{Key: "vcs.revision", Value: commit}, {Key: "vcs.modified", Value: modified}}}
+	}
+	for want, info := range map[string]*debug.BuildInfo{
+		"v1.4.2":           build("v1.4.2", "0123456789abcdef", "false"),
+		"0123456789ab":     build("(devel)", "0123456789abcdef", "false"),
+		"0123456789ab sum": build("(devel)", "0123456789abcdef", "true"),
+		"sum":              {Main: debug.Module{Version: "(devel)"}},
+	} {
+		if got := releaseOf(info, func() string { return "sum" }); got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}
