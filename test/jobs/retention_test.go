@@ -147,8 +147,8 @@ func TestRetentionForgetsDeletedJobs(t *testing.T) {
 		for x, err := range r.Executions(r.Ctx, chronos.Query{}) {
 			t.Errorf("still there: %s, %v", x.ID, err)
 		}
-		// What remains are the answers to recent commands and the session.
-		if after := r.Status().Records; after > before+20 {
+		// What remains are the answers to recent commands, the session, two notable changes and their counts, and pruned/all.
+		if after := r.Status().Records; after > before+25 {
 			t.Errorf("%d records before, %d after", before, after)
 		}
 		again := r.MustPut(chronos.Job{Schedule: chronos.Every(10 * time.Minute)})
