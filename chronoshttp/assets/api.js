@@ -68,16 +68,17 @@ export function query(params) {
   return text ? `?${text}` : '';
 }
 
-// most reads pages until there are no more, or enough.
+// most reads pages until there are no more, or enough. The first page also says what applies to the whole list.
 export async function most(path, params, limit) {
   const items = [];
-  let cursor;
+  let cursor; let first;
   do {
     const page = await get(path + query({ ...params, cursor, limit: Math.min(1000, limit - items.length) }));
+    first ??= page;
     items.push(...page.items);
     cursor = page.next_cursor;
   } while (cursor && items.length < limit);
-  return { items, more: Boolean(cursor) };
+  return { items, more: Boolean(cursor), first };
 }
 
 let allowed = new Set();

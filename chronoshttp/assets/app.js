@@ -14,9 +14,10 @@ import { timelinePage } from './timeline.js';
 import { plotsPage } from './plots.js';
 import { weekPage } from './week.js';
 import { clusterPage } from './cluster.js';
+import { changesPage } from './changes.js';
 
 const main = document.getElementById('main');
-const pages = { jobs: jobsPage, executions: executionsPage, timeline: timelinePage, plots: plotsPage, week: weekPage, cluster: clusterPage };
+const pages = { jobs: jobsPage, executions: executionsPage, timeline: timelinePage, plots: plotsPage, week: weekPage, changes: changesPage, cluster: clusterPage };
 
 let current = { update: async () => {} };
 let turn = 0;

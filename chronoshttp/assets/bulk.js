@@ -76,12 +76,13 @@ export function bulkBar(after) {
     if (!total) { say('', how.none || 'None of them is left.'); after(); return; }
     const question = (name) => how.question(`${selection.stage === 'other' ? 'up to ' : ''}${plural(total, name)}`);
     const yes = await ask({
-      title: question(noun), text: [listed.more ? `These are the newest ${noun}s ${words}. Repeat this for the others.` : `These are all ${noun}s ${words}.`, how.text, ...warnings], confirm: question('execution').slice(0, -1), danger: how.danger, dismiss: 'Close', act: () => true,
+      title: question(noun), text: [listed.more ? `These are the newest ${noun}s ${words}. Repeat this for the others.` : `These are all ${noun}s ${words}.`, how.text, ...warnings], confirm: question('execution').slice(0, -1), danger: how.danger, dismiss: 'Close',
+      fields: ids ? [] : [{ name: 'note', label: 'Reason (optional, kept in the history)' }], act: (values) => values,
     });
     if (!yes) return;
     const soFar = { count: 0 };
     const stop = showProgress(how, total, async () => (ids ? soFar.count : total - await countOf(selection)));
-    const changed = await (ids ? cancelEach(ids, soFar) : post(`/executions:${action}${query({ ...selection, limit: total })}`)).finally(stop);
+    const changed = await (ids ? cancelEach(ids, soFar) : post(`/executions:${action}${query({ ...selection, limit: total, note: yes.note })}`)).finally(stop);
     if (node.isConnected) await after(); // the list must not contradict the message
     const text = `${how.done}: ${count(changed.count)} of ${plural(total, 'execution')}.`;
     if (changed.count < total) say('warn', `${text} The others stay as they are: ${how.rest}.`);

@@ -5,6 +5,7 @@ import { get, may, most, query } from './api.js';
 import { bulkBar } from './bulk.js';
 import { groupNotice } from './groups.js';
 import { ledger } from './ledger.js';
+import { prunedNote } from './pruned.js';
 
 const pageSize = 50; const rowBound = 1000; const groupSize = 5;
 
@@ -137,7 +138,7 @@ export function executionsPage() {
     const more = rows < rowBound ? h('button', { type: 'button', 'data-key': 'more', on: { click: () => { rows = Math.min(rowBound, rows + 2 * pageSize); again(); } } }, 'Show more')
       : `These are the newest ${count(rowBound)}. Narrow the filter to see others.`;
     swap(list, found.items.length ? [ledger('Executions, newest first', found.items, { job: asked.job, ends: true, after: again }), found.more && h('p', { class: 'more' }, more)]
-      : empty('None', asked.job || asked.group || asked.key ? 'A job, group or key must match exactly.' : ''));
+      : empty('None', asked.job || asked.group || asked.key ? 'A job, group or key must match exactly.' : ''), prunedNote(found));
   }
 
   mark();

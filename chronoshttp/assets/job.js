@@ -7,6 +7,7 @@ import { lasted, onResize, plots, timeline, wide } from './charts.js';
 import { pausedGroupsCard, pauseGroupButton } from './groups.js';
 import { editButtons } from './job_actions.js';
 import { ledger } from './ledger.js';
+import { prunedNote } from './pruned.js';
 import { attemptsMade, awaitsRetry, dueNote, jobState, nextOf, nothingDueText, unrepairedHref, whenText } from './status.js';
 
 const dueBound = 8; // next due times that are shown
@@ -88,7 +89,7 @@ export function jobPage(id) {
     draw();
     swap(rows, history.items.length ? [ledger('Executions, newest first', history.items.slice(0, limit), { job: true, after: again }),
       (history.items.length > limit || history.more) && limit < 1000 && h('p', { class: 'more' }, h('button', { type: 'button', 'data-key': 'older', on: { click: () => { limit = Math.min(1000, limit + 80); again(); } } }, 'Show older'))]
-      : empty(crowded ? 'None has started or ended' : 'No executions are kept'));
+      : empty(crowded ? 'None has started or ended' : 'No executions are kept'), prunedNote(history));
     drawVersions(list, job);
     swap(backfills, job && await backfillsOf(id, again));
     swap(changes, await changesOf(id, cluster.restored));
@@ -108,7 +109,7 @@ export function jobPage(id) {
 async function historyOf(job, crowded, limit) {
   const lists = await Promise.all((crowded ? [{ stage: 'retrying' }, { status: notPending }] : [{}]).map((filter) => most('/executions', { job, ...filter }, limit)));
   const byID = new Map(lists.flatMap((list) => list.items).map((x) => [x.id, x])); // one that starts meanwhile is in both
-  return { items: [...byID.values()].sort((a, b) => Date.parse(b.due) - Date.parse(a.due)), more: lists.some((list) => list.more) };
+  return { items: [...byID.values()].sort((a, b) => Date.parse(b.due) - Date.parse(a.due)), more: lists.some((list) => list.more), first: lists.at(-1).first };
 }
 
 // summary says in one line when a job runs.

@@ -4,6 +4,7 @@ import { empty, h, now, plural, swap } from './dom.js';
 import { most } from './api.js';
 import { legend, onResize, ranges, timeline, wide } from './charts.js';
 import { ledger } from './ledger.js';
+import { prunedNote } from './pruned.js';
 
 const bound = 2000; // executions that are read at most
 const statuses = ['', 'running', 'pending', 'succeeded', 'failed', 'timed_out', 'canceled', 'terminated', 'lost', 'skipped', 'missed', 'dropped'];
@@ -38,11 +39,11 @@ export function timelinePage() {
     found.textContent = `${plural(read.items.length, 'execution')}${read.more ? '; older ones are not shown' : ''}`;
     draw();
     if (!read.items.length) {
-      swap(rows, empty('Nothing was scheduled or triggered in this period', 'A trigger for a later time counts from when it was made. The page Executions finds it by its end.'));
+      swap(rows, empty('Nothing was scheduled or triggered in this period', 'A trigger for a later time counts from when it was made. The page Executions finds it by its end.'), prunedNote(read));
       return;
     }
     swap(rows, ledger('Executions, newest first', read.items.slice(0, limit), { after: change }),
-      read.items.length > limit && h('p', { class: 'more' }, h('button', { type: 'button', 'data-key': 'more', on: { click: () => { limit += 100; change(); } } }, 'Show more')));
+      read.items.length > limit && h('p', { class: 'more' }, h('button', { type: 'button', 'data-key': 'more', on: { click: () => { limit += 100; change(); } } }, 'Show more')), prunedNote(read));
   }
 
   const stop = onResize(chart, draw);

@@ -1,0 +1,32 @@
+// A notable change in words, for the page of changes and for the marks of graphs.
+
+import { count, plural } from './dom.js';
+
+// jobsText names the jobs of a change, as far as it knows them.
+function jobsText({ jobs = [], more_jobs: more, count: n }) {
+  return jobs.length === 1 && !more ? jobs[0] : plural(more ? n : jobs.length, 'job');
+}
+
+const groupText = (c) => (c.group ? `the group ${c.group}` : 'a group');
+const executions = (verb) => (c) => `${verb} ${plural(c.count, 'execution')}${c.group ? ` of ${groupText(c)}` : ''}`;
+
+const texts = {
+  deployed: (c) => `Deployed ${c.release}`,
+  declared: (c) => `Declared ${plural(c.count, 'change')} of the jobs of ${c.owner || 'a program'}`,
+  'jobs.edited': (c) => (c.jobs?.length === c.count && !c.more_jobs ? `Edited ${jobsText(c)}` : `${plural(c.count, 'edit')} of ${c.more_jobs ? 'jobs' : jobsText(c)}`),
+  'jobs.deleted': (c) => `Deleted ${jobsText(c)}`,
+  'jobs.paused': (c) => `Paused ${jobsText(c)}${c.actor === 'chronos' ? ' after failures' : ''}`,
+  'jobs.resumed': (c) => `Resumed ${jobsText(c)}`,
+  'group.paused': (c) => `Paused ${groupText(c)}`,
+  'group.resumed': (c) => `Resumed ${groupText(c)}`,
+  'executions.canceled': executions('Canceled'),
+  'executions.redriven': (c) => `${executions('Ran')(c)} again`,
+  'executions.retried': (c) => `${executions('Retried')(c)} early`,
+  'backfill.started': (c) => `Backfilled ${plural(c.count, 'execution')}`,
+  'backfill.canceled': (c) => `Canceled ${plural(c.count, 'execution')} of a backfill`,
+  erased: (c) => `Erased ${c.selection || 'data'} with ${plural(c.count, 'execution')}`,
+  restored: () => 'Restored a backup',
+};
+
+// changeText says what an item of changes:notable has done, without who did it.
+export const changeText = (c) => texts[c.kind]?.(c) ?? `${c.kind}: ${count(c.count)}`;

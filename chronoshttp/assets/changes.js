@@ -1,0 +1,87 @@
+// What has changed across jobs, and who did it.
+
+import { empty, executionsHref, h, jobLink, span, swap, table, when } from './dom.js';
+import { most, query } from './api.js';
+import { changeText } from './change_text.js';
+
+const pageSize = 50; const rowBound = 1000;
+
+// views have their name in the address, their label, and their kinds. "each" is the record of each job.
+const views = [
+  ['', 'All but sign-ups', []],
+  ['deployments', 'Deployments', ['deployed', 'declared', 'restored']],
+  ['jobs', 'Jobs', ['jobs.edited', 'jobs.deleted', 'jobs.paused', 'jobs.resumed']],
+  ['executions', 'Groups and executions', ['group.paused', 'group.resumed', 'executions.canceled', 'executions.redriven', 'executions.retried', 'backfill.started', 'backfill.canceled', 'erased']],
+  ['each', 'Job by job, with sign-ups'],
+];
+
+const dash = () => h('span', { class: 'faint' }, '–');
+const listed = (nodes) => nodes.flatMap((node, i) => (i ? [', ', node] : [node]));
+
+// fromAddress reads the filter, which lives in the address so that it can be sent to a colleague.
+function fromAddress() {
+  const params = new URLSearchParams(location.hash.split('?')[1]);
+  const until = params.get('until') || '';
+  return { view: views.find(([name]) => name === params.get('view'))?.[0] || '', until: Number.isNaN(Date.parse(until)) ? '' : until };
+}
+
+export function changesPage() {
+  const f = fromAddress();
+  let rows = pageSize; let turn = 0;
+  const error = h('div'); const notice = h('div'); const list = h('div', { id: 'changelist' });
+  const again = () => update().catch((e) => swap(error, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message)));
+  const tabs = views.map(([view, label]) => h('button', { type: 'button', 'data-view': view || 'all', on: { click: () => choose({ view }) } }, label));
+  const until = h('input', { type: 'datetime-local', id: 'until', value: f.until, on: { change: () => choose({ until: until.value }) } });
+  const filter = h('div', { class: 'filter' }, h('div', { class: 'views', role: 'group', 'aria-label': 'Which changes' }, tabs), h('label', { for: 'until' }, 'Up to', until));
+
+  function choose(changes) {
+    Object.assign(f, changes);
+    history.replaceState(null, '', `#/changes${query(f)}`);
+    rows = pageSize;
+    again();
+  }
+
+  async function update() {
+    const mine = ++turn; const kind = views.find(([name]) => name === f.view)[2];
+    tabs.forEach((tab, i) => tab.setAttribute('aria-pressed', views[i][0] === f.view));
+    until.parentElement.hidden = !kind;
+    const to = f.until && new Date(Date.parse(f.until) + 59_999).toISOString(); // the field has whole minutes
+    const notable = kind && await most('/changes:notable', { kind, to }, rows);
+    const isNotable = notable?.first.recorded;
+    const found = isNotable ? notable : await most('/changes', {}, rows);
+    if (mine !== turn) return; // the filter has changed since
+    swap(error);
+    filter.hidden = Boolean(notable) && !isNotable;
+    swap(notice, filter.hidden && h('div', { class: 'notice warn' }, h('p', { class: 'strong' }, 'Deployments and bulk actions are not recorded yet'),
+      'That begins at feature level 6, when all nodes have run this release for seven days, so that you can still go back. Until then, this page lists the changes of each job.'));
+    const more = rows < rowBound ? h('button', { type: 'button', 'data-key': 'more', on: { click: () => { rows = Math.min(rowBound, rows + 2 * pageSize); again(); } } }, 'Show older')
+      : `These are the newest ${rowBound.toLocaleString('en')}.${isNotable ? ' Choose a time to see earlier ones.' : ''}`;
+    swap(list, found.items.length ? table('Changes, newest first', ['When', { name: 'What', class: 'most' }, 'By', 'Note'], found.items.map(isNotable ? notableRow : jobRow), { class: 'ledger' }) : empty('No changes'),
+      found.more && h('p', { class: 'more' }, more),
+      isNotable && !found.more && h('p', { class: 'more faint note' }, 'Chronos keeps the newest 5,000 changes of each kind. Those from before feature level 6 are only listed job by job.'));
+  }
+
+  return { title: 'Changes', error, update, node: h('div', null, h('h1', null, 'Changes'), error, notice, filter, h('section', { class: 'card' }, list)) };
+}
+
+const row = (c, what) => [when(c.at), what, c.actor ? h('span', { class: 'item' }, c.actor) : dash(), c.note ? h('span', { class: 'words' }, c.note) : dash()];
+
+function notableRow(c) {
+  const lasted = Date.parse(c.last_at) - Date.parse(c.at);
+  const details = [
+    c.nodes && `${c.owner === 'program' ? '' : `${c.owner} `}on ${c.nodes.join(', ')}`, // the default owner says nothing
+    c.jobs && [listed(c.jobs.map(jobLink)), c.more_jobs && ' and others'],
+    c.group && h('a', { href: executionsHref({ group: c.group }), 'data-key': `group ${c.id}` }, 'executions of the group'),
+    c.selection && c.kind !== 'erased' && (c.kind === 'declared' ? c.selection : `selected: ${c.selection}`),
+    lasted >= 1000 && `within ${span(lasted)}`,
+    c.erased && 'a name was erased',
+  ].filter(Boolean);
+  return row(c, h('div', { class: 'words' }, h('div', { class: 'strong' }, changeText(c)), h('div', { class: 'faint note' }, details.flatMap((one, i) => (i ? [' · ', one] : [one])))));
+}
+
+const jobVerbs = { 'job.deleted': 'Deleted', 'job.paused': 'Paused', 'job.resumed': 'Resumed', restored: 'Restored', erased: 'Erased' };
+
+function jobRow(c) {
+  const verb = c.kind === 'job.put' ? (c.version === 1 ? 'Created' : `Saved version ${c.version} of`) : jobVerbs[c.kind] || c.kind;
+  return row(c, h('div', { class: 'words' }, verb, c.job && [' ', jobLink(c.job)]));
+}
