@@ -31,6 +31,7 @@ type api struct {
 	token          string
 	tokenSource    string // where the token comes from
 	programStopped bool   // it is the API of a copy of a directory: no program is running there
+	note           string // for a change of many runs
 	close          func()
 }
 

@@ -16,12 +16,14 @@ import (
 type bulk struct {
 	selection
 	all, dryRun bool
+	note        string
 }
 
 func (b *bulk) addTo(cmd *cobra.Command, statuses []string, statusUsage string) {
 	b.selection.addTo(cmd, statuses, statusUsage)
 	cmd.Flags().BoolVar(&b.all, "all", false, cmd.Name()+" all runs that the job and the other flags select")
 	cmd.Flags().BoolVar(&b.dryRun, "dry-run", false, "only show what is selected; also works with --dir")
+	cmd.Flags().StringVar(&b.note, "note", "", "with --all: why; \"chronos changes\" shows it")
 }
 
 // isExecution reports whether an ID is that of an execution. Those of jobs have no colon.
@@ -33,6 +35,8 @@ func (b *bulk) check(args []string) error {
 	switch {
 	case !b.all && len(filters) > 0:
 		return usageError(fmt.Sprintf("--%s selects many runs, and needs --all", filters[0]))
+	case !b.all && b.note != "":
+		return usageError("--note is kept for a change of many runs, and needs --all")
 	case !b.all && len(args) == 0:
 		return usageError(fmt.Sprintf("%s needs the ID of a job or an execution; see %s --help", name, b.cmd.CommandPath()))
 	case b.all && len(args) == 0 && len(filters) == 0:
@@ -48,7 +52,11 @@ func (b *bulk) connect(ctx context.Context, c *command) (*api, error) {
 	if b.dryRun {
 		return c.connect(ctx)
 	}
-	return c.connectToServer()
+	a, err := c.connectToServer()
+	if err == nil {
+		a.note = b.note
+	}
+	return a, err
 }
 
 // batch is the runs that --all has selected.
@@ -88,6 +96,9 @@ func (c *command) selectBatch(ctx context.Context, a *api, query url.Values, sta
 func (a *api) changeBatch(ctx context.Context, b batch, action string, header http.Header) (int, error) {
 	if b.matched.N == 0 {
 		return 0, nil
+	}
+	if a.note != "" {
+		b.query = with(b.query, "note", a.note)
 	}
 	var changed count
 	err := a.call(ctx, http.MethodPost, "/executions"+action+"?"+b.query.Encode(), nil, &changed, header)

@@ -57,7 +57,10 @@ by when it was made. Times are in this machine's zone; TZ=UTC changes that.`,
 				return c.printItems(items, &truncated)
 			}
 			t, err := c.runsTable(items, query.Has("job"), verbose, a.programStopped)
-			return c.printTable(t, err, emptyListText("no run", cmd, args), truncated)
+			if err := c.printTable(t, err, emptyListText("no run", cmd, args), truncated); err != nil || truncated {
+				return err
+			}
+			return c.warnOfPruned(cmd.Context(), a, query, len(t.rows) == 1)
 		},
 	}
 	selected.addTo(cmd, allStatuses, "only runs with this `STATUS`, such as running; can be repeated")

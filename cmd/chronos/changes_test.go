@@ -1,0 +1,45 @@
+package main
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+)
+
+func TestChanges(t *testing.T) {
+	inBank(t, chronos.Job{Retry: hourly}, func(t *testing.T, b *bank) {
+		b.book(chronos.TriggerRequest{Group: "ada\u202e"}, "1", "2", "3")
+		time.Sleep(10 * time.Minute)
+		b.want(exitDone, "cancel", "book", "--all", "--group", "ada\u202e", "--note", "disputed")
+		time.Sleep(10 * time.Minute)
+		b.says(exitDone, "pause book --note later")
+		b.says(exitDone, "changes", "deployed", "canceled 3 runs", "note: disputed", `group: ada\u202e`, "paused 1 job", "jobs: book")
+		if out := b.want(exitDone, "changes", "--until", "00:15", "--since", "15m"); strings.Contains(out, "paused") || strings.Contains(out, "deployed") || !strings.Contains(out, "canceled") {
+			t.Errorf("before the trouble: %s", out)
+		}
+		b.says(exitDone, "changes --kind restored", "no change matches --kind restored")
+		b.says(exitDone, "changes --json -n 1", `"kind":"jobs.paused"`, `"more":true`)
+		b.says(exitFailed, "changes --kind nonsense", "nonsense")
+		b.says(exitUsage, "changes --since=", "--since")
+		b.says(exitUsage, "cancel book:1 --note why", "--all")
+	})
+	rig.Upgraded(t, chronos.Options{Logger: quiet}, func(r *rig.Node) {
+		b := &bank{terminal: terminalOf(r.T, r.Scheduler), r: r}
+		b.says(exitFailed, "changes", "feature level 6")
+		b.says(exitDone, "runs --key k", "Retention may have removed")
+	})
+}
+
+func TestRunsSayHowFarBackTheyReach(t *testing.T) {
+	inBank(t, chronos.Job{Retention: chronos.Retention{Age: time.Hour}}, func(t *testing.T, b *bank) {
+		b.book(chronos.TriggerRequest{Key: "welcome"}, "1")
+		if out := b.want(exitDone, "runs", "--key", "other"); strings.Contains(out, "Retention") {
+			t.Errorf("before any removal: %s", out)
+		}
+		time.Sleep(3 * time.Hour)
+		b.says(exitDone, "runs --key welcome", "no run matches", "complete back to 2000-01-01 00:00")
+	})
+}
