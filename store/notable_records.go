@@ -7,6 +7,9 @@ import (
 
 // The records of notable changes. Each kind has a range of its own, in the order of time, so that a list of some
 // kinds or of some hours reads nothing else. From feature level 6 on.
+//
+// Their prefix sorts before all others. Badger's reverse scans read on to the next live key below a range, and behind
+// jobs/ they would pass each job that is deleted, or being written.
 
 // NotableID identifies a notable change: {at}{index}{number}{kind}. IDs sort by time.
 type NotableID string
@@ -31,7 +34,7 @@ func NotableIDAbove(at int64) NotableID {
 // IsValid reports whether id has the form of an ID. The other functions take only such.
 func (id NotableID) IsValid() bool { return len(id) == notableOrderSize+1 }
 
-// keyIn returns the key journal/{kind}\x00{at}{index}{number} that a change of a kind would have in the place of id.
+// keyIn returns the key actions/{kind}\x00{at}{index}{number} that a change of a kind would have in the place of id.
 func (id NotableID) keyIn(kind NotableKind) []byte {
 	return append(notablePrefix(kind), id[:notableOrderSize]...)
 }
@@ -73,7 +76,7 @@ func (r *Reader) NotableReverse(kind NotableKind, before NotableID, fn func(*Not
 	})
 }
 
-// NotableList reads journals/{kind}, which is empty before the first change of that kind.
+// NotableList reads actiontotals/{kind}, which is empty before the first change of that kind.
 func (r records) NotableList(kind NotableKind) (*NotableList, error) {
 	list, err := read[NotableList](r.src, notableListKey(kind))
 	if list == nil {
@@ -82,7 +85,7 @@ func (r records) NotableList(kind NotableKind) (*NotableList, error) {
 	return list, err
 }
 
-// PutNotableList writes journals/{kind}.
+// PutNotableList writes actiontotals/{kind}.
 func (t *Tx) PutNotableList(kind NotableKind, list *NotableList) error {
 	return t.Put(notableListKey(kind), list)
 }

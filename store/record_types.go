@@ -59,11 +59,11 @@ type (
 	Erasure = record.Erasure
 	// ErasureRounds is the record indexes/erasures, which says when the nodes purge their files.
 	ErasureRounds = record.ErasureRounds
-	// Notable is a record of journal/: a deployment, or what one call or a quick series of calls has done.
+	// Notable is a record of actions/: a deployment, or what one call or a quick series of calls has done.
 	Notable = record.Notable
 	// NotableKind says what a Notable is about.
 	NotableKind = record.NotableKind
-	// NotableList is the record journals/{kind}, which counts the records journal/ of one kind.
+	// NotableList is the record actiontotals/{kind}, which counts the records actions/ of one kind.
 	NotableList = record.NotableList
 	// Pruned says up to which time retention has removed executions, of one job or of all.
 	Pruned = record.Pruned

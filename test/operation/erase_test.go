@@ -177,7 +177,7 @@ func TestEraseRemovesEveryTrace(t *testing.T) {
 		r.Start()
 		serveCustomers(r.T, r.Scheduler, ada, bob)
 		everywhere := inBackup(r.T, r.Scheduler, ada)
-		rig.WantSame(r.T, "before", everywhere, strings.Fields("checkpoints executions formerkeys grouppauses groups journal keys logs members parents payloads"))
+		rig.WantSame(r.T, "before", everywhere, strings.Fields("actions checkpoints executions formerkeys grouppauses groups keys logs members parents payloads"))
 		r.ForgetCalls()
 		logged := len(log.String())
 

@@ -266,7 +266,7 @@ func TestErasureLeavesNoNameInNotableChanges(t *testing.T) {
 			"erased 0 by=ann selected=a job",
 		})
 		for _, text := range []string{job, "key of -47"} {
-			if kinds := inBackup(r.T, r.Scheduler, text); slices.Contains(kinds, "journal") {
+			if kinds := inBackup(r.T, r.Scheduler, text); slices.Contains(kinds, "actions") {
 				t.Errorf("%q is in %v", text, kinds)
 			}
 		}

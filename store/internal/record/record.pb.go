@@ -4249,7 +4249,7 @@ func (x *ErasureRounds) GetPreviousClosedAt() int64 {
 	return 0
 }
 
-// Notable is the record journal/{kind}{at}{index}{number}: a deployment, or what one call or a quick series of
+// Notable is the record actions/{kind}{at}{index}{number}: a deployment, or what one call or a quick series of
 // calls has done. From feature level 6 on.
 type Notable struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4415,7 +4415,7 @@ func (x *Notable) GetErased() bool {
 	return false
 }
 
-// NotableList is the record journals/{kind}: it counts the records journal/ of one kind. From feature level 6 on.
+// NotableList is the record actiontotals/{kind}: it counts the records actions/ of one kind. From feature level 6 on.
 type NotableList struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Added         uint64                 `protobuf:"varint,1,opt,name=added,proto3" json:"added,omitempty"`
