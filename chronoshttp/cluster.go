@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/caution"
 )
 
@@ -13,7 +14,9 @@ func clusterStatus(c *call) error { return c.send(c.readableStatus()) }
 
 // readableStatus returns the status of the node, without what it says of jobs that the caller may not read.
 func (c *call) readableStatus() clusterJSON {
-	out := showStatus(c.sched().Status())
+	st := c.sched().Status()
+	st.Waiting = withFewKeys(st.Waiting, c.h.limits.keys)
+	out := showStatus(st)
 	hidden := func(job string) bool { return !c.canRead(job) }
 	maps.DeleteFunc(out.Trouble, func(job, _ string) bool { return hidden(job) })
 	out.OverdueJobs = slices.DeleteFunc(out.OverdueJobs, hidden)
@@ -32,6 +35,21 @@ func (c *call) readableStatus() clusterJSON {
 		out.Members[i].Handlers = slices.DeleteFunc(m.Handlers, hiddenHandler)
 	}
 	return out
+}
+
+// withFewKeys keeps the backlogs of so many concurrency keys, the oldest, and joins the others. Each customer may have a key.
+func withFewKeys(waiting []chronos.Backlog, most int) []chronos.Backlog {
+	atKeys := slices.DeleteFunc(slices.Clone(waiting), func(b chronos.Backlog) bool { return b.Key == "" })
+	if len(atKeys) <= most {
+		return waiting
+	}
+	slices.SortStableFunc(atKeys, func(a, b chronos.Backlog) int { return a.Since.Compare(b.Since) })
+	others := &atKeys[most]
+	others.Key = fmt.Sprintf("(%d other keys)", len(atKeys)-most)
+	for _, b := range atKeys[most+1:] {
+		others.Count += b.Count
+	}
+	return append(slices.DeleteFunc(waiting, func(b chronos.Backlog) bool { return b.Key != "" }), atKeys[:most+1]...)
 }
 
 // sessionJSON is who asks, and what the dashboard may offer.

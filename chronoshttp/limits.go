@@ -7,6 +7,7 @@ type limits struct {
 	failures  int // newest failures that make jobs count as failing in lists
 	selected  int // executions that one call for many changes
 	searched  int // entries of the index that a search for groups passes
+	keys      int // concurrency keys that the status names
 }
 
-var defaultLimits = limits{simulated: 20_000, grouped: 25_000, failures: 50_000, selected: 1_000_000, searched: 200_000}
+var defaultLimits = limits{simulated: 20_000, grouped: 25_000, failures: 50_000, selected: 1_000_000, searched: 200_000, keys: 1000}

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -16,7 +17,7 @@ func TestLimitsAreDocumented(t *testing.T) {
 	page, err := os.ReadFile("../docs/limits.md")
 	equal(t, "error", err, nil)
 	l, table := defaultLimits, strings.ReplaceAll(string(page), ",000", "000")
-	for row, n := range map[string]int{"simulat": l.simulated, ":errors": l.grouped, "unrepaired": l.failures, ":redrive": l.selected, "/search": l.searched} {
+	for row, n := range map[string]int{"simulat": l.simulated, ":errors": l.grouped, "unrepaired": l.failures, ":redrive": l.selected, "/search": l.searched, "concurrency keys": l.keys} {
 		if !regexp.MustCompile(fmt.Sprintf(`%s[^|]*\| %d\b`, row, n)).MatchString(table) {
 			t.Errorf("the row for %s lacks %d", row, n)
 		}
@@ -42,6 +43,20 @@ func TestAnswersAtTheirLimits(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestStatusJoinsManyKeys(t *testing.T) {
+	waiting := []chronos.Backlog{
+		{Key: "new", Count: 1, Since: epoch.Add(3)}, {Handler: "h", Count: 2, Since: epoch.Add(9)}, {Key: "old", Count: 4, Since: epoch}, {Key: "middle", Count: 8, Since: epoch.Add(2)},
+	}
+	show := func(most int) (text string) {
+		for _, b := range withFewKeys(slices.Clone(waiting), most) {
+			text += fmt.Sprintf("%s%s %d %d; ", b.Key, b.Handler, b.Count, b.Since.Sub(epoch))
+		}
+		return text
+	}
+	equal(t, "at the limit", show(3), "new 1 3; h 2 9; old 4 0; middle 8 2; ")
+	equal(t, "beyond it", show(1), "h 2 9; old 4 0; (2 other keys) 9 2; ")
 }
 
 func TestSimulationOfASample(t *testing.T) {
