@@ -54,9 +54,9 @@ func ExampleScheduler_PrunedUpTo() {
 	case err != nil:
 		panic(err)
 	case upTo.IsZero():
-		fmt.Println("it was never requested")
+		fmt.Println("retention has removed no such mail")
 	default:
-		fmt.Println("it was never requested, or has ended by", upTo)
+		fmt.Println("retention may have removed it, if it ended by", upTo)
 	}
-	// Output: it was never requested
+	// Output: retention has removed no such mail
 }

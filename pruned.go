@@ -13,12 +13,12 @@ import (
 
 // PrunedUpTo says how far back the list of a query is complete. Retention may have removed executions that the query
 // selects, and that ended up to the returned time. All that ended later are there, unless somebody has erased them.
-// The time is zero if retention has removed none. So an empty list and a zero time mean that nothing was requested.
+// The time is zero if retention has removed none.
 //
 // Without Query.Job, the job that has lost the most recent executions decides. A query by key, by group or for failures
 // often reaches further back, because retention keeps these longer.
 //
-// Removals are noted from feature level 6 on. Below it, PrunedUpTo returns ErrConflict (docs/compatibility.md#feature-levels).
+// Only removals from feature level 6 on count. Below it, PrunedUpTo returns ErrConflict (docs/compatibility.md#feature-levels).
 func (s *Scheduler) PrunedUpTo(ctx context.Context, q Query) (time.Time, error) {
 	if err := s.begin(ctx); err != nil {
 		return time.Time{}, err

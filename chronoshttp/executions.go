@@ -18,7 +18,7 @@ type executionsJSON struct {
 	Items      []executionJSON `json:"items" doc:"newest due instant first"`
 	NextCursor string          `json:"next_cursor,omitempty" doc:"for the next page; absent: this is the last one"`
 
-	PrunedUpTo    time.Time `json:"pruned_up_to,omitzero" doc:"retention may have removed executions of this list that ended up to then; absent: it has removed none"`
+	PrunedUpTo    time.Time `json:"pruned_up_to,omitzero" doc:"retention may have removed executions of this list that ended up to then; absent: it has removed none since feature level 6"`
 	PrunedUnknown bool      `json:"pruned_unknown,omitempty" doc:"pruned_up_to is noted from feature level 6 on, and the cluster does not use that yet"`
 }
 
