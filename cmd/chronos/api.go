@@ -344,6 +344,7 @@ type run struct {
 	Status     string    `json:"status"`
 	Final      bool      `json:"final"`
 	Reason     string    `json:"reason"`
+	CanceledBy string    `json:"canceled_by"`
 	Waiting    string    `json:"waiting"`
 	Missing    string    `json:"missing"`
 	Attempt    int       `json:"attempt"`

@@ -15,6 +15,7 @@ func TestChanges(t *testing.T) {
 		time.Sleep(10 * time.Minute)
 		b.want(exitDone, "cancel", "book", "--all", "--group", "ada\u202e", "--note", "disputed")
 		time.Sleep(10 * time.Minute)
+		b.says(exitDone, "runs", "ann asked")
 		b.says(exitDone, "pause book --note later")
 		b.says(exitDone, "changes", "deployed", "canceled 3 runs", "note: disputed", `group: ada\u202e`, "paused 1 job", "jobs: book")
 		if out := b.want(exitDone, "changes", "--until", "00:15", "--since", "15m"); strings.Contains(out, "paused") || strings.Contains(out, "deployed") || !strings.Contains(out, "canceled") {

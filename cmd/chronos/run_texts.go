@@ -68,6 +68,8 @@ func reasonOf(x run) string {
 		return "no node has " + x.Missing
 	case x.Reason == "overlap" && x.Status != "skipped":
 		return "a newer run took its place"
+	case x.Reason == "request" && x.CanceledBy != "" && x.Final:
+		return x.CanceledBy + " asked"
 	case x.Reason != "" && x.Status != "running":
 		text := cmp.Or(shortReasons[x.Reason], strings.ReplaceAll(x.Reason, "_", " "))
 		if x.Count > 1 {
