@@ -30,7 +30,7 @@ func TestPages(t *testing.T) {
 func TestAssetsNeedNothing(t *testing.T) {
 	for name, file := range loadAssets() {
 		equal(t, name+" has a media type", file.media != "", true)
-		text := string(file.body)
+		text := strings.TrimPrefix(string(file.body), "/*! https://github.com/leeoniya/uPlot") // a comment that says where it is from
 		for _, m := range regexp.MustCompile(`(?i)(https?:)?//[a-z0-9.-]+\.[a-z]{2,}[^\s"'<>]*`).FindAllString(text, -1) {
 			if !strings.HasPrefix(m, "http://www.w3.org/") { // the name of a namespace
 				t.Errorf("%s names %s", name, m)
