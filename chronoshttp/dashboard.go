@@ -13,7 +13,8 @@ import (
 )
 
 // The dashboard: static files, which call the API. Its pages are told apart by
-// what follows # in the address, so that it works under any prefix.
+// what follows # in the address, so that it works under any prefix. assets/uplot has
+// three unchanged files of the npm package uplot.
 //
 //go:embed assets
 var assetFiles embed.FS
@@ -26,6 +27,7 @@ type asset struct {
 
 var mediaTypes = map[string]string{
 	".html": "text/html; charset=utf-8", ".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml",
+	".txt": "text/plain; charset=utf-8",
 }
 
 // loadAssets reads the files of the dashboard, which are embedded in the program.

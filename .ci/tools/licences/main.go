@@ -5,7 +5,8 @@
 //	go run ./licences -root .. . prometheus otel
 //
 // It reads the licence files beside each package and above it, up to the top of
-// its module, and knows them by their text.
+// its module, and knows them by their text. It also reads those among the files that
+// our own packages embed.
 package main
 
 import (
@@ -93,7 +94,7 @@ type dependency struct {
 // list adds to found the third-party modules and packages that the module in dir needs on one
 // operating system, including those of its tests and tools.
 func list(dir, system string, found map[string]*dependency) error {
-	const format = `{{with .Module}}{{.Path}} {{.Version}}` + "\t" + `{{.Dir}}` + "\t" + `{{$.Dir}}{{end}}`
+	const format = `{{with .Module}}{{.Path}} {{.Version}}` + "\t" + `{{.Dir}}` + "\t" + `{{$.Dir}}` + "\t" + `{{join $.EmbedFiles " "}}{{end}}`
 	cmd := exec.Command("go", "list", "-deps", "-test", "-f", format, "./...", "tool") //nolint:noctx // it ends when this program does
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "GOOS="+system, "CGO_ENABLED=0")
@@ -105,10 +106,11 @@ func list(dir, system string, found map[string]*dependency) error {
 	}
 	for lines := bufio.NewScanner(bytes.NewReader(text)); lines.Scan(); {
 		f := strings.Split(lines.Text(), "\t")
-		if len(f) != 3 {
+		if len(f) != 4 {
 			continue // of the standard library
 		}
 		if path, _, _ := strings.Cut(f[0], " "); path == ours || strings.HasPrefix(path, ours+"/") {
+			addEmbedded(f[2], strings.Fields(f[3]), found)
 			continue
 		}
 		d := found[f[0]]
@@ -122,4 +124,14 @@ func list(dir, system string, found map[string]*dependency) error {
 		d.packages[f[2]] = true
 	}
 	return nil
+}
+
+// addEmbedded adds to found each directory that has a licence file among the files that the package in dir embeds.
+func addEmbedded(dir string, files []string, found map[string]*dependency) {
+	for _, file := range files {
+		if licenceFile.MatchString(filepath.Base(file)) {
+			own := filepath.Join(dir, filepath.Dir(file))
+			found[filepath.Base(own)+" (embedded)"] = &dependency{dir: own, packages: map[string]bool{own: true}}
+		}
+	}
 }

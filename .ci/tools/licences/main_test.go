@@ -96,3 +96,15 @@ func TestRun(t *testing.T) {
 		t.Error("nothing is enough")
 	}
 }
+
+func TestEmbedded(t *testing.T) {
+	dir, found := t.TempDir(), map[string]*dependency{}
+	write(t, filepath.Join(dir, "assets", "charts"), "LICENSE.txt", gpl)
+	addEmbedded(dir, []string{"assets/app.js", "assets/charts/LICENSE.txt", "assets/charts/charts.js"}, found)
+	if len(found) != 1 {
+		t.Fatalf("found %v", found)
+	}
+	if _, err := found["charts (embedded)"].licences(allowed); !errors.Is(err, errRefused) {
+		t.Error(err)
+	}
+}
