@@ -27,6 +27,7 @@ var ofOthers = regexp.MustCompile(`(?i)hr/|SECRET`)
 // have to be refused.
 var aimedBodies = map[string][]string{
 	"search": nil, "listJobs": nil, "summarizeJobs": nil, "getJob": nil, "deleteJob": nil, "resumeJob": nil, "listBackfills": nil, "nextDue": nil,
+	"listKinds": nil, "listActivity": nil, "listGroups": nil,
 	"listVersions": nil, "diffVersions": nil, "listExecutions": nil, "countExecutions": nil, "listErrorGroups": nil,
 	"cancelExecutions": nil, "redriveExecutions": nil, "getPayload": nil, "getExecution": nil, "listParents": nil, "listFollowers": nil,
 	"cancelExecution": nil, "terminateExecution": nil, "listChanges": nil, "listNotableChanges": nil, "getCluster": nil, "getSession": nil, "streamEvents": nil,
@@ -69,13 +70,14 @@ var aimedParams = map[string][]string{
 	"job": nil, // it is combined with each of the others
 
 	"label": {"team=SECRET"}, "labels": {"team=SECRET", "team"}, "q": {"hr/", "SECRET"}, "handler": {"shared", "hr/payroll"},
+	"kind": {"jobs.edited", "deployed", "shared", "hr/payroll", "SECRET-missing"}, "fold": {"1"}, "oldest": {"true"}, "last": {"24h"}, "step": {"1h"},
 	"paused": {"true", "false"}, "failing": {"true"}, "overdue": {"true"}, "unfinished": {"true"},
 	"group": {"g"}, "key": {"k"}, "status": {"pending", "failed"}, "stage": {"running", "failed"}, "error_group": {"SECRET error"}, "error": {"SECRET"}, "origin": {"trigger"},
 	"from": {"1999-01-01T00:00:00Z", "4&to=4"}, "to": {"2001-01-01T00:00:00Z"}, "ended_from": {"1999-01-01T00:00:00Z"}, "ended_to": {"2001-01-01T00:00:00Z"},
 	"node": {"{node}"}, "limit": {"1", "1&origin=trigger"}, "up_to": {"1"}, "cursor": {"hr/crowd", "{other}"}, "after": {"{start}"},
 	"exact": {"true&q=hr/payroll", "false&q=g", "false&q=k"}, "wait": {"1s"}, "sync": {"true"}, "drop_triggers": {"true"}, "unless_started": {"true"}, "paused_groups": {"true"}, "replaced": {"false"}, "awaits_retry": {"true"},
 
-	"kind": {"jobs.edited", "deployed"}, "note": {"why"},
+	"note": {"why"},
 }
 
 // team is a scheduler with the caller's job among others.
@@ -192,7 +194,7 @@ type aimedRequest struct {
 }
 
 func concernsAllJobs(rt *route) bool {
-	return rt.name == "listBackups" || rt.name == "eraseGroup" || slices.Contains([]Action{ActionBackup, ActionRecover, ActionRemoveMember}, rt.action)
+	return slices.Contains([]string{"listBackups", "eraseGroup", "listKinds", "listActivity"}, rt.name) || slices.Contains([]Action{ActionBackup, ActionRecover, ActionRemoveMember}, rt.action)
 }
 
 // requestsFor returns the requests for a route: about the own job, another one and none, with each parameter and body.

@@ -79,6 +79,19 @@ func (c *call) timeParam(name string) (time.Time, error) {
 	return t, nil
 }
 
+// durationParam reads a parameter such as 1m30s. It returns 0 if there is none.
+func (c *call) durationParam(name string) (time.Duration, error) {
+	text := c.param(name)
+	if text == "" {
+		return 0, nil
+	}
+	d, err := time.ParseDuration(text)
+	if err != nil || d <= 0 {
+		return 0, invalid(name, fmt.Sprintf("is %q; use a positive duration, such as 15m or 24h", text))
+	}
+	return d, nil
+}
+
 // pageSize reads how many items are asked for.
 func (c *call) pageSize() (int, error) { return c.number("limit", 100, 1, 1000) }
 

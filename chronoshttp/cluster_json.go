@@ -27,7 +27,7 @@ type clusterJSON struct {
 	Stale         bool              `json:"stale,omitempty" doc:"this node has lost its leader: what it says of jobs, executions and other nodes is as of last_contact"`
 	NextDue       time.Time         `json:"next_due,omitzero" doc:"when anything is due next"`
 	BehindSeconds float64           `json:"behind_seconds,omitempty" doc:"how late jobs start because more is due than can be recorded at once; only the leader knows it"`
-	Waiting       []backlogJSON     `json:"waiting" doc:"what is due and waits"`
+	Waiting       []backlogJSON     `json:"waiting" doc:"all that is due and has not started, by what it waits for"`
 	Trouble       map[string]string `json:"trouble,omitempty" doc:"jobs that cannot be scheduled, or are no longer declared and cannot finish, and why"`
 	Overdue       int               `json:"overdue" doc:"how many jobs have not succeeded in time (succeed_within), as far as this node knows"`
 	OverdueJobs   []string          `json:"overdue_jobs,omitempty" doc:"those that have been so the longest, at most 100"`
@@ -96,7 +96,9 @@ type memberJSON struct {
 }
 
 type backlogJSON struct {
-	Key     string            `json:"key,omitempty" doc:"of the places that they wait for; absent: they wait for room"`
+	Waiting chronos.Waiting   `json:"waiting,omitempty" doc:"what they wait for"`
+	Kind    string            `json:"kind,omitempty" doc:"their kind of work, unless they wait for room or a key"`
+	Key     string            `json:"key,omitempty" doc:"of the places that they wait for, if they wait for a key"`
 	Handler string            `json:"handler,omitempty" doc:"what a node has to have"`
 	Labels  map[string]string `json:"labels,omitempty" doc:"and what else"`
 	Node    string            `json:"node,omitempty" doc:"if only this node may run them"`
@@ -146,7 +148,7 @@ func showStatus(st chronos.NodeStatus) clusterJSON {
 		}
 	}
 	for i, b := range st.Waiting {
-		out.Waiting[i] = backlogJSON{b.Key, b.Handler, b.Labels, b.Node, b.Count, b.Since, b.Nobody}
+		out.Waiting[i] = backlogJSON{b.Waiting, b.Kind, b.Key, b.Handler, b.Labels, b.Node, b.Count, b.Since, b.Nobody}
 	}
 	return out
 }

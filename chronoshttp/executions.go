@@ -33,7 +33,7 @@ func (c *call) executionQuery() (q chronos.Query, err error) {
 		return q, err
 	}
 	c.ctx = ledger.Narrow(c.ctx, narrowing)
-	q = chronos.Query{Job: c.param("job"), Group: c.param("group"), Key: c.param("key"), Origin: chronos.Origin(c.param("origin")), After: c.param("cursor")}
+	q = chronos.Query{Job: c.param("job"), Kind: c.param("kind"), Group: c.param("group"), Key: c.param("key"), Origin: chronos.Origin(c.param("origin")), After: c.param("cursor")}
 	q.Error = c.param("error")
 	switch q.Origin {
 	case "", chronos.OriginSchedule, chronos.OriginTrigger, chronos.OriginBackfill, chronos.OriginFollow:

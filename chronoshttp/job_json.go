@@ -116,6 +116,7 @@ type retentionJSON struct {
 
 // stateJSON is what the scheduler knows of a job.
 type stateJSON struct {
+	Kind            string         `json:"kind,omitempty" doc:"its kind of work, as /kinds names it"`
 	CreatedAt       time.Time      `json:"created_at,omitzero" doc:"when this generation was put first"`
 	UpdatedAt       time.Time      `json:"updated_at,omitzero" doc:"when this version was put"`
 	Actor           string         `json:"actor,omitempty" doc:"who made this version"`
@@ -156,7 +157,7 @@ func showJob(j chronos.Job) jobJSON {
 	return jobJSON{
 		ID: j.ID, Version: j.Version, Note: j.Note, InWords: j.Schedule.Describe(), Definition: showDefinition(j),
 		State: stateJSON{
-			CreatedAt: s.CreatedAt, UpdatedAt: s.UpdatedAt, Actor: s.Actor, Generation: s.Generation,
+			Kind: s.Kind, CreatedAt: s.CreatedAt, UpdatedAt: s.UpdatedAt, Actor: s.Actor, Generation: s.Generation,
 			Paused: s.Paused, PausedBy: s.PausedBy, PauseNote: s.PauseNote, PausedAt: s.PausedAt,
 			PausedUntil: s.PausedUntil, HoldsAll: s.HoldsAll, SkipDue: s.SkipDue, PausedGroups: s.PausedGroups,
 			NextDue: s.NextDue, LastDue: s.LastDue, Exhausted: s.Exhausted, Retiring: s.Retiring, Runs: s.Runs,

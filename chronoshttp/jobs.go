@@ -24,7 +24,7 @@ type jobsJSON struct {
 type jobFilter struct {
 	labels                               chronos.Selector
 	query                                chronos.LabelQuery
-	text, handler                        string
+	text, handler, kind                  string
 	paused, failing, overdue, unfinished *bool
 	pausedGroups                         *bool
 	byLabels                             bool // labels or query is set
@@ -35,7 +35,7 @@ type jobFilter struct {
 
 // jobFilter reads from the parameters of a request which jobs it asks for.
 func (c *call) jobFilter() (f jobFilter, err error) {
-	f = jobFilter{labels: chronos.Selector{}, text: strings.ToLower(c.param("q")), handler: c.param("handler"), ask: c.ask}
+	f = jobFilter{labels: chronos.Selector{}, text: strings.ToLower(c.param("q")), handler: c.param("handler"), kind: c.param("kind"), ask: c.ask}
 	for _, l := range c.params("label") {
 		key, value, ok := strings.Cut(l, "=")
 		if !ok || key == "" {
@@ -70,7 +70,7 @@ func (f jobFilter) wants(j chronos.Job) bool {
 	is := func(want *bool, got bool) bool { return want == nil || *want == got }
 	return is(f.paused, j.State.Paused) && is(f.failing, isFailing(j, f.unrepaired[j.ID])) && is(f.overdue, j.State.Overdue) &&
 		is(f.unfinished, j.State.Unfinished+j.State.Buffered > 0) && is(f.pausedGroups, j.State.PausedGroups > 0) &&
-		f.hasLabels(j.Labels) && (f.handler == "" || f.handler == j.Handler) &&
+		f.hasLabels(j.Labels) && (f.handler == "" || f.handler == j.Handler) && (f.kind == "" || f.kind == j.State.Kind) &&
 		(f.text == "" || strings.Contains(strings.ToLower(j.ID+"\n"+j.Description), f.text)) &&
 		f.ask(Access{Action: ActionRead, Job: j.ID}) == nil
 }
@@ -102,6 +102,8 @@ func (c *call) candidates(f jobFilter, after string) iter.Seq2[chronos.Job, erro
 		return c.sched().JobsWith(c.ctx, chronos.JobActive, after)
 	case f.text != "" || f.byLabels:
 		return c.searchJobs(f, after)
+	case f.kind != "":
+		return c.sched().JobsOfKind(c.ctx, f.kind, after)
 	}
 	return c.sched().JobsAfter(c.ctx, nil, after)
 }
@@ -117,7 +119,7 @@ func listJobs(c *call) error {
 		return err
 	}
 	out := jobsJSON{Items: []jobJSON{}, FailuresCut: c.bounds.FailuresCut}
-	for j, err := range c.candidates(filter, c.param("cursor")) {
+	for j, err := range c.foldedCandidates(filter, c.param("cursor")) {
 		if err != nil {
 			return renameField(err, "id", "cursor")
 		}

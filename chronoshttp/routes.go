@@ -11,13 +11,14 @@ var (
 	headerKey   = param{name: "Idempotency-Key", kind: "string", doc: "makes the call idempotent: the same key for the same job has one effect; at most 256 bytes"}
 	headerMatch = param{name: "If-Match", kind: "string", doc: "the ETag that was seen: 412 if the job has another by now; *: there has to be one"}
 	paramJob    = param{name: "job", kind: "string", doc: "only this job's"}
+	paramKind   = param{name: "kind", kind: "string", doc: "only of this kind of work, as /kinds names it"}
 
 	paramLabels = param{name: "labels", kind: "string", doc: "only jobs with these labels, as a selector in Kubernetes: env!=prod, team in (a,b), !old"}
 
 	// paramsOfJobs select jobs (jobFilter).
 	paramsOfJobs = []param{
 		{name: "label", kind: "string", many: true, doc: "key=value; only jobs that have all of them"},
-		paramLabels,
+		paramLabels, paramKind,
 		{name: "q", kind: "string", doc: "only jobs with this text in their ID or description, in any case"},
 		{name: "handler", kind: "string", doc: "only jobs of this handler"},
 		{name: "paused", kind: "boolean", doc: "only jobs that are paused, or are not"},
@@ -29,7 +30,7 @@ var (
 
 	// paramsOfExecutions select executions (executionQuery).
 	paramsOfExecutions = []param{
-		paramJob, paramLabels,
+		paramJob, paramLabels, paramKind,
 		{name: "group", kind: "string", doc: "only triggers of this group; a call that writes refuses an empty one"},
 		{name: "key", kind: "string", doc: "only triggers with this idempotency key"},
 		{name: "status", kind: "string", many: true, enum: chronos.Status(""), doc: "only with one of these"},
@@ -48,12 +49,12 @@ var (
 )
 
 // routes are all operations of the API.
-var routes = slices.Concat(jobRoutes, groupRoutes, eraseRoutes, versionRoutes, executionRoutes, memberRoutes, searchRoutes, notableRoutes, otherRoutes)
+var routes = slices.Concat(jobRoutes, kindRoutes, groupRoutes, eraseRoutes, versionRoutes, executionRoutes, memberRoutes, searchRoutes, notableRoutes, otherRoutes)
 
 var jobRoutes = []route{
 	{
 		method: "GET", path: base + "/jobs", action: ActionRead, name: "listJobs", doc: "List jobs, by ID", status: http.StatusOK, result: jobsJSON{}, run: listJobs,
-		query: slices.Concat(paramsOfJobs, []param{paramLimit, paramCursor, paramSync}),
+		query: slices.Concat(paramsOfJobs, []param{paramFold, paramLimit, paramCursor, paramSync}),
 	},
 	{
 		method: "GET", path: base + "/jobs:summary", action: ActionRead, name: "summarizeJobs", doc: "Count jobs by state, and list those that fail",
@@ -118,7 +119,29 @@ var jobRoutes = []route{
 	},
 }
 
+var kindRoutes = []route{
+	{
+		method: "GET", path: base + "/kinds", action: ActionRead, name: "listKinds", status: http.StatusOK, result: kindsJSON{}, run: listKinds, query: []param{paramSync},
+		doc: "List the kinds of work, with their backlogs and counts; the caller must be allowed to read all jobs. 409 below feature level 6",
+	},
+	{
+		method: "GET", path: base + "/activity", action: ActionRead, name: "listActivity", status: http.StatusOK, result: periodsJSON{}, run: listActivity,
+		doc: "Count outcomes, backlog and times for each step of a period; the caller must be allowed to read all jobs. 409 below feature level 6",
+		query: []param{
+			paramKind,
+			{name: "last", kind: "string", doc: "how far back, such as 24h; at most 168h, by default 1h"},
+			{name: "step", kind: "string", doc: "whole minutes if last is at most 24h, else whole hours; by default one. The value of last gives one sum"},
+			paramSync,
+		},
+	},
+}
+
 var groupRoutes = []route{
+	{
+		method: "GET", path: base + "/groups", action: ActionRead, name: "listGroups", doc: "List the largest or the oldest groups in which executions wait, each with the execution that blocks it",
+		status: http.StatusOK, result: waitingGroupsJSON{}, run: listGroups,
+		query: []param{paramJob, paramKind, {name: "oldest", kind: "boolean", doc: "true: the oldest first; by default the largest"}, paramLimit, paramSync},
+	},
 	{
 		method: "GET", path: base + "/jobs/{id}:paused-groups", action: ActionRead, name: "listPausedGroups", doc: "List a job's paused groups, by name, and the failures that have paused them",
 		status: http.StatusOK, result: pausedGroupsJSON{}, run: listPausedGroups,
