@@ -5,6 +5,9 @@ import { get, session } from './api.js';
 import { connect } from './live.js';
 import { toast } from './dialog.js';
 import { noteStale } from './stale.js';
+import { overviewPage } from './overview.js';
+import { kindPage } from './kind.js';
+import { groupsPage } from './group_list.js';
 import { jobsPage } from './jobs.js';
 import { jobPage } from './job.js';
 import { jobFormPage } from './job_form.js';
@@ -29,8 +32,10 @@ function route() {
   if (name === 'edit' && id) return ['jobs', jobFormPage, decodeURIComponent(id)];
   if (name === 'jobs' && id) return ['jobs', jobPage, decodeURIComponent(id)];
   if (name === 'executions' && id) return ['executions', executionPage, decodeURIComponent(id)];
-  if (pages[name]) return [name, pages[name]];
-  return ['jobs', jobsPage];
+  if (name === 'kinds' && id) return ['overview', kindPage, decodeURIComponent(id)];
+  if (name === 'groups') return ['overview', groupsPage];
+  if (Object.hasOwn(pages, name)) return [name, pages[name]];
+  return ['overview', overviewPage];
 }
 
 async function show(focus) {

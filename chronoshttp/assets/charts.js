@@ -1,13 +1,16 @@
-// Charts as SVG. Each has a text beside it that says the same.
+// The times of executions, and their timeline as SVG.
 
 import { clock, day, executionHref, failures, h, now, s, span } from './dom.js';
 import { statusText } from './status.js';
 
 export const ranges = [['60000', 'minute'], ['900000', '15 minutes'], ['3600000', '1 hour'], ['21600000', '6 hours'], ['86400000', '24 hours'], ['604800000', '7 days']];
 
+// dueOf is when an execution could have started: a trigger at its time, and a backfill when it was asked for.
+export const dueOf = (x) => Math.max(...[x.due, x.at, x.origin !== 'schedule' && x.created_at].filter(Boolean).map(Date.parse));
+
 export const lateness = (x) => {
   const first = x.attempts[0];
-  return first?.started && x.origin === 'schedule' && first.number === 1 ? Date.parse(first.started) - Date.parse(x.due) : null;
+  return first?.started && first.number === 1 ? Math.max(0, Date.parse(first.started) - dueOf(x)) : null;
 };
 export const lasted = (x) => {
   const a = x.attempts[x.attempts.length - 1];
@@ -125,40 +128,6 @@ export function legend(xs) {
   return h('ul', { class: 'legend', 'aria-label': 'Executions by status' },
     order.filter((status) => counts[status]).map((status) => h('li', null, sign(status), `${counts[status].length.toLocaleString('en')} ${status.replace('_', ' ')}`)),
     xs.some((x) => x.attempts.length > 1) && h('li', null, h('span', { class: 'key wait' }), 'waiting for a retry'));
-}
-
-// scatter draws one value of each execution over time, with its median and 95th
-// percentile, on a logarithmic scale: most are small, and the others matter.
-export function scatter(title, points, { width, from, to }) {
-  const height = 170; const left = 62; const right = 14; const top = 8;
-  const values = points.map((p) => p.v).sort((a, b) => a - b);
-  const floor = 1; // a millisecond
-  const ceil = Math.max(10, values[values.length - 1] || 10) * 1.3;
-  const x = (t) => left + ((t - from) / (to - from)) * (width - left - right);
-  const y = (v) => top + (1 - Math.log(Math.max(v, floor) / floor) / Math.log(ceil / floor)) * (height - top);
-  const lines = [1, 10, 100, 1000, 10_000, 60_000, 600_000, 3_600_000, 36_000_000].filter((v) => v <= ceil);
-  const p50 = quantile(values, 0.5); const p95 = quantile(values, 0.95);
-  const text = values.length
-    ? `${title}: ${values.length} executions, median ${span(p50)} (solid line), 95th percentile ${span(p95)} (dashed), max ${span(values[values.length - 1])}.`
-    : `${title}: nothing in this period.`;
-  return h('figure', { class: 'plot' },
-    h('figcaption', null, text),
-    s('svg', { role: 'img', 'aria-label': text, width, height: height + 26, viewBox: `0 0 ${width} ${height + 26}` },
-      s('g', null,
-        axis(from, to, x, height, width - left - right),
-        lines.map((v) => s('g', { class: 'level' }, s('line', { x1: left, x2: width - right, y1: y(v), y2: y(v) }), s('text', { x: left - 8, y: y(v) + 4, 'text-anchor': 'end' }, span(v)))),
-        values.length > 0 && [[p50, 'median'], [p95, 'p95']].map(([v, name]) => s('g', { class: `quantile ${name}` },
-          s('line', { x1: left, x2: width - right, y1: y(v), y2: y(v) }))),
-        points.map((p) => s('circle', { class: `point ${p.kind}`, cx: x(p.t), cy: y(p.v), r: 3 }, s('title', null, p.title))))));
-}
-
-export function plots(xs, { width, from, to }) {
-  const point = (of) => xs.map((x) => ({ t: Date.parse(x.due), v: of(x), kind: x.status, title: describe(x) })).filter((p) => p.v !== null && p.t >= from && p.t <= to);
-  const late = point(lateness).map((p) => ({ ...p, v: Math.max(0, p.v) })); // only scheduled executions have that
-  return [
-    late.length > 0 && scatter('Lateness, from due to started', late, { width, from, to }),
-    scatter('Duration of the last attempt', point(lasted), { width, from, to }),
-  ];
 }
 
 // wide is the width for a chart in a container.

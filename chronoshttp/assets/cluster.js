@@ -2,7 +2,8 @@
 
 import { chip, empty, facts, h, jobLink, plural, section, setNow, swap, table, when } from './dom.js';
 import { get } from './api.js';
-import { overview } from './jobs.js';
+import { waitText } from './status.js';
+import { statusTiles } from './tiles.js';
 import { restoreNotice, restoreText } from './restored.js';
 
 export function clusterPage() {
@@ -12,11 +13,11 @@ export function clusterPage() {
     const st = await get('/cluster');
     setNow(st.now);
     swap(warnings, (st.warnings || []).map(warning), restoreNotice(st.restored));
-    swap(tiles, overview(st));
+    swap(tiles, statusTiles(st));
     swap(nodes, st.clustered ? st.members.map((m) => member(m, st)) : single(st));
     swap(waiting, st.waiting.length ? table('Waiting', ['For', { name: 'Executions', class: 'right' }, 'Since', ''], st.waiting.map((w) => [
-      w.key ? ['a slot of ', h('code', null, w.key)] : [w.handler ? ['a node with ', h('code', null, w.handler)] : 'a node', w.node && ` on ${w.node}`, w.labels && ` (${Object.entries(w.labels).map(([k, v]) => `${k}=${v}`).join(', ')})`],
-      h('span', { class: 'num' }, String(w.count)), when(w.since, false), w.nobody ? chip('failed', 'no node has it') : ''])) : empty('Nothing waits for a node or a slot'));
+      waitText(w),
+      h('span', { class: 'num' }, String(w.count)), when(w.since, false), w.nobody ? chip('failed', 'no node has it') : ''])) : empty('There is no backlog'));
     const bad = Object.entries(st.trouble || {});
     swap(trouble, bad.length > 0 && section('Cannot go on', table('Jobs that cannot be scheduled, or cannot finish', ['Job', 'Reason'], bad.slice(0, 100).map(([id, why]) => [jobLink(id), why])),
       bad.length > 100 && h('p', { class: 'faint' }, `and ${plural(bad.length - 100, 'other job')}.`)));

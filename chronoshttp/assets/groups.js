@@ -1,9 +1,11 @@
-// The paused groups of a job, and what a user can do with one group.
+// Groups that wait or are paused, and what a user can do with one.
 
-import { count, executionHref, executionsHref, h, path, plural, swap, table, when } from './dom.js';
+import { count, executionHref, executionsHref, h, jobLink, path, plural, span, swap, table, when } from './dom.js';
 import { get, post, query } from './api.js';
 import { button, end } from './actions.js';
 import { ask, toast } from './dialog.js';
+import { ageOf, longWait } from './numbers.js';
+import { statusText } from './status.js';
 
 const pageSize = 10;
 const note = { name: 'note', label: 'Reason (optional)' };
@@ -105,4 +107,37 @@ export function pausedGroupsCard(id, after) {
         cursors.length > 0 && go('Previous', () => cursors.pop()), next && go('Next', () => { if (cursors.at(-1) !== next) cursors.push(next); })))]);
   }
   return { node, update };
+}
+
+export const groupHref = ({ job, group }) => executionsHref({ job, group });
+export const groupsHref = (filter) => `#/groups${query(filter)}`;
+
+function blocker({ blocker: x, paused, job, group }) {
+  if (!x) return h('span', { class: 'faint' }, paused ? 'a pause' : 'its turn');
+  return h('div', { class: 'item' }, h('a', { href: executionHref(x.id), 'data-key': `blocker ${job} ${group}` }, x.key || 'an item'), h('span', { class: 'faint' }, ` ${statusText(x)}${x.attempt > 1 ? `, ${x.attempt} attempts` : ''}`),
+    x.error && h('div', { class: 'wrong short', title: x.error }, x.error));
+}
+
+// groupsTable shows groups of /groups. A paused one is resumed on its page, which says who or what has paused it.
+export const groupsTable = (groups, after) => table('Groups in which executions wait',
+  ['Group', 'Job', { name: 'Waiting', class: 'right' }, { name: 'Oldest', class: 'right' }, 'Behind', { name: 'Actions', hidden: true, class: 'end' }], groups.map((g) => [
+    h('div', { class: 'item' }, h('a', { href: groupHref(g), class: g.group ? 'group id' : 'faint', 'data-key': `group ${g.job} ${g.group}` }, g.group || 'no group'), g.node && h('span', { class: 'faint' }, ` on ${g.node}`)),
+    h('div', { class: 'item' }, jobLink(g.job)), h('span', { class: 'num strong' }, count(g.backlog)), h('span', { class: `num nowrap ${ageOf(g) >= longWait ? 'late' : ''}` }, span(ageOf(g))), blocker(g),
+    g.paused ? h('a', { href: g.group ? groupHref(g) : `#/jobs/${encodeURIComponent(g.job)}`, class: 'chip paused', 'data-key': `pause of ${g.job} ${g.group}` }, 'paused') : g.group && groupButtons(g.job, g.group, null, after),
+  ]), { class: 'groups' });
+
+// groupsCard shows the largest or the oldest groups of a kind, or of all: up to limit, and else a link to more.
+export function groupsCard(kind, after, limit = 5) {
+  const node = h('section', { class: 'card', id: 'groups', hidden: true });
+  let order = 'largest';
+  function show(lists) {
+    const groups = lists[order];
+    const tab = (name, label) => h('button', { type: 'button', 'data-key': name, 'aria-pressed': String(name === order), on: { click: () => { order = name; show(lists); } } }, label);
+    node.hidden = !groups.length;
+    swap(node, h('div', { class: 'cardhead' }, h('h2', null, 'Groups that wait'), h('div', { class: 'segments', role: 'group', 'aria-label': 'Order' }, tab('largest', 'Largest'), tab('oldest', 'Oldest'))),
+      groupsTable(groups.slice(0, limit), after),
+      groups.length > limit ? h('p', { class: 'remark' }, h('a', { href: groupsHref({ kind }), 'data-key': 'more groups' }, 'More groups'))
+        : groups.length === limit && h('p', { class: 'faint remark' }, `These are the ${order} ${limit}.`));
+  }
+  return { node, show };
 }

@@ -3,9 +3,12 @@
 import { at, chip, count, empty, executionHref, executionsHref, facts, h, jobLink, now, path, plural, section, swap, table, when } from './dom.js';
 import { get, may, most, query } from './api.js';
 import { cancelBackfill, jobButtons, rollback, skipButton } from './actions.js';
-import { lasted, onResize, plots, timeline, wide } from './charts.js';
+import { lasted, onResize, timeline, wide } from './charts.js';
+import { executionPlots } from './execution_plots.js';
 import { pausedGroupsCard, pauseGroupButton } from './groups.js';
 import { editButtons } from './job_actions.js';
+import { kindLink } from './kinds.js';
+import { counted } from './numbers.js';
 import { ledger } from './ledger.js';
 import { prunedNote } from './pruned.js';
 import { attemptsMade, awaitsRetry, dueNote, jobState, nextOf, nothingDueText, unrepairedHref, whenText } from './status.js';
@@ -18,7 +21,7 @@ export function jobPage(id) {
   const base = `/jobs/${path(id)}`;
   const error = h('div');
   const head = h('div', { class: 'head' }, h('h1', null, id));
-  const about = h('div'); const next = h('div'); const lanes = h('div', { class: 'chart' }); const chart = h('div', { class: 'chart' });
+  const about = h('div'); const next = h('div'); const lanes = h('div', { class: 'chart' }); const plots = executionPlots();
   const rows = h('div'); const versions = h('div'); const backfills = h('div'); const changes = h('div'); const diff = h('div', { 'aria-live': 'polite' });
   const trouble = h('div'); const links = h('div', { class: 'links' });
   let limit = 10; let xs = []; let chosen = null; let drawn = '';
@@ -28,11 +31,11 @@ export function jobPage(id) {
   function draw() {
     const ran = xs.filter((x) => attemptsMade(x) > 0);
     lanes.parentElement.hidden = !ran.length;
-    chart.parentElement.hidden = !ran.some((x) => lasted(x) !== null);
+    plots.node.parentElement.hidden = !ran.some((x) => lasted(x) !== null);
     if (!ran.length) return;
     const to = now() + 1000; const oldest = Math.min(...xs.map((x) => Date.parse(x.due))); const from = Math.min(oldest, to - 60_000) - (to - oldest) * 0.02;
     swap(lanes, timeline(xs, { width: wide(lanes), from, to, lane: (x) => x.node || 'no node', by: 'node' }));
-    swap(chart, plots(ran, { width: wide(chart), from, to }));
+    plots.show(ran, { from, to });
   }
 
   async function compare(from, to) {
@@ -80,7 +83,7 @@ export function jobPage(id) {
     xs = history.items.slice(0, 100);
     swap(head, h('div', null, h('h1', null, id), job && jobState(job, cluster), job && summary(job), job?.definition.description && h('p', { class: 'faint' }, job.definition.description)),
       job ? h('span', { class: 'buttons' }, skipButton(job, again), jobButtons(job, again), mayHaveGroups(job, xs) && pauseGroupButton(id, again), editButtons(job, again)) : h('p', { class: 'notice warn' }, 'This job was deleted. Its history stays until its retention ends.'));
-    if (job) swap(about, definition(job));
+    if (job) swap(about, definition(job, cluster));
     about.parentElement.hidden = !job;
     swap(trouble, job?.state.unrepaired > 0 && unrepairedNotice(job), xs.some((x) => x.stage === 'retrying' && awaitsRetry(x)) && retryNotice(id), cluster.trouble?.[id] && h('p', { class: 'notice warn' }, cluster.trouble[id]));
     swap(links, crowded && h('a', { href: executionsHref({ job: id, stage: 'waiting' }), 'data-key': 'waiting' }, 'Show those that wait'),
@@ -96,10 +99,10 @@ export function jobPage(id) {
   }
 
   const body = h('div', { hidden: true }, trouble, groups.node, h('section', { class: 'card', id: 'history' }, h('div', { class: 'listhead' }, h('h2', null, 'History'), links), rows), backfills,
-    h('div', { class: 'columns' }, section('Definition', about), section('Next due', next)), section('Where it ran', lanes), section('Lateness and duration', chart), section('Versions', versions, diff), section('Changes', changes));
+    h('div', { class: 'columns' }, section('Definition', about), section('Next due', next)), section('Where it ran', lanes), section('Lateness and duration', plots.node), section('Versions', versions, diff), section('Changes', changes));
   const stop = onResize(lanes, draw);
   return {
-    title: id, error, update, leave: stop,
+    title: id, error, update, leave: () => { stop(); plots.stop(); },
     node: h('div', null, h('nav', { class: 'crumbs', 'aria-label': 'Breadcrumb' }, h('a', { href: '#/jobs' }, 'Jobs'), ' / ', h('span', { 'aria-current': 'page' }, id)), head, error,
       body),
   };
@@ -166,7 +169,7 @@ async function changesOf(job, restored) {
     when(c.at), c.actor || h('span', { class: 'faint' }, '–'), c.note || h('span', { class: 'faint' }, '–')]));
 }
 
-function definition(job) {
+function definition(job, cluster) {
   const d = job.definition; const st = job.state;
   const policy = (name, value) => value !== undefined && [name, String(value)];
   const pairs = (m) => h('span', { class: 'labels' }, Object.entries(m).map(([k, v]) => h('span', { class: 'label' }, `${k}=${v}`)));
@@ -174,6 +177,7 @@ function definition(job) {
     ['Schedule', d.schedule ? [h('div', null, job.schedule_in_words), h('code', null, d.schedule)] : d.follow ? 'after other jobs' : 'only when triggered'],
     d.follow && ['Follows', [d.follow.job ? jobLink(d.follow.job) : ['all jobs with ', pairs(d.follow.labels)], ` (${{ failure: 'after failures', any: 'after any end' }[d.follow.on] || 'after successes'}${d.follow.each ? ', one by one' : ''})`]],
     d.handler ? ['Handler', h('code', null, d.handler)] : ['Webhook', h('code', { class: 'clip' }, `${d.webhook.method || 'POST'} ${d.webhook.url || d.webhook.secret_url}`)],
+    st.kind && counted(cluster) && ['Kind', kindLink(st.kind)],
     d.labels && ['Labels', pairs(d.labels)],
     d.payload && ['Payload', h('pre', null, d.payload.length > 2000 ? `${d.payload.slice(0, 2000)}…` : d.payload)],
     d.payload_base64 && ['Payload', 'binary data'],

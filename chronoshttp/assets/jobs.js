@@ -1,12 +1,15 @@
-// All jobs, with their state and what is due next.
+// All jobs, with their state and what is due next. A kind that has many of them is one row.
 
-import { chip, empty, h, jobLink, plural, setNow, swap, table, when } from './dom.js';
+import { chip, count, empty, executionsHref, h, jobLink, plural, setNow, swap, table, when } from './dom.js';
 import { get, may, most, query } from './api.js';
 import { restoreNotice } from './restored.js';
 import { actOnAll, jobButtons } from './actions.js';
 import { jobState, nextOf, whenText } from './status.js';
 import { newJobLink } from './job_actions.js';
+import { byUrgency, jobsHref, kindLink, kindName } from './kinds.js';
+import { failed, readKinds, succeeded, sum } from './numbers.js';
 import { searchBox } from './search.js';
+import { statusTiles } from './tiles.js';
 
 // views are the states by which the list can be filtered, with the parameter of the API,
 // the name, the count in a summary, and the test of a job.
@@ -15,31 +18,53 @@ const views = [
   ['unfinished', 'Unfinished', 'active', (st) => st.unfinished + st.buffered > 0], ['paused', 'Paused', 'paused', (st) => st.paused],
 ];
 
-// readJobs reads the jobs of a view, failing ones first. The summary has the failing ones,
-// so that of the others no more is read than is shown.
-async function readJobs(view, filter, limit) {
-  const [param, , count, fits] = view;
-  const summary = await get(`/jobs:summary${query({ ...filter, limit: Math.min(limit, 1000) })}`);
+const fold = 20; // a kind with more jobs than this is folded
+
+// failingFirst reads jobs, failing ones first. failing has all of those, if they are known.
+async function failingFirst(filter, limit, failing) {
+  const items = failing || (await most('/jobs', { ...filter, failing: 'true' }, limit)).items;
+  if (filter.failing || items.length >= limit) return items.slice(0, limit);
+  return [...items, ...(await most('/jobs', { ...filter, failing: 'false' }, limit - items.length)).items];
+}
+
+// readJobs reads the jobs of a view. Without a filter, it folds the large kinds. For one kind, there is no summary,
+// because that would read all of its jobs.
+async function readJobs([param, , name, fits], filter, limit, status) {
   const wanted = { ...filter, ...(param && { [param]: 'true' }) };
-  const items = summary.failing <= summary.items.length ? summary.items.filter((job) => fits(job.state))
-    : (await most('/jobs', { ...wanted, failing: 'true' }, limit)).items;
-  if (param !== 'failing' && items.length < limit) items.push(...(await most('/jobs', { ...wanted, failing: 'false' }, limit - items.length)).items);
-  return { items: items.slice(0, limit), total: Math.max(summary[count], items.length), summary };
+  const narrowed = filter.q || filter.labels;
+  const kinds = (!narrowed && (filter.kind || !param) && await readKinds(status)) || [];
+  if (filter.kind && !narrowed) {
+    const total = kinds.find((k) => k.name === filter.kind)?.jobs; const items = await failingFirst(wanted, limit + 1);
+    return { items: items.slice(0, limit), more: items.length > limit, total: param ? undefined : total, summary: { total }, folded: [] };
+  }
+  const folded = kinds.filter((k) => k.jobs > fold);
+  const summary = await get(`/jobs:summary${query({ ...filter, limit: folded.length ? 1 : Math.min(limit, 1000) })}`);
+  const failing = !folded.length && summary.failing <= summary.items.length && summary.items.filter((job) => fits(job.state));
+  const items = await failingFirst({ ...wanted, fold: folded.length ? fold : undefined }, limit, failing);
+  const total = Math.max(summary[name], items.length);
+  return { items, more: items.length === limit && limit < total - sum(folded, (k) => k.jobs), total, summary, folded };
 }
 
 export function jobsPage() {
   const pageSize = 100;
-  let shown = pageSize; let view = views[0]; let turn = 0;
+  const address = () => new URLSearchParams(location.hash.split('?').slice(1).join('?'));
+  const kind = address().get('kind');
+  let shown = pageSize; let view = views.find(([param]) => param === address().get('view')) || views[0]; let turn = 0;
   const error = h('div');
   const tiles = h('div', { class: 'tiles' }); const restored = h('div');
-  const list = h('div', { id: 'list' });
+  const list = h('div', { id: 'list' }); const folds = h('section', { class: 'card flush folded', id: 'folded', 'aria-label': 'Kinds with many jobs', hidden: true });
   const fail = (e) => swap(error, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message));
   const again = () => update().catch(fail);
   const change = () => { shown = pageSize; again(); };
   const search = searchBox(change);
   const label = h('input', { id: 'label', placeholder: 'env=prod, !old', title: 'As a selector in Kubernetes: env!=prod, team in (a,b), !old', autocomplete: 'off', size: '16', on: { change } });
   const found = h('span', { class: 'faint', role: 'status', id: 'found' });
-  const choose = (v) => () => { view = v; mark(); change(); };
+  const choose = (v) => () => {
+    view = v;
+    history.replaceState(null, '', jobsHref({ ...Object.fromEntries(address()), view: v[0] }));
+    mark();
+    change();
+  };
   const tabs = views.map((v) => h('button', { type: 'button', 'data-view': v[0] || 'all', on: { click: choose(v) } }, v[1], ' ', h('span', { class: 'count' })));
   const mark = () => tabs.forEach((tab, i) => tab.setAttribute('aria-pressed', views[i] === view));
   mark();
@@ -48,18 +73,22 @@ export function jobsPage() {
   async function update() {
     const mine = ++turn;
     const q = search.text();
-    const [jobs, status] = await Promise.all([readJobs(view, { q, labels: label.value.trim() }, shown), get('/cluster'), search.update()]);
+    const cluster = get('/cluster');
+    const [jobs, status] = await Promise.all([cluster.then((st) => readJobs(view, { q, kind, labels: label.value.trim() }, shown, st)), cluster, search.update()]);
     if (mine !== turn) return; // the filter has changed since
     setNow(status.now);
     swap(error);
     swap(restored, restoreNotice(status.restored));
-    swap(tiles, overview(status));
-    tabs.forEach((tab, i) => { tab.lastChild.textContent = jobs.summary[views[i][2]].toLocaleString('en'); });
-    const more = jobs.items.length < jobs.total;
-    found.textContent = more ? `${jobs.items.length.toLocaleString('en')} of ${plural(jobs.total, 'job')}` : plural(jobs.total, 'job');
+    swap(tiles, statusTiles(status));
+    tabs.forEach((tab, i) => { tab.lastChild.textContent = jobs.summary[views[i][2]]?.toLocaleString('en') ?? ''; });
+    const { more } = jobs;
+    found.textContent = !more ? plural(jobs.total ?? jobs.items.length, 'job') : jobs.total ? `${count(jobs.items.length)} of ${plural(jobs.total, 'job')}` : `the first ${plural(jobs.items.length, 'job')}`;
+    folds.hidden = !jobs.folded.length;
+    swap(folds, !folds.hidden && foldedTable(jobs.folded));
     selection.show(jobs.items.map((job) => job.id));
+    if (!jobs.items.length && jobs.folded.length) { swap(list); return; }
     if (!jobs.items.length) {
-      const filtered = q || view[0] || label.value;
+      const filtered = q || kind || view[0] || label.value;
       swap(list, filtered ? empty('No matching jobs', 'Change or clear the filter above.')
         : empty('There are no jobs yet', 'A program declares its jobs with Scheduler.Put; PUT api/v1/jobs/ID does the same.'));
       return;
@@ -71,13 +100,21 @@ export function jobsPage() {
 
   return {
     title: 'Jobs', error, update, leave: search.stop,
-    node: h('div', null, h('div', { class: 'head' }, h('h1', null, 'Jobs'), newJobLink()), error, restored, tiles,
+    node: h('div', null, h('div', { class: 'head' }, h('h1', null, 'Jobs', kind && [' of ', kindLink(kind)]), newJobLink()), error, restored, tiles,
       h('form', { class: 'filter', role: 'search', on: { submit: (e) => e.preventDefault() } },
         h('div', { class: 'views', role: 'group', 'aria-label': 'State' }, tabs),
         h('label', { for: 'search' }, 'Search', search.field), h('label', { for: 'label' }, 'Labels', label), found),
-      search.results, selection.node, list),
+      search.results, folds, selection.node, list),
   };
 }
+
+const right = (name) => ({ name, class: 'right' });
+const figure = (n) => h('span', { class: n ? 'num' : 'faint' }, n ? count(n) : '–');
+
+const foldedTable = (kinds) => table('Kinds with many jobs', ['Kind', right('Backlog'), right('Succeeded in 24 h'), right('Failed in 24 h'), { name: 'Jobs', class: 'end' }], byUrgency(kinds).map((k) => [
+  kindLink(k.name), figure(k.backlog), figure(succeeded(k.last_day)),
+  failed(k.last_day) > 0 ? h('a', { href: executionsHref({ kind: k.name, stage: 'failed', ended: '24h' }), class: 'num wrong', 'data-key': `failures ${k.name}` }, count(failed(k.last_day))) : figure(0),
+  h('a', { href: jobsHref({ kind: k.name }), 'aria-label': `Show the ${plural(k.jobs, 'job')} of ${kindName(k.name)}`, 'data-key': `unfold ${k.name}` }, `Show ${plural(k.jobs, 'job')}`)]));
 
 // selectionBar keeps which of the shown jobs are selected, and acts on all of them.
 function selectionBar(after) {
@@ -126,31 +163,4 @@ function row(job, cluster, after, selection) {
     st.last_status ? h('div', null, h('div', null, chip(st.last_status)), when(st.last_end, false)) : h('span', { class: 'faint never' }, 'no result yet'),
     jobButtons(job, after),
   ];
-}
-
-function tile(name, value, more, kind) {
-  return h('div', { class: `tile ${kind || ''}` }, h('div', { class: 'name' }, name), h('div', { class: 'value' }, value), more && h('div', { class: 'faint' }, more));
-}
-
-const warningNames = { other_cluster: 'two clusters', unreachable: 'blocked port', no_spare_voter: 'no spare voter', not_purged: 'erased data is left' };
-
-export function overview(st) {
-  const active = st.clustered ? st.members.reduce((n, m) => n + m.attempts, 0) : st.attempts;
-  const waiting = st.waiting.reduce((n, w) => n + w.count, 0);
-  const nobody = st.waiting.some((w) => w.nobody);
-  const trouble = Object.keys(st.trouble || {}).length;
-  return [
-    tile('Due next', when(st.next_due), null),
-    tile('Running', String(active), st.clustered ? `on ${plural(st.members.filter((m) => m.capacity > 0 && !m.expired && !m.removed).length, 'node')}` : `on ${st.node}`),
-    tile('Waiting for capacity', String(waiting), nobody ? 'no node can run some of them' : null, nobody ? 'warn' : ''),
-    tile('Leader', st.clustered ? st.leader || 'none' : st.node, st.clustered ? `term ${st.term}` : 'a single process', st.clustered && !st.leader ? 'bad' : ''),
-    ...(st.warnings || []).map((w) => tile('Cluster', warningNames[w.kind], h('a', { href: '#/cluster' }, 'what to do'), 'bad')),
-    st.error && tile('Stopped', 'yes', st.error, 'bad'),
-    st.disk_full && tile('Disk', 'full', 'writes are refused', 'bad'),
-    st.backup && tile('Newest backup', st.backup.newest ? when(st.backup.newest, false) : 'none', st.backup.taken ? 'another scheduler has taken the store; see the log' : st.backup.failing ? 'backups fail; see the log' : st.backup.overdue ? 'newer changes have none' : null,
-      st.backup.overdue || st.backup.taken ? 'bad' : st.backup.failing ? 'warn' : ''),
-    st.overdue > 0 && tile('Overdue', plural(st.overdue, 'job'), 'no success in time', 'bad'),
-    trouble > 0 && tile('Cannot go on', plural(trouble, 'job'), null, 'bad'),
-    !st.running && tile('Runs jobs', 'no', `Scheduler.Run does not run on ${st.node}`, 'warn'),
-  ].filter(Boolean);
 }

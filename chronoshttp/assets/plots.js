@@ -1,53 +1,70 @@
 // How late executions begin, and how long they take.
 
-import { empty, failures, h, jobLink, now, plural, span, swap, table } from './dom.js';
-import { get, most } from './api.js';
-import { lasted, lateness, numbers, onResize, plots, quantile, ranges, wide } from './charts.js';
+import { count, empty, failures, h, jobLink, now, plural, span, swap, table } from './dom.js';
+import { get, most, query } from './api.js';
+import { lasted, lateness, numbers, quantile, ranges } from './charts.js';
+import { executionPlots } from './execution_plots.js';
+import { kindName } from './kinds.js';
+import { readKinds } from './numbers.js';
+import { periodPlots } from './period_plots.js';
 import { attemptsMade } from './status.js';
 
 const bound = 5000; // executions that are read at most
 const rowBound = 100; // jobs in the table
 
+// steps has the length of one point of /activity, by the length of the period. Shorter periods show single executions.
+const steps = { 3_600_000: '1m', 21_600_000: '5m', 86_400_000: '15m', 604_800_000: '2h' };
+
 export function plotsPage() {
-  const error = h('div');
-  const chart = h('div', { class: 'chart' });
-  const rows = h('div');
+  let turn = 0; let hasKinds;
+  const error = h('div'); const rows = h('div'); const none = h('div');
+  const single = executionPlots(); const all = periodPlots();
+  const singles = h('section', { class: 'card', 'aria-label': 'Plots', hidden: true }, single.node, none);
   const found = h('span', { class: 'faint', role: 'status' });
   const change = () => update().catch((e) => swap(error, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message)));
   const range = h('select', { id: 'range', on: { change } }, ranges.map(([value, text]) => h('option', { value, selected: value === '3600000' }, `last ${text}`)));
-  const names = h('datalist', { id: 'names' });
-  const job = h('input', { id: 'job', type: 'search', list: 'names', placeholder: 'all jobs', autocomplete: 'off', on: { change } });
-  let xs = []; let from = 0; let to = 1;
+  const kind = h('select', { id: 'kind', on: { change } }, h('option', { value: '' }, 'all kinds'));
+  const job = h('input', { id: 'job', type: 'search', placeholder: 'exact ID', autocomplete: 'off', on: { change } });
+  const kindField = h('label', { for: 'kind', hidden: true }, 'Kind', kind);
+  all.node.hidden = true;
 
-  function draw() {
-    if (xs.length) swap(chart, plots(xs, { width: wide(chart), from, to }));
-    else swap(chart, empty('Nothing from this period has run', 'A trigger for a later time counts from when it was made. Choose a longer period, or another job.'));
+  async function offerKinds() {
+    const kinds = await readKinds(await get('/cluster'));
+    if (!kinds) return false;
+    kind.append(...kinds.map((k) => h('option', { value: k.name }, kindName(k.name))));
+    kindField.hidden = false;
+    return true;
   }
 
   async function update() {
-    if (!names.childElementCount) names.replaceChildren(...(await get('/jobs?limit=500')).items.map((j) => h('option', { value: j.id })));
-    to = now();
-    from = to - Number(range.value);
-    const read = await most('/executions', { from: new Date(from).toISOString(), job: job.value.trim() }, bound);
+    const mine = ++turn;
+    hasKinds ??= offerKinds().catch((e) => { hasKinds = undefined; throw e; });
+    const length = Number(range.value); const to = now(); const from = to - length;
+    const step = await hasKinds && !job.value.trim() && steps[length];
+    const [read, activity] = await Promise.all([most('/executions', { from: new Date(from).toISOString(), kind: kind.value, job: job.value.trim() }, bound),
+      step && get(`/activity${query({ kind: kind.value, last: `${length}ms`, step })}`)]);
+    if (mine !== turn) return; // the filter has changed since
     swap(error);
-    xs = read.items.filter((x) => attemptsMade(x) > 0);
-    found.textContent = `${plural(xs.length, 'execution')} that ran${read.more ? '; older ones are not shown' : ''}`;
-    draw();
+    const xs = read.items.filter((x) => attemptsMade(x) > 0);
+    const hasAll = Boolean(activity) && activity.items.some((a) => a.run.count > 0);
+    const some = `${read.more ? 'the newest ' : ''}${plural(xs.length, 'execution')} that the history has kept`;
+    found.textContent = hasAll ? 'of all attempts, also those of triggers and retries' : `of ${some}`;
+    all.node.hidden = !hasAll; singles.hidden = hasAll;
+    if (hasAll) all.show(activity.items); else single.show(xs, { from, to });
+    swap(none, !xs.length && empty('Nothing from this period has run', 'A trigger for a later time counts from when it was made. Choose a longer period, or another job.'));
     const jobs = Object.entries(Object.groupBy(xs, (x) => x.job)).sort(([a, as], [b, bs]) => failed(bs) - failed(as) || (a < b ? -1 : 1));
     rows.parentElement.hidden = !jobs.length;
-    swap(rows, jobs.length > 0 && table('By job', ['Job', { name: 'Ran', class: 'right' }, { name: 'Failed', class: 'right' }, { name: 'Late, median', class: 'right' }, { name: 'Late, p95', class: 'right' },
-      { name: 'Late, max', class: 'right' }, { name: 'Duration, median', class: 'right' }, { name: 'Duration, p95', class: 'right' }, { name: 'Duration, max', class: 'right' }],
-    jobs.slice(0, rowBound).map(([name, of]) => line(name, of))),
-    jobs.length > rowBound && h('p', { class: 'faint' }, `The table shows ${rowBound} of ${plural(jobs.length, 'job')}, failing ones first.`));
+    swap(rows, jobs.length > 0 && table('By job', ['Job', ...['Ran', 'Failed', 'Late, median', 'Late, p95', 'Late, max', 'Duration, median', 'Duration, p95', 'Duration, max'].map((name) => ({ name, class: 'right' }))],
+      jobs.slice(0, rowBound).map(([name, of]) => line(name, of))),
+    h('p', { class: 'faint remark' }, `The table is of ${some}.`, jobs.length > rowBound && ` It shows ${rowBound} of ${count(jobs.length)} jobs, failing ones first.`));
   }
 
-  const stop = onResize(chart, draw);
   return {
-    title: 'Plots', error, update, leave: stop,
+    title: 'Plots', error, update, leave: () => { single.stop(); all.stop(); },
     node: h('div', null, h('h1', null, 'Lateness and duration'), error,
       h('form', { class: 'filter', on: { submit: (e) => { e.preventDefault(); change(); } } },
-        h('label', { for: 'range' }, 'Period', range), h('label', { for: 'job' }, 'Job', job, names), found),
-      h('section', { class: 'card', 'aria-label': 'Plots' }, chart), h('section', { class: 'card', 'aria-label': 'By job' }, rows)),
+        h('label', { for: 'range' }, 'Period', range), kindField, h('label', { for: 'job' }, 'Job', job), found),
+      all.node, singles, h('section', { class: 'card', 'aria-label': 'By job', hidden: true }, rows)),
   };
 }
 

@@ -19,8 +19,7 @@ export const restoreText = (r) => [
   r.lost > 0 && [h('a', { href: endedByHref(r, 'failed', 'lost'), 'data-key': 'restore lost' }, `${plural(r.lost, 'unfinished execution')} lost`), '.'],
 ];
 
-// restoreNotice is shown for a day after a restore that has left something out.
-export function restoreNotice(r) {
-  const needsLook = r && (!r.complete || r.missed > 0 || r.lost > 0) && now() - Date.parse(r.at) < loudFor;
-  return needsLook && h('p', { class: `notice ${r.complete ? 'warn' : 'bad'}` }, restoreText(r));
-}
+// needsLook reports whether a restore of the last day has left something out.
+export const needsLook = (r) => Boolean(r) && (!r.complete || r.missed > 0 || r.lost > 0) && now() - Date.parse(r.at) < loudFor;
+
+export const restoreNotice = (r) => needsLook(r) && h('p', { class: `notice ${r.complete ? 'warn' : 'bad'}` }, restoreText(r));

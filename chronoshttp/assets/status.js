@@ -7,6 +7,16 @@ const words = (name) => name.replaceAll('_', ' ');
 
 const waits = { room: 'waiting for a free node', overlap: 'waiting for its turn', key: 'waiting for a slot or its rate', paused: 'held by the pause' };
 
+// waitNames say what a backlog waits for.
+export const waitNames = { room: 'a free node', overlap: 'a turn', key: 'a slot or its rate', paused: 'the end of a pause', instant: 'the end of a job’s pause' };
+
+// waitText says what the executions of one row of a status wait for.
+export function waitText(w) {
+  if (w.key) return ['a slot of ', h('code', null, w.key)];
+  if (w.waiting !== 'room') return [waitNames[w.waiting] || w.waiting, w.kind && [' in ', h('code', null, w.kind)]];
+  return [w.handler ? ['a node with ', h('code', null, w.handler)] : 'a node', w.node && ` on ${w.node}`, w.labels && ` (${Object.entries(w.labels).map(([k, v]) => `${k}=${v}`).join(', ')})`];
+}
+
 // lack says what Execution.Missing names: a handler, labels, or the one node that may run it.
 function lack(missing) {
   if (missing.startsWith('node ')) return `${missing} does not run`;

@@ -35,7 +35,18 @@ func TestDashboardOfOneTeam(t *testing.T) {
 	defer server.Close()
 	defer h.Close()
 
-	b.open(server.URL+"/", "jobs")
+	for _, job := range []string{"billing/remind", "hr/payroll"} {
+		s.must(s.PauseGroup(t.Context(), job, "of-"+job, ""))
+	}
+	held := s.trigger("billing/remind", chronos.TriggerRequest{Group: "of-billing/remind"})[0]
+	s.trigger("hr/payroll", chronos.TriggerRequest{Group: "of-hr/payroll"})
+	b.open(server.URL+"/", "")
+	b.has("#kept", "You may read only some jobs")
+	b.has("#kinds", "of-billing/remind")
+	b.lacks("main", "hr/")
+	b.inspect("overview-team", 600)
+	s.must(s.Cancel(t.Context(), held.ID))
+	b.visit("jobs")
 	b.has("main", "billing/bonus")
 	b.lacks("main", "no node has") // the status leaves out its handler
 	b.visit("edit/billing/bonus")
@@ -43,7 +54,7 @@ func TestDashboardOfOneTeam(t *testing.T) {
 	b.has("#changes", "andler")
 	b.lacks("main", "No running node has")
 	b.set(`[name="definition.handler"]`, "hr/payroll")
-	for _, page := range []string{"jobs/billing/remind", "edit/billing/remind", "timeline", "plots", "week", "cluster", "executions?stage=waiting"} {
+	for _, page := range []string{"jobs/billing/remind", "edit/billing/remind", "kinds/work", "groups", "timeline", "plots", "week", "cluster", "executions?stage=waiting"} {
 		b.visit(page)
 		b.lacks("main", "hr/")
 	}
@@ -51,6 +62,6 @@ func TestDashboardOfOneTeam(t *testing.T) {
 	b.click("#all")
 	b.confirm()
 	b.has("#bulk", "Canceled: 2 of 2")
-	s.reaches(3, chronos.Query{Job: "hr/payroll", Stage: chronos.StageWaiting})
+	s.reaches(4, chronos.Query{Job: "hr/payroll", Stage: chronos.StageWaiting})
 	b.quiet()
 }

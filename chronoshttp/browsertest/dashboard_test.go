@@ -63,7 +63,7 @@ func TestDashboard(t *testing.T) {
 }
 
 func testList(t *testing.T, b *browser, base string) {
-	b.open(base, "")
+	b.open(base, "jobs")
 	for _, id := range []string{"billing/invoices", "newsletter", "legacy/export"} {
 		b.has("#list tbody tr", id)
 	}
@@ -345,7 +345,7 @@ var pages = []struct {
 	name, fragment string
 	height         int64
 }{
-	{"jobs", "jobs", 1100}, {"job", "jobs/billing%2Finvoices", 1500}, {"timeline", "timeline", 900}, {"plots", "plots", 900},
+	{"jobs", "jobs", 1100}, {"job", "jobs/billing%2Finvoices", 1500}, {"timeline", "timeline", 900}, {"plots-minute", "plots", 900},
 	{"week", "week", 900}, {"cluster", "cluster", 760}, {"retried", "", 700},
 }
 
@@ -367,9 +367,9 @@ func testPages(t *testing.T, b *browser, w *world, base string) {
 			}
 		}
 		b.visit(fragment)
-		if p.name == "timeline" || p.name == "plots" {
+		if p.name == "timeline" || p.name == "plots-minute" {
 			b.set("#range", "60000")
-			b.wait("document.querySelector('main svg')")
+			b.wait("[...document.querySelectorAll('main svg, main [aria-label=Plots] canvas')].some((e) => e.checkVisibility())")
 			time.Sleep(300 * time.Millisecond)
 		}
 		b.inspect(p.name, p.height)
@@ -451,7 +451,7 @@ func TestLongTexts(t *testing.T) {
 			}
 		}
 	}
-	look("jobs", "executions", "timeline", "plots", "week", "cluster") // nothing at all
+	look("", "jobs", "executions", "timeline", "plots", "week", "cluster") // nothing at all
 	const id = "one/with/a/very-long-name-that-goes-on-and-on-for-more-than-a-line-would-hold-on-any-telephone"
 	for _, j := range []chronos.Job{
 		{ID: id, Description: "A description in a whole sentence, and then some more of it, so that it needs several lines", Schedule: chronos.Cron("CRON_TZ=America/Argentina/Buenos_Aires 0,5,10,15,20,25 1-23/2 1,15 JAN-JUN MON-FRI"),
@@ -466,7 +466,7 @@ func TestLongTexts(t *testing.T) {
 	if err := s.Pause(context.Background(), "paused", "for a reason that takes several words"); err != nil {
 		t.Fatal(err)
 	}
-	look("jobs", "jobs/"+strings.ReplaceAll(id, "/", "%2F"), "week")
+	look("", "kinds/h", "jobs", "jobs/"+strings.ReplaceAll(id, "/", "%2F"), "week")
 	b.open(base, "jobs/report%2Fhourly")
 	b.has("main dd", "none") // of retries
 	b.lacks("main", "up to 1 attempts")
@@ -527,6 +527,9 @@ func testKill(t *testing.T, b *browser, w *world) {
 	b.has("#toasts", "is the leader now")
 	b.has(".node.away", leader)
 	b.has(".node.away", "lease expired")
+	b.visit("")
+	b.has("#attention", "The node "+leader+" does not answer.")
+	b.inspect("overview-cluster", 800)
 	b.open(w.url(w.follower()), "jobs/mail%2Freminders")
 	// The table shows only the newest rows, so their number need not grow.
 	done := "[...document.querySelectorAll('main table tbody tr')].filter((r) => r.innerText.includes('succeeded') && !r.innerText.includes('" + leader + "')).map((r) => r.querySelector('th a').href)"

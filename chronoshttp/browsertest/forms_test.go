@@ -452,6 +452,8 @@ func viewerGetsNoForms(t *testing.T, d *desk) {
 }
 
 func askBeforeLevelRises(t *testing.T, d *desk) {
+	d.visit("overview")
+	d.has("#kept", "counted from feature level 6 on, and the cluster uses 4")
 	d.put(chronos.Job{ID: "a", Handler: "h"})
 
 	x, err := d.s.Trigger(t.Context(), "a", chronos.TriggerRequest{})

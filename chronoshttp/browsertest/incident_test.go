@@ -132,7 +132,7 @@ func TestIncident(t *testing.T) {
 	s.trigger("mail/reminder", reminders(250, 550, time.Now().Add(48*time.Hour))...)
 
 	b.look(1280, 900, "light")
-	b.open(s.base, "")
+	b.open(s.base, "jobs")
 	b.has("button[data-view=failing]", "Failing 1")
 	b.has("#list tbody tr:first-child", "succeeded")
 	b.has("#list tbody tr:first-child", "connection refused")

@@ -1,5 +1,5 @@
 // Dashboard serves the dashboard and the API of a scheduler with basic authentication. Of its two
-// users, one may only look.
+// users, one may only look. The scheduler runs a small shop with some trouble to find.
 //
 //	CHRONOS_PASSWORD=secret go run ./examples/dashboard
 //
@@ -55,7 +55,7 @@ func serve(ctx context.Context, l net.Listener, dir, password string) (err error
 		return err
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
-	if err := declare(ctx, s); err != nil {
+	if err := errors.Join(declare(ctx, s), openShop(ctx, s)); err != nil {
 		return err
 	}
 	h, err := chronoshttp.New(chronoshttp.Config{
@@ -109,10 +109,8 @@ func authorize(password string) func(*http.Request, chronoshttp.Access) (string,
 // declare registers handlers and puts jobs for them.
 func declare(ctx context.Context, s *chronos.Scheduler) error {
 	err := s.Handle("work", func(ctx context.Context, x chronos.Execution) error {
-		select {
-		case <-time.After(time.Duration(100+rand.IntN(1500)) * time.Millisecond):
-		case <-ctx.Done():
-			return context.Cause(ctx)
+		if err := pretend(ctx, 800*time.Millisecond); err != nil {
+			return err
 		}
 		if x.Job == "sync-inventory" && rand.IntN(3) == 0 {
 			return errors.New("the warehouse does not answer")

@@ -1,0 +1,72 @@
+// Throughput, failures and backlog over time, with marks for deployments and changes.
+
+import { count, h, plural, span, swap } from './dom.js';
+import { get, query } from './api.js';
+import { graph, ink, tipLine, tipPeriod, valueAxis } from './graph.js';
+import { markList, placeMarks, readMarks } from './marks.js';
+import { compact, failed, succeeded, sum } from './numbers.js';
+
+// periods have the name in the address, the label, the parameters of the API, and what one bar stands for.
+const periods = [['1h', 'Hour', '1h', '1m', 'minute'], ['24h', 'Day', '24h', '15m', '15 minutes'], ['7d', 'Week', '168h', '2h', '2 hours']];
+
+const address = () => new URLSearchParams(location.hash.split('?').slice(1).join('?'));
+
+// top is the end of a scale with two steps of whole numbers, so that both axes share their lines.
+function top(max) {
+  const unit = 10 ** Math.floor(Math.log10(Math.max(1, max / 2)));
+  return 2 * unit * [1, 1.5, 2, 3, 4, 5, 6, 8, 10].find((v) => Number.isInteger(v * unit) && 2 * v * unit >= max);
+}
+const countScale = { range: (_, _min, max) => [0, top(max ?? 0)] };
+const countAxis = (more) => valueAxis({ size: 40, splits: (_, _axis, _min, max) => [0, max / 2, max], values: (_, ticks) => ticks.map(compact), ...more });
+
+export const middles = (items) => items.map((a) => (Date.parse(a.from) + Date.parse(a.to)) / 2);
+export const extent = (items) => ({ from: Date.parse(items[0].from), to: Date.parse(items.at(-1).to) });
+
+// activityCard shows the work of a kind, or of all. Its period lives in the address; changed tells the page of a new one.
+export function activityCard(kind, changed) {
+  let period = periods.find(([name]) => name === address().get('last')) || periods[0];
+  let items = []; let marks = { items: [] };
+  const figures = h('div', { class: 'figures' }); const units = h('div', { class: 'units', 'aria-hidden': 'true' }); const changes = h('div'); const flags = h('div', { class: 'flags' });
+  const bars = (color) => ({ paths: uPlot.paths.bars({ size: [0.72, 24] }), fill: color, width: 0, points: { show: false } });
+  const plot = graph({
+    height: 176, scales: { y: countScale, backlog: countScale },
+    axes: [countAxis(), countAxis({ scale: 'backlog', side: 1, stroke: ink('warn'), grid: { show: false } })],
+    series: [bars(ink('work')), bars(ink('fault')), { scale: 'backlog', stroke: ink('queue'), width: 2, points: { show: false } }], // failures cover the foot of all that ran
+    tip: (i) => [tipPeriod(items[i]), tipLine('work', 'Succeeded', count(succeeded(items[i]))), tipLine('fault', 'Failed', count(failed(items[i]))),
+      items[i].retried > 0 && tipLine('blank', 'Retried', count(items[i].retried)), tipLine('queue', 'Highest backlog', count(items[i].backlog))],
+    drawn: (u) => placeMarks(flags, u, marks.items),
+  });
+  const tabs = periods.map((p) => h('button', { type: 'button', 'data-last': p[0], 'aria-pressed': String(p === period), on: { click: () => choose(p) } }, p[1]));
+
+  function choose(p) {
+    period = p;
+    tabs.forEach((tab, i) => tab.setAttribute('aria-pressed', periods[i] === p));
+    history.replaceState(null, '', `${location.hash.split('?')[0] || '#/'}${query({ last: p[0] })}`);
+    changed();
+  }
+
+  async function read() {
+    const [, , last, step, per] = period;
+    const activity = await get(`/activity${query({ kind, last, step })}`);
+    return { items: activity.items, per, marks: await readMarks(activity.items[0].from) };
+  }
+
+  // show draws what read has returned. backlog is that of the present.
+  function show(found, backlog) {
+    ({ items, marks } = found);
+    const good = sum(items, succeeded); const bad = sum(items, failed); const { from, to } = extent(items);
+    const figure = (key, value, name) => h('div', { class: 'figure', 'data-figure': key }, h('span', { class: 'value num' }, count(value)), h('span', { class: 'name' }, h('span', { class: `key ${key}` }), name));
+    swap(figures, figure('work', good, 'succeeded'), figure('fault', bad, 'failed'), figure('queue', backlog, 'backlog now'));
+    plot.show([middles(items), items.map((a) => succeeded(a) + failed(a) || null), items.map((a) => failed(a) || null), items.map((a) => a.backlog)], {
+      from, to, text: `In the last ${span(to - from)}, ${plural(good, 'execution')} succeeded and ${count(bad)} failed. The highest backlog was ${count(Math.max(...items.map((a) => a.backlog)))}.`,
+    });
+    swap(units, h('span', null, `per ${found.per}`), h('span', null, 'backlog'));
+    swap(changes, markList(marks));
+  }
+
+  return {
+    read, show, stop: plot.stop,
+    node: h('section', { class: 'card activity', id: 'activity', 'aria-label': 'Throughput, failures and backlog' },
+      h('div', { class: 'cardhead' }, figures, h('div', { class: 'segments', role: 'group', 'aria-label': 'Period' }, tabs)), h('div', null, units, h('div', { class: 'flagged' }, plot.node, flags)), changes),
+  };
+}

@@ -1,0 +1,23 @@
+// The groups in which executions wait, across jobs.
+
+import { empty, h, swap } from './dom.js';
+import { readGroups } from './attention.js';
+import { groupsCard } from './groups.js';
+import { kindLink } from './kinds.js';
+
+const bound = 100;
+
+export function groupsPage() {
+  const kind = new URLSearchParams(location.hash.split('?')[1]).get('kind');
+  const error = h('div'); const none = h('div');
+  const again = () => update().catch((e) => swap(error, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message)));
+  const groups = groupsCard(kind, again, bound);
+
+  async function update() {
+    const lists = await readGroups(kind, bound);
+    swap(error);
+    groups.show(lists);
+    swap(none, !lists.largest.length && empty('No execution waits in a group'));
+  }
+  return { title: 'Groups', error, update, node: h('div', null, h('h1', null, 'Groups', kind && [' of ', kindLink(kind)]), error, groups.node, none) };
+}

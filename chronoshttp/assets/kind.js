@@ -1,0 +1,75 @@
+// One kind of work: its graphs, groups, failures, jobs and executions.
+
+import { count, empty, executionsHref, h, jobLink, plural, setNow, span, swap, table } from './dom.js';
+import { get, query } from './api.js';
+import { activityCard } from './activity.js';
+import { attentionCard, ofErrors, ofGroups, ofKinds, ofStranded, readErrors, readGroups } from './attention.js';
+import { groupsCard } from './groups.js';
+import { jobsHref, kindHref, kindName, trendOf, withGroups } from './kinds.js';
+import { ledger } from './ledger.js';
+import { ageOf, paceOf, readKinds, whyNotCounted } from './numbers.js';
+import { periodPlots } from './period_plots.js';
+import { jobState, waitNames, whenText } from './status.js';
+import { tile } from './tiles.js';
+
+const rows = 5; // of jobs, of executions, and of errors
+
+export function kindPage(name) {
+  let turn = 0;
+  const error = h('div'); const links = h('p', { class: 'links' }); const tiles = h('div', { class: 'tiles', id: 'state' });
+  const jobs = h('section', { class: 'card', id: 'jobs' }); const runs = h('section', { class: 'card', id: 'runs' }); const absent = h('div');
+  const again = () => update().catch((e) => swap(error, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message)));
+  const attention = attentionCard(5); const activity = activityCard(name, again); const groups = groupsCard(name, again); const times = periodPlots();
+
+  async function update() {
+    const mine = ++turn;
+    const st = await get('/cluster');
+    const kinds = await readKinds(st); const found = kinds?.find((k) => k.name === name);
+    if (!found) {
+      body.hidden = true;
+      swap(absent, kinds ? empty('There is no such kind', 'No job has it, and it has done nothing for a week.')
+        : h('p', { class: 'notice' }, whyNotCounted(st), ' ', h('a', { href: '#/' }, 'See the overview')));
+      return;
+    }
+    const [graph, lines, errors, someJobs, newest] = await Promise.all([activity.read(), readGroups(name), readErrors(name, rows),
+      get(`/jobs${query({ kind: name, limit: rows })}`), get(`/executions${query({ kind: name, limit: rows })}`)]);
+    if (mine !== turn) return; // the period has changed since
+    setNow(st.now);
+    swap(error); swap(absent);
+    body.hidden = false;
+    const [kind] = withGroups([found], lines.all);
+    const own = st.waiting.filter((w) => (w.kind || w.handler) === name);
+    attention.show([...ofStranded(own), ...ofGroups(lines.all, name), ...ofErrors(errors, lines.all, name), ...ofKinds([kind], own).map((c) => (c.href === kindHref(name) ? { ...c, href: null } : c))]);
+    swap(links, h('a', { href: jobsHref({ kind: name }), 'data-key': 'jobs' }, plural(kind.jobs, 'job')), h('a', { href: executionsHref({ kind: name }), 'data-key': 'executions' }, 'Executions'),
+      h('a', { href: executionsHref({ kind: name, stage: 'failed' }), 'data-key': 'failures' }, 'Failures by error'));
+    swap(tiles, stateOf(kind));
+    activity.show(graph, kind.backlog);
+    groups.show(lines);
+    times.show(graph.items);
+    swap(jobs, listHead('Jobs', kind.jobs > rows && h('a', { href: jobsHref({ kind: name }), 'data-key': 'all jobs' }, `All ${count(kind.jobs)}`)),
+      someJobs.items.length ? table('Jobs, by ID', ['Job', 'Schedule', 'State'], someJobs.items.map((job) => [h('div', { class: 'jobcell' }, jobLink(job.id)), whenText(job), jobState(job, st)])) : empty('It has no jobs any more'));
+    swap(runs, listHead('Newest executions', h('a', { href: executionsHref({ kind: name }), 'data-key': 'all executions' }, 'Search and filter')),
+      newest.items.length ? ledger('Executions, newest first', newest.items, { after: again }) : empty('No executions are kept'));
+  }
+
+  const body = h('div', { hidden: true }, attention.node, tiles, activity.node, groups.node, times.node, jobs, runs);
+  return {
+    title: kindName(name), error, update, leave: () => { activity.stop(); times.stop(); },
+    node: h('div', null, h('nav', { class: 'crumbs', 'aria-label': 'Breadcrumb' }, h('a', { href: '#/' }, 'Overview'), ' / ', h('span', { 'aria-current': 'page' }, kindName(name))),
+      h('div', { class: 'head' }, h('h1', null, kindName(name)), links), error, absent, body),
+  };
+}
+
+const listHead = (title, link) => h('div', { class: 'listhead' }, h('div', null, h('h2', null, title)), h('div', { class: 'links' }, link));
+
+function stateOf(kind) {
+  const pace = paceOf(kind);
+  const causes = Object.entries(kind.waiting).filter(([, n]) => n > 0).sort(([, a], [, b]) => b - a).map(([what, n]) => h('div', null, `${plural(n, 'waits', 'wait')} for ${waitNames[what] || what}`));
+  return [
+    tile('Backlog', count(kind.backlog), causes),
+    tile('Oldest', kind.backlog ? span(ageOf(kind)) : '–', kind.backlog > 0 && trendOf(kind).text),
+    tile('Running', count(kind.running), kind.retrying > 0 && `${plural(kind.retrying, 'waits', 'wait')} for a retry`),
+    tile('Booked for later', count(kind.booked), kind.sleeping > 0 && plural(kind.sleeping, 'sleeps', 'sleep')),
+    tile('Takes, median', pace ? span(pace.takes) : '–', pace?.took !== undefined && `${span(pace.took)} last week`),
+  ];
+}

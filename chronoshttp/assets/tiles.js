@@ -1,0 +1,32 @@
+// Single figures in boxes, and those that describe the scheduler.
+
+import { count, h, plural, span, when } from './dom.js';
+import { ageOf, longWait } from './numbers.js';
+
+export function tile(name, value, more, kind) {
+  return h('div', { class: `tile ${kind || ''}` }, h('div', { class: 'name' }, name), h('div', { class: 'value' }, value), more && h('div', { class: 'faint' }, more));
+}
+
+const warningNames = { other_cluster: 'two clusters', unreachable: 'blocked port', no_spare_voter: 'no spare voter', not_purged: 'erased data is left' };
+
+export function statusTiles(st) {
+  const active = st.clustered ? st.members.reduce((n, m) => n + m.attempts, 0) : st.attempts;
+  const waiting = st.waiting.reduce((n, w) => n + w.count, 0);
+  const age = Math.max(0, ...st.waiting.map(ageOf));
+  const nobody = st.waiting.some((w) => w.nobody);
+  const trouble = Object.keys(st.trouble || {}).length;
+  return [
+    tile('Due next', when(st.next_due), null),
+    tile('Running', String(active), st.clustered ? `on ${plural(st.members.filter((m) => m.capacity > 0 && !m.expired && !m.removed).length, 'node')}` : `on ${st.node}`),
+    !st.partial && tile('Backlog', count(waiting), nobody ? 'no node can run some of them' : age > 0 && `the oldest for ${span(age)}`, nobody || age >= longWait ? 'warn' : ''),
+    tile('Leader', st.clustered ? st.leader || 'none' : st.node, st.clustered ? `term ${st.term}` : 'a single process', st.clustered && !st.leader ? 'bad' : ''),
+    ...(st.warnings || []).map((w) => tile('Cluster', warningNames[w.kind], h('a', { href: '#/cluster' }, 'what to do'), 'bad')),
+    st.error && tile('Stopped', 'yes', st.error, 'bad'),
+    st.disk_full && tile('Disk', 'full', 'writes are refused', 'bad'),
+    st.backup && tile('Newest backup', st.backup.newest ? when(st.backup.newest, false) : 'none', st.backup.taken ? 'another scheduler has taken the store; see the log' : st.backup.failing ? 'backups fail; see the log' : st.backup.overdue ? 'newer changes have none' : null,
+      st.backup.overdue || st.backup.taken ? 'bad' : st.backup.failing ? 'warn' : ''),
+    st.overdue > 0 && tile('Overdue', plural(st.overdue, 'job'), 'no success in time', 'bad'),
+    trouble > 0 && tile('Cannot go on', plural(trouble, 'job'), null, 'bad'),
+    !st.running && tile('Runs jobs', 'no', `Scheduler.Run does not run on ${st.node}`, 'warn'),
+  ].filter(Boolean);
+}

@@ -1,0 +1,174 @@
+package browsertest
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/chronos-go/chronos"
+)
+
+// TestBadHour gives a new operator five tasks. Each begins at the first page, and takes at most three clicks.
+func TestBadHour(t *testing.T) {
+	b := newBrowser(t)
+	s := newShop(t)
+	b.look(1280, 800, "light")
+	b.open(s.base, "")
+	for _, part := range []struct {
+		name string
+		test func(*testing.T, *browser, *single)
+	}{
+		{"the first page", lookAtFirstPage}, {"the other pages", lookAtOtherPages}, {"find the poisoned item", findPoisonedItem}, {"say when the backlog ends", sayWhenBacklogEnds},
+		{"say what changed", sayWhatChanged}, {"name the kind that got slower", nameSlowerKind}, {"repair a kind", selectFailuresOfKind}, {"stop one tenant", stopTenant},
+	} {
+		t.Run(part.name, func(t *testing.T) {
+			b.t = t
+			b.visit("")
+			part.test(t, b, s)
+			b.quiet()
+		})
+	}
+}
+
+// kindRow selects the row of a kind on the first page.
+func kindRow(name string) string { return fmt.Sprintf("#kinds tr:has([data-key='kind %s'])", name) }
+
+func lookAtFirstPage(t *testing.T, b *browser, _ *single) {
+	b.has("h1", "things need attention")
+	b.has(kindRow("digest"), fmt.Sprint(customers, " jobs"))
+	b.inspect("overview", 800)
+	if bottom := eval[float64](b, "document.querySelector('#kinds').getBoundingClientRect().bottom"); bottom > 800 {
+		t.Errorf("on a desktop, the page ends at %v", bottom)
+	}
+	b.look(390, 844, "light")
+	if height := eval[int](b, "document.documentElement.scrollHeight"); height > 2*844 {
+		t.Errorf("on a phone, the page is %d tall", height)
+	}
+	b.look(1280, 800, "light")
+	b.click("[data-last='7d']")
+	b.wait("document.querySelector('#activity .graph').ariaLabel.includes('7 days')")
+	b.set("#find", "acme")
+	eval[bool](b, "(document.querySelector('#find').form.requestSubmit(), true)")
+	b.has("#results", "acme")
+}
+
+func lookAtOtherPages(_ *testing.T, b *browser, _ *single) {
+	b.visit("kinds/booking")
+	b.has("#groups", "31.02.")
+	b.inspect("kind", 1300)
+	b.visit("groups")
+	b.has("#groups tbody tr:first-child", "hotel-17")
+	b.inspect("groups", 600)
+	b.visit("plots")
+	b.set("#kind", "export")
+	b.wait(`/^Lateness.* max 2\d min/.test(document.querySelector('#times .graph').ariaLabel)`) // all of them are triggers
+	b.inspect("plots", 640)
+	b.visit("jobs/export")
+	b.wait(`[...document.querySelectorAll('figcaption')].some((c) => /^Lateness.* max 2\d min/.test(c.innerText))`)
+	b.visit("jobs")
+	b.has("#list", "booking")
+	b.lacks("#list", "digest/")
+	b.inspect("folded", 800)
+	b.click("[data-key='unfold digest']")
+	b.has("#list tbody tr:first-child", "connection refused")
+	b.has("#found", fmt.Sprint("100 of ", customers, " jobs"))
+	b.visit("kinds/none")
+	b.has("main", "There is no such kind")
+}
+
+func findPoisonedItem(_ *testing.T, b *browser, _ *single) {
+	b.has("#attention", "400 items of hotel-17 have waited 3")
+	b.has("#attention", `cannot parse the arrival "31.02."`)
+	b.click("#attention a[href^='#/executions/booking']")
+	b.has("main .facts", poison)
+}
+
+func sayWhenBacklogEnds(_ *testing.T, b *browser, _ *single) {
+	// 800 less 19 a minute since floodedAt leave about 340.
+	b.wait(fmt.Sprintf(`/done in (1[4-9]|2[0-3]) min/.test(document.querySelector(%s).innerText)`, quote(kindRow("export"))))
+	b.has(kindRow("booking"), "blocked")
+}
+
+func sayWhatChanged(_ *testing.T, b *browser, _ *single) {
+	b.has("#marks li", "42")
+	b.wait("document.querySelector('#activity .flag').title.includes('42')")
+	b.click("#marks a")
+	b.has("main", "invoice")
+}
+
+func nameSlowerKind(t *testing.T, b *browser, _ *single) {
+	b.has("#attention", "invoice got")
+	b.has(kindRow("invoice"), "× slower")
+	if text := eval[string](b, "document.querySelector('#kinds').innerText"); strings.Count(text, "slower") != 1 {
+		t.Errorf("the kinds are:\n%s", text)
+	}
+}
+
+func selectFailuresOfKind(t *testing.T, b *browser, s *single) {
+	n, err := s.CountExecutions(t.Context(), chronos.Query{Stage: chronos.StageFailed})
+	s.must(err)
+	b.has("[data-figure=fault]", fmt.Sprint(n))
+	b.click(kindRow("digest") + " a")
+	b.has("h1", "digest")
+	b.click("#attention a[href*='stage=failed']")
+	b.has("#all", fmt.Sprint("Run all ", n, " again"))
+	b.has(".listhead", "of the kind digest")
+	b.has("#true-counts", fmt.Sprint(n, " failed"))
+	b.visit("executions?stage=failed&kind=export")
+	b.has("#found", "0 failed executions")
+}
+
+func stopTenant(t *testing.T, b *browser, s *single) {
+	b.click(kindRow("export") + " a")
+	b.has("#groups tbody tr:first-child", "acme")
+	b.button("Pause group acme")
+	b.confirm()
+	b.has("#groups tbody tr:first-child", "paused")
+	var paused []string
+	for g, err := range s.PausedGroups(t.Context(), "export") {
+		s.must(err)
+		paused = append(paused, g.Group+" by "+g.PausedBy)
+	}
+	if fmt.Sprint(paused) != "[acme by ann]" {
+		t.Errorf("paused are %v", paused)
+	}
+}
+
+// TestFirstPageOfCluster changes the status of a single process, because real faults take long.
+func TestFirstPageOfCluster(t *testing.T) {
+	b := newBrowser(t)
+	s := newSingle(t, chronos.Options{}, nil)
+	b.look(1280, 800, "light")
+	b.open(s.base, "")
+	b.has("h1", "All is well")
+	b.has("main", "There are no jobs yet")
+	b.inspect("overview-empty", 500)
+
+	s.put(chronos.Job{ID: "report", Handler: "pdf"})
+	s.trigger("report", chronos.TriggerRequest{})
+	b.has("#attention", "Nobody can run 1 execution: it waits for a node with pdf.")
+	b.has("h1", "1 thing needs attention")
+
+	b.says(`((real) => { window.fetch = async (url, options) => {
+		const answer = await real(url, options);
+		return String(url).endsWith('/cluster') ? Response.json({ ...await answer.json(), ...window.faults }) : answer;
+	}; return ''; })(window.fetch)`)
+	for faults, want := range map[string]string{
+		`{ clustered: true, leader: 'a', members: [{ node: 'a' }, { node: '<b>c</b>', expired: true }] }`: "The node <b>c</b> does not answer.",
+		`{ clustered: true, leader: '' }`: "The cluster has no leader",
+		`{ backup: { overdue: true, newest: new Date(Date.now() - 3 * 3600e3).toISOString() } }`: "Backups are overdue. The newest backup was made 3 h ago.",
+		`{ disk_full: true }`:                      "The disk of node-1 is full",
+		`{ running: false }`:                       "Scheduler.Run does not run on node-1",
+		`{ overdue: 1, overdue_jobs: ['report'] }`: "report has not succeeded in time.",
+		`{ trouble: { report: 'no such zone' } }`:  "no such zone",
+	} {
+		b.says(`(window.faults = ` + faults + `, '')`)
+		b.visit("")
+		b.has("#attention", want)
+	}
+	b.quiet()
+
+	s.must(s.Close())
+	b.visit("")
+	b.has("h1", "The state is unknown")
+}
