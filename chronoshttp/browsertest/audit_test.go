@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// small draws a picture in the 256 colours that it has most of, which makes a
-// smaller file.
+// small draws a picture in 256 colours, which makes a smaller file. It takes the frequent ones, but first those that
+// are unlike each other: the shades at the edges of letters would crowd out a thin red line.
 func small(img image.Image) image.Image {
 	count := map[color.RGBA]int{}
 	box := img.Bounds()
@@ -19,8 +19,12 @@ func small(img image.Image) image.Image {
 	}
 	all := slices.SortedFunc(maps.Keys(count), func(a, b color.RGBA) int { return count[b] - count[a] })
 	palette := color.Palette{}
-	for _, c := range all[:min(256, len(all))] {
-		palette = append(palette, c)
+	for _, apart := range []int{24, 0} {
+		for _, c := range all {
+			if len(palette) < 256 && (len(palette) == 0 || count[c] > 500 && apart > 0 || distance(c, palette.Convert(c).(color.RGBA)) > apart) {
+				palette = append(palette, c)
+			}
+		}
 	}
 	nearest := map[color.RGBA]uint8{}
 	out := image.NewPaletted(box, palette)
@@ -36,6 +40,11 @@ func small(img image.Image) image.Image {
 		}
 	}
 	return out
+}
+
+func distance(a, b color.RGBA) int {
+	apart := func(x, y uint8) int { return int(max(x, y) - min(x, y)) }
+	return max(apart(a.R, b.R), apart(a.G, b.G), apart(a.B, b.B))
 }
 
 // widest names what is wider than the screen.
