@@ -2,6 +2,7 @@
 
 import { count, empty, executionHref, executionsHref, h, jobLink, now, plural, swap, when } from './dom.js';
 import { get, may, most, query } from './api.js';
+import { trueCounts } from './true_counts.js';
 import { bulkBar } from './bulk.js';
 import { groupNotice } from './groups.js';
 import { ledger } from './ledger.js';
@@ -19,7 +20,7 @@ const unfinished = (stage) => ['waiting', 'running', 'retrying'].includes(stage)
 const hour = 3_600_000;
 const periods = [['', 'at any time'], ['1h', 'in the last hour', hour], ['24h', 'in the last 24 hours', 24 * hour], ['7d', 'in the last 7 days', 168 * hour], ['between', 'between two times']];
 
-const names = ['stage', 'job', 'group', 'key', 'status', 'ended', 'from', 'to', 'error', 'text'];
+const names = ['stage', 'kind', 'job', 'group', 'key', 'status', 'ended', 'from', 'to', 'error', 'text'];
 
 // fromAddress reads the filter, which lives in the address so that it can be sent to a colleague.
 function fromAddress() {
@@ -38,7 +39,7 @@ const instant = (t) => (Number.isNaN(new Date(t).getTime()) ? undefined : new Da
 function scopeOf(f) {
   const length = periods.find(([period]) => period === f.ended)[2];
   const ends = f.ended === 'between' ? { ended_from: instant(f.from), ended_to: instant(f.to) } : { ended_from: length && instant(now() - length) };
-  return { job: f.job, group: f.group, key: f.key, error: f.text, ...ends };
+  return { kind: f.kind, job: f.job, group: f.group, key: f.key, error: f.text, ...ends };
 }
 
 // selectionOf returns the parameters of the list. Unfinished executions have no end to select by.
@@ -48,7 +49,7 @@ const selectionOf = (f) => ({ ...scopeOf(unfinished(f.stage) ? { ...f, ended: ''
 function inWords(f) {
   const period = f.ended === 'between' ? [f.from && `from ${f.from.replace('T', ' ')}`, f.to && `until ${f.to.replace('T', ' ')}`].filter(Boolean).join(' ')
     : f.ended && periods.find(([one]) => one === f.ended)[1];
-  return [f.job ? `of the job ${f.job}` : 'of all jobs', f.group && `in the group ${f.group}`, f.key && `with the key ${f.key}`, f.status && `with the status ${f.status.replace('_', ' ')}`,
+  return [f.job ? `of the job ${f.job}` : !f.kind && 'of all jobs', f.kind && `of the kind ${f.kind}`, f.group && `in the group ${f.group}`, f.key && `with the key ${f.key}`, f.status && `with the status ${f.status.replace('_', ' ')}`,
     period && !unfinished(f.stage) && `that ended ${period}`, f.error && `with the error “${f.error}”`, f.text && `whose error contains “${f.text}”`].filter(Boolean).join(' ');
 }
 
@@ -59,7 +60,7 @@ const nouns = { '': '', waiting: 'waiting ', running: 'running ', retrying: 'ret
 export function executionsPage() {
   const f = fromAddress();
   let rows = pageSize; let groups = groupSize; let turn = 0;
-  const error = h('div'); const causes = h('div'); const group = h('div'); const title = h('div', { class: 'listhead' }); const list = h('div', { id: 'runs' });
+  const error = h('div'); const causes = h('div'); const group = h('div'); const truth = h('div'); const title = h('div', { class: 'listhead' }); const list = h('div', { id: 'runs' });
   const again = () => update().catch((e) => swap(error, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message)));
   const bulk = bulkBar(again);
   const form = filterForm(f, choose);
@@ -82,12 +83,12 @@ export function executionsPage() {
   async function update() {
     const mine = ++turn; const asked = { ...f }; const scope = scopeOf(asked); const selection = selectionOf(asked);
     const causesOf = ['', 'failed', 'retrying'].includes(asked.stage) && { ...asked, stage: asked.stage || 'failed' };
-    const [counts, found, errors, narrowed, replaced, ofGroup] = await Promise.all([
+    const [counts, found, errors, narrowed, replaced, ofGroup, inTruth] = await Promise.all([
       get(`/executions:counts${query(scope)}`), most('/executions', selection, rows),
       causesOf && !asked.error && get(`/executions:errors${query({ ...selectionOf(causesOf), limit: groups })}`),
       (asked.error || asked.status) && get(`/executions:counts${query(selection)}`),
       asked.stage === 'failed' && get(`/executions:counts${query({ ...selection, replaced: true })}`),
-      asked.job && asked.group && groupNotice(asked.job, asked.group, again),
+      asked.job && asked.group && groupNotice(asked.job, asked.group, again), trueCounts(asked),
     ]);
     if (mine !== turn) return; // the filter has changed since
     swap(error);
@@ -101,6 +102,7 @@ export function executionsPage() {
     });
     swap(causes, errors && errors.items.length > 0 && causesCard(causesOf, errors));
     swap(group, ofGroup);
+    swap(truth, inTruth);
     drawList(asked, found, countOf(narrowed || counts, asked.stage), replaced ? replaced.failed.count : 0);
   }
 
@@ -144,7 +146,7 @@ export function executionsPage() {
   mark();
   return {
     title: 'Executions', error, update, leave: form.stop,
-    node: h('div', null, h('h1', null, 'Executions'), error, h('div', { class: 'stages', role: 'group', 'aria-label': 'Stage' }, tabs), form.node, group, bulk.node, causes,
+    node: h('div', null, h('h1', null, 'Executions'), error, h('div', { class: 'stages', role: 'group', 'aria-label': 'Stage' }, tabs), truth, form.node, group, bulk.node, causes,
       h('section', { class: 'card', 'aria-labelledby': 'found' }, title, list)),
   };
 }
@@ -161,7 +163,7 @@ function filterForm(f, choose) {
   const exact = (name, text) => field(name, text, h('input', { type: 'search', placeholder: 'any', autocomplete: 'off', spellcheck: 'false', on: typed }));
   const time = (name, text) => field(name, text, h('input', { type: 'datetime-local', on: typed }));
   const node = h('form', { class: 'filter even', role: 'search', on: { submit: (e) => { e.preventDefault(); send(); } } },
-    exact('job', 'Job'), exact('group', 'Group'), exact('key', 'Key'), exact('text', 'Error contains'),
+    f.kind ? exact('kind', 'Kind') : null, exact('job', 'Job'), exact('group', 'Group'), exact('key', 'Key'), exact('text', 'Error contains'),
     field('ended', 'Ended', h('select', { on: { change: send } }, periods.map(([value, text]) => h('option', { value }, text)))), time('from', 'From'), time('to', 'Until'),
     field('status', 'Status', h('select', { on: { change: send } })));
   function mark() {

@@ -20,7 +20,7 @@ const levels = [1, 10, 100, 1000, 10_000, 60_000, 600_000, 3_600_000, 36_000_000
 
 // durationScale is logarithmic, from a millisecond on: most times are short, and the others matter.
 export const durationScale = {
-  scales: { y: { distr: 3, range: (_, _min, max) => [1, Math.max(10, max ?? 0) * 1.5] } },
+  scales: { y: { distr: 3, range: (_, _min, max) => [1, Math.max(10, max ?? 0) * 3] } },
   axes: [valueAxis({ size: 54, splits: (_, _axis, _min, max) => levels.filter((v) => v <= max), filter: (_, ticks) => ticks, values: (_, ticks) => ticks.map(span) })],
 };
 

@@ -47,7 +47,7 @@ export function kindPage(name) {
     groups.show(lines);
     times.show(graph.items);
     swap(jobs, listHead('Jobs', kind.jobs > rows && h('a', { href: jobsHref({ kind: name }), 'data-key': 'all jobs' }, `All ${count(kind.jobs)}`)),
-      someJobs.items.length ? table('Jobs, by ID', ['Job', 'Schedule', 'State'], someJobs.items.map((job) => [h('div', { class: 'jobcell' }, jobLink(job.id)), whenText(job), jobState(job, st)])) : empty('It has no jobs any more'));
+      someJobs.items.length ? table('Jobs, by ID', ['Job', 'Schedule', 'State'], someJobs.items.map((job) => [h('div', { class: 'jobcell' }, jobLink(job.id)), h('div', { class: 'words' }, whenText(job)), jobState(job, st)])) : empty('It has no jobs any more'));
     swap(runs, listHead('Newest executions', h('a', { href: executionsHref({ kind: name }), 'data-key': 'all executions' }, 'Search and filter')),
       newest.items.length ? ledger('Executions, newest first', newest.items, { after: again }) : empty('No executions are kept'));
   }

@@ -5,7 +5,7 @@ import { extent, middles } from './activity.js';
 import { durationScale, graph, ink, tipLine, tipPeriod } from './graph.js';
 import { millis, sum } from './numbers.js';
 
-const lines = [['p50', 'Median', 'accent'], ['p95', '95th percentile', 'run'], ['max', 'Longest', 'faint']];
+const lines = [['max', 'Longest', 'faint'], ['p95', '95th percentile', 'odd'], ['p50', 'Median', 'accent']]; // the last lies on top
 
 function periodPlot(title, field) {
   let items = [];

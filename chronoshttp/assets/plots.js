@@ -56,7 +56,7 @@ export function plotsPage() {
     rows.parentElement.hidden = !jobs.length;
     swap(rows, jobs.length > 0 && table('By job', ['Job', ...['Ran', 'Failed', 'Late, median', 'Late, p95', 'Late, max', 'Duration, median', 'Duration, p95', 'Duration, max'].map((name) => ({ name, class: 'right' }))],
       jobs.slice(0, rowBound).map(([name, of]) => line(name, of))),
-    h('p', { class: 'faint remark' }, `The table is of ${some}.`, jobs.length > rowBound && ` It shows ${rowBound} of ${count(jobs.length)} jobs, failing ones first.`));
+    h('p', { class: 'faint remark' }, `The table counts ${some}.`, jobs.length > rowBound && ` It shows ${rowBound} of ${count(jobs.length)} jobs, failing ones first.`));
   }
 
   return {

@@ -6,9 +6,9 @@ import { failed, ifCounted, succeeded } from './numbers.js';
 
 const lengths = { '1h': '1h', '24h': '24h', '7d': '168h' };
 
-// trueCounts goes below the counts of a filter. Chronos keeps true ones for kinds, not for jobs, groups or keys.
-export async function trueCounts({ kind, job, group, key, ended }) {
-  const last = !job && !group && !key && lengths[ended];
+// trueCounts goes below the counts of a filter. Chronos keeps true ones for kinds, not for jobs, groups, keys or errors.
+export async function trueCounts({ kind, job, group, key, text, ended }) {
+  const last = !job && !group && !key && !text && lengths[ended];
   const all = last && await ifCounted(await get('/cluster'), async () => (await get(`/activity${query({ kind, last, step: last })}`)).items[0]);
   return h('p', { class: 'faint remark', id: 'true-counts' }, 'These numbers count what the history has kept.',
     all && [' In all, ', h('strong', null, `${count(succeeded(all))} succeeded`), ' and ', h('strong', null, `${count(failed(all))} failed`), ' in this period, including failures that were repaired.']);
