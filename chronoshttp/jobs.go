@@ -90,6 +90,8 @@ func (f jobFilter) hasLabels(labels map[string]string) bool {
 func (c *call) candidates(f jobFilter, after string) iter.Seq2[chronos.Job, error] {
 	is := func(flag *bool) bool { return flag != nil && *flag }
 	switch {
+	case c.isSmallKind(f.kind):
+		return c.sched().JobsOfKind(c.ctx, f.kind, after)
 	case is(f.pausedGroups):
 		return c.sched().JobsWith(c.ctx, caution.JobHasPausedGroups, after)
 	case is(f.overdue):

@@ -1,6 +1,7 @@
 package chronoshttp
 
 import (
+	"slices"
 	"time"
 
 	"github.com/chronos-go/chronos"
@@ -47,6 +48,19 @@ func listKinds(c *call) error {
 		}
 	}
 	return c.send(out)
+}
+
+// smallKind is how many jobs of a kind are read sooner than those of all kinds that are failing or paused.
+const smallKind = 2000
+
+// isSmallKind reports whether a name is that of a kind with few jobs. After an error it says so, too, because the list of
+// the kind's jobs then reports that error.
+func (c *call) isSmallKind(name string) bool {
+	if name == "" {
+		return false
+	}
+	kinds, _ := c.sched().Kinds(c.ctx)
+	return !slices.ContainsFunc(kinds, func(k chronos.Kind) bool { return k.Name == name && k.Jobs > smallKind })
 }
 
 // orEmpty keeps a nil map from becoming null in JSON.

@@ -16,7 +16,7 @@ function top(max) {
   const unit = 10 ** Math.floor(Math.log10(Math.max(1, max / 2)));
   return 2 * unit * [1, 1.5, 2, 3, 4, 5, 6, 8, 10].find((v) => Number.isInteger(v * unit) && 2 * v * unit >= max);
 }
-const countScale = { range: (_, _min, max) => [0, top(max ?? 0)] };
+const countScale = (least) => ({ range: (_, _min, max) => [0, top(Math.max(least, max))] });
 const countAxis = (more) => valueAxis({ size: 40, splits: (_, _axis, _min, max) => [0, max / 2, max], values: (_, ticks) => ticks.map(compact), ...more });
 
 export const middles = (items) => items.map((a) => (Date.parse(a.from) + Date.parse(a.to)) / 2);
@@ -29,7 +29,7 @@ export function activityCard(kind, changed) {
   const figures = h('div', { class: 'figures' }); const units = h('div', { class: 'units', 'aria-hidden': 'true' }); const changes = h('div'); const flags = h('div', { class: 'flags' });
   const bars = (color) => ({ paths: uPlot.paths.bars({ size: [0.72, 24] }), fill: color, width: 0, points: { show: false } });
   const plot = graph({
-    height: 176, scales: { y: countScale, backlog: countScale },
+    height: 176, scales: { y: countScale(2), backlog: countScale(20) }, // a few that wait are no peak
     axes: [countAxis(), countAxis({ scale: 'backlog', side: 1, stroke: ink('warn'), grid: { show: false } })],
     series: [bars(ink('work')), bars(ink('fault')), { scale: 'backlog', stroke: ink('queue'), width: 2, points: { show: false } }], // failures cover the foot of all that ran
     tip: (i) => [tipPeriod(items[i]), tipLine('work', 'Succeeded', count(succeeded(items[i]))), tipLine('fault', 'Failed', count(failed(items[i]))),

@@ -60,13 +60,14 @@ export async function readGroups(kind, limit = groupBound) {
   return { largest, oldest, all: [...new Map([...largest, ...oldest].map((g) => [JSON.stringify([g.job, g.group, g.node]), g])).values()] };
 }
 
+const waited = (g) => [plural(g.backlog, 'item'), ' of ', name(g.group || g.job), ` ${verb(g.backlog, 'has', 'have')} waited ${span(ageOf(g))}`];
+
 // ofGroups lists the groups that wait behind a failure, or for a long time in a pause.
 export function ofGroups(groups, kind) {
   const stuck = groups.filter((g) => isBlocked(g) || (g.paused && ageOf(g) >= longWait)).sort((a, b) => isBlocked(b) - isBlocked(a) || b.backlog - a.backlog);
   const one = (g) => {
-    const whose = [plural(g.backlog, 'item'), ' of ', name(g.group || g.job), ` ${verb(g.backlog, 'has', 'have')} waited ${span(ageOf(g))}`];
-    if (!isBlocked(g)) return concern('warn', [whose, ' for the end of a pause.'], g.group ? 'See the group' : 'See the job', g.group ? groupHref(g) : `#/jobs/${encodeURIComponent(g.job)}`);
-    return concern(g.paused || ageOf(g) >= 60_000 ? 'bad' : 'warn', [whose, g.blocker.final ? ' behind one that has failed.' : ' behind one that keeps failing.'], 'See the item', executionHref(g.blocker.id), g.blocker.error);
+    if (!isBlocked(g)) return concern('warn', [waited(g), ' for the end of a pause.'], g.group ? 'See the group' : 'See the job', g.group ? groupHref(g) : `#/jobs/${encodeURIComponent(g.job)}`);
+    return concern(g.paused || ageOf(g) >= 60_000 ? 'bad' : 'warn', [waited(g), g.blocker.final ? ' behind one that has failed.' : ' behind one that keeps failing.'], 'See the item', executionHref(g.blocker.id), g.blocker.error);
   };
   return [...stuck.slice(0, each).map(one), stuck.length > each && concern('warn', 'More groups are blocked or paused.', 'See the groups', groupsHref({ kind }))].filter(Boolean);
 }
@@ -83,10 +84,11 @@ export function ofErrors({ failed, retrying }, groups, kind) {
   const blockers = new Set(groups.filter(isBlocked).map((g) => g.blocker.id));
   const some = (list, g) => [list.count_is_floor && 'At least ', plural(g.count, 'execution'), ' of ', name(g.example.job), g.jobs > 1 && ` and ${plural(g.jobs - 1, 'other job')}`];
   const failedHref = (error) => executionsHref({ stage: 'failed', kind, ended: '24h', error });
+  const tone = (g) => (now() - Date.parse(g.last_end) < 3_600_000 ? 'bad' : 'warn'); // after an hour, the cause is probably gone
   const others = failed.groups - failed.items.length;
   return [
-    ...failed.items.map((g) => concern('bad', [some(failed, g), ` failed, ${g.count > 1 ? 'the last ' : ''}${relative(new Date(g.last_end)).replace('now', 'just now')}.`], 'Repair', failedHref(g.pattern), g.pattern)),
-    others > 0 && concern('bad', `Executions failed with ${plural(others, 'other error')}.`, 'See all', failedHref()),
+    ...failed.items.map((g) => concern(tone(g), [some(failed, g), ` failed, ${g.count > 1 ? 'the last ' : ''}${relative(new Date(g.last_end)).replace('now', 'just now')}.`], 'Repair', failedHref(g.pattern), g.pattern)),
+    others > 0 && concern('warn', `Executions failed with ${plural(others, 'other error')}.`, 'See all', failedHref()),
     ...retrying.items.filter((g) => g.count > 1 || (g.example.attempt > 2 && !blockers.has(g.example.id))) // a single early retry is normal work
       .map((g) => concern('warn', [some(retrying, g), ` ${verb(g.count, 'waits', 'wait')} for a retry.`], 'See the retries', executionsHref({ stage: 'retrying', kind, error: g.pattern }), g.pattern)),
   ].filter(Boolean);
@@ -105,6 +107,16 @@ export function ofKinds(kinds, waiting) {
       pace?.slower && about(k, 'warn', ` got ${rounded(pace.factor)} times slower: it takes ${span(pace.takes)}, and took ${span(pace.took)} last week.`),
     ];
   }).filter(Boolean);
+}
+
+// ofBacklog stands in for ofKinds where those are not counted. It names the oldest of what no other sentence explains.
+export function ofBacklog(groups, waiting) {
+  const [group] = groups.filter((g) => !isBlocked(g) && !g.paused && ageOf(g) >= longWait).sort((a, b) => ageOf(b) - ageOf(a));
+  const [queue] = waiting.filter((w) => !w.nobody && ageOf(w) >= longWait).sort((a, b) => ageOf(b) - ageOf(a));
+  return [
+    group && concern('warn', [waited(group), '.'], 'See the group', groupHref(group)),
+    queue && concern('warn', [`${plural(queue.count, 'execution has', 'executions have')} waited up to ${span(ageOf(queue))} for `, waitText(queue), '.'], 'See the cluster', '#/cluster'),
+  ].filter(Boolean);
 }
 
 // attentionCard shows the most urgent concerns, and the others on request.

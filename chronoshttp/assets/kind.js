@@ -17,7 +17,7 @@ const rows = 5; // of jobs, of executions, and of errors
 export function kindPage(name) {
   let turn = 0;
   const error = h('div'); const links = h('p', { class: 'links' }); const tiles = h('div', { class: 'tiles', id: 'state' });
-  const jobs = h('section', { class: 'card', id: 'jobs' }); const runs = h('section', { class: 'card', id: 'runs' }); const absent = h('div');
+  const jobs = h('section', { class: 'card', id: 'jobs', hidden: true }); const runs = h('section', { class: 'card', id: 'runs' }); const absent = h('div');
   const again = () => update().catch((e) => swap(error, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message)));
   const attention = attentionCard(5); const activity = activityCard(name, again); const groups = groupsCard(name, again); const times = periodPlots();
 
@@ -31,8 +31,7 @@ export function kindPage(name) {
         : h('p', { class: 'notice' }, whyNotCounted(st), ' ', h('a', { href: '#/' }, 'See the overview')));
       return;
     }
-    const [graph, lines, errors, someJobs, newest] = await Promise.all([activity.read(), readGroups(name), readErrors(name, rows),
-      get(`/jobs${query({ kind: name, limit: rows })}`), get(`/executions${query({ kind: name, limit: rows })}`)]);
+    const [graph, lines, errors, newest] = await Promise.all([activity.read(), readGroups(name), readErrors(name, rows), get(`/executions${query({ kind: name, limit: rows })}`)]);
     if (mine !== turn) return; // the period has changed since
     setNow(st.now);
     swap(error); swap(absent);
@@ -46,10 +45,12 @@ export function kindPage(name) {
     activity.show(graph, kind.backlog);
     groups.show(lines);
     times.show(graph.items);
-    swap(jobs, listHead('Jobs', kind.jobs > rows && h('a', { href: jobsHref({ kind: name }), 'data-key': 'all jobs' }, `All ${count(kind.jobs)}`)),
-      someJobs.items.length ? table('Jobs, by ID', ['Job', 'Schedule', 'State'], someJobs.items.map((job) => [h('div', { class: 'jobcell' }, jobLink(job.id)), h('div', { class: 'words' }, whenText(job)), jobState(job, st)])) : empty('It has no jobs any more'));
     swap(runs, listHead('Newest executions', h('a', { href: executionsHref({ kind: name }), 'data-key': 'all executions' }, 'Search and filter')),
       newest.items.length ? ledger('Executions, newest first', newest.items, { after: again }) : empty('No executions are kept'));
+    const someJobs = await get(`/jobs${query({ kind: name, limit: rows })}`); // last, because it is slow after many failures
+    jobs.hidden = false;
+    swap(jobs, listHead('Jobs', kind.jobs > rows && h('a', { href: jobsHref({ kind: name }), 'data-key': 'all jobs' }, `All ${count(kind.jobs)}`)),
+      someJobs.items.length ? table('Jobs, by ID', ['Job', 'Schedule', 'State'], someJobs.items.map((job) => [h('div', { class: 'jobcell' }, jobLink(job.id)), h('div', { class: 'words' }, whenText(job)), jobState(job, st)])) : empty('It has no jobs any more'));
   }
 
   const body = h('div', { hidden: true }, attention.node, tiles, activity.node, groups.node, times.node, jobs, runs);

@@ -2,7 +2,7 @@
 
 import { clock, count, failures, h, now, plural, relative, span, table } from './dom.js';
 import { query } from './api.js';
-import { ageOf, failed, longWait, paceOf, ran, rounded, share, sum } from './numbers.js';
+import { ageOf, endedAs, failed, longWait, paceOf, ran, rounded, share, sum } from './numbers.js';
 
 export const kindName = (name) => ({ '*': 'all other kinds', 'webhook:': 'webhooks with secret URLs' }[name] || name);
 export const kindHref = (name) => `#/kinds/${encodeURIComponent(name)}`;
@@ -34,6 +34,7 @@ const figure = (text, tone) => h('span', { class: `num ${tone || ''}` }, text);
 
 function backlog(kind) {
   if (!kind.backlog) return [none(), none(), none()];
+  if (ageOf(kind) < 10_000) return [figure(count(kind.backlog)), figure(`${Math.round(ageOf(kind) / 1000)} s`), none()]; // too young for a trend
   const old = ageOf(kind) >= longWait; const trend = trendOf(kind);
   return [figure(count(kind.backlog), 'strong'), figure(span(ageOf(kind)), old && 'late'),
     h('span', { class: old && trend.worrying ? 'late' : 'faint' }, h('span', { 'aria-hidden': 'true' }, `${trend.sign} `), trend.text)];
@@ -60,7 +61,7 @@ function duration(kind) {
 
 // byUrgency puts the kinds first that somebody should look at, and then the busy ones.
 export function byUrgency(kinds) {
-  const rank = (k) => [ageOf(k) >= longWait, failed(k.last_hour) > 0, paceOf(k)?.slower, ran(k.last_day)].map((v) => Number(v || 0));
+  const rank = (k) => [ageOf(k) >= longWait, endedAs(k.last_hour, [...failures, 'missed', 'dropped']) > 0, paceOf(k)?.slower, ran(k.last_day)].map((v) => Number(v || 0));
   const ranks = new Map(kinds.map((k) => [k, rank(k)]));
   return kinds.toSorted((a, b) => ranks.get(b).map((v, i) => v - ranks.get(a)[i]).find(Boolean) || 0);
 }

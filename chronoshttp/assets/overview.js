@@ -3,7 +3,7 @@
 import { count, empty, executionsHref, h, now, plural, setNow, swap, when } from './dom.js';
 import { get, query } from './api.js';
 import { activityCard } from './activity.js';
-import { attentionCard, ofCluster, ofErrors, ofGroups, ofJobs, ofKinds, ofStranded, readErrors, readGroups } from './attention.js';
+import { attentionCard, ofBacklog, ofCluster, ofErrors, ofGroups, ofJobs, ofKinds, ofStranded, readErrors, readGroups } from './attention.js';
 import { groupsHref, groupsTable } from './groups.js';
 import { newJobLink } from './job_actions.js';
 import { byUrgency, jobsHref, kindsTable, withGroups } from './kinds.js';
@@ -32,9 +32,10 @@ export function overviewPage() {
     setNow(st.now);
     swap(error);
     const kinds = byUrgency(withGroups(items, groups.all));
-    const concerns = [...ofCluster(st), ...ofStranded(st.waiting), ...ofGroups(groups.all), ...ofErrors(errors, groups.all), ...ofJobs(st), ...ofKinds(kinds, st.waiting)];
+    const concerns = [...ofCluster(st), ...ofStranded(st.waiting), ...ofGroups(groups.all), ...ofErrors(errors, groups.all), ...ofJobs(st),
+      ...(graph ? ofKinds(kinds, st.waiting) : ofBacklog(groups.all, st.waiting))];
     if (concerns.length) judge(concerns.some((c) => c.tone === 'bad') ? 'bad' : 'warn', `${plural(concerns.length, 'thing needs', 'things need')} attention`);
-    else judge('good', st.partial ? 'All is well with your jobs' : 'All is well');
+    else judge('good', st.partial ? 'None of your work has failed or is blocked' : 'All is well');
     swap(facts, factsOf(st, graph && kinds).flatMap((fact, i) => [i > 0 && ' · ', h('span', { class: 'nowrap' }, fact)]));
     attention.show(concerns);
     activity.node.hidden = !graph || !kinds.length; kept.hidden = Boolean(graph); work.hidden = !graph && !groups.largest.length;
