@@ -1,8 +1,9 @@
 // Throughput, failures and backlog over time, with marks for deployments and changes.
 
-import { count, h, plural, span, swap } from './dom.js';
+import { count, executionsHref, h, plural, span, swap } from './dom.js';
 import { get, query } from './api.js';
 import { graph, ink, tipLine, tipPeriod, valueAxis } from './graph.js';
+import { groupsHref } from './groups.js';
 import { markList, placeMarks, readMarks } from './marks.js';
 import { compact, failed, succeeded, sum } from './numbers.js';
 
@@ -55,8 +56,10 @@ export function activityCard(kind, changed) {
   function show(found, backlog) {
     ({ items, marks } = found);
     const good = sum(items, succeeded); const bad = sum(items, failed); const { from, to } = extent(items);
-    const figure = (key, value, name) => h('div', { class: 'figure', 'data-figure': key }, h('span', { class: 'value num' }, count(value)), h('span', { class: 'name' }, h('span', { class: `key ${key}` }), name));
-    swap(figures, figure('work', good, 'succeeded'), figure('fault', bad, 'failed'), figure('queue', backlog, 'backlog now'));
+    const figure = (key, value, name, href) => h('a', { href, class: 'figure', 'data-figure': key, 'data-key': `figure ${key}` },
+      h('span', { class: 'value num' }, count(value)), h('span', { class: 'name' }, h('span', { class: `key ${key}` }), name));
+    const ended = (stage) => executionsHref({ kind, stage, ended: period[0] });
+    swap(figures, figure('work', good, 'succeeded', ended('succeeded')), figure('fault', bad, 'failed', ended('failed')), figure('queue', backlog, 'backlog now', groupsHref({ kind })));
     plot.show([middles(items), items.map((a) => succeeded(a) + failed(a) || null), items.map((a) => failed(a) || null), items.map((a) => a.backlog)], {
       from, to, text: `In the last ${span(to - from)}, ${plural(good, 'execution')} succeeded and ${count(bad)} failed. The highest backlog was ${count(Math.max(...items.map((a) => a.backlog)))}.`,
     });

@@ -17,7 +17,7 @@ export function groupsPage() {
     const lists = await readGroups(kind, bound);
     swap(error);
     groups.show(lists);
-    swap(none, !lists.largest.length && empty('No execution waits in a group'));
+    swap(none, !lists.largest.length && empty('No execution waits in a group', ['What waits for a node or a slot is on the page of ', h('a', { href: '#/cluster' }, 'the cluster'), '.']));
   }
   return { title: 'Groups', error, update, node: h('div', null, h('h1', null, 'Groups', kind && [' of ', kindLink(kind)]), error, groups.node, none) };
 }

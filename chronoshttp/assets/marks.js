@@ -1,18 +1,22 @@
 // Deployments and changes, as marks in a graph and as lines below it.
 
-import { clock, h, swap, when } from './dom.js';
+import { clock, day, h, swap, when } from './dom.js';
 import { get, query } from './api.js';
+import { changeText } from './change_text.js';
 
 const bound = 100; // changes that are read
-const listed = 2;
 const flagWidth = 14; // pixels
 
-const changeText = (c) => `${c.kind} ${c.job}`;
+const inWords = (c) => `${changeText(c)}${c.actor && c.actor !== 'chronos' ? `, by ${c.actor}` : ''}`;
+
+const isDeployment = (c) => c.kind === 'deployed';
+
+// upTo leads to the changes up to one.
+const upTo = ({ at }) => `#/changes${query({ until: `${day(new Date(at))}T${clock(new Date(at), false)}` })}`;
 
 export async function readMarks(from) {
-  const page = await get(`/changes${query({ limit: bound })}`);
-  const items = page.items.filter((c) => Date.parse(c.at) >= Date.parse(from));
-  return { items, more: items.length === bound };
+  const page = await get(`/changes:notable${query({ from, limit: bound })}`);
+  return { items: page.items, more: Boolean(page.next_cursor) };
 }
 
 // placeMarks puts a flag at the time of each change. Changes that are too near to tell apart share one.
@@ -22,18 +26,23 @@ export function placeMarks(node, plot, changes) {
     const x = plot.valToPos(Date.parse(c.at), 'x');
     if (flags.length > 0 && flags.at(-1).x - x < flagWidth) flags.at(-1).changes.push(c); else flags.push({ x, changes: [c] });
   }
+  const drawn = flags.map((flag) => `${Math.round(flag.x)} ${flag.changes.map(inWords)}`).join();
+  if (node.dataset.drawn === drawn) return; // a title that somebody reads stays open
+  node.dataset.drawn = drawn;
   swap(node, flags.map((flag) => {
-    const text = flag.changes.slice(0, 8).map((c) => `${clock(new Date(c.at), false)} ${changeText(c)}`).join('\n') + (flag.changes.length > 8 ? '\n…' : '');
-    const link = h('a', { href: '#/changes', class: 'flag', title: text, 'aria-label': text, tabindex: -1 });
+    const text = flag.changes.slice(0, 8).map((c) => `${clock(new Date(c.at), false)} ${inWords(c)}`).join('\n') + (flag.changes.length > 8 ? '\n…' : '');
+    const link = h('a', { href: upTo(flag.changes[0]), class: `flag${flag.changes.some(isDeployment) ? '' : ' minor'}`, title: text, 'aria-label': text, tabindex: -1 });
     link.style.left = `${plot.bbox.left / uPlot.pxRatio + flag.x}px`;
     return link;
   }));
 }
 
-// markList names the newest changes of a period.
-export function markList({ items, more }, remark) {
+// markList names the two newest changes of a period. Later ones do not hide its newest deployment.
+export function markList({ items, more }) {
+  const listed = [...new Set([items[0], items.find(isDeployment), items[1]].filter(Boolean))].slice(0, 2);
+  const line = (c) => h('li', null, h('span', { class: `key flagkey${isDeployment(c) ? '' : ' minor'}` }), when(c.at, false), h('span', { class: 'what', title: inWords(c) }, inWords(c)));
   return h('div', { class: 'marks', id: 'marks' },
-    h('ul', { 'aria-label': 'Newest changes' }, items.slice(0, listed).map((c) => h('li', null, h('span', { class: 'key flagkey' }), when(c.at, false), h('span', { class: 'what' }, changeText(c)))),
-      !items.length && h('li', { class: 'faint' }, `No changes in this period. ${remark}`)),
-    h('a', { href: '#/changes', 'data-key': 'changes', title: more && `Only the newest ${bound} have marks.` }, items.length > listed ? `All ${items.length}${more ? '+' : ''} changes` : 'All changes'));
+    h('ul', { 'aria-label': 'Newest changes' }, listed.map(line), !items.length && h('li', { class: 'faint' }, 'No deployment or change in this period'),
+      more && h('li', { class: 'faint' }, `Only the newest ${bound} have marks.`)),
+    h('a', { href: '#/changes', 'data-key': 'changes' }, 'All changes'));
 }

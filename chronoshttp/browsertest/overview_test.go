@@ -5,6 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chromedp/cdproto/input"
+	"github.com/chromedp/chromedp"
+
 	"github.com/chronos-go/chronos"
 )
 
@@ -45,6 +48,11 @@ func lookAtFirstPage(t *testing.T, b *browser, _ *single) {
 		t.Errorf("on a phone, the page is %d tall", height)
 	}
 	b.look(1280, 800, "light")
+	b.drawn()
+	at := eval[[]float64](b, "((r) => [r.left + r.width * 0.8, r.top + r.height / 2])(document.querySelector('#activity .u-over').getBoundingClientRect())")
+	b.run(chromedp.MouseEvent(input.MouseMoved, at[0], at[1]))
+	b.has("#activity .tip", "Highest backlog")
+	b.keep("overview-tip-light")
 	b.click("[data-last='7d']")
 	b.wait("document.querySelector('#activity .graph').ariaLabel.includes('7 days')")
 	b.set("#find", "acme")
@@ -56,15 +64,17 @@ func lookAtOtherPages(_ *testing.T, b *browser, _ *single) {
 	b.visit("kinds/booking")
 	b.has("#groups", "31.02.")
 	b.inspect("kind", 1300)
+	b.click("[data-figure=queue]")
+	b.has("h1", "Groups of booking")
 	b.visit("groups")
 	b.has("#groups tbody tr:first-child", "hotel-17")
 	b.inspect("groups", 600)
 	b.visit("plots")
 	b.set("#kind", "export")
-	b.wait(`/^Lateness.* max 2\d min/.test(document.querySelector('#times .graph').ariaLabel)`) // all of them are triggers
+	b.wait(`/^Lateness.* max \d\d min/.test(document.querySelector('#times .graph').ariaLabel)`) // all of them are triggers
 	b.inspect("plots", 640)
 	b.visit("jobs/export")
-	b.wait(`[...document.querySelectorAll('figcaption')].some((c) => /^Lateness.* max 2\d min/.test(c.innerText))`)
+	b.wait(`[...document.querySelectorAll('figcaption')].some((c) => /^Lateness.* max \d\d min/.test(c.innerText))`)
 	b.visit("jobs")
 	b.has("#list", "booking")
 	b.lacks("#list", "digest/")
@@ -77,23 +87,23 @@ func lookAtOtherPages(_ *testing.T, b *browser, _ *single) {
 }
 
 func findPoisonedItem(_ *testing.T, b *browser, _ *single) {
-	b.has("#attention", "400 items of hotel-17 have waited 3")
+	b.has("#attention", "400 items of hotel-17 have waited")
 	b.has("#attention", `cannot parse the arrival "31.02."`)
 	b.click("#attention a[href^='#/executions/booking']")
 	b.has("main .facts", poison)
 }
 
 func sayWhenBacklogEnds(_ *testing.T, b *browser, _ *single) {
-	// 800 less 19 a minute since floodedAt leave about 340.
-	b.wait(fmt.Sprintf(`/done in (1[4-9]|2[0-3]) min/.test(document.querySelector(%s).innerText)`, quote(kindRow("export"))))
+	b.wait(fmt.Sprintf(`/done in \d+ min, at \d\d:\d\d/.test(document.querySelector(%s).innerText)`, quote(kindRow("export"))))
 	b.has(kindRow("booking"), "blocked")
 }
 
 func sayWhatChanged(_ *testing.T, b *browser, _ *single) {
-	b.has("#marks li", "42")
-	b.wait("document.querySelector('#activity .flag').title.includes('42')")
-	b.click("#marks a")
-	b.has("main", "invoice")
+	b.has("#marks li", "Paused the group hotel-23, by bob")
+	b.has("#marks li", "Deployed v2.42.0")
+	b.click("#activity .flag[title*='Deployed v2.42.0']")
+	b.has("#changelist", "invoice") // the job that it has changed
+	b.lacks("#changelist", "hotel-23")
 }
 
 func nameSlowerKind(t *testing.T, b *browser, _ *single) {

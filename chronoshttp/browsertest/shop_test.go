@@ -18,6 +18,7 @@ import (
 const (
 	deployedAt  = 44 // invoices get slower
 	poisonedAt  = 37 // a booking of hotel-17 fails for good, and 400 follow it
+	pausedAt    = 30 // somebody pauses a group, which has nothing to do with it
 	floodedAt   = 24 // the tenant acme asks for more exports than their rate allows
 	outageFrom  = 16 // the mail server is down
 	outageUntil = 9
@@ -48,7 +49,7 @@ func newShop(t *testing.T) *single {
 		p.play(41, 62, deployedAt)
 		p.play(42, deployedAt, 0)
 	})
-	return newSingle(t, chronos.Options{Dir: p.dir, Revision: 42}, p.handlers())
+	return newSingle(t, chronos.Options{Dir: p.dir, Release: "v2.42.0"}, p.handlers())
 }
 
 func (p *shop) handlers() map[string]chronos.Handler {
@@ -85,9 +86,9 @@ func (p *shop) handlers() map[string]chronos.Handler {
 }
 
 // play runs one release of the shop, between two times in minutes before the present.
-func (p *shop) play(revision uint64, from, until int) {
+func (p *shop) play(release, from, until int) {
 	time.Sleep(time.Until(p.before(from)))
-	scheduler, err := rig.New(p.t, chronos.Options{Dir: p.dir, Node: "node-1", Revision: revision, Logger: quiet})
+	scheduler, err := rig.New(p.t, chronos.Options{Dir: p.dir, Node: "node-1", Release: fmt.Sprintf("v2.%d.0", release), Logger: quiet})
 	if err != nil {
 		p.t.Fatal(err)
 	}
@@ -96,14 +97,14 @@ func (p *shop) play(revision uint64, from, until int) {
 	for name, h := range p.handlers() {
 		s.must(s.Handle(name, h))
 	}
-	_, err = s.Declare(chronos.WithActor(p.t.Context(), "ci"), "shop", []chronos.Job{
+	_, err = s.Declare(p.t.Context(), "shop", []chronos.Job{
 		{ID: "thumbnail", Handler: "thumbnail", Parallel: 4},
-		{ID: "invoice", Handler: "invoice", Parallel: 4, Timeout: time.Duration(revision) * time.Second},
+		{ID: "invoice", Handler: "invoice", Parallel: 4, Timeout: time.Duration(release) * time.Second},
 		{ID: "booking", Handler: "booking", Retry: chronos.Retry{MaxAttempts: 100, Initial: 10 * time.Second, NoJitter: true}},
 		{ID: "export", Handler: "export", Concurrency: chronos.Concurrency{Key: "exports", Rate: exportsAMinute}},
 	})
 	s.must(err)
-	if from < 24*60 && revision == 41 {
+	if from < 24*60 && release == 41 {
 		var digests []chronos.Job
 		for i := range customers {
 			digests = append(digests, chronos.Job{ID: fmt.Sprint("digest/customer-", 4700+i), Handler: "digest", Schedule: chronos.Cron("H * * * *")})
@@ -136,6 +137,9 @@ func (p *shop) order(s *single, minute int) {
 		items("booking", "hotel-17", 40)
 	case minute < poisonedAt:
 		items("booking", "hotel-17", 10)
+	}
+	if minute == pausedAt {
+		s.must(s.PauseGroup(chronos.WithActor(p.t.Context(), "bob"), "booking", "hotel-23", "closed for the winter"))
 	}
 	if minute == floodedAt {
 		items("export", "acme", 800)
