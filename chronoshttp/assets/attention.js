@@ -27,7 +27,7 @@ export function ofCluster(st) {
   const runs = st.running || members.some((m) => m.capacity > 0 && !m.expired);
   return [
     st.error && bad([name(st.node), ' has stopped.'], st.error),
-    st.clustered && !st.leader && bad('The cluster has no leader, so nothing starts.'),
+    st.clustered && (st.stale || !st.leader) && bad([name(st.node), ' has no leader. Without one, nothing starts.']),
     st.disk_full && bad(['The disk of ', name(st.node), ' is full, and writes are refused.']),
     members.map((m) => [
       m.expired ? bad(['The node ', name(m.node), ' does not answer.']) : m.held && warn(['The node ', name(m.node), ' misses heartbeats, and gets no work.']),

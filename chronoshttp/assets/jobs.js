@@ -19,6 +19,7 @@ const views = [
 ];
 
 const fold = 20; // a kind with more jobs than this is folded
+const countBound = 2000; // where the count of a filter's jobs stops
 
 // failingFirst reads jobs, failing ones first. failing has all of those, if they are known.
 async function failingFirst(filter, limit, failing) {
@@ -38,9 +39,10 @@ async function readJobs([param, , name, fits], filter, limit, status) {
     return { items: items.slice(0, limit), more: items.length > limit, total: param ? undefined : total, summary: { total }, folded: [] };
   }
   const folded = kinds.filter((k) => k.jobs > fold);
-  const summary = await get(`/jobs:summary${query({ ...filter, limit: folded.length ? 1 : Math.min(limit, 1000) })}`);
-  const failing = !folded.length && summary.failing <= summary.items.length && summary.items.filter((job) => fits(job.state));
+  const summary = await get(`/jobs:summary${query({ ...filter, up_to: countBound, limit: folded.length ? 1 : Math.min(limit, 1000) })}`);
+  const failing = !folded.length && !summary.count_is_floor && summary.failing <= summary.items.length && summary.items.filter((job) => fits(job.state));
   const items = await failingFirst({ ...wanted, fold: folded.length ? fold : undefined }, limit, failing);
+  if (summary.count_is_floor) return { items, more: items.length === limit, summary, folded };
   const total = Math.max(summary[name], items.length);
   return { items, more: items.length === limit && limit < total - sum(folded, (k) => k.jobs), total, summary, folded };
 }
@@ -80,7 +82,7 @@ export function jobsPage() {
     swap(error);
     swap(restored, restoreNotice(status.restored));
     swap(tiles, statusTiles(status));
-    tabs.forEach((tab, i) => { tab.lastChild.textContent = jobs.summary[views[i][2]]?.toLocaleString('en') ?? ''; });
+    tabs.forEach((tab, i) => { tab.lastChild.textContent = countOf(jobs.summary, views[i][2]); });
     const { more } = jobs;
     found.textContent = !more ? plural(jobs.total ?? jobs.items.length, 'job') : jobs.total ? `${count(jobs.items.length)} of ${plural(jobs.total, 'job')}` : `the first ${plural(jobs.items.length, 'job')}`;
     folds.hidden = !jobs.folded.length;
@@ -106,6 +108,12 @@ export function jobsPage() {
         h('label', { for: 'search' }, 'Search', search.field), h('label', { for: 'label' }, 'Labels', label), found),
       search.results, folds, selection.node, list),
   };
+}
+
+// countOf is one number of a summary, with a plus if there may be more.
+function countOf(summary, name) {
+  if (summary[name] === undefined) return '';
+  return count(summary[name]) + (summary.count_is_floor || (name === 'failing' && summary.failures_cut) ? '+' : '');
 }
 
 const right = (name) => ({ name, class: 'right' });

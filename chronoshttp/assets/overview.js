@@ -75,7 +75,7 @@ function factsOf(st, kinds) {
   return [
     h('a', { href: '#/jobs', 'data-key': 'jobs' }, kinds ? plural(sum(kinds, (k) => k.jobs), 'job') : 'Jobs'),
     kinds && `${count(sum(kinds, (k) => k.running))} running`,
-    h('a', { href: '#/cluster', 'data-key': 'nodes' }, st.clustered ? `${up} of ${plural(members.length, 'node')} up` : 'a single process'),
+    h('a', { href: '#/cluster', 'data-key': 'nodes' }, st.stale ? `${plural(members.length, 'node')}, state unknown` : st.clustered ? `${up} of ${plural(members.length, 'node')} up` : 'a single process'),
     st.backup?.newest && ['backup ', when(st.backup.newest, false)],
   ].filter(Boolean);
 }

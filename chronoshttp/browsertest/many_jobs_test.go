@@ -39,6 +39,9 @@ func TestWeekOfManyJobs(t *testing.T) {
 	b.has("main [role=status]", "About 14,")
 	b.lacks("main", "Broken")
 	b.keep("week-sampled-light")
+	b.visit("jobs?q=customer")
+	b.has("[data-view=all]", "All 2,000+")
+	b.has("#found", "the first 100 jobs")
 	b.quiet()
 }
 

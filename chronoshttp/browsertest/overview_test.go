@@ -165,7 +165,7 @@ func TestFirstPageOfCluster(t *testing.T) {
 	}; return ''; })(window.fetch)`)
 	for faults, want := range map[string]string{
 		`{ clustered: true, leader: 'a', members: [{ node: 'a' }, { node: '<b>c</b>', expired: true }] }`: "The node <b>c</b> does not answer.",
-		`{ clustered: true, leader: '' }`: "The cluster has no leader",
+		`{ clustered: true, leader: '' }`: "node-1 has no leader",
 		`{ backup: { overdue: true, newest: new Date(Date.now() - 3 * 3600e3).toISOString() } }`:                                "Backups are overdue. The newest backup was made 3 h ago.",
 		`{ level: 5, waiting: [{ waiting: 'key', key: 'smtp', count: 9, since: new Date(Date.now() - 600e3).toISOString() }] }`: "9 executions have waited up to 10 min for a slot of smtp.",
 		`{ disk_full: true }`:                      "The disk of node-1 is full",

@@ -19,6 +19,9 @@ func TestNothingIsCurrentWithoutAMajority(t *testing.T) {
 		b.lacks(".node", text)
 	}
 	b.keep("stale-light")
+	b.visit("")
+	b.has("#attention", survivor+" has no leader")
+	b.lacks("main", "nodes up")
 	b.visit("executions")
 	b.has("#stale", survivor)
 	b.quiet()
