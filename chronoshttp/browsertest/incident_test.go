@@ -157,7 +157,7 @@ func TestIncident(t *testing.T) {
 	b.visit("jobs")
 	b.has("#list", "60 unrepaired failures")
 	b.click("a.unrepaired") // the first click
-	b.has(".causes", "60\n*: dial tcp *: connection refused")
+	b.has(".causes", "60\n*: dial tcp *:25: connection refused")
 	for stage, n := range map[string]string{"waiting": "300", "running": "0", "retrying": "0", "failed": "60", "succeeded": "190"} {
 		b.wait(fmt.Sprintf("document.querySelector('[data-stage=%s] .value').innerText === '%s'", stage, n))
 	}
@@ -213,7 +213,7 @@ func TestTextStaysText(t *testing.T) {
 	isText("#history")
 	b.visit(executionPage(xs[0].ID))
 	isText("pre[aria-label=Payload]")
-	b.click("#results a[data-key^=group]")
+	b.click("a[data-key=group]")
 	isText(".listhead")
 	b.has("#found", "1 execution")
 	b.set("#group", "")
