@@ -67,8 +67,10 @@ func TestManyJobs(t *testing.T) {
 	base := serve(t, s, func(*http.Request, chronoshttp.Access) (string, error) { return "", nil }).URL + "/ops/chronos/"
 	began := time.Now()
 	b.open(base, "jobs")
-	b.has("#found", "100 of 10,000 jobs")
 	b.has("button[data-view=failing]", "Failing 1")
+	b.has("#folded", "Show 10,000 jobs")
+	b.click("[data-key='unfold broken']")
+	b.has("#found", "100 of 10,000 jobs")
 	b.wait("document.querySelector('#list tbody tr').innerText.includes('job/09999')")
 	b.has("#list tbody tr", "no route to host")
 	t.Logf("the list took %v", time.Since(began))
