@@ -43,7 +43,7 @@ func TestRestoreIsShown(t *testing.T) {
 		b.visit("timeline")
 		b.visit("cluster")
 		b.has("main", "Last restore")
-		b.wait(`!document.querySelector('.notice')`)
+		b.wait(`!document.querySelector('main .notice')`)
 	}
 	b.says(`(window.restored = { repeat_from: '2020-01-01T00:00:00Z' }, '')`)
 	b.visit("jobs")
