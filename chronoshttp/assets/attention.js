@@ -67,7 +67,7 @@ export function ofGroups(groups, kind) {
   const stuck = groups.filter((g) => isBlocked(g) || (g.paused && ageOf(g) >= longWait)).sort((a, b) => isBlocked(b) - isBlocked(a) || b.backlog - a.backlog);
   const one = (g) => {
     if (!isBlocked(g)) return concern('warn', [waited(g), ' for the end of a pause.'], g.group ? 'See the group' : 'See the job', g.group ? groupHref(g) : `#/jobs/${encodeURIComponent(g.job)}`);
-    return concern(g.paused || ageOf(g) >= 60_000 ? 'bad' : 'warn', [waited(g), g.blocker.final ? ' behind one that has failed.' : ' behind one that keeps failing.'], 'See the item', executionHref(g.blocker.id), g.blocker.error);
+    return concern(g.paused || ageOf(g) >= 60_000 ? 'bad' : 'warn', [waited(g), g.blocker.final || g.blocker.attempt < 2 ? ' behind one that has failed.' : ' behind one that keeps failing.'], 'See the item', executionHref(g.blocker.id), g.blocker.error);
   };
   return [...stuck.slice(0, each).map(one), stuck.length > each && concern('warn', 'More groups are blocked or paused.', 'See the groups', groupsHref({ kind }))].filter(Boolean);
 }
@@ -99,14 +99,21 @@ export function ofKinds(kinds, waiting) {
   const explained = (k) => k.blocked + k.held + sum(waiting.filter((w) => w.nobody && w.handler === k.name), (w) => w.count);
   const about = (k, tone, text) => concern(tone, [name(kindName(k.name)), text], 'See the kind', kindHref(k.name));
   return kinds.flatMap((k) => {
-    const pace = paceOf(k); const trend = trendOf(k); const lost = endedAs(k.last_hour, ['missed', 'dropped']);
+    const pace = paceOf(k); const trend = trendOf(k);
     return [
       ageOf(k) >= longWait && explained(k) <= k.backlog / 2
         && about(k, trend.worrying ? 'bad' : 'warn', ` is ${span(ageOf(k))} behind. Its backlog of ${count(k.backlog)} ${trend.verb}${trend.text}.`),
-      lost > 0 && { ...about(k, 'warn', ` has missed or dropped ${plural(lost, 'run')} in the last hour.`), label: 'See the runs', href: executionsHref({ kind: k.name, stage: 'other', ended: '1h' }) },
       pace?.slower && about(k, 'warn', ` got ${rounded(pace.factor)} times slower: it takes ${span(pace.takes)}, and took ${span(pace.took)} last week.`),
     ];
-  }).filter(Boolean);
+  }).concat(ofLeftOut(kinds)).filter(Boolean);
+}
+
+// ofLeftOut is one sentence, because one stop lets all kinds miss their runs.
+function ofLeftOut(all) {
+  const lost = (k) => endedAs(k.last_hour, ['missed', 'dropped']);
+  const kinds = all.filter((k) => lost(k) > 0); const n = sum(kinds, lost); const only = kinds.length === 1 ? kinds[0].name : undefined;
+  return n > 0 && concern('warn', [plural(n, 'run'), ' of ', only ? name(kindName(only)) : plural(kinds.length, 'kind'), ` ${verb(n, 'was', 'were')} missed or dropped in the last hour.`],
+    'See the runs', executionsHref({ kind: only, stage: 'other', ended: '1h' }));
 }
 
 // ofBacklog stands in for ofKinds where those are not counted. It names the oldest of what no other sentence explains.

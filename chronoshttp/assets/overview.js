@@ -9,7 +9,7 @@ import { newJobLink } from './job_actions.js';
 import { byUrgency, jobsHref, kindsTable, withGroups } from './kinds.js';
 import { ifCounted, sum, whyNotCounted } from './numbers.js';
 
-const kindsAtFirst = 7; const concernsAtFirst = 5;
+const kindsAtFirst = 6; const concernsAtFirst = 5;
 
 export function overviewPage() {
   let allKinds = false; let turn = 0;

@@ -529,6 +529,7 @@ func testKill(t *testing.T, b *browser, w *world) {
 	b.has(".node.away", "lease expired")
 	b.visit("")
 	b.has("#attention", "The node "+leader+" does not answer.")
+	b.has("#attention", "missed or dropped in the last hour") // legacy/export
 	b.inspect("overview-cluster", 800)
 	b.open(w.url(w.follower()), "jobs/mail%2Freminders")
 	// The table shows only the newest rows, so their number need not grow.
