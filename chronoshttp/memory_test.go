@@ -20,14 +20,15 @@ import (
 // widestRequests has, for routes whose work depends on their parameters, the requests that reach the most jobs: a query,
 // or a body. Any other route is called once, with the first of its aimedBodies.
 var widestRequests = map[string][]string{
-	"listJobs":          {"", "?failing=true", "?unfinished=true", "?q=customer", "?q=none", "?labels=none", "?paused=false&handler=none"},
+	"listJobs":          {"", "?failing=true", "?unfinished=true", "?q=customer", "?q=none", "?labels=none", "?paused=false&handler=none", "?fold=20", "?kind=digest&handler=none"},
 	"summarizeJobs":     {"", "?q=customer", "?labels=tier"},
-	"listExecutions":    {"", "?node=none", "?error=none", "?labels=tier%3D0&node=none"},
+	"listExecutions":    {"", "?node=none", "?error=none", "?labels=tier%3D0&node=none", "?kind=digest&node=none"},
 	"countExecutions":   {"?up_to=10000000", "?up_to=10000000&labels=tier%3D0"},
 	"listErrorGroups":   {"?up_to=10000000"},
 	"cancelExecutions":  {"?stage=waiting"},
 	"redriveExecutions": {"?stage=failed"},
 	"retryExecutions":   {"?stage=waiting"},
+	"listGroups":        {"", "?oldest=true", "?kind=digest"},
 	"search":            {"?q=7", "?q=none"},
 	"simulate":          {`{}`, `{"sample": 10000000, "triggers": true}`},
 }
@@ -47,7 +48,7 @@ func TestMemoryDoesNotGrowWithJobs(t *testing.T) {
 func peaksOfRoutes(t *testing.T, jobs int) map[string]int {
 	peaks := map[string]int{}
 	bubble(t, Config{Authorize: anybody, AllowBackup: true, AllowPayloads: true, AllowErase: true}, func(t *testing.T, r *rig) {
-		r.h.limits = limits{simulated: 200, grouped: 200, failures: 200, selected: 200, searched: 200, keys: 200}
+		r.h.limits = limits{simulated: 40, grouped: 200, failures: 200, selected: 200, searched: 200, keys: 200}
 		execution := r.putCustomers(jobs)
 		readsFirst := slices.Clone(routes)
 		slices.SortStableFunc(readsFirst, func(a, b route) int { return cmp.Compare(rank(a), rank(b)) })
