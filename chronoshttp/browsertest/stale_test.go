@@ -18,6 +18,7 @@ func TestNothingIsCurrentWithoutAMajority(t *testing.T) {
 	for _, text := range []string{"up to date", "voter", "slots in use"} {
 		b.lacks(".node", text)
 	}
+	b.lacks(".tiles", "on 3 nodes")
 	b.keep("stale-light")
 	b.visit("")
 	b.has("#attention", survivor+" has no leader")

@@ -23,6 +23,8 @@ type jobCounts struct {
 	Failing int `json:"failing"`
 	Overdue int `json:"overdue"`
 	Paused  int `json:"paused"`
+
+	FailuresCut bool `json:"failures_cut,omitempty"` // Failing may be too low
 }
 
 // overview is the answer of "chronos status".
@@ -343,6 +345,9 @@ func (e *explanation) aboutHold(ctx context.Context, a *api) error {
 func (e *explanation) aboutJobs(n jobCounts, trouble map[string]string) {
 	if n.Failing > 0 {
 		e.addFinding("failing", "chronos jobs --failing", "%s failing.", jobsAre(n.Failing))
+	}
+	if n.FailuresCut {
+		e.addFinding("many-failures", "chronos runs --failed", "So many runs have failed that only the newest were looked at, and more jobs may be failing.")
 	}
 	if n.Overdue > 0 {
 		e.addFinding("overdue", "chronos jobs --overdue", "%s overdue.", jobsAre(n.Overdue))

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 	"time"
@@ -23,6 +24,17 @@ func TestStatusOfAClusterThatLosesVoters(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		w.says(0, "status", "knows no leader", "chronos recover", "!voters are left", "As of 2000-01-01", "unknown -", "!0 of 10000")
 	})
+}
+
+func TestStatusSaysThatFailuresWereCut(t *testing.T) {
+	var n jobCounts
+	if err := json.Unmarshal([]byte(`{"failing": 1, "failures_cut": true}`), &n); err != nil {
+		t.Fatal(err)
+	}
+	e := &explanation{}
+	if e.aboutJobs(n, nil); len(e.findings) != 2 || !strings.Contains(e.findings[1].Text, "more jobs may be failing") {
+		t.Errorf("%+v", e.findings)
+	}
 }
 
 // The followers are healthy, and a recovery would make a second cluster.
