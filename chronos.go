@@ -213,6 +213,7 @@ type Scheduler struct {
 
 	jobsOfHandlers
 	storeOfBackups
+	sourceOfBacklog
 	sourceOfLists
 	defined    *definitions
 	locks      ownLocks

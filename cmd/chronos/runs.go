@@ -54,10 +54,10 @@ by when it was made. Times are in this machine's zone; TZ=UTC changes that.`,
 				items = a.withDetails(cmd.Context(), items)
 			}
 			if c.json {
-				return c.printItems(items, &truncated)
+				return explainOlderServer(c.printItems(items, &truncated))
 			}
 			t, err := c.runsTable(items, query.Has("job"), verbose, a.programStopped)
-			if err := c.printTable(t, err, emptyListText("no run", cmd, args), truncated); err != nil || truncated {
+			if err := c.printTable(t, explainOlderServer(err), emptyListText("no run", cmd, args), truncated); err != nil || truncated {
 				return err
 			}
 			return c.warnOfPruned(cmd.Context(), a, query, len(t.rows) == 1)

@@ -28,13 +28,14 @@ type selection struct {
 	cmd     *cobra.Command
 	allowed []string // values of --status
 
+	kind                     string
 	statuses, labels         []string
 	group, key, since, until string
 	errorLike, errorPart     string
 }
 
 // selectionFlags are the names of those flags.
-var selectionFlags = []string{"status", "label", "group", "key", "since", "until", "error", "error-part"}
+var selectionFlags = []string{"status", "kind", "label", "group", "key", "since", "until", "error", "error-part"}
 
 // addTo adds the flags to a command that works on runs with some statuses.
 func (s *selection) addTo(cmd *cobra.Command, statuses []string, statusUsage string) {
@@ -42,6 +43,7 @@ func (s *selection) addTo(cmd *cobra.Command, statuses []string, statusUsage str
 	flags := cmd.Flags()
 	flags.StringArrayVar(&s.statuses, "status", nil, statusUsage)
 	flags.StringArrayVar(&s.labels, "label", nil, "only runs of jobs whose labels match this `SELECTOR`, such as env=prod; can be repeated")
+	flags.StringVar(&s.kind, "kind", "", "only runs of this `KIND` of work, as \"chronos kinds\" names it")
 	flags.StringVar(&s.group, "group", "", "only triggers of this `GROUP`")
 	flags.StringVar(&s.key, "key", "", "only triggers with this idempotency `KEY`")
 	flags.StringVar(&s.errorLike, "error", "", "only runs with an error like this `TEXT`; if there are none, runs whose error contains it")
@@ -78,6 +80,9 @@ func (s *selection) query(c *command, args []string) (url.Values, error) {
 		if f.value != "" && f.param != "" {
 			query.Set(f.param, f.value)
 		}
+	}
+	if err := kindQuery(s.cmd, query, s.kind); err != nil {
+		return nil, err
 	}
 	for _, status := range s.statuses {
 		if !slices.Contains(s.allowed, status) {
