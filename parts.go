@@ -23,6 +23,9 @@ type storeOfBackups = caution.BackupStore
 // sourceOfBacklog lets Scheduler embed that type without an exported field.
 type sourceOfBacklog = backlog.Source
 
+// sourceOfLists does the same for its type.
+type sourceOfLists = caution.LedgerSource
+
 // makeParts creates the components that work on the log. It runs before the log is opened,
 // because opening it already reports committed changes to them. s.node is still nil, so they reach it
 // through closures.
@@ -31,6 +34,7 @@ func (s *Scheduler) makeParts() {
 		caution.SetStoreOfBackups(&s.storeOfBackups, b.Store)
 	}
 	s.sourceOfBacklog = backlog.NewSource(s.source(), func(job string) []raftfsm.JobQueue { return s.node.JobQueues(job) })
+	caution.SetSource(&s.sourceOfLists, s.source())
 	s.clock.Own = s.options.hooks.Clock.Now
 	s.dueTimes = planner.DueTimes{View: s.view, Schedules: &s.schedules, Level: func() uint32 { return s.node.Level() }}
 	s.planner = planner.New(s.plannerConfig())
@@ -91,7 +95,7 @@ func (s *Scheduler) agentConfig() agent.Config {
 			Grace: o.StuckAfter, // how long a canceled handler may take to return
 		},
 		Now: s.now, ClockAhead: s.clockAhead,
-		Propose: s.propose, EnableLevel: s.tryEnableLevel, ResultError: resultError,
+		Propose: s.proposeWithRelease, EnableLevel: s.tryEnableLevel, ResultError: resultError,
 		RemoveAbortedRestore: s.removeAbortedRestore,
 		OriginName:           func(o store.Origin) string { return string(originNames[o]) }, LabelMap: labelsFrom,
 		ParentsPayload: s.parentsPayload,

@@ -15,8 +15,9 @@ import (
 
 // jobsJSON is a page of jobs.
 type jobsJSON struct {
-	Items      []jobJSON `json:"items" doc:"by ID"`
-	NextCursor string    `json:"next_cursor,omitempty" doc:"for the next page; absent: this is the last one"`
+	Items       []jobJSON `json:"items" doc:"by ID"`
+	NextCursor  string    `json:"next_cursor,omitempty" doc:"for the next page; absent: this is the last one"`
+	FailuresCut bool      `json:"failures_cut,omitempty" doc:"there are more than 50000 unrepaired failures, and only the newest count here: state.unrepaired may be too low, and a job that has succeeded since may not count as failing"`
 }
 
 // jobFilter picks jobs beyond what a chronos.Selector does.
@@ -26,6 +27,7 @@ type jobFilter struct {
 	text, handler, kind                  string
 	paused, failing, overdue, unfinished *bool
 	pausedGroups                         *bool
+	byLabels                             bool // labels or query is set
 
 	unrepaired map[string]chronos.JobFailures // of all jobs
 	ask        func(Access) error
@@ -44,6 +46,7 @@ func (c *call) jobFilter() (f jobFilter, err error) {
 	if f.query, err = chronos.ParseLabels(c.param("labels")); err != nil {
 		return f, err
 	}
+	f.byLabels = len(f.labels) > 0 || c.param("labels") != ""
 	if f.paused, err = c.flag("paused"); err != nil {
 		return f, err
 	}
@@ -67,19 +70,19 @@ func (f jobFilter) wants(j chronos.Job) bool {
 	is := func(want *bool, got bool) bool { return want == nil || *want == got }
 	return is(f.paused, j.State.Paused) && is(f.failing, isFailing(j, f.unrepaired[j.ID])) && is(f.overdue, j.State.Overdue) &&
 		is(f.unfinished, j.State.Unfinished+j.State.Buffered > 0) && is(f.pausedGroups, j.State.PausedGroups > 0) &&
-		f.hasLabels(j) && (f.handler == "" || f.handler == j.Handler) && (f.kind == "" || f.kind == j.State.Kind) &&
+		f.hasLabels(j.Labels) && (f.handler == "" || f.handler == j.Handler) && (f.kind == "" || f.kind == j.State.Kind) &&
 		(f.text == "" || strings.Contains(strings.ToLower(j.ID+"\n"+j.Description), f.text)) &&
 		f.ask(Access{Action: ActionRead, Job: j.ID}) == nil
 }
 
 // hasLabels reports whether a job has the labels that the filter asks for.
-func (f jobFilter) hasLabels(j chronos.Job) bool {
+func (f jobFilter) hasLabels(labels map[string]string) bool {
 	for key, want := range f.labels {
-		if got, ok := j.Labels[key]; !ok || got != want {
+		if got, ok := labels[key]; !ok || got != want {
 			return false
 		}
 	}
-	return f.query.Matches(j.Labels)
+	return f.query.Matches(labels)
 }
 
 // candidates lists jobs after an ID, among which are all that a filter wants. It takes the shortest list that the
@@ -87,6 +90,8 @@ func (f jobFilter) hasLabels(j chronos.Job) bool {
 func (c *call) candidates(f jobFilter, after string) iter.Seq2[chronos.Job, error] {
 	is := func(flag *bool) bool { return flag != nil && *flag }
 	switch {
+	case c.isSmallKind(f.kind):
+		return c.sched().JobsOfKind(c.ctx, f.kind, after)
 	case is(f.pausedGroups):
 		return c.sched().JobsWith(c.ctx, caution.JobHasPausedGroups, after)
 	case is(f.overdue):
@@ -97,12 +102,12 @@ func (c *call) candidates(f jobFilter, after string) iter.Seq2[chronos.Job, erro
 		return c.sched().JobsWith(c.ctx, chronos.JobPaused, after)
 	case is(f.unfinished):
 		return c.sched().JobsWith(c.ctx, chronos.JobActive, after)
-	case f.kind != "" && len(f.labels) == 0:
+	case f.text != "" || f.byLabels:
+		return c.searchJobs(f, after)
+	case f.kind != "":
 		return c.sched().JobsOfKind(c.ctx, f.kind, after)
-	case len(f.labels) > 0:
-		return c.sched().JobsAfter(c.ctx, f.labels, after)
 	}
-	return c.sched().JobsMatching(c.ctx, f.query, after)
+	return c.sched().JobsAfter(c.ctx, nil, after)
 }
 
 // listJobs answers with one page of jobs.
@@ -115,7 +120,7 @@ func listJobs(c *call) error {
 	if err != nil {
 		return err
 	}
-	out := jobsJSON{Items: []jobJSON{}}
+	out := jobsJSON{Items: []jobJSON{}, FailuresCut: c.bounds.FailuresCut}
 	for j, err := range c.foldedCandidates(filter, c.param("cursor")) {
 		if err != nil {
 			return renameField(err, "id", "cursor")

@@ -36,6 +36,7 @@ var (
 		{name: "status", kind: "string", many: true, enum: chronos.Status(""), doc: "only with one of these"},
 		{name: "stage", kind: "string", enum: chronos.Stage(""), doc: "only in this stage"},
 		{name: "error_group", kind: "string", doc: "only with this pattern of executions:errors, or with an error like this one"},
+		{name: "error", kind: "string", doc: "only with this text in their error, in any case; a call that writes refuses an empty one"},
 		{name: "origin", kind: "string", enum: chronos.Origin(""), doc: "only what came from there"},
 		{name: "from", kind: "time", doc: "due at this time or later"},
 		{name: "to", kind: "time", doc: "due at this time or earlier"},
@@ -44,11 +45,11 @@ var (
 		{name: "replaced", kind: "boolean", doc: "only those that a trigger with replace has followed, or only the others; executions:redrive runs only the others"},
 		{name: "awaits_retry", kind: "boolean", doc: "true: only those that wait for the time of a retry, which executions:retry starts"},
 	}
-	paramsOfBulkCalls = slices.Concat(paramsOfExecutions, []param{{name: "limit", kind: "integer", doc: "only the newest so many; by default all"}})
+	paramsOfBulkCalls = slices.Concat(paramsOfExecutions, []param{{name: "limit", kind: "integer", doc: "only the newest so many; by default all"}, paramNote})
 )
 
 // routes are all operations of the API.
-var routes = slices.Concat(jobRoutes, kindRoutes, groupRoutes, eraseRoutes, versionRoutes, executionRoutes, memberRoutes, otherRoutes)
+var routes = slices.Concat(jobRoutes, kindRoutes, groupRoutes, eraseRoutes, versionRoutes, executionRoutes, memberRoutes, searchRoutes, notableRoutes, otherRoutes)
 
 var jobRoutes = []route{
 	{
@@ -57,7 +58,7 @@ var jobRoutes = []route{
 	},
 	{
 		method: "GET", path: base + "/jobs:summary", action: ActionRead, name: "summarizeJobs", doc: "Count jobs by state, and list those that fail",
-		status: http.StatusOK, result: summaryJSON{}, run: summarizeJobs, query: slices.Concat(paramsOfJobs, []param{paramLimit, paramSync}),
+		status: http.StatusOK, result: summaryJSON{}, run: summarizeJobs, query: slices.Concat(paramsOfJobs, []param{paramJobBound, paramLimit, paramSync}),
 	},
 	{
 		method: "GET", path: base + "/jobs/{id}", action: ActionRead, name: "getJob", doc: "Read a job", status: http.StatusOK, result: jobJSON{}, run: getJob,
@@ -106,7 +107,7 @@ var jobRoutes = []route{
 	},
 	{
 		method: "POST", path: base + "/jobs/{id}:cancel-backfill", action: ActionCancel, name: "cancelBackfill", doc: "Cancel the executions of a backfill that have not started",
-		body: cancelBackfillJSON{}, status: http.StatusOK, result: canceledBackfillJSON{}, run: cancelBackfill,
+		body: cancelBackfillJSON{}, status: http.StatusOK, result: canceledBackfillJSON{}, run: cancelBackfill, query: []param{paramNote},
 	},
 	{
 		method: "GET", path: base + "/jobs/{id}:next", action: ActionRead, name: "nextDue", doc: "When a job is due next by its schedule, and its first waiting triggers", status: http.StatusOK, result: nextJSON{}, run: nextDue,
@@ -156,7 +157,7 @@ var groupRoutes = []route{
 	},
 	{
 		method: "POST", path: base + "/jobs/{id}:cancel-group", action: ActionCancel, name: "cancelGroup", doc: "Cancel the unfinished executions of one group; a paused group stays paused",
-		body: groupJSON{}, status: http.StatusOK, result: changedJSON{}, run: cancelGroup,
+		body: groupJSON{}, status: http.StatusOK, result: changedJSON{}, run: cancelGroup, query: []param{paramNote},
 	},
 }
 

@@ -4,6 +4,10 @@ import { failure, h, setNow, swap } from './dom.js';
 import { get, session } from './api.js';
 import { connect } from './live.js';
 import { toast } from './dialog.js';
+import { noteStale } from './stale.js';
+import { overviewPage } from './overview.js';
+import { kindPage } from './kind.js';
+import { groupsPage } from './group_list.js';
 import { jobsPage } from './jobs.js';
 import { jobPage } from './job.js';
 import { jobFormPage } from './job_form.js';
@@ -13,9 +17,10 @@ import { timelinePage } from './timeline.js';
 import { plotsPage } from './plots.js';
 import { weekPage } from './week.js';
 import { clusterPage } from './cluster.js';
+import { changesPage } from './changes.js';
 
 const main = document.getElementById('main');
-const pages = { jobs: jobsPage, executions: executionsPage, timeline: timelinePage, plots: plotsPage, week: weekPage, cluster: clusterPage };
+const pages = { jobs: jobsPage, executions: executionsPage, timeline: timelinePage, plots: plotsPage, week: weekPage, changes: changesPage, cluster: clusterPage };
 
 let current = { update: async () => {} };
 let turn = 0;
@@ -27,8 +32,10 @@ function route() {
   if (name === 'edit' && id) return ['jobs', jobFormPage, decodeURIComponent(id)];
   if (name === 'jobs' && id) return ['jobs', jobPage, decodeURIComponent(id)];
   if (name === 'executions' && id) return ['executions', executionPage, decodeURIComponent(id)];
-  if (pages[name]) return [name, pages[name]];
-  return ['jobs', jobsPage];
+  if (name === 'kinds' && id) return ['overview', kindPage, decodeURIComponent(id)];
+  if (name === 'groups') return ['overview', groupsPage];
+  if (Object.hasOwn(pages, name)) return [name, pages[name]];
+  return ['overview', overviewPage];
 }
 
 async function show(focus) {
@@ -89,6 +96,7 @@ function theme() {
 let leader;
 function noted(status) {
   setNow(status.now);
+  noteStale(status);
   if (status.clustered && leader !== undefined && leader !== status.leader) {
     toast(status.leader ? `${status.leader} is the leader now` : 'The cluster has no leader', status.leader ? 'good' : 'bad');
   }

@@ -2,7 +2,8 @@
 
 import { chip, empty, facts, h, jobLink, plural, section, setNow, swap, table, when } from './dom.js';
 import { get } from './api.js';
-import { overview } from './jobs.js';
+import { waitText } from './status.js';
+import { statusTiles } from './tiles.js';
 import { restoreNotice, restoreText } from './restored.js';
 
 export function clusterPage() {
@@ -12,11 +13,11 @@ export function clusterPage() {
     const st = await get('/cluster');
     setNow(st.now);
     swap(warnings, (st.warnings || []).map(warning), restoreNotice(st.restored));
-    swap(tiles, overview(st));
+    swap(tiles, statusTiles(st));
     swap(nodes, st.clustered ? st.members.map((m) => member(m, st)) : single(st));
     swap(waiting, st.waiting.length ? table('Waiting', ['For', { name: 'Executions', class: 'right' }, 'Since', ''], st.waiting.map((w) => [
-      w.key ? ['a slot of ', h('code', null, w.key)] : [w.handler ? ['a node with ', h('code', null, w.handler)] : 'a node', w.node && ` on ${w.node}`, w.labels && ` (${Object.entries(w.labels).map(([k, v]) => `${k}=${v}`).join(', ')})`],
-      h('span', { class: 'num' }, String(w.count)), when(w.since, false), w.nobody ? chip('failed', 'no node has it') : ''])) : empty('Nothing waits for a node or a slot'));
+      waitText(w),
+      h('span', { class: 'num' }, String(w.count)), when(w.since, false), w.nobody ? chip('failed', 'no node has it') : ''])) : empty('There is no backlog'));
     const bad = Object.entries(st.trouble || {});
     swap(trouble, bad.length > 0 && section('Cannot go on', table('Jobs that cannot be scheduled, or cannot finish', ['Job', 'Reason'], bad.slice(0, 100).map(([id, why]) => [jobLink(id), why])),
       bad.length > 100 && h('p', { class: 'faint' }, `and ${plural(bad.length - 100, 'other job')}.`)));
@@ -44,17 +45,24 @@ const sentence = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 const warning = (w) => h('div', { class: 'notice bad' }, h('p', null, h('strong', null, `${sentence(w.problem)}.`)), h('p', null, sentence(w.advice)));
 
 function member(m, st) {
-  const leads = m.node === st.leader;
+  const leads = m.node === st.leader && !st.stale;
   const away = m.removed || m.expired || m.held;
-  return h('article', { class: `node ${leads ? 'leads' : ''} ${away ? 'away' : ''}`, 'aria-label': m.node },
+  const unknown = m.stale && m.node !== st.node;
+  return h('article', { class: `node ${leads ? 'leads' : ''} ${away || unknown ? 'away' : ''}`, 'aria-label': m.node },
     h('div', { class: 'nodehead' }, h('h2', null, m.node), h('span', { class: 'chips' },
-      leads && chip('succeeded', 'leader'), m.removed ? chip('canceled', 'removed') : m.expired ? chip('failed', 'lease expired') : m.held ? chip('missed', 'unschedulable') : !leads && chip('idle', m.voter ? 'voter' : 'worker'),
-      m.differs && chip('failed', 'state has diverged'), m.clock_skew && chip('missed', `clock off by ${m.clock_skew}`))),
-    meter(m),
+      leads && chip('succeeded', 'leader'), m.removed ? chip('canceled', 'removed') : m.expired ? chip('failed', 'lease expired') : m.held ? chip('missed', 'unschedulable') : !leads && role(m, st),
+      m.differs && chip('failed', 'state has diverged'), !m.stale && m.clock_skew && chip('missed', `clock off by ${m.clock_skew}`))),
+    !m.stale && meter(m),
     facts([
-      ['Address', h('code', { class: 'clip' }, m.addr || '–')], ['Log', m.behind ? [plural(m.behind, 'entry', 'entries'), ' behind', m.delay && `, ${m.delay.replace(/\.\d+/, '')}`] : 'up to date'], ['Last renewal', when(m.last_beat, false)],
+      ['Address', h('code', { class: 'clip' }, m.addr || '–')], ['Log', m.stale ? 'unknown' : m.behind ? [plural(m.behind, 'entry', 'entries'), ' behind', m.delay && `, ${m.delay.replace(/\.\d+/, '')}`] : 'up to date'], ['Last renewal', when(m.last_beat, false)],
       ['Handlers', m.handlers.length ? m.handlers.join(', ') : '–'], m.labels && ['Labels', Object.entries(m.labels).map(([k, v]) => `${k}=${v}`).join(', ')],
     ]));
+}
+
+// role says what a node is that does not lead. Only a leader hears from the others, so without one nobody knows who is alive.
+function role(m, st) {
+  if (!m.stale) return chip('idle', m.voter ? 'voter' : 'worker');
+  return chip('missed', m.node !== st.node ? 'state unknown' : st.stale ? 'has no leader' : 'joining');
 }
 
 function meter(m) {

@@ -132,12 +132,12 @@ func TestIncident(t *testing.T) {
 	s.trigger("mail/reminder", reminders(250, 550, time.Now().Add(48*time.Hour))...)
 
 	b.look(1280, 900, "light")
-	b.open(s.base, "")
+	b.open(s.base, "jobs")
 	b.has("button[data-view=failing]", "Failing 1")
 	b.has("#list tbody tr:first-child", "succeeded")
 	b.has("#list tbody tr:first-child", "connection refused")
 	b.set("#search", failed.Group)
-	b.click("a[data-key=group]")
+	b.click("#results a[data-key^=group]")
 	b.has("#found", "1 execution")
 	b.click("#runs tbody th a")
 	b.has("main", failed.Key)
@@ -157,7 +157,7 @@ func TestIncident(t *testing.T) {
 	b.visit("jobs")
 	b.has("#list", "60 unrepaired failures")
 	b.click("a.unrepaired") // the first click
-	b.has(".causes", "60\n*: dial tcp *: connection refused")
+	b.has(".causes", "60\n*: dial tcp *:25: connection refused")
 	for stage, n := range map[string]string{"waiting": "300", "running": "0", "retrying": "0", "failed": "60", "succeeded": "190"} {
 		b.wait(fmt.Sprintf("document.querySelector('[data-stage=%s] .value').innerText === '%s'", stage, n))
 	}

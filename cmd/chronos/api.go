@@ -31,6 +31,7 @@ type api struct {
 	token          string
 	tokenSource    string // where the token comes from
 	programStopped bool   // it is the API of a copy of a directory: no program is running there
+	note           string // for a change of many runs
 	close          func()
 }
 
@@ -343,6 +344,7 @@ type run struct {
 	Status     string    `json:"status"`
 	Final      bool      `json:"final"`
 	Reason     string    `json:"reason"`
+	CanceledBy string    `json:"canceled_by"`
 	Waiting    string    `json:"waiting"`
 	Missing    string    `json:"missing"`
 	Attempt    int       `json:"attempt"`
@@ -406,6 +408,8 @@ type status struct {
 	Node          string    `json:"node"`
 	Ready         bool      `json:"ready"`
 	Stuck         int       `json:"stuck"`
+	Stale         bool      `json:"stale"`
+	LastContact   time.Time `json:"last_contact"`
 	BehindSeconds float64   `json:"behind_seconds"`
 	Waiting       []queue   `json:"waiting"`
 	DiskFree      uint64    `json:"disk_free"`
@@ -447,6 +451,7 @@ type member struct {
 	Differs  bool              `json:"differs"`
 	Expired  bool              `json:"expired"`
 	Removed  bool              `json:"removed"`
+	Stale    bool              `json:"stale"`
 }
 
 func (m member) runsJobs() bool { return m.Capacity > 0 && !m.Expired && !m.Removed }

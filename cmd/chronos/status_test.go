@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 	"time"
@@ -14,15 +15,26 @@ func TestStatusOfAClusterThatLosesVoters(t *testing.T) {
 		f.Adjust = func(o *chronos.Options) { o.Dir, o.InMemory, o.Cluster.Ephemeral = "", true, true }
 		f.Start("a", "b", "c")
 		w := terminalOf(t, f.Nodes["a"])
-		w.says(0, "status", "Nothing needs attention")
+		w.says(0, "status", "Nothing needs attention", "0 of 10000", "!As of", "!unknown")
 		f.Crash("c")
 		time.Sleep(45 * time.Second)
 		w.says(0, "status", "Only 2 of at least 3 voters are left", "loses one more. start another node", "!Nothing needs attention")
 		w.says(0, "status --json", `"code":"no-spare-voter"`, `"kind":"no_spare_voter"`)
 		f.Crash("b")
 		time.Sleep(10 * time.Second)
-		w.says(0, "status", "knows no leader", "chronos recover", "!voters are left")
+		w.says(0, "status", "knows no leader", "chronos recover", "!voters are left", "As of 2000-01-01", "unknown -", "!0 of 10000")
 	})
+}
+
+func TestStatusSaysThatFailuresWereCut(t *testing.T) {
+	var n jobCounts
+	if err := json.Unmarshal([]byte(`{"failing": 1, "failures_cut": true}`), &n); err != nil {
+		t.Fatal(err)
+	}
+	e := &explanation{}
+	if e.aboutJobs(n, nil); len(e.findings) != 2 || !strings.Contains(e.findings[1].Text, "more jobs may be failing") {
+		t.Errorf("%+v", e.findings)
+	}
 }
 
 // The followers are healthy, and a recovery would make a second cluster.

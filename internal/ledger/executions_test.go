@@ -179,6 +179,7 @@ func TestSelectsAll(t *testing.T) {
 		func(q *Query) { q.Group = "g" },
 		func(q *Query) { q.Key = "k" },
 		func(q *Query) { q.ErrorGroup = "e" },
+		func(q *Query) { q.Error = "e" },
 		func(q *Query) { q.Due.From = 0 },
 		func(q *Query) { q.Ended.To = 0 },
 		func(q *Query) { q.Statuses = AnyStatus() },
@@ -189,6 +190,29 @@ func TestSelectsAll(t *testing.T) {
 		before := q.SelectsAll()
 		if restrict(&q); !before || q.SelectsAll() {
 			t.Errorf("restriction %d: %v before, %v after", i, before, q.SelectsAll())
+		}
+	}
+}
+
+// Without the index, a list of more jobs than are merged at once has the same order.
+func TestMergeInRounds(t *testing.T) {
+	s := newState(t)
+	for i := range 23 {
+		job := fmt.Sprint("job", i)
+		s.job(job)
+		s.putMany(job, i*7%10, i%4, &store.Execution{Status: succeeded})
+	}
+	ids := func(most int) (out []string) {
+		for row, err := range inRounds(t.Context(), s.source(), Query{Due: store.Always, Ended: store.Always}, most) {
+			s.must(err)
+			out = append(out, row.ID)
+		}
+		return out
+	}
+	want := ids(mergeMax)
+	for most := 1; most < 8; most++ {
+		if got := ids(most); len(got) != 33 || fmt.Sprint(got) != fmt.Sprint(want) {
+			t.Errorf("with %d jobs at once: %v, want %v", most, got, want)
 		}
 	}
 }
