@@ -21,8 +21,8 @@ type cron struct {
 func (c *cron) next(t int64) int64 {
 	for t <= civil.LastSecond {
 		c.localTimes.searchSteps.increment()
-		period := civil.PeriodAt(c.zone, t)
-		localFrom, dueNow := c.searchStart(period, t)
+		period, change := civil.PeriodAndChange(c.zone, t)
+		localFrom, dueNow := c.searchStart(period, change, t)
 		if dueNow {
 			return t
 		}
@@ -42,17 +42,16 @@ func (c *cron) next(t int64) int64 {
 }
 
 // searchStart converts the Unix second t to the local time (Unix seconds plus UTC offset) at which
-// the search for a due time begins. period has the zone's offset at t. dueNow reports that t
-// itself is due, because daylight saving time has just skipped a due time.
-func (c *cron) searchStart(period civil.Period, t int64) (local int64, dueNow bool) {
+// the search for a due time begins. period has the zone's offset at t, since change. dueNow reports
+// that t itself is due, because daylight saving time has just skipped a due time.
+func (c *cron) searchStart(period civil.Period, change civil.Change, t int64) (local int64, dueNow bool) {
 	local = t + period.Offset
-	changedAt, oldOffset := civil.ChangeBefore(c.zone, period, t)
-	jump := period.Offset - oldOffset
+	jump := period.Offset - change.OldOffset
 	putForward := 0 < jump && jump <= civil.MaxShift
 	putBack := -civil.MaxShift <= jump && jump < 0
-	jumpedFrom := changedAt + oldOffset // in local time
+	jumpedFrom := change.At + change.OldOffset // in local time
 	switch {
-	case putForward && c.catchUpSkipped && t == changedAt:
+	case putForward && c.catchUpSkipped && t == change.At:
 		// After a jump from 02:00 to 03:00, a job for 02:30 is due at 03:00.
 		return local, c.localTimes.next(jumpedFrom) < local
 	case putBack && c.repeat == RepeatFirst:

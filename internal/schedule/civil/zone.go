@@ -13,26 +13,26 @@ const (
 	Margin = 48 * 60 * 60
 )
 
-// Period is a stretch of time [Start, End) during which a zone has one offset.
+// Period is a stretch of time before End during which a zone has one offset.
 // Neighbours may have the same offset. Changes of the offset are at least two
 // days apart in all zones (a test says so), which the search relies on.
+//
+// It has no start, because ZoneBounds can report one that is too early: after a zone's last listed
+// transition, it computes the start from the yearly rule, as if that had always applied.
 type Period struct {
-	Start, End, Offset int64 // in seconds
+	End, Offset int64 // in seconds
 }
 
 // PeriodAt returns a span of time around the Unix second t in which the zone keeps one UTC offset,
 // such as one summer.
 func PeriodAt(zone *time.Location, t int64) Period {
 	if zone == time.UTC {
-		return Period{-Forever, Forever, 0}
+		return Period{Forever, 0}
 	}
 	at := time.Unix(t, 0).In(zone)
 	_, offset := at.Zone()
-	start, end := at.ZoneBounds()
-	p := Period{-Forever, Forever, int64(offset)}
-	if !start.IsZero() {
-		p.Start = start.Unix()
-	}
+	_, end := at.ZoneBounds()
+	p := Period{Forever, int64(offset)}
 	if !end.IsZero() {
 		p.End = end.Unix()
 	}
@@ -71,18 +71,25 @@ func SameZone(a, b *time.Location, now int64) bool {
 	return true
 }
 
-// ChangeBefore returns when the zone changed to the UTC offset of p, the period that contains t,
-// and the offset before that. It loops because adjacent periods can have equal offsets. If no
-// change lies within MaxShift seconds before t, oldOffset is p.Offset.
-func ChangeBefore(zone *time.Location, p Period, t int64) (changedAt, oldOffset int64) {
-	for changedAt = p.Start; t-changedAt <= MaxShift; {
-		earlier := PeriodAt(zone, changedAt-1)
-		if earlier.Offset != p.Offset {
-			return changedAt, earlier.Offset
+// Change is a change of a zone's UTC offset.
+type Change struct {
+	At, OldOffset int64 // in seconds
+}
+
+// PeriodAndChange returns the period that contains t, and the change that led to its offset. It loops
+// because adjacent periods can have equal offsets. If no change lies within MaxShift seconds before t,
+// OldOffset is the period's own.
+func PeriodAndChange(zone *time.Location, t int64) (Period, Change) {
+	p := PeriodAt(zone, t-MaxShift-1)
+	change := Change{-Forever, p.Offset}
+	for p.End <= t {
+		later := PeriodAt(zone, p.End)
+		if later.Offset != p.Offset {
+			change = Change{p.End, p.Offset}
 		}
-		changedAt = earlier.Start
+		p = later
 	}
-	return changedAt, p.Offset
+	return p, change
 }
 
 // ChangeAfter returns when the zone leaves the UTC offset of period p, and the offset after that.

@@ -24,11 +24,11 @@ func TestZoneTables(t *testing.T) {
 		if problem != nil {
 			t.Fatal(problem)
 		}
-		last := Period{Start: -Forever, End: 0, Offset: PeriodAt(zone, 0).Offset}
+		last := Period{End: 0, Offset: PeriodAt(zone, 0).Offset}
 		change := int64(-Forever)
 		for last.End < LastSecond {
 			p := PeriodAt(zone, last.End)
-			if p.Start > last.End || p.End <= last.End {
+			if p.End <= last.End {
 				t.Fatalf("%s: period %+v after %+v", name, p, last)
 			}
 			if p.Offset != last.Offset {
