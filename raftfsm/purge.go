@@ -133,6 +133,9 @@ func (n *Node) purge(ctx context.Context) error {
 		}
 		err = n.Snapshot()
 	}
+	if err == nil {
+		err = n.dir.CheckOldSnapshots()
+	}
 	if err != nil {
 		return err
 	}

@@ -51,7 +51,7 @@ func (m *memorySnapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, er
 	if s == nil || s.meta.ID != id {
 		return nil, nil, fmt.Errorf("snapshot %s is not in memory", id)
 	}
-	return &s.meta, content{io.NopCloser(bytes.NewReader(s.data.Bytes())), s.meta.Index}, nil
+	return &s.meta, content{io.NopCloser(bytes.NewReader(s.data.Bytes())), s.meta.Index, func() {}}, nil
 }
 
 // replaceConfiguration gives the newest snapshot other members.

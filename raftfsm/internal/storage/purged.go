@@ -39,6 +39,10 @@ func (d *Directory) CheckQuarantine(purgedAt time.Time) error {
 	return nil
 }
 
+// CheckOldSnapshots returns an error if a snapshot has outlasted the two that a purge has taken. On Windows, one does
+// while a follower loads it.
+func (d *Directory) CheckOldSnapshots() error { return d.Snapshots.(*snapshotStore).checkOldRemoved() }
+
 // BeginsAt returns when a leader wrote the oldest entry of the log, if the directory has nothing older than the
 // state just before that entry. Otherwise it is zero. That tells how old the files are only for a node that has
 // just joined with an empty directory.

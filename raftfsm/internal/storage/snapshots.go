@@ -12,6 +12,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -45,6 +46,8 @@ type snapshotStore struct {
 	onSnapshotTaken func(*raft.SnapshotMeta)
 
 	listing sync.RWMutex // no snapshot disappears while List reads it
+
+	readers *snapshotReaders // nil where open files can be removed
 }
 
 // openSnapshots opens the snapshots of a directory, and removes those that are not complete.
@@ -55,6 +58,9 @@ func openSnapshots(dir string, log *slog.Logger, raftLog hclog.Logger) (*snapsho
 		return nil, err
 	}
 	s := &snapshotStore{files: files, dir: filepath.Join(dir, snapshotDir), log: log, onSnapshotTaken: func(*raft.SnapshotMeta) {}}
+	if runtime.GOOS == "windows" {
+		s.readers = &snapshotReaders{}
+	}
 	// Snapshots contain secrets of webhooks, and Raft makes them readable for everybody.
 	if err := os.Chmod(s.dir, 0o700); err != nil {
 		return nil, err
@@ -112,7 +118,8 @@ func (s *snapshotStore) removeOld() error {
 }
 
 // renameOld gives old snapshots the names of unfinished ones, and returns their new paths. If the
-// process ends while it removes them, the next start removes the rest.
+// process ends while it removes them, the next start removes the rest. One that cannot be removed
+// because it is open stays until the next snapshot.
 func (s *snapshotStore) renameOld() (paths []string, err error) {
 	s.listing.Lock()
 	defer s.listing.Unlock()
@@ -121,6 +128,9 @@ func (s *snapshotStore) renameOld() (paths []string, err error) {
 		return nil, err
 	}
 	for _, m := range all[snapshotsKept:] {
+		if s.readers.has(m.ID) {
+			continue
+		}
 		path := filepath.Join(s.dir, m.ID)
 		if err := os.Rename(path, path+snapshotTemp); err != nil {
 			return paths, err
@@ -236,23 +246,35 @@ func (s *snapshotStore) logIDOf(m *raft.SnapshotMeta) (string, error) {
 // Open opens a snapshot for reading (raft.SnapshotStore), after its header. It verifies the whole
 // content before it returns.
 func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+	s.listing.RLock() // renameOld has either moved the snapshot, or sees this reader
+	release := s.readers.add(id)
+	s.listing.RUnlock()
 	meta, r, err := s.files.Open(id)
 	if err != nil {
+		release()
 		return nil, nil, err
 	}
-	_, n, err := readHeader(r, meta)
+	c := content{r, meta.Index, release}
+	_, n, err := readHeader(c, meta)
 	if err != nil {
-		return nil, nil, errors.Join(err, r.Close())
+		return nil, nil, errors.Join(err, c.Close())
 	}
 	rest := *meta
 	rest.Size -= int64(n)
-	return &rest, content{r, meta.Index}, nil
+	return &rest, c, nil
 }
 
 // content is the state in a snapshot, up to an entry.
 type content struct {
 	io.ReadCloser
-	index uint64
+	index   uint64
+	release func()
+}
+
+// Close closes the file, after which the snapshot can be removed.
+func (c content) Close() error {
+	defer c.release()
+	return c.ReadCloser.Close()
 }
 
 // SnapshotIndex returns the last entry of a snapshot that Raft passes to the state machine, so that this
@@ -283,6 +305,20 @@ func (s *snapshotStore) oldest() uint64 {
 		return 0
 	}
 	return all[len(all)-1].Index
+}
+
+// errOldSnapshot means that renameOld has had to leave a snapshot.
+var errOldSnapshot = errors.New("an old snapshot was in use, and is not removed yet")
+
+// checkOldRemoved returns an error if there are more snapshots than the newest ones.
+func (s *snapshotStore) checkOldRemoved() error {
+	s.listing.RLock()
+	defer s.listing.RUnlock()
+	all, err := s.files.List()
+	if len(all) > snapshotsKept {
+		return errOldSnapshot
+	}
+	return err
 }
 
 // allNames lists all snapshots, also damaged ones.

@@ -1,9 +1,12 @@
 package storage
 
 import (
+	"errors"
+	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -91,4 +94,47 @@ func TestSnapshotThatIsNotKeptFails(t *testing.T) {
 		}
 	}
 	wantKeptSnapshots(t, s, 6)
+}
+
+// As on Windows, where an open file cannot be removed.
+func TestOpenSnapshotStaysUntilItsLastReaderEnds(t *testing.T) {
+	s := mustOpenSnapshots(t, t.TempDir(), slog.DiscardHandler)
+	s.readers = &snapshotReaders{}
+	var index uint64
+	take := func() (id string) {
+		t.Helper()
+		index++
+		sink, err := s.create(index, 1, raft.Configuration{})
+		if err == nil {
+			err = sink.Close()
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		return sink.ID()
+	}
+	first := take()
+	var readers [2]io.ReadCloser
+	for i := range readers {
+		var err error
+		if _, readers[i], err = s.Open(first); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, r := range readers {
+		take()
+		take()
+		if names, err := s.allNames(); err != nil || len(names) != snapshotsKept+1 || !slices.Contains(names, first) {
+			t.Errorf("while %s is open, the directory has %q, %v", first, names, err)
+		}
+		if err := (&Directory{Snapshots: s}).CheckOldSnapshots(); !errors.Is(err, errOldSnapshot) {
+			t.Errorf("a purge is told %v", err)
+		}
+		_, _ = r.Close(), r.Close() // the second one must not count for the other reader
+	}
+	take()
+	wantKeptSnapshots(t, s, index)
+	if err := s.checkOldRemoved(); err != nil {
+		t.Error(err)
+	}
 }
