@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"net/netip"
 	"net/url"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -85,7 +86,11 @@ func TestGuardHoldsAgainstPrivateRebinding(t *testing.T) {
 		}
 		transport := newTransportWith(&net.Dialer{Resolver: resolver, Control: guardAtHome(true)})
 		r := sendWith(t, Config{Client: &http.Client{Transport: transport}}, &Webhook{URL: "http://rebind.example:" + port + "/"})
-		if r.Outcome != Failed || !r.Permanent || !strings.Contains(r.Error, inside+" is refused") || lookups.Load() < 2 {
+		refused := inside
+		if inside == "0.0.0.0" && runtime.GOOS == "windows" {
+			refused = "127.0.0.1" // Go dials that in its place
+		}
+		if r.Outcome != Failed || !r.Permanent || !strings.Contains(r.Error, refused+" is refused") || lookups.Load() < 2 {
 			t.Errorf("%s, %d lookups: %+v", inside, lookups.Load(), r)
 		}
 		transport.CloseIdleConnections()
