@@ -30,6 +30,7 @@ func export(ctx context.Context, _ chronos.Execution) error {
 	}
 	fmt.Println("export", found)
 	orders = append(orders, order{len(orders) + 1, time.Now()}) // one arrives while the export runs
+	time.Sleep(20 * time.Millisecond)                           // which takes longer than a tick of any system's clock
 	return nil
 }
 
