@@ -41,6 +41,9 @@ func TestLeft(t *testing.T) {
 		}
 	}
 	f.Close()
+	if err := os.RemoveAll(filepath.Join(dir, "sub")); err != nil { // on Windows, too
+		t.Fatal(err)
+	}
 	if got := goroutines([]string{"testleak.TestLeft.func1"}); len(got) != before {
 		t.Errorf("allowed, and reported: %q", got)
 	}
