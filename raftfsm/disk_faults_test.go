@@ -3,6 +3,7 @@ package raftfsm
 import (
 	"crypto/rand"
 	"errors"
+	"runtime"
 	"sync/atomic"
 	"testing"
 
@@ -23,18 +24,26 @@ func TestFullDiskReserve(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	const payloadSize = 100 << 10
 	trigger := func(job string) error {
 		_, err := n.Propose(t.Context(), []*Command{{Body: &Command_Trigger{Trigger: &Trigger{
-			Job: job, Execution: rand.Text(), HasPayload: true, Payload: make([]byte, 100<<10)}}}})
+			Job: job, Execution: rand.Text(), HasPayload: true, Payload: make([]byte, payloadSize)}}}})
 		return err
 	}
+	freeAfter := func(triggers int) uint64 {
+		if runtime.GOOS == "linux" { // where the log grows into blocks that are set aside
+			return 1 << 20
+		}
+		return uint64(8<<20 - triggers*payloadSize)
+	}
 	for round := range 2 {
-		free.Store(1 << 20)
+		free.Store(freeAfter(0))
 		if err := trigger("other"); !errors.Is(err, store.ErrDiskFull) {
 			t.Fatalf("a trigger of a job that needs space: %v", err)
 		}
 		taken := 0
-		for ; taken < 100; taken++ {
+		for ; taken < 80; taken++ {
+			free.Store(freeAfter(taken))
 			if err := trigger("cleanup"); err != nil {
 				if !errors.Is(err, store.ErrDiskFull) || errors.Is(err, ErrUncertain) {
 					t.Fatal(err)
@@ -42,17 +51,12 @@ func TestFullDiskReserve(t *testing.T) {
 				break
 			}
 		}
-		if taken < 5 || taken == 100 || reserved(n) < reserveEntry/2 {
-			t.Errorf("round %d: %d triggers of 100 KiB were taken, %d bytes are left", round, taken, reserved(n))
+		if left, _ := n.logs.ReservedBytes(free.Load()); taken < 5 || taken == 80 || left < reserveEntry/2 {
+			t.Errorf("round %d: %d triggers of 100 KiB were taken, %d bytes are left", round, taken, left)
 		}
 		free.Store(1 << 40)
 		if err := trigger("other"); err != nil {
 			t.Fatal(err)
 		}
 	}
-}
-
-func reserved(n *Node) int64 {
-	left, _ := n.logs.ReservedBytes(0)
-	return left
 }

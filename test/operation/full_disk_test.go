@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -17,13 +18,17 @@ import (
 // fillableDisks lets a test fill the disks for which the function that it stores is true.
 // Something is set aside on them.
 func fillableDisks(t *testing.T) *atomic.Pointer[func(node string) bool] {
+	var left uint64
+	if runtime.GOOS != "linux" { // nothing is set aside there, and the log may use half of what is left
+		left = 8 << 20
+	}
 	full := new(atomic.Pointer[func(string) bool])
 	rig.AdjustRaft(t, func(c *raftfsm.Config) {
 		node := c.ID
 		c.Guard.Reserve = 4 << 20
 		c.Guard.Free = func(string) (free, total uint64, err error) {
 			if is := full.Load(); is != nil && (*is)(node) {
-				return 0, 1 << 40, nil
+				return left, 1 << 40, nil
 			}
 			return 1 << 40, 1 << 40, nil
 		}
