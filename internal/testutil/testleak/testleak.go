@@ -167,6 +167,9 @@ func errText(err error) string {
 // openBelow lists the files below a directory that this process has open or mapped, also removed
 // ones. It knows them only on Linux.
 func openBelow(dir string) (left []string) {
+	if runtime.GOOS != "linux" {
+		return nil // under wine, /proc/self is wine's server, which loses its locks if its files are opened
+	}
 	entries, _ := os.ReadDir("/proc/self/fd")
 	for _, e := range entries {
 		if to, err := os.Readlink("/proc/self/fd/" + e.Name()); err == nil && strings.HasPrefix(to, dir+"/") {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 )
@@ -36,7 +37,7 @@ func TestLeft(t *testing.T) {
 		t.Errorf("files: %q", left)
 	}
 	if err := os.RemoveAll(filepath.Join(dir, "sub")); err == nil { // not on Windows
-		if _, err := os.Stat("/proc/self/fd"); err == nil && len(openBelow(dir)) != 1 {
+		if runtime.GOOS == "linux" && len(openBelow(dir)) != 1 {
 			t.Errorf("descriptors: %q", openBelow(dir))
 		}
 	}
