@@ -31,22 +31,31 @@ func NoteOpen(path string) (OpenFile, error) {
 	if err != nil {
 		return OpenFile{}, err
 	}
-	os.SameFile(info, info) // Windows reads the file's identity at the first comparison
+	readIdentity(info)
 	return OpenFile{path: path, info: info}, nil
 }
+
+// readIdentity reports whether it is known which file info describes. Windows opens the file for that at the
+// first comparison. If that fails, as without a free handle, the file differs even from itself.
+func readIdentity(info fs.FileInfo) bool { return os.SameFile(info, info) }
 
 // IsSame reports whether both are the same file.
 func (f OpenFile) IsSame(other OpenFile) bool { return os.SameFile(f.info, other.info) }
 
 // Check returns an ErrDisplaced if the path does not lead to the file. It writes nothing and needs no
 // descriptor. Without an answer from the volume, it returns nil.
-func (f OpenFile) Check() error {
+func (f OpenFile) Check() error { return f.compare(os.Stat(f.path)) }
+
+// compare is Check with what os.Stat has found at the path.
+func (f OpenFile) compare(info fs.FileInfo, err error) error {
 	var what string
-	switch info, err := os.Stat(f.path); {
+	switch {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR), errors.Is(err, syscall.ESTALE):
 		what = "is gone"
 	case err != nil:
 		return nil //nolint:nilerr // a volume that does not answer says nothing about the file
+	case !readIdentity(info), !readIdentity(f.info):
+		return nil
 	case !os.SameFile(info, f.info):
 		what = "is another file"
 	case f.MustKeepSize && info.Size() != f.info.Size():
