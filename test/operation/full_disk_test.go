@@ -43,6 +43,10 @@ func everyDisk(string) bool { return true }
 // policy.
 func TestRunOnFullDisk(t *testing.T) {
 	t.Parallel()
+	hours := 24
+	if runtime.GOOS == "windows" {
+		hours = 2 // each check for displaced files costs wine a descriptor, for as long as the file is locked
+	}
 	full, all := fillableDisks(t), everyDisk
 	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustHandle(func(context.Context, chronos.Execution) error { return nil })
@@ -51,7 +55,7 @@ func TestRunOnFullDisk(t *testing.T) {
 		r.MustPut(chronos.Job{ID: "cleanup", Schedule: chronos.Every(time.Hour), RunOnFullDisk: true})
 		time.Sleep(30 * time.Minute)
 		full.Store(&all)
-		time.Sleep(24 * time.Hour)
+		time.Sleep(time.Duration(hours) * time.Hour)
 		if _, err := r.Trigger(r.Ctx, "other", chronos.TriggerRequest{}); !errors.Is(err, chronos.ErrDiskFull) {
 			t.Errorf("a trigger of another job on the full disk: %v", err)
 		}
@@ -67,8 +71,8 @@ func TestRunOnFullDisk(t *testing.T) {
 				cleanups++
 			}
 		}
-		if cleanups != 24 {
-			t.Errorf("the job began %d times in 24 hours", cleanups)
+		if cleanups != hours {
+			t.Errorf("the job began %d times in %d hours", cleanups, hours)
 		}
 		full.Store(nil)
 		time.Sleep(20 * time.Second)
