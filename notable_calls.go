@@ -76,6 +76,7 @@ func (q Query) notable(ctx context.Context, kind store.NotableKind) *store.Notab
 	add(!q.EndedFrom.IsZero() || !q.EndedTo.IsZero(), periodInWords("ended", q.EndedFrom, q.EndedTo))
 	add(q.After != "", "the rest of a list")
 	add(q.Limit > 0, fmt.Sprintf("at most %d", q.Limit))
+	add(q.Error != "", "error with "+q.Error)
 	add(q.ErrorGroup != "", "error like "+ledger.Pattern(q.ErrorGroup))
 	return &store.Notable{Kind: kind, Group: q.Group, Selection: shortSelection(cmp.Or(strings.Join(parts, ", "), "all jobs")), Note: noteOf(ctx)}
 }
