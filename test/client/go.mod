@@ -3,9 +3,9 @@ module github.com/chronos-go/chronos/test/client
 go 1.25.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20261228050623-82cc1b7b4623
-	github.com/chronos-go/chronos/chronosclient v0.0.0-20261228050623-82cc1b7b4623
-	github.com/chronos-go/chronos/chronoshttp v0.0.0-20261228050623-82cc1b7b4623
+	github.com/chronos-go/chronos v0.0.0-20261228082920-9bb56a7a453d
+	github.com/chronos-go/chronos/chronosclient v0.0.0-20261228082920-9bb56a7a453d
+	github.com/chronos-go/chronos/chronoshttp v0.0.0-20261228082920-9bb56a7a453d
 )
 
 require (
