@@ -40,8 +40,9 @@ func (e *erasure) removeFromNotable(ctx context.Context, job, name string) error
 func toErase(n *store.Notable, job, name string) *raftfsm.ErasedNotable {
 	isAboutIt := job == "" && n.Group == name || slices.Equal(n.Jobs, []string{job})
 	isOwner := n.Kind == store.NotableKind_NOTABLE_DECLARED && mentions(n.Owner, name)
+	isTyped := mentions(strings.ToLower(n.Selection+"\n"+n.Note), strings.ToLower(name)) // people write it in any case
 	what := &raftfsm.ErasedNotable{
-		Texts: isAboutIt || isOwner || mentions(n.Group, name) || mentions(n.Selection, name) || mentions(n.Note, name),
+		Texts: isAboutIt || isOwner || isTyped || mentions(n.Group, name),
 		Actor: isAboutIt || mentions(n.Actor, name),
 	}
 	if !what.Texts && !what.Actor && !slices.Contains(n.Jobs, job) {

@@ -50,7 +50,7 @@ func (c *call) notable() (*store.Notable, error) {
 }
 
 // notable describes a call for the executions that q selects. It leaves out the value of a key, because an erasure
-// removes the keys of a group, and could not tell that this is one.
+// removes the keys of a group, and could not tell that this is one. For the same reason, it has only the pattern of an error.
 func (q Query) notable(ctx context.Context, kind store.NotableKind) *store.Notable {
 	var statuses []string
 	for _, status := range q.Status {
@@ -76,7 +76,7 @@ func (q Query) notable(ctx context.Context, kind store.NotableKind) *store.Notab
 	add(!q.EndedFrom.IsZero() || !q.EndedTo.IsZero(), periodInWords("ended", q.EndedFrom, q.EndedTo))
 	add(q.After != "", "the rest of a list")
 	add(q.Limit > 0, fmt.Sprintf("at most %d", q.Limit))
-	add(q.Error != "", "error with "+q.Error)
+	add(q.Error != "", "error with "+ledger.Pattern(q.Error))
 	add(q.ErrorGroup != "", "error like "+ledger.Pattern(q.ErrorGroup))
 	return &store.Notable{Kind: kind, Group: q.Group, Selection: shortSelection(cmp.Or(strings.Join(parts, ", "), "all jobs")), Note: noteOf(ctx)}
 }

@@ -63,7 +63,7 @@ type NotableChange struct {
 	Jobs     []string
 	MoreJobs bool
 	// Group is the group that the call has named. Selection says in words what else it has selected by, such as
-	// `job mail, stage failed`. That leaves out the value of Query.Key, and is empty for a series.
+	// `job mail, stage failed`. That leaves out the value of Query.Key, has an error only as its pattern, and is empty for a series.
 	Group, Selection string
 	// Owner is Options.Owner for a deployment, and the owner of the jobs for a declaration.
 	Owner string

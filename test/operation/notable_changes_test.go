@@ -3,6 +3,7 @@ package operation
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -297,5 +298,31 @@ func TestRestoreBringsChangesAndWhatWasPruned(t *testing.T) {
 				t.Errorf("job %q is pruned up to %v: %v", job, upTo, err)
 			}
 		}
+	})
+}
+
+// A part of an error is copied from an execution, and selects in any case.
+func TestErasureLeavesNoQuotedErrorInNotableChanges(t *testing.T) {
+	rig.InMemory(t, chronos.Options{Release: "v1"}, func(r *rig.Node) {
+		r.MustHandle(func(context.Context, chronos.Execution) error {
+			return errors.New("tenant acme: status 503 for ada@example.com, token k3y")
+		})
+		r.MustPut(chronos.Job{ID: "mail", Handler: "h"})
+		r.Start()
+		r.MustTrigger("mail", chronos.TriggerRequest{Group: "acme"})
+		for _, part := range []string{"status 503 for ada@example.com, token k3y", "Tenant ACME"} {
+			time.Sleep(time.Minute)
+			mustCount(r)(r.RedriveAll(r.Ctx, chronos.Query{Error: part}))
+		}
+		time.Sleep(time.Minute)
+		mustCount(r)(r.PauseAll(r.Ctx, nil, "Acme has asked"))
+		mustCount(r)(r.Erase(r.Ctx, "acme"))
+		rig.WantSame(t, "changes", notableText(r.T, r.Scheduler), []string{
+			"deployed 1 release=v1",
+			"executions.redriven 1 selected=error with status 503 for *, token * [mail]",
+			"executions.redriven 1 [mail]",
+			"jobs.paused 1 [mail]",
+			"erased 1 selected=a group",
+		})
 	})
 }
