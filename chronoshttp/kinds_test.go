@@ -139,7 +139,7 @@ func TestKindsBelowTheirLevel(t *testing.T) {
 	upgraded(t, func(t *testing.T, r *rig) {
 		r.put(chronos.Job{ID: "a"})
 		r.put(chronos.Job{ID: "b"})
-		for _, path := range []string{"/kinds", "/activity", "/jobs?kind=ok", "/jobs?kind=ok&paused=true", "/executions?kind=ok"} {
+		for _, path := range []string{"/kinds", "/activity", "/jobs?kind=ok", "/jobs?kind=ok&paused=true", "/jobs?kind=ok&failing=true", "/jobs:summary?kind=ok&failing=true", "/executions?kind=ok"} {
 			r.get(base+path).problem(http.StatusConflict, codeConflict, "")
 		}
 		r.get(base + "/groups").want(http.StatusOK)
