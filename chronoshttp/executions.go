@@ -19,7 +19,7 @@ type executionsJSON struct {
 	NextCursor string          `json:"next_cursor,omitempty" doc:"for the next page; absent: this is the last one"`
 
 	PrunedUpTo    time.Time `json:"pruned_up_to,omitzero" doc:"retention may have removed executions of this list that ended up to then; absent: it has removed none since feature level 6"`
-	PrunedUnknown bool      `json:"pruned_unknown,omitempty" doc:"pruned_up_to is noted from feature level 6 on, and the cluster does not use that yet"`
+	PrunedUnknown bool      `json:"pruned_unknown,omitempty" doc:"pruned_up_to is left out: the cluster does not use feature level 6 yet, or the caller may not read all jobs and names no existing one"`
 }
 
 // executionQuery reads from the parameters of a request which executions it asks for. Filters that a Query lacks go

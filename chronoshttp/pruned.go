@@ -2,6 +2,7 @@ package chronoshttp
 
 import (
 	"errors"
+	"time"
 
 	"github.com/chronos-go/chronos"
 )
@@ -12,5 +13,15 @@ func (c *call) addPruned(out *executionsJSON, q chronos.Query) (err error) {
 	if out.PrunedUnknown = errors.Is(err, chronos.ErrConflict); out.PrunedUnknown {
 		return nil
 	}
+	if err == nil && !c.mayLearnPruned(q.Job) {
+		out.PrunedUpTo, out.PrunedUnknown = time.Time{}, true
+	}
 	return err
+}
+
+// mayLearnPruned reports whether the caller may see what PrunedUpTo returns for a job. Unless that exists, it is the end
+// of an execution of any job.
+func (c *call) mayLearnPruned(job string) bool {
+	_, err := c.sched().Get(c.ctx, job)
+	return err == nil || c.canRead(AllJobs)
 }

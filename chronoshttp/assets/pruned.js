@@ -5,6 +5,6 @@ import { at, h } from './dom.js';
 // prunedNote is for a list that most has read. It is nothing if retention has removed none of the list.
 export function prunedNote({ first, items }) {
   const note = (...text) => h('p', { class: items.length ? 'more faint note' : 'notice warn', id: 'pruned' }, text);
-  if (first.pruned_unknown) return !items.length && note('Retention may have removed older executions. Chronos notes up to when from feature level 6 on.');
+  if (first.pruned_unknown) return !items.length && note('Retention may have removed older executions.');
   return first.pruned_up_to && note('This history is complete back to ', at(first.pruned_up_to), '. Retention may have removed executions that ended by then.');
 }
