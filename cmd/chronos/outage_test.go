@@ -154,6 +154,26 @@ func TestRedriveByErrorAndEnd(t *testing.T) {
 	})
 }
 
+// Neither a repeat nor a further filter makes --error select runs that it has left out.
+func TestErrorFlagKeepsItsMeaning(t *testing.T) {
+	rig.InMemory(t, chronos.Options{Logger: quiet}, func(r *rig.Node) {
+		w := terminalOf(r.T, r.Scheduler)
+		r.Must(r.Handle("fails", func(_ context.Context, x chronos.Execution) error { return errors.New(x.Note) }))
+		r.MustPut(chronos.Job{ID: "once", Handler: "fails"})
+		r.MustPut(chronos.Job{ID: "again", Handler: "fails", Retry: chronos.Retry{MaxAttempts: 2, Initial: 24 * time.Hour, Max: 24 * time.Hour}})
+		r.Start()
+		for _, text := range []string{"timeout", "pay: timeout"} {
+			r.MustTrigger("once", chronos.TriggerRequest{Note: text})
+			r.MustTrigger("again", chronos.TriggerRequest{Note: text, Group: text})
+			time.Sleep(time.Minute)
+		}
+		w.says(exitDone, "redrive once --all --error timeout --since 90s --dry-run", "0 runs are selected", "1 run is left out")
+		w.says(exitDone, "cancel again --all --error timeout", "1 run is canceled", "1 run is left out", "!contains")
+		w.says(exitDone, "cancel again --all --error timeout", "no unfinished run", "1 run is left out")
+		w.says(exitDone, "cancel again --all --error pay", "1 run is canceled", "those whose error contains it")
+	})
+}
+
 func TestRedriveAllOfDueTimesThatNeverRan(t *testing.T) {
 	rig.InMemory(t, chronos.Options{Logger: quiet}, func(r *rig.Node) {
 		w := terminalOf(r.T, r.Scheduler)

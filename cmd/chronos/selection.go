@@ -121,7 +121,7 @@ func (s *selection) addEnds(c *command, query url.Values) (err error) {
 }
 
 // settleError decides what --error means, and changes the query accordingly. The text is a whole error or its pattern
-// if a selected run has such an error, so a script does not change more runs than it names. Otherwise it is a part.
+// if a run has such an error, so a script does not change more runs than it names. Otherwise it is a part.
 func (c *command) settleError(ctx context.Context, a *api, query url.Values) error {
 	text := query.Get("error_group")
 	if text == "" || query.Has("error") {
@@ -138,11 +138,12 @@ func (c *command) settleError(ctx context.Context, a *api, query url.Values) err
 	if err != nil || containing.total().N == 0 {
 		return err
 	}
-	alike, err := a.runs(ctx, query, 1)
+	isWhole, err := a.hasWholeError(ctx, query)
 	if err != nil {
 		return err
 	}
-	if len(alike) == 0 {
+	if !isWhole {
+		c.warn("No run has this as its whole error, so --error selects those whose error contains it.")
 		query.Del("error_group")
 		query.Set("error", text)
 		return nil
@@ -152,6 +153,20 @@ func (c *command) settleError(ctx context.Context, a *api, query url.Values) err
 		c.warn("%s left out, where this text is only a part of the error. --error-part selects by a part.", runsAre(count{N: others}))
 	}
 	return err
+}
+
+// hasWholeError reports whether a run has the error_group of a query. It also looks at other statuses and ends:
+// otherwise a command that is repeated, or narrowed by --since, would select the runs that it had left out.
+func (a *api) hasWholeError(ctx context.Context, query url.Values) (bool, error) {
+	alike, err := a.runs(ctx, query, 1)
+	if err == nil && len(alike) == 0 {
+		wider := with(query, "status", slices.Concat(unfinishedStatuses, redrivableStatuses)...)
+		for _, passing := range []string{"ended_from", "ended_to", "awaits_retry", "node"} {
+			wider.Del(passing)
+		}
+		alike, err = a.runs(ctx, wider, 1)
+	}
+	return len(alike) > 0, err
 }
 
 // pastTimeFlag is timeFlag for a time that has passed: a duration counts back, and 09:00 is the last such time.
