@@ -55,6 +55,9 @@ func (c *command) jobsCommand() *cobra.Command {
 			if err := a.requireKinds(cmd.Context(), kind); err != nil {
 				return err
 			}
+			if failing {
+				c.warnOfCutFailures(cmd.Context(), a)
+			}
 			more := false
 			items := a.list(cmd.Context(), "/jobs", query, limit, &more)
 			if c.json {
@@ -85,6 +88,18 @@ func (c *command) jobsCommand() *cobra.Command {
 	flags.StringArrayVar(&labels, "label", nil, "only jobs with these labels: KEY=VALUE or another `SELECTOR`, such as env!=prod; can be repeated")
 	limitFlag(cmd, &limit, 100)
 	return cmd
+}
+
+const failuresCutText = "So many runs have failed that only the newest were looked at, and more jobs may be failing."
+
+// warnOfCutFailures says if a list of failing jobs may lack some. It leaves an error to that list.
+func (c *command) warnOfCutFailures(ctx context.Context, a *api) {
+	var page struct {
+		FailuresCut bool `json:"failures_cut"`
+	}
+	if a.get(ctx, "/jobs?limit=1", &page) == nil && page.FailuresCut {
+		c.warn(failuresCutText)
+	}
 }
 
 // labelQuery adds the values of --label to a query. A plain KEY=VALUE goes into the parameter

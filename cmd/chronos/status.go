@@ -358,7 +358,7 @@ func (e *explanation) aboutJobs(n jobCounts, trouble map[string]string) {
 		e.addFinding("failing", "chronos jobs --failing", "%s failing.", jobsAre(n.Failing))
 	}
 	if n.FailuresCut {
-		e.addFinding("many-failures", "chronos runs --failed", "So many runs have failed that only the newest were looked at, and more jobs may be failing.")
+		e.addFinding("many-failures", "chronos runs --failed", failuresCutText)
 	}
 	if n.Overdue > 0 {
 		e.addFinding("overdue", "chronos jobs --overdue", "%s overdue.", jobsAre(n.Overdue))

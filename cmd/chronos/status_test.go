@@ -2,6 +2,8 @@ package main
 
 import (
 	"encoding/json"
+	"io"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -35,6 +37,19 @@ func TestStatusSaysThatFailuresWereCut(t *testing.T) {
 	if e.aboutJobs(n, nil); len(e.findings) != 2 || !strings.Contains(e.findings[1].Text, "more jobs may be failing") {
 		t.Errorf("%+v", e.findings)
 	}
+}
+
+func TestJobsSaysThatFailuresWereCut(t *testing.T) {
+	rig.InMemory(t, chronos.Options{Logger: quiet}, func(r *rig.Node) {
+		w := terminalOf(r.T, r.Scheduler)
+		w.says(exitDone, "jobs --failing", "!more jobs may be failing")
+		w.transport = inProcess{http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			_, _ = io.WriteString(w, `{"items": [], "failures_cut": true}`)
+		})}
+		w.says(exitDone, "jobs --failing", "more jobs may be failing")
+		w.says(exitDone, "jobs --failing --json", "more jobs may be failing")
+	})
 }
 
 // The followers are healthy, and a recovery would make a second cluster.
