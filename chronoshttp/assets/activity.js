@@ -1,6 +1,7 @@
 // Throughput, failures and backlog over time, with marks for deployments and changes.
 
 import { count, executionsHref, h, plural, span, swap } from './dom.js';
+import { pageParams, setPageParams } from './address.js';
 import { get, query } from './api.js';
 import { graph, ink, tipLine, tipPeriod, valueAxis } from './graph.js';
 import { groupsHref } from './groups.js';
@@ -9,8 +10,6 @@ import { compact, failed, succeeded, sum } from './numbers.js';
 
 // periods have the name in the address, the label, the parameters of the API, and what one bar stands for.
 const periods = [['1h', 'Hour', '1h', '1m', 'minute'], ['24h', 'Day', '24h', '15m', '15 minutes'], ['7d', 'Week', '168h', '2h', '2 hours']];
-
-const address = () => new URLSearchParams(location.hash.split('?').slice(1).join('?'));
 
 // top is the end of a scale with two steps of whole numbers, so that both axes share their lines.
 function top(max) {
@@ -25,7 +24,7 @@ export const extent = (items) => ({ from: Date.parse(items[0].from), to: Date.pa
 
 // activityCard shows the work of a kind, or of all. Its period lives in the address; changed tells the page of a new one.
 export function activityCard(kind, changed) {
-  let period = periods.find(([name]) => name === address().get('last')) || periods[0];
+  let period = periods.find(([name]) => name === pageParams().get('last')) || periods[0];
   let items = []; let marks = { items: [] };
   const figures = h('div', { class: 'figures' }); const units = h('div', { class: 'units', 'aria-hidden': 'true' }); const changes = h('div'); const flags = h('div', { class: 'flags' });
   const bars = (color) => ({ paths: uPlot.paths.bars({ size: [0.72, 24] }), fill: color, width: 0, points: { show: false } });
@@ -42,7 +41,7 @@ export function activityCard(kind, changed) {
   function choose(p) {
     period = p;
     tabs.forEach((tab, i) => tab.setAttribute('aria-pressed', periods[i] === p));
-    history.replaceState(null, '', `${location.hash.split('?')[0] || '#/'}${query({ last: p[0] })}`);
+    setPageParams({ last: p[0] });
     changed();
   }
 

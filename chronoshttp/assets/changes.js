@@ -1,7 +1,8 @@
 // What has changed across jobs, and who did it.
 
 import { empty, executionsHref, h, jobLink, span, swap, table, when } from './dom.js';
-import { most, query } from './api.js';
+import { pageParams, setPageParams } from './address.js';
+import { most } from './api.js';
 import { changeText } from './change_text.js';
 
 const pageSize = 50; const rowBound = 1000;
@@ -20,7 +21,7 @@ const listed = (nodes) => nodes.flatMap((node, i) => (i ? [', ', node] : [node])
 
 // fromAddress reads the filter, which lives in the address so that it can be sent to a colleague.
 function fromAddress() {
-  const params = new URLSearchParams(location.hash.split('?')[1]);
+  const params = pageParams();
   const until = params.get('until') || '';
   return { view: views.find(([name]) => name === params.get('view'))?.[0] || '', until: Number.isNaN(Date.parse(until)) ? '' : until };
 }
@@ -36,7 +37,7 @@ export function changesPage() {
 
   function choose(changes) {
     Object.assign(f, changes);
-    history.replaceState(null, '', `#/changes${query(f)}`);
+    setPageParams(f);
     rows = pageSize;
     again();
   }

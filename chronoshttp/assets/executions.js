@@ -1,6 +1,7 @@
 // Executions of all jobs: how many are in which stage, why they have failed, and what to do about them.
 
 import { count, empty, executionHref, executionsHref, h, jobLink, now, plural, swap, when } from './dom.js';
+import { pageParams } from './address.js';
 import { get, may, most, query } from './api.js';
 import { trueCounts } from './true_counts.js';
 import { bulkBar } from './bulk.js';
@@ -24,7 +25,7 @@ const names = ['stage', 'kind', 'job', 'group', 'key', 'status', 'ended', 'from'
 
 // fromAddress reads the filter, which lives in the address so that it can be sent to a colleague.
 function fromAddress() {
-  const params = new URLSearchParams(location.hash.slice(location.hash.indexOf('?') + 1));
+  const params = pageParams();
   const f = Object.fromEntries(names.map((name) => [name, params.get(name) || '']));
   if (!stages.some(([stage]) => stage === f.stage)) f.stage = '';
   if (!periods.some(([period]) => period === f.ended)) f.ended = '';

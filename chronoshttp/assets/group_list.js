@@ -1,6 +1,7 @@
 // The groups in which executions wait, across jobs.
 
 import { empty, h, swap } from './dom.js';
+import { pageParams } from './address.js';
 import { readGroups } from './attention.js';
 import { groupsCard } from './groups.js';
 import { kindLink } from './kinds.js';
@@ -8,7 +9,7 @@ import { kindLink } from './kinds.js';
 const bound = 100;
 
 export function groupsPage() {
-  const kind = new URLSearchParams(location.hash.split('?')[1]).get('kind');
+  const kind = pageParams().get('kind');
   const error = h('div'); const none = h('div');
   const again = () => update().catch((e) => swap(error, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message)));
   const groups = groupsCard(kind, again, bound);

@@ -1,6 +1,7 @@
 // All jobs, with their state and what is due next. A kind that has many of them is one row.
 
 import { chip, count, empty, executionsHref, h, jobLink, plural, setNow, swap, table, when } from './dom.js';
+import { pageParams, setPageParams } from './address.js';
 import { get, may, most, query } from './api.js';
 import { restoreNotice } from './restored.js';
 import { actOnAll, jobButtons } from './actions.js';
@@ -49,9 +50,8 @@ async function readJobs([param, , name, fits], filter, limit, status) {
 
 export function jobsPage() {
   const pageSize = 100;
-  const address = () => new URLSearchParams(location.hash.split('?').slice(1).join('?'));
-  const kind = address().get('kind');
-  let shown = pageSize; let view = views.find(([param]) => param === address().get('view')) || views[0]; let turn = 0;
+  const kind = pageParams().get('kind');
+  let shown = pageSize; let view = views.find(([param]) => param === pageParams().get('view')) || views[0]; let turn = 0;
   const error = h('div');
   const tiles = h('div', { class: 'tiles' }); const restored = h('div');
   const list = h('div', { id: 'list' }); const folds = h('section', { class: 'card flush folded', id: 'folded', 'aria-label': 'Kinds with many jobs', hidden: true });
@@ -63,7 +63,7 @@ export function jobsPage() {
   const found = h('span', { class: 'faint', role: 'status', id: 'found' });
   const choose = (v) => () => {
     view = v;
-    history.replaceState(null, '', jobsHref({ ...Object.fromEntries(address()), view: v[0] }));
+    setPageParams({ view: v[0] });
     mark();
     change();
   };

@@ -4,7 +4,9 @@ import { clock, count, failures, h, now, plural, relative, span, table } from '.
 import { query } from './api.js';
 import { ageOf, endedAs, failed, longWait, paceOf, ran, rounded, share, sum } from './numbers.js';
 
-export const kindName = (name) => ({ '*': 'all other kinds', 'webhook:': 'webhooks with secret URLs' }[name] || name);
+const specialNames = new Map([['*', 'all other kinds'], ['webhook:', 'webhooks with secret URLs']]);
+
+export const kindName = (name) => specialNames.get(name) ?? name;
 export const kindHref = (name) => `#/kinds/${encodeURIComponent(name)}`;
 export const kindLink = (name) => h('a', { href: kindHref(name), class: 'id', 'data-key': `kind ${name}` }, kindName(name));
 export const jobsHref = (filter) => `#/jobs${query(filter)}`;

@@ -1,6 +1,7 @@
 // The search of a page: its field, what has exactly that name, and groups that contain it.
 
 import { executionsHref, h, jobLink, swap } from './dom.js';
+import { pageParams, setPageParams } from './address.js';
 import { get, query } from './api.js';
 
 const executionsOf = (name, value, text) => h('a', { href: executionsHref({ [name]: value }), 'data-key': `${name} ${value}` }, text);
@@ -19,17 +20,12 @@ function similarGroups({ groups, groups_cut: cut }) {
 // Back returns to it. The page calls update with its own, and stop when it is left; changed tells it of a new text.
 export function searchBox(changed) {
   let timer; let turn = 0; let shown = '';
-  const address = () => new URLSearchParams(location.hash.split('?').slice(1).join('?'));
   const exact = h('div'); const similar = h('div');
   const field = h('input', {
-    type: 'search', id: 'search', placeholder: 'job, group or key', autocomplete: 'off', value: address().get('q') || '',
-    on: { input: () => { remember(); clearTimeout(timer); timer = setTimeout(changed, 250); } },
+    type: 'search', id: 'search', placeholder: 'job, group or key', autocomplete: 'off', value: pageParams().get('q') || '',
+    on: { input: () => { setPageParams({ q: text() }); clearTimeout(timer); timer = setTimeout(changed, 250); } },
   });
   const text = () => field.value.trim();
-
-  function remember() {
-    history.replaceState(null, '', `${location.hash.split('?')[0] || '#/'}${query({ ...Object.fromEntries(address()), q: text() })}`);
-  }
 
   // update shows each answer as it comes, so that a slow one does not hold back the exact match.
   async function update() {

@@ -183,3 +183,14 @@ func TestFirstPageOfCluster(t *testing.T) {
 	b.visit("")
 	b.has("h1", "The state is unknown")
 }
+
+func TestKindsKeepTheirNames(t *testing.T) {
+	b := newBrowser(t)
+	s := newSingle(t, chronos.Options{}, nil)
+	s.put(chronos.Job{ID: "a", Handler: "constructor"}, chronos.Job{ID: "b", Handler: "what?"})
+	b.open(s.base, "")
+	b.has(kindRow("constructor"), "constructor")
+	b.visit("groups?kind=what?") // as a person types it
+	b.has("h1", "Groups of what?")
+	b.quiet()
+}
