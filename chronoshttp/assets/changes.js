@@ -1,6 +1,6 @@
 // What has changed across jobs, and who did it.
 
-import { empty, executionsHref, h, jobLink, span, swap, table, when } from './dom.js';
+import { complainIn, empty, executionsHref, h, jobLink, span, swap, table, when } from './dom.js';
 import { pageParams, setPageParams } from './address.js';
 import { most } from './api.js';
 import { changeText } from './change_text.js';
@@ -30,7 +30,7 @@ export function changesPage() {
   const f = fromAddress();
   let rows = pageSize; let turn = 0;
   const error = h('div'); const notice = h('div'); const list = h('div', { id: 'changelist' });
-  const again = () => update().catch((e) => swap(error, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message)));
+  const again = () => update().catch(complainIn(error));
   const tabs = views.map(([view, label]) => h('button', { type: 'button', 'data-view': view || 'all', on: { click: () => choose({ view }) } }, label));
   const until = h('input', { type: 'datetime-local', id: 'until', value: f.until, on: { change: () => choose({ until: until.value }) } });
   const filter = h('div', { class: 'filter' }, h('div', { class: 'views', role: 'group', 'aria-label': 'Which changes' }, tabs), h('label', { for: 'until' }, 'Up to', until));

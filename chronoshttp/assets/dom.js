@@ -136,6 +136,9 @@ export function failure(error, retry) {
     retry && h('button', { type: 'button', on: { click: error.retry || retry } }, 'Try again'));
 }
 
+// complainIn returns a function that shows in a node why a read has failed.
+export const complainIn = (node) => (e) => swap(node, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message));
+
 export const facts = (pairs) => h('dl', { class: 'facts' }, pairs.filter(Boolean).map(([name, value]) => h('div', null, h('dt', null, name), h('dd', null, value))));
 export const section = (title, ...children) => h('section', { class: 'card' }, h('h2', null, title), ...children);
 export const count = (n) => n.toLocaleString('en');

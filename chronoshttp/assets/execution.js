@@ -1,6 +1,6 @@
 // One execution, with its attempts.
 
-import { at, count, executionHref, executionsHref, facts, h, jobLink, path, plural, section, span, swap, table, when } from './dom.js';
+import { at, complainIn, count, executionHref, executionsHref, facts, h, jobLink, path, plural, section, span, swap, table, when } from './dom.js';
 import { get, may } from './api.js';
 import { executionButtons } from './actions.js';
 import { lasted, lateness } from './charts.js';
@@ -15,7 +15,7 @@ export function executionPage(id) {
   const error = h('div'); const head = h('div', { class: 'head' }, h('h1', null, 'Execution'));
   const group = h('div'); const about = h('div'); const steps = h('div'); const attempts = h('div'); const parents = h('div'); const followers = h('div');
   const output = textCard('Output'); const log = textCard('Log of the running attempt'); const payload = textCard('Payload');
-  const again = () => update().catch((e) => swap(error, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message)));
+  const again = () => update().catch(complainIn(error));
   let timer; let left = false; let drawn = ''; let read = null;
 
   async function update() {

@@ -1,6 +1,6 @@
 // Executions of all jobs: how many are in which stage, why they have failed, and what to do about them.
 
-import { count, empty, executionHref, executionsHref, h, jobLink, now, plural, swap, when } from './dom.js';
+import { complainIn, count, empty, executionHref, executionsHref, h, jobLink, now, plural, swap, when } from './dom.js';
 import { pageParams } from './address.js';
 import { get, may, most, query } from './api.js';
 import { trueCounts } from './true_counts.js';
@@ -62,7 +62,7 @@ export function executionsPage() {
   const f = fromAddress();
   let rows = pageSize; let groups = groupSize; let turn = 0;
   const error = h('div'); const causes = h('div'); const group = h('div'); const truth = h('div'); const title = h('div', { class: 'listhead' }); const list = h('div', { id: 'runs' });
-  const again = () => update().catch((e) => swap(error, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message)));
+  const again = () => update().catch(complainIn(error));
   const bulk = bulkBar(again);
   const form = filterForm(f, choose);
   const tabs = stages.map(([stage, name]) => h('button', { type: 'button', class: 'stage', 'data-stage': stage || 'all', on: { click: () => choose({ stage, status: '', error: '' }) } },

@@ -26,7 +26,7 @@ export const durationScale = {
 
 // graph returns a node, and show, which draws columns of values in it. The first column has times in milliseconds.
 // tip describes the values of one index, and drawn is called after each drawing.
-export function graph({ height, series, scales, axes, tip, drawn, cursor }) {
+export function graph({ height, series, scales, axes, tip, drawn }) {
   const node = h('div', { class: 'graph', role: 'img' });
   const popup = h('div', { class: 'tip', hidden: true });
   let plot = null; let period = [0, 1];
@@ -44,7 +44,7 @@ export function graph({ height, series, scales, axes, tip, drawn, cursor }) {
   function create(data) {
     plot = new uPlot({
       ...size(), ms: 1, padding: [10, axes.length > 1 ? 0 : 16, 0, 0], legend: { show: false },
-      cursor: { y: false, drag: { x: false, y: false }, points: { show: false }, ...cursor },
+      cursor: { y: false, drag: { x: false, y: false }, points: { show: false } },
       scales: { x: { range: () => period }, ...scales },
       axes: [{ font, stroke: ink('faint'), size: 26, gap: 4, space: 70, ticks: { stroke: ink('line'), width: 1, size: 4 }, grid: { show: false }, values: timeLabels }, ...axes],
       series: [{}, ...series], hooks: { setCursor: [point], draw: drawn ? [drawn] : [] },

@@ -1,6 +1,6 @@
 // The groups in which executions wait, across jobs.
 
-import { empty, h, swap } from './dom.js';
+import { complainIn, empty, h, swap } from './dom.js';
 import { pageParams } from './address.js';
 import { readGroups } from './attention.js';
 import { groupsCard } from './groups.js';
@@ -11,7 +11,7 @@ const bound = 100;
 export function groupsPage() {
   const kind = pageParams().get('kind');
   const error = h('div'); const none = h('div');
-  const again = () => update().catch((e) => swap(error, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message)));
+  const again = () => update().catch(complainIn(error));
   const groups = groupsCard(kind, again, bound);
 
   async function update() {

@@ -1,6 +1,6 @@
 // One job: what it is, when it is due, its history and its versions.
 
-import { at, chip, count, empty, executionHref, executionsHref, facts, h, jobLink, now, path, plural, section, swap, table, when } from './dom.js';
+import { at, chip, complainIn, count, empty, executionHref, executionsHref, facts, h, jobLink, now, path, plural, section, swap, table, when } from './dom.js';
 import { get, may, most, query } from './api.js';
 import { cancelBackfill, jobButtons, rollback, skipButton } from './actions.js';
 import { lasted, onResize, timeline, wide } from './charts.js';
@@ -25,7 +25,7 @@ export function jobPage(id) {
   const rows = h('div'); const versions = h('div'); const backfills = h('div'); const changes = h('div'); const diff = h('div', { 'aria-live': 'polite' });
   const trouble = h('div'); const links = h('div', { class: 'links' });
   let limit = 10; let xs = []; let chosen = null; let drawn = '';
-  const again = () => update().catch((e) => swap(error, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message)));
+  const again = () => update().catch(complainIn(error));
   const groups = pausedGroupsCard(id, again);
 
   function draw() {

@@ -1,6 +1,6 @@
 // All jobs, with their state and what is due next. A kind that has many of them is one row.
 
-import { chip, count, empty, executionsHref, h, jobLink, plural, setNow, swap, table, when } from './dom.js';
+import { chip, complainIn, count, empty, executionsHref, h, jobLink, plural, setNow, swap, table, when } from './dom.js';
 import { pageParams, setPageParams } from './address.js';
 import { get, may, most, query } from './api.js';
 import { restoreNotice } from './restored.js';
@@ -55,8 +55,7 @@ export function jobsPage() {
   const error = h('div');
   const tiles = h('div', { class: 'tiles' }); const restored = h('div');
   const list = h('div', { id: 'list' }); const folds = h('section', { class: 'card flush folded', id: 'folded', 'aria-label': 'Kinds with many jobs', hidden: true });
-  const fail = (e) => swap(error, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message));
-  const again = () => update().catch(fail);
+  const again = () => update().catch(complainIn(error));
   const change = () => { shown = pageSize; again(); };
   const search = searchBox(change);
   const label = h('input', { id: 'label', placeholder: 'env=prod, !old', title: 'As a selector in Kubernetes: env!=prod, team in (a,b), !old', autocomplete: 'off', size: '16', on: { change } });

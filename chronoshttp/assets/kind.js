@@ -1,6 +1,6 @@
 // One kind of work: its graphs, groups, failures, jobs and executions.
 
-import { count, empty, executionsHref, h, jobLink, plural, setNow, span, swap, table } from './dom.js';
+import { complainIn, count, empty, executionsHref, h, jobLink, plural, setNow, span, swap, table } from './dom.js';
 import { get, query } from './api.js';
 import { activityCard } from './activity.js';
 import { attentionCard, ofErrors, ofGroups, ofKinds, ofStranded, readErrors, readGroups } from './attention.js';
@@ -18,7 +18,7 @@ export function kindPage(name) {
   let turn = 0;
   const error = h('div'); const links = h('p', { class: 'links' }); const tiles = h('div', { class: 'tiles', id: 'state' });
   const jobs = h('section', { class: 'card', id: 'jobs', hidden: true }); const runs = h('section', { class: 'card', id: 'runs' }); const absent = h('div');
-  const again = () => update().catch((e) => swap(error, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message)));
+  const again = () => update().catch(complainIn(error));
   const attention = attentionCard(5); const activity = activityCard(name, again); const groups = groupsCard(name, again); const times = periodPlots();
 
   async function update() {

@@ -1,6 +1,6 @@
 // The first page: is all well?
 
-import { count, empty, executionsHref, h, now, plural, setNow, swap, when } from './dom.js';
+import { complainIn, count, empty, executionsHref, h, now, plural, setNow, swap, when } from './dom.js';
 import { get, query } from './api.js';
 import { activityCard } from './activity.js';
 import { attentionCard, ofBacklog, ofCluster, ofErrors, ofGroups, ofJobs, ofKinds, ofStranded, readErrors, readGroups } from './attention.js';
@@ -15,7 +15,7 @@ export function overviewPage() {
   let allKinds = false; let turn = 0;
   const error = h('div'); const verdict = h('h1', null, 'Overview'); const facts = h('p', { class: 'faint' });
   const kept = h('section', { class: 'card', id: 'kept', hidden: true }); const work = h('section', { class: 'card flush', id: 'kinds', 'aria-label': 'Kinds of work', hidden: true });
-  const again = () => update().catch((e) => swap(error, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message)));
+  const again = () => update().catch(complainIn(error));
   const attention = attentionCard(concernsAtFirst); const activity = activityCard(undefined, again);
   activity.node.hidden = true;
 

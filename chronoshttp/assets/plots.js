@@ -1,6 +1,6 @@
 // How late executions begin, and how long they take.
 
-import { count, empty, failures, h, jobLink, now, plural, span, swap, table } from './dom.js';
+import { complainIn, count, empty, failures, h, jobLink, now, plural, span, swap, table } from './dom.js';
 import { get, most, query } from './api.js';
 import { lasted, lateness, numbers, quantile, ranges } from './charts.js';
 import { executionPlots } from './execution_plots.js';
@@ -21,7 +21,7 @@ export function plotsPage() {
   const single = executionPlots(); const all = periodPlots();
   const singles = h('section', { class: 'card', 'aria-label': 'Plots', hidden: true }, single.node, none);
   const found = h('span', { class: 'faint', role: 'status' });
-  const change = () => update().catch((e) => swap(error, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message)));
+  const change = () => update().catch(complainIn(error));
   const range = h('select', { id: 'range', on: { change } }, ranges.map(([value, text]) => h('option', { value, selected: value === '3600000' }, `last ${text}`)));
   const kind = h('select', { id: 'kind', on: { change } }, h('option', { value: '' }, 'all kinds'));
   const job = h('input', { id: 'job', type: 'search', placeholder: 'exact ID', autocomplete: 'off', on: { change } });

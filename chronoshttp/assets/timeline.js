@@ -1,6 +1,6 @@
 // What ran where and when, with retries, skips and misses.
 
-import { empty, h, now, plural, swap } from './dom.js';
+import { complainIn, empty, h, now, plural, swap } from './dom.js';
 import { most } from './api.js';
 import { legend, onResize, ranges, timeline, wide } from './charts.js';
 import { ledger } from './ledger.js';
@@ -14,7 +14,7 @@ export function timelinePage() {
   const chart = h('div', { class: 'chart' });
   const rows = h('div');
   const found = h('span', { class: 'faint', role: 'status' });
-  const change = () => update().catch((e) => swap(error, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message)));
+  const change = () => update().catch(complainIn(error));
   const range = h('select', { id: 'range', on: { change } }, ranges.map(([value, text]) => h('option', { value, selected: value === '900000' }, `last ${text}`)));
   const by = h('select', { id: 'by', on: { change: () => draw() } }, h('option', { value: 'job' }, 'job'), h('option', { value: 'node' }, 'node'));
   const job = h('input', { id: 'job', type: 'search', placeholder: 'exact ID', autocomplete: 'off', on: { change } });
