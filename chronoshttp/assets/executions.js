@@ -58,6 +58,12 @@ const shownCount = (n) => `${count(n.count)}${n.count_is_floor ? '+' : ''}`;
 const sum = (all) => ({ count: all.reduce((total, n) => total + n.count, 0), count_is_floor: all.some((n) => n.count_is_floor) });
 const nouns = { '': '', waiting: 'waiting ', running: 'running ', retrying: 'retrying ', failed: 'failed ', succeeded: 'successful ', other: 'canceled or never started ' };
 
+// noticeOfGroup needs the group's job. A search names none, so it takes that of the listed executions, if they have only one.
+async function noticeOfGroup({ job, group }, listed, after) {
+  const jobs = job ? [job] : [...new Set((await listed).items.map((x) => x.job))];
+  return jobs.length === 1 && groupNotice(jobs[0], group, after);
+}
+
 export function executionsPage() {
   const f = fromAddress();
   let rows = pageSize; let groups = groupSize; let turn = 0;
@@ -84,12 +90,13 @@ export function executionsPage() {
   async function update() {
     const mine = ++turn; const asked = { ...f }; const scope = scopeOf(asked); const selection = selectionOf(asked);
     const causesOf = ['', 'failed', 'retrying'].includes(asked.stage) && { ...asked, stage: asked.stage || 'failed' };
+    const listed = most('/executions', selection, rows);
     const [counts, found, errors, narrowed, replaced, ofGroup, inTruth] = await Promise.all([
-      get(`/executions:counts${query(scope)}`), most('/executions', selection, rows),
+      get(`/executions:counts${query(scope)}`), listed,
       causesOf && !asked.error && get(`/executions:errors${query({ ...selectionOf(causesOf), limit: groups })}`),
       (asked.error || asked.status) && get(`/executions:counts${query(selection)}`),
       asked.stage === 'failed' && get(`/executions:counts${query({ ...selection, replaced: true })}`),
-      asked.job && asked.group && groupNotice(asked.job, asked.group, again), trueCounts(asked),
+      asked.group && noticeOfGroup(asked, listed, again), trueCounts(asked),
     ]);
     if (mine !== turn) return; // the filter has changed since
     swap(error);

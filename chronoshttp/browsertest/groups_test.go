@@ -114,3 +114,21 @@ func TestRedriveDoesNotPromiseReplacedExecutions(t *testing.T) {
 	b.has("#bulk", "Started again: 2 of 2")
 	b.quiet()
 }
+
+func TestSearchLeadsToThePauseOfAGroup(t *testing.T) {
+	b := newBrowser(t)
+	s, _ := newBank(t, chronos.Job{Retry: chronos.Retry{MaxAttempts: 2, Initial: time.Hour, NoJitter: true}})
+	s.trigger("book", chronos.TriggerRequest{Group: "customer-4711"})
+	s.reaches(1, chronos.Query{Stage: chronos.StageRetrying})
+	b.open(s.base, "jobs?q=4711")
+	b.click("[data-key='group customer-4711']")
+	b.button("Pause group customer-4711")
+	b.confirm()
+	b.has("#group-state", "customer-4711 of book was paused")
+
+	s.put(chronos.Job{ID: "mail", Handler: "nobody"})
+	s.trigger("mail", chronos.TriggerRequest{Group: "customer-4711"})
+	b.has("#runs", "mail")
+	b.lacks("main", "Resume group") // of which job?
+	b.quiet()
+}
