@@ -10,13 +10,13 @@ import { periodPlots } from './period_plots.js';
 import { attemptsMade } from './status.js';
 
 const bound = 5000; // executions that are read at most
-const rowBound = 100; // jobs in the table
+const rowsAtFirst = 10; const rowBound = 100; // jobs in the table
 
 // steps has the length of one point of /activity, by the length of the period. Shorter periods show single executions.
 const steps = { 3_600_000: '1m', 21_600_000: '5m', 86_400_000: '15m', 604_800_000: '2h' };
 
 export function plotsPage() {
-  let turn = 0; let hasKinds;
+  let turn = 0; let hasKinds; let shown = rowsAtFirst;
   const error = h('div'); const rows = h('div'); const none = h('div');
   const single = executionPlots(); const all = periodPlots();
   const singles = h('section', { class: 'card', 'aria-label': 'Plots', hidden: true }, single.node, none);
@@ -41,22 +41,29 @@ export function plotsPage() {
     hasKinds ??= offerKinds().catch((e) => { hasKinds = undefined; throw e; });
     const length = Number(range.value); const to = now(); const from = to - length;
     const step = await hasKinds && !job.value.trim() && steps[length];
-    const [read, activity] = await Promise.all([most('/executions', { from: new Date(from).toISOString(), kind: kind.value, job: job.value.trim() }, bound),
-      step && get(`/activity${query({ kind: kind.value, last: `${length}ms`, step })}`)]);
+    const counts = step && get(`/activity${query({ kind: kind.value, last: `${length}ms`, step })}`).then(({ items }) => {
+      const any = items.some((a) => a.run.count > 0);
+      if (any && mine === turn) { all.node.hidden = false; singles.hidden = true; all.show(items); } // without waiting for the history, which is slow to read
+      return any;
+    });
+    const [read, hasAll] = await Promise.all([most('/executions', { from: new Date(from).toISOString(), kind: kind.value, job: job.value.trim() }, bound), counts]);
     if (mine !== turn) return; // the filter has changed since
     swap(error);
     const xs = read.items.filter((x) => attemptsMade(x) > 0);
-    const hasAll = Boolean(activity) && activity.items.some((a) => a.run.count > 0);
     const some = `${read.more ? 'the newest ' : ''}${plural(xs.length, 'execution')} that the history has kept`;
     found.textContent = hasAll ? 'of all attempts, also those of triggers and retries' : `of ${some}`;
-    all.node.hidden = !hasAll; singles.hidden = hasAll;
-    if (hasAll) all.show(activity.items); else single.show(xs, { from, to });
+    if (!hasAll) { all.node.hidden = true; singles.hidden = false; single.show(xs, { from, to }); }
     swap(none, !xs.length && empty('Nothing from this period has run', 'A trigger for a later time counts from when it was made. Choose a longer period, or another job.'));
-    const jobs = Object.entries(Object.groupBy(xs, (x) => x.job)).sort(([a, as], [b, bs]) => failed(bs) - failed(as) || (a < b ? -1 : 1));
+    drawJobs(Object.entries(Object.groupBy(xs, (x) => x.job)).sort(([a, as], [b, bs]) => failed(bs) - failed(as) || (a < b ? -1 : 1)), some);
+  }
+
+  function drawJobs(jobs, some) {
+    const more = h('button', { type: 'button', 'data-key': 'more', on: { click: () => { shown = rowBound; drawJobs(jobs, some); } } }, 'Show more');
     rows.parentElement.hidden = !jobs.length;
     swap(rows, jobs.length > 0 && table('By job', ['Job', ...['Ran', 'Failed', 'Late, median', 'Late, p95', 'Late, max', 'Duration, median', 'Duration, p95', 'Duration, max'].map((name) => ({ name, class: 'right' }))],
-      jobs.slice(0, rowBound).map(([name, of]) => line(name, of))),
-    h('p', { class: 'faint remark' }, `The table counts ${some}.`, jobs.length > rowBound && ` It shows ${rowBound} of ${count(jobs.length)} jobs, failing ones first.`));
+      jobs.slice(0, shown).map(([name, of]) => line(name, of))),
+    h('p', { class: 'faint remark' }, `The table counts ${some}.`, jobs.length > shown && ` It shows ${shown} of ${count(jobs.length)} jobs, failing ones first.`),
+    jobs.length > shown && shown < rowBound && h('p', { class: 'more' }, more));
   }
 
   return {

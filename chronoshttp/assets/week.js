@@ -9,7 +9,8 @@ const minute = 60_000; const hour = 60 * minute;
 
 export function weekPage() {
   const error = h('div'); const map = h('div'); const shifts = h('div'); const cut = h('div'); const busy = h('div'); const jobs = h('div'); const note = h('p', { class: 'faint', role: 'status' });
-  const lists = h('div', { class: 'columns wide' }, h('section', { class: 'card' }, h('h2', null, 'By job'), jobs), h('section', { class: 'card' }, h('h2', null, 'Busiest minutes'), busy));
+  const card = h('section', { class: 'card', 'aria-label': 'Heat map', hidden: true }, map);
+  const lists = h('div', { class: 'columns wide', hidden: true }, h('section', { class: 'card' }, h('h2', null, 'By job'), jobs), h('section', { class: 'card' }, h('h2', null, 'Busiest minutes'), busy));
   const change = () => read().catch((e) => swap(error, failure(e, change)));
   let turn = 0; let nextRead = 0; let failed; let timer;
   const which = h('select', { id: 'which', on: { change } }, h('option', { value: 'rare' }, 'hide very frequent jobs'), h('option', { value: 'all' }, 'all jobs'));
@@ -26,7 +27,12 @@ export function weekPage() {
     const body = { from: new Date(from).toISOString(), to: new Date(from + 168 * hour).toISOString(), bucket: '1h', triggers: true, sample, skip_frequent: which.value === 'rare' };
     clearTimeout(timer);
     failed = undefined; nextRead = Infinity;
-    const sim = await post('/simulate', body).catch((e) => { if (mine === turn) failed = Object.assign(e, { retry: change }); throw e; });
+    if (card.hidden) note.textContent = 'Counting the due times of the week…';
+    const sim = await post('/simulate', body).catch((e) => {
+      if (mine === turn) failed = Object.assign(e, { retry: change });
+      if (card.hidden) swap(note);
+      throw e;
+    });
     if (mine !== turn) return; // the filter has changed since
     nextRead = Date.now() + Math.min(5 * minute, 50 * (Date.now() - began));
     draw(sim, from);
@@ -42,7 +48,7 @@ export function weekPage() {
       'Small kinds of work are counted in full, and large ones by a sample. “By job” and “Clock changes” have only those jobs.'),
     !sim.complete && h('p', { class: 'notice warn' }, 'There is too much to count it all. After ', at(sim.counted_to), `, the map and the busiest minutes are without ${plural(short, 'job')}: “By job” shows how far ${short === 1 ? 'it was' : 'each was'} counted.`),
       sim.cut?.filter((text) => !text.startsWith('instants of job') && !text.startsWith('nor are')).map((text) => h('p', { class: 'notice warn' }, `Left out: ${text}`)));
-    lists.hidden = !sim.total;
+    card.hidden = false; lists.hidden = !sim.total;
     if (!sim.total) {
       swap(map, empty(left ? 'Nothing else is due in the week ahead' : 'Nothing is due in the week ahead', left.trim() || 'Retries, triggers that a pause holds, and runs after other jobs are not counted.'));
       swap(busy); swap(jobs); swap(shifts);
@@ -62,8 +68,7 @@ export function weekPage() {
   return {
     title: 'Week ahead', error, update, leave: () => { clearTimeout(timer); turn++; },
     node: h('div', null, h('h1', null, 'Week ahead'), error,
-      h('form', { class: 'filter', on: { submit: (e) => e.preventDefault() } }, h('label', { for: 'which' }, 'Jobs', which)), note, cut, h('section', { class: 'card', 'aria-label': 'Heat map' }, map), shifts,
-      lists),
+      h('form', { class: 'filter', on: { submit: (e) => e.preventDefault() } }, h('label', { for: 'which' }, 'Jobs', which)), note, cut, card, shifts, lists),
   };
 }
 

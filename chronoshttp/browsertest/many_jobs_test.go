@@ -65,3 +65,35 @@ func TestSearchShowsTheExactMatchFirst(t *testing.T) {
 	b.lacks("#results", "4711")
 	b.quiet()
 }
+
+func TestSlowAnswersLeaveNoPageBlank(t *testing.T) {
+	const never = `new Promise(() => {})`
+	b := newBrowser(t)
+	s, _ := newBank(t, chronos.Job{})
+	s.trigger("book", chronos.TriggerRequest{})
+	s.reaches(1, chronos.Query{Stage: chronos.StageFailed})
+	b.open(s.base, "cluster")
+	b.interfere("/simulate", never)
+	b.click("#nav [href='#/week']")
+	b.has("main [role=status]", "Counting")
+	b.lacks("main", "Busiest minutes")
+	b.interfere("/executions", never)
+	b.click("#nav [href='#/plots']")
+	b.has("#times", "1 attempt")
+}
+
+func TestPlotsListFewJobsAtFirst(t *testing.T) {
+	b := newBrowser(t)
+	s, _ := newBank(t, chronos.Job{})
+	for i := range 12 {
+		id := fmt.Sprint("customer/", i)
+		s.put(chronos.Job{ID: id, Handler: "book"})
+		s.trigger(id, chronos.TriggerRequest{})
+	}
+	s.reaches(12, chronos.Query{Stage: chronos.StageFailed})
+	b.open(s.base, "plots")
+	b.has("main", "It shows 10 of 12 jobs")
+	b.click("main [data-key=more]")
+	b.wait("document.querySelectorAll('main tbody tr').length === 12")
+	b.quiet()
+}
