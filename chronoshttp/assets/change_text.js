@@ -12,7 +12,7 @@ const executions = (verb) => (c) => `${verb} ${plural(c.count, 'execution')}${c.
 
 const texts = {
   deployed: (c) => `Deployed ${c.release}`,
-  declared: (c) => `Declared ${plural(c.count, 'change')} of the jobs of ${c.owner || 'a program'}`,
+  declared: (c) => `Declared ${plural(c.count, 'change')} of the jobs of ${c.owner === 'program' ? 'the program' : c.owner || 'a program'}`,
   'jobs.edited': (c) => (c.jobs?.length === c.count && !c.more_jobs ? `Edited ${jobsText(c)}` : `${plural(c.count, 'edit')} of ${c.more_jobs ? 'jobs' : jobsText(c)}`),
   'jobs.deleted': (c) => `Deleted ${jobsText(c)}`,
   'jobs.paused': (c) => `Paused ${jobsText(c)}${c.actor === 'chronos' ? ' after failures' : ''}`,

@@ -1,6 +1,6 @@
 // The nodes, who leads, and what waits.
 
-import { chip, empty, facts, h, jobLink, plural, section, setNow, swap, table, when } from './dom.js';
+import { chip, count, empty, facts, h, jobLink, plural, section, setNow, swap, table, when } from './dom.js';
 import { get } from './api.js';
 import { waitText } from './status.js';
 import { statusTiles } from './tiles.js';
@@ -17,7 +17,7 @@ export function clusterPage() {
     swap(nodes, st.clustered ? st.members.map((m) => member(m, st)) : single(st));
     swap(waiting, st.waiting.length ? table('Waiting', ['For', { name: 'Executions', class: 'right' }, 'Since', ''], st.waiting.map((w) => [
       waitText(w),
-      h('span', { class: 'num' }, String(w.count)), when(w.since, false), w.nobody ? chip('failed', 'no node has it') : ''])) : empty('There is no backlog'));
+      h('span', { class: 'num' }, count(w.count)), when(w.since, false), w.nobody ? chip('failed', 'no node has it') : ''])) : empty('There is no backlog'));
     const bad = Object.entries(st.trouble || {});
     swap(trouble, bad.length > 0 && section('Cannot go on', table('Jobs that cannot be scheduled, or cannot finish', ['Job', 'Reason'], bad.slice(0, 100).map(([id, why]) => [jobLink(id), why])),
       bad.length > 100 && h('p', { class: 'faint' }, `and ${plural(bad.length - 100, 'other job')}.`)));

@@ -57,7 +57,8 @@ function duration(kind) {
   const pace = paceOf(kind);
   if (!pace) return [none(), none()];
   const change = pace.slower ? h('span', { class: 'late' }, `${rounded(pace.factor)}× slower`)
-    : pace.took === undefined ? none() : h('span', { class: `faint${pace.faster ? '' : ' none'}` }, pace.faster ? `${rounded(1 / pace.factor)}× faster` : 'as usual');
+    : pace.faster ? h('span', { class: 'faint' }, `${rounded(1 / pace.factor)}× faster`)
+      : h('span', { class: 'faint none' }, pace.took === undefined ? 'too few runs to say' : 'as usual');
   return [figure(span(pace.takes)), change];
 }
 
