@@ -113,18 +113,22 @@ const (
 // is measured from there, or a crowd that has just arrived would seem to grow while it drains. But a backlog that gets a
 // batch every minute also falls in between, so a recent peak counts only if the backlog is new, or lower than before.
 // A crowd that has passed must promise no end to what is stuck, so a backlog that is back at its height, or stalls, does not shrink.
+// Nor does it shrink by more than has started or expired, because a bulk cancel says nothing about the pace of the rest.
 func (p Present) Growth(r *store.Reader) (float64, error) {
 	last := store.ByMinute.Period(p.Now)
 	first, stored := last-growthMinutes, int(p.Counts.Backlog())
 	start, peak, peakAt, seen := stored, 0, int64(0), false
 	lately := 0 // the peak of this minute and the one before
+	running := int(p.Counts[store.TallyRunning])
+	done, doneBeforePeak := 0, 0
 	err := r.EachActivity(p.Number, store.ByMinute, first, last, func(a *store.Activity) {
 		if !seen {
 			start, seen = int(a.BacklogBefore), true
 		}
 		if int(a.BacklogPeak) >= peak {
-			peak, peakAt = int(a.BacklogPeak), a.PeakAt
+			peak, peakAt, doneBeforePeak = int(a.BacklogPeak), a.PeakAt, done
 		}
+		done += workedOff(a)
 		if a.Period >= last-1 {
 			lately = max(lately, int(a.BacklogPeak))
 		}
@@ -132,11 +136,20 @@ func (p Present) Growth(r *store.Reader) (float64, error) {
 	window := time.Duration(p.Now - first*int64(store.ByMinute)).Seconds()
 	arrivals := float64(p.Backlog()-stored-p.passedBefore(first)) / window
 	since, isNew := p.Now-peakAt, start <= stored/10
-	if stalls := stored >= lately && p.Counts[store.TallyRunning] == 0; stalls {
+	if stalls := stored >= lately && running == 0; stalls {
 		return arrivals + float64(max(stored-start, 0))/window, err
 	}
 	if stored < peak && stored != start && since >= peakSettles && (since >= peakEnds || isNew || stored < start) {
-		return arrivals + float64(stored-peak)/time.Duration(since).Seconds(), err
+		return arrivals + float64(max(stored-peak, doneBeforePeak-done-running))/time.Duration(since).Seconds(), err
 	}
-	return arrivals + float64(stored-start)/window, err
+	return arrivals + float64(max(stored-start, -done-running))/window, err
+}
+
+// workedOff counts what has left the backlog by itself: the attempts that have ended, and the executions that were too late to start.
+func workedOff(a *store.Activity) int {
+	n := store.Observations(a.Run)
+	if missed := int(store.Status_STATUS_MISSED); missed < len(a.Ended) {
+		n += a.Ended[missed]
+	}
+	return int(n)
 }

@@ -320,6 +320,27 @@ func TestKindSaysWhenItsBacklogEnds(t *testing.T) {
 	})
 }
 
+func TestCancelDoesNotHastenTheEndOfTheRest(t *testing.T) {
+	t.Parallel()
+	for _, clock := range []string{"00:10:00", "00:17:00"} { // at the peak, and when the peak is long past
+		rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+			r.MustHandleAs("export", rig.Busy(time.Second))
+			r.MustPut(chronos.Job{ID: "export", Handler: "export", Concurrency: chronos.Concurrency{Key: "exports", Limit: 1}})
+			r.Start()
+			r.AdvanceTo("00:10:00")
+			triggerMany(r, "export", 900, chronos.TriggerRequest{Group: "ann"})
+			triggerMany(r, "export", 900, chronos.TriggerRequest{Group: "bob"})
+			r.AdvanceTo(clock)
+			_, err := r.CancelGroup(r.Ctx, "export", "bob")
+			r.Must(err)
+			time.Sleep(30 * time.Second)
+			if k := kindNamed(r, "export"); math.Abs(k.Growth+1) > 0.15 {
+				t.Errorf("after a cancel at %s, a backlog that loses one a second grows by %v", clock, k.Growth)
+			}
+		})
+	}
+}
+
 func TestPassingCrowdPromisesNoEndOfAStuckBacklog(t *testing.T) {
 	t.Parallel()
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
