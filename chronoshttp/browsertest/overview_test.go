@@ -194,3 +194,14 @@ func TestKindsKeepTheirNames(t *testing.T) {
 	b.has("h1", "Groups of what?")
 	b.quiet()
 }
+
+func TestHeaderOfATablet(t *testing.T) {
+	b := newBrowser(t)
+	b.open(newSingle(t, chronos.Options{}, nil).base, "")
+	for _, width := range []int64{810, 1024, 1280} {
+		b.look(width, 800, "light")
+		if !eval[bool](b, "document.querySelector('.tools').offsetTop < document.querySelector('.brand').getBoundingClientRect().bottom") {
+			t.Errorf("at a width of %d, the choice of the theme has a row of its own", width)
+		}
+	}
+}
