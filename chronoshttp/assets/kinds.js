@@ -58,7 +58,7 @@ function duration(kind) {
   if (!pace) return [none(), none()];
   const change = pace.slower ? h('span', { class: 'late' }, `${rounded(pace.factor)}× slower`)
     : pace.faster ? h('span', { class: 'faint' }, `${rounded(1 / pace.factor)}× faster`)
-      : h('span', { class: 'faint none' }, pace.took === undefined ? 'too few runs to say' : 'as usual');
+      : h('span', { class: 'faint none' }, pace.took === undefined ? 'nothing to compare' : 'as usual');
   return [figure(span(pace.takes)), change];
 }
 

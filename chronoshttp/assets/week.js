@@ -42,7 +42,7 @@ export function weekPage() {
     const about = sim.sampled ? 'about ' : '';
     const left = sim.frequent ? ` Left out: ${about}${plural(sim.frequent, 'job')} that ${sim.frequent === 1 ? 'is' : 'are'} due more often than once a minute.` : '';
     swap(error);
-    note.textContent = `${sim.sampled ? 'About ' : ''}${plural(sim.total, 'due time')} in the seven days from ${day(new Date(from))} ${clock(new Date(from), false)} on, if nothing changes.${sim.triggers ? ` Among them: ${about}${plural(sim.triggers, 'waiting trigger')}.` : ''}${left}`;
+    note.textContent = `${!sim.complete ? 'At least ' : sim.sampled ? 'About ' : ''}${plural(sim.total, 'due time')} in the seven days from ${day(new Date(from))} ${clock(new Date(from), false)} on, if nothing changes.${sim.triggers ? ` Among them: ${about}${plural(sim.triggers, 'waiting trigger')}.` : ''}${left}`;
     const short = sim.jobs.filter((j) => j.counted_to).length;
     swap(cut, sim.sampled && h('p', { class: 'notice', id: 'sampled' }, `This is an estimate from ${count(sim.jobs.length)} of ${plural(sim.all_jobs, 'job')}. `,
       'Small kinds of work are counted in full, and large ones by a sample. “By job” and “Clock changes” have only those jobs.'),

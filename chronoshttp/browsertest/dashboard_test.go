@@ -560,6 +560,7 @@ func TestWeekCut(t *testing.T) {
 	b.set("#which", "all")
 	b.has("main .notice", "too much to count it all")
 	b.has("main .notice", "without 1 job")
+	b.has("main [role=status]", "At least ")
 	b.has("main table", "counted up to")
 	b.wait("document.querySelector('td[title*=\"at least 1 due time\"]')") // the hourly one, after the other was cut off
 	b.keep("week-cut-light")
