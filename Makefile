@@ -53,6 +53,8 @@ vulncheck: $(BIN)/govulncheck # no code calls a function with a known vulnerabil
 # test-long runs these. With the race detector, the first allocates more than it may, and the second is too slow.
 RACE_SKIPS = TestLargestFile|TestWorkIsBoundedWithLargeBacklog
 
+# Go's race detector can crash in runtime.(*timer).maybeRunChan, if two goroutines of a synctest bubble read timers that
+# are due at the same moment. That is no race in the code, and does not happen with GOMAXPROCS=1.
 race:
 	CHRONOS_LONG_TESTS=1 $(GO) test -race -p 1 -timeout 60m -skip '$(RACE_SKIPS)' ./...
 	cd chronoshttp && $(GO) test -race ./...
