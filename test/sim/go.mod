@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/anishathalye/porcupine v1.3.1
-	github.com/chronos-go/chronos v0.0.0-20261228082920-9bb56a7a453d
+	github.com/chronos-go/chronos v0.0.0-20261228091054-1eb5e7239e7c
 )
 
 require (
