@@ -2,7 +2,7 @@
 version: "2"
 
 run:
-  timeout: 10m
+  timeout: 30m # in .ci/run it yields to the tests, which can take all of the processor for ten minutes
 
 linters:
   default: none
