@@ -281,7 +281,9 @@ func TestRestartedWriterKeepsTheStore(t *testing.T) {
 		s.backedUp(live)
 		s.must(live.Close())
 		live = s.start(onDisk)
+		s.shelf.mu.Lock()
 		s.shelf.files["chronos-lock-1-1-0000000001-"+time.Now().Add(time.Minute).UTC().Format("20060102T150405Z")+"-1-0-0-held.lock"] = nil
+		s.shelf.mu.Unlock()
 		s.backedUp(live)
 		if st := live.Status(); !st.Ready || st.Backup.Err != nil {
 			t.Errorf("%+v", st.Backup)
