@@ -136,7 +136,7 @@ func (p Present) Growth(r *store.Reader) (float64, error) {
 	window := time.Duration(p.Now - first*int64(store.ByMinute)).Seconds()
 	arrivals := float64(p.Backlog()-stored-p.passedBefore(first)) / window
 	since, isNew := p.Now-peakAt, start <= stored/10
-	if stalls := stored >= lately && running == 0; stalls {
+	if stored >= lately && running == 0 { // nothing has left it lately, and nothing runs
 		return arrivals + float64(max(stored-start, 0))/window, err
 	}
 	if stored < peak && stored != start && since >= peakSettles && (since >= peakEnds || isNew || stored < start) {
