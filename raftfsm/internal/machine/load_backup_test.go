@@ -164,9 +164,13 @@ func sameRecords(t *testing.T, want, got *store.Store) {
 					out[string(key)] = p.String()
 					return err
 				}
-				if isEmptyTable := string(key) == "kinds/table" && len(payload) <= 4; !isEmptyTable { // it has only its flags
-					out[string(key)] = string(payload)
+				if string(key) == "kinds/table" { // a state without jobs may have one without kinds
+					var table store.Kinds
+					if err := proto.Unmarshal(payload, &table); err != nil || proto.Equal(&table, &store.Kinds{JobsDone: true, Complete: true}) {
+						return err
+					}
 				}
+				out[string(key)] = string(payload)
 				return nil
 			})
 		})
