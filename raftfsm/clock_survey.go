@@ -90,11 +90,11 @@ type clockAnswer struct {
 
 func (n *Node) askForClock(ctx context.Context, node string) clockAnswer {
 	sent := time.Now()
-	reply, _, err := n.controlClient.ask(ctx, node, askClock, nil)
-	if err != nil || reply.code != replyDone || len(reply.body) != 8 {
+	reply, _, err := n.controlClient.Ask(ctx, node, askClock, nil)
+	if err != nil || reply.Code != replyDone || len(reply.Body) != 8 {
 		return clockAnswer{heard: err == nil}
 	}
-	shows := time.Unix(0, int64(binary.BigEndian.Uint64(reply.body))).Add(time.Since(sent) / 2)
+	shows := time.Unix(0, int64(binary.BigEndian.Uint64(reply.Body))).Add(time.Since(sent) / 2)
 	return clockAnswer{heard: true, hasOffset: true, offset: shows.Sub(n.cfg.Clock.own())}
 }
 

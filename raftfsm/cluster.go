@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/chronos-go/chronos/raftfsm/internal/link"
 	"github.com/chronos-go/chronos/raftfsm/mesh"
 )
 
@@ -124,10 +125,10 @@ func (n *Node) openMesh() error {
 			return err
 		}
 	}
-	watch := newSilenceWatch(c.askTimeout()/2, n.log)
-	n.raftStreams = newStreamLayer(n.cfg.ID, c.askTimeout(), watch)
+	watch := link.NewSilenceWatch(c.askTimeout()/2, n.log)
+	n.raftStreams = link.NewStreamLayer(n.cfg.ID, c.askTimeout(), watch)
 	n.server = newRPCServer(n)
-	handlers := map[mesh.Kind]func(string, net.Conn){mesh.Raft: n.raftStreams.passToRaft, mesh.Commands: n.server.serve, mesh.Outlook: n.serveOutlook}
+	handlers := map[mesh.Kind]func(string, net.Conn){mesh.Raft: n.raftStreams.PassToRaft, mesh.Commands: n.server.serve, mesh.Outlook: n.serveOutlook}
 	n.mesh = mesh.New(mesh.Config{
 		Cluster: c.ID, Node: n.cfg.ID, Listener: c.Listener, Dial: c.Dial, Peers: addrs, Logger: n.log,
 		Epoch: n.epoch.current, OnEpoch: n.foundOtherEpoch,
@@ -139,9 +140,9 @@ func (n *Node) openMesh() error {
 		AnswerSurvey: func(question []byte) ([]byte, error) { return n.finder.Answer(question) },
 	}, handlers)
 	n.finder = n.newFinder()
-	n.raftStreams.mesh = n.mesh
+	n.raftStreams.SetMesh(n.mesh)
 	// Separate connections, so that lease renewals do not wait behind large commands.
-	n.commandClient, n.controlClient = newRPCClient(n.mesh, watch), newRPCClient(n.mesh, watch)
+	n.commandClient, n.controlClient = link.NewClient(n.mesh, watch), link.NewClient(n.mesh, watch)
 	n.mesh.Start()
 	if c.discovers() {
 		n.stopLooking = n.startLooking()
@@ -156,17 +157,13 @@ func (n *Node) openTransport() {
 		_, n.trans = raft.NewInmemTransport(raft.ServerAddress(n.id))
 		return
 	}
-	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream: n.raftStreams, ServerAddressProvider: serverNames{}, MaxPool: 3, MaxRPCsInFlight: 1, // no pipelining: raft #612
-		Timeout: transportTimeout, Logger: raftLogger(allErrorsAsWarnings(n.log)), MsgpackUseNewTimeFormat: true,
-	})
-	n.trans = &transport{NetworkTransport: network, logs: n.logs}
+	n.trans = link.NewTransport(n.raftStreams, n.logs, n.log)
 }
 
 // closeConnections closes the connections to other nodes. Raft must be shutting down.
 func (n *Node) closeConnections() {
 	switch t := n.trans.(type) {
-	case *transport:
+	case *link.Transport:
 		t.CloseStreams()
 		_ = t.Close()
 	case *raft.InmemTransport:
@@ -176,9 +173,9 @@ func (n *Node) closeConnections() {
 		n.stopLooking()
 	}
 	if n.mesh != nil {
-		n.raftStreams.close()
-		n.commandClient.close()
-		n.controlClient.close()
+		_ = n.raftStreams.Close()
+		n.commandClient.Close()
+		n.controlClient.Close()
 		_ = n.mesh.Close()
 		n.server.wait()
 	}

@@ -171,8 +171,8 @@ func (n *Node) isRunning(node string) bool {
 	if err := n.tryConnect(ctx, node); err != nil {
 		return errors.Is(err, mesh.ErrEpoch) // it runs, with the state of another recovery
 	}
-	reply, _, err := n.controlClient.ask(ctx, node, askStage, nil)
-	waitsToJoin := err == nil && reply.stage() == stageNew
+	reply, _, err := n.controlClient.Ask(ctx, node, askStage, nil)
+	waitsToJoin := err == nil && stageIn(reply) == stageNew
 	return !waitsToJoin
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/chronos-go/chronos/raftfsm/internal/link"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/store"
 )
@@ -124,10 +125,9 @@ type Config struct {
 
 const (
 	// maxAppendEntries bounds how many entries a follower that is behind receives at once. They
-	// must be on its disk within transportTimeout, or the leader sends them again, indefinitely.
+	// must be on its disk within link.RaftTimeout, or the leader sends them again, indefinitely.
 	// With 512 KiB each, that requires 1.7 MB a second.
 	maxAppendEntries = 32
-	transportTimeout = 10 * time.Second
 	trailingLogs     = 64
 	healthyAfter     = time.Minute
 )
@@ -171,7 +171,7 @@ func (n *Node) storageConfig() storage.Config {
 	c := &n.cfg
 	out := storage.Config{
 		Dir: c.Dir, Node: c.ID, AcceptLostWrites: c.TrustView, LockTimeout: c.LockTimeout, Level: c.supportedLevel(),
-		Guard: c.Guard, Logger: c.Logger, RaftLogger: raftLogger(c.Logger), OnCorrupt: n.stateDamaged, OnFailed: n.stateFailed,
+		Guard: c.Guard, Logger: c.Logger, RaftLogger: link.RaftLogger(c.Logger), OnCorrupt: n.stateDamaged, OnFailed: n.stateFailed,
 		Busy: c.Busy, NoCompaction: c.NoCompaction, NoSync: c.NoSync, HoldBackAlways: c.HoldBackAlways,
 		BeforeLogWrite: c.LogWrite, BeforeSettingWrite: c.SettingWrite, AtStep: c.AtStep, // hooks for tests
 	}
@@ -204,7 +204,7 @@ func (c *Config) raftConfig(id string, notify chan<- bool) *raft.Config {
 	// of the two snapshots needs. TrailingLogs only prevents that a compaction empties the log.
 	rc.TrailingLogs = trailingLogs
 	rc.NotifyCh = notify
-	rc.Logger = raftLogger(peerErrorsAsWarnings(c.Logger))
+	rc.Logger = link.RaftLogger(link.PeerErrorsAsWarnings(c.Logger))
 	rc.NoLegacyTelemetry = true
 	return rc
 }

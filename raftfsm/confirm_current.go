@@ -26,11 +26,11 @@ func (n *Node) ConfirmCurrent(ctx context.Context) bool {
 	}
 	asking, cancel := n.untilLeaderChanges(ctx, leader)
 	defer cancel()
-	reply, _, err := n.controlClient.ask(asking, string(leader), askApplied, nil)
-	if err != nil || reply.code != replyDone || len(reply.body) != 8 {
+	reply, _, err := n.controlClient.Ask(asking, string(leader), askApplied, nil)
+	if err != nil || reply.Code != replyDone || len(reply.Body) != 8 {
 		return false
 	}
-	return n.fsm.applied.wait(ctx, binary.BigEndian.Uint64(reply.body)) == nil
+	return n.fsm.applied.wait(ctx, binary.BigEndian.Uint64(reply.Body)) == nil
 }
 
 // stillLeads reports whether a majority confirms this leader. Its state then has all that was acknowledged:

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/raftfsm/internal/link"
 )
 
 // A log entry costs far more than a command in it. So the leader defers a result that nothing waits for, and puts it
@@ -49,7 +50,7 @@ func (n *Node) defersResults() bool {
 }
 
 // tellLeader sends a question to the leader, and reports whether that has accepted it.
-func (n *Node) tellLeader(ctx context.Context, client *rpcClient, code byte, body []byte) bool {
+func (n *Node) tellLeader(ctx context.Context, client *link.Client, code byte, body []byte) bool {
 	_, leader := n.raft.LeaderWithID()
 	if leader == "" || string(leader) == n.id {
 		return false
@@ -58,8 +59,8 @@ func (n *Node) tellLeader(ctx context.Context, client *rpcClient, code byte, bod
 	defer cancel()
 	asking, cancel := n.untilLeaderChanges(ctx, leader)
 	defer cancel()
-	reply, _, err := client.ask(asking, string(leader), code, body)
-	return err == nil && reply.code == replyDone
+	reply, _, err := client.Ask(asking, string(leader), code, body)
+	return err == nil && reply.Code == replyDone
 }
 
 // answerDefer defers the results of another node.

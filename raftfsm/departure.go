@@ -210,16 +210,16 @@ func (n *Node) askLeaderToDepart(ctx context.Context) (code byte) {
 	if _, leader := n.raft.LeaderWithID(); leader != "" && string(leader) != n.id {
 		asking, cancel := n.untilLeaderChanges(ctx, leader)
 		defer cancel()
-		reply, _, _ := n.controlClient.ask(asking, string(leader), askDepart, nil)
-		code = reply.code
+		reply, _, _ := n.controlClient.Ask(asking, string(leader), askDepart, nil)
+		code = reply.Code
 	}
 	if code == replyDone || code == replyRefused || time.Since(n.raft.LastContact()) < 2*n.cfg.CommitTimeout {
 		return code
 	}
 	delete(members, n.id)
 	ask := func(ctx context.Context, node string) error {
-		reply, _, _ := n.controlClient.ask(ctx, node, askDepart, nil)
-		return reply.unlessDone()
+		reply, _, _ := n.controlClient.Ask(ctx, node, askDepart, nil)
+		return unlessDone(reply)
 	}
 	for _, err := range n.askEach(slices.Collect(maps.Keys(members)), n.cfg.Cluster.heartbeat(), ask) {
 		if err == nil {

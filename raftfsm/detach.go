@@ -3,6 +3,7 @@ package raftfsm
 import (
 	"log/slog"
 
+	"github.com/chronos-go/chronos/raftfsm/internal/link"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 )
 
@@ -13,5 +14,5 @@ import (
 // Never call it for the directory of a node itself: that node would leave its cluster.
 func Detach(copied string) (node string, err error) {
 	quiet := slog.New(slog.DiscardHandler)
-	return storage.Detach(storage.Config{Dir: copied, Level: Level, LockTimeout: -1, NoSync: true, Logger: quiet, RaftLogger: raftLogger(quiet)})
+	return storage.Detach(storage.Config{Dir: copied, Level: Level, LockTimeout: -1, NoSync: true, Logger: quiet, RaftLogger: link.RaftLogger(quiet)})
 }

@@ -108,10 +108,10 @@ func (srv *rpcServer) askChecksums(index uint64, members map[string]bool) map[st
 				got <- reply{node, sum, ok}
 				return
 			}
-			f, _, err := n.controlClient.ask(ctx, node, askChecksum, binary.BigEndian.AppendUint64(nil, index))
-			v := reply{node: node, ok: err == nil && f.code == replyDone && len(f.body) == 8}
+			f, _, err := n.controlClient.Ask(ctx, node, askChecksum, binary.BigEndian.AppendUint64(nil, index))
+			v := reply{node: node, ok: err == nil && f.Code == replyDone && len(f.Body) == 8}
 			if v.ok {
-				v.sum = binary.BigEndian.Uint64(f.body)
+				v.sum = binary.BigEndian.Uint64(f.Body)
 			}
 			got <- v
 		})

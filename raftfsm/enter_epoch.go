@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/raftfsm/internal/link"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/raftfsm/mesh"
 )
@@ -22,8 +23,8 @@ func (n *Node) enterEpoch(pledge *storage.Pledge) error {
 	if err := n.checkSpace(); err != nil { // the state machine may be waiting for space, and Raft for it
 		return err
 	}
-	n.raftStreams.paused.Store(true)
-	defer n.raftStreams.paused.Store(false)
+	n.raftStreams.Pause()
+	defer n.raftStreams.Resume()
 	defer n.dropConnections() // they were made in the old epoch
 	return n.raft.replace(n.dropConnections, func() (*raft.Raft, error) {
 		defer n.logs.RaftPauses()()
@@ -59,7 +60,7 @@ func (n *Node) restartRaft() (*raft.Raft, error) {
 // dropConnections closes all connections with other nodes, which then connect again.
 func (n *Node) dropConnections() {
 	n.mesh.Suspend(n.mesh.Suspend(true))
-	n.trans.(*transport).CloseStreams()
+	n.trans.(*link.Transport).CloseStreams()
 }
 
 // belongsToRecovery reports whether a node of another epoch is so only because one of the two has yet to enter that of
@@ -152,7 +153,7 @@ func (n *Node) settleVote() {
 		err = n.takeVoteOfWorker(n.id)
 	case votes && c.Worker:
 		_, leader := n.raft.LeaderWithID()
-		_, _, err = n.controlClient.ask(ctx, string(leader), askTakeVote, nil)
+		_, _, err = n.controlClient.Ask(ctx, string(leader), askTakeVote, nil)
 	}
 	if err != nil {
 		n.log.Debug("chronos: cannot change the members; retrying", "error", err)

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/formation"
+	"github.com/chronos-go/chronos/raftfsm/internal/link"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/store"
 )
@@ -14,7 +15,7 @@ import (
 // repaired is store.ErrCorrupt (see DamageError).
 var (
 	// ErrClosed means that the node was closed.
-	ErrClosed = errors.New("node is closed")
+	ErrClosed = link.ErrClosed
 	// ErrNotClosed means that Close has not ended in time. It continues, and can be called again.
 	ErrNotClosed = errors.New("not closed yet")
 	// ErrNoLeader means that for some time no node could commit anything.

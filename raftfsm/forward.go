@@ -7,6 +7,9 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/link"
+	"github.com/chronos-go/chronos/store"
 )
 
 // forwardToLeader lets the leader, which is another node, commit encoded commands. It waits until this node
@@ -18,7 +21,7 @@ func (n *Node) forwardToLeader(ctx context.Context, body []byte) (results []*Res
 	}
 	asking, cancel := n.untilLeaderChanges(ctx, leader)
 	defer cancel()
-	results, index, err = n.commandClient.commit(asking, string(leader), body)
+	results, index, err = commitOn(asking, n.commandClient, string(leader), body)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -71,4 +74,27 @@ func (n *Node) untilLeaderChanges(ctx context.Context, leader raft.ServerID) (co
 		}
 	})
 	return ctx, func() { cancel(nil) }
+}
+
+// commitOn asks the leader to commit commands, and returns their results. Its errors are those that
+// the proposer knows from Raft, so that it treats both ways in the same way.
+func commitOn(ctx context.Context, client *link.Client, node string, body []byte) (results []*Result, index uint64, err error) {
+	f, sent, err := client.Ask(ctx, node, askCommands, body)
+	if err != nil && sent {
+		return nil, 0, fmt.Errorf("%w (%v)", raft.ErrLeadershipLost, err) // it may have committed them
+	}
+	if err != nil {
+		return nil, 0, fmt.Errorf("%w (%v)", raft.ErrNotLeader, err)
+	}
+	switch f.Code {
+	case replyDone:
+		return decodeResults(f.Body)
+	case replyTryAgain:
+		return nil, 0, raft.ErrNotLeader
+	case replyDiskFull:
+		return nil, 0, fmt.Errorf("%w: on the leader %q: %s", store.ErrDiskFull, node, f.Body)
+	case replyRefused:
+		return nil, 0, fmt.Errorf("the leader %q cannot read the commands: %s", node, f.Body)
+	}
+	return nil, 0, fmt.Errorf("%w (%s)", raft.ErrLeadershipLost, f.Body)
 }

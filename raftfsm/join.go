@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/formation"
+	"github.com/chronos-go/chronos/raftfsm/internal/link"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/store"
 )
@@ -44,7 +45,7 @@ func (n *Node) awaitFormation(waited time.Duration) (founders *raft.Configuratio
 		}
 		answers := map[stage]int{}
 		for _, reply := range n.askPeers(askStage, nil) {
-			answers[reply.stage()]++
+			answers[stageIn(reply)]++
 		}
 		clusterExists = answers[stageMember]+answers[stageNotMember] > 0
 		switch {
@@ -98,11 +99,11 @@ func (nameInUseError) Unwrap() []error { return []error{ErrForgotten, ErrNoLeade
 func (n *Node) removeSelf() error {
 	var refused error
 	for _, reply := range n.askPeers(askLeave, []byte(n.cfg.ID)) {
-		switch reply.code {
+		switch reply.Code {
 		case replyDone:
 			return nil
 		case replyRefused:
-			refused = fmt.Errorf("%w: %s", ErrForgotten, reply.body)
+			refused = fmt.Errorf("%w: %s", ErrForgotten, reply.Body)
 		}
 	}
 	if refused == nil {
@@ -113,16 +114,16 @@ func (n *Node) removeSelf() error {
 
 // askPeers asks all other nodes the same question at once. The answer of a node that does not
 // answer in time is an empty frame.
-func (n *Node) askPeers(question byte, body []byte) (answers []frame) {
+func (n *Node) askPeers(question byte, body []byte) (answers []link.Frame) {
 	ctx, cancel := context.WithTimeout(context.Background(), n.cfg.Cluster.askTimeout())
 	defer cancel()
 	others := n.otherNodes()
-	got := make(chan frame, len(others))
+	got := make(chan link.Frame, len(others))
 	for _, node := range others {
 		n.tasks.Go(func() {
-			f, _, err := n.controlClient.ask(ctx, node, question, body)
+			f, _, err := n.controlClient.Ask(ctx, node, question, body)
 			if err != nil {
-				f = frame{}
+				f = link.Frame{}
 			}
 			got <- f
 		})

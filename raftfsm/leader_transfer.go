@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/link"
 )
 
 // A leadership transfer can leave a leader that rejects every command (raft#696, up to v1.8.0). Raft
@@ -21,7 +23,7 @@ import (
 
 // transferPause is how long a leader waits after a transfer, in the same term, before it asks for
 // another. By then, an append to a stalled follower has failed.
-const transferPause = transportTimeout + 5*time.Second
+const transferPause = link.RaftTimeout + 5*time.Second
 
 // transfers remembers the newest transfer that this node asked for.
 type transfers struct {

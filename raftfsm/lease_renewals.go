@@ -171,14 +171,14 @@ func (n *Node) renewLeaseAt(ctx context.Context, leader string, incarnation uint
 		}
 	}
 	sent := time.Now()
-	reply, _, err := n.controlClient.ask(ctx, leader, askRenewLease, body)
+	reply, _, err := n.controlClient.Ask(ctx, leader, askRenewLease, body)
 	if err != nil {
 		return err
 	}
-	if reply.code != replyDone {
+	if reply.Code != replyDone {
 		return fmt.Errorf("%w: %q leads no more", ErrNoLeader, leader)
 	}
-	n.readReport(reply.body, sent)
+	n.readReport(reply.Body, sent)
 	return nil
 }
 

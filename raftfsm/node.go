@@ -13,6 +13,7 @@ import (
 
 	"github.com/chronos-go/chronos/internal/fakeclock"
 	"github.com/chronos-go/chronos/raftfsm/internal/formation"
+	"github.com/chronos-go/chronos/raftfsm/internal/link"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/raftfsm/mesh"
 	"github.com/chronos-go/chronos/store"
@@ -48,9 +49,9 @@ type Node struct {
 
 	// For a node that is one of several:
 	mesh          *mesh.Mesh
-	raftStreams   *streamLayer
-	commandClient *rpcClient // for commands
-	controlClient *rpcClient // for lease renewals and questions, which must not wait for commands
+	raftStreams   *link.StreamLayer
+	commandClient *link.Client // for commands
+	controlClient *link.Client // for lease renewals and questions, which must not wait for commands
 	server        *rpcServer
 	epoch         clusterEpoch // counts recoveries from a lost majority
 	recovery      *runningRecovery
@@ -217,7 +218,7 @@ func (n *Node) newRaft(machine *restorer, restore bool) (r *raft.Raft, err error
 	rc := n.cfg.raftConfig(n.id, n.leadership.notify)
 	rc.NoSnapshotRestoreOnStart = !restore
 	trans := n.trans
-	if t, ok := trans.(*transport); ok {
+	if t, ok := trans.(*link.Transport); ok {
 		trans = sharedTransport{t}
 	}
 	err = storage.PanicsAsErrors(func() (err error) {

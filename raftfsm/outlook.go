@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chronos-go/chronos/raftfsm/internal/link"
 	"github.com/chronos-go/chronos/raftfsm/mesh"
 )
 
@@ -81,7 +82,7 @@ func (n *Node) serveOutlook(from string, conn net.Conn) {
 }
 
 func readJSON[T outlookQuestion | outlook](r io.Reader, into *T) error {
-	return json.NewDecoder(io.LimitReader(r, frameMax)).Decode(into)
+	return json.NewDecoder(io.LimitReader(r, link.FrameMax)).Decode(into)
 }
 
 // askOutlooks asks nodes at the same time.

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/link"
 )
 
 // raftInstance is the Raft of a node. Raft reads its members from the files only when it starts, so a recovery
@@ -81,7 +83,7 @@ func (f applyFuture) Error() error {
 }
 
 // sharedTransport keeps a Raft that ends from closing the transport, which the next one needs.
-type sharedTransport struct{ *transport }
+type sharedTransport struct{ *link.Transport }
 
 // Close does nothing. The node closes the transport.
 func (sharedTransport) Close() error { return nil }

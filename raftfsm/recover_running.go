@@ -14,6 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/chronos-go/chronos/raftfsm/internal/link"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/raftfsm/mesh"
 )
@@ -107,7 +108,7 @@ func (n *Node) awaitEpoch(ctx context.Context, epoch string) error {
 		if time.Since(began) > n.cfg.StartTimeout {
 			return fmt.Errorf("%w %v after the recovery began", ErrNoLeader, n.cfg.StartTimeout)
 		}
-		if err := cmp.Or(n.Err(), n.sleep(ctx, dialPause)); err != nil {
+		if err := cmp.Or(n.Err(), n.sleep(ctx, recoveryPause)); err != nil {
 			return err
 		}
 	}
@@ -241,33 +242,33 @@ func (n *Node) askAbout(ctx context.Context, node string, code byte, question, a
 	if err != nil {
 		return err
 	}
-	reply, _, err := n.controlClient.ask(ctx, node, code, body)
+	reply, _, err := n.controlClient.Ask(ctx, node, code, body)
 	switch {
 	case err != nil:
 		return fmt.Errorf("%w: node %q has survived, and then not answered: %v; try again", ErrNoLeader, node, err)
-	case reply.code == replyDone:
-		return json.Unmarshal(reply.body, answer)
-	case reply.code == replyRefused:
-		return refusal(reply.body)
+	case reply.Code == replyDone:
+		return json.Unmarshal(reply.Body, answer)
+	case reply.Code == replyRefused:
+		return refusal(reply.Body)
 	}
-	return fmt.Errorf("%w: node %q answered: %s", ErrNoLeader, node, reply.body)
+	return fmt.Errorf("%w: node %q answered: %s", ErrNoLeader, node, reply.Body)
 }
 
 // answerRecovery answers askRecover and askPledge.
-func (srv *rpcServer) answerRecovery(ctx context.Context, f frame) (code byte, answer []byte) {
+func (srv *rpcServer) answerRecovery(ctx context.Context, f link.Frame) (code byte, answer []byte) {
 	if !srv.isOpen() {
 		return replyTryAgain, []byte("it is starting")
 	}
 	var plan RecoveryPlan
 	var err error
-	if f.code == askPledge {
+	if f.Code == askPledge {
 		var req pledgeRequest
-		if err = json.Unmarshal(f.body, &req); err == nil {
+		if err = json.Unmarshal(f.Body, &req); err == nil {
 			err = srv.node.pledge(ctx, req)
 		}
 	} else {
 		var req recoveryRequest
-		if err = json.Unmarshal(f.body, &req); err == nil {
+		if err = json.Unmarshal(f.Body, &req); err == nil {
 			plan, err = srv.node.leadRecovery(ctx, req)
 		}
 	}

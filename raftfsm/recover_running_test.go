@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/chronos-go/chronos/internal/testutil/testlong"
+	"github.com/chronos-go/chronos/raftfsm/internal/link"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/raftfsm/mesh"
 	"github.com/chronos-go/chronos/store"
@@ -411,12 +412,12 @@ func TestRecoverWithASurvivorOfAnOlderRelease(t *testing.T) {
 		var isNew atomic.Bool
 		older := mesh.New(mesh.Config{Cluster: "test", Node: "b", Listener: c.wires.Listen("addr-b"), Logger: c.nodes["a"].log},
 			map[mesh.Kind]func(string, net.Conn){mesh.Commands: func(_ string, conn net.Conn) {
-				for f, err := readFrame(conn); err == nil; f, err = readFrame(conn) {
-					reply := frame{f.number, replyRefused, []byte("unknown question")}
-					if f.code == askStage && isNew.Load() {
-						reply.code, reply.body = replyStage, []byte{byte(stageNew)}
+				for f, err := link.ReadFrame(conn); err == nil; f, err = link.ReadFrame(conn) {
+					reply := link.Frame{Number: f.Number, Code: replyRefused, Body: []byte("unknown question")}
+					if f.Code == askStage && isNew.Load() {
+						reply.Code, reply.Body = replyStage, []byte{byte(stageNew)}
 					}
-					_, _ = conn.Write(reply.encode())
+					_, _ = conn.Write(reply.Encode())
 				}
 			}})
 		older.Start()

@@ -153,11 +153,11 @@ func (n *Node) AskContact(ctx context.Context, voter, node string, incarnation u
 		return n.TryContact(ctx, node, incarnation)
 	}
 	body := append(binary.BigEndian.AppendUint64(nil, incarnation), node...)
-	f, _, err := n.controlClient.ask(ctx, voter, askContact, body)
-	if err != nil || f.code != replyDone || len(f.body) != contactBytes || Contact(f.body[0]) > ContactMade {
+	f, _, err := n.controlClient.Ask(ctx, voter, askContact, body)
+	if err != nil || f.Code != replyDone || len(f.Body) != contactBytes || Contact(f.Body[0]) > ContactMade {
 		return ContactUnclear, 0
 	}
-	return Contact(f.body[0]), time.Duration(binary.BigEndian.Uint64(f.body[1:]))
+	return Contact(f.Body[0]), time.Duration(binary.BigEndian.Uint64(f.Body[1:]))
 }
 
 // contactTimeout bounds how long a node tries to connect to another one on behalf of the leader. A

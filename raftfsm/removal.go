@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/raftfsm/internal/link"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/store"
 )
@@ -26,7 +27,7 @@ func (n *Node) wasRemoved() bool {
 
 // anyAnswers reports whether some other node says that about this one.
 func (n *Node) anyAnswers(s stage) bool {
-	return slices.ContainsFunc(n.askPeers(askStage, nil), func(reply frame) bool { return reply.stage() == s })
+	return slices.ContainsFunc(n.askPeers(askStage, nil), func(reply link.Frame) bool { return stageIn(reply) == s })
 }
 
 // mayRejoin reports whether a starting node that is no member asks to become one, with the log that it has.
@@ -192,16 +193,16 @@ func (n *Node) removeOnce(ctx context.Context, node string) error {
 	}
 	ctx, cancel := n.untilLeaderChanges(ctx, leader)
 	defer cancel()
-	f, _, err := n.commandClient.ask(ctx, string(leader), askRemove, []byte(node))
+	f, _, err := n.commandClient.Ask(ctx, string(leader), askRemove, []byte(node))
 	switch {
 	case err != nil:
 		return fmt.Errorf("%w: %w", ErrNoLeader, err)
-	case f.code == replyDone:
+	case f.Code == replyDone:
 		return nil
-	case f.code == replyRefused:
-		return refusal(f.body)
-	case len(f.body) > 0: // the leader has tried, and says why it failed
-		return fmt.Errorf("%w: node %q answered: %s", ErrNoLeader, leader, f.body)
+	case f.Code == replyRefused:
+		return refusal(f.Body)
+	case len(f.Body) > 0: // the leader has tried, and says why it failed
+		return fmt.Errorf("%w: node %q answered: %s", ErrNoLeader, leader, f.Body)
 	}
 	return ErrNoLeader
 }

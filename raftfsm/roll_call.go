@@ -4,6 +4,8 @@ import (
 	"context"
 	"iter"
 	"time"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/link"
 )
 
 // askEach calls ask for some nodes at the same time, each with a context that ends after limit. It yields the
@@ -42,7 +44,7 @@ type rollCall struct {
 // callRoll finds out within limit which of some nodes are alive. Lease renewals show that only after seconds.
 func (n *Node) callRoll(nodes []string, limit time.Duration) rollCall {
 	roll := rollCall{at: time.Now(), alive: map[string]bool{}}
-	for node, err := range n.askEach(nodes, limit, n.controlClient.askIfAlive) {
+	for node, err := range n.askEach(nodes, limit, func(ctx context.Context, node string) error { return askIfAlive(ctx, n.controlClient, node) }) {
 		if err == nil || time.Since(roll.at) < limit {
 			roll.alive[node] = err == nil
 		}
@@ -52,10 +54,10 @@ func (n *Node) callRoll(nodes []string, limit time.Duration) rollCall {
 
 // askIfAlive returns nil if a node answers. It asks twice, because the first failure may only be the end of one
 // connection, as when the address of the node has just changed.
-func (client *rpcClient) askIfAlive(ctx context.Context, node string) error {
-	_, _, err := client.ask(ctx, node, askClock, nil) // every release answers that at once
+func askIfAlive(ctx context.Context, client *link.Client, node string) error {
+	_, _, err := client.Ask(ctx, node, askClock, nil) // every release answers that at once
 	if err != nil && ctx.Err() == nil {
-		_, _, err = client.ask(ctx, node, askClock, nil)
+		_, _, err = client.Ask(ctx, node, askClock, nil)
 	}
 	return err
 }

@@ -1,40 +1,66 @@
 package raftfsm
 
 import (
+	"context"
+	"io"
+	"log/slog"
 	"net"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/pipenet"
+	"github.com/chronos-go/chronos/raftfsm/internal/link"
+	"github.com/chronos-go/chronos/raftfsm/mesh"
 )
 
-// failsWrites is a connection that the other end has closed, which its user has yet to notice.
-type failsWrites struct{ net.Conn }
+// breakable is a connection whose other end can go away without its reader noticing.
+type breakable struct {
+	net.Conn
+	broken bool
+}
 
-func (failsWrites) Write([]byte) (int, error) { return 0, net.ErrClosed }
+func (c *breakable) Write(b []byte) (int, error) {
+	if c.broken {
+		return 0, net.ErrClosed
+	}
+	return c.Conn.Write(b)
+}
 
-// A leader takes the vote of a node that misses a roll call, so the end of one connection must not count as that.
+// A leader takes the vote of a node that misses a roll call, so the end of one connection must not count as a miss.
 func TestRollCallAsksAgainOnANewConnection(t *testing.T) {
-	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := newTrio(t, "a", "b", "c")
-		c.start("a", "b", "c")
-		defer c.close()
-		time.Sleep(time.Second)
-		leader := c.nodes[c.leader()]
-		follower := c.other(leader.id)
-		client := newRPCClient(leader.mesh, newSilenceWatch(time.Second, leader.log))
-		defer client.close()
-		open, err := client.connTo(t.Context(), follower)
-		if err != nil {
+		var wires pipenet.Network
+		var newest *breakable
+		log := slog.New(slog.DiscardHandler)
+		open := func(node string) *mesh.Mesh {
+			dial := func(ctx context.Context, addr string) (net.Conn, error) {
+				conn, err := wires.Dialer(node)(ctx, addr)
+				if err != nil {
+					return nil, err
+				}
+				newest = &breakable{Conn: conn}
+				return newest, nil
+			}
+			echo := func(_ string, conn net.Conn) { _, _ = io.Copy(conn, conn) }
+			config := mesh.Config{Node: node, Listener: wires.Listen(node), Dial: dial, Peers: map[string]string{"b": "b"}, Logger: log}
+			m := mesh.New(config, map[mesh.Kind]func(string, net.Conn){mesh.Commands: echo})
+			m.Start()
+			t.Cleanup(func() { m.Close() })
+			return m
+		}
+		follower := open("b")
+		client := link.NewClient(open("a"), link.NewSilenceWatch(time.Second, log))
+		defer client.Close()
+		if err := askIfAlive(t.Context(), client, "b"); err != nil {
 			t.Fatal(err)
 		}
-		synctest.Wait()
-		open.conn = &watchedConn{Conn: failsWrites{open.conn}, watch: open.conn.watch, timer: open.conn.timer}
-		if err := client.askIfAlive(t.Context(), follower); err != nil {
+		newest.broken = true
+		if err := askIfAlive(t.Context(), client, "b"); err != nil {
 			t.Errorf("a running node: %v", err)
 		}
-		c.stop(follower)
-		if err := client.askIfAlive(t.Context(), follower); err == nil {
+		follower.Close()
+		if err := askIfAlive(t.Context(), client, "b"); err == nil {
 			t.Error("a closed node is alive")
 		}
 	})

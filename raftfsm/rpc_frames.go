@@ -1,35 +1,23 @@
 package raftfsm
 
 import (
-	"bytes"
-	"encoding/binary"
-	"errors"
 	"fmt"
-	"io"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/raftfsm/internal/link"
 )
 
-// On a connection for commands, questions go one way and answers the other. An answer has the
-// number of its question, so several can be open at once.
-//
-//	length (4 bytes)  number (8)  kind or verdict (1)  body
-//
-// The body of a question is a Batch, of an answer the results of its commands
-// or the text of an error. The body of a lease renewal is an incarnation and a
-// Beat, that of its answer a Report.
-const (
-	incarnationBytes = 8
-	frameHeader      = 13
-	// frameMax bounds the body of a frame. The largest that an intact node sends is a log entry, or
-	// the results of its commands.
-	frameMax = 2 << 20
-)
+// This file says what the code and the body of a link.Frame mean. The body of askCommands is a Batch, and the
+// answer has the results of its commands or the text of an error. The body of askRenewLease is an incarnation
+// and a Beat, and the answer has a Report.
 
-// Kinds of questions.
+// incarnationBytes is the size of an incarnation at the start of a body.
+const incarnationBytes = 8
+
+// Kinds of questions. Code 0 must stay unknown, because package link pings with it.
 const (
 	askCommands   byte = 1 + iota // commit these commands
 	askStage                      // is there a cluster already?
@@ -43,10 +31,6 @@ const (
 	askCanPlan                    // of how many of these jobs can you read the schedule?
 	askClock                      // what does the clock of your machine show?
 )
-
-// askNothing is a question that no release knows. Each refuses it at once, which shows that the connection is
-// alive.
-const askNothing byte = 0
 
 // askApplied asks the leader up to which entry it has applied the log. Older releases refuse it.
 const askApplied byte = 32
@@ -79,50 +63,13 @@ const (
 	replyStage                     // a stage follows
 )
 
-var errFrame = errors.New("malformed frame")
-
-type frame struct {
-	number uint64
-	code   byte
-	body   []byte
-}
-
-// encode returns the frame as it is sent: the length of the rest (4 bytes), the number of the
-// question (8), the code (1), and the body.
-func (f frame) encode() []byte {
-	b := make([]byte, frameHeader, frameHeader+len(f.body))
-	binary.BigEndian.PutUint32(b, uint32(frameHeader-4+len(f.body)))
-	binary.BigEndian.PutUint64(b[4:], f.number)
-	b[12] = f.code
-	return append(b, f.body...)
-}
-
-// stage returns what an answer to askStage says: whether there is a cluster, and whether the node
+// stageIn returns what an answer to askStage says: whether there is a cluster, and whether the node
 // that asked is a member. Any other frame counts as stageUnknown.
-func (f frame) stage() stage {
-	if f.code != replyStage || len(f.body) != 1 {
+func stageIn(f link.Frame) stage {
+	if f.Code != replyStage || len(f.Body) != 1 {
 		return stageUnknown
 	}
-	return stage(f.body[0])
-}
-
-// readFrame reads one question or answer. It refuses a body longer than frameMax.
-func readFrame(r io.Reader) (f frame, err error) {
-	var head [frameHeader]byte
-	if _, err := io.ReadFull(r, head[:]); err != nil {
-		return f, err
-	}
-	size := int64(binary.BigEndian.Uint32(head[:])) - (frameHeader - 4) // the 4-byte length includes the rest of the header
-	if size < 0 || size > frameMax {
-		return f, fmt.Errorf("%w: %d bytes", errFrame, size)
-	}
-	f.number, f.code = binary.BigEndian.Uint64(head[4:]), head[12]
-	var body bytes.Buffer // it grows with what really comes
-	if _, err := io.CopyN(&body, r, size); err != nil {
-		return f, io.ErrUnexpectedEOF
-	}
-	f.body = body.Bytes()
-	return f, nil
+	return stage(f.Body[0])
 }
 
 // encodeResults encodes the results of commands for decodeResults.
@@ -144,11 +91,11 @@ func decodeResults(b []byte) (results []*Result, index uint64, err error) {
 	for len(b) > 0 {
 		one, n := protowire.ConsumeBytes(b)
 		if n < 0 {
-			return nil, 0, errFrame
+			return nil, 0, link.ErrFrame
 		}
 		res, err := command.DecodeResult(one)
 		if err != nil {
-			return nil, 0, fmt.Errorf("%w: %v", errFrame, err)
+			return nil, 0, fmt.Errorf("%w: %v", link.ErrFrame, err)
 		}
 		results, b = append(results, res), b[n:]
 		index = max(index, res.Index)
@@ -165,7 +112,7 @@ const maxForwardedWeight = 2 * command.MaxWeight
 func decodeCommands(body []byte, supportedLevel uint32) (*request, error) {
 	batch := &Batch{}
 	if err := proto.Unmarshal(body, batch); err != nil {
-		return nil, fmt.Errorf("%w: %v", errFrame, err)
+		return nil, fmt.Errorf("%w: %v", link.ErrFrame, err)
 	}
 	if err := command.Validate(batch, body); err != nil {
 		return nil, err

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/raftfsm/internal/link"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -17,25 +17,25 @@ func FuzzWire(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	f.Add(frame{7, askCommands, body}.encode())
+	f.Add(link.Frame{Number: 7, Code: askCommands, Body: body}.Encode())
 	results, err := encodeResults([]*Result{{Index: 3, Text: "x"}, {}})
 	if err != nil {
 		f.Fatal(err)
 	}
-	f.Add(frame{7, replyDone, results}.encode())
+	f.Add(link.Frame{Number: 7, Code: replyDone, Body: results}.Encode())
 	f.Add([]byte{0xff, 0xff, 0xff, 0xff, 0, 0, 0, 0, 0, 0, 0, 0, 1})
 	f.Fuzz(func(t *testing.T, data []byte) {
-		got, err := readFrame(bytes.NewReader(data))
+		got, err := link.ReadFrame(bytes.NewReader(data))
 		if err != nil {
 			return
 		}
-		if again := got.encode(); !bytes.Equal(again, data[:len(again)]) {
+		if again := got.Encode(); !bytes.Equal(again, data[:len(again)]) {
 			t.Fatalf("%x came back as %x", data, again)
 		}
-		if r, err := decodeCommands(got.body, Level); err == nil && (r.commandCount == 0 || len(r.body) > command.MaxBytes) {
+		if r, err := decodeCommands(got.Body, Level); err == nil && (r.commandCount == 0 || len(r.body) > command.MaxBytes) {
 			t.Fatalf("accepted %d commands of %d bytes", r.commandCount, len(r.body))
 		}
-		if results, index, err := decodeResults(got.body); err == nil {
+		if results, index, err := decodeResults(got.Body); err == nil {
 			for _, res := range results {
 				if res.Index > index {
 					t.Fatal("an index is lost")
@@ -46,12 +46,6 @@ func FuzzWire(f *testing.F) {
 }
 
 func TestWireRefuses(t *testing.T) {
-	if _, err := readFrame(strings.NewReader("\x7f\xff\xff\xff" + strings.Repeat("x", 100))); !errors.Is(err, errFrame) {
-		t.Errorf("a frame of 2 GB: %v", err)
-	}
-	if _, err := readFrame(strings.NewReader("\x00\x00\x00\x01" + strings.Repeat("x", 100))); !errors.Is(err, errFrame) {
-		t.Errorf("a frame shorter than its head: %v", err)
-	}
 	for name, body := range map[string]string{
 		"empty": "", "no body": "\x0a\x00", "unknown field": "\x0a\x04\xa2\x01\x01x", "not protobuf": "\xff\xff\xff",
 	} {

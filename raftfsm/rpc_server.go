@@ -12,6 +12,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chronos-go/chronos/raftfsm/internal/link"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -36,13 +37,6 @@ type rpcServer struct {
 	comparing atomic.Bool // one comparison of checksums at a time
 }
 
-const (
-	// questionsMax is how many questions on one connection are answered at the same time.
-	questionsMax = 16
-	// writeTimeout bounds how long an answer may take to be sent.
-	writeTimeout = 10 * time.Second
-)
-
 func newRPCServer(n *Node) *rpcServer { return &rpcServer{node: n, open: make(chan struct{})} }
 
 // setStage sets what this node answers, until its log is open, to nodes that ask whether there is a
@@ -55,7 +49,7 @@ func (srv *rpcServer) acceptCommands() { srv.once.Do(func() { close(srv.open) })
 func (srv *rpcServer) wait() { srv.tasks.Wait() }
 
 // serve answers the questions of one node until the connection ends. It answers several at the same
-// time, up to questionsMax.
+// time, up to link.QuestionsMax.
 func (srv *rpcServer) serve(from string, conn net.Conn) {
 	defer conn.Close()
 	defer srv.node.renewals.noteHangUp(from)
@@ -63,10 +57,10 @@ func (srv *rpcServer) serve(from string, conn net.Conn) {
 	defer cancel()
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
 	defer stop()
-	slots := make(chan struct{}, questionsMax)
+	slots := make(chan struct{}, link.QuestionsMax)
 	var sending sync.Mutex
 	for {
-		f, err := readFrame(conn)
+		f, err := link.ReadFrame(conn)
 		if err != nil {
 			return
 		}
@@ -81,8 +75,8 @@ func (srv *rpcServer) serve(from string, conn net.Conn) {
 			code, body := srv.answer(ctx, from, f)
 			sending.Lock()
 			defer sending.Unlock()
-			_ = conn.SetWriteDeadline(time.Now().Add(writeTimeout))
-			if _, err := conn.Write(frame{f.number, code, body}.encode()); err != nil {
+			_ = conn.SetWriteDeadline(time.Now().Add(link.WriteTimeout))
+			if _, err := conn.Write(link.Frame{Number: f.Number, Code: code, Body: body}.Encode()); err != nil {
 				cancel()
 			}
 		})
@@ -90,26 +84,26 @@ func (srv *rpcServer) serve(from string, conn net.Conn) {
 }
 
 // answer returns the answer to a question of another node.
-func (srv *rpcServer) answer(ctx context.Context, from string, f frame) (code byte, body []byte) {
-	switch f.code {
+func (srv *rpcServer) answer(ctx context.Context, from string, f link.Frame) (code byte, body []byte) {
+	switch f.Code {
 	case askStage:
 		return replyStage, []byte{byte(srv.stageFor(ctx, from))}
 	case askCommands:
-		return srv.commit(ctx, f.body)
+		return srv.commit(ctx, f.Body)
 	case askDefer:
-		return srv.answerDefer(f.body)
+		return srv.answerDefer(f.Body)
 	case askAwait:
-		return srv.answerAwait(f.body)
+		return srv.answerAwait(f.Body)
 	case askRenewLease:
-		return srv.renewLease(from, f.body)
+		return srv.renewLease(from, f.Body)
 	case askApplied:
 		return srv.answerApplied(ctx)
 	case askChecksum:
-		return srv.answerChecksum(f.body)
+		return srv.answerChecksum(f.Body)
 	case askContact:
-		return srv.answerContact(ctx, f.body)
+		return srv.answerContact(ctx, f.Body)
 	case askCanPlan:
-		return replyDone, []byte{srv.node.countPlannable(f.body)}
+		return replyDone, []byte{srv.node.countPlannable(f.Body)}
 	case askClock:
 		return replyDone, srv.node.answerClock()
 	case askDepart:
@@ -176,19 +170,19 @@ func (srv *rpcServer) stageFor(ctx context.Context, from string) stage {
 }
 
 // changeMembers removes a member for a node that asks for it, if this node leads.
-func (srv *rpcServer) changeMembers(from string, f frame) (code byte, answer []byte) {
+func (srv *rpcServer) changeMembers(from string, f link.Frame) (code byte, answer []byte) {
 	if !srv.leads() {
 		return replyTryAgain, nil
 	}
 	var err error
-	switch f.code {
+	switch f.Code {
 	case askLeave: // the node has lost its disk, and wants to join again
 		if srv.node.mayHaveLease(from) {
 			return replyRefused, []byte(fmt.Sprintf("a process that is node %q is alive: give this one another name", from))
 		}
 		err = srv.node.changeSeats(func() error { return srv.node.barAndRemove(from) }) // its vote is lost already
 	case askRemove:
-		err = srv.node.removeOnce(context.Background(), string(f.body))
+		err = srv.node.removeOnce(context.Background(), string(f.Body))
 	}
 	switch {
 	case errors.Is(err, ErrRefused):

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/chronos-go/chronos/raftfsm/internal/link"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/raftfsm/mesh"
 )
@@ -56,14 +57,14 @@ func (r seatRequest) isMetBy(seat storage.Seat) bool {
 }
 
 // decodeSeatRequest reads the question askSeat or askJoin.
-func decodeSeatRequest(f frame) (r seatRequest, err error) {
-	if f.code == askSeat {
-		err = json.Unmarshal(f.body, &r)
-	} else if len(f.body) > 0 {
-		r.Role, r.Traits = f.body[0], storage.Traits(f.body[1:])
+func decodeSeatRequest(f link.Frame) (r seatRequest, err error) {
+	if f.Code == askSeat {
+		err = json.Unmarshal(f.Body, &r)
+	} else if len(f.Body) > 0 {
+		r.Role, r.Traits = f.Body[0], storage.Traits(f.Body[1:])
 	}
 	if err != nil || !r.Traits.Valid() || len(r.Zone) > storage.ZoneMax {
-		return r, errFrame
+		return r, link.ErrFrame
 	}
 	return r, nil
 }
@@ -103,16 +104,16 @@ func (n *Node) askAllForSeat(r seatRequest, ask func(context.Context, string, se
 // askForSeat sends a request to a node, and returns nil if that leads and has granted it.
 func (n *Node) askForSeat(ctx context.Context, node string, r seatRequest) error {
 	body, _ := json.Marshal(r) // never fails
-	reply, _, err := n.controlClient.ask(ctx, node, askSeat, body)
+	reply, _, err := n.controlClient.Ask(ctx, node, askSeat, body)
 	switch {
-	case reply.code == replyRefused:
+	case reply.Code == replyRefused:
 		return errOlderRelease
-	case reply.stage() == stageNotMember:
+	case stageIn(reply) == stageNotMember:
 		return ErrRemoved
-	case err == nil && reply.code == replyTryAgain:
+	case err == nil && reply.Code == replyTryAgain:
 		return errNotGranted
 	}
-	return cmp.Or(err, reply.unlessDone())
+	return cmp.Or(err, unlessDone(reply))
 }
 
 // askInAnyRelease is askForSeat that asks a node of an older release for as much as it understands.
@@ -120,13 +121,13 @@ func (n *Node) askInAnyRelease(ctx context.Context, node string, r seatRequest) 
 	if err := n.askForSeat(ctx, node, r); !errors.Is(err, errOlderRelease) {
 		return err
 	}
-	reply, _, err := n.controlClient.ask(ctx, node, askJoin, append([]byte{r.Role}, r.Traits...))
-	return cmp.Or(err, reply.unlessDone())
+	reply, _, err := n.controlClient.Ask(ctx, node, askJoin, append([]byte{r.Role}, r.Traits...))
+	return cmp.Or(err, unlessDone(reply))
 }
 
 // unlessDone returns ErrNoLeader unless a leader has done what it was asked for.
-func (f frame) unlessDone() error {
-	if f.code != replyDone {
+func unlessDone(f link.Frame) error {
+	if f.Code != replyDone {
 		return ErrNoLeader
 	}
 	return nil
@@ -170,7 +171,7 @@ func (n *Node) announceSeat() (pending bool) {
 }
 
 // answerSeatRequest answers the questions askSeat and askJoin.
-func (srv *rpcServer) answerSeatRequest(from string, f frame) (code byte, answer []byte) {
+func (srv *rpcServer) answerSeatRequest(from string, f link.Frame) (code byte, answer []byte) {
 	n := srv.node
 	if !srv.leads() || n.foundedAtLevel > 0 && !n.isOpen.Load() { // a founder raises the feature level first
 		return replyTryAgain, nil

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chronos-go/chronos/raftfsm/internal/link"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/raftfsm/mesh"
 	"github.com/chronos-go/chronos/store"
@@ -24,16 +25,16 @@ func TestSeatRequestsToAnOlderLeader(t *testing.T) {
 		joins := make(chan string, 100)
 		older := mesh.New(mesh.Config{Cluster: "test", Node: "b", Listener: c.wires.Listen("addr-b"), Logger: c.nodes["a"].log},
 			map[mesh.Kind]func(string, net.Conn){mesh.Commands: func(_ string, conn net.Conn) {
-				for f, err := readFrame(conn); err == nil; f, err = readFrame(conn) {
-					reply := frame{f.number, replyRefused, []byte("unknown question")}
-					switch f.code {
+				for f, err := link.ReadFrame(conn); err == nil; f, err = link.ReadFrame(conn) {
+					reply := link.Frame{Number: f.Number, Code: replyRefused, Body: []byte("unknown question")}
+					switch f.Code {
 					case askJoin:
-						joins <- string(f.body)
-						reply.code = replyDone
+						joins <- string(f.Body)
+						reply.Code = replyDone
 					case askStage:
-						reply.code, reply.body = replyStage, []byte{byte(stageNotMember)}
+						reply.Code, reply.Body = replyStage, []byte{byte(stageNotMember)}
 					}
-					_, _ = conn.Write(reply.encode())
+					_, _ = conn.Write(reply.Encode())
 				}
 			}})
 		older.Start()
@@ -58,7 +59,7 @@ func FuzzSeatRequest(f *testing.F) {
 		f.Add(askSeat, []byte(body))
 	}
 	f.Fuzz(func(t *testing.T, code byte, body []byte) {
-		r, err := decodeSeatRequest(frame{code: code, body: body})
+		r, err := decodeSeatRequest(link.Frame{Code: code, Body: body})
 		address := string(storage.Seat{Node: "a", Traits: r.Traits, Zone: r.Zone, Identity: "ID"}.Address())
 		if err == nil && (len(r.Zone) > ZoneMax || strings.Count(address, "#") != 2 || strings.Contains(address, "@")) {
 			t.Errorf("%q becomes %s", body, address)
@@ -67,7 +68,7 @@ func FuzzSeatRequest(f *testing.F) {
 }
 
 func TestSeatRequestOfAnOlderRelease(t *testing.T) {
-	if r, err := decodeSeatRequest(frame{code: askJoin, body: []byte("\x01me")}); err != nil || r != (seatRequest{Role: joinWithVote, Traits: "me"}) {
+	if r, err := decodeSeatRequest(link.Frame{Code: askJoin, Body: []byte("\x01me")}); err != nil || r != (seatRequest{Role: joinWithVote, Traits: "me"}) {
 		t.Errorf("%+v, %v", r, err)
 	}
 }
@@ -124,8 +125,8 @@ func TestOlderFollowerEndsNoRejoin(t *testing.T) {
 		for node, code := range map[string]byte{"b": replyRefused, "c": replyTryAgain} {
 			peer := mesh.New(mesh.Config{Cluster: "test", Node: node, Listener: c.wires.Listen("addr-" + node), Logger: a.log},
 				map[mesh.Kind]func(string, net.Conn){mesh.Commands: func(_ string, conn net.Conn) {
-					for f, err := readFrame(conn); err == nil; f, err = readFrame(conn) {
-						_, _ = conn.Write(frame{f.number, code, nil}.encode())
+					for f, err := link.ReadFrame(conn); err == nil; f, err = link.ReadFrame(conn) {
+						_, _ = conn.Write(link.Frame{Number: f.Number, Code: code, Body: nil}.Encode())
 					}
 				}})
 			peer.Start()

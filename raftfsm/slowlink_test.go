@@ -131,7 +131,7 @@ func TestClusterSnapshotSlowerThanLog(t *testing.T) {
 		slow.Store(false)
 		c.same()
 
-		time.Sleep(spareMin)
+		time.Sleep(time.Minute) // the leader keeps the entries for a follower at least so long
 		outrun()
 		outrun()
 		first, _ := leader.logs.FirstIndex()

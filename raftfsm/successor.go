@@ -65,10 +65,10 @@ func (n *Node) VoterThatCanPlan(ctx context.Context, jobs []string) (best string
 			continue
 		}
 		asking, cancel := context.WithTimeout(ctx, n.cfg.Cluster.absentAfter())
-		reply, _, err := n.controlClient.ask(asking, node, askCanPlan, question)
+		reply, _, err := n.controlClient.Ask(asking, node, askCanPlan, question)
 		cancel()
-		if err == nil && reply.code == replyDone && len(reply.body) == 1 && reply.body[0] > most {
-			best, most = node, reply.body[0]
+		if err == nil && reply.Code == replyDone && len(reply.Body) == 1 && reply.Body[0] > most {
+			best, most = node, reply.Body[0]
 		}
 	}
 	return best

@@ -12,6 +12,9 @@ import (
 	"github.com/chronos-go/chronos/raftfsm/mesh"
 )
 
+// recoveryPause is the time between two tries of a step of a recovery, such as a question to a silent node.
+const recoveryPause = 100 * time.Millisecond
+
 // condition is what a node turns out to be when it is asked whether it has survived.
 type condition string
 
@@ -81,7 +84,7 @@ func (n *Node) askSurvivors(ctx context.Context, nodes []string, patience time.D
 		for _, node := range nodes {
 			asking.Go(func() {
 				s := n.askSurvivor(ctx, node)
-				for s.Condition == isSilent && n.sleep(ctx, dialPause) == nil {
+				for s.Condition == isSilent && n.sleep(ctx, recoveryPause) == nil {
 					s = n.askSurvivor(ctx, node)
 				}
 				s.Node = node
@@ -98,7 +101,7 @@ func (n *Node) askSurvivors(ctx context.Context, nodes []string, patience time.D
 
 // askSurvivor asks one node once.
 func (n *Node) askSurvivor(ctx context.Context, node string) (s survivor) {
-	reply, _, err := n.controlClient.ask(ctx, node, askSurvivor, nil)
+	reply, _, err := n.controlClient.Ask(ctx, node, askSurvivor, nil)
 	switch {
 	case errors.Is(err, mesh.ErrEpoch):
 		if n.epoch.isLeftBehind(node) {
@@ -107,11 +110,11 @@ func (n *Node) askSurvivor(ctx context.Context, node string) (s survivor) {
 		return survivor{Condition: isAhead}
 	case err != nil:
 		return survivor{Condition: isSilent}
-	case reply.code == replyRefused && n.isRunning(node):
+	case reply.Code == replyRefused && n.isRunning(node):
 		return survivor{Condition: isOlder}
-	case reply.code == replyRefused:
+	case reply.Code == replyRefused:
 		return survivor{Condition: isEmpty}
-	case reply.code != replyDone || json.Unmarshal(reply.body, &s) != nil:
+	case reply.Code != replyDone || json.Unmarshal(reply.Body, &s) != nil:
 		return survivor{Condition: isOpening} // it is there, and cannot say yet what it has
 	}
 	return s

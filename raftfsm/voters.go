@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/raftfsm/internal/link"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 )
 
@@ -97,8 +98,8 @@ func (n *Node) writeSeat(seat storage.Seat, suffrage raft.ServerSuffrage) error 
 	if suffrage == raft.Voter {
 		add = n.raft.AddVoter
 	}
-	if t, ok := n.trans.(*transport); ok {
-		defer t.changeAddress(raft.ServerID(seat.Node), seat.Address(), n.cfg.Cluster.heartbeat())()
+	if t, ok := n.trans.(*link.Transport); ok {
+		defer t.ChangeAddress(raft.ServerID(seat.Node), seat.Address(), n.cfg.Cluster.heartbeat())()
 	}
 	return <-n.askRaft(func() raft.Future { return add(raft.ServerID(seat.Node), seat.Address(), 0, n.cfg.EntryTimeout) })
 }

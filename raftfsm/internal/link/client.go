@@ -1,35 +1,31 @@
-package raftfsm
+package link
 
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/chronos-go/chronos/raftfsm/mesh"
-	"github.com/chronos-go/chronos/store"
 )
 
-// rpcClient asks questions of other nodes. It connects to each of them when needed.
-type rpcClient struct {
+// Client asks questions of other nodes. It connects to each of them when needed.
+type Client struct {
 	mesh  *mesh.Mesh
-	watch *silenceWatch
+	watch *SilenceWatch
 
 	mu     sync.Mutex
-	conns  map[string]*rpcConn
+	conns  map[string]*clientConn
 	closed bool
 	tasks  sync.WaitGroup
 }
 
-// rpcConn is the connection to one node. Questions share it, and each waits for its own answer.
-type rpcConn struct {
+// clientConn is the connection to one node. Questions share it, and each waits for its own answer.
+type clientConn struct {
 	conn    *watchedConn
 	sending chan struct{} // held while a question is written
 	// slots has an element for each open question, also if nobody waits for its answer any more. It leaves
-	// one of the peer's questionsMax free, so that a busy peer still answers a ping.
+	// one of the peer's QuestionsMax free, so that a busy peer still answers a ping.
 	slots chan struct{}
 
 	mu      sync.Mutex
@@ -41,49 +37,53 @@ type rpcConn struct {
 // openQuestion is a question without an answer.
 type openQuestion struct {
 	size   int
-	answer chan frame
+	answer chan Frame
 }
 
-func newRPCClient(m *mesh.Mesh, watch *silenceWatch) *rpcClient {
-	return &rpcClient{mesh: m, watch: watch, conns: map[string]*rpcConn{}}
+// NewClient returns a client that connects through m. watch drops the connections that stop answering.
+func NewClient(m *mesh.Mesh, watch *SilenceWatch) *Client {
+	return &Client{mesh: m, watch: watch, conns: map[string]*clientConn{}}
 }
+
+// ErrClosed means that the client was closed, which a node does when it closes.
+var ErrClosed = errors.New("node is closed")
 
 var errConnLost = errors.New("the connection ended before the answer came")
 
-// ask sends a question to a node and waits for the answer. sent reports whether the question
+// Ask sends a question to a node and waits for the answer. sent reports whether the question
 // may have arrived.
-func (client *rpcClient) ask(ctx context.Context, node string, code byte, body []byte) (answer frame, sent bool, err error) {
+func (client *Client) Ask(ctx context.Context, node string, code byte, body []byte) (answer Frame, sent bool, err error) {
 	c, err := client.connTo(ctx, node)
 	if err != nil {
-		return frame{}, false, err
+		return Frame{}, false, err
 	}
 	if err := c.acquire(ctx, c.slots); err != nil {
-		return frame{}, false, err
+		return Frame{}, false, err
 	}
 	if err := c.acquire(ctx, c.sending); err != nil {
 		<-c.slots
-		return frame{}, false, err
+		return Frame{}, false, err
 	}
 	number, ch := c.begin(frameHeader + len(body))
 	if ch == nil {
-		return frame{}, false, errConnLost
+		return Frame{}, false, errConnLost
 	}
-	if err := c.send(ctx, frame{number, code, body}); err != nil {
-		return frame{}, true, err
+	if err := c.send(ctx, Frame{Number: number, Code: code, Body: body}); err != nil {
+		return Frame{}, true, err
 	}
 	select {
 	case answer, ok := <-ch:
 		if !ok {
-			return frame{}, true, errConnLost
+			return Frame{}, true, errConnLost
 		}
 		return answer, true, nil
 	case <-ctx.Done():
-		return frame{}, true, context.Cause(ctx)
+		return Frame{}, true, context.Cause(ctx)
 	}
 }
 
 // acquire waits for room in slots or sending.
-func (c *rpcConn) acquire(ctx context.Context, room chan<- struct{}) error {
+func (c *clientConn) acquire(ctx context.Context, room chan<- struct{}) error {
 	select {
 	case room <- struct{}{}:
 		return nil
@@ -95,14 +95,14 @@ func (c *rpcConn) acquire(ctx context.Context, room chan<- struct{}) error {
 }
 
 // send writes a question to the connection, and releases sending, which the caller has acquired.
-func (c *rpcConn) send(ctx context.Context, f frame) error {
+func (c *clientConn) send(ctx context.Context, f Frame) error {
 	defer func() { <-c.sending }()
-	until := time.Now().Add(writeTimeout)
+	until := time.Now().Add(WriteTimeout)
 	if d, ok := ctx.Deadline(); ok && d.Before(until) {
 		until = d
 	}
 	_ = c.conn.SetWriteDeadline(until)
-	_, err := c.conn.Write(f.encode())
+	_, err := c.conn.Write(f.Encode())
 	if err != nil {
 		c.closeAndFailAll() // half a frame may be sent
 	}
@@ -110,14 +110,14 @@ func (c *rpcConn) send(ctx context.Context, f frame) error {
 }
 
 // ping makes the peer send something. No caller waits for the answer.
-func (c *rpcConn) ping() {
+func (c *clientConn) ping() {
 	if ctx := context.Background(); c.acquire(ctx, c.sending) == nil {
-		_ = c.send(ctx, frame{code: askNothing}) // an error ends the connection
+		_ = c.send(ctx, Frame{Code: askNothing}) // an error ends the connection
 	}
 }
 
 // connTo returns the open connection to a node, or makes one.
-func (client *rpcClient) connTo(ctx context.Context, node string) (*rpcConn, error) {
+func (client *Client) connTo(ctx context.Context, node string) (*clientConn, error) {
 	client.mu.Lock()
 	c := client.conns[node]
 	client.mu.Unlock()
@@ -138,8 +138,8 @@ func (client *rpcClient) connTo(ctx context.Context, node string) (*rpcConn, err
 		conn.Close()
 		return c, nil
 	}
-	made := &rpcConn{
-		sending: make(chan struct{}, 1), slots: make(chan struct{}, questionsMax-1),
+	made := &clientConn{
+		sending: make(chan struct{}, 1), slots: make(chan struct{}, QuestionsMax-1),
 		waiting: map[uint64]openQuestion{}, broken: make(chan struct{}),
 	}
 	probe := func(ctx context.Context, _ time.Duration) error { return client.probe(ctx, node) }
@@ -150,7 +150,7 @@ func (client *rpcClient) connTo(ctx context.Context, node string) (*rpcConn, err
 }
 
 // probe connects to a node, and hangs up.
-func (client *rpcClient) probe(ctx context.Context, node string) error {
+func (client *Client) probe(ctx context.Context, node string) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*client.watch.patience)
 	defer cancel()
 	conn, err := client.mesh.Dial(ctx, mesh.Commands, node)
@@ -160,8 +160,8 @@ func (client *rpcClient) probe(ctx context.Context, node string) error {
 	return conn.Close()
 }
 
-// close ends all connections and the questions that wait on them. Later questions fail.
-func (client *rpcClient) close() {
+// Close ends all connections and the questions that wait on them. Later questions fail.
+func (client *Client) Close() {
 	client.mu.Lock()
 	client.closed = true
 	for _, c := range client.conns {
@@ -171,7 +171,7 @@ func (client *rpcClient) close() {
 	client.tasks.Wait()
 }
 
-func (c *rpcConn) isOpen() bool {
+func (c *clientConn) isOpen() bool {
 	select {
 	case <-c.broken:
 		return false
@@ -182,14 +182,14 @@ func (c *rpcConn) isOpen() bool {
 
 // begin returns the number of a new question of so many bytes, and the channel for its answer, nil if the
 // connection has ended.
-func (c *rpcConn) begin(size int) (uint64, chan frame) {
+func (c *clientConn) begin(size int) (uint64, chan Frame) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.isOpen() {
 		return 0, nil
 	}
 	c.next++
-	ch := make(chan frame, 1)
+	ch := make(chan Frame, 1)
 	c.waiting[c.next] = openQuestion{size, ch}
 	c.conn.asked(size)
 	return c.next, ch
@@ -197,17 +197,17 @@ func (c *rpcConn) begin(size int) (uint64, chan frame) {
 
 // readAnswers reads answers until the connection ends, and passes each to the caller that waits for
 // it.
-func (c *rpcConn) readAnswers() {
+func (c *clientConn) readAnswers() {
 	defer c.closeAndFailAll()
 	for {
-		f, err := readFrame(c.conn)
+		f, err := ReadFrame(c.conn)
 		if err != nil {
 			return
 		}
 		c.mu.Lock()
-		if q, ok := c.waiting[f.number]; ok {
+		if q, ok := c.waiting[f.Number]; ok {
 			q.answer <- f
-			delete(c.waiting, f.number)
+			delete(c.waiting, f.Number)
 			c.conn.answered(int64(q.size))
 			<-c.slots
 		}
@@ -216,7 +216,7 @@ func (c *rpcConn) readAnswers() {
 }
 
 // closeAndFailAll ends the connection and all questions that wait for an answer.
-func (c *rpcConn) closeAndFailAll() {
+func (c *clientConn) closeAndFailAll() {
 	c.conn.Close()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -227,27 +227,4 @@ func (c *rpcConn) closeAndFailAll() {
 		close(q.answer)
 		delete(c.waiting, number)
 	}
-}
-
-// commit asks the leader to commit commands, and returns their results. Its errors are those that
-// the proposer knows from Raft, so that it treats both ways in the same way.
-func (client *rpcClient) commit(ctx context.Context, node string, body []byte) (results []*Result, index uint64, err error) {
-	f, sent, err := client.ask(ctx, node, askCommands, body)
-	if err != nil && sent {
-		return nil, 0, fmt.Errorf("%w (%v)", raft.ErrLeadershipLost, err) // it may have committed them
-	}
-	if err != nil {
-		return nil, 0, fmt.Errorf("%w (%v)", raft.ErrNotLeader, err)
-	}
-	switch f.code {
-	case replyDone:
-		return decodeResults(f.body)
-	case replyTryAgain:
-		return nil, 0, raft.ErrNotLeader
-	case replyDiskFull:
-		return nil, 0, fmt.Errorf("%w: on the leader %q: %s", store.ErrDiskFull, node, f.body)
-	case replyRefused:
-		return nil, 0, fmt.Errorf("the leader %q cannot read the commands: %s", node, f.body)
-	}
-	return nil, 0, fmt.Errorf("%w (%s)", raft.ErrLeadershipLost, f.body)
 }

@@ -1,7 +1,8 @@
-package raftfsm
+package link
 
 import (
 	"io"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,11 +12,28 @@ import (
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 )
 
-// transport is Raft's network transport, with two precautions that Raft lacks.
-type transport struct {
+// Transport is Raft's network transport, with two precautions that Raft lacks.
+type Transport struct {
 	*raft.NetworkTransport
 	logs     *storage.LogStore
 	changing atomic.Pointer[addressChange]
+}
+
+// RaftTimeout bounds a request of Raft to another node. Raft allows a multiple of it for a large snapshot.
+const RaftTimeout = 10 * time.Second
+
+// NewTransport returns a transport that connects through streams. logs is the log that Raft sends to followers.
+func NewTransport(streams *StreamLayer, logs *storage.LogStore, log *slog.Logger) *Transport {
+	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+		Stream:                  streams,
+		ServerAddressProvider:   serverNames{},
+		MaxPool:                 3,
+		MaxRPCsInFlight:         1, // no pipelining: raft #612
+		Timeout:                 RaftTimeout,
+		Logger:                  RaftLogger(allErrorsAsWarnings(log)),
+		MsgpackUseNewTimeFormat: true,
+	})
+	return &Transport{NetworkTransport: network, logs: logs}
 }
 
 // spareMin is the least time that a follower gets for the entries after its snapshot. Otherwise it gets twice
@@ -25,7 +43,7 @@ const spareMin = time.Minute
 // InstallSnapshot returns when the follower has loaded the snapshot. It keeps the log from being shortened beyond
 // that snapshot. With a large state and much work, the follower would otherwise need the next snapshot whenever it
 // has loaded one, and never catch up.
-func (t *transport) InstallSnapshot(id raft.ServerID, to raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+func (t *Transport) InstallSnapshot(id raft.ServerID, to raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	began := time.Now()
 	release := t.logs.Spare(req.LastLogIndex) // Raft reads the term of the snapshot's last entry, too
 	err := t.NetworkTransport.InstallSnapshot(id, to, req, resp, data)
@@ -47,9 +65,9 @@ type addressChange struct {
 	finish   func()
 }
 
-// changeAddress announces that Raft is asked to change a follower's address. The change ends with the first
+// ChangeAddress announces that Raft is asked to change a follower's address. The change ends with the first
 // heartbeat to the new address, with the call of end, or after a time.
-func (t *transport) changeAddress(follower raft.ServerID, to raft.ServerAddress, limit time.Duration) (end func()) {
+func (t *Transport) ChangeAddress(follower raft.ServerID, to raft.ServerAddress, limit time.Duration) (end func()) {
 	c := &addressChange{follower: follower, to: to, done: make(chan struct{})}
 	c.finish = sync.OnceFunc(func() { close(c.done) })
 	t.changing.Store(c)
@@ -61,7 +79,7 @@ func (t *transport) changeAddress(follower raft.ServerID, to raft.ServerAddress,
 }
 
 // AppendEntries holds back the answer to entries for an address that is being changed, until it is.
-func (t *transport) AppendEntries(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (t *Transport) AppendEntries(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if c := t.changing.Load(); c != nil && c.follower == id && c.to == to {
 		c.finish()
 	}

@@ -1,4 +1,4 @@
-package raftfsm
+package link
 
 import (
 	"context"
@@ -15,24 +15,36 @@ import (
 	"github.com/chronos-go/chronos/raftfsm/mesh"
 )
 
-// streamLayer lets Raft connect through the mesh. The address of a node is its name.
-type streamLayer struct {
+// StreamLayer lets Raft connect through the mesh. The address of a node is its name.
+type StreamLayer struct {
 	mesh   *mesh.Mesh
-	watch  *silenceWatch
+	watch  *SilenceWatch
 	self   string
 	tryFor time.Duration // bounds one try to connect
 	in     chan net.Conn
 	done   chan struct{}
 	once   sync.Once
-	paused atomic.Bool // Raft is being replaced: no connection is made or accepted
+	paused atomic.Bool
 }
 
-func newStreamLayer(self string, tryFor time.Duration, watch *silenceWatch) *streamLayer {
-	return &streamLayer{watch: watch, self: self, tryFor: tryFor, in: make(chan net.Conn), done: make(chan struct{})}
+// NewStreamLayer returns the stream layer of the node self. tryFor bounds one try to connect. Call SetMesh
+// before Raft uses the layer.
+func NewStreamLayer(self string, tryFor time.Duration, watch *SilenceWatch) *StreamLayer {
+	return &StreamLayer{watch: watch, self: self, tryFor: tryFor, in: make(chan net.Conn), done: make(chan struct{})}
 }
 
-// passToRaft passes an incoming connection to Raft, which must close it.
-func (l *streamLayer) passToRaft(_ string, conn net.Conn) {
+// SetMesh sets the mesh through which Dial connects. The mesh is created after the layer, because it needs
+// PassToRaft as a handler.
+func (l *StreamLayer) SetMesh(m *mesh.Mesh) { l.mesh = m }
+
+// Pause makes the layer refuse new connections in both directions, while the node replaces its Raft.
+func (l *StreamLayer) Pause() { l.paused.Store(true) }
+
+// Resume undoes Pause.
+func (l *StreamLayer) Resume() { l.paused.Store(false) }
+
+// PassToRaft passes an incoming connection to Raft, which must close it.
+func (l *StreamLayer) PassToRaft(_ string, conn net.Conn) {
 	if l.paused.Load() {
 		conn.Close()
 		return
@@ -45,7 +57,7 @@ func (l *streamLayer) passToRaft(_ string, conn net.Conn) {
 }
 
 // Accept implements net.Listener.
-func (l *streamLayer) Accept() (net.Conn, error) {
+func (l *StreamLayer) Accept() (net.Conn, error) {
 	select {
 	case conn := <-l.in:
 		return conn, nil
@@ -54,16 +66,14 @@ func (l *streamLayer) Accept() (net.Conn, error) {
 	}
 }
 
-func (l *streamLayer) close() { l.once.Do(func() { close(l.done) }) }
-
 // Close implements net.Listener.
-func (l *streamLayer) Close() error {
-	l.close()
+func (l *StreamLayer) Close() error {
+	l.once.Do(func() { close(l.done) })
 	return nil
 }
 
 // Addr implements net.Listener.
-func (l *streamLayer) Addr() net.Addr { return nodeAddr(l.self) }
+func (l *StreamLayer) Addr() net.Addr { return nodeAddr(l.self) }
 
 // After failed attempts, Raft waits up to ten seconds before it calls a follower again. So Dial
 // keeps trying within its timeout, and connects as soon as the node is back. dialPause is the time
@@ -71,7 +81,7 @@ func (l *streamLayer) Addr() net.Addr { return nodeAddr(l.self) }
 const dialPause = 100 * time.Millisecond
 
 // Dial connects Raft to another node. It tries again until that succeeds or the time is over.
-func (l *streamLayer) Dial(node raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+func (l *StreamLayer) Dial(node raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	for {
@@ -94,7 +104,7 @@ func (l *streamLayer) Dial(node raft.ServerAddress, timeout time.Duration) (net.
 }
 
 // dialOnce tries to connect to a node once. It ends early when the layer closes.
-func (l *streamLayer) dialOnce(ctx context.Context, node string) (net.Conn, error) {
+func (l *StreamLayer) dialOnce(ctx context.Context, node string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.tryFor)
 	defer cancel()
 	go func() { // so that Close does not wait for the connection
@@ -113,7 +123,7 @@ const emptyRaftRequest = "\x00\x80"
 
 // probe sends Raft on another node a request over a new connection. Raft takes one request at a time, so it
 // answers only when it is not busy with an earlier one, such as a snapshot that it receives or loads.
-func (l *streamLayer) probe(ctx context.Context, node string, wait time.Duration) error {
+func (l *StreamLayer) probe(ctx context.Context, node string, wait time.Duration) error {
 	conn, err := l.dialOnce(ctx, node)
 	if err != nil {
 		return err
@@ -154,7 +164,7 @@ type incomingStream struct {
 // Read implements net.Conn.
 func (s *incomingStream) Read(b []byte) (int, error) {
 	if s.inRequest {
-		_ = s.SetReadDeadline(time.Now().Add(transportTimeout))
+		_ = s.SetReadDeadline(time.Now().Add(RaftTimeout))
 		defer func() { _ = s.SetReadDeadline(time.Time{}) }()
 	}
 	s.inRequest = true

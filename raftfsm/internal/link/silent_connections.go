@@ -1,4 +1,4 @@
-package raftfsm
+package link
 
 import (
 	"context"
@@ -24,8 +24,8 @@ const (
 // errPeerBusy means that a new connection was made, and that its question still waits for its turn.
 var errPeerBusy = errors.New("the peer is busy")
 
-// silenceWatch drops connections that this node has made, when they have stopped answering.
-type silenceWatch struct {
+// SilenceWatch drops connections that this node has made, when they have stopped answering.
+type SilenceWatch struct {
 	patience time.Duration // for each step of a check
 	log      *slog.Logger
 
@@ -33,8 +33,10 @@ type silenceWatch struct {
 	conns map[*watchedConn]struct{}
 }
 
-func newSilenceWatch(patience time.Duration, log *slog.Logger) *silenceWatch {
-	return &silenceWatch{patience: patience, log: log, conns: map[*watchedConn]struct{}{}}
+// NewSilenceWatch returns a watch that waits for patience before it checks a silent connection, and after each
+// step of the check.
+func NewSilenceWatch(patience time.Duration, log *slog.Logger) *SilenceWatch {
+	return &SilenceWatch{patience: patience, log: log, conns: map[*watchedConn]struct{}{}}
 }
 
 // silenceCheck has the questions that distinguish a dead connection from a busy peer.
@@ -49,7 +51,7 @@ type silenceCheck struct {
 // watchedConn is a connection whose user says which questions are open.
 type watchedConn struct {
 	net.Conn
-	watch *silenceWatch
+	watch *SilenceWatch
 	node  string
 	check silenceCheck
 
@@ -62,7 +64,7 @@ type watchedConn struct {
 }
 
 // add begins to watch a connection to a node, until it is closed.
-func (w *silenceWatch) add(conn net.Conn, node string, check silenceCheck) *watchedConn {
+func (w *SilenceWatch) add(conn net.Conn, node string, check silenceCheck) *watchedConn {
 	c := &watchedConn{Conn: conn, watch: w, node: node, check: check}
 	c.timer = time.AfterFunc(time.Hour, c.checkIfSilent)
 	c.timer.Stop()
@@ -74,7 +76,7 @@ func (w *silenceWatch) add(conn net.Conn, node string, check silenceCheck) *watc
 
 // drop closes a dead connection, and the idle ones to the same node. Those have probably died with it, and
 // each would delay another question.
-func (w *silenceWatch) drop(dead *watchedConn) {
+func (w *SilenceWatch) drop(dead *watchedConn) {
 	w.log.Warn("chronos: a connection to another node has stopped answering; making a new one", "node", dead.node)
 	doomed := []*watchedConn{dead}
 	w.mu.Lock()
@@ -166,7 +168,7 @@ func (c *watchedConn) beginCheck(end context.CancelFunc) bool {
 	if c.open == 0 || c.closed || c.endCheck != nil {
 		return false
 	}
-	travel := min(time.Duration(c.open)*(time.Second/slowestLink), transportTimeout)
+	travel := min(time.Duration(c.open)*(time.Second/slowestLink), RaftTimeout)
 	if left := c.watch.patience + travel - time.Since(c.since); left > 0 {
 		c.timer.Reset(left)
 		return false
@@ -190,7 +192,7 @@ func (c *watchedConn) isDead(ctx context.Context) bool {
 			return false
 		}
 	}
-	for wait, reached := transportTimeout, time.Now(); ; {
+	for wait, reached := RaftTimeout, time.Now(); ; {
 		err := c.check.probe(ctx, wait)
 		switch {
 		case !staysSilent(): // the answer may be just behind that to the probe

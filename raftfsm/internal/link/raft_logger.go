@@ -1,4 +1,4 @@
-package raftfsm
+package link
 
 import (
 	"context"
@@ -16,9 +16,9 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// raftLogger passes Raft's messages to Config.Logger: Info as Debug, and Debug not at all, because
-// Raft logs a lot.
-func raftLogger(log *slog.Logger) hclog.Logger {
+// RaftLogger returns a logger that passes Raft's messages to log: Info as Debug, and Debug not at all,
+// because Raft logs a lot.
+func RaftLogger(log *slog.Logger) hclog.Logger {
 	l := hclog.NewInterceptLogger(&hclog.LoggerOptions{Name: "raft", Level: hclog.Off, Output: io.Discard})
 	l.RegisterSink(&raftLogSink{log: log, last: map[string]time.Time{}})
 	return l
@@ -110,9 +110,9 @@ type peerHandler struct {
 	allAboutPeers bool // all messages are about connections
 }
 
-// peerErrorsAsWarnings returns a logger that lowers Raft's errors about other nodes to warnings,
+// PeerErrorsAsWarnings returns a logger that lowers Raft's errors about other nodes to warnings,
 // because Raft tries again by itself.
-func peerErrorsAsWarnings(log *slog.Logger) *slog.Logger {
+func PeerErrorsAsWarnings(log *slog.Logger) *slog.Logger {
 	return slog.New(peerHandler{Handler: log.Handler()})
 }
 

@@ -1,4 +1,4 @@
-package raftfsm
+package link
 
 import (
 	"errors"
@@ -17,7 +17,7 @@ func TestEmptySnapshotLogsNoError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out strings.Builder
 		config := raft.DefaultConfig()
-		config.LocalID, config.Logger = "a", raftLogger(slog.New(slog.NewTextHandler(&out, nil)))
+		config.LocalID, config.Logger = "a", RaftLogger(slog.New(slog.NewTextHandler(&out, nil)))
 		_, transport := raft.NewInmemTransport("a")
 		log := raft.NewInmemStore()
 		r, err := raft.NewRaft(config, &raft.MockFSM{}, log, log, raft.NewInmemSnapshotStore(), transport)
