@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
+	"github.com/chronos-go/chronos/raftfsm/internal/votes"
 )
 
 // A node leaves in two steps. When its stop begins, it has that written into its seat, so that every leader knows
@@ -47,7 +48,7 @@ func (n *Node) yieldIfStopping() error {
 		return nil
 	}
 	members := n.standings()
-	if !slices.ContainsFunc(members, func(m standing) bool { return m.self && m.stopping }) {
+	if !slices.ContainsFunc(members, func(m votes.Member) bool { return m.Self && m.Stopping }) {
 		return nil
 	}
 	if successor := n.successorAmong(members); successor != "" {
@@ -58,7 +59,7 @@ func (n *Node) yieldIfStopping() error {
 
 // letDepart notes on the leader that a node is closing, and finds another voter for it. decide gets the
 // standing of all members afterwards.
-func (n *Node) letDepart(node string, decide func([]standing) (mayClose bool)) (mayClose bool, err error) {
+func (n *Node) letDepart(node string, decide func([]votes.Member) (mayClose bool)) (mayClose bool, err error) {
 	err = n.changeSeats(func() error {
 		// While a node waits, the others may have gone without a word to this leader.
 		if _, waits := n.seats.departures[node]; !waits {
@@ -89,9 +90,9 @@ func (srv *rpcServer) answerDeparture(from string) (code byte, answer []byte) {
 	if !srv.leads() {
 		return replyTryAgain, nil
 	}
-	mayClose, err := srv.node.letDepart(from, func(members []standing) bool {
-		i := slices.IndexFunc(members, func(m standing) bool { return m.node == from })
-		return i < 0 || !members[i].ephemeral && (!members[i].voter || !slices.ContainsFunc(members, standing.mayGetVote))
+	mayClose, err := srv.node.letDepart(from, func(members []votes.Member) bool {
+		i := slices.IndexFunc(members, func(m votes.Member) bool { return m.Node == from })
+		return i < 0 || !members[i].Ephemeral && (!members[i].Voter || !slices.ContainsFunc(members, votes.Member.MayGetVote))
 	})
 	if err != nil || !mayClose {
 		return replyTryAgain, nil
@@ -234,17 +235,17 @@ func (n *Node) askLeaderToDepart(ctx context.Context) (code byte) {
 // one that drains. It reports whether nobody is left who could lead.
 func (n *Node) stepDown(hurry bool) (isLast bool) {
 	var transferErr error
-	isLast, err := n.letDepart(n.id, func(members []standing) bool {
-		sparesFollow := slices.ContainsFunc(members, standing.mayGetVote)
+	isLast, err := n.letDepart(n.id, func(members []votes.Member) bool {
+		sparesFollow := slices.ContainsFunc(members, votes.Member.MayGetVote)
 		successor := n.successorAmong(members)
 		if successor == "" && hurry {
-			successor = n.successorAmong(withoutStops(members))
+			successor = n.successorAmong(votes.WithoutStops(members))
 		}
-		if successor != "" && (hurry || !sparesFollow || count(members, standing.stillVotes) >= n.cfg.Cluster.voters()) {
+		if successor != "" && (hurry || !sparesFollow || votes.Count(members, votes.Member.StillVotes) >= n.cfg.Cluster.voters()) {
 			transferErr = n.abdicate(successor)
 		}
-		othersWait := slices.ContainsFunc(members, func(m standing) bool { return !m.self && m.present && m.ephemeral && m.leaving })
-		return !sparesFollow && !othersWait && !slices.ContainsFunc(members, standing.stillVotes)
+		othersWait := slices.ContainsFunc(members, func(m votes.Member) bool { return !m.Self && m.Present && m.Ephemeral && m.Leaving })
+		return !sparesFollow && !othersWait && !slices.ContainsFunc(members, votes.Member.StillVotes)
 	})
 	if err = cmp.Or(err, transferErr); err != nil {
 		n.log.Debug("chronos: cannot transfer leadership", "error", err)

@@ -11,6 +11,7 @@ import (
 	"github.com/chronos-go/chronos/internal/lasting"
 	"github.com/chronos-go/chronos/raftfsm/internal/link"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
+	"github.com/chronos-go/chronos/raftfsm/internal/votes"
 	"github.com/chronos-go/chronos/raftfsm/mesh"
 )
 
@@ -165,11 +166,11 @@ func (n *Node) settleVote() {
 func (n *Node) takeVoteOfWorker(node string) error {
 	return n.changeSeats(func() error {
 		members := n.standings()
-		if change := (seatChange{demote, node}); keepsMajority(members, change) {
+		if change := (votes.Change{Action: votes.Demote, Node: node}); votes.KeepsMajority(members, change) {
 			return n.changeSeat(change)
 		}
 		for _, m := range members {
-			if change := (seatChange{promote, m.node}); m.mayGetVote() && m.fit && keepsMajority(members, change) {
+			if change := (votes.Change{Action: votes.Promote, Node: m.Node}); m.MayGetVote() && m.Fit && votes.KeepsMajority(members, change) {
 				return n.changeSeat(change)
 			}
 		}

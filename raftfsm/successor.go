@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
+	"github.com/chronos-go/chronos/raftfsm/internal/votes"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -34,8 +35,8 @@ func (n *Node) transferTo(node string) error {
 // successorAmong returns the voter that should lead after this node, "" if none is known to be alive and to stay.
 // A node of this release goes before an older one, which would leave their votes with the nodes that stop next.
 // Then the newest member goes first, because a rollout stops it last.
-func (n *Node) successorAmong(members []standing) string {
-	candidates := slices.DeleteFunc(slices.Clone(members), func(m standing) bool { return m.self || !m.stays() || !m.confirmed })
+func (n *Node) successorAmong(members []votes.Member) string {
+	candidates := slices.DeleteFunc(slices.Clone(members), func(m votes.Member) bool { return m.Self || !m.Stays() || !m.Confirmed })
 	if len(candidates) == 0 {
 		return ""
 	}
@@ -47,9 +48,9 @@ func (n *Node) successorAmong(members []standing) string {
 		})
 	})
 	slices.Reverse(candidates)
-	return slices.MinFunc(candidates, func(a, b standing) int {
-		return cmp.Or(falseFirst(!a.fit, !b.fit), falseFirst(older[a.node], older[b.node]))
-	}).node
+	return slices.MinFunc(candidates, func(a, b votes.Member) int {
+		return cmp.Or(falseFirst(!a.Fit, !b.Fit), falseFirst(older[a.Node], older[b.Node]))
+	}).Node
 }
 
 // jobSeparator separates the IDs in the question askCanPlan. Job IDs hold no control characters.

@@ -13,6 +13,7 @@ import (
 	"github.com/chronos-go/chronos/internal/lasting"
 	"github.com/chronos-go/chronos/raftfsm/internal/link"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
+	"github.com/chronos-go/chronos/raftfsm/internal/votes"
 )
 
 const votersDefault = 3
@@ -146,7 +147,7 @@ func (n *Node) keepSeats() {
 	}
 }
 
-// adjustSeats takes all steps that nextSeatChange asks for. The caller holds the lock of the seats.
+// adjustSeats takes all steps that votes.Next asks for. The caller holds the lock of the seats.
 func (n *Node) adjustSeats() error {
 	c := n.cfg.Cluster
 	needsCare := func(s raft.Server) bool {
@@ -155,34 +156,34 @@ func (n *Node) adjustSeats() error {
 	}
 	for slices.ContainsFunc(n.configuration().Servers, needsCare) {
 		members := n.standings()
-		change := nextSeatChange(members, c.voters(), c.stableAfter())
-		if change.action == noAction {
+		change := votes.Next(members, c.voters(), c.stableAfter())
+		if change.Action == votes.NoAction {
 			n.warnOfCrowdedZone(members)
 			break
 		}
 		if err := n.changeSeat(change); err != nil {
-			return fmt.Errorf("node %q: %w", change.node, err)
+			return fmt.Errorf("node %q: %w", change.Node, err)
 		}
 	}
 	return nil
 }
 
 // changeSeat commits one step, and logs it.
-func (n *Node) changeSeat(c seatChange) (err error) {
-	switch c.action {
-	case promote:
-		seat, _ := n.seatOf(c.node)
+func (n *Node) changeSeat(c votes.Change) (err error) {
+	switch c.Action {
+	case votes.Promote:
+		seat, _ := n.seatOf(c.Node)
 		if err = n.writeSeat(seat, raft.Voter); err == nil {
-			n.log.Info("chronos: gave a member a vote", "node", c.node)
+			n.log.Info("chronos: gave a member a vote", "node", c.Node)
 		}
-	case demote:
-		err = <-n.askRaft(func() raft.Future { return n.raft.DemoteVoter(raft.ServerID(c.node), 0, n.cfg.EntryTimeout) })
+	case votes.Demote:
+		err = <-n.askRaft(func() raft.Future { return n.raft.DemoteVoter(raft.ServerID(c.Node), 0, n.cfg.EntryTimeout) })
 		if err == nil {
-			n.log.Info("chronos: took the vote of a member", "node", c.node)
+			n.log.Info("chronos: took the vote of a member", "node", c.Node)
 		}
-	case dismiss:
-		if err = n.removeLocked(c.node); err == nil {
-			n.log.Info("chronos: removed an ephemeral member", "node", c.node)
+	case votes.Dismiss:
+		if err = n.removeLocked(c.Node); err == nil {
+			n.log.Info("chronos: removed an ephemeral member", "node", c.Node)
 		}
 	}
 	return err
@@ -190,7 +191,7 @@ func (n *Node) changeSeat(c seatChange) (err error) {
 
 // standings returns what this leader knows about each member, in the order in which they have joined. It
 // returns nothing if this node does not lead. The caller holds the lock of the seats.
-func (n *Node) standings() (members []standing) {
+func (n *Node) standings() (members []votes.Member) {
 	c, k := n.cfg.Cluster, &n.seats
 	if k.roll.at.Before(k.lastDeparture) {
 		n.callRollOfVoters()
@@ -203,29 +204,29 @@ func (n *Node) standings() (members []standing) {
 	for _, contact := range contacts {
 		seat, _ := n.seatOf(contact.node)
 		d, leaving := k.departures[contact.node]
-		m := standing{
-			node: contact.node, zone: seat.Zone, self: contact.node == n.id, voter: contact.voter,
-			stopping: seat.Traits.Has(storage.Stopping), leaving: leaving || seat.Traits.Has(storage.Closing),
-			managed: seat.Traits.Has(storage.Managed), ephemeral: seat.Traits.Has(storage.Ephemeral),
-			dead: now.Sub(contact.heard) >= c.deadAfter(),
+		m := votes.Member{
+			Node: contact.node, Zone: seat.Zone, Self: contact.node == n.id, Voter: contact.voter,
+			Stopping: seat.Traits.Has(storage.Stopping), Leaving: leaving || seat.Traits.Has(storage.Closing),
+			Managed: seat.Traits.Has(storage.Managed), Ephemeral: seat.Traits.Has(storage.Ephemeral),
+			Dead: now.Sub(contact.heard) >= c.deadAfter(),
 		}
 		// Raft notices only after many seconds that a machine does not answer, so its heartbeats do not count.
-		heard := later(n.renewals.lastRenewalOfNode(m.node), n.renewals.lastCall(m.node))
-		alive, known := k.roll.alive[m.node]
+		heard := later(n.renewals.lastRenewalOfNode(m.Node), n.renewals.lastCall(m.Node))
+		alive, known := k.roll.alive[m.Node]
 		gone := d.gone || known && !alive && !heard.After(k.roll.at)
-		m.present = m.self || !gone && now.Sub(later(heard, *n.leadership.leadsSince.Load())) < c.absentAfter()
-		m.confirmed = m.self || m.present &&
+		m.Present = m.Self || !gone && now.Sub(later(heard, *n.leadership.leadsSince.Load())) < c.absentAfter()
+		m.Confirmed = m.Self || m.Present &&
 			(heard.After(k.lastDeparture) && now.Sub(heard) < c.absentAfter() || alive && now.Sub(k.roll.at) < c.absentAfter())
-		if m.fit = n.isFit(m.node); !m.fit {
-			delete(k.fitSince, m.node)
-		} else if since, ok := k.fitSince[m.node]; ok {
-			m.fitFor = now.Sub(since)
+		if m.Fit = n.isFit(m.Node); !m.Fit {
+			delete(k.fitSince, m.Node)
+		} else if since, ok := k.fitSince[m.Node]; ok {
+			m.FitFor = now.Sub(since)
 		} else {
-			k.fitSince[m.node] = now
+			k.fitSince[m.Node] = now
 		}
 		members = append(members, m)
 	}
-	return withLastResort(members)
+	return votes.WithLastResort(members)
 }
 
 // callRollOfVoters finds out which of the members that vote, or could, are alive. It waits only briefly: the
