@@ -40,7 +40,7 @@ var mutants = []mutant{
 	{"a stale token is accepted", "raftfsm/internal/machine/finish_attempt.go", "x.Wait == onNode && x.Token == token", "x.Wait == onNode", []string{"-nodes", "3", "-faults", "cut off"}, 0},
 	{"acknowledged writes are lost with the process", "", "", "", []string{"-lies", "10s"}, 0},
 	{"Sync does not wait", "commit.go", "return s.barrier(ctx)", "return nil", []string{"-nodes", "3"}, 0},
-	{"a follower does not wait for its own writes", "raftfsm/forward.go", "return results, index, n.awaitCommitted(ctx, index)", "return results, index, nil", []string{"-nodes", "3"}, 1},
+	{"a follower does not wait for its own writes", "raftfsm/rpc_forward.go", "return results, index, n.awaitCommitted(ctx, index)", "return results, index, nil", []string{"-nodes", "3"}, 1},
 	{"a node that is cut off goes on", "internal/agent/lease.go", "return !l.fenced.Load() && elapsed < l.holderLimit() && slept < sleptMin && slept > -sleptMin", "_, _ = elapsed, slept\n\treturn !l.fenced.Load()", []string{"-nodes", "3", "-faults", "cut off"}, 0},
 	{"a command that is repeated is applied again", "raftfsm/internal/machine/execute_command.go", "raw, ok := e.m.answers.byID[[16]byte(c.Id)]\n\tif !ok {", "raw, ok := e.m.answers.byID[[16]byte(c.Id)]\n\tif !ok || true {", []string{"-nodes", "3"}, 0},
 	{"what may run once is repeated", "raftfsm/internal/machine/nodes.go", "case atMostOnce:", "case atMostOnce && x.Losses > 1:", nil, 0},
