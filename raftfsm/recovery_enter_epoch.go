@@ -170,7 +170,7 @@ func (n *Node) takeVoteOfWorker(node string) error {
 			return n.changeSeat(change)
 		}
 		for _, m := range members {
-			if change := (votes.Change{Action: votes.Promote, Node: m.Node}); m.MayGetVote() && m.Fit && votes.KeepsMajority(members, change) {
+			if change := (votes.Change{Action: votes.Promote, Node: m.Node}); m.IsSpare() && votes.KeepsMajority(members, change) {
 				return n.changeSeat(change)
 			}
 		}

@@ -25,7 +25,7 @@ import (
 //  2. Each survivor checks the plan against what it sees itself, and writes a pledge to its disk. It gives none to
 //     another plan for a while. So two plans that share a survivor never both begin.
 //  3. The planning node begins the epoch as its only voter, with the steps of a peers file. This decides the recovery.
-//  4. A survivor that meets a node of the pledged epoch takes the same steps, also after a restart (enter_epoch.go).
+//  4. A survivor that meets a node of the pledged epoch takes the same steps, also after a restart (recovery_enter_epoch.go).
 //     Then it catches up, and gets a vote as any member does.
 //
 // Until step 3, a pledge has no effect.
