@@ -117,6 +117,23 @@ linters:
             - google.golang.org/protobuf
             - github.com/chronos-go/chronos/store
             - github.com/chronos-go/chronos/raftfsm/internal/command
+        votes:
+          list-mode: strict # pure functions: no network and no Raft
+          files: ["**/raftfsm/internal/votes/**", "!$test"]
+          allow:
+            - cmp
+            - slices
+            - time
+        link:
+          list-mode: strict # it carries requests, and knows neither commands nor the state machine
+          files: ["**/raftfsm/internal/link/**", "!$test"]
+          allow:
+            - $gostd
+            - github.com/hashicorp/go-hclog
+            - github.com/hashicorp/raft$
+            - github.com/chronos-go/chronos/raftfsm/internal/storage
+            - github.com/chronos-go/chronos/raftfsm/mesh
+            - github.com/chronos-go/chronos/store$
         raftfsm:
           list-mode: lax
           files: ["**/raftfsm/**", "!$test"]

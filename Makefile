@@ -64,7 +64,7 @@ race:
 
 # The packages whose goroutines share memory. The larger suites would take ten minutes, so of them only those tests
 # run here in which most goroutines meet. "make race" runs all.
-RACE_CI       := . ./dispatch/... ./raftfsm/mesh ./internal/agent ./internal/leader ./internal/planner
+RACE_CI       := . ./dispatch/... ./raftfsm/mesh ./raftfsm/internal/link ./internal/agent ./internal/leader ./internal/planner
 RACE_CI_SKIP  := ^Test(Simulate|Schedule|CatchUp|Count|QueriesAgainstModel)# they compute in one goroutine
 RACE_CI_SOME  := ./store ./raftfsm ./test/cluster
 RACE_CI_TESTS := AtOnce|CloseEndsScans|CommitDuring|Flush(Behind|Follows|GivesWay)|RestoreBesideViews|SnapshotIsStable
