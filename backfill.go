@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -55,7 +56,7 @@ const (
 // The executions keep their due times and have OriginBackfill. They are independent of what the
 // ledger already has for the same due times.
 func (s *Scheduler) Backfill(ctx context.Context, id string, req BackfillRequest) (int, error) {
-	out, err := s.backfill(ctx, id, req, need{})
+	out, err := s.backfill(ctx, id, req, commit.Need{})
 	return out.Created, err
 }
 
@@ -69,16 +70,16 @@ type StartedBackfill struct {
 // StartBackfill is Backfill with more in its result. BackfillStatus then returns how far the
 // executions have come, and CancelBackfill cancels them.
 func (s *Scheduler) StartBackfill(ctx context.Context, id string, req BackfillRequest) (StartedBackfill, error) {
-	return s.backfill(ctx, id, req, need{raftfsm.Level4, "StartBackfill"}) // for the record of its progress
+	return s.backfill(ctx, id, req, commit.Need{Level: raftfsm.Level4, Field: "StartBackfill"}) // for the record of its progress
 }
 
 // backfill runs a job for past due times, in several commands if there are many.
-func (s *Scheduler) backfill(ctx context.Context, id string, req BackfillRequest, needs need) (out StartedBackfill, err error) {
+func (s *Scheduler) backfill(ctx context.Context, id string, req BackfillRequest, needs commit.Need) (out StartedBackfill, err error) {
 	c, err := s.beginCall(ctx, checkID("id", id), req.check(s.now()))
 	if err != nil {
 		return out, err
 	}
-	if err := s.syncInCluster(ctx); err != nil {
+	if err := s.commits.SyncInCluster(ctx); err != nil {
 		return out, err
 	}
 	if err := s.refuseRetired(id); err != nil {
@@ -92,7 +93,7 @@ func (s *Scheduler) backfill(ctx context.Context, id string, req BackfillRequest
 	if err != nil {
 		return out, err
 	}
-	unique, err := commandID() // identifies a backfill that has no Key
+	unique, err := commit.CommandID() // identifies a backfill that has no Key
 	if err != nil {
 		return out, err
 	}
@@ -100,23 +101,23 @@ func (s *Scheduler) backfill(ctx context.Context, id string, req BackfillRequest
 		return s.planBackfill(id, req.id(unique), dues)
 	}
 	if req.Overlap == OverlapQueue {
-		needs = need{raftfsm.Level4, "BackfillRequest.Overlap"}
+		needs = commit.Need{Level: raftfsm.Level4, Field: "BackfillRequest.Overlap"}
 	}
 	out.ID = req.id(unique)
-	c.partOf = &store.Notable{Kind: store.NotableKind_NOTABLE_BACKFILLED, Selection: periodInWords("due", req.From, req.To), Note: req.Note}
+	c.PartOf = &store.Notable{Kind: store.NotableKind_NOTABLE_BACKFILLED, Selection: periodInWords("due", req.From, req.To), Note: req.Note}
 	overlap, _ := storedValue(overlapNames, cmp.Or(req.Overlap, OverlapBufferAll))
 	duesPerCommand := backfillChunk
 	if old.Job.Definition.EveryNode { // a due time has an execution for each member, also those without a vote
 		duesPerCommand = max(1, backfillChunk/max(1, len(s.node.HasVoteByMember())))
 	}
 	for some := range slices.Chunk(dues, duesPerCommand) {
-		counted := max(needs.level, s.node.Level()) >= raftfsm.Level4
+		counted := max(needs.Level, s.node.Level()) >= raftfsm.Level4
 		body := &raftfsm.Backfill{Job: id, Id: out.ID, Due: some, HasOverlap: true, Overlap: overlap, Counted: counted}
-		o, err := c.commit(ctx, fixed(needs, &raftfsm.Command{Note: req.Note, Body: &raftfsm.Command_Backfill{Backfill: body}}))
+		o, err := c.Commit(ctx, commit.Fixed(needs, &raftfsm.Command{Note: req.Note, Body: &raftfsm.Command_Backfill{Backfill: body}}))
 		if err != nil {
 			return out, err
 		}
-		out.Created += int(o.res.Count)
+		out.Created += int(o.Res.Count)
 	}
 	return out, nil
 }
@@ -251,14 +252,14 @@ func (s *Scheduler) CancelBackfill(ctx context.Context, job, keyOrID string, o C
 	if err != nil {
 		return 0, err
 	}
-	if err := s.syncInCluster(ctx); err != nil {
+	if err := s.commits.SyncInCluster(ctx); err != nil {
 		return 0, err
 	}
 	b, err := s.BackfillStatus(ctx, job, keyOrID)
 	if err != nil {
 		return 0, err
 	}
-	c.partOf = &store.Notable{Kind: store.NotableKind_NOTABLE_BACKFILL_CANCELED, Selection: periodInWords("due", b.First, b.Last), Note: noteOf(ctx)}
+	c.PartOf = &store.Notable{Kind: store.NotableKind_NOTABLE_BACKFILL_CANCELED, Selection: periodInWords("due", b.First, b.Last), Note: noteOf(ctx)}
 	// Cancel the waiting executions first, because the end of a running one would start the next.
 	rounds := []bool{false}
 	if o.Started {
@@ -268,11 +269,11 @@ func (s *Scheduler) CancelBackfill(ctx context.Context, job, keyOrID string, o C
 		// Each command cancels some, and returns where to continue, or "" at the end.
 		for from, more := "", true; more; more = from != "" {
 			body := &raftfsm.CancelBackfill{Job: job, Id: b.ID, From: from, Started: alsoStarted}
-			step, err := c.commit(ctx, fixed(need{}, &raftfsm.Command{Body: &raftfsm.Command_CancelBackfill{CancelBackfill: body}}))
+			step, err := c.Commit(ctx, commit.Fixed(commit.Need{}, &raftfsm.Command{Body: &raftfsm.Command_CancelBackfill{CancelBackfill: body}}))
 			if err != nil {
 				return n, err
 			}
-			n, from = n+int(step.res.Count), step.res.Cursor
+			n, from = n+int(step.Res.Count), step.Res.Cursor
 		}
 	}
 	return n, nil

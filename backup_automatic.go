@@ -9,6 +9,8 @@ import (
 
 	"github.com/chronos-go/chronos/backup"
 	"github.com/chronos-go/chronos/internal/backups"
+	"github.com/chronos-go/chronos/internal/commit"
+	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
@@ -176,17 +178,17 @@ func (s *Scheduler) backupsConfig() backups.Config {
 	return backups.Config{
 		Store: b.Store, Interval: b.Interval, Keep: b.Keep, KeepDays: b.KeepDays, Logger: s.log,
 		Vital: s.livesOnBackups(), Single: s.isSingleReplica(), Lock: s.storeLock,
-		State: s.node.Store(), Leads: s.node.IsLeader, CatchUp: s.syncInCluster, Claim: s.claimBackup, WholeLog: s.wholeLogState,
+		State: s.node.Store(), Leads: s.node.IsLeader, CatchUp: s.commits.SyncInCluster, Claim: s.claimBackup, WholeLog: s.wholeLogState,
 		Write: s.writeBackup, Busy: s.dispatcher.Rush,
 	}
 }
 
 // claimBackup commits that the backups with a ticket are of this state. It also works during Close.
 func (s *Scheduler) claimBackup(ctx context.Context, number, ticket uint64) error {
-	if err := s.raiseLevel(ctx, need{raftfsm.Level5, "Options.Backups"}); err != nil {
+	if err := s.commits.RaiseLevel(ctx, commit.Need{Level: raftfsm.Level5, Field: "Options.Backups"}); err != nil {
 		return err
 	}
 	claim := &raftfsm.ClaimBackup{Number: number, Ticket: ticket}
-	res, err := s.propose(ctx, &raftfsm.Command{Body: &raftfsm.Command_ClaimBackup{ClaimBackup: claim}})
-	return cmp.Or(err, resultError(res))
+	res, err := s.commits.Propose(ctx, &raftfsm.Command{Body: &raftfsm.Command_ClaimBackup{ClaimBackup: claim}})
+	return cmp.Or(err, errs.ResultError(res))
 }

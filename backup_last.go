@@ -4,19 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync/atomic"
 	"time"
 
 	"github.com/chronos-go/chronos/internal/backups"
+	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // lastBackup is how far a stop has come with its last backup.
 type lastBackup struct {
-	// begun says that the state may be on its way to the store, so that no call may be acknowledged any more.
-	begun atomic.Bool
-	ends  time.Time // the deadline of the last backup; zero if none was tried
-	err   error     // why the store may lack something; closeMu guards it
+	ends time.Time // the deadline of the last backup; zero if none was tried
+	err  error     // why the store may lack something; closeMu guards it
 	// isOptional says that other nodes go on with the state, so that no start depends on the last backup.
 	isOptional bool
 	isFinal    bool // a backup that was not optional has been tried, and no other follows
@@ -66,7 +64,7 @@ func (s *Scheduler) writeLastBackup() {
 		return
 	}
 	s.lastBackup.isFinal = !s.lastBackup.isOptional
-	s.lastBackup.begun.Store(true)
+	s.commits.Seal()
 	ctx, cancel := s.lastBackupContext()
 	defer cancel()
 	s.lastBackup.ends, _ = ctx.Deadline()
@@ -118,7 +116,7 @@ func (s *Scheduler) lastBackupError() error {
 		return nil
 	}
 	if errors.Is(err, backups.ErrOtherWriter) {
-		err = alsoError{err, ErrConflict}
+		err = errs.Also(err, ErrConflict)
 	}
 	lacks := "all changes"
 	if newest := s.backups.Status().Newest; newest.Name != "" {

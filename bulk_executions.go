@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/chronos-go/chronos/internal/caution"
+	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
@@ -30,15 +31,15 @@ func (s *Scheduler) cancelSelected(ctx context.Context, q Query, partOf *store.N
 	if err != nil {
 		return 0, err
 	}
-	found, err := c.selectExecutions(ctx, q, func(status *ledger.Statuses) { status.Final = nil }, nil)
+	found, err := s.selectExecutions(ctx, c, q, func(status *ledger.Statuses) { status.Final = nil }, nil)
 	if err != nil {
 		return 0, err
 	}
-	c.partOf = partOf
+	c.PartOf = partOf
 	// Older releases cannot refuse an execution that has started.
 	statuses := q.statuses()
 	onlyPending := statuses != nil && !statuses.Running && s.node.Level() >= raftfsm.Level4
-	return c.changeExecutions(ctx, found, need{}, func(x selectedExecution) *raftfsm.Command {
+	return s.changeExecutions(ctx, c, found, commit.Need{}, func(x selectedExecution) *raftfsm.Command {
 		body := &raftfsm.Cancel{Job: x.job, Execution: x.exec, UnlessStarted: onlyPending && x.attempts == 0}
 		return &raftfsm.Command{Body: &raftfsm.Command_Cancel{Cancel: body}}
 	})
@@ -59,15 +60,15 @@ func (s *Scheduler) RedriveAll(ctx context.Context, q Query) (int, error) {
 	unsuccessful := func(status *ledger.Statuses) {
 		*status = ledger.Statuses{Final: slices.DeleteFunc(status.Final, func(one store.Status) bool { return one == store.Status_STATUS_SUCCEEDED })}
 	}
-	found, err := c.selectExecutions(ctx, q, unsuccessful, func(x *store.Execution) bool {
+	found, err := s.selectExecutions(ctx, c, q, unsuccessful, func(x *store.Execution) bool {
 		return raftfsm.IsRedrivable(x) && !ledger.IsReplaced(x)
 	})
 	if err != nil {
 		return 0, err
 	}
 	slices.Reverse(found)
-	c.partOf = q.notable(ctx, store.NotableKind_NOTABLE_REDRIVEN)
-	n, err := c.changeExecutions(ctx, found, need{raftfsm.Level5, "RedriveAll"}, func(x selectedExecution) *raftfsm.Command {
+	c.PartOf = q.notable(ctx, store.NotableKind_NOTABLE_REDRIVEN)
+	n, err := s.changeExecutions(ctx, c, found, commit.Need{Level: raftfsm.Level5, Field: "RedriveAll"}, func(x selectedExecution) *raftfsm.Command {
 		return &raftfsm.Command{Body: &raftfsm.Command_Redrive{Redrive: &raftfsm.Redrive{Job: x.job, Execution: x.exec, Queue: true}}}
 	})
 	var watched ledger.Memo
@@ -87,7 +88,7 @@ func (s *Scheduler) RetryNow(ctx context.Context, q Query) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	found, err := c.selectExecutions(ctx, q, func(status *ledger.Statuses) { status.Final, status.Running = nil, false }, store.AwaitsRetry)
+	found, err := s.selectExecutions(ctx, c, q, func(status *ledger.Statuses) { status.Final, status.Running = nil, false }, store.AwaitsRetry)
 	if err != nil {
 		return 0, err
 	}
@@ -95,8 +96,8 @@ func (s *Scheduler) RetryNow(ctx context.Context, q Query) (int, error) {
 		found = slices.DeleteFunc(found, func(x selectedExecution) bool { return store.JoinID(x.job, x.exec) != id })
 	}
 	slices.Reverse(found)
-	c.partOf = q.notable(ctx, store.NotableKind_NOTABLE_RETRIED)
-	return c.changeExecutions(ctx, found, need{raftfsm.Level6, "RetryNow"}, func(x selectedExecution) *raftfsm.Command {
+	c.PartOf = q.notable(ctx, store.NotableKind_NOTABLE_RETRIED)
+	return s.changeExecutions(ctx, c, found, commit.Need{Level: raftfsm.Level6, Field: "RetryNow"}, func(x selectedExecution) *raftfsm.Command {
 		return &raftfsm.Command{Body: &raftfsm.Command_RetryNow{RetryNow: &raftfsm.RetryNow{Job: x.job, Execution: x.exec, Attempts: x.attempts}}}
 	})
 }
@@ -119,12 +120,12 @@ type selectedExecution struct {
 
 // selectExecutions lists the executions of a query, newest first. narrow removes the statuses for which the call
 // has nothing to do, and wanted, unless it is nil, decides about each record.
-func (c *call) selectExecutions(ctx context.Context, q Query, narrow func(*ledger.Statuses), wanted func(*store.Execution) bool) (found []selectedExecution, err error) {
+func (s *Scheduler) selectExecutions(ctx context.Context, c *commit.Call, q Query, narrow func(*ledger.Statuses), wanted func(*store.Execution) bool) (found []selectedExecution, err error) {
 	selected, err := q.ledger()
 	if err != nil {
 		return nil, err
 	}
-	if err := c.s.syncInCluster(ctx); err != nil {
+	if err := s.commits.SyncInCluster(ctx); err != nil {
 		return nil, err
 	}
 	if selected.Statuses == nil {
@@ -132,7 +133,7 @@ func (c *call) selectExecutions(ctx context.Context, q Query, narrow func(*ledge
 	}
 	narrow(selected.Statuses)
 	selected.Limit = 0 // it counts only wanted ones
-	for row, err := range c.s.allowedRows(ctx, selected) {
+	for row, err := range s.allowedRows(ctx, selected) {
 		if err != nil {
 			return nil, err
 		}
@@ -173,19 +174,19 @@ func (s *Scheduler) allowedRows(ctx context.Context, q ledger.Query) iter.Seq2[l
 
 // changeExecutions commits a command for each execution, in their order, and returns how many have changed one.
 // An execution that is gone, or in a state that does not allow the command, is left out.
-func (c *call) changeExecutions(ctx context.Context, all []selectedExecution, needs need, command func(selectedExecution) *raftfsm.Command) (n int, err error) {
-	for some := range slices.Chunk(all, batchSize) { // commitEach keeps the order only within a batch
-		err := c.commitEach(ctx, changes{
-			count:   len(some),
-			needs:   func(int) need { return needs },
-			job:     func(int) string { return "" },
-			command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) { return command(some[i]), nil },
-			done: func(i int, o outcome) error {
+func (s *Scheduler) changeExecutions(ctx context.Context, c *commit.Call, all []selectedExecution, needs commit.Need, command func(selectedExecution) *raftfsm.Command) (n int, err error) {
+	for some := range slices.Chunk(all, commit.BatchSize) { // commitEach keeps the order only within a batch
+		err := c.CommitEach(ctx, commit.Changes{
+			Count:   len(some),
+			Needs:   func(int) commit.Need { return needs },
+			Job:     func(int) string { return "" },
+			Command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) { return command(some[i]), nil },
+			Done: func(i int, o commit.Outcome) error {
 				switch {
-				case errors.Is(o.err, ErrNotFound), errors.Is(o.err, ErrConflict):
-				case o.err != nil:
-					return fmt.Errorf("execution %s: %w", store.JoinID(some[i].job, some[i].exec), o.err)
-				case o.res.Changed:
+				case errors.Is(o.Err, ErrNotFound), errors.Is(o.Err, ErrConflict):
+				case o.Err != nil:
+					return fmt.Errorf("execution %s: %w", store.JoinID(some[i].job, some[i].exec), o.Err)
+				case o.Res.Changed:
 					n++
 				}
 				return nil

@@ -15,6 +15,8 @@ import (
 	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/agent"
 	"github.com/chronos-go/chronos/internal/backups"
+	"github.com/chronos-go/chronos/internal/commit"
+	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/logging"
 	"github.com/chronos-go/chronos/internal/overdue"
 	"github.com/chronos-go/chronos/internal/planner"
@@ -197,6 +199,7 @@ type Scheduler struct {
 
 	node        *raftfsm.Node
 	clock       raftfsm.Clock
+	commits     *commit.Log
 	agent       *agent.Agent
 	dispatcher  *dispatch.Dispatcher // belongs to agent
 	planner     *planner.Planner
@@ -227,7 +230,6 @@ type Scheduler struct {
 	cancelRun   context.CancelFunc // not nil while Run is running
 	runDone     chan struct{}
 	closeCalled atomic.Bool
-	callsEnded  atomic.Bool // Close has waited for the drain, so calls are refused
 	accepting   atomic.Bool // Run takes attempts, and has not begun to drain
 	hasAccepted atomic.Bool // the log has had that once, and with it the release
 
@@ -338,7 +340,7 @@ func (s *Scheduler) close() error {
 	if running {
 		<-runDone
 	}
-	s.callsEnded.Store(true)
+	s.commits.Close()
 	s.node.BeginStop(0)
 	s.agent.EndAnnouncement() // the drain may still be trying to commit that this node takes no attempts
 	s.releaseLocks(s.locks.loseAll(ErrClosed))
@@ -363,15 +365,10 @@ func (s *Scheduler) close() error {
 }
 
 // closed reports whether calls are refused. They work during the drain, because handlers make them.
-func (s *Scheduler) closed() bool { return s.callsEnded.Load() }
+func (s *Scheduler) closed() bool { return s.commits.Closed() }
 
 // begin refuses a public call if the scheduler is closed or ctx has ended.
-func (s *Scheduler) begin(ctx context.Context) error {
-	if s.closed() {
-		return ErrClosed
-	}
-	return ctx.Err()
-}
+func (s *Scheduler) begin(ctx context.Context) error { return s.commits.Begin(ctx) }
 
 // Run runs jobs until ctx ends. Then it starts no new attempts and lets the running ones finish
 // for Options.DrainTimeout. After that it ends their contexts and requeues what did not finish:
@@ -393,7 +390,7 @@ func (s *Scheduler) Run(ctx context.Context) error {
 	defining := s.beginDefining(starts)
 	if err := defining.declareFirst(runCtx); err != nil {
 		defining.end()
-		if runCtx.Err() != nil && !isRefusal(err) {
+		if runCtx.Err() != nil && !errs.IsRefusal(err) {
 			return nil // a stop during the start is not an error
 		}
 		return err
@@ -484,7 +481,7 @@ func (s *Scheduler) join(starting context.Context) error {
 	defer cancel()
 	err := s.agent.Join(ctx)
 	if err == nil && s.options.Cluster != nil {
-		briefly, cancel := context.WithTimeout(ctx, levelPatience)
+		briefly, cancel := context.WithTimeout(ctx, commit.LevelPatience)
 		defer cancel()
 		s.node.AwaitFirstLevel(briefly) // so that the first calls are recorded like all later ones
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/chronos-go/chronos/internal/backups"
+	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
@@ -36,8 +37,8 @@ func (s *Scheduler) lateDiscovery() error {
 	}
 	for _, w := range s.node.Warnings() {
 		if w.Kind == raftfsm.OtherCluster {
-			return alsoError{fmt.Errorf("chronos: %w, and this node has discovered %q only after it had formed a cluster of its own; start it "+
-				"again, and it joins that node. If this repeats, let Cluster.Discover list instances sooner", backups.ErrLocked, w.Nodes[0]), ErrLocked}
+			return errs.Also(fmt.Errorf("chronos: %w, and this node has discovered %q only after it had formed a cluster of its own; start it "+
+				"again, and it joins that node. If this repeats, let Cluster.Discover list instances sooner", backups.ErrLocked, w.Nodes[0]), ErrLocked)
 		}
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -209,7 +210,7 @@ func (s *Scheduler) checkDeclaration(ctx context.Context, owner string, jobs []J
 	}
 	if slices.ContainsFunc(jobs, func(j Job) bool { return j.keepsSecrets() }) {
 		// Catch up, because another node may have stored the secrets a moment ago.
-		if err := s.retryWhileLeaderless(ctx, func() error { return s.syncInCluster(ctx) }); err != nil {
+		if err := s.commits.RetryWhileLeaderless(ctx, func() error { return s.commits.SyncInCluster(ctx) }); err != nil {
 			return nil, err
 		}
 	}
@@ -218,17 +219,17 @@ func (s *Scheduler) checkDeclaration(ctx context.Context, owner string, jobs []J
 		return nil, &DeclareError{Jobs: bad}
 	}
 	// A member that is too old refuses the list before its revision is announced.
-	at, highest := s.highestNeed(len(jobs), func(i int) need { return jobs[i].needs() })
-	if err := s.awaitMembers(ctx, highest); err != nil {
+	at, highest := s.commits.HighestNeed(len(jobs), func(i int) commit.Need { return jobs[i].needs() })
+	if err := s.commits.AwaitMembers(ctx, highest); err != nil {
 		return nil, fmt.Errorf("job %s: %w", jobs[at].ID, err)
 	}
-	return c.newDeclaration(declaredList{owner: owner, jobs: jobs, index: index, options: o}), nil
+	return s.newDeclaration(c, declaredList{owner: owner, jobs: jobs, index: index, options: o}), nil
 }
 
 // applyAndReport applies the list as soon as there is a leader.
 func (d *declaration) applyAndReport(ctx context.Context) (Declared, error) {
-	err := d.s.retryWhileLeaderless(ctx, func() error { return d.apply(ctx) })
-	return d.report(err), d.fail(err)
+	err := d.s.commits.RetryWhileLeaderless(ctx, func() error { return d.apply(ctx) })
+	return d.report(err), d.Fail(err)
 }
 
 // report returns the result of a Declare call, and logs who has changed jobs. The lines about single jobs
@@ -284,7 +285,8 @@ type declaredList struct {
 // declaration makes the stored jobs of an owner those of a list.
 type declaration struct {
 	declaredList
-	*call
+	*commit.Call
+	s *Scheduler
 
 	// Func and Define share their owner with other nodes, and so apply only a part of their list.
 	removesNothing bool                                // then it need not read all stored jobs
@@ -296,9 +298,9 @@ type declaration struct {
 	removed  map[string]bool // of these, whether it is done
 }
 
-func (c *call) newDeclaration(list declaredList) *declaration {
-	c.partOf = list.notable()
-	return &declaration{declaredList: list, call: c, outcomes: make([]jobOutcome, len(list.jobs))}
+func (s *Scheduler) newDeclaration(c *commit.Call, list declaredList) *declaration {
+	c.PartOf = list.notable()
+	return &declaration{declaredList: list, s: s, Call: c, outcomes: make([]jobOutcome, len(list.jobs))}
 }
 
 // jobOutcome is what a declaration has done to one job.
@@ -326,7 +328,7 @@ type obsolete struct {
 // apply makes the stored jobs of an owner those that are declared. After an error it may be called
 // again: what was done stays.
 func (d *declaration) apply(ctx context.Context) error {
-	if err := d.s.syncInCluster(ctx); err != nil {
+	if err := d.s.commits.SyncInCluster(ctx); err != nil {
 		return err
 	}
 	if err := d.findChanges(ctx); err != nil {
@@ -450,13 +452,13 @@ func (d *declaration) mayChange(id string, job *store.Job) bool {
 // putJobs adds the declared jobs that do not exist, and changes those that differ. A job that fails
 // does not stop the others.
 func (d *declaration) putJobs(ctx context.Context) error {
-	err := d.commitEach(ctx, changes{
-		count:   len(d.jobs),
-		needs:   func(i int) need { return d.jobs[i].needs() },
-		job:     func(i int) string { return d.jobs[i].ID },
-		command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) { return d.putCommand(ctx, i, old) },
-		done: func(i int, o outcome) error {
-			d.outcomes[i].done, d.outcomes[i].err = true, o.err
+	err := d.CommitEach(ctx, commit.Changes{
+		Count:   len(d.jobs),
+		Needs:   func(i int) commit.Need { return d.jobs[i].needs() },
+		Job:     func(i int) string { return d.jobs[i].ID },
+		Command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) { return d.putCommand(ctx, i, old) },
+		Done: func(i int, o commit.Outcome) error {
+			d.outcomes[i].done, d.outcomes[i].err = true, o.Err
 			return nil
 		},
 	})

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -23,9 +24,9 @@ func (d *declaration) retireObsolete(ctx context.Context) error {
 	paused := map[string]bool{} // the state machine does not remove these
 	var failed []error
 	id := func(i int) string { return d.obsolete[i].id }
-	err := d.commitEach(ctx, changes{
-		count: len(d.obsolete), job: id,
-		command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) {
+	err := d.CommitEach(ctx, commit.Changes{
+		Count: len(d.obsolete), Job: id,
+		Command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) {
 			if old.Job == nil || old.Job.Version != d.obsolete[i].version {
 				return nil, nil // somebody has removed it, or declared it again
 			}
@@ -41,9 +42,9 @@ func (d *declaration) retireObsolete(ctx context.Context) error {
 			d.removed[id(i)] = false // planned; true once it is committed
 			return d.retire(id(i), old), nil
 		},
-		done: func(i int, o outcome) error {
-			if o.err != nil {
-				failed = append(failed, fmt.Errorf("job %q: %w", id(i), o.err))
+		Done: func(i int, o commit.Outcome) error {
+			if o.Err != nil {
+				failed = append(failed, fmt.Errorf("job %q: %w", id(i), o.Err))
 			} else if _, planned := d.removed[id(i)]; planned {
 				d.removed[id(i)] = true
 			}
@@ -59,15 +60,15 @@ func (d *declaration) retireObsolete(ctx context.Context) error {
 // settlePaused removes the paused, retired jobs that have nothing left to run, and reports the others as
 // stuck. It ignores the result for each job: watchAllRetiring tries again.
 func (d *declaration) settlePaused(ctx context.Context, jobs []string) error {
-	err := d.commitEach(ctx, changes{
-		count: len(jobs), job: func(i int) string { return jobs[i] },
-		command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) {
+	err := d.CommitEach(ctx, commit.Changes{
+		Count: len(jobs), Job: func(i int) string { return jobs[i] },
+		Command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) {
 			if !raftfsm.Retired(old.Job.GetDefinition()) || store.Unfinished(old.State) > 0 {
 				return nil, nil
 			}
 			return d.s.removalCommand(jobs[i], old.Job.Version, old), nil
 		},
-		done: func(int, outcome) error { return nil },
+		Done: func(int, commit.Outcome) error { return nil },
 	})
 	for i := 0; i < len(jobs) && err == nil; i++ {
 		d.s.checkRetiring(ctx, jobs[i])
@@ -314,8 +315,8 @@ func canRun(node *store.Session, def *store.Definition) bool {
 // removeRetired deletes a retired job, and reports whether it did. It is not an error if another node has
 // deleted or changed the job first.
 func (s *Scheduler) removeRetired(ctx context.Context, id string, job retiredJob) (bool, error) {
-	c := &call{s: s, actor: "chronos"}
-	err := c.deleteInSteps(ctx, id, need{}, func(old planner.StoredJob) (*raftfsm.Command, error) {
+	c := s.commits.Call("chronos")
+	err := c.DeleteInSteps(ctx, id, commit.Need{}, func(old planner.StoredJob) (*raftfsm.Command, error) {
 		return s.removalCommand(id, job.Job.Version, old), nil
 	})
 	if errors.Is(err, ErrNotFound) || errors.Is(err, ErrConflict) {

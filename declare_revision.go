@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -65,7 +66,7 @@ func (s *Scheduler) declareUnderLock(ctx context.Context, d *rememberedDeclarati
 	if err := d.announceRevision(ctx); err != nil {
 		return 0, err
 	}
-	if err := s.syncInCluster(ctx); err != nil { // catch up with what other nodes have declared
+	if err := s.commits.SyncInCluster(ctx); err != nil { // catch up with what other nodes have declared
 		return 0, err
 	}
 	if higher, err = s.higherRevision(d.owner, d.options.Revision); err != nil || higher > 0 {
@@ -93,13 +94,13 @@ func (s *Scheduler) replaceLock(ctx context.Context, name string, token, incarna
 	now := s.now().UnixNano()
 	release := &raftfsm.Release{Name: name, Token: token}
 	acquire := &raftfsm.Acquire{Name: name, Node: s.options.Node, Incarnation: incarnation, Holder: text}
-	results, err := s.proposeAll(ctx, []*raftfsm.Command{
+	results, err := s.commits.ProposeAll(ctx, []*raftfsm.Command{
 		{Now: now, Body: &raftfsm.Command_Release{Release: release}}, {Now: now, Body: &raftfsm.Command_Acquire{Acquire: acquire}},
 	})
 	if err != nil {
 		return err
 	}
-	return resultError(results[1]) // of the acquire
+	return errs.ResultError(results[1]) // of the acquire
 }
 
 func revisionRecordName(owner string) string { return "chronos.revision/" + digest(owner) }
@@ -196,7 +197,7 @@ func (r *revisions) remember(ctx context.Context, d *declaration) *rememberedDec
 func (s *Scheduler) declareRevision(ctx context.Context, d *declaration) (Declared, error) {
 	remembered := s.revisions.remember(ctx, d)
 	var higherRevision uint64
-	err := s.retryWhileLeaderless(ctx, func() (err error) {
+	err := s.commits.RetryWhileLeaderless(ctx, func() (err error) {
 		higherRevision, err = s.declareUnderLock(ctx, remembered)
 		return err
 	})
@@ -204,7 +205,7 @@ func (s *Scheduler) declareRevision(ctx context.Context, d *declaration) (Declar
 		// A failed call is not repeated in the background, and must not block lower revisions.
 		remembered.stopWatcher()
 		remembered.releaseRevisionLock()
-		return d.report(err), d.fail(err)
+		return d.report(err), d.Fail(err)
 	}
 	out := d.report(nil)
 	if higherRevision > 0 {
@@ -257,7 +258,7 @@ func (d *rememberedDeclaration) needsRedeclaring() (bool, error) {
 // release of the program) have gone. It logs the outcome.
 func (d *rememberedDeclaration) declareAgain() {
 	// A fresh declaration counts its results from zero. It takes over the lock that shows the revision.
-	again := &rememberedDeclaration{declaration: d.newDeclaration(d.declaredList), revisionLock: d.revisionLock}
+	again := &rememberedDeclaration{declaration: d.s.newDeclaration(d.Call, d.declaredList), revisionLock: d.revisionLock}
 	higher, err := d.s.declareUnderLock(d.ctx, again)
 	d.revisionLock, d.lastTryFailed = again.revisionLock, err != nil
 	switch {

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/commit"
+	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/roster"
 	"github.com/chronos-go/chronos/store"
 )
@@ -183,11 +185,11 @@ func jobsOf(calls []*definedJob) (jobs []Job) {
 func (l *definitions) errorOf(calls ...*definedJob) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	errs := make([]error, len(calls))
+	problems := make([]error, len(calls))
 	for i, d := range calls {
-		errs[i] = d.err()
+		problems[i] = d.err()
 	}
-	return errors.Join(errs...)
+	return errors.Join(problems...)
 }
 
 // mistakes joins the mistakes of all calls.
@@ -221,18 +223,18 @@ func (l *definitions) refuse(d *definedJob, why error) {
 func (s *Scheduler) checkDefined(ctx context.Context) error {
 	good, _ := s.defined.split()
 	jobs := jobsOf(good)
-	_, highest := s.highestNeed(len(jobs), func(i int) need { return jobs[i].needs() })
-	if err := s.awaitMembers(ctx, highest); err != nil && !isRefusal(err) {
+	_, highest := s.commits.HighestNeed(len(jobs), func(i int) commit.Need { return jobs[i].needs() })
+	if err := s.commits.AwaitMembers(ctx, highest); err != nil && !errs.IsRefusal(err) {
 		return err
 	}
-	errs := make([]error, len(jobs))
+	problems := make([]error, len(jobs))
 	_, bad := s.checkList(jobs, s.options.Owner)
 	for _, j := range bad {
-		errs[j.Index] = j.Err
+		problems[j.Index] = j.Err
 	}
 	for i, d := range good {
-		switch err := cmp.Or(errs[i], s.checkMembers(jobs[i].needs()), s.checkOwnerOf(d.job.ID)); {
-		case isRefusal(err):
+		switch err := cmp.Or(problems[i], s.commits.CheckMembers(jobs[i].needs()), s.checkOwnerOf(d.job.ID)); {
+		case errs.IsRefusal(err):
 			s.defined.refuse(d, err)
 		case err != nil:
 			return err
@@ -282,7 +284,7 @@ func (s *Scheduler) declareDefined(ctx context.Context, pass definePass) (*roste
 		return nil, nil
 	}
 	var all roster.All
-	err := s.retryWhileLeaderless(ctx, func() (err error) {
+	err := s.commits.RetryWhileLeaderless(ctx, func() (err error) {
 		all, err = s.publishRoster(ctx, pass.beginsRun)
 		return err
 	})
@@ -327,7 +329,7 @@ func (s *Scheduler) triggerDefined(ctx context.Context, d *definedJob, trigger f
 		}
 	}
 	stored, err := trigger()
-	if stored || !isRefusal(err) || !s.wasRemoved(d) {
+	if stored || !errs.IsRefusal(err) || !s.wasRemoved(d) {
 		return err
 	}
 	if err := s.createDefined(ctx, d, func() bool { return !s.wasRemoved(d) }); err != nil {

@@ -120,6 +120,6 @@ func (s *Scheduler) renewRosters(ctx context.Context) error {
 	if len(cmds) == 0 {
 		return nil
 	}
-	_, err = s.proposeAll(ctx, cmds)
+	_, err = s.commits.ProposeAll(ctx, cmds)
 	return err
 }

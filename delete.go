@@ -2,9 +2,9 @@ package chronos
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
+	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -69,35 +69,9 @@ func (s *Scheduler) delete(ctx context.Context, id string, o DeleteOptions) erro
 			return err
 		}
 	}
-	return c.deleteInSteps(ctx, id, need{}, func(old planner.StoredJob) (*raftfsm.Command, error) {
+	return c.DeleteInSteps(ctx, id, commit.Need{}, func(old planner.StoredJob) (*raftfsm.Command, error) {
 		return s.deleteCommand(id, o, old), nil
 	})
-}
-
-// deleteInSteps commits the command that deletes a job, and then those that end the rest of its executions.
-func (c *call) deleteInSteps(ctx context.Context, id string, needs need, first func(planner.StoredJob) (*raftfsm.Command, error)) error {
-	last, err := c.commit(ctx, change{needs: needs, job: id, command: first})
-	if errors.Is(err, ErrConflict) && last.res.GetCount() > 0 { // in a refusal, Count is the number of triggers
-		return fmt.Errorf("%w: %s", ErrTriggersWaiting, last.res.Text)
-	}
-	for err == nil && last.res.Count > 0 {
-		last, err = c.commit(ctx, fixed(need{}, continueDeletion(id)))
-		if errors.Is(err, ErrNotFound) || errors.Is(err, ErrConflict) {
-			return nil // another call has ended the rest, or the job was put again
-		}
-	}
-	return err
-}
-
-// continueDeletion makes the command that ends more executions of a deleted job. It expects version 0, no
-// job, and so spares one that somebody has put again.
-func continueDeletion(id string) *raftfsm.Command {
-	return &raftfsm.Command{Body: &raftfsm.Command_Delete{Delete: &raftfsm.Delete{Job: id, HasExpect: true}}}
-}
-
-// waitsForDeletion reports whether a Put is stale because a deleted job with its ID has executions left.
-func waitsForDeletion(res *raftfsm.Result) bool {
-	return res.Code == raftfsm.Code_CODE_STALE && res.Count > 0
 }
 
 // deleteCommand makes the command that deletes a job. It records due times that passed while no node
@@ -118,7 +92,7 @@ func (s *Scheduler) deleteCommand(id string, o DeleteOptions, old planner.Stored
 // started, wherever they wait. The state machine counts only those whose time has not come, and cannot
 // look for the others within one log entry.
 func (s *Scheduler) refuseUnstartedTriggers(ctx context.Context, id string, version uint64) error {
-	if err := s.syncInCluster(ctx); err != nil {
+	if err := s.commits.SyncInCluster(ctx); err != nil {
 		return err
 	}
 	var count uint64

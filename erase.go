@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
@@ -25,7 +26,7 @@ func (s *Scheduler) Erase(ctx context.Context, group string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	e := &erasure{call: c}
+	e := &erasure{s: s, Call: c}
 	if err = e.begin(ctx, &raftfsm.BeginErasure{}); err == nil {
 		err = e.removeExecutions(ctx, Query{Group: group})
 	}
@@ -35,19 +36,19 @@ func (s *Scheduler) Erase(ctx context.Context, group string) (int, error) {
 	if err == nil {
 		err = e.removeFromNotable(ctx, "", group)
 	}
-	return e.removed, c.fail(err)
+	return e.removed, c.Fail(err)
 }
 
 // eraseJob is DeleteWith with Erase.
 func (s *Scheduler) eraseJob(ctx context.Context, id string, version uint64) error {
 	c, err := s.beginCall(ctx, checkID("id", id))
 	if err == nil {
-		err = s.syncInCluster(ctx)
+		err = s.commits.SyncInCluster(ctx)
 	}
 	if err != nil {
 		return err
 	}
-	err = c.deleteInSteps(ctx, id, need{raftfsm.Level6, "DeleteOptions.Erase"}, func(old planner.StoredJob) (*raftfsm.Command, error) {
+	err = c.DeleteInSteps(ctx, id, commit.Need{Level: raftfsm.Level6, Field: "DeleteOptions.Erase"}, func(old planner.StoredJob) (*raftfsm.Command, error) {
 		return s.deleteCommand(id, DeleteOptions{Version: version, DropTriggers: true}, old), nil
 	})
 	if err != nil && !errors.Is(err, ErrNotFound) { // it may have been deleted before, and have left its history
@@ -65,7 +66,7 @@ func (s *Scheduler) eraseJob(ctx context.Context, id string, version uint64) err
 		return noJob(id)
 	}
 	// Even without a job, what retention has removed is still in the files, and with followers.
-	e := &erasure{call: c}
+	e := &erasure{s: s, Call: c}
 	if err = e.begin(ctx, &raftfsm.BeginErasure{OfJob: true}); err == nil {
 		err = e.removeExecutions(ctx, Query{Job: id})
 	}
@@ -74,28 +75,29 @@ func (s *Scheduler) eraseJob(ctx context.Context, id string, version uint64) err
 	}
 	switch {
 	case err != nil:
-		return c.fail(err)
+		return c.Fail(err)
 	case job == nil:
 		return noJob(id)
 	}
-	return c.fail(e.commitAll(ctx, []*raftfsm.Erase{{Job: id, What: &raftfsm.Erase_DeletedJob{DeletedJob: true}}}))
+	return c.Fail(e.commitAll(ctx, []*raftfsm.Erase{{Job: id, What: &raftfsm.Erase_DeletedJob{DeletedJob: true}}}))
 }
 
 // An erasure is a call that removes a group or a job.
 type erasure struct {
-	*call
+	*commit.Call
+	s       *Scheduler
 	number  uint64 // of its record
 	removed int    // executions
 }
 
 // begin records the erasure. This node then has all earlier writes.
 func (e *erasure) begin(ctx context.Context, body *raftfsm.BeginErasure) error {
-	e.partOf = &store.Notable{Kind: store.NotableKind_NOTABLE_ERASED, Selection: erasedInWords(body.OfJob)}
+	e.PartOf = &store.Notable{Kind: store.NotableKind_NOTABLE_ERASED, Selection: erasedInWords(body.OfJob)}
 	if age := e.s.options.Retention.Age; age > 0 {
 		body.ForgetBefore = e.s.now().Add(-age).UnixNano()
 	}
-	out, err := e.commit(ctx, fixed(need{raftfsm.Level6, "Erase"}, &raftfsm.Command{Body: &raftfsm.Command_BeginErasure{BeginErasure: body}}))
-	e.number = out.res.GetToken()
+	out, err := e.Commit(ctx, commit.Fixed(commit.Need{Level: raftfsm.Level6, Field: "Erase"}, &raftfsm.Command{Body: &raftfsm.Command_BeginErasure{BeginErasure: body}}))
+	e.number = out.Res.GetToken()
 	return err
 }
 
@@ -164,7 +166,7 @@ func (e *erasure) awaitFollowers(ctx context.Context, matches func(*store.Parent
 			})
 		})
 		if err == nil && found {
-			err = e.s.barrier(ctx) // each entry passes on further ends
+			err = e.s.commits.Barrier(ctx) // each entry passes on further ends
 		}
 		if err != nil || !found {
 			return err
@@ -198,21 +200,21 @@ func (e *erasure) removeGroupPauses(ctx context.Context, group string) error {
 // commitAll commits commands, each until it has removed all that it names.
 func (e *erasure) commitAll(ctx context.Context, left []*raftfsm.Erase) error {
 	for len(left) > 0 {
-		some := left[:min(len(left), batchSize)] // commitEach keeps the order only within a batch
+		some := left[:min(len(left), commit.BatchSize)] // commitEach keeps the order only within a batch
 		left = left[len(some):]
-		err := e.commitEach(ctx, changes{
-			count: len(some),
-			job:   func(int) string { return "" },
-			command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) {
+		err := e.CommitEach(ctx, commit.Changes{
+			Count: len(some),
+			Job:   func(int) string { return "" },
+			Command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) {
 				some[i].Erasure = e.number
 				return &raftfsm.Command{Body: &raftfsm.Command_Erase{Erase: some[i]}}, nil
 			},
-			done: func(i int, o outcome) error {
+			Done: func(i int, o commit.Outcome) error {
 				switch {
-				case errors.Is(o.err, ErrNotFound): // retention or another erasure was first
-				case o.err != nil:
-					return o.err
-				case o.res.Count > 0:
+				case errors.Is(o.Err, ErrNotFound): // retention or another erasure was first
+				case o.Err != nil:
+					return o.Err
+				case o.Res.Count > 0:
 					left = append(left, some[i])
 				case some[i].GetExecution() != "":
 					e.removed++

@@ -9,6 +9,7 @@ import (
 
 	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/agent"
+	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -296,24 +297,24 @@ func timeFrom(ns int64) time.Time {
 // ends, and the execution is canceled when its handler returns an error. An execution that has
 // ended stays as it is.
 func (s *Scheduler) Cancel(ctx context.Context, id string) error {
-	return s.cancel(ctx, id, need{}, &raftfsm.Cancel{})
+	return s.cancel(ctx, id, commit.Need{}, &raftfsm.Cancel{})
 }
 
 // Terminate ends an execution in the ledger at once, whether or not its handler respects its
 // context. A later result of the handler is refused.
 func (s *Scheduler) Terminate(ctx context.Context, id string) error {
-	return s.cancel(ctx, id, need{}, &raftfsm.Cancel{Terminate: true})
+	return s.cancel(ctx, id, commit.Need{}, &raftfsm.Cancel{Terminate: true})
 }
 
 // cancel commits a Cancel command for an execution. body has its options.
-func (s *Scheduler) cancel(ctx context.Context, id string, needs need, body *raftfsm.Cancel) error {
+func (s *Scheduler) cancel(ctx context.Context, id string, needs commit.Need, body *raftfsm.Cancel) error {
 	var idErr error
 	body.Job, body.Execution, idErr = splitExecution(id)
 	c, err := s.beginCall(ctx, idErr)
 	if err != nil {
 		return err
 	}
-	_, err = c.commit(ctx, fixed(needs, &raftfsm.Command{Body: &raftfsm.Command_Cancel{Cancel: body}}))
+	_, err = c.Commit(ctx, commit.Fixed(needs, &raftfsm.Command{Body: &raftfsm.Command_Cancel{Cancel: body}}))
 	return err
 }
 
@@ -393,17 +394,17 @@ func (s *Scheduler) RedriveWith(ctx context.Context, id string, o RedriveOptions
 	if err != nil {
 		return Execution{}, err
 	}
-	var needs need
+	var needs commit.Need
 	if o.StartOver {
-		needs = need{raftfsm.Level4, "RedriveOptions.StartOver"}
+		needs = commit.Need{Level: raftfsm.Level4, Field: "RedriveOptions.StartOver"}
 	}
 	body := &raftfsm.Redrive{Job: job, Execution: exec, StartOver: o.StartOver}
-	redriven, err := c.commit(ctx, fixed(needs, &raftfsm.Command{Body: &raftfsm.Command_Redrive{Redrive: body}}))
+	redriven, err := c.Commit(ctx, commit.Fixed(needs, &raftfsm.Command{Body: &raftfsm.Command_Redrive{Redrive: body}}))
 	if err != nil {
 		return Execution{}, err
 	}
 	s.watchIfRetired(job)
-	return s.executionAfter(job, redriven.res), nil
+	return s.executionAfter(job, redriven.Res), nil
 }
 
 // executionAfter returns the execution that a committed command has created or changed. The call must not

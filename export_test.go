@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -27,7 +28,7 @@ func ExpireInPart(ctx context.Context, leader *Scheduler, node string) error {
 	body := &raftfsm.Expire{
 		Node: node, Incarnation: sess.GetIncarnation(), Term: leader.Status().Term, After: store.JoinID("zzz", "zzz"),
 	}
-	res, err := leader.propose(ctx, &raftfsm.Command{Body: &raftfsm.Command_Expire{Expire: body}})
+	res, err := leader.commits.Propose(ctx, &raftfsm.Command{Body: &raftfsm.Command_Expire{Expire: body}})
 	if err == nil && res.Code != raftfsm.Code_CODE_OK {
 		err = errors.New(res.Code.String())
 	}
@@ -38,7 +39,7 @@ func ExpireInPart(ctx context.Context, leader *Scheduler, node string) error {
 func PutUnchecked(ctx context.Context, s *Scheduler, id, handler string) error {
 	def := &store.Definition{Schedule: Every(time.Second).String(), Handler: handler, Retry: &store.Retry{MaxAttempts: 1}}
 	body := &raftfsm.Put{Job: id, Definition: def, NextDue: time.Now().Add(time.Second).UnixNano()}
-	_, err := (&call{s: s}).commit(ctx, fixed(need{}, &raftfsm.Command{Body: &raftfsm.Command_Put{Put: body}}))
+	_, err := s.commits.Call("").Commit(ctx, commit.Fixed(commit.Need{}, &raftfsm.Command{Body: &raftfsm.Command_Put{Put: body}}))
 	return err
 }
 
@@ -46,6 +47,6 @@ func PutUnchecked(ctx context.Context, s *Scheduler, id, handler string) error {
 func TriggerUnchecked(ctx context.Context, s *Scheduler, id string) error {
 	exec := store.ExecutionKey(time.Now().UnixNano(), store.Origin_ORIGIN_TRIGGER, "1")
 	body := &raftfsm.Trigger{Job: id, Execution: exec}
-	_, err := (&call{s: s}).commit(ctx, fixed(need{}, &raftfsm.Command{Body: &raftfsm.Command_Trigger{Trigger: body}}))
+	_, err := s.commits.Call("").Commit(ctx, commit.Fixed(commit.Need{}, &raftfsm.Command{Body: &raftfsm.Command_Trigger{Trigger: body}}))
 	return err
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/caution"
+	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
@@ -33,7 +34,7 @@ func (s *Scheduler) PauseGroup(ctx context.Context, job, group, note string) err
 		return err
 	}
 	cmd := &raftfsm.Command{Note: note, Body: &raftfsm.Command_PauseGroup{PauseGroup: &raftfsm.PauseGroup{Job: job, Group: group}}}
-	_, err = c.commit(ctx, fixed(need{raftfsm.Level6, "PauseGroup"}, cmd))
+	_, err = c.Commit(ctx, commit.Fixed(commit.Need{Level: raftfsm.Level6, Field: "PauseGroup"}, cmd))
 	return err
 }
 
@@ -44,10 +45,10 @@ func (s *Scheduler) ResumeGroup(ctx context.Context, job, group string) error {
 	if err != nil {
 		return err
 	}
-	if err := s.syncInCluster(ctx); err != nil {
+	if err := s.commits.SyncInCluster(ctx); err != nil {
 		return err
 	}
-	_, err = c.commit(ctx, change{job: job, command: func(old planner.StoredJob) (*raftfsm.Command, error) {
+	_, err = c.Commit(ctx, commit.Change{Job: job, Command: func(old planner.StoredJob) (*raftfsm.Command, error) {
 		switch {
 		case old.Job == nil:
 			return nil, noJob(job)
@@ -70,7 +71,7 @@ func (s *Scheduler) CancelGroup(ctx context.Context, job, group string) (int, er
 	}
 	q := Query{Job: job, Group: group}
 	var partOf *store.Notable
-	if c.actor != "" || noteOf(ctx) != "" {
+	if c.Actor != "" || noteOf(ctx) != "" {
 		partOf = q.notable(ctx, store.NotableKind_NOTABLE_CANCELED)
 	}
 	n, err := s.cancelSelected(ctx, q, partOf)

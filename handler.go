@@ -15,6 +15,7 @@ import (
 	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/agent"
 	"github.com/chronos-go/chronos/internal/caution"
+	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/tracing"
 	"github.com/chronos-go/chronos/raftfsm"
@@ -59,7 +60,7 @@ func (s *Scheduler) register(name, job string, h Handler) error {
 	}
 	node := &handlerNode{
 		name: s.options.Node, maxOutput: s.options.MaxOutput, agent: s.agent, view: s.view, parents: s.Parents,
-		commitCheckpoint: s.commitCheckpoint, tryEnableLevel: s.tryEnableLevel, enableLevel: s.enableLevelSoon, now: s.now,
+		commitCheckpoint: s.commitCheckpoint, tryEnableLevel: s.commits.TryEnableLevel, enableLevel: s.commits.EnableLevelSoon, now: s.now,
 	}
 	err := s.dispatcher.Handle(name, func(ctx context.Context, a *dispatch.Attempt) error {
 		call, err := newHandlerCall(ctx, node, a)
@@ -225,7 +226,7 @@ type handlerNode struct {
 	parents          func(ctx context.Context, id string) iter.Seq2[Parent, error]
 	commitCheckpoint func(context.Context, *raftfsm.Checkpoint) error
 	tryEnableLevel   func(ctx context.Context, level uint32, feature string)
-	enableLevel      func(context.Context, need) error
+	enableLevel      func(context.Context, commit.Need) error
 	now              func() time.Time
 }
 
@@ -378,7 +379,7 @@ func (c *handlerCall) checkpoint(ctx context.Context, body *raftfsm.Checkpoint) 
 			return c.wrapIfRevoked(err)
 		}
 		select {
-		case <-time.After(leaderPause):
+		case <-time.After(commit.LeaderPause):
 		case <-ctx.Done():
 			return c.wrapIfRevoked(err)
 		}
@@ -544,7 +545,7 @@ func Parents(ctx context.Context) iter.Seq2[Parent, error] {
 // commitCheckpoint tries once to commit a checkpoint. It does without beginCall, because a handler may save
 // one while Close waits for it.
 func (s *Scheduler) commitCheckpoint(ctx context.Context, body *raftfsm.Checkpoint) error {
-	c := &call{s: s}
-	_, err := c.commit(ctx, fixed(need{raftfsm.Level4, "Checkpoint"}, &raftfsm.Command{Body: &raftfsm.Command_Checkpoint{Checkpoint: body}}))
+	c := s.commits.Call("")
+	_, err := c.Commit(ctx, commit.Fixed(commit.Need{Level: raftfsm.Level4, Field: "Checkpoint"}, &raftfsm.Command{Body: &raftfsm.Command_Checkpoint{Checkpoint: body}}))
 	return err
 }

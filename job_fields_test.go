@@ -124,7 +124,7 @@ func TestJobFields(t *testing.T) {
 		if len(changes) != 1 || !sameField(changes[0].Field, name) {
 			t.Errorf("Job.%s is not what Job.Diff finds: %v", name, changes)
 		}
-		if level := job.needs().level; level != max(field.level, raftfsm.LevelFirst) {
+		if level := job.needs().Level; level != max(field.level, raftfsm.LevelFirst) {
 			t.Errorf("Job.%s asks for feature level %d, want %d: see Job.level", name, level, field.level)
 		}
 		var schedules schedule.BuilderCache

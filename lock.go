@@ -9,6 +9,8 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/chronos-go/chronos/internal/commit"
+	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
@@ -47,10 +49,10 @@ func (l *Lock) Unlock(ctx context.Context) error {
 		}
 		return nil // it was released before
 	}
-	o, err := (&call{s: l.s}).commit(ctx, fixed(need{}, l.releaseCommand()))
-	if err != nil && o.res == nil {
+	o, err := l.s.commits.Call("").Commit(ctx, commit.Fixed(commit.Need{}, l.releaseCommand()))
+	if err != nil && o.Res == nil {
 		l.s.agent.Commit(l.releaseCommand()) // repeats it until it is committed
-		return uncertain(err)
+		return errs.Uncertain(err)
 	}
 	return err
 }
@@ -114,9 +116,9 @@ type acquired struct {
 func (s *Scheduler) acquireLock(name string) acquired {
 	incarnation := s.agent.Incarnation()
 	request := &raftfsm.Acquire{Name: name, Node: s.options.Node, Incarnation: incarnation, Holder: uuid.NewString()}
-	ask := func() (outcome, error) {
+	ask := func() (commit.Outcome, error) {
 		cmd := &raftfsm.Command{Body: &raftfsm.Command_Acquire{Acquire: request}}
-		return (&call{s: s}).commit(context.Background(), fixed(need{}, cmd))
+		return s.commits.Call("").Commit(context.Background(), commit.Fixed(commit.Need{}, cmd))
 	}
 	o, err := ask()
 	for wait := 10 * time.Millisecond; errors.Is(err, ErrUncertain) && !s.closed(); wait = min(2*wait, time.Second) {
@@ -128,12 +130,12 @@ func (s *Scheduler) acquireLock(name string) acquired {
 		o, err = ask()
 	}
 	switch {
-	case o.res.GetCode() == raftfsm.Code_CODE_BUSY:
-		return acquired{err: fmt.Errorf("%w: lock %q is held by node %q", ErrConflict, name, o.res.Text)}
+	case o.Res.GetCode() == raftfsm.Code_CODE_BUSY:
+		return acquired{err: fmt.Errorf("%w: lock %q is held by node %q", ErrConflict, name, o.Res.Text)}
 	case err != nil:
 		return acquired{err: err}
 	}
-	return s.registerLock(name, o.res.Token, incarnation)
+	return s.registerLock(name, o.Res.Token, incarnation)
 }
 
 // registerLock records a lock that the cluster has granted, and returns it. The grant is tied to the node's

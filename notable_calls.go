@@ -3,7 +3,6 @@ package chronos
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/chronos-go/chronos/internal/caution"
 	"github.com/chronos-go/chronos/internal/ledger"
-	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -30,23 +28,6 @@ func WithNote(ctx context.Context, note string) context.Context {
 func noteOf(ctx context.Context) string {
 	note, _ := ctx.Value(noteKey{}).(string)
 	return note
-}
-
-// notable returns the change that the call's next command is a part of. It is nil below feature level 6, because a
-// record is no reason to end the way back to an older release.
-func (c *call) notable() (*store.Notable, error) {
-	n := c.partOf
-	if n == nil || c.s.node.Level() < raftfsm.Level6 {
-		return nil, nil
-	}
-	if n.At == 0 {
-		unique, err := commandID()
-		if err != nil {
-			return nil, err
-		}
-		n.At, n.Index, n.Number = c.s.now().UnixNano(), c.s.node.Store().Applied().GetIndex()+1, binary.BigEndian.Uint64(unique[8:])
-	}
-	return n, nil
 }
 
 // notable describes a call for the executions that q selects. It leaves out the value of a key, because an erasure

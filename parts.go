@@ -9,6 +9,8 @@ import (
 	"github.com/chronos-go/chronos/internal/agent"
 	"github.com/chronos-go/chronos/internal/backlog"
 	"github.com/chronos-go/chronos/internal/caution"
+	"github.com/chronos-go/chronos/internal/commit"
+	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/logging"
 	"github.com/chronos-go/chronos/internal/overdue"
 	"github.com/chronos-go/chronos/internal/planner"
@@ -30,6 +32,7 @@ type sourceOfLists = caution.LedgerSource
 // because opening it already reports committed changes to them. s.node is still nil, so they reach it
 // through closures.
 func (s *Scheduler) makeParts() {
+	s.commits = &commit.Log{Node: func() *raftfsm.Node { return s.node }, Now: s.now, Clustered: s.options.Cluster != nil, Invalid: invalid}
 	if b := s.options.Backups; b != nil {
 		caution.SetStoreOfBackups(&s.storeOfBackups, b.Store)
 	}
@@ -95,7 +98,7 @@ func (s *Scheduler) agentConfig() agent.Config {
 			Grace: o.StuckAfter, // how long a canceled handler may take to return
 		},
 		Now: s.now, ClockAhead: s.clockAhead,
-		Propose: s.proposeWithRelease, EnableLevel: s.tryEnableLevel, ResultError: resultError,
+		Propose: s.proposeWithRelease, EnableLevel: s.commits.TryEnableLevel, ResultError: errs.ResultError,
 		RemoveAbortedRestore: s.removeAbortedRestore,
 		OriginName:           func(o store.Origin) string { return string(originNames[o]) }, LabelMap: labelsFrom,
 		ParentsPayload: s.parentsPayload,

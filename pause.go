@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
@@ -60,7 +61,7 @@ func (s *Scheduler) pause(ctx context.Context, id string, o PauseOptions, invali
 	if err != nil {
 		return err
 	}
-	_, err = c.commit(ctx, fixed(o.needs(), o.command(id)))
+	_, err = c.Commit(ctx, commit.Fixed(o.needs(), o.command(id)))
 	return err
 }
 
@@ -84,14 +85,14 @@ func checkPauseEnd(field string, until, now time.Time) error {
 }
 
 // needs returns the feature level that a pause needs.
-func (o PauseOptions) needs() need {
+func (o PauseOptions) needs() commit.Need {
 	switch {
 	case o.HoldAll:
-		return need{raftfsm.Level5, "PauseOptions.HoldAll"}
+		return commit.Need{Level: raftfsm.Level5, Field: "PauseOptions.HoldAll"}
 	case !o.Until.IsZero():
-		return need{raftfsm.Level4, "PauseUntil"}
+		return commit.Need{Level: raftfsm.Level4, Field: "PauseUntil"}
 	}
-	return need{}
+	return commit.Need{}
 }
 
 // command makes the command that pauses a job.
@@ -118,7 +119,7 @@ func (s *Scheduler) SkipRun(ctx context.Context, id string, due time.Time) error
 		return invalid("due", "is required: the JobState.NextDue that a read gave")
 	}
 	cmd := &raftfsm.Command{Body: &raftfsm.Command_SkipRun{SkipRun: &raftfsm.SkipRun{Job: id, Due: due.UnixNano()}}}
-	_, err = c.commit(ctx, fixed(need{raftfsm.Level4, "SkipRun"}, cmd))
+	_, err = c.Commit(ctx, commit.Fixed(commit.Need{Level: raftfsm.Level4, Field: "SkipRun"}, cmd))
 	return err
 }
 
@@ -131,10 +132,10 @@ func (s *Scheduler) Resume(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	if err := s.syncInCluster(ctx); err != nil {
+	if err := s.commits.SyncInCluster(ctx); err != nil {
 		return err
 	}
-	_, err = c.commit(ctx, change{job: id, command: func(old planner.StoredJob) (*raftfsm.Command, error) {
+	_, err = c.Commit(ctx, commit.Change{Job: id, Command: func(old planner.StoredJob) (*raftfsm.Command, error) {
 		return s.resumeCommand(id, old)
 	}})
 	return err
@@ -171,9 +172,9 @@ func (s *Scheduler) pauseAll(ctx context.Context, sel Selector, o PauseOptions, 
 	if err != nil {
 		return 0, err
 	}
-	c.partOf = &store.Notable{Kind: store.NotableKind_NOTABLE_JOBS_PAUSED, Selection: sel.inWords(), Note: o.Note}
+	c.PartOf = &store.Notable{Kind: store.NotableKind_NOTABLE_JOBS_PAUSED, Selection: sel.inWords(), Note: o.Note}
 	pause := o.command("").GetPause()
-	return c.setPaused(ctx, sel, pauseChange{
+	return s.setPaused(ctx, c, sel, pauseChange{
 		pauses:  true,
 		needs:   o.needs(),
 		changes: func(st *store.Schedule) bool { return !pause.InForce(st) },
@@ -187,8 +188,8 @@ func (s *Scheduler) ResumeAll(ctx context.Context, sel Selector) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	c.partOf = &store.Notable{Kind: store.NotableKind_NOTABLE_JOBS_RESUMED, Selection: sel.inWords(), Note: noteOf(ctx)}
-	return c.setPaused(ctx, sel, pauseChange{
+	c.PartOf = &store.Notable{Kind: store.NotableKind_NOTABLE_JOBS_RESUMED, Selection: sel.inWords(), Note: noteOf(ctx)}
+	return s.setPaused(ctx, c, sel, pauseChange{
 		changes: func(st *store.Schedule) bool { return st.GetPaused() || st.GetSkipDue() != 0 },
 		command: s.resumeCommand,
 	})
@@ -197,27 +198,27 @@ func (s *Scheduler) ResumeAll(ctx context.Context, sel Selector) (int, error) {
 // A pauseChange pauses or resumes jobs.
 type pauseChange struct {
 	pauses  bool
-	needs   need
+	needs   commit.Need
 	changes func(*store.Schedule) bool // reports whether the command would change a job in this state
 	command func(id string, old planner.StoredJob) (*raftfsm.Command, error)
 }
 
 // selectedMax is how many jobs setPaused has in memory: enough to keep the batches in flight.
-const selectedMax = 4 * maxInFlight * batchSize
+const selectedMax = 4 * commit.MaxInFlight * commit.BatchSize
 
 // setPaused pauses or resumes each job that a selector picks, and returns how many of them were in the
 // other state before. It reads each job once, and commits nothing for those that it would not change.
-func (c *call) setPaused(ctx context.Context, sel Selector, p pauseChange) (n int, err error) {
-	if err := c.s.makeCurrent(ctx); err != nil {
+func (s *Scheduler) setPaused(ctx context.Context, c *commit.Call, sel Selector, p pauseChange) (n int, err error) {
+	if err := s.commits.MakeCurrent(ctx); err != nil {
 		return 0, err
 	}
 	var ids []string
 	var read []planner.StoredJob
 	for from, more := "", true; more; {
-		if err := c.s.begin(ctx); err != nil {
-			return n, c.fail(err)
+		if err := s.begin(ctx); err != nil {
+			return n, c.Fail(err)
 		}
-		err := c.s.view(func(r *store.Reader) (err error) {
+		err := s.view(func(r *store.Reader) (err error) {
 			from, more, err = eachSelected(r, sel, from, func(id string, rec *store.Job) error {
 				st, err := r.Schedule(id)
 				if err != nil || !p.changes(st) {
@@ -230,12 +231,12 @@ func (c *call) setPaused(ctx context.Context, sel Selector, p pauseChange) (n in
 			return err
 		})
 		if err != nil {
-			return n, c.fail(err)
+			return n, c.Fail(err)
 		}
 		if len(ids) < selectedMax && more || len(ids) == 0 {
 			continue
 		}
-		changed, err := c.commitPaused(ctx, p, ids, read)
+		changed, err := s.commitPaused(ctx, c, p, ids, read)
 		if n += changed; err != nil {
 			return n, err
 		}
@@ -263,18 +264,18 @@ func eachSelected(r *store.Reader, sel Selector, from string, fn func(id string,
 }
 
 // commitPaused pauses or resumes jobs that were read, and returns how many were in the other state before.
-func (c *call) commitPaused(ctx context.Context, p pauseChange, ids []string, read []planner.StoredJob) (n int, err error) {
-	err = c.commitEach(ctx, changes{
-		count:   len(ids),
-		read:    read,
-		needs:   func(int) need { return p.needs },
-		job:     func(i int) string { return ids[i] },
-		command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) { return p.command(ids[i], old) },
-		done: func(i int, o outcome) error {
+func (s *Scheduler) commitPaused(ctx context.Context, c *commit.Call, p pauseChange, ids []string, read []planner.StoredJob) (n int, err error) {
+	err = c.CommitEach(ctx, commit.Changes{
+		Count:   len(ids),
+		Read:    read,
+		Needs:   func(int) commit.Need { return p.needs },
+		Job:     func(i int) string { return ids[i] },
+		Command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) { return p.command(ids[i], old) },
+		Done: func(i int, o commit.Outcome) error {
 			switch {
-			case errors.Is(o.err, ErrNotFound): // deleted meanwhile
-			case o.err != nil:
-				return fmt.Errorf("job %s: %w", ids[i], o.err)
+			case errors.Is(o.Err, ErrNotFound): // deleted meanwhile
+			case o.Err != nil:
+				return fmt.Errorf("job %s: %w", ids[i], o.Err)
 			case read[i].State.Paused != p.pauses:
 				n++
 			}

@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/internal/schedule"
 	"github.com/chronos-go/chronos/raftfsm"
@@ -40,13 +41,13 @@ func (s *Scheduler) Put(ctx context.Context, job Job) (Job, error) {
 	if err != nil {
 		return Job{}, err
 	}
-	o, err := c.commit(ctx, change{needs: job.needs(), job: job.ID, command: func(old planner.StoredJob) (*raftfsm.Command, error) {
+	o, err := c.Commit(ctx, commit.Change{Needs: job.needs(), Job: job.ID, Command: func(old planner.StoredJob) (*raftfsm.Command, error) {
 		return s.checkedPutCommand(ctx, &job, old)
 	}})
 	switch {
 	case err != nil:
 		return Job{}, err
-	case o.cmd == nil: // nothing was stored, because no due time is left
+	case o.Cmd == nil: // nothing was stored, because no due time is left
 		return s.exhaustedJob(job), nil
 	}
 	return s.jobAfterPut(o), nil
@@ -70,7 +71,7 @@ func (s *Scheduler) checkedPutCommand(ctx context.Context, job *Job, old planner
 // The errors are those of Put, including ErrConflict for Job.Version. Check uses what this node
 // knows; in a cluster, call Sync first to bring it up to date.
 func (s *Scheduler) Check(ctx context.Context, job Job) (stored Job, changes bool, err error) {
-	if _, err := s.beginCall(ctx, s.checkJob(&job), s.checkMembers(job.needs())); err != nil {
+	if _, err := s.beginCall(ctx, s.checkJob(&job), s.commits.CheckMembers(job.needs())); err != nil {
 		return Job{}, false, err
 	}
 	old, err := s.readJob(job.ID)
@@ -116,26 +117,26 @@ func (s *Scheduler) PutAll(ctx context.Context, jobs []Job) (changed int, err er
 		return 0, fmt.Errorf("job %d (%s): %w", bad[0].Index, bad[0].Job, bad[0].Err)
 	}
 	if len(jobs) > 0 {
-		if err := s.makeCurrent(ctx); err != nil { // or a job could look unchanged that another node has edited
+		if err := s.commits.MakeCurrent(ctx); err != nil { // or a job could look unchanged that another node has edited
 			return 0, err
 		}
 	}
-	err = c.commitEach(ctx, changes{
-		count: len(jobs),
-		needs: func(i int) need { return jobs[i].needs() },
-		job:   func(i int) string { return jobs[i].ID },
-		command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) {
+	err = c.CommitEach(ctx, commit.Changes{
+		Count: len(jobs),
+		Needs: func(i int) commit.Need { return jobs[i].needs() },
+		Job:   func(i int) string { return jobs[i].ID },
+		Command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) {
 			cmd, err := s.putJobCommand(ctx, &jobs[i], old)
 			if cmd != nil && changesNothing(cmd.GetPut(), old) {
 				return nil, nil
 			}
 			return cmd, err
 		},
-		done: func(i int, o outcome) error {
-			if o.err != nil {
-				return fmt.Errorf("job %s: %w", jobs[i].ID, o.err)
+		Done: func(i int, o commit.Outcome) error {
+			if o.Err != nil {
+				return fmt.Errorf("job %s: %w", jobs[i].ID, o.Err)
 			}
-			if o.res.GetChanged() {
+			if o.Res.GetChanged() {
 				changed++
 			}
 			return nil
@@ -158,13 +159,13 @@ func (s *Scheduler) Rollback(ctx context.Context, id string, version uint64) (Jo
 	if err != nil {
 		return Job{}, err
 	}
-	if err := s.syncInCluster(ctx); err != nil {
+	if err := s.commits.SyncInCluster(ctx); err != nil {
 		return Job{}, err
 	}
-	o, err := c.commit(ctx, change{job: id, command: func(old planner.StoredJob) (*raftfsm.Command, error) {
+	o, err := c.Commit(ctx, commit.Change{Job: id, Command: func(old planner.StoredJob) (*raftfsm.Command, error) {
 		return s.rollbackCommand(ctx, id, version, old)
 	}})
-	if err != nil || o.cmd == nil {
+	if err != nil || o.Cmd == nil {
 		return Job{}, err
 	}
 	return s.jobAfterPut(o), nil
@@ -211,7 +212,7 @@ func (s *Scheduler) putJobCommand(ctx context.Context, job *Job, old planner.Sto
 func (s *Scheduler) putCommand(ctx context.Context, job *Job, def *store.Definition, old planner.StoredJob) (*raftfsm.Command, error) {
 	unchanged := old.Job != nil && proto.Equal(old.Job.Definition, def)
 	if raftfsm.MayOverfillBuffer(old.Job.GetDefinition(), def, old.State) { // the leader then raises the level
-		if err := s.refuseIfLevelIsKept(ctx, need{raftfsm.Level5, "Job.Overlap with a large backlog"}); err != nil {
+		if err := s.commits.RefuseIfLevelIsKept(ctx, commit.Need{Level: raftfsm.Level5, Field: "Job.Overlap with a large backlog"}); err != nil {
 			return nil, err
 		}
 	}
@@ -295,13 +296,13 @@ func (s *Scheduler) letImminentRunStart(ctx context.Context, id string, def *sto
 
 // jobAfterPut returns the job as this Put left it. The Put is committed, so later changes to the
 // job, or the end of the caller's context, must not turn it into an error.
-func (s *Scheduler) jobAfterPut(o outcome) Job {
-	put := o.cmd.GetPut()
-	if current, err := s.readJob(put.Job); err == nil && current.Job.GetVersion() == o.res.Version {
+func (s *Scheduler) jobAfterPut(o commit.Outcome) Job {
+	put := o.Cmd.GetPut()
+	if current, err := s.readJob(put.Job); err == nil && current.Job.GetVersion() == o.Res.Version {
 		return s.jobWithState(put.Job, current.Job, current.State)
 	}
 	job := s.jobFrom(put.Job, put.Definition)
-	job.Version, job.Note = o.res.Version, o.cmd.Note
+	job.Version, job.Note = o.Res.Version, o.Cmd.Note
 	return job
 }
 

@@ -41,7 +41,7 @@ func TestLateJobOfTwoNodes(t *testing.T) {
 			commands = append(commands, cmd)
 		}
 		for _, cmd := range commands {
-			if res, err := s.propose(ctx, cmd); err != nil || res.Code != raftfsm.Code_CODE_OK {
+			if res, err := s.commits.Propose(ctx, cmd); err != nil || res.Code != raftfsm.Code_CODE_OK {
 				t.Errorf("%v, %v", res, err)
 			}
 			time.Sleep(time.Second)

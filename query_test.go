@@ -177,7 +177,7 @@ func TestQueriesAgainstModel(t *testing.T) {
 func (s *Scheduler) completeIndex(t testing.TB) {
 	t.Helper()
 	for more := true; more; {
-		res, err := s.propose(t.Context(), &raftfsm.Command{Body: &raftfsm.Command_IndexFailures{IndexFailures: &raftfsm.IndexFailures{}}})
+		res, err := s.commits.Propose(t.Context(), &raftfsm.Command{Body: &raftfsm.Command_IndexFailures{IndexFailures: &raftfsm.IndexFailures{}}})
 		if err != nil {
 			t.Fatal(err)
 		}

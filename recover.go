@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/commit"
+	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
@@ -86,7 +88,7 @@ func (s *Scheduler) awaitLease(ctx context.Context) {
 	seemsSilent := func(m Member) bool { return m.Node == s.options.Node && (m.Held || m.Expired) }
 	for !s.agent.Alive() || slices.ContainsFunc(s.Status().Members, seemsSilent) {
 		select {
-		case <-time.After(leaderPause):
+		case <-time.After(commit.LeaderPause):
 		case <-ctx.Done():
 			return
 		}
@@ -113,7 +115,7 @@ func (s *Scheduler) continueBackups(ctx context.Context) {
 // translateRefusal is translate for a change of the members.
 func translateRefusal(err error) error {
 	if errors.Is(err, raftfsm.ErrRefused) {
-		return &publicError{public: ErrConflict, cause: err}
+		return errs.Wrap(ErrConflict, err)
 	}
 	return translate(err)
 }

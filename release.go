@@ -18,7 +18,7 @@ import (
 // release. So a deployment costs no commit, and a tool that only opens the directory is none.
 func (s *Scheduler) proposeWithRelease(ctx context.Context, c *raftfsm.Command) (*raftfsm.Result, error) {
 	if c.GetOpen().GetCapacity() == 0 || s.hasAccepted.Load() {
-		return s.propose(ctx, c)
+		return s.commits.Propose(ctx, c)
 	}
 	if s.node.Level() >= raftfsm.Level6 {
 		c.PartOf = &store.Notable{Kind: store.NotableKind_NOTABLE_DEPLOYED, Owner: s.options.Owner, Release: s.options.Release}
@@ -26,7 +26,7 @@ func (s *Scheduler) proposeWithRelease(ctx context.Context, c *raftfsm.Command) 
 			c.PartOf.Release = builtRelease()
 		}
 	}
-	res, err := s.propose(ctx, c)
+	res, err := s.commits.Propose(ctx, c)
 	s.hasAccepted.Store(err == nil && res.Code == raftfsm.Code_CODE_OK)
 	return res, err
 }

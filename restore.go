@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/commit"
+	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -71,14 +73,14 @@ type RestoreOptions struct {
 }
 
 // needs returns the feature level that a restore needs, whatever the backup contains.
-func (o RestoreOptions) needs() need {
+func (o RestoreOptions) needs() commit.Need {
 	switch {
 	case o.CarryOn:
-		return need{raftfsm.Level5, "RestoreOptions.CarryOn"}
+		return commit.Need{Level: raftfsm.Level5, Field: "RestoreOptions.CarryOn"}
 	case o.Hold:
-		return need{raftfsm.Level5, "RestoreOptions.Hold"}
+		return commit.Need{Level: raftfsm.Level5, Field: "RestoreOptions.Hold"}
 	}
-	return need{raftfsm.Level2, "Restore"}
+	return commit.Need{Level: raftfsm.Level2, Field: "Restore"}
 }
 
 // RestoreWith is Restore with options.
@@ -90,7 +92,7 @@ func (s *Scheduler) RestoreWith(ctx context.Context, r io.Reader, options Restor
 		return fmt.Errorf("%w: Restore runs already", ErrConflict)
 	}
 	defer s.restoring.Unlock()
-	if err := s.awaitMembers(ctx, options.needs()); err != nil {
+	if err := s.commits.AwaitMembers(ctx, options.needs()); err != nil {
 		return err
 	}
 	if err := s.requireEmpty(ctx); err != nil {
@@ -111,7 +113,7 @@ func (s *Scheduler) RestoreWith(ctx context.Context, r io.Reader, options Restor
 type preparedBackup struct {
 	scratch *store.Store // has the state, until dropScratch
 	head    *store.Backup
-	needs   need
+	needs   commit.Need
 	settled raftfsm.Settled
 	restore *store.Restored // what the state will say about its restore
 	stopped time.Time       // of the clean stop whose last backup this is; zero if that is not known
@@ -144,8 +146,8 @@ func (b *preparedBackup) read(ctx context.Context, r io.Reader) (err error) {
 		return translate(fmt.Errorf("restore: nothing was changed: %w", cmp.Or(ctx.Err(), err)))
 	}
 	applied := b.scratch.Applied()
-	if applied.GetLevel() > b.needs.level {
-		b.needs = need{applied.GetLevel(), "Restore"}
+	if applied.GetLevel() > b.needs.Level {
+		b.needs = commit.Need{Level: applied.GetLevel(), Field: "Restore"}
 	}
 	return nil
 }
@@ -155,7 +157,7 @@ func (s *Scheduler) settle(ctx context.Context, b *preparedBackup, options Resto
 	if err := s.awaitBackupLevel(ctx, b.needs); err != nil {
 		return err
 	}
-	if err := raiseScratchLevel(b.scratch, max(s.node.Level(), b.needs.level)); err != nil {
+	if err := raiseScratchLevel(b.scratch, max(s.node.Level(), b.needs.Level)); err != nil {
 		return translate(fmt.Errorf("restore: nothing was changed: %w", err))
 	}
 	now := s.now()
@@ -196,12 +198,12 @@ func (s *Scheduler) isMember(node string) bool {
 
 // awaitBackupLevel fails if this program, or another member of the cluster, is too old for the feature
 // level that a backup needs.
-func (s *Scheduler) awaitBackupLevel(ctx context.Context, n need) error {
-	if supported := s.node.Knows(); n.level > supported {
+func (s *Scheduler) awaitBackupLevel(ctx context.Context, n commit.Need) error {
+	if supported := s.node.Knows(); n.Level > supported {
 		return fmt.Errorf("%w: the backup is of feature level %d, this program knows %d: upgrade the module "+
-			"github.com/chronos-go/chronos", ErrConflict, n.level, supported)
+			"github.com/chronos-go/chronos", ErrConflict, n.Level, supported)
 	}
-	return s.awaitMembers(ctx, n)
+	return s.commits.AwaitMembers(ctx, n)
 }
 
 // requireEmpty returns an error if the scheduler has jobs or history, or if another live node is restoring
@@ -299,14 +301,14 @@ type loader struct {
 
 // newLoader returns the loader of a new restore.
 func (s *Scheduler) newLoader(options RestoreOptions) (*loader, error) {
-	id, err := commandID()
+	id, err := commit.CommandID()
 	return &loader{s: s, part: &raftfsm.Load{Restore: id[:], Node: s.options.Node, Incarnation: s.agent.Incarnation(), CarryOn: options.CarryOn}}, err
 }
 
 // load copies a backup to all nodes, by committing its records in parts. After a failure, it removes the
 // parts that were committed.
 func (l *loader) load(ctx context.Context, b *preparedBackup) error {
-	if err := l.s.raiseLevel(ctx, b.needs); err != nil { // only now: a backup that is refused changes nothing
+	if err := l.s.commits.RaiseLevel(ctx, b.needs); err != nil { // only now: a backup that is refused changes nothing
 		return err
 	}
 	l.part.CarryOn = l.part.CarryOn || b.settled.Sleeping > 0
@@ -397,20 +399,20 @@ func (l *loader) add(ctx context.Context, key, payload []byte) error {
 // send commits the backup records collected so far as one part of a restore, and begins the next part. It
 // retries while there is no leader. Parts are numbered, so one whose answer was lost is not applied twice.
 func (l *loader) send(ctx context.Context) error {
-	id, err := commandID()
+	id, err := commit.CommandID()
 	if err != nil {
 		return err
 	}
 	cmd := &raftfsm.Command{Id: id[:], Body: &raftfsm.Command_Load{Load: l.part}}
 	for try := 1; ; try++ {
-		res, err := l.s.propose(ctx, cmd)
+		res, err := l.s.commits.Propose(ctx, cmd)
 		if errors.Is(err, ErrNoLeader) && try < loadTries && ctx.Err() == nil {
 			continue
 		}
 		if err != nil {
 			return err
 		}
-		if err := resultError(res); errors.Is(err, ErrConflict) && l.part.Part == 0 { // somebody else wrote first
+		if err := errs.ResultError(res); errors.Is(err, ErrConflict) && l.part.Part == 0 { // somebody else wrote first
 			return fmt.Errorf("%w; until Restore returns, no other node may call Declare, Put or Restore: "+
 				"start again, with new directories on all nodes", err)
 		} else if err != nil {
@@ -455,7 +457,7 @@ func (s *Scheduler) removeAbortedRestore(ctx context.Context) error {
 // number of records, so it repeats the command until the result's Count is 0.
 func (s *Scheduler) unloadRestore(ctx context.Context, id []byte) error {
 	for {
-		res, err := s.propose(ctx, &raftfsm.Command{Body: &raftfsm.Command_Unload{Unload: &raftfsm.Unload{Restore: id}}})
+		res, err := s.commits.Propose(ctx, &raftfsm.Command{Body: &raftfsm.Command_Unload{Unload: &raftfsm.Unload{Restore: id}}})
 		if err != nil || res.Count == 0 {
 			return err
 		}

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/backups"
+	"github.com/chronos-go/chronos/internal/commit"
+	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -98,10 +100,10 @@ func (s *Scheduler) syncAtStart(ctx context.Context) error {
 
 // tryLock takes the lock on the store, and returns false while another scheduler has it.
 func (s *Scheduler) tryLock(ctx context.Context, wait *backups.Wait) (bool, error) {
-	s.node.AwaitIdentity(ctx, levelPatience) // by which the nodes of one cluster know each other's locks
+	s.node.AwaitIdentity(ctx, commit.LevelPatience) // by which the nodes of one cluster know each other's locks
 	taken, err := wait.Try(ctx)
 	if errors.Is(err, backups.ErrLocked) {
-		return false, alsoError{fmt.Errorf("chronos: %w", err), ErrLocked}
+		return false, errs.Also(fmt.Errorf("chronos: %w", err), ErrLocked)
 	} else if err != nil {
 		return false, errNoLook(err)
 	} else if !taken {
@@ -174,7 +176,7 @@ func (s *Scheduler) tryRestore(ctx context.Context, wait *backups.Wait) (done bo
 		plan.stopped = wait.StoppedAfter(plan.All[0])
 	}
 	options := *s.options.Backups.Restore
-	if err := s.enableAtStart(ctx, need{raftfsm.Level5, "Options.Backups.Restore"}); err != nil {
+	if err := s.enableAtStart(ctx, commit.Need{Level: raftfsm.Level5, Field: "Options.Backups.Restore"}); err != nil {
 		return false, err
 	}
 	sender, err := s.newLoader(options)
@@ -203,11 +205,11 @@ func (s *Scheduler) tryRestore(ctx context.Context, wait *backups.Wait) (done bo
 }
 
 // enableAtStart raises the feature level. It waits for members that are still starting, as for a leader.
-func (s *Scheduler) enableAtStart(ctx context.Context, n need) error {
+func (s *Scheduler) enableAtStart(ctx context.Context, n commit.Need) error {
 	for began := time.Now(); ; {
-		err := s.awaitMembers(ctx, n)
+		err := s.commits.AwaitMembers(ctx, n)
 		if err == nil {
-			return s.raiseLevel(ctx, n)
+			return s.commits.RaiseLevel(ctx, n)
 		}
 		if c := s.options.Cluster; c == nil || !errors.Is(err, ErrInvalid) || time.Since(began) > c.JoinTimeout {
 			return err

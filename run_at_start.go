@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
@@ -47,11 +48,11 @@ func (r *startRuns) run(ctx context.Context, ids []string) error {
 	ids = slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return r.done[id] })
 	sent := make([]*raftfsm.Command, len(ids)) // the same command is applied only once, however often it is sent
 	handlers := r.s.dispatcher.Handlers()
-	c := &call{s: r.s, actor: "chronos"}
-	return r.s.retryWhileLeaderless(ctx, func() error {
-		return c.commitEach(ctx, changes{
-			count: len(ids), job: func(i int) string { return ids[i] },
-			command: func(i int, old planner.StoredJob) (_ *raftfsm.Command, err error) {
+	c := r.s.commits.Call("chronos")
+	return r.s.commits.RetryWhileLeaderless(ctx, func() error {
+		return c.CommitEach(ctx, commit.Changes{
+			Count: len(ids), Job: func(i int) string { return ids[i] },
+			Command: func(i int, old planner.StoredJob) (_ *raftfsm.Command, err error) {
 				def := old.Job.GetDefinition()
 				_, hasHandler := slices.BinarySearch(handlers, def.GetHandler())
 				if !def.GetRunAtStart() || raftfsm.Retired(def) || def.Webhook == nil && !hasHandler {
@@ -67,14 +68,14 @@ func (r *startRuns) run(ctx context.Context, ids []string) error {
 				}
 				return sent[i], err
 			},
-			done: func(i int, o outcome) error {
-				if o.cmd != nil {
+			Done: func(i int, o commit.Outcome) error {
+				if o.Cmd != nil {
 					r.done[ids[i]] = true
 				}
-				if errors.Is(o.err, ErrNotFound) || errors.Is(o.err, ErrConflict) { // deleted meanwhile, or for other nodes only
+				if errors.Is(o.Err, ErrNotFound) || errors.Is(o.Err, ErrConflict) { // deleted meanwhile, or for other nodes only
 					return nil
 				}
-				return o.err
+				return o.Err
 			},
 		})
 	})

@@ -12,6 +12,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/chronos-go/chronos/internal/agent"
+	"github.com/chronos-go/chronos/internal/commit"
+	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -51,7 +53,7 @@ func (c *handlerCall) beginStep(ctx context.Context, name string) (*store.Step, 
 		return nil, stepMistake(name, "is inside step %q; call one after the other", outer)
 	}
 	// The level comes before the step, whose result could not be saved without it.
-	if err := c.node.enableLevel(c.ctx, need{raftfsm.Level6, "Step"}); err != nil {
+	if err := c.node.enableLevel(c.ctx, commit.Need{Level: raftfsm.Level6, Field: "Step"}); err != nil {
 		return nil, c.steps.stopWith(&suspension{text: fmt.Sprintf("chronos: steps wait for the upgrade of the cluster: %v", err)})
 	}
 	return c.steps.reserve(name, c.lastCheckpoint)
@@ -188,10 +190,10 @@ func (c *handlerCall) afterSteps(err error) error {
 	case err != nil && !onlyWraps(err, later):
 		return err
 	case later.sleep == nil:
-		return alsoError{later, RetryAfter(levelPause, nil)}
+		return errs.Also(later, RetryAfter(levelPause, nil))
 	}
 	// The text is recorded only if a timeout or a cancellation overrules the sleep.
-	return alsoError{fmt.Errorf("chronos: the attempt was over before sleep %q could begin", later.sleep.Name), agent.SleepUntil(c.attempt, later.sleep.Until)}
+	return errs.Also(fmt.Errorf("chronos: the attempt was over before sleep %q could begin", later.sleep.Name), agent.SleepUntil(c.attempt, later.sleep.Until))
 }
 
 // onlyWraps reports whether an error has no other cause than a suspension.

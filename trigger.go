@@ -10,13 +10,15 @@ import (
 	"strings"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/chronos-go/chronos/internal/caution"
+	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/internal/tracing"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
-	"github.com/google/uuid"
 )
 
 // TemporaryKeyPrefix begins a TriggerRequest.Key that lasts at least 15 minutes after its trigger has ended or was
@@ -83,7 +85,7 @@ func (s *Scheduler) Trigger(ctx context.Context, id string, req TriggerRequest) 
 			return Execution{}, err
 		}
 	}
-	o, err := c.commit(ctx, change{needs: req.needs(), command: func(planner.StoredJob) (*raftfsm.Command, error) {
+	o, err := c.Commit(ctx, commit.Change{Needs: req.needs(), Command: func(planner.StoredJob) (*raftfsm.Command, error) {
 		return s.triggerCommand(ctx, id, req, s.now().UnixNano(), s.traceOf(ctx))
 	}})
 	if errors.Is(err, ErrConflict) {
@@ -92,15 +94,15 @@ func (s *Scheduler) Trigger(ctx context.Context, id string, req TriggerRequest) 
 	if err != nil {
 		return Execution{}, err
 	}
-	x := s.executionAfter(id, o.res)
-	x.Duplicate = o.isDuplicate()
+	x := s.executionAfter(id, o.Res)
+	x.Duplicate = isDuplicate(o)
 	return x, nil
 }
 
 // isDuplicate reports whether the key of a trigger has led to the execution of an earlier call. A
 // command that was sent twice finds its own.
-func (o outcome) isDuplicate() bool {
-	return !o.res.Changed && store.KeyOccurrence(o.res.Execution) != o.cmd.GetTrigger().GetExecution()
+func isDuplicate(o commit.Outcome) bool {
+	return !o.Res.Changed && store.KeyOccurrence(o.Res.Execution) != o.Cmd.GetTrigger().GetExecution()
 }
 
 // traceOf returns the trace context that a trigger stores, nil if its call has none. Older members do not know
@@ -118,7 +120,7 @@ const repeatMargin = time.Minute
 
 // triggerCommand makes the command that triggers a job.
 func (s *Scheduler) triggerCommand(ctx context.Context, job string, req TriggerRequest, now int64, trace *store.Trace) (*raftfsm.Command, error) {
-	unique, err := commandID()
+	unique, err := commit.CommandID()
 	if err != nil {
 		return nil, err
 	}
@@ -195,17 +197,17 @@ func (s *Scheduler) MoveTrigger(ctx context.Context, executionID string, at time
 		return Execution{}, err
 	}
 	body := &raftfsm.MoveTrigger{Job: job, Execution: exec, At: triggerTime(at)}
-	o, err := c.commit(ctx, fixed(need{raftfsm.Level4, "MoveTrigger"}, &raftfsm.Command{Body: &raftfsm.Command_MoveTrigger{MoveTrigger: body}}))
+	o, err := c.Commit(ctx, commit.Fixed(commit.Need{Level: raftfsm.Level4, Field: "MoveTrigger"}, &raftfsm.Command{Body: &raftfsm.Command_MoveTrigger{MoveTrigger: body}}))
 	if err != nil {
 		return Execution{}, err
 	}
-	return s.executionAfter(job, o.res), nil
+	return s.executionAfter(job, o.Res), nil
 }
 
 // CancelTrigger cancels a trigger that has not started. Unlike Cancel, it returns ErrConflict once it
 // has started.
 func (s *Scheduler) CancelTrigger(ctx context.Context, executionID string) error {
-	return s.cancel(ctx, executionID, need{raftfsm.Level4, "CancelTrigger"}, &raftfsm.Cancel{UnlessStarted: true})
+	return s.cancel(ctx, executionID, commit.Need{Level: raftfsm.Level4, Field: "CancelTrigger"}, &raftfsm.Cancel{UnlessStarted: true})
 }
 
 // hexID formats a UUID for use in an execution's ID.

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -49,7 +50,7 @@ func (s *Scheduler) TriggerAll(ctx context.Context, job string, requests []Trigg
 		return newest
 	}
 	trace := s.traceOf(ctx)
-	sharedBytes := len(job) + len(c.actor) + proto.Size(&raftfsm.Trigger{Trace: trace})
+	sharedBytes := len(job) + len(c.Actor) + proto.Size(&raftfsm.Trigger{Trace: trace})
 	out := make([]Execution, 0, len(requests))
 	for len(out) < len(requests) {
 		rest := requests[len(out):]
@@ -58,7 +59,7 @@ func (s *Scheduler) TriggerAll(ctx context.Context, job string, requests []Trigg
 			return out, err
 		}
 		// Each part is a call of its own: the result names what the earlier ones have stored.
-		stored, err := (&call{s: s, actor: c.actor}).triggerPart(patient, job, needs, part, now, trace)
+		stored, err := s.triggerPart(patient, s.commits.Call(c.Actor), job, needs, part, now, trace)
 		if out = s.appendTriggered(out, job, stored); err != nil {
 			return out, fmt.Errorf("after %d of %d triggers: %w", len(out), len(requests), err)
 		}
@@ -67,12 +68,12 @@ func (s *Scheduler) TriggerAll(ctx context.Context, job string, requests []Trigg
 }
 
 // checkTriggers checks a list of triggers, and returns the highest feature level that one of them needs.
-func checkTriggers(requests []TriggerRequest) (highest need, err error) {
+func checkTriggers(requests []TriggerRequest) (highest commit.Need, err error) {
 	for i := range requests {
 		if err := requests[i].check(); err != nil {
-			return need{}, fmt.Errorf("trigger %d: %w", i, err)
+			return commit.Need{}, fmt.Errorf("trigger %d: %w", i, err)
 		}
-		if n := requests[i].needs(); n.level > highest.level {
+		if n := requests[i].needs(); n.Level > highest.Level {
 			highest = n
 		}
 	}
@@ -92,31 +93,31 @@ func partLength(requests []TriggerRequest, sharedBytes int) (n int) {
 }
 
 // triggerPart commits triggers in one log entry. It returns their outcomes, up to the last that was stored.
-func (c *call) triggerPart(ctx context.Context, job string, needs need, part []TriggerRequest, now func() int64, trace *store.Trace) ([]outcome, error) {
-	outcomes, stored := make([]outcome, len(part)), 0
-	err := c.commitEach(ctx, changes{
-		count: len(part),
-		needs: func(int) need { return needs },
-		job:   func(int) string { return "" },
-		command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) {
-			return c.s.triggerCommand(ctx, job, part[i], now(), trace)
+func (s *Scheduler) triggerPart(ctx context.Context, c *commit.Call, job string, needs commit.Need, part []TriggerRequest, now func() int64, trace *store.Trace) ([]commit.Outcome, error) {
+	outcomes, stored := make([]commit.Outcome, len(part)), 0
+	err := c.CommitEach(ctx, commit.Changes{
+		Count: len(part),
+		Needs: func(int) commit.Need { return needs },
+		Job:   func(int) string { return "" },
+		Command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) {
+			return s.triggerCommand(ctx, job, part[i], now(), trace)
 		},
-		done: func(i int, o outcome) error {
-			if o.err == nil {
+		Done: func(i int, o commit.Outcome) error {
+			if o.Err == nil {
 				outcomes[i], stored = o, max(stored, i+1)
 			}
-			return o.err
+			return o.Err
 		},
 	})
 	return outcomes[:stored], err
 }
 
 // appendTriggered appends the executions of committed triggers. Like executionAfter, it cannot fail.
-func (s *Scheduler) appendTriggered(out []Execution, job string, outcomes []outcome) []Execution {
+func (s *Scheduler) appendTriggered(out []Execution, job string, outcomes []commit.Outcome) []Execution {
 	records := make([]*store.Execution, len(outcomes))
 	_ = s.view(func(r *store.Reader) (err error) { // without a record, the result says enough
 		for i := 0; i < len(outcomes) && err == nil; i++ {
-			if res := outcomes[i].res; res != nil {
+			if res := outcomes[i].Res; res != nil {
 				records[i], err = r.Execution(job, res.Execution)
 			}
 		}
@@ -126,15 +127,15 @@ func (s *Scheduler) appendTriggered(out []Execution, job string, outcomes []outc
 	for i, o := range outcomes {
 		var x Execution
 		switch {
-		case o.res == nil:
+		case o.Res == nil:
 			out = append(out, x)
 			continue
 		case records[i] == nil:
-			x = s.executionAfter(job, o.res)
+			x = s.executionAfter(job, o.Res)
 		default:
-			x = executionFrom(job, o.res.Execution, records[i], now)
+			x = executionFrom(job, o.Res.Execution, records[i], now)
 		}
-		x.Duplicate = o.isDuplicate()
+		x.Duplicate = isDuplicate(o)
 		out = append(out, x)
 	}
 	return out

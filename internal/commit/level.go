@@ -1,0 +1,197 @@
+package commit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/caution"
+	"github.com/chronos-go/chronos/internal/errs"
+	"github.com/chronos-go/chronos/raftfsm"
+)
+
+// A Need is the feature level that a change needs, and the field or call that needs it. The level says
+// which commands the log may hold, so it rises only when all members' programs know it. The zero need
+// is always met.
+type Need struct {
+	Level uint32
+	Field string
+}
+
+// enableLevels raises the feature level for changes that need it. That cannot be undone, and ends the
+// time in which a user can go back to an older release. So it is done only for a command that the state
+// machine accepts in a rehearsal. Other changes get their outcome here, and must not be proposed: answered
+// has their indexes.
+func (c *Call) enableLevels(ctx context.Context, all *Changes) (answered map[int]bool, err error) {
+	s := c.s
+	at, highest := s.HighestNeed(all.Count, all.Needs)
+	if highest.Level == 0 {
+		return nil, nil
+	}
+	if err := s.AwaitMembers(ctx, highest); err != nil {
+		if all.Count > 1 && all.Job(at) != "" {
+			err = fmt.Errorf("job %s: %w", all.Job(at), err)
+		}
+		return nil, err
+	}
+	if s.Clustered { // a rehearsal uses this node's state
+		if err := s.Barrier(ctx); err != nil {
+			return nil, err
+		}
+	}
+	answered = map[int]bool{}
+	// The highest level comes first, so that one step is enough and no refusal follows it.
+	for level := highest.Level; level > s.Node().Level() && err == nil; level-- {
+		var candidates []int
+		for i := range all.Count {
+			if all.Needs(i).Level == level {
+				candidates = append(candidates, i)
+			}
+		}
+		for len(candidates) > 0 && level > s.Node().Level() && err == nil {
+			n := min(len(candidates), BatchSize)
+			var stale []int
+			stale, err = c.raiseIfAccepted(ctx, all, candidates[:n], answered)
+			candidates = append(candidates[n:], stale...)
+		}
+	}
+	return answered, err
+}
+
+// raiseIfAccepted rehearses changes that need the same feature level, and raises it for the first that is
+// accepted. It answers those that are refused or have nothing to do, and returns those that were stale.
+func (c *Call) raiseIfAccepted(ctx context.Context, all *Changes, candidates []int, answered map[int]bool) (stale []int, err error) {
+	var indexes []int
+	var cmds []*raftfsm.Command
+	for _, i := range candidates {
+		switch cmd, err := c.rebuildCommand(all, i); {
+		case err != nil:
+			return nil, err
+		case cmd == nil:
+			answered[i] = true
+		default:
+			indexes, cmds = append(indexes, i), append(cmds, cmd)
+		}
+	}
+	if len(cmds) == 0 {
+		return nil, nil
+	}
+	results, err := c.s.Node().Rehearse(ctx, all.Needs(indexes[0]).Level, cmds)
+	if err != nil {
+		return nil, errs.Translate(err)
+	}
+	for n, res := range results {
+		switch i := indexes[n]; {
+		case res.Code == raftfsm.Code_CODE_OK || waitsForDeletion(res):
+			return nil, c.s.RaiseLevel(ctx, all.Needs(i))
+		case res.Code == raftfsm.Code_CODE_STALE:
+			stale = append(stale, i)
+		default:
+			answered[i] = true
+			if err := c.answer(all, i, cmds[n], res); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return stale, nil
+}
+
+// HighestNeed returns the first of count needs that has the highest level, and its index. It returns
+// the zero need if the level in use meets them all.
+func (s *Log) HighestNeed(count int, needs func(i int) Need) (at int, highest Need) {
+	inUse := s.Node().Level()
+	if needs == nil || inUse == raftfsm.Level { // saves going through a long list
+		return 0, Need{}
+	}
+	for i := range count {
+		if n := needs(i); n.Level > max(inUse, highest.Level) {
+			at, highest = i, n
+		}
+	}
+	return at, highest
+}
+
+// RaiseLevel meets a need, unless a member does not know its level. It looks at the members itself,
+// because one may have joined since the caller did.
+func (s *Log) RaiseLevel(ctx context.Context, n Need) error {
+	if err := s.CheckMembers(n); err != nil || s.Node().Level() >= n.Level {
+		return err
+	}
+	if err := s.RefuseIfLevelIsKept(ctx, n); err != nil {
+		return err
+	}
+	return errs.Translate(s.Node().RaiseTo(ctx, n.Level, n.Field+" needs it"))
+}
+
+// RefuseIfLevelIsKept refuses a need that is not met, if the caller wants to ask a person first.
+func (s *Log) RefuseIfLevelIsKept(ctx context.Context, n Need) error {
+	if inUse := s.Node().Level(); inUse < n.Level && caution.KeepsLevel(ctx) {
+		return &caution.LevelError{InUse: inUse, Needed: n.Level, Cause: n.Field}
+	}
+	return nil
+}
+
+// CheckMembers refuses a need that a member of the cluster does not know.
+func (s *Log) CheckMembers(n Need) error {
+	if s.Node().Level() >= n.Level {
+		return nil
+	}
+	tooOld, err := s.Node().Below(n.Level)
+	if err != nil || len(tooOld) == 0 {
+		return errs.Translate(err)
+	}
+	return s.memberTooOld(n.Field, n.Level, tooOld)
+}
+
+// LevelPatience is how long a call waits until all members report their feature level. They do
+// so shortly after a cluster starts or is upgraded.
+const LevelPatience = 5 * time.Second
+
+// AwaitMembers is checkMembers with levelPatience.
+func (s *Log) AwaitMembers(ctx context.Context, n Need) error {
+	for deadline := time.Now().Add(LevelPatience); ; {
+		err := s.CheckMembers(n)
+		if !errors.Is(err, errs.ErrInvalid) || time.Now().After(deadline) {
+			return err
+		}
+		select {
+		case <-time.After(20 * time.Millisecond):
+		case <-ctx.Done():
+		}
+		if err := s.Begin(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// memberTooOld is the error that names a member whose version prevents the use of a field. tooOld has
+// the feature level of each such member, 0 if it has announced none.
+func (s *Log) memberTooOld(field string, level uint32, tooOld map[string]uint32) error {
+	node := slices.Min(slices.Collect(maps.Keys(tooOld)))
+	if tooOld[node] == 0 {
+		return s.Invalid(field, "needs feature level %d, and member %q has not said yet what it knows; start it, or remove it", level, node)
+	}
+	return s.Invalid(field, "needs feature level %d, and member %q runs an older Chronos, which knows level %d; upgrade it, or remove it", level, node, tooOld[node])
+}
+
+// enableMax limits how long a call waits for a feature level that it can do without.
+const enableMax = time.Second
+
+// TryEnableLevel enables a feature level for a call that can do without it, if all members know the
+// level.
+func (s *Log) TryEnableLevel(ctx context.Context, level uint32, feature string) {
+	_ = s.EnableLevelSoon(ctx, Need{level, feature}) // the next call tries again
+}
+
+// EnableLevelSoon meets a need within enableMax, or says why it cannot.
+func (s *Log) EnableLevelSoon(ctx context.Context, n Need) error {
+	if s.Node().Level() >= n.Level {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, enableMax)
+	defer cancel()
+	return s.RaiseLevel(ctx, n)
+}
