@@ -66,7 +66,7 @@ func (s *Scheduler) writeBackup(ctx context.Context, content *store.Snapshot, he
 	if l, err := content.Loading(); err != nil {
 		return translate(err)
 	} else if l != nil {
-		return s.errRestoring(l)
+		return s.restorer.InProgress(l)
 	}
 	head.LogId, head.Node = s.node.Store().LogID(), s.options.Node
 	if c := s.options.Cluster; c != nil {
@@ -81,9 +81,6 @@ func (s *Scheduler) writeBackup(ctx context.Context, content *store.Snapshot, he
 	}
 	return nil
 }
-
-// backupBuffer is the size of the buffer for reading a backup, in bytes.
-const backupBuffer = 256 << 10
 
 // contextWriter is a writer that fails when its context has ended.
 type contextWriter struct {

@@ -11,6 +11,7 @@ import (
 	"github.com/chronos-go/chronos/internal/backups"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
+	"github.com/chronos-go/chronos/internal/restore"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
@@ -140,7 +141,14 @@ func (s *Scheduler) startBackups(ctx context.Context) error {
 		return nil
 	}
 	if b.Restore != nil {
-		if err := s.restoreAtStart(ctx); err != nil {
+		start := restore.Start{
+			Options: restore.Options(*b.Restore), Store: b.Store, Lock: s.storeLock, Required: b.Required, ReadOnly: b.ReadOnly,
+			RestoreBefore: b.RestoreBefore, LockTimeout: s.options.LockTimeout, LateDiscovery: s.lateDiscovery,
+		}
+		if c := s.options.Cluster; c != nil {
+			start.JoinTimeout = c.JoinTimeout
+		}
+		if err := s.restorer.AtStart(ctx, start); err != nil {
 			return err
 		}
 		if err := s.node.SettleFirstLevel(ctx); err != nil {

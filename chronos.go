@@ -20,6 +20,7 @@ import (
 	"github.com/chronos-go/chronos/internal/logging"
 	"github.com/chronos-go/chronos/internal/overdue"
 	"github.com/chronos-go/chronos/internal/planner"
+	"github.com/chronos-go/chronos/internal/restore"
 	"github.com/chronos-go/chronos/internal/schedule"
 	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/raftfsm"
@@ -223,7 +224,7 @@ type Scheduler struct {
 	revisions  revisions
 	retiring   retiring
 	unrepaired unrepairedCounts
-	restoring  sync.Mutex     // one Restore at a time
+	restorer   restore.Restorer
 	background sync.WaitGroup // goroutines that outlive their calls, and end when the node is closed
 
 	mu          sync.Mutex
@@ -233,8 +234,7 @@ type Scheduler struct {
 	accepting   atomic.Bool // Run takes attempts, and has not begun to drain
 	hasAccepted atomic.Bool // the log has had that once, and with it the release
 
-	stopTimer   agent.StopTimer
-	lastRestore atomic.Pointer[store.Restored] // as Status has last read it
+	stopTimer agent.StopTimer
 
 	closeMu       sync.Mutex
 	closeFinished bool
@@ -286,7 +286,7 @@ func open(ctx context.Context, options Options) (*Scheduler, error) {
 	}
 	s.agent.Open(s.node)
 	s.eventLog.Start()
-	if err := errors.Join(s.removeScratch(), s.join(ctx)); err != nil { // scratch: files of an interrupted restore
+	if err := errors.Join(s.restorer.RemoveScratch(), s.join(ctx)); err != nil { // scratch: files of an interrupted restore
 		if s.node.Status().LeaderID == "" {
 			s.backUpFailedStart()
 		}

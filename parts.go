@@ -14,6 +14,7 @@ import (
 	"github.com/chronos-go/chronos/internal/logging"
 	"github.com/chronos-go/chronos/internal/overdue"
 	"github.com/chronos-go/chronos/internal/planner"
+	"github.com/chronos-go/chronos/internal/restore"
 	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -43,6 +44,10 @@ func (s *Scheduler) makeParts() {
 	s.planner = planner.New(s.plannerConfig())
 	s.agent = agent.New(s.agentConfig())
 	s.dispatcher = s.agent.Dispatcher()
+	s.restorer = restore.Restorer{
+		Commits: s.commits, Agent: s.agent, DueTimes: s.dueTimes, Logger: s.log,
+		Node: s.options.Node, Dir: s.options.Dir, InMemory: s.options.InMemory,
+	}
 	s.eventLog = logging.New(s.eventLogConfig())
 	s.overdueJobs = overdue.New(s.overdueConfig())
 }
@@ -99,7 +104,7 @@ func (s *Scheduler) agentConfig() agent.Config {
 		},
 		Now: s.now, ClockAhead: s.clockAhead,
 		Propose: s.proposeWithRelease, EnableLevel: s.commits.TryEnableLevel, ResultError: errs.ResultError,
-		RemoveAbortedRestore: s.removeAbortedRestore,
+		RemoveAbortedRestore: s.restorer.RemoveAborted,
 		OriginName:           func(o store.Origin) string { return string(originNames[o]) }, LabelMap: labelsFrom,
 		ParentsPayload: s.parentsPayload,
 	}

@@ -1,4 +1,4 @@
-package chronos
+package restore
 
 import (
 	"testing"

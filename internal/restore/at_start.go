@@ -1,4 +1,4 @@
-package chronos
+package restore
 
 import (
 	"context"
@@ -22,11 +22,18 @@ import (
 // restorePoll is how often a node looks whether another one has completed its restore.
 const restorePoll = 100 * time.Millisecond
 
-// restoreAtStart returns when the state is not a new one, or the store has no backup to fill it with.
-func (s *Scheduler) restoreAtStart(ctx context.Context) error {
+// AtStart returns when the state is not a new one, or the store has no backup to fill it with.
+func (s *Restorer) AtStart(ctx context.Context, start Start) error { return starter{s, start}.run(ctx) }
+
+type starter struct {
+	*Restorer
+	Start
+}
+
+func (s starter) run(ctx context.Context) error {
 	var wait *backups.Wait // for the lock on the store; nil for a copy
-	if s.storeLock != nil {
-		wait = s.storeLock.Wait(s.options.LockTimeout)
+	if s.Lock != nil {
+		wait = s.Lock.Wait(s.LockTimeout)
 	}
 	for announced := false; ; {
 		other, isNew, err := s.awaitsRestore(ctx)
@@ -43,7 +50,7 @@ func (s *Scheduler) restoreAtStart(ctx context.Context) error {
 			}
 		} else if !announced {
 			announced = true
-			s.log.Info("chronos: waiting while another node restores a backup", "node", other.Node)
+			s.Logger.Info("chronos: waiting while another node restores a backup", "node", other.Node)
 		}
 		select {
 		case <-time.After(restorePoll):
@@ -54,19 +61,19 @@ func (s *Scheduler) restoreAtStart(ctx context.Context) error {
 }
 
 // warnIfNotGoingBack is for a scheduler that has state. It is silent if another node has just gone back.
-func (s *Scheduler) warnIfNotGoingBack() {
-	before := s.options.Backups.RestoreBefore
+func (s starter) warnIfNotGoingBack() {
+	before := s.RestoreBefore
 	if before.IsZero() {
 		return
 	}
-	if r := s.restored(); r == nil || !r.Backup.Before(before) || s.now().Sub(r.At) > time.Hour {
-		s.log.Warn("chronos: Backups.RestoreBefore has no effect, because this scheduler has state; to go back, stop all nodes, "+
+	if r := s.Last(); r == nil || !timeFrom(r.BackupAt).Before(before) || s.Commits.Now().Sub(timeFrom(r.At)) > time.Hour {
+		s.Logger.Warn("chronos: Backups.RestoreBefore has no effect, because this scheduler has state; to go back, stop all nodes, "+
 			"and start them with empty directories; otherwise remove it, or a later start without state may go back", "before", before)
 	}
 }
 
 // awaitsRestore returns the restore that is under way, and whether the state has never been used.
-func (s *Scheduler) awaitsRestore(ctx context.Context) (restore *store.Loading, isNew bool, err error) {
+func (s starter) awaitsRestore(ctx context.Context) (restore *store.Loading, isNew bool, err error) {
 	read := func(r *store.Reader) error {
 		if restore, err = r.Loading(); err != nil || !store.NeverUsed(r.Applied()) {
 			isNew = false
@@ -75,39 +82,39 @@ func (s *Scheduler) awaitsRestore(ctx context.Context) (restore *store.Loading, 
 		isNew, err = r.Blank()
 		return err
 	}
-	if err := s.viewStore(read); err != nil || restore == nil && !isNew {
-		return nil, false, translate(err) // a state that was used never becomes new again
+	if err := s.Commits.Node().Store().View(read); err != nil || restore == nil && !isNew {
+		return nil, false, errs.Translate(err) // a state that was used never becomes new again
 	}
-	if restore != nil && s.options.Cluster != nil && s.agent.Alive() { // the log tells this node of its end
+	if restore != nil && s.Commits.Clustered && s.Agent.Alive() { // the log tells this node of its end
 		return restore, isNew, nil
 	}
 	if err := s.syncAtStart(ctx); err != nil {
 		return nil, false, err
 	}
-	err = s.viewStore(read)
-	return restore, isNew, translate(err)
+	err = s.Commits.Node().Store().View(read)
+	return restore, isNew, errs.Translate(err)
 }
 
 // syncAtStart is Sync with the patience that New has for a leader.
-func (s *Scheduler) syncAtStart(ctx context.Context) error {
+func (s starter) syncAtStart(ctx context.Context) error {
 	for began := time.Now(); ; {
-		err := s.Sync(ctx)
-		if c := s.options.Cluster; c == nil || !errors.Is(err, ErrNoLeader) || time.Since(began) > c.JoinTimeout {
+		err := s.Commits.Sync(ctx)
+		if !s.Commits.Clustered || !errors.Is(err, errs.ErrNoLeader) || time.Since(began) > s.JoinTimeout {
 			return err
 		}
 	}
 }
 
 // tryLock takes the lock on the store, and returns false while another scheduler has it.
-func (s *Scheduler) tryLock(ctx context.Context, wait *backups.Wait) (bool, error) {
-	s.node.AwaitIdentity(ctx, commit.LevelPatience) // by which the nodes of one cluster know each other's locks
+func (s starter) tryLock(ctx context.Context, wait *backups.Wait) (bool, error) {
+	s.Commits.Node().AwaitIdentity(ctx, commit.LevelPatience) // by which the nodes of one cluster know each other's locks
 	taken, err := wait.Try(ctx)
 	if errors.Is(err, backups.ErrLocked) {
-		return false, errs.Also(fmt.Errorf("chronos: %w", err), ErrLocked)
+		return false, errs.Also(fmt.Errorf("chronos: %w", err), errs.ErrLocked)
 	} else if err != nil {
 		return false, errNoLook(err)
 	} else if !taken {
-		return false, s.lateDiscovery()
+		return false, s.LateDiscovery()
 	}
 	return true, nil
 }
@@ -126,8 +133,8 @@ type restorePlan struct {
 }
 
 // planRestore chooses the backups that the options ask for.
-func (s *Scheduler) planRestore(ctx context.Context) (p restorePlan, err error) {
-	b := s.options.Backups
+func (s starter) planRestore(ctx context.Context) (p restorePlan, err error) {
+	b := s.Start
 	if p.Choice, err = backups.Choose(ctx, b.Store); err != nil {
 		return p, err
 	}
@@ -149,33 +156,33 @@ func (s *Scheduler) planRestore(ctx context.Context) (p restorePlan, err error) 
 
 // tryRestore restores the best backup that is not damaged. It returns false if another scheduler has the store, or
 // another node was first.
-func (s *Scheduler) tryRestore(ctx context.Context, wait *backups.Wait) (done bool, err error) {
+func (s starter) tryRestore(ctx context.Context, wait *backups.Wait) (done bool, err error) {
 	if wait != nil {
 		if taken, err := s.tryLock(ctx, wait); !taken {
 			return false, err
 		}
 	}
 	var plan restorePlan
-	err = backups.Retry(ctx, s.log, func() (err error) {
+	err = backups.Retry(ctx, s.Logger, func() (err error) {
 		plan, err = s.planRestore(ctx)
 		return err
 	})
 	switch {
 	case errors.Is(err, backups.ErrNoBackup):
-		return false, fmt.Errorf("%w: %w", ErrNotFound, err)
+		return false, fmt.Errorf("%w: %w", errs.ErrNotFound, err)
 	case err != nil:
 		return false, errNoLook(err)
 	case len(plan.files) == 0 && wait != nil && wait.Crashed():
-		s.log.Warn("chronos: an earlier scheduler has ended without a backup; starting without its jobs")
+		s.Logger.Warn("chronos: an earlier scheduler has ended without a backup; starting without its jobs")
 		return true, nil
 	case len(plan.files) == 0:
-		s.log.Info("chronos: the store has no backup; starting without jobs")
+		s.Logger.Info("chronos: the store has no backup; starting without jobs")
 		return true, nil
 	}
 	if wait != nil {
 		plan.stopped = wait.StoppedAfter(plan.All[0])
 	}
-	options := *s.options.Backups.Restore
+	options := s.Options
 	if err := s.enableAtStart(ctx, commit.Need{Level: raftfsm.Level5, Field: "Options.Backups.Restore"}); err != nil {
 		return false, err
 	}
@@ -184,7 +191,7 @@ func (s *Scheduler) tryRestore(ctx context.Context, wait *backups.Wait) (done bo
 		return false, err
 	}
 	sender.part.OnlyIfNew = true
-	if err := sender.send(ctx); errors.Is(err, ErrConflict) {
+	if err := sender.send(ctx); errors.Is(err, errs.ErrConflict) {
 		return false, nil
 	} else if err != nil {
 		sender.abort(ctx)
@@ -195,23 +202,23 @@ func (s *Scheduler) tryRestore(ctx context.Context, wait *backups.Wait) (done bo
 		sender.abort(ctx)
 		return false, err
 	}
-	if before := s.options.Backups.RestoreBefore; !before.Equal(plan.before) {
-		s.log.Warn("chronos: Backups.RestoreBefore has been applied already; the newest backup counts. Remove it, or to go back again, change it", "before", before)
+	if before := s.RestoreBefore; !before.Equal(plan.before) {
+		s.Logger.Warn("chronos: Backups.RestoreBefore has been applied already; the newest backup counts. Remove it, or to go back again, change it", "before", before)
 	}
-	if s.options.Backups.ReadOnly && !options.Hold {
-		s.log.Warn("chronos: this copy runs the jobs of the original, with its payloads and webhook secrets; set RestoreOptions.Hold")
+	if s.ReadOnly && !options.Hold {
+		s.Logger.Warn("chronos: this copy runs the jobs of the original, with its payloads and webhook secrets; set RestoreOptions.Hold")
 	}
 	return true, errors.Join(sender.load(ctx, b), s.dropScratch(b.scratch))
 }
 
 // enableAtStart raises the feature level. It waits for members that are still starting, as for a leader.
-func (s *Scheduler) enableAtStart(ctx context.Context, n commit.Need) error {
+func (s starter) enableAtStart(ctx context.Context, n commit.Need) error {
 	for began := time.Now(); ; {
-		err := s.commits.AwaitMembers(ctx, n)
+		err := s.Commits.AwaitMembers(ctx, n)
 		if err == nil {
-			return s.commits.RaiseLevel(ctx, n)
+			return s.Commits.RaiseLevel(ctx, n)
 		}
-		if c := s.options.Cluster; c == nil || !errors.Is(err, ErrInvalid) || time.Since(began) > c.JoinTimeout {
+		if !s.Commits.Clustered || !errors.Is(err, errs.ErrInvalid) || time.Since(began) > s.JoinTimeout {
 			return err
 		}
 	}
@@ -219,17 +226,17 @@ func (s *Scheduler) enableAtStart(ctx context.Context, n commit.Need) error {
 
 // prepareBest prepares the first backup of a plan that is not damaged. The restored state counts all newer files as
 // its own, or it would take them for those of another writer.
-func (s *Scheduler) prepareBest(ctx context.Context, plan restorePlan, options RestoreOptions) (*preparedBackup, error) {
+func (s starter) prepareBest(ctx context.Context, plan restorePlan, options Options) (*preparedBackup, error) {
 	for _, f := range plan.files {
 		var b *preparedBackup
-		err := backups.Retry(ctx, s.log, func() error {
-			return backups.Read(ctx, s.options.Backups.Store, f.Name, func(r io.Reader) (err error) {
+		err := backups.Retry(ctx, s.Logger, func() error {
+			return backups.Read(ctx, s.Store, f.Name, func(r io.Reader) (err error) {
 				b, err = s.prepareBackup(ctx, r, options)
 				return err
 			})
 		})
 		if backups.IsDamage(err) {
-			s.log.Error("chronos: a backup is damaged; trying the one before it", "name", f.Name, "error", err)
+			s.Logger.Error("chronos: a backup is damaged; trying the one before it", "name", f.Name, "error", err)
 			continue
 		}
 		if err != nil {
@@ -239,7 +246,7 @@ func (s *Scheduler) prepareBest(ctx context.Context, plan restorePlan, options R
 			plan.stopped = time.Time{}
 		}
 		b.cameFromStore(f.Time, plan.stopped)
-		if err = translate(b.inherit(plan.All[:slices.Index(plan.All, f)+1], s.now())); err == nil {
+		if err = errs.Translate(b.inherit(plan.All[:slices.Index(plan.All, f)+1], s.Commits.Now())); err == nil {
 			err = s.goBack(ctx, plan, f)
 		}
 		if err != nil {
@@ -248,24 +255,24 @@ func (s *Scheduler) prepareBest(ctx context.Context, plan restorePlan, options R
 		return b, nil
 	}
 	if !plan.before.IsZero() {
-		return nil, fmt.Errorf("%w: each backup from before %s; choose a later Backups.RestoreBefore", ErrCorrupt, plan.before.UTC().Format(time.RFC3339))
+		return nil, fmt.Errorf("%w: each backup from before %s; choose a later Backups.RestoreBefore", errs.ErrCorrupt, plan.before.UTC().Format(time.RFC3339))
 	}
-	return nil, fmt.Errorf("%w: all %d backups in the store; to start without jobs, move them away", ErrCorrupt, len(plan.files))
+	return nil, fmt.Errorf("%w: all %d backups in the store; to start without jobs, move them away", errs.ErrCorrupt, len(plan.files))
 }
 
 // goBack sets the backups after f aside, if the plan asks for that.
-func (s *Scheduler) goBack(ctx context.Context, plan restorePlan, f backups.File) error {
-	if plan.before.IsZero() || s.options.Backups.ReadOnly {
+func (s starter) goBack(ctx context.Context, plan restorePlan, f backups.File) error {
+	if plan.before.IsZero() || s.ReadOnly {
 		return nil
 	}
-	if err := backups.Retry(ctx, s.log, func() error { return plan.GoBack(ctx, f, plan.before) }); err != nil {
+	if err := backups.Retry(ctx, s.Logger, func() error { return plan.GoBack(ctx, f, plan.before) }); err != nil {
 		return fmt.Errorf("chronos: cannot set the newer backups aside, so they would win at the next start: %w", err)
 	}
 	if f == plan.All[0] {
-		s.log.Warn("chronos: Backups.RestoreBefore is after the newest backup; nothing is undone, so check its time zone", "before", plan.before.UTC(), "name", f.Name)
+		s.Logger.Warn("chronos: Backups.RestoreBefore is after the newest backup; nothing is undone, so check its time zone", "before", plan.before.UTC(), "name", f.Name)
 		return nil
 	}
-	s.log.Warn("chronos: going back to an older backup; the newer ones are set aside", "name", f.Name, "count", slices.Index(plan.All, f))
+	s.Logger.Warn("chronos: going back to an older backup; the newer ones are set aside", "name", f.Name, "count", slices.Index(plan.All, f))
 	return nil
 }
 
