@@ -79,7 +79,7 @@ func (s *Scheduler) backfill(ctx context.Context, id string, req BackfillRequest
 	if err != nil {
 		return out, err
 	}
-	if err := s.commits.SyncInCluster(ctx); err != nil {
+	if err := s.commits.CatchUp(ctx); err != nil {
 		return out, err
 	}
 	if err := s.refuseRetired(id); err != nil {
@@ -252,7 +252,7 @@ func (s *Scheduler) CancelBackfill(ctx context.Context, job, keyOrID string, o C
 	if err != nil {
 		return 0, err
 	}
-	if err := s.commits.SyncInCluster(ctx); err != nil {
+	if err := s.commits.CatchUp(ctx); err != nil {
 		return 0, err
 	}
 	b, err := s.BackfillStatus(ctx, job, keyOrID)

@@ -7,6 +7,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -64,7 +65,7 @@ const wholeLogLimit = 10 * time.Second
 // the head, to a time before it has asked for the state.
 func (s *Scheduler) writeBackup(ctx context.Context, content *store.Snapshot, head *store.Backup, w io.Writer) error {
 	if l, err := content.Loading(); err != nil {
-		return translate(err)
+		return errs.Translate(err)
 	} else if l != nil {
 		return s.restorer.InProgress(l)
 	}
@@ -77,7 +78,7 @@ func (s *Scheduler) writeBackup(ctx context.Context, content *store.Snapshot, he
 	}
 	head.KnownLevel = s.node.KnownLevel(time.Unix(0, head.At))
 	if err := content.WriteBackup(contextWriter{ctx, w}, head); err != nil {
-		return translate(fmt.Errorf("backup: %w", err))
+		return errs.Translate(fmt.Errorf("backup: %w", err))
 	}
 	return nil
 }

@@ -152,7 +152,7 @@ func (s *Scheduler) startBackups(ctx context.Context) error {
 			return err
 		}
 		if err := s.node.SettleFirstLevel(ctx); err != nil {
-			return translate(err)
+			return errs.Translate(err)
 		}
 	}
 	if !b.ReadOnly {
@@ -186,7 +186,7 @@ func (s *Scheduler) backupsConfig() backups.Config {
 	return backups.Config{
 		Store: b.Store, Interval: b.Interval, Keep: b.Keep, KeepDays: b.KeepDays, Logger: s.log,
 		Vital: s.livesOnBackups(), Single: s.isSingleReplica(), Lock: s.storeLock,
-		State: s.node.Store(), Leads: s.node.IsLeader, CatchUp: s.commits.SyncInCluster, Claim: s.claimBackup, WholeLog: s.wholeLogState,
+		State: s.node.Store(), Leads: s.node.IsLeader, CatchUp: s.commits.CatchUp, Claim: s.claimBackup, WholeLog: s.wholeLogState,
 		Write: s.writeBackup, Busy: s.dispatcher.Rush,
 	}
 }

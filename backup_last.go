@@ -73,7 +73,7 @@ func (s *Scheduler) writeLastBackup() {
 		alone := s.options.Cluster == nil
 		s.lastBackup.err = s.backups.WriteLast(ctx, alone)
 	} else if !errors.Is(err, raftfsm.ErrSaved) && !s.backups.HasAll() { // a node that has stopped itself may have a wrong state
-		s.lastBackup.err = translate(err)
+		s.lastBackup.err = errs.Translate(err)
 	}
 }
 

@@ -125,7 +125,7 @@ func (s *Scheduler) selectExecutions(ctx context.Context, c *commit.Call, q Quer
 	if err != nil {
 		return nil, err
 	}
-	if err := s.commits.SyncInCluster(ctx); err != nil {
+	if err := s.commits.CatchUp(ctx); err != nil {
 		return nil, err
 	}
 	if selected.Statuses == nil {
@@ -175,7 +175,7 @@ func (s *Scheduler) allowedRows(ctx context.Context, q ledger.Query) iter.Seq2[l
 // changeExecutions commits a command for each execution, in their order, and returns how many have changed one.
 // An execution that is gone, or in a state that does not allow the command, is left out.
 func (s *Scheduler) changeExecutions(ctx context.Context, c *commit.Call, all []selectedExecution, needs commit.Need, command func(selectedExecution) *raftfsm.Command) (n int, err error) {
-	for some := range slices.Chunk(all, commit.BatchSize) { // commitEach keeps the order only within a batch
+	for some := range slices.Chunk(all, commit.BatchSize) { // CommitEach keeps the order only within a batch
 		err := c.CommitEach(ctx, commit.Changes{
 			Count:   len(some),
 			Needs:   func(int) commit.Need { return needs },

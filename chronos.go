@@ -282,7 +282,7 @@ func open(ctx context.Context, options Options) (*Scheduler, error) {
 	if err != nil {
 		s.dispatcher.Close()
 		s.releasePort()
-		return nil, translate(store.ExplainAccess(options.Dir, err))
+		return nil, startError(store.ExplainAccess(options.Dir, err))
 	}
 	s.agent.Open(s.node)
 	s.eventLog.Start()
@@ -359,7 +359,7 @@ func (s *Scheduler) close() error {
 	s.releasePort()
 	s.hub.close()
 	if err != nil {
-		return translate(err)
+		return errs.Translate(err)
 	}
 	return nil
 }
@@ -428,7 +428,7 @@ func (s *Scheduler) runJobs(ctx, runCtx context.Context, starts *startRuns, defi
 		return nil
 	case <-s.node.Stopped():
 		s.endRunContext()
-		return translate(s.node.Err())
+		return errs.Translate(s.node.Err())
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"os"
 	"strings"
 
+	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -56,7 +57,7 @@ func (o *Options) nameNode(ctx context.Context) (err error) {
 	if !o.InMemory {
 		cfg := raftfsm.Config{Dir: o.Dir, LockTimeout: min(o.LockTimeout, o.Cluster.JoinTimeout), Logger: o.Logger}
 		if o.Node, err = raftfsm.NodeName(ctx, cfg); err != nil || o.Node != "" {
-			return translate(store.ExplainAccess(o.Dir, err))
+			return errs.Translate(store.ExplainAccess(o.Dir, err))
 		}
 	}
 	if o.Node, err = os.Hostname(); err != nil || checkID("Options.Node", o.Node) != nil {

@@ -23,7 +23,7 @@ func (s *Scheduler) Sync(ctx context.Context) error {
 	if _, err := s.beginCall(ctx); err != nil {
 		return err
 	}
-	return s.commits.Barrier(ctx)
+	return s.commits.Sync(ctx)
 }
 
 type actorKey struct{}

@@ -210,7 +210,7 @@ func (s *Scheduler) checkDeclaration(ctx context.Context, owner string, jobs []J
 	}
 	if slices.ContainsFunc(jobs, func(j Job) bool { return j.keepsSecrets() }) {
 		// Catch up, because another node may have stored the secrets a moment ago.
-		if err := s.commits.RetryWhileLeaderless(ctx, func() error { return s.commits.SyncInCluster(ctx) }); err != nil {
+		if err := commit.RetryWhileLeaderless(ctx, func() error { return s.commits.CatchUp(ctx) }); err != nil {
 			return nil, err
 		}
 	}
@@ -219,7 +219,7 @@ func (s *Scheduler) checkDeclaration(ctx context.Context, owner string, jobs []J
 		return nil, &DeclareError{Jobs: bad}
 	}
 	// A member that is too old refuses the list before its revision is announced.
-	at, highest := s.commits.HighestNeed(len(jobs), func(i int) commit.Need { return jobs[i].needs() })
+	at, highest := commit.HighestNeed(s.node.Level(), len(jobs), func(i int) commit.Need { return jobs[i].needs() })
 	if err := s.commits.AwaitMembers(ctx, highest); err != nil {
 		return nil, fmt.Errorf("job %s: %w", jobs[at].ID, err)
 	}
@@ -228,7 +228,7 @@ func (s *Scheduler) checkDeclaration(ctx context.Context, owner string, jobs []J
 
 // applyAndReport applies the list as soon as there is a leader.
 func (d *declaration) applyAndReport(ctx context.Context) (Declared, error) {
-	err := d.s.commits.RetryWhileLeaderless(ctx, func() error { return d.apply(ctx) })
+	err := commit.RetryWhileLeaderless(ctx, func() error { return d.apply(ctx) })
 	return d.report(err), d.Fail(err)
 }
 
@@ -328,7 +328,7 @@ type obsolete struct {
 // apply makes the stored jobs of an owner those that are declared. After an error it may be called
 // again: what was done stays.
 func (d *declaration) apply(ctx context.Context) error {
-	if err := d.s.commits.SyncInCluster(ctx); err != nil {
+	if err := d.s.commits.CatchUp(ctx); err != nil {
 		return err
 	}
 	if err := d.findChanges(ctx); err != nil {

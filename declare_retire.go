@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/commit"
+	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -348,7 +349,7 @@ func (s *Scheduler) refuseRetired(id string) error {
 		return err
 	})
 	if err != nil || !raftfsm.Retired(job.GetDefinition()) {
-		return translate(err)
+		return errs.Translate(err)
 	}
 	return fmt.Errorf("%w: job %q is no longer declared by %q, and is removed when its executions have ended; declare it again to run it", ErrConflict, id, ownerOf(job.Definition))
 }

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -66,7 +67,7 @@ func (s *Scheduler) declareUnderLock(ctx context.Context, d *rememberedDeclarati
 	if err := d.announceRevision(ctx); err != nil {
 		return 0, err
 	}
-	if err := s.commits.SyncInCluster(ctx); err != nil { // catch up with what other nodes have declared
+	if err := s.commits.CatchUp(ctx); err != nil { // catch up with what other nodes have declared
 		return 0, err
 	}
 	if higher, err = s.higherRevision(d.owner, d.options.Revision); err != nil || higher > 0 {
@@ -197,7 +198,7 @@ func (r *revisions) remember(ctx context.Context, d *declaration) *rememberedDec
 func (s *Scheduler) declareRevision(ctx context.Context, d *declaration) (Declared, error) {
 	remembered := s.revisions.remember(ctx, d)
 	var higherRevision uint64
-	err := s.commits.RetryWhileLeaderless(ctx, func() (err error) {
+	err := commit.RetryWhileLeaderless(ctx, func() (err error) {
 		higherRevision, err = s.declareUnderLock(ctx, remembered)
 		return err
 	})

@@ -223,7 +223,7 @@ func (l *definitions) refuse(d *definedJob, why error) {
 func (s *Scheduler) checkDefined(ctx context.Context) error {
 	good, _ := s.defined.split()
 	jobs := jobsOf(good)
-	_, highest := s.commits.HighestNeed(len(jobs), func(i int) commit.Need { return jobs[i].needs() })
+	_, highest := commit.HighestNeed(s.node.Level(), len(jobs), func(i int) commit.Need { return jobs[i].needs() })
 	if err := s.commits.AwaitMembers(ctx, highest); err != nil && !errs.IsRefusal(err) {
 		return err
 	}
@@ -284,7 +284,7 @@ func (s *Scheduler) declareDefined(ctx context.Context, pass definePass) (*roste
 		return nil, nil
 	}
 	var all roster.All
-	err := s.commits.RetryWhileLeaderless(ctx, func() (err error) {
+	err := commit.RetryWhileLeaderless(ctx, func() (err error) {
 		all, err = s.publishRoster(ctx, pass.beginsRun)
 		return err
 	})

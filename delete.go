@@ -92,7 +92,7 @@ func (s *Scheduler) deleteCommand(id string, o DeleteOptions, old planner.Stored
 // started, wherever they wait. The state machine counts only those whose time has not come, and cannot
 // look for the others within one log entry.
 func (s *Scheduler) refuseUnstartedTriggers(ctx context.Context, id string, version uint64) error {
-	if err := s.commits.SyncInCluster(ctx); err != nil {
+	if err := s.commits.CatchUp(ctx); err != nil {
 		return err
 	}
 	var count uint64

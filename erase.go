@@ -43,7 +43,7 @@ func (s *Scheduler) Erase(ctx context.Context, group string) (int, error) {
 func (s *Scheduler) eraseJob(ctx context.Context, id string, version uint64) error {
 	c, err := s.beginCall(ctx, checkID("id", id))
 	if err == nil {
-		err = s.commits.SyncInCluster(ctx)
+		err = s.commits.CatchUp(ctx)
 	}
 	if err != nil {
 		return err
@@ -166,7 +166,7 @@ func (e *erasure) awaitFollowers(ctx context.Context, matches func(*store.Parent
 			})
 		})
 		if err == nil && found {
-			err = e.s.commits.Barrier(ctx) // each entry passes on further ends
+			err = e.s.commits.Sync(ctx) // each entry passes on further ends
 		}
 		if err != nil || !found {
 			return err
@@ -200,7 +200,7 @@ func (e *erasure) removeGroupPauses(ctx context.Context, group string) error {
 // commitAll commits commands, each until it has removed all that it names.
 func (e *erasure) commitAll(ctx context.Context, left []*raftfsm.Erase) error {
 	for len(left) > 0 {
-		some := left[:min(len(left), commit.BatchSize)] // commitEach keeps the order only within a batch
+		some := left[:min(len(left), commit.BatchSize)] // CommitEach keeps the order only within a batch
 		left = left[len(some):]
 		err := e.CommitEach(ctx, commit.Changes{
 			Count: len(some),

@@ -86,11 +86,9 @@ func noExecution(id string) error {
 	return fmt.Errorf("%w: execution %q does not exist, or retention has taken it", ErrNotFound, id)
 }
 
-// translate is errs.Translate, and names the option if a cluster has refused one.
-func translate(err error) error {
-	if err == nil {
-		return nil
-	}
+// startError converts the error of a node that has failed to open. A wrong peers file or address becomes a
+// *FieldError.
+func startError(err error) error {
 	if peers := (*raftfsm.PeersError)(nil); errors.As(err, &peers) {
 		return invalid(peers.Path, "%s", peers.Reason)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -23,7 +24,7 @@ func TestTranslatedErrorSaysItOnce(t *testing.T) {
 		{raftfsm.ErrNoLeader, ErrNoLeader, "chronos: no leader"},
 		{raftfsm.ErrWrongNode, ErrConflict, "chronos: conflict: " + raftfsm.ErrWrongNode.Error()},
 	} {
-		err := translate(c.err)
+		err := errs.Translate(c.err)
 		if err.Error() != c.text || !errors.Is(err, c.name) || !errors.Is(err, c.err) {
 			t.Errorf("%v is translated to %q, want %q", c.err, err, c.text)
 		}

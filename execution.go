@@ -10,6 +10,7 @@ import (
 	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/agent"
 	"github.com/chronos-go/chronos/internal/commit"
+	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -363,7 +364,7 @@ func (s *Scheduler) Wait(ctx context.Context, id string) (Execution, error) {
 		case <-ctx.Done():
 			err = ctx.Err()
 		case <-s.node.Stopped():
-			err = translate(s.node.Err())
+			err = errs.Translate(s.node.Err())
 		}
 		stopAwaiting()
 		s.hub.waiting.remove(id, ended)

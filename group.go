@@ -45,7 +45,7 @@ func (s *Scheduler) ResumeGroup(ctx context.Context, job, group string) error {
 	if err != nil {
 		return err
 	}
-	if err := s.commits.SyncInCluster(ctx); err != nil {
+	if err := s.commits.CatchUp(ctx); err != nil {
 		return err
 	}
 	_, err = c.Commit(ctx, commit.Change{Job: job, Command: func(old planner.StoredJob) (*raftfsm.Command, error) {

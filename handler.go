@@ -59,8 +59,7 @@ func (s *Scheduler) register(name, job string, h Handler) error {
 		return ErrClosed
 	}
 	node := &handlerNode{
-		name: s.options.Node, maxOutput: s.options.MaxOutput, agent: s.agent, view: s.view, parents: s.Parents,
-		commitCheckpoint: s.commitCheckpoint, tryEnableLevel: s.commits.TryEnableLevel, enableLevel: s.commits.EnableLevelSoon, now: s.now,
+		name: s.options.Node, maxOutput: s.options.MaxOutput, agent: s.agent, commits: s.commits, parents: s.Parents,
 	}
 	err := s.dispatcher.Handle(name, func(ctx context.Context, a *dispatch.Attempt) error {
 		call, err := newHandlerCall(ctx, node, a)
@@ -219,15 +218,11 @@ func RetryAfter(d time.Duration, err error) error { return dispatch.RetryAfter(d
 
 // handlerNode is what a handler can use of the node that runs it.
 type handlerNode struct {
-	name             string
-	maxOutput        int
-	agent            *agent.Agent
-	view             func(func(*store.Reader) error) error
-	parents          func(ctx context.Context, id string) iter.Seq2[Parent, error]
-	commitCheckpoint func(context.Context, *raftfsm.Checkpoint) error
-	tryEnableLevel   func(ctx context.Context, level uint32, feature string)
-	enableLevel      func(context.Context, commit.Need) error
-	now              func() time.Time
+	name      string
+	maxOutput int
+	agent     *agent.Agent
+	commits   *commit.Log
+	parents   func(ctx context.Context, id string) iter.Seq2[Parent, error]
 }
 
 // handlerCall is one call of a handler. Functions such as SetOutput find it in the handler's context.
@@ -280,7 +275,7 @@ func newHandlerCall(ctx context.Context, node *handlerNode, a *dispatch.Attempt)
 		return c, nil
 	}
 	job, exec, _ := store.SplitID(a.ID)
-	err := node.view(func(r *store.Reader) (err error) {
+	err := node.commits.View(func(r *store.Reader) (err error) {
 		c.lastCheckpoint, err = r.Checkpoint(job, exec)
 		return err
 	})
@@ -455,8 +450,8 @@ func PreviousSuccess(ctx context.Context) (Success, bool) {
 func (c *handlerCall) previousSuccess(ctx context.Context) (out Success, err error) {
 	before := c.attempt.Previous + "\x00" // the next possible key, so that the search includes Previous
 	if c.attempt.Previous == "" {         // below feature level 4, assignments do not have it
-		c.node.tryEnableLevel(ctx, raftfsm.Level4, "PreviousSuccess") // so that later ones do
-		before = store.KeyFloor(c.attempt.Due.UnixNano())             // search all that were due earlier
+		_ = c.node.commits.RaiseLevelSoon(ctx, commit.Need{Level: raftfsm.Level4, Field: "PreviousSuccess"}) // so that later ones do
+		before = store.KeyFloor(c.attempt.Due.UnixNano())                                                    // search all that were due earlier
 	}
 	for {
 		if out, before, err = c.searchPageForSuccess(before); err != nil || out.ID != "" {
@@ -476,7 +471,7 @@ func (c *handlerCall) standInSuccess() (out Success, err error) {
 	}
 	job, exec, _ := store.SplitID(c.attempt.ID)
 	origin, _ := storedValue(originNames, Origin(c.attempt.Origin))
-	err = c.node.view(func(r *store.Reader) error {
+	err = c.node.commits.View(func(r *store.Reader) error {
 		st, err := r.Schedule(job)
 		key := raftfsm.StandInSuccess(st, origin, store.KeyTarget(exec))
 		if err != nil || key == "" {
@@ -496,7 +491,7 @@ func (c *handlerCall) standInSuccess() (out Success, err error) {
 func (c *handlerCall) searchPageForSuccess(before string) (found Success, nextBefore string, err error) {
 	job, exec, _ := store.SplitID(c.attempt.ID)
 	node := store.KeyTarget(exec) // set if the job runs on every node; then only successes there count
-	err = c.node.view(func(r *store.Reader) error {
+	err = c.node.commits.View(func(r *store.Reader) error {
 		read, lastKey := 0, ""
 		return r.ExecutionsReverse(job, before, func(key string, x *store.Execution) (more bool, _ error) {
 			switch {
@@ -526,7 +521,7 @@ func successFrom(job, key string, x *store.Execution) Success {
 // tries to enable that level.
 func (c *handlerCall) log(ctx context.Context, line []byte) {
 	if !c.logged.Swap(true) {
-		c.node.tryEnableLevel(ctx, raftfsm.Level4, "NewLogHandler")
+		_ = c.node.commits.RaiseLevelSoon(ctx, commit.Need{Level: raftfsm.Level4, Field: "NewLogHandler"})
 	}
 	c.node.agent.Log(c.attempt, line)
 }
@@ -544,8 +539,8 @@ func Parents(ctx context.Context) iter.Seq2[Parent, error] {
 
 // commitCheckpoint tries once to commit a checkpoint. It does without beginCall, because a handler may save
 // one while Close waits for it.
-func (s *Scheduler) commitCheckpoint(ctx context.Context, body *raftfsm.Checkpoint) error {
-	c := s.commits.Call("")
+func (n *handlerNode) commitCheckpoint(ctx context.Context, body *raftfsm.Checkpoint) error {
+	c := n.commits.Call("")
 	_, err := c.Commit(ctx, commit.Fixed(commit.Need{Level: raftfsm.Level4, Field: "Checkpoint"}, &raftfsm.Command{Body: &raftfsm.Command_Checkpoint{Checkpoint: body}}))
 	return err
 }

@@ -342,9 +342,7 @@ func (s *Scheduler) readJob(job string) (out planner.StoredJob, err error) {
 }
 
 // view calls fn with the current state, and translates errors to those of this package.
-func (s *Scheduler) view(fn func(*store.Reader) error) error {
-	return translate(s.viewStore(fn))
-}
+func (s *Scheduler) view(fn func(*store.Reader) error) error { return s.commits.View(fn) }
 
 // viewStore calls fn with the current state, and returns the store's errors as they are.
 func (s *Scheduler) viewStore(fn func(*store.Reader) error) error { return s.node.Store().View(fn) }

@@ -103,7 +103,10 @@ func (s *Scheduler) agentConfig() agent.Config {
 			Grace: o.StuckAfter, // how long a canceled handler may take to return
 		},
 		Now: s.now, ClockAhead: s.clockAhead,
-		Propose: s.proposeWithRelease, EnableLevel: s.commits.TryEnableLevel, ResultError: errs.ResultError,
+		Propose: s.proposeWithRelease, ResultError: errs.ResultError,
+		EnableLevel: func(ctx context.Context, level uint32, feature string) {
+			_ = s.commits.RaiseLevelSoon(ctx, commit.Need{Level: level, Field: feature}) // the agent asks again
+		},
 		RemoveAbortedRestore: s.restorer.RemoveAborted,
 		OriginName:           func(o store.Origin) string { return string(originNames[o]) }, LabelMap: labelsFrom,
 		ParentsPayload: s.parentsPayload,

@@ -132,7 +132,7 @@ func (s *Scheduler) Resume(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	if err := s.commits.SyncInCluster(ctx); err != nil {
+	if err := s.commits.CatchUp(ctx); err != nil {
 		return err
 	}
 	_, err = c.Commit(ctx, commit.Change{Job: id, Command: func(old planner.StoredJob) (*raftfsm.Command, error) {
@@ -209,7 +209,7 @@ const selectedMax = 4 * commit.MaxInFlight * commit.BatchSize
 // setPaused pauses or resumes each job that a selector picks, and returns how many of them were in the
 // other state before. It reads each job once, and commits nothing for those that it would not change.
 func (s *Scheduler) setPaused(ctx context.Context, c *commit.Call, sel Selector, p pauseChange) (n int, err error) {
-	if err := s.commits.MakeCurrent(ctx); err != nil {
+	if err := c.MakeCurrent(ctx); err != nil {
 		return 0, err
 	}
 	var ids []string

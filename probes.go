@@ -5,6 +5,8 @@ import (
 	"io"
 	"net/http"
 	"sync/atomic"
+
+	"github.com/chronos-go/chronos/internal/errs"
 )
 
 // Probes answers the readiness and liveness probes of a platform such as Kubernetes. Serve its handlers
@@ -53,7 +55,7 @@ func (p *Probes) Live(w http.ResponseWriter, _ *http.Request) {
 	switch {
 	case start != nil && start.err != nil:
 		answerProbe(w, "the start has failed")
-	case start != nil && start.s != nil && errors.Is(translate(start.s.node.Err()), ErrStopped):
+	case start != nil && start.s != nil && errors.Is(errs.Translate(start.s.node.Err()), ErrStopped):
 		answerProbe(w, "stopped")
 	default:
 		answerProbe(w, "")

@@ -117,7 +117,7 @@ func (s *Scheduler) PutAll(ctx context.Context, jobs []Job) (changed int, err er
 		return 0, fmt.Errorf("job %d (%s): %w", bad[0].Index, bad[0].Job, bad[0].Err)
 	}
 	if len(jobs) > 0 {
-		if err := s.commits.MakeCurrent(ctx); err != nil { // or a job could look unchanged that another node has edited
+		if err := c.MakeCurrent(ctx); err != nil { // or a job could look unchanged that another node has edited
 			return 0, err
 		}
 	}
@@ -159,7 +159,7 @@ func (s *Scheduler) Rollback(ctx context.Context, id string, version uint64) (Jo
 	if err != nil {
 		return Job{}, err
 	}
-	if err := s.commits.SyncInCluster(ctx); err != nil {
+	if err := s.commits.CatchUp(ctx); err != nil {
 		return Job{}, err
 	}
 	o, err := c.Commit(ctx, commit.Change{Job: id, Command: func(old planner.StoredJob) (*raftfsm.Command, error) {

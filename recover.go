@@ -117,5 +117,5 @@ func translateRefusal(err error) error {
 	if errors.Is(err, raftfsm.ErrRefused) {
 		return errs.Wrap(ErrConflict, err)
 	}
-	return translate(err)
+	return errs.Translate(err)
 }

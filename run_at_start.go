@@ -49,7 +49,7 @@ func (r *startRuns) run(ctx context.Context, ids []string) error {
 	sent := make([]*raftfsm.Command, len(ids)) // the same command is applied only once, however often it is sent
 	handlers := r.s.dispatcher.Handlers()
 	c := r.s.commits.Call("chronos")
-	return r.s.commits.RetryWhileLeaderless(ctx, func() error {
+	return commit.RetryWhileLeaderless(ctx, func() error {
 		return c.CommitEach(ctx, commit.Changes{
 			Count: len(ids), Job: func(i int) string { return ids[i] },
 			Command: func(i int, old planner.StoredJob) (_ *raftfsm.Command, err error) {

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -181,7 +182,7 @@ func (s *Scheduler) Status() NodeStatus {
 	out.Backup, out.Restored = s.backupStatus(), s.restored()
 	out.Overdue, out.OverdueJobs = s.overdueJobs.Overdue()
 	if err := s.node.Err(); err != nil {
-		out.Err = translate(err)
+		out.Err = errs.Translate(err)
 	}
 	members := map[string]raftfsm.Member{}
 	if s.options.Cluster != nil {

@@ -89,7 +89,7 @@ func runStep[T any](ctx context.Context, c *handlerCall, name string, fn func(co
 	if result, err = decodePayload[T](data); err != nil {
 		return none, stepMistake(name, "has run, but the JSON of its result %v", err)
 	}
-	if err := c.saveStep(&store.Step{Name: name, At: c.node.now().UnixNano(), Result: data}); err != nil {
+	if err := c.saveStep(&store.Step{Name: name, At: c.node.commits.Now().UnixNano(), Result: data}); err != nil {
 		return none, err
 	}
 	return result, nil
@@ -125,7 +125,7 @@ func (c *handlerCall) sleep(ctx context.Context, name string, d time.Duration) e
 	if err != nil {
 		return err
 	}
-	now := c.node.now().UnixNano()
+	now := c.node.commits.Now().UnixNano()
 	switch {
 	case step == nil && d > maxDuration:
 		return stepMistake(name, "sleeps for %v; at most %v are allowed", d, maxDuration)

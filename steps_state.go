@@ -53,7 +53,7 @@ func (c *handlerCall) beginStep(ctx context.Context, name string) (*store.Step, 
 		return nil, stepMistake(name, "is inside step %q; call one after the other", outer)
 	}
 	// The level comes before the step, whose result could not be saved without it.
-	if err := c.node.enableLevel(c.ctx, commit.Need{Level: raftfsm.Level6, Field: "Step"}); err != nil {
+	if err := c.node.commits.RaiseLevelSoon(c.ctx, commit.Need{Level: raftfsm.Level6, Field: "Step"}); err != nil {
 		return nil, c.steps.stopWith(&suspension{text: fmt.Sprintf("chronos: steps wait for the upgrade of the cluster: %v", err)})
 	}
 	return c.steps.reserve(name, c.lastCheckpoint)
@@ -94,7 +94,7 @@ func (s *stepState) loadOnce(last *store.Checkpoint) (err error) {
 		return nil
 	}
 	if s.saved, err = store.StepsOf(last); err != nil {
-		return translate(err)
+		return errs.Translate(err)
 	}
 	s.byName = make(map[string]*stepCall, len(s.saved.List))
 	for _, step := range s.saved.List {

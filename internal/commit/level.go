@@ -26,32 +26,32 @@ type Need struct {
 // machine accepts in a rehearsal. Other changes get their outcome here, and must not be proposed: answered
 // has their indexes.
 func (c *Call) enableLevels(ctx context.Context, all *Changes) (answered map[int]bool, err error) {
-	s := c.s
-	at, highest := s.HighestNeed(all.Count, all.Needs)
+	l := c.log
+	at, highest := HighestNeed(l.Node().Level(), all.Count, all.Needs)
 	if highest.Level == 0 {
 		return nil, nil
 	}
-	if err := s.AwaitMembers(ctx, highest); err != nil {
+	if err := l.AwaitMembers(ctx, highest); err != nil {
 		if all.Count > 1 && all.Job(at) != "" {
 			err = fmt.Errorf("job %s: %w", all.Job(at), err)
 		}
 		return nil, err
 	}
-	if s.Clustered { // a rehearsal uses this node's state
-		if err := s.Barrier(ctx); err != nil {
+	if l.Clustered { // a rehearsal uses this node's state
+		if err := l.barrier(ctx); err != nil {
 			return nil, err
 		}
 	}
 	answered = map[int]bool{}
 	// The highest level comes first, so that one step is enough and no refusal follows it.
-	for level := highest.Level; level > s.Node().Level() && err == nil; level-- {
+	for level := highest.Level; level > l.Node().Level() && err == nil; level-- {
 		var candidates []int
 		for i := range all.Count {
 			if all.Needs(i).Level == level {
 				candidates = append(candidates, i)
 			}
 		}
-		for len(candidates) > 0 && level > s.Node().Level() && err == nil {
+		for len(candidates) > 0 && level > l.Node().Level() && err == nil {
 			n := min(len(candidates), BatchSize)
 			var stale []int
 			stale, err = c.raiseIfAccepted(ctx, all, candidates[:n], answered)
@@ -79,14 +79,14 @@ func (c *Call) raiseIfAccepted(ctx context.Context, all *Changes, candidates []i
 	if len(cmds) == 0 {
 		return nil, nil
 	}
-	results, err := c.s.Node().Rehearse(ctx, all.Needs(indexes[0]).Level, cmds)
+	results, err := c.log.Node().Rehearse(ctx, all.Needs(indexes[0]).Level, cmds)
 	if err != nil {
 		return nil, errs.Translate(err)
 	}
 	for n, res := range results {
 		switch i := indexes[n]; {
 		case res.Code == raftfsm.Code_CODE_OK || waitsForDeletion(res):
-			return nil, c.s.RaiseLevel(ctx, all.Needs(i))
+			return nil, c.log.RaiseLevel(ctx, all.Needs(i))
 		case res.Code == raftfsm.Code_CODE_STALE:
 			stale = append(stale, i)
 		default:
@@ -101,8 +101,7 @@ func (c *Call) raiseIfAccepted(ctx context.Context, all *Changes, candidates []i
 
 // HighestNeed returns the first of count needs that has the highest level, and its index. It returns
 // the zero need if the level in use meets them all.
-func (s *Log) HighestNeed(count int, needs func(i int) Need) (at int, highest Need) {
-	inUse := s.Node().Level()
+func HighestNeed(inUse uint32, count int, needs func(i int) Need) (at int, highest Need) {
 	if needs == nil || inUse == raftfsm.Level { // saves going through a long list
 		return 0, Need{}
 	}
@@ -114,46 +113,46 @@ func (s *Log) HighestNeed(count int, needs func(i int) Need) (at int, highest Ne
 	return at, highest
 }
 
-// RaiseLevel meets a need, unless a member does not know its level. It looks at the members itself,
-// because one may have joined since the caller did.
-func (s *Log) RaiseLevel(ctx context.Context, n Need) error {
-	if err := s.CheckMembers(n); err != nil || s.Node().Level() >= n.Level {
+// RaiseLevel raises the feature level to meet a need, unless a member does not know that level. It checks the
+// members again, because a node may have joined since the caller has checked them.
+func (l *Log) RaiseLevel(ctx context.Context, n Need) error {
+	if err := l.CheckMembers(n); err != nil || l.Node().Level() >= n.Level {
 		return err
 	}
-	if err := s.RefuseIfLevelIsKept(ctx, n); err != nil {
+	if err := l.RefuseIfLevelIsKept(ctx, n); err != nil {
 		return err
 	}
-	return errs.Translate(s.Node().RaiseTo(ctx, n.Level, n.Field+" needs it"))
+	return errs.Translate(l.Node().RaiseTo(ctx, n.Level, n.Field+" needs it"))
 }
 
 // RefuseIfLevelIsKept refuses a need that is not met, if the caller wants to ask a person first.
-func (s *Log) RefuseIfLevelIsKept(ctx context.Context, n Need) error {
-	if inUse := s.Node().Level(); inUse < n.Level && caution.KeepsLevel(ctx) {
+func (l *Log) RefuseIfLevelIsKept(ctx context.Context, n Need) error {
+	if inUse := l.Node().Level(); inUse < n.Level && caution.KeepsLevel(ctx) {
 		return &caution.LevelError{InUse: inUse, Needed: n.Level, Cause: n.Field}
 	}
 	return nil
 }
 
 // CheckMembers refuses a need that a member of the cluster does not know.
-func (s *Log) CheckMembers(n Need) error {
-	if s.Node().Level() >= n.Level {
+func (l *Log) CheckMembers(n Need) error {
+	if l.Node().Level() >= n.Level {
 		return nil
 	}
-	tooOld, err := s.Node().Below(n.Level)
+	tooOld, err := l.Node().Below(n.Level)
 	if err != nil || len(tooOld) == 0 {
 		return errs.Translate(err)
 	}
-	return s.memberTooOld(n.Field, n.Level, tooOld)
+	return l.memberTooOld(n.Field, n.Level, tooOld)
 }
 
 // LevelPatience is how long a call waits until all members report their feature level. They do
 // so shortly after a cluster starts or is upgraded.
 const LevelPatience = 5 * time.Second
 
-// AwaitMembers is checkMembers with levelPatience.
-func (s *Log) AwaitMembers(ctx context.Context, n Need) error {
+// AwaitMembers waits up to LevelPatience until all members know the level of a need, and then refuses the need.
+func (l *Log) AwaitMembers(ctx context.Context, n Need) error {
 	for deadline := time.Now().Add(LevelPatience); ; {
-		err := s.CheckMembers(n)
+		err := l.CheckMembers(n)
 		if !errors.Is(err, errs.ErrInvalid) || time.Now().After(deadline) {
 			return err
 		}
@@ -161,7 +160,7 @@ func (s *Log) AwaitMembers(ctx context.Context, n Need) error {
 		case <-time.After(20 * time.Millisecond):
 		case <-ctx.Done():
 		}
-		if err := s.Begin(ctx); err != nil {
+		if err := l.Begin(ctx); err != nil {
 			return err
 		}
 	}
@@ -169,29 +168,23 @@ func (s *Log) AwaitMembers(ctx context.Context, n Need) error {
 
 // memberTooOld is the error that names a member whose version prevents the use of a field. tooOld has
 // the feature level of each such member, 0 if it has announced none.
-func (s *Log) memberTooOld(field string, level uint32, tooOld map[string]uint32) error {
+func (l *Log) memberTooOld(field string, level uint32, tooOld map[string]uint32) error {
 	node := slices.Min(slices.Collect(maps.Keys(tooOld)))
 	if tooOld[node] == 0 {
-		return s.Invalid(field, "needs feature level %d, and member %q has not said yet what it knows; start it, or remove it", level, node)
+		return l.Invalid(field, "needs feature level %d, and member %q has not said yet what it knows; start it, or remove it", level, node)
 	}
-	return s.Invalid(field, "needs feature level %d, and member %q runs an older Chronos, which knows level %d; upgrade it, or remove it", level, node, tooOld[node])
+	return l.Invalid(field, "needs feature level %d, and member %q runs an older Chronos, which knows level %d; upgrade it, or remove it", level, node, tooOld[node])
 }
 
-// enableMax limits how long a call waits for a feature level that it can do without.
-const enableMax = time.Second
+// raiseSoonLimit limits how long a call waits for a feature level that it can do without.
+const raiseSoonLimit = time.Second
 
-// TryEnableLevel enables a feature level for a call that can do without it, if all members know the
-// level.
-func (s *Log) TryEnableLevel(ctx context.Context, level uint32, feature string) {
-	_ = s.EnableLevelSoon(ctx, Need{level, feature}) // the next call tries again
-}
-
-// EnableLevelSoon meets a need within enableMax, or says why it cannot.
-func (s *Log) EnableLevelSoon(ctx context.Context, n Need) error {
-	if s.Node().Level() >= n.Level {
+// RaiseLevelSoon raises the feature level to meet a need, and gives up after raiseSoonLimit.
+func (l *Log) RaiseLevelSoon(ctx context.Context, n Need) error {
+	if l.Node().Level() >= n.Level {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, enableMax)
+	ctx, cancel := context.WithTimeout(ctx, raiseSoonLimit)
 	defer cancel()
-	return s.RaiseLevel(ctx, n)
+	return l.RaiseLevel(ctx, n)
 }

@@ -1,4 +1,18 @@
-// Package commit is the one path by which a call changes the state.
+// Package commit is the path by which every call changes jobs or executions:
+//
+//  1. The public method checks its arguments, and begins a [Call].
+//  2. [Call.CommitEach] enables the feature level that the change needs,
+//  3. reads the job,
+//  4. lets the method check the job and build its command,
+//  5. proposes the command,
+//  6. repeats from step 3 if the job has changed meanwhile, and
+//  7. hands the result to the method.
+//
+// A call that fails has changed nothing, unless it says what it has done, or its error matches
+// ErrUncertain. So a call builds its answer without its context: the command is committed by then.
+// Step 2 is a command of its own, so a call that is interrupted right after it leaves the level raised.
+//
+// Commands that depend on no job, such as the parts of a restore, go straight to [Log.Propose].
 package commit
 
 import (
@@ -11,9 +25,9 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// Log commits the commands of one scheduler.
+// Log commits the commands of one scheduler. Its methods are safe for concurrent use, and return the public errors.
 type Log struct {
-	Node      func() *raftfsm.Node
+	Node      func() *raftfsm.Node // a function, because the scheduler creates its parts before it opens the node
 	Now       func() time.Time
 	Clustered bool
 	Invalid   func(field, format string, args ...any) error // makes a *chronos.FieldError
@@ -21,35 +35,72 @@ type Log struct {
 	closed, sealed atomic.Bool
 }
 
-// Close refuses further calls.
-func (s *Log) Close() { s.closed.Store(true) }
-
-// Closed reports whether calls are refused.
-func (s *Log) Closed() bool { return s.closed.Load() }
-
-// Seal makes the calls under way uncertain, because the last backup has begun.
-func (s *Log) Seal() { s.sealed.Store(true) }
-
 // Begin refuses a call if the log is closed or ctx has ended.
-func (s *Log) Begin(ctx context.Context) error {
-	if s.Closed() {
+func (l *Log) Begin(ctx context.Context) error {
+	if l.Closed() {
 		return errs.ErrClosed
 	}
 	return ctx.Err()
 }
 
-// Call begins a call on behalf of an actor.
-func (s *Log) Call(actor string) *Call { return &Call{s: s, Actor: actor} }
+// Call begins a call on behalf of an actor, which may be empty.
+func (l *Log) Call(actor string) *Call { return &Call{log: l, Actor: actor} }
 
-// Sync waits until this node has applied all acknowledged changes.
-func (s *Log) Sync(ctx context.Context) error {
-	if err := s.Begin(ctx); err != nil {
+// View calls fn with this node's current state.
+func (l *Log) View(fn func(*store.Reader) error) error {
+	return errs.Translate(l.Node().Store().View(fn))
+}
+
+// Sync commits an empty command, and so waits until this node has applied all earlier commands.
+func (l *Log) Sync(ctx context.Context) error {
+	if err := l.Begin(ctx); err != nil {
 		return err
 	}
-	return s.Barrier(ctx)
+	return l.barrier(ctx)
 }
 
-// View calls fn with the current state.
-func (s *Log) View(fn func(*store.Reader) error) error {
-	return errs.Translate(s.Node().Store().View(fn))
+// barrier commits an empty command, even after Close.
+func (l *Log) barrier(ctx context.Context) error {
+	cmd := &raftfsm.Command{Body: &raftfsm.Command_Barrier{Barrier: &raftfsm.Barrier{}}}
+	_, err := l.Call("").Commit(ctx, Fixed(Need{}, cmd))
+	return err
 }
+
+// CatchUp waits until this node has the changes that other nodes have acknowledged. Without a cluster, it
+// returns at once.
+func (l *Log) CatchUp(ctx context.Context) error {
+	if !l.Clustered {
+		return l.Begin(ctx)
+	}
+	return l.Sync(ctx)
+}
+
+// Propose commits one command and returns its result. It sets the command's time if that is
+// missing.
+func (l *Log) Propose(ctx context.Context, c *raftfsm.Command) (*raftfsm.Result, error) {
+	if c.Now == 0 {
+		c.Now = l.Now().UnixNano()
+	}
+	results, err := l.ProposeAll(ctx, []*raftfsm.Command{c})
+	if err != nil {
+		return nil, err
+	}
+	return results[0], nil
+}
+
+// ProposeAll commits commands and returns their results. With an error, it returns the results
+// of the commands that were applied before it.
+func (l *Log) ProposeAll(ctx context.Context, all []*raftfsm.Command) ([]*raftfsm.Result, error) {
+	results, err := l.Node().Propose(ctx, all)
+	return results, errs.Translate(err)
+}
+
+// Seal makes each call that ends from now on report ErrUncertain. The scheduler seals the log before its last
+// backup, because the next start may have nothing but that backup.
+func (l *Log) Seal() { l.sealed.Store(true) }
+
+// Close makes Begin refuse further calls. The scheduler itself can still commit while it stops.
+func (l *Log) Close() { l.closed.Store(true) }
+
+// Closed reports whether Close was called.
+func (l *Log) Closed() bool { return l.closed.Load() }

@@ -1,4 +1,5 @@
-// Package errs has the errors of package chronos, which documents them.
+// Package errs has the public errors, so that packages below the root can return them, and translates the
+// errors of the engines into them.
 package errs
 
 import (
@@ -12,6 +13,7 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
+// Package chronos exports and documents these errors.
 var (
 	ErrNotFound        = errors.New("chronos: not found")
 	ErrConflict        = errors.New("chronos: conflict")
@@ -55,6 +57,9 @@ func IsRefusal(err error) bool {
 	return errors.Is(err, ErrInvalid) || errors.Is(err, ErrNotFound) || errors.Is(err, ErrConflict) || errors.Is(err, ErrRejected)
 }
 
+// Also returns err, which then also matches another error.
+func Also(err, also error) error { return alsoError{err, also} }
+
 // alsoError is an error that also matches another, without naming it.
 type alsoError struct {
 	error
@@ -62,6 +67,9 @@ type alsoError struct {
 }
 
 func (e alsoError) Unwrap() []error { return []error{e.error, e.also} }
+
+// Wrap adds a public error to a cause.
+func Wrap(public, cause error) error { return &publicError{public: public, cause: cause} }
 
 // publicError adds a public error to an error of an internal package.
 type publicError struct {
@@ -117,7 +125,7 @@ func toPublic(err error) error {
 	if errors.Is(err, ErrNotFound) || errors.Is(err, ErrConflict) {
 		return err // it is public already
 	}
-	if err == nil || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
+	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return err
 	}
 	return fmt.Errorf("chronos: %w", err)
@@ -141,9 +149,3 @@ func ResultError(res *raftfsm.Result) error {
 		return fmt.Errorf("%w: %s", ErrConflict, res.Text)
 	}
 }
-
-// Also returns err, which then also matches another error.
-func Also(err, also error) error { return alsoError{err, also} }
-
-// Wrap adds a public error to a cause.
-func Wrap(public, cause error) error { return &publicError{public: public, cause: cause} }

@@ -1,0 +1,92 @@
+package commit
+
+import (
+	"cmp"
+	"context"
+	"sync"
+
+	"github.com/chronos-go/chronos/internal/planner"
+	"github.com/chronos-go/chronos/raftfsm"
+)
+
+const (
+	// BatchSize is how many commands are proposed together.
+	BatchSize = 1_000
+	// MaxInFlight is how many batches wait for their answers at once.
+	MaxInFlight = 2
+)
+
+// A batch is a part of many changes that is proposed together.
+type batch struct {
+	*Call
+	changes   *Changes
+	indexes   []int // which change each command is for
+	cmds      []*raftfsm.Command
+	proposing sync.WaitGroup
+	results   []*raftfsm.Result
+	err       error // with an error, results are what was applied before it
+}
+
+// build makes the commands for the changes from..to-1, except for those that are answered.
+func (b *batch) build(from, to int, answered map[int]bool) (err error) {
+	var old []planner.StoredJob
+	if b.changes.Read != nil {
+		old = b.changes.Read[from:to]
+	} else {
+		old, err = b.readJobs(b.changes, from, to)
+	}
+	for i := from; i < to && err == nil; i++ {
+		if answered[i] {
+			continue
+		}
+		var cmd *raftfsm.Command
+		if cmd, err = b.buildCommand(b.changes, i, old[i-from]); cmd != nil {
+			b.indexes, b.cmds = append(b.indexes, i), append(b.cmds, cmd)
+		}
+	}
+	return err
+}
+
+func (b *batch) propose(ctx context.Context) {
+	if len(b.cmds) > 0 {
+		b.results, b.err = b.log.ProposeAll(ctx, b.cmds)
+	}
+}
+
+// finish waits for the results of a batch, and answers each change. It repeats those that are stale.
+func (b *batch) finish(ctx context.Context) (firstErr error) {
+	b.proposing.Wait()
+	for n, res := range b.results {
+		var err error
+		switch {
+		case res == nil: // the batch failed before this command had a result
+		case res.Code != raftfsm.Code_CODE_STALE:
+			err = b.answer(b.changes, b.indexes[n], b.cmds[n], res)
+		case firstErr == nil && b.err == nil: // after an error, nothing more is proposed
+			err = b.repeat(ctx, b.indexes[n], res)
+		}
+		firstErr = cmp.Or(firstErr, err)
+	}
+	return cmp.Or(firstErr, b.err)
+}
+
+// repeat builds and proposes change i again while it is stale, because its job changed after it was read.
+func (b *batch) repeat(ctx context.Context, i int, res *raftfsm.Result) error {
+	var cmd *raftfsm.Command
+	for res.Code == raftfsm.Code_CODE_STALE {
+		err := ctx.Err()
+		if err == nil && waitsForDeletion(res) {
+			_, err = b.log.Propose(ctx, continueDeletion(b.changes.Job(i)))
+		}
+		if err != nil {
+			return err
+		}
+		if cmd, err = b.rebuildCommand(b.changes, i); cmd == nil {
+			return err
+		}
+		if res, err = b.log.Propose(ctx, cmd); err != nil {
+			return err
+		}
+	}
+	return b.answer(b.changes, i, cmd, res)
+}

@@ -1,0 +1,222 @@
+package commit
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"github.com/google/uuid"
+
+	"github.com/chronos-go/chronos/internal/errs"
+	"github.com/chronos-go/chronos/internal/planner"
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// A Call is one call of a method that changes the state. It may commit several commands, from one
+// goroutine.
+type Call struct {
+	log        *Log
+	Actor      string
+	PartOf     *store.Notable // the notable change in which the commands count; nil unless the call is a bulk action
+	tookEffect bool           // one of its commands has changed something
+}
+
+// A Change is one command of a call.
+type Change struct {
+	Needs Need
+	Job   string // the job that Command receives; empty if it needs none
+	// Command checks the job and returns the command for it, nil if there is nothing to do. It is
+	// called again if the job changes before the command is applied.
+	Command func(old planner.StoredJob) (*raftfsm.Command, error)
+}
+
+// Fixed returns the change for a command that does not depend on the state.
+func Fixed(needs Need, cmd *raftfsm.Command) Change {
+	return Change{Needs: needs, Command: func(planner.StoredJob) (*raftfsm.Command, error) { return cmd, nil }}
+}
+
+// An Outcome says how a change has ended. All fields are nil if there was nothing to do.
+type Outcome struct {
+	Cmd *raftfsm.Command
+	Res *raftfsm.Result
+	Err error // why the call's checks or the state machine have refused the change
+}
+
+// Changes are many changes, at most one for each job. Needs, Job and Command return the fields of change i.
+type Changes struct {
+	Count   int
+	Needs   func(i int) Need // nil if no change needs a feature level
+	Job     func(i int) string
+	Command func(i int, old planner.StoredJob) (*raftfsm.Command, error)
+	// Read has the job of each change, if the caller has read them already. If it is nil, CommitEach reads them.
+	Read []planner.StoredJob
+	// Done is called once for each change, unless CommitEach fails. After an error of Done, no further
+	// commands are proposed.
+	Done func(i int, o Outcome) error
+}
+
+// Commit makes one change. A refusal is an error, too.
+func (c *Call) Commit(ctx context.Context, one Change) (out Outcome, err error) {
+	err = c.CommitEach(ctx, Changes{
+		Count:   1,
+		Needs:   func(int) Need { return one.Needs },
+		Job:     func(int) string { return one.Job },
+		Command: func(_ int, old planner.StoredJob) (*raftfsm.Command, error) { return one.Command(old) },
+		Done: func(_ int, o Outcome) error {
+			out = o
+			return o.Err
+		},
+	})
+	return out, err
+}
+
+// CommitEach makes many changes. It returns the first error of Done, or the error that prevents further
+// commits. Some changes may be committed then.
+func (c *Call) CommitEach(ctx context.Context, all Changes) error {
+	answered, err := c.enableLevels(ctx, &all)
+	var inFlight []*batch
+	for from := 0; from < all.Count && err == nil; from += BatchSize {
+		next := &batch{Call: c, changes: &all}
+		to := min(from+BatchSize, all.Count)
+		if err = next.build(from, to, answered); err != nil {
+			break
+		}
+		if len(inFlight) == MaxInFlight {
+			err = inFlight[0].finish(ctx)
+			inFlight = inFlight[1:]
+		}
+		if err != nil {
+			break
+		}
+		if to == all.Count {
+			next.propose(ctx)
+		} else { // the next batch is built meanwhile
+			next.proposing.Go(func() { next.propose(ctx) })
+		}
+		inFlight = append(inFlight, next)
+	}
+	for _, b := range inFlight {
+		switch batchErr := b.finish(ctx); {
+		case err == nil:
+			err = batchErr
+		case errors.Is(batchErr, errs.ErrUncertain) && !errors.Is(err, errs.ErrUncertain):
+			err = errors.Join(err, batchErr) // the caller must learn that more may be committed
+		}
+	}
+	if err == nil && c.log.sealed.Load() {
+		return errs.Uncertain(errs.ErrClosed)
+	}
+	return c.Fail(err)
+}
+
+// Fail adds ErrUncertain to an error that has interrupted a call after its first effect. A refusal stays
+// as it is, because repeating the call does not help.
+func (c *Call) Fail(err error) error {
+	if err == nil || !c.tookEffect || errs.IsRefusal(err) {
+		return err
+	}
+	return errs.Uncertain(err)
+}
+
+// buildCommand returns the command of change i for a job, with its time, actor and ID. It returns nil if
+// there is nothing to propose, and has then called Done.
+func (c *Call) buildCommand(all *Changes, i int, old planner.StoredJob) (*raftfsm.Command, error) {
+	cmd, err := all.Command(i, old)
+	if cmd == nil || err != nil {
+		return nil, all.Done(i, Outcome{Err: err})
+	}
+	if cmd.Now == 0 {
+		cmd.Now = c.log.Now().UnixNano()
+	}
+	cmd.Actor = cmp.Or(cmd.Actor, c.Actor)
+	if cmd.PartOf, err = c.notable(); err != nil {
+		return nil, err
+	}
+	if cmd.Id == nil && needsID(cmd, all.Count) {
+		id, err := CommandID()
+		if err != nil {
+			return nil, err
+		}
+		cmd.Id = id[:]
+	}
+	return cmd, nil
+}
+
+// needsID reports whether one of count commands gets an ID, by which it is applied only once even if it
+// is sent twice. Each ID costs a stored answer, so those that come in masses and are safe to repeat
+// have none: a Put in a list that expects no version, a checkpoint, and the request for a lock.
+func needsID(cmd *raftfsm.Command, count int) bool {
+	if put := cmd.GetPut(); put != nil && count > 1 {
+		return put.HasExpect
+	}
+	return cmd.GetCheckpoint() == nil && cmd.GetAcquire() == nil
+}
+
+// rebuildCommand is buildCommand with the job as it is now.
+func (c *Call) rebuildCommand(all *Changes, i int) (*raftfsm.Command, error) {
+	old, err := c.readJobs(all, i, i+1)
+	if err != nil {
+		return nil, err
+	}
+	return c.buildCommand(all, i, old[0])
+}
+
+// readJobs reads the jobs of the changes from..to-1 from one view of the state.
+func (c *Call) readJobs(all *Changes, from, to int) ([]planner.StoredJob, error) {
+	old := make([]planner.StoredJob, to-from)
+	if all.Job(from) == "" {
+		return old, nil
+	}
+	err := c.log.View(func(r *store.Reader) (err error) {
+		for i := 0; i < len(old) && err == nil; i++ {
+			old[i], err = planner.ReadStoredJob(r, all.Job(from+i))
+		}
+		return err
+	})
+	return old, err
+}
+
+// answer hands the state machine's result for change i to the call.
+func (c *Call) answer(all *Changes, i int, cmd *raftfsm.Command, res *raftfsm.Result) error {
+	c.tookEffect = c.tookEffect || res.Changed
+	return all.Done(i, Outcome{cmd, res, errs.ResultError(res)})
+}
+
+// CommandID returns an ID for a call. If the same command is sent again, it gets the answer of
+// the first one.
+func CommandID() (uuid.UUID, error) {
+	id, err := uuid.NewV7()
+	if err != nil {
+		return id, fmt.Errorf("chronos: no randomness: %w", err)
+	}
+	return id, nil
+}
+
+// notable returns the notable change that the call's next command is a part of. It returns nil below feature
+// level 6, and does not raise the level, because the user could then not go back to an older release.
+func (c *Call) notable() (*store.Notable, error) {
+	n := c.PartOf
+	if n == nil || c.log.Node().Level() < raftfsm.Level6 {
+		return nil, nil
+	}
+	if n.At == 0 {
+		unique, err := CommandID()
+		if err != nil {
+			return nil, err
+		}
+		n.At, n.Index, n.Number = c.log.Now().UnixNano(), c.log.Node().Store().Applied().GetIndex()+1, binary.BigEndian.Uint64(unique[8:])
+	}
+	return n, nil
+}
+
+// MakeCurrent waits until this node has all acknowledged changes, if possible without a log entry. A call
+// that writes nothing for unchanged jobs uses it in place of Log.CatchUp.
+func (c *Call) MakeCurrent(ctx context.Context) error {
+	if c.log.Node().ConfirmCurrent(ctx) {
+		return nil
+	}
+	return c.log.Sync(ctx)
+}
