@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/errs"
+	"github.com/chronos-go/chronos/internal/restore"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -67,7 +68,7 @@ func (s *Scheduler) writeBackup(ctx context.Context, content *store.Snapshot, he
 	if l, err := content.Loading(); err != nil {
 		return errs.Translate(err)
 	} else if l != nil {
-		return s.restorer.InProgress(l)
+		return restore.InProgress(l)
 	}
 	head.LogId, head.Node = s.node.Store().LogID(), s.options.Node
 	if c := s.options.Cluster; c != nil {

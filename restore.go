@@ -63,5 +63,8 @@ type RestoreOptions struct {
 
 // RestoreWith is Restore with options.
 func (s *Scheduler) RestoreWith(ctx context.Context, r io.Reader, options RestoreOptions) error {
+	if _, err := s.beginCall(ctx); err != nil {
+		return err
+	}
 	return s.restorer.From(ctx, r, restore.Options(options))
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/chronos-go/chronos/backup"
 	"github.com/chronos-go/chronos/internal/backups"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
@@ -22,16 +23,36 @@ import (
 // restorePoll is how often a node looks whether another one has completed its restore.
 const restorePoll = 100 * time.Millisecond
 
-// AtStart returns when the state is not a new one, or the store has no backup to fill it with.
-func (s *Restorer) AtStart(ctx context.Context, start Start) error { return starter{s, start}.run(ctx) }
+// Start says which backup a new scheduler loads. Fields without a comment are the public options of that name.
+type Start struct {
+	Options       Options
+	Store         backup.Store
+	Required      bool
+	ReadOnly      bool
+	RestoreBefore time.Time
+	LockTimeout   time.Duration
+	JoinTimeout   time.Duration
 
+	// Lock is the lock on Store. It is nil with ReadOnly.
+	Lock *backups.Lock
+	// LateDiscovery is called while another scheduler has the lock. Its error ends the wait.
+	LateDiscovery func() error
+}
+
+// AtStart restores a backup from the store if the state has never been used. If another node is restoring one, it
+// waits for that node. It does nothing if the store has no backup.
+func (rs *Restorer) AtStart(ctx context.Context, start Start) error {
+	return starter{rs, start}.run(ctx)
+}
+
+// A starter is one call of AtStart.
 type starter struct {
 	*Restorer
 	Start
 }
 
 func (s starter) run(ctx context.Context) error {
-	var wait *backups.Wait // for the lock on the store; nil for a copy
+	var wait *backups.Wait // for the lock on the store; nil with ReadOnly
 	if s.Lock != nil {
 		wait = s.Lock.Wait(s.LockTimeout)
 	}
@@ -60,7 +81,8 @@ func (s starter) run(ctx context.Context) error {
 	}
 }
 
-// warnIfNotGoingBack is for a scheduler that has state. It is silent if another node has just gone back.
+// warnIfNotGoingBack warns that RestoreBefore has no effect on a scheduler that has state. It is silent if
+// another node has just applied the option.
 func (s starter) warnIfNotGoingBack() {
 	before := s.RestoreBefore
 	if before.IsZero() {
@@ -82,8 +104,8 @@ func (s starter) awaitsRestore(ctx context.Context) (restore *store.Loading, isN
 		isNew, err = r.Blank()
 		return err
 	}
-	if err := s.Commits.Node().Store().View(read); err != nil || restore == nil && !isNew {
-		return nil, false, errs.Translate(err) // a state that was used never becomes new again
+	if err := s.Commits.View(read); err != nil || restore == nil && !isNew {
+		return nil, false, err // a state that was used never becomes new again
 	}
 	if restore != nil && s.Commits.Clustered && s.Agent.Alive() { // the log tells this node of its end
 		return restore, isNew, nil
@@ -91,11 +113,11 @@ func (s starter) awaitsRestore(ctx context.Context) (restore *store.Loading, isN
 	if err := s.syncAtStart(ctx); err != nil {
 		return nil, false, err
 	}
-	err = s.Commits.Node().Store().View(read)
-	return restore, isNew, errs.Translate(err)
+	err = s.Commits.View(read)
+	return restore, isNew, err
 }
 
-// syncAtStart is Sync with the patience that New has for a leader.
+// syncAtStart catches up with the log. In a cluster, it waits up to JoinTimeout for a leader.
 func (s starter) syncAtStart(ctx context.Context) error {
 	for began := time.Now(); ; {
 		err := s.Commits.Sync(ctx)
@@ -107,7 +129,7 @@ func (s starter) syncAtStart(ctx context.Context) error {
 
 // tryLock takes the lock on the store, and returns false while another scheduler has it.
 func (s starter) tryLock(ctx context.Context, wait *backups.Wait) (bool, error) {
-	s.Commits.Node().AwaitIdentity(ctx, commit.LevelPatience) // by which the nodes of one cluster know each other's locks
+	s.Commits.Node().AwaitIdentity(ctx, commit.LevelPatience) // the nodes of one cluster recognize each other's locks by it
 	taken, err := wait.Try(ctx)
 	if errors.Is(err, backups.ErrLocked) {
 		return false, errs.Also(fmt.Errorf("chronos: %w", err), errs.ErrLocked)
@@ -129,7 +151,7 @@ type restorePlan struct {
 	*backups.Choice
 	files   []backups.File // best first; empty if the scheduler starts without jobs
 	before  time.Time      // zero unless the scheduler goes back
-	stopped time.Time      // of the clean stop whose last backup is the newest one; zero if there was none
+	stopped time.Time      // when the writer of the newest backup stopped cleanly; zero if it did not
 }
 
 // planRestore chooses the backups that the options ask for.
@@ -211,7 +233,7 @@ func (s starter) tryRestore(ctx context.Context, wait *backups.Wait) (done bool,
 	return true, errors.Join(sender.load(ctx, b), s.dropScratch(b.scratch))
 }
 
-// enableAtStart raises the feature level. It waits for members that are still starting, as for a leader.
+// enableAtStart raises the feature level. It waits up to JoinTimeout for members that are still starting.
 func (s starter) enableAtStart(ctx context.Context, n commit.Need) error {
 	for began := time.Now(); ; {
 		err := s.Commits.AwaitMembers(ctx, n)
@@ -276,7 +298,8 @@ func (s starter) goBack(ctx context.Context, plan restorePlan, f backups.File) e
 	return nil
 }
 
-// inherit adds the claims of files, newest first, to the state of a backup.
+// inherit marks files, given newest first, as backups of the restored state, so that the scheduler may write
+// after them.
 func (b *preparedBackup) inherit(files []backups.File, now time.Time) error {
 	tx := b.scratch.Begin()
 	defer tx.Discard()

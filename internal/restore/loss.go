@@ -8,7 +8,7 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// RepeatFrom returns Restored.RepeatFrom.
+// RepeatFrom returns the time from which a restore may have lost calls, 0 if it has lost none.
 func RepeatFrom(r *store.Restored) int64 {
 	if r.Complete {
 		return 0
@@ -19,8 +19,9 @@ func RepeatFrom(r *store.Restored) int64 {
 // timeToRepeat is how long a program is given after a restore to repeat the calls that are lost.
 const timeToRepeat = 10 * time.Minute
 
-// cameFromStore adds what only the store knows about a backup: the time in its name, and that of the clean
-// stop whose last one it is, if any. Earlier releases put a slightly later time into the head.
+// cameFromStore adds what only the store knows about a backup. named is the time in its name, which counts
+// because earlier releases put a slightly later time into the head. stopped is zero unless this is the last
+// backup of a clean stop.
 func (b *preparedBackup) cameFromStore(named, stopped time.Time) {
 	b.restore.BackupAt = min(b.restore.BackupAt, named.UnixNano())
 	b.restore.Complete, b.stopped = !stopped.IsZero(), stopped
@@ -47,7 +48,8 @@ func (b *preparedBackup) recordRestore() error {
 	return tx.Commit()
 }
 
-// keepLossOf takes over what the restore before has lost, unless the schedulers since had the time to repeat it.
+// keepLossOf reports the calls that the previous restore has lost as still lost, unless the program has run for
+// timeToRepeat since.
 func (b *preparedBackup) keepLossOf(previous *store.Restored) {
 	ranUntil := timeFrom(b.restore.BackupAt)
 	if !b.stopped.IsZero() {
@@ -64,18 +66,25 @@ func (b *preparedBackup) keepLossOf(previous *store.Restored) {
 }
 
 // logRestore tells the operator what a restore may have lost.
-func (s *Restorer) logRestore(b *preparedBackup) {
+func (rs *Restorer) logRestore(b *preparedBackup) {
 	fields := []any{
-		"of", timeFrom(b.restore.BackupAt), "node", b.head.Node, "jobs", b.settled.Jobs,
-		"lost", b.restore.Lost, "missed", b.restore.Missed, "paused", b.settled.Held,
+		"of", timeFrom(b.restore.BackupAt), "node", b.head.Node, "jobs", b.counts.Jobs,
+		"lost", b.restore.Lost, "missed", b.restore.Missed, "paused", b.counts.Held,
 	}
 	if b.restore.Held {
-		s.Logger.Warn("chronos: RestoreOptions.Hold has paused all jobs; nothing runs until you resume them", "jobs", b.settled.Jobs)
+		rs.Logger.Warn("chronos: RestoreOptions.Hold has paused all jobs; nothing runs until you resume them", "jobs", b.counts.Jobs)
 	}
 	if b.restore.Complete {
-		s.Logger.Warn("chronos: a backup was restored; it is the last one of a clean stop, and has all acknowledged calls", fields...)
+		rs.Logger.Warn("chronos: a backup was restored; it is the last one of a clean stop, and has all acknowledged calls", fields...)
 		return
 	}
-	s.Logger.Warn("chronos: a backup was restored; later triggers and edits may be lost, and with CarryOn, work that has finished since runs again",
+	rs.Logger.Warn("chronos: a backup was restored; later triggers and edits may be lost, and with CarryOn, work that has finished since runs again",
 		append(fields, "repeat_from", timeFrom(RepeatFrom(b.restore)))...)
+}
+
+func timeFrom(ns int64) time.Time {
+	if ns == 0 {
+		return time.Time{}
+	}
+	return time.Unix(0, ns).UTC()
 }

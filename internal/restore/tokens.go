@@ -7,9 +7,6 @@ import (
 	"github.com/chronos-go/chronos/internal/fakeclock"
 )
 
-// backupBuffer is the size of the buffer for reading a backup, in bytes.
-const backupBuffer = 256 << 10
-
 // After a restore, fencing tokens must be above all earlier ones, also above those that an earlier restore of this
 // backup or of a newer one has led to. Only the clock is common to all those schedulers. So a restore lets the
 // sequence continue at the microseconds since 1970, which JavaScript holds exactly until 2255. A scheduler takes
