@@ -259,7 +259,7 @@ func (s *Scheduler) CancelBackfill(ctx context.Context, job, keyOrID string, o C
 	if err != nil {
 		return 0, err
 	}
-	c.PartOf = &store.Notable{Kind: store.NotableKind_NOTABLE_BACKFILL_CANCELED, Selection: periodInWords("due", b.First, b.Last), Note: noteOf(ctx)}
+	c.PartOf = &store.Notable{Kind: store.NotableKind_NOTABLE_BACKFILL_CANCELED, Selection: periodInWords("due", b.First, b.Last), Note: c.Note}
 	// Cancel the waiting executions first, because the end of a running one would start the next.
 	rounds := []bool{false}
 	if o.Started {

@@ -50,6 +50,22 @@ func (s *Scheduler) stateForBackup(ctx context.Context) (*store.Snapshot, error)
 	return s.wholeLogState(ctx), nil
 }
 
+// backupOwnState writes a backup of all that this node has received, without asking a leader.
+func (s *Scheduler) backupOwnState(ctx context.Context, w io.Writer) error {
+	if err := s.begin(ctx); err != nil {
+		return err
+	}
+	if err := s.node.Err(); err != nil { // a node that has stopped itself may have a wrong state
+		return errs.Translate(err)
+	}
+	s.log.Warn("chronos: writing a backup without a leader; it lacks the writes that have not reached this node")
+	head := &store.Backup{At: time.Now().UnixNano()}
+	content := s.wholeLogState(ctx)
+	defer content.Release()
+	head.At = min(head.At, content.Applied().GetLogTime()) // the others may have gone on since
+	return s.writeBackup(ctx, content, head, w)
+}
+
 // wholeLogState returns the state after all entries that this node has. It leaves half of the time of ctx to the caller.
 func (s *Scheduler) wholeLogState(ctx context.Context) *store.Snapshot {
 	limit := wholeLogLimit

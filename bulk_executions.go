@@ -7,7 +7,7 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/chronos-go/chronos/internal/caution"
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/planner"
@@ -22,20 +22,20 @@ import (
 // It works in steps, newest first, while other calls and jobs go on. It refuses a Query that selects by nothing;
 // to cancel everything, name both statuses. For one group, use CancelGroup: an empty Query.Group selects all.
 func (s *Scheduler) CancelAll(ctx context.Context, q Query) (int, error) {
-	return s.cancelSelected(ctx, q, q.notable(ctx, store.NotableKind_NOTABLE_CANCELED))
-}
-
-// cancelSelected counts what it cancels in partOf, unless that is nil.
-func (s *Scheduler) cancelSelected(ctx context.Context, q Query, partOf *store.Notable) (int, error) {
 	c, err := s.beginCall(ctx, q.checkSelective())
 	if err != nil {
 		return 0, err
 	}
+	c.PartOf = q.notable(c, store.NotableKind_NOTABLE_CANCELED)
+	return s.cancelSelected(ctx, c, q)
+}
+
+// cancelSelected cancels the unfinished executions of a query, and returns how many.
+func (s *Scheduler) cancelSelected(ctx context.Context, c *commit.Call, q Query) (int, error) {
 	found, err := s.selectExecutions(ctx, c, q, func(status *ledger.Statuses) { status.Final = nil }, nil)
 	if err != nil {
 		return 0, err
 	}
-	c.PartOf = partOf
 	// Older releases cannot refuse an execution that has started.
 	statuses := q.statuses()
 	onlyPending := statuses != nil && !statuses.Running && s.node.Level() >= raftfsm.Level4
@@ -67,7 +67,7 @@ func (s *Scheduler) RedriveAll(ctx context.Context, q Query) (int, error) {
 		return 0, err
 	}
 	slices.Reverse(found)
-	c.PartOf = q.notable(ctx, store.NotableKind_NOTABLE_REDRIVEN)
+	c.PartOf = q.notable(c, store.NotableKind_NOTABLE_REDRIVEN)
 	n, err := s.changeExecutions(ctx, c, found, commit.Need{Level: raftfsm.Level5, Field: "RedriveAll"}, func(x selectedExecution) *raftfsm.Command {
 		return &raftfsm.Command{Body: &raftfsm.Command_Redrive{Redrive: &raftfsm.Redrive{Job: x.job, Execution: x.exec, Queue: true}}}
 	})
@@ -92,11 +92,11 @@ func (s *Scheduler) RetryNow(ctx context.Context, q Query) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	if id := caution.ExecutionOf(ctx); id != "" {
+	if id := c.Scope.Execution; id != "" {
 		found = slices.DeleteFunc(found, func(x selectedExecution) bool { return store.JoinID(x.job, x.exec) != id })
 	}
 	slices.Reverse(found)
-	c.PartOf = q.notable(ctx, store.NotableKind_NOTABLE_RETRIED)
+	c.PartOf = q.notable(c, store.NotableKind_NOTABLE_RETRIED)
 	return s.changeExecutions(ctx, c, found, commit.Need{Level: raftfsm.Level6, Field: "RetryNow"}, func(x selectedExecution) *raftfsm.Command {
 		return &raftfsm.Command{Body: &raftfsm.Command_RetryNow{RetryNow: &raftfsm.RetryNow{Job: x.job, Execution: x.exec, Attempts: x.attempts}}}
 	})
@@ -133,15 +133,15 @@ func (s *Scheduler) selectExecutions(ctx context.Context, c *commit.Call, q Quer
 	}
 	narrow(selected.Statuses)
 	selected.Limit = 0 // it counts only wanted ones
-	for row, err := range s.allowedRows(ctx, selected) {
+	for row, err := range s.rowsInScope(ctx, c.Scope, selected) {
 		if err != nil {
 			return nil, err
 		}
 		if wanted != nil && !wanted(row.Record) {
 			continue
 		}
-		if most := ledger.BoundsOf(ctx).Selected; most > 0 && len(found) == most {
-			return nil, invalid("Query", "selects more than %d executions, and nothing was changed; take them in parts, by a shorter period or a limit", most)
+		if b := c.Scope.Bounds; b != nil && b.Selected > 0 && len(found) == b.Selected {
+			return nil, invalid("Query", "selects more than %d executions, and nothing was changed; take them in parts, by a shorter period or a limit", b.Selected)
 		}
 		if found = append(found, selectedExecution{row.Job, row.Exec, row.Record.Attempts}); len(found) == q.Limit {
 			break
@@ -150,11 +150,11 @@ func (s *Scheduler) selectExecutions(ctx context.Context, c *commit.Call, q Quer
 	return found, nil
 }
 
-// allowedRows lists the executions of a query, as far as the context allows their jobs (caution.OnlyJobs). The caller
-// stops at the limit, and at an error.
-func (s *Scheduler) allowedRows(ctx context.Context, q ledger.Query) iter.Seq2[ledger.Row, error] {
-	allows := caution.JobFilterOf(ctx)
-	if allows == nil {
+// rowsInScope lists the executions of a query that Scope.Jobs and Scope.Narrowing select. The caller stops at
+// the limit, and at an error.
+func (s *Scheduler) rowsInScope(ctx context.Context, scope bridge.Scope, q ledger.Query) iter.Seq2[ledger.Row, error] {
+	q.Narrowing = scope.Narrowing
+	if scope.Jobs == nil {
 		return ledger.Executions(ctx, s.source(), q)
 	}
 	q.Limit = 0
@@ -163,7 +163,7 @@ func (s *Scheduler) allowedRows(ctx context.Context, q ledger.Query) iter.Seq2[l
 		for row, err := range ledger.Executions(ctx, s.source(), q) {
 			allowed := false
 			if err == nil {
-				allowed, err = known.Of(row.Job, allows)
+				allowed, err = known.Of(row.Job, scope.Jobs)
 			}
 			if (allowed || err != nil) && !yield(row, err) {
 				return

@@ -195,6 +195,8 @@ func (o Options) withDefaults() (Options, error) {
 
 // Scheduler is an open directory of jobs. Its methods are safe for concurrent use.
 type Scheduler struct {
+	bridgeHolder
+
 	options Options
 	log     *slog.Logger
 
@@ -215,10 +217,6 @@ type Scheduler struct {
 	schedules   schedule.Cache           // of stored jobs
 	lingering   *agent.LingeringListener // nil without Cluster.FastTakeover
 
-	jobsOfHandlers
-	storeOfBackups
-	sourceOfBacklog
-	sourceOfLists
 	defined    *definitions
 	locks      ownLocks
 	revisions  revisions

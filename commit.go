@@ -4,17 +4,22 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/commit"
 )
 
-// beginCall refuses a call if the scheduler is closed or ctx has ended, and then with the first error
-// of the checks of its arguments.
+// beginCall begins a call that writes, with the actor, note and scope of ctx. It refuses the call if the scheduler
+// is closed or ctx has ended, or else with the first error among the checks of its arguments.
 func (s *Scheduler) beginCall(ctx context.Context, checks ...error) (*commit.Call, error) {
 	actor, actorErr := actorOf(ctx)
-	if err := cmp.Or(s.begin(ctx), cmp.Or(checks...), actorErr, checkText("note", noteOf(ctx), maxNote)); err != nil {
+	note, _ := ctx.Value(noteKey{}).(string)
+	if err := cmp.Or(s.begin(ctx), cmp.Or(checks...), actorErr, checkText("note", note, maxNote)); err != nil {
 		return nil, err
 	}
-	return s.commits.Call(actor), nil
+	c := s.commits.Call(actor)
+	c.Note = note
+	c.Scope = bridge.ScopeOf(ctx)
+	return c, nil
 }
 
 // Sync waits until this node has applied every change that any node acknowledged before the

@@ -2,6 +2,8 @@ package chronos
 
 import (
 	"context"
+
+	"github.com/chronos-go/chronos/internal/bridge"
 )
 
 // CountExecutions returns how many records Executions lists for a query. It stops at Query.Limit, so a result that
@@ -12,9 +14,11 @@ func (s *Scheduler) CountExecutions(ctx context.Context, q Query) (int, error) {
 	if err != nil {
 		return 0, err
 	}
+	scope := bridge.ScopeOf(ctx)
+	selected.Passed = scope.Passed
 	selected.WithoutRecords = true
 	n := 0
-	for _, err := range s.allowedRows(ctx, selected) {
+	for _, err := range s.rowsInScope(ctx, scope, selected) {
 		if err != nil {
 			return 0, err
 		}

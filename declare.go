@@ -488,7 +488,7 @@ func (d *declaration) putCommand(ctx context.Context, i int, stored planner.Stor
 		taken := OwnedJob{Job: d.jobs[i].ID, Owner: ownerOf(stored.Job.Definition)}
 		return nil, fmt.Errorf("%w: somebody else has put the job meanwhile: %s", ErrConflict, taken)
 	}
-	cmd, err := d.s.putOwned(ctx, &d.jobs[i], d.owner, stored)
+	cmd, err := d.s.putOwned(ctx, d.Call, &d.jobs[i], d.owner, stored)
 	// Only the first answer counts: a retry may find the job that this call has added, and call it unchanged.
 	alreadyNoted := d.outcomes[i].effect != notNoted
 	if err != nil || alreadyNoted {
@@ -507,7 +507,7 @@ func (d *declaration) putCommand(ctx context.Context, i int, stored planner.Stor
 
 // putOwned returns the command that puts a job with its owner's label. It returns nil if the
 // stored job is the same.
-func (s *Scheduler) putOwned(ctx context.Context, job *Job, owner string, old planner.StoredJob) (*raftfsm.Command, error) {
+func (s *Scheduler) putOwned(ctx context.Context, c *commit.Call, job *Job, owner string, old planner.StoredJob) (*raftfsm.Command, error) {
 	def, err := job.definitionReplacing(old.Job.GetDefinition())
 	if err != nil {
 		return nil, err
@@ -516,7 +516,7 @@ func (s *Scheduler) putOwned(ctx context.Context, job *Job, owner string, old pl
 	if old.Job != nil && proto.Equal(old.Job.Definition, def) {
 		return nil, nil
 	}
-	return s.putCommand(ctx, job, def, old)
+	return s.putCommand(ctx, c, job, def, old)
 }
 
 // withOwner inserts the owner's label and keeps the labels sorted.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/ledger"
 )
 
@@ -33,13 +34,14 @@ func (s *Scheduler) ErrorGroups(ctx context.Context, q Query) ([]ErrorGroup, err
 	if err != nil {
 		return nil, err
 	}
+	scope := bridge.ScopeOf(ctx)
 	var tallies errorTallies
 	read := 0
-	for row, err := range s.allowedRows(ctx, selected) {
+	for row, err := range s.rowsInScope(ctx, scope, selected) {
 		if err != nil {
 			return nil, err
 		}
-		if ledger.BoundsOf(ctx).NoOutputs {
+		if scope.Bounds != nil && scope.Bounds.NoOutputs {
 			row.Record.Output = nil
 		}
 		if pattern := ledger.PatternOf(row.Record); pattern != "" {

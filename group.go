@@ -5,7 +5,7 @@ import (
 	"iter"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/caution"
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/planner"
@@ -70,11 +70,10 @@ func (s *Scheduler) CancelGroup(ctx context.Context, job, group string) (int, er
 		return 0, err
 	}
 	q := Query{Job: job, Group: group}
-	var partOf *store.Notable
-	if c.Actor != "" || noteOf(ctx) != "" {
-		partOf = q.notable(ctx, store.NotableKind_NOTABLE_CANCELED)
+	if c.Actor != "" || c.Note != "" {
+		c.PartOf = q.notable(c, store.NotableKind_NOTABLE_CANCELED)
 	}
-	n, err := s.cancelSelected(ctx, q, partOf)
+	n, err := s.cancelSelected(ctx, c, q)
 	if n == 0 && err == nil { // a mistyped job must not look like an empty group
 		_, err = s.Get(ctx, job)
 	}
@@ -98,7 +97,7 @@ func (s *Scheduler) PausedGroups(ctx context.Context, job string) iter.Seq2[Paus
 			yield(PausedGroup{}, err)
 			return
 		}
-		from := caution.FirstGroupOf(ctx)
+		from := bridge.ScopeOf(ctx).FirstGroup
 		ledger.Pages(ctx, s.source(), func(r *store.Reader) (items []PausedGroup, more bool, err error) {
 			err = r.GroupPauses(job, from, func(name string, p *store.GroupPause) bool {
 				if from, more = name, len(items) == ledger.PageSize; !more {

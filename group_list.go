@@ -7,8 +7,9 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/backlog"
-	"github.com/chronos-go/chronos/internal/caution"
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/kinds"
+	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -45,7 +46,7 @@ func (s *Scheduler) Groups(ctx context.Context, q GroupQuery) (groups []Group, e
 	if err := cmp.Or(s.begin(ctx), q.check()); err != nil {
 		return nil, err
 	}
-	first, err := s.firstLines(ctx, q)
+	first, err := s.firstLines(ctx, q, bridge.ScopeOf(ctx).Jobs)
 	if err != nil {
 		return nil, err
 	}
@@ -79,20 +80,30 @@ func (q GroupQuery) compare(a, b kinds.Line) int {
 }
 
 // firstLines returns the lines that a query lists. It looks closer only at one that may be among them.
-func (s *Scheduler) firstLines(ctx context.Context, q GroupQuery) (first []kinds.Line, _ error) {
-	selects, err := s.jobChooser(ctx, q.Kind)
+func (s *Scheduler) firstLines(ctx context.Context, q GroupQuery, allows bridge.JobFilter) (first []kinds.Line, _ error) {
+	isOfKind, err := s.kindFilter(q.Kind)
 	if err != nil {
 		return nil, err
 	}
+	selects := func(job string) (bool, error) {
+		if ok, err := isOfKind(job); !ok || err != nil {
+			return false, err
+		}
+		if allows == nil {
+			return true, nil
+		}
+		return allows(job)
+	}
+	var known ledger.Memo // a job may have many groups
 	limit := cmp.Or(q.Limit, defaultGroups)
-	for line, err := range backlog.Lines(ctx, s, q.Job) {
+	for line, err := range backlog.Lines(ctx, bridge.Of(s), q.Job) {
 		if err != nil {
 			return nil, err
 		}
 		if len(first) == limit && q.compare(line, first[limit-1]) > 0 {
 			continue
 		}
-		listed, err := selects(line.Job)
+		listed, err := known.Of(line.Job, selects)
 		if listed && err == nil && q.Oldest {
 			err = s.view(func(r *store.Reader) (err error) {
 				listed, err = line.ReadSince(r)
@@ -110,33 +121,24 @@ func (s *Scheduler) firstLines(ctx context.Context, q GroupQuery) (first []kinds
 	return first, nil
 }
 
-// jobChooser returns a function that reports whether a job is of a kind, if that is not "", and whether the caller may
-// see it. It remembers its last answer, because the groups of a job come together.
-func (s *Scheduler) jobChooser(ctx context.Context, kind string) (_ func(job string) (bool, error), err error) {
-	var number uint32
-	if kind != "" {
+// kindFilter returns a filter that accepts the jobs of a kind, or all jobs if kind is "".
+func (s *Scheduler) kindFilter(kind string) (bridge.JobFilter, error) {
+	if kind == "" {
+		return func(string) (bool, error) { return true, nil }, nil
+	}
+	var number uint32 // 0 if no job has the kind
+	err := s.view(func(r *store.Reader) error {
+		table, err := kinds.Read(r)
+		number = table.Number(kind)
+		return err
+	})
+	return func(job string) (matches bool, err error) {
 		err = s.view(func(r *store.Reader) error {
-			table, err := kinds.Read(r)
-			number = table.Number(kind)
+			rec, err := r.Job(job)
+			matches = number != 0 && rec.GetKind() == number
 			return err
 		})
-	}
-	allows, last, chosen := caution.JobFilterOf(ctx), "", false
-	return func(job string) (_ bool, err error) {
-		if job == last {
-			return chosen, nil
-		}
-		if last, chosen = job, kind == ""; number != 0 {
-			err = s.view(func(r *store.Reader) error {
-				rec, err := r.Job(job)
-				chosen = rec.GetKind() == number
-				return err
-			})
-		}
-		if chosen && allows != nil {
-			chosen, err = allows(job)
-		}
-		return chosen, err
+		return matches, err
 	}, err
 }
 

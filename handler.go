@@ -14,7 +14,7 @@ import (
 
 	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/agent"
-	"github.com/chronos-go/chronos/internal/caution"
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/tracing"
@@ -40,9 +40,6 @@ func (s *Scheduler) Handle(name string, h Handler) error {
 	}
 	return s.agent.AnnounceHandlers()
 }
-
-// jobsOfHandlers lets Scheduler embed that type without an exported field.
-type jobsOfHandlers = caution.HandlerJobs
 
 // register is Handle without telling the other nodes. job is the one whose function the handler is, if any.
 func (s *Scheduler) register(name, job string, h Handler) error {
@@ -71,7 +68,7 @@ func (s *Scheduler) register(name, job string, h Handler) error {
 	if err != nil {
 		return invalid("name", "%v", err)
 	}
-	caution.SetJobOfHandler(&s.jobsOfHandlers, name, job)
+	bridge.Of(s).SetJobOfHandler(name, job)
 	return nil
 }
 

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/chronos-go/chronos/internal/caution"
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/store"
 )
@@ -30,7 +30,7 @@ var indexedConditions = map[JobCondition]store.JobCondition{JobFailing: store.Jo
 // holds reports whether a job in some state has the condition.
 func (c JobCondition) holds(st *JobState, unrepaired JobFailures) bool {
 	return c == JobFailing && st.Failures+unrepaired.Count > 0 || c == JobOverdue && st.Overdue ||
-		c == JobActive && st.Unfinished+st.Buffered > 0 || c == JobPaused && st.Paused || c == caution.JobHasPausedGroups && st.PausedGroups > 0
+		c == JobActive && st.Unfinished+st.Buffered > 0 || c == JobPaused && st.Paused || c == bridge.JobHasPausedGroups && st.PausedGroups > 0
 }
 
 // JobsWith lists the jobs that have a condition, sorted by ID. It begins after the ID after, or with the first
@@ -38,12 +38,12 @@ func (c JobCondition) holds(st *JobState, unrepaired JobFailures) bool {
 func (s *Scheduler) JobsWith(ctx context.Context, c JobCondition, after string) iter.Seq2[Job, error] {
 	return func(yield func(Job, error) bool) {
 		from, err := firstIDAfter(after)
-		if _, indexed := indexedConditions[c]; !indexed && c != JobOverdue && c != caution.JobHasPausedGroups {
+		if _, indexed := indexedConditions[c]; !indexed && c != JobOverdue && c != bridge.JobHasPausedGroups {
 			err = invalid("condition", "%q is not a JobCondition", c)
 		}
 		var unrepaired map[string]JobFailures
 		if err == nil && c == JobFailing {
-			unrepaired, err = s.sharedUnrepaired(ctx, "")
+			unrepaired, err = s.sharedUnrepaired(ctx, "", bridge.ScopeOf(ctx).Bounds)
 		}
 		if err != nil {
 			yield(Job{}, err)
@@ -91,7 +91,7 @@ func (s *Scheduler) candidatesFor(c JobCondition) jobIDs {
 			return func(_ *store.Reader, from string) ([]string, error) { return pageOfIDs(all, from), nil }
 		}
 	}
-	if c == caution.JobHasPausedGroups {
+	if c == bridge.JobHasPausedGroups {
 		return jobsWithGroupPauses
 	}
 	if stored, indexed := indexedConditions[c]; indexed {
@@ -175,7 +175,7 @@ type JobCounts struct {
 
 // CountJobs counts the jobs. Its cost depends only on the number of failures.
 func (s *Scheduler) CountJobs(ctx context.Context) (out JobCounts, err error) {
-	unrepaired, err := s.sharedUnrepaired(ctx, "")
+	unrepaired, err := s.sharedUnrepaired(ctx, "", bridge.ScopeOf(ctx).Bounds)
 	if err != nil {
 		return out, err
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/store"
@@ -232,6 +233,7 @@ func (s *Scheduler) Executions(ctx context.Context, q Query) iter.Seq2[Execution
 			yield(Execution{}, err)
 			return
 		}
+		selected.Narrowing = bridge.ScopeOf(ctx).Narrowing
 		n := 0
 		for row, err := range ledger.Executions(ctx, s.source(), selected) {
 			if err != nil {

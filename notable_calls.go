@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/caution"
+	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/store"
 )
@@ -25,14 +25,9 @@ func WithNote(ctx context.Context, note string) context.Context {
 	return context.WithValue(ctx, noteKey{}, note)
 }
 
-func noteOf(ctx context.Context) string {
-	note, _ := ctx.Value(noteKey{}).(string)
-	return note
-}
-
 // notable describes a call for the executions that q selects. It leaves out the value of a key, because an erasure
 // removes the keys of a group, and could not tell that this is one. For the same reason, it has only the pattern of an error.
-func (q Query) notable(ctx context.Context, kind store.NotableKind) *store.Notable {
+func (q Query) notable(c *commit.Call, kind store.NotableKind) *store.Notable {
 	var statuses []string
 	for _, status := range q.Status {
 		statuses = append(statuses, string(status))
@@ -43,8 +38,8 @@ func (q Query) notable(ctx context.Context, kind store.NotableKind) *store.Notab
 			parts = append(parts, words)
 		}
 	}
-	narrowing := ledger.NarrowingOf(ctx)
-	add(caution.ExecutionOf(ctx) != "", "one execution")
+	narrowing := c.Scope.Narrowing
+	add(c.Scope.Execution != "", "one execution")
 	add(q.Job != "", "job "+q.Job)
 	add(q.Kind != "", "kind "+q.Kind)
 	add(!q.Labels.isZero(), "labels "+q.Labels.String())
@@ -59,7 +54,7 @@ func (q Query) notable(ctx context.Context, kind store.NotableKind) *store.Notab
 	add(q.Limit > 0, fmt.Sprintf("at most %d", q.Limit))
 	add(q.Error != "", "error with "+ledger.Pattern(q.Error))
 	add(q.ErrorGroup != "", "error like "+ledger.Pattern(q.ErrorGroup))
-	return &store.Notable{Kind: kind, Group: q.Group, Selection: shortSelection(cmp.Or(strings.Join(parts, ", "), "all jobs")), Note: noteOf(ctx)}
+	return &store.Notable{Kind: kind, Group: q.Group, Selection: shortSelection(cmp.Or(strings.Join(parts, ", "), "all jobs")), Note: c.Note}
 }
 
 // inWords returns NotableChange.Selection for a selector.

@@ -8,13 +8,14 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/store"
 )
 
 // A field that the description left out would make a bulk action look wider than it was.
 func TestEachFieldOfAQueryIsInItsDescription(t *testing.T) {
 	describe := func(q Query) string {
-		n := q.notable(t.Context(), store.NotableKind_NOTABLE_CANCELED)
+		n := q.notable(&commit.Call{}, store.NotableKind_NOTABLE_CANCELED)
 		return n.Group + n.Selection
 	}
 	labels, _ := ParseLabels("a=b")

@@ -7,8 +7,7 @@ import (
 
 	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/agent"
-	"github.com/chronos-go/chronos/internal/backlog"
-	"github.com/chronos-go/chronos/internal/caution"
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/logging"
@@ -20,25 +19,12 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// storeOfBackups lets Scheduler embed that type without an exported field.
-type storeOfBackups = caution.BackupStore
-
-// sourceOfBacklog lets Scheduler embed that type without an exported field.
-type sourceOfBacklog = backlog.Source
-
-// sourceOfLists does the same for its type.
-type sourceOfLists = caution.LedgerSource
-
 // makeParts creates the components that work on the log. It runs before the log is opened,
 // because opening it already reports committed changes to them. s.node is still nil, so they reach it
 // through closures.
 func (s *Scheduler) makeParts() {
 	s.commits = &commit.Log{Node: func() *raftfsm.Node { return s.node }, Now: s.now, Clustered: s.options.Cluster != nil, Invalid: invalid}
-	if b := s.options.Backups; b != nil {
-		caution.SetStoreOfBackups(&s.storeOfBackups, b.Store)
-	}
-	s.sourceOfBacklog = backlog.NewSource(s.source(), func(job string) []raftfsm.JobQueue { return s.node.JobQueues(job) })
-	caution.SetSource(&s.sourceOfLists, s.source())
+	s.fillBridge()
 	s.clock.Own = s.options.hooks.Clock.Now
 	s.dueTimes = planner.DueTimes{View: s.view, Schedules: &s.schedules, Level: func() uint32 { return s.node.Level() }}
 	s.planner = planner.New(s.plannerConfig())
@@ -50,6 +36,20 @@ func (s *Scheduler) makeParts() {
 	}
 	s.eventLog = logging.New(s.eventLogConfig())
 	s.overdueJobs = overdue.New(s.overdueConfig())
+}
+
+// bridgeHolder lets Scheduler embed bridge.Holder without an exported field.
+type bridgeHolder = bridge.Holder
+
+// fillBridge gives the project's other modules what they need beyond the public API.
+func (s *Scheduler) fillBridge() {
+	b := bridge.Of(s)
+	b.Source = s.source()
+	b.JobQueues = func(job string) []raftfsm.JobQueue { return s.node.JobQueues(job) }
+	b.BackupOwnState = s.backupOwnState
+	if s.options.Backups != nil {
+		b.BackupStore = s.options.Backups.Store
+	}
 }
 
 // plannerConfig connects the planner, which decides what is due, with the scheduler.

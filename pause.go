@@ -188,7 +188,7 @@ func (s *Scheduler) ResumeAll(ctx context.Context, sel Selector) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	c.PartOf = &store.Notable{Kind: store.NotableKind_NOTABLE_JOBS_RESUMED, Selection: sel.inWords(), Note: noteOf(ctx)}
+	c.PartOf = &store.Notable{Kind: store.NotableKind_NOTABLE_JOBS_RESUMED, Selection: sel.inWords(), Note: c.Note}
 	return s.setPaused(ctx, c, sel, pauseChange{
 		changes: func(st *store.Schedule) bool { return st.GetPaused() || st.GetSkipDue() != 0 },
 		command: s.resumeCommand,

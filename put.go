@@ -42,7 +42,7 @@ func (s *Scheduler) Put(ctx context.Context, job Job) (Job, error) {
 		return Job{}, err
 	}
 	o, err := c.Commit(ctx, commit.Change{Needs: job.needs(), Job: job.ID, Command: func(old planner.StoredJob) (*raftfsm.Command, error) {
-		return s.checkedPutCommand(ctx, &job, old)
+		return s.checkedPutCommand(ctx, c, &job, old)
 	}})
 	switch {
 	case err != nil:
@@ -54,14 +54,14 @@ func (s *Scheduler) Put(ctx context.Context, job Job) (Job, error) {
 }
 
 // checkedPutCommand checks a single job against the state, and makes the command that puts it.
-func (s *Scheduler) checkedPutCommand(ctx context.Context, job *Job, old planner.StoredJob) (*raftfsm.Command, error) {
+func (s *Scheduler) checkedPutCommand(ctx context.Context, c *commit.Call, job *Job, old planner.StoredJob) (*raftfsm.Command, error) {
 	if err := s.checkAgainstStored(job, old); err != nil {
 		return nil, err
 	}
 	if err := s.checkFollowCycle(job, noneListed); err != nil {
 		return nil, err
 	}
-	return s.putJobCommand(ctx, job, old)
+	return s.putJobCommand(ctx, c, job, old)
 }
 
 // Check reports what Put would do with the job, without doing it. It returns the job as it
@@ -71,14 +71,15 @@ func (s *Scheduler) checkedPutCommand(ctx context.Context, job *Job, old planner
 // The errors are those of Put, including ErrConflict for Job.Version. Check uses what this node
 // knows; in a cluster, call Sync first to bring it up to date.
 func (s *Scheduler) Check(ctx context.Context, job Job) (stored Job, changes bool, err error) {
-	if _, err := s.beginCall(ctx, s.checkJob(&job), s.commits.CheckMembers(job.needs())); err != nil {
+	c, err := s.beginCall(ctx, s.checkJob(&job), s.commits.CheckMembers(job.needs()))
+	if err != nil {
 		return Job{}, false, err
 	}
 	old, err := s.readJob(job.ID)
 	if err != nil {
 		return Job{}, false, err
 	}
-	cmd, err := s.checkedPutCommand(ctx, &job, old)
+	cmd, err := s.checkedPutCommand(ctx, c, &job, old)
 	if err != nil {
 		return Job{}, false, err
 	}
@@ -126,7 +127,7 @@ func (s *Scheduler) PutAll(ctx context.Context, jobs []Job) (changed int, err er
 		Needs: func(i int) commit.Need { return jobs[i].needs() },
 		Job:   func(i int) string { return jobs[i].ID },
 		Command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) {
-			cmd, err := s.putJobCommand(ctx, &jobs[i], old)
+			cmd, err := s.putJobCommand(ctx, c, &jobs[i], old)
 			if cmd != nil && changesNothing(cmd.GetPut(), old) {
 				return nil, nil
 			}
@@ -163,7 +164,7 @@ func (s *Scheduler) Rollback(ctx context.Context, id string, version uint64) (Jo
 		return Job{}, err
 	}
 	o, err := c.Commit(ctx, commit.Change{Job: id, Command: func(old planner.StoredJob) (*raftfsm.Command, error) {
-		return s.rollbackCommand(ctx, id, version, old)
+		return s.rollbackCommand(ctx, c, id, version, old)
 	}})
 	if err != nil || o.Cmd == nil {
 		return Job{}, err
@@ -172,7 +173,7 @@ func (s *Scheduler) Rollback(ctx context.Context, id string, version uint64) (Jo
 }
 
 // rollbackCommand makes the command that restores an earlier definition.
-func (s *Scheduler) rollbackCommand(ctx context.Context, id string, version uint64, old planner.StoredJob) (*raftfsm.Command, error) {
+func (s *Scheduler) rollbackCommand(ctx context.Context, c *commit.Call, id string, version uint64, old planner.StoredJob) (*raftfsm.Command, error) {
 	if old.Job == nil {
 		return nil, fmt.Errorf("%w: job %q does not exist; Put it, Versions still shows its definitions", ErrNotFound, id)
 	}
@@ -191,7 +192,7 @@ func (s *Scheduler) rollbackCommand(ctx context.Context, id string, version uint
 	if err := s.checkFollowCycle(&job, noneListed); err != nil {
 		return nil, err
 	}
-	cmd, err := s.putCommand(ctx, &job, v.Definition, old)
+	cmd, err := s.putCommand(ctx, c, &job, v.Definition, old)
 	if cmd != nil {
 		cmd.GetPut().RollbackTo = version
 	}
@@ -199,20 +200,20 @@ func (s *Scheduler) rollbackCommand(ctx context.Context, id string, version uint
 }
 
 // putJobCommand makes the command that puts a valid job in place of what is stored.
-func (s *Scheduler) putJobCommand(ctx context.Context, job *Job, old planner.StoredJob) (*raftfsm.Command, error) {
+func (s *Scheduler) putJobCommand(ctx context.Context, c *commit.Call, job *Job, old planner.StoredJob) (*raftfsm.Command, error) {
 	def, err := job.definitionReplacing(old.Job.GetDefinition())
 	if err != nil {
 		return nil, err
 	}
-	return s.putCommand(ctx, job, def, old)
+	return s.putCommand(ctx, c, job, def, old)
 }
 
 // putCommand makes the command that gives a job a definition, or nil for a new job that would never run.
 // old is the job as this node has read it; the state machine notices if that is outdated.
-func (s *Scheduler) putCommand(ctx context.Context, job *Job, def *store.Definition, old planner.StoredJob) (*raftfsm.Command, error) {
+func (s *Scheduler) putCommand(ctx context.Context, c *commit.Call, job *Job, def *store.Definition, old planner.StoredJob) (*raftfsm.Command, error) {
 	unchanged := old.Job != nil && proto.Equal(old.Job.Definition, def)
 	if raftfsm.MayOverfillBuffer(old.Job.GetDefinition(), def, old.State) { // the leader then raises the level
-		if err := s.commits.RefuseIfLevelIsKept(ctx, commit.Need{Level: raftfsm.Level5, Field: "Job.Overlap with a large backlog"}); err != nil {
+		if err := c.RefuseIfLevelIsKept(commit.Need{Level: raftfsm.Level5, Field: "Job.Overlap with a large backlog"}); err != nil {
 			return nil, err
 		}
 	}

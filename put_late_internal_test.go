@@ -34,7 +34,7 @@ func TestLateJobOfTwoNodes(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			cmd, err := s.putJobCommand(ctx, &job, old)
+			cmd, err := s.putJobCommand(ctx, s.commits.Call(""), &job, old)
 			if err != nil {
 				t.Fatal(err)
 			}

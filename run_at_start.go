@@ -64,7 +64,7 @@ func (r *startRuns) run(ctx context.Context, ids []string) error {
 				}
 				if sent[i] == nil {
 					req := TriggerRequest{Overlap: overlapNames[def.Overlap], Note: "Run has started on " + r.s.options.Node}
-					sent[i], err = r.s.triggerCommand(ctx, ids[i], req, r.s.now().UnixNano(), nil)
+					sent[i], err = r.s.triggerCommand(c, ids[i], req, r.s.now().UnixNano(), nil)
 				}
 				return sent[i], err
 			},

@@ -12,7 +12,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/chronos-go/chronos/internal/caution"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/planner"
@@ -86,7 +85,7 @@ func (s *Scheduler) Trigger(ctx context.Context, id string, req TriggerRequest) 
 		}
 	}
 	o, err := c.Commit(ctx, commit.Change{Needs: req.needs(), Command: func(planner.StoredJob) (*raftfsm.Command, error) {
-		return s.triggerCommand(ctx, id, req, s.now().UnixNano(), s.traceOf(ctx))
+		return s.triggerCommand(c, id, req, s.now().UnixNano(), s.traceOf(ctx))
 	}})
 	if errors.Is(err, ErrConflict) {
 		err = cmp.Or(s.refuseRetired(id), err) // it names the owner, and what to do
@@ -119,7 +118,7 @@ func (s *Scheduler) traceOf(ctx context.Context) *store.Trace {
 const repeatMargin = time.Minute
 
 // triggerCommand makes the command that triggers a job.
-func (s *Scheduler) triggerCommand(ctx context.Context, job string, req TriggerRequest, now int64, trace *store.Trace) (*raftfsm.Command, error) {
+func (s *Scheduler) triggerCommand(c *commit.Call, job string, req TriggerRequest, now int64, trace *store.Trace) (*raftfsm.Command, error) {
 	unique, err := commit.CommandID()
 	if err != nil {
 		return nil, err
@@ -132,7 +131,7 @@ func (s *Scheduler) triggerCommand(ctx context.Context, job string, req TriggerR
 		// A key that lasts longer does no harm, so this is no reason to raise the feature level.
 		TemporaryKey: strings.HasPrefix(req.Key, TemporaryKeyPrefix) && s.node.Level() >= raftfsm.Level6,
 	}
-	if age := caution.RepeatingFor(ctx); age > 0 && body.TemporaryKey {
+	if age := c.Scope.RepeatAge; age > 0 && body.TemporaryKey {
 		body.RepeatsSince = max(1, now-int64(age)-int64(repeatMargin))
 	}
 	return &raftfsm.Command{Id: unique[:], Now: now, Note: req.Note, Body: &raftfsm.Command_Trigger{Trigger: body}}, nil

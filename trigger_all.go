@@ -58,8 +58,7 @@ func (s *Scheduler) TriggerAll(ctx context.Context, job string, requests []Trigg
 		if err := s.begin(ctx); err != nil {
 			return out, err
 		}
-		// Each part is a call of its own: the result names what the earlier ones have stored.
-		stored, err := s.triggerPart(patient, s.commits.Call(c.Actor), job, needs, part, now, trace)
+		stored, err := s.triggerPart(patient, c.Part(), job, needs, part, now, trace)
 		if out = s.appendTriggered(out, job, stored); err != nil {
 			return out, fmt.Errorf("after %d of %d triggers: %w", len(out), len(requests), err)
 		}
@@ -100,7 +99,7 @@ func (s *Scheduler) triggerPart(ctx context.Context, c *commit.Call, job string,
 		Needs: func(int) commit.Need { return needs },
 		Job:   func(int) string { return "" },
 		Command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) {
-			return s.triggerCommand(ctx, job, part[i], now(), trace)
+			return s.triggerCommand(c, job, part[i], now(), trace)
 		},
 		Done: func(i int, o commit.Outcome) error {
 			if o.Err == nil {

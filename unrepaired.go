@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/store"
 )
@@ -42,7 +43,7 @@ func (s *Scheduler) UnrepairedFailures(ctx context.Context, job string) (map[str
 			return nil, err
 		}
 	}
-	shared, err := s.sharedUnrepaired(ctx, job)
+	shared, err := s.sharedUnrepaired(ctx, job, bridge.ScopeOf(ctx).Bounds)
 	return maps.Clone(shared), err
 }
 
@@ -52,7 +53,7 @@ type unrepairedCounts struct {
 	kept map[string]unrepairedCount // by the job that was asked for; "" is all, and newestOnly the newest of all
 }
 
-// newestOnly is no ID of a job. It stands for a result that ledger.Bounds has cut.
+// newestOnly is no ID of a job. It stands for a result that bridge.Bounds has cut.
 const newestOnly = "*"
 
 type unrepairedCount struct {
@@ -85,13 +86,12 @@ func (c *unrepairedCounts) keep(job string, byJob map[string]JobFailures) {
 }
 
 // sharedUnrepaired returns the unrepaired failures of a job, or of all. The caller must not change the map.
-func (s *Scheduler) sharedUnrepaired(ctx context.Context, job string) (map[string]JobFailures, error) {
+func (s *Scheduler) sharedUnrepaired(ctx context.Context, job string, bounds *bridge.Bounds) (map[string]JobFailures, error) {
 	if err := s.begin(ctx); err != nil {
 		return nil, err
 	}
-	bounds := &ledger.Bounds{}
-	if job == "" {
-		bounds = ledger.BoundsOf(ctx)
+	if bounds == nil || job != "" { // the failures of one job are always complete
+		bounds = &bridge.Bounds{}
 	}
 	if byJob := s.unrepaired.fresh(job); byJob != nil && (bounds.Failures == 0 || len(byJob) <= bounds.Failures) {
 		return byJob, nil
@@ -100,8 +100,8 @@ func (s *Scheduler) sharedUnrepaired(ctx context.Context, job string) (map[strin
 		bounds.FailuresCut = true
 		return byJob, nil
 	}
-	var ofOthers ledger.PassedEntries
-	byJob, read, err := s.readUnrepaired(ledger.CountPassed(ctx, &ofOthers), job, bounds.Failures)
+	var ofOthers bridge.PassedEntries
+	byJob, read, err := s.readUnrepaired(ctx, job, bounds.Failures, &ofOthers)
 	if bounds.Failures > 0 && read > bounds.Failures {
 		job, bounds.FailuresCut = newestOnly, true
 	}
@@ -119,11 +119,12 @@ type failureEnd struct {
 
 // readUnrepaired reads the unrepaired failures of a job, or of all. read is how many failures it has looked at. Unless
 // most is 0, it takes only so many of the newest; read is then higher if there are more.
-func (s *Scheduler) readUnrepaired(ctx context.Context, job string, most int) (byJob map[string]JobFailures, read int, err error) {
+func (s *Scheduler) readUnrepaired(ctx context.Context, job string, most int, passed *bridge.PassedEntries) (byJob map[string]JobFailures, read int, err error) {
 	selected, err := Query{Job: job, Stage: StageFailed, EndedFrom: s.now().Add(-unrepairedFor)}.ledger()
 	if err != nil {
 		return nil, 0, err
 	}
+	selected.Passed = passed
 	selected.WithoutRecords = true
 	ends := map[string][]failureEnd{}
 	for row, err := range ledger.Executions(ctx, s.source(), selected) {

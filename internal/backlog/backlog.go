@@ -8,9 +8,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/kinds"
-	"github.com/chronos-go/chronos/internal/ledger"
-	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -65,41 +64,24 @@ type Survey struct {
 	Counted bool
 }
 
-// Source is the state of a scheduler. chronos.Scheduler embeds it, and its names are unexported, so the metrics reach it
-// through a scheduler, and programs do not.
-type Source struct {
-	records   ledger.Source
-	jobQueues func(job string) []raftfsm.JobQueue
-}
-
-// NewSource returns the Source of a scheduler's records, and of the queues of its jobs.
-func NewSource(records ledger.Source, jobQueues func(job string) []raftfsm.JobQueue) Source {
-	return Source{records, jobQueues}
-}
-
-func (s *Source) backlogSource() *Source { return s }
-
-type scheduler interface{ backlogSource() *Source }
-
 // Take surveys a scheduler. Its cost depends on the number of kinds and, while executions wait for each other or for a
 // pause, on the number of pauses and of the executions in them. Without counts by kind, it depends on the number of groups.
-func Take(ctx context.Context, of scheduler) (Survey, error) {
-	s := of.backlogSource()
-	if err := s.records.CheckOpen(ctx); err != nil {
+func Take(ctx context.Context, s *bridge.Bridge) (Survey, error) {
+	if err := s.Source.CheckOpen(ctx); err != nil {
 		return Survey{}, err
 	}
-	survey, err := readCounts(s.records, nil)
+	survey, err := readCounts(s.Source, nil)
 	if errors.Is(err, kinds.ErrNotCounted) {
 		return surveyLines(ctx, s)
 	}
 	if err != nil || !survey.mayHaveHeld() {
 		return survey, err
 	}
-	held, err := readHeld(ctx, s.records)
+	held, err := readHeld(ctx, s.Source)
 	if err != nil || len(held) == 0 {
 		return survey, err
 	}
-	return readCounts(s.records, held)
+	return readCounts(s.Source, held)
 }
 
 // mayHaveHeld reports whether a part of the backlog may be held by a pause.

@@ -6,6 +6,7 @@ import (
 	"iter"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/kinds"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/store"
@@ -15,11 +16,11 @@ import (
 func KindOfHandler(handler string) string { return cmp.Or(handler, "webhook:") }
 
 // surveyLines surveys a state without counts by kind. It reads the first execution of each line.
-func surveyLines(ctx context.Context, s *Source) (Survey, error) {
-	survey, now := Survey{Kinds: map[string]Kind{}}, s.records.Now().UnixNano()
+func surveyLines(ctx context.Context, s *bridge.Bridge) (Survey, error) {
+	survey, now := Survey{Kinds: map[string]Kind{}}, s.Source.Now().UnixNano()
 	for line, err := range Lines(ctx, s, "") {
 		if err == nil {
-			err = s.records.View(func(r *store.Reader) error { return survey.addLine(r, line, now) })
+			err = s.Source.View(func(r *store.Reader) error { return survey.addLine(r, line, now) })
 		}
 		if err != nil {
 			return Survey{}, err
@@ -44,19 +45,18 @@ func (s Survey) addLine(r *store.Reader, line kinds.Line, now int64) error {
 }
 
 // Lines lists the lines of a job, or of all jobs if that is "": the queues and buffers of jobs, and then the lines of groups.
-func Lines(ctx context.Context, of scheduler, job string) iter.Seq2[kinds.Line, error] {
-	s := of.backlogSource()
+func Lines(ctx context.Context, s *bridge.Bridge, job string) iter.Seq2[kinds.Line, error] {
 	return func(yield func(kinds.Line, error) bool) {
-		for _, queue := range s.jobQueues(job) {
+		for _, queue := range s.JobQueues(job) {
 			if !yield(kinds.LineOfQueue(queue), ctx.Err()) {
 				return
 			}
 		}
-		for line, err := range ledger.Pages(ctx, s.records, kinds.BufferLines(job)) {
+		for line, err := range ledger.Pages(ctx, s.Source, kinds.BufferLines(job)) {
 			if !yield(line, err) {
 				return
 			}
 		}
-		ledger.Pages(ctx, s.records, kinds.GroupLines(job))(yield)
+		ledger.Pages(ctx, s.Source, kinds.GroupLines(job))(yield)
 	}
 }

@@ -1,45 +1,58 @@
-// Package caution lets chronoshttp warn a person before a change, and keep a caller to their own jobs. That is
-// another module, and may be older than this one, so the names in this package never change.
+// Package caution forwards to package bridge the names that earlier releases of chronoshttp import. A program may
+// upgrade the root module alone, so these names stay. Add none.
 package caution
 
 import (
 	"context"
-	"errors"
-	"fmt"
+	"time"
 
-	"github.com/chronos-go/chronos/internal/schedule"
+	"github.com/chronos-go/chronos/backup"
+	"github.com/chronos-go/chronos/internal/bridge"
 )
 
-type keepLevelKey struct{}
+// LevelError is bridge.LevelError.
+type LevelError = bridge.LevelError
 
-// KeepLevel returns a context in which a call that would raise the feature level changes nothing, and
-// returns a *LevelError.
-func KeepLevel(ctx context.Context) context.Context {
-	return context.WithValue(ctx, keepLevelKey{}, true)
-}
+// JobHasPausedGroups is bridge.JobHasPausedGroups.
+const JobHasPausedGroups = bridge.JobHasPausedGroups
 
-// KeepsLevel reports whether a context comes from KeepLevel.
-func KeepsLevel(ctx context.Context) bool { return ctx.Value(keepLevelKey{}) != nil }
-
-// LevelError is the refusal of a call that would raise the feature level.
-type LevelError struct {
-	InUse, Needed uint32
-	Cause         string // the field or call that needs it
-}
-
-func (e *LevelError) Error() string {
-	return fmt.Sprintf("chronos: %s raises the feature level from %d to %d; releases that do not know it could not open the data any more", e.Cause, e.InUse, e.Needed)
-}
-
-// ReviewSchedule returns what is probably not meant in the text of a valid schedule. refused is the reason
-// why no job may get it as a new schedule, if there is one.
+// ReviewSchedule calls bridge.ReviewSchedule.
 func ReviewSchedule(text string) (warnings []string, refused string) {
-	warnings, err := schedule.CronBuilder(text).Review()
-	var bad *schedule.Error
-	if errors.As(err, &bad) {
-		refused = bad.Message()
-	} else if err != nil {
-		refused = err.Error()
-	}
-	return warnings, refused
+	return bridge.ReviewSchedule(text)
+}
+
+// JobOfHandler calls bridge.Bridge.JobOfHandler.
+func JobOfHandler(s bridge.Scheduler, handler string) string {
+	return bridge.Of(s).JobOfHandler(handler)
+}
+
+// SourceOf returns bridge.Bridge.Source.
+func SourceOf(s bridge.Scheduler) bridge.Source { return bridge.Of(s).Source }
+
+// StoreOfBackups returns bridge.Bridge.BackupStore.
+func StoreOfBackups(s bridge.Scheduler) backup.Store { return bridge.Of(s).BackupStore }
+
+// KeepLevel sets bridge.Scope.KeepLevel.
+func KeepLevel(ctx context.Context) context.Context {
+	return bridge.WithScope(ctx, func(s *bridge.Scope) { s.KeepLevel = true })
+}
+
+// OnlyJobs sets bridge.Scope.Jobs.
+func OnlyJobs(ctx context.Context, f bridge.JobFilter) context.Context {
+	return bridge.WithScope(ctx, func(s *bridge.Scope) { s.Jobs = f })
+}
+
+// OnlyExecution sets bridge.Scope.Execution.
+func OnlyExecution(ctx context.Context, id string) context.Context {
+	return bridge.WithScope(ctx, func(s *bridge.Scope) { s.Execution = id })
+}
+
+// GroupsFrom sets bridge.Scope.FirstGroup.
+func GroupsFrom(ctx context.Context, name string) context.Context {
+	return bridge.WithScope(ctx, func(s *bridge.Scope) { s.FirstGroup = name })
+}
+
+// Repeating sets bridge.Scope.RepeatAge.
+func Repeating(ctx context.Context, age time.Duration) context.Context {
+	return bridge.WithScope(ctx, func(s *bridge.Scope) { s.RepeatAge = age })
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
@@ -19,10 +20,16 @@ import (
 // goroutine.
 type Call struct {
 	log        *Log
-	Actor      string
+	Actor      string // from chronos.WithActor
+	Note       string // from chronos.WithNote
+	Scope      bridge.Scope
 	PartOf     *store.Notable // the notable change in which the commands count; nil unless the call is a bulk action
 	tookEffect bool           // one of its commands has changed something
 }
+
+// Part begins another call for the same caller. It is for a method that reports what its earlier parts have
+// stored, so that their effects do not make a later error uncertain.
+func (c *Call) Part() *Call { return &Call{log: c.log, Actor: c.Actor, Note: c.Note, Scope: c.Scope} }
 
 // A Change is one command of a call.
 type Change struct {

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/caution"
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/raftfsm"
 )
@@ -86,6 +86,9 @@ func (c *Call) raiseIfAccepted(ctx context.Context, all *Changes, candidates []i
 	for n, res := range results {
 		switch i := indexes[n]; {
 		case res.Code == raftfsm.Code_CODE_OK || waitsForDeletion(res):
+			if err := c.RefuseIfLevelIsKept(all.Needs(i)); err != nil {
+				return nil, err
+			}
 			return nil, c.log.RaiseLevel(ctx, all.Needs(i))
 		case res.Code == raftfsm.Code_CODE_STALE:
 			stale = append(stale, i)
@@ -119,16 +122,13 @@ func (l *Log) RaiseLevel(ctx context.Context, n Need) error {
 	if err := l.CheckMembers(n); err != nil || l.Node().Level() >= n.Level {
 		return err
 	}
-	if err := l.RefuseIfLevelIsKept(ctx, n); err != nil {
-		return err
-	}
 	return errs.Translate(l.Node().RaiseTo(ctx, n.Level, n.Field+" needs it"))
 }
 
-// RefuseIfLevelIsKept refuses a need that is not met, if the caller wants to ask a person first.
-func (l *Log) RefuseIfLevelIsKept(ctx context.Context, n Need) error {
-	if inUse := l.Node().Level(); inUse < n.Level && caution.KeepsLevel(ctx) {
-		return &caution.LevelError{InUse: inUse, Needed: n.Level, Cause: n.Field}
+// RefuseIfLevelIsKept refuses a need that would raise the feature level, if the call's scope keeps the level.
+func (c *Call) RefuseIfLevelIsKept(n Need) error {
+	if inUse := c.log.Node().Level(); inUse < n.Level && c.Scope.KeepLevel {
+		return &bridge.LevelError{InUse: inUse, Needed: n.Level, Cause: n.Field}
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/heap"
 	"github.com/chronos-go/chronos/store"
 )
@@ -24,7 +25,7 @@ type Row struct {
 // Executions lists the executions that a query selects, newest first. Query.Limit only reduces how much is
 // read, so the caller must stop at the limit itself.
 func Executions(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
-	if q.narrowing, _ = ctx.Value(narrowingKey{}).(Narrowing); q.narrowing != (Narrowing{}) {
+	if q.Narrowing != (bridge.Narrowing{}) {
 		q.WithoutRecords = false
 	}
 	if q.Kind != "" {

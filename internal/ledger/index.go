@@ -1,11 +1,13 @@
 package ledger
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/heap"
 	"github.com/chronos-go/chronos/store"
 )
@@ -22,7 +24,7 @@ type indexList struct {
 	left  int            // how many more rows the caller reads; negative if there is no limit
 
 	labels     *selection
-	ofOthers   *PassedEntries
+	ofOthers   *bridge.PassedEntries
 	incomplete bool // the index is not complete, so the list has ended early
 }
 
@@ -30,7 +32,8 @@ type indexList struct {
 // lists them without it.
 func fromIndex(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	return func(yield func(Row, error) bool) {
-		list := &indexList{Source: s, Query: q, below: store.PositionAfter(q.Due.To), left: -1, labels: newSelection(q), ofOthers: passedOf(ctx)}
+		list := &indexList{Source: s, Query: q, below: store.PositionAfter(q.Due.To), left: -1, labels: newSelection(q)}
+		list.ofOthers = cmp.Or(q.Passed, &bridge.PassedEntries{})
 		if job, exec, ok := store.SplitID(q.After); ok {
 			list.below = min(list.below, store.PositionOf(q.AfterDue, job, exec))
 		}

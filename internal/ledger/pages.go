@@ -5,8 +5,8 @@ package ledger
 import (
 	"context"
 	"iter"
-	"time"
 
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -18,12 +18,7 @@ const (
 )
 
 // Source is the state from which lists read.
-type Source struct {
-	// CheckOpen refuses to read a page if the scheduler is closed or the context has ended.
-	CheckOpen func(context.Context) error
-	View      func(func(*store.Reader) error) error
-	Now       func() time.Time
-}
+type Source = bridge.Source
 
 // Pages returns the items of all pages as one sequence. Each call of page reads the next page, and
 // reports whether there are more.

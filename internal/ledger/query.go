@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -31,9 +32,12 @@ type Query struct {
 	WithoutRecords bool
 	// WithoutReasons leaves Row.Missing and Row.GroupPaused empty, which cost more than the record.
 	WithoutReasons bool
+	// Narrowing has further conditions, which only the records answer.
+	Narrowing bridge.Narrowing
+	// Passed, unless it is nil, counts and limits the entries of other jobs that the list of one job passes.
+	Passed *bridge.PassedEntries
 
-	narrowing Narrowing // from the context
-	ofKind    kindJobs  // what Executions has found for Kind
+	ofKind kindJobs // what Executions has found for Kind
 }
 
 // Statuses is a set of statuses.
@@ -101,7 +105,7 @@ func (q *Query) selectsError(x *store.Execution) bool {
 // selectsRecord reports whether the query selects an execution, apart from its job.
 func (q *Query) selectsRecord(r *store.Reader, job, exec string, x *store.Execution, now time.Time) (bool, error) {
 	endMatches := q.Ended == store.Always || x.Status != store.Status_STATUS_PENDING && q.Ended.Has(x.EndedAt)
-	restMatches := q.Due.Has(x.Due) && endMatches && (q.Group == "" || x.Group == q.Group) && q.Statuses.has(x, now) && q.narrowing.selects(x) &&
+	restMatches := q.Due.Has(x.Due) && endMatches && (q.Group == "" || x.Group == q.Group) && q.Statuses.has(x, now) && q.selectsNarrowed(x) &&
 		(q.Origin == nil || x.Origin == *q.Origin) && q.selectsError(x)
 	if !restMatches {
 		return false, nil
@@ -111,4 +115,18 @@ func (q *Query) selectsRecord(r *store.Reader, job, exec string, x *store.Execut
 	}
 	former, err := r.FormerKey(job, exec, q.Key)
 	return former != nil, err
+}
+
+// selectsNarrowed reports whether an execution meets the conditions of q.Narrowing.
+func (q *Query) selectsNarrowed(x *store.Execution) bool {
+	n := q.Narrowing
+	if n.Replaced != nil && *n.Replaced != IsReplaced(x) {
+		return false
+	}
+	return !n.AwaitsRetry || store.AwaitsRetry(x)
+}
+
+// IsReplaced reports whether a trigger with Replace has followed an execution.
+func IsReplaced(x *store.Execution) bool {
+	return x.Superseded || x.Reason == store.Reason_REASON_REPLACED
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/backlog"
+	"github.com/chronos-go/chronos/internal/bridge"
 )
 
 // Chooser chooses a limited number of jobs: declared, failing and overdue ones first, then others by ID.
@@ -67,7 +68,7 @@ func NewChooser(s *chronos.Scheduler, selector chronos.Selector, limit int) *Cho
 		c.preferred = append(c.preferred, &search[found]{find: func() (found, error) { return c.mostUrgent(ctx, i) }})
 	}
 	c.others = &search[found]{find: func() (found, error) { return first(s.Jobs(ctx, selector), limit) }}
-	c.survey = &search[backlog.Survey]{find: func() (backlog.Survey, error) { return backlog.Take(ctx, s) }}
+	c.survey = &search[backlog.Survey]{find: func() (backlog.Survey, error) { return backlog.Take(ctx, bridge.Of(s)) }}
 	return c
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/backlog"
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/metrics"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
@@ -240,7 +241,7 @@ func BenchmarkSurvey(b *testing.B) {
 			}
 			b.ReportAllocs()
 			for b.Loop() {
-				must(backlog.Take(b.Context(), s))
+				must(backlog.Take(b.Context(), bridge.Of(s)))
 			}
 		})
 	}

@@ -1,0 +1,68 @@
+// Package bridge has what the project's other modules, such as chronoshttp, need of a scheduler beyond its public
+// API. [Of] reaches into a scheduler, and a [Scope] restricts its public calls.
+//
+// Those modules may be older than this one, so a name in this package never changes or goes.
+package bridge
+
+import (
+	"context"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/chronos-go/chronos/backup"
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// Bridge is the inside of one scheduler, which sets the fields before New returns.
+type Bridge struct {
+	// Source is the scheduler's state, for the scans of packages ledger and backlog.
+	Source Source
+	// JobQueues returns the queues of a job, or of all jobs if job is "".
+	JobQueues func(job string) []raftfsm.JobQueue
+	// BackupStore has the automatic backups. It is nil without Options.Backups.
+	BackupStore backup.Store
+	// BackupOwnState writes a backup of all that this node has received, without asking a leader. That saves the
+	// state of a cluster that has lost its majority. But if the node is only cut off, the backup lacks acknowledged
+	// writes, so it must not replace another backup.
+	BackupOwnState func(context.Context, io.Writer) error
+
+	jobOfHandler sync.Map
+}
+
+// Source is the state from which lists read.
+type Source struct {
+	// CheckOpen refuses to read a page if the scheduler is closed or the context has ended.
+	CheckOpen func(context.Context) error
+	View      func(func(*store.Reader) error) error
+	Now       func() time.Time
+}
+
+// Holder is the type that chronos.Scheduler embeds. It has no exported field or method, so it adds nothing to the
+// public API.
+type Holder struct{ bridge Bridge }
+
+func (h *Holder) heldBridge() *Bridge { return &h.bridge }
+
+// Scheduler stands for *chronos.Scheduler, which this package cannot import.
+type Scheduler interface{ heldBridge() *Bridge }
+
+// Of returns the inside of a scheduler.
+func Of(s Scheduler) *Bridge { return s.heldBridge() }
+
+// SetJobOfHandler records the job for which Func or Define has registered a handler. job is "" for a handler
+// from Handle.
+func (b *Bridge) SetJobOfHandler(handler, job string) { b.jobOfHandler.Store(handler, job) }
+
+// JobOfHandler returns the job to which a handler belongs, or "" if any job may use it. A handler that this node
+// lacks belongs to the job of the same name, because Func or Define may register it later or on another node.
+func (b *Bridge) JobOfHandler(handler string) string {
+	if job, known := b.jobOfHandler.Load(handler); known {
+		return job.(string)
+	}
+	return handler
+}
+
+// JobHasPausedGroups is a further chronos.JobCondition: JobState.PausedGroups is not 0.
+const JobHasPausedGroups = "paused_groups"

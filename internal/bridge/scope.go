@@ -1,0 +1,90 @@
+package bridge
+
+import (
+	"context"
+	"fmt"
+	"time"
+)
+
+// A Scope restricts the public calls that are made with a context. The zero Scope restricts nothing. A public
+// method reads the scope once, and passes it on as an argument.
+//
+// Each field names the calls that obey it. The "bulk calls" are CancelAll, CancelGroup, RedriveAll and RetryNow.
+type Scope struct {
+	// KeepLevel makes a change of jobs or executions fail with a *LevelError if it would raise the feature level.
+	KeepLevel bool
+	// Jobs selects the jobs whose executions count in CountExecutions, ErrorGroups, Groups and the bulk calls. A bulk
+	// call asks about all jobs before its first change. Executions does not obey it.
+	Jobs JobFilter
+	// Narrowing adds conditions to the Query of Executions, CountExecutions, ErrorGroups and the bulk calls.
+	Narrowing Narrowing
+	// Execution is the ID of the only execution that RetryNow may change. No Query tells apart two triggers of the
+	// same instant.
+	Execution string
+	// FirstGroup is the name at which PausedGroups begins, so that a page does not read the groups before it.
+	FirstGroup string
+	// RepeatAge tells Trigger and TriggerAll that they repeat a request which began so long ago. They refuse a
+	// temporary key that may have expired since.
+	RepeatAge time.Duration
+	// Bounds limit the memory of calls.
+	Bounds *Bounds
+	// Passed limits the time of CountExecutions for one job.
+	Passed *PassedEntries
+}
+
+type scopeKey struct{}
+
+// ScopeOf returns the scope of a context.
+func ScopeOf(ctx context.Context) Scope {
+	scope, _ := ctx.Value(scopeKey{}).(Scope)
+	return scope
+}
+
+// WithScope returns a context with a changed copy of the scope of ctx. Fields that change does not set stay in
+// force, so a further restriction cannot drop an earlier one by accident.
+func WithScope(ctx context.Context, change func(*Scope)) context.Context {
+	scope := ScopeOf(ctx)
+	change(&scope)
+	return context.WithValue(ctx, scopeKey{}, scope)
+}
+
+// A JobFilter reports whether the executions of a job count. A call may ask about a job more than once, and ends at
+// the first error. The filter may call the scheduler.
+type JobFilter func(job string) (bool, error)
+
+// Narrowing selects executions by the conditions that RedriveAll and RetryNow add to a Query, so that a dry run can
+// count what these calls would change.
+type Narrowing struct {
+	Replaced    *bool // whether a trigger with Replace has followed the execution; nil selects both
+	AwaitsRetry bool  // selects only executions that wait for the time of a further attempt
+}
+
+// Bounds keep the memory of a call from growing with the number of jobs. A zero field is no bound.
+type Bounds struct {
+	NoOutputs bool // the examples of ErrorGroups have no outputs, which may be large
+	Selected  int  // the bulk calls refuse to select more executions
+	// Failures is how many of the newest failures of all jobs UnrepairedFailures, CountJobs and JobsWith read. They set
+	// FailuresCut if there are more.
+	Failures    int
+	FailuresCut bool
+}
+
+// PassedEntries counts the entries of other jobs that the list of one job passes in the query index. They are the part of
+// its cost that Query.Limit does not bound. A PassedEntries serves one list at a time.
+type PassedEntries struct {
+	Max    int // the list ends early once it has passed more entries; 0 is no limit
+	Passed int
+}
+
+// TooLong reports whether the list has ended early.
+func (p *PassedEntries) TooLong() bool { return p.Max > 0 && p.Passed > p.Max }
+
+// LevelError is the refusal of a call that would raise the feature level.
+type LevelError struct {
+	InUse, Needed uint32
+	Cause         string // the field or call that needs it
+}
+
+func (e *LevelError) Error() string {
+	return fmt.Sprintf("chronos: %s raises the feature level from %d to %d; releases that do not know it could not open the data any more", e.Cause, e.InUse, e.Needed)
+}
