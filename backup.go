@@ -2,7 +2,6 @@ package chronos
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -16,12 +15,9 @@ import (
 // idempotency keys. You may call it on any node, while Run is running or not; it does not delay
 // other work. Restore reads the backup, and refuses an incomplete one.
 //
-// The backup is the state at one moment. It includes everything that any node acknowledged
-// before the call, if this node has a leader.
-//
-// After 5 seconds without one, Backup logs a warning, and writes all that this node has received. That saves
-// the state of a cluster that has lost its majority. But it lacks much if the node is only cut off while the
-// others go on. So call Sync first if the backup is to replace another.
+// The backup is the state at one moment. It includes everything that any node acknowledged before the call. For
+// that, Backup needs a leader: without one, it writes nothing and returns ErrNoLeader. To save the state of a
+// cluster that has lost its majority, use the command "chronos backup".
 //
 // Webhook secrets, payloads and outputs are not encrypted in it. Treat the file as a secret,
 // and encrypt it where others can reach it.
@@ -30,24 +26,12 @@ import (
 // wrapped.
 func (s *Scheduler) Backup(ctx context.Context, w io.Writer) error {
 	head := &store.Backup{At: time.Now().UnixNano()}
-	content, err := s.stateForBackup(ctx)
-	if err != nil {
+	if err := s.Sync(ctx); err != nil {
 		return err
 	}
+	content := s.node.Store().Snapshot()
 	defer content.Release()
 	return s.writeBackup(ctx, content, head, w)
-}
-
-// stateForBackup returns the newest state that this node can get. Release it after use.
-func (s *Scheduler) stateForBackup(ctx context.Context) (*store.Snapshot, error) {
-	switch err := s.Sync(ctx); {
-	case err == nil:
-		return s.node.Store().Snapshot(), nil
-	case !errors.Is(err, ErrNoLeader) || s.begin(ctx) != nil || s.node.Err() != nil:
-		return nil, err
-	}
-	s.log.Warn("chronos: writing a backup without a leader; it lacks the writes that have not reached this node")
-	return s.wholeLogState(ctx), nil
 }
 
 // backupOwnState writes a backup of all that this node has received, without asking a leader.

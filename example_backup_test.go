@@ -77,9 +77,6 @@ func ExampleScheduler_Restore() {
 
 // writeBackup replaces the file at path when the new backup is complete.
 func writeBackup(ctx context.Context, s *chronos.Scheduler, path string) error {
-	if err := s.Sync(ctx); err != nil { // a node without a leader may have an older state than the file
-		return err
-	}
 	f, err := os.OpenFile(path+".new", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/raftfsm"
 )
@@ -216,7 +217,7 @@ func TestBackupWithoutALeader(t *testing.T) {
 			t.Errorf("Backup within a second: %v", err)
 		}
 		var file bytes.Buffer
-		if err := s.Backup(t.Context(), &file); err != nil || len(n.log.about("writing a backup without a leader")) != 1 {
+		if err := bridge.Of(s).BackupOwnState(t.Context(), &file); err != nil || len(n.log.about("writing a backup without a leader")) != 1 {
 			t.Fatalf("%v, and the log says %v", err, n.log.about("writing"))
 		}
 		wantJobs(t, s) // its own state must have only what is known to be committed
@@ -231,5 +232,21 @@ func TestBackupWithoutALeader(t *testing.T) {
 		if err := errors.Join(restored.Close(), restored.Backup(t.Context(), io.Discard)); !errors.Is(err, chronos.ErrClosed) {
 			t.Errorf("after Close: %v", err)
 		}
+		rig.WantError(t, bridge.Of(restored).BackupOwnState(t.Context(), io.Discard), chronos.ErrClosed)
 	})
+}
+
+// A program replaces its good file when Backup returns nil, so a node that may lack writes must refuse.
+func TestBackupFailsOnANodeThatIsCutOff(t *testing.T) {
+	t.Parallel()
+	for role, choose := range map[string]func(*rig.Cluster) string{"leader": (*rig.Cluster).Leader, "follower": (*rig.Cluster).Follower} {
+		rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+			node := choose(c)
+			c.Net.Isolate("addr-" + node)
+			var file bytes.Buffer
+			if err := c.Nodes[node].Backup(t.Context(), &file); !errors.Is(err, chronos.ErrNoLeader) || file.Len() > 0 {
+				t.Errorf("the former %s has written %d bytes: %v", role, file.Len(), err)
+			}
+		})
+	}
 }

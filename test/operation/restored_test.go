@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/store"
 )
@@ -240,8 +241,9 @@ func TestBackupWithoutLeaderIsOfItsNewestEntry(t *testing.T) {
 		time.Sleep(time.Second)
 		cutOff := time.Now()
 		c.Kill("b", "c")
+		time.Sleep(5 * time.Second)
 		var file bytes.Buffer
-		if err := c.Nodes["a"].Backup(t.Context(), &file); err != nil {
+		if err := bridge.Of(c.Nodes["a"]).BackupOwnState(t.Context(), &file); err != nil {
 			t.Fatal(err)
 		}
 		head, err := store.ReadBackup(&file)
