@@ -130,9 +130,11 @@ func fillForScopes(r *rig.Node) {
 	for _, group := range []string{"a", "b", "c"} {
 		r.Must(r.PauseGroup(r.Ctx, "paused", group, ""))
 		trigger("paused", 2, chronos.TriggerRequest{Group: group})
-		trigger("expired", 1, chronos.TriggerRequest{Key: chronos.TemporaryKeyPrefix + group})
 	}
-	time.Sleep(20 * time.Minute) // retention removes the temporary keys
+
+	trigger("expired", 1, chronos.TriggerRequest{Key: chronos.TemporaryKeyPrefix + "old"})
+	trigger("expired", 20, chronos.TriggerRequest{})
+	time.Sleep(20 * time.Minute) // retention removes the temporary key
 }
 
 // lengthOf returns the number of items in a list, or its error.
