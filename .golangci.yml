@@ -150,10 +150,20 @@ linters:
               desc: of the module, raftfsm imports only store, and internal/disk, fakeclock and lasting
         below-root:
           list-mode: lax
-          files: ["**/internal/heap/**", "**/internal/kinds/**", "**/internal/ledger/**", "**/internal/simulate/**", "!$test"]
+          files: ["**/internal/heap/**", "**/internal/kinds/**", "**/internal/ledger/**", "**/internal/simulate/**", "**/internal/restore/**", "**/internal/roster/**", "!$test"]
           deny:
             - pkg: github.com/chronos-go/chronos$
               desc: the root wires its internal packages; they import what is below them
+        write-path:
+          list-mode: lax
+          files: ["**/internal/commit/**", "**/internal/errs/**", "**/internal/bridge/**", "!$test"]
+          deny:
+            - pkg: github.com/chronos-go/chronos$
+              desc: every part of the scheduler may import these packages, so they import none that writes or runs jobs
+            - pkg: github.com/chronos-go/chronos/internal/agent
+              desc: every part of the scheduler may import these packages, so they import none that writes or runs jobs
+            - pkg: github.com/chronos-go/chronos/dispatch
+              desc: every part of the scheduler may import these packages, so they import none that writes or runs jobs
         planner:
           list-mode: lax
           files: ["**/internal/planner/**", "!$test"]

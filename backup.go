@@ -1,13 +1,19 @@
 package chronos
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"time"
 
+	"github.com/chronos-go/chronos/backup"
+	"github.com/chronos-go/chronos/internal/backups"
+	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/restore"
+	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -95,4 +101,474 @@ func (c contextWriter) Write(p []byte) (int, error) {
 		return 0, err
 	}
 	return c.w.Write(p)
+}
+
+// Restore loads a backup into a new scheduler, one without jobs and history. Call it once, after
+// New and before Declare. When it returns, a majority of the voters has everything on disk.
+//
+// In a cluster, you may call it on any node that is up, but no other node may call Declare or Put
+// before it has returned. Backups.Restore ensures this by itself.
+//
+// Nothing from the past runs; RestoreWith can change that. Due times between the backup and now are
+// recorded as missed, with ReasonRestore. Executions that were unfinished in the backup end as lost, with
+// ReasonRestore, whatever the job's Delivery: most of them probably continued after the backup was taken.
+//
+// Triggers whose time is still to come (TriggerRequest.At) are kept, with payload and key. Those whose
+// time has passed are recorded as missed, with ReasonRestore. An execution whose Sleep has not ended yet is
+// kept, too, unless it is for one node (Placement.EveryNode).
+//
+// From now on, every job follows its schedule. A fixed delay (After) and SucceedWithin count from
+// now, and paused jobs stay paused. A Trigger with a key from before the backup returns its first
+// execution. NodeStatus.Restored has the time of the backup.
+//
+// Restore reads and checks the whole backup before it changes anything. If the backup is
+// incomplete, damaged or inconsistent, it returns ErrCorrupt. If the scheduler is not new, it
+// returns ErrConflict.
+//
+// After any other error, or if the process dies, the partly restored data is removed and you
+// may repeat Restore. The exception is an error that matches ErrUncertain: then look with Jobs
+// first. During a restore, calls that change jobs return ErrConflict, nothing is due, and lists
+// are incomplete.
+func (s *Scheduler) Restore(ctx context.Context, r io.Reader) error {
+	return s.RestoreWith(ctx, r, RestoreOptions{})
+}
+
+// RestoreOptions say what becomes of the work in a backup. The zero value runs nothing from the past, as
+// Restore does.
+type RestoreOptions struct {
+	// CarryOn treats the time since the backup as an outage. Queued executions and timed triggers run,
+	// attempts that were running are repeated as after a crash, and Job.Misfire decides about the due
+	// times in between. So work that finished after the backup can run again.
+	//
+	// Jobs with AtMostOnce are restored as without CarryOn, because all that was unfinished or has become
+	// due may have run. Nor do they follow (Job.Follow) an execution that may be a repetition.
+	// Executions that only one node may run (Placement.EveryNode) end, unless a member
+	// has that node's name.
+	CarryOn bool
+	// Hold restores every job paused, as PauseOptions.HoldAll does, so that nothing of the backup starts
+	// before Resume or ResumeAll. Set it for a copy of production, or to look at a restore before it goes on.
+	//
+	// The pause has no end, also for a job that was paused until a time. Its note names the restore; a job
+	// that was paused in the backup keeps its own, with the former end. Edits and restarts do not end the pause.
+	// A job that the backup does not have is not paused when your program creates it.
+	//
+	// As in any pause, triggers wait, and due times are skipped. With CarryOn, that includes the due times
+	// since the backup. Backfill runs them.
+	Hold bool
+}
+
+// RestoreWith is Restore with options.
+func (s *Scheduler) RestoreWith(ctx context.Context, r io.Reader, options RestoreOptions) error {
+	if _, err := s.beginCall(ctx); err != nil {
+		return err
+	}
+	return s.restorer.From(ctx, r, restore.Options(options))
+}
+
+// Restored describes the restore that has led to the state of a scheduler, by Backups.Restore or by a call. All
+// nodes have the same one, also after restarts, until the next restore.
+type Restored struct {
+	// Backup is the time of the backup. It has all that was acknowledged before then, by the clock of the node
+	// that wrote it.
+	Backup time.Time
+	// At is the time of the restore.
+	At time.Time
+	// Complete reports whether no acknowledged call is lost: Backups.Restore has loaded the last backup of a
+	// clean stop, and the store had no newer one. It is false after a call of Restore, because a file does not
+	// tell what has happened since. It can be wrong if a process ran while it could neither write to the store
+	// nor delete from it.
+	Complete bool
+	// RepeatFrom is the time from which calls may be lost: repeat them, with their idempotency keys. It is zero if
+	// Complete is set, and otherwise usually Backup. But a scheduler that ends soon after a restore may not have
+	// repeated the calls. So the next restores keep that time, and are not complete either, until schedulers
+	// have run for ten minutes since the last loss.
+	RepeatFrom time.Time
+	// Missed is how many due times and triggers the restore has recorded as missed, and Lost how many
+	// unfinished executions it has ended as lost, both with ReasonRestore. With RestoreOptions.CarryOn, they are
+	// of jobs with AtMostOnce; followers that are missed after the restore do not count.
+	Missed, Lost uint64
+}
+
+// restored returns NodeStatus.Restored. If the state cannot be read any more, it repeats its last answer.
+func (s *Scheduler) restored() *Restored {
+	last := s.restorer.Last()
+	if last == nil {
+		return nil
+	}
+	return &Restored{
+		Backup: timeFrom(last.BackupAt), At: timeFrom(last.At), Complete: last.Complete, RepeatFrom: timeFrom(restore.RepeatFrom(last)),
+		Missed: last.Missed, Lost: last.Lost,
+	}
+}
+
+// changeFromRestore returns the entry of a restore in the list of changes.
+func changeFromRestore(r *store.Restored) JobChange {
+	note := "the backup of " + timeFrom(r.BackupAt).Format(time.RFC3339)
+	switch {
+	case r.Complete:
+		note += ", the last one of a clean stop"
+	case r.EarlierLoss != 0:
+		note += "; calls since " + timeFrom(r.EarlierLoss).Format(time.RFC3339) + " may be lost"
+	default:
+		note += "; later calls may be lost"
+	}
+	note += fmt.Sprintf("; %d missed, %d lost", r.Missed, r.Lost)
+	if r.Held {
+		note += "; all jobs were paused"
+	}
+	return JobChange{At: timeFrom(r.At), Kind: EventRestored, Note: note}
+}
+
+// Backups says where a scheduler keeps backups of itself. In a cluster, give all nodes the same.
+//
+// The leader writes one after each Interval in which something has changed, whether Run is running or not.
+// The last node that stops writes one when its drain begins, and a last one in Close. So does a single
+// replica that hands over, a node that stops without a leader, and an ephemeral one whose New ends without a leader,
+// unless the store has a newer one. Each is read back and verified before an old one is removed. A store that fails
+// never stops jobs: see NodeStatus.Backup.
+//
+// A store belongs to one scheduler or cluster at a time, as a directory does. One that finds a newer backup of another
+// writes nothing, and logs an error. It is not ready while the other runs, and with Restore or Cluster.Ephemeral, until
+// that backup is gone. docs/backups.md says what can be lost, and what can run twice.
+type Backups struct {
+	// Store keeps the backups, for example backup.Dir. Required. They contain webhook secrets, payloads
+	// and outputs; the module backup/agestore encrypts them.
+	Store backup.Store
+	// Interval is the time between two backups, and so about how much a lost machine costs. Default
+	// 5 minutes, at least a second.
+	Interval time.Duration
+	// Keep is how many backups stay. Default 24. For an hour after a start or a new leader there can be
+	// more, because the earlier writer may still be alive.
+	Keep int
+	// KeepDays also keeps the last backup of each hour of the last day, and of each of that many days (UTC), so
+	// that RestoreBefore can undo a mistake that old. Default 0: only those of Keep stay. 7 is a good choice.
+	KeepDays int
+	// CloseTimeout is how long the last backup may take, with its check. Give the process that long after its drain.
+	// Default: what a stop of ten seconds leaves, which is 7 s without a drain, and 1.4 s after one of 7 s.
+	//
+	// If the last backup fails, no other node goes on, and Restore or Cluster.Ephemeral is set, Close returns an error.
+	CloseTimeout time.Duration
+	// Restore makes New load the newest backup if the scheduler or cluster has never had a job. That
+	// happens once, on one node, and New returns on no node before it is complete. To have queued work
+	// run, set CarryOn. Default nil: a new scheduler starts empty.
+	//
+	// Before that, New waits until the scheduler that writes to the store has closed, or has been silent for 25
+	// seconds. After Options.LockTimeout, it returns ErrLocked.
+	//
+	// New fails if such a scheduler cannot read the store for 20 seconds. It passes over a damaged backup with an
+	// error in the log, and fails with ErrCorrupt if all are damaged. Only a store without backups lets it start
+	// empty. A scheduler that has state neither restores nor needs the store to start.
+	Restore *RestoreOptions
+	// Required makes New fail with ErrNotFound if it would start empty because the store has no backup, as with a
+	// mistyped prefix. Set it, with Restore, once the first backup is there.
+	Required bool
+	// RestoreBefore makes Restore take the newest backup from before this time; New fails with ErrNotFound if there is
+	// none. The newer ones are set aside: later starts pass them over, and they stay for KeepDays, at least one day.
+	// Stop all nodes first, and start them with empty directories.
+	//
+	// It applies once. While it stays the same, later starts restore the newest backup again, and log a warning. With
+	// ReadOnly, it applies each time and sets nothing aside.
+	RestoreBefore time.Time
+	// ReadOnly never changes the store, and never waits for its writer. Set it, with Restore and
+	// RestoreOptions.Hold, for a copy of production.
+	ReadOnly bool
+}
+
+const (
+	defaultBackupInterval = 5 * time.Minute
+	defaultBackupKeep     = 24
+)
+
+// withDefaults checks the options and fills in the defaults.
+func (b Backups) withDefaults() (Backups, error) {
+	if b.Store == nil {
+		return b, invalid("Options.Backups.Store", "is required; backup.Dir returns one for a directory")
+	}
+	if err := cmp.Or(
+		checkAmount("Options.Backups.Interval", b.Interval),
+		checkAmount("Options.Backups.Keep", b.Keep),
+		checkAmount("Options.Backups.KeepDays", b.KeepDays),
+		checkAmount("Options.Backups.CloseTimeout", b.CloseTimeout),
+	); err != nil {
+		return b, err
+	}
+	if b.Interval != 0 && b.Interval < time.Second {
+		return b, invalid("Options.Backups.Interval", "%v is below one second", b.Interval)
+	}
+	switch {
+	case b.Restore != nil:
+	case b.ReadOnly:
+		return b, invalid("Options.Backups.ReadOnly", "leaves nothing to do without Restore; set that, too")
+	case b.Required:
+		return b, invalid("Options.Backups.Required", "has no effect without Restore; set that, too")
+	case !b.RestoreBefore.IsZero():
+		return b, invalid("Options.Backups.RestoreBefore", "has no effect without Restore; set that, too")
+	}
+	if b.RestoreBefore.Year() >= 2262 { // Unix nanoseconds overflow in that year
+		return b, invalid("Options.Backups.RestoreBefore", "%s is too far ahead", b.RestoreBefore.UTC().Format(time.RFC3339))
+	}
+	b.Interval, b.Keep = cmp.Or(b.Interval, defaultBackupInterval), cmp.Or(b.Keep, defaultBackupKeep)
+	return b, nil
+}
+
+// BackupStatus is what a node knows of the automatic backups. Each node compares the store with its state once a
+// minute, or once an Interval if that is shorter. It notices a backup of another writer within ten seconds.
+type BackupStatus struct {
+	// Newest is the time of this scheduler's newest backup, and Name its name in the store. They are zero
+	// if none is known. An old backup is up to date if nothing has changed since.
+	Newest time.Time
+	Name   string
+	// Overdue reports whether changes have gone without a backup for more than two intervals and two
+	// listings (by default 12 minutes), or the store could not be listed for that long.
+	Overdue bool
+	// Err is why the last listing or backup of this node failed, nil if it worked. It matches ErrConflict
+	// if another scheduler writes to the store.
+	Err error
+}
+
+// backupStatus returns NodeStatus.Backup.
+func (s *Scheduler) backupStatus() *BackupStatus {
+	if s.backups == nil {
+		return nil
+	}
+	st := s.backups.Status()
+	if errors.Is(st.Err, backups.ErrOtherWriter) {
+		st.Err = fmt.Errorf("%w: %w", ErrConflict, st.Err)
+	}
+	return &BackupStatus{Newest: st.Newest.Time, Name: st.Newest.Name, Overdue: st.Overdue, Err: st.Err}
+}
+
+// startBackups restores the newest backup if the options ask for it, and then begins to write backups.
+func (s *Scheduler) startBackups(ctx context.Context) error {
+	b := s.options.Backups
+	if b == nil {
+		return nil
+	}
+	if b.Restore != nil {
+		start := restore.Start{
+			Options: restore.Options(*b.Restore), Store: b.Store, Lock: s.storeLock, Required: b.Required, ReadOnly: b.ReadOnly,
+			RestoreBefore: b.RestoreBefore, LockTimeout: s.options.LockTimeout, LateDiscovery: s.lateDiscovery,
+		}
+		if c := s.options.Cluster; c != nil {
+			start.JoinTimeout = c.JoinTimeout
+		}
+		if err := s.restorer.AtStart(ctx, start); err != nil {
+			return err
+		}
+		if err := s.node.SettleFirstLevel(ctx); err != nil {
+			return errs.Translate(err)
+		}
+	}
+	if !b.ReadOnly {
+		s.storeLock.Hold()
+		s.backups = backups.Start(s.backupsConfig())
+	}
+	return nil
+}
+
+// newStoreLock returns the lock on the store of backups, nil if the scheduler writes none.
+func (s *Scheduler) newStoreLock() *backups.Lock {
+	b := s.options.Backups
+	if b == nil || b.ReadOnly {
+		return nil
+	}
+	return backups.NewLock(backups.LockConfig{
+		Store: b.Store, Logger: s.log, Node: s.options.Node,
+		Scheduler: func() string { return s.node.Identity() }, Leads: func() bool { return s.node.IsLeader() },
+	})
+}
+
+// isDisplaced reports whether another scheduler has taken the store, and this one should get no more work: the other
+// runs beside it, or the next start would lack all that it accepts.
+func (s *Scheduler) isDisplaced() bool {
+	return s.backups != nil && s.backups.Status().Displaced && (s.livesOnBackups() || s.storeLock.HasRival())
+}
+
+// backupsConfig connects the automatic backups with the scheduler.
+func (s *Scheduler) backupsConfig() backups.Config {
+	b := s.options.Backups
+	return backups.Config{
+		Store: b.Store, Interval: b.Interval, Keep: b.Keep, KeepDays: b.KeepDays, Logger: s.log,
+		Vital: s.livesOnBackups(), Single: s.isSingleReplica(), Lock: s.storeLock,
+		State: s.node.Store(), Leads: s.node.IsLeader, CatchUp: s.commits.CatchUp, Claim: s.claimBackup, WholeLog: s.wholeLogState,
+		Write: s.writeBackup, Busy: s.dispatcher.Rush,
+	}
+}
+
+// claimBackup commits that the backups with a ticket are of this state. It also works during Close.
+func (s *Scheduler) claimBackup(ctx context.Context, number, ticket uint64) error {
+	if err := s.commits.RaiseLevel(ctx, commit.Need{Level: raftfsm.Level5, Field: "Options.Backups"}); err != nil {
+		return err
+	}
+	claim := &raftfsm.ClaimBackup{Number: number, Ticket: ticket}
+	res, err := s.commits.Propose(ctx, &raftfsm.Command{Body: &raftfsm.Command_ClaimBackup{ClaimBackup: claim}})
+	return cmp.Or(err, errs.ResultError(res))
+}
+
+// lastBackup is how far a stop has come with its last backup.
+type lastBackup struct {
+	ends time.Time // the deadline of the last backup; zero if none was tried
+	err  error     // why the store may lack something; closeMu guards it
+	// isOptional says that other nodes go on with the state, so that no start depends on the last backup.
+	isOptional bool
+	isFinal    bool // a backup that was not optional has been tried, and no other follows
+}
+
+// closeReserve is the time that a last backup leaves to the rest of Close, unless that is more than half.
+const closeReserve = 3 * time.Second
+
+// stopBackups ends the automatic backups. It tries to write a last one, unless other nodes go on. A single replica
+// tries even then: its successor has the only copy, and a new release is most likely to crash at first.
+func (s *Scheduler) stopBackups() {
+	if s.backups == nil {
+		return
+	}
+	s.lastBackup.isOptional = s.othersGoOn()
+	if s.lastBackup.isOptional && !s.isSingleReplica() {
+		s.backups.Stop()
+		return
+	}
+	s.writeLastBackup()
+}
+
+// othersGoOn reports whether a majority of the voters runs jobs without this node.
+func (s *Scheduler) othersGoOn() bool {
+	return s.options.Cluster != nil && s.node.Status().LeaderID != "" && s.agent.OthersGoOn()
+}
+
+// closeAsLastNode is called when an ephemeral node has found no successor. Unless a backup has its state, that is
+// an error in the log.
+func (s *Scheduler) closeAsLastNode() {
+	if s.backups != nil { // the nodes that went on may have gone, too
+		s.lastBackup.isOptional = false
+		s.writeLastBackup()
+	}
+	if s.backups != nil && s.backups.HasAll() {
+		s.log.Info("chronos: ephemeral node closes without a successor; a backup has its state", "name", s.backups.Status().Newest.Name)
+		return
+	}
+	s.log.Error("chronos: ephemeral node closes without a successor; its directory may have the last copy of the state",
+		"node", s.options.Node, "path", s.options.Dir)
+}
+
+// writeLastBackup writes a backup within the time of the stop, if something has changed. After an optional one,
+// it can be called again: the successor may have accepted more writes, and then died.
+func (s *Scheduler) writeLastBackup() {
+	if s.lastBackup.isFinal {
+		return
+	}
+	s.lastBackup.isFinal = !s.lastBackup.isOptional
+	s.commits.Seal()
+	ctx, cancel := s.lastBackupContext()
+	defer cancel()
+	s.lastBackup.ends, _ = ctx.Deadline()
+	s.backups.StopForLast(ctx)
+	if err := s.node.Err(); err == nil {
+		alone := s.options.Cluster == nil
+		s.lastBackup.err = s.backups.WriteLast(ctx, alone)
+	} else if !errors.Is(err, raftfsm.ErrSaved) && !s.backups.HasAll() { // a node that has stopped itself may have a wrong state
+		s.lastBackup.err = errs.Translate(err)
+	}
+}
+
+// lastBackupContext ends after Backups.CloseTimeout, by default when the rest of the stop needs its time.
+func (s *Scheduler) lastBackupContext() (context.Context, context.CancelFunc) {
+	limit := s.options.Backups.CloseTimeout
+	if left := s.stopTimer.CloseTimeout(); limit == 0 {
+		limit = max(left/2, left-closeReserve)
+	}
+	cause := fmt.Errorf("%w after %v; raise Backups.CloseTimeout", context.DeadlineExceeded, limit.Round(100*time.Millisecond))
+	return context.WithTimeoutCause(context.Background(), limit, cause)
+}
+
+// releaseStore lets the next scheduler restore, while this one closes its files.
+func (s *Scheduler) releaseStore() {
+	if s.storeLock == nil {
+		return
+	}
+	limit, end := min(s.stopTimer.CloseTimeout()/2, closeReserve), backups.Left
+	switch last := &s.lastBackup; {
+	case last.isOptional:
+	case last.err != nil:
+		end = backups.Unsaved
+	case !last.ends.IsZero():
+		limit, end = max(limit, time.Until(last.ends)), backups.Saved
+	}
+	s.background.Go(func() { s.storeLock.Release(limit, end) })
+}
+
+// livesOnBackups reports whether the next start may have nothing else.
+func (s *Scheduler) livesOnBackups() bool {
+	c := s.options.Cluster
+	return s.options.Backups.Restore != nil || c != nil && c.Ephemeral
+}
+
+// lastBackupError is the error of Close if the last backup has failed, and the next start depends on it.
+func (s *Scheduler) lastBackupError() error {
+	err := s.lastBackup.err
+	if err == nil || s.lastBackup.isOptional || !s.livesOnBackups() {
+		return nil
+	}
+	if errors.Is(err, backups.ErrOtherWriter) {
+		err = errs.Also(err, ErrConflict)
+	}
+	lacks := "all changes"
+	if newest := s.backups.Status().Newest; newest.Name != "" {
+		lacks = "the changes since " + newest.Time.Format(time.RFC3339)
+	}
+	return fmt.Errorf("chronos: the last backup has failed, so a start with an empty directory may lack %s: %w", lacks, err)
+}
+
+// backUpFailedStart writes the last backup of an ephemeral node whose start has found no leader. It may be the only
+// survivor of its cluster, and its directory ends with its pod.
+func (s *Scheduler) backUpFailedStart() {
+	b, c := s.options.Backups, s.options.Cluster
+	if b == nil || b.ReadOnly || c == nil || !c.Ephemeral || s.node.Err() != nil {
+		return
+	}
+	ctx, cancel := s.lastBackupContext()
+	defer cancel()
+	backups.WriteOnlyLast(ctx, s.leaderlessBackupsConfig())
+}
+
+// leaderlessBackupsConfig is backupsConfig for a node that knows that it cannot commit a claim.
+func (s *Scheduler) leaderlessBackupsConfig() backups.Config {
+	cfg := s.backupsConfig()
+	cfg.Claim = func(context.Context, uint64, uint64) error { return ErrNoLeader }
+	return cfg
+}
+
+// isSingleReplica reports whether the scheduler is a cluster only so that it can hand over to its successor.
+func (s *Scheduler) isSingleReplica() bool {
+	c := s.options.Cluster
+	return c != nil && c.Ephemeral && c.Replicas == 1
+}
+
+// orphanSaver returns raftfsm.Config.SaveOrphan. It is nil unless the next start restores what it saves.
+func (s *Scheduler) orphanSaver() func(context.Context, *raftfsm.Node) error {
+	b := s.options.Backups
+	if b == nil || b.Restore == nil || b.ReadOnly {
+		return nil
+	}
+	return func(ctx context.Context, n *raftfsm.Node) error {
+		if s.node == nil { // New has not returned, and this is its goroutine
+			s.node = n
+		}
+		return backups.SaveOrphan(ctx, s.leaderlessBackupsConfig())
+	}
+}
+
+// lateDiscovery returns an error if a single replica that waits for the lock on the store has found another cluster. It
+// has then formed its own by mistake, and the platform may keep the other until this node is ready.
+func (s *Scheduler) lateDiscovery() error {
+	if !s.isSingleReplica() {
+		return nil
+	}
+	for _, w := range s.node.Warnings() {
+		if w.Kind == raftfsm.OtherCluster {
+			return errs.Also(fmt.Errorf("chronos: %w, and this node has discovered %q only after it had formed a cluster of its own; start it "+
+				"again, and it joins that node. If this repeats, let Cluster.Discover list instances sooner", backups.ErrLocked, w.Nodes[0]), ErrLocked)
+		}
+	}
+	return nil
 }

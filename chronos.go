@@ -15,6 +15,7 @@ import (
 	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/agent"
 	"github.com/chronos-go/chronos/internal/backups"
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/logging"
@@ -487,4 +488,43 @@ func (s *Scheduler) join(starting context.Context) error {
 		return fmt.Errorf("%w after %v: waited for a leader that accepts this node's session; %s (%w)", ErrNoLeader, limit, s.node.Reach(), err)
 	}
 	return err
+}
+
+// beginCall begins a call that writes, with the actor, note and scope of ctx. It refuses the call if the scheduler
+// is closed or ctx has ended, or else with the first error among the checks of its arguments.
+func (s *Scheduler) beginCall(ctx context.Context, checks ...error) (*commit.Call, error) {
+	actor, actorErr := actorOf(ctx)
+	note, _ := ctx.Value(noteKey{}).(string)
+	if err := cmp.Or(s.begin(ctx), cmp.Or(checks...), actorErr, checkText("note", note, maxNote)); err != nil {
+		return nil, err
+	}
+	c := s.commits.Call(actor)
+	c.Note = note
+	c.Scope = bridge.ScopeOf(ctx)
+	return c, nil
+}
+
+// Sync waits until this node has applied every change that any node acknowledged before the
+// call. Reads after it are linearizable.
+func (s *Scheduler) Sync(ctx context.Context) error {
+	if _, err := s.beginCall(ctx); err != nil {
+		return err
+	}
+	return s.commits.Sync(ctx)
+}
+
+type actorKey struct{}
+
+// WithActor returns a context that names the person or program on whose behalf calls are made.
+// Versions, pauses, triggers, backfills, cancels and redrives store the actor, and a handler sees it in
+// Execution.Actor. At most 256 bytes.
+func WithActor(ctx context.Context, actor string) context.Context {
+	return context.WithValue(ctx, actorKey{}, actor)
+}
+
+// actorOf returns the actor that WithActor has set, "" if there is none, and an error if it is not
+// valid.
+func actorOf(ctx context.Context) (string, error) {
+	actor, _ := ctx.Value(actorKey{}).(string)
+	return actor, checkText("actor", actor, maxActor)
 }

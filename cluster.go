@@ -3,13 +3,20 @@ package chronos
 import (
 	"cmp"
 	"context"
+	"encoding/base64"
+	"errors"
 	"fmt"
 	"net"
+	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/commit"
+	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
 )
 
 // Cluster makes a scheduler one of several that share one log. Each due time runs once in the
@@ -313,4 +320,215 @@ func (s *Scheduler) releasePort() {
 	if s.lingering != nil {
 		s.lingering.ReleaseAfter(s.dispatcher.Stuck)
 	}
+}
+
+const (
+	clusterSecretBytes = 32
+	secretAdvice       = `make one with "openssl rand -base64 32"`
+)
+
+// decodeSecrets returns the bytes of the secrets. It ignores the line break with which a file ends.
+func (c *Cluster) decodeSecrets() (secrets [][]byte, err error) {
+	for i, s := range c.Secrets {
+		secret, err := base64.StdEncoding.DecodeString(strings.TrimSpace(string(s)))
+		if err != nil || len(secret) != clusterSecretBytes {
+			return nil, invalid("Options.Cluster.Secrets", "secret %d is not %d random bytes in base64; %s", i+1, clusterSecretBytes, secretAdvice)
+		}
+		secrets = append(secrets, secret)
+	}
+	return secrets, nil
+}
+
+// prepareCluster completes the options of a cluster node with its name and its open port. It fails if ctx
+// has ended, with or without a cluster.
+func (o *Options) prepareCluster(ctx context.Context) error {
+	c, err := o.Cluster, ctx.Err()
+	if c == nil {
+		return err
+	}
+	if err == nil && o.Node == "" {
+		err = o.nameNode(ctx)
+	}
+	if err != nil && c.Listener != nil {
+		_ = c.Listener.Close()
+	}
+	if err != nil || c.Listener != nil {
+		return err
+	}
+	if c.Listener, err = new(net.ListenConfig).Listen(ctx, "tcp", c.Listen); err != nil {
+		return fmt.Errorf("chronos: cannot open the cluster port (Options.Cluster.Listen): %w", err)
+	}
+	return nil
+}
+
+// nameNode sets Node to the name that the directory has, or else to the host name.
+func (o *Options) nameNode(ctx context.Context) (err error) {
+	if !o.InMemory {
+		cfg := raftfsm.Config{Dir: o.Dir, LockTimeout: min(o.LockTimeout, o.Cluster.JoinTimeout), Logger: o.Logger}
+		if o.Node, err = raftfsm.NodeName(ctx, cfg); err != nil || o.Node != "" {
+			return errs.Translate(store.ExplainAccess(o.Dir, err))
+		}
+	}
+	if o.Node, err = os.Hostname(); err != nil || checkID("Options.Node", o.Node) != nil {
+		return invalid("Options.Node", "is required, because the host name %q cannot be the name of a node", o.Node)
+	}
+	return nil
+}
+
+// DNS returns a function for Cluster.Discover that resolves a name with net.DefaultResolver.
+//
+// With a port, as in "orders-peers:7946", it returns the name's A and AAAA records with that port. Without
+// one, as in "_cluster._tcp.orders-peers", it returns the addresses and ports of the name's SRV records. A
+// name that does not exist has no addresses, which is not an error.
+func DNS(name string) func(context.Context) ([]string, error) {
+	return func(ctx context.Context) ([]string, error) {
+		addrs, err := resolve(ctx, net.DefaultResolver, name)
+		if err != nil {
+			err = fmt.Errorf("chronos: cannot resolve %q: %w", name, err)
+		}
+		slices.Sort(addrs)
+		return slices.Compact(addrs), err
+	}
+}
+
+// resolve returns the addresses of a name with a port, or of the targets of its SRV records. If some targets
+// fail, it returns the others with the error.
+func resolve(ctx context.Context, r *net.Resolver, name string) (addrs []string, err error) {
+	if strings.Contains(name, ":") {
+		host, port, err := net.SplitHostPort(name)
+		if err != nil {
+			return nil, err
+		}
+		if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
+			return nil, fmt.Errorf("the port %q is not a number from 1 to 65535", port)
+		}
+		ips, err := r.LookupHost(ctx, host)
+		for _, ip := range ips {
+			addrs = append(addrs, net.JoinHostPort(ip, port))
+		}
+		return addrs, unlessNotFound(err)
+	}
+	_, records, err := r.LookupSRV(ctx, "", "", name)
+	err = unlessNotFound(err)
+	for _, record := range records {
+		ofTarget, failed := resolve(ctx, r, net.JoinHostPort(record.Target, strconv.Itoa(int(record.Port))))
+		addrs, err = append(addrs, ofTarget...), errors.Join(err, failed)
+	}
+	return addrs, err
+}
+
+// unlessNotFound returns err, or nil if it only says that a name does not exist.
+func unlessNotFound(err error) error {
+	if missing := (*net.DNSError)(nil); errors.As(err, &missing) && missing.IsNotFound {
+		return nil
+	}
+	return err
+}
+
+// RecoverRequest says whether Recover changes anything.
+type RecoverRequest struct {
+	// Confirmation is that of the plan to carry out. Default: Recover only returns the plan.
+	Confirmation string
+}
+
+// Recovery is the plan by which a cluster goes on after the loss of its majority.
+type Recovery struct {
+	// Confirmation carries out this plan, and no other: it is void once other nodes answer, or the cluster has
+	// gone on. It is not a secret.
+	Confirmation string
+	// Done reports whether the plan was carried out. Then Lost and NewestWrite are not set.
+	Done bool
+	// Survivors are the nodes that go on, by name. Leader is the one with the most complete log, which all
+	// others receive.
+	Survivors []string
+	Leader    string
+	// Lost says for each member that is given up, why. None of them can come back with its directory.
+	Lost map[string]string
+	// NewestWrite is the time of the newest write that Leader has applied. Later ones are lost if they have
+	// reached only the nodes that are given up.
+	NewestWrite time.Time
+}
+
+// Recover continues a cluster that has lost its majority, from the nodes that are still running. Call it on any of
+// them, twice: first without a confirmation, to see the plan, and then with that of the plan. No node has to be
+// restarted. Run goes on, and nodes that wait in New join.
+//
+// Make sure first that the lost nodes are gone. If they are only cut off, they go on as a second cluster that runs
+// the same jobs. Writes that no survivor has received are lost, and so due times can run again, even with AtMostOnce.
+// See docs/cluster.md#recover-from-a-lost-majority.
+//
+// Recover returns ErrConflict and changes nothing while a majority of the voters answers, if the confirmation is not
+// that of the present plan, or if a survivor runs a release without Recover. Otherwise it returns when this node has
+// caught up with the new leader and renewed its lease, usually within ten seconds. You may repeat it with the same
+// confirmation, also after ErrUncertain, and on several nodes at once. The log names the actor (WithActor).
+//
+// From then on, the automatic backups of the recovered cluster count as newer than those that the lost nodes have left.
+func (s *Scheduler) Recover(ctx context.Context, req RecoverRequest) (Recovery, error) {
+	if err := s.begin(ctx); err != nil {
+		return Recovery{}, err
+	}
+	actor, err := actorOf(ctx)
+	if err != nil {
+		return Recovery{}, err
+	}
+	if s.options.Cluster == nil {
+		return Recovery{}, fmt.Errorf("%w: this scheduler has no cluster (Options.Cluster), and so no majority to lose", ErrConflict)
+	}
+	var plan raftfsm.RecoveryPlan
+	if req.Confirmation == "" {
+		plan, err = s.node.PlanRecovery(ctx)
+	} else {
+		plan, err = s.node.Recover(ctx, req.Confirmation, actor)
+	}
+	if err != nil {
+		return Recovery{}, translateRefusal(err)
+	}
+	if req.Confirmation != "" {
+		s.awaitLease(ctx)
+		s.continueBackups(ctx)
+	}
+	return Recovery{
+		Confirmation: plan.Epoch, Done: req.Confirmation != "", Survivors: plan.Survivors, Leader: plan.Leader,
+		Lost: plan.Lost, NewestWrite: plan.NewestWrite,
+	}, nil
+}
+
+// awaitLease waits until this node has a lease again, and may get attempts. It gives up after the time of one lease,
+// because the recovery is done either way.
+func (s *Scheduler) awaitLease(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, s.options.Cluster.Lease)
+	defer cancel()
+	seemsSilent := func(m Member) bool { return m.Node == s.options.Node && (m.Held || m.Expired) }
+	for !s.agent.Alive() || slices.ContainsFunc(s.Status().Members, seemsSilent) {
+		select {
+		case <-time.After(commit.LeaderPause):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// continueBackups lets the automatic backups go on after a recovery, also if the lost nodes have written a newer one
+// than the survivors know. A store that fails does not fail the recovery.
+func (s *Scheduler) continueBackups(ctx context.Context) {
+	if s.backups == nil {
+		return
+	}
+	const limit = 10 * time.Second
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	name, err := s.backups.AdoptNewest(ctx, s.options.Cluster.ID)
+	if err != nil {
+		s.log.Error("chronos: cannot continue the backups after the recovery; when the store works, repeat it with the same confirmation", "error", err)
+	} else if name != "" {
+		s.log.Warn("chronos: the newest backup has writes that the recovery has lost; copy it within an hour if you need them", "name", name)
+	}
+}
+
+// translateRefusal is translate for a change of the members.
+func translateRefusal(err error) error {
+	if errors.Is(err, raftfsm.ErrRefused) {
+		return errs.Wrap(ErrConflict, err)
+	}
+	return errs.Translate(err)
 }

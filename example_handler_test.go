@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"strconv"
 	"strings"
 	"time"
 
@@ -359,4 +360,113 @@ func ExampleScheduler_InterimLogs() {
 	}
 	fmt.Printf("attempt %d: %s\n", logs[0].Attempt, logs[0].Output)
 	// Output: attempt 1: reading orders.csv
+}
+
+// sendAll sends a letter to each customer. It saves how far it has come, so that no attempt begins
+// again with the first one.
+func sendAll(ctx context.Context, _ chronos.Execution, _ struct{}) error {
+	next := 0
+	if last, ok := chronos.LastCheckpoint(ctx); ok {
+		next, _ = strconv.Atoi(string(last.Data))
+	}
+	customers := []string{"Ada", "Grace", "Edsger", "Barbara"}
+	for ; next < len(customers); next++ {
+		if err := send(customers[next]); err != nil {
+			return err
+		}
+		if err := chronos.Checkpoint(ctx, []byte(strconv.Itoa(next+1))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+var printerJams = true
+
+func send(customer string) error {
+	if customer == "Edsger" && printerJams {
+		printerJams = false
+		return errors.New("the printer is jammed")
+	}
+	fmt.Println("letter to", customer)
+	return nil
+}
+
+// A long job continues where its last attempt was interrupted.
+func ExampleCheckpoint() {
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	letters := chronos.Define(s, chronos.Job{ID: "letters", Retry: chronos.Retry{MaxAttempts: 3, Initial: time.Millisecond}}, sendAll)
+	go s.Run(ctx)
+	x, err := letters.Trigger(ctx, struct{}{}, chronos.TriggerRequest{})
+	if err != nil {
+		panic(err)
+	}
+	if x, err = s.Wait(ctx, x.ID); err != nil {
+		panic(err)
+	}
+	fmt.Println(x.Status, "after", x.Attempt, "attempts")
+	// Output:
+	// letter to Ada
+	// letter to Grace
+	// letter to Edsger
+	// letter to Barbara
+	// succeeded after 2 attempts
+}
+
+type order struct {
+	id       int
+	received time.Time
+}
+
+var orders []order // as a database would have them
+
+// export exports the orders since last time. It continues from the start of the previous export. From
+// its end, it would lose the orders that arrived while that export ran.
+func export(ctx context.Context, _ chronos.Execution, _ struct{}) error {
+	var since time.Time // at first, all orders
+	if last, ok := chronos.PreviousSuccess(ctx); ok {
+		since = last.Start
+	}
+	found := []int{}
+	for _, o := range orders {
+		if !o.received.Before(since) {
+			found = append(found, o.id)
+		}
+	}
+	fmt.Println("export", found)
+	orders = append(orders, order{len(orders) + 1, time.Now()}) // one arrives while the export runs
+	time.Sleep(20 * time.Millisecond)                           // which takes longer than a tick of any system's clock
+	return nil
+}
+
+// Each export has what arrived since the one before began.
+func ExamplePreviousSuccess() {
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	exporter := chronos.Define(s, chronos.Job{ID: "export"}, export)
+	go s.Run(ctx)
+	for range 3 {
+		x, err := exporter.Trigger(ctx, struct{}{}, chronos.TriggerRequest{})
+		if err != nil {
+			panic(err)
+		}
+		if _, err := s.Wait(ctx, x.ID); err != nil {
+			panic(err)
+		}
+	}
+	// Output:
+	// export []
+	// export [1]
+	// export [2]
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/chronos-go/chronos"
@@ -165,4 +166,262 @@ func ExampleTypedJob_Cancel() {
 	}
 	fmt.Println(remind.Cancel(ctx, "order-7"))
 	// Output: 1 <nil>
+}
+
+// withJobs returns a scheduler with jobs that run only when triggered, and whose handler is "mail".
+func withJobs(ids ...string) *chronos.Scheduler {
+	s := newInMemory()
+	for _, id := range ids {
+		if _, err := s.Put(context.Background(), chronos.Job{ID: id, Handler: "mail"}); err != nil {
+			panic(err)
+		}
+	}
+	return s
+}
+
+// A customer leaves, and none of their reminders is sent.
+func ExampleScheduler_CancelAll() {
+	s, ctx := withJobs("reminder"), context.Background()
+	defer s.Close()
+	for _, customer := range []string{"ann", "bob", "ann"} {
+		if _, err := s.Trigger(ctx, "reminder", chronos.TriggerRequest{Group: customer, At: time.Now().Add(time.Hour)}); err != nil {
+			panic(err)
+		}
+	}
+	fmt.Println(s.CancelAll(ctx, chronos.Query{Group: "ann"}))
+	// Output: 2 <nil>
+}
+
+// After an outage of the mail server, all that has failed runs again.
+func ExampleScheduler_RedriveAll() {
+	s := newInMemory()
+	defer s.Close()
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	var fixed atomic.Bool
+	report := chronos.Define(s, chronos.Job{ID: "report"}, func(context.Context, chronos.Execution, struct{}) error {
+		if !fixed.Load() {
+			return errors.New("the mail server is down")
+		}
+		return nil
+	})
+	go s.Run(ctx)
+	for range 3 {
+		x, err := report.Trigger(ctx, struct{}{}, chronos.TriggerRequest{})
+		if err != nil {
+			panic(err)
+		}
+		if _, err := s.Wait(ctx, x.ID); err != nil {
+			panic(err)
+		}
+	}
+	fixed.Store(true)
+
+	n, err := s.RedriveAll(ctx, chronos.Query{
+		Job:       "report",
+		Status:    []chronos.Status{chronos.StatusFailed, chronos.StatusTimedOut}, // not StatusLost: its work may be done
+		EndedFrom: time.Now().Add(-24 * time.Hour),
+	})
+	fmt.Println(n, err)
+	// Output: 3 <nil>
+}
+
+// What will the reminder for an order say?
+func ExampleScheduler_Payload() {
+	s, ctx := withJobs("reminder"), context.Background()
+	defer s.Close()
+	_, err := s.Trigger(ctx, "reminder", chronos.TriggerRequest{Group: "order-7", Payload: []byte("please pay"), At: time.Now().Add(time.Hour)})
+	if err != nil {
+		panic(err)
+	}
+	for x, err := range s.Executions(ctx, chronos.Query{Group: "order-7"}) {
+		if err != nil {
+			panic(err)
+		}
+		payload, err := s.Payload(ctx, x.ID)
+		fmt.Println(string(payload), err)
+	}
+	// Output: please pay <nil>
+}
+
+func ExampleScheduler_CountJobs() {
+	s, ctx := withJobs("invoice", "reminder"), context.Background()
+	defer s.Close()
+	if err := s.Pause(ctx, "invoice", "charges twice"); err != nil {
+		panic(err)
+	}
+	n, err := s.CountJobs(ctx)
+	fmt.Println(n.Paused, "of", n.Total, err)
+	// Output: 1 of 2 <nil>
+}
+
+func ExampleScheduler_JobsWith() {
+	s, ctx := withJobs("invoice", "reminder"), context.Background()
+	defer s.Close()
+	if err := s.Pause(ctx, "invoice", "charges twice"); err != nil {
+		panic(err)
+	}
+	for job, err := range s.JobsWith(ctx, chronos.JobPaused, "") {
+		if err != nil {
+			panic(err)
+		}
+		fmt.Println(job.ID, job.State.PauseNote)
+	}
+	// Output: invoice charges twice
+}
+
+// redriveFailed runs a job's failed executions of the last day again, one after the other.
+func redriveFailed(ctx context.Context, s *chronos.Scheduler, job string) error {
+	failed := chronos.Query{
+		Job:       job,
+		Status:    []chronos.Status{chronos.StatusFailed, chronos.StatusTimedOut}, // not StatusLost: its work may be done
+		EndedFrom: time.Now().Add(-24 * time.Hour),
+	}
+	for x, err := range s.Executions(ctx, failed) {
+		if err != nil {
+			return err
+		}
+		fmt.Println(x.Job, "failed:", x.Error)
+		if _, err := s.Redrive(ctx, x.ID); err != nil {
+			return err
+		}
+		if _, err := s.Wait(ctx, x.ID); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// After the cause is fixed, what failed runs again, under the same ID.
+func ExampleScheduler_Redrive() {
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	var fixed atomic.Bool
+	report := chronos.Define(s, chronos.Job{ID: "report"}, func(context.Context, chronos.Execution, struct{}) error {
+		if !fixed.Load() {
+			return errors.New("the mail server is down")
+		}
+		return nil
+	})
+	go s.Run(ctx)
+	x, err := report.Trigger(ctx, struct{}{}, chronos.TriggerRequest{})
+	if err != nil {
+		panic(err)
+	}
+	x, err = s.Wait(ctx, x.ID)
+	if err != nil {
+		panic(err)
+	}
+	fmt.Println(x.Status, x.Attempt)
+
+	fixed.Store(true)
+	if err := redriveFailed(ctx, s, "report"); err != nil {
+		panic(err)
+	}
+	x, err = s.Execution(ctx, x.ID)
+	if err != nil {
+		panic(err)
+	}
+	fmt.Println(x.Status, x.Attempt)
+	// Output:
+	// failed 1
+	// report failed: the mail server is down
+	// succeeded 2
+}
+
+// afterOutage returns a scheduler whose job "reminder" has failed for two orders, and then succeeded for a third.
+func afterOutage() *chronos.Scheduler {
+	s, ctx := withJobs("reminder"), context.Background()
+	err := s.Handle("mail", func(_ context.Context, x chronos.Execution) error {
+		if x.Group != "order-3" {
+			return fmt.Errorf("%s: the mail server is down", x.Group)
+		}
+		return nil
+	})
+	if err != nil {
+		panic(err)
+	}
+	go s.Run(ctx)
+	for _, order := range []string{"order-1", "order-2", "order-3"} {
+		x, err := s.Trigger(ctx, "reminder", chronos.TriggerRequest{Group: order})
+		if err != nil {
+			panic(err)
+		}
+		if _, err := s.Wait(ctx, x.ID); err != nil {
+			panic(err)
+		}
+	}
+	return s
+}
+
+// The last reminder has succeeded, but two customers still wait for theirs.
+func ExampleScheduler_UnrepairedFailures() {
+	s := afterOutage()
+	defer s.Close()
+	byJob, err := s.UnrepairedFailures(context.Background(), "")
+	fmt.Println(byJob["reminder"].Count, err)
+	// Output: 2 <nil>
+}
+
+func ExampleScheduler_CountExecutions() {
+	s := afterOutage()
+	defer s.Close()
+	fmt.Println(s.CountExecutions(context.Background(), chronos.Query{Stage: chronos.StageSucceeded}))
+	// Output: 1 <nil>
+}
+
+// Find the causes of failures, and repair them one by one.
+func ExampleScheduler_ErrorGroups() {
+	s, ctx := afterOutage(), context.Background()
+	defer s.Close()
+	groups, err := s.ErrorGroups(ctx, chronos.Query{Job: "reminder"})
+	if err != nil {
+		panic(err)
+	}
+	for _, g := range groups {
+		n, err := s.RedriveAll(ctx, chronos.Query{Job: "reminder", Stage: chronos.StageFailed, ErrorGroup: g.Pattern})
+		fmt.Printf("%q: %d of %d redriven, %v\n", g.Pattern, n, g.Count, err)
+	}
+	// Output: "*: the mail server is down": 2 of 2 redriven, <nil>
+}
+
+// Has anybody been told of a failure?
+func ExampleScheduler_Followers() {
+	s, ctx := afterOutage(), context.Background()
+	defer s.Close()
+	if _, err := s.Put(ctx, chronos.Job{ID: "alert", Handler: "page", Follow: chronos.Follow{Job: "reminder", On: chronos.FollowFailure}}); err != nil {
+		panic(err)
+	}
+	failed, err := s.Trigger(ctx, "reminder", chronos.TriggerRequest{Group: "order-4"})
+	if err != nil {
+		panic(err)
+	}
+	if _, err := s.Wait(ctx, failed.ID); err != nil {
+		panic(err)
+	}
+	for x, err := range s.Followers(ctx, failed.ID) {
+		fmt.Println(x.Job, x.Stage, err)
+	}
+	// Output: alert waiting <nil>
+}
+
+func ExampleScheduler_WaitingTriggers() {
+	s, ctx := withJobs("reminder"), context.Background()
+	defer s.Close()
+	for _, days := range []int{3, 1} {
+		if _, err := s.Trigger(ctx, "reminder", chronos.TriggerRequest{At: time.Now().Add(time.Duration(days) * 24 * time.Hour)}); err != nil {
+			panic(err)
+		}
+	}
+	for t, err := range s.WaitingTriggers(ctx, "reminder") {
+		fmt.Println(time.Until(t.At).Round(time.Hour), err)
+	}
+	// Output:
+	// 24h0m0s <nil>
+	// 72h0m0s <nil>
 }

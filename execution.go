@@ -3,6 +3,7 @@ package chronos
 import (
 	"context"
 	"iter"
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -467,5 +468,197 @@ func parentFrom(p *store.Parent) Parent {
 	return Parent{
 		ID: store.JoinID(p.Job, p.Execution), Job: p.Job, Status: statusNames[p.Status], Reason: reasonNames[p.Reason],
 		Error: p.Error, Output: p.Output, OutputTruncated: p.Truncated, EndedAt: timeFrom(p.EndedAt),
+	}
+}
+
+// Stage sorts executions as an operator asks for them (Query.Stage). Each execution is in exactly one stage.
+type Stage string
+
+// The stages.
+const (
+	StageWaiting   Stage = "waiting"   // pending, and no attempt has failed since it was created or redriven, or has slept
+	StageRunning   Stage = "running"   // StatusRunning
+	StageRetrying  Stage = "retrying"  // pending after an attempt that failed or was lost
+	StageFailed    Stage = "failed"    // StatusFailed, StatusTimedOut and StatusLost
+	StageSucceeded Stage = "succeeded" // StatusSucceeded
+	StageOther     Stage = "other"     // canceled, terminated, skipped, missed and dropped
+)
+
+var failedStatuses = []store.Status{store.Status_STATUS_FAILED, store.Status_STATUS_TIMED_OUT, store.Status_STATUS_LOST}
+
+var stageStatuses = map[Stage]ledger.Statuses{
+	StageWaiting: {Waiting: true}, StageRunning: {Running: true}, StageRetrying: {Retrying: true},
+	StageFailed:    {Final: failedStatuses},
+	StageSucceeded: {Final: []store.Status{store.Status_STATUS_SUCCEEDED}},
+	StageOther: {Final: []store.Status{
+		store.Status_STATUS_CANCELED, store.Status_STATUS_TERMINATED, store.Status_STATUS_SKIPPED, store.Status_STATUS_MISSED, store.Status_STATUS_DROPPED,
+	}},
+}
+
+// stageAt returns the stage of an execution at a time.
+func stageAt(x *store.Execution, now time.Time) Stage {
+	switch {
+	case ledger.IsRunning(x, now):
+		return StageRunning
+	case ledger.IsRetrying(x):
+		return StageRetrying
+	case x.Status == store.Status_STATUS_PENDING:
+		return StageWaiting
+	case x.Status == store.Status_STATUS_SUCCEEDED:
+		return StageSucceeded
+	case slices.Contains(failedStatuses, x.Status):
+		return StageFailed
+	}
+	return StageOther
+}
+
+// statuses returns the statuses that the query asks for by Status and Stage, nil if it asks for any.
+func (q Query) statuses() *ledger.Statuses {
+	if len(q.Status) == 0 && q.Stage == "" {
+		return nil
+	}
+	out := ledger.AnyStatus()
+	if q.Stage != "" {
+		*out = stageStatuses[q.Stage]
+	}
+	lacks := func(s Status) bool { return len(q.Status) > 0 && !slices.Contains(q.Status, s) }
+	if lacks(StatusPending) {
+		out.Waiting, out.Retrying = false, false
+	}
+	if lacks(StatusRunning) {
+		out.Running = false
+	}
+	out.Final = slices.DeleteFunc(slices.Clone(out.Final), func(s store.Status) bool { return lacks(statusNames[s]) })
+	return out
+}
+
+// AttemptLog is what an attempt has logged.
+type AttemptLog struct {
+	Attempt int // its number
+	Text    string
+}
+
+// Logs returns what the newest four attempts of an execution have logged through NewLogHandler, oldest
+// first. An attempt's log is there when the attempt has ended; until then, see InterimLogs.
+func (s *Scheduler) Logs(ctx context.Context, id string) (out []AttemptLog, err error) {
+	stored, err := s.readLogs(ctx, id)
+	for _, a := range stored {
+		if !a.Interim {
+			out = append(out, AttemptLog{Attempt: int(a.Number), Text: string(a.Text)})
+		}
+	}
+	return out, err
+}
+
+// InterimLog is what an attempt had logged and put out before it ended.
+type InterimLog struct {
+	AttemptLog
+	Output          []byte // the first 16 KiB of what it has passed to SetOutput
+	OutputTruncated bool
+}
+
+// InterimLogs is Logs for the attempts that have not reported their end: the one that runs, and those whose
+// process has died. It is a few seconds behind.
+func (s *Scheduler) InterimLogs(ctx context.Context, id string) (out []InterimLog, err error) {
+	stored, err := s.readLogs(ctx, id)
+	for _, a := range stored {
+		if a.Interim {
+			out = append(out, InterimLog{AttemptLog{Attempt: int(a.Number), Text: string(a.Text)}, a.Output, a.Truncated})
+		}
+	}
+	return out, err
+}
+
+// readLogs reads the logs of an execution's attempts, final and interim.
+func (s *Scheduler) readLogs(ctx context.Context, id string) ([]*store.AttemptLog, error) {
+	if err := s.begin(ctx); err != nil {
+		return nil, err
+	}
+	job, exec, err := splitExecution(id)
+	if err != nil {
+		return nil, err
+	}
+	var logs *store.Logs
+	err = s.view(func(r *store.Reader) error {
+		x, err := r.Execution(job, exec)
+		if err != nil {
+			return err
+		}
+		if x == nil {
+			return noExecution(id)
+		}
+		logs, err = r.Logs(job, exec)
+		return err
+	})
+	return logs.GetAttempts(), err
+}
+
+// Payload returns the payload of a trigger (TriggerRequest.Payload). It is kept while the execution is unfinished,
+// and afterwards if Redrive can use it. Otherwise, as after a success, Payload returns nil. So it does for an
+// execution that uses its job's payload.
+func (s *Scheduler) Payload(ctx context.Context, executionID string) (payload []byte, err error) {
+	if err := s.begin(ctx); err != nil {
+		return nil, err
+	}
+	job, exec, err := splitExecution(executionID)
+	if err != nil {
+		return nil, err
+	}
+	err = s.view(func(r *store.Reader) error {
+		x, err := r.Execution(job, exec)
+		if err != nil {
+			return err
+		}
+		if x == nil {
+			return noExecution(executionID)
+		}
+		stored, err := r.Payload(job, exec)
+		if stored != nil {
+			payload = append([]byte{}, stored.Data...) // an empty payload is not nil
+		}
+		return err
+	})
+	return payload, err
+}
+
+// followersAtOnce is how many IDs of following jobs a list keeps in memory.
+const followersAtOnce = 2048
+
+// Followers is the opposite of Parents: it lists the executions that the end of execution id has caused, by job ID.
+// It looks in the jobs that follow its job now (Job.Follow). After a Redrive, only the newest end counts.
+func (s *Scheduler) Followers(ctx context.Context, id string) iter.Seq2[Execution, error] {
+	job, exec, err := splitExecution(id)
+	if err != nil {
+		return func(yield func(Execution, error) bool) { yield(Execution{}, err) }
+	}
+	return func(yield func(Execution, error) bool) {
+		ended := ledger.Row{Job: job, Exec: exec}
+		var jobs []string // in which it has yet to look
+		ledger.Pages(ctx, s.source(), func(r *store.Reader) (items []Execution, more bool, err error) {
+			if ended.EndedAt == 0 { // the first page
+				x, err := r.Execution(job, exec)
+				if err == nil && x == nil {
+					err = noExecution(id)
+				}
+				if err != nil || x.Status == store.Status_STATUS_PENDING {
+					return nil, false, err
+				}
+				ended.EndedAt = x.EndedAt
+				jobs, err = ledger.FollowingJobs(r, job, "", followersAtOnce)
+				return nil, len(jobs) > 0, err
+			}
+			ended.ReadAt = s.now()
+			row, ok, err := ledger.FollowerOf(&ledger.MissingFinder{Reader: r}, jobs[0], ended)
+			last := jobs[0]
+			if jobs = jobs[1:]; len(jobs) == 0 && err == nil {
+				jobs, err = ledger.FollowingJobs(r, job, last, followersAtOnce)
+			}
+			if ok {
+				x := executionFrom(row.Job, row.Exec, row.Record, row.ReadAt)
+				x.Missing = row.Missing
+				items = append(items, x)
+			}
+			return items, len(jobs) > 0, err
+		})(yield)
 	}
 }

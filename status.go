@@ -2,9 +2,13 @@ package chronos
 
 import (
 	"cmp"
+	"errors"
+	"io"
 	"maps"
+	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/chronos-go/chronos/internal/errs"
@@ -303,4 +307,123 @@ func (s *Scheduler) missing() (counts map[string]int, waits bool) {
 		}
 	}
 	return counts, waits
+}
+
+// Warning is a lasting fault of a node or its cluster that a person must repair, although jobs may still run. It ends by
+// itself when the cause is gone.
+type Warning struct {
+	Kind  WarningKind
+	Nodes []string // that it is about; may be empty
+	// Problem says what is wrong, and Advice what to do. Both are for people, and their wording may change.
+	Problem, Advice string
+}
+
+// WarningKind says what a Warning is about. Later releases may add kinds.
+type WarningKind string
+
+// The kinds of warnings. The times are those with the default Cluster.Lease.
+const (
+	// WarningOtherCluster means that nodes of another cluster with the same Cluster.ID and secrets keep meeting
+	// those of this one, so jobs may run in both. That cluster has formed separately, or a recovery has left it
+	// behind. Nodes names its nodes.
+	WarningOtherCluster WarningKind = "other_cluster"
+	// WarningUnreachable means that a node is alive, and others cannot connect to its port. Nodes names it. That
+	// node reports it, and its followers while it leads.
+	WarningUnreachable WarningKind = "unreachable"
+	// WarningNoSpareVoter means that for 30 seconds the loss of one more voter would have stopped the cluster: one of
+	// three is silent, or only two are left. Nodes names the silent ones. A cluster that has the one or two
+	// nodes that Cluster.Replicas or Cluster.Peers asks for gets no warning.
+	WarningNoSpareVoter WarningKind = "no_spare_voter"
+	// WarningNotPurged means that this node cannot remove erased data from its files (Scheduler.Erase), most likely
+	// for lack of free space, or because quarantine/ has a copy. It tries again every 20 minutes.
+	// A single process can have this warning, too.
+	WarningNotPurged WarningKind = "not_purged"
+)
+
+// warnings lists what is wrong with this node or its cluster.
+func (s *Scheduler) warnings() (out []Warning) {
+	for _, w := range s.node.Warnings() {
+		out = append(out, Warning{Kind: WarningKind(w.Kind), Nodes: slices.Clone(w.Nodes), Problem: w.Problem, Advice: w.Advice})
+	}
+	return out
+}
+
+// Probes answers the readiness and liveness probes of a platform such as Kubernetes. Serve its handlers
+// first, and then pass it to New in Options.Probes: a node is alive while it waits for the others. The zero
+// value is that of a scheduler that is starting. The handlers answer 200, or 503 with a reason that has no
+// details.
+type Probes struct {
+	start atomic.Pointer[startResult]
+}
+
+// startResult is what New has returned. Both fields are nil until then.
+type startResult struct {
+	s   *Scheduler
+	err error
+}
+
+// watch makes the probes answer for the result of New. p may be nil.
+func (p *Probes) watch(s *Scheduler, err error) {
+	if p != nil {
+		p.start.Store(&startResult{s, err})
+	}
+}
+
+// Ready is the handler for readiness. It answers 200 while Run takes work and writes are accepted
+// (NodeStatus.Ready). A node that starts, drains, or has no leader is not ready.
+func (p *Probes) Ready(w http.ResponseWriter, _ *http.Request) {
+	start := p.start.Load()
+	switch {
+	case start == nil || start.s == nil:
+		answerProbe(w, "not started")
+	case !start.s.accepting.Load():
+		answerProbe(w, "not running")
+	case start.s.isDisplaced():
+		answerProbe(w, "another scheduler has taken its store of backups")
+	case !start.s.ready(start.s.node.Status(), start.s.node.Members()):
+		answerProbe(w, "no leader, no free disk space, or stopped")
+	default:
+		answerProbe(w, "")
+	}
+}
+
+// Live is the handler for liveness. It answers 503 only if a restart can help: New has failed, or the
+// scheduler has stopped by itself (NodeStatus.Err). A node that starts, closes, or has no leader is alive.
+func (p *Probes) Live(w http.ResponseWriter, _ *http.Request) {
+	start := p.start.Load()
+	switch {
+	case start != nil && start.err != nil:
+		answerProbe(w, "the start has failed")
+	case start != nil && start.s != nil && errors.Is(errs.Translate(start.s.node.Err()), ErrStopped):
+		answerProbe(w, "stopped")
+	default:
+		answerProbe(w, "")
+	}
+}
+
+// answerProbe answers 503 with a problem, and 200 without one.
+func answerProbe(w http.ResponseWriter, problem string) {
+	w.Header().Set("Cache-Control", "no-store")
+	if problem != "" {
+		http.Error(w, problem, http.StatusServiceUnavailable)
+		return
+	}
+	_, _ = io.WriteString(w, "ok\n")
+}
+
+// trouble returns the jobs that cannot be scheduled or cannot finish, and why. It reads the retired ones
+// again, because somebody may have acted since the last check.
+func (s *Scheduler) trouble() map[string]string {
+	out := map[string]string{}
+	maps.Copy(out, s.planner.Trouble())
+	_, bad := s.defined.split()
+	for _, d := range bad {
+		out[d.job.ID] = s.defined.errorOf(d).Error()
+	}
+	for _, id := range s.retiring.listStuck() {
+		if job, err := s.readRetired(id); err == nil && job.stuck != "" {
+			out[id] = job.stuck
+		}
+	}
+	return out
 }

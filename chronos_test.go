@@ -2,12 +2,15 @@ package chronos_test
 
 import (
 	"encoding/json"
+	"os"
 	"testing"
 	"time"
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
+
+func TestMain(m *testing.M) { os.Exit(rig.Main(m)) }
 
 // FuzzScheduleText: a text is refused, or stands for a schedule that is written as
 // a text that stands for the same.

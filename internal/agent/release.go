@@ -1,7 +1,6 @@
-package chronos
+package agent
 
 import (
-	"context"
 	"crypto/sha256"
 	"fmt"
 	"io"
@@ -9,30 +8,10 @@ import (
 	"runtime/debug"
 	"strings"
 	"sync"
-
-	"github.com/chronos-go/chronos/raftfsm"
-	"github.com/chronos-go/chronos/store"
 )
 
-// proposeWithRelease is propose for the agent. The command with which the node first takes attempts also says its
-// release. So a deployment costs no commit, and a tool that only opens the directory is none.
-func (s *Scheduler) proposeWithRelease(ctx context.Context, c *raftfsm.Command) (*raftfsm.Result, error) {
-	if c.GetOpen().GetCapacity() == 0 || s.hasAccepted.Load() {
-		return s.commits.Propose(ctx, c)
-	}
-	if s.node.Level() >= raftfsm.Level6 {
-		c.PartOf = &store.Notable{Kind: store.NotableKind_NOTABLE_DEPLOYED, Owner: s.options.Owner, Release: s.options.Release}
-		if c.PartOf.Release == "" {
-			c.PartOf.Release = builtRelease()
-		}
-	}
-	res, err := s.commits.Propose(ctx, c)
-	s.hasAccepted.Store(err == nil && res.Code == raftfsm.Code_CODE_OK)
-	return res, err
-}
-
-// builtRelease returns the default of Options.Release.
-var builtRelease = sync.OnceValue(func() string {
+// BuiltRelease returns the default of Options.Release.
+var BuiltRelease = sync.OnceValue(func() string {
 	info, _ := debug.ReadBuildInfo()
 	return releaseOf(info, executableChecksum)
 })

@@ -266,23 +266,6 @@ func (s *Scheduler) someNodeMayRun(r *store.Reader, def *store.Definition) (foun
 	return found, err
 }
 
-// trouble returns the jobs that cannot be scheduled or cannot finish, and why. It reads the retired ones
-// again, because somebody may have acted since the last check.
-func (s *Scheduler) trouble() map[string]string {
-	out := map[string]string{}
-	maps.Copy(out, s.planner.Trouble())
-	_, bad := s.defined.split()
-	for _, d := range bad {
-		out[d.job.ID] = s.defined.errorOf(d).Error()
-	}
-	for _, id := range s.retiring.listStuck() {
-		if job, err := s.readRetired(id); err == nil && job.stuck != "" {
-			out[id] = job.stuck
-		}
-	}
-	return out
-}
-
 // hasTimedTriggers reports whether a job has unfinished executions that were triggered for a set time,
 // such as "tomorrow at 9". Executions that wait in the job's queue, those with a group, and those that sleep or
 // have just woken up count as well.

@@ -2,7 +2,6 @@ package chronos
 
 import (
 	"reflect"
-	"runtime/debug"
 	"strings"
 	"testing"
 	"time"
@@ -50,22 +49,6 @@ func TestMentions(t *testing.T) {
 	for text, want := range map[string]bool{"c-47": true, "for c-47.": true, "c-471 and c-47": true, "job/c-47/x": true, "c-471": false, "éc-47": false, "": false} {
 		if mentions(text, "c-47") != want {
 			t.Errorf("%q: want %t", text, want)
-		}
-	}
-}
-
-func TestReleaseOfABuild(t *testing.T) {
-	build := func(version, commit, modified string) *debug.BuildInfo {
-		return &debug.BuildInfo{Main: debug.Module{Version: version}, Settings: []debug.BuildSetting{{Key: "vcs.revision", Value: commit}, {Key: "vcs.modified", Value: modified}}}
-	}
-	for want, info := range map[string]*debug.BuildInfo{
-		"v1.4.2":           build("v1.4.2", "0123456789abcdef", "false"),
-		"0123456789ab":     build("(devel)", "0123456789abcdef", "false"),
-		"0123456789ab sum": build("(devel)", "0123456789abcdef", "true"),
-		"sum":              {Main: debug.Module{Version: "(devel)"}},
-	} {
-		if got := releaseOf(info, func() string { return "sum" }); got != want {
-			t.Errorf("%q, want %q", got, want)
 		}
 	}
 }

@@ -1,0 +1,497 @@
+package chronos
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/bridge"
+	"github.com/chronos-go/chronos/internal/commit"
+	"github.com/chronos-go/chronos/internal/ledger"
+	"github.com/chronos-go/chronos/internal/planner"
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// CancelAll is Cancel for each unfinished execution that the query selects when the call begins. It returns how
+// many it has canceled or asked to end, also with an error. If the query selects pending executions and no
+// running ones, it leaves those whose first attempt starts meanwhile.
+//
+// It works in steps, newest first, while other calls and jobs go on. It refuses a Query that selects by nothing;
+// to cancel everything, name both statuses. For one group, use CancelGroup: an empty Query.Group selects all.
+func (s *Scheduler) CancelAll(ctx context.Context, q Query) (int, error) {
+	c, err := s.beginCall(ctx, q.checkSelective())
+	if err != nil {
+		return 0, err
+	}
+	c.PartOf = q.notable(c, store.NotableKind_NOTABLE_CANCELED)
+	return s.cancelSelected(ctx, c, q)
+}
+
+// cancelSelected cancels the unfinished executions of a query, and returns how many.
+func (s *Scheduler) cancelSelected(ctx context.Context, c *commit.Call, q Query) (int, error) {
+	found, err := s.selectExecutions(ctx, c, q, func(status *ledger.Statuses) { status.Final = nil }, nil)
+	if err != nil {
+		return 0, err
+	}
+	// Older releases cannot refuse an execution that has started.
+	statuses := q.statuses()
+	onlyPending := statuses != nil && !statuses.Running && s.node.Level() >= raftfsm.Level4
+	return s.changeExecutions(ctx, c, found, commit.Need{}, func(x selectedExecution) *raftfsm.Command {
+		body := &raftfsm.Cancel{Job: x.job, Execution: x.exec, UnlessStarted: onlyPending && x.attempts == 0}
+		return &raftfsm.Command{Body: &raftfsm.Command_Cancel{Cancel: body}}
+	})
+}
+
+// RedriveAll is Redrive for each execution that the query selects when the call begins, so one that fails again
+// meanwhile is not repeated. It returns how many it has redriven, also with an error. It leaves those that
+// Redrive refuses, such as executions of a deleted job, and those that a trigger with Replace has followed. But where a job is busy, they
+// wait for their turn, oldest first.
+//
+// Set Query.Stage or Query.Status: without them, executions that somebody has canceled run, too. RedriveAll works in steps, while
+// other calls and jobs go on. It refuses a Query that selects by nothing.
+func (s *Scheduler) RedriveAll(ctx context.Context, q Query) (int, error) {
+	c, err := s.beginCall(ctx, q.checkSelective())
+	if err != nil {
+		return 0, err
+	}
+	unsuccessful := func(status *ledger.Statuses) {
+		*status = ledger.Statuses{Final: slices.DeleteFunc(status.Final, func(one store.Status) bool { return one == store.Status_STATUS_SUCCEEDED })}
+	}
+	found, err := s.selectExecutions(ctx, c, q, unsuccessful, func(x *store.Execution) bool {
+		return raftfsm.IsRedrivable(x) && !ledger.IsReplaced(x)
+	})
+	if err != nil {
+		return 0, err
+	}
+	slices.Reverse(found)
+	c.PartOf = q.notable(c, store.NotableKind_NOTABLE_REDRIVEN)
+	n, err := s.changeExecutions(ctx, c, found, commit.Need{Level: raftfsm.Level5, Field: "RedriveAll"}, func(x selectedExecution) *raftfsm.Command {
+		return &raftfsm.Command{Body: &raftfsm.Command_Redrive{Redrive: &raftfsm.Redrive{Job: x.job, Execution: x.exec, Queue: true}}}
+	})
+	var watched ledger.Memo
+	for _, x := range found {
+		_, _ = watched.Of(x.job, func(job string) (bool, error) { s.watchIfRetired(job); return true, nil })
+	}
+	return n, err
+}
+
+// RetryNow ends the delay of each execution that the query selects when the call begins, and that waits for the time
+// of a further attempt: after a failure, a lost attempt or RetryAfter, but not Sleep. It returns how many, also with an error.
+//
+// Each keeps its place in its group and the attempts that it has left. Limits and pauses still apply. RetryNow works in steps,
+// oldest first, while other calls and jobs go on. It refuses a Query that selects by nothing.
+func (s *Scheduler) RetryNow(ctx context.Context, q Query) (int, error) {
+	c, err := s.beginCall(ctx, q.checkSelective())
+	if err != nil {
+		return 0, err
+	}
+	found, err := s.selectExecutions(ctx, c, q, func(status *ledger.Statuses) { status.Final, status.Running = nil, false }, store.AwaitsRetry)
+	if err != nil {
+		return 0, err
+	}
+	if id := c.Scope.Execution; id != "" {
+		found = slices.DeleteFunc(found, func(x selectedExecution) bool { return store.JoinID(x.job, x.exec) != id })
+	}
+	slices.Reverse(found)
+	c.PartOf = q.notable(c, store.NotableKind_NOTABLE_RETRIED)
+	return s.changeExecutions(ctx, c, found, commit.Need{Level: raftfsm.Level6, Field: "RetryNow"}, func(x selectedExecution) *raftfsm.Command {
+		return &raftfsm.Command{Body: &raftfsm.Command_RetryNow{RetryNow: &raftfsm.RetryNow{Job: x.job, Execution: x.exec, Attempts: x.attempts}}}
+	})
+}
+
+// checkSelective refuses a query that is invalid, or that selects all executions. Such a one is more likely a
+// variable that was left empty than an intention.
+func (q Query) checkSelective() error {
+	selected, err := q.ledger()
+	if err == nil && selected.SelectsAll() {
+		return invalid("Query", "selects all executions; name a job, kind, group, key, labels, status, stage, error, origin or time")
+	}
+	return err
+}
+
+// selectedExecution is an execution that a call for many is going to change.
+type selectedExecution struct {
+	job, exec string
+	attempts  int32 // that nodes have had
+}
+
+// selectExecutions lists the executions of a query, newest first. narrow removes the statuses for which the call
+// has nothing to do, and wanted, unless it is nil, decides about each record.
+func (s *Scheduler) selectExecutions(ctx context.Context, c *commit.Call, q Query, narrow func(*ledger.Statuses), wanted func(*store.Execution) bool) (found []selectedExecution, err error) {
+	selected, err := q.ledger()
+	if err != nil {
+		return nil, err
+	}
+	if err := s.commits.CatchUp(ctx); err != nil {
+		return nil, err
+	}
+	if selected.Statuses == nil {
+		selected.Statuses = ledger.AnyStatus()
+	}
+	narrow(selected.Statuses)
+	selected.Limit = 0 // it counts only wanted ones
+	for row, err := range s.rowsInScope(ctx, c.Scope, selected) {
+		if err != nil {
+			return nil, err
+		}
+		if wanted != nil && !wanted(row.Record) {
+			continue
+		}
+		if b := c.Scope.Bounds; b != nil && b.Selected > 0 && len(found) == b.Selected {
+			return nil, invalid("Query", "selects more than %d executions, and nothing was changed; take them in parts, by a shorter period or a limit", b.Selected)
+		}
+		if found = append(found, selectedExecution{row.Job, row.Exec, row.Record.Attempts}); len(found) == q.Limit {
+			break
+		}
+	}
+	return found, nil
+}
+
+// rowsInScope lists the executions of a query that Scope.Jobs and Scope.Narrowing select. The caller stops at
+// the limit, and at an error.
+func (s *Scheduler) rowsInScope(ctx context.Context, scope bridge.Scope, q ledger.Query) iter.Seq2[ledger.Row, error] {
+	q.Narrowing = scope.Narrowing
+	if scope.Jobs == nil {
+		return ledger.Executions(ctx, s.source(), q)
+	}
+	q.Limit = 0
+	return func(yield func(ledger.Row, error) bool) {
+		var known ledger.Memo
+		for row, err := range ledger.Executions(ctx, s.source(), q) {
+			allowed := false
+			if err == nil {
+				allowed, err = known.Of(row.Job, scope.Jobs)
+			}
+			if (allowed || err != nil) && !yield(row, err) {
+				return
+			}
+		}
+	}
+}
+
+// changeExecutions commits a command for each execution, in their order, and returns how many have changed one.
+// An execution that is gone, or in a state that does not allow the command, is left out.
+func (s *Scheduler) changeExecutions(ctx context.Context, c *commit.Call, all []selectedExecution, needs commit.Need, command func(selectedExecution) *raftfsm.Command) (n int, err error) {
+	for some := range slices.Chunk(all, commit.BatchSize) { // CommitEach keeps the order only within a batch
+		err := c.CommitEach(ctx, commit.Changes{
+			Count:   len(some),
+			Needs:   func(int) commit.Need { return needs },
+			Job:     func(int) string { return "" },
+			Command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) { return command(some[i]), nil },
+			Done: func(i int, o commit.Outcome) error {
+				switch {
+				case errors.Is(o.Err, ErrNotFound), errors.Is(o.Err, ErrConflict):
+				case o.Err != nil:
+					return fmt.Errorf("execution %s: %w", store.JoinID(some[i].job, some[i].exec), o.Err)
+				case o.Res.Changed:
+					n++
+				}
+				return nil
+			},
+		})
+		if err != nil {
+			return n, err
+		}
+	}
+	return n, nil
+}
+
+// ErrorGroup stands for executions whose errors differ only in numbers, IDs, addresses and one name.
+type ErrorGroup struct {
+	// Pattern is the first line of their errors, with * for each word that has a digit or an @, except for codes as
+	// in "status 503" and ports as in "dial tcp *:25". Where the errors differ in a name, such as a tenant's, it has
+	// @name. For a failure without an error, it is the status. Query.ErrorGroup selects by it.
+	Pattern string
+	Count   int
+	Jobs    map[string]int // how many of them each job has
+	// FirstEnd and LastEnd are the earliest and the latest Execution.EndedAt; zero if none has ended.
+	FirstEnd, LastEnd time.Time
+	Example           Execution // the one with the newest due time
+}
+
+// ErrorGroups groups the executions that a query selects by their errors, largest group first. Without Query.Status
+// and Query.Stage, it takes StageFailed. It reads each of these executions, or the newest Query.Limit of them. Its
+// memory grows with their jobs and patterns, so set that limit if you have very many jobs.
+func (s *Scheduler) ErrorGroups(ctx context.Context, q Query) ([]ErrorGroup, error) {
+	if len(q.Status) == 0 && q.Stage == "" {
+		q.Stage = StageFailed
+	}
+	selected, err := q.ledger()
+	if err != nil {
+		return nil, err
+	}
+	scope := bridge.ScopeOf(ctx)
+	var tallies errorTallies
+	read := 0
+	for row, err := range s.rowsInScope(ctx, scope, selected) {
+		if err != nil {
+			return nil, err
+		}
+		if scope.Bounds != nil && scope.Bounds.NoOutputs {
+			row.Record.Output = nil
+		}
+		if pattern := ledger.PatternOf(row.Record); pattern != "" {
+			tallies.of(pattern, row).add(row.Job, 1, timeFrom(row.EndedAt))
+		}
+		if read++; read == q.Limit {
+			break
+		}
+	}
+	return tallies.withoutNames().groups(), nil
+}
+
+// errorTallies counts executions by patterns, in the order in which it meets these.
+type errorTallies struct {
+	all       []*errorTally
+	byPattern map[string]*errorTally
+}
+
+// errorTally becomes an ErrorGroup. Its example stays a row until then, which is much smaller.
+type errorTally struct {
+	pattern           string
+	count             int
+	jobs              map[string]int
+	firstEnd, lastEnd time.Time
+	example           ledger.Row
+}
+
+// of returns the tally of a pattern. A new one gets the example.
+func (t *errorTallies) of(pattern string, example ledger.Row) *errorTally {
+	if t.byPattern == nil {
+		t.byPattern = map[string]*errorTally{}
+	}
+	if t.byPattern[pattern] == nil {
+		t.byPattern[pattern] = &errorTally{pattern: pattern, jobs: map[string]int{}, example: example}
+		t.all = append(t.all, t.byPattern[pattern])
+	}
+	return t.byPattern[pattern]
+}
+
+// add counts n executions of a job. An end is zero if its execution is unfinished.
+func (t *errorTally) add(job string, n int, ends ...time.Time) {
+	t.count += n
+	t.jobs[job] += n
+	for _, ended := range ends {
+		if t.firstEnd.IsZero() || !ended.IsZero() && ended.Before(t.firstEnd) {
+			t.firstEnd = ended
+		}
+		if ended.After(t.lastEnd) {
+			t.lastEnd = ended
+		}
+	}
+}
+
+// withoutNames joins the tallies whose patterns differ only in a name.
+func (t *errorTallies) withoutNames() *errorTallies {
+	samples := make([]ledger.Sample, len(t.all))
+	for i, one := range t.all {
+		samples[i] = ledger.Sample{Pattern: one.pattern, Group: one.example.Record.Group}
+	}
+	templates, joined := ledger.Templates(samples), &errorTallies{}
+	for _, one := range t.all {
+		into := joined.of(cmp.Or(templates[one.pattern], one.pattern), one.example)
+		for job, n := range one.jobs {
+			into.add(job, n, one.firstEnd, one.lastEnd)
+		}
+	}
+	return joined
+}
+
+// groups returns the groups, largest first.
+func (t *errorTallies) groups() (out []ErrorGroup) {
+	slices.SortStableFunc(t.all, func(a, b *errorTally) int { return cmp.Compare(b.count, a.count) })
+	out = slices.Grow(out, len(t.all))
+	for _, one := range t.all {
+		row := one.example
+		out = append(out, ErrorGroup{
+			Pattern: one.pattern, Count: one.count, Jobs: one.jobs, FirstEnd: one.firstEnd, LastEnd: one.lastEnd,
+			Example: executionFrom(row.Job, row.Exec, row.Record, row.ReadAt),
+		})
+	}
+	return out
+}
+
+const (
+	// unrepairedFor is how long a failure counts against its job.
+	unrepairedFor = 24 * time.Hour
+	// A count of more than manyFailures is reused for reuseFailuresFor. So dashboards and scrapes do not add to the
+	// load of a large outage.
+	manyFailures     = 10_000
+	reuseFailuresFor = 10 * time.Second
+)
+
+// JobFailures describes the unrepaired failures of a job.
+type JobFailures struct {
+	Count   int
+	Last    string    // the ID of the execution that has ended last
+	LastEnd time.Time // its end
+}
+
+// UnrepairedFailures returns the unrepaired failures by the IDs of their jobs: of one job, or of all if job is "".
+// Jobs that have none are left out, and so are deleted jobs.
+//
+// An unrepaired failure is an execution in StageFailed that has ended within the last 24 hours. A later success of
+// its job does not repair it. Redrive does, unless it fails again, and so does a later trigger with Replace.
+//
+// The cost depends on the number of these failures. Above 10,000 of them in all jobs together, the result may be
+// 10 seconds old.
+func (s *Scheduler) UnrepairedFailures(ctx context.Context, job string) (map[string]JobFailures, error) {
+	if job != "" {
+		if err := checkID("job", job); err != nil {
+			return nil, err
+		}
+	}
+	shared, err := s.sharedUnrepaired(ctx, job, bridge.ScopeOf(ctx).Bounds)
+	return maps.Clone(shared), err
+}
+
+// unrepairedCounts keeps the results of readUnrepaired that were costly.
+type unrepairedCounts struct {
+	mu   sync.Mutex
+	kept map[string]unrepairedCount // by the job that was asked for; "" is all, and newestOnly the newest of all
+}
+
+// newestOnly is no ID of a job. It stands for a result that bridge.Bounds has cut.
+const newestOnly = "*"
+
+type unrepairedCount struct {
+	byJob map[string]JobFailures
+	at    time.Time
+}
+
+// fresh returns a recent result for a job, or for all if job is "". It returns nil if there is none.
+func (c *unrepairedCounts) fresh(job string) map[string]JobFailures {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	maps.DeleteFunc(c.kept, func(_ string, one unrepairedCount) bool { return time.Since(one.at) >= reuseFailuresFor })
+	all, hasAll := c.kept[""]
+	if job == "" || job == newestOnly || !hasAll {
+		return c.kept[job].byJob
+	}
+	if failures, ok := all.byJob[job]; ok {
+		return map[string]JobFailures{job: failures}
+	}
+	return map[string]JobFailures{}
+}
+
+func (c *unrepairedCounts) keep(job string, byJob map[string]JobFailures) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.kept == nil {
+		c.kept = map[string]unrepairedCount{}
+	}
+	c.kept[job] = unrepairedCount{byJob, time.Now()}
+}
+
+// sharedUnrepaired returns the unrepaired failures of a job, or of all. The caller must not change the map.
+func (s *Scheduler) sharedUnrepaired(ctx context.Context, job string, bounds *bridge.Bounds) (map[string]JobFailures, error) {
+	if err := s.begin(ctx); err != nil {
+		return nil, err
+	}
+	if bounds == nil || job != "" { // the failures of one job are always complete
+		bounds = &bridge.Bounds{}
+	}
+	if byJob := s.unrepaired.fresh(job); byJob != nil && (bounds.Failures == 0 || len(byJob) <= bounds.Failures) {
+		return byJob, nil
+	}
+	if byJob := s.unrepaired.fresh(newestOnly); byJob != nil && bounds.Failures > 0 {
+		bounds.FailuresCut = true
+		return byJob, nil
+	}
+	var ofOthers bridge.PassedEntries
+	byJob, read, err := s.readUnrepaired(ctx, job, bounds.Failures, &ofOthers)
+	if bounds.Failures > 0 && read > bounds.Failures {
+		job, bounds.FailuresCut = newestOnly, true
+	}
+	if err == nil && read+ofOthers.Passed > manyFailures {
+		s.unrepaired.keep(job, byJob)
+	}
+	return byJob, err
+}
+
+// failureEnd is a recent failure.
+type failureEnd struct {
+	exec string
+	at   int64
+}
+
+// readUnrepaired reads the unrepaired failures of a job, or of all. read is how many failures it has looked at. Unless
+// most is 0, it takes only so many of the newest; read is then higher if there are more.
+func (s *Scheduler) readUnrepaired(ctx context.Context, job string, most int, passed *bridge.PassedEntries) (byJob map[string]JobFailures, read int, err error) {
+	selected, err := Query{Job: job, Stage: StageFailed, EndedFrom: s.now().Add(-unrepairedFor)}.ledger()
+	if err != nil {
+		return nil, 0, err
+	}
+	selected.Passed = passed
+	selected.WithoutRecords = true
+	ends := map[string][]failureEnd{}
+	for row, err := range ledger.Executions(ctx, s.source(), selected) {
+		if err != nil {
+			return nil, 0, err
+		}
+		if read++; most > 0 && read > most {
+			break
+		}
+		ends[row.Job] = append(ends[row.Job], failureEnd{row.Exec, row.EndedAt})
+	}
+	byJob = make(map[string]JobFailures, len(ends))
+	for ids := range slices.Chunk(slices.Sorted(maps.Keys(ends)), ledger.PageSize) {
+		if err := s.begin(ctx); err != nil {
+			return nil, 0, err
+		}
+		if err := s.view(func(r *store.Reader) error { return addUnrepaired(r, ids, ends, byJob) }); err != nil {
+			return nil, 0, err
+		}
+	}
+	return byJob, read, nil
+}
+
+// addUnrepaired adds the failures of some jobs to byJob. It leaves out those of a deleted job, even if a new one
+// has its ID, because nobody can redrive them.
+func addUnrepaired(r *store.Reader, ids []string, ends map[string][]failureEnd, byJob map[string]JobFailures) error {
+	for _, id := range ids {
+		rec, err := r.Job(id)
+		if err != nil {
+			return err
+		}
+		if rec == nil || rec.Deleted {
+			continue
+		}
+		own, err := withoutSuperseded(r, id, slices.DeleteFunc(ends[id], func(e failureEnd) bool { return e.at < rec.CreatedAt }))
+		if err != nil {
+			return err
+		}
+		if len(own) > 0 {
+			last := slices.MaxFunc(own, func(a, b failureEnd) int { return cmp.Compare(a.at, b.at) })
+			byJob[id] = JobFailures{Count: len(own), Last: store.JoinID(id, last.exec), LastEnd: timeFrom(last.at)}
+		}
+	}
+	return nil
+}
+
+// withoutSuperseded removes the failures of a job that a trigger with Replace has followed. Only their records say so,
+// and the job says when that last happened.
+func withoutSuperseded(r *store.Reader, job string, ends []failureEnd) (kept []failureEnd, _ error) {
+	st, err := r.Schedule(job)
+	if err != nil || st.GetLastSuperseded() == 0 {
+		return ends, err
+	}
+	for _, e := range ends {
+		if e.at <= st.LastSuperseded {
+			if x, err := r.Execution(job, e.exec); err != nil {
+				return nil, err
+			} else if x.GetSuperseded() {
+				continue
+			}
+		}
+		kept = append(kept, e)
+	}
+	return kept, nil
+}
