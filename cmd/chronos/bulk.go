@@ -73,19 +73,18 @@ const countMax = 10_000_000
 
 // selectBatch counts the runs of a query. Unless that names statuses, it takes the standard ones.
 func (c *command) selectBatch(ctx context.Context, a *api, query url.Values, standard []string) (b batch, err error) {
-	if b.query = query; !query.Has("status") {
+	b.query = query
+	if !query.Has("status") {
 		b.query = with(query, "status", standard...)
 	}
-	synced := with(b.query, "sync", "true")
-	if err := c.settleError(ctx, a, synced); err != nil {
+	if b.counts, err = a.countRuns(ctx, with(b.query, "sync", "true"), countMax); err != nil {
 		return b, err
 	}
-	if b.counts, err = a.countRuns(ctx, synced, countMax); err != nil {
+	if err := c.suggestErrorPart(ctx, a, b.query); err != nil {
 		return b, err
 	}
-	b.query = synced
-	b.query.Del("sync")
-	if b.matched = b.counts.total(); b.matched.N == 0 && query.Has("job") {
+	b.matched = b.counts.total()
+	if b.matched.N == 0 && query.Has("job") {
 		// A wrong ID is reported as such. A job with runs need not exist: a redrive brings a removed job back.
 		err = a.get(ctx, jobPath(query.Get("job"), ""), nil)
 	}

@@ -117,7 +117,7 @@ func TestRedriveAll(t *testing.T) {
 		for flags, matched := range map[string]int{
 			"reminders": 60, "reminders --since 25m": 30, "reminders --since 10m": 0, "reminders --since 02:25": 10, "--group order-1100": 1,
 			"--group order-1000": 0, "--label team=other": 0, "reminders --key k": 0, "reminders --status missed": 0, "--error timeout": 0,
-			"--error refused": 60, "--error-part ORDER-110": 10, "--until 25m": 30, "--since 02:20 --until 02:21": 7,
+			"--error refused": 0, "--error-part refused": 60, "--error-part ORDER-110": 10, "--until 25m": 30, "--since 02:20 --until 02:21": 7,
 		} {
 			o.says(exitDone, "redrive --all --dry-run --json "+flags, fmt.Sprintf(`{"dry_run":true,"matched":%d,"changed":0}`, matched))
 		}
@@ -135,7 +135,7 @@ func TestRedriveAll(t *testing.T) {
 	})
 }
 
-// --error means a whole error where there is one, and says what that leaves out.
+// --error means a whole error, and says what that leaves out.
 func TestRedriveByErrorAndEnd(t *testing.T) {
 	rig.InMemory(t, chronos.Options{Logger: quiet}, func(r *rig.Node) {
 		w := terminalOf(r.T, r.Scheduler)
@@ -146,10 +146,11 @@ func TestRedriveByErrorAndEnd(t *testing.T) {
 			r.MustTrigger("job", chronos.TriggerRequest{Note: text})
 			time.Sleep(time.Hour)
 		}
-		w.says(exitDone, "runs --error busy", "mail: busy", "pay: busy", "!timeout")
+		w.says(exitDone, "runs --error busy", "no run matches", "2 runs are left out", "--error-part")
+		w.says(exitDone, "runs --error-part busy", "mail: busy", "pay: busy", "!timeout")
 		w.says(exitDone, "redrive --all --error-part timeout --dry-run", "2 runs are selected")
 		w.says(exitDone, "redrive --all --error timeout", "1 run is redriven", "1 run is left out", "--error-part")
-		w.says(exitBad, "redrive --all --error busy --until 90m --wait", "1 run is redriven", "1 of 1 did not succeed", "mail: busy")
+		w.says(exitBad, "redrive --all --error-part busy --until 90m --wait", "1 run is redriven", "1 of 1 did not succeed", "mail: busy")
 		w.says(exitUsage, "redrive --all --since 1h --until 2h", "before --since")
 	})
 }
@@ -170,7 +171,29 @@ func TestErrorFlagKeepsItsMeaning(t *testing.T) {
 		w.says(exitDone, "redrive once --all --error timeout --since 90s --dry-run", "0 runs are selected", "1 run is left out")
 		w.says(exitDone, "cancel again --all --error timeout", "1 run is canceled", "1 run is left out", "!contains")
 		w.says(exitDone, "cancel again --all --error timeout", "no unfinished run", "1 run is left out")
-		w.says(exitDone, "cancel again --all --error pay", "1 run is canceled", "those whose error contains it")
+		w.says(exitDone, "retry again --all --error pay", "no waiting retry", "1 run is left out", "--error-part")
+		w.says(exitDone, "cancel again --all --error pay", "no unfinished run", "1 run is left out", "--error-part")
+	})
+}
+
+// After the repair, no run has the whole error any more.
+func TestRepeatedRedriveLeavesLongerErrors(t *testing.T) {
+	rig.InMemory(t, chronos.Options{Logger: quiet}, func(r *rig.Node) {
+		w := terminalOf(r.T, r.Scheduler)
+		r.Must(r.Handle("pay", func(_ context.Context, x chronos.Execution) error {
+			if x.Attempt > 1 {
+				return nil
+			}
+			return errors.New(x.Note)
+		}))
+		r.MustPut(chronos.Job{ID: "pay", Handler: "pay"})
+		r.Start()
+		for _, text := range []string{"timeout", "timeout after the card was charged"} {
+			r.MustTrigger("pay", chronos.TriggerRequest{Note: text})
+			time.Sleep(time.Second)
+		}
+		w.says(exitDone, "redrive --all --error timeout --wait", "1 run succeeded")
+		w.says(exitDone, "redrive --all --error timeout", "no run matches", "1 run is left out", "--error-part")
 	})
 }
 

@@ -29,7 +29,7 @@ With --wait, the exit code is 3 if a run does not succeed.`,
 		Example: `  chronos redrive nightly-report --wait
   chronos redrive orders:0d5c2e6f0b1f8000-7k2m
   chronos redrive reminders --all --since 1h --dry-run
-  chronos redrive --all --error 'status 503' --since 09:00 --until 09:40`,
+  chronos redrive --all --error-part 'status 503' --since 09:00 --until 09:40`,
 		Args: mayHave("the ID of a job or an execution"), ValidArgsFunction: c.completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := cmp.Or(f.check(args), notBoth(cmd, "all", "start-over")); err != nil {

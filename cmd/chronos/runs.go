@@ -45,7 +45,7 @@ by when it was made. Times are in this machine's zone; TZ=UTC changes that.`,
 				return err
 			}
 			defer a.close()
-			if err := c.settleError(cmd.Context(), a, query); err != nil {
+			if err := c.suggestErrorPart(cmd.Context(), a, query); err != nil {
 				return err
 			}
 			truncated := false

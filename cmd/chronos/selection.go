@@ -46,7 +46,7 @@ func (s *selection) addTo(cmd *cobra.Command, statuses []string, statusUsage str
 	flags.StringVar(&s.kind, "kind", "", "only runs of this `KIND` of work, as \"chronos kinds\" names it")
 	flags.StringVar(&s.group, "group", "", "only triggers of this `GROUP`")
 	flags.StringVar(&s.key, "key", "", "only triggers with this idempotency `KEY`")
-	flags.StringVar(&s.errorLike, "error", "", "only runs with an error like this `TEXT`; if there are none, runs whose error contains it")
+	flags.StringVar(&s.errorLike, "error", "", "only runs with this whole `ERROR`; its numbers, IDs and addresses may differ. For a part, use --error-part")
 	flags.StringVar(&s.errorPart, "error-part", "", "only runs whose error contains this `TEXT`, in any case")
 	if slices.Contains(statuses, "failed") {
 		flags.StringVar(&s.since, "since", "", "only runs that have ended since this `TIME`, or within a duration such as 1h")
@@ -120,53 +120,30 @@ func (s *selection) addEnds(c *command, query url.Values) (err error) {
 	return nil
 }
 
-// settleError decides what --error means, and changes the query accordingly. The text is a whole error or its pattern
-// if a run has such an error, so a script does not change more runs than it names. Otherwise it is a part.
-func (c *command) settleError(ctx context.Context, a *api, query url.Values) error {
+// suggestErrorPart tells the user how many runs --error leaves out although their errors contain its text.
+func (c *command) suggestErrorPart(ctx context.Context, a *api, query url.Values) error {
 	text := query.Get("error_group")
 	if text == "" || query.Has("error") {
 		return nil
 	}
-	counted := maps.Clone(query)
-	counted.Del("node") // only lists know it
-	byPart := with(counted, "error", text)
-	byPart.Del("error_group")
-	containing, err := a.countRuns(ctx, byPart, countMax)
+	query = with(query, "error", text)
+	query.Del("node") // only lists know it
+	selected, err := a.countRuns(ctx, query, countMax)
 	if isUnknownCall(err) { // an older server knows only whole errors
 		return nil
 	}
-	if err != nil || containing.total().N == 0 {
-		return err
-	}
-	isWhole, err := a.hasWholeError(ctx, query)
 	if err != nil {
 		return err
 	}
-	if !isWhole {
-		c.warn("No run has this as its whole error, so --error selects those whose error contains it.")
-		query.Del("error_group")
-		query.Set("error", text)
-		return nil
+	query.Del("error_group")
+	containing, err := a.countRuns(ctx, query, countMax)
+	if err != nil {
+		return err
 	}
-	both, err := a.countRuns(ctx, with(counted, "error", text), countMax)
-	if others := containing.total().N - both.total().N; err == nil && others > 0 {
+	if others := containing.total().N - selected.total().N; others > 0 {
 		c.warn("%s left out, where this text is only a part of the error. --error-part selects by a part.", runsAre(count{N: others}))
 	}
-	return err
-}
-
-// hasWholeError reports whether a run has the error_group of a query. It also looks at other statuses and ends:
-// otherwise a command that is repeated, or narrowed by --since, would select the runs that it had left out.
-func (a *api) hasWholeError(ctx context.Context, query url.Values) (bool, error) {
-	alike, err := a.runs(ctx, query, 1)
-	if err == nil && len(alike) == 0 {
-		wider := with(query, "status", slices.Concat(unfinishedStatuses, redrivableStatuses)...)
-		for _, passing := range []string{"ended_from", "ended_to", "awaits_retry", "node"} {
-			wider.Del(passing)
-		}
-		alike, err = a.runs(ctx, wider, 1)
-	}
-	return len(alike) > 0, err
+	return nil
 }
 
 // pastTimeFlag is timeFlag for a time that has passed: a duration counts back, and 09:00 is the last such time.
