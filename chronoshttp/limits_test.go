@@ -59,6 +59,28 @@ func TestStatusJoinsManyKeys(t *testing.T) {
 	equal(t, "beyond it", show(1), "h 2 9; old 4 0; (2 other keys) 9 2; ")
 }
 
+// Above the limit, a caller who has asked for no sample gets one, with marks that older callers know, too.
+func TestSimulationAboveTheLimit(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		r.h.limits.simulated = 10
+		var ids []string
+		var drafts []object
+		for i := range 30 {
+			ids = append(ids, r.put(chronos.Job{ID: fmt.Sprint("job/", i), Schedule: chronos.Cron("0 8 * * *")}).ID)
+			drafts = append(drafts, object{"id": fmt.Sprint("draft/", i), "definition": object{"handler": "ok", "schedule": "0 8 * * *"}})
+		}
+		for name, body := range map[string]object{
+			"stored": {}, "named": {"jobs": ids}, "drafts": {"drafts": drafts}, "both": {"jobs": ids[1:], "drafts": drafts[:1]},
+		} {
+			sim := decode[simulationJSON](r.call("POST", base+"/simulate", body).want(http.StatusOK))
+			equal(t, name+": marks", [3]any{sim.Sampled, sim.Complete, len(sim.Cut)}, [3]any{true, false, 1})
+			equal(t, name+": estimate", [2]int{sim.AllJobs, sim.Total}, [2]int{30, 7 * 30})
+			equal(t, name+": within the limit", len(sim.Jobs) <= 10, true)
+		}
+		r.call("POST", base+"/simulate", object{"jobs": append(ids, "none")}).problem(http.StatusNotFound, codeNotFound, "")
+	})
+}
+
 func TestSimulationOfASample(t *testing.T) {
 	open(t, func(t *testing.T, r *rig) {
 		jobs := []chronos.Job{{ID: "report", Handler: "report", Schedule: chronos.Cron("30 2 * * *")}, {ID: "poll", Handler: "report", Schedule: chronos.Every(59 * time.Second)}}
@@ -75,7 +97,6 @@ func TestSimulationOfASample(t *testing.T) {
 		equal(t, "at the limit", [4]any{sim.Sampled, sim.Total, len(sim.Jobs), sim.Frequent}, [4]any{false, 7 * 3001, 3001, 1})
 
 		r.h.limits.simulated--
-		r.call("POST", base+"/simulate", nil).problem(http.StatusBadRequest, codeInvalid, "sample")
 		sim = week(r, object{"sample": 500, "skip_frequent": true})
 		equal(t, "estimate", [4]any{sim.Sampled, sim.AllJobs, sim.Total, sim.Frequent}, [4]any{true, 3002, 7 * 3001, 1})
 		equal(t, "the small kind", sim.Load[0], loadJSON{epoch.Add(2 * time.Hour), 1})

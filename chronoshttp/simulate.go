@@ -33,7 +33,7 @@ type simulateJSON struct {
 	Drafts   []draftJSON `json:"drafts,omitempty" doc:"jobs that are not stored, or not so: what if"`
 	Triggers bool        `json:"triggers,omitempty" doc:"also count the triggers of stored jobs that wait for their time"`
 
-	Sample       int  `json:"sample,omitempty" doc:"if more jobs are stored, simulate at most so many, and estimate the others from them; required above 20000 jobs, and at most that many are taken. It has no effect with jobs or drafts"`
+	Sample       int  `json:"sample,omitempty" doc:"if more jobs are stored, simulate at most so many, and estimate the others from them; default and maximum 20000. With jobs or drafts, the default applies"`
 	SkipFrequent bool `json:"skip_frequent,omitempty" doc:"leave out the jobs that are due more than 60 times in the hour from their first due time"`
 }
 
@@ -49,7 +49,7 @@ type simulationJSON struct {
 	Bucket    duration           `json:"bucket" doc:"how finely the load is told"`
 	Total     int                `json:"total" doc:"how often something is due"`
 	Triggers  int                `json:"triggers,omitempty" doc:"how many of those are waiting triggers"`
-	Complete  bool               `json:"complete" doc:"false: some jobs were counted in part only"`
+	Complete  bool               `json:"complete" doc:"false: some jobs were counted in part only, or the answer is sampled although the request has not asked for a sample"`
 	CountedTo time.Time          `json:"counted_to,omitzero" doc:"up to here all jobs were counted; from here on total, load and busiest are without those that have a counted_to of their own"`
 	Jobs      []simulatedJobJSON `json:"jobs" doc:"busiest first"`
 	Load      []loadJSON         `json:"load" doc:"the buckets in which something is due, earliest first"`
@@ -115,6 +115,11 @@ func simulate(c *call) error {
 		if err := c.addPart(&out, minutes, body, part, len(parts)); err != nil {
 			return err
 		}
+	}
+	expectsSample := body.Sample > 0 && !body.namesJobs()
+	if out.Sampled && !expectsSample { // the caller may not know the field sampled
+		out.Complete = false
+		out.Cut = append(out.Cut, fmt.Sprintf("all but a sample of the %d jobs, because at most %d are simulated; the totals are estimates", out.AllJobs, c.h.limits.simulated))
 	}
 	out.addLoad(minutes)
 	slices.SortStableFunc(out.Jobs, func(a, b simulatedJobJSON) int { return cmp.Compare(b.Count, a.Count) })
@@ -213,72 +218,62 @@ func (b *simulateJSON) checkAndFill() error {
 	return nil
 }
 
-// namedJobs returns the jobs that a request names or describes.
-func (c *call) namedJobs(body simulateJSON) (jobs []chronos.Job, err error) {
-	seen := map[string]bool{}
-	for _, id := range body.Jobs {
-		if err := c.require(Access{Action: ActionRead, Job: id}); err != nil {
-			return nil, err
-		}
-		j, err := c.sched().Get(c.ctx, id)
-		if err != nil {
-			return nil, err
-		}
-		if seen[id] {
-			return nil, invalid("jobs", "names "+id+" twice")
-		}
-		seen[id] = true
-		jobs = append(jobs, j)
-	}
-	for _, d := range body.Drafts {
-		j, err := d.toJob()
-		if err != nil {
-			return nil, err
-		}
-		if seen[d.ID] {
-			return nil, invalid("drafts.id", "is "+d.ID+" twice, or is among jobs, too; leave one out")
-		}
-		seen[d.ID] = true
-		jobs = append(jobs, j)
-	}
-	return jobs, nil
-}
+// namesJobs reports whether a request names or describes its jobs. Otherwise it is about all stored jobs.
+func (b *simulateJSON) namesJobs() bool { return len(b.Jobs)+len(b.Drafts) > 0 }
 
 // partsToSimulate returns the jobs that a request names or describes. If it does neither, these are all jobs that the
-// caller may read, or a sample of them.
-func (c *call) partsToSimulate(body simulateJSON) (parts []simulatedPart, _ error) {
-	most := c.h.limits.simulated
-	if len(body.Jobs)+len(body.Drafts) > most {
-		return nil, invalid("jobs", fmt.Sprintf("and drafts are more than %d; simulate them in parts", most))
+// caller may read. Of too many jobs, it returns a sample.
+func (c *call) partsToSimulate(body simulateJSON) (parts []simulatedPart, err error) {
+	limit := c.h.limits.simulated
+	var strata []*stratum
+	if body.namesJobs() {
+		strata, err = c.sampleNamedJobs(body, limit)
+	} else {
+		strata, err = c.sampleStoredJobs(min(limit, cmp.Or(body.Sample, limit)))
 	}
-	if named, err := c.namedJobs(body); err != nil || named != nil {
-		return []simulatedPart{{jobs: named, of: len(named), weight: 1}}, err
-	}
-	strata, err := c.sampleJobs(min(most, cmp.Or(body.Sample, most)))
 	if err != nil {
 		return nil, err
 	}
-	if len(strata) > 1 && body.Sample == 0 {
-		return nil, invalid("sample", fmt.Sprintf("is required with more than %d jobs; set it to get an estimate, or name some in jobs", most))
+	drafts := map[string]*draftJSON{}
+	for i, d := range body.Drafts {
+		drafts[d.ID] = &body.Drafts[i]
 	}
 	for _, s := range strata {
-		part := simulatedPart{weight: float64(s.jobs) / float64(max(1, len(s.ids)))}
-		if s.level == 0 {
-			part.weight = 1
+		part, err := c.readPart(s, drafts)
+		if err != nil {
+			return nil, err
 		}
-		slices.Sort(s.ids)
-		for _, id := range s.ids {
-			j, err := c.sched().Get(c.ctx, id)
-			if err == nil {
-				part.jobs = append(part.jobs, j)
-			} else if !errors.Is(err, chronos.ErrNotFound) {
-				return nil, err
-			}
-		}
-		part.of = s.jobs - part.scaled(len(s.ids)-len(part.jobs)) // without deleted ones
 		parts = append(parts, part)
 	}
 	return parts, nil
+}
+
+// readPart reads the jobs of a stratum from the drafts, or else from the scheduler.
+func (c *call) readPart(s *stratum, drafts map[string]*draftJSON) (part simulatedPart, err error) {
+	part.weight = 1
+	if s.level > 0 {
+		part.weight = float64(s.jobs) / float64(max(1, len(s.ids)))
+	}
+	deleted := 0
+	for _, id := range s.ids {
+		var j chronos.Job
+		if draft := drafts[id]; draft != nil {
+			j, err = draft.toJob()
+		} else {
+			j, err = c.sched().Get(c.ctx, id)
+		}
+		if errors.Is(err, chronos.ErrNotFound) {
+			deleted++
+			continue
+		}
+		if err != nil {
+			return part, err
+		}
+		j.Payload = nil // it may be large, and changes no due time
+		part.jobs = append(part.jobs, j)
+	}
+	part.of = s.jobs - part.scaled(deleted)
+	return part, nil
 }
 
 // toJob converts a draft to a job. It refuses a draft that cannot be simulated.
