@@ -116,9 +116,9 @@ func checkText(field, text string) error {
 	return nil
 }
 
-// checkName refuses an empty name, which is more likely a variable that was not set than an intention.
+// checkName refuses a name that is empty or has only spaces, which is most likely a variable that nobody has set.
 func checkName(field, name string) error {
-	if name == "" {
+	if strings.TrimSpace(name) == "" {
 		return invalid(field, "is empty")
 	}
 	return checkText(field, name)

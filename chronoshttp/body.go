@@ -45,7 +45,7 @@ func (c *call) readBody(into any) error {
 	if err := json.Unmarshal(body, into); err != nil {
 		return bodyProblem(err)
 	}
-	return nil
+	return c.checkFilterIn(into)
 }
 
 // utf8Body converts a body to UTF-8. It knows the most common encodings.

@@ -25,15 +25,6 @@ func (c *call) changeExecutions(change func(context.Context, chronos.Query) (int
 	if err != nil {
 		return err
 	}
-	if c.hasEmptyParam("group") {
-		return emptyGroup("group")
-	}
-	if c.hasEmptyParam("error") {
-		return invalid("error", "is empty; leave it out to select any error")
-	}
-	if c.hasEmptyParam("kind") {
-		return invalid("kind", "is empty; name a kind, or leave it out")
-	}
 	if q.Limit, err = c.number("limit", 0, 1, math.MaxInt32); err != nil {
 		return err
 	}

@@ -19,11 +19,6 @@ func (c *call) param(name string) string { return c.r.URL.Query().Get(name) }
 
 func (c *call) params(name string) []string { return c.r.URL.Query()[name] }
 
-// hasEmptyParam reports whether the query has a parameter without a value.
-func (c *call) hasEmptyParam(name string) bool {
-	return c.r.URL.Query().Has(name) && c.param(name) == ""
-}
-
 // isTrue reads a parameter that is true or false, and false by default.
 func (c *call) isTrue(name string) (bool, error) {
 	value, err := c.flag(name)

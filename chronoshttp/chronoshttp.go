@@ -199,6 +199,9 @@ func (h *Handler) runRoute(w http.ResponseWriter, r *http.Request, call call) {
 	r.Body = http.MaxBytesReader(w, r.Body, h.config.MaxBody)
 	err := rt.checkParams(&call)
 	if err == nil {
+		err = call.checkFilters()
+	}
+	if err == nil {
 		err = call.keepLevelIfAsked()
 	}
 	if err == nil {

@@ -21,10 +21,6 @@ type pauseGroupJSON struct {
 	Note  string `json:"note,omitempty" doc:"why; at most 1 KiB"`
 }
 
-// emptyGroup refuses a group that is named, but empty. That is more likely an unset variable than the wish for all
-// groups, or for none.
-func emptyGroup(field string) error { return invalid(field, "is empty; name a group, or leave it out") }
-
 func pauseGroup(c *call) error {
 	var body pauseGroupJSON
 	if err := c.readBody(&body); err != nil {
@@ -76,8 +72,8 @@ func listPausedGroups(c *call) error {
 		return err
 	}
 	only := c.param("group")
-	if c.hasEmptyParam("group") {
-		return emptyGroup("group")
+	if only == "" && c.params("group") != nil { // the pause of another group must not pass for that of an unset variable
+		return invalid("group", "is empty; name a group, or leave it out")
 	}
 	if _, err := c.sched().Get(c.ctx, c.id); err != nil { // a mistyped job must not look like one without pauses
 		return err

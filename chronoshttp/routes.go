@@ -15,6 +15,8 @@ var (
 
 	paramLabels = param{name: "labels", kind: "string", doc: "only jobs with these labels, as a selector in Kubernetes: env!=prod, team in (a,b), !old"}
 
+	paramAwaitsRetry = param{name: "awaits_retry", kind: "boolean", doc: "true: only those that wait for the time of a retry, which executions:retry starts"}
+
 	// paramsOfJobs select jobs (jobFilter).
 	paramsOfJobs = []param{
 		{name: "label", kind: "string", many: true, doc: "key=value; only jobs that have all of them"},
@@ -31,19 +33,19 @@ var (
 	// paramsOfExecutions select executions (executionQuery).
 	paramsOfExecutions = []param{
 		paramJob, paramLabels, paramKind,
-		{name: "group", kind: "string", doc: "only triggers of this group; a call that writes refuses an empty one"},
+		{name: "group", kind: "string", doc: "only triggers of this group"},
 		{name: "key", kind: "string", doc: "only triggers with this idempotency key"},
 		{name: "status", kind: "string", many: true, enum: chronos.Status(""), doc: "only with one of these"},
 		{name: "stage", kind: "string", enum: chronos.Stage(""), doc: "only in this stage"},
 		{name: "error_group", kind: "string", doc: "only with this pattern of executions:errors, or with an error like this one"},
-		{name: "error", kind: "string", doc: "only with this text in their error, in any case; a call that writes refuses an empty one"},
+		{name: "error", kind: "string", doc: "only with this text in their error, in any case"},
 		{name: "origin", kind: "string", enum: chronos.Origin(""), doc: "only what came from there"},
 		{name: "from", kind: "time", doc: "due at this time or later"},
 		{name: "to", kind: "time", doc: "due at this time or earlier"},
 		{name: "ended_from", kind: "time", doc: "ended at this time or later"},
 		{name: "ended_to", kind: "time", doc: "ended at this time or earlier"},
 		{name: "replaced", kind: "boolean", doc: "only those that a trigger with replace has followed, or only the others; executions:redrive runs only the others"},
-		{name: "awaits_retry", kind: "boolean", doc: "true: only those that wait for the time of a retry, which executions:retry starts"},
+		paramAwaitsRetry,
 	}
 	paramsOfBulkCalls = slices.Concat(paramsOfExecutions, []param{{name: "limit", kind: "integer", doc: "only the newest so many; by default all"}, paramNote})
 )
@@ -196,15 +198,15 @@ var executionRoutes = []route{
 		status: http.StatusOK, result: errorGroupsJSON{}, run: listErrorGroups, query: slices.Concat(paramsOfExecutions, []param{paramBound, paramLimit, paramSync}),
 	},
 	{
-		method: "POST", path: base + "/executions:cancel", action: ActionCancel, name: "cancelExecutions", doc: "Cancel the unfinished executions that the parameters select; at least one has to select",
+		method: "POST", path: base + "/executions:cancel", action: ActionCancel, name: "cancelExecutions", doc: "Cancel the unfinished executions that the parameters select; at least one has to select, and none may be empty",
 		status: http.StatusOK, result: changedJSON{}, run: cancelExecutions, query: paramsOfBulkCalls,
 	},
 	{
-		method: "POST", path: base + "/executions:redrive", action: ActionRedrive, name: "redriveExecutions", doc: "Run the unsuccessful executions again that the parameters select; at least one has to select",
+		method: "POST", path: base + "/executions:redrive", action: ActionRedrive, name: "redriveExecutions", doc: "Run the unsuccessful executions again that the parameters select; at least one has to select, and none may be empty",
 		status: http.StatusOK, result: changedJSON{}, run: redriveExecutions, query: paramsOfBulkCalls,
 	},
 	{
-		method: "POST", path: base + "/executions:retry", action: ActionRedrive, name: "retryExecutions", doc: "End the delay of the executions that wait for a retry and that the parameters select; at least one has to select",
+		method: "POST", path: base + "/executions:retry", action: ActionRedrive, name: "retryExecutions", doc: "End the delay of the executions that wait for a retry and that the parameters select; at least one has to select, and none may be empty",
 		status: http.StatusOK, result: changedJSON{}, run: retryExecutions, query: paramsOfBulkCalls,
 	},
 	{

@@ -30,6 +30,7 @@ function fromAddress() {
   if (!stages.some(([stage]) => stage === f.stage)) f.stage = '';
   if (!periods.some(([period]) => period === f.ended)) f.ended = '';
   if (!statusesOf(f.stage).includes(f.status)) f.status = '';
+  for (const bound of ['from', 'to']) if (!instant(f[bound])) f[bound] = ''; // or a question would name a bound that its call lacks
   return f;
 }
 

@@ -44,7 +44,7 @@ func (b *bulk) check(args []string) error {
 	case b.all && len(args) == 1 && isExecution(args[0]):
 		return usageError(fmt.Sprintf("%q is one execution; --all takes a job", args[0]))
 	}
-	return nil
+	return refuseEmptyFilters(b.cmd, args, filters...)
 }
 
 // connect returns the API. Only a dry run can use a directory.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 
@@ -25,11 +26,11 @@ allow this (chronoshttp.Config.AllowErase).`,
   chronos erase --job digest/4711`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := notBoth(cmd, "group", "job"); err != nil {
-				return err
-			}
 			if group == "" && job == "" {
 				return usageError("name what to erase, with --group or --job")
+			}
+			if err := cmp.Or(notBoth(cmd, "group", "job"), refuseEmptyFilters(cmd, nil, "group", "job")); err != nil {
+				return err
 			}
 			a, err := c.connectToServer()
 			if err != nil {

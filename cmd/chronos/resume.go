@@ -28,14 +28,12 @@ func (c *command) resumeCommand() *cobra.Command {
   ` + resumeHeld,
 		ValidArgsFunction: c.completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := cmp.Or(checkGroupFlag(cmd, group, args), notBoth(cmd, "group", "all")); err != nil {
+			if err := cmp.Or(checkGroupFlag(cmd, group, args), notBoth(cmd, "group", "all"), refuseEmptyFilters(cmd, args, "note")); err != nil {
 				return err
 			}
-			switch hasNote := cmd.Flags().Changed("note"); {
-			case hasNote && !all:
+			switch {
+			case note != "" && !all:
 				return usageError("--note selects many jobs, and needs --all")
-			case hasNote && note == "":
-				return usageError("--note is empty")
 			case all && len(args) > 0:
 				return usageError("--all takes no job")
 			case all:

@@ -2,8 +2,11 @@ package main
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
 // needs takes exactly one argument, and says which one if it is missing.
@@ -27,6 +30,29 @@ func takes(description string, minArgs, maxArgs int) cobra.PositionalArgs {
 		}
 		return nil
 	}
+}
+
+// refuseEmptyFilters returns an error if a job among args, or one of the named flags, is empty or has only spaces. That is
+// most likely a variable that nobody has set. Each command that changes many jobs or runs calls it.
+func refuseEmptyFilters(cmd *cobra.Command, args []string, flags ...string) error {
+	isEmpty := func(value string) bool { return strings.TrimSpace(value) == "" }
+	if slices.ContainsFunc(args, isEmpty) {
+		return usageError("the ID of the job is empty")
+	}
+	for _, name := range flags {
+		if !cmd.Flags().Changed(name) {
+			continue
+		}
+		value := cmd.Flag(name).Value
+		values := []string{value.String()}
+		if repeated, ok := value.(pflag.SliceValue); ok {
+			values = repeated.GetSlice()
+		}
+		if slices.ContainsFunc(values, isEmpty) {
+			return usageError("--" + name + " is empty")
+		}
+	}
+	return nil
 }
 
 // notBoth refuses two flags that exclude each other.
