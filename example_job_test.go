@@ -219,7 +219,12 @@ func ExamplePlacement() {
 	go s.Run(ctx)
 
 	x, err := here.Trigger(ctx, struct{}{}, chronos.TriggerRequest{})
-	x = awaitEnd(s, x, err)
+	if err == nil {
+		x, err = s.Wait(ctx, x.ID)
+	}
+	if err != nil {
+		panic(err)
+	}
 	fmt.Println(x.Job, x.Status, "on", x.Node)
 	x, err = there.Trigger(ctx, struct{}{}, chronos.TriggerRequest{})
 	fmt.Println(x.Job, x.Status, x.Waiting, err)
@@ -434,7 +439,13 @@ func ExampleConcurrency_rate() {
 	go s.Run(ctx)
 
 	first, err := customers.Trigger(ctx, struct{}{}, chronos.TriggerRequest{})
-	fmt.Println(awaitEnd(s, first, err).Status)
+	if err == nil {
+		first, err = s.Wait(ctx, first.ID)
+	}
+	if err != nil {
+		panic(err)
+	}
+	fmt.Println(first.Status)
 	second, err := invoices.Trigger(ctx, struct{}{}, chronos.TriggerRequest{})
 	fmt.Println(second.Status, "for", second.Waiting, err)
 	// Output:

@@ -10,30 +10,8 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// The first mail waits an hour for its retry, and the second does not wait for it.
-func ExampleDefine_parallel() {
-	ctx := context.Background()
-	s, err := chronos.New(chronos.Options{InMemory: true})
-	if err != nil {
-		panic(err)
-	}
-	defer s.Close()
-	send := func(_ context.Context, _ chronos.Execution, to string) error {
-		if to == "full@example.com" {
-			return chronos.RetryAfter(time.Hour, errors.New("mailbox is full"))
-		}
-		fmt.Println("sent to", to)
-		return nil
-	}
-
-	mail := chronos.Define(s, chronos.Job{ID: "mail", Parallel: 20, Retry: chronos.Retry{MaxAttempts: 10}}, send)
-	stored, err := mail.TriggerAll(ctx, []string{"full@example.com", "shop@example.com"}, nil)
-	runUntilEnded(s, err, stored[1:]...)
-	// Output: sent to shop@example.com
-}
-
 func ExampleScheduler_RetryNow() {
-	s, ctx := newInMemory(), context.Background()
+	s, ctx := withJobs(), context.Background()
 	defer s.Close()
 	mail := chronos.Define(s, chronos.Job{ID: "mail", Retry: chronos.Retry{MaxAttempts: 10}}, func(_ context.Context, x chronos.Execution, _ string) error {
 		if x.Attempt == 1 {
@@ -55,84 +33,6 @@ func ExampleScheduler_RetryNow() {
 	x, err = s.Wait(ctx, x.ID)
 	fmt.Println(n, x.Status, x.Attempt, err)
 	// Output: 1 succeeded 2 <nil>
-}
-
-func ExampleScheduler_PauseGroup() {
-	s, ctx := newInMemory(), context.Background()
-	defer s.Close()
-	sync := chronos.Define(s, chronos.Job{ID: "sync"}, printText)
-	other, err := sync.Trigger(ctx, "contacts", chronos.TriggerRequest{Group: "tenant-8"}) // before Run, this stores the job
-	if err != nil {
-		panic(err)
-	}
-
-	if err := s.PauseGroup(ctx, "sync", "tenant-7", "its server is moving"); err != nil { // it needs no items yet
-		panic(err)
-	}
-	held, err := sync.Trigger(ctx, "contacts", chronos.TriggerRequest{Group: "tenant-7"})
-	fmt.Println(held.Group, "is", held.Waiting)
-	runUntilEnded(s, err, other)
-	// Output:
-	// tenant-7 is paused
-	// tenant-8: contacts
-}
-
-func ExampleScheduler_ResumeGroup() {
-	s, ctx := newInMemory(), context.Background()
-	defer s.Close()
-	x, err := chronos.Define(s, chronos.Job{ID: "sync"}, printText).Trigger(ctx, "contacts", chronos.TriggerRequest{Group: "tenant-7"})
-	if err != nil {
-		panic(err)
-	}
-	if err := s.PauseGroup(ctx, "sync", "tenant-7", "its server is moving"); err != nil {
-		panic(err)
-	}
-	x, err = s.Execution(ctx, x.ID)
-	fmt.Println(x.Waiting, err)
-
-	runUntilEnded(s, s.ResumeGroup(ctx, "sync", "tenant-7"), x)
-	// Output:
-	// paused <nil>
-	// tenant-7: contacts
-}
-
-// The withdrawal waits until the deposit is repaired.
-func ExampleScheduler_PausedGroups() {
-	s, ctx := newInMemory(), context.Background()
-	defer s.Close()
-	book := chronos.Define(s, chronos.Job{ID: "book", PauseGroupOnFailure: true}, func(ctx context.Context, x chronos.Execution, entry string) error {
-		if entry == "deposit 50" && x.Attempt == 1 {
-			return errors.New("the bank is down")
-		}
-		return printText(ctx, x, entry)
-	})
-	go s.Run(ctx)
-
-	stored, err := book.TriggerAll(ctx, []string{"deposit 50", "withdraw 20"}, func(string) chronos.TriggerRequest {
-		return chronos.TriggerRequest{Group: "account-1"}
-	})
-	if err != nil {
-		panic(err)
-	}
-	if _, err := s.Wait(ctx, stored[0].ID); err != nil {
-		panic(err)
-	}
-	for paused, err := range s.PausedGroups(ctx, "book") {
-		if err != nil {
-			panic(err)
-		}
-		fmt.Println(paused.Group, "is paused by", paused.PausedBy)
-		if _, err := s.Redrive(ctx, paused.Failed); err != nil {
-			panic(err)
-		}
-	}
-	if _, err := s.Wait(ctx, stored[1].ID); err != nil {
-		panic(err)
-	}
-	// Output:
-	// account-1 is paused by chronos
-	// account-1: deposit 50
-	// account-1: withdraw 20
 }
 
 func ExampleScheduler_CancelGroup() {
@@ -170,7 +70,10 @@ func ExampleTypedJob_Cancel() {
 
 // withJobs returns a scheduler with jobs that run only when triggered, and whose handler is "mail".
 func withJobs(ids ...string) *chronos.Scheduler {
-	s := newInMemory()
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
 	for _, id := range ids {
 		if _, err := s.Put(context.Background(), chronos.Job{ID: id, Handler: "mail"}); err != nil {
 			panic(err)
@@ -194,7 +97,7 @@ func ExampleScheduler_CancelAll() {
 
 // After an outage of the mail server, all that has failed runs again.
 func ExampleScheduler_RedriveAll() {
-	s := newInMemory()
+	s := withJobs()
 	defer s.Close()
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -424,4 +327,117 @@ func ExampleScheduler_WaitingTriggers() {
 	// Output:
 	// 24h0m0s <nil>
 	// 72h0m0s <nil>
+}
+
+// Sum up the last day in one step.
+func ExampleScheduler_Activity() {
+	s := afterOutage()
+	defer s.Close()
+	const day = 24 * time.Hour
+	steps, err := s.Activity(context.Background(), chronos.ActivityQuery{Kind: "mail", Last: day, Step: day})
+	if err != nil {
+		panic(err)
+	}
+	fmt.Println(steps[0].Ended)
+	// Output: map[failed:2 succeeded:1]
+}
+
+func ExampleScheduler_JobsOfKind() {
+	s := withJobs("digest/1", "digest/2")
+	defer s.Close()
+	for job, err := range s.JobsOfKind(context.Background(), "mail", "") {
+		fmt.Println(job.ID, job.State.Kind, err)
+	}
+	// Output:
+	// digest/1 mail <nil>
+	// digest/2 mail <nil>
+}
+
+// What has changed in the hour before the trouble?
+func ExampleScheduler_NotableChanges() {
+	ctx := context.Background()
+	s := withJobs("mail")
+	defer s.Close()
+	if _, err := s.PauseAll(chronos.WithActor(ctx, "ann"), nil, "the database moves"); err != nil {
+		panic(err)
+	}
+
+	trouble := time.Now()
+	q := chronos.NotableChangeQuery{From: trouble.Add(-time.Hour), To: trouble, Kinds: []chronos.ChangeKind{chronos.ChangeJobsPaused, chronos.ChangeJobsEdited}}
+	for c, err := range s.NotableChanges(ctx, q) {
+		if err != nil {
+			panic(err)
+		}
+		fmt.Printf("%s: %s %v, because %s\n", c.Actor, c.Kind, c.Jobs, c.Note)
+	}
+	// Output: ann: jobs.paused [mail], because the database moves
+}
+
+func ExampleWithNote() {
+	ctx := context.Background()
+	s := withJobs("mail")
+	defer s.Close()
+	if _, err := s.Trigger(ctx, "mail", chronos.TriggerRequest{Group: "order-17", At: time.Now().Add(time.Hour)}); err != nil {
+		panic(err)
+	}
+
+	if _, err := s.CancelGroup(chronos.WithNote(ctx, "the order was a test"), "mail", "order-17"); err != nil {
+		panic(err)
+	}
+	for c, err := range s.NotableChanges(ctx, chronos.NotableChangeQuery{Kinds: []chronos.ChangeKind{chronos.ChangeCanceled}}) {
+		fmt.Println(c.Count, c.Group, c.Note, err)
+	}
+	// Output: 1 order-17 the order was a test <nil>
+}
+
+// A search has found no mail with this key. Was there none, or is it too long ago?
+func ExampleScheduler_PrunedUpTo() {
+	s := withJobs("mail")
+	defer s.Close()
+
+	switch upTo, err := s.PrunedUpTo(context.Background(), chronos.Query{Job: "mail", Key: "welcome/4711"}); {
+	case err != nil:
+		panic(err)
+	case upTo.IsZero():
+		fmt.Println("retention has removed no such mail")
+	default:
+		fmt.Println("retention may have removed it, if it ended by", upTo)
+	}
+	// Output: retention has removed no such mail
+}
+
+// A customer closes their account. Their items have their ID as the group, and their digest is a job of its own.
+func ExampleScheduler_Erase() {
+	ctx := context.Background()
+	s := withJobs("mail")
+	defer s.Close()
+	reminder := chronos.TriggerRequest{Group: "customer-4711", Payload: []byte("ada@example.com"), At: time.Now().Add(time.Hour)}
+	if _, err := s.Trigger(ctx, "mail", reminder); err != nil {
+		panic(err)
+	}
+	if _, err := s.Put(ctx, chronos.Job{ID: "digest/4711", Handler: "mail", Payload: []byte("ada@example.com")}); err != nil {
+		panic(err)
+	}
+
+	if err := closeAccount(ctx, s); err != nil {
+		panic(err)
+	}
+	for c, err := range s.Changes(ctx, chronos.ChangeQuery{Limit: 2}) {
+		fmt.Println(c.Actor, c.Kind, c.Note, c.Erased, err)
+	}
+	// Output:
+	// account page erased a job 0 <nil>
+	// account page erased a group 1 <nil>
+}
+
+func closeAccount(ctx context.Context, s *chronos.Scheduler) error {
+	ctx = chronos.WithActor(ctx, "account page")
+	if _, err := s.Erase(ctx, "customer-4711"); err != nil {
+		return err // repeat the call: it continues with what is left
+	}
+	err := s.DeleteWith(ctx, "digest/4711", chronos.DeleteOptions{Erase: true})
+	if err != nil && !errors.Is(err, chronos.ErrNotFound) {
+		return err
+	}
+	return nil
 }

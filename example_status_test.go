@@ -151,7 +151,11 @@ func ExampleJob_runOnFullDisk() {
 
 // withPoisonedOrder returns a scheduler in which the first of three bookings of a hotel has failed, and waits for its retry.
 func withPoisonedOrder() *chronos.Scheduler {
-	s, ctx := newInMemory(), context.Background()
+	ctx := context.Background()
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
 	job := chronos.Job{ID: "book", Retry: chronos.Retry{MaxAttempts: 5, Initial: time.Hour}}
 	book := chronos.Define(s, job, func(context.Context, chronos.Execution, struct{}) error { return errors.New("no such room") })
 	go s.Run(ctx)
@@ -160,7 +164,6 @@ func withPoisonedOrder() *chronos.Scheduler {
 			panic(err)
 		}
 	}
-	var err error
 	for n := 0; n == 0; time.Sleep(time.Millisecond) {
 		if n, err = s.CountExecutions(ctx, chronos.Query{Stage: chronos.StageRetrying}); err != nil {
 			panic(err)
@@ -194,30 +197,6 @@ func ExampleScheduler_Groups() {
 		fmt.Printf("%s: %d wait behind %q\n", g.Name, g.Backlog, g.Blocker.Error)
 	}
 	// Output: hotel-7: 2 wait behind "no such room"
-}
-
-// Sum up the last day in one step.
-func ExampleScheduler_Activity() {
-	s := afterOutage()
-	defer s.Close()
-	const day = 24 * time.Hour
-	steps, err := s.Activity(context.Background(), chronos.ActivityQuery{Kind: "mail", Last: day, Step: day})
-	if err != nil {
-		panic(err)
-	}
-	fmt.Println(steps[0].Ended)
-	// Output: map[failed:2 succeeded:1]
-}
-
-func ExampleScheduler_JobsOfKind() {
-	s := withJobs("digest/1", "digest/2")
-	defer s.Close()
-	for job, err := range s.JobsOfKind(context.Background(), "mail", "") {
-		fmt.Println(job.ID, job.State.Kind, err)
-	}
-	// Output:
-	// digest/1 mail <nil>
-	// digest/2 mail <nil>
 }
 
 // page stands for your pager. The key identifies the alert.
@@ -262,57 +241,4 @@ func ExampleJob_overdue() {
 	}
 	fmt.Println(j.State.Overdue, j.State.SucceedBy.Sub(j.State.CreatedAt))
 	// Output: false 26h0m0s
-}
-
-// What has changed in the hour before the trouble?
-func ExampleScheduler_NotableChanges() {
-	ctx := context.Background()
-	s := withJobs("mail")
-	defer s.Close()
-	if _, err := s.PauseAll(chronos.WithActor(ctx, "ann"), nil, "the database moves"); err != nil {
-		panic(err)
-	}
-
-	trouble := time.Now()
-	q := chronos.NotableChangeQuery{From: trouble.Add(-time.Hour), To: trouble, Kinds: []chronos.ChangeKind{chronos.ChangeJobsPaused, chronos.ChangeJobsEdited}}
-	for c, err := range s.NotableChanges(ctx, q) {
-		if err != nil {
-			panic(err)
-		}
-		fmt.Printf("%s: %s %v, because %s\n", c.Actor, c.Kind, c.Jobs, c.Note)
-	}
-	// Output: ann: jobs.paused [mail], because the database moves
-}
-
-func ExampleWithNote() {
-	ctx := context.Background()
-	s := withJobs("mail")
-	defer s.Close()
-	if _, err := s.Trigger(ctx, "mail", chronos.TriggerRequest{Group: "order-17", At: time.Now().Add(time.Hour)}); err != nil {
-		panic(err)
-	}
-
-	if _, err := s.CancelGroup(chronos.WithNote(ctx, "the order was a test"), "mail", "order-17"); err != nil {
-		panic(err)
-	}
-	for c, err := range s.NotableChanges(ctx, chronos.NotableChangeQuery{Kinds: []chronos.ChangeKind{chronos.ChangeCanceled}}) {
-		fmt.Println(c.Count, c.Group, c.Note, err)
-	}
-	// Output: 1 order-17 the order was a test <nil>
-}
-
-// A search has found no mail with this key. Was there none, or is it too long ago?
-func ExampleScheduler_PrunedUpTo() {
-	s := withJobs("mail")
-	defer s.Close()
-
-	switch upTo, err := s.PrunedUpTo(context.Background(), chronos.Query{Job: "mail", Key: "welcome/4711"}); {
-	case err != nil:
-		panic(err)
-	case upTo.IsZero():
-		fmt.Println("retention has removed no such mail")
-	default:
-		fmt.Println("retention may have removed it, if it ended by", upTo)
-	}
-	// Output: retention has removed no such mail
 }

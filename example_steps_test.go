@@ -15,7 +15,10 @@ import (
 
 // runInMemory opens a scheduler, lets define give it jobs, and runs it until stop is called.
 func runInMemory(define func(*chronos.Scheduler)) (s *chronos.Scheduler, stop func()) {
-	s = newInMemory()
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
 	define(s)
 	ctx, cancel := context.WithCancel(context.Background())
 	go s.Run(ctx)

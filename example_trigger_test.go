@@ -315,38 +315,102 @@ func Example_uniqueItem() {
 	// grace pending
 }
 
-// A customer closes their account. Their items have their ID as the group, and their digest is a job of its own.
-func ExampleScheduler_Erase() {
+// The first mail waits an hour for its retry, and the second does not wait for it.
+func ExampleDefine_parallel() {
 	ctx := context.Background()
-	s := withJobs("mail")
-	defer s.Close()
-	reminder := chronos.TriggerRequest{Group: "customer-4711", Payload: []byte("ada@example.com"), At: time.Now().Add(time.Hour)}
-	if _, err := s.Trigger(ctx, "mail", reminder); err != nil {
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
 		panic(err)
 	}
-	if _, err := s.Put(ctx, chronos.Job{ID: "digest/4711", Handler: "mail", Payload: []byte("ada@example.com")}); err != nil {
-		panic(err)
+	defer s.Close()
+	send := func(_ context.Context, _ chronos.Execution, to string) error {
+		if to == "full@example.com" {
+			return chronos.RetryAfter(time.Hour, errors.New("mailbox is full"))
+		}
+		fmt.Println("sent to", to)
+		return nil
 	}
 
-	if err := closeAccount(ctx, s); err != nil {
-		panic(err)
-	}
-	for c, err := range s.Changes(ctx, chronos.ChangeQuery{Limit: 2}) {
-		fmt.Println(c.Actor, c.Kind, c.Note, c.Erased, err)
-	}
-	// Output:
-	// account page erased a job 0 <nil>
-	// account page erased a group 1 <nil>
+	mail := chronos.Define(s, chronos.Job{ID: "mail", Parallel: 20, Retry: chronos.Retry{MaxAttempts: 10}}, send)
+	stored, err := mail.TriggerAll(ctx, []string{"full@example.com", "shop@example.com"}, nil)
+	runUntilEnded(s, err, stored[1:]...)
+	// Output: sent to shop@example.com
 }
 
-func closeAccount(ctx context.Context, s *chronos.Scheduler) error {
-	ctx = chronos.WithActor(ctx, "account page")
-	if _, err := s.Erase(ctx, "customer-4711"); err != nil {
-		return err // repeat the call: it continues with what is left
+func ExampleScheduler_PauseGroup() {
+	s, ctx := newInMemory(), context.Background()
+	defer s.Close()
+	sync := chronos.Define(s, chronos.Job{ID: "sync"}, printText)
+	other, err := sync.Trigger(ctx, "contacts", chronos.TriggerRequest{Group: "tenant-8"}) // before Run, this stores the job
+	if err != nil {
+		panic(err)
 	}
-	err := s.DeleteWith(ctx, "digest/4711", chronos.DeleteOptions{Erase: true})
-	if err != nil && !errors.Is(err, chronos.ErrNotFound) {
-		return err
+
+	if err := s.PauseGroup(ctx, "sync", "tenant-7", "its server is moving"); err != nil { // it needs no items yet
+		panic(err)
 	}
-	return nil
+	held, err := sync.Trigger(ctx, "contacts", chronos.TriggerRequest{Group: "tenant-7"})
+	fmt.Println(held.Group, "is", held.Waiting)
+	runUntilEnded(s, err, other)
+	// Output:
+	// tenant-7 is paused
+	// tenant-8: contacts
+}
+
+func ExampleScheduler_ResumeGroup() {
+	s, ctx := newInMemory(), context.Background()
+	defer s.Close()
+	x, err := chronos.Define(s, chronos.Job{ID: "sync"}, printText).Trigger(ctx, "contacts", chronos.TriggerRequest{Group: "tenant-7"})
+	if err != nil {
+		panic(err)
+	}
+	if err := s.PauseGroup(ctx, "sync", "tenant-7", "its server is moving"); err != nil {
+		panic(err)
+	}
+	x, err = s.Execution(ctx, x.ID)
+	fmt.Println(x.Waiting, err)
+
+	runUntilEnded(s, s.ResumeGroup(ctx, "sync", "tenant-7"), x)
+	// Output:
+	// paused <nil>
+	// tenant-7: contacts
+}
+
+// The withdrawal waits until the deposit is repaired.
+func ExampleScheduler_PausedGroups() {
+	s, ctx := newInMemory(), context.Background()
+	defer s.Close()
+	book := chronos.Define(s, chronos.Job{ID: "book", PauseGroupOnFailure: true}, func(ctx context.Context, x chronos.Execution, entry string) error {
+		if entry == "deposit 50" && x.Attempt == 1 {
+			return errors.New("the bank is down")
+		}
+		return printText(ctx, x, entry)
+	})
+	go s.Run(ctx)
+
+	stored, err := book.TriggerAll(ctx, []string{"deposit 50", "withdraw 20"}, func(string) chronos.TriggerRequest {
+		return chronos.TriggerRequest{Group: "account-1"}
+	})
+	if err != nil {
+		panic(err)
+	}
+	if _, err := s.Wait(ctx, stored[0].ID); err != nil {
+		panic(err)
+	}
+	for paused, err := range s.PausedGroups(ctx, "book") {
+		if err != nil {
+			panic(err)
+		}
+		fmt.Println(paused.Group, "is paused by", paused.PausedBy)
+		if _, err := s.Redrive(ctx, paused.Failed); err != nil {
+			panic(err)
+		}
+	}
+	if _, err := s.Wait(ctx, stored[1].ID); err != nil {
+		panic(err)
+	}
+	// Output:
+	// account-1 is paused by chronos
+	// account-1: deposit 50
+	// account-1: withdraw 20
 }
