@@ -220,7 +220,7 @@ type Scheduler struct {
 
 	defined    *definitions
 	locks      ownLocks
-	revisions  revisions
+	rollout    *rollout
 	retiring   retiring
 	unrepaired unrepairedCounts
 	restorer   restore.Restorer
@@ -270,6 +270,7 @@ func open(ctx context.Context, options Options) (*Scheduler, error) {
 		return nil, err
 	}
 	s := &Scheduler{options: options, log: options.Logger, hub: newHub(), defined: newDefinitions()}
+	s.rollout = newRollout(s)
 	s.makeParts()
 	s.storeLock = s.newStoreLock()
 	cfg := s.nodeConfig()
@@ -343,7 +344,7 @@ func (s *Scheduler) close() error {
 	s.node.BeginStop(0)
 	s.agent.EndAnnouncement() // the drain may still be trying to commit that this node takes no attempts
 	s.releaseLocks(s.locks.loseAll(ErrClosed))
-	s.revisions.stopWatchers()
+	s.rollout.stopWatchers()
 	s.overdueJobs.Stop()
 	s.stopBackups()
 	s.agent.Stop()
@@ -386,8 +387,8 @@ func (s *Scheduler) Run(ctx context.Context) error {
 	}
 	defer s.endRun()
 	starts := &startRuns{s: s, done: map[string]bool{}}
-	defining := s.beginDefining(starts)
-	if err := defining.declareFirst(runCtx); err != nil {
+	defining := s.rollout.beginRun(runCtx, starts)
+	if err := defining.declareFirst(); err != nil {
 		defining.end()
 		if runCtx.Err() != nil && !errs.IsRefusal(err) {
 			return nil // a stop during the start is not an error
@@ -416,7 +417,7 @@ func (s *Scheduler) runJobs(ctx, runCtx context.Context, starts *startRuns, defi
 	starts.runAll(runCtx)
 	var working sync.WaitGroup
 	defer working.Wait()
-	working.Go(func() { defining.follow(runCtx) })
+	working.Go(func() { s.rollout.serve(defining) })
 	if s.options.Cluster == nil { // in a cluster, the leader plans for all nodes
 		working.Go(func() { s.planner.Run(runCtx) })
 	}

@@ -192,12 +192,12 @@ func (s *Scheduler) DeclareWith(ctx context.Context, owner string, jobs []Job, o
 	if err != nil {
 		return Declared{}, err
 	}
-	s.revisions.forgetOwner(owner) // the owner's previous list must not be repeated any more
+	s.rollout.forgetOwner(owner) // the owner's previous list must not be repeated any more
 	if o.Revision > 0 && s.options.Cluster != nil {
 		// While another node has declared a higher Revision, the list is kept for later. By then
 		// the caller may have reused its slice.
 		d.jobs = slices.Clone(jobs)
-		return s.declareRevision(ctx, d)
+		return s.rollout.declareRevision(ctx, d)
 	}
 	return d.applyAndReport(ctx)
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/roster"
+	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -202,12 +203,6 @@ const (
 	// lateLabel marks a job that was defined after Run had begun. At the next start it is missing from the list
 	// for a moment. Removing it then would lose its pause, its missed due times and the keys of its triggers.
 	lateLabel = "chronos.late"
-	// lateGrace is how long after its start Run waits for such jobs.
-	lateGrace = time.Minute
-	// lateWait is how long a late call waits until its job is declared. Run goes on trying.
-	lateWait = 10 * time.Second
-	// redeclarePause is the time between two such tries.
-	redeclarePause = 5 * time.Second
 
 	// maxDefined is how many calls a program may make. The names of all its handlers are in one record.
 	maxDefined = 5_000
@@ -234,21 +229,17 @@ func (d *definedJob) err() error {
 
 // definitions are the calls of Func and Define.
 type definitions struct {
-	declaring chan struct{} // has a value while the list is being declared, so that an older list never comes last
-	added     chan struct{} // wakes Run after a late call
-	runSince  uint64        // roster.List.Since; declaring guards it
-	keeping   sync.Once     // starts keepRoster
+	added chan struct{} // wakes Run after a late call
 
 	mu          sync.Mutex
 	all         []*definedJob
 	byID        map[string]*definedJob
 	ownerIsUsed bool          // the program has called Declare with Options.Owner
 	caughtUp    chan struct{} // closed when Run has dealt with the calls so far; nil unless Run runs
-	rosters     *roster.Reader
 }
 
 func newDefinitions() *definitions {
-	return &definitions{declaring: make(chan struct{}, 1), added: make(chan struct{}, 1), byID: map[string]*definedJob{}}
+	return &definitions{added: make(chan struct{}, 1), byID: map[string]*definedJob{}}
 }
 
 // define adds a job to the list, and registers its handler. While Run runs, it waits until the job is declared.
@@ -445,8 +436,8 @@ type definePass struct {
 func (s *Scheduler) declareDefined(ctx context.Context, pass definePass) (*roster.All, error) {
 	l := s.defined
 	select {
-	case l.declaring <- struct{}{}:
-		defer func() { <-l.declaring }()
+	case s.rollout.declaring <- struct{}{}:
+		defer func() { <-s.rollout.declaring }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -462,15 +453,13 @@ func (s *Scheduler) declareDefined(ctx context.Context, pass definePass) (*roste
 	}
 	var all roster.All
 	err := commit.RetryWhileLeaderless(ctx, func() (err error) {
-		all, err = s.publishRoster(ctx, pass.beginsRun)
+		all, err = s.rollout.publishRoster(ctx, pass.beginsRun)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	if s.options.Cluster != nil {
-		l.keeping.Do(func() { s.background.Go(s.keepRoster) })
-	}
+	s.rollout.keepRoster()
 	d, err := s.checkDeclaration(ctx, s.options.Owner, jobsOf(good), DeclareOptions{Revision: s.options.Revision, Remove: s.removerOf(pass)})
 	if err != nil {
 		return nil, err
@@ -489,7 +478,7 @@ func (s *Scheduler) declareDefined(ctx context.Context, pass definePass) (*roste
 // removerOf returns DeclareOptions.Remove for a pass. It reads the rosters when it is first asked, because the search
 // among all jobs takes long enough for another node to start.
 func (s *Scheduler) removerOf(pass definePass) func(Job) bool {
-	rosters := sync.OnceValues(s.readRosters)
+	rosters := sync.OnceValues(s.rollout.readRosters)
 	return func(stored Job) bool {
 		all, err := rosters()
 		inCode := s.defined.has(stored.ID) || all.Keep(roster.NewEntry(stored.ID, nil), stored.Handler)
@@ -530,3 +519,39 @@ func (s *Scheduler) createDefined(ctx context.Context, d *definedJob, needless f
 	})
 	return cmp.Or(err, s.defined.errorOf(d))
 }
+
+// entries returns the roster of the calls so far.
+func (l *definitions) entries() (entries []roster.Entry) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for id, d := range l.byID {
+		if d.mistake != nil || d.refusal != nil {
+			entries = append(entries, roster.NewEntry(id, nil))
+		} else {
+			entries = append(entries, d.entry)
+		}
+	}
+	return entries
+}
+
+// read returns the stored job of a call, nil if there is none. removed reports whether a declaration has removed or
+// retired it. A node does that if it does not know of this one: it has no roster, or this one was cut off.
+func (d *definedJob) read(r *store.Reader) (stored *store.Job, removed bool, err error) {
+	if stored, err = r.Job(d.job.ID); err != nil || !stored.GetDeleted() {
+		return stored, raftfsm.Retired(stored.GetDefinition()), err
+	}
+	last, err := r.Version(d.job.ID, stored.Version-1) // the deletion is a version, too
+	return nil, raftfsm.Retired(last.GetDefinition()), err
+}
+
+// wasRemoved reports whether a declaration has removed or retired the job of a call.
+func (s *Scheduler) wasRemoved(d *definedJob) (removed bool) {
+	err := s.view(func(r *store.Reader) (err error) {
+		_, removed, err = d.read(r)
+		return err
+	})
+	return removed && err == nil
+}
+
+// isMissing reports whether there is no job, or one that only waits for its removal.
+func isMissing(stored *store.Job) bool { return stored == nil || raftfsm.Retired(stored.Definition) }

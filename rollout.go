@@ -1,13 +1,11 @@
 package chronos
 
 import (
+	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -19,152 +17,257 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// In a cluster, a node publishes the jobs of its calls of Func and Define as a roster, before it changes any. So a
-// node that declares later knows of them. Two that declare at the same moment may cross; each Run then finds the
-// result wrong, and corrects it (definingRun.settle).
+// This file decides whose release counts while the nodes of a cluster run different code. Func and Define differ from
+// Declare on purpose:
+//
+//   - With Func and Define, a job exists while a live node has it in its code, with the definition of the newest
+//     such node. Each node publishes its jobs as a roster before it changes any. Nodes come and go, and two may
+//     declare at once, so Run keeps comparing the stored jobs with the rosters.
+//   - With Declare, the whole list of the highest revision counts while a node that has declared it is alive.
+//
+// These are all waiting times:
+//
+//	compareEvery              2 s    Define: between two comparisons with the rosters
+//	redeclarePause            5 s    Define: before a failed declaration is repeated
+//	lateWait                 10 s    Define: a call during Run waits so long for its declaration
+//	lateGrace                 1 min  Define: after its start, Run spares jobs that such a call may name
+//	roster.restartTakes       1 min  Define: a member that is down keeps its jobs
+//	roster.replacementTakes  10 min  Define: a job with state to lose waits for a new node
+//	roster.keepEnded          2 min  Define: the roster of an ended session stays
+//	rollbackCheckEvery        5 s    Declare: between two looks for a higher revision
+//	rollbackDelay             1 min  Declare: a higher revision may be absent, as in a restart
+//	unlockTimeout             1 s    Declare: for the release of a lock
+//	retiringEvery             1 min  both: between two looks at retired jobs (retire.go)
+//	registrationGrace         1 min  both: a node may still register the handler of a retired job (retire.go)
+const (
+	compareEvery       = 2 * time.Second
+	redeclarePause     = 5 * time.Second
+	lateWait           = 10 * time.Second
+	lateGrace          = time.Minute
+	rollbackCheckEvery = 5 * time.Second
+	rollbackDelay      = time.Minute
+	unlockTimeout      = time.Second
+)
 
-// rosterLock returns the name of the lock that has this node's roster. It changes when the node loses its lease.
-func (s *Scheduler) rosterLock(incarnation uint64) string {
-	return roster.LockName(revisionPrefix(s.options.Owner), s.options.Revision, incarnation)
+// rollout is this node's part in that decision.
+type rollout struct {
+	s *Scheduler
+
+	declaring chan struct{} // has a value while the defined jobs are declared, so that an older list never comes last
+	runSince  uint64        // roster.List.Since; declaring guards it
+
+	loopOnce  sync.Once
+	loopEnded chan struct{}
+	runs      chan *definingRun // tells loop of the current Run, and with nil of its end
+	published chan struct{}     // tells loop that this node has published a roster
+
+	mu      sync.Mutex
+	rosters roster.Reader
+	byOwner map[string]*rememberedDeclaration // the latest Declare with a revision
+}
+
+func newRollout(s *Scheduler) *rollout {
+	return &rollout{
+		s:         s,
+		declaring: make(chan struct{}, 1),
+		loopEnded: make(chan struct{}),
+		runs:      make(chan *definingRun),
+		published: make(chan struct{}, 1),
+		rosters:   roster.Reader{Locks: roster.LocksOf(s.options.Owner), Node: s.options.Node, Revision: s.options.Revision},
+		byOwner:   map[string]*rememberedDeclaration{},
+	}
+}
+
+// loop does all background work of Func and Define, until the node stops. Outside Run, it only renews the rosters.
+func (ro *rollout) loop() {
+	defer close(ro.loopEnded)
+	var run *definingRun
+	var compare <-chan time.Time // nil until this node has a roster
+	var failing lasting.Condition
+	for {
+		ctx := context.Background()
+		var added <-chan struct{}
+		var retry, lookAgain <-chan time.Time
+		if run != nil {
+			ctx = run.ctx
+			added = ro.s.defined.added
+			retry = timerUntil(run.retryAt)
+			lookAgain = timerUntil(run.lookAgain)
+		}
+		select {
+		case run = <-ro.runs:
+		case <-added:
+			run.noteResult(run.declareLate())
+		case <-retry:
+			run.noteResult(run.declareLate())
+		case <-lookAgain:
+			run.noteResult(run.removeSpared())
+		case <-ro.published:
+			compare = cmp.Or(compare, time.After(compareEvery))
+		case <-compare:
+			err := ro.renewRosters(ctx)
+			if run != nil && run.declared && run.retryAt.IsZero() {
+				err = cmp.Or(run.correctJobs(), err)
+			}
+			if ro.s.begin(ctx) == nil { // an error that a stop has caused is not worth a line
+				failing.Retried(ro.s.log, raftfsm.RetryLevel(err), err, cannotDeclare)
+			}
+			compare = time.After(compareEvery)
+		case <-ro.s.node.Stopped():
+			return
+		}
+	}
+}
+
+// timerUntil returns a channel that receives at t, or never if t is zero.
+func timerUntil(t time.Time) <-chan time.Time {
+	if t.IsZero() {
+		return nil
+	}
+	return time.After(time.Until(t))
+}
+
+func (ro *rollout) startLoop() { ro.loopOnce.Do(func() { ro.s.background.Go(ro.loop) }) }
+
+// serve lets loop work for a Run. It returns when the Run's context has ended, and loop has finished with it.
+func (ro *rollout) serve(run *definingRun) {
+	ro.startLoop()
+	select {
+	case ro.runs <- run:
+	case <-run.ctx.Done():
+		return
+	}
+	<-run.ctx.Done()
+	select {
+	case ro.runs <- nil:
+	case <-ro.loopEnded:
+	}
+}
+
+// keepRoster lets loop renew this node's roster from now on, also in a process that never calls Run.
+func (ro *rollout) keepRoster() {
+	if ro.s.options.Cluster == nil {
+		return
+	}
+	ro.startLoop()
+	select {
+	case ro.published <- struct{}{}:
+	default:
+	}
 }
 
 // readRosters returns the rosters as this node's state has them.
-func (s *Scheduler) readRosters() (all roster.All, err error) {
-	if s.options.Cluster == nil {
+func (ro *rollout) readRosters() (all roster.All, err error) {
+	if ro.s.options.Cluster == nil {
 		return all, nil
 	}
-	l, members := s.defined, s.node.HasVoteByMember()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.rosters == nil {
-		l.rosters = &roster.Reader{Prefix: revisionPrefix(s.options.Owner), Node: s.options.Node, Revision: s.options.Revision}
+	members := ro.s.node.HasVoteByMember()
+	isMember := func(node string) bool {
+		_, ok := members[node]
+		return ok
 	}
-	err = s.view(func(r *store.Reader) (err error) {
-		all, err = l.rosters.Read(r, s.rosterLock(s.agent.Incarnation()), func(node string) bool {
-			_, isMember := members[node]
-			return isMember
-		})
+	ro.mu.Lock()
+	defer ro.mu.Unlock()
+	err = ro.s.view(func(r *store.Reader) (err error) {
+		all, err = ro.rosters.Read(r, ro.s.agent.Incarnation(), isMember)
 		return err
 	})
 	return all, err
 }
 
-// publishRoster brings this node's roster up to date, and returns all rosters from then. beginsRun makes its
-// definitions the newest. The caller holds definitions.declaring.
-func (s *Scheduler) publishRoster(ctx context.Context, beginsRun bool) (roster.All, error) {
-	if s.options.Cluster == nil {
+// publishRoster brings this node's roster up to date, and returns all rosters as they are afterwards. beginsRun
+// makes this node's definitions the newest. The caller holds ro.declaring.
+func (ro *rollout) publishRoster(ctx context.Context, beginsRun bool) (roster.All, error) {
+	if ro.s.options.Cluster == nil {
 		return roster.All{}, nil
 	}
-	if err := s.Sync(ctx); err != nil {
+	if err := ro.s.Sync(ctx); err != nil {
 		return roster.All{}, err
 	}
-	l, incarnation := s.defined, s.agent.Incarnation()
+	incarnation := ro.s.agent.Incarnation()
 	if beginsRun {
-		l.runSince = s.node.Store().Applied().GetSequence() + 1
+		ro.runSince = ro.s.node.Store().Applied().GetSequence() + 1
 	}
-	all, err := s.readRosters()
-	list := roster.List{Since: l.runSince, Entries: l.entries()}.String()
+	all, err := ro.readRosters()
+	list := roster.List{Since: ro.runSince, Entries: ro.s.defined.entries()}.String()
 	published, token := all.Published()
 	if err != nil || list == published {
 		return all, err
 	}
-	if err := s.replaceLock(ctx, s.rosterLock(incarnation), token, incarnation, list); err != nil {
+	name := ro.rosters.Locks.Roster(ro.s.options.Revision, incarnation)
+	if err := ro.replaceLock(ctx, name, token, incarnation, list); err != nil {
 		return all, err
 	}
-	if all, err = s.readRosters(); err != nil || !all.SomeUnlisted() || all.HighestRevision() > s.options.Revision || l.runSince == 0 {
+	all, err = ro.readRosters()
+	if err != nil || !all.SomeUnlisted() || all.HighestRevision() > ro.s.options.Revision || ro.runSince == 0 {
 		return all, err
 	}
-	// By this record, a node without a roster notices that it has to declare again when this one has gone.
-	if err := s.recordRevision(ctx, s.options.Owner, s.options.Revision); !errors.Is(err, ErrConflict) {
+	// A live node has no roster. The recorded revision tells it to declare its jobs again when this node has gone.
+	if err := ro.recordRevision(ctx, ro.s.options.Owner, ro.s.options.Revision); !errors.Is(err, ErrConflict) {
 		return all, err
 	}
 	return all, nil
 }
 
-// entries returns the roster of the calls so far.
-func (l *definitions) entries() (entries []roster.Entry) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for id, d := range l.byID {
-		if d.mistake != nil || d.refusal != nil {
-			entries = append(entries, roster.NewEntry(id, nil))
-		} else {
-			entries = append(entries, d.entry)
-		}
-	}
-	return entries
-}
-
-// keepRoster looks after the rosters until the node stops, also in a process that never calls Run.
-func (s *Scheduler) keepRoster() {
-	var failing lasting.Condition
-	for {
-		select {
-		case <-time.After(settleEvery):
-		case <-s.node.Stopped():
-			return
-		}
-		if err := s.renewRosters(context.Background()); !s.closed() {
-			failing.Retried(s.log, raftfsm.RetryLevel(err), err, cannotDeclare)
-		}
-	}
-}
-
-// renewRosters publishes this node's roster again after a lost lease or a restore, with the jobs that the others have
-// removed meanwhile. It also removes the rosters that nobody needs any more. Another node may be faster.
-func (s *Scheduler) renewRosters(ctx context.Context) error {
-	all, err := s.readRosters()
+// renewRosters publishes this node's roster again after a lost lease or a restore, and brings back the jobs
+// that other nodes have removed meanwhile. Otherwise it removes the rosters that no node needs any more.
+func (ro *rollout) renewRosters(ctx context.Context) error {
+	all, err := ro.readRosters()
 	if err != nil {
 		return err
 	}
 	if _, token := all.Published(); token == 0 {
-		_, err := s.declareDefined(ctx, definePass{puts: func(d *definedJob, _ *store.Job, _ roster.All) bool { return s.wasRemoved(d) }})
+		_, err := ro.s.declareDefined(ctx, definePass{puts: func(d *definedJob, _ *store.Job, _ roster.All) bool { return ro.s.wasRemoved(d) }})
 		return err
 	}
 	var cmds []*raftfsm.Command
 	for _, release := range all.Obsolete() {
-		cmds = append(cmds, &raftfsm.Command{Now: s.now().UnixNano(), Body: &raftfsm.Command_Release{Release: release}})
+		cmds = append(cmds, &raftfsm.Command{Now: ro.s.now().UnixNano(), Body: &raftfsm.Command_Release{Release: release}})
 	}
 	if len(cmds) == 0 {
 		return nil
 	}
-	_, err = s.commits.ProposeAll(ctx, cmds)
+	_, err = ro.s.commits.ProposeAll(ctx, cmds)
 	return err
 }
 
-// definingRun keeps the jobs of Func and Define declared during one call of Run.
+// definingRun keeps the jobs of Func and Define declared during one call of Run. A call of these is early if it
+// came before Run, and late otherwise.
 type definingRun struct {
 	s      *Scheduler
+	ctx    context.Context // ends when Run begins to stop
 	starts *startRuns
 	began  time.Time
-	early  []*definedJob // the calls before Run
+	early  []*definedJob
 
-	declared  bool                 // the list at least once
-	failed    bool                 // the last try must be repeated
-	looked    bool                 // it has looked for stored jobs that no call names
-	lookAgain time.Time            // it has spared one of them until then; zero if it has spared none
-	logged    map[*definedJob]bool // late calls with a mistake
+	declared  bool                 // the list has been declared at least once
+	looked    bool                 // the search for stored jobs that no call names is done
+	retryAt   time.Time            // when to repeat a declaration that has failed; zero if the last one succeeded
+	lookAgain time.Time            // when to look again at the jobs that removes has spared; zero if there are none
+	logged    map[*definedJob]bool // the late calls whose mistakes are in the log
 
-	// For settle:
-	sawUnlisted bool                 // a node without a roster was live at the last look
-	orphaning   []string             // it has looked for the jobs that these rosters have left behind
-	overruled   map[*definedJob]bool // at the last look, another node's definition applied
-	unsettled   lasting.Condition
+	// What the last comparison with the rosters has found:
+	sawUnlisted bool                 // a node without a roster was live
+	abandoned   []string             // the result of roster.All.WithAbandonedJobs
+	overruled   map[*definedJob]bool // another node's definition applied
 }
 
-// beginDefining makes further calls of Func and Define late ones. Call end after it.
-func (s *Scheduler) beginDefining(starts *startRuns) *definingRun {
-	l := s.defined
+// beginRun makes further calls of Func and Define late. Call end on the result when Run stops.
+func (ro *rollout) beginRun(ctx context.Context, starts *startRuns) *definingRun {
+	l := ro.s.defined
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.caughtUp = make(chan struct{})
 	for _, d := range l.all {
 		d.refusal = nil // the state may have changed since the last Run
 	}
-	return &definingRun{s: s, starts: starts, began: time.Now(), early: slices.Clone(l.all), logged: map[*definedJob]bool{}, overruled: map[*definedJob]bool{}}
+	return &definingRun{
+		s: ro.s, ctx: ctx, starts: starts, began: time.Now(), early: slices.Clone(l.all),
+		logged: map[*definedJob]bool{}, overruled: map[*definedJob]bool{},
+	}
 }
 
-// end lets late calls return that still wait.
+// end releases the late calls that still wait for their declaration.
 func (r *definingRun) end() {
 	l := r.s.defined
 	l.mu.Lock()
@@ -175,30 +278,30 @@ func (r *definingRun) end() {
 
 // declareFirst declares the jobs from before Run. If one of them has a mistake, it changes nothing. A full disk is
 // no error: the stored jobs run meanwhile, and one of them may be there to free it.
-func (r *definingRun) declareFirst(ctx context.Context) error {
+func (r *definingRun) declareFirst() error {
 	if len(r.early) == 0 {
 		return nil
 	}
-	if err := errors.Join(r.s.checkDefined(ctx), r.s.defined.errorOf(r.early...)); err != nil {
+	if err := errors.Join(r.s.checkDefined(r.ctx), r.s.defined.errorOf(r.early...)); err != nil {
 		return err
 	}
-	err := r.declare(ctx)
+	err := r.declare()
 	if errors.Is(err, ErrDiskFull) {
-		r.noteResult(ctx, err)
+		r.noteResult(err)
 		return nil
 	}
 	return errors.Join(err, r.s.defined.errorOf(r.early...)) // another node may have taken a job meanwhile
 }
 
 // declare puts the jobs for which no other node has a newer definition. The first time, it looks for jobs to remove.
-func (r *definingRun) declare(ctx context.Context) error {
+func (r *definingRun) declare() error {
 	pass := definePass{beginsRun: !r.declared, puts: func(d *definedJob, stored *store.Job, all roster.All) bool {
 		return isMissing(stored) || !all.Overrule(d.entry)
 	}}
 	if !r.looked {
 		pass.removes = r.removes
 	}
-	all, err := r.s.declareDefined(ctx, pass)
+	all, err := r.s.declareDefined(r.ctx, pass)
 	if all == nil {
 		return err
 	}
@@ -214,29 +317,33 @@ func (r *definingRun) declare(ctx context.Context) error {
 	return nil
 }
 
-// removes decides about a stored job that no node has named so far. If a program may be about to, the job stays until
-// lateGrace after the start of that program. One with something to lose also waits for the replacement of its node.
+// removes reports whether to remove a stored job that no node has in its code. It spares the job while a late
+// call may still define it. If the job has state to lose, it also waits for the replacement of the node that had it.
 func (r *definingRun) removes(stored Job, all roster.All) bool {
 	callsAreLate := len(r.early) == 0 || r.s.defined.count() > len(r.early)
 	var wait time.Duration
 	if callsAreLate || stored.Labels[lateLabel] != "" || stored.State.Paused {
-		if wait = lateGrace - time.Since(r.began); wait <= 0 && all.SomePublishedWithin(lateGrace, r.s.now()) {
+		wait = lateGrace - time.Since(r.began)
+		if wait <= 0 && all.SomePublishedWithin(lateGrace, r.s.now()) { // another node may make the call
 			wait = lateGrace / 2
 		}
 	}
 	if hasStateToLose(stored) {
 		wait = max(wait, all.MayReturnWithin(roster.NewEntry(stored.ID, nil)))
 	}
-	if until := time.Now().Add(wait); wait > 0 && (r.lookAgain.IsZero() || until.Before(r.lookAgain)) {
+	if wait <= 0 {
+		return true
+	}
+	if until := time.Now().Add(wait); r.lookAgain.IsZero() || until.Before(r.lookAgain) {
 		r.lookAgain = until
 	}
-	return wait <= 0
+	return false
 }
 
 // hasStateToLose reports whether a job would do harm if it were removed and defined again: it would run although it is
 // paused or has had its runs, be refused because its schedule has ended, or have lost its items.
 func hasStateToLose(j Job) bool {
-	if j.State.Retiring { // this node has to watch it, too: the one that has retired it may go
+	if j.State.Retiring { // retiring it again makes this node watch it, in case the other node stops
 		return false
 	}
 	if j.Schedule.IsZero() {
@@ -246,56 +353,32 @@ func hasStateToLose(j Job) bool {
 }
 
 // removeSpared looks once more at the jobs that removes has spared.
-func (r *definingRun) removeSpared(ctx context.Context) error {
+func (r *definingRun) removeSpared() error {
 	r.lookAgain = time.Time{}
-	_, err := r.s.declareDefined(ctx, definePass{removes: r.removes})
+	_, err := r.s.declareDefined(r.ctx, definePass{removes: r.removes})
 	if err != nil {
 		r.looked = false
 	}
 	return err
 }
 
-// follow declares the jobs of late calls, and follows the other nodes, until ctx ends.
-func (r *definingRun) follow(ctx context.Context) {
-	for {
-		var again, graceIsOver, settle <-chan time.Time
-		if r.failed {
-			again = time.After(redeclarePause)
-		} else if r.declared && r.s.options.Cluster != nil {
-			settle = time.After(settleEvery)
-		}
-		if !r.lookAgain.IsZero() {
-			graceIsOver = time.After(time.Until(r.lookAgain))
-		}
-		select {
-		case <-r.s.defined.added:
-			r.noteResult(ctx, r.catchUp(ctx))
-		case <-again:
-			r.noteResult(ctx, r.catchUp(ctx))
-		case <-graceIsOver:
-			r.noteResult(ctx, r.removeSpared(ctx))
-		case <-settle:
-			if err := r.settle(ctx); ctx.Err() == nil {
-				r.unsettled.Retried(r.s.log, raftfsm.RetryLevel(err), err, cannotDeclare)
-			}
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
 const cannotDeclare = "chronos: cannot declare the jobs of Func and Define yet; trying again"
 
-// noteResult notes whether a try has failed, and logs the first of a series that does.
-func (r *definingRun) noteResult(ctx context.Context, err error) {
-	if err != nil && !r.failed && ctx.Err() == nil {
+// noteResult schedules the retry of a declaration that has failed, and logs the first failure of a series.
+func (r *definingRun) noteResult(err error) {
+	if err == nil {
+		r.retryAt = time.Time{}
+		return
+	}
+	if r.retryAt.IsZero() && r.ctx.Err() == nil {
 		r.s.log.Warn(cannotDeclare, "error", err)
 	}
-	r.failed = err != nil
+	r.retryAt = time.Now().Add(redeclarePause)
 }
 
-// catchUp does for the late calls so far what the start of Run does for the others.
-func (r *definingRun) catchUp(ctx context.Context) error {
+// declareLate announces the handlers of the late calls so far, declares their jobs, and triggers those with
+// RunAtStart.
+func (r *definingRun) declareLate() error {
 	s, l := r.s, r.s.defined
 	l.mu.Lock()
 	defer close(l.caughtUp)
@@ -305,7 +388,7 @@ func (r *definingRun) catchUp(ctx context.Context) error {
 	if err := s.agent.AnnounceHandlers(); err != nil {
 		return err
 	}
-	if err := r.declare(ctx); err != nil {
+	if err := r.declare(); err != nil {
 		return err
 	}
 	good, bad := l.split()
@@ -321,26 +404,20 @@ func (r *definingRun) catchUp(ctx context.Context) error {
 			ids = append(ids, d.job.ID)
 		}
 	}
-	return r.starts.run(ctx, ids)
+	return r.starts.run(r.ctx, ids)
 }
 
-// A job exists as long as a live node has it in its code, with the definition of the newest such node. Nodes come and go
-// without a call of this one, so Run keeps comparing the stored jobs with the rosters. It leaves what a person has
-// edited or deleted as it is.
-
-// settleEvery is how often it does so.
-const settleEvery = 2 * time.Second
-
-// settle corrects what other nodes have left behind. While there is nothing to correct, it only reads.
-func (r *definingRun) settle(ctx context.Context) error {
+// correctJobs compares the stored jobs with the rosters, and repairs what other nodes have left behind. It
+// keeps a person's edits and deletions. While there is nothing to correct, it only reads.
+func (r *definingRun) correctJobs() error {
 	s := r.s
-	all, err := s.readRosters()
-	if _, token := all.Published(); err != nil || token == 0 { // keepRoster publishes it again
+	all, err := s.rollout.readRosters()
+	if _, token := all.Published(); err != nil || token == 0 { // renewRosters publishes it again
 		return err
 	}
-	if r.sawUnlisted && !all.SomeUnlisted() { // nothing says what such a node has changed
+	if r.sawUnlisted && !all.SomeUnlisted() { // a node without a roster has gone, and may have changed any job
 		r.looked = false
-		r.noteResult(ctx, r.declare(ctx))
+		r.noteResult(r.declare())
 		return nil
 	}
 	r.sawUnlisted = all.SomeUnlisted()
@@ -348,28 +425,28 @@ func (r *definingRun) settle(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	orphaning := all.Orphaning()
-	hasNewOrphans := slices.ContainsFunc(orphaning, func(lock string) bool { return !slices.Contains(r.orphaning, lock) })
-	if len(wrong) > 0 || hasNewOrphans {
+	abandoned := all.WithAbandonedJobs()
+	newlyAbandoned := slices.ContainsFunc(abandoned, func(lock string) bool { return !slices.Contains(r.abandoned, lock) })
+	if len(wrong) > 0 || newlyAbandoned {
 		pass := definePass{puts: func(d *definedJob, stored *store.Job, all roster.All) bool {
 			return wrong[d] && (isMissing(stored) || !all.Overrule(d.entry))
 		}}
-		if hasNewOrphans {
+		if newlyAbandoned {
 			pass.removes = r.removes
 		}
-		if _, err := s.declareDefined(ctx, pass); err != nil {
+		if _, err := s.declareDefined(r.ctx, pass); err != nil {
 			return err
 		}
 	}
-	r.orphaning = orphaning
+	r.abandoned = abandoned
 	for d := range wrong {
 		r.overruled[d] = false
 	}
 	return nil
 }
 
-// findWrongJobs returns the calls whose jobs another node has removed, or has left with its own definition. A person's
-// edit of that definition goes with it.
+// findWrongJobs returns the calls whose jobs must be put again: another node has removed the job, or has stored
+// a definition that does not apply any more. A person's edit of such a definition is overwritten, too.
 func (r *definingRun) findWrongJobs(all roster.All) (map[*definedJob]bool, error) {
 	good, _ := r.s.defined.split()
 	wrong := map[*definedJob]bool{}
@@ -392,49 +469,6 @@ func (r *definingRun) findWrongJobs(all roster.All) (map[*definedJob]bool, error
 	})
 }
 
-// read returns the stored job of a call, nil if there is none. removed reports whether a declaration has removed or
-// retired it. A node does that if it does not know of this one: it has no roster, or this one was cut off.
-func (d *definedJob) read(r *store.Reader) (stored *store.Job, removed bool, err error) {
-	if stored, err = r.Job(d.job.ID); err != nil || !stored.GetDeleted() {
-		return stored, raftfsm.Retired(stored.GetDefinition()), err
-	}
-	last, err := r.Version(d.job.ID, stored.Version-1) // the deletion is a version, too
-	return nil, raftfsm.Retired(last.GetDefinition()), err
-}
-
-// wasRemoved reports whether a declaration has removed or retired the job of a call.
-func (s *Scheduler) wasRemoved(d *definedJob) (removed bool) {
-	err := s.view(func(r *store.Reader) (err error) {
-		_, removed, err = d.read(r)
-		return err
-	})
-	return removed && err == nil
-}
-
-// isMissing reports whether there is no job, or one that only waits for its removal.
-func isMissing(stored *store.Job) bool { return stored == nil || raftfsm.Retired(stored.Definition) }
-
-// In a cluster, a revision counts while a node that declared it is alive. So each of these nodes
-// has a lock that is named after owner, revision and node. The lock is void when the session of its
-// node has ended. Another lock makes the nodes declare one after the other, so that the jobs of the
-// highest revision stay.
-
-const (
-	// rollbackCheckEvery is how often a node looks whether its revision counts again.
-	rollbackCheckEvery = 5 * time.Second
-	// rollbackDelay is how long no live node may have declared a higher revision before a
-	// lower one counts again: as long as a restart takes.
-	rollbackDelay = time.Minute
-	// unlockTimeout limits the wait for the release of a lock.
-	unlockTimeout = time.Second
-)
-
-// revisions are the declarations with a revision that this process has made, by owner.
-type revisions struct {
-	mu      sync.Mutex
-	byOwner map[string]*rememberedDeclaration
-}
-
 // rememberedDeclaration is a declaration that may have to be repeated: it counts again when no node with a
 // higher revision is alive.
 type rememberedDeclaration struct {
@@ -448,8 +482,8 @@ type rememberedDeclaration struct {
 // declareUnderLock applies a list of jobs while it has a cluster-wide lock, so that only one node at a time
 // declares for the owner. If another live node has a higher revision (a newer release of the program), it
 // changes no job and returns that revision.
-func (s *Scheduler) declareUnderLock(ctx context.Context, d *rememberedDeclaration) (higher uint64, err error) {
-	lock, err := s.Lock(ctx, "chronos.declaring/"+digest(d.owner))
+func (ro *rollout) declareUnderLock(ctx context.Context, d *rememberedDeclaration) (higher uint64, err error) {
+	lock, err := ro.s.Lock(ctx, roster.LocksOf(d.owner).Declaring())
 	if err != nil {
 		return 0, err
 	}
@@ -465,13 +499,13 @@ func (s *Scheduler) declareUnderLock(ctx context.Context, d *rememberedDeclarati
 	if err := d.announceRevision(ctx); err != nil {
 		return 0, err
 	}
-	if err := s.commits.CatchUp(ctx); err != nil { // catch up with what other nodes have declared
+	if err := ro.s.commits.CatchUp(ctx); err != nil { // catch up with what other nodes have declared
 		return 0, err
 	}
-	if higher, err = s.higherRevision(d.owner, d.options.Revision); err != nil || higher > 0 {
+	if higher, err = d.higherRevision(); err != nil || higher > 0 {
 		return higher, err
 	}
-	if err := s.recordRevision(ctx, d.owner, d.options.Revision); err != nil {
+	if err := ro.recordRevision(ctx, d.owner, d.options.Revision); err != nil {
 		return 0, err
 	}
 	return 0, d.apply(ctx)
@@ -479,21 +513,21 @@ func (s *Scheduler) declareUnderLock(ctx context.Context, d *rememberedDeclarati
 
 // recordRevision records which revision (release number of the program) the owner's stored jobs belong to. It
 // is called before any job changes, so that other nodes also notice a half-applied list.
-func (s *Scheduler) recordRevision(ctx context.Context, owner string, revision uint64) error {
-	record, err := s.revisionRecord(owner)
+func (ro *rollout) recordRevision(ctx context.Context, owner string, revision uint64) error {
+	record, err := ro.revisionRecord(owner)
 	if err != nil || record.GetHolder() == strconv.FormatUint(revision, 10) {
 		return err
 	}
-	return s.replaceLock(ctx, revisionRecordName(owner), record.GetToken(), s.agent.Incarnation(), strconv.FormatUint(revision, 10))
+	return ro.replaceLock(ctx, roster.LocksOf(owner).Record(), record.GetToken(), ro.s.agent.Incarnation(), strconv.FormatUint(revision, 10))
 }
 
-// replaceLock gives a lock that serves as a record to this node, with another text as its holder. token is the one
-// that it has now.
-func (s *Scheduler) replaceLock(ctx context.Context, name string, token, incarnation uint64, text string) error {
-	now := s.now().UnixNano()
+// replaceLock stores a text as the holder of a lock, by releasing the lock and taking it for this node. token
+// is the lock's current token, 0 if nobody has it.
+func (ro *rollout) replaceLock(ctx context.Context, name string, token, incarnation uint64, text string) error {
+	now := ro.s.now().UnixNano()
 	release := &raftfsm.Release{Name: name, Token: token}
-	acquire := &raftfsm.Acquire{Name: name, Node: s.options.Node, Incarnation: incarnation, Holder: text}
-	results, err := s.commits.ProposeAll(ctx, []*raftfsm.Command{
+	acquire := &raftfsm.Acquire{Name: name, Node: ro.s.options.Node, Incarnation: incarnation, Holder: text}
+	results, err := ro.s.commits.ProposeAll(ctx, []*raftfsm.Command{
 		{Now: now, Body: &raftfsm.Command_Release{Release: release}}, {Now: now, Body: &raftfsm.Command_Acquire{Acquire: acquire}},
 	})
 	if err != nil {
@@ -502,59 +536,31 @@ func (s *Scheduler) replaceLock(ctx context.Context, name string, token, incarna
 	return errs.ResultError(results[1]) // of the acquire
 }
 
-func revisionRecordName(owner string) string { return "chronos.revision/" + digest(owner) }
-
-func (s *Scheduler) revisionRecord(owner string) (noted *store.Held, err error) {
-	err = s.view(func(r *store.Reader) error {
-		noted, err = r.Held(revisionRecordName(owner))
+func (ro *rollout) revisionRecord(owner string) (noted *store.Held, err error) {
+	err = ro.s.view(func(r *store.Reader) error {
+		noted, err = r.Held(roster.LocksOf(owner).Record())
 		return err
 	})
 	return noted, err
 }
 
-// announceRevision shows other nodes which revision (release number of the program) this node runs, so that older
-// releases do not overwrite its jobs. It does so by keeping a lock named <prefix><revision>/<node>.
+// announceRevision takes the lock that shows other nodes the revision of this node, so that older releases do
+// not overwrite its jobs.
 func (d *rememberedDeclaration) announceRevision(ctx context.Context) error {
 	if d.revisionLock != nil && d.revisionLock.ctx.Err() == nil { // it still has the lock
 		return nil
 	}
-	lock, err := d.s.Lock(ctx, fmt.Sprintf("%s%020d/%s", revisionPrefix(d.owner), d.options.Revision, digest(d.s.options.Node)))
+	lock, err := d.s.Lock(ctx, roster.LocksOf(d.owner).Announcement(d.options.Revision, d.s.options.Node))
 	if err == nil {
 		d.revisionLock = lock
 	}
 	return err
 }
 
-func revisionPrefix(owner string) string { return "chronos.declared/" + digest(owner) + "/" }
-
-// digest returns a hash of any text that can be a part of a lock's name.
-func digest(text string) string {
-	sum := sha256.Sum256([]byte(text))
-	return fmt.Sprintf("%x", sum[:12])
-}
-
-// higherRevision returns the highest revision (release number of the program) with which another live node
-// has declared the owner's jobs. It returns 0 if none is above own.
-func (s *Scheduler) higherRevision(owner string, own uint64) (higher uint64, err error) {
-	err = s.view(func(r *store.Reader) error {
-		var locks []*store.Held
-		var lockRevisions []uint64
-		prefix := revisionPrefix(owner)
-		err := r.HeldUnder(prefix, func(name string, lock *store.Held) {
-			// Each node has a lock named <prefix><revision>/<node>.
-			text, _, _ := strings.Cut(strings.TrimPrefix(name, prefix), "/")
-			if n, err := strconv.ParseUint(text, 10, 64); err == nil && n > own && lock.Node != s.options.Node {
-				locks, lockRevisions = append(locks, lock), append(lockRevisions, n)
-			}
-		})
-		for i, lock := range locks {
-			sess, readErr := r.Session(lock.Node)
-			nodeIsAlive := sess != nil && !sess.Expired && sess.Incarnation == lock.Incarnation
-			if nodeIsAlive {
-				higher = max(higher, lockRevisions[i])
-			}
-			err = errors.Join(err, readErr)
-		}
+// higherRevision returns the highest revision of another live node, 0 if none is above that of d.
+func (d *rememberedDeclaration) higherRevision() (higher uint64, err error) {
+	err = d.s.view(func(r *store.Reader) error {
+		higher, err = roster.LocksOf(d.owner).HigherRevision(r, d.s.options.Node, d.options.Revision)
 		return err
 	})
 	return higher, err
@@ -562,42 +568,39 @@ func (s *Scheduler) higherRevision(owner string, own uint64) (higher uint64, err
 
 // forgetOwner drops an owner's latest Declare call, and stops the goroutine that would repeat it if a newer
 // release of the program were rolled back.
-func (r *revisions) forgetOwner(owner string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if entry := r.byOwner[owner]; entry != nil {
+func (ro *rollout) forgetOwner(owner string) {
+	ro.mu.Lock()
+	defer ro.mu.Unlock()
+	if entry := ro.byOwner[owner]; entry != nil {
 		entry.stopWatcher()
-		delete(r.byOwner, owner)
+		delete(ro.byOwner, owner)
 	}
 }
 
 // remember stores a Declare call as its owner's latest, so that a background watcher can repeat it if a
 // newer release of the program is rolled back. It stops the watcher of the owner's previous call, and
 // returns the new entry.
-func (r *revisions) remember(ctx context.Context, d *declaration) *rememberedDeclaration {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+func (ro *rollout) remember(ctx context.Context, d *declaration) *rememberedDeclaration {
+	ro.mu.Lock()
+	defer ro.mu.Unlock()
 	entry := &rememberedDeclaration{declaration: d}
 	// The watcher outlives the call, but needs the values of ctx, such as who makes the change.
 	entry.ctx, entry.stopWatcher = context.WithCancel(context.WithoutCancel(ctx))
-	if previous := r.byOwner[d.owner]; previous != nil {
+	if previous := ro.byOwner[d.owner]; previous != nil {
 		previous.stopWatcher()
 	}
-	if r.byOwner == nil {
-		r.byOwner = map[string]*rememberedDeclaration{}
-	}
-	r.byOwner[d.owner] = entry
+	ro.byOwner[d.owner] = entry
 	return entry
 }
 
 // declareRevision declares a list of jobs that has a revision, the release number of the program. If a
 // live node runs a higher revision, it changes no job and reports that revision. Unless it fails, it
 // leaves a background watcher, which declares the list again if a higher revision is rolled back.
-func (s *Scheduler) declareRevision(ctx context.Context, d *declaration) (Declared, error) {
-	remembered := s.revisions.remember(ctx, d)
+func (ro *rollout) declareRevision(ctx context.Context, d *declaration) (Declared, error) {
+	remembered := ro.remember(ctx, d)
 	var higherRevision uint64
 	err := commit.RetryWhileLeaderless(ctx, func() (err error) {
-		higherRevision, err = s.declareUnderLock(ctx, remembered)
+		higherRevision, err = ro.declareUnderLock(ctx, remembered)
 		return err
 	})
 	if err != nil {
@@ -608,11 +611,11 @@ func (s *Scheduler) declareRevision(ctx context.Context, d *declaration) (Declar
 	}
 	out := d.report(nil)
 	if higherRevision > 0 {
-		s.log.Warn("chronos: a live node has declared a higher revision; ignoring the jobs of this one",
+		ro.s.log.Warn("chronos: a live node has declared a higher revision; ignoring the jobs of this one",
 			append(d.logAttrs(), "higher_revision", higherRevision)...)
 		out = Declared{HigherRevision: higherRevision}
 	}
-	s.background.Go(remembered.watchForRollback)
+	ro.s.background.Go(remembered.watchForRollback)
 	return out, nil
 }
 
@@ -644,11 +647,11 @@ func (d *rememberedDeclaration) needsRedeclaring() (bool, error) {
 	if err := d.announceRevision(d.ctx); err != nil { // in case the lock that shows this revision was lost
 		return false, err
 	}
-	higher, err := d.s.higherRevision(d.owner, d.options.Revision)
+	higher, err := d.higherRevision()
 	if err != nil || higher > 0 {
 		return false, err
 	}
-	record, err := d.s.revisionRecord(d.owner)
+	record, err := d.s.rollout.revisionRecord(d.owner)
 	storedRevision := record.GetHolder()
 	return d.lastTryFailed || storedRevision != strconv.FormatUint(d.options.Revision, 10), err
 }
@@ -658,7 +661,7 @@ func (d *rememberedDeclaration) needsRedeclaring() (bool, error) {
 func (d *rememberedDeclaration) declareAgain() {
 	// A fresh declaration counts its results from zero. It takes over the lock that shows the revision.
 	again := &rememberedDeclaration{declaration: d.s.newDeclaration(d.Call, d.declaredList), revisionLock: d.revisionLock}
-	higher, err := d.s.declareUnderLock(d.ctx, again)
+	higher, err := d.s.rollout.declareUnderLock(d.ctx, again)
 	d.revisionLock, d.lastTryFailed = again.revisionLock, err != nil
 	switch {
 	case higher > 0 || d.ctx.Err() != nil: // superseded or stopped: nothing to log
@@ -680,10 +683,10 @@ func (d *rememberedDeclaration) releaseRevisionLock() {
 }
 
 // stopWatchers ends the goroutines that would repeat declarations.
-func (r *revisions) stopWatchers() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, d := range r.byOwner {
+func (ro *rollout) stopWatchers() {
+	ro.mu.Lock()
+	defer ro.mu.Unlock()
+	for _, d := range ro.byOwner {
 		d.stopWatcher()
 	}
 }

@@ -8,14 +8,15 @@ import (
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
-// All are the rosters of an owner at one moment, as one node sees them. The zero value is that of a node without a
-// cluster: nobody else has a say.
+// All are the rosters of an owner at one moment, as one node sees them. The zero value has no other nodes, as
+// for a scheduler without a cluster.
 type All struct {
 	own    roster
 	others []roster
 }
 
-// has reports whether a node has a job in its code. If its roster does not say, a higher revision has them all.
+// has reports whether the node of roster o has a job in its code. A node without a list is assumed to have the
+// job if it has the job's handler, or a higher revision than this node.
 func (a All) has(o roster, job Entry, handler string) bool {
 	if o.unlisted {
 		return o.revision > a.own.revision || slices.Contains(o.handlers, handler)
@@ -29,27 +30,33 @@ func (a All) Keep(job Entry, handler string) bool {
 	return slices.ContainsFunc(a.others, func(o roster) bool { return o.presence != gone && a.has(o, job, handler) })
 }
 
-// Overrule reports whether another definition of one of this node's jobs applies, or may apply. Of the live nodes that
-// have the job and have called Run, that with the highest revision counts, and then that with the newest call.
-func (a All) Overrule(job Entry) (overruled bool) {
-	newest := a.own
+// Overrule reports whether this node must leave a job as it is, because another node's definition applies.
+// Among the live nodes that have the job and have called Run, the highest revision wins, and then the newest
+// call of Run. If the winner has no list, its definition is assumed to differ.
+func (a All) Overrule(job Entry) bool {
+	winner := a.own
+	winning := job
 	for _, o := range a.others {
 		theirs, _ := o.find(job)
-		if o.declares() && (o.unlisted || theirs.definition != 0) && compareRanks(o, newest) > 0 {
-			newest, overruled = o, theirs != job
+		mayDefine := o.unlisted || theirs.definition != 0
+		if o.declares() && mayDefine && compareRanks(o, winner) > 0 {
+			winner = o
+			winning = theirs
 		}
 	}
-	return overruled
+	return winning != job
 }
 
-// declares reports whether a node is live, and does more than trigger.
+// declares reports whether a node is live and may change jobs. A node that has not called Run only triggers
+// them.
 func (o roster) declares() bool { return o.presence == live && (o.unlisted || o.Since > 0) }
 
 func compareRanks(a, b roster) int {
 	return cmp.Or(cmp.Compare(a.revision, b.revision), cmp.Compare(a.Since, b.Since), cmp.Compare(a.node, b.node))
 }
 
-// Made reports whether a stored job is as the code of another node has it, or had it. If not, a person has edited it.
+// Made reports whether the stored definition of a job is in another node's roster. A definition that is in no
+// roster comes from a person's edit.
 func (a All) Made(stored Entry) bool {
 	return slices.ContainsFunc(a.others, func(o roster) bool {
 		theirs, _ := o.find(stored)
@@ -57,24 +64,26 @@ func (a All) Made(stored Entry) bool {
 	})
 }
 
-// Orphaning returns the locks of the rosters that have gone, and that had a job which no node keeps.
-func (a All) Orphaning() (locks []string) {
+// WithAbandonedJobs returns the names of the rosters whose nodes are gone, and that list a job which no other
+// node has in its code.
+func (a All) WithAbandonedJobs() (locks []string) {
 	for _, o := range a.others {
-		if a.leavesOrphans(o) {
+		if a.hasAbandonedJobs(o) {
 			locks = append(locks, o.lock)
 		}
 	}
 	return locks
 }
 
-func (a All) leavesOrphans(o roster) bool {
+func (a All) hasAbandonedJobs(o roster) bool {
 	return o.presence == gone && slices.ContainsFunc(o.Entries, func(e Entry) bool {
 		_, isOwn := a.own.find(e)
 		return !isOwn && !a.Keep(e, "")
 	})
 }
 
-// MayReturnWithin returns for how much longer a job may come back with the replacement of a node that had it.
+// MayReturnWithin returns how much longer a platform may need to replace a node that had a job. The replacement
+// would define the job again.
 func (a All) MayReturnWithin(job Entry) (d time.Duration) {
 	for _, o := range a.others {
 		if _, had := o.find(job); had {
@@ -100,7 +109,7 @@ func (a All) HighestRevision() uint64 {
 	return highest
 }
 
-// SomePublishedWithin reports whether another live node has begun, or added to its roster, so recently.
+// SomePublishedWithin reports whether another live node has published or changed its roster within d of now.
 func (a All) SomePublishedWithin(d time.Duration, now time.Time) bool {
 	return slices.ContainsFunc(a.others, func(o roster) bool {
 		return o.presence == live && !o.unlisted && now.Sub(time.Unix(0, o.at)).Abs() < d
@@ -110,15 +119,16 @@ func (a All) SomePublishedWithin(d time.Duration, now time.Time) bool {
 // Published returns the stored form of this node's roster and the token of its lock, 0 if it has none.
 func (a All) Published() (list string, token uint64) { return a.own.String(), a.own.token }
 
-// Obsolete returns the commands that remove the rosters which no node needs any more. One that is like this node's
-// tells nothing, so restarts leave none behind.
+// Obsolete returns the commands that remove the rosters which no node needs any more. An earlier roster of this
+// node with the same entries goes at once, so that restarts do not pile them up.
 func (a All) Obsolete() (releases []*raftfsm.Release) {
 	for _, o := range a.others {
 		keep := keepEnded
-		if a.leavesOrphans(o) {
+		if a.hasAbandonedJobs(o) {
 			keep += replacementTakes
 		}
-		if o.presence == gone && (o.endedFor >= keep || o.node == a.own.node && slices.Equal(o.Entries, a.own.Entries)) {
+		repeatsOwn := o.node == a.own.node && slices.Equal(o.Entries, a.own.Entries)
+		if o.presence == gone && (o.endedFor >= keep || repeatsOwn) {
 			releases = append(releases, &raftfsm.Release{Name: o.lock, Token: o.token})
 		}
 	}

@@ -21,7 +21,9 @@ type cluster struct {
 	removed map[string]bool
 }
 
-const prefix, myIncarnation = "owner/", 1
+const myIncarnation = 1
+
+var locks = LocksOf("owner")
 
 func inCluster(t *testing.T, test func(c *cluster)) {
 	t.Helper()
@@ -31,7 +33,7 @@ func inCluster(t *testing.T, test func(c *cluster)) {
 			t.Fatal(err)
 		}
 		defer st.Close()
-		c := &cluster{t: t, st: st, reader: Reader{Prefix: prefix, Node: "me", Revision: 2}, removed: map[string]bool{}}
+		c := &cluster{t: t, st: st, reader: Reader{Locks: locks, Node: "me", Revision: 2}, removed: map[string]bool{}}
 		c.publish("me", myIncarnation, 2, listOf(10, "job/mine"))
 		test(c)
 	})
@@ -70,7 +72,7 @@ func (c *cluster) session(node string, sess *store.Session) {
 func (c *cluster) publish(node string, incarnation, revision uint64, holder string) {
 	c.session(node, &store.Session{Incarnation: incarnation, Features: raftfsm.Level6, Handlers: []string{"handler"}})
 	lock := &store.Held{Node: node, Incarnation: incarnation, Token: incarnation, Holder: holder, At: time.Now().UnixNano()}
-	c.write(func(tx *store.Tx) error { return tx.PutHeld(LockName(prefix, revision, incarnation), lock) })
+	c.write(func(tx *store.Tx) error { return tx.PutHeld(locks.Roster(revision, incarnation), lock) })
 }
 
 func (c *cluster) expire(node string, incarnation uint64) {
@@ -80,7 +82,7 @@ func (c *cluster) expire(node string, incarnation uint64) {
 func (c *cluster) read() (all All) {
 	c.t.Helper()
 	err := c.st.View(func(r *store.Reader) (err error) {
-		all, err = c.reader.Read(r, LockName(prefix, 2, myIncarnation), func(node string) bool { return !c.removed[node] })
+		all, err = c.reader.Read(r, myIncarnation, func(node string) bool { return !c.removed[node] })
 		return err
 	})
 	if err != nil {
@@ -150,8 +152,8 @@ func TestWhenANodeHasGone(t *testing.T) {
 			c.read()
 			tc.then(c)
 			all := c.read()
-			if kept, orphaning := all.Keep(entry("theirs"), ""), all.Orphaning(); kept == tc.gone || (len(orphaning) == 1) != tc.gone {
-				c.t.Errorf("%s: its job is kept: %v; orphaning: %v", name, kept, orphaning)
+			if kept, abandoned := all.Keep(entry("theirs"), ""), all.WithAbandonedJobs(); kept == tc.gone || (len(abandoned) == 1) != tc.gone {
+				c.t.Errorf("%s: its job is kept: %v; abandoned: %v", name, kept, abandoned)
 			}
 			if all.Overrule(entry("job/mine")) || all.HighestRevision() != 2 || !all.Made(entry("job/theirs")) || all.Made(entry("job/by hand")) {
 				c.t.Errorf("%s: the definitions are misjudged", name)
@@ -167,8 +169,8 @@ func TestJobsThatOthersHaveAreNoOrphans(t *testing.T) {
 		c.publish("y", 3, 9, listOf(0, "shared")) // it only triggers
 		c.expire("x", 2)
 		c.removed["x"] = true
-		if got := c.read().Orphaning(); len(got) > 0 || c.read().HighestRevision() != 2 {
-			c.t.Errorf("orphaning: %v", got)
+		if got := c.read().WithAbandonedJobs(); len(got) > 0 || c.read().HighestRevision() != 2 {
+			c.t.Errorf("abandoned: %v", got)
 		}
 	})
 }
