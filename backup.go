@@ -179,13 +179,14 @@ type Restored struct {
 	// nor delete from it.
 	Complete bool
 	// RepeatFrom is the time from which calls may be lost: repeat them, with their idempotency keys. It is zero if
-	// Complete is set, and otherwise usually Backup. But a scheduler that ends soon after a restore may not have
-	// repeated the calls. So the next restores keep that time, and are not complete either, until schedulers
-	// have run for ten minutes since the last loss.
+	// Complete is set, and otherwise usually equals Backup.
+	//
+	// Your program has ten minutes of running time to repeat the calls. If another restore comes sooner, it
+	// reports the earlier RepeatFrom again, and Complete is false.
 	RepeatFrom time.Time
-	// Missed is how many due times and triggers the restore has recorded as missed, and Lost how many
-	// unfinished executions it has ended as lost, both with ReasonRestore. With RestoreOptions.CarryOn, they are
-	// of jobs with AtMostOnce; followers that are missed after the restore do not count.
+	// Missed is how many due times and triggers the restore has recorded as missed, and Lost how many unfinished
+	// executions it has ended as lost, both with ReasonRestore. With RestoreOptions.CarryOn, that happens only to
+	// jobs with AtMostOnce. Executions of following jobs (Job.Follow) that are missed later do not count.
 	Missed, Lost uint64
 }
 
@@ -221,15 +222,20 @@ func changeFromRestore(r *store.Restored) JobChange {
 
 // Backups says where a scheduler keeps backups of itself. In a cluster, give all nodes the same.
 //
-// The leader writes one after each Interval in which something has changed, whether Run is running or not.
-// The last node that stops writes one when its drain begins, and a last one in Close. So does a single
-// replica that hands over, a node that stops without a leader, and an ephemeral one whose New ends without a leader,
-// unless the store has a newer one. Each is read back and verified before an old one is removed. A store that fails
-// never stops jobs: see NodeStatus.Backup.
+// The leader writes a backup after each Interval in which something has changed, whether Run is running or not.
+// The last node that stops writes one when its drain begins, and a last one in Close. These nodes also write a
+// last backup, unless the store has a newer one:
+//   - a single replica that hands over to its successor;
+//   - a node that stops without a leader;
+//   - an ephemeral node whose New ends without a leader.
 //
-// A store belongs to one scheduler or cluster at a time, as a directory does. One that finds a newer backup of another
-// writes nothing, and logs an error. It is not ready while the other runs, and with Restore or Cluster.Ephemeral, until
-// that backup is gone. docs/backups.md says what can be lost, and what can run twice.
+// Chronos reads each backup back and verifies it before it removes an old one. A store that fails never stops
+// jobs: see NodeStatus.Backup.
+//
+// A store belongs to one scheduler or cluster at a time, as a directory does. If a scheduler finds a newer
+// backup of another scheduler, it stops writing backups, and logs an error. It is then not ready while the
+// other scheduler runs. With Restore or Cluster.Ephemeral, it is not ready until that backup is gone.
+// docs/backups.md says what can be lost, and what can run twice.
 type Backups struct {
 	// Store keeps the backups, for example backup.Dir. Required. They contain webhook secrets, payloads
 	// and outputs; the module backup/agestore encrypts them.
@@ -240,8 +246,8 @@ type Backups struct {
 	// Keep is how many backups stay. Default 24. For an hour after a start or a new leader there can be
 	// more, because the earlier writer may still be alive.
 	Keep int
-	// KeepDays also keeps the last backup of each hour of the last day, and of each of that many days (UTC), so
-	// that RestoreBefore can undo a mistake that old. Default 0: only those of Keep stay. 7 is a good choice.
+	// KeepDays keeps the last backup of each day (UTC) for this many days, and the last backup of each hour for
+	// one day. RestoreBefore can then undo older mistakes. Default 0: only Keep applies. 7 is a good choice.
 	KeepDays int
 	// CloseTimeout is how long the last backup may take, with its check. Give the process that long after its drain.
 	// Default: what a stop of ten seconds leaves, which is 7 s without a drain, and 1.4 s after one of 7 s.
@@ -266,8 +272,8 @@ type Backups struct {
 	// none. The newer ones are set aside: later starts pass them over, and they stay for KeepDays, at least one day.
 	// Stop all nodes first, and start them with empty directories.
 	//
-	// It applies once. While it stays the same, later starts restore the newest backup again, and log a warning. With
-	// ReadOnly, it applies each time and sets nothing aside.
+	// Each time applies only once: later starts with the same RestoreBefore restore the newest backup, and log a
+	// warning. With ReadOnly, it applies at every start, and sets nothing aside.
 	RestoreBefore time.Time
 	// ReadOnly never changes the store, and never waits for its writer. Set it, with Restore and
 	// RestoreOptions.Hold, for a copy of production.
@@ -378,8 +384,9 @@ func (s *Scheduler) newStoreLock() *backups.Lock {
 	})
 }
 
-// isDisplaced reports whether another scheduler has taken the store, and this one should get no more work: the other
-// runs beside it, or the next start would lack all that it accepts.
+// isDisplaced reports whether another scheduler has taken the store of backups, and this scheduler should get
+// no more work. That is so if the other scheduler still runs, or if the next start depends on backups that this
+// scheduler cannot write.
 func (s *Scheduler) isDisplaced() bool {
 	return s.backups != nil && s.backups.Status().Displaced && (s.livesOnBackups() || s.storeLock.HasRival())
 }
@@ -395,7 +402,8 @@ func (s *Scheduler) backupsConfig() backups.Config {
 	}
 }
 
-// claimBackup commits that the backups with a ticket are of this state. It also works during Close.
+// claimBackup records a backup's number and ticket in the state, by which the scheduler later recognizes the
+// file as its own. It also works during Close.
 func (s *Scheduler) claimBackup(ctx context.Context, number, ticket uint64) error {
 	if err := s.commits.RaiseLevel(ctx, commit.Need{Level: raftfsm.Level5, Field: "Options.Backups"}); err != nil {
 		return err
@@ -436,8 +444,8 @@ func (s *Scheduler) othersGoOn() bool {
 	return s.options.Cluster != nil && s.node.Status().LeaderID != "" && s.agent.OthersGoOn()
 }
 
-// closeAsLastNode is called when an ephemeral node has found no successor. Unless a backup has its state, that is
-// an error in the log.
+// closeAsLastNode writes the last backup of an ephemeral node that has found no successor. It logs an error if
+// no backup has the state.
 func (s *Scheduler) closeAsLastNode() {
 	if s.backups != nil { // the nodes that went on may have gone, too
 		s.lastBackup.isOptional = false
@@ -451,8 +459,8 @@ func (s *Scheduler) closeAsLastNode() {
 		"node", s.options.Node, "path", s.options.Dir)
 }
 
-// writeLastBackup writes a backup within the time of the stop, if something has changed. After an optional one,
-// it can be called again: the successor may have accepted more writes, and then died.
+// writeLastBackup writes a backup within the time of the stop, if something has changed. If that backup was
+// optional, a second call writes another, because the successor may have accepted more writes and then died.
 func (s *Scheduler) writeLastBackup() {
 	if s.lastBackup.isFinal {
 		return
@@ -481,7 +489,8 @@ func (s *Scheduler) lastBackupContext() (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(context.Background(), limit, cause)
 }
 
-// releaseStore lets the next scheduler restore, while this one closes its files.
+// releaseStore releases the lock on the store of backups in the background, so that the next scheduler can
+// restore while this scheduler closes its files.
 func (s *Scheduler) releaseStore() {
 	if s.storeLock == nil {
 		return
@@ -497,7 +506,7 @@ func (s *Scheduler) releaseStore() {
 	s.background.Go(func() { s.storeLock.Release(limit, end) })
 }
 
-// livesOnBackups reports whether the next start may have nothing else.
+// livesOnBackups reports whether the next start may have no state except the backups.
 func (s *Scheduler) livesOnBackups() bool {
 	c := s.options.Cluster
 	return s.options.Backups.Restore != nil || c != nil && c.Ephemeral
@@ -531,7 +540,8 @@ func (s *Scheduler) backUpFailedStart() {
 	backups.WriteOnlyLast(ctx, s.leaderlessBackupsConfig())
 }
 
-// leaderlessBackupsConfig is backupsConfig for a node that knows that it cannot commit a claim.
+// leaderlessBackupsConfig configures backups for a node without a leader. Its claims fail at once, instead of
+// waiting for a leader.
 func (s *Scheduler) leaderlessBackupsConfig() backups.Config {
 	cfg := s.backupsConfig()
 	cfg.Claim = func(context.Context, uint64, uint64) error { return ErrNoLeader }
@@ -544,7 +554,8 @@ func (s *Scheduler) isSingleReplica() bool {
 	return c != nil && c.Ephemeral && c.Replicas == 1
 }
 
-// orphanSaver returns raftfsm.Config.SaveOrphan. It is nil unless the next start restores what it saves.
+// orphanSaver returns the function that backs up a single replica which has lost its predecessor. It returns
+// nil if the next start would not restore that backup.
 func (s *Scheduler) orphanSaver() func(context.Context, *raftfsm.Node) error {
 	b := s.options.Backups
 	if b == nil || b.Restore == nil || b.ReadOnly {
@@ -558,8 +569,9 @@ func (s *Scheduler) orphanSaver() func(context.Context, *raftfsm.Node) error {
 	}
 }
 
-// lateDiscovery returns an error if a single replica that waits for the lock on the store has found another cluster. It
-// has then formed its own by mistake, and the platform may keep the other until this node is ready.
+// lateDiscovery returns an error if a single replica has formed its own cluster, and only then discovered its
+// predecessor. Waiting for the predecessor's lock would be futile, because the platform may keep the
+// predecessor running until this node is ready.
 func (s *Scheduler) lateDiscovery() error {
 	if !s.isSingleReplica() {
 		return nil

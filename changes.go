@@ -97,7 +97,8 @@ func (q ChangeQuery) start() (*store.ChangeID, error) {
 	return &after, nil
 }
 
-// eachChange is Reader.ChangesReverse for one page. Among the changes of all jobs, it puts those that name none.
+// eachChange calls fn with the changes before an ID, newest first, for at most one page. If job is "", it
+// merges restores and erasures into the changes of all jobs.
 func eachChange(r *store.Reader, job string, before *store.ChangeID, fn func(store.ChangeID, JobChange) bool) (err error) {
 	var others []numberedChange
 	if job == "" {
@@ -127,8 +128,8 @@ type numberedChange struct {
 	JobChange
 }
 
-// changesWithoutJob lists the restores and more than a page of erasures before a change, newest first. Their numbers
-// are of the same sequence as those of other changes.
+// changesWithoutJob lists the restores and erasures before a change, newest first. It reads just enough
+// erasures to fill a page. They are numbered in the same sequence as the changes of jobs.
 func changesWithoutJob(r *store.Reader, before *store.ChangeID) (list []numberedChange, _ error) {
 	end := ^store.ChangeID(0)
 	if before != nil {
@@ -161,7 +162,7 @@ const (
 	ChangeDeployed         ChangeKind = "deployed"            // nodes have started another Options.Release
 	ChangeDeclared         ChangeKind = "declared"            // Declare, Func or Define have added, edited or removed jobs
 	ChangeJobsEdited       ChangeKind = "jobs.edited"         // also by Rollback
-	ChangeJobsDeleted      ChangeKind = "jobs.deleted"        // by a named actor, unless that has created the job, and nobody has edited it
+	ChangeJobsDeleted      ChangeKind = "jobs.deleted"        // by a named actor, except for unedited jobs that this actor has created
 	ChangeJobsPaused       ChangeKind = "jobs.paused"         // also by their own policies
 	ChangeJobsResumed      ChangeKind = "jobs.resumed"        // but not at the end of a timed pause
 	ChangeGroupPaused      ChangeKind = "group.paused"        // by PauseGroup
@@ -186,8 +187,9 @@ var notableKinds = map[store.NotableKind]ChangeKind{
 	store.NotableKind_NOTABLE_ERASED:            ChangeErased, store.NotableKind_NOTABLE_RESTORED: ChangeRestored,
 }
 
-// NotableChange is a deployment, a call for many jobs or executions, or a series of calls for one each. The calls of a
-// series have the same actor, note and group, and at most a minute between them. It lasts at most an hour.
+// NotableChange is a deployment, a bulk action such as CancelAll, or a series of single calls such as Pause.
+// Calls form a series if they have the same actor, note and group, and at most a minute between them. A series
+// lasts at most an hour.
 type NotableChange struct {
 	ID   string // for paging (NotableChangeQuery.After)
 	Kind ChangeKind
@@ -201,8 +203,9 @@ type NotableChange struct {
 	// Jobs has the first five jobs that it has reached, and MoreJobs reports whether there are others.
 	Jobs     []string
 	MoreJobs bool
-	// Group is the group that the call has named. Selection says in words what else it has selected by, such as
-	// `job mail, stage failed`. That leaves out the value of Query.Key, has an error only as its pattern, and is empty for a series.
+	// Group is the group that the call has named. Selection describes the call's other filters, such as "job mail,
+	// stage failed", and is empty for a series. It never has the value of Query.Key, and shows an error only as
+	// its pattern.
 	Group, Selection string
 	// Owner is Options.Owner for a deployment, and the owner of the jobs for a declaration.
 	Owner string
@@ -221,9 +224,9 @@ type NotableChangeQuery struct {
 	Limit    int          // how many changes the list has at most. Default: no limit
 }
 
-// NotableChanges lists what has changed across jobs, and who did it, newest first: deployments, bulk actions, edits
-// and pauses. It leaves out the creation of jobs and their routine removal, and is as fast with a million of these.
-// Changes lists them.
+// NotableChanges lists what has changed across jobs, and who did it, newest first: deployments, bulk actions,
+// edits and pauses. It leaves out the creation and routine removal of jobs, so a million such changes do not
+// slow it down. Use Changes for these.
 //
 // The newest 5,000 changes of each kind are kept, whatever their age, and the newest 20 restores. They are recorded from
 // feature level 6 on. Below it, NotableChanges returns ErrConflict (docs/compatibility.md#feature-levels).
@@ -304,19 +307,20 @@ func notableChangeFrom(n *store.Notable) NotableChange {
 	}
 }
 
-// A bulk action describes itself in call.partOf. Each of its commands carries that description, and the state machine
-// counts there what they change.
+// A bulk action describes itself in commit.Call.PartOf. Each of its commands carries that description, and the
+// state machine adds what the command changes to the count of that notable change.
 
 type noteKey struct{}
 
-// WithNote returns a context that says why a bulk action is taken, for those that have no note among their arguments:
-// CancelAll, CancelGroup, RedriveAll, RetryNow, ResumeAll and CancelBackfill. NotableChanges lists it. At most 1 KiB.
+// WithNote returns a context that says why a bulk action is taken. It is for the calls that have no note among
+// their arguments: CancelAll, CancelGroup, RedriveAll, RetryNow, ResumeAll and CancelBackfill. NotableChanges
+// lists the note. At most 1 KiB.
 func WithNote(ctx context.Context, note string) context.Context {
 	return context.WithValue(ctx, noteKey{}, note)
 }
 
-// notable describes a call for the executions that q selects. It leaves out the value of a key, because an erasure
-// removes the keys of a group, and could not tell that this is one. For the same reason, it has only the pattern of an error.
+// notable describes a bulk action on the executions that q selects. It leaves out the value of Query.Key, and
+// reduces an error to its pattern: both may hold personal data that a later erasure could not recognize.
 func (q Query) notable(c *commit.Call, kind store.NotableKind) *store.Notable {
 	var statuses []string
 	for _, status := range q.Status {

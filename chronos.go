@@ -62,12 +62,13 @@ type Options struct {
 	// Owner is the name under which Run declares the jobs of Func and Define (see Declare). Keep it the
 	// same in all releases. Set it if different programs share a cluster. Default "program".
 	Owner string
-	// Revision is a number that grows with the releases of the program. If live nodes differ about a job of
-	// Func or Define, the definition with the highest revision applies. Default: that of the newest Run.
+	// Revision is a number that grows with the releases of the program. If live nodes define a job of Func or
+	// Define differently, the node with the highest revision wins. Default: the node that has called Run last
+	// wins.
 	Revision uint64
-	// Release names this build of the program, such as "v1.4.2". When Run begins with another one than the
-	// node had, NotableChanges lists a deployment. At most 256 bytes. Default: the version or commit that go build has
-	// recorded, or else a checksum of the executable.
+	// Release names this build of the program, such as "v1.4.2". When a node calls Run with a release other than
+	// its previous one, NotableChanges lists a deployment. At most 256 bytes. Default: the version or commit that
+	// go build has recorded, or else a checksum of the executable.
 	Release string
 	// Concurrency is how many attempts run at once on this node. Further due executions wait by
 	// priority and age. In a cluster it is a limit, not a weight (Placement). Default 10,000.
@@ -211,7 +212,7 @@ type Scheduler struct {
 	overdueJobs *overdue.Monitor
 	eventLog    *logging.Log
 	backups     *backups.Keeper // nil unless Options.Backups has the scheduler write some
-	storeLock   *backups.Lock   // likewise
+	storeLock   *backups.Lock   // nil if backups is
 	lastBackup  lastBackup
 	hub         *hub
 	outcomes    outcomeCounts
@@ -231,7 +232,7 @@ type Scheduler struct {
 	runDone     chan struct{}
 	closeCalled atomic.Bool
 	accepting   atomic.Bool // Run takes attempts, and has not begun to drain
-	hasAccepted atomic.Bool // the log has had that once, and with it the release
+	hasAccepted atomic.Bool // the log has this node's release (proposeWithRelease)
 
 	stopTimer agent.StopTimer
 

@@ -65,10 +65,10 @@ type Cluster struct {
 	// gives a stable one the vote of a member that stops or falls silent. Give all members the same
 	// value. Default 3; but with Peers and without Ephemeral, every node votes unless it is a Worker.
 	Voters int
-	// Zone names what may fail together with this node, such as its availability zone or its machine, in at
-	// most 128 bytes. The leader spreads the votes so that the loss of one zone leaves a majority. That takes
-	// three zones, and with more than three Voters enough nodes that no zone needs half of the votes. With
-	// Peers, it needs Voters or Ephemeral. Default: the node is alone in its zone.
+	// Zone names what may fail together with this node, such as its availability zone or its machine, in at most
+	// 128 bytes. The leader spreads the votes so that the loss of one zone leaves a majority. For that, you need
+	// at least three zones, and enough nodes in them that each zone has less than half of the votes. With Peers,
+	// Zone works only if Voters or Ephemeral is set. Default: the node is alone in its zone.
 	Zone string
 	// Ephemeral says that this node never comes back, as in a Kubernetes Deployment. It hands over its
 	// leadership and its vote when its stop begins, and leaves at Close. If it is killed or cut off, the leader
@@ -78,8 +78,9 @@ type Cluster struct {
 	// gone: set Options.Backups. The last node keeps its directory. It logs an error when it closes, unless a
 	// backup has its state. Close returns an error if that backup has failed.
 	//
-	// With Replicas 1 and Backups.Restore, a node that has lost its predecessor before it got the vote writes a
-	// backup and stops with ErrStopped. Its next start restores that (docs/deployments.md#one-replica-without-a-volume).
+	// With Replicas 1 and Backups.Restore, the old process may die before it has handed over its vote. The new
+	// node then writes a backup, and stops with ErrStopped. Its next start restores that backup
+	// (docs/deployments.md#one-replica-without-a-volume).
 	Ephemeral bool
 	// Listener accepts connections of the other nodes, in place of Listen. The scheduler closes it.
 	//
@@ -257,10 +258,12 @@ func (c *Cluster) raftCluster() *raftfsm.Cluster {
 // call it on any node. When the removed node's lease has expired, its attempts are retried or
 // closed, as each job's Delivery says.
 //
-// The removed node keeps its directory, and New refuses that directory from then on
-// (ErrConflict). That includes an Ephemeral node, also one that the leader has removed for its silence
-// already; the call then returns ErrNotFound. The node can join again with an empty directory.
-// If the leader or that Ephemeral node runs an older release, the removal is not remembered.
+// The removed node keeps its directory, and New refuses that directory from then on (ErrConflict). The node can
+// join again with an empty directory.
+//
+// The call also keeps an Ephemeral node from rejoining by itself, unless that node or the leader runs an older
+// release. If the leader has already removed the node for its silence, the call has the same effect, but
+// returns ErrNotFound.
 //
 // RemoveMember returns ErrConflict if the voters that would remain have no majority that answers. If
 // the majority is lost already, it returns ErrNoLeader after 5 seconds: see Recover. The log names
@@ -299,8 +302,8 @@ func (s *Scheduler) RemoveMember(ctx context.Context, node string) error {
 	return nil
 }
 
-// barNonMember answers RemoveMember for a node that is no member. It may be an ephemeral one that is cut off, and
-// would rejoin.
+// barNonMember keeps a node that is not a member from rejoining, as an ephemeral node does after it was cut
+// off. It always returns ErrNotFound.
 func (s *Scheduler) barNonMember(ctx context.Context, node, actor string) error {
 	notFound := fmt.Errorf("%w: node %q is not a member", ErrNotFound, node)
 	if checkID("node", node) != nil {
@@ -427,14 +430,14 @@ func unlessNotFound(err error) error {
 
 // RecoverRequest says whether Recover changes anything.
 type RecoverRequest struct {
-	// Confirmation is that of the plan to carry out. Default: Recover only returns the plan.
+	// Confirmation is the Recovery.Confirmation of the plan to carry out. Default: Recover only returns the plan.
 	Confirmation string
 }
 
 // Recovery is the plan by which a cluster goes on after the loss of its majority.
 type Recovery struct {
-	// Confirmation carries out this plan, and no other: it is void once other nodes answer, or the cluster has
-	// gone on. It is not a secret.
+	// Confirmation identifies this plan: pass it to Recover to carry the plan out. It becomes invalid when other
+	// nodes answer, or the cluster has continued. It is not a secret.
 	Confirmation string
 	// Done reports whether the plan was carried out. Then Lost and NewestWrite are not set.
 	Done bool
@@ -442,7 +445,7 @@ type Recovery struct {
 	// others receive.
 	Survivors []string
 	Leader    string
-	// Lost says for each member that is given up, why. None of them can come back with its directory.
+	// Lost maps each member that is given up to the reason. None of them can come back with its directory.
 	Lost map[string]string
 	// NewestWrite is the time of the newest write that Leader has applied. Later ones are lost if they have
 	// reached only the nodes that are given up.
@@ -525,7 +528,7 @@ func (s *Scheduler) continueBackups(ctx context.Context) {
 	}
 }
 
-// translateRefusal is translate for a change of the members.
+// translateRefusal converts the error of a change of the members. A refusal becomes ErrConflict.
 func translateRefusal(err error) error {
 	if errors.Is(err, raftfsm.ErrRefused) {
 		return errs.Wrap(ErrConflict, err)

@@ -202,7 +202,8 @@ func (s *Scheduler) DeclareWith(ctx context.Context, owner string, jobs []Job, o
 	return d.applyAndReport(ctx)
 }
 
-// checkDeclaration returns the declaration of a list that is valid, for any owner, also that of Func and Define.
+// checkDeclaration checks a list of jobs, and returns the declaration that applies it. Unlike DeclareWith, it
+// accepts the owner of Func and Define.
 func (s *Scheduler) checkDeclaration(ctx context.Context, owner string, jobs []Job, o DeclareOptions) (*declaration, error) {
 	c, err := s.beginCall(ctx, checkDeclare(owner, jobs, o))
 	if err != nil {

@@ -144,8 +144,9 @@ func encodePayload[T any](req *TriggerRequest, payload T) (err error) {
 	return nil
 }
 
-// decodePayload ignores unknown fields, because another release of the program may have them. But if there are no
-// others, the payload was meant for another job, and a zero T would hide that.
+// decodePayload decodes JSON into a T. It ignores unknown fields, because another release of the program may
+// have them. But it refuses an object in which all fields are unknown, because that payload was meant for
+// another job.
 func decodePayload[T any](data []byte) (payload T, err error) {
 	if len(data) == 0 {
 		return payload, nil
@@ -160,8 +161,8 @@ func decodePayload[T any](data []byte) (payload T, err error) {
 	return payload, err
 }
 
-// checkSomeFieldIsKnown refuses a JSON object that has fields, but none of T. It asks the decoder about each, because
-// the rules for their names are its own.
+// checkSomeFieldIsKnown refuses a JSON object that has fields, but no field of T. It decodes the fields one by
+// one, so that encoding/json decides which names match.
 func checkSomeFieldIsKnown[T any](data []byte) (err error) {
 	var fields map[string]json.RawMessage
 	_ = json.Unmarshal(data, &fields) // what is no object has no fields
@@ -193,9 +194,9 @@ func checkJSONType(field string, t reflect.Type) error {
 	return nil
 }
 
-// Func and Define register a handler and add a job to one list. This file passes that list to Declare: when Run
-// starts, after each later call, and when a job is triggered before Run. Only Run knows that the list is
-// complete, and that this process runs them, so only its declarations change and remove jobs.
+// Func and Define register a handler and add a job to one list. That list is declared when Run starts, after
+// each later call, and when a job is triggered before Run. Only Run changes and removes jobs, because only then
+// is the list complete, and this process known to run the jobs.
 
 const (
 	defaultOwner = "program"
@@ -373,7 +374,8 @@ func (l *definitions) count() int {
 	return len(l.all)
 }
 
-// has reports whether a call names a job. One with a mistake counts, so that a typo removes nothing.
+// has reports whether a call names a job. A call with a mistake counts, so that the mistake does not remove the
+// job.
 func (l *definitions) has(id string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -423,11 +425,12 @@ func (s *Scheduler) checkOwnerOf(id string) error {
 // A definePass says which changes one declaration of the list makes.
 type definePass struct {
 	beginsRun bool
-	// puts reports whether a call replaces its stored job, which is nil if there is none. If it is nil, none does.
+	// puts reports whether to put the job of a call. stored is nil if the job does not exist. A nil function puts
+	// no job.
 	puts func(d *definedJob, stored *store.Job, all roster.All) bool
-	// removes decides about a stored job of the owner that no node has in its code. If it is nil, all stay.
+	// removes reports whether to remove a stored job that no node has in its code. A nil function removes no job.
 	removes func(stored Job, all roster.All) bool
-	// unless reports whether another declaration has made this one needless, while it waited for its turn.
+	// unless, if it is set, reports whether to skip this pass, because another pass has done its work meanwhile.
 	unless func() bool
 }
 
@@ -486,8 +489,8 @@ func (s *Scheduler) removerOf(pass definePass) func(Job) bool {
 	}
 }
 
-// triggerDefined calls trigger when the job of a call is stored, or returns the mistake of that call. trigger reports
-// whether it has stored anything.
+// triggerDefined makes sure that the job of d is stored, and calls trigger. If another node has removed the
+// job, and trigger reports that it has stored nothing, triggerDefined creates the job and tries once more.
 func (s *Scheduler) triggerDefined(ctx context.Context, d *definedJob, trigger func() (stored bool, err error)) error {
 	if !d.declared.Load() {
 		if err := s.createDefined(ctx, d, d.declared.Load); err != nil {
@@ -505,8 +508,8 @@ func (s *Scheduler) triggerDefined(ctx context.Context, d *definedJob, trigger f
 	return err
 }
 
-// createDefined creates the job of d, and those of new calls, if they are missing. It changes none, because another
-// process may be the one that runs them. It returns the mistake of d.
+// createDefined creates the job of d if it is missing, and all other missing jobs that were never declared. It
+// edits no job, because another process may be running a different release. It returns the mistake of d.
 func (s *Scheduler) createDefined(ctx context.Context, d *definedJob, needless func() bool) error {
 	if err := cmp.Or(s.begin(ctx), s.defined.errorOf(d)); err != nil {
 		return err
@@ -534,8 +537,8 @@ func (l *definitions) entries() (entries []roster.Entry) {
 	return entries
 }
 
-// read returns the stored job of a call, nil if there is none. removed reports whether a declaration has removed or
-// retired it. A node does that if it does not know of this one: it has no roster, or this one was cut off.
+// read returns the stored job of a call, nil if there is none. removed reports whether a declaration has
+// removed or retired the job. Another node does so if it cannot read rosters, or while this node is cut off.
 func (d *definedJob) read(r *store.Reader) (stored *store.Job, removed bool, err error) {
 	if stored, err = r.Job(d.job.ID); err != nil || !stored.GetDeleted() {
 		return stored, raftfsm.Retired(stored.GetDefinition()), err

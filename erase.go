@@ -17,9 +17,10 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// Erase cancels and removes the executions that have a group (TriggerRequest.Group) when the call begins, in every
-// job. Their payloads, outputs, errors, logs, checkpoints, steps and keys go with them, and so do the pauses of the group.
-// It returns how many executions it has removed, also with an error; repeat the call then. It refuses an empty name.
+// Erase cancels and removes the executions of a group (TriggerRequest.Group) in every job, as they are when the
+// call begins. Their payloads, outputs, errors, logs, checkpoints, steps and keys go with them, and so do the
+// pauses of the group. It returns how many executions it has removed, also with an error; repeat the call then.
+// It refuses an empty name.
 //
 // The context of a running handler ends with ErrRevoked, and nothing that it saves or returns is kept. Erase does not
 // wait for it. Jobs that follow an erased execution lose their copy of its output and error.
@@ -45,7 +46,7 @@ func (s *Scheduler) Erase(ctx context.Context, group string) (int, error) {
 	return e.removed, c.Fail(err)
 }
 
-// eraseJob is DeleteWith with Erase.
+// eraseJob deletes a job, and removes its executions, versions and changes.
 func (s *Scheduler) eraseJob(ctx context.Context, id string, version uint64) error {
 	c, err := s.beginCall(ctx, checkID("id", id))
 	if err == nil {
@@ -71,7 +72,8 @@ func (s *Scheduler) eraseJob(ctx context.Context, id string, version uint64) err
 	if job == nil && s.node.Level() < raftfsm.Level6 { // a refused call does not raise the level
 		return noJob(id)
 	}
-	// Even without a job, what retention has removed is still in the files, and with followers.
+	// Erase even if the job is gone: records that retention has removed are still in the files, and followers may
+	// have copies of their results.
 	e := &erasure{s: s, Call: c}
 	if err = e.begin(ctx, &raftfsm.BeginErasure{OfJob: true}); err == nil {
 		err = e.removeExecutions(ctx, Query{Job: id})
@@ -96,7 +98,7 @@ type erasure struct {
 	removed int    // executions
 }
 
-// begin records the erasure. This node then has all earlier writes.
+// begin commits the record of the erasure. When it returns, this node has applied all earlier writes.
 func (e *erasure) begin(ctx context.Context, body *raftfsm.BeginErasure) error {
 	e.PartOf = &store.Notable{Kind: store.NotableKind_NOTABLE_ERASED, Selection: erasedInWords(body.OfJob)}
 	if age := e.s.options.Retention.Age; age > 0 {
@@ -133,8 +135,8 @@ func (e *erasure) removeExecutions(ctx context.Context, q Query) error {
 	})
 }
 
-// removeCopies removes the results of erased executions from the parents of their followers. No index leads to these,
-// so it reads all parents.
+// removeCopies removes the copies that followers (Job.Follow) keep of the output and error of erased
+// executions. No index leads to the copies, so it reads all parents.
 func (e *erasure) removeCopies(ctx context.Context, isErased func(*store.Parent) bool) error {
 	hasResult := func(p *store.Parent) bool { return (len(p.Output) > 0 || p.Error != "") && isErased(p) }
 	if err := e.awaitFollowers(ctx, hasResult); err != nil {
@@ -142,17 +144,24 @@ func (e *erasure) removeCopies(ctx context.Context, isErased func(*store.Parent)
 	}
 	var copies []*raftfsm.Erase
 	var from store.ParentID
-	for id, err := range ledger.Pages(ctx, e.s.source(), func(r *store.Reader) (found []store.ParentID, more bool, err error) {
+	readPage := func(r *store.Reader) (found []store.ParentID, more bool, err error) {
 		const parentsPerPage = 10_000
 		read := 0
 		err = r.AllParents(from, func(id store.ParentID, p *store.Parent) bool {
-			if read, from, more = read+1, id, read == parentsPerPage; !more && hasResult(p) {
+			if read == parentsPerPage {
+				from = id
+				more = true
+				return false
+			}
+			read++
+			if hasResult(p) {
 				found = append(found, id)
 			}
-			return !more
+			return true
 		})
 		return found, more, err
-	}) {
+	}
+	for id, err := range ledger.Pages(ctx, e.s.source(), readPage) {
 		if err != nil {
 			return err
 		}
@@ -161,7 +170,8 @@ func (e *erasure) removeCopies(ctx context.Context, isErased func(*store.Parent)
 	return e.commitAll(ctx, copies)
 }
 
-// awaitFollowers waits until all followers have heard of the ends that match.
+// awaitFollowers waits until the state machine has copied the matching results to all followers, so that no
+// copy appears after the erasure.
 func (e *erasure) awaitFollowers(ctx context.Context, matches func(*store.Parent) bool) error {
 	for {
 		found := false
@@ -172,7 +182,7 @@ func (e *erasure) awaitFollowers(ctx context.Context, matches func(*store.Parent
 			})
 		})
 		if err == nil && found {
-			err = e.s.commits.Sync(ctx) // each entry passes on further ends
+			err = e.s.commits.Sync(ctx) // each log entry copies some more
 		}
 		if err != nil || !found {
 			return err
@@ -184,7 +194,7 @@ func (e *erasure) awaitFollowers(ctx context.Context, matches func(*store.Parent
 func (e *erasure) removeGroupPauses(ctx context.Context, group string) error {
 	var pauses []*raftfsm.Erase
 	from := ""
-	for job, err := range ledger.Pages(ctx, e.s.source(), func(r *store.Reader) (paused []string, more bool, err error) {
+	readPage := func(r *store.Reader) (paused []string, more bool, err error) {
 		jobs, err := jobsWithGroupPauses(r, from)
 		for i := 0; i < len(jobs) && err == nil; i++ {
 			var pause *store.GroupPause
@@ -194,7 +204,8 @@ func (e *erasure) removeGroupPauses(ctx context.Context, group string) error {
 			from = jobs[i] + "\x00"
 		}
 		return paused, len(jobs) > 0, err
-	}) {
+	}
+	for job, err := range ledger.Pages(ctx, e.s.source(), readPage) {
 		if err != nil {
 			return err
 		}
@@ -203,7 +214,8 @@ func (e *erasure) removeGroupPauses(ctx context.Context, group string) error {
 	return e.commitAll(ctx, pauses)
 }
 
-// commitAll commits commands, each until it has removed all that it names.
+// commitAll commits the commands of an erasure. A command removes only a limited number of records, so
+// commitAll repeats it until nothing is left.
 func (e *erasure) commitAll(ctx context.Context, left []*raftfsm.Erase) error {
 	for len(left) > 0 {
 		some := left[:min(len(left), commit.BatchSize)] // CommitEach keeps the order only within a batch
@@ -247,16 +259,17 @@ func erasedInWords(isJob bool) string {
 	return "a group"
 }
 
-// removeFromNotable removes the name of a group or a job from the notable changes, with each text that mentions it.
-// job is empty for a group. No index leads to these, so it reads all, whose number is limited.
+// removeFromNotable removes the name of a group or a job from the notable changes, together with each text that
+// mentions it. job is empty for a group. It reads all notable changes, whose number is limited.
 func (e *erasure) removeFromNotable(ctx context.Context, job, name string) error {
 	var all []*raftfsm.Erase
 	for _, kind := range slices.Sorted(maps.Keys(notableKinds)) { // one at a time, so that no page is read twice
 		list := &ledger.NotableList{Kinds: []store.NotableKind{kind}, From: math.MinInt64, Before: store.NotableIDAbove(math.MaxInt64)}
-		for n, err := range ledger.Pages(ctx, e.s.source(), func(r *store.Reader) ([]*store.Notable, bool, error) {
+		readPage := func(r *store.Reader) ([]*store.Notable, bool, error) {
 			page, err := list.Next(r, ledger.PageSize)
 			return page, len(page) == ledger.PageSize, err
-		}) {
+		}
+		for n, err := range ledger.Pages(ctx, e.s.source(), readPage) {
 			if err != nil {
 				return err
 			}
@@ -268,8 +281,8 @@ func (e *erasure) removeFromNotable(ctx context.Context, job, name string) error
 	return e.commitAll(ctx, all)
 }
 
-// toErase returns what an erasure removes from a change, nil if nothing. A change of only that group or job loses
-// its note and its actor whatever they say, as the records of the group or job do.
+// toErase returns what an erasure removes from a change, nil if nothing. A change that concerns only the erased
+// group or job always loses its note and its actor.
 func toErase(n *store.Notable, job, name string) *raftfsm.ErasedNotable {
 	isAboutIt := job == "" && n.Group == name || slices.Equal(n.Jobs, []string{job})
 	isOwner := n.Kind == store.NotableKind_NOTABLE_DECLARED && mentions(n.Owner, name)

@@ -36,7 +36,7 @@ type Execution struct {
 	Reason Reason
 	// Waiting says what a pending execution waits for.
 	Waiting Waiting
-	// Sleeping reports that it waits until ReadyAt because of Sleep. Waiting is WaitingInstant then.
+	// Sleeping reports whether the execution waits until ReadyAt because of Sleep. Waiting is WaitingInstant then.
 	Sleeping bool
 	// Missing names the handler or label that the execution needs and that no running node has,
 	// for example `handler "report"`. If the execution was skipped or waits because of an
@@ -49,12 +49,13 @@ type Execution struct {
 	Node         string // the node that runs it, or ran it last
 	Target       string // the node that it is for, if the job runs on every node
 
-	// LastAttempt reports that no retry follows if this attempt fails. Only a handler and Around see it. Unlike
-	// Attempt, it counts only failures, and only since the last redrive or Sleep. An attempt keeps the limits that it
-	// began with, so an edit of Job.Retry applies from the next one.
+	// LastAttempt reports whether the execution fails for good if this attempt fails. Only a handler and Around
+	// see it. Use it instead of comparing Attempt with Retry.MaxAttempts, which counts only the failures since the
+	// last Redrive or Sleep. An edit of Job.Retry applies from the next attempt on.
 	//
-	// Retry.MaxElapsed sets it if the job's next delay is too long already. RetryAfter with a shorter delay then
-	// still gets a retry, and an attempt that runs past the limit is the last without it.
+	// With Retry.MaxElapsed, it is a prediction: it is set if the next delay would already end too late.
+	// RetryAfter with a shorter delay can still get a retry, and a slow attempt can be the last although
+	// LastAttempt is false.
 	LastAttempt bool
 
 	Payload         []byte // only inside a handler
@@ -69,7 +70,7 @@ type Execution struct {
 	CreatedAt time.Time // when it was committed
 	ReadyAt   time.Time // when its current or next attempt may start
 	EndedAt   time.Time // when its end was committed
-	Attempts  []Attempt // the first attempt and the newest nine; those that ended in Sleep make way first
+	Attempts  []Attempt // the first attempt and the newest nine; attempts that ended in Sleep are left out first
 	Elided    int       // how many attempts between those are left out
 
 	// One record can stand for a range of due times at which nothing ran: Count of them, from
@@ -125,8 +126,8 @@ type Attempt struct {
 	// Err is the error that the handler has returned, and nil if the attempt has succeeded or is postponed. For a
 	// panic, a webhook or a stuck handler, errors.Is and errors.As find the cause in it. Only Around gets it.
 	Err error
-	// Final reports that the execution has failed for good with this attempt (StageFailed). Err is not nil then.
-	// Only Around gets it.
+	// Final reports whether the execution has failed for good with this attempt (StageFailed). Err is not nil
+	// then. Only Around gets it.
 	Final bool
 }
 
@@ -330,8 +331,8 @@ func (s *Scheduler) cancel(ctx context.Context, id string, needs commit.Need, bo
 // Job.StartDeadline says. A job that Job.RemoveAfter or Declare has removed comes back, without a due
 // time, until the execution has ended. After Delete, Redrive returns ErrNotFound.
 //
-// A trigger with a Group joins the end of its group. If the group is paused or the job has PauseGroupOnFailure,
-// one that had joined the group returns to its old place instead.
+// An item with a Group goes to the end of its group. If the group is paused or the job has PauseGroupOnFailure,
+// the item returns to its old place in the group, if it had one.
 //
 // A trigger that was canceled before its time waits for that time again. In one case the ID changes:
 // if that time has passed and the job runs on every node, the trigger is replaced by one execution
@@ -476,7 +477,7 @@ type Stage string
 
 // The stages.
 const (
-	StageWaiting   Stage = "waiting"   // pending, and no attempt has failed since it was created or redriven, or has slept
+	StageWaiting   Stage = "waiting"   // pending, and no attempt has failed since its creation, Redrive or Sleep
 	StageRunning   Stage = "running"   // StatusRunning
 	StageRetrying  Stage = "retrying"  // pending after an attempt that failed or was lost
 	StageFailed    Stage = "failed"    // StatusFailed, StatusTimedOut and StatusLost
@@ -633,7 +634,7 @@ func (s *Scheduler) Followers(ctx context.Context, id string) iter.Seq2[Executio
 	}
 	return func(yield func(Execution, error) bool) {
 		ended := ledger.Row{Job: job, Exec: exec}
-		var jobs []string // in which it has yet to look
+		var jobs []string // the following jobs that are still to be searched
 		ledger.Pages(ctx, s.source(), func(r *store.Reader) (items []Execution, more bool, err error) {
 			if ended.EndedAt == 0 { // the first page
 				x, err := r.Execution(job, exec)

@@ -17,8 +17,8 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// checkGroup refuses the name in a call for one group. An empty one is more likely a variable that was not set
-// than an intention.
+// checkGroup refuses a name that is empty or too long. An empty name most likely comes from a variable that was
+// not set.
 func checkGroup(group string) error {
 	if group == "" {
 		return invalid("group", "is empty")
@@ -26,8 +26,8 @@ func checkGroup(group string) error {
 	return checkText("group", group, maxKey)
 }
 
-// PauseGroup stops one group of a job (TriggerRequest.Group), even if it has no executions yet. Until ResumeGroup,
-// none of them gets an attempt: neither retries nor later triggers. Running attempts continue, and Trigger still
+// PauseGroup stops one group of a job (TriggerRequest.Group), even if the group has no items yet. Until
+// ResumeGroup, no attempt of the group starts, not even a retry. Running attempts continue, and Trigger still
 // accepts work. The note, at most 1 KiB, says why.
 //
 // Pausing a paused group changes nothing, unless it has paused itself (Job.PauseGroupOnFailure). Then it gets
@@ -42,8 +42,8 @@ func (s *Scheduler) PauseGroup(ctx context.Context, job, group, note string) err
 	return err
 }
 
-// ResumeGroup lets a paused group go on, in its order. An execution whose failure has paused it stays failed: to run
-// that one first, use Redrive. Resuming a group that is not paused changes nothing.
+// ResumeGroup lets a paused group continue, in its order. If a failure has paused the group, the failed
+// execution stays failed; use Redrive to run it first. Resuming a group that is not paused changes nothing.
 func (s *Scheduler) ResumeGroup(ctx context.Context, job, group string) error {
 	c, err := s.beginCall(ctx, checkID("job", job), checkGroup(group))
 	if err != nil {
@@ -89,8 +89,8 @@ type PausedGroup struct {
 	Group               string
 	PausedAt            time.Time
 	PausedBy, PauseNote string
-	// Failed is the ID of the execution whose failure has paused the group (Job.PauseGroupOnFailure), or of one
-	// of several. It is empty after PauseGroup.
+	// Failed is the ID of an execution whose failure has paused the group (Job.PauseGroupOnFailure). It is empty
+	// after PauseGroup.
 	Failed string
 }
 
@@ -122,18 +122,19 @@ func pausedGroupFrom(job, name string, p *store.GroupPause) PausedGroup {
 	return out
 }
 
-// Group is a group of a job in which executions wait for others.
+// Group describes the executions of one job and group that wait behind another execution.
 type Group struct {
 	Job string
-	// Name is their TriggerRequest.Group. It is empty for those without one, which wait for others of their job.
+	// Name is their TriggerRequest.Group. It is empty for executions without a group.
 	Name    string
 	Node    string    // the node that they are for, if the job runs on every node
 	Kind    string    // JobState.Kind
 	Backlog int       // how many wait behind Blocker
 	Since   time.Time // when the first of them was due
 	Paused  bool      // the group or its job is paused
-	// Blocker is what they wait for: the failed execution that has paused the group (Job.PauseGroupOnFailure), or else
-	// its oldest active one. Error and Waiting say what is wrong with it. Its ID is empty if there is none.
+	// Blocker is the execution that they wait for: the failure that has paused the group
+	// (Job.PauseGroupOnFailure), or else the oldest execution that runs or is next to run. Its Error and Waiting
+	// say what is wrong. Its ID is empty if there is no such execution.
 	Blocker Execution
 }
 
@@ -150,7 +151,8 @@ const defaultGroups, maxGroups = 10, 1_000
 // Groups lists the largest or the oldest groups in which executions wait, each with what blocks it. It reads one small
 // record for each group that has executions whose time has come.
 //
-// While more than 10,000 jobs are active, only a query for one job finds the buffer of OverlapBufferOne and OverlapBufferAll.
+// While more than 10,000 jobs are active, Groups finds executions that wait under OverlapBufferOne or
+// OverlapBufferAll only if GroupQuery.Job is set.
 func (s *Scheduler) Groups(ctx context.Context, q GroupQuery) (groups []Group, err error) {
 	if err := cmp.Or(s.begin(ctx), q.check()); err != nil {
 		return nil, err
@@ -188,7 +190,8 @@ func (q GroupQuery) compare(a, b kinds.Line) int {
 	return cmp.Or(by, cmp.Compare(a.Job, b.Job), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Node, b.Node))
 }
 
-// firstLines returns the lines that a query lists. It looks closer only at one that may be among them.
+// firstLines returns the largest or oldest lines of a query, in order. It reads the job of a line only if the
+// line ranks high enough for the list.
 func (s *Scheduler) firstLines(ctx context.Context, q GroupQuery, allows bridge.JobFilter) (first []kinds.Line, _ error) {
 	isOfKind, err := s.kindFilter(q.Kind)
 	if err != nil {
@@ -224,7 +227,8 @@ func (s *Scheduler) firstLines(ctx context.Context, q GroupQuery, allows bridge.
 		}
 		if listed {
 			place, _ := slices.BinarySearchFunc(first, line, q.compare)
-			first = slices.Insert(first, place, line)[:min(len(first)+1, limit)]
+			first = slices.Insert(first, place, line)
+			first = first[:min(len(first), limit)]
 		}
 	}
 	return first, nil
@@ -251,7 +255,7 @@ func (s *Scheduler) kindFilter(kind string) (bridge.JobFilter, error) {
 	}, err
 }
 
-// appendGroup describes a line, unless that has become empty.
+// appendGroup appends the Group of a line, unless the line has become empty since it was found.
 func (s *Scheduler) appendGroup(groups []Group, r *store.Reader, table kinds.Table, line kinds.Line) ([]Group, error) {
 	if waits, err := line.ReadSince(r); !waits || err != nil {
 		return groups, err

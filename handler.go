@@ -43,7 +43,8 @@ func (s *Scheduler) Handle(name string, h Handler) error {
 	return s.agent.AnnounceHandlers()
 }
 
-// register is Handle without telling the other nodes. job is the one whose function the handler is, if any.
+// register checks a handler and adds it to the dispatcher, without telling the other nodes. job is the job for
+// which Func or Define registers it, "" for Handle.
 func (s *Scheduler) register(name, job string, h Handler) error {
 	if name == "" {
 		return invalid("name", "is required")
@@ -156,7 +157,8 @@ func attemptOf(a *dispatch.Attempt, node string, res dispatch.Result, verdict ag
 	return out
 }
 
-// comparableError wraps an error such as a slice of errors, with which == on an Attempt would panic.
+// comparableError wraps an error whose type is not comparable, so that comparing two Attempt values cannot
+// panic.
 func comparableError(err error) error {
 	if err == nil || reflect.ValueOf(err).Comparable() {
 		return err
@@ -191,7 +193,7 @@ func JSON[T any](fn func(ctx context.Context, x Execution, payload T) error) Han
 // undecodableError is the error of a handler that cannot read its payload, or what an earlier attempt has saved.
 type undecodableError struct {
 	error
-	atOnce bool // no code of the program has run before; another handler may call one from JSON
+	atOnce bool // no code of the program has run yet; JSON cannot tell, because another handler may have called it
 }
 
 func (e *undecodableError) Unwrap() error { return e.error }
@@ -210,9 +212,11 @@ func SetOutput(ctx context.Context, b []byte) {
 // Permanent(nil) is nil.
 func Permanent(err error) error { return dispatch.Permanent(err) }
 
-// RetryAfter requests the next attempt after d, instead of the delay of Job.Retry. There is one only
-// if Retry.MaxAttempts allows it. With a nil err it postpones the execution: the attempt is no failure, and
-// has StatusPending with ReasonPostponed. The execution fails only if Retry.MaxElapsed allows no attempt after d.
+// RetryAfter requests the next attempt after d, instead of the delay of Job.Retry. Retry.MaxAttempts still
+// applies.
+//
+// With a nil err, it postpones the execution: the attempt does not count as a failure, and has StatusPending
+// with ReasonPostponed. The execution then fails only if Retry.MaxElapsed allows no attempt after d.
 func RetryAfter(d time.Duration, err error) error { return dispatch.RetryAfter(d, err) }
 
 // handlerNode is what a handler can use of the node that runs it.
@@ -256,8 +260,8 @@ func (c *handlerCall) run(h Handler) error {
 	return err
 }
 
-// mayDecline reports whether a handler has failed for such data, so that another node may try. With AtMostOnce, it
-// must have done nothing else.
+// mayDecline reports whether a handler has failed because it cannot decode its data, so that another node may
+// try. With AtMostOnce, that is safe only if no code of the program has run.
 func (c *handlerCall) mayDecline(err error) bool {
 	var cause *undecodableError
 	return errors.As(err, &cause) && (cause.atOnce || !c.attempt.AtMostOnce)
@@ -356,8 +360,8 @@ func (c *handlerCall) nextCheckpoint(format uint32, data []byte) *raftfsm.Checkp
 	return &raftfsm.Checkpoint{Job: job, Execution: exec, Token: c.attempt.Token, Number: c.checkpoints.Add(1), Format: format, Data: data}
 }
 
-// checkpoint commits a checkpoint, and retries while there is no leader. Steps also wait while the disk is full: an
-// error would repeat the effect of one, or end the execution.
+// checkpoint commits a checkpoint, and retries while there is no leader. For steps, it also retries while the
+// disk is full, because an error would make a finished step run again, or end the execution.
 func (c *handlerCall) checkpoint(ctx context.Context, body *raftfsm.Checkpoint) error {
 	ctx, cancel := c.outliveAttemptBriefly(ctx)
 	defer cancel()

@@ -46,19 +46,10 @@ type Job struct {
 	// after the other. Default: that of Overlap, which by default skips a trigger while the job is
 	// busy.
 	TriggerOverlap Overlap
-	// Parallel is how many attempts of the job run at once on each node. With it, triggers without a
-	// Group run side by side, oldest first, whatever the job's overlap policies are. None is skipped, one that
-	// waits for a retry holds up nothing, and a Pause holds them. Groups keep their order, and take
-	// turns with each other and with those triggers. Default: no such limit, and the overlap policy applies.
-	//
-	// Scheduled executions count against the limit, and follow Overlap. Items that wait for the limit hold no slot of
-	// Concurrency. The first of them shows WaitingCapacity, and those behind it WaitingOverlap.
-	//
-	// If you add Parallel, it also applies to the backlog, except that items behind a scheduled execution wait until
-	// that starts. The order may then be inexact once: after a pause that holds 32 or more older items of groups, and
-	// for an item that already waits for a slot. If you remove it, the backlog runs one by one, and with OverlapQueue
-	// new items run behind it. Until that has ended, a pause still holds them, and they do not wait for scheduled
-	// executions or for an item that started before Parallel.
+	// Parallel is how many attempts of the job run at once on each node, including scheduled ones. With it, items
+	// without a Group run side by side, oldest first, whatever the overlap policies are. Chronos skips none of
+	// them, and a Pause holds them. Items of one group still run in order. Default: no limit, and the overlap
+	// policy applies. See docs/queue.md#side-by-side.
 	Parallel int
 	// BufferMax is how many executions may wait with OverlapBufferAll. Default and maximum
 	// 1,000.
@@ -110,9 +101,9 @@ type Job struct {
 	// retries. After a Resume, it counts from the beginning. It excludes PauseOnFailure, which
 	// means 1. Default: never. At most 10,000.
 	PauseAfterFailures int
-	// PauseGroupOnFailure pauses the group of a trigger (PauseGroup) that has failed or timed out after all
-	// retries, or is lost, so that later ones do not run without it. Redrive puts it back at the head of its
-	// group, and ends that pause. ResumeGroup goes on without it.
+	// PauseGroupOnFailure pauses a group (see PauseGroup) when one of its items has failed or timed out after all
+	// retries, or is lost. So later items do not overtake the failed item. Redrive runs that item first, and ends
+	// the pause. ResumeGroup continues without it.
 	PauseGroupOnFailure bool
 	// RunOnFullDisk lets the job start while the disk is so full that no other job does.
 	// It is for jobs that report the condition or delete files. See
@@ -243,13 +234,13 @@ type Placement struct {
 // Concurrency limits how many executions with the same key are unfinished at once in the whole
 // cluster. Jobs with the same key share these slots.
 //
-// An execution takes its slot when it is ready to start, and keeps it until it has ended. It
-// also keeps it while it waits for a node or, unless it is a trigger with a group or Job.Parallel, for its next attempt.
-// Executions without a slot wait (WaitingKey), by priority and age: see Job.Priority.
+// An execution takes its slot when it is ready to start, and keeps it until it has ended, also while it waits
+// for a node or a retry. Only an item with a Group or Job.Parallel frees its slot between attempts. Executions
+// without a slot wait (WaitingKey), by priority and age: see Job.Priority.
 //
-// If jobs set different limits for a key, each execution goes by that of its own job, and those behind the first in
-// the queue wait with it. After an edit, running executions keep their slots of the old key. An execution that no
-// running node can run, because its handler is gone, holds no slot meanwhile.
+// If jobs set different limits for a key, each execution obeys the limit of its own job. While the first
+// execution in the queue waits, so do all behind it. After an edit of the key, running executions keep their
+// old slots. An execution holds no slot while no running node has its handler.
 type Concurrency struct {
 	// Key names what the jobs share, for example "tenant-7". If it is empty, there is no limit.
 	// At most 128 bytes.
@@ -266,20 +257,21 @@ type Concurrency struct {
 	Rate int
 	// Per is the period for Rate, at least a second. Default: a minute.
 	Per time.Duration
-	// PerGroup is how many executions of one group of this job (TriggerRequest.Group) run at once, or
-	// wait for a retry. They start in order. It needs no Key. Default 1, or no limit with
-	// OverlapAllowAll. Any other policy than that and OverlapQueue allows only one.
+	// PerGroup is how many executions of one group of this job (TriggerRequest.Group) run at once, or wait for a
+	// retry. They start in order. It needs no Key. Default 1, or no limit with OverlapAllowAll. Only OverlapQueue
+	// and OverlapAllowAll allow more than 1.
 	PerGroup int
 }
 
 // Retry says how failed attempts are repeated. The delay before attempt n+1 is Initial ×
-// Multiplier^(n-1), at most Max. Chronos waits a random part of it (full jitter).
+// Multiplier^(n-1), at most Max. Chronos waits a random part of it (full jitter). After a Sleep,
+// MaxAttempts and MaxElapsed count from the start again.
 type Retry struct {
-	MaxAttempts int           // counting the first, and anew after a Sleep; default 1: no retry. At most 10,000
+	MaxAttempts int           // including the first; default 1: no retry. At most 10,000
 	Initial     time.Duration // default 1 s
 	Multiplier  float64       // default 2; at least 1
 	Max         time.Duration // default 1 h, or Initial if that is longer
-	MaxElapsed  time.Duration // no attempt later than this after the first began, or the first after a Sleep; default: no limit
+	MaxElapsed  time.Duration // no attempt later than this after the first began; default: no limit
 	NoJitter    bool          // wait the whole delay
 	// MaxLost ends an execution as lost (ReasonMaxLost) when this many of its attempts were
 	// lost. An attempt is lost if its process died, froze or lost contact before it could

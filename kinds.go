@@ -11,34 +11,38 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// KindOther is the name of the kind that has all jobs beyond 200 handlers and 100 hosts of webhooks.
+// KindOther is the name of the kind that collects the remaining jobs once there are kinds for 200 handlers, or
+// for 100 hosts of webhooks.
 const KindOther = "*"
 
 // Kind is a kind of work: all jobs with one handler, or all webhooks to one host. Its numbers are those of the whole
 // cluster, and the same on every node.
 type Kind struct {
-	// Name is the name of the handler, or "webhook:" and the host, or KindOther. Secret URLs have no host. A handler
-	// whose name looks like one of the others gets "handler:" before it.
+	// Name is the name of the handler, or "webhook:" and the host, or KindOther. The host of a secret URL is left
+	// out. If the name of a handler could be mistaken for one of the other forms, it gets the prefix "handler:".
 	Name string
 	Jobs int
 
 	// Backlog is how many executions are due and have not started their first or next attempt.
 	Backlog int
-	// Waiting divides the backlog by what it waits for. WaitingOverlap includes those behind a pause of their group, or
-	// behind one that a pause holds. WaitingInstant has the triggers whose time has passed during a pause of their job.
+	// Waiting divides the backlog by what the executions wait for. WaitingOverlap includes executions in a paused
+	// group, and executions behind one that a pause holds. WaitingInstant counts the items whose time has passed
+	// while their job is paused.
 	Waiting map[Waiting]int
 	// Since is when the oldest of the backlog was due, to the second. It is zero without a backlog.
 	Since time.Time
-	// Growth is by how many executions a second the backlog has grown in the last five minutes, or since its peak within
-	// these. If it is negative, DoneAt is when the backlog ends at that pace. Both are zero without a backlog.
+	// Growth is how fast the backlog grows, in executions a second. It covers the last five minutes, or the time
+	// since the backlog peaked if that is shorter. If it is negative, DoneAt is when the backlog ends at that
+	// pace. Both are zero without a backlog.
 	Growth float64
 	DoneAt time.Time
 
-	// These are the other unfinished executions. The last three wait for a time: that of a retry, the end of Sleep, or
-	// that of their first attempt, as with TriggerRequest.At.
+	// These fields count the unfinished executions outside the backlog. Retrying ones wait for the time of a
+	// retry, Sleeping ones for the end of Sleep, and Booked ones for the time of their first attempt
+	// (TriggerRequest.At).
 	Running, Retrying, Sleeping, Booked int
 
-	// LastWeek ends where LastDay begins, so that the present can be compared with it.
+	// These fields sum up the recent past. LastWeek ends where LastDay begins, so that you can compare the two.
 	LastHour, LastDay, LastWeek Activity
 }
 
@@ -71,7 +75,8 @@ func (s *Scheduler) Kinds(ctx context.Context) (list []Kind, err error) {
 // doneWithinMax keeps Kind.DoneAt within the range of a Duration.
 const doneWithinMax = 100 * 365 * 24 * time.Hour
 
-// eachKind calls fn with the kind that has a name, or with each if that is "". All are read from one state.
+// eachKind calls fn with the named kind, or with each kind if name is "". It reads all from one view of the
+// state.
 func (s *Scheduler) eachKind(ctx context.Context, name string, now time.Time, fn func(r *store.Reader, name string, p kinds.Present) error) error {
 	if err := s.begin(ctx); err != nil {
 		return err
@@ -109,8 +114,8 @@ func kindFrom(name string, p kinds.Present, sum kinds.Summary) Kind {
 	return k
 }
 
-// backlogOfKinds returns the part of the backlog that is in no queue for a node or at a key. A scheduler that is closed
-// has none.
+// backlogOfKinds returns the executions that wait for something other than capacity or a concurrency key, by
+// kind. After Close, it returns none.
 func (s *Scheduler) backlogOfKinds() (rows []Backlog) {
 	now := s.now().UnixNano()
 	_ = s.viewStore(func(r *store.Reader) error { // Status never fails, and has the error of a broken store in Err
@@ -159,14 +164,15 @@ func (s *Scheduler) JobsOfKind(ctx context.Context, kind, after string) iter.Seq
 // Activity is what has happened between two times. Retention does not change it.
 type Activity struct {
 	From, To time.Time
-	// Ended counts the executions that have ended, by status. One that is redriven counts with each end, and a range of
-	// due times with each of these.
+	// Ended counts the executions that have ended, by status. A redriven execution counts each time that it ends.
+	// A record for a range of due times counts once for each due time.
 	Ended map[Status]int
 	// Retried counts the attempts that have returned an error or timed out, and were not the last of their execution.
 	Retried int
 	// Backlog is the highest Kind.Backlog. For several kinds, it adds up their peaks within each minute or hour.
 	Backlog int
-	// Wait is how late the attempts that have ended had started, after Execution.ReadyAt. Run is how long they ran.
+	// Wait is how long attempts waited after Execution.ReadyAt, and Run is how long they ran. Both count an
+	// attempt when it ends.
 	Wait, Run Durations
 }
 
@@ -176,12 +182,13 @@ type Durations struct {
 	Mean, P50, P95, P99, Max time.Duration
 }
 
-// ActivityQuery selects a time up to now, and divides it. The zero ActivityQuery selects each minute of the last hour.
+// ActivityQuery selects a period that ends now, and divides it into steps. The zero ActivityQuery selects each
+// minute of the last hour.
 type ActivityQuery struct {
 	Kind string        // a Kind.Name. Default: all kinds together
 	Last time.Duration // at most a week. Default: an hour
-	// Step is whole minutes if Last is at most a day, and whole hours otherwise. Last must be whole steps. Default: a
-	// minute or an hour.
+	// Step is the length of each step: a multiple of a minute, or of an hour if Last is more than a day. Last must
+	// be a multiple of Step. Default: the shortest allowed.
 	Step time.Duration
 }
 

@@ -167,7 +167,7 @@ func (s *Scheduler) readExecution(job, exec string) (x Execution, err error) {
 	return x, err
 }
 
-// executionIn is readExecution within a view. It returns the zero Execution if there is none.
+// executionIn reads an execution, with the reason why it waits. It returns the zero Execution if there is none.
 func (s *Scheduler) executionIn(r *store.Reader, job, exec string) (Execution, error) {
 	x, err := r.Execution(job, exec)
 	if x == nil {
@@ -375,12 +375,12 @@ func (s *Scheduler) CountExecutions(ctx context.Context, q Query) (int, error) {
 	return n, nil
 }
 
-// PrunedUpTo says how far back the list of a query is complete. Retention may have removed executions that the query
-// selects, and that ended up to the returned time. All that ended later are there, unless somebody has erased them.
-// The time is zero if retention has removed none.
+// PrunedUpTo returns the time after which the list of a query is complete. Retention may have removed
+// executions that ended up to that time. All that ended later are there, unless somebody has erased them. The
+// time is zero if retention has removed none.
 //
-// Without Query.Job, the job that has lost the most recent executions decides. A query by key, by group or for failures
-// often reaches further back, because retention keeps these longer.
+// Without Query.Job, the result is the latest such time of any job. A query by key, by group or for failures
+// often reaches further back, because retention keeps these executions longer.
 //
 // Only removals from feature level 6 on count. Below it, PrunedUpTo returns ErrConflict (docs/compatibility.md#feature-levels).
 func (s *Scheduler) PrunedUpTo(ctx context.Context, q Query) (time.Time, error) {
@@ -405,8 +405,8 @@ func (s *Scheduler) PrunedUpTo(ctx context.Context, q Query) (time.Time, error) 
 	return timeFrom(prunedUpTo(pruned, selected)), nil
 }
 
-// prunedOf reads what retention has removed of a job, or of all if job is empty. The latter also stands in for an unknown
-// job, which retention may have removed entirely.
+// prunedOf reads what retention has removed of a job. If job is empty or unknown, it answers for all jobs,
+// because retention may have removed a whole job.
 func prunedOf(r *store.Reader, job string) (*store.Pruned, error) {
 	if job != "" {
 		if st, err := r.Schedule(job); err != nil || st != nil {
@@ -416,7 +416,8 @@ func prunedOf(r *store.Reader, job string) (*store.Pruned, error) {
 	return r.Pruned()
 }
 
-// prunedUpTo returns the earliest of the times that apply to all executions of a query, 0 if it can have lost none.
+// prunedUpTo returns the latest end of a removed execution that the query could select, 0 if there is none. p
+// has such a time for each category of executions, and each category that covers the whole query gives a bound.
 func prunedUpTo(p *store.Pruned, q ledger.Query) int64 {
 	upTo := p.Any
 	limit := func(applies bool, to int64) {
@@ -455,8 +456,19 @@ var indexedConditions = map[JobCondition]store.JobCondition{JobFailing: store.Jo
 
 // holds reports whether a job in some state has the condition.
 func (c JobCondition) holds(st *JobState, unrepaired JobFailures) bool {
-	return c == JobFailing && st.Failures+unrepaired.Count > 0 || c == JobOverdue && st.Overdue ||
-		c == JobActive && st.Unfinished+st.Buffered > 0 || c == JobPaused && st.Paused || c == bridge.JobHasPausedGroups && st.PausedGroups > 0
+	switch c {
+	case JobFailing:
+		return st.Failures+unrepaired.Count > 0
+	case JobOverdue:
+		return st.Overdue
+	case JobActive:
+		return st.Unfinished+st.Buffered > 0
+	case JobPaused:
+		return st.Paused
+	case bridge.JobHasPausedGroups:
+		return st.PausedGroups > 0
+	}
+	return false
 }
 
 // JobsWith lists the jobs that have a condition, sorted by ID. It begins after the ID after, or with the first
@@ -563,7 +575,7 @@ func allJobs(r *store.Reader, from string) (ids []string, err error) {
 	return ids, err
 }
 
-// readJobsWith reads those of some jobs that exist and have a condition.
+// readJobsWith reads jobs by their IDs, and returns the jobs that have a condition.
 func (s *Scheduler) readJobsWith(r *store.Reader, c JobCondition, ids []string, unrepaired map[string]JobFailures) ([]Job, error) {
 	return s.readJobs(r, ids, func(id string, rec *store.Job, st *store.Schedule) bool {
 		state := stateFrom(rec, st, s.now())
@@ -571,7 +583,7 @@ func (s *Scheduler) readJobsWith(r *store.Reader, c JobCondition, ids []string, 
 	})
 }
 
-// readJobs reads those of some jobs that exist and are wanted.
+// readJobs reads jobs by their IDs. It leaves out deleted jobs, and jobs that wanted refuses.
 func (s *Scheduler) readJobs(r *store.Reader, ids []string, wanted func(id string, rec *store.Job, st *store.Schedule) bool) (jobs []Job, err error) {
 	for _, id := range ids {
 		rec, err := r.Job(id)
@@ -631,7 +643,7 @@ func (s *Scheduler) CountJobs(ctx context.Context) (out JobCounts, err error) {
 	return s.countEachJob(ctx, unrepaired)
 }
 
-// countEachJob is CountJobs without the query index.
+// countEachJob counts the jobs by reading all of them, while the query index is incomplete.
 func (s *Scheduler) countEachJob(ctx context.Context, unrepaired map[string]JobFailures) (out JobCounts, err error) {
 	counts := map[JobCondition]*int{JobFailing: &out.Failing, JobOverdue: &out.Overdue, JobActive: &out.Active, JobPaused: &out.Paused}
 	for job, err := range s.Jobs(ctx, nil) {

@@ -198,8 +198,9 @@ func (s *Scheduler) canPlan(state *store.Store, id string) bool {
 	}) == nil
 }
 
-// proposeWithRelease is propose for the agent. The command with which the node first takes attempts also says its
-// release. So a deployment costs no commit, and a tool that only opens the directory is none.
+// proposeWithRelease commits a command of the agent. It adds Options.Release to the first command by which this
+// node takes attempts. So recording a deployment costs no extra commit, and a tool that never calls Run records
+// none.
 func (s *Scheduler) proposeWithRelease(ctx context.Context, c *raftfsm.Command) (*raftfsm.Result, error) {
 	if c.GetOpen().GetCapacity() == 0 || s.hasAccepted.Load() {
 		return s.commits.Propose(ctx, c)

@@ -24,8 +24,9 @@ import (
 // decides whether they run. After a change of the schedule, that applies only to the missed due
 // times that both schedules have. After goes on counting from the end of the last execution, unless its delay changes.
 //
-// If only the zone of a schedule with fixed times changes, the job has each time on the clock once. It does not
-// repeat one that it had in the old zone, and Misfire decides about those that have passed in the new zone.
+// If only the time zone of a schedule with fixed times changes, each local time still runs once. The job does
+// not repeat a time at which it has run in the old zone. Misfire decides about the times that have already
+// passed in the new zone.
 //
 // A new job may have no due time left, for example if it is deployed late. If its last due time
 // was in the last 15 minutes, it runs once, immediately. If that time was earlier, Put returns
@@ -282,9 +283,12 @@ func (s *Scheduler) dueAfterPut(job *Job, def *store.Definition, old planner.Sto
 // whole delay would begin again. A move to another zone waits likewise, at any level.
 func (s *Scheduler) letImminentRunStart(ctx context.Context, id string, def *store.Definition, old planner.StoredJob) error {
 	in, soon := old.StartsSoon(def, s.now())
-	if prepared := old.PreparedFor(s.now()); prepared > 0 && s.dueTimes.IsMove(id, def, old) {
+	switch prepared := old.PreparedFor(s.now()); {
+	case prepared > 0 && s.dueTimes.IsMove(id, def, old):
 		in = prepared + time.Millisecond // a timer and the clock can differ slightly
-	} else if in = min(in, time.Second); s.node.Level() >= raftfsm.Level3 || !soon {
+	case soon && s.node.Level() < raftfsm.Level3:
+		in = min(in, time.Second)
+	default:
 		return nil
 	}
 	select {
@@ -333,10 +337,10 @@ type DeleteOptions struct {
 	Version uint64
 	// DropTriggers cancels triggers with a time that have not started.
 	DropTriggers bool
-	// Erase does for the job what Scheduler.Erase does for a group: it also removes its executions, versions and
-	// changes at once, and from the files within 24 hours. It implies DropTriggers, and also works for a job that
-	// was deleted before. If not even its history is left, the call returns ErrNotFound, and the files are still purged.
-	// The ID itself can stay in the files and in backups, so keep personal data out of IDs.
+	// Erase also removes the job's executions, versions and changes: from all reads at once, and from the files
+	// within 24 hours (see Scheduler.Erase). It implies DropTriggers, and also works for a job that was deleted
+	// before. If no history of the job is left, the call returns ErrNotFound, but still purges the files. The ID
+	// itself can stay in the files and in backups, so keep personal data out of IDs.
 	Erase bool
 }
 

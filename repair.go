@@ -49,10 +49,10 @@ func (s *Scheduler) cancelSelected(ctx context.Context, c *commit.Call, q Query)
 	})
 }
 
-// RedriveAll is Redrive for each execution that the query selects when the call begins, so one that fails again
-// meanwhile is not repeated. It returns how many it has redriven, also with an error. It leaves those that
-// Redrive refuses, such as executions of a deleted job, and those that a trigger with Replace has followed. But where a job is busy, they
-// wait for their turn, oldest first.
+// RedriveAll redrives each execution that the query selects when the call begins, so an execution that fails
+// again meanwhile is not repeated. It returns how many it has redriven, also with an error. If a job is busy,
+// its executions wait for their turn, oldest first. RedriveAll skips replaced items (TriggerRequest.Replace),
+// and executions that Redrive refuses for other reasons, such as those of a deleted job.
 //
 // Set Query.Stage or Query.Status: without them, executions that somebody has canceled run, too. RedriveAll works in steps, while
 // other calls and jobs go on. It refuses a Query that selects by nothing.
@@ -75,17 +75,21 @@ func (s *Scheduler) RedriveAll(ctx context.Context, q Query) (int, error) {
 	n, err := s.changeExecutions(ctx, c, found, commit.Need{Level: raftfsm.Level5, Field: "RedriveAll"}, func(x selectedExecution) *raftfsm.Command {
 		return &raftfsm.Command{Body: &raftfsm.Command_Redrive{Redrive: &raftfsm.Redrive{Job: x.job, Execution: x.exec, Queue: true}}}
 	})
-	var watched ledger.Memo
+	var watched ledger.Memo // saves reading a job again for each of its executions
 	for _, x := range found {
-		_, _ = watched.Of(x.job, func(job string) (bool, error) { s.watchIfRetired(job); return true, nil })
+		_, _ = watched.Of(x.job, func(job string) (bool, error) {
+			s.watchIfRetired(job)
+			return true, nil
+		})
 	}
 	return n, err
 }
 
-// RetryNow ends the delay of each execution that the query selects when the call begins, and that waits for the time
-// of a further attempt: after a failure, a lost attempt or RetryAfter, but not Sleep. It returns how many, also with an error.
+// RetryNow starts the next attempts of executions without their delay. It applies to the executions that the
+// query selects when the call begins, if they wait after a failure, a lost attempt or RetryAfter. It does not
+// end a Sleep. It returns how many executions it has changed, also with an error.
 //
-// Each keeps its place in its group and the attempts that it has left. Limits and pauses still apply. RetryNow works in steps,
+// An execution keeps its place in its group and the attempts that it has left. Limits and pauses still apply. RetryNow works in steps,
 // oldest first, while other calls and jobs go on. It refuses a Query that selects by nothing.
 func (s *Scheduler) RetryNow(ctx context.Context, q Query) (int, error) {
 	c, err := s.beginCall(ctx, q.checkSelective())
@@ -106,8 +110,8 @@ func (s *Scheduler) RetryNow(ctx context.Context, q Query) (int, error) {
 	})
 }
 
-// checkSelective refuses a query that is invalid, or that selects all executions. Such a one is more likely a
-// variable that was left empty than an intention.
+// checkSelective refuses a query that is invalid, or that selects all executions. An empty query most likely
+// comes from a variable that was not set.
 func (q Query) checkSelective() error {
 	selected, err := q.ledger()
 	if err == nil && selected.SelectsAll() {
@@ -116,10 +120,10 @@ func (q Query) checkSelective() error {
 	return err
 }
 
-// selectedExecution is an execution that a call for many is going to change.
+// selectedExecution is an execution that a bulk call is going to change.
 type selectedExecution struct {
 	job, exec string
-	attempts  int32 // that nodes have had
+	attempts  int32 // how many it had when it was selected
 }
 
 // selectExecutions lists the executions of a query, newest first. narrow removes the statuses for which the call
@@ -136,7 +140,7 @@ func (s *Scheduler) selectExecutions(ctx context.Context, c *commit.Call, q Quer
 		selected.Statuses = ledger.AnyStatus()
 	}
 	narrow(selected.Statuses)
-	selected.Limit = 0 // it counts only wanted ones
+	selected.Limit = 0 // q.Limit counts only the wanted executions
 	for row, err := range s.rowsInScope(ctx, c.Scope, selected) {
 		if err != nil {
 			return nil, err
@@ -247,13 +251,15 @@ func (s *Scheduler) ErrorGroups(ctx context.Context, q Query) ([]ErrorGroup, err
 	return tallies.withoutNames().groups(), nil
 }
 
-// errorTallies counts executions by patterns, in the order in which it meets these.
+// errorTallies counts executions by the patterns of their errors, in the order in which the patterns first
+// appear.
 type errorTallies struct {
 	all       []*errorTally
 	byPattern map[string]*errorTally
 }
 
-// errorTally becomes an ErrorGroup. Its example stays a row until then, which is much smaller.
+// errorTally collects the numbers of one ErrorGroup. It keeps the example as a row, which is much smaller than
+// an Execution.
 type errorTally struct {
 	pattern           string
 	count             int
@@ -262,7 +268,7 @@ type errorTally struct {
 	example           ledger.Row
 }
 
-// of returns the tally of a pattern. A new one gets the example.
+// of returns the tally of a pattern. If there is none yet, it creates one with the given example.
 func (t *errorTallies) of(pattern string, example ledger.Row) *errorTally {
 	if t.byPattern == nil {
 		t.byPattern = map[string]*errorTally{}
@@ -358,7 +364,7 @@ type unrepairedCounts struct {
 	kept map[string]unrepairedCount // by the job that was asked for; "" is all, and newestOnly the newest of all
 }
 
-// newestOnly is no ID of a job. It stands for a result that bridge.Bounds has cut.
+// newestOnly is the key of a result that bridge.Bounds has cut. No job can have it as its ID.
 const newestOnly = "*"
 
 type unrepairedCount struct {
@@ -422,8 +428,8 @@ type failureEnd struct {
 	at   int64
 }
 
-// readUnrepaired reads the unrepaired failures of a job, or of all. read is how many failures it has looked at. Unless
-// most is 0, it takes only so many of the newest; read is then higher if there are more.
+// readUnrepaired reads the unrepaired failures of a job, or of all jobs. If most is not 0, it takes only that
+// many of the newest. read is how many failures it has seen, and exceeds most if it has left some out.
 func (s *Scheduler) readUnrepaired(ctx context.Context, job string, most int, passed *bridge.PassedEntries) (byJob map[string]JobFailures, read int, err error) {
 	selected, err := Query{Job: job, Stage: StageFailed, EndedFrom: s.now().Add(-unrepairedFor)}.ledger()
 	if err != nil {
@@ -476,8 +482,8 @@ func addUnrepaired(r *store.Reader, ids []string, ends map[string][]failureEnd, 
 	return nil
 }
 
-// withoutSuperseded removes the failures of a job that a trigger with Replace has followed. Only their records say so,
-// and the job says when that last happened.
+// withoutSuperseded leaves out the failures that a trigger with Replace has followed. That takes a read of each
+// record, so it reads only the failures that ended before the job's last such trigger.
 func withoutSuperseded(r *store.Reader, job string, ends []failureEnd) (kept []failureEnd, _ error) {
 	st, err := r.Schedule(job)
 	if err != nil || st.GetLastSuperseded() == 0 {

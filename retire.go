@@ -55,12 +55,12 @@ func (d *declaration) retireObsolete(ctx context.Context) error {
 	if err = errors.Join(err, errors.Join(failed...)); err != nil {
 		return err
 	}
-	return d.settlePaused(ctx, slices.Sorted(maps.Keys(paused)))
+	return d.removePaused(ctx, slices.Sorted(maps.Keys(paused)))
 }
 
-// settlePaused removes the paused, retired jobs that have nothing left to run, and reports the others as
+// removePaused removes the paused, retired jobs that have nothing left to run, and reports the others as
 // stuck. It ignores the result for each job: watchAllRetiring tries again.
-func (d *declaration) settlePaused(ctx context.Context, jobs []string) error {
+func (d *declaration) removePaused(ctx context.Context, jobs []string) error {
 	err := d.CommitEach(ctx, commit.Changes{
 		Count: len(jobs), Job: func(i int) string { return jobs[i] },
 		Command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) {
@@ -219,8 +219,8 @@ type retiredJob struct {
 	stuck     string // why a person has to act; "" if nobody has to
 }
 
-// readRetired looks at a job that was retired. Only a person ends its pause or that of a group, so such a job stays as long
-// as it has unfinished executions.
+// readRetired reads a retired job, and decides whether it can be removed or is stuck. If the job or one of its
+// groups is paused, the job stays as long as it has unfinished executions.
 func (s *Scheduler) readRetired(id string) (job retiredJob, err error) {
 	err = s.view(func(r *store.Reader) (err error) {
 		if job.StoredJob, err = planner.ReadStoredJob(r, id); err != nil {

@@ -86,8 +86,8 @@ type NodeStatus struct {
 	Cursor string
 }
 
-// Backlog is how many executions wait for the same thing: a slot of a concurrency key, capacity on a node that can
-// run them, or, within one kind of work, others of their jobs and groups or the end of a pause.
+// Backlog counts the executions that wait for the same thing: a slot of a concurrency key, capacity on a node,
+// another execution, or the end of a pause. The last two are counted by kind of work.
 type Backlog struct {
 	Waiting Waiting           // what they wait for; see Kind.Waiting
 	Kind    string            // their Kind.Name; empty if they wait for capacity or at a key
@@ -313,7 +313,7 @@ func (s *Scheduler) missing() (counts map[string]int, waits bool) {
 // itself when the cause is gone.
 type Warning struct {
 	Kind  WarningKind
-	Nodes []string // that it is about; may be empty
+	Nodes []string // the nodes that the warning is about; may be empty
 	// Problem says what is wrong, and Advice what to do. Both are for people, and their wording may change.
 	Problem, Advice string
 }
@@ -323,16 +323,17 @@ type WarningKind string
 
 // The kinds of warnings. The times are those with the default Cluster.Lease.
 const (
-	// WarningOtherCluster means that nodes of another cluster with the same Cluster.ID and secrets keep meeting
-	// those of this one, so jobs may run in both. That cluster has formed separately, or a recovery has left it
-	// behind. Nodes names its nodes.
+	// WarningOtherCluster means that this cluster keeps meeting another cluster with the same Cluster.ID and
+	// secrets, so jobs may run in both. The other cluster has formed separately, or a recovery has left it behind.
+	// Nodes names its nodes.
 	WarningOtherCluster WarningKind = "other_cluster"
-	// WarningUnreachable means that a node is alive, and others cannot connect to its port. Nodes names it. That
-	// node reports it, and its followers while it leads.
+	// WarningUnreachable means that a node is alive, but others cannot connect to its port. Nodes names it. The
+	// node reports the warning itself. If it is the leader, its followers do, too.
 	WarningUnreachable WarningKind = "unreachable"
-	// WarningNoSpareVoter means that for 30 seconds the loss of one more voter would have stopped the cluster: one of
-	// three is silent, or only two are left. Nodes names the silent ones. A cluster that has the one or two
-	// nodes that Cluster.Replicas or Cluster.Peers asks for gets no warning.
+	// WarningNoSpareVoter means that the loss of one more voter would stop the cluster, and that this has lasted
+	// 30 seconds. For example, one of three voters is silent, or only two are left. Nodes names the silent voters.
+	// A cluster that is meant to have one or two nodes (Cluster.Replicas, Cluster.Peers) gets no warning while it
+	// has them.
 	WarningNoSpareVoter WarningKind = "no_spare_voter"
 	// WarningNotPurged means that this node cannot remove erased data from its files (Scheduler.Erase), most likely
 	// for lack of free space, or because quarantine/ has a copy. It tries again every 20 minutes.

@@ -20,31 +20,40 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// ErrSleeping is in the error with which Sleep ends an attempt. It is no failure, so code that undoes or reports
-// failures should let it pass. Step also returns it: after such a Sleep, and while it waits for the upgrade of a cluster.
+// ErrSleeping matches the error with which Sleep ends an attempt. It is not a failure, so code that undoes or
+// reports failures should let it pass. Step returns it, too, if the attempt has begun a sleep, or if the
+// cluster still has a member that is too old for steps.
 var ErrSleeping = errors.New("chronos: the execution sleeps")
 
-// Step calls fn and stores its result, unless this execution has finished a step of that name. Then it returns the
-// stored result. So a retry, a Redrive and the attempt after a crash or a Sleep repeat no finished step, but all code
-// outside of steps. If the process dies before the result is on disk, fn runs again: make its effect safe to repeat,
-// for example with Execution.ID and the name as an idempotency key. A trigger that you repeat after a restore has
-// another ID; if you repeat triggers, use Execution.Key or an ID from the payload.
+// Step calls fn and stores its result. If this execution has already finished a step of that name, Step returns
+// the stored result instead. So a later attempt, after a failure, a crash, a Sleep or a Redrive, skips the
+// finished steps. Code outside of steps runs again.
 //
-// Steps are found by name, so a release may add, remove and reorder them. A name has at most 128 bytes, and the dashboard
-// shows it. An execution has at most 1,000 steps and sleeps, with 256 KiB in all, and each writes all earlier ones again.
-// The result is stored as JSON, and the first call also returns it as it is read from that. Use struct{} for none.
+// If the process dies before the result is on disk, fn runs again. So make its effect safe to repeat, for
+// example with Execution.ID and the name as an idempotency key. If your program repeats triggers after a
+// restore, they get new IDs: use Execution.Key or an ID from the payload then.
+//
+// Steps are found by name, so a release may add, remove and reorder them. A name has at most 128 bytes, and the
+// dashboard shows it. An execution has at most 1,000 steps and sleeps, with 256 KiB in all. Saving a step
+// writes all earlier steps again. The result is stored as JSON, and even the first call returns the decoded
+// copy. Use struct{} for a step without a result.
 //
 // An error of fn is returned with the name of the step, and is not stored: the step may be called again. Once ctx has
 // ended, Step calls no further fn. Several goroutines may run steps at once.
 // While there is no leader or the disk is full, Step waits to save its result.
 //
-// A success removes the steps, and so does RedriveOptions.StartOver. Until then, the results of steps that a release has
-// removed stay for a rollback. To move a handler from Checkpoint to steps, let it run its old code while LastCheckpoint
-// returns true.
+// Chronos removes the stored steps when the execution succeeds, or with RedriveOptions.StartOver. Until then,
+// it also keeps steps that the current release does not call, in case you roll back. To move a handler from
+// Checkpoint to steps, let it run its old code while LastCheckpoint returns true.
 //
-// These mistakes return a Permanent error that matches ErrInvalid: a name that the attempt has used before, a step
-// inside a step, a result that does not fit or cannot be encoded or decoded, and Checkpoint in the same execution. If
-// the cause is what an earlier attempt has stored, the execution first goes to the other nodes, as with JSON.
+// These mistakes return a Permanent error that matches ErrInvalid:
+//   - a name that the attempt has used before;
+//   - a step inside a step;
+//   - a result that is too large, or cannot be encoded or decoded;
+//   - a call of Checkpoint in the same execution.
+//
+// If the cause is data that an earlier attempt has stored, Chronos first tries the other nodes, which may run
+// another release.
 func Step[T any](ctx context.Context, name string, fn func(ctx context.Context) (T, error)) (T, error) {
 	var none T
 	c, ok := ctx.Value(handlerCallKey{}).(*handlerCall)
@@ -108,14 +117,18 @@ func runStep[T any](ctx context.Context, c *handlerCall, name string, fn func(co
 // steps then return their results, and Sleep returns nil. The first call of a name sets the time, so d may differ later.
 // Sleeps and steps share their names and their limits; see Step.
 //
-// A sleeping execution is unfinished: it keeps its place in its group, and the overlap policy applies. So give the job
-// Parallel, or its triggers a Group. It holds no slot of Job.Concurrency, and does not count against Job.Parallel. The
-// attempt is no failure, and Job.Retry counts from the start after it. Cancel ends a sleep, and RetryNow does not.
-// After a Redrive or a restore, it sleeps for the rest of the time; if that has passed since the backup, the restore
-// treats it like a retry. A pause holds it when it wakes up, and with it the retries behind it in its group, or with Parallel.
+// A sleeping execution is unfinished: it keeps its place in its group, and the overlap policy applies. So give
+// the job Parallel, or its triggers a Group. The execution holds no slot of Job.Concurrency, and does not count
+// against Job.Parallel. A sleep is not a failure, and Job.Retry counts from the start after it.
 //
-// After Sleep has returned an error, all steps and sleeps of the attempt return that, and a nil from the handler does
-// not end the execution. If the handler returns another error, also joined with this one, the attempt has failed.
+// Cancel ends a sleep, and RetryNow does not. After a Redrive or a restore, the execution sleeps for the rest
+// of the time. If the sleep has ended since the backup, the restore treats the execution like one that waits
+// for a retry. An execution that wakes up during a pause is held. So are the retries behind it, in its group or
+// under Parallel.
+//
+// Once Sleep has returned an error, all further steps and sleeps of the attempt return the same error, and the
+// execution does not succeed even if the handler returns nil. If the handler returns another error, alone or
+// joined, the attempt has failed.
 func Sleep(ctx context.Context, name string, d time.Duration) error {
 	c, ok := ctx.Value(handlerCallKey{}).(*handlerCall)
 	if !ok {
@@ -239,14 +252,15 @@ func (c *handlerCall) beginStep(ctx context.Context, name string) (*store.Step, 
 	if outer, nested := ctx.Value(insideStepKey{}).(string); nested {
 		return nil, stepMistake(name, "is inside step %q; call one after the other", outer)
 	}
-	// The level comes before the step, whose result could not be saved without it.
+	// Raise the level before the step runs, or its result could not be saved.
 	if err := c.node.commits.RaiseLevelSoon(c.ctx, commit.Need{Level: raftfsm.Level6, Field: "Step"}); err != nil {
 		return nil, c.steps.stopWith(&suspension{text: fmt.Sprintf("chronos: steps wait for the upgrade of the cluster: %v", err)})
 	}
 	return c.steps.reserve(name, c.lastCheckpoint)
 }
 
-// reserve is beginStep after the checks that need no state. last is the checkpoint with which the attempt began.
+// reserve marks a name as used in this attempt, and returns what an earlier attempt has saved under it. last is
+// the checkpoint with which the attempt began.
 func (s *stepState) reserve(name string, last *store.Checkpoint) (*store.Step, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -324,8 +338,8 @@ func (c *handlerCall) saveStep(step *store.Step) error {
 	return nil
 }
 
-// checkpointWith adds a step, and returns the checkpoint with all of them. That gets its number under the same lock. So
-// one with a higher number has all steps of the lower ones, and they may be committed in any order.
+// checkpointWith adds a step, and returns a checkpoint with all steps. It numbers the checkpoint under the same
+// lock, so a higher number always has more steps, and checkpoints may be committed in any order.
 func (c *handlerCall) checkpointWith(step *store.Step) (*raftfsm.Checkpoint, error) {
 	s := &c.steps
 	s.mu.Lock()
@@ -340,8 +354,8 @@ func (c *handlerCall) checkpointWith(step *store.Step) (*raftfsm.Checkpoint, err
 	return c.nextCheckpoint(store.FormatSteps, data), err
 }
 
-// passSleep reports whether a sleep is over at a time, or because the execution was woken from it. The next save keeps
-// that answer for later attempts, whatever their clocks say.
+// passSleep reports whether a sleep is over, because its time has come or the scheduler has woken the execution
+// from it. The next save stores the answer, so that later attempts do not depend on their clocks.
 func (s *stepState) passSleep(sleep *store.Step, now, wokenFrom int64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -349,7 +363,7 @@ func (s *stepState) passSleep(sleep *store.Step, now, wokenFrom int64) bool {
 	return sleep.Over
 }
 
-// stopWith has the attempt run no further step. It returns the first reason for that.
+// stopWith keeps the attempt from running further steps, unless err is nil. It returns the first such error.
 func (s *stepState) stopWith(err error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -357,8 +371,9 @@ func (s *stepState) stopWith(err error) error {
 	return s.stop
 }
 
-// suspension is the error with which a handler leaves, to be called again later. It becomes a RetryAfter only when the
-// handler has returned: as one, it would hide the failures that it is joined with.
+// suspension is the error with which a handler leaves, to be called again later. afterSteps turns it into a
+// RetryAfter only when the handler has returned, because a RetryAfter would hide the failures that it is joined
+// with.
 type suspension struct {
 	text  string
 	sleep *store.Step // nil if the steps wait for the feature level

@@ -23,9 +23,10 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// TemporaryKeyPrefix begins a TriggerRequest.Key that lasts at least 15 minutes after its trigger has ended or was
-// replaced, whatever Retention says. The record stays as long, so a caller can repeat its call and read the result.
-// Afterwards, Retention treats it like a record without a key. Below feature level 6, such a key is like any other.
+// TemporaryKeyPrefix marks a TriggerRequest.Key that only serves to repeat one call safely. Chronos keeps such
+// a key and its execution for at least 15 minutes after the item has ended or was replaced, whatever Retention
+// says. Afterwards, Retention treats the execution as if it had no key. Below feature level 6, the prefix has
+// no effect.
 const TemporaryKeyPrefix = "chronos.temp:"
 
 // TriggerRequest has the options of a Trigger. The zero value triggers the job as it is
@@ -52,17 +53,19 @@ type TriggerRequest struct {
 	// Job.TriggerOverlap applies within the group, or else Job.Overlap unless that is OverlapSkip. Different groups
 	// run side by side, and take turns for slots, rates and the capacity of nodes. See docs/queue.md.
 	Group string
-	// Replace replaces the earlier triggers of the Group. The first that has not started keeps its ID,
-	// and gets this payload, time and note. Others that wait, also for a retry, end as canceled, with
-	// ReasonReplaced. A running one finishes its attempt, and is not retried. Only one with a checkpoint
-	// or steps is completed. Those that have failed need no repair any more, and RedriveAll leaves them. They get ReasonReplaced,
-	// unless they have a reason.
+	// Replace makes this item replace the earlier items of its Group:
+	//   - The first item that has not started keeps its ID, and gets the new payload, time and note.
+	//   - Other items that wait, also for a retry, end as canceled, with ReasonReplaced.
+	//   - A running item finishes its attempt, and is not retried. Its failure pauses neither the job nor the
+	//     group. The new item is not skipped, and runs after it, unless Concurrency.PerGroup allows more.
+	//   - An item with a checkpoint or steps is completed.
+	//   - Failed items need no repair any more, so RedriveAll leaves them. They get ReasonReplaced, unless they
+	//     have a reason.
 	//
-	// The failure of a replaced attempt pauses neither the job nor the group. The new item is not skipped, and runs after
-	// it, unless Concurrency.PerGroup allows more. Query.Key finds an item by each key that it has had.
+	// Query.Key finds an item by each key that it has had.
 	Replace bool
-	// MaxDelay limits how far Replace postpones a trigger: to this long after the first call of those
-	// that have replaced each other, or to the time that it has, if that is later. Default: no limit.
+	// MaxDelay limits how far a series of calls with Replace can postpone an item, counted from the first call. It
+	// never moves the item to a time before the one that it already has. Default: no limit.
 	MaxDelay time.Duration
 	// Payload replaces the job's payload if it is not nil. At most 256 KiB.
 	Payload []byte
@@ -117,7 +120,8 @@ func (s *Scheduler) traceOf(ctx context.Context) *store.Trace {
 	return &store.Trace{Parent: c.Parent, State: c.State}
 }
 
-// repeatMargin allows for the time that a repeat was under way, and for clocks of nodes that differ.
+// repeatMargin is added to the age of a repeated request, for its time in the network and for clocks that
+// differ.
 const repeatMargin = time.Minute
 
 // triggerCommand makes the command that triggers a job.
@@ -236,8 +240,10 @@ type WaitingTrigger struct {
 
 // WaitingTriggers lists the triggers of a job that JobState.Triggers counts, earliest TriggerRequest.At first.
 // While the job is paused, these times may have passed.
-// Until such items have joined, a later one that must not overtake them waits among them, even without At. With
-// Placement.EveryNode, it then gets new IDs, as one with At does. A redrive joins at once, and may start before them.
+//
+// While such late items are in the list, a new item that must not overtake them is listed, too, even without
+// At. With Placement.EveryNode, it then gets new IDs, as an item with At does. A redriven item does not wait
+// for them.
 func (s *Scheduler) WaitingTriggers(ctx context.Context, job string) iter.Seq2[WaitingTrigger, error] {
 	return func(yield func(WaitingTrigger, error) bool) {
 		if err := checkID("job", job); err != nil {
@@ -430,8 +436,8 @@ func (r *startRuns) runAll(ctx context.Context) {
 	}
 }
 
-// run triggers those of some jobs that have RunAtStart, are not paused or retired, and had no turn yet. A job
-// whose handler this node lacks belongs to another program.
+// run triggers the given jobs if they have RunAtStart, are neither paused nor retired, and were not triggered
+// in this Run. It skips a job whose handler this node lacks, because that job belongs to another program.
 func (r *startRuns) run(ctx context.Context, ids []string) error {
 	ids = slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return r.done[id] })
 	sent := make([]*raftfsm.Command, len(ids)) // the same command is applied only once, however often it is sent
