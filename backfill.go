@@ -174,9 +174,11 @@ func (s *Scheduler) backfillDues(id string, req BackfillRequest, job *store.Job)
 	if err != nil {
 		return nil, scheduleError(err)
 	}
-	limit, hint := backfillMax, fmt.Sprintf(", or OverlapQueue, which allows %d", backfillQueueMax)
+	limit := backfillMax
+	hint := fmt.Sprintf(", or OverlapQueue, which allows %d", backfillQueueMax)
 	if req.Overlap == OverlapQueue {
-		limit, hint = backfillQueueMax, ""
+		limit = backfillQueueMax
+		hint = ""
 	}
 	var dues []int64
 	for t, ok := sched.Next(req.From.Add(-1)); ok && !t.After(req.To); t, ok = sched.Next(t) {
@@ -273,7 +275,8 @@ func (s *Scheduler) CancelBackfill(ctx context.Context, job, keyOrID string, o C
 			if err != nil {
 				return n, err
 			}
-			n, from = n+int(step.Res.Count), step.Res.Cursor
+			n += int(step.Res.Count)
+			from = step.Res.Cursor
 		}
 	}
 	return n, nil

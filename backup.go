@@ -76,7 +76,8 @@ func (s *Scheduler) writeBackup(ctx context.Context, content *store.Snapshot, he
 	} else if l != nil {
 		return restore.InProgress(l)
 	}
-	head.LogId, head.Node = s.node.Store().LogID(), s.options.Node
+	head.LogId = s.node.Store().LogID()
+	head.Node = s.options.Node
 	if c := s.options.Cluster; c != nil {
 		head.Cluster = c.ID
 		if s.node.Status().LeaderID == "" { // the others may have gone on since this node's newest entry
@@ -313,7 +314,8 @@ func (b Backups) withDefaults() (Backups, error) {
 	if b.RestoreBefore.Year() >= 2262 { // Unix nanoseconds overflow in that year
 		return b, invalid("Options.Backups.RestoreBefore", "%s is too far ahead", b.RestoreBefore.UTC().Format(time.RFC3339))
 	}
-	b.Interval, b.Keep = cmp.Or(b.Interval, defaultBackupInterval), cmp.Or(b.Keep, defaultBackupKeep)
+	b.Interval = cmp.Or(b.Interval, defaultBackupInterval)
+	b.Keep = cmp.Or(b.Keep, defaultBackupKeep)
 	return b, nil
 }
 
@@ -495,13 +497,15 @@ func (s *Scheduler) releaseStore() {
 	if s.storeLock == nil {
 		return
 	}
-	limit, end := min(s.stopTimer.CloseTimeout()/2, closeReserve), backups.Left
+	limit := min(s.stopTimer.CloseTimeout()/2, closeReserve)
+	end := backups.Left
 	switch last := &s.lastBackup; {
 	case last.isOptional:
 	case last.err != nil:
 		end = backups.Unsaved
 	case !last.ends.IsZero():
-		limit, end = max(limit, time.Until(last.ends)), backups.Saved
+		limit = max(limit, time.Until(last.ends))
+		end = backups.Saved
 	}
 	s.background.Go(func() { s.storeLock.Release(limit, end) })
 }
@@ -509,7 +513,7 @@ func (s *Scheduler) releaseStore() {
 // livesOnBackups reports whether the next start may have no state except the backups.
 func (s *Scheduler) livesOnBackups() bool {
 	c := s.options.Cluster
-	return s.options.Backups.Restore != nil || c != nil && c.Ephemeral
+	return s.options.Backups.Restore != nil || (c != nil && c.Ephemeral)
 }
 
 // lastBackupError is the error of Close if the last backup has failed, and the next start depends on it.
@@ -531,7 +535,8 @@ func (s *Scheduler) lastBackupError() error {
 // backUpFailedStart writes the last backup of an ephemeral node whose start has found no leader. It may be the only
 // survivor of its cluster, and its directory ends with its pod.
 func (s *Scheduler) backUpFailedStart() {
-	b, c := s.options.Backups, s.options.Cluster
+	b := s.options.Backups
+	c := s.options.Cluster
 	if b == nil || b.ReadOnly || c == nil || !c.Ephemeral || s.node.Err() != nil {
 		return
 	}

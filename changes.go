@@ -62,10 +62,12 @@ func (s *Scheduler) Changes(ctx context.Context, q ChangeQuery) iter.Seq2[JobCha
 				return nil, false, fmt.Errorf("%w: changes of jobs are recorded from feature level 4 on, and level %d is in use", ErrConflict, level)
 			}
 			err = eachChange(r, q.Job, before, func(id store.ChangeID, c JobChange) bool {
-				if more = len(items) == ledger.PageSize; more {
+				more = len(items) == ledger.PageSize
+				if more {
 					return false
 				}
-				before, c.ID = &id, store.JoinID(cmp.Or(c.Job, string(c.Kind)), id.String())
+				before = &id
+				c.ID = store.JoinID(cmp.Or(c.Job, string(c.Kind)), id.String())
 				items = append(items, c)
 				left--
 				return left != 0
@@ -91,7 +93,7 @@ func (q ChangeQuery) start() (*store.ChangeID, error) {
 	}
 	job, text, _ := store.SplitID(q.After)
 	after, ok := store.ParseChangeID(text)
-	if !ok || q.Job != "" && job != q.Job {
+	if !ok || (q.Job != "" && job != q.Job) {
 		return nil, invalid("ChangeQuery.After", "%q is not the ID of a change in this list", q.After)
 	}
 	return &after, nil

@@ -332,7 +332,8 @@ func (s *Scheduler) Close() error {
 func (s *Scheduler) close() error {
 	s.mu.Lock()
 	s.closeCalled.Store(true)
-	cancelRun, runDone := s.cancelRun, s.runDone
+	cancelRun := s.cancelRun
+	runDone := s.runDone
 	running := cancelRun != nil
 	if running {
 		cancelRun()
@@ -447,7 +448,8 @@ func (s *Scheduler) beginRun(ctx context.Context) (context.Context, error) {
 		return nil, fmt.Errorf("%w: Run runs already", ErrConflict)
 	}
 	runCtx, cancel := context.WithCancel(ctx)
-	s.cancelRun, s.runDone = cancel, make(chan struct{})
+	s.cancelRun = cancel
+	s.runDone = make(chan struct{})
 	s.stopTimer.BeginRun()
 	return runCtx, nil
 }

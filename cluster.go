@@ -184,7 +184,7 @@ func (c Cluster) withDefaults(o *Options) (Cluster, error) {
 		return c, invalid("Options.Cluster.Replicas", "is %d; set it to the number of nodes that you run", c.Replicas)
 	case c.Replicas > 0 && c.Discover == nil:
 		return c, invalid("Options.Cluster.Replicas", "is for Discover; with Peers, a cluster begins with all of them")
-	case c.Voters < 0 || c.Voters > maxVoters || c.Voters != 0 && c.Voters%2 == 0:
+	case c.Voters < 0 || c.Voters > maxVoters || (c.Voters != 0 && c.Voters%2 == 0):
 		return c, invalid("Options.Cluster.Voters", "%d is not an odd number from 1 to %d", c.Voters, maxVoters)
 	case c.Heartbeat < 100*time.Millisecond || c.Heartbeat > 10*time.Second:
 		return c, invalid("Options.Cluster.Heartbeat", "%v is not between 100ms and 10s", c.Heartbeat)
@@ -279,7 +279,8 @@ func (s *Scheduler) RemoveMember(ctx context.Context, node string) error {
 	if err != nil {
 		return err
 	}
-	members, votes := s.node.HasVoteByMember(), 0
+	members := s.node.HasVoteByMember()
+	votes := 0
 	for _, voter := range members {
 		if voter {
 			votes++
@@ -345,7 +346,8 @@ func (c *Cluster) decodeSecrets() (secrets [][]byte, err error) {
 // prepareCluster completes the options of a cluster node with its name and its open port. It fails if ctx
 // has ended, with or without a cluster.
 func (o *Options) prepareCluster(ctx context.Context) error {
-	c, err := o.Cluster, ctx.Err()
+	c := o.Cluster
+	err := ctx.Err()
 	if c == nil {
 		return err
 	}
@@ -415,7 +417,8 @@ func resolve(ctx context.Context, r *net.Resolver, name string) (addrs []string,
 	err = unlessNotFound(err)
 	for _, record := range records {
 		ofTarget, failed := resolve(ctx, r, net.JoinHostPort(record.Target, strconv.Itoa(int(record.Port))))
-		addrs, err = append(addrs, ofTarget...), errors.Join(err, failed)
+		addrs = append(addrs, ofTarget...)
+		err = errors.Join(err, failed)
 	}
 	return addrs, err
 }

@@ -346,7 +346,7 @@ func (d *declaration) apply(ctx context.Context) error {
 func (d *declaration) result(applyErr error) (out Declared) {
 	for i, outcome := range d.outcomes {
 		switch id := d.jobs[i].ID; {
-		case outcome.err != nil || !outcome.done && applyErr != nil: // failed, or not reached
+		case outcome.err != nil || (!outcome.done && applyErr != nil): // failed, or not reached
 		case outcome.effect == jobAdded:
 			out.Added = append(out.Added, id)
 		case outcome.effect == jobChanged:
@@ -368,7 +368,8 @@ func (d *declaration) result(applyErr error) (out Declared) {
 // are no longer declared, and the declared ones that belong to another owner. The latter are an
 // error, unless the caller adopts them.
 func (d *declaration) findChanges(ctx context.Context) error {
-	d.obsolete, d.adopted = nil, map[string]bool{}
+	d.obsolete = nil
+	d.adopted = map[string]bool{}
 	if d.removesNothing { // putCommand refuses the jobs of other owners, too
 		return nil
 	}
@@ -447,7 +448,7 @@ func (d *declaration) adoptForeign(ctx context.Context, foreign []OwnedJob) (ref
 // mayChange reports whether the owner may change a job.
 func (d *declaration) mayChange(id string, job *store.Job) bool {
 	owner := ownerOf(job.GetDefinition())
-	return job == nil || owner == d.owner || owner == "" && d.options.Adopt == nil || d.adopted[id]
+	return job == nil || owner == d.owner || (owner == "" && d.options.Adopt == nil) || d.adopted[id]
 }
 
 // putJobs adds the declared jobs that do not exist, and changes those that differ. A job that fails
@@ -459,7 +460,8 @@ func (d *declaration) putJobs(ctx context.Context) error {
 		Job:     func(i int) string { return d.jobs[i].ID },
 		Command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) { return d.putCommand(ctx, i, old) },
 		Done: func(i int, o commit.Outcome) error {
-			d.outcomes[i].done, d.outcomes[i].err = true, o.Err
+			d.outcomes[i].done = true
+			d.outcomes[i].err = o.Err
 			return nil
 		},
 	})

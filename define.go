@@ -58,8 +58,11 @@ func Define[T any](s *Scheduler, job Job, fn func(ctx context.Context, x Executi
 	if job.Overlap == "" && job.TriggerOverlap == "" {
 		job.TriggerOverlap = OverlapQueue
 	}
-	job.Payload, job.Labels = bytes.Clone(job.Payload), maps.Clone(job.Labels) // the caller may reuse them before Run
-	job.Placement.Labels, job.Follow.Labels = maps.Clone(job.Placement.Labels), maps.Clone(job.Follow.Labels)
+	// The caller may reuse its slices and maps before Run.
+	job.Payload = bytes.Clone(job.Payload)
+	job.Labels = maps.Clone(job.Labels)
+	job.Placement.Labels = maps.Clone(job.Placement.Labels)
+	job.Follow.Labels = maps.Clone(job.Follow.Labels)
 	d := &definedJob{job: job, place: placeOfCall(), mistake: checkJSONType("payload", reflect.TypeFor[T]())}
 	if _, err := decodePayload[T](job.Payload); err != nil && d.mistake == nil {
 		d.mistake = invalid("Job.Payload", "%v", err)
@@ -257,7 +260,8 @@ func (s *Scheduler) define(d *definedJob, h Handler) {
 
 // addDefined checks a call and adds it to the list. If it has woken Run, it returns a channel on which to wait.
 func (s *Scheduler) addDefined(d *definedJob, h Handler) <-chan struct{} {
-	l, job := s.defined, &d.job
+	l := s.defined
+	job := &d.job
 	job.Handler = cmp.Or(job.Handler, job.ID)
 	d.mistake = cmp.Or(d.mistake, s.checkJob(job))
 	l.mu.Lock()

@@ -131,7 +131,7 @@ func (e *erasure) removeExecutions(ctx context.Context, q Query) error {
 		return err
 	}
 	return e.removeCopies(ctx, func(p *store.Parent) bool {
-		return p.Job == q.Job || q.Group != "" && p.Group == q.Group || attempted[store.JoinID(p.Job, p.Execution)]
+		return p.Job == q.Job || (q.Group != "" && p.Group == q.Group) || attempted[store.JoinID(p.Job, p.Execution)]
 	})
 }
 
@@ -284,7 +284,7 @@ func (e *erasure) removeFromNotable(ctx context.Context, job, name string) error
 // toErase returns what an erasure removes from a change, nil if nothing. A change that concerns only the erased
 // group or job always loses its note and its actor.
 func toErase(n *store.Notable, job, name string) *raftfsm.ErasedNotable {
-	isAboutIt := job == "" && n.Group == name || slices.Equal(n.Jobs, []string{job})
+	isAboutIt := (job == "" && n.Group == name) || slices.Equal(n.Jobs, []string{job})
 	isOwner := n.Kind == store.NotableKind_NOTABLE_DECLARED && mentions(n.Owner, name)
 	isTyped := mentions(strings.ToLower(n.Selection+"\n"+n.Note), strings.ToLower(name)) // people write it in any case
 	what := &raftfsm.ErasedNotable{

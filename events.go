@@ -242,7 +242,8 @@ func (es *eventStream) sendStored() bool {
 // sendIfNext sends an event that has just happened, unless the reader has seen it or lacks earlier
 // ones. Stored events have consecutive numbers from 1 on.
 func (es *eventStream) sendIfNext(ev Event) readerState {
-	pos, lastSent := ledger.ParsePosition(ev.Cursor), es.cursor().Number
+	pos := ledger.ParsePosition(ev.Cursor)
+	lastSent := es.cursor().Number
 	switch {
 	case pos.Number == 0:
 		return es.sendUnstored(ev)

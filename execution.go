@@ -456,7 +456,8 @@ func (s *Scheduler) Parents(ctx context.Context, id string) iter.Seq2[Parent, er
 				if more {
 					return false, nil
 				}
-				from, size = number+1, size+proto.Size(p)
+				from = number + 1
+				size += proto.Size(p)
 				items = append(items, parentFrom(p))
 				return true, nil
 			})
@@ -524,7 +525,8 @@ func (q Query) statuses() *ledger.Statuses {
 	}
 	lacks := func(s Status) bool { return len(q.Status) > 0 && !slices.Contains(q.Status, s) }
 	if lacks(StatusPending) {
-		out.Waiting, out.Retrying = false, false
+		out.Waiting = false
+		out.Retrying = false
 	}
 	if lacks(StatusRunning) {
 		out.Running = false
@@ -651,7 +653,8 @@ func (s *Scheduler) Followers(ctx context.Context, id string) iter.Seq2[Executio
 			ended.ReadAt = s.now()
 			row, ok, err := ledger.FollowerOf(&ledger.MissingFinder{Reader: r}, jobs[0], ended)
 			last := jobs[0]
-			if jobs = jobs[1:]; len(jobs) == 0 && err == nil {
+			jobs = jobs[1:]
+			if len(jobs) == 0 && err == nil {
 				jobs, err = ledger.FollowingJobs(r, job, last, followersAtOnce)
 			}
 			if ok {

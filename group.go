@@ -104,7 +104,9 @@ func (s *Scheduler) PausedGroups(ctx context.Context, job string) iter.Seq2[Paus
 		from := bridge.ScopeOf(ctx).FirstGroup
 		ledger.Pages(ctx, s.source(), func(r *store.Reader) (items []PausedGroup, more bool, err error) {
 			err = r.GroupPauses(job, from, func(name string, p *store.GroupPause) bool {
-				if from, more = name, len(items) == ledger.PageSize; !more {
+				from = name
+				more = len(items) == ledger.PageSize
+				if !more {
 					items = append(items, pausedGroupFrom(job, name, p))
 				}
 				return !more

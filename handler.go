@@ -146,13 +146,18 @@ func attemptOf(a *dispatch.Attempt, node string, res dispatch.Result, verdict ag
 	case res.Revoked: // its result will be refused
 		out.Status = StatusTerminated
 	case res.Outcome == dispatch.HandedBack: // requeued, because the node stops
-		out.Status, out.Reason = StatusCanceled, ReasonShutdown
+		out.Status = StatusCanceled
+		out.Reason = ReasonShutdown
 	case res.Stuck:
 		out.Reason = ReasonStuck
 	case verdict.TooLate != nil:
-		out.Err, out.Error = verdict.TooLate, verdict.TooLate.Error()
+		out.Err = verdict.TooLate
+		out.Error = verdict.TooLate.Error()
 	case res.Snooze:
-		out.Status, out.Reason, out.Err, out.Error = StatusPending, ReasonPostponed, nil, ""
+		out.Status = StatusPending
+		out.Reason = ReasonPostponed
+		out.Err = nil
+		out.Error = ""
 	}
 	return out
 }
@@ -495,7 +500,8 @@ func (c *handlerCall) searchPageForSuccess(before string) (found Success, nextBe
 	job, exec, _ := store.SplitID(c.attempt.ID)
 	node := store.KeyTarget(exec) // set if the job runs on every node; then only successes there count
 	err = c.node.commits.View(func(r *store.Reader) error {
-		read, lastKey := 0, ""
+		read := 0
+		lastKey := ""
 		return r.ExecutionsReverse(job, before, func(key string, x *store.Execution) (more bool, _ error) {
 			switch {
 			case read == ledger.PageSize:
@@ -503,7 +509,9 @@ func (c *handlerCall) searchPageForSuccess(before string) (found Success, nextBe
 			case raftfsm.IsSuccessOf(x, c.attempt.Generation, node):
 				found = successFrom(job, key, x)
 			default:
-				read, lastKey, more = read+1, key, true
+				read++
+				lastKey = key
+				more = true
 			}
 			return more, nil
 		})

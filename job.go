@@ -361,7 +361,8 @@ var nonDefinitionFields = map[string]bool{"ID": true, "Note": true, "Version": t
 // come from reads, for example Versions, or from Check: these fill in defaults. A secret counts as a
 // change only if it is added or removed.
 func (j Job) Diff(other Job) (out []FieldChange) {
-	before, after := flatten(j), flatten(other)
+	before := flatten(j)
+	after := flatten(other)
 	paths := maps.Clone(before)
 	maps.Copy(paths, after)
 	for _, path := range slices.Sorted(maps.Keys(paths)) {

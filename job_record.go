@@ -61,11 +61,13 @@ func (j *Job) definition(old *store.Definition) *store.Definition {
 	}
 	def.PerGroup = int64(j.Concurrency.PerGroup)
 	if j.Concurrency.Key != "" {
-		def.ConcurrencyKey, def.ConcurrencyLimit = j.Concurrency.Key, int64(cmp.Or(j.Concurrency.Limit, 1))
+		def.ConcurrencyKey = j.Concurrency.Key
+		def.ConcurrencyLimit = int64(cmp.Or(j.Concurrency.Limit, 1))
 	}
 	if j.Concurrency.Rate != 0 {
 		def.ConcurrencyLimit = int64(j.Concurrency.Limit) // with a rate, the default is no limit
-		def.RateLimit, def.RatePeriod = int64(j.Concurrency.Rate), int64(cmp.Or(j.Concurrency.Per, time.Minute))
+		def.RateLimit = int64(j.Concurrency.Rate)
+		def.RatePeriod = int64(cmp.Or(j.Concurrency.Per, time.Minute))
 	}
 	if j.TriggerOverlap != "" {
 		def.HasTriggerOverlap = true
@@ -198,7 +200,8 @@ func followFrom(f *store.Follow) Follow {
 // jobWithState converts a stored job, with its version and state.
 func (s *Scheduler) jobWithState(id string, rec *store.Job, st *store.Schedule) Job {
 	j := s.jobFrom(id, rec.Definition)
-	j.Version, j.Note = rec.Version, rec.Note
+	j.Version = rec.Version
+	j.Note = rec.Note
 	j.State = stateFrom(rec, st, s.now())
 	j.State.Kind = raftfsm.KindOf(rec)
 	return j
@@ -213,13 +216,26 @@ func stateFrom(rec *store.Job, st *store.Schedule, now time.Time) JobState {
 	if st == nil {
 		return out
 	}
-	out.Paused, out.PausedBy, out.PauseNote, out.PausedAt = st.Paused, st.PauseActor, st.PauseNote, timeFrom(st.PausedAt)
-	out.PausedUntil, out.HoldsAll, out.SkipDue = timeFrom(st.PauseUntil), st.PauseHoldsAll, timeFrom(st.SkipDue)
-	out.NextDue, out.LastDue, out.Exhausted = timeFrom(st.NextDue), timeFrom(st.LastDue), st.Exhausted
-	out.Runs, out.Unfinished, out.Buffered = int(st.Runs), int(st.Active+st.ActiveGrouped), len(st.Buffer)+int(st.Queued)
-	out.Triggers, out.NextTrigger, out.PausedGroups = int(st.WaitingTriggers), timeFrom(st.NextTrigger), int(st.PausedGroups)
-	out.Failures, out.LastStatus = int(st.Failures), statusNames[st.LastStatus]
-	out.LastEnd, out.LastSuccess = timeFrom(st.LastEnd), timeFrom(st.LastSuccess)
+	out.Paused = st.Paused
+	out.PausedBy = st.PauseActor
+	out.PauseNote = st.PauseNote
+	out.PausedAt = timeFrom(st.PausedAt)
+	out.PausedUntil = timeFrom(st.PauseUntil)
+	out.HoldsAll = st.PauseHoldsAll
+	out.SkipDue = timeFrom(st.SkipDue)
+	out.NextDue = timeFrom(st.NextDue)
+	out.LastDue = timeFrom(st.LastDue)
+	out.Exhausted = st.Exhausted
+	out.Runs = int(st.Runs)
+	out.Unfinished = int(st.Active + st.ActiveGrouped)
+	out.Buffered = len(st.Buffer) + int(st.Queued)
+	out.Triggers = int(st.WaitingTriggers)
+	out.NextTrigger = timeFrom(st.NextTrigger)
+	out.PausedGroups = int(st.PausedGroups)
+	out.Failures = int(st.Failures)
+	out.LastStatus = statusNames[st.LastStatus]
+	out.LastEnd = timeFrom(st.LastEnd)
+	out.LastSuccess = timeFrom(st.LastSuccess)
 	out.SucceedBy = timeFrom(raftfsm.SucceedBy(rec.Definition, st))
 	out.Overdue = !out.SucceedBy.IsZero() && now.After(out.SucceedBy)
 	out.Retiring = raftfsm.Retired(rec.Definition)

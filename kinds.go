@@ -107,7 +107,8 @@ func kindFrom(name string, p kinds.Present, sum kinds.Summary) Kind {
 		LastHour: activityFrom(sum.Hour), LastDay: activityFrom(sum.Day), LastWeek: activityFrom(sum.Week),
 	}
 	for _, w := range p.Waits {
-		if k.Waiting[tallyNames[w.Tally]] = w.Count; k.Since.IsZero() || timeFrom(w.Since).Before(k.Since) {
+		k.Waiting[tallyNames[w.Tally]] = w.Count
+		if k.Since.IsZero() || timeFrom(w.Since).Before(k.Since) {
 			k.Since = timeFrom(w.Since)
 		}
 	}
@@ -150,7 +151,8 @@ func (s *Scheduler) JobsOfKind(ctx context.Context, kind, after string) iter.Seq
 			}
 			var ids []string
 			err = r.JobsOfKind(table.Number(kind), from, func(id string) bool {
-				ids, from = append(ids, id), id+"\x00"
+				ids = append(ids, id)
+				from = id + "\x00"
 				return len(ids) < ledger.PageSize
 			})
 			if err == nil {
@@ -212,7 +214,8 @@ func (s *Scheduler) Activity(ctx context.Context, q ActivityQuery) ([]Activity, 
 
 // series checks a query, and returns its empty series.
 func (q ActivityQuery) series(now time.Time) (*kinds.Series, error) {
-	last, res := cmp.Or(q.Last, time.Hour), store.ByMinute
+	last := cmp.Or(q.Last, time.Hour)
+	res := store.ByMinute
 	if last > 24*time.Hour {
 		res = store.ByHour
 	}

@@ -67,7 +67,8 @@ func (q LabelQuery) isZero() bool { return len(q.terms) == 0 }
 func (q LabelQuery) String() string {
 	parts := make([]string, len(q.terms))
 	for i, t := range q.terms {
-		key, values := quoteLabel(t.key), make([]string, len(t.values))
+		key := quoteLabel(t.key)
+		values := make([]string, len(t.values))
 		for i, v := range t.values {
 			values[i] = quoteLabel(v)
 		}
@@ -167,7 +168,8 @@ func (p *labelParser) accept(token string) bool {
 // word reads a key or a value, which may be empty and may be in quotes.
 func (p *labelParser) word(limit int) (string, error) {
 	rest := p.text[p.pos:]
-	word, length := rest, len(rest)
+	word := rest
+	length := len(rest)
 	if strings.HasPrefix(rest, `"`) {
 		text, err := strconv.QuotedPrefix(rest)
 		if err != nil {
@@ -178,7 +180,8 @@ func (p *labelParser) word(limit int) (string, error) {
 			return "", p.error("%v", err)
 		}
 	} else if end := strings.IndexFunc(rest, endsWord); end >= 0 {
-		word, length = rest[:end], end
+		word = rest[:end]
+		length = end
 	}
 	if len(word) > limit {
 		return "", p.error("more than %d bytes, which no label has there,", limit)

@@ -115,14 +115,16 @@ func (s *Scheduler) Versions(ctx context.Context, id string) iter.Seq2[Version, 
 			yield(Version{}, err)
 			return
 		}
-		from, found := uint64(0), false
+		from := uint64(0)
+		found := false
 		ledger.Pages(ctx, s.source(), func(r *store.Reader) (items []Version, more bool, err error) {
 			err = r.Versions(id, from, func(n uint64, v *store.Version) (bool, error) {
 				if len(items) == ledger.PageSize {
 					more = true
 					return false, nil
 				}
-				from, found = n+1, true
+				from = n + 1
+				found = true
 				items = append(items, s.versionFrom(id, n, v))
 				return true, nil
 			})
@@ -182,7 +184,8 @@ func (s *Scheduler) executionIn(r *store.Reader, job, exec string) (Execution, e
 
 func executionOfRow(row ledger.Row) Execution {
 	x := executionFrom(row.Job, row.Exec, row.Record, row.ReadAt)
-	if x.Missing = row.Missing; row.GroupPaused {
+	x.Missing = row.Missing
+	if row.GroupPaused {
 		x.Waiting = WaitingPaused
 	}
 	return x
@@ -246,7 +249,8 @@ func (s *Scheduler) Executions(ctx context.Context, q Query) iter.Seq2[Execution
 			if !yield(executionOfRow(row), nil) {
 				return
 			}
-			if n++; q.Limit > 0 && n == q.Limit {
+			n++
+			if q.Limit > 0 && n == q.Limit {
 				return
 			}
 		}
@@ -274,10 +278,12 @@ func (q Query) ledger() (out ledger.Query, err error) {
 	if _, known := stageStatuses[q.Stage]; !known && q.Stage != "" {
 		return out, invalid("Query.Stage", "%q is not a stage", q.Stage)
 	}
-	if out.ErrorGroup = ledger.PatternToSelect(q.ErrorGroup); out.ErrorGroup == "" && q.ErrorGroup != "" {
+	out.ErrorGroup = ledger.PatternToSelect(q.ErrorGroup)
+	if out.ErrorGroup == "" && q.ErrorGroup != "" {
 		return out, invalid("Query.ErrorGroup", "has only spaces")
 	}
-	if out.Error = strings.ToLower(q.Error); q.Error != "" && strings.TrimSpace(q.Error) == "" {
+	out.Error = strings.ToLower(q.Error)
+	if q.Error != "" && strings.TrimSpace(q.Error) == "" {
 		return out, invalid("Query.Error", "has only spaces")
 	}
 	if q.Limit < 0 {
@@ -285,7 +291,7 @@ func (q Query) ledger() (out ledger.Query, err error) {
 	}
 	if q.After != "" {
 		job, exec, err := splitExecution(q.After)
-		if err != nil || q.Job != "" && job != q.Job {
+		if err != nil || (q.Job != "" && job != q.Job) {
 			return out, invalid("Query.After", "%q is not an execution ID of this list", q.After)
 		}
 		due, ok := store.KeyDue(exec)
@@ -294,7 +300,9 @@ func (q Query) ledger() (out ledger.Query, err error) {
 		}
 		out.AfterDue = due
 	}
-	out.Due, out.Ended, out.Statuses = period(q.From, q.To), period(q.EndedFrom, q.EndedTo), q.statuses()
+	out.Due = period(q.From, q.To)
+	out.Ended = period(q.EndedFrom, q.EndedTo)
+	out.Statuses = q.statuses()
 	if !q.Labels.isZero() {
 		out.Labels = func(l []*store.Label) bool { return q.Labels.Matches(labelsFrom(l)) }
 	}
@@ -368,7 +376,8 @@ func (s *Scheduler) CountExecutions(ctx context.Context, q Query) (int, error) {
 		if err != nil {
 			return 0, err
 		}
-		if n++; n == q.Limit {
+		n++
+		if n == q.Limit {
 			break
 		}
 	}
@@ -545,7 +554,8 @@ func jobsWithGroupPauses(r *store.Reader, from string) (ids []string, _ error) {
 		if err != nil || id == "" {
 			return ids, err
 		}
-		ids, from = append(ids, id), id+"\x00"
+		ids = append(ids, id)
+		from = id + "\x00"
 	}
 	return ids, nil
 }
@@ -579,7 +589,7 @@ func allJobs(r *store.Reader, from string) (ids []string, err error) {
 func (s *Scheduler) readJobsWith(r *store.Reader, c JobCondition, ids []string, unrepaired map[string]JobFailures) ([]Job, error) {
 	return s.readJobs(r, ids, func(id string, rec *store.Job, st *store.Schedule) bool {
 		state := stateFrom(rec, st, s.now())
-		return c.holds(&state, unrepaired[id]) || c == JobDeclared && ownerOf(rec.Definition) != ""
+		return c.holds(&state, unrepaired[id]) || (c == JobDeclared && ownerOf(rec.Definition) != "")
 	})
 }
 
@@ -620,7 +630,8 @@ func (s *Scheduler) CountJobs(ctx context.Context) (out JobCounts, err error) {
 	overdue, unsure, counted := s.overdueJobs.Suspects()
 	err = s.view(func(r *store.Reader) error {
 		index, err := r.QueryIndex()
-		if counted = counted && index.GetComplete(); !counted {
+		counted = counted && index.GetComplete()
+		if !counted {
 			return err
 		}
 		alsoOverdue, err := s.readJobsWith(r, JobOverdue, unsure, nil)

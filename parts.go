@@ -79,7 +79,8 @@ func (s *Scheduler) nodeConfig() raftfsm.Config {
 	}
 	cfg.MayRestore = o.Backups != nil && o.Backups.Restore != nil
 	if c := o.Cluster; c != nil {
-		cfg.Cluster, cfg.StartTimeout = c.raftCluster(), c.JoinTimeout
+		cfg.Cluster = c.raftCluster()
+		cfg.StartTimeout = c.JoinTimeout
 		cfg.SaveOrphan = s.orphanSaver()
 		if c.FastTakeover {
 			// The others take a closed port for a dead process, so keep it open while handlers run.

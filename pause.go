@@ -225,7 +225,8 @@ func (s *Scheduler) setPaused(ctx context.Context, c *commit.Call, sel Selector,
 					return err
 				}
 				old, err := planner.StoredJobOf(r, id, rec, st)
-				ids, read = append(ids, id), append(read, old)
+				ids = append(ids, id)
+				read = append(read, old)
 				return err
 			})
 			return err
@@ -233,14 +234,16 @@ func (s *Scheduler) setPaused(ctx context.Context, c *commit.Call, sel Selector,
 		if err != nil {
 			return n, c.Fail(err)
 		}
-		if len(ids) < selectedMax && more || len(ids) == 0 {
+		if (len(ids) < selectedMax && more) || len(ids) == 0 {
 			continue
 		}
 		changed, err := s.commitPaused(ctx, c, p, ids, read)
-		if n += changed; err != nil {
+		n += changed
+		if err != nil {
 			return n, err
 		}
-		ids, read = ids[:0], read[:0]
+		ids = ids[:0]
+		read = read[:0]
 	}
 	return n, nil
 }
@@ -250,8 +253,10 @@ func (s *Scheduler) setPaused(ctx context.Context, c *commit.Call, sel Selector,
 func eachSelected(r *store.Reader, sel Selector, from string, fn func(id string, rec *store.Job) error) (next string, more bool, err error) {
 	seen := 0
 	err = r.Jobs(from, func(id string, decode func() (*store.Job, error)) (bool, error) {
-		if seen++; seen > ledger.PageSize {
-			next, more = id, true
+		seen++
+		if seen > ledger.PageSize {
+			next = id
+			more = true
 			return false, nil
 		}
 		rec, err := decode()

@@ -93,7 +93,8 @@ func (s *Scheduler) Check(ctx context.Context, job Job) (stored Job, changes boo
 		return Job{}, false, fmt.Errorf("%w: job %q is at version %d (0: there is none), not at %d", ErrConflict, job.ID, currentVersion, put.ExpectVersion)
 	}
 	stored = s.jobFrom(job.ID, put.Definition)
-	stored.Version, stored.Note = currentVersion, job.Note
+	stored.Version = currentVersion
+	stored.Note = job.Note
 	if old.Job != nil {
 		stored.State = stateFrom(old.Job, old.State, s.now())
 	}
@@ -307,7 +308,8 @@ func (s *Scheduler) jobAfterPut(o commit.Outcome) Job {
 		return s.jobWithState(put.Job, current.Job, current.State)
 	}
 	job := s.jobFrom(put.Job, put.Definition)
-	job.Version, job.Note = o.Res.Version, o.Cmd.Note
+	job.Version = o.Res.Version
+	job.Note = o.Cmd.Note
 	return job
 }
 
@@ -315,7 +317,8 @@ func (s *Scheduler) jobAfterPut(o commit.Outcome) Job {
 // has passed.
 func (s *Scheduler) exhaustedJob(job Job) Job {
 	out := s.jobFrom(job.ID, job.definition(nil))
-	out.Note, out.State.Exhausted = job.Note, true
+	out.Note = job.Note
+	out.State.Exhausted = true
 	return out
 }
 
@@ -407,7 +410,7 @@ func (s *Scheduler) refuseUnstartedTriggers(ctx context.Context, id string, vers
 	var count uint64
 	err := s.view(func(r *store.Reader) error {
 		job, err := r.Job(id)
-		if err != nil || job == nil || job.Deleted || version != 0 && version != job.Version {
+		if err != nil || job == nil || job.Deleted || (version != 0 && version != job.Version) {
 			return err // the state machine answers
 		}
 		count, err = countUnstartedTimedTriggers(r, id)

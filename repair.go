@@ -96,7 +96,10 @@ func (s *Scheduler) RetryNow(ctx context.Context, q Query) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	found, err := s.selectExecutions(ctx, c, q, func(status *ledger.Statuses) { status.Final, status.Running = nil, false }, store.AwaitsRetry)
+	found, err := s.selectExecutions(ctx, c, q, func(status *ledger.Statuses) {
+		status.Final = nil
+		status.Running = false
+	}, store.AwaitsRetry)
 	if err != nil {
 		return 0, err
 	}
@@ -151,7 +154,8 @@ func (s *Scheduler) selectExecutions(ctx context.Context, c *commit.Call, q Quer
 		if b := c.Scope.Bounds; b != nil && b.Selected > 0 && len(found) == b.Selected {
 			return nil, invalid("Query", "selects more than %d executions, and nothing was changed; take them in parts, by a shorter period or a limit", b.Selected)
 		}
-		if found = append(found, selectedExecution{row.Job, row.Exec, row.Record.Attempts}); len(found) == q.Limit {
+		found = append(found, selectedExecution{row.Job, row.Exec, row.Record.Attempts})
+		if len(found) == q.Limit {
 			break
 		}
 	}
@@ -244,7 +248,8 @@ func (s *Scheduler) ErrorGroups(ctx context.Context, q Query) ([]ErrorGroup, err
 		if pattern := ledger.PatternOf(row.Record); pattern != "" {
 			tallies.of(pattern, row).add(row.Job, 1, timeFrom(row.EndedAt))
 		}
-		if read++; read == q.Limit {
+		read++
+		if read == q.Limit {
 			break
 		}
 	}
@@ -285,7 +290,7 @@ func (t *errorTally) add(job string, n int, ends ...time.Time) {
 	t.count += n
 	t.jobs[job] += n
 	for _, ended := range ends {
-		if t.firstEnd.IsZero() || !ended.IsZero() && ended.Before(t.firstEnd) {
+		if t.firstEnd.IsZero() || (!ended.IsZero() && ended.Before(t.firstEnd)) {
 			t.firstEnd = ended
 		}
 		if ended.After(t.lastEnd) {
@@ -300,7 +305,8 @@ func (t *errorTallies) withoutNames() *errorTallies {
 	for i, one := range t.all {
 		samples[i] = ledger.Sample{Pattern: one.pattern, Group: one.example.Record.Group}
 	}
-	templates, joined := ledger.Templates(samples), &errorTallies{}
+	templates := ledger.Templates(samples)
+	joined := &errorTallies{}
 	for _, one := range t.all {
 		into := joined.of(cmp.Or(templates[one.pattern], one.pattern), one.example)
 		for job, n := range one.jobs {
@@ -414,7 +420,8 @@ func (s *Scheduler) sharedUnrepaired(ctx context.Context, job string, bounds *br
 	var ofOthers bridge.PassedEntries
 	byJob, read, err := s.readUnrepaired(ctx, job, bounds.Failures, &ofOthers)
 	if bounds.Failures > 0 && read > bounds.Failures {
-		job, bounds.FailuresCut = newestOnly, true
+		job = newestOnly
+		bounds.FailuresCut = true
 	}
 	if err == nil && read+ofOthers.Passed > manyFailures {
 		s.unrepaired.keep(job, byJob)
@@ -442,7 +449,8 @@ func (s *Scheduler) readUnrepaired(ctx context.Context, job string, most int, pa
 		if err != nil {
 			return nil, 0, err
 		}
-		if read++; most > 0 && read > most {
+		read++
+		if most > 0 && read > most {
 			break
 		}
 		ends[row.Job] = append(ends[row.Job], failureEnd{row.Exec, row.EndedAt})

@@ -81,7 +81,8 @@ func (d *declaration) removePaused(ctx context.Context, jobs []string) error {
 // it back.
 func (s *Scheduler) removalCommand(id string, version uint64, old planner.StoredJob) *raftfsm.Command {
 	cmd := s.deleteCommand(id, DeleteOptions{Version: version}, old)
-	cmd.Actor, cmd.GetDelete().Retired = "chronos", s.node.Level() >= raftfsm.Level5
+	cmd.Actor = "chronos"
+	cmd.GetDelete().Retired = s.node.Level() >= raftfsm.Level5
 	return cmd
 }
 
@@ -226,7 +227,8 @@ func (s *Scheduler) readRetired(id string) (job retiredJob, err error) {
 		if job.StoredJob, err = planner.ReadStoredJob(r, id); err != nil {
 			return err
 		}
-		if job.gone = !raftfsm.Retired(job.Job.GetDefinition()); job.gone {
+		job.gone = !raftfsm.Retired(job.Job.GetDefinition())
+		if job.gone {
 			return nil
 		}
 		st := job.State
@@ -239,7 +241,8 @@ func (s *Scheduler) readRetired(id string) (job retiredJob, err error) {
 			return nil
 		}
 		if st.PausedGroups > 0 {
-			if job.removable = unfinished == 0; !job.removable {
+			job.removable = unfinished == 0
+			if !job.removable {
 				job.stuck = fmt.Sprintf("it is no longer declared, and has %d paused groups and %d unfinished executions; call ResumeGroup to run them, or DeleteWith to drop them", st.PausedGroups, unfinished)
 			}
 			return nil
@@ -248,7 +251,8 @@ func (s *Scheduler) readRetired(id string) (job retiredJob, err error) {
 			return err
 		}
 		hasTriggers, err := hasTimedTriggers(r, id, st) // they keep the job, even if no node has the handler now
-		if job.removable = !hasTriggers; hasTriggers {
+		job.removable = !hasTriggers
+		if hasTriggers {
 			job.stuck = fmt.Sprintf("it is no longer declared, and no node can run its %d unfinished executions; deploy a node that can, or call DeleteWith to drop them", unfinished)
 		}
 		return err
@@ -279,7 +283,7 @@ func hasTimedTriggers(r *store.Reader, id string, state *store.Schedule) (found 
 	// A trigger whose time has come is among the job's active executions. Scan them from the start.
 	err = r.Active(id, "", "", func(_, exec string, _ *store.Active) (bool, error) {
 		x, err := r.Execution(id, exec)
-		found = x.GetTriggerTime() != 0 || x != nil && store.WokenFrom(x) != 0
+		found = x.GetTriggerTime() != 0 || (x != nil && store.WokenFrom(x) != 0)
 		return !found, err
 	})
 	return found, err

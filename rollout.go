@@ -309,7 +309,9 @@ func (r *definingRun) declare() error {
 		r.s.log.Warn("chronos: a live node has declared a higher revision; its definitions apply to the jobs that both have",
 			"owner", o.Owner, "node", o.Node, "revision", o.Revision, "higher_revision", all.HighestRevision())
 	}
-	r.declared, r.looked, r.sawUnlisted = true, true, all.SomeUnlisted()
+	r.declared = true
+	r.looked = true
+	r.sawUnlisted = all.SomeUnlisted()
 	good, _ := r.s.defined.split()
 	for _, d := range good {
 		r.overruled[d] = all.Overrule(d.entry)
@@ -379,7 +381,8 @@ func (r *definingRun) noteResult(err error) {
 // declareLate announces the handlers of the late calls so far, declares their jobs, and triggers those with
 // RunAtStart.
 func (r *definingRun) declareLate() error {
-	s, l := r.s, r.s.defined
+	l := r.s.defined
+	s := r.s
 	l.mu.Lock()
 	defer close(l.caughtUp)
 	l.caughtUp = make(chan struct{})
@@ -458,7 +461,7 @@ func (r *definingRun) findWrongJobs(all roster.All) (map[*definedJob]bool, error
 			}
 			if overruled := all.Overrule(d.entry); overruled || stored == nil {
 				r.overruled[d] = overruled
-			} else if entry := roster.NewEntry(d.job.ID, stored.Definition); r.overruled[d] || entry != d.entry && all.Made(entry) {
+			} else if entry := roster.NewEntry(d.job.ID, stored.Definition); r.overruled[d] || (entry != d.entry && all.Made(entry)) {
 				wrong[d] = true
 			}
 			if removed {
@@ -662,7 +665,8 @@ func (d *rememberedDeclaration) declareAgain() {
 	// A fresh declaration counts its results from zero. It takes over the lock that shows the revision.
 	again := &rememberedDeclaration{declaration: d.s.newDeclaration(d.Call, d.declaredList), revisionLock: d.revisionLock}
 	higher, err := d.s.rollout.declareUnderLock(d.ctx, again)
-	d.revisionLock, d.lastTryFailed = again.revisionLock, err != nil
+	d.revisionLock = again.revisionLock
+	d.lastTryFailed = err != nil
 	switch {
 	case higher > 0 || d.ctx.Err() != nil: // superseded or stopped: nothing to log
 	case err != nil:

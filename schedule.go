@@ -198,23 +198,35 @@ func (s Schedule) DefaultZone(loc *time.Location) Schedule {
 // From keeps only due times that are not before t. It does not move them: for an interval that
 // begins at t, use StartingAt.
 func (s Schedule) From(t time.Time) Schedule {
-	return s.with(func(spec *schedule.Spec) { spec.From, spec.FirstDay = t, "" })
+	return s.with(func(spec *schedule.Spec) {
+		spec.From = t
+		spec.FirstDay = ""
+	})
 }
 
 // FromDay keeps only due times on or after a day ("2026-12-01", in the schedule's time zone).
 func (s Schedule) FromDay(day string) Schedule {
-	return s.with(func(spec *schedule.Spec) { spec.From, spec.FirstDay = time.Time{}, day })
+	return s.with(func(spec *schedule.Spec) {
+		spec.From = time.Time{}
+		spec.FirstDay = day
+	})
 }
 
 // Until keeps only due times that are not after t. For the whole of a last day, use UntilDay:
 // Until with midnight of 31 December excludes the rest of that day.
 func (s Schedule) Until(t time.Time) Schedule {
-	return s.with(func(spec *schedule.Spec) { spec.Until, spec.LastDay = t, "" })
+	return s.with(func(spec *schedule.Spec) {
+		spec.Until = t
+		spec.LastDay = ""
+	})
 }
 
 // UntilDay keeps only due times on or before a day ("2026-12-31", in the schedule's time zone).
 func (s Schedule) UntilDay(day string) Schedule {
-	return s.with(func(spec *schedule.Spec) { spec.Until, spec.LastDay = time.Time{}, day })
+	return s.with(func(spec *schedule.Spec) {
+		spec.Until = time.Time{}
+		spec.LastDay = day
+	})
 }
 
 // StartingAt makes Every due first at t, and then after every period.
@@ -305,7 +317,10 @@ func (s Schedule) BusinessDay(n int, holidays ...string) Schedule {
 	if n == 0 {
 		s = s.withError("business-day", "0 is none", "use 1 for the first business day of the month, and -1 for the last")
 	}
-	return s.with(func(spec *schedule.Spec) { spec.BusinessDay, spec.Holidays = n, strings.Join(holidays, ",") })
+	return s.with(func(spec *schedule.Spec) {
+		spec.BusinessDay = n
+		spec.Holidays = strings.Join(holidays, ",")
+	})
 }
 
 // ExceptDays excludes the due times of a cron schedule, or of Every, on the given days, in the
@@ -356,7 +371,10 @@ func (s Schedule) OnBusinessDays(roll Roll, holidays ...string) Schedule {
 	if !ok {
 		s = s.withError("roll", fmt.Sprintf("%.40q is not a business day convention", string(roll)), "use following, preceding, modified-following, modified-preceding or nearest: the constants of type Roll")
 	}
-	return s.with(func(spec *schedule.Spec) { spec.Roll, spec.Holidays = code, strings.Join(holidays, ",") })
+	return s.with(func(spec *schedule.Spec) {
+		spec.Roll = code
+		spec.Holidays = strings.Join(holidays, ",")
+	})
 }
 
 // HashKey sets the text from which H in a cron expression gets its value (seed= in the text

@@ -151,7 +151,8 @@ func Simulate(jobs []Job, from, to time.Time, past ...Execution) (Simulation, er
 			errs = append(errs, fmt.Errorf("job %q: %w", j.ID, err))
 			continue
 		}
-		valid, checked = append(valid, one), append(checked, j)
+		valid = append(valid, one)
+		checked = append(checked, j)
 	}
 	return simulationFrom(simulate.Run(valid, followLinks(checked), waitingTriggers(checked, past), from, to), from, to), errors.Join(errs...)
 }
@@ -188,7 +189,7 @@ func (j *Job) simulated(pastDurations []time.Duration, compiler *schedule.Builde
 
 // mostPerGroup returns how many triggers of one group may run at once, 0 if there is no limit.
 func (j *Job) mostPerGroup() int {
-	hasPolicy := j.TriggerOverlap != "" || j.Overlap != "" && j.Overlap != OverlapSkip
+	hasPolicy := j.TriggerOverlap != "" || (j.Overlap != "" && j.Overlap != OverlapSkip)
 	switch {
 	case !hasPolicy || cmp.Or(j.TriggerOverlap, j.Overlap) == OverlapQueue:
 		return max(j.Concurrency.PerGroup, 1)
@@ -200,7 +201,8 @@ func (j *Job) mostPerGroup() int {
 
 // waitingTriggers returns the triggers of the jobs that wait for their first attempt, each once.
 func waitingTriggers(jobs []*Job, executions []Execution) (out []simulate.Trigger) {
-	at, seen := positions(jobs), map[string]bool{}
+	at := positions(jobs)
+	seen := map[string]bool{}
 	for i := range executions {
 		x := &executions[i]
 		job, known := at[x.Job]
@@ -209,7 +211,7 @@ func waitingTriggers(jobs []*Job, executions []Execution) (out []simulate.Trigge
 		}
 		seen[x.ID] = x.ID != ""
 		t := simulate.Trigger{Job: job, ID: x.ID, Group: x.Group, At: x.At}
-		t.IsDue = x.At.IsZero() || x.Waiting != WaitingNone && x.Waiting != WaitingInstant
+		t.IsDue = x.At.IsZero() || (x.Waiting != WaitingNone && x.Waiting != WaitingInstant)
 		t.Held = !x.At.IsZero() || x.Group != "" || jobs[job].Parallel > 0 || x.Waiting == WaitingPaused || jobs[job].State.HoldsAll
 		t.GroupPaused = x.Group != "" && x.Waiting == WaitingPaused && !jobs[job].State.Paused
 		if x.At.Before(x.Due) { // it has joined its group when it was triggered

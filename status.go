@@ -160,7 +160,7 @@ func (s *Scheduler) ready(raft raftfsm.Status, members map[string]raftfsm.Member
 		return raft.Leader
 	}
 	_, member := members[s.options.Node]
-	return member && (raft.Leader || raft.LeaderID != "" && s.agent.Alive())
+	return member && (raft.Leader || (raft.LeaderID != "" && s.agent.Alive()))
 }
 
 // Status returns the state of this scheduler. It never fails, even after Close.
@@ -183,7 +183,8 @@ func (s *Scheduler) Status() NodeStatus {
 		Ended: s.outcomes.list(), Recovered: raft.Recovered,
 		Records: applied.GetRecords(), Cursor: ledger.NewestPosition(applied).String(), Level: int(s.node.Level()),
 	}
-	out.Backup, out.Restored = s.backupStatus(), s.restored()
+	out.Backup = s.backupStatus()
+	out.Restored = s.restored()
 	out.Overdue, out.OverdueJobs = s.overdueJobs.Overdue()
 	if err := s.node.Err(); err != nil {
 		out.Err = errs.Translate(err)
@@ -191,7 +192,9 @@ func (s *Scheduler) Status() NodeStatus {
 	members := map[string]raftfsm.Member{}
 	if s.options.Cluster != nil {
 		members = s.node.Members()
-		out.Leader, out.Leading, out.LastContact = raft.LeaderID, raft.Leader, s.agent.LastContact()
+		out.Leader = raft.LeaderID
+		out.Leading = raft.Leader
+		out.LastContact = s.agent.LastContact()
 		out.Members = s.members(sessions, members)
 	}
 	out.Warnings = s.warnings()
@@ -255,7 +258,8 @@ type outcomeKey struct {
 func (t *outcomeCounts) start() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.begun, t.ended = true, map[outcomeKey]uint64{}
+	t.begun = true
+	t.ended = map[outcomeKey]uint64{}
 }
 
 // observe counts the executions that ended in a committed batch, by status and reason. One record can

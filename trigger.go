@@ -253,7 +253,9 @@ func (s *Scheduler) WaitingTriggers(ctx context.Context, job string) iter.Seq2[W
 		from := store.TriggerEntry{At: math.MinInt64}
 		ledger.Pages(ctx, s.source(), func(r *store.Reader) (items []WaitingTrigger, more bool, err error) {
 			err = r.WaitingTriggers(job, from, func(t store.TriggerEntry) (bool, error) {
-				if from, more = t, len(items) == ledger.PageSize; !more {
+				from = t
+				more = len(items) == ledger.PageSize
+				if !more {
 					items = append(items, WaitingTrigger{ID: store.JoinID(job, t.Exec), At: timeFrom(t.At)})
 				}
 				return !more, nil
@@ -309,7 +311,8 @@ func (s *Scheduler) TriggerAll(ctx context.Context, job string, requests []Trigg
 			return out, err
 		}
 		stored, err := s.triggerPart(patient, c.Part(), job, needs, part, now, trace)
-		if out = s.appendTriggered(out, job, stored); err != nil {
+		out = s.appendTriggered(out, job, stored)
+		if err != nil {
 			return out, fmt.Errorf("after %d of %d triggers: %w", len(out), len(requests), err)
 		}
 	}
@@ -334,7 +337,8 @@ func checkTriggers(requests []TriggerRequest) (highest commit.Need, err error) {
 func partLength(requests []TriggerRequest, sharedBytes int) (n int) {
 	for size := 0; n < min(len(requests), partMaxTriggers); n++ {
 		req := &requests[n]
-		if size += triggerBytes + sharedBytes + len(req.Key) + len(req.Group) + len(req.Payload) + len(req.Note); size > partMaxBytes {
+		size += triggerBytes + sharedBytes + len(req.Key) + len(req.Group) + len(req.Payload) + len(req.Note)
+		if size > partMaxBytes {
 			break
 		}
 	}
@@ -343,7 +347,8 @@ func partLength(requests []TriggerRequest, sharedBytes int) (n int) {
 
 // triggerPart commits triggers in one log entry. It returns their outcomes, up to the last that was stored.
 func (s *Scheduler) triggerPart(ctx context.Context, c *commit.Call, job string, needs commit.Need, part []TriggerRequest, now func() int64, trace *store.Trace) ([]commit.Outcome, error) {
-	outcomes, stored := make([]commit.Outcome, len(part)), 0
+	outcomes := make([]commit.Outcome, len(part))
+	stored := 0
 	err := c.CommitEach(ctx, commit.Changes{
 		Count: len(part),
 		Needs: func(int) commit.Need { return needs },
@@ -353,7 +358,8 @@ func (s *Scheduler) triggerPart(ctx context.Context, c *commit.Call, job string,
 		},
 		Done: func(i int, o commit.Outcome) error {
 			if o.Err == nil {
-				outcomes[i], stored = o, max(stored, i+1)
+				outcomes[i] = o
+				stored = max(stored, i+1)
 			}
 			return o.Err
 		},
@@ -449,7 +455,7 @@ func (r *startRuns) run(ctx context.Context, ids []string) error {
 			Command: func(i int, old planner.StoredJob) (_ *raftfsm.Command, err error) {
 				def := old.Job.GetDefinition()
 				_, hasHandler := slices.BinarySearch(handlers, def.GetHandler())
-				if !def.GetRunAtStart() || raftfsm.Retired(def) || def.Webhook == nil && !hasHandler {
+				if !def.GetRunAtStart() || raftfsm.Retired(def) || (def.Webhook == nil && !hasHandler) {
 					return nil, nil
 				}
 				if old.State.Paused {

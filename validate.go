@@ -351,8 +351,8 @@ func checkID(field, id string) error {
 		return invalid(field, "has %d bytes; at most %d are allowed", len(id), maxID)
 	}
 	for i, c := range id {
-		letter := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9'
-		if letter || i > 0 && (c == '.' || c == '_' || c == '-' || c == '/') {
+		letter := (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9')
+		if letter || (i > 0 && (c == '.' || c == '_' || c == '-' || c == '/')) {
 			continue
 		}
 		return invalid(field, "%q has %q at byte %d; use letters, digits, '.', '_', '-' and '/', beginning with a letter or digit", id, c, i)

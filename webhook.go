@@ -43,7 +43,7 @@ func (s Secret) GoString() string { return `"` + s.String() + `"` }
 // call String for verbs that do not suit a text.
 func (s Secret) Format(f fmt.State, verb rune) {
 	text := s.String()
-	if verb == 'q' || verb == 'v' && f.Flag('#') {
+	if verb == 'q' || (verb == 'v' && f.Flag('#')) {
 		text = s.GoString()
 	}
 	_, _ = io.WriteString(f, text)
@@ -206,7 +206,8 @@ func (w *Webhook) record(old *store.Webhook) *store.Webhook {
 	kept := old.GetSecrets() // the n-th SecretKept stands for the n-th stored secret
 	for _, s := range w.Secrets {
 		if s == SecretKept && len(kept) > 0 {
-			s, kept = Secret(kept[0]), kept[1:]
+			s = Secret(kept[0])
+			kept = kept[1:]
 		}
 		rec.Secrets = append(rec.Secrets, s.orStored(""))
 	}
@@ -317,20 +318,23 @@ const parentOutputMax = 4 << 10
 // parentsPayload returns the body of a webhook that follows others: as many parents as fit into a
 // payload, oldest first, and how many there are.
 func (s *Scheduler) parentsPayload(ctx context.Context, id string, total int) ([]byte, error) {
-	body, size := parentsBody{Total: total, Parents: []json.RawMessage{}}, 0
+	body := parentsBody{Total: total, Parents: []json.RawMessage{}}
+	size := 0
 	for p, err := range s.Parents(ctx, id) {
 		if err != nil {
 			return nil, fmt.Errorf("cannot read the executions that %s follows: %w", id, err)
 		}
 		one := parentBody{ID: p.ID, Job: p.Job, Status: p.Status, Reason: p.Reason, Error: p.Error, OutputTruncated: p.OutputTruncated, EndedAt: p.EndedAt}
-		if one.Output = outputText(p.Output); len(one.Output) < len(p.Output) {
+		one.Output = outputText(p.Output)
+		if len(one.Output) < len(p.Output) {
 			one.OutputTruncated = true
 		}
 		text, err := json.Marshal(one)
 		if err != nil {
 			return nil, err
 		}
-		if size += len(text) + 1; size > maxPayload-100 { // the rest is for total and brackets
+		size += len(text) + 1
+		if size > maxPayload-100 { // the rest is for total and brackets
 			break
 		}
 		body.Parents = append(body.Parents, text)

@@ -41,7 +41,8 @@ func (b *batch) build(from, to int, answered map[int]bool) (err error) {
 		}
 		var cmd *raftfsm.Command
 		if cmd, err = b.buildCommand(b.changes, i, old[i-from]); cmd != nil {
-			b.indexes, b.cmds = append(b.indexes, i), append(b.cmds, cmd)
+			b.indexes = append(b.indexes, i)
+			b.cmds = append(b.cmds, cmd)
 		}
 	}
 	return err

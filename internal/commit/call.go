@@ -214,7 +214,9 @@ func (c *Call) notable() (*store.Notable, error) {
 		if err != nil {
 			return nil, err
 		}
-		n.At, n.Index, n.Number = c.log.Now().UnixNano(), c.log.Node().Store().Applied().GetIndex()+1, binary.BigEndian.Uint64(unique[8:])
+		n.At = c.log.Now().UnixNano()
+		n.Index = c.log.Node().Store().Applied().GetIndex() + 1
+		n.Number = binary.BigEndian.Uint64(unique[8:])
 	}
 	return n, nil
 }

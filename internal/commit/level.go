@@ -73,7 +73,8 @@ func (c *Call) raiseIfAccepted(ctx context.Context, all *Changes, candidates []i
 		case cmd == nil:
 			answered[i] = true
 		default:
-			indexes, cmds = append(indexes, i), append(cmds, cmd)
+			indexes = append(indexes, i)
+			cmds = append(cmds, cmd)
 		}
 	}
 	if len(cmds) == 0 {
@@ -110,7 +111,8 @@ func HighestNeed(inUse uint32, count int, needs func(i int) Need) (at int, highe
 	}
 	for i := range count {
 		if n := needs(i); n.Level > max(inUse, highest.Level) {
-			at, highest = i, n
+			at = i
+			highest = n
 		}
 	}
 	return at, highest

@@ -83,7 +83,7 @@ func (e *publicError) Error() string {
 	text := "chronos: " + e.cause.Error()
 	var shortage *store.ShortageError
 	isShortage := errors.As(e.cause, &shortage) // "disk full" would mislead
-	if isShortage || e.omitRepeatedPrefix && strings.HasPrefix(text, e.public.Error()) {
+	if isShortage || (e.omitRepeatedPrefix && strings.HasPrefix(text, e.public.Error())) {
 		return text
 	}
 	return e.public.Error() + ": " + e.cause.Error()

@@ -104,7 +104,7 @@ func (s starter) awaitsRestore(ctx context.Context) (restore *store.Loading, isN
 		isNew, err = r.Blank()
 		return err
 	}
-	if err := s.Commits.View(read); err != nil || restore == nil && !isNew {
+	if err := s.Commits.View(read); err != nil || (restore == nil && !isNew) {
 		return nil, false, err // a state that was used never becomes new again
 	}
 	if restore != nil && s.Commits.Clustered && s.Agent.Alive() { // the log tells this node of its end

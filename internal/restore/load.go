@@ -49,7 +49,8 @@ func (l *loader) load(ctx context.Context, b *preparedBackup) error {
 		err = l.addAll(ctx, b.scratch)
 	}
 	if err == nil {
-		l.part.Last, l.part.Sequence = true, b.restore.Sequence
+		l.part.Last = true
+		l.part.Sequence = b.restore.Sequence
 		err = l.send(ctx)
 	}
 	if err != nil {
@@ -112,7 +113,8 @@ func (l *loader) addBlock(ctx context.Context, block []byte) error {
 			return err
 		}
 	}
-	l.part.Blocks, l.size = append(l.part.Blocks, block), l.size+len(block)
+	l.part.Blocks = append(l.part.Blocks, block)
+	l.size += len(block)
 	return nil
 }
 
@@ -151,7 +153,10 @@ func (l *loader) send(ctx context.Context) error {
 			return err
 		}
 		l.part.Part++
-		l.part.Records, l.part.Blocks, l.part.Unpack, l.size = nil, nil, false, 0
+		l.part.Records = nil
+		l.part.Blocks = nil
+		l.part.Unpack = false
+		l.size = 0
 		return nil
 	}
 }

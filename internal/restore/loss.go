@@ -24,7 +24,8 @@ const timeToRepeat = 10 * time.Minute
 // backup of a clean stop.
 func (b *preparedBackup) cameFromStore(named, stopped time.Time) {
 	b.restore.BackupAt = min(b.restore.BackupAt, named.UnixNano())
-	b.restore.Complete, b.stopped = !stopped.IsZero(), stopped
+	b.restore.Complete = !stopped.IsZero()
+	b.stopped = stopped
 }
 
 // recordRestore adds the restore to the state that is about to be loaded. Below feature level 5, a member may run
@@ -62,7 +63,8 @@ func (b *preparedBackup) keepLossOf(previous *store.Restored) {
 	if b.restore.Complete {
 		b.restore.RanSinceLoss = int64(ran)
 	}
-	b.restore.Complete, b.restore.EarlierLoss = false, RepeatFrom(previous)
+	b.restore.Complete = false
+	b.restore.EarlierLoss = RepeatFrom(previous)
 }
 
 // logRestore tells the operator what a restore may have lost.

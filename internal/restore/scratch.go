@@ -16,7 +16,8 @@ func (rs *Restorer) scratchDir() string { return filepath.Join(rs.Dir, "restore"
 func (rs *Restorer) openScratch() (*store.Store, error) {
 	options := store.Options{InMemory: rs.InMemory, Logger: rs.Logger, NoSync: true, SmallCache: true, Temporary: true}
 	if !options.InMemory {
-		options.Dir, options.Guard = rs.scratchDir(), rs.Commits.Node().Store().Guard() // both stores share the guard against a full disk
+		options.Dir = rs.scratchDir()
+		options.Guard = rs.Commits.Node().Store().Guard() // both stores share the guard against a full disk
 		if err := errors.Join(os.RemoveAll(options.Dir), os.MkdirAll(options.Dir, 0o700)); err != nil {
 			return nil, errs.Translate(err)
 		}

@@ -80,7 +80,8 @@ func (w *Reader) Read(r *store.Reader, incarnation uint64, isMember func(node st
 
 // judgeEnded decides for each roster whose session has ended whether its node may be restarting, or is gone.
 func (w *Reader) judgeEnded(rosters []roster, isMember func(node string) bool) {
-	now, endedSince := time.Now(), map[string]time.Time{}
+	now := time.Now()
+	endedSince := map[string]time.Time{}
 	for i := range rosters {
 		o := &rosters[i]
 		if o.presence == live {
@@ -90,7 +91,8 @@ func (w *Reader) judgeEnded(rosters []roster, isMember func(node string) bool) {
 		if !seen {
 			since = now
 		}
-		endedSince[o.lock], o.endedFor = since, now.Sub(since)
+		endedSince[o.lock] = since
+		o.endedFor = now.Sub(since)
 		// Before Run, a program may not have made all its calls.
 		runsAgain := slices.ContainsFunc(rosters, func(n roster) bool { return n.node == o.node && n.presence == live && n.Since > 0 })
 		if o.unlisted || runsAgain || !isMember(o.node) || o.endedFor >= restartTakes {
