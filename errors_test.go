@@ -42,3 +42,17 @@ func TestDirNeeds64Bits(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// Package errs cannot make a FieldError, so the start does that for the options that only the cluster can check.
+func TestStartNamesAWrongPeersFileOrAddress(t *testing.T) {
+	for field, cause := range map[string]error{
+		"data/peers.json":           &raftfsm.PeersError{Path: "data/peers.json", Reason: "is empty"},
+		"Options.Cluster.Advertise": &raftfsm.AdvertiseError{Addr: "b:1", Node: "b"},
+	} {
+		err := startError(fmt.Errorf("open: %w", cause))
+		var bad *FieldError
+		if !errors.As(err, &bad) || bad.Field != field {
+			t.Errorf("got %v, want a FieldError for %s", err, field)
+		}
+	}
+}
