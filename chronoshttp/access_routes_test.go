@@ -67,7 +67,8 @@ var aimedBodies = map[string][]string{
 
 // aimedParams has, for each parameter of any route, the values that select other jobs.
 var aimedParams = map[string][]string{
-	"job": nil, // it is combined with each of the others
+	"own_state": {"true"},
+	"job":       nil, // it is combined with each of the others
 
 	"label": {"team=SECRET"}, "labels": {"team=SECRET", "team"}, "q": {"hr/", "SECRET"}, "handler": {"shared", "hr/payroll"},
 	"kind": {"jobs.edited", "deployed", "shared", "hr/payroll", "SECRET-missing"}, "fold": {"1"}, "oldest": {"true"}, "last": {"24h"}, "step": {"1h"},

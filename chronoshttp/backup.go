@@ -1,35 +1,42 @@
 package chronoshttp
 
 import (
-	"errors"
 	"net/http"
 	"time"
 
-	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/bridge"
 )
 
 // withoutLeaderHeader marks a backup that has only what one node has received.
 const withoutLeaderHeader = "Chronos-Without-Leader"
 
-// sendBackup answers with a backup of the scheduler, if Config.AllowBackup is set.
+var paramOwnState = param{name: "own_state", kind: "boolean", doc: "true: ask no leader, and send what the answering node has received. " +
+	"That may lack acknowledged writes, so let it replace no other backup. The answer has the header " + withoutLeaderHeader}
+
+// sendBackup answers with a backup of the scheduler, if Config.AllowBackup is set. It needs a leader, unless the request
+// asks for the node's own state.
 func sendBackup(c *call) error {
-	if !c.h.config.AllowBackup {
-		return problem{Status: http.StatusForbidden, Code: codeForbidden,
-			Detail: "backups have the secrets of webhooks, so the program has to allow them: Config.AllowBackup of chronoshttp"}
-	}
-	if err := c.require(Access{Action: ActionBackup, Job: AllJobs}); err != nil {
+	if err := c.requireForCluster(); err != nil {
 		return err
 	}
+	ownState, err := c.isTrue(paramOwnState.name)
+	if err != nil {
+		return err
+	}
+	write := c.sched().Backup
+	filename := "chronos.backup"
+	if ownState {
+		write = bridge.Of(c.sched()).BackupOwnState
+		filename = "chronos-own-state.backup"
+		c.w.Header().Set(withoutLeaderHeader, "true")
+	}
 	c.w.Header().Set("Content-Type", c.route.media)
-	c.w.Header().Set("Content-Disposition", `attachment; filename="chronos.backup"`)
+	c.w.Header().Set("Content-Disposition", `attachment; filename="`+filename+`"`)
 	if c.r.Method == http.MethodHead {
 		return c.done()
 	}
-	if errors.Is(c.sched().Sync(c.ctx), chronos.ErrNoLeader) { // Backup reports any other error
-		c.w.Header().Set(withoutLeaderHeader, "true")
-	}
 	w := &backupWriter{w: c.w, control: http.NewResponseController(c.w)}
-	err := c.sched().Backup(c.ctx, w)
+	err = write(c.ctx, w)
 	if err != nil && w.begun {
 		c.h.log.Warn("chronoshttp: backup ended early; ending the connection", "error", err)
 		panic(http.ErrAbortHandler) // so that the caller does not take it for complete

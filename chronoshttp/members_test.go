@@ -53,6 +53,22 @@ func TestRecoverAndRemove(t *testing.T) {
 	})
 }
 
+func TestNodeWithoutALeaderSendsItsStateOnlyIfAsked(t *testing.T) {
+	testrig.InCluster(t, []string{"a", "b"}, func(t *testing.T, c *testrig.Cluster) {
+		r := on(t, c.Nodes["a"], anybody)
+		r.get(base + "/backup?own_state=true").want(http.StatusForbidden)
+		r.h.config.AllowBackup = true
+		markOf := func(query string, status int) string {
+			return r.get(base + "/backup" + query).want(status).header.Get(withoutLeaderHeader)
+		}
+		equal(t, "mark of a current backup", markOf("", http.StatusOK), "")
+		c.Kill("b")
+		equal(t, "mark of a refusal", markOf("", http.StatusServiceUnavailable), "")
+		r.get(base+"/backup?own_state=false").problem(http.StatusServiceUnavailable, codeNoLeader, "")
+		equal(t, "mark of the own state", markOf("?own_state=true", http.StatusOK), "true")
+	})
+}
+
 // An Authorize that allows everything may be older than these actions. One that is limited to some jobs allows
 // requests without a job.
 func TestChangesOfTheMembersAreOffByDefault(t *testing.T) {

@@ -282,7 +282,8 @@ var otherRoutes = []route{
 	{
 		method: "GET", path: base + "/backup", action: ActionBackup, name: "getBackup", status: http.StatusOK, media: "application/octet-stream", result: []byte(nil), run: sendBackup,
 		doc: "A backup for Scheduler.Restore, with the secrets of webhooks; only if the program allows that. If the connection ends early, it is not complete. " +
-			"With the header " + withoutLeaderHeader + ", it has only what the answering node has received",
+			"503 if the answering node has no leader",
+		query: []param{paramOwnState},
 	},
 	{
 		method: "GET", path: base + "/backups", action: ActionRead, name: "listBackups", status: http.StatusOK, result: storedBackupsJSON{}, run: listBackups,
