@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/caution"
+	"github.com/chronos-go/chronos/internal/bridge"
 )
 
 // storeIfAllowed calls store, which gives a job a definition, if the caller may do that, and may use the other jobs
@@ -61,7 +61,7 @@ func (c *call) requireUse(j *chronos.Job, other, field, reason string) error {
 
 // requireHandler refuses the function of another job, which the definition could call with any payload.
 func (c *call) requireHandler(j *chronos.Job) error {
-	owner := caution.JobOfHandler(c.sched(), j.Handler)
+	owner := bridge.Of(c.sched()).JobOfHandler(j.Handler)
 	if owner == "" || c.keeps(j, func(old chronos.Job) bool { return old.Handler == j.Handler && bytes.Equal(old.Payload, j.Payload) }) {
 		return nil
 	}

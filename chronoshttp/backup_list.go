@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/backups"
-	"github.com/chronos-go/chronos/internal/caution"
+	"github.com/chronos-go/chronos/internal/bridge"
 )
 
 // listBackupsTimeout is how long a store may take for its list. One that hangs would keep the caller for ever.
@@ -27,7 +27,7 @@ func listBackups(c *call) error {
 	if err := c.require(Access{Action: ActionRead, Job: AllJobs}); err != nil {
 		return err
 	}
-	store := caution.StoreOfBackups(c.sched())
+	store := bridge.Of(c.sched()).BackupStore
 	if store == nil {
 		return problem{Status: http.StatusConflict, Code: codeConflict, Detail: "this scheduler has no automatic backups: the program has to set Options.Backups"}
 	}

@@ -5,7 +5,7 @@ import (
 	"math"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/caution"
+	"github.com/chronos-go/chronos/internal/bridge"
 )
 
 // changedJSON is the answer to a call for many executions.
@@ -29,7 +29,8 @@ func (c *call) changeExecutions(change func(context.Context, chronos.Query) (int
 		return err
 	}
 	c.bounds.Selected = c.h.limits.selected
-	n, err := change(caution.OnlyJobs(c.ctx, c.bulkFilter), q)
+	ctx := bridge.WithScope(c.ctx, func(s *bridge.Scope) { s.Jobs = c.bulkFilter })
+	n, err := change(ctx, q)
 	if err != nil {
 		return renameField(err, "Query", "query")
 	}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/ledger"
+	"github.com/chronos-go/chronos/internal/bridge"
 )
 
 // Defaults of a Config.
@@ -194,8 +194,11 @@ func (h *Handler) runRoute(w http.ResponseWriter, r *http.Request, call call) {
 		h.sendProblem(w, r, *refused)
 		return
 	}
-	call.bounds = ledger.Bounds{NoOutputs: true, Failures: h.limits.failures}
-	call.actor, call.ctx = actor, ledger.WithBounds(chronos.WithNote(chronos.WithActor(r.Context(), actor), call.param(paramNote.name)), &call.bounds)
+	call.bounds = bridge.Bounds{NoOutputs: true, Failures: h.limits.failures}
+	call.actor = actor
+	ctx := chronos.WithActor(r.Context(), actor)
+	ctx = chronos.WithNote(ctx, call.param(paramNote.name))
+	call.ctx = bridge.WithScope(ctx, func(s *bridge.Scope) { s.Bounds = &call.bounds })
 	r.Body = http.MaxBytesReader(w, r.Body, h.config.MaxBody)
 	err := rt.checkParams(&call)
 	if err == nil {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/caution"
+	"github.com/chronos-go/chronos/internal/bridge"
 )
 
 func clusterStatus(c *call) error { return c.send(c.readableStatus()) }
@@ -27,7 +27,7 @@ func (c *call) readableStatus() clusterJSON {
 		}
 	}
 	hiddenHandler := func(name string) bool {
-		job := caution.JobOfHandler(c.sched(), name)
+		job := bridge.Of(c.sched()).JobOfHandler(name)
 		return job != "" && hidden(job)
 	}
 	out.Handlers = slices.DeleteFunc(out.Handlers, hiddenHandler)

@@ -6,8 +6,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/caution"
-	"github.com/chronos-go/chronos/internal/ledger"
+	"github.com/chronos-go/chronos/internal/bridge"
 )
 
 const (
@@ -59,8 +58,9 @@ func countExecutions(c *call) error {
 		if one.Stage = stage; slices.Contains(unfinishedStages, stage) {
 			one.EndedFrom, one.EndedTo = time.Time{}, time.Time{}
 		}
-		passed := ledger.PassedEntries{Max: mayPass}
-		if *into, err = c.countUpTo(ledger.CountPassed(ctx, &passed), one, bound); err != nil {
+		passed := bridge.PassedEntries{Max: mayPass}
+		bounded := bridge.WithScope(ctx, func(s *bridge.Scope) { s.Passed = &passed })
+		if *into, err = c.countUpTo(bounded, one, bound); err != nil {
 			return err
 		}
 		into.IsFloor = into.IsFloor || passed.TooLong()
@@ -75,7 +75,8 @@ var (
 
 // onlyReadable returns a context in which the scheduler counts only executions that the caller may read.
 func (c *call) onlyReadable() context.Context {
-	return caution.OnlyJobs(c.ctx, func(job string) (bool, error) { return c.canRead(job), nil })
+	readable := func(job string) (bool, error) { return c.canRead(job), nil }
+	return bridge.WithScope(c.ctx, func(s *bridge.Scope) { s.Jobs = readable })
 }
 
 // boundedQuery reads which executions a request wants counted, and where counting stops.

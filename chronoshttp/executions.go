@@ -9,8 +9,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/caution"
-	"github.com/chronos-go/chronos/internal/ledger"
+	"github.com/chronos-go/chronos/internal/bridge"
 )
 
 // executionsJSON is a page of the ledger.
@@ -25,14 +24,14 @@ type executionsJSON struct {
 // executionQuery reads from the parameters of a request which executions it asks for. Filters that a Query lacks go
 // into the context of the call.
 func (c *call) executionQuery() (q chronos.Query, err error) {
-	var narrowing ledger.Narrowing
+	var narrowing bridge.Narrowing
 	if narrowing.Replaced, err = c.flag("replaced"); err != nil {
 		return q, err
 	}
 	if narrowing.AwaitsRetry, err = c.isTrue("awaits_retry"); err != nil {
 		return q, err
 	}
-	c.ctx = ledger.Narrow(c.ctx, narrowing)
+	c.ctx = bridge.WithScope(c.ctx, func(s *bridge.Scope) { s.Narrowing = narrowing })
 	q = chronos.Query{Job: c.param("job"), Kind: c.param("kind"), Group: c.param("group"), Key: c.param("key"), Origin: chronos.Origin(c.param("origin")), After: c.param("cursor")}
 	q.Error = c.param("error")
 	switch q.Origin {
@@ -189,7 +188,8 @@ func retryExecution(c *call) error {
 	if x.Sleeping {
 		return problem{Status: http.StatusConflict, Code: codeConflict, Detail: fmt.Sprintf("execution %s sleeps until %s, and a retry does not end a sleep", x.ID, x.ReadyAt.Format(time.RFC3339))}
 	}
-	n, err := c.sched().RetryNow(caution.OnlyExecution(c.ctx, x.ID), chronos.Query{Job: x.Job, Group: x.Group, From: x.Due, To: x.Due})
+	ctx := bridge.WithScope(c.ctx, func(s *bridge.Scope) { s.Execution = x.ID })
+	n, err := c.sched().RetryNow(ctx, chronos.Query{Job: x.Job, Group: x.Group, From: x.Due, To: x.Due})
 	if err == nil && n == 0 {
 		err = problem{Status: http.StatusConflict, Code: codeConflict, Detail: fmt.Sprintf("execution %s does not wait for the time of a retry (%s)", x.ID, x.Status)}
 	}

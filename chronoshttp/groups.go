@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/caution"
+	"github.com/chronos-go/chronos/internal/bridge"
 )
 
 // The name of a group is any text, so it is never a part of a path, which clients and proxies clean.
@@ -79,7 +79,8 @@ func listPausedGroups(c *call) error {
 		return err
 	}
 	out := pausedGroupsJSON{Items: []pausedGroupJSON{}}
-	for g, err := range c.sched().PausedGroups(caution.GroupsFrom(c.ctx, max(only, c.param("cursor"))), c.id) {
+	ctx := bridge.WithScope(c.ctx, func(s *bridge.Scope) { s.FirstGroup = max(only, c.param("cursor")) })
+	for g, err := range c.sched().PausedGroups(ctx, c.id) {
 		if err != nil {
 			return err
 		}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/chronos-go/chronos/internal/caution"
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/ledger"
 )
 
@@ -82,7 +82,7 @@ func (all *jobSample) byLevel() []*stratum {
 
 // sampleStoredJobs picks up to limit of the jobs that the caller may read. Each stratum has them by ID.
 func (c *call) sampleStoredJobs(limit int) ([]*stratum, error) {
-	lists, err := ledger.JobsByKind(c.ctx, caution.SourceOf(c.sched()))
+	lists, err := ledger.JobsByKind(c.ctx, bridge.Of(c.sched()).Source)
 	if err != nil {
 		return nil, err
 	}

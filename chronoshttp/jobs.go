@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/caution"
+	"github.com/chronos-go/chronos/internal/bridge"
 )
 
 // jobsJSON is a page of jobs.
@@ -93,7 +93,7 @@ func (c *call) candidates(f jobFilter, after string) iter.Seq2[chronos.Job, erro
 	case c.isSmallKind(f.kind):
 		return c.sched().JobsOfKind(c.ctx, f.kind, after)
 	case is(f.pausedGroups):
-		return c.sched().JobsWith(c.ctx, caution.JobHasPausedGroups, after)
+		return c.sched().JobsWith(c.ctx, bridge.JobHasPausedGroups, after)
 	case is(f.overdue):
 		return c.sched().JobsWith(c.ctx, chronos.JobOverdue, after)
 	case is(f.failing):

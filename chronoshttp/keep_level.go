@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/chronos-go/chronos/internal/caution"
+	"github.com/chronos-go/chronos/internal/bridge"
 )
 
 var headerKeepLevel = param{name: "Chronos-Keep-Level", kind: "boolean", doc: "true: 409 raises-level, and no change, if the call would raise the feature level, which ends the time for going back to the previous release"}
@@ -22,14 +22,14 @@ func (c *call) keepLevelIfAsked() error {
 	switch text := c.r.Header.Get(headerKeepLevel.name); text {
 	case "", "false":
 	case "true":
-		c.ctx = caution.KeepLevel(c.ctx)
+		c.ctx = bridge.WithScope(c.ctx, func(s *bridge.Scope) { s.KeepLevel = true })
 	default:
 		return invalid(headerKeepLevel.name, fmt.Sprintf("is %q; use true or false", text))
 	}
 	return nil
 }
 
-func levelProblem(err *caution.LevelError) problem {
+func levelProblem(err *bridge.LevelError) problem {
 	return problem{
 		Status: http.StatusConflict, Code: codeRaisesLevel, Detail: err.Error(),
 		Level: &levelRiseJSON{From: int(err.InUse), To: int(err.Needed), Cause: err.Cause},

@@ -10,7 +10,7 @@ import (
 	"unicode"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/caution"
+	"github.com/chronos-go/chronos/internal/bridge"
 )
 
 // Codes of problems. They are part of the API, and so are the anchors of
@@ -123,7 +123,7 @@ func problemOf(err error) problem {
 	if errors.As(err, &p) {
 		return p
 	}
-	var rise *caution.LevelError
+	var rise *bridge.LevelError
 	if errors.As(err, &rise) {
 		return levelProblem(rise)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/ledger"
 )
 
@@ -56,7 +57,7 @@ type call struct {
 	actor string
 
 	body         []byte        // once readBody has read it
-	bounds       ledger.Bounds // of ctx
+	bounds       bridge.Bounds // of ctx
 	readable     ledger.Memo   // of canRead
 	leftOut      int           // how many jobs the caller may not read
 	firstRefusal error         // of those

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/caution"
+	"github.com/chronos-go/chronos/internal/bridge"
 )
 
 // scheduleJSON is the body of a preview.
@@ -41,7 +41,7 @@ func previewSchedule(c *call) error {
 		return invalid("schedule", "is required")
 	}
 	out := schedulePreviewJSON{Schedule: s.String(), Estimated: fixedDelay(chronos.Job{Schedule: s})}
-	out.Warnings, out.Refused = caution.ReviewSchedule(body.Schedule)
+	out.Warnings, out.Refused = bridge.ReviewSchedule(body.Schedule)
 	s = s.HashKey(cmp.Or(c.param("job"), "preview"))
 	if err := s.Err(); err != nil {
 		return renameField(err, "Job.Schedule", "schedule")

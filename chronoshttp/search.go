@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/caution"
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/ledger"
 )
 
@@ -70,7 +70,7 @@ func (c *call) hasExecutions(q chronos.Query) (bool, error) {
 // addSimilarGroups adds the groups that contain a text.
 func (c *call) addSimilarGroups(out *searchJSON, text string) error {
 	groups := ledger.GroupSearch{Text: text, Budget: c.h.limits.searched}
-	for name, err := range groups.Names(c.ctx, caution.SourceOf(c.sched())) {
+	for name, err := range groups.Names(c.ctx, bridge.Of(c.sched()).Source) {
 		if err != nil {
 			return err
 		}
@@ -105,7 +105,7 @@ func (c *call) searchJobs(f jobFilter, after string) iter.Seq2[chronos.Job, erro
 				return
 			}
 		}
-		for id, err := range q.IDs(c.ctx, caution.SourceOf(c.sched()), after) {
+		for id, err := range q.IDs(c.ctx, bridge.Of(c.sched()).Source, after) {
 			var j chronos.Job
 			if err == nil {
 				j, err = c.sched().Get(c.ctx, id)

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/caution"
+	"github.com/chronos-go/chronos/internal/bridge"
 )
 
 // triggerJSON is the body of a trigger.
@@ -48,7 +48,7 @@ func (c *call) noteIfRepeated() error {
 	if err != nil || age < 0 {
 		return invalid(headerRepeating.name, fmt.Sprintf("is %q; use a duration such as 20m", text))
 	}
-	c.ctx = caution.Repeating(c.ctx, age)
+	c.ctx = bridge.WithScope(c.ctx, func(s *bridge.Scope) { s.RepeatAge = age })
 	return nil
 }
 
