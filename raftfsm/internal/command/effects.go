@@ -25,11 +25,11 @@ type Effects struct {
 	Loaded      bool     // a backup was loaded completely: all jobs are new
 }
 
-// GroupPauseChange says that a group was paused or resumed. It is no event.
+// GroupPauseChange says that a group was paused or resumed. Unlike a Change, it is not stored as an event.
 type GroupPauseChange struct {
 	Job, Group  string
 	Paused      bool
-	Self        bool // a failure or its repair has done it
+	Self        bool // a failure or its repair has caused the change, and not a request
 	Actor, Note string
 }
 

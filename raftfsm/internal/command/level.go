@@ -31,8 +31,8 @@ const (
 	// Level5 added what crowds need: indexes of executions, groups of triggers, and pauses that hold
 	// what has not started.
 	Level5 uint32 = 5
-	// Level6 added what releases need that run side by side: an attempt that a node cannot decode goes to another.
-	// It also added a limit of attempts for each job, pauses of groups, early retries, and steps.
+	// Level6 lets releases run side by side: an attempt that a node cannot decode goes to another node. It also
+	// added a limit of attempts for each job, pauses of groups, early retries, and steps.
 	Level6 uint32 = 6
 	// Level is the highest level that this program knows.
 	Level = Level6

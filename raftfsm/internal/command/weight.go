@@ -72,7 +72,7 @@ func Weight(c *Command, commandBytes int) int {
 	case *Command_BeginErasure:
 		n += weightPerDeletedKey * MaxRecordsPerErase
 	case *Command_Erase:
-		n += weightPerEndedExecution + 2*weightPerDeletedKey*MaxRecordsPerErase // which also leaves room for few large payloads
+		n += weightPerEndedExecution + 2*weightPerDeletedKey*MaxRecordsPerErase // this also limits the large payloads that one entry removes
 		if b.Erase.GetDeletedJob() {
 			n += 3 * weightPerDeletedKey * MaxRecordsPerCommand // versions, changes and their index
 		}

@@ -72,28 +72,38 @@ func (e *entry) lacksActiveRecord(job *jobState, exec string) bool {
 	return e.unlisted == ledgerKey{job.id, exec} || e.m.attempts[job.id][exec].listing != nil
 }
 
-// eachListed calls fn with the entries of the active index that come after an execution, until it returns false. It
-// takes those of one job, or of all if job is empty.
+// eachListed calls fn with the entries of the active index that come after an execution, in order, until fn returns
+// false. It lists the entries of one job, or of all jobs if job is empty. Attempts with a lock mode are only in
+// memory, so it merges them with the records in active/.
 func (e *entry) eachListed(job string, after ledgerKey, fn func(ledgerKey, *store.Active) bool) error {
 	attempts := e.m.attempts
 	if job != "" {
 		attempts = attemptsByJob{job: attempts[job]}
 	}
-	locked, more := attempts.list(after, func(a assignee) bool { return a.listing != nil }), true
-	passLocked := func() {
-		more, locked = fn(locked[0], attempts[locked[0].job][locked[0].exec].listing), locked[1:]
+	locked := attempts.list(after, func(a assignee) bool { return a.listing != nil })
+	visitNextLocked := func() bool {
+		next := locked[0]
+		locked = locked[1:]
+		return fn(next, attempts[next.job][next.exec].listing)
 	}
+	more := true
 	err := e.tx.ActiveWithoutLock(job, after.job, after.exec, func(job, exec string, a *store.Active) (bool, error) {
-		for more && len(locked) > 0 && locked[0].compare(ledgerKey{job, exec}) < 0 {
-			passLocked()
+		stored := ledgerKey{job, exec}
+		for more && len(locked) > 0 && locked[0].compare(stored) < 0 {
+			more = visitNextLocked()
 		}
-		more = more && fn(ledgerKey{job, exec}, a)
+		if more {
+			more = fn(stored, a)
+		}
 		return more, nil
 	})
-	for err == nil && more && len(locked) > 0 {
-		passLocked()
+	if err != nil {
+		return err
 	}
-	return err
+	for more && len(locked) > 0 {
+		more = visitNextLocked()
+	}
+	return nil
 }
 
 // putInActiveIndex lists an unfinished execution, with its node if it has one, in the index of active and
@@ -140,14 +150,15 @@ func (e *entry) removeFromActiveIndex(job *jobState, exec string, x *store.Execu
 	return e.tx.DeleteActive(job.id, exec)
 }
 
-// noteListed keeps the memory in step with an entry that is about to be written.
+// noteListed updates activeIndex for an execution that is about to be listed as a.
 func (e *entry) noteListed(job *jobState, exec string, a *store.Active) error {
 	if !a.Grouped { // else it overlaps only with its group
 		if err := e.countBound(job, exec, +1); err != nil {
 			return err
 		}
 	}
-	if e.unlisted = (ledgerKey{}); a.Node == "" {
+	e.unlisted = ledgerKey{}
+	if a.Node == "" {
 		e.forgetAttempt(job, exec)
 		return nil
 	}
@@ -159,7 +170,7 @@ func (e *entry) noteListed(job *jobState, exec string, a *store.Active) error {
 	return nil
 }
 
-// noteUnlisted keeps the memory in step with an entry that is about to be removed.
+// noteUnlisted updates activeIndex for an execution that is about to leave the index.
 func (e *entry) noteUnlisted(job *jobState, exec string) error {
 	if err := e.countBound(job, exec, -1); err != nil {
 		return err
@@ -186,7 +197,9 @@ func (e *entry) countBound(job *jobState, exec string, change int) error {
 		return nil
 	}
 	old, err := e.listingOf(job, exec)
-	if wasListed, willBeListed := old != nil, change > 0; err != nil || wasListed == willBeListed || old.GetGrouped() {
+	wasListed := old != nil
+	willBeListed := change > 0
+	if err != nil || wasListed == willBeListed || old.GetGrouped() {
 		return err
 	}
 	addToCount(e, e.m.bound, jobOnNode{job.id, node}, change)
@@ -232,7 +245,8 @@ func (e *entry) listAssigned(job *jobState, want func(*store.Execution) bool) ([
 	return e.listAssignedAnd(job, nil, want)
 }
 
-// listAssignedOrAhead is listAssigned, but also offers the scheduled runs that are not due yet to want.
+// listAssignedOrAhead lists the executions of a job that are on a node, or are scheduled and not due yet, and for
+// which want returns true.
 func (e *entry) listAssignedOrAhead(job *jobState, want func(*store.Execution) bool) ([]ledgerRecord, error) {
 	if job.state.Active == 0 {
 		return e.listAssigned(job, want)
@@ -250,7 +264,8 @@ func (e *entry) listAssignedOrAhead(job *jobState, want func(*store.Execution) b
 	return e.listAssignedAnd(job, ahead, want)
 }
 
-// listAssignedAnd is listAssigned, but also offers the executions with these keys to want.
+// listAssignedAnd lists the executions of a job that are on a node or have one of these keys, and for which want
+// returns true.
 func (e *entry) listAssignedAnd(job *jobState, keys []string, want func(*store.Execution) bool) (out []ledgerRecord, err error) {
 	if !e.follows(editsLookOnlyAtNodes) {
 		return e.listActiveOrBuffered(job, want)

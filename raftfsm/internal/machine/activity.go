@@ -13,7 +13,7 @@ import (
 // observation is one thing that an execution has done.
 type observation struct {
 	kind      uint32
-	status    store.Status // with ends
+	status    store.Status // how the executions have ended, if ends > 0
 	ends      uint64
 	retries   uint64
 	isAttempt bool
@@ -22,7 +22,8 @@ type observation struct {
 
 // observe notes something that an execution of a job has done. An undo takes it back with the entry.
 func (e *entry) observe(job *jobState, o observation) {
-	if o.kind = job.kind(); o.kind != noKind {
+	o.kind = job.kind()
+	if o.kind != noKind {
 		e.observed = append(e.observed, o)
 	}
 }
@@ -37,25 +38,29 @@ func (e *entry) countAttempt(job *jobState, wait, run int64) {
 	e.observe(job, observation{isAttempt: true, wait: wait, run: run})
 }
 
-// saveActivity runs after the query index is updated. It writes the activity of each kind that has done something, or
-// whose backlog has changed.
+// saveActivity writes the activity of each kind that has done something, or whose backlog has changed. Call it after
+// the query index is updated.
 func (e *entry) saveActivity() error {
 	changes := e.tx.TakeBacklogChanges()
-	if e.m.observed = e.observed; len(changes)+len(e.observed) == 0 || e.m.loading != nil { // an aborted restore removes executions
+	e.m.observed = e.observed // the next entry reuses the memory
+	if len(changes) == 0 && len(e.observed) == 0 {
+		return nil
+	}
+	if e.m.loading != nil { // an aborted restore removes executions, which is no activity
 		return nil
 	}
 	done := map[uint32]*store.Activity{}
-	of := func(kind uint32) *store.Activity {
+	ensureActivity := func(kind uint32) *store.Activity {
 		if done[kind] == nil {
 			done[kind] = &store.Activity{Kind: kind, Wait: &store.Histogram{}, Run: &store.Histogram{}}
 		}
 		return done[kind]
 	}
 	for kind := range changes {
-		of(kind)
+		ensureActivity(kind)
 	}
 	for _, o := range e.observed {
-		o.addTo(of(o.kind))
+		o.addTo(ensureActivity(o.kind))
 	}
 	for _, kind := range slices.Sorted(maps.Keys(done)) {
 		counts, err := e.tx.KindCounts(kind)
@@ -72,7 +77,8 @@ func (e *entry) saveActivity() error {
 }
 
 func (o observation) addTo(a *store.Activity) {
-	if a.Retried += o.retries; o.ends > 0 {
+	a.Retried += o.retries
+	if o.ends > 0 {
 		a.Ended = store.AddAt(a.Ended, int(o.status), o.ends)
 	}
 	if o.isAttempt {
@@ -81,7 +87,8 @@ func (o observation) addTo(a *store.Activity) {
 	}
 }
 
-// addActivity adds what the entry has done to the present period of a kind, whose backlog it has changed.
+// addActivity adds what the entry has done to the present period of a kind. backlog is the kind's backlog after the
+// entry, and change is how much the entry has added to it.
 func (e *entry) addActivity(res store.Resolution, done *store.Activity, backlog uint64, change int64) error {
 	period, before := res.Period(e.now), backlog-uint64(change)
 	a, err := e.tx.Activity(done.Kind, res, period)

@@ -88,9 +88,9 @@ func waitingEntry(job, exec string, x *store.Execution) store.WaitingEntry {
 	return store.WaitingEntry{Class: queue, Rank: x.Rank, Job: job, Exec: exec}
 }
 
-// assign gives the next attempt of an execution to a node, with a new fencing token. If the job's
-// executions must not overlap, the execution also takes the job's lock. If another one still has
-// that, which happens only after an edit, this one waits for its turn instead (waitForOthers).
+// assign gives the next attempt of an execution to a node, with a new fencing token. If the job's executions must
+// not overlap, the execution also takes the job's lock. If another execution still has the lock, which happens only
+// after an edit, x waits for its turn instead (waitForOthers).
 func (e *entry) assign(job *jobState, exec string, x *store.Execution, node string) error {
 	if isGrouped(x) {
 		if starts, err := e.startOrReturn(job, exec, x); err != nil || !starts {
@@ -142,7 +142,7 @@ func (e *entry) payloadOf(job *jobState, exec string, x *store.Execution) ([]byt
 
 // requeue moves a queued execution to the queue that its edited job calls for.
 func (e *entry) requeue(job *jobState, exec string, x *store.Execution) error {
-	if x.Wait == waitsForReadyTime { // it only has a slot too many
+	if x.Wait == waitsForReadyTime { // it is in no queue, but has a slot that it must not keep
 		return cmp.Or(e.releaseSlot(x), e.tx.PutExecution(job.id, exec, x))
 	}
 	if err := e.stopWaiting(job, exec, x); err != nil {
@@ -157,7 +157,7 @@ func (e *entry) requeue(job *jobState, exec string, x *store.Execution) error {
 // because one step can unblock another: an execution that misses its deadline frees a slot, for example.
 func (e *entry) startQueued() error {
 	for {
-		queueChangesBefore := e.queueChanges // one that leaves the queue for a node makes way for the next
+		queueChangesBefore := e.queueChanges // an execution that leaves the queue for a node makes way for the next
 		if err := e.advanceJobQueues(); err != nil {
 			return err
 		}
@@ -245,7 +245,8 @@ func (e *entry) assignQueued(w store.WaitingEntry) error {
 	if err != nil {
 		return err
 	}
-	switch o := e.obstacleTo(job, x, noObstacle); {
+	o := e.obstacleTo(job, x, noObstacle)
+	switch {
 	case o == heldByPause && !e.mayChangeQueue(job.id):
 		return nil
 	case o != noObstacle:
@@ -258,7 +259,7 @@ func (e *entry) assignQueued(w store.WaitingEntry) error {
 		}
 		err = e.moveToOwnQueue(job, w.Exec, x)
 	case e.lacksSlot(job, x):
-		if job.definition().Parallel == 0 && !e.tryChangeQueue(job.id) { // else the limit bounds how many go to the key
+		if job.definition().Parallel == 0 && !e.tryChangeQueue(job.id) { // Job.Parallel itself bounds how many go to the key
 			return nil
 		}
 		err = e.takeSlotAndAssign(job, w.Exec, x)

@@ -7,20 +7,24 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// NothingWaitsFor reports whether commands are all successes of current attempts for which nothing in the state waits.
-// To commit them a moment later then delays no other execution, as long as no other command gets ahead of them. It
-// reports false if the state cannot be read.
+// NothingWaitsFor reports whether all commands report successes of current attempts, and nothing in the state waits
+// for these attempts. Committing the commands a moment later then delays no other execution, as long as no other
+// command overtakes them. It reports false if the state cannot be read.
 func (m *Machine) NothingWaitsFor(cmds []*command.Command) bool {
 	awaited := false
 	err := m.st.View(func(r *store.Reader) (err error) {
-		for i := 0; i < len(cmds) && !awaited && err == nil; i++ {
-			awaited, err = m.isAwaited(r, cmds[i].GetFinish(), cmds[i].Now)
+		for _, c := range cmds {
+			awaited, err = m.isAwaited(r, c.GetFinish(), c.Now)
+			if awaited || err != nil {
+				return err
+			}
 		}
-		return err
+		return nil
 	})
 	return !awaited && err == nil
 }
 
+// isAwaited reports whether another execution may wait for the result c. In doubt, and if c is nil, it reports true.
 func (m *Machine) isAwaited(r *store.Reader, c *command.Finish, now int64) (bool, error) {
 	if c.GetStatus() != store.Status_STATUS_SUCCEEDED { // its retry may be due at once
 		return true, nil
@@ -47,12 +51,13 @@ func (m *Machine) isAwaited(r *store.Reader, c *command.Finish, now int64) (bool
 	return inLine || m.otherJobsMayWaitFor(job, x), nil
 }
 
-// waitsForAnyEnd reports whether the end of any attempt of the job may be what its next start waits for. The planner
-// commits a run ahead of its time only if the job is idle.
+// waitsForAnyEnd reports whether the job's next start may be waiting for any of its attempts to end. That includes a
+// job that is due soon, because the planner commits a run ahead of its time only if the job is idle.
 func (job *jobState) waitsForAnyEnd(now int64) bool {
 	def, st := job.definition(), job.state
-	isDueSoon := def.FixedDelay > 0 || st.NextDue != 0 && st.NextDue < now+aheadMax
-	return isDueSoon || def.Parallel > 0 && st.Active+st.ActiveGrouped > uint64(def.Parallel)
+	isDueSoon := st.NextDue != 0 && st.NextDue < now+aheadMax
+	exceedsParallel := def.Parallel > 0 && st.Active+st.ActiveGrouped > uint64(def.Parallel)
+	return def.FixedDelay > 0 || isDueSoon || exceedsParallel
 }
 
 // otherJobsMayWaitFor reports whether x takes the last of its node's capacity, has a slot that others wait for, or has
@@ -61,8 +66,13 @@ func (m *Machine) otherJobsMayWaitFor(job *jobState, x *store.Execution) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	sess := m.sessions[x.Node]
-	return sess == nil || !sess.hasCapacity() || m.hasWaiters(keyOfSlot(x)) || len(m.followers.lists[jobOrLabel{job: job.id}]) > 0 ||
-		slices.ContainsFunc(job.definition().Labels, func(l *store.Label) bool {
-			return len(m.followers.lists[jobOrLabel{label: l.Key, value: l.Value}]) > 0
-		})
+	if sess == nil || !sess.hasCapacity() || m.hasWaiters(keyOfSlot(x)) {
+		return true
+	}
+	if len(m.followers.lists[jobOrLabel{job: job.id}]) > 0 {
+		return true
+	}
+	return slices.ContainsFunc(job.definition().Labels, func(l *store.Label) bool {
+		return len(m.followers.lists[jobOrLabel{label: l.Key, value: l.Value}]) > 0
+	})
 }

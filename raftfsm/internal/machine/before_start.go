@@ -2,8 +2,8 @@ package machine
 
 import "github.com/chronos-go/chronos/store"
 
-// An obstacle keeps an execution from starting when its turn has come. A deletion, a sweep or a pause does not
-// visit all that wait at once, and the planner may be late for a deadline. So obstacleTo is asked before
+// An obstacle keeps an execution from starting when its turn has come. A deletion, a sweep or a pause does not visit
+// all waiting executions at once, and the planner may be late for a deadline. So the machine calls obstacleTo before
 // an execution leaves a queue for a slot or a node. The constants are bits, so that they also form sets.
 type obstacle uint8
 
@@ -15,12 +15,12 @@ const (
 
 	noObstacle obstacle = 0
 
-	// forActiveOnly are the obstacles that an execution is spared while it waits for others of its job. A sweep
-	// preempts only those that were active before it began, and a pause holds one only once it is active.
+	// forActiveOnly are the obstacles that do not apply while an execution waits for others of its job. A sweep
+	// preempts only the executions that were active before it began, and a pause holds only active executions.
 	forActiveOnly = preempted | heldByPause
 )
 
-// obstacleTo returns the first obstacle to the start of x that is not among those to ignore.
+// obstacleTo returns the first obstacle to the start of x. It skips the obstacles in the set ignore.
 func (e *entry) obstacleTo(job *jobState, x *store.Execution, ignore obstacle) obstacle {
 	switch {
 	case job.deletedSince(x):
@@ -35,8 +35,8 @@ func (e *entry) obstacleTo(job *jobState, x *store.Execution, ignore obstacle) o
 	return noObstacle
 }
 
-// stopAt ends an execution that has met an obstacle, or holds it. For a pause, the caller makes sure that the log
-// entry may change its queue.
+// stopAt ends an execution that has met an obstacle, or holds it if the obstacle is a pause. In that case, the
+// caller must have checked mayChangeQueue.
 func (e *entry) stopAt(o obstacle, job *jobState, exec string, x *store.Execution) error {
 	switch o {
 	case jobDeleted:

@@ -24,7 +24,8 @@ import "github.com/chronos-go/chronos/store"
 //   - A notice, which stores an end until all followers have heard of it (follow.go).
 //   - A command that its proposer repeats, as long as Result.Cursor or Result.Count says that work is left.
 //
-// Work that nobody waits for needs none of them: shortenBuffer, and the search that stops at lookBackMax.
+// Work that nobody waits for simply stops at its limit. Examples are shortenBuffer, and the search that stops at
+// lookBackMax.
 
 // A transaction is committed once it has so many changed records, or bytes.
 const (
@@ -38,13 +39,14 @@ const (
 	workBytesMax    = 512 << 10
 	removedBytesMax = 8 << 20 // of payloads and checkpoints, which are only read
 
-	// Of that, these get a part. The rest is for starts, and for other jobs.
+	// These kinds of work get only a part of workMax. The rest is for starts, and for other jobs.
 	groupSweepMax        = workMax / 2
 	queueShare           = workMax / 2 // of one queue
 	queueChangesPerJob   = 200
 	queueChangesPerEntry = 3 * queueChangesPerJob
 
-	// These come on top, so that they and the start of queued executions never delay each other.
+	// These limits are in addition to workMax, so that such work and the start of queued executions never delay each
+	// other.
 	sweepMax         = workMax / 2
 	sweepBytesMax    = workBytesMax / 2
 	unbufferMax      = workMax / 2
@@ -54,8 +56,9 @@ const (
 	// lookBackMax is how many records an entry reads to find previous successes. Where it stops,
 	// Execution.PreviousSuccessUpTo says where the node of the attempt continues.
 	lookBackMax = 1_000
-	// triggerLookBack is how many of these the search for a trigger may read, and counts as. Triggers that run side
-	// by side overtake each other all the time, and a search for each would take longer than all else.
+	// triggerLookBack is how many records the search for one trigger may read. It always uses up that much of
+	// lookBackMax. Parallel triggers overtake each other all the time, and a search for each would be most of an
+	// entry's work.
 	triggerLookBack = 100
 )
 
@@ -77,15 +80,15 @@ const (
 
 // budget counts what an entry has done. An undo sets it back.
 type budget struct {
-	changedExecutions, workBytes int // those that no command names: it starts, recovers, recalls or ends them
+	changedExecutions, workBytes int // executions that the entry starts, recovers, recalls or ends, and no command names
 	removedBytes                 int
 	swept, sweptBytes            int // active executions that edits and preemptions have looked at
 	unbuffered                   int // executions that shortenBuffer has moved
 	followSteps, notifiedBytes   int // notifications of followers, and other small steps for them
 	lookedBack                   int
 
-	// A pause that holds an execution, a resume, and the lack of a node change its queue, and start nothing. So no
-	// free slot or capacity limits how many such changes follow each other.
+	// A pause, a resume and the lack of a node move executions to another queue without starting them. Neither slots
+	// nor capacity limit these moves, so they have a limit of their own.
 	queueChanges      int
 	queueChangesByJob map[string]int
 
@@ -111,7 +114,8 @@ func (b *budget) countWork(x *store.Execution) {
 	b.workBytes += x.SizeVT()
 }
 
-// tryReserveBudget is countWork, unless too little is left for x. The first execution always fits.
+// tryReserveBudget counts x as a changed execution if it fits into the budget, and reports whether it does. The
+// first execution always fits.
 func (b *budget) tryReserveBudget(x *store.Execution) bool {
 	if b.changedExecutions > 0 && (b.changedExecutions >= workMax || b.workBytes+x.SizeVT() > workBytesMax) {
 		return false
@@ -150,8 +154,9 @@ func (e *entry) tryReserveSweep(job *jobState) bool {
 	return true
 }
 
-// hasHadItsShare reports whether a queue that so many executions have just left has to wait for the next
-// entry. An edit can release a whole backlog, which must not keep the other queues waiting until its end.
+// hasHadItsShare reports whether a queue has to wait for the next entry. left is how many executions have left the
+// queue in this entry. An edit can release a whole backlog, and the other queues must not wait until all of it has
+// started.
 func (e *entry) hasHadItsShare(left int) bool {
 	return left >= queueShare && e.follows(queuesShareEntry)
 }
@@ -161,10 +166,10 @@ func (b *budget) mayChangeQueue(job string) bool {
 	return b.queueChanges < queueChangesPerEntry && b.queueChangesByJob[job] < queueChangesPerJob
 }
 
-// tryChangeQueue counts such a change, unless the entry may make no more.
+// tryChangeQueue counts the move of an execution to another queue, and reports whether the entry may make it.
 //
-// The last one asks for another entry, and a refused one does not. A restarted node looks at more
-// queues than the others, so it may refuse more, and must come to the same result.
+// The last allowed move asks for another entry, and a refused move does not. A restarted node looks at more queues
+// than the others, so it may refuse more moves, and must still come to the same result.
 func (e *entry) tryChangeQueue(job string) bool {
 	if !e.mayChangeQueue(job) {
 		return false
@@ -192,7 +197,7 @@ func (e *entry) revisitJob(job string) {
 	e.continueInNextEntry()
 }
 
-// revisitKey has the next entry look at the queues of a concurrency key, which this one has not finished.
+// revisitKey has the next entry look at the queues of a concurrency key.
 func (e *entry) revisitKey(key string) { e.keysToRevisit = append(e.keysToRevisit, key) }
 
 // passOnRevisits marks the queues that this entry leaves to the next one.

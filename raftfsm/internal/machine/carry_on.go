@@ -81,7 +81,9 @@ func (s *restorePreparer) finishLeftWork(ctx context.Context) error {
 // inSteps repeats a step of limited size as the log would: each in an entry of its own, from the cursor of
 // the one before, until none leaves work.
 func (s *restorePreparer) inSteps(ctx context.Context, step func(cursor string) (*command.Result, error)) error {
-	for cursor, scanned := "", false; ctx.Err() == nil; {
+	cursor := ""
+	scanned := false
+	for ctx.Err() == nil {
 		if !scanned {
 			res, err := step(cursor)
 			if err != nil {
@@ -134,6 +136,7 @@ func (e *entry) markRepeat(ended *endedExecution) error {
 	}
 	isOld := x.CreatedAt <= at || x.Origin == store.Origin_ORIGIN_SCHEDULE // unlike a new backfill of old due times
 	sleptThrough := slices.ContainsFunc(x.History, func(a *store.Attempt) bool { return a.Ended <= at && at < a.SleepUntil })
-	ended.MayRepeat = x.MayRepeat || isOld && max(x.Due, x.TriggerTime) < at && !sleptThrough
+	mayHaveRun := isOld && max(x.Due, x.TriggerTime) < at && !sleptThrough
+	ended.MayRepeat = x.MayRepeat || mayHaveRun
 	return nil
 }

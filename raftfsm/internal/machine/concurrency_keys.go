@@ -168,9 +168,9 @@ func (e *entry) advanceKeyQueues() error {
 	return nil
 }
 
-// advanceKeyQueue takes the next execution out of the queues of a concurrency key, if the key's limits
-// allow that, and reports whether it has. One that finds no free slot may be overtaken by one that has a
-// slot already, such as a retry. One that waits for the rate limit is not overtaken.
+// advanceKeyQueue takes the next execution out of the queues of a concurrency key, if the key's limits allow that,
+// and reports whether it has. An execution that has a slot already, such as a retry, may overtake an execution that
+// finds no free slot. Nothing overtakes an execution that waits for the rate limit.
 func (e *entry) advanceKeyQueue(key string) (moved bool, err error) {
 	keyRecord, err := e.tx.keyState(key)
 	if err != nil || keyRecord.GetRateExceeded() { // all wait for the key's rate timer
@@ -183,7 +183,7 @@ func (e *entry) advanceKeyQueue(key string) (moved bool, err error) {
 	noSlot := false
 	for _, head := range heads {
 		needsSlot := strings.HasPrefix(queueOf(head), keyQueuePrefix)
-		if needsSlot && noSlot { // its job may have a higher limit, and would leave none for the first
+		if needsSlot && noSlot { // its job may have a higher limit, and would then take every slot that the first waits for
 			continue
 		}
 		blocker, err := e.startOrPostponeAtKey(key, head)

@@ -16,11 +16,11 @@ type derived struct {
 	sessions          map[string]*session
 	waitingForNode    map[string]int              // executions that wait for capacity, by queue
 	waitingForSlot    map[string]int              // executions that wait for a slot, by concurrency key and lane
-	waitingForRate    map[string]int              // executions that have one, and wait for the key's rate
-	queuesAtKey       map[string][]string         // the queues of these two, by concurrency key; sorted
+	waitingForRate    map[string]int              // executions that have a slot, and wait for the key's rate
+	queuesAtKey       map[string][]string         // the queues for slots and for the rate, by concurrency key; sorted
 	waitingInJobQueue map[string]int              // executions in the queues of their jobs, by queue
 	jobsToRecheck     map[string]bool             // jobs whose queues startQueued has to look at
-	nodeQueuesToCheck map[string]bool             // all queues for a node but those in queuesAtLimit; some may be empty
+	nodeQueuesToCheck map[string]bool             // the queues for a node that are not in queuesAtLimit; some may be empty
 	queuesAtLimit     map[string][]string         // own queues of jobs that are at their limit on all nodes, by job
 	groupSweeps       map[store.GroupSweepID]bool // that are under way
 	hashedQueues      map[string]string           // full names of the queues that are stored under a hash
@@ -126,8 +126,8 @@ func derive(r records) (d derived, err error) {
 	return d, d.readFirstNotice(r)
 }
 
-// addWork adds what follows from a backup's records of unfinished work and from its rules of followers. r may list
-// only some of them, if d has none of these yet. No node has an attempt of a backup.
+// addWork adds what follows from a backup's records of unfinished work and from its rules of followers. r may be a
+// part of the backup, which must not have been added before. No node has an attempt of a backup.
 func (d *derived) addWork(r records) error {
 	if err := r.ActiveWithoutLock("", "", "", d.addActive); err != nil {
 		return err
@@ -167,14 +167,18 @@ func (d *derived) readQueues(r records) error {
 	return r.Waiting("", func(w store.WaitingEntry) (bool, error) {
 		queue := queueOf(w)
 		lengths, key := d.lengthsOf(queue)
-		if strings.HasPrefix(queue, jobQueuePrefix) || strings.HasPrefix(queue, heldQueuePrefix) {
+		concurrencyKey := keyOfQueue(queue)
+		switch {
+		case strings.HasPrefix(queue, jobQueuePrefix), strings.HasPrefix(queue, heldQueuePrefix):
 			d.jobsToRecheck[w.Job] = true
-		} else if at := keyOfQueue(queue); at == "" {
+		case concurrencyKey == "":
 			d.nodeQueuesToCheck[queue] = true
-		} else if lengths[key] == 0 {
-			d.keysToRecheck[at], d.queuesAtKey[at] = true, withQueue(d.queuesAtKey[at], queue)
+		case lengths[key] == 0: // the first execution of this queue
+			d.keysToRecheck[concurrencyKey] = true
+			d.queuesAtKey[concurrencyKey] = withQueue(d.queuesAtKey[concurrencyKey], queue)
 		}
-		if lengths[key]++; !store.IsLongQueue(queue) || d.hashedQueues[queue] != "" {
+		lengths[key]++
+		if !store.IsLongQueue(queue) || d.hashedQueues[queue] != "" {
 			return true, nil
 		}
 		x, err := r.Execution(w.Job, w.Exec)
@@ -257,10 +261,13 @@ func (m *Machine) Backlog(sessions map[string]*store.Session) (out []Backlog, er
 		out[i].Count += counts.waitingForNode[queue]
 	}
 	return out, m.st.View(func(r *store.Reader) (err error) {
-		for i := 0; i < len(out) && err == nil; i++ {
+		for i := range out {
 			out[i].Since, err = waitingSince(r, queues[i])
+			if err != nil {
+				return err
+			}
 		}
-		return err
+		return nil
 	})
 }
 
@@ -299,7 +306,7 @@ func anyNodeCanRun(sessions map[string]*store.Session, needs nodeNeeds) bool {
 // runsJobs reports whether a node offers to run attempts at all, and its lease has not expired.
 func runsJobs(sess *store.Session) bool { return sess.Capacity > 0 && !sess.Expired }
 
-// waitingSince returns when the first execution of some queues could have started, 0 if all have just left.
+// waitingSince returns when the first execution of some queues could have started, 0 if the queues are empty by now.
 func waitingSince(r *store.Reader, queues []string) (int64, error) {
 	var first *store.WaitingEntry
 	for _, queue := range queues {

@@ -10,7 +10,7 @@ func (e *entry) endExecution(job *jobState, exec string, x *store.Execution, sta
 	if err := e.endWithoutStartingNext(job, exec, x, status, reason); err != nil {
 		return err
 	}
-	if job.exists() && failed(status) && !x.Superseded { // that one needs no repair
+	if job.exists() && failed(status) && !x.Superseded { // a superseded execution needs no repair
 		if err := e.pauseAfterFailure(job, exec); err != nil {
 			return err
 		}
@@ -30,7 +30,8 @@ func (e *entry) endWithoutStartingNext(job *jobState, exec string, x *store.Exec
 	if isActive(x) {
 		e.countOutcome(job, exec, status)
 	}
-	x.LeftLine = x.Group != "" && x.Wait != waitsForTriggerTime && status != store.Status_STATUS_SUCCEEDED && e.follows(unsuccessfulAreListed)
+	hadPlaceInGroup := x.Group != "" && x.Wait != waitsForTriggerTime
+	x.LeftLine = hadPlaceInGroup && status != store.Status_STATUS_SUCCEEDED && e.follows(unsuccessfulAreListed)
 	if err := e.withdraw(job, exec, x); err != nil {
 		return err
 	}

@@ -8,25 +8,28 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// An erasure removes what the state has of a group or a job. Its caller finds the records, and proposes an Erase
-// for each, so an interrupted erasure leaves whole executions, which the next one finds again. Each command also
+// An erasure removes what the state has of a group or a job. Its caller finds the records, and proposes an Erase for
+// each. So an interrupted erasure leaves whole executions, which the next erasure finds again. Each command also
 // keeps a round open, after which the nodes purge their files (purge.go in raftfsm).
 
-// beginErasure records who erases, and removes old records of that kind.
+// beginErasure records who erases, and removes the records of old erasures.
 func (e *entry) beginErasure(c *command.BeginErasure) (*command.Result, error) {
 	var old []store.ChangeID
 	read := 0
 	err := e.tx.Erasures(func(id store.ChangeID, one *store.Erasure) bool {
-		if read++; one.At < c.ForgetBefore { // a clock that ran ahead can put them out of order
+		read++
+		if one.At < c.ForgetBefore { // a clock that ran ahead can put them out of order
 			old = append(old, id)
 		}
 		return read < command.MaxRecordsPerErase
 	})
-	for i := 0; i < len(old) && err == nil; i++ {
-		err = e.tx.DeleteErasure(old[i])
-	}
 	if err != nil {
 		return nil, err
+	}
+	for _, id := range old {
+		if err := e.tx.DeleteErasure(id); err != nil {
+			return nil, err
+		}
 	}
 	e.erasesJob = e.erasesJob || c.OfJob // no Erase follows if retention has removed the job
 	number := e.nextSequence()
@@ -36,7 +39,7 @@ func (e *entry) beginErasure(c *command.BeginErasure) (*command.Result, error) {
 	return &command.Result{Changed: true, Token: number}, e.openErasureRound()
 }
 
-// openErasureRound opens a round, unless one is open.
+// openErasureRound opens a round, unless a round is open already. It replaces a round that a fast clock has opened.
 func (e *entry) openErasureRound() error {
 	rounds, err := e.tx.ErasureRounds()
 	if err != nil {
@@ -52,7 +55,8 @@ func (e *entry) openErasureRound() error {
 	return e.tx.PutErasureRounds(next)
 }
 
-// erase removes one thing for an erasure.
+// erase removes what an Erase names: an execution, a follower's copy of its result, the pause of a group, a deleted
+// job, or names in a notable change.
 func (e *entry) erase(c *command.Erase) (*command.Result, error) {
 	e.erasesJob = e.erasesJob || c.GetDeletedJob()
 	if c.GetNotable() != nil { // it outlasts the job
@@ -109,8 +113,8 @@ func (e *entry) eraseExecution(job *jobState, erasure store.ChangeID, exec strin
 	return res, e.saveJob(job)
 }
 
-// endForErasure ends an execution so that its followers hear nothing of what it has done. It returns a copy of the
-// record, because listeners get x after the commit.
+// endForErasure cancels an unfinished execution. It first removes the output, error and history, so that no follower
+// gets them. It returns a copy of the record, because listeners get x after the commit.
 func (e *entry) endForErasure(job *jobState, exec string, x *store.Execution) (*store.Execution, error) {
 	e.revokeToken(job.id, exec, x, store.Reason_REASON_REQUEST)
 	x.Output, x.Truncated, x.Error, x.History = nil, false, "", nil
@@ -129,7 +133,7 @@ func (e *entry) removeErased(job *jobState, one ledgerRecord, id store.ChangeID)
 		return err
 	}
 	erasure, err := e.tx.Erasure(id)
-	if err != nil || erasure == nil { // it has outlasted the age of its record
+	if err != nil || erasure == nil { // the erasure has taken so long that its own record has expired
 		return err
 	}
 	erasure.Executions++
@@ -146,7 +150,8 @@ func (e *entry) eraseParent(id store.ParentID) (*command.Result, error) {
 	return &command.Result{Changed: true}, e.tx.PutParent(id.Job, id.Exec, id.Number, p)
 }
 
-// eraseGroupPause is resumeGroup without the line in the log, which would name the group.
+// eraseGroupPause ends the pause of a group. It does not report the end, because the node would log the group's
+// name.
 func (e *entry) eraseGroupPause(job *jobState, name string) (*command.Result, error) {
 	reported := len(e.eff.GroupPauses)
 	res, err := e.resumeGroup(job, &command.ResumeGroup{Job: job.id, Group: name})
@@ -154,7 +159,8 @@ func (e *entry) eraseGroupPause(job *jobState, name string) (*command.Result, er
 	return res, err
 }
 
-// eraseDeletedJob does for a deleted job without executions what retention does when its age has passed.
+// eraseDeletedJob removes the remaining records of a deleted job without executions, as retention would do later.
+// Result.Count is 1 if the command has to be repeated.
 func (e *entry) eraseDeletedJob(job *jobState) (*command.Result, error) {
 	if job.exists() || job.ledgerSize() > 0 || job.leftToDelete() > 0 {
 		return &command.Result{Code: command.Code_CODE_CONFLICT, Text: fmt.Sprintf("job %q was put again while it was erased", job.id)}, nil

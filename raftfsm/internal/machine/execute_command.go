@@ -206,7 +206,8 @@ func (e *entry) assignOrPostponeIfTooBig(job *jobState, exec string, x *store.Ex
 	return e.placeOrPostponeIfTooBig(job, exec, x, (*entry).assignOrQueue)
 }
 
-// placeOrPostponeIfTooBig is assignOrPostponeIfTooBig with another way to assign or queue.
+// placeOrPostponeIfTooBig calls place to assign or queue an execution. If a record becomes too big for the store, it
+// undoes the call, and has the execution try again later.
 func (e *entry) placeOrPostponeIfTooBig(job *jobState, exec string, x *store.Execution, place func(*entry, *jobState, string, *store.Execution) error) error {
 	before, restore := e.savepoint(), copyForUndo(job, x)
 	err := place(e, job, exec, x)

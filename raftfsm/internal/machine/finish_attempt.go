@@ -159,7 +159,7 @@ func (e *entry) afterAttempt(job *jobState, c *command.Finish, x *store.Executio
 		return e.endExecution(job, c.Execution, x, store.Status_STATUS_CANCELED, store.Reason_REASON_REPLACED)
 	}
 	x.Output, x.Truncated = nil, false // the record is written again, so it stays small
-	if c.Sleep {                       // what follows it has a retry budget of its own
+	if c.Sleep {                       // the attempts after a sleep have a retry budget of their own
 		x.Sleeping, x.Failures, x.Losses, x.FirstStart = true, 0, 0, 0
 	}
 	if !c.Snooze {
@@ -172,8 +172,19 @@ func (e *entry) afterAttempt(job *jobState, c *command.Finish, x *store.Executio
 // reportRetry reports that an execution is going to wait for a retry, and whether others wait behind it.
 func (e *entry) reportRetry(job *jobState, exec string, x *store.Execution) {
 	e.reportWithJob(job, command.ExecutionRetrying, exec, x)
-	e.eff.Changes[len(e.eff.Changes)-1].Blocks = !isGrouped(x) &&
-		(len(job.state.Buffer) > 0 || e.m.waitingInJobQueue[jobQueue(job.id, x.Target)] > 0 || job.state.Active > 1 && !x.Sleeping && e.m.hasWaiters(keyOfSlot(x)))
+	e.eff.Changes[len(e.eff.Changes)-1].Blocks = e.retryBlocksOthers(job, x)
+}
+
+// retryBlocksOthers reports whether executions without a group wait for the turn or the slot that x keeps until
+// its retry.
+func (e *entry) retryBlocksOthers(job *jobState, x *store.Execution) bool {
+	if isGrouped(x) {
+		return false
+	}
+	if len(job.state.Buffer) > 0 || e.m.waitingInJobQueue[jobQueue(job.id, x.Target)] > 0 {
+		return true
+	}
+	return job.state.Active > 1 && !x.Sleeping && e.m.hasWaiters(keyOfSlot(x))
 }
 
 // cancelReason returns the reason to record for a canceled execution. stuck says that its handler did not
@@ -224,9 +235,9 @@ func (e *entry) uncountAttempt(x *store.Execution) error {
 	return e.uncountStartForRate(x)
 }
 
-// addAttempt adds an attempt to an execution's history. To keep the record small, only the newest
-// attempt has its stack and its whole error. A full history keeps its first attempt. Of the others it drops the
-// oldest sleep, so that sleeps displace no failure, or else the oldest.
+// addAttempt adds an attempt to an execution's history. To keep the record small, only the newest attempt has its
+// stack and its whole error. A full history keeps its first attempt. It drops the oldest later attempt that ended in
+// a sleep, so that sleeps push out no failure, or else the second attempt.
 func addAttempt(x *store.Execution, a *store.Attempt) {
 	if n := len(x.History); n > 0 {
 		last := x.History[n-1]
@@ -234,7 +245,8 @@ func addAttempt(x *store.Execution, a *store.Attempt) {
 		last.Error = clip(last.Error, errorKept)
 	}
 	if len(x.History) >= historyKept {
-		drop := 1 + max(0, slices.IndexFunc(x.History[1:], func(a *store.Attempt) bool { return a.SleepUntil != 0 }))
+		oldestSleep := slices.IndexFunc(x.History[1:], func(a *store.Attempt) bool { return a.SleepUntil != 0 })
+		drop := 1 + max(0, oldestSleep)
 		x.History = slices.Delete(x.History, drop, drop+1)
 		x.Elided++ // counts the dropped attempts
 	}

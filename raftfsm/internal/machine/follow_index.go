@@ -159,9 +159,9 @@ func rulesAfter(list []*followRule, job string) []*followRule {
 	return list[first:]
 }
 
-// matches reports whether the rule makes its job run after an ended execution. That must have ended while
-// the rule applied, with the status that the rule asks for. It must be of another job, which the rule
-// names or selects by labels.
+// matches reports whether the rule makes its job run after an ended execution. The execution must have ended while
+// the rule applied, with the status that the rule asks for. It must be of another job, which the rule names or
+// selects by labels.
 func (f *followRule) matches(notice *store.FollowNotice) bool {
 	ended := notice.Parent
 	whileFollowing := ended.Sequence > f.since && (f.Until == 0 || ended.Sequence <= f.Until) // notices are numbered in order

@@ -33,13 +33,14 @@ func ForecastReport(r *store.Reader, level uint32, c *command.Command) (Forecast
 	}
 	if back != nil {
 		isCanceled := job.deletedSince(x) || cancelRequested(x)
-		return Forecast{Fails: back.Started && !back.Kept && !isCanceled && job.definition().Delivery == store.Delivery_DELIVERY_AT_MOST_ONCE}, nil
+		wasInterrupted := back.Started && !back.Kept && !isCanceled
+		return Forecast{Fails: wasInterrupted && job.definition().Delivery == store.Delivery_DELIVERY_AT_MOST_ONCE}, nil
 	}
 	e := &entry{m: &Machine{}, applied: &store.Applied{Level: level}, now: c.Now}
 	return e.forecastFinish(r, job, finish, proto.CloneOf(x))
 }
 
-// forecastFinish is ForecastReport for a Finish. It changes x.
+// forecastFinish returns what a Finish does if it is the next command. It changes x.
 func (e *entry) forecastFinish(r *store.Reader, job *jobState, c *command.Finish, x *store.Execution) (out Forecast, _ error) {
 	if c.Declined {
 		e.m.sessions = map[string]*session{}
@@ -47,8 +48,11 @@ func (e *entry) forecastFinish(r *store.Reader, job *jobState, c *command.Finish
 			e.m.sessions[node] = newSession(s)
 			return true, nil
 		})
-		if passes, _ := e.noteDecline(job, x); passes || err != nil {
+		if err != nil {
 			return out, err
+		}
+		if passes, _ := e.noteDecline(job, x); passes {
+			return out, nil
 		}
 	}
 	x.FirstStart = cmp.Or(x.FirstStart, c.Started)
@@ -57,6 +61,8 @@ func (e *entry) forecastFinish(r *store.Reader, job *jobState, c *command.Finish
 	}
 	exhausted := retriesExhausted(job.definitionOrNil().GetRetry(), x, c)
 	out.PostponesTooFar = c.Snooze && exhausted
-	out.Fails = isFailure(c.Status) && !cancelRequested(x) && (c.Permanent || exhausted || job.deletedSince(x) && !e.postpones(job, c, x))
+	failsWithDeletedJob := job.deletedSince(x) && !e.postpones(job, c, x)
+	isLast := c.Permanent || exhausted || failsWithDeletedJob
+	out.Fails = isFailure(c.Status) && !cancelRequested(x) && isLast
 	return out, nil
 }

@@ -15,7 +15,7 @@ import (
 
 // sweptLists has the lists of a group that each kind of sweep goes through, in order.
 var sweptLists = map[store.SweepKind][]store.GroupList{
-	store.SweepReplace:   {store.ActiveList, store.LineList, store.TimedList, store.UnsuccessfulList}, // a node may give one back into the line
+	store.SweepReplace:   {store.ActiveList, store.LineList, store.TimedList, store.UnsuccessfulList}, // an active member may return to the line
 	store.SweepEarly:     {store.LineList},
 	store.SweepLostNode:  {store.LineList},
 	store.SweepCancel:    {store.LineList, store.ActiveList},
@@ -112,8 +112,9 @@ func (e *entry) sweepGroup(job *jobState, id store.GroupSweepID, sweep *store.Gr
 // executions of a group may run at once.
 func (e *entry) advanceGroupsAfterEdit(job *jobState, old *store.Definition) error {
 	def := job.definition()
-	sameLimit := def.PerGroup == old.PerGroup && (def.Parallel > 0) == (old.Parallel > 0) && def.Overlap == old.Overlap &&
-		def.HasTriggerOverlap == old.HasTriggerOverlap && def.TriggerOverlap == old.TriggerOverlap
+	sameParallelism := def.PerGroup == old.PerGroup && (def.Parallel > 0) == (old.Parallel > 0)
+	sameOverlap := def.Overlap == old.Overlap && def.HasTriggerOverlap == old.HasTriggerOverlap && def.TriggerOverlap == old.TriggerOverlap
+	sameLimit := sameParallelism && sameOverlap
 	if sameLimit || job.state.ActiveGrouped == 0 {
 		return nil
 	}
@@ -203,7 +204,8 @@ func (e *entry) sweepGroups(job *jobState, _ store.GroupSweepID, sweep *store.Gr
 
 // sweepMembers ends the next members of a group.
 func (e *entry) sweepMembers(job *jobState, id store.GroupSweepID, sweep *store.GroupSweep) (done bool, err error) {
-	for lists := sweptLists[id.Kind]; int(sweep.List) < len(lists); sweep.List, sweep.FromPosition = sweep.List+1, 0 {
+	lists := sweptLists[id.Kind]
+	for int(sweep.List) < len(lists) {
 		members, err := e.nextToSweep(job, id, lists[sweep.List], sweep)
 		if err != nil {
 			return false, err
@@ -222,22 +224,25 @@ func (e *entry) sweepMembers(job *jobState, id store.GroupSweepID, sweep *store.
 				return false, err
 			}
 		}
+		sweep.List++
+		sweep.FromPosition = 0
 	}
 	job.groupsToAdvance = append(job.groupsToAdvance, id.Group)
 	return true, nil
 }
 
-// nextToSweep lists the members in one list that a sweep has yet to look at: one more than it may, if
-// there are so many.
+// nextToSweep returns the next members of a list that a sweep has to look at. It returns up to one more than the
+// entry's budget allows, which shows that work is left.
 func (e *entry) nextToSweep(job *jobState, id store.GroupSweepID, list store.GroupList, sweep *store.GroupSweep) (members []store.Member, err error) {
 	from := store.Member{Group: id.Group, List: list, Position: sweep.FromPosition}
 	if list == store.UnsuccessfulList && !job.state.ListsUnsuccessful {
 		return nil, nil
 	}
-	if list != store.TimedList && list != store.UnsuccessfulList { // the group's record does not count those
+	if list != store.TimedList && list != store.UnsuccessfulList { // the group's record has no length for these lists
 		g, err := e.loadGroup(id.Group)
 		length, first := g.list(list)
-		noneToRecall := id.Kind == store.SweepReplace && list == store.ActiveList && (!sweep.Recalls || g.Running == 0) && !e.follows(replaceReachesStarted)
+		onlyRecalls := id.Kind == store.SweepReplace && list == store.ActiveList && !e.follows(replaceReachesStarted)
+		noneToRecall := onlyRecalls && (!sweep.Recalls || g.Running == 0)
 		if err != nil || *length == 0 || noneToRecall {
 			return nil, err
 		}

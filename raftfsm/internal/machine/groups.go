@@ -16,8 +16,8 @@ import (
 // When that has its node, the next one takes its place at the end of the queue. So groups take turns,
 // however long their lines are.
 //
-// A pause of the job holds the contender, and with it the line. It makes way for a retry that the pause lets through.
-// A paused group has no contender (pause_group.go).
+// A pause of the job holds the contender, and with it the line. A held contender makes way for a retry that the
+// pause lets through. A paused group has no contender (pause_group.go).
 //
 // Whatever changes a group notes it in the jobState, and saveJob gives the group its next contender.
 // So between commands, a group without a contender has nothing that may start, unless a sweep is under
@@ -26,7 +26,7 @@ import (
 // Grouped executions count in Schedule.ActiveGrouped instead of Active, so they block none of the job's
 // other executions.
 
-// isGrouped reports whether an execution is in a group: the one that it names, or the plain group (plain_group.go).
+// isGrouped reports whether an execution is in a named group, or in the plain group (plain_group.go).
 func isGrouped(x *store.Execution) bool { return x.Group != "" || x.InPlainGroup }
 
 // groupState is a group while a step works on it.
@@ -93,7 +93,7 @@ func (e *entry) addMember(g groupState, list store.GroupList, exec string, x *st
 		*from = x.GroupPosition
 	}
 	if list == store.LineList && e.follows(linesHaveAge) && (*length == 1 || x.ReadyAt < g.LineSince) {
-		g.LineSince = x.ReadyAt // it rises only with a new line, because an item may be older than those before it
+		g.LineSince = x.ReadyAt // it rises only when the line was empty, because the line is not sorted by age
 	}
 	return e.tx.InsertMember(store.Member{Group: g.id, List: list, Position: x.GroupPosition, Exec: exec})
 }
@@ -167,8 +167,8 @@ func hasRoomFor(def *store.Definition, x *store.Execution, others uint64) bool {
 	return x.InPlainGroup || others < cmp.Or(uint64(def.PerGroup), math.MaxUint64)
 }
 
-// groupLetsStart reports whether x may have its next attempt. One that has started is ahead of the line,
-// and waits only for running ones. Any other waits for all that are active.
+// groupLetsStart reports whether x may have its next attempt. If x has started, it is ahead of the line, and waits
+// only for running members. Otherwise it waits for all active members.
 func (e *entry) groupLetsStart(job *jobState, g groupState, x *store.Execution, otherActive uint64) bool {
 	if store.HasStarted(x) {
 		return !e.mayAllBeReplaced(g.id) && hasRoomFor(job.definition(), x, g.Running)
@@ -199,7 +199,7 @@ func (e *entry) applyGroupOverlap(job *jobState, exec string, x *store.Execution
 	switch policy := groupOverlapOf(def, x); {
 	case others == 0:
 	case x.IsReplacement && policy != store.Overlap_OVERLAP_CANCEL_OTHER && policy != store.Overlap_OVERLAP_TERMINATE_OTHER:
-		// Those that it has superseded are not retried, so it must not be skipped for them.
+		// The executions that x has superseded are not retried, so x must not be skipped because of them.
 	case policy == store.Overlap_OVERLAP_SKIP, policy == store.Overlap_OVERLAP_BUFFER_ONE && others > 1:
 		return e.writeEnd(job, exec, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_OVERLAP)
 	case policy == store.Overlap_OVERLAP_BUFFER_ALL && others > cmp.Or(uint64(def.BufferMax), bufferDefault):
@@ -256,8 +256,8 @@ func (e *entry) joinGroup(job *jobState, exec string, x *store.Execution) error 
 	return e.assignOrQueue(job, exec, x)
 }
 
-// takePosition returns a position behind all members of a group. Each uses up a sequence number, so no position is
-// above the next one of these.
+// takePosition returns a position behind all members of a group. Each call uses up a sequence number, so no position
+// is ever above the next sequence number.
 func (e *entry) takePosition(g groupState) uint64 {
 	position := cmp.Or(g.NextPosition, e.nextSequence())
 	g.NextPosition = position + 1
@@ -280,7 +280,7 @@ func (e *entry) returnToPlace(job *jobState, exec string, x *store.Execution) er
 	return e.returnContenderIf(job, g, func(c *store.Execution) bool { return !store.HasStarted(c) && c.GroupPosition > x.GroupPosition })
 }
 
-// makeContender makes an active execution the one of its group that waits for a slot and a node, and
+// makeContender makes an active execution the contender of its group, which alone waits for a slot and a node. It
 // saves the group.
 func (e *entry) makeContender(job *jobState, g groupState, exec string, x *store.Execution) error {
 	g.Contender, g.LineHasTurn = exec, x.InPlainGroup && store.HasStarted(x)
@@ -290,7 +290,7 @@ func (e *entry) makeContender(job *jobState, g groupState, exec string, x *store
 	return e.saveGroup(job, g)
 }
 
-// dropContender notes that an execution is not the contender of the group, if it was.
+// dropContender leaves the group without a contender if exec is its contender.
 func (g groupState) dropContender(exec string) {
 	if g.Contender == exec {
 		g.Contender = ""
@@ -303,8 +303,8 @@ func (e *entry) isEarly(x *store.Execution) bool {
 	return x.TriggerTime > e.now+rateSlack && !store.HasStarted(x)
 }
 
-// contendOrWait reports whether an active, grouped execution may ask for a slot and a node. If another
-// one of its group does, or is in its way, it waits in the group instead.
+// contendOrWait reports whether an active, grouped execution may ask for a slot and a node. If another member of its
+// group is the contender, or is in its way, the execution waits in the group instead.
 func (e *entry) contendOrWait(job *jobState, exec string, x *store.Execution) (contends bool, err error) {
 	g, err := e.loadGroup(groupOf(job, x))
 	switch {
@@ -313,20 +313,22 @@ func (e *entry) contendOrWait(job *jobState, exec string, x *store.Execution) (c
 	case g.Contender == exec:
 		return true, nil
 	case g.Contender == "" && g.Retries == 0:
-		if contends, err = e.mayContend(job, g, x, g.Active-1); err != nil {
+		contends, err = e.mayContend(job, g, x, g.Active-1)
+		if err != nil {
 			return false, err
-		} else if contends {
+		}
+		if contends {
 			return true, e.makeContender(job, g, exec, x)
 		}
 	}
 	if err := e.waitInGroup(job, exec, x); err != nil || g.Contender == "" || store.HasStarted(x) {
 		return false, err
 	}
-	// A node has given x back unstarted, so the contender may be a later one.
+	// A node has given x back unstarted, so the contender may have joined the group after x.
 	return false, e.returnContenderIf(job, g, func(c *store.Execution) bool { return !store.HasStarted(c) && c.GroupPosition > x.GroupPosition })
 }
 
-// returnContenderIf has the contender of a group wait in the group again, if it is inWay.
+// returnContenderIf has the contender of a group wait in the group again, if inWay returns true for it.
 func (e *entry) returnContenderIf(job *jobState, g groupState, inWay func(*store.Execution) bool) error {
 	c, err := e.loadMember(g.id, g.Contender)
 	if err != nil || !inWay(c.x) {
@@ -393,7 +395,7 @@ func (e *entry) advanceGroup(job *jobState, id store.GroupID) error {
 	if g.Contender != "" {
 		return e.letRetryPassHeld(job, g)
 	}
-	if e.mayAllBeReplaced(id) { // none may start, and a search for the first would pass all that the sweep has ended
+	if e.mayAllBeReplaced(id) { // no member may start, and a search would pass the deleted keys of all that the sweep has ended
 		return nil
 	}
 	list := nextList(job, g)

@@ -25,17 +25,22 @@ func (e *entry) pauseHolds(job *jobState, x *store.Execution) bool {
 	return job.state.Paused && e.follows(pauseHoldsWork) && job.pauseHoldsAttempt(x, store.HasStarted(x))
 }
 
-// pauseHoldsAttempt reports whether a paused job holds an attempt of x: its first one, or a repeated one. The one
-// after a sleep begins new work at a set time, and is held like a trigger with a time.
+// pauseHoldsAttempt reports whether a paused job holds an attempt of x. isRepeated is false for the first attempt.
 func (job *jobState) pauseHoldsAttempt(x *store.Execution, isRepeated bool) bool {
-	if st := job.state; st.PauseHoldsAll || store.WokenFrom(x) != 0 || st.SelfPause != 0 && x.AcceptedInSelfPause != st.SelfPause {
+	st := job.state
+	followsSleep := store.WokenFrom(x) != 0 // it begins new work at a set time, like a trigger with a time
+	precedesSelfPause := st.SelfPause != 0 && x.AcceptedInSelfPause != st.SelfPause
+	if st.PauseHoldsAll || followsSleep || precedesSelfPause {
 		return true
 	}
-	return !isRepeated && (isTimedTrigger(x) || isGrouped(x) || runsInParallel(job.definitionOrNil(), x) || x.Origin == store.Origin_ORIGIN_FOLLOW)
+	if isRepeated {
+		return false
+	}
+	return isTimedTrigger(x) || isGrouped(x) || runsInParallel(job.definitionOrNil(), x) || x.Origin == store.Origin_ORIGIN_FOLLOW
 }
 
-// holdEarlierWork has a job that pauses itself hold all executions that it has now. The number tells them
-// from later ones. The time could not: clocks differ, and two commands may carry the same.
+// holdEarlierWork has a job that pauses itself hold all executions that it has now. A sequence number distinguishes
+// them from later executions. A time could not: clocks differ, and two commands may have the same time.
 func (e *entry) holdEarlierWork(job *jobState) error {
 	if job.state.SelfPause != 0 || !e.follows(selfPauseHoldsEarlierWork) {
 		return nil
@@ -103,7 +108,8 @@ func (e *entry) releaseHeld(job *jobState) (released bool, err error) {
 // release lets a held execution go on. If it has to wait for others of its job, it does so in the job's
 // queue, whatever its overlap policy: a pause skips nothing that it has held.
 func (e *entry) release(job *jobState, exec string, x *store.Execution) error {
-	// One that is held aside cannot be preempted. Any other is left to the sweep: to ask here needs a new level rule.
+	// An execution that is held aside cannot be preempted. The sweep preempts the others; doing that here would need
+	// a new level rule.
 	if o := e.obstacleTo(job, x, preempted); o != noObstacle {
 		return e.stopAt(o, job, exec, x)
 	}

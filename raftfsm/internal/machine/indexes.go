@@ -9,11 +9,10 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// From feature level 5 on, lists read the store's query index. At level 4, entries keep up the index of failures,
-// which only older releases read. A state from an older release, or one that is restored below level 6, gets its
-// index in steps, in the order of jobs and keys. Until it is complete, an index covers the records up to the last one
-// that a step has seen, and is exact for these at any time. The steps of the query index remove the index of failures
-// as they go.
+// From feature level 5 on, lists read the store's query index. At level 4, entries maintain the index of failures,
+// which only older releases read. A state that comes from an older release, or is restored below level 6, gets its
+// index in steps, in the order of jobs and keys. An incomplete index is exact for the records that the steps have
+// seen. The steps of the query index remove the index of failures as they go.
 
 // extendIndex makes the next step of the index that belongs to the feature level.
 func (e *entry) extendIndex(c *command.IndexFailures) (*command.Result, error) {
@@ -40,7 +39,8 @@ func (e *entry) beginQueryIndex() error {
 	return err
 }
 
-// extendIndexThenKinds makes a step of the query index. Once that is complete, it gives older records their kinds.
+// extendIndexThenKinds makes a step of the query index. Once the index is complete, it gives older records their
+// kinds.
 func (e *entry) extendIndexThenKinds(limit int) (extended bool, err error) {
 	if extended, err = e.extendQueryIndex(limit); err != nil {
 		return false, err
@@ -61,8 +61,8 @@ func (e *entry) extendQueryIndex(limit int) (extended bool, err error) {
 	return true, e.forgetFailureIndex()
 }
 
-// restartIndexes has the indexes begin again. The ledger is empty, and a backup that follows brings executions of
-// which they do not know.
+// restartIndexes resets the indexes and the kinds before a restore. The ledger is empty, and the backup brings
+// executions that the indexes do not cover.
 func (e *entry) restartIndexes() error {
 	return cmp.Or(e.forgetFailureIndex(), e.tx.RestartQueryIndex(), e.tx.DeleteKinds())
 }

@@ -19,7 +19,8 @@ func lockOf(job string, x *store.Execution) string { return store.TargetKey(job,
 
 // takeLock gives an execution the lock for the attempt that its node gets.
 func (e *entry) takeLock(job *jobState, exec string, x *store.Execution, exclusive bool) error {
-	switch hasMode := e.follows(attemptsHaveLockModes) && store.Packable(job.id, exec); {
+	hasMode := e.follows(attemptsHaveLockModes) && store.Packable(job.id, exec)
+	switch {
 	case hasMode && exclusive:
 		x.LockMode = exclusiveLock
 		setKey(e, e.m.excluder, jobOnNode{job.id, x.Target}, exec)
@@ -31,7 +32,7 @@ func (e *entry) takeLock(job *jobState, exec string, x *store.Execution, exclusi
 	return nil
 }
 
-// dropLock reverses takeLock.
+// dropLock releases the lock of an attempt that leaves its node.
 func (e *entry) dropLock(job *jobState, exec string, x *store.Execution) error {
 	mode := x.LockMode
 	if x.LockMode = noLockMode; mode == exclusiveLock {
@@ -50,8 +51,11 @@ func (e *entry) dropLock(job *jobState, exec string, x *store.Execution) error {
 // excluderOf returns the execution whose attempt has the exclusive lock that x needs, "" if none has it.
 func (e *entry) excluderOf(job *jobState, x *store.Execution) (exec string, err error) {
 	exec = e.m.excluder[jobOnNode{job.id, x.Target}]
-	if exec != "" || len(e.m.attempts[job.id]) == 0 && e.follows(attemptsHaveLockModes) {
+	if exec != "" {
 		return exec, nil
+	}
+	if len(e.m.attempts[job.id]) == 0 && e.follows(attemptsHaveLockModes) { // no attempt, so no record in locks/
+		return "", nil
 	}
 	lock, err := e.tx.Lock(lockOf(job.id, x))
 	return lock.GetExecution(), err

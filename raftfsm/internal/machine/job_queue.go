@@ -18,7 +18,7 @@ const jobQueuePrefix = "turn:"
 
 func jobQueue(job, boundNode string) string { return jobQueuePrefix + store.TargetKey(job, boundNode) }
 
-// jobOfQueue returns the job that jobQueue was called with.
+// jobOfQueue returns the ID of the job in the name of a job's queue.
 func jobOfQueue(queue string) string { return store.KeyOccurrence(queue[len(jobQueuePrefix):]) }
 
 // JobQueue is the queue of a job, for all nodes or for one.
@@ -28,7 +28,7 @@ type JobQueue struct {
 	Length    int
 }
 
-// JobQueues lists the queues of a job, or of all jobs if that is "", in no order.
+// JobQueues lists the queues of a job, or of all jobs if job is "", in no order.
 func (m *Machine) JobQueues(job string) (queues []JobQueue) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -174,12 +174,12 @@ func (e *entry) startOlderQueued(job *jobState, queue string, readyAt int64) err
 	}
 }
 
-// mustStayInJobQueue reports whether an execution in the queue has to wait for active ones, or for older
-// ones that a pause has held.
+// mustStayInJobQueue reports whether an execution in its job's queue has to wait for active executions, or for older
+// executions that a pause has held.
 func (e *entry) mustStayInJobQueue(job *jobState, exec string, x *store.Execution) (bool, error) {
 	if moves, err := e.movesToPlainGroup(job, x); err != nil {
 		return false, err
-	} else if moves { // it waits for no active one
+	} else if moves { // the plain group does not wait for active executions
 		return e.olderBacklogIsHeld(job, exec, x)
 	}
 	if !job.exists() || overlapOf(job.definition(), x) == store.Overlap_OVERLAP_ALLOW_ALL {
@@ -247,8 +247,8 @@ func (e *entry) endJobQueuesFor(node string, res *command.Result) error {
 // policy, so none is skipped: each learns that it has to wait when it is about to get a node. It then
 // moves to the queue of its job, which has no limit.
 
-// mustWaitForOthers reports whether an execution that must not overlap has to leave a free node to others of
-// its job: one has the job's lock, or an older one waits in the job's queue.
+// mustWaitForOthers reports whether an execution that must not overlap has to leave a free node unused, because
+// another execution has the job's lock, or an older execution waits in the job's queue.
 func (e *entry) mustWaitForOthers(job *jobState, exec string, x *store.Execution) (bool, error) {
 	if holder, err := e.excluderOf(job, x); err != nil || holder != "" {
 		return holder != exec, err

@@ -162,7 +162,8 @@ func (job *jobState) changedSinceProposed(c basedOnRead) bool {
 // countUnfinished counts the job's executions that have not ended.
 func (job *jobState) countUnfinished() uint64 { return store.Unfinished(job.state) }
 
-// leftToDelete counts what has to go before the ID of a deleted job is free.
+// leftToDelete counts the unfinished executions and the paused groups of a job. The ID of a deleted job is free when
+// none is left.
 func (job *jobState) leftToDelete() uint64 { return job.countUnfinished() + job.state.PausedGroups }
 
 // ledgerKey names a record of a ledger.

@@ -9,12 +9,13 @@ import (
 )
 
 // A job has a kind of work: its handler, or its webhook's host. The job's record has the number of that kind, and an
-// execution takes it along whenever it enters a state. From these numbers the store derives the counts of each kind,
-// and activity.go records what it has done. The table of kinds is bounded, so all of that is.
+// execution copies the number whenever it enters a state. From these numbers the store derives the counts of each
+// kind, and activity.go records what each kind has done. The table of kinds has a maximum size, which also bounds
+// these records.
 
 const (
-	// hostKind begins the names of the kinds of webhooks. Hosts have places of their own, so that those of ten thousand
-	// customers take none from a new handler.
+	// hostKind begins the names of the kinds of webhooks. Hosts have a limit of their own in the table, so that the
+	// hosts of ten thousand customers leave room for a new handler.
 	hostKind = "webhook:"
 	// handlerKind goes before the name of a handler that looks like another kind.
 	handlerKind = "handler:"
@@ -25,8 +26,8 @@ const (
 	noKind      = 0
 
 	hour = 60 * minute
-	// kindKept is how long a kind keeps its place after a job last got it. It must exceed an hour, so that no kind goes
-	// whose job the store has yet to count.
+	// kindKept is how long a kind stays in the table after a job last got it. It must exceed an hour, the precision
+	// of Kind.LastPut, or a kind could be removed before the store has counted its newest job.
 	kindKept = 24 * hour
 )
 
@@ -49,7 +50,8 @@ func kindName(def *store.Definition) string {
 	return clip(hostKind+hostOf(def.Webhook.Url), kindNameMax)
 }
 
-// kindOfHandler returns the name of a handler's kind. That is its own name, unless another kind could have it.
+// kindOfHandler returns the name of a handler's kind: the handler's name, with a prefix if another kind could have
+// that name.
 func kindOfHandler(handler string) string {
 	bare := handler
 	for strings.HasPrefix(bare, handlerKind) {
@@ -82,7 +84,7 @@ func isHostKind(name string) bool { return strings.HasPrefix(name, hostKind) }
 // kind returns the number of the job's kind, noKind if it has none yet.
 func (job *jobState) kind() uint32 { return job.record.GetKind() }
 
-// setKind gives a job whose record is going to be written the kind of its definition. A deleted one keeps its kind.
+// setKind gives a job the kind of its definition, before its record is written. A deleted job keeps its kind.
 func (e *entry) setKind(job *jobState) (err error) {
 	if job.exists() && e.follows(jobsHaveKinds) {
 		job.record.Kind, err = e.kindNamed(kindName(job.definition()))
@@ -90,7 +92,8 @@ func (e *entry) setKind(job *jobState) (err error) {
 	return err
 }
 
-// kindNamed returns the number of a kind, which it adds to the table if it is new, or else store.OtherKind.
+// kindNamed returns the number of a kind, and adds a new kind to the table. It returns store.OtherKind if the table
+// is full.
 func (e *entry) kindNamed(name string) (uint32, error) {
 	if number, known := e.kindNumbers[name]; known {
 		return number, nil
@@ -107,7 +110,8 @@ func (e *entry) kindNamed(name string) (uint32, error) {
 		e.kindNumbers = map[string]uint32{}
 	}
 	e.kindNumbers[name] = kind.Number
-	if kind.LastPut != never && kind.LastPut <= e.now && e.now < kind.LastPut+hour {
+	notedWithinHour := kind.LastPut != never && kind.LastPut <= e.now && e.now < kind.LastPut+hour
+	if notedWithinHour {
 		return kind.Number, nil
 	}
 	kind.LastPut = e.now
@@ -123,12 +127,13 @@ func (e *entry) kindTable() (*store.Kinds, error) {
 	return table, err
 }
 
-// findOrAddKind returns the kind with a name. It returns nil if that is new, and has no place.
+// findOrAddKind returns the kind with a name, and adds it to the table if it is new. It returns nil if the table is
+// full.
 func (e *entry) findOrAddKind(table *store.Kinds, name string) (*store.Kind, error) {
 	if name == store.OtherKindName {
 		return nil, nil
 	}
-	var alike []*store.Kind
+	var alike []*store.Kind // the hosts if name is a host, and otherwise the handlers
 	for _, kind := range table.List {
 		if kind.Name == name {
 			return kind, nil
@@ -152,7 +157,8 @@ func (e *entry) findOrAddKind(table *store.Kinds, name string) (*store.Kind, err
 	return table.List[place], nil
 }
 
-// forgetIdleKind frees the place of the first of some kinds that has neither jobs nor executions, if there is one.
+// forgetIdleKind frees a place in the table, and reports whether it could. It takes the first of kinds that has
+// neither jobs nor executions, and that no job has got for kindKept.
 func (e *entry) forgetIdleKind(kinds []*store.Kind) (freed bool, _ error) {
 	for _, kind := range kinds {
 		if e.now-kind.LastPut < kindKept {
@@ -170,8 +176,8 @@ func (e *entry) forgetIdleKind(kinds []*store.Kind) (freed bool, _ error) {
 	return false, nil
 }
 
-// forgetErasedHosts runs after the query index is updated. If the entry erases a job, it forgets the hosts that no
-// record refers to, because one of them may have been a customer's.
+// forgetErasedHosts forgets the hosts that no record refers to, if the entry erases a job. Such a host may have been
+// the erased customer's. Call it after the query index is updated.
 func (e *entry) forgetErasedHosts() error {
 	if !e.erasesJob {
 		return nil
@@ -184,11 +190,7 @@ func (e *entry) forgetErasedHosts() error {
 		if !isHostKind(kind.Name) {
 			continue
 		}
-		counts, err := e.tx.KindCounts(kind.Number)
-		inUse := counts != store.KindCounts{}
-		if err == nil && !inUse {
-			err = e.tx.JobsOfKind(kind.Number, "", func(string) bool { inUse = true; return false })
-		}
+		inUse, err := e.isKindInUse(kind.Number)
 		if err != nil {
 			return err
 		}
@@ -197,4 +199,20 @@ func (e *entry) forgetErasedHosts() error {
 		}
 	}
 	return e.tx.PutKinds(table)
+}
+
+// isKindInUse reports whether a job or an execution has a kind.
+func (e *entry) isKindInUse(kind uint32) (inUse bool, _ error) {
+	counts, err := e.tx.KindCounts(kind)
+	if err != nil {
+		return false, err
+	}
+	if counts != (store.KindCounts{}) {
+		return true, nil
+	}
+	err = e.tx.JobsOfKind(kind, "", func(string) bool {
+		inUse = true
+		return false
+	})
+	return inUse, err
 }

@@ -4,10 +4,11 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// A state from below feature level 6 gets its kinds in steps, which follow those of the query index: first the jobs, then
-// the unfinished executions. What is written meanwhile gets its kind by that write.
+// A state from below feature level 6 gets its kinds in steps, once the query index is complete: first the jobs, then
+// the unfinished executions. A record that a command writes meanwhile gets its kind with that write.
 
-// giveKinds makes the next step, for up to limit records. It returns false if there was nothing to do.
+// giveKinds gives the next records their kinds, at most limit jobs and limit executions. It returns false if there
+// was nothing to do.
 func (e *entry) giveKinds(limit int) (gave bool, _ error) {
 	if !e.follows(jobsHaveKinds) {
 		return false, nil
@@ -53,16 +54,21 @@ func (e *entry) giveKindsToJobs(progress *store.Kinds, limit int) error {
 		ids, size = append(ids, id), size+rec.SizeVT()
 		return true, err
 	})
+	if err != nil {
+		return err
+	}
 	if progress.JobsDone {
 		progress.NextJob = ""
 	}
-	for i := 0; i < len(ids) && err == nil; i++ {
-		err = e.giveKindToJob(ids[i])
+	for _, id := range ids {
+		if err := e.giveKindToJob(id); err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
-// kindStepSize is how many bytes of jobs or executions a step rewrites, and one record more.
+// kindStepSize is the number of bytes of jobs or executions after which a step ends.
 const kindStepSize = 1 << 20
 
 func (e *entry) giveKindToJob(id string) error {
@@ -87,7 +93,8 @@ func (e *entry) giveKindToJob(id string) error {
 }
 
 func (e *entry) giveKindsToExecutions(progress *store.Kinds, limit int) error {
-	// Earlier commands of this entry may have added executions. The update rules out an undo, which unlessTooBig avoids.
+	// Earlier commands of this entry may have added executions. No undo is possible after this update, so
+	// unlessTooBig drops the error that would cause one.
 	if err := e.tx.UpdateQueryIndex(); err != nil {
 		return err
 	}
@@ -114,8 +121,9 @@ func (e *entry) giveKindsToExecutions(progress *store.Kinds, limit int) error {
 	return nil
 }
 
-// unlessTooBig drops the error of a write that has changed nothing, because the record has no room for its kind. No call
-// accepts such a record, and one from a log of that size must not keep all others from being counted.
+// unlessTooBig returns err, unless it says that a record has no room for its kind. Such a write has changed nothing.
+// No call accepts so large a record, but a log may have one, and it must not keep all other records from being
+// counted.
 func unlessTooBig(err error) error {
 	if recordTooBig(err) {
 		return nil

@@ -22,7 +22,8 @@ const (
 	crowdMin = 16
 	// A crowd gets one in crowdShare of the turns that it would lose, so that it never stands still.
 	crowdShare = 8
-	// scatter spreads the lots for those turns, so that no rhythm of the log favors either side.
+	// scatter is a multiplier that hashes the choice of those turns, so that no rhythm of the log favors either
+	// side.
 	scatter = 0x9E3779B97F4A7C15
 )
 
@@ -55,8 +56,8 @@ func laneDemand(lane uint32) string {
 	return needsSeparator + string(demandLane) + strconv.FormatUint(uint64(lane), 36)
 }
 
-// othersWaitFor reports whether queued executions could use a node. Its free capacity then goes to them, at the
-// end of the log entry. The answer for each node is that of the first time in the entry.
+// othersWaitFor reports whether queued executions could use a node. Its free capacity then goes to them, at the end
+// of the log entry. The entry remembers its first answer for each node.
 func (e *entry) othersWaitFor(node string) (bool, error) {
 	if len(e.m.waitingForNode) == 0 || !e.follows(queuedGoBeforeNew) {
 		return false, nil
@@ -94,8 +95,8 @@ func (e *entry) orderOfTurns(heads []store.WaitingEntry) ([]store.WaitingEntry, 
 	return e.passCrowd(heads, e.applied.Sequence, func(w store.WaitingEntry) int { return e.m.waitingForNode[queueOf(w)] })
 }
 
-// orderOfTurnsAtKey is orderOfTurns for the queues of one concurrency key. The order depends on these queues alone,
-// because a restarted node looks at keys that the others do not.
+// orderOfTurnsAtKey sorts the first executions of a concurrency key's queues by their turns. The order depends on
+// these queues alone, because a restarted node looks at keys that the other nodes skip.
 func (e *entry) orderOfTurnsAtKey(heads []store.WaitingEntry) ([]store.WaitingEntry, error) {
 	if len(heads) == 1 {
 		return heads, nil
@@ -107,14 +108,14 @@ func (e *entry) orderOfTurnsAtKey(heads []store.WaitingEntry) ([]store.WaitingEn
 		}
 		lot = bits.ReverseBytes64((lot + uint64(w.Rank)) * scatter) // not linear, because items often come at equal distances
 	}
-	return e.passCrowd(heads, lot, func(w store.WaitingEntry) int { // those with and without a slot are one lane
+	return e.passCrowd(heads, lot, func(w store.WaitingEntry) int { // a lane's length includes the executions that have a slot
 		_, keyAndLane := e.m.lengthsOf(queueOf(w))
 		return e.m.waitingForSlot[keyAndLane] + e.m.waitingForRate[keyAndLane]
 	})
 }
 
-// passCrowd sorts queued executions by rank. From the first member of a crowd on, those of much shorter lanes go first,
-// unless their priority is lower. lot decides which turns the crowd keeps.
+// passCrowd sorts queued executions by rank, and then lets the executions of much shorter lanes overtake a crowd,
+// unless their priority is lower. lot is a pseudo-random number that decides which turns the crowd keeps.
 func (e *entry) passCrowd(heads []store.WaitingEntry, lot uint64, laneLength func(store.WaitingEntry) int) ([]store.WaitingEntry, error) {
 	slices.SortFunc(heads, func(a, b store.WaitingEntry) int {
 		return cmp.Or(cmp.Compare(a.Rank, b.Rank), cmp.Compare(a.Job, b.Job), cmp.Compare(a.Exec, b.Exec))
@@ -138,8 +139,8 @@ func (e *entry) passCrowd(heads []store.WaitingEntry, lot uint64, laneLength fun
 	return append(order, passed...), nil
 }
 
-// splitAtCrowd divides queued executions, of which the first belongs to a crowd, into those that pass it and
-// the others. Both keep their order.
+// splitAtCrowd divides queued executions by whether they may overtake heads[0], which belongs to a crowd. Both lists
+// keep their order.
 func (e *entry) splitAtCrowd(heads []store.WaitingEntry, laneLength func(store.WaitingEntry) int) (passing, passed []store.WaitingEntry, _ error) {
 	crowd, err := e.tx.Execution(heads[0].Job, heads[0].Exec)
 	if err != nil {

@@ -172,7 +172,7 @@ const (
 	replaceReachesStarted = levelRule(command.Level6*rulesPerLevel + iota)
 	// A group lists its unsuccessful executions, so that Replace can supersede them.
 	unsuccessfulAreListed
-	// A new trigger waits behind earlier ones whose time has passed, and that the planner has yet to start.
+	// A new trigger waits behind earlier triggers whose time has passed, and that the planner has yet to start.
 	triggersWaitBehindOverdue
 	// The queues of a concurrency key have lanes, and short ones pass a crowd.
 	keysHaveLanes
@@ -190,13 +190,14 @@ const (
 	parentsHaveGroups
 	// An execution that leaves the active index before its first attempt looks for its previous success again.
 	unlistedForgetsPreviousSuccess
-	// A redrive waits behind its job's queue, also if the same entry has ended the execution that this waited for.
+	// A redrive waits behind its job's queue, even if the job is idle because the same entry has ended its active
+	// execution.
 	redriveStaysBehindQueue
 	// Jobs have a kind of work, under which their executions are counted.
 	jobsHaveKinds
 	// A group notes since when its line waits.
 	linesHaveAge
-	// Changes by calls for one job, group or execution are among the notable ones.
+	// A call that changes one job, group or execution is recorded as a notable change.
 	singleChangesAreNotable
 	// An execution says who has canceled it, and who has redriven it.
 	executionsNameActors

@@ -203,8 +203,9 @@ func (e *entry) refuseDuringRestore(c *command.Command) *command.Result {
 	if e.m.loading == nil {
 		return nil
 	}
-	changesLoaded := command.AboutJob(c) || c.GetPruneExpired() != nil || c.GetBeginErasure() != nil || c.GetClaimBackup() != nil ||
-		c.GetCheckRate() != nil && e.follows(restoreRefusesRates)
+	isRefusedRate := c.GetCheckRate() != nil && e.follows(restoreRefusesRates)
+	changesLoaded := command.AboutJob(c) || isRefusedRate ||
+		c.GetPruneExpired() != nil || c.GetBeginErasure() != nil || c.GetClaimBackup() != nil
 	if !changesLoaded {
 		return nil
 	}

@@ -141,7 +141,7 @@ type entry struct {
 
 	queuedContender bool // a group's next execution has entered a queue, which startQueued has to look at again
 
-	bulkAction *store.Notable // the last that a command has counted in; saveBulkAction writes it
+	bulkAction *store.Notable // the bulk action that was counted last; saveBulkAction writes it
 
 	newNotices []*store.FollowNotice // of executions that ended in this entry; not yet delivered
 
@@ -208,7 +208,7 @@ func (e *entry) apply(c *command.Command) (*command.Result, error) {
 	}
 }
 
-// onExistingJob carries out a command that is refused for a job that is unknown or deleted.
+// onExistingJob loads the job of a command, and calls do. It refuses the command if the job is unknown or deleted.
 func onExistingJob[C interface{ GetJob() string }](e *entry, c C, do func(*jobState, C) (*command.Result, error)) (*command.Result, error) {
 	job, err := e.loadJob(c.GetJob())
 	if err != nil {

@@ -6,9 +6,10 @@ import "github.com/chronos-go/chronos/store"
 // A page pays only if a log entry changes several of its entries. So a due time is packed if it continues a run: the
 // entry has given the same time to several jobs, in the order of their IDs, as it does for a crowd.
 //
-// Each due time decides anew. So the jobs of an older release or a backup move to pages one by one, as they run.
+// The choice is made anew for each due time. So the jobs of an older release or a backup move to pages one by one,
+// as they run.
 
-// tickRun is the end of a sequence of jobs that have got the same next due time.
+// tickRun describes a sequence of jobs with rising IDs that have got the same next due time.
 type tickRun struct {
 	lastJob string
 	length  int
@@ -27,9 +28,12 @@ func (e *entry) setNextDue(job *jobState, due int64) error {
 		return nil
 	}
 	e.tellPlanner(job.nextTick(), job.definitionOrNil())
-	if e.follows(crowdsArePacked) && store.Packable(job.id, "") && e.extendTickRun(job.id, due) >= packedRunMin {
-		job.state.NextDueIsPacked = true
-		return nil
+	if e.follows(crowdsArePacked) && store.Packable(job.id, "") {
+		runLength := e.extendTickRun(job.id, due)
+		if runLength >= packedRunMin {
+			job.state.NextDueIsPacked = true
+			return nil
+		}
 	}
 	return e.tx.insertDue(job.nextTick())
 }

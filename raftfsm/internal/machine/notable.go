@@ -12,25 +12,26 @@ import (
 
 // Notable changes are what a person looks through after trouble has begun. They get their records in three ways:
 //
-//   - Each command of a bulk action says which one it is a part of, and counts there.
-//   - A call for one job, group or execution joins a series of such calls by the same actor, or begins one.
-//   - A node that starts a release joins its deployment, or begins one.
+//   - Each command of a bulk action names that action, and counts in its record.
+//   - A call for one job, group or execution joins a series of such calls by the same actor, or begins a series.
+//   - A node that starts a release joins the deployment of that release, or begins a deployment.
 //
-// Each kind has a limit of its own, so that a program which pauses groups all day displaces no deployment.
+// Each kind has a limit of its own, so that a program which pauses groups all day pushes out no deployment.
 
 const (
 	notableKept = 5_000 // of each kind
 	// joinableKept is how many series or deployments of a kind can go on side by side.
 	joinableKept = 8
-	jobsNamed    = 5
-	nodesNamed   = 32
+	// A record names at most so many jobs and nodes.
+	jobsNamed  = 5
+	nodesNamed = 32
 
 	// A series ends after seriesGap without a call, and at the latest after seriesLength.
 	seriesGap    = minute
 	seriesLength = 60 * minute
 )
 
-// chronosActor is the actor of what no caller has asked for.
+// chronosActor is the actor of the changes that Chronos makes by itself.
 const chronosActor = "chronos"
 
 // actorForExecution returns the actor that a cancel or a redrive leaves in an execution.
@@ -53,7 +54,7 @@ func (e *entry) noteCommand(c *command.Command, res *command.Result) error {
 	case c.PartOf != nil:
 		return e.countInBulkAction(c, res)
 	}
-	// Programs cancel and redrive as a part of their work, and then name no actor, or use CancelTrigger.
+	// A cancel or redrive without an actor, and CancelTrigger, are a program's routine work, and are not recorded.
 	switch b := c.Body.(type) {
 	case *command.Command_PauseGroup:
 		return e.countInSeries(&store.Notable{Kind: store.NotableKind_NOTABLE_GROUP_PAUSED, Actor: c.Actor, Note: c.Note, Group: b.PauseGroup.Group}, b.PauseGroup.Job)
@@ -80,7 +81,8 @@ var notableKindOf = map[command.ChangeKind]store.NotableKind{
 func (e *entry) noteJobChange(c command.Change) error {
 	isCreation := c.Kind == command.JobPut && c.Replaces == 0
 	isUpkeep := e.cmd.Actor == chronosActor // such as the end of a timed pause, which can concern every job
-	if isCreation || isUpkeep || e.cmd.PartOf != nil && !c.Self {
+	isInBulkAction := e.cmd.PartOf != nil && !c.Self
+	if isCreation || isUpkeep || isInBulkAction {
 		return nil
 	}
 	if c.Kind == command.JobDeleted {
@@ -95,8 +97,9 @@ func (e *entry) noteJobChange(c command.Change) error {
 	return e.countInSeries(like, c.Job)
 }
 
-// isRoutineRemoval reports whether a deletion undoes a sign-up: the job removes itself, the program names no actor,
-// or the job's creator removes it unedited. The store still has the job as it was before.
+// isRoutineRemoval reports whether the deletion of a job is too ordinary to record: the job removes itself, the
+// program names no actor, or the job's creator removes it unedited. Call it while the store still has the job as it
+// was before.
 func (e *entry) isRoutineRemoval(c command.Change) (bool, error) {
 	if c.Self || c.Actor == "" {
 		return true, nil
@@ -105,8 +108,9 @@ func (e *entry) isRoutineRemoval(c command.Change) (bool, error) {
 	return old.GetVersion() == 1 && old.Actor == c.Actor, err
 }
 
-// countInBulkAction adds the effect of a command to the change that it is a part of. The first effect creates the
-// record. Further ones are counted in memory, which no undo has to know of, because the command is complete.
+// countInBulkAction adds the effect of a command to the record of its bulk action, which it creates if needed. The
+// following commands of the action are counted in memory. No undo has to take that back, because each command is
+// complete by then.
 func (e *entry) countInBulkAction(c *command.Command, res *command.Result) error {
 	job, count := bulkEffect(c, res)
 	if count == 0 && c.GetBeginErasure() == nil {
@@ -121,21 +125,24 @@ func (e *entry) countInBulkAction(c *command.Command, res *command.Result) error
 		return err
 	}
 	n, err := e.tx.Notable(store.NotableIDOf(part))
-	if n == nil && err == nil {
+	if err != nil {
+		return err
+	}
+	if n == nil {
 		n = proto.CloneOf(part)
 		n.Actor = c.Actor
-		err = e.makeRoomForNotable(n, false)
+		if err := e.makeRoomForNotable(n, false); err != nil {
+			return err
+		}
 	}
-	if err == nil {
-		err = e.addToNotable(n, job, count)
+	if err := e.addToNotable(n, job, count); err != nil {
+		return err
 	}
-	if err == nil {
-		e.bulkAction = n
-	}
-	return err
+	e.bulkAction = n
+	return nil
 }
 
-// bulkEffect returns how many jobs or executions a command has changed, and the job that its change may name.
+// bulkEffect returns how many jobs or executions a command has changed, and the job that the record may name.
 func bulkEffect(c *command.Command, res *command.Result) (job string, count uint64) {
 	switch b := c.Body.(type) {
 	case *command.Command_Backfill:
@@ -164,7 +171,8 @@ func (e *entry) saveBulkAction() error {
 	return e.tx.PutNotable(n)
 }
 
-// countInSeries counts one call in the series that is like it. like becomes the record if there is none.
+// countInSeries counts one call in a recent series with the kind, actor, note and group of like. If there is no such
+// series, like becomes its record.
 func (e *entry) countInSeries(like *store.Notable, job string) error {
 	if !e.follows(singleChangesAreNotable) {
 		return nil
@@ -173,33 +181,44 @@ func (e *entry) countInSeries(like *store.Notable, job string) error {
 		isRecent := n.At-seriesGap <= e.now && e.now <= min(n.LastAt+seriesGap, n.At+seriesLength) // the clocks of nodes differ
 		return isRecent && !n.Erased && n.Actor == like.Actor && n.Note == like.Note && n.Group == like.Group
 	})
-	if n == nil && err == nil {
-		n, err = like, e.makeRoomForNotable(like, true)
-	}
 	if err != nil {
 		return err
+	}
+	if n == nil {
+		n = like
+		if err := e.makeRoomForNotable(n, true); err != nil {
+			return err
+		}
 	}
 	return e.addToNotable(n, job, 1)
 }
 
-// noteRelease records that a node starts with a release, unless that is the one it had. So an old replica that
-// restarts during a rollout does not look like a rollback.
+// noteRelease records that a node starts with a release, unless it ran the same release before. So an old replica
+// that restarts during a rollout does not look like a rollback.
 func (e *entry) noteRelease(start *store.Notable, node string) error {
 	if e.m.loading != nil { // the backup brings the list
 		return nil
 	}
 	const kind = store.NotableKind_NOTABLE_DEPLOYED
 	had, err := e.findJoinable(kind, func(n *store.Notable) bool { return n.Owner == start.Owner && slices.Contains(n.Nodes, node) })
-	if err != nil || had != nil && had.Release == start.Release {
+	if err != nil {
 		return err
+	}
+	if had != nil && had.Release == start.Release {
+		return nil
 	}
 	n, err := e.findJoinable(kind, func(n *store.Notable) bool { return n.Owner == start.Owner })
-	if err == nil && (n == nil || n.Release != start.Release) {
-		n = &store.Notable{Kind: kind, Owner: start.Owner, Release: start.Release}
-		err = e.makeRoomForNotable(n, true)
-	}
-	if err != nil || len(n.Nodes) == nodesNamed {
+	if err != nil {
 		return err
+	}
+	if n == nil || n.Release != start.Release {
+		n = &store.Notable{Kind: kind, Owner: start.Owner, Release: start.Release}
+		if err := e.makeRoomForNotable(n, true); err != nil {
+			return err
+		}
+	}
+	if len(n.Nodes) == nodesNamed {
+		return nil
 	}
 	n.Nodes = append(n.Nodes, node)
 	return e.addToNotable(n, "", 1)
@@ -212,17 +231,24 @@ func (e *entry) findJoinable(kind store.NotableKind, fits func(*store.Notable) b
 		return nil, err
 	}
 	for _, raw := range list.Joinable {
-		if id := store.NotableID(raw); id.IsValid() { // a backup may be forged
-			if n, err := e.tx.Notable(id); err != nil || n != nil && fits(n) {
-				return n, err
-			}
+		id := store.NotableID(raw)
+		if !id.IsValid() { // a backup may be forged
+			continue
+		}
+		n, err := e.tx.Notable(id)
+		if err != nil {
+			return nil, err
+		}
+		if n != nil && fits(n) {
+			return n, nil
 		}
 	}
 	return nil, nil
 }
 
-// makeRoomForNotable counts a new record, and removes the oldest of its kind if there are too many. One that later
-// commands may join gets its ID here. That takes no sequence number, because a state that has only started is still unused.
+// makeRoomForNotable counts a new record, and removes the oldest of its kind if there are too many. If later
+// commands may join the record, it also gives the record its ID. The ID takes no sequence number, because a state
+// must still count as unused after a mere start.
 func (e *entry) makeRoomForNotable(n *store.Notable, joinable bool) error {
 	list, err := e.tx.NotableList(n.Kind)
 	if err != nil {
@@ -236,7 +262,8 @@ func (e *entry) makeRoomForNotable(n *store.Notable, joinable bool) error {
 	}
 	if joinable {
 		n.At, n.Index, n.Number = e.now, e.index, list.Added
-		list.Joinable = slices.Insert(list.Joinable[:min(len(list.Joinable), joinableKept-1)], 0, []byte(store.NotableIDOf(n)))
+		older := list.Joinable[:min(len(list.Joinable), joinableKept-1)]
+		list.Joinable = slices.Insert(older, 0, []byte(store.NotableIDOf(n)))
 	}
 	return e.tx.PutNotableList(n.Kind, list)
 }
@@ -247,7 +274,7 @@ func (e *entry) addToNotable(n *store.Notable, job string, count uint64) error {
 	return e.tx.PutNotable(n)
 }
 
-// countEffect counts an effect on a job, which may be empty.
+// countEffect adds count to a record, and names the job in it unless job is "".
 func (e *entry) countEffect(n *store.Notable, job string, count uint64) {
 	n.Count, n.LastAt = n.Count+count, max(n.LastAt, n.At, e.now)
 	switch {
@@ -259,13 +286,14 @@ func (e *entry) countEffect(n *store.Notable, job string, count uint64) {
 	}
 }
 
-// eraseInNotable removes what is erased from a notable change, which keeps its time and its count.
+// eraseInNotable removes a job's name from a notable change, and its texts and actor if c says so. The change keeps
+// its time and its count.
 func (e *entry) eraseInNotable(job string, c *command.ErasedNotable) (*command.Result, error) {
 	id := store.NotableID(c.Id)
 	if !id.IsValid() {
 		return &command.Result{Code: command.Code_CODE_INVALID, Text: "the command names no change"}, nil
 	}
-	if err := e.saveBulkAction(); err != nil { // or it could bring the name back
+	if err := e.saveBulkAction(); err != nil { // a later save could bring the name back
 		return nil, err
 	}
 	n, err := e.tx.Notable(id)

@@ -10,7 +10,7 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// This file has what exists only for the buffers that an edit below feature level 5 can leave.
+// This file handles the very long buffers that an edit below feature level 5 can leave.
 //
 // The schedule record of a job lists its buffer. Such a buffer can fill the whole record, a
 // megabyte, and one log entry can change the record 100,000 times. So an entry decodes a long record once,

@@ -6,8 +6,9 @@ import (
 )
 
 // A trigger joins its group or its job's queue when the planner says that its time has come. During a pause or an
-// outage nobody does, and afterward there may be more than one command can start. A new trigger must not overtake these
-// overdue ones. So it waits among them, for a time that sorts it behind them, and the planner starts all in order.
+// outage the planner says nothing, and afterward more triggers may be overdue than one command can start. A new
+// trigger must not overtake them. So it waits among them, for a time that sorts it behind them, and the planner
+// starts all in order.
 
 // timedReadMax is how many waiting triggers of a group are read to find an overdue one. Their list is not sorted by
 // time. If it is longer, a new trigger waits in any case.
@@ -19,7 +20,10 @@ func (e *entry) isBehindOverdue(job *jobState, c *command.Trigger) (bool, error)
 		return false, nil
 	}
 	by := max(e.now, e.lastBehindOverdue(job))
-	if !job.state.Paused && job.state.NextTrigger > by || c.Group == "" && !e.keepsOrderOfJob(job, c) {
+	if !job.state.Paused && job.state.NextTrigger > by { // no trigger is overdue
+		return false, nil
+	}
+	if c.Group == "" && !e.keepsOrderOfJob(job, c) {
 		return false, nil
 	}
 	if job.state.Paused { // it has no NextTrigger
@@ -33,11 +37,18 @@ func (e *entry) isBehindOverdue(job *jobState, c *command.Trigger) (bool, error)
 	return e.mayHaveOverdue(store.GroupID{Job: job.id, Name: c.Group}, by)
 }
 
-// keepsOrderOfJob reports whether a trigger without a group starts after the earlier ones of its job. One that a pause
-// lets through does not, nor one for every node, whose caller gets the ID of a copy.
+// keepsOrderOfJob reports whether a trigger without a group must start after the earlier triggers of its job.
 func (e *entry) keepsOrderOfJob(job *jobState, c *command.Trigger) bool {
-	def, x := job.definition(), e.newTriggered(job, c)
-	return !def.EveryNode && (runsInParallel(def, x) || usesJobQueue(def, x) && (!job.state.Paused || job.state.PauseHoldsAll))
+	def := job.definition()
+	if def.EveryNode { // the caller gets the ID of a copy, so the copies are made at once
+		return false
+	}
+	x := e.newTriggered(job, c)
+	if runsInParallel(def, x) {
+		return true
+	}
+	passesPause := job.state.Paused && !job.state.PauseHoldsAll
+	return usesJobQueue(def, x) && !passesPause
 }
 
 // mayHaveOverdue reports whether a group may have a waiting trigger whose time is not after by.
@@ -47,12 +58,19 @@ func (e *entry) mayHaveOverdue(id store.GroupID, by int64) (bool, error) {
 		execs = append(execs, m.Exec)
 		return len(execs) <= timedReadMax
 	})
-	if err != nil || len(execs) > timedReadMax {
-		return err == nil, err
+	if err != nil {
+		return false, err
+	}
+	if len(execs) > timedReadMax {
+		return true, nil
 	}
 	for _, exec := range execs {
-		if one, err := e.loadMember(id, exec); err != nil || one.x.ReadyAt <= by {
-			return err == nil, err
+		member, err := e.loadMember(id, exec)
+		if err != nil {
+			return false, err
+		}
+		if member.x.ReadyAt <= by {
+			return true, nil
 		}
 	}
 	return false, nil
@@ -67,8 +85,9 @@ func (e *entry) lastBehindOverdue(job *jobState) int64 {
 	return never
 }
 
-// placeBehindOverdue returns the time for which a new trigger waits behind overdue ones. These times follow the order
-// of the log, even if the clocks of the callers differ. Equal ones are in the order of their keys, that of the calls.
+// placeBehindOverdue returns the time for which a new trigger waits behind overdue triggers. These times follow the
+// order of the log, even if the clocks of the callers differ. Triggers with equal times start in the order of their
+// keys, which is the order of the calls.
 func (e *entry) placeBehindOverdue(job *jobState) int64 {
 	if last := e.lastBehindOverdue(job); last > e.now {
 		job.state.LastBehindOverdue = last + 1

@@ -54,8 +54,11 @@ func (e *entry) applyOverlap(job *jobState, exec string, x *store.Execution) err
 		return e.start(job, exec, x)
 	}
 	overlapping := e.countOverlapping(job, x.Target)
-	if overlap == store.Overlap_OVERLAP_QUEUE && (overlapping > 0 || e.m.waitingInJobQueue[jobQueue(job.id, x.Target)] > 0 || e.isReleasing(job)) {
-		return e.waitInJobQueue(job, exec, x)
+	if overlap == store.Overlap_OVERLAP_QUEUE {
+		othersAreQueued := e.m.waitingInJobQueue[jobQueue(job.id, x.Target)] > 0
+		if overlapping > 0 || othersAreQueued || e.isReleasing(job) {
+			return e.waitInJobQueue(job, exec, x)
+		}
 	}
 	if overlapping == 0 {
 		return e.start(job, exec, x)
@@ -131,7 +134,8 @@ func (e *entry) start(job *jobState, exec string, x *store.Execution) error {
 
 // startsAmongMany reports whether one step may start many executions like x. An oversized record must not fail them all.
 func (e *entry) startsAmongMany(x *store.Execution) bool {
-	return isTimedTrigger(x) || x.InPlainGroup || e.cmd.GetStartTriggers() != nil && e.follows(triggersWaitBehindOverdue)
+	wasBehindOverdue := e.cmd.GetStartTriggers() != nil && e.follows(triggersWaitBehindOverdue)
+	return isTimedTrigger(x) || x.InPlainGroup || wasBehindOverdue
 }
 
 // preemptOthers applies the two overlap policies under which a new execution, x, ends the job's earlier

@@ -10,14 +10,15 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// With Job.Parallel, a node is free for a job only while it has fewer of its attempts. An execution that waits for
-// that must keep nothing from other jobs. So it waits in the job's own queue for a node, without a slot. It leaves for
-// the job's concurrency key only if the limit has room for it beside those that have gone ahead (PastLimit).
+// With Job.Parallel, a node takes an attempt of a job only while it has fewer than that many. An execution that
+// waits for this limit must not block other jobs. So it waits in the job's own queue for a node, without a slot. It
+// goes on to the job's concurrency key only if the limit has room for it, beside the executions that have gone there
+// already (PastLimit).
 //
 // A job gets its own queue only when it needs one, and an entry does not look at it while the job is at its limit on
 // all nodes. That is not stored: a restarted node looks once, and finds that nothing can start.
 
-// within adds the limit of a job to the needs of one of its executions.
+// within returns the needs of an execution together with the Job.Parallel of its job.
 func (n nodeNeeds) within(job *jobState) nodeNeeds {
 	n.job, n.parallel = job.id, job.definition().Parallel
 	return n
@@ -31,20 +32,28 @@ func ownQueue(job *jobState, x *store.Execution) string {
 // isOwnQueue reports whether a queue, by its full name, belongs to one job.
 func isOwnQueue(queue string) bool { return strings.Contains(queue, needsSeparator+string(demandJob)) }
 
-// beginsInOwnQueue reports whether an execution that is ready goes to its job's own queue at once: if others wait there,
-// or if the job has more executions than one log entry could move there. With a concurrency key it always does: one that
-// came back from the key for lack of room would lose its turn to those that are still there. After an edit has removed the
-// limit, groups still take their turns in that queue until it is empty.
+// beginsInOwnQueue reports whether an execution that is ready goes to its job's own queue at once.
 func (e *entry) beginsInOwnQueue(job *jobState, exec string, x *store.Execution) bool {
 	def := job.definition()
-	if def.Parallel > 0 && (def.ConcurrencyKey != "" || job.state.Active+job.state.ActiveGrouped > queueChangesPerJob) {
+	hasLimit := def.Parallel > 0
+	switch {
+	case hasLimit && def.ConcurrencyKey != "":
+		// If x came back from the key for lack of room, it would lose its turn to the executions that are still there.
 		return true
+	case hasLimit && job.state.Active+job.state.ActiveGrouped > queueChangesPerJob:
+		// One log entry could not move so many executions later.
+		return true
+	case hasLimit, isGrouped(x):
+		// x stays behind the executions in that queue. After an edit has removed the limit, groups still take their turns
+		// there until the queue is empty.
+		return e.m.waitingForNode[store.QueueName(ownQueue(job, x), job.id, exec)] > 0
 	}
-	return (def.Parallel > 0 || isGrouped(x)) && e.m.waitingForNode[store.QueueName(ownQueue(job, x), job.id, exec)] > 0
+	return false
 }
 
 // moveToOwnQueue takes an execution out of the way of other jobs, because its turn has come while its job is at its
-// limit on all free nodes. It keeps its rank, or gets back the one that it had there before it went to the key.
+// limit on all free nodes. The execution keeps its rank. If it was in the job's own queue before it went to the key,
+// it gets back the rank that it had there.
 func (e *entry) moveToOwnQueue(job *jobState, exec string, x *store.Execution) error {
 	job.requeuedAt = cmp.Or(x.OwnTurn, queuedAt(x))
 	defer func() { job.requeuedAt = never }()
@@ -113,7 +122,7 @@ func (e *entry) someNodeHasRoom(needs nodeNeeds) bool {
 	return false
 }
 
-// recheckOwnQueues has the queues of a job looked at again, because it may be below its limit.
+// recheckOwnQueues marks the own queues of a job to be checked again, because the job may be below its limit now.
 func (d *derived) recheckOwnQueues(job string) {
 	if len(d.queuesAtLimit) == 0 {
 		return
@@ -148,7 +157,8 @@ func (e *entry) countAttemptsOn(job string) map[string]int64 {
 	return e.attemptsOnNodes[job]
 }
 
-// recountAttempt notes that an execution is about to be on a node, or with "" on none.
+// recountAttempt updates the counts of countAttemptsOn before an execution moves to a node. node is "" if the
+// execution leaves its node.
 func (e *entry) recountAttempt(job, exec, node string) {
 	e.m.recheckOwnQueues(job)
 	counts := e.attemptsOnNodes[job]

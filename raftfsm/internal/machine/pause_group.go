@@ -1,7 +1,6 @@
 package machine
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,7 +11,8 @@ import (
 )
 
 // A paused group has no contender, so its members stay where they are: in its line, or among its retries. The pause
-// has a record of its own, because it also applies to a group without members, and to that of each node.
+// has a record of its own, because it also applies while the group has no members, and to all nodes if the job runs
+// on every node.
 //
 // A failure can pause its group (Job.PauseGroupOnFailure). That pause counts its failures, and ends when the last is
 // repaired: redriven, or superseded.
@@ -31,8 +31,11 @@ func (e *entry) pauseGroup(job *jobState, c *command.PauseGroup) (*command.Resul
 		return &command.Result{Code: command.Code_CODE_INVALID, Text: "the group is empty or contains a zero byte"}, nil
 	}
 	old, err := e.groupPause(job, c.Group)
-	if err != nil || old != nil && old.Failures == 0 {
-		return &command.Result{}, err
+	if err != nil {
+		return nil, err
+	}
+	if old != nil && old.Failures == 0 { // it already lasts until a request ends it
+		return &command.Result{}, nil
 	}
 	if old == nil {
 		if err := e.stopGroup(job, c.Group); err != nil {
@@ -45,8 +48,8 @@ func (e *entry) pauseGroup(job *jobState, c *command.PauseGroup) (*command.Resul
 	return &command.Result{Changed: true}, e.saveJob(job)
 }
 
-// pauseGroupAfterFailure pauses the group of an execution that has just failed, if its job asks for that. It does not
-// for one that nobody can repair.
+// pauseGroupAfterFailure pauses the group of an execution that has just failed, if its job asks for that. An
+// execution whose node was removed pauses nothing, because nobody can repair it.
 func (e *entry) pauseGroupAfterFailure(job *jobState, exec string, x *store.Execution) error {
 	if !job.definition().PauseGroupOnFailure || x.Group == "" || x.Reason == store.Reason_REASON_NODE {
 		return nil
@@ -56,11 +59,13 @@ func (e *entry) pauseGroupAfterFailure(job *jobState, exec string, x *store.Exec
 	case err != nil:
 		return err
 	case pause == nil:
-		pause = &store.GroupPause{Actor: "chronos", Note: fmt.Sprintf("execution %s ended as failed", store.JoinID(job.id, exec)), Failures: 1, Failed: exec}
-		if err = e.stopGroup(job, x.Group); err == nil {
-			err = e.recordGroupPause(job, x.Group, pause)
+		note := fmt.Sprintf("execution %s ended as failed", store.JoinID(job.id, exec))
+		pause = &store.GroupPause{Actor: chronosActor, Note: note, Failures: 1, Failed: exec}
+		if err := e.stopGroup(job, x.Group); err != nil {
+			return err
 		}
-	case pause.Failures == 0: // a person has paused it, and ends that
+		err = e.recordGroupPause(job, x.Group, pause)
+	case pause.Failures == 0: // only a request ends this pause
 		return nil
 	default:
 		pause.Failures++
@@ -84,10 +89,14 @@ func (e *entry) stopGroup(job *jobState, name string) error {
 	running := uint64(0)
 	for _, id := range ids {
 		g, err := e.loadGroup(id)
-		if running += g.Running; err == nil && g.Contender != "" {
-			err = e.returnContenderIf(job, g, func(*store.Execution) bool { return true })
-		}
 		if err != nil {
+			return err
+		}
+		running += g.Running
+		if g.Contender == "" {
+			continue
+		}
+		if err := e.returnContenderIf(job, g, func(*store.Execution) bool { return true }); err != nil {
 			return err
 		}
 	}
@@ -120,8 +129,8 @@ func (e *entry) resumeGroup(job *jobState, c *command.ResumeGroup) (*command.Res
 	return &command.Result{Changed: true}, e.saveJob(job)
 }
 
-// noteRepair ends the pause that x has caused, unless that has further failures. x must have left its group's list, and
-// the caller writes it.
+// noteRepair ends the pause that x has caused, unless the pause waits for the repair of further failures. x must
+// have left its group's list of unsuccessful executions. The caller writes x.
 func (e *entry) noteRepair(job *jobState, exec string, x *store.Execution) error {
 	pause, err := e.pauseThatAwaits(job, x)
 	if x.PausedGroup = 0; err != nil || pause == nil {
@@ -138,7 +147,8 @@ func (e *entry) noteRepair(job *jobState, exec string, x *store.Execution) error
 	return e.tx.PutGroupPause(job.id, x.Group, pause)
 }
 
-// noteBeyondRepair has the pause that x has caused last until a request ends it, because x is removed.
+// noteBeyondRepair makes the pause that waits for the repair of x last until a request ends it, because x is being
+// removed. The pause then counts no failures any more.
 func (e *entry) noteBeyondRepair(job *jobState, x *store.Execution) error {
 	pause, err := e.pauseThatAwaits(job, x)
 	if err != nil || pause == nil {
@@ -166,25 +176,32 @@ const failuresReadMax = 16
 
 // findFailure returns the key of an execution whose repair a pause waits for, "" if it finds none.
 func (e *entry) findFailure(id store.GroupID, pause *store.GroupPause) (exec string, _ error) {
-	var since []string
-	var err error
-	for _, id.Node = range append([]string{anyNode}, slices.Sorted(maps.Keys(e.m.sessions))...) { // the job may run on every node
-		end := len(since) + failuresReadMax
-		err = cmp.Or(err, e.tx.Members(store.Member{Group: id, List: store.UnsuccessfulList, Position: pause.Number}, func(m store.Member) bool {
-			since = append(since, m.Exec)
-			return len(since) < end
-		}))
-	}
-	for i := 0; i < len(since) && err == nil; i++ {
-		var x *store.Execution
-		if x, err = e.tx.Execution(id.Job, since[i]); x.GetPausedGroup() == pause.Number {
-			return since[i], err
+	var candidates []string                                                       // they have ended since the pause began
+	nodes := append([]string{anyNode}, slices.Sorted(maps.Keys(e.m.sessions))...) // the job may run on every node
+	for _, node := range nodes {
+		id.Node = node
+		end := len(candidates) + failuresReadMax
+		err := e.tx.Members(store.Member{Group: id, List: store.UnsuccessfulList, Position: pause.Number}, func(m store.Member) bool {
+			candidates = append(candidates, m.Exec)
+			return len(candidates) < end
+		})
+		if err != nil {
+			return "", err
 		}
 	}
-	return "", err
+	for _, candidate := range candidates {
+		x, err := e.tx.Execution(id.Job, candidate)
+		if err != nil {
+			return "", err
+		}
+		if x.GetPausedGroup() == pause.Number {
+			return candidate, nil
+		}
+	}
+	return "", nil
 }
 
-// endGroupPause lets a paused group go on, when the caller saves the job.
+// endGroupPause removes the pause of a group. The group gets its next contender when the caller saves the job.
 func (e *entry) endGroupPause(job *jobState, name string) error {
 	job.state.PausedGroups--
 	e.eff.GroupPauses = append(e.eff.GroupPauses, command.GroupPauseChange{Job: job.id, Group: name, Self: e.cmd.GetResumeGroup() == nil, Actor: e.cmd.Actor})
@@ -192,14 +209,20 @@ func (e *entry) endGroupPause(job *jobState, name string) error {
 		return err
 	}
 	ids, err := e.tx.GroupsNamed(job.id, name)
-	for i := 0; i < len(ids) && err == nil; i++ {
-		if node := ids[i].Node; node != anyNode && e.m.sessions[node] == nil { // its cleanup has found no contender that leads to the line
-			err = e.sweepGroup(job, store.GroupSweepID{Group: ids[i], Kind: store.SweepLostNode}, &store.GroupSweep{})
-		} else {
-			job.groupsToAdvance = append(job.groupsToAdvance, ids[i])
+	if err != nil {
+		return err
+	}
+	for _, id := range ids {
+		if id.Node == anyNode || e.m.sessions[id.Node] != nil {
+			job.groupsToAdvance = append(job.groupsToAdvance, id)
+			continue
+		}
+		// The node was removed. Its cleanup finds a line only through the contender, and a paused group has none.
+		if err := e.sweepGroup(job, store.GroupSweepID{Group: id, Kind: store.SweepLostNode}, &store.GroupSweep{}); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }
 
 // removeGroupPauses removes the pauses of a deleted job's groups, as many as one command may.
@@ -212,9 +235,14 @@ func (e *entry) removeGroupPauses(job *jobState) error {
 		names = append(names, name)
 		return len(names) < command.MaxRecordsPerCommand
 	})
-	for i := 0; i < len(names) && err == nil; i++ {
-		job.state.PausedGroups--
-		err = e.tx.DeleteGroupPause(job.id, names[i])
+	if err != nil {
+		return err
 	}
-	return err
+	for _, name := range names {
+		job.state.PausedGroups--
+		if err := e.tx.DeleteGroupPause(job.id, name); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -6,9 +6,10 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// With Job.Parallel, a job's plain triggers, which name neither a group nor an overlap policy, are the members of one
-// group without a name: the plain group. That lets any number run, so they start in order, free their slots between
-// attempts, and take turns with the job's other groups. parallel.go limits how many run.
+// With Job.Parallel, a job's plain triggers, which name neither a group nor an overlap policy, are the members of
+// one group without a name: the plain group. As members of a group, they start in order, free their slots between
+// attempts, and take turns with the job's other groups. The group itself lets any number of them run; parallel.go
+// has the limit.
 
 // isPlainTrigger reports whether x is a trigger to which only the policies of its job apply.
 func isPlainTrigger(x *store.Execution) bool {
@@ -21,7 +22,7 @@ func runsInParallel(def *store.Definition, x *store.Execution) bool {
 }
 
 // plainGroupOverlapOf returns the overlap policy of a member of the plain group. After an edit has removed
-// Job.Parallel, those that are left run one by one, unless the job allows more. None is skipped.
+// Job.Parallel, the remaining members run one by one, unless the job allows overlaps. None is skipped.
 func plainGroupOverlapOf(def *store.Definition, x *store.Execution) store.Overlap {
 	if def.Parallel > 0 || triggerOverlapOf(def, x) == store.Overlap_OVERLAP_ALLOW_ALL {
 		return store.Overlap_OVERLAP_ALLOW_ALL
@@ -29,14 +30,19 @@ func plainGroupOverlapOf(def *store.Definition, x *store.Execution) store.Overla
 	return store.Overlap_OVERLAP_QUEUE
 }
 
-// belongsInPlainGroup reports whether an execution that is about to begin joins the plain group. Without
-// Job.Parallel, one that keeps its order does so as long as earlier ones are left there.
+// belongsInPlainGroup reports whether an execution that is about to begin joins the plain group. After an edit has
+// removed Job.Parallel, a plain trigger with OverlapQueue still joins until the group is empty, so that it stays
+// behind the earlier triggers.
 func (e *entry) belongsInPlainGroup(job *jobState, x *store.Execution) (bool, error) {
 	if !isPlainTrigger(x) || !job.exists() {
 		return false, nil
 	}
-	if def := job.definition(); def.Parallel > 0 || job.state.ActiveGrouped == 0 || !usesJobQueue(def, x) {
-		return def.Parallel > 0, nil
+	def := job.definition()
+	if def.Parallel > 0 {
+		return true, nil
+	}
+	if job.state.ActiveGrouped == 0 || !usesJobQueue(def, x) {
+		return false, nil
 	}
 	g, err := e.loadGroup(groupOf(job, x))
 	return g.size() > 0, err
@@ -51,7 +57,8 @@ func (e *entry) movesToPlainGroup(job *jobState, x *store.Execution) (bool, erro
 	return e.belongsInPlainGroup(job, x)
 }
 
-// moveToPlainGroup takes an execution for which movesToPlainGroup is true to the end of that group.
+// moveToPlainGroup takes a waiting execution to the end of the plain group. The caller has checked
+// movesToPlainGroup.
 func (e *entry) moveToPlainGroup(job *jobState, exec string, x *store.Execution) error {
 	if x.Wait != inTransit {
 		if err := e.withdraw(job, exec, x); err != nil {
@@ -62,8 +69,8 @@ func (e *entry) moveToPlainGroup(job *jobState, exec string, x *store.Execution)
 	return e.joinGroup(job, exec, x)
 }
 
-// joinPlainGroup puts a new or redriven execution into the plain group. While a backlog has yet to move there, it goes
-// the same way, through the job's queue, and so stays behind it.
+// joinPlainGroup puts a new or redriven execution into the plain group. If older triggers have yet to move there,
+// the execution waits in the job's queue first, and so stays behind them.
 func (e *entry) joinPlainGroup(job *jobState, exec string, x *store.Execution) error {
 	behind, err := e.beginsWithBacklog(jobQueue(job.id, x.Target), waitsInJobQueue, 1)
 	if err == nil && !behind {
@@ -78,8 +85,8 @@ func (e *entry) joinPlainGroup(job *jobState, exec string, x *store.Execution) e
 	return e.joinGroup(job, exec, x)
 }
 
-// heldReadMax is how many held executions are read to find one that has yet to move to the plain group. Those of groups,
-// retries and scheduled runs are in the same queue. A backlog behind more of them may be overtaken.
+// heldReadMax is how many held executions backlogIsHeld reads. Members of groups, retries and scheduled runs are
+// held in the same queue. If more of them come first, new triggers may overtake the backlog.
 const heldReadMax = 32
 
 // beginsWithBacklog reports whether one of the first executions in a queue of a job has yet to move to the plain group.
@@ -89,21 +96,27 @@ func (e *entry) beginsWithBacklog(queue string, state store.Wait, first int) (bo
 		return false, err
 	}
 	for _, w := range head {
-		if x, err := e.loadWaiting(w.Job, w.Exec, state); err != nil || isPlainTrigger(x) && !x.InPlainGroup && !store.HasStarted(x) {
-			return err == nil, err
+		x, err := e.loadWaiting(w.Job, w.Exec, state)
+		if err != nil {
+			return false, err
+		}
+		if isPlainTrigger(x) && !x.InPlainGroup && !store.HasStarted(x) {
+			return true, nil
 		}
 	}
 	return false, nil
 }
 
-// backlogIsHeld is beginsWithBacklog for the executions that a pause holds.
+// backlogIsHeld reports whether a pause holds a plain trigger that has yet to move to the plain group.
 func (e *entry) backlogIsHeld(job *jobState) (bool, error) {
 	return e.beginsWithBacklog(heldQueue(job.id), waitsForResume, min(e.m.held[job.id], heldReadMax))
 }
 
-// olderBacklogIsHeld reports whether x may overtake a held execution on their way to the plain group.
+// olderBacklogIsHeld reports whether x could overtake an older, held trigger if it moved to the plain group now.
 func (e *entry) olderBacklogIsHeld(job *jobState, exec string, x *store.Execution) (bool, error) {
-	oldest, err := e.queueHead(heldQueue(job.id), 1) // costs no search, and settles it for those that a resume has released
+	// The oldest held execution is cheap to read. It gives the answer for all executions that a resume has just
+	// released.
+	oldest, err := e.queueHead(heldQueue(job.id), 1)
 	if err != nil || len(oldest) == 0 || !oldest[0].Before(heldEntry(job.id, exec, x)) {
 		return false, err
 	}
@@ -125,9 +138,10 @@ func (e *entry) unbufferPlain(job *jobState) error {
 	return nil
 }
 
-// adoptActivePlain begins the plain group of a job that has got Job.Parallel with the head of its backlog, if that waits
-// for a slot or a node. Left outside, it would have a turn beside the group's, and a pause would put it behind the rest.
-// A job with a fixed delay keeps it outside, because the delay begins at its end.
+// adoptActivePlain makes a job's only active execution the first member of the plain group, after an edit has added
+// Job.Parallel. It does so for a plain trigger that waits for a slot or a node. Outside the group, that trigger
+// would have a turn beside the group's turn, and a pause would put it behind the later triggers. A job with a fixed
+// delay keeps the trigger outside, because the delay begins when it ends.
 func (e *entry) adoptActivePlain(job *jobState) error {
 	if job.state.Active != 1 || job.definition().FixedDelay > 0 {
 		return nil
@@ -145,8 +159,12 @@ func (e *entry) adoptActivePlain(job *jobState) error {
 		return err
 	}
 	x, err := e.tx.Execution(job.id, exec)
-	if err != nil || x.Wait != waitsAtKey && x.Wait != waitsForNode || !isPlainTrigger(x) || store.HasStarted(x) || e.isPreempted(job, x) {
+	if err != nil {
 		return err
+	}
+	isQueued := x.Wait == waitsAtKey || x.Wait == waitsForNode
+	if !isQueued || !isPlainTrigger(x) || store.HasStarted(x) || e.isPreempted(job, x) {
+		return nil
 	}
 	g, err := e.loadGroup(groupOf(job, x))
 	if err != nil || g.size() > 0 {
@@ -173,7 +191,8 @@ func (e *entry) moveToEnd(g groupState, exec string, x *store.Execution) error {
 	return e.addMember(g, store.ActiveList, exec, x)
 }
 
-// nextList returns the list from which a group takes its next contender. Retries go first if the line could not start.
+// nextList returns the list from which a group takes its next contender. Retries go first, unless it is the turn of
+// the plain group's line, and the line can start.
 func nextList(job *jobState, g groupState) store.GroupList {
 	lineHasTurn := g.LineHasTurn && g.InLine > 0 && job.definition().Parallel > 0 && !job.state.Paused
 	if g.Retries == 0 || lineHasTurn {

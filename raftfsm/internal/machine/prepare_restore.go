@@ -12,12 +12,12 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// Settled is the result of Settle.
+// Settled counts what the preparation of a backup has found and changed.
 type Settled struct {
 	Jobs     int
 	Lost     int    // executions that were unfinished
 	Missed   uint64 // due times that had passed
-	Sleeping int    // executions that sleep on, while the others of their job are lost. They are loaded as after CarryOn
+	Sleeping int    // executions that sleep beyond the restore, and so are kept instead of lost
 	Held     int    // jobs that were paused, because their schedules cannot be read
 }
 
@@ -39,13 +39,14 @@ func Settle(ctx context.Context, st *store.Store, now int64, dueSinceBackup Pass
 type Preparation struct {
 	Now            int64
 	DueSinceBackup Passed
-	CarryOn        bool                   // as the function CarryOn does
+	CarryOn        bool                   // treats the time since the backup as an outage; see the function CarryOn
 	IsMember       func(node string) bool // of the scheduler that carries on
 	Hold           bool                   // pauses every job, and holds all its executions
 	TimeText       func(int64) string     // writes a time into a note; required with Hold
 }
 
-// PrepareRestore is Settle with options. It turns what only a damaged backup causes into store.ErrCorrupt.
+// PrepareRestore brings the backup in st up to the time p.Now, without running anything. Settle and CarryOn describe
+// the two ways to do that. Errors that only a damaged backup causes match store.ErrCorrupt.
 func PrepareRestore(ctx context.Context, st *store.Store, p Preparation) (summary Settled, err error) {
 	s := &restorePreparer{st: st, now: p.Now, dueSinceBackup: p.DueSinceBackup, carriesOn: p.CarryOn, isMember: p.IsMember, holds: p.Hold, timeText: p.TimeText}
 	// The sequence counts fencing tokens. Only damage makes it this high, and new tokens could overflow.
@@ -107,7 +108,8 @@ func (s *restorePreparer) prepareRestore(ctx context.Context) (_ Settled, err er
 	})
 }
 
-// keepsWork reports whether the prepared state may have executions that are past their trigger's time, and unfinished.
+// keepsWork reports whether the prepared state may have unfinished executions, other than triggers that wait for
+// their time.
 func (s *restorePreparer) keepsWork() bool { return s.carriesOn || s.summary.Sleeping > 0 }
 
 // finishGroupSweeps finishes the work on groups that was under way, so that no replaced trigger comes back.
@@ -277,9 +279,9 @@ func (s *restorePreparer) completeJob(job *jobState) error {
 // heldNote is the note of the pause of a job that holdJob has paused.
 const heldNote = "restored from a backup with RestoreOptions.Hold; nothing starts until the job is resumed"
 
-// holdJob pauses a job as a request with HoldAll and without an end does. A job that is paused already keeps its
-// note, so that a person can tell it from the others. The history of changes has one entry for the whole restore,
-// so this writes none.
+// holdJob pauses a job without an end, and has the pause hold all its executions. A job that is paused already keeps
+// its note, so that a person can tell it from the others. holdJob records no change, because the history of changes
+// has one entry for the whole restore.
 func (s *restorePreparer) holdJob(job *jobState) error {
 	if !job.state.Paused {
 		if err := s.e.stopSchedule(job); err != nil {
@@ -311,11 +313,12 @@ func (s *restorePreparer) checkJob(id string) error {
 	return nil
 }
 
-// endUnfinished ends the unfinished executions of a job as lost, except those that sleep on. Triggers that wait for
-// their time are left to prepareTriggers.
+// endUnfinished ends the unfinished executions of a job as lost, unless they sleep beyond the restore. It leaves the
+// triggers that wait for their time to prepareTriggers.
 func (s *restorePreparer) endUnfinished(id string) error {
 	var sleepers uint64
-	for after := (ledgerKey{job: id}); ; {
+	after := ledgerKey{job: id}
+	for {
 		job, err := s.e.loadJob(id)
 		if err != nil || job.countUnfinished() == job.state.WaitingTriggers+sleepers {
 			s.summary.Sleeping += int(sleepers)
@@ -359,13 +362,14 @@ func (s *restorePreparer) endUnfinished(id string) error {
 	}
 }
 
-// sleepsOn reports whether an execution sleeps beyond the restore. Like a trigger whose time is to come, it cannot have
-// gone on since the backup. One that is bound to a node may never get that again.
+// sleepsOn reports whether an execution sleeps beyond the restore, and is kept. Like a trigger whose time is still
+// to come, it cannot have run since the backup. An execution that is bound to a node is not kept, because that node
+// may never return.
 func (s *restorePreparer) sleepsOn(job *jobState, x *store.Execution) bool {
 	return x.Sleeping && x.ReadyAt > s.now && !boundToNode(x) && s.e.obstacleTo(job, x, heldByPause) == noObstacle
 }
 
-// commitAsLost ends as many executions of a job as one transaction may hold.
+// commitAsLost ends some executions of a job as lost, and commits. They must fit into one transaction.
 func (s *restorePreparer) commitAsLost(job *jobState, some []ledgerRecord) error {
 	for _, one := range some {
 		if err := s.endAsLost(job, one.exec, one.x); err != nil {
@@ -460,7 +464,8 @@ func (s *restorePreparer) prepareTriggers(id string) error {
 // recountTriggers sets a job's counts of triggers from the indexes. A wrong count of waiting ones is an
 // error, because runs may be lost. The counts of ended ones only guide retention, and are corrected.
 func (s *restorePreparer) recountTriggers(job *jobState) error {
-	if st := job.state; !s.pageHasTriggers && st.WaitingTriggers|st.EndedKeyedTriggers|st.EndedTimedTriggers == 0 {
+	countsTriggers := job.state.WaitingTriggers > 0 || job.state.EndedKeyedTriggers > 0 || job.state.EndedTimedTriggers > 0
+	if !s.pageHasTriggers && !countsTriggers {
 		return nil // the scans would take longer than all else for the job
 	}
 	id, waiting := job.id, uint64(0)

@@ -42,8 +42,8 @@ func (e *entry) noteSuccess(job *jobState, exec string) {
 	job.state.NewestSuccesses = kept
 }
 
-// unlistSuccess is for an erasure, which unlike retention also removes a job's newest success. The one before takes its
-// place, if the limited search reaches that.
+// unlistSuccess takes an erased execution out of the job's newest successes, if it is among them. The success before
+// it takes its place, if the limited search finds that success.
 func (e *entry) unlistSuccess(job *jobState, one ledgerRecord) error {
 	i := slices.Index(job.state.NewestSuccesses, one.exec)
 	if i < 0 {

@@ -128,7 +128,7 @@ func (e *entry) editJob(job *jobState, c *command.Put) error {
 	job.record.UpdatedAt, job.record.Actor, job.record.Note = e.now, e.cmd.Actor, e.cmd.Note
 	old := job.record.Definition
 	job.record.Definition = c.Definition
-	if err := e.setKind(job); err != nil { // the executions that the edit moves take it along
+	if err := e.setKind(job); err != nil { // first, because the executions that the edit moves copy the kind
 		return err
 	}
 	e.m.recheckOwnQueues(job.id)
@@ -230,7 +230,8 @@ func (e *entry) writeVersion(job *jobState, rolledBackTo uint64) error {
 	}
 	// The job's record has no field for a rollback. The copy of a large definition would make the transaction of the
 	// first edit larger than its command suggests.
-	if firstIsImplicit && job.record.Version == 1 && rolledBackTo == noRollback && job.record.Definition.SizeVT() <= command.MaxImplicitVersionSize {
+	recordCanServe := firstIsImplicit && job.record.Version == 1 && rolledBackTo == noRollback
+	if recordCanServe && job.record.Definition.SizeVT() <= command.MaxImplicitVersionSize {
 		return nil
 	}
 	// insertVersion requires a number that is not stored yet. That holds, because versions only grow while
@@ -260,7 +261,8 @@ func (e *entry) requeueEdited(job *jobState, old *store.Definition) error {
 			return err
 		}
 	}
-	if e.follows(editKeepsSameQueues) && sameQueues(old, def) && (!addsParallel || def.ConcurrencyKey == "") {
+	mayFreeSlots := addsParallel && def.ConcurrencyKey != "" // with Job.Parallel, retries wait without a slot
+	if e.follows(editKeepsSameQueues) && sameQueues(old, def) && !mayFreeSlots {
 		return nil
 	}
 	if !e.tryReserveSweep(job) {

@@ -53,7 +53,9 @@ func (e *entry) insertIntoQueue(w store.WaitingEntry) error {
 
 // deleteFromQueue removes an entry of a queue.
 func (e *entry) deleteFromQueue(w store.WaitingEntry) error {
-	if lengths, key := e.m.lengthsOf(queueOf(w)); addToCount(e, lengths, key, -1) == 0 {
+	lengths, key := e.m.lengthsOf(queueOf(w))
+	left := addToCount(e, lengths, key, -1)
+	if left == 0 {
 		deleteKey(e, e.m.hashedQueues, queueOf(w))
 		e.noteQueueAtKey(queueOf(w), false)
 	}
@@ -65,7 +67,8 @@ func (e *entry) deleteFromQueue(w store.WaitingEntry) error {
 	return e.tx.DeleteWaiting(w)
 }
 
-// noteQueueAtKey notes that a queue has got its first entry or lost its last, if it is one of a concurrency key.
+// noteQueueAtKey updates queuesAtKey after a queue has got its first entry or lost its last. It ignores queues that
+// belong to no concurrency key.
 func (e *entry) noteQueueAtKey(queue string, hasEntries bool) {
 	key := keyOfQueue(queue)
 	switch old := e.m.queuesAtKey[key]; {
@@ -79,7 +82,8 @@ func (e *entry) noteQueueAtKey(queue string, hasEntries bool) {
 	}
 }
 
-// withQueue returns a sorted list with one more queue. It leaves the old one as it is, because an undo may bring it back.
+// withQueue returns a copy of a sorted list with one more queue. The old list must not change, because an undo may
+// bring it back.
 func withQueue(sorted []string, queue string) []string {
 	i, _ := slices.BinarySearch(sorted, queue)
 	return slices.Insert(slices.Clone(sorted), i, queue)
@@ -96,7 +100,8 @@ func (e *entry) queueHead(queue string, limit int64) ([]store.WaitingEntry, erro
 	return e.readQueue(queue, limit)
 }
 
-// firstOfFront is readQueue with a limit of 1, from what this log entry has read ahead.
+// firstOfFront returns the first entry of a queue as a list, which is empty if the queue is. It reads ahead, so that
+// the next calls in this log entry need no scan.
 func (e *entry) firstOfFront(queue string) (_ []store.WaitingEntry, err error) {
 	front := e.fronts[queue]
 	if front == nil {

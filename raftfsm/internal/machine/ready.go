@@ -28,7 +28,7 @@ func (e *entry) ready(c *command.Ready) (*command.Result, error) {
 	return e.endDelay(job, c.Execution, x, c.Missed)
 }
 
-// retryNow is ready for a retry that somebody wants before its time.
+// retryNow ends an execution's wait for its retry before the time, on request.
 func (e *entry) retryNow(c *command.RetryNow) (*command.Result, error) {
 	job, x, err := e.loadExecution(c.Job, c.Execution)
 	if err != nil {
@@ -44,9 +44,10 @@ func (e *entry) retryNow(c *command.RetryNow) (*command.Result, error) {
 	return e.endDelay(job, c.Execution, x, store.Reason_REASON_NONE)
 }
 
-// endDelay lets an execution go on that has waited for the time of its next attempt. With a reason, it is missed instead.
+// endDelay assigns or queues an execution that has waited for the time of its next attempt. If missed is set, it
+// ends the execution as missed for that reason instead.
 func (e *entry) endDelay(job *jobState, exec string, x *store.Execution, missed store.Reason) (_ *command.Result, err error) {
-	ignore := heldByPause // assignOrQueue asks, once the execution's group lets it go on
+	ignore := heldByPause // assignOrQueue checks the pause, once the execution's group lets it go on
 	if wasAttempted(x) || !e.follows(deadlineAppliesAfterDelay) {
 		ignore |= pastDeadline
 	}

@@ -26,9 +26,10 @@ func (e *entry) recallAhead(job *jobState) error {
 	return nil
 }
 
-// recallHeld asks nodes for the attempts that the job's pause holds unless they have started. They are due, but
-// a node may lack a free processor, or its clock may be behind. Most of them run, so nothing is stored, and a
-// node that keeps one does not answer. The first attempts of scheduled runs are left to recallAhead.
+// recallHeld asks nodes to give back the attempts that the job's pause holds, unless they have started. Such
+// attempts are due, but a node may lack a free processor, or its clock may be behind. Most of them are running, so
+// the recall is not stored, and a node that keeps an attempt does not answer. recallAhead handles the first attempts
+// of scheduled runs.
 func (e *entry) recallHeld(job *jobState) error {
 	if !e.follows(pauseRecallsHeld) {
 		return nil

@@ -43,8 +43,9 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 		return e.redriveOnEachNode(job, c, x)
 	}
 	// The job's queue moves on only at the end of the entry, so it can have waiters while the job looks idle.
-	queues := (wouldOverlap || e.follows(redriveStaysBehindQueue) && e.m.waitingInJobQueue[jobQueue(job.id, x.Target)] > 0) &&
-		(usesJobQueue(job.definition(), x) || redriveWaitsForTurn(c, x))
+	othersAreQueued := e.follows(redriveStaysBehindQueue) && e.m.waitingInJobQueue[jobQueue(job.id, x.Target)] > 0
+	mustWait := wouldOverlap || othersAreQueued
+	queues := mustWait && (usesJobQueue(job.definition(), x) || redriveWaitsForTurn(c, x))
 	if err := e.reopenExecution(job, c, x); err != nil {
 		return nil, err
 	}
@@ -70,10 +71,14 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 	return &command.Result{Execution: c.Execution, Status: x.Status, Changed: true}, e.saveJob(job)
 }
 
-// returnsToPlace reports whether a redrive puts x back at its position in its group, and not at the end. That keeps
-// the order of a group which waits for its repair. Below feature level 6, only an attempt shows that x had a place.
+// returnsToPlace reports whether a redrive puts x back at its position in its group, and not at the end. So a group
+// that waits for the repair of x keeps its order.
 func (e *entry) returnsToPlace(job *jobState, x *store.Execution) (bool, error) {
-	if x.Group == "" || !x.LeftLine && !store.HasStarted(x) || !job.exists() || e.m.isSweptToEnd(groupOf(job, x)) { // that sweep would end it
+	hadPlace := x.LeftLine || store.HasStarted(x) // below feature level 6, LeftLine is not set
+	if x.Group == "" || !hadPlace || !job.exists() {
+		return false, nil
+	}
+	if e.m.isSweptToEnd(groupOf(job, x)) { // the sweep would end x at its old position
 		return false, nil
 	}
 	pause, err := e.groupPause(job, x.Group)
@@ -122,8 +127,12 @@ func (e *entry) refuseRedrive(job *jobState, c *command.Redrive, x *store.Execut
 	case x.HasPayload && !e.follows(redriveLooksForPayload):
 		return conflict("execution %s had a payload of its own, which is not kept after the end (%s): trigger the job anew", id, x.Status), nil
 	}
-	if superseded, err := e.isSuperseded(job, c.Execution, x); err != nil || superseded && c.Queue && e.follows(unsuccessfulAreListed) { // a person may still ask for this one
-		return conflict("execution %s was replaced by a later trigger (%s)", id, x.Status), err
+	superseded, err := e.isSuperseded(job, c.Execution, x)
+	if err != nil {
+		return nil, err
+	}
+	if superseded && c.Queue && e.follows(unsuccessfulAreListed) { // a redrive of this execution alone is still allowed
+		return conflict("execution %s was replaced by a later trigger (%s)", id, x.Status), nil
 	}
 	if lost, err := e.lostPayload(c, x); lost || err != nil { // it may have ended before the upgrade
 		return conflict("execution %s had a payload of its own, which an older release did not keep after the end (%s): trigger the job again", id, x.Status), err

@@ -9,14 +9,15 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// A trigger with Replace takes over the first execution of its group that has not started, and ends or
-// supersedes the others (supersede.go). So a stream of replacements has one record, and one that is due keeps its place in a queue.
+// A trigger with Replace takes over the first execution of its group that has not started, and ends or supersedes
+// the others (supersede.go). So a stream of replacements has one record, and a replacement that is due keeps the
+// place in a queue.
 //
 // The idempotency keys of all replacements refer to that execution, so a repeated old call does not bring
 // its payload back. The execution has the newest key, and the store lists its former ones.
 //
-// Only its node knows whether an assigned attempt has started. A replacement that postpones the work asks the
-// node for it. One that runs at once, or has a MaxDelay, does not: while the node is busy, a stream of them
+// Only its node knows whether an assigned attempt has started. A replacement that postpones the work recalls the
+// attempt. A replacement that runs at once, or has a MaxDelay, does not: while the node is busy, a stream of them
 // would keep the group from ever running.
 
 // replace has a trigger replace the unstarted executions of its group. It returns nil if there is none to
@@ -47,10 +48,12 @@ func (e *entry) replaceUnstarted(job *jobState, c *command.Trigger, recalls bool
 	if err == nil && (hasOthers || e.m.groupSweeps[sweep]) { // the sweep of an earlier replacement would end the first
 		err = e.sweepGroup(job, sweep, &store.GroupSweep{Spared: first.exec, Recalls: recalls})
 	}
-	if err != nil || job.state.ActiveGrouped+job.state.Queued == 0 && !job.definition().EveryNode {
+	mayHaveGroupsOnNodes := job.state.ActiveGrouped+job.state.Queued > 0 || job.definition().EveryNode
+	if err != nil || !mayHaveGroupsOnNodes {
 		return first, err
 	}
-	for _, id.Node = range slices.Sorted(maps.Keys(e.m.sessions)) { // the job may run on every node, or have done so
+	for _, node := range slices.Sorted(maps.Keys(e.m.sessions)) { // the job may run on every node, or have done so
+		id.Node = node
 		g, err := e.loadGroup(id)
 		hasAny := g.size() > 0
 		if err == nil && !hasAny && job.definition().EveryNode {
@@ -77,7 +80,9 @@ func (e *entry) firstUnstarted(id store.GroupID, recalls bool) (first ledgerReco
 	if g.Contender != "" {
 		candidates = append(candidates, g.Contender)
 	}
-	hasStarted := recalls && g.Running > 0 || g.Active > uint64(len(candidates)) && e.follows(replaceReachesStarted)
+	recallsRunning := recalls && g.Running > 0
+	reachesOtherActive := g.Active > uint64(len(candidates)) && e.follows(replaceReachesStarted)
+	hasStarted := recallsRunning || reachesOtherActive
 	if g.InLine > 0 {
 		head, err := e.firstMember(g, store.LineList)
 		if err != nil {
@@ -115,8 +120,9 @@ func (e *entry) takeOver(job *jobState, c *command.Trigger, exec string, x *stor
 	if err != nil {
 		return nil, err
 	}
-	if othersInLine := g.InLine > 1 || g.InLine == 1 && !isInLine(x); othersInLine && e.follows(replaceReachesStarted) {
-		keepsPlace = false // one with a checkpoint may be behind it, and would undo its work
+	othersInLine := g.InLine > 1 || (g.InLine == 1 && !isInLine(x))
+	if othersInLine && e.follows(replaceReachesStarted) {
+		keepsPlace = false // a member with a checkpoint may be behind x, and would undo its work
 	}
 	if keepsPlace {
 		err = e.unwatchDeadline(job, exec, x)
@@ -154,7 +160,7 @@ func replacedTime(c *command.Trigger, x *store.Execution) int64 {
 	return min(c.At, max(x.CreatedAt+c.MaxDelay, x.TriggerTime))
 }
 
-// withdrawUnstarted is withdraw for an execution that then begins anew.
+// withdrawUnstarted takes an execution out of all lists, indexes and counts, so that it can begin anew.
 func (e *entry) withdrawUnstarted(job *jobState, exec string, x *store.Execution) error {
 	wasActive := isActive(x)
 	err := e.withdraw(job, exec, x)

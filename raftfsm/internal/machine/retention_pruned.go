@@ -9,7 +9,7 @@ func (e *entry) notePruned(job *jobState, x *store.Execution) error {
 		return nil
 	}
 	ofJob, grew := withPruned(job.state.Pruned, x)
-	if !grew { // the record for all jobs is at least as far
+	if !grew { // the record for all jobs covers at least as much as the job's
 		return nil
 	}
 	job.state.Pruned = ofJob

@@ -33,10 +33,12 @@ func (e *entry) indexForRetention(job *jobState, exec string, x *store.Execution
 	return e.tx.PutEndedTrigger(job.id, kind, store.TriggerEntry{At: x.EndedAt, Exec: exec})
 }
 
-// staysUntilAge reports whether an ended execution is an unsuccessful trigger with its own payload or group,
-// which no number of newer records displaces. One with a lasting key stays as long anyway.
+// staysUntilAge reports whether an ended execution is an unsuccessful trigger with its own payload or group.
+// Retention keeps such a trigger until the age limit, however many newer records there are. It reports false for a
+// trigger with a lasting key, which stays that long anyway.
 func (e *entry) staysUntilAge(x *store.Execution) bool {
-	return x.Status != store.Status_STATUS_SUCCEEDED && (x.HasPayload || x.Group != "") && !store.HasLastingKey(x) && e.follows(failedTriggersStayUntilAge)
+	hasOwnWork := x.HasPayload || x.Group != ""
+	return x.Status != store.Status_STATUS_SUCCEEDED && hasOwnWork && !store.HasLastingKey(x) && e.follows(failedTriggersStayUntilAge)
 }
 
 // keepIfOnlyTooMany saves a record from removal if it has to stay until the age limit, but has ended before

@@ -45,7 +45,7 @@ func (e *entry) reserveStartOrFreeSlot(job *jobState, x *store.Execution) error 
 	if keyOfSlot(x) == "" || !e.isStranded(job, x) {
 		return e.reserveStart(job, x)
 	}
-	e.tryChangeQueue(job.id) // it only counts here: startQueuedAtKey lets no more through than may be taken
+	e.tryChangeQueue(job.id) // this only counts the move; startQueuedAtKey has checked the budget
 	return e.releaseSlot(x)
 }
 

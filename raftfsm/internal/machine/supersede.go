@@ -7,13 +7,13 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// After a trigger with Replace, no earlier member of its group may undo its work. Those that wait end as replaced.
-// The others cannot simply end, and are superseded instead:
+// After a trigger with Replace, no earlier member of its group may undo the trigger's work. Waiting members end as
+// replaced. The others cannot simply end, and are superseded instead:
 //
-//   - One that a node has finishes its attempt, and gets no further one.
-//   - One with a checkpoint is half done, and is completed.
-//   - One that has ended without success needs no repair any more. Its group lists it until then, so that no
-//     replacement has to read the ledger.
+//   - A member on a node finishes its attempt, and gets no further attempt.
+//   - A member with a checkpoint is half done, and is completed.
+//   - A member that has ended without success needs no repair any more. The group has a list of these members, so
+//     that no replacement has to read the ledger.
 
 // replaceMember applies the sweep of a replacement to an unfinished member of its group.
 func (e *entry) replaceMember(job *jobState, sweep *store.GroupSweep, exec string, x *store.Execution) error {
@@ -36,7 +36,13 @@ func appliesTo(sweep *store.GroupSweep, exec string, position uint64) bool {
 
 // replaces reports whether the sweep of a replacement ends a waiting member of its group.
 func (e *entry) replaces(sweep *store.GroupSweep, exec string, x *store.Execution) bool {
-	return appliesTo(sweep, exec, x.GroupPosition) && (!wasAttempted(x) || !x.HasCheckpoint && e.follows(replaceReachesStarted))
+	if !appliesTo(sweep, exec, x.GroupPosition) {
+		return false
+	}
+	if !wasAttempted(x) {
+		return true
+	}
+	return !x.HasCheckpoint && e.follows(replaceReachesStarted)
 }
 
 // replaceOnNode supersedes an execution that a node has, and asks the node to give it back unless it has started.
@@ -95,8 +101,8 @@ func (e *entry) isSuperseded(job *jobState, exec string, x *store.Execution) (bo
 	return position != 0 && appliesTo(sweep, exec, position), err
 }
 
-// listIfUnsuccessful has its group list an execution that has just ended, if a redrive could run it again. The caller
-// writes x.
+// listIfUnsuccessful adds an execution that has just ended to its group's list of unsuccessful executions, if a
+// redrive could run it again. The caller writes x.
 func (e *entry) listIfUnsuccessful(job *jobState, exec string, x *store.Execution) error {
 	if x.Group == "" || !IsRedrivable(x) || x.Reason == store.Reason_REASON_REPLACED || job.deletedSince(x) || !e.follows(unsuccessfulAreListed) {
 		return nil
@@ -111,7 +117,8 @@ func (e *entry) listIfUnsuccessful(job *jobState, exec string, x *store.Executio
 	return e.tx.InsertMember(store.UnsuccessfulMember(job.id, exec, x))
 }
 
-// unlistUnsuccessful takes an execution out of that list, if it is there. The caller writes or removes x.
+// unlistUnsuccessful takes an execution out of its group's list of unsuccessful executions, if it is there. The
+// caller writes or removes x.
 func (e *entry) unlistUnsuccessful(job *jobState, exec string, x *store.Execution) error {
 	if x.UnsuccessfulPosition == 0 {
 		return nil
@@ -153,8 +160,9 @@ func (e *entry) supersedeUnsuccessful(job *jobState, exec string) error {
 	return e.tx.PutExecution(job.id, exec, x)
 }
 
-// markSuperseded notes that an ended execution needs no repair. A failure keeps its status, and gets a reason for people
-// unless it has one. The job's note tells those who count failures that they have to read the records.
+// markSuperseded notes that an ended execution needs no repair. A failure keeps its status, and gets the reason
+// "replaced" unless it has another. The job's LastSuperseded tells the code that counts failures to read the
+// records.
 func (e *entry) markSuperseded(job *jobState, x *store.Execution) {
 	if x.Superseded = true; failed(x.Status) {
 		x.Reason, job.state.LastSuperseded = cmp.Or(x.Reason, store.Reason_REASON_REPLACED), max(job.state.LastSuperseded, e.now, x.EndedAt)

@@ -14,10 +14,10 @@ import (
 // log entry, the job gets a sweep: a record that says what is left to do. Each entry then takes one step
 // through the active index.
 //
-// The change counts from its own entry on. An execution whose turn comes before the sweep has reached it
-// is moved or ended then. Only one that a resume releases can start before the sweep preempts it.
+// The change counts from its own entry on. An execution whose turn comes before the sweep has reached it is moved or
+// ended then. Only an execution that a resume releases can start before the sweep preempts it.
 
-// preemption is the part of a sweep that says which executions a new one ends.
+// preemption is the part of a sweep that says which executions it cancels or terminates.
 type preemption = store.Replacement
 
 // requeueInSteps begins the sweep that moves the executions of an edited job out of the queues of its old
@@ -31,8 +31,8 @@ func (e *entry) requeueInSteps(job *jobState, old *store.Definition) error {
 	return e.saveSweep(job.id, sweep)
 }
 
-// preemptInSteps is cancelOther or terminateOther for a job with many active executions. Those on a node
-// are stopped at once, and a sweep ends those that wait.
+// preemptInSteps cancels or terminates the active executions that x preempts, if they are too many for one entry. It
+// stops the executions on nodes at once, and begins a sweep that ends the waiting executions.
 func (e *entry) preemptInSteps(job *jobState, exec string, x *store.Execution, policy store.Overlap) error {
 	r := &preemption{Target: x.Target, Sequence: e.nextSequence(), Status: store.Status_STATUS_TERMINATED}
 	waitsForOthers := policy == store.Overlap_OVERLAP_CANCEL_OTHER

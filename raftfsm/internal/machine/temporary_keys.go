@@ -7,11 +7,12 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// A temporary key serves to repeat one call, and to read its result. It keeps its record for temporaryKeyLife after
-// the end, whatever the limits of retention are. Then it counts for nothing, and goes with the record. So its record
-// is indexed like that of a trigger with a time, and needs no write when the key expires.
+// A temporary key serves to repeat one call, and to read its result. Retention keeps the execution's record for
+// temporaryKeyLife after its end, whatever the limits are. After that, the key protects nothing, and is removed with
+// the record. So the record is indexed like a trigger with a time, and needs no write when the key expires.
 
-// temporaryKeyLife exceeds elections and deployments. A call that takes longer depends on refuseLateRepeat.
+// temporaryKeyLife is longer than elections and deployments take. If a call is repeated even later, refuseLateRepeat
+// keeps it from running twice.
 const temporaryKeyLife = 15 * minute
 
 // isKeptByTemporaryKey reports whether the record of an ended execution is too young to be removed.
@@ -19,13 +20,14 @@ func (e *entry) isKeptByTemporaryKey(x *store.Execution) bool {
 	return x.KeysAreTemporary && e.now-x.EndedAt < temporaryKeyLife
 }
 
-// noteExpiredKeys records that temporary keys may be gone, all of which were stored up to a time.
+// noteExpiredKeys records that temporary keys which were stored up to the time storedBy may be gone.
 func (job *jobState) noteExpiredKeys(storedBy int64) {
 	job.state.KeysExpiredTo = max(job.state.KeysExpiredTo, storedBy)
 }
 
-// refuseLateRepeat refuses a trigger whose key is unknown, if that may be because it has expired. Otherwise it returns nil,
-// however old the call is: an outage expires no keys, and nor does a job with few records.
+// refuseLateRepeat refuses a repeated trigger whose key is unknown, if the job has removed keys of that age.
+// Otherwise it returns nil, however old the call is: no keys are removed during an outage, or from a job with few
+// records.
 func refuseLateRepeat(job *jobState, c *command.Trigger) *command.Result {
 	if c.RepeatsSince == 0 || c.RepeatsSince > job.state.KeysExpiredTo {
 		return nil
@@ -34,13 +36,15 @@ func refuseLateRepeat(job *jobState, c *command.Trigger) *command.Result {
 	return &command.Result{Code: command.Code_CODE_CONFLICT, Text: fmt.Sprintf(text, job.id)}
 }
 
-// keysExpiredPerReplacement is more than the one key that a replacement adds, so their number stays bounded.
+// keysExpiredPerReplacement is how many expired keys a replacement removes. It adds only one key, so the number of
+// keys stays bounded.
 const keysExpiredPerReplacement = 4
 
 // expireFormerKeys removes some expired keys of an execution that is being replaced. An endless stream of replacements,
 // such as a reminder that each sign of life postpones, would otherwise collect them forever. The caller writes x.
 //
-// Former keys have no times. So it marks the newest, removes those before it once the mark is old enough, and marks again.
+// Former keys have no times. So expireFormerKeys marks the newest key. Once the mark is old enough, it removes the
+// keys before the mark, and marks again.
 func (e *entry) expireFormerKeys(job *jobState, exec string, x *store.Execution) error {
 	if !x.KeysAreTemporary || e.now-x.MarkedAt < temporaryKeyLife {
 		return nil

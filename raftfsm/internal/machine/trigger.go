@@ -122,8 +122,9 @@ func (e *entry) triggerLater(job *jobState, c *command.Trigger, at int64) (*comm
 	return &command.Result{Execution: c.Execution, Status: x.Status, Changed: true}, e.saveAndReleaseJob(job)
 }
 
-// noteTriggerKey saves the store a search of all its tables for the record of a trigger that is certainly new: its key
-// is higher than that of each trigger before. Keys begin with the time of their command, so most are.
+// noteTriggerKey tells the store if a trigger is certainly new, because its key is higher than the key of every
+// earlier trigger. That saves a search of all tables. It applies to most triggers, because a key begins with the
+// time of its command.
 func (e *entry) noteTriggerKey(job *jobState, c *command.Trigger) error {
 	if e.m.highestTriggerKey == "" || c.Execution <= e.m.highestTriggerKey {
 		return nil

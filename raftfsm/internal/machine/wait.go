@@ -42,11 +42,12 @@ const (
 	inTransit           = store.Wait_WAIT_NONE
 )
 
-// isActive reports whether an unfinished execution has passed the overlap policy of its job, so that others may
-// have to wait for it. One that is in transit counts as active.
+// isActive reports whether an unfinished execution has passed the overlap policy of its job, so that others may have
+// to wait for it. An execution in transit counts as active.
 func isActive(x *store.Execution) bool { return inActiveIndex(x) && x.Wait != waitsInBuffer }
 
-// inActiveIndex reports whether an unfinished execution is in the active index. The others can be very many.
+// inActiveIndex reports whether an unfinished execution is in the active index. The index leaves out the states in
+// which very many executions can wait.
 func inActiveIndex(x *store.Execution) bool {
 	return x.Wait != waitsInJobQueue && x.Wait != waitsForTriggerTime && !isHeldAside(x)
 }
@@ -54,8 +55,8 @@ func inActiveIndex(x *store.Execution) bool {
 // isInLine reports whether an execution waits in the line of its group.
 func isInLine(x *store.Execution) bool { return x.Wait == waitsInJobQueue && isGrouped(x) }
 
-// keepsTurnWhileHeld reports whether a held execution stays active. The later items of its group wait for
-// it, and so does all that waited while it had its earlier attempts.
+// keepsTurnWhileHeld reports whether a held execution stays active. It does if it has a group or has started, so
+// that the executions which wait behind it cannot overtake it.
 func keepsTurnWhileHeld(x *store.Execution) bool { return isGrouped(x) || store.HasStarted(x) }
 
 // isHeldAside reports whether an execution is held, and not active meanwhile.
@@ -66,7 +67,8 @@ func canMissDeadline(state store.Wait) bool {
 	return state == waitsInBuffer || state == waitsInJobQueue || state == waitsForResume || state == waitsAtKey || state == waitsForNode
 }
 
-// loadWaiting reads an execution that the list of a state names.
+// loadWaiting reads an execution that a list or queue names. It fails if the execution is not in the state of that
+// list.
 func (e *entry) loadWaiting(job, exec string, state store.Wait) (*store.Execution, error) {
 	x, err := e.tx.Execution(job, exec)
 	if err == nil && x.GetWait() != state {
@@ -168,7 +170,8 @@ func (e *entry) waitForResume(job *jobState, exec string, x *store.Execution) (e
 // waitForReadyTime has an active execution wait for the time of its next attempt.
 func (e *entry) waitForReadyTime(job *jobState, exec string, x *store.Execution, at int64) error {
 	delaysOnlyItsGroup := isGrouped(x) || runsInParallel(job.definitionOrNil(), x)
-	if delaysOnlyItsGroup || x.Sleeping || keyOfSlot(x) != "" && e.isStranded(job, x) {
+	isStrandedWithSlot := keyOfSlot(x) != "" && e.isStranded(job, x)
+	if delaysOnlyItsGroup || x.Sleeping || isStrandedWithSlot {
 		if err := e.releaseSlot(x); err != nil {
 			return err
 		}
@@ -184,8 +187,8 @@ func readyEntry(job, exec string, x *store.Execution) store.DueEntry {
 	return store.DueEntry{At: x.ReadyAt, Kind: store.DueReady, Job: job, Exec: exec}
 }
 
-// waitInGroup has an active execution wait in its group, at its old position. One that has started stays active,
-// and waits for the group's turn. Any other goes back into the line.
+// waitInGroup has an active execution wait in its group, at its old position. If it has started, it stays active,
+// and waits among the group's retries. Otherwise it goes back into the line.
 func (e *entry) waitInGroup(job *jobState, exec string, x *store.Execution) error {
 	clearQueuePosition(x)
 	if err := e.releaseSlot(x); err != nil {
@@ -211,8 +214,8 @@ func (e *entry) waitInGroup(job *jobState, exec string, x *store.Execution) erro
 	})
 }
 
-// waitAtKey queues an active execution at its job's concurrency key. One that has a slot already waits only for
-// the key's rate, in a queue of its own.
+// waitAtKey queues an active execution at its job's concurrency key. If it has a slot already, it waits only for the
+// key's rate, in a separate queue.
 func (e *entry) waitAtKey(job *jobState, exec string, x *store.Execution) error {
 	key := job.definition().ConcurrencyKey
 	queue := keyQueue(key)
@@ -236,7 +239,8 @@ func (e *entry) waitForNode(job *jobState, exec string, x *store.Execution) erro
 	return e.enqueueForNode(job, exec, x, encodeNodeNeeds(job.definition(), x))
 }
 
-// waitInOwnQueue is waitForNode for an execution that also waits for its job's limit; see parallel.go.
+// waitInOwnQueue queues an active execution, without a slot, until a node has free capacity and Job.Parallel allows
+// another attempt there; see parallel.go.
 func (e *entry) waitInOwnQueue(job *jobState, exec string, x *store.Execution) error {
 	if err := e.releaseSlot(x); err != nil {
 		return err
@@ -257,8 +261,9 @@ func (e *entry) enqueueForNode(job *jobState, exec string, x *store.Execution, q
 func (e *entry) enqueue(job *jobState, exec string, x *store.Execution, queue string, state store.Wait) error {
 	setQueuePosition(x, queue, e.rankOf(job, x))
 	x.DeadlineAt = startDeadlineOf(job, x)
-	// One that waits for its own node takes no room from the job's executions on other nodes.
-	x.PastLimit = job.definition().Parallel > 0 && (state == waitsAtKey || keyOfSlot(x) != "" && !boundToNode(x))
+	// An execution that waits for its own node takes no room from the job's executions on other nodes.
+	hasSlotForAnyNode := keyOfSlot(x) != "" && !boundToNode(x)
+	x.PastLimit = job.definition().Parallel > 0 && (state == waitsAtKey || hasSlotForAnyNode)
 	if x.PastLimit {
 		job.state.PastLimit++
 	}
@@ -319,15 +324,18 @@ func (e *entry) stopWaiting(job *jobState, exec string, x *store.Execution) erro
 	return nil
 }
 
-// leave reverses what enter has done for a state, which it returns. The active index stays as it is.
+// leave puts an execution in transit, takes its deadline out of the due index, and returns the state that it was in.
+// The active index stays as it is.
 func (e *entry) leave(job *jobState, exec string, x *store.Execution) (state store.Wait, err error) {
-	if state, x.Wait = x.Wait, inTransit; canMissDeadline(state) {
+	state = x.Wait
+	x.Wait = inTransit
+	if canMissDeadline(state) {
 		err = e.unwatchDeadline(job, exec, x)
 	}
 	return state, err
 }
 
-// stopWaitingInGroup is stopWaiting for the line and the retries of a group. The caller saves the group.
+// stopWaitingInGroup takes an execution out of the line or the retries of its group. The caller saves the group.
 func (e *entry) stopWaitingInGroup(job *jobState, g groupState, exec string, x *store.Execution) error {
 	state, err := e.leave(job, exec, x)
 	switch {
@@ -340,7 +348,8 @@ func (e *entry) stopWaitingInGroup(job *jobState, g groupState, exec string, x *
 	return e.removeMember(g, store.LineList, x)
 }
 
-// stopWaitingForTime is stopWaiting for a trigger that waits for its time. The caller sets the time of the next.
+// stopWaitingForTime takes a trigger out of the lists in which it waits for its time. The caller updates the job's
+// NextTrigger.
 func (e *entry) stopWaitingForTime(job *jobState, exec string, x *store.Execution) error {
 	x.Wait = inTransit
 	job.state.WaitingTriggers--
@@ -352,19 +361,24 @@ func (e *entry) stopWaitingForTime(job *jobState, exec string, x *store.Executio
 	return e.tx.DeleteWaitingTrigger(job.id, triggerEntry(exec, x))
 }
 
-// takeBuffer empties the buffer for a caller that puts back those that keep waiting, and then resets takenFromBuffer.
-// To remove each from the middle would take quadratic time.
+// takeBuffer empties the buffer, and returns its executions. The caller puts back the executions that keep waiting,
+// and then resets takenFromBuffer. Removing each from the middle would take quadratic time.
 func (job *jobState) takeBuffer() (waiting []string) {
-	waiting, job.state.Buffer, job.takenFromBuffer = job.state.Buffer, nil, map[string]bool{}
+	waiting = job.state.Buffer
+	job.state.Buffer = nil
+	job.takenFromBuffer = map[string]bool{}
 	for _, exec := range waiting {
 		job.takenFromBuffer[exec] = true // so that countOverlapping does not take it for an active one
 	}
 	return waiting
 }
 
-// removeFromBuffer never changes the elements of the list, because an undo may bring it back.
+// removeFromBuffer takes an execution out of the buffer. It never changes the elements of the old list, because an
+// undo may bring that list back.
 func (job *jobState) removeFromBuffer(exec string) {
-	switch list, last := job.state.Buffer, len(job.state.Buffer)-1; {
+	list := job.state.Buffer
+	last := len(list) - 1
+	switch {
 	case job.takenFromBuffer[exec]:
 		delete(job.takenFromBuffer, exec)
 	case last >= 0 && list[0] == exec: // the usual cases need no copy
@@ -422,7 +436,7 @@ func (e *entry) activate(job *jobState, x *store.Execution) {
 	}
 }
 
-// activateInGroup is activate for an execution with a group. The caller saves the group.
+// activateInGroup counts an execution as active, in its job and in its group. The caller saves the group.
 func (e *entry) activateInGroup(job *jobState, g groupState, exec string, x *store.Execution) error {
 	job.state.ActiveGrouped++
 	return e.addMember(g, store.ActiveList, exec, x)
@@ -457,7 +471,8 @@ func (e *entry) deactivate(job *jobState, exec string, x *store.Execution) error
 	return e.removeFromActiveIndex(job, exec, x)
 }
 
-// deactivateInGroup is deactivate for an execution that has a group and no slot. The caller saves the group.
+// deactivateInGroup stops counting an execution as active, in its job and in its group. The execution must have no
+// slot. The caller saves the group.
 func (e *entry) deactivateInGroup(job *jobState, g groupState, exec string, x *store.Execution) error {
 	job.state.ActiveGrouped--
 	g.dropContender(exec)
@@ -500,8 +515,8 @@ func (e *entry) moveToJobQueue(job *jobState, exec string, x *store.Execution) e
 	return e.waitInJobQueue(job, exec, x)
 }
 
-// copyForUndo returns a function that sets job and x back to what they are before x enters a state. A savepoint
-// does not cover them.
+// copyForUndo returns a function that sets x and the counts of its job back to what they are now. Call it before x
+// enters a state, because a savepoint does not cover them.
 func copyForUndo(job *jobState, x *store.Execution) (restore func()) {
 	st, old := job.state, proto.CloneOf(x)
 	active, grouped, queued, buffer := st.Active, st.ActiveGrouped, st.Queued, st.Buffer
