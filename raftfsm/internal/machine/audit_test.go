@@ -24,6 +24,7 @@ func (s *scenario) audit() error {
 	return s.f.st.View(func(r *store.Reader) error {
 		a := &auditor{r: r, known: s.f.successPins, references: map[ledgerKey]int{}, wait: map[string]int{}, turns: map[string]int{}, held: map[string]int{}, admitted: map[string]uint64{}, rateJobs: map[string]uint64{}, want: map[string]int{}, load: map[string]int64{}, slots: map[string]uint64{}, waitingForKey: map[string]int{}}
 		a.workIsLeft = s.last != nil && s.last.More
+		a.deletedUpTo = s.deletedUpTo
 		if err := a.readOnce(); err != nil {
 			return err
 		}
@@ -73,7 +74,8 @@ type auditor struct {
 
 	known, references map[ledgerKey]int // unfinished executions that refer to a success: in memory, and by the rows
 
-	workIsLeft   bool // the last entry has asked for another, which may start what waits
+	workIsLeft   bool              // the last entry has asked for another, which may start what waits
+	deletedUpTo  map[string]uint64 // see scenario
 	level        uint32
 	keys         []string        // of all records that a backup has
 	attached     map[string]bool // those of payloads and checkpoints
@@ -278,7 +280,15 @@ func (a *auditor) job(id string) error {
 		return fmt.Errorf("is idle, and %d are buffered", c.buffered)
 	}
 	for target := range c.queuedOn {
-		if !c.on[target] && !c.on[""] && (target != "" || len(c.on) == 0) && !a.workIsLeft {
+		isBusy := c.on[target] || c.on[""] || (target == "" && len(c.on) > 0)
+		if isBusy || a.workIsLeft {
+			continue
+		}
+		behindHeld, err := a.waitsBehindHeld(c, rec, jobQueue(id, target))
+		if err != nil {
+			return err
+		}
+		if !behindHeld {
 			return fmt.Errorf("is idle on %q, and others wait for their turn", target)
 		}
 	}
@@ -308,6 +318,20 @@ func (a *auditor) job(id string) error {
 	return nil
 }
 
+// waitsBehindHeld reports whether a job's queue begins with a trigger on its way to the plain group, which must not
+// overtake a trigger that the job's pause holds.
+func (a *auditor) waitsBehindHeld(c *counts, rec *store.Job, queue string) (bool, error) {
+	if !c.holdsPlainTrigger || (rec.Definition.Parallel == 0 && !c.hasPlainGroup) {
+		return false, nil
+	}
+	first, _, err := a.r.FirstWaiting(queue)
+	if err != nil {
+		return false, err
+	}
+	x, err := a.r.Execution(first.Job, first.Exec)
+	return x != nil && isPlainTrigger(x) && !store.HasStarted(x), err
+}
+
 // triggers takes away what the indexes of a job's triggers hold.
 func (a *auditor) triggers(id string) error {
 	err := a.r.WaitingTriggers(id, store.TriggerEntry{At: -1 << 63}, func(t store.TriggerEntry) (bool, error) {
@@ -326,6 +350,9 @@ func (a *auditor) triggers(id string) error {
 }
 
 type counts struct {
+	holdsPlainTrigger bool // a pause holds a plain trigger that is not in the plain group
+	hasPlainGroup     bool
+
 	st                     *store.Schedule
 	active, rows           uint64
 	buffered               int
@@ -393,6 +420,7 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 		return nil
 	}
 	c.backfilled[x.Backfill]++
+	c.hasPlainGroup = c.hasPlainGroup || x.InPlainGroup
 	if v, err := a.r.Version(id, x.Version); err != nil || v == nil && x.Attempts > x.AttemptsBeforeRedrive { // a redriven one starts with the newest
 		return fmt.Errorf("%s has used version %d, which is gone (%v)", exec, x.Version, err)
 	}
@@ -429,6 +457,7 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 		}
 	}
 	if isHeldAside(x) {
+		c.holdsPlainTrigger = c.holdsPlainTrigger || isPlainTrigger(x)
 		c.queued++
 		return nil
 	}

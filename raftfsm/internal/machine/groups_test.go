@@ -122,7 +122,9 @@ func auditGroups(r *store.Reader, f *applier) error {
 func (a groupAudit) checkPauses(r *store.Reader, job string) (wrong error) {
 	found := uint64(0)
 	err := r.GroupPauses(job, "", func(name string, p *store.GroupPause) bool {
-		if found++; a.failed[p.Number] > p.Failures { // retention may have removed some
+		found++
+		// A pause counts no failures if a request has caused it, or if one of its failures was removed.
+		if p.Failures > 0 && p.Failures != a.failed[p.Number] {
 			wrong = fmt.Errorf("the pause of group %s is {%v}, and %d failures name it", name, p, a.failed[p.Number])
 		}
 		return true

@@ -39,7 +39,7 @@ func TestLotAtKeyIsTheSameAfterRestart(t *testing.T) {
 		}
 		fmt.Fprintf(&script, "> trigger job=few%d id=f%d t=%[2]d\n", key, at+900)
 	}
-	if passed := strings.Count(play(t, script.String()), "assigned") - keys; passed == 0 || passed == keys {
+	if passed := strings.Count(play(t, script.String(), false), "assigned") - keys; passed == 0 || passed == keys {
 		t.Errorf("%d have passed their crowd, so no lot was drawn", passed)
 	}
 }

@@ -19,7 +19,12 @@ func (a *auditor) successes(id string, rec *store.Job, st *store.Schedule) error
 	newest := map[string]string{}
 	for _, exec := range st.NewestSuccesses {
 		newest[store.KeyTarget(exec)] = exec
-		if x, err := a.r.Execution(id, exec); err != nil || x.GetStatus() != store.Status_STATUS_SUCCEEDED {
+		x, err := a.r.Execution(id, exec)
+		hasComeBack := rec.Generation <= a.deletedUpTo[id]
+		if err == nil && x == nil && hasComeBack && a.level <= command.Level6 {
+			continue // a fault of these levels; see TestJobComesBackAfterItsSuccessWasRemoved
+		}
+		if err != nil || x.GetStatus() != store.Status_STATUS_SUCCEEDED {
 			return fmt.Errorf("its newest success %s is %v, %v", exec, x, err)
 		}
 	}

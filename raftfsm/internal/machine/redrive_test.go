@@ -2,6 +2,7 @@ package machine
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
@@ -76,5 +77,43 @@ func TestRedriveStaysBehindTheQueue(t *testing.T) {
 	b.commit(append(b.finishes(succeeded), redrive(keys[2]))...)
 	if second, third := b.record(keys[1]).Wait, b.record(keys[2]).Wait; second != onNode || third != waitsInJobQueue {
 		t.Errorf("the second has %v, the third %v", second, third)
+	}
+}
+
+// Retention may remove the newest success of a job that has removed itself. Up to feature level 6, a redrive then
+// brings the job back with the key of that success still in NewestSuccesses. That is a fault: the key keeps an
+// older execution that succeeds from becoming the newest success. A correction changes what Redrive writes, so it
+// needs a rule at the next level.
+func TestJobComesBackAfterItsSuccessWasRemoved(t *testing.T) {
+	for _, level := range []uint32{command.Level5, command.Level} {
+		b := newBacklog(t, level, &store.Definition{Handler: "h", RemoveAfter: true, Overlap: allowAll})
+		b.trigger(1, &command.Trigger{HasPayload: true})
+		clear(b.live) // it keeps running
+		b.trigger(1, &command.Trigger{})
+		b.finish(store.Status_STATUS_SUCCEEDED)
+		b.commit(&command.Command{Body: &command.Command_Cancel{Cancel: &command.Cancel{Job: "j", Execution: b.oldest, Terminate: true}}})
+		afterSuccess := b.now
+		b.commit(b.edit(func(d *store.Definition) { d.Schedule = "@at 1970-01-01T00:00:01Z" })) // the job removes itself
+		prune := &command.Prune{Job: "j", Before: afterSuccess}
+		b.commit(&command.Command{Body: &command.Command_Prune{Prune: prune}})
+		if b.record(b.newest) != nil {
+			t.Fatal("retention has kept the success")
+		}
+
+		b.commit(&command.Command{Body: &command.Command_Redrive{Redrive: &command.Redrive{Job: "j", Execution: b.oldest}}})
+		if err := b.audit(); err != nil {
+			t.Errorf("level %d: %v", level, err)
+		}
+		b.finish(store.Status_STATUS_SUCCEEDED)
+		if x := b.record(b.oldest); x.Status != store.Status_STATUS_SUCCEEDED {
+			t.Errorf("level %d: the redriven execution is {%v}", level, x)
+		}
+		want := b.oldest
+		if level <= command.Level6 {
+			want = b.newest
+		}
+		if _, st := b.state("j"); !slices.Equal(st.NewestSuccesses, []string{want}) {
+			t.Errorf("level %d: the newest successes are %v, want %s", level, st.NewestSuccesses, want)
+		}
 	}
 }

@@ -26,6 +26,9 @@ type scenario struct {
 	live map[string]command.Assignment // by job, execution and token
 	inc  map[string]uint64
 	jobs []string
+	// deletedUpTo has the sequence number after the last deletion of each job. A job whose generation is not higher
+	// has come back.
+	deletedUpTo map[string]uint64
 
 	// crowded has nodes that have no room for long and then much, for jobs of one kind
 	// that may not start late: queues become long, and go in one entry.
@@ -54,7 +57,7 @@ func memoryStore(t testing.TB) *store.Store {
 func newScenario(t testing.TB, seed uint64) *scenario {
 	s := &scenario{
 		t: t, rnd: rand.New(rand.NewPCG(seed, 1)), now: 1_000_000_000_000,
-		live: map[string]command.Assignment{}, inc: map[string]uint64{},
+		live: map[string]command.Assignment{}, inc: map[string]uint64{}, deletedUpTo: map[string]uint64{},
 	}
 	s.f = newApplier(t, memoryStore(t), s.observe)
 	for i := range 6 {
@@ -69,6 +72,11 @@ func (s *scenario) observe(eff *command.Effects) {
 	s.last = eff
 	for _, a := range eff.Assigned {
 		s.live[liveKey(a.Job, a.Exec, a.Execution.Token)] = a
+	}
+	for _, c := range eff.Changes {
+		if c.Kind == command.JobDeleted {
+			s.deletedUpTo[c.Job] = s.f.st.Applied().Sequence
+		}
 	}
 	for _, h := range eff.Revoked {
 		delete(s.live, liveKey(h.Job, h.Exec, h.Token))

@@ -17,7 +17,7 @@ func TestRedriveAllBeforeReplacementArrives(t *testing.T) {
 	}
 	redrive := fmt.Sprintf("> redrive job=j exec=v%d all=yes t=1001\n", last)
 	script.WriteString("> trigger job=j id=v1000 group=x replace=yes t=1000\n" + redrive)
-	if _, answer, _ := strings.Cut(play(t, script.String()), redrive); !strings.HasPrefix(answer, "  = CONFLICT\n") {
+	if _, answer, _ := strings.Cut(play(t, script.String(), false), redrive); !strings.HasPrefix(answer, "  = CONFLICT\n") {
 		t.Errorf("the redrive: %q", answer)
 	}
 }

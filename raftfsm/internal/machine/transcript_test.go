@@ -17,10 +17,9 @@ import (
 
 var update = flag.Bool("update", false, "write the transcripts anew")
 
-// TestTranscripts plays scripts in testdata/transcripts: a line that begins
-// with "> " is one log entry, what follows it is what the entry did. They are
-// there to be read; -update writes the answers anew. What a state machine that is
-// opened anew for each entry makes of it must be the same.
+// TestTranscripts plays the scripts in testdata/transcripts. A line that begins with "> " is one log entry, and the
+// lines after it say what the entry did; -update writes them anew. The state must pass the audit after each entry,
+// and a state machine that restarts before each entry must reach the same state.
 func TestTranscripts(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("testdata/transcripts/*.txt")
@@ -33,7 +32,7 @@ func TestTranscripts(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			got := play(t, string(want))
+			got := play(t, string(want), true)
 			if *update {
 				if err := os.WriteFile(file, []byte(got), 0o600); err != nil {
 					t.Fatal(err)
@@ -47,23 +46,26 @@ func TestTranscripts(t *testing.T) {
 
 // player plays one script. Instants in scripts are seconds.
 type player struct {
-	t    *testing.T
-	f    *applier
-	eff  *command.Effects
-	logs []logEntry
-	now  float64
-	out  strings.Builder
+	*scenario
+	now float64
+	out strings.Builder
 }
 
-func play(t *testing.T, script string) string {
-	p := &player{t: t}
-	p.f = newApplier(t, memoryStore(t), func(e *command.Effects) { p.eff = e })
+// play returns a script with the answers of the state machine. An audit after each entry is too slow for scripts
+// with thousands of entries.
+func play(t *testing.T, script string, auditEach bool) string {
+	p := &player{scenario: newScenario(t, 1)}
 	lines := bufio.NewScanner(strings.NewReader(script))
 	for lines.Scan() {
 		switch line := lines.Text(); {
 		case strings.HasPrefix(line, "> "):
 			fmt.Fprintln(&p.out, line)
 			p.line(strings.Fields(line[2:]))
+			if auditEach {
+				if err := p.audit(); err != nil {
+					t.Errorf("after %q: %v", line, err)
+				}
+			}
 		case line == "" || strings.HasPrefix(line, "#"):
 			fmt.Fprintln(&p.out, line)
 		}
@@ -91,17 +93,7 @@ func (p *player) line(words []string) {
 		return
 	}
 	cmd.Now = seconds(p.now)
-	data, err := command.Encode(&command.Batch{Commands: []*command.Command{cmd}})
-	if err != nil {
-		p.t.Fatal(err)
-	}
-	log := logEntry{uint64(len(p.logs)) + 1, data}
-	p.logs = append(p.logs, log)
-	res, err := p.f.apply(log)
-	if err != nil {
-		p.t.Fatal(err)
-	}
-	p.result(res[0][0])
+	p.result(p.entry(cmd)[0])
 }
 
 func (p *player) number(s string) float64 {
@@ -172,18 +164,6 @@ func named(values map[string]int32, prefix, name string) int32 {
 	return values[prefix+strings.ToUpper(name)]
 }
 
-func (p *player) state(job string) (rec *store.Job, st *store.Schedule) {
-	_ = p.f.st.View(func(r *store.Reader) error {
-		rec, _ = r.Job(job)
-		st, _ = r.Schedule(job)
-		return nil
-	})
-	if st == nil {
-		st = &store.Schedule{}
-	}
-	return rec, st
-}
-
 func (p *player) command(verb string, a map[string]string) *command.Command {
 	job := a["job"]
 	rec, st := p.state(job)
@@ -212,7 +192,7 @@ func (p *player) command(verb string, a map[string]string) *command.Command {
 			Overlap:    store.Overlap(named(store.Overlap_value, "OVERLAP_", a["overlap"])),
 			Delivery:   store.Delivery(named(store.Delivery_value, "DELIVERY_", a["delivery"])),
 			NodeLabels: labels(a["on"]), EveryNode: a["every"] == "yes", Sticky: a["sticky"] == "yes",
-			SucceedWithin: p.at(a, "within"), KeepAge: p.at(a, "age"),
+			SucceedWithin: p.at(a, "within"), KeepAge: p.at(a, "age"), RemoveAfter: a["remove"] == "yes",
 			Labels: labels(a["labels"]), Follow: p.follow(a),
 			ConcurrencyKey: a["key"], ConcurrencyLimit: p.int(a, "limit"), PerGroup: p.int(a, "each"),
 			Parallel: p.int(a, "parallel"), PauseGroupOnFailure: a["pausing"] == "group", Priority: int32(p.int(a, "priority")),
@@ -328,23 +308,23 @@ func (p *player) result(res *command.Result) {
 	if res.Code != command.Code_CODE_OK {
 		fmt.Fprintf(&p.out, "  = %s\n", strings.TrimPrefix(res.Code.String(), "CODE_"))
 	}
-	for _, a := range p.eff.Assigned {
+	for _, a := range p.last.Assigned {
 		fmt.Fprintf(&p.out, "  assigned: due %s to %s/%d, attempt %d, token %d, version %d\n",
 			short(a.Execution.Due), a.Execution.Node, a.Execution.Incarnation, a.Execution.Attempts, a.Execution.Token, a.Record.Version)
 	}
 	for _, list := range []struct {
 		what string
 		h    []command.Holding
-	}{{"recalled", p.eff.Recalled}, {"canceled", p.eff.Canceled}, {"revoked", p.eff.Revoked}} {
+	}{{"recalled", p.last.Recalled}, {"canceled", p.last.Canceled}, {"revoked", p.last.Revoked}} {
 		for _, h := range list.h {
 			due, _ := store.KeyDue(h.Exec)
 			fmt.Fprintf(&p.out, "  %s: due %s, token %d at %s/%d\n", list.what, short(due), h.Token, h.Node, h.Incarnation)
 		}
 	}
-	for _, c := range p.eff.GroupPauses {
+	for _, c := range p.last.GroupPauses {
 		fmt.Fprintf(&p.out, "  group %s: paused %t, by itself %t\n", c.Group, c.Paused, c.Self)
 	}
-	for _, c := range p.eff.Changes {
+	for _, c := range p.last.Changes {
 		if c.Kind == command.ExecutionEnded {
 			fmt.Fprintf(&p.out, "  ended: due %s, %s\n", short(c.Execution.Due), outcomeText(c.Execution))
 		}
