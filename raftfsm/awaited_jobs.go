@@ -9,20 +9,21 @@ import (
 	"time"
 )
 
-// The leader defers no result of a job for which a caller on any node waits, or has waited within the last seconds. A
-// program that triggers and waits may begin to wait only after a quick handler has returned. That is why the whole job
-// counts, and for a while.
+// The leader defers no result of a job for which a caller on any node waits, or has waited within the last seconds.
+// This applies to the whole job, and outlasts the wait, because a quick handler may return before the program that
+// has triggered it begins to wait.
 const (
-	// awaitRenewal is how often a caller that waits says so again. The leader hears of a job at most that often from
-	// one node, so there may be twice that time in between.
+	// awaitRenewal is how often a waiting caller renews its wait. A node tells the leader of a job at most that
+	// often, so up to twice that time can pass between two messages.
 	awaitRenewal = time.Second
-	awaitLasts   = 3 * awaitRenewal
-	// jobsPerQuestion keeps a question about awaited jobs far below frameMax.
+	// awaitLasts is how long a job counts as awaited after a renewal.
+	awaitLasts = 3 * awaitRenewal
+	// jobsPerQuestion keeps a question about awaited jobs far below link.FrameMax.
 	jobsPerQuestion = 1_000
 )
 
-// Await says that a caller waits for the end of an execution of a job, until it calls done. Defer then delays none of
-// the job's results, and those that wait are committed at once.
+// Await says that a caller waits for the end of an execution of a job, until it calls done. Defer then delays none
+// of the job's results, and the leader commits the results that it has deferred already.
 func (n *Node) Await(job string) (done func()) {
 	if !n.defersResults() {
 		return func() {}
@@ -42,8 +43,8 @@ func (n *Node) Await(job string) (done func()) {
 	return done
 }
 
-// tellAwaitedJobs tells the leader for which jobs callers on this node wait, until the node closes. If the leader misses
-// that, a result is at most deferMax late until the next renewal.
+// tellAwaitedJobs tells the leader for which jobs callers on this node wait, until the node closes. If a message is
+// lost, results are late by at most deferMax until the next renewal.
 func (n *Node) tellAwaitedJobs() {
 	for {
 		select {
@@ -82,7 +83,7 @@ func (n *Node) knowsWhatIsAwaited() bool {
 	return time.Since(a.termSeen) > awaitLasts
 }
 
-// awaitedJobs has the jobs for which callers wait: those of this node, and on the leader those of all.
+// awaitedJobs has the jobs for which callers on this node wait. On the leader, it has the jobs of all nodes.
 type awaitedJobs struct {
 	hasUntold chan struct{}
 
@@ -94,14 +95,15 @@ type awaitedJobs struct {
 	termSeen time.Time
 }
 
-// renew notes a caller on this node, unless one was noted a moment ago. It reports whether it has.
+// renew notes that a caller on this node waits for a job, and reports whether it has. It does nothing within
+// awaitRenewal of the job's last renewal.
 func (a *awaitedJobs) renew(job string, tellLeader bool) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if time.Since(a.renewed[job]) < awaitRenewal {
 		return false
 	}
-	a.note(job)
+	a.noteLocked(job)
 	if tellLeader {
 		a.untold = append(a.untold, job)
 		signal(a.hasUntold)
@@ -114,12 +116,12 @@ func (a *awaitedJobs) add(jobs []string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, job := range jobs {
-		a.note(job)
+		a.noteLocked(job)
 	}
 }
 
-// note needs mu.
-func (a *awaitedJobs) note(job string) {
+// noteLocked marks a job as awaited from now on, and forgets expired jobs from time to time.
+func (a *awaitedJobs) noteLocked(job string) {
 	now := time.Now()
 	if now.Sub(a.swept) > awaitLasts {
 		maps.DeleteFunc(a.renewed, func(_ string, at time.Time) bool { return now.Sub(at) > awaitLasts })

@@ -26,8 +26,8 @@ type Cluster struct {
 	// they must keep out everyone who may not take part, for example with mutual TLS.
 	Listener net.Listener
 	Dial     func(ctx context.Context, addr string) (net.Conn, error)
-	// Advertise is the address that this node tells the others. By default it is that in Peers, or one at which
-	// they have reached it.
+	// Advertise is the address that this node tells the others. The default is its address in Peers, or else an
+	// address at which the others have reached it.
 	Advertise string
 	// Peers are the voters of a new cluster, this node included.
 	Peers []Peer
@@ -40,7 +40,8 @@ type Cluster struct {
 	// Voters is how many voters this node keeps while it leads. Default 3. Without Voters, Discover and
 	// Ephemeral, the node itself always votes.
 	Voters int
-	// Zone names what may fail together with the node. The leader spreads the votes over the zones.
+	// Zone names a set of nodes that may fail together, such as a data center. The leader spreads the votes over the
+	// zones.
 	Zone string
 	// Ephemeral says that the node does not come back. It leaves in Depart, or is removed when it is dead.
 	Ephemeral bool
@@ -205,7 +206,10 @@ func (n *Node) awaitCluster() error {
 			if !n.cfg.Cluster.discovers() {
 				n.tasks.Go(n.watchFormerPeers)
 			}
-			return cmp.Or(n.whyCannotTakePart(), n.settleSince(), n.announceMember())
+			excludedErr := n.whyCannotTakePart()
+			sinceErr := n.adoptSinceOfSeat()
+			announceErr := n.announceMember()
+			return cmp.Or(excludedErr, sinceErr, announceErr)
 		}
 		if err := cmp.Or(n.starting.Err(), n.whyCannotTakePart()); err != nil {
 			return err

@@ -19,8 +19,8 @@ type situation struct {
 	peers      []peerOutlook
 }
 
-// lookAround asks the other nodes. They call back only a node that has read its files, because no other has told
-// them its address.
+// lookAround asks all other nodes for their outlooks. It asks them to call back only if this node has read its
+// files, because it does not tell them its address before.
 func (n *Node) lookAround() situation {
 	s := n.ownSituation()
 	s.peers = n.askOutlooks(n.otherNodes(), s.hasLog && s.addr != "")
@@ -41,7 +41,8 @@ func (n *Node) Reach() string {
 	return n.explain(n.lookAround())
 }
 
-// explain is Reach for a situation that is known.
+// explain describes a situation for an error text: which nodes were reached, what discovery has found, and what to
+// do.
 func (n *Node) explain(s situation) string {
 	parts := s.describe()
 	if n.cfg.Cluster.discovers() {
@@ -92,14 +93,14 @@ func (s situation) advice() string {
 	}
 	var misdirected []string
 	for _, p := range s.peers {
-		if wrong := (*mesh.SecretError)(nil); errors.As(p.err, &wrong) { // that node is alive, so a recovery would do harm
+		if errors.As(p.err, new(*mesh.SecretError)) { // that node is alive, so a recovery would do harm
 			return fmt.Sprintf("the node at %s has other secrets: %s", p.addr, mesh.SecretAdvice)
 		}
 		if errors.Is(p.err, mesh.ErrCluster) || errors.Is(p.err, mesh.ErrIdentity) || errors.Is(p.err, mesh.ErrNode) {
 			misdirected = append(misdirected, p.node)
 		}
 	}
-	if misdirected != nil { // or a lost node's address was given to another
+	if misdirected != nil { // the options are wrong, or another node has got the address of a lost node
 		return fmt.Sprintf("other nodes answer in place of %s: correct Cluster.ID or the addresses; if those are right, %s", quoted(misdirected), s.adviceForMissing())
 	}
 	return s.adviceForMissing()
@@ -137,7 +138,7 @@ func (s situation) nameIsInUse() bool {
 	return !s.hasLog && slices.ContainsFunc(s.peers, func(p peerOutlook) bool { return p.Leader == s.self || p.HasLease })
 }
 
-// peer returns what came of asking a node, and whether it was reached.
+// peer returns the answer of a node, and whether the node was reached.
 func (s situation) peer(node string) (p peerOutlook, reached bool) {
 	i := slices.IndexFunc(s.peers, func(p peerOutlook) bool { return p.node == node })
 	if i < 0 {
@@ -156,7 +157,7 @@ func (s situation) cannotCallBack() (nodes []string) {
 	return nodes
 }
 
-// blockedPort returns a warning if a node is alive, and accepts no connections: this one, or the leader.
+// blockedPort returns a warning if this node or the leader is alive but accepts no connections, and nil otherwise.
 func (s situation) blockedPort() *Warning {
 	if callers := s.cannotCallBack(); callers != nil {
 		first, _ := s.peer(callers[0])
@@ -191,7 +192,8 @@ func (s situation) lostVoters() (missing []string) {
 		if voter == s.self {
 			present = len(s.own.Voters) > 0
 		}
-		if !present || p.answered && len(p.Voters) == 0 {
+		hasEmptyDirectory := p.answered && len(p.Voters) == 0
+		if !present || hasEmptyDirectory {
 			missing = append(missing, voter)
 		}
 	}

@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// Identity returns what tells this cluster, or this node without one, from all others. A cluster has a random one
-// soon after it has formed. Until then, all clusters with its ID have the same.
+// Identity returns a text that distinguishes this cluster, or this single node, from all others. A cluster gets a
+// random identity soon after it has formed. Until then, all clusters with the same Cluster.ID have the same
+// identity.
 func (n *Node) Identity() string { return cmp.Or(n.clusterIdentity(), n.st.LogID()) }
 
 // AwaitIdentity waits until Identity is final, for at most limit.

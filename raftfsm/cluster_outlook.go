@@ -22,7 +22,7 @@ import (
 // outlookQuestion asks a node for its outlook.
 type outlookQuestion struct {
 	CallBack   bool             `json:"call_back"`  // try to connect to the node that asks
-	Foreigners []mesh.Foreigner `json:"foreigners"` // that it has met
+	Foreigners []mesh.Foreigner `json:"foreigners"` // that the asking node has met
 }
 
 // outlook is what a node sees of its cluster.
@@ -36,7 +36,7 @@ type outlook struct {
 	CallBackErr string           `json:"call_back_err"` // why it could not connect to the node that asks
 }
 
-// peerOutlook is what came of asking a node.
+// peerOutlook is the outlook of another node, or the reason why there is none.
 type peerOutlook struct {
 	node, addr string
 	err        error // why it was not reached
@@ -52,8 +52,8 @@ func (n *Node) ownOutlook() outlook {
 	}
 	_, leader := n.raft.LeaderWithID()
 	o.Leader, o.VotersMeant, o.Foreigners = string(leader), n.votersMeant(), n.members.warnings.foreigners(n.mesh.Foreigners())
-	votes := n.HasVoteByMember()
-	o.Voters = slices.DeleteFunc(slices.Sorted(maps.Keys(votes)), func(node string) bool { return !votes[node] })
+	hasVote := n.HasVoteByMember()
+	o.Voters = slices.DeleteFunc(slices.Sorted(maps.Keys(hasVote)), func(node string) bool { return !hasVote[node] })
 	return o
 }
 
@@ -85,7 +85,8 @@ func readJSON[T outlookQuestion | outlook](r io.Reader, into *T) error {
 	return json.NewDecoder(io.LimitReader(r, link.FrameMax)).Decode(into)
 }
 
-// askOutlooks asks nodes at the same time.
+// askOutlooks asks nodes for their outlooks, all at the same time. With callBack, each tries to connect to this
+// node.
 func (n *Node) askOutlooks(nodes []string, callBack bool) []peerOutlook {
 	ctx, cancel := context.WithTimeout(context.Background(), n.cfg.Cluster.askTimeout())
 	defer cancel()
@@ -110,16 +111,22 @@ func (n *Node) askOutlook(ctx context.Context, node string, q outlookQuestion) p
 	p := peerOutlook{node: node, addr: cmp.Or(n.Addr(node), "an unknown address")}
 	conn, err := n.mesh.Dial(ctx, mesh.Outlook, node)
 	if err != nil {
-		if !errors.Is(err, mesh.ErrUnknownKind) && !errors.Is(err, mesh.ErrEpoch) { // those are answers
+		if !errors.Is(err, mesh.ErrUnknownKind) && !errors.Is(err, mesh.ErrEpoch) { // a node that refuses was reached
 			p.err = err
 		}
 		return p
 	}
 	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	var o outlook
-	if json.NewEncoder(conn).Encode(q) == nil && readJSON(conn, &o) == nil {
-		p.answered, p.outlook = true, o
+	stop := context.AfterFunc(ctx, func() { conn.Close() })
+	defer stop()
+	if err := json.NewEncoder(conn).Encode(q); err != nil {
+		return p
 	}
+	var o outlook
+	if err := readJSON(conn, &o); err != nil {
+		return p
+	}
+	p.answered = true
+	p.outlook = o
 	return p
 }

@@ -32,9 +32,10 @@ const (
 )
 
 const (
-	// leasesUntilNoSpare is how long the same voters must be without a spare one. A rollout replaces a node sooner.
+	// leasesUntilNoSpare is for how many leases the same voters must lack a spare voter before the node warns. A
+	// rollout replaces a node sooner.
 	leasesUntilNoSpare = 6
-	// hearsayLeases is how long a node believes what another has told it. They talk once in each lease.
+	// hearsayLeases is for how many leases a node believes what another has told it. They talk once in each lease.
 	hearsayLeases = 3
 )
 
@@ -64,7 +65,7 @@ func (w *warnings) hear(node string, foreigners []mesh.Foreigner) {
 	w.hearsay[node] = hearsay{foreigners, time.Now()}
 }
 
-// foreigners adds what other nodes have said to the foreigners that this one has met.
+// foreigners returns the foreigners that this node has met and that other nodes have reported, sorted.
 func (w *warnings) foreigners(met []mesh.Foreigner) []mesh.Foreigner {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -75,6 +76,7 @@ func (w *warnings) foreigners(met []mesh.Foreigner) []mesh.Foreigner {
 	return slices.Compact(met)
 }
 
+// update calls change with the lock held.
 func (w *warnings) update(change func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -111,8 +113,8 @@ func (n *Node) otherCluster() *Warning {
 	return otherClusterWarning(n.members.warnings.foreigners(n.mesh.Foreigners()))
 }
 
-// besideOtherCluster returns the warning about a spare voter with the advice that holds while there are two clusters.
-// Either may be nil.
+// besideOtherCluster returns the warning noSpare. If there is also a warning about another cluster, it changes the
+// advice, because nobody should start more nodes then. Both arguments may be nil.
 func besideOtherCluster(noSpare, other *Warning) *Warning {
 	if noSpare == nil || other == nil {
 		return noSpare
@@ -161,7 +163,9 @@ func (n *Node) votersMeant() int {
 func noSpareWarning(live, silent []string, meant int) *Warning {
 	const fewestThatSurvive = 3
 	voters := len(live) + len(silent)
-	if len(live)-1 > voters/2 || meant < fewestThatSurvive && voters <= max(meant, 1) {
+	survivesLoss := len(live)-1 > voters/2
+	isSmallOnPurpose := meant < fewestThatSurvive && voters <= max(meant, 1)
+	if survivesLoss || isSmallOnPurpose {
 		return nil
 	}
 	if len(silent) > 0 {
@@ -191,7 +195,7 @@ func (n *Node) watchVoters() {
 	since := time.Now()
 	n.every(lease/checksPerLease, func() {
 		live, silent, known := n.votersByContact()
-		if !known { // the lack of a leader is reported by itself
+		if !known { // watchRemoval reports the lack of a leader
 			w.update(func() { w.noSpare = nil })
 			return
 		}
@@ -200,7 +204,8 @@ func (n *Node) watchVoters() {
 			meant = n.votersMeant()
 		}
 		warning := noSpareWarning(live, silent, meant)
-		if warning == nil || !slices.Equal(live, before) && !logged.Holds() { // the next step of a rollout
+		looksLikeRollout := !slices.Equal(live, before) && !logged.Holds()
+		if warning == nil || looksLikeRollout {
 			since = time.Now()
 		}
 		if before = live; time.Since(since) < leasesUntilNoSpare*lease {
@@ -213,8 +218,8 @@ func (n *Node) watchVoters() {
 	})
 }
 
-// votersByContact lists the voters that the leader has heard from within a lease, and the others. It reports
-// false if this node has no recent word of that.
+// votersByContact lists the voters that the leader has heard from within a lease, and the silent voters. known is
+// false if the live voters are no majority, which means that this node has no recent report from a leader.
 func (n *Node) votersByContact() (live, silent []string, known bool) {
 	members, lease := n.Members(), n.cfg.Cluster.lease()
 	for _, node := range slices.Sorted(maps.Keys(members)) {
@@ -229,7 +234,8 @@ func (n *Node) votersByContact() (live, silent []string, known bool) {
 	return live, silent, len(live) > len(silent)
 }
 
-// watchPorts compares this node's outlook with those of others once in each lease, until the node closes.
+// watchPorts keeps the warnings about blocked ports and other clusters up to date, until the node closes. Once in
+// each lease, it compares this node's outlook with the outlooks of others.
 func (n *Node) watchPorts() {
 	lease, w := n.cfg.Cluster.lease(), &n.members.warnings
 	var logged, split lasting.Condition
@@ -268,8 +274,8 @@ func (n *Node) watchPorts() {
 	})
 }
 
-// compareOutlooks asks the nodes that matter now: a follower its leader, a leader the members that do not renew
-// their leases, and any other node all that it knows.
+// compareOutlooks returns the situation with the outlooks that matter now. A follower asks its leader, a leader asks
+// the members that do not renew their leases, and a node without a leader asks all nodes.
 func (n *Node) compareOutlooks() situation {
 	s := n.ownSituation()
 	switch s.own.Leader {

@@ -96,7 +96,7 @@ type (
 	PruneEvents = command.PruneEvents
 	// BeginErasure records that somebody erases a group or a job.
 	BeginErasure = command.BeginErasure
-	// Erase removes one thing for an erasure.
+	// Erase removes one record for an erasure, such as an execution or the pause of a group.
 	Erase = command.Erase
 	// ErasedNotable is a notable change that names what is erased.
 	ErasedNotable = command.ErasedNotable

@@ -35,9 +35,10 @@ type Config struct {
 	// OnNoLeader is called if a member of a cluster gives up its start without a leader, because StartTimeout has
 	// passed or the context has ended. It may read the node's state and log, to save them. Then the node closes.
 	OnNoLeader func(*Node)
-	// SaveOrphan is called if the node of a single ephemeral replica has lost the only other voter. It returns nil when
-	// a start with an empty directory would get this node's state, or a newer one. The node then stops, and its next
-	// start is such a one. The context ends when the node closes. If SaveOrphan is nil, the node waits for a recovery.
+	// SaveOrphan is called if the node of a single ephemeral replica has lost the only other voter. It must return
+	// nil only when a start with an empty directory would get this node's state, or a newer state. The node then
+	// stops, and its next start begins with an empty directory. The context ends when the node closes. If SaveOrphan
+	// is nil, the node waits for a recovery.
 	SaveOrphan func(context.Context, *Node) error
 	// TrustView lets OpenNode start a new log from the state in state/ if raft.db is missing or
 	// damaged. OpenNode verifies the state first. The intact state of a single node has every
@@ -67,16 +68,17 @@ type Config struct {
 	LeaderTimeout time.Duration
 	// CloseTimeout bounds Close. Default 10 s.
 	CloseTimeout time.Duration
-	// SnapshotThreshold is how many new log entries make a snapshot due. Default: 8192, if they also
-	// have two thirds of the bytes of the last snapshot. Below feature level 6, 250,000 always do.
+	// SnapshotThreshold is how many new log entries make a snapshot due. By default, a snapshot is due after 8192
+	// entries that together have two thirds of the last snapshot's size. Below feature level 6, it is also due after
+	// 250,000 entries of any size.
 	SnapshotThreshold uint64
 	// SnapshotInterval is how often the node checks SnapshotThreshold, and how long it waits after a
 	// snapshot has failed. Default 2 minutes.
 	SnapshotInterval time.Duration
-	// SnapshotBytes is how many bytes of new log entries make a snapshot due at once. Each million
-	// records add as much, up to eight times. raft.db grows with the entries between snapshots and
-	// never shrinks. Default: two thirds of the last snapshot, and at least 64 MiB. Below feature
-	// level 6, it is at most 512 MiB.
+	// SnapshotBytes is how many bytes of new log entries make a snapshot due at once. The limit grows by
+	// SnapshotBytes with each million records of the state, up to eight times the value. raft.db grows with the
+	// entries between snapshots and never shrinks. Default: two thirds of the last snapshot, at least 64 MiB, and
+	// below feature level 6 at most 512 MiB.
 	SnapshotBytes int64
 
 	// CommitTimeout is how often an idle leader tells its followers how far the log is committed. A

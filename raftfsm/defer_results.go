@@ -2,7 +2,6 @@ package raftfsm
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,8 +17,8 @@ import (
 const (
 	// deferMax is how long a result waits for the next entry.
 	deferMax = 20 * time.Millisecond
-	// busyAfter is by how many entries the log must be ahead of one in each deferMax to be busy. It counts as at
-	// most twice as many.
+	// busyAfter says when the log is busy: when it has got that many entries more than one in each deferMax. logPace
+	// counts a surplus of at most twice that many, so a burst is soon forgotten.
 	busyAfter = 5
 )
 
@@ -49,7 +48,7 @@ func (n *Node) defersResults() bool {
 	return n.clockAdvances && (n.cfg.Cluster == nil || n.Level() >= Level6)
 }
 
-// tellLeader sends a question to the leader, and reports whether that has accepted it.
+// tellLeader sends a question to the leader, and reports whether the leader has accepted it.
 func (n *Node) tellLeader(ctx context.Context, client *link.Client, code byte, body []byte) bool {
 	_, leader := n.raft.LeaderWithID()
 	if leader == "" || string(leader) == n.id {
@@ -75,7 +74,10 @@ func (srv *rpcServer) answerDefer(body []byte) (code byte, answer []byte) {
 // deferAsLeader leaves a request for the next entry, and reports whether it could.
 func (n *Node) deferAsLeader(r *request) bool {
 	r.ctx = context.Background()
-	if n.proposer.whyRefused(r) != nil || !n.knowsWhatIsAwaited() || !n.proposer.deferred.add(r) {
+	if n.proposer.whyRefused(r) != nil || !n.knowsWhatIsAwaited() {
+		return false
+	}
+	if !n.proposer.deferred.add(r) {
 		return false
 	}
 	n.releaseIfAwaited() // the sender may know less, and an entry may have been applied since its check
@@ -84,32 +86,41 @@ func (n *Node) deferAsLeader(r *request) bool {
 
 // releaseIfAwaited commits the deferred results at once if something waits for one of them.
 func (n *Node) releaseIfAwaited() {
-	if results := n.proposer.deferred.commands(); len(results) > 0 && (n.commitIsAwaited.Load() || !n.nothingWaitsFor(results)) {
+	results := n.proposer.deferred.commands()
+	if len(results) == 0 {
+		return
+	}
+	if n.commitIsAwaited.Load() || !n.nothingWaitsFor(results) {
 		signal(n.proposer.deferred.due)
 	}
 }
 
-// endsAWait reports whether applied entries end an execution of an awaited job, or end one and start another that
-// they have not created.
+// endsAWait reports whether applied entries end an execution that something has waited for. Either a caller awaits
+// its job, or the entries also start more executions than they create, so some were queued.
 func (n *Node) endsAWait(e *Effects) bool {
 	ended, created := 0, 0
 	for _, c := range e.Changes {
-		switch {
-		case c.Kind == ExecutionCreated:
+		switch c.Kind {
+		case ExecutionCreated:
 			created++
-		case c.Kind != ExecutionEnded:
-		case n.awaited.has(c.Job):
-			return true
-		default:
+		case ExecutionEnded:
+			if n.awaited.has(c.Job) {
+				return true
+			}
 			ended++
 		}
 	}
 	return ended > 0 && len(e.Assigned) > created
 }
 
+// nothingWaitsFor reports whether no caller and no execution waits for any of the results.
 func (n *Node) nothingWaitsFor(results []*Command) bool {
-	return !slices.ContainsFunc(results, func(c *Command) bool { return n.awaited.has(c.GetFinish().GetJob()) }) &&
-		n.fsm.machine.NothingWaitsFor(results)
+	for _, c := range results {
+		if n.awaited.has(c.GetFinish().GetJob()) {
+			return false
+		}
+	}
+	return n.fsm.machine.NothingWaitsFor(results)
 }
 
 // deferredRequests wait for the next entry. Nobody waits for their answers.
@@ -122,7 +133,8 @@ type deferredRequests struct {
 	timer        *time.Timer // runs while there are requests
 }
 
-// add returns false if r does not fit into one entry with the others.
+// add defers a request, and reports whether it has. It refuses a request that does not fit into one entry with the
+// others.
 func (d *deferredRequests) add(r *request) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

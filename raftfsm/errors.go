@@ -46,11 +46,11 @@ var (
 	ErrForgotten = errors.New("the cluster knows this node, whose directory is empty")
 )
 
-// ErrRefused means that a recovery or a removal was refused, because the members are not as it needs them. Nothing
-// was changed.
+// ErrRefused means that a recovery or a removal was refused, because the state of the members does not allow it.
+// Nothing was changed.
 var ErrRefused = errors.New("refused")
 
-// refusal is ErrRefused with a text of its own, which may come from another node.
+// refusal is an error that matches ErrRefused. Its text may come from another node.
 type refusal string
 
 func (r refusal) Error() string { return string(r) }

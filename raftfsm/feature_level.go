@@ -136,7 +136,7 @@ func (n *Node) raiseIfNeededAtOnce() {
 	}
 }
 
-// raiseOnce is RaiseDue for a caller that need not know of a failure, because RaiseDue is called again anyway.
+// raiseOnce raises the feature level if that is due. It only logs a failure, because RaiseDue is called again later.
 func (n *Node) raiseOnce(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.EntryTimeout)
 	defer cancel()

@@ -128,7 +128,9 @@ func (l *leadership) watchRaft() {
 func (l *leadership) handleElection(e *electionState) {
 	previousLeader := l.lastSeenLeader.Swap(nil)
 	l.suspectDeadIfSilent(previousLeader)
-	e.clusterMayHaveRestarted = l.afterRecovery.Swap(false) || previousLeader == nil && !l.hasLed()
+	followsRecovery := l.afterRecovery.Swap(false)
+	isFirstLeader := previousLeader == nil && !l.hasLed()
+	e.clusterMayHaveRestarted = followsRecovery || isFirstLeader
 	e.catchUpTimeout = time.After(l.readyWithin)
 	if barrierUnderWay := e.barrierResult != nil; barrierUnderWay {
 		e.barrierFromEarlierTerm = true // handleBarrierResult starts a new one when it has ended

@@ -15,7 +15,7 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// TransferLeadershipTo makes another voter the leader, unless the stop of that has begun.
+// TransferLeadershipTo makes another voter the leader. It fails if that voter has begun to stop.
 func (n *Node) TransferLeadershipTo(node string) error {
 	if seat, _ := n.seatOf(node); seat.Traits.Has(storage.Stopping) {
 		return fmt.Errorf("%q is stopping", node)
@@ -32,9 +32,9 @@ func (n *Node) transferTo(node string) error {
 	return n.transferBy(func() raft.Future { return n.raft.LeadershipTransferToServer(raft.ServerID(node), seat.Address()) })
 }
 
-// successorAmong returns the voter that should lead after this node, "" if none is known to be alive and to stay.
-// A node of this release goes before an older one, which would leave their votes with the nodes that stop next.
-// Then the newest member goes first, because a rollout stops it last.
+// successorAmong returns the voter that should lead after this node, "" if none is known to be alive and to stay. It
+// prefers a voter that is up to date. Next it prefers a voter that knows feature level 6, because an older release
+// takes no votes from stopping nodes. Then it takes the newest member, because a rollout stops it last.
 func (n *Node) successorAmong(members []votes.Member) string {
 	candidates := slices.DeleteFunc(slices.Clone(members), func(m votes.Member) bool { return m.Self || !m.Stays() || !m.Confirmed })
 	if len(candidates) == 0 {
@@ -62,7 +62,11 @@ func (n *Node) VoterThatCanPlan(ctx context.Context, jobs []string) (best string
 	question := []byte(strings.Join(jobs, jobSeparator))
 	most, hasVote := n.countPlannable(question), n.HasVoteByMember()
 	for _, node := range slices.Sorted(maps.Keys(hasVote)) {
-		if seat, _ := n.seatOf(node); node == n.id || !hasVote[node] || seat.Traits.Has(storage.Stopping) || int(most) == len(jobs) {
+		if int(most) == len(jobs) {
+			break
+		}
+		seat, _ := n.seatOf(node)
+		if node == n.id || !hasVote[node] || seat.Traits.Has(storage.Stopping) {
 			continue
 		}
 		asking, cancel := context.WithTimeout(ctx, n.cfg.Cluster.absentAfter())

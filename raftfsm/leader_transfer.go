@@ -108,7 +108,8 @@ func (n *Node) checkForStuckTransfer() (paused bool) {
 // transferMax bounds a transfer, because a disk that hangs would hold it up indefinitely.
 const transferMax = 2 * time.Second
 
-// TransferLeadership transfers leadership to another voter, if this node leads. It prefers one that stays.
+// TransferLeadership transfers leadership to another voter, if this node leads. It prefers a voter that is not
+// stopping.
 func (n *Node) TransferLeadership() error {
 	if n.cfg.Cluster == nil || !n.IsLeader() {
 		return nil

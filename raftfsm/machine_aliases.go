@@ -118,7 +118,7 @@ func IsSuccessOf(x *store.Execution, generation uint64, target string) bool {
 }
 
 type (
-	// Settled is the result of Settle.
+	// Settled counts what the preparation of a backup has found and changed.
 	Settled = machine.Settled
 	// Passed is called for a job whose next due time is not after now. It returns the due times up
 	// to now that have no record yet, and the next one after now.
@@ -127,7 +127,8 @@ type (
 	Preparation = machine.Preparation
 )
 
-// PrepareRestore is Settle or CarryOn, and can also pause all jobs.
+// PrepareRestore brings the backup in st up to the time p.Now, without running anything. Settle and CarryOn describe
+// the two ways to do that. With p.Hold, it also pauses all jobs.
 func PrepareRestore(ctx context.Context, st *store.Store, p Preparation) (Settled, error) {
 	return machine.PrepareRestore(ctx, st, p)
 }

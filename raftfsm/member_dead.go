@@ -109,7 +109,8 @@ func (n *Node) RemoveDead(after time.Duration) (dead string, err error) {
 
 // removeLocked removes a member from the configuration. The caller holds the lock of the seats.
 func (n *Node) removeLocked(node string) error {
-	if err := n.writeBarred(storage.BarredOf(n.configuration())); err != nil { // only its seat may have the list
+	// The seat of this member may be the only seat with the newest list of barred nodes.
+	if err := n.writeBarred(storage.BarredOf(n.configuration())); err != nil {
 		return err
 	}
 	remove := func() raft.Future { return n.raft.RemoveServer(raft.ServerID(node), 0, n.cfg.EntryTimeout) }

@@ -13,12 +13,13 @@ import (
 	"github.com/chronos-go/chronos/raftfsm/internal/votes"
 )
 
-// A node leaves in two steps. When its stop begins, it has that written into its seat, so that every leader knows
-// it. It then loses its leadership and its vote to members that run on, and a kill takes neither with it. It stays
-// a member, so that it can commit the results of its attempts. When it closes, it asks the leader whether it may go.
+// A node leaves in two steps. When its stop begins, it asks the leader to mark its seat as stopping, so that every
+// later leader knows it, too. Its leadership and its vote then go to members that keep running, so a kill costs the
+// cluster neither. It stays a member, so that it can commit the results of its attempts. When it closes, it asks the
+// leader whether it may go.
 
-// BeginStop tells the cluster that this node may end within limit, or at any time if that is 0. The node hands over
-// its leadership and its vote in the background. After limit, it counts as a node that runs on.
+// BeginStop tells the cluster that this node may end within limit, or at any time if limit is 0. The node hands over
+// its leadership and its vote in the background. If it still runs after limit, it no longer counts as stopping.
 func (n *Node) BeginStop(limit time.Duration) {
 	var ends time.Time
 	if limit > 0 {
@@ -57,8 +58,8 @@ func (n *Node) yieldIfStopping() error {
 	return nil
 }
 
-// letDepart notes on the leader that a node is closing, and finds another voter for it. decide gets the
-// standing of all members afterwards.
+// letDepart notes on the leader that a node is closing, and finds another voter for it. It then calls decide with
+// all members, and returns its answer.
 func (n *Node) letDepart(node string, decide func([]votes.Member) (mayClose bool)) (mayClose bool, err error) {
 	err = n.changeSeats(func() error {
 		// While a node waits, the others may have gone without a word to this leader.
@@ -84,15 +85,21 @@ func (n *Node) letDepart(node string, decide func([]votes.Member) (mayClose bool
 	return mayClose, err
 }
 
-// answerDeparture tells a follower whether it may close. An ephemeral one may when it is removed. Any other
-// may when it has no vote, or when no member could take that over.
+// answerDeparture tells a follower whether it may close. An ephemeral follower may close once it is removed. Any
+// other may close when it has no vote, or when no member could take its vote over.
 func (srv *rpcServer) answerDeparture(from string) (code byte, answer []byte) {
 	if !srv.leads() {
 		return replyTryAgain, nil
 	}
 	mayClose, err := srv.node.letDepart(from, func(members []votes.Member) bool {
 		i := slices.IndexFunc(members, func(m votes.Member) bool { return m.Node == from })
-		return i < 0 || !members[i].Ephemeral && (!members[i].Voter || !slices.ContainsFunc(members, votes.Member.MayGetVote))
+		if i < 0 {
+			return true
+		}
+		if members[i].Ephemeral {
+			return false
+		}
+		return !members[i].Voter || !slices.ContainsFunc(members, votes.Member.MayGetVote)
 	})
 	if err != nil || !mayClose {
 		return replyTryAgain, nil
@@ -120,38 +127,46 @@ func (n *Node) Depart(limit time.Duration) (mayBeLast bool) {
 		n.left.Store(ok && c.Ephemeral)
 	case <-ctx.Done():
 	}
-	return c.Ephemeral && !n.left.Load() && n.isMember(n.id) && !n.seats.gaveWay.Load() && !n.hasNothingToKeep()
+	if !c.Ephemeral || n.left.Load() || !n.isMember(n.id) {
+		return false
+	}
+	return !n.seats.gaveWay.Load() && !n.hasNothingToKeep()
 }
 
-// lingerForFollowers keeps a node that has led for a moment. Followers learn of a commit only with the next
-// message, and of their removal when they ask again. Those that close with it may never get another leader.
+// lingerForFollowers waits for a moment if this node has ever led. Followers learn of a commit only with the next
+// message, and of their removal when they ask again. Followers that close at the same time may never get another
+// leader.
 func (n *Node) lingerForFollowers(ctx context.Context) {
 	if !n.leadership.hasLed() {
 		return
 	}
 	select {
-	case <-time.After(2*n.cfg.CommitTimeout + 2*departEvery): // Raft sends it within two CommitTimeouts
+	case <-time.After(2*n.cfg.CommitTimeout + 2*departEvery): // Raft sends the next message within two CommitTimeouts
 	case <-ctx.Done():
 	}
 }
 
-// CanHandOverVote reports whether the members that keep running will be a majority of the voters once this one
-// and those like it have departed, because the leader gives their votes away, or drops them.
+// CanHandOverVote reports whether the members that keep running will be a majority of the voters after all other
+// members have departed. The leader gives the votes of departing members away, or drops them if the members are
+// ephemeral.
 func (n *Node) CanHandOverVote(keepsRunning func(node string) bool) bool {
 	if !n.cfg.Cluster.traits().Has(storage.Managed) {
 		return false
 	}
-	heirs, lasting := 0, 0 // who can have a vote afterwards, and how many votes there are at least
+	possibleVoters := 0 // the members that keep running, and vote or may get a vote
+	remainingVotes := 0 // the votes that the leader does not drop
 	for _, s := range n.configuration().Servers {
-		traits, votes, runs := storage.SeatOf(s).Traits, s.Suffrage == raft.Voter, keepsRunning(string(s.ID))
-		if runs && (votes || traits.Has(storage.Managed)) {
-			heirs++
+		traits := storage.SeatOf(s).Traits
+		isVoter := s.Suffrage == raft.Voter
+		runs := keepsRunning(string(s.ID))
+		if runs && (isVoter || traits.Has(storage.Managed)) {
+			possibleVoters++
 		}
-		if votes && (runs || !traits.Has(storage.Ephemeral)) {
-			lasting++
+		if isVoter && (runs || !traits.Has(storage.Ephemeral)) {
+			remainingVotes++
 		}
 	}
-	return heirs > lasting/2
+	return possibleVoters > remainingVotes/2
 }
 
 // handOver repeats the steps of a departure, and reports whether the leader has let this node go. It gives up
@@ -165,9 +180,11 @@ func (n *Node) handOver(ctx context.Context, limit time.Duration) bool {
 		return true
 	}
 	began := time.Now()
-	for lastAnswer := began; n.Err() == nil && time.Since(lastAnswer) < 5*c.heartbeat(); {
+	lastAnswer := began
+	for n.Err() == nil && time.Since(lastAnswer) < 5*c.heartbeat() {
 		if n.IsLeader() {
-			if n.stepDown(time.Since(began) > limit/3) {
+			hurry := time.Since(began) > limit/3
+			if n.stepDown(hurry) {
 				return false // nobody is left who could lead
 			}
 			lastAnswer = time.Now()
@@ -176,7 +193,10 @@ func (n *Node) handOver(ctx context.Context, limit time.Duration) bool {
 			case replyDone:
 				return true
 			case replyRefused: // the leader runs an older release
-				return !c.Ephemeral || n.Remove(ctx, n.id) == nil
+				if !c.Ephemeral {
+					return true
+				}
+				return n.Remove(ctx, n.id) == nil
 			case replyTryAgain:
 				lastAnswer = time.Now()
 			}
@@ -230,9 +250,9 @@ func (n *Node) askLeaderToDepart(ctx context.Context) (code byte) {
 	return code
 }
 
-// stepDown is one step of a leader's departure. It gives votes to the members that replace it, and then
-// makes a voter that stays the leader. In a hurry it does not wait for more voters than one, and takes
-// one that drains. It reports whether nobody is left who could lead.
+// stepDown takes one step of a leader's departure, and reports whether nobody is left who could lead. It gives votes
+// to the members that replace the leader, and then transfers the leadership to a voter that stays. With hurry, it
+// does not wait until the cluster has all its voters, and accepts a successor that drains.
 func (n *Node) stepDown(hurry bool) (isLast bool) {
 	var transferErr error
 	isLast, err := n.letDepart(n.id, func(members []votes.Member) bool {
@@ -241,7 +261,8 @@ func (n *Node) stepDown(hurry bool) (isLast bool) {
 		if successor == "" && hurry {
 			successor = n.successorAmong(votes.WithoutStops(members))
 		}
-		if successor != "" && (hurry || !sparesFollow || votes.Count(members, votes.Member.StillVotes) >= n.cfg.Cluster.voters()) {
+		awaitsVoters := sparesFollow && votes.Count(members, votes.Member.StillVotes) < n.cfg.Cluster.voters()
+		if successor != "" && (hurry || !awaitsVoters) {
 			transferErr = n.abdicate(successor)
 		}
 		othersWait := slices.ContainsFunc(members, func(m votes.Member) bool { return !m.Self && m.Present && m.Ephemeral && m.Leaving })
@@ -253,8 +274,8 @@ func (n *Node) stepDown(hurry bool) (isLast bool) {
 	return isLast
 }
 
-// abdicate transfers the leadership of a node that closes. It first has that written into its seat: a successor that
-// closes, too, would otherwise hand the leadership back. The caller holds the lock of the seats.
+// abdicate transfers the leadership of a node that closes. It first marks the node's seat as closing, because a
+// successor that closes, too, would otherwise hand the leadership back. The caller holds the lock of the seats.
 func (n *Node) abdicate(successor string) error {
 	if seat, _ := n.seatOf(n.id); !seat.Traits.Has(storage.Closing) {
 		seat.Traits += storage.Closing

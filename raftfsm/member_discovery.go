@@ -32,7 +32,7 @@ func (n *Node) newFinder() *formation.Finder {
 			return epoch
 		},
 	}
-	if c.isSingleReplica() { // two that start together would otherwise both vote, and the loss of either would stop the other
+	if c.isSingleReplica() { // two replicas that start together would both vote, and the loss of either would stop the other
 		cfg.Voters = 1
 	}
 	switch {

@@ -11,9 +11,9 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// A single ephemeral replica is a cluster only so that it can hand over to its successor. Nobody who runs one expects
-// to repair a cluster, and its directory outlives a restart of its container. So where that directory would keep each
-// later start from working, the node gives way: its next start begins with an empty one.
+// A single ephemeral replica is a cluster only so that it can hand over to its successor. Its users do not expect to
+// repair a cluster, and its directory outlives a restart of its container. So if that directory would make every
+// later start fail, the node gives way: its next start begins with an empty directory.
 
 // ErrSaved is in the error of an orphan that has stopped itself after its last backup.
 var ErrSaved = errors.New("it has given way to the backups")
@@ -21,8 +21,9 @@ var ErrSaved = errors.New("it has given way to the backups")
 // isSingleReplica reports whether the node is meant to be alone, except while it is replaced.
 func (c *Cluster) isSingleReplica() bool { return c.Ephemeral && c.Replicas == 1 }
 
-// giveWayIfUnused is for a node that has departed, and applies no more entries. If its cluster has never had a job, it
-// may have formed only because the node did not discover its predecessor in time.
+// giveWayIfUnused has a departed single replica give way if its cluster has never had a job. Such a cluster may have
+// formed only because the node did not discover its predecessor in time. Call it when the node applies no more
+// entries.
 func (n *Node) giveWayIfUnused() {
 	if n.leaving.Load() && n.hasNothingToKeep() {
 		n.giveWay("its cluster has never had a job")
@@ -31,7 +32,10 @@ func (n *Node) giveWayIfUnused() {
 
 // hasNothingToKeep reports whether the directory of a single replica has no job, and no vote that another node needs.
 func (n *Node) hasNothingToKeep() bool {
-	return n.cfg.Cluster.isSingleReplica() && store.NeverUsed(n.st.Applied()) && (n.left.Load() || len(n.HasVoteByMember()) == 1)
+	if !n.cfg.Cluster.isSingleReplica() || !store.NeverUsed(n.st.Applied()) {
+		return false
+	}
+	return n.left.Load() || len(n.HasVoteByMember()) == 1
 }
 
 // orphanWatch decides when a node without a leader gives way. One goroutine uses it.
@@ -41,8 +45,8 @@ type orphanWatch struct {
 }
 
 // check stops a node that has been without a leader for long, if it is an orphan and Config.SaveOrphan has saved its
-// state. The node cannot take the vote by itself, because its predecessor may only be cut off. The lock on the backups
-// decides that at the next start.
+// state. The node must not make itself the only voter, because its predecessor may only be cut off. At the next
+// start, the lock on the backups shows whether the predecessor is alive.
 func (w *orphanWatch) check(ctx context.Context, n *Node, leaderless time.Duration) {
 	c := n.cfg.Cluster
 	if !c.isSingleReplica() || n.cfg.SaveOrphan == nil || leaderless < c.deadAfter() || time.Since(w.checkedAt) < c.lease() {
@@ -80,8 +84,8 @@ func (n *Node) saveOrphan(ctx context.Context) error {
 	return n.cfg.SaveOrphan(ctx, n)
 }
 
-// lostVoters returns the other voters, and whether this node is an orphan: all of them are gone. Three voters or more
-// are no single replica, whatever the options say. Their survivors wait for a person.
+// lostVoters reports whether this node is an orphan, because all other voters are gone, and returns those voters. A
+// cluster with three or more voters is no single replica, whatever the options say. Its survivors wait for a person.
 func (n *Node) lostVoters() (lost []string, isOrphan bool) {
 	voters := n.ownOutlook().Voters
 	if len(voters) > 2 || n.leaving.Load() || n.Err() != nil {

@@ -25,21 +25,24 @@ func (n *Node) wasRemoved() bool {
 	return !n.joining && n.anyAnswers(stageNotMember) // with an empty log, it may not have been added yet
 }
 
-// anyAnswers reports whether some other node says that about this one.
+// anyAnswers asks the other nodes for the stage of this node, and reports whether any of them answers s.
 func (n *Node) anyAnswers(s stage) bool {
 	return slices.ContainsFunc(n.askPeers(askStage, nil), func(reply link.Frame) bool { return stageIn(reply) == s })
 }
 
-// mayRejoin reports whether a starting node that is no member asks to become one, with the log that it has.
-// An ephemeral node does, because a restart of its container takes long enough to be removed. So does one
-// that discovers its peers and was stopped on its way in, before it had a session. The leader refuses
-// one that a person has removed.
+// mayRejoin reports whether a starting node that is no member asks to join with the log that it has. An ephemeral
+// node does, because the leader removes it during a restart of its container. So does a node that discovers its
+// peers, and was stopped while it joined, before it had a session. The leader refuses a node that a person has
+// removed.
 func (n *Node) mayRejoin() bool {
 	if n.seats.barred.Load() || n.seats.replaced.Load() {
 		return false
 	}
-	if c := n.cfg.Cluster; c.Ephemeral || !c.discovers() {
-		return c.Ephemeral
+	if n.cfg.Cluster.Ephemeral {
+		return true
+	}
+	if !n.cfg.Cluster.discovers() {
+		return false
 	}
 	var session *store.Session
 	err := n.st.View(func(r *store.Reader) (err error) {
@@ -58,20 +61,26 @@ func (n *Node) watchRemoval() {
 	lease := n.cfg.Cluster.lease()
 	ticker := time.NewTicker(lease / checksPerLease)
 	defer ticker.Stop()
-	for hadLeader, askedAt := time.Now(), time.Now(); ; {
+	hadLeader := time.Now()
+	askedAt := time.Now()
+	for {
 		select {
 		case <-ticker.C:
 		case <-n.closing:
 			return
 		}
-		if hasLeader := n.hasLeader(); hasLeader || n.fsm.stopped() != nil {
-			if hadLeader = time.Now(); hasLeader {
-				n.seats.replaced.Store(false) // a leader knows better than the node that has said so
-				majorityLost.End(n.log, "chronos: the cluster has a leader again")
-			}
+		if n.hasLeader() {
+			hadLeader = time.Now()
+			n.seats.replaced.Store(false) // a leader accepts this node, so the node that has called it replaced was wrong
+			majorityLost.End(n.log, "chronos: the cluster has a leader again")
 			continue
 		}
-		mayComeBack, leaderless := n.tryToRejoin(), time.Since(hadLeader)
+		if n.fsm.stopped() != nil {
+			hadLeader = time.Now()
+			continue
+		}
+		mayComeBack := n.tryToRejoin()
+		leaderless := time.Since(hadLeader)
 		// An ordinary election takes less than a lease.
 		if !mayComeBack && leaderless > lease && time.Since(askedAt) >= lease {
 			if askedAt = time.Now(); n.wasRemoved() {
@@ -88,8 +97,9 @@ func (n *Node) watchRemoval() {
 	}
 }
 
-// tryToRejoin asks the cluster to take back an ephemeral node, which the leader removes for its silence. It reports
-// whether that has happened or still may. It does not ask an older release, which forgets who has removed a node.
+// tryToRejoin asks the cluster to take this node back if it is ephemeral, because the leader may have removed it for
+// its silence. It reports whether the node is back, or may still come back. It does not ask in the way of older
+// releases, which do not remember whether a person has removed a node.
 func (n *Node) tryToRejoin() (mayComeBack bool) {
 	if !n.cfg.Cluster.Ephemeral || n.seats.replaced.Load() {
 		return false
@@ -108,8 +118,8 @@ func (n *Node) tryToRejoin() (mayComeBack bool) {
 	return !errors.Is(err, ErrRemoved) && !errors.Is(err, errOlderRelease)
 }
 
-// checkReturn decides on the leader about a node that asks to join. If a person has removed it, it may do so only
-// without state, and is then a new node. The caller holds the lock of the seats.
+// checkReturn decides on the leader whether a node may join. A node that a person has removed may join only without
+// state, and is then no longer barred. The caller holds the lock of the seats.
 func (n *Node) checkReturn(node string, hasState bool) error {
 	barred := storage.BarredOf(n.configuration())
 	switch {
@@ -178,7 +188,8 @@ func (n *Node) removeOnce(ctx context.Context, node string) error {
 			return errors.Join(ErrNoLeader, n.TransferLeadership())
 		}
 		return n.changeSeats(func() error {
-			// Another removal may have come first. The wait is short, because all changes of the members wait with it.
+			// Check again with the lock, because another removal may have come first. Wait only briefly for silent
+			// voters, because all other changes of the members wait for the lock.
 			if n.HasVoteByMember()[node] {
 				if err := n.checkRemoval(ctx, node, n.cfg.Cluster.askTimeout()); err != nil {
 					return err
@@ -214,29 +225,30 @@ func (n *Node) CheckRemoval(ctx context.Context, member string) error {
 	return n.checkRemoval(ctx, member, n.cfg.LeaderTimeout)
 }
 
-// checkRemoval is CheckRemoval with a time for which it waits.
+// checkRemoval returns nil if a majority of the voters that would remain without a member answers within patience.
+// CheckRemoval describes the errors.
 func (n *Node) checkRemoval(ctx context.Context, member string, patience time.Duration) error {
 	var others []string
-	votes := n.HasVoteByMember()
-	for node, voter := range votes {
+	hasVote := n.HasVoteByMember()
+	for node, voter := range hasVote {
 		if voter && node != n.id {
 			others = append(others, node)
 		}
 	}
 	answering := map[string]bool{n.id: true}
-	if hasMajority(votes, answering, member) {
+	if hasMajority(hasVote, answering, member) {
 		return nil
 	}
 	for s := range n.askSurvivors(ctx, others, patience) {
-		if answering[s.Node] = s.counts(); hasMajority(votes, answering, member) {
+		if answering[s.Node] = s.counts(); hasMajority(hasVote, answering, member) {
 			return nil
 		}
 	}
 	if err := cmp.Or(ctx.Err(), n.Err()); err != nil {
 		return err
 	}
-	silent := quoted(silentVoters(votes, answering))
-	if hasMajority(votes, answering, "") {
+	silent := quoted(silentVoters(hasVote, answering))
+	if hasMajority(hasVote, answering, "") {
 		return refusef("without %q, the cluster would have no majority, because of the silent voters %s; bring these back, or remove them first",
 			member, silent)
 	}

@@ -2,8 +2,8 @@ package raftfsm
 
 import "github.com/chronos-go/chronos/raftfsm/mesh"
 
-// memberSince returns the number by which the mesh tells a member from an earlier one with its name: see
-// storage.Seat.Since. This node's own is unknown until it has read its files.
+// memberSince returns the number by which the mesh distinguishes a member from earlier members with its name; see
+// storage.Seat.Since. This node's own number is unknown until it has read its files.
 func (n *Node) memberSince(node string) (since uint64, known bool) {
 	if node != n.cfg.ID {
 		seat, member := n.seatOf(node)
@@ -24,8 +24,8 @@ func (n *Node) loadSince() error {
 	return nil
 }
 
-// settleSince takes the number of a node that has joined from its seat. The node must have caught up.
-func (n *Node) settleSince() error {
+// adoptSinceOfSeat takes the number of a node that has joined from its seat. The node must have caught up.
+func (n *Node) adoptSinceOfSeat() error {
 	seat, member := n.seatOf(n.id)
 	if own, _ := n.memberSince(n.id); own != mesh.Joining || !member {
 		return nil

@@ -33,20 +33,23 @@ func (n *Node) askEach(nodes []string, limit time.Duration, ask func(ctx context
 	}
 }
 
-// rollCall is what some nodes have shown of themselves at one moment.
+// rollCall says which nodes were alive at one moment.
 type rollCall struct {
 	at time.Time
-	// alive is true for a node that has answered, and false for one that cannot be connected. It lacks those
-	// that were silent.
+	// alive is true for a node that has answered, and false for a node whose connection has failed. A node that was
+	// silent until the limit has no entry.
 	alive map[string]bool
 }
 
 // callRoll finds out within limit which of some nodes are alive. Lease renewals show that only after seconds.
 func (n *Node) callRoll(nodes []string, limit time.Duration) rollCall {
 	roll := rollCall{at: time.Now(), alive: map[string]bool{}}
-	for node, err := range n.askEach(nodes, limit, func(ctx context.Context, node string) error { return askIfAlive(ctx, n.controlClient, node) }) {
-		if err == nil || time.Since(roll.at) < limit {
-			roll.alive[node] = err == nil
+	ask := func(ctx context.Context, node string) error { return askIfAlive(ctx, n.controlClient, node) }
+	for node, err := range n.askEach(nodes, limit, ask) {
+		if err == nil {
+			roll.alive[node] = true
+		} else if time.Since(roll.at) < limit {
+			roll.alive[node] = false
 		}
 	}
 	return roll

@@ -29,7 +29,7 @@ type seatRequest struct {
 	Zone   string         `json:"zone"`
 	// HasState reports whether the node has a log from an earlier membership.
 	HasState bool `json:"has_state"`
-	// Since is for the seat of a node that is no member. For mesh.Joining, the leader chooses it.
+	// Since becomes Seat.Since if the node is no member yet. If it is mesh.Joining, the leader chooses the number.
 	Since uint64 `json:"since"`
 }
 
@@ -43,8 +43,8 @@ var errNotGranted = fmt.Errorf("%w: no leader took it in", ErrNoLeader)
 func (n *Node) seatRequest(role byte) seatRequest {
 	r := seatRequest{Role: role, Traits: n.cfg.Cluster.traits(), Zone: n.cfg.Cluster.Zone, HasState: !n.joining}
 	r.Since, _ = n.memberSince(n.id)
-	// The release that knows only the first feature level dials a member's address, so it cannot reach one whose
-	// address is more than its name. It has no options that give a node traits.
+	// The release that knows only the first feature level dials a member's address, so it cannot reach a member with
+	// traits in its address. If the options give this node traits anyway, that release is not in the cluster.
 	if n.isStopping() && (n.Level() > LevelFirst || r.Traits != "") {
 		r.Traits += storage.Stopping
 	}
@@ -101,7 +101,7 @@ func (n *Node) askAllForSeat(r seatRequest, ask func(context.Context, string, se
 	return errNotGranted
 }
 
-// askForSeat sends a request to a node, and returns nil if that leads and has granted it.
+// askForSeat sends a request to a node, and returns nil if that node leads and has granted it.
 func (n *Node) askForSeat(ctx context.Context, node string, r seatRequest) error {
 	body, _ := json.Marshal(r) // never fails
 	reply, _, err := n.controlClient.Ask(ctx, node, askSeat, body)
@@ -116,7 +116,8 @@ func (n *Node) askForSeat(ctx context.Context, node string, r seatRequest) error
 	return cmp.Or(err, unlessDone(reply))
 }
 
-// askInAnyRelease is askForSeat that asks a node of an older release for as much as it understands.
+// askInAnyRelease sends a request to a node, and returns nil if that node leads and has granted it. If the node runs
+// an older release, it asks again with askJoin, which has only the role and the traits.
 func (n *Node) askInAnyRelease(ctx context.Context, node string, r seatRequest) error {
 	if err := n.askForSeat(ctx, node, r); !errors.Is(err, errOlderRelease) {
 		return err
@@ -140,9 +141,9 @@ type announcement struct {
 	at      time.Time
 }
 
-// announceSeat tries once to have this node's traits and zone written into its seat, if that has others. It
-// reports whether it must be called again soon. A leader of an older release may not write them, so a request that
-// was granted is repeated only after a lease.
+// announceSeat asks the leader once to write this node's traits and zone into its seat, if the seat differs. It
+// reports whether it must be called again soon. A leader of an older release may grant the request without writing
+// all of it, so announceSeat repeats a granted request only after a lease.
 func (n *Node) announceSeat() (pending bool) {
 	c, last := n.cfg.Cluster, &n.seats.announced
 	r, term := n.seatRequest(onlyTraits), n.raft.CurrentTerm()
@@ -150,12 +151,14 @@ func (n *Node) announceSeat() (pending bool) {
 	if last.request == r && last.term == term && time.Since(last.at) < c.lease() {
 		return false
 	}
-	// The last request counts, too: this node may not have received the seat that follows from it.
-	if !member || r.isMetBy(seat) && (last.at.IsZero() || last.request == r) {
+	// The seat may only look right, because this node has yet to receive the effect of its last request.
+	askedForOther := !last.at.IsZero() && last.request != r
+	if !member || (r.isMetBy(seat) && !askedForOther) {
 		return false
 	}
 	err := ErrNoLeader
-	if _, leader := n.raft.LeaderWithID(); n.IsLeader() {
+	_, leader := n.raft.LeaderWithID()
+	if n.IsLeader() {
 		err = n.admit(n.id, r)
 	} else if leader != "" && string(leader) != n.id {
 		ctx, cancel := context.WithTimeout(context.Background(), c.askTimeout())
@@ -173,7 +176,8 @@ func (n *Node) announceSeat() (pending bool) {
 // answerSeatRequest answers the questions askSeat and askJoin.
 func (srv *rpcServer) answerSeatRequest(from string, f link.Frame) (code byte, answer []byte) {
 	n := srv.node
-	if !srv.leads() || n.foundedAtLevel > 0 && !n.isOpen.Load() { // a founder raises the feature level first
+	isFounding := n.foundedAtLevel > 0 && !n.isOpen.Load() // a founder raises the feature level first
+	if !srv.leads() || isFounding {
 		return replyTryAgain, nil
 	}
 	r, err := decodeSeatRequest(f)

@@ -246,7 +246,7 @@ func (n *Node) Members() map[string]Member {
 	return out
 }
 
-// Addr returns the address at which this node reaches another, or its own. It is "" if this one does not know it.
+// Addr returns the address at which this node reaches a node, or its own address. It returns "" if it knows none.
 func (n *Node) Addr(node string) string {
 	if n.mesh == nil {
 		return ""
@@ -254,7 +254,8 @@ func (n *Node) Addr(node string) string {
 	return n.mesh.DialAddr(node)
 }
 
-// lastReportOf returns what a leader has last told this node about a member, and when. It is nil if nothing.
+// lastReportOf returns what a leader has last told this node about a member, and when. It returns nil if the last
+// report lacks the member.
 func (m *memberStatus) lastReportOf(node string) (*memberReport, time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -43,7 +43,7 @@ type seatKeeper struct {
 	wake       chan struct{}             // makes keepSeats look at once
 	stopEnds   atomic.Pointer[time.Time] // see BeginStop; nil unless that was called
 	barred     atomic.Bool               // a leader has refused to take this node back
-	replaced   atomic.Bool               // a node knows a later member with this one's name
+	replaced   atomic.Bool               // another node knows a later member with this node's name
 	gaveWay    atomic.Bool               // the next start begins with an empty directory
 	since      atomic.Pointer[uint64]    // see memberSince
 	announced  announcement              // only announceSeat uses it
@@ -69,12 +69,7 @@ type departure struct {
 func (k *seatKeeper) noteDeparture() { k.lastDeparture, k.roll = time.Now(), rollCall{} }
 
 // wakeUp makes keepSeats look at once.
-func (k *seatKeeper) wakeUp() {
-	select {
-	case k.wake <- struct{}{}:
-	default:
-	}
-}
+func (k *seatKeeper) wakeUp() { signal(k.wake) }
 
 // changeSeats calls change when no other change of the members is under way.
 func (n *Node) changeSeats(change func() error) error {
@@ -86,7 +81,7 @@ func (n *Node) changeSeats(change func() error) error {
 	defer func() { <-n.seats.lock }()
 	if term := n.raft.CurrentTerm(); term != n.seats.term {
 		n.seats.term, n.seats.fitSince, n.seats.departures = term, map[string]time.Time{}, map[string]departure{}
-		if slices.ContainsFunc(n.configuration().Servers, isStoppingServer) { // the last leader was told, not this one
+		if slices.ContainsFunc(n.configuration().Servers, isStoppingServer) { // the stop began under an earlier leader
 			n.seats.noteDeparture()
 		}
 	}
@@ -100,7 +95,8 @@ func (n *Node) writeSeat(seat storage.Seat, suffrage raft.ServerSuffrage) error 
 		add = n.raft.AddVoter
 	}
 	if t, ok := n.trans.(*link.Transport); ok {
-		defer t.ChangeAddress(raft.ServerID(seat.Node), seat.Address(), n.cfg.Cluster.heartbeat())()
+		endChange := t.ChangeAddress(raft.ServerID(seat.Node), seat.Address(), n.cfg.Cluster.heartbeat())
+		defer endChange()
 	}
 	return <-n.askRaft(func() raft.Future { return add(raft.ServerID(seat.Node), seat.Address(), 0, n.cfg.EntryTimeout) })
 }
@@ -124,7 +120,8 @@ func (n *Node) keepSeats() {
 	every := n.cfg.Cluster.lease() / checksPerLease
 	timer := time.NewTimer(0) // the start may not have announced the seat
 	defer timer.Stop()
-	for retry := departEvery; ; {
+	retry := departEvery
+	for {
 		select {
 		case <-timer.C:
 		case <-n.seats.wake:
@@ -140,7 +137,10 @@ func (n *Node) keepSeats() {
 			timer.Reset(every)
 		}
 		if n.IsLeader() {
-			if err := cmp.Or(n.spreadIdentity(), n.changeSeats(n.adjustSeats), n.changeSeats(n.yieldIfStopping)); err != nil {
+			identityErr := n.spreadIdentity()
+			adjustErr := n.changeSeats(n.adjustSeats)
+			yieldErr := n.changeSeats(n.yieldIfStopping)
+			if err := cmp.Or(identityErr, adjustErr, yieldErr); err != nil {
 				n.log.Debug("chronos: cannot change the members; retrying", "error", err)
 			}
 		}
@@ -203,21 +203,16 @@ func (n *Node) standings() (members []votes.Member) {
 	maps.DeleteFunc(k.fitSince, func(node string, _ time.Time) bool { return !n.isMember(node) })
 	for _, contact := range contacts {
 		seat, _ := n.seatOf(contact.node)
-		d, leaving := k.departures[contact.node]
+		_, leaving := k.departures[contact.node]
 		m := votes.Member{
 			Node: contact.node, Zone: seat.Zone, Self: contact.node == n.id, Voter: contact.voter,
 			Stopping: seat.Traits.Has(storage.Stopping), Leaving: leaving || seat.Traits.Has(storage.Closing),
 			Managed: seat.Traits.Has(storage.Managed), Ephemeral: seat.Traits.Has(storage.Ephemeral),
 			Dead: now.Sub(contact.heard) >= c.deadAfter(),
 		}
-		// Raft notices only after many seconds that a machine does not answer, so its heartbeats do not count.
-		heard := later(n.renewals.lastRenewalOfNode(m.Node), n.renewals.lastCall(m.Node))
-		alive, known := k.roll.alive[m.Node]
-		gone := d.gone || known && !alive && !heard.After(k.roll.at)
-		m.Present = m.Self || !gone && now.Sub(later(heard, *n.leadership.leadsSince.Load())) < c.absentAfter()
-		m.Confirmed = m.Self || m.Present &&
-			(heard.After(k.lastDeparture) && now.Sub(heard) < c.absentAfter() || alive && now.Sub(k.roll.at) < c.absentAfter())
-		if m.Fit = n.isFit(m.Node); !m.Fit {
+		m.Present, m.Confirmed = n.presenceOf(m.Node, now)
+		m.Fit = n.isFit(m.Node)
+		if !m.Fit {
 			delete(k.fitSince, m.Node)
 		} else if since, ok := k.fitSince[m.Node]; ok {
 			m.FitFor = now.Sub(since)
@@ -227,6 +222,29 @@ func (n *Node) standings() (members []votes.Member) {
 		members = append(members, m)
 	}
 	return votes.WithLastResort(members)
+}
+
+// presenceOf returns votes.Member.Present and Confirmed for a member. The caller holds the lock of the seats.
+func (n *Node) presenceOf(node string, now time.Time) (present, confirmed bool) {
+	if node == n.id {
+		return true, true
+	}
+	k := &n.seats
+	isRecent := func(at time.Time) bool { return now.Sub(at) < n.cfg.Cluster.absentAfter() }
+	// Raft notices only after many seconds that a machine does not answer, so its heartbeats do not count.
+	heard := later(n.renewals.lastRenewalOfNode(node), n.renewals.lastCall(node))
+	alive, known := k.roll.alive[node]
+	failedRollCall := known && !alive && !heard.After(k.roll.at)
+	if k.departures[node].gone || failedRollCall {
+		return false, false
+	}
+	silentSince := later(heard, *n.leadership.leadsSince.Load()) // a new leader has not had the time to hear from it
+	if !isRecent(silentSince) {
+		return false, false
+	}
+	heardSinceDeparture := heard.After(k.lastDeparture) && isRecent(heard)
+	answeredRollCall := alive && isRecent(k.roll.at)
+	return true, heardSinceDeparture || answeredRollCall
 }
 
 // callRollOfVoters finds out which of the members that vote, or could, are alive. It waits only briefly: the
@@ -252,5 +270,8 @@ func (n *Node) isFit(node string) bool {
 	if report == nil || report.Silent == neverHeard || time.Since(at)+time.Duration(report.Silent) >= recently {
 		return false
 	}
-	return n.Level() < Level2 || !report.Differs && time.Duration(report.Delay) < recently // below, renewals do not say
+	if n.Level() < Level2 { // renewals say nothing about the follower's state
+		return true
+	}
+	return !report.Differs && time.Duration(report.Delay) < recently
 }

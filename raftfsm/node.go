@@ -43,8 +43,8 @@ type Node struct {
 	clockAdvances bool // false under testing/synctest, where programs expect results without advancing it
 	pace          logPace
 	awaited       awaitedJobs
-	// commitIsAwaited is set in a cluster while the newest entry has a result that something waited for. Followers learn
-	// of its commit only with the next entry, so deferring must not put that off.
+	// commitIsAwaited is set in a cluster while the newest entry has a result that something waited for. Followers
+	// learn of its commit only with the next entry, so Defer must not delay that entry.
 	commitIsAwaited atomic.Bool
 
 	// For a node that is one of several:
@@ -294,7 +294,7 @@ func (n *Node) reportApplied(e *Effects) {
 	if n.isOpen.Load() {
 		n.raiseIfNeededAtOnce()
 		n.commitIsAwaited.Store(n.mesh != nil && n.IsLeader() && n.endsAWait(e))
-		n.releaseIfAwaited() // the entry was under way when they were deferred
+		n.releaseIfAwaited() // this entry may have made something wait for a result that was deferred meanwhile
 		n.cfg.OnApply(e)
 	}
 }
@@ -325,15 +325,23 @@ func (n *Node) electSelf() {
 
 // awaitReady waits until this node's state is up to date.
 func (n *Node) awaitReady() error {
-	if n.cfg.Cluster != nil {
-		err := n.awaitCluster()
-		gaveUp := errors.Is(err, ErrNoLeader) || err != nil && errors.Is(err, n.starting.Err())
-		if gaveUp && n.cfg.OnNoLeader != nil && !n.joining && !n.hasLeader() && n.whyCannotTakePart() == nil && n.stateError.Load() == nil {
-			n.cfg.OnNoLeader(n)
-		}
-		return err
+	if n.cfg.Cluster == nil {
+		return n.awaitLeader()
 	}
-	return n.awaitLeader()
+	err := n.awaitCluster()
+	if err == nil {
+		return nil
+	}
+	gaveUp := errors.Is(err, ErrNoLeader) || errors.Is(err, n.starting.Err())
+	if gaveUp && n.cfg.OnNoLeader != nil && n.lacksOnlyLeader() {
+		n.cfg.OnNoLeader(n)
+	}
+	return err
+}
+
+// lacksOnlyLeader reports whether this node is a member with an intact state, and has no leader.
+func (n *Node) lacksOnlyLeader() bool {
+	return !n.joining && !n.hasLeader() && n.whyCannotTakePart() == nil && n.stateError.Load() == nil
 }
 
 // awaitLeader is for a node without a cluster. It waits until the node leads and has applied the

@@ -63,9 +63,9 @@ func splitIntoRequests(cmds []*Command) ([]*request, error) {
 	return out, nil
 }
 
-// pack makes the next batch. It waits for a request, or until the deferred ones are due. Those come
-// first, and then the others that wait, as long as they fit into one log entry. It returns false when
-// the proposer closes. The batch may be empty.
+// pack makes the next batch. It waits for a request, or until the deferred requests are due. The batch has the
+// deferred requests first, and then as many waiting requests as fit into one log entry. It may be empty. pack
+// returns false when the proposer closes.
 func (p *proposer) pack() ([]*request, bool) {
 	select {
 	case p.packing <- struct{}{}: // a lock: one goroutine packs at a time

@@ -18,7 +18,8 @@ import (
 //
 // A round, the grace and the spread leave almost two of the promised 24 hours for the work, and for further tries.
 const (
-	// purgeGrace lets the last words of erased attempts reach the log, which refuses them, but keeps them.
+	// purgeGrace is the time for the last reports of erased attempts to reach the log. The state machine refuses
+	// these reports, but their data is in the log.
 	purgeGrace = 10 * time.Minute
 	// purgeSpread keeps the members of a cluster from all purging at once.
 	purgeSpread = 2 * time.Hour
@@ -29,14 +30,19 @@ const (
 	purgeRetryAfter = 20 * time.Minute
 )
 
-// isPurgeDue reports whether a node that has last purged at a time has to purge now. delay is its part of the spread.
+// isPurgeDue reports whether a node whose last purge was at purgedAt has to purge now. delay is its part of
+// purgeSpread.
 func isPurgeDue(rounds *store.ErasureRounds, purgedAt, now time.Time, delay time.Duration) bool {
 	for _, closesAt := range []int64{rounds.GetPreviousClosedAt(), rounds.GetClosesAt()} {
+		if closesAt == 0 {
+			continue
+		}
 		closes := time.Unix(0, closesAt)
-		if command.IsDatedAhead(closesAt, now.UnixNano()) { // nobody knows when it began, so purge daily while it is there
+		if command.IsDatedAhead(closesAt, now.UnixNano()) { // the round's true time is unknown, so purge daily while it lasts
 			closes = purgedAt.Add(time.Duration(command.ErasureRound))
 		}
-		if quiet := closes.Add(purgeGrace); closesAt != 0 && purgedAt.Before(quiet) && !now.Before(quiet.Add(delay)) {
+		graceEnds := closes.Add(purgeGrace)
+		if purgedAt.Before(graceEnds) && !now.Before(graceEnds.Add(delay)) {
 			return true
 		}
 	}
@@ -50,8 +56,9 @@ func purgeDelay(node string) time.Duration {
 	return time.Duration(h.Sum32()) * time.Second % purgeSpread
 }
 
-// noteNewFiles spares a node that has just joined the purges for what it has never had. It also replaces the note
-// about earlier files in the directory, because the leader may not have purged what it has sent.
+// noteNewFiles notes how old the files of a node that has just joined are, so that it does not purge for earlier
+// erasures. This replaces the time of any earlier purge in the directory, because the leader may have sent data that
+// it has not purged yet.
 func (n *Node) noteNewFiles() {
 	if at := n.dir.BeginsAt(); !at.Equal(n.dir.PurgedAt()) {
 		_ = n.dir.NotePurged(at)
@@ -67,25 +74,28 @@ func (n *Node) purgeWhenDue() {
 		cancel()
 	})
 	var failing lasting.Condition
-	for wait := purgeCheckEvery; sleep(ctx, wait); {
+	wait := purgeCheckEvery
+	for sleep(ctx, wait) {
 		err := n.purgeIfDue(ctx)
 		if ctx.Err() != nil || n.Err() != nil {
 			return
 		}
 		failing.Retried(n.log, slog.LevelError, err, "chronos: cannot purge erased data from the files; retrying", "path", n.cfg.Dir)
-		var warning *Warning
-		if wait = purgeCheckEvery; err != nil {
-			wait, warning = purgeRetryAfter, &Warning{
-				Kind: NotPurged, Nodes: []string{n.id},
-				Problem: fmt.Sprintf("node %s cannot purge erased data from its files: %v", n.id, err),
-				Advice:  "repair that, or replace the node and its directory; a purge needs room for a second copy of the state",
-			}
+		if err == nil {
+			wait = purgeCheckEvery
+			n.notPurged.Store(nil)
+			continue
 		}
-		n.notPurged.Store(warning)
+		wait = purgeRetryAfter
+		n.notPurged.Store(&Warning{
+			Kind: NotPurged, Nodes: []string{n.id},
+			Problem: fmt.Sprintf("node %s cannot purge erased data from its files: %v", n.id, err),
+			Advice:  "repair that, or replace the node and its directory; a purge needs room for a second copy of the state",
+		})
 	}
 }
 
-// sleep waits for some time, and reports whether ctx has outlasted it.
+// sleep waits for d. It returns false if ctx ends first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):
@@ -119,24 +129,27 @@ func (n *Node) purgeIfDue(ctx context.Context) error {
 	return n.dir.NotePurged(now)
 }
 
-// purge writes the state, the snapshots and the log anew, without what the state has lost before the call.
+// purge writes the state, the snapshots and the log anew, so that they have no data that was removed before the
+// call.
 func (n *Node) purge(ctx context.Context) error {
 	applied := n.st.Index()
-	// The new log needs an entry that the leader knows it to have. Otherwise a follower refuses an entry that comes a
-	// second time, all before it, and also the leader's snapshot, which is older than its state.
+	// Commit one more entry, so that the new log has an entry that the leader knows this node to have. Otherwise a
+	// follower would refuse an entry that the leader sends again, then all earlier entries, and then the leader's
+	// snapshot, which is older than its state.
 	if err := n.catchUp(ctx); err != nil {
 		return err
 	}
-	err := n.rewriteState(ctx)
-	// Two snapshots are kept. Each also verifies the new state, while the log can still rebuild it.
-	for i := 0; i < 2 && err == nil; i++ {
-		if !sleep(ctx, time.Second) { // the name of a snapshot has its time
+	if err := n.rewriteState(ctx); err != nil {
+		return err
+	}
+	// Replace both snapshots. Each also verifies the new state, while the log can still rebuild it.
+	for range 2 {
+		if !sleep(ctx, time.Second) { // the name of a snapshot has its time, and must be new
 			return ctx.Err()
 		}
-		err = n.Snapshot()
-	}
-	if err != nil {
-		return err
+		if err := n.Snapshot(); err != nil {
+			return err
+		}
 	}
 	patience, cancel := context.WithTimeout(ctx, purgeReadersWait)
 	defer cancel()

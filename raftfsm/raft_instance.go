@@ -26,8 +26,8 @@ func newRaftInstance(r *raft.Raft) *raftInstance {
 	return i
 }
 
-// replace ends Raft, and runs the one that next returns. If that is nil, none runs any more. interrupt must end the
-// calls in which Raft waits for other nodes.
+// replace shuts Raft down, and goes on with the Raft that next returns. If next returns nil, no Raft runs any more.
+// interrupt must end the calls in which Raft waits for other nodes.
 func (i *raftInstance) replace(interrupt func(), next func() (*raft.Raft, error)) error {
 	i.lock <- struct{}{}
 	defer func() { <-i.lock }()
@@ -55,7 +55,7 @@ func (i *raftInstance) Shutdown() raft.Future {
 	return i.now().Shutdown()
 }
 
-// RegisterObserver sets the one observer, also of later instances.
+// RegisterObserver registers an observer with the present Raft and with its replacements. Call it only once.
 func (i *raftInstance) RegisterObserver(o *raft.Observer) {
 	i.lock <- struct{}{}
 	defer func() { <-i.lock }()
@@ -63,7 +63,8 @@ func (i *raftInstance) RegisterObserver(o *raft.Observer) {
 	i.now().RegisterObserver(o)
 }
 
-// Apply is that of Raft. During a replacement it fails as in an election, so that the proposer tries again.
+// Apply proposes an entry to Raft. During a replacement it fails as in an election, so that the proposer tries
+// again.
 func (i *raftInstance) Apply(entry []byte, timeout time.Duration) raft.ApplyFuture {
 	return applyFuture{i.now().Apply(entry, timeout), i}
 }
@@ -90,7 +91,7 @@ func (sharedTransport) Close() error { return nil }
 
 func (i *raftInstance) now() *raft.Raft { return i.current.Load() }
 
-// The other methods are those of Raft.
+// The other methods call the present Raft.
 
 func (i *raftInstance) State() raft.RaftState                      { return i.now().State() }
 func (i *raftInstance) CurrentTerm() uint64                        { return i.now().CurrentTerm() }

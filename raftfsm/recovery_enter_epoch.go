@@ -28,7 +28,8 @@ func (n *Node) enterEpoch(pledge *storage.Pledge) error {
 	defer n.raftStreams.Resume()
 	defer n.dropConnections() // they were made in the old epoch
 	return n.raft.replace(n.dropConnections, func() (*raft.Raft, error) {
-		defer n.logs.RaftPauses()()
+		resume := n.logs.RaftPauses()
+		defer resume()
 		last, err := n.dir.LastEntry()
 		if err == nil && last != pledge.Last {
 			err = errLogChanged
@@ -55,41 +56,41 @@ func (n *Node) restartRaft() (*raft.Raft, error) {
 	if err != nil {
 		return nil, err
 	}
-	return n.newRaft(&restorer{fsm: n.fsm}, len(snapshots) > 0 && snapshots[0].Index > n.st.Index())
+	stateIsBehind := len(snapshots) > 0 && snapshots[0].Index > n.st.Index()
+	return n.newRaft(&restorer{fsm: n.fsm}, stateIsBehind)
 }
 
 // dropConnections closes all connections with other nodes, which then connect again.
 func (n *Node) dropConnections() {
-	n.mesh.Suspend(n.mesh.Suspend(true))
+	wasSuspended := n.mesh.Suspend(true)
+	n.mesh.Suspend(wasSuspended)
 	n.trans.(*link.Transport).CloseStreams()
 }
 
-// belongsToRecovery reports whether a node of another epoch is so only because one of the two has yet to enter that of
-// their recovery. If that is this node, it does so now.
+// belongsToRecovery reports whether this node and a node of another epoch take part in the same recovery, and one of
+// them has yet to enter the new epoch. If this node is behind, it wakes followRecoveries to enter the epoch.
 func (n *Node) belongsToRecovery(node string, ours, theirs mesh.Epoch) bool {
 	pledge := n.recovery.pledge.Load()
 	switch {
 	case pledge == nil:
 		return false
 	case theirs == pledge.Epoch() && ours.Compare(theirs) == mesh.Newer:
-		select {
-		case n.recovery.begun <- struct{}{}:
-		default:
-		}
+		signal(n.recovery.begun)
 		return true
 	}
 	isSurvivor := slices.ContainsFunc(pledge.Members.Servers, func(s raft.Server) bool { return string(s.ID) == node })
 	return ours == pledge.Epoch() && ours.Compare(theirs) == mesh.Older && isSurvivor
 }
 
-// followRecoveries does what a recovery of running survivors asks of this node, until it closes: it enters the epoch,
-// and settles its vote. If the recovery has given it up, it stops.
+// followRecoveries does this node's part in recoveries of running survivors, until the node closes. It enters the
+// new epoch, and then asks for the vote that the options call for. It stops the node if a recovery has given it up.
 func (n *Node) followRecoveries() {
 	const ticksPerLease = 5
 	tick := time.NewTicker(n.cfg.Cluster.lease() / ticksPerLease)
 	defer tick.Stop()
 	var failing lasting.Condition
-	for leaderless := 0; ; {
+	leaderless := 0 // ticks
+	for {
 		select {
 		case <-n.recovery.begun:
 			if err := n.keepPledge(); err != nil && n.Err() == nil {
@@ -103,7 +104,7 @@ func (n *Node) followRecoveries() {
 		}
 		if leaderless++; n.hasLeader() {
 			leaderless = 0
-			n.settleVote()
+			n.adjustOwnVote()
 		}
 		// A node with a leader goes on: only a person can say which of two working clusters is the right one.
 		if leaderless > ticksPerLease && n.isOpen.Load() {
@@ -133,26 +134,30 @@ func (n *Node) keepPledge() error {
 	return err
 }
 
-// settleVote takes one step toward the vote that this node's options ask for, unless the leader decides that. A recovery
-// gives the only vote to the most complete log, also to that of a worker.
-func (n *Node) settleVote() {
+// adjustOwnVote takes one step toward the vote that this node's options call for after a recovery, unless the leader
+// manages its vote. A recovery gives the only vote to the node with the most complete log, even if that node is a
+// worker.
+func (n *Node) adjustOwnVote() {
 	c := n.cfg.Cluster
 	suffrage, member := n.membership(n.id)
 	epoch, _ := n.epoch.current()
-	if !member || n.recovery.pledge.Load().Epoch() != epoch || !n.isOpen.Load() || n.leaving.Load() || c.traits().Has(storage.Managed) {
+	tookPart := member && n.recovery.pledge.Load().Epoch() == epoch
+	isRunning := n.isOpen.Load() && !n.leaving.Load()
+	if !tookPart || !isRunning || c.traits().Has(storage.Managed) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), c.askTimeout())
 	defer cancel()
 	var err error
-	switch votes := suffrage == raft.Voter; {
-	case !votes && !c.Worker:
+	isVoter := suffrage == raft.Voter
+	switch {
+	case !isVoter && !c.Worker:
 		if err = n.catchUp(ctx); err == nil {
 			err = n.askToJoin(joinWithVote)
 		}
-	case votes && c.Worker && n.IsLeader():
+	case isVoter && c.Worker && n.IsLeader():
 		err = n.takeVoteOfWorker(n.id)
-	case votes && c.Worker:
+	case isVoter && c.Worker:
 		_, leader := n.raft.LeaderWithID()
 		_, _, err = n.controlClient.Ask(ctx, string(leader), askTakeVote, nil)
 	}
@@ -166,21 +171,26 @@ func (n *Node) settleVote() {
 func (n *Node) takeVoteOfWorker(node string) error {
 	return n.changeSeats(func() error {
 		members := n.standings()
-		if change := (votes.Change{Action: votes.Demote, Node: node}); votes.KeepsMajority(members, change) {
-			return n.changeSeat(change)
+		demotion := votes.Change{Action: votes.Demote, Node: node}
+		if votes.KeepsMajority(members, demotion) {
+			return n.changeSeat(demotion)
 		}
 		for _, m := range members {
-			if change := (votes.Change{Action: votes.Promote, Node: m.Node}); m.IsSpare() && votes.KeepsMajority(members, change) {
-				return n.changeSeat(change)
+			promotion := votes.Change{Action: votes.Promote, Node: m.Node}
+			if m.IsSpare() && votes.KeepsMajority(members, promotion) {
+				return n.changeSeat(promotion)
 			}
 		}
 		return nil
 	})
 }
 
-// answerTakeVote answers askTakeVote.
+// answerTakeVote takes the vote of the worker that asks, if this node leads.
 func (srv *rpcServer) answerTakeVote(from string) (code byte, answer []byte) {
-	if !srv.leads() || srv.node.takeVoteOfWorker(from) != nil {
+	if !srv.leads() {
+		return replyTryAgain, nil
+	}
+	if err := srv.node.takeVoteOfWorker(from); err != nil {
 		return replyTryAgain, nil
 	}
 	return replyDone, nil

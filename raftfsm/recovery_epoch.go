@@ -109,7 +109,8 @@ func (e *clusterEpoch) supersededBy() error {
 	return e.superseded
 }
 
-// isLeftBehind reports whether a node was in an earlier epoch than this one is now, when it was last refused.
+// isLeftBehind reports whether the epoch that a node had when it was last refused is older than this node's present
+// epoch.
 func (e *clusterEpoch) isLeftBehind(node string) bool {
 	ours, _ := e.current()
 	e.mu.Lock()
@@ -117,9 +118,9 @@ func (e *clusterEpoch) isLeftBehind(node string) bool {
 	return ours.Compare(e.met[node].epoch) == mesh.Older
 }
 
-// givenUpError is supersededBy for a node that is running. Only a later epoch counts, and only that of a node which
-// this one knows, because epochs are compared before the identities of two clusters. It must have been met lately,
-// because a person may have ended that recovery, and kept this cluster.
+// givenUpError returns an error if a recovery has given up this running node, which a node of a later epoch shows.
+// That node must be a member or a peer, because the mesh compares epochs before it compares the identities of
+// clusters. It must also have been met lately, because a person may have ended that recovery, and kept this cluster.
 func (n *Node) givenUpError() error {
 	ours, _ := n.epoch.current()
 	n.epoch.mu.Lock()

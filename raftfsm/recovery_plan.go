@@ -16,18 +16,18 @@ import (
 
 // RecoveryPlan says how a cluster that has lost its majority goes on.
 type RecoveryPlan struct {
-	// Epoch is the one that the recovery begins. It confirms the plan, because it depends on the cluster, on the
-	// nodes of the plan and on the end of Leader's log.
+	// Epoch is the epoch that the recovery begins. Pass it to Recover to confirm the plan. It depends on the
+	// cluster, on the nodes of the plan and on the end of Leader's log.
 	Epoch     string   `json:"epoch"`
 	Leader    string   `json:"leader"` // the survivor with the most complete log
 	Survivors []string `json:"survivors"`
-	// Lost says for each node that is given up, why.
+	// Lost has the nodes that are given up, each with the reason.
 	Lost map[string]string `json:"lost"`
 	// NewestWrite is the time of the newest command that Leader has applied.
 	NewestWrite time.Time `json:"newest_write"`
 }
 
-// Why a node is given up.
+// lostBecause has the reason for which a node in each condition is given up.
 var lostBecause = map[condition]string{
 	isSilent:     "it does not answer",
 	isEmpty:      "its directory is empty; it joins anew",
@@ -38,21 +38,26 @@ var lostBecause = map[condition]string{
 // mostComplete returns the survivor that leads a recovery. All nodes choose the same.
 func mostComplete(nodes []survivor) survivor {
 	return slices.MinFunc(nodes, func(a, b survivor) int {
-		return cmp.Or(falseFirst(a.Condition != isSound, b.Condition != isSound), b.Last.Compare(a.Last),
-			falseFirst(a.Worker, b.Worker), cmp.Compare(a.Node, b.Node))
+		return cmp.Or(
+			falseFirst(a.Condition != isSound, b.Condition != isSound), // sound nodes first
+			b.Last.Compare(a.Last), // then the most complete log
+			falseFirst(a.Worker, b.Worker),
+			cmp.Compare(a.Node, b.Node),
+		)
 	})
 }
 
-// planRecovery decides who goes on. members are those in the log of leader, and nodes has an answer for each of them.
+// planRecovery decides which nodes survive, and returns the plan with the members of the new epoch. members is the
+// list in the log of leader, and nodes has an answer for each member.
 func planRecovery(members raft.Configuration, leader string, nodes []survivor) (RecoveryPlan, raft.Configuration, error) {
-	votes, answering := map[string]bool{}, map[string]bool{}
+	hasVote, answering := map[string]bool{}, map[string]bool{}
 	for _, s := range members.Servers {
-		votes[string(s.ID)] = s.Suffrage == raft.Voter
+		hasVote[string(s.ID)] = s.Suffrage == raft.Voter
 	}
 	for _, s := range nodes {
 		answering[s.Node] = s.counts()
 	}
-	if hasMajority(votes, answering, "") {
+	if hasMajority(hasVote, answering, "") {
 		return RecoveryPlan{}, members, refusef("a majority of the voters answers, so the cluster needs no recovery; " +
 			"to give up a node, run \"chronos members remove\". If no leader is elected, see the logs of the voters")
 	}
@@ -61,9 +66,10 @@ func planRecovery(members raft.Configuration, leader string, nodes []survivor) (
 		if err := s.obstacle(); err != nil {
 			return RecoveryPlan{}, members, err
 		}
-		_, isMember := votes[s.Node]
+		_, isMember := hasVote[s.Node]
+		mayRejoin := s.MayRejoin && !storage.BarredOf(members).Has(s.Node)
 		switch {
-		case s.Condition == isSound && (isMember || s.MayRejoin && !storage.BarredOf(members).Has(s.Node) || s.Node == leader):
+		case s.Condition == isSound && (isMember || mayRejoin || s.Node == leader):
 			plan.Survivors = append(plan.Survivors, s.Node)
 		case s.Condition == isSound || isMember:
 			plan.Lost[s.Node] = lostBecause[s.Condition]
@@ -75,7 +81,7 @@ func planRecovery(members raft.Configuration, leader string, nodes []survivor) (
 	return plan, next, nil
 }
 
-// obstacle returns why no recovery can begin while a node is as it is, nil if one can.
+// obstacle returns why the condition of a node prevents a recovery, nil if it does not.
 func (s survivor) obstacle() error {
 	switch {
 	case s.Leader != "":
@@ -93,13 +99,15 @@ func (s survivor) obstacle() error {
 	return nil
 }
 
-// errRecoveredAlready is a refusal that may be due to the very recovery that was asked for.
+// errRecoveredAlready means that another node is in a later epoch. The requested recovery itself may have begun that
+// epoch.
 var errRecoveredAlready = refusef("the cluster was recovered already")
 
-// hasMajority reports whether more than half of the voters answer, not counting one member.
-func hasMajority(votes, answering map[string]bool, without string) bool {
+// hasMajority reports whether more than half of the voters answer. It leaves out the member without, which may be
+// "".
+func hasMajority(hasVote, answering map[string]bool, without string) bool {
 	surplus := 0
-	for node, voter := range votes {
+	for node, voter := range hasVote {
 		switch {
 		case !voter || node == without:
 		case answering[node]:
@@ -112,8 +120,8 @@ func hasMajority(votes, answering map[string]bool, without string) bool {
 }
 
 // silentVoters lists the voters that do not answer, by name.
-func silentVoters(votes, answering map[string]bool) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(votes)), func(node string) bool { return !votes[node] || answering[node] })
+func silentVoters(hasVote, answering map[string]bool) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(hasVote)), func(node string) bool { return !hasVote[node] || answering[node] })
 }
 
 // quoted lists names for a message.

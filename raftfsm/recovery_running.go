@@ -21,16 +21,17 @@ import (
 
 // A cluster that has lost its majority can go on from the survivors that are running:
 //
-//  1. A request goes to the survivor with the most complete log, which plans the next epoch. It takes one at a time.
-//  2. Each survivor checks the plan against what it sees itself, and writes a pledge to its disk. It gives none to
-//     another plan for a while. So two plans that share a survivor never both begin.
+//  1. A request goes to the survivor with the most complete log, which plans the next epoch. It carries out one
+//     plan at a time.
+//  2. Each survivor checks the plan against what it sees itself, and writes a pledge to its disk. It then refuses
+//     other plans for a while. So two plans that share a survivor never both begin.
 //  3. The planning node begins the epoch as its only voter, with the steps of a peers file. This decides the recovery.
-//  4. A survivor that meets a node of the pledged epoch takes the same steps, also after a restart (recovery_enter_epoch.go).
-//     Then it catches up, and gets a vote as any member does.
+//  4. A survivor that meets a node of the pledged epoch takes the same steps, also after a restart
+//     (recovery_enter_epoch.go). Then it catches up, and gets a vote as any member does.
 //
 // Until step 3, a pledge has no effect.
 
-// runningRecovery is a node's part in that.
+// runningRecovery is what a node remembers during such a recovery.
 type runningRecovery struct {
 	lock  chan struct{} // held from step 2 to step 3, and during step 4
 	begun chan struct{} // signals that a node of the pledged epoch was met
@@ -44,8 +45,10 @@ func newRunningRecovery() *runningRecovery {
 	return &runningRecovery{lock: make(chan struct{}, 1), begun: make(chan struct{}, 1), pledging: make(chan struct{}, 1)}
 }
 
-// silentAfter is how long a node must not answer to be given up, and pledgeBinds how long a survivor refuses other plans.
+// silentAfter returns how long a node must be silent before a recovery gives it up.
 func (c *Cluster) silentAfter() time.Duration { return 2 * c.askTimeout() }
+
+// pledgeBinds returns how long a survivor refuses other plans after a pledge.
 func (c *Cluster) pledgeBinds() time.Duration { return 4 * c.lease() }
 
 // recoveryRequest is the question askRecover.
@@ -67,9 +70,9 @@ func (n *Node) PlanRecovery(ctx context.Context) (RecoveryPlan, error) {
 	return n.leadRecovery(ctx, recoveryRequest{})
 }
 
-// Recover carries out the plan that begins an epoch, and refuses if the plan is another by now. It returns when this
-// node has caught up with the new leader, also if that plan was carried out before. actor is for the log. It returns
-// the first members of the epoch.
+// Recover carries out the plan with the given epoch, and refuses if the plan has changed since PlanRecovery. It
+// waits until this node has caught up with the new leader, also if the plan was carried out before. It returns the
+// first members of the epoch. actor is for the log.
 func (n *Node) Recover(ctx context.Context, epoch, actor string) (RecoveryPlan, error) {
 	_, err := n.leadRecovery(ctx, recoveryRequest{epoch, actor})
 	pledge := n.recovery.pledge.Load()
@@ -104,7 +107,11 @@ func (n *Node) isInEpoch(epoch string) bool {
 
 // awaitEpoch waits until this node has caught up with a leader of an epoch, for at most Config.StartTimeout.
 func (n *Node) awaitEpoch(ctx context.Context, epoch string) error {
-	for began := time.Now(); !n.isInEpoch(epoch) || n.catchUp(ctx) != nil; {
+	began := time.Now()
+	for {
+		if n.isInEpoch(epoch) && n.catchUp(ctx) == nil {
+			return nil
+		}
 		if time.Since(began) > n.cfg.StartTimeout {
 			return fmt.Errorf("%w %v after the recovery began", ErrNoLeader, n.cfg.StartTimeout)
 		}
@@ -112,10 +119,10 @@ func (n *Node) awaitEpoch(ctx context.Context, epoch string) error {
 			return err
 		}
 	}
-	return nil
 }
 
-// leadRecovery takes steps 1 to 3 if this node has the most complete log, and passes the request on otherwise.
+// leadRecovery plans a recovery, and begins it if the request confirms the plan (steps 1 to 3). If another node has
+// a more complete log, it passes the request on to that node.
 func (n *Node) leadRecovery(ctx context.Context, req recoveryRequest) (RecoveryPlan, error) {
 	if err := n.Err(); err != nil || n.isInEpoch(req.Epoch) {
 		return RecoveryPlan{}, err
@@ -171,7 +178,7 @@ func (n *Node) passRecoveryOn(ctx context.Context, node string, req recoveryRequ
 	return plan, err
 }
 
-// beginEpoch takes steps 2 and 3.
+// beginEpoch collects the pledges of all survivors, and then enters the new epoch as its only voter (steps 2 and 3).
 func (n *Node) beginEpoch(ctx context.Context, plan RecoveryPlan, req pledgeRequest, actor string) error {
 	select {
 	case n.recovery.lock <- struct{}{}:
@@ -205,7 +212,7 @@ func (n *Node) beginEpoch(ctx context.Context, plan RecoveryPlan, req pledgeRequ
 	return n.enterEpoch(&storage.Pledge{Members: req.Members, Last: req.Last})
 }
 
-// pledge is step 2 on each survivor.
+// pledge checks a plan against what this survivor sees, and writes its pledge to disk (step 2).
 func (n *Node) pledge(ctx context.Context, req pledgeRequest) error {
 	for s := range n.askSurvivors(ctx, req.Silent, n.cfg.Cluster.silentAfter()) {
 		if s.Condition != isSilent && s.Condition != isEmpty && s.Condition != isLeftBehind {

@@ -28,7 +28,7 @@ const (
 	isAhead      condition = "ahead"       // it belongs to a recovery in which this node has no part yet
 )
 
-// survivor is the answer of a node to askSurvivor, or what took its place.
+// survivor is the answer of a node to askSurvivor. If the node gives none, only Node and Condition are set.
 type survivor struct {
 	Node      string           `json:"-"`
 	Condition condition        `json:"condition"`
@@ -60,7 +60,7 @@ func (n *Node) describeSelf() (survivor, error) {
 	return s, err
 }
 
-// answerSurvivor answers askSurvivor.
+// answerSurvivor tells another node whether this node has state, and how far its log goes.
 func (srv *rpcServer) answerSurvivor() (code byte, answer []byte) {
 	s, err := srv.node.describeSelf()
 	if err == nil {
@@ -72,8 +72,8 @@ func (srv *rpcServer) answerSurvivor() (code byte, answer []byte) {
 	return replyDone, answer
 }
 
-// askSurvivors asks other nodes at the same time whether they have survived, and yields each answer as it comes. It asks a
-// silent one again until the time is over, because its connection may have just been dropped.
+// askSurvivors asks other nodes at the same time whether they have survived, and yields each answer as it comes. It
+// asks a silent node again until patience has passed, because its connection may have just been dropped.
 func (n *Node) askSurvivors(ctx context.Context, nodes []string, patience time.Duration) iter.Seq[survivor] {
 	return func(yield func(survivor) bool) {
 		var asking sync.WaitGroup
@@ -84,7 +84,10 @@ func (n *Node) askSurvivors(ctx context.Context, nodes []string, patience time.D
 		for _, node := range nodes {
 			asking.Go(func() {
 				s := n.askSurvivor(ctx, node)
-				for s.Condition == isSilent && n.sleep(ctx, recoveryPause) == nil {
+				for s.Condition == isSilent {
+					if err := n.sleep(ctx, recoveryPause); err != nil {
+						break
+					}
 					s = n.askSurvivor(ctx, node)
 				}
 				s.Node = node
@@ -99,7 +102,7 @@ func (n *Node) askSurvivors(ctx context.Context, nodes []string, patience time.D
 	}
 }
 
-// askSurvivor asks one node once.
+// askSurvivor asks a node once whether it has survived.
 func (n *Node) askSurvivor(ctx context.Context, node string) (s survivor) {
 	reply, _, err := n.controlClient.Ask(ctx, node, askSurvivor, nil)
 	switch {

@@ -32,10 +32,11 @@ func (n *Node) forwardToLeader(ctx context.Context, body []byte) (results []*Res
 // before this node could apply them, and their results are not returned.
 var ErrNotApplied = errors.New("committed, but not applied on this node")
 
-// awaitCommitted waits until this node has applied an entry that a leader has committed. Only a leader can tell
-// Raft so. A node that stops does not wait long for the next one, because the other voters may have closed.
+// awaitCommitted waits until this node has applied an entry that a leader has committed. Raft learns of the commit
+// only from a leader. A stopping node does not wait long for a new leader, because the other voters may have closed.
 func (n *Node) awaitCommitted(ctx context.Context, index uint64) error {
-	for hadLeader := true; ; {
+	hadLeader := true
+	for {
 		briefly, cancel := context.WithTimeout(ctx, n.cfg.Cluster.heartbeat())
 		err := n.fsm.applied.wait(briefly, index)
 		cancel()
@@ -76,8 +77,8 @@ func (n *Node) untilLeaderChanges(ctx context.Context, leader raft.ServerID) (co
 	return ctx, func() { cancel(nil) }
 }
 
-// commitOn asks the leader to commit commands, and returns their results. Its errors are those that
-// the proposer knows from Raft, so that it treats both ways in the same way.
+// commitOn asks the leader to commit commands, and returns their results. It returns Raft's errors, so that the
+// proposer treats forwarded and local entries alike.
 func commitOn(ctx context.Context, client *link.Client, node string, body []byte) (results []*Result, index uint64, err error) {
 	f, sent, err := client.Ask(ctx, node, askCommands, body)
 	if err != nil && sent {

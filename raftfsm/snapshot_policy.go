@@ -8,40 +8,52 @@ import (
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 )
 
-// A snapshot writes the whole state, so by default the log must pay for it: the next one is due only when the log has
-// grown by two thirds of its size. Snapshots then write 1.5 times the bytes of the log at any size, plus what the state
-// has grown. A longer log would save more, but each start verifies it, and a new member applies it. So where snapshots
-// are small, the default limits alone decide.
+// A snapshot writes the whole state. So by default, the next snapshot is due only when the log has grown by two
+// thirds of the last snapshot's size. At any size, snapshots then write 1.5 times as many bytes as the log, plus the
+// growth of the state. A longer log would save more, but each start verifies it, and a new member applies it. While
+// snapshots are small, only these two limits matter.
 const (
 	defaultSnapshotThreshold = 8192
 	defaultSnapshotBytes     = 64 << 20
 )
 
-// Below feature level 6, an older release may open the directory. It reads the log after the snapshot again, at about
-// 7 µs for each entry, and fails to start if that takes StartTimeout. So there these limits hold for a state of any size.
+// Below feature level 6, an older release may open the directory. It reads the log after the snapshot again, at
+// about 7 µs for each entry, and fails to start if that takes StartTimeout. So below level 6, these limits apply to
+// a state of any size.
 const (
 	olderReleaseEntries = 250_000
 	olderReleaseBytes   = 512 << 20
 )
 
+// paysForSnapshot reports whether the log has grown by two thirds of the last snapshot's size.
 func paysForSnapshot(g storage.Growth) bool { return 3*g.Bytes >= 2*g.SnapshotSize }
 
 // hasEntriesForSnapshot reports whether a log that ends at lastIndex has reached SnapshotThreshold.
 func (c *Config) hasEntriesForSnapshot(g storage.Growth, lastIndex uint64, level uint32) bool {
 	entries := max(lastIndex, g.SnapshotIndex) - g.SnapshotIndex
-	if c.SnapshotThreshold == 0 {
-		return entries >= defaultSnapshotThreshold && paysForSnapshot(g) || level < Level6 && entries >= olderReleaseEntries
+	if c.SnapshotThreshold != 0 {
+		return entries >= c.SnapshotThreshold
 	}
-	return entries >= c.SnapshotThreshold
+	if level < Level6 && entries >= olderReleaseEntries {
+		return true
+	}
+	return entries >= defaultSnapshotThreshold && paysForSnapshot(g)
 }
 
-// hasBytesForSnapshot reports whether a log has reached SnapshotBytes. records counts those of the state.
+// hasBytesForSnapshot reports whether a log has reached SnapshotBytes. records returns how many records the state
+// has.
 func (c *Config) hasBytesForSnapshot(g storage.Growth, records func() uint64, level uint32) bool {
 	const recordsPerShare, sharesMax = 1 << 20, 8
-	if c.SnapshotBytes == 0 {
-		return g.Bytes > defaultSnapshotBytes && paysForSnapshot(g) || level < Level6 && g.Bytes > olderReleaseBytes
+	switch {
+	case c.SnapshotBytes < 0:
+		return false
+	case c.SnapshotBytes > 0:
+		shares := min(records()/recordsPerShare+1, sharesMax)
+		return g.Bytes/int64(shares) > c.SnapshotBytes
+	case level < Level6 && g.Bytes > olderReleaseBytes:
+		return true
 	}
-	return c.SnapshotBytes > 0 && g.Bytes/int64(min(records()/recordsPerShare+1, sharesMax)) > c.SnapshotBytes
+	return g.Bytes > defaultSnapshotBytes && paysForSnapshot(g)
 }
 
 func (n *Node) hasLargeLog() bool {
@@ -61,7 +73,8 @@ func (n *Node) takeSnapshots() {
 	interval := func() time.Duration { return n.cfg.SnapshotInterval + rand.N(n.cfg.SnapshotInterval) }
 	check := time.NewTimer(interval())
 	defer check.Stop()
-	for logIsLarge := n.logIsLarge; ; {
+	logIsLarge := n.logIsLarge // nil after a failure, until the next check
+	for {
 		due := false
 		select {
 		case <-logIsLarge: // the signal may be from before the last snapshot
@@ -76,7 +89,7 @@ func (n *Node) takeSnapshots() {
 		}
 		if err := n.Snapshot(); err != nil && n.Err() == nil {
 			n.log.Log(context.Background(), RetryLevel(err), "chronos: cannot take a snapshot; the log keeps growing", "error", err)
-			// Otherwise each entry would begin another one, and fill the disk again that has no room for it.
+			// Wait for the next check. Otherwise each entry would begin another snapshot, and fill the disk again.
 			logIsLarge = nil
 			check.Reset(interval())
 		}

@@ -89,7 +89,8 @@ func (n *Node) Backlog(sessions map[string]*store.Session) []Backlog {
 // JobQueue is the queue of a job, for all nodes or for one.
 type JobQueue = machine.JobQueue
 
-// JobQueues lists the queues in which executions wait for others of a job, or of all jobs if that is "", in no order.
+// JobQueues lists the queues in which executions wait for other executions of their job, in no order. If job is "",
+// it lists the queues of all jobs.
 func (n *Node) JobQueues(job string) []JobQueue { return n.fsm.machine.JobQueues(job) }
 
 // KindOf returns the name of the kind of work of a job that is not deleted, "" if it has none yet.

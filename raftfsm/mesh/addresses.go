@@ -28,8 +28,8 @@ func (m *Mesh) SetOwnAddr(addr string) {
 	}
 }
 
-// HangUp closes the connections for commands that this node has made. The hellos of the next ones tell the
-// others its present address.
+// HangUp closes the connections for commands that this node has made. The hellos of the next connections tell the
+// other nodes its present address.
 func (m *Mesh) HangUp() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -40,8 +40,9 @@ func (m *Mesh) HangUp() {
 	}
 }
 
-// GuessOwnAddr returns where this node probably is: at the address of its listener or, if that listens on all
-// addresses, at the one from which it reaches the others. It returns "" until it has reached one.
+// GuessOwnAddr returns the probable address of this node, which is the address of its listener. If the listener
+// accepts all IP addresses, it takes the IP address from which this node reaches the others, and returns "" until
+// the node has made a connection.
 func (m *Mesh) GuessOwnAddr() string {
 	listens := m.cfg.Listener.Addr().String()
 	at, err := netip.ParseAddrPort(listens)
@@ -56,8 +57,8 @@ func (m *Mesh) GuessOwnAddr() string {
 	return netip.AddrPortFrom(m.source, at.Port()).String()
 }
 
-// noteSource notes from which address this node has made a connection. Loopback does not replace another
-// address. Nor does IPv6 replace IPv4, because firewalls more often let it only out.
+// noteSource notes from which address this node has made a connection. Loopback does not replace another address.
+// Nor does IPv6 replace IPv4, because firewalls more often block incoming IPv6.
 func (m *Mesh) noteSource(conn net.Conn) {
 	local, ok := conn.LocalAddr().(*net.TCPAddr)
 	if !ok {
@@ -66,7 +67,9 @@ func (m *Mesh) noteSource(conn net.Conn) {
 	from := local.AddrPort().Addr().Unmap()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !m.source.IsValid() || m.source.IsLoopback() || !from.IsLoopback() && (from.Is4() || m.source.Is6()) {
+	hasSource := m.source.IsValid() && !m.source.IsLoopback()
+	isAsGood := !from.IsLoopback() && (from.Is4() || m.source.Is6())
+	if !hasSource || isAsGood {
 		m.source = from
 	}
 }
@@ -80,7 +83,8 @@ func (m *Mesh) DialAddr(node string) string {
 	return m.cfg.Route(node, addr)
 }
 
-// LastAddr is Addr, but for this node it returns what Learn has recorded.
+// LastAddr returns the recorded address of a node, "" if none is known. For this node, it returns what Learn has
+// recorded, which may differ from the present address.
 func (m *Mesh) LastAddr(node string) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -131,9 +135,9 @@ func (m *Mesh) noteAddress(h hello) {
 	m.addrs[node], m.announced[node] = addr, addr
 }
 
-// dropOutdatedLocked closes the connections to earlier addresses of a node that has moved. They are dead, or
-// lead to a process that the node has replaced. A node without state needs only Raft's. It may also have the
-// name by mistake, and must not get the commands for a leader.
+// dropOutdatedLocked closes the connections to earlier addresses of a node that has moved. They are dead, or lead to
+// a process that the node has replaced. If the node has no state, only Raft's connections are closed: it may have
+// the name by mistake, and must not get the commands for a leader.
 func (m *Mesh) dropOutdatedLocked(moved hello) {
 	for conn, to := range m.outbound {
 		if to.node == moved.node && to.addr != moved.addr && (to.kind == Raft || moved.epoch != "") {

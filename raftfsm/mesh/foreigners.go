@@ -22,7 +22,7 @@ const (
 // meetings says when a foreigner was met.
 type meetings struct{ first, last time.Time }
 
-// NoteForeigner notes that this node has met one of another cluster.
+// NoteForeigner notes that this node has met a node of another cluster.
 func (m *Mesh) NoteForeigner(node, addr string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -32,7 +32,8 @@ func (m *Mesh) NoteForeigner(node, addr string) {
 	if met.last = time.Now(); !known {
 		met.first = met.last
 	}
-	if known || len(m.foreigners) < foreignersMax && len(node) <= maxText && len(addr) <= maxText {
+	fits := len(m.foreigners) < foreignersMax && len(node) <= maxText && len(addr) <= maxText
+	if known || fits {
 		m.foreigners[s] = met
 	}
 }

@@ -30,7 +30,8 @@ func (m *Mesh) identity() string {
 	return m.cfg.Identity()
 }
 
-// compareIdentities sends this node's identity, reads that of the other node, and refuses another one.
+// compareIdentities exchanges identities with another node, and returns an error if they differ, or if either node
+// was replaced.
 func (m *Mesh) compareIdentities(conn net.Conn, node, addr string) error {
 	ours, err := encodeFrame(byte(welcome), m.withNumbers(node, m.identity())...)
 	if err != nil {
@@ -51,7 +52,7 @@ func (m *Mesh) compareIdentities(conn net.Conn, node, addr string) error {
 	if err := m.CheckIdentity(node, addr, theirs.texts[0]); err != nil {
 		return err
 	}
-	return m.checkNumbers(conn, node, string(theirs.epoch)) // they are where a hello has the epoch
+	return m.checkNumbers(conn, node, string(theirs.epoch)) // the numbers are in the field in which a hello has the epoch
 }
 
 // CheckIdentity returns ErrIdentity, and logs it, if a node has another identity than this one.

@@ -39,8 +39,9 @@ type Config struct {
 	HasState func() bool
 	// Identity returns the random identity of the node's cluster, "" while it knows none. It may be nil.
 	Identity func() string
-	// Since returns the number that tells a member, or this node, from earlier members with its name, and false if it
-	// is unknown. OnReplaced is called when a node knows a later member with this one's name. Both or none may be nil.
+	// Since returns the number that distinguishes a member, or this node, from earlier members with its name, and
+	// false if the number is unknown. OnReplaced is called when another node knows a later member with this node's
+	// name. Set both functions, or neither.
 	Since      func(node string) (number uint64, known bool)
 	OnReplaced func()
 	// Route returns the address at which to connect to a node that calls addr its own. It may be nil.
@@ -73,7 +74,7 @@ type Mesh struct {
 	knownFromHello    []string // nodes in addrs whose address is known only from their hello, oldest first
 	conns             map[net.Conn]struct{}
 	outbound          map[net.Conn]destination // the connections in conns that Dial has returned
-	holders           map[net.Conn]holder      // of the connections in conns whose other end has told its number
+	processes         map[net.Conn]process     // of the connections in conns whose other end has told its number
 	announced         map[string]string        // the address in the newest hello of each node in addrs
 	unidentified      []net.Conn               // connections without a complete hello, oldest first
 	inbound           inbound
@@ -92,7 +93,7 @@ type Mesh struct {
 func New(cfg Config, serve map[Kind]func(node string, conn net.Conn)) *Mesh {
 	m := &Mesh{
 		cfg: cfg, serve: serve, closing: make(chan struct{}), ownAddr: cfg.Peers[cfg.Node],
-		addrs: map[string]string{}, conns: map[net.Conn]struct{}{}, inbound: newInbound(), holders: map[net.Conn]holder{},
+		addrs: map[string]string{}, conns: map[net.Conn]struct{}{}, inbound: newInbound(), processes: map[net.Conn]process{},
 		outbound: map[net.Conn]destination{}, announced: map[string]string{}, foreigners: map[Foreigner]meetings{},
 	}
 	maps.Copy(m.addrs, cfg.Peers)
@@ -402,7 +403,7 @@ func (m *Mesh) dropLocked(conn net.Conn) {
 	}
 	delete(m.conns, conn)
 	delete(m.outbound, conn)
-	delete(m.holders, conn)
+	delete(m.processes, conn)
 	online := !m.isClosed && !m.suspended
 	if node, wasLast := m.inbound.remove(conn); wasLast && online && m.cfg.OnLeave != nil {
 		m.tasks.Go(func() { m.cfg.OnLeave(node) })

@@ -7,23 +7,25 @@ import (
 	"net"
 )
 
-// A node that joins with an empty directory may have the name of a removed one, whose process is only cut off. If both
-// could vote, there could be two leaders. So each member has a number that is greater than that of any earlier member
-// with its name (Config.Since), and a process with a smaller one is refused. A node whose list of members is outdated
-// therefore refuses too few, not too many. The numbers follow the identity, where older releases skip them.
+// A node that joins with an empty directory may have the name of a removed node, whose process is only cut off. If
+// both could vote, there could be two leaders. So each member has a higher number than every earlier member with its
+// name (Config.Since), and the mesh refuses a process with a lower number. A node whose list of members is outdated
+// may accept a replaced process, but never refuses its successor. The numbers are sent after the identity, where
+// older releases skip them.
 
 // Joining is the number of a node that has yet to learn its own. It is never refused.
 const Joining = math.MaxUint64
 
 var errReplaced = errors.New("mesh: one of the two nodes was removed, and another has its name")
 
-// holder is the process at the other end of a connection.
-type holder struct {
+// process identifies the process at the other end of a connection.
+type process struct {
 	node  string
 	since uint64
 }
 
-// withNumbers appends to the texts of a message this node's number, and the one that it expects of the other.
+// withNumbers appends two numbers to the texts of a message: this node's own, and the number that it expects of the
+// other node.
 func (m *Mesh) withNumbers(node string, texts ...string) []string {
 	if m.cfg.Since == nil {
 		return texts
@@ -56,7 +58,7 @@ func (m *Mesh) checkNumbers(conn net.Conn, node, text string) error {
 		return errReplaced
 	}
 	if _, open := m.conns[conn]; open {
-		m.holders[conn] = holder{node, theirs}
+		m.processes[conn] = process{node, theirs}
 	}
 	return nil
 }
@@ -66,10 +68,10 @@ func (m *Mesh) checkNumbers(conn net.Conn, node, text string) error {
 func (m *Mesh) DropReplaced(since map[string]uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for conn, h := range m.holders {
+	for conn, h := range m.processes {
 		switch expected := since[h.node]; {
 		case h.since == Joining && expected > 0:
-			m.holders[conn] = holder{h.node, expected}
+			m.processes[conn] = process{h.node, expected}
 		case h.since < expected:
 			m.dropLocked(conn)
 		}

@@ -7,9 +7,10 @@ import (
 	"time"
 )
 
-// A node has several addresses, and that it reaches itself at one says little: its machine may resolve its name
-// to loopback, and a firewall does not stand between a machine and itself. So it prefers an address at which
-// another node has reached it. The others, in turn, use a node's own address only if it leads to that node.
+// A node has several addresses. If it reaches itself at an address, others still may not: its machine may resolve
+// its name to loopback, and no firewall stands between a machine and itself. So a node prefers an address at which
+// another node has reached it. The others, in turn, use the address that a node tells them only if it leads to that
+// node.
 
 // guessAfter is how long a node waits for Discover to name it, before it guesses its address.
 const guessAfter = time.Second
@@ -25,7 +26,8 @@ const (
 
 func (f *Finder) ownAddr() string { return f.cfg.Mesh.Addr(f.cfg.Node) }
 
-// considerOwnLocked makes an address that has led to this node its own, if it is better than the present one.
+// considerOwnLocked takes an address that has led to this node as the node's own, if it has more merit than the
+// present address.
 func (f *Finder) considerOwnLocked(addr string) {
 	if f.foundSelfAt.IsZero() {
 		f.foundSelfAt = time.Now()
@@ -53,12 +55,13 @@ func isLoopback(addr string) bool {
 	return ip.IsLoopback() || host == "localhost"
 }
 
-// candidateLocked returns an address at which this node may be although nobody names it, "" if it needs none.
-// That is so if Discover lists only nodes that are ready. An empty node does not guess: it must not form a
-// cluster while the old one cannot discover it.
+// candidateLocked returns an address of this node to try although Discover does not list it: Config.Advertise, a
+// guess, or "". A guess is needed if Discover lists only nodes that are ready. An empty node does not guess, because
+// it must not form a cluster while the old cluster cannot discover it.
 func (f *Finder) candidateLocked() string {
 	hasCluster := f.stage == Joining || f.stage == Member
-	if f.cfg.Advertise == "" && f.cfg.GuessAddr != nil && hasCluster && f.ownMerit < notLoopback && time.Since(f.began) >= guessAfter {
+	lacksAddr := f.cfg.Advertise == "" && f.ownMerit < notLoopback
+	if lacksAddr && hasCluster && f.cfg.GuessAddr != nil && time.Since(f.began) >= guessAfter {
 		return f.cfg.GuessAddr()
 	}
 	return f.cfg.Advertise

@@ -94,7 +94,8 @@ func (f *Finder) stateSeenLocked() string {
 		}
 	}
 	for addr, p := range f.places {
-		if wrong := (*mesh.SecretError)(nil); errors.As(p.err, &wrong) && wrong.PeerHasState {
+		var wrong *mesh.SecretError
+		if errors.As(p.err, &wrong) && wrong.PeerHasState {
 			return fmt.Sprintf("a node at %s has state, and other secrets (%s)", addr, mesh.SecretAdvice)
 		}
 	}
@@ -119,7 +120,7 @@ func (f *Finder) doubtLocked(patience time.Duration) string {
 	if len(awaited) > 0 {
 		return fmt.Sprintf("the old cluster may be at %s; each new address has %v to answer", strings.Join(awaited, ", "), patience)
 	}
-	if time.Since(f.answeredAt) < settleTime {
+	if time.Since(f.answeredAt) < searchTime {
 		return "it has only begun to look for a cluster"
 	}
 	return ""
@@ -136,7 +137,7 @@ func (f *Finder) obstacleLocked() string {
 	if f.foundSelfAt.IsZero() {
 		return "no discovered address is that of this node; " + listAllAdvice
 	}
-	if time.Since(f.foundSelfAt) < settleTime { // only since then can a cluster have discovered this node
+	if time.Since(f.foundSelfAt) < searchTime { // only since then can a cluster have discovered this node
 		return "it has only begun to look for a cluster"
 	}
 	return ""

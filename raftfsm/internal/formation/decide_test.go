@@ -228,7 +228,7 @@ func TestGrowth(t *testing.T) {
 			ctx, cancel := context.WithTimeout(w.t.Context(), 10*time.Second)
 			defer cancel()
 			began, err := time.Now(), a.AwaitGrowth(ctx, time.Second)
-			if !errors.Is(err, want) || err == nil && time.Since(began) < settleTime || w.cardOf("a").Stage != Growing {
+			if !errors.Is(err, want) || err == nil && time.Since(began) < searchTime || w.cardOf("a").Stage != Growing {
 				t.Errorf("next to a node that is %s: %v after %v", stage, err, time.Since(began))
 			}
 			if stage == Growing && time.Since(began) <= 2*eagerEvery {

@@ -47,8 +47,8 @@ const (
 	// calmEvery, so that empty nodes hear of the cluster even if their own answers leave it out.
 	eagerEvery = 500 * time.Millisecond
 	calmEvery  = 2 * time.Second
-	// settleTime is how long a node looks for a cluster before it begins one. It exceeds calmEvery.
-	settleTime = 2500 * time.Millisecond
+	// searchTime is how long a node looks for a cluster before it begins one. It exceeds calmEvery.
+	searchTime = 2500 * time.Millisecond
 	// memoryTime is how long an address counts after it was last named, because answers may be partial.
 	memoryTime      = 5 * time.Second
 	discoverTimeout = 15 * time.Second
@@ -95,8 +95,8 @@ type place struct {
 	namedAt      time.Time // when anybody last named it, or it answered
 	askedAt      time.Time
 	asking       bool
-	claimed      bool  // a node that has answered elsewhere calls it its own
-	reachesSelf  bool  // another node has reached this one there
+	claimed      bool  // a node that has answered at another address calls this address its own
+	reachesSelf  bool  // another node has reached this node at this address
 	card         *card // its newest answer; nil if that was an error, or if there is none yet
 	err          error
 }
@@ -144,7 +144,8 @@ func (f *Finder) Run(ctx context.Context) {
 	}
 }
 
-// LookForForeigners asks once, in place of Run, whether another cluster is at an address of Discover that no member has.
+// LookForForeigners checks once whether another cluster answers at the discovered addresses that no member has. It
+// is for a node that does not call Run.
 func (f *Finder) LookForForeigners(ctx context.Context) {
 	addrs, _ := f.cfg.Discover(ctx) // the next call tries again
 	members, _ := f.cfg.Members()
@@ -231,8 +232,8 @@ func (f *Finder) hearLocked(addrs ...string) {
 	}
 }
 
-// dueAddresses returns the addresses to ask now, and forgets those that nobody names any more. A node
-// with a leader does not ask members, unless it has a choice of addresses for one.
+// dueAddresses returns the addresses to ask now, and forgets the addresses that nobody names any more. A node with a
+// leader does not ask members, unless a member has answered at another address than its own.
 func (f *Finder) dueAddresses() (due []string) {
 	members, calm := f.members()
 	f.mu.Lock()
@@ -246,7 +247,8 @@ func (f *Finder) dueAddresses() (due []string) {
 		case p.asking:
 		case time.Since(p.namedAt) > memoryTime && !f.isLatestAnswerLocked(p):
 			delete(f.places, addr)
-		case calm && slices.Contains(members, addr) && !p.claimed, time.Since(p.askedAt) < eagerEvery:
+		case time.Since(p.askedAt) < eagerEvery:
+		case calm && slices.Contains(members, addr) && !p.claimed:
 		case p.card != nil && p.card.Process == f.process:
 		default:
 			p.asking, p.askedAt = true, time.Now()
@@ -314,7 +316,7 @@ func (f *Finder) noteAnswer(addr string, c card, err error) {
 }
 
 // checkCluster returns an error for the card of another cluster, and tells the mesh of such a foreigner. Another
-// epoch is no error: it is by connecting that a survivor enters a recovery, or learns that it was left behind.
+// epoch is no error, because a survivor must connect to enter a recovery, or to learn that it was left behind.
 func (f *Finder) checkCluster(c card, addr string) error {
 	err := f.cfg.Mesh.CheckIdentity(c.Node, addr, c.Identity)
 	if err == nil && f.epoch().Compare(c.Epoch) != mesh.Same {

@@ -111,7 +111,8 @@ func (c *clientConn) send(ctx context.Context, f Frame) error {
 
 // ping makes the peer send something. No caller waits for the answer.
 func (c *clientConn) ping() {
-	if ctx := context.Background(); c.acquire(ctx, c.sending) == nil {
+	ctx := context.Background()
+	if err := c.acquire(ctx, c.sending); err == nil {
 		_ = c.send(ctx, Frame{Code: askNothing}) // an error ends the connection
 	}
 }
@@ -180,8 +181,8 @@ func (c *clientConn) isOpen() bool {
 	}
 }
 
-// begin returns the number of a new question of so many bytes, and the channel for its answer, nil if the
-// connection has ended.
+// begin registers a question of size bytes, and returns its number and the channel for its answer. The channel is
+// nil if the connection has ended.
 func (c *clientConn) begin(size int) (uint64, chan Frame) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -9,15 +9,16 @@ import (
 	"time"
 )
 
-// A connection can die without a reset: a firewall forgets it, or the machine of the peer is gone. It still
-// takes writes, on Linux for 15 minutes. Silence alone does not show that, because a peer may be busy for
-// minutes. So a node that waits for an answer checks whether the peer answers on a new connection, and drops
-// the old one only then. The checks use what every release answers.
+// A connection can die without a reset: a firewall forgets it, or the machine of the peer is gone. It still takes
+// writes, on Linux for 15 minutes. Silence alone does not prove that a connection is dead, because a peer may be
+// busy for minutes. So a node that waits for an answer checks whether the peer answers on a new connection, and
+// drops the old connection only then. The checks use only questions that every release answers.
 
 const (
-	// slowestLink is how many bytes a second a connection carries at least, as far as its watch is concerned.
+	// slowestLink is the lowest speed that the watch assumes for a connection, in bytes a second.
 	slowestLink = 64 << 10
-	// unreachableMax is how long a silent connection stays although no new one can be made.
+	// unreachableMax is how long the watch keeps a silent connection while it cannot make a new connection to the
+	// peer.
 	unreachableMax = time.Minute
 )
 
@@ -160,7 +161,7 @@ func (c *watchedConn) checkIfSilent() {
 	}
 }
 
-// beginCheck reports whether an answer is overdue, and then has end called at the next sign of life. Large
+// beginCheck reports whether an answer is overdue. If so, the connection calls end at its next sign of life. Large
 // questions get more time, because they may still be on their way.
 func (c *watchedConn) beginCheck(end context.CancelFunc) bool {
 	c.mu.Lock()
@@ -177,7 +178,8 @@ func (c *watchedConn) beginCheck(end context.CancelFunc) bool {
 	return true
 }
 
-// isDead checks a silent connection. ctx ends at its next sign of life.
+// isDead reports whether a silent connection is dead: the peer answers only on a new connection, or has been
+// unreachable for unreachableMax. ctx ends at the connection's next sign of life.
 func (c *watchedConn) isDead(ctx context.Context) bool {
 	staysSilent := func() bool {
 		select {
@@ -192,14 +194,19 @@ func (c *watchedConn) isDead(ctx context.Context) bool {
 			return false
 		}
 	}
-	for wait, reached := RaftTimeout, time.Now(); ; {
+	wait := RaftTimeout
+	reached := time.Now()
+	for {
 		err := c.check.probe(ctx, wait)
-		switch {
-		case !staysSilent(): // the answer may be just behind that to the probe
+		if !staysSilent() { // the awaited answer may come just after the probe's answer
 			return false
+		}
+		switch {
 		case errors.Is(err, errPeerBusy):
-			// The peer keeps the connection of each probe until its turn comes, and accepts only so many.
-			wait, reached = 2*wait, time.Now()
+			// Probe less and less often. The peer keeps the connection of each probe open until it has time to answer, and
+			// accepts only a limited number.
+			wait *= 2
+			reached = time.Now()
 		case err == nil, time.Since(reached) >= unreachableMax:
 			return true
 		}

@@ -12,7 +12,8 @@ import (
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 )
 
-// Transport is Raft's network transport, with two precautions that Raft lacks.
+// Transport is Raft's network transport, with two precautions that Raft lacks; see InstallSnapshot and
+// ChangeAddress.
 type Transport struct {
 	*raft.NetworkTransport
 	logs     *storage.LogStore
@@ -78,7 +79,8 @@ func (t *Transport) ChangeAddress(follower raft.ServerID, to raft.ServerAddress,
 	}
 }
 
-// AppendEntries holds back the answer to entries for an address that is being changed, until it is.
+// AppendEntries sends entries to a follower. While the follower's address is being changed, it returns only when the
+// change has ended.
 func (t *Transport) AppendEntries(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if c := t.changing.Load(); c != nil && c.follower == id && c.to == to {
 		c.finish()

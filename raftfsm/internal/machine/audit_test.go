@@ -37,7 +37,7 @@ func (s *scenario) audit() error {
 		if err := auditKinds(r); err != nil {
 			return err
 		}
-		if err := a.orphans(); err != nil {
+		if err := a.leftovers(); err != nil {
 			return err
 		}
 		if err := a.changes(); err != nil {
@@ -174,8 +174,8 @@ func (a *auditor) changes() error {
 	})
 }
 
-// orphans finds what no job has: a new one does not look for it (load, writeVersion).
-func (a *auditor) orphans() error {
+// leftovers finds what no job has: a new one does not look for it (load, writeVersion).
+func (a *auditor) leftovers() error {
 	return a.eachKey(func(key string) error {
 		prefix, id, _ := strings.Cut(key, "/")
 		version := uint64(0)

@@ -98,8 +98,8 @@ func (b *backlog) finish(status store.Status) {
 	b.commit(cmds...)
 }
 
-// settle commits barriers while work is left, and checks the work of each.
-func (b *backlog) settle() {
+// finishLeftWork commits barriers while work is left, and checks the work of each.
+func (b *backlog) finishLeftWork() {
 	for b.last.More {
 		b.bounded("barrier", barrierCommand())
 	}
@@ -377,7 +377,7 @@ func tryOnBacklogs(t *testing.T, size, every int) {
 	for i, sort := range sortedKeys(sortsOfBacklog) {
 		t.Run(sort, func(t *testing.T) {
 			b := sortsOfBacklog[sort](t, size)
-			b.settle()
+			b.finishLeftWork()
 			waiting := b.ledger()[store.Status_STATUS_PENDING]
 			if waiting < min(size, b.made) {
 				t.Fatalf("only %d wait", waiting)
@@ -421,7 +421,7 @@ func (b *backlog) wantOneByOne(n int) {
 		}
 		order = append(order, b.live[sortedKeys(b.live)[0]].Exec)
 		b.finish(store.Status_STATUS_SUCCEEDED)
-		b.settle()
+		b.finishLeftWork()
 	}
 	if !slices.IsSorted(order) {
 		b.t.Errorf("they ran in the order %v", order)
@@ -469,7 +469,7 @@ func TestEditMovesBacklogInSteps(t *testing.T) {
 	b := sortsOfBacklog["slot"](t, n)
 	b.bounded("edit", b.edit(func(d *store.Definition) { d.Handler, d.ConcurrencyKey, d.ConcurrencyLimit = "k", "q", 1 }))
 	b.trigger(1, &command.Trigger{})
-	b.settle()
+	b.finishLeftWork()
 	var last string
 	err := b.f.st.View(func(r *store.Reader) error {
 		return r.Waiting(keyQueue("q"), func(w store.WaitingEntry) (bool, error) {
@@ -503,7 +503,7 @@ func TestPreemptBacklogInSteps(t *testing.T) {
 			b.finish(end)
 		}
 		for range 3 {
-			b.settle()
+			b.finishLeftWork()
 			b.finish(store.Status_STATUS_SUCCEEDED)
 		}
 		if counts := b.ledger(); counts[end] != n || counts[store.Status_STATUS_SUCCEEDED] != 2 {

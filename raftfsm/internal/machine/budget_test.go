@@ -138,7 +138,7 @@ func TestQueueChangesAreLimited(t *testing.T) {
 		if first := b.waitingForNode(); first != queueChangesPerJob || !b.last.More {
 			t.Errorf("the first entry moves %d", first)
 		}
-		b.settle()
+		b.finishLeftWork()
 		b.commit(announced("a", n, "h")) // now they need their slots
 		if left := b.waitingForNode(); left != n-queueChangesPerJob || !b.last.More {
 			t.Errorf("after the first entry with a node, %d still wait for it", left)
@@ -157,7 +157,7 @@ func TestQueueChangesAreLimited(t *testing.T) {
 		if b.commit(resumes...); b.waitingForNode() != queueChangesPerEntry {
 			t.Errorf("the first entry releases %d", b.waitingForNode())
 		}
-		if b.settle(); len(b.f.held) > 0 {
+		if b.finishLeftWork(); len(b.f.held) > 0 {
 			t.Errorf("%v stay held", b.f.held)
 		}
 	})

@@ -229,7 +229,7 @@ func TestManyEndsAreToldInSteps(t *testing.T) {
 		b.trigger(c.ends, &command.Trigger{})
 		b.finish(succeeded)
 		first := heard()
-		if b.settle(); first != c.first || heard() != c.ends {
+		if b.finishLeftWork(); first != c.first || heard() != c.ends {
 			t.Errorf("%s: the last follower hears of %d ends at once, and of %d in all", name, first, heard())
 		}
 	}

@@ -48,7 +48,7 @@ func TestNodeIsRemovedDuringASweep(t *testing.T) {
 	for cursor, first := "", true; first || cursor != ""; first = false {
 		cursor = b.commit(&command.Command{Body: &command.Command_Forget{Forget: &command.Forget{Node: "a", Incarnation: 1, After: cursor}}})[0].Cursor
 	}
-	b.settle()
+	b.finishLeftWork()
 	if counts := b.ledger(); counts[store.Status_STATUS_PENDING] > 0 || len(b.f.sessions) > 0 {
 		t.Errorf("%d nodes are left, and %v", len(b.f.sessions), counts)
 	}
@@ -66,7 +66,7 @@ func TestLineFromAFastClock(t *testing.T) {
 	b.trigger(1, &command.Trigger{Group: "x"})
 	b.now -= 120 * minute
 	b.finish(store.Status_STATUS_SUCCEEDED)
-	b.settle()
+	b.finishLeftWork()
 	if _, st := b.state("j"); st.WaitingTriggers != early || len(b.live) != 1 || b.live[sortedKeys(b.live)[0]].Exec != b.newest {
 		t.Errorf("%d wait for their time, and %v run", st.WaitingTriggers, sortedKeys(b.live))
 	}

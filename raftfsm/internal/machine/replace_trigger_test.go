@@ -38,7 +38,7 @@ func TestReplacementOutlivesEarlierSweep(t *testing.T) {
 				t.Fatal("no sweep is under way")
 			}
 			for range 2 {
-				b.settle()
+				b.finishLeftWork()
 				b.finish(store.Status_STATUS_SUCCEEDED)
 			}
 			err := b.f.st.View(func(r *store.Reader) error {

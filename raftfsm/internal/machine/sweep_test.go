@@ -19,7 +19,7 @@ func TestPreemptionInStepsWaitsForHandlers(t *testing.T) {
 	t.Parallel()
 	b := sortsOfBacklog["node"](t, sweepMax+10)
 	b.commit(announced("a", 5, "h"), preempting("new", cancelOther))
-	b.settle()
+	b.finishLeftWork()
 	if x := b.record("new"); x.Wait != waitsInBuffer || len(b.live) != 4 {
 		t.Fatalf("%d attempts run, and the new execution is {%v}", len(b.live), x)
 	}
@@ -38,14 +38,14 @@ func TestSecondChangeDuringASweep(t *testing.T) {
 	b := triggered(&store.Definition{Handler: "first", Overlap: allowAll}, &command.Trigger{})(t, n)
 	b.commit(b.edit(handler("second")))
 	b.commit(b.edit(handler("third")))
-	b.settle()
+	b.finishLeftWork()
 	if b.f.waitingForNode["handler:third"] != n {
 		t.Errorf("after two edits, the queues have %v", b.f.waitingForNode)
 	}
 
 	b.commit(preempting("new", terminateOther))
 	b.commit(b.edit(handler("fourth")))
-	b.settle()
+	b.finishLeftWork()
 	if counts := b.ledger(); counts[store.Status_STATUS_TERMINATED] != n || counts[pending] != 1 {
 		t.Errorf("after a preemption and an edit: %v", counts)
 	}
@@ -59,7 +59,7 @@ func TestPreemptionInStepsSparesOtherNodes(t *testing.T) {
 	b.commit(announced("b", 4, "h"))
 	b.trigger(n, &command.Trigger{})
 	b.commit(announced("b", 0, "h"), preempting("new", terminateOther)) // a node without capacity gets no copy
-	b.settle()
+	b.finishLeftWork()
 	if counts := b.ledger(); counts[store.Status_STATUS_TERMINATED] != n || counts[pending] != n+1 {
 		t.Errorf("each node had %d, and now there are %v", n, counts)
 	}
@@ -82,7 +82,7 @@ func TestEditsOfManyJobsShareAnEntry(t *testing.T) {
 	if moved := b.f.waitingForNode["handler:new"]; moved != 2*sweepMax {
 		t.Errorf("the first entry moves %d", moved)
 	}
-	b.settle()
+	b.finishLeftWork()
 	if b.f.waitingForNode["handler:new"] != jobs*each {
 		t.Errorf("in the end, the queues have %v", b.f.waitingForNode)
 	}

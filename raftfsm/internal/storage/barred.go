@@ -17,7 +17,7 @@ type Barred struct {
 // BarredMax is how many names the list holds. Each change of the members writes it to the log again.
 const BarredMax = 100
 
-const nameMark = " " // in no name of a node
+const nameMark = " " // separates the names; no name of a node has a space
 
 // BarredOf returns the list that is in force.
 func BarredOf(conf raft.Configuration) (newest Barred) {
@@ -38,7 +38,10 @@ func (b Barred) With(node string) Barred {
 		return b
 	}
 	names := append(strings.Fields(b.names), node)
-	return Barred{b.Version + 1, strings.Join(names[max(len(names)-BarredMax, 0):], nameMark)}
+	if len(names) > BarredMax {
+		names = names[len(names)-BarredMax:]
+	}
+	return Barred{b.Version + 1, strings.Join(names, nameMark)}
 }
 
 // Without returns the list without a node.

@@ -20,7 +20,8 @@ func MarkDiverged(dir, reason string) error {
 	return store.WriteDurably(filepath.Join(dir, divergedName), []byte(reason+"\n"))
 }
 
-// gaveWayName is the file that marks a directory whose cluster has ended, and has left nothing that is only there. It says why.
+// gaveWayName is the file that marks a directory which is not needed any more: its cluster has ended, and it has no
+// data that exists only there. The file contains the reason.
 const gaveWayName = "gave-way"
 
 // MarkGivenWay makes the next start move the content of a directory to quarantine and begin with an empty one.
@@ -28,8 +29,8 @@ func MarkGivenWay(dir, reason string) error {
 	return store.WriteDurably(filepath.Join(dir, gaveWayName), []byte(reason+"\n"))
 }
 
-// quarantineGivenWay carries out what MarkGivenWay asks for. A start without a cluster withdraws the mark, because the
-// directory may then get jobs that are only there.
+// quarantineGivenWay moves the files of a directory that MarkGivenWay has marked to quarantine. A start without a
+// cluster removes the mark instead, because the directory may then get jobs that exist only there.
 func (r *recovery) quarantineGivenWay() error {
 	if r.cfg.Cluster == nil {
 		if err := os.Remove(filepath.Join(r.cfg.Dir, gaveWayName)); errors.Is(err, fs.ErrNotExist) {

@@ -67,7 +67,7 @@ func (s memberList) configuration(number uint64, identity string) raft.Configura
 	return s.configurationIn(s.epoch(number, ""), identity)
 }
 
-// configurationIn is configuration for a given epoch.
+// configurationIn returns the list as a Raft configuration of an epoch, in which workers do not vote.
 func (s memberList) configurationIn(e mesh.Epoch, identity string) (conf raft.Configuration) {
 	for _, m := range s.sorted() {
 		suffrage := raft.Voter

@@ -171,7 +171,7 @@ type logContents struct {
 }
 
 // readLog checks the pages and the entries of raft.db, in one pass. It parses the file itself, because Bolt is slow,
-// and trusts its pages. Its errors are those of openLog.
+// and trusts its pages. The error is fs.ErrNotExist if there is no file, and a DamageError if the file is damaged.
 func readLog(path string) (*logContents, error) {
 	c := &logContents{}
 	decode := newEntryDecoder()
@@ -199,7 +199,10 @@ func readLog(path string) (*logContents, error) {
 
 // bytesAfter returns the size of the entries after an index.
 func (c *logContents) bytesAfter(index uint64) (sum int64) {
-	count := min(c.extent.last-min(index, c.extent.last), uint64(len(c.sizes)))
+	if index >= c.extent.last {
+		return 0
+	}
+	count := min(c.extent.last-index, uint64(len(c.sizes)))
 	for _, size := range c.sizes[len(c.sizes)-int(count):] {
 		sum += int64(size)
 	}

@@ -8,7 +8,9 @@ import (
 
 // Growth says how far the log has grown since the newest snapshot. A start counts it from the files.
 type Growth struct {
-	Bytes int64 // of the entries after the snapshot, as they are stored; it may lack those that came while that was written
+	// Bytes is the stored size of the entries after the snapshot. It may lack the entries that came while the
+	// snapshot was written.
+	Bytes int64
 	// SnapshotIndex and SnapshotSize are the last entry and the bytes of that snapshot, 0 if there is none.
 	SnapshotIndex uint64
 	SnapshotSize  int64
@@ -20,8 +22,8 @@ type growth struct {
 	watch    func()
 }
 
-// entryFraming is about what raft.db adds to the data of an entry: its key, term, time and checksum, and the names
-// of these fields. That is as much as a small entry has.
+// entryFraming is about how many bytes raft.db adds to the data of an entry: its key, term, time and checksum, and
+// the names of these fields. That doubles the size of a small entry.
 const entryFraming = 100
 
 func storedSize(l *raft.Log) int64 { return int64(len(l.Data)) + entryFraming }
@@ -35,7 +37,7 @@ func (s *LogStore) Growth() Growth {
 	return g
 }
 
-// WatchGrowth has watch called after each append. Call it before Raft starts. watch must not block.
+// WatchGrowth makes the log call watch after each append. Call it before Raft starts. watch must not block.
 func (s *LogStore) WatchGrowth(watch func()) { s.growth.watch = watch }
 
 // snapshotTaken counts the growth from a new snapshot on, which this node has taken or its leader has sent.

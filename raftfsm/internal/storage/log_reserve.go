@@ -30,7 +30,7 @@ func openLogReserve(path string, size int64) (*logReserve, error) {
 
 func (r *logReserve) close() { _ = r.file.Close() }
 
-// reopen keeps the space for another file, after close.
+// reopen moves a closed reserve to the file at path, and sets the space aside there.
 func (r *logReserve) reopen(path string) error {
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {

@@ -251,22 +251,26 @@ func (s *LogStore) DeleteRange(from, to uint64) error {
 	if s.keepFrom != nil {
 		to = min(to, s.keepFrom()-1) // spares what follows the older snapshot, in case the newer one is damaged
 	}
-	for to = min(to, s.spared.first()-1); from <= to && err == nil; from += compactionStep {
-		err = s.deleteEntries(from, min(to, from+compactionStep-1), false)
+	to = min(to, s.spared.first()-1)
+	for ; from <= to; from += compactionStep {
+		if err := s.deleteEntries(from, min(to, from+compactionStep-1), false); err != nil {
+			return err
+		}
 		select {
 		case <-s.closing: // Close waits for this call; the next compaction deletes the rest
-			return err
+			return nil
 		default:
 		}
 	}
-	return err
+	return nil
 }
 
-// compactionStep is how many entries a compaction deletes in one transaction. New entries wait for that, and the log
-// of a large state has millions.
+// compactionStep is how many entries a compaction deletes in one transaction. New entries wait for each transaction,
+// and the log of a large state has millions of entries.
 const compactionStep = 8192
 
-// deleteEntries is DeleteRange that spares nothing.
+// deleteEntries deletes a range of entries in one transaction, even if a snapshot or a follower needs them.
+// deletesEnd says whether the range includes the last entry.
 func (s *LogStore) deleteEntries(from, to uint64, deletesEnd bool) error {
 	if to < from {
 		return nil

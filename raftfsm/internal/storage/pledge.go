@@ -26,11 +26,12 @@ func (p *Pledge) Epoch() mesh.Epoch {
 	return EpochOf(p.Members)
 }
 
-// pledgeFile has the newest pledge. It is not among the settings in raft.db, because older releases take an unknown
-// one for damage.
+// pledgeFile has the newest pledge. The pledge is not among the settings in raft.db, because older releases treat an
+// unknown setting as damage.
 const pledgeFile = "recovery.json"
 
-// SavePledge writes a pledge in place of the one before. A node in memory needs none, because it does not start again.
+// SavePledge writes a pledge in place of the previous pledge. A node in memory writes nothing, because it does not
+// start again.
 func (d *Directory) SavePledge(p *Pledge) error {
 	text, err := json.Marshal(p)
 	if err != nil || d.path == "" {
@@ -44,8 +45,12 @@ func (d *Directory) Pledge() *Pledge {
 	if d.path == "" {
 		return nil
 	}
+	text, err := os.ReadFile(filepath.Join(d.path, pledgeFile))
+	if err != nil {
+		return nil
+	}
 	var p Pledge
-	if text, err := os.ReadFile(filepath.Join(d.path, pledgeFile)); err != nil || json.Unmarshal(text, &p) != nil {
+	if err := json.Unmarshal(text, &p); err != nil {
 		return nil
 	}
 	return &p

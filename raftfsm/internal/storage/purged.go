@@ -13,7 +13,8 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// purgedName is the file with the time before which erased data has left this node's files.
+// purgedName is the file with the time of the last purge. Data that was erased before that time has left this node's
+// files.
 const purgedName = "purged"
 
 // PurgedAt returns the time that NotePurged has written. It is zero if the file is missing or damaged, which costs
@@ -32,8 +33,8 @@ func (d *Directory) NotePurged(at time.Time) error {
 	return store.WriteDurably(filepath.Join(d.path, purgedName), []byte(at.UTC().Format(time.RFC3339Nano)+"\n"))
 }
 
-// CheckQuarantine returns an error if files went to quarantine before a purge. That leaves them alone, because they may
-// be all that is left of some writes.
+// CheckQuarantine returns an error if files went to quarantine before a purge, and so may have erased data. A purge
+// leaves such files alone, because they may be all that is left of some writes.
 func (d *Directory) CheckQuarantine(purgedAt time.Time) error {
 	if path := disk.QuarantineBefore(d.path, purgedAt); path != "" {
 		return fmt.Errorf("%q may have some; delete it", path)
@@ -41,9 +42,9 @@ func (d *Directory) CheckQuarantine(purgedAt time.Time) error {
 	return nil
 }
 
-// RemoveOldSnapshots removes all snapshots but the two that a purge has taken. Windows cannot remove one that Raft has
-// open for a follower, so this waits until it is closed, or until ctx ends. To give up and purge again later would not
-// help: while a follower is down, Raft nearly always has a snapshot open.
+// RemoveOldSnapshots removes all snapshots but the two that a purge has taken. Windows cannot remove a snapshot that
+// Raft has open for a follower, so RemoveOldSnapshots waits until Raft closes it, or until ctx ends. Purging again
+// later would not help: while a follower is down, Raft nearly always has a snapshot open.
 func (d *Directory) RemoveOldSnapshots(ctx context.Context) error {
 	s := d.Snapshots.(*snapshotStore)
 	for {
@@ -62,9 +63,9 @@ func (d *Directory) RemoveOldSnapshots(ctx context.Context) error {
 	}
 }
 
-// BeginsAt returns when a leader wrote the oldest entry of the log, if the directory has nothing older than the
-// state just before that entry. Otherwise it is zero. That tells how old the files are only for a node that has
-// just joined with an empty directory.
+// BeginsAt returns when a leader wrote the oldest entry of the log, if the directory has exactly one snapshot, which
+// ends just before that entry. Otherwise it returns the zero time. For a node that has just joined with an empty
+// directory, the files have no data that was erased before this time.
 func (d *Directory) BeginsAt() time.Time {
 	first, err := d.Log.FirstIndex()
 	if err != nil {

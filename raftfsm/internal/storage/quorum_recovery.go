@@ -263,7 +263,7 @@ func (s *LogStore) replaceConfigurations(indexes []uint64, conf raft.Configurati
 	return s.StoreLogs(changed)
 }
 
-// listsAfter returns the indexes of the log entries after one that list the members, in order.
+// listsAfter returns the indexes of the log entries that list the members and come after index, in order.
 func (r *recovery) listsAfter(index uint64) []uint64 {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(r.epochByIndex)), func(i uint64) bool { return i <= index })
 }

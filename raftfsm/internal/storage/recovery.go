@@ -134,7 +134,7 @@ func (r *recovery) readSnapshots() (err error) {
 	return r.noteSnapshots()
 }
 
-// noteSnapshots is readSnapshots for a store of snapshots that is open.
+// noteSnapshots notes the snapshots in r.snaps for the repair plan.
 func (r *recovery) noteSnapshots() error {
 	list, err := r.snaps.List()
 	if err != nil {

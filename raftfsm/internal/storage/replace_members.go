@@ -15,12 +15,12 @@ type Position struct {
 	Index uint64 `json:"index"`
 }
 
-// Compare orders logs as an election does: the greater one has every committed entry of the other.
+// Compare orders logs as an election does: the greater log has every committed entry of the other.
 func (p Position) Compare(other Position) int {
 	return cmp.Or(cmp.Compare(p.Term, other.Term), cmp.Compare(p.Index, other.Index))
 }
 
-// LastEntry returns the end of the log, which may be that of a snapshot.
+// LastEntry returns the last entry of the log, or of the newest snapshot if the log has no later entry.
 func (d *Directory) LastEntry() (last Position, err error) {
 	snapshots, err := d.Snapshots.List()
 	if err != nil {
@@ -40,11 +40,11 @@ func (d *Directory) LastEntry() (last Position, err error) {
 	return Position{entry.Term, index}, nil
 }
 
-// RecoveredMembers returns the members with which the running survivors of a cluster begin its next epoch. Only
-// the leader votes, so that no shorter log can win. Each keeps what its seat says about it.
+// RecoveredMembers returns the members with which the running survivors of a cluster begin its next epoch. Only the
+// leader votes, so that no shorter log can win. Each survivor keeps the rest of its seat, such as its zone.
 //
-// The epoch is the confirmation of the plan. So it also depends on the cluster, on the lost nodes and on the end of
-// the leader's log: that of another cluster or of an earlier outage does not match.
+// A person confirms the plan by naming its epoch. So the epoch also depends on the cluster, on the lost nodes and on
+// the end of the leader's log, and the confirmation for another cluster or an earlier outage does not match.
 func RecoveredMembers(before raft.Configuration, leader string, last Position, survivors, lost []string) raft.Configuration {
 	var list memberList
 	for _, node := range survivors {
@@ -67,8 +67,8 @@ func RecoveredMembers(before raft.Configuration, leader string, last Position, s
 // the steps.
 var ErrHalfReplaced = errors.New("the recovery is incomplete; start the node again")
 
-// ReplaceMembers takes the steps of a peers file on an open directory, while Raft pauses (RaftPauses). After an error other
-// than ErrHalfReplaced, the members are as they were.
+// ReplaceMembers gives an open directory the members of a new epoch, as a peers file does at a start. No Raft may
+// run (see RaftPauses). After an error other than ErrHalfReplaced, the members are as they were.
 func (d *Directory) ReplaceMembers(cfg Config, conf raft.Configuration) error {
 	r := newRecovery(&cfg)
 	r.logs, r.state, r.nodeID = d.Log, d.State, d.Node
@@ -114,7 +114,8 @@ func (r *recovery) readMembers() error {
 	return r.noteLogContents()
 }
 
-// replaceInMemory is ReplaceMembers where no kill can leave half of it behind.
+// replaceInMemory replaces the members in the snapshot and the log of a node in memory. The order of the steps does
+// not matter, because no later start sees them.
 func (r *recovery) replaceInMemory(snapshots *memorySnapshots, conf raft.Configuration) error {
 	snapshots.replaceConfiguration(conf)
 	first, firstErr := r.logs.FirstIndex()
@@ -127,7 +128,8 @@ func (r *recovery) replaceInMemory(snapshots *memorySnapshots, conf raft.Configu
 	if err == nil {
 		err = r.logs.replaceConfigurations(all, conf)
 	}
-	if err = errors.Join(err, r.raiseTerm(firstTermOf(EpochOf(conf)))); err != nil {
+	termErr := r.raiseTerm(firstTermOf(EpochOf(conf)))
+	if err := errors.Join(err, termErr); err != nil {
 		return fmt.Errorf("%w: %w", ErrHalfReplaced, err)
 	}
 	return nil

@@ -12,8 +12,8 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 )
 
-// Bolt leaves deleted entries in the free pages of its file. So they leave the disk only with the file: a rewrite
-// copies the other entries to a new one while Raft goes on, and puts that in its place between two writes.
+// Bolt leaves deleted entries in the free pages of its file, so they leave the disk only with the file. A rewrite
+// copies the other entries to a new file while Raft goes on, and exchanges the files between two writes.
 
 var (
 	errLogNeeded  = errors.New("the older snapshot still needs the beginning of the log")
@@ -26,8 +26,8 @@ const rewriteStepBytes = 4 << 20
 // RewriteLog replaces raft.db by a file without the entries up to an index, which both snapshots must have. A kill
 // leaves the old file or the new one. Raft must run.
 //
-// Unlike a compaction, it spares nothing for a follower that loads a snapshot: a leader tries that without end with
-// one that is down.
+// Unlike a compaction, it keeps no entries for a follower that is getting a snapshot, because a leader tries without
+// end to send a snapshot to a follower that is down.
 func (d *Directory) RewriteLog(ctx context.Context, upTo uint64) (err error) {
 	s := d.Log
 	if s.keepFrom() <= upTo {
@@ -44,12 +44,13 @@ func (d *Directory) RewriteLog(ctx context.Context, upTo uint64) (err error) {
 	if err := w.to.Sync(); err != nil { // leaves little for the sync that Raft waits for
 		return err
 	}
-	if runtime.GOOS != "windows" { // which cannot replace an open file
+	if runtime.GOOS != "windows" { // Windows cannot replace an open file
 		old, err := os.Open(s.path)
 		if err != nil {
 			return err
 		}
-		defer old.Close() // frees its blocks, which takes long for a large one, while Raft writes again
+		// Freeing the blocks of a large file takes long. This handle delays that until Raft can write again.
+		defer old.Close()
 	}
 	return s.write(func() error { return w.finish(ctx) })
 }
@@ -63,7 +64,7 @@ type logRewrite struct {
 	deletions uint64 // of the log, when the rewrite began
 }
 
-// begin creates the new file, in place of one that a crash has left.
+// begin creates the new file. It first removes a file that a crash has left.
 func (w *logRewrite) begin() (err error) {
 	if err := errors.Join(w.d.State.Displaced(), w.d.Guard.Check(), w.d.Guard.CheckNewFiles()); err != nil {
 		return err
@@ -91,15 +92,20 @@ func (w *logRewrite) copyEntries(ctx context.Context) error {
 	if err := errors.Join(errFirst, errLast); err != nil {
 		return err
 	}
-	w.copied = max(w.copied+1, first) - 1
+	if first > w.copied+1 { // the log begins later
+		w.copied = first - 1
+	}
 	for w.copied < last {
 		var step []*raft.Log
-		for size := int64(0); size < rewriteStepBytes && w.copied < last; w.copied++ {
+		var size int64
+		for size < rewriteStepBytes && w.copied < last {
 			l, err := s.readEntry(w.copied + 1)
 			if err != nil {
 				return fmt.Errorf("%s: log entry %d: %w", s.path, w.copied+1, err)
 			}
-			step, size = append(step, withChecksum(l)), size+storedSize(l)
+			step = append(step, withChecksum(l))
+			size += storedSize(l)
+			w.copied++
 		}
 		if err := errors.Join(ctx.Err(), w.d.Guard.Check()); err != nil {
 			return err
@@ -152,7 +158,7 @@ func (s *LogStore) reopenAfter(replace func() error) error {
 	return nil
 }
 
-// openFilesAgain reverses closeFiles.
+// openFilesAgain opens raft.db after closeFiles, for the backend, the watermark and the reserve.
 func (s *LogStore) openFilesAgain() error {
 	b, err := openBolt(s.path, s.noSync)
 	if err != nil {

@@ -22,8 +22,9 @@ type Seat struct {
 	Epoch    mesh.Epoch
 	Zone     string
 	Barred   Barred // as this member last wrote it while it led
-	// Since is the last entry that was committed when the member joined with an empty directory, so it is greater than
-	// that of an earlier member with its name. It is 0 for the first members, and for those of an older release.
+	// Since distinguishes the member from earlier members with its name, which have lower numbers. It is the index
+	// of the last committed entry when the member joined with an empty directory. It is 0 for the first members, and
+	// for members of an older release.
 	Since uint64
 }
 

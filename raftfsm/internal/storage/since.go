@@ -14,7 +14,8 @@ import (
 // seat of an earlier member with its name. Older releases ignore the file.
 const sinceFile = "member-since"
 
-// SaveSince records Seat.Since of this node, or mesh.Joining. A node in memory does not start again.
+// SaveSince records Seat.Since of this node, or mesh.Joining. A node in memory writes nothing, because it does not
+// start again.
 func (d *Directory) SaveSince(since uint64) error {
 	if d.path == "" {
 		return nil

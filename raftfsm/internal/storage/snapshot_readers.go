@@ -5,8 +5,9 @@ import (
 	"sync"
 )
 
-// snapshotReaders knows which snapshots are open. Windows can neither move nor remove those, and a leader
-// may take several new ones while it sends one over a slow link. If it is nil, it notes nothing.
+// snapshotReaders knows which snapshots are open. Windows can neither move nor remove an open snapshot, and a leader
+// may take several new snapshots while it sends an old snapshot over a slow link. A nil *snapshotReaders notes
+// nothing.
 type snapshotReaders struct {
 	mu  sync.Mutex
 	ids []string // once for each reader

@@ -310,7 +310,7 @@ func (s *snapshotStore) oldest() uint64 {
 // errOldSnapshot means that renameOld has had to leave a snapshot.
 var errOldSnapshot = errors.New("an old snapshot was in use, and is not removed yet")
 
-// checkOldRemoved returns an error if there are more snapshots than the newest ones.
+// checkOldRemoved returns errOldSnapshot if there are more than snapshotsKept snapshots.
 func (s *snapshotStore) checkOldRemoved() error {
 	s.listing.RLock()
 	defer s.listing.RUnlock()

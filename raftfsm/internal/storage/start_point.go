@@ -7,10 +7,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// SnapshotsForStart returns the snapshots for a Raft that is about to start. Raft reads each entry after its newest
-// snapshot twice when it starts, although the state has nearly all of them, and the log of a large state has millions.
-// So after Open and ReplaceMembers, the first list that Raft asks for shows the state itself as the newest snapshot. Raft
-// does not open that one, because it restores none.
+// SnapshotsForStart returns the store of snapshots for a Raft that is about to start. At its start, Raft reads each
+// entry after its newest snapshot twice. There can be millions, and the state has nearly all of them already. So
+// after Open and ReplaceMembers, the store's first List shows the state itself as the newest snapshot. Raft never
+// opens that snapshot, because it is told not to restore.
 func (d *Directory) SnapshotsForStart() raft.SnapshotStore {
 	s := &startingSnapshots{SnapshotStore: d.Snapshots}
 	s.startPoint.Store(d.startPoint)
@@ -47,15 +47,18 @@ func (r *recovery) prepareStart() error {
 	return nil
 }
 
-// findStartPoint describes the state as a snapshot of it would. newest is the newest snapshot, nil if there is none.
-// It returns nil if Raft must start from that.
+// findStartPoint returns the metadata that a snapshot of the present state would have, or nil if Raft must start
+// from the newest real snapshot. newest is that snapshot, nil if there is none.
 func (r *recovery) findStartPoint(newest *raft.SnapshotMeta) *raft.SnapshotMeta {
 	var point raft.SnapshotMeta
 	if newest != nil {
 		point = *newest
 	}
 	applied := r.state.Applied()
-	if r.plan.restore || applied.GetIndex() <= point.Index || newest != nil && !r.logs.showTermOf(newest) {
+	if r.plan.restore || applied.GetIndex() <= point.Index {
+		return nil
+	}
+	if newest != nil && !r.logs.showTermOf(newest) {
 		return nil
 	}
 	for _, listed := range r.contents.members {
@@ -72,11 +75,12 @@ func (r *recovery) findStartPoint(newest *raft.SnapshotMeta) *raft.SnapshotMeta 
 	return &point
 }
 
-// showTermOf lets Raft read the term of a snapshot's last entry from the log, and reports whether it can. A leader
-// needs that to go on after it has sent the snapshot, and remembers it only for the one that it has started from.
+// showTermOf lets Raft read the term of a snapshot's last entry from the log, and reports whether that is possible.
+// A leader needs the term to go on after it has sent the snapshot, and Raft remembers it only for the snapshot that
+// it has started from.
 //
-// If the log begins after that entry, an empty one stands in for it. Raft sends an entry only if it can read the one
-// before, so it never sends this one.
+// If the log begins after that entry, an empty entry stands in for it. Raft never sends the stand-in, because it
+// sends an entry only if it can read the entry before.
 func (s *LogStore) showTermOf(m *raft.SnapshotMeta) bool {
 	if l, err := s.readEntry(m.Index); !errors.Is(err, raft.ErrLogNotFound) {
 		return err == nil && l.Term == m.Term
