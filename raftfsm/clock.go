@@ -101,7 +101,8 @@ func (n *Node) VoterWithBetterClock() (node string, skew time.Duration) {
 		if !m.Voter {
 			continue
 		}
-		if voters++; name != n.id && m.Skew.Abs() > skewTolerance && time.Since(m.Heard) < n.cfg.Cluster.absentAfter() {
+		voters++
+		if name != n.id && m.Skew.Abs() > skewTolerance && time.Since(m.Heard) < n.cfg.Cluster.absentAfter() {
 			differing = append(differing, name)
 		}
 	}

@@ -74,7 +74,8 @@ func (n *Node) surveyClocks() (offsets []time.Duration, conclusive bool) {
 			heard++
 		}
 		if a.hasOffset {
-			if offsets = append(offsets, a.offset); countAgreeing(offsets, a.offset) > voters/2 {
+			offsets = append(offsets, a.offset)
+			if countAgreeing(offsets, a.offset) > voters/2 {
 				break
 			}
 		}

@@ -200,7 +200,8 @@ func (n *Node) watchVoters() {
 			return
 		}
 		var meant int
-		if w.update(func() { meant = w.leaderMeans }); meant == 0 || n.IsLeader() {
+		w.update(func() { meant = w.leaderMeans })
+		if meant == 0 || n.IsLeader() {
 			meant = n.votersMeant()
 		}
 		warning := noSpareWarning(live, silent, meant)
@@ -208,7 +209,8 @@ func (n *Node) watchVoters() {
 		if warning == nil || looksLikeRollout {
 			since = time.Now()
 		}
-		if before = live; time.Since(since) < leasesUntilNoSpare*lease {
+		before = live
+		if time.Since(since) < leasesUntilNoSpare*lease {
 			warning = nil
 			logged.End(n.log, "chronos: the cluster has a spare voter again")
 		} else {

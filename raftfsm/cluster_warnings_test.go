@@ -79,10 +79,12 @@ func TestLeaderHandsOverOnlyToAMajority(t *testing.T) {
 	if s.othersCanLeadBetter() {
 		t.Error("one voter and a worker are enough")
 	}
-	if s.peers[2] = blocked("c"); !s.othersCanLeadBetter() {
+	s.peers[2] = blocked("c")
+	if !s.othersCanLeadBetter() {
 		t.Error("two of three voters are not enough")
 	}
-	if s.own.Leader = ""; s.othersCanLeadBetter() {
+	s.own.Leader = ""
+	if s.othersCanLeadBetter() {
 		t.Error("a node hands over that does not lead")
 	}
 }

@@ -99,7 +99,8 @@ type memberContact struct {
 func (n *Node) RemoveDead(after time.Duration) (dead string, err error) {
 	err = n.changeSeats(func() error {
 		members, now := n.memberContacts()
-		if dead = pickDead(members, now, after, n.cfg.Cluster.lease()); dead == "" {
+		dead = pickDead(members, now, after, n.cfg.Cluster.lease())
+		if dead == "" {
 			return nil
 		}
 		return n.removeLocked(dead)

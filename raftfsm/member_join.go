@@ -38,7 +38,8 @@ func (n *Node) awaitFormation(waited time.Duration) (founders *raft.Configuratio
 	clusterExists, clusterKnown := c.discovers(), false // the finder also forms a cluster
 	for {
 		if clusterExists && !clusterKnown { // this node learns its identity before it asks for a change
-			if founders, err = n.findCluster(begun); founders != nil || err != nil {
+			founders, err = n.findCluster(begun)
+			if founders != nil || err != nil {
 				return founders, err
 			}
 			clusterKnown = true
@@ -52,7 +53,8 @@ func (n *Node) awaitFormation(waited time.Duration) (founders *raft.Configuratio
 		case clusterExists && !clusterKnown:
 			continue
 		case answers[stageMember] > 0: // the cluster knows this node, so it has lost its disk
-			if err = n.removeSelf(); err == nil {
+			err = n.removeSelf()
+			if err == nil {
 				n.log.Warn("chronos: the directory of a known member is empty; removing the member so that it can join again", "node", n.cfg.ID)
 				return nil, nil
 			}

@@ -65,7 +65,8 @@ func TestTransferIsAnswered(t *testing.T) {
 		if err := f.Error(); err != nil {
 			t.Error(err)
 		}
-		if f = c.nodes[old].raft.LeadershipTransfer(); !setShutdownChannel(f, never) || !errors.Is(f.Error(), raft.ErrNotLeader) {
+		f = c.nodes[old].raft.LeadershipTransfer()
+		if !setShutdownChannel(f, never) || !errors.Is(f.Error(), raft.ErrNotLeader) {
 			t.Errorf("who leads no more is answered %v", f.Error())
 		}
 	})

@@ -83,7 +83,8 @@ func (n *Node) watchRemoval() {
 		leaderless := time.Since(hadLeader)
 		// An ordinary election takes less than a lease.
 		if !mayComeBack && leaderless > lease && time.Since(askedAt) >= lease {
-			if askedAt = time.Now(); n.wasRemoved() {
+			askedAt = time.Now()
+			if n.wasRemoved() {
 				n.fsm.stop(n.removedError())
 				return
 			}
@@ -240,7 +241,8 @@ func (n *Node) checkRemoval(ctx context.Context, member string, patience time.Du
 		return nil
 	}
 	for s := range n.askSurvivors(ctx, others, patience) {
-		if answering[s.Node] = s.counts(); hasMajority(hasVote, answering, member) {
+		answering[s.Node] = s.counts()
+		if hasMajority(hasVote, answering, member) {
 			return nil
 		}
 	}

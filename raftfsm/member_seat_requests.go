@@ -208,7 +208,8 @@ func (n *Node) admit(node string, r seatRequest) error {
 			if err := n.checkReturn(node, r.HasState); err != nil {
 				return err
 			}
-			if seat.Since = r.Since; r.Since == mesh.Joining {
+			seat.Since = r.Since
+			if r.Since == mesh.Joining {
 				seat.Since = n.raft.CommitIndex()
 			}
 		}

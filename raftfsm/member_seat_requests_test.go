@@ -195,7 +195,8 @@ func TestDepartedMemberLearnsItsLastOutcome(t *testing.T) {
 			outcome <- err
 		}()
 		time.Sleep(10 * time.Millisecond)
-		if c.stop(name); <-outcome != nil {
+		c.stop(name)
+		if <-outcome != nil {
 			t.Error("the outcome is unknown")
 		}
 	})

@@ -173,7 +173,8 @@ func (n *Node) changeSeat(c votes.Change) (err error) {
 	switch c.Action {
 	case votes.Promote:
 		seat, _ := n.seatOf(c.Node)
-		if err = n.writeSeat(seat, raft.Voter); err == nil {
+		err = n.writeSeat(seat, raft.Voter)
+		if err == nil {
 			n.log.Info("chronos: gave a member a vote", "node", c.Node)
 		}
 	case votes.Demote:
@@ -182,7 +183,8 @@ func (n *Node) changeSeat(c votes.Change) (err error) {
 			n.log.Info("chronos: took the vote of a member", "node", c.Node)
 		}
 	case votes.Dismiss:
-		if err = n.removeLocked(c.Node); err == nil {
+		err = n.removeLocked(c.Node)
+		if err == nil {
 			n.log.Info("chronos: removed an ephemeral member", "node", c.Node)
 		}
 	}

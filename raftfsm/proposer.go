@@ -226,12 +226,14 @@ func (p *proposer) commitBatches() {
 func (p *proposer) commit(batch []*request) {
 	var leaderlessSince time.Time
 	for delay := retryMin; ; delay = min(2*delay, retryMax) {
-		if batch = stillWanted(batch); len(batch) == 0 {
+		batch = stillWanted(batch)
+		if len(batch) == 0 {
 			return
 		}
 		var results []*Result
 		var err error
-		if batch, results, err = p.proposeWhatFits(batch); len(batch) == 0 {
+		batch, results, err = p.proposeWhatFits(batch)
+		if len(batch) == 0 {
 			return
 		}
 		if err == nil {
@@ -271,7 +273,8 @@ func (p *proposer) proposeWhatFits(batch []*request) (proposed []*request, resul
 	if full != nil {
 		p.usingReserve <- struct{}{}
 		defer func() { <-p.usingReserve }()
-		if batch = p.refuseForFullDisk(batch, full); len(batch) == 0 {
+		batch = p.refuseForFullDisk(batch, full)
+		if len(batch) == 0 {
 			return nil, nil, nil
 		}
 	}

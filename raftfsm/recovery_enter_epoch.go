@@ -102,7 +102,8 @@ func (n *Node) followRecoveries() {
 		case <-n.closing:
 			return
 		}
-		if leaderless++; n.hasLeader() {
+		leaderless++
+		if n.hasLeader() {
 			leaderless = 0
 			n.adjustOwnVote()
 		}
@@ -152,7 +153,8 @@ func (n *Node) adjustOwnVote() {
 	isVoter := suffrage == raft.Voter
 	switch {
 	case !isVoter && !c.Worker:
-		if err = n.catchUp(ctx); err == nil {
+		err = n.catchUp(ctx)
+		if err == nil {
 			err = n.askToJoin(joinWithVote)
 		}
 	case isVoter && c.Worker && n.IsLeader():

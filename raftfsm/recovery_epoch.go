@@ -69,14 +69,16 @@ func (n *Node) foundOtherEpoch(node string, theirs mesh.Epoch) {
 	if e.met == nil {
 		e.met, e.warned = map[string]meeting{}, map[string]mesh.Epoch{}
 	}
-	if e.met[node] = (meeting{theirs, time.Now()}); n.belongsToRecovery(node, ours, theirs) {
+	e.met[node] = meeting{theirs, time.Now()}
+	if n.belongsToRecovery(node, ours, theirs) {
 		return
 	}
 	message := "chronos: node belongs to another quorum recovery of the cluster; stop one of the two"
 	if peerIs == mesh.Older {
 		message = "chronos: node has files from before the quorum recovery; stop it, and start it with an empty directory"
 	} else if peerIs != mesh.Same && e.superseded == nil {
-		if e.superseded = supersededError(n.cfg.ID, ours, node, theirs, peerIs); peerIs == mesh.Newer && !n.isOpen.Load() {
+		e.superseded = supersededError(n.cfg.ID, ours, node, theirs, peerIs)
+		if peerIs == mesh.Newer && !n.isOpen.Load() {
 			e.superseded = fmt.Errorf("%w; only if you wrote a %s that lists this node, give it the same file instead", e.superseded, storage.PeersFile)
 		}
 	}

@@ -84,7 +84,8 @@ func (n *Node) Recover(ctx context.Context, epoch, actor string) (RecoveryPlan, 
 	}
 	plan := RecoveryPlan{Epoch: epoch}
 	for _, s := range pledge.Members.Servers {
-		if plan.Survivors = append(plan.Survivors, string(s.ID)); s.Suffrage == raft.Voter {
+		plan.Survivors = append(plan.Survivors, string(s.ID))
+		if s.Suffrage == raft.Voter {
 			plan.Leader = string(s.ID)
 		}
 	}
@@ -270,12 +271,14 @@ func (srv *rpcServer) answerRecovery(ctx context.Context, f link.Frame) (code by
 	var err error
 	if f.Code == askPledge {
 		var req pledgeRequest
-		if err = json.Unmarshal(f.Body, &req); err == nil {
+		err = json.Unmarshal(f.Body, &req)
+		if err == nil {
 			err = srv.node.pledge(ctx, req)
 		}
 	} else {
 		var req recoveryRequest
-		if err = json.Unmarshal(f.Body, &req); err == nil {
+		err = json.Unmarshal(f.Body, &req)
+		if err == nil {
 			plan, err = srv.node.leadRecovery(ctx, req)
 		}
 	}

@@ -284,7 +284,8 @@ func TestRecoverStopsANodeThatWasOnlyCutOff(t *testing.T) {
 			t.Errorf("a recovery at b: %v", err)
 		}
 		c.stop("b")
-		if c.wantOneCluster(5, "a"); c.nodes["a"].Status().Term != term {
+		c.wantOneCluster(5, "a")
+		if c.nodes["a"].Status().Term != term {
 			t.Error("b has caused an election")
 		}
 	})

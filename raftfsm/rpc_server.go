@@ -236,7 +236,8 @@ func (srv *rpcServer) commit(ctx context.Context, body []byte) (code byte, answe
 	results, err := srv.node.proposer.submit(r)
 	switch {
 	case err == nil:
-		if answer, err = encodeResults(results); err == nil {
+		answer, err = encodeResults(results)
+		if err == nil {
 			return replyDone, answer
 		}
 		return replyUncertain, []byte(err.Error())

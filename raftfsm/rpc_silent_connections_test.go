@@ -37,7 +37,8 @@ func TestSilentRaftStreams(t *testing.T) {
 		follower := c.other(leader)
 		c.wires.Silence(c.addrs[leader], c.addrs[follower])
 		fill(t, c.nodes[leader], 20, 21)
-		if time.Sleep(1500 * time.Millisecond); jobs(t, c.nodes[follower]) != 21 {
+		time.Sleep(1500 * time.Millisecond)
+		if jobs(t, c.nodes[follower]) != 21 {
 			t.Error("the follower gets no entries")
 		}
 	})
@@ -168,7 +169,8 @@ func TestSlowDiskKeepsRaftStreams(t *testing.T) {
 		slow.Store(&follower)
 		fill(t, c.nodes[follower], 0, 3)
 		slow.Store(nil)
-		if time.Sleep(20 * time.Second); drops.Load() > 0 {
+		time.Sleep(20 * time.Second)
+		if drops.Load() > 0 {
 			t.Errorf("%d connections were dropped", drops.Load())
 		}
 	})

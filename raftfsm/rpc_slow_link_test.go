@@ -30,7 +30,8 @@ func (c narrow) Write(b []byte) (int, error) {
 			time.Sleep(time.Duration(n) * time.Second / narrowRate)
 		}
 		k, err := c.Conn.Write(b[sent : sent+n])
-		if sent += k; err != nil {
+		sent += k
+		if err != nil {
 			return sent, err
 		}
 	}

@@ -123,7 +123,8 @@ func (m *Mesh) noteAddress(h hello) {
 		return
 	}
 	if _, known := m.addrs[node]; !known {
-		if m.knownFromHello = append(m.knownFromHello, node); len(m.knownFromHello) > knownFromHelloMax {
+		m.knownFromHello = append(m.knownFromHello, node)
+		if len(m.knownFromHello) > knownFromHelloMax {
 			delete(m.addrs, m.knownFromHello[0])
 			delete(m.announced, m.knownFromHello[0])
 			m.knownFromHello = m.knownFromHello[1:]

@@ -117,7 +117,8 @@ func TestNodeTellsItsAddress(t *testing.T) {
 		defer b.Close()
 		dial := func(want string) net.Conn {
 			conn, err := b.Dial(t.Context(), Commands, "a")
-			if synctest.Wait(); err != nil || a.Addr("b") != want {
+			synctest.Wait()
+			if err != nil || a.Addr("b") != want {
 				t.Fatalf("b is at %q, want %q: %v", a.Addr("b"), want, err)
 			}
 			return conn

@@ -29,7 +29,8 @@ func (m *Mesh) NoteForeigner(node, addr string) {
 	m.forgetForeignersLocked()
 	s := Foreigner{node, addr}
 	met, known := m.foreigners[s]
-	if met.last = time.Now(); !known {
+	met.last = time.Now()
+	if !known {
 		met.first = met.last
 	}
 	fits := len(m.foreigners) < foreignersMax && len(node) <= maxText && len(addr) <= maxText

@@ -34,7 +34,8 @@ func TestNodeOfAnotherEpochIsAForeigner(t *testing.T) {
 			{0, true, false}, {2 * time.Second, true, false}, {time.Second, true, true}, {15 * time.Second, false, true},
 			{time.Second, false, false}, {0, true, false}, {16 * time.Second, true, false},
 		} {
-			if time.Sleep(step.after); step.meet {
+			time.Sleep(step.after)
+			if step.meet {
 				_, _ = b.Dial(t.Context(), Commands, "a")
 			}
 			if got := fmt.Sprint(a.Foreigners(), b.Foreigners()); got != map[bool]string{true: "[{b b}] [{a a}]", false: "[] []"}[step.want] {

@@ -311,7 +311,8 @@ func (m *Mesh) connect(ctx context.Context, addr string) (conn net.Conn, stop fu
 		return nil, nil, err
 	}
 	m.noteSource(conn)
-	if conn = m.secure(conn, tls.Client); !m.track(conn) {
+	conn = m.secure(conn, tls.Client)
+	if !m.track(conn) {
 		return nil, nil, ErrClosed
 	}
 	deadline := time.Now().Add(helloTimeout)

@@ -41,7 +41,8 @@ func TestReplacedProcessIsRefused(t *testing.T) {
 				a, b := open("a", 5, true), open("b", c.number, c.tells)
 				for from, to := range map[*Mesh]string{a: "b", b: "a"} {
 					conn, err := from.Dial(t.Context(), Raft, to)
-					if synctest.Wait(); (err != nil) != c.refused || replaced.Swap(false) != c.refused {
+					synctest.Wait()
+					if (err != nil) != c.refused || replaced.Swap(false) != c.refused {
 						t.Fatalf("to %s: %v", to, err)
 					}
 					if c.refused {
@@ -50,7 +51,8 @@ func TestReplacedProcessIsRefused(t *testing.T) {
 					for _, since := range []uint64{5, 7} {
 						a.DropReplaced(map[string]uint64{"b": since})
 						synctest.Wait()
-						if _, err = io.WriteString(conn, "hi"); err == nil {
+						_, err = io.WriteString(conn, "hi")
+						if err == nil {
 							_, err = io.ReadFull(conn, make([]byte, 2))
 						}
 						if (err != nil) != (since == 7 && c.tells) {

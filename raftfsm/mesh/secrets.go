@@ -119,7 +119,8 @@ func (m *Mesh) secure(conn net.Conn, side func(net.Conn, *tls.Config) *tls.Conn)
 // Read implements net.Conn.
 func (c *securedConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
-	if c.wasAccepted = c.wasAccepted || n > 0; c.wasAccepted {
+	c.wasAccepted = c.wasAccepted || n > 0
+	if c.wasAccepted {
 		return n, err
 	}
 	if alert := (*net.OpError)(nil); errors.As(err, &alert) && alert.Op == "remote error" { // how crypto/tls reports an alert

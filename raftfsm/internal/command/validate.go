@@ -83,7 +83,8 @@ func (s *schema) cutField(encoded []byte) (field *schemaField, value, rest []byt
 	if n < 0 || int(number) >= len(s.fields) || s.fields[number].wireTypes&(1<<wireType) == 0 {
 		return nil, nil, nil
 	}
-	if encoded = encoded[n:]; wireType == protowire.BytesType {
+	encoded = encoded[n:]
+	if wireType == protowire.BytesType {
 		value, n = protowire.ConsumeBytes(encoded)
 	} else {
 		n = protowire.ConsumeFieldValue(number, wireType, encoded)

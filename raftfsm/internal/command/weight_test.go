@@ -10,7 +10,8 @@ import (
 func TestPartOfABulkActionWeighsMore(t *testing.T) {
 	c := &Command{Body: &Command_Cancel{Cancel: &Cancel{}}}
 	alone := Weight(c, 0)
-	if c.PartOf = (&store.Notable{}); Weight(c, 0) != alone+1 {
+	c.PartOf = (&store.Notable{})
+	if Weight(c, 0) != alone+1 {
 		t.Errorf("it weighs %d, and alone %d", Weight(c, 0), alone)
 	}
 }

@@ -54,7 +54,8 @@ func TestOnlyANodeWithAClusterGuessesItsAddress(t *testing.T) {
 			if asked := w.askedDuring(guessAfter - time.Millisecond); asked["guess"] > 0 {
 				t.Errorf("%s: it has not waited for Discover", stage)
 			}
-			if sleep(2 * time.Second); w.cardOf("a").Addr != want {
+			sleep(2 * time.Second)
+			if w.cardOf("a").Addr != want {
 				t.Errorf("%s: got %q, want %q", stage, w.cardOf("a").Addr, want)
 			}
 		})
@@ -70,7 +71,8 @@ func TestRouteAroundAnAddressThatDoesNotWork(t *testing.T) {
 		a.SetStage(Member)
 		want := func(when, node, addr, want string) {
 			t.Helper()
-			if sleep(2*calmEvery + askTimeout); a.Route(node, addr) != want {
+			sleep(2*calmEvery + askTimeout)
+			if a.Route(node, addr) != want {
 				t.Errorf("%s: got %q, want %q", when, a.Route(node, addr), want)
 			}
 		}

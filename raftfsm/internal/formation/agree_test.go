@@ -79,7 +79,8 @@ func (c *contest) propose(name string) {
 		arrives := returned
 		c.steps[fmt.Sprint(to, ": question ", 1+answered/len(g.others), " of ", name)] = func() {
 			reply, err = c.answer(to, text)
-			if answered++; answered%len(g.others) == 0 {
+			answered++
+			if answered%len(g.others) == 0 {
 				c.steps[name+": has the answers"] = func() {
 					if c.nodes[name] == f {
 						returned = make(chan struct{})
@@ -193,7 +194,8 @@ func TestProposersAgreeInEachOrder(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			orders, twoPlans := explore(t, groups, false)
-			if t.Logf("%s: %d orders", name, orders); twoPlans != nil {
+			t.Logf("%s: %d orders", name, orders)
+			if twoPlans != nil {
 				t.Errorf("%s: two plans after\n%s", name, strings.Join(twoPlans, "\n"))
 			}
 		})
@@ -222,7 +224,8 @@ func TestHowManyNodesForm(t *testing.T) {
 			for i, replicas := range c.replicas {
 				w.start(string(rune('a'+i)), func(cfg *Config) { cfg.Replicas = replicas })
 			}
-			if sleep(10 * time.Second); (w.node("a").outcome() != "") != c.forms {
+			sleep(10 * time.Second)
+			if (w.node("a").outcome() != "") != c.forms {
 				t.Errorf("nodes with the replicas %v: %q", c.replicas, w.node("a").outcome())
 			}
 		})
@@ -340,7 +343,8 @@ func TestFounderLearnsThatItsPlanIsAgreed(t *testing.T) {
 				t.Error("it does not accept")
 			}
 			w.says("x", other)
-			if sleep(2 * time.Second); a.outcome() != want {
+			sleep(2 * time.Second)
+			if a.outcome() != want {
 				t.Errorf("next to %+v, it %q", other, a.outcome())
 			}
 		})

@@ -44,7 +44,7 @@ func TestPatienceCountsForEachAddress(t *testing.T) {
 // Three empty nodes form a cluster after they have looked for one, unless a fourth address gives them a reason
 // not to.
 func TestWhatKeepsNodesFromForming(t *testing.T) {
-	const settled, patient, never = 5 * time.Second, 32 * time.Second, 0
+	const soon, patient, never = 5 * time.Second, 32 * time.Second, 0
 	for name, c := range map[string]struct {
 		card    card
 		err     error
@@ -52,8 +52,8 @@ func TestWhatKeepsNodesFromForming(t *testing.T) {
 		reason  string
 		clashes int // warnings about a node name
 	}{
-		"a node that only joins":          {card: card{Stage: Empty}, formsBy: settled},
-		"a node of another cluster":       {err: mesh.ErrCluster, formsBy: settled},
+		"a node that only joins":          {card: card{Stage: Empty}, formsBy: soon},
+		"a node of another cluster":       {err: mesh.ErrCluster, formsBy: soon},
 		"a silent address":                {err: errSilent, formsBy: patient},
 		"no state behind another secret":  {err: &mesh.SecretError{}, formsBy: patient},
 		"state behind another secret":     {err: &mesh.SecretError{PeerHasState: true}, formsBy: never, reason: "has state, and other secrets"},
@@ -65,16 +65,19 @@ func TestWhatKeepsNodesFromForming(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(w *world) {
-				if w.says("x", c.card); c.err != nil {
+				w.says("x", c.card)
+				if c.err != nil {
 					w.fails("x", c.err)
 				}
 				w.startAll("a", "b", "c")
 				a := w.node("a")
 				if c.formsBy != never {
-					if sleep(c.formsBy - 3*time.Second); a.outcome() != "" {
+					sleep(c.formsBy - 3*time.Second)
+					if a.outcome() != "" {
 						w.t.Errorf("too early, it %s", a.outcome())
 					}
-					if sleep(3 * time.Second); !strings.HasPrefix(a.outcome(), "founds") {
+					sleep(3 * time.Second)
+					if !strings.HasPrefix(a.outcome(), "founds") {
 						w.t.Errorf("it has founded no cluster: %q", a.outcome())
 					}
 					return
@@ -110,10 +113,12 @@ func TestNodeLooksBeforeItForms(t *testing.T) {
 				return []string{"a"}, nil
 			}
 		})
-		if sleep(12 * time.Second); a.outcome() != "" {
+		sleep(12 * time.Second)
+		if a.outcome() != "" {
 			t.Errorf("two seconds after it has found itself, it %s", a.outcome())
 		}
-		if sleep(2 * time.Second); a.outcome() == "" {
+		sleep(2 * time.Second)
+		if a.outcome() == "" {
 			t.Error("it forms no cluster")
 		}
 	})
@@ -130,7 +135,8 @@ func TestQuestionOfAMemberDelaysAFormation(t *testing.T) {
 			willing bool
 		}{{Empty, 0, true}, {Member, 0, false}, {Joining, memoryTime - time.Second, false}, {Member, memoryTime + time.Second, true}} {
 			w.ask("a", question{From: card{Node: "x", Stage: c.from}})
-			if sleep(c.after); w.cardOf("a").Willing != c.willing {
+			sleep(c.after)
+			if w.cardOf("a").Willing != c.willing {
 				t.Errorf("%+v: it says the opposite", c)
 			}
 		}
@@ -146,7 +152,8 @@ func TestPatienceBeginsAgainAfterAnAnswer(t *testing.T) {
 		w.says("x", card{Stage: Empty})
 		sleep(2 * time.Second)
 		w.fails("x", errSilent)
-		if sleep(28 * time.Second); w.cardOf("a").Willing {
+		sleep(28 * time.Second)
+		if w.cardOf("a").Willing {
 			t.Error("it has not waited")
 		}
 	})
@@ -168,10 +175,12 @@ func TestSilentAddressThatIsNotDiscovered(t *testing.T) {
 		w.start("a")
 		sleep(time.Second)
 		w.unlist("gone")
-		if sleep(memoryTime - time.Second); w.cardOf("a").Willing {
+		sleep(memoryTime - time.Second)
+		if w.cardOf("a").Willing {
 			t.Error("one answer without the address was enough")
 		}
-		if sleep(3 * time.Second); !w.cardOf("a").Willing {
+		sleep(3 * time.Second)
+		if !w.cardOf("a").Willing {
 			t.Error("it still waits")
 		}
 	})
@@ -197,7 +206,8 @@ func TestNodeJoinsTheClusterThatItFinds(t *testing.T) {
 			a := w.start("a")
 			sleep(50 * time.Millisecond)
 			early := a.outcome()
-			if sleep(2 * time.Second); early+", "+a.outcome() != c.want {
+			sleep(2 * time.Second)
+			if early+", "+a.outcome() != c.want {
 				t.Errorf("%s: %q and then %q, want %q", name, early, a.outcome(), c.want)
 			}
 			a.wantLogged("found several clusters", c.warns)
@@ -252,7 +262,8 @@ func TestDescribe(t *testing.T) {
 		})
 		want := func(want string) {
 			t.Helper()
-			if sleep(memoryTime + 2*time.Second); a.Describe() != want {
+			sleep(memoryTime + 2*time.Second)
+			if a.Describe() != want {
 				t.Errorf("\n got %s\nwant %s", a.Describe(), want)
 			}
 		}

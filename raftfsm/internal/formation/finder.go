@@ -195,7 +195,8 @@ func (f *Finder) discover(ctx context.Context) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	defer signal(f.changed)
-	if f.discoverErr = err; err == nil {
+	f.discoverErr = err
+	if err == nil {
 		f.lastAnswerAt = time.Now()
 		if f.answeredAt.IsZero() {
 			f.answeredAt = f.lastAnswerAt
@@ -300,7 +301,8 @@ func (f *Finder) noteAnswer(addr string, c card, err error) {
 	p.card, p.namedAt = &c, time.Now()
 	delete(f.silentSince, addr)
 	if c.Process != f.process && c.Addr != addr {
-		if f.hearLocked(c.Addr); f.places[c.Addr] != nil {
+		f.hearLocked(c.Addr)
+		if f.places[c.Addr] != nil {
 			f.places[c.Addr].claimed = true
 		}
 	}

@@ -38,7 +38,8 @@ func TestNodeKeepsTheFirstOfItsAddresses(t *testing.T) {
 		a := w.start("a", func(cfg *Config) { cfg.Replicas = 1 })
 		sleep(2 * time.Second)
 		w.serve("alias", func(_ context.Context, text []byte) ([]byte, error) { return a.Answer(text) })
-		if sleep(time.Second + time.Second/2); w.cardOf("a").Addr != "a" || a.outcome() == "" {
+		sleep(time.Second + time.Second/2)
+		if w.cardOf("a").Addr != "a" || a.outcome() == "" {
 			t.Errorf("it %q, and says %+v", a.outcome(), w.cardOf("a"))
 		}
 	})
@@ -75,7 +76,8 @@ func TestWhomANodeAsks(t *testing.T) {
 		w.unlist("new") // it stays known while it answers
 		want("with a leader", map[string][2]int{"member": {}, "unlisted": {}, "a": {}, "gone": {}, "new": calm})
 		knows := w.cardOf("a").Knows
-		if slices.Sort(knows); !slices.Equal(knows, []string{"a", "member", "new", "unlisted"}) {
+		slices.Sort(knows)
+		if !slices.Equal(knows, []string{"a", "member", "new", "unlisted"}) {
 			t.Errorf("it tells others of %q", knows)
 		}
 	})
@@ -100,7 +102,8 @@ func TestNewAddressIsAskedAtOnce(t *testing.T) {
 		sleep(1100 * time.Millisecond)
 		w.locked(func() { clear(w.asked) })
 		w.ask("a", question{From: card{Node: "new", Addr: "new"}})
-		if sleep(0); fmt.Sprint(w.asked) != "map[new:1]" {
+		sleep(0)
+		if fmt.Sprint(w.asked) != "map[new:1]" {
 			t.Errorf("it has asked %v", w.asked)
 		}
 	})
@@ -122,7 +125,8 @@ func TestAddressesAreLimited(t *testing.T) {
 		if len(asked) != placesMax || asked[""]+asked[long] > 0 || len(w.cardOf("a").Knows) != knowsMax {
 			t.Errorf("it has asked %d addresses, and names %d", len(asked), len(w.cardOf("a").Knows))
 		}
-		if a.Members(); a.cfg.Mesh.Addr("x") != "x" {
+		a.Members()
+		if a.cfg.Mesh.Addr("x") != "x" {
 			t.Errorf("it looks for x at %.20q", a.cfg.Mesh.Addr("x"))
 		}
 	})
@@ -157,7 +161,8 @@ func TestAddressesOfMembers(t *testing.T) {
 				t.Errorf("%s: it says %+v", stage, c)
 			}
 			a.cfg.Mesh.Learn("same", "from its hello")
-			if a.Members(); stage == Member && at("same") != "from its hello" {
+			a.Members()
+			if stage == Member && at("same") != "from its hello" {
 				t.Error("an old card has replaced a newer address")
 			}
 		})
@@ -173,7 +178,8 @@ func TestMembersOfANodeThatLearnsItsIdentity(t *testing.T) {
 		a := w.run("a", func(cfg *Config) { cfg.Identity = func() string { return identity.Load().(string) } })
 		sleep(time.Millisecond)
 		before := a.Members()
-		if identity.Store("two"); len(before) != 1 || len(a.Members()) != 0 {
+		identity.Store("two")
+		if len(before) != 1 || len(a.Members()) != 0 {
 			t.Errorf("%v, and then %v", before, a.Members())
 		}
 	})
@@ -182,7 +188,8 @@ func TestMembersOfANodeThatLearnsItsIdentity(t *testing.T) {
 func TestHasState(t *testing.T) {
 	f := willing(t, "")
 	for stage, want := range map[Stage]bool{Opening: true, Empty: false, Growing: true, Joining: false, Member: true} {
-		if f.SetStage(stage); f.HasState() != want {
+		f.SetStage(stage)
+		if f.HasState() != want {
 			t.Errorf("%s: %t", stage, !want)
 		}
 	}

@@ -117,7 +117,8 @@ func (w *world) run(name string, adjust ...func(*Config)) *node {
 	n.survey = func(ctx context.Context, addr string, text []byte) ([]byte, error) {
 		w.mu.Lock()
 		answer := w.at[addr]
-		if w.asked[addr]++; strings.Contains(string(text), `"prepare"`) {
+		w.asked[addr]++
+		if strings.Contains(string(text), `"prepare"`) {
 			w.prepares = append(w.prepares, name)
 		}
 		w.mu.Unlock()
@@ -207,7 +208,8 @@ func (n *node) outcome() string {
 func (n *node) wantWaiting(reason string) {
 	n.w.t.Helper()
 	n.giveUp()
-	if <-n.returned; !errors.Is(n.err, context.Canceled) || !strings.Contains(n.err.Error(), reason) {
+	<-n.returned
+	if !errors.Is(n.err, context.Canceled) || !strings.Contains(n.err.Error(), reason) {
 		n.w.t.Errorf("%s %s, with the error %v; want it to wait because %q", n.cfg.Node, n.outcome(), n.err, reason)
 	}
 }
@@ -220,7 +222,8 @@ func (n *node) Write(line []byte) (int, error) {
 func (n *node) wantLogged(message string, want int) {
 	n.w.t.Helper()
 	var log string
-	if n.w.locked(func() { log = string(n.log) }); strings.Count(log, message) != want {
+	n.w.locked(func() { log = string(n.log) })
+	if strings.Count(log, message) != want {
 		n.w.t.Errorf("want %q %d times in the log:\n%s", message, want, log)
 	}
 }

@@ -122,7 +122,8 @@ func (c *watchedConn) Read(b []byte) (int, error) {
 	if n > 0 {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if c.since = time.Now(); c.endCheck != nil {
+		c.since = time.Now()
+		if c.endCheck != nil {
 			c.endCheck()
 		}
 	}
@@ -135,7 +136,8 @@ func (c *watchedConn) Close() error {
 	delete(c.watch.conns, c)
 	c.watch.mu.Unlock()
 	c.mu.Lock()
-	if c.closed = true; c.endCheck != nil {
+	c.closed = true
+	if c.endCheck != nil {
 		c.endCheck()
 	}
 	c.timer.Stop()
@@ -156,7 +158,8 @@ func (c *watchedConn) checkIfSilent() {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.endCheck = nil; !c.closed {
+	c.endCheck = nil
+	if !c.closed {
 		c.timer.Reset(c.watch.patience)
 	}
 }

@@ -117,7 +117,8 @@ func TestSilentCommandConnection(t *testing.T) {
 			for began := time.Now(); ; {
 				ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 				err := a.question(ctx, "0s")
-				if cancel(); err == nil {
+				cancel()
+				if err == nil {
 					return
 				}
 				if time.Since(began) > 2*time.Second {
@@ -178,7 +179,8 @@ func TestSlowPeerKeepsCommandConnection(t *testing.T) {
 					})
 				}
 				asking.Wait()
-				if time.Sleep(2 * time.Minute); a.drops.Load() > 0 {
+				time.Sleep(2 * time.Minute)
+				if a.drops.Load() > 0 {
 					t.Error("the connection was dropped")
 				}
 			})

@@ -130,7 +130,8 @@ func (l *StreamLayer) probe(ctx context.Context, node string, wait time.Duration
 	}
 	defer conn.Close()
 	_ = conn.SetDeadline(time.Now().Add(wait))
-	if _, err = conn.Write([]byte(emptyRaftRequest)); err == nil {
+	_, err = conn.Write([]byte(emptyRaftRequest))
+	if err == nil {
 		_, err = conn.Read(make([]byte, 256)) // all of the refusal, or the peer would log a reset
 	}
 	if errors.Is(err, os.ErrDeadlineExceeded) {

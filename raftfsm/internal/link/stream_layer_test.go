@@ -58,7 +58,8 @@ func TestBusyRaftIsRarelyProbed(t *testing.T) {
 		}
 		conn.Close()
 		before := conns.Load()
-		if time.Sleep(3 * time.Hour); conns.Load() != before || len(l.watch.conns) > 0 {
+		time.Sleep(3 * time.Hour)
+		if conns.Load() != before || len(l.watch.conns) > 0 {
 			t.Error("a closed connection is still watched")
 		}
 	})

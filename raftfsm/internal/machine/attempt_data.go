@@ -168,7 +168,8 @@ func (e *entry) putLog(job, exec string, x *store.Execution, log *store.AttemptL
 	if len(log.Text)+len(log.Output) > 0 {
 		logs.Attempts = append(logs.Attempts, log)
 	}
-	if x.HasLogs = len(logs.Attempts) > 0; !x.HasLogs {
+	x.HasLogs = len(logs.Attempts) > 0
+	if !x.HasLogs {
 		return e.tx.DeleteLogs(job, exec)
 	}
 	logs.Attempts = logs.Attempts[max(0, len(logs.Attempts)-logsKept):]

@@ -163,7 +163,8 @@ func (a *auditor) changes() error {
 			return nil
 		}
 		job, _, _ := strings.Cut(rest, "\x00")
-		if indexed[job]--; indexed[job] < 0 {
+		indexed[job]--
+		if indexed[job] < 0 {
 			return fmt.Errorf("record %q is not in the index", key)
 		}
 		rec, err := a.r.Job(job)
@@ -383,7 +384,8 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 		a.slots[x.Slot]++
 	}
 	if x.PastLimit {
-		if c.pastLimit++; x.Wait != waitsAtKey && x.Wait != waitsForNode {
+		c.pastLimit++
+		if x.Wait != waitsAtKey && x.Wait != waitsForNode {
 			return fmt.Errorf("%s is past the limit of its job on nodes, and is in %s", exec, x.Wait)
 		}
 	}
@@ -429,7 +431,8 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 	}
 	if x.Wait == store.Wait_WAIT_TRIGGER {
 		a.want[fmt.Sprintf("later %s %d %s", id, x.ReadyAt, exec)]++
-		if c.triggers++; c.firstTrigger == 0 || x.ReadyAt < c.firstTrigger {
+		c.triggers++
+		if c.firstTrigger == 0 || x.ReadyAt < c.firstTrigger {
 			c.firstTrigger = x.ReadyAt
 		}
 		return nil

@@ -34,10 +34,12 @@ func (m *Machine) isAwaited(r *store.Reader, c *command.Finish, now int64) (bool
 		return true, err
 	}
 	job := &jobState{id: c.Job}
-	if job.record, err = r.Job(c.Job); err != nil || job.deletedSince(x) {
+	job.record, err = r.Job(c.Job)
+	if err != nil || job.deletedSince(x) {
 		return true, err
 	}
-	if job.state, err = r.Schedule(c.Job); err != nil || job.waitsForAnyEnd(now) {
+	job.state, err = r.Schedule(c.Job)
+	if err != nil || job.waitsForAnyEnd(now) {
 		return true, err
 	}
 	inLine := len(job.state.Buffer) > 0 || job.state.Queued > 0

@@ -80,7 +80,7 @@ func (e *entry) backfillProgress(job *jobState, id string) (*store.BackfillCount
 }
 
 // saveOrDropBackfillProgress records that one command of a backfill has created so many executions. A job
-// keeps only a few progress records, so a new one may displace an old one, but not if it is empty.
+// keeps only a few progress records, so a new one may push out an old one, but not if it is empty.
 func (e *entry) saveOrDropBackfillProgress(job *jobState, progress *store.BackfillCount, due []int64, created uint64) error {
 	isNew := progress.Created == 0
 	if isNew && created == 0 {

@@ -55,7 +55,8 @@ func (b *backlog) add(n int, create func(exec string) *command.Command) {
 		var cmds []*command.Command
 		for range min(n, 250) {
 			b.newest = store.ExecutionKey(b.now, store.Origin_ORIGIN_TRIGGER, fmt.Sprintf("%026d", b.made))
-			if b.made++; b.oldest == "" {
+			b.made++
+			if b.oldest == "" {
 				b.oldest = b.newest
 			}
 			cmds = append(cmds, create(b.newest))

@@ -154,10 +154,12 @@ func TestQueueChangesAreLimited(t *testing.T) {
 			b.add(queueChangesPerJob-10, func(exec string) *command.Command { return triggerCommand(&command.Trigger{Job: job, Execution: exec}) })
 			resumes = append(resumes, &command.Command{Body: &command.Command_Resume{Resume: &command.Resume{Job: job, BaseVersion: 1}}})
 		}
-		if b.commit(resumes...); b.waitingForNode() != queueChangesPerEntry {
+		b.commit(resumes...)
+		if b.waitingForNode() != queueChangesPerEntry {
 			t.Errorf("the first entry releases %d", b.waitingForNode())
 		}
-		if b.finishLeftWork(); len(b.f.held) > 0 {
+		b.finishLeftWork()
+		if len(b.f.held) > 0 {
 			t.Errorf("%v stay held", b.f.held)
 		}
 	})

@@ -239,7 +239,8 @@ func (e *entry) startQueuedAtKey(key string, head store.WaitingEntry) (blocker k
 		if e.awaitsSweep(job, x) {
 			return blockedBySlots, nil
 		}
-		if blocker, err = e.checkRateAndTakeSlot(job, x); err != nil || blocker == blockedBySlots {
+		blocker, err = e.checkRateAndTakeSlot(job, x)
+		if err != nil || blocker == blockedBySlots {
 			return blocker, err
 		}
 		if blocker == blockedByRate {

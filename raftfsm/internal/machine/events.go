@@ -30,7 +30,8 @@ func (e *entry) saveEvents(changes []command.Change, checksum uint32) error {
 		}
 		list = store.AppendEvent(list, &previous, &ev) // encoded relative to the previous event
 		previous = ev
-		if rec.Count++; len(list) < eventListMax {
+		rec.Count++
+		if len(list) < eventListMax {
 			continue
 		}
 		// The record is full: store it, and begin another.
@@ -137,7 +138,8 @@ func (e *entry) pruneAuditRecords(job string, isOld func(*store.JobChange) bool,
 	var old []store.ChangeID
 	read := 0
 	err = e.tx.Changes(job, func(id store.ChangeID, c *store.JobChange) (bool, error) {
-		if read++; isOld(c) && len(old) < limit {
+		read++
+		if isOld(c) && len(old) < limit {
 			old = append(old, id)
 		} else {
 			anyLeft = true

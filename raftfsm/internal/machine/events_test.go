@@ -86,7 +86,8 @@ func TestChangesAfterClockAhead(t *testing.T) {
 	version := uint64(5)
 	err := s.f.st.View(func(r *store.Reader) error {
 		return r.ChangesReverse("", nil, func(_ string, _ store.ChangeID, c *store.JobChange) (bool, error) {
-			if version--; c.Version != version {
+			version--
+			if c.Version != version {
 				t.Errorf("change of version %d, want %d", c.Version, version)
 			}
 			return true, nil

@@ -121,7 +121,8 @@ func (e *entry) saveAnswers() error {
 	rec := &store.Answers{Answers: e.answered}
 	err := e.tx.PutResults(e.index, rec)
 	if recordTooBig(err) { // a retry then gets its answer without the text, which may be long
-		if err = cutTexts(rec); err == nil {
+		err = cutTexts(rec)
+		if err == nil {
 			err = e.tx.PutResults(e.index, rec)
 		}
 	}
@@ -188,7 +189,8 @@ const postponement = minute
 func (e *entry) tryOrPostponeIfTooBig(w store.WaitingEntry, step func() error) (postponed bool, err error) {
 	before := e.savepoint()
 	defer e.tx.releaseSavepoints()
-	if err = step(); !recordTooBig(err) {
+	err = step()
+	if !recordTooBig(err) {
 		return false, err
 	}
 	e.undo(before)
@@ -238,7 +240,10 @@ func (e *entry) postpone(w store.WaitingEntry) error {
 	late := e.pastStartDeadline(x)
 	if late {
 		err = e.endWithoutStartingNext(job, w.Exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
-	} else if err = e.stopWaiting(job, w.Exec, x); err == nil {
+	} else {
+		if err := e.stopWaiting(job, w.Exec, x); err != nil {
+			return err
+		}
 		at := e.retryTime(x)
 		clearQueuePosition(x)
 		x.DeadlineAt = 0 // it applies only in a queue

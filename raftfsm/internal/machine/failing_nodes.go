@@ -42,7 +42,8 @@ func (e *entry) noteOutcome(job *jobState, x *store.Execution, c *command.Finish
 		failing = slices.Delete(slices.Clone(sess.Failing), i, i+1)
 	case !worked && failed && len(e.m.sessions) > 1:
 		streak := &store.Failing{Handler: handler, Count: 1}
-		if failing = slices.Clone(sess.Failing); i >= 0 {
+		failing = slices.Clone(sess.Failing)
+		if i >= 0 {
 			streak.Count, failing[i] = min(failing[i].Count+1, failuresUntilRest+restDoublings), streak
 		} else {
 			failing = append(failing, streak)

@@ -130,7 +130,7 @@ func TestFailureIndexOfBackup(t *testing.T) {
 	for range 500 {
 		old.step()
 	}
-	settled := old.settledCopy(old.now)
+	prepared := old.preparedCopy(old.now)
 
 	s := newScenario(t, 13)
 	s.now, s.inc["a"] = old.now, 1
@@ -140,7 +140,7 @@ func TestFailureIndexOfBackup(t *testing.T) {
 	if i, _ := failureIndex(t, s.f.st); !i.GetComplete() {
 		t.Fatalf("the index of an empty state is %v", i)
 	}
-	parts := loads(t, settled, "restore", s.now)
+	parts := loads(t, prepared, "restore", s.now)
 	for _, c := range parts {
 		if res := s.entry(c)[0]; res.Code != command.Code_CODE_OK {
 			t.Fatalf("part %d: %v", c.GetLoad().Part, res)

@@ -80,7 +80,8 @@ func (x *followerIndex) close(f *followRule, until uint64) {
 
 // remove takes a job that runs after others out of all parts of the index.
 func (x *followerIndex) remove(f *followRule) {
-	if x.lists[f.list] = removeRule(x.lists[f.list], f); len(x.lists[f.list]) == 0 {
+	x.lists[f.list] = removeRule(x.lists[f.list], f)
+	if len(x.lists[f.list]) == 0 {
 		delete(x.lists, f.list)
 	}
 	if x.current[f.job] == f { // after an edit, the job may have a newer entry

@@ -106,7 +106,8 @@ func TestFollowInCircle(t *testing.T) {
 	s.run("a")
 	ran := 0
 	for s.finishAll("a")+s.finishAll("b") > 0 {
-		if ran++; ran > 2*store.DepthMax {
+		ran++
+		if ran > 2*store.DepthMax {
 			t.Fatal("they never stop")
 		}
 	}
@@ -229,7 +230,8 @@ func TestManyEndsAreToldInSteps(t *testing.T) {
 		b.trigger(c.ends, &command.Trigger{})
 		b.finish(succeeded)
 		first := heard()
-		if b.finishLeftWork(); first != c.first || heard() != c.ends {
+		b.finishLeftWork()
+		if first != c.first || heard() != c.ends {
 			t.Errorf("%s: the last follower hears of %d ends at once, and of %d in all", name, first, heard())
 		}
 	}

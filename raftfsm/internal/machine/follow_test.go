@@ -41,7 +41,8 @@ func (a *auditor) parents(job, exec string, x *store.Execution) error {
 	}
 	n, last, depth := uint64(0), uint64(0), int32(0)
 	err := a.r.Parents(job, exec, 0, func(number uint64, p *store.Parent) (bool, error) {
-		if n++; number != n || p.Sequence <= last {
+		n++
+		if number != n || p.Sequence <= last {
 			return false, fmt.Errorf("%s has parent %d after %d, with end %d after %d", exec, number, n-1, p.Sequence, last)
 		}
 		last, depth = p.Sequence, max(depth, p.Depth+1)
@@ -207,7 +208,8 @@ func TestEachEndCountedOnce(t *testing.T) {
 			if c.GetPrune() != nil || c.GetPruneExpired() != nil { // it removes what is counted
 				continue
 			}
-			if l.step(c); s.f.firstPendingNotice != 0 {
+			l.step(c)
+			if s.f.firstPendingNotice != 0 {
 				left++
 			}
 			if i%100 == 99 {

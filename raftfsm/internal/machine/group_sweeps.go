@@ -191,7 +191,8 @@ func (e *entry) continueGroupSweep(job *jobState, id store.GroupSweepID, sweep *
 func (e *entry) sweepGroups(job *jobState, _ store.GroupSweepID, sweep *store.GroupSweep) (done bool, err error) {
 	done = true
 	err = e.tx.Groups(store.GroupID{Job: job.id, Name: sweep.FromGroup, Node: sweep.FromNode}, func(id store.GroupID) bool {
-		if done = e.groupSweepBudget() > 0; !done {
+		done = e.groupSweepBudget() > 0
+		if !done {
 			sweep.FromGroup, sweep.FromNode = id.Name, id.Node
 			return false
 		}

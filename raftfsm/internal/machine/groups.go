@@ -89,7 +89,8 @@ func (g groupState) list(list store.GroupList) (length, from *uint64) {
 
 func (e *entry) addMember(g groupState, list store.GroupList, exec string, x *store.Execution) error {
 	length, from := g.list(list)
-	if *length++; *length == 1 || x.GroupPosition < *from {
+	*length++
+	if *length == 1 || x.GroupPosition < *from {
 		*from = x.GroupPosition
 	}
 	if list == store.LineList && e.follows(linesHaveAge) && (*length == 1 || x.ReadyAt < g.LineSince) {
@@ -100,7 +101,8 @@ func (e *entry) addMember(g groupState, list store.GroupList, exec string, x *st
 
 func (e *entry) removeMember(g groupState, list store.GroupList, x *store.Execution) error {
 	length, from := g.list(list)
-	if *length--; *length == 0 {
+	*length--
+	if *length == 0 {
 		*from = 0
 	} else if x.GroupPosition == *from {
 		*from++
@@ -113,7 +115,8 @@ func (e *entry) removeMember(g groupState, list store.GroupList, x *store.Execut
 func (e *entry) firstMember(g groupState, list store.GroupList) (first ledgerRecord, err error) {
 	_, from := g.list(list)
 	at := store.Member{Group: g.id, List: list, Position: *from}
-	if at.Exec, err = e.tx.MemberAt(at); err == nil && at.Exec == "" {
+	at.Exec, err = e.tx.MemberAt(at)
+	if err == nil && at.Exec == "" {
 		err = e.tx.Members(at, func(m store.Member) bool {
 			at = m
 			return false
@@ -409,7 +412,8 @@ func (e *entry) advanceGroup(job *jobState, id store.GroupID) error {
 	if e.isEarly(next.x) {
 		return e.sweepGroup(job, store.GroupSweepID{Group: id, Kind: store.SweepEarly}, &store.GroupSweep{})
 	}
-	if err = e.stopWaitingInGroup(job, g, next.exec, next.x); err == nil && list == store.LineList {
+	err = e.stopWaitingInGroup(job, g, next.exec, next.x)
+	if err == nil && list == store.LineList {
 		err = e.activateInGroup(job, g, next.exec, next.x)
 	}
 	if err != nil {

@@ -68,7 +68,8 @@ func (e *entry) advanceHeld(id string) error {
 		if changed, err = e.releaseHeld(job); err != nil {
 			return err
 		}
-	} else if changed = len(job.state.Buffer) > 0 && (job.state.Active == 0 || job.hasNodeBoundBuffered()); changed {
+	} else if len(job.state.Buffer) > 0 && (job.state.Active == 0 || job.hasNodeBoundBuffered()) {
+		changed = true
 		if err := e.startBuffered(job); err != nil {
 			return err
 		}

@@ -52,7 +52,8 @@ func (e *entry) extendIndexThenKinds(limit int) (extended bool, err error) {
 // extendQueryIndex adds up to limit records to the query index, and takes them out of the index of failures. It
 // returns false if the query index was complete.
 func (e *entry) extendQueryIndex(limit int) (extended bool, err error) {
-	if extended, err = e.tx.ExtendQueryIndex(limit, indexReadSize, e.unindexFailure); !extended || err != nil {
+	extended, err = e.tx.ExtendQueryIndex(limit, indexReadSize, e.unindexFailure)
+	if !extended || err != nil {
 		return false, err
 	}
 	if index, err := e.tx.QueryIndex(); !index.GetComplete() {

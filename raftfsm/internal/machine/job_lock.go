@@ -35,7 +35,8 @@ func (e *entry) takeLock(job *jobState, exec string, x *store.Execution, exclusi
 // dropLock releases the lock of an attempt that leaves its node.
 func (e *entry) dropLock(job *jobState, exec string, x *store.Execution) error {
 	mode := x.LockMode
-	if x.LockMode = noLockMode; mode == exclusiveLock {
+	x.LockMode = noLockMode
+	if mode == exclusiveLock {
 		deleteKey(e, e.m.excluder, jobOnNode{job.id, x.Target})
 	}
 	if mode != noLockMode || isGrouped(x) {

@@ -279,7 +279,8 @@ func (job *jobState) uncountQueuedRetry(x *store.Execution) {
 	if !store.HasStarted(x) {
 		return
 	}
-	if job.state.QueuedRetries--; job.state.QueuedRetries == 0 {
+	job.state.QueuedRetries--
+	if job.state.QueuedRetries == 0 {
 		job.state.QueuedSuccessUpTo, job.state.PruneFrom = "", "" // retention looks at what it has kept
 	}
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// settledCopy is what a backup of a scenario's state becomes.
-func (s *scenario) settledCopy(now int64) *store.Store {
+// preparedCopy is what a backup of a scenario's state becomes.
+func (s *scenario) preparedCopy(now int64) *store.Store {
 	s.t.Helper()
 	out := memoryStore(s.t)
 	copySnapshot(s.t, s.f.st, out)
@@ -32,12 +32,12 @@ func (s *scenario) settledCopy(now int64) *store.Store {
 		s.t.Fatal(err)
 	}
 	if got.Lost == 0 || got.Jobs == 0 {
-		s.t.Fatalf("the scenario has nothing to settle: %+v", got)
+		s.t.Fatalf("the scenario has nothing to prepare: %+v", got)
 	}
 	return out
 }
 
-// loads are the commands that bring a settled state in.
+// loads are the commands that bring a prepared state in.
 func loads(t testing.TB, from *store.Store, restore string, now int64) (cmds []*command.Command) {
 	t.Helper()
 	return loadsOf(t, from, restore, now, false)
@@ -86,7 +86,7 @@ func loadsOf(t testing.TB, from *store.Store, restore string, now int64, inBlock
 }
 
 // TestSettleAndLoad: what a random log has led to, with everything unfinished
-// that there can be, is settled and brought into another state machine. Every
+// that there can be, is prepared and brought into another state machine. Every
 // index and counter is right afterwards, at once and while that one goes on, and
 // its log leads to the same bytes however it is batched.
 func TestSettleAndLoad(t *testing.T) {
@@ -98,17 +98,17 @@ func TestSettleAndLoad(t *testing.T) {
 			for range 600 {
 				old.step()
 			}
-			settled := old.settledCopy(old.now)
-			check := &scenario{t: t, f: newApplier(t, settled, nil)}
+			prepared := old.preparedCopy(old.now)
+			check := &scenario{t: t, f: newApplier(t, prepared, nil)}
 			if err := check.audit(); err != nil {
-				t.Fatalf("settled: %v", err)
+				t.Fatalf("prepared: %v", err)
 			}
-			wantSettled(t, settled, old.now)
+			wantSettled(t, prepared, old.now)
 
 			s := newScenario(t, seed+100)
 			s.now, s.inc["a"] = old.now, 1
 			s.entry(&command.Command{Now: s.now, Body: &command.Command_Open{Open: &command.Open{Node: "a", Incarnation: 1, Capacity: 3, Handlers: []string{"h", "k"}}}})
-			for _, c := range loads(t, settled, "restore", s.now) {
+			for _, c := range loads(t, prepared, "restore", s.now) {
 				if res := s.entry(c)[0]; res.Code != command.Code_CODE_OK {
 					t.Fatalf("part %d: %v", c.GetLoad().Part, res)
 				}
@@ -116,7 +116,7 @@ func TestSettleAndLoad(t *testing.T) {
 			if !s.last.Loaded || s.f.st.Applied().Sequence < 1<<32 {
 				t.Error("the last part is not told, or tokens do not go on behind the old ones")
 			}
-			sameRecords(t, settled, s.f.st)
+			sameRecords(t, prepared, s.f.st)
 			for range 300 {
 				s.step()
 				if err := s.audit(); err != nil {
@@ -189,7 +189,7 @@ func TestLoadRefused(t *testing.T) {
 	for range 300 {
 		old.step()
 	}
-	parts := loads(t, old.settledCopy(old.now), "restore", old.now)
+	parts := loads(t, old.preparedCopy(old.now), "restore", old.now)
 	s := newScenario(t, 2)
 	answer := func(want command.Code, c *command.Command) {
 		t.Helper()

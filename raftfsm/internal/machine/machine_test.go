@@ -83,7 +83,8 @@ func TestEffectsTellWhatHasChanged(t *testing.T) {
 			} else {
 				v.steps(1)
 			}
-			if after = v.watched(); len(v.logs) > entries {
+			after = v.watched()
+			if len(v.logs) > entries {
 				if missing := untold(before, after, v.last); len(missing) > 0 {
 					t.Fatalf("seed %d, entry %d does not tell: %.1000v", seed, len(v.logs), missing)
 				}
@@ -114,7 +115,8 @@ func TestLeftWorkOutlastsTheCommit(t *testing.T) {
 	b := newBacklog(t, command.Level, &store.Definition{Handler: "h"})
 	tx, eff := b.f.st.Begin(), &command.Effects{More: true}
 	defer tx.Discard()
-	if b.applyBounded("Barrier", tx, eff, []*command.Command{barrierCommand()}); !eff.More {
+	b.applyBounded("Barrier", tx, eff, []*command.Command{barrierCommand()})
+	if !eff.More {
 		t.Error("it is forgotten")
 	}
 }

@@ -59,7 +59,8 @@ func (job *jobState) nextTick() store.DueEntry {
 // clearNextDue removes the schedule from the due index.
 func (e *entry) clearNextDue(job *jobState) error {
 	old, wasPacked := job.nextTick(), job.state.NextDueIsPacked
-	if job.state.NextDue, job.state.NextDueIsPacked = 0, false; old.At == 0 || wasPacked {
+	job.state.NextDue, job.state.NextDueIsPacked = 0, false
+	if old.At == 0 || wasPacked {
 		return nil
 	}
 	return e.tx.DeleteDue(old)
@@ -68,7 +69,8 @@ func (e *entry) clearNextDue(job *jobState) error {
 // unpackNextDue gives a packed next due time a record of its own. A restore loads no pages.
 func (e *entry) unpackNextDue(job *jobState) error {
 	wasPacked := job.state.NextDueIsPacked
-	if job.state.NextDueIsPacked = false; !wasPacked || job.state.NextDue == 0 {
+	job.state.NextDueIsPacked = false
+	if !wasPacked || job.state.NextDue == 0 {
 		return nil
 	}
 	return e.tx.PutDue(job.nextTick())

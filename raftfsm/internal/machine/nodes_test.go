@@ -22,7 +22,8 @@ func (s *scenario) untilDone(step func(after string) *command.Command) {
 		if res.Code != command.Code_CODE_OK {
 			s.t.Fatalf("%v: %v", c, res)
 		}
-		if after = res.Cursor; after == "" {
+		after = res.Cursor
+		if after == "" {
 			return
 		}
 	}
@@ -93,7 +94,8 @@ func TestRemoveNodeThatHasAttempts(t *testing.T) {
 			b.commit(announced("b", 4, "h"), expireCommand("a", "z:z")) // its cursor is behind all attempts
 			b.untilDone(func(after string) *command.Command { return forgetCommand("a", after) })
 			x := rowsOf(b.scenario, "j")[0]
-			if wantEnd(t, x, c.status, c.reason); x.Losses != 1 || c.status == pending && x.Node != "b" {
+			wantEnd(t, x, c.status, c.reason)
+			if x.Losses != 1 || c.status == pending && x.Node != "b" {
 				t.Errorf("the execution is {%v}", x)
 			}
 			b.wantSameOnAllNodes()

@@ -165,7 +165,8 @@ func bulkEffect(c *command.Command, res *command.Result) (job string, count uint
 // saveBulkAction writes what countInBulkAction has counted in memory.
 func (e *entry) saveBulkAction() error {
 	n := e.bulkAction
-	if e.bulkAction = nil; n == nil {
+	e.bulkAction = nil
+	if n == nil {
 		return nil
 	}
 	return e.tx.PutNotable(n)
@@ -254,7 +255,8 @@ func (e *entry) makeRoomForNotable(n *store.Notable, joinable bool) error {
 	if err != nil {
 		return err
 	}
-	if list.Added++; list.Added-list.Removed > notableKept {
+	list.Added++
+	if list.Added-list.Removed > notableKept {
 		list.Removed++
 		if err := e.tx.DeleteOldestNotable(n.Kind); err != nil {
 			return err

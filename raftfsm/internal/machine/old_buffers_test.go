@@ -58,7 +58,8 @@ func TestBufferOverflowAtLevel4(t *testing.T) {
 
 	b.commit(&command.Command{Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level5}}})
 	b.finish(store.Status_STATUS_SUCCEEDED)
-	if _, st = b.state("j"); len(st.Buffer) != bufferMax || store.Unfinished(st) != n-3 {
+	_, st = b.state("j")
+	if len(st.Buffer) != bufferMax || store.Unfinished(st) != n-3 {
 		t.Errorf("%d are buffered, of %d", len(st.Buffer), store.Unfinished(st))
 	}
 }

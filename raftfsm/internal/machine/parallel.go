@@ -65,7 +65,8 @@ func (e *entry) moveToOwnQueue(job *jobState, exec string, x *store.Execution) e
 
 // needsOfQueue returns what the executions in a queue ask of a node, with the limit of the job that owns the queue.
 func (e *entry) needsOfQueue(queue string) (needs nodeNeeds, def *store.Definition, _ error) {
-	if needs = e.m.nodeNeedsOfQueue(queue); needs.job == "" {
+	needs = e.m.nodeNeedsOfQueue(queue)
+	if needs.job == "" {
 		return needs, nil, nil
 	}
 	rec, err := e.tx.Job(needs.job)

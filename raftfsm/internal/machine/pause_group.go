@@ -133,10 +133,12 @@ func (e *entry) resumeGroup(job *jobState, c *command.ResumeGroup) (*command.Res
 // have left its group's list of unsuccessful executions. The caller writes x.
 func (e *entry) noteRepair(job *jobState, exec string, x *store.Execution) error {
 	pause, err := e.pauseThatAwaits(job, x)
-	if x.PausedGroup = 0; err != nil || pause == nil {
+	x.PausedGroup = 0
+	if err != nil || pause == nil {
 		return err
 	}
-	if pause.Failures--; pause.Failures == 0 {
+	pause.Failures--
+	if pause.Failures == 0 {
 		return e.endGroupPause(job, x.Group)
 	}
 	if pause.Failed == exec {

@@ -79,7 +79,8 @@ func (e *entry) joinPlainGroup(job *jobState, exec string, x *store.Execution) e
 	if err != nil {
 		return err
 	}
-	if x.InPlainGroup = !behind; behind {
+	x.InPlainGroup = !behind
+	if behind {
 		return e.waitInJobQueue(job, exec, x)
 	}
 	return e.joinGroup(job, exec, x)

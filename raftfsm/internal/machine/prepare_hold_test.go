@@ -28,7 +28,8 @@ func TestRestoreHolds(t *testing.T) {
 			s.entry(&command.Command{Now: now, Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level}}})
 			commit := func(c *command.Command) {
 				t.Helper()
-				if s.entry(c); len(s.last.Assigned) > 0 {
+				s.entry(c)
+				if len(s.last.Assigned) > 0 {
 					t.Fatalf("%v starts %v", c, s.last.Assigned[0])
 				}
 			}

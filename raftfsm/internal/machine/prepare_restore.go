@@ -143,7 +143,8 @@ func (s *restorePreparer) prepareJobs(ctx context.Context) error {
 				return fmt.Errorf("job %s: %w", id, asCorrupt(err))
 			}
 		}
-		if from = next; from == "" {
+		from = next
+		if from == "" {
 			break
 		}
 	}

@@ -69,7 +69,8 @@ func TestSettleBringsSchedulesToNow(t *testing.T) {
 	} {
 		c.def.Handler = "h"
 		b := newBacklog(t, command.Level, c.def)
-		if b.makeDue(b.now); c.before != nil {
+		b.makeDue(b.now)
+		if c.before != nil {
 			c.before(b)
 		}
 		restored, summary := b.restoredAfter(hour, false)
@@ -159,13 +160,15 @@ func TestSettleKeepsSleepers(t *testing.T) {
 		err = st.View(func(r *store.Reader) error {
 			return r.Active("", "", "", func(job, exec string, _ *store.Active) (bool, error) {
 				x, err := r.Execution(job, exec)
-				if summary.Sleeping--; !x.Sleeping || x.ReadyAt <= now || boundToNode(x) {
+				summary.Sleeping--
+				if !x.Sleeping || x.ReadyAt <= now || boundToNode(x) {
 					t.Errorf("seed %d keeps {%v}", seed, x)
 				}
 				return true, err
 			})
 		})
-		if err = errors.Join(err, (&scenario{t: t, f: newApplier(t, st, nil)}).audit()); err != nil || summary.Sleeping != 0 {
+		err = errors.Join(err, (&scenario{t: t, f: newApplier(t, st, nil)}).audit())
+		if err != nil || summary.Sleeping != 0 {
 			t.Errorf("seed %d counts %d sleepers too many: %v", seed, summary.Sleeping, err)
 		}
 	}

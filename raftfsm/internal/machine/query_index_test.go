@@ -78,13 +78,13 @@ func TestQueryIndexOfBackup(t *testing.T) {
 	for range 200 {
 		old.step()
 	}
-	settled := old.settledCopy(old.now)
+	prepared := old.preparedCopy(old.now)
 	for _, oneEntry := range []bool{false, true} {
 		s := newScenario(t, 23)
 		s.now, s.inc["a"] = old.now, 1
 		s.raiseTo(command.Level5)
 		s.entry(announced("a", 3))
-		parts := loads(t, settled, "restore", s.now)
+		parts := loads(t, prepared, "restore", s.now)
 		if oneEntry {
 			s.entry(parts...)
 			parts = nil

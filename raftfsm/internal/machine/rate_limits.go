@@ -71,7 +71,8 @@ func earliestUnderLimit(keyRecord *keyState, def *store.Definition, reserved uin
 		if group.Last <= at-def.RatePeriod {
 			break // too old to count
 		}
-		if count += group.Count; count >= limit {
+		count += group.Count
+		if count >= limit {
 			return earliestStart{at: group.Last + def.RatePeriod}
 		}
 	}
@@ -180,7 +181,8 @@ func (e *entry) setRateTimer(key string, keyRecord *keyState, at int64) error {
 			return err
 		}
 	}
-	if keyRecord.CheckAt = at; at == noTimer {
+	keyRecord.CheckAt = at
+	if at == noTimer {
 		return nil
 	}
 	return e.putDue(store.DueEntry{At: at, Kind: store.DueRate, Exec: key}, nil)
@@ -263,7 +265,8 @@ func (e *entry) uncountStartForRate(x *store.Execution) error {
 		if i < 0 {
 			continue // it does not count any more
 		}
-		if w.Started[i].Count--; w.Started[i].Count == 0 {
+		w.Started[i].Count--
+		if w.Started[i].Count == 0 {
 			w.Started = slices.Delete(w.Started, i, i+1)
 		}
 	}

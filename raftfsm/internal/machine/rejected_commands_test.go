@@ -70,7 +70,8 @@ func TestRejectedLeavesNothing(t *testing.T) {
 			}
 			refused := make([]bool, len(results))
 			for i, res := range results {
-				if refused[i] = res.Code == command.Code_CODE_REJECTED; refused[i] {
+				refused[i] = res.Code == command.Code_CODE_REJECTED
+				if refused[i] {
 					kinds[fmt.Sprintf("%T", b.Commands[i].Body)]++
 				}
 			}

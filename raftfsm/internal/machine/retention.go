@@ -91,7 +91,8 @@ func (e *entry) removeSelected(job *jobState, p *pruning) (rest []ledgerRecord, 
 		if more, err := e.removeFormerKeys(job, one, &left.formerKeys); more || err != nil {
 			return selected[i:], err
 		}
-		if left.attachments -= e.countAttachments(one.x); left.attachments < 0 {
+		left.attachments -= e.countAttachments(one.x)
+		if left.attachments < 0 {
 			return selected[i:], nil
 		}
 		parents := storedParents(one.x)

@@ -17,7 +17,8 @@ func (e *entry) notePruned(job *jobState, x *store.Execution) error {
 	if err != nil {
 		return err
 	}
-	if all, grew = withPruned(all, x); !grew {
+	all, grew = withPruned(all, x)
+	if !grew {
 		return nil
 	}
 	return e.tx.PutPruned(all)

@@ -74,15 +74,15 @@ func TestWorkLeftByEarlierEntry(t *testing.T) {
 func TestRestartDuringAbortedRestore(t *testing.T) {
 	old := newFollowing(t, map[string]*store.Follow{"p": nil, "f": {Job: "p"}})
 	old.run("p")
-	settled := memoryStore(t)
-	copySnapshot(t, old.f.st, settled)
-	if _, err := Settle(context.Background(), settled, old.now, nil); err != nil {
+	prepared := memoryStore(t)
+	copySnapshot(t, old.f.st, prepared)
+	if _, err := Settle(context.Background(), prepared, old.now, nil); err != nil {
 		t.Fatal(err)
 	}
 	s := newScenario(t, 2)
 	s.now = old.now
 	s.entry(announced("a", 10, "h"), &command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level}}})
-	all := loads(t, settled, "restore", s.now)
+	all := loads(t, prepared, "restore", s.now)
 	first := all[0]
 	first.GetLoad().Last = false
 	if res := s.entry(first)[0]; res.Code != 0 {

@@ -265,7 +265,8 @@ func (s *scenario) put() *command.Command {
 	if s.pick(3) == 0 {
 		def.HasTriggerOverlap, def.TriggerOverlap = true, store.Overlap(s.pick(7))
 	}
-	if s.place(def); s.crowded {
+	s.place(def)
+	if s.crowded {
 		def.Handler, def.Webhook, def.NodeLabels, def.EveryNode = "h", nil, nil, false
 		def.StartDeadline, def.BufferMax = int64(1+s.pick(8))*5e8, 20
 		def.Overlap = []store.Overlap{store.Overlap_OVERLAP_ALLOW_ALL, store.Overlap_OVERLAP_BUFFER_ALL, store.Overlap_OVERLAP_QUEUE}[s.pick(3)]

@@ -36,7 +36,8 @@ func newVaried(t testing.TB, seed uint64, level uint32, burst int) *varied {
 	v := &varied{scenario: newScenario(t, seed), burst: burst}
 	v.keeps, v.saves, v.follows, v.grouped = true, v.oneIn(2), v.oneIn(3), level >= command.Level5 && v.oneIn(2)
 	v.drifts, v.hasty = v.oneIn(3), v.oneIn(8)
-	if v.isCramped = burst == 0 && v.oneIn(8); v.isCramped {
+	v.isCramped = burst == 0 && v.oneIn(8)
+	if v.isCramped {
 		v.cramped()
 	}
 	v.jobs = v.jobs[:1+v.pick(4)]
@@ -113,7 +114,8 @@ func (v *varied) commit(cmds ...*command.Command) {
 	cmds = slices.DeleteFunc(cmds, func(c *command.Command) bool { return c == nil || !v.hasty && !fitLevel(c, v.level()) })
 	for _, c := range cmds {
 		if c.Now == 0 {
-			if c.Now = v.now; v.oneIn(4) {
+			c.Now = v.now
+			if v.oneIn(4) {
 				c.Id = fmt.Appendf(nil, "%016d", len(v.logs)*1_000+v.pick(1_000))
 			}
 		}
@@ -331,7 +333,8 @@ func (v *varied) triggerBurst() {
 	var cmds []*command.Command
 	for i := range v.burst {
 		one := proto.CloneOf(model)
-		if one.Execution += fmt.Sprintf("%04d", i); one.Key != "" {
+		one.Execution += fmt.Sprintf("%04d", i)
+		if one.Key != "" {
 			one.Key += fmt.Sprint("-", i)
 		}
 		if groupEach {

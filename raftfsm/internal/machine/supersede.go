@@ -164,7 +164,8 @@ func (e *entry) supersedeUnsuccessful(job *jobState, exec string) error {
 // "replaced" unless it has another. The job's LastSuperseded tells the code that counts failures to read the
 // records.
 func (e *entry) markSuperseded(job *jobState, x *store.Execution) {
-	if x.Superseded = true; failed(x.Status) {
+	x.Superseded = true
+	if failed(x.Status) {
 		x.Reason, job.state.LastSuperseded = cmp.Or(x.Reason, store.Reason_REASON_REPLACED), max(job.state.LastSuperseded, e.now, x.EndedAt)
 	}
 }

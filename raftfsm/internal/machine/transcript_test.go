@@ -154,7 +154,8 @@ func (p *player) follow(a map[string]string) *store.Follow {
 		return nil
 	}
 	f := &store.Follow{Ending: store.Ending(named(map[string]int32{"ENDING_FAILURE": 1, "ENDING_ANY": 2}, "ENDING_", a["ending"]))}
-	if f.Labels = labels(a["follow"]); !strings.Contains(a["follow"], ":") {
+	f.Labels = labels(a["follow"])
+	if !strings.Contains(a["follow"], ":") {
 		f.Job, f.Labels = a["follow"], nil
 	}
 	return f

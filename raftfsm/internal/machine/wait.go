@@ -79,7 +79,8 @@ func (e *entry) loadWaiting(job, exec string, state store.Wait) (*store.Executio
 
 // enter writes an execution in a new state, with the index entries that several states have.
 func (e *entry) enter(job *jobState, exec string, x *store.Execution, state store.Wait) error {
-	if x.Wait = state; state != onNode {
+	x.Wait = state
+	if state != onNode {
 		x.Node, x.Incarnation = "", 0
 	}
 	x.Kind = job.kind()

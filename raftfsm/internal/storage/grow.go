@@ -35,7 +35,8 @@ func (r *recovery) checkCluster() error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if r.grown = string(text) == r.logID+" "+c.LogID; r.grown {
+	r.grown = string(text) == r.logID+" "+c.LogID
+	if r.grown {
 		return nil
 	}
 	if !r.ranAlone() {
@@ -62,7 +63,8 @@ func (r *recovery) checkCluster() error {
 func (r *recovery) isOnlyVoter() (only bool) {
 	for _, s := range r.conf.Servers {
 		if s.Suffrage == raft.Voter {
-			if only = string(s.ID) == r.nodeID; !only {
+			only = string(s.ID) == r.nodeID
+			if !only {
 				return false
 			}
 		}

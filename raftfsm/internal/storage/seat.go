@@ -99,7 +99,8 @@ func SeatOf(server raft.Server) Seat {
 // all seats is final, even if the configuration itself is not committed.
 func IdentityOf(conf raft.Configuration) (identity string) {
 	for _, s := range conf.Servers {
-		if identity = SeatOf(s).Identity; identity == "" {
+		identity = SeatOf(s).Identity
+		if identity == "" {
 			return ""
 		}
 	}

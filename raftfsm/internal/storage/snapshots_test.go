@@ -68,7 +68,8 @@ func TestListWhileSnapshotsAreRemoved(t *testing.T) {
 		var err error
 		for index := uint64(1); index <= last && err == nil; index++ {
 			var sink raft.SnapshotSink
-			if sink, err = s.create(index, 1, raft.Configuration{}); err == nil {
+			sink, err = s.create(index, 1, raft.Configuration{})
+			if err == nil {
 				err = sink.Close()
 			}
 		}
