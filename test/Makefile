@@ -158,7 +158,7 @@ week-ci: # all eight, on SQLite, with shorter minutes and less traffic
 
 ## Upgrades
 
-PREVIOUS ?= 9f600b2
+PREVIOUS ?= 8b4f568
 
 .PHONY: upgrade upgrade-crowd enqueue
 upgrade: # from the commit PREVIOUS to this tree and back, under load: three processes one by one, and one alone

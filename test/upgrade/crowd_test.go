@@ -29,6 +29,9 @@ const crowdTries = 5
 // leader when only some of the jobs have their new form. Each due time has one record, and each job goes on.
 func TestKillInMigration(t *testing.T) {
 	older, _ := programs(t)
+	if olderKnows(t, 6) { // its jobs would need no migration
+		older = program(t, releaseOfLevel5)
+	}
 	newer := program(t, "", "holdback")
 	for range crowdTries {
 		if killInMigration(newCluster(t, []string{"a", "b", "c"}[:*crowdNodes]...), older, newer) {

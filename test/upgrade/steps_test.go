@@ -9,14 +9,14 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// lastWithoutSteps is the release of feature level 5.
-const lastWithoutSteps = "9f600b2"
+// releaseOfLevel5 is the last release without steps, and without the records of feature level 6.
+const releaseOfLevel5 = "9f600b2"
 
 // A release that brings steps is rolled out to one node, taken back, and then rolled out to all. No step runs while
 // a member could not store it, so the way back stays open. Afterwards each runs once.
 func TestStepsThroughRollouts(t *testing.T) {
 	programs(t) // for its check that the tests of upgrades are asked for
-	older, newer := program(t, lastWithoutSteps), program(t, "", "steps")
+	older, newer := program(t, releaseOfLevel5), program(t, "", "steps")
 	c := newCluster(t, "a", "b", "c")
 	for _, n := range c.names {
 		c.start(n, older)

@@ -381,11 +381,11 @@ func (c *cluster) awaitLedger(node, job, wanted string, has func([]chronos.Execu
 // newest is the feature level that needsMore asks for.
 const newest = 4
 
-// olderKnowsNewest reports whether the older program knows the feature level newest. The answer comes
+// olderKnows reports whether the older program knows a feature level. The answer comes
 // from its source, so that a program which wrongly accepts the level still fails the tests.
-func olderKnowsNewest(t *testing.T) bool {
+func olderKnows(t *testing.T, level int) bool {
 	t.Helper()
-	err := command(t, "../..", "git", "grep", "-qw", fmt.Sprint("Level", newest), *previous, "--", "raftfsm").Run()
+	err := command(t, "../..", "git", "grep", "-qw", fmt.Sprint("Level", level), *previous, "--", "raftfsm").Run()
 	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) && exit.ExitCode() == 1 {
 		return false
 	}
@@ -455,7 +455,7 @@ func TestClusterThereAndBack(t *testing.T) {
 	time.Sleep(2 * time.Second)
 	level := max(c.level("a"), 1)
 	job, field := needsMore()
-	knows := olderKnowsNewest(t)
+	knows := olderKnows(t, newest)
 	roll := func(binary string) {
 		for i, n := range c.names {
 			c.restart(n, binary, []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL, syscall.SIGTERM}[i])
@@ -508,7 +508,7 @@ func TestOneProcessThereAndBack(t *testing.T) {
 	time.Sleep(4 * ratePeriod)
 	c.checkAll(begin)
 	c.checkNewer("a", job.ID)
-	if olderKnowsNewest(t) {
+	if olderKnows(t, newest) {
 		c.goesOn(older, begin)
 	} else {
 		c.refuses("a", older)
