@@ -10,7 +10,8 @@ import (
 
 // readCounts reads the stored counts of all kinds from one state.
 func readCounts(s ledger.Source, held heldCounts) (Survey, error) {
-	survey, now := Survey{Kinds: map[string]Kind{}, Counted: true}, s.Now().UnixNano()
+	survey := Survey{Kinds: map[string]Kind{}, Counted: true}
+	now := s.Now().UnixNano()
 	return survey, s.View(func(r *store.Reader) error {
 		table, err := kinds.Read(r)
 		if err != nil {
@@ -48,16 +49,18 @@ func readKind(r *store.Reader, p kinds.Present, held heldCounts) (Kind, error) {
 	return k, err
 }
 
-// addWait adds the executions of a tally. In each second, it first gives the pauses their share. The held ones were read
-// earlier, so they may be more than the second has by now.
+// addWait divides the executions of a tally by their causes. For each second, those in held count for their
+// pause, and the rest for the tally's own cause. held was read earlier, so it may exceed what the tally has
+// now.
 func (parts Parts) addWait(r *store.Reader, p kinds.Present, w kinds.Wait, held map[int64]heldInSecond) error {
 	if len(held) == 0 {
 		parts.Add(causeOfTally[w.Tally], Part{w.Count, time.Duration(p.Now - w.Since)})
 		return nil
 	}
-	left := w.Count // the tally of triggers goes on with those whose time is ahead
+	left := w.Count // stop there, because TallyBooked also has triggers whose time is ahead
 	return r.EachSecond(p.Number, w.Tally, func(at int64, n uint64) bool {
-		all, age := int(n), time.Duration(p.Now-at)
+		all := int(n)
+		age := time.Duration(p.Now - at)
 		paused := min(all, held[at].paused)
 		failure := min(all-paused, held[at].failure)
 		parts.Add(Paused, Part{paused, age})

@@ -7,7 +7,8 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// heldCounts counts the executions that pauses hold as the store counts all: by kind, tally, and the second of ReadyAt.
+// heldCounts counts the executions that pauses hold, with the same keys as the stored counts: kind, tally, and
+// the second of ReadyAt.
 type heldCounts map[tallyOfKind]map[int64]heldInSecond
 
 type tallyOfKind struct {
@@ -17,14 +18,14 @@ type tallyOfKind struct {
 
 type heldInSecond struct{ paused, failure int }
 
-// A pause is that of a group, or of a whole job.
+// A pause names a paused group, or a paused job if group is empty.
 type pause struct {
 	job, group string
 	cause      Cause
 }
 
-// causeOf returns what the executions of a group wait for, given the state of its job and its own pause, which may be
-// nil. Where somebody has paused either, a failure changes nothing.
+// causeOf returns what the executions of a group wait for. st is the state of its job, and group is its pause,
+// which may be nil. A pause that somebody has asked for outweighs a pause after a failure.
 func causeOf(st *store.Schedule, group *store.GroupPause) Cause {
 	switch {
 	case st.GetPaused() && st.SelfPause == 0, group != nil && group.Failures == 0:
@@ -37,7 +38,8 @@ func causeOf(st *store.Schedule, group *store.GroupPause) Cause {
 
 // readHeld reads the waiting executions of all paused groups and jobs.
 func readHeld(ctx context.Context, s ledger.Source) (heldCounts, error) {
-	held, counted := heldCounts{}, map[store.GroupID]bool{}
+	held := heldCounts{}
+	counted := map[store.GroupID]bool{}
 	for _, page := range []pauses{pausedGroups(), pausedJobs()} {
 		for p, err := range ledger.Pages(ctx, s, page) {
 			if err != nil {
@@ -60,7 +62,8 @@ func readHeld(ctx context.Context, s ledger.Source) (heldCounts, error) {
 	return held, nil
 }
 
-// add counts an execution. One that waits for a node or at a key stays there, because its pause stops it only at its turn.
+// add counts an execution as held. It skips an execution that waits for a node or a concurrency key, because
+// the pause affects it only when its turn comes.
 func (h heldCounts) add(x *store.Execution, cause Cause) {
 	tally, second := store.TallyOf(x)
 	if tally != store.TallyBooked && tally != store.TallyOverlap && tally != store.TallyPaused {
@@ -101,7 +104,8 @@ func pausedGroups() pauses {
 		fromJob = job + "\x00"
 		err = r.GroupPauses(job, first, func(name string, p *store.GroupPause) bool {
 			if len(page) == ledger.PageSize {
-				fromJob, fromGroup = job, name
+				fromJob = job
+				fromGroup = name
 				return false
 			}
 			page = append(page, pause{job, name, causeOf(st, p)})
@@ -121,7 +125,8 @@ func pausedJobs() pauses {
 			if st.GetPaused() && uint64(st.Active)+uint64(st.ActiveGrouped)+uint64(st.Queued)+uint64(st.WaitingTriggers)+uint64(len(st.Buffer)) > 0 {
 				page = append(page, pause{job: id, cause: causeOf(st, nil)})
 			}
-			from, read = id+"\x00", read+1
+			from = id + "\x00"
+			read++
 			return read < ledger.PageSize, err
 		})
 		return page, read == ledger.PageSize, err

@@ -12,12 +12,14 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// KindOfHandler names the kind of a job that has none yet. All webhooks share one, because their hosts have no bound.
+// KindOfHandler returns a name for the kind of a job that the state has not counted yet. All webhooks get the
+// same name, because the number of their hosts has no limit.
 func KindOfHandler(handler string) string { return cmp.Or(handler, "webhook:") }
 
 // surveyLines surveys a state without counts by kind. It reads the first execution of each line.
 func surveyLines(ctx context.Context, s *bridge.Bridge) (Survey, error) {
-	survey, now := Survey{Kinds: map[string]Kind{}}, s.Source.Now().UnixNano()
+	survey := Survey{Kinds: map[string]Kind{}}
+	now := s.Source.Now().UnixNano()
 	for line, err := range Lines(ctx, s, "") {
 		if err == nil {
 			err = s.Source.View(func(r *store.Reader) error { return survey.addLine(r, line, now) })

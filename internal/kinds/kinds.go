@@ -23,7 +23,8 @@ func (notCounted) Is(target error) bool { return target == ErrNotCounted }
 // Table has the kinds of work.
 type Table []*store.Kind
 
-// Read returns the kinds, sorted by name. If not all records have theirs yet, it also returns ErrNotCounted.
+// Read returns the kinds, sorted by name. While some jobs or executions are not counted under a kind yet, it
+// also returns ErrNotCounted.
 func Read(r *store.Reader) (Table, error) {
 	rec, err := r.Kinds()
 	if err != nil {
@@ -41,7 +42,7 @@ func Read(r *store.Reader) (Table, error) {
 	return table, err
 }
 
-// ReadSoFar is Read for a caller that can do without some kinds.
+// ReadSoFar returns the kinds that are known so far, even if the counts are incomplete.
 func ReadSoFar(r *store.Reader) (Table, error) {
 	table, err := Read(r)
 	if errors.Is(err, ErrNotCounted) {

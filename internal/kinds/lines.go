@@ -7,11 +7,12 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// A Line has executions that wait for others: those in the line of a group, or in the queue or the buffer of a job.
+// A Line describes executions that wait behind another: in the line of a group, or in the queue or the buffer
+// of a job.
 type Line struct {
 	store.GroupID
 	Length int
-	// Since is when the first of them was due. Until ReadSince, it is only a time before which that was not.
+	// Since is when the first execution in the line was due. Until ReadSince is called, it is only a lower bound.
 	Since int64
 
 	queue                string // the name of a job's queue; "" for other lines
@@ -27,8 +28,9 @@ func LineOfQueue(q raftfsm.JobQueue) Line {
 // bufferedJobsMax is how many jobs may be active for BufferLines to look at each.
 const bufferedJobsMax = 10_000
 
-// BufferLines returns a function that reads the line of a job's buffer, or those of all jobs if that is "". No index has
-// these, so it finds none of all jobs while more than bufferedJobsMax are active.
+// BufferLines returns a function for ledger.Pages that reads the buffer of a job, or of all jobs if job is "".
+// No index lists the buffers, so it must read each active job. For all jobs, it returns nothing while more than
+// bufferedJobsMax are active.
 func BufferLines(job string) func(*store.Reader) (lines []Line, more bool, err error) {
 	return func(r *store.Reader) (lines []Line, more bool, err error) {
 		add := func(job string) (bool, error) {
@@ -64,16 +66,23 @@ func linesOfBuffer(job string, buffer []string) (lines []Line) {
 // groupsPerPage is how many groups a page looks at.
 const groupsPerPage = 4096
 
-// GroupLines returns a function that reads the next page of the lines of a job's groups, or of all jobs if that is "".
+// GroupLines returns a function for ledger.Pages that reads the groups in which executions wait. It reads the
+// groups of one job, or of all jobs if job is "".
 func GroupLines(job string) func(*store.Reader) (lines []Line, more bool, err error) {
 	from := store.GroupID{Job: job}
 	return func(r *store.Reader) (lines []Line, more bool, err error) {
 		read := 0
 		err = r.AllGroups(job, from, func(id store.GroupID, g *store.Group) bool {
-			if from, more, read = id, read == groupsPerPage, read+1; !more && g.InLine > 0 {
+			if read == groupsPerPage {
+				from = id
+				more = true
+				return false
+			}
+			read++
+			if g.InLine > 0 {
 				lines = append(lines, Line{GroupID: id, Length: int(g.InLine), Since: g.LineSince, lineFrom: g.LineFrom, activeFrom: g.ActiveFrom})
 			}
-			return !more
+			return true
 		})
 		return lines, more, err
 	}
@@ -117,7 +126,8 @@ func (l *Line) Blocker(r *store.Reader) (exec string, paused bool, err error) {
 		return exec, st.GetPaused(), err
 	}
 	pause, err := r.GroupPause(l.Job, l.Name)
-	if exec = pause.GetFailed(); exec == "" && err == nil {
+	exec = pause.GetFailed()
+	if exec == "" && err == nil {
 		exec, err = l.firstOf(r, store.ActiveList, l.activeFrom)
 	}
 	return exec, pause != nil || st.GetPaused(), err

@@ -11,7 +11,8 @@ type Present struct {
 	Number uint32
 	Now    int64
 	Counts store.KindCounts
-	// Waits has the backlog by what it waits for, from TallyBooked on. That one has the triggers whose time has passed.
+	// Waits divides the backlog by what the executions wait for. Its entry for TallyBooked counts only the
+	// triggers whose time has passed.
 	Waits []Wait
 
 	passed []passedTriggers // oldest first
@@ -30,8 +31,8 @@ type passedTriggers struct {
 	count  int
 }
 
-// passedAfter is how long after the beginning of its second a trigger counts as passed. The planner starts it before that,
-// unless its job is paused.
+// passedAfter is how long after its time, rounded down to the second, a waiting trigger counts as backlog. The
+// planner starts a trigger sooner, unless its job is paused.
 const passedAfter = int64(2 * time.Second)
 
 // ReadPresent reads what a kind has at the time now.
@@ -48,7 +49,8 @@ func ReadPresent(r *store.Reader, kind uint32, now int64) (p Present, err error)
 			w, err = p.readPassed(r)
 		default:
 			err = r.EachSecond(kind, tally, func(at int64, _ uint64) bool {
-				w.Count, w.Since = int(p.Counts[tally]), at
+				w.Count = int(p.Counts[tally])
+				w.Since = at
 				return false
 			})
 		}
@@ -91,8 +93,8 @@ func (p Present) Booked() int {
 	return int(p.Counts[store.TallyBooked]+p.Counts[store.TallyJitter]+p.Counts.Backlog()) - p.Backlog()
 }
 
-// passedBefore counts the passed triggers whose time is before a minute. The stored activity lacks them, because no log
-// entry marks that time.
+// passedBefore counts the waiting triggers whose time passed before a minute. The stored activity lacks them,
+// because nothing is written when the time of a paused trigger passes.
 func (p Present) passedBefore(minute int64) (n int) {
 	for _, one := range p.passed {
 		if one.minute < minute {
@@ -105,44 +107,83 @@ func (p Present) passedBefore(minute int64) (n int) {
 const (
 	// growthMinutes is how far back Growth looks, besides the present minute.
 	growthMinutes = 5
-	// A backlog counts as past its peak after peakSettles, or at once after peakEnds.
-	peakSettles, peakEnds = int64(5 * time.Second), int64(70 * time.Second)
+	// peakMinAge is how old a peak must be before the pace since then means anything.
+	peakMinAge = 5 * time.Second
+	// peakSureAge is the age from which a peak cannot be one of a series that comes every minute.
+	peakSureAge = 70 * time.Second
 )
 
-// Growth returns by how many executions a second the backlog has grown in the last minutes. One that is past its peak
-// is measured from there, or a crowd that has just arrived would seem to grow while it drains. But a backlog that gets a
-// batch every minute also falls in between, so a recent peak counts only if the backlog is new, or lower than before.
-// A crowd that has passed must promise no end to what is stuck, so a backlog that is back at its height, or stalls, does not shrink.
-// Nor does it shrink by more than has started or expired, because a bulk cancel says nothing about the pace of the rest.
+// Growth returns how fast the backlog has grown in the last minutes, in executions a second.
 func (p Present) Growth(r *store.Reader) (float64, error) {
 	last := store.ByMinute.Period(p.Now)
-	first, stored := last-growthMinutes, int(p.Counts.Backlog())
-	start, peak, peakAt, seen := stored, 0, int64(0), false
-	lately := 0 // the peak of this minute and the one before
-	running := int(p.Counts[store.TallyRunning])
-	done, doneBeforePeak := 0, 0
+	first := last - growthMinutes
+	window := time.Duration(p.Now - first*int64(store.ByMinute))
+	t, err := p.readTrend(r, first, last)
+	// The stored counts lack the triggers whose time has passed during a pause.
+	passed := p.Backlog() - t.current - p.passedBefore(first)
+	return float64(passed)/window.Seconds() + t.growth(window), err
+}
+
+// A trend is the course of a kind's stored backlog within a window of some minutes.
+type trend struct {
+	start, current       int           // the backlog at both ends of the window
+	peak                 int           // the highest backlog
+	sincePeak            time.Duration // how long ago the backlog last had that height
+	recentPeak           int           // the highest backlog of this minute and the one before
+	running              int           // attempts
+	done, doneBeforePeak int           // see workedOff
+}
+
+// readTrend reads the trend of the minutes from first to last.
+func (p Present) readTrend(r *store.Reader, first, last int64) (trend, error) {
+	current := int(p.Counts.Backlog())
+	t := trend{start: current, current: current, running: int(p.Counts[store.TallyRunning])}
+	isOldest := true
 	err := r.EachActivity(p.Number, store.ByMinute, first, last, func(a *store.Activity) {
-		if !seen {
-			start, seen = int(a.BacklogBefore), true
+		if isOldest {
+			t.start = int(a.BacklogBefore)
+			isOldest = false
 		}
-		if int(a.BacklogPeak) >= peak {
-			peak, peakAt, doneBeforePeak = int(a.BacklogPeak), a.PeakAt, done
+		if int(a.BacklogPeak) >= t.peak {
+			t.peak = int(a.BacklogPeak)
+			t.sincePeak = time.Duration(p.Now - a.PeakAt)
+			t.doneBeforePeak = t.done
 		}
-		done += workedOff(a)
+		t.done += workedOff(a)
 		if a.Period >= last-1 {
-			lately = max(lately, int(a.BacklogPeak))
+			t.recentPeak = max(t.recentPeak, int(a.BacklogPeak))
 		}
 	})
-	window := time.Duration(p.Now - first*int64(store.ByMinute)).Seconds()
-	arrivals := float64(p.Backlog()-stored-p.passedBefore(first)) / window
-	since, isNew := p.Now-peakAt, start <= stored/10
-	if stored >= lately && running == 0 { // nothing has left it lately, and nothing runs
-		return arrivals + float64(max(stored-start, 0))/window, err
+	return t, err
+}
+
+// growth returns the change of the backlog in executions a second. A decrease counts only as far as executions have
+// started or expired, because a bulk cancel says nothing about the pace of the rest.
+func (t trend) growth(window time.Duration) float64 {
+	started := t.done + t.running
+	switch {
+	case t.current >= t.recentPeak && t.running == 0: // it is stuck, so an earlier decrease promises no end
+		return float64(max(t.current-t.start, 0)) / window.Seconds()
+	case t.isPastPeak(): // over the whole window, a new crowd would seem to grow while it drains
+		return float64(max(t.current-t.peak, t.doneBeforePeak-started)) / t.sincePeak.Seconds()
 	}
-	if stored < peak && stored != start && since >= peakSettles && (since >= peakEnds || isNew || stored < start) {
-		return arrivals + float64(max(stored-peak, doneBeforePeak-done-running))/time.Duration(since).Seconds(), err
+	return float64(max(t.current-t.start, -started)) / window.Seconds()
+}
+
+// isPastPeak reports whether the backlog has been draining since its peak.
+func (t trend) isPastPeak() bool {
+	switch {
+	case t.current >= t.peak || t.sincePeak < peakMinAge:
+		return false
+	case t.current == t.start: // a crowd has come and gone, and the older backlog has not moved
+		return false
+	case t.sincePeak >= peakSureAge:
+		return true
 	}
-	return arrivals + float64(max(stored-start, -done-running))/window, err
+	// A backlog that gets a batch every minute also falls between two batches. So a recent peak counts only if
+	// the backlog is new, or lower than at the start.
+	isNew := t.start <= t.current/10
+	return isNew || t.current < t.start
 }
 
 // workedOff counts what has left the backlog by itself: the attempts that have ended, and the executions that were too late to start.

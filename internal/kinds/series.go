@@ -6,7 +6,7 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// A Series sums up what some kinds have done in steps of equal length. The last one has the present.
+// A Series sums up the activity of some kinds in steps of equal length. The last step contains the present.
 type Series struct {
 	res         store.Resolution
 	first, last int64 // periods
@@ -27,26 +27,27 @@ func NewSeries(res store.Resolution, steps, perStep int, now int64) *Series {
 
 // Add adds what a kind has done.
 func (s *Series) Add(r *store.Reader, p Present) error {
-	// The backlog is level between two records, at the height that the later one has found.
+	// A period without a record had no change, so its backlog is the BacklogBefore of the next record.
 	next := s.first
-	levelUntil := func(end int64, height uint64) {
+	fillUntil := func(end int64, height uint64) {
 		for ; next < end; next++ {
 			s.backlog[next-s.first] += int(height)
 		}
 	}
 	err := r.EachActivity(p.Number, s.res, s.first, s.last, func(a *store.Activity) {
-		levelUntil(a.Period, a.BacklogBefore)
-		levelUntil(a.Period+1, a.BacklogPeak)
+		fillUntil(a.Period, a.BacklogBefore)
+		fillUntil(a.Period+1, a.BacklogPeak)
 		store.AddActivity(s.steps[(a.Period-s.first)/s.perStep], a)
 	})
-	levelUntil(s.last+1, p.Counts.Backlog())
+	fillUntil(s.last+1, p.Counts.Backlog())
 	for i := 0; i < len(s.backlog) && len(p.passed) > 0; i++ {
 		s.backlog[i] += p.passedBefore((s.first + int64(i) + 1) * int64(s.res/store.ByMinute))
 	}
 	return err
 }
 
-// Span is what some kinds have done in a time. BacklogPeak is the only number of the backlog that it has.
+// Span is the activity of some kinds between two times. Of the fields about the backlog, only BacklogPeak is
+// set.
 type Span struct {
 	From, To int64
 	*store.Activity
@@ -69,15 +70,19 @@ func (s *Series) Steps() []Span {
 // Summary has what a kind has done in the last hour, in the last day, and in the six days before that.
 type Summary struct{ Hour, Day, Week Span }
 
-// Summarize reads the summary of a kind. The day is exact to the minute, but only the hour in which it begins is read in minutes.
+// Summarize reads the summary of a kind. It reads the day and the week in hours, except for the hour in which
+// the day begins, which it divides by minutes.
 func Summarize(r *store.Reader, p Present) (sum Summary, err error) {
 	const hours, day = 7 * 24, 24 * 60
-	minutes, byHour := NewSeries(store.ByMinute, 1, 60, p.Now), NewSeries(store.ByHour, hours, 1, p.Now)
+	minutes := NewSeries(store.ByMinute, 1, 60, p.Now)
+	byHour := NewSeries(store.ByHour, hours, 1, p.Now)
 	if err := cmp.Or(minutes.Add(r, p), byHour.Add(r, p)); err != nil {
 		return sum, err
 	}
 	steps := byHour.Steps()
-	sum.Hour, sum.Day, sum.Week = minutes.Steps()[0], join(steps[hours-24:]), join(steps[:hours-25])
+	sum.Hour = minutes.Steps()[0]
+	sum.Day = join(steps[hours-24:])
+	sum.Week = join(steps[:hours-25])
 	first := minutes.last + 1 - day
 	err = r.EachActivity(p.Number, store.ByMinute, store.ByMinute.Period(sum.Week.To), store.ByMinute.Period(sum.Day.From)-1, func(a *store.Activity) {
 		if a.Period < first {
