@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -37,6 +38,21 @@ func levelRules(t *testing.T) map[string]levelRule {
 	return rules
 }
 
+// noticedBy has a log that notices each rule after which no log is named. It only saves the search through all logs.
+var noticedBy = map[levelRule]string{
+	jobsHaveKinds:                  "attemptsHaveLockModes",
+	keysHaveLanes:                  "level5-busy4068",
+	linesHaveAge:                   "level5-busy4059",
+	parentsHaveGroups:              "level5-random0",
+	postponingIsNoFailure:          "level5-groups5008",
+	pruningIsNoted:                 "level5-busy4059",
+	replaceReachesStarted:          "level5-busy4068",
+	singleChangesAreNotable:        "editKeepsSameQueues",
+	triggersWaitBehindOverdue:      "level5-busy4059",
+	unlistedForgetsPreviousSuccess: "level5-groups5129",
+	unsuccessfulAreListed:          "level5-busy4059",
+}
+
 // TestLevelRules: for each rule, a recorded log notices if it begins a level too early. So nobody can remove a
 // check of the feature level, or add a rule that no log of the level before it reaches.
 func TestLevelRules(t *testing.T) {
@@ -44,12 +60,14 @@ func TestLevelRules(t *testing.T) {
 	logs := recordedLogs(t)
 	for name, rule := range levelRules(t) {
 		t.Run(name, func(t *testing.T) {
-			candidates := logs
-			if i := slices.IndexFunc(logs, func(file string) bool { return filepath.Base(file) == name+".gz" }); i >= 0 {
-				candidates = logs[i : i+1] // saves the search
+			expected := cmp.Or(noticedBy[rule], name) + ".gz"
+			candidates := slices.DeleteFunc(slices.Clone(logs), func(file string) bool { return filepath.Base(file) != expected })
+			if len(candidates) == 0 {
+				candidates = logs
 			}
 			notices := func(file string) bool {
 				d := newDigester(t)
+				defer d.st.Close() // a search would otherwise keep hundreds of stores open
 				d.earlyRule = rule
 				return readRecording(t, file).replayOn(d) != nil
 			}

@@ -165,7 +165,7 @@ func TestRates(t *testing.T) {
 				if r.most != "" {
 					t.Fatalf("step %d: %s", step, r.most)
 				}
-				if err := r.auditKeys(); err != nil {
+				if err := r.audit(); err != nil {
 					t.Fatalf("step %d: %v", step, err)
 				}
 			}
@@ -184,9 +184,6 @@ func TestRates(t *testing.T) {
 		})
 	}
 }
-
-// auditKeys holds the records of the keys against the rows.
-func (r *rateTest) auditKeys() error { return r.audit() }
 
 // TestRateIsUsed: executions that wait for a rate use it up, except for one part of a period.
 func TestRateIsUsed(t *testing.T) {
