@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/chronos-go/chronos/internal/pipenet"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/store"
 )
@@ -478,8 +479,9 @@ func TestClusterCommitsOnce(t *testing.T) {
 				})
 			}
 		}
-		for range 6 {
-			time.Sleep(time.Second)
+		changes := testlong.Size(2, 6) // of the leader
+		for range changes {
+			time.Sleep(testlong.Size(200*time.Millisecond, time.Second))
 			lead := c.leader()
 			c.wires.Isolate(c.addrs[lead])
 			time.Sleep(1500 * time.Millisecond)
@@ -498,7 +500,7 @@ func TestClusterCommitsOnce(t *testing.T) {
 		if counted != uint64(len(rows)) {
 			t.Errorf("%d rows were counted, %d are there: something was applied twice", counted, len(rows))
 		}
-		if len(acked) < 500 {
+		if len(acked) < testlong.Size(100, 500) {
 			t.Errorf("only %d were acknowledged", len(acked))
 		}
 		t.Logf("%d acknowledged, %d rows", len(acked), len(rows))

@@ -13,11 +13,12 @@ import (
 	"testing/synctest"
 
 	"github.com/chronos-go/chronos/internal/testutil/sparse"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/internal/testutil/testseed"
 	"github.com/chronos-go/chronos/store"
 )
 
-var flips = flag.Int("flips", 30, "flipped bits and cuts per class of file")
+var flips = flag.Int("flips", testlong.Size(3, 30), "flipped bits and cuts per class of file")
 
 // TestFlippedBits: one flipped bit or a cut anywhere in raft.db or a snapshot
 // is healed or refused, never silently wrong, and never a crash.
@@ -56,7 +57,7 @@ func TestFlippedBits(t *testing.T) {
 				if class.noState {
 					remove(t, dir, "state")
 				}
-				what := flipOne(t, rnd, class.pick(t, rnd, dir), i%10 == 9)
+				what := flipOne(t, rnd, class.pick(t, rnd, dir), i%10 == 2)
 				outcome[survey(t, dir, b, what)]++
 				remove(t, dir)
 			}

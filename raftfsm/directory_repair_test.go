@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/chronos-go/chronos/internal/testutil/sparse"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -157,6 +158,12 @@ func TestRecovery(t *testing.T) {
 	} {
 		for _, from := range []struct{ name, dir string }{{"stopped", b.clean}, {"killed", b.killed}, {"behind", b.behind}} {
 			t.Run(c.name+"/"+from.name, func(t *testing.T) {
+				// A plain run harms the directory of a killed node. It adds a state that is behind where that changes the
+				// outcome, and opens all three directories unharmed.
+				isQuick := from.name == "killed" || (from.name == "behind" && c.state) || c.harm == nil
+				if !isQuick {
+					testlong.SkipUnlessAsked(t)
+				}
 				t.Parallel()
 				dir := copyDir(t, from.dir)
 				if c.harm != nil {

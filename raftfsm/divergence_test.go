@@ -14,6 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
@@ -83,6 +84,9 @@ func TestClusterDiverged(t *testing.T) {
 		"follower": {}, "leader": {leads: true}, "worker": {worker: true}, "control": {off: true},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if tc.worker { // it is found in the same way as a follower
+				testlong.SkipUnlessAsked(t)
+			}
 			synctest.Test(t, func(t *testing.T) {
 				c := newTrio(t, "a", "b", "c")
 				c.change = func(cfg *Config) { cfg.testIgnoresDivergence = tc.off }

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 func TestClusterInMemorySendsASnapshot(t *testing.T) {
@@ -20,9 +22,9 @@ func TestClusterInMemorySendsASnapshot(t *testing.T) {
 		if err := leader.Snapshot(); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(time.Minute)
+		time.Sleep(testlong.Size(25*time.Second, time.Minute))
 		c.wires.Join(c.addrs[away])
-		time.Sleep(time.Minute)
+		time.Sleep(testlong.Size(25*time.Second, time.Minute))
 		if c.nodes[away].Status().SnapshotIndex == 0 {
 			t.Error("the node that was away has no snapshot")
 		}

@@ -15,11 +15,12 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/testutil/testleak"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/internal/testutil/testseed"
 	"github.com/chronos-go/chronos/store"
 )
 
-var kills = flag.Int("kills", 15, "kill -9 cycles of TestKill")
+var kills = flag.Int("kills", testlong.Size(4, 15), "kill -9 cycles of TestKill")
 
 const killDir = "CHRONOS_RAFTFSM_KILL_DIR"
 

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // TestPickDead is the table of who may be taken out. A member is its name, in
@@ -110,23 +112,24 @@ func TestClusterRemoveDead(t *testing.T) {
 func TestClusterOneWayIsNotDead(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
+		after := testlong.Size(10*time.Second, time.Minute)
 		c := newTrio(t, "a", "b", "c", "d")
 		c.start(c.names...)
 		defer c.close()
 		fill(t, c.nodes["a"], 0, 5)
-		time.Sleep(5 * time.Minute) // nobody sends beats: these nodes have no sessions
-		if got, err := c.nodes[c.leader()].RemoveDead(time.Minute); got != "" {
+		time.Sleep(testlong.Size(2*after, 5*after)) // nobody sends beats: these nodes have no sessions
+		if got, err := c.nodes[c.leader()].RemoveDead(after); got != "" {
 			t.Errorf("removed %q (%v)", got, err)
 		}
 		gone := c.other(c.leader())
 		c.wires.Isolate(c.addrs[gone])
-		time.Sleep(90 * time.Second)
-		if got, err := c.nodes[c.leader()].RemoveDead(time.Minute); got != gone || err != nil {
+		time.Sleep(after + 30*time.Second)
+		if got, err := c.nodes[c.leader()].RemoveDead(after); got != gone || err != nil {
 			t.Errorf("removed %q (%v), want %q", got, err, gone)
 		}
 		// It runs on, finds nobody, and is told when it can be.
 		c.wires.Join(c.addrs[gone])
-		time.Sleep(30 * time.Second)
+		time.Sleep(testlong.Size(15*time.Second, 30*time.Second))
 		if err := c.nodes[gone].Err(); !errors.Is(err, ErrStopped) || !errors.Is(err, ErrRemoved) {
 			t.Errorf("the removed node: %v", err)
 		}
@@ -189,13 +192,13 @@ func TestClusterWorkerNeverVotes(t *testing.T) {
 		defer c.close()
 		c.addrs["w"], c.worker = "addr-w", "w"
 		c.names = append(c.names, "w")
-		for i := range 4 {
+		for i := range testlong.Size(2, 4) {
 			c.start("w")
 			fill(t, c.nodes["w"], 10*i, 10*i+10)
 			if err := c.nodes[c.leader()].TransferLeadership(); err != nil {
 				t.Fatal(err)
 			}
-			time.Sleep(30 * time.Second)
+			time.Sleep(testlong.Size(6*time.Second, 30*time.Second))
 			for name, n := range c.nodes {
 				if votes, member := n.Voters()["w"]; votes || !member {
 					t.Errorf("%s: w votes: %v, is a member: %v", name, votes, member)

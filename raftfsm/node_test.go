@@ -15,6 +15,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 func testConfig(t testing.TB, dir string) Config {
@@ -147,7 +149,7 @@ func TestCloseLeavesNothing(t *testing.T) {
 	}
 	cycle(0)
 	routines, files := runtime.NumGoroutine(), openFiles(t)
-	for i := range 50 {
+	for i := range testlong.Size(7, 50) {
 		cycle(i)
 	}
 	for range 100 {
@@ -282,13 +284,14 @@ func TestSimulatedDay(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		length := testlong.Size(2*time.Hour, 24*time.Hour)
 		began := time.Now()
-		for i := range 24 * 60 {
+		for i := range int(length / time.Minute) {
 			time.Sleep(time.Minute)
 			fill(t, n, i, i+1)
 		}
-		if d := time.Since(began); d < 24*time.Hour || d > 24*time.Hour+time.Minute {
-			t.Errorf("the day took %v", d)
+		if d := time.Since(began); d < length || d > length+time.Minute {
+			t.Errorf("%v took %v", length, d)
 		}
 		if s := n.Status(); !s.Leader || s.Term != 2 {
 			t.Errorf("not one calm term: %+v", s)

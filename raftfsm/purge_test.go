@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
@@ -129,9 +130,9 @@ func TestPurgedFollowerTakesARepeatedEntry(t *testing.T) {
 		}
 		loseAnswer.Store(&name)
 		fill(t, lead, 200, 201)
-		time.Sleep(time.Minute)
+		time.Sleep(testlong.Size(25*time.Second, time.Minute))
 		c.wires.Join(c.addrs[name])
-		time.Sleep(time.Minute)
+		time.Sleep(testlong.Size(25*time.Second, time.Minute))
 		c.same()
 	})
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/raftfsm/mesh"
 )
@@ -100,7 +101,7 @@ func (c *trio) refused(name string, want error) {
 // refused with their disks and taken in with empty ones.
 func TestPeersFileOneOfThree(t *testing.T) {
 	t.Parallel()
-	for _, snapshots := range []int{0, 1, 3} {
+	for _, snapshots := range testlong.Size([]int{1}, []int{0, 1, 3}) {
 		t.Run(fmt.Sprintf("snapshots=%d", snapshots), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newTrio(t, "a", "b", "c")
@@ -438,6 +439,9 @@ func TestPeersFileKilled(t *testing.T) {
 		}, []string{"written", "committed", "term lifted", "log rewritten", "log tidied", "tidying snapshots", "renamed"}},
 	} {
 		t.Run(history.name, func(t *testing.T) {
+			if history.name == "snapshots" { // "members changing" has all its steps
+				testlong.SkipUnlessAsked(t)
+			}
 			synctest.Test(t, func(t *testing.T) {
 				c := newTrio(t, "a", "b", "c", "d")
 				c.start(c.names...)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
@@ -154,7 +155,7 @@ func (a *acknowledged) check(st *store.Store) error {
 // acknowledged until its execution has succeeded, starts over or cannot run again.
 func TestCheckpointsSurvive(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(3) {
+	for seed := range testlong.Size[uint64](1, 3) {
 		s := newScenario(t, seed+100)
 		s.saves = true
 		s.entry(&command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level}}})

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
@@ -73,7 +74,7 @@ func TestCarryOn(t *testing.T) {
 			if err := s.f.st.Verify(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			for range 100 {
+			for range testlong.Size(10, 100) {
 				if err := s.audit(); err != nil {
 					t.Fatalf("after entry %d: %v", len(s.logs), err)
 				}

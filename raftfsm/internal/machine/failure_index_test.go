@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
@@ -112,7 +113,7 @@ func TestFailureIndexOfOlderState(t *testing.T) {
 	if i, entries := failureIndex(t, s.f.st); !i.GetComplete() || entries < 10 || steps < 10 {
 		t.Fatalf("after %d steps, the index is %v and has %d entries: that shows nothing", steps, i, entries)
 	}
-	for range 300 {
+	for range testlong.Size(50, 300) {
 		s.step()
 		if err := s.auditFailures(); err != nil {
 			t.Fatalf("complete, after entry %d: %v", len(s.logs), err)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
@@ -197,7 +198,8 @@ func (s *scenario) busyCommand(i int) *command.Command {
 func TestEachEndCountedOnce(t *testing.T) {
 	t.Parallel()
 	ends, left := 0, 0
-	for seed := range uint64(4) {
+	seeds := testlong.Size(1, 4)
+	for seed := range uint64(seeds) {
 		s := newScenario(t, seed)
 		s.follows = true
 		l := &ledgerOfEnds{s: s, want: map[uint64]int{}}
@@ -220,7 +222,7 @@ func TestEachEndCountedOnce(t *testing.T) {
 		}
 		ends += l.ends
 	}
-	if ends < 300 || left < 20 {
+	if ends < 75*seeds || left < 5*seeds {
 		t.Errorf("%d ends had followers, and %d entries left some: this shows less than it should", ends, left)
 	}
 }

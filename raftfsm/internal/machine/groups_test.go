@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
@@ -222,13 +223,14 @@ func (a groupAudit) check(r *store.Reader, id store.GroupID, swept bool) error {
 // exact, no group is stuck, and restarts change nothing.
 func TestGroupsInRandomLogs(t *testing.T) {
 	t.Parallel()
+	steps := testlong.Size(240, 450)
 	for seed := range uint64(max(1, *replayEntries/500)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			s := newScenario(t, 100+seed)
 			s.grouped, s.keeps, s.crowded, s.jobs = true, true, seed%5 == 4, s.jobs[:2+seed%2]
 			s.entry(&command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level5}}})
-			for i := range 450 {
-				if i == 150 {
+			for i := range steps {
+				if i == steps/3 {
 					s.entry(&command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level}}})
 				}
 				s.step()

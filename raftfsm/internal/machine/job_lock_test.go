@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
@@ -22,9 +23,10 @@ func (s *scenario) recordsWith(prefix string) (n int) {
 // With lock modes, callers and nodes are told what a release without them has told them, entry by entry.
 func TestLockModesChangeNoOutcome(t *testing.T) {
 	t.Parallel()
+	prefix := testlong.Size("level5-random", "level5-")
 	otherStates := 0
 	for _, file := range recordedLogs(t) {
-		if !strings.HasPrefix(filepath.Base(file), "level5-") {
+		if !strings.HasPrefix(filepath.Base(file), prefix) {
 			continue
 		}
 		t.Run(filepath.Base(file), func(t *testing.T) {
@@ -42,7 +44,7 @@ func TestLockModesChangeNoOutcome(t *testing.T) {
 			sameDerived(t, d.applier)
 		})
 	}
-	if otherStates < 1_000 {
+	if otherStates < testlong.Size(100, 1_000) {
 		t.Errorf("only %d states had an attempt with a lock mode", otherStates)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
@@ -92,7 +93,7 @@ func (s *scenario) kindTable() (table *store.Kinds) {
 // TestKindsComeInSteps: a state from level 5 gets its kinds a few records at a time, while its jobs go on.
 func TestKindsComeInSteps(t *testing.T) {
 	t.Parallel()
-	for seed := uint64(1); seed <= 4; seed++ {
+	for seed := uint64(1); seed <= testlong.Size[uint64](1, 4); seed++ {
 		s := newScenario(t, seed)
 		s.grouped = true
 		s.raiseTo(command.Level5)

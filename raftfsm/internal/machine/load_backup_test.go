@@ -12,6 +12,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
@@ -91,7 +92,7 @@ func loadsOf(t testing.TB, from *store.Store, restore string, now int64, inBlock
 // its log leads to the same bytes however it is batched.
 func TestSettleAndLoad(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(4) {
+	for seed := range testlong.Size[uint64](2, 4) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			old := newScenario(t, seed)
 			old.follows = seed%2 == 1
@@ -117,7 +118,7 @@ func TestSettleAndLoad(t *testing.T) {
 				t.Error("the last part is not told, or tokens do not go on behind the old ones")
 			}
 			sameRecords(t, prepared, s.f.st)
-			for range 300 {
+			for range testlong.Size(20, 300) {
 				s.step()
 				if err := s.audit(); err != nil {
 					t.Fatalf("after entry %d: %v", len(s.logs), err)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
@@ -82,12 +83,14 @@ func TestWhichDueTimesArePacked(t *testing.T) {
 // any entry changes nothing.
 func TestCrowdMovesToPages(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(3) {
+	for seed := range testlong.Size[uint64](1, 3) {
 		s := newCrowd(t, seed, command.Level5, 24)
 		packed := 0
 		for i := range 150 {
 			from := s.pick(len(s.jobs))
-			switch some, soon := s.jobs[from:min(from+12, len(s.jobs))], (s.now/second+2)*second; {
+			some := s.jobs[from:min(from+12, len(s.jobs))]
+			soon := (s.now/second + 2) * second
+			switch {
 			case i == 40:
 				s.raiseTo(command.Level6)
 			case i%8 == 0:

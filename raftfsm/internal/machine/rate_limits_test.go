@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
@@ -131,6 +132,7 @@ func (r *rateTest) finishSome(all bool) {
 // gets its turn.
 func TestRates(t *testing.T) {
 	t.Parallel()
+	steps := testlong.Size(120, 400)
 	for seed := range uint64(1 + *replayEntries/200) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			r := newRateTest(t, seed)
@@ -139,8 +141,8 @@ func TestRates(t *testing.T) {
 			r.putRate("c", "p", 0, 9, 60*second)
 			r.putRate("d", "p", 8, 0, 0) // has no rate, and counts for the others
 			r.putRate("e", "q", 0, 2, second)
-			for step := range 400 {
-				if step < 250 {
+			for step := range steps {
+				if step < steps*5/8 {
 					r.triggerOne([]string{"a", "b", "c", "d", "e"}[r.pick(5)])
 				}
 				r.finishSome(false)

@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
@@ -54,11 +55,11 @@ func (s *scenario) without(rejected map[uint64][]bool) []logEntry {
 func TestRejectedLeavesNothing(t *testing.T) {
 	t.Parallel()
 	kinds := map[string]int{}
-	for seed := range uint64(6) {
+	for seed := range testlong.Size[uint64](2, 6) {
 		s := newScenario(t, seed)
 		s.cramped()
 		rejected := map[uint64][]bool{}
-		for range *replayEntries / 5 {
+		for range max(*replayEntries/5, 100) {
 			before := len(s.logs)
 			results := s.step()
 			if len(s.logs) == before {

@@ -9,12 +9,13 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/internal/testutil/testseed"
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
 
-var replayEntries = flag.Int("replay", 500, "log entries of the replay test, per seed")
+var replayEntries = flag.Int("replay", testlong.Size(200, 500), "log entries of the replay test, per seed")
 
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
 
@@ -49,7 +50,7 @@ func sameState(t testing.TB, what string, want, got map[string]string) {
 // also when a snapshot is taken and restored in the middle.
 func TestReplay(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(5) {
+	for _, seed := range testlong.Size([]uint64{0, 3, 4}, []uint64{0, 1, 2, 3, 4}) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			s := newScenario(t, seed)
 			s.crowded, s.keeps, s.follows = seed == 3, true, seed == 4

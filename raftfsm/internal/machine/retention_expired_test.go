@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/internal/testutil/testseed"
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
@@ -133,7 +134,7 @@ func TestPruneExpiredLeavesWhatPruneLeaves(t *testing.T) {
 			}
 		})
 	}
-	if removed < 100 {
+	if removed < testlong.Size(40, 100) {
 		t.Errorf("only %d records were removed", removed)
 	}
 }

@@ -15,6 +15,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 func mustOpenSnapshots(t *testing.T, dir string, log slog.Handler) *snapshotStore {
@@ -60,7 +62,7 @@ func TestCrashWhileASnapshotIsRemoved(t *testing.T) {
 
 // Status lists the snapshots at any time.
 func TestListWhileSnapshotsAreRemoved(t *testing.T) {
-	const last = 50
+	last := testlong.Size[uint64](15, 50)
 	var log strings.Builder
 	s := mustOpenSnapshots(t, t.TempDir(), slog.NewTextHandler(&log, nil))
 	written := make(chan error, 1)
