@@ -89,7 +89,8 @@ func TestLeaderHandsOverOnlyToAMajority(t *testing.T) {
 	}
 }
 
-// An older release refuses the question, and so does a node of another epoch. A frozen one never answers it.
+// An older release refuses the question for its outlook, and so does a node of another epoch. A frozen node never
+// answers it. All three count as reached.
 func TestPeersWithoutAnOutlookAreReached(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t, "a", "b", "c")

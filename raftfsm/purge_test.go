@@ -103,7 +103,8 @@ func TestPurgeBesideWrites(t *testing.T) {
 	}
 }
 
-// A follower must know the entry after which the leader sends the next, also if that has to send it twice.
+// After a purge, a follower still has the entry that precedes the leader's next entry, even if the leader has to
+// send that entry twice.
 func TestPurgedFollowerTakesARepeatedEntry(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -26,7 +26,7 @@ func (d *dropCounter) Write(line []byte) (int, error) {
 
 func (d *dropCounter) logger() *slog.Logger { return slog.New(slog.NewTextHandler(d, nil)) }
 
-// Raft's own limit is ten seconds for each connection in its pool.
+// A leader soon replaces a silent connection. Raft alone would wait ten seconds for each connection in its pool.
 func TestSilentRaftStreams(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t, "a", "b", "c")
@@ -104,7 +104,8 @@ func pacedLinks(before func(written int)) func(*Config) {
 	}
 }
 
-// Raft's own limit is 40 s for each megabyte on the leader, and none on the follower.
+// A snapshot whose connection falls silent is soon sent again. Raft alone would wait 40 s for each megabyte on the
+// leader, and without a limit on the follower.
 func TestSilentSnapshotStream(t *testing.T) {
 	t.Parallel()
 	var halfway atomic.Pointer[func()]

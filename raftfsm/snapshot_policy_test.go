@@ -225,7 +225,8 @@ func TestRaftStartsWhereTheStateIs(t *testing.T) {
 	}
 }
 
-// Raft warns if a leader tells it of a commit that its snapshot has already, and the state stands in for that.
+// Raft warns if a leader tells it of a commit that its snapshot has already. After a restart that is routine,
+// because the state stands in for the snapshot.
 func TestRestartOfAFollowerLogsNoOldEntry(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"github.com/chronos-go/chronos/internal/pipenet"
 )
 
-// a knows that b has the number 5.
+// Node a expects the number 5 of node b, and refuses a process with a lower number.
 func TestReplacedProcessIsRefused(t *testing.T) {
 	for name, c := range map[string]struct {
 		number         uint64

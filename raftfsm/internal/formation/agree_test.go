@@ -49,8 +49,8 @@ func (c *contest) start(name string, kept promises) {
 	c.nodes[name] = f
 }
 
-// restart replaces a process by one that has its promises. What the old one has sent may still arrive. A contest
-// has one restart, of a node that has proposed. The others have nothing but promises, which
+// restart replaces a process by a new process with the same promises. What the old process has sent may still
+// arrive. A contest has one restart, of a node that has proposed. The other nodes have nothing but promises, which
 // TestPromisesSurviveARestart covers.
 func (c *contest) restart(name string) {
 	c.start(name, c.nodes[name].promises)
@@ -67,7 +67,8 @@ func groupWith(others ...string) group {
 	return g
 }
 
-// propose starts a proposal. The arrival of each question is a step, and so is that of all answers of a round.
+// propose starts a proposal. The arrival of each question is one step, and the arrival of all answers of a round is
+// another.
 func (c *contest) propose(name string) {
 	f, g := c.nodes[name], groupWith(strings.Split(c.groups[name], "")...)
 	if !c.restarted {
@@ -271,7 +272,8 @@ func TestPlanOfANewCluster(t *testing.T) {
 	})
 }
 
-// A proposer needs the answers of so many different nodes, and takes no part of a plan from an invalid one.
+// Only valid answers of different nodes count for a proposer, and it takes no part of its plan from an invalid
+// answer.
 func TestAnswersThatDoNotCount(t *testing.T) {
 	for name, c := range map[string]card{"a second address": {Node: "b"}, "invalid traits": {Node: "c", Traits: "#"}} {
 		f := willing(t, "")

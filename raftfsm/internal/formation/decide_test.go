@@ -90,8 +90,8 @@ func TestWhatKeepsNodesFromForming(t *testing.T) {
 	}
 }
 
-// A node that would form a cluster alone first needs an answer of Discover that has its own address. Only from
-// then on can a cluster find it, so only then does it begin to count.
+// A node that would form a cluster alone first needs an answer of Discover that has its own address. Only from then
+// on can a cluster find it, so its time for the search begins then.
 func TestNodeLooksBeforeItForms(t *testing.T) {
 	inWorld(t, func(w *world) {
 		for reason, answers := range map[string]func() ([]string, error){

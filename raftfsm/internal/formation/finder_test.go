@@ -45,8 +45,8 @@ func TestNodeKeepsTheFirstOfItsAddresses(t *testing.T) {
 	})
 }
 
-// Without a leader a node asks twice a second, also at the last addresses of members. With one it asks every two
-// seconds, and only those that are no members. It asks neither itself again, nor an address that still owes an answer.
+// A node without a leader asks twice a second, also at the last addresses of members. A node with a leader asks
+// every two seconds, and skips the members. No node asks itself again, or an address that still owes an answer.
 func TestWhomANodeAsks(t *testing.T) {
 	inWorld(t, func(w *world) {
 		var hasLeader atomic.Bool

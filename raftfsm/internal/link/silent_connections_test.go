@@ -33,8 +33,8 @@ const (
 	replyDone byte = 1
 )
 
-// asker is a client whose peer "b" answers like every release: up to QuestionsMax questions at a time, and
-// those that it does not know at once. The body of any other says how long it takes.
+// asker is a client whose peer "b" answers like every release: up to QuestionsMax questions at a time, and unknown
+// questions at once. The body of any other question says how long its answer takes.
 type asker struct {
 	*Client
 	wires pipenet.Network

@@ -43,7 +43,8 @@ func mustDial(t *testing.T, l *StreamLayer, node raft.ServerAddress) net.Conn {
 	return conn
 }
 
-// A follower loads a snapshot for an hour. It would close the oldest connection, that of the snapshot, for the 33rd.
+// A follower loads a snapshot for an hour, and keeps the connection of each probe open meanwhile. A 33rd connection
+// would make it close the oldest, which carries the snapshot.
 func TestBusyRaftIsRarelyProbed(t *testing.T) {
 	var conns atomic.Int32
 	withStreams(t, func(_ string, conn net.Conn) {

@@ -175,7 +175,7 @@ func (a *auditor) changes() error {
 	})
 }
 
-// leftovers finds what no job has: a new one does not look for it (load, writeVersion).
+// leftovers finds records that belong to no job. A new job with their ID would not expect them (load, writeVersion).
 func (a *auditor) leftovers() error {
 	return a.eachKey(func(key string) error {
 		prefix, id, _ := strings.Cut(key, "/")
@@ -482,7 +482,11 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 		key := rec.Definition.ConcurrencyKey
 		a.waitingForKey[key]++
 		queue := strings.TrimSuffix(x.Class, laneDemand(x.Lane))
-		if queue != keyQueue(key) && queue != rateQueue(key) || x.Slot != "" && x.Slot != key || (x.Slot == "") != (queue == keyQueue(key)) {
+		wantQueue := keyQueue(key)
+		if x.Slot != "" {
+			wantQueue = rateQueue(key)
+		}
+		if queue != wantQueue || (x.Slot != "" && x.Slot != key) {
 			return fmt.Errorf("%s waits at %s with a place of %q", exec, x.Class, x.Slot)
 		}
 		a.want[fmt.Sprintf("waiting %s %d %s %s", store.QueueName(x.Class, id, exec), x.Rank, id, exec)]++

@@ -174,8 +174,8 @@ func TestForgetManyParents(t *testing.T) {
 	}
 }
 
-// While an end waits to be told, a job that stops following is still told of it, and of no later one. An edit
-// that is rejected leaves it a follower.
+// A job that stops following while a notice waits still gets that notice, and no later notice. After a rejected
+// edit, the job is still a follower.
 func TestFollowerStopsWhileAnEndWaits(t *testing.T) {
 	t.Parallel()
 	b := &backlog{scenario: newFollowing(t, map[string]*store.Follow{"p": nil, "j": {Job: "p", Each: true}, "stays": {Job: "p", Each: true}})}
@@ -206,7 +206,7 @@ func TestFollowerStopsWhileAnEndWaits(t *testing.T) {
 	}
 }
 
-// Many ends for few followers are told in steps, too, and each once.
+// Few followers get the notices of many ends in steps, too, and each notice once.
 func TestManyEndsAreToldInSteps(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

@@ -119,7 +119,7 @@ func auditGroups(r *store.Reader, f *applier) error {
 	return nil
 }
 
-// checkPauses holds the pauses of a job's groups against its count, and against their failures.
+// checkPauses compares the pauses of a job's groups with the job's count of them, and with their failures.
 func (a groupAudit) checkPauses(r *store.Reader, job string) (wrong error) {
 	found := uint64(0)
 	err := r.GroupPauses(job, "", func(name string, p *store.GroupPause) bool {
@@ -141,7 +141,8 @@ func (a groupAudit) add(job, exec string, x *store.Execution) error {
 	if x.UnsuccessfulPosition != 0 {
 		a.members[store.UnsuccessfulMember(job, exec, x)] = true
 	}
-	if isUnfinished(x) && (x.PausedGroup != 0 || x.UnsuccessfulPosition != 0 || x.Superseded && !x.HasCheckpoint && x.Wait != onNode) {
+	shouldHaveEnded := x.Superseded && !x.HasCheckpoint && x.Wait != onNode
+	if isUnfinished(x) && (x.PausedGroup != 0 || x.UnsuccessfulPosition != 0 || shouldHaveEnded) {
 		return fmt.Errorf("%s is unfinished: %v", exec, x)
 	}
 	if !isGrouped(x) || !isUnfinished(x) {

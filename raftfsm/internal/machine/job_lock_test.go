@@ -20,7 +20,7 @@ func (s *scenario) recordsWith(prefix string) (n int) {
 	return n
 }
 
-// With lock modes, callers and nodes are told what a release without them has told them, entry by entry.
+// Lock modes change no result and no effect of the logs that a release without them has recorded.
 func TestLockModesChangeNoOutcome(t *testing.T) {
 	t.Parallel()
 	prefix := testlong.Size("level5-random", "level5-")

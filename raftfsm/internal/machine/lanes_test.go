@@ -24,8 +24,8 @@ func TestCrowdKeepsItsShare(t *testing.T) {
 	}
 }
 
-// A restarted node looks at every key again. It must draw the lot that has kept a job behind the crowd there, which
-// play checks. That happens once in crowdShare turns.
+// A crowd keeps one in crowdShare turns at a key, by lot. A restarted node looks at every key again, and must draw
+// the same lot. play compares the states with and without restarts.
 func TestLotAtKeyIsTheSameAfterRestart(t *testing.T) {
 	t.Parallel()
 	const keys = 4 * crowdShare

@@ -38,7 +38,8 @@ func levelRules(t *testing.T) map[string]levelRule {
 	return rules
 }
 
-// noticedBy has a log that notices each rule after which no log is named. It only saves the search through all logs.
+// noticedBy names a log that notices a rule, for the rules without a log of their own name. It only saves the search
+// through all logs.
 var noticedBy = map[levelRule]string{
 	jobsHaveKinds:                  "attemptsHaveLockModes",
 	keysHaveLanes:                  "level5-busy4068",

@@ -44,7 +44,8 @@ func loads(t testing.TB, from *store.Store, restore string, now int64) (cmds []*
 	return loadsOf(t, from, restore, now, false)
 }
 
-// loadsOf is loads, with or without blocks. Those of a state at level 6 have its query index.
+// loadsOf returns the commands that load a prepared state, with or without blocks. The blocks of a state at level 6
+// have its query index.
 func loadsOf(t testing.TB, from *store.Store, restore string, now int64, inBlocks bool) (cmds []*command.Command) {
 	t.Helper()
 	body := &command.Load{Restore: []byte(restore), Node: "a", Incarnation: 1}

@@ -109,7 +109,8 @@ func TestPlannerIsToldWhenToLookAgain(t *testing.T) {
 	}
 }
 
-// Work that one entry of a commit has left is asked for, also if a later entry of that commit leaves none.
+// If one entry of a commit leaves work, the effects ask for another entry, even if the commit's later entries leave
+// none.
 func TestLeftWorkOutlastsTheCommit(t *testing.T) {
 	t.Parallel()
 	b := newBacklog(t, command.Level, &store.Definition{Handler: "h"})

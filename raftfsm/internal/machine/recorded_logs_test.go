@@ -21,8 +21,9 @@ func recordedLogs(t *testing.T) []string {
 	return files
 }
 
-// TestRecordedLogs: this release makes of a log what the release made that has recorded it, entry by entry.
-// Otherwise their nodes diverge in one cluster, and a directory that was killed opens with another state.
+// TestRecordedLogs replays each recorded log. After each entry, state and results must be as in the release that has
+// recorded it. Otherwise the nodes of the two releases diverge in one cluster, and the directory of a killed node
+// opens with another state.
 func TestRecordedLogs(t *testing.T) {
 	t.Parallel()
 	for _, file := range recordedLogs(t) {

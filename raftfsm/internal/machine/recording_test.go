@@ -29,7 +29,8 @@ type digest struct {
 	outcome uint32 // what callers and nodes are told
 }
 
-// digestOf leaves out the texts of results, and the hints for this node's planner. Releases may differ in those.
+// digestOf returns the digest of an entry. It leaves out the texts of results and the hints for this node's planner,
+// in which releases may differ.
 func digestOf(a *store.Applied, results []*command.Result, eff *command.Effects) digest {
 	state := fmt.Appendln(nil, a.Digest, a.Records, a.Sequence, a.LogTime, a.Level, a.Events, a.EventsCheck, a.EventRecords)
 	told := fmt.Appendln(nil, eff.More)
@@ -109,7 +110,8 @@ func readRecording(t testing.TB, path string) (r recording) {
 	return r
 }
 
-// replayOn returns an error for the first entry of which d makes something else than the recorded release.
+// replayOn applies the recording to d, and returns an error for the first entry whose digest differs from the
+// recorded digest.
 func (r recording) replayOn(d *digester) error {
 	for i, want := range r {
 		got, err := d.next(want.data)

@@ -82,7 +82,8 @@ func TestReplay(t *testing.T) {
 	}
 }
 
-// TestReplayVaried is TestReplay for scenarios that each dwell on a few features, and move on to the newest level.
+// TestReplayVaried audits random logs that each dwell on a few features, and move on to the newest level. A state
+// machine that restarts before each entry must reach the same state.
 func TestReplayVaried(t *testing.T) {
 	t.Parallel()
 	for n := range uint64(*replayEntries / 100) {

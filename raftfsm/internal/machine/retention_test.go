@@ -301,7 +301,8 @@ func TestRetentionOfManyItemsTakesLinearWork(t *testing.T) {
 	}
 }
 
-// Retention finds a record that it has passed while it was unfinished, and one that a budget has left.
+// Retention comes back to a record that was unfinished at its last scan, and to a record that did not fit into its
+// budget.
 func TestRetentionComesBackToWhatItHasPassed(t *testing.T) {
 	t.Parallel()
 	const n = skipsBeforeSavingPosition + 20

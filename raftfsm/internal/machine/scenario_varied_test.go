@@ -95,8 +95,8 @@ func (v *varied) steps(n int) {
 	}
 }
 
-// useUpBudget returns commands after which an entry may change no further execution, as in a crowd. They start a
-// trigger with a huge record, which is much quicker. They need feature level 5.
+// useUpBudget returns commands after which an entry may change no further execution, as in a crowd. They start one
+// trigger with a huge record, which is much quicker than a real crowd. They need feature level 5.
 func (v *varied) useUpBudget() []*command.Command {
 	if rec, _ := v.state("huge"); rec == nil {
 		v.putNow("huge", &store.Definition{Handler: "absent"})

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// One log entry reaches only some of a group's failures. RedriveAll leaves the others, too.
+// In one log entry, a replacement supersedes only some of a group's failures. RedriveAll must skip the others, too.
 func TestRedriveAllBeforeReplacementArrives(t *testing.T) {
 	t.Parallel()
 	const last = groupSweepMax + 10

@@ -29,7 +29,7 @@ func TestPreemptionInStepsWaitsForHandlers(t *testing.T) {
 	}
 }
 
-// A change that comes while a sweep is under way reaches all executions, and that sweep still does.
+// If a second change comes while a sweep is under way, both changes reach all executions.
 func TestSecondChangeDuringASweep(t *testing.T) {
 	t.Parallel()
 	const n = 2*sweepMax + 10

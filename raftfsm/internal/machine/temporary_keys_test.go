@@ -49,7 +49,9 @@ func TestTemporaryKeysKeepRecordsBriefly(t *testing.T) {
 			left, _ := s.prune(s.now-age, keep)
 			for exec, x := range s.ended {
 				isProtected := x.Key != "" && s.now-x.EndedAt < temporaryKeyLife
-				if isProtected && (!left[exec] || !s.knowsKey(x.Key)) || !left[exec] && x.Key != "" && s.knowsKey(x.Key) {
+				isLostEarly := isProtected && (!left[exec] || !s.knowsKey(x.Key))
+				keyOutlastsRecord := !left[exec] && x.Key != "" && s.knowsKey(x.Key)
+				if isLostEarly || keyOutlastsRecord {
 					t.Fatalf("age %d: %s with the key %q has ended %d s ago, and is kept: %t", age, exec, x.Key, (s.now-x.EndedAt)/second, left[exec])
 				}
 				if isNewest := s.now-x.EndedAt < minute*3/2; isNewest && age > minute && !left[exec] {
