@@ -56,6 +56,7 @@ type Lock struct {
 	current    lockFile        // the last of them that was stored
 	answered   map[string]bool // the questions that current answers
 	dead       map[string]bool // the files of others that were not renewed during the wait
+	silence    silence         // of the other holders, for the next question
 	keepsFiles bool            // the last delete has failed
 	seen       lockFiles       // at the last look
 	seenNewest string          // the last name that was sent to newest
@@ -138,8 +139,10 @@ func (l *Lock) Release(limit time.Duration, end End) {
 	switch {
 	case end == Unsaved:
 		err = l.put(ctx, lockUnsaved)
-	case end == Saved && l.putClosed(ctx, limit*2/3) == nil:
-		l.remove(ctx, l.own[:len(l.own)-1])
+	case end == Saved:
+		err = l.leaveOnly(ctx, lockClosed, limit*2/3)
+	case l.silence.files != 0 && l.currentStanding() == unproven: // the next start need not wait for the same holders again
+		err = l.leaveOnly(ctx, lockAsking, limit*2/3)
 	default:
 		err = l.drop(ctx)
 	}
@@ -150,11 +153,16 @@ func (l *Lock) Release(limit time.Duration, end End) {
 	}
 }
 
-// putClosed says that the newest backup is complete. It leaves time to drop the lock if the store is slow.
-func (l *Lock) putClosed(ctx context.Context, limit time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+// leaveOnly replaces the files of this node with one file of a kind that holds no lock. If the store does not take that
+// file within limit, leaveOnly drops the lock.
+func (l *Lock) leaveOnly(ctx context.Context, kind lockKind, limit time.Duration) error {
+	putCtx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	return l.put(ctx, lockClosed)
+	if l.put(putCtx, kind) != nil {
+		return l.drop(ctx)
+	}
+	l.remove(ctx, l.own[:len(l.own)-1])
+	return nil
 }
 
 // request makes one call of the store. It gives up soon, so that a connection that hangs does not cost the lock, but
@@ -261,8 +269,11 @@ func (l *Lock) put(ctx context.Context, kind lockKind) error {
 	f := successor(l.own, l.holder(), kind)
 	if kind == lockClosed {
 		f.saved = l.savedIn()
-		f = f.named()
 	}
+	if kind == lockAsking {
+		f.saved = l.silence.mark()
+	}
+	f = f.named()
 	l.own = append(l.own, f) // a Put that fails may have stored it
 	err := l.store(ctx, f)
 	if err == nil {
@@ -312,10 +323,7 @@ func (l *Lock) drop(ctx context.Context) error {
 // clearOthers removes the files of processes that have ended. What it cannot remove, it marks as free. It waits for
 // the first backup of this scheduler, because until then they tell a restore whether the newest one is complete.
 func (l *Lock) clearOthers(ctx context.Context) {
-	l.mu.Lock()
-	standing := l.standing
-	l.mu.Unlock()
-	if standing != owner {
+	if l.currentStanding() != owner {
 		return
 	}
 	self, all := l.holder(), l.seen

@@ -17,7 +17,7 @@ type lockFile struct {
 	time   time.Time // in whole seconds
 	nonce  uint32    // keeps a name from being used twice
 	kind   lockKind
-	saved  backupMark // with lockClosed: of the backup that has all changes
+	saved  backupMark // with lockClosed, the backup that has all changes; with lockAsking, an encoded silence
 }
 
 // A backupMark is the place of a backup among the others.
@@ -115,6 +115,17 @@ func (all lockFiles) rival(self holder, after time.Time) (lockFile, bool) {
 		}
 	}
 	return lockFile{}, false
+}
+
+// heldByOthers returns the files by which nodes of other schedulers hold the lock, unless they are abandoned.
+func (all lockFiles) heldByOthers(self holder) (held []lockFile) {
+	for h := range all {
+		f := all.newest(h)
+		if h.scheduler != self.scheduler && f.holds() && time.Since(f.time) <= lockAbandoned {
+			held = append(held, f)
+		}
+	}
+	return held
 }
 
 // questions returns the files by which anybody has asked the holders.

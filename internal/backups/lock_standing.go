@@ -54,6 +54,12 @@ func (l *Lock) HasRival() bool {
 	return l.hasRival
 }
 
+func (l *Lock) currentStanding() standing {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.standing
+}
+
 func (l *Lock) setStanding(s standing) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -21,10 +21,11 @@ type Wait struct {
 	lock  *Lock
 	limit time.Duration
 	began time.Time
+	host  uint32 // from thisHost
 
 	first    lockFiles            // what the first look has found
-	asked    map[string]time.Time // for each file of a rival: when this process first asked after it had seen that
-	askedAt  time.Time            // when it last did
+	asked    map[string]time.Time // for each file of a rival: since when it has left a question without an answer
+	askedAt  time.Time            // when this process last asked
 	question lockFile             // its first question, which stays, so that a later start can tell how long it has had no answer
 	putErr   error                // of its last Put
 	failedAt time.Time            // when the store last failed
@@ -36,7 +37,7 @@ type Wait struct {
 
 // Wait begins a wait of at most limit.
 func (l *Lock) Wait(limit time.Duration) *Wait {
-	return &Wait{lock: l, limit: limit, began: time.Now(), asked: map[string]time.Time{}}
+	return &Wait{lock: l, limit: limit, began: time.Now(), host: thisHost(), asked: map[string]time.Time{}}
 }
 
 // Try takes the lock and holds it, unless another scheduler does. Then it returns false after a pause, or
@@ -61,7 +62,8 @@ func (w *Wait) Try(ctx context.Context) (taken bool, err error) {
 		w.take(ctx, all)
 		return true, nil
 	}
-	if w.ask(ctx, rivals); isLate {
+	w.ask(ctx, all)
+	if isLate {
 		return false, w.errLocked(rivals[0])
 	}
 	if !w.logged {
@@ -69,7 +71,9 @@ func (w *Wait) Try(ctx context.Context) (taken bool, err error) {
 		l.Logger.Info("chronos: waiting until another scheduler has written its last backup, or has been silent for 25 seconds",
 			"name", rivals[0].name, "timeout", w.limit)
 	}
-	return false, sleep(ctx, min(lockPoll/2+rand.N(lockPoll), w.limit-time.Since(w.began)))
+	pause := lockPoll/2 + rand.N(lockPoll)
+	pause = min(pause, max(timeLeft(ctx)/2, lockPoll/10)) // leaves time for a last question
+	return false, sleep(ctx, min(pause, w.limit-time.Since(w.began)))
 }
 
 // Crashed reports, once Try has succeeded, whether a process has ended with changes that no backup may have.
@@ -97,16 +101,12 @@ func (w *Wait) look(ctx context.Context, isLate bool) (all lockFiles, rivals []l
 			w.forgetSilence()
 		} else if w.first == nil {
 			w.first = all
+			w.acceptFullSilence(ctx, all)
 		}
 		return err
 	})
-	self := w.lock.holder()
-	for h := range all {
-		if f := all.newest(h); h.scheduler != self.scheduler && f.holds() && !w.isDead(f, all, isLate) {
-			rivals = append(rivals, f)
-		}
-	}
-	return all, rivals, err
+	isDead := func(f lockFile) bool { return w.isDead(f, all, isLate) }
+	return all, slices.DeleteFunc(all.heldByOthers(w.lock.holder()), isDead), err
 }
 
 // forgetSilence is called when the store fails, because the holders may not have reached it either.
@@ -118,34 +118,54 @@ func (w *Wait) forgetSilence() {
 // requestsPerAnswer is how many requests a holder may need until its answer is there.
 const requestsPerAnswer = 6
 
-// isDead reports whether the holder of a file has ended. Clocks may differ, so the age of a young file counts only if
-// the wait was too short to tell, and nobody has renewed the file during it.
+// silenceLimit returns how long a holder has to answer. That is longer in a slow store.
+func (w *Wait) silenceLimit() time.Duration {
+	return max(lockSilence, requestsPerAnswer*w.lock.slowest)
+}
+
+// isDead reports whether the holder of a file has ended. Clocks may differ, so the age of the file counts only if the
+// limit of the wait was too short to tell, and nobody has renewed the file during the wait.
 func (w *Wait) isDead(f lockFile, all lockFiles, isLate bool) bool {
-	silence := max(lockSilence, requestsPerAnswer*w.lock.slowest)
-	if asked, ok := w.asked[f.name]; ok && time.Since(asked) >= silence || time.Since(f.time) > lockAbandoned {
+	limit := w.silenceLimit()
+	if asked, ok := w.asked[f.name]; ok && time.Since(asked) >= limit {
 		return true
 	}
 	if !isLate || w.first.newest(f.holder) != f || time.Since(w.failedAt) < lockRound {
 		return false
 	}
-	return f.kind == lockRenewed && time.Since(f.time) > silence ||
-		slices.ContainsFunc(all.questions(), func(q lockFile) bool { return q.time.After(f.time) && time.Since(q.time) > silence })
+	missedRenewal := f.kind == lockRenewed && time.Since(f.time) > limit
+	isUnanswered := func(q lockFile) bool { return q.time.After(f.time) && time.Since(q.time) > limit }
+	return missedRenewal || slices.ContainsFunc(all.questions(), isUnanswered)
 }
 
-// ask asks the rivals to renew their files. It repeats that each round, which shows if the store refuses their answers.
-func (w *Wait) ask(ctx context.Context, rivals []lockFile) {
+// askEvery returns the time between two questions. The next start learns only of the silence up to the last question.
+// So questions are more frequent at first, in case this process is killed, and before the deadline of ctx.
+func (w *Wait) askEvery(ctx context.Context) time.Duration {
+	doubling := max(time.Second, w.askedAt.Sub(w.began))
+	return min(lockRound, doubling, timeLeft(ctx))
+}
+
+// ask asks the other holders to renew their files. It repeats the question, which shows if the store refuses their answers.
+func (w *Wait) ask(ctx context.Context, all lockFiles) {
+	holders := all.heldByOthers(w.lock.holder())
 	isNew := func(f lockFile) bool { return w.asked[f.name].IsZero() }
 	previous := w.lock.current
-	if !slices.ContainsFunc(rivals, isNew) && previous.kind == lockAsking && time.Since(w.askedAt) < lockRound {
+	if !slices.ContainsFunc(holders, isNew) && previous.kind == lockAsking && time.Since(w.askedAt) < w.askEvery(ctx) {
 		return
 	}
+	var earlier time.Duration
+	if w.askedAt.IsZero() && w.failedAt.IsZero() {
+		earlier = w.earlierSilence(ctx, all)
+	}
+	w.lock.silence = w.silenceOf(holders)
+	w.lock.silence.length += earlier
 	if !w.put(ctx, lockAsking) {
 		return
 	}
 	w.askedAt = time.Now()
-	for _, f := range rivals {
+	for _, f := range holders {
 		if isNew(f) {
-			w.asked[f.name] = w.askedAt
+			w.asked[f.name] = w.askedAt.Add(-earlier)
 		}
 	}
 	if previous.name != "" && previous != w.question {
@@ -179,6 +199,7 @@ func (w *Wait) take(ctx context.Context, all lockFiles) {
 			w.lock.remove(ctx, all[h])
 		}
 	}
+	w.lock.silence = w.silenceOf(all.heldByOthers(self))
 	w.lock.wasFree = true
 	w.lock.Hold()
 }

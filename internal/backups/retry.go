@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"log/slog"
+	"math"
 	"time"
 )
 
@@ -36,6 +37,14 @@ func Retry(ctx context.Context, log *slog.Logger, try func() error) error {
 			return err
 		}
 	}
+}
+
+// timeLeft returns the time until the deadline of ctx, or the longest duration if ctx has no deadline.
+func timeLeft(ctx context.Context) time.Duration {
+	if deadline, ok := ctx.Deadline(); ok {
+		return time.Until(deadline)
+	}
+	return math.MaxInt64
 }
 
 // sleep waits for a time, or until ctx ends.
