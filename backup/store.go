@@ -17,7 +17,8 @@ import (
 // seconds, as its lock. List must show a file as soon as Put has returned, or two schedulers can miss each other's locks.
 //
 // The methods must be safe for concurrent use, and should return when their context ends. The scheduler ends
-// it after two minutes without progress, and repeats what has failed.
+// it after two minutes without progress, and repeats what has failed. List shows no progress, so it has ten minutes
+// at first, and then four times its usual duration, but at least two minutes.
 type Store interface {
 	// Put reads r to its end, and stores the content durably. Its size is not known in advance. The name
 	// must not appear in List before the file is whole, and never if reading r fails.

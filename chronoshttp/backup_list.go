@@ -1,16 +1,12 @@
 package chronoshttp
 
 import (
-	"context"
 	"net/http"
 	"time"
 
 	"github.com/chronos-go/chronos/internal/backups"
 	"github.com/chronos-go/chronos/internal/bridge"
 )
-
-// listBackupsTimeout is how long a store may take for its list. One that hangs would keep the caller for ever.
-const listBackupsTimeout = 20 * time.Second
 
 type storedBackupsJSON struct {
 	Items []storedBackupJSON `json:"items" doc:"newest first"`
@@ -31,9 +27,8 @@ func listBackups(c *call) error {
 	if store == nil {
 		return problem{Status: http.StatusConflict, Code: codeConflict, Detail: "this scheduler has no automatic backups: the program has to set Options.Backups"}
 	}
-	ctx, cancel := context.WithTimeout(c.ctx, listBackupsTimeout)
-	defer cancel()
-	files, err := backups.List(ctx, store)
+	defer c.suspendWriteDeadline()()
+	files, err := backups.List(c.ctx, store)
 	if err != nil { // the caller does not get its text, which a user's store may fill with a signed URL
 		c.h.log.Warn("chronoshttp: cannot list the backups", "error", err)
 		return problem{Status: http.StatusBadGateway, Code: codeStoreFailed, Detail: "the store of the backups cannot be listed; the program's log says why"}

@@ -21,6 +21,7 @@ type hangingStore struct {
 
 func (s *hangingStore) List(ctx context.Context) ([]string, error) {
 	if !s.hangs {
+		time.Sleep(21 * time.Second) // it has many files
 		return s.Store.List(ctx)
 	}
 	<-ctx.Done()

@@ -6,7 +6,7 @@ import "context"
 // whose claim no survivor has received, it commits that claim, so that the next backups are written and rank above it.
 // It returns the name of that file, and "" if there is none. The backups of a cluster with another ID stay another's.
 func (k *Keeper) AdoptNewest(ctx context.Context, cluster string) (name string, err error) {
-	v, err := k.readFiles(ctx, List)
+	v, err := k.readFiles(ctx, k.inLogOrder(k.listAnew))
 	if err != nil || len(v.claimed) == 0 || v.ownsNewest() {
 		return "", err
 	}

@@ -22,14 +22,28 @@ type Choice struct {
 	All []File
 }
 
-// Choose looks at a store.
+// Choose lists a store, and returns what a new scheduler can restore.
 func Choose(ctx context.Context, s backup.Store) (*Choice, error) {
-	names, err := listNames(ctx, s)
+	l, err := new(catalog).list(ctx, s)
 	if err != nil {
 		return nil, err
 	}
-	files, err := orderRivals(ctx, s, parseNames(names))
-	return &Choice{store: s, undos: parseUndoNames(names), All: files}, err
+	return choiceFrom(ctx, s, l)
+}
+
+// Choose returns what a new scheduler can restore, once Try has succeeded. Its first call mostly needs no further listing.
+func (w *Wait) Choose(ctx context.Context) (*Choice, error) {
+	l := w.complete
+	w.complete = nil
+	if l == nil {
+		return Choose(ctx, w.lock.Store)
+	}
+	return choiceFrom(ctx, w.lock.Store, *l)
+}
+
+func choiceFrom(ctx context.Context, s backup.Store, l listing) (*Choice, error) {
+	files, err := orderRivals(ctx, s, l.files)
+	return &Choice{store: s, undos: l.undos, All: files}, err
 }
 
 // WentBack reports whether a scheduler has gone back to before this time.

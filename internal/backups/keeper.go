@@ -81,6 +81,7 @@ type Keeper struct {
 	damaged     string          // the newest file that it has found damaged, and could not remove
 	unsavedFrom uint64          // the first log entry that the store may lack after WriteLast
 	logged      *store.Snapshot // the state after the whole log; only in WriteOnlyLast
+	unlisted    ownChanges
 	failing     lasting.Condition
 	displaced   lasting.Condition
 	copied      lasting.Condition
@@ -173,7 +174,11 @@ func (k *Keeper) rest(ctx context.Context, wait time.Duration) (hurried bool) {
 func (k *Keeper) round(ctx context.Context, hurried bool) (wait time.Duration, err error) {
 	defer func() { k.lastRound = time.Now().Round(0) }()
 	wait = k.lookEvery()
-	v, err := k.lookAndJudge(ctx)
+	list := k.listForRound
+	if hurried {
+		list = k.listForDrain
+	}
+	v, err := k.lookAndJudge(ctx, list)
 	if writes := k.Leads() || hurried && k.Single; err != nil || !writes {
 		return wait, err
 	}
@@ -186,18 +191,18 @@ func (k *Keeper) round(ctx context.Context, hurried bool) (wait time.Duration, e
 	if err := k.claim(ctx, &v); err != nil {
 		return wait, err
 	}
-	return wait, k.writeCurrent(ctx, v)
+	return wait, k.writeCurrent(ctx, v, list)
 }
 
 // lookAndJudge is look, and notes whose the store is. A node that is behind may not know the claim of its own leader,
 // so it counts as displaced only after it has caught up.
-func (k *Keeper) lookAndJudge(ctx context.Context) (view, error) {
-	v, err := k.look(ctx, listByName)
+func (k *Keeper) lookAndJudge(ctx context.Context, list lister) (view, error) {
+	v, err := k.look(ctx, list)
 	if errors.Is(err, ErrOtherWriter) {
 		if k.CatchUp(ctx) != nil {
 			return v, err
 		}
-		v, err = k.look(ctx, listByName)
+		v, err = k.look(ctx, list)
 	}
 	standing := unproven
 	switch {
@@ -217,9 +222,10 @@ func (k *Keeper) lookAndJudge(ctx context.Context) (view, error) {
 
 // A view is what a look has found.
 type view struct {
+	listing
+	isNew   bool      // the listing was made for this look
 	at      time.Time // when the look began
-	files   []File    // newest first
-	claimed []File    // those of them that have a claim
+	claimed []File    // the files that have a claim, newest first
 	claims  *store.BackupClaims
 	empty   bool // the state has nothing to save, or a restore is filling it
 	saved   bool // the newest file has all changes of the state
@@ -237,9 +243,6 @@ func (k *Keeper) isOwnSeries(v view) bool {
 	return v.ownsNewest() && !v.files[0].unclaimed && !v.files[0].SetAside && !v.claims.Inherited && v.files[0].Name != k.damaged
 }
 
-// lister is List or listByName.
-type lister func(context.Context, backup.Store) ([]File, error)
-
 // look compares the store with the state. It fails if this scheduler must not write there.
 func (k *Keeper) look(ctx context.Context, list lister) (v view, err error) {
 	began := time.Now()
@@ -256,9 +259,9 @@ func (k *Keeper) look(ctx context.Context, list lister) (v view, err error) {
 	brokenFrom, lockBroke := k.Lock.brokenSince(k.Status().Newest.Time)
 	if len(v.claimed) == 0 || v.ownsNewest() {
 		if k.wasDown && v.ownsNewest() { // a lock from before its newest backup or its restore is that of a predecessor
-			err = k.checkNoSuccessor(ctx, slices.MaxFunc([]time.Time{v.claimed[0].Time, k.restoredAt}, time.Time.Compare))
+			err = k.checkNoSuccessor(v, slices.MaxFunc([]time.Time{v.claimed[0].Time, k.restoredAt}, time.Time.Compare))
 		} else if lockBroke {
-			err = k.checkNoSuccessor(ctx, brokenFrom)
+			err = k.checkNoSuccessor(v, brokenFrom)
 		}
 		if err != nil {
 			return v, err
@@ -287,13 +290,12 @@ func (k *Keeper) look(ctx context.Context, list lister) (v view, err error) {
 
 // checkNoSuccessor fails if a scheduler has taken this one for dead since a time. Its first backup may still be on
 // its way, and would then compete with the next of this one.
-func (k *Keeper) checkNoSuccessor(ctx context.Context, since time.Time) error {
-	name, err := k.Lock.takenSince(ctx, since)
-	if name != "" {
+func (k *Keeper) checkNoSuccessor(v view, since time.Time) error {
+	if name := k.Lock.takenSince(v.listing, since); name != "" {
 		return fmt.Errorf("%w: it has taken over while this one was down or could not reach the store; its lock is %s. "+
 			"Stop one of the two; if the other is gone, delete that file", ErrOtherWriter, name)
 	}
-	return err
+	return nil
 }
 
 // nameOffset keeps the names of last backups apart. Nodes that have started and stop together agree in all other parts.
@@ -303,7 +305,7 @@ func (k *Keeper) nameOffset() time.Duration {
 
 // readFiles lists the store, and reads the state after that, which then has the claim of each of its files.
 func (k *Keeper) readFiles(ctx context.Context, list lister) (v view, err error) {
-	if v.files, err = list(ctx, k.Store); err != nil {
+	if v.listing, v.isNew, err = list(ctx); err != nil {
 		return v, err
 	}
 	v.claimed = slices.DeleteFunc(slices.Clone(v.files), func(f File) bool { return f.unclaimed })
@@ -363,7 +365,9 @@ func (k *Keeper) needsBackup(ctx context.Context, v view) (bool, error) {
 	}
 	newest := v.files[0]
 	if newest.Name == k.verified {
-		k.prune(ctx, v.files)
+		if v.isNew {
+			k.prune(ctx, v.files)
+		}
 		return false, nil
 	}
 	return false, k.readBack(ctx, newest, k.yield)

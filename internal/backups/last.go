@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"time"
 
@@ -101,11 +102,11 @@ var errMayBeBehind = errors.New("may be newer")
 
 // newestHas reports whether the newest backup has all that a node of its cluster has applied.
 func (k *Keeper) newestHas(ctx context.Context, applied *store.Applied) bool {
-	files, err := List(ctx, k.Store)
-	if err != nil || len(files) == 0 {
+	listed, _, err := k.inLogOrder(k.listForLast)(ctx)
+	if err != nil || len(listed.files) == 0 {
 		return false
 	}
-	head, err := headOf(ctx, k.Store, files[0])
+	head, err := headOf(ctx, k.Store, listed.files[0])
 	return err == nil && head.GetLogId() == k.State.LogID() &&
 		position{head.GetTerm(), head.GetIndex()}.compare(position{applied.GetTerm(), applied.GetIndex()}) >= 0
 }
@@ -133,7 +134,7 @@ func (v *view) addLoggedClaim(logged *store.Snapshot) error {
 }
 
 func (k *Keeper) writeLast(ctx context.Context, alone bool) error {
-	v, err := k.look(ctx, List)
+	v, err := k.look(ctx, k.inLogOrder(k.listForLast))
 	if errors.Is(err, ErrOtherWriter) && !alone && len(v.claimed) > 0 && !v.ownsNewest() { // which may be its own cluster
 		return fmt.Errorf("%w, or the cluster has gone on without this node: %s %w", ErrOtherWriter, v.claimed[0].Name, errMayBeBehind)
 	}
@@ -170,7 +171,7 @@ func (k *Keeper) writeLast(ctx context.Context, alone bool) error {
 	}
 	if !isNewest {
 		k.Logger.Info("chronos: the newest backup is not older than the state of this node; writing no last one", "name", v.files[0].Name)
-	} else if err := k.write(ctx, f, content, &store.Backup{At: v.at.UnixNano()}, func() {}); err != nil {
+	} else if err := k.write(ctx, f, content, v, func() {}, k.listForLast); err != nil {
 		return err
 	}
 	k.unsavedFrom = f.index + 1
@@ -218,7 +219,8 @@ func (k *Keeper) wouldBeNewest(ctx context.Context, v view, f File, upTo *store.
 		return compareFiles(f, newest) < 0, nil
 	}
 	theirs, err := positionOf(ctx, k.Store, newest)
-	if IsDamage(err) || newest.Name == k.damaged {
+	isGone := !v.isNew && errors.Is(err, fs.ErrNotExist)
+	if isGone || IsDamage(err) || newest.Name == k.damaged {
 		return true, nil
 	}
 	return theirs.compare(position{upTo.GetTerm(), upTo.GetIndex()}) < 0, err

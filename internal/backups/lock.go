@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -45,23 +44,24 @@ type LockConfig struct {
 // Lock is the lock of one process on a store.
 type Lock struct {
 	LockConfig
-	newest chan string // has the name of the newest backup when that has changed
+	newest  chan string // has the name of the newest backup when that has changed
+	catalog catalog
 
-	stop, interrupt context.CancelFunc // nil before Hold
-	done            sync.WaitGroup
-	wasFree         bool // this process has waited until no other scheduler held the lock; set before Hold
+	stop, endListing, interrupt context.CancelFunc // nil before Hold
+	done                        sync.WaitGroup
+	wasFree                     bool            // this process has waited until no other scheduler held the lock; set before Hold
+	dead                        map[string]bool // the files of others that were not renewed during the wait; set before Hold
 
 	// One goroutine at a time uses these.
 	own        []lockFile      // the files of this node that may be in the store, oldest first
 	current    lockFile        // the last of them that was stored
 	answered   map[string]bool // the questions that current answers
-	dead       map[string]bool // the files of others that were not renewed during the wait
 	silence    silence         // of the other holders, for the next question
 	keepsFiles bool            // the last delete has failed
 	seen       lockFiles       // at the last look
 	seenNewest string          // the last name that was sent to newest
-	patience   time.Duration   // how long a request may take
-	slowest    time.Duration   // the longest time that one has taken
+	patience   time.Duration   // how long a Put or Delete may take
+	slowest    time.Duration   // the longest time that a Put or Delete has taken
 	failing    lasting.Condition
 
 	mu        sync.Mutex
@@ -92,11 +92,14 @@ func (l *Lock) Hold() {
 	}
 	calls, interrupt := context.WithCancel(context.Background())
 	rounds, stop := context.WithCancel(calls)
-	l.stop, l.interrupt = stop, interrupt
+	listings, endListing := context.WithCancel(calls)
+	l.stop = stop
+	l.endListing = endListing
+	l.interrupt = interrupt
 	l.done.Go(func() {
 		for rounds.Err() == nil {
 			next := time.After(lockRound)
-			if err := l.round(calls); err != nil && rounds.Err() == nil {
+			if err := l.round(calls, listings); err != nil && rounds.Err() == nil {
 				l.failing.Warn(l.Logger, "chronos: cannot renew the lock on the store of backups; a new instance may not wait for this one", "error", err)
 				next = time.After(lockRetry)
 			} else {
@@ -126,6 +129,9 @@ func (l *Lock) Release(limit time.Duration, end End) {
 	defer cancel()
 	if l.stop != nil {
 		l.stop()
+		if l.catalog.pace() > limit/2 {
+			l.endListing()
+		}
 		// A renewal gets time to end, because an interrupted Put may still arrive, and would then hold the lock again.
 		late := time.AfterFunc(limit/2, l.interrupt)
 		l.done.Wait()
@@ -165,8 +171,8 @@ func (l *Lock) leaveOnly(ctx context.Context, kind lockKind, limit time.Duration
 	return nil
 }
 
-// request makes one call of the store. It gives up soon, so that a connection that hangs does not cost the lock, but
-// has more patience each time, so that a slow store works. After a success, twice the slowest request is enough.
+// request makes one Put or Delete. It gives up soon, so that a connection that hangs does not cost the lock. Its limit
+// doubles after each timeout, so that a slow store works, and falls to twice the slowest request after a success.
 func (l *Lock) request(ctx context.Context, do func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, l.patience)
 	defer cancel()
@@ -181,16 +187,18 @@ func (l *Lock) request(ctx context.Context, do func(context.Context) error) erro
 	return err
 }
 
-// round renews the lock if that is due, and removes the files that others have left.
-func (l *Lock) round(ctx context.Context) error {
-	all, err := l.list(ctx)
+// round renews the lock if that is due, and removes the files that others have left. The listing has its own context,
+// so that Release can end a long listing without interrupting a Put.
+func (l *Lock) round(ctx, listCtx context.Context) error {
+	listed, err := l.list(listCtx)
 	if err != nil {
 		return err
 	}
-	self := l.holder()
+	all := listed.locks
+	rivals := all.rivals(l.holder(), listed.began)
 	l.mu.Lock()
 	standing := l.standing
-	_, l.hasRival = all.rival(self, time.Time{})
+	l.hasRival = len(rivals) > 0
 	l.mu.Unlock()
 	if standing == displaced {
 		return l.drop(ctx)
@@ -205,35 +213,24 @@ func (l *Lock) round(ctx context.Context) error {
 	return nil
 }
 
-// list reads the lock files, and tells the Keeper if there is another newest backup.
-func (l *Lock) list(ctx context.Context) (lockFiles, error) {
-	var names []string
-	err := l.request(ctx, func(ctx context.Context) (err error) {
-		names, err = listNames(ctx, l.Store)
-		return err
-	})
+// list lists the store, and tells the Keeper if there is another newest backup.
+func (l *Lock) list(ctx context.Context) (listing, error) {
+	listed, err := l.catalog.list(ctx, l.Store)
 	if err != nil {
-		return nil, err
+		return listing{}, err
 	}
-	newest := ""
-	for _, name := range names {
-		if strings.HasSuffix(name, claimedEnd) {
-			newest = max(newest, name)
-		}
-	}
-	if newest != l.seenNewest {
+	if newest := listed.newestBackup(); newest != l.seenNewest {
 		select {
 		case l.newest <- newest:
 			l.seenNewest = newest
 		default:
 		}
 	}
-	all := parseLockNames(names)
-	l.seen = all
-	l.own = append(l.own, all[l.holder()]...) // also those of an earlier process
+	l.seen = listed.locks
+	l.own = append(l.own, listed.locks[l.holder()]...) // also those of an earlier process
 	slices.SortFunc(l.own, compareLockFiles)
 	l.own = slices.Compact(l.own)
-	return all, nil
+	return listed, nil
 }
 
 // wantedKind returns the kind of file by which this process holds the lock now.

@@ -105,16 +105,20 @@ func (all lockFiles) newest(h holder) lockFile {
 	return lockFile{}
 }
 
-// rival returns the lock that another scheduler has taken or renewed after a time, if its age does not show a crash.
-func (all lockFiles) rival(self holder, after time.Time) (lockFile, bool) {
-	for h := range all {
-		f := all.newest(h)
-		isFresh := time.Since(f.time) < lockSilence || f.kind == lockHeld && time.Since(f.time) < lockAbandoned
-		if h.scheduler != self.scheduler && f.holds() && isFresh && f.time.After(after) {
-			return f, true
+// rivals returns the locks of other schedulers whose age at a time did not show a crash.
+func (all lockFiles) rivals(self holder, at time.Time) []lockFile {
+	missedRenewal := func(f lockFile) bool { return f.kind == lockRenewed && at.Sub(f.time) >= lockSilence }
+	return slices.DeleteFunc(all.heldByOthers(self), missedRenewal)
+}
+
+// digestOfOthers returns a hash that changes with each new file of another scheduler.
+func (all lockFiles) digestOfOthers(self holder) (digest uint64) {
+	for h, files := range all {
+		if h.scheduler != self.scheduler {
+			digest += digestOf(files)
 		}
 	}
-	return lockFile{}, false
+	return digest
 }
 
 // heldByOthers returns the files by which nodes of other schedulers hold the lock, unless they are abandoned.

@@ -1,9 +1,6 @@
 package backups
 
-import (
-	"context"
-	"time"
-)
+import "time"
 
 // The Keeper tells the Lock whose the store is, and asks it whether another scheduler may have taken over.
 
@@ -40,11 +37,29 @@ func (l *Lock) brokenSince(t time.Time) (from time.Time, broken bool) {
 	return l.lastBreak.from, l.lastBreak.until.After(t)
 }
 
-// takenSince returns the name of the lock that another scheduler has taken after a time, "" if there is none.
-func (l *Lock) takenSince(ctx context.Context, t time.Time) (string, error) {
-	names, err := listNames(ctx, l.Store)
-	f, _ := parseLockNames(names).rival(l.holder(), t)
-	return f.name, err
+// isCertainlyHeld reports whether the last good round is so recent that no other scheduler has taken this process for
+// dead. With long listings, a newcomer waits for requestsPerAnswer of them; half of that leaves a margin.
+func (l *Lock) isCertainlyHeld() bool {
+	limit := max(lockSilence, requestsPerAnswer/2*l.catalog.pace())
+	wasAsked := len(l.catalog.last().locks.questions()) > 0
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	wasLate := l.lastBreak.until.Equal(l.confirmed) && l.confirmed.Sub(l.lastBreak.from) >= limit
+	if wasAsked && wasLate { // only the next listing shows whether the answer has come in time
+		return false
+	}
+	return l.standing != displaced && time.Since(l.confirmed).Abs() < limit
+}
+
+// takenSince returns the name of a lock in a listing that another scheduler has taken or renewed after a time. It
+// returns "" if there is none.
+func (l *Lock) takenSince(listed listing, t time.Time) string {
+	for _, f := range listed.locks.rivals(l.holder(), listed.began) {
+		if f.time.After(t) && !l.dead[f.name] {
+			return f.name
+		}
+	}
+	return ""
 }
 
 // HasRival reports whether another scheduler held the lock at the last look.

@@ -243,7 +243,8 @@ func TestRival(t *testing.T) {
 	} {
 		withLocks(t, func(s *site) {
 			s.leave(c.name, c.kind, c.age)
-			name, err := s.newLock("own/a").takenSince(s.t.Context(), time.Now().Add(-20*time.Minute))
+			listed, err := new(catalog).list(s.t.Context(), s)
+			name := s.newLock("own/a").takenSince(listed, time.Now().Add(-20*time.Minute))
 			if err != nil || (name != "") != c.want {
 				t.Errorf("%+v: %q, %v", c, name, err)
 			}

@@ -31,8 +31,9 @@ type Wait struct {
 	failedAt time.Time            // when the store last failed
 	logged   bool
 
-	closed  []lockFile // of the processes that have stopped cleanly
-	crashed bool
+	closed   []lockFile // of the processes that have stopped cleanly
+	crashed  bool
+	complete *listing // has the last backups of all earlier holders; nil if that is not certain
 }
 
 // Wait begins a wait of at most limit.
@@ -47,22 +48,27 @@ func (w *Wait) Try(ctx context.Context) (taken bool, err error) {
 	if l.stop != nil {
 		return true, nil
 	}
-	isLate := time.Since(w.began) >= w.limit
-	all, rivals, err := w.look(ctx, isLate)
+	isLate := w.timeLeft() <= 0
+	listed, rivals, err := w.look(ctx, isLate)
+	othersBefore := listed.locks.digestOfOthers(l.holder())
 	if err == nil && len(rivals) == 0 {
-		// Of two that come at once, at least one sees the other now, and steps back by its question. A store that
-		// refuses the file stops no start, but then a rival's silence proves nothing.
+		// If two processes come at once, at least one sees the other's file now, and withdraws its own by asking. A store
+		// that refuses the file stops no start, but then a rival's silence proves nothing.
 		w.put(ctx, l.wantedKind())
-		all, rivals, err = w.look(ctx, isLate)
+		listed, rivals, err = w.look(ctx, isLate)
 	}
 	if err != nil {
 		return false, err
 	}
 	if len(rivals) == 0 {
-		w.take(ctx, all)
+		// A listing in pages can show that a holder has closed, and still miss its last backup.
+		if listed.locks.digestOfOthers(l.holder()) == othersBefore {
+			w.complete = &listed
+		}
+		w.take(ctx, listed.locks)
 		return true, nil
 	}
-	w.ask(ctx, all)
+	w.ask(ctx, listed.locks)
 	if isLate {
 		return false, w.errLocked(rivals[0])
 	}
@@ -73,7 +79,17 @@ func (w *Wait) Try(ctx context.Context) (taken bool, err error) {
 	}
 	pause := lockPoll/2 + rand.N(lockPoll)
 	pause = min(pause, max(timeLeft(ctx)/2, lockPoll/10)) // leaves time for a last question
-	return false, sleep(ctx, min(pause, w.limit-time.Since(w.began)))
+	return false, sleep(ctx, min(pause, w.timeLeft()))
+}
+
+// timeLeft returns how much of the wait's limit is left. A limit that is long enough to notice a crash grows with the
+// time that this takes in a slow store.
+func (w *Wait) timeLeft() time.Duration {
+	spent := time.Since(w.began)
+	if w.limit >= lockSilence {
+		spent = max(0, spent-2*(w.silenceLimit()-lockSilence))
+	}
+	return max(w.limit, 0) - spent
 }
 
 // Crashed reports, once Try has succeeded, whether a process has ended with changes that no backup may have.
@@ -94,19 +110,41 @@ func (w *Wait) StoppedAfter(f File) (at time.Time) {
 	return at
 }
 
-// look returns the lock files, and the newest of each live holder of another scheduler.
-func (w *Wait) look(ctx context.Context, isLate bool) (all lockFiles, rivals []lockFile, err error) {
+// look lists the store. It also returns the newest file of each live holder of another scheduler.
+func (w *Wait) look(ctx context.Context, isLate bool) (listed listing, rivals []lockFile, err error) {
 	err = Retry(ctx, w.lock.Logger, func() (err error) {
-		if all, err = w.lock.list(ctx); err != nil {
-			w.forgetSilence()
-		} else if w.first == nil {
-			w.first = all
-			w.acceptFullSilence(ctx, all)
-		}
+		listed, err = w.list(ctx)
 		return err
 	})
+	if err != nil {
+		return listing{}, nil, err
+	}
+	all := listed.locks
+	if w.first == nil {
+		w.first = all
+		w.acceptFullSilence(ctx, all)
+	}
 	isDead := func(f lockFile) bool { return w.isDead(f, all, isLate) }
-	return all, slices.DeleteFunc(all.heldByOthers(w.lock.holder()), isDead), err
+	return listed, slices.DeleteFunc(all.heldByOthers(w.lock.holder()), isDead), nil
+}
+
+// list lists the store once. A listing that takes much longer than the listings before counts as a failure of the store.
+func (w *Wait) list(ctx context.Context) (listing, error) {
+	isFirst := w.first == nil
+	patience := w.lock.catalog.patience()
+	if isFirst {
+		warning := time.AfterFunc(patience, func() {
+			w.lock.Logger.Warn("chronos: the store of backups takes long to list; the start waits for it", "timeout", listingLimit)
+		})
+		defer warning.Stop()
+	}
+	began := time.Now()
+	listed, err := w.lock.list(ctx)
+	hasHung := !isFirst && time.Since(began) >= patience
+	if err != nil || hasHung {
+		w.forgetSilence()
+	}
+	return listed, err
 }
 
 // forgetSilence is called when the store fails, because the holders may not have reached it either.
@@ -120,7 +158,7 @@ const requestsPerAnswer = 6
 
 // silenceLimit returns how long a holder has to answer. That is longer in a slow store.
 func (w *Wait) silenceLimit() time.Duration {
-	return max(lockSilence, requestsPerAnswer*w.lock.slowest)
+	return max(lockSilence, requestsPerAnswer*max(w.lock.slowest, w.lock.catalog.pace()))
 }
 
 // isDead reports whether the holder of a file has ended. Clocks may differ, so the age of the file counts only if the
@@ -201,6 +239,9 @@ func (w *Wait) take(ctx context.Context, all lockFiles) {
 	}
 	w.lock.silence = w.silenceOf(all.heldByOthers(self))
 	w.lock.wasFree = true
+	if w.putErr == nil {
+		w.lock.confirm()
+	}
 	w.lock.Hold()
 }
 

@@ -37,15 +37,15 @@ func positionOf(ctx context.Context, s backup.Store, f File) (position, error) {
 
 // List returns the backups in a store, newest first.
 func List(ctx context.Context, s backup.Store) ([]File, error) {
-	files, err := listByName(ctx, s)
+	l, err := new(catalog).listOnce(ctx, s)
 	if err != nil {
 		return nil, err
 	}
-	return orderRivals(ctx, s, files)
+	return orderRivals(ctx, s, l.files)
 }
 
-// orderRivals corrects the order of files. If several nodes have written different states under the newest claim, it
-// reads the beginning of each.
+// orderRivals returns files in their true order. If several nodes have written different states under the newest
+// claim, the names do not tell that order, so it reads the head of each of these files.
 func orderRivals(ctx context.Context, s backup.Store, files []File) ([]File, error) {
 	rivals := files
 	if i := slices.IndexFunc(files, func(f File) bool { return !f.rivals(files[0]) }); i >= 0 {
@@ -64,6 +64,7 @@ func orderRivals(ctx context.Context, s backup.Store, files []File) ([]File, err
 		}
 		positions[f.Name] = p
 	}
-	slices.SortStableFunc(rivals, func(a, b File) int { return positions[b.Name].compare(positions[a.Name]) })
+	files = slices.Clone(files)
+	slices.SortStableFunc(files[:len(rivals)], func(a, b File) int { return positions[b.Name].compare(positions[a.Name]) })
 	return files, nil
 }

@@ -16,7 +16,7 @@ func (k *Keeper) prune(ctx context.Context, files []File) {
 		return
 	}
 	for _, f := range slices.Backward(k.surplus(files, time.Now())) {
-		if err := remove(ctx, k.Store, f.Name); ctx.Err() != nil {
+		if err := k.removeBackup(ctx, f); ctx.Err() != nil {
 			return
 		} else if err != nil {
 			k.piling.Warn(k.Logger, "chronos: cannot remove old backups; allow deletes, or let the store expire its files", "error", err)

@@ -26,7 +26,7 @@ func Retry(ctx context.Context, log *slog.Logger, try func() error) error {
 	var giveUp time.Time
 	for pause := retryFirst; ; pause *= 2 {
 		err := try()
-		if ctx.Err() != nil || !errors.As(err, new(storeError)) || IsDamage(err) || errors.Is(err, fs.ErrNotExist) {
+		if ctx.Err() != nil || !mayPassSoon(err) {
 			return err
 		}
 		if giveUp.IsZero() {
@@ -37,6 +37,12 @@ func Retry(ctx context.Context, log *slog.Logger, try func() error) error {
 			return err
 		}
 	}
+}
+
+// mayPassSoon reports whether an error is a failure of the store that may be over within retryLimit.
+func mayPassSoon(err error) bool {
+	lasts := IsDamage(err) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, errListingTooLong)
+	return errors.As(err, new(storeError)) && !lasts
 }
 
 // timeLeft returns the time until the deadline of ctx, or the longest duration if ctx has no deadline.

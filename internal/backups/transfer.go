@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/chronos-go/chronos/backup"
@@ -31,9 +30,14 @@ var errStalled = fmt.Errorf("the store has made no progress for %v", stallLimit)
 
 // call runs fn, and waits until it returns, stalls, or ctx ends. fn calls progress to postpone the stall.
 func call(ctx context.Context, fn func(ctx context.Context, progress func()) error) error {
+	return callWithin(ctx, stallLimit, errStalled, fn)
+}
+
+// callWithin runs fn, and waits until it returns or ctx ends. It fails with stalled if fn reports no progress for limit.
+func callWithin(ctx context.Context, limit time.Duration, stalled error, fn func(ctx context.Context, progress func()) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	stall := time.AfterFunc(stallLimit, func() { cancel(errStalled) })
+	stall := time.AfterFunc(limit, func() { cancel(stalled) })
 	defer stall.Stop()
 	done := make(chan error, 1)
 	go func() {
@@ -42,7 +46,7 @@ func call(ctx context.Context, fn func(ctx context.Context, progress func()) err
 				done <- fmt.Errorf("the store has panicked: %v", p)
 			}
 		}()
-		done <- fn(ctx, func() { stall.Reset(stallLimit) })
+		done <- fn(ctx, func() { stall.Reset(limit) })
 	}()
 	select {
 	case err := <-done:
@@ -68,26 +72,6 @@ type progressReader struct {
 func (p progressReader) Read(b []byte) (int, error) {
 	defer p.progress()
 	return p.r.Read(b)
-}
-
-// listNames returns the names of all files.
-func listNames(ctx context.Context, s backup.Store) ([]string, error) {
-	var listed atomic.Pointer[[]string]
-	err := call(ctx, func(ctx context.Context, _ func()) error {
-		names, err := s.List(ctx)
-		listed.Store(&names)
-		return err
-	})
-	if err != nil {
-		return nil, fmt.Errorf("listing the backups: %w", err)
-	}
-	return *listed.Load(), nil
-}
-
-// listByName is List without reading a file. It can err about the order within a claim.
-func listByName(ctx context.Context, s backup.Store) ([]File, error) {
-	names, err := listNames(ctx, s)
-	return parseNames(names), err
 }
 
 // putEmpty stores a file whose name says everything.

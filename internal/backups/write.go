@@ -44,27 +44,29 @@ func (v *view) canReuseClaim() bool {
 func (v *view) ticket() uint64 { return v.claims.Tickets[len(v.claims.Tickets)-1] }
 
 // writeCurrent writes the applied state under the newest claim.
-func (k *Keeper) writeCurrent(ctx context.Context, v view) error {
+func (k *Keeper) writeCurrent(ctx context.Context, v view, list lister) error {
 	content := k.State.Snapshot()
 	defer content.Release()
 	f, err := k.fileFor(content, v, false)
 	if err != nil {
 		return err
 	}
-	return k.write(ctx, f, content, &store.Backup{At: v.at.UnixNano()}, k.yield)
+	return k.write(ctx, f, content, v, k.yield, list)
 }
 
 // write uploads a state as f, releases it, and reads the file back. Only then does it remove old backups. It
 // calls pace between two pieces of work.
-func (k *Keeper) write(ctx context.Context, f File, content *store.Snapshot, head *store.Backup, pace func()) error {
+func (k *Keeper) write(ctx context.Context, f File, content *store.Snapshot, v view, pace func(), list lister) error {
 	began := time.Now()
-	err := k.upload(ctx, f, content, head, pace)
-	if content.Release(); err != nil {
+	err := k.upload(ctx, f, content, &store.Backup{At: v.at.UnixNano()}, pace)
+	content.Release()
+	if err != nil {
 		return err
 	}
 	k.written[f.Name] = false
+	k.unlisted.stored = append(k.unlisted.stored, f)
 	if err := k.readBack(ctx, f, pace); IsDamage(err) {
-		return errors.Join(err, remove(ctx, k.Store, f.Name))
+		return errors.Join(err, k.removeBackup(ctx, f))
 	} else if err != nil {
 		return err
 	}
@@ -76,8 +78,12 @@ func (k *Keeper) write(ctx context.Context, f File, content *store.Snapshot, hea
 	k.mu.Unlock()
 	k.Lock.setStanding(owner)
 	k.Logger.Debug("chronos: wrote a backup", "name", f.Name, "duration", time.Since(began))
-	if files, err := List(ctx, k.Store); err == nil { // again, because another writer may have come meanwhile
-		k.prune(ctx, files)
+	if !v.isNew { // there is no time for a listing, so the next process removes the old backups
+		return nil
+	}
+	listed, isNew, err := k.inLogOrder(list)(ctx) // again, because another writer may have come meanwhile
+	if err == nil && isNew {
+		k.prune(ctx, listed.files)
 	}
 	return nil
 }

@@ -155,9 +155,14 @@ type restorePlan struct {
 }
 
 // planRestore chooses the backups that the options ask for.
-func (s starter) planRestore(ctx context.Context) (p restorePlan, err error) {
+func (s starter) planRestore(ctx context.Context, wait *backups.Wait) (p restorePlan, err error) {
 	b := s.Start
-	if p.Choice, err = backups.Choose(ctx, b.Store); err != nil {
+	if wait != nil {
+		p.Choice, err = wait.Choose(ctx)
+	} else {
+		p.Choice, err = backups.Choose(ctx, b.Store)
+	}
+	if err != nil {
 		return p, err
 	}
 	p.before = b.RestoreBefore
@@ -186,7 +191,7 @@ func (s starter) tryRestore(ctx context.Context, wait *backups.Wait) (done bool,
 	}
 	var plan restorePlan
 	err = backups.Retry(ctx, s.Logger, func() (err error) {
-		plan, err = s.planRestore(ctx)
+		plan, err = s.planRestore(ctx, wait)
 		return err
 	})
 	switch {

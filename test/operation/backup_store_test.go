@@ -42,6 +42,7 @@ type shelfFaults struct {
 	refusesPuts bool
 	upload      time.Duration // how long Put takes for a backup
 	download    time.Duration // how long Open takes
+	listing     time.Duration // how long List takes
 	latency     time.Duration // of each List, Put and Delete
 }
 
@@ -142,7 +143,7 @@ func (s *shelf) Open(ctx context.Context, name string) (io.ReadCloser, error) {
 
 func (s *shelf) List(ctx context.Context) ([]string, error) {
 	faults, err := s.begin(&s.lists)
-	if err := cmp.Or(err, pass(ctx, faults.latency)); err != nil {
+	if err := cmp.Or(err, pass(ctx, faults.listing+faults.latency)); err != nil {
 		return nil, err
 	}
 	faults.delay()

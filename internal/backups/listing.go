@@ -1,0 +1,152 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/chronos-go/chronos/backup"
+)
+
+// A listing takes longer with each file in the store, and shows no progress meanwhile. So a long listing is no failure,
+// and a process remembers its newest listing for a stop, which cannot wait for another.
+
+// listingLimit is how long a listing may take in a store whose pace is unknown. At 1,000 names in 200 ms, that is enough
+// for three million files.
+const listingLimit = 10 * time.Minute
+
+// A listing is what the names in a store say. Goroutines share it, so nobody changes it.
+type listing struct {
+	began time.Time
+	locks lockFiles
+	files []File // newest first; without orderRivals, the order within a claim can be wrong
+	undos []undo
+
+	number uint64 // orders the listings of a catalog by their beginning
+	digest uint64 // of the names of all files but the locks
+}
+
+// newestBackup returns the name of the newest backup, or "" if there is none.
+func (l listing) newestBackup() string {
+	if len(l.files) == 0 {
+		return ""
+	}
+	return l.files[0].Name
+}
+
+// A catalog lists a store, and remembers the newest listing and the pace. It is safe for concurrent use.
+type catalog struct {
+	begun atomic.Uint64 // how many listings
+
+	mu        sync.Mutex
+	newest    listing
+	usual     time.Duration // how long a listing takes; it rises at once, and falls by halves
+	knowsPace bool          // a listing has succeeded, and none has reached its limit since
+}
+
+// last returns the newest listing that has succeeded.
+func (c *catalog) last() listing {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.newest
+}
+
+// pace returns how long a listing usually takes, or 0 before the first.
+func (c *catalog) pace() time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.usual
+}
+
+// patience returns after how long a listing may hang.
+func (c *catalog) patience() time.Duration { return max(lockRound, 2*c.pace()) }
+
+// limit returns after how long a listing fails.
+func (c *catalog) limit() time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.knowsPace {
+		return max(stallLimit, 4*c.usual)
+	}
+	return max(listingLimit, 4*c.usual)
+}
+
+// listResult is the outcome of a listing in another goroutine.
+type listResult struct {
+	listing
+	err error
+}
+
+// list lists a store. A connection that hangs looks like a long listing, and must not cost the lock. So list sends
+// further requests at doubling intervals, lets the earlier requests go on, and takes the first answer.
+func (c *catalog) list(ctx context.Context, s backup.Store) (listing, error) {
+	var requests sync.WaitGroup
+	defer requests.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	first := make(chan listResult, 1)
+	for patience := c.patience(); ; patience *= 2 {
+		requests.Go(func() {
+			l, err := c.listOnce(ctx, s)
+			select {
+			case first <- listResult{l, err}:
+			default:
+			}
+		})
+		select {
+		case r := <-first:
+			return r.listing, r.err
+		case <-time.After(patience):
+		}
+	}
+}
+
+var errListingTooLong = errors.New("the store hangs, or has too many files")
+
+// listOnce lists a store with one request, and remembers the result.
+func (c *catalog) listOnce(ctx context.Context, s backup.Store) (listing, error) {
+	l := listing{began: time.Now(), number: c.begun.Add(1)}
+	limit := c.limit()
+	tooLong := fmt.Errorf("no progress for %v: %w", limit, errListingTooLong)
+	err := callWithin(ctx, limit, tooLong, func(ctx context.Context, _ func()) error {
+		names, err := s.List(ctx)
+		if err == nil {
+			l.parse(names, c.last())
+		}
+		return err
+	})
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if errors.Is(err, errListingTooLong) {
+		c.knowsPace = false
+	}
+	if err != nil { // the call may go on, and write to l
+		return listing{}, fmt.Errorf("listing the backups: %w", err)
+	}
+	c.usual = max(time.Since(l.began), c.usual/2)
+	c.knowsPace = true
+	if l.number > c.newest.number {
+		c.newest = l
+	}
+	return l, nil
+}
+
+// parse fills a listing from the names in a store. Mostly only locks have changed, and it keeps the earlier backups.
+func (l *listing) parse(names []string, earlier listing) {
+	l.locks = parseLockNames(names)
+	for _, name := range names {
+		if !strings.HasSuffix(name, ".lock") {
+			l.digest += hash(name)
+		}
+	}
+	l.files = earlier.files
+	l.undos = earlier.undos
+	if l.digest != earlier.digest {
+		l.files = parseNames(names)
+		l.undos = parseUndoNames(names)
+	}
+}

@@ -1,0 +1,97 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// hookedLists is a store that calls after at the end of each listing, when it has read the names.
+type hookedLists struct {
+	*site
+	after func(context.Context) error
+}
+
+func (h hookedLists) List(ctx context.Context) ([]string, error) {
+	names, err := h.site.List(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return names, h.after(ctx)
+}
+
+func TestStartGivesUpAListingThatNeverEnds(t *testing.T) {
+	withLocks(t, func(s *site) {
+		l := s.newLock("new/a")
+		l.Store = hookedLists{s, func(ctx context.Context) error { return sleep(ctx, day) }}
+		if _, took, err := s.awaitWith(l, time.Minute); !errors.Is(err, errListingTooLong) || took != listingLimit {
+			t.Errorf("after %v: %v", took, err)
+		}
+		synctest.Wait()
+		s.wantLogged("takes long to list", 1)
+	})
+}
+
+// The listing with which a process takes the lock shows the end of another scheduler, but not its last backup.
+func TestChoiceListsAgainIfAnotherSchedulerHasJustClosed(t *testing.T) {
+	withLocks(t, func(s *site) {
+		steps := make(chan func(), 2)
+		steps <- func() {
+			s.locked(func() { s.files[successor(nil, holder{1, 1}, lockClosed).name] = nil })
+		}
+		steps <- func() { s.otherWrites(time.Now()) }
+		close(steps)
+		l := s.newLock("new/a")
+		l.Store = hookedLists{s, func(context.Context) error {
+			if step, ok := <-steps; ok {
+				step()
+			}
+			return nil
+		}}
+		w, _, err := s.awaitWith(l, time.Minute)
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		if c, err := w.Choose(s.t.Context()); err != nil || len(c.All) != 1 {
+			t.Errorf("%+v, %v", c, err)
+		}
+	})
+}
+
+func TestLockIsNotCertainAroundAnOutage(t *testing.T) {
+	const listingTakes = 30 * time.Second
+	withLocks(t, func(s *site) {
+		l := s.newLock("old/a")
+		l.Store = hookedLists{s, func(ctx context.Context) error { return sleep(ctx, listingTakes) }}
+		l.Hold()
+		wantAfter := func(d time.Duration, when string, want bool) {
+			time.Sleep(d)
+			if l.isCertainlyHeld() != want {
+				t.Errorf("%s: isCertainlyHeld is %t", when, !want)
+			}
+		}
+		wantAfter(time.Second, "before the first round", false)
+		wantAfter(2*listingTakes-2*time.Second, "just before the second", true)
+		s.leave("new/a", lockAsking, 0)
+		s.set(circumstances{listErr: errBoom})
+		wantAfter(4*listingTakes, "in the outage", false)
+		s.set(circumstances{})
+		wantAfter(listingTakes+2*lockRetry, "after a late answer", false)
+		wantAfter(listingTakes, "a round later", true)
+	})
+}
+
+func TestRememberedListingGetsOwnChanges(t *testing.T) {
+	var f []File
+	for number := range uint64(3) {
+		f = append(f, File{number: number}.named())
+	}
+	remembered := listing{files: []File{f[1], f[0]}}
+	got := ownChanges{stored: f[1:], removed: f[:1]}.applyTo(remembered)
+	if !slices.Equal(got.files, []File{f[2], f[1]}) || !slices.Equal(remembered.files, []File{f[1], f[0]}) {
+		t.Errorf("got %v from %v", got.files, remembered.files)
+	}
+}
