@@ -229,6 +229,7 @@ func TestClusterGoesOn(t *testing.T) {
 func TestClusterPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t, "a", "b", "c")
+		c.change = inMemory
 		c.start("a", "b", "c")
 		defer c.close()
 		fill(t, c.nodes["a"], 0, 5)

@@ -97,6 +97,10 @@ func TestFullDisk(t *testing.T) {
 // other write error is fail-stop and never acknowledged.
 func TestLogWriteErrors(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, testLogWriteErrors)
+}
+
+func testLogWriteErrors(t *testing.T) {
 	dir := t.TempDir()
 	var fault atomic.Pointer[error]
 	cfg := testConfig(t, dir)

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"testing"
@@ -30,6 +31,7 @@ func TestMain(m *testing.M) {
 		victim(dir)
 		return
 	}
+	debug.SetGCPercent(400) // each node allocates a memtable, which would start a collection
 	os.Exit(testleak.Run(m))
 }
 

@@ -10,6 +10,7 @@ import (
 func TestBarrierOfEarlierTerm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t, "a")
+		c.change = inMemory
 		c.start("a")
 		defer c.close()
 		n := c.nodes[c.leader()]

@@ -63,7 +63,8 @@ func TestClusterRemoveDead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const after = time.Minute
 		c := newTrio(t, "a", "b", "c")
-		c.start("a", "b", "c")
+		c.change = idlesCheaply
+		c.start(c.names...)
 		defer c.close()
 		c.addrs["w"], c.addrs["d"], c.worker = "addr-w", "addr-d", "w"
 		c.names = []string{"a", "b", "c", "w", "d"}
@@ -114,6 +115,7 @@ func TestClusterOneWayIsNotDead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		after := testlong.Size(10*time.Second, time.Minute)
 		c := newTrio(t, "a", "b", "c", "d")
+		c.change = idlesCheaply
 		c.start(c.names...)
 		defer c.close()
 		fill(t, c.nodes["a"], 0, 5)
@@ -188,7 +190,8 @@ func TestClusterWorkerNeverVotes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t, "a", "b", "c")
-		c.start("a", "b", "c")
+		c.change = idlesCheaply
+		c.start(c.names...)
 		defer c.close()
 		c.addrs["w"], c.worker = "addr-w", "w"
 		c.names = append(c.names, "w")
@@ -211,4 +214,10 @@ func TestClusterWorkerNeverVotes(t *testing.T) {
 			c.stop("w")
 		}
 	})
+}
+
+// idlesCheaply makes an idle leader send a fifth of its messages, for tests in which minutes pass.
+func idlesCheaply(cfg *Config) {
+	cfg.Cluster.HeartbeatTimeout = time.Second
+	cfg.CommitTimeout = 200 * time.Millisecond
 }

@@ -15,9 +15,11 @@ import (
 func TestRemoveReportsTheLeadersError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t, "a")
+		c.change = inMemory
 		c.start("a")
 		defer c.close()
 		c.names, c.addrs["w"], c.worker = []string{"a", "w"}, "addr-w", "w"
+		c.change = inMemory
 		c.start("w")
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second+time.Microsecond) // ends between two tries
 		defer cancel()

@@ -55,6 +55,7 @@ func TestQuestionsWhileRaftEnds(t *testing.T) {
 func TestTransferIsAnswered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t, "a", "b", "c")
+		c.change = inMemory
 		c.start("a", "b", "c")
 		defer c.close()
 		old, never := c.leader(), make(chan struct{})

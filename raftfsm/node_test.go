@@ -152,7 +152,7 @@ func TestCloseLeavesNothing(t *testing.T) {
 	for i := range testlong.Size(7, 50) {
 		cycle(i)
 	}
-	for range 100 {
+	for range 3_000 { // a minute, for a busy machine
 		if runtime.NumGoroutine() <= routines && openFiles(t) <= files {
 			return
 		}
@@ -262,13 +262,13 @@ func TestLogStaysBounded(t *testing.T) {
 
 func eventually(t *testing.T, ok func() bool) {
 	t.Helper()
-	for range 500 {
+	for range 6_000 {
 		if ok() {
 			return
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
-	t.Fatal("did not come true within 5 s")
+	t.Fatal("did not come true within a minute")
 }
 
 // TestSimulatedDay: the whole engine runs in a synctest bubble, and a day

@@ -30,6 +30,7 @@ func (d *dropCounter) logger() *slog.Logger { return slog.New(slog.NewTextHandle
 func TestSilentRaftStreams(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t, "a", "b", "c")
+		c.change = inMemory
 		c.start("a", "b", "c")
 		defer c.close()
 		fill(t, c.nodes["a"], 0, 20)
