@@ -113,7 +113,7 @@ func TestRecoverOneOfThree(t *testing.T) {
 	for name, change := range map[string]func(*Config){"on disk": func(*Config) {}, "in memory": inMemory} {
 		for snapshots := range 3 {
 			t.Run(fmt.Sprint(name, snapshots), func(t *testing.T) {
-				if snapshots == 1 {
+				if snapshots == 1 || (snapshots == 0 && name == "in memory") {
 					testlong.SkipUnlessAsked(t)
 				}
 				inCluster(t, "a b c", func(cfg *Config) { change(cfg); cfg.StartTimeout = time.Minute }, func(t *testing.T, c *trio) {
@@ -311,7 +311,9 @@ func TestRecoverKilledAtEachStep(t *testing.T) {
 	for _, victim := range []string{"a", "b"} {
 		for _, step := range []string{"written", "committed", "term lifted", "log tidied", "tidying snapshots"} {
 			t.Run(victim+" "+step, func(t *testing.T) {
-				if step != "committed" && step != "written" { // the others are those of a peers file
+				// The other steps are those of a peers file. Only for the planning node a does the step decide the recovery.
+				isQuick := step == "committed" || (step == "written" && victim == "a")
+				if !isQuick {
 					testlong.SkipUnlessAsked(t)
 				}
 				var left atomic.Pointer[string] // the directory as the kill has left it

@@ -11,6 +11,10 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/raftfsm/internal/link"
 )
 
 // narrow is a connection that takes its time to send, once its network is slow.
@@ -52,9 +56,19 @@ func narrowLinks(slow *atomic.Bool) func(*Config) {
 	}
 }
 
+// The most that a leader sends in one call takes at most the call's time at 1.7 MB a second.
+func TestOneAppendFitsASlowLink(t *testing.T) {
+	cfg := Config{Cluster: &Cluster{}}.withDefaults()
+	most := cfg.raftConfig("a", nil).MaxAppendEntries * command.MaxBytes
+	if needs := float64(most) / link.RaftTimeout.Seconds(); needs > 1.7e6 {
+		t.Errorf("a follower needs %.0f bytes a second to catch up", needs)
+	}
+}
+
 // A follower that is behind by more than a slow link carries within one call's
 // time catches up all the same, in steps.
 func TestClusterSlowLink(t *testing.T) {
+	testlong.SkipUnlessAsked(t) // less than 20 MB would fit into one call
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t, "a", "b", "c")

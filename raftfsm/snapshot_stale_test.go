@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // TestStaleSnapshot: a leader's snapshot comes a second time, when the node has got on, and
@@ -23,7 +25,7 @@ func TestStaleSnapshot(t *testing.T) {
 		lead := c.nodes[c.leader()]
 		fill(t, lead, 0, 30)
 		early := snapshotRPC(t, lead)
-		for range 3 {
+		for range testlong.Size(2, 3) {
 			fill(t, lead, 30, 200)
 			snapshotRPC(t, lead)
 		}

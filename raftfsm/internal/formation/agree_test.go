@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 )
 
@@ -193,12 +194,17 @@ func TestProposersAgreeInEachOrder(t *testing.T) {
 		"three nodes":                   {"b": "ac", "c": "ab"},
 		"five, with one in both groups": {"b": "ae", "c": "ad"},
 	} {
-		synctest.Test(t, func(t *testing.T) {
-			orders, twoPlans := explore(t, groups, false)
-			t.Logf("%s: %d orders", name, orders)
-			if twoPlans != nil {
-				t.Errorf("%s: two plans after\n%s", name, strings.Join(twoPlans, "\n"))
+		t.Run(name, func(t *testing.T) {
+			if name == "three nodes" { // it has twenty times as many orders
+				testlong.SkipUnlessAsked(t)
 			}
+			synctest.Test(t, func(t *testing.T) {
+				orders, twoPlans := explore(t, groups, false)
+				t.Logf("%s: %d orders", name, orders)
+				if twoPlans != nil {
+					t.Errorf("%s: two plans after\n%s", name, strings.Join(twoPlans, "\n"))
+				}
+			})
 		})
 	}
 }

@@ -363,7 +363,8 @@ func (b *backlog) calls() map[string][]*command.Command {
 // TestWorkIsBoundedWithBacklog tries every edit and every call on each sort of backlog, and then deletes the
 // job. No log entry may do work that depends on the size of the backlog, so all that is linear.
 //
-// The short test tries a third of the combinations, and all for those that wait for a slot or in one group.
+// A plain run tries the backlogs that wait for a slot or in one group. The long run adds a third of the other
+// combinations, and TestWorkIsBoundedWithLargeBacklog has all.
 func TestWorkIsBoundedWithBacklog(t *testing.T) {
 	t.Parallel()
 	tryOnBacklogs(t, shortBacklog, 3)
@@ -377,6 +378,10 @@ func TestWorkIsBoundedWithLargeBacklog(t *testing.T) {
 func tryOnBacklogs(t *testing.T, size, every int) {
 	for i, sort := range sortedKeys(sortsOfBacklog) {
 		t.Run(sort, func(t *testing.T) {
+			triesAll := sort == "slot" || sort == "one group"
+			if !triesAll {
+				testlong.SkipUnlessAsked(t)
+			}
 			b := sortsOfBacklog[sort](t, size)
 			b.finishLeftWork()
 			waiting := b.ledger()[store.Status_STATUS_PENDING]
@@ -388,7 +393,7 @@ func tryOnBacklogs(t *testing.T, size, every int) {
 				tries["edit of "+name] = []*command.Command{b.edit(change)}
 			}
 			for n, name := range sortedKeys(tries) {
-				if (n+i)%every == 0 || sort == "slot" || sort == "one group" {
+				if (n+i)%every == 0 || triesAll {
 					b.rehearse(name, tries[name]...)
 				}
 			}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
@@ -138,7 +139,7 @@ func TestFollowInCircle(t *testing.T) {
 // in bounded steps.
 func TestForgetManyParents(t *testing.T) {
 	s := newFollowing(t, map[string]*store.Follow{"parent": nil, "digest": {Job: "parent"}})
-	const many = 2_500
+	many := testlong.Size(1_100, 2_500)
 	for range many + 1 { // the first makes the digest busy, the others wait for it
 		s.run("parent")
 	}

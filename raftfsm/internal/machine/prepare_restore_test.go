@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
@@ -138,7 +139,7 @@ func sleepCommand(job, exec string, token uint64, now, until int64) *command.Com
 func TestSettleKeepsSleepers(t *testing.T) {
 	t.Parallel()
 	kept := 0
-	for seed := range uint64(6) {
+	for seed := range testlong.Size[uint64](2, 6) {
 		old := newScenario(t, seed)
 		old.follows, old.grouped = seed%2 == 1, seed%3 > 0
 		old.entry(&command.Command{Now: old.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level}}})
