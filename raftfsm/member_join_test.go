@@ -85,3 +85,17 @@ func TestEmptyDirectoryWarnsOnce(t *testing.T) {
 		}
 	})
 }
+
+// A node whose own log has its removal is refused at its next start, even if no other node answers.
+func TestStartAfterARemovalThatTheLogHas(t *testing.T) {
+	inCluster(t, "a b c", nil, func(t *testing.T, c *trio) {
+		leader := c.leader()
+		removed := c.other(leader)
+		if err := c.nodes[leader].Remove(t.Context(), removed); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, func() bool { return !c.nodes[removed].isMember(removed) })
+		c.stop("a", "b", "c")
+		c.refused(removed, ErrRemoved)
+	})
+}

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/chronos-go/chronos/raftfsm/internal/link"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/raftfsm/mesh"
@@ -160,10 +162,22 @@ func TestClosingLeaderHandsOverToADrainingVoter(t *testing.T) {
 		c.names = append(c.names, "d")
 		c.addrs["d"] = "addr-d"
 		c.start("d")
-		for _, name := range []string{"a", "b", "c"} {
-			c.nodes[name].BeginStop(0)
-		}
 		leader := c.nodes[c.leader()]
+		// The leader learns of all stops at once. Otherwise it could yield to a voter that seems to stay.
+		err := leader.changeSeats(func() error {
+			for _, name := range []string{"a", "b", "c"} {
+				c.nodes[name].BeginStop(0)
+				seat, _ := leader.seatOf(name)
+				seat.Traits += storage.Stopping
+				if err := leader.writeSeat(seat, raft.Voter); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
 		var calls sync.WaitGroup
 		defer calls.Wait()
 		calls.Go(func() { // in place of their agents
@@ -175,6 +189,9 @@ func TestClosingLeaderHandsOverToADrainingVoter(t *testing.T) {
 			}
 		})
 		time.Sleep(time.Second)
+		if !leader.IsLeader() {
+			t.Fatal("it has yielded before it closes")
+		}
 		if mayBeLast := leader.Depart(3 * time.Second); mayBeLast || leader.IsLeader() {
 			t.Errorf("it may have the last copy: %t; it leads: %t", mayBeLast, leader.IsLeader())
 		}

@@ -311,9 +311,7 @@ func TestRecoverKilledAtEachStep(t *testing.T) {
 	for _, victim := range []string{"a", "b"} {
 		for _, step := range []string{"written", "committed", "term lifted", "log tidied", "tidying snapshots"} {
 			t.Run(victim+" "+step, func(t *testing.T) {
-				// The other steps are those of a peers file. Only for the planning node a does the step decide the recovery.
-				isQuick := step == "committed" || (step == "written" && victim == "a")
-				if !isQuick {
+				if step != "committed" && step != "written" { // the others are those of a peers file
 					testlong.SkipUnlessAsked(t)
 				}
 				var left atomic.Pointer[string] // the directory as the kill has left it

@@ -130,7 +130,7 @@ drill-ci: # one loss, and meanwhile two clean deployments of each kind
 
 backups: # a real S3 server that fails, kills at each request, and many random states that carry on
 	$(GO) test -C ../backup/s3store . -count=1 -timeout 30m -v
-	$(GO) test ../raftfsm/internal/machine -count=1 -timeout 30m -run 'TestCarryOn$$' -carry-on 200
+	CHRONOS_LONG_TESTS=1 $(GO) test ../raftfsm/internal/machine -count=1 -timeout 30m -run 'TestCarryOn$$' -carry-on 200
 
 restore-cost: # time and memory of Restore and Backup, with HISTORY records
 	$(GO) test ./operation -count=1 -timeout 30m -v -run TestRestoreCost -restore-records $(HISTORY)
@@ -204,7 +204,7 @@ FUZZTIME    ?= 60s
 oracle: # schedules against brute force: EXPRESSIONS at every transition of every zone
 	CHRONOS_LONG_TESTS=1 $(GO) test ../internal/schedule -count=1 -timeout 4h -v -run TestOracle -oracle $(EXPRESSIONS) -seed $(SEED)
 replay: # the state machine's random logs, three times as long as in "make test"
-	$(GO) test ../raftfsm/internal/machine -timeout 30m -replay 1500
+	CHRONOS_LONG_TESTS=1 $(GO) test ../raftfsm/internal/machine -timeout 30m -replay 1500
 
 fuzz: # every fuzz target for FUZZTIME; "make test" runs their committed inputs
 	../.ci/fuzz $(FUZZTIME)

@@ -109,3 +109,16 @@ func TestPreemptedBeforeItIsMissed(t *testing.T) {
 	b.commit(preempting("new", terminateOther), readyCommand(late))
 	wantEnd(t, b.record(b.oldest), store.Status_STATUS_TERMINATED, store.Reason_REASON_OVERLAP)
 }
+
+// An execution whose turn comes before the sweep of an edit has reached it does not start on a node that lacks the
+// new handler.
+func TestTurnComesBeforeTheSweep(t *testing.T) {
+	t.Parallel()
+	const n = sweepMax + 10
+	b := triggered(&store.Definition{Handler: "old", Overlap: allowAll}, &command.Trigger{})(t, n)
+	b.commit(b.edit(func(d *store.Definition) { d.Handler = "new" }), announced("b", 4, "old"))
+	b.finishLeftWork()
+	if len(b.live) > 0 || b.f.waitingForNode["handler:new"] != n {
+		t.Errorf("%d have started, and the queues have %v", len(b.live), b.f.waitingForNode)
+	}
+}

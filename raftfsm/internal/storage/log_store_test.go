@@ -2,9 +2,11 @@ package storage
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -442,6 +444,39 @@ func TestLogShowsTermOfSnapshot(t *testing.T) {
 		got := s.showTermOf(&raft.SnapshotMeta{Index: c.index, Term: c.term})
 		if shows := s.GetLog(c.index, &l) == nil && l.Term == c.term; got != c.want || shows != c.want {
 			t.Errorf("%s: it reports %v, and shows the term: %v", name, got, shows)
+		}
+	}
+}
+
+// Bolt finds a key by binary search, so one damaged key could hide intact keys.
+func TestBoltFileRefusesKeysOutOfOrder(t *testing.T) {
+	draft := &logDraft{dir: t.TempDir(), logID: "l", nodeID: "n", term: 1, noSync: true}
+	if err := draft.write(); err != nil {
+		t.Fatal(err)
+	}
+	b, err := openBolt(draft.path(), true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const first = 0x0102030405060708 // these bytes occur nowhere else
+	s := newLogStore(b, draft.path())
+	if err := s.StoreLogs([]*raft.Log{sampleLog(first), sampleLog(first + 1)}); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.Close(); err != nil {
+		t.Fatal(err)
+	}
+	file, err := os.ReadFile(draft.path())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for index, isInOrder := range map[uint64]bool{first - 1: true, first + 2: false} {
+		changed := bytes.ReplaceAll(file, binary.BigEndian.AppendUint64(nil, first), binary.BigEndian.AppendUint64(nil, index))
+		if err := os.WriteFile(draft.path(), changed, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if err := checkBoltFile(draft.path()); (err == nil) != isInOrder {
+			t.Errorf("with the first key %#x: %v", index, err)
 		}
 	}
 }
