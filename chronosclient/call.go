@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// A node that has lost its machine sends no error, so a request needs a limit. That doubles each time it is reached,
-	// so that a large call on a slow node ends, too.
+	// A node whose machine has died sends no error, so each request has a time limit. The limit doubles after each
+	// timeout, so that a large request to a slow node succeeds in the end.
 	firstPatience   = 10 * time.Second
 	longestPatience = 80 * time.Second
 
@@ -21,20 +21,21 @@ const (
 
 var errNoAnswer = errors.New("no answer in time")
 
-// A call is one call of a method, which may need several requests. It knows whether one of them may have taken effect.
+// A call is the state of one call of a Client's method, which may need several requests.
 type call struct {
 	*Client
-	uncertainSince time.Time // when the first request began that has failed, but may have taken effect
+	uncertainSince time.Time // the start of the first failed request that may have taken effect; zero if there is none
 }
 
 func (c *Client) newCall() *call { return &call{Client: c} }
 
 func (c *call) isUncertain() bool { return !c.uncertainSince.IsZero() }
 
-// do repeats a request until it has an answer that would not change, and decodes a good one into out.
+// do repeats a request until it succeeds, fails for good, or ctx ends. It decodes a successful answer into out.
 func (c *call) do(ctx context.Context, r request, out any) error {
 	var last error // why the request is repeated
-	for patience, pause := firstPatience, firstPause; ctx.Err() == nil; pause = min(2*pause, longestPause) {
+	patience := firstPatience
+	for pause := firstPause; ctx.Err() == nil; pause = min(2*pause, longestPause) {
 		began := time.Now()
 		f := c.sendWithin(ctx, r.wait+patience, r, out)
 		if f == nil {
@@ -53,13 +54,15 @@ func (c *call) do(ctx context.Context, r request, out any) error {
 		case errors.Is(f.err, errNoAnswer):
 			patience = min(2*patience, longestPatience)
 		}
-		last, r.retires = f.err, true
-		sleep(ctx, max(pause/2+rand.N(pause/2), min(f.retryAfter, longestPatience)))
+		last = f.err
+		r.closesConnection = true
+		jittered := pause/2 + rand.N(pause/2)
+		sleep(ctx, max(jittered, min(f.retryAfter, longestPatience)))
 	}
 	return c.fail(fmt.Errorf("chronosclient: %w", ctx.Err()), last)
 }
 
-// sendWithin is send with a limit, if the client can repeat the request.
+// sendWithin sends a request once. The time limit applies only if the client can repeat the request.
 func (c *call) sendWithin(ctx context.Context, limit time.Duration, r request, out any) *failure {
 	if c.repeats {
 		var cancel context.CancelFunc
@@ -72,7 +75,8 @@ func (c *call) sendWithin(ctx context.Context, limit time.Duration, r request, o
 	return c.send(ctx, r, out)
 }
 
-// fail returns the error of the call. unavailable is the last failure that it has repeated, if there is one.
+// fail completes the error of the call. It adds ErrUncertain if a request may have taken effect, and ErrUnavailable
+// if unavailable, the last transient failure, is not nil.
 func (c *call) fail(err, unavailable error) error {
 	if unavailable != nil {
 		err = fmt.Errorf("%w (%w: %w)", err, ErrUnavailable, unavailable)

@@ -15,13 +15,14 @@ type Config struct {
 	// URL is where chronoshttp is mounted, such as "https://workers/chronos". Any node can answer. Required.
 	URL string
 	// HTTPClient sends the requests. Use its Transport for certificates, traces, and credentials that change. Redirects
-	// are never followed. Default: one like http.DefaultClient, which keeps up to 64 connections.
+	// are never followed. Default: a client like http.DefaultClient that keeps up to 64 idle connections.
 	HTTPClient *http.Client
 	// Token is sent as a bearer token, or as the password of User. Default: none.
 	Token Secret
 	// User is the name for basic authentication. Default: none.
 	User string
-	// NoRepeat makes each call return its first failure, as a tool for people should. Triggers then get no keys.
+	// NoRepeat makes each call return its first failure instead of trying again, which suits an interactive tool.
+	// The client then adds no random key to a trigger without a Key.
 	NoRepeat bool
 }
 
@@ -40,13 +41,13 @@ func (Secret) MarshalText() ([]byte, error) { return []byte(hidden), nil }
 type Client struct {
 	base      string // up to apiPath
 	http      *http.Client
-	authorize func(http.Header) // a function, because fmt prints unexported texts
+	authorize func(http.Header) // hides the token, which fmt would print from an unexported string field
 	repeats   bool
 }
 
 const (
 	apiPath = "/api/v1"
-	// idleConnections exceeds the 2 of net/http, with which a busy process would use up its ports.
+	// idleConnections replaces the default of net/http, 2, with which a busy process would use up its ports.
 	idleConnections = 64
 )
 
@@ -69,10 +70,12 @@ func New(c Config) (*Client, error) {
 	return &Client{base: base, http: &sender, authorize: c.authorize, repeats: !c.NoRepeat}, nil
 }
 
-// check refuses what no request could send. It quotes nothing, because a URL may have a password.
+// check refuses options with which no request could succeed. Its errors quote no value, because a URL may have a password.
 func (c Config) check() error {
-	switch at, err := url.Parse(c.URL); {
-	case err != nil || at.Host == "" || at.Scheme != "http" && at.Scheme != "https" || strings.ContainsAny(c.URL, "?#"):
+	at, err := url.Parse(c.URL)
+	isHTTP := err == nil && at.Host != "" && (at.Scheme == "http" || at.Scheme == "https")
+	switch {
+	case !isHTTP || strings.ContainsAny(c.URL, "?#"):
 		return invalid("Config.URL", "has to be like https://workers/chronos, without a query")
 	case at.User != nil:
 		return invalid("Config.URL", "has credentials; put them into Config.User and Config.Token")

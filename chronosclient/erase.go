@@ -11,17 +11,17 @@ import (
 // Erase cancels and removes the executions of a group in every job, with all their data, as chronos.Scheduler.Erase does.
 // It refuses an empty name, and needs chronoshttp.Config.AllowErase and the action erase for all jobs.
 //
-// It returns how many executions its last request has removed, so after a repeat that count is too low. A repeat also
-// erases what was triggered since the first request. After an error, call it again: it continues with what is left.
+// It returns how many executions it has removed. If the client had to repeat the request, the count lacks what the earlier
+// requests have removed, and items triggered meanwhile are erased, too. After an error, call Erase again to remove the rest.
 func (c *Client) Erase(ctx context.Context, group string) (int, error) {
 	if err := checkName("group", group); err != nil {
 		return 0, err
 	}
-	body, _ := json.Marshal(map[string]string{"group": group}) // texts cannot fail
+	body, _ := json.Marshal(map[string]string{"group": group}) // encoding a string cannot fail
 	call := c.newCall()
 	var erased countJSON
 	err := call.do(ctx, request{method: http.MethodPost, path: "/groups:erase", body: body, status: http.StatusOK}, &erased)
-	if errors.Is(err, ErrNotFound) { // it is about the route, and must not pass for a customer without data
+	if errors.Is(err, ErrNotFound) { // the route is missing; the caller must not conclude that the group has no data
 		return 0, call.fail(errCannotErase, nil)
 	}
 	if err != nil {
@@ -30,17 +30,19 @@ func (c *Client) Erase(ctx context.Context, group string) (int, error) {
 	return *erased.Count, nil
 }
 
-// errCannotErase matches ErrInvalid, as the refusal of an upgraded node does while others are too old.
+// errCannotErase is the error for a server that is too old. It matches ErrInvalid, as does the refusal of an upgraded
+// node whose cluster still has older nodes.
 var errCannotErase = fmt.Errorf("%w call: the server has no route to erase; upgrade all nodes, or check Config.URL", ErrInvalid)
 
-// eraseJob is Delete with Erase. It reads nothing first, because no read finds a deleted job that has left its history.
+// eraseJob deletes a job with its history. It does not read the job first, because a deleted job can still have a history.
 func (c *call) eraseJob(ctx context.Context, id string, version uint64) error {
 	r := request{method: http.MethodPost, path: jobPath(id) + ":erase", status: http.StatusNoContent}
 	if version != 0 {
 		r.header = ifVersion(version)
 	}
-	switch err := c.do(ctx, r, nil); {
-	case errors.Is(err, ErrNotFound) && c.isUncertain(): // the request has met its own effect
+	err := c.do(ctx, r, nil)
+	switch {
+	case errors.Is(err, ErrNotFound) && c.isUncertain(): // an earlier request of this call has erased it
 		return nil
 	case refusal(err, http.StatusMethodNotAllowed) != nil: // the previous release takes the action for a part of the ID
 		return c.fail(errCannotErase, nil)

@@ -8,14 +8,15 @@ import (
 	"unicode/utf8"
 )
 
-// These errors can be told apart with errors.Is. If the context of a call has ended, its error matches, too.
+// These errors can be told apart with errors.Is. If the context of a call has ended, the call's error also matches
+// the context's error.
 var (
 	// ErrInvalid means that an argument is not valid, or too large.
 	ErrInvalid = errors.New("chronosclient: invalid")
 	// ErrNotFound means that the job or execution does not exist. The 404 of a proxy does not match it.
 	ErrNotFound = errors.New("chronosclient: not found")
 	// ErrConflict means that the job is not at the version that was expected, or that its state does not allow the call.
-	// With ErrUncertain, a trigger was repeated for so long that its key may have expired.
+	// Trigger returns it together with ErrUncertain if it has repeated its request for so long that the key may have expired.
 	ErrConflict = errors.New("chronosclient: conflict")
 	// ErrUnauthenticated means that the credentials are missing or wrong.
 	ErrUnauthenticated = errors.New("chronosclient: not authenticated")
@@ -24,12 +25,12 @@ var (
 	// ErrUnavailable means that the call gave up while the scheduler could not be reached, or could not work.
 	ErrUnavailable = errors.New("chronosclient: the scheduler is unavailable")
 	// ErrUncertain accompanies another error if the call may have taken effect, also in part, or may still do so.
-	// To repeat a trigger after it, give the trigger a Key from the start.
+	// Your program can safely repeat a trigger after this error only if the first call had a TriggerRequest.Key.
 	ErrUncertain = errors.New("chronosclient: the outcome is uncertain")
 )
 
-// ResponseError is an answer that refuses a request, or that does not come from the scheduler. errors.As finds it in the
-// error of a call.
+// ResponseError describes an HTTP response that refuses a request, or that does not come from the scheduler. Use
+// errors.As to get it from the error of a call.
 type ResponseError struct {
 	Status int
 	// Code is one of the codes in docs/http.md#problems. It is empty if another server has answered, such as a proxy.
@@ -64,7 +65,7 @@ func (e *ResponseError) Error() string {
 	return status + ", which is no answer of the scheduler; check Config.URL, and what is in front of it"
 }
 
-// Is makes errors.Is find the error that stands for the status.
+// Is reports whether target is this package's error for the status, such as ErrNotFound for the scheduler's 404.
 func (e *ResponseError) Is(target error) bool {
 	switch e.Status {
 	case http.StatusUnauthorized:
@@ -91,16 +92,17 @@ func (e *ResponseError) isTransient() bool {
 	return e.Status >= 500 || e.Status == http.StatusTooManyRequests || e.Status == http.StatusRequestTimeout
 }
 
-// mayFollowEffect reports whether a request with this answer may have changed something. Of its own failures, the
-// scheduler knows that only for a missing leader and a full disk: the others can follow a commit.
+// mayFollowEffect reports whether a request with this answer may have changed something. Among the answers with a
+// status of 500 or more, only a missing leader and a full disk rule that out. The others can come after a commit.
 func (e *ResponseError) mayFollowEffect() bool {
 	isRefusal := 300 <= e.Status && e.Status < 500 || e.Code == "no-leader" || e.Code == "disk-full"
 	return !isRefusal || e.problem.Uncertain || len(e.problem.Stored) > 0
 }
 
-// refusal returns the answer in an error if it has a status, and otherwise nil.
+// refusal returns the ResponseError in err if it has the given status, and otherwise nil.
 func refusal(err error, status int) *ResponseError {
-	if e := (*ResponseError)(nil); errors.As(err, &e) && e.Status == status {
+	var e *ResponseError
+	if errors.As(err, &e) && e.Status == status {
 		return e
 	}
 	return nil
@@ -108,7 +110,7 @@ func refusal(err error, status int) *ResponseError {
 
 func invalid(field, reason string) error { return fmt.Errorf("%w %s: %s", ErrInvalid, field, reason) }
 
-// checkText refuses a text that JSON would change, so that two keys or groups could become one.
+// checkText refuses invalid UTF-8. JSON would replace the invalid bytes, so two keys or groups could become the same.
 func checkText(field, text string) error {
 	if !utf8.ValidString(text) {
 		return invalid(field, "is not valid UTF-8")

@@ -21,8 +21,8 @@ type Execution struct {
 	Origin string    `json:"origin"` // "trigger", "schedule", "backfill" or "follow"
 
 	Status  Status `json:"status"`
-	Reason  string `json:"reason"`  // why it has ended so, such as "replaced"
-	Waiting string `json:"waiting"` // what a pending one waits for, such as "paused"
+	Reason  string `json:"reason"`  // why it has ended with this status, such as "replaced"
+	Waiting string `json:"waiting"` // what a pending execution waits for, such as "paused"
 	Missing string `json:"missing"` // the handler or label that it needs, and that no running node has
 
 	Attempt  int       `json:"attempt"`  // number of the current or newest attempt, from 1
@@ -35,8 +35,8 @@ type Execution struct {
 	ReadyAt time.Time `json:"ready_at"` // when its current or next attempt may start
 	EndedAt time.Time `json:"ended_at"`
 
-	// Duplicate reports that TriggerRequest.Key was in use, so this is the earlier execution. That may also be the work
-	// of this call, if an answer was lost. Only Trigger and TriggerAll set it.
+	// Duplicate reports whether TriggerRequest.Key was already in use, so that this is the earlier execution. After a
+	// lost answer, an earlier request of the same call may have created it. Only Trigger and TriggerAll set Duplicate.
 	Duplicate bool `json:"duplicate"`
 }
 
@@ -59,7 +59,7 @@ type Attempt struct {
 // Status is the state of an execution.
 type Status string
 
-// The statuses. Succeeded and those after it are final.
+// The statuses. All but StatusPending and StatusRunning are final.
 const (
 	StatusPending    Status = "pending"    // waits for its time, its turn, capacity or a retry
 	StatusRunning    Status = "running"    // a node has it
@@ -74,7 +74,7 @@ const (
 	StatusDropped    Status = "dropped"    // never ran: the overlap buffer was full
 )
 
-// executionJSON is an execution in an answer, which has an output as a text if it is one.
+// executionJSON is an execution in an answer. The server sends an output as Text if it is valid UTF-8, and otherwise in base64.
 type executionJSON struct {
 	Execution
 	Text string `json:"output"`
@@ -120,7 +120,8 @@ const (
 	serverWait = 10 * time.Second
 	// longestPoll is the time between two requests to a server that does not hold them.
 	longestPoll = time.Second
-	// waitsPerConnection makes a long Wait move on. A node that has lost the others never sees the end, and says nothing.
+	// waitsPerConnection is after how many requests Wait opens a new connection, which may reach another node. A node
+	// that is cut off from its cluster never sees the execution end, and reports no error.
 	waitsPerConnection = 6
 )
 
@@ -129,16 +130,18 @@ const (
 // read.
 func (c *Client) Wait(ctx context.Context, id string) (Execution, error) {
 	query := url.Values{"wait": {serverWait.String()}}
-	for n, pause := 1, firstPause; ; n, pause = n+1, min(2*pause, longestPoll) {
+	pause := firstPause
+	for n := 1; ; n++ {
 		next := time.Now().Add(pause)
-		x, err := c.readExecution(ctx, id, request{query: query, wait: serverWait, retires: n%waitsPerConnection == 0})
-		if refusesParam(err, "wait") { // the previous release
+		x, err := c.readExecution(ctx, id, request{query: query, wait: serverWait, closesConnection: n%waitsPerConnection == 0})
+		if refusesParam(err, "wait") { // an older server cannot hold a request
 			x, err = c.Execution(ctx, id)
 		}
 		if err != nil || x.Final() {
 			return x, err
 		}
 		sleep(ctx, time.Until(next))
+		pause = min(2*pause, longestPoll)
 	}
 }
 

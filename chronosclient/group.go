@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// CancelGroup cancels the executions of a group that are unfinished when the call begins. A waiting one ends at once, and
-// a running one is asked to. It returns how many there were; after a lost answer, that count is too low. It refuses an
-// empty name, and needs the actions read and cancel.
+// CancelGroup cancels the executions of a group that are unfinished when the call begins. Waiting executions end at once,
+// and running executions are asked to stop. It returns their number, which is too low if an answer was lost. It refuses
+// an empty name, and needs the actions read and cancel.
 func (c *Client) CancelGroup(ctx context.Context, job, group string) (int, error) {
 	if err := cmp.Or(checkJob("job", job), checkName("group", group)); err != nil {
 		return 0, err
@@ -24,7 +24,7 @@ func (c *Client) CancelGroup(ctx context.Context, job, group string) (int, error
 	if len(newest.Items) == 0 { // a mistyped job must not look like an empty group
 		return 0, call.do(ctx, get(jobPath(job), synced), nil)
 	}
-	// A trigger is due at the time of its call. So a request that is repeated, or arrives late, leaves later triggers.
+	// A trigger is due at the time of its call. With this bound, a repeated or delayed request cancels no later trigger.
 	upToNewest := url.Values{"job": {job}, "group": {group}, "to": {newest.Items[0].Due.Format(time.RFC3339Nano)}}
 	var changed countJSON
 	if err := call.do(ctx, request{method: http.MethodPost, path: "/executions:cancel", query: upToNewest, status: http.StatusOK}, &changed); err != nil {

@@ -11,13 +11,13 @@ import (
 	"time"
 )
 
-// Job is a scheduled job, such as that of one customer. Its fields mean the same as those of chronos.Job.
+// Job is the definition of a job, such as one customer's weekly digest. Its fields mean the same as those of chronos.Job.
 type Job struct {
 	ID string
 	// Schedule is in the text form of docs/schedules.md, such as "CRON_TZ=Europe/Berlin 0 9 * * MON". Default: the job
 	// runs only when it is triggered.
 	Schedule string
-	// Handler names the function to call, which the scheduler's program has from Handle.
+	// Handler is the name under which the scheduler's program has registered the function with Scheduler.Handle.
 	Handler string
 	// Payload is passed to the handler. At most 256 KiB.
 	Payload     []byte
@@ -30,8 +30,8 @@ type Job struct {
 	MaxRuns     int           // ends the schedule after this many runs; default: no limit
 	RemoveAfter bool          // deletes the job when its schedule and its executions have ended
 
-	// More has the other fields of the definition, such as "webhook" or "priority", as docs/http.md names them. Reads fill
-	// it, so that a Put of a job that you have read keeps them.
+	// More has the other fields of the definition, such as "webhook" or "priority", as docs/http.md names them. Get and Put
+	// fill it in their results, so you can change such a result and put it without losing these fields.
 	More map[string]json.RawMessage
 
 	// Note is stored with the version that Put creates.
@@ -73,13 +73,13 @@ type Overlap string
 
 // The overlap policies.
 const (
-	OverlapSkip           Overlap = "skip"            // record it as skipped
-	OverlapBufferOne      Overlap = "buffer_one"      // the first that is blocked waits, later ones are skipped
-	OverlapBufferAll      Overlap = "buffer_all"      // they wait in order, up to a limit
-	OverlapCancelOther    Overlap = "cancel_other"    // cancel the running one, and start when it has ended
-	OverlapTerminateOther Overlap = "terminate_other" // end the running one, and start at once
+	OverlapSkip           Overlap = "skip"            // record the new execution as skipped
+	OverlapBufferOne      Overlap = "buffer_one"      // one execution waits, and later executions are skipped
+	OverlapBufferAll      Overlap = "buffer_all"      // executions wait in order, up to a limit
+	OverlapCancelOther    Overlap = "cancel_other"    // cancel the running execution, and start when it has ended
+	OverlapTerminateOther Overlap = "terminate_other" // end the running execution, and start at once
 	OverlapAllowAll       Overlap = "allow_all"       // run side by side
-	OverlapQueue          Overlap = "queue"           // they wait in order, without a limit
+	OverlapQueue          Overlap = "queue"           // executions wait in order, without a limit
 )
 
 func jobPath(id string) string { return pathOf("/jobs/", id) }
@@ -110,24 +110,26 @@ func ifVersion(version uint64) http.Header {
 // Put creates a job or replaces its whole definition, and returns the job as stored. An unchanged definition creates no
 // new version. It needs the actions read and put.
 //
-// If an answer is lost, and another caller changes the job meanwhile, Put leaves that change. Its error then matches
+// If an answer is lost, and another caller changes the job meanwhile, Put does not undo that change. Its error then matches
 // ErrConflict and ErrUncertain.
 func (c *Client) Put(ctx context.Context, job Job) (Job, error) {
 	body, err := encodeJob(job)
 	if err = cmp.Or(checkJob("Job.ID", job.ID), err); err != nil {
 		return Job{}, err
 	}
-	for call := c.newCall(); ; {
+	call := c.newCall()
+	for {
 		version, err := call.versionToReplace(ctx, job)
 		if err != nil {
 			return Job{}, err
 		}
 		var stored jobJSON
 		err = call.do(ctx, request{method: http.MethodPut, path: jobPath(job.ID), header: ifVersion(version), body: body, status: http.StatusOK}, &stored)
-		switch outdated := refusal(err, http.StatusPreconditionFailed); {
+		outdated := refusal(err, http.StatusPreconditionFailed)
+		switch {
 		case outdated == nil:
 			return Job(stored), err
-		case call.isUncertain() && outdated.problem.Unchanged: // the request has met its own effect
+		case call.isUncertain() && outdated.problem.Unchanged: // an earlier request of this call has stored it
 			return call.readJob(ctx, job.ID)
 		case call.isUncertain() || job.Version != 0 || outdated.Code == "":
 			return Job{}, err
@@ -135,7 +137,7 @@ func (c *Client) Put(ctx context.Context, job Job) (Job, error) {
 	}
 }
 
-// versionToReplace returns the version that a put expects: the caller's, or else the present one.
+// versionToReplace returns the version that a put expects: job.Version if it is set, and otherwise the stored version.
 func (c *call) versionToReplace(ctx context.Context, job Job) (uint64, error) {
 	if job.Version != 0 {
 		return job.Version, nil
@@ -152,16 +154,16 @@ type DeleteOptions struct {
 	// Version is the Job.Version that the caller last saw. If the job has another one, it is not deleted (ErrConflict).
 	// Default: any.
 	Version uint64
-	// DropTriggers cancels triggers with a time that have not started. Without it, they cause ErrConflict.
+	// DropTriggers cancels the job's timed triggers that have not started. Without it, they make Delete return ErrConflict.
 	DropTriggers bool
-	// Erase does for the job what [Client.Erase] does for a group: it also removes its executions, versions and changes. It
-	// implies DropTriggers, and also works for a job that was deleted before. It needs chronoshttp.Config.AllowErase, and
-	// only the action erase. A repeat also erases a job that somebody has put since the first request.
+	// Erase also removes the job's executions, versions and changes, as [Client.Erase] does for a group. It implies
+	// DropTriggers, and also works for a job that was deleted before. It needs chronoshttp.Config.AllowErase, and only
+	// the action erase. If the client has to repeat the request, it also erases a job that somebody has put meanwhile.
 	Erase bool
 }
 
 // Delete removes a job, and cancels its unfinished executions. It returns ErrNotFound if there is no such job when the
-// call begins, and leaves one that somebody puts under the same ID afterwards. It needs the actions read and delete.
+// call begins. If somebody creates the job anew meanwhile, the new job stays. It needs the actions read and delete.
 func (c *Client) Delete(ctx context.Context, id string, o DeleteOptions) error {
 	if err := checkJob("id", id); err != nil {
 		return err
@@ -172,14 +174,17 @@ func (c *Client) Delete(ctx context.Context, id string, o DeleteOptions) error {
 	}
 	job, err := call.readJob(ctx, id)
 	query := url.Values{"drop_triggers": {strconv.FormatBool(o.DropTriggers)}}
-	for generation := job.State.Generation; err == nil; {
+	generation := job.State.Generation
+	for err == nil {
 		r := request{method: http.MethodDelete, path: jobPath(id), query: query, header: ifVersion(cmp.Or(o.Version, job.Version)), status: http.StatusNoContent}
 		refused := call.do(ctx, r, nil)
 		if outdated := refusal(refused, http.StatusPreconditionFailed); outdated == nil || outdated.Code == "" {
 			return refused
 		}
-		switch job, err = call.readJob(ctx, id); {
-		case errors.Is(err, ErrNotFound), err == nil && job.State.Generation != generation:
+		job, err = call.readJob(ctx, id)
+		isRecreated := err == nil && job.State.Generation != generation
+		switch {
+		case isRecreated || errors.Is(err, ErrNotFound):
 			return nil
 		case o.Version != 0:
 			return refused

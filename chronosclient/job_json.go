@@ -18,7 +18,7 @@ func (d *duration) UnmarshalText(text []byte) error {
 	return err
 }
 
-// definitionJSON has the fields of a definition that a Job has by name.
+// definitionJSON has the parts of a definition for which Job has a field of its own.
 type definitionJSON struct {
 	Schedule    string            `json:"schedule,omitempty"`
 	Handler     string            `json:"handler,omitempty"`
@@ -45,7 +45,7 @@ type retryJSON struct {
 	MaxLost     int      `json:"max_lost,omitempty"`
 }
 
-// encodeJob returns the body of a put. A field that the job has by name takes the place of that in More.
+// encodeJob returns the body of a put. A field of Job that is set overrides the entry of the same name in Job.More.
 func encodeJob(j Job) ([]byte, error) {
 	r := j.Retry
 	retry := retryJSON{r.MaxAttempts, duration(r.Initial), r.Multiplier, duration(r.Max), duration(r.MaxElapsed), r.NoJitter, r.MaxLost}

@@ -27,9 +27,9 @@ type request struct {
 	body         []byte        // JSON
 	status       int           // of a good answer
 	wait         time.Duration // for how long the server may hold it
-	repeatingFor time.Duration // with it, the scheduler refuses a trigger whose key may have expired
-	// retires says that its connection is not used again. A load balancer may have tied that to a node that has stopped.
-	retires bool
+	repeatingFor time.Duration // since the first uncertain request; the scheduler refuses a key that may have expired
+	// closesConnection closes the connection after this request. A load balancer may have tied it to a node that has stopped.
+	closesConnection bool
 }
 
 // get returns a request that reads.
@@ -37,8 +37,8 @@ func get(path string, query url.Values) request {
 	return request{method: http.MethodGet, path: path, query: query, status: http.StatusOK}
 }
 
-// pathOf returns the path of an ID in a collection, such as "/jobs/". Its slashes stay, unless a proxy would clean the
-// path, and so turn a/../b into b. For those, the API takes tildes.
+// pathOf returns the path of an ID in a collection, such as "/jobs/". If a proxy would clean the path, as it turns
+// a/../b into b, pathOf writes the ID's slashes as tildes, which the API accepts.
 func pathOf(collection, id string) string {
 	if inPath := "/" + id; path.Clean(inPath) != inPath {
 		id = strings.ReplaceAll(id, "/", "~")
@@ -50,7 +50,7 @@ func pathOf(collection, id string) string {
 type failure struct {
 	err           error
 	transient     bool          // a repeat may succeed
-	mayHaveEffect bool          // if the request writes
+	mayHaveEffect bool          // the server may have carried out the request
 	retryAfter    time.Duration // what a proxy has asked for
 }
 
@@ -68,8 +68,9 @@ func (c *Client) send(ctx context.Context, r request, out any) *failure {
 	if err != nil {
 		return &failure{err: err}
 	}
-	req.URL.RawQuery, req.Close = r.query.Encode(), r.retires
-	if maps.Copy(req.Header, r.header); r.body != nil {
+	req.URL.RawQuery, req.Close = r.query.Encode(), r.closesConnection
+	maps.Copy(req.Header, r.header)
+	if r.body != nil {
 		req.Header.Set("Content-Type", "application/json")
 	}
 	if r.repeatingFor > 0 {
@@ -101,13 +102,14 @@ func (c *Client) send(ctx context.Context, r request, out any) *failure {
 	return nil
 }
 
-// An answer can tell itself from the JSON of another server, which would decode to its zero value.
+// An answer is a decoded body that can check its required fields. The JSON of another server would leave them empty.
 type answer interface{ isComplete() bool }
 
 // noAnswer returns the failure of a request whose answer has not arrived. Its error lacks the query, which may name a
 // customer.
 func (r request) noAnswer(base string, err error, maybeSent bool) *failure {
-	if withQuery := (*url.Error)(nil); errors.As(err, &withQuery) {
+	var withQuery *url.Error
+	if errors.As(err, &withQuery) {
 		err = withQuery.Err
 	}
 	return &failure{err: &url.Error{Op: r.method, URL: base + r.path, Err: err}, transient: !isMisconfigured(err), mayHaveEffect: maybeSent}
@@ -120,8 +122,13 @@ func badAnswer(resp *http.Response, body []byte) *failure {
 		e.Location = (&url.URL{Scheme: to.Scheme, Host: to.Host, Path: to.Path}).String()
 	}
 	var retryAfter time.Duration
-	if p := (problem{}); json.Unmarshal(body, &p) == nil && p.Code != "" && strings.HasSuffix(p.Type, "#"+p.Code) {
-		e.Code, e.Detail, e.problem = p.Code, cmp.Or(p.Detail, p.Title), p // its Retry-After says nothing about other nodes
+	var p problem
+	err := json.Unmarshal(body, &p)
+	isOfScheduler := err == nil && p.Code != "" && strings.HasSuffix(p.Type, "#"+p.Code)
+	if isOfScheduler { // a node's Retry-After does not count, because another node may answer at once
+		e.Code = p.Code
+		e.Detail = cmp.Or(p.Detail, p.Title)
+		e.problem = p
 	} else if seconds, err := strconv.ParseUint(resp.Header.Get("Retry-After"), 10, 16); err == nil {
 		retryAfter = time.Duration(seconds) * time.Second
 	}

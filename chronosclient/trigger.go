@@ -16,14 +16,15 @@ import (
 type TriggerRequest struct {
 	// At is when the execution starts. Default: now.
 	At time.Time
-	// Key makes calls idempotent: all with the same key for the same job return the same execution, until the job's
-	// Retention.Age after its end, by default for 30 days. Set it if your program repeats the call. At most 256 bytes.
+	// Key makes the call idempotent: calls with the same key for the same job return the same execution. The key lasts
+	// for the job's Retention.Age after the execution has ended, by default 30 days. Set it if your program repeats the
+	// call. At most 256 bytes.
 	//
 	// Default: a random key for this call, which keeps the execution for 15 minutes after its end.
 	Key string
 	// Group says what the trigger is about, such as an order. A group's triggers run in order. At most 256 bytes.
 	Group string
-	// Replace replaces the earlier triggers of the Group. A repeat of this call does not replace later ones.
+	// Replace replaces the earlier triggers of the Group. If the client repeats the request, later triggers stay.
 	Replace bool
 	// MaxDelay limits how far Replace postpones a trigger. Default: no limit.
 	MaxDelay time.Duration
@@ -35,7 +36,7 @@ type TriggerRequest struct {
 	Note string
 }
 
-// check finds the mistakes that depend on the data of one item, so that they stop a list before a part of it is stored.
+// check refuses a request with a missing, malformed or oversized field. So TriggerAll fails before it stores a part of its list.
 func (req TriggerRequest) check() error {
 	if req.Replace && req.Group == "" {
 		return invalid("TriggerRequest.Group", "is required with Replace")
@@ -47,7 +48,7 @@ func (req TriggerRequest) check() error {
 	)
 }
 
-// temporaryKeyPrefix is chronos.TemporaryKeyPrefix. To a release that lacks it, such a key is like any other.
+// temporaryKeyPrefix equals chronos.TemporaryKeyPrefix. An older server treats such a key like any other.
 const temporaryKeyPrefix = "chronos.temp:"
 
 // triggerJSON has only fields that the previous release knows, because a server refuses others.
@@ -68,8 +69,8 @@ type payloadJSON struct {
 	Binary []byte  `json:"payload_base64,omitempty"`
 }
 
-// payloadFor returns a payload in base64, because the escapes of a text can exceed the limit of a body. Only a text
-// can say that it is empty.
+// payloadFor encodes a payload in base64, because the escapes of a JSON string could exceed the limit of a body. An empty
+// payload goes as an empty string, because empty base64 means no payload.
 func payloadFor(b []byte) payloadJSON {
 	if b != nil && len(b) == 0 {
 		return payloadJSON{Text: new(string)}
@@ -77,7 +78,7 @@ func payloadFor(b []byte) payloadJSON {
 	return payloadJSON{Binary: b}
 }
 
-// encodeTrigger returns the JSON of a trigger, with the key that all its repeats have.
+// encodeTrigger returns the JSON of a trigger. It adds a random key if the client may repeat a request that has no key.
 func (c *Client) encodeTrigger(req TriggerRequest) ([]byte, error) {
 	if err := req.check(); err != nil {
 		return nil, err
@@ -92,7 +93,8 @@ func (c *Client) encodeTrigger(req TriggerRequest) ([]byte, error) {
 	return body, nil
 }
 
-// triggered returns the execution of a trigger. A key of the client can only have met an earlier request of the same call.
+// triggered returns the execution of a trigger. Without a key of the caller it is no duplicate, because the random key
+// can only match an earlier request of the same call.
 func (x executionJSON) triggered(req TriggerRequest) Execution {
 	x.Duplicate = x.Duplicate && req.Key != ""
 	return x.execution()
@@ -119,11 +121,12 @@ const (
 	partMaxBytes    = 512 << 10
 )
 
-// TriggerAll is Trigger for any number of requests, and much faster. They take effect in order, and the execution at an
-// index is that of the request at the same index.
+// TriggerAll stores any number of items of a job, much faster than a Trigger for each. It stores them in order, and
+// returns an execution for each request, in the same order.
 //
-// It checks the sizes of all, and then sends up to 400 at a time, so it may store only a part. After an error,
-// requests[len(result):] are left. If the error matches ErrUncertain, up to 400 of those may be stored, too.
+// It first checks the sizes of all requests, and then sends up to 400 at a time, so it may store only some. After an
+// error, requests[len(result):] remain to be stored. If the error matches ErrUncertain, up to 400 of these may be stored
+// already.
 func (c *Client) TriggerAll(ctx context.Context, job string, requests []TriggerRequest) ([]Execution, error) {
 	if err := checkJob("job", job); err != nil {
 		return nil, err
@@ -136,7 +139,10 @@ func (c *Client) TriggerAll(ctx context.Context, job string, requests []TriggerR
 		}
 	}
 	out := make([]Execution, 0, len(requests))
-	for most, call, unsure := partMaxTriggers, c.newCall(), 0; len(out) < len(requests); {
+	most := partMaxTriggers
+	call := c.newCall()
+	unsure := 0 // a failed request may have stored the triggers below this index
+	for len(out) < len(requests) {
 		part := firstPart(encoded[len(out):], most)
 		stored, err := call.triggerPart(ctx, job, part)
 		if call.isUncertain() {
@@ -162,15 +168,18 @@ func (c *Client) TriggerAll(ctx context.Context, job string, requests []TriggerR
 // firstPart returns the triggers from the beginning of a list that fit into a request, at least one.
 func firstPart(triggers [][]byte, most int) [][]byte {
 	n := 1
-	for size := len(triggers[0]); n < min(len(triggers), most); n++ {
-		if size += len(triggers[n]); size > partMaxBytes {
+	size := len(triggers[0])
+	for ; n < min(len(triggers), most); n++ {
+		size += len(triggers[n])
+		if size > partMaxBytes {
 			break
 		}
 	}
 	return triggers[:n]
 }
 
-// triggerPart stores triggers with one request. A repeat sends all of them, and their keys sort out those that are stored.
+// triggerPart stores triggers with one request. A repeat sends them all again, and the server recognizes the stored
+// triggers by their keys.
 func (c *call) triggerPart(ctx context.Context, job string, part [][]byte) ([]executionJSON, error) {
 	body := slices.Concat([]byte(`{"triggers":[`), bytes.Join(part, []byte(",")), []byte("]}"))
 	stored := triggeredJSON{sent: len(part)}

@@ -15,7 +15,7 @@ type TypedJob[T any] struct {
 // For returns a job whose payloads are sent as JSON, which is what a function of chronos.Define expects.
 func For[T any](c *Client, job string) *TypedJob[T] { return &TypedJob[T]{c, job} }
 
-// Trigger is [Client.Trigger] with a typed payload. Leave req.Payload nil.
+// Trigger stores one item with the payload as JSON, and returns its execution. Leave req.Payload nil. See [Client.Trigger].
 func (j *TypedJob[T]) Trigger(ctx context.Context, payload T, req TriggerRequest) (Execution, error) {
 	if err := encodePayload(&req, payload); err != nil {
 		return Execution{}, err
@@ -23,8 +23,8 @@ func (j *TypedJob[T]) Trigger(ctx context.Context, payload T, req TriggerRequest
 	return j.client.Trigger(ctx, j.id, req)
 }
 
-// TriggerAll is [Client.TriggerAll] with typed payloads. request returns the options for one of them, such as its
-// Group. If it is nil, there are none.
+// TriggerAll stores an item for each payload, in order. It calls request for the options of each item, such as its
+// Group; request may be nil. [Client.TriggerAll] says what is stored after an error.
 func (j *TypedJob[T]) TriggerAll(ctx context.Context, payloads []T, request func(T) TriggerRequest) ([]Execution, error) {
 	requests := make([]TriggerRequest, len(payloads))
 	for i, payload := range payloads {
@@ -38,7 +38,7 @@ func (j *TypedJob[T]) TriggerAll(ctx context.Context, payloads []T, request func
 	return j.client.TriggerAll(ctx, j.id, requests)
 }
 
-// Cancel is [Client.CancelGroup] for this job.
+// Cancel cancels the unfinished executions of one group of this job, and returns their number. See [Client.CancelGroup].
 func (j *TypedJob[T]) Cancel(ctx context.Context, group string) (int, error) {
 	return j.client.CancelGroup(ctx, j.id, group)
 }
@@ -48,7 +48,7 @@ func encodePayload[T any](req *TriggerRequest, payload T) (err error) {
 	if req.Payload != nil {
 		return invalid("TriggerRequest.Payload", "must be nil: the typed payload takes its place")
 	}
-	if req.Payload, err = json.Marshal(&payload); err != nil { // a pointer finds all methods that encode
+	if req.Payload, err = json.Marshal(&payload); err != nil { // the pointer also finds a MarshalJSON with a pointer receiver
 		return invalid("payload", "cannot be stored as JSON: "+err.Error())
 	}
 	return nil
