@@ -12,13 +12,15 @@ import (
 )
 
 // Store keeps files under names. The scheduler chooses the names, which consist of at most 200 ASCII letters,
-// digits, hyphens and dots. It never uses one twice, and leaves files with other names alone. The names of
-// backups end in ".backup". Other files have no content, and are never opened: the scheduler writes one about every ten
-// seconds, as its lock. List must show a file as soon as Put has returned, or two schedulers can miss each other's locks.
+// digits, hyphens and dots. It never uses a name twice, and leaves files with other names alone.
 //
-// The methods must be safe for concurrent use, and should return when their context ends. The scheduler ends
-// it after two minutes without progress, and repeats what has failed. List shows no progress, so it has ten minutes
-// at first, and then four times its usual duration, but at least two minutes.
+// The names of backups end in ".backup". The scheduler's other files are empty, and it never opens them. Most are lock
+// files, of which it writes one about every ten seconds. List must show a file as soon as Put has returned, or two
+// schedulers can miss each other's locks.
+//
+// The methods must be safe for concurrent use, and should return when their context ends. The scheduler ends the
+// context after two minutes without progress, and repeats a call that has failed. List shows no progress, so it has ten
+// minutes at first, and later four times its usual duration, but at least two minutes.
 type Store interface {
 	// Put reads r to its end, and stores the content durably. Its size is not known in advance. The name
 	// must not appear in List before the file is whole, and never if reading r fails.
@@ -29,7 +31,7 @@ type Store interface {
 	// List returns the names of all files, in any order. A store that is missing or cannot be reached must
 	// return an error: an empty list lets a new scheduler start without jobs.
 	List(ctx context.Context) ([]string, error)
-	// Delete removes a file. It is not an error if there is none. If it always fails, backups still work.
+	// Delete removes a file. A missing file is not an error. If Delete always fails, backups still work, and old files stay.
 	Delete(ctx context.Context, name string) error
 }
 

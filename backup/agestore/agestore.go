@@ -38,7 +38,7 @@ type Config struct {
 // before encryption. So it hides the content from those who can read s, but does not protect against those who
 // can write there.
 //
-// A restore passes over a damaged backup, but fails at one for which it has no key.
+// A restore skips a damaged backup, and tries the next older backup. It fails if no key in c opens a backup.
 func New(s backup.Store, c Config) (backup.Store, error) {
 	if s == nil {
 		return nil, errors.New("agestore: the store is nil")
@@ -83,7 +83,7 @@ func (s *store) Put(ctx context.Context, name string, plain io.Reader) error {
 	return s.Store.Put(ctx, name, encrypted)
 }
 
-// magic begins every encrypted file. A scheduler refuses a file that begins so, and tries no older one.
+// magic begins every encrypted file. A scheduler without this store refuses such a file, and tries no older backup.
 const magic = "age-encryption"
 
 func (s *store) Open(ctx context.Context, name string) (io.ReadCloser, error) {
@@ -118,7 +118,8 @@ func (f *file) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// explain tells the three causes of an error apart. Only damage lets a restore go on with an older backup.
+// explain returns the cause of an error: a failure of the underlying store, a wrong key, or damage. Only damage lets a
+// restore go on with an older backup.
 func (f *file) explain(err error) error {
 	if errors.Is(err, errWrongKey) {
 		return cmp.Or(f.source.err, err)

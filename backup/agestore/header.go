@@ -9,12 +9,14 @@ import (
 	"filippo.io/age"
 )
 
-// The header of an age file has a stanza for each recipient. Only the right key can check it, so a damaged stanza
-// looks like one for another key. Trying an older backup does not tell them apart either: that may be from before
-// the key was replaced. So the last stanza is a checksum of the others. Other programs ignore it.
+// checksumType names the last stanza of a header, which is a checksum of the other stanzas. Other programs ignore it.
+//
+// The header of an age file has a stanza for each recipient, which only that recipient's key can check. Without the
+// checksum, a damaged stanza would look like a stanza for another key. Trying an older backup would not tell the two
+// cases apart, because the key may have been replaced since.
 const checksumType = "chronos-crc32"
 
-// checksumOf returns the stanza that follows the given ones.
+// checksumOf returns a stanza with the checksum of the given stanzas.
 func checksumOf(stanzas []*age.Stanza) *age.Stanza {
 	sum := crc32.NewIEEE()
 	for _, s := range stanzas {
@@ -23,7 +25,7 @@ func checksumOf(stanzas []*age.Stanza) *age.Stanza {
 	return &age.Stanza{Type: checksumType, Args: []string{fmt.Sprintf("%08x", sum.Sum32())}}
 }
 
-// checkedRecipients is one recipient that writes the stanzas of several, and their checksum.
+// checkedRecipients is an age.Recipient that writes the stanzas of several recipients, followed by their checksum.
 type checkedRecipients []age.Recipient
 
 func (all checkedRecipients) Wrap(fileKey []byte) (stanzas []*age.Stanza, err error) {
@@ -37,7 +39,8 @@ func (all checkedRecipients) Wrap(fileKey []byte) (stanzas []*age.Stanza, err er
 	return append(stanzas, checksumOf(stanzas)), nil
 }
 
-// headerCheck is the identity that comes after all keys. It opens nothing, and says why they have not.
+// headerCheck is the identity that age tries after all keys have failed. It decrypts nothing; its error says whether the
+// keys are wrong or the header is damaged.
 type headerCheck struct{}
 
 var (
@@ -49,7 +52,7 @@ func (headerCheck) Unwrap(stanzas []*age.Stanza) ([]byte, error) {
 	i := slices.IndexFunc(stanzas, func(s *age.Stanza) bool { return s.Type == checksumType })
 	noMatch := &age.NoIdentityMatchError{}
 	switch {
-	case i < 0: // of an earlier release, or of the program age
+	case i < 0: // an earlier release or the program age has written the file
 		return nil, fmt.Errorf("%w (%w)", errUnchecked, noMatch)
 	case slices.Equal(stanzas[i].Args, checksumOf(stanzas[:i]).Args):
 		return nil, fmt.Errorf("%w (%w)", errWrongKey, noMatch)

@@ -12,19 +12,19 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
-// chain finds credentials as the client's own chain does, and like that one it goes on without any, which some
-// buckets allow. But it remembers why it has found none, so that "Access Denied" comes with its cause.
+// chain looks for credentials in the same places as minio's default chain. If it finds none, requests are anonymous,
+// which some buckets allow. Unlike minio's chain, it remembers why, so that "Access Denied" comes with its cause.
 type chain struct {
 	sources []source
 	current credentials.Provider   // nil while requests are anonymous
-	cause   atomic.Pointer[string] // why they are; nil if they are not
+	cause   atomic.Pointer[string] // why requests are anonymous; nil if they have credentials
 }
 
 // A source is a place that may have credentials.
 type source struct {
 	credentials.Provider
 	name     string
-	describe func(error) string // without secrets
+	describe func(error) string // returns the text of an error without secrets
 }
 
 func newChain() *chain {
@@ -65,7 +65,7 @@ func (c *chain) RetrieveWithCredContext(cc *credentials.CredContext) (credential
 	return credentials.Value{SignerType: credentials.SignatureAnonymous}, nil
 }
 
-// explain adds to the error of a request why it had no credentials, if that was so.
+// explain adds to the error of an anonymous request why no credentials were found.
 func (c *chain) explain(err error) error {
 	if cause := c.cause.Load(); cause != nil {
 		return fmt.Errorf("%w (the request had no credentials; %s)", err, *cause)
@@ -75,7 +75,8 @@ func (c *chain) explain(err error) error {
 
 // describeProfileError leaves out what an error quotes from a file, because that may be a secret key.
 func describeProfileError(err error) string {
-	if unreadable := (*fs.PathError)(nil); errors.As(err, &unreadable) {
+	var unreadable *fs.PathError
+	if errors.As(err, &unreadable) {
 		return unreadable.Error()
 	}
 	text := err.Error()
@@ -87,7 +88,8 @@ func describeProfileError(err error) string {
 
 // describeRoleError leaves out the URL of a request, and the tokens that an answer may repeat.
 func describeRoleError(err error) string {
-	if failed := (*url.Error)(nil); errors.As(err, &failed) {
+	var failed *url.Error
+	if errors.As(err, &failed) {
 		err = failed.Err
 	}
 	tokens := []string{os.Getenv("AWS_CONTAINER_AUTHORIZATION_TOKEN")}
@@ -97,7 +99,8 @@ func describeRoleError(err error) string {
 	}
 	text := err.Error()
 	for _, token := range tokens {
-		if token = strings.TrimSpace(token); token != "" {
+		token = strings.TrimSpace(token)
+		if token != "" {
 			text = strings.ReplaceAll(text, token, "[token]")
 		}
 	}

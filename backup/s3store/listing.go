@@ -9,13 +9,13 @@ import (
 	"strings"
 )
 
-// checkedListings is a transport that refuses a listing that is not of an object storage. The client takes many
-// a web page for an empty listing, which would let a scheduler start without its jobs.
+// checkedListings is a transport that refuses a listing which does not come from an object storage. The minio client
+// takes many web pages for empty listings, which would let a scheduler start without its jobs.
 type checkedListings struct{ http.RoundTripper }
 
 var errNoListing = errors.New("the server does not answer as an object storage; check Config.Endpoint")
 
-// listingStart is how many bytes of a listing have the name of its first element.
+// listingStart is how many bytes of a listing are read to find its first XML element.
 const listingStart = 4 << 10
 
 func (c checkedListings) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -39,7 +39,8 @@ func (c checkedListings) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // isListing reports whether a text begins with the element ListBucketResult, or a service's variant of that name.
 func isListing(start []byte) bool {
-	for decoder := xml.NewDecoder(bytes.NewReader(start)); ; {
+	decoder := xml.NewDecoder(bytes.NewReader(start))
+	for {
 		token, err := decoder.Token()
 		if err != nil {
 			return false

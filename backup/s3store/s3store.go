@@ -39,7 +39,7 @@ type Config struct {
 	Region string
 	// AccessKey and SecretKey are fixed credentials. Set both or neither. By default they come from the
 	// variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, from ~/.aws/credentials, or from the role of
-	// the pod, task or machine, in this order. If none of these has any, requests are anonymous, and their
+	// the pod, task or machine, in this order. If no place has credentials, requests are anonymous, and their
 	// errors say what has failed in each place.
 	AccessKey, SecretKey string
 	// ServerSideEncryption asks the service to encrypt each file: "AES256" with its own keys (SSE-S3), or
@@ -82,7 +82,7 @@ func New(c Config) (backup.Store, error) {
 	return s, nil
 }
 
-// client returns the client, which gets its credentials from found unless c has some.
+// client returns a minio client. It uses the fixed credentials of c if there are any, and otherwise asks found.
 func (c Config) client(endpoint *url.URL, found *chain) (_ *minio.Core, err error) {
 	options := &minio.Options{Creds: credentials.New(found), Secure: endpoint.Scheme == "https", Region: c.Region, MaxRetries: tries}
 	if c.AccessKey != "" {
@@ -103,9 +103,10 @@ func isBare(u *url.URL) bool {
 	return isHTTP && u.Host != "" && u.User == nil && strings.Trim(u.Path, "/") == "" && u.RawQuery == ""
 }
 
-// encryption returns what uploads ask the service for, nil for the bucket's default.
+// encryption returns the server-side encryption that uploads request, or nil for the bucket's default.
 func (c Config) encryption() (encrypt.ServerSide, error) {
-	switch kind := c.ServerSideEncryption; {
+	kind := c.ServerSideEncryption
+	switch {
 	case kind == "aws:kms" || kind == "" && c.KMSKeyID != "":
 		return encrypt.NewSSEKMS(c.KMSKeyID, nil)
 	case kind == "AES256" && c.KMSKeyID == "":
@@ -124,7 +125,7 @@ type store struct {
 	prefix     string // empty, or with a slash at its end
 }
 
-// failed adds the place to an error, and why the request had no credentials.
+// failed adds the bucket and the prefix to an error. For an anonymous request, it also adds why there were no credentials.
 func (s *store) failed(err error) error {
 	if err == nil {
 		return nil
