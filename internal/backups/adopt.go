@@ -2,9 +2,10 @@ package backups
 
 import "context"
 
-// AdoptNewest is for a cluster that a person has recovered from its survivors. If the lost nodes have written a backup
-// whose claim no survivor has received, it commits that claim, so that the next backups are written and rank above it.
-// It returns the name of that file, and "" if there is none. The backups of a cluster with another ID stay another's.
+// AdoptNewest lets a cluster go on with its backups after a person has recovered it from its survivors. The lost nodes
+// may have written a backup whose claim no survivor has received. AdoptNewest commits that claim, so that the next backups
+// are written and rank above it. It returns the name of the adopted backup, or "" if there is none. It never adopts
+// the backup of a cluster with another ID.
 func (k *Keeper) AdoptNewest(ctx context.Context, cluster string) (name string, err error) {
 	v, err := k.readFiles(ctx, k.inLogOrder(k.listAnew))
 	if err != nil || len(v.claimed) == 0 || v.ownsNewest() {

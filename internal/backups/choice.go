@@ -11,7 +11,7 @@ import (
 	"github.com/chronos-go/chronos/backup"
 )
 
-// ErrNoBackup means that a store has no backup of those that were asked for.
+// ErrNoBackup means that a store has no backup that fits the options.
 var ErrNoBackup = errors.New("the store has no backup")
 
 // A Choice is what a new scheduler can restore.
@@ -46,12 +46,12 @@ func choiceFrom(ctx context.Context, s backup.Store, l listing) (*Choice, error)
 	return &Choice{store: s, undos: l.undos, All: files}, err
 }
 
-// WentBack reports whether a scheduler has gone back to before this time.
+// WentBack reports whether a scheduler has already applied this time as its Backups.RestoreBefore.
 func (c *Choice) WentBack(before time.Time) bool {
 	return slices.ContainsFunc(c.undos, func(u undo) bool { return u.before == uint64(before.UnixNano()) })
 }
 
-// Newest returns the backups that are not set aside, newest first. There is at least one.
+// Newest returns the backups that are not set aside, newest first, or ErrNoBackup.
 func (c *Choice) Newest() ([]File, error) {
 	files := slices.DeleteFunc(slices.Clone(c.All), func(f File) bool { return f.SetAside })
 	if len(files) == 0 {
@@ -60,23 +60,28 @@ func (c *Choice) Newest() ([]File, error) {
 	return files, nil
 }
 
-// Before returns the backups that have nothing from a time or later, newest first. There is at least one. Those that
-// were set aside by then are of a state that the scheduler did not have at that time.
+// Before returns the backups that contain no change from t or later, newest first, or ErrNoBackup. It leaves out the
+// backups that were already set aside at t, because the scheduler did not have their state then.
 func (c *Choice) Before(ctx context.Context, t time.Time) ([]File, error) {
 	files := slices.DeleteFunc(slices.Clone(c.All), func(f File) bool { return !f.Time.Before(t) || f.SetAside && f.setAsideAt.Before(t) })
 	for ; len(files) > 0; files = files[1:] {
 		head, err := headOf(ctx, c.store, files[0]) // the name has the time at which its writer began, in whole seconds
-		if IsDamage(err) || err == nil && max(head.GetAt(), head.GetUntil()) < t.UnixNano() {
+		if IsDamage(err) {                          // the restore reports it, and tries the next
 			return files, nil
-		} else if err != nil {
+		}
+		if err != nil {
 			return nil, err
+		}
+		if max(head.GetAt(), head.GetUntil()) < t.UnixNano() {
+			return files, nil
 		}
 	}
 	return nil, fmt.Errorf("%w from before %s (Backups.RestoreBefore); the oldest is of %s",
 		ErrNoBackup, t.UTC().Format(time.RFC3339), c.All[len(c.All)-1].Time.Format(time.RFC3339))
 }
 
-// GoBack notes in the store that a scheduler restores a file because it was asked for the state before a time.
+// GoBack stores an undo, which sets aside all backups that are newer than to. before is the Backups.RestoreBefore that
+// has chosen to.
 func (c *Choice) GoBack(ctx context.Context, to File, before time.Time) error {
 	u := undo{
 		number: 1, time: time.Now(), before: uint64(before.UnixNano()), nonce: rand.Uint32(),

@@ -1,7 +1,7 @@
 // Package backups writes a scheduler's automatic backups to a store, verifies them and removes old ones.
 //
-// A Lock makes a new scheduler wait for the last backup of the old one. It cannot stop a writer that was taken for dead,
-// or a copy of its directory, which cannot be told from the original. So these rules keep two writers apart:
+// A Lock makes a new scheduler wait for the last backup of its predecessor. It cannot stop a writer that was taken for dead.
+// Nor can it stop a copy of a writer's directory, which looks like the original. So these rules keep two writers apart:
 //
 //   - Before a scheduler writes a backup, it commits a claim with a random ticket, and puts that ticket into
 //     the file's name. A file belongs to a state if that state knows its ticket. A restored state knows the
@@ -9,7 +9,7 @@
 //   - A scheduler writes only if the newest file belongs to its state. That stops a machine that comes back.
 //   - The exception is a scheduler that has used the store without a break since before the writer of that
 //     file began. That writer is then a copy, which stops when it sees the original's next file.
-//   - A recovery is a person's decision that a state goes on. That state claims the newest file of its lost nodes.
+//   - After a person has recovered a cluster, the survivors claim the newest file of the lost nodes.
 //   - A writer removes the files of other processes only after they have had an hour to object in this way,
 //     and never within an hour after its state was restored.
 //
@@ -17,8 +17,8 @@
 // rank below all that they write:
 //
 //   - It uses the newest claim that it has applied. Files of one claim are ordered by their position in the log.
-//   - If its cluster has never claimed a backup, the file is unclaimed. That ranks above the backup from which the
-//     cluster was restored, and below its first claim. It belongs to nobody, so it stops no writer.
+//   - If its cluster has never claimed a backup, the file is unclaimed. It ranks above the backup from which the
+//     cluster was restored, and below the cluster's first claim. It belongs to nobody, so it stops no writer.
 package backups
 
 import (
@@ -33,17 +33,17 @@ import (
 type File struct {
 	Name string
 	Time time.Time // in whole seconds. The file has all that was acknowledged before
-	// SetAside says that a scheduler has gone back to an older backup, so that a restore passes this one over.
+	// SetAside reports whether a scheduler has gone back to an older backup, so that a restore skips this file.
 	SetAside   bool
 	setAsideAt time.Time
 
 	number uint64 // of its claim. It orders the files, whatever the clocks say
-	index  uint64 // in the log. It orders those of one claim
+	index  uint64 // in the log. It orders the files of one claim
 	ticket uint64
 	since  int64  // Unix milliseconds since which its writer had the store without a break
 	digest uint64 // of its content
 
-	unclaimed bool // number is that of the claim before it, and ticket is only random
+	unclaimed bool // the file has no claim: number belongs to the previous claim, and ticket is only random
 }
 
 const (
@@ -97,7 +97,7 @@ func compareFiles(a, b File) int {
 	return cmp.Or(cmp.Compare(b.rank(), a.rank()), cmp.Compare(b.index, a.index), strings.Compare(b.Name, a.Name))
 }
 
-// rank puts an unclaimed file between the claim before it and the next one.
+// rank returns a number that orders files by their claims. An unclaimed file ranks between the previous claim and the next.
 func (f File) rank() uint64 {
 	if f.unclaimed {
 		return 2*f.number + 1
@@ -105,7 +105,7 @@ func (f File) rank() uint64 {
 	return 2 * f.number
 }
 
-// rivals reports whether only their positions in the log say which of two files is newer.
+// rivals reports whether two files have the same rank, so that only their positions in the log say which is newer.
 func (f File) rivals(other File) bool { return f.rank() == other.rank() }
 
 // Claim returns the claim by which a restored state counts the file as its own. An unclaimed file uses up a

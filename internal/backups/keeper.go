@@ -23,9 +23,9 @@ type Config struct {
 	Keep     int
 	KeepDays int
 	Logger   *slog.Logger
-	// Vital says that the next start may have nothing but the backups, so that the last one is worth all its time.
+	// Vital reports whether the next start may have nothing but the backups. WriteLast then tries until its time is up.
 	Vital bool
-	// Single says that the state has one copy, except during a handover. Hurry then also works on a node that does not lead.
+	// Single reports whether only one node has the state, except during a handover. Hurry then also works on a follower.
 	Single bool
 
 	Lock  *Lock
@@ -48,7 +48,7 @@ type Status struct {
 	Newest  File // of this state; zero if there is none
 	Overdue bool
 	Err     error
-	// Displaced says that another scheduler has taken the store, so that this one writes no backups.
+	// Displaced reports whether another scheduler has taken the store, so that this scheduler writes no backups.
 	Displaced bool
 }
 
@@ -68,11 +68,11 @@ type Keeper struct {
 	hurry chan struct{} // asks for a backup before it is due
 
 	uploading  atomic.Pointer[upload] // nil if there is none
-	uploadTook atomic.Int64           // the duration of the last one; 0 before the first
+	uploadTook atomic.Int64           // the duration of the last upload; 0 before the first
 
 	// One goroutine at a time uses these.
-	wasDown     bool            // the process has started with state, and a successor may have taken the lock before that
-	ownedSince  time.Time       // since when each look has found the store to be this state's; zero if the last has not
+	wasDown     bool            // the process has started without waiting for the lock, which a successor may have taken
+	ownedSince  time.Time       // since when the store has belonged to this state at each look; zero if not at the last
 	lastRound   time.Time       // when it ended, by the wall clock, which also runs while the machine sleeps
 	writesFrom  time.Time       // when this process wrote its first backup, or its first after another writer's
 	restoredAt  time.Time       // when the state was last restored from a backup, as of the last look
@@ -80,7 +80,7 @@ type Keeper struct {
 	verified    string          // the newest file that this process has read back
 	damaged     string          // the newest file that it has found damaged, and could not remove
 	unsavedFrom uint64          // the first log entry that the store may lack after WriteLast
-	logged      *store.Snapshot // the state after the whole log; only in WriteOnlyLast
+	logged      *store.Snapshot // the state after the whole log; only in WriteOnlyLast and SaveOrphan
 	unlisted    ownChanges
 	failing     lasting.Condition
 	displaced   lasting.Condition
@@ -124,13 +124,15 @@ func (k *Keeper) HasAll() bool {
 	defer content.Release()
 	digest, err := content.ContentDigest()
 	newest := k.Status().Newest
-	return err == nil && newest.Name != "" && newest.digest == digest || content.Applied().GetIndex() < k.unsavedFrom
+	equalsNewest := err == nil && newest.Name != "" && newest.digest == digest
+	return equalsNewest || content.Applied().GetIndex() < k.unsavedFrom
 }
 
 func (k *Keeper) lookEvery() time.Duration { return min(k.Interval, lookMax) }
 
 func (k *Keeper) run(ctx context.Context) {
-	for hurried := false; ctx.Err() == nil; {
+	hurried := false
+	for ctx.Err() == nil {
 		wait, err := k.round(ctx, hurried)
 		if ctx.Err() != nil {
 			return
@@ -140,7 +142,8 @@ func (k *Keeper) run(ctx context.Context) {
 	}
 }
 
-// hurryDelay spares a backup if a stop comes to the last one at once, or if this node hands over its leadership.
+// hurryDelay is how long the backup of a drain waits. It is not needed if the last backup begins meanwhile, or if this node
+// hands over its leadership.
 const hurryDelay = 250 * time.Millisecond
 
 // Hurry has the leader write a backup now, if something has changed. Call it when a drain begins.
@@ -153,11 +156,14 @@ func (k *Keeper) Hurry() {
 
 // rest waits for the next round, and reports whether Hurry has asked for it. A backup of another writer ends the wait.
 func (k *Keeper) rest(ctx context.Context, wait time.Duration) (hurried bool) {
-	for next := time.After(wait); ; {
+	next := time.After(wait)
+	for {
 		select {
 		case newest := <-k.Lock.newest:
 			_, own := k.written[newest]
-			if st := k.Status(); (own || newest == st.Newest.Name) && !st.Displaced {
+			st := k.Status()
+			isKnown := own || newest == st.Newest.Name
+			if isKnown && !st.Displaced {
 				continue
 			}
 		case <-k.hurry:
@@ -179,7 +185,8 @@ func (k *Keeper) round(ctx context.Context, hurried bool) (wait time.Duration, e
 		list = k.listForDrain
 	}
 	v, err := k.lookAndJudge(ctx, list)
-	if writes := k.Leads() || hurried && k.Single; err != nil || !writes {
+	writes := k.Leads() || (hurried && k.Single)
+	if err != nil || !writes {
 		return wait, err
 	}
 	if needed, err := k.needsBackup(ctx, v); err != nil || !needed {
@@ -194,8 +201,8 @@ func (k *Keeper) round(ctx context.Context, hurried bool) (wait time.Duration, e
 	return wait, k.writeCurrent(ctx, v, list)
 }
 
-// lookAndJudge is look, and notes whose the store is. A node that is behind may not know the claim of its own leader,
-// so it counts as displaced only after it has caught up.
+// lookAndJudge compares the store with the state, and tells the lock and the status who owns the store. A node that is
+// behind may not know the claim of its own leader, so it counts as displaced only after it has caught up.
 func (k *Keeper) lookAndJudge(ctx context.Context, list lister) (view, error) {
 	v, err := k.look(ctx, list)
 	if errors.Is(err, ErrOtherWriter) {
@@ -258,7 +265,7 @@ func (k *Keeper) look(ctx context.Context, list lister) (v view, err error) {
 	k.restoredAt = time.Unix(0, v.claims.GetRestoredAt())
 	brokenFrom, lockBroke := k.Lock.brokenSince(k.Status().Newest.Time)
 	if len(v.claimed) == 0 || v.ownsNewest() {
-		if k.wasDown && v.ownsNewest() { // a lock from before its newest backup or its restore is that of a predecessor
+		if k.wasDown && v.ownsNewest() { // a lock from before the newest backup or the restore belongs to a predecessor
 			err = k.checkNoSuccessor(v, slices.MaxFunc([]time.Time{v.claimed[0].Time, k.restoredAt}, time.Time.Compare))
 		} else if lockBroke {
 			err = k.checkNoSuccessor(v, brokenFrom)
@@ -276,7 +283,7 @@ func (k *Keeper) look(ctx context.Context, list lister) (v view, err error) {
 	other := v.claimed[0]
 	k.writesFrom = time.Time{}
 	wasThereFirst := !lockBroke && !k.ownedSince.IsZero() && k.ownedSince.UnixMilli() < other.since
-	if !wasThereFirst || v.claims == nil { // the other is no copy of this one
+	if !wasThereFirst || v.claims == nil { // the other writer is not a copy of this scheduler
 		k.ownedSince = time.Time{}
 		return v, fmt.Errorf("%w: it wrote %s; give each its own store, or set Backups.ReadOnly for a copy. If this one is "+
 			"the right one, stop the other and move its backups away. After a recovery, the other may be a node that was given up: "+
@@ -288,8 +295,8 @@ func (k *Keeper) look(ctx context.Context, list lister) (v view, err error) {
 	return v, nil
 }
 
-// checkNoSuccessor fails if a scheduler has taken this one for dead since a time. Its first backup may still be on
-// its way, and would then compete with the next of this one.
+// checkNoSuccessor fails if another scheduler has taken the lock since a time. The successor's first backup may still be
+// on its way, and would then compete with this scheduler's next backup.
 func (k *Keeper) checkNoSuccessor(v view, since time.Time) error {
 	if name := k.Lock.takenSince(v.listing, since); name != "" {
 		return fmt.Errorf("%w: it has taken over while this one was down or could not reach the store; its lock is %s. "+
@@ -298,12 +305,14 @@ func (k *Keeper) checkNoSuccessor(v view, since time.Time) error {
 	return nil
 }
 
-// nameOffset keeps the names of last backups apart. Nodes that have started and stop together agree in all other parts.
+// nameOffset returns up to a second that depends on the node, and goes into the names of its backups. Without it, nodes
+// that have started and stop together would give their last backups the same name.
 func (k *Keeper) nameOffset() time.Duration {
 	return time.Duration(hash(k.Lock.Node)%1000) * time.Millisecond
 }
 
-// readFiles lists the store, and reads the state after that, which then has the claim of each of its files.
+// readFiles lists the store, and then reads the claims of the state. In this order, the state has the claim of each
+// listed file that it has written.
 func (k *Keeper) readFiles(ctx context.Context, list lister) (v view, err error) {
 	if v.listing, v.isNew, err = list(ctx); err != nil {
 		return v, err
@@ -323,7 +332,7 @@ func (k *Keeper) readFiles(ctx context.Context, list lister) (v view, err error)
 	return v, err
 }
 
-// read is readFiles that also compares the newest file with the state.
+// read lists the store, reads the claims, and finds out whether the newest file has all changes of the state.
 func (k *Keeper) read(ctx context.Context, list lister) (view, error) {
 	v, err := k.readFiles(ctx, list)
 	if err != nil || !k.isOwnSeries(v) {
@@ -336,7 +345,7 @@ func (k *Keeper) read(ctx context.Context, list lister) (view, error) {
 	return v, err
 }
 
-// doubts reports whether this process has found a file damaged, or has failed to read back its own.
+// doubts reports whether this process has found a file damaged, or has written it and not read it back.
 func (k *Keeper) doubts(f File) bool {
 	readBack, own := k.written[f.Name]
 	return f.Name == k.damaged || own && !readBack
@@ -350,7 +359,8 @@ func (k *Keeper) noteFiles(v view) {
 	if i := slices.IndexFunc(v.files, func(f File) bool { return v.owns(f) && !k.doubts(f) && !f.SetAside }); i >= 0 {
 		k.status.Newest = v.files[i]
 	}
-	if v.saved && !k.doubts(v.files[0]) || v.empty {
+	isSaved := v.saved && !k.doubts(v.files[0])
+	if isSaved || v.empty {
 		k.savedAt = v.at
 	} else if newest := k.status.Newest.Time; newest.After(k.savedAt) && newest.Before(v.at) {
 		k.savedAt = newest

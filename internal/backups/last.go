@@ -11,14 +11,15 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// lastClaimLimit is how long the last backup of a cluster node waits for a claim, unless that is more than half of its
-// time. Its leader may be gone.
+// lastClaimLimit is how long the last backup of a cluster node waits for a claim, because the leader may be gone. The wait
+// never takes more than half of the backup's time.
 const lastClaimLimit = time.Second
 
-// lastPause is the time between two tries of a last backup. It gives the second another name.
+// lastPause is the time between two tries of a last backup. Names have whole seconds, so each try gets another name.
 const lastPause = time.Second
 
-// StopForLast is Stop before WriteLast with the same context. An upload that is under way may end first.
+// StopForLast stops the Keeper, but first lets a running upload end if that is better than a new upload. Pass it the
+// context of the WriteLast that follows.
 func (k *Keeper) StopForLast(ctx context.Context) {
 	defer k.Stop()
 	u := k.uploading.Load()
@@ -29,13 +30,14 @@ func (k *Keeper) StopForLast(ctx context.Context) {
 	digest, err := content.ContentDigest()
 	content.Release()
 	deadline, _ := ctx.Deadline()
-	wait := waitForUpload(time.Since(u.began), time.Duration(k.uploadTook.Load()), time.Until(deadline), err == nil && digest == u.digest)
+	hasAll := err == nil && digest == u.digest
+	wait := waitForUpload(time.Since(u.began), time.Duration(k.uploadTook.Load()), time.Until(deadline), hasAll)
 	sent := u.sent.Load()
 	select {
 	case <-u.done:
 	case <-time.After(wait):
 	}
-	if wait > 0 && u.sent.Load() > sent { // the store still reads it, so a new one would be just as slow
+	if wait > 0 && u.sent.Load() > sent { // the upload makes progress, so a new upload would be just as slow
 		select {
 		case <-u.done:
 		case <-ctx.Done():
@@ -43,8 +45,9 @@ func (k *Keeper) StopForLast(ctx context.Context) {
 	}
 }
 
-// waitForUpload returns how much of the time that is left an upload gets, before a new one replaces it. usual is the
-// duration of the one before, 0 if there was none, and hasAll says that this one has all changes.
+// waitForUpload returns how long a stop waits for an upload that has run for elapsed, before it begins a new upload.
+// usual is the duration of the previous upload, or 0 if there was none. left is the time that the stop has, and hasAll
+// says whether the running upload has all changes.
 func waitForUpload(elapsed, usual, left time.Duration, hasAll bool) time.Duration {
 	expected := usual
 	if elapsed > usual { // the store has become slower, or the connection hangs
@@ -53,9 +56,10 @@ func waitForUpload(elapsed, usual, left time.Duration, hasAll bool) time.Duratio
 	if !hasAll && expected < left {
 		return 0
 	}
-	// If it still runs when a new one has to begin, and has taken far too long by then, it probably hangs.
-	if wait := left - max(2*usual, left/4); usual > 0 && wait >= 0 && elapsed+wait > 2*usual {
-		return wait
+	// The upload probably hangs if it has taken twice the usual time at the last moment for a new upload.
+	lastMoment := left - max(2*usual, left/4)
+	if usual > 0 && lastMoment >= 0 && elapsed+lastMoment > 2*usual {
+		return lastMoment
 	}
 	return left
 }
@@ -69,7 +73,8 @@ func (k *Keeper) WriteLast(ctx context.Context, alone bool) error {
 	err := k.writeLast(ctx, alone)
 	for k.isWorthAnotherTry(err, alone) && sleep(ctx, lastPause) == nil {
 		earlier := err
-		if err = k.writeLast(ctx, alone); err != nil && ctx.Err() != nil {
+		err = k.writeLast(ctx, alone)
+		if err != nil && ctx.Err() != nil {
 			err = fmt.Errorf("%w; before that: %w", err, earlier)
 		}
 	}
@@ -90,28 +95,33 @@ func (k *Keeper) WriteLast(ctx context.Context, alone bool) error {
 	return err
 }
 
-// isWorthAnotherTry reports whether a last backup has failed in a way that may pass, and the next start may miss it.
-// A node of a cluster can have more in its log than it has applied.
+// isWorthAnotherTry reports whether a last backup has failed in a way that may pass, and the next start may need it.
 func (k *Keeper) isWorthAnotherTry(err error, alone bool) bool {
 	mayPass := errors.As(err, new(storeError)) || IsDamage(err)
-	return mayPass && k.Vital && !store.NeverUsed(k.State.Applied()) && (!alone || !k.HasAll())
+	if !mayPass || !k.Vital || store.NeverUsed(k.State.Applied()) {
+		return false
+	}
+	return !alone || !k.HasAll() // a node of a cluster can have more in its log than HasAll compares
 }
 
-// errMayBeBehind means that another node of the cluster may have written a backup that this one must not outrank.
+// errMayBeBehind means that another node of the cluster may have written a backup that this node's backup must not outrank.
 var errMayBeBehind = errors.New("may be newer")
 
-// newestHas reports whether the newest backup has all that a node of its cluster has applied.
+// newestHas reports whether the newest backup comes from this cluster, and includes the log up to applied.
 func (k *Keeper) newestHas(ctx context.Context, applied *store.Applied) bool {
 	listed, _, err := k.inLogOrder(k.listForLast)(ctx)
 	if err != nil || len(listed.files) == 0 {
 		return false
 	}
 	head, err := headOf(ctx, k.Store, listed.files[0])
-	return err == nil && head.GetLogId() == k.State.LogID() &&
-		position{head.GetTerm(), head.GetIndex()}.compare(position{applied.GetTerm(), applied.GetIndex()}) >= 0
+	if err != nil || head.GetLogId() != k.State.LogID() {
+		return false
+	}
+	saved := position{head.GetTerm(), head.GetIndex()}
+	return saved.compare(position{applied.GetTerm(), applied.GetIndex()}) >= 0
 }
 
-// WriteOnlyLast is WriteLast for a cluster node that has not completed its start, and so has no Keeper.
+// WriteOnlyLast writes the last backup of a cluster node that has not completed its start, and so has no Keeper.
 func WriteOnlyLast(ctx context.Context, cfg Config) {
 	k := &Keeper{Config: cfg, written: map[string]bool{}, logged: cfg.WholeLog(ctx)}
 	defer k.logged.Release()
@@ -133,15 +143,17 @@ func (v *view) addLoggedClaim(logged *store.Snapshot) error {
 	return err
 }
 
+// writeLast makes one try of the last backup.
 func (k *Keeper) writeLast(ctx context.Context, alone bool) error {
 	v, err := k.look(ctx, k.inLogOrder(k.listForLast))
-	if errors.Is(err, ErrOtherWriter) && !alone && len(v.claimed) > 0 && !v.ownsNewest() { // which may be its own cluster
+	hasUnknownClaim := len(v.claimed) > 0 && !v.ownsNewest()
+	if errors.Is(err, ErrOtherWriter) && hasUnknownClaim && !alone { // the other writer may be this node's own cluster
 		return fmt.Errorf("%w, or the cluster has gone on without this node: %s %w", ErrOtherWriter, v.claimed[0].Name, errMayBeBehind)
 	}
 	if err != nil {
 		return err
 	}
-	if v.saved && k.doubts(v.files[0]) { // the stop has interrupted its check
+	if v.saved && k.doubts(v.files[0]) { // the stop has interrupted the check of that file
 		if err := k.readBack(ctx, v.files[0], func() {}); err != nil && !IsDamage(err) {
 			return err
 		}
@@ -188,8 +200,8 @@ func (v *view) lacks(content *store.Snapshot) (bool, error) {
 	return !v.saved || digest != v.files[0].digest, err
 }
 
-// claimLast claims the last backup. If a cluster cannot commit that, and has never claimed one, it reports that the
-// backup goes without.
+// claimLast commits a claim for the last backup. If a cluster cannot commit it, and has never claimed a backup, claimLast
+// returns true: the backup is then written without a claim.
 func (k *Keeper) claimLast(ctx context.Context, v *view, alone bool) (unclaimed bool, err error) {
 	if alone {
 		return false, k.claim(ctx, v)
@@ -209,7 +221,7 @@ func (k *Keeper) claimLast(ctx context.Context, v *view, alone bool) (unclaimed 
 	return true, nil
 }
 
-// wouldBeNewest reports whether a restore would prefer f, which has a state up to an entry, to all files in the store.
+// wouldBeNewest reports whether a restore would prefer f to all files in the store. upTo is the last log entry in f.
 func (k *Keeper) wouldBeNewest(ctx context.Context, v view, f File, upTo *store.Applied) (bool, error) {
 	if len(v.files) == 0 {
 		return true, nil

@@ -14,20 +14,20 @@ import (
 	"github.com/chronos-go/chronos/internal/lasting"
 )
 
-// Each process that may write backups has a lock file in the store, until its last backup is there. A scheduler that
-// is about to restore waits until those of all other schedulers are gone, or are not renewed when it asks.
+// Each process that may write backups has a lock file in the store, until it has written its last backup. A scheduler that
+// is about to restore asks the holders to renew their files. It waits until each file is gone, or its holder stays silent.
 //
-// The leader renews its file all the time, so that its age shows a crash to a process that cannot wait. The others
-// only answer, which spares requests. So does the leader if the store refuses deletes, or files would pile up.
+// The leader also renews its file in each round, so that the file's age shows a crash to a process that cannot wait. Followers
+// mostly renew when asked, which spares requests. So does the leader if the store refuses deletes, or files would pile up.
 
 const (
-	// lockRound is how often a holder looks at the store. It does so sooner after a failure.
+	// lockRound is how often a holder lists the store, and lockRetry how soon it does so again after a failure.
 	lockRound, lockRetry = 10 * time.Second, 2 * time.Second
 	// lockSilence is how long a holder has to answer. It may miss one round.
 	lockSilence = 25 * time.Second
 	// lockRefresh is how often a holder renews its file if nobody asks.
 	lockRefresh = 10 * time.Minute
-	// lockAbandoned is the age at which a file is that of a dead process, even if clocks differ by minutes.
+	// lockAbandoned is the age from which a file certainly belongs to a dead process, even if clocks differ by minutes.
 	lockAbandoned = 3 * lockRefresh
 )
 
@@ -36,7 +36,7 @@ type LockConfig struct {
 	Store  backup.Store
 	Logger *slog.Logger
 	Node   string
-	// Scheduler returns what tells this scheduler or cluster from all others.
+	// Scheduler returns the identity of this scheduler, which all nodes of a cluster share.
 	Scheduler func() string
 	Leads     func() bool
 }
@@ -54,7 +54,7 @@ type Lock struct {
 
 	// One goroutine at a time uses these.
 	own        []lockFile      // the files of this node that may be in the store, oldest first
-	current    lockFile        // the last of them that was stored
+	current    lockFile        // the last file that this process has stored
 	answered   map[string]bool // the questions that current answers
 	silence    silence         // of the other holders, for the next question
 	keepsFiles bool            // the last delete has failed
@@ -67,7 +67,7 @@ type Lock struct {
 	mu        sync.Mutex
 	standing  standing
 	confirmed time.Time // the end of the last round that has succeeded, by the wall clock
-	lastBreak span      // in which somebody may have taken this process for dead
+	lastBreak span      // the last period in which another scheduler may have taken this process for dead
 	hasRival  bool
 	saved     backupMark // of the backup that has all changes at the end
 }
@@ -85,7 +85,8 @@ func (l *Lock) holder() holder {
 
 func hash(s string) uint64 { return xxhash.Sum64String(s) }
 
-// Hold holds the lock until Release, whoever else does. It works in the background, so a store that fails stops nothing.
+// Hold writes and renews the lock file until Release, even if another scheduler holds the lock, too. It works in the
+// background, so a store that fails does not stop the scheduler.
 func (l *Lock) Hold() {
 	if l.stop != nil {
 		return
@@ -241,14 +242,19 @@ func (l *Lock) wantedKind() lockKind {
 	return lockHeld
 }
 
+// mustRenew reports whether this process needs a new lock file.
 func (l *Lock) mustRenew(all lockFiles) bool {
-	age := time.Since(l.current.time).Abs()
-	return all.newest(l.holder()) != l.current || l.current.kind != l.wantedKind() ||
-		age >= lockRefresh || l.current.kind == lockRenewed && age >= lockRound/2 ||
-		slices.ContainsFunc(all.questions(), func(q lockFile) bool { return !l.answered[q.name] })
+	maxAge := lockRefresh
+	if l.current.kind == lockRenewed {
+		maxAge = lockRound / 2
+	}
+	isOld := time.Since(l.current.time).Abs() >= maxAge
+	isWrong := all.newest(l.holder()) != l.current || l.current.kind != l.wantedKind()
+	isAsked := slices.ContainsFunc(all.questions(), func(q lockFile) bool { return !l.answered[q.name] })
+	return isOld || isWrong || isAsked
 }
 
-// renew replaces the files of this node with one that holds the lock, which answers all questions so far.
+// renew replaces the files of this node with a new file that holds the lock. That answers all questions so far.
 func (l *Lock) renew(ctx context.Context, all lockFiles) error {
 	if err := l.put(ctx, l.wantedKind()); err != nil {
 		return err
@@ -257,7 +263,8 @@ func (l *Lock) renew(ctx context.Context, all lockFiles) error {
 	for _, q := range all.questions() {
 		l.answered[q.name] = true
 	}
-	l.own = append(l.remove(ctx, l.own[:len(l.own)-1]), l.current)
+	l.own = l.remove(ctx, l.own[:len(l.own)-1])
+	l.own = append(l.own, l.current)
 	return nil
 }
 
@@ -276,7 +283,7 @@ func (l *Lock) put(ctx context.Context, kind lockKind) error {
 	if err == nil {
 		l.current = f
 	} else if ctx.Err() == nil {
-		l.own = l.own[:len(l.own)-1] // the next listing shows it if so, and a long outage needs no memory
+		l.own = l.own[:len(l.own)-1] // or own would grow throughout an outage; the next listing shows a stored file
 	}
 	return err
 }
@@ -285,7 +292,7 @@ func (l *Lock) store(ctx context.Context, f lockFile) error {
 	return l.request(ctx, func(ctx context.Context) error { return putEmpty(ctx, l.Store, f.name) })
 }
 
-// successor returns the file of a holder that comes after some others.
+// successor returns a new file of a holder, with a higher number than all given files.
 func successor(files []lockFile, h holder, kind lockKind) lockFile {
 	next := lockFile{holder: h, time: time.Now(), nonce: rand.Uint32(), kind: kind}
 	for _, f := range files {
@@ -299,7 +306,8 @@ func successor(files []lockFile, h holder, kind lockKind) lockFile {
 func (l *Lock) remove(ctx context.Context, files []lockFile) (left []lockFile) {
 	for i, f := range files {
 		err := l.request(ctx, func(ctx context.Context) error { return remove(ctx, l.Store, f.name) })
-		if l.keepsFiles = err != nil; l.keepsFiles {
+		l.keepsFiles = err != nil
+		if l.keepsFiles {
 			return files[i:]
 		}
 	}
@@ -311,14 +319,16 @@ func (l *Lock) drop(ctx context.Context) error {
 	if l.current.kind == lockFree {
 		return nil
 	}
-	if l.own = l.remove(ctx, l.own); len(l.own) > 0 {
+	l.own = l.remove(ctx, l.own)
+	if len(l.own) > 0 {
 		return l.put(ctx, lockFree)
 	}
 	return nil
 }
 
-// clearOthers removes the files of processes that have ended. What it cannot remove, it marks as free. It waits for
-// the first backup of this scheduler, because until then they tell a restore whether the newest one is complete.
+// clearOthers removes the lock files of processes that have ended, or marks them as free if the store refuses deletes.
+// It does nothing before this scheduler's first backup: until then, the files tell a restore whether the newest backup
+// is complete.
 func (l *Lock) clearOthers(ctx context.Context) {
 	if l.currentStanding() != owner {
 		return

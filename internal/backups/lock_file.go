@@ -20,7 +20,7 @@ type lockFile struct {
 	saved  backupMark // with lockClosed, the backup that has all changes; with lockAsking, an encoded silence
 }
 
-// A backupMark is the place of a backup among the others.
+// A backupMark says where a backup ranks among the backups of a store.
 type backupMark struct{ rank, index uint64 }
 
 func (f File) mark() backupMark { return backupMark{f.rank(), f.index} }
@@ -29,7 +29,7 @@ func (m backupMark) isAfter(other backupMark) bool {
 	return m.rank > other.rank || m.rank == other.rank && m.index > other.index
 }
 
-// A holder is a node of a scheduler. Both are hashes, and the same after a restart with the same directory.
+// A holder identifies a node of a scheduler by two hashes. They stay the same after a restart with the same directory.
 type holder struct{ scheduler, node uint64 }
 
 type lockKind string
@@ -48,8 +48,8 @@ var lockKinds = []lockKind{lockRenewed, lockHeld, lockAsking, lockClosed, lockUn
 // holds reports whether the process may write backups, if it is alive.
 func (f lockFile) holds() bool { return f.kind == lockRenewed || f.kind == lockHeld }
 
-// named returns f with the name that its other fields call for. A later file of a holder sorts after the one that it
-// replaces, so a listing in pages cannot miss both.
+// named returns f with a name that encodes its other fields. A holder's new file sorts after the file that it replaces,
+// so a listing in pages cannot miss both.
 func (f lockFile) named() lockFile {
 	f.time = f.time.UTC().Truncate(time.Second)
 	f.name = fmt.Sprintf("chronos-lock-%x-%x-%010d-%s-%x-%d-%d-%s.lock",
@@ -132,7 +132,7 @@ func (all lockFiles) heldByOthers(self holder) (held []lockFile) {
 	return held
 }
 
-// questions returns the files by which anybody has asked the holders.
+// questions returns all files of the kind lockAsking.
 func (all lockFiles) questions() (out []lockFile) {
 	for _, files := range all {
 		for _, f := range files {

@@ -2,7 +2,7 @@ package backups
 
 import "time"
 
-// The Keeper tells the Lock whose the store is, and asks it whether another scheduler may have taken over.
+// The Keeper tells the Lock who owns the store, and asks it whether another scheduler may have taken over.
 
 // A span is the time between two moments.
 type span struct{ from, until time.Time }
@@ -11,9 +11,9 @@ type span struct{ from, until time.Time }
 type standing int
 
 const (
-	unproven  standing = iota // it has yet to write one
-	owner                     // the newest is its own, or there is none
-	displaced                 // it must not write, so it holds nobody up
+	unproven  standing = iota // it has not written a backup yet
+	owner                     // the newest backup is its own, or the store has no backup
+	displaced                 // it must not write, so it gives up its lock
 )
 
 // confirm notes that this process holds the lock, and has answered all questions.
@@ -27,7 +27,8 @@ func (l *Lock) confirm() {
 	l.confirmed = now
 }
 
-// brokenSince reports whether somebody may have taken this process for dead since a time, and from when.
+// brokenSince reports whether this process has been silent after t for so long that another scheduler may have taken it
+// for dead. from is when that silence began.
 func (l *Lock) brokenSince(t time.Time) (from time.Time, broken bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -81,7 +82,7 @@ func (l *Lock) setStanding(s standing) {
 	l.standing = s
 }
 
-// noteNewest says which backup a clean stop leaves.
+// noteNewest records the backup that the lock file of a clean stop will name.
 func (l *Lock) noteNewest(f File) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

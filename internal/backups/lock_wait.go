@@ -41,8 +41,8 @@ func (l *Lock) Wait(limit time.Duration) *Wait {
 	return &Wait{lock: l, limit: limit, began: time.Now(), host: thisHost(), asked: map[string]time.Time{}}
 }
 
-// Try takes the lock and holds it, unless another scheduler does. Then it returns false after a pause, or
-// ErrLocked if the time is up.
+// Try takes the lock and holds it. If another scheduler holds it, Try returns false after a pause, or ErrLocked if the
+// time is up.
 func (w *Wait) Try(ctx context.Context) (taken bool, err error) {
 	l := w.lock
 	if l.stop != nil {
@@ -95,8 +95,8 @@ func (w *Wait) timeLeft() time.Duration {
 // Crashed reports, once Try has succeeded, whether a process has ended with changes that no backup may have.
 func (w *Wait) Crashed() bool { return w.crashed }
 
-// StoppedAfter returns, once Try has succeeded, when the writers of the store have stopped cleanly after a backup. It
-// returns the zero time if they have not, or if one of them has left a newer backup, which somebody may have removed.
+// StoppedAfter returns when the store's writers stopped cleanly with f as their last backup. It returns the zero time
+// if a writer has crashed, or has left a newer backup, which somebody may have removed. Call it after Try has succeeded.
 func (w *Wait) StoppedAfter(f File) (at time.Time) {
 	for _, closed := range w.closed {
 		switch {
@@ -147,7 +147,7 @@ func (w *Wait) list(ctx context.Context) (listing, error) {
 	return listed, err
 }
 
-// forgetSilence is called when the store fails, because the holders may not have reached it either.
+// forgetSilence starts counting the holders' silence anew. While the store fails, they may be unable to answer.
 func (w *Wait) forgetSilence() {
 	clear(w.asked)
 	w.failedAt = time.Now()
@@ -214,13 +214,14 @@ func (w *Wait) ask(ctx context.Context, all lockFiles) {
 
 // put adds a file of this process, and reports whether that has worked.
 func (w *Wait) put(ctx context.Context, kind lockKind) bool {
-	if w.putErr = w.lock.put(ctx, kind); w.putErr != nil {
+	w.putErr = w.lock.put(ctx, kind)
+	if w.putErr != nil {
 		w.forgetSilence()
 	}
 	return w.putErr == nil
 }
 
-// take ends the wait. The files of other schedulers that are left are those of processes that have ended.
+// take ends the wait, and holds the lock. Any remaining files of other schedulers belong to processes that have ended.
 func (w *Wait) take(ctx context.Context, all lockFiles) {
 	self := w.lock.holder()
 	for h := range all {
@@ -233,7 +234,7 @@ func (w *Wait) take(ctx context.Context, all lockFiles) {
 		if f.kind == lockClosed {
 			w.closed = append(w.closed, f)
 		}
-		if f.kind == lockClosed && w.putErr != nil { // or nothing would tell that a scheduler has run since
+		if f.kind == lockClosed && w.putErr != nil { // this process has no file, so its crash would look like that clean stop
 			w.lock.remove(ctx, all[h])
 		}
 	}

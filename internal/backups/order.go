@@ -14,8 +14,8 @@ import (
 // position is the last log entry that a backup has.
 type position struct{ term, index uint64 }
 
-// compare orders logs as an election does. The index alone would not do: a leader that is cut off goes on
-// appending entries that nobody commits.
+// compare orders positions by term and then by index, as an election does. The index alone would not do: a leader that
+// is cut off goes on appending entries that nobody commits.
 func (p position) compare(other position) int {
 	return cmp.Or(cmp.Compare(p.term, other.term), cmp.Compare(p.index, other.index))
 }

@@ -9,8 +9,8 @@ import (
 // probation is how long another writer has to object before its backups are removed.
 const probation = time.Hour
 
-// prune removes the backups that are not to be kept, oldest first, provided that the newest one is verified. A store
-// that refuses that has good backups all the same.
+// prune removes the surplus backups, oldest first, provided that the newest backup is verified. If the store refuses
+// deletes, prune only warns, because the backups are good all the same.
 func (k *Keeper) prune(ctx context.Context, files []File) {
 	if len(files) == 0 || files[0].Name != k.verified {
 		return
@@ -35,7 +35,7 @@ func (k *Keeper) surplus(files []File, now time.Time) (out []File) {
 	kept, replacedAt := 0, now
 	for i, f := range files {
 		if i > 0 && files[i-1].since != f.since && now.Sub(files[i-1].Time) > probation {
-			undisputed = true // another writer followed long ago, and none of the older ones has objected
+			undisputed = true // another writer followed long ago, and no earlier writer has objected
 		}
 		isTwin := i > 0 && f.number == files[i-1].number && f.digest == files[i-1].digest
 		isOld := kept >= k.Keep
@@ -46,7 +46,9 @@ func (k *Keeper) surplus(files []File, now time.Time) (out []File) {
 			isOld = isOld && !k.isMilestone(f.Time, replacedAt, now)
 			kept, replacedAt = kept+1, f.Time
 		}
-		if _, own := k.written[f.Name]; isOld && (own || undisputed && !mayBeCopy) {
+		_, own := k.written[f.Name]
+		mayRemove := own || (undisputed && !mayBeCopy)
+		if isOld && mayRemove {
 			out = append(out, f)
 		}
 	}
@@ -57,10 +59,12 @@ const day = 24 * time.Hour
 
 func wholeDays(d time.Duration) int { return int(d / day) }
 
-// isMilestone reports whether KeepDays keeps a backup that was the newest from one time until another. It does if that
-// span has a full hour of the last day, or a midnight (UTC) of the last KeepDays days. Both reach one step further
-// back, so that there is a backup from before each moment of that time.
+// isMilestone reports whether KeepDays keeps a backup that was the newest between from and until. It keeps the backups that
+// were the newest at a full hour of the last day, or at a midnight (UTC) of the last KeepDays days. It adds one more hour
+// and one more day, so that each moment of these periods has a backup before it.
 func (k *Keeper) isMilestone(from, until, now time.Time) bool {
 	hour, midnight := until.Truncate(time.Hour), until.Truncate(day)
-	return k.KeepDays > 0 && (hour.After(from) && now.Sub(hour) < day+time.Hour || midnight.After(from) && wholeDays(now.Sub(midnight)) <= k.KeepDays)
+	isHourly := hour.After(from) && now.Sub(hour) < day+time.Hour
+	isDaily := midnight.After(from) && wholeDays(now.Sub(midnight)) <= k.KeepDays
+	return k.KeepDays > 0 && (isHourly || isDaily)
 }

@@ -21,7 +21,8 @@ const (
 	retryLimit = 20 * time.Second
 )
 
-// Retry calls try again while the store fails in a way that may pass. It is for a start, which has no next round.
+// Retry calls try, and repeats it for up to retryLimit while the store fails in a way that may pass. A start needs that,
+// because unlike a Keeper it has no next round.
 func Retry(ctx context.Context, log *slog.Logger, try func() error) error {
 	var giveUp time.Time
 	for pause := retryFirst; ; pause *= 2 {

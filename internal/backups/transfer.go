@@ -74,7 +74,7 @@ func (p progressReader) Read(b []byte) (int, error) {
 	return p.r.Read(b)
 }
 
-// putEmpty stores a file whose name says everything.
+// putEmpty stores an empty file, such as a lock or an undo.
 func putEmpty(ctx context.Context, s backup.Store, name string) error {
 	if err := call(ctx, func(ctx context.Context, _ func()) error { return s.Put(ctx, name, strings.NewReader("")) }); err != nil {
 		return fmt.Errorf("writing %s: %w", name, err)

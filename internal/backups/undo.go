@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// An undo is an empty file which says that a scheduler has gone back to an older backup. It sets the newer ones aside,
-// also before that scheduler has written one of its own. It is never removed, so that an option that somebody has
-// forgotten does not go back a second time.
+// An undo is an empty file which says that a scheduler has gone back to an older backup. It sets the newer backups aside,
+// even before that scheduler has written a backup. Chronos never removes it, so that a forgotten Backups.RestoreBefore
+// does not go back a second time.
 type undo struct {
 	name   string
 	number uint64    // orders the undos
@@ -19,7 +19,8 @@ type undo struct {
 	before uint64    // Unix nanoseconds of the time that was asked for
 
 	toRank, toIndex uint64 // of the backup that was restored
-	// Of the newest backup then. The time tells its files from those of a store that was emptied, whose numbers begin again.
+	// fromRank and fromTime describe the newest backup at the time of the undo. Ranks begin again if somebody empties the
+	// store, so the time keeps the undo from covering later backups.
 	fromRank uint64
 	fromTime time.Time
 
@@ -61,14 +62,14 @@ func parseUndoNames(names []string) (undos []undo) {
 	return undos
 }
 
-// covers reports whether a file was in the store when the scheduler went back, and is not older than its choice.
+// covers reports whether an undo sets a file aside: the file was already in the store, and came after the restored backup.
 func (u undo) covers(f File) bool {
 	isNewer := f.rank() > u.toRank || f.rank() == u.toRank && f.index != u.toIndex
 	return isNewer && f.rank() <= u.fromRank && !f.Time.After(u.fromTime)
 }
 
-// setAside marks the files that are not among the ancestors of the newest state. An undo is void if a later one has
-// returned to a backup from before it.
+// setAside marks the files that the undos cover. It skips an undo if a later undo has returned to a backup that was
+// written before the earlier undo.
 func setAside(files []File, undos []undo) {
 	below := uint64(math.MaxUint64)
 	for _, u := range undos {

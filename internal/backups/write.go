@@ -40,7 +40,7 @@ func (v *view) canReuseClaim() bool {
 	return v.hasOwnClaim() && (len(v.claimed) == 0 || v.ownsNewest()) && (len(v.files) == 0 || v.files[0].rank() <= next.rank())
 }
 
-// ticket returns that of the newest claim.
+// ticket returns the ticket of the newest claim.
 func (v *view) ticket() uint64 { return v.claims.Tickets[len(v.claims.Tickets)-1] }
 
 // writeCurrent writes the applied state under the newest claim.
@@ -114,7 +114,7 @@ func (k *Keeper) upload(ctx context.Context, f File, content *store.Snapshot, he
 	return err
 }
 
-// fileFor returns the file for a state: under the newest claim, or else unclaimed.
+// fileFor returns the file under which a state is stored. It has the newest claim, unless unclaimed is set.
 func (k *Keeper) fileFor(content *store.Snapshot, v view, unclaimed bool) (File, error) {
 	digest, err := content.ContentDigest()
 	f := File{
