@@ -45,8 +45,8 @@ var actions = []Action{
 	ActionRecover, ActionRemoveMember, ActionErase,
 }
 
-// disabled says why the program allows an action to nobody, "" if Config.Authorize decides. Each of these actions
-// is newer than some programs whose Authorize allows everything.
+// disabled returns why the program allows an action to nobody, or "" if Config.Authorize decides. These actions need
+// an option, because a program may have an Authorize from before they existed that allows everything.
 func (c *Config) disabled(action Action) string {
 	switch {
 	case action == ActionBackup && !c.AllowBackup:
@@ -79,24 +79,28 @@ func (c *call) requireEnabled() error {
 	return nil
 }
 
-// AllJobs as Access.Job stands for every job, including future ones. No job has this ID. Config.Authorize is asked
-// about it where it cannot be asked about each job: for totals, a backup, a change of the members, and a definition that follows labels or has
-// a concurrency key. Refuse it to every caller who is refused any job.
+// AllJobs is the Access.Job of a request that concerns every job, including future jobs. No job has this ID. Refuse it
+// to every caller who is refused any job.
+//
+// The handler asks Config.Authorize about AllJobs where it cannot ask about each job: for totals, a backup, a change of
+// the members, and a definition that follows labels or has a concurrency key.
 const AllJobs = "*"
 
-// Access is what Config.Authorize allows or refuses. It is first asked about the request as a whole, and then about
-// each other job that the request uses or shows. A list leaves out the jobs that the caller may not read. The page
-// about [access] lists the questions.
+// Access is what Config.Authorize allows or refuses. The handler first asks about the request as a whole, and then
+// about each other job that the request uses or shows. A list leaves out the jobs that the caller may not read. The page
+// about [access] lists what each request asks.
 //
 // [access]: https://github.com/chronos-go/chronos/blob/main/docs/http.md#access
 type Access struct {
 	Action    Action
 	Job       string // empty: the request names none, as a list of all jobs does
 	Execution string // empty: no particular one
-	// Definition is the job that a put or a rollback is about to store; do not change it. It is nil in all other
-	// requests, and in the first question about these two, which comes before their body is read. If Definition.ID is
-	// not Job, the definition uses that other job: its handler, its results, or its concurrency key. For a handler that
-	// this node lacks, Job is the name of the handler. Check Definition.Labels yourself: they start the jobs that follow them.
+	// Definition is the job that a put or a rollback is about to store; do not change it. It is nil for other requests.
+	// It is also nil in the first call of Authorize for a put or a rollback, before the handler has read the body.
+	//
+	// If Job differs from Definition.ID, the definition wants to use the handler, the results or the concurrency key of
+	// Job. For a handler that this node lacks, Job is the handler's name. Check Definition.Labels yourself: a job with
+	// a label starts the jobs that follow this label.
 	Definition *chronos.Job
 	// Probe reports that nothing will be done: the dashboard asks which actions it may offer.
 	Probe bool
@@ -129,8 +133,8 @@ func (h *Handler) refusal(r *http.Request, a Access, err error) problem {
 	return problem{Status: http.StatusForbidden, Code: codeForbidden, Detail: "you may not do this (" + string(a.Action) + ")"}
 }
 
-// ask puts a further question to Config.Authorize, and returns its error. The request goes on after a refusal. But if
-// the request has ended, the error says nothing about the job: the request fails.
+// ask calls Config.Authorize for a further access, and returns its error. A refusal does not end the request. But if the
+// request's context has ended, the error may not be a refusal, so ask makes the whole request fail.
 func (c *call) ask(a Access) error {
 	if c.failure != nil {
 		return c.failure
@@ -139,17 +143,19 @@ func (c *call) ask(a Access) error {
 		c.r.Body = io.NopCloser(bytes.NewReader(c.body))
 	}
 	_, err := c.h.config.Authorize(c.r, a)
+	readsOneJob := a.Action == ActionRead && a.Job != "" && a.Job != AllJobs && a.Definition == nil
 	switch {
 	case err == nil:
 	case c.ctx.Err() != nil:
 		c.failure = c.ctx.Err()
-	case a.Action == ActionRead && a.Job != "" && a.Job != AllJobs && a.Definition == nil:
-		c.leftOut, c.firstRefusal = c.leftOut+1, cmp.Or(c.firstRefusal, err)
+	case readsOneJob:
+		c.leftOut++
+		c.firstRefusal = cmp.Or(c.firstRefusal, err)
 	}
 	return err
 }
 
-// require is ask for what the request cannot do without. It returns the answer that refuses the request.
+// require asks Config.Authorize for an access that the request needs. It returns a refusal as a 401 or 403 problem.
 func (c *call) require(a Access) error {
 	if err := c.ask(a); err != nil && c.failure == nil {
 		return c.h.refusal(c.r, a, err)

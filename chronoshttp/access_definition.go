@@ -10,8 +10,8 @@ import (
 	"github.com/chronos-go/chronos/internal/bridge"
 )
 
-// storeIfAllowed calls store, which gives a job a definition, if the caller may do that, and may use the other jobs
-// that the definition reaches. It answers with the job.
+// storeIfAllowed checks that the caller may store the definition j, and may use the other jobs that j refers to. It
+// then calls store, and answers with the stored job.
 func (c *call) storeIfAllowed(j *chronos.Job, store func() (chronos.Job, error)) error {
 	if err := c.require(Access{Action: c.route.action, Job: j.ID, Definition: j}); err != nil {
 		return err
@@ -22,8 +22,10 @@ func (c *call) storeIfAllowed(j *chronos.Job, store func() (chronos.Job, error))
 		}
 	}
 	stored, err := store()
-	if bad := (*chronos.FieldError)(nil); errors.As(err, &bad) && bad.Field == "Job.Follow.Job" && c.followsAnother(j) && !c.canRead(AllJobs) {
-		bad.Reason = "makes the jobs follow each other in a circle" // the scheduler names all of them
+	var bad *chronos.FieldError
+	isAboutFollow := errors.As(err, &bad) && bad.Field == "Job.Follow.Job"
+	if isAboutFollow && c.followsAnother(j) && !c.canRead(AllJobs) {
+		bad.Reason = "makes the jobs follow each other in a circle" // the scheduler's text names jobs that the caller may not read
 	}
 	if err != nil {
 		return err
@@ -31,14 +33,15 @@ func (c *call) storeIfAllowed(j *chronos.Job, store func() (chronos.Job, error))
 	return c.sendJob(stored)
 }
 
-// followsAnother reports whether Follow has only the valid ID of another job, so that only a circle can be wrong with it.
+// followsAnother reports whether j follows one other job by a valid ID. An error about its Follow then means a circle.
 func (c *call) followsAnother(j *chronos.Job) bool {
 	_, err := c.sched().Get(c.ctx, j.Follow.Job)
 	return !errors.Is(err, chronos.ErrInvalid) && j.Follow.Job != j.ID && len(j.Follow.Labels) == 0
 }
 
-// keeps reports whether a put leaves something as the stored job has it, which needs no permission. It then ties the
-// put to that version: otherwise it could bring back what your program takes away meanwhile. A rollback cannot be tied.
+// keeps reports whether a put leaves a part of the stored job unchanged, so that this part needs no permission. same
+// compares the part. If it is unchanged, keeps sets j.Version to the stored version, or the put could bring back what the
+// program removes meanwhile. A rollback takes no expected version, so keeps is false for it.
 func (c *call) keeps(j *chronos.Job, same func(old chronos.Job) bool) bool {
 	old, err := c.sched().Get(c.ctx, j.ID)
 	if err != nil || c.route.action != ActionPut || j.Version > old.Version || !same(old) {
@@ -48,21 +51,24 @@ func (c *call) keeps(j *chronos.Job, same func(old chronos.Job) bool) bool {
 	return true
 }
 
-// requireUse refuses a definition unless the caller may do to another job what the request does to this one. So an
-// Authorize that decides by the action alone refuses none. The answer has the field, but not the other job.
+// requireUse refuses a definition that uses another job, unless the caller may take the request's action on that job, too.
+// So an Authorize that looks only at the action refuses no definition. The refusal names the field, but not the other job.
 func (c *call) requireUse(j *chronos.Job, other, field, reason string) error {
 	err := c.require(Access{Action: c.route.action, Job: other, Definition: j})
-	if refused := (problem{}); errors.As(err, &refused) {
+	var refused problem
+	if errors.As(err, &refused) {
 		refused.Errors, refused.Detail = []fieldProblem{{field, reason}}, field+" "+reason
 		return refused
 	}
 	return err
 }
 
-// requireHandler refuses the function of another job, which the definition could call with any payload.
+// requireHandler checks that the caller may use the job that owns the definition's handler, because the definition could
+// call that handler with any payload.
 func (c *call) requireHandler(j *chronos.Job) error {
 	owner := bridge.Of(c.sched()).JobOfHandler(j.Handler)
-	if owner == "" || c.keeps(j, func(old chronos.Job) bool { return old.Handler == j.Handler && bytes.Equal(old.Payload, j.Payload) }) {
+	sameCall := func(old chronos.Job) bool { return old.Handler == j.Handler && bytes.Equal(old.Payload, j.Payload) }
+	if owner == "" || c.keeps(j, sameCall) {
 		return nil
 	}
 	return c.requireUse(j, owner, "definition.handler", "is unknown, or belongs to a job that you may not use")
@@ -80,11 +86,15 @@ func (c *call) requireFollowed(j *chronos.Job) error {
 	return c.requireUse(j, followed, "definition.follow", "reaches jobs that you may not read")
 }
 
-// requireKey refuses the concurrency key of another job, whose slots the definition could take. Keys have no index,
-// so it reads all jobs, unless the answer is clear without that.
+// requireKey checks that the caller may use each job with the definition's concurrency key, because the definition could
+// take their slots. Keys have no index, so it reads all jobs, unless the caller may use them all or the share is unchanged.
 func (c *call) requireKey(j *chronos.Job) error {
-	if j.Concurrency.Key == "" || c.ask(Access{Action: c.route.action, Job: AllJobs, Definition: j}) == nil ||
-		c.keeps(j, func(old chronos.Job) bool { return shareOf(old.Concurrency) == shareOf(j.Concurrency) }) {
+	if j.Concurrency.Key == "" {
+		return nil
+	}
+	mayUseAll := c.ask(Access{Action: c.route.action, Job: AllJobs, Definition: j}) == nil
+	sameShare := func(old chronos.Job) bool { return shareOf(old.Concurrency) == shareOf(j.Concurrency) }
+	if mayUseAll || c.keeps(j, sameShare) {
 		return nil
 	}
 	for other, err := range c.sched().Jobs(c.ctx, nil) {
@@ -98,7 +108,7 @@ func (c *call) requireKey(j *chronos.Job) error {
 	return nil
 }
 
-// shareOf returns what a job takes of its concurrency key, with the defaults that a stored job has.
+// shareOf returns the settings that decide how much of its concurrency key a job takes, with the defaults filled in.
 func shareOf(c chronos.Concurrency) chronos.Concurrency {
 	if c.Rate == 0 {
 		c.Limit = cmp.Or(c.Limit, 1)

@@ -32,7 +32,8 @@ type periodsJSON struct {
 	Items []activityJSON `json:"items" doc:"oldest first, without gaps; the last one is not over"`
 }
 
-// listActivity answers with the activity of one kind of work, or of all. These are totals, as in listKinds.
+// listActivity answers with the activity of one kind of work, or of all kinds. The numbers are totals of many jobs, so
+// the caller must be allowed to read all jobs.
 func listActivity(c *call) (err error) {
 	if err := c.requireForCluster(); err != nil {
 		return err

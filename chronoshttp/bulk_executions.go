@@ -37,8 +37,8 @@ func (c *call) changeExecutions(change func(context.Context, chronos.Query) (int
 	return c.send(changedJSON{Count: n})
 }
 
-// bulkFilter reports whether a call for many executions includes those of a job. It skips a job that the caller may not
-// read, as a list does. One that the caller may read, but not change, refuses the whole call.
+// bulkFilter reports whether a bulk call includes the executions of a job. It skips a job that the caller may not read, as a
+// list does. If the caller may read the job, but not change it, bulkFilter refuses the whole call.
 func (c *call) bulkFilter(job string) (bool, error) {
 	a := Access{Action: c.route.action, Job: job}
 	err := c.ask(a)

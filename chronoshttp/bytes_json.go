@@ -22,10 +22,11 @@ func asText(b []byte) (text *string, encoded string) {
 	return nil, base64.StdEncoding.EncodeToString(b)
 }
 
-// payloadFrom returns the bytes that a request gives as a text, as a JSON value or as base64. They are nil if it
-// gives none, and empty if the text is.
+// payloadFrom returns the payload that a request gives as a text, as a JSON value or as base64. It returns nil if the
+// request gives no payload, and an empty slice for an empty text.
 func payloadFrom(field string, text *string, value json.RawMessage, encoded string) ([]byte, error) {
-	switch hasValue := value != nil && string(value) != "null"; { // in every field, null means none
+	hasValue := value != nil && string(value) != "null" // in every field, null means none
+	switch {
 	case hasValue && (text != nil || encoded != ""):
 		return nil, invalid(field+"_json", "excludes "+field+" and "+field+"_base64; set one")
 	case hasValue:

@@ -90,8 +90,10 @@ func (c *call) durationParam(name string) (time.Duration, error) {
 // pageSize reads how many items are asked for.
 func (c *call) pageSize() (int, error) { return c.number("limit", 100, 1, 1000) }
 
-// readOn lists n items, which is cheap, and all after them only if the caller goes on, because it has left some out.
-// list begins after an item, at first the zero T, and takes the limit 0 for none.
+// readOn iterates over a list in two steps. It first asks list for n items, which is cheap and mostly fills a page. Only
+// if the loop wants more, because it has skipped items, does readOn ask for the rest.
+//
+// list returns up to limit items after a given item. The zero T means from the start, and the limit 0 means all.
 func readOn[T any](n int, list func(after T, limit int) iter.Seq2[T, error]) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		read := 0
@@ -99,7 +101,8 @@ func readOn[T any](n int, list func(after T, limit int) iter.Seq2[T, error]) ite
 			if !yield(item, err) {
 				return
 			}
-			if read++; read == n { // the last of this loop
+			read++
+			if read == n { // the first list ends here
 				list(item, 0)(yield)
 			}
 		}

@@ -34,9 +34,10 @@ func listChanges(c *call) error {
 		return err
 	}
 	out, last := changesJSON{Recorded: true, Items: []jobChangeJSON{}}, ""
-	for change, err := range readOn(limit+1, func(after chronos.JobChange, n int) iter.Seq2[chronos.JobChange, error] {
+	list := func(after chronos.JobChange, n int) iter.Seq2[chronos.JobChange, error] {
 		return c.sched().Changes(c.ctx, chronos.ChangeQuery{Job: c.param("job"), After: cmp.Or(after.ID, c.param("cursor")), Limit: n})
-	}) {
+	}
+	for change, err := range readOn(limit+1, list) {
 		if errors.Is(err, chronos.ErrConflict) {
 			out.Recorded = false // the cluster is below feature level 4, and records no changes
 			break

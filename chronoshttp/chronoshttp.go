@@ -33,9 +33,9 @@ type Config struct {
 	// versions, pauses and triggers. If it returns ErrUnauthenticated, the response is 401, and
 	// after any other error 403. The text of the error is logged, not sent.
 	//
-	// One request can mean thousands of calls: a list calls it for each job (see Access), and
-	// leaves out the refused ones. So it should be fast and change nothing. Put what is costly, such
-	// as looking up the caller or checking a signature, into a middleware.
+	// One request can call Authorize thousands of times: a list calls it for each job (see Access), and
+	// leaves out the refused jobs. So it should be fast and change nothing. Do costly work, such as
+	// looking up the caller or checking a signature, once in a middleware.
 	//
 	// While a stream of events is open, it is called again every Heartbeat. The dashboard calls it
 	// for each Action to learn what it may offer (Access.Probe).

@@ -20,7 +20,8 @@ func (c *call) readableStatus() clusterJSON {
 	hidden := func(job string) bool { return !c.canRead(job) }
 	maps.DeleteFunc(out.Trouble, func(job, _ string) bool { return hidden(job) })
 	out.OverdueJobs = slices.DeleteFunc(out.OverdueJobs, hidden)
-	if out.Partial = hidden(AllJobs); out.Partial {
+	out.Partial = hidden(AllJobs)
+	if out.Partial {
 		out.Overdue, out.NextDue, out.Waiting = len(out.OverdueJobs), time.Time{}, []backlogJSON{}
 		if r := out.Restored; r != nil {
 			r.Missed, r.Lost = 0, 0
@@ -37,7 +38,8 @@ func (c *call) readableStatus() clusterJSON {
 	return out
 }
 
-// withFewKeys keeps the backlogs of so many concurrency keys, the oldest, and joins the others. Each customer may have a key.
+// withFewKeys keeps the oldest backlogs of concurrency keys, up to most, and sums up the other keys in one row. Otherwise
+// the status would grow with the customers, each of whom may have a key.
 func withFewKeys(waiting []chronos.Backlog, most int) []chronos.Backlog {
 	atKeys := slices.DeleteFunc(slices.Clone(waiting), func(b chronos.Backlog) bool { return b.Key == "" })
 	if len(atKeys) <= most {

@@ -50,7 +50,7 @@ type clusterJSON struct {
 
 type warningJSON struct {
 	Kind    string   `json:"kind" doc:"other_cluster, unreachable, no_spare_voter or not_purged; later releases may add kinds"`
-	Nodes   []string `json:"nodes,omitempty" doc:"that it is about"`
+	Nodes   []string `json:"nodes,omitempty" doc:"the nodes that the warning is about"`
 	Problem string   `json:"problem" doc:"what is wrong, for people"`
 	Advice  string   `json:"advice" doc:"what to do"`
 }
@@ -107,12 +107,14 @@ type backlogJSON struct {
 	Nobody  bool              `json:"nobody,omitempty" doc:"no node that runs can run them"`
 }
 
-// staleAfter is how long a node that is not ready may have had no word of its leader, before its state counts as old.
+// staleAfter is the time without word of its leader after which the state of a node that is not ready counts as stale.
 const staleAfter = 5 * time.Second
 
 // isStale reports whether the state of a node may be older than that of its cluster.
 func isStale(st chronos.NodeStatus) bool {
-	return st.Members != nil && (st.Leader == "" || !st.Ready && time.Since(st.LastContact) > staleAfter)
+	isClustered := st.Members != nil
+	isOutOfTouch := !st.Ready && time.Since(st.LastContact) > staleAfter
+	return isClustered && (st.Leader == "" || isOutOfTouch)
 }
 
 // showStatus converts the status of a node to the form that the API returns.

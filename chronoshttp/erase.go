@@ -19,7 +19,7 @@ var eraseRoutes = []route{
 	},
 }
 
-// eraseGroup takes the name from the body, because proxies log addresses.
+// eraseGroup erases a group in all jobs. The group's name is in the body, because proxies log URLs.
 func eraseGroup(c *call) error {
 	if err := c.requireForCluster(); err != nil {
 		return err

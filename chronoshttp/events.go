@@ -104,8 +104,8 @@ func (s *stream) begin() error {
 	return s.sendStatus()
 }
 
-// sendStatus sends the answer of /cluster. A caller who may not ask for that gets a beat, with the ID from which the
-// stream can be resumed.
+// sendStatus sends the status of the cluster as an event. A caller who may not read the status gets a beat instead, so
+// that it still learns the ID from which it can resume the stream.
 func (s *stream) sendStatus() error {
 	if !s.canRead("") {
 		return s.event(s.id, "beat", beatJSON{time.Now().UTC()})

@@ -44,7 +44,7 @@ func countExecutions(c *call) error {
 	}
 	out := countsJSON{At: time.Now().UTC()}
 	ctx, mayPass := c.ctx, passedPerCounted*bound
-	if !c.canRead(AllJobs) { // a count that has stopped would tell how many executions other jobs have
+	if !c.canRead(AllJobs) { // a count that stops early would reveal that other jobs have many executions
 		ctx, mayPass = c.onlyReadable(), 0
 	}
 	for stage, into := range map[chronos.Stage]*countJSON{
@@ -55,7 +55,8 @@ func countExecutions(c *call) error {
 			continue
 		}
 		one := q
-		if one.Stage = stage; slices.Contains(unfinishedStages, stage) {
+		one.Stage = stage
+		if slices.Contains(unfinishedStages, stage) {
 			one.EndedFrom, one.EndedTo = time.Time{}, time.Time{}
 		}
 		passed := bridge.PassedEntries{Max: mayPass}

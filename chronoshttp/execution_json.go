@@ -40,7 +40,7 @@ type executionJSON struct {
 	CountIsFloor    bool            `json:"count_is_floor,omitempty" doc:"there may be more"`
 	Progress        *progressJSON   `json:"progress,omitempty" doc:"how far it has come, if its handler says so"`
 	HasCheckpoint   bool            `json:"has_checkpoint,omitempty" doc:"its next attempt continues from a checkpoint, or after its steps"`
-	Steps           []stepJSON      `json:"steps,omitempty" doc:"that it has finished, and its sleeps, oldest first; not in lists, and not after a success"`
+	Steps           []stepJSON      `json:"steps,omitempty" doc:"the steps that it has finished, and its sleeps, oldest first; not in lists, and not after a success"`
 	HasPayload      bool            `json:"has_payload,omitempty" doc:"a trigger with a payload of its own, which is kept"`
 	Parents         int             `json:"parents,omitempty" doc:"how many executions it follows"`
 	At              time.Time       `json:"at,omitzero" doc:"when a trigger was to run, if it named a time"`

@@ -39,7 +39,9 @@ func (c *call) executionQuery() (q chronos.Query, err error) {
 	default:
 		return q, invalid("origin", fmt.Sprintf("%q is none", q.Origin))
 	}
-	if q.Stage, q.ErrorGroup = chronos.Stage(c.param("stage")), c.param("error_group"); q.Stage != "" && !slices.Contains(stages, q.Stage) {
+	q.ErrorGroup = c.param("error_group")
+	q.Stage = chronos.Stage(c.param("stage"))
+	if q.Stage != "" && !slices.Contains(stages, q.Stage) {
 		return q, invalid("stage", fmt.Sprintf("%q is none", q.Stage))
 	}
 	if q.Labels, err = chronos.ParseLabels(c.param("labels")); err != nil {
@@ -85,10 +87,11 @@ func listExecutions(c *call) error {
 	if err := c.addPruned(&out, q); err != nil {
 		return err
 	}
-	for x, err := range readOn(limit+1, func(after chronos.Execution, n int) iter.Seq2[chronos.Execution, error] {
+	list := func(after chronos.Execution, n int) iter.Seq2[chronos.Execution, error] {
 		q.After, q.Limit = cmp.Or(after.ID, q.After), n
 		return c.sched().Executions(c.ctx, q)
-	}) {
+	}
+	for x, err := range readOn(limit+1, list) {
 		if err != nil {
 			return err
 		}

@@ -9,14 +9,14 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// maxFold bounds what a folded list reads: so many jobs of each kind.
+// maxFold is the highest value of the parameter fold, and so the most jobs of one kind that a folded list reads.
 const maxFold = 50
 
 var paramFold = param{name: "fold", kind: "integer", doc: "leave out the kinds of work that have more jobs than this, without reading them; 1 to 50. " +
 	"It has no effect for a caller who cannot get /kinds"}
 
-// unfolded lists the jobs after an ID whose kinds have at most fold jobs, sorted by ID. ok is false if no kind is left
-// out. That is always so for a caller who may not learn the sizes of kinds.
+// unfolded returns the jobs of the kinds that have at most fold jobs, sorted by ID and beginning after an ID. ok is false
+// if no kind is larger, or if the caller may not learn the sizes of kinds.
 func (c *call) unfolded(fold int, after string) (jobs []chronos.Job, ok bool, err error) {
 	if fold == 0 || !c.canRead(AllJobs) {
 		return nil, false, nil
@@ -41,7 +41,7 @@ func (c *call) unfolded(fold int, after string) (jobs []chronos.Job, ok bool, er
 	return jobs, true, nil
 }
 
-// foldedCandidates is candidates without the kinds that the parameter fold leaves out.
+// foldedCandidates lists the jobs that may match a filter, without the large kinds that the parameter fold leaves out.
 func (c *call) foldedCandidates(f jobFilter, after string) iter.Seq2[chronos.Job, error] {
 	return func(yield func(chronos.Job, error) bool) {
 		fold, err := c.number(paramFold.name, 0, 1, maxFold)

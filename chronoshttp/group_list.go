@@ -18,7 +18,7 @@ type waitingGroupJSON struct {
 	Blocker *executionJSON `json:"blocker,omitempty" doc:"the execution that they wait for, or whose failure has paused the group"`
 }
 
-// waitingGroupsJSON has the largest or the oldest of them.
+// waitingGroupsJSON has the largest or the oldest groups in which executions wait.
 type waitingGroupsJSON struct {
 	Items []waitingGroupJSON `json:"items" doc:"largest first, or oldest first; as many as limit allows"`
 }

@@ -65,7 +65,7 @@ type pausedGroupsJSON struct {
 	NextCursor string            `json:"next_cursor,omitempty" doc:"for the next page; absent: this is the last one"`
 }
 
-// listPausedGroups answers with one page of a job's paused groups, or with the one that the request names.
+// listPausedGroups answers with one page of a job's paused groups, or with the single group that the request names.
 func listPausedGroups(c *call) error {
 	limit, err := c.pageSize()
 	if err != nil {

@@ -66,13 +66,29 @@ func (c *call) jobFilter() (f jobFilter, err error) {
 	return f, err
 }
 
+// wants reports whether a job matches the filter, and the caller may read it.
 func (f jobFilter) wants(j chronos.Job) bool {
+	switch {
+	case !f.hasState(j) || !f.hasLabels(j.Labels):
+		return false
+	case f.handler != "" && f.handler != j.Handler:
+		return false
+	case f.kind != "" && f.kind != j.State.Kind:
+		return false
+	case f.text != "" && !strings.Contains(strings.ToLower(j.ID+"\n"+j.Description), f.text):
+		return false
+	}
+	return f.ask(Access{Action: ActionRead, Job: j.ID}) == nil
+}
+
+// hasState reports whether a job is in the states that the filter asks for.
+func (f jobFilter) hasState(j chronos.Job) bool {
 	is := func(want *bool, got bool) bool { return want == nil || *want == got }
-	return is(f.paused, j.State.Paused) && is(f.failing, isFailing(j, f.unrepaired[j.ID])) && is(f.overdue, j.State.Overdue) &&
-		is(f.unfinished, j.State.Unfinished+j.State.Buffered > 0) && is(f.pausedGroups, j.State.PausedGroups > 0) &&
-		f.hasLabels(j.Labels) && (f.handler == "" || f.handler == j.Handler) && (f.kind == "" || f.kind == j.State.Kind) &&
-		(f.text == "" || strings.Contains(strings.ToLower(j.ID+"\n"+j.Description), f.text)) &&
-		f.ask(Access{Action: ActionRead, Job: j.ID}) == nil
+	return is(f.paused, j.State.Paused) &&
+		is(f.failing, isFailing(j, f.unrepaired[j.ID])) &&
+		is(f.overdue, j.State.Overdue) &&
+		is(f.unfinished, j.State.Unfinished+j.State.Buffered > 0) &&
+		is(f.pausedGroups, j.State.PausedGroups > 0)
 }
 
 // hasLabels reports whether a job has the labels that the filter asks for.
@@ -85,8 +101,8 @@ func (f jobFilter) hasLabels(labels map[string]string) bool {
 	return f.query.Matches(labels)
 }
 
-// candidates lists jobs after an ID, among which are all that a filter wants. It takes the shortest list that the
-// scheduler has.
+// candidates lists the jobs after an ID that may match a filter; the caller still has to check each. It chooses the
+// shortest of the scheduler's lists that has all matches.
 func (c *call) candidates(f jobFilter, after string) iter.Seq2[chronos.Job, error] {
 	is := func(flag *bool) bool { return flag != nil && *flag }
 	switch {
@@ -201,11 +217,13 @@ func putJob(c *call) error {
 			return err
 		}
 	}
-	return c.noteIfUnchanged(c.asFailedPrecondition(c.put(j, match == "*"), j.ID), j)
+	err = c.put(j, match == "*")
+	err = c.asFailedPrecondition(err, j.ID)
+	return c.noteIfUnchanged(err, j)
 }
 
-// noteIfUnchanged adds to a failed precondition that the job has the definition of the put. So a caller that repeats a
-// put can tell its own change from that of another.
+// noteIfUnchanged marks a failed precondition as unchanged if the stored job already has the definition j. So a caller
+// that repeats a put can tell its own change from another caller's.
 func (c *call) noteIfUnchanged(err error, j chronos.Job) error {
 	var p problem
 	if !errors.As(err, &p) || p.Version == 0 {
@@ -232,10 +250,11 @@ func (c *call) expectedVersion(match, id string) (uint64, error) {
 	return versions[0], nil
 }
 
-// put stores a job, and answers with it. A put without a version may get the present one, for mustExist or from keeps.
-// If the job changes before it is stored, put begins again, with all questions to Config.Authorize.
+// put stores a job, and answers with it. Even a put without a version may depend on the stored version: with mustExist,
+// or when keeps has waived a permission. If the job changes meanwhile, put begins again, and asks Config.Authorize again.
 func (c *call) put(asked chronos.Job, mustExist bool) error {
-	for tried := asked.Version; ; {
+	tried := asked.Version
+	for {
 		j := asked
 		if mustExist {
 			now, err := c.sched().Get(c.ctx, j.ID)
@@ -289,7 +308,8 @@ func (c *call) compareAndDelete(o chronos.DeleteOptions) (err error) {
 			return err
 		}
 	}
-	switch err = c.sched().DeleteWith(c.ctx, c.id, o); {
+	err = c.sched().DeleteWith(c.ctx, c.id, o)
+	switch {
 	case errors.Is(err, chronos.ErrTriggersWaiting): // a conflict, but not about the version
 		return err
 	case o.Erase && errors.Is(err, chronos.ErrNotFound): // so that a repeat learns that nothing is left
@@ -418,7 +438,7 @@ func dueTimes(j chronos.Job, from, to time.Time, takes time.Duration) iter.Seq[t
 		}
 		return func(yield func(time.Time) bool) {
 			for at := range j.Schedule.Between(from, to) {
-				// After a move to another zone, the job omits the times on the clock that it has had.
+				// After a move to another zone, the job skips the local times at which it has already been due.
 				omitted := at.After(j.State.UpdatedAt) && at.After(j.State.LastDue) && at.Before(j.State.NextDue) && !j.State.LastDue.IsZero()
 				if !omitted && !yield(at) {
 					return

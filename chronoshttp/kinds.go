@@ -9,7 +9,7 @@ import (
 
 // kindJSON is the state of one kind of work.
 type kindJSON struct {
-	Name     string                  `json:"name" doc:"of the handler; webhook: and the host; webhook: alone for secret URLs; * for the kinds beyond the limit"`
+	Name     string                  `json:"name" doc:"the name of a handler, or webhook:HOST; just webhook: for secret URLs; * for the kinds beyond the limit"`
 	Jobs     int                     `json:"jobs" doc:"how many jobs it has"`
 	Backlog  int                     `json:"backlog" doc:"executions that are due and have not started, whatever they wait for"`
 	Waiting  map[chronos.Waiting]int `json:"waiting" doc:"the backlog by what it waits for: room, key, overlap, paused or instant"`
@@ -17,8 +17,8 @@ type kindJSON struct {
 	Growth   float64                 `json:"growth" doc:"of the backlog over the last minutes, in executions a second; negative if it shrinks"`
 	DoneAt   time.Time               `json:"done_at,omitzero" doc:"when the backlog ends at that pace; absent unless it shrinks"`
 	Running  int                     `json:"running" doc:"executions that a node runs"`
-	Retrying int                     `json:"retrying" doc:"that wait for the time of a retry"`
-	Sleeping int                     `json:"sleeping" doc:"whose handlers sleep"`
+	Retrying int                     `json:"retrying" doc:"executions that wait for the time of a retry"`
+	Sleeping int                     `json:"sleeping" doc:"executions whose handlers sleep"`
 	Booked   int                     `json:"booked" doc:"triggers for a later time"`
 	LastHour activityJSON            `json:"last_hour" doc:"what has happened in the last hour"`
 	LastDay  activityJSON            `json:"last_day" doc:"in the last 24 hours"`
@@ -50,11 +50,11 @@ func listKinds(c *call) error {
 	return c.send(out)
 }
 
-// smallKind is how many jobs of a kind are read sooner than those of all kinds that are failing or paused.
+// smallKind is the number of jobs up to which a list reads all jobs of a kind, instead of the failing or paused jobs of all kinds.
 const smallKind = 2000
 
-// isSmallKind reports whether a name is that of a kind with few jobs. After an error it says so, too, because the list of
-// the kind's jobs then reports that error.
+// isSmallKind reports whether the named kind has at most smallKind jobs. It also returns true after an error, because
+// the list of the kind's jobs then reports that error.
 func (c *call) isSmallKind(name string) bool {
 	if name == "" {
 		return false

@@ -2,10 +2,10 @@ package chronoshttp
 
 // limits keep the memory and the time of a request from growing with the number of jobs. docs/limits.md states them.
 type limits struct {
-	simulated int // stored jobs in one simulation
+	simulated int // jobs in one simulation
 	grouped   int // executions whose errors one request groups
 	failures  int // newest failures that make jobs count as failing in lists
-	selected  int // executions that one call for many changes
+	selected  int // executions that one bulk call changes
 	searched  int // entries of the index that a search for groups passes
 	keys      int // concurrency keys that the status names
 }

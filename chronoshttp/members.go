@@ -25,10 +25,10 @@ var memberRoutes = []route{
 
 // recoverJSON is a request for a recovery.
 type recoverJSON struct {
-	Confirmation string `json:"confirmation,omitempty" doc:"that of the plan to carry out; absent: nothing is changed"`
+	Confirmation string `json:"confirmation,omitempty" doc:"the confirmation of the plan to carry out; absent: nothing is changed"`
 }
 
-// recoveryJSON is a plan.
+// recoveryJSON is the plan of a recovery.
 type recoveryJSON struct {
 	Confirmation string         `json:"confirmation" doc:"carries out this plan, and no other"`
 	Done         bool           `json:"done" doc:"the plan was carried out; then lost is empty, and newest_write is absent"`
@@ -79,8 +79,8 @@ func removeMember(c *call) error {
 	return c.done()
 }
 
-// suspendWriteDeadline is for a call that waits for silent nodes, perhaps for longer than your http.Server allows for
-// an answer.
+// suspendWriteDeadline lifts the WriteTimeout of the program's http.Server until resume is called. A call that waits for
+// silent nodes or a slow store may take longer than that timeout.
 func (c *call) suspendWriteDeadline() (resume func()) {
 	control := http.NewResponseController(c.w)
 	_ = control.SetWriteDeadline(time.Time{}) // not every writer can

@@ -34,17 +34,17 @@ type notableChangeJSON struct {
 	Actor     string             `json:"actor,omitempty" doc:"who asked for it; chronos: a policy of the job"`
 	Note      string             `json:"note,omitempty" doc:"and why"`
 	Count     int                `json:"count" doc:"how many jobs or executions it has changed so far; of a deployment, the length of nodes"`
-	Jobs      []string           `json:"jobs,omitempty" doc:"the first five that it has reached"`
-	MoreJobs  bool               `json:"more_jobs,omitempty" doc:"it has reached others"`
-	Group     string             `json:"group,omitempty" doc:"that the call has named"`
+	Jobs      []string           `json:"jobs,omitempty" doc:"the first five jobs that it has affected"`
+	MoreJobs  bool               `json:"more_jobs,omitempty" doc:"it has affected further jobs"`
+	Group     string             `json:"group,omitempty" doc:"the group that the call has named"`
 	Selection string             `json:"selection,omitempty" doc:"what else the call has selected by, in words; absent for a series of calls"`
 	Owner     string             `json:"owner,omitempty" doc:"the program that was deployed, or has declared jobs"`
 	Release   string             `json:"release,omitempty" doc:"of a deployment"`
-	Nodes     []string           `json:"nodes,omitempty" doc:"the first 32 that have started that release"`
+	Nodes     []string           `json:"nodes,omitempty" doc:"the first 32 nodes that have started that release"`
 	Erased    bool               `json:"erased,omitempty" doc:"an erasure has removed a name or a text from it"`
 }
 
-// notableChangesJSON is a page of them.
+// notableChangesJSON is a page of notable changes.
 type notableChangesJSON struct {
 	Recorded   bool                `json:"recorded" doc:"false: they are recorded from feature level 6 on, and the cluster does not use that yet"`
 	Items      []notableChangeJSON `json:"items" doc:"newest first"`
@@ -64,10 +64,11 @@ func listNotableChanges(c *call) error {
 		q.Kinds = append(q.Kinds, chronos.ChangeKind(kind))
 	}
 	out := notableChangesJSON{Recorded: true, Items: []notableChangeJSON{}}
-	for change, err := range readOn(limit+1, func(after chronos.NotableChange, n int) iter.Seq2[chronos.NotableChange, error] {
+	list := func(after chronos.NotableChange, n int) iter.Seq2[chronos.NotableChange, error] {
 		q.After, q.Limit = cmp.Or(after.ID, q.After), n
 		return c.sched().NotableChanges(c.ctx, q)
-	}) {
+	}
+	for change, err := range readOn(limit+1, list) {
 		if errors.Is(err, chronos.ErrConflict) {
 			out.Recorded = false
 			break
@@ -87,8 +88,8 @@ func listNotableChanges(c *call) error {
 	return c.send(out)
 }
 
-// canReadChange reports whether the caller may read each job that a change has reached. If it does not name them all,
-// that takes the right to read all jobs.
+// canReadChange reports whether the caller may read each job that a change has affected. If the change does not list
+// all of these jobs, the caller must be allowed to read AllJobs.
 func (c *call) canReadChange(change chronos.NotableChange) bool {
 	if len(change.Jobs) == 0 || change.MoreJobs {
 		return c.canRead(AllJobs)

@@ -27,8 +27,8 @@ type parentsJSON struct {
 	NextCursor string       `json:"next_cursor,omitempty" doc:"for the next page; absent: this is the last one"`
 }
 
-// listParents lists the executions that another one follows, as far as the caller may read them. The cursor is how
-// many have been seen.
+// listParents answers with the executions that an execution follows, as far as the caller may read them. The cursor is
+// the number of parents on the earlier pages.
 func listParents(c *call) error {
 	limit, err := c.pageSize()
 	if err != nil {
@@ -48,7 +48,8 @@ func listParents(c *call) error {
 		if c.ask(Access{Action: ActionRead, Job: p.Job, Execution: p.ID}) != nil {
 			continue
 		}
-		if n++; n <= seen {
+		n++
+		if n <= seen {
 			continue
 		}
 		if len(out.Items) == limit {

@@ -19,7 +19,8 @@ func getPayload(c *call) error {
 		return err
 	}
 	var out payloadJSON
-	if out.Payload, out.PayloadBase64 = asText(payload); payload != nil && len(payload) == 0 {
+	out.Payload, out.PayloadBase64 = asText(payload)
+	if payload != nil && len(payload) == 0 {
 		out.Payload = new(string)
 	}
 	return c.send(out)

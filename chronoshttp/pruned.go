@@ -7,10 +7,11 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// addPruned says in a page of executions how far back its list is complete.
+// addPruned adds to a page the time up to which retention may have removed executions of the query.
 func (c *call) addPruned(out *executionsJSON, q chronos.Query) (err error) {
 	out.PrunedUpTo, err = c.sched().PrunedUpTo(c.ctx, q)
-	if out.PrunedUnknown = errors.Is(err, chronos.ErrConflict); out.PrunedUnknown {
+	if errors.Is(err, chronos.ErrConflict) { // the feature level does not record it
+		out.PrunedUnknown = true
 		return nil
 	}
 	if err == nil && !c.mayLearnPruned(q.Job) {
@@ -19,8 +20,8 @@ func (c *call) addPruned(out *executionsJSON, q chronos.Query) (err error) {
 	return err
 }
 
-// mayLearnPruned reports whether the caller may see what PrunedUpTo returns for a job. Unless that exists, it is the end
-// of an execution of any job.
+// mayLearnPruned reports whether the caller may see what PrunedUpTo returns for a job. If the job does not exist, that
+// time comes from an execution of any job, so the caller must be allowed to read all jobs.
 func (c *call) mayLearnPruned(job string) bool {
 	_, err := c.sched().Get(c.ctx, job)
 	return err == nil || c.canRead(AllJobs)

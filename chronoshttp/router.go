@@ -57,11 +57,11 @@ type call struct {
 	actor string
 
 	body         []byte        // once readBody has read it
-	bounds       bridge.Bounds // of ctx
-	readable     ledger.Memo   // of canRead
+	bounds       bridge.Bounds // the scope of ctx points to them
+	readable     ledger.Memo   // the recent results of canRead
 	leftOut      int           // how many jobs the caller may not read
-	firstRefusal error         // of those
-	failure      error         // of a question to Config.Authorize; it takes the place of the answer
+	firstRefusal error         // why Config.Authorize has refused the first of these jobs
+	failure      error         // set if ctx has ended during a call of Config.Authorize; the request fails with it
 }
 
 // jobID returns the job that a request is about, "" if it is about none or about all.

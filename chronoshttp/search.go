@@ -22,7 +22,7 @@ var searchRoutes = []route{{
 	query: []param{{name: "q", kind: "string", doc: "the name; required"}, {name: "exact", kind: "boolean", doc: "true: leave out groups, which takes less time"}, paramSync},
 }}
 
-// searchJSON is what has a name.
+// searchJSON says whether a job, a group or a key has the name that was searched for.
 type searchJSON struct {
 	Job       bool     `json:"job" doc:"a job has this ID"`
 	Group     bool     `json:"group" doc:"executions have this group"`
@@ -31,7 +31,7 @@ type searchJSON struct {
 	GroupsCut bool     `json:"groups_cut,omitempty" doc:"there may be more: the list is full, or there were too many groups to read them all"`
 }
 
-// search answers with what has a name, as far as the caller may read it.
+// search looks for a job, a group and a key with a name, among the jobs that the caller may read.
 func search(c *call) error {
 	text, out := c.param("q"), searchJSON{Groups: []string{}}
 	if text == "" {
@@ -45,17 +45,20 @@ func search(c *call) error {
 		return c.send(out)
 	}
 	_, err = c.sched().Get(c.ctx, text)
-	if out.Job = err == nil && c.canRead(text); err != nil && !errors.Is(err, chronos.ErrNotFound) && !errors.Is(err, chronos.ErrInvalid) {
+	out.Job = err == nil && c.canRead(text)
+	if err != nil && !errors.Is(err, chronos.ErrNotFound) && !errors.Is(err, chronos.ErrInvalid) {
 		return err
 	}
 	if out.Group, err = c.hasExecutions(chronos.Query{Group: text}); err != nil {
 		return renameField(err, "Query.Group", "q")
 	}
-	if out.Key, err = c.hasExecutions(chronos.Query{Key: text}); err == nil && !exact {
-		err = c.addSimilarGroups(&out, text)
-	}
-	if err != nil {
+	if out.Key, err = c.hasExecutions(chronos.Query{Key: text}); err != nil {
 		return err
+	}
+	if !exact {
+		if err := c.addSimilarGroups(&out, text); err != nil {
+			return err
+		}
 	}
 	return c.send(out)
 }
@@ -81,12 +84,14 @@ func (c *call) addSimilarGroups(out *searchJSON, text string) error {
 		if err != nil {
 			return err
 		}
-		if out.GroupsCut = readable && len(out.Groups) == maxSimilarNames; out.GroupsCut {
+		if !readable {
+			continue
+		}
+		if len(out.Groups) == maxSimilarNames {
+			out.GroupsCut = true
 			return nil
 		}
-		if readable {
-			out.Groups = append(out.Groups, name)
-		}
+		out.Groups = append(out.Groups, name)
 	}
 	out.GroupsCut = groups.Incomplete || !c.canRead(AllJobs) // the answer must not tell how many groups others have
 	return nil
@@ -99,7 +104,7 @@ func (c *call) searchJobs(f jobFilter, after string) iter.Seq2[chronos.Job, erro
 		q.Labels = f.hasLabels
 	}
 	return func(yield func(chronos.Job, error) bool) {
-		if after != "" { // Get refuses what is no ID
+		if after != "" { // Get checks that the cursor is a valid ID
 			if _, err := c.sched().Get(c.ctx, after); errors.Is(err, chronos.ErrInvalid) {
 				yield(chronos.Job{}, err)
 				return
@@ -110,7 +115,10 @@ func (c *call) searchJobs(f jobFilter, after string) iter.Seq2[chronos.Job, erro
 			if err == nil {
 				j, err = c.sched().Get(c.ctx, id)
 			}
-			if !errors.Is(err, chronos.ErrNotFound) && !yield(j, err) { // it may just have been deleted
+			if errors.Is(err, chronos.ErrNotFound) { // somebody has just deleted it
+				continue
+			}
+			if !yield(j, err) {
 				return
 			}
 		}

@@ -128,7 +128,7 @@ func simulate(c *call) error {
 	return c.send(out)
 }
 
-// simulatedPart is jobs that are simulated together. Each stands for weight jobs.
+// A simulatedPart is a list of jobs that are simulated together. In a sample, each of them stands for weight jobs.
 type simulatedPart struct {
 	jobs   []chronos.Job
 	of     int // how many jobs they stand for in all
@@ -137,7 +137,8 @@ type simulatedPart struct {
 
 func (p simulatedPart) scaled(n int) int { return int(math.Round(float64(n) * p.weight)) }
 
-// addPart simulates one of some parts. It adds the result to out, and what is due to the Unix minutes.
+// addPart simulates one part, and adds the result to out. It adds the due times to minutes, which counts them by Unix
+// minute. parts is the number of all parts, which share the budget for triggers.
 func (c *call) addPart(out *simulationJSON, minutes map[int64]int, body simulateJSON, part simulatedPart, parts int) error {
 	out.AllJobs, out.Sampled = out.AllJobs+part.of, out.Sampled || part.weight != 1
 	jobs := part.jobs
@@ -187,7 +188,8 @@ func (c *call) withoutFrequentSchedules(body simulateJSON, jobs []chronos.Job) [
 			if at.Sub(first) >= frequentAfter*time.Minute {
 				break
 			}
-			if n++; n > frequentAfter {
+			n++
+			if n > frequentAfter {
 				return true
 			}
 		}
@@ -291,12 +293,13 @@ func (d draftJSON) toJob() (chronos.Job, error) {
 	return j, err
 }
 
-// recentExecutions returns the newest executions of jobs, with only what shows how long they take. Each job
-// has an equal share of what is read, so that one that runs all the time does not hide the others.
+// recentExecutions returns the newest executions of jobs, reduced to the fields that show their durations. It reads
+// equally many of each job, so that a job that runs all the time does not hide the other jobs.
 func (c *call) recentExecutions(jobs []chronos.Job) (out []chronos.Execution, err error) {
 	each := min(maxHistoryPerJob, max(minHistoryPerJob, historyBudget/max(1, len(jobs))))
 	for _, j := range jobs {
-		if isDraft := j.Version == 0; isDraft && !c.canRead(j.ID) { // it may have any ID
+		isDraft := j.Version == 0
+		if isDraft && !c.canRead(j.ID) { // a draft may have the ID of a job that the caller may not read
 			continue
 		}
 		for x, err := range c.sched().Executions(c.ctx, chronos.Query{Job: j.ID, Limit: each}) {

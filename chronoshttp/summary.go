@@ -39,7 +39,8 @@ func summarizeJobs(c *call) error {
 		return err
 	}
 	out := summaryJSON{Items: []jobJSON{}, FailuresCut: c.bounds.FailuresCut}
-	countsAll := !slices.ContainsFunc(paramsOfJobs, func(p param) bool { return c.param(p.name) != "" }) && c.canRead(AllJobs)
+	hasFilter := slices.ContainsFunc(paramsOfJobs, func(p param) bool { return c.param(p.name) != "" })
+	countsAll := !hasFilter && c.canRead(AllJobs)
 	if countsAll { // the scheduler knows these numbers, so only the failing jobs are read
 		n, err := c.sched().CountJobs(c.ctx)
 		if err != nil {
@@ -59,7 +60,8 @@ func summarizeJobs(c *call) error {
 		if !filter.wants(j) {
 			continue
 		}
-		if out.IsFloor = !countsAll && out.Total == bound; out.IsFloor {
+		if !countsAll && out.Total == bound {
+			out.IsFloor = true
 			break
 		}
 		failing := isFailing(j, filter.unrepaired[j.ID])

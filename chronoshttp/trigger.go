@@ -37,8 +37,8 @@ func (t triggerJSON) request(path string) (chronos.TriggerRequest, error) {
 
 var headerRepeating = param{name: "Chronos-Repeating-For", kind: "string", doc: "in a repeat: the time since the first request, such as 20m. The answer is then 409 if a temporary key is unknown and may have expired"}
 
-// noteIfRepeated tells the scheduler for how long the caller has been repeating a request. It is a duration, because the
-// caller's clock may differ.
+// noteIfRepeated tells the scheduler for how long the caller has been repeating a request. The header has a duration
+// instead of a time, because the caller's clock may differ.
 func (c *call) noteIfRepeated() error {
 	text := c.r.Header.Get(headerRepeating.name)
 	if text == "" {
@@ -59,7 +59,8 @@ func triggerJob(c *call) error {
 		return err
 	}
 	inHeader := c.r.Header.Get("Idempotency-Key")
-	if body.Key = cmp.Or(body.Key, inHeader); inHeader != "" && inHeader != body.Key {
+	body.Key = cmp.Or(body.Key, inHeader)
+	if inHeader != "" && inHeader != body.Key {
 		return invalid("key", "differs from the header Idempotency-Key; send only one of them")
 	}
 	req, err := body.request("")
@@ -74,7 +75,8 @@ func triggerJob(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.send(showExecution(c.afterWait(wait, x)[0], true))
+	x = c.afterWait(wait, x)[0]
+	return c.send(showExecution(x, true))
 }
 
 // triggersJSON is the body of a request for many triggers.

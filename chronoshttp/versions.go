@@ -53,7 +53,8 @@ func listVersions(c *call) error {
 		if v.Number >= below {
 			break
 		}
-		if kept = append(kept, v); len(kept) > limit+1 {
+		kept = append(kept, v)
+		if len(kept) > limit+1 {
 			kept = slices.Delete(kept, 0, 1)
 		}
 	}
@@ -102,7 +103,7 @@ func diffVersions(c *call) error {
 	return c.send(out)
 }
 
-// findVersions returns versions of the request's job, by number. It reads up to the newest of them.
+// findVersions returns the versions of the request's job that have the given numbers. It stops reading when it has them all.
 func (c *call) findVersions(numbers ...uint64) (map[uint64]chronos.Version, error) {
 	found := map[uint64]chronos.Version{}
 	for v, err := range c.sched().Versions(c.ctx, c.id) {

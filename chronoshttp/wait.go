@@ -41,7 +41,7 @@ func (c *call) beginWait(wait time.Duration) (_ context.Context, stop func()) {
 	}
 }
 
-// awaitExecution is getExecution after the wait that the request asks for.
+// awaitExecution answers with an execution. With the parameter wait, it first waits up to that long for the execution's end.
 func awaitExecution(c *call) error {
 	wait, err := c.waitParam()
 	if err != nil || wait == 0 {
@@ -49,7 +49,8 @@ func awaitExecution(c *call) error {
 	}
 	ctx, stop := c.beginWait(wait)
 	defer stop()
-	if _, err = c.sched().Execution(c.ctx, c.id); errors.Is(err, chronos.ErrNotFound) {
+	_, err = c.sched().Execution(c.ctx, c.id)
+	if errors.Is(err, chronos.ErrNotFound) {
 		err = c.sched().Sync(c.ctx) // another node may have stored it just now
 	}
 	if err != nil {
@@ -61,7 +62,8 @@ func awaitExecution(c *call) error {
 	return getExecution(c)
 }
 
-// waitAfterTrigger is waitParam for a trigger. It refuses a caller who may not read the result, before anything is stored.
+// waitAfterTrigger returns how long a trigger's request waits for the result. It refuses a waiting caller who may not read
+// the result, so call it before the trigger is stored.
 func (c *call) waitAfterTrigger() (time.Duration, error) {
 	wait, err := c.waitParam()
 	if wait == 0 {
@@ -70,8 +72,8 @@ func (c *call) waitAfterTrigger() (time.Duration, error) {
 	return wait, c.require(Access{Action: ActionRead, Job: c.id})
 }
 
-// keepingResult gives a key to a trigger whose caller waits. If the wait is too short, the caller asks again, and
-// retention must not have taken the result from a busy job.
+// keepingResult adds a temporary key to a trigger whose caller waits, unless it has a key. The key keeps retention from
+// removing the result of a busy job before a caller whose wait was too short asks again.
 func keepingResult(req chronos.TriggerRequest, wait time.Duration) chronos.TriggerRequest {
 	if wait > 0 && req.Key == "" {
 		req.Key = chronos.TemporaryKeyPrefix + rand.Text()
@@ -79,8 +81,8 @@ func keepingResult(req chronos.TriggerRequest, wait time.Duration) chronos.Trigg
 	return req
 }
 
-// afterWait waits for the ends of triggers, and returns them as they are then. It cannot fail: they are stored, and
-// after an error their caller would send them again.
+// afterWait waits up to wait for executions to end, and returns their newest states. It returns no error, because the
+// triggers are stored, and an error would make the caller send them again.
 func (c *call) afterWait(wait time.Duration, stored ...chronos.Execution) []chronos.Execution {
 	if wait == 0 {
 		return stored

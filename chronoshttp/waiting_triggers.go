@@ -65,7 +65,8 @@ func (c *call) readTriggerLoad(body simulateJSON, jobs []chronos.Job, budget int
 				load.countedTo[j.ID] = slices.MaxFunc([]time.Time{t.At, body.From}, time.Time.Compare)
 				break
 			}
-			if read++; !t.At.Before(body.From) {
+			read++
+			if !t.At.Before(body.From) {
 				load.add(j.ID, t.At)
 			}
 		}
@@ -82,7 +83,8 @@ func (l *triggerLoad) add(job string, at time.Time) {
 		line = &simulatedJobJSON{}
 		l.jobs[job] = line
 	}
-	if line.Triggers++; len(line.First) < maxFirstDue {
+	line.Triggers++
+	if len(line.First) < maxFirstDue {
 		line.First = append(line.First, at)
 	}
 }

@@ -131,7 +131,7 @@ const ends = {
   retry: ['Retry this execution now?', 'It keeps its place in its group and the attempts that it has left. Limits and pauses still apply.', 'Retry now', 'Due now:'],
 };
 
-// end asks before it acts on one execution. remark is a further text for the question.
+// end asks for a confirmation, and then acts on one execution. remark is a further text for the dialog.
 export async function end(x, how, remark) {
   const [title, text, confirm, said, dismiss] = ends[how];
   const fields = how === 'redrive' && x.has_checkpoint ? [{ name: 'over', type: 'checkbox', label: 'Start over, instead of continuing from its checkpoint or steps' }] : [];

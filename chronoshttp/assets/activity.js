@@ -11,7 +11,7 @@ import { compact, failed, succeeded, sum } from './numbers.js';
 // periods have the name in the address, the label, the parameters of the API, and what one bar stands for.
 const periods = [['1h', 'Hour', '1h', '1m', 'minute'], ['24h', 'Day', '24h', '15m', '15 minutes'], ['7d', 'Week', '168h', '2h', '2 hours']];
 
-// top is the end of a scale with two steps of whole numbers, so that both axes share their lines.
+// top returns the upper end of a scale that has two steps of whole numbers, so that both axes share their grid lines.
 function top(max) {
   const unit = 10 ** Math.floor(Math.log10(Math.max(1, max / 2)));
   return 2 * unit * [1, 1.5, 2, 3, 4, 5, 6, 8, 10].find((v) => Number.isInteger(v * unit) && 2 * v * unit >= max);
@@ -22,7 +22,7 @@ const countAxis = (more) => valueAxis({ size: 40, splits: (_, _axis, _min, max) 
 export const middles = (items) => items.map((a) => (Date.parse(a.from) + Date.parse(a.to)) / 2);
 export const extent = (items) => ({ from: Date.parse(items[0].from), to: Date.parse(items.at(-1).to) });
 
-// activityCard shows the work of a kind, or of all. Its period lives in the address; changed tells the page of a new one.
+// activityCard shows the work of one kind, or of all kinds. It keeps its period in the address, and calls changed when the user picks another.
 export function activityCard(kind, changed) {
   let period = periods.find(([name]) => name === pageParams().get('last')) || periods[0];
   let items = []; let marks = { items: [] };
@@ -51,7 +51,7 @@ export function activityCard(kind, changed) {
     return { items: activity.items, per, marks: await readMarks(activity.items[0].from) };
   }
 
-  // show draws what read has returned. backlog is that of the present.
+  // show draws the result of read. backlog is the current backlog.
   function show(found, backlog) {
     ({ items, marks } = found);
     const good = sum(items, succeeded); const bad = sum(items, failed); const { from, to } = extent(items);

@@ -1,4 +1,4 @@
-// The parameters in the address of a page, with which a view can be sent to a colleague, and survives Back.
+// The parameters in the address of a page. They let a user send a view to a colleague, and return to it with Back.
 
 import { query } from './api.js';
 

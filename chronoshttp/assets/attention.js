@@ -79,7 +79,7 @@ export async function readErrors(kind, limit = each) {
   return { failed, retrying };
 }
 
-// ofErrors has a sentence for each frequent error. A retry that blocks a group has one already.
+// ofErrors returns a concern for each frequent error. It skips a retry that blocks a group, which ofGroups reports.
 export function ofErrors({ failed, retrying }, groups, kind) {
   const blockers = new Set(groups.filter(isBlocked).map((g) => g.blocker.id));
   const some = (list, g) => [list.count_is_floor && 'At least ', plural(g.count, 'execution'), ' of ', name(g.example.job), g.jobs > 1 && ` and ${plural(g.jobs - 1, 'other job')}`];
@@ -108,7 +108,7 @@ export function ofKinds(kinds, waiting) {
   }).concat(ofLeftOut(kinds)).filter(Boolean);
 }
 
-// ofLeftOut is one sentence, because one stop lets all kinds miss their runs.
+// ofLeftOut returns a single concern for the runs that were left out, because one stop makes all kinds miss their runs.
 function ofLeftOut(all) {
   const lost = (k) => endedAs(k.last_hour, ['missed', 'dropped']);
   const kinds = all.filter((k) => lost(k) > 0); const n = sum(kinds, lost); const only = kinds.length === 1 ? kinds[0].name : undefined;
@@ -116,7 +116,7 @@ function ofLeftOut(all) {
     'See the runs', executionsHref({ kind: only, stage: 'other', ended: '1h' }));
 }
 
-// ofBacklog stands in for ofKinds where those are not counted. It names the oldest of what no other sentence explains.
+// ofBacklog names the oldest backlog that no other concern explains. The page uses it if the server does not count kinds.
 export function ofBacklog(groups, waiting) {
   const [group] = groups.filter((g) => !isBlocked(g) && !g.paused && ageOf(g) >= longWait).sort((a, b) => ageOf(b) - ageOf(a));
   const [queue] = waiting.filter((w) => !w.nobody && ageOf(w) >= longWait).sort((a, b) => ageOf(b) - ageOf(a));

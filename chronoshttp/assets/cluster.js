@@ -59,7 +59,7 @@ function member(m, st) {
     ]));
 }
 
-// role says what a node is that does not lead. Only a leader hears from the others, so without one nobody knows who is alive.
+// role returns the state of a node that does not lead. Only a leader hears from all nodes, so without a leader nobody knows who is alive.
 function role(m, st) {
   if (!m.stale) return chip('idle', m.voter ? 'voter' : 'worker');
   return chip('missed', m.node !== st.node ? 'state unknown' : st.stale ? 'has no leader' : 'joining');

@@ -59,7 +59,7 @@ const shownCount = (n) => `${count(n.count)}${n.count_is_floor ? '+' : ''}`;
 const sum = (all) => ({ count: all.reduce((total, n) => total + n.count, 0), count_is_floor: all.some((n) => n.count_is_floor) });
 const nouns = { '': '', waiting: 'waiting ', running: 'running ', retrying: 'retrying ', failed: 'failed ', succeeded: 'successful ', other: 'canceled or never started ' };
 
-// noticeOfGroup needs the group's job. A search names none, so it takes that of the listed executions, if they have only one.
+// noticeOfGroup shows whether the filter's group is paused. Without a job in the filter, all listed executions must have the same job.
 async function noticeOfGroup({ job, group }, listed, after) {
   const jobs = job ? [job] : [...new Set((await listed).items.map((x) => x.job))];
   return jobs.length === 1 && groupNotice(jobs[0], group, after);
@@ -164,7 +164,7 @@ export function executionsPage() {
 function filterForm(f, choose) {
   let timer;
   const fields = {};
-  // A field drops line ends, and typed texts are trimmed. The name of a group may have both, so one from the address stays until it is edited.
+  // A field drops line ends, and typed texts are trimmed. A group's name may have line ends and outer spaces, so a value from the address stays until it is edited.
   const valueOf = (name, el) => (el.value === f[name].replace(/[\r\n]/g, '') ? f[name] : el.value.trim());
   const send = () => { clearTimeout(timer); choose(Object.fromEntries(Object.entries(fields).map(([name, el]) => [name, valueOf(name, el)]))); };
   const typed = { input: () => { clearTimeout(timer); timer = setTimeout(send, 300); } };

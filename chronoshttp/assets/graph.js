@@ -1,10 +1,10 @@
-// Graphs over time, drawn by uPlot. Each has a text that says the same.
+// Graphs over time, drawn by uPlot. Each graph has a text alternative.
 
 import { clock, day, h, span, swap } from './dom.js';
 
 const font = '11px system-ui, sans-serif';
 
-// ink returns a function for a color of the theme, because a canvas knows no variables.
+// ink returns a function that looks up a color of the theme, because a canvas cannot use CSS variables.
 export const ink = (name, alpha = 1) => (plot) => {
   plot.root.style.color = `var(--${name})`;
   const [r, g, b] = getComputedStyle(plot.root).color.match(/[\d.]+/g);

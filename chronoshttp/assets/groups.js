@@ -14,7 +14,7 @@ const pausedGroups = (job, params) => get(`/jobs/${path(job)}:paused-groups${que
 const send = (job, action, body) => post(`/jobs/${path(job)}:${action}-group`, body);
 const named = (job, group) => ['The group ', h('code', { class: 'group' }, group), ` of ${job}`];
 
-// pause asks for the name, unless it has one.
+// pause pauses a group. Its dialog asks for the group's name, unless the caller gives it.
 async function pause(job, group) {
   const done = await ask({
     title: group ? 'Pause this group?' : `Pause a group of ${job}?`, confirm: 'Pause group', fields: group ? [note] : [{ name: 'group', label: 'Group' }, note],
@@ -58,7 +58,7 @@ const then = (act, after) => async () => {
 
 export const pauseGroupButton = (job, after) => button('pause', 'Pause a group', then(() => pause(job), after), { 'aria-label': `Pause a group of ${job}`, 'data-key': 'pause a group' });
 
-// groupButtons are for one group. paused describes its pause, if it has one.
+// groupButtons returns the buttons for one group. paused describes the group's pause, if it is paused.
 function groupButtons(job, group, paused, after) {
   const one = (action, label, act, name = label) => button(action, label, then(act, after), { class: 'small', 'aria-label': `${name} ${group}`, 'data-key': `${name} ${group}` });
   return h('span', { class: 'buttons' },
@@ -118,7 +118,7 @@ function blocker({ blocker: x, paused, job, group }) {
     x.error && h('div', { class: 'wrong short', title: x.error }, x.error));
 }
 
-// groupsTable shows groups of /groups. A paused one is resumed on its page, which says who or what has paused it.
+// groupsTable shows items of /groups. A user resumes a paused group on the group's page, which says who or what has paused it.
 export const groupsTable = (groups, after) => table('Groups in which executions wait',
   ['Group', 'Job', { name: 'Waiting', class: 'right' }, { name: 'Oldest', class: 'right' }, 'Behind', { name: 'Actions', hidden: true, class: 'end' }], groups.map((g) => [
     h('div', { class: 'item' }, h('a', { href: groupHref(g), class: g.group ? 'group id' : 'faint', 'data-key': `group ${g.job} ${g.group}` }, g.group || 'no group'), g.node && h('span', { class: 'faint' }, ` on ${g.node}`)),
@@ -126,7 +126,7 @@ export const groupsTable = (groups, after) => table('Groups in which executions 
     g.paused ? h('a', { href: g.group ? groupHref(g) : `#/jobs/${encodeURIComponent(g.job)}`, class: 'chip paused', 'data-key': `pause of ${g.job} ${g.group}` }, 'paused') : g.group && groupButtons(g.job, g.group, null, after),
   ]), { class: 'groups' });
 
-// groupsCard shows the largest or the oldest groups of a kind, or of all: up to limit, and else a link to more.
+// groupsCard shows up to limit of the largest or the oldest groups, of one kind or of all kinds, and a link if there are more.
 export function groupsCard(kind, after, limit = 5) {
   const node = h('section', { class: 'card', id: 'groups', hidden: true });
   let order = 'largest';

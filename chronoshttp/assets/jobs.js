@@ -22,7 +22,7 @@ const views = [
 const fold = 20; // a kind with more jobs than this is folded
 const countBound = 2000; // where the count of a filter's jobs stops
 
-// failingFirst reads jobs, failing ones first. failing has all of those, if they are known.
+// failingFirst reads jobs, and puts the failing jobs first. failing has all failing jobs, if the caller knows them.
 async function failingFirst(filter, limit, failing) {
   const items = failing || (await most('/jobs', { ...filter, failing: 'true' }, limit)).items;
   if (filter.failing || items.length >= limit) return items.slice(0, limit);

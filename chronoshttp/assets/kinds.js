@@ -20,7 +20,7 @@ export const withGroups = (kinds, groups) => kinds.map((k) => {
   return { ...k, blocked: sum(own.filter(isBlocked), (g) => g.backlog), held: sum(own.filter((g) => g.paused && !isBlocked(g)), (g) => g.backlog + 1) };
 });
 
-// trendOf says where a backlog is going. The pace of one that is mostly stuck says nothing about its end.
+// trendOf says whether a backlog grows or shrinks. If most of the backlog is stuck, its pace says nothing about its end.
 export function trendOf(kind) {
   const { backlog: all, waiting: { paused = 0, instant = 0 } } = kind; const perMinute = kind.growth * 60;
   if (kind.blocked > all / 2) return { sign: '■', text: 'blocked', verb: 'is ', worrying: true };
@@ -47,7 +47,7 @@ function rate({ last_hour: hour, last_day: today }) {
   return ran(today) > 0 ? figure(`${count(ran(today))}/day`, 'faint') : none();
 }
 
-// failureShare is of the same period as the rate.
+// failureShare returns the share of failed executions, in the same period as the rate.
 function failureShare({ last_hour: hour, last_day: today }) {
   const period = ran(hour) > 0 ? hour : today;
   return failed(period) > 0 ? figure(share(failed(period), ran(period)), 'wrong') : none();

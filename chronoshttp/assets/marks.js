@@ -11,7 +11,7 @@ const inWords = (c) => `${changeText(c)}${c.actor && c.actor !== 'chronos' ? `, 
 
 const isDeployment = (c) => c.kind === 'deployed';
 
-// upTo leads to the changes up to one.
+// upTo returns the address of the list of changes that ends with a given change.
 const upTo = ({ at }) => `#/changes${query({ until: `${day(new Date(at))}T${clock(new Date(at), false)}` })}`;
 
 export async function readMarks(from) {
@@ -19,7 +19,7 @@ export async function readMarks(from) {
   return { items: page.items, more: Boolean(page.next_cursor) };
 }
 
-// placeMarks puts a flag at the time of each change. Changes that are too near to tell apart share one.
+// placeMarks puts a flag at the time of each change. Changes that are too close to tell apart share a flag.
 export function placeMarks(node, plot, changes) {
   const flags = [];
   for (const c of changes) {
@@ -37,7 +37,7 @@ export function placeMarks(node, plot, changes) {
   }));
 }
 
-// markList names the two newest changes of a period. Later ones do not hide its newest deployment.
+// markList names the two newest changes of a period. It always includes the period's newest deployment.
 export function markList({ items, more }) {
   const listed = [...new Set([items[0], items.find(isDeployment), items[1]].filter(Boolean))].slice(0, 2);
   const line = (c) => h('li', null, h('span', { class: `key flagkey${isDeployment(c) ? '' : ' minor'}` }), when(c.at, false), h('span', { class: 'what', title: inWords(c) }, inWords(c)));

@@ -8,7 +8,7 @@ const countedFrom = 6; // the feature level
 // counted reports whether the caller gets /kinds and /activity, which have the work of all jobs.
 export const counted = (status) => !status.partial && status.level >= countedFrom;
 
-// ifCounted calls read, which gets some of those. It returns null if there are none, as while an upgrade builds them.
+// ifCounted calls read, which requests /kinds or /activity. It returns null if the counts are not available, as during an upgrade.
 export const ifCounted = async (status, read) => (counted(status) ? read().catch((e) => { if (e.status === 409) return null; throw e; }) : null);
 
 export const readKinds = (status) => ifCounted(status, async () => (await get('/kinds')).items);
@@ -34,7 +34,7 @@ export const ran = (activity) => succeeded(activity) + failed(activity);
 export const compact = (n) => n.toLocaleString('en', { notation: 'compact', maximumFractionDigits: 1 }).replace('K', 'k');
 export const rounded = (n) => (n < 10 ? String(Number(n.toFixed(1))) : count(Math.round(n)));
 
-// share never rounds to none or all.
+// share formats a percentage. It shows 0 only for none, and 100 only for all.
 export function share(part, whole) {
   const percent = (100 * part) / whole;
   if (part > 0 && percent < 0.1) return '< 0.1 %';

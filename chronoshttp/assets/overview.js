@@ -82,7 +82,7 @@ function factsOf(st, kinds) {
 
 const readKept = () => get(`/executions:counts${query({ ended_from: new Date(now() - 86_400_000).toISOString(), up_to: 1000 })}`);
 
-// keptCounts stands in for the graph where kinds of work are not counted.
+// keptCounts shows counts from the history. They replace the graph if the server does not count kinds of work.
 function keptCounts(counts, st) {
   const figure = (stage, name, ended) => h('a', { class: 'figure', href: executionsHref({ stage, ended }), 'data-key': `kept ${stage}` },
     h('span', { class: 'value num' }, `${count(counts[stage].count)}${counts[stage].count_is_floor ? '+' : ''}`), h('span', { class: 'name' }, name));

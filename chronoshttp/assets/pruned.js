@@ -2,7 +2,7 @@
 
 import { at, h } from './dom.js';
 
-// prunedNote is for a list that most has read. It is nothing if retention has removed none of the list.
+// prunedNote says how far back a list from most() is complete. It returns nothing if retention has removed nothing from the list.
 export function prunedNote({ first, items }) {
   const note = (...text) => h('p', { class: items.length ? 'more faint note' : 'notice warn', id: 'pruned' }, text);
   if (first.pruned_unknown) return !items.length && note('Retention may have removed older executions.');

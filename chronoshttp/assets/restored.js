@@ -4,7 +4,7 @@ import { at, clock, day, executionsHref, h, now, plural } from './dom.js';
 
 const loudFor = 24 * 3_600_000; // afterwards only the page of the cluster mentions a restore
 
-// endedByHref leads to the executions that a restore has ended. They all have its time.
+// endedByHref returns the address of the executions that a restore has ended. They all end at the time of the restore.
 function endedByHref(r, stage, status) {
   const local = (ms) => `${day(new Date(ms))}T${clock(new Date(ms))}`;
   return executionsHref({ stage, status, ended: 'between', from: local(Date.parse(r.at)), to: local(Date.parse(r.at) + 1000) });

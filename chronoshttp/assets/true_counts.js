@@ -1,4 +1,4 @@
-// How many executions have ended in truth. A count of the history falls when retention removes some.
+// How many executions have really ended. A count of the history is too low once retention has removed some.
 
 import { count, h } from './dom.js';
 import { get, query } from './api.js';
@@ -6,7 +6,7 @@ import { failed, ifCounted, succeeded } from './numbers.js';
 
 const lengths = { '1h': '1h', '24h': '24h', '7d': '168h' };
 
-// trueCounts goes below the counts of a filter. Chronos keeps true ones for kinds, not for jobs, groups, keys or errors.
+// trueCounts returns the remark below the counts of a filter. Chronos keeps full counts for kinds, but not for jobs, groups, keys or errors.
 export async function trueCounts({ kind, job, group, key, text, ended }) {
   const last = !job && !group && !key && !text && lengths[ended];
   const all = last && await ifCounted(await get('/cluster'), async () => (await get(`/activity${query({ kind, last, step: last })}`)).items[0]);

@@ -64,7 +64,7 @@ func items(group string, n int) []chronos.TriggerRequest {
 	return all
 }
 
-// pretend works for about so long.
+// pretend stands in for work that takes about d.
 func pretend(ctx context.Context, d time.Duration) error {
 	select {
 	case <-time.After(d/2 + rand.N(d)):
