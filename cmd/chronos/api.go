@@ -26,7 +26,7 @@ import (
 // api calls the HTTP API of a scheduler.
 type api struct {
 	client         *http.Client
-	shared         *chronosclient.Client // for the calls that it has; nil for a copy of a directory
+	shared         *chronosclient.Client // makes the calls that chronosclient offers; nil for a copy of a directory
 	base           string                // up to /api/v1
 	user           string                // for basic authentication; "" for a bearer token
 	token          string
@@ -39,7 +39,8 @@ type api struct {
 // requestsMax is how many requests a command has under way at once.
 const requestsMax = 64
 
-// newTransport returns a transport that keeps a connection for each of them. Otherwise a million requests would use up the ports.
+// newTransport returns a transport that keeps requestsMax idle connections. With the default of 2, a million requests
+// would use up the ports.
 func newTransport() http.RoundTripper {
 	t := http.DefaultTransport.(*http.Transport).Clone()
 	t.MaxIdleConnsPerHost = requestsMax
@@ -107,7 +108,7 @@ func (c *command) connectToServer() (*api, error) {
 	return out, err
 }
 
-// sharedWith returns the client that programs use, with further headers in each of its requests.
+// sharedWith returns a chronosclient.Client for the same server, which adds header to each request.
 func (a *api) sharedWith(header http.Header) (*chronosclient.Client, error) {
 	client := *a.client
 	client.Transport = withHeader{cmp.Or(client.Transport, http.DefaultTransport), header}
@@ -136,7 +137,7 @@ func foreignAnswerError(status string) error {
 	return fmt.Errorf("the server answered %q; is --server the address of the dashboard?", status)
 }
 
-// fromShared converts an error of the shared client to that of the same request through send.
+// fromShared converts an error of chronosclient to the error that send returns for the same failure.
 func (a *api) fromShared(err error) error {
 	var failed *url.Error
 	var refused *chronosclient.ResponseError
@@ -265,7 +266,7 @@ const pageMax = 1_000 // items that the API gives at once
 // limit items, unless limit is 0, and then sets *truncated if the server has more.
 func (a *api) list(ctx context.Context, path string, query url.Values, limit int, truncated *bool) iter.Seq2[json.RawMessage, error] {
 	return func(yield func(json.RawMessage, error) bool) {
-		query := maps.Clone(query) // the caller's gets no limit and cursor
+		query := maps.Clone(query) // keeps limit and cursor out of the caller's query
 		for yielded := 0; ; {
 			size := pageMax
 			if limit > 0 {
@@ -281,7 +282,8 @@ func (a *api) list(ctx context.Context, path string, query url.Values, limit int
 				return
 			}
 			for _, item := range page.Items {
-				if yielded++; !yield(item, nil) {
+				yielded++
+				if !yield(item, nil) {
 					return
 				}
 			}
@@ -386,7 +388,7 @@ type run struct {
 	Steps         []step    `json:"steps"` // not in lists
 }
 
-// runOf converts an execution of the shared client. It is enough to report on a trigger or a redrive.
+// runOf converts an execution of chronosclient. It fills only the fields for the report on a trigger or a redrive.
 func runOf(x chronosclient.Execution) run {
 	out := run{
 		ID: x.ID, Job: x.Job, Due: x.Due, Origin: x.Origin, Status: string(x.Status), Final: x.Final(), Reason: x.Reason,

@@ -59,7 +59,7 @@ type listedBackup struct {
 	Name     string    `json:"name"`
 	Time     time.Time `json:"time"`
 	SetAside bool      `json:"set_aside"`
-	Bytes    *int64    `json:"bytes,omitempty"` // a server does not know them
+	Bytes    *int64    `json:"bytes,omitempty"` // nil in a server's list, which has no sizes
 }
 
 func (c *command) listBackups(cmd *cobra.Command, args []string) (err error) {
@@ -100,7 +100,8 @@ func (c *command) listBackups(cmd *cobra.Command, args []string) (err error) {
 }
 
 func (c *command) backupsOfServer(ctx context.Context) ([]listedBackup, error) {
-	if c.dir != "" || c.server == "" && c.env("CHRONOS_SERVER") == "" {
+	hasServer := c.server != "" || c.env("CHRONOS_SERVER") != ""
+	if c.dir != "" || !hasServer {
 		return nil, usageError("list needs the directory of the backups, or the --server of a running program")
 	}
 	a, err := c.connectToServer()
@@ -111,7 +112,8 @@ func (c *command) backupsOfServer(ctx context.Context) ([]listedBackup, error) {
 		Items []listedBackup `json:"items"`
 	}
 	err = a.get(ctx, "/backups", &answer)
-	if refused := (*apiError)(nil); errors.As(err, &refused) && refused.Status == http.StatusNotFound {
+	var refused *apiError
+	if errors.As(err, &refused) && refused.Status == http.StatusNotFound {
 		return nil, errors.New("the server runs a release of Chronos that cannot list its backups; give their directory, or look into the store")
 	}
 	return answer.Items, err

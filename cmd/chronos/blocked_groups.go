@@ -11,10 +11,10 @@ import (
 	"time"
 )
 
-// line is a group in which runs wait for another.
+// A line is the runs of one group that wait for their turn. Blocker is the run ahead of them.
 type line struct {
 	Job     string    `json:"job"`
-	Group   string    `json:"group"` // "" for the runs that have none
+	Group   string    `json:"group"` // "" for the runs without a group
 	Node    string    `json:"node"`
 	Backlog int       `json:"backlog"`
 	Since   time.Time `json:"since"`
@@ -32,7 +32,8 @@ func (l line) isHeld() bool { return l.Paused && !l.hasFailed() }
 
 // isPoisoned reports whether the line waits for a run that fails.
 func (l line) isPoisoned() bool {
-	return l.hasFailed() || !l.Paused && l.Blocker != nil && l.Blocker.Error != "" && !l.Blocker.Sleeping
+	isRetrying := l.Blocker != nil && l.Blocker.Error != "" && !l.Blocker.Sleeping
+	return l.hasFailed() || (isRetrying && !l.Paused)
 }
 
 func (l line) isOld() bool { return time.Since(l.Since) >= queueAgeMax }
@@ -44,7 +45,7 @@ func (l line) is(other line) bool {
 	return l.Job == other.Job && l.Group == other.Group && l.Node == other.Node
 }
 
-// lines returns the largest or the oldest lines of a job, or of all jobs if that is "". An older server has none.
+// lines returns the largest or the oldest lines of a job, or of all jobs if job is "". It returns none for an older server.
 func (a *api) lines(ctx context.Context, job string, oldest bool, limit int) (lines []line, err error) {
 	query := url.Values{"oldest": {strconv.FormatBool(oldest)}}
 	if job != "" {
@@ -61,21 +62,29 @@ func (a *api) lines(ctx context.Context, job string, oldest bool, limit int) (li
 }
 
 const (
-	linesShown = 3  // of the largest, of the oldest, and of those with a finding
-	linesRead  = 50 // of the largest, and of the oldest
+	linesShown = 3  // how many of the largest, the oldest and the notable lines are shown, each
+	linesRead  = 50 // how many of the largest and of the oldest lines are read, each
 )
 
-// notableLines returns lines of a job, or of all jobs if that is "". notable has those that fit the condition, the
-// poisoned ones first and then by age. shown has the first of them, and the oldest and the largest lines.
-func (a *api) notableLines(ctx context.Context, job string, condition func(line) bool) (notable, shown []line, err error) {
-	oldest, err := a.lines(ctx, job, true, linesRead)
-	largest := slices.Clone(oldest)
-	slices.SortStableFunc(largest, func(a, b line) int { return cmp.Compare(b.Backlog, a.Backlog) })
-	if err == nil && len(oldest) == linesRead {
-		if largest, err = a.lines(ctx, job, false, linesRead); err == nil && slices.ContainsFunc(oldest, line.isHeld) {
-			oldest, err = a.lines(ctx, job, true, pageMax) // paused groups are old, and would hide a blocked one
-		}
+// oldestAndLargestLines returns the oldest and the largest lines of a job, or of all jobs if job is "".
+func (a *api) oldestAndLargestLines(ctx context.Context, job string) (oldest, largest []line, err error) {
+	oldest, err = a.lines(ctx, job, true, linesRead)
+	if err != nil || len(oldest) < linesRead { // there are no other lines
+		largest = slices.Clone(oldest)
+		slices.SortStableFunc(largest, func(a, b line) int { return cmp.Compare(b.Backlog, a.Backlog) })
+		return oldest, largest, err
 	}
+	largest, err = a.lines(ctx, job, false, linesRead)
+	if err == nil && slices.ContainsFunc(oldest, line.isHeld) {
+		oldest, err = a.lines(ctx, job, true, pageMax) // paused groups are old, and would hide a blocked group
+	}
+	return oldest, largest, err
+}
+
+// notableLines reads the lines of a job, or of all jobs if job is "". notable has the lines that meet the condition: first
+// the poisoned lines, and then the others by age. shown has the first few of the notable, the oldest and the largest lines.
+func (a *api) notableLines(ctx context.Context, job string, condition func(line) bool) (notable, shown []line, err error) {
+	oldest, largest, err := a.oldestAndLargestLines(ctx, job)
 	all := distinctLines(oldest, largest)
 	poisoned := slices.DeleteFunc(slices.Clone(all), func(l line) bool { return !l.isPoisoned() })
 	notable = slices.DeleteFunc(distinctLines(poisoned, all), func(l line) bool { return !condition(l) })
@@ -84,7 +93,7 @@ func (a *api) notableLines(ctx context.Context, job string, condition func(line)
 
 func firstLines(lines []line) []line { return lines[:min(len(lines), linesShown)] }
 
-// distinctLines joins lists, and keeps the first place of each line.
+// distinctLines joins lists, and drops each line that has occurred before.
 func distinctLines(lists ...[]line) (lines []line) {
 	for _, l := range slices.Concat(lists...) {
 		if !slices.ContainsFunc(lines, l.is) {
@@ -107,7 +116,8 @@ func (c *command) linesTable(lines []line) *table {
 
 // blockerCell says in a few words what a line waits for.
 func (l line) blockerCell() cell {
-	switch x := l.Blocker; {
+	x := l.Blocker
+	switch {
 	case l.isHeld():
 		return cell{text: "the end of a pause"}
 	case x == nil:
@@ -125,7 +135,7 @@ func (l line) blockerCell() cell {
 
 func errorText(x run) string { return cmp.Or(firstLine(x.Error), x.Status) }
 
-// aboutStuckLines adds the findings of "chronos status" about lines, and returns those for its table.
+// aboutStuckLines adds the findings of "chronos status" about stuck lines, and returns the lines for its table.
 func (e *explanation) aboutStuckLines(ctx context.Context, a *api) (shown []line, err error) {
 	stuck, shown, err := a.notableLines(ctx, "", line.isStuck)
 	e.aboutLines(stuck)
@@ -142,7 +152,7 @@ func (e *explanation) aboutLinesOfJob(ctx context.Context, a *api) error {
 	return err
 }
 
-// aboutLineOfRun adds a finding about what blocks a run, if that waits in one of the oldest lines of its job.
+// aboutLineOfRun adds a finding about what blocks a run, if the run waits in one of the oldest lines of its job.
 func (e *explanation) aboutLineOfRun(ctx context.Context, a *api, x run) error {
 	if x.Waiting != "overlap" {
 		return nil
@@ -173,7 +183,8 @@ func (e *explanation) aboutLine(l line) {
 		e.addFinding("group-behind", "chronos why "+l.Job, "%s.", text)
 		return
 	}
-	if said := slices.IndexFunc(e.findings, func(f finding) bool { return f.Code == "group-failed" && f.Execution == x.ID }); said >= 0 {
+	said := slices.IndexFunc(e.findings, func(f finding) bool { return f.Code == "group-failed" && f.Execution == x.ID })
+	if said >= 0 {
 		e.findings[said].Text += fmt.Sprintf(" Until then, %s waiting.", runsAre(count{N: l.Backlog}))
 		return
 	}

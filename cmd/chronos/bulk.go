@@ -71,7 +71,7 @@ type batch struct {
 // countMax is the highest number that the API counts to.
 const countMax = 10_000_000
 
-// selectBatch counts the runs of a query. Unless that names statuses, it takes the standard ones.
+// selectBatch counts the runs that a query selects. If the query names no status, the statuses in standard apply.
 func (c *command) selectBatch(ctx context.Context, a *api, query url.Values, standard []string) (b batch, err error) {
 	b.query = query
 	if !query.Has("status") {
@@ -106,7 +106,9 @@ func (a *api) changeBatch(ctx context.Context, b batch, action string, header ht
 
 // explainPartialChange adds advice to an error that may have interrupted the change of a batch.
 func explainPartialChange(err error) error {
-	if refused := (*apiError)(nil); err != nil && (!errors.As(err, &refused) || refused.Status >= http.StatusInternalServerError) {
+	var refused *apiError
+	changedNothing := errors.As(err, &refused) && refused.Status < http.StatusInternalServerError
+	if err != nil && !changedNothing {
 		return fmt.Errorf("%w; some runs may have changed, and the same command continues with the rest", err)
 	}
 	return err

@@ -104,7 +104,8 @@ func (c *command) cancelAll(ctx context.Context, b *bulk, args []string) error {
 
 // cancelBatch cancels the runs that a query has selected, and returns how many have changed.
 func (a *api) cancelBatch(ctx context.Context, b batch, query url.Values) (int, error) {
-	if len(query) != 2 || !query.Has("job") || !query.Has("group") || b.matched.N == 0 || a.note != "" {
+	isWholeGroup := len(query) == 2 && query.Has("job") && query.Has("group")
+	if !isWholeGroup || b.matched.N == 0 || a.note != "" {
 		return a.changeBatch(ctx, b, ":cancel", nil)
 	}
 	n, err := a.shared.CancelGroup(ctx, query.Get("job"), query.Get("group"))

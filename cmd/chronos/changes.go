@@ -69,7 +69,7 @@ are left out. A quick series of calls by one actor is one change.`,
 	return cmd
 }
 
-// checkChangesAreRecorded fails if an empty list would not mean that nothing has changed.
+// checkChangesAreRecorded fails if the cluster does not record changes yet. Its empty list would suggest that nothing has changed.
 func (a *api) checkChangesAreRecorded(ctx context.Context) error {
 	var page struct {
 		Recorded bool `json:"recorded"`
@@ -100,7 +100,7 @@ type change struct {
 // summary says what a change has done.
 func (c change) summary() string {
 	runs, jobs := plural(c.Count, "run"), plural(c.Count, "job")
-	if !c.MoreJobs { // a series may have changed one several times
+	if !c.MoreJobs { // a series may have changed the same job several times
 		jobs = plural(len(c.Jobs), "job")
 	}
 	text, known := map[string]string{
@@ -110,7 +110,7 @@ func (c change) summary() string {
 		"executions.canceled": "canceled " + runs, "executions.redriven": "redrove " + runs, "executions.retried": "retried " + runs + " early",
 		"backfill.started": "backfilled " + runs, "backfill.canceled": "canceled " + runs + " of a backfill",
 	}[c.Kind]
-	if !known { // of a newer server
+	if !known { // a newer server has further kinds
 		return fmt.Sprintf("%s: %d", c.Kind, c.Count)
 	}
 	return text

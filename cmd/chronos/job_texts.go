@@ -71,10 +71,11 @@ func nextRunCell(j job, s status) cell {
 // runsJobs reports whether some node runs jobs.
 func (s status) runsJobs() bool { return s.Running || slices.ContainsFunc(s.Members, member.runsJobs) }
 
-// hasHandler reports whether a running node has a handler, or may have it.
+// hasHandler reports whether a running node has a handler. It assumes so if the status hides handlers from the user.
 func (s status) hasHandler(handler string) bool {
-	return s.Partial || s.Running && slices.Contains(s.Handlers, handler) ||
-		slices.ContainsFunc(s.Members, func(m member) bool { return m.runsJobs() && slices.Contains(m.Handlers, handler) })
+	isHere := s.Running && slices.Contains(s.Handlers, handler)
+	runsIt := func(m member) bool { return m.runsJobs() && slices.Contains(m.Handlers, handler) }
+	return s.Partial || isHere || slices.ContainsFunc(s.Members, runsIt)
 }
 
 // lacks names what a job needs and no running node has, such as `handler "report"`. It returns "" if some node can

@@ -33,7 +33,8 @@ func (c *command) jobsCommand() *cobra.Command {
 		Args: mayHave("one text"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			query := url.Values{}
-			if text = strings.Join(args, ""); text != "" {
+			text = strings.Join(args, "")
+			if text != "" {
 				query.Set("q", text)
 			}
 			if handler != "" {
@@ -92,7 +93,8 @@ func (c *command) jobsCommand() *cobra.Command {
 
 const failuresCutText = "So many runs have failed that only the newest were looked at, and more jobs may be failing."
 
-// warnOfCutFailures says if a list of failing jobs may lack some. It leaves an error to that list.
+// warnOfCutFailures warns if the list of failing jobs may be incomplete. It ignores an error, which the request for that
+// list will report.
 func (c *command) warnOfCutFailures(ctx context.Context, a *api) {
 	var page struct {
 		FailuresCut bool `json:"failures_cut"`
@@ -130,7 +132,8 @@ func labelQuery(query url.Values, labels []string) error {
 func checkSelector(label string) error {
 	reason := "it is empty"
 	_, err := chronos.ParseLabels(label)
-	if bad := (*chronos.FieldError)(nil); errors.As(err, &bad) {
+	var bad *chronos.FieldError
+	if errors.As(err, &bad) {
 		reason = bad.Reason
 	} else if err != nil {
 		reason = err.Error()

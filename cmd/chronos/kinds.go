@@ -52,7 +52,7 @@ func (a activity) median() time.Duration {
 }
 
 const (
-	enoughAttempts = 5 // for a median that says something
+	enoughAttempts = 5 // the fewest attempts whose median is meaningful
 	// A kind has got slower if it takes slowerFactor times as long, and slowerBy longer. The dashboard says the same.
 	slowerFactor, slowerBy = 2, 100 * time.Millisecond
 )
@@ -67,12 +67,15 @@ func (k kind) lately() activity {
 
 func (k kind) gotSlower() bool {
 	now, before := k.lately(), k.LastWeek
-	return min(now.Run.Count, before.Run.Count) >= enoughAttempts && now.median() >= max(slowerFactor*before.median(), before.median()+slowerBy)
+	if now.Run.Count < enoughAttempts || before.Run.Count < enoughAttempts {
+		return false
+	}
+	return now.median() >= max(slowerFactor*before.median(), before.median()+slowerBy)
 }
 
 func (k kind) isBehind() bool { return k.Backlog > 0 && time.Since(k.Since) >= queueAgeMax }
 
-// compareKinds puts the kinds first that need a look, and then the busy ones.
+// compareKinds sorts first the kinds that are behind, slower or failing, and then the busiest kinds.
 func compareKinds(a, b kind) int {
 	first := func(has func(kind) bool) int {
 		switch {
@@ -87,7 +90,7 @@ func compareKinds(a, b kind) int {
 		cmp.Compare(b.Backlog, a.Backlog), cmp.Compare(b.LastDay.ran(), a.LastDay.ran()), cmp.Compare(a.Name, b.Name))
 }
 
-// kinds returns the kinds of work in the order of compareKinds, and as the API has them.
+// kinds returns the kinds of work in the order of compareKinds. whole is the API's unchanged list, for --json.
 func (a *api) kinds(ctx context.Context) (kinds []kind, whole json.RawMessage, err error) {
 	var answer struct{ Items json.RawMessage }
 	if err := a.get(ctx, "/kinds", &answer); err != nil {
@@ -98,7 +101,7 @@ func (a *api) kinds(ctx context.Context) (kinds []kind, whole json.RawMessage, e
 	return kinds, answer.Items, err
 }
 
-// kindQuery adds the value of --kind to a query. It refuses an empty one, which is more likely an unset variable.
+// kindQuery adds the value of --kind to a query. It refuses an empty value, which is most likely an unset variable.
 func kindQuery(cmd *cobra.Command, query url.Values, name string) error {
 	if name != "" {
 		query.Set("kind", name)
@@ -108,8 +111,8 @@ func kindQuery(cmd *cobra.Command, query url.Values, name string) error {
 	return nil
 }
 
-// requireKinds returns an error if a kind is named, and jobs have no kinds yet. Beside another filter, the server would
-// answer that no job matches.
+// requireKinds returns an error if name is set, but the cluster does not record kinds yet. It asks for the kind alone,
+// because with a second filter the server would only answer that no job matches.
 func (a *api) requireKinds(ctx context.Context, name string) error {
 	if name == "" {
 		return nil
@@ -189,7 +192,7 @@ func (k kind) endText() string {
 	return "stalls"
 }
 
-// endsIn is fromNow for an estimate, which is never past, even if the server's clock is behind.
+// endsIn formats the time until an estimated end. That is at least a second, even if the server's clock is behind.
 func endsIn(t time.Time) string {
 	return "in " + shortDuration(max(time.Until(t).Round(time.Second), time.Second))
 }
@@ -216,7 +219,7 @@ func roughly(n int) string {
 	return strconv.Itoa(n/1_000_000) + "M"
 }
 
-// percent writes a share. It never rounds to none or to all.
+// percent formats a share. It shows 0% only for none, and 100% only for all.
 func percent(part, whole int) string {
 	if part > 0 && part*100 < whole {
 		return "<1%"

@@ -91,7 +91,8 @@ func (c *command) changeJobs(ctx context.Context, ids []string, action string, b
 
 // pauseText says whether a job is paused, and when it runs next.
 func pauseText(c *command, j job) string {
-	switch s := j.State; {
+	s := j.State
+	switch {
 	case s.Paused:
 		text := j.ID + " is paused"
 		if !s.PausedUntil.IsZero() {

@@ -89,8 +89,7 @@ func (c *command) printPauseOfGroup(a *api, jobID, group string, items iter.Seq2
 	return c.printFindings(e.findings)
 }
 
-// checkGroupFlag refuses an empty --group, which is more likely an unset variable than the wish to do without one.
-// It also refuses an empty ID among jobs.
+// checkGroupFlag refuses an empty --group and an empty ID among jobs. Each is most likely a variable that nobody has set.
 func checkGroupFlag(cmd *cobra.Command, group string, jobs []string) error {
 	if group == "" && cmd.Flags().Changed("group") {
 		return usageError("--group is empty")
@@ -103,7 +102,7 @@ func checkGroupFlag(cmd *cobra.Command, group string, jobs []string) error {
 	return nil
 }
 
-// changeGroup posts an action, such as ":pause-group", for a group of each job. result says what the group is then.
+// changeGroup posts an action, such as ":pause-group", for a group of each job. It prints result, such as "is paused".
 func (c *command) changeGroup(ctx context.Context, ids []string, action string, body map[string]any, header http.Header, result string) error {
 	a, err := c.connectToServer()
 	if err != nil {
@@ -116,8 +115,10 @@ func (c *command) changeGroup(ctx context.Context, ids []string, action string, 
 			return explainOlderServer(err)
 		}
 		var j job
-		switch err = json.Unmarshal(whole, &j); {
-		case err != nil:
+		if err := json.Unmarshal(whole, &j); err != nil {
+			return err
+		}
+		switch {
 		case c.json:
 			err = c.printJSON(whole)
 		case j.State.Paused:
@@ -163,7 +164,8 @@ func (e *explanation) aboutPausedGroup(g pausedGroup) error {
 		return text
 	}
 	text, resume := fmt.Sprintf("Group %q is paused since %s", g.Group, e.command.formatTime(g.PausedAt)), advice(groupCommand("resume", e.job.ID, g.Group))
-	switch x := g.Failure; {
+	x := g.Failure
+	switch {
 	case x != nil:
 		e.addBlocker("group-failed", advice("fix the cause, then: chronos redrive "+x.ID),
 			"%s, because a run has failed: %s A redrive puts it back at the head of the group, and ends the pause.", text, sentence(cmp.Or(firstLine(x.Error), x.Status)))

@@ -65,10 +65,11 @@ to allow it (chronoshttp.Config.AllowRecover).`,
 	return cmd
 }
 
-// explainRecoverError adds what to do where the server cannot say it.
+// explainRecoverError adds advice to the error of a server that is too old, or has not answered.
 func explainRecoverError(err error, confirmed bool) error {
 	var refused *apiError
-	switch isAnswer := errors.As(err, &refused); {
+	isAnswer := errors.As(err, &refused)
+	switch {
 	case isAnswer && refused.Status == http.StatusNotFound:
 		return errors.New("this node runs a release of Chronos that cannot recover while it runs; " +
 			"ask a survivor with a newer one, or recover with peers.json (docs/cluster.md)")
@@ -101,8 +102,11 @@ func (c *command) printRecovery(r recovery) error {
 		loss = fmt.Sprintf("The newest write here is from %s, %s. Later ones are lost if only the nodes that are given up have them.",
 			c.formatTime(r.NewestWrite), fromNow(r.NewestWrite))
 	}
-	return errors.Join(t.print(), c.say(""),
-		c.paragraph(loss+" Runs from that time can be repeated, even those of jobs that run at most once.", ""), c.say(""),
+	return errors.Join(
+		t.print(),
+		c.say(""),
+		c.paragraph(loss+" Runs from that time can be repeated, even those of jobs that run at most once.", ""),
+		c.say(""),
 		c.paragraph("Nothing was changed yet. Make sure that the nodes that are given up are gone. If they are only cut off, "+
 			"they go on as a second cluster, and jobs run twice. Then:", ""),
 		c.say("  chronos recover --confirm %s", r.Confirmation))

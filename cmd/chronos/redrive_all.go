@@ -33,7 +33,7 @@ func (c *command) redriveAll(ctx context.Context, f *redriveFlags, args []string
 	if err != nil {
 		return err
 	}
-	if !selected.query.Has("ended_to") { // --until has passed
+	if !selected.query.Has("ended_to") { // a time from --until is in the past, and so is bound enough
 		selected.query = with(selected.query, "ended_to", timeParam(selected.counts.At)) // only what was counted
 	}
 	if err := a.leaveOutReplaced(ctx, &selected); err != nil {
@@ -84,7 +84,7 @@ func (c *command) redriveAll(ctx context.Context, f *redriveFlags, args []string
 	return nil
 }
 
-// leaveOutReplaced takes the runs out of a batch that a newer trigger has replaced, because no redrive of many runs them.
+// leaveOutReplaced removes from a batch the runs that a newer trigger has replaced, because the server does not redrive them.
 func (a *api) leaveOutReplaced(ctx context.Context, b *batch) error {
 	counts, err := a.countRuns(ctx, with(b.query, "replaced", "true"), countMax)
 	if isUnknownCall(err) { // an older server redrives them, too
@@ -212,7 +212,8 @@ func (c *command) awaitBatch(ctx context.Context, a *api, w watchedRuns, result 
 		return err
 	}
 	n := len(failed)
-	switch result.Unsuccessful = &n; {
+	result.Unsuccessful = &n
+	switch {
 	case c.json:
 		err = c.printJSON(result)
 	case n > 0:

@@ -78,8 +78,8 @@ func (c *command) resumeAll(ctx context.Context, note string) error {
 	return c.say("%s resumed.", jobsAre(n))
 }
 
-// resumePaused resumes each job whose pause has a text in its note, until one fails, and returns how many. Its requests
-// run side by side, so that the scheduler commits them together. From time to time it reports its count.
+// resumePaused resumes each job whose pause note contains note, and returns their number. It stops at the first failure.
+// Its requests run side by side, so that the scheduler commits them together. Every ten seconds, it calls report with its count.
 func (a *api) resumePaused(ctx context.Context, note string, report func(int)) (int, error) {
 	const reportEvery = 10 * time.Second
 	reported := time.Now()
@@ -104,10 +104,12 @@ func (a *api) resumePaused(ctx context.Context, note string, report func(int)) (
 		requests.Go(func() {
 			defer func() { <-slots }()
 			var refused *apiError
-			switch err := a.call(ctx, http.MethodPost, jobPath(j.ID, ":resume"), nil, new(job), nil); {
+			err := a.call(ctx, http.MethodPost, jobPath(j.ID, ":resume"), nil, new(job), nil)
+			isDeleted := errors.As(err, &refused) && refused.Status == http.StatusNotFound
+			switch {
 			case err == nil:
 				resumed.Add(1)
-			case !errors.As(err, &refused) || refused.Status != http.StatusNotFound: // which means: deleted meanwhile
+			case !isDeleted:
 				stop(fmt.Errorf("job %s: %w", j.ID, err))
 			}
 		})

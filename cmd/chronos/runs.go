@@ -82,7 +82,7 @@ func (c *command) runsTable(items iter.Seq2[json.RawMessage, error], oneJob, ver
 		if programStopped && wasInterrupted(x) {
 			x.Status, x.Waiting, x.Missing = "interrupted", "", ""
 		}
-		if strings.HasPrefix(x.Key, chronos.TemporaryKeyPrefix) { // random, and as wide as an error
+		if strings.HasPrefix(x.Key, chronos.TemporaryKeyPrefix) { // such a key is random, and would take the room of the error
 			x.Key = ""
 		}
 		used["GROUP"], used["KEY"] = used["GROUP"] || x.Group != "", used["KEY"] || x.Key != ""

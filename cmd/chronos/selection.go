@@ -146,7 +146,7 @@ func (c *command) suggestErrorPart(ctx context.Context, a *api, query url.Values
 	return nil
 }
 
-// pastTimeFlag is timeFlag for a time that has passed: a duration counts back, and 09:00 is the last such time.
+// pastTimeFlag parses the value of a flag as a time in the past. A duration counts back from now, and 09:00 is the last such time.
 func (c *command) pastTimeFlag(flag, text string) (time.Time, error) {
 	now := time.Now()
 	if d, err := time.ParseDuration(text); err == nil && d > 0 {

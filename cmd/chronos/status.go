@@ -187,7 +187,7 @@ func (c *command) printMembers(s status) error {
 	return t.print()
 }
 
-// isStale reports whether the node that answers knows only the past. Older servers do not say so.
+// isStale reports whether the answering node has lost its leader, so that its state may be old. Older servers do not set Stale.
 func (s status) isStale() bool { return s.Stale || s.Clustered && s.Leader == "" }
 
 func (c *command) lastContactText(s status) string {
@@ -252,7 +252,8 @@ func (e *explanation) aboutNodes(s status) {
 	for _, m := range s.Members {
 		delay, _ := time.ParseDuration(m.Delay) // absent without a delay
 		switch {
-		case m.Removed, (m.Expired || m.Held) && s.hasBlockedPort():
+		case m.Removed:
+		case (m.Expired || m.Held) && s.hasBlockedPort(): // the node only seems to be down, and a warning says why
 		case m.Expired:
 			e.addFinding("node-down", "restart or replace it", "Node %s is down.", m.Node)
 		case m.Differs:
@@ -274,7 +275,9 @@ func (e *explanation) aboutLoad(s status) {
 		e.addFinding("crowd", "spread the due times with jitter", "Jobs start %s late, because so many are due at once.", shortDuration(time.Duration(s.BehindSeconds*float64(time.Second))))
 	}
 	queues := slices.DeleteFunc(slices.Clone(s.Waiting), func(q queue) bool {
-		return q.Count == 0 || q.Kind != "" || !q.Nobody && (q.Since.IsZero() || time.Since(q.Since) < queueAgeMax)
+		isOld := !q.Since.IsZero() && time.Since(q.Since) >= queueAgeMax
+		needsAttention := q.Nobody || isOld
+		return q.Count == 0 || q.Kind != "" || !needsAttention
 	})
 	for _, q := range queues[:min(len(queues), problemsShown)] {
 		waiting, age := runsAre(count{N: q.Count})+" waiting", shortDuration(time.Since(q.Since))
@@ -335,8 +338,8 @@ func (e *explanation) aboutRestore(s status) {
 	}
 }
 
-// aboutHold adds a finding while jobs wait that a restore has paused. A restore pauses all, so the first page of the
-// paused ones tells.
+// aboutHold adds a finding if jobs are still paused by RestoreOptions.Hold. That option pauses all jobs, so aboutHold
+// reads only the first page of the paused jobs.
 func (e *explanation) aboutHold(ctx context.Context, a *api) error {
 	var held job
 	err := eachItem(a.list(ctx, "/jobs", url.Values{"paused": {"true"}}, pageMax, new(bool)), func(j job) error {

@@ -22,16 +22,19 @@ type work struct {
 // kindsShown is how many kinds "chronos status" lists.
 const kindsShown = 10
 
-// readWork reads what the server can tell, and adds the findings about it.
+// readWork reads the kinds and the blocked groups, as far as the server shows them, and adds the findings about them.
 func (e *explanation) readWork(ctx context.Context, a *api) (w work, err error) {
 	w.kinds, w.Kinds, err = a.kinds(ctx)
-	switch refused := new(apiError); {
+	var refused *apiError
+	isRefusal := errors.As(err, &refused)
+	switch {
 	case err == nil:
 	case isUnknownCall(err):
 		w.noKinds = "the server is too old to count by kind, or to list blocked groups"
-	case errors.As(err, &refused) && refused.Status == http.StatusConflict:
+	case isRefusal && refused.Status == http.StatusConflict:
 		w.noKinds = "not counted yet: after an upgrade, that begins at feature level 6"
-	case refused.Status != http.StatusForbidden: // the line Queues explains that
+	case isRefusal && refused.Status == http.StatusForbidden: // the line "Queues" of the summary tells the user
+	default:
 		return w, err
 	}
 	w.lines, err = e.aboutStuckLines(ctx, a)
@@ -42,8 +45,8 @@ func (e *explanation) readWork(ctx context.Context, a *api) (w work, err error) 
 	return w, err
 }
 
-// trueCounts corrects the counts of stored runs by those of the kinds. Only the backlog counts as waiting, and retention
-// removes no ended run. But kinds have counted only since the upgrade, so the higher number of ended runs is the better one.
+// trueCounts corrects the counts of stored runs with the counters of the kinds. These count only due runs as waiting, and
+// include the ended runs that retention has removed. But they begin at the upgrade, so for ended runs the higher number wins.
 func (w work) trueCounts(stored runCounts) runCounts {
 	if w.Kinds == nil {
 		return stored
@@ -77,7 +80,8 @@ func (w work) addLines(add func(title, format string, args ...any)) {
 		if all.Backlog == 0 || k.Since.Before(all.Since) {
 			all.Since = k.Since
 		}
-		if all.Backlog += k.Backlog; k.DoneAt.IsZero() {
+		all.Backlog += k.Backlog
+		if k.DoneAt.IsZero() {
 			notShrinking += k.Backlog
 		} else if k.DoneAt.After(all.DoneAt) {
 			all.DoneAt = k.DoneAt

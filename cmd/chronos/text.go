@@ -154,7 +154,8 @@ func (c *command) printAdvice(text string) error {
 
 // shortDuration writes a duration with the precision that people need: 1.2s, 45s, 12m, 5h, 12d.
 func shortDuration(d time.Duration) string {
-	switch d = max(d, 0); {
+	d = max(d, 0)
+	switch {
 	case d < time.Second:
 		return strconv.Itoa(int(d.Milliseconds())) + "ms"
 	case d < 10*time.Second:

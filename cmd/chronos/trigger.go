@@ -97,7 +97,8 @@ func (c *command) waitForEnd(ctx context.Context, a *api, x run) (run, error) {
 
 // explainWait tells the user after a few seconds what a run waits for, and again whenever that changes, until ctx ends.
 func (c *command) explainWait(ctx context.Context, a *api, id string) {
-	for pause, reportedState := silentWait, ""; ; pause = time.Second {
+	reportedState := ""
+	for pause := silentWait; ; pause = time.Second {
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
@@ -105,7 +106,8 @@ func (c *command) explainWait(ctx context.Context, a *api, id string) {
 		}
 		var x run
 		err := a.get(ctx, "/executions/"+escaped(id), &x) // the wait itself reports a lost connection
-		if state := fmt.Sprint(x.Status, x.Waiting, x.Missing, x.Attempt); err == nil && state != reportedState {
+		state := fmt.Sprint(x.Status, x.Waiting, x.Missing, x.Attempt)
+		if err == nil && state != reportedState {
 			reportedState = state
 			c.sayWaiting(ctx, a, x)
 		}

@@ -107,7 +107,8 @@ func (c *command) explain(ctx context.Context, a *api, id string) ([]finding, er
 	}
 	for _, execution := range unfinished {
 		e.aboutUnfinished(execution)
-		if e.findings[len(e.findings)-1].Steps, err = a.stepsOf(ctx, execution); err != nil {
+		added := &e.findings[len(e.findings)-1]
+		if added.Steps, err = a.stepsOf(ctx, execution); err != nil {
 			return nil, err
 		}
 	}
@@ -124,7 +125,7 @@ func (c *command) explain(ctx context.Context, a *api, id string) ([]finding, er
 	return e.findings, nil
 }
 
-// explainRun is explain for one run, such as that of one customer among thousands that sleep.
+// explainRun returns the findings about a single run, such as one customer's among thousands that sleep.
 func (c *command) explainRun(ctx context.Context, a *api, id string) ([]finding, error) {
 	var cluster status
 	if err := a.get(ctx, "/cluster", &cluster); err != nil {
@@ -135,7 +136,8 @@ func (c *command) explainRun(ctx context.Context, a *api, id string) ([]finding,
 		return nil, err
 	}
 	e := &explanation{command: c, programStopped: a.programStopped}
-	switch subject := "The " + c.subjectOf(x); {
+	subject := "The " + c.subjectOf(x)
+	switch {
 	case !x.Final:
 		if err := a.get(ctx, jobPath(x.Job, ""), &e.job); err != nil {
 			return nil, err
@@ -165,14 +167,15 @@ func (a *api) typicalUnfinished(ctx context.Context, jobID string) ([]run, error
 	}
 	pending, err := a.runs(ctx, url.Values{"job": {jobID}, "status": {"pending"}}, pendingRead)
 	if err == nil && len(pending) == pendingRead && slices.ContainsFunc(pending, func(x run) bool { return x.Sleeping }) {
-		var retrying []run // a step that fails after a sleep is older than all that sleep
+		var retrying []run // a run that fails after its sleep is older than the sleeping runs, which hide it
 		retrying, err = a.runs(ctx, url.Values{"job": {jobID}, "stage": {"retrying"}}, 1)
 		pending = append(pending, retrying...)
 	}
 	seen := map[string]bool{}
 	for _, x := range pending {
 		waitsForItsTime := x.Waiting == "instant" && x.Attempt == 0 && !x.At.IsZero()
-		if state := fmt.Sprint(x.Waiting, x.Missing, x.Attempt > 0, x.Sleeping); !seen[state] && !waitsForItsTime {
+		state := fmt.Sprint(x.Waiting, x.Missing, x.Attempt > 0, x.Sleeping)
+		if !seen[state] && !waitsForItsTime {
 			seen[state] = true
 			out = append(out, x)
 		}
@@ -412,7 +415,8 @@ func (e *explanation) aboutNext(hasUnfinishedOrFailed bool) {
 
 // sentence ends a text with a period.
 func sentence(s string) string {
-	if s = strings.TrimSpace(s); s == "" || strings.HasSuffix(s, ".") {
+	s = strings.TrimSpace(s)
+	if s == "" || strings.HasSuffix(s, ".") {
 		return s
 	}
 	return s + "."

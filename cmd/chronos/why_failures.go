@@ -11,7 +11,8 @@ import (
 
 // aboutFailures adds the findings about failed runs. failed are those whose work no later run has done.
 func (e *explanation) aboutFailures(ctx context.Context, a *api, failed []run, keepsPayloads bool) error {
-	if len(failed) > 0 && !slices.ContainsFunc(e.findings, func(f finding) bool { return f.Execution == failed[0].ID }) { // it may have paused its group
+	isAboutNewest := func(f finding) bool { return f.Execution == failed[0].ID }
+	if len(failed) > 0 && !slices.ContainsFunc(e.findings, isAboutNewest) { // the finding about a paused group may have it
 		var execution run // fetched again, because lists omit logs and output
 		if err := a.get(ctx, "/executions/"+escaped(failed[0].ID), &execution); err != nil {
 			return err

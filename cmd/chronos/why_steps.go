@@ -14,7 +14,7 @@ type step struct {
 	Until time.Time `json:"until,omitzero"` // of a sleep
 }
 
-// stepsOf reads the steps of a run from a list, which leaves them out.
+// stepsOf returns the steps of a run that comes from a list. Lists leave out steps, so it reads the run again.
 func (a *api) stepsOf(ctx context.Context, x run) (_ []step, err error) {
 	if x.HasCheckpoint {
 		err = a.get(ctx, "/executions/"+escaped(x.ID), &x)
