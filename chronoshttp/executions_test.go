@@ -393,8 +393,8 @@ func TestOverdue(t *testing.T) {
 
 func TestCluster(t *testing.T) {
 	open(t, func(t *testing.T, r *rig) {
-		r.put(chronos.Job{ID: "orphan", Handler: "nobody has it"})
-		r.call("POST", base+"/jobs/orphan:trigger", nil).want(http.StatusAccepted)
+		r.put(chronos.Job{ID: "stranded", Handler: "nobody has it"})
+		r.call("POST", base+"/jobs/stranded:trigger", nil).want(http.StatusAccepted)
 		st := decode[clusterJSON](r.get(base + "/cluster").want(http.StatusOK))
 		if !st.Ready || !st.Running || st.Node != "local" || st.Clustered || len(st.Handlers) != 3 {
 			t.Errorf("%+v", st)

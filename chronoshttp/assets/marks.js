@@ -37,7 +37,7 @@ export function placeMarks(node, plot, changes) {
   }));
 }
 
-// markList names the two newest changes of a period. It always includes the period's newest deployment.
+// markList names two changes of a period: the newest, and the newest deployment or else the second newest.
 export function markList({ items, more }) {
   const listed = [...new Set([items[0], items.find(isDeployment), items[1]].filter(Boolean))].slice(0, 2);
   const line = (c) => h('li', null, h('span', { class: `key flagkey${isDeployment(c) ? '' : ' minor'}` }), when(c.at, false), h('span', { class: 'what', title: inWords(c) }, inWords(c)));

@@ -17,7 +17,7 @@ function similarGroups({ groups, groups_cut: cut }) {
 }
 
 // searchBox returns the field of a search, and the node for its results. The text lives in the address as q, so that
-// Back returns to it. The page calls update whenever it refreshes, and stop when the user leaves. changed is called with each new text.
+// Back returns to it. The page calls update whenever it refreshes, and stop when the user leaves. changed is called after the user has typed.
 export function searchBox(changed) {
   let timer; let turn = 0; let shown = '';
   const exact = h('div'); const similar = h('div');
