@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // widestRequests has, for routes whose work depends on their parameters, the requests that reach the most jobs: a query,
@@ -33,13 +34,17 @@ var widestRequests = map[string][]string{
 	"simulate":          {`{}`, `{"sample": 10000000, "triggers": true}`},
 }
 
-// No route needs more memory for ten times as many jobs, which all have failed, and all have an item that waits.
+// No route needs more memory for several times as many jobs, which all have failed, and all have an item that waits. The
+// quick size notices a route that keeps each job or execution, and the long size also a route that keeps only their IDs.
 func TestMemoryDoesNotGrowWithJobs(t *testing.T) {
-	const few, slack = 1200, 400 << 10 // 38 bytes for each further job
-	small, large := peaksOfRoutes(t, few), peaksOfRoutes(t, 10*few)
+	const slack = 400 << 10 // for each further job, 455 bytes with the quick size, and 38 with the long size
+	few := testlong.Size(300, 1200)
+	many := testlong.Size(1200, 12_000)
+	small := peaksOfRoutes(t, few)
+	large := peaksOfRoutes(t, many)
 	for request, peak := range large {
 		if peak > small[request]+max(slack, small[request]/2) { // the buffers of a backup are more or less full
-			t.Errorf("%s takes %d KiB with %d jobs, and %d KiB with ten times as many", request, small[request]>>10, few, peak>>10)
+			t.Errorf("%s takes %d KiB with %d jobs, and %d KiB with %d", request, small[request]>>10, few, peak>>10, many)
 		}
 	}
 }
