@@ -29,6 +29,8 @@ func afterHold(t *testing.T, customers int, test func(r *rig.Node, w *terminal))
 		r.Must(r.Pause(r.Ctx, "billing", "the tax rate changes"))
 		var file bytes.Buffer
 		r.Must(r.Backup(r.Ctx, &file))
+		r.Opts.InMemory = false // so that the restored state outlasts a stop
+		r.Opts.Dir = r.T.TempDir()
 		r.StopFor(time.Hour)
 		r.Must(r.RestoreWith(r.Ctx, &file, chronos.RestoreOptions{CarryOn: true, Hold: true}))
 		r.Start()
@@ -44,7 +46,7 @@ func TestHoldIsShownAndEnded(t *testing.T) {
 		const advice = "resume --all --note RestoreOptions.Hold"
 		w.says(exitDone, "status", advice)
 		w.says(exitDone, "resume digest/0000", "not paused")
-		time.Sleep(25 * time.Hour)
+		w = restartAfter(r, 25*time.Hour)
 		w.says(exitDone, "status", "RestoreOptions.Hold has paused the jobs at 2000-01-01 01:00", "such as digest/", advice)
 		w.says(exitDone, advice, "2 jobs are resumed.")
 		w.says(exitDone, "status", " 1 paused", "Nothing needs attention")

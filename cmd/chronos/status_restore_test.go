@@ -21,6 +21,8 @@ func TestStatusAfterRestore(t *testing.T) {
 		}
 		var file bytes.Buffer
 		r.Must(r.Backup(r.Ctx, &file))
+		r.Opts.InMemory = false // so that the restored state outlasts a stop
+		r.Opts.Dir = r.T.TempDir()
 		r.StopFor(time.Hour)
 		r.Must(r.Restore(r.Ctx, &file))
 		r.MustHandle(rig.Succeed)
@@ -32,9 +34,9 @@ func TestStatusAfterRestore(t *testing.T) {
 		if out := w.want(exitDone, strings.Fields(advice)...); strings.Count(out, "backup was restored") != 3 {
 			r.T.Errorf("the advice leads to %s", out)
 		}
-		time.Sleep(23 * time.Hour)
+		w = restartAfter(r, 23*time.Hour)
 		w.says(exitDone, "status", "may be lost")
-		time.Sleep(2 * time.Hour)
+		w = restartAfter(r, 2*time.Hour)
 		w.says(exitDone, "status", "from the backup of", "!may be lost", "!as missed")
 	})
 }
@@ -49,4 +51,13 @@ func TestStatusNamesAnotherWriter(t *testing.T) {
 		w.width = 0
 		w.says(exitDone, "status", "Another scheduler has taken the store")
 	})
+}
+
+// restartAfter lets time pass while the scheduler is stopped, which costs nothing, and returns a new terminal.
+func restartAfter(r *rig.Node, d time.Duration) *terminal {
+	r.StopFor(d)
+	r.Start()
+	w := terminalOf(r.T, r.Scheduler)
+	w.width = 0
+	return w
 }
