@@ -85,6 +85,9 @@ func badgerOptions(dir string, o Options, log *slog.Logger) badger.Options {
 		b.NumCompactors = 0
 		b.NumLevelZeroTablesStall = math.MaxInt // without compactors this wait would not end
 	}
+	if o.simulated() {
+		b.BaseTableSize = 64 << 10 // without compactors, it only sets the first buffer for a table
+	}
 	if Narrow {
 		avoidOverflow(&b)
 	}
@@ -162,7 +165,7 @@ const memAllocate = memTableSize + batchBytes + batchRecords*32
 // ends the process.
 type logSpace struct {
 	dir    string
-	sparse bool // Options.sparseLogs
+	sparse bool // in tests: see Options.sparseLogs
 
 	mu            sync.Mutex
 	nextLogNumber int    // number of the next .mem file

@@ -147,6 +147,10 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
+// simulated reports whether the store belongs to a test that needs neither durability nor compaction. Such tests
+// open thousands of small stores, and only simulate a full disk.
+func (o Options) simulated() bool { return o.NoSync && o.NoCompaction }
+
 // open opens the state, starts the store's goroutines, and begins to verify the records. A panic on
 // damaged files becomes ErrCorrupt. After an error, call closeFailedOpen, which ends the goroutines.
 func (s *Store) open() (err error) {
