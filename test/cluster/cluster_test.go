@@ -17,6 +17,7 @@ import (
 // Each due instant runs once in the whole cluster, and the work is spread.
 func TestClusterRunsOnce(t *testing.T) {
 	t.Parallel()
+	rig.PromptFollowers(t)
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		var jobs []chronos.Job
 		for i := range 12 {
@@ -61,6 +62,7 @@ func TestClusterRunsOnce(t *testing.T) {
 // Planning begins as soon as somebody runs, whenever the leader last looked.
 func TestClusterPlansAtOnce(t *testing.T) {
 	t.Parallel()
+	rig.PromptFollowers(t)
 	for _, after := range []time.Duration{0, 70 * time.Millisecond, 140 * time.Millisecond, 210 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {
 			c := rig.NewCluster(t, "a", "b", "c")
@@ -168,6 +170,7 @@ func TestClusterLeaderCutOff(t *testing.T) {
 
 // A planned stop hands leadership over and loses no punctuality.
 func TestClusterPlannedStop(t *testing.T) {
+	rig.PromptFollowers(t)
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		if _, err := c.LeaderNode().Put(t.Context(), chronos.Job{ID: "job", Handler: "h", Schedule: chronos.Every(time.Second)}); err != nil {
 			t.Fatal(err)

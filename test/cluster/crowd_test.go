@@ -14,6 +14,7 @@ import (
 // The leader goes in the middle of a crowd. Each due time has one record, and a handover misses none.
 func TestLeaderGoesDuringCrowd(t *testing.T) {
 	t.Parallel()
+	rig.PromptFollowers(t)
 	for name, c := range map[string]struct {
 		end     func(c *rig.Cluster, leader string)
 		misfire chronos.Misfire

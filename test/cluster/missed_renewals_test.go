@@ -25,6 +25,7 @@ func everySecond(n int, apart time.Duration) (jobs []chronos.Job) {
 // in time: nobody waits for the lease. When it is back it gets work again.
 func TestClusterSilentNode(t *testing.T) {
 	t.Parallel()
+	rig.PromptFollowers(t)
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		const jobs = 24
 		c.MustPut(everySecond(jobs, 0)...)
@@ -63,6 +64,7 @@ func TestClusterSilentNode(t *testing.T) {
 // for beats to be missed: all that is due since begins as soon as there is a leader.
 func TestClusterSilentLeader(t *testing.T) {
 	t.Parallel()
+	rig.PromptFollowers(t)
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		const jobs = 48
 		c.MustPut(everySecond(jobs, time.Second/jobs)...)

@@ -104,6 +104,7 @@ func TestNodesAreKilledWhileTheyDrain(t *testing.T) {
 }
 
 func TestResultsOfDrainingNodesAreCommittedWithoutTheirVotes(t *testing.T) {
+	rig.PromptFollowers(t)
 	rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
 		f.Adjust = ephemeral
 		f.Start(numbered("old", 3)...)
@@ -117,6 +118,7 @@ func TestResultsOfDrainingNodesAreCommittedWithoutTheirVotes(t *testing.T) {
 
 // However the signals are spread, the last nodes commit all results, and only one of them has the last copy.
 func TestAllNodesDrainTogether(t *testing.T) {
+	rig.PromptFollowers(t)
 	for _, pause := range []time.Duration{0, 200 * time.Millisecond} {
 		rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
 			f.Adjust = ephemeral
@@ -181,6 +183,7 @@ func TestDrainingNodeIsTheLastToGetAVote(t *testing.T) {
 }
 
 func TestDrainingPeerDoesNotLead(t *testing.T) {
+	rig.PromptFollowers(t)
 	rig.InCluster(t, numbered("n", 3), func(t *testing.T, c *rig.Cluster) {
 		startLongAttempts(t, c, 5*time.Second)
 		names := leaderFirst(c, c.Names)
@@ -223,6 +226,7 @@ func TestSuccessorIsTheNewestNodeOfThisRelease(t *testing.T) {
 // With this lease, nodes renew every 6 s, and the leader looks at them every 3 s. A stop waits for neither, also
 // under a new leader. And it does not count on a node that was lost a moment before.
 func TestHandOverWaitsForNoTimer(t *testing.T) {
+	rig.PromptFollowers(t)
 	rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
 		f.Adjust = func(o *chronos.Options) {
 			ephemeral(o)

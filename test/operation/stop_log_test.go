@@ -41,6 +41,7 @@ func (r *record) lines(level string) (out []string) {
 // nodes stop at once, or one after the other, and with attempts under way.
 func TestOrderlyShutdownLogsNoErrors(t *testing.T) {
 	t.Parallel()
+	rig.PromptFollowers(t)
 	for _, c := range []struct {
 		name  string
 		apart time.Duration

@@ -223,6 +223,7 @@ func TestProgramContextEnds(t *testing.T) {
 // the last one runs is committed, and all are gone within ten seconds.
 func TestStopClusterAtOnce(t *testing.T) {
 	t.Parallel()
+	rig.PromptFollowers(t)
 	for name, tc := range map[string]struct {
 		takes time.Duration
 		want  chronos.Status // before the next start, as far as the log knows

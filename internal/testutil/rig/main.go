@@ -4,8 +4,12 @@ import (
 	"testing"
 
 	"github.com/chronos-go/chronos/internal/testutil/testleak"
+	"github.com/chronos-go/chronos/internal/testutil/testquick"
 )
 
 // Main runs the tests of a package, checks that they leave no goroutine behind, and returns the
-// code to exit with.
-func Main(m *testing.M) int { return testleak.Run(m) }
+// code to exit with. In a quick run, it also makes schedulers cheaper: see [testquick.Prepare] and economize.
+func Main(m *testing.M) int {
+	quick = testquick.Prepare()
+	return testleak.Run(m)
+}

@@ -16,12 +16,21 @@ import (
 // simulated day would be spent with: compactors, the timers of a node that is alone, and fsync.
 // What these tests call a crash is a copy of what was written.
 func New(t testing.TB, opts chronos.Options) (*chronos.Scheduler, error) {
+	asked := adjustmentsOf(t)
+	for _, a := range asked {
+		if a.options != nil {
+			a.options(&opts)
+		}
+	}
 	hooks := testhook.Of(&opts)
 	own := hooks.Raft
 	hooks.Raft = func(c *raftfsm.Config) {
 		c.NoCompaction, c.NoSync, c.SingleTimeout = true, true, time.Hour
-		for _, a := range adjustmentsOf(t) {
-			a.adjust(c)
+		economize(c)
+		for _, a := range asked {
+			if a.raft != nil {
+				a.raft(c)
+			}
 		}
 		if own != nil {
 			own(c)
@@ -34,7 +43,16 @@ func New(t testing.TB, opts chronos.Options) (*chronos.Scheduler, error) {
 // through this package. It does not concern other tests, so they may run in parallel. Adjustments
 // apply in the order of their calls.
 func AdjustRaft(t testing.TB, adjust func(*raftfsm.Config)) {
-	added := &adjustment{test: t.Name(), adjust: adjust}
+	register(t, &adjustment{test: t.Name(), raft: adjust})
+}
+
+// adjustOptions changes the options of the schedulers that a test and its subtests open afterwards.
+func adjustOptions(t testing.TB, adjust func(*chronos.Options)) {
+	register(t, &adjustment{test: t.Name(), options: adjust})
+}
+
+// register keeps an adjustment until its test ends.
+func register(t testing.TB, added *adjustment) {
 	adjustments.Lock()
 	defer adjustments.Unlock()
 	adjustments.all = append(adjustments.all, added)
@@ -47,8 +65,9 @@ func AdjustRaft(t testing.TB, adjust func(*raftfsm.Config)) {
 
 // An adjustment names its test, because a subtest or a synctest bubble has a testing.T of its own.
 type adjustment struct {
-	test   string
-	adjust func(*raftfsm.Config)
+	test    string
+	raft    func(*raftfsm.Config)  // may be nil
+	options func(*chronos.Options) // may be nil
 }
 
 // adjustments are those of the tests that are running.

@@ -1,0 +1,40 @@
+// Package testquick prepares a test process that opens hundreds of stores. Such a process otherwise
+// spends a third of its time on page faults, on creating files and on fsync.
+package testquick
+
+import (
+	"flag"
+	"os"
+	"strings"
+
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
+)
+
+// ballast counts as live heap, but takes no memory, because nothing touches it. Each store allocates 16 MiB at once.
+// With a small heap, that starts a collection, after which the runtime returns the pages that the next store needs.
+var ballast []byte //nolint:unused // it only has to exist
+
+// Prepare makes garbage collections rarer, and moves the temporary directory into memory unless TMPDIR is set. Call
+// it first in TestMain. It reports whether this is a quick run. Long tests, benchmarks and campaigns are not: they
+// keep the real disk and the usual heap.
+func Prepare() (quick bool) {
+	if testlong.Size(false, true) || isCampaignOrBenchmark() {
+		return false
+	}
+	ballast = make([]byte, 128<<20)
+	if dir := memoryDir(); dir != "" && os.Getenv("TMPDIR") == "" {
+		_ = os.Setenv("TMPDIR", dir) // fails only for an invalid name
+	}
+	return true
+}
+
+// isCampaignOrBenchmark reports whether the command line has -bench, or a flag that the tests define themselves.
+func isCampaignOrBenchmark() (found bool) {
+	flag.Parse()
+	flag.Visit(func(f *flag.Flag) {
+		if f.Name == "test.bench" || !strings.HasPrefix(f.Name, "test.") {
+			found = true
+		}
+	})
+	return found
+}
