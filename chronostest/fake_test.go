@@ -14,9 +14,13 @@ import (
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/chronostest"
 	"github.com/chronos-go/chronos/internal/testutil/testleak"
+	"github.com/chronos-go/chronos/internal/testutil/testquick"
 )
 
-func TestMain(m *testing.M) { os.Exit(testleak.Run(m)) }
+func TestMain(m *testing.M) {
+	testquick.PrepareSimulations()
+	os.Exit(testleak.Run(m))
+}
 
 // fake is a testing.TB that notes how it fails. Cleanup and directories are those
 // of the real one.

@@ -8,8 +8,9 @@ import (
 )
 
 // Main runs the tests of a package, checks that they leave no goroutine behind, and returns the
-// code to exit with. In a quick run, it also makes schedulers cheaper: see [testquick.Prepare] and economize.
+// code to exit with. In a quick run, it also makes schedulers cheaper: see economize and
+// [testquick.PrepareSimulations].
 func Main(m *testing.M) int {
-	quick = testquick.Prepare()
+	quick = testquick.PrepareSimulations()
 	return testleak.Run(m)
 }

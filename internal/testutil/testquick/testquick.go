@@ -5,6 +5,7 @@ package testquick
 import (
 	"flag"
 	"os"
+	"runtime"
 	"strings"
 
 	"github.com/chronos-go/chronos/internal/testutil/testlong"
@@ -26,6 +27,17 @@ func Prepare() (quick bool) {
 		_ = os.Setenv("TMPDIR", dir) // fails only for an invalid name
 	}
 	return true
+}
+
+// PrepareSimulations calls Prepare, and lets a quick run use one processor, unless GOMAXPROCS is set or the race
+// detector is on. On a simulated clock, goroutines mostly take turns, and waking a second processor for each turn
+// costs a third of the time. The other processors test other packages meanwhile.
+func PrepareSimulations() (quick bool) {
+	quick = Prepare()
+	if quick && !raceDetector && os.Getenv("GOMAXPROCS") == "" {
+		runtime.GOMAXPROCS(1)
+	}
+	return quick
 }
 
 // isCampaignOrBenchmark reports whether the command line has -bench, or a flag that the tests define themselves.

@@ -1,0 +1,5 @@
+//go:build !race
+
+package testquick
+
+const raceDetector = false
