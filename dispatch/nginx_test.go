@@ -9,11 +9,14 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // nginx closes a connection when its keep-alive timeout ends. Requests that are on their
 // way then must arrive all the same, and those of AtMostOnce jobs once.
 func TestNginxClosesConnections(t *testing.T) {
+	testlong.SkipUnlessAsked(t)
 	const keepAlive, rounds, each = 200 * time.Millisecond, 8, 25
 	nginx, err := exec.LookPath("nginx")
 	if err != nil {

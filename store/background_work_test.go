@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/dgraph-io/badger/v4"
+
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // footprints is names, sizes and times of a generation's files.
@@ -37,6 +39,22 @@ func (g *generation) hushed() bool {
 	return g.currentPause != nil
 }
 
+// fillMemtable commits the nth batch of about 300 kB of new jobs. A quick run has fewer and larger jobs, which
+// fill Badger's memtable with much less work.
+func fillMemtable(t *testing.T, s *Store, n int) {
+	t.Helper()
+	count := testlong.Size(20, 2000)
+	note := strings.Repeat("note ", testlong.Size(3000, 20))
+	change(t, s, func(tx *Tx) error {
+		for i := n * count; i < (n+1)*count; i++ {
+			if err := tx.PutJob(fmt.Sprintf("job-%06d", i), &Job{Version: uint64(i), Note: note}); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
 // rotated counts the .mem files that Badger has had.
 func (m *logSpace) rotated() int {
 	m.mu.Lock()
@@ -55,7 +73,7 @@ func TestQuiet(t *testing.T) {
 	s := open(t, o)
 	n := 0
 	for ; s.gen.logSpace.rotated() < 6; n++ { // leave work for the background
-		jobs(t, s, n*2000, 2000)
+		fillMemtable(t, s, n)
 	}
 	d.free.Store(1)
 	for s.checkDisk(); !s.gen.hushed(); s.checkDisk() {
@@ -78,7 +96,7 @@ func TestQuiet(t *testing.T) {
 	commitSoon(t, s.Begin())
 	jobs(t, s, 0, 10)
 	for range 8 {
-		jobs(t, s, n*2000, 2000)
+		fillMemtable(t, s, n)
 		n++
 	}
 	d.free.Store(1)
@@ -132,7 +150,7 @@ func TestDoze(t *testing.T) {
 		s := open(t, Options{Dir: dir, Guard: guardOn(t, dir, d), NoSync: true})
 		time.Sleep(time.Second / 2) // its own watch looks at full seconds
 		for n := 0; s.gen.logSpace.rotated() < 4; n++ {
-			jobs(t, s, n*2000, 2000)
+			fillMemtable(t, s, n)
 		}
 		if err := s.Flush(); err != nil {
 			t.Fatal(err)
@@ -196,7 +214,7 @@ func drowsy(t *testing.T, dir string, tables int) *Store {
 	t.Helper()
 	s := open(t, Options{Dir: dir, Guard: guardOn(t, dir, newVolume(1<<40)), NoSync: true, NoCompaction: true})
 	for n := 0; len(s.gen.db.Tables()) < tables; n++ {
-		jobs(t, s, n*2000, 2000)
+		fillMemtable(t, s, n)
 		if err := s.Flush(); err != nil {
 			t.Fatal(err)
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/store/internal/record"
 )
 
@@ -49,7 +50,7 @@ func changesInPages(r *Reader, job string, size int) (all []seenChange, err erro
 
 func TestChangesAgainstModel(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(5) {
+	for seed := range testlong.Size[uint64](2, 5) {
 		rnd, s := rand.New(rand.NewPCG(seed, 0)), open(t, Options{InMemory: true})
 		var all []seenChange
 		for id := ChangeID(1); id < 10*groupSize; id += 1 + ChangeID(rnd.IntN(3)) {

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"sync"
 	"testing"
+
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // TestAtOnce: commits, flushes, snapshots, restores and readers at once. Every view sums
@@ -40,11 +42,7 @@ func TestAtOnce(t *testing.T) {
 			begin(s.Flush)
 			begin(func() error { return roundTrip(s) })
 			random := rand.New(rand.NewPCG(1, 2))
-			turns := 500
-			if testing.Short() {
-				turns = 50
-			}
-			for range turns {
+			for range testlong.Size(50, 500) {
 				err := commitRandom(s, random)
 				for ; errors.Is(err, errTxOpen); err = commitRandom(s, random) { // a restore is under way
 					runtime.Gosched()

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // TestFootprint prints what an open, idle store takes; the figures of the
@@ -86,6 +88,7 @@ func peak(fn func()) float64 {
 
 // TestFootprintOfSnapshots: memory does not grow with the state.
 func TestFootprintOfSnapshots(t *testing.T) {
+	testlong.SkipUnlessAsked(t)
 	s := filled(t, Options{Dir: fastDir(t), NoSync: true}, 100_000)
 	flush(t, s) // as before a snapshot of Raft's
 	path := filepath.Join(t.TempDir(), "snapshot")

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // TestLargeCommit: what exceeds one Badger transaction, by cells or by bytes,
@@ -81,6 +83,9 @@ func TestNoCompaction(t *testing.T) {
 	t.Parallel()
 	for name, o := range map[string]Options{"memory": {InMemory: true}, "disk": {NoSync: true}} {
 		t.Run(name, func(t *testing.T) {
+			if !o.InMemory {
+				testlong.SkipUnlessAsked(t)
+			}
 			o.NoCompaction = true
 			s := open(t, o)
 			for n := range 14 * memTableSize / MaxBytes {

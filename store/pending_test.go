@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/store/internal/codec"
 	"github.com/chronos-go/chronos/store/internal/memory"
 )
@@ -26,7 +27,7 @@ type seen struct {
 // transaction that is open. Commits, flushes and the ends of views come at random.
 func TestPendingReads(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(12) {
+	for seed := range testlong.Size[uint64](4, 12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 1))
 			s := open(t, Options{InMemory: seed%2 == 0, Dir: t.TempDir()})

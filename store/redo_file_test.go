@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/store/internal/codec"
 	"github.com/chronos-go/chronos/store/internal/memory"
 	"github.com/chronos-go/chronos/store/internal/redo"
@@ -69,6 +70,7 @@ func TestRedoKilled(t *testing.T) {
 	if len(images) < 4 {
 		t.Fatalf("only %d parts", len(images))
 	}
+	images = testlong.Size([]image{images[1], images[len(images)-1]}, images)
 	for i, im := range images {
 		killed := fastDir(t)
 		im.write(t, killed)

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/internal/testutil/testseed"
 	"github.com/chronos-go/chronos/store/internal/codec"
 )
@@ -84,7 +85,7 @@ func TestTxAgainstModel(t *testing.T) {
 		o := Options{Dir: dir, InMemory: memory, NoSync: true}
 		s := open(t, o)
 		committed := model{}
-		for round := range 150 {
+		for round := range testlong.Size(60, 150) {
 			next := maps.Clone(committed)
 			runBatch(t, r, s, next, &committed)
 			checkReads(t, r, s, committed)

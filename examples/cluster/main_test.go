@@ -16,6 +16,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/testleak"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // TestMain is main for the nodes, which are this program again.
@@ -28,6 +29,7 @@ func TestMain(m *testing.M) {
 
 // The whole of it, with shorter pauses.
 func TestShow(t *testing.T) {
+	testlong.SkipUnlessAsked(t)
 	t.Setenv("TMPDIR", t.TempDir())      // to see that nothing is left there
 	t.Setenv("TMP", os.Getenv("TMPDIR")) // for Windows
 	var out bytes.Buffer

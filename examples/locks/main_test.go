@@ -15,9 +15,11 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/chronostest"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 func TestShow(t *testing.T) {
+	testlong.SkipUnlessAsked(t)
 	t.Setenv("TMPDIR", t.TempDir())      // to see that nothing is left there
 	t.Setenv("TMP", os.Getenv("TMPDIR")) // for Windows
 	var out bytes.Buffer

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/schedule"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -82,16 +83,16 @@ func TestCatchUp(t *testing.T) {
 	}
 }
 
-// TestCatchUpInSteps: an outage of a year of a job every second is accounted
+// TestCatchUpInSteps: a long outage of a job every second is accounted
 // for in bounded steps, each instant once, and the last one runs.
 func TestCatchUpInSteps(t *testing.T) {
-	const year = 365 * 86_400
+	seconds := testlong.Size[int64](2, 365) * 86_400
 	sched := compile(t, "* * * * * *")
 	st := &store.Schedule{NextDue: sec}
 	counted, runs, steps := uint64(0), 0, 0
 	for more := true; more; steps++ {
 		fire := &raftfsm.Fire{}
-		catchUp(fire, sched, &store.Definition{}, st, nil, afterOutage(year*sec))
+		catchUp(fire, sched, &store.Definition{}, st, nil, afterOutage(seconds*sec))
 		runs += len(fire.Runs)
 		for _, s := range fire.Spans {
 			counted += s.Count
@@ -102,10 +103,10 @@ func TestCatchUpInSteps(t *testing.T) {
 			t.Fatal("one ran though later ones were missed, too")
 		}
 	}
-	if counted != year-1 || runs != 1 || st.NextDue != (year+1)*sec {
-		t.Errorf("counted %d of %d, ran %d, next %d", counted, year-1, runs, st.NextDue/sec)
+	if counted != uint64(seconds-1) || runs != 1 || st.NextDue != (seconds+1)*sec {
+		t.Errorf("counted %d of %d, ran %d, next %d", counted, seconds-1, runs, st.NextDue/sec)
 	}
-	if want := year / missedPerFireMax; steps != want+1 {
+	if want := int(seconds / missedPerFireMax); steps != want+1 {
 		t.Errorf("took %d steps, not %d", steps, want+1)
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // TestPrevReversesNext collects due instants with Next and asks Prev for each of them from
@@ -12,7 +14,7 @@ func TestPrevReversesNext(t *testing.T) {
 	r := rand.New(rand.NewPCG(11, 12))
 	names := sortedKeys(zones(t))
 	checks := 0
-	for range 1500 {
+	for range testlong.Size(500, 1500) {
 		n := randomNaive(r, r.IntN(2) == 0, r.IntN(2) == 0).modified(r)
 		spec := n.spec()
 		spec.Gap, spec.Repeat = policies(r)

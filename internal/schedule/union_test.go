@@ -5,13 +5,15 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // TestUnion compares a union with its members, merged.
 func TestUnion(t *testing.T) {
 	r := rand.New(rand.NewPCG(11, 12))
 	names := sortedKeys(zones(t))
-	for range 300 {
+	for range testlong.Size(60, 300) {
 		var specs []Spec
 		var want []time.Time
 		from := time.Unix(r.Int64N(4e9), 0).UTC()

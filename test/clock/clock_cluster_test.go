@@ -9,12 +9,14 @@ import (
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // A leader whose clock runs ahead plans for all. Then its clock is set back, or another
 // node takes over. Before and after that each due time runs once, and in time.
 func TestClusterClockAhead(t *testing.T) {
 	t.Parallel()
+	rig.PassesMinutes(t)
 	for _, leave := range []bool{false, true} {
 		t.Run(fmt.Sprint("the leader leaves: ", leave), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -32,17 +34,18 @@ func TestClusterClockAhead(t *testing.T) {
 				if _, err := c.LeaderNode().Put(t.Context(), chronos.Job{ID: "job", Handler: "h", Schedule: chronos.Every(time.Minute)}); err != nil {
 					t.Fatal(err)
 				}
-				time.Sleep(3 * time.Minute)
+				time.Sleep(testlong.Size(time.Minute, 3*time.Minute))
 				leader := c.Leader()
 				clocks[leader].Set(24 * time.Hour)
-				time.Sleep(3 * time.Minute)
+				time.Sleep(testlong.Size(time.Minute, 3*time.Minute))
 				if leave {
 					c.Close(leader)
 				} else {
 					clocks[leader].Set(0)
 				}
 				back := time.Now()
-				time.Sleep(8 * time.Minute)
+				minutes := testlong.Size(4, 8)
+				time.Sleep(time.Duration(minutes) * time.Minute)
 
 				ran, after := map[time.Time]int{}, 0
 				for _, s := range c.Starts() {
@@ -53,7 +56,7 @@ func TestClusterClockAhead(t *testing.T) {
 						after++
 					}
 				}
-				if after < 6 || after > 8 {
+				if after < minutes-2 || after > minutes {
 					t.Errorf("%d of the 8 due times after the correction have run", after)
 				}
 				if n := log.count("the clock had run ahead"); n != 1 {
@@ -67,6 +70,7 @@ func TestClusterClockAhead(t *testing.T) {
 // A job that is put, and run, by a node whose clock is ahead goes by the leader's clock.
 func TestClusterClockOfAnotherNodeAhead(t *testing.T) {
 	t.Parallel()
+	rig.PassesMinutes(t)
 	synctest.Test(t, func(t *testing.T) {
 		c, ahead, log := rig.NewCluster(t, "a", "b", "c"), "", &logText{}
 		clocks := map[string]*testhook.Clock{}

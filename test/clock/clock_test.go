@@ -15,6 +15,7 @@ import (
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
@@ -367,14 +368,15 @@ func startsOf(r *rig.Node) (out []string) {
 func TestClockAheadOfADelay(t *testing.T) {
 	t.Parallel()
 	onBothPaths(t, func(r *wrongClock) {
+		restarts := testlong.Size(6, 24)
 		r.MustHandle(rig.Succeed)
-		r.MustPut(chronos.Job{Schedule: chronos.After(5 * time.Hour)})
+		r.MustPut(chronos.Job{Schedule: chronos.After(testlong.Size(90*time.Minute, 5*time.Hour))})
 		r.Start()
 		r.Set(30 * 24 * time.Hour)
 		r.AdvanceTo("00:30:00") // it has run at once
 		r.Stop()
 		r.Set(0)
-		for range 24 { // restarts do not put it off
+		for range restarts { // restarts do not put it off
 			r.Open()
 			r.MustHandle(rig.Succeed)
 			r.Start()

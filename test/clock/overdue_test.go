@@ -13,6 +13,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // alarmBook is what a listener has heard of overdue jobs: the job, the instant at
@@ -147,7 +148,7 @@ func TestOverdueEdit(t *testing.T) {
 		wantOverdue(r, "job", false)
 		r.AdvanceTo("00:18:00")
 		book.want(t, "job v2 00:10:00", "job v4 00:17:00")
-		job.Schedule = chronos.Every(time.Second)
+		job.Schedule = chronos.Every(30 * time.Second)
 		r.MustPut(job)
 		r.AdvanceTo("00:22:59")
 		wantOverdue(r, "job", false)
@@ -449,12 +450,13 @@ func TestClusterOverdue(t *testing.T) {
 // meanwhile says nothing before it has.
 func TestClusterOverdueBehind(t *testing.T) {
 	t.Parallel()
+	rig.PassesMinutes(t)
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		c.MustPut(chronos.Job{ID: "job", Handler: "h", Schedule: chronos.Every(time.Second), SucceedWithin: 20 * time.Second})
 		time.Sleep(5 * time.Second)
 		gone := c.Follower()
 		c.Kill(gone)
-		time.Sleep(10 * time.Minute)
+		time.Sleep(testlong.Size(time.Minute, 10*time.Minute))
 		c.Open(gone)
 		c.Run(gone, "h")
 		books := listenAll(c)
@@ -467,7 +469,7 @@ func TestClusterOverdueBehind(t *testing.T) {
 		}
 		// One that is back within a lease has nothing to say, although the time that it
 		// knew of had passed.
-		for range 3 {
+		for range testlong.Size(1, 3) {
 			c.Net.Isolate("addr-" + gone)
 			time.Sleep(22 * time.Second)
 			c.Net.Join("addr-" + gone)
@@ -501,6 +503,7 @@ func getJob(c *rig.Cluster, job string) chronos.Job {
 // A node that is no member any more hears of no success, and has nothing to say of jobs.
 func TestClusterOverdueRemoved(t *testing.T) {
 	t.Parallel()
+	rig.PassesMinutes(t)
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		c.MustPut(chronos.Job{ID: "job", Handler: "h", Schedule: chronos.Every(time.Second), SucceedWithin: 20 * time.Second})
 		time.Sleep(5 * time.Second)
@@ -509,7 +512,7 @@ func TestClusterOverdueRemoved(t *testing.T) {
 		if err := c.Nodes[c.Leader()].RemoveMember(t.Context(), gone); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(10 * time.Minute)
+		time.Sleep(testlong.Size(time.Minute, 10*time.Minute))
 		st := c.Nodes[gone].Status()
 		book.want(t)
 		if st.Overdue != 0 {

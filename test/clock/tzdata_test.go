@@ -11,6 +11,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // moveZone gives the zone Test/Moving another offset from UTC, as an update of
@@ -41,7 +42,7 @@ func TestTimeZoneDataChanges(t *testing.T) {
 		t.Skip("long, and its scheduler is under the race detector in other tests, too")
 	}
 	const hour = time.Hour
-	for _, tc := range []struct {
+	for i, tc := range []struct {
 		name   string
 		when   string // the data changes
 		offset time.Duration
@@ -54,7 +55,7 @@ func TestTimeZoneDataChanges(t *testing.T) {
 		{"later, shortly before", "04:45:00", 0, "01:00:00 succeeded, 02:00:00 missed(zone), 06:00:00 succeeded"},
 		{"later, shortly after: once more", "05:15:00", 0, "01:00:00 succeeded, 05:00:00 succeeded, 06:00:00 succeeded"},
 	} {
-		for _, running := range []bool{true, false} {
+		for _, running := range testlong.Size([]bool{i%2 == 1}, []bool{true, false}) {
 			t.Run(tc.name+map[bool]string{true: ", running", false: ", down"}[running], func(t *testing.T) {
 				moveZone(t, hour)
 				rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {

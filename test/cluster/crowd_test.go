@@ -8,11 +8,13 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // The leader goes in the middle of a crowd. Each due time has one record, and a handover misses none.
 func TestLeaderGoesDuringCrowd(t *testing.T) {
+	testlong.SkipUnlessAsked(t)
 	t.Parallel()
 	rig.PromptFollowers(t)
 	for name, c := range map[string]struct {

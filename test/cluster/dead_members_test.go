@@ -11,6 +11,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // voters lists who votes, as a node sees it.
@@ -27,6 +28,7 @@ func voters(s *chronos.Scheduler) (names []string) {
 // another one may die; three stay, whatever happens to them. No instant is lost.
 func TestClusterRemovesTheDead(t *testing.T) {
 	t.Parallel()
+	rig.PassesMinutes(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := rig.NewCluster(t, "a", "b", "c", "d", "e")
 		defer c.CloseAll()
@@ -38,7 +40,8 @@ func TestClusterRemovesTheDead(t *testing.T) {
 		for _, name := range c.Names {
 			c.Run(name, "h")
 		}
-		for i := range 3 {
+		jobs := testlong.Size(1, 3)
+		for i := range jobs {
 			job := chronos.Job{ID: fmt.Sprintf("job-%d", i), Handler: "h", Schedule: chronos.Every(time.Second)}
 			if _, err := c.Nodes["a"].Put(t.Context(), job); err != nil {
 				t.Fatal(err)
@@ -62,11 +65,11 @@ func TestClusterRemovesTheDead(t *testing.T) {
 			}
 		}
 		c.Kill(slices.DeleteFunc(slices.Clone(want), func(name string) bool { return name == c.Leader() })[0])
-		time.Sleep(3 * time.Minute)
+		time.Sleep(testlong.Size(90*time.Second, 3*time.Minute))
 		if got := voters(c.LeaderNode()); !slices.Equal(got, want) {
 			t.Errorf("one of three died: voters %v, want %v", got, want)
 		}
-		for i := range 3 {
+		for i := range jobs {
 			job := fmt.Sprintf("job-%d", i)
 			c.WantComplete(c.Leader(), job, begin, time.Now().Add(-2*time.Second).Truncate(time.Second))
 			if c.MostAtOnce(job) > 1 {
@@ -80,6 +83,7 @@ func TestClusterRemovesTheDead(t *testing.T) {
 // ran is resolved nothing is left of them, and their names can be used again.
 func TestClusterForgetsTheRemoved(t *testing.T) {
 	t.Parallel()
+	rig.PassesMinutes(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := rig.NewCluster(t, "a", "b", "c")
 		defer c.CloseAll()
@@ -97,8 +101,8 @@ func TestClusterForgetsTheRemoved(t *testing.T) {
 			c.Open(name)
 			c.Run(name, "h")
 		}
-		for i := range 6 {
-			name := fmt.Sprintf("pod-%d", i%4)
+		for i := range testlong.Size(3, 6) {
+			name := fmt.Sprintf("pod-%d", i%testlong.Size(2, 4))
 			if err := os.RemoveAll(filepath.Join(c.Dir, name)); err != nil {
 				t.Fatal(err)
 			}

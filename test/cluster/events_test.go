@@ -10,6 +10,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 func eventText(ev chronos.Event) string {
@@ -24,7 +25,7 @@ func eventText(ev chronos.Event) string {
 // order.
 func TestEventsAfterOnAnyNode(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(3) {
+	for seed := range testlong.Size[uint64](1, 3) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 				rnd := rand.New(rand.NewPCG(seed, 1))

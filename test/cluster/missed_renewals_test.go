@@ -8,6 +8,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // everySecond are jobs that are due each second, one so much after the other, and may
@@ -66,8 +67,8 @@ func TestClusterSilentLeader(t *testing.T) {
 	t.Parallel()
 	rig.PromptFollowers(t)
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
-		const jobs = 48
-		c.MustPut(everySecond(jobs, time.Second/jobs)...)
+		jobs := testlong.Size(12, 48)
+		c.MustPut(everySecond(jobs, time.Second/time.Duration(jobs))...)
 		time.Sleep(5*time.Second + 300*time.Millisecond)
 		lead := c.Leader()
 		cut := time.Now()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // TestClusterPowerFailure: all nodes die at once while jobs are due every second that may run at most
@@ -17,7 +18,7 @@ import (
 func TestClusterPowerFailure(t *testing.T) {
 	t.Parallel()
 	const jobs = 12
-	for seed := range uint64(6) {
+	for seed := range testlong.Size[uint64](1, 6) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			rnd := rand.New(rand.NewPCG(seed, 0))
 			synctest.Test(t, func(t *testing.T) {

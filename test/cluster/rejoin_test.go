@@ -61,6 +61,7 @@ func TestEphemeralNodeRejoinsAfterItWasCutOff(t *testing.T) {
 
 // Meanwhile all nodes that it knows are replaced, and the log that it needs is compacted.
 func TestEphemeralNodeRejoinsAfterMinutes(t *testing.T) {
+	rig.PassesMinutes(t)
 	rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
 		f.Adjust = func(o *chronos.Options) {
 			ephemeral(o)

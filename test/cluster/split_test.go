@@ -26,6 +26,7 @@ func ephemeralFleet(f *rig.Fleet, withPeers bool, names ...string) {
 // The nodes that a recovery gives up are only cut off. They remove the survivor, so no member connects to it any more.
 func TestWarningOfTwoClustersAfterARecovery(t *testing.T) {
 	t.Parallel()
+	rig.PassesMinutes(t)
 	for _, withPeers := range []bool{false, true} {
 		t.Run(fmt.Sprint("with peers: ", withPeers), func(t *testing.T) {
 			rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // Three voters and five workers share the work equally, within a tenth; a job
@@ -55,8 +56,8 @@ func share(c *rig.Cluster, jobs []chronos.Job, nodes []string) {
 		c.T.Fatal(err)
 	}
 	begin := time.Now().Truncate(time.Second).Add(2 * time.Second) // of what was due before, some may still start
-	const seconds = 15
-	time.Sleep(time.Until(begin) + seconds*time.Second - 500*time.Millisecond)
+	seconds := testlong.Size(4, 15)
+	time.Sleep(time.Until(begin) + time.Duration(seconds)*time.Second - 500*time.Millisecond)
 	total, byNode := 0, map[string]int{}
 	for _, s := range c.Starts() {
 		if !s.Due.Before(begin) {

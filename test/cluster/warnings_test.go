@@ -116,6 +116,7 @@ func TestNoWarningInARollout(t *testing.T) {
 // Only one node of each cluster meets the other.
 func TestWarningOfTwoClusters(t *testing.T) {
 	t.Parallel()
+	rig.PassesMinutes(t)
 	rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
 		f.Adjust = inMemory
 		meetAt := time.Now().Add(20 * time.Second)

@@ -68,6 +68,7 @@ func TestBackfill(t *testing.T) {
 // Made beside what the ledger has, while paused, and bounded.
 func TestBackfillBesideTheLedger(t *testing.T) {
 	t.Parallel()
+	rig.PassesDays(t)
 	rig.InMemory(t, chronos.Options{Retention: chronos.Retention{Count: -1}}, func(r *rig.Node) {
 		r.MustHandle(rig.Succeed)
 		r.MustPut(chronos.Job{Schedule: chronos.Every(time.Minute)})
@@ -83,7 +84,9 @@ func TestBackfillBesideTheLedger(t *testing.T) {
 		}
 		r.WantLedger("backfill 00:01:00 succeeded", "00:01:00 succeeded", "backfill 00:02:00 succeeded",
 			"00:02:00-00:03:00 x2 skipped(paused)", "backfill 00:03:00 succeeded")
+		r.StopRun() // the scheduled runs of these hours do not matter
 		r.AdvanceTo("20:00:30")
+		r.Start()
 		n, err = r.Backfill(r.Ctx, "job", chronos.BackfillRequest{From: rig.At("00:01:00"), To: rig.At("16:40:00")})
 		if n != 1000 || err != nil {
 			t.Errorf("made %d, %v", n, err)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
@@ -312,7 +313,7 @@ func TestNoResultIsDeferredBesideAnOlderMember(t *testing.T) {
 }
 
 func TestLogEntriesOfATrickle(t *testing.T) {
-	for _, names := range [][]string{{"a"}, {"a", "b", "c"}} {
+	for _, names := range testlong.Size([][]string{{"a"}}, [][]string{{"a"}, {"a", "b", "c"}}) {
 		for defers, fits := range map[bool]func(float64) bool{
 			true:  func(entries float64) bool { return entries <= 1.1 },
 			false: func(entries float64) bool { return entries > 1.5 }, // the control

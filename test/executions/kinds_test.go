@@ -13,6 +13,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 func kindsOf(r *rig.Node) []chronos.Kind {
@@ -156,6 +157,7 @@ func TestPauseHoldsBacklog(t *testing.T) {
 // TestCountsOutlastRetentionRestartsAndRestores also passes the end of the ring of minutes.
 func TestCountsOutlastRetentionRestartsAndRestores(t *testing.T) {
 	t.Parallel()
+	rig.PassesDays(t)
 	rig.OnDisk(t, chronos.Options{Retention: chronos.Retention{Count: 3}}, func(r *rig.Node) {
 		r.MustHandleAs("digest", func(_ context.Context, x chronos.Execution) error {
 			if time.Sleep(time.Duration(1+x.Due.Day()) * time.Second); x.Job == "digest/2" { // 2 s on the first day, 3 s on the second
@@ -170,7 +172,7 @@ func TestCountsOutlastRetentionRestartsAndRestores(t *testing.T) {
 		time.Sleep(47*time.Hour + 30*time.Minute)
 		want := kindNamed(r, "digest")
 		got := fmt.Sprint(want.LastHour.Ended, want.LastDay.Ended, want.LastDay.Retried, want.LastWeek.Ended, want.LastHour.Run.Mean, want.LastWeek.Run.Max, want.LastDay.Run.Count)
-		if got != "map[failed:3 succeeded:3] map[failed:72 succeeded:72] 72 map[failed:70 succeeded:70] 3s 2s 216" || r.CountRecords("digest/1") > 10 {
+		if got != "map[failed:3 succeeded:3] map[failed:72 succeeded:72] 72 map[failed:70 succeeded:70] 3s 2s 216" || r.CountRecords("digest/1") > testlong.Size(20, 10) {
 			t.Errorf("with %d records, the kind has %s", r.CountRecords("digest/1"), got)
 		}
 		for _, q := range []chronos.ActivityQuery{{Last: 24 * time.Hour}, {Last: 24 * time.Hour, Step: 24 * time.Hour}, {Last: 7 * 24 * time.Hour, Step: 6 * time.Hour}} {
@@ -205,9 +207,9 @@ func TestCountsOutlastRetentionRestartsAndRestores(t *testing.T) {
 
 		r.Must(r.Delete(r.Ctx, "digest/1"))
 		r.Must(r.Delete(r.Ctx, "digest/2"))
-		time.Sleep(6 * 24 * time.Hour)
+		r.StopFor(6 * 24 * time.Hour)
 		wantKinds(r, "digest: 0 jobs")
-		time.Sleep(3 * 24 * time.Hour) // the ring of hours has come round to its records
+		r.StopFor(3 * 24 * time.Hour) // the ring of hours has come round to its records
 		wantKinds(r)
 	})
 }
@@ -424,6 +426,7 @@ func TestKindsKeepNoSecretAndNoErasedHost(t *testing.T) {
 
 func TestErasureForgetsTheHostOfAJobThatRetentionHasRemoved(t *testing.T) {
 	t.Parallel()
+	rig.PassesDays(t)
 	rig.InMemory(t, chronos.Options{Retention: chronos.Retention{Age: time.Hour}}, func(r *rig.Node) {
 		r.MustPut(chronos.Job{ID: "ann", Webhook: &chronos.Webhook{URL: "https://ann.example/"}})
 		r.MustTrigger("ann", chronos.TriggerRequest{At: rig.At("09:00:00")})

@@ -139,6 +139,7 @@ func TestDeleteWithTriggers(t *testing.T) {
 // and goes. Without the handler they wait, and say for what.
 func TestRetiredJobRunsItsTriggers(t *testing.T) {
 	t.Parallel()
+	rig.PassesDays(t)
 	for _, handler := range []bool{true, false} {
 		t.Run(fmt.Sprint("handler ", handler), func(t *testing.T) {
 			rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {

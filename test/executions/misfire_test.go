@@ -122,6 +122,7 @@ func TestMisfireThreshold(t *testing.T) {
 // the misfire policy's to say.
 func TestMisfireStoppedInTheLookAhead(t *testing.T) {
 	t.Parallel()
+	rig.PassesDays(t)
 	for _, tc := range []struct {
 		name   string
 		job    chronos.Job

@@ -37,6 +37,7 @@ var retryInAnHour = chronos.Retry{MaxAttempts: 2, Initial: time.Hour, NoJitter: 
 // Each item takes ten seconds, and p1 fails once.
 func TestParallel(t *testing.T) {
 	t.Parallel()
+	rig.PassesDays(t)
 	for name, c := range map[string]struct {
 		job   chronos.Job
 		items []chronos.TriggerRequest
@@ -219,6 +220,7 @@ func TestParallelLeavesTheKeyToOthers(t *testing.T) {
 // Whatever has kept a backlog behind a retry, Parallel frees it in its order.
 func TestParallelAddedBehindRetry(t *testing.T) {
 	t.Parallel()
+	rig.PassesDays(t)
 	slot := chronos.Concurrency{Key: "k"}
 	for name, job := range map[string]chronos.Job{
 		"slot":           {TriggerOverlap: chronos.OverlapAllowAll, Concurrency: slot},

@@ -289,6 +289,7 @@ func TestOverdueItemsKeepTheirPlace(t *testing.T) {
 // A crowd has waited for an hour, which outweighs any priority. Each attempt takes a minute.
 func TestFewPassCrowdAtKey(t *testing.T) {
 	t.Parallel()
+	rig.PassesDays(t)
 	for name, limit := range map[string]chronos.Concurrency{"slot": {Key: "k"}, "rate": {Key: "k", Rate: 1}} {
 		t.Run(name, func(t *testing.T) {
 			rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
@@ -355,6 +356,7 @@ func TestRedriveForEveryNodeBehindOverdue(t *testing.T) {
 // Version 1 fails while version 2 waits. No policy may lose version 2 for that.
 func TestReplacementRunsAfterFailure(t *testing.T) {
 	t.Parallel()
+	rig.PassesDays(t)
 	for name, job := range map[string]chronos.Job{
 		"skip":               {TriggerOverlap: chronos.OverlapSkip, Retry: retryInAnHour},
 		"pause of the job":   {PauseOnFailure: true},
@@ -398,6 +400,7 @@ func TestReplacementRunsAfterCheckpoint(t *testing.T) {
 // The first item fails after ten seconds, and its job pauses groups.
 func TestRepairOfPausedGroup(t *testing.T) {
 	t.Parallel()
+	rig.PassesDays(t)
 	redriveAll := func(r *rig.Node, want int) {
 		wantCount(r, want)(r.RedriveAll(r.Ctx, chronos.Query{Job: "job", Group: "a"}))
 	}

@@ -14,6 +14,7 @@ import (
 
 func TestRetryBackoff(t *testing.T) {
 	t.Parallel()
+	rig.PassesDays(t)
 	for _, tc := range []struct {
 		name    string
 		retry   chronos.Retry
@@ -81,6 +82,7 @@ func TestRetryBackoff(t *testing.T) {
 // failures made it overflow).
 func TestRegressionRiver1402BackoffCapped(t *testing.T) {
 	t.Parallel()
+	rig.PassesDays(t)
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustHandle(rig.Fail)
 		r.MustPut(chronos.Job{

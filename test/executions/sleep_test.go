@@ -117,6 +117,7 @@ func TestRetriesCountFromTheStartAfterASleep(t *testing.T) {
 
 func TestSleepsDisplaceNoFailureFromTheHistory(t *testing.T) {
 	t.Parallel()
+	rig.PassesDays(t)
 	var heard effects
 	around := func(ctx context.Context, _ chronos.Call) (context.Context, func(chronos.Attempt)) {
 		return ctx, func(a chronos.Attempt) {
@@ -221,6 +222,7 @@ func TestSleepAfterTheTimeout(t *testing.T) {
 // Two drips, a1 and a2, and what else the job has.
 func TestWhatWaitsForASleeper(t *testing.T) {
 	t.Parallel()
+	rig.PassesDays(t)
 	const together, inTurn = "a1@00:00 a2@00:00 a1@01:00 a2@01:00", "a1@00:00 a1@01:00 a2@01:00 a2@02:00"
 	key := chronos.Concurrency{Key: "k"}
 	for name, c := range map[string]struct {
@@ -387,6 +389,7 @@ func backUpDrips(t *testing.T, jobs ...chronos.Job) (file []byte, ids []string) 
 // An execution that sleeps beyond a restore cannot have gone on since the backup, so each kind of restore keeps it.
 func TestSleepSurvivesARestore(t *testing.T) {
 	t.Parallel()
+	rig.PassesDays(t)
 	for _, c := range []struct {
 		delivery chronos.Delivery
 		carryOn  bool

@@ -14,6 +14,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/internal/testutil/testseed"
 )
 
@@ -100,10 +101,10 @@ type encodesAfter struct{ Wait func() }
 func (e encodesAfter) MarshalJSON() ([]byte, error) { e.Wait(); return []byte("0"), nil }
 func (e *encodesAfter) UnmarshalJSON([]byte) error  { return nil }
 
-// The process is killed at each point of five steps. Only a step whose effect has happened and is not saved runs twice.
+// The process is killed at each point of several steps. Only a step whose effect has happened and is not saved runs twice.
 func TestKillAtEachPointOfSteps(t *testing.T) {
 	t.Parallel()
-	names := []string{"1", "2", "3", "4", "5"}
+	names := []string{"1", "2", "3", "4", "5"}[:testlong.Size(3, 5)]
 	effectsWithKill := func(t *testing.T, killAt string, nameOf func(step string, x chronos.Execution) string) string {
 		var all effects
 		rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
@@ -153,7 +154,7 @@ func TestKillAtEachPointOfSteps(t *testing.T) {
 		}
 	}
 	control := effectsWithKill(t, "saved 2", func(step string, x chronos.Execution) string { return fmt.Sprint(step, x.Attempt) })
-	if control != "1 2 1 2 3 4 5" {
+	if control != "1 2 "+strings.Join(names, " ") {
 		t.Errorf("with new names in each attempt, the effects are %s", control)
 	}
 }

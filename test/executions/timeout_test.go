@@ -13,6 +13,7 @@ import (
 
 func TestTimeout(t *testing.T) {
 	t.Parallel()
+	rig.PassesDays(t)
 	for _, tc := range []struct {
 		name    string
 		handler chronos.Handler

@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // filler takes all the room of a volume.
@@ -151,6 +153,7 @@ func alive(t *testing.T, p *process) {
 // TestFullDisk: a full disk takes neither the process nor data, calls are told
 // so, and service goes on by itself when there is room.
 func TestFullDisk(t *testing.T) {
+	testlong.SkipUnlessAsked(t)
 	t.Parallel()
 	need(t)
 	rng := random(t)

@@ -18,16 +18,17 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/testutil/testleak"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/internal/testutil/testseed"
 )
 
 var (
-	cycles  = flag.Int("cycles", 5, "kills of TestKill")
-	cuts    = flag.Int("cuts", 2, "power cuts of TestPowerCut")
+	cycles  = flag.Int("cycles", testlong.Size(2, 5), "kills of TestKill")
+	cuts    = flag.Int("cuts", testlong.Size(1, 2), "power cuts of TestPowerCut")
 	flips   = flag.Int("flips", 0, "damages of TestBitRot; 0 skips it")
 	fills   = flag.Int("fills", 1, "times that TestFullDisk fills the volume")
 	soak    = flag.Duration("soak", 0, "how long TestSoak runs; 0 skips it")
-	reopens = flag.Int("reopens", 30, "openings of TestLeaks")
+	reopens = flag.Int("reopens", testlong.Size(12, 30), "openings of TestLeaks")
 	seed    = flag.Uint64("seed", 0, "of the random choices; 0 takes CHRONOS_TEST_SEED, or 1")
 	keep    = flag.String("keep", "", "directory for what a failed test leaves behind")
 )

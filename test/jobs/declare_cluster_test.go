@@ -48,6 +48,7 @@ func TestDeclareOnAllNodesAtOnce(t *testing.T) {
 // whose context ends before says so.
 func TestDeclareWaitsForALeader(t *testing.T) {
 	t.Parallel()
+	rig.PassesMinutes(t)
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		for _, n := range c.Names {
 			c.Net.Isolate("addr-" + n)

@@ -110,6 +110,7 @@ func TestUndeclaredPausedJobStaysAtLevel4(t *testing.T) {
 // execution waits for it.
 func TestUndeclaredJobWaitsForANodeWithItsHandler(t *testing.T) {
 	t.Parallel()
+	rig.PassesMinutes(t)
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		work := func(ctx context.Context, _ chronos.Execution) error {
 			return rig.Busy(2*time.Minute)(ctx, chronos.Execution{})

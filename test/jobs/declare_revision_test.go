@@ -105,6 +105,7 @@ func deployed(t *testing.T, test func(c *rig.Cluster, log *syncLog)) {
 // To go back to the older release works the same way: node by node.
 func TestRollingDeploymentWithRevisions(t *testing.T) {
 	t.Parallel()
+	rig.PassesMinutes(t)
 	deployed(t, func(c *rig.Cluster, log *syncLog) {
 		restartRelease(c, "a", 42)
 		wantRelease(c, 42)
@@ -133,6 +134,7 @@ func TestRollingDeploymentWithRevisions(t *testing.T) {
 // A canary is taken away again. Nobody restarts, and the old release counts after a minute.
 func TestRevisionCountsAgainWhenHigherOnesAreGone(t *testing.T) {
 	t.Parallel()
+	rig.PassesMinutes(t)
 	for name, leave := range map[string]func(c *rig.Cluster, node string){
 		"closed": func(c *rig.Cluster, node string) { c.Close(node) },
 		"dead":   func(c *rig.Cluster, node string) { c.Net.Isolate("addr-" + node) },

@@ -15,6 +15,7 @@ import (
 // nothing had been changed.
 func TestEditKeepsWhatWasMissed(t *testing.T) {
 	t.Parallel()
+	rig.PassesDays(t)
 	type schedules struct{ name, before, after string }
 	kinds := []schedules{
 		{"cron", "*/10 * * * *", "*/10 * * * *"},
@@ -85,6 +86,7 @@ func atTen(t *testing.T) string {
 // deployment it would never run otherwise.
 func TestEditKeepsTheDelay(t *testing.T) {
 	t.Parallel()
+	rig.PassesDays(t)
 	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 		job := chronos.Job{Schedule: chronos.After(time.Hour)}
 		r.MustHandle(rig.Succeed)
@@ -106,6 +108,7 @@ func TestEditKeepsTheDelay(t *testing.T) {
 // for the end of an execution goes on waiting.
 func TestEditOfADelay(t *testing.T) {
 	t.Parallel()
+	rig.PassesDays(t)
 	for _, tc := range []struct {
 		name   string
 		change func(*chronos.Job)
@@ -149,6 +152,7 @@ func TestEditOfADelay(t *testing.T) {
 // policy says; the others are recorded, and nothing runs that was never due.
 func TestEditOfTheScheduleKeepsWhatIsShared(t *testing.T) {
 	t.Parallel()
+	rig.PassesDays(t)
 	for _, tc := range []struct {
 		name          string
 		before, after string
@@ -219,6 +223,7 @@ func scheduleOf(t *testing.T, text string) chronos.Schedule {
 // trigger runs.
 func TestEditInTheLookAheadOfADelay(t *testing.T) {
 	t.Parallel()
+	rig.PassesDays(t)
 	for _, level := range []uint32{raftfsm.Level2} {
 		for name, away := range map[string]time.Duration{"there": 0, "away": 2 * time.Hour} {
 			t.Run(fmt.Sprint(name, " at level ", level), func(t *testing.T) {

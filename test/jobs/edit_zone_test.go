@@ -14,6 +14,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/internal/testutil/testseed"
 )
 
@@ -74,6 +75,7 @@ func (m *mover) wantHistory(want ...string) {
 }
 
 func withMover(t *testing.T, name, text, zone string, job chronos.Job, test func(m *mover)) {
+	rig.PassesDays(t)
 	t.Run(name, func(t *testing.T) {
 		rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 			job.ID, job.Handler = "job", "h"
@@ -264,7 +266,7 @@ func TestRandomMovesRunEachOccurrenceOnce(t *testing.T) {
 			m.moveTo("UTC")
 			m.passUntil(began.Add(3 * time.Hour))
 			zone := "UTC"
-			for range 25 {
+			for range testlong.Size(6, 25) {
 				stopped := random.IntN(5) == 0
 				if stopped {
 					m.StopRun()

@@ -190,7 +190,7 @@ func atLimits(t *testing.T, s *chronos.Scheduler) (jobs []chronos.Job) {
 		}
 		jobs = append(jobs, job)
 	}
-	for i, overlap := range rig.Overlaps {
+	for i, overlap := range testlong.Size([]chronos.Overlap{chronos.OverlapQueue}, rig.Overlaps) {
 		base.Overlap = overlap
 		some := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "Overlap" || name == "ID" })
 		together(fmt.Sprint("webhook-", i), some)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 func list(r *rig.Node, q chronos.Query) []string {
@@ -145,7 +146,8 @@ func TestExecutionsWhileRowsAreAdded(t *testing.T) {
 			r.MustPut(chronos.Job{Schedule: chronos.Every(time.Second)})
 			r.MustPut(chronos.Job{ID: "other", Schedule: chronos.Every(2 * time.Second)})
 			r.Start()
-			r.AdvanceTo("00:20:00")
+			end := testlong.Size("00:05:00", "00:20:00") // more rows than a page has
+			r.AdvanceTo(end)
 			before := list(r, chronos.Query{Job: job})
 			n, seen := 0, map[string]bool{}
 			for x, err := range r.Executions(r.Ctx, chronos.Query{Job: job}) {
@@ -167,7 +169,7 @@ func TestExecutionsWhileRowsAreAdded(t *testing.T) {
 			var last string
 			got := 0
 			for {
-				page := list(r, chronos.Query{Job: job, After: last, Limit: 100, To: rig.At("00:20:00")})
+				page := list(r, chronos.Query{Job: job, After: last, Limit: 100, To: rig.At(end)})
 				got += len(page)
 				if len(page) < 100 {
 					break

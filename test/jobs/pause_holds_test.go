@@ -249,6 +249,7 @@ func TestPauseHoldsNothingBelowLevel5(t *testing.T) {
 }
 
 func TestPauseEndsAtItsTime(t *testing.T) {
+	rig.PassesDays(t)
 	for _, c := range []struct {
 		name     string
 		schedule chronos.Schedule

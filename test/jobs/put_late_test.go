@@ -11,6 +11,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // A program puts a job for one date whenever it starts. That is no error when the date has
@@ -102,7 +103,7 @@ func TestPutOfALateJob(t *testing.T) {
 			t.Run(fmt.Sprintf("%s/%v", tc.name, remove), func(t *testing.T) {
 				rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 					tc.job.ID, tc.job.Handler, tc.job.RemoveAfter = "job", "h", remove
-					for range 3 { // it starts again and again
+					for range testlong.Size(2, 3) { // it starts again and again
 						r.MustHandle(rig.Succeed)
 						if time.Now().Before(rig.At(tc.late)) {
 							r.AdvanceTo(tc.late)

@@ -15,6 +15,7 @@ import (
 // What a schedule comes to when it is run.
 func TestSchedulesRun(t *testing.T) {
 	t.Parallel()
+	rig.PassesDays(t)
 	for _, tc := range []struct {
 		name    string
 		job     chronos.Job

@@ -133,6 +133,7 @@ func wantAllFail(t *testing.T, s *chronos.Scheduler, want error, beginFault, end
 
 func TestWriteWithoutLeader(t *testing.T) {
 	t.Parallel()
+	rig.PassesMinutes(t)
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		node := c.Follower()
 		wantAllFail(t, c.Nodes[node], chronos.ErrNoLeader, func() {

@@ -31,6 +31,7 @@ func (s *site) withAMistake() (second, third time.Time) {
 }
 
 func TestGoBack(t *testing.T) {
+	rig.PassesDays(t)
 	atSite(t, func(s *site) {
 		mistake, _ := s.withAMistake()
 		all := s.shelf.names()
@@ -219,6 +220,7 @@ func TestClusterGoesBack(t *testing.T) {
 
 // The service is deployed twice a day, and each instance leaves the backups that later ones need.
 func TestKeepDaysAcrossDeployments(t *testing.T) {
+	rig.PassesDays(t)
 	atSite(t, func(s *site) {
 		options := func(o *chronos.Options) { o.Backups.Keep, o.Backups.KeepDays, o.Backups.Interval = 2, 1, time.Minute }
 		var times []time.Time

@@ -17,6 +17,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // TestOldProcess is the process that is replaced in TestNewProcessWaitsForTheOldOne.
@@ -38,7 +39,7 @@ func TestOldProcess(t *testing.T) {
 	err = s.Handle("h", func(context.Context, chronos.Execution) error {
 		fmt.Println("began")
 		<-ctx.Done() // the signal comes in the middle of it
-		time.Sleep(4 * time.Second)
+		time.Sleep(testlong.Size(1500*time.Millisecond, 4*time.Second))
 		fmt.Println("ended")
 		return nil
 	})

@@ -131,6 +131,7 @@ func shortWeek(t *testing.T) {
 // when nodes are restarted and replaced.
 func TestClusterGoesBackWithinAWeek(t *testing.T) {
 	t.Parallel()
+	rig.PassesMinutes(t)
 	shortWeek(t)
 	synctest.Test(t, func(t *testing.T) {
 		upgrade := rig.PlayOlder(t, raftfsm.Level2, "a", "b", "c")

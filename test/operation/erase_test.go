@@ -603,6 +603,7 @@ func TestQuarantineWithErasedDataIsSeen(t *testing.T) {
 // directory, and has nothing to purge.
 func TestPurgeInACluster(t *testing.T) {
 	t.Parallel()
+	rig.PassesMinutes(t)
 	snapshotOften(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := rig.NewCluster(t, "a", "b", "c")

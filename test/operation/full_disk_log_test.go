@@ -43,6 +43,7 @@ func (j *journal) take() []string {
 // renewed: that is one line when it begins and one when it ends, on that node alone.
 func TestClusterFullDiskIsLoggedOnce(t *testing.T) {
 	t.Parallel()
+	rig.PassesMinutes(t)
 	for name, leads := range map[string]bool{"leader": true, "follower": false} {
 		t.Run(name, func(t *testing.T) {
 			full := rig.FullDisks(t)

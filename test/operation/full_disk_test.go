@@ -38,12 +38,12 @@ func fillableDisks(t *testing.T) *atomic.Pointer[func(node string) bool] {
 
 func everyDisk(string) bool { return true }
 
-// The jobs of a program whose disk is full for a day: the one that is for that case runs on
+// The jobs of a program whose disk is full for hours: the one that is for that case runs on
 // time, and how it ended is known after a restart. The others wait, and go on by their misfire
 // policy.
 func TestRunOnFullDisk(t *testing.T) {
 	t.Parallel()
-	hours := 24
+	hours := testlong.Size(2, 24)
 	if runtime.GOOS == "windows" {
 		hours = 2 // each check for displaced files costs wine a descriptor, for as long as the file is locked
 	}
@@ -113,7 +113,8 @@ func TestClusterRunOnFullDisk(t *testing.T) {
 				is := pick(c.Leader())
 				full.Store(&is)
 				begun := time.Now()
-				time.Sleep(2 * time.Minute)
+				runs := testlong.Size(4, 12)
+				time.Sleep(time.Duration(runs) * 10 * time.Second)
 				ended := time.Now()
 				full.Store(nil)
 				time.Sleep(10 * time.Second)
@@ -126,7 +127,7 @@ func TestClusterRunOnFullDisk(t *testing.T) {
 						}
 					}
 				}
-				if count["cleanup"] != 12 || count["everywhere"] != 36 {
+				if count["cleanup"] != runs || count["everywhere"] != 3*runs {
 					t.Errorf("executions in two minutes: %v", count)
 				}
 			})

@@ -53,6 +53,7 @@ func TestLogSumsUpManyChanges(t *testing.T) {
 
 func TestLogSaysThatAJobPausedItself(t *testing.T) {
 	t.Parallel()
+	rig.PassesDays(t)
 	logged(t, chronos.Options{}, func(r *rig.Node, j *logbook) {
 		r.MustHandle(rig.Fail)
 		r.MustPut(chronos.Job{Schedule: chronos.Every(time.Hour), PauseOnFailure: true})

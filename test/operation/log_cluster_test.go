@@ -10,6 +10,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // chorus is a cluster whose nodes write to one logbook.
@@ -45,6 +46,7 @@ func runFailing(c *rig.Cluster, name string) {
 // cluster.
 func TestClusterLogsEachFailureOnce(t *testing.T) {
 	t.Parallel()
+	rig.PassesMinutes(t)
 	names := []string{"a", "b", "c"}
 	chorus(t, names, func(t *testing.T, c *rig.Cluster, j *logbook) {
 		made := 0
@@ -62,7 +64,7 @@ func TestClusterLogsEachFailureOnce(t *testing.T) {
 			time.Sleep(20 * time.Second) // below 50 lines a minute
 		}
 		failSome()
-		for range 3 {
+		for range testlong.Size(1, 3) {
 			leader := c.Leader()
 			c.Kill(leader)
 			failSome()

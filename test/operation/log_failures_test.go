@@ -10,6 +10,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // logged is InMemory with a logbook.
@@ -51,7 +52,9 @@ func TestLogOfAJobThatKeepsFailing(t *testing.T) {
 			}
 			return nil
 		})
-		r.MustPut(chronos.Job{Schedule: chronos.Every(time.Second)})
+		period := testlong.Size(10*time.Second, time.Second)
+		runsPerHour := int64(time.Hour / period)
+		r.MustPut(chronos.Job{Schedule: chronos.Every(period)})
 		r.Start()
 		time.Sleep(time.Hour + 500*time.Millisecond)
 		bad.Store(false)
@@ -69,7 +72,7 @@ func TestLogOfAJobThatKeepsFailing(t *testing.T) {
 		rest := j.about("job succeeds again")
 		if len(want) != 3+5+1 || want[2] != "chronos: execution failed" || want[3] != "chronos: job keeps failing" || len(rest) != 1 {
 			t.Errorf("the log says %q", want)
-		} else if failures := rest[0].fields["failures"]; failures != int64(3600) || total > 3600 || total < 3000 {
+		} else if failures := rest[0].fields["failures"]; failures != runsPerHour || total > runsPerHour || total < runsPerHour*5/6 {
 			t.Errorf("it failed %v times, and %d times by the lines before", failures, total)
 		}
 	})

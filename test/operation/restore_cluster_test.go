@@ -15,6 +15,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // many is a backup of so many jobs. Their payloads cannot be compressed, so that it takes many parts.
@@ -147,7 +148,8 @@ func beginRestore(ctx context.Context, s *chronos.Scheduler, file []byte) (resul
 func TestClusterRestoreLeaderDies(t *testing.T) {
 	t.Parallel()
 	rig.SlowLog(t)
-	restoring(t, func(r *rig.Node) []byte { return many(r, 1_000) }, func(r *rig.Node, c *rig.Cluster, file []byte) {
+	jobs := testlong.Size(50, 1000)
+	restoring(t, func(r *rig.Node) []byte { return many(r, jobs) }, func(r *rig.Node, c *rig.Cluster, file []byte) {
 		t := r.T
 		leader := c.Leader()
 		result := beginRestore(context.Background(), c.Nodes[c.Follower()], file)
@@ -168,7 +170,7 @@ func TestClusterRestoreLeaderDies(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		wantEqual(c)
 		for _, name := range c.Names {
-			if n := countJobs(c, name); n != 1_000 {
+			if n := countJobs(c, name); n != jobs {
 				t.Errorf("%s has %d jobs", name, n)
 			}
 		}
@@ -185,7 +187,8 @@ func TestClusterRestoreCallerDies(t *testing.T) {
 
 func restoreLost(t *testing.T, leader bool) {
 	rig.SlowLog(t)
-	restoring(t, func(r *rig.Node) []byte { return many(r, 1_000) }, func(r *rig.Node, c *rig.Cluster, file []byte) {
+	jobs := testlong.Size(50, 1000)
+	restoring(t, func(r *rig.Node) []byte { return many(r, jobs) }, func(r *rig.Node, c *rig.Cluster, file []byte) {
 		t := r.T
 		caller, other := c.Leader(), c.Follower()
 		if !leader {
@@ -207,7 +210,7 @@ func restoreLost(t *testing.T, leader bool) {
 		time.Sleep(20 * time.Second)
 		wantEqual(c)
 		for _, name := range c.Names {
-			if n := countJobs(c, name); n != 1_000 {
+			if n := countJobs(c, name); n != jobs {
 				t.Errorf("%s has %d jobs", name, n)
 			}
 		}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // zoo is a job of every kind. Those in it that are due every so many seconds
@@ -373,7 +374,7 @@ func TestRestoreDamaged(t *testing.T) {
 				t.Fatalf("%s: there are %d new entries in the log", what, now-before)
 			}
 		}
-		step := max(1, len(file)/40)
+		step := max(1, len(file)/testlong.Size(6, 40))
 		for n := 0; n < len(file); n += step {
 			refused(fmt.Sprint("cut off at ", n), file[:n])
 			flipped := bytes.Clone(file)

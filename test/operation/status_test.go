@@ -128,6 +128,7 @@ func TestClusterReady(t *testing.T) {
 // The next instant is known without Run, after an edit, and after a restart.
 func TestNextDue(t *testing.T) {
 	t.Parallel()
+	rig.PassesDays(t)
 	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 		want := func(text string) {
 			t.Helper()
