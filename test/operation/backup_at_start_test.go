@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
@@ -98,7 +99,7 @@ func TestRescuedBackupGetsIntoANewCluster(t *testing.T) {
 		n.backedUp("early")
 		survivor := n.loseAllButAFollower("last")
 		var file bytes.Buffer
-		if err := n.Nodes[survivor].Backup(n.T.Context(), &file); err != nil {
+		if err := bridge.Of(n.Nodes[survivor]).BackupOwnState(n.T.Context(), &file); err != nil {
 			n.T.Fatal(err)
 		}
 		n.lose(survivor)
