@@ -260,11 +260,13 @@ type Backups struct {
 	// run, set CarryOn. Default nil: a new scheduler starts empty.
 	//
 	// Before that, New waits until the scheduler that writes to the store has closed, or has been silent for 25
-	// seconds. After Options.LockTimeout, it returns ErrLocked.
+	// seconds. If a start is interrupted sooner, the next start waits only for the rest. After
+	// Options.LockTimeout, New returns ErrLocked. A slow store lengthens both times
+	// (docs/backups.md#many-old-files).
 	//
-	// New fails if such a scheduler cannot read the store for 20 seconds. It passes over a damaged backup with an
-	// error in the log, and fails with ErrCorrupt if all are damaged. Only a store without backups lets it start
-	// empty. A scheduler that has state neither restores nor needs the store to start.
+	// New fails if the store keeps failing for 20 seconds, or if one listing takes ten minutes. It passes over a
+	// damaged backup with an error in the log, and fails with ErrCorrupt if all are damaged. Only a store without
+	// backups lets it start empty. A scheduler that has state neither restores nor needs the store to start.
 	Restore *RestoreOptions
 	// Required makes New fail with ErrNotFound if it would start empty because the store has no backup, as with a
 	// mistyped prefix. Set it, with Restore, once the first backup is there.
