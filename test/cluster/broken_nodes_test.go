@@ -91,6 +91,7 @@ func TestLeaderIsElectedOnSlowDisks(t *testing.T) {
 }
 
 func TestNodeWithASlowClock(t *testing.T) {
+	rig.PromptFollowers(t)
 	for _, leads := range []bool{false, true} {
 		t.Run(fmt.Sprint("it leads: ", leads), func(t *testing.T) {
 			rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
