@@ -30,8 +30,8 @@ func PatternOf(x *store.Execution) string {
 	return cmp.Or(Pattern(x.Error), statusAsError[x.Status])
 }
 
-// hasPattern reports whether a pattern selects an execution. A pattern without a port stands for any port: programs
-// have saved such patterns.
+// hasPattern reports whether the error of an execution matches a pattern or a template. A pattern without a
+// port matches any port, because programs have saved such patterns.
 func hasPattern(x *store.Execution, pattern string) bool {
 	own := PatternOf(x)
 	if strings.Contains(pattern, nameWildcard) {
@@ -40,11 +40,13 @@ func hasPattern(x *store.Execution, pattern string) bool {
 	return own == pattern || hasDigit(own) && patternWithoutPorts(x.Error) == pattern
 }
 
-// PatternToSelect returns the Query.ErrorGroup for a text, which is a pattern or an error.
+// PatternToSelect converts a user's text, which is a pattern or an error message, to a value for
+// Query.ErrorGroup. It returns a template unchanged, because Pattern would replace its nameWildcard.
 func PatternToSelect(text string) string {
 	for rest := text; rest != ""; {
 		var word string
-		if _, word, rest = nextWord(rest); strings.Trim(word, ".!") == nameWildcard {
+		_, word, rest = nextWord(rest)
+		if strings.Trim(word, ".!") == nameWildcard {
 			return text
 		}
 	}
@@ -61,13 +63,15 @@ func Pattern(text string) string {
 	return pattern
 }
 
-// patternWithoutPorts is Pattern with wildcards for ports. Its results never change, because programs have saved them.
+// patternWithoutPorts returns the pattern of a text with wildcards in place of all ports. Its results must
+// never change, because programs have saved them.
 func patternWithoutPorts(text string) string {
 	pattern, _ := generalize(text, false)
 	return pattern
 }
 
-// generalize returns the pattern of a text. lostPort reports whether it ends at a port for which it has no room.
+// generalize returns the pattern of a text, cut off at patternMax. lostPort reports whether the first word that
+// does not fit is a server's port.
 func generalize(text string, keepPorts bool) (pattern string, lostPort bool) {
 	line, _, _ := strings.Cut(strings.TrimSpace(strings.ToValidUTF8(text, "\uFFFD")), "\n")
 	var out strings.Builder
@@ -92,18 +96,22 @@ func generalize(text string, keepPorts bool) (pattern string, lostPort bool) {
 	return out.String(), false
 }
 
-// isServerPort reports whether a word is the port of the other side in an error of package net, such as "dial tcp
-// 10.0.0.7:25: i/o timeout". It tells the mail server from the database, whose addresses may change.
+// isServerPort reports whether a word is the server's port in an error of package net, such as "dial tcp
+// 10.0.0.7:25: i/o timeout". A pattern keeps the port, because it tells the mail server from the database even
+// if their addresses change. before and gap precede the word, and rest follows it.
 func isServerPort(before, gap, word, rest string) bool {
-	if gap != ":" && gap != "]:" || !strings.HasPrefix(rest, ": ") {
+	followsHost := gap == ":" || gap == "]:"
+	if !followsHost || !strings.HasPrefix(rest, ": ") {
 		return false
 	}
 	port, err := strconv.ParseUint(word, 10, 16)
-	operation := before[:max(0, strings.LastIndexByte(before, ' '))]
-	is := func(name string) bool {
-		return strings.HasSuffix(operation, name+" tcp") || strings.HasSuffix(operation, name+" udp")
+	if err != nil {
+		return false
 	}
-	return err == nil && (is("dial") || is("") && port < firstClientPort)
+	operation := before[:max(0, strings.LastIndexByte(before, ' '))]
+	isDial := strings.HasSuffix(operation, "dial tcp") || strings.HasSuffix(operation, "dial udp")
+	namesNetwork := strings.HasSuffix(operation, " tcp") || strings.HasSuffix(operation, " udp")
+	return isDial || (namesNetwork && port < firstClientPort)
 }
 
 func hasDigit(text string) bool { return strings.ContainsFunc(text, unicode.IsDigit) }

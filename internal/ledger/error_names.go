@@ -9,14 +9,14 @@ import (
 	"unicode/utf8"
 )
 
-// No single error shows which of its words is a name. Several do: their patterns differ in that one place. A template
-// is a pattern with nameWildcard there.
+// A single error does not show which of its words is a name, such as a customer's. Several errors do, because
+// their patterns differ only in that word. A template is a pattern with nameWildcard in place of the name.
 
 const (
-	// nameWildcard stands for a name. No other pattern has an @, so a template is never taken for one.
+	// nameWildcard stands for a name. Pattern replaces every word with an @, so only templates contain it.
 	nameWildcard = "@name"
-	// manyNames is how many patterns must differ in one place if nothing else suggests a name. Fewer are more likely
-	// different causes or servers.
+	// manyNames is how many patterns must differ in the same word to form a template, if nothing else suggests a
+	// name. Fewer patterns more likely have different causes or servers.
 	manyNames = 10
 )
 
@@ -29,7 +29,7 @@ var (
 // term is a part of a pattern that may be a name: a word, a run of capitalized words, or a text in quotes.
 type term struct{ gap, text string }
 
-// termsOf splits a pattern. Its gaps and terms together are the pattern.
+// termsOf splits a pattern into terms. Joining their gaps and texts gives the pattern again.
 func termsOf(pattern string) (terms []term) {
 	for rest := pattern; rest != ""; {
 		var t term
@@ -37,7 +37,7 @@ func termsOf(pattern string) (terms []term) {
 		if end := endOfQuote(t.gap, rest); end > 0 {
 			t.text, rest = t.text+rest[:end], rest[end:]
 		}
-		if n := len(terms) - 1; n >= 0 && (t.gap == " " || t.gap == " & ") && isCapitalized(t.text) && isCapitalized(terms[n].text) && !isAmong(terms[n].text, ownerWords) {
+		if n := len(terms) - 1; n >= 0 && t.continues(terms[n]) {
 			terms[n].text += t.gap + t.text
 			continue
 		}
@@ -46,7 +46,16 @@ func termsOf(pattern string) (terms []term) {
 	return terms
 }
 
-// endOfQuote returns where in rest the quote ends that a gap has opened, if it has nothing but words.
+// continues reports whether t and the previous term are parts of one capitalized name, as in "Smith & Sons".
+func (t term) continues(previous term) bool {
+	if t.gap != " " && t.gap != " & " {
+		return false
+	}
+	return isCapitalized(t.text) && isCapitalized(previous.text) && !isAmong(previous.text, ownerWords)
+}
+
+// endOfQuote returns the index in rest of the mark that closes a quote which gap opens. It returns 0 if there
+// is no such quote, or if the quoted part of rest has a colon, a slash or an equals sign.
 func endOfQuote(gap, rest string) int {
 	if !strings.HasSuffix(gap, `"`) && !strings.HasSuffix(gap, " '") {
 		return 0
@@ -67,11 +76,11 @@ func isAmong(word string, words []string) bool {
 	return slices.ContainsFunc(words, func(one string) bool { return strings.EqualFold(one, word) })
 }
 
-// name returns the term without the end of a sentence.
+// name returns the term's text without the punctuation that ends a sentence.
 func (t term) name() string { return strings.TrimRight(t.text, ".!") }
 
-// template returns the pattern with the wildcard for term i, and for the same name elsewhere. It returns "" if
-// the term is a status code or a port, or if no word would be left.
+// template joins terms to a template, with nameWildcard in place of term i and of each repetition of its name.
+// It returns "" if the term is a status code or a port, or if only wildcards would be left.
 func template(terms []term, i int) string {
 	name := terms[i].name()
 	if name == "" || hasDigit(name) {
@@ -81,11 +90,14 @@ func template(terms []term, i int) string {
 	hasWord := false
 	for j, t := range terms {
 		out.WriteString(t.gap)
-		if j == i || t.name() == name && name != wildcard {
+		repeatsName := t.name() == name && name != wildcard
+		if j == i || repeatsName {
 			out.WriteString(nameWildcard + t.text[len(name):])
-		} else {
-			out.WriteString(t.text)
-			hasWord = hasWord || t.name() != "" && t.name() != wildcard
+			continue
+		}
+		out.WriteString(t.text)
+		if t.name() != "" && t.name() != wildcard {
+			hasWord = true
 		}
 	}
 	if !hasWord {
@@ -94,7 +106,7 @@ func template(terms []term, i int) string {
 	return out.String()
 }
 
-// fitsTemplate reports whether a pattern has a template.
+// fitsTemplate reports whether replacing one name in a pattern gives the wanted template.
 func fitsTemplate(pattern, wanted string) bool {
 	if before, _, _ := strings.Cut(wanted, nameWildcard); !strings.HasPrefix(pattern, before) {
 		return false
@@ -111,15 +123,20 @@ func fitsTemplate(pattern, wanted string) bool {
 // A Sample is a pattern, with the group of one execution that has it.
 type Sample struct{ Pattern, Group string }
 
-// nameEvidence returns how much a sample suggests that its term i is a name. A template needs manyNames in all.
+// nameEvidence scores how strongly a sample suggests that its term i is a name. Templates accepts a template if
+// the scores of its samples add up to manyNames.
 func nameEvidence(terms []term, i int, group string) int {
 	const sure = manyNames / 2 // two samples suffice
-	t, previous, isLast := terms[i], "", i == len(terms)-1 || terms[i+1].text == ""
+	t := terms[i]
+	isLast := i == len(terms)-1 || terms[i+1].text == ""
+	previous := ""
 	if i > 0 {
 		previous = terms[i-1].text
 	}
-	switch afterOwner := isAmong(previous, ownerWords); {
-	case t.name() == group, afterOwner && (!isLast || t.gap != " "): // but not "customer unknown"
+	endsPhrase := isLast && t.gap == " " // as in "customer unknown"
+	namesOwner := isAmong(previous, ownerWords) && !endsPhrase
+	switch {
+	case t.name() == group, namesOwner:
 		return sure
 	case isAmong(previous, causeWords), isLast && strings.Contains(t.gap, ":"): // wrapped errors end with their cause
 		return 0
@@ -127,8 +144,9 @@ func nameEvidence(terms []term, i int, group string) int {
 	return 1
 }
 
-// Templates finds the patterns that differ only in a name, and returns the template for each of them. A template
-// stands for all samples that it selects, or for none. The patterns of the samples must differ.
+// Templates finds the patterns that differ only in a name, and maps each of these patterns to its template. It
+// uses a template for all samples that fit the template, or not at all. The patterns of the samples must
+// differ.
 func Templates(samples []Sample) map[string]string {
 	type candidate struct {
 		evidence int
@@ -139,7 +157,9 @@ func Templates(samples []Sample) map[string]string {
 		terms := termsOf(s.Pattern)
 		for i := range terms {
 			text := template(terms, i)
-			if c := candidates[text]; text != "" && (c.samples == nil || c.samples[len(c.samples)-1] != n) {
+			c := candidates[text]
+			alreadyCounted := len(c.samples) > 0 && c.samples[len(c.samples)-1] == n
+			if text != "" && !alreadyCounted {
 				candidates[text] = candidate{c.evidence + nameEvidence(terms, i, s.Group), append(c.samples, n)}
 			}
 		}

@@ -65,7 +65,8 @@ func EventsAfter(p Position) *EventReader { return &EventReader{At: p} }
 // Pass notes that the caller has seen the next event elsewhere.
 func (f *EventReader) Pass(p Position) { f.At, f.startFound, f.inGap = p, true, false }
 
-// pageEvents limits what one page reads, as pageBytes does, because a view delays Close.
+// pageEvents is the most events that one page reads. Like pageBytes, it keeps views of the store short, because
+// Close waits for them.
 const pageEvents = 500
 
 // Page returns the next stored events after the position f.At, up to pageEvents or about pageBytes, and
@@ -180,9 +181,11 @@ func (f *EventReader) addEvent(r *store.Reader, page *[]Event, at Position, ev *
 		Kind: raftfsm.ChangeKind(ev.Kind), At: ev.At, Job: ev.Job, Exec: ev.Exec, Version: ev.Version, Instants: ev.Instants,
 		Number: at.Number, Check: at.Check,
 	}
-	if job, err := r.Job(change.Job); err != nil {
+	job, err := r.Job(change.Job)
+	if err != nil {
 		return 0, err
-	} else if job == nil { // it is erased or has outlived its age, or the change is the load of a backup
+	}
+	if job == nil { // an erasure or retention has removed the job, or the event is the load of a backup
 		f.addGap(page)
 		return 0, nil
 	}

@@ -18,7 +18,7 @@ type Row struct {
 	Due, EndedAt int64
 	Record       *store.Execution // may be nil with Query.WithoutRecords
 	Missing      string           // what no running node has; see package missing
-	GroupPaused  bool             // it waits for the end of its group's pause
+	GroupPaused  bool             // the execution waits for the end of its group's pause
 	ReadAt       time.Time        // when the record was read
 }
 
@@ -34,7 +34,7 @@ func Executions(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	return bestList(ctx, s, q)
 }
 
-// bestList chooses how to find the executions of a query.
+// bestList lists the executions of a query from the source that suits it: the query index or a job's records.
 func bestList(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	_, afterKey, _ := store.SplitID(q.After)
 	_, afterHasPosition := store.KeyDue(afterKey)
@@ -126,27 +126,31 @@ func (l *jobList) page(r *store.Reader) (rows []Row, more bool, err error) {
 	return rows, more, err
 }
 
-// NewRow returns the row of a record, with the reasons for its wait that the record does not have.
+// NewRow returns the row of an execution. It looks up Row.Missing and Row.GroupPaused, which are not in the
+// record.
 func NewRow(missingFinder *MissingFinder, job, exec string, x *store.Execution, now time.Time) (Row, error) {
 	return (&Query{}).newRow(missingFinder, job, exec, x, now)
 }
 
-// newRow is NewRow for a query, which may do without the reasons.
+// newRow returns the row of an execution. It looks up Row.Missing and Row.GroupPaused unless q.WithoutReasons
+// is set.
 func (q *Query) newRow(missingFinder *MissingFinder, job, exec string, x *store.Execution, now time.Time) (Row, error) {
 	row := Row{ID: store.JoinID(job, exec), Job: job, Exec: exec, Due: x.Due, EndedAt: x.EndedAt, Record: x, ReadAt: now}
 	if q.WithoutReasons {
 		return row, nil
 	}
 	var err error
-	if row.Missing, err = missingFinder.Of(job, x); err == nil {
-		row.GroupPaused, err = isInPausedGroup(missingFinder.Reader, job, x, now)
+	if row.Missing, err = missingFinder.Of(job, x); err != nil {
+		return row, err
 	}
+	row.GroupPaused, err = isInPausedGroup(missingFinder.Reader, job, x, now)
 	return row, err
 }
 
-// isInPausedGroup reports whether the time of an execution has come, and the pause of its group keeps it waiting.
+// isInPausedGroup reports whether an execution is due, but waits because its group is paused.
 func isInPausedGroup(r *store.Reader, job string, x *store.Execution, now time.Time) (bool, error) {
-	isDue := x.Wait == store.Wait_WAIT_TURN || x.Wait == store.Wait_WAIT_GROUP || x.Wait == store.Wait_WAIT_TRIGGER && x.ReadyAt <= now.UnixNano()
+	timeHasCome := x.Wait == store.Wait_WAIT_TRIGGER && x.ReadyAt <= now.UnixNano()
+	isDue := timeHasCome || x.Wait == store.Wait_WAIT_TURN || x.Wait == store.Wait_WAIT_GROUP
 	if x.Group == "" || !isDue {
 		return false, nil
 	}
@@ -169,7 +173,7 @@ func (a *Row) before(b *Row) bool {
 	return a.ID > b.ID
 }
 
-// mergeMax is how many jobs a merge has open at once. Each costs a coroutine.
+// mergeMax is how many cursors a merge keeps open at once. Each cursor reads one job, and costs a coroutine.
 const mergeMax = 10_000
 
 // ofAllJobs merges the executions of all jobs into one list, newest first.
@@ -177,25 +181,30 @@ func ofAllJobs(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	return inRounds(ctx, s, q, mergeMax)
 }
 
-// inRounds is ofAllJobs with at most so many open jobs. Each round visits all jobs, and merges those with the newest executions.
-func inRounds(ctx context.Context, s Source, q Query, most int) iter.Seq2[Row, error] {
+// inRounds lists the executions of all jobs, newest first, and keeps at most maxOpen cursors open. Each round
+// visits all jobs, and merges the lists of the jobs with the newest executions.
+func inRounds(ctx context.Context, s Source, q Query, maxOpen int) iter.Seq2[Row, error] {
 	return func(yield func(Row, error) bool) {
-		for q, more := q, true; more; {
-			m := &merge{most: most}
+		rest := q // a copy, because each round advances it
+		for {
+			m := &merge{maxOpen: maxOpen}
 			m.cursors.Less = func(a, b *jobCursor) bool { return a.current.before(&b.current) }
-			more = m.round(ctx, s, &q, yield)
+			if more := m.round(ctx, s, &rest, yield); !more {
+				return
+			}
 		}
 	}
 }
 
-// merge has a heap with the next execution of each open job, the newest on top.
+// merge is one round of inRounds. Its heap has the cursor with the newest execution on top.
 type merge struct {
 	cursors heap.Heap[*jobCursor]
-	most    int
-	end     *Row // the newest execution of the jobs that are not open; nil if all are
+	maxOpen int
+	end     *Row // the newest execution of the jobs that are left to a later round; nil if no job is
 }
 
-// round lists the executions before m.end, and moves q.After along. It reports whether another round must follow.
+// round yields the executions that are newer than m.end, and advances q.After past them. It reports whether
+// another round must follow.
 func (m *merge) round(ctx context.Context, s Source, q *Query, yield func(Row, error) bool) bool {
 	defer func() {
 		for _, cursor := range m.cursors.All() {
@@ -209,8 +218,10 @@ func (m *merge) round(ctx context.Context, s Source, q *Query, yield func(Row, e
 			return false
 		}
 		q.After, q.AfterDue = cursor.current.ID, cursor.current.Due
-		row, failure, ok := cursor.next()
-		if err = failure; ok && err == nil {
+		var row Row
+		var ok bool
+		row, err, ok = cursor.next()
+		if ok && err == nil {
 			cursor.current = row
 			m.cursors.Fix(0)
 		} else {
@@ -226,8 +237,8 @@ func (m *merge) round(ctx context.Context, s Source, q *Query, yield func(Row, e
 // covers reports whether an execution belongs to this round.
 func (m *merge) covers(row *Row) bool { return m.end == nil || row.before(m.end) }
 
-// open opens the jobs with the newest executions. If the query continues an earlier list, their cursors begin after
-// its last execution, q.After.
+// open opens cursors for the jobs with the newest executions. If the query continues an earlier list, the
+// cursors begin after that list's last execution, q.After.
 func (m *merge) open(ctx context.Context, s Source, q Query) error {
 	ofJob := q
 	ofJob.After, ofJob.Limit = "", 1 // keeps only one execution of each job in memory
@@ -251,14 +262,16 @@ func (m *merge) open(ctx context.Context, s Source, q Query) error {
 			}
 			continue
 		}
-		if m.cursors.Push(&jobCursor{current: row, next: next, stop: stop}); m.cursors.Len() > m.most {
+		m.cursors.Push(&jobCursor{current: row, next: next, stop: stop})
+		if m.cursors.Len() > m.maxOpen {
 			m.closeOlderHalf()
 		}
 	}
 	return nil
 }
 
-// closeOlderHalf leaves the jobs with the older executions to a later round.
+// closeOlderHalf closes the half of the cursors with the older executions, and leaves their jobs to a later
+// round.
 func (m *merge) closeOlderHalf() {
 	newer := heap.Heap[*jobCursor]{Less: m.cursors.Less}
 	for newer.Len() < m.cursors.Len() {

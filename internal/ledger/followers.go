@@ -11,8 +11,9 @@ import (
 // A follower is due at the end that it follows, or earlier if it had to wait and has taken that end along.
 const othersBeforeFollower = 1000
 
-// FollowingJobs returns the jobs that follow a job, sorted by ID: at most so many, after an ID.
-func FollowingJobs(r *store.Reader, id, after string, most int) (jobs []string, err error) {
+// FollowingJobs returns the sorted IDs of up to limit jobs that follow the job id. The list begins after the ID
+// after.
+func FollowingJobs(r *store.Reader, id, after string, limit int) (jobs []string, err error) {
 	job, err := r.Job(id)
 	if err != nil {
 		return nil, err
@@ -25,13 +26,13 @@ func FollowingJobs(r *store.Reader, id, after string, most int) (jobs []string, 
 		return !slices.ContainsFunc(labels, func(l *store.Label) bool { return l.Key == want.Key && l.Value == want.Value })
 	}
 	err = r.Followers(func(follower string, _ uint64, f *store.Follower) (bool, error) {
-		if follower <= after { // an edited job has several rules
+		if follower <= after { // this also skips repetitions: an edited job has several rules
 			return true, nil
 		}
 		if rule := f.Follow; rule.GetJob() == id || rule.GetJob() == "" && !slices.ContainsFunc(rule.GetLabels(), lacks) {
 			jobs, after = append(jobs, follower), follower
 		}
-		return len(jobs) < most, nil
+		return len(jobs) < limit, nil
 	})
 	return jobs, err
 }

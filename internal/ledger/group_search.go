@@ -12,7 +12,8 @@ import (
 const (
 	// groupMax is the longest name of a group, in bytes.
 	groupMax = 256
-	// stemsPerLength is how many stems a search tries among the names of one length. Random names have very many.
+	// stemsPerLength is how many stems (see stemOf) a search tries among the names of one length. It bounds the
+	// effort for random names, which have very many stems.
 	stemsPerLength = 64
 	// seekCost is how many entries of the index a scan passes in the time of one seek.
 	seekCost = 32
@@ -27,13 +28,14 @@ type GroupSearch struct {
 	Incomplete bool
 }
 
-// Names lists groups that contain the text, perhaps repeatedly. First come those that have it right after their stem, as
-// "customer-4711" has "4711". These are found among any number of groups. Then it reads names until the budget is spent.
+// Names lists the groups whose names contain g.Text, and may repeat a name. It first seeks the names in which
+// the text directly follows the stem, as "4711" does in "customer-4711", which works among any number of
+// groups. Then it scans all names until the budget is spent.
 func (g *GroupSearch) Names(ctx context.Context, s Source) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
 		for _, find := range []func(*store.Reader, int) ([]string, error){g.afterStems, g.anywhere} {
 			length := len(g.Text) - 1
-			for name, err := range Pages(ctx, s, func(r *store.Reader) (names []string, more bool, err error) {
+			nextPage := func(r *store.Reader) (names []string, more bool, err error) {
 				if index, err := r.QueryIndex(); !index.GetComplete() {
 					g.Incomplete = true
 					return nil, false, err
@@ -43,7 +45,8 @@ func (g *GroupSearch) Names(ctx context.Context, s Source) iter.Seq2[string, err
 					names, err = find(r, length)
 				}
 				return names, length < groupMax, err
-			}) {
+			}
+			for name, err := range Pages(ctx, s, nextPage) {
 				if !yield(name, err) || err != nil {
 					return
 				}
@@ -52,7 +55,8 @@ func (g *GroupSearch) Names(ctx context.Context, s Source) iter.Seq2[string, err
 	}
 }
 
-// afterStems jumps from stem to stem among the names of one length, and looks behind each for the text.
+// afterStems returns names of one length in which the text follows the stem, directly or after leading zeros.
+// It seeks from stem to stem, and does not read the names between them.
 func (g *GroupSearch) afterStems(r *store.Reader, length int) (names []string, _ error) {
 	from := ""
 	for range stemsPerLength {
@@ -76,8 +80,8 @@ func (g *GroupSearch) afterStems(r *store.Reader, length int) (names []string, _
 	return names, nil
 }
 
-// stemOf returns what comes before the number in a name, or else its first word with the separator. next is above all
-// names that go on in the same way.
+// stemOf returns the stem of a name: the part before its first digit, or else its first word with the
+// separator. next is where the search for another stem continues: it sorts after the names with this stem.
 func stemOf(name string) (stem, next string) {
 	if i := strings.IndexAny(name, "0123456789"); i >= 0 {
 		return name[:i], name[:i] + string('9'+1)
@@ -88,7 +92,7 @@ func stemOf(name string) (stem, next string) {
 	return "", name + "\xff"
 }
 
-// firstGroup returns the first name of a length from a text on, "" if there is none.
+// firstGroup returns the first group name of a length that does not sort before from, "" if there is none.
 func firstGroup(r *store.Reader, length int, from string) (found string, err error) {
 	err = r.GroupNames(length, from, func(name []byte) bool {
 		found = string(name)
@@ -97,30 +101,40 @@ func firstGroup(r *store.Reader, length int, from string) (found string, err err
 	return found, err
 }
 
-// anywhere reads the names of one length, and returns up to a page of those that contain the text, in any case.
+// anywhere scans the names of one length, and returns up to PageSize names that contain the text, ignoring
+// case.
 func (g *GroupSearch) anywhere(r *store.Reader, length int) (names []string, err error) {
 	wanted := []byte(strings.ToLower(g.Text))
 	var last, lower []byte
-	for from, jumps := "", true; jumps && err == nil; from = string(last) + "\xff" {
+	from := ""
+	for {
 		repeats := 0
-		jumps = false
+		seek := false
 		err = r.GroupNames(length, from, func(name []byte) bool {
-			if g.Budget--; g.Budget < 0 || len(names) == PageSize {
+			g.Budget--
+			if g.Budget < 0 || len(names) == PageSize {
 				g.Incomplete = true
 				return false
 			}
 			if bytes.Equal(name, last) { // a group has an entry for each of its triggers
-				if repeats++; repeats == seekCost {
-					g.Budget, jumps = g.Budget-seekCost, true
+				repeats++
+				if repeats == seekCost { // skip the rest of a large group
+					g.Budget -= seekCost
+					seek = true
 				}
-				return !jumps
+				return !seek
 			}
-			last, lower, repeats = append(last[:0], name...), append(lower[:0], name...), 0
+			repeats = 0
+			last = append(last[:0], name...)
+			lower = append(lower[:0], name...)
 			if containsInAnyCase(lower, wanted) {
 				names = append(names, string(name))
 			}
 			return true
 		})
+		if err != nil || !seek {
+			return names, err
+		}
+		from = string(last) + "\xff"
 	}
-	return names, err
 }

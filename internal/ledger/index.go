@@ -70,7 +70,8 @@ func (l *indexList) page(r *store.Reader) (rows []Row, more bool, err error) {
 			return rows, false, err
 		}
 		if l.Job != "" && entry.Position.Job() != l.Job {
-			if l.ofOthers.Passed++; l.ofOthers.TooLong() {
+			l.ofOthers.Passed++
+			if l.ofOthers.TooLong() {
 				return rows, false, nil
 			}
 			continue

@@ -11,32 +11,36 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// headsPerPage is how many jobs one page of a scan passes. It decodes none, so it can be far longer than PageSize.
+// headsPerPage is how many jobs one page of a scan reads. A scan decodes no job, so its pages can be far longer
+// than PageSize.
 const headsPerPage = 64 * PageSize
 
-// JobSearch selects jobs by what has no index.
+// JobSearch selects jobs by properties that have no index, so it scans all jobs.
 type JobSearch struct {
-	Text   string                       // a part of the ID or the description, in any case
+	Text   string                       // a part of the ID or the description; case is ignored
 	Labels func(map[string]string) bool // nil: any
 }
 
-// IDs lists the selected jobs after an ID.
+// IDs lists the IDs of the selected jobs. The list begins after the ID after.
 func (q JobSearch) IDs(ctx context.Context, s Source, after string) iter.Seq2[string, error] {
 	wanted, labels := []byte(strings.ToLower(q.Text)), map[string]string{}
 	var both []byte
 	return jobsWhere(ctx, s, after, func(h *store.JobHead) bool {
 		if q.Labels != nil {
-			if h.ReadLabels(labels); !q.Labels(labels) {
+			h.ReadLabels(labels)
+			if !q.Labels(labels) {
 				return false
 			}
 		}
-		both = append(append(append(both[:0], h.ID...), '\n'), h.Description()...)
+		both = append(both[:0], h.ID...)
+		both = append(both, '\n')
+		both = append(both, h.Description()...)
 		return containsInAnyCase(both, wanted)
 	})
 }
 
-// containsInAnyCase reports whether a text has a part that is in lower case. It changes the text, and allocates
-// nothing if that is ASCII.
+// containsInAnyCase reports whether text contains part, ignoring case. part must be in lower case. The function
+// overwrites text, so that ASCII needs no allocation.
 func containsInAnyCase(text, part []byte) bool {
 	for i, c := range text {
 		if c >= 0x80 {
@@ -49,13 +53,14 @@ func containsInAnyCase(text, part []byte) bool {
 	return bytes.Contains(text, part)
 }
 
-// jobsWhere lists the IDs of the wanted jobs after an ID.
+// jobsWhere lists the IDs of the existing jobs for which wanted is true. The list begins after the ID after.
 func jobsWhere(ctx context.Context, s Source, after string, wanted func(*store.JobHead) bool) iter.Seq2[string, error] {
 	from := after + "\x00"
 	return Pages(ctx, s, func(r *store.Reader) (ids []string, more bool, err error) {
 		read := 0
 		err = r.JobHeadsFrom(from, func(h *store.JobHead) (bool, error) {
-			if read++; read > headsPerPage || len(ids) == PageSize {
+			read++
+			if read > headsPerPage || len(ids) == PageSize {
 				from, more = string(h.ID), true
 			} else if !h.Deleted && wanted(h) {
 				ids = append(ids, string(h.ID))
@@ -66,11 +71,12 @@ func jobsWhere(ctx context.Context, s Source, after string, wanted func(*store.J
 	})
 }
 
-// JobsByKind returns a list of job IDs for each kind of work. These may name deleted jobs. Until the state has
-// kinds, it returns one list of all jobs.
+// JobsByKind returns a list of job IDs for each kind of work. The lists may name deleted jobs. While the state
+// has no complete index of kinds, it returns one list of all jobs.
 func JobsByKind(ctx context.Context, s Source) (lists []iter.Seq2[string, error], err error) {
 	var numbers []uint32
-	if err = s.CheckOpen(ctx); err == nil {
+	err = s.CheckOpen(ctx)
+	if err == nil {
 		err = s.View(func(r *store.Reader) (err error) {
 			numbers, err = kindNumbers(r)
 			return err
@@ -84,7 +90,8 @@ func JobsByKind(ctx context.Context, s Source) (lists []iter.Seq2[string, error]
 		lists = append(lists, Pages(ctx, s, func(r *store.Reader) (ids []string, more bool, err error) {
 			ids = make([]string, 0, idsPerPage)
 			err = r.JobsOfKind(number, from, func(id string) bool {
-				if more = len(ids) == idsPerPage; more {
+				more = len(ids) == idsPerPage
+				if more {
 					from = id
 				} else {
 					ids = append(ids, id)
@@ -100,7 +107,7 @@ func JobsByKind(ctx context.Context, s Source) (lists []iter.Seq2[string, error]
 // idsPerPage is how many IDs one page takes from an index.
 const idsPerPage = 4 * PageSize
 
-// kindNumbers returns the numbers of all kinds, or none unless each job is listed under its kind.
+// kindNumbers returns the numbers of all kinds. It returns nil until the state lists every job under its kind.
 func kindNumbers(r *store.Reader) (numbers []uint32, _ error) {
 	table, err := kinds.Read(r)
 	if errors.Is(err, kinds.ErrNotCounted) {

@@ -11,13 +11,14 @@ import (
 // kindJobs says which jobs a kind of work has.
 type kindJobs struct {
 	number uint32
-	few    map[string]bool // all of them; nil if they are more than selectionMax
+	few    map[string]bool // the IDs of all its jobs; nil if there are more than selectionMax
 }
 
 // ofKind lists the executions of a query with a Kind.
 func ofKind(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	return func(yield func(Row, error) bool) {
-		q, err := q, s.CheckOpen(ctx)
+		q := q // a copy for each iteration of the list
+		err := s.CheckOpen(ctx)
 		if err == nil {
 			err = s.View(func(r *store.Reader) (err error) {
 				q.ofKind, err = readKindJobs(r, q.Kind)
@@ -31,8 +32,10 @@ func ofKind(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 		if few := q.ofKind.few; few != nil && len(few) == 0 {
 			return
 		}
-		// The only job of a kind has its own records, which are found without passing those of other jobs.
-		if afterJob, _, _ := store.SplitID(q.After); q.Job == "" && len(q.ofKind.few) == 1 && (q.After == "" || q.ofKind.few[afterJob]) {
+		// If the kind has only one job, list that job, which saves passing the executions of other jobs.
+		afterJob, _, _ := store.SplitID(q.After)
+		continuesInKind := q.After == "" || q.ofKind.few[afterJob]
+		if q.Job == "" && len(q.ofKind.few) == 1 && continuesInKind {
 			for id := range q.ofKind.few {
 				q.Job = id
 			}
@@ -47,11 +50,13 @@ func readKindJobs(r *store.Reader, name string) (kindJobs, error) {
 	if err != nil {
 		return out, err
 	}
-	if out.number = table.Number(name); out.number == 0 {
+	out.number = table.Number(name)
+	if out.number == 0 {
 		return out, nil
 	}
 	err = r.JobsOfKind(out.number, "", func(id string) bool {
-		if out.few[id] = true; len(out.few) > selectionMax {
+		out.few[id] = true
+		if len(out.few) > selectionMax {
 			out.few = nil
 		}
 		return out.few != nil

@@ -10,10 +10,13 @@ import (
 // selectsJobs reports whether the query selects jobs by their labels or their kind.
 func (q Query) selectsJobs() bool { return q.Labels != nil || q.Kind != "" }
 
-// selects reports whether the labels and the kind of a job are those that the query asks for.
+// selects reports whether a job has the kind and the labels that the query asks for.
 func (q Query) selects(r *store.Reader, id string, job *store.Job) (bool, error) {
-	if ofKind := q.Kind == "" || job.GetKind() == q.ofKind.number; !ofKind || q.Labels == nil {
-		return ofKind, nil
+	if q.Kind != "" && job.GetKind() != q.ofKind.number {
+		return false, nil
+	}
+	if q.Labels == nil {
+		return true, nil
 	}
 	labels, err := labelsOf(r, id, job)
 	return err == nil && q.Labels(labels), err
@@ -32,8 +35,8 @@ func labelsOf(r *store.Reader, id string, job *store.Job) ([]*store.Label, error
 	return def.GetLabels(), nil
 }
 
-// ifSelected returns what list returns for a query of one job, if that job has the labels that the query asks
-// for. Otherwise the sequence is empty.
+// ifSelected returns what list returns for a query of one job, if that job has the kind and the labels that the
+// query asks for. Otherwise the sequence is empty.
 func ifSelected(ctx context.Context, s Source, q Query, list func(context.Context, Source, Query) iter.Seq2[Row, error]) iter.Seq2[Row, error] {
 	if !q.selectsJobs() {
 		return list(ctx, s, q)
@@ -56,13 +59,13 @@ func ifSelected(ctx context.Context, s Source, q Query, list func(context.Contex
 	}
 }
 
-// selection answers for one job after the other whether a query selects it by its labels.
+// selection answers for one job after the other whether a query selects it by its kind and labels.
 type selection struct {
 	query   Query
 	known   map[string]bool // jobs that were looked up; at most selectionMax
 	refused int             // lookups of jobs that are not selected
 	all     map[string]bool // all selected jobs; nil until they are read
-	tooMany bool            // they are more than selectionMax, so all stays nil
+	tooMany bool            // more than selectionMax jobs are selected, so all stays nil
 }
 
 const (
@@ -74,14 +77,19 @@ const (
 
 func newSelection(q Query) *selection { return &selection{query: q, known: map[string]bool{}} }
 
-// matches reports whether a job's labels match the query. It looks up single jobs, until those that do not
-// match have cost as much as reading all jobs.
+// matches reports whether a job's kind and labels match the query. It looks up single jobs, until the jobs that
+// do not match have cost as much as reading all jobs.
 func (s *selection) matches(r *store.Reader, id string) (bool, error) {
 	if !s.query.selectsJobs() {
 		return true, nil
 	}
-	if few := s.query.ofKind.few; few != nil && (!few[id] || s.query.Labels == nil) {
-		return few[id], nil
+	if few := s.query.ofKind.few; few != nil {
+		if !few[id] {
+			return false, nil
+		}
+		if s.query.Labels == nil {
+			return true, nil
+		}
 	}
 	if s.all != nil {
 		return s.all[id], nil
@@ -100,10 +108,13 @@ func (s *selection) matches(r *store.Reader, id string) (bool, error) {
 	if len(s.known) == selectionMax {
 		clear(s.known)
 	}
-	if s.known[id] = selected; selected {
+	s.known[id] = selected
+	if selected {
 		return true, nil
 	}
-	if s.refused++; s.refused%PageSize != 0 || s.tooMany || s.query.Labels == nil { // a kind with more than a few jobs may have a million
+	s.refused++
+	onlyByKind := s.query.Labels == nil // the kind has too many jobs for readAll, perhaps a million
+	if s.refused%PageSize != 0 || s.tooMany || onlyByKind {
 		return false, nil
 	}
 	if index, err := r.QueryIndex(); !index.GetComplete() || uint64(s.refused*jobsPerLookup) < index.Jobs {
@@ -112,7 +123,7 @@ func (s *selection) matches(r *store.Reader, id string) (bool, error) {
 	return false, s.readAll(r)
 }
 
-// readAll finds all jobs that the query selects, unless they are too many.
+// readAll fills s.all with the jobs that the query selects, or sets s.tooMany.
 func (s *selection) readAll(r *store.Reader) error {
 	s.all = map[string]bool{}
 	return r.Jobs("", func(id string, decode func() (*store.Job, error)) (bool, error) {
@@ -124,7 +135,8 @@ func (s *selection) readAll(r *store.Reader) error {
 		if selected {
 			s.all[id] = true
 		}
-		if s.tooMany = len(s.all) > selectionMax; s.tooMany {
+		s.tooMany = len(s.all) > selectionMax
+		if s.tooMany {
 			s.all = nil
 		}
 		return !s.tooMany, err

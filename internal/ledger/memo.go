@@ -3,10 +3,10 @@ package ledger
 // memoMax is how many jobs a Memo remembers.
 const memoMax = 1024
 
-// A Memo remembers a yes or no for the jobs that a list has met lately. Its zero value is empty.
+// A Memo caches a boolean answer for each job that a list has met recently. Its zero value is empty.
 type Memo struct{ answers map[string]bool }
 
-// Of returns the answer for a job. It calls ask unless it remembers one.
+// Of returns the cached answer for a job, or else calls ask and caches the result.
 func (m *Memo) Of(job string, ask func(job string) (bool, error)) (bool, error) {
 	if answer, known := m.answers[job]; known {
 		return answer, nil

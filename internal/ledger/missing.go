@@ -27,7 +27,9 @@ type blocker struct {
 // earlier one needs.
 func (f *MissingFinder) Of(job string, x *store.Execution) (string, error) {
 	waitsForNode, waitsForTriggerTime := x.Wait == store.Wait_WAIT_ROOM, x.Wait == store.Wait_WAIT_TRIGGER
-	waitsInGroup := (x.Group != "" || x.InPlainGroup) && (x.Wait == store.Wait_WAIT_TURN || x.Wait == store.Wait_WAIT_GROUP) // the earlier one needs the same
+	isGrouped := x.Group != "" || x.InPlainGroup
+	// The earlier execution of the group needs the same handler and labels as x.
+	waitsInGroup := isGrouped && (x.Wait == store.Wait_WAIT_TURN || x.Wait == store.Wait_WAIT_GROUP)
 	if waitsForNode || waitsForTriggerTime || waitsInGroup {
 		return f.missingForNode(job, x)
 	}
@@ -137,7 +139,7 @@ func NameMissing(sessions map[string]*store.Session, handler, target string, lab
 // If each is on some node, but no node has all, it returns "one node with" and the whole list.
 func unmet(nodes []*store.Session, handler string, labels []*store.Label) string {
 	if len(labels) == 0 && slices.ContainsFunc(nodes, func(s *store.Session) bool { return slices.Contains(s.Handlers, handler) }) {
-		return "" // the usual case, which each Trigger asks about, needs no texts
+		return "" // each Trigger comes here, so the usual case formats no names
 	}
 	var required, nowhere []string
 	eligible := slices.Clone(nodes)

@@ -7,16 +7,17 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// NotableList is a position in a list of notable changes.
+// NotableList reads notable changes page by page, newest first.
 type NotableList struct {
 	Kinds  []store.NotableKind
-	From   int64           // it ends before changes that began earlier
-	Before store.NotableID // it continues below this
-	// Unstored has changes without records, such as restores. The list has those that it selects.
+	From   int64           // the list omits changes that began before this time
+	Before store.NotableID // the next page begins below this ID
+	// Unstored has changes without records, such as restores. Next filters them and merges them with the stored
+	// changes.
 	Unstored []*store.Notable
 }
 
-// Next returns up to n changes, newest first, and moves the position behind them.
+// Next returns up to n changes, newest first, and advances l.Before past them.
 func (l *NotableList) Next(r *store.Reader, n int) (page []*store.Notable, err error) {
 	for _, one := range l.Unstored {
 		if slices.Contains(l.Kinds, one.Kind) && one.At >= l.From && store.NotableIDOf(one) < l.Before {
@@ -39,7 +40,8 @@ func (l *NotableList) Next(r *store.Reader, n int) (page []*store.Notable, err e
 	slices.SortFunc(page, func(a, b *store.Notable) int {
 		return cmp.Or(cmp.Compare(b.At, a.At), cmp.Compare(store.NotableIDOf(b), store.NotableIDOf(a)))
 	})
-	if page = page[:min(len(page), n)]; len(page) > 0 {
+	page = page[:min(len(page), n)]
+	if len(page) > 0 {
 		l.Before = store.NotableIDOf(page[len(page)-1])
 	}
 	return page, nil

@@ -1,5 +1,5 @@
-// Package ledger reads history. It lists executions, newest due time first: those of one job, or of
-// all jobs. It says what a waiting execution lacks ([MissingFinder]), and reads past events ([EventReader]).
+// Package ledger reads history. It lists the executions of one job or of all jobs, newest due time first. It
+// says what a waiting execution lacks ([MissingFinder]), and reads past events ([EventReader]).
 package ledger
 
 import (

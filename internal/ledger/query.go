@@ -30,14 +30,15 @@ type Query struct {
 	Limit int
 	// WithoutRecords says that the caller needs no Row.Record, which saves reading it where the index suffices.
 	WithoutRecords bool
-	// WithoutReasons leaves Row.Missing and Row.GroupPaused empty, which cost more than the record.
+	// WithoutReasons leaves Row.Missing and Row.GroupPaused empty. Looking them up costs more than reading the
+	// record.
 	WithoutReasons bool
-	// Narrowing has further conditions, which only the records answer.
+	// Narrowing has further conditions. The index cannot answer them, so they override WithoutRecords.
 	Narrowing bridge.Narrowing
 	// Passed, unless it is nil, counts and limits the entries of other jobs that the list of one job passes.
 	Passed *bridge.PassedEntries
 
-	ofKind kindJobs // what Executions has found for Kind
+	ofKind kindJobs // the jobs of Kind; Executions looks them up
 }
 
 // Statuses is a set of statuses.
@@ -99,14 +100,19 @@ func (q *Query) selectsByDetails() bool {
 func (q *Query) selectsByError() bool { return q.ErrorGroup != "" || q.Error != "" }
 
 func (q *Query) selectsError(x *store.Execution) bool {
-	return (q.Error == "" || strings.Contains(strings.ToLower(x.Error), q.Error)) && (q.ErrorGroup == "" || hasPattern(x, q.ErrorGroup))
+	if q.Error != "" && !strings.Contains(strings.ToLower(x.Error), q.Error) {
+		return false
+	}
+	return q.ErrorGroup == "" || hasPattern(x, q.ErrorGroup)
 }
 
 // selectsRecord reports whether the query selects an execution, apart from its job.
 func (q *Query) selectsRecord(r *store.Reader, job, exec string, x *store.Execution, now time.Time) (bool, error) {
 	endMatches := q.Ended == store.Always || x.Status != store.Status_STATUS_PENDING && q.Ended.Has(x.EndedAt)
-	restMatches := q.Due.Has(x.Due) && endMatches && (q.Group == "" || x.Group == q.Group) && q.Statuses.has(x, now) && q.selectsNarrowed(x) &&
-		(q.Origin == nil || x.Origin == *q.Origin) && q.selectsError(x)
+	groupMatches := q.Group == "" || x.Group == q.Group
+	originMatches := q.Origin == nil || x.Origin == *q.Origin
+	restMatches := q.Due.Has(x.Due) && endMatches && groupMatches && originMatches &&
+		q.Statuses.has(x, now) && q.selectsNarrowed(x) && q.selectsError(x)
 	if !restMatches {
 		return false, nil
 	}
@@ -126,7 +132,7 @@ func (q *Query) selectsNarrowed(x *store.Execution) bool {
 	return !n.AwaitsRetry || store.AwaitsRetry(x)
 }
 
-// IsReplaced reports whether a trigger with Replace has followed an execution.
+// IsReplaced reports whether a later trigger with Replace has ended or superseded an execution.
 func IsReplaced(x *store.Execution) bool {
 	return x.Superseded || x.Reason == store.Reason_REASON_REPLACED
 }
