@@ -11,10 +11,9 @@
 //	}
 //	err = t.Observe(s)
 //
-// Each attempt is a span in a trace of its own, because hours can lie between two attempts. It is
-// linked to the attempt before it, and to the span in which Trigger was called.
-// The handler's context contains the span, and a webhook's
-// request carries it (traceparent). To have all attempts of an execution in one trace, also on
+// Each attempt is a span in a trace of its own, because hours can lie between two attempts. The span links to
+// the previous attempt, and to the span in which Trigger was called. The handler's context contains the span,
+// and a webhook's request carries it (traceparent). To have all attempts of an execution in one trace, also on
 // other nodes and after a restart, give the SDK's tracer provider the IDs of [NewIDs].
 //
 // The number of series is limited: by the handlers that your program registers and, for series of

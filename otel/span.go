@@ -13,8 +13,8 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// startSpan begins the span of an attempt. It puts the span into the context for the handler, and
-// into the headers of a webhook. The span links to that of the attempt before, and to that of its trigger.
+// startSpan begins the span of an attempt. It puts the span into the context for the handler, and into the
+// headers of a webhook. The span links to the spans of the previous attempt and of the Trigger call.
 func (t *Telemetry) startSpan(ctx context.Context, c chronos.Call) (context.Context, trace.Span) {
 	x := c.Execution
 	name, kind := c.Handler, trace.SpanKindInternal

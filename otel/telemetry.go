@@ -57,7 +57,8 @@ type Telemetry struct {
 
 // New creates a Telemetry with all metrics. An error comes from the meter provider.
 //
-// From then on, the triggers of this process store the span in their context, so that their attempts can link to it.
+// After New, every call of Trigger in this process stores the current span of its context with the execution,
+// so that the attempts can link to that span.
 func New(o Options) (*Telemetry, error) {
 	if o.TracerProvider == nil {
 		o.TracerProvider = otel.GetTracerProvider()

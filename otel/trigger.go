@@ -19,13 +19,15 @@ func traceOfCall(ctx context.Context) tracing.Context {
 	return tracing.Context{Parent: headers["traceparent"], State: headers["tracestate"]}
 }
 
-// triggerSpan returns the span whose call has triggered an attempt. It is not valid if there is none.
+// triggerSpan returns the span in which Trigger was called for an attempt's execution. The result is not valid
+// if there was no such span.
 func triggerSpan(ctx context.Context) trace.SpanContext {
 	stored := tracing.OfTrigger(ctx)
 	if stored.Parent == "" {
 		return trace.SpanContext{}
 	}
 	headers := propagation.MapCarrier{"traceparent": stored.Parent, "tracestate": stored.State}
-	// An Around before this one may have put a span into ctx, which would stand in for one that does not parse.
+	// Do not extract into ctx: an earlier Around may have put a span there, which Extract keeps if the headers do
+	// not parse.
 	return trace.SpanContextFromContext(propagation.TraceContext{}.Extract(context.Background(), headers))
 }

@@ -104,8 +104,8 @@ func (c *Collector) Around(ctx context.Context, call chronos.Call) (context.Cont
 	}
 }
 
-// Observe sets the scheduler whose state is reported, until that is closed. Before the call, chronos_ready is 0, so a
-// process that serves its metrics while New waits raises an alert.
+// Observe makes the collector report the state of a scheduler, until the scheduler is closed. Before Observe,
+// chronos_ready is 0, so a process that serves its metrics while chronos.New waits raises an alert.
 func (c *Collector) Observe(s *chronos.Scheduler) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -137,7 +137,7 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 	c.duration.Collect(ch)
 	c.lateness.Collect(ch)
 	s, since := c.observed()
-	if s == nil { // New can wait for a cluster or a backup, and restarts can prolong that without end
+	if s == nil { // chronos.New may wait for a cluster or a backup, endlessly if the process keeps restarting
 		ch <- prometheus.MustNewConstMetric(readyDesc, prometheus.GaugeValue, 0)
 		return
 	}

@@ -13,7 +13,8 @@ import (
 	"github.com/chronos-go/chronos/internal/metrics"
 )
 
-// These counters come from events. The module otel has none like them.
+// These counters come from the scheduler's events. The module otel lacks them, so they are not in package
+// metrics.
 var (
 	jobEndedDesc = prometheus.NewDesc("chronos_job_executions_total", "Executions of the job that have ended, and due times at which it did not run, since this node began, by events: see chronos_events_dropped_total.", []string{"job_id", "status"}, nil)
 	droppedDesc  = prometheus.NewDesc("chronos_events_dropped_total", "Events that came too fast to be counted for single jobs.", nil, nil)
@@ -29,7 +30,7 @@ type jobSeries struct {
 	mu      sync.Mutex
 	ended   map[string]map[chronos.Status]uint64
 	dropped uint64
-	choice  metrics.Choice // of the newest look
+	choice  metrics.Choice // from the last call of Choose
 	shown   map[string]bool
 	readAt  time.Time
 }

@@ -13,7 +13,8 @@ import (
 	"github.com/chronos-go/chronos/internal/bridge"
 )
 
-// Chooser chooses a limited number of jobs: declared, failing and overdue ones first, then others by ID.
+// Chooser chooses the jobs that get series of their own, up to a limit: declared, failing and overdue jobs
+// first, then others by ID.
 type Chooser struct {
 	s        *chronos.Scheduler
 	selector chronos.Selector
@@ -37,12 +38,19 @@ type Job struct {
 	Unrepaired int
 }
 
-// conditions are those that give a job precedence.
+// conditions lists what gives a job precedence over others.
 var conditions = []condition{
-	declaredJobs: {chronos.JobDeclared, (*Job).declared}, failingJobs: {chronos.JobFailing, (*Job).failing}, overdueJobs: {chronos.JobOverdue, (*Job).overdue},
+	declaredJobs: {chronos.JobDeclared, (*Job).declared},
+	failingJobs:  {chronos.JobFailing, (*Job).failing},
+	overdueJobs:  {chronos.JobOverdue, (*Job).overdue},
 }
 
-const declaredJobs, failingJobs, overdueJobs = 0, 1, 2
+// Indexes into conditions and Chooser.preferred.
+const (
+	declaredJobs = iota
+	failingJobs
+	overdueJobs
+)
 
 type condition struct {
 	name  chronos.JobCondition
@@ -58,8 +66,8 @@ func (j *Job) firstCondition() int {
 	return slices.IndexFunc(conditions, func(c condition) bool { return c.holds(j) })
 }
 
-// NewChooser returns a Chooser of at most limit jobs, among those with the labels of a selector. If limit is not positive,
-// it only counts failures and the work of each kind.
+// NewChooser returns a Chooser that chooses at most limit of the jobs that match selector. If limit is not
+// positive, the Chooser only counts failures and the work of each kind.
 func NewChooser(s *chronos.Scheduler, selector chronos.Selector, limit int) *Chooser {
 	ctx := context.Background() // a search outlives the scrape that has started it
 	c := &Chooser{s: s, selector: selector, limit: limit}
@@ -75,7 +83,7 @@ func NewChooser(s *chronos.Scheduler, selector chronos.Selector, limit int) *Cho
 // Choice is the jobs that have series.
 type Choice struct {
 	Jobs      []Job // only ID, State and Unrepaired are set
-	Truncated bool  // the selector picks more jobs
+	Truncated bool  // more jobs match the selector than the limit allows
 	LeftOut   int   // how many declared, failing or overdue jobs are not among Jobs
 
 	// Unrepaired counts the unrepaired failures of all jobs, whatever the selector and the limit. It and
@@ -83,11 +91,11 @@ type Choice struct {
 	Unrepaired int
 	Counted    bool
 
-	kinds workByKind // of all jobs, too
+	kinds workByKind // like Unrepaired, it covers all jobs
 }
 
-// Choose returns the chosen jobs as they are now. It reads each of them once, and waits for no search that has
-// proved slow; the last result of such a search counts instead.
+// Choose returns the chosen jobs in their current state, for which it reads each job once. It does not wait for
+// a search that has proved slow, but uses the last result of that search.
 func (c *Chooser) Choose(ctx context.Context) (out Choice, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -107,14 +115,16 @@ func (c *Chooser) Choose(ctx context.Context) (out Choice, err error) {
 	}
 	surveyed.Wait()
 	out.kinds = joinKinds(c.survey.found, failing.found.byKind, overdue.found.byKind)
-	if out.Counted = byJob != nil; c.limit <= 0 {
+	out.Counted = byJob != nil
+	if c.limit <= 0 {
 		return out, nil
 	}
 	var lists [][]string
 	preferred, more := 0, false
 	for _, s := range c.preferred {
 		lists = append(lists, s.found.ids)
-		preferred, more = preferred+s.found.count, more || s.found.more
+		preferred += s.found.count
+		more = more || s.found.more
 	}
 	ids := distinct(share(lists, c.limit))
 	mayLeaveOut := more || len(ids) > c.limit
@@ -140,9 +150,10 @@ func (c *Chooser) Choose(ctx context.Context) (out Choice, err error) {
 	return out, nil
 }
 
-// share merges lists in the order in which their IDs get the limit places. The lists first take turns for half of
-// the places, so that none crowds another out. Then the shortest comes first, so that as many as possible are whole:
-// six declared jobs stay beside 50,000 failing ones, and three failing jobs beside 50,000 declared ones.
+// share merges lists of IDs, so that the first limit distinct IDs have a fair share of each list. The result
+// repeats IDs. The lists take turns for half of the limit, so that no list crowds another out. Then they follow
+// whole, the shortest first, so that as many as possible fit completely: six declared jobs keep their series
+// beside 50,000 failing jobs, and so do three failing jobs beside 50,000 declared jobs.
 func share(lists [][]string, limit int) (ids []string) {
 	for turn := 0; turn == 0 || turn < limit/2/len(lists); turn++ {
 		before := len(ids)
@@ -173,18 +184,19 @@ func distinct(ids []string) []string {
 type found struct {
 	ids   []string // in the order in which they get series
 	more  bool     // the limit has cut ids
-	count int      // of all jobs, those that no search for an earlier condition counts
+	count int      // the matching jobs, also beyond the limit, except jobs that have an earlier condition
 
 	byKind jobsByKind // all jobs with the condition, whatever the selector; nil until they are known
 }
 
-// first returns the first jobs of a list.
+// first returns the IDs of the first limit jobs of a list.
 func first(jobs iter.Seq2[chronos.Job, error], limit int) (out found, err error) {
 	for j, err := range jobs {
 		if err != nil {
 			return found{}, err
 		}
-		if out.more = len(out.ids) == limit; out.more {
+		if len(out.ids) == limit {
+			out.more = true
 			break
 		}
 		out.ids = append(out.ids, j.ID)
@@ -192,7 +204,7 @@ func first(jobs iter.Seq2[chronos.Job, error], limit int) (out found, err error)
 	return out, nil
 }
 
-// mostUrgent returns the most urgent jobs with one of conditions.
+// mostUrgent searches the jobs that have conditions[condition], and returns the first c.limit by compareRanks.
 func (c *Chooser) mostUrgent(ctx context.Context, condition int) (out found, err error) {
 	limit, byJob := max(c.limit, 0), *c.failures.Load()
 	out.byKind = jobsByKind{}
@@ -207,13 +219,15 @@ func (c *Chooser) mostUrgent(ctx context.Context, condition int) (out found, err
 			return found{}, err
 		}
 		j := Job{stored, byJob[stored.ID].Count}
-		if out.byKind.add(&j); !selects(c.selector, stored.Labels) {
+		out.byKind.add(&j)
+		if !selects(c.selector, stored.Labels) {
 			continue
 		}
 		if j.firstCondition() == condition {
 			out.count++
 		}
-		if best = append(best, rank(&j)); len(best)/2 >= limit {
+		best = append(best, rank(&j))
+		if len(best)/2 >= limit {
 			cut()
 		}
 	}

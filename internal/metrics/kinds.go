@@ -10,8 +10,8 @@ import (
 	"github.com/chronos-go/chronos/internal/backlog"
 )
 
-// kindsMax is how many kinds have series besides chronos.KindOther. It equals the bound of the state, which holds only
-// from feature level 6 on.
+// kindsMax is how many kinds have series besides chronos.KindOther. The state machine has the same limit, but
+// only from feature level 6 on.
 const kindsMax = 300
 
 // workByKind has what is known of each kind of work. Its parts come from different searches.
@@ -25,7 +25,7 @@ type kindOfWork struct {
 	failing, overdue jobsOfKind
 }
 
-// jobsOfKind sums up those jobs of a kind that have some condition.
+// jobsOfKind sums up the failing or the overdue jobs of a kind.
 type jobsOfKind struct{ jobs, unrepaired, failuresInARow int }
 
 func (n jobsOfKind) plus(m jobsOfKind) jobsOfKind {
@@ -39,16 +39,27 @@ func (all jobsByKind) add(j *Job) {
 	all[name] = all[name].plus(jobsOfKind{1, j.Unrepaired, j.State.Failures})
 }
 
-// joinKinds joins the results of the searches. One that has none yet is zero.
+// joinKinds combines the results of three searches by kind. The argument for a search without a result yet is
+// zero.
 func joinKinds(survey backlog.Survey, failing, overdue jobsByKind) workByKind {
-	w := workByKind{map[string]*kindOfWork{}, survey.Kinds != nil, survey.Counted, failing != nil, overdue != nil}
+	w := workByKind{
+		byName:     map[string]*kindOfWork{},
+		hasSurvey:  survey.Kinds != nil,
+		counted:    survey.Counted,
+		hasFailing: failing != nil,
+		hasOverdue: overdue != nil,
+	}
 	for _, name := range slices.Sorted(maps.Keys(survey.Kinds)) {
 		k, into := survey.Kinds[name], w.named(name)
 		for cause, part := range k.Backlog {
 			into.Backlog.Add(cause, part)
 		}
-		into.Jobs, into.Running, into.Retrying = into.Jobs+k.Jobs, into.Running+k.Running, into.Retrying+k.Retrying
-		into.Sleeping, into.Booked, into.LatenessP99 = into.Sleeping+k.Sleeping, into.Booked+k.Booked, max(into.LatenessP99, k.LatenessP99)
+		into.Jobs += k.Jobs
+		into.Running += k.Running
+		into.Retrying += k.Retrying
+		into.Sleeping += k.Sleeping
+		into.Booked += k.Booked
+		into.LatenessP99 = max(into.LatenessP99, k.LatenessP99)
 	}
 	for _, name := range slices.Sorted(maps.Keys(failing)) {
 		into := w.named(name)
@@ -61,9 +72,10 @@ func joinKinds(survey backlog.Survey, failing, overdue jobsByKind) workByKind {
 	return w
 }
 
-// named returns the kind whose series count for a name.
+// named returns the entry for the name of a kind, and creates it if needed. Beyond kindsMax, new names share
+// the entry of chronos.KindOther.
 func (w workByKind) named(name string) *kindOfWork {
-	name = strings.ToValidUTF8(name, "\uFFFD") // Prometheus' client panics at any other label
+	name = strings.ToValidUTF8(name, "\uFFFD") // Prometheus' client panics if a label is not valid UTF-8
 	others := len(w.byName)
 	if w.byName[chronos.KindOther] != nil {
 		others--
@@ -77,7 +89,7 @@ func (w workByKind) named(name string) *kindOfWork {
 	return w.byName[name]
 }
 
-// ofKinds returns a reader of a value for each kind, which exists once some search has a result.
+// ofKinds returns a reader that reports a value for each kind, or nothing while isKnown is false.
 func ofKinds(isKnown func(w *workByKind) bool, value func(k *kindOfWork) float64) reader {
 	return func(s *State, report Report) {
 		if !isKnown(&s.kinds) {

@@ -4,13 +4,15 @@ import (
 	"github.com/chronos-go/chronos/internal/backlog"
 )
 
-// nobody is the part of backlog.Room that no running node can take. Only the queues of NodeStatus know it.
+// nobody is the part of backlog.Room that no running node can take. NodeStatus.Waiting reports it; the survey
+// does not.
 const nobody backlog.Cause = "nobody"
 
 func length(p backlog.Part) float64 { return float64(p.Count) }
 func age(p backlog.Part) float64    { return p.Age.Seconds() }
 
-// causes returns those that the survey knows. A series for any other would say 0, whatever waits.
+// causes returns the causes of waiting that the survey counts. A series for another cause would always be 0,
+// however many executions wait.
 func (w *workByKind) causes() []backlog.Cause {
 	switch {
 	case w.counted:
@@ -32,9 +34,10 @@ func ofBacklog(value func(backlog.Part) float64) reader {
 	}
 }
 
-// ofQueues returns a reader of the whole backlog, by what it waits for. All concurrency keys share a series, to limit
-// their number. The queues for nodes and at keys come from the status, which has them at every feature level. The rest
-// comes from the survey, because the status does not say whether a person has paused it.
+// ofQueues returns a reader of the whole backlog, by what it waits for. All concurrency keys share a series, to
+// limit the number of series. The queues for nodes and at keys come from the status, which has them at every
+// feature level. The other causes come from the survey, because the status does not say whether a person has
+// paused the work.
 func ofQueues(value func(backlog.Part) float64) reader {
 	return func(s *State, report Report) {
 		parts := backlog.Parts{backlog.Room: {}, backlog.Key: {}, nobody: {}}
@@ -44,7 +47,7 @@ func ofQueues(value func(backlog.Part) float64) reader {
 				part.Age = max(s.Now.Sub(b.Since), 0)
 			}
 			switch {
-			case b.Kind != "":
+			case b.Kind != "": // counted from the survey, below
 			case b.Key != "":
 				parts.Add(backlog.Key, part)
 			case b.Nobody:

@@ -2,7 +2,7 @@ package metrics
 
 import "cmp"
 
-// ranked is what decides between jobs when not all get series.
+// ranked has the properties by which jobs are sorted when not all of them get series.
 type ranked struct {
 	id       string
 	class    class
@@ -29,7 +29,8 @@ func rank(j *Job) ranked {
 	return out
 }
 
-// compareRanks puts a job that keeps failing before the many that have failed once.
+// compareRanks orders jobs by class, then by most failures, then by ID. So a job that keeps failing comes
+// before the many jobs that have failed once.
 func compareRanks(a, b ranked) int {
 	return cmp.Or(cmp.Compare(a.class, b.class), cmp.Compare(b.failures, a.failures), cmp.Compare(a.id, b.id))
 }

@@ -5,16 +5,17 @@ import (
 	"time"
 )
 
-// A search is quick if an index answers it and few jobs have its condition. It may also have to read a million
-// jobs: for a selector, below feature level 5, or when all of them fail. So it runs in a goroutine of its own, and
-// a slow one neither delays a scrape nor keeps a processor busy.
+// A search is quick if an index answers it and few jobs have its condition. But it may have to read a million
+// jobs: for a selector, below feature level 5, or when all jobs fail. So each search runs in its own goroutine,
+// and a slow search neither delays a scrape nor keeps a processor busy.
 const (
-	quickSearch = 250 * time.Millisecond
-	patience    = 2 * time.Second // for searches that are not known to be slow
-	restFactor  = 20              // a slow search is repeated after so many times its duration
+	quickSearch = 250 * time.Millisecond // a search that takes longer is slow
+	patience    = 2 * time.Second        // how long refresh waits for searches that are not known to be slow
+	restFactor  = 20                     // a slow search rests for this multiple of its duration
 )
 
-// search repeats a search, and keeps its last result. It ends with an error when the scheduler closes.
+// search calls find repeatedly, and keeps the last successful result. It needs no stopping, because find fails
+// when the scheduler closes.
 type search[T any] struct {
 	find func() (T, error)
 
@@ -30,7 +31,7 @@ type result[T any] struct {
 	began, ended time.Time
 }
 
-// refresh starts the searches that are due, and waits for those that may be quick.
+// refresh starts the searches that are due, and waits for each search that is not known to be slow.
 func refresh[T any](ctx context.Context, searches ...*search[T]) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -44,7 +45,8 @@ func refresh[T any](ctx context.Context, searches ...*search[T]) {
 }
 
 func (s *search[T]) startIfDue() {
-	if s.running != nil || s.slow && time.Now().Before(s.restTo) {
+	isResting := s.slow && time.Now().Before(s.restTo)
+	if s.running != nil || isResting {
 		return
 	}
 	running := make(chan result[T], 1)
@@ -56,7 +58,8 @@ func (s *search[T]) startIfDue() {
 	}()
 }
 
-// await waits for the running search, unless that is known to be slow.
+// await waits for the result of find, unless the search is known to be slow. If ctx ends first, it marks the
+// search as slow.
 func (s *search[T]) await(ctx context.Context) {
 	if s.slow {
 		return
@@ -70,7 +73,7 @@ func (s *search[T]) await(ctx context.Context) {
 	}
 }
 
-// poll takes the result of the running search, if that has ended.
+// poll takes the result of find if it is ready, without waiting.
 func (s *search[T]) poll() {
 	select {
 	case r := <-s.running:

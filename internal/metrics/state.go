@@ -7,17 +7,17 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// State is a scheduler at the time of one collection.
+// State is what one collection of metrics knows about a scheduler.
 type State struct {
 	chronos.NodeStatus
 	Choice
-	ShowsJobs  bool      // Choice is meant to have jobs
+	ShowsJobs  bool      // series for single jobs are enabled
 	Since, Now time.Time // Since is when the counters began
 }
 
 type reader = func(s *State, report Report)
 
-// when returns a reader of one value, which exists only in some states.
+// when returns a reader that reports one value, or nothing while exists is false.
 func when(exists func(s *State) bool, value func(s *State) float64) reader {
 	return func(s *State, report Report) {
 		if exists(s) {
@@ -60,7 +60,7 @@ func ofRestore(read func(r *chronos.Restored, report Report)) reader {
 	}
 }
 
-// members returns a reader of the number of some members.
+// members returns a reader of the number of members for which counts is true. It ignores removed members.
 func members(counts func(chronos.Member) bool) reader {
 	return inCluster(func(s *State) (n float64) {
 		for _, m := range s.Members {
@@ -124,8 +124,8 @@ func reportEnded(s *State, report Report) {
 	}
 }
 
-// reportWarnings reports for each kind of warning whether a node of a cluster has it. Any node reports a failed purge
-// while that lasts.
+// reportWarnings reports 1 or 0 for each warning about clusters, if the node is in a cluster. On any node, it
+// also reports 1 for a failed purge while that warning lasts.
 func reportWarnings(s *State, report Report) {
 	if slices.ContainsFunc(s.Warnings, func(w chronos.Warning) bool { return w.Kind == chronos.WarningNotPurged }) {
 		report(1, string(chronos.WarningNotPurged))

@@ -7,7 +7,7 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// Metric describes a metric as OpenTelemetry has it.
+// Metric describes a metric, with its name and unit in OpenTelemetry's form.
 type Metric struct {
 	Name, Unit, Help string
 	Labels           []string
@@ -53,9 +53,15 @@ type Reading struct {
 // Report receives the value of one series, with a value for each of Metric.Labels.
 type Report func(value float64, labels ...string)
 
-var jobID, waiting, kindName, kindAndWaiting = []string{"job_id"}, []string{"waiting"}, []string{"kind"}, []string{"kind", "waiting"}
+// The labels of Readings.
+var (
+	jobID          = []string{"job_id"}
+	waiting        = []string{"waiting"}
+	kindName       = []string{"kind"}
+	kindAndWaiting = []string{"kind", "waiting"}
+)
 
-// Readings are all such metrics.
+// Readings lists all metrics that are read from the state of a scheduler.
 var Readings = []Reading{
 	{Metric{"chronos.start_timestamp", "s", "When the counters of this node began at zero.", nil}, Gauge, func(s *State, report Report) { reportTime(report, s.Since) }},
 	{Metric{"chronos.ready", "", "1 if the node accepts writes.", nil}, Gauge, always(func(s *State) float64 { return truth(s.Ready) })},

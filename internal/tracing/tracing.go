@@ -1,5 +1,6 @@
-// Package tracing carries W3C trace contexts between the root, which does not import OpenTelemetry, and the module
-// otel. That may be older than this one, so the names in this package never change.
+// Package tracing carries W3C trace contexts between the root module, which does not import OpenTelemetry, and
+// the module otel. A program may use an older otel with a newer root, so the names in this package never
+// change.
 package tracing
 
 import (
@@ -11,10 +12,12 @@ import (
 // Context is the values of the headers traceparent and tracestate. The zero value stands for none.
 type Context struct{ Parent, State string }
 
-// MaxBytes limits each of the two values. W3C Trace Context asks to pass on that much of tracestate.
+// MaxBytes limits the length of Context.Parent and of Context.State. W3C Trace Context asks that at least this
+// much of tracestate is passed on.
 const MaxBytes = 512
 
-// reader belongs to the process, as does the key under which OpenTelemetry keeps a span in a context.
+// reader is the function from SetReader. It is global, like the key under which OpenTelemetry keeps a span in a
+// context.
 var reader atomic.Pointer[func(context.Context) Context]
 
 // SetReader sets the function that finds the current span in the context of a call.
@@ -38,7 +41,8 @@ func OfCall(ctx context.Context) Context {
 
 type triggerKey struct{}
 
-// WithTrigger adds to the context of an attempt the trace context of the call that has triggered it.
+// WithTrigger returns a context for an attempt that carries c, the trace context of the Trigger call that
+// created the execution.
 func WithTrigger(ctx context.Context, c Context) context.Context {
 	return context.WithValue(ctx, triggerKey{}, c)
 }
