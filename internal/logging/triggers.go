@@ -8,8 +8,8 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// advisedJobsMax limits the memory for the warnings that name Job.Parallel. Further jobs get none: by then the log
-// has said it often enough.
+// advisedJobsMax is how many jobs get a warning that recommends Job.Parallel, which limits the memory for them.
+// By then the log has given the advice often enough.
 const advisedJobsMax = 10_000
 
 // plainRetry is a trigger without a group that waits for a retry, or sleeps.
@@ -26,16 +26,19 @@ func (l *Log) mayAdvise(c *raftfsm.Change) bool {
 	return isPlain && c.Definition != nil && c.Definition.Parallel == 0 && !l.advised[c.Job] && len(l.advised) < advisedJobsMax
 }
 
-// adviseAtCreation warns if a new trigger is lost to the default policy, or waits behind a retry.
+// adviseAtCreation warns if the default overlap policy skips a new trigger that has its own payload, or if the
+// trigger waits behind a retry.
 func (l *Log) adviseAtCreation(now time.Time, c *raftfsm.Change) {
 	if !l.mayAdvise(c) {
 		return
 	}
 	x, def := c.Execution, c.Definition
 	retry := l.retries[c.Job]
-	waits := x.Wait == store.Wait_WAIT_TURN || x.Wait == store.Wait_WAIT_OVERLAP || x.Wait == store.Wait_WAIT_KEY && !retry.sleeps
+	waitsForKey := x.Wait == store.Wait_WAIT_KEY && !retry.sleeps
+	waits := x.Wait == store.Wait_WAIT_TURN || x.Wait == store.Wait_WAIT_OVERLAP || waitsForKey
+	hasDefaultPolicy := !def.HasTriggerOverlap && def.Overlap == store.Overlap_OVERLAP_SKIP
 	switch {
-	case x.Status == store.Status_STATUS_SKIPPED && x.HasPayload && !def.HasTriggerOverlap && def.Overlap == store.Overlap_OVERLAP_SKIP:
+	case x.Status == store.Status_STATUS_SKIPPED && x.HasPayload && hasDefaultPolicy:
 		l.advised[c.Job] = true
 		l.write(now, slog.LevelWarn, "chronos: a trigger with its own payload was skipped because its job is busy; set Job.Parallel to run all", oneEvent,
 			"job", c.Job, "execution", store.JoinID(c.Job, c.Exec))
@@ -44,12 +47,15 @@ func (l *Log) adviseAtCreation(now time.Time, c *raftfsm.Change) {
 	}
 }
 
-// adviseAtRetry warns if triggers wait behind one that is going to be retried. Otherwise it notes the retry, because
-// some may come.
+// adviseAtRetry warns if triggers wait behind an execution that is going to be retried. Otherwise it remembers
+// the retry, so that adviseAtCreation can warn when a trigger arrives behind it.
 func (l *Log) adviseAtRetry(now time.Time, c *raftfsm.Change) {
+	if !l.mayAdvise(c) {
+		return
+	}
 	retry := plainRetry{c.Exec, c.Execution.ReadyAt, c.Execution.Sleeping}
-	switch _, known := l.retries[c.Job]; {
-	case !l.mayAdvise(c):
+	_, known := l.retries[c.Job]
+	switch {
 	case c.Blocks:
 		l.adviseBehindRetry(now, c.Job, retry)
 	case known || len(l.retries) < advisedJobsMax:
@@ -66,7 +72,7 @@ func (l *Log) adviseBehindRetry(now time.Time, job string, retry plainRetry) {
 	l.write(now, slog.LevelWarn, message, oneEvent, "job", job, "execution", store.JoinID(job, retry.exec))
 }
 
-// forgetRetry notes that an execution has ended, and so blocks nothing.
+// forgetRetry forgets the retry of an execution that has ended, because it blocks no trigger any more.
 func (l *Log) forgetRetry(c *raftfsm.Change) {
 	if l.retries[c.Job].exec == c.Exec {
 		delete(l.retries, c.Job)
