@@ -198,7 +198,8 @@ func (a *agenda) barrierStillNeeded() {
 	a.machineHasWorkLeft = true
 }
 
-// planAgain lines up a task for the first pass from a time on, or from its due time if that is earlier.
+// planAgain puts a task back into the lineup. A pass can take it at the time from, or at its due time if that
+// is earlier.
 func (a *agenda) planAgain(t task, from int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -252,7 +253,7 @@ func (a *agenda) wakeAt(lookAhead int64) int64 {
 	return min(a.lineup.firstTime(), a.unread.At-lookAhead)
 }
 
-// dueSince returns since when the task that has waited longest is due, noneKnown if there is none.
+// dueSince returns the due time of the task that has waited longest, noneKnown if there is no task.
 func (a *agenda) dueSince() int64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()

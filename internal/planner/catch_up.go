@@ -143,7 +143,7 @@ func (p *lateRunPolicy) decide(due, start int64, isLatest bool) (run bool, reaso
 	switch {
 	case wasEdited && !p.sched.Counts(time.Unix(0, due)):
 		return false, store.Reason_REASON_EDIT
-	case p.sched.PassedAtMove(due) && start < p.now-misfireAfter: // it is missed, although there was no outage
+	case p.sched.PassedAtMove(due) && start < p.now-misfireAfter: // the move has missed it, so the misfire policy decides without an outage
 	case wasEdited && (isFirst && !isLate(p.st, p.now) || p.sched.Is(schedule.KindAt)): // a fixed date runs however late it is
 		return true, store.Reason_REASON_NONE
 	case onlyWaited && isLatest:

@@ -137,8 +137,8 @@ func (c *jobCorrector) resumeAt(next int64) *raftfsm.Command {
 	return &raftfsm.Command{Now: c.now, Actor: plannerActor, Note: moveNote, Body: &raftfsm.Command_Resume{Resume: resume}}
 }
 
-// isPausedForMove reports whether a planner has paused a job to give it another due time, and has
-// stopped before it resumed the job. A restore may have taken the pause over, to hold the job.
+// isPausedForMove reports whether a planner has paused a job to give it another due time, and has stopped
+// before it resumed the job. It reports false if a restore has taken over the pause to hold the job.
 func isPausedForMove(st *store.Schedule) bool {
 	return st.Paused && !st.PauseHoldsAll && st.PauseActor == plannerActor && st.PauseNote == moveNote
 }

@@ -34,7 +34,8 @@ type formerSchedule struct {
 }
 
 // formerSchedules returns the schedules of a job that edits have replaced at or after the time since, newest
-// first. Edits that kept the schedule add nothing. The list ends at a move, which has converted the due times.
+// first. Edits that kept the schedule add nothing. The list ends at a move to another zone, because that edit
+// has converted the job's due times.
 func formerSchedules(r *store.Reader, schedules *schedule.Cache, id string, job *store.Job, since int64) (former []formerSchedule, _ error) {
 	successor := &store.Version{At: job.UpdatedAt, Definition: job.Definition}
 	for n := job.Version - 1; n > 0 && successor.At >= since; n-- {

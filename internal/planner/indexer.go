@@ -8,9 +8,9 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// indexer completes the query index, and then the kinds of work. The state of an older release, or of its backup, lacks them.
-// Each command makes a step that the state keeps, so the next leader, or this node after a restart, goes on from
-// there.
+// indexer completes the query index, and then the index of the kinds of work. A state or a backup from an older
+// release lacks both. Each command makes a step that the state keeps, so the next leader, or this node after a
+// restart, goes on from there.
 type indexer struct {
 	cfg  Config
 	wake chan struct{}
@@ -61,12 +61,13 @@ func (x *indexer) step(ctx context.Context) (extended bool, err error) {
 	return err == nil && results[0].Changed, err
 }
 
-// isComplete reports whether there is nothing to do: the index is complete, or the feature level has none.
+// isComplete reports whether all indexes that the feature level has are complete.
 func (x *indexer) isComplete() (complete bool, err error) {
 	err = x.cfg.View(func(r *store.Reader) error {
 		index, err := r.QueryIndex()
 		level := r.Applied().GetLevel()
-		if complete = index.GetComplete() || level < raftfsm.Level5; err != nil || !complete || level < raftfsm.Level6 {
+		complete = index.GetComplete() || level < raftfsm.Level5
+		if err != nil || !complete || level < raftfsm.Level6 {
 			return err
 		}
 		kinds, err := r.Kinds()

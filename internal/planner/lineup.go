@@ -34,7 +34,8 @@ type lineup struct {
 	queues []*rankQueue // by rank; none is empty
 }
 
-// A rankQueue holds the tasks of one rank. They come out by time, and otherwise as they came in.
+// A rankQueue holds the tasks of one rank, ordered by time. Tasks with the same time keep the order in which
+// they were added.
 type rankQueue struct {
 	rank  rank
 	pages heap.Heap[*page]
@@ -164,7 +165,7 @@ func (l *lineup) firstTime() int64 {
 func (l *lineup) dueSince() int64 {
 	since := int64(noneKnown)
 	for _, n := range l.queues {
-		p := *n.pages.First() // a copy, from which the number is taken
+		p := *n.pages.First() // a copy, because takeNumber consumes the page's data
 		since = min(since, p.first+max(p.takeNumber(), 0))
 	}
 	return since

@@ -13,14 +13,15 @@ type packedIDs struct {
 	recent map[string]struct{}
 }
 
-// idsPerPart is how many IDs a part has. An ID that is added often may be in several.
+// idsPerPart is the most IDs in one part. An ID that is added repeatedly may be in several parts.
 const idsPerPart = 32_768
 
 func (e *packedIDs) add(id string) {
 	if e.recent == nil {
 		e.recent = map[string]struct{}{}
 	}
-	if e.recent[id] = struct{}{}; len(e.recent) == idsPerPart {
+	e.recent[id] = struct{}{}
+	if len(e.recent) == idsPerPart {
 		e.pack()
 	}
 }
@@ -36,7 +37,8 @@ func (e *packedIDs) isEmpty() bool { return len(e.packed)+len(e.recent) == 0 }
 
 // takePart removes some IDs, and returns them in ascending order. It returns nil if there are none.
 func (e *packedIDs) takePart() []string {
-	if e.pack(); len(e.packed) == 0 {
+	e.pack()
+	if len(e.packed) == 0 {
 		return nil
 	}
 	part := e.packed[0]

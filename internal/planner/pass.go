@@ -18,7 +18,7 @@ func (p *Planner) pass(ctx context.Context) error {
 		err = p.propose(ctx, work)
 	}
 	if err != nil {
-		p.crowd = crowd{} // it has counted runs that were not created
+		p.crowd = crowd{} // its counts include runs that the failed pass has not created
 	}
 	took := p.now() - began
 	handedOver := ctx.Err() != nil && took <= misfireAfter

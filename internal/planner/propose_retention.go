@@ -28,11 +28,11 @@ const (
 	// batches: a tenth, and at least slackMin.
 	slackShare = 10
 	slackMin   = 16
-	// jobsPerScan is how many jobs prune looks at besides those in which something ended, because
+	// jobsPerScan is how many jobs prune checks in addition to the jobs in which an execution has ended, because
 	// records also age in idle and deleted jobs.
 	jobsPerScan = 2_000
-	// giveWayMax is how long one round of retention waits in all for a planner that is behind. That outlasts a
-	// crowd of a million, and a lasting overload does not fill the disk.
+	// giveWayMax limits the total time that one round of retention waits for a planner that is behind. It suffices
+	// to start a million jobs that are due together. Without a limit, a lasting overload would fill the disk.
 	giveWayMax  = 5 * time.Minute
 	giveWayStep = time.Second
 )
@@ -49,20 +49,21 @@ type janitor struct {
 	behind   func() time.Duration // Planner.Behind
 	patience time.Duration        // what this round has left of giveWayMax
 	scanFrom string               // where the scan of all jobs continues
-	// expiredBefore is the end before which pruneExpired has seen all records.
+	// expiredBefore is where pruneExpired continues: it has seen all records that ended before this time.
 	expiredBefore int64
 
 	mu      sync.Mutex
 	running bool // run is active; otherwise observe notes nothing
 	news    news
-	// expiredKeys is a key above those of all records that pruneExpired may have seen, "" if there are none.
+	// expiredKeys is an upper bound for the keys of the records that pruneExpired may have seen, "" before its
+	// first scan.
 	expiredKeys string
 }
 
 // news is what has happened since the last round of retention.
 type news struct {
 	jobsWithEndedRuns packedIDs
-	oldSuccesses      packedIDs // previous successes that have expired, and that an ended execution has held back
+	oldSuccesses      packedIDs // expired records that were kept as the previous success of an execution that has now ended
 	stateReplaced     bool
 }
 
@@ -80,11 +81,14 @@ func (j *janitor) observe(eff *raftfsm.Effects) (thisNodePlans bool) {
 	}
 	j.news.stateReplaced = j.news.stateReplaced || replacesState(eff)
 	for i := range eff.Changes {
-		if c := &eff.Changes[i]; c.Kind == raftfsm.ExecutionEnded {
-			j.news.jobsWithEndedRuns.add(c.Job)
-			if success := c.Execution.PreviousSuccessUpTo; raftfsm.NoPreviousSuccess < success && success < j.expiredKeys {
-				j.news.oldSuccesses.add(store.JoinID(c.Job, success))
-			}
+		c := &eff.Changes[i]
+		if c.Kind != raftfsm.ExecutionEnded {
+			continue
+		}
+		j.news.jobsWithEndedRuns.add(c.Job)
+		success := c.Execution.PreviousSuccessUpTo
+		if raftfsm.NoPreviousSuccess < success && success < j.expiredKeys {
+			j.news.oldSuccesses.add(store.JoinID(c.Job, success))
 		}
 	}
 	return true
@@ -124,8 +128,9 @@ func (j *janitor) takeNews() (taken news) {
 	return taken
 }
 
-// prune is one round of retention. It removes the old records that the query index lists. Then it looks at the
-// jobs in which something has ended since the last round, and at some others. Over time, it comes to all jobs.
+// prune runs one round of retention. It removes the old records that the query index lists. Then it checks the
+// jobs in which an execution has ended since the last round, and jobsPerScan other jobs, so that all jobs get a
+// turn.
 func (j *janitor) prune(ctx context.Context) error {
 	j.patience = giveWayMax
 	j.giveWay(ctx)
@@ -190,9 +195,9 @@ func hasWorkLeft(cmd *raftfsm.Command, res *raftfsm.Result) bool {
 	return executionsLeft > 0
 }
 
-// findJobsToPrune returns the commands for jobs with too many or too old records. It looks at the
-// given jobs and, with scan, at the next jobsPerScan jobs in the order of IDs. byIndex means that pruneExpired is
-// at work, so that most of the given jobs need no search for old records.
+// findJobsToPrune returns the commands for jobs with too many or too old records. It looks at the given jobs
+// and, with scan, at the next jobsPerScan jobs in the order of IDs. byIndex means that pruneExpired has already
+// removed the old records of most of the given jobs, which saves searching them.
 func (j *janitor) findJobsToPrune(jobs []string, byIndex, scan bool) ([]*raftfsm.Command, error) {
 	var work []*raftfsm.Command
 	now := j.cfg.time().UnixNano()

@@ -10,24 +10,25 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// Most records expire by the default age, one in each of many jobs. The query index tells their ends, so
-// each round reads only the records that have expired since the round before, and one command names hundreds.
-// The index is in the order of due times, so a round also passes the entries of all that may have ended then. For
-// executions that end days after their due time, those are the entries of days.
+// Most records expire by the default age, one in each of many jobs. The query index has their end times, so
+// each round reads only the records that have expired since the previous round, and one command removes
+// hundreds. But the index is sorted by due time, so a round also passes the entries of all executions that may
+// have ended in that period. If executions end days after their due time, it passes several days of entries.
 //
-// So a record that has to stay is read once. If it stays as a previous success, the end of the execution that
-// releases it brings it up again (janitor.observe). In rarer cases, such as an edit of the job's limit, the
-// scan of all jobs finds it.
+// The rounds thus see an expired record once, even if it has to stay. If it stays as the previous success of an
+// unfinished execution, janitor.observe notes it again when that execution ends. In rarer cases, such as an
+// edit of the job's limit, the scan of all jobs finds it.
 
 const (
 	// expiredPerCommand is how many records one command names.
 	expiredPerCommand = 500
-	// sampleSize is how many of them withoutKept reads at first.
+	// sampleSize is how many records withoutKept checks to decide whether to check all.
 	sampleSize = 16
-	// longLedger is the number of records above which a job gets a Prune of its own. That moves the start of
-	// the job's searches past the removed records, which they would otherwise pass until a compaction.
+	// longLedger is the number of records above which a job gets a Prune command of its own. Prune moves the start
+	// of the job's scans past the removed records. Otherwise each scan would pass them until a compaction.
 	longLedger = 2_000
-	// lateEnd is how long the commit of an end may take. With a shorter Retention.Age, rounds overlap.
+	// lateEnd is how long after the end of an execution its result may be committed. If Retention.Age is shorter,
+	// the periods of the rounds overlap, so that they miss no such record.
 	lateEnd = int64(time.Minute)
 )
 
@@ -36,8 +37,9 @@ func expiresByIndex(job *store.Job, st *store.Schedule) bool {
 	return raftfsm.HasDefaultAge(job) && st.GetRows() <= longLedger
 }
 
-// pruneExpired removes the records that have passed the default age since the last round, and the old successes in
-// news. It reports whether it can: that needs a default age, feature level 6 and a complete query index.
+// pruneExpired removes the records that have passed the default age since the last round, and
+// news.oldSuccesses. It needs a default age, feature level 6 and a complete query index. Without them, it
+// removes nothing and reports false.
 func (j *janitor) pruneExpired(ctx context.Context, news *news) (byIndex bool, err error) {
 	err = j.cfg.View(func(r *store.Reader) error {
 		index, err := r.QueryIndex()
@@ -70,38 +72,43 @@ func (j *janitor) pruneExpired(ctx context.Context, news *news) (byIndex bool, e
 	return true, err
 }
 
-// removeNamed removes the executions whose IDs list returns, as far as they ended before cutoff and may go.
+// removeNamed proposes to remove the executions whose IDs list returns. The state machine removes an execution
+// only if it ended before cutoff and is no longer needed.
 func (j *janitor) removeNamed(ctx context.Context, cutoff int64, list func(*store.Reader) ([]string, error)) error {
 	j.giveWay(ctx)
 	var ids []string
 	err := j.cfg.View(func(r *store.Reader) (err error) {
-		if ids, err = list(r); err == nil {
-			ids, err = withoutKept(r, ids)
+		if ids, err = list(r); err != nil {
+			return err
 		}
+		ids, err = withoutKept(r, ids)
 		return err
 	})
-	for size := len(ids); err == nil && len(ids) > 0; {
+	size := len(ids)
+	for err == nil && len(ids) > 0 {
 		prune := &raftfsm.PruneExpired{Before: cutoff, Executions: ids[:min(size, len(ids))]}
 		var results []*raftfsm.Result
 		results, err = j.cfg.Propose(ctx, []*raftfsm.Command{{Now: j.cfg.time().UnixNano(), Body: &raftfsm.Command_PruneExpired{PruneExpired: prune}}})
 		if err != nil || results[0].Code != raftfsm.Code_CODE_OK { // after a refusal, the scan of all jobs finds them
 			break
 		}
-		// Few records with attachments fit into a command, and names that it does not reach only fill the log.
+		// A command removes only a few records if they have attachments, and the IDs that it does not reach waste
+		// room in the log. So the next command names about twice as many records as this command has handled.
 		done := int(results[0].Count)
 		ids, size = ids[done:], 2*done+1
 	}
 	return cmp.Or(err, ctx.Err())
 }
 
-// withoutKept sorts IDs of executions, and leaves out records that stay, which would cost each node a read, and room
-// in the log. Usually none stays, and the state machine judges each anyway. So it reads all only if a sample has one.
+// withoutKept sorts IDs of executions, and drops the IDs of records that have to stay. Each would cost a read
+// on every node, and room in the log. Usually no record stays, and the state machine checks each anyway. So
+// withoutKept checks all IDs only if it finds such a record in a sample.
 func withoutKept(r *store.Reader, ids []string) (_ []string, err error) {
 	r.InOrder()
 	slices.Sort(ids)
 	var job *store.Job
 	var st *store.Schedule
-	read := "" // the ID of that job
+	read := "" // the ID of the job whose records are in job and st
 	isKept := func(id string) bool {
 		jobID, exec, _ := store.SplitID(id)
 		if jobID != read {
@@ -111,7 +118,8 @@ func withoutKept(r *store.Reader, ids []string) (_ []string, err error) {
 			read, err = jobID, cmp.Or(err, jobErr, stateErr)
 		}
 		isNewestSuccess := slices.Contains(st.GetNewestSuccesses(), exec)
-		return !expiresByIndex(job, st) || isNewestSuccess && st.EndedKeyedTriggers == 0 // otherwise its key may expire
+		keyMayExpire := st.GetEndedKeyedTriggers() > 0 // an idempotency key expires even if its record stays
+		return !expiresByIndex(job, st) || (isNewestSuccess && !keyMayExpire)
 	}
 	for i := 0; i < len(ids); i += len(ids)/sampleSize + 1 {
 		if isKept(ids[i]) {

@@ -25,7 +25,7 @@ type DueAfterPut struct {
 	Next int64
 	// Missed are missed due times that do not count any more.
 	Missed *raftfsm.Span
-	// MovedDue is what the job's next due time has become by a move to another zone, else 0.
+	// MovedDue is the job's next due time, converted to the new zone, if the Put moves the job. Otherwise it is 0.
 	MovedDue int64
 	// Ended means that the job does not exist, and has nothing left to do.
 	Ended bool

@@ -21,8 +21,11 @@ func (j *janitor) pruneCommandIfNeeded(r *store.Reader, id string, job *store.Jo
 		}
 		maxRecords += ahead // records of future due times are kept in addition
 	}
-	cutoff, tooOld := retentionCutoff(job, maxAge, now), false
-	if hasAgeLimit := cutoff != 0; hasAgeLimit && (!byIndex || !expiresByIndex(job, st)) {
+	cutoff := retentionCutoff(job, maxAge, now)
+	hasAgeLimit := cutoff != 0
+	leftToIndex := byIndex && expiresByIndex(job, st)
+	tooOld := false
+	if hasAgeLimit && !leftToIndex {
 		if tooOld, err = hasOldHistory(r, id, job, st, cutoff, now); err != nil {
 			return nil, err
 		}
@@ -32,7 +35,8 @@ func (j *janitor) pruneCommandIfNeeded(r *store.Reader, id string, job *store.Jo
 		return nil, err
 	}
 	canForgetJob := job.Deleted && st.Rows == 0 && job.UpdatedAt < cutoff // deleted long ago, and no record is left
-	if needed := tooOld || tooManyVersions || canForgetJob || hasTooManyRecords(r, st, maxAge, maxRecords); !needed {
+	needed := tooOld || tooManyVersions || canForgetJob || hasTooManyRecords(r, st, maxAge, maxRecords)
+	if !needed {
 		return nil, nil
 	}
 	limit := uint32(min(st.Rows+slackMin, 500)) // the lower it is, the more commands share a log entry

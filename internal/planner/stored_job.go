@@ -120,8 +120,9 @@ func (d *DueTimes) unrecordedSpan(maxCount uint64, job string, stored StoredJob,
 	}
 	span.Count, span.To, span.More = countDue(sched, span.From, now.UnixNano(), maxCount)
 	stored.recorded = stored.recorded.withoutOtherZones(sched)
-	if span = stored.withoutRecorded(span, sched); span != nil && sched.PassedAtMove(span.From) {
-		// Without an answer the span keeps its start, and at worst counts one due time less.
+	span = stored.withoutRecorded(span, sched)
+	if span != nil && sched.PassedAtMove(span.From) {
+		// If the read fails, the span keeps its start, and at worst counts one due time too few.
 		_ = d.View(func(r *store.Reader) error { return avoidOtherZonesInSpan(r, job, span, sched, stored.State) })
 	}
 	return span

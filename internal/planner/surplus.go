@@ -8,34 +8,35 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// Nothing that is fired ahead ends before its due time. So what exceeds the capacity of the nodes enters a queue,
-// which costs another round of writes, and so does the rest of the crowd until that queue is empty. The planner
-// leaves this surplus in the lineup until the due time. From then on it fires whatever is due, so that a backlog
-// has records, and shows in the status.
+// A run that is fired ahead occupies its node at least until its due time. So if more jobs are due together
+// than the nodes can run, the surplus enters a queue, which costs further writes. All later runs do, too, until
+// the queue is empty. To save these writes, the planner leaves the surplus in the lineup until the due time.
+// From then on it fires whatever is due, so that a backlog has records, and shows in the status.
 
 const (
-	// queuedAheadMax is how many runs of a lane are fired ahead although the nodes are full. They start while the
-	// first pass after the due time is committed. A lane that is no crowd is thus never held back.
+	// queuedAheadMax is how many runs of a lane are fired ahead although the nodes are full. They keep the nodes
+	// busy while the first pass after the due time is committed. A lane with fewer runs is never delayed.
 	queuedAheadMax = 1_000
-	// surplusPeriodMin is the rank.period from which a run can be held back, about half a minute. More frequent
-	// jobs need the time before their due time to keep up.
+	// surplusPeriodMin is the lowest rank.period, about half a minute, at which a run can be left until its due
+	// time. More frequent jobs must be fired ahead to keep up.
 	surplusPeriodMin = 6
 )
 
-// crowd counts what is fired ahead for one due time. The zero value counts nothing.
+// crowd counts the runs that are fired ahead for one due time. The zero value counts nothing.
 type crowd struct {
 	due   int64
 	nodes []*nodeRoom
 	lanes map[lane]*laneCount
 }
 
-// nodeRoom is a node with the capacity that the crowd has left. Other attempts may end in time, and do not count.
+// nodeRoom is the capacity of a node that the crowd's runs have not taken. It ignores other attempts, because
+// they may end before the due time.
 type nodeRoom struct {
 	handlers []string // sorted
 	room     int64
 }
 
-// A lane is the jobs of a crowd that wait in the same queue.
+// A lane identifies the queue in which a run waits for a node.
 type lane struct {
 	handler string // "" for webhooks
 	rank    rank
@@ -46,7 +47,8 @@ type laneCount struct {
 	queued int
 }
 
-// watch begins to count for the due time that most tasks of a pass have, if they are many. tasks are sorted by time.
+// watch starts a new count if a pass has many tasks, and their median due time is in the future and not counted
+// yet. tasks must be sorted by time, and not empty.
 func (c *crowd) watch(r *store.Reader, tasks []task, now int64) error {
 	due := tasks[len(tasks)/2].At
 	if len(tasks) < batchMax/2 || due <= now || due == c.due {
@@ -61,14 +63,15 @@ func (c *crowd) watch(r *store.Reader, tasks []task, now int64) error {
 	})
 }
 
-// isSurplus reports whether a Fire is to wait for its due time. If not, it counts it.
+// isSurplus counts a Fire against the capacity of the nodes, and reports whether the planner should leave it
+// until its due time.
 func (c *crowd) isSurplus(e task, def *store.Definition, fire *raftfsm.Fire, now int64) bool {
 	startsWithCrowd := e.At == c.due && len(fire.GetRuns()) == 1 && fire.Runs[0].StartAt == c.due
 	if !startsWithCrowd || c.due <= now || !needsOnlyCapacity(def) {
 		return false
 	}
 	l := c.countOf(lane{def.Handler, e.rank})
-	if len(l.nodes) == 0 { // no capacity becomes free for it
+	if len(l.nodes) == 0 { // no node can run the job, so waiting would not help
 		return false
 	}
 	emptiest := slices.MaxFunc(l.nodes, func(a, b *nodeRoom) int { return cmp.Compare(a.room, b.room) })
@@ -80,7 +83,7 @@ func (c *crowd) isSurplus(e task, def *store.Definition, fire *raftfsm.Fire, now
 	return l.queued > queuedAheadMax && canWait(e.rank, def)
 }
 
-// countOf returns the count of a lane, which it begins if there is none.
+// countOf returns the count of a lane, and creates it if needed.
 func (c *crowd) countOf(key lane) *laneCount {
 	l := c.lanes[key]
 	if l == nil {
@@ -100,7 +103,8 @@ func needsOnlyCapacity(def *store.Definition) bool {
 	return def.ConcurrencyKey == "" && def.Parallel == 0 && len(def.NodeLabels) == 0 && !def.EveryNode
 }
 
-// canWait reports whether a job is not urgent, and its due time still runs if an outage begins before it has a record.
+// canWait reports whether a job's Fire can be left until its due time. The job must not be urgent, and must
+// still run if an outage begins before the Fire is committed.
 func canWait(r rank, def *store.Definition) bool {
 	runsHoweverLate := def.Misfire != store.Misfire_MISFIRE_SKIP && def.CatchUpWindow == 0 && def.StartDeadline == 0
 	return runsHoweverLate && r.priority <= 0 && r.period >= surplusPeriodMin

@@ -133,7 +133,7 @@ func fireAfterDelay(r *store.Reader, fire *raftfsm.Fire, st *store.Schedule) err
 // fireLate makes a Fire catch up on a job's missed due times. But if the job only seems late, because a wrong
 // clock made it due in 1970 for example, the Fire just moves it ahead.
 func fireLate(r *store.Reader, fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition, st *store.Schedule, t present) error {
-	if st.NextDue < st.LastDue && sched.PassedAtMove(st.NextDue) { // a move has set it back, not a wrong clock
+	if st.NextDue < st.LastDue && sched.PassedAtMove(st.NextDue) { // a move to another zone has set the job back, not a wrong clock
 		return firePassedDueTimes(r, fire, sched, def, st, t)
 	}
 	validFrom, err := firstValidDue(r, fire.Job, st, t.now)

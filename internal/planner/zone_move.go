@@ -10,9 +10,10 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// A move is an edit that changes only the zone of a schedule with fixed times. The job then has each time on the
-// clock once. The Put converts the next due time to the new zone, where it may have passed, or lie beyond times that
-// the job has had already. Whatever computes a due time later learns of the move from the job's versions.
+// A move is an edit that changes only the zone of a schedule with fixed times of the day. Across a move, the
+// job runs once for each local time, such as Monday 09:00. The Put converts the next due time to the new zone.
+// There it may have passed already, or come after local times that the job has handled in the old zone. Code
+// that computes a due time later finds the move in the job's versions.
 
 // isMove reports whether an edit from one definition of a job to the other is a move.
 func isMove(schedules *schedule.Cache, job string, from, to *store.Definition) bool {
@@ -32,8 +33,9 @@ func (d *DueTimes) IsMove(job string, def *store.Definition, old StoredJob) bool
 	return isMove(d.Schedules, job, old.Job.GetDefinition(), def)
 }
 
-// PreparedFor returns how long it is until a run is due that is committed already, 0 if there is none. A move has to wait
-// for that: only the run's node knows whether a recall is in time, so the new zone could repeat the run, or lose it.
+// PreparedFor returns the time until the due time of a run that is already committed, 0 if there is no such
+// run. A move must wait that long. Only the run's node knows whether a recall arrives in time, so an earlier
+// move could repeat the run in the new zone, or lose it.
 func (stored StoredJob) PreparedFor(now time.Time) time.Duration {
 	if ahead := stored.State.LastDue - now.UnixNano(); ahead > 0 && ahead <= firedAheadMax {
 		return time.Duration(ahead)
@@ -59,14 +61,18 @@ func (d *DueTimes) dueAfterMove(job string, sched *schedule.Schedule, old Stored
 	if pending == old.Due() {
 		out.MovedDue, _ = moved.Counterpart(was, pending)
 	}
-	// A job without any record repeats nothing, so it has the coming times even if it was created after them on the clock.
-	if coming := nextAfter(sched, now.UnixNano()); old.State.LastDue == 0 && coming != 0 && (out.Next == 0 || coming < out.Next) {
+	// A job without any record cannot repeat a run. So it gets the next due time in the new zone, even if that
+	// local time had passed in the old zone when the job was created.
+	coming := nextAfter(sched, now.UnixNano())
+	comesFirst := coming != 0 && (out.Next == 0 || coming < out.Next)
+	if old.State.LastDue == 0 && comesFirst {
 		out.Next = coming
 	}
 	return out, nil
 }
 
-// currentSchedule is scheduleAfterMoves for a caller without a reader.
+// currentSchedule returns the schedule of a job without the local times that it has handled in another zone. It
+// opens a view of the store only if the job may have moved.
 func (d *DueTimes) currentSchedule(job string, stored StoredJob, now time.Time) (*schedule.Schedule, error) {
 	sched, err := d.Schedules.Get(stored.Job.Definition.Schedule, job)
 	if err != nil || !mayHaveMoved(sched, stored, now.UnixNano()) {
@@ -79,10 +85,13 @@ func (d *DueTimes) currentSchedule(job string, stored StoredJob, now time.Time) 
 	return sched, err
 }
 
-// firstOpenDue returns the first due time that may still get a run, 0 if there is none. An edit or pause takes back a run
-// that is committed and not due yet.
+// firstOpenDue returns the first due time that may still get a run, 0 if there is none. This includes the time
+// of a run that is committed but not due yet, because an edit or a pause recalls such a run.
 func (stored StoredJob) firstOpenDue(now int64) int64 {
-	if due := stored.Due(); stored.PreparedFor(time.Unix(0, now)) == 0 || due != 0 && due < stored.State.LastDue {
+	due := stored.Due()
+	firedAhead := stored.PreparedFor(time.Unix(0, now)) > 0
+	setBack := due != 0 && due < stored.State.LastDue
+	if !firedAhead || setBack {
 		return due
 	}
 	return stored.State.LastDue
@@ -105,7 +114,7 @@ func mayHaveMoved(sched *schedule.Schedule, stored StoredJob, now int64) bool {
 	return sched.IsUnion() || due <= now || due != nextAfter(sched, now)
 }
 
-// scheduleAfterMoves returns the schedule of a job without the fixed times that it has had in another zone.
+// scheduleAfterMoves returns the schedule of a job without the local times that it has handled in another zone.
 func scheduleAfterMoves(r *store.Reader, schedules *schedule.Cache, id string, stored StoredJob, now int64) (*schedule.Schedule, error) {
 	sched, err := schedules.Get(stored.Job.Definition.Schedule, id)
 	if err != nil || !mayHaveMoved(sched, stored, now) {
@@ -122,22 +131,25 @@ func scheduleAfterMoves(r *store.Reader, schedules *schedule.Cache, id string, s
 	for _, m := range moves {
 		moved = m.to.Continuing(moved, m.at.Add(time.Nanosecond), m.at)
 	}
-	// The versions do not show that a job was overdue or new when it moved, and retention may have removed some.
-	// Then the stored due time says where the job goes on.
-	if due := time.Unix(0, stored.firstOpenDue(now)); due.UnixNano() != 0 && sched.Due(due) && (!complete || !moved.Due(due)) {
+	// The versions do not show whether a job was overdue or new when it moved, and retention may have removed some
+	// of them. In these cases, the stored due time says where the job continues.
+	due := time.Unix(0, stored.firstOpenDue(now))
+	inSchedule := due.UnixNano() != 0 && sched.Due(due)
+	if inSchedule && (!complete || !moved.Due(due)) {
 		return sched.NotBefore(due).WithMovesOf(moved), nil
 	}
 	return moved, nil
 }
 
-// A move is an edit at a time, from one schedule to the same in another zone.
+// A move is an edit that has replaced a schedule with the same schedule in another zone.
 type move struct {
 	from, to *schedule.Schedule
 	at       time.Time
 }
 
-// recentMoves returns a job's moves from the time since on, oldest first, that no other change of its due times has
-// followed. The last one leads to sched, the job's schedule. complete is false if a version is missing.
+// recentMoves returns a job's moves at or after the time since, oldest first. It omits moves before the last
+// edit that changed the due times in another way. The last move leads to sched, the job's schedule. complete is
+// false if a version is missing.
 func recentMoves(r *store.Reader, schedules *schedule.Cache, id string, job *store.Job, sched *schedule.Schedule, since int64) (moves []move, complete bool, _ error) {
 	for n, editedAt := job.Version-1, job.UpdatedAt; n > 0 && editedAt >= since; n-- {
 		v, err := r.Version(id, n)
@@ -160,15 +172,17 @@ func recentMoves(r *store.Reader, schedules *schedule.Cache, id string, job *sto
 	return moves, true, nil
 }
 
-// withoutOtherZones returns the records that are for due times of sched. One at a time that had passed when the job
-// moved is for another time on the clock: 09:00 in New York is 15:00 in Berlin.
+// withoutOtherZones returns a copy of records without the due times that had passed when the job moved. A
+// record at such a time stands for another local time: the run of 09:00 in New York is not the run of 15:00 in
+// Berlin.
 func (records recordedDueTimes) withoutOtherZones(sched *schedule.Schedule) recordedDueTimes {
 	records = maps.Clone(records)
 	maps.DeleteFunc(records, func(due int64, _ recordKind) bool { return sched.PassedAtMove(due) })
 	return records
 }
 
-// avoidOtherZones delays the runs and spans of a Fire by nanoseconds, where a record from another zone has their key.
+// avoidOtherZones adds nanoseconds to the due time of each run and span of a Fire whose key is taken by a
+// record from another zone.
 func avoidOtherZones(r *store.Reader, fire *raftfsm.Fire, sched *schedule.Schedule, st *store.Schedule) error {
 	for _, span := range fire.Spans {
 		if err := avoidOtherZonesInSpan(r, fire.Job, span, sched, st); err != nil {
@@ -182,7 +196,7 @@ func avoidOtherZones(r *store.Reader, fire *raftfsm.Fire, sched *schedule.Schedu
 		if err != nil {
 			return err
 		}
-		if due != run.Due && run.Due == st.SkipDue { // the state machine would not know it any more
+		if due != run.Due && run.Due == st.SkipDue { // the state machine would not recognize the shifted time as the time to skip
 			fire.Spans = append(fire.Spans, &raftfsm.Span{From: due, To: due, Count: 1, Status: store.Status_STATUS_SKIPPED, Reason: store.Reason_REASON_REQUEST})
 			continue
 		}
@@ -192,14 +206,16 @@ func avoidOtherZones(r *store.Reader, fire *raftfsm.Fire, sched *schedule.Schedu
 	return nil
 }
 
-// avoidOtherZonesInSpan is avoidOtherZones for one range of due times.
+// avoidOtherZonesInSpan adds nanoseconds to the start of a span, if a record from another zone has taken its
+// key.
 func avoidOtherZonesInSpan(r *store.Reader, job string, span *raftfsm.Span, sched *schedule.Schedule, st *store.Schedule) error {
 	from, err := dueWithFreeKey(r, job, span.From, sched, st)
 	span.From, span.To = from, max(from, span.To)
 	return err
 }
 
-// dueWithFreeKey returns the time under which to record a due time: itself, unless a record from another zone has it.
+// dueWithFreeKey returns the time under which to record a due time. That is due, or the next free nanosecond if
+// a record from another zone has taken its key.
 func dueWithFreeKey(r *store.Reader, job string, due int64, sched *schedule.Schedule, st *store.Schedule) (int64, error) {
 	if !sched.PassedAtMove(due) {
 		return due, nil

@@ -41,9 +41,9 @@ func (c *cron) next(t int64) int64 {
 	return civil.Forever
 }
 
-// searchStart converts the Unix second t to the local time (Unix seconds plus UTC offset) at which
-// the search for a due time begins. period has the zone's offset at t, since change. dueNow reports
-// that t itself is due, because daylight saving time has just skipped a due time.
+// searchStart converts the Unix second t to the local time (Unix seconds plus UTC offset) at which the search
+// for a due time begins. period has the zone's offset at t, and change led to that offset. dueNow reports that
+// t itself is due, because daylight saving time has just skipped a due time.
 func (c *cron) searchStart(period civil.Period, change civil.Change, t int64) (local int64, dueNow bool) {
 	local = t + period.Offset
 	jump := period.Offset - change.OldOffset

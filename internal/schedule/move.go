@@ -26,7 +26,8 @@ func (s *Schedule) SameButZones(other *Schedule) bool {
 	})
 }
 
-// IsMoveOf reports whether s is the schedule old, with fixed times in another zone.
+// IsMoveOf reports whether s differs from old only in zones and jitter, and a rule with fixed times has changed
+// its zone.
 func (s *Schedule) IsMoveOf(old *Schedule) bool {
 	if !s.SameButZones(old) {
 		return false
@@ -39,11 +40,12 @@ func (s *Schedule) IsMoveOf(old *Schedule) bool {
 	return false
 }
 
-// Continuing returns s as the schedule of a job that has moved to it from old at movedAt, and had handled all due
-// times before pending. The two must be [Schedule.SameButZones].
+// Continuing returns a copy of s for a job that has moved from old to s at movedAt, and had handled all due
+// times before pending. [Schedule.SameButZones] must be true for s and old.
 //
-// Fixed times go on with the first time on the clock that the job has not had. That may be before movedAt, or
-// omit times after it. Other rules count elapsed time, and go on from the move.
+// A rule with fixed times continues with the first local time that the job has not handled. In the new zone,
+// that time may be before movedAt, or so late that the rule omits some due times. Other rules count elapsed
+// time, and continue from the move, or from pending if it is earlier.
 func (s *Schedule) Continuing(old *Schedule, pending, movedAt time.Time) *Schedule {
 	out := &Schedule{rules: slices.Clone(s.rules)}
 	for i := range out.rules {
@@ -75,7 +77,8 @@ func (s *Schedule) NotBefore(t time.Time) *Schedule {
 	return out
 }
 
-// WithMovesOf returns s with the times at which other has moved, for [Schedule.PassedAtMove].
+// WithMovesOf returns a copy of s that takes the times of its moves from other. [Schedule.PassedAtMove] needs
+// them.
 func (s *Schedule) WithMovesOf(other *Schedule) *Schedule {
 	out := &Schedule{rules: slices.Clone(s.rules)}
 	for i := range out.rules {
@@ -94,8 +97,8 @@ func (s *Schedule) PassedAtMove(at int64) bool {
 	return false
 }
 
-// Counterpart returns the due time of s that has taken the place of due, the first one of old that the job has not
-// handled. s is a result of [Schedule.Continuing].
+// Counterpart returns the due time of s that replaces due, and whether there is such a time. due is the first
+// due time of old that the job has not handled, and s is a result of [Schedule.Continuing].
 func (s *Schedule) Counterpart(old *Schedule, due int64) (int64, bool) {
 	for i := range s.rules {
 		if old.rules[i].next(due-1) == due {
@@ -106,17 +109,18 @@ func (s *Schedule) Counterpart(old *Schedule, due int64) (int64, bool) {
 	return 0, false
 }
 
-// clockAt returns what the clock of the rule's zone shows at t (Unix nanoseconds), in seconds since 1970 on that clock.
+// clockAt converts t, in Unix nanoseconds, to the local time in the rule's zone (Unix seconds plus UTC offset).
 func (r *rule) clockAt(t int64) int64 {
 	second := civil.FloorDiv(t, int64(time.Second))
 	return second + civil.PeriodAt(r.zone, second).Offset
 }
 
-// clockBefore returns the time on the clock up to which a job has had its fixed times, if it has handled those that are
-// due before pending. Where daylight saving repeats an hour, that is not what the clock shows just then.
+// clockBefore returns the local time up to which a job has handled its fixed times, given that it has handled
+// all due times before pending. In an hour that daylight saving repeats, this can differ from the local time of
+// pending.
 func (r *rule) clockBefore(pending int64) int64 {
 	clock := r.clockAt(pending - 1)
-	if next := r.next(pending - 1); next != never { // it may be for the second pass
+	if next := r.next(pending - 1); next != never { // next may be in the repetition of the hour, at an earlier local time
 		clock = min(clock, r.clockAt(next)-1)
 	}
 	const longestRepeat = civil.MaxShift * int64(time.Second)
@@ -126,7 +130,7 @@ func (r *rule) clockBefore(pending int64) int64 {
 	return clock
 }
 
-// firstAfterClock returns the due time of the first fixed time that is later on the clock than reached, or never.
+// firstAfterClock returns the rule's first due time whose local time is after reached, or never.
 func (r *rule) firstAfterClock(reached int64) int64 {
 	clock := r.cron.localTimes.next(reached + 1)
 	if clock > civil.LastSecond-civil.Margin {

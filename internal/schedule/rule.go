@@ -20,7 +20,7 @@ type rule struct {
 
 	// Set by Schedule.Continuing, for fixed times.
 	movedAt      int64 // when the job moved to the zone, Unix nanoseconds
-	clockReached int64 // it has had the times up to here, in seconds on the clock
+	clockReached int64 // the local time, in seconds, up to which the job has handled its fixed times
 }
 
 // never is the answer of a rule that is not due any more.

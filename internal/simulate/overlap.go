@@ -75,8 +75,8 @@ func (j *job) begin(from, to time.Time) bool {
 	return ok && !j.due.After(to) && j.hasRunsLeft()
 }
 
-// hadInOtherZone reports whether the job omits a due time soon after an edit, because it has had that time on the
-// clock before it moved. The stored next due time is then a later one of its schedule.
+// hadInOtherZone reports whether the job omits a due time soon after an edit, because it has handled that local
+// time in its former zone. The sign of this is a stored next due time that is later in the schedule.
 func (j *job) hadInOtherZone(due time.Time) bool {
 	soonAfterEdit := due.After(j.UpdatedAt) && due.Sub(j.UpdatedAt) <= schedule.MaxMove
 	omitted := !j.LastDue.IsZero() && due.After(j.LastDue) && due.Before(j.NextDue)

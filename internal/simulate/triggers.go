@@ -14,7 +14,7 @@ type Trigger struct {
 	Job         int // position in the list of jobs
 	ID, Group   string
 	At          time.Time // when its time comes or came
-	IsDue       bool      // it waits for something else than that time
+	IsDue       bool      // its time has come, and it waits for something else
 	Held        bool      // a pause of its job holds it
 	GroupPaused bool
 }
