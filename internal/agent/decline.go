@@ -15,7 +15,8 @@ func NoteUndecodable(at *dispatch.Attempt) {
 	}
 }
 
-// declineIfUndecodable makes the result of such an attempt ask the other nodes, which may run another release.
+// declineIfUndecodable changes the report of an attempt that could not decode its payload, so that other nodes
+// try the execution. They may run a release that can decode it.
 func (a *Agent) declineIfUndecodable(finish *raftfsm.Finish, res dispatch.Result) {
 	state, ok := res.Tag.(*attemptState)
 	if !ok || !state.undecodable.Load() || res.Outcome != dispatch.Failed || !a.inCluster() {
@@ -25,8 +26,9 @@ func (a *Agent) declineIfUndecodable(finish *raftfsm.Finish, res dispatch.Result
 		finish.Declined = true
 		return
 	}
-	// Older members do not know that field, and a bad payload must not end the time in which one can go back. But a
-	// retry prefers the nodes on which it has not failed.
+	// Older members do not know Finish.Declined, and a bad payload must not raise the feature level, which would
+	// rule out a downgrade. So allow an ordinary retry while some node has not tried: a retry prefers the nodes on
+	// which the execution has not failed.
 	for node, sess := range a.Offers() {
 		hasTried := node == a.cfg.Name || slices.Contains(state.failedOn, node)
 		if !hasTried && !sess.Expired && slices.Contains(sess.Handlers, state.handler) {
@@ -35,7 +37,8 @@ func (a *Agent) declineIfUndecodable(finish *raftfsm.Finish, res dispatch.Result
 	}
 }
 
-// nodesThatFailed returns the nodes on which attempts of an execution have failed, as far as its history has them.
+// nodesThatFailed returns the nodes on which attempts of an execution have failed since its last redrive. It
+// knows only the attempts that are still in x.History.
 func nodesThatFailed(x *store.Execution) (nodes []string) {
 	for _, attempt := range x.History {
 		if attempt.Status == store.Status_STATUS_FAILED && attempt.Number > x.AttemptsBeforeRedrive {

@@ -10,19 +10,21 @@ import (
 const (
 	// confirmAfter is how long the leader has to commit a deferred result, before this node proposes it.
 	confirmAfter = 200 * time.Millisecond
-	// deferBatchMax and unconfirmedMax limit deferring to moderate rates. At higher ones, results that come during a
-	// commit share the next entry anyway.
+	// deferBatchMax and unconfirmedMax limit deferring to moderate rates. At higher rates, the results that arrive
+	// during a commit share the next log entry anyway.
 	deferBatchMax  = 16
 	unconfirmedMax = 400
 )
 
-// deferredResult is a result that the leader has taken, and may lose.
+// deferredResult is a result that the leader has accepted for its next log entry, but may lose before the
+// commit.
 type deferredResult struct {
 	command *raftfsm.Command
 	at      time.Time
 }
 
-// tryDefer lets a batch share the leader's next entry, and reports whether it does. See raftfsm.Node.Defer.
+// tryDefer asks the leader to commit a batch with its next log entry, and reports whether the leader has
+// accepted the batch. See raftfsm.Node.Defer.
 func (r *results) tryDefer(batch []*raftfsm.Command) bool {
 	r.mu.Lock()
 	declines := len(batch) > deferBatchMax || len(r.deferred) >= unconfirmedMax || len(r.flushWaiters) > 0
@@ -38,8 +40,8 @@ func (r *results) tryDefer(batch []*raftfsm.Command) bool {
 	return true
 }
 
-// takeUnconfirmed forgets the deferred results that have had their time, or all if a flush waits. It returns those that
-// are not committed.
+// takeUnconfirmed removes the deferred results that are older than confirmAfter, or all of them if a flush
+// waits. It returns new commands for the removed results that are not committed.
 func (r *results) takeUnconfirmed() (again []*raftfsm.Command) {
 	r.mu.Lock()
 	n := 0
@@ -50,8 +52,9 @@ func (r *results) takeUnconfirmed() (again []*raftfsm.Command) {
 	r.deferred, r.pending = r.deferred[n:], r.pending+n
 	r.mu.Unlock()
 	for _, d := range old {
-		if f := d.command.GetFinish(); r.mayBeAssigned(f) {
-			again = append(again, &raftfsm.Command{Now: d.command.Now, Body: d.command.Body}) // the node may still read the first
+		if r.mayBeAssigned(d.command.GetFinish()) {
+			// Copy the command, because the node may still read the original.
+			again = append(again, &raftfsm.Command{Now: d.command.Now, Body: d.command.Body})
 		}
 	}
 	clear(old)
@@ -68,7 +71,7 @@ func (r *results) mayBeAssigned(f *raftfsm.Finish) (assigned bool) {
 	return assigned || err != nil
 }
 
-// nextConfirmation returns a channel that delivers when all deferred results have had their time, nil if there are none.
+// nextConfirmation returns a channel that delivers after confirmAfter, or nil if no result is deferred.
 func (r *results) nextConfirmation() <-chan time.Time {
 	r.mu.Lock()
 	defer r.mu.Unlock()

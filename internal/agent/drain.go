@@ -20,7 +20,7 @@ const (
 	// could get them again.
 	announceWaitMax = 500 * time.Millisecond
 	// stopOutlastsDrain is how long a node still counts as stopping after its drain. Kubernetes and ECS kill a
-	// process within that time. One that lives longer goes on serving, and may get a vote again.
+	// process within that time. A process that lives longer goes on serving, and may get a vote again.
 	stopOutlastsDrain = 30 * time.Second
 )
 

@@ -56,20 +56,23 @@ func (a *Agent) sleep(ctx context.Context, d time.Duration) (interrupted bool) {
 	}
 }
 
-// isVoteNeeded reports whether this node's stop would keep a peer from committing its results: a peer
-// that passes the filter still has attempts, the voters that keep running are not a majority, and no
-// other member can take its vote over. The state may still show the attempts of nodes that have closed,
-// so only those count that answer.
+// isVoteNeeded reports whether this node's stop would keep a peer from committing its results: a peer that
+// passes the filter still has attempts, the voters that keep running are not a majority, and no other member
+// can take over this node's vote. Only peers that answer count, because the state may still show the attempts
+// of nodes that have closed.
 func (a *Agent) isVoteNeeded(filter peerFilter) bool {
 	hasVote, peers := a.node.HasVoteByMember(), a.livePeers()
 	if !hasVote[a.cfg.Name] || !a.anyIsBusy(peers, filter) {
 		return false
 	}
-	peers = a.thoseThatAnswer(peers)
+	peers = a.keepAnswering(peers)
 	keepsRunning := func(node string) bool { return peers[node].GetCapacity() > 0 } // 0 if it stops, or is not alive
 	isThere := func(node string) bool { return node == a.cfg.Name || peers[node] != nil }
 	canCommit := a.node.Status().LeaderID != "" || isMajority(hasVote, isThere)
-	return canCommit && a.anyIsBusy(peers, filter) && !isMajority(hasVote, keepsRunning) && !a.node.CanHandOverVote(keepsRunning)
+	if !canCommit || !a.anyIsBusy(peers, filter) {
+		return false
+	}
+	return !isMajority(hasVote, keepsRunning) && !a.node.CanHandOverVote(keepsRunning)
 }
 
 // anyIsBusy reports whether a peer that passes the filter has attempts.
@@ -82,8 +85,8 @@ func (a *Agent) anyIsBusy(peers map[string]*store.Session, filter peerFilter) bo
 	return false
 }
 
-// OthersGoOn reports whether a majority of the voters runs jobs without this node. It asks them, because one that
-// has closed while it was cut off could not say so.
+// OthersGoOn reports whether a majority of the voters runs jobs without this node. It contacts the voters,
+// because a node that has closed while it was cut off still looks alive in the state.
 func (a *Agent) OthersGoOn() bool {
 	hasVote, peers := a.node.HasVoteByMember(), a.Sessions()
 	maps.DeleteFunc(peers, func(node string, sess *store.Session) bool {
@@ -93,12 +96,12 @@ func (a *Agent) OthersGoOn() bool {
 	if !isMajority(hasVote, runs) {
 		return false
 	}
-	peers = a.thoseThatAnswer(peers)
+	peers = a.keepAnswering(peers)
 	return isMajority(hasVote, runs)
 }
 
-// thoseThatAnswer deletes the peers that do not answer now.
-func (a *Agent) thoseThatAnswer(peers map[string]*store.Session) map[string]*store.Session {
+// keepAnswering contacts the peers, deletes from the map each peer that does not answer, and returns the map.
+func (a *Agent) keepAnswering(peers map[string]*store.Session) map[string]*store.Session {
 	answers := a.node.Answering(slices.Collect(maps.Keys(peers)))
 	maps.DeleteFunc(peers, func(node string, _ *store.Session) bool { return !answers[node] })
 	return peers
@@ -122,7 +125,8 @@ func isMajority(hasVoteByMember map[string]bool, matches func(node string) bool)
 		if !hasVote {
 			continue
 		}
-		if voters++; matches(node) {
+		voters++
+		if matches(node) {
 			matching++
 		}
 	}

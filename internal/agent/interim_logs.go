@@ -84,8 +84,9 @@ func (r *progressReports) takeInterimLogs(now int64) (batch []*raftfsm.Command) 
 	return batch
 }
 
-// IsRemoved reports whether the state has lost the execution of an attempt, as after an erasure. What its handler
-// still saves must not be proposed: the log keeps a refused command, and a handler can outlast the purge.
+// IsRemoved reports whether the execution of an attempt is gone from the state, as after an erasure. The caller
+// must then not propose data from the handler. The log keeps even a refused command, so a handler that outlasts
+// the purge would write erased data to disk again.
 func (a *Agent) IsRemoved(at *dispatch.Attempt) (removed bool) {
 	job, exec, _ := store.SplitID(at.ID)
 	_ = a.node.Store().View(func(r *store.Reader) error { // after an error, the state machine decides

@@ -16,8 +16,8 @@ var BuiltRelease = sync.OnceValue(func() string {
 	return releaseOf(info, executableChecksum)
 })
 
-// releaseOf names a build, whose info may be nil. A commit is the same for all architectures, but does not tell apart
-// builds with uncommitted changes.
+// releaseOf names a build by its module version or commit, which is the same for all architectures. It adds the
+// checksum if the build has neither, or has uncommitted changes. info may be nil.
 func releaseOf(info *debug.BuildInfo, checksum func() string) string {
 	if info == nil {
 		return checksum()
@@ -37,9 +37,13 @@ func releaseOf(info *debug.BuildInfo, checksum func() string) string {
 	return name
 }
 
-// executableChecksum identifies the executable by its beginning, where the linker writes a hash of all its content.
+// executableChecksum returns a checksum of the running executable. It reads only the beginning of the file,
+// where the linker writes the build ID, a hash of the whole content.
 func executableChecksum() string {
-	const hasBuildID, unknown = 64 << 10, "unknown build"
+	const (
+		headBytes = 64 << 10
+		unknown   = "unknown build"
+	)
 	path, err := os.Executable()
 	if err != nil {
 		return unknown
@@ -50,7 +54,7 @@ func executableChecksum() string {
 	}
 	defer file.Close()
 	sum := sha256.New()
-	if _, err := io.Copy(sum, io.LimitReader(file, hasBuildID)); err != nil {
+	if _, err := io.Copy(sum, io.LimitReader(file, headBytes)); err != nil {
 		return unknown
 	}
 	return fmt.Sprintf("build %x", sum.Sum(nil)[:6])

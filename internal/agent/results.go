@@ -41,8 +41,8 @@ type attemptState struct {
 	delay       time.Duration // after a failure; drawn in advance, so that IsLast knows it
 	firstStart  int64         // of the attempts since the last redrive; 0 if this is the first
 	handler     string
-	failedOn    []string // nodes
-	interrupted int      // attempts before this one that a stop or a crash has ended, in a row
+	failedOn    []string // the nodes on which earlier attempts have failed
+	interrupted int      // how many attempts in a row a stop or a crash has ended before this attempt
 	startBy     int64    // the start deadline; 0 if there is none
 	lane        uint32   // in which it has waited for a node
 	trace       *store.Trace
@@ -212,7 +212,8 @@ func (r *results) commitQueued() {
 		case <-r.nextConfirmation():
 		}
 		for {
-			if again := r.takeUnconfirmed(); len(again) > 0 && !r.commit(again) {
+			again := r.takeUnconfirmed()
+			if len(again) > 0 && !r.commit(again) {
 				return
 			}
 			r.letHandlersStart() // due handlers get the processor first
@@ -240,8 +241,8 @@ func (r *results) letHandlersStart() {
 	}
 }
 
-// nextBatch takes up to batchMax results from the queue. If all are committed, it wakes the callers of
-// flush.
+// nextBatch takes up to batchMax results from the queue. If no result is queued or deferred, it wakes the
+// callers of flush.
 func (r *results) nextBatch() []*raftfsm.Command {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -274,7 +275,7 @@ func (r *results) commit(batch []*raftfsm.Command) bool {
 			r.logRefused(batch, results)
 			return true
 		}
-		if errors.Is(err, raftfsm.ErrNotApplied) {
+		if errors.Is(err, raftfsm.ErrNotApplied) { // committed, but this node stops before it applies the batch
 			return true
 		}
 		if r.a.ctx.Err() != nil {
@@ -321,7 +322,7 @@ func (r *results) flush(ctx context.Context) error {
 	done := make(chan struct{})
 	r.flushWaiters = append(r.flushWaiters, done)
 	r.mu.Unlock()
-	signal(r.wake) // for the deferred ones
+	signal(r.wake) // so that commitQueued checks the deferred results at once
 	select {
 	case <-done:
 		return nil

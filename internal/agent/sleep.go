@@ -2,9 +2,9 @@ package agent
 
 import "github.com/chronos-go/chronos/dispatch"
 
-// SleepUntil returns the error with which the handler of an attempt lets its execution sleep until a time on the
-// scheduler's clock. The report has that very time, and not one that is computed from the end of the attempt, so
-// WokenFrom tells later which sleep is over.
+// SleepUntil returns the error with which the handler of an attempt lets its execution sleep until a time on
+// the scheduler's clock. The node reports exactly this time, instead of adding a delay to the end of the
+// attempt. So the next attempt can tell from WokenFrom which sleep is over.
 func SleepUntil(at *dispatch.Attempt, until int64) error {
 	at.Tag.(*attemptState).sleepUntil.Store(until)
 	return dispatch.RetryAfter(0, nil)

@@ -12,14 +12,15 @@ const (
 	// splitMin is the size from which a batch is split. It is about what one log entry holds, so splitting
 	// adds few entries.
 	splitMin = 512
-	// partsMax is how many entries the proposer has under way.
+	// partsMax is the most parts of a batch. It equals the number of log entries that the proposer keeps in
+	// flight.
 	partsMax = 4
 )
 
-// commitInParts commits a large batch of results as several parts at the same time. The log then syncs an entry of
-// one part while the state machine applies that of another. And many callers of Trigger do not get more of the log
-// than the results, which would fill the nodes and send all further work through a queue. It returns false when the
-// scheduler closes.
+// commitInParts commits a large batch of results as several parts at the same time. The log then syncs one part
+// while the state machine applies another. The parts also keep many callers of Trigger from getting a larger
+// share of the log than the results get. Otherwise the nodes would fill up, and all further work would pass
+// through a queue. It returns false when the scheduler closes.
 func (r *results) commitInParts(batch []*raftfsm.Command) bool {
 	parts := splitByJob(batch)
 	if len(parts) == 1 || r.orderAcrossJobsMatters() {
@@ -51,22 +52,25 @@ func (r *results) orderAcrossJobsMatters() (matters bool) {
 // There is only one part if the batch is small, or has other commands than results.
 func splitByJob(batch []*raftfsm.Command) [][]*raftfsm.Command {
 	parts := make([][]*raftfsm.Command, min(2*len(batch)/splitMin, partsMax))
-	// For example, a lock must be released after the results before it.
-	if len(parts) < 2 || slices.ContainsFunc(batch, func(c *raftfsm.Command) bool { return c.GetFinish() == nil }) {
+	// Other commands depend on the order: for example, a lock must be released after the results before it.
+	isOtherCommand := func(c *raftfsm.Command) bool { return c.GetFinish() == nil }
+	if len(parts) < 2 || slices.ContainsFunc(batch, isOtherCommand) {
 		return [][]*raftfsm.Command{batch}
 	}
 	resultsOf := map[string]int{}
 	for _, c := range batch {
 		resultsOf[c.GetFinish().Job]++
 	}
-	// Neighbors stay together, because they share pages of the store.
+	// Jobs that are adjacent in the batch stay together, because they share pages of the store.
 	partOf, planned := make(map[string]int, len(resultsOf)), 0
 	for _, c := range batch {
 		job := c.GetFinish().Job
 		part, seen := partOf[job]
 		if !seen {
-			part = (planned + resultsOf[job]/2) * len(parts) / len(batch)
-			partOf[job], planned = part, planned+resultsOf[job]
+			middle := planned + resultsOf[job]/2 // of the job's results, if the batch were grouped by job
+			part = middle * len(parts) / len(batch)
+			partOf[job] = part
+			planned += resultsOf[job]
 		}
 		parts[part] = append(parts[part], c)
 	}

@@ -9,7 +9,8 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// IsLast reports whether an attempt that fails now gets no retry, unless it chooses the delay itself.
+// IsLast reports whether the retry policy would allow no further attempt if this attempt failed now. It assumes
+// that the handler does not choose the retry's delay itself.
 func (a *Agent) IsLast(at *dispatch.Attempt) bool {
 	state := at.Tag.(*attemptState)
 	elapsed := time.Duration(0)
@@ -17,7 +18,9 @@ func (a *Agent) IsLast(at *dispatch.Attempt) bool {
 		elapsed = a.cfg.Now().Sub(timeOf(state.firstStart))
 	}
 	limit := time.Duration(state.retry.GetMaxElapsed())
-	return state.failures+1 >= int(state.retry.GetMaxAttempts()) || limit > 0 && state.delay > limit-elapsed
+	noAttemptsLeft := state.failures+1 >= int(state.retry.GetMaxAttempts())
+	noTimeLeft := limit > 0 && state.delay > limit-elapsed
+	return noAttemptsLeft || noTimeLeft
 }
 
 // Verdict is what this node knows about the consequences of an attempt before it reports the attempt.
@@ -28,12 +31,12 @@ type Verdict struct {
 	finish *raftfsm.Finish // the report of a failed attempt, on which the verdict rests
 }
 
-// Judge returns the verdict on the result of an attempt. All calls for one attempt get the same one, so that
-// what Around hears is what the node reports.
+// Judge predicts what the result of an attempt will do to its execution. All calls for one attempt return the
+// same verdict, so that Options.Around sees the outcome that the node reports.
 func (a *Agent) Judge(res dispatch.Result) Verdict {
 	state, ok := res.Tag.(*attemptState)
-	mayFail := res.Outcome == dispatch.Failed || res.Outcome == dispatch.TimedOut ||
-		res.Outcome == dispatch.HandedBack && !res.NotStarted && !res.Stuck // with AtMostOnce
+	wasInterrupted := res.Outcome == dispatch.HandedBack && !res.NotStarted && !res.Stuck // a failure with AtMostOnce
+	mayFail := res.Outcome == dispatch.Failed || res.Outcome == dispatch.TimedOut || wasInterrupted
 	if !ok || !mayFail || res.Revoked || !a.opened.Load() {
 		return Verdict{}
 	}
@@ -65,7 +68,8 @@ func (a *Agent) judge(state *attemptState, res dispatch.Result) Verdict {
 	return verdict
 }
 
-// forecast asks this node's state what a report will do. A node that cannot read its state commits nothing either.
+// forecast predicts from this node's state what the state machine will do with a report. It ignores read
+// errors, because a node that cannot read its state commits nothing either.
 func (a *Agent) forecast(report *raftfsm.Command) (forecast raftfsm.Forecast) {
 	report.Now = a.cfg.Now().UnixNano()
 	level := a.node.Level()

@@ -150,8 +150,8 @@ func (g *Guard) Check() error {
 	return nil
 }
 
-// CheckRoom returns an error if so many further bytes would fill the disk. It does not match ErrFull, because other
-// writes go on.
+// CheckRoom returns an error if writing the given number of bytes would fill the disk. The error does not match
+// ErrFull, because smaller writes still succeed.
 func (g *Guard) CheckRoom(bytes int64) error {
 	need := bytes + g.minFree + g.reserve
 	if free, _, err := g.readSpace(g.dir); err == nil && int64(free) < need {

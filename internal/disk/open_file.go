@@ -21,7 +21,7 @@ type OpenFile struct {
 	MustKeepSize bool
 }
 
-// NoteOpen notes which file has a path at the moment.
+// NoteOpen records which file is at a path now, so that Check can notice if it is removed or replaced.
 func NoteOpen(path string) (OpenFile, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {
@@ -35,18 +35,19 @@ func NoteOpen(path string) (OpenFile, error) {
 	return OpenFile{path: path, info: info}, nil
 }
 
-// readIdentity reports whether it is known which file info describes. Windows opens the file for that at the
-// first comparison. If that fails, as without a free handle, the file differs even from itself.
+// readIdentity loads the identity of the file that info describes, and reports whether it could. On Windows,
+// the first call of os.SameFile opens the file to read its identity. If that fails, for example because no
+// handle is free, the file differs even from itself.
 func readIdentity(info fs.FileInfo) bool { return os.SameFile(info, info) }
 
-// IsSame reports whether both are the same file.
+// IsSame reports whether f and other are the same file.
 func (f OpenFile) IsSame(other OpenFile) bool { return os.SameFile(f.info, other.info) }
 
 // Check returns an ErrDisplaced if the path does not lead to the file. It writes nothing and needs no
 // descriptor. Without an answer from the volume, it returns nil.
 func (f OpenFile) Check() error { return f.compare(os.Stat(f.path)) }
 
-// compare is Check with what os.Stat has found at the path.
+// compare returns an ErrDisplaced if the results of os.Stat for f.path show that the file is gone or replaced.
 func (f OpenFile) compare(info fs.FileInfo, err error) error {
 	var what string
 	switch {

@@ -71,7 +71,7 @@ func newQuarantine(root string) (string, error) {
 	return dir, os.Mkdir(dir, 0o700)
 }
 
-// QuarantineBefore returns the path of the oldest quarantine in dir if that is from before a time, and else "".
+// QuarantineBefore returns the path of the oldest quarantine in dir, or "" if no quarantine is older than t.
 func QuarantineBefore(dir string, t time.Time) string {
 	root := filepath.Join(dir, quarantineName)
 	entries, _ := os.ReadDir(root) // most directories have none

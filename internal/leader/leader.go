@@ -25,7 +25,7 @@ type Config struct {
 	Logger       *slog.Logger
 	// Opened receives a value after a node has opened a session: it may run jobs now.
 	Opened <-chan struct{}
-	// Incarnation returns that of this node, which changes when it loses its lease.
+	// Incarnation returns this node's incarnation, which changes when the node loses its lease.
 	Incarnation func() uint64
 	// Sessions returns what the nodes last reported about themselves.
 	Sessions func() map[string]*store.Session
