@@ -38,8 +38,9 @@ type day31 struct {
 	clock   testhook.Clock
 	started time.Time
 	counter execCounter
-	// The bystander's first due time that has not started, and how long such a one has waited at most.
-	next, latest atomic.Int64
+	// The bystander is the job that is due each second during the crowd. Both values are in nanoseconds.
+	next   atomic.Int64 // its first due time that has not started
+	latest atomic.Int64 // its longest delay so far
 }
 
 // openDay31 runs a scheduler on a copy of the directory of fillWithMonth, and waits until it has checked its state.
@@ -53,7 +54,8 @@ func (c *child) openDay31() (*day31, error) {
 	if err := os.CopyFS(d.dir, os.DirFS(from)); err != nil {
 		return nil, err
 	}
-	// With this age, no record has expired an hour before the crowd, and a whole day has when it begins.
+	// With this age, no record has expired an hour before the crowd, and the whole first day has expired when the
+	// crowd begins.
 	options := chronos.Options{Dir: d.dir, Retention: chronos.Retention{Age: daysKept*day - 30*time.Minute}}
 	testhook.Of(&options).Clock = &d.clock
 	d.clock.Set(time.Until(crowdOfDay(daysKept + 1).Add(-time.Hour)))
@@ -71,7 +73,9 @@ func (c *child) openDay31() (*day31, error) {
 
 func (d *day31) handle(_ context.Context, x chronos.Execution) error {
 	if x.Job == "bystander" {
-		d.latest.Store(max(d.latest.Load(), d.clock.Now().UnixNano()-d.next.Swap(x.Due.Add(time.Second).UnixNano())))
+		now := d.clock.Now().UnixNano()
+		waitingSince := d.next.Swap(x.Due.Add(time.Second).UnixNano())
+		d.latest.Store(max(d.latest.Load(), now-waitingSince))
 	} else {
 		d.counter.count()
 	}
@@ -86,14 +90,15 @@ func (d *day31) close() error {
 	var failed error
 	for i := range samples {
 		for _, err := range d.s.Executions(d.ctx, chronos.Query{Job: customerID(i * (n - 1) / (samples - 1))}) {
-			rows, failed = rows+1, errors.Join(failed, err)
+			rows++
+			failed = errors.Join(failed, err)
 		}
 	}
 	d.checkCount("records of 100 jobs", rows, samples*daysKept)
 	return errors.Join(failed, d.stop(), d.s.Close())
 }
 
-// untilRound returns the time until the next round of retention, as long as no round has had much to do.
+// untilRound returns the time until the next round of retention. It assumes that the earlier rounds were short.
 func (d *day31) untilRound() time.Duration {
 	return retentionEvery - time.Since(d.started)%retentionEvery
 }
@@ -218,12 +223,13 @@ func (d *day31) measureTogether() error {
 	return err
 }
 
-// addSizes adds what one day does not show: its share of the next snapshot, and the disk that a log of many days and
-// that snapshot need. The factors are those of docs/operations.md.
+// addSizes adds estimates of the costs that a single day does not show: the day's share of the next snapshot,
+// and the disk space for the state, the snapshots and a log of many days. The factors come from
+// docs/operations.md.
 func (d *day31) addSizes(before chronos.NodeStatus) {
 	const snapshotPerLog, snapshotsOnDisk = 1.5, 6
 	now := d.s.Status()
-	if now.SnapshotIndex == before.SnapshotIndex { // otherwise the day has written a whole one
+	if now.SnapshotIndex == before.SnapshotIndex { // otherwise the figure "written" includes a whole snapshot
 		d.addFigure("for snapshots", snapshotPerLog*float64(now.LogBytes-before.LogBytes)/(1<<20), "MiB")
 	}
 	state, snapshot := mebibytesIn(filepath.Join(d.dir, "state")), float64(sizeOfSnapshot(d.dir, now.SnapshotIndex))/(1<<20)
@@ -246,11 +252,15 @@ func (s spent) since() spent {
 	return spent{now.processor - s.processor, now.written - s.written}
 }
 
-// awaitQuiet waits until this process has used next to no processor time for longer than the store puts off a flush.
+// awaitQuiet waits until this process has been almost idle for four seconds, which is longer than the store
+// delays a flush.
 func awaitQuiet(ctx context.Context) {
 	const period, busy = 4 * time.Second, 60 * time.Millisecond
-	for began := processorTime(); pause(ctx, period) && processorTime()-began > busy; {
-		began = processorTime()
+	for {
+		began := processorTime()
+		if !pause(ctx, period) || processorTime()-began <= busy {
+			return
+		}
 	}
 }
 

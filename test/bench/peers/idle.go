@@ -65,9 +65,9 @@ func fillWithJobs(c *child) error {
 	return errors.Join(err, s.Close())
 }
 
-// settleTime is how long a scheduler runs before its memory is looked at: longer than until a million
+// warmUpTime is how long a scheduler runs before its memory is looked at: longer than until a million
 // jobs are verified and the store dozes.
-const settleTime = 15 * time.Second
+const warmUpTime = 15 * time.Second
 
 // measureAtRest runs a scheduler on a filled directory, and measures its memory while nothing is
 // due.
@@ -81,7 +81,7 @@ func measureAtRest(c *child) error {
 	if err != nil {
 		return err
 	}
-	time.Sleep(settleTime)
+	time.Sleep(warmUpTime)
 	all, anonymous := memoryAtRest()
 	c.addFigure("resident", float64(all), "KiB")
 	c.addFigure("anonymous", float64(anonymous), "KiB")

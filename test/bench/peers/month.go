@@ -14,8 +14,9 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// Thirty crowds of a million take most of an hour. So only the last day runs, and its records and events are copied
-// to the days before, straight into the store. That keeps its digest and its query index in step.
+// Running a million daily jobs for thirty days takes most of an hour. So only the last day runs, and
+// fillWithMonth copies its records and events to the earlier days. It writes through package store, which keeps
+// the digest and the query index up to date.
 
 const (
 	day      = 24 * time.Hour
@@ -71,7 +72,10 @@ func (c *child) runLastDay(options chronos.Options, clock *testhook.Clock) (err 
 		return err
 	}
 	var ran atomic.Int64
-	stop, err := s.putAndRun(func(context.Context, chronos.Execution) error { ran.Add(1); return nil }, nil)
+	stop, err := s.putAndRun(func(context.Context, chronos.Execution) error {
+		ran.Add(1)
+		return nil
+	}, nil)
 	if err != nil {
 		return err
 	}
@@ -80,7 +84,8 @@ func (c *child) runLastDay(options chronos.Options, clock *testhook.Clock) (err 
 	return stop()
 }
 
-// addEarlierDays copies the only execution of a job to each day before it, and makes the job as old.
+// addEarlierDays copies the only execution of a job to each earlier day, and backdates the job by daysKept
+// days.
 func addEarlierDays(tx *store.Tx, id string) error {
 	job, err := tx.Job(id)
 	if err != nil {
@@ -104,23 +109,29 @@ func addEarlierDays(tx *store.Tx, id string) error {
 		return err
 	}
 	state.Rows, state.Runs = daysKept, daysKept
-	job.CreatedAt, job.UpdatedAt = job.CreatedAt-int64(daysKept*day), job.UpdatedAt-int64(daysKept*day)
-	// The record of a job's creation expires once in its life, and not each day.
+	job.CreatedAt -= int64(daysKept * day)
+	job.UpdatedAt -= int64(daysKept * day)
+	// Delete the record of the job's creation: it expires only once, so its removal is not a daily cost.
 	return errors.Join(tx.PutSchedule(id, state), tx.PutJob(id, job), tx.DeleteChange(id, store.ChangeID(job.Generation)))
 }
 
-// moveBackOneDay makes an execution that of the day before. Measured times get other low digits, or backups and
-// snapshots would compress better than real ones.
+// moveBackOneDay moves all times of an execution back by a day. It varies the measured times by up to half a
+// millisecond, or backups and snapshots would compress better than real data does.
 func moveBackOneDay(x *store.Execution) {
 	by := int64(day) + rand.Int64N(1e6) - 5e5
-	x.Due, x.ReadyAt = x.Due-int64(day), x.ReadyAt-int64(day)
-	x.CreatedAt, x.FirstStart, x.EndedAt = x.CreatedAt-by, x.FirstStart-by, x.EndedAt-by
+	x.Due -= int64(day)
+	x.ReadyAt -= int64(day)
+	x.CreatedAt -= by
+	x.FirstStart -= by
+	x.EndedAt -= by
 	for _, a := range x.History {
-		a.Started, a.Ended = a.Started-by, a.Ended-by
+		a.Started -= by
+		a.Ended -= by
 	}
 }
 
-// addEarlierEvents replaces the events with a copy of those of executions for each day. Only their times change.
+// addEarlierEvents deletes all events, and writes the events of executions again for each day. The copies
+// differ only in their times.
 func addEarlierEvents(st *store.Store) error {
 	var records []*store.Events
 	var numbers []uint64
@@ -144,12 +155,14 @@ func addEarlierEvents(st *store.Store) error {
 	return err
 }
 
-// addEvents adds the events of executions in rec as the newest ones, with times that are so much earlier.
+// addEvents appends the events of executions in rec to the store's events, and subtracts earlier from their
+// times.
 func addEvents(tx *store.Tx, rec *store.Events, earlier time.Duration) error {
 	events, err := store.EventList(rec)
 	moved, last := &store.Events{}, store.Event{}
 	for _, ev := range events {
-		if ev.At -= int64(earlier); ev.Exec != "" {
+		ev.At -= int64(earlier)
+		if ev.Exec != "" {
 			moved.List, last = store.AppendEvent(moved.List, &last, &ev), ev
 			moved.Count++
 		}
@@ -159,7 +172,8 @@ func addEvents(tx *store.Tx, rec *store.Events, earlier time.Duration) error {
 	}
 	applied := tx.Applied()
 	first := applied.Events + 1
-	applied.Events, applied.EventRecords = applied.Events+uint64(moved.Count), applied.EventRecords+1
+	applied.Events += uint64(moved.Count)
+	applied.EventRecords++
 	return tx.PutEvents(first, moved)
 }
 

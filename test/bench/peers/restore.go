@@ -95,8 +95,9 @@ func restoreChronos(c *child) error {
 	return err
 }
 
-// measureRestore returns the time from the call of Restore to the last log entry. No call tells whether the index is
-// complete, but steps that extend it are all that a scheduler without due jobs commits.
+// measureRestore returns the time from the call of Restore until the query index is complete. No call reports
+// that, so it waits for the last log entry: a scheduler without due jobs commits only the steps that extend the
+// index.
 func (c *child) measureRestore(s *scheduler, path string) (time.Duration, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -141,7 +142,8 @@ func countIndexed(dir string) (n int64, err error) {
 		for _, cursor := range cursors {
 			entry, more := store.IndexEntry{Position: store.PositionAfter(store.Always.To)}, true
 			for more && err == nil {
-				if entry, more, err = cursor.Below(entry.Position); more {
+				entry, more, err = cursor.Below(entry.Position)
+				if more {
 					n++
 				}
 			}

@@ -37,14 +37,14 @@ type trickle struct {
 	c              *child
 	nodes          []*scheduler
 	triggered, ran atomic.Int64
-	ended          sync.Map // when the handler of a probe has returned, by its key
+	ended          sync.Map // when the handler of a probe has returned, by the probe's group
 
 	mu         sync.Mutex
 	wait, next []time.Duration // from the return of a handler until Wait returns, and until its group goes on
 	err        error
 }
 
-// The jobs of a trickle. Those of the probes measure latencies.
+// The IDs of a trickle's jobs. The two probes measure latencies.
 const (
 	trickleJob   = "items"
 	awaitedProbe = "awaited"
@@ -93,7 +93,7 @@ func (t *trickle) addLatency(to *[]time.Duration, since time.Time) {
 	*to = append(*to, took)
 }
 
-// ok notes the first error, and reports whether there is none.
+// ok reports whether err is nil, and keeps the first error in t.err.
 func (t *trickle) ok(err error) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -115,7 +115,8 @@ func (t *trickle) feed(perSecond int, d time.Duration) error {
 	var calls sync.WaitGroup
 	began := time.Now()
 	for i := range int(d.Seconds() * float64(perSecond)) {
-		if !pause(t.c.ctx, time.Until(began.Add(time.Duration(i)*time.Second/time.Duration(perSecond)))) {
+		at := began.Add(time.Duration(i) * time.Second / time.Duration(perSecond))
+		if !pause(t.c.ctx, time.Until(at)) {
 			break
 		}
 		s, probe := t.nodes[i%len(t.nodes)], fmt.Sprint("probe-", t.triggered.Load(), "-", i)
@@ -199,8 +200,8 @@ func (c *child) measureTrickle(nodeCount int) error {
 	return errors.Join(err, stop())
 }
 
-// snapshotsAgainstLog compares the snapshots that a trickle causes with the log since the snapshot before them. It
-// also measures how long New takes with the log that is left.
+// snapshotsAgainstLog measures how many bytes of snapshots a trickle causes for each byte of log. It also
+// measures how long New takes with the log that is left.
 func snapshotsAgainstLog(c *child) error {
 	dir, err := c.copyOfLongHistory()
 	if err != nil {
@@ -219,11 +220,16 @@ func snapshotsAgainstLog(c *child) error {
 	}
 	last := s.Status()
 	var snapshots, snapshotBytes, logBytes int64
-	for began := time.Now(); err == nil && (time.Since(began) < c.Settings.Sizes.Log || logBytes == 0 && !c.Settings.Short); {
+	for began := time.Now(); err == nil; {
+		awaitsSnapshot := logBytes == 0 && !c.Settings.Short
+		if time.Since(began) >= c.Settings.Sizes.Log && !awaitsSnapshot {
+			break
+		}
 		err = t.feed(50, time.Second)
 		now := s.Status()
 		if now.SnapshotIndex != last.SnapshotIndex {
-			snapshots, snapshotBytes = snapshots+1, snapshotBytes+sizeOfSnapshot(dir, now.SnapshotIndex)
+			snapshots++
+			snapshotBytes += sizeOfSnapshot(dir, now.SnapshotIndex)
 		}
 		if now.LogBytes < last.LogBytes { // only a log that has led to a snapshot counts
 			logBytes += last.LogBytes

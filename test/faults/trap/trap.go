@@ -1,5 +1,6 @@
-// Package trap stops the state machine of a test's child process in the middle of a crowd, so that the test can break
-// the process there, however slow the machine is. All else goes on meanwhile: handlers, flushes and the log.
+// Package trap stops the state machine of a test's child process while it fires a crowd: many jobs that are due
+// together. The test can then break the process at that point, however slow the computer is. Handlers, flushes
+// and the log go on meanwhile.
 package trap
 
 import (
@@ -22,7 +23,8 @@ const Prefix = "crowd/"
 // JobID returns the ID of a job of the crowd.
 func JobID(i int) string { return fmt.Sprintf("%s%06d", Prefix, i) }
 
-// Period returns the period for a crowd: 2,000 jobs a second, unless the machine needs longer for it.
+// Period returns the time between the due times of a crowd: a second for every 2,000 jobs. If the computer
+// needs longer to run the crowd, it returns needs, up to 30 seconds.
 func Period(jobs int, needs time.Duration) time.Duration {
 	const longest = 30 * time.Second
 	return max(time.Duration(jobs)*time.Second/2_000, min(needs, longest)).Round(100 * time.Millisecond)
@@ -30,10 +32,11 @@ func Period(jobs int, needs time.Duration) time.Duration {
 
 // Aim says where the state machine stops.
 type Aim struct {
-	// Migration raises the feature level to 6, and stops while jobs move to its form. Without it, the state machine
-	// stops in a crowd that has this form.
+	// Migration raises the feature level to 6, and stops the state machine while it converts jobs to the records
+	// of that level. Without Migration, the state machine stops in a crowd whose jobs are already converted.
 	Migration bool
-	// Jobs is how many jobs must at least have moved, or have passed the due time for which others wait.
+	// Jobs is how many jobs the state machine must have converted before it stops or, without Migration, have
+	// fired for the due time for which the other jobs still wait.
 	Jobs int
 	// Retry may name a job whose retries start as soon as Migration has raised the level.
 	Retry string
@@ -44,25 +47,26 @@ type Census struct {
 	Waiting, Passed int // jobs that have the crowd's earliest next due time, and jobs with a later one
 	Packed          int // jobs whose next due time is packed
 
-	// Witness is the job whose turn comes last among those that have not moved or, after the migration, that wait with
-	// a packed due time. Entries that are on their way may still fire it. So a fault has met the middle only if its
-	// record for Due, its next due time, is younger than the fault.
+	// Witness is the job that fires last among the unconverted jobs or, without Aim.Migration, among the jobs that
+	// wait with a packed due time. Due is its next due time. Log entries in flight may still fire it. So a fault
+	// has hit the middle of the crowd only if the witness's record for Due was created after the fault.
 	Witness string
 	Due     int64
 
-	OldAttempts, NewAttempts int // on a node: without a lock mode, and with one
+	OldAttempts, NewAttempts int // attempts on a node without a lock mode, and attempts with a lock mode
 }
 
-// MidMigration reports whether some jobs have the form of feature level 6, while a job and an attempt have the old one.
+// MidMigration reports whether some jobs are converted to feature level 6, while at least one job and one
+// attempt are not.
 func (c Census) MidMigration() bool { return c.Packed > 0 && c.Witness != "" && c.OldAttempts > 0 }
 
-// Trap belongs to one scheduler. The zero value is ready for Install.
+// Trap stops the state machine of one scheduler. The zero value is ready for Install.
 type Trap struct{ armed atomic.Pointer[armed] }
 
 type armed struct {
 	Aim
 	node   *raftfsm.Node
-	fired  map[string]bool // jobs, at level 6; only the state machine uses it
+	fired  map[string]bool // the jobs that have fired at level 6; only the state machine's goroutine uses it
 	caught chan catch
 }
 
@@ -76,8 +80,10 @@ func (t *Trap) Install(c *raftfsm.Config) {
 	next := c.OnApply
 	c.OnApply = func(e *raftfsm.Effects) {
 		if a := t.armed.Load(); a != nil {
-			if found, ends := a.look(e); ends && t.armed.CompareAndSwap(a, nil) {
-				if a.caught <- found; found.err == nil {
+			found, ends := a.look(e)
+			if ends && t.armed.CompareAndSwap(a, nil) {
+				a.caught <- found
+				if found.err == nil {
 					select {} // the test kills this process
 				}
 			}
@@ -86,14 +92,15 @@ func (t *Trap) Install(c *raftfsm.Config) {
 	}
 }
 
-// Spring waits until the state machine has stopped for good. After an error it goes on.
+// Spring arms the trap, and waits until the state machine has stopped for good. If Spring returns an error, the
+// state machine keeps running.
 func (t *Trap) Spring(ctx context.Context, s *chronos.Scheduler, aim Aim) (Census, error) {
 	a := &armed{Aim: aim, node: nodeOf(s), fired: map[string]bool{}, caught: make(chan catch, 1)}
 	t.armed.Store(a)
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	if aim.Migration {
-		go func() { // the answer may be behind the entry at which the state machine stops
+		go func() { // raise may block, because the state machine can stop before it answers
 			if err := aim.raise(ctx, s); err != nil {
 				fail(err)
 			}
@@ -124,7 +131,8 @@ func nodeOf(s *chronos.Scheduler) *raftfsm.Node {
 	return (*raftfsm.Node)(reflect.ValueOf(s).Elem().FieldByName("node").UnsafePointer())
 }
 
-// look reports whether the wait ends with an applied entry.
+// look checks the state after an applied log entry. ends reports whether the aim is reached or an error has
+// occurred.
 func (a *armed) look(e *raftfsm.Effects) (found catch, ends bool) {
 	if !a.node.IsLeader() {
 		return catch{err: errors.New("the node does not lead")}, true
@@ -143,7 +151,14 @@ func (a *armed) look(e *raftfsm.Effects) (found catch, ends bool) {
 	}
 	c := &found.census
 	found.err = a.node.Store().View(func(r *store.Reader) error { return a.count(r, c) })
-	return found, found.err != nil || a.Migration && c.Packed > 0 || !a.Migration && c.Passed >= a.Jobs && c.Witness != ""
+	switch {
+	case found.err != nil:
+		return found, true
+	case a.Migration:
+		return found, c.Packed > 0
+	default:
+		return found, c.Passed >= a.Jobs && c.Witness != ""
+	}
 }
 
 // count fills in a census.
@@ -157,13 +172,18 @@ func (a *armed) count(r *store.Reader, c *Census) error {
 		if err != nil {
 			return false, err
 		}
-		if jobs++; jobs == 1 || s.NextDue < earliest {
+		jobs++
+		if jobs == 1 || s.NextDue < earliest {
 			earliest, c.Waiting = s.NextDue, 0
 		}
 		if s.NextDue == earliest {
 			c.Waiting++
 		}
-		if a.Migration && !a.fired[id] && s.NextDue >= c.Due || !a.Migration && s.NextDueIsPacked && s.NextDue == earliest {
+		isWitness := s.NextDueIsPacked && s.NextDue == earliest
+		if a.Migration {
+			isWitness = !a.fired[id] && s.NextDue >= c.Due
+		}
+		if isWitness {
 			c.Witness, c.Due = id, s.NextDue
 		}
 		if s.NextDueIsPacked {
