@@ -1,8 +1,8 @@
 // Kubernetes is a node of a cluster, for a StatefulSet, a Deployment or Compose. docs/kubernetes.md describes
 // the manifests. The environment has:
 //
-//	CHRONOS_PEERS    a name with the address of every node
-//	CHRONOS_SECRETS  those of the cluster
+//	CHRONOS_PEERS    a DNS name that resolves to the addresses of all nodes
+//	CHRONOS_SECRETS  the secrets of the cluster, separated by spaces
 //	CHRONOS_BACKUPS  s3://BUCKET/PREFIX, or a directory that all nodes share
 //	CHRONOS_ZONE     what may fail together with this node, such as its machine
 //	CHRONOS_TOKEN    for the command chronos; without it, nobody has access
@@ -40,7 +40,8 @@ var (
 )
 
 func main() {
-	if flag.Parse(); *secret {
+	flag.Parse()
+	if *secret {
 		key := make([]byte, 32)
 		_, _ = rand.Read(key) // never fails
 		fmt.Printf("apiVersion: v1\nkind: Secret\nmetadata: {name: chronos}\nstringData: {secrets: %q, token: %q}\n",
@@ -81,12 +82,15 @@ func run() error {
 		return errors.Join(err, s.Close())
 	}
 	go func() { slog.Error("no API", "error", http.ListenAndServe(*admin, api)) }()
-	s.Func("report", chronos.Every(time.Minute), func(context.Context) error { _, err := fmt.Println("report"); return err })
+	s.Func("report", chronos.Every(time.Minute), func(context.Context) error {
+		_, err := fmt.Println("report")
+		return err
+	})
 	return errors.Join(s.Run(ctx), s.Close())
 }
 
-// backupStore returns the store at a place. The credentials for a bucket come from the usual variables, or from the
-// role of the pod.
+// backupStore returns the store for a directory or an s3:// URL. The credentials for a bucket come from AWS's
+// environment variables, or from the role of the pod.
 func backupStore(place string) (backup.Store, error) {
 	if place == "" {
 		return nil, errors.New("CHRONOS_BACKUPS is empty; set it to s3://BUCKET/PREFIX, or to a directory that all nodes share")

@@ -10,7 +10,7 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// A tenant is a seller with customers and products of its own.
+// tenantName matches the valid names of tenants. A tenant is a seller with customers and products of its own.
 var tenantName = regexp.MustCompile(`^[a-z0-9-]{1,64}$`)
 
 func checkTenant(name string) error {
@@ -62,14 +62,15 @@ func (p *shop) postAnnouncement(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// announce triggers a newsletter for each customer of the tenant. Their group is the tenant: groups take turns, so a
-// tenant with a million customers delays no other.
+// announce triggers a newsletter for each customer of the tenant. All these items are in the tenant's group.
+// Groups take turns, so a tenant with a million customers delays no other tenant.
 func (p *shop) announce(ctx context.Context, x chronos.Execution, ref announcementRef) error {
-	return walk(ctx, func(after int64) ([]int64, error) {
+	nextPage := func(after int64) ([]int64, error) {
 		return column[int64](ctx, p.db, `
 			SELECT c.id FROM announcements a JOIN customers c ON c.tenant = a.tenant
 			WHERE a.id = $1 AND c.id > $2 AND c.id <= a.last_customer ORDER BY c.id LIMIT $3`, ref.Announcement, after, pageSize)
-	}, func(customers []int64) error {
+	}
+	return walk(ctx, nextPage, func(customers []int64) error {
 		mails := make([]newsletterRef, len(customers))
 		for i, id := range customers {
 			mails[i] = newsletterRef{ref.Announcement, id}
@@ -85,7 +86,8 @@ func (m newsletterRef) key() string {
 	return fmt.Sprint("newsletter/", m.Announcement, "/", m.Customer)
 }
 
-// sendNewsletter has an item in the tenant's group, which the erasure of a customer leaves. All it has of them is the ID.
+// sendNewsletter mails an announcement to one customer. Its item is in the tenant's group, so erasing the
+// customer does not remove the item. But the item has only the customer's ID.
 func (p *shop) sendNewsletter(ctx context.Context, _ chronos.Execution, ref newsletterRef) error {
 	m := message{Subject: "News"}
 	err := p.db.QueryRowContext(ctx, `SELECT c.email, a.text FROM customers c, announcements a WHERE c.id = $1 AND a.id = $2`, ref.Customer, ref.Announcement).Scan(&m.To, &m.Text)

@@ -57,8 +57,8 @@ func parseConfig(args []string, env func(string) string, usage io.Writer) (confi
 	if err := flags.Parse(args); err != nil {
 		return c, err
 	}
-	// Made-up customers place orders and delete accounts, so they do not come uninvited to a shop that may be real.
-	if c.role == roleAll && c.sqlite+c.postgres+c.mail == "" {
+	// Made-up customers place orders and delete accounts, so they are off by default in a shop that may be real.
+	if c.role == roleAll && c.sqlite == "" && c.postgres == "" && c.mail == "" {
 		given := false
 		flags.Visit(func(f *flag.Flag) { given = given || f.Name == "customers" })
 		if !given {

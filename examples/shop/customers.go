@@ -17,7 +17,8 @@ type customerRef struct {
 	Customer int64 `json:"customer"`
 }
 
-// group is that of the customer's items in every job, so that one call of Erase finds them all.
+// group returns the group of the customer's items. All jobs use the same name, so that one call of Erase finds
+// all items.
 func (c customerRef) group() string { return fmt.Sprint("customer-", c.Customer) }
 
 type customer struct {
@@ -102,8 +103,8 @@ func (p *shop) deleteCustomer(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// erase makes Chronos forget a customer: the work that waits, and the history with its errors and logs. If a restore
-// brings these back, the outbox repeats this item.
+// erase makes Chronos forget a customer: the work that waits, and the history with its errors and logs. If a
+// restore brings the data back, the outbox repeats the erasure.
 func (p *shop) erase(ctx context.Context, _ chronos.Execution, ref customerRef) error {
 	if _, err := p.scheduler.Erase(ctx, ref.group()); err != nil {
 		return err

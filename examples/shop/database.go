@@ -15,10 +15,13 @@ import (
 //go:embed schema.sql
 var schema string
 
-// openDatabase opens PostgreSQL if it has a connection string, and otherwise SQLite. It creates the tables in a new database.
+// openDatabase opens PostgreSQL if postgres is a connection string, and otherwise the SQLite file. It creates
+// the tables in a new database.
 func openDatabase(ctx context.Context, file, postgres string) (*sql.DB, error) {
-	// The lock is for processes that start together.
-	driver, source, tables, connections := "pgx", postgres, "SELECT pg_advisory_xact_lock(1);\n"+schema, 16
+	driver := "pgx"
+	source := postgres
+	connections := 16
+	tables := "SELECT pg_advisory_xact_lock(1);\n" + schema // processes that start together take turns
 	if postgres == "" {
 		// SQLite has one writer at a time, so transactions lock the file from their beginning, and wait for each other.
 		driver, connections = "sqlite", 1
@@ -31,7 +34,8 @@ func openDatabase(ctx context.Context, file, postgres string) (*sql.DB, error) {
 	}
 	db.SetMaxOpenConns(connections)
 	db.SetMaxIdleConns(connections)
-	// Even with IF NOT EXISTS, CREATE INDEX waits for all writers, and holds up new ones. The tables come all at once.
+	// Skip the schema if the tables exist: even with IF NOT EXISTS, CREATE INDEX waits for all writers, and blocks
+	// new writers. One transaction creates all tables, so it suffices to look for one.
 	if _, err := db.ExecContext(ctx, `SELECT 1 FROM outbox LIMIT 1`); err == nil {
 		return db, nil
 	}
@@ -45,7 +49,7 @@ func openDatabase(ctx context.Context, file, postgres string) (*sql.DB, error) {
 	return db, nil
 }
 
-// inTransaction commits what change has done, unless it fails.
+// inTransaction calls change in a transaction, and commits unless change fails.
 func inTransaction(ctx context.Context, db *sql.DB, change func(*sql.Tx) error) error {
 	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
@@ -75,7 +79,8 @@ func column[T any](ctx context.Context, db *sql.DB, query string, args ...any) (
 	return values, rows.Err()
 }
 
-// unlessGone returns nil for a row that is missing. A handler then has nothing left to do, as after an erasure.
+// unlessGone returns err, or nil if err means that a row is missing. A handler then has nothing left to do, as
+// after an erasure.
 func unlessGone(err error) error {
 	if errors.Is(err, sql.ErrNoRows) {
 		return nil

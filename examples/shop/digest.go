@@ -11,14 +11,15 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// digestJob is the ID of the customer's own job.
+// digestJob returns the ID of the job that sends the customer's digest.
 func (c customerRef) digestJob() string { return fmt.Sprint("digest/", c.Customer) }
 
 func digestSchedule(at, zone string) chronos.Schedule {
 	return chronos.Cron("CRON_TZ=" + zone + " " + at)
 }
 
-// bookDigests stores the jobs of customers, in one write. It changes nothing for those who have theirs.
+// bookDigests stores a digest job for each customer, in one write. A job that is already up to date stays
+// unchanged.
 func (p *shop) bookDigests(ctx context.Context, customers []int64) error {
 	var jobs []chronos.Job
 	for _, id := range customers {
@@ -29,7 +30,7 @@ func (p *shop) bookDigests(ctx context.Context, customers []int64) error {
 			return err
 		}
 		ref := customerRef{id}
-		payload, _ := json.Marshal(ref) // a number cannot fail
+		payload, _ := json.Marshal(ref) // encoding a number cannot fail
 		jobs = append(jobs, chronos.Job{
 			ID: ref.digestJob(), Handler: "digest", Payload: payload,
 			Schedule: digestSchedule(p.digestAt, c.zone),
@@ -37,7 +38,7 @@ func (p *shop) bookDigests(ctx context.Context, customers []int64) error {
 			// Nobody wants the morning's digest at night: it starts within six hours, and is tried for six more.
 			StartDeadline: 6 * time.Hour,
 			Retry:         chronos.Retry{MaxAttempts: 100, Max: 10 * time.Minute, MaxElapsed: 6 * time.Hour},
-			// All customers of a zone are due at once, and the mail server takes only so many.
+			// All customers of a zone are due at once, which would overload the mail server.
 			Concurrency: chronos.Concurrency{Key: "digests", Limit: 32},
 			Priority:    -10,
 		})
@@ -46,11 +47,13 @@ func (p *shop) bookDigests(ctx context.Context, customers []int64) error {
 	return err
 }
 
-// rebookDigests gives a changed definition to the customers who signed up before it, and to any who lack theirs.
+// rebookDigests stores the digest jobs of all customers again. That applies a changed definition to existing
+// customers, and creates missing jobs.
 func (p *shop) rebookDigests(ctx context.Context, _ chronos.Execution, _ struct{}) error {
-	return walk(ctx, func(after int64) ([]int64, error) {
+	nextPage := func(after int64) ([]int64, error) {
 		return column[int64](ctx, p.db, `SELECT id FROM customers WHERE id > $1 ORDER BY id LIMIT $2`, after, pageSize)
-	}, func(customers []int64) error { return p.bookDigests(ctx, customers) })
+	}
+	return walk(ctx, nextPage, func(customers []int64) error { return p.bookDigests(ctx, customers) })
 }
 
 func (p *shop) digest(ctx context.Context, x chronos.Execution, ref customerRef) error {

@@ -13,7 +13,7 @@ import (
 // dripMails go to a new customer who has not acted yet.
 var dripMails = []struct {
 	name          string
-	days          int // after the one before
+	days          int // after the previous mail, or the signup
 	subject, text string
 }{
 	{"tips", 1, "Three tips", "Search by any word of a description."},
@@ -21,14 +21,15 @@ var dripMails = []struct {
 	{"offer", 4, "Ten percent off", "For your first order."},
 }
 
-// drip is one execution that lasts a week. It holds no goroutine while it sleeps, and goes on after a deployment.
+// drip sends dripMails to a customer, in one execution that lasts a week. It holds no goroutine while it
+// sleeps, and goes on after a deployment.
 func (p *shop) drip(ctx context.Context, _ chronos.Execution, ref customerRef) error {
 	for _, m := range dripMails {
 		if err := chronos.Sleep(ctx, "before "+m.name, time.Duration(m.days)*p.day); err != nil {
 			return err
 		}
 		sent, err := chronos.Step(ctx, m.name, func(ctx context.Context) (bool, error) {
-			// stopDrip may be on its way, so the database has the last word.
+			// Ask the database, because the customer may have acted although stopDrip has not run yet.
 			c, err := p.customer(ctx, ref.Customer)
 			if err != nil || c.acted {
 				return false, unlessGone(err)
@@ -47,7 +48,9 @@ func (p *shop) postActivate(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := inTransaction(r.Context(), p.db, func(tx *sql.Tx) error { return noteAction(r.Context(), tx, customerRef{id}) }); err != nil {
+	ctx := r.Context()
+	err = inTransaction(ctx, p.db, func(tx *sql.Tx) error { return noteAction(ctx, tx, customerRef{id}) })
+	if err != nil {
 		return err
 	}
 	w.WriteHeader(http.StatusNoContent)
@@ -65,7 +68,7 @@ func noteAction(ctx context.Context, tx *sql.Tx, ref customerRef) error {
 	return enqueue(ctx, tx, jobStopDrip, ref.group(), ref)
 }
 
-// stopDrip ends the customer's drip, also in its sleep.
+// stopDrip cancels the customer's drip, even while it sleeps.
 func (p *shop) stopDrip(ctx context.Context, _ chronos.Execution, ref customerRef) error {
 	_, err := p.scheduler.CancelGroup(ctx, jobDrip, ref.group())
 	return err

@@ -13,12 +13,13 @@ import (
 // errInvalid marks a request that its sender has to correct.
 var errInvalid = errors.New("invalid request")
 
-// endpoint is a handler that may fail. A row that is missing makes a 404.
+// endpoint is an HTTP handler that returns an error. errInvalid becomes status 400, and a missing row 404.
 type endpoint func(http.ResponseWriter, *http.Request) error
 
 func (e endpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, 64<<10)
-	switch err := e(w, r); {
+	err := e(w, r)
+	switch {
 	case err == nil:
 	case errors.Is(err, errInvalid):
 		http.Error(w, err.Error(), http.StatusBadRequest)
@@ -42,7 +43,7 @@ func readJSON[T any](r *http.Request) (body T, err error) {
 func writeJSON[T any](w http.ResponseWriter, status int, body T) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(body) // the caller has gone
+	_ = json.NewEncoder(w).Encode(body) // it fails only if the caller has gone
 }
 
 // created is the answer to a request that has added a row.

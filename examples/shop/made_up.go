@@ -35,7 +35,7 @@ var (
 	madeUpZones    = []string{"Europe/Berlin", "America/New_York", "Asia/Tokyo", "Asia/Kolkata", "Australia/Sydney", "America/Sao_Paulo"}
 )
 
-// crowd plays customers and sellers. Like real ones, they change the shop only through its routes.
+// crowd plays customers and sellers. Like real people, they change the shop only through its routes.
 type crowd struct {
 	db   *sql.DB
 	shop string // its URL
@@ -46,7 +46,8 @@ type crowd struct {
 func playCustomers(ctx context.Context, db *sql.DB, shop string, size int) {
 	c := crowd{db, shop, size}
 	err := c.open(ctx)
-	for tick := time.Tick(250 * time.Millisecond); ctx.Err() == nil; {
+	tick := time.Tick(250 * time.Millisecond)
+	for ctx.Err() == nil {
 		if err != nil {
 			slog.Warn("shop: a made-up request failed", "error", err)
 		}
@@ -91,13 +92,15 @@ func (c crowd) open(ctx context.Context) error {
 	return c.announce(ctx, "acme")
 }
 
-// act lets somebody do something. Customers leave as often as they come, and the first one stays.
+// act makes one random request. A new customer replaces each customer who leaves. The first customer, who has
+// ordered the piano, stays.
 func (c crowd) act(ctx context.Context) error {
 	ids, err := column[int64](ctx, c.db, `SELECT id FROM customers WHERE id > 1 AND email LIKE '%@example.com' ORDER BY id DESC LIMIT $1`, c.size)
 	if err != nil {
 		return err
 	}
-	switch chance := rand.N(1000); {
+	chance := rand.N(1000)
+	switch {
 	case len(ids) < max(c.size-1, 1):
 		_, err = c.signUp(ctx, pick(madeUpTenants))
 	case chance < 30:

@@ -23,7 +23,7 @@ type mailer struct {
 func newMailer(url, token string, transport http.RoundTripper) *mailer {
 	return &mailer{url, token, &http.Client{
 		Transport: transport,
-		// A redirect would turn the POST into a GET, whose success is no mail.
+		// A redirect would turn the POST into a GET, which can succeed without sending the mail.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
 }
@@ -41,11 +41,13 @@ type message struct {
 	Text    string `json:"text"`
 }
 
-// passingRefusals are not the mail's fault: a token that is being replaced, the same key in flight, or a busy server.
+// passingRefusals are the 4xx statuses that deserve a retry: the token is being replaced, a request with the
+// same key is in flight, or the server is busy.
 var passingRefusals = []int{http.StatusUnauthorized, http.StatusRequestTimeout, http.StatusConflict, http.StatusTooManyRequests}
 
-// send sends a mail, unless one with this key has been sent. The key is not the ID of the execution, because an item
-// that the outbox repeats after a restore has a new one. The errors leave out the server's text, which may quote the address.
+// send sends a mail, unless the server has already sent a mail with this key. Do not use the ID of the
+// execution as the key: an item that the outbox repeats after a restore gets a new ID. The errors leave out the
+// server's text, which may quote the address.
 func (m *mailer) send(ctx context.Context, key string, mail message) error {
 	body, err := json.Marshal(mail)
 	if err != nil {
@@ -60,11 +62,13 @@ func (m *mailer) send(ctx context.Context, key string, mail message) error {
 	req.Header.Set("Authorization", "Bearer "+m.token)
 	resp, err := m.client.Do(req)
 	if err != nil {
-		return fmt.Errorf("mail server: %w", errors.Unwrap(err)) // errors stay in the history, and the outer one quotes the URL, which may have a secret
+		// Errors stay in the history, so drop the *url.Error: it quotes the URL, which may contain a secret.
+		return fmt.Errorf("mail server: %w", errors.Unwrap(err))
 	}
 	defer resp.Body.Close()
 	_, _ = io.CopyN(io.Discard, resp.Body, 64<<10) // so that the connection serves the next mail
-	switch code := resp.StatusCode; {
+	code := resp.StatusCode
+	switch {
 	case code < 300:
 		return nil
 	case code < 400, code >= 500, slices.Contains(passingRefusals, code):

@@ -34,7 +34,8 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
-	if err = setUp(c); err == nil {
+	err = setUp(c)
+	if err == nil {
 		err = run(ctx, c, os.Stdout)
 	}
 	if err != nil {
@@ -43,7 +44,8 @@ func main() {
 	}
 }
 
-// setUp prepares the directory and the log. Made-up customers would push the addresses off the screen, so with them the log is a file.
+// setUp prepares the directory and the log. With made-up customers, the log goes to a file, because its lines
+// would push the shop's URLs off the screen.
 func setUp(c config) (err error) {
 	if err := os.MkdirAll(c.dir, 0o750); err != nil {
 		return err

@@ -75,8 +75,8 @@ func (p *shop) fulfill(ctx context.Context, _ chronos.Execution, ref orderRef) e
 	return nil
 }
 
-// reserve takes the goods from the stock. If the process dies before the step is saved, it runs again, and finds no
-// order with the status "placed".
+// reserve takes the goods from the stock. If the process dies before Chronos saves the step, reserve runs
+// again. It then finds no order with the status "placed", and takes nothing.
 func (p *shop) reserve(ctx context.Context, order int64) error {
 	return inTransaction(ctx, p.db, func(tx *sql.Tx) error {
 		var product, quantity, left int64
@@ -86,7 +86,7 @@ func (p *shop) reserve(ctx context.Context, order int64) error {
 		}
 		err = tx.QueryRowContext(ctx, `UPDATE products SET stock = stock - $1 WHERE id = $2 AND stock >= $1 RETURNING stock`, quantity, product).Scan(&left)
 		if errors.Is(err, sql.ErrNoRows) {
-			// No retry fills the shelf. A person does, and then redrives the order.
+			// A retry would not help. A person has to restock the product, and then redrive the order.
 			return chronos.Permanent(fmt.Errorf("order %d wants %d of product %d, which is out of stock", order, quantity, product))
 		}
 		if err == nil {
@@ -110,7 +110,8 @@ func (p *shop) ship(ctx context.Context, order int64) error {
 	})
 }
 
-// confirm is a job of its own, so that trouble with mail holds no parcel.
+// confirm tells the customer that an order has shipped. It is a job of its own, so that a failing mail server
+// delays no shipment.
 func (p *shop) confirm(ctx context.Context, _ chronos.Execution, ref orderRef) error {
 	m := message{Subject: fmt.Sprintf("Order %d has shipped", ref.Order), Text: "It is on its way."}
 	err := p.db.QueryRowContext(ctx, `SELECT c.email FROM orders o JOIN customers c ON c.id = o.customer WHERE o.id = $1`, ref.Order).Scan(&m.To)

@@ -28,11 +28,11 @@ func enqueue[T any](ctx context.Context, tx *sql.Tx, job, group string, payload 
 	return err
 }
 
-// relay passes the items of the outbox to Chronos, those of each job in order. Each has a key, so it
-// makes one execution however often it is passed.
+// relay passes the items of the outbox to Chronos, in order within each job. Each item has a key, so it creates
+// one execution however often relay passes it.
 func (p *shop) relay(ctx context.Context, _ chronos.Execution, _ struct{}) error {
-	// A restore has lost the items that came after its backup. They go first, so that no new order overtakes them.
-	// The minute allows for clocks that differ.
+	// A restore loses the items that were passed after its backup. Mark them as waiting first, so that no new
+	// order overtakes them. The extra minute allows for clocks that differ.
 	if r := p.scheduler.Status().Restored; r != nil && !r.Complete {
 		err := p.inPages(ctx, `
 			UPDATE outbox SET passed_at = 0
@@ -45,7 +45,7 @@ func (p *shop) relay(ctx context.Context, _ chronos.Execution, _ struct{}) error
 	if err != nil {
 		return err
 	}
-	// A job that the workers do not have yet holds up no other.
+	// Go on after an error, so that a job that the workers have not defined yet does not block the other jobs.
 	var failures []error
 	for _, job := range jobs {
 		if err := p.relayJob(ctx, job); err != nil {
@@ -66,7 +66,7 @@ func (p *shop) relayJob(ctx context.Context, job string) error {
 		}
 		now := time.Now().UnixMilli()
 		err = inTransaction(ctx, p.db, func(tx *sql.Tx) error {
-			// Not a range of IDs: a slow transaction may have committed one in between.
+			// Update each ID, not their range: a slow transaction may have added an item within the range meanwhile.
 			for _, id := range ids {
 				if _, err := tx.ExecContext(ctx, `UPDATE outbox SET passed_at = $1 WHERE id = $2`, now, id); err != nil {
 					return err
@@ -108,8 +108,8 @@ func (p *shop) pruneOutbox(ctx context.Context, _ chronos.Execution, _ struct{})
 		WHERE id IN (SELECT id FROM outbox WHERE passed_at >= $1 AND passed_at < $2 LIMIT $3)`, time.UnixMilli(1), time.Now().Add(-memory))
 }
 
-// inPages repeats a statement about the items that were passed in a period, until it finds no more. One statement for
-// millions of rows would meet the timeout, and be rolled back each time.
+// inPages repeats an SQL statement until it affects fewer than pageSize rows. Its parameters are from, to and
+// pageSize. A single statement for millions of rows would time out, and be rolled back each time.
 func (p *shop) inPages(ctx context.Context, statement string, from, to time.Time) error {
 	for {
 		result, err := p.db.ExecContext(ctx, statement, from.UnixMilli(), to.UnixMilli(), pageSize)

@@ -38,7 +38,7 @@ func run(ctx context.Context, c config, out io.Writer) (err error) {
 	mux := http.NewServeMux()
 	var started atomic.Bool
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		if !started.Load() { // the route may still come, and callers repeat a request after this status
+		if !started.Load() { // the route may not be registered yet; clients retry after status 503
 			http.Error(w, "starting", http.StatusServiceUnavailable)
 			return
 		}

@@ -27,7 +27,7 @@ type productRef struct {
 
 func (r productRef) group() string { return fmt.Sprint("product-", r.Product) }
 
-// indexWith makes a process with a scheduler trigger the job directly.
+// indexWith sets p.triggerIndex for a process with a scheduler, which triggers the job directly.
 func (p *shop) indexWith(job *chronos.TypedJob[productRef]) {
 	p.triggerIndex = func(ctx context.Context, ref productRef) error {
 		_, err := job.Trigger(ctx, ref, chronos.TriggerRequest{Group: ref.group(), Replace: true, At: time.Now().Add(indexQuiet), MaxDelay: indexMaxDelay})
@@ -35,7 +35,7 @@ func (p *shop) indexWith(job *chronos.TypedJob[productRef]) {
 	}
 }
 
-// indexThrough makes the web tier do the same through the workers' API.
+// indexThrough sets p.triggerIndex for the web tier, which triggers the job through the workers' API.
 func (p *shop) indexThrough(workers *chronosclient.Client) {
 	job := chronosclient.For[productRef](workers, jobIndex)
 	p.triggerIndex = func(ctx context.Context, ref productRef) error {
@@ -50,7 +50,8 @@ type product struct {
 	Stock       int64  `json:"stock"`
 }
 
-// putProduct needs no outbox: if its trigger gets lost, indexStale makes up for it.
+// putProduct stores a product, and triggers its indexing. It needs no outbox, because indexStale repeats a lost
+// trigger.
 func (p *shop) putProduct(w http.ResponseWriter, r *http.Request) error {
 	tenant := r.PathValue("tenant")
 	if err := checkTenant(tenant); err != nil {
@@ -77,7 +78,7 @@ func (p *shop) putProduct(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// index replaces the words of a product.
+// index replaces the words of a product in the search index.
 func (p *shop) index(ctx context.Context, _ chronos.Execution, ref productRef) error {
 	return inTransaction(ctx, p.db, func(tx *sql.Tx) error {
 		var text string
@@ -88,7 +89,8 @@ func (p *shop) index(ctx context.Context, _ chronos.Execution, ref productRef) e
 		if _, err := tx.ExecContext(ctx, `DELETE FROM words WHERE product = $1`, ref.Product); err != nil {
 			return err
 		}
-		for word := range strings.FieldsFuncSeq(strings.ToLower(text), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }) {
+		isSeparator := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }
+		for word := range strings.FieldsFuncSeq(strings.ToLower(text), isSeparator) {
 			if _, err := tx.ExecContext(ctx, `INSERT INTO words (product, word) VALUES ($1, $2) ON CONFLICT DO NOTHING`, ref.Product, word); err != nil {
 				return err
 			}
@@ -97,7 +99,8 @@ func (p *shop) index(ctx context.Context, _ chronos.Execution, ref productRef) e
 	})
 }
 
-// indexStale finds the products whose trigger was lost, in an outage of the workers or with a restore.
+// indexStale triggers the indexing of products whose trigger was lost, in an outage of the workers or by a
+// restore.
 func (p *shop) indexStale(ctx context.Context, _ chronos.Execution, _ struct{}) error {
 	stale, err := column[int64](ctx, p.db, `SELECT id FROM products WHERE indexed <> version`)
 	if err != nil {

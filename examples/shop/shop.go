@@ -11,9 +11,9 @@ import (
 
 // shop has what requests and jobs share. Each feature has a file with its requests and its handlers.
 //
-// Two rules make every job safe to repeat, to delay, and to restore from a backup. A payload has only IDs, and the
-// handler asks the database whether the work is still wanted. Each effect has a name that comes from those IDs: the
-// status of an order, or the idempotency key of a mail.
+// Two rules make every job safe to repeat, to delay, and to restore from a backup. First, a payload has only
+// IDs, and the handler asks the database whether the work is still wanted. Second, each effect is recorded
+// under those IDs, so that it happens once: in the status of an order, or as the idempotency key of a mail.
 type shop struct {
 	db   *sql.DB
 	mail *mailer
@@ -49,7 +49,7 @@ func (p *shop) route(mux *http.ServeMux) {
 	mux.Handle("GET /search", endpoint(p.getSearch))
 }
 
-// defineJobs has all jobs of the shop. Workers and tests call it at every start.
+// defineJobs defines all jobs of the shop. Workers and tests call it at every start.
 func (p *shop) defineJobs(s *chronos.Scheduler) error {
 	p.scheduler = s
 
@@ -78,7 +78,8 @@ func (p *shop) defineJobs(s *chronos.Scheduler) error {
 	p.indexWith(chronos.Define(s, job(jobIndex), p.index))
 	chronos.Define(s, chronos.Job{ID: "index-stale", Schedule: chronos.Every(time.Hour), RunAtStart: true, Retry: retry}, p.indexStale)
 
-	// The next due time is the retry of these. If they keep failing, SucceedWithin raises an alert.
+	// These two jobs need no Retry, because they are soon due again. If they keep failing, SucceedWithin raises an
+	// alert.
 	chronos.Define(s, chronos.Job{
 		ID: "outbox", Schedule: chronos.Every(p.relayEvery), SucceedWithin: 60 * p.relayEvery,
 		Priority: 10, Timeout: time.Minute,

@@ -7,8 +7,8 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// walk takes a handler through any number of IDs, a page at a time. After a failure or a deployment, the next attempt
-// goes on with the page that was not done, so visit has to be safe to repeat.
+// walk calls visit for each page of IDs, and then saves a checkpoint. After a failure or a deployment, the next
+// attempt continues with the unfinished page, so visit has to be safe to repeat.
 func walk(ctx context.Context, page func(after int64) ([]int64, error), visit func([]int64) error) error {
 	var after int64
 	if last, ok := chronos.LastCheckpoint(ctx); ok {

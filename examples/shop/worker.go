@@ -36,14 +36,16 @@ func startWorker(ctx context.Context, c config, p *shop, mux *http.ServeMux) (wo
 	registry.MustRegister(metrics)
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
 
-	// A directory that -backups names must exist: otherwise a volume that is not mounted would look like one without backups.
+	// Create only the default directory. If -backups names a volume that is not mounted, a new directory would
+	// look as if there were no backups.
 	if c.backups == "" {
 		c.backups = filepath.Join(c.dir, "backups")
 		if err := os.MkdirAll(c.backups, 0o700); err != nil {
 			return worker{}, err
 		}
 	}
-	// An empty scheduler beside a database that has passed it work would end all drips and digests without a word.
+	// Require a backup once the outbox has passed work to Chronos. Starting empty would silently end all drips and
+	// digests.
 	passed, err := column[int64](ctx, p.db, `SELECT id FROM outbox WHERE passed_at > 0 LIMIT 1`)
 	if err != nil {
 		return worker{}, err
@@ -74,7 +76,8 @@ func startWorker(ctx context.Context, c config, p *shop, mux *http.ServeMux) (wo
 		AllowPayloads: true, // they have only IDs
 		AllowRecover:  true, AllowRemoveMember: true,
 	})
-	if err = cmp.Or(err, p.defineJobs(s)); err != nil {
+	err = cmp.Or(err, p.defineJobs(s))
+	if err != nil {
 		return worker{}, errors.Join(err, s.Close())
 	}
 	mux.Handle("/chronos/", http.StripPrefix("/chronos", api))

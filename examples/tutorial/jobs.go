@@ -13,7 +13,7 @@ import (
 // Mail is a payload. Chronos stores its exported fields as JSON.
 type Mail struct{ To, Text string }
 
-// sendMail stands for your mail provider, who has trouble with Bob.
+// sendMail stands in for your mail provider. The first two attempts for Bob fail.
 func sendMail(_ context.Context, x chronos.Execution, m Mail) error {
 	slog.Info("sending", "to", m.To, "text", m.Text, "attempt", x.Attempt)
 	if m.To == "bob" && x.Attempt < 3 {

@@ -48,7 +48,10 @@ func run() error {
 func serve(ctx context.Context, s *chronos.Scheduler, server *http.Server) (err error) {
 	jobs, stopJobs := context.WithCancel(context.Background()) // not ctx, because the jobs stop last
 	ran, served := make(chan error, 1), make(chan error, 1)
-	go func() { ran <- s.Run(jobs); close(ran) }()
+	go func() {
+		ran <- s.Run(jobs)
+		close(ran) // the last line may receive a second time
+	}()
 	go func() { served <- server.ListenAndServe() }()
 	select {
 	case <-ctx.Done():
