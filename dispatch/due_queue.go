@@ -11,7 +11,7 @@ import (
 // take turns, and so do the start times of one handler: a crowd does not delay a job that is due later.
 type dueQueue struct {
 	queues map[queueKey]*handlerQueue
-	turns  []*handlerQueue // those with attempts, in the order in which they are tried
+	turns  []*handlerQueue // the queues that have attempts, in the order in which they are tried
 	size   int
 	clock  uint64 // counts the turns that were given
 }
@@ -38,7 +38,7 @@ type dueBatch struct {
 	attempts []*Attempt
 }
 
-// queueOf returns the handler's queue of an attempt.
+// queueOf returns the queue for an attempt's handler and priority, and creates it if needed.
 func (q *dueQueue) queueOf(a *Attempt) *handlerQueue {
 	key := queueKey{a.Handler, a.Priority}
 	if a.Webhook != nil {
@@ -66,7 +66,7 @@ func (q *dueQueue) add(h *handlerQueue, a *Attempt) {
 	q.size++
 }
 
-// giveLastTurn puts a handler's queue behind all others with its priority or a higher one.
+// giveLastTurn puts h behind all queues with the same or a higher priority.
 func (q *dueQueue) giveLastTurn(h *handlerQueue) {
 	q.clock++
 	h.since = q.clock
@@ -77,7 +77,7 @@ func (q *dueQueue) giveLastTurn(h *handlerQueue) {
 	q.turns = slices.Insert(q.turns, at, h)
 }
 
-// mostNeglected returns the handler's queue that has waited longest for its turn. There must be one.
+// mostNeglected returns the queue that has waited longest for its turn. q.turns must not be empty.
 func (q *dueQueue) mostNeglected() *handlerQueue {
 	return slices.MinFunc(q.turns, func(a, b *handlerQueue) int { return cmp.Compare(a.since, b.since) })
 }
@@ -93,13 +93,14 @@ func (q *dueQueue) remove(a *Attempt) {
 	h := a.queue
 	a.isDue = false
 	q.size--
-	if h.size--; h.size == 0 {
+	h.size--
+	if h.size == 0 {
 		h.batches, h.newest = nil, nil
 		q.takeTurn(h)
 	}
 }
 
-// take removes and returns the next attempt of a queue that has one.
+// take removes and returns the next attempt of h, which must not be empty.
 func (q *dueQueue) take(h *handlerQueue) *Attempt {
 	for {
 		b := h.batches[0]
@@ -113,7 +114,8 @@ func (q *dueQueue) take(h *handlerQueue) *Attempt {
 		if !a.isDue {
 			continue
 		}
-		if q.remove(a); h.size > 0 && len(q.turns) > 1 {
+		q.remove(a)
+		if h.size > 0 && len(q.turns) > 1 {
 			q.takeTurn(h)
 			q.giveLastTurn(h)
 		}

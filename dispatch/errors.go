@@ -57,8 +57,9 @@ func (e *retryError) Error() string {
 
 func (e *retryError) Unwrap() error { return e.err }
 
-// describedError gives a cause another text. It has no Unwrap, because error trackers print the whole chain, and
-// the cause of a webhook's failure may quote a secret.
+// describedError replaces the text of an error, while errors.Is and errors.As still find the cause. It has no
+// Unwrap, because error trackers print the whole chain, and the cause of a webhook's failure may quote a
+// secret.
 type describedError struct {
 	text  string
 	cause error // may be nil

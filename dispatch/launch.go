@@ -42,8 +42,8 @@ func (d *Dispatcher) addStartersLocked(n int) {
 	}
 }
 
-// startDelayed looks at the attempts that the pacer has delayed, because a handler has returned or the
-// load is known.
+// startDelayed tries again to start the attempts that the pacer has delayed. It is called when a handler has
+// returned, and when a new estimate of the load is ready.
 func (d *Dispatcher) startDelayed() {
 	if !d.delayed.Load() {
 		return
@@ -79,9 +79,10 @@ func (d *Dispatcher) startNext() {
 func (d *Dispatcher) takeNext() (a *Attempt, more, yield bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if a = d.takeAdmittedLocked(); a == nil && d.starters == 1 && d.due.size > 0 {
+	a = d.takeAdmittedLocked()
+	if a == nil && d.starters == 1 && d.due.size > 0 {
 		d.delayed.Store(true)
-		a = d.takeAdmittedLocked() // a handler that has returned meanwhile has not seen delayed
+		a = d.takeAdmittedLocked() // try again: a handler may have returned just before d.delayed was set
 		d.delayed.Store(a == nil)
 	}
 	if a != nil {
@@ -92,7 +93,7 @@ func (d *Dispatcher) takeNext() (a *Attempt, more, yield bool) {
 		d.starts++
 		more, yield = d.due.size > 0, d.starts%yieldEvery == 0
 		if more && d.starters < d.pacer.processors && d.pacer.admitsQuick(a.queue) {
-			d.addStartersLocked(d.starters + 1) // in place of one that has ended at a delay
+			d.addStartersLocked(d.starters + 1) // replaces a starter that ended when the pacer delayed attempts
 		}
 	}
 	if !more {
@@ -128,8 +129,8 @@ func (d *Dispatcher) takeAdmittedLocked() *Attempt {
 	return nil
 }
 
-// expectCallsLocked sets how many attempts in the queue of due ones count as pending calls: all while
-// starters are at work, and none while they are delayed.
+// expectCallsLocked sets how many attempts in d.due count as pending calls: all while starters are at work, and
+// none while the pacer delays the attempts.
 func (d *Dispatcher) expectCallsLocked(n int) {
 	if change := n - d.expectedCalls; change != 0 {
 		d.expectedCalls = n
@@ -145,11 +146,11 @@ func (d *Dispatcher) countStopped(a *Attempt) {
 	}
 }
 
-// delayedLong is how long due attempts are left over before the log says so.
+// delayedLong is how long due attempts must be delayed before logDelayed warns.
 const delayedLong = 10 * time.Second
 
-// logDelayed logs when attempts have been delayed for long, and when that is over. since is the time
-// from which some were always due, or zero.
+// logDelayed logs when attempts have been delayed for long, and when that is over. since is when the current
+// period of delays began, or zero if no attempt is delayed.
 func (d *Dispatcher) logDelayed(since time.Time) {
 	switch {
 	case since.IsZero():

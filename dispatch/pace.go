@@ -13,7 +13,7 @@ import (
 // due attempts while as many goroutines wait for a processor as there are processors.
 //
 // That number, the load, ignores handlers that wait, and other processes on the machine. But it includes
-// Chronos and the rest of the program, which delaying handlers does not help. So:
+// Chronos and the rest of the program, and delaying handlers does not reduce their part. So:
 //
 //   - Handlers that return at once are not delayed.
 //   - The load from before a handler began to run does not count against it.
@@ -48,7 +48,7 @@ type pacer struct {
 	// readLoad returns how many goroutines wait for a processor. It is nil on a simulated clock
 	// (testing/synctest), where computing takes no time, and nothing is delayed.
 	readLoad  func() int
-	estimates bool // readLoad is that of a loadProbe
+	estimates bool // readLoad returns the estimates of a loadProbe
 	// countProcessors returns what processors is set to. That follows the limits of a container.
 	countProcessors func() int
 	processors      int
@@ -67,7 +67,7 @@ type pace struct {
 	otherLoad    int // the load when none of the queue's attempts ran, or the lowest since
 	window       int
 	fullSince    time.Time // since when the window delays attempts; zero if it does not
-	tooHighSince time.Time // since when the load is too high, and may be the queue's; zero if it is not
+	tooHighSince time.Time // since when the load is too high, perhaps because of this queue; zero if it is not
 }
 
 // newPacer returns a pacer that reads the load from a metric, or else estimates it. It calls lookAgain after
@@ -77,7 +77,8 @@ func newPacer(metric string, lookAgain func()) pacer {
 	if fakeclock.InUse() {
 		return p
 	}
-	if p.readLoad = reportedLoad(metric); p.readLoad == nil {
+	p.readLoad = reportedLoad(metric)
+	if p.readLoad == nil {
 		p.useProbe(runtime.Gosched, lookAgain)
 	}
 	return p
@@ -112,7 +113,8 @@ func (p *pacer) complete(r *reading) {
 // paces reports whether attempts of a queue can be delayed. Webhooks only wait, and have their own limit.
 func (p *pacer) paces(h *handlerQueue) bool { return p.readLoad != nil && h.handler != "" }
 
-// noteDue is called when a queue that had no due attempts gets one.
+// noteDue resets the pace of an empty queue that gets a due attempt. If none of the queue's attempts runs, it
+// records the current load as h.otherLoad.
 func (p *pacer) noteDue(h *handlerQueue, r *reading) {
 	if !p.paces(h) {
 		return
@@ -132,7 +134,8 @@ func (p *pacer) admit(h *handlerQueue, r *reading) bool {
 	admitted := p.admitsQuick(h)
 	if !admitted {
 		running := int(h.running.Load())
-		switch p.complete(r); {
+		p.complete(r)
+		switch {
 		case p.estimates:
 			admitted = p.admitByEstimate(h, r, running)
 		case running == 0:
@@ -151,7 +154,7 @@ func (p *pacer) admit(h *handlerQueue, r *reading) bool {
 }
 
 // admitsQuick reports whether the next attempt of a queue starts whatever the load is: its handler returns at
-// once, and does not have all processors.
+// once, and fewer of its attempts run than there are processors.
 func (p *pacer) admitsQuick(h *handlerQueue) bool {
 	return int(h.running.Load()) < p.processors && h.quick.Load()
 }
@@ -164,10 +167,11 @@ func (p *pacer) release(h *handlerQueue) {
 	}
 }
 
-// admitFirst is admit for a queue that has no attempt running. A program can have a handler for each job,
-// so even these must not all start at once.
+// admitFirst reports whether a queue without running attempts may start an attempt. A program can have a
+// handler for each job, so even the first attempts of the queues must not all start at once.
 func (p *pacer) admitFirst(h *handlerQueue, r *reading) bool {
-	return r.ofOthers() < p.processors || int(p.running.Load()) < p.processors || h.priority > p.lastPriority || p.inTrial(r)
+	hasFreeProcessor := r.ofOthers() < p.processors || int(p.running.Load()) < p.processors
+	return hasFreeProcessor || h.priority > p.lastPriority || p.inTrial(r)
 }
 
 // inTrial reports whether a trial is under way, and begins one if it is time to.
@@ -188,16 +192,18 @@ func (p *pacer) inTrial(r *reading) bool {
 	return true
 }
 
-// admitAnother is admit for a queue that has attempts running.
+// admitAnother reports whether a queue with running attempts may start another attempt.
 func (p *pacer) admitAnother(h *handlerQueue, r *reading, running int) bool {
 	if r.load < h.otherLoad { // a reading misses goroutines that are moving between processors
 		h.otherLoad = min(h.otherLoad, max(r.load, p.readLoad()))
 	}
-	if h.otherLoad <= p.processors+trialExcessMax { // it may be the queue's own by now, which only a trial shows
+	if h.otherLoad <= p.processors+trialExcessMax { // the queue itself may cause so low a load by now; only a trial tells
 		h.otherLoad = 0
 	}
 	load := r.ofOthers()
-	if load >= p.processors && load > h.otherLoad && (load > p.processors+trialExcessMax || !p.inTrial(r)) {
+	tooHigh := load >= p.processors && load > h.otherLoad
+	mayTry := load <= p.processors+trialExcessMax
+	if tooHigh && (!mayTry || !p.inTrial(r)) {
 		h.noteHighLoad(r.at, running, load-h.otherLoad)
 		return false
 	}
@@ -205,27 +211,28 @@ func (p *pacer) admitAnother(h *handlerQueue, r *reading, running int) bool {
 	return h.hasRoom(r.at, running, p.processors)
 }
 
-// admitByEstimate is admit for a load that is estimated. Unlike a reported one, an estimate is rough, takes
-// time, and looks back: the attempts that have caused it may have ended.
+// admitByEstimate reports whether a queue may start an attempt, if the load is only estimated. An estimate is
+// rough, takes time, and describes the past: the attempts that have caused the load may have ended.
 func (p *pacer) admitByEstimate(h *handlerQueue, r *reading, running int) bool {
 	known := r.load != unknownLoad
 	tooHigh := known && r.load > max(estimateSpread*h.otherLoad, p.processors+trialExcessMax)
-	if tooHigh && 2*r.load >= running {
+	if tooHigh && 2*r.load >= running { // most attempts compute, so reduce the window to the attempts that wait
 		h.window, h.fullSince = min(h.window, running-r.load), time.Time{}
 	}
 	h.otherLoad = min(h.otherLoad, r.load)
 	switch {
 	case running == 0:
-		if h.window <= p.processors { // so few cannot have caused a high load
+		if h.window <= p.processors { // so few attempts cannot have caused a high load
 			h.otherLoad = r.load
 		}
 		return p.admitFirst(h, r)
 	case !known:
 		return int(p.running.Load()) < p.processors
 	}
-	wasHighBefore := !tooHigh && h.otherLoad > p.processors+trialExcessMax // a lower one may be the queue's own by now
+	wasHighBefore := !tooHigh && h.otherLoad > p.processors+trialExcessMax // the queue itself may cause a lower load by now
 	mayTry := r.load <= estimateSpread*(p.processors+trialExcessMax)
-	return (r.load < p.processors || wasHighBefore || mayTry && p.inTrial(r)) && h.hasRoom(r.at, running, p.processors)
+	loadAllows := r.load < p.processors || wasHighBefore || (mayTry && p.inTrial(r))
+	return loadAllows && h.hasRoom(r.at, running, p.processors)
 }
 
 // noteHighLoad reduces the window to the attempts that wait, if most compute, and not only for a moment.

@@ -75,8 +75,8 @@ func (d *Dispatcher) addPendingCalls(change int) {
 	}
 }
 
-// reportPostponed reports results one after the other. If Config.Report ends the goroutine
-// (runtime.Goexit), another one reports the rest.
+// reportPostponed reports results one after the other. If Config.Report ends the goroutine (runtime.Goexit), a
+// new goroutine reports the rest.
 func (d *Dispatcher) reportPostponed(list []postponedResult) {
 	taken := 0
 	defer func() {

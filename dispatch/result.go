@@ -56,8 +56,8 @@ type Result struct {
 	Snooze        bool // postponed by RetryAfter; the attempt does not count
 	PauseJob      bool // the receiver answered 410 (Gone), and PauseOnGone is set
 
-	// Err is what the handler has returned. For a panic, a webhook and a stuck handler it has the text of
-	// Error, and errors.Is and errors.As find the cause.
+	// Err is the error that the handler has returned. For a panic, a failed webhook or a stuck handler, its text
+	// equals the field Error, and errors.Is and errors.As find the cause.
 	Err        error
 	Error      string // valid UTF-8, at most 4 KiB, no secrets of the webhook in it
 	Stack      string // of a panic, at most 8 KiB
@@ -201,7 +201,8 @@ func stuckResult(a *Attempt, grace time.Duration) *Result {
 	res.Stuck = true
 	why := "it was canceled"
 	const panicked, isTimeoutError = false, true // a stuck handler has timed out if its deadline has passed
-	switch res.Outcome = outcome(a.ctx, a.stopReason, panicked, isTimeoutError); res.Outcome {
+	res.Outcome = outcome(a.ctx, a.stopReason, panicked, isTimeoutError)
+	switch res.Outcome {
 	case TimedOut:
 		why = "its timeout"
 	case HandedBack:
