@@ -145,7 +145,9 @@ func (k *Kit) AdvanceToEnd(job string) chronos.Execution {
 	k.tb.Helper()
 	rows := k.Executions(job)
 	for i := len(rows) - 1; i >= 0; i-- {
-		if !rows[i].Due.After(time.Now()) && (rows[i].Reason != chronos.ReasonReplaced || i == 0) { // its successor may have the same Due
+		// Prefer the item that has replaced this item. It may have the same Due, and come earlier in rows.
+		skip := rows[i].Reason == chronos.ReasonReplaced && i > 0
+		if !rows[i].Due.After(time.Now()) && !skip {
 			return k.awaitEnd(rows[i].ID)
 		}
 	}

@@ -153,18 +153,18 @@ func formatLines(lines []string, focus int) string {
 // AssertRan fails the test unless the job was due at the given time, ran and succeeded. It
 // returns the record. The message says why the job did not run.
 //
-// If the schedule has no record for that time, the job's other executions count. An item is due at
-// its TriggerRequest.At, or else when it was triggered. One that was replaced, or canceled before that time, counts
-// only if no other is due.
+// If the job's schedule has no record for that time, AssertRan checks the job's other executions, such as
+// triggered items. An item is due at its TriggerRequest.At, or else when it was triggered. An item that was
+// replaced, or canceled before it was due, counts only if no other execution is due then.
 func (k *Kit) AssertRan(job string, due time.Time) chronos.Execution {
 	k.tb.Helper()
 	return k.AssertStatus(job, due, chronos.StatusSucceeded, chronos.ReasonNone)
 }
 
-// AssertStatus fails the test unless the job was due at the given time with this result: for
-// example StatusSkipped with ReasonOverlap, StatusMissed with ReasonCatchUp, or StatusFailed
-// with ReasonNone. It returns the record. If there are several, as for a job on every node, all
-// must have this result. Items count as for AssertRan.
+// AssertStatus fails the test unless the job was due at the given time with this result: for example
+// StatusSkipped with ReasonOverlap, StatusMissed with ReasonCatchUp, or StatusFailed with ReasonNone. It
+// returns the record. If there are several records, as for a job on every node, all must have this result.
+// [Kit.AssertRan] says when a triggered item is due.
 func (k *Kit) AssertStatus(job string, due time.Time, status chronos.Status, reason chronos.Reason) chronos.Execution {
 	k.tb.Helper()
 	rows := k.recordsAt(job, due)
@@ -182,19 +182,24 @@ func (k *Kit) AssertStatus(job string, due time.Time, status chronos.Status, rea
 	return rows[0]
 }
 
-// AssertNotDue fails the test if the job was or will be due at the given time, whether it runs
-// or not. Items count as for AssertRan, unless they were canceled before that time. If the job has a schedule,
-// only items with a TriggerRequest.At count.
+// AssertNotDue fails the test if the job was or will be due at the given time, whether it runs or not.
+//
+// A triggered item is due at its TriggerRequest.At, or else when it was triggered. AssertNotDue ignores items
+// that were canceled before they were due. If the job has a schedule, it also ignores items without an At.
 func (k *Kit) AssertNotDue(job string, at time.Time) {
 	k.tb.Helper()
 	j := k.job(job)
 	rows := slices.DeleteFunc(k.recordsAt(job, at), func(x chronos.Execution) bool {
-		return x.Origin != chronos.OriginSchedule && (canceledBefore(x, at) || x.At.IsZero() && !j.Schedule.IsZero())
+		if x.Origin == chronos.OriginSchedule {
+			return false
+		}
+		return canceledBefore(x, at) || (x.At.IsZero() && !j.Schedule.IsZero())
 	})
 	omitted := at.After(j.State.LastDue) && at.Before(j.State.NextDue) // after a move to another zone
+	scheduledAhead := at.After(time.Now()) && isDue(j.Schedule, at) && !omitted
 	if len(rows) > 0 && !at.After(time.Now()) {
 		k.tb.Errorf("chronostest: %s was due at %s, and should not have been: %s%s", job, k.formatTime(at), outcome(rows[0].Status, rows[0].Reason), k.describeAround(job, at))
-	} else if len(rows) > 0 || at.After(time.Now()) && isDue(j.Schedule, at) && !omitted {
+	} else if len(rows) > 0 || scheduledAhead {
 		k.tb.Errorf("chronostest: %s will be due at %s, and should not be%s", job, k.formatTime(at), k.describeAround(job, at))
 	}
 }
@@ -203,17 +208,19 @@ func canceledBefore(x chronos.Execution, t time.Time) bool {
 	return x.Status == chronos.StatusCanceled && x.EndedAt.Before(t)
 }
 
-// recordsAt returns the records for one due time of a job's schedule. That includes a record for a
-// range of due times, such as ten missed ones, if at is one of them. Without any, it returns the job's
-// other executions that are due then.
+// recordsAt returns the records for one due time of a job's schedule. That includes a record for a range of due
+// times, such as ten missed ones, if at is one of them. If the schedule has no record, it returns the job's
+// other executions that are due then. Replaced and canceled items count only if there are no others.
 func (k *Kit) recordsAt(job string, at time.Time) (rows []chronos.Execution) {
 	k.tb.Helper()
 	s := k.job(job).Schedule
 	var others, calledOff []chronos.Execution
 	for _, x := range k.Executions(job) {
 		inside := x.Count > 1 && !at.Before(x.Due) && !at.After(x.RangeTo) && isDue(s, at)
+		if !dueOf(x).Equal(at) && !x.At.Equal(at) && !inside {
+			continue
+		}
 		switch {
-		case !dueOf(x).Equal(at) && !x.At.Equal(at) && !inside:
 		case x.Origin == chronos.OriginSchedule:
 			rows = append(rows, x)
 		case x.Reason == chronos.ReasonReplaced || canceledBefore(x, at):
@@ -231,7 +238,8 @@ func (k *Kit) recordsAt(job string, at time.Time) (rows []chronos.Execution) {
 	return rows
 }
 
-// dueOf returns when an execution is due. The Due of an item is the time of its trigger, even if it is to start later.
+// dueOf returns the later of x.Due and x.At. The Due of an item is when it was triggered, even if it is to
+// start later.
 func dueOf(x chronos.Execution) time.Time {
 	if x.At.After(x.Due) {
 		return x.At
