@@ -1,5 +1,6 @@
-// Package badgerfix has all that relies on Badger's private parts. A program may build Chronos with a newer
-// Badger, in which they have changed. A work-around then does nothing, and logs a warning.
+// Package badgerfix works around faults of Badger, and has all code that relies on Badger's unexported fields.
+// A program may build Chronos with a newer Badger, in which these fields have changed. A work-around then does
+// nothing, and logs a warning.
 //
 // These are the faults, each with the test that shows it:
 //
@@ -8,8 +9,9 @@
 //     in use (TestLastDescriptorIsTaken in store).
 //   - Close creates and removes files by their paths, which may belong to another process if the directory
 //     was replaced. [Control.Detach] prevents that (TestDisplacedDirectory in test/operation).
-//   - No call pauses the background work, which ends the process on a full disk. [Control.Pause] uses one that
-//     is meant to fail (TestQuiet in store). That call is exported, so only this test notices if it changes.
+//   - No call pauses Badger's background work, which ends the process on a full disk. [Control.Pause] uses a
+//     side effect of PrepareIncremental (TestQuiet in store). No warning is possible if that effect changes, so
+//     only the test notices.
 //   - Two tickers have no option that turns them off, and take most of the time of a simulated year.
 //     [Control.RemoveAllocPool] and [Control.StopSizeUpdates] end them (TestRest, TestRestOnDisk in store).
 package badgerfix
@@ -37,7 +39,7 @@ type Control struct {
 	queue   reflect.Value // DB.flushChan: full memtables that wait to become tables
 }
 
-// Of returns the Control of db. It warns of each work-around for files that it cannot apply.
+// Of returns the Control of db. If db is on disk, it warns if [Control.Next] or [Control.Detach] cannot work.
 func Of(db *badger.DB, log *slog.Logger) *Control { return inspect(db, reflect.ValueOf(db), log) }
 
 func inspect(db *badger.DB, private reflect.Value, log *slog.Logger) *Control {
@@ -47,14 +49,15 @@ func inspect(db *badger.DB, private reflect.Value, log *slog.Logger) *Control {
 	}
 	_, hasList := fieldAs[*skl.Skiplist](c.current, "sl")
 	_, hasLog := fieldAs[memtableLog](c.current, "wal")
-	c.keepsFull = c.require(hasList && field(c.current, "wal", "writeAt").CanUint() && c.queue.Kind() == reflect.Chan,
-		"the process may end when file descriptors or inodes run out")
-	c.detaches = c.require(hasLog && field(private, "closers", "compactors").Kind() == reflect.Pointer,
-		"Close may change the files of another process if the directory is replaced")
+	hasWriteOffset := field(c.current, "wal", "writeAt").CanUint()
+	hasQueue := c.queue.Kind() == reflect.Chan
+	hasCompactors := field(private, "closers", "compactors").Kind() == reflect.Pointer
+	c.keepsFull = c.require(hasList && hasWriteOffset && hasQueue, "the process may end when file descriptors or inodes run out")
+	c.detaches = c.require(hasLog && hasCompactors, "Close may change the files of another process if the directory is replaced")
 	return c
 }
 
-// require returns found, which says whether Badger has the fields of a work-around. If not, it logs what follows.
+// require warns of the consequence unless the fields for a work-around were found. It returns found.
 func (c *Control) require(found bool, consequence string) bool {
 	if !found {
 		c.log.Warn("chronos: cannot work around a fault of this version of Badger", "reason", consequence)
@@ -62,14 +65,16 @@ func (c *Control) require(found bool, consequence string) bool {
 	return found
 }
 
-// field follows the names of fields from v, and returns the last field so that it can be set. It returns
-// the zero Value if one does not exist.
+// field follows a path of field names from v, and returns the last field as a settable Value, even if it is
+// unexported. It returns the zero Value if a field does not exist.
 func field(v reflect.Value, names ...string) reflect.Value {
 	for _, name := range names {
-		if v = reflect.Indirect(v); v.Kind() != reflect.Struct {
+		v = reflect.Indirect(v)
+		if v.Kind() != reflect.Struct {
 			return reflect.Value{}
 		}
-		if v = v.FieldByName(name); !v.IsValid() {
+		v = v.FieldByName(name)
+		if !v.IsValid() {
 			return v
 		}
 		v = reflect.NewAt(v.Type(), v.Addr().UnsafePointer()).Elem()
@@ -77,7 +82,8 @@ func field(v reflect.Value, names ...string) reflect.Value {
 	return v
 }
 
-// fieldAs returns the value of a field, if it exists and is a pointer to something of the type T.
+// fieldAs returns the value of a field as a T. ok is false unless the field is a non-nil pointer that is or
+// implements T.
 func fieldAs[T any](v reflect.Value, names ...string) (value T, ok bool) {
 	if f := field(v, names...); f.Kind() == reflect.Pointer && !f.IsNil() {
 		return reflect.TypeAssert[T](f)
@@ -90,7 +96,7 @@ func fieldAs[T any](v reflect.Value, names ...string) (value T, ok bool) {
 // PrepareIncremental has three steps: it stops the background work, fails if the memtable has data, and may then
 // compact all tables. Only the first step is wanted. So Pause makes the second fail, and ignores that error.
 func (c *Control) Pause(write func() error) (*badger.StreamWriter, error) {
-	if !c.Full() { // a full one has data, and a write would need a new file
+	if !c.Full() { // a full memtable already has data, and a write would need a new file
 		if err := write(); err != nil {
 			return nil, err
 		}
@@ -103,9 +109,10 @@ func (c *Control) Pause(write func() error) (*badger.StreamWriter, error) {
 }
 
 // RemoveAllocPool removes Badger's pool of allocators, and ends the goroutine that checks it every two seconds.
-// Badger then builds each table with a new allocator. It must not be writing a table.
+// Badger then builds each table with a new allocator. Do not call it while Badger writes a table.
 func (c *Control) RemoveAllocPool() {
-	if pool, ok := fieldAs[interface{ Release() }](c.private, "allocPool"); c.require(ok, "simulated time is slow, for a pool of allocators") {
+	pool, ok := fieldAs[interface{ Release() }](c.private, "allocPool")
+	if c.require(ok, "simulated time is slow, for a pool of allocators") {
 		pool.Release()
 		field(c.private, "allocPool").SetZero()
 	}
@@ -113,7 +120,8 @@ func (c *Control) RemoveAllocPool() {
 
 // StopSizeUpdates ends the goroutine that walks Badger's directory once a minute, for metrics that are off.
 func (c *Control) StopSizeUpdates() {
-	if closer, ok := fieldAs[interface{ SignalAndWait() }](c.private, "closers", "updateSize"); c.require(ok, "simulated time is slow, for metrics") {
+	closer, ok := fieldAs[interface{ SignalAndWait() }](c.private, "closers", "updateSize")
+	if c.require(ok, "simulated time is slow, for metrics") {
 		closer.SignalAndWait() // Close does it again, which is harmless
 	}
 }

@@ -8,18 +8,18 @@ import (
 	"github.com/dgraph-io/badger/v4/skl"
 )
 
-// changing is locked while a database may be without a memtable. All databases share it, because a
-// transaction does not tell to which it belongs. Each locks it for one small write in 12 MiB.
+// changing is locked while a database may be without a memtable. All databases share it, because a transaction
+// does not reveal its database. That costs little: a database locks it for one small write in every 12 MiB.
 var changing sync.RWMutex
 
-// Get is txn.Get, for a database whose memtable may change meanwhile.
+// Get calls txn.Get, but waits while [Control.Next] replaces a memtable.
 func Get(txn *badger.Txn, key []byte) (*badger.Item, error) {
 	changing.RLock()
 	defer changing.RUnlock()
 	return txn.Get(key)
 }
 
-// NewIterator is txn.NewIterator, for a database whose memtable may change meanwhile.
+// NewIterator calls txn.NewIterator, but waits while [Control.Next] replaces a memtable.
 func NewIterator(txn *badger.Txn, o badger.IteratorOptions) *badger.Iterator {
 	changing.RLock()
 	defer changing.RUnlock()
@@ -30,7 +30,11 @@ func (c *Control) list() *skl.Skiplist { return field(c.current, "sl").Interface
 
 // Full reports whether the next write would begin another memtable. It is false if Next cannot be applied.
 func (c *Control) Full() bool {
-	return c.keepsFull && max(c.list().MemSize(), int64(field(c.current, "wal", "writeAt").Uint())) >= c.size
+	if !c.keepsFull {
+		return false
+	}
+	logSize := int64(field(c.current, "wal", "writeAt").Uint())
+	return max(c.list().MemSize(), logSize) >= c.size
 }
 
 // QueueFull reports whether Next would wait until Badger has written an earlier memtable.
@@ -39,9 +43,9 @@ func (c *Control) QueueFull() bool { return c.keepsFull && c.queue.Len() == c.qu
 // unusedKey is not the key of any record.
 var unusedKey = []byte("meta/unused")
 
-// Next replaces a full memtable, with a write that changes nothing. If that fails, the full one stays
-// in use, and Next may be called again. Badger then writes it to a table twice, which does no harm:
-// both have the same versions of the same keys.
+// Next makes Badger replace its full memtable, by a write that changes nothing. If that fails, the full
+// memtable stays in use, and Next may be called again. Badger then writes the memtable to two tables, which
+// does no harm: both have the same versions of the same keys.
 func (c *Control) Next() error {
 	changing.Lock()
 	defer changing.Unlock()

@@ -23,7 +23,7 @@ const (
 	FrameData = 'D' // records, compressed with s2
 	FrameEnd  = 'E' // count and digest, not compressed
 
-	// Only backups have these, in place of data frames.
+	// Only backups have the following kinds, in place of data frames.
 	FramePacked  = 'P' // records, see Packer
 	FrameOmitted = 'O' // count and digest of records that are left out, not compressed
 
@@ -68,7 +68,8 @@ func (f *FrameWriter) WriteFrame(kind byte, content []byte) error {
 	return f.writeStored(kind, len(content), stored)
 }
 
-// writeStored writes a frame whose content has size bytes, in the form in which it is stored.
+// writeStored writes a frame whose content is already encoded as stored. size is the length of the decoded
+// content.
 func (f *FrameWriter) writeStored(kind byte, size int, stored []byte) error {
 	var head [FrameHeaderSize]byte
 	head[0] = kind

@@ -31,8 +31,8 @@ func NewPacker() (*Packer, error) {
 	return &Packer{encoder: encoder}, err
 }
 
-// Add adds a record to the next frame. It returns an ErrCorrupt if the envelope is wrong, which a reader could
-// not notice.
+// Add adds a record to the next frame. It returns an ErrCorrupt if the record's envelope is wrong. A reader
+// could not notice that, because it computes the envelope anew.
 func (p *Packer) Add(key, value []byte) error {
 	payload, err := Unseal(key, value)
 	if err != nil {
@@ -42,7 +42,8 @@ func (p *Packer) Add(key, value []byte) error {
 	for shared < len(key) && shared < len(p.last) && key[shared] == p.last[shared] {
 		shared++
 	}
-	p.keys = AppendBytes(binary.AppendUvarint(p.keys, uint64(shared)), key[shared:])
+	p.keys = binary.AppendUvarint(p.keys, uint64(shared))
+	p.keys = AppendBytes(p.keys, key[shared:])
 	p.payloads = AppendBytes(p.payloads, payload)
 	p.last = append(p.last[:0], key...)
 	p.size += sizeWithLength(key) + sizeWithLength(value)
@@ -74,7 +75,8 @@ type unpacker struct {
 	key     []byte
 }
 
-// unpack appends the content of a packed frame to an empty buffer, whose length must then be size.
+// unpack decodes a packed frame into the empty buffer content, and returns the buffer. It returns an ErrCorrupt
+// unless the result has size bytes.
 func (u *unpacker) unpack(content, stored []byte, size int) (_ []byte, err error) {
 	if u.decoder == nil {
 		u.decoder, err = zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecodeAllCapLimit(true),
@@ -92,10 +94,12 @@ func (u *unpacker) unpack(content, stored []byte, size int) (_ []byte, err error
 	keys, payloads, ok := CutBytes(parts)
 	for ok && len(keys) > 0 && len(content) < size {
 		var payload []byte
-		if keys, ok = u.nextKey(keys); ok {
+		keys, ok = u.nextKey(keys)
+		if ok {
 			payload, payloads, ok = CutBytes(payloads)
 		}
-		content = appendSealed(AppendBytes(content, u.key), u.key, payload)
+		content = AppendBytes(content, u.key)
+		content = appendSealed(content, u.key, payload)
 	}
 	if !ok || len(keys) > 0 || len(payloads) > 0 || len(content) != size {
 		return nil, damage.Errorf("a packed frame does not have the %d bytes of records that it claims", size)
@@ -114,11 +118,12 @@ func (u *unpacker) nextKey(keys []byte) (rest []byte, ok bool) {
 	return rest, ok
 }
 
-// appendSealed appends a payload in its envelope, as AppendBytes would append that value.
+// appendSealed appends the value of a record: its length, a newly computed envelope, and the payload.
 func appendSealed(to, key, payload []byte) []byte {
 	to = binary.AppendUvarint(to, uint64(EnvelopeSize+len(payload)))
 	start := len(to)
-	to = append(append(to, make([]byte, EnvelopeSize)...), payload...)
+	to = append(to, make([]byte, EnvelopeSize)...)
+	to = append(to, payload...)
 	fillEnvelope(key, to[start:])
 	return to
 }

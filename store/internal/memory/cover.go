@@ -2,7 +2,7 @@ package memory
 
 import "slices"
 
-// Cover puts a layer above all that a view has. Other views do not see it. Call it before the first read.
+// Cover adds l to the view as its newest layer. Other views do not see l. Call it before the first read.
 func (v *View) Cover(l *Layer) {
 	v.layers, v.Applied = slices.Insert(v.layers, 0, l), l.Applied
 }

@@ -75,9 +75,11 @@ func (l *Layer) Finder(prefix string) *Finder {
 // so ask for keys in ascending order.
 func (f *Finder) Value(key []byte) []byte {
 	for ; len(f.rest) > 0; f.rest = f.rest[1:] {
-		if order := bytes.Compare(f.rest[0].Key[f.prefix:], key); order == 0 {
+		order := bytes.Compare(f.rest[0].Key[f.prefix:], key)
+		if order == 0 {
 			return f.rest[0].Value
-		} else if order > 0 {
+		}
+		if order > 0 {
 			break
 		}
 	}

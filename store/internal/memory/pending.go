@@ -309,8 +309,8 @@ func (p *Pending) TakeForFlush() (layers []*Layer, includesNewest bool) {
 	return layers, len(p.awaitingFlush) == 0
 }
 
-// UseMerged replaces the layers that TakeForFlush has returned by the result of merging them. A flush takes up to
-// seconds, in which they and the values that they have overwritten would stay in memory.
+// UseMerged replaces the layers that TakeForFlush has returned by the result of merging them. That frees the
+// layers and their outdated values, which would otherwise stay in memory for the seconds that a flush can take.
 func (p *Pending) UseMerged(merged *Layer) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

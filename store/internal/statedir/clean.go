@@ -88,15 +88,19 @@ func (l Layout) CheckClean(gen string) (bool, error) {
 // hashersMax limits the goroutines of checkHashes, each of which needs a file descriptor.
 const hashersMax = 4
 
-// checkHashes returns the error of the first file that cannot be read, or does not have its hash. A start waits for
-// that, so it uses several processors.
+// checkHashes returns the error of the first file that cannot be read, or does not have its hash. It hashes
+// several files at once, because the start of the store waits for it.
 func checkHashes(dir string, files []listedFile) error {
 	errs := make([]error, len(files))
 	var taken atomic.Int64
 	var hashers sync.WaitGroup
 	for range min(runtime.GOMAXPROCS(0), hashersMax) {
 		hashers.Go(func() {
-			for i := taken.Add(1) - 1; i < int64(len(files)); i = taken.Add(1) - 1 {
+			for {
+				i := taken.Add(1) - 1
+				if i >= int64(len(files)) {
+					return
+				}
 				path := filepath.Join(dir, files[i].name)
 				if hash, err := hashFile(path); err != nil {
 					errs[i] = damage.Classify(err)
