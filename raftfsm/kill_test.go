@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime/debug"
 	"strings"
 	"sync"
 	"testing"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/chronos-go/chronos/internal/testutil/testleak"
 	"github.com/chronos-go/chronos/internal/testutil/testlong"
+	"github.com/chronos-go/chronos/internal/testutil/testquick"
 	"github.com/chronos-go/chronos/internal/testutil/testseed"
 	"github.com/chronos-go/chronos/store"
 )
@@ -31,7 +31,7 @@ func TestMain(m *testing.M) {
 		victim(dir)
 		return
 	}
-	debug.SetGCPercent(400) // each node allocates a memtable, which would start a collection
+	testquick.PrepareSimulations()
 	os.Exit(testleak.Run(m))
 }
 

@@ -114,3 +114,20 @@ func TestBulkActionsAndAnErasureInOneEntry(t *testing.T) {
 		t.Errorf("%s, want %s", got, want)
 	}
 }
+
+// An erasure removes the actor of a notable change only if it is asked to.
+func TestErasureOfAnActor(t *testing.T) {
+	s := newNotableScenario(t)
+	change := &store.Notable{Kind: store.NotableKind_NOTABLE_DECLARED, At: s.now, Number: 1}
+	put := putCommand(s.now, "a", &store.Definition{Handler: "h"})
+	put.PartOf = change
+	put.Actor = "ada"
+	s.entry(put)
+	for _, want := range []string{"ada", ""} {
+		erased := &command.ErasedNotable{Id: []byte(store.NotableIDOf(change)), Actor: want == ""}
+		s.entry(eraseCommand(&command.Erase{Job: "a", What: &command.Erase_Notable{Notable: erased}}))
+		if got := s.notable()[0].Actor; got != want {
+			t.Errorf("the actor is %q, want %q", got, want)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"io"
 	"log/slog"
@@ -168,5 +169,15 @@ func TestOpenSnapshotStaysUntilItsLastReaderEnds(t *testing.T) {
 	wantKeptSnapshots(t, s, index)
 	if err := s.checkOldRemoved(); err != nil {
 		t.Error(err)
+	}
+}
+
+// A damaged length in a header must not make a start allocate and read gigabytes.
+func TestOversizedSnapshotHeaderIsNotRead(t *testing.T) {
+	const rest = "rest"
+	head := binary.BigEndian.AppendUint32([]byte(snapshotMagic), headerLimit+1)
+	file := strings.NewReader(string(head) + rest)
+	if _, _, err := readHeader(file, &raft.SnapshotMeta{}); err == nil || file.Len() != len(rest) {
+		t.Errorf("%v, with %d bytes unread", err, file.Len())
 	}
 }
