@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/testutil/testlong"
+	"github.com/chronos-go/chronos/store"
 )
 
 func testConfig(t testing.TB, dir string) Config {
@@ -25,7 +26,8 @@ func testConfig(t testing.TB, dir string) Config {
 	if os.Getenv("CHRONOS_LOG") != "" {
 		log = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	}
-	return Config{Dir: dir, Logger: log}
+	reserve := testlong.Size[int64](256<<10, 0) // allocating the default reserve is a third of a start
+	return Config{Dir: dir, Logger: log, Guard: store.GuardOptions{Reserve: reserve}}
 }
 
 func mustOpen(t testing.TB, cfg Config) *Node {
