@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hashicorp/raft"
 )
 
 // The only voter cannot transfer leadership, so it cannot be removed. A follower learns why.
@@ -89,12 +91,11 @@ func TestEmptyDirectoryWarnsOnce(t *testing.T) {
 // A node whose own log has its removal is refused at its next start, even if no other node answers.
 func TestStartAfterARemovalThatTheLogHas(t *testing.T) {
 	inCluster(t, "a b c", nil, func(t *testing.T, c *trio) {
-		leader := c.leader()
-		removed := c.other(leader)
-		if err := c.nodes[leader].Remove(t.Context(), removed); err != nil {
+		// Raft does not always send a follower its removal. A leader that removes itself has the entry for certain.
+		removed := c.leader()
+		if err := c.nodes[removed].raft.RemoveServer(raft.ServerID(removed), 0, time.Second).Error(); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, func() bool { return !c.nodes[removed].isMember(removed) })
 		c.stop("a", "b", "c")
 		c.refused(removed, ErrRemoved)
 	})
