@@ -128,9 +128,9 @@ func (g *generation) resumeLocked() {
 	}
 }
 
-// watchDisk starts a goroutine that pauses Badger's background work while the disk is full or the store
-// is idle. It polls the free space, because other processes may fill the disk: the less there is, the
-// more often. It also notices within a second if the files are displaced.
+// watchDisk starts a goroutine that pauses Badger's background work while the disk is full or the store is
+// idle. It polls the free space, because other processes may fill the disk: the less there is, the more often.
+// It also notices within a second if the files are removed or replaced.
 func (s *Store) watchDisk() {
 	if s.guard == nil || s.opts.NoCompaction { // no disk, or no compactions to pause
 		return

@@ -125,9 +125,9 @@ func ReadBackup(r io.Reader) (*Backup, error) {
 	return head, nil
 }
 
-// Restoring a backup into another scheduler loads jobs and their history. It skips what belonged to
-// the nodes and callers of the old one: sessions, locks, answers. A settled state has no unfinished
-// executions.
+// Restoring a backup into another scheduler loads jobs and their history. It skips what belonged to the nodes
+// and callers of the old scheduler: sessions, locks, answers. Unless the restore carries on, it first ends the
+// executions that were in progress.
 
 // newLoadable returns an empty record of the type that belongs to a key. It returns nil for keys
 // that a backup must not bring, for example those of sessions and locks.
@@ -286,7 +286,12 @@ func (t *Tx) Load(key, payload []byte) error {
 }
 
 // historyPrefixes are the kinds of records that newLoadable knows, in the order in which Unload removes them.
-var historyPrefixes = []string{prefixDue, prefixPlaces, prefixFollowers, prefixParents, prefixCheckpoints, prefixLogs, prefixMembers, prefixGroupPauses, prefixWaitingTriggers, prefixEndedTriggers, prefixBackfills, prefixKinds, prefixErasures, prefixNotable, prefixNotableLists, prefixPruned, prefixChangeIndex, prefixChanges, prefixPayloads, prefixExecutions, prefixTriggers, prefixFormerKeys, prefixSchedule, prefixVersions, prefixJobs}
+var historyPrefixes = []string{
+	prefixDue, prefixPlaces, prefixFollowers, prefixParents, prefixCheckpoints, prefixLogs, prefixMembers,
+	prefixGroupPauses, prefixWaitingTriggers, prefixEndedTriggers, prefixBackfills, prefixKinds, prefixErasures,
+	prefixNotable, prefixNotableLists, prefixPruned, prefixChangeIndex, prefixChanges, prefixPayloads,
+	prefixExecutions, prefixTriggers, prefixFormerKeys, prefixSchedule, prefixVersions, prefixJobs,
+}
 
 // Unload removes what an aborted restore has loaded: all jobs and their history. One call removes up to
 // most records and returns their number, so repeat it until that is 0.

@@ -45,11 +45,12 @@ func (c *backupCheck) run(ctx context.Context, newRecord func(key []byte) Messag
 	return c.checkCounts()
 }
 
-// eachWithValidText is Loadable for records that newRecord knows, and whose text is valid; any other is an error.
-// Another goroutine reads and checks them, which takes as long as all that fn does. It only scans, so it can share r.
+// eachWithValidText calls fn with each record of Loadable. It returns an error if newRecord does not know a
+// record, or if a record has invalid text. Reading and checking take as long as fn does, so they run in another
+// goroutine. That goroutine only scans, so it can share r with fn.
 func (r *Reader) eachWithValidText(newRecord func(key []byte) Message, fn func(key, payload []byte) error) error {
 	const partsAhead, partSize = 4, 64 << 10
-	return readAhead(partsAhead, func(emit func([]byte) error) error {
+	produce := func(emit func([]byte) error) error {
 		var text codec.TextChecker
 		var memory recordMemory
 		var part []byte
@@ -60,26 +61,30 @@ func (r *Reader) eachWithValidText(newRecord func(key []byte) Message, fn func(k
 				}
 			}
 			if len(part)+len(key)+len(payload) > partSize {
-				err, part = emit(part), make([]byte, 0, partSize+2*binary.MaxVarintLen32)
+				err = emit(part)
+				part = make([]byte, 0, partSize+2*binary.MaxVarintLen32)
 			}
 			part = codec.AppendBytes(codec.AppendBytes(part, key), payload)
 			return err
 		})
 		return cmp.Or(err, emit(part))
-	}, func(part []byte) (err error) {
+	}
+	consume := func(part []byte) (err error) {
 		for len(part) > 0 && err == nil {
 			var key, payload []byte
 			key, payload, part, _ = cutRecord(part)
 			err = fn(key, payload)
 		}
 		return err
-	})
+	}
+	return readAhead(partsAhead, produce, consume)
 }
 
-// recordMemory uses the same memory for all executions.
+// recordMemory saves allocations by decoding all executions into the same value.
 type recordMemory struct{ execution Execution }
 
-// emptyRecord is newRecord, for a record that is decoded next. An execution is valid until the next call.
+// emptyRecord returns a record to decode into. For an execution it reuses m.execution, which is valid until the
+// next call. For other keys it calls newRecord.
 func (m *recordMemory) emptyRecord(key []byte, newRecord func(key []byte) Message) Message {
 	rest, isExecution := bytes.CutPrefix(key, []byte(prefixExecutions))
 	if !isExecution || bytes.IndexByte(rest, 0) <= 0 {
@@ -99,7 +104,7 @@ type backupCheck struct {
 	waitingTriggers, waitingEntries int // executions, and their index entries
 	endedTriggers, endedEntries     int
 	groupedTriggers, members        int
-	pausedGroups, groupPauses       uint64 // as the jobs count them, and their records
+	pausedGroups, groupPauses       uint64 // the sum of Schedule.PausedGroups, and the number of records in grouppauses/
 
 	// These save reading the same job or execution for consecutive records.
 	lastJobID      string
@@ -191,8 +196,9 @@ func (c *backupCheck) checkReferences(key []byte, m Message) error {
 	return nil
 }
 
-// checkJobOfExecution checks that an execution is not scheduled after Schedule.LastDue, the last due time that its
-// job has handled. The state machine creates later ones without checking whether they exist.
+// checkJobOfExecution checks that an execution is not scheduled after Schedule.LastDue, the last due time that
+// its job has handled. The state machine creates the executions of later due times without checking whether
+// they exist.
 func (c *backupCheck) checkJobOfExecution(key []byte) error {
 	id, exec, _ := bytes.Cut(key[len(prefixExecutions):], []byte{0})
 	if string(id) != c.ledgerJobID {
@@ -206,7 +212,7 @@ func (c *backupCheck) checkJobOfExecution(key []byte) error {
 		}
 		c.lastScheduled = ScheduledKey(st.LastDue, st.Generation)
 	}
-	// The keys of triggers and of earlier generations differ after the due time.
+	// Compare only scheduled executions of this generation. Other keys have another suffix after the due time.
 	occurrence := KeyOccurrence(string(exec))
 	_, origin, _ := strings.Cut(occurrence, "-")
 	_, scheduled, hasJob := strings.Cut(c.lastScheduled, "-")
@@ -298,7 +304,8 @@ func (c *backupCheck) checkMember(key []byte, exec string) error {
 	x, err := c.r.Execution(m.Group.Job, exec)
 	isTimed := x.GetWait() == Wait_WAIT_TRIGGER && TimedMember(m.Group.Job, exec, x) == m
 	isUnsuccessful := x.GetStatus() > Status_STATUS_PENDING && UnsuccessfulMember(m.Group.Job, exec, x) == m
-	if err == nil && (!isTimed && !isUnsuccessful || m.Position > c.r.view.Applied.GetSequence()) {
+	isValid := (isTimed || isUnsuccessful) && m.Position <= c.r.view.Applied.GetSequence()
+	if err == nil && !isValid {
 		return damage.Errorf("record %q: no execution %s has it", key, JoinID(m.Group.Job, exec))
 	}
 	return err

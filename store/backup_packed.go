@@ -9,20 +9,20 @@ import (
 )
 
 // packedFormat is the first format, and so the first feature level, whose backups are packed. Such a backup has
-// packed frames, and omits the records that a restore neither loads nor reads. Older releases refuse it for the
-// format in the snapshot's head, before they meet a frame that they do not know.
+// packed frames, and omits the records that a restore neither loads nor reads. Older releases refuse it because
+// of the format in the snapshot's head, before they meet a frame that they do not know.
 const packedFormat = 6
 
 // isOmitted reports whether a packed backup leaves a record out. These kinds are a third of a state with many triggers.
 func isOmitted(key []byte) bool {
 	switch string(segmentOf(key)) {
 	case prefixFailures, prefixOrder, prefixNamed, prefixIndexes, prefixEvents:
-		return !bytes.HasPrefix(key, []byte(prefixCounts)) // what a restore ends leaves these counts
+		return !bytes.HasPrefix(key, []byte(prefixCounts)) // a restore subtracts the executions that it ends from these counts
 	}
 	return false
 }
 
-// tally is the number of some records, and their part of the digest.
+// tally counts records, and sums their hashes to their part of the digest.
 type tally struct{ count, digest uint64 }
 
 func (t *tally) add(key, value []byte) { *t = t.plus(tally{1, codec.Hash(key, value)}) }
@@ -34,7 +34,7 @@ func (t tally) encode() []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, t.count), t.digest)
 }
 
-// decodeTally is the reverse of encode.
+// decodeTally decodes the content of an end frame, or of a frame that stands for omitted records.
 func decodeTally(content []byte) (tally, error) {
 	if len(content) != 16 {
 		return tally{}, damage.Errorf("a count of the snapshot's records is %d bytes long", len(content))
@@ -42,8 +42,8 @@ func decodeTally(content []byte) (tally, error) {
 	return tally{binary.BigEndian.Uint64(content), binary.BigEndian.Uint64(content[8:])}, nil
 }
 
-// writePacked writes the content of a data frame in the form of a packed backup. It always writes something, so
-// the writer can pace the work, or end it, also while all records are omitted.
+// writePacked writes the content of a data frame in the form of a packed backup. It writes a frame even if it
+// omits all records, so that the backup's io.Writer can always slow down or abort the work.
 func writePacked(f *codec.FrameWriter, packer *codec.Packer, content []byte) error {
 	var omitted tally
 	for len(content) > 0 {

@@ -32,11 +32,12 @@ func (t *Tx) PutCarriedOn(at int64) error {
 	return t.Put([]byte(keyCarriedOn), &record.CarriedOn{At: at, Restores: old.GetRestores()})
 }
 
-// restoresKept is how many restores a state remembers. One without a volume has one for each deployment.
+// restoresKept is how many restores a state remembers. A scheduler without a volume restores at each
+// deployment.
 const restoresKept = 20
 
-// Restores returns the newest restores that have led to the state, oldest first. While one is under way, there
-// are none, because it may yet be aborted.
+// Restores returns the newest restores that have led to the state, oldest first. It returns nil while a restore
+// is under way, because that restore may yet be aborted.
 func (r records) Restores() ([]*Restored, error) {
 	if loading, err := r.Loading(); err != nil || loading != nil {
 		return nil, err
@@ -45,7 +46,8 @@ func (r records) Restores() ([]*Restored, error) {
 	return c.GetRestores(), err
 }
 
-// AddRestore adds a restore to those of a backup that is being prepared for it.
+// AddRestore appends r to the list of restores, and keeps the newest restoresKept. A restore calls it on the
+// backup's state before it loads that state.
 func (t *Tx) AddRestore(r *Restored) error {
 	old, err := read[record.CarriedOn](t, []byte(keyCarriedOn))
 	if err != nil {

@@ -37,23 +37,24 @@ const (
 	batchRecords = batchBytes / 96
 )
 
-// A memtable usually has usualQuarters of memTableSize. Badger builds tables in a pool of eight buffers, each of
-// which grows from 4 to 12 and then to 28 MiB, and does not shrink under load. The table of a usual memtable fits
-// into 12 MiB, which saves a crowd up to 128 MiB of heap.
+// usualQuarters is the usual size of a memtable, in quarters of memTableSize. Badger builds tables in a pool of
+// eight buffers, each of which grows from 4 to 12 and then to 28 MiB, and does not shrink under load. The table
+// of a usual memtable fits into 12 MiB, which saves up to 128 MiB of heap when many jobs are due together.
 const usualQuarters = 3
 
 // memTableSizeFor returns the size of the memtable for a Badger in dir.
 func memTableSizeFor(dir string, o Options) int64 {
 	switch {
 	case o.Temporary && !o.InMemory:
-		return memTableSize / 2 // which still takes one part of a large flush
-	case !o.InMemory && hasMemtableLog(dir): // it may have been written with the largest
+		return memTableSize / 2 // one part of a large flush still fits into a transaction
+	case !o.InMemory && hasMemtableLog(dir): // the log may have been written with the largest size
 		return memTableSize
 	}
 	return memTableSize / 4 * usualQuarters
 }
 
-// fitsOneTransaction reports whether Badger takes so many changes and bytes at once, with the usual memtable.
+// fitsOneTransaction reports whether one Badger transaction takes this number of changes and bytes, with the
+// usual memtable.
 func fitsOneTransaction(changes, size int) bool {
 	return changes < MaxCells/4*usualQuarters && size < MaxBytes/4*usualQuarters
 }

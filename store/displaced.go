@@ -26,10 +26,12 @@ func (s *Store) Watch(paths ...string) error {
 	return nil
 }
 
-// Replace lets the caller put another file in the place of one that Watch has named.
+// Replace calls replace, which puts another file at a path that was passed to [Store.Watch]. The store does not
+// fail because of that change, and watches the new file from then on.
 func (s *Store) Replace(path string, replace func() error) error {
 	old, err := disk.NoteOpen(path)
-	if err = cmp.Or(s.Displaced(), err); err != nil {
+	err = cmp.Or(s.Displaced(), err)
+	if err != nil {
 		return err
 	}
 	s.mu.Lock()
@@ -38,7 +40,7 @@ func (s *Store) Replace(path string, replace func() error) error {
 	return errors.Join(replace(), s.Watch(path))
 }
 
-// isWatched reports whether f is still a file of the store, or one that Watch has named.
+// isWatched reports whether the store still watches f, as its own file or because of Watch.
 func (s *Store) isWatched(f disk.OpenFile) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -34,15 +34,15 @@
 // redo file and in memory, because most of them are deleted or rewritten before the next flush. That
 // flush writes the rest of them. So does Close, and the store after three seconds without a commit.
 //
-// The records of a backup take a shorter way: [Tx.Stage] keeps them in compressed blocks, and the commit
-// after [Tx.Unpack] switches to a generation whose tables were written from these. Those of
+// The records of a backup take a shorter way: [Tx.Stage] keeps them in compressed blocks, and the commit after
+// [Tx.Unpack] switches to a generation whose tables were written from these blocks. The blocks of
 // [Store.IndexedBlocks] include the query index.
 //
 // # Reading
 //
-// [Store.View] provides a [Reader] of the state after one commit. Tx and Reader have typed methods
-// such as Job, Execution and Due. Reads and commits do not wait for each other. Scans of queues
-// begin behind the keys that earlier scans have found deleted (floor.go).
+// [Store.View] provides a [Reader] of the state after one commit. Tx and Reader have typed methods such as Job,
+// Execution and Due. Reads and commits do not wait for each other. A scan of a queue skips the deleted keys
+// that earlier scans have passed (floor.go).
 //
 // # On disk
 //
@@ -108,8 +108,8 @@
 // # Footprint
 //
 // Measured on two shared cores with go test -run Footprint -v ./store/ and go test -bench .
-// ./store/. An open, idle store has 14 goroutines and a heap of 21 MiB. Most of that is a memtable,
-// whose pages are resident once they are used: 2 MiB when empty, 18 MiB after 10,000 jobs. Open
+// ./store/. An open, idle store has 15 goroutines and a heap of 16 MiB. Most of that is a memtable,
+// whose pages are resident once they are used: 2 MiB when empty, 9 MiB after 10,000 jobs. Open
 // takes 10 to 15 ms after a clean stop and 10 to 40 ms for a new directory. Close takes 10 to 30
 // ms.
 //

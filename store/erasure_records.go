@@ -1,7 +1,7 @@
 package store
 
-// The records of erasures: erasures/ says who has erased how much, and indexes/erasures when the nodes purge their
-// files. A backup has only the former. From feature level 6 on.
+// The records of erasures exist from feature level 6 on. erasures/ says who has erased how much, and
+// indexes/erasures says when the nodes purge their files. A backup has only erasures/.
 
 var keyErasureRounds = []byte(prefixIndexes + "erasures")
 

@@ -11,14 +11,15 @@ import (
 )
 
 const (
-	// sortMemory is how many bytes of entries make a run.
+	// sortMemory is how many bytes of entries an externalSort collects before it writes them as a sorted run.
 	sortMemory = 4 << 20
-	// framesPerRun is in about how many frames a run is written. A merge has one of each run in memory.
+	// framesPerRun is roughly the number of frames in a run. The merge keeps one frame of each run in memory.
 	framesPerRun = 256
 )
 
-// externalSort sorts more entries than fit into memory. It writes them in sorted runs to a file in the directory of a
-// store, and then merges these. For a store in memory, it keeps them all. Call close after use.
+// externalSort sorts more entries than fit into memory. It writes them in sorted runs to a file in the
+// directory of a store, and then merges the runs. If the store is in memory, it writes no file. Call close
+// after use.
 type externalSort struct {
 	s       *Store
 	runSize int
@@ -32,9 +33,9 @@ type externalSort struct {
 // sortedRun reads a run, frame by frame.
 type sortedRun struct {
 	frames *codec.FrameReader
-	left   int      // frames
+	left   int      // how many frames are unread
 	all    [][]byte // the entries of a frame
-	rest   [][]byte // those that the merge has yet to pass
+	rest   [][]byte // the entries of that frame that are not merged yet
 }
 
 // add adds a copy of an entry.
@@ -64,21 +65,24 @@ func (e *externalSort) writeRun() (err error) {
 	run, start := &sortedRun{}, e.frames.Size()
 	var content []byte
 	for i, entry := range e.unsorted.entries {
-		if content = codec.AppendBytes(content, entry); len(content) < e.runSize/framesPerRun && i < len(e.unsorted.entries)-1 {
+		content = codec.AppendBytes(content, entry)
+		isLast := i == len(e.unsorted.entries)-1
+		if len(content) < e.runSize/framesPerRun && !isLast {
 			continue
 		}
 		if err := e.frames.WriteFrame(codec.FrameData, content); err != nil {
 			return err
 		}
-		content, run.left = content[:0], run.left+1
+		content = content[:0]
+		run.left++
 	}
 	run.frames = codec.NewFrameReader(io.NewSectionReader(e.file, start, e.frames.Size()-start))
 	e.runs = append(e.runs, run)
 	return nil
 }
 
-// each calls fn with all entries in ascending order. They are valid within fn only. It can be called once.
-func (e *externalSort) each(fn func(entry []byte) error) (err error) {
+// each calls fn with all entries in ascending order. An entry is valid within fn only. Call each at most once.
+func (e *externalSort) each(fn func(entry []byte) error) error {
 	slices.SortFunc(e.unsorted.entries, bytes.Compare)
 	var queue runQueue
 	for _, run := range append(e.runs, &sortedRun{rest: e.unsorted.entries}) {
@@ -86,14 +90,18 @@ func (e *externalSort) each(fn func(entry []byte) error) (err error) {
 			return err
 		}
 	}
-	for len(queue) > 0 && err == nil {
+	for len(queue) > 0 {
 		run := queue[len(queue)-1]
-		if err = fn(run.rest[0]); err == nil {
-			queue, run.rest = queue[:len(queue)-1], run.rest[1:]
-			err = queue.insert(run)
+		if err := fn(run.rest[0]); err != nil {
+			return err
+		}
+		queue = queue[:len(queue)-1]
+		run.rest = run.rest[1:]
+		if err := queue.insert(run); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }
 
 // close removes the file.
@@ -117,16 +125,22 @@ func (q *runQueue) insert(run *sortedRun) error {
 	return nil
 }
 
-// fill reads the next frame, if the one before is used up and there is another.
+// fill reads the run's next frame, if the current frame is used up and is not the last.
 func (run *sortedRun) fill() error {
 	if len(run.rest) > 0 || run.left == 0 {
 		return nil
 	}
 	_, content, err := run.frames.Next()
 	run.all = run.all[:0]
-	for entry, rest, ok := codec.CutBytes(content); ok; entry, rest, ok = codec.CutBytes(rest) {
+	for {
+		entry, rest, ok := codec.CutBytes(content)
+		if !ok {
+			break
+		}
 		run.all = append(run.all, entry)
+		content = rest
 	}
-	run.left, run.rest = run.left-1, run.all
+	run.left--
+	run.rest = run.all
 	return err
 }

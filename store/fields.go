@@ -4,7 +4,7 @@ import "google.golang.org/protobuf/encoding/protowire"
 
 // Scans of many jobs and the query index need few fields of a record, and read them without decoding the rest.
 
-// Numbers of those fields in record.proto. TestFieldNumbers compares them with it.
+// The numbers of these fields in record.proto, which TestFieldNumbers checks.
 const (
 	jobVersion    = 2
 	jobDefinition = 7
@@ -45,9 +45,9 @@ const (
 	schedulePacked   = 145
 )
 
-// eachField calls fn with each field of an encoded message, a number or bytes, until fn returns false. Fields are
-// stored in the order of their numbers. A caller may ignore the error of a record that has passed its checksum,
-// because those who decode a malformed one report it.
+// eachField calls fn with each field of an encoded message, until fn returns false. The value is in n for an
+// integer, and in data for bytes. Fields are stored in the order of their numbers. A caller may ignore the
+// error if the record has passed its checksum, because decoding the whole record reports the same damage.
 func eachField(b []byte, fn func(num protowire.Number, n uint64, data []byte) bool) error {
 	for len(b) > 0 {
 		tag, size := protowire.ConsumeVarint(b) // faster than ConsumeTag
@@ -57,7 +57,8 @@ func eachField(b []byte, fn func(num protowire.Number, n uint64, data []byte) bo
 		num, kind := protowire.DecodeTag(tag)
 		var n uint64
 		var data []byte
-		switch b = b[size:]; kind {
+		b = b[size:]
+		switch kind {
 		case protowire.VarintType:
 			n, size = protowire.ConsumeVarint(b)
 		case protowire.BytesType:
@@ -65,8 +66,11 @@ func eachField(b []byte, fn func(num protowire.Number, n uint64, data []byte) bo
 		default:
 			size = protowire.ConsumeFieldValue(num, kind, b)
 		}
-		if size < 0 || !fn(num, n, data) {
-			return protowire.ParseError(size) // nil for a size that is not negative
+		if size < 0 {
+			return protowire.ParseError(size)
+		}
+		if !fn(num, n, data) {
+			return nil
 		}
 		b = b[size:]
 	}

@@ -13,8 +13,8 @@ import (
 // A floor changes only how long a scan takes, so it may be forgotten at any time. That happens at a restart, and while
 // more than floorsKept ranges of a kind are in use. The next scan then passes the deleted keys of its range again.
 
-// rangeSuffix has the kinds of records whose ranges have floors. The prefix of a range ends so many bytes after
-// the first zero byte of its keys.
+// rangeSuffix lists the kinds of records whose ranges have floors. The value is how many bytes after the first
+// zero byte of a key still belong to the prefix of its range.
 var rangeSuffix = map[string]int{
 	prefixWaiting:         0, // a queue
 	prefixActive:          0, // a job
@@ -28,7 +28,7 @@ var rangeSuffix = map[string]int{
 const (
 	// emptyRange is the floor of a range without records. It is above every key.
 	emptyRange = "\xff"
-	// floorsKept is how many ranges of a kind keep their floors at least: those that were scanned last.
+	// floorsKept is how many of the most recently scanned ranges of a kind keep their floors, at least.
 	floorsKept = 8_192
 )
 
@@ -49,7 +49,7 @@ func newFloors() map[string]*floors {
 	return all
 }
 
-// rangeOf returns the prefix of the range that a key belongs to, nil if the key is too short for one.
+// rangeOf returns the prefix of the range that a key belongs to, nil if the key is too short.
 func (f *floors) rangeOf(key []byte) []byte {
 	zero := bytes.IndexByte(key, 0)
 	if end := zero + 1 + f.suffix; zero >= 0 && end <= len(key) {
@@ -83,7 +83,7 @@ func (f *floors) raise(prefix, floor []byte) {
 	f.recent[string(prefix)] = string(floor)
 }
 
-// lower notes that a record has come to exist.
+// lower moves the floor of a new record's range down to the record, if the floor is above it.
 func (f *floors) lower(c *cachedRecord) {
 	prefix := c.name[:len(f.rangeOf(c.key()))]
 	f.mu.Lock()
@@ -95,7 +95,8 @@ func (f *floors) lower(c *cachedRecord) {
 	}
 }
 
-// scanFromFloor is Scan for a range that has a floor.
+// scanFromFloor scans a range from its floor, and raises the floor to the first record that it finds. If from
+// is above the floor, it scans from there, and leaves the floor unchanged.
 func (t *Tx) scanFromFloor(f *floors, prefix, from []byte, fn func(key []byte, decode func(Message) error) (bool, error)) error {
 	floor := f.of(prefix)
 	switch {
@@ -118,8 +119,8 @@ func (t *Tx) scanFromFloor(f *floors, prefix, from []byte, fn func(key []byte, d
 	return err
 }
 
-// FirstWaiting returns the first execution in a queue, without passing all that have left it. It may leave out
-// those that a later transaction has removed. ok is false if there is none.
+// FirstWaiting returns the first execution in a queue. ok is false if the queue is empty. To skip deleted keys,
+// it begins at the queue's newest floor. So it may miss executions that have left the queue since r was opened.
 func (r *Reader) FirstWaiting(class string) (first WaitingEntry, ok bool, err error) {
 	prefix := jobPrefix(prefixWaiting, class)
 	err = r.waiting(prefix, r.gen.txCache.floors[prefixWaiting].of(prefix), func(w WaitingEntry) (bool, error) {

@@ -95,7 +95,8 @@ func unfinishedIn(l *memory.Layer) func(memory.Change) bool {
 	activeForExecutions, activeForPayloads, executions := l.Finder(prefixActive), l.Finder(prefixActive), l.Finder(prefixExecutions)
 	hasLock := func(execution []byte) bool { return indexedExecutionOf(nil, execution).set == setLocks }
 	return func(c memory.Change) bool {
-		switch kind := segmentOf(c.Key); string(kind) {
+		kind := segmentOf(c.Key)
+		switch string(kind) {
 		case prefixActive, prefixWaiting, prefixGroups, prefixLocks:
 			return true
 		case prefixExecutions:

@@ -75,7 +75,8 @@ func openGeneration(name, dir string, o Options, log *slog.Logger) (*generation,
 	if g.watermark, err = statedir.OpenWatermark(dir, !o.NoSync); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
-	if g.openFile, err = disk.NoteOpen(filepath.Join(dir, statedir.WatermarkName)); err == nil {
+	g.openFile, err = disk.NoteOpen(filepath.Join(dir, statedir.WatermarkName))
+	if err == nil {
 		g.redo, err = redo.Open(dir)
 	}
 	if err != nil {

@@ -5,15 +5,15 @@ import (
 	"strings"
 )
 
-// The records of groups of triggers: members/ lists the unfinished executions of each group, groups/
-// counts those whose time has come, and groupsweeps/ has work on groups that one log entry could not finish.
-// A group without unfinished executions has no record there. From feature level 5 on; grouppauses/ and the
-// UnsuccessfulList from level 6 on.
+// The records of groups of triggers: members/ lists the unfinished executions of each group, groups/ counts the
+// executions whose time has come, and groupsweeps/ has work on groups that one log entry could not finish. A
+// group without unfinished executions has no record in groups/. These records exist from feature level 5 on,
+// and grouppauses/ and the UnsuccessfulList from level 6 on.
 
 // GroupID names a group. Name and Node contain no zero byte.
 type GroupID struct {
 	Job  string
-	Name string // "" is the plain group, of the triggers that name none
+	Name string // "" is the plain group, which has the triggers that name no group
 	Node string // a job that runs on every node has the group once for each; "" = any
 }
 
@@ -47,7 +47,7 @@ const (
 	SweepCancel    SweepKind = 'c' // skips those in its line, and cancels the active ones
 	SweepTerminate SweepKind = 't' // skips those in its line, and terminates the active ones
 	SweepEarly     SweepKind = 'e' // has those in its line wait for their time again, if that has not come
-	SweepLostNode  SweepKind = 'n' // ends those in its line, because their node was removed while it was paused
+	SweepLostNode  SweepKind = 'n' // ends the executions in its line, because their node was removed during the group's pause
 	SweepAdvance   SweepKind = 'a' // looks at the lines of all groups of a job; the group has no name
 )
 
@@ -138,8 +138,8 @@ func (r records) Groups(from GroupID, fn func(GroupID) bool) error {
 	})
 }
 
-// AllGroups calls fn with the records of the groups of a job, or of all jobs if that is "", from the group from on.
-// The record is valid within fn only.
+// AllGroups calls fn with the record of each group of a job, starting at the group from. If job is "", it lists
+// the groups of all jobs. A record is valid within fn only.
 func (r *Reader) AllGroups(job string, from GroupID, fn func(GroupID, *Group) bool) error {
 	prefix, rec := []byte(prefixGroups), &Group{}
 	if job != "" {
@@ -155,7 +155,8 @@ func (r *Reader) AllGroups(job string, from GroupID, fn func(GroupID, *Group) bo
 	})
 }
 
-// GroupsNamed lists the groups of a job with a name that have a record: one, or one for each node.
+// GroupsNamed returns the IDs under which a job has records for a group name. A job that runs on every node can
+// have a record for each node; other jobs have at most one.
 func (r records) GroupsNamed(job, name string) (found []GroupID, err error) {
 	ofJob := jobPrefix(prefixGroups, job)
 	err = r.src.Scan(append(append(ofJob, name...), 0), nil, func(key []byte, _ func(Message) error) (bool, error) {
@@ -259,10 +260,10 @@ func (t *Tx) DeleteGroupPause(job, name string) error {
 	return t.Delete(appendGroupPauseKey(t.keyBuffer, job, name))
 }
 
-// NextJobWithGroupPause returns the first job from an ID on that has a paused group, "" if there is none. As
-// elsewhere, an ID with a zero byte at its end stands for the next one.
+// NextJobWithGroupPause returns the first job that has a paused group, starting at the ID from, or "" if there
+// is none. To continue after a job, append a zero byte to its ID.
 func (r *Reader) NextJobWithGroupPause(from string) (job string, err error) {
-	start := prefixGroupPauses + strings.ReplaceAll(from, "\x00", "\x01") // passes the groups of that job
+	start := prefixGroupPauses + strings.ReplaceAll(from, "\x00", "\x01") // sorts after all keys of the job to skip
 	err = r.src.Scan([]byte(prefixGroupPauses), []byte(start), func(key []byte, _ func(Message) error) (bool, error) {
 		job, _, _ = strings.Cut(string(key[len(prefixGroupPauses):]), "\x00")
 		return false, nil

@@ -2,12 +2,12 @@ package store
 
 import "math/bits"
 
-// A Histogram has four buckets for each power of two, so a bucket is at most a quarter wider than its lower bound.
-// It uses integers only, because all nodes must compute the same bytes.
+// A Histogram has four buckets for each power of two, so the durations in a bucket exceed its lower bound by at
+// most a quarter. It uses integers only, because all nodes must compute the same bytes.
 
 const microsecond = 1_000
 
-// bucketsMax is above every bucket.
+// bucketsMax is greater than the number of any bucket.
 const bucketsMax = 256
 
 // bucketOf returns the bucket of a duration in microseconds.
@@ -22,7 +22,7 @@ func lowerBound(bucket uint32) uint64 {
 	return uint64(bucket-4*shift) << shift
 }
 
-// AddAt adds n to a number in a list, which grows as far as it must.
+// AddAt adds n to list[place], and returns the list. It extends a list that is too short with zeros.
 func AddAt(list []uint64, place int, n uint64) []uint64 {
 	if missing := place + 1 - len(list); missing > 0 {
 		list = append(list, make([]uint64, missing)...)
@@ -35,20 +35,23 @@ func addToBucket(h *Histogram, bucket uint32, n uint64) {
 	if len(h.Counts) == 0 {
 		h.First = bucket
 	}
-	if bucket < h.First {
-		h.Counts, h.First = append(make([]uint64, h.First-bucket, int(h.First-bucket)+len(h.Counts)), h.Counts...), bucket
+	if bucket < h.First { // prepend empty buckets
+		h.Counts = append(make([]uint64, h.First-bucket, int(h.First-bucket)+len(h.Counts)), h.Counts...)
+		h.First = bucket
 	}
 	h.Counts = AddAt(h.Counts, int(bucket-h.First), n)
 }
 
-// Observe adds a duration in nanoseconds to a histogram. A negative one, from clocks that differ, counts as 0.
+// Observe adds a duration in nanoseconds to a histogram. A negative duration, from clocks that differ, counts
+// as 0.
 func Observe(h *Histogram, d int64) {
 	micros := uint64(max(d, 0) / microsecond)
 	addToBucket(h, bucketOf(micros), 1)
-	h.Sum, h.Max = h.Sum+micros, max(h.Max, micros)
+	h.Sum += micros
+	h.Max = max(h.Max, micros)
 }
 
-// merged adds one histogram to another, and returns that. Both may be nil.
+// merged adds h to into, and returns into, which it allocates if needed. Both may be nil.
 func merged(into, h *Histogram) *Histogram {
 	if len(h.GetCounts()) == 0 {
 		return into
@@ -61,7 +64,8 @@ func merged(into, h *Histogram) *Histogram {
 			addToBucket(into, h.First+uint32(i), n)
 		}
 	}
-	into.Sum, into.Max = into.Sum+h.Sum, max(into.Max, h.Max)
+	into.Sum += h.Sum
+	into.Max = max(into.Max, h.Max)
 	return into
 }
 

@@ -69,7 +69,8 @@ func (r records) JobHeads(fn func(h *JobHead) error) error {
 	return r.JobHeadsFrom("", func(h *JobHead) (bool, error) { return true, fn(h) })
 }
 
-// JobHeadsFrom is JobHeads from an ID on, while fn returns true.
+// JobHeadsFrom calls fn with the head of each job in the order of IDs, starting at from, until fn returns
+// false. h is valid within fn only.
 func (r records) JobHeadsFrom(from string, fn func(h *JobHead) (bool, error)) error {
 	decoder := newJobHeadDecoder()
 	return r.src.Scan([]byte(prefixJobs), jobKey(from), func(key []byte, decode func(Message) error) (bool, error) {

@@ -53,8 +53,8 @@ const (
 	prefixChanges         = "changes/"      // who changed a job, by job
 	prefixChangeIndex     = "changed/"      // index of these changes, newest of all jobs last
 	prefixErasures        = "erasures/"     // who erased how many executions
-	prefixNotable         = "actions/"      // deployments, bulk actions and other changes but sign-ups, by kind and time
-	prefixNotableLists    = "actiontotals/" // counts of these
+	prefixNotable         = "actions/"      // notable changes, such as deployments and bulk actions, by kind and time; not the creation of jobs
+	prefixNotableLists    = "actiontotals/" // counts of the notable changes
 	prefixPruned          = "pruned/"       // up to when retention has removed executions
 	prefixBackfills       = "backfills/"    // how far backfills have come
 	prefixKinds           = "kinds/"        // kinds of work, and what each has done

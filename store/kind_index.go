@@ -13,11 +13,11 @@ import (
 	"github.com/chronos-go/chronos/store/internal/record"
 )
 
-// The query index counts the jobs and the unfinished executions of each kind of work. It has exactly the records that
-// name their kind, which all do from some time after feature level 6 on.
+// The query index counts the jobs and the unfinished executions of each kind of work. It counts only records
+// that name their kind. All records do, once the leader has converted them after the raise to feature level 6.
 //
 //	indexes/kinds/{kind}                 a count for each Tally
-//	indexes/kinds/{kind}{tally}{minute}  those of a Tally with a time, by the second of their ReadyAt
+//	indexes/kinds/{kind}{tally}{minute}  from TallyBooked on: a count for each second, by the executions' ReadyAt
 //
 // The packed set setKinds has {kind}{job} for each job, also while it is deleted and has a history.
 
@@ -27,28 +27,29 @@ const (
 	second       = minute / 60
 )
 
-// A Tally is one of the counts of a kind. Each unfinished execution is in exactly one.
+// A Tally is one of the counts of a kind of work. Each unfinished execution is in exactly one tally.
 type Tally uint8
 
-// The tallies. They are stored as their numbers.
+// The tallies. Their numbers are stored. TallyRoom and the tallies after it make up the backlog.
 const (
-	TallyJobs     Tally = iota // that are not deleted
+	TallyJobs     Tally = iota // jobs that are not deleted
 	TallyRunning               // executions that a node has
-	TallyRetrying              // that wait for the time of a further attempt
-	TallySleeping
-	TallyJitter // that wait for the time of their first attempt
-	TallyBooked // triggers that wait for their time. It may have passed, if the job is paused
-	TallyRoom   // this and the next ones are the backlog
-	TallyKey
-	TallyOverlap
-	TallyPaused
+	TallyRetrying              // executions that wait for the time of a further attempt
+	TallySleeping              // executions that wait for the end of a sleep
+	TallyJitter                // executions that wait for the time of their first attempt
+	TallyBooked                // triggers that wait for their time, which may have passed if the job is paused
+	TallyRoom                  // executions that wait for a node
+	TallyKey                   // executions that wait at a concurrency key
+	TallyOverlap               // executions that wait for other executions of their job or group
+	TallyPaused                // executions that a pause holds
 	tallyCount
 )
 
 // KindCounts has the tallies of a kind.
 type KindCounts [tallyCount]uint64
 
-// Backlog returns how many executions are due, and wait. It lacks those of TallyBooked whose time has passed.
+// Backlog returns how many executions are due, and wait. It omits triggers in TallyBooked, even if their time
+// has passed.
 func (c KindCounts) Backlog() (n uint64) {
 	for _, one := range c[TallyRoom:] {
 		n += one
@@ -56,7 +57,7 @@ func (c KindCounts) Backlog() (n uint64) {
 	return n
 }
 
-// cell says where a record is counted. Without a kind, it is not.
+// cell says where a record is counted. A record whose cell has kind 0 is not counted.
 type cell struct {
 	kind   uint32
 	tally  Tally
@@ -111,8 +112,8 @@ func (f *countedFields) cell(wait Wait) cell {
 	return t
 }
 
-// TallyOf returns where an execution is counted: its tally and, from TallyBooked on, its time as EachSecond gives it.
-// The tally is TallyJobs if the execution is in none.
+// TallyOf returns the tally that counts an execution, or TallyJobs if no tally does. From TallyBooked on, at is
+// the execution's ReadyAt rounded down to a second, as [Reader.EachSecond] reports it.
 func TallyOf(x *Execution) (_ Tally, at int64) {
 	f := countedFields{readyAt: uint64(x.ReadyAt), attempts: uint64(x.Attempts), redriven: uint64(x.AttemptsBeforeRedrive), kind: uint64(x.Kind)}
 	if x.Sleeping {
@@ -122,7 +123,7 @@ func TallyOf(x *Execution) (_ Tally, at int64) {
 	return c.tally, c.second * second
 }
 
-// countsID names a record below indexes/kinds/. That of a kind's totals has TallyJobs.
+// countsID names a record below indexes/kinds/. With TallyJobs, it names the record of a kind's totals.
 type countsID struct {
 	kind   uint32
 	tally  Tally
@@ -137,7 +138,7 @@ func (id countsID) appendKey(key []byte) []byte {
 	return binary.BigEndian.AppendUint64(append(key, byte(id.tally)), uint64(id.minute))
 }
 
-// counter is one number in such a record.
+// counter names one number in a record below indexes/kinds/.
 type counter struct {
 	countsID
 	place byte
@@ -148,9 +149,13 @@ func (c counter) compare(o counter) int {
 	return cmp.Or(cmp.Compare(c.kind, o.kind), cmp.Compare(c.tally, o.tally), cmp.Compare(c.minute, o.minute), cmp.Compare(c.place, o.place))
 }
 
-// counters yields the counters that a record in this cell adds to.
+// counters yields the counters that a record in this cell adds to: the total of its tally and, from TallyBooked
+// on, the count of its second.
 func (t cell) counters(yield func(counter) bool) {
-	if t.kind != 0 && yield(counter{countsID{kind: t.kind}, byte(t.tally)}) && t.tally >= TallyBooked {
+	if t.kind == 0 || !yield(counter{countsID{kind: t.kind}, byte(t.tally)}) {
+		return
+	}
+	if t.tally >= TallyBooked {
 		yield(counter{countsID{t.kind, t.tally, t.second / 60}, byte(t.second % 60)})
 	}
 }
@@ -177,7 +182,8 @@ func (ts *tallies) move(from, to cell) {
 	}
 }
 
-// apply changes the records in the order of their keys. It hands put a record without counts to delete it.
+// apply adds the collected changes to the records, in the order of their keys. If a record has no counts left,
+// put must delete it.
 func (ts *tallies) apply(get func(key []byte, into *record.Counts) error, put func(key []byte, rec *record.Counts) error) error {
 	if len(ts.changes) == 0 {
 		return nil
@@ -190,14 +196,17 @@ func (ts *tallies) apply(get func(key []byte, into *record.Counts) error, put fu
 	}
 	maps.DeleteFunc(changes, func(_ counter, change int64) bool { return change == 0 })
 	var key []byte
-	for sorted := slices.SortedFunc(maps.Keys(changes), counter.compare); len(sorted) > 0; {
+	sorted := slices.SortedFunc(maps.Keys(changes), counter.compare)
+	for len(sorted) > 0 {
 		id, rec := sorted[0].countsID, &record.Counts{}
 		key = id.appendKey(key[:0])
 		if err := get(key, rec); err != nil {
 			return err
 		}
-		for ; len(sorted) > 0 && sorted[0].countsID == id; sorted = sorted[1:] {
-			rec.Counts = AddAt(rec.Counts, int(sorted[0].place), uint64(changes[sorted[0]]))
+		for len(sorted) > 0 && sorted[0].countsID == id {
+			c := sorted[0]
+			sorted = sorted[1:]
+			rec.Counts = AddAt(rec.Counts, int(c.place), uint64(changes[c])) // a negative change wraps around, and so subtracts
 		}
 		for len(rec.Counts) > 0 && rec.Counts[len(rec.Counts)-1] == 0 {
 			rec.Counts = rec.Counts[:len(rec.Counts)-1]
@@ -219,15 +228,17 @@ func (p *indexPass) writeTallies() error {
 			p.t.backlogChanges[t.kind] += change
 		}
 	}
-	return p.tallies.apply(func(key []byte, into *record.Counts) error {
+	get := func(key []byte, into *record.Counts) error {
 		_, err := p.t.Get(key, into)
 		return err
-	}, func(key []byte, rec *record.Counts) error {
+	}
+	put := func(key []byte, rec *record.Counts) error {
 		if len(rec.Counts) == 0 {
 			return p.t.Delete(key)
 		}
 		return p.t.Put(key, rec)
-	})
+	}
+	return p.tallies.apply(get, put)
 }
 
 // writeTallies writes what the builder has counted.
@@ -249,7 +260,7 @@ type kindedJob struct {
 	deleted bool
 }
 
-// kindOfJob reads a stored job, which may be nil.
+// kindOfJob reads the kind of a stored job, and whether the job is deleted. value may be nil.
 func kindOfJob(key, value []byte) (j kindedJob) {
 	if value == nil || len(key) > entryMax {
 		return j
@@ -276,7 +287,7 @@ func appendKindEntry(b []byte, kind uint32, job []byte) []byte {
 	return append(binary.BigEndian.AppendUint32(b, kind), job...)
 }
 
-// changeKind follows the change of a job's record.
+// changeKind updates the tallies and setKinds for a change of a job's record.
 func (p *indexPass) changeKind(job *cachedRecord, before []byte) {
 	key := job.key()
 	was, is := kindOfJob(key, before), kindOfJob(key, job.value)
@@ -299,8 +310,8 @@ func (r records) KindCounts(kind uint32) (counts KindCounts, err error) {
 	return counts, err
 }
 
-// EachSecond calls fn with the seconds in which executions of a tally have their ReadyAt, earliest first, and with
-// their number. The tally is TallyBooked or a later one.
+// EachSecond calls fn for each second in which executions of a tally have their ReadyAt, earliest first. n is
+// the number of these executions. t must be TallyBooked or a later tally.
 func (r *Reader) EachSecond(kind uint32, t Tally, fn func(at int64, n uint64) bool) error {
 	prefix, rec := countsID{kind: kind, tally: t}.appendKey(nil), &record.Counts{}
 	return r.Scan(prefix[:len(prefix)-8], nil, func(key []byte, decode func(Message) error) (bool, error) {
@@ -317,7 +328,8 @@ func (r *Reader) EachSecond(kind uint32, t Tally, fn func(at int64, n uint64) bo
 	})
 }
 
-// JobsOfKind calls fn with the IDs of the jobs of a kind, also of deleted ones, in ascending order, starting at from.
+// JobsOfKind calls fn with the IDs of the jobs of a kind, in ascending order, starting at from. It includes
+// deleted jobs.
 func (r records) JobsOfKind(kind uint32, from string, fn func(id string) bool) error {
 	start := appendKindEntry(nil, kind, []byte(from))
 	return r.eachInSet(setKinds, start, func(entry []byte) (bool, error) {

@@ -10,20 +10,23 @@ import (
 // The records of kinds of work, from feature level 6 on:
 //
 //	kinds/table                                  their names and numbers
-//	kinds/activity/{place}{resolution}{slot}     what one has done in a minute or an hour
+//	kinds/activity/{place}{resolution}{slot}     what a kind has done in a minute or an hour
 //
-// Activity is in rings: a period takes the slot of an older one, and a new kind takes the place of a forgotten one.
-// So nothing has to be removed, and the size is bounded. A record says which kind and period it is of.
+// The records of activity form ring buffers: a period overwrites the slot of an older period, and a new kind
+// takes the place of a forgotten kind. So nothing has to be removed, and the size is bounded. Each record names
+// its kind and period, so that readers can ignore outdated records.
 
 const (
 	keyKinds       = prefixKinds + "table"
 	prefixActivity = prefixKinds + "activity/"
 
-	// KindPlaces is above the length of the table. The number of a kind, modulo this, is its place in it, from 1.
+	// KindPlaces is greater than the length of the table of kinds. The number of a kind modulo KindPlaces is its
+	// position in the table, counted from 1.
 	KindPlaces = 512
-	// OtherKind is the kind of the jobs for whose own kinds the table has no place. It is not in it.
+	// OtherKind is the kind that a job gets if the table is too full for the job's own kind. It has no entry in
+	// the table.
 	OtherKind = KindPlaces - 1
-	// OtherKindName is its name.
+	// OtherKindName is the name of OtherKind.
 	OtherKindName = "*"
 )
 
@@ -50,7 +53,8 @@ const (
 	ByHour   = 60 * ByMinute
 )
 
-// slots returns the length of a ring. Each has some more than a day or a week, for nodes whose clocks differ.
+// slots returns the length of a ring: a day of minutes or a week of hours, with a margin for nodes whose clocks
+// differ.
 func (res Resolution) slots() int64 {
 	if res == ByMinute {
 		return 25 * 60
@@ -58,7 +62,7 @@ func (res Resolution) slots() int64 {
 	return 8 * 24
 }
 
-// Period returns the number of the period that has a time.
+// Period returns the number of the period that contains a time, given in Unix nanoseconds.
 func (res Resolution) Period(at int64) int64 { return max(at, 0) / int64(res) }
 
 func activityKey(kind uint32, res Resolution, period int64) []byte {
@@ -92,15 +96,19 @@ func AddActivity(into, a *Activity) {
 			into.Ended = AddAt(into.Ended, status, n)
 		}
 	}
-	into.Retried, into.Wait, into.Run = into.Retried+a.Retried, merged(into.Wait, a.Wait), merged(into.Run, a.Run)
+	into.Retried += a.Retried
+	into.Wait = merged(into.Wait, a.Wait)
+	into.Run = merged(into.Run, a.Run)
 }
 
-// EachActivity calls fn with the periods from first to last in which a kind has done something, oldest first. They
-// must be fewer than the ring has. The record is valid within fn only.
+// EachActivity calls fn with a kind's record for each period from first to last in which the kind has done
+// something, oldest first. The range must be shorter than the ring. A record is valid within fn only.
 func (r *Reader) EachActivity(kind uint32, res Resolution, first, last int64, fn func(*Activity)) error {
 	a := &Activity{}
-	for first = max(first, 0); first <= last; {
-		to := min(last, first-first%res.slots()+res.slots()-1) // the ring may end before the last
+	first = max(first, 0)
+	for first <= last {
+		lastBeforeWrap := first - first%res.slots() + res.slots() - 1
+		to := min(last, lastBeforeWrap)
 		from, end := activityKey(kind, res, first), activityKey(kind, res, to)
 		err := r.Scan(from[:len(from)-2], from, func(key []byte, decode func(Message) error) (bool, error) {
 			if bytes.Compare(key, end) > 0 {
@@ -139,15 +147,16 @@ type Listed struct {
 	Place     []byte // {set}{entry}
 }
 
-// UnfinishedFrom lists up to limit unfinished executions from the query index, which must be complete and up to date.
-// It begins with the first, or at a Listed.Place.
+// UnfinishedFrom lists up to limit unfinished executions from the query index, which must be complete and up to
+// date. It starts at place, which is a Listed.Place from an earlier call, or empty for the beginning.
 func (t *Tx) UnfinishedFrom(place []byte, limit int) (found []Listed, _ error) {
 	for _, set := range []setID{setWaiting, setAssigned, setRetrying, setLocks} { // ascending
+		if len(place) > 0 && setID(place[0]) > set {
+			continue
+		}
 		from, continues := bytes.CutPrefix(place, []byte{byte(set)})
 		if !continues {
-			if from = nil; len(place) > 0 && setID(place[0]) > set {
-				continue
-			}
+			from = nil
 		}
 		err := t.eachInSet(set, from, func(entry []byte) (bool, error) {
 			one, err := listedIn(set, entry)

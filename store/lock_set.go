@@ -11,10 +11,10 @@ import (
 	"github.com/chronos-go/chronos/store/internal/damage"
 )
 
-// An attempt whose execution has a LockMode leaves one trace beside that record: an entry in the packed set below
-// locks/, which the store derives from the record. The set is in the order of fencing tokens, so it grows at one end,
-// and attempts that start together share a page, whatever their jobs and due times. The capacity of the nodes bounds
-// its size, so a reader that needs another order sorts it.
+// An attempt whose execution has a LockMode needs only one entry besides the execution's record. The store
+// derives it from that record, and keeps it in the packed set below locks/. The set is in the order of fencing
+// tokens, so it grows at one end, and attempts that start together share a page, whatever their jobs and due
+// times. The capacity of the nodes bounds the set's size, so a reader that needs another order sorts it.
 //
 // An attempt from before feature level 6 has no LockMode. Until it ends, it keeps its record in active/, its entry in
 // setAssigned and, if it excludes others, the record locks/{job}.
@@ -34,7 +34,7 @@ func appendLockEntry(b []byte, token uint64, due int64, key []byte) []byte {
 	return append(b, key[len(prefixExecutions):]...)
 }
 
-// parseLockEntry reverses appendLockEntry.
+// parseLockEntry decodes an entry of setLocks.
 func parseLockEntry(entry []byte) (lockEntry, error) {
 	if bytes.IndexByte(entry[min(len(entry), lockEntryHead):], 0) < 0 {
 		return lockEntry{}, damage.Errorf("locks/ has the entry %q", entry)
@@ -43,7 +43,7 @@ func parseLockEntry(entry []byte) (lockEntry, error) {
 	return lockEntry{job, exec, timeOfKey(binary.BigEndian.Uint64(entry[8:]))}, nil
 }
 
-// compare orders an entry and an execution as active/ does.
+// compare compares the entry with an execution, by job and then by key. That is the order of active/.
 func (l lockEntry) compare(job, exec string) int {
 	return cmp.Or(strings.Compare(l.job, job), strings.Compare(l.exec, exec))
 }
@@ -89,15 +89,20 @@ func (r records) Active(job, afterJob, afterExec string, fn func(job, exec strin
 		}
 		return +1
 	})
-	locks, more := locks[first:], true
+	locks = locks[first:]
+
+	// Merge the sorted locks into the scan of active/.
+	more := true
 	passLocksWhile := func(next func(lockEntry) bool) (err error) {
-		for ; more && err == nil && len(locks) > 0 && next(locks[0]); locks = locks[1:] {
+		for more && err == nil && len(locks) > 0 && next(locks[0]) {
 			more, err = r.passLock(locks[0], fn)
+			locks = locks[1:]
 		}
 		return err
 	}
-	err = r.ActiveWithoutLock(job, afterJob, afterExec, func(job, exec string, a *Active) (_ bool, err error) {
-		if err = passLocksWhile(func(l lockEntry) bool { return l.compare(job, exec) < 0 }); more && err == nil {
+	err = r.ActiveWithoutLock(job, afterJob, afterExec, func(job, exec string, a *Active) (bool, error) {
+		err := passLocksWhile(func(l lockEntry) bool { return l.compare(job, exec) < 0 })
+		if more && err == nil {
 			more, err = fn(job, exec, a)
 		}
 		return more, err
@@ -120,7 +125,9 @@ func (r records) passLock(l lockEntry, fn func(job, exec string, a *Active) (boo
 	return fn(l.job, l.exec, ActiveOf(x))
 }
 
-// ActiveWithoutLock is Active without the attempts that have a LockMode.
+// ActiveWithoutLock calls fn with the records in active/ of a job, or of all jobs if job is empty. Unlike
+// Active, it omits the attempts that have a LockMode. It begins after the execution afterExec of the job
+// afterJob.
 func (r records) ActiveWithoutLock(job, afterJob, afterExec string, fn func(job, exec string, a *Active) (bool, error)) error {
 	prefix := []byte(prefixActive)
 	if job != "" {
@@ -147,7 +154,7 @@ func (r records) ActiveWithoutLock(job, afterJob, afterExec string, fn func(job,
 // than every key.
 const NoPreviousSuccess = "0"
 
-// ActiveOf returns what Active says about an active or buffered execution.
+// ActiveOf derives the Active record of an active or buffered execution.
 func ActiveOf(x *Execution) *Active {
 	a := &Active{Grouped: x.Group != "" || x.InPlainGroup, LockMode: x.LockMode}
 	if x.Wait == Wait_WAIT_ASSIGNED {

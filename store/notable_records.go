@@ -8,8 +8,8 @@ import (
 // The records of notable changes. Each kind has a range of its own, in the order of time, so that a list of some
 // kinds or of some hours reads nothing else. From feature level 6 on.
 //
-// Their prefix sorts before all others. Badger's reverse scans read on to the next live key below a range, and behind
-// jobs/ they would pass each job that is deleted, or being written.
+// Their prefix sorts before all others on purpose. A reverse scan in Badger reads on to the next live key below
+// its range. If the range came after jobs/, the scan would pass each job that is deleted, or being written.
 
 // NotableID identifies a notable change: {at}{index}{number}{kind}. IDs sort by time.
 type NotableID string
@@ -26,15 +26,15 @@ func NotableIDOf(n *Notable) NotableID {
 	return NotableID(append(id, byte(n.Kind)))
 }
 
-// NotableIDAbove returns an ID above those of all changes up to a time, and below those of later ones.
+// NotableIDAbove returns an ID that sorts after all changes up to the time at, and before all later changes.
 func NotableIDAbove(at int64) NotableID {
 	return NotableID(string(binary.BigEndian.AppendUint64(nil, orderedTime(at))) + strings.Repeat("\xff", notableOrderSize+1-8))
 }
 
-// IsValid reports whether id has the form of an ID. The other functions take only such.
+// IsValid reports whether id has the form of an ID. All other functions require valid IDs.
 func (id NotableID) IsValid() bool { return len(id) == notableOrderSize+1 }
 
-// keyIn returns the key actions/{kind}\x00{at}{index}{number} that a change of a kind would have in the place of id.
+// keyIn returns the key actions/{kind}\x00{at}{index}{number}, with the given kind and the other parts of id.
 func (id NotableID) keyIn(kind NotableKind) []byte {
 	return append(notablePrefix(kind), id[:notableOrderSize]...)
 }

@@ -16,7 +16,7 @@ import (
 //	order/{set}\x00{bound}  a page with the entries up to bound that no page before it has
 //	order/{set}\x01         the last page, which has all further entries
 //
-// Two sets have another prefix of the same length in place of order/{set}.
+// The pages of setLocks and setTicks have another prefix of the same length in place of order/{set}.
 //
 // A page that grows too large is split, and an empty one is deleted. The last page stays, and knows where it
 // begins. Most changes are there, and so need no search.
@@ -36,8 +36,11 @@ const (
 
 // The sets outside the query index. No job's ID begins with a zero byte, so no page has the key locks/{job}.
 const (
-	setLocks, lockPages = setID(0xee), prefixLocks + "\x00"
-	setTicks, tickPages = setID(0xef), prefixTicks + "\x00"
+	setLocks = setID(0xee)
+	setTicks = setID(0xef)
+
+	lockPages = prefixLocks + "\x00"
+	tickPages = prefixTicks + "\x00"
 )
 
 func (s setID) prefix() []byte {
@@ -50,12 +53,13 @@ func (s setID) prefix() []byte {
 	return append([]byte(prefixOrder), byte(s))
 }
 
-// setOfPage returns the set of which a record is a page, false if it is none.
+// setOfPage returns the set that the page with a key belongs to, or false if the key is not that of a page.
 func setOfPage(key []byte) (setID, bool) {
 	if len(key) < pageKeyHead {
 		return 0, false
 	}
-	switch head := string(key[:pageKeyHead-1]); {
+	head := string(key[:pageKeyHead-1])
+	switch {
 	case head == lockPages:
 		return setLocks, true
 	case head == tickPages:
@@ -66,8 +70,8 @@ func setOfPage(key []byte) (setID, bool) {
 	return 0, false
 }
 
-// Packable reports whether an execution, or with an empty exec a job, has an ID that fits into the pages of locks/
-// and ticks/.
+// Packable reports whether the ID of an execution is short enough for the pages of locks/ and ticks/. For the
+// ID of a job, pass an empty exec.
 func Packable(job, exec string) bool { return len(job)+len(exec) <= entryMax/2 }
 
 func (s setID) lastPageKey() []byte { return append(s.prefix(), lastPage) }

@@ -12,11 +12,11 @@ import (
 
 // The query index finds executions and jobs without reading the others. From feature level 5 on, it has:
 //
-//   - Each execution, in exactly one packed set (order/). An unfinished one is in the set of those that wait, of
-//     those that wait after a failed attempt, or of those that a node has. For an attempt with a LockMode, its
-//     entry in locks/ serves. An ended one is in the set of its status and of its delay, the time from its due
-//     time to its end. Each set is in the order of due times, so a list merges the sets that it needs. The delays
-//     of a set say at which due times it can have executions that ended within a period.
+//   - Each execution, in exactly one packed set (order/). Unfinished executions have three sets: waiting,
+//     waiting after a failed attempt, and assigned to a node. An attempt with a LockMode is in locks/ instead.
+//     An ended execution is in the set of its status and of its delay, the time from its due time to its end.
+//     Each set is in the order of due times, so a list merges the sets that it needs. The delays of a set say
+//     at which due times it can have executions that ended within a period.
 //   - Each execution with a group or an idempotency key under that name (named/).
 //   - The jobs of each JobCondition in a packed set, and the numbers of jobs (indexes/queries).
 //   - From level 6 on, the jobs of each kind of work, and its counts (kind_index.go).
@@ -116,17 +116,20 @@ func indexedExecutionOf(key, value []byte) (x indexedExecution) {
 		default:
 			counted.take(num, n)
 		}
-		// Only triggers have names, and only unfinished executions have locks and kinds.
+		// Stop early if possible: only triggers have names, and only unfinished executions have locks and kinds.
 		return num < executionLosses || Origin(origin) == Origin_ORIGIN_TRIGGER || Wait(wait) != Wait_WAIT_NONE
 	})
 	x.cell = counted.cell(Wait(wait))
 	const room = 32 // for times and separators
 	if len(key)+max(len(x.key), len(x.group))+room > entryMax {
-		if x.key, x.group = nil, nil; lockMode == 0 {
+		x.key = nil
+		x.group = nil
+		if lockMode == 0 {
 			return indexedExecution{}
 		}
 	}
-	switch x.exists = true; {
+	x.exists = true
+	switch {
 	case lockMode != 0:
 		x.set, x.token = setLocks, token
 	case Status(status) != Status_STATUS_PENDING:
@@ -146,8 +149,8 @@ func indexedExecutionOf(key, value []byte) (x indexedExecution) {
 	return x
 }
 
-// coveredBy returns what the indexes say about the execution with a key of executions/, if the query index has come
-// so far. The locks are complete from the start.
+// coveredBy returns the part of x that is indexed. That is all of x if the query index covers the execution's
+// key. Otherwise it is at most the entry in setLocks, because that set is always complete.
 func (x indexedExecution) coveredBy(index *QueryIndex, key []byte) indexedExecution {
 	switch {
 	case covers(index, key):

@@ -12,10 +12,10 @@ import (
 // level 6 on, the node that restores builds the whole index from the records that it sends, and sends it with them.
 // An index in the backup itself is never used, so it cannot be forged.
 
-// IndexedBlocks is Reader.LoadableBlocks with the complete query index of these records. It sorts that index in a
-// file in the directory of s, which must be a temporary store.
+// IndexedBlocks calls fn with blocks for [Tx.Stage] that have the records of [Reader.LoadableBlocks] and their
+// complete query index. It sorts the index in a file in the directory of s, which must be a temporary store.
 func (s *Store) IndexedBlocks(fn func(block []byte) error) error {
-	const blocksAhead = 64 // fn commits these while a run is sorted
+	const blocksAhead = 64 // enough to keep fn busy while the builder sorts a run
 	return readAhead(blocksAhead, func(emit func([]byte) error) error { return s.indexedBlocks(sortMemory, emit) }, fn)
 }
 
@@ -29,11 +29,15 @@ func (s *Store) indexedBlocks(runSize int, fn func(block []byte) error) error {
 			return func() error { return r.eachOfKinds(isWanted, b.pass) }
 		}
 		// Blocks are in the order of keys, and executions/ comes before all kinds of the index.
-		for _, step := range []func() error{
-			kindsBetween("", prefixIndexes), func() error { return b.writeCounts(r) },
-			kindsBetween(prefixIndexes, prefixNamed), b.writeEntries,
-			kindsBetween(prefixOrder, "\xff"), out.endBlock,
-		} {
+		steps := []func() error{
+			kindsBetween("", prefixIndexes),
+			func() error { return b.writeCounts(r) },
+			kindsBetween(prefixIndexes, prefixNamed),
+			b.writeEntries,
+			kindsBetween(prefixOrder, "\xff"),
+			out.endBlock,
+		}
+		for _, step := range steps {
 			if err := step(); err != nil {
 				return err
 			}
@@ -48,7 +52,7 @@ func isQueryIndexKind(prefix string) bool {
 	return prefix == prefixIndexes || prefix == prefixNamed || prefix == prefixOrder
 }
 
-// indexBuilder writes the records of a backup, and the query index that they call for.
+// indexBuilder writes the records of a backup, and builds their query index.
 type indexBuilder struct {
 	entries externalSort // keys of named/, and {inSet}{set}{entry}
 	out     *blockWriter
@@ -56,7 +60,7 @@ type indexBuilder struct {
 	tallies tallies
 }
 
-// inSet sorts the entries of sets after the keys of named/, as order/ does.
+// inSet is the first byte of a set's entry during the sort. Like order/, it sorts after the keys of named/.
 const inSet = 'o'
 
 // pass writes a record, and collects its entries if it is an execution.
@@ -93,7 +97,8 @@ func (b *indexBuilder) writeCounts(r *Reader) error {
 			if !conditions.has(c) {
 				continue
 			}
-			if counts[c]++; c != jobExists {
+			counts[c]++
+			if c != jobExists {
 				b.entry = append(append(b.entry[:0], inSet, byte(c.set())), id...)
 				err = cmp.Or(err, b.entries.add(b.entry))
 			}
@@ -126,7 +131,8 @@ func (b *indexBuilder) writeEntries() error {
 	return pages.endSet()
 }
 
-// pageFiller writes the pages of packed sets, from entries that ascend by set and within each.
+// pageFiller writes the pages of packed sets. It must get the entries sorted by set, and sorted within each
+// set.
 type pageFiller struct {
 	out      *blockWriter
 	set      setID
@@ -139,7 +145,9 @@ func (p *pageFiller) add(set setID, entry []byte) (err error) {
 		err = p.endSet()
 	} else if len(p.page.Entries) > 0 && len(p.page.Entries)+len(entry) >= pageSize {
 		err = p.out.put(set.pageKey(p.previous), &record.IndexPage{Entries: p.page.Entries})
-		p.page.Entries, p.page.Above, p.previous = p.page.Entries[:0], p.previous, nil
+		p.page.Entries = p.page.Entries[:0]
+		p.page.Above = p.previous
+		p.previous = nil
 	}
 	p.page.Entries = appendEntry(p.page.Entries, p.previous, entry)
 	p.set, p.previous = set, append(p.previous[:0], entry...)

@@ -13,15 +13,18 @@ import (
 // the other, each in the order of due times and jobs. Unlike a Cursor, it can continue with another Reader.
 type EndedScan struct {
 	ended Period
-	sets  []setID // those that it has yet to finish
-	from  []byte  // where it continues in the first of them; nil: at the beginning
+	sets  []setID // the sets that the scan has yet to finish
+	from  []byte  // where it continues in sets[0]; nil: at the beginning
 }
 
 // NewEndedScan returns a scan of the executions that ended within a period.
 func NewEndedScan(ended Period) *EndedScan {
 	s := &EndedScan{ended: ended}
 	for _, status := range slices.Sorted(maps.Keys(Status_name)) {
-		for class := 0; class < delayClasses && Status(status) != Status_STATUS_PENDING; class++ {
+		if Status(status) == Status_STATUS_PENDING {
+			continue
+		}
+		for class := range delayClasses {
 			s.sets = append(s.sets, endedSet(Status(status), class))
 		}
 	}
@@ -33,10 +36,13 @@ func (s *EndedScan) Done() bool { return len(s.sets) == 0 }
 
 // Next returns the IDs of the next executions: limit of them, or fewer at the end.
 func (s *EndedScan) Next(r *Reader, limit int) (ids []string, err error) {
-	for ; !s.Done(); s.sets, s.from = s.sets[1:], nil {
-		if ids, err = s.appendFromSet(r, ids, limit); err != nil || len(ids) == limit {
+	for !s.Done() {
+		ids, err = s.appendFromSet(r, ids, limit)
+		if err != nil || len(ids) == limit {
 			break
 		}
+		s.sets = s.sets[1:]
+		s.from = nil
 	}
 	return ids, err
 }
@@ -44,7 +50,8 @@ func (s *EndedScan) Next(r *Reader, limit int) (ids []string, err error) {
 // appendFromSet appends IDs from the scan's current set, until ids has limit of them.
 func (s *EndedScan) appendFromSet(r *Reader, ids []string, limit int) ([]string, error) {
 	set := s.sets[0]
-	possible := possibleDue(int(set&0x0f), Always, s.ended)
+	class := int(set & 0x0f) // see endedSet
+	possible := possibleDue(class, Always, s.ended)
 	if s.from == nil {
 		s.from = binary.BigEndian.AppendUint64(nil, orderedTime(possible.From))
 	}

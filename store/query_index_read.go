@@ -204,7 +204,8 @@ func (r *Reader) EndedCursors(s Status, due, ended Period) (out []*Cursor, err e
 	return out, nil
 }
 
-// possibleDue returns the part of due in which an execution with a class of delay can end within a period.
+// possibleDue narrows due to the due times that an execution can have if its delay is in a class, and its end
+// is in the period ended.
 func possibleDue(class int, due, ended Period) Period {
 	if ended.From != Always.From && class < delayClasses-1 {
 		due.From = max(due.From, minus(ended.From, delayLimits[class+1]))
@@ -239,8 +240,8 @@ func (r *Reader) NamedCursor(kind NameKind, name string, due Period) *Cursor {
 	return &Cursor{each: each, from: due.From, to: due.To}
 }
 
-// GroupNames calls fn with the group of each trigger whose group has so many bytes, in ascending order, starting at
-// from. A name is valid only within fn.
+// GroupNames calls fn with the group names that are length bytes long, in ascending order, starting at from. It
+// repeats a name for each trigger of the group. A name is valid only within fn.
 func (r *Reader) GroupNames(length int, from string, fn func(name []byte) bool) error {
 	prefix := appendNamePrefix(nil, ByGroup, make([]byte, length))
 	prefix = prefix[: len(prefix)-length : len(prefix)-length]

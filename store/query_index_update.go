@@ -182,7 +182,8 @@ func (p *indexPass) changeNames(key []byte, was, is *indexedExecution) error {
 // schedule follows the change of a job's schedule state.
 func (p *indexPass) schedule(schedule *cachedRecord, before []byte) error {
 	was, is := conditionsOfSchedule(before), conditionsOfSchedule(schedule.value)
-	if was == is || p.was == nil && p.is == nil {
+	hasNoIndex := p.was == nil && p.is == nil
+	if was == is || hasNoIndex {
 		return nil
 	}
 	id := schedule.key()[len(prefixSchedule):]

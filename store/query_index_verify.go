@@ -8,8 +8,9 @@ import (
 	"github.com/chronos-go/chronos/store/internal/record"
 )
 
-// indexCheck compares the query index and the other packed sets with the records that they cover. It takes all records
-// in key order, adds a hash for each entry that they call for, and subtracts one for each entry that a set has.
+// indexCheck compares the query index and the other packed sets with the records that they cover. It takes all
+// records in key order. It adds the hash of each entry that a record should have, and subtracts the hash of
+// each entry that a set has.
 type indexCheck struct {
 	r       *Reader
 	index   *QueryIndex
@@ -32,7 +33,8 @@ func (c *indexCheck) add(key, value []byte) error {
 	if set, ok := setOfPage(key); ok {
 		return c.addPage(set, key, value)
 	}
-	switch prefix := string(segmentOf(key)); {
+	prefix := string(segmentOf(key))
+	switch {
 	case prefix == prefixExecutions:
 		c.addExecution(key, value)
 	case prefix == prefixJobs:
@@ -52,7 +54,8 @@ func (c *indexCheck) add(key, value []byte) error {
 func (c *indexCheck) addExecution(key, value []byte) {
 	x := indexedExecutionOf(key, value)
 	c.addCell(x.cell)
-	if x = x.coveredBy(c.index, key); !x.exists {
+	x = x.coveredBy(c.index, key)
+	if !x.exists {
 		return
 	}
 	c.entry = x.appendEntry(c.entry[:0], key)

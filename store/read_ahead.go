@@ -6,16 +6,17 @@ import (
 	"github.com/chronos-go/chronos/store/internal/damage"
 )
 
-// readAhead is each(fn), but runs each in another goroutine, up to most parts ahead of fn. That goroutine has ended
-// when readAhead does, also if fn panics. A panic in each, which the caller could not recover from, is ErrCorrupt.
-func readAhead(most int, each func(func(part []byte) error) error, fn func(part []byte) error) error {
-	parts := make(chan []byte, most)
+// readAhead runs produce in another goroutine, and calls consume with each part that produce emits. It buffers
+// up to limit parts. The goroutine has ended when readAhead returns, even if consume panics. A panic in produce
+// becomes ErrCorrupt, because the caller could not recover from it.
+func readAhead(limit int, produce func(emit func(part []byte) error) error, consume func(part []byte) error) error {
+	parts := make(chan []byte, limit)
 	ctx, stop := context.WithCancel(context.Background())
-	var eachErr error
+	var produceErr error
 	go func() {
 		defer close(parts)
-		defer damage.Recover(&eachErr)
-		eachErr = each(func(part []byte) error {
+		defer damage.Recover(&produceErr)
+		produceErr = produce(func(part []byte) error {
 			parts <- part
 			return ctx.Err()
 		})
@@ -26,9 +27,9 @@ func readAhead(most int, each func(func(part []byte) error) error, fn func(part 
 		}
 	}()
 	for part := range parts {
-		if err := fn(part); err != nil {
+		if err := consume(part); err != nil {
 			return err
 		}
 	}
-	return eachErr
+	return produceErr
 }

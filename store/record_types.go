@@ -101,14 +101,14 @@ type (
 	// Parent is the record parents/{job}/{exec}/{number}: the end of an execution that another one
 	// follows.
 	Parent = record.Parent
-	// Lock is the record locks/{job}, or locks/{job}@{node} for an execution that is for one node.
-	// It exists while an attempt of an exclusive job runs.
+	// Lock is the record locks/{job}, or locks/{job}@{node} for an execution that is for one node. It exists while
+	// an attempt of an exclusive job runs, unless the attempt has a LockMode.
 	Lock = record.Lock
 	// Held is the record held/{name}: a lock that the program has acquired. It is void once the
 	// session that acquired it has ended.
 	Held = record.Held
-	// Active is the record active/{job}/{exec}. Every unfinished execution has one, except those in
-	// the queue of a job and triggers that wait for their time.
+	// Active is the record active/{job}/{exec}. Every unfinished execution has one, except executions in the queue
+	// of a job, triggers that wait for their time, and attempts with a LockMode.
 	Active = record.Active
 	// Sweep is the record sweeps/{job}. It exists while a change has yet to reach some of the job's
 	// active executions.

@@ -14,14 +14,16 @@ import (
 	"github.com/chronos-go/chronos/store/internal/memory"
 )
 
-// Badger keeps a deleted record in its files until a compaction happens to reach it, and has no call that is sure to
-// remove it. So a rewrite copies the records to a new generation while commits go on. It then adds what they have
-// changed, which Badger finds by its versions, and switches as Restore does.
+// Badger keeps a deleted record in its files until a compaction happens to reach it, and has no call that is
+// sure to remove it. So a rewrite copies the records to a new generation while commits go on. It then copies
+// the changes of these commits, which it finds by Badger's version numbers, and switches generations as Restore
+// does.
 
 // errReplaced means that a snapshot or backup has replaced the state during a rewrite.
 var errReplaced = errors.New("the state was replaced meanwhile")
 
-// A rewrite catches up with the commits until a pass finds few changes, but not for ever. Commits wait for the next pass.
+// A rewrite copies new changes in passes, until a pass finds at most rewriteFewChanges, or rewritePassesMax
+// times. One last pass follows, during which commits wait.
 const (
 	rewritePassesMax  = 8
 	rewriteFewChanges = 10_000
@@ -30,7 +32,7 @@ const (
 // Rewrite moves the state to new files, which have nothing that was deleted before the call. That needs free space
 // for a second copy. An error or a kill leaves the old files in use.
 //
-// withoutTx must call its argument while no transaction is open, and keep new ones waiting.
+// withoutTx must call its argument while no transaction is open, and block new transactions until it returns.
 func (s *Store) Rewrite(ctx context.Context, withoutTx func(func() error) error) (err error) {
 	old, err := s.pin()
 	if err != nil {
@@ -50,9 +52,11 @@ func (s *Store) Rewrite(ctx context.Context, withoutTx func(func() error) error)
 		return err
 	}
 	for range rewritePassesMax {
-		if changes, err := w.copyChanges(); err != nil {
+		changes, err := w.copyChanges()
+		if err != nil {
 			return err
-		} else if changes <= rewriteFewChanges {
+		}
+		if changes <= rewriteFewChanges {
 			break
 		}
 	}
@@ -71,10 +75,11 @@ func (g *generation) tableBytes() (sum int64) {
 type rewrite struct {
 	ctx      context.Context
 	s        *Store
-	from, to *generation // to is nil until it has a first copy, and once it is not the rewrite's any more
-	// copied reads the version of from that to has. While it is open, Badger keeps all later deletions.
+	from, to *generation // to is nil before the first copy is complete, and after switchOver has taken it
+	// copied is a read transaction on the old generation, at the version that the copy has reached. While it is
+	// open, Badger's compactions keep all later deletions, so that the next pass finds them.
 	copied *badger.Txn
-	has    tally // the records of to
+	has    tally // the count and digest of the records in the copy
 }
 
 func (w *rewrite) release() {
@@ -109,9 +114,11 @@ func (w *rewrite) copyAll() error {
 	return w.s.failpoint("copied")
 }
 
-// copyChanges adds what Badger has received since the last pass, and returns how many records that were.
+// copyChanges copies the records that have changed in Badger since the last pass, and returns their number.
 func (w *rewrite) copyChanges() (changes int, err error) {
-	since, newest, before := w.copied, w.from.db.NewTransaction(false), w.to.db.NewTransaction(false)
+	since := w.copied
+	newest := w.from.db.NewTransaction(false)
+	before := w.to.db.NewTransaction(false)
 	defer since.Discard()
 	defer before.Discard()
 	w.copied = newest
@@ -119,11 +126,15 @@ func (w *rewrite) copyChanges() (changes int, err error) {
 	defer batch.discard()
 	err = w.eachChange(newest, since.ReadTs(), func(key, value []byte) error {
 		old, err := memory.Read(before, key)
-		if err != nil || old == nil && value == nil {
+		if err != nil {
 			return err
 		}
+		if old == nil && value == nil { // created and deleted since the last pass
+			return nil
+		}
 		if old != nil {
-			w.has = tally{w.has.count - 1, w.has.digest - codec.Hash(key, old)}
+			w.has.count--
+			w.has.digest -= codec.Hash(key, old)
 		}
 		if value != nil {
 			w.has.add(key, value)
@@ -138,7 +149,7 @@ func (w *rewrite) copyChanges() (changes int, err error) {
 }
 
 // eachChange calls fn with each record whose newest version in txn is above since, in key order. The value of a
-// deleted one is nil. It leaves out the store's own records.
+// deleted record is nil. It leaves out the store's own records.
 func (w *rewrite) eachChange(txn *badger.Txn, since uint64, fn func(key, value []byte) error) error {
 	it := badgerfix.NewIterator(txn, badger.IteratorOptions{AllVersions: true, SinceTs: since})
 	defer it.Close()
@@ -150,15 +161,17 @@ func (w *rewrite) eachChange(txn *badger.Txn, since uint64, fn func(key, value [
 			continue
 		}
 		key = item.KeyCopy(key)
-		var err error
-		if unchecked += int(item.EstimatedSize()); unchecked > blockSize {
-			unchecked, err = 0, cmp.Or(w.ctx.Err(), w.s.checkRoomForDraft())
+		unchecked += int(item.EstimatedSize())
+		if unchecked > blockSize {
+			unchecked = 0
+			if err := cmp.Or(w.ctx.Err(), w.s.checkRoomForDraft()); err != nil {
+				return err
+			}
 		}
-		switch {
-		case err != nil:
-		case item.IsDeletedOrExpired():
+		var err error
+		if item.IsDeletedOrExpired() {
 			err = fn(key, nil)
-		default:
+		} else {
 			err = item.Value(func(value []byte) error { return fn(key, value) })
 		}
 		if err != nil {
@@ -171,16 +184,19 @@ func (w *rewrite) eachChange(txn *badger.Txn, since uint64, fn func(key, value [
 // switchOver copies the last changes, and makes the copy the state. No transaction is open.
 func (w *rewrite) switchOver() error {
 	s := w.s
-	if !s.restoreOrClose.TryLock() { // Close has it, and waits for this rewrite
+	if !s.restoreOrClose.TryLock() { // Close holds the lock, and waits for this rewrite
 		return ErrClosed
 	}
 	defer s.restoreOrClose.Unlock()
 	if s.live() != w.from {
 		return errReplaced
 	}
-	for pending := 1; pending > 0; pending, _ = w.from.pending.Size() { // a flush may defer records, each at most once
+	for { // a flush may defer records, but each record at most once
 		if err := s.Flush(); err != nil {
 			return err
+		}
+		if pending, _ := w.from.pending.Size(); pending == 0 {
+			break
 		}
 	}
 	if _, err := w.copyChanges(); err != nil {

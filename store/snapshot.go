@@ -96,7 +96,8 @@ func (sn *Snapshot) write(f *codec.FrameWriter, writeRecords func(content []byte
 
 // cutRecord reads the first record in the content of a data frame. ok is false if it is incomplete.
 func cutRecord(content []byte) (key, value, rest []byte, ok bool) {
-	if key, rest, ok = codec.CutBytes(content); ok {
+	key, rest, ok = codec.CutBytes(content)
+	if ok {
 		value, rest, ok = codec.CutBytes(rest)
 	}
 	return key, value, rest, ok
@@ -196,7 +197,9 @@ func (s *snapshotReader) finish(content []byte) error {
 	if err != nil {
 		return err
 	}
-	if all := s.read.plus(s.omitted); all != end || all != (tally{s.applied.Records, s.applied.Digest}) {
+	all := s.read.plus(s.omitted)
+	header := tally{s.applied.Records, s.applied.Digest}
+	if all != end || all != header {
 		return damage.Errorf("the snapshot holds %d records with digest %016x; its header says %d with %016x, its end frame %d with %016x",
 			all.count, all.digest, s.applied.Records, s.applied.Digest, end.count, end.digest)
 	}

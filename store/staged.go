@@ -65,7 +65,7 @@ func (w *blockWriter) add(key, value []byte) (err error) {
 	return err
 }
 
-// put is add for a record that is not encoded yet.
+// put encodes a record, and adds it to the current block.
 func (w *blockWriter) put(key []byte, m Message) error {
 	value, err := codec.Seal(key, m)
 	if err != nil {
@@ -79,7 +79,8 @@ func (w *blockWriter) endBlock() error {
 	if len(w.content) == 0 {
 		return nil
 	}
-	w.buffer, w.content = s2.Encode(w.buffer[:cap(w.buffer)], w.content), w.content[:0]
+	w.buffer = s2.Encode(w.buffer[:cap(w.buffer)], w.content)
+	w.content = w.content[:0]
 	return w.emit(bytes.Clone(w.buffer))
 }
 
@@ -118,7 +119,8 @@ func (t *Tx) CheckBlocks(blocks [][]byte, after []byte) (last []byte, err error)
 	return t.checkBlocks(blocks, after, isStagedKind)
 }
 
-// CheckIndexedBlocks is CheckBlocks for those of IndexedBlocks.
+// CheckIndexedBlocks returns an error unless blocks from [Store.IndexedBlocks] can be staged after a key, and
+// returns their last key. It makes the checks of [Tx.CheckBlocks], but also allows records of the query index.
 func (t *Tx) CheckIndexedBlocks(blocks [][]byte, after []byte) (last []byte, err error) {
 	return t.checkBlocks(blocks, after, func(prefix string) bool { return isStagedKind(prefix) || isQueryIndexKind(prefix) })
 }
@@ -128,7 +130,8 @@ func (t *Tx) checkBlocks(blocks [][]byte, after []byte, isAllowed func(prefix st
 	kind := ""
 	check := func(key, value []byte) error {
 		if prefix := segmentOf(key); string(prefix) != kind || kind == "" {
-			if kind = string(prefix); !isAllowed(kind) {
+			kind = string(prefix)
+			if !isAllowed(kind) {
 				return fmt.Errorf("%w: record %.64q is not one that can be staged", ErrFormat, key)
 			}
 		}

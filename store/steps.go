@@ -6,7 +6,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// The formats of a checkpoint's data. The state machine does not read it, so a further one needs no feature level.
+// The formats of a checkpoint's data. The state machine does not read the data, so a new format needs no
+// feature level.
 const (
 	FormatOpaque uint32 = 0 // only the handler knows its meaning
 	FormatSteps  uint32 = 1 // a Steps message
@@ -34,8 +35,9 @@ func StepsOf(c *Checkpoint) (*Steps, error) {
 	return steps, nil
 }
 
-// WokenFrom returns the end of the sleep from which an execution continues, given that its next attempt is due. It
-// returns 0 if its newest attempt has ended otherwise, or if it was canceled in its sleep and then redriven.
+// WokenFrom returns the end of the sleep from which an execution continues, given that its next attempt is due.
+// It returns 0 if the newest attempt did not end with a sleep, or if the execution was canceled in its sleep
+// and then redriven.
 func WokenFrom(x *Execution) int64 {
 	if n := len(x.History); n > 0 && x.History[n-1].Number > x.AttemptsBeforeRedrive {
 		return x.History[n-1].SleepUntil

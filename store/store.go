@@ -113,7 +113,7 @@ type Store struct {
 	mu             sync.Mutex // guards the fields up to closed
 	gen            *generation
 	generations    []*generation   // every one whose Badger is open
-	watched        []disk.OpenFile // besides one of gen
+	watched        []disk.OpenFile // besides gen.openFile
 	closed         bool
 
 	stop      context.CancelFunc

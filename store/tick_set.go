@@ -10,11 +10,13 @@ import (
 	"github.com/chronos-go/chronos/store/internal/memory"
 )
 
-// The due index has a record in due/ for each entry, except for the next due time of a schedule with NextDueIsPacked.
-// That is in the packed set below ticks/, which the store derives from the schedule. For a crowd, a share of a page is
-// cheaper than a record and its tombstone. For a job that is due alone it is dearer, so the writer chooses.
+// The due index has a record in due/ for each entry, except for the next due time of a schedule with
+// NextDueIsPacked. The store derives that entry from the schedule, and keeps it in the packed set below ticks/.
+// If many jobs are due together, a share of a page is cheaper than a record and its tombstone. For a job that
+// is due alone, it costs more. So the writer of the schedule chooses.
 
-// packedTickOf returns the next due time of a stored schedule, which may be nil, if that is packed, and 0 otherwise.
+// packedTickOf returns the next due time of a stored schedule. It returns 0 if schedule is nil, or if
+// NextDueIsPacked is not set.
 func packedTickOf(schedule []byte) (packed int64) {
 	if schedule == nil {
 		return 0
@@ -37,7 +39,7 @@ func appendTickEntry(b []byte, at int64, job []byte) []byte {
 	return append(binary.BigEndian.AppendUint64(b, orderedTime(at)), job...)
 }
 
-// changeTick follows the change of a job's next due time.
+// changeTick updates setTicks for a change of a job's next due time.
 func (p *indexPass) changeTick(schedule *cachedRecord, before []byte) {
 	change := func(at int64, add bool) {
 		if at != 0 {
@@ -70,10 +72,12 @@ func (r records) HasDue(e DueEntry) (bool, error) {
 	return value != nil, err
 }
 
-// DueFrom is like Due. It starts at an entry, or at the next one if that does not exist. In a transaction, call
-// UpdateQueryIndex first.
+// DueFrom calls fn with the entries of the due index, earliest first. It starts at from, or at the next entry
+// if from does not exist. In a transaction, call UpdateQueryIndex first.
 func (r records) DueFrom(from DueEntry, fn func(DueEntry) (bool, error)) error {
-	ticks, more := newTickReader(r, from), true
+	// Merge the entries of ticks/ into the scan of due/.
+	ticks := newTickReader(r, from)
+	more := true
 	passTicksWhile := func(next func(tick DueEntry) bool) error {
 		for more {
 			tick, ok, err := ticks.peek()
@@ -114,7 +118,7 @@ func tickIsBefore(tick, e DueEntry) bool {
 	return tick.Job < e.Job
 }
 
-// tickReader reads setTicks in ascending order, more entries at a time the further it goes.
+// tickReader reads setTicks in ascending order, in batches that double in size up to maxReadAhead.
 type tickReader struct {
 	r         records
 	from      []byte // where the next read begins; nil at the end of the set

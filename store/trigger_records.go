@@ -19,8 +19,8 @@ const (
 	TimedTrigger EndedTriggerKind = 2 // it had a time of its own, or a temporary key
 )
 
-// EndedTriggerKindOf returns under which kind an ended trigger is indexed for retention. That depends on
-// whether it has a lasting key, or is kept as long as one.
+// EndedTriggerKindOf returns under which kind an ended trigger is indexed for retention: KeyedTrigger if it has
+// a lasting key or KeptUntilAge, and otherwise TimedTrigger.
 func EndedTriggerKindOf(x *Execution) EndedTriggerKind {
 	if HasLastingKey(x) || x.KeptUntilAge {
 		return KeyedTrigger
@@ -103,14 +103,16 @@ func (r records) EndedTriggersFrom(job string, kind EndedTriggerKind, from Trigg
 	return r.scanTriggers(endedTriggerPrefix(job, kind), endedTriggerKey(job, kind, from), fn)
 }
 
-// ListsTriggers reports whether later/ or kept/ has an entry of a job from first to last.
+// ListsTriggers reports whether later/ or kept/ has an entry for any job whose ID is between first and last,
+// inclusive.
 func (r records) ListsTriggers(first, last string) (found bool, err error) {
 	for _, prefix := range []string{prefixWaitingTriggers, prefixEndedTriggers} {
-		err = cmp.Or(err, r.src.Scan([]byte(prefix), jobPrefix(prefix, first), func(key []byte, _ func(Message) error) (bool, error) {
+		scanErr := r.src.Scan([]byte(prefix), jobPrefix(prefix, first), func(key []byte, _ func(Message) error) (bool, error) {
 			job, _, _ := strings.Cut(string(key[len(prefix):]), "\x00")
 			found = found || job <= last
 			return false, nil
-		}))
+		})
+		err = cmp.Or(err, scanErr)
 	}
 	return found, err
 }

@@ -241,13 +241,16 @@ func (t *Tx) Scan(prefix, from []byte, fn func(key []byte, decode func(Message) 
 	if bytes.Compare(from, start) > 0 {
 		start = from
 	}
-	if f := t.cache.floors[string(segmentOf(prefix))]; f != nil && len(f.rangeOf(prefix)) == len(prefix) {
+	f := t.cache.floors[string(segmentOf(prefix))]
+	hasFloor := f != nil && len(f.rangeOf(prefix)) == len(prefix) // the prefix names exactly one range
+	if hasFloor {
 		return t.scanFromFloor(f, prefix, start, fn)
 	}
 	return t.scan(prefix, start, fn)
 }
 
-// scan is Scan from a key that is not below the prefix.
+// scan merges the transaction's writes with the committed records that have a prefix, and calls fn with each.
+// It begins at start, which must not sort before the prefix, and ignores floors.
 func (t *Tx) scan(prefix, start []byte, fn func(key []byte, decode func(Message) error) (bool, error)) error {
 	ownWrites := asSortedChanges(t.cache.dirtyWithPrefix(prefix, start))
 	const reverse = false

@@ -119,8 +119,8 @@ func (t *Tx) unpackedGeneration() (*generation, *Applied, error) {
 }
 
 // copyUnstaged copies what the state has besides the blocks to g, and adds it to the digest. That is little,
-// because a restore needs a state without jobs. If g has a record already, that of the backup counts. The
-// activity of earlier kinds stays behind, because the kinds of the backup have the same numbers.
+// because a restore needs a state without jobs. If g has a record already, the backup's record stays. It does
+// not copy the activity of kinds, because the backup's kinds use the same numbers.
 func (t *Tx) copyUnstaged(g *generation, applied *Applied) error {
 	unpacked := g.db.NewTransaction(false)
 	defer unpacked.Discard()
