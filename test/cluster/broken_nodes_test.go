@@ -138,6 +138,7 @@ func TestNodeWithASlowClock(t *testing.T) {
 
 // A node with a wrong clock is elected, and at no moment is its time that of the cluster.
 func TestElectedNodeWithAWrongClock(t *testing.T) {
+	rig.PromptFollowers(t)
 	for name, wrong := range map[string]time.Duration{"ahead": time.Minute, "behind": -24 * time.Hour} {
 		t.Run(name, func(t *testing.T) {
 			rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {

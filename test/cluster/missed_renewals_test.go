@@ -104,6 +104,7 @@ func TestClusterSilentLeader(t *testing.T) {
 // Who leads after the one that held a dead node does not take it back: there was no beat.
 func TestClusterHeldStaysHeld(t *testing.T) {
 	t.Parallel()
+	rig.PromptFollowers(t)
 	rig.InCluster(t, []string{"a", "b", "c", "d", "e"}, func(t *testing.T, c *rig.Cluster) {
 		const jobs = 40
 		c.MustPut(everySecond(jobs, 0)...)

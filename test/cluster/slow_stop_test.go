@@ -15,6 +15,7 @@ import (
 
 // The leader has confirmed the result, and is lost before it tells its followers of the commit.
 func TestStopDoesNotWaitToApplyWhatIsCommitted(t *testing.T) {
+	rig.PromptFollowers(t)
 	rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
 		f.Adjust = inMemory
 		f.Start(numbered("n", 3)...)
@@ -69,6 +70,7 @@ func TestLeaderAnnouncesItsLastCommitBeforeItCloses(t *testing.T) {
 }
 
 func TestStopDoesNotWaitForPeersThatAreGone(t *testing.T) {
+	rig.PromptFollowers(t)
 	for _, gone := range [][]string{{"n0", "n1"}, {"n0", "n2", "n3"}} { // those with attempts, or the majority
 		rig.InCluster(t, numbered("n", 5), func(t *testing.T, c *rig.Cluster) {
 			beginStops(c, 0, "n2", "n3", "n4")()

@@ -32,6 +32,7 @@ func wantVotesIn(t *testing.T, f *rig.Fleet, want string) (voters []string) {
 }
 
 func TestNineNodesSurviveTheLossOfAZone(t *testing.T) {
+	rig.PromptFollowers(t)
 	rig.InFleet(t, 9, func(t *testing.T, f *rig.Fleet) {
 		f.Adjust = inZones
 		f.Start(slices.Concat(numbered("a", 3), numbered("b", 3), numbered("c", 3))...)
@@ -80,6 +81,7 @@ func TestTwoZonesAreTooFew(t *testing.T) {
 }
 
 func TestZoneIsChecked(t *testing.T) {
+	rig.PromptFollowers(t)
 	rig.InFleet(t, 1, func(t *testing.T, f *rig.Fleet) {
 		zone := strings.Repeat("z", 129)
 		f.Adjust = func(o *chronos.Options) {

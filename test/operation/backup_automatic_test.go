@@ -189,6 +189,7 @@ func TestUsedSchedulerRestoresNothing(t *testing.T) {
 // A node that joins a new cluster restores only if all members can, and if the cluster is still unused then.
 func TestJoiningNodeMustNotRestore(t *testing.T) {
 	t.Parallel()
+	rig.PromptFollowers(t)
 	s := newShelf()
 	rig.InMemory(t, backedUpTo(s, &logbook{}), func(r *rig.Node) { r.MustPut(chronos.Job{}) })
 	s.fail(shelfFaults{slow: true})

@@ -13,6 +13,7 @@ import (
 // A lock has one holder in the cluster; who waits gets it when it is given back,
 // and tokens grow.
 func TestLock(t *testing.T) {
+	rig.PromptFollowers(t)
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		ctx := t.Context()
 		first, err := c.Nodes["a"].Lock(ctx, "reports")
@@ -106,6 +107,7 @@ func TestLockLost(t *testing.T) {
 
 // A node that closes gives its locks back before its lease ends.
 func TestLockClose(t *testing.T) {
+	rig.PromptFollowers(t)
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		ctx := t.Context()
 		var held []*chronos.Lock
@@ -185,6 +187,7 @@ func TestLockAfterCrash(t *testing.T) {
 // A leader whose disk is full refuses a lock at once, and for certain, also when another
 // node asks: who asked does not have it.
 func TestLockFullDisk(t *testing.T) {
+	rig.PromptFollowers(t)
 	full := rig.FullDisks(t)
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		time.Sleep(time.Second)

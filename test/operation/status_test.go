@@ -20,6 +20,7 @@ func statusOf(c *rig.Cluster, name string) (chronos.NodeStatus, map[string]chron
 
 // Every node knows how the others are, what is due next, and what waits for room.
 func TestClusterStatus(t *testing.T) {
+	rig.PromptFollowers(t)
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		noon := rig.Epoch.Add(12 * time.Hour)
 		for _, j := range []chronos.Job{
