@@ -184,7 +184,7 @@ SIM = $(GO) test -C sim . -count=1 -timeout 24h -v -seed $(SEED)
 
 sim:
 	$(SIM) -run 'TestSim$$' -seeds $(SEEDS) -repeat $(COUNT) -profile '' -hours $(HOURS) -for $(FOR) $(SIMFLAGS)
-sim-ci: # "make test" runs three seeds of the dense profile
+sim-ci: # "make test" runs one seed of the dense profile
 	$(MAKE) sim SEEDS=1 HOURS=0.25 SIMFLAGS='-profile medium -nodes 5 -limit 15m'
 
 sim-mutants: # the simulation must catch each planted mistake

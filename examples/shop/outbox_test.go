@@ -113,7 +113,8 @@ func TestRestoreLosesNothing(t *testing.T) {
 		s.serve("POST /customers/1/orders", `{"product": "lamp", "quantity": 1}`)
 
 		s.start(func(_ string, o *chronos.Options) {
-			o.Backups = &chronos.Backups{Store: store, Restore: &chronos.RestoreOptions{CarryOn: true}}
+			// A scheduler that writes backups would renew its lock file thousands of times in the 36 hours below.
+			o.Backups = &chronos.Backups{Store: store, ReadOnly: true, Restore: &chronos.RestoreOptions{CarryOn: true}}
 		})
 		s.runRelay()
 		s.wantNumbers(`SELECT order_id FROM shipments ORDER BY id`, 1, 2, 3)

@@ -5,6 +5,10 @@ import (
 	"testing"
 
 	"github.com/chronos-go/chronos/internal/testutil/testleak"
+	"github.com/chronos-go/chronos/internal/testutil/testquick"
 )
 
-func TestMain(m *testing.M) { os.Exit(testleak.Run(m)) }
+func TestMain(m *testing.M) {
+	testquick.PrepareSimulations()
+	os.Exit(testleak.Run(m))
+}

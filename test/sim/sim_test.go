@@ -9,12 +9,14 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // The defaults make a short run for go test. "make sim" draws the profile, and runs its whole length.
 var (
 	seedFlag    = flag.Uint64("seed", 1, "the first seed")
-	countFlag   = flag.Int("seeds", 3, "how many seeds")
+	countFlag   = flag.Int("seeds", testlong.Size(1, 3), "how many seeds")
 	repeatFlag  = flag.Int("repeat", 1, "how often each seed is run: the plan is the same, the run is not")
 	hoursFlag   = flag.Float64("hours", 0.02, "length of each simulation; 0: the profile's")
 	profileFlag = flag.String("profile", "dense", "dense, medium, sparse, quiet or month; empty: drawn from the seed")
