@@ -16,7 +16,6 @@ import (
 func TestLeaderGoesDuringCrowd(t *testing.T) {
 	testlong.SkipUnlessAsked(t)
 	t.Parallel()
-	rig.PromptFollowers(t)
 	for name, c := range map[string]struct {
 		end     func(c *rig.Cluster, leader string)
 		misfire chronos.Misfire

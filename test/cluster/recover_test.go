@@ -13,6 +13,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // recoverAt recovers a cluster through one node, and returns the plan.
@@ -43,6 +44,7 @@ func wantVoting(t *testing.T, s *chronos.Scheduler, want ...string) {
 
 // Two of three ephemeral nodes are lost, and the platform starts two others, which wait.
 func TestRecoverAFleet(t *testing.T) {
+	testlong.SkipUnlessAsked(t)
 	t.Parallel()
 	for _, survivorLeads := range []bool{true, false} {
 		t.Run(fmt.Sprint("the survivor has led: ", survivorLeads), func(t *testing.T) {

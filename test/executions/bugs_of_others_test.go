@@ -10,6 +10,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -145,6 +146,7 @@ func TestRegressionSuspendedForEightHours(t *testing.T) {
 
 // Two thousand one-shots in one second (dkron #1322).
 func TestRegressionDkron1322TwoThousandOneShots(t *testing.T) {
+	testlong.SkipUnlessAsked(t)
 	t.Parallel()
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustHandle(rig.Succeed)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // allocations counts what a call allocates, in all goroutines: validation, encoding, the
@@ -21,6 +22,7 @@ func allocations(call func()) float64 {
 
 // Declare costs no more than PutAll: for new jobs, for changed and for unchanged ones.
 func TestDeclareCostsNoMoreThanPutAll(t *testing.T) {
+	testlong.SkipUnlessAsked(t)
 	const n = 4_000
 	list := func(name string) []chronos.Job {
 		jobs := make([]chronos.Job, n)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 func TestRetentionByCount(t *testing.T) {
@@ -73,6 +74,7 @@ func TestRetentionByAge(t *testing.T) {
 // The scan of all jobs needs several rounds for so many. Their records go in the first round after they expire, or
 // after a newer success has released them.
 func TestRetentionOfManyJobs(t *testing.T) {
+	testlong.SkipUnlessAsked(t)
 	t.Parallel()
 	const n = 2_500
 	rig.InMemory(t, chronos.Options{Retention: chronos.Retention{Age: 5 * time.Minute}}, func(r *rig.Node) {

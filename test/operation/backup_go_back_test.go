@@ -9,6 +9,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 func before(t time.Time) func(*chronos.Options) {
@@ -220,7 +221,7 @@ func TestClusterGoesBack(t *testing.T) {
 
 // The service is deployed twice a day, and each instance leaves the backups that later ones need.
 func TestKeepDaysAcrossDeployments(t *testing.T) {
-	rig.PassesDays(t)
+	testlong.SkipUnlessAsked(t)
 	atSite(t, func(s *site) {
 		options := func(o *chronos.Options) { o.Backups.Keep, o.Backups.KeepDays, o.Backups.Interval = 2, 1, time.Minute }
 		var times []time.Time

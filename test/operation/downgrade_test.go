@@ -13,6 +13,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
@@ -37,6 +38,7 @@ func restartAs(r *rig.Node, level uint32) {
 // For a week after an upgrade the older program opens the directory again; then the
 // newer one uses what it knows.
 func TestOneNodeGoesBackWithinAWeek(t *testing.T) {
+	testlong.SkipUnlessAsked(t)
 	t.Parallel()
 	rig.Upgraded(t, chronos.Options{}, func(r *rig.Node) {
 		restartAs(r, raftfsm.Level2)

@@ -20,6 +20,7 @@ import (
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/internal/testutil/sparse"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -602,8 +603,8 @@ func TestQuarantineWithErasedDataIsSeen(t *testing.T) {
 // One node is away during the erasure, and returns after the others have purged. Another joins later with an empty
 // directory, and has nothing to purge.
 func TestPurgeInACluster(t *testing.T) {
+	testlong.SkipUnlessAsked(t)
 	t.Parallel()
-	rig.PassesMinutes(t)
 	snapshotOften(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := rig.NewCluster(t, "a", "b", "c")

@@ -12,6 +12,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // journal collects log lines of several nodes.
@@ -42,8 +43,8 @@ func (j *journal) take() []string {
 // The disk of one node is full for two minutes in which much is due and its leases are
 // renewed: that is one line when it begins and one when it ends, on that node alone.
 func TestClusterFullDiskIsLoggedOnce(t *testing.T) {
+	testlong.SkipUnlessAsked(t)
 	t.Parallel()
-	rig.PassesMinutes(t)
 	for name, leads := range map[string]bool{"leader": true, "follower": false} {
 		t.Run(name, func(t *testing.T) {
 			full := rig.FullDisks(t)
