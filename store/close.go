@@ -21,7 +21,7 @@ func (s *Store) Close() error {
 	s.wg.Wait()
 	<-g.readersGone
 	s.unpacker.reset()
-	displaced := s.Displaced()
+	filesGone := s.Displaced()
 	stayOpen, err := s.flushBeforeClose(g)
 	if stayOpen {
 		return err
@@ -30,7 +30,7 @@ func (s *Store) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.gen = nil
-	return cmp.Or(displaced, err) // Badger's errors follow from it
+	return cmp.Or(filesGone, err) // Badger's errors follow from it
 }
 
 // flushBeforeClose writes the commits that are still in memory to Badger, unless an earlier write has
@@ -77,7 +77,7 @@ func (s *Store) closeGeneration(g *generation) error {
 // checkSpaceToClose returns ErrDiskFull if the disk cannot take what closing g writes: the pending
 // commits and Badger's memtables. These last writes may use the space that is otherwise kept free.
 func (s *Store) checkSpaceToClose(g *generation) error {
-	if s.guard == nil || s.displaced.Load() != nil { // the store writes no file
+	if s.guard == nil || s.filesGone.Load() != nil { // the store writes no file
 		return nil
 	}
 	changes, size := g.pending.Size()

@@ -97,7 +97,7 @@ func (d *generationDraft) discard() error {
 		return nil
 	}
 	d.tables.Close()
-	if d.s.displaced.Load() != nil {
+	if d.s.filesGone.Load() != nil {
 		return nil
 	}
 	return os.RemoveAll(d.dir)

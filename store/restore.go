@@ -185,7 +185,7 @@ func (s *Store) removeWhenPossible(g *generation) {
 // remove closes a generation without readers, and deletes its files.
 func (s *Store) remove(g *generation) {
 	err := s.stopGeneration(g)
-	if g.onDisk() && s.displaced.Load() == nil {
+	if g.onDisk() && s.filesGone.Load() == nil {
 		err = errors.Join(err, os.RemoveAll(g.dir))
 	}
 	if err != nil {

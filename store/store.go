@@ -34,7 +34,7 @@ var (
 	// same call works once there is more.
 	ErrDiskFull = disk.ErrFull
 	// ErrDisplaced means that the store's files were removed, moved or replaced while it was open.
-	ErrDisplaced = disk.ErrDisplaced
+	ErrDisplaced = disk.ErrFilesGone
 	// ErrClosed means that the store is closed, or that the transaction has ended.
 	ErrClosed = errors.New("closed")
 	// ErrTooBig means that a record or its key is larger than the store accepts.
@@ -102,7 +102,7 @@ type Store struct {
 	applied   atomic.Pointer[Applied]
 	logID     atomic.Pointer[string]
 	failed    atomic.Pointer[error]
-	displaced atomic.Pointer[error]
+	filesGone atomic.Pointer[error]
 	txOpen    atomic.Bool
 	unpacker  unpacker
 
@@ -389,7 +389,7 @@ func (s *Store) startGeneration(name, dir string, o Options) (*generation, error
 
 // stopGeneration closes a generation, and removes it from those that watchDisk controls.
 func (s *Store) stopGeneration(g *generation) error {
-	if s.displaced.Load() != nil {
+	if s.filesGone.Load() != nil {
 		s.detach(g)
 	}
 	err := g.close()

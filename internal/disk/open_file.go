@@ -9,8 +9,8 @@ import (
 	"syscall"
 )
 
-// ErrDisplaced means that a file which this process has open was removed, moved or replaced.
-var ErrDisplaced = errors.New("files were removed or replaced while they were open")
+// ErrFilesGone means that a file which this process has open was removed, moved or replaced.
+var ErrFilesGone = errors.New("files were removed or replaced while they were open")
 
 // OpenFile is a file that this process keeps open. Writes to it go on succeeding after
 // it is removed, and its lock does not keep another process from creating a file of the same name.
@@ -43,11 +43,11 @@ func readIdentity(info fs.FileInfo) bool { return os.SameFile(info, info) }
 // IsSame reports whether f and other are the same file.
 func (f OpenFile) IsSame(other OpenFile) bool { return os.SameFile(f.info, other.info) }
 
-// Check returns an ErrDisplaced if the path does not lead to the file. It writes nothing and needs no
+// Check returns an ErrFilesGone if the path does not lead to the file. It writes nothing and needs no
 // descriptor. Without an answer from the volume, it returns nil.
 func (f OpenFile) Check() error { return f.compare(os.Stat(f.path)) }
 
-// compare returns an ErrDisplaced if the results of os.Stat for f.path show that the file is gone or replaced.
+// compare returns an ErrFilesGone if the results of os.Stat for f.path show that the file is gone or replaced.
 func (f OpenFile) compare(info fs.FileInfo, err error) error {
 	var what string
 	switch {
@@ -64,5 +64,5 @@ func (f OpenFile) compare(info fs.FileInfo, err error) error {
 	default:
 		return nil
 	}
-	return fmt.Errorf("%w: %q %s; close the scheduler, put the directory or a backup back, and open it again", ErrDisplaced, f.path, what)
+	return fmt.Errorf("%w: %q %s; close the scheduler, put the directory or a backup back, and open it again", ErrFilesGone, f.path, what)
 }

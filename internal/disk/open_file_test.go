@@ -24,7 +24,7 @@ func TestUnreadableIdentityIsNoOtherFile(t *testing.T) {
 	if err := os.WriteFile(path, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := f.Check(); !errors.Is(err, ErrDisplaced) {
+	if err := f.Check(); !errors.Is(err, ErrFilesGone) {
 		t.Errorf("another file in its place: %v", err)
 	}
 }

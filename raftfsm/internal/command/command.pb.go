@@ -998,7 +998,7 @@ type Put struct {
 	Overdue       *Span                  `protobuf:"bytes,9,opt,name=overdue,proto3" json:"overdue,omitempty"`                                   // due times of the old schedule that this edit passes
 	RollbackTo    uint64                 `protobuf:"varint,10,opt,name=rollback_to,json=rollbackTo,proto3" json:"rollback_to,omitempty"`
 	BaseWithdrawn uint64                 `protobuf:"varint,11,opt,name=base_withdrawn,json=baseWithdrawn,proto3" json:"base_withdrawn,omitempty"` // schedule.withdrawn it saw: the span leaves out due times that had a record then
-	MovedDue      int64                  `protobuf:"varint,20,opt,name=moved_due,json=movedDue,proto3" json:"moved_due,omitempty"`                // what base_due has become in another zone; a request to skip it follows. From feature level 6 on
+	MovedDue      int64                  `protobuf:"varint,20,opt,name=moved_due,json=movedDue,proto3" json:"moved_due,omitempty"`                // what base_due has become in another zone; a SkipRun moves with it. From feature level 6 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1797,7 +1797,7 @@ type RetryNow struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	Execution     string                 `protobuf:"bytes,2,opt,name=execution,proto3" json:"execution,omitempty"`
-	Attempts      int32                  `protobuf:"varint,3,opt,name=attempts,proto3" json:"attempts,omitempty"` // that the caller saw: one that has failed again since keeps its delay
+	Attempts      int32                  `protobuf:"varint,3,opt,name=attempts,proto3" json:"attempts,omitempty"` // as the caller saw them; an execution that has failed again since keeps its delay
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3813,7 +3813,7 @@ func (x *Prune) GetReplacedBefore() int64 {
 }
 
 // PruneExpired removes named records of many jobs, as far as a Prune with the same age limit may. It leaves out deleted
-// jobs, and those with an age limit of their own. Result.count is how many of the names it is done with. From feature
+// jobs, and those with an age limit of their own. Result.count is how many of the IDs it has processed. From feature
 // level 6 on.
 type PruneExpired struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4069,7 +4069,7 @@ func (*Erase_DeletedJob) isErase_What() {}
 
 func (*Erase_Notable) isErase_What() {}
 
-// ErasedNotable is a notable change that names what is erased. It loses the job of the Erase, if that has one.
+// ErasedNotable is a notable change that names what is erased. Erase.job, if it is set, leaves its list of jobs.
 type ErasedNotable struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            []byte                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`

@@ -2405,7 +2405,7 @@ type Execution struct {
 	Sleeping             bool     `protobuf:"varint,151,opt,name=sleeping,proto3" json:"sleeping,omitempty"`                                                     // it has WAIT_INSTANT because its handler sleeps, and not for a retry
 	OwnTurn              int64    `protobuf:"varint,152,opt,name=own_turn,json=ownTurn,proto3" json:"own_turn,omitempty"`                                        // the time by which it ranked in its job's own queue, until it gets a node; 0 = none
 	KeysAreTemporary     bool     `protobuf:"varint,170,opt,name=keys_are_temporary,json=keysAreTemporary,proto3" json:"keys_are_temporary,omitempty"`           // it has had idempotency keys, and only temporary ones
-	MarkedKey            string   `protobuf:"bytes,171,opt,name=marked_key,json=markedKey,proto3" json:"marked_key,omitempty"`                                   // one of its former keys: those before it were replaced by marked_at
+	MarkedKey            string   `protobuf:"bytes,171,opt,name=marked_key,json=markedKey,proto3" json:"marked_key,omitempty"`                                   // a former key; all keys before it had been replaced at the time marked_at
 	MarkedAt             int64    `protobuf:"varint,172,opt,name=marked_at,json=markedAt,proto3" json:"marked_at,omitempty"`
 	Kind                 uint32   `protobuf:"varint,180,opt,name=kind,proto3" json:"kind,omitempty"`                              // of its job when it began its present wait or attempt; 0 = it has ended, or is not counted
 	CanceledBy           string   `protobuf:"bytes,190,opt,name=canceled_by,json=canceledBy,proto3" json:"canceled_by,omitempty"` // who has asked for its end, since its last redrive
@@ -3156,7 +3156,7 @@ type Group struct {
 	ActiveFrom    uint64                 `protobuf:"varint,7,opt,name=active_from,json=activeFrom,proto3" json:"active_from,omitempty"` // the list has no entry before this position
 	LineFrom      uint64                 `protobuf:"varint,8,opt,name=line_from,json=lineFrom,proto3" json:"line_from,omitempty"`
 	RetriesFrom   uint64                 `protobuf:"varint,9,opt,name=retries_from,json=retriesFrom,proto3" json:"retries_from,omitempty"`
-	LineHasTurn   bool                   `protobuf:"varint,10,opt,name=line_has_turn,json=lineHasTurn,proto3" json:"line_has_turn,omitempty"` // of the plain group: its last contender was a retry. From feature level 6 on
+	LineHasTurn   bool                   `protobuf:"varint,10,opt,name=line_has_turn,json=lineHasTurn,proto3" json:"line_has_turn,omitempty"` // in the plain group, a retry had the last turn, so the line has the next. From feature level 6 on
 	LineSince     int64                  `protobuf:"varint,11,opt,name=line_since,json=lineSince,proto3" json:"line_since,omitempty"`         // the first in the line is not due before this time; 0 = unknown. From feature level 6 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3378,7 +3378,7 @@ type Attempt struct {
 	Stuck         bool                   `protobuf:"varint,10,opt,name=stuck,proto3" json:"stuck,omitempty"`
 	Stack         string                 `protobuf:"bytes,11,opt,name=stack,proto3" json:"stack,omitempty"`
 	Reason        Reason                 `protobuf:"varint,12,opt,name=reason,proto3,enum=chronos.store.v1.Reason" json:"reason,omitempty"`
-	SleepUntil    int64                  `protobuf:"varint,13,opt,name=sleep_until,json=sleepUntil,proto3" json:"sleep_until,omitempty"` // it has let its execution sleep until then; 0 = it has not. From feature level 6 on
+	SleepUntil    int64                  `protobuf:"varint,13,opt,name=sleep_until,json=sleepUntil,proto3" json:"sleep_until,omitempty"` // the end of the sleep that this attempt has begun; 0 = none. From feature level 6 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4125,8 +4125,8 @@ func (x *JobChange) GetNote() string {
 	return ""
 }
 
-// Erasure is the record erasures/{number}: who has erased a group or a job. Its number is of the sequence that
-// those of changes are of. From feature level 6 on.
+// Erasure is the record erasures/{number}: who has erased a group or a job. It is numbered in the same
+// sequence as the changes of jobs. From feature level 6 on.
 type Erasure struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	At            int64                  `protobuf:"varint,1,opt,name=at,proto3" json:"at,omitempty"`
@@ -4255,19 +4255,19 @@ type Notable struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Kind          NotableKind            `protobuf:"varint,1,opt,name=kind,proto3,enum=chronos.store.v1.NotableKind" json:"kind,omitempty"`
 	At            int64                  `protobuf:"varint,2,opt,name=at,proto3" json:"at,omitempty"`
-	Index         uint64                 `protobuf:"varint,3,opt,name=index,proto3" json:"index,omitempty"`   // of the log; it orders those of one instant
-	Number        uint64                 `protobuf:"varint,4,opt,name=number,proto3" json:"number,omitempty"` // tells apart those of one index
+	Index         uint64                 `protobuf:"varint,3,opt,name=index,proto3" json:"index,omitempty"`   // of the log; it orders changes with the same time
+	Number        uint64                 `protobuf:"varint,4,opt,name=number,proto3" json:"number,omitempty"` // tells apart changes with the same index
 	Actor         string                 `protobuf:"bytes,5,opt,name=actor,proto3" json:"actor,omitempty"`
 	Note          string                 `protobuf:"bytes,6,opt,name=note,proto3" json:"note,omitempty"`
 	Selection     string                 `protobuf:"bytes,7,opt,name=selection,proto3" json:"selection,omitempty"` // in words; "" = a series of calls, each for one job, group or execution
 	Group         string                 `protobuf:"bytes,8,opt,name=group,proto3" json:"group,omitempty"`
 	Count         uint64                 `protobuf:"varint,9,opt,name=count,proto3" json:"count,omitempty"`
 	LastAt        int64                  `protobuf:"varint,10,opt,name=last_at,json=lastAt,proto3" json:"last_at,omitempty"`       // of its newest effect
-	Jobs          []string               `protobuf:"bytes,11,rep,name=jobs,proto3" json:"jobs,omitempty"`                          // the first that it has reached
-	MoreJobs      bool                   `protobuf:"varint,12,opt,name=more_jobs,json=moreJobs,proto3" json:"more_jobs,omitempty"` // it has reached others
+	Jobs          []string               `protobuf:"bytes,11,rep,name=jobs,proto3" json:"jobs,omitempty"`                          // the first jobs that it has changed
+	MoreJobs      bool                   `protobuf:"varint,12,opt,name=more_jobs,json=moreJobs,proto3" json:"more_jobs,omitempty"` // it has changed further jobs
 	Owner         string                 `protobuf:"bytes,13,opt,name=owner,proto3" json:"owner,omitempty"`                        // of a deployment or a declaration
 	Release       string                 `protobuf:"bytes,14,opt,name=release,proto3" json:"release,omitempty"`                    // of a deployment
-	Nodes         []string               `protobuf:"bytes,15,rep,name=nodes,proto3" json:"nodes,omitempty"`                        // the first that have started that release
+	Nodes         []string               `protobuf:"bytes,15,rep,name=nodes,proto3" json:"nodes,omitempty"`                        // the first nodes that have started that release
 	Erased        bool                   `protobuf:"varint,16,opt,name=erased,proto3" json:"erased,omitempty"`                     // an erasure has removed a name or a text
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4420,7 +4420,7 @@ type NotableList struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Added         uint64                 `protobuf:"varint,1,opt,name=added,proto3" json:"added,omitempty"`
 	Removed       uint64                 `protobuf:"varint,2,opt,name=removed,proto3" json:"removed,omitempty"`
-	Joinable      [][]byte               `protobuf:"bytes,3,rep,name=joinable,proto3" json:"joinable,omitempty"` // IDs of the newest that later commands may join, newest first
+	Joinable      [][]byte               `protobuf:"bytes,3,rep,name=joinable,proto3" json:"joinable,omitempty"` // IDs of the newest changes that later commands may join, newest first
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4833,7 +4833,7 @@ func (x *QueryIndex) GetRunAtStart() uint64 {
 	return 0
 }
 
-// Kinds is the record kinds/table: the kinds of work, and how far older records have got theirs. From feature level 6 on.
+// Kinds is the record kinds/table: the kinds of work, and the progress of giving older records a kind. From feature level 6 on.
 type Kinds struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	List          []*Kind                `protobuf:"bytes,1,rep,name=list,proto3" json:"list,omitempty"`
@@ -4915,7 +4915,7 @@ type Kind struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`                       // "" = it is forgotten, and its place in the list is free
 	Number        uint32                 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`                  // no other kind has had it
-	LastPut       int64                  `protobuf:"varint,3,opt,name=last_put,json=lastPut,proto3" json:"last_put,omitempty"` // when a job last got it, to the hour
+	LastPut       int64                  `protobuf:"varint,3,opt,name=last_put,json=lastPut,proto3" json:"last_put,omitempty"` // when a job last got this kind, to the hour
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5579,7 +5579,7 @@ type Parent struct {
 	Sequence      uint64                 `protobuf:"varint,9,opt,name=sequence,proto3" json:"sequence,omitempty"` // of the end: a redrive has another one
 	Reason        Reason                 `protobuf:"varint,10,opt,name=reason,proto3,enum=chronos.store.v1.Reason" json:"reason,omitempty"`
 	MayRepeat     bool                   `protobuf:"varint,135,opt,name=may_repeat,json=mayRepeat,proto3" json:"may_repeat,omitempty"` // it may have ended before, in the history that a restore has lost. From feature level 5 on
-	Group         string                 `protobuf:"bytes,150,opt,name=group,proto3" json:"group,omitempty"`                           // by which an erasure finds output and error; "" without these. From feature level 6 on
+	Group         string                 `protobuf:"bytes,150,opt,name=group,proto3" json:"group,omitempty"`                           // lets an erasure find the copied output and error; "" if there are none. From feature level 6 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5699,7 +5699,7 @@ func (x *Parent) GetGroup() string {
 }
 
 // Lock is the record locks/{job}, or locks/{job}@{node} for an execution that is for one node.
-// It exists while an attempt of an exclusive job runs.
+// It exists while an attempt of an exclusive job runs, unless the attempt has a lock_mode.
 type Lock struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Execution     string                 `protobuf:"bytes,1,opt,name=execution,proto3" json:"execution,omitempty"`
@@ -5970,7 +5970,7 @@ func (x *Replacement) GetStatus() Status {
 }
 
 // Active is the record active/{job}/{exec}. Every unfinished execution has one, except those in the
-// queue of a job and triggers that wait for their time.
+// queue of a job, triggers that wait for their time, and attempts with a lock_mode.
 type Active struct {
 	state               protoimpl.MessageState `protogen:"open.v1"`
 	Node                string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
@@ -6566,7 +6566,7 @@ type Backup struct {
 	Term          uint64                 `protobuf:"varint,5,opt,name=term,proto3" json:"term,omitempty"`
 	At            int64                  `protobuf:"varint,6,opt,name=at,proto3" json:"at,omitempty"`                                   // the state has all that was acknowledged before this time
 	Until         int64                  `protobuf:"varint,7,opt,name=until,proto3" json:"until,omitempty"`                             // the state has nothing that was asked for after this time; 0 = unknown
-	KnownLevel    *KnownLevel            `protobuf:"bytes,16,opt,name=known_level,json=knownLevel,proto3" json:"known_level,omitempty"` // at the time at
+	KnownLevel    *KnownLevel            `protobuf:"bytes,16,opt,name=known_level,json=knownLevel,proto3" json:"known_level,omitempty"` // at the time of the backup
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

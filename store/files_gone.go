@@ -50,7 +50,7 @@ func (s *Store) isWatched(f disk.OpenFile) bool {
 // Displaced returns an ErrDisplaced if the store's files are not in their place, or were not at an earlier
 // call. The store then writes nothing any more.
 func (s *Store) Displaced() error {
-	if err := s.displaced.Load(); err != nil {
+	if err := s.filesGone.Load(); err != nil {
 		return *err
 	}
 	s.mu.Lock()
@@ -61,7 +61,7 @@ func (s *Store) Displaced() error {
 	}
 	for _, f := range append(files, g.openFile) {
 		if err := f.Check(); err != nil && s.isWatched(f) { // a restore or Replace may have come in between
-			s.displaced.CompareAndSwap(nil, &err)
+			s.filesGone.CompareAndSwap(nil, &err)
 			return s.stopWriting(err)
 		}
 	}
