@@ -275,7 +275,7 @@ type Backups struct {
 	// none. The newer ones are set aside: later starts pass them over, and they stay for KeepDays, at least one day.
 	// Stop all nodes first, and start them with empty directories.
 	//
-	// Each time applies only once: later starts with the same RestoreBefore restore the newest backup, and log a
+	// The scheduler goes back only once: later starts with the same value restore the newest backup, and log a
 	// warning. With ReadOnly, it applies at every start, and sets nothing aside.
 	RestoreBefore time.Time
 	// ReadOnly never changes the store, and never waits for its writer. Set it, with Restore and

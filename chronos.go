@@ -212,7 +212,7 @@ type Scheduler struct {
 	overdueJobs *overdue.Monitor
 	eventLog    *logging.Log
 	backups     *backups.Keeper // nil unless Options.Backups has the scheduler write some
-	storeLock   *backups.Lock   // nil if backups is
+	storeLock   *backups.Lock   // nil unless the scheduler writes backups
 	lastBackup  lastBackup
 	hub         *hub
 	outcomes    outcomeCounts

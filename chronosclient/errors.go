@@ -95,7 +95,7 @@ func (e *ResponseError) isTransient() bool {
 // mayFollowEffect reports whether a request with this answer may have changed something. Among the answers with a
 // status of 500 or more, only a missing leader and a full disk rule that out. The others can come after a commit.
 func (e *ResponseError) mayFollowEffect() bool {
-	isRefusal := 300 <= e.Status && e.Status < 500 || e.Code == "no-leader" || e.Code == "disk-full"
+	isRefusal := (300 <= e.Status && e.Status < 500) || e.Code == "no-leader" || e.Code == "disk-full"
 	return !isRefusal || e.problem.Uncertain || len(e.problem.Stored) > 0
 }
 

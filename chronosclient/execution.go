@@ -107,7 +107,9 @@ func (c *Client) readExecution(ctx context.Context, id string, r request) (Execu
 	if strings.Count(id, ":") != 1 { // a further colon begins an action
 		return Execution{}, invalid("id", fmt.Sprintf("%q is not an execution ID", id))
 	}
-	r.method, r.path, r.status = http.MethodGet, pathOf("/executions/", id), http.StatusOK
+	r.method = http.MethodGet
+	r.path = pathOf("/executions/", id)
+	r.status = http.StatusOK
 	var x executionJSON
 	if err := c.newCall().do(ctx, r, &x); err != nil {
 		return Execution{}, err

@@ -86,7 +86,8 @@ func (j *jobJSON) UnmarshalJSON(data []byte) error {
 	for _, name := range namedFields {
 		delete(all.Definition, name)
 	}
-	d, r := shown.Definition, shown.Definition.Retry
+	d := shown.Definition
+	r := shown.Definition.Retry
 	*j = jobJSON{
 		ID: shown.ID, Note: shown.Note, Version: shown.Version, State: shown.State, More: all.Definition,
 		Schedule: d.Schedule, Handler: d.Handler, Payload: d.Binary, Labels: d.Labels, Description: d.Description,

@@ -68,7 +68,8 @@ func (c *Client) send(ctx context.Context, r request, out any) *failure {
 	if err != nil {
 		return &failure{err: err}
 	}
-	req.URL.RawQuery, req.Close = r.query.Encode(), r.closesConnection
+	req.URL.RawQuery = r.query.Encode()
+	req.Close = r.closesConnection
 	maps.Copy(req.Header, r.header)
 	if r.body != nil {
 		req.Header.Set("Content-Type", "application/json")
@@ -88,7 +89,7 @@ func (c *Client) send(ctx context.Context, r request, out any) *failure {
 	switch {
 	case err != nil:
 		return r.noAnswer(c.base, err, true)
-	case resp.StatusCode != r.status || out != nil && !isJSON:
+	case resp.StatusCode != r.status || (out != nil && !isJSON):
 		return badAnswer(resp, body)
 	case out == nil:
 		return nil

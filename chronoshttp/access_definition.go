@@ -57,7 +57,8 @@ func (c *call) requireUse(j *chronos.Job, other, field, reason string) error {
 	err := c.require(Access{Action: c.route.action, Job: other, Definition: j})
 	var refused problem
 	if errors.As(err, &refused) {
-		refused.Errors, refused.Detail = []fieldProblem{{field, reason}}, field+" "+reason
+		refused.Errors = []fieldProblem{{field, reason}}
+		refused.Detail = field + " " + reason
 		return refused
 	}
 	return err
@@ -113,6 +114,7 @@ func shareOf(c chronos.Concurrency) chronos.Concurrency {
 	if c.Rate == 0 {
 		c.Limit = cmp.Or(c.Limit, 1)
 	}
-	c.Per, c.PerGroup = cmp.Or(c.Per, time.Minute), 0
+	c.Per = cmp.Or(c.Per, time.Minute)
+	c.PerGroup = 0
 	return c
 }

@@ -188,7 +188,7 @@ func checkToken(name string, token json.Token, t reflect.Type) error {
 
 // kindFor returns the kind of JSON value that a type is decoded from, for error texts.
 func kindFor(t reflect.Type) string {
-	if t == timeType || reflect.PointerTo(t).Implements(textType) || t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8 {
+	if t == timeType || reflect.PointerTo(t).Implements(textType) || (t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8) {
 		return "a text"
 	}
 	switch t.Kind() {
@@ -247,7 +247,8 @@ func (c bodyCheck) checkObject(path string, t reflect.Type) error {
 		if t.Kind() == reflect.Struct {
 			name = strings.ToUpper(name) // encoding/json ignores the case of fields
 			var known bool
-			if valueType, known = fieldType(t, name); !known {
+			valueType, known = fieldType(t, name)
+			if !known {
 				return invalid(fieldPath, "is not a field of this call")
 			}
 		} else {

@@ -33,7 +33,8 @@ func listChanges(c *call) error {
 	if err != nil {
 		return err
 	}
-	out, last := changesJSON{Recorded: true, Items: []jobChangeJSON{}}, ""
+	out := changesJSON{Recorded: true, Items: []jobChangeJSON{}}
+	last := ""
 	list := func(after chronos.JobChange, n int) iter.Seq2[chronos.JobChange, error] {
 		return c.sched().Changes(c.ctx, chronos.ChangeQuery{Job: c.param("job"), After: cmp.Or(after.ID, c.param("cursor")), Limit: n})
 	}

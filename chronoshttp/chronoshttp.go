@@ -141,8 +141,10 @@ func (c *Config) checkAndFill() error {
 	case c.Heartbeat != 0 && c.Heartbeat < time.Second:
 		return configError("Heartbeat", fmt.Sprintf("%v is below 1s", c.Heartbeat))
 	}
-	c.MaxBody, c.MaxStreams = cmp.Or(c.MaxBody, defaultMaxBody), cmp.Or(c.MaxStreams, defaultMaxStreams)
-	c.Heartbeat, c.Logger = cmp.Or(c.Heartbeat, defaultHeartbeat), cmp.Or(c.Logger, slog.Default())
+	c.MaxBody = cmp.Or(c.MaxBody, defaultMaxBody)
+	c.MaxStreams = cmp.Or(c.MaxStreams, defaultMaxStreams)
+	c.Heartbeat = cmp.Or(c.Heartbeat, defaultHeartbeat)
+	c.Logger = cmp.Or(c.Logger, slog.Default())
 	return nil
 }
 
@@ -187,7 +189,9 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (h *Handler) runRoute(w http.ResponseWriter, r *http.Request, call call) {
 	rt := call.route
 	w.Header().Set("Cache-Control", "no-store")
-	call.h, call.w, call.r = h, w, r
+	call.h = h
+	call.w = w
+	call.r = r
 	access := Access{Action: rt.action, Job: call.jobID(), Execution: call.execution()}
 	actor, refused := h.authorize(r, access)
 	if refused != nil {

@@ -22,9 +22,12 @@ func (c *call) readableStatus() clusterJSON {
 	out.OverdueJobs = slices.DeleteFunc(out.OverdueJobs, hidden)
 	out.Partial = hidden(AllJobs)
 	if out.Partial {
-		out.Overdue, out.NextDue, out.Waiting = len(out.OverdueJobs), time.Time{}, []backlogJSON{}
+		out.Overdue = len(out.OverdueJobs)
+		out.NextDue = time.Time{}
+		out.Waiting = []backlogJSON{}
 		if r := out.Restored; r != nil {
-			r.Missed, r.Lost = 0, 0
+			r.Missed = 0
+			r.Lost = 0
 		}
 	}
 	hiddenHandler := func(name string) bool {
@@ -67,7 +70,7 @@ type sessionJSON struct {
 func session(c *call) error {
 	out := sessionJSON{Actor: c.actor, Actions: []Action{}, Node: c.sched().Status().Node, Now: time.Now().UTC()}
 	for _, action := range actions {
-		if c.h.config.disabled(action) != "" || action == ActionPayload && !c.h.config.AllowPayloads {
+		if c.h.config.disabled(action) != "" || (action == ActionPayload && !c.h.config.AllowPayloads) {
 			continue
 		}
 		if _, refused := c.h.authorize(c.r, Access{Action: action, Probe: true}); refused == nil {

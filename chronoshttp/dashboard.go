@@ -56,7 +56,7 @@ func loadAssets() map[string]asset {
 // serveDashboard answers with a file of the dashboard. It returns false if there is none at this
 // path.
 func (h *Handler) serveDashboard(w http.ResponseWriter, r *http.Request) bool {
-	if h.assets == nil || r.Method != http.MethodGet && r.Method != http.MethodHead {
+	if h.assets == nil || (r.Method != http.MethodGet && r.Method != http.MethodHead) {
 		return false
 	}
 	file, ok := h.assets[r.URL.Path]

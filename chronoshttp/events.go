@@ -172,7 +172,7 @@ func (s *stream) sendEvent(ev chronos.Event) error {
 			return err
 		}
 	}
-	if s.onlyJob != "" && s.onlyJob != ev.Job || !s.canRead(ev.Job) {
+	if (s.onlyJob != "" && s.onlyJob != ev.Job) || !s.canRead(ev.Job) {
 		return nil
 	}
 	out := eventJSON{Kind: ev.Kind, At: ev.At, Job: ev.Job, Version: ev.Version}

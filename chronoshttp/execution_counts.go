@@ -43,9 +43,11 @@ func countExecutions(c *call) error {
 		return err
 	}
 	out := countsJSON{At: time.Now().UTC()}
-	ctx, mayPass := c.ctx, passedPerCounted*bound
+	ctx := c.ctx
+	mayPass := passedPerCounted * bound
 	if !c.canRead(AllJobs) { // a count that stops early would reveal that other jobs have many executions
-		ctx, mayPass = c.onlyReadable(), 0
+		ctx = c.onlyReadable()
+		mayPass = 0
 	}
 	for stage, into := range map[chronos.Stage]*countJSON{
 		chronos.StageWaiting: &out.Waiting, chronos.StageRunning: &out.Running, chronos.StageRetrying: &out.Retrying,
@@ -57,7 +59,8 @@ func countExecutions(c *call) error {
 		one := q
 		one.Stage = stage
 		if slices.Contains(unfinishedStages, stage) {
-			one.EndedFrom, one.EndedTo = time.Time{}, time.Time{}
+			one.EndedFrom = time.Time{}
+			one.EndedTo = time.Time{}
 		}
 		passed := bridge.PassedEntries{Max: mayPass}
 		bounded := bridge.WithScope(ctx, func(s *bridge.Scope) { s.Passed = &passed })

@@ -88,14 +88,15 @@ func listExecutions(c *call) error {
 		return err
 	}
 	list := func(after chronos.Execution, n int) iter.Seq2[chronos.Execution, error] {
-		q.After, q.Limit = cmp.Or(after.ID, q.After), n
+		q.After = cmp.Or(after.ID, q.After)
+		q.Limit = n
 		return c.sched().Executions(c.ctx, q)
 	}
 	for x, err := range readOn(limit+1, list) {
 		if err != nil {
 			return err
 		}
-		if node != "" && x.Node != node || !c.canRead(x.Job) {
+		if (node != "" && x.Node != node) || !c.canRead(x.Job) {
 			continue
 		}
 		if len(out.Items) == limit {
@@ -134,7 +135,8 @@ func getExecution(c *call) error {
 	var logs []chronos.AttemptLog
 	for _, l := range interim {
 		if l.Attempt == x.Attempt && x.Status == chronos.StatusRunning {
-			out.RunningLog, out.OutputTruncated = l.Text, l.OutputTruncated
+			out.RunningLog = l.Text
+			out.OutputTruncated = l.OutputTruncated
 			out.Output, out.OutputBase64 = asText(l.Output)
 		}
 		logs = append(logs, l.AttemptLog)

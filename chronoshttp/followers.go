@@ -13,7 +13,8 @@ func listFollowers(c *call) error {
 	if err != nil {
 		return err
 	}
-	out, after := followersJSON{Items: []executionJSON{}}, c.param("cursor")
+	out := followersJSON{Items: []executionJSON{}}
+	after := c.param("cursor")
 	for x, err := range c.sched().Followers(c.ctx, c.id) {
 		if err != nil {
 			return err

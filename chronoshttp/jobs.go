@@ -202,7 +202,8 @@ func putJob(c *call) error {
 		return err
 	}
 	j.Note = body.Note
-	match, none := strings.Join(c.r.Header.Values("If-Match"), ", "), c.r.Header.Get("If-None-Match")
+	match := strings.Join(c.r.Header.Values("If-Match"), ", ")
+	none := c.r.Header.Get("If-None-Match")
 	switch {
 	case match == "" && none == "":
 		return c.put(j, false)
@@ -278,7 +279,8 @@ func (c *call) asFailedPrecondition(err error, id string) error {
 		return err
 	}
 	p := problemOf(err)
-	p.Status, p.Code = http.StatusPreconditionFailed, codePrecondition
+	p.Status = http.StatusPreconditionFailed
+	p.Code = codePrecondition
 	if now, err := c.sched().Get(c.ctx, id); err == nil {
 		p.Version = now.Version
 	}
@@ -414,7 +416,7 @@ func simulatedDue(ctx context.Context, j chronos.Job, from, to time.Time, takes 
 		}
 		left := j.MaxRuns - j.State.Runs
 		for at := range dueTimes(j, from, to, takes) {
-			if j.MaxRuns > 0 && left <= 0 || ctx.Err() != nil {
+			if (j.MaxRuns > 0 && left <= 0) || ctx.Err() != nil {
 				return
 			}
 			left-- // runs before from count against MaxRuns, too
@@ -447,7 +449,8 @@ func dueTimes(j chronos.Job, from, to time.Time, takes time.Duration) iter.Seq[t
 		}
 	}
 	return func(yield func(time.Time) bool) {
-		at, ok := j.State.NextDue, true
+		at := j.State.NextDue
+		ok := true
 		if at.IsZero() {
 			at, ok = j.Schedule.Next(from)
 		}

@@ -65,7 +65,8 @@ func listNotableChanges(c *call) error {
 	}
 	out := notableChangesJSON{Recorded: true, Items: []notableChangeJSON{}}
 	list := func(after chronos.NotableChange, n int) iter.Seq2[chronos.NotableChange, error] {
-		q.After, q.Limit = cmp.Or(after.ID, q.After), n
+		q.After = cmp.Or(after.ID, q.After)
+		q.Limit = n
 		return c.sched().NotableChanges(c.ctx, q)
 	}
 	for change, err := range readOn(limit+1, list) {

@@ -34,13 +34,15 @@ func listParents(c *call) error {
 	if err != nil {
 		return err
 	}
-	seen, text := 0, c.param("cursor")
+	seen := 0
+	text := c.param("cursor")
 	if text != "" {
 		if seen, err = strconv.Atoi(text); err != nil || seen < 0 {
 			return invalid("cursor", fmt.Sprintf("%q is not one of this list", text))
 		}
 	}
-	out, n := parentsJSON{Items: []parentJSON{}}, 0
+	out := parentsJSON{Items: []parentJSON{}}
+	n := 0
 	for p, err := range c.sched().Parents(c.ctx, c.id) {
 		if err != nil {
 			return err

@@ -130,7 +130,8 @@ func problemOf(err error) problem {
 	p = problem{Status: http.StatusInternalServerError, Code: codeInternal, Detail: err.Error()}
 	for _, s := range sentinels {
 		if errors.Is(err, s.err) {
-			p.Status, p.Code = s.status, s.code
+			p.Status = s.status
+			p.Code = s.code
 			break
 		}
 	}
@@ -186,7 +187,8 @@ func snakeCase(s string) string {
 
 // sendProblem answers with an error, in the format of RFC 9457 (application/problem+json).
 func (h *Handler) sendProblem(w http.ResponseWriter, r *http.Request, p problem) {
-	p.Type, p.Title = problemDocs+p.Code, titles[p.Code]
+	p.Type = problemDocs + p.Code
+	p.Title = titles[p.Code]
 	header := w.Header()
 	header.Set("Content-Type", "application/problem+json")
 	header.Set("Cache-Control", "no-store")

@@ -15,7 +15,8 @@ func (c *call) addPruned(out *executionsJSON, q chronos.Query) (err error) {
 		return nil
 	}
 	if err == nil && !c.mayLearnPruned(q.Job) {
-		out.PrunedUpTo, out.PrunedUnknown = time.Time{}, true
+		out.PrunedUpTo = time.Time{}
+		out.PrunedUnknown = true
 	}
 	return err
 }

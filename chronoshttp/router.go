@@ -125,9 +125,11 @@ func (rt *route) matchPath(path string) (id string, ok bool) {
 	if !ok || rest == "" {
 		return "", false
 	}
-	id, word := rest, ""
+	id = rest
+	word := ""
 	if i := strings.LastIndexByte(rest, ':'); i > 0 && words[prefix+rest[i:]] {
-		id, word = rest[:i], rest[i:]
+		id = rest[:i]
+		word = rest[i:]
 	}
 	return id, word == suffix
 }

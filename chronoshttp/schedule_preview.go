@@ -46,6 +46,7 @@ func previewSchedule(c *call) error {
 	if err := s.Err(); err != nil {
 		return renameField(err, "Job.Schedule", "schedule")
 	}
-	out.InWords, out.Next = s.Describe(), append([]time.Time{}, s.NextN(time.Now(), n)...)
+	out.InWords = s.Describe()
+	out.Next = append([]time.Time{}, s.NextN(time.Now(), n)...)
 	return c.send(out)
 }

@@ -33,7 +33,8 @@ type searchJSON struct {
 
 // search looks for a job, a group and a key with a name, among the jobs that the caller may read.
 func search(c *call) error {
-	text, out := c.param("q"), searchJSON{Groups: []string{}}
+	text := c.param("q")
+	out := searchJSON{Groups: []string{}}
 	if text == "" {
 		return invalid("q", "is required")
 	}

@@ -140,7 +140,8 @@ func (p simulatedPart) scaled(n int) int { return int(math.Round(float64(n) * p.
 // addPart simulates one part, and adds the result to out. It adds the due times to minutes, which counts them by Unix
 // minute. parts is the number of all parts, which share the budget for triggers.
 func (c *call) addPart(out *simulationJSON, minutes map[int64]int, body simulateJSON, part simulatedPart, parts int) error {
-	out.AllJobs, out.Sampled = out.AllJobs+part.of, out.Sampled || part.weight != 1
+	out.AllJobs += part.of
+	out.Sampled = out.Sampled || part.weight != 1
 	jobs := part.jobs
 	if body.SkipFrequent {
 		jobs = c.withoutFrequentSchedules(body, jobs)
@@ -167,10 +168,14 @@ func (c *call) addPart(out *simulationJSON, minutes map[int64]int, body simulate
 	for _, m := range triggers.addedToMinutes(sim.Load) {
 		minutes[m.At.Unix()/60] += part.scaled(m.Due)
 	}
-	out.Total, out.Triggers = out.Total+part.scaled(own.Total), out.Triggers+part.scaled(own.Triggers)
-	out.Jobs, out.Clock, out.Cut = append(out.Jobs, own.Jobs...), append(out.Clock, own.Clock...), append(out.Cut, own.Cut...)
+	out.Total += part.scaled(own.Total)
+	out.Triggers += part.scaled(own.Triggers)
+	out.Jobs = append(out.Jobs, own.Jobs...)
+	out.Clock = append(out.Clock, own.Clock...)
+	out.Cut = append(out.Cut, own.Cut...)
 	if !own.Complete {
-		out.Complete, out.CountedTo = false, earlierEnd(out.CountedTo, own.CountedTo)
+		out.Complete = false
+		out.CountedTo = earlierEnd(out.CountedTo, own.CountedTo)
 	}
 	return nil
 }
@@ -318,7 +323,8 @@ func (c *call) recentExecutions(jobs []chronos.Job) (out []chronos.Execution, er
 func showSimulation(sim chronos.Simulation) simulationJSON {
 	out := simulationJSON{Total: sim.Instants, Complete: true}
 	if sim.Until.Before(sim.To) {
-		out.Complete, out.CountedTo = false, sim.Until.Add(time.Nanosecond)
+		out.Complete = false
+		out.CountedTo = sim.Until.Add(time.Nanosecond)
 	}
 	for _, text := range sim.Cut {
 		if !strings.HasSuffix(text, "are in Fires") { // skip the note that Fires was cut: the API omits that list

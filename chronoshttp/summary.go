@@ -46,7 +46,11 @@ func summarizeJobs(c *call) error {
 		if err != nil {
 			return err
 		}
-		out.Total, out.Failing, out.Overdue, out.Active, out.Paused = n.Total, n.Failing, n.Overdue, n.Active, n.Paused
+		out.Total = n.Total
+		out.Failing = n.Failing
+		out.Overdue = n.Overdue
+		out.Active = n.Active
+		out.Paused = n.Paused
 		failing := true
 		filter.failing = &failing
 	}
@@ -105,7 +109,9 @@ func isFailing(j chronos.Job, unrepaired chronos.JobFailures) bool {
 // showJobWithError is showJob, plus the job's failures and their newest error.
 func (c *call) showJobWithError(j chronos.Job, unrepaired chronos.JobFailures) (jobJSON, error) {
 	out := showJob(j)
-	out.State.Failing, out.State.Unrepaired, out.State.UnrepairedAt = isFailing(j, unrepaired), unrepaired.Count, unrepaired.LastEnd
+	out.State.Failing = isFailing(j, unrepaired)
+	out.State.Unrepaired = unrepaired.Count
+	out.State.UnrepairedAt = unrepaired.LastEnd
 	if unrepaired.Count > 0 {
 		last, err := c.sched().Execution(c.ctx, unrepaired.Last)
 		if err != nil && !errors.Is(err, chronos.ErrNotFound) { // retention may just have removed it

@@ -127,7 +127,8 @@ func triggersProblem(err error, stored []chronos.Execution) problem {
 	var bad *chronos.FieldError
 	if errors.As(err, &bad) {
 		if name, ofTrigger := strings.CutPrefix(bad.Field, "TriggerRequest."); ofTrigger {
-			p.Errors[0].Field, p.Detail = "triggers."+snakeCase(name), err.Error() // the text has the index
+			p.Errors[0].Field = "triggers." + snakeCase(name)
+			p.Detail = err.Error() // the text has the index
 		}
 	}
 	return p

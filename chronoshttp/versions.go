@@ -108,7 +108,8 @@ func (c *call) findVersions(numbers ...uint64) (map[uint64]chronos.Version, erro
 	found := map[uint64]chronos.Version{}
 	for v, err := range c.sched().Versions(c.ctx, c.id) {
 		if slices.Contains(numbers, v.Number) {
-			found[v.Number], numbers = v, slices.DeleteFunc(numbers, func(n uint64) bool { return n == v.Number })
+			found[v.Number] = v
+			numbers = slices.DeleteFunc(numbers, func(n uint64) bool { return n == v.Number })
 		}
 		if err != nil || len(numbers) == 0 {
 			return found, err

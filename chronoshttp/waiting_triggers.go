@@ -50,7 +50,8 @@ func (c *call) readTriggerLoad(body simulateJSON, jobs []chronos.Job, budget int
 	}
 	slices.SortStableFunc(waiting, func(a, b *chronos.Job) int { return cmp.Compare(a.State.Triggers, b.State.Triggers) })
 	for i, j := range waiting {
-		share, read := max(1, budget/(len(waiting)-i)), 0
+		share := max(1, budget/(len(waiting)-i))
+		read := 0
 		for t, err := range c.sched().WaitingTriggers(c.ctx, j.ID) {
 			if err != nil {
 				return load, err
@@ -103,14 +104,18 @@ func (l *triggerLoad) addedToMinutes(scheduled []chronos.SimulatedMinute) (out [
 
 // addTo adds the triggers to the jobs and the total of a simulation.
 func (l *triggerLoad) addTo(out *simulationJSON) {
-	out.Total, out.Triggers = out.Total+l.total, l.total
+	out.Total += l.total
+	out.Triggers = l.total
 	for i := range out.Jobs {
 		line := &out.Jobs[i]
 		if to, cut := l.countedTo[line.ID]; cut {
-			out.Complete, out.CountedTo, line.CountedTo = false, earlierEnd(out.CountedTo, to), earlierEnd(line.CountedTo, to)
+			out.Complete = false
+			out.CountedTo = earlierEnd(out.CountedTo, to)
+			line.CountedTo = earlierEnd(line.CountedTo, to)
 		}
 		if waiting := l.jobs[line.ID]; waiting != nil {
-			line.Count, line.Triggers = line.Count+waiting.Triggers, waiting.Triggers
+			line.Count += waiting.Triggers
+			line.Triggers = waiting.Triggers
 			line.First = slices.SortedFunc(slices.Values(slices.Concat(line.First, waiting.First)), time.Time.Compare)[:min(maxFirstDue, len(line.First)+len(waiting.First))]
 		}
 	}

@@ -61,7 +61,10 @@ func (k *Kit) Kill(name string) {
 		dead.process.Kill()
 		_ = dead.close(false) // a killed process reports no errors
 	})
-	n.s, n.runResult, n.dir, n.cut = nil, nil, dir, false
+	n.s = nil
+	n.runResult = nil
+	n.dir = dir
+	n.cut = false
 	synctest.Wait()
 }
 

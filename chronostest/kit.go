@@ -174,9 +174,12 @@ func (k *Kit) schedulerOptions(name string) chronos.Options {
 	if k.options.Adjust != nil {
 		k.options.Adjust(name, &o)
 	}
-	o.Node, o.Dir, o.InMemory = name, n.dir, n.dir == ""
+	o.Node = name
+	o.Dir = n.dir
+	o.InMemory = n.dir == ""
 	if o.Cluster != nil {
-		o.Cluster.Listener, o.Cluster.Dial = k.net.Listen(n.addr), k.net.Dialer(n.addr)
+		o.Cluster.Listener = k.net.Listen(n.addr)
+		o.Cluster.Dial = k.net.Dialer(n.addr)
 		o.Cluster.Peers = nil
 		for _, peer := range k.names {
 			o.Cluster.Peers = append(o.Cluster.Peers, chronos.Peer{Node: peer, Addr: k.nodes[peer].addr})
@@ -231,7 +234,8 @@ func (k *Kit) Scheduler() *chronos.Scheduler {
 			return n.s
 		}
 		if best == nil || st.AppliedIndex > most {
-			best, most = n.s, st.AppliedIndex
+			best = n.s
+			most = st.AppliedIndex
 		}
 	}
 	if best == nil {
@@ -321,11 +325,13 @@ func (n *node) open(o chronos.Options) error {
 func (k *Kit) run(n *node) {
 	k.tb.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
-	ran, s := make(chan error, 1), n.s
+	ran := make(chan error, 1)
+	s := n.s
 	go func() { ran <- s.Run(ctx) }()
 	select {
 	case <-n.declared:
-		n.cancelRun, n.runResult = cancel, ran
+		n.cancelRun = cancel
+		n.runResult = ran
 	case err := <-ran:
 		cancel()
 		k.tb.Fatalf("chronostest: Run on %s: %v", n.name, err)

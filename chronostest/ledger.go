@@ -302,7 +302,8 @@ func previousDue(s chronos.Schedule, at time.Time) (time.Time, bool) {
 		var last time.Time
 		n := 0
 		for t := range s.Between(at.Add(-back), at) {
-			if last = t; n == tooMany {
+			last = t
+			if n == tooMany {
 				break
 			}
 			n++
@@ -320,7 +321,8 @@ func (k *Kit) describeAround(job string, at time.Time) string {
 	k.tb.Helper()
 	rows := k.byDueTime(job)
 	i, _ := slices.BinarySearchFunc(rows, at, func(x chronos.Execution, at time.Time) int { return dueOf(x).Compare(at) })
-	from, to := max(0, i-recordsAround), min(len(rows), i+recordsAround+1)
+	from := max(0, i-recordsAround)
+	to := min(len(rows), i+recordsAround+1)
 	var lines []string
 	for _, x := range rows[from:to] {
 		line := k.formatRecord(x)

@@ -33,7 +33,10 @@ func RunNow(tb testing.TB, job chronos.Job, handler chronos.Handler) chronos.Exe
 
 // runNow starts a scheduler in memory, runs one attempt of the job in it, and closes it.
 func runNow(job chronos.Job, handler chronos.Handler) (x chronos.Execution, err error) {
-	job.Schedule, job.Retry, job.Version, job.Placement = chronos.Schedule{}, chronos.Retry{}, 0, chronos.Placement{}
+	job.Schedule = chronos.Schedule{}
+	job.Retry = chronos.Retry{}
+	job.Version = 0
+	job.Placement = chronos.Placement{}
 	if job.ID == "" {
 		job.ID = "job"
 	}

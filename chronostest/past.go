@@ -95,7 +95,8 @@ func (k *Kit) AssertChanges(job string, want ...string) {
 func (k *Kit) EventsAfter(cursor string) (events []chronos.Event) {
 	k.tb.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
-	stream, done := k.Scheduler().EventsAfter(ctx, cursor), make(chan struct{})
+	stream := k.Scheduler().EventsAfter(ctx, cursor)
+	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		for e := range stream {

@@ -68,7 +68,9 @@ func (k *Kit) suggestJobs(id string) string {
 // turn a into b (Damerau-Levenshtein). row[j] is the distance of a[:i] and b[:j]; last and before
 // are the two previous rows.
 func editDistance(a, b string) int {
-	before, last, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
+	before := make([]int, len(b)+1)
+	last := make([]int, len(b)+1)
+	row := make([]int, len(b)+1)
 	for j := range row {
 		row[j] = j
 	}

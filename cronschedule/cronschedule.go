@@ -67,7 +67,8 @@ func parse(text string, zone *time.Location) (*schedule.Schedule, error) {
 	if zone.String() == "Local" && !slices.ContainsFunc(b.Specs(), func(s schedule.Spec) bool { return s.Zone == "Local" }) {
 		compile = schedule.CompileLocal
 	}
-	if b = b.DefaultZone(zone); b.Err() != nil {
+	b = b.DefaultZone(zone)
+	if b.Err() != nil {
 		return nil, b.Err()
 	}
 	specs := b.Specs()

@@ -456,14 +456,15 @@ func (d *Dispatcher) startDue() (next time.Time, leftOver bool) {
 	defer d.mu.Unlock()
 	now := time.Now()
 	first := d.waiting.first()
-	if anyDue := d.due.size > 0 || first != nil && first.due(now); anyDue && d.mustWait() {
+	if anyDue := d.due.size > 0 || (first != nil && first.due(now)); anyDue && d.mustWait() {
 		return now.Add(waitCheck), false
 	}
 	leftOver = d.due.size > 0 && d.pacer.readLoad != nil
 	d.queueDueLocked(now)
 	d.polling = leftOver
 	d.addStartersLocked(1)
-	if first = d.waiting.first(); first != nil {
+	first = d.waiting.first()
+	if first != nil {
 		next = first.monotonicStart
 	}
 	return next, leftOver

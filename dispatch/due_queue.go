@@ -61,7 +61,8 @@ func (q *dueQueue) add(h *handlerQueue, a *Attempt) {
 		h.batches = append(h.batches, h.newest)
 	}
 	h.newest.attempts = append(h.newest.attempts, a)
-	a.queue, a.isDue = h, true
+	a.queue = h
+	a.isDue = true
 	h.size++
 	q.size++
 }
@@ -95,7 +96,8 @@ func (q *dueQueue) remove(a *Attempt) {
 	q.size--
 	h.size--
 	if h.size == 0 {
-		h.batches, h.newest = nil, nil
+		h.batches = nil
+		h.newest = nil
 		q.takeTurn(h)
 	}
 }

@@ -39,7 +39,8 @@ func (e *endedAttempts) has(attempt key) bool {
 // endedMax attempts; when it is full, the new one replaces the oldest.
 func (e *endedAttempts) add(attempt key) {
 	e.highestToken = max(e.highestToken, attempt.token)
-	if e.addedSinceSearch++; e.addedSinceSearch > endedMax {
+	e.addedSinceSearch++
+	if e.addedSinceSearch > endedMax {
 		e.index = nil // unused for long, so not worth updating; the next search rebuilds it
 	}
 	e.countInIndex(attempt, +1)
@@ -58,7 +59,8 @@ func (e *endedAttempts) countInIndex(attempt key, change int) {
 	if e.index == nil {
 		return
 	}
-	if e.index[attempt] += change; e.index[attempt] == 0 {
+	e.index[attempt] += change
+	if e.index[attempt] == 0 {
 		delete(e.index, attempt)
 	}
 }

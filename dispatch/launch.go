@@ -56,7 +56,7 @@ func (d *Dispatcher) startDelayed() {
 }
 
 // mustWait reports whether no attempt may start, because the node is stopping or Config.Wait asks for it.
-func (d *Dispatcher) mustWait() bool { return d.stopping() || d.cfg.Wait != nil && d.cfg.Wait() }
+func (d *Dispatcher) mustWait() bool { return d.stopping() || (d.cfg.Wait != nil && d.cfg.Wait()) }
 
 // startNext is a starter.
 func (d *Dispatcher) startNext() {
@@ -91,7 +91,8 @@ func (d *Dispatcher) takeNext() (a *Attempt, more, yield bool) {
 		d.running.Add(1)
 		d.pendingCalls.Add(1)
 		d.starts++
-		more, yield = d.due.size > 0, d.starts%yieldEvery == 0
+		more = d.due.size > 0
+		yield = d.starts%yieldEvery == 0
 		if more && d.starters < d.pacer.processors && d.pacer.admitsQuick(a.queue) {
 			d.addStartersLocked(d.starters + 1) // replaces a starter that ended when the pacer delayed attempts
 		}

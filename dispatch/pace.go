@@ -87,7 +87,8 @@ func newPacer(metric string, lookAgain func()) pacer {
 // useProbe makes the pacer estimate the load from how long yield takes.
 func (p *pacer) useProbe(yield, lookAgain func()) {
 	probe := &loadProbe{yield: yield, countProcessors: p.countProcessors, ready: lookAgain}
-	p.readLoad, p.estimates = probe.read, true
+	p.readLoad = probe.read
+	p.estimates = true
 }
 
 // reading is the load at one time. It is read when it is first needed.
@@ -103,7 +104,8 @@ func (r *reading) ofOthers() int { return max(r.load-r.starters, 0) }
 // complete reads the load, unless r has it. A load that has risen ends the trial.
 func (p *pacer) complete(r *reading) {
 	if r.at.IsZero() {
-		r.at, r.load = time.Now(), p.readLoad()
+		r.at = time.Now()
+		r.load = p.readLoad()
 		if r.load != unknownLoad && r.ofOthers() > p.trialLoad {
 			p.trialLoad = 0
 		}
@@ -119,7 +121,8 @@ func (p *pacer) noteDue(h *handlerQueue, r *reading) {
 	if !p.paces(h) {
 		return
 	}
-	h.fullSince, h.tooHighSince = time.Time{}, time.Time{}
+	h.fullSince = time.Time{}
+	h.tooHighSince = time.Time{}
 	if h.running.Load() == 0 {
 		p.complete(r)
 		h.otherLoad = r.load
@@ -139,7 +142,8 @@ func (p *pacer) admit(h *handlerQueue, r *reading) bool {
 		case p.estimates:
 			admitted = p.admitByEstimate(h, r, running)
 		case running == 0:
-			h.otherLoad, h.tooHighSince = r.load, time.Time{}
+			h.otherLoad = r.load
+			h.tooHighSince = time.Time{}
 			admitted = p.admitFirst(h, r)
 		default:
 			admitted = p.admitAnother(h, r, running)
@@ -188,7 +192,8 @@ func (p *pacer) inTrial(r *reading) bool {
 	if r.at.Sub(p.lastTrial) < trialEvery<<min(excess, doublingsMax) {
 		return false
 	}
-	p.lastTrial, p.trialLoad = r.at, r.ofOthers()
+	p.lastTrial = r.at
+	p.trialLoad = r.ofOthers()
 	return true
 }
 
@@ -217,7 +222,8 @@ func (p *pacer) admitByEstimate(h *handlerQueue, r *reading, running int) bool {
 	known := r.load != unknownLoad
 	tooHigh := known && r.load > max(estimateSpread*h.otherLoad, p.processors+trialExcessMax)
 	if tooHigh && 2*r.load >= running { // most attempts compute, so reduce the window to the attempts that wait
-		h.window, h.fullSince = min(h.window, running-r.load), time.Time{}
+		h.window = min(h.window, running-r.load)
+		h.fullSince = time.Time{}
 	}
 	h.otherLoad = min(h.otherLoad, r.load)
 	switch {
@@ -244,7 +250,8 @@ func (p *pace) noteHighLoad(now time.Time, running, computing int) {
 	case p.tooHighSince.IsZero():
 		p.tooHighSince = now
 	case now.Sub(p.tooHighSince) >= windowShrinksAfter:
-		p.window, p.fullSince = min(p.window, running-computing), time.Time{}
+		p.window = min(p.window, running-computing)
+		p.fullSince = time.Time{}
 	}
 }
 
@@ -257,7 +264,8 @@ func (p *pace) hasRoom(now time.Time, running, least int) bool {
 	case p.fullSince.IsZero():
 		p.fullSince = now
 	case now.Sub(p.fullSince) >= windowGrowsAfter:
-		p.window, p.fullSince = 2*running, time.Time{}
+		p.window = 2 * running
+		p.fullSince = time.Time{}
 		return true
 	}
 	return false

@@ -62,7 +62,8 @@ func (p *preciseTimer) startKernelTimer(due time.Time) {
 			return
 		}
 	}
-	p.lastDue, p.waiting = due, true
+	p.lastDue = due
+	p.waiting = true
 	kernel := p.kernel
 	go func() { p.woke <- kernel.wait(due) }()
 }

@@ -174,7 +174,8 @@ func replaceSecret(s, secret string) string {
 		return strings.ReplaceAll(s, secret, redacted)
 	}
 	var b strings.Builder
-	rest, before := s, byte(' ')
+	rest := s
+	before := byte(' ')
 	for {
 		i := strings.Index(rest, secret)
 		if i < 0 {
@@ -186,7 +187,7 @@ func replaceSecret(s, secret string) string {
 		}
 		end := i + len(secret)
 		b.WriteString(rest[:i])
-		insideWord := isWord(before) || end < len(rest) && isWord(rest[end])
+		insideWord := isWord(before) || (end < len(rest) && isWord(rest[end]))
 		if insideWord {
 			b.WriteString(secret)
 		} else {
@@ -198,7 +199,7 @@ func replaceSecret(s, secret string) string {
 }
 
 func isWord(c byte) bool {
-	return c >= '0' && c <= '9' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c == '_' || c >= 0x80
+	return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' || c >= 0x80
 }
 
 var urlInText = regexp.MustCompile(`(?i)\bhttps?://[^\s"'<>]+`)

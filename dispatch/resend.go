@@ -75,7 +75,7 @@ func (c *sendCount) gotConn(info httptrace.GotConnInfo) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.stopAtLimit()
-	c.discarded = !c.http2 && (c.exceeded || c.unanswered > 0 && info.WasIdle)
+	c.discarded = !c.http2 && (c.exceeded || (c.unanswered > 0 && info.WasIdle))
 	if c.discarded {
 		_ = info.Conn.Close()
 	}

@@ -107,7 +107,8 @@ func readError(err error) (info advice) {
 	info.permanent = errors.As(err, &permanent)
 	var retry *retryError
 	if errors.As(err, &retry) {
-		info.after, info.hasAfter = retry.after, true
+		info.after = retry.after
+		info.hasAfter = true
 		info.snooze = retry.err == nil && !info.permanent // a delay without an error only asks to run later
 	}
 	var timeout interface{ Timeout() bool }
@@ -134,7 +135,8 @@ func newResult(a *Attempt, call callResult, at time.Time) *Result {
 		res.Outcome = Failed
 	}
 	res.Permanent = errInfo.permanent
-	res.RetryAfter, res.HasRetryAfter = errInfo.after, errInfo.hasAfter
+	res.RetryAfter = errInfo.after
+	res.HasRetryAfter = errInfo.hasAfter
 	res.Snooze = errInfo.snooze && res.Outcome == Failed
 	res.PauseJob = call.pause
 	res.Error = a.errorText(addCause(a.ctx, errInfo.text, a.stopReason))
@@ -189,7 +191,8 @@ func notStartedResult(a *Attempt, o Outcome, reason error) *Result {
 	res := a.commonResult(time.Now())
 	res.Outcome = o
 	res.NotStarted = true
-	res.Err, res.Error = reason, a.errorText(readError(reason).text)
+	res.Err = reason
+	res.Error = a.errorText(readError(reason).text)
 	return res
 }
 
@@ -224,7 +227,8 @@ func (a *Attempt) commonResult(ended time.Time) *Result {
 
 // errorText prepares a text for Result.Error: it removes secrets and limits the length.
 func (a *Attempt) errorText(text string) string {
-	text, long := text[:min(len(text), maxScan)], len(text) > maxScan
+	long := len(text) > maxScan
+	text = text[:min(len(text), maxScan)]
 	if a.Webhook != nil {
 		text = scrubURLs(a.Webhook.redactor().text(text, long))
 		text = a.Webhook.pathRedactor().text(text, long)

@@ -183,7 +183,8 @@ func (d *Dispatcher) requeueStuck(a *Attempt) {
 		return
 	}
 	res := a.commonResult(time.Now())
-	res.Outcome, res.Started = HandedBack, a.started
+	res.Outcome = HandedBack
+	res.Started = a.started
 	res.Error = a.errorText("returned after it had been given up as stuck while the node stopped")
 	d.callReport(a, res)
 }
@@ -221,7 +222,8 @@ func (d *Dispatcher) stopLocked(a *Attempt, cause error) {
 func (d *Dispatcher) abandon(a *Attempt) {
 	d.mu.Lock()
 	a.mu.Lock()
-	stillRunning, revoked := a.state == running, a.revoked
+	stillRunning := a.state == running
+	revoked := a.revoked
 	if stillRunning {
 		a.state = stuck
 		d.countStopped(a)

@@ -136,10 +136,12 @@ var errLocation = errors.New("the answer is a redirect to what is not a URL")
 // sendError describes a request that got no response. Most such failures may be temporary. A
 // refused address or redirect is permanent.
 func (w *Webhook) sendError(req *http.Request, err error) error {
-	target, cause := req.URL.String(), err
+	target := req.URL.String()
+	cause := err
 	var wrapped *url.Error
 	if errors.As(err, &wrapped) {
-		target, cause = wrapped.URL, wrapped.Err
+		target = wrapped.URL
+		cause = wrapped.Err
 	}
 	if strings.HasPrefix(cause.Error(), "failed to parse Location") {
 		cause = errLocation // the text of net/http would quote the URL

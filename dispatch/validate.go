@@ -48,7 +48,8 @@ func invalid(field, format string, args ...any) *FieldError {
 // checkURL requires an absolute http or https URL. It does not quote the URL, which may contain
 // a password.
 func (w *Webhook) checkURL() *FieldError {
-	field, address := "URL", w.address()
+	field := "URL"
+	address := w.address()
 	if w.SecretURL != "" {
 		field = "SecretURL"
 	}
@@ -267,7 +268,7 @@ func checkCodes(field string, codes []int) *FieldError {
 func validToken(s string) bool {
 	for i := range len(s) {
 		c := s[i]
-		letter := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9'
+		letter := (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9')
 		if !letter && !strings.ContainsRune("!#$%&'*+-.^_`|~", rune(c)) {
 			return false
 		}
@@ -279,7 +280,7 @@ func validToken(s string) bool {
 // control characters except tabs, and without spaces at the ends.
 func validHeaderValue(s string) bool {
 	for i := range len(s) {
-		if c := s[i]; c < ' ' && c != '\t' || c >= 0x7f {
+		if c := s[i]; (c < ' ' && c != '\t') || c >= 0x7f {
 			return false
 		}
 	}

@@ -56,7 +56,8 @@ func (w *waitlist) add(a *Attempt) {
 		group.monotonicStart = a.monotonicStart
 		w.groups.Fix(group.heapIndex)
 	}
-	a.group, a.indexInGroup = group, len(group.attempts)
+	a.indexInGroup = len(group.attempts)
+	a.group = group
 	group.attempts = append(group.attempts, a)
 	group.remaining++
 	w.size++
@@ -123,7 +124,8 @@ func (w *waitlist) first() *startGroup {
 // not due.
 func (w *waitlist) hasAtLeast(by time.Time, n int) bool {
 	groups := w.groups.All()
-	found, todo := 0, []int{0}
+	found := 0
+	todo := []int{0}
 	for len(todo) > 0 && found < n {
 		i := todo[len(todo)-1]
 		todo = todo[:len(todo)-1]

@@ -88,7 +88,7 @@ func (w *workers) send(key receiverKey, a *Attempt) {
 // only wait.
 func (w *workers) workerLimit(http1 bool) int {
 	transport := transportOf(w.d.client)
-	if !http1 || transport == nil || transport.Protocols != nil && !transport.Protocols.HTTP1() {
+	if !http1 || transport == nil || (transport.Protocols != nil && !transport.Protocols.HTTP1()) {
 		return 0
 	}
 	if w.d.client.Timeout > 0 {
@@ -157,7 +157,8 @@ func (w *workers) work(r *receiver, a *Attempt) {
 	for a != nil {
 		httpVersion := w.d.callAndReport(a).httpVersion
 		var idleEntry *list.Element
-		if a, idleEntry = w.next(r, httpVersion, inbox); idleEntry != nil {
+		a, idleEntry = w.next(r, httpVersion, inbox)
+		if idleEntry != nil {
 			a = w.await(r, idleEntry, inbox)
 		}
 	}

@@ -48,7 +48,7 @@ const (
 // digit.
 func isLockName(name string) bool {
 	for i, c := range []byte(name) {
-		letter := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9'
+		letter := (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9')
 		if !letter && (i == 0 || strings.IndexByte("._-/", c) < 0) {
 			return false
 		}

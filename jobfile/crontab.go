@@ -242,7 +242,8 @@ func (c *crontab) readEntry(line string) (entry, bool) {
 		return e, false
 	}
 	rest = c.withoutFlags(rest)
-	if e.command.Command, e.command.Stdin = splitStdin(rest); e.command.Stdin != "" {
+	e.command.Command, e.command.Stdin = splitStdin(rest)
+	if e.command.Stdin != "" {
 		c.note("what follows the first %% is standard input of the command; BusyBox's cron takes it as a part of the command. Write \\%% for a percent sign")
 	}
 	c.noteCommandDifferences(rest)
@@ -293,7 +294,8 @@ func firstWords(line string, n int) (out []string, rest string) {
 		if i == 0 {
 			break
 		}
-		out, rest = append(out, rest[:i]), rest[i:]
+		out = append(out, rest[:i])
+		rest = rest[i:]
 	}
 	return out, strings.Trim(rest, " \t")
 }
@@ -338,20 +340,23 @@ func (c *crontab) compileSchedule(e *entry) bool {
 	}
 	fields := e.timing
 	if strings.HasPrefix(fields, "@") {
-		if fields = strings.ToLower(fields); fields != e.timing {
+		fields = strings.ToLower(fields)
+		if fields != e.timing {
 			c.note("cronie and BusyBox know %s only in lower case; the job runs as %s does", e.timing, fields)
 		}
 	}
 	known, err := c.timingFor(c.shortenSteps(fields))
-	if e.schedule = known.schedule; err != nil {
+	e.schedule = known.schedule
+	if err != nil {
 		c.problem("%s", reasonOf(err))
 	}
 	for _, text := range known.notes {
 		c.notes = append(c.notes, Note{c.line, text})
 	}
 	if !c.options.CommandIsHandler { // a command that names a Go handler gets no variables
-		e.command.Env, c.envShared = c.env, true // setVariable clones a shared map before it writes
-		c.totalEnvBytes += c.envBytes            // ParseCrontab limits this total
+		e.command.Env = c.env
+		c.envShared = true            // setVariable clones a shared map before it writes
+		c.totalEnvBytes += c.envBytes // ParseCrontab limits this total
 	}
 	return err == nil
 }
@@ -370,9 +375,11 @@ func (c *crontab) timingFor(fields string) (timing, error) {
 	if known, ok := c.schedules[key]; ok {
 		return known, nil
 	}
-	s, b := chronos.Cron(fields), schedule.CronBuilder(fields)
+	s := chronos.Cron(fields)
+	b := schedule.CronBuilder(fields)
 	if zone.String() != "UTC" {
-		s, b = s.In(zone), b.In(zone)
+		s = s.In(zone)
+		b = b.In(zone)
 	}
 	// The schedule itself stays uncompiled, which saves most of the memory of a large file.
 	if _, err := c.compiler.Compile(b.Specs()...); err != nil || b.Err() != nil {
@@ -391,9 +398,11 @@ var crontabWords = map[string]bool{
 // makeJobs converts all commands of the file to jobs. It runs last, because the ID of a job depends
 // on whether other lines run the same command.
 func (c *crontab) makeJobs() []chronos.Job {
-	jobs, lineOfID := make([]chronos.Job, 0, len(c.entries)), map[string]int{}
+	jobs := make([]chronos.Job, 0, len(c.entries))
+	lineOfID := map[string]int{}
 	for i, id := range entryIDs(c.entries) {
-		e, id := c.entries[i], c.options.Prefix+id
+		e := c.entries[i]
+		id := c.options.Prefix + id
 		if len(c.problems) >= MaxProblems {
 			break
 		}
@@ -419,7 +428,8 @@ func (c *crontab) makeJobs() []chronos.Job {
 func (c *crontab) makeJob(e entry, id string) (chronos.Job, error) {
 	job := c.options.Job
 	job.Labels = maps.Clone(job.Labels)
-	job.ID, job.Schedule = id, e.schedule
+	job.ID = id
+	job.Schedule = e.schedule
 	if !c.options.CommandIsHandler {
 		job.Handler = c.options.Handler
 		if job.Handler == "" {

@@ -51,11 +51,13 @@ func readItem(i int, text string) (item cronItem, ok bool) {
 		item.step, _ = strconv.Atoi(stepText)
 	}
 	if field := cronFields[i]; item.star {
-		item.from, item.to = field.lowest, field.lowest+field.size-1
+		item.from = field.lowest
+		item.to = field.lowest + field.size - 1
 		return item, true
 	}
 	item.from, ok = cronValue(i, low)
-	if item.to = item.from; ranged && ok {
+	item.to = item.from
+	if ranged && ok {
 		item.to, ok = cronValue(i, high)
 	}
 	return item, ok
@@ -103,7 +105,8 @@ func dayDifference(days, weekdays string) string {
 			covered |= 1 << (day % 7)
 		}
 	}
-	allWeekdays, needsBoth := covered == 1<<7-1, days[0] == '*' || weekdays[0] == '*'
+	allWeekdays := covered == 1<<7-1
+	needsBoth := days[0] == '*' || weekdays[0] == '*'
 	switch {
 	case days == "?" || weekdays == "?":
 	case needsBoth && !allDays && !allWeekdays:

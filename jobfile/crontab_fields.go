@@ -41,7 +41,7 @@ func isSurplusField(word string) bool {
 	if !strings.ContainsFunc(word, unicode.IsLetter) {
 		return !strings.ContainsAny(word, "()")
 	}
-	return len(word) >= 3 && cronName(strings.ToLower(word[:3])) && (word == strings.ToUpper(word) || len(word) >= 7 && strings.ContainsAny(word, ",-"))
+	return len(word) >= 3 && cronName(strings.ToLower(word[:3])) && (word == strings.ToUpper(word) || (len(word) >= 7 && strings.ContainsAny(word, ",-")))
 }
 
 // checkCharacters refuses time fields with characters that word processors and web pages put in.
@@ -119,7 +119,7 @@ func (c *crontab) checkFields(line string) bool {
 		// After five fields, count a word only if it is clearly another time field, such as a year.
 		// In "0 0 * * * MON", nothing follows MON, so it is taken as the command.
 		mayBeWholeCommand := len(words) == 6 && unicode.IsLetter(rune(word[0]))
-		if !isTimeField(word) || count >= 5 && (mayBeWholeCommand || !isSurplusField(word)) {
+		if !isTimeField(word) || (count >= 5 && (mayBeWholeCommand || !isSurplusField(word))) {
 			break
 		}
 		if strings.Trim(word, ",") != word {
@@ -166,8 +166,8 @@ func (c *crontab) shortenSteps(timing string) string {
 		items := strings.Split(fields[i], ",")
 		// Cron requires both day fields to match if one begins with *, and otherwise just one of them.
 		// Removing the only * of the two would therefore change the days.
-		keepStar := i == dayOfMonth && !strings.HasPrefix(fields[dayOfWeek], "*") ||
-			i == dayOfWeek && !strings.HasPrefix(fields[dayOfMonth], "*")
+		keepStar := (i == dayOfMonth && !strings.HasPrefix(fields[dayOfWeek], "*")) ||
+			(i == dayOfWeek && !strings.HasPrefix(fields[dayOfMonth], "*"))
 		for j, item := range items {
 			items[j] = c.shortenStep(field, item, keepStar)
 		}

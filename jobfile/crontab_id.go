@@ -27,7 +27,8 @@ func entryIDs(entries []entry) []string {
 	for _, e := range entries {
 		linesPerCommand[e.commandKey()]++
 	}
-	ids, sharing := make([]string, len(entries)), map[string][]int{}
+	ids := make([]string, len(entries))
+	sharing := map[string][]int{}
 	for i, e := range entries {
 		hashed := e.commandKey()
 		if linesPerCommand[hashed] > 1 {
@@ -58,7 +59,8 @@ func entryIDs(entries []entry) []string {
 // differingVariables returns the names of the variables that are not the same for all the given entries,
 // which are in the order of the file. A variable that one of them has, the later ones have, too.
 func differingVariables(entries []entry, indexes []int) map[string]bool {
-	names, first := map[string]bool{}, entries[indexes[0]].command.Env
+	names := map[string]bool{}
+	first := entries[indexes[0]].command.Env
 	for _, i := range indexes[1:] {
 		for name, value := range entries[i].command.Env {
 			if was, known := first[name]; !known || was != value {
@@ -83,7 +85,7 @@ func (e entry) name() string {
 		}
 		for _, r := range word {
 			switch {
-			case r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9':
+			case (r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z') || (r >= '0' && r <= '9'):
 				b.WriteRune(r)
 			case b.Len() > 0 && !strings.HasSuffix(b.String(), "-"):
 				b.WriteByte('-')

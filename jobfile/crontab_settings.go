@@ -13,7 +13,7 @@ import (
 func setting(line string) (name, value string, ok bool) {
 	name, value, ok = strings.Cut(line, "=")
 	name = unquote(strings.Trim(name, " \t"))
-	if !ok || name == "" || strings.ContainsAny(name, " \t*@/,") || name[0] >= '0' && name[0] <= '9' {
+	if !ok || name == "" || strings.ContainsAny(name, " \t*@/,") || (name[0] >= '0' && name[0] <= '9') {
 		return "", "", false
 	}
 	return name, unquote(strings.Trim(value, " \t")), true
@@ -77,7 +77,8 @@ func (c *crontab) applySetting(name, value string) {
 // memory that the variables take.
 func (c *crontab) setVariable(name, value string) {
 	if c.envShared {
-		c.env, c.envShared = maps.Clone(c.env), false
+		c.env = maps.Clone(c.env)
+		c.envShared = false
 	}
 	old, known := c.env[name]
 	if !known {

@@ -93,10 +93,13 @@ func (p located) readFields(known fields) {
 		read, ok := known[f.Name]
 		switch {
 		case !ok:
-			child.value.Line, child.value.Column = f.Line, f.Column // point at the name, not at its value
+			// Point at the name, not at its value.
+			child.value.Line = f.Line
+			child.value.Column = f.Column
 			child.problem("is not a field that a job file knows; %s", suggest(f.Name, known))
 		case slices.ContainsFunc(p.value.Fields[:i], func(earlier Field) bool { return earlier.Name == f.Name }):
-			child.value.Line, child.value.Column = f.Line, f.Column
+			child.value.Line = f.Line
+			child.value.Column = f.Column
 			child.problem("is there twice; leave one of them out")
 		default:
 			read(child)
@@ -248,7 +251,8 @@ func oneOf[T ~string](to *T, all ...T) func(located) {
 		if !p.expectKind(String) {
 			return
 		}
-		if *to = T(p.value.Text); !slices.Contains(all, *to) {
+		*to = T(p.value.Text)
+		if !slices.Contains(all, *to) {
 			p.problem("is %.40q; use one of %s", p.value.Text, strings.Trim(fmt.Sprint(all), "[]"))
 		}
 	}

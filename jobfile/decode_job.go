@@ -43,7 +43,8 @@ func (d *decoder) expectJobs(n int, list Value) error {
 		return err
 	}
 	if n > 0 {
-		d.jobs, d.lineOfJob = make([]chronos.Job, 0, n), make(map[string]int, n)
+		d.jobs = make([]chronos.Job, 0, n)
+		d.lineOfJob = make(map[string]int, n)
 	}
 	return nil
 }
@@ -67,7 +68,8 @@ func (d *decoder) addJob(v Value) error {
 
 // decodeJob reads the fields of one job.
 func (d *decoder) decodeJob(p located) chronos.Job {
-	d.job, d.payload = chronos.Job{}, payload{}
+	d.job = chronos.Job{}
+	d.payload = payload{}
 	// Read the ID first, so that the problems of all fields can name the job.
 	if id, ok := p.value.field("id"); ok && id.Kind == String {
 		d.currentJobID = id.Text
@@ -132,7 +134,8 @@ func cachedSchedule(to *chronos.Schedule) func(located) {
 // which would take more memory than its job. A text that only new jobs cannot have passes: whether
 // the job is new shows when it is put.
 func (p located) newSchedule() chronos.Schedule {
-	d, text := p.decoder, p.value.Text
+	d := p.decoder
+	text := p.value.Text
 	specs, err := schedule.Parse(text)
 	if err == nil {
 		_, err = d.compiler.Compile(specs...)
@@ -163,7 +166,8 @@ type payload struct {
 }
 
 func (content *payload) text(field located) {
-	if content.fieldsGiven++; field.expectKind(String) {
+	content.fieldsGiven++
+	if field.expectKind(String) {
 		content.bytes = []byte(field.value.Text)
 	}
 }
@@ -255,6 +259,7 @@ func webhook(to **chronos.Webhook) func(located) {
 		p.readFields(known)
 		p.decoder.memory.keep(webhookBytes)
 		read := *w
-		*to, *w = &read, chronos.Webhook{}
+		*to = &read
+		*w = chronos.Webhook{}
 	}
 }

@@ -39,7 +39,8 @@ type pool[T any] struct {
 // close returns the elements from open[begin] on as a list of their own.
 func (p *pool[T]) close(begin int) []T {
 	from := len(p.closed)
-	p.closed, p.open = append(p.closed, p.open[begin:]...), p.open[:begin]
+	p.closed = append(p.closed, p.open[begin:]...)
+	p.open = p.open[:begin]
 	return p.closed[from:len(p.closed):len(p.closed)]
 }
 
@@ -61,7 +62,8 @@ func parseJSON(text []byte, jobs *decoder) (Value, error) {
 func (r *jsonReader) peek() byte {
 	for end := skipSeparators(r.text, r.at); r.at < end; r.at++ {
 		if r.text[r.at] == '\n' {
-			r.line, r.lineStart = r.line+1, r.at+1
+			r.line++
+			r.lineStart = r.at + 1
 		}
 	}
 	return r.text[r.at]
@@ -76,11 +78,13 @@ func tooDeep(line, column int) error {
 // readValue reads the next value.
 func (r *jsonReader) readValue(depth int) (v Value, err error) {
 	first := r.peek()
-	v.Line, v.Column = r.line, r.column()
+	v.Line = r.line
+	v.Column = r.column()
 	if depth > maxDepth {
 		return v, tooDeep(v.Line, v.Column)
 	}
-	if r.values++; r.values > maxJobValues {
+	r.values++
+	if r.values > maxJobValues {
 		return v, fileError(v.Line, v.Column, "has more than %d values in one job, or outside the list \"jobs\"; a payload has at most 256 KiB", maxJobValues)
 	}
 	switch first {
@@ -96,9 +100,11 @@ func (r *jsonReader) readValue(depth int) (v Value, err error) {
 	case 'n':
 		r.at += len("null")
 	case 't', 'f':
-		v.Kind, v.Text = Bool, r.readWord()
+		v.Kind = Bool
+		v.Text = r.readWord()
 	default:
-		v.Kind, v.Text = Number, r.readWord()
+		v.Kind = Number
+		v.Text = r.readWord()
 	}
 	return v, err
 }
@@ -126,7 +132,8 @@ func endOfString(text []byte, i int) int {
 // silently turns that into the replacement character U+FFFD, so the decoded string has more of those
 // than the file spells out.
 func (r *jsonReader) readString() (string, error) {
-	column, source := r.column(), r.text[r.at:endOfString(r.text, r.at)]
+	column := r.column()
+	source := r.text[r.at:endOfString(r.text, r.at)]
 	r.at += len(source)
 	if !bytes.ContainsRune(source, '\\') {
 		return string(source[1 : len(source)-1]), nil
@@ -137,7 +144,8 @@ func (r *jsonReader) readString() (string, error) {
 		return "", fileError(r.line, column, "is not a text that JSON has")
 	}
 	if n := strings.Count(decoded, "\ufffd"); n > 0 {
-		if source = bytes.ToLower(source); n > bytes.Count(source, []byte("\ufffd"))+bytes.Count(source, []byte(`\ufffd`)) {
+		source = bytes.ToLower(source)
+		if n > bytes.Count(source, []byte("\ufffd"))+bytes.Count(source, []byte(`\ufffd`)) {
 			return "", fileError(r.line, column, `has half a character (\ud800 to \udfff without its partner); complete or remove it`)
 		}
 	}
@@ -183,15 +191,19 @@ func (r *jsonReader) readFields(depth int) (fields []Field, err error) {
 // readJobs passes the items of a list to the decoder, and returns the list without them.
 func (r *jsonReader) readJobs() (Value, error) {
 	list := Value{Kind: List, Line: r.line, Column: r.column()}
-	if r.values++; r.values > maxJobValues { // the list occurs again and again
+	r.values++
+	if r.values > maxJobValues { // the list occurs again and again
 		return r.readValue(1)
 	}
 	if err := r.jobs.expectJobs(countItems(r.text[r.at:]), list); err != nil {
 		return list, err
 	}
-	values, items, fields := r.values, len(r.items.closed), len(r.fields.closed)
+	values := r.values
+	items := len(r.items.closed)
+	fields := len(r.fields.closed)
 	for r.at++; r.peek() != ']'; {
-		r.values, r.garbage = 0, 0
+		r.values = 0
+		r.garbage = 0
 		job, err := r.readValue(2)
 		if err == nil {
 			r.jobs.memory.discard(r.values*valueGarbage + r.garbage)
@@ -200,7 +212,8 @@ func (r *jsonReader) readJobs() (Value, error) {
 		if err != nil {
 			return list, err
 		}
-		r.items.closed, r.fields.closed = r.items.closed[:items], r.fields.closed[:fields]
+		r.items.closed = r.items.closed[:items]
+		r.fields.closed = r.fields.closed[:fields]
 	}
 	r.at++
 	r.values = values

@@ -132,7 +132,8 @@ func changedFields(before, after chronos.Job) []string {
 // payloadField returns the name of the field that has a payload in a job file.
 func payloadField(payload []byte) string {
 	var written jobJSON
-	if written.setPayload(payload); written.PayloadJSON != nil {
+	written.setPayload(payload)
+	if written.PayloadJSON != nil {
 		return "payload_json"
 	}
 	return "payload"

@@ -189,7 +189,7 @@ func (r *reconciler) planAdd(ctx context.Context, job chronos.Job) error {
 // instead, unless ReconcileOptions.Adopt allows taking it over.
 func (r *reconciler) planExisting(ctx context.Context, stored, wanted chronos.Job) error {
 	owner := stored.Labels[OwnerLabel]
-	mayChange := owner == r.Owner || r.options.Adopt != nil && r.options.Adopt(stored)
+	mayChange := owner == r.Owner || (r.options.Adopt != nil && r.options.Adopt(stored))
 	if !mayChange {
 		r.ownerConflicts = append(r.ownerConflicts, Conflict{Job: wanted.ID, Owner: owner})
 		return nil
@@ -202,14 +202,17 @@ func (r *reconciler) planExisting(ctx context.Context, stored, wanted chronos.Jo
 	case err != nil:
 		return err
 	case !differs:
-		step.Action, step.job = Unchanged, wanted
+		step.Action = Unchanged
+		step.job = wanted
 		step.Done = true
 	case r.hasNoDueLeft(stored, wanted):
 		// The job differs, but is never due again. Over reports it as ended, and leaves it as it is.
-		step.Action, step.Note = Over, noteScheduleEnded
+		step.Action = Over
+		step.Note = noteScheduleEnded
 		step.Done = true
 	default:
-		step.Action, step.job = Update, wanted
+		step.Action = Update
+		step.job = wanted
 		step.Fields = changedFields(stored, updated)
 	}
 	r.Steps = append(r.Steps, step)
@@ -334,7 +337,8 @@ func (r *reconciler) markDoneIfAlreadyStored(ctx context.Context, step *Step) bo
 	if _, differs, err := r.scheduler.Check(ctx, wanted); err != nil || differs {
 		return false
 	}
-	step.Done, step.Version = true, stored.Version
+	step.Done = true
+	step.Version = stored.Version
 	return true
 }
 

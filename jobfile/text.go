@@ -47,9 +47,11 @@ func toUTF8(b []byte) []byte {
 	case bytes.HasPrefix(b, []byte("\xef\xbb\xbf")):
 		return b[3:]
 	case bytes.HasPrefix(b, []byte("\xff\xfe")):
-		order, b = binary.LittleEndian, b[2:]
+		order = binary.LittleEndian
+		b = b[2:]
 	case bytes.HasPrefix(b, []byte("\xfe\xff")):
-		order, b = binary.BigEndian, b[2:]
+		order = binary.BigEndian
+		b = b[2:]
 	case len(b) >= 4 && b[0] != 0 && b[1] == 0 && b[3] == 0:
 		order = binary.LittleEndian
 	case len(b) >= 4 && b[0] == 0 && b[1] != 0 && b[2] == 0:
@@ -63,7 +65,8 @@ func toUTF8(b []byte) []byte {
 		b = b[2:]
 		if utf16.IsSurrogate(r) && len(b) >= 2 {
 			if pair := utf16.DecodeRune(r, rune(order.Uint16(b))); pair != utf8.RuneError {
-				r, b = pair, b[2:]
+				r = pair
+				b = b[2:]
 			}
 		}
 		if utf16.IsSurrogate(r) { // half a pair: write an invalid byte, which the parser reports

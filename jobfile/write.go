@@ -229,7 +229,7 @@ func (j *jobJSON) setPayload(b []byte) {
 // written again. Then the payload can be written as JSON.
 func roundTripsAsJSON(b []byte) bool {
 	v, err := parseJSON(b, nil)
-	if err != nil || v.Kind != Object && v.Kind != List {
+	if err != nil || (v.Kind != Object && v.Kind != List) {
 		return false
 	}
 	if _, bad := duplicateName(v); bad {

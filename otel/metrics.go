@@ -30,13 +30,15 @@ func (i *instruments) create(m metric.Meter) error {
 	i.lateness, errs[2] = histogram(metrics.Lateness, metrics.LatenessBuckets)
 	for _, r := range metrics.Readings {
 		o, err := observable(m, r)
-		i.readings, errs = append(i.readings, o), append(errs, err)
+		i.readings = append(i.readings, o)
+		errs = append(errs, err)
 	}
 	return errors.Join(errs...)
 }
 
 func observable(m metric.Meter, r metrics.Reading) (metric.Observable, error) {
-	unit, help := metric.WithUnit(r.Unit), metric.WithDescription(r.Help)
+	unit := metric.WithUnit(r.Unit)
+	help := metric.WithDescription(r.Help)
 	switch r.Kind {
 	case metrics.Counter:
 		return m.Int64ObservableCounter(r.Name, unit, help)

@@ -17,9 +17,11 @@ import (
 // headers of a webhook. The span links to the spans of the previous attempt and of the Trigger call.
 func (t *Telemetry) startSpan(ctx context.Context, c chronos.Call) (context.Context, trace.Span) {
 	x := c.Execution
-	name, kind := c.Handler, trace.SpanKindInternal
+	name := c.Handler
+	kind := trace.SpanKindInternal
 	if name == "" {
-		name, kind = webhook, trace.SpanKindClient
+		name = webhook
+		kind = trace.SpanKindClient
 	}
 	options := []trace.SpanStartOption{
 		trace.WithNewRoot(), trace.WithSpanKind(kind), trace.WithAttributes(

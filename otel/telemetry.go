@@ -97,11 +97,13 @@ func (t *Telemetry) Observe(s *chronos.Scheduler) error {
 	if err := t.unregister(); err != nil {
 		return err
 	}
-	since, chooser := time.Now(), metrics.NewChooser(s, t.options.Jobs, t.options.MaxJobs)
+	since := time.Now()
+	chooser := metrics.NewChooser(s, t.options.Jobs, t.options.MaxJobs)
 	reg, err := t.options.MeterProvider.Meter(scope).RegisterCallback(func(ctx context.Context, o metric.Observer) error {
 		state := metrics.State{NodeStatus: s.Status(), Since: since, Now: time.Now()}
 		if choice, err := chooser.Choose(ctx); err == nil { // otherwise the metrics of jobs are left out
-			state.Choice, state.ShowsJobs = choice, t.options.MaxJobs > 0
+			state.Choice = choice
+			state.ShowsJobs = t.options.MaxJobs > 0
 		}
 		t.instruments.observe(o, &state)
 		return nil

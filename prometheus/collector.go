@@ -109,7 +109,8 @@ func (c *Collector) Around(ctx context.Context, call chronos.Call) (context.Cont
 func (c *Collector) Observe(s *chronos.Scheduler) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.s, c.since = s, time.Now()
+	c.s = s
+	c.since = time.Now()
 	c.jobs.follow(s)
 }
 

@@ -69,7 +69,7 @@ func (js *jobSeries) countEnded(ev chronos.Event) {
 	if byStatus == nil {
 		// A job that fails may get series at the next look, which must have that failure.
 		others := len(js.ended) - js.options.MaxJobs
-		hasRoom := others < 0 || others < js.options.MaxJobs && slices.Contains(failures, ev.Execution.Status)
+		hasRoom := others < 0 || (others < js.options.MaxJobs && slices.Contains(failures, ev.Execution.Status))
 		if !hasRoom && !js.shown[ev.Job] {
 			return
 		}
@@ -127,7 +127,9 @@ func (js *jobSeries) readJobs(now time.Time) {
 	}
 	js.mu.Lock()
 	defer js.mu.Unlock()
-	js.choice, js.shown, js.readAt = choice, shown, now
+	js.choice = choice
+	js.shown = shown
+	js.readAt = now
 	for id := range js.ended {
 		if !shown[id] {
 			delete(js.ended, id)

@@ -74,11 +74,13 @@ func (n *Node) knowsWhatIsAwaited() bool {
 	if n.cfg.Cluster == nil {
 		return true
 	}
-	a, term := &n.awaited, n.raft.CurrentTerm()
+	a := &n.awaited
+	term := n.raft.CurrentTerm()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.term != term {
-		a.term, a.termSeen = term, time.Now()
+		a.term = term
+		a.termSeen = time.Now()
 	}
 	return time.Since(a.termSeen) > awaitLasts
 }
@@ -139,6 +141,7 @@ func (a *awaitedJobs) has(job string) bool {
 func (a *awaitedJobs) takeUntold() (jobs []string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	jobs, a.untold = a.untold, nil
+	jobs = a.untold
+	a.untold = nil
 	return jobs
 }

@@ -56,7 +56,8 @@ func (n *Node) compareClocks(leadersTime int64, sent time.Time) {
 		n.useOwnClock()
 		return
 	}
-	c, now := n.cfg.Clock, time.Now()
+	c := n.cfg.Clock
+	now := time.Now()
 	uncertainty := now.Sub(sent) / 2
 	reading := &clockReading{shows: time.Unix(0, leadersTime).Add(uncertainty), at: now}
 	skew := c.own().Sub(reading.shows)
@@ -95,7 +96,8 @@ func (n *Node) VoterWithBetterClock() (node string, skew time.Duration) {
 	if !n.IsLeader() {
 		return "", 0
 	}
-	members, voters := n.Members(), 0
+	members := n.Members()
+	voters := 0
 	var differing []string
 	for name, m := range members {
 		if !m.Voter {

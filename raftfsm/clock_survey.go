@@ -58,7 +58,8 @@ func (n *Node) reviewClock() {
 func (n *Node) surveyClocks() (offsets []time.Duration, conclusive bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), surveyMax)
 	defer cancel()
-	members, voters := n.HasVoteByMember(), 1
+	members := n.HasVoteByMember()
+	voters := 1
 	answers := make(chan clockAnswer, len(members))
 	for node, votes := range members {
 		if votes && node != n.id {
@@ -104,7 +105,7 @@ func mostAgreedOffset(offsets []time.Duration, soFar time.Duration) time.Duratio
 	best := offsets[0]
 	for _, o := range offsets[1:] {
 		more := countAgreeing(offsets, o) - countAgreeing(offsets, best)
-		if more > 0 || more == 0 && (o-soFar).Abs() < (best-soFar).Abs() {
+		if more > 0 || (more == 0 && (o-soFar).Abs() < (best-soFar).Abs()) {
 			best = o
 		}
 	}

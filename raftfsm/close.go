@@ -49,7 +49,8 @@ func (n *Node) closeAll(limit time.Duration) error {
 	if errors.Is(err, store.ErrDiskFull) {
 		return err
 	}
-	n.stateClosed, n.closeErr = true, err
+	n.stateClosed = true
+	n.closeErr = err
 	if err == nil {
 		n.startSucceeded() // after a clean close, this start does not count as crashed
 	}

@@ -143,7 +143,8 @@ func (n *Node) openMesh() error {
 	n.finder = n.newFinder()
 	n.raftStreams.SetMesh(n.mesh)
 	// Separate connections, so that lease renewals do not wait behind large commands.
-	n.commandClient, n.controlClient = link.NewClient(n.mesh, watch), link.NewClient(n.mesh, watch)
+	n.commandClient = link.NewClient(n.mesh, watch)
+	n.controlClient = link.NewClient(n.mesh, watch)
 	n.mesh.Start()
 	if c.discovers() {
 		n.stopLooking = n.startLooking()

@@ -51,7 +51,9 @@ func (n *Node) ownOutlook() outlook {
 		return o
 	}
 	_, leader := n.raft.LeaderWithID()
-	o.Leader, o.VotersMeant, o.Foreigners = string(leader), n.votersMeant(), n.members.warnings.foreigners(n.mesh.Foreigners())
+	o.Leader = string(leader)
+	o.VotersMeant = n.votersMeant()
+	o.Foreigners = n.members.warnings.foreigners(n.mesh.Foreigners())
 	hasVote := n.HasVoteByMember()
 	o.Voters = slices.DeleteFunc(slices.Sorted(maps.Keys(hasVote)), func(node string) bool { return !hasVote[node] })
 	return o

@@ -136,7 +136,8 @@ func otherClusterWarning(foreigners []mesh.Foreigner) *Warning {
 	}
 	var where []string
 	for _, s := range foreigners {
-		w.Nodes, where = append(w.Nodes, s.Node), append(where, fmt.Sprintf("%q at %s", s.Node, cmp.Or(s.Addr, "an unknown address")))
+		w.Nodes = append(w.Nodes, s.Node)
+		where = append(where, fmt.Sprintf("%q at %s", s.Node, cmp.Or(s.Addr, "an unknown address")))
 	}
 	w.Problem = "another cluster has the same ID, so jobs may run twice; its nodes include " + strings.Join(where, ", ")
 	return w
@@ -189,7 +190,8 @@ func noSpareWarning(live, silent []string, meant int) *Warning {
 // watchVoters keeps the warning about a missing spare voter up to date, until the node closes.
 func (n *Node) watchVoters() {
 	const checksPerLease = 5
-	lease, w := n.cfg.Cluster.lease(), &n.members.warnings
+	lease := n.cfg.Cluster.lease()
+	w := &n.members.warnings
 	var logged lasting.Condition
 	var before []string // the live voters at the last check
 	since := time.Now()
@@ -223,7 +225,8 @@ func (n *Node) watchVoters() {
 // votersByContact lists the voters that the leader has heard from within a lease, and the silent voters. known is
 // false if the live voters are no majority, which means that this node has no recent report from a leader.
 func (n *Node) votersByContact() (live, silent []string, known bool) {
-	members, lease := n.Members(), n.cfg.Cluster.lease()
+	members := n.Members()
+	lease := n.cfg.Cluster.lease()
 	for _, node := range slices.Sorted(maps.Keys(members)) {
 		switch m := members[node]; {
 		case !m.Voter:
@@ -239,7 +242,8 @@ func (n *Node) votersByContact() (live, silent []string, known bool) {
 // watchPorts keeps the warnings about blocked ports and other clusters up to date, until the node closes. Once in
 // each lease, it compares this node's outlook with the outlooks of others.
 func (n *Node) watchPorts() {
-	lease, w := n.cfg.Cluster.lease(), &n.members.warnings
+	lease := n.cfg.Cluster.lease()
+	w := &n.members.warnings
 	var logged, split lasting.Condition
 	var suspected *Warning // a node that has just died looks the same, so it takes two checks
 	n.every(lease, func() {
@@ -258,7 +262,8 @@ func (n *Node) watchPorts() {
 			w.hear(leader.node, leader.Foreigners)
 		}
 		w.update(func() {
-			w.unreachable, w.othersLead = confirmed, s.own.Leader == "" && s.leader() != ""
+			w.unreachable = confirmed
+			w.othersLead = s.own.Leader == "" && s.leader() != ""
 			w.leaderMeans = cmp.Or(leader.VotersMeant, w.leaderMeans)
 			maps.DeleteFunc(w.hearsay, func(_ string, h hearsay) bool { return time.Since(h.at) > hearsayLeases*lease })
 		})

@@ -193,15 +193,20 @@ func (c *Config) raftConfig(id string, notify chan<- bool) *raft.Config {
 	timeout := c.SingleTimeout
 	rc.CommitTimeout = 50 * time.Millisecond
 	if c.Cluster != nil {
-		timeout, rc.CommitTimeout = c.Cluster.heartbeat(), c.CommitTimeout
+		timeout = c.Cluster.heartbeat()
+		rc.CommitTimeout = c.CommitTimeout
 	}
-	rc.HeartbeatTimeout, rc.ElectionTimeout, rc.LeaderLeaseTimeout = timeout, timeout, timeout
+	rc.HeartbeatTimeout = timeout
+	rc.ElectionTimeout = timeout
+	rc.LeaderLeaseTimeout = timeout
 	rc.MaxAppendEntries = maxAppendEntries
 	// The proposer batches already. A buffer in Raft would only add a place where futures are
 	// forgotten when Raft shuts down (raft #498).
 	rc.BatchApplyCh = false
 	rc.ShutdownOnRemove = false
-	rc.SnapshotThreshold, rc.SnapshotInterval = math.MaxUint64, 24*time.Hour // Node.takeSnapshots decides
+	// Node.takeSnapshots decides.
+	rc.SnapshotThreshold = math.MaxUint64
+	rc.SnapshotInterval = 24 * time.Hour
 	// LogStore.DeleteRange decides how many entries remain after a compaction: as many as the older
 	// of the two snapshots needs. TrailingLogs only prevents that a compaction empties the log.
 	rc.TrailingLogs = trailingLogs

@@ -98,7 +98,8 @@ func (n *Node) releaseIfAwaited() {
 // endsAWait reports whether applied entries end an execution that something has waited for. Either a caller awaits
 // its job, or the entries also start more executions than they create, so some were queued.
 func (n *Node) endsAWait(e *Effects) bool {
-	ended, created := 0, 0
+	ended := 0
+	created := 0
 	for _, c := range e.Changes {
 		switch c.Kind {
 		case ExecutionCreated:
@@ -144,7 +145,9 @@ func (d *deferredRequests) add(r *request) bool {
 	if len(d.requests) == 0 {
 		d.timer = time.AfterFunc(deferMax, func() { signal(d.due) })
 	}
-	d.requests, d.size, d.weight = append(d.requests, r), d.size+len(r.body), d.weight+r.weight
+	d.requests = append(d.requests, r)
+	d.size += len(r.body)
+	d.weight += r.weight
 	return true
 }
 
@@ -155,8 +158,12 @@ func (d *deferredRequests) take() (requests []*request, size, weight int) {
 	if len(d.requests) > 0 {
 		d.timer.Stop()
 	}
-	requests, size, weight = d.requests, d.size, d.weight
-	d.requests, d.size, d.weight = nil, 0, 0
+	requests = d.requests
+	size = d.size
+	weight = d.weight
+	d.requests = nil
+	d.size = 0
+	d.weight = 0
 	return requests, size, weight
 }
 

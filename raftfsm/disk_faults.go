@@ -151,9 +151,11 @@ func reserveShareOf(r *store.Reader, c *Command) (reserveShare, error) {
 	case *Command_Cancel:
 		job = b.Cancel.Job
 	case *Command_Finish:
-		job, forOrdinaryJob = b.Finish.Job, halfReserve
+		job = b.Finish.Job
+		forOrdinaryJob = halfReserve
 	case *Command_HandBack:
-		job, forOrdinaryJob = b.HandBack.Job, halfReserve
+		job = b.HandBack.Job
+		forOrdinaryJob = halfReserve
 	case *Command_Checkpoint:
 		job = b.Checkpoint.Job
 	case *Command_Open, *Command_Resolve, *Command_Hold, *Command_Expire:

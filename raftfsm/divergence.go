@@ -97,7 +97,8 @@ func (srv *rpcServer) askChecksums(index uint64, members map[string]bool) map[st
 		sum  uint64
 		ok   bool
 	}
-	n, out := srv.node, map[string]uint64{}
+	n := srv.node
+	out := map[string]uint64{}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	got := make(chan reply, len(members))
@@ -130,7 +131,9 @@ func majorityChecksum(sumByMember map[string]uint64, hasVoteByMember map[string]
 	if len(sumByMember) < 3 { // too few to outvote one
 		return 0, false
 	}
-	membersWith, votersWith, voters := map[uint64]int{}, map[uint64]int{}, 0
+	membersWith := map[uint64]int{}
+	votersWith := map[uint64]int{}
+	voters := 0
 	for node, isVoter := range hasVoteByMember {
 		if isVoter {
 			voters++
@@ -254,7 +257,9 @@ func (c *recentChecksums) addLocked(a *store.Applied) {
 func (c *recentChecksums) restart(a *store.Applied) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.commits, c.oldest, c.checkpoint = nil, 0, nil
+	c.commits = nil
+	c.oldest = 0
+	c.checkpoint = nil
 	c.addLocked(a)
 }
 

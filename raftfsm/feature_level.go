@@ -231,7 +231,8 @@ func (t *upgradeTimer) observe(supportedByAll, inUse uint32) storage.LevelAge {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if supportedByAll != t.level {
-		t.level, t.supportedSince = supportedByAll, time.Now()
+		t.level = supportedByAll
+		t.supportedSince = time.Now()
 		if supportedByAll > inUse {
 			t.logAvailableLocked()
 		}
@@ -254,7 +255,8 @@ func (t *upgradeTimer) logAvailableLocked() {
 func (t *upgradeTimer) copyFromLeader(level uint32, supportedFor time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.level, t.supportedSince = level, time.Now().Add(-supportedFor)
+	t.level = level
+	t.supportedSince = time.Now().Add(-supportedFor)
 	t.noteIfMemberRunsOldReleaseLocked(level)
 	t.requestSaveLocked(t.currentValuesLocked())
 }

@@ -37,12 +37,14 @@ func (n *Node) paceElections() {
 		case <-n.closing:
 			return
 		}
-		term, hasLeader := n.raft.CurrentTerm(), n.hasLeader()
+		term := n.raft.CurrentTerm()
+		hasLeader := n.hasLeader()
 		bystander := !n.HasVoteByMember()[n.id] // such as a joining node, which leaps to the term of its cluster
 		if hasLeader || bystander || !storage.SameEpoch(term, ledInTerm) {
 			ledInTerm = term
 		}
-		failed, write := term-ledInTerm, n.logs.SettingWriteTime()
+		failed := term - ledInTerm
+		write := n.logs.SettingWriteTime()
 		config := n.raft.ReloadableConfig()
 		if timeout := electionTimeout(heartbeat, write, failed); timeout != config.ElectionTimeout {
 			config.ElectionTimeout = timeout

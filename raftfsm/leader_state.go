@@ -242,7 +242,8 @@ func (n *Node) markNodesUnschedulable() error {
 	if n.Level() < Level2 { // older members do not know the command
 		return nil
 	}
-	batch, applied := &Batch{}, n.st.Applied()
+	batch := &Batch{}
+	applied := n.st.Applied()
 	err := n.st.View(func(r *store.Reader) error {
 		return r.Sessions(func(node string, s *store.Session) (bool, error) {
 			if schedulable := s.Capacity > 0 && !s.Held && !s.Expired; schedulable {

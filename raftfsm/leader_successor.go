@@ -60,7 +60,8 @@ const jobSeparator = "\n"
 // there is none. Of several, it returns the one that reads most. A machine may lack time-zone data.
 func (n *Node) VoterThatCanPlan(ctx context.Context, jobs []string) (best string) {
 	question := []byte(strings.Join(jobs, jobSeparator))
-	most, hasVote := n.countPlannable(question), n.HasVoteByMember()
+	most := n.countPlannable(question)
+	hasVote := n.HasVoteByMember()
 	for _, node := range slices.Sorted(maps.Keys(hasVote)) {
 		if int(most) == len(jobs) {
 			break
@@ -73,7 +74,8 @@ func (n *Node) VoterThatCanPlan(ctx context.Context, jobs []string) (best string
 		reply, _, err := n.controlClient.Ask(asking, node, askCanPlan, question)
 		cancel()
 		if err == nil && reply.Code == replyDone && len(reply.Body) == 1 && reply.Body[0] > most {
-			best, most = node, reply.Body[0]
+			best = node
+			most = reply.Body[0]
 		}
 	}
 	return best

@@ -40,7 +40,8 @@ func (t *transfers) begin(term uint64) error {
 	if left := transferPause - time.Since(t.at); t.term == term && left > 0 {
 		return fmt.Errorf("the last leadership transfer failed; the next one can begin in %v", left.Round(time.Second))
 	}
-	t.term, t.at = term, time.Now()
+	t.term = term
+	t.at = time.Now()
 	return nil
 }
 

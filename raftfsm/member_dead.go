@@ -34,7 +34,8 @@ func (c *contacts) setFailing(term uint64, node raft.ServerID, since time.Time) 
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.failingSince == nil || c.term != term {
-		c.term, c.failingSince = term, map[raft.ServerID]time.Time{}
+		c.term = term
+		c.failingSince = map[raft.ServerID]time.Time{}
 	}
 	c.failingSince[node] = since
 }
@@ -135,7 +136,8 @@ func (n *Node) memberContacts() (members []memberContact, now time.Time) {
 	for _, s := range f.Configuration().Servers {
 		m := memberContact{node: string(s.ID), voter: s.Suffrage == raft.Voter, heard: now}
 		if m.node != n.id {
-			renewedLease, asked := n.renewals.lastRenewalOfNode(m.node), n.renewals.lastCall(m.node)
+			renewedLease := n.renewals.lastRenewalOfNode(m.node)
+			asked := n.renewals.lastCall(m.node)
 			answeredHeartbeat := n.contacts.last(term, m.node, now)
 			m.heard = slices.MaxFunc([]time.Time{*since, renewedLease, asked, answeredHeartbeat}, time.Time.Compare)
 		}

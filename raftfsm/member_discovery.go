@@ -37,7 +37,8 @@ func (n *Node) newFinder() *formation.Finder {
 	}
 	switch {
 	case !c.discovers():
-		cfg.Advertise, cfg.GuessAddr = n.mesh.Addr(n.cfg.ID), nil
+		cfg.Advertise = n.mesh.Addr(n.cfg.ID)
+		cfg.GuessAddr = nil
 		cfg.Discover = func(context.Context) (addrs []string, _ error) {
 			for _, p := range c.Peers {
 				if p.ID != n.cfg.ID {
@@ -101,7 +102,8 @@ func (n *Node) findCluster(begun time.Time) (founders *raft.Configuration, err e
 		if plan == nil {
 			return err
 		}
-		n.foundedAtLevel, founders = plan.Level, &raft.Configuration{}
+		n.foundedAtLevel = plan.Level
+		founders = &raft.Configuration{}
 		if n.cfg.MayRestore { // the backup may be of a release that somebody wants to go back to: see SettleFirstLevel
 			n.foundedAtLevel = min(plan.Level, Level5)
 		}
@@ -192,7 +194,7 @@ func (n *Node) hasLeader() bool {
 // has begun from a list of peers or from a single process gets its identity here. An older release could
 // drop it from a seat, so that waits until no member can have one.
 func (n *Node) spreadIdentity() error {
-	if storage.IdentityOf(n.configuration()) != "" || n.Level() < Level5 && !n.dir.Grown {
+	if storage.IdentityOf(n.configuration()) != "" || (n.Level() < Level5 && !n.dir.Grown) {
 		return nil
 	}
 	return n.changeSeats(func() error {

@@ -35,7 +35,8 @@ func (n *Node) awaitFormation(waited time.Duration) (founders *raft.Configuratio
 	}
 	n.finder.SetStage(formation.Empty)
 	var slow slowStart
-	clusterExists, clusterKnown := c.discovers(), false // the finder also forms a cluster
+	clusterExists := c.discovers()
+	clusterKnown := false // the finder also forms a cluster
 	for {
 		if clusterExists && !clusterKnown { // this node learns its identity before it asks for a change
 			founders, err = n.findCluster(begun)

@@ -177,7 +177,8 @@ func (srv *rpcServer) answerContact(ctx context.Context, body []byte) (code byte
 	}
 	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
 	defer cancel()
-	incarnation, node := binary.BigEndian.Uint64(body), string(body[incarnationBytes:])
+	incarnation := binary.BigEndian.Uint64(body)
+	node := string(body[incarnationBytes:])
 	outcome, refusedFor := srv.node.TryContact(ctx, node, incarnation)
 	return replyDone, binary.BigEndian.AppendUint64([]byte{byte(outcome)}, uint64(refusedFor))
 }

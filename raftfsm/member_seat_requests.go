@@ -61,7 +61,8 @@ func decodeSeatRequest(f link.Frame) (r seatRequest, err error) {
 	if f.Code == askSeat {
 		err = json.Unmarshal(f.Body, &r)
 	} else if len(f.Body) > 0 {
-		r.Role, r.Traits = f.Body[0], storage.Traits(f.Body[1:])
+		r.Role = f.Body[0]
+		r.Traits = storage.Traits(f.Body[1:])
 	}
 	if err != nil || !r.Traits.Valid() || len(r.Zone) > storage.ZoneMax {
 		return r, link.ErrFrame
@@ -145,8 +146,10 @@ type announcement struct {
 // reports whether it must be called again soon. A leader of an older release may grant the request without writing
 // all of it, so announceSeat repeats a granted request only after a lease.
 func (n *Node) announceSeat() (pending bool) {
-	c, last := n.cfg.Cluster, &n.seats.announced
-	r, term := n.seatRequest(onlyTraits), n.raft.CurrentTerm()
+	c := n.cfg.Cluster
+	last := &n.seats.announced
+	r := n.seatRequest(onlyTraits)
+	term := n.raft.CurrentTerm()
 	seat, member := n.seatOf(n.id)
 	if last.request == r && last.term == term && time.Since(last.at) < c.lease() {
 		return false
@@ -222,7 +225,10 @@ func (n *Node) admit(node string, r seatRequest) error {
 			n.seats.noteDeparture()
 			defer n.seats.wakeUp()
 		}
-		seat.Node, seat.Traits, seat.Zone, seat.Identity = node, r.Traits, r.Zone, n.seatIdentity()
+		seat.Node = node
+		seat.Traits = r.Traits
+		seat.Zone = r.Zone
+		seat.Identity = n.seatIdentity()
 		seat.Epoch, _ = n.epoch.current()
 		return n.writeSeat(seat, suffrage)
 	})

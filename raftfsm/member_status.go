@@ -76,7 +76,8 @@ func (m *memberStatus) setInSync(node string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s := m.nodeLocked(node)
-	s.diverged, s.majority = false, nil
+	s.diverged = false
+	s.majority = nil
 }
 
 // setDivergedFromMajority notes that the state of a node has another checksum than that of most members,
@@ -88,7 +89,8 @@ func (m *memberStatus) setDivergedFromMajority(log *slog.Logger, node string, ma
 	if s.majority == nil {
 		log.Error("chronos: node has diverged from the majority; stopping it", "node", node, "index", majority.Index)
 	}
-	s.diverged, s.majority = true, majority
+	s.diverged = true
+	s.majority = majority
 }
 
 // setDivergedFromLeader notes that the states of a node and this leader differ, and logs it once. Both
@@ -100,7 +102,8 @@ func (m *memberStatus) setDivergedFromLeader(log *slog.Logger, node string) {
 	if !s.diverged {
 		log.Error("chronos: node and leader have diverged, and no majority shows which one is right", "node", node)
 	}
-	s.diverged, s.majority = true, nil
+	s.diverged = true
+	s.majority = nil
 }
 
 // majorityChecksumIfDiverged returns the checksum of the state that a majority has, if the node was
@@ -145,7 +148,8 @@ func (n *Node) followerReport(node string) *memberReport {
 	if renewed := n.renewals.lastRenewalOfNode(node); !renewed.IsZero() {
 		recentCommits := n.fsm.checksums // it also has the time of each commit
 		entries, delay := recentCommits.lagOf(status.applied)
-		report.Behind, report.Delay = entries, int64(delay)
+		report.Behind = entries
+		report.Delay = int64(delay)
 		report.Silent = int64(time.Since(renewed))
 	}
 	return report
@@ -156,7 +160,8 @@ func (n *Node) followerReport(node string) *memberReport {
 func (m *memberStatus) setReport(r *Report) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.report, m.reportedAt = r, time.Now()
+	m.report = r
+	m.reportedAt = time.Now()
 	m.previousLeaderPosition = m.latestLeaderPosition
 	m.latestLeaderPosition = leaderPosition{at: m.reportedAt, applied: r.Applied}
 }
@@ -226,17 +231,22 @@ func (n *Node) Members() map[string]Member {
 		out[node] = Member{Voter: voter}
 	}
 	n.members.mu.Lock()
-	report, at := n.members.report, n.members.reportedAt
+	report := n.members.report
+	at := n.members.reportedAt
 	n.members.mu.Unlock()
 	if n.IsLeader() {
-		report, at = n.membersReport(), time.Now()
+		report = n.membersReport()
+		at = time.Now()
 	}
 	for _, h := range report.GetNodes() {
 		m, ok := out[h.Node]
 		if !ok {
 			continue
 		}
-		m.Applied, m.Behind, m.Delay, m.Differs = h.Applied, h.Behind, time.Duration(h.Delay), h.Differs
+		m.Applied = h.Applied
+		m.Behind = h.Behind
+		m.Delay = time.Duration(h.Delay)
+		m.Differs = h.Differs
 		m.Skew = time.Duration(h.Skew)
 		if h.Silent >= 0 { // time since its last lease renewal; negative if there was none
 			m.Heard = at.Add(-time.Duration(h.Silent))

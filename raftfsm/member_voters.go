@@ -66,7 +66,10 @@ type departure struct {
 }
 
 // noteDeparture notes that a node has begun to stop or to close. Others may have gone with it.
-func (k *seatKeeper) noteDeparture() { k.lastDeparture, k.roll = time.Now(), rollCall{} }
+func (k *seatKeeper) noteDeparture() {
+	k.lastDeparture = time.Now()
+	k.roll = rollCall{}
+}
 
 // wakeUp makes keepSeats look at once.
 func (k *seatKeeper) wakeUp() { signal(k.wake) }
@@ -80,7 +83,9 @@ func (n *Node) changeSeats(change func() error) error {
 	}
 	defer func() { <-n.seats.lock }()
 	if term := n.raft.CurrentTerm(); term != n.seats.term {
-		n.seats.term, n.seats.fitSince, n.seats.departures = term, map[string]time.Time{}, map[string]departure{}
+		n.seats.term = term
+		n.seats.fitSince = map[string]time.Time{}
+		n.seats.departures = map[string]departure{}
 		if slices.ContainsFunc(n.configuration().Servers, isStoppingServer) { // the stop began under an earlier leader
 			n.seats.noteDeparture()
 		}
@@ -194,7 +199,8 @@ func (n *Node) changeSeat(c votes.Change) (err error) {
 // standings returns what this leader knows about each member, in the order in which they have joined. It
 // returns nothing if this node does not lead. The caller holds the lock of the seats.
 func (n *Node) standings() (members []votes.Member) {
-	c, k := n.cfg.Cluster, &n.seats
+	c := n.cfg.Cluster
+	k := &n.seats
 	if k.roll.at.Before(k.lastDeparture) {
 		n.callRollOfVoters()
 	}
@@ -265,7 +271,8 @@ func (n *Node) callRollOfVoters() {
 // its first renewal here, the last report of the previous leader counts.
 func (n *Node) isFit(node string) bool {
 	recently := n.cfg.Cluster.absentAfter()
-	report, at := n.followerReport(node), time.Now()
+	report := n.followerReport(node)
+	at := time.Now()
 	if n.renewals.lastRenewalOfNode(node).Before(*n.leadership.leadsSince.Load()) {
 		report, at = n.members.lastReportOf(node)
 	}

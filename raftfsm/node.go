@@ -102,11 +102,14 @@ func OpenNode(cfg Config) (*Node, error) { return OpenNodeContext(context.Backgr
 func OpenNodeContext(ctx context.Context, cfg Config) (*Node, error) {
 	cfg = cfg.withDefaults()
 	n := &Node{cfg: cfg, log: cfg.Logger, starting: ctx, renewals: newRenewals(), closing: make(chan struct{})}
-	n.raiseNeeded, n.logIsLarge = make(chan struct{}, 1), make(chan struct{}, 1)
+	n.raiseNeeded = make(chan struct{}, 1)
+	n.logIsLarge = make(chan struct{}, 1)
 	n.clockAdvances = cfg.DeferOnFakeClock || !fakeclock.InUse()
-	n.awaited.renewed, n.awaited.hasUntold = map[string]time.Time{}, make(chan struct{}, 1)
+	n.awaited.renewed = map[string]time.Time{}
+	n.awaited.hasUntold = make(chan struct{}, 1)
 	n.leadership = newLeadership(n.log)
-	n.seats.lock, n.seats.wake = make(chan struct{}, 1), make(chan struct{}, 1)
+	n.seats.lock = make(chan struct{}, 1)
+	n.seats.wake = make(chan struct{}, 1)
 	n.leadership.onLeads = n.seats.wakeUp
 	n.recovery = newRunningRecovery()
 	if cfg.Cluster != nil {
@@ -167,7 +170,11 @@ func (n *Node) openFiles() (err error) {
 	n.epoch.set(n.dir.Epoch) // which recovery from a lost majority the files belong to
 	n.upgradeTimer = newUpgradeTimer(&n.cfg, n.dir.State.Applied())
 	n.waitedAtStart = max(n.waitedAtStart, n.dir.Waited) // the wait for the lock counts toward StartTimeout
-	n.id, n.guard, n.st, n.logs, n.snaps = n.dir.Node, n.dir.Guard, n.dir.State, n.dir.Log, n.dir.Snapshots
+	n.id = n.dir.Node
+	n.guard = n.dir.Guard
+	n.st = n.dir.State
+	n.logs = n.dir.Log
+	n.snaps = n.dir.Snapshots
 	if n.cfg.Cluster == nil {
 		return nil
 	}
@@ -377,7 +384,8 @@ type stallTimer struct {
 // observe notes the index of the last applied entry, and returns for how long it has not changed.
 func (t *stallTimer) observe(applied uint64) time.Duration {
 	if applied != t.applied {
-		t.applied, t.since = applied, time.Now()
+		t.applied = applied
+		t.since = time.Now()
 	}
 	return time.Since(t.since)
 }

@@ -58,7 +58,9 @@ func splitIntoRequests(cmds []*Command) ([]*request, error) {
 			cur = &request{done: make(chan answer, 1), body: make([]byte, 0, capacity)}
 			out = append(out, cur)
 		}
-		cur.body, cur.commandCount, cur.weight = append(cur.body, body...), cur.commandCount+1, cur.weight+weight
+		cur.body = append(cur.body, body...)
+		cur.commandCount++
+		cur.weight += weight
 	}
 	return out, nil
 }
@@ -92,7 +94,9 @@ func (p *proposer) pack() ([]*request, bool) {
 			p.leftOver = r
 			return batch, true
 		case r.claim(): // skips requests whose callers no longer wait
-			batch, size, weight = append(batch, r), size+len(r.body), weight+r.weight
+			batch = append(batch, r)
+			size += len(r.body)
+			weight += r.weight
 		}
 		select {
 		case r = <-p.queue:

@@ -288,9 +288,11 @@ func (p *proposer) proposeOnce(batch []*request, mayUseDiskReserve bool) ([]*Res
 	if err := p.fsm.stopped(); err != nil {
 		return nil, stoppedBy(err)
 	}
-	bodies, commandCount := make([][]byte, len(batch)), 0
+	bodies := make([][]byte, len(batch))
+	commandCount := 0
 	for i, r := range batch {
-		bodies[i], commandCount = r.body, commandCount+r.commandCount
+		bodies[i] = r.body
+		commandCount += r.commandCount
 	}
 	entry := command.Seal(bodies...) // joins them, with a version and a checksum
 	f, err := p.applyAndWait(entry, mayUseDiskReserve)
@@ -406,7 +408,8 @@ func (p *proposer) applyAndWait(entry []byte, mayUseDiskReserve bool) (raft.Appl
 	})
 	// After a timeout the caller proposes the entry again. If Raft owes many answers already, more copies
 	// would only fill the log, so this call waits without a limit.
-	begun, mayTimeOut := time.Now(), p.pendingInRaft.Load() <= pendingInRaftMax
+	begun := time.Now()
+	mayTimeOut := p.pendingInRaft.Load() <= pendingInRaftMax
 	poll := time.NewTimer(min(diskPollInterval, p.timeout))
 	defer poll.Stop()
 	for {

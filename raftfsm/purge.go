@@ -114,7 +114,9 @@ func (n *Node) purgeIfDue(ctx context.Context) error {
 	if err != nil || rounds == nil {
 		return err
 	}
-	purgedAt, now, began := n.dir.PurgedAt(), n.cfg.Clock.Now(), time.Now()
+	purgedAt := n.dir.PurgedAt()
+	now := n.cfg.Clock.Now()
+	began := time.Now()
 	if purgedAt.After(now) { // the clock was set back, so that time would cover erasures that have yet to come
 		return n.dir.NotePurged(time.Time{})
 	}

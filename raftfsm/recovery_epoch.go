@@ -67,7 +67,8 @@ func (n *Node) foundOtherEpoch(node string, theirs mesh.Epoch) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.met == nil {
-		e.met, e.warned = map[string]meeting{}, map[string]mesh.Epoch{}
+		e.met = map[string]meeting{}
+		e.warned = map[string]mesh.Epoch{}
 	}
 	e.met[node] = meeting{theirs, time.Now()}
 	if n.belongsToRecovery(node, ours, theirs) {

@@ -50,7 +50,8 @@ func mostComplete(nodes []survivor) survivor {
 // planRecovery decides which nodes survive, and returns the plan with the members of the new epoch. members is the
 // list in the log of leader, and nodes has an answer for each member.
 func planRecovery(members raft.Configuration, leader string, nodes []survivor) (RecoveryPlan, raft.Configuration, error) {
-	hasVote, answering := map[string]bool{}, map[string]bool{}
+	hasVote := map[string]bool{}
+	answering := map[string]bool{}
 	for _, s := range members.Servers {
 		hasVote[string(s.ID)] = s.Suffrage == raft.Voter
 	}

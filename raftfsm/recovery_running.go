@@ -232,7 +232,8 @@ func (n *Node) pledge(ctx context.Context, req pledgeRequest) error {
 	if current.Compare(next.Epoch()) != mesh.Newer || self.Last.Compare(req.Last) > 0 {
 		return refusef("the log of node %q has changed meanwhile; ask for the plan again", n.id)
 	}
-	earlier, left := r.pledge.Load().Epoch(), n.cfg.Cluster.pledgeBinds()-time.Since(r.pledgedAt)
+	earlier := r.pledge.Load().Epoch()
+	left := n.cfg.Cluster.pledgeBinds() - time.Since(r.pledgedAt)
 	if earlier.Compare(next.Epoch()) == mesh.Apart && left > 0 {
 		return refusef("node %q has just agreed to another recovery; ask for the plan again in %v", n.id, left.Truncate(time.Second)+time.Second)
 	}

@@ -54,7 +54,9 @@ func (n *Node) describeSelf() (survivor, error) {
 		return s, nil
 	}
 	_, leader := n.raft.LeaderWithID()
-	s.Condition, s.Leader, s.MayRejoin = isSound, string(leader), n.mayRejoin()
+	s.Condition = isSound
+	s.Leader = string(leader)
+	s.MayRejoin = n.mayRejoin()
 	var err error
 	s.Last, err = n.dir.LastEntry()
 	return s, err

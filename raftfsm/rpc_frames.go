@@ -97,7 +97,8 @@ func decodeResults(b []byte) (results []*Result, index uint64, err error) {
 		if err != nil {
 			return nil, 0, fmt.Errorf("%w: %v", link.ErrFrame, err)
 		}
-		results, b = append(results, res), b[n:]
+		results = append(results, res)
+		b = b[n:]
 		index = max(index, res.Index)
 	}
 	return results, index, nil

@@ -80,7 +80,8 @@ func (n *Node) takeSnapshots() {
 		case <-logIsLarge: // the signal may be from before the last snapshot
 		case <-check.C:
 			check.Reset(interval())
-			logIsLarge, due = n.logIsLarge, n.cfg.hasEntriesForSnapshot(n.logs.Growth(), n.raft.LastIndex(), n.Level())
+			logIsLarge = n.logIsLarge
+			due = n.cfg.hasEntriesForSnapshot(n.logs.Growth(), n.raft.LastIndex(), n.Level())
 		case <-n.closing:
 			return
 		}

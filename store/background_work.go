@@ -104,7 +104,7 @@ func (s *Store) pauseWhenIdle(g *generation) error {
 // score of at least 1, or for level 0 a plain score of at least 1.
 func hasCompactions(levels []badger.LevelInfo) bool {
 	return slices.ContainsFunc(levels, func(l badger.LevelInfo) bool {
-		return l.Adjusted >= 1 || l.Level == 0 && l.Score >= 1
+		return l.Adjusted >= 1 || (l.Level == 0 && l.Score >= 1)
 	})
 }
 
@@ -123,7 +123,8 @@ func (g *generation) resumeAfterFullDisk() {
 func (g *generation) resumeLocked() {
 	if g.isPaused() {
 		g.currentPause.Cancel()
-		g.currentPause, g.lastWrite = nil, time.Now()
+		g.currentPause = nil
+		g.lastWrite = time.Now()
 		g.pausedForFullDisk.Store(false)
 	}
 }

@@ -34,7 +34,8 @@ func (sn *Snapshot) WriteBackup(w io.Writer, head *Backup) error {
 		return sn.err
 	}
 	at := sn.Applied()
-	head.Index, head.Term = at.Index, at.Term
+	head.Index = at.Index
+	head.Term = at.Term
 	body, err := head.MarshalVT()
 	if err != nil {
 		return err
@@ -99,7 +100,8 @@ func ReadBackup(r io.Reader) (*Backup, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	version, size := binary.BigEndian.Uint32(fixed[len(backupMagic):]), binary.BigEndian.Uint32(fixed[len(backupMagic)+4:])
+	version := binary.BigEndian.Uint32(fixed[len(backupMagic):])
+	size := binary.BigEndian.Uint32(fixed[len(backupMagic)+4:])
 	switch {
 	case bytes.HasPrefix(fixed, []byte(ageMagic)):
 		return nil, fmt.Errorf("%w: the backup is encrypted; read it through agestore, or decrypt it with the program age", ErrFormat)

@@ -158,7 +158,8 @@ func (c *backupCheck) checkCounts() error {
 	if c.pausedGroups != c.groupPauses {
 		return damage.Errorf("the jobs count %d paused groups, and there are %d", c.pausedGroups, c.groupPauses)
 	}
-	waiting, ended := c.waitingTriggers-c.waitingEntries, c.endedTriggers-c.endedEntries
+	waiting := c.waitingTriggers - c.waitingEntries
+	ended := c.endedTriggers - c.endedEntries
 	if waiting != 0 || ended != 0 {
 		return damage.Errorf("%d waiting and %d ended triggers are in no index", waiting, ended)
 	}
@@ -205,7 +206,8 @@ func (c *backupCheck) checkJobOfExecution(key []byte) error {
 		if bytes.IndexByte(id, ':') >= 0 { // two executions could have the same Position
 			return damage.Errorf("record %q: the ID of its job has a colon", key)
 		}
-		c.ledgerJobID, c.lastScheduled = string(id), ""
+		c.ledgerJobID = string(id)
+		c.lastScheduled = ""
 		st, err := c.r.Schedule(c.ledgerJobID)
 		if st == nil {
 			return err
@@ -236,7 +238,8 @@ func (c *backupCheck) checkJobOfVersion(key []byte) error {
 		if job == nil {
 			return damage.Errorf("record %q: there is no such job", key)
 		}
-		c.lastJobID, c.lastJobVersion = id, job.Version
+		c.lastJobID = id
+		c.lastJobVersion = job.Version
 	}
 	n, err := numberAtEnd(key)
 	if err == nil && n > c.lastJobVersion {
@@ -382,7 +385,8 @@ func (c *backupCheck) checkChangeListed(key []byte) error {
 // checkChangeGroup checks one record of a backup's index of changes. The changes that it lists must
 // exist, belong under its key, be in order, and not be newer than the backup.
 func (c *backupCheck) checkChangeGroup(key []byte, group *record.ChangeGroup) error {
-	previous, newest := ChangeID(0), ChangeID(c.r.view.Applied.GetSequence())
+	previous := ChangeID(0)
+	newest := ChangeID(c.r.view.Applied.GetSequence())
 	for _, entry := range group.Changes {
 		id := ChangeID(entry.Number)
 		if id <= previous || id > newest || !bytes.Equal(key, groupKey(id)) {

@@ -34,7 +34,8 @@ func (t *Tx) InheritBackupClaims(now int64) error {
 	if claims == nil {
 		return err
 	}
-	claims.Inherited, claims.RestoredAt = true, now
+	claims.Inherited = true
+	claims.RestoredAt = now
 	return t.Put([]byte(keyBackupClaims), claims)
 }
 

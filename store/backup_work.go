@@ -119,13 +119,17 @@ func (r *Reader) checkWorkEntry(key []byte) error {
 		job, exec, keyErr = parseJobKey(prefixActive, key)
 	case prefixWaiting:
 		w, err := parseWaitingKey(key)
-		job, exec, keyErr = w.Job, w.Exec, err
+		job = w.Job
+		exec = w.Exec
+		keyErr = err
 	case prefixDue:
 		d, err := parseDueKey(key)
 		if err == nil && d.Kind != DueReady && d.Kind != DueDeadline {
 			return nil
 		}
-		job, exec, keyErr = d.Job, d.Exec, err
+		job = d.Job
+		exec = d.Exec
+		keyErr = err
 	default:
 		return nil
 	}

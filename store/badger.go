@@ -82,7 +82,7 @@ func badgerOptions(dir string, o Options, log *slog.Logger) badger.Options {
 		b.NumLevelZeroTablesStall = 10
 	}
 	b.NumCompactors = 2
-	if o.NoCompaction || o.Temporary && !o.InMemory {
+	if o.NoCompaction || (o.Temporary && !o.InMemory) {
 		b.NumCompactors = 0
 		b.NumLevelZeroTablesStall = math.MaxInt // without compactors this wait would not end
 	}

@@ -104,7 +104,8 @@ func (r *eventReader) event(last *Event) (ev Event) {
 	ev.Status = Status(r.uint8())
 	ev.Attempts = int32(r.uvarint())
 	if flags&eventInstants != 0 { // it stands for several due times; a count of 1 is never written
-		if ev.Instants = r.uvarint(); ev.Instants < 2 {
+		ev.Instants = r.uvarint()
+		if ev.Instants < 2 {
 			r.fail()
 		}
 	}
@@ -115,7 +116,10 @@ func (r *eventReader) event(last *Event) (ev Event) {
 }
 
 // fail marks the list as malformed, and drops the rest so that reading ends.
-func (r *eventReader) fail() { r.rest, r.err = nil, errEvents }
+func (r *eventReader) fail() {
+	r.rest = nil
+	r.err = errEvents
+}
 
 // uint8 returns the next byte. If there is none, it sets r.err and returns 0.
 func (r *eventReader) uint8() uint8 {
@@ -157,7 +161,8 @@ const eventTextMax = 4 << 10
 // text decodes what appendText wrote: how many bytes the text shares with the start of last, how many
 // of its own follow, and these. Malformed input sets r.err.
 func (r *eventReader) text(last string) string {
-	common, own := r.uvarint(), r.uvarint()
+	common := r.uvarint()
+	own := r.uvarint()
 	if common > uint64(len(last)) || own > uint64(len(r.rest)) || common+own > eventTextMax {
 		r.fail()
 		return ""

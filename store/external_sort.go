@@ -40,7 +40,8 @@ type sortedRun struct {
 
 // add adds a copy of an entry.
 func (e *externalSort) add(entry []byte) error {
-	l, start := &e.unsorted, len(e.unsorted.text)
+	l := &e.unsorted
+	start := len(e.unsorted.text)
 	l.text = append(l.text, entry...)
 	l.entries = append(l.entries, l.text[start:])
 	if len(l.text) < e.runSize || e.s.opts.InMemory {
@@ -62,7 +63,8 @@ func (e *externalSort) writeRun() (err error) {
 		e.frames = codec.NewFrameWriter(e.file)
 	}
 	slices.SortFunc(e.unsorted.entries, bytes.Compare)
-	run, start := &sortedRun{}, e.frames.Size()
+	run := &sortedRun{}
+	start := e.frames.Size()
 	var content []byte
 	for i, entry := range e.unsorted.entries {
 		content = codec.AppendBytes(content, entry)

@@ -54,7 +54,8 @@ func (s *Store) Displaced() error {
 		return *err
 	}
 	s.mu.Lock()
-	files, g := slices.Clone(s.watched), s.gen
+	files := slices.Clone(s.watched)
+	g := s.gen
 	s.mu.Unlock()
 	if g == nil || !g.onDisk() {
 		return nil

@@ -78,7 +78,8 @@ func (f *floors) raise(prefix, floor []byte) {
 		return
 	}
 	if len(f.recent) >= floorsKept {
-		f.recent, f.older = map[string]string{}, f.recent
+		f.older = f.recent
+		f.recent = map[string]string{}
 	}
 	f.recent[string(prefix)] = string(floor)
 }
@@ -124,7 +125,8 @@ func (t *Tx) scanFromFloor(f *floors, prefix, from []byte, fn func(key []byte, d
 func (r *Reader) FirstWaiting(class string) (first WaitingEntry, ok bool, err error) {
 	prefix := jobPrefix(prefixWaiting, class)
 	err = r.waiting(prefix, r.gen.txCache.floors[prefixWaiting].of(prefix), func(w WaitingEntry) (bool, error) {
-		first, ok = w, true
+		first = w
+		ok = true
 		return false, nil
 	})
 	return first, ok, err

@@ -117,7 +117,8 @@ func (f *flushRun) round() (done bool, err error) {
 // writeCommits writes commits to disk, and removes them from the pending ones. After ErrDiskFull, call it
 // again with the same commits. After any other error, the store accepts no more writes.
 func (f *flushRun) writeCommits(commits []*memory.Layer) error {
-	s, g := f.store, f.gen
+	s := f.store
+	g := f.gen
 	if g.plan == nil { // a retry after ErrDiskFull keeps its plan
 		g.plan = f.newPlan(commits)
 		g.pending.UseMerged(g.plan.merged)

@@ -54,7 +54,8 @@ func (p *flushPlan) deferShortLived(deferredByLastFlush *memory.Layer) {
 	if count == 0 {
 		return
 	}
-	deferred, toBadger := make([]memory.Change, 0, count), make([]memory.Change, 0, len(all)-count)
+	deferred := make([]memory.Change, 0, count)
+	toBadger := make([]memory.Change, 0, len(all)-count)
 	for i, c := range all {
 		if isDeferred[i] {
 			deferred = append(deferred, c)
@@ -72,7 +73,8 @@ func (p *flushPlan) deferShortLived(deferredByLastFlush *memory.Layer) {
 // next one, so writing them now would be wasted work.
 func chooseDeferred(l, deferredByLastFlush *memory.Layer) (isDeferred []bool, count int) {
 	const anyPrefix = ""
-	isUnfinished, deferredBefore := unfinishedIn(l), deferredByLastFlush.Finder(anyPrefix)
+	isUnfinished := unfinishedIn(l)
+	deferredBefore := deferredByLastFlush.Finder(anyPrefix)
 	isDeferred = make([]bool, len(l.Changes))
 	size := 0
 	for i, c := range l.Changes {
@@ -92,7 +94,9 @@ func chooseDeferred(l, deferredByLastFlush *memory.Layer) (isDeferred []bool, co
 func unfinishedIn(l *memory.Layer) func(memory.Change) bool {
 	// An execution is unfinished if active/ lists it, or if it has a lock. A finder only moves forward, so each kind
 	// of record needs its own.
-	activeForExecutions, activeForPayloads, executions := l.Finder(prefixActive), l.Finder(prefixActive), l.Finder(prefixExecutions)
+	activeForExecutions := l.Finder(prefixActive)
+	activeForPayloads := l.Finder(prefixActive)
+	executions := l.Finder(prefixExecutions)
 	hasLock := func(execution []byte) bool { return indexedExecutionOf(nil, execution).set == setLocks }
 	return func(c memory.Change) bool {
 		kind := segmentOf(c.Key)

@@ -71,7 +71,8 @@ func openGeneration(name, dir string, o Options, log *slog.Logger) (*generation,
 	if o.InMemory {
 		return g, nil
 	}
-	g.logSpace, g.realDir = newLogSpace(dir, o.sparseLogs || o.simulated()), realPath(dir)
+	g.logSpace = newLogSpace(dir, o.sparseLogs || o.simulated())
+	g.realDir = realPath(dir)
 	if g.watermark, err = statedir.OpenWatermark(dir, !o.NoSync); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}

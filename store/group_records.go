@@ -141,7 +141,8 @@ func (r records) Groups(from GroupID, fn func(GroupID) bool) error {
 // AllGroups calls fn with the record of each group of a job, starting at the group from. If job is "", it lists
 // the groups of all jobs. A record is valid within fn only.
 func (r *Reader) AllGroups(job string, from GroupID, fn func(GroupID, *Group) bool) error {
-	prefix, rec := []byte(prefixGroups), &Group{}
+	prefix := []byte(prefixGroups)
+	rec := &Group{}
 	if job != "" {
 		prefix = jobPrefix(prefixGroups, job)
 	}

@@ -75,7 +75,8 @@ func Quantile(h *Histogram, share float64) int64 {
 	for i, n := range h.GetCounts() {
 		if n > 0 && rank <= float64(n) {
 			bucket := h.First + uint32(i)
-			low, high := float64(lowerBound(bucket)), float64(min(lowerBound(bucket+1)-1, h.Max))
+			low := float64(lowerBound(bucket))
+			high := float64(min(lowerBound(bucket+1)-1, h.Max))
 			return int64((low + (high-low)*rank/float64(n)) * microsecond)
 		}
 		rank -= float64(n)

@@ -198,7 +198,8 @@ func (ts *tallies) apply(get func(key []byte, into *record.Counts) error, put fu
 	var key []byte
 	sorted := slices.SortedFunc(maps.Keys(changes), counter.compare)
 	for len(sorted) > 0 {
-		id, rec := sorted[0].countsID, &record.Counts{}
+		id := sorted[0].countsID
+		rec := &record.Counts{}
 		key = id.appendKey(key[:0])
 		if err := get(key, rec); err != nil {
 			return err
@@ -250,7 +251,8 @@ func (b *indexBuilder) writeTallies() error {
 
 // TakeBacklogChanges returns by how much UpdateQueryIndex has changed KindCounts.Backlog since the last call, by kind.
 func (t *Tx) TakeBacklogChanges() (changes map[uint32]int64) {
-	changes, t.backlogChanges = t.backlogChanges, nil
+	changes = t.backlogChanges
+	t.backlogChanges = nil
 	return changes
 }
 
@@ -290,7 +292,8 @@ func appendKindEntry(b []byte, kind uint32, job []byte) []byte {
 // changeKind updates the tallies and setKinds for a change of a job's record.
 func (p *indexPass) changeKind(job *cachedRecord, before []byte) {
 	key := job.key()
-	was, is := kindOfJob(key, before), kindOfJob(key, job.value)
+	was := kindOfJob(key, before)
+	is := kindOfJob(key, job.value)
 	p.tallies.move(was.cell(), is.cell())
 	change := func(kind uint32, add bool) {
 		if kind != 0 && was.kind != is.kind {
@@ -313,7 +316,8 @@ func (r records) KindCounts(kind uint32) (counts KindCounts, err error) {
 // EachSecond calls fn for each second in which executions of a tally have their ReadyAt, earliest first. n is
 // the number of these executions. t must be TallyBooked or a later tally.
 func (r *Reader) EachSecond(kind uint32, t Tally, fn func(at int64, n uint64) bool) error {
-	prefix, rec := countsID{kind: kind, tally: t}.appendKey(nil), &record.Counts{}
+	prefix := countsID{kind: kind, tally: t}.appendKey(nil)
+	rec := &record.Counts{}
 	return r.Scan(prefix[:len(prefix)-8], nil, func(key []byte, decode func(Message) error) (bool, error) {
 		start, err := numberAtEnd(key)
 		if err := cmp.Or(err, decode(rec)); err != nil {

@@ -109,7 +109,8 @@ func (r *Reader) EachActivity(kind uint32, res Resolution, first, last int64, fn
 	for first <= last {
 		lastBeforeWrap := first - first%res.slots() + res.slots() - 1
 		to := min(last, lastBeforeWrap)
-		from, end := activityKey(kind, res, first), activityKey(kind, res, to)
+		from := activityKey(kind, res, first)
+		end := activityKey(kind, res, to)
 		err := r.Scan(from[:len(from)-2], from, func(key []byte, decode func(Message) error) (bool, error) {
 			if bytes.Compare(key, end) > 0 {
 				return false, nil

@@ -12,7 +12,8 @@ import (
 // writeRedo saves the changes of a flush in a redo file, and then notes in Badger that a start after a
 // crash must apply that file.
 func (f *flushRun) writeRedo(changes *memory.Layer, format *Format) error {
-	s, g := f.store, f.gen
+	s := f.store
+	g := f.gen
 	if err := f.checkSpace(); err != nil {
 		return err
 	}

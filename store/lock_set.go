@@ -158,7 +158,9 @@ const NoPreviousSuccess = "0"
 func ActiveOf(x *Execution) *Active {
 	a := &Active{Grouped: x.Group != "" || x.InPlainGroup, LockMode: x.LockMode}
 	if x.Wait == Wait_WAIT_ASSIGNED {
-		a.Node, a.Incarnation, a.Token = x.Node, x.Incarnation, x.Token
+		a.Node = x.Node
+		a.Incarnation = x.Incarnation
+		a.Token = x.Token
 	}
 	if x.PreviousSuccessUpTo != NoPreviousSuccess {
 		a.PreviousSuccessUpTo = x.PreviousSuccessUpTo

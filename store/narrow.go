@@ -21,6 +21,8 @@ func avoidOverflow(b *badger.Options) {
 	b.TableSizeMultiplier = 1    // builders pass their buffers on, so all must be alike
 	b.BaseLevelSize = 64 << 20
 	if b.NumCompactors > 0 {
-		b.NumLevelZeroTables, b.NumLevelZeroTablesStall = 2, 3 // Badger merges within level 0 from four tables on
+		// Badger merges within level 0 from four tables on.
+		b.NumLevelZeroTables = 2
+		b.NumLevelZeroTablesStall = 3
 	}
 }

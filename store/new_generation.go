@@ -66,7 +66,8 @@ func (d *generationDraft) add(key, value []byte) error {
 // error the draft is discarded.
 func (d *generationDraft) open() (g *generation, err error) {
 	if d.tables == nil {
-		g, err = d.batch.gen, d.batch.flush()
+		g = d.batch.gen
+		err = d.batch.flush()
 	} else if err = d.s.guard.Explain(d.completeFiles()); err == nil {
 		g, err = d.s.startGeneration(d.name, d.dir, d.s.opts)
 	}
@@ -155,7 +156,8 @@ func (w *batchWriter) add(key, value []byte) error {
 	if err := addChanges(w.txn, []memory.Change{change}); err != nil {
 		return err
 	}
-	w.count, w.size = w.count+1, w.size+len(both)+memory.ChangeCost
+	w.count++
+	w.size = w.size + len(both) + memory.ChangeCost
 	if w.count < restoreRecords && w.size < restoreBytes {
 		return nil
 	}
@@ -178,6 +180,8 @@ func (w *batchWriter) flush() error {
 func (w *batchWriter) discard() {
 	if w.txn != nil {
 		w.txn.Discard()
-		w.txn, w.count, w.size = nil, 0, 0
+		w.txn = nil
+		w.count = 0
+		w.size = 0
 	}
 }

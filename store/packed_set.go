@@ -97,7 +97,10 @@ type entryList struct {
 	entries [][]byte // parts of text, or of the memory that it had before it grew
 }
 
-func (l *entryList) reset() { l.text, l.entries = l.text[:0], l.entries[:0] }
+func (l *entryList) reset() {
+	l.text = l.text[:0]
+	l.entries = l.entries[:0]
+}
 
 // addPage appends the entries of a page.
 func (l *entryList) addPage(key, page []byte) error {
@@ -108,9 +111,11 @@ func (l *entryList) addPage(key, page []byte) error {
 		if n <= 0 || m <= 0 || shared > uint64(len(previous)) || own > uint64(len(page)-n-m) || shared+own > entryMax {
 			return damage.Errorf("record %q: malformed page", key)
 		}
-		start, rest := len(l.text), page[n+m:]
+		start := len(l.text)
+		rest := page[n+m:]
 		l.text = append(append(l.text, previous[:shared]...), rest[:own]...)
-		previous, page = l.text[start:], rest[own:]
+		previous = l.text[start:]
+		page = rest[own:]
 		l.entries = append(l.entries, previous)
 	}
 	return nil
@@ -195,7 +200,8 @@ type setWriter struct {
 // change applies changes to a set, at most one for each entry. It writes each page once.
 func (w *setWriter) change(t *Tx, set setID, changes []setChange) error {
 	slices.SortFunc(changes, func(a, b setChange) int { return bytes.Compare(a.entry, b.entry) })
-	lastKey, last := set.lastPageKey(), &record.IndexPage{}
+	lastKey := set.lastPageKey()
+	last := &record.IndexPage{}
 	if _, err := t.Get(lastKey, last); err != nil {
 		return err
 	}
@@ -245,7 +251,8 @@ func findPages(t *Tx, set setID, changes []setChange) (pages []foundPage, err er
 		}
 		page := &record.IndexPage{}
 		gap = 0
-		pages, changes = append(pages, foundPage{bytes.Clone(key), page, n}), changes[n:]
+		pages = append(pages, foundPage{bytes.Clone(key), page, n})
+		changes = changes[n:]
 		return len(changes) > 0, decode(page)
 	})
 	return pages, err
@@ -258,7 +265,8 @@ func (w *setWriter) changePage(t *Tx, set setID, key []byte, page *record.IndexP
 	if err := w.old.addPage(key, page.Entries); err != nil {
 		return err
 	}
-	entries, isLast := w.merge(changes), key[pageKeyHead-1] == lastPage
+	entries := w.merge(changes)
+	isLast := key[pageKeyHead-1] == lastPage
 	if len(entries) == 0 && !isLast {
 		return t.Delete(key)
 	}
@@ -274,7 +282,8 @@ func (w *setWriter) changePage(t *Tx, set setID, key []byte, page *record.IndexP
 		if err := t.putUncached(newKey, &record.IndexPage{Entries: w.encode(first)}); err != nil {
 			return err
 		}
-		if entries = entries[len(first):]; pages == 2 {
+		entries = entries[len(first):]
+		if pages == 2 {
 			page.Entries = w.encode(entries)
 		}
 		if isLast {
@@ -314,7 +323,8 @@ func (w *setWriter) encode(entries [][]byte) []byte {
 	var previous []byte
 	w.encoded = w.encoded[:0]
 	for _, entry := range entries {
-		w.encoded, previous = appendEntry(w.encoded, previous, entry), entry
+		w.encoded = appendEntry(w.encoded, previous, entry)
+		previous = entry
 	}
 	return w.encoded
 }

@@ -37,7 +37,7 @@ func covers(index *QueryIndex, key []byte) bool {
 
 // QueryIndexCovers reports whether the query index has come as far as an execution.
 func QueryIndexCovers(index *QueryIndex, job, exec string) bool {
-	return index.GetComplete() || index != nil && covers(index, executionKey(job, exec))
+	return index.GetComplete() || (index != nil && covers(index, executionKey(job, exec)))
 }
 
 const minute = int64(60_000_000_000)
@@ -131,7 +131,8 @@ func indexedExecutionOf(key, value []byte) (x indexedExecution) {
 	x.exists = true
 	switch {
 	case lockMode != 0:
-		x.set, x.token = setLocks, token
+		x.set = setLocks
+		x.token = token
 	case Status(status) != Status_STATUS_PENDING:
 		x.delay = int64(endedAt) - x.due
 		class := 0
@@ -156,7 +157,8 @@ func (x indexedExecution) coveredBy(index *QueryIndex, key []byte) indexedExecut
 	case covers(index, key):
 		return x
 	case x.set == setLocks:
-		x.key, x.group = nil, nil
+		x.key = nil
+		x.group = nil
 		return x
 	}
 	return indexedExecution{}
@@ -242,7 +244,8 @@ func conditionsOfJob(key, value []byte, ofSchedule jobConditions) jobConditions 
 	if len(key) > entryMax {
 		return 0
 	}
-	exists, own := value != nil, jobConditions(1<<jobExists)
+	exists := value != nil
+	own := jobConditions(1 << jobExists)
 	if exists {
 		_ = eachField(value[codec.EnvelopeSize:], func(num protowire.Number, _ uint64, data []byte) bool {
 			if num == jobDefinition && runsAtStart(data) {
@@ -281,6 +284,9 @@ func countsOf(index *QueryIndex) jobCounts {
 }
 
 func (n jobCounts) storeIn(index *QueryIndex) {
-	index.Failing, index.Paused, index.Active, index.Jobs = n[JobFailing], n[JobPaused], n[JobActive], n[jobExists]
+	index.Failing = n[JobFailing]
+	index.Paused = n[JobPaused]
+	index.Active = n[JobActive]
+	index.Jobs = n[jobExists]
 	index.RunAtStart = n[JobRunsAtStart]
 }

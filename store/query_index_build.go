@@ -150,7 +150,8 @@ func (p *pageFiller) add(set setID, entry []byte) (err error) {
 		p.previous = nil
 	}
 	p.page.Entries = appendEntry(p.page.Entries, p.previous, entry)
-	p.set, p.previous = set, append(p.previous[:0], entry...)
+	p.set = set
+	p.previous = append(p.previous[:0], entry...)
 	return err
 }
 
@@ -160,6 +161,8 @@ func (p *pageFiller) endSet() error {
 		return nil
 	}
 	err := p.out.put(p.set.lastPageKey(), &p.page)
-	p.page.Entries, p.page.Above, p.previous = p.page.Entries[:0], nil, nil
+	p.page.Entries = p.page.Entries[:0]
+	p.page.Above = nil
+	p.previous = nil
 	return err
 }

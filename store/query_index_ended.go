@@ -63,7 +63,8 @@ func (s *EndedScan) appendFromSet(r *Reader, ids []string, limit int) ([]string,
 		id, rest, _ := bytes.Cut(entry[8:], []byte{0})
 		if delay, _ := binary.Varint(rest); s.ended.Has(due + delay) {
 			p := Position(entry[:8+len(id)])
-			ids, s.from = append(ids, JoinID(p.Job(), p.Exec())), append(s.from[:0], p.Next()...)
+			ids = append(ids, JoinID(p.Job(), p.Exec()))
+			s.from = append(s.from[:0], p.Next()...)
 		}
 		return due <= possible.To && len(ids) < limit, nil
 	})

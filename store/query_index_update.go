@@ -99,7 +99,8 @@ type indexPass struct {
 }
 
 func (p *indexPass) run() (err error) {
-	p.counts, p.text = countsOf(p.was), p.text[:0]
+	p.counts = countsOf(p.was)
+	p.text = p.text[:0]
 	p.tallies.reset()
 	for _, n := range p.noted {
 		switch c := n.record; c.segment.name {
@@ -137,9 +138,11 @@ func (p *indexPass) run() (err error) {
 
 // execution follows the change of an execution's record.
 func (p *indexPass) execution(key, before, after []byte) error {
-	was, is := indexedExecutionOf(key, before), indexedExecutionOf(key, after)
+	was := indexedExecutionOf(key, before)
+	is := indexedExecutionOf(key, after)
 	p.tallies.move(was.cell, is.cell)
-	was, is = was.coveredBy(p.was, key), is.coveredBy(p.is, key)
+	was = was.coveredBy(p.was, key)
+	is = is.coveredBy(p.is, key)
 	if !was.sameEntry(&is) {
 		p.changeEntry(&was, key, false)
 		p.changeEntry(&is, key, true)
@@ -181,7 +184,8 @@ func (p *indexPass) changeNames(key []byte, was, is *indexedExecution) error {
 
 // schedule follows the change of a job's schedule state.
 func (p *indexPass) schedule(schedule *cachedRecord, before []byte) error {
-	was, is := conditionsOfSchedule(before), conditionsOfSchedule(schedule.value)
+	was := conditionsOfSchedule(before)
+	is := conditionsOfSchedule(schedule.value)
 	hasNoIndex := p.was == nil && p.is == nil
 	if was == is || hasNoIndex {
 		return nil
@@ -215,7 +219,8 @@ func (p *indexPass) job(job *cachedRecord) error {
 	if err != nil {
 		return err
 	}
-	before, after := conditionsOfSchedule(p.before(schedule)), conditionsOfSchedule(schedule.value)
+	before := conditionsOfSchedule(p.before(schedule))
+	after := conditionsOfSchedule(schedule.value)
 	if p.hasOnlyRun(before, after) { // indexPass.schedule follows that
 		before = after
 	}
@@ -279,7 +284,8 @@ func (t *Tx) ExtendQueryIndex(most, mostBytes int, fn func(job, exec string, x *
 			return false, err
 		}
 		t.cache.index.note(c)
-		index.UpTo, mostBytes = key, mostBytes-len(c.value)
+		index.UpTo = key
+		mostBytes -= len(c.value)
 		if err := ifExecution(c, fn); err != nil {
 			return false, err
 		}

@@ -139,7 +139,8 @@ func (r records) Jobs(from string, fn func(id string, decode func() (*Job, error
 
 // Versions calls fn with the versions of a job, oldest first, starting at from.
 func (r records) Versions(job string, from uint64, fn func(version uint64, v *Version) (bool, error)) error {
-	prefix, found := jobPrefix(prefixVersions, job), false
+	prefix := jobPrefix(prefixVersions, job)
+	found := false
 	err := r.src.Scan(prefix, versionKey(job, from), func(key []byte, decode func(Message) error) (bool, error) {
 		found = true
 		n, err := numberAtEnd(key)
@@ -291,7 +292,8 @@ func (t *Tx) ExecutionsBefore(job, before string, fn func(exec string, x *Execut
 	if t.endErr != nil {
 		return t.endErr
 	}
-	prefix, start := jobPrefix(prefixExecutions, job), executionKey(job, before)
+	prefix := jobPrefix(prefixExecutions, job)
+	start := executionKey(job, before)
 	ownWrites := asSortedChanges(t.cache.dirtyUpTo(prefix, start))
 	const reverse = true
 	sc, err := t.view.Scan(prefix, start, reverse, ownWrites)

@@ -90,8 +90,11 @@ func (s *Store) copyRecords(draft *generationDraft, in *snapshotReader) error {
 		if err != nil || key == nil {
 			return err
 		}
-		if unchecked += len(key) + len(value); unchecked > blockSize {
-			if unchecked, err = 0, s.checkRoomForDraft(); err != nil {
+		unchecked += len(key) + len(value)
+		if unchecked > blockSize {
+			unchecked = 0
+			err = s.checkRoomForDraft()
+			if err != nil {
 				return err
 			}
 		}

@@ -44,7 +44,8 @@ func (sn *Snapshot) Release() {
 	}
 	sn.r.view.Release()
 	sn.r.gen.leave()
-	sn.r, sn.err = nil, ErrClosed
+	sn.r = nil
+	sn.err = ErrClosed
 }
 
 // WriteTo writes the snapshot, with one frame in memory at a time. If the state does not match its
@@ -203,7 +204,8 @@ func (s *snapshotReader) finish(content []byte) error {
 		return damage.Errorf("the snapshot holds %d records with digest %016x; its header says %d with %016x, its end frame %d with %016x",
 			all.count, all.digest, s.applied.Records, s.applied.Digest, end.count, end.digest)
 	}
-	s.applied.Records, s.applied.Digest = s.read.count, s.read.digest
+	s.applied.Records = s.read.count
+	s.applied.Digest = s.read.digest
 	if s.omitted.count > 0 {
 		s.applied.EventRecords = 0
 	}

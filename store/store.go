@@ -221,7 +221,8 @@ func (s *Store) openDisk() error {
 	}
 	lockFile.MustKeepSize = true // in a copy of a closed directory, it is empty
 	s.watched = append(s.watched, lockFile)
-	if s.guard = s.opts.Guard; s.guard == nil {
+	s.guard = s.opts.Guard
+	if s.guard == nil {
 		if s.guard, err = NewGuard(s.opts.Dir, GuardOptions{Logger: s.log}); err != nil {
 			return err
 		}

@@ -153,7 +153,8 @@ func (t *tickReader) peek() (tick DueEntry, ok bool, err error) {
 
 func (t *tickReader) read() error {
 	from := t.from
-	t.from, t.readAhead = nil, min(max(2*t.readAhead, minReadAhead), maxReadAhead)
+	t.from = nil
+	t.readAhead = min(max(2*t.readAhead, minReadAhead), maxReadAhead)
 	t.ahead = make([]DueEntry, 0, t.readAhead)
 	return t.r.eachInSet(setTicks, from, func(entry []byte) (bool, error) {
 		switch {

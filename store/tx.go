@@ -61,8 +61,11 @@ func (s *Store) Begin() *Tx {
 		return t
 	}
 	v.InOrder() // the commands for a crowd come in the order of its IDs
-	t.gen, t.cache, t.view = g, g.txCache, v
-	t.applied, t.keyBuffer = s.Applied(), make([]byte, 0, 256)
+	t.gen = g
+	t.cache = g.txCache
+	t.view = v
+	t.applied = s.Applied()
+	t.keyBuffer = make([]byte, 0, 256)
 	return t
 }
 
@@ -260,7 +263,10 @@ func (t *Tx) scan(prefix, start []byte, fn func(key []byte, decode func(Message)
 	}
 	defer sc.Close()
 	t.scans++ // makes writes fail until the scan ends
-	defer func() { t.scans, t.steps = t.scans-1, t.steps+sc.Passed }()
+	defer func() {
+		t.scans--
+		t.steps += sc.Passed
+	}()
 	return sc.Each(fn)
 }
 
@@ -357,7 +363,8 @@ func (s *Store) makeRoomForCommit(g *generation) error {
 // checksum (Digest) and the number of records in next, which describes the state after the commit.
 func (t *Tx) collectChangesAndDigest(next *Applied) []memory.Change {
 	last := t.s.applied.Load()
-	next.Digest, next.Records = last.Digest, last.Records
+	next.Digest = last.Digest
+	next.Records = last.Records
 	out := make([]memory.Change, 0, t.dirtyRecords)
 	// A segment holds the keys with one prefix, such as "jobs/", so this order sorts all keys.
 	for _, name := range slices.Sorted(maps.Keys(t.cache.segments)) {

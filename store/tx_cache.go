@@ -106,7 +106,8 @@ func segmentOf(key []byte) []byte {
 // creates it if needed. It first tries the one last used with the same first letter, which is faster
 // than the map.
 func (tc *txCache) segment(key []byte) *segment {
-	name, letter := segmentOf(key), byte(0)
+	name := segmentOf(key)
+	letter := byte(0)
 	if len(name) > 0 {
 		letter = name[0]
 	}
@@ -117,7 +118,8 @@ func (tc *txCache) segment(key []byte) *segment {
 	if s == nil {
 		// Missing locks are read again and again, so for locks the cache also remembers absence.
 		s = &segment{name: string(name), cachesAbsence: string(name) == prefixLocks, feedsIndex: feedsQueryIndex(string(name))}
-		s.floors, tc.segments[s.name] = tc.floors[s.name], s
+		tc.segments[s.name] = s
+		s.floors = tc.floors[s.name]
 	}
 	tc.byLetter[letter] = s
 	return s
@@ -168,11 +170,14 @@ func (tc *txCache) remember(key, value []byte) *cachedRecord {
 func (tc *txCache) end(committed bool) {
 	tc.clearUndo()
 	tc.index.forget()
-	tc.last, tc.schedule = nil, decodedSchedule{} // shortcuts to records that may now be reverted or dropped
-	for _, s := range tc.segments {               // one for each kind of record; two lists hold what was written
+	// Shortcuts to records that may now be reverted or dropped.
+	tc.last = nil
+	tc.schedule = decodedSchedule{}
+	for _, s := range tc.segments { // one for each kind of record; two lists hold what was written
 		tc.endWrites(s, s.dirtySorted, committed)
 		tc.endWrites(s, s.dirtyUnsorted, committed)
-		s.dirtySorted, s.dirtyUnsorted = s.dirtySorted[:0], s.dirtyUnsorted[:0]
+		s.dirtySorted = s.dirtySorted[:0]
+		s.dirtyUnsorted = s.dirtyUnsorted[:0]
 	}
 	tc.dropResting()
 	if tc.size > tc.rotateSize {
@@ -212,7 +217,8 @@ func (tc *txCache) endWrites(s *segment, written []*cachedRecord, keepWrites boo
 		rarelyReadAgain := keepWrites && c.evict // the writer has said so, as for an ended execution
 		// That a record does not exist is worth caching only for locks, which are looked up again and again.
 		uselessAbsence := c.committed == nil && !s.cachesAbsence
-		c.dirty, c.evict = false, false
+		c.dirty = false
+		c.evict = false
 		if rarelyReadAgain || uselessAbsence {
 			tc.drop(c)
 		}
@@ -239,7 +245,8 @@ func (tc *txCache) change(c *cachedRecord, value []byte, job *Job) {
 		f.lower(c)
 	}
 	tc.size -= c.cost()
-	c.value, c.decodedJob = value, job
+	c.value = value
+	c.decodedJob = job
 	tc.size += c.cost()
 }
 
@@ -261,7 +268,8 @@ func (s *segment) dirtyByKey() []*cachedRecord {
 		return s.dirtySorted
 	}
 	slices.SortFunc(s.dirtyUnsorted, byKey)
-	i, j := len(s.dirtySorted)-1, len(s.dirtyUnsorted)-1
+	i := len(s.dirtySorted) - 1
+	j := len(s.dirtyUnsorted) - 1
 	s.dirtySorted = append(s.dirtySorted, s.dirtyUnsorted...)
 	for k := len(s.dirtySorted) - 1; j >= 0; k-- {
 		if i >= 0 && byKey(s.dirtySorted[i], s.dirtyUnsorted[j]) > 0 {

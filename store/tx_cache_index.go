@@ -81,7 +81,8 @@ func (x *recordIndex) remove(c *cachedRecord) {
 	steps := func(from, to int) int { return (to - from) & (len(x.slots) - 1) }
 	for i := x.nextSlot(gap); x.slots[i].record != nil; i = x.nextSlot(i) {
 		if passesGap := steps(x.firstSlot(x.slots[i].hash), i) >= steps(gap, i); passesGap {
-			x.slots[gap], gap = x.slots[i], i
+			x.slots[gap] = x.slots[i]
+			gap = i
 		}
 	}
 	x.slots[gap] = indexSlot{}
@@ -111,7 +112,9 @@ func (x *recordIndex) replaceSlots(records int) (old []indexSlot) {
 	for size < 2*records {
 		size *= 2
 	}
-	old, x.slots, x.count = x.slots, make([]indexSlot, size), 0
+	old = x.slots
+	x.slots = make([]indexSlot, size)
+	x.count = 0
 	return old
 }
 

@@ -81,6 +81,14 @@ func fieldsOf(a *Applied) appliedFields {
 
 // restoreInto writes the saved fields back to a, for Undo.
 func (f appliedFields) restoreInto(a *Applied) {
-	a.Index, a.Term, a.Digest, a.Sequence, a.Records, a.LogTime, a.Level = f.index, f.term, f.digest, f.sequence, f.records, f.logTime, f.level
-	a.Events, a.EventRecords, a.EventsCheck = f.events, f.eventRecords, f.eventsCheck
+	a.Index = f.index
+	a.Term = f.term
+	a.Digest = f.digest
+	a.Sequence = f.sequence
+	a.Records = f.records
+	a.LogTime = f.logTime
+	a.Level = f.level
+	a.Events = f.events
+	a.EventRecords = f.eventRecords
+	a.EventsCheck = f.eventsCheck
 }

@@ -51,7 +51,8 @@ func (u *unpacker) catchUp(t *Tx) (err error) {
 	}
 	var noRoom error
 	err = t.Scan([]byte(prefixStaged), u.next, func(key []byte, decode func(Message) error) (bool, error) {
-		if noRoom = t.s.checkRoomForDraft(); noRoom != nil {
+		noRoom = t.s.checkRoomForDraft()
+		if noRoom != nil {
 			return false, nil //nolint:nilerr // noRoom is returned below, and unlike other errors keeps the draft
 		}
 		block := &Payload{}
@@ -60,7 +61,8 @@ func (u *unpacker) catchUp(t *Tx) (err error) {
 		}
 		u.next = append(bytes.Clone(key), 0)
 		return true, u.blocks.each(block.Data, func(key, value []byte) error {
-			u.digest, u.count = u.digest+codec.Hash(key, value), u.count+1
+			u.digest += codec.Hash(key, value)
+			u.count++
 			return u.draft.add(key, value)
 		})
 	})
@@ -74,7 +76,8 @@ func (u *unpacker) catchUp(t *Tx) (err error) {
 // commitUnpacking is Commit after Unpack. Like Restore, it switches to a new generation with one rename, so an
 // error or a kill leaves the state before the transaction.
 func (t *Tx) commitUnpacking() error {
-	s, old := t.s, t.gen
+	s := t.s
+	old := t.gen
 	if !s.restoreOrClose.TryLock() { // Close has it, and waits for this transaction
 		return ErrClosed
 	}
@@ -94,15 +97,18 @@ func (t *Tx) commitUnpacking() error {
 
 // unpackedGeneration returns a generation with the state after the commit.
 func (t *Tx) unpackedGeneration() (*generation, *Applied, error) {
-	s, u := t.s, &t.s.unpacker
+	u := &t.s.unpacker
+	s := t.s
 	if t.staging.removed {
 		u.reset()
 	}
 	if err := u.catchUp(t); err != nil {
 		return nil, nil, err
 	}
-	draft, applied := u.draft, proto.CloneOf(t.applied)
-	applied.Digest, applied.Records = u.digest, u.count
+	draft := u.draft
+	applied := proto.CloneOf(t.applied)
+	applied.Digest = u.digest
+	applied.Records = u.count
 	*u = unpacker{}
 	g, err := draft.open()
 	if err != nil {
@@ -130,7 +136,8 @@ func (t *Tx) copyUnstaged(g *generation, applied *Applied) error {
 		if have, err := memory.Read(unpacked, key); have != nil || err != nil || isActivityKey(key) {
 			return err
 		}
-		applied.Digest, applied.Records = applied.Digest+codec.Hash(key, value), applied.Records+1
+		applied.Digest += codec.Hash(key, value)
+		applied.Records++
 		return w.add(key, value)
 	}
 	staged := []byte(prefixStaged)
@@ -149,7 +156,7 @@ func (t *Tx) eachInRange(from, to []byte, fn func(key, value []byte) error) erro
 	}
 	defer sc.Close()
 	for {
-		if ok, err := sc.Next(); err != nil || !ok || to != nil && bytes.Compare(sc.Key, to) >= 0 {
+		if ok, err := sc.Next(); err != nil || !ok || (to != nil && bytes.Compare(sc.Key, to) >= 0) {
 			return err
 		}
 		if bytes.HasPrefix(sc.Key, []byte(prefixMeta)) {

@@ -29,7 +29,8 @@ func (r *Reader) verify(ctx context.Context) error {
 	}
 	err = r.eachRecord(func(key, value []byte) error {
 		digest += codec.Hash(key, value)
-		if count++; count%1024 == 0 && ctx.Err() != nil {
+		count++
+		if count%1024 == 0 && ctx.Err() != nil {
 			return ctx.Err()
 		}
 		return index.add(key, value)

@@ -43,7 +43,8 @@ func (c *chain) RetrieveWithCredContext(cc *credentials.CredContext) (credential
 	var causes []string
 	for _, s := range c.sources {
 		value, err := s.RetrieveWithCredContext(cc)
-		hasKey, hasSecret := value.AccessKeyID != "", value.SecretAccessKey != ""
+		hasKey := value.AccessKeyID != ""
+		hasSecret := value.SecretAccessKey != ""
 		if hasKey && hasSecret {
 			c.current = s.Provider
 			c.cause.Store(nil)

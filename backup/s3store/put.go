@@ -40,7 +40,8 @@ func (p *part) read(r io.Reader) error {
 // sums returns the checksums by which the server refuses a damaged upload. Buckets with Object Lock demand
 // the first, and the second is signed.
 func (p *part) sums() (md5Base64, sha256Hex string) {
-	weak, strong := md5.Sum(p.content.Bytes()), sha256.Sum256(p.content.Bytes())
+	weak := md5.Sum(p.content.Bytes())
+	strong := sha256.Sum256(p.content.Bytes())
 	return base64.StdEncoding.EncodeToString(weak[:]), hex.EncodeToString(strong[:])
 }
 
@@ -50,7 +51,8 @@ func (p *part) reader() (*bytes.Reader, int64) {
 }
 
 func (s *store) Put(ctx context.Context, name string, r io.Reader) error {
-	key, p := s.prefix+name, &part{}
+	key := s.prefix + name
+	p := &part{}
 	if err := p.read(r); err != nil {
 		return err
 	}

@@ -107,7 +107,7 @@ func isBare(u *url.URL) bool {
 func (c Config) encryption() (encrypt.ServerSide, error) {
 	kind := c.ServerSideEncryption
 	switch {
-	case kind == "aws:kms" || kind == "" && c.KMSKeyID != "":
+	case kind == "aws:kms" || (kind == "" && c.KMSKeyID != ""):
 		return encrypt.NewSSEKMS(c.KMSKeyID, nil)
 	case kind == "AES256" && c.KMSKeyID == "":
 		return encrypt.NewSSE(), nil

@@ -85,7 +85,7 @@ func (c *command) connectToServer() (*api, error) {
 		return nil, usageError("where is the scheduler? Give --server URL, or --dir DIRECTORY if its program is not running")
 	}
 	at, err := url.Parse(server)
-	if err != nil || at.Host == "" || at.Scheme != "http" && at.Scheme != "https" {
+	if err != nil || at.Host == "" || (at.Scheme != "http" && at.Scheme != "https") {
 		return nil, usageError("the server has to be a URL, such as http://127.0.0.1:8080/chronos/")
 	}
 	if _, has := at.User.Password(); has {
@@ -99,7 +99,9 @@ func (c *command) connectToServer() (*api, error) {
 	if c.tokenFile != "" {
 		out.tokenSource = "--token-file"
 	}
-	at.User, at.RawQuery, at.Fragment = nil, "", ""
+	at.User = nil
+	at.RawQuery = ""
+	at.Fragment = ""
 	out.base = strings.TrimSuffix(strings.TrimSuffix(at.String(), "/"), "/api/v1") + "/api/v1"
 	out.client = &http.Client{Transport: c.transport, CheckRedirect: func(r *http.Request, _ []*http.Request) error {
 		return movedError(r.URL.Redacted())

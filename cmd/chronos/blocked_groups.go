@@ -39,7 +39,7 @@ func (l line) isPoisoned() bool {
 func (l line) isOld() bool { return time.Since(l.Since) >= queueAgeMax }
 
 // isStuck reports whether the line needs attention. A retry or two in a group are normal work.
-func (l line) isStuck() bool { return l.hasFailed() || l.isOld() && !l.isHeld() }
+func (l line) isStuck() bool { return l.hasFailed() || (l.isOld() && !l.isHeld()) }
 
 func (l line) is(other line) bool {
 	return l.Job == other.Job && l.Group == other.Group && l.Node == other.Node

@@ -31,7 +31,8 @@ func isExecution(id string) bool { return strings.Contains(id, ":") }
 
 // check refuses arguments and flags that do not fit together. In particular, a filter is never ignored.
 func (b *bulk) check(args []string) error {
-	name, filters := b.cmd.Name(), b.given()
+	name := b.cmd.Name()
+	filters := b.given()
 	switch {
 	case !b.all && len(filters) > 0:
 		return usageError(fmt.Sprintf("--%s selects many runs, and needs --all", filters[0]))

@@ -99,7 +99,8 @@ type change struct {
 
 // summary says what a change has done.
 func (c change) summary() string {
-	runs, jobs := plural(c.Count, "run"), plural(c.Count, "job")
+	runs := plural(c.Count, "run")
+	jobs := plural(c.Count, "job")
 	if !c.MoreJobs { // a series may have changed the same job several times
 		jobs = plural(len(c.Jobs), "job")
 	}

@@ -82,7 +82,8 @@ func andNotes(n int) string {
 // checkFiles prints a summary and the notes for each valid file, and then the mistakes of the others.
 // With --json, it prints one object instead. Any mistake makes it return a badResult.
 func (c *command) checkFiles(ctx context.Context, names []string, checkSecrets, systemCrontab bool) error {
-	mistakes, allNotes := []mistake{}, []mistake{}
+	mistakes := []mistake{}
+	allNotes := []mistake{}
 	for _, name := range names {
 		jobs, notes, err := c.checkFile(ctx, name, checkSecrets, systemCrontab)
 		allNotes = append(allNotes, notes...)
@@ -141,7 +142,8 @@ func (c *command) checkFile(ctx context.Context, name string, checkSecrets, syst
 		o.ReadFile = func(string) ([]byte, error) { return []byte(unreadSecret), nil }
 	}
 	crontabOptions := jobfile.CrontabOptions{Zone: time.UTC, System: systemCrontab}
-	kind, findPlaces := kindOf(name, text), placesInJSON
+	kind := kindOf(name, text)
+	findPlaces := placesInJSON
 	switch kind {
 	case "json":
 		jobs, err = jobfile.ParseWith(bytes.NewReader(text), o)
@@ -197,14 +199,17 @@ func (c *command) readText(name string) ([]byte, error) {
 func problemsOf(refused []chronos.JobError, places map[int]place, withPaths bool) *jobfile.Error {
 	out := &jobfile.Error{}
 	for _, e := range refused {
-		field, reason := "", e.Err.Error()
+		field := ""
+		reason := e.Err.Error()
 		if bad := (*chronos.FieldError)(nil); errors.As(e.Err, &bad) {
-			field, reason = fileField(bad.Field), bad.Reason
+			field = fileField(bad.Field)
+			reason = bad.Reason
 		}
 		at := places[e.Index].find(field)
 		p := jobfile.Problem{Line: at.line, Column: at.column, Job: e.Job, Reason: strings.TrimSpace(field + " " + reason)}
 		if withPaths {
-			p.Path, p.Reason = strings.TrimSuffix(fmt.Sprintf("jobs[%d].%s", e.Index, field), "."), reason
+			p.Path = strings.TrimSuffix(fmt.Sprintf("jobs[%d].%s", e.Index, field), ".")
+			p.Reason = reason
 		}
 		out.Problems = append(out.Problems, p)
 	}
@@ -213,7 +218,8 @@ func problemsOf(refused []chronos.JobError, places map[int]place, withPaths bool
 
 // scheduleNotes returns the warnings about the schedules of a job file.
 func scheduleNotes(name string, jobs []chronos.Job, findPlaces func(wanted map[int]bool) map[int]place) (notes []mistake) {
-	suspects, hasWarnings := map[int]bool{}, map[string]bool{}
+	suspects := map[int]bool{}
+	hasWarnings := map[string]bool{}
 	for i, j := range jobs {
 		text := j.Schedule.String()
 		if _, known := hasWarnings[text]; !known {

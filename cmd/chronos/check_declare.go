@@ -54,7 +54,8 @@ func standInForSecrets(w *chronos.Webhook) {
 		return s
 	}
 	w.SecretURL = known(w.SecretURL, "https://example.com/")
-	w.Bearer, w.BasicPassword = known(w.Bearer, unreadSecret), known(w.BasicPassword, unreadSecret)
+	w.Bearer = known(w.Bearer, unreadSecret)
+	w.BasicPassword = known(w.BasicPassword, unreadSecret)
 	for name, s := range w.SecretHeaders {
 		w.SecretHeaders[name] = known(s, unreadSecret)
 	}

@@ -67,7 +67,8 @@ type jsonPlaces struct {
 func (r *jsonPlaces) read(depth int) place {
 	for ; r.offset < int(r.dec.InputOffset()) || strings.IndexByte(" \t\r\n,:", r.text[r.offset]) >= 0; r.offset++ {
 		if r.text[r.offset] == '\n' {
-			r.line, r.lineStart = r.line+1, r.offset+1
+			r.line++
+			r.lineStart = r.offset + 1
 		}
 	}
 	p := place{line: r.line, column: r.offset - r.lineStart + 1}
@@ -126,7 +127,8 @@ func placeOfNode(n *yaml.Node, depth int) place {
 // placesInCrontab is placesInJSON for a crontab, whose jobs are in the order of their lines.
 func placesInCrontab(text []byte, wanted map[int]bool, o jobfile.CrontabOptions) map[int]place {
 	places := map[int]place{}
-	number, index := 0, 0
+	number := 0
+	index := 0
 	for line := range bytes.Lines(text) {
 		number++
 		if jobs, _, _ := jobfile.ParseCrontab(bytes.NewReader(line), o); len(jobs) == 1 {

@@ -174,7 +174,8 @@ func copyFile(ctx context.Context, from, to string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, out.Close()) }()
-	block, zeros := make([]byte, 256<<10), make([]byte, 256<<10)
+	block := make([]byte, 256<<10)
+	zeros := make([]byte, 256<<10)
 	var size int64
 	for {
 		if err := ctx.Err(); err != nil {

@@ -78,7 +78,8 @@ func (c *command) importCrontab(ctx context.Context, name string, o *crontabImpo
 		return fmt.Errorf("%w; give --zone", err)
 	}
 	if o.likeCron {
-		o.options.Job.Overlap, o.options.Job.Misfire = chronos.OverlapAllowAll, chronos.MisfireSkip
+		o.options.Job.Overlap = chronos.OverlapAllowAll
+		o.options.Job.Misfire = chronos.MisfireSkip
 	}
 	text, err := c.readText(name)
 	if err != nil {
@@ -167,7 +168,8 @@ func (c *command) addJobs(ctx context.Context, jobs []chronos.Job) error {
 	if err != nil {
 		return err
 	}
-	matches, added := matchImports(jobs, stored), 0
+	matches := matchImports(jobs, stored)
+	added := 0
 	for _, j := range jobs {
 		if id := matches[j.ID]; id != "" {
 			if err := c.say("= %s", id); err != nil {

@@ -33,12 +33,14 @@ func occasionsOf(j job) (when []string) {
 // directory.
 func nextRunCell(j job, s status) cell {
 	state := j.State
-	next, suffix := state.NextDue, ""
+	next := state.NextDue
+	suffix := ""
 	if !next.IsZero() && next.Equal(state.SkipDue) {
 		suffix = ", skipped"
 	}
 	if t := state.NextTrigger; !t.IsZero() && (next.IsZero() || t.Before(next)) {
-		next, suffix = t, ""
+		next = t
+		suffix = ""
 	}
 	if state.Triggers > 0 {
 		suffix += fmt.Sprintf(", %d waiting", state.Triggers)
@@ -81,7 +83,8 @@ func (s status) hasHandler(handler string) bool {
 // lacks names what a job needs and no running node has, such as `handler "report"`. It returns "" if some node can
 // run the job, or none is running. Only the members of a cluster show their labels.
 func (s status) lacks(j job) string {
-	handler, labels := j.Definition.Handler, j.Definition.Placement.Labels
+	handler := j.Definition.Handler
+	labels := j.Definition.Placement.Labels
 	fits := func(m member) bool {
 		for key, want := range labels {
 			if got, has := m.Labels[key]; !has || got != want {
@@ -118,12 +121,15 @@ func needsText(handler string, labels map[string]string) string {
 func lastRunCell(j job) cell {
 	s := j.State
 	var parts []string
-	color, lastFailed := toneOf(s.LastStatus), slices.Contains(unsuccessful, s.LastStatus)
+	color := toneOf(s.LastStatus)
+	lastFailed := slices.Contains(unsuccessful, s.LastStatus)
 	switch {
-	case s.Unrepaired > s.Failures || s.Unrepaired > 0 && !lastFailed:
-		parts, color = append(parts, fmt.Sprintf("%d failed in 24h", s.Unrepaired)), red
+	case s.Unrepaired > s.Failures || (s.Unrepaired > 0 && !lastFailed):
+		parts = append(parts, fmt.Sprintf("%d failed in 24h", s.Unrepaired))
+		color = red
 	case s.Failures > 0 && !lastFailed:
-		parts, color = append(parts, fmt.Sprintf("%d failed before", s.Failures)), red
+		parts = append(parts, fmt.Sprintf("%d failed before", s.Failures))
+		color = red
 	}
 	if s.LastStatus != "" {
 		last := s.LastStatus + " " + fromNow(s.LastEnd)
@@ -136,7 +142,8 @@ func lastRunCell(j job) cell {
 		parts = append(parts, fmt.Sprintf("%d in a row", s.Failures))
 	}
 	if s.Overdue {
-		parts, color = append(parts, "overdue"), red
+		parts = append(parts, "overdue")
+		color = red
 	}
 	if len(parts) == 0 {
 		return cell{"-", faint}

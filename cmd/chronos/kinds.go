@@ -66,7 +66,8 @@ func (k kind) lately() activity {
 }
 
 func (k kind) gotSlower() bool {
-	now, before := k.lately(), k.LastWeek
+	now := k.lately()
+	before := k.LastWeek
 	if now.Run.Count < enoughAttempts || before.Run.Count < enoughAttempts {
 		return false
 	}
@@ -163,7 +164,8 @@ func (c *command) kindsTable(kinds []kind) *table {
 			oldest = cell{shortDuration(time.Since(k.Since)), yellowIf(k.isBehind())}
 		}
 		if hour := k.LastHour; hour.ran() > 0 {
-			rate, failed = cell{text: roughly(hour.ran()) + "/h"}, cell{percent(hour.failed(), hour.ran()), yellowIf(hour.failed() > 0)}
+			rate = cell{text: roughly(hour.ran()) + "/h"}
+			failed = cell{percent(hour.failed(), hour.ran()), yellowIf(hour.failed() > 0)}
 		}
 		t.add(cell{text: k.Name}, cell{text: strconv.Itoa(k.Backlog)}, oldest, cell{text: k.endText()}, rate, failed,
 			cell{medianText(k.lately()), yellowIf(k.gotSlower())}, cell{text: medianText(k.LastWeek)}, cell{text: roughly(k.Booked)}, cell{text: roughly(k.Sleeping)})

@@ -138,7 +138,8 @@ const groupsExplained = 3
 
 // aboutPausedGroups adds the findings about the job's paused groups.
 func (e *explanation) aboutPausedGroups(ctx context.Context, a *api) error {
-	id, n := e.job.ID, e.job.State.PausedGroups
+	id := e.job.ID
+	n := e.job.State.PausedGroups
 	if n == 0 {
 		return nil
 	}
@@ -163,14 +164,16 @@ func (e *explanation) aboutPausedGroup(g pausedGroup) error {
 		}
 		return text
 	}
-	text, resume := fmt.Sprintf("Group %q is paused since %s", g.Group, e.command.formatTime(g.PausedAt)), advice(groupCommand("resume", e.job.ID, g.Group))
+	text := fmt.Sprintf("Group %q is paused since %s", g.Group, e.command.formatTime(g.PausedAt))
+	resume := advice(groupCommand("resume", e.job.ID, g.Group))
 	x := g.Failure
 	switch {
 	case x != nil:
 		e.addBlocker("group-failed", advice("fix the cause, then: chronos redrive "+x.ID),
 			"%s, because a run has failed: %s A redrive puts it back at the head of the group, and ends the pause.", text, sentence(cmp.Or(firstLine(x.Error), x.Status)))
 		added := &e.findings[len(e.findings)-1]
-		added.Execution, added.Steps = x.ID, x.Steps
+		added.Execution = x.ID
+		added.Steps = x.Steps
 	case g.Failed != "":
 		e.addBlocker("group-failed", groupCommand("runs", e.job.ID, g.Group)+" --failed --verbose", "%s, because runs have failed. The pause ends when each is redriven.", text)
 	default:

@@ -121,7 +121,7 @@ func (a *api) unresolvedFailures(ctx context.Context, jobID string, keepsPayload
 	}
 	lastSuccess := map[string]time.Time{} // by origin; zero if there is none
 	for _, failure := range failed {
-		if keepsPayloads && failure.HasPayload || failure.Group != "" {
+		if (keepsPayloads && failure.HasPayload) || failure.Group != "" {
 			unresolved = append(unresolved, failure)
 			continue
 		}

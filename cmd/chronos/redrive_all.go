@@ -90,7 +90,8 @@ func (a *api) leaveOutReplaced(ctx context.Context, b *batch) error {
 	if isUnknownCall(err) { // an older server redrives them, too
 		return nil
 	}
-	b.query, b.replaced = with(b.query, "replaced", "false"), counts.total().N
+	b.query = with(b.query, "replaced", "false")
+	b.replaced = counts.total().N
 	b.matched.N = max(0, b.matched.N-b.replaced)
 	return err
 }
@@ -188,7 +189,8 @@ func (w watchedRuns) find(ctx context.Context, a *api, statuses []string, most i
 // awaitBatch waits until the watched runs have ended, and reports how. It looks for those that have not succeeded,
 // because retention may remove the others meanwhile.
 func (c *command) awaitBatch(ctx context.Context, a *api, w watchedRuns, result batchResult) error {
-	start, reportedState := time.Now(), ""
+	start := time.Now()
+	reportedState := ""
 	for pause := 50 * time.Millisecond; ; pause = min(2*pause, time.Second) {
 		unfinished, err := w.find(ctx, a, unfinishedStatuses, 1)
 		if err != nil {

@@ -19,7 +19,7 @@ func (x run) lastAttempt() attempt {
 // wasInterrupted reports whether the end of a process has cut off the newest attempt of an unfinished run, given
 // that no program runs now.
 func wasInterrupted(x run) bool {
-	return x.Status == "running" || !x.Final && x.lastAttempt().wasCutOff()
+	return x.Status == "running" || (!x.Final && x.lastAttempt().wasCutOff())
 }
 
 func (a attempt) wasCutOff() bool { return a.Status == "lost" || a.Reason == "shutdown" }

@@ -80,12 +80,15 @@ func (c *command) runsTable(items iter.Seq2[json.RawMessage, error], oneJob, ver
 	used := map[string]bool{"JOB": !oneJob}
 	err := eachItem(items, func(x run) error {
 		if programStopped && wasInterrupted(x) {
-			x.Status, x.Waiting, x.Missing = "interrupted", "", ""
+			x.Status = "interrupted"
+			x.Waiting = ""
+			x.Missing = ""
 		}
 		if strings.HasPrefix(x.Key, chronos.TemporaryKeyPrefix) { // such a key is random, and would take the room of the error
 			x.Key = ""
 		}
-		used["GROUP"], used["KEY"] = used["GROUP"] || x.Group != "", used["KEY"] || x.Key != ""
+		used["GROUP"] = used["GROUP"] || x.Group != ""
+		used["KEY"] = used["KEY"] || x.Key != ""
 		t.add(cell{text: c.formatTime(cmp.Or(x.At, x.Due))}, cell{text: x.Job}, cell{text: x.Group}, cell{text: x.Key},
 			cell{x.Status, toneOf(x.Status)}, cell{text: attemptDuration(x)}, cell{text: reasonOf(x)})
 		if verbose {

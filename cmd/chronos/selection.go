@@ -39,7 +39,8 @@ var selectionFlags = []string{"status", "kind", "label", "group", "key", "since"
 
 // addTo adds the flags to a command that works on runs with some statuses.
 func (s *selection) addTo(cmd *cobra.Command, statuses []string, statusUsage string) {
-	s.cmd, s.allowed = cmd, statuses
+	s.cmd = cmd
+	s.allowed = statuses
 	flags := cmd.Flags()
 	flags.StringArrayVar(&s.statuses, "status", nil, statusUsage)
 	flags.StringArrayVar(&s.labels, "label", nil, "only runs of jobs whose labels match this `SELECTOR`, such as env=prod; can be repeated")
@@ -197,7 +198,8 @@ type runCounts struct {
 
 func (c runCounts) total() (sum count) {
 	for _, n := range []count{c.Waiting, c.Running, c.Retrying, c.Failed, c.Succeeded, c.Other} {
-		sum.N, sum.IsFloor = sum.N+n.N, sum.IsFloor || n.IsFloor
+		sum.N += n.N
+		sum.IsFloor = sum.IsFloor || n.IsFloor
 	}
 	return sum
 }

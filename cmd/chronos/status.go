@@ -113,7 +113,8 @@ func (c *command) readOverview(ctx context.Context, a *api) (o overview, err err
 }
 
 func (c *command) printOverview(o overview) error {
-	s, n := o.scheduler, o.trueCounts(o.Runs)
+	s := o.scheduler
+	n := o.trueCounts(o.Runs)
 	var lines [][2]string
 	add := func(title, format string, args ...any) {
 		lines = append(lines, [2]string{title, fmt.Sprintf(format, args...)})
@@ -188,7 +189,7 @@ func (c *command) printMembers(s status) error {
 }
 
 // isStale reports whether the answering node has lost its leader, so that its state may be old. Older servers do not set Stale.
-func (s status) isStale() bool { return s.Stale || s.Clustered && s.Leader == "" }
+func (s status) isStale() bool { return s.Stale || (s.Clustered && s.Leader == "") }
 
 func (c *command) lastContactText(s status) string {
 	if s.LastContact.IsZero() {
@@ -280,7 +281,8 @@ func (e *explanation) aboutLoad(s status) {
 		return q.Count == 0 || q.Kind != "" || !needsAttention
 	})
 	for _, q := range queues[:min(len(queues), problemsShown)] {
-		waiting, age := runsAre(count{N: q.Count})+" waiting", shortDuration(time.Since(q.Since))
+		waiting := runsAre(count{N: q.Count}) + " waiting"
+		age := shortDuration(time.Since(q.Since))
 		switch {
 		case q.Nobody:
 			e.addFinding("nobody", "start a program that has it", "%s for a running node%s.", waiting, q.needs())

@@ -54,7 +54,9 @@ func (w work) trueCounts(stored runCounts) runCounts {
 	var backlog, succeeded, failed, other int
 	for _, k := range w.kinds {
 		day := k.LastDay
-		backlog, succeeded, failed = backlog+k.Backlog, succeeded+day.Ended["succeeded"], failed+day.failed()
+		backlog += k.Backlog
+		succeeded += day.Ended["succeeded"]
+		failed += day.failed()
 		other += day.endedAs("canceled", "terminated") + day.endedAs(neverRunStatuses...)
 	}
 	higher := func(stored count, n int) count {
@@ -64,7 +66,10 @@ func (w work) trueCounts(stored runCounts) runCounts {
 		return stored
 	}
 	n := stored
-	n.Waiting, n.Succeeded, n.Failed, n.Other = count{N: backlog}, higher(n.Succeeded, succeeded), higher(n.Failed, failed), higher(n.Other, other)
+	n.Waiting = count{N: backlog}
+	n.Succeeded = higher(n.Succeeded, succeeded)
+	n.Failed = higher(n.Failed, failed)
+	n.Other = higher(n.Other, other)
 	return n
 }
 
@@ -73,7 +78,8 @@ func (w work) addLines(add func(title, format string, args ...any)) {
 	var all kind
 	var notShrinking int
 	for _, k := range w.kinds {
-		all.Booked, all.Sleeping = all.Booked+k.Booked, all.Sleeping+k.Sleeping
+		all.Booked += k.Booked
+		all.Sleeping += k.Sleeping
 		if k.Backlog == 0 {
 			continue
 		}

@@ -55,7 +55,8 @@ func (c *command) tailCommand() *cobra.Command {
 // backoff and continues after the last event. It fails if the first connection fails, the server
 // refuses, or the output cannot be written.
 func (c *command) tail(ctx context.Context, a *api, path string, showMinor bool) error {
-	everConnected, lastID := false, ""
+	everConnected := false
+	lastID := ""
 	for pause := time.Second; ; pause = min(2*pause, 30*time.Second) {
 		header := http.Header{}
 		if lastID != "" {
@@ -68,7 +69,8 @@ func (c *command) tail(ctx context.Context, a *api, path string, showMinor bool)
 			} else if everConnected {
 				c.warn("connected again; events may be missing")
 			}
-			everConnected, pause = true, time.Second
+			everConnected = true
+			pause = time.Second
 			lastID, err = c.readEvents(resp.Body, lastID, showMinor)
 			resp.Body.Close()
 		}
@@ -100,7 +102,8 @@ func (e writeError) Unwrap() error { return e.error }
 // reconnect from there.
 func (c *command) readEvents(stream io.Reader, lastID string, showMinor bool) (string, error) {
 	lines := bufio.NewReader(stream)
-	name, id := "", lastID
+	name := ""
+	id := lastID
 	for {
 		line, err := lines.ReadString('\n')
 		if err != nil {

@@ -167,7 +167,7 @@ func (c *command) reportRun(x run, unfinishedText string) error {
 	switch {
 	case !x.Final && x.ReadyAt.After(time.Now().Add(time.Second)):
 		text = x.Job + " is " + dueText(x.ReadyAt)
-	case x.Waiting == "paused" || x.Status == "pending" && x.Missing != "":
+	case x.Waiting == "paused" || (x.Status == "pending" && x.Missing != ""):
 		text = x.Job + " does not start yet: " + pendingText(x)
 	case !x.Final:
 		text = unfinishedText

@@ -152,7 +152,8 @@ func (c *command) explainRun(ctx context.Context, a *api, id string) ([]finding,
 		e.addFinding(x.Status, noAdvice, "%s has ended: %s", subject, sentence(outcomeText(x)))
 	}
 	last := &e.findings[len(e.findings)-1]
-	last.Execution, last.Steps = id, x.Steps
+	last.Execution = id
+	last.Steps = x.Steps
 	err := e.aboutLineOfRun(ctx, a, x)
 	return e.findings, err
 }
@@ -245,7 +246,8 @@ func (e *explanation) aboutScheduler(s status) {
 // aboutSchedule adds findings for "chronos why" if the job does not become due. It may be
 // being removed, or its schedule has ended, or it has none. Only an idle job needs a trigger.
 func (e *explanation) aboutSchedule(idle bool) {
-	j, state := e.job, e.job.State
+	j := e.job
+	state := e.job.State
 	occasions := strings.Join(occasionsOf(j), ", and ")
 	switch {
 	case state.Retiring:
@@ -268,7 +270,8 @@ func (e *explanation) aboutSchedule(idle bool) {
 
 // aboutPause adds a finding if the job is paused.
 func (e *explanation) aboutPause() {
-	j, state := e.job, e.job.State
+	j := e.job
+	state := e.job.State
 	if !state.Paused {
 		return
 	}
@@ -290,7 +293,8 @@ func (e *explanation) aboutPause() {
 
 // aboutUnfinished adds a finding that says where an unfinished run is running, or what it waits for.
 func (e *explanation) aboutUnfinished(x run) {
-	subject, parallel := "The "+e.command.subjectOf(x), e.job.Definition.Parallel
+	subject := "The " + e.command.subjectOf(x)
+	parallel := e.job.Definition.Parallel
 	inParallel := parallel > 0 && x.Waiting == "overlap" && x.Origin == "trigger" && x.Group == ""
 	retryAdvice := noAdvice
 	if x.awaitsRetry() && !e.programStopped {

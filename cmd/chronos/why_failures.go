@@ -19,7 +19,7 @@ func (e *explanation) aboutFailures(ctx context.Context, a *api, failed []run, k
 		}
 		e.aboutFailure(execution, keepsPayloads)
 	}
-	if n := e.job.State.Unrepaired; n > 1 || n == 1 && len(failed) == 0 {
+	if n := e.job.State.Unrepaired; n > 1 || (n == 1 && len(failed) == 0) {
 		if err := e.aboutUnrepaired(ctx, a); err != nil {
 			return err
 		}
@@ -53,7 +53,9 @@ func (e *explanation) aboutFailure(failed run, keepsPayloads bool) {
 	}
 	e.addFinding("failed", advice, "%s", sentence(text))
 	added := &e.findings[len(e.findings)-1]
-	added.Execution, added.Output, added.Steps = failed.ID, failed.lastLines(), failed.Steps
+	added.Execution = failed.ID
+	added.Output = failed.lastLines()
+	added.Steps = failed.Steps
 }
 
 // failureVerb says how a run has failed, such as "timed out".

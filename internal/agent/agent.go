@@ -111,7 +111,8 @@ func New(cfg Config) *Agent {
 	a.incarnation.Store(newIncarnation())
 	a.results = newResults(a)
 	a.progress = &progressReports{a: a, wake: make(chan struct{}, 1)}
-	cfg.Dispatch.Report, cfg.Dispatch.MayStart = a.results.report, a.mayStart
+	cfg.Dispatch.Report = a.results.report
+	cfg.Dispatch.MayStart = a.mayStart
 	if cfg.Cluster != nil {
 		a.lease = newLease(a)
 		cfg.Dispatch.Wait = a.Behind // due attempts wait while this node's state lags the leader's

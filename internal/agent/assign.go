@@ -83,7 +83,8 @@ func (a *Agent) assign(eff *raftfsm.Effects) {
 // attemptFrom converts an assignment of the log to an attempt for the dispatcher. webhooks has those that
 // are converted already, so that the attempts of a job share one.
 func (a *Agent) attemptFrom(as raftfsm.Assignment, webhooks map[*store.Webhook]*dispatch.Webhook) *dispatch.Attempt {
-	x, def := as.Execution, as.Record.Definition
+	x := as.Execution
+	def := as.Record.Definition
 	out := &dispatch.Attempt{
 		ID: store.JoinID(as.Job, as.Exec), Job: as.Job, Labels: a.cfg.LabelMap(def.Labels),
 		Generation: x.Generation, Version: x.Version, Number: int(x.Attempts), Token: x.Token, Session: x.Incarnation,

@@ -66,7 +66,8 @@ func (l *attemptLog) add(line []byte) {
 func (l *attemptLog) closeAndRead() []byte {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.taken, l.output = true, nil
+	l.taken = true
+	l.output = nil
 	return l.textLocked()
 }
 

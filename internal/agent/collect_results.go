@@ -29,7 +29,8 @@ func (r *results) waitForLargerBatch() {
 	previousLen := 0
 	for began := time.Now(); time.Since(began) < batchWaitMax; {
 		r.mu.Lock()
-		queue, flushing := r.queue, len(r.flushWaiters) > 0
+		queue := r.queue
+		flushing := len(r.flushWaiters) > 0
 		r.mu.Unlock()
 		stoppedGrowing := len(queue) == previousLen
 		if flushing || stoppedGrowing || !r.expectsMore(len(queue)) || r.mayBlockExecutions(queue) {

@@ -49,7 +49,8 @@ func (r *results) takeUnconfirmed() (again []*raftfsm.Command) {
 		n++
 	}
 	old := r.deferred[:n]
-	r.deferred, r.pending = r.deferred[n:], r.pending+n
+	r.deferred = r.deferred[n:]
+	r.pending += n
 	r.mu.Unlock()
 	for _, d := range old {
 		if r.mayBeAssigned(d.command.GetFinish()) {

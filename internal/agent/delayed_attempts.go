@@ -14,7 +14,7 @@ import (
 func (a *Agent) requeueChanged(eff *raftfsm.Effects) {
 	var jobs []string
 	for i := range eff.Changes {
-		if c := &eff.Changes[i]; c.Kind == raftfsm.JobPaused || c.Kind == raftfsm.JobPut && c.Replaces != 0 {
+		if c := &eff.Changes[i]; c.Kind == raftfsm.JobPaused || (c.Kind == raftfsm.JobPut && c.Replaces != 0) {
 			jobs = append(jobs, c.Job)
 		}
 	}

@@ -61,7 +61,8 @@ func (a *Agent) sleep(ctx context.Context, d time.Duration) (interrupted bool) {
 // can take over this node's vote. Only peers that answer count, because the state may still show the attempts
 // of nodes that have closed.
 func (a *Agent) isVoteNeeded(filter peerFilter) bool {
-	hasVote, peers := a.node.HasVoteByMember(), a.livePeers()
+	hasVote := a.node.HasVoteByMember()
+	peers := a.livePeers()
 	if !hasVote[a.cfg.Name] || !a.anyIsBusy(peers, filter) {
 		return false
 	}
@@ -88,7 +89,8 @@ func (a *Agent) anyIsBusy(peers map[string]*store.Session, filter peerFilter) bo
 // OthersGoOn reports whether a majority of the voters runs jobs without this node. It contacts the voters,
 // because a node that has closed while it was cut off still looks alive in the state.
 func (a *Agent) OthersGoOn() bool {
-	hasVote, peers := a.node.HasVoteByMember(), a.Sessions()
+	hasVote := a.node.HasVoteByMember()
+	peers := a.Sessions()
 	maps.DeleteFunc(peers, func(node string, sess *store.Session) bool {
 		return node == a.cfg.Name || !hasVote[node] || isStopping(sess)
 	})
@@ -120,7 +122,8 @@ func (a *Agent) livePeers() map[string]*store.Session {
 
 // isMajority reports whether more than half of the voters match.
 func isMajority(hasVoteByMember map[string]bool, matches func(node string) bool) bool {
-	voters, matching := 0, 0
+	voters := 0
+	matching := 0
 	for node, hasVote := range hasVoteByMember {
 		if !hasVote {
 			continue

@@ -43,7 +43,8 @@ func (l *attemptLog) setOutput(output []byte, most int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.taken {
-		l.output, l.outputCut = bytes.Clone(output[:min(len(output), most)]), len(output) > most
+		l.output = bytes.Clone(output[:min(len(output), most)])
+		l.outputCut = len(output) > most
 	}
 }
 
@@ -75,7 +76,8 @@ func (r *progressReports) takeInterimLogs(now int64) (batch []*raftfsm.Command) 
 		batch = append(batch, &raftfsm.Command{Now: now, Body: &raftfsm.Command_ReportProgress{ReportProgress: body}})
 		size += len(at.ID) + len(log.Text) + len(log.Output)
 	}
-	if attempts = slices.DeleteFunc(attempts, hasEnded); len(attempts) > 0 {
+	attempts = slices.DeleteFunc(attempts, hasEnded)
+	if len(attempts) > 0 {
 		r.mu.Lock()
 		r.logging = append(attempts, r.logging...)
 		r.mu.Unlock()

@@ -21,7 +21,8 @@ func interruptedInARow(x *store.Execution) (count int) {
 		if a.Reason != store.Reason_REASON_SHUTDOWN && a.Status != store.Status_STATUS_LOST {
 			break
 		}
-		if count++; i == 0 {
+		count++
+		if i == 0 {
 			count += int(x.Elided) // the history lacks these, between its first two attempts
 		}
 	}

@@ -82,7 +82,8 @@ func (h *logHandler) WithGroup(name string) slog.Handler {
 // and returns a handler with further attributes or a group.
 func (h *logHandler) and(with func(slog.Handler) slog.Handler) slog.Handler {
 	out := *h
-	out.next, out.with = with(h.next), append(slices.Clip(h.with), with)
+	out.next = with(h.next)
+	out.with = append(slices.Clip(h.with), with)
 	if h.direct != nil {
 		out.direct = with(h.direct)
 	}

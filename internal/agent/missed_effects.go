@@ -59,9 +59,11 @@ func (a *Agent) readAssignments() (assigned []raftfsm.Assignment, ofPausedJobs [
 // compareAttempts compares the attempts that are assigned to this node with those that it runs. eff says
 // which assigned ones to start, give back or cancel. Both maps have the attempts' tokens by execution ID.
 func compareAttempts(assigned []raftfsm.Assignment, running map[string]uint64) (eff *raftfsm.Effects, noLongerAssigned map[string]uint64) {
-	eff, noLongerAssigned = &raftfsm.Effects{}, maps.Clone(running)
+	eff = &raftfsm.Effects{}
+	noLongerAssigned = maps.Clone(running)
 	for _, as := range assigned {
-		x, id := as.Execution, store.JoinID(as.Job, as.Exec)
+		x := as.Execution
+		id := store.JoinID(as.Job, as.Exec)
 		if runsAlready := running[id] == x.Token; runsAlready {
 			delete(noLongerAssigned, id)
 		} else {

@@ -25,7 +25,8 @@ type majority struct {
 func (m *majority) count(lane uint32) {
 	switch {
 	case m.lead == 0:
-		m.lane, m.lead = lane, 1
+		m.lane = lane
+		m.lead = 1
 	case m.lane == lane:
 		m.lead = min(m.lead+1, splitMin) // so that the next crowd soon takes over
 	default:

@@ -26,8 +26,10 @@ func (p *progress) set(done, total int64) (mustQueue bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	alreadyQueued := p.awaitsCommit
-	p.newest.Done, p.newest.Total = done, total
-	p.everReported, p.awaitsCommit = true, true
+	p.newest.Done = done
+	p.newest.Total = total
+	p.everReported = true
+	p.awaitsCommit = true
 	return !alreadyQueued
 }
 
@@ -66,7 +68,8 @@ func (p *progress) takeNew(now int64) *store.Progress {
 // new. The caller holds p.mu.
 func (p *progress) takeLocked(now int64) *store.Progress {
 	if p.awaitsCommit {
-		p.newest.At, p.awaitsCommit = now, false
+		p.newest.At = now
+		p.awaitsCommit = false
 	}
 	return &store.Progress{Done: p.newest.Done, Total: p.newest.Total, At: p.newest.At}
 }

@@ -22,7 +22,8 @@ func releaseOf(info *debug.BuildInfo, checksum func() string) string {
 	if info == nil {
 		return checksum()
 	}
-	name, modified := strings.TrimPrefix(info.Main.Version, "(devel)"), false
+	name := strings.TrimPrefix(info.Main.Version, "(devel)")
+	modified := false
 	for _, setting := range info.Settings {
 		switch {
 		case setting.Key == "vcs.revision" && name == "":

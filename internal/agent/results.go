@@ -74,7 +74,8 @@ func newResults(a *Agent) *results {
 func (r *results) report(res dispatch.Result) {
 	job, exec, _ := store.SplitID(res.ID)
 	verdict := r.a.Judge(res)
-	res.Started, res.Ended = r.wallTime(res.Started), r.wallTime(res.Ended)
+	res.Started = r.wallTime(res.Started)
+	res.Ended = r.wallTime(res.Ended)
 	if res.Outcome == dispatch.HandedBack {
 		r.handBack(job, exec, res)
 		return
@@ -105,7 +106,9 @@ func (r *results) handBack(job, exec string, res dispatch.Result) {
 		Job: job, Execution: exec, Token: res.Token, Started: !res.NotStarted, Reason: res.Error, StartedAt: nanos(res.Started),
 	}
 	if back.Started && r.a.node.Level() >= raftfsm.Level4 { // older members do not know these fields
-		back.Output, back.Truncated, back.Log = res.Output, res.Truncated, takeLog(res)
+		back.Output = res.Output
+		back.Truncated = res.Truncated
+		back.Log = takeLog(res)
 	}
 	if back.Started {
 		r.warnIfInterruptedOften(job, exec, res)
@@ -164,7 +167,8 @@ func finishCommand(job, exec string, res dispatch.Result, now time.Time) *raftfs
 	}
 	out.RetryAt = nanos(ended.Add(delay))
 	if until := state.sleepUntil.Load(); until != 0 && res.Snooze {
-		out.Sleep, out.RetryAt = true, until
+		out.Sleep = true
+		out.RetryAt = until
 	}
 	return out
 }
@@ -250,11 +254,13 @@ func (r *results) nextBatch() []*raftfsm.Command {
 	batch := r.queue[:n:n]
 	r.queue = r.queue[n:]
 	if len(r.passing) > 0 {
-		batch, r.passing = append(r.passing, batch...), nil
+		batch = append(r.passing, batch...)
+		r.passing = nil
 	}
 	r.pending = len(batch) // taken, but not committed yet: flush waits for them, too
 	if n == 0 {
-		r.queue, r.crowd = nil, majority{}
+		r.queue = nil
+		r.crowd = majority{}
 	}
 	if n == 0 && len(r.deferred) == 0 {
 		for _, ch := range r.flushWaiters {

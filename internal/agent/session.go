@@ -60,7 +60,8 @@ func (a *Agent) endOrRetryOldAttempts(ctx context.Context) error {
 		if res.Count > 0 {
 			a.log.Info("chronos: recovered attempts of an earlier process", "count", res.Count)
 		}
-		if cursor = res.Cursor; cursor == "" {
+		cursor = res.Cursor
+		if cursor == "" {
 			return nil
 		}
 	}

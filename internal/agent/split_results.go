@@ -62,7 +62,8 @@ func splitByJob(batch []*raftfsm.Command) [][]*raftfsm.Command {
 		resultsOf[c.GetFinish().Job]++
 	}
 	// Jobs that are adjacent in the batch stay together, because they share pages of the store.
-	partOf, planned := make(map[string]int, len(resultsOf)), 0
+	partOf := make(map[string]int, len(resultsOf))
+	planned := 0
 	for _, c := range batch {
 		job := c.GetFinish().Job
 		part, seen := partOf[job]

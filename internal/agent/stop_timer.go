@@ -39,7 +39,8 @@ type StopTimer struct {
 func (t *StopTimer) BeginRun() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.began, t.closeCalled = time.Time{}, false
+	t.began = time.Time{}
+	t.closeCalled = false
 	t.forced, t.force = context.WithCancel(context.Background())
 }
 

@@ -50,7 +50,8 @@ func (a *Agent) judge(state *attemptState, res dispatch.Result) Verdict {
 		back := &raftfsm.HandBack{Job: job, Execution: exec, Token: res.Token, Started: true}
 		return Verdict{Final: a.forecast(&raftfsm.Command{Body: &raftfsm.Command_HandBack{HandBack: back}}).Fails}
 	}
-	res.Started, res.Ended = a.results.wallTime(res.Started), a.results.wallTime(res.Ended)
+	res.Started = a.results.wallTime(res.Started)
+	res.Ended = a.results.wallTime(res.Ended)
 	finish := finishCommand(job, exec, res, a.cfg.Now())
 	if a.node.Level() >= raftfsm.Level6 { // older members do not know the field
 		finish.Retry = &store.Retry{MaxAttempts: state.retry.GetMaxAttempts(), MaxElapsed: state.retry.GetMaxElapsed()}

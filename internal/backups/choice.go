@@ -63,7 +63,7 @@ func (c *Choice) Newest() ([]File, error) {
 // Before returns the backups that contain no change from t or later, newest first, or ErrNoBackup. It leaves out the
 // backups that were already set aside at t, because the scheduler did not have their state then.
 func (c *Choice) Before(ctx context.Context, t time.Time) ([]File, error) {
-	files := slices.DeleteFunc(slices.Clone(c.All), func(f File) bool { return !f.Time.Before(t) || f.SetAside && f.setAsideAt.Before(t) })
+	files := slices.DeleteFunc(slices.Clone(c.All), func(f File) bool { return !f.Time.Before(t) || (f.SetAside && f.setAsideAt.Before(t)) })
 	for ; len(files) > 0; files = files[1:] {
 		head, err := headOf(ctx, c.store, files[0]) // the name has the time at which its writer began, in whole seconds
 		if IsDamage(err) {                          // the restore reports it, and tries the next

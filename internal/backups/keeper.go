@@ -348,7 +348,7 @@ func (k *Keeper) read(ctx context.Context, list lister) (view, error) {
 // doubts reports whether this process has found a file damaged, or has written it and not read it back.
 func (k *Keeper) doubts(f File) bool {
 	readBack, own := k.written[f.Name]
-	return f.Name == k.damaged || own && !readBack
+	return f.Name == k.damaged || (own && !readBack)
 }
 
 // noteFiles updates the status from a look.

@@ -333,7 +333,8 @@ func (l *Lock) clearOthers(ctx context.Context) {
 	if l.currentStanding() != owner {
 		return
 	}
-	self, all := l.holder(), l.seen
+	self := l.holder()
+	all := l.seen
 	l.seen = nil
 	for h, files := range all {
 		f := all.newest(h)

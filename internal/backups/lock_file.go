@@ -26,7 +26,7 @@ type backupMark struct{ rank, index uint64 }
 func (f File) mark() backupMark { return backupMark{f.rank(), f.index} }
 
 func (m backupMark) isAfter(other backupMark) bool {
-	return m.rank > other.rank || m.rank == other.rank && m.index > other.index
+	return m.rank > other.rank || (m.rank == other.rank && m.index > other.index)
 }
 
 // A holder identifies a node of a scheduler by two hashes. They stay the same after a restart with the same directory.

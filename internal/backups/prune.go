@@ -32,7 +32,8 @@ func (k *Keeper) prune(ctx context.Context, files []File) {
 func (k *Keeper) surplus(files []File, now time.Time) (out []File) {
 	undisputed := !k.writesFrom.IsZero() && now.Sub(k.writesFrom) > probation
 	mayBeCopy := now.Sub(k.restoredAt) <= probation // the original may have restarted, and has yet to object
-	kept, replacedAt := 0, now
+	kept := 0
+	replacedAt := now
 	for i, f := range files {
 		if i > 0 && files[i-1].since != f.since && now.Sub(files[i-1].Time) > probation {
 			undisputed = true // another writer followed long ago, and no earlier writer has objected
@@ -44,7 +45,8 @@ func (k *Keeper) surplus(files []File, now time.Time) (out []File) {
 			isOld = wholeDays(now.Sub(f.setAsideAt)) >= max(k.KeepDays, 1)
 		case !isTwin && !k.doubts(f):
 			isOld = isOld && !k.isMilestone(f.Time, replacedAt, now)
-			kept, replacedAt = kept+1, f.Time
+			kept++
+			replacedAt = f.Time
 		}
 		_, own := k.written[f.Name]
 		mayRemove := own || (undisputed && !mayBeCopy)
@@ -63,7 +65,8 @@ func wholeDays(d time.Duration) int { return int(d / day) }
 // were the newest at a full hour of the last day, or at a midnight (UTC) of the last KeepDays days. It adds one more hour
 // and one more day, so that each moment of these periods has a backup before it.
 func (k *Keeper) isMilestone(from, until, now time.Time) bool {
-	hour, midnight := until.Truncate(time.Hour), until.Truncate(day)
+	hour := until.Truncate(time.Hour)
+	midnight := until.Truncate(day)
 	isHourly := hour.After(from) && now.Sub(hour) < day+time.Hour
 	isDaily := midnight.After(from) && wholeDays(now.Sub(midnight)) <= k.KeepDays
 	return k.KeepDays > 0 && (isHourly || isDaily)

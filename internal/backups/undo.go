@@ -64,7 +64,7 @@ func parseUndoNames(names []string) (undos []undo) {
 
 // covers reports whether an undo sets a file aside: the file was already in the store, and came after the restored backup.
 func (u undo) covers(f File) bool {
-	isNewer := f.rank() > u.toRank || f.rank() == u.toRank && f.index != u.toIndex
+	isNewer := f.rank() > u.toRank || (f.rank() == u.toRank && f.index != u.toIndex)
 	return isNewer && f.rank() <= u.fromRank && !f.Time.After(u.fromTime)
 }
 
@@ -79,7 +79,8 @@ func setAside(files []File, undos []undo) {
 		below = u.toRank
 		for i, f := range files {
 			if u.covers(f) {
-				files[i].SetAside, files[i].setAsideAt = true, u.time
+				files[i].SetAside = true
+				files[i].setAsideAt = u.time
 			}
 		}
 	}

@@ -74,7 +74,8 @@ func (k *Keeper) write(ctx context.Context, f File, content *store.Snapshot, v v
 		k.writesFrom = began
 	}
 	k.mu.Lock()
-	k.status.Newest, k.savedAt = f, began
+	k.status.Newest = f
+	k.savedAt = began
 	k.mu.Unlock()
 	k.Lock.setStanding(owner)
 	k.Logger.Debug("chronos: wrote a backup", "name", f.Name, "duration", time.Since(began))

@@ -44,7 +44,8 @@ func firstDenied(dir string) (path string, found bool) {
 		case err != nil && at == dir:
 			return filepath.SkipAll // deniedParent finds out why
 		case err != nil || denied(at, d.IsDir()):
-			path, found = at, true
+			path = at
+			found = true
 			return filepath.SkipAll
 		case d.IsDir() && d.Name() == quarantineName:
 			return filepath.SkipDir

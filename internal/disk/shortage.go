@@ -25,9 +25,11 @@ type ShortageError struct {
 }
 
 func (e *ShortageError) Error() string {
-	what, remedy := "out of inodes", "delete files on that volume (df -i)"
+	what := "out of inodes"
+	remedy := "delete files on that volume (df -i)"
 	if LacksDescriptors(e.cause) {
-		what, remedy = "out of file descriptors", "close some, or raise the limit (ulimit -n)"
+		what = "out of file descriptors"
+		remedy = "close some, or raise the limit (ulimit -n)"
 	}
 	return fmt.Sprintf("%s: cannot create files in %q: %v; %s, and writes continue", what, e.dir, e.cause, remedy)
 }
@@ -94,7 +96,8 @@ func isShortage(err error) bool { return LacksDescriptors(err) || IsFull(err) }
 
 // noteShortage records and logs that a shortage holds, or with nil that it does not. It returns err.
 func (g *Guard) noteShortage(err error) error {
-	if g.short = err != nil; g.short {
+	g.short = err != nil
+	if g.short {
 		g.shortageLog.Error(g.log, "chronos: cannot create files; refusing writes until that is possible again", "path", g.dir, "error", err)
 	} else {
 		g.shortageLog.End(g.log, "chronos: files can be created again; accepting writes", "path", g.dir)

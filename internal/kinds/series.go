@@ -91,7 +91,9 @@ func Summarize(r *store.Reader, p Present) (sum Summary, err error) {
 			add(sum.Day.Activity, a)
 		}
 	})
-	sum.Week.To, sum.Day.From, sum.Day.To = first*int64(store.ByMinute), first*int64(store.ByMinute), sum.Hour.To
+	sum.Week.To = first * int64(store.ByMinute)
+	sum.Day.From = first * int64(store.ByMinute)
+	sum.Day.To = sum.Hour.To
 	return sum, err
 }
 

@@ -76,8 +76,10 @@ func (c *Condition) holds(level slog.Level) (count int, mustLog bool) {
 	if alreadyLogged || tooShort || flapping {
 		return 0, false
 	}
-	count, c.count = c.count, 0
-	c.logged, c.level = true, level
+	count = c.count
+	c.count = 0
+	c.logged = true
+	c.level = level
 	return count, true
 }
 
@@ -85,8 +87,12 @@ func (c *Condition) holds(level slog.Level) (count int, mustLog bool) {
 // message with the problem's duration. It uses the level of the beginning, but at most Info.
 func (c *Condition) End(log *slog.Logger, message string, args ...any) {
 	c.mu.Lock()
-	now, since, logged, level := time.Now(), c.since, c.logged, min(c.level, slog.LevelInfo)
-	c.since, c.logged = time.Time{}, false
+	now := time.Now()
+	since := c.since
+	logged := c.logged
+	level := min(c.level, slog.LevelInfo)
+	c.since = time.Time{}
+	c.logged = false
 	if logged {
 		c.ended = now
 	}
@@ -108,7 +114,9 @@ func (c *Condition) Holds() bool {
 func (c *Condition) Forget() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.since, c.logged, c.count = time.Time{}, false, 0
+	c.since = time.Time{}
+	c.logged = false
+	c.count = 0
 }
 
 // Retried takes the outcome of each try of an operation. It logs message once when the tries begin

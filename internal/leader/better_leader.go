@@ -30,7 +30,8 @@ func (l *leader) yieldToBetterLeader() {
 			return
 		}
 		node, skew := l.Node.VoterWithBetterClock()
-		if wrongClock++; node == "" {
+		wrongClock++
+		if node == "" {
 			wrongClock = 0
 		}
 		if wrongClock >= skewChecks && l.Node.TransferLeadershipTo(node) == nil {

@@ -34,7 +34,8 @@ func (l *leader) expireLeases(sessions map[string]*store.Session) {
 		if err != nil {
 			return
 		}
-		l.expired.unrecovered, l.expired.term = unrecovered, term
+		l.expired.unrecovered = unrecovered
+		l.expired.term = term
 	}
 	for node, sess := range sessions {
 		if node != l.Name {
@@ -93,7 +94,8 @@ func (l *leader) detectLostLease(node string, sess *store.Session, term uint64) 
 // expiredNodesWithAttempts finds nodes whose session has ended, and whose attempts are not recovered yet:
 // an earlier leader has left them. It returns their incarnations.
 func (l *leader) expiredNodesWithAttempts(sessions map[string]*store.Session) (map[string]uint64, error) {
-	out, ended := map[string]uint64{}, 0
+	out := map[string]uint64{}
+	ended := 0
 	for _, sess := range sessions {
 		if sess.Expired {
 			ended++

@@ -147,7 +147,8 @@ func (l *leader) inSteps(step func(after string) *raftfsm.Command) error {
 		if err != nil {
 			return err
 		}
-		if after = res.Cursor; after == "" || res.Code != raftfsm.Code_CODE_OK {
+		after = res.Cursor
+		if after == "" || res.Code != raftfsm.Code_CODE_OK {
 			return nil
 		}
 	}

@@ -175,7 +175,8 @@ func (s *suspect) isDead(leader string, hasVoteByMember map[string]bool, now tim
 	if !s.lastReached.IsZero() && now.Sub(s.lastReached) < refusalPeriod {
 		return false
 	}
-	voterCount, refusedVoters := 0, map[string]bool{}
+	voterCount := 0
+	refusedVoters := map[string]bool{}
 	for member, hasVote := range hasVoteByMember {
 		if !hasVote {
 			continue

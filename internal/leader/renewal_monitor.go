@@ -164,7 +164,8 @@ func (m *renewalMonitor) historyOf(node string) *silenceHistory {
 // noteDeposed notes that a former leader fell silent and was replaced. That does not raise its count
 // of silences, because a much shorter silence is enough to cause an election.
 func (h *silenceHistory) noteDeposed(now time.Time) {
-	h.lastSilence, h.renewingSince = now, time.Time{}
+	h.lastSilence = now
+	h.renewingSince = time.Time{}
 }
 
 // note records whether a node is silent (misses lease renewals) at this check. It counts the silences that
@@ -193,7 +194,8 @@ func (h *silenceHistory) isSilentOrOnProbation(now time.Time, unschedulable bool
 
 // wasSilentAtLastCheck reports whether a node was found silent, and has not been seen to renew since.
 func (h *silenceHistory) wasSilentAtLastCheck() bool {
-	wasEverSilent, renewsAgain := !h.lastSilence.IsZero(), !h.renewingSince.IsZero()
+	wasEverSilent := !h.lastSilence.IsZero()
+	renewsAgain := !h.renewingSince.IsZero()
 	return wasEverSilent && !renewsAgain
 }
 

@@ -10,7 +10,8 @@ import (
 // endRests commits an empty command when a node has rested after failures, unless the log has reached that time.
 // The state machine has no clock, and gives that node queued executions only with the next entry.
 func (l *leader) endRests(sessions map[string]*store.Session) {
-	logTime, now := l.Node.Store().Applied().GetLogTime(), l.Now().UnixNano()
+	logTime := l.Node.Store().Applied().GetLogTime()
+	now := l.Now().UnixNano()
 	for _, sess := range sessions {
 		for _, f := range sess.Failing {
 			if logTime < f.RestsUntil && f.RestsUntil <= now {

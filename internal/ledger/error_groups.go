@@ -37,7 +37,7 @@ func hasPattern(x *store.Execution, pattern string) bool {
 	if strings.Contains(pattern, nameWildcard) {
 		return fitsTemplate(own, pattern)
 	}
-	return own == pattern || hasDigit(own) && patternWithoutPorts(x.Error) == pattern
+	return own == pattern || (hasDigit(own) && patternWithoutPorts(x.Error) == pattern)
 }
 
 // PatternToSelect converts a user's text, which is a pattern or an error message, to a value for

@@ -35,7 +35,8 @@ func termsOf(pattern string) (terms []term) {
 		var t term
 		t.gap, t.text, rest = nextWord(rest)
 		if end := endOfQuote(t.gap, rest); end > 0 {
-			t.text, rest = t.text+rest[:end], rest[end:]
+			t.text += rest[:end]
+			rest = rest[end:]
 		}
 		if n := len(terms) - 1; n >= 0 && t.continues(terms[n]) {
 			terms[n].text += t.gap + t.text

@@ -63,7 +63,11 @@ func EventsFromStart() *EventReader { return &EventReader{fromStart: true} }
 func EventsAfter(p Position) *EventReader { return &EventReader{At: p} }
 
 // Pass notes that the caller has seen the next event elsewhere.
-func (f *EventReader) Pass(p Position) { f.At, f.startFound, f.inGap = p, true, false }
+func (f *EventReader) Pass(p Position) {
+	f.At = p
+	f.startFound = true
+	f.inGap = false
+}
 
 // pageEvents is the most events that one page reads. Like pageBytes, it keeps views of the store short, because
 // Close waits for them.
@@ -83,7 +87,8 @@ func (f *EventReader) Page(r *store.Reader) (page []Event, more bool, err error)
 	} else if batch != nil && batchStart+uint64(batch.Count) > from { // the next event is within this batch
 		from = batchStart
 	}
-	eventsRead, bytesRead := 0, 0
+	eventsRead := 0
+	bytesRead := 0
 	err = r.Events(from, func(batchStart uint64, batch *store.Events) (bool, error) {
 		events, err := store.EventList(batch)
 		if err != nil {
@@ -97,7 +102,8 @@ func (f *EventReader) Page(r *store.Reader) (page []Event, more bool, err error)
 			if number <= f.At.Number { // the reader has had it
 				continue
 			}
-			if more = eventsRead >= pageEvents || bytesRead >= pageBytes; more {
+			more = eventsRead >= pageEvents || bytesRead >= pageBytes
+			if more {
 				return false, nil // the page is full: stop the scan
 			}
 			size, err := f.addEvent(r, &page, Position{Number: number, Check: batch.Check}, &events[i])
@@ -230,8 +236,14 @@ func executionAtEvent(current *store.Execution, event *store.Event) *store.Execu
 // the attempts that had ended by then, and no output or progress.
 func rewind(x *store.Execution, ev *store.Event) *store.Execution {
 	was := proto.CloneOf(x)
-	was.Status, was.Attempts, was.Wait = ev.Status, ev.Attempts, store.Wait_WAIT_NONE
-	was.History, was.Output, was.Truncated, was.Error, was.Progress = nil, nil, false, "", nil
+	was.Status = ev.Status
+	was.Attempts = ev.Attempts
+	was.Wait = store.Wait_WAIT_NONE
+	was.History = nil
+	was.Output = nil
+	was.Truncated = false
+	was.Error = ""
+	was.Progress = nil
 	ended := ev.Attempts
 	if ev.Kind == uint8(raftfsm.ExecutionAssigned) {
 		ended-- // the assigned attempt was still to run
@@ -242,13 +254,15 @@ func rewind(x *store.Execution, ev *store.Event) *store.Execution {
 			was.Error = a.Error
 		}
 		if a.Number == ev.Attempts {
-			was.Node, was.Token = a.Node, a.Token
+			was.Node = a.Node
+			was.Token = a.Token
 		}
 	}
 	was.Sleeping = ev.Kind == uint8(raftfsm.ExecutionRetrying) &&
 		slices.ContainsFunc(was.History, func(a *store.Attempt) bool { return a.Number == ev.Attempts && a.SleepUntil != 0 })
 	if ev.Status == store.Status_STATUS_PENDING {
-		was.EndedAt, was.Reason = 0, store.Reason_REASON_NONE
+		was.EndedAt = 0
+		was.Reason = store.Reason_REASON_NONE
 	} else {
 		was.EndedAt = ev.At
 	}

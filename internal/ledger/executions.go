@@ -64,7 +64,8 @@ const denseShare = 8
 // list. Then it turns to the query index, where it has to pass the entries of other jobs instead.
 func ofJobWhileDense(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	return func(yield func(Row, error) bool) {
-		list, sparse := newJobList(s, q), false
+		list := newJobList(s, q)
+		sparse := false
 		page := func(r *store.Reader) (rows []Row, more bool, err error) {
 			rows, more, err = list.page(r)
 			sparse = more && list.read == PageSize && len(rows) < PageSize/denseShare
@@ -76,7 +77,8 @@ func ofJobWhileDense(ctx context.Context, s Source, q Query) iter.Seq2[Row, erro
 			}
 		}
 		if sparse {
-			q.After, q.AfterDue = store.JoinID(q.Job, list.beforeKey), list.lastDue
+			q.After = store.JoinID(q.Job, list.beforeKey)
+			q.AfterDue = list.lastDue
 			fromIndex(ctx, s, q)(yield)
 		}
 	}
@@ -104,18 +106,22 @@ func newJobList(s Source, q Query) *jobList {
 
 // page reads the next page, with at most Query.Limit rows.
 func (l *jobList) page(r *store.Reader) (rows []Row, more bool, err error) {
-	bytes, now := 0, l.Now()
+	bytes := 0
+	now := l.Now()
 	missingFinder := MissingFinder{Reader: r} // explains why no node can run a waiting execution
 	l.read = 0
 	err = r.ExecutionsReverse(l.Job, l.beforeKey, func(exec string, x *store.Execution) (bool, error) {
 		if x.Due < l.Due.From {
 			return false, nil
 		}
-		if more = l.read == PageSize || bytes >= pageBytes || l.Limit > 0 && len(rows) == l.Limit; more {
+		more = l.read == PageSize || bytes >= pageBytes || (l.Limit > 0 && len(rows) == l.Limit)
+		if more {
 			return false, nil
 		}
-		l.read, bytes = l.read+1, bytes+len(x.Output)
-		l.beforeKey, l.lastDue = exec, x.Due
+		l.read++
+		bytes += len(x.Output)
+		l.beforeKey = exec
+		l.lastDue = x.Due
 		if selected, err := l.selectsRecord(r, l.Job, exec, x, now); !selected {
 			return err == nil, err
 		}
@@ -217,7 +223,8 @@ func (m *merge) round(ctx context.Context, s Source, q *Query, yield func(Row, e
 		if !yield(cursor.current, nil) {
 			return false
 		}
-		q.After, q.AfterDue = cursor.current.ID, cursor.current.Due
+		q.After = cursor.current.ID
+		q.AfterDue = cursor.current.Due
 		var row Row
 		var ok bool
 		row, err, ok = cursor.next()
@@ -241,7 +248,8 @@ func (m *merge) covers(row *Row) bool { return m.end == nil || row.before(m.end)
 // cursors begin after that list's last execution, q.After.
 func (m *merge) open(ctx context.Context, s Source, q Query) error {
 	ofJob := q
-	ofJob.After, ofJob.Limit = "", 1 // keeps only one execution of each job in memory
+	ofJob.After = ""
+	ofJob.Limit = 1 // keeps only one execution of each job in memory
 	if q.After != "" {
 		ofJob.Due.To = min(q.Due.To, q.AfterDue) // other executions may share AfterDue
 	}
@@ -291,7 +299,8 @@ func jobs(ctx context.Context, s Source, q Query) iter.Seq2[string, error] {
 	return Pages(ctx, s, func(r *store.Reader) (ids []string, more bool, err error) {
 		read := 0
 		err = r.Jobs(from, func(id string, decode func() (*store.Job, error)) (bool, error) {
-			if more = read == PageSize; more {
+			more = read == PageSize
+			if more {
 				return false, nil
 			}
 			read++

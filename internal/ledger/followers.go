@@ -29,8 +29,9 @@ func FollowingJobs(r *store.Reader, id, after string, limit int) (jobs []string,
 		if follower <= after { // this also skips repetitions: an edited job has several rules
 			return true, nil
 		}
-		if rule := f.Follow; rule.GetJob() == id || rule.GetJob() == "" && !slices.ContainsFunc(rule.GetLabels(), lacks) {
-			jobs, after = append(jobs, follower), follower
+		if rule := f.Follow; rule.GetJob() == id || (rule.GetJob() == "" && !slices.ContainsFunc(rule.GetLabels(), lacks)) {
+			jobs = append(jobs, follower)
+			after = follower
 		}
 		return len(jobs) < limit, nil
 	})

@@ -44,7 +44,8 @@ func fromIndex(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 			if !yield(row, err) || err != nil {
 				return
 			}
-			q.After, q.AfterDue = row.ID, row.Due
+			q.After = row.ID
+			q.AfterDue = row.Due
 		}
 		if list.incomplete {
 			withoutIndex(ctx, s, q)(yield)
@@ -86,7 +87,9 @@ func (l *indexList) page(r *store.Reader) (rows []Row, more bool, err error) {
 		if !selected {
 			continue
 		}
-		if rows, l.left = append(rows, row), l.left-1; l.left == 0 {
+		rows = append(rows, row)
+		l.left--
+		if l.left == 0 {
 			return rows, false, nil
 		}
 	}
@@ -103,7 +106,9 @@ type indexPage struct {
 
 // rowOf returns the row of an entry, and whether the query selects it.
 func (p *indexPage) rowOf(entry store.IndexEntry) (row Row, selected bool, err error) {
-	r, job, exec := p.missingFinder.Reader, entry.Position.Job(), entry.Position.Exec()
+	r := p.missingFinder.Reader
+	job := entry.Position.Job()
+	exec := entry.Position.Exec()
 	if selected, err := p.labels.matches(r, job); err != nil || !selected {
 		return row, false, err
 	}
@@ -115,7 +120,8 @@ func (p *indexPage) rowOf(entry store.IndexEntry) (row Row, selected bool, err e
 	if err != nil {
 		return row, false, err
 	}
-	p.read, p.bytes = p.read+1, p.bytes+len(x.Output)
+	p.read++
+	p.bytes += len(x.Output)
 	if selected, err := p.selectsRecord(r, job, exec, x, p.now); !selected {
 		return row, false, err
 	}
@@ -212,7 +218,8 @@ func (u *union) below(p store.Position) (store.IndexEntry, bool, error) {
 		if err != nil {
 			return entry, false, err
 		}
-		if first.entry = entry; ok {
+		first.entry = entry
+		if ok {
 			u.heads.Fix(0)
 		} else {
 			u.heads.Pop()

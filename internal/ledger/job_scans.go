@@ -23,7 +23,8 @@ type JobSearch struct {
 
 // IDs lists the IDs of the selected jobs. The list begins after the ID after.
 func (q JobSearch) IDs(ctx context.Context, s Source, after string) iter.Seq2[string, error] {
-	wanted, labels := []byte(strings.ToLower(q.Text)), map[string]string{}
+	wanted := []byte(strings.ToLower(q.Text))
+	labels := map[string]string{}
 	var both []byte
 	return jobsWhere(ctx, s, after, func(h *store.JobHead) bool {
 		if q.Labels != nil {
@@ -61,7 +62,8 @@ func jobsWhere(ctx context.Context, s Source, after string, wanted func(*store.J
 		err = r.JobHeadsFrom(from, func(h *store.JobHead) (bool, error) {
 			read++
 			if read > headsPerPage || len(ids) == PageSize {
-				from, more = string(h.ID), true
+				from = string(h.ID)
+				more = true
 			} else if !h.Deleted && wanted(h) {
 				ids = append(ids, string(h.ID))
 			}

@@ -26,7 +26,8 @@ type blocker struct {
 // the execution waits behind an earlier one of its job, or was skipped because of one, it names what that
 // earlier one needs.
 func (f *MissingFinder) Of(job string, x *store.Execution) (string, error) {
-	waitsForNode, waitsForTriggerTime := x.Wait == store.Wait_WAIT_ROOM, x.Wait == store.Wait_WAIT_TRIGGER
+	waitsForNode := x.Wait == store.Wait_WAIT_ROOM
+	waitsForTriggerTime := x.Wait == store.Wait_WAIT_TRIGGER
 	isGrouped := x.Group != "" || x.InPlainGroup
 	// The earlier execution of the group needs the same handler and labels as x.
 	waitsInGroup := isGrouped && (x.Wait == store.Wait_WAIT_TURN || x.Wait == store.Wait_WAIT_GROUP)
@@ -35,7 +36,7 @@ func (f *MissingFinder) Of(job string, x *store.Execution) (string, error) {
 	}
 	waitsForEarlier := x.Wait == store.Wait_WAIT_OVERLAP || x.Wait == store.Wait_WAIT_TURN
 	skippedForEarlier := x.Status == store.Status_STATUS_SKIPPED && x.Reason == store.Reason_REASON_OVERLAP
-	if !waitsForEarlier && !skippedForEarlier || x.Group != "" {
+	if (!waitsForEarlier && !skippedForEarlier) || x.Group != "" {
 		return "", nil
 	}
 	earlier, err := f.blockerOf(job)

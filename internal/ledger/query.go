@@ -108,7 +108,7 @@ func (q *Query) selectsError(x *store.Execution) bool {
 
 // selectsRecord reports whether the query selects an execution, apart from its job.
 func (q *Query) selectsRecord(r *store.Reader, job, exec string, x *store.Execution, now time.Time) (bool, error) {
-	endMatches := q.Ended == store.Always || x.Status != store.Status_STATUS_PENDING && q.Ended.Has(x.EndedAt)
+	endMatches := q.Ended == store.Always || (x.Status != store.Status_STATUS_PENDING && q.Ended.Has(x.EndedAt))
 	groupMatches := q.Group == "" || x.Group == q.Group
 	originMatches := q.Origin == nil || x.Origin == *q.Origin
 	restMatches := q.Due.Has(x.Due) && endMatches && groupMatches && originMatches &&

@@ -73,7 +73,8 @@ func (l *Log) logEnded(now time.Time, c *raftfsm.Change) {
 // logFailure logs the failure of an execution. After the first few of a job it only counts them,
 // for a summary (summarizeFailures). A first panic is always logged, because its stack helps.
 func (l *Log) logFailure(now time.Time, c *raftfsm.Change, level slog.Level, message string) {
-	x, failures := c.Execution, l.failuresOf(now, c.Job)
+	x := c.Execution
+	failures := l.failuresOf(now, c.Job)
 	if failures == nil {
 		failures = &jobFailures{} // too many jobs fail to track this one, so each failure counts as its first
 	}
@@ -85,7 +86,8 @@ func (l *Log) logFailure(now time.Time, c *raftfsm.Change, level slog.Level, mes
 		return
 	}
 	failures.loggedSingly++
-	failures.lastLineAt, failures.loggedAsFailing = now, true
+	failures.lastLineAt = now
+	failures.loggedAsFailing = true
 	args := []any{"job", c.Job, "execution", store.JoinID(c.Job, c.Exec), "attempts", int(x.Attempts), "error", failures.error}
 	if x.Reason != store.Reason_REASON_NONE {
 		args = append(args, "reason", reasonName(x.Reason))
@@ -100,10 +102,13 @@ func (l *Log) logFailure(now time.Time, c *raftfsm.Change, level slog.Level, mes
 // addFailure counts a failed execution. After a quiet period, the job's failures get their own lines again.
 func (s *jobFailures) addFailure(now time.Time, c *raftfsm.Change) {
 	if wasQuiet := now.Sub(s.lastFailureAt) >= summaryEvery && s.unlogged == 0; wasQuiet {
-		s.loggedSingly, s.stackLogged = 0, false
+		s.loggedSingly = 0
+		s.stackLogged = false
 	}
 	s.failuresInRow++
-	s.lastFailureAt, s.exec, s.error = now, c.Exec, errorOf(c.Execution)
+	s.lastFailureAt = now
+	s.exec = c.Exec
+	s.error = errorOf(c.Execution)
 }
 
 // logPanic logs the stack of an attempt that has panicked and will be retried; other retries are not
@@ -114,10 +119,11 @@ func (l *Log) logPanic(now time.Time, c *raftfsm.Change) {
 	}
 	failures := l.failuresOf(now, c.Job)
 	tooManyJobsFail := failures == nil
-	if tooManyJobsFail || failures.stackLogged && now.Sub(failures.lastFailureAt) < summaryEvery {
+	if tooManyJobsFail || (failures.stackLogged && now.Sub(failures.lastFailureAt) < summaryEvery) {
 		return
 	}
-	failures.stackLogged, failures.lastFailureAt = true, now
+	failures.stackLogged = true
+	failures.lastFailureAt = now
 	l.write(now, slog.LevelWarn, "chronos: handler panicked; trying again", oneEvent, "job", c.Job, "execution", store.JoinID(c.Job, c.Exec),
 		"attempt", int(c.Execution.Attempts), "error", errorOf(c.Execution), "stack", stackOf(c.Execution))
 }
@@ -133,7 +139,8 @@ func (l *Log) logRecovery(now time.Time, job string) {
 		l.write(now, slog.LevelInfo, "chronos: job succeeds again", oneEvent, "job", job, "failures", failures.failuresInRow, "duration", now.Sub(failures.since).Round(time.Millisecond))
 		failures.unlogged = max(0, failures.unlogged-failures.failuresInRow) // this line has counted them
 	}
-	failures.failuresInRow, failures.loggedAsFailing = 0, false
+	failures.failuresInRow = 0
+	failures.loggedAsFailing = false
 	l.scheduleSummaries(failures.lastFailureAt.Add(summaryEvery)) // to forget the job if it does not fail again
 }
 
@@ -146,7 +153,9 @@ func (l *Log) summarizeFailures(now time.Time, flush bool) {
 		case failures.unlogged > 0 && (flush || !now.Before(due)):
 			l.write(now, slog.LevelWarn, "chronos: job keeps failing", failures.unlogged, "job", job, "count", failures.unlogged,
 				"execution", store.JoinID(job, failures.exec), "error", failures.error)
-			failures.unlogged, failures.lastLineAt, failures.loggedAsFailing = 0, now, failures.failuresInRow > 0
+			failures.unlogged = 0
+			failures.lastLineAt = now
+			failures.loggedAsFailing = failures.failuresInRow > 0
 			l.scheduleSummaries(now.Add(summaryEvery))
 		case failures.unlogged > 0: // too early for the summary
 			l.scheduleSummaries(due)

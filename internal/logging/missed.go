@@ -52,7 +52,8 @@ func (l *Log) logIfLate(now time.Time, c *raftfsm.Change) {
 	}
 	entry := l.addToOutage(now, c.Job, x.Due, x.Due)
 	l.outage.late++
-	entry.runsLate, entry.priority = true, x.Priority
+	entry.runsLate = true
+	entry.priority = x.Priority
 	l.write(now, slog.LevelInfo, "chronos: running late; the due time was missed", oneEvent, "job", c.Job, "execution", store.JoinID(c.Job, c.Exec),
 		"due", time.Unix(0, x.Due).UTC(), "late", time.Duration(c.At-x.Due).Round(time.Millisecond), "policy", policyOf(c.Definition))
 }
@@ -89,7 +90,9 @@ func (l *Log) addToOutage(now time.Time, job string, firstDue, lastDue int64) *m
 	if summary.began.IsZero() { // the first miss of this outage
 		*summary = outage{began: now, firstDue: firstDue, lastDue: lastDue, notRun: map[store.Reason]uint64{}, jobs: map[string]*missedJob{}}
 	}
-	summary.lastAddedAt, summary.firstDue, summary.lastDue = now, min(summary.firstDue, firstDue), max(summary.lastDue, lastDue)
+	summary.lastAddedAt = now
+	summary.firstDue = min(summary.firstDue, firstDue)
+	summary.lastDue = max(summary.lastDue, lastDue)
 	l.scheduleSummaries(now.Add(outageQuietPeriod))
 	entry := summary.jobs[job]
 	if entry == nil {
@@ -113,7 +116,8 @@ func (l *Log) summarizeOutage(now time.Time, flush bool) {
 		l.scheduleSummaries(due)
 		return
 	}
-	total, level := uint64(summary.late), slog.LevelInfo
+	total := uint64(summary.late)
+	level := slog.LevelInfo
 	for _, n := range summary.notRun {
 		total += n
 	}

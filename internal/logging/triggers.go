@@ -32,7 +32,8 @@ func (l *Log) adviseAtCreation(now time.Time, c *raftfsm.Change) {
 	if !l.mayAdvise(c) {
 		return
 	}
-	x, def := c.Execution, c.Definition
+	x := c.Execution
+	def := c.Definition
 	retry := l.retries[c.Job]
 	waitsForKey := x.Wait == store.Wait_WAIT_KEY && !retry.sleeps
 	waits := x.Wait == store.Wait_WAIT_TURN || x.Wait == store.Wait_WAIT_OVERLAP || waitsForKey

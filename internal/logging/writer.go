@@ -37,7 +37,8 @@ func (l *Log) write(now time.Time, level slog.Level, message string, count int, 
 		l.lineLimits[message] = limit
 	}
 	if now.Sub(limit.minuteStart) >= time.Minute && limit.leftOut == 0 { // with events left out, their summary resets the limit
-		limit.minuteStart, limit.lines = now, 0
+		limit.minuteStart = now
+		limit.lines = 0
 	}
 	limit.lines++
 	accepted := limit.lines <= linesPerMinuteMax
@@ -70,7 +71,9 @@ func (l *Log) summarizeLeftOut(now time.Time, flush bool) {
 		if l.thisNodeWrites {
 			l.writer.add(record(now, limit.level, "chronos: left out events to keep the log short", []any{"event", message, "count", limit.leftOut}))
 		}
-		limit.minuteStart, limit.lines, limit.leftOut = now, 0, 0
+		limit.minuteStart = now
+		limit.lines = 0
+		limit.leftOut = 0
 	}
 }
 
@@ -116,7 +119,8 @@ func (w *writer) run() {
 	for range w.wake {
 		for {
 			w.mu.Lock()
-			lines, closing := slices.Clone(w.lines), w.closing
+			lines := slices.Clone(w.lines)
+			closing := w.closing
 			w.lines = w.lines[:0]
 			w.mu.Unlock()
 			if len(lines) == 0 && closing {

@@ -107,7 +107,8 @@ func (c *Chooser) Choose(ctx context.Context) (out Choice, err error) {
 	for _, f := range byJob {
 		out.Unrepaired += f.Count
 	}
-	failing, overdue := c.preferred[failingJobs], c.preferred[overdueJobs]
+	failing := c.preferred[failingJobs]
+	overdue := c.preferred[overdueJobs]
 	if c.limit > 0 {
 		refresh(ctx, append(slices.Clone(c.preferred), c.others)...)
 	} else {
@@ -120,7 +121,8 @@ func (c *Chooser) Choose(ctx context.Context) (out Choice, err error) {
 		return out, nil
 	}
 	var lists [][]string
-	preferred, more := 0, false
+	preferred := 0
+	more := false
 	for _, s := range c.preferred {
 		lists = append(lists, s.found.ids)
 		preferred += s.found.count
@@ -206,7 +208,8 @@ func first(jobs iter.Seq2[chronos.Job, error], limit int) (out found, err error)
 
 // mostUrgent searches the jobs that have conditions[condition], and returns the first c.limit by compareRanks.
 func (c *Chooser) mostUrgent(ctx context.Context, condition int) (out found, err error) {
-	limit, byJob := max(c.limit, 0), *c.failures.Load()
+	limit := max(c.limit, 0)
+	byJob := *c.failures.Load()
 	out.byKind = jobsByKind{}
 	var best []ranked
 	cut := func() {

@@ -50,7 +50,8 @@ func joinKinds(survey backlog.Survey, failing, overdue jobsByKind) workByKind {
 		hasOverdue: overdue != nil,
 	}
 	for _, name := range slices.Sorted(maps.Keys(survey.Kinds)) {
-		k, into := survey.Kinds[name], w.named(name)
+		k := survey.Kinds[name]
+		into := w.named(name)
 		for cause, part := range k.Backlog {
 			into.Backlog.Add(cause, part)
 		}

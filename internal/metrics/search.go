@@ -84,7 +84,9 @@ func (s *search[T]) poll() {
 
 func (s *search[T]) take(r result[T]) {
 	took := r.ended.Sub(r.began)
-	s.running, s.slow, s.restTo = nil, took > quickSearch, r.ended.Add(restFactor*took)
+	s.running = nil
+	s.slow = took > quickSearch
+	s.restTo = r.ended.Add(restFactor * took)
 	if r.err == nil {
 		s.found = r.found
 	}

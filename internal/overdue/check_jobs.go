@@ -38,7 +38,8 @@ func hasSucceedWithin(rec *store.Job) bool {
 // may see the job change meanwhile. The job is then queued to be read again.
 func (m *Monitor) check(job string) error {
 	m.mu.Lock()
-	m.jobBeingRead, m.changedDuringRead = job, false
+	m.jobBeingRead = job
+	m.changedDuringRead = false
 	m.mu.Unlock()
 	var rec *store.Job
 	var state *store.Schedule
@@ -112,7 +113,8 @@ func (m *Monitor) update(job string, rec *store.Job, state *store.Schedule) *wat
 		watched = &watchedJob{id: job, reportedDeadline: before, reportedBeforeRestart: before, loggedDeadline: m.loggedBeforeRestart[job], heapIndex: notInHeap}
 		m.jobs[job] = watched
 	}
-	watched.version, watched.deadline = rec.Version, raftfsm.SucceedBy(rec.Definition, state)
+	watched.version = rec.Version
+	watched.deadline = raftfsm.SucceedBy(rec.Definition, state)
 	inHeap := watched.heapIndex >= 0
 	switch {
 	case watched.deadline == 0 && inHeap:
@@ -151,7 +153,8 @@ func (m *Monitor) readAllIfNeeded() error {
 	}
 	m.hasReadAll = true
 	// The scan has copied the alerts of the previous process into m.jobs, so these maps can be freed.
-	m.reportedBeforeRestart, m.loggedBeforeRestart = nil, nil
+	m.reportedBeforeRestart = nil
+	m.loggedBeforeRestart = nil
 	return nil
 }
 

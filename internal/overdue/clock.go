@@ -25,7 +25,8 @@ type wallClock struct {
 // they count as overdue. It detects a jump by comparing how far the wall clock and the monotonic clock
 // have moved since the last call. A jump back is only noted in c.jumpedBack.
 func (c *wallClock) isSteady() bool {
-	monotonic, wallNanos := time.Now(), c.now().UnixNano()
+	monotonic := time.Now()
+	wallNanos := c.now().UnixNano()
 	mayBeginGrace := monotonic.Sub(c.graceEnds) >= clockGrace // or a clock that keeps jumping would silence all alerts
 	switch jump := time.Duration(wallNanos-c.lastWallNanos) - monotonic.Sub(c.lastMonotonic); {
 	case c.lastMonotonic.IsZero(): // no earlier reading to compare with
@@ -34,7 +35,8 @@ func (c *wallClock) isSteady() bool {
 	case jump <= -jumpMin:
 		c.jumpedBack = true
 	}
-	c.lastWallNanos, c.lastMonotonic = wallNanos, monotonic
+	c.lastWallNanos = wallNanos
+	c.lastMonotonic = monotonic
 	return !monotonic.Before(c.graceEnds)
 }
 

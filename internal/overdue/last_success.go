@@ -31,7 +31,8 @@ func (m *Monitor) scheduleIgnoringFutureSuccess(r *store.Reader, job string) (*s
 	if countFrom == 0 { // the history has no usable time
 		countFrom = m.substituteSuccessTime(now)
 	}
-	state.LastSuccess, state.SucceedFrom = countFrom, min(state.SucceedFrom, countFrom)
+	state.LastSuccess = countFrom
+	state.SucceedFrom = min(state.SucceedFrom, countFrom)
 	return state, err
 }
 
@@ -60,7 +61,8 @@ func withoutSuccessSince(r *store.Reader, job string, latestPlausible int64) (si
 func (m *Monitor) substituteSuccessTime(now int64) int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	isFirstCall, clockWasSetBack := m.substituteSuccess == 0, m.substituteSuccess > now
+	isFirstCall := m.substituteSuccess == 0
+	clockWasSetBack := m.substituteSuccess > now
 	if isFirstCall || clockWasSetBack {
 		m.substituteSuccess = now
 	}

@@ -20,8 +20,9 @@ func (m *Monitor) logOverdue(w *watchedJob) {
 	if missedDeadline == previous {
 		return
 	}
-	writes := m.cfg.Leads() || m.cfg.Contact != nil && !m.cfg.Contact().Alive
-	w.loggedDeadline, m.loggedListChanged = missedDeadline, true
+	writes := m.cfg.Leads() || (m.cfg.Contact != nil && !m.cfg.Contact().Alive)
+	w.loggedDeadline = missedDeadline
+	m.loggedListChanged = true
 	switch {
 	case missedDeadline == 0:
 		lasted := time.Since(time.Unix(0, previous)).Round(time.Second)

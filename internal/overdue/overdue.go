@@ -106,7 +106,8 @@ func New(cfg Config) *Monitor {
 // Start starts the Monitor. The node must have applied what was committed before: otherwise jobs
 // are reported whose success it has not seen yet.
 func (m *Monitor) Start() {
-	m.reportedBeforeRestart, m.loggedBeforeRestart = m.loadReportedOverdue(reportedFile), m.loadReportedOverdue(loggedFile)
+	m.reportedBeforeRestart = m.loadReportedOverdue(reportedFile)
+	m.loggedBeforeRestart = m.loadReportedOverdue(loggedFile)
 	m.clock.isSteady()
 	m.done.Go(m.run)
 }
@@ -135,7 +136,9 @@ func (m *Monitor) Observe(eff *raftfsm.Effects) {
 	defer m.mu.Unlock()
 	wake := false
 	if eff.Restored || eff.Loaded { // a snapshot or a backup has replaced all jobs
-		m.mustReadAll, m.changedDuringRead, wake = true, true, true
+		m.mustReadAll = true
+		m.changedDuringRead = true
+		wake = true
 	}
 	for i := range eff.Changes {
 		c := &eff.Changes[i]
@@ -173,7 +176,8 @@ func (m *Monitor) mustReadAgain(c *raftfsm.Change) bool {
 		// A success ends an alert. Otherwise it only postpones the deadline, which is checked when it passes.
 		return m.overdue[c.Job]
 	}
-	hadTimeLimit, hasTimeLimit := m.jobs[c.Job] != nil, c.Limited
+	hadTimeLimit := m.jobs[c.Job] != nil
+	hasTimeLimit := c.Limited
 	return hadTimeLimit || hasTimeLimit
 }
 

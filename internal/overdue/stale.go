@@ -51,7 +51,7 @@ func (s *staleness) isTrusted(contact Contact, lease time.Duration) bool {
 	// The wait starts over if the node may have been current in between, unnoticed.
 	leaderAnsweredSince := contact.Last.After(s.since)
 	behindAllAlong := hasLeader && now.Sub(s.lastSeenStale) <= lease/2 // the last call, a moment ago, found it stale, too
-	if s.since.IsZero() || leaderAnsweredSince && !behindAllAlong {
+	if s.since.IsZero() || (leaderAnsweredSince && !behindAllAlong) {
 		s.since = now
 	}
 	s.lastSeenStale = now

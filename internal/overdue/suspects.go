@@ -10,7 +10,8 @@ func (m *Monitor) Suspects() (overdue, unsure []string, known bool) {
 	if !m.hasReadAll || m.mustReadAll {
 		return nil, nil, false
 	}
-	now, toRead := m.cfg.Now().UnixNano(), maps.Clone(m.toReread)
+	now := m.cfg.Now().UnixNano()
+	toRead := maps.Clone(m.toReread)
 	if m.jobBeingRead != "" {
 		toRead[m.jobBeingRead] = true
 	}
@@ -18,7 +19,8 @@ func (m *Monitor) Suspects() (overdue, unsure []string, known bool) {
 	deadlines := m.deadlines.All()
 	for next := []int{0}; len(next) > 0; next = next[1:] {
 		if i := next[0]; i < len(deadlines) && deadlines[i].deadline < now {
-			toRead[deadlines[i].id], next = true, append(next, 2*i+1, 2*i+2)
+			toRead[deadlines[i].id] = true
+			next = append(next, 2*i+1, 2*i+2)
 		}
 	}
 	for job := range m.overdue {

@@ -52,7 +52,8 @@ func (c *conn) setLink(w way, cut bool, delay time.Duration) {
 	defer c.mu.Unlock()
 	for _, l := range c.streams {
 		if l.way == w {
-			l.cut, l.delay = cut, delay
+			l.cut = cut
+			l.delay = delay
 		}
 	}
 	c.changed.Broadcast()
@@ -153,7 +154,8 @@ func (e *end) Read(b []byte) (int, error) {
 func (e *end) readChunk(b []byte) int {
 	first := &e.in.chunks[0]
 	n := copy(b, first.b)
-	if first.b = first.b[n:]; len(first.b) == 0 {
+	first.b = first.b[n:]
+	if len(first.b) == 0 {
 		e.in.chunks = e.in.chunks[1:]
 	}
 	if e.in.size >= window {

@@ -64,7 +64,8 @@ func (n *Network) Dialer(from string) func(ctx context.Context, to string) (net.
 			return nil, err
 		}
 		n.mu.Lock()
-		l, dead := n.listeners[to], n.dead[from]
+		l := n.listeners[to]
+		dead := n.dead[from]
 		n.mu.Unlock()
 		if dead {
 			return nil, errDead
@@ -91,7 +92,9 @@ func (n *Network) Dialer(from string) func(ctx context.Context, to string) (net.
 func (n *Network) awaitRoundTrip(ctx context.Context, from, to string) error {
 	for {
 		n.mu.Lock()
-		there, back, isolated := n.links[way{from, to}], n.links[way{to, from}], n.isolated[from] || n.isolated[to]
+		there := n.links[way{from, to}]
+		back := n.links[way{to, from}]
+		isolated := n.isolated[from] || n.isolated[to]
 		roundTrip := there.lag() + back.lag()
 		var mended chan struct{} // stays nil unless a direction is cut
 		for _, s := range []*linkState{there, back} {
@@ -137,7 +140,8 @@ func (n *Network) connect(from, to string) *conn {
 	c := newConn(n, from, to)
 	for _, l := range c.streams {
 		if s := n.links[l.way]; s != nil {
-			l.cut, l.delay = s.cut, s.delay
+			l.cut = s.cut
+			l.delay = s.delay
 		}
 	}
 	if n.conns == nil {

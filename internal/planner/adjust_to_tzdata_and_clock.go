@@ -51,7 +51,8 @@ func (p *Planner) adjustDueTimes(ctx context.Context) {
 		p.tryCorrectJobsOfFastNode(ctx, jobsChangedByFastClock, &todo)
 		wait := every
 		if todo.retrySoon {
-			wait, todo.retrySoon = adjustRetry, false
+			wait = adjustRetry
+			todo.retrySoon = false
 		}
 		if !p.clock.waitForChange(ctx, wait) {
 			return
@@ -148,8 +149,10 @@ func (p *Planner) correctInBatches(ctx context.Context, setBack *clockSetBack) (
 		if err != nil {
 			return 0, false, err
 		}
-		moved, again = moved+n, again || stale
-		if from = next; from == "" {
+		moved += n
+		again = again || stale
+		from = next
+		if from == "" {
 			return moved, again, nil
 		}
 		if !sleep(ctx, time.Millisecond) { // leaves time to start the jobs that are due

@@ -48,9 +48,14 @@ const (
 func (a *agenda) reset() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.unread, a.until, a.added, a.lineup = store.DueEntry{At: minTime}, minTime, nil, lineup{}
+	a.unread = store.DueEntry{At: minTime}
+	a.until = minTime
+	a.added = nil
+	a.lineup = lineup{}
 	a.resets++
-	a.putAside, a.whyUnplannable, a.jobByRejectedEntry = map[string]revisit{}, map[string]string{}, map[string]string{}
+	a.putAside = map[string]revisit{}
+	a.whyUnplannable = map[string]string{}
+	a.jobByRejectedEntry = map[string]string{}
 }
 
 // entryKey returns the map key for a piece of due work that the planner has to look at again later. A
@@ -72,7 +77,8 @@ func (a *agenda) observe(eff *raftfsm.Effects, now int64) (wake bool) {
 	for _, added := range eff.DueEntries {
 		at := added.Entry.At
 		if at <= a.until {
-			a.added, wake = append(a.added, added), true
+			a.added = append(a.added, added)
+			wake = true
 			continue
 		}
 		a.skipped = min(a.skipped, at)
@@ -96,7 +102,8 @@ func (a *agenda) observe(eff *raftfsm.Effects, now int64) (wake bool) {
 		}
 	}
 	if eff.More { // a Barrier, an empty command, lets the state machine continue
-		a.machineHasWorkLeft, wake = true, true
+		a.machineHasWorkLeft = true
+		wake = true
 	}
 	return wake
 }
@@ -116,7 +123,8 @@ func (a *agenda) bringBack(job string, now int64) bool {
 func (a *agenda) takeAdded() (added []raftfsm.DueEntry) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	added, a.added = a.added, nil
+	added = a.added
+	a.added = nil
 	return added
 }
 
@@ -141,7 +149,8 @@ type readPosition struct {
 func (a *agenda) startRead(until int64) (_ readPosition, needed bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.until, a.skipped = until, noneKnown
+	a.until = until
+	a.skipped = noneKnown
 	return readPosition{a.unread, until, a.resets}, a.unread.At <= until
 }
 
@@ -164,13 +173,16 @@ func (a *agenda) take(now int64, limit int) (tasks []task, machineHasWorkLeft bo
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	lined := a.lineup.take(now, limit)
-	tasks, seen := lined[:0], make(map[store.DueEntry]bool, len(lined))
+	tasks = lined[:0]
+	seen := make(map[store.DueEntry]bool, len(lined))
 	for _, t := range lined {
 		if !seen[t.DueEntry] && a.endWait(t.DueEntry, now) {
-			tasks, seen[t.DueEntry] = append(tasks, t), true
+			tasks = append(tasks, t)
+			seen[t.DueEntry] = true
 		}
 	}
-	machineHasWorkLeft, a.machineHasWorkLeft = a.machineHasWorkLeft, false
+	machineHasWorkLeft = a.machineHasWorkLeft
+	a.machineHasWorkLeft = false
 	return tasks, machineHasWorkLeft
 }
 

@@ -35,7 +35,9 @@ func (a *attendance) sign(now int64, excused time.Duration) {
 	if clockSetBack := now < a.outageEnd; absent > misfireAfter || unable || clockSetBack {
 		a.outageEnd = now
 	}
-	a.last, a.lastSeen, a.excused = now, time.Now(), excused
+	a.last = now
+	a.lastSeen = time.Now()
+	a.excused = excused
 }
 
 // notePass notes whether a pass, which began at the given time, was able to start all jobs.

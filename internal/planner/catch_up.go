@@ -88,7 +88,8 @@ func catchUp(fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition
 		m.spanLimit = oneSpanPerReason
 	}
 	policy := newLateRunPolicy(sched, def, st, t)
-	due, hasPassed := st.NextDue, true
+	due := st.NextDue
+	hasPassed := true
 	for handled := 0; hasPassed && handled < missedPerFireMax && len(fire.Runs) < runsPerFireMax; handled++ {
 		next, nextHasPassed := nextAndWhetherPassed(sched, due, t.now)
 		start := startOf(sched, fire.Job, due, next)
@@ -101,10 +102,12 @@ func catchUp(fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition
 		default:
 			m.lastAlreadyRecorded = due
 		}
-		due, hasPassed = next, nextHasPassed
+		due = next
+		hasPassed = nextHasPassed
 	}
 	m.finish()
-	fire.NextDue, fire.CatchingUp = due, hasPassed
+	fire.NextDue = due
+	fire.CatchingUp = hasPassed
 }
 
 // lateRunPolicy decides which missed due times of a job still run.
@@ -138,13 +141,14 @@ func newLateRunPolicy(sched *schedule.Schedule, def *store.Definition, st *store
 // later one has passed. The latest runs unless an outage has missed it. For the others the misfire policy
 // decides, with some exceptions if the schedule was edited while the job was overdue.
 func (p *lateRunPolicy) decide(due, start int64, isLatest bool) (run bool, reasonIfNot store.Reason) {
-	wasEdited, isFirst := p.sched.HasFormer(), due == p.st.NextDue && !p.st.CatchingUp
-	onlyWaited := start > p.outageEnd || isFirst && !p.missed(start)
+	wasEdited := p.sched.HasFormer()
+	isFirst := due == p.st.NextDue && !p.st.CatchingUp
+	onlyWaited := start > p.outageEnd || (isFirst && !p.missed(start))
 	switch {
 	case wasEdited && !p.sched.Counts(time.Unix(0, due)):
 		return false, store.Reason_REASON_EDIT
 	case p.sched.PassedAtMove(due) && start < p.now-misfireAfter: // the move has missed it, so the misfire policy decides without an outage
-	case wasEdited && (isFirst && !isLate(p.st, p.now) || p.sched.Is(schedule.KindAt)): // a fixed date runs however late it is
+	case wasEdited && ((isFirst && !isLate(p.st, p.now)) || p.sched.Is(schedule.KindAt)): // a fixed date runs however late it is
 		return true, store.Reason_REASON_NONE
 	case onlyWaited && isLatest:
 		return true, store.Reason_REASON_NONE

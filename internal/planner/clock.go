@@ -234,8 +234,10 @@ func (c *clock) wake() {
 func (c *clock) takeChanges() (setBack *clockSetBack, jobs map[string]bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	setBack, jobs = c.pendingSetBack, c.jobsChangedByFastClock
-	c.pendingSetBack, c.jobsChangedByFastClock = nil, map[string]bool{}
+	setBack = c.pendingSetBack
+	jobs = c.jobsChangedByFastClock
+	c.pendingSetBack = nil
+	c.jobsChangedByFastClock = map[string]bool{}
 	return setBack, jobs
 }
 

@@ -26,7 +26,9 @@ func (c *jobCorrector) correctMissedRecords(rewindTo, nextDue int64) (out []*raf
 	}
 	for part := range slices.Chunk(corrections, correctionsPerFireMax) {
 		fire := emptyFire(c.id, c.job, c.st)
-		fire.ExpectDue, fire.NextDue, fire.Spans = nextDue, nextDue, part
+		fire.ExpectDue = nextDue
+		fire.NextDue = nextDue
+		fire.Spans = part
 		out = append(out, c.command(fire))
 	}
 	return out
@@ -64,11 +66,13 @@ func spanOfDueTimes(sched *schedule.Schedule, first, until int64, except map[int
 	span := &raftfsm.Span{From: first, To: first}
 	for due := first; due != 0 && due <= until; due = nextAfter(sched, due) {
 		if span.Count == recountMax { // too many to count: More marks Count as a lower bound
-			span.More, span.To = true, until
+			span.More = true
+			span.To = until
 			break
 		}
 		if due == first || !except[due] {
-			span.Count, span.To = span.Count+1, due
+			span.Count++
+			span.To = due
 		}
 	}
 	return span

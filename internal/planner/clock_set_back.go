@@ -86,7 +86,8 @@ func (c *jobCorrector) rewindSchedule(rewindTo int64) (out []*raftfsm.Command) {
 // rewindFixedDelay is for a job that is due a fixed delay after each run ends. If the last run ended while
 // the clock was fast, the job would wait too long. The commands make it due at most one delay from now.
 func (c *jobCorrector) rewindFixedDelay(setBackBy int64) []*raftfsm.Command {
-	def, st := c.job.Definition, c.st
+	def := c.job.Definition
+	st := c.st
 	if hasRunInProgress := store.Unfinished(st) > st.WaitingTriggers; hasRunInProgress && st.NextDue == 0 {
 		return nil // its end sets the due time
 	}

@@ -75,7 +75,8 @@ func waitsBegunAfter(r *store.Reader, after int64, fn func(e store.DueEntry, beg
 // end are its times by the clock that ran ahead. The end moves back as far as the clock did, but lies
 // between now and one whole wait from now.
 func (b *clockSetBack) correctWaitEnd(start, end, now int64) int64 {
-	corrected, wholeWait := max(end-b.amount, now), max(end-start, 0)
+	corrected := max(end-b.amount, now)
+	wholeWait := max(end-start, 0)
 	return min(corrected, now+wholeWait)
 }
 
@@ -111,7 +112,8 @@ func (c *clock) setCorrectedDeadlines(corrected map[store.DueEntry]int64, search
 			corrected[deadline] = min(at, previous)
 		}
 	}
-	c.correctedDeadlines, c.searchAgain = corrected, searchAgain
+	c.correctedDeadlines = corrected
+	c.searchAgain = searchAgain
 }
 
 // takePassedDeadlines removes and returns the start deadlines whose corrected time has passed, such as 12:05
@@ -131,7 +133,8 @@ func (c *clock) takePassedDeadlines(now int64) (passed []store.DueEntry, searchA
 // checkCorrectedDeadlines returns the commands that end executions which have not started by their corrected
 // deadline: 12:05, say, where a fast clock has stored 13:05.
 func (p *Planner) checkCorrectedDeadlines() (out []*raftfsm.Command) {
-	now, acceptsEarlyExpiry := p.now(), p.machineAcceptsEarlyExpiry()
+	now := p.now()
+	acceptsEarlyExpiry := p.machineAcceptsEarlyExpiry()
 	passed, searchAgain := p.clock.takePassedDeadlines(now)
 	for _, stored := range passed {
 		commandTime := now

@@ -14,7 +14,8 @@ import (
 // Example: an hourly job misses 1:00 and 2:00, and is then changed to "at 1:30 and 2:00". The result is
 // due at 1:00 and 2:00. Only 2:00, which both schedules have, may still run.
 func scheduleAcrossEdits(r *store.Reader, schedules *schedule.Cache, id string, stored StoredJob, now int64) (*schedule.Schedule, error) {
-	job, due := stored.Job, stored.Due()
+	job := stored.Job
+	due := stored.Due()
 	sched, err := scheduleAfterMoves(r, schedules, id, stored, now)
 	editedSinceDue := due <= job.UpdatedAt && job.UpdatedAt <= now
 	if err != nil || !editedSinceDue || job.Definition.FixedDelay > 0 {

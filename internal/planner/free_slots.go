@@ -50,7 +50,8 @@ func (c *slotCheck) ask(all bool, jobs []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.edited = append(c.edited, jobs...)
-	if c.all = c.all || all || len(c.edited) > editedJobsMax; c.all {
+	c.all = c.all || all || len(c.edited) > editedJobsMax
+	if c.all {
 		c.edited = nil
 	}
 	select {
@@ -63,7 +64,10 @@ func (c *slotCheck) ask(all bool, jobs []string) {
 func (c *slotCheck) take() (all bool, jobs []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	all, jobs, c.all, c.edited = c.all, c.edited, false, nil
+	all = c.all
+	jobs = c.edited
+	c.all = false
+	c.edited = nil
 	return all, jobs
 }
 

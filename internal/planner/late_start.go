@@ -61,7 +61,8 @@ func (p *Planner) readyCommand(r *store.Reader, e task, t present) *raftfsm.Read
 		return ready
 	}
 	def := stored.Job.Definition
-	if ready.Missed = p.whyNotMadeUp(e.Job, def, x.Due, t.now); r.Applied().GetLevel() < raftfsm.Level5 {
+	ready.Missed = p.whyNotMadeUp(e.Job, def, x.Due, t.now)
+	if r.Applied().GetLevel() < raftfsm.Level5 {
 		ready.Missed = store.Reason_REASON_NONE
 	}
 	if at := t.makeUpAt(def, x.Due, e.At, stored.Due()); ready.Missed == store.Reason_REASON_NONE && at > t.now {

@@ -60,7 +60,7 @@ func (l *lineup) add(t task, from int64) {
 	i, found := slices.BinarySearchFunc(l.queues, t.rank, func(n *rankQueue, r rank) int { return n.rank.compare(r) })
 	if !found {
 		n := &rankQueue{rank: t.rank}
-		n.pages.Less = func(a, b *page) bool { return a.first < b.first || a.first == b.first && a.number < b.number }
+		n.pages.Less = func(a, b *page) bool { return a.first < b.first || (a.first == b.first && a.number < b.number) }
 		l.queues = slices.Insert(l.queues, i, n)
 	}
 	l.queues[i].add(t.DueEntry, from)
@@ -89,7 +89,8 @@ func (p *page) add(e store.DueEntry, from int64) {
 // take removes the first task.
 func (p *page) take() (e store.DueEntry) {
 	e.At = p.first + p.takeNumber()
-	e.Kind, p.data = store.DueKind(p.data[0]), p.data[1:]
+	e.Kind = store.DueKind(p.data[0])
+	p.data = p.data[1:]
 	e.Job = p.takeText()
 	e.Exec = p.takeText()
 	if len(p.data) > 0 {

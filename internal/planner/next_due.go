@@ -56,7 +56,8 @@ func (f *firstDueFinder) firstDue(view func(func(*store.Reader) error) error) (a
 	var first store.DueEntry
 	err := view(func(r *store.Reader) error {
 		return r.DueFrom(from, func(e store.DueEntry) (bool, error) {
-			first, ok = e, true
+			first = e
+			ok = true
 			return false, nil
 		})
 	})

@@ -48,8 +48,10 @@ func (j *janitor) lastOldEvent(cutoff int64) (through uint64, err error) {
 		if err != nil {
 			return err
 		}
-		applied, read := r.Applied(), 0
-		newestNumber, countLimit := applied.Events, maxEventsKept(applied)
+		applied := r.Applied()
+		read := 0
+		newestNumber := applied.Events
+		countLimit := maxEventsKept(applied)
 		return r.Events(removed.GetNumber()+1, func(first uint64, rec *store.Events) (bool, error) {
 			// One record has several events, and is removed as a whole. So its last event decides.
 			last := first + uint64(rec.Count) - 1

@@ -22,7 +22,7 @@ func (p *Planner) pass(ctx context.Context) error {
 	}
 	took := p.now() - began
 	handedOver := ctx.Err() != nil && took <= misfireAfter
-	p.attendance.notePass(began, (err == nil && took <= stalledAfter || handedOver) && !p.diskFull)
+	p.attendance.notePass(began, ((err == nil && took <= stalledAfter) || handedOver) && !p.diskFull)
 	return err
 }
 

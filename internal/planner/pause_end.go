@@ -13,7 +13,8 @@ import (
 // A pause whose end has come was over at that time, however late this is. The next due time may then have
 // passed, and the misfire policy applies to it.
 func (d *DueTimes) Resume(job string, stored StoredJob, now time.Time) (*raftfsm.Resume, error) {
-	st, def := stored.State, stored.Job.Definition
+	st := stored.State
+	def := stored.Job.Definition
 	nextDueAtPause := st.PausedDue
 	lastPaused := now
 	endHasCome := st.PauseUntil != 0 && st.PauseUntil <= now.UnixNano()

@@ -94,7 +94,8 @@ func (p *Planner) Observe(eff *raftfsm.Effects) {
 
 // replacesState reports whether a batch has replaced the whole state.
 func replacesState(eff *raftfsm.Effects) bool {
-	snapshotInstalled, backupRestored := eff.Restored, eff.Loaded
+	snapshotInstalled := eff.Restored
+	backupRestored := eff.Loaded
 	return snapshotInstalled || backupRestored
 }
 
@@ -171,7 +172,8 @@ func sleep(ctx context.Context, d time.Duration) bool {
 // the planner notices when somebody sets the wall clock.
 func (p *Planner) idleTime() time.Duration {
 	wakeAt := p.agenda.wakeAt(int64(p.cfg.LookAhead))
-	now, longest := p.now(), sleepMax
+	now := p.now()
+	longest := sleepMax
 	if p.cfg.SimulatedClock {
 		longest = sleepMaxSimulated
 	}

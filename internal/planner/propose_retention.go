@@ -117,14 +117,18 @@ func (j *janitor) run(ctx context.Context) {
 func (j *janitor) setRunning(on bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.running, j.news, j.expiredBefore, j.expiredKeys = on, news{}, minTime, ""
+	j.running = on
+	j.news = news{}
+	j.expiredBefore = minTime
+	j.expiredKeys = ""
 }
 
 // takeNews returns what has happened since its last call.
 func (j *janitor) takeNews() (taken news) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	taken, j.news = j.news, news{}
+	taken = j.news
+	j.news = news{}
 	return taken
 }
 

@@ -95,7 +95,8 @@ func (j *janitor) removeNamed(ctx context.Context, cutoff int64, list func(*stor
 		// A command removes only a few records if they have attachments, and the IDs that it does not reach waste
 		// room in the log. So the next command names about twice as many records as this command has handled.
 		done := int(results[0].Count)
-		ids, size = ids[done:], 2*done+1
+		ids = ids[done:]
+		size = 2*done + 1
 	}
 	return cmp.Or(err, ctx.Err())
 }
@@ -115,7 +116,8 @@ func withoutKept(r *store.Reader, ids []string) (_ []string, err error) {
 			var jobErr, stateErr error
 			job, jobErr = r.Job(jobID)
 			st, stateErr = r.Schedule(jobID)
-			read, err = jobID, cmp.Or(err, jobErr, stateErr)
+			read = jobID
+			err = cmp.Or(err, jobErr, stateErr)
 		}
 		isNewestSuccess := slices.Contains(st.GetNewestSuccesses(), exec)
 		keyMayExpire := st.GetEndedKeyedTriggers() > 0 // an idempotency key expires even if its record stays

@@ -290,7 +290,8 @@ func (d *DueTimes) wasDueAt(r *store.Reader, job string, at time.Time) (newestVe
 		if wasDue && previousLastedUntilDue {
 			return false, nil
 		}
-		newestVersion, wasDue = n, d.versionHasDueTime(job, v, at)
+		newestVersion = n
+		wasDue = d.versionHasDueTime(job, v, at)
 		return true, nil
 	})
 	return newestVersion, wasDue, err

@@ -44,7 +44,8 @@ func (p *Planner) readAhead(r *store.Reader, step readPosition, now int64) error
 		limit = readStepWhenDue
 	}
 	var tasks []task
-	ranks, next := ranker{schedules: p.cfg.Schedules}, store.DueEntry{At: noneKnown}
+	ranks := ranker{schedules: p.cfg.Schedules}
+	next := store.DueEntry{At: noneKnown}
 	err := r.DueFrom(step.from, func(e store.DueEntry) (bool, error) {
 		if e.At > step.until || len(tasks) == limit {
 			next = e

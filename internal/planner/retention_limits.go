@@ -42,7 +42,8 @@ func (j *janitor) pruneCommandIfNeeded(r *store.Reader, id string, job *store.Jo
 	limit := uint32(min(st.Rows+slackMin, 500)) // the lower it is, the more commands share a log entry
 	prune := &raftfsm.Prune{Job: id, Before: cutoff, Keep: maxRecords, Limit: limit}
 	if tooManyVersions {
-		prune.KeepVersions, prune.ReplacedBefore = maxVersions, versionsNeededFrom(st, now)
+		prune.KeepVersions = maxVersions
+		prune.ReplacedBefore = versionsNeededFrom(st, now)
 	}
 	return &raftfsm.Command{Now: now, Body: &raftfsm.Command_Prune{Prune: prune}}, nil
 }

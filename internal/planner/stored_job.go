@@ -42,7 +42,8 @@ func ReadStoredJob(r *store.Reader, job string) (out StoredJob, err error) {
 
 // StoredJobOf is ReadStoredJob for a job that exists, and whose two records the caller has read.
 func StoredJobOf(r *store.Reader, job string, rec *store.Job, st *store.Schedule) (out StoredJob, err error) {
-	out.Job, out.State = rec, noSchedule
+	out.Job = rec
+	out.State = noSchedule
 	if st == nil {
 		return out, nil
 	}
@@ -101,7 +102,8 @@ func (d *DueTimes) unrecordedSpan(maxCount uint64, job string, stored StoredJob,
 	}
 	span := &raftfsm.Span{From: first, To: first, Count: 1, Status: store.Status_STATUS_MISSED, Reason: why}
 	if stored.State.Paused {
-		span.Status, span.Reason = store.Status_STATUS_SKIPPED, store.Reason_REASON_PAUSED
+		span.Status = store.Status_STATUS_SKIPPED
+		span.Reason = store.Reason_REASON_PAUSED
 	}
 	def := stored.Job.Definition
 	if def.FixedDelay > 0 || def.Schedule == "" {
@@ -134,7 +136,8 @@ func (stored StoredJob) withoutRecorded(span *raftfsm.Span, sched *schedule.Sche
 	if len(stored.recorded) == 0 {
 		return span
 	}
-	first, last := int64(0), int64(0)
+	first := int64(0)
+	last := int64(0)
 	for at, more := time.Unix(0, span.From), true; more && at.UnixNano() <= span.To; at, more = sched.Next(at) {
 		due := at.UnixNano()
 		if stored.recorded[due] == mustNotRunAgain {
@@ -149,7 +152,8 @@ func (stored StoredJob) withoutRecorded(span *raftfsm.Span, sched *schedule.Sche
 	if first == 0 {
 		return nil
 	}
-	span.From, span.To = first, last
+	span.From = first
+	span.To = last
 	return span
 }
 

@@ -29,7 +29,8 @@ func (p *Planner) planFire(r *store.Reader, e task, t present) (*raftfsm.Fire, e
 	if err != nil || job == nil || job.Deleted {
 		return nil, err
 	}
-	due, now := st.NextDue, t.now
+	due := st.NextDue
+	now := t.now
 	if from := due - int64(p.cfg.LookAhead); from > now { // the clock was set back
 		p.agenda.revisitAt(e, from)
 		return nil, nil
@@ -56,7 +57,9 @@ func (p *Planner) planFire(r *store.Reader, e task, t present) (*raftfsm.Fire, e
 // fireBySchedule returns the Fire for a job whose next due time can be committed now. It returns nil if the
 // job has to wait for a backfill, which runs due times that a fast clock has wrongly recorded as missed.
 func (p *Planner) fireBySchedule(r *store.Reader, e task, job *store.Job, st *store.Schedule, t present) (*raftfsm.Fire, error) {
-	def, due, now := job.Definition, st.NextDue, t.now
+	def := job.Definition
+	due := st.NextDue
+	now := t.now
 	sched, err := scheduleAcrossEdits(r, p.cfg.Schedules, e.Job, StoredJob{Job: job, State: st}, now)
 	if err != nil {
 		if _, invalid := p.cfg.Schedules.Get(def.Schedule, e.Job); invalid != nil {
@@ -103,7 +106,9 @@ func omitRunEndedDuringRecall(r *store.Reader, fire *raftfsm.Fire, st *store.Sch
 // later ones up to now.
 func newFire(r *store.Reader, id string, job *store.Job, st *store.Schedule, sched *schedule.Schedule, t present) (fire *raftfsm.Fire, err error) {
 	fire = emptyFire(id, job, st)
-	fixedDelay, fixedDates := sched.Is(schedule.KindAfter), sched.Is(schedule.KindAt) // both run however late they are
+	// Both run however late they are.
+	fixedDelay := sched.Is(schedule.KindAfter)
+	fixedDates := sched.Is(schedule.KindAt)
 	editedWhileOverdue := sched.HasFormer()
 	switch {
 	case fixedDelay:
@@ -183,7 +188,8 @@ func countDue(sched *schedule.Schedule, first, until int64, limit uint64) (count
 		if count == limit {
 			return count, last, true
 		}
-		count, last = count+1, due
+		count++
+		last = due
 		t, ok := sched.Next(time.Unix(0, due))
 		if !ok {
 			break

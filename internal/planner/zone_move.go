@@ -210,7 +210,8 @@ func avoidOtherZones(r *store.Reader, fire *raftfsm.Fire, sched *schedule.Schedu
 // key.
 func avoidOtherZonesInSpan(r *store.Reader, job string, span *raftfsm.Span, sched *schedule.Schedule, st *store.Schedule) error {
 	from, err := dueWithFreeKey(r, job, span.From, sched, st)
-	span.From, span.To = from, max(from, span.To)
+	span.From = from
+	span.To = max(from, span.To)
 	return err
 }
 

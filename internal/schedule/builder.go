@@ -63,7 +63,8 @@ func (b Builder) With(change func(*Spec)) Builder {
 
 // withSpecs returns a copy with other specs, to be compiled again.
 func (b Builder) withSpecs(specs []Spec) Builder {
-	b.specs, b.memo = specs, new(compiled)
+	b.specs = specs
+	b.memo = new(compiled)
 	return b
 }
 
@@ -86,7 +87,8 @@ func (b Builder) source(i int) source {
 
 // withSources returns a copy in which change was applied to each rule and its source.
 func (b Builder) withSources(change func(*Spec, *source)) Builder {
-	specs, sources := slices.Clone(b.specs), make([]source, len(b.specs))
+	specs := slices.Clone(b.specs)
+	sources := make([]source, len(b.specs))
 	copy(sources, b.sources)
 	for i := range specs {
 		change(&specs[i], &sources[i])
@@ -182,7 +184,8 @@ func UnionBuilder(schedules ...Builder) Builder {
 	var sources []source
 	for _, b := range schedules {
 		for i, s := range b.specs {
-			specs, sources = append(specs, s), append(sources, b.source(i))
+			specs = append(specs, s)
+			sources = append(sources, b.source(i))
 		}
 		if err == nil {
 			err = b.err
@@ -207,7 +210,8 @@ func (b Builder) String() string {
 
 // In sets the time zone. It notes a warning if that replaces another zone.
 func (b Builder) In(loc *time.Location) Builder {
-	if b = b.checkZone(loc); b.err != nil || b.IsZero() {
+	b = b.checkZone(loc)
+	if b.err != nil || b.IsZero() {
 		return b
 	}
 	return b.withSources(func(spec *Spec, src *source) {
@@ -215,19 +219,22 @@ func (b Builder) In(loc *time.Location) Builder {
 		if was := cmp.Or(spec.Zone, "UTC"); wasChosen && was != loc.String() {
 			src.replacedZone = cmp.Or(src.replacedZone, was)
 		}
-		spec.Zone, src.zone = loc.String(), zoneOfIn
+		spec.Zone = loc.String()
+		src.zone = zoneOfIn
 		src.clock.applyTo(spec, loc)
 	})
 }
 
 // DefaultZone sets the time zone where none is set.
 func (b Builder) DefaultZone(loc *time.Location) Builder {
-	if b = b.checkZone(loc); b.err != nil || b.IsZero() {
+	b = b.checkZone(loc)
+	if b.err != nil || b.IsZero() {
 		return b
 	}
 	return b.withSources(func(spec *Spec, src *source) {
 		if src.zone == zoneUnset {
-			spec.Zone, src.zone = loc.String(), zoneByDefault
+			spec.Zone = loc.String()
+			src.zone = zoneByDefault
 			src.clock.applyTo(spec, loc)
 		}
 	})
@@ -242,7 +249,8 @@ func (b Builder) Except(other Builder) Builder {
 	for i, excluded := range other.specs {
 		from := other.source(i)
 		if from.clock != (clockRules{}) { // times are excluded on the wall clock, before these apply
-			excluded.Gap, excluded.Repeat = GapShift, RepeatAuto
+			excluded.Gap = GapShift
+			excluded.Repeat = RepeatAuto
 		}
 		if from.refusal != nil && !b.IsZero() {
 			b = b.withSources(func(_ *Spec, src *source) { src.refusal = from.refusal })
@@ -286,7 +294,10 @@ func (b Builder) StartingAt(t time.Time) Builder {
 	if slices.ContainsFunc(b.specs, func(spec Spec) bool { return spec.Kind != KindEvery }) {
 		return b.WithError("anchor", "only Every starts at a time", "use From for the others")
 	}
-	return b.Anchor(t).With(func(spec *Spec) { spec.From, spec.FirstDay = t, "" })
+	return b.Anchor(t).With(func(spec *Spec) {
+		spec.From = t
+		spec.FirstDay = ""
+	})
 }
 
 // Anchor aligns an interval to t.

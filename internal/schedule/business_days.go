@@ -68,7 +68,8 @@ func (c *calendar) moveToBusinessDay(day int64) int64 {
 	if !c.closed.Has(day) {
 		return day
 	}
-	after, before := c.following(day), c.preceding(day)
+	after := c.following(day)
+	before := c.preceding(day)
 	switch c.roll {
 	case RollFollowing:
 		return after
@@ -138,8 +139,10 @@ func (b *businessDay) next(day int64, p *cronMasks) (int64, bool) {
 				return found, true
 			}
 		}
-		if m++; m > 12 {
-			y, m = y+1, 1
+		m++
+		if m > 12 {
+			y++
+			m = 1
 		}
 	}
 	return 0, false
@@ -148,16 +151,22 @@ func (b *businessDay) next(day int64, p *cronMasks) (int64, bool) {
 // inMonth returns the chosen business day of one month, false if the month has too few business
 // days.
 func (b *businessDay) inMonth(y, m int) (int64, bool) {
-	day, step, left := civil.DayOf(y, m, 1), int64(1), b.n
-	first, last := day, day+int64(civil.MonthLength(y, m))-1
+	day := civil.DayOf(y, m, 1)
+	step := int64(1)
+	left := b.n
+	first := day
+	last := day + int64(civil.MonthLength(y, m)) - 1
 	if left < 0 {
-		day, step, left = last, -1, -left
+		day = last
+		step = -1
+		left = -left
 	}
 	for ; first <= day && day <= last; day += step {
 		if b.closed.Has(day) {
 			continue
 		}
-		if left--; left == 0 {
+		left--
+		if left == 0 {
 			return day, true
 		}
 	}

@@ -126,7 +126,8 @@ func (c *Cache) FirstWarning(text string) bool {
 // Refresh reports whether the machine's time-zone data has changed, as far as it matters in the
 // next ten years. If so, the cache compiles all schedules again, each when it is next used.
 func (c *Cache) Refresh(now time.Time) (changed bool) {
-	if changed = c.compiler.refresh(now); changed {
+	changed = c.compiler.refresh(now)
+	if changed {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.byText = nil

@@ -125,10 +125,11 @@ func splitFields(text string) (fields [fieldCount]token, seconds bool, err error
 	case n < 5 || n > 7:
 		return fields, false, &Error{"expression", "has " + plural(n, "field"),
 			"write 5 (minute hour day-of-month month day-of-week), 6 or 7 fields, @daily or another macro, or @every 5m", noPos, ""}
-	case n == 5 || n == 6 && fourDigits(tokens[5].text):
+	case n == 5 || (n == 6 && fourDigits(tokens[5].text)):
 		firstField = minute // there is no seconds field; a sixth field is the year
 	}
-	fields[second].text, fields[year].text = "0", "*"
+	fields[second].text = "0"
+	fields[year].text = "*"
 	copy(fields[firstField:], tokens)
 	return fields, firstField == second, nil
 }
@@ -213,7 +214,8 @@ func (f field) parsePart(t token, pick picker) ([]part, error) {
 	if err != nil {
 		return nil, err
 	}
-	step, ok := 1, true
+	step := 1
+	ok := true
 	if stepped {
 		step, ok = number(stepText)
 	}
@@ -257,7 +259,8 @@ func (f field) parseRange(t token, stepped bool) (from, to int, err error) {
 		return 0, 0, err
 	}
 	if !ranged {
-		if to = from; stepped {
+		to = from
+		if stepped {
 			to = max(from, f.lastDistinct())
 		}
 		return from, to, nil
@@ -281,7 +284,9 @@ func (f field) hashValues(t token, from, to, step int, stepped bool, pick picker
 		if from == 0 {
 			to = 6 // 0-7 has Sunday twice
 		} else {
-			from, to = from%7, 0 // 7 is Sunday, as 0 is
+			// 7 is Sunday, as 0 is.
+			from = from % 7
+			to = 0
 		}
 	}
 	size := to - from + 1

@@ -63,7 +63,8 @@ func (p *cronMasks) next(local int64) int64 {
 // then later hours. In a shifted mask, the number of trailing zeros is the distance to the next
 // match.
 func (p *cronMasks) nextTimeOfDay(from int) (int, bool) {
-	h, m := from/3600, from/60%60
+	h := from / 3600
+	m := from / 60 % 60
 	if p.hours>>h&1 != 0 {
 		if p.minutes>>m&1 != 0 {
 			if remaining := p.seconds >> (from % 60); remaining != 0 {
@@ -110,14 +111,16 @@ func (p *cronMasks) nextDate(day int64) (int64, bool) {
 		}
 		for monthsLeft := p.months >> m; monthsLeft != 0; monthsLeft = p.months >> m {
 			if skip := bits.TrailingZeros16(monthsLeft); skip > 0 {
-				m, d = m+skip, 1
+				m += skip
+				d = 1
 			}
 			firstOfMonth := civil.DayOf(y, m, 1)
 			layout := monthLayout(firstOfMonth, civil.MonthLength(y, m)) // months of equal length and first weekday share a mask
 			if days := p.daysByLayout[layout] >> d; days != 0 {
 				return firstOfMonth + int64(d+bits.TrailingZeros32(days)) - 1, true
 			}
-			m, d = m+1, 1
+			m++
+			d = 1
 		}
 	}
 	return 0, false

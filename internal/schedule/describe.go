@@ -123,7 +123,9 @@ func describeExpr(s Spec) []string {
 // clockText describes the times of the day: as a list if they are few, and otherwise by a rule such
 // as "Every 5 minutes".
 func (p *cronMasks) clockText() string {
-	seconds, minutes, hours := patternOf(p.seconds, 60), patternOf(p.minutes, 60), patternOf(uint64(p.hours), 24)
+	seconds := patternOf(p.seconds, 60)
+	minutes := patternOf(p.minutes, 60)
+	hours := patternOf(uint64(p.hours), 24)
 	if seconds.count*minutes.count*hours.count <= 6 {
 		return "At " + p.clockList()
 	}
@@ -186,15 +188,19 @@ type valuePattern struct {
 func patternOf(mask uint64, size int) valuePattern {
 	pattern := valuePattern{mask: mask, size: size, count: bits.OnesCount64(mask)}
 	pattern.isAll = pattern.count == size
-	pattern.first, pattern.last = bits.TrailingZeros64(mask), 63-bits.LeadingZeros64(mask)
+	pattern.first = bits.TrailingZeros64(mask)
+	pattern.last = 63 - bits.LeadingZeros64(mask)
 	pattern.isRange = pattern.last-pattern.first+1 == pattern.count
 	hasBothEnds := mask&1 != 0 && mask>>(size-1)&1 != 0
 	if !pattern.isRange && hasBothEnds {
 		// Hours 22-2 are one range across midnight, because the missing hours 3-21 are one range.
 		missing := ^mask & (1<<size - 1)
-		firstMissing, lastMissing := bits.TrailingZeros64(missing), 63-bits.LeadingZeros64(missing)
+		firstMissing := bits.TrailingZeros64(missing)
+		lastMissing := 63 - bits.LeadingZeros64(missing)
 		if lastMissing-firstMissing+1 == size-pattern.count {
-			pattern.isRange, pattern.first, pattern.last = true, lastMissing+1, firstMissing-1
+			pattern.isRange = true
+			pattern.first = lastMissing + 1
+			pattern.last = firstMissing - 1
 		}
 	}
 	step := size / pattern.count

@@ -75,8 +75,10 @@ func (r *rule) changeTexts() (clauses []string) {
 	}
 	from := time.Date(usualYear-11, 1, 1, 0, 0, 0, 0, time.UTC)
 	unbounded := *r
-	unbounded.from, unbounded.until = 0, lastNano
-	forwardDone, backDone := r.spec.Gap != GapShift, r.spec.Repeat != RepeatAuto
+	unbounded.from = 0
+	unbounded.until = lastNano
+	forwardDone := r.spec.Gap != GapShift
+	backDone := r.spec.Repeat != RepeatAuto
 	unbounded.eachShift(from, from.AddDate(calendarCycle, 0, 0), func(shift Shift) bool {
 		done := &forwardDone
 		if shift.By < 0 {
@@ -98,7 +100,8 @@ func (r *rule) changeText(shift Shift) string {
 	first := shift.First.Unix()
 	frequent := r.cron.localTimes.next(first+1)-first <= int64(max(shift.By, -shift.By)/time.Second) // due again within the size of the change
 	clock := shift.First.Format("15:04")
-	putBack, putForward := shift.By < 0, shift.By > 0
+	putBack := shift.By < 0
+	putForward := shift.By > 0
 	dueAfterJump := shift.Fill // a skipped time is caught up
 	_, offset := shift.At.Zone()
 	landing := shift.At.Unix() + int64(offset) // on the wall clock

@@ -36,8 +36,8 @@ func ParseDuration(text string) (time.Duration, error) {
 // malformed, has an unknown unit, or overflows.
 func sumOfTerms(text string) (sum time.Duration, ok bool) {
 	for rest := text; rest != ""; {
-		term := durationTerm.FindStringSubmatch(rest)      // [1] is the number, [2] the unit
-		if term == nil || term[2] == "M" && rest == text { // 1M is a month in systemd
+		term := durationTerm.FindStringSubmatch(rest)        // [1] is the number, [2] the unit
+		if term == nil || (term[2] == "M" && rest == text) { // 1M is a month in systemd
 			return 0, false
 		}
 		unit, factor := goUnit(term[2])

@@ -54,8 +54,8 @@ func readEventBridgeCron(s *Spec, src *source, argument string) error {
 		f := minute + field(i)
 		for item := range strings.SplitSeq(list, ",") {
 			base, _, _ := strings.Cut(item, "/")
-			wrongDay := f == weekday && (strings.Contains(base, "0") || strings.Contains(item, "#") && item != list)
-			if wrongDay || startsWithLetter(item, 'H') || item == "?" && f != monthday && f != weekday {
+			wrongDay := f == weekday && (strings.Contains(base, "0") || (strings.Contains(item, "#") && item != list))
+			if wrongDay || startsWithLetter(item, 'H') || (item == "?" && f != monthday && f != weekday) {
 				src.refuse(f.spec().name, fmt.Sprintf("Amazon EventBridge does not accept %.40q", list), "its days of the week are 1-7 or SUN-SAT, with one # at most, and it has no H")
 			}
 		}
@@ -94,7 +94,9 @@ func readEventBridgeTime(s *Spec, src *source, argument string) error {
 	if problem := civil.Misspelled(s.Zone); problem != nil {
 		src.refuse("zone", problem.Reason, problem.Hint)
 	}
-	s.Kind, s.Anchor, s.Zone = KindAt, at, ""
+	s.Kind = KindAt
+	s.Anchor = at
+	s.Zone = ""
 	return nil
 }
 
@@ -108,7 +110,8 @@ func fromEventBridge(expr string) (out, wrong string) {
 	if fields[2] == "?" {
 		fields[2] = "*"
 	}
-	if fields[4] = weekdaysFromOne(fields[4]); fields[4] == "?" {
+	fields[4] = weekdaysFromOne(fields[4])
+	if fields[4] == "?" {
 		fields[4] = "*"
 	}
 	if step := stepOf(fields[5]); step > 0 && civil.FirstYear%step != 0 { // here * counts from the year 0

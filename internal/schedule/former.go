@@ -22,7 +22,7 @@ func (s *Schedule) HasFormer() bool { return s.former != nil }
 // Counts reports whether a due time of the schedule counts. All of them do, unless the schedule has
 // replaced another one.
 func (s *Schedule) Counts(at time.Time) bool {
-	return s.former == nil || at.UnixNano() > s.replacedAt || s.nextOwn(at.UnixNano()-1) == at.UnixNano() && s.former.Counts(at)
+	return s.former == nil || at.UnixNano() > s.replacedAt || (s.nextOwn(at.UnixNano()-1) == at.UnixNano() && s.former.Counts(at))
 }
 
 func (s *Schedule) nextReplacing(low int64) int64 {
@@ -66,7 +66,8 @@ func (s *Schedule) nextCounting(after int64) int64 {
 // one, times up to the replacement count only if both have them. It uses binary search, because a
 // schedule can only compute the next due time.
 func (s *Schedule) Last(from, until time.Time) (time.Time, bool) {
-	last, high := s.nextCounting(unixNano(from)-1), unixNano(until)
+	last := s.nextCounting(unixNano(from) - 1)
+	high := unixNano(until)
 	if last == never || last > high {
 		return time.Time{}, false
 	}
@@ -85,7 +86,8 @@ func (s *Schedule) Last(from, until time.Time) (time.Time, bool) {
 // (@at). It returns false if no such rule is due in that range, or if another due time follows
 // within the range.
 func (s *Schedule) LastDate(from, until time.Time) (time.Time, bool) {
-	last, high := never, unixNano(until)
+	last := never
+	high := unixNano(until)
 	for i := range s.rules {
 		if r := &s.rules[i]; r.spec.Kind == KindAt {
 			if at := r.next(unixNano(from) - 1); at <= high {
@@ -104,8 +106,10 @@ func (s *Schedule) LastDate(from, until time.Time) (time.Time, bool) {
 // show it: they differ in nothing but jitter.
 func SameDue(job string, a, b []Spec) bool {
 	return slices.EqualFunc(For(job, a), For(job, b), func(x, y Spec) bool {
-		x, y = x.normalized(), y.normalized()
-		x.Jitter, y.Jitter = 0, 0
+		x = x.normalized()
+		y = y.normalized()
+		x.Jitter = 0
+		y.Jitter = 0
 		return x == y
 	})
 }

@@ -21,8 +21,10 @@ func compileMasks(expr *expression, s Spec) (*cronMasks, error) {
 		}
 		return bits
 	}
-	p.seconds, p.minutes = mask(second, 0, 59), mask(minute, 0, 59)
-	p.hours, p.months = uint32(mask(hour, 0, 23)), uint16(mask(month, 1, 12))
+	p.seconds = mask(second, 0, 59)
+	p.minutes = mask(minute, 0, 59)
+	p.hours = uint32(mask(hour, 0, 23))
+	p.months = uint16(mask(month, 1, 12))
 	for i := 0; i < len(p.years) && err == nil; i++ { // 64 years in each
 		p.years[i], err = maskOf(expr.lists[year], year, 0, 63, func(v int) time.Time { return year.sampleTime(tableYear + 64*i + v) })
 	}
@@ -129,7 +131,8 @@ func daysOnWeekdays(weekdays uint64, weekdayOfFirst int) uint32 {
 // 9. The cron library gronx can test a field only against a whole time, not against a number.
 func (f field) sampleTime(v int) time.Time {
 	if f == weekday {
-		f, v = monthday, 7+v // 7 January 2001 was a Sunday
+		f = monthday
+		v = 7 + v // 7 January 2001 was a Sunday
 	}
 	t := [fieldCount]int{year: 2001, month: 1, monthday: 1}
 	t[f] = v

@@ -20,7 +20,7 @@ var jenkinsItem = regexp.MustCompile(`^(\d+|(\*|\d+-\d+|H|H\(\d+-\d+\))(/\d+)?)$
 func readJenkins(s *Spec, src *source, text string) (ok bool, err error) {
 	argument, _ := cutCall(text, "cron")
 	n := len(argument)
-	if n < 2 || argument[0] != '"' && argument[0] != '\'' || argument[n-1] != argument[0] {
+	if n < 2 || (argument[0] != '"' && argument[0] != '\'') || argument[n-1] != argument[0] {
 		return false, nil
 	}
 	s.Expr = plainExpr(argument[1 : n-1])
@@ -33,7 +33,8 @@ func readJenkins(s *Spec, src *source, text string) (ok bool, err error) {
 		return true, nil
 	}
 	for i, list := range fields {
-		f, items := minute+field(i), strings.Split(list, ",")
+		f := minute + field(i)
+		items := strings.Split(list, ",")
 		for j, item := range items {
 			if !jenkinsItem.MatchString(item) || f.wraps(item) {
 				src.refuseItem("Jenkins", f, item, *s)

@@ -27,7 +27,7 @@ func (s *Schedule) Offset(job string, due, next time.Time) time.Duration {
 func (s *Schedule) jitter(due time.Time) time.Duration {
 	for i := range s.rules {
 		r := &s.rules[i]
-		if len(s.rules) == 1 || r.spec.Jitter != 0 && r.next(due.UnixNano()-1) == due.UnixNano() {
+		if len(s.rules) == 1 || (r.spec.Jitter != 0 && r.next(due.UnixNano()-1) == due.UnixNano()) {
 			return min(r.spec.Jitter, time.Duration(r.until-due.UnixNano()))
 		}
 	}

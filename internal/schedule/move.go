@@ -21,7 +21,8 @@ func (s *Schedule) IsUnion() bool { return len(s.rules) > 1 }
 // SameButZones reports whether two schedules differ in nothing but zones and jitter.
 func (s *Schedule) SameButZones(other *Schedule) bool {
 	return slices.EqualFunc(s.rules, other.rules, func(a, b rule) bool {
-		a.spec.Zone, a.spec.Jitter = b.spec.Zone, b.spec.Jitter
+		a.spec.Zone = b.spec.Zone
+		a.spec.Jitter = b.spec.Jitter
 		return a.spec == b.spec
 	})
 }
@@ -49,7 +50,8 @@ func (s *Schedule) IsMoveOf(old *Schedule) bool {
 func (s *Schedule) Continuing(old *Schedule, pending, movedAt time.Time) *Schedule {
 	out := &Schedule{rules: slices.Clone(s.rules)}
 	for i := range out.rules {
-		r, was := &out.rules[i], &old.rules[i]
+		r := &out.rules[i]
+		was := &old.rules[i]
 		if !r.fixedTimeOfDay {
 			r.from = max(r.from, min(pending.UnixNano(), movedAt.UnixNano()+1))
 			continue

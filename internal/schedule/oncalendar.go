@@ -37,7 +37,8 @@ func readSystemd(s *Spec, src *source, text string) (ok bool, err error) {
 	}
 	x, err := readExpression(s.Expr, hasher(""))
 	if e := (*Error)(nil); errors.As(err, &e) {
-		e.Reason, e.Hint = "as a calendar event of systemd, its "+e.Field+" is wrong: "+e.Reason, calendarEventError().Hint
+		e.Reason = "as a calendar event of systemd, its " + e.Field + " is wrong: " + e.Reason
+		e.Hint = calendarEventError().Hint
 		return true, e
 	}
 	if !named {
@@ -45,7 +46,7 @@ func readSystemd(s *Spec, src *source, text string) (ok bool, err error) {
 	}
 	for f, list := range x.fields {
 		for item := range strings.SplitSeq(list.text, ",") {
-			if f := field(f); strings.HasPrefix(item, "*/") || f.wraps(item) && !strings.HasSuffix(item, "-SUN") || strings.HasPrefix(item, "SUN-") {
+			if f := field(f); strings.HasPrefix(item, "*/") || (f.wraps(item) && !strings.HasSuffix(item, "-SUN")) || strings.HasPrefix(item, "SUN-") {
 				src.refuseItem("systemd", f, strings.ReplaceAll(item, "-", ".."), *s)
 				return true, nil
 			}
@@ -97,7 +98,8 @@ func readCalendarEvent(s *Spec, src *source, text string) (ok bool) {
 	if !event.read(words) {
 		return false
 	}
-	s.Expr, s.AndDays = event.expr(), event.day != "*" && event.weekdays != "*"
+	s.Expr = event.expr()
+	s.AndDays = event.day != "*" && event.weekdays != "*"
 	return true
 }
 
@@ -121,8 +123,9 @@ func (c *calendarEvent) readWeekdays(word string) bool {
 	var items []string
 	for item := range strings.SplitSeq(strings.TrimSuffix(word, ","), ",") {
 		low, high, ranged := strings.Cut(strings.Replace(item, "-", "..", 1), "..")
-		from, to := shortName(weekday, low), shortName(weekday, high)
-		if from == "" || ranged && to == "" {
+		from := shortName(weekday, low)
+		to := shortName(weekday, high)
+		if from == "" || (ranged && to == "") {
 			return false
 		}
 		if ranged {
@@ -163,16 +166,21 @@ func (c *calendarEvent) readDate(word string) bool {
 	if len(parts) != 3 || strings.Contains(word, ":") || strings.Contains(behindTilde, "-") {
 		return false
 	}
-	year, month, day := calendarField(parts[0]), calendarField(parts[1]), calendarField(parts[2])
-	if year == "" || month == "" || day == "" || year != "*" && !fourDigits(year) {
+	year := calendarField(parts[0])
+	month := calendarField(parts[1])
+	day := calendarField(parts[2])
+	if year == "" || month == "" || day == "" || (year != "*" && !fourDigits(year)) {
 		return false
 	}
 	if fromEnd {
-		if day = daysFromEnd(day); day == "" {
+		day = daysFromEnd(day)
+		if day == "" {
 			return false
 		}
 	}
-	c.year, c.month, c.day = year, month, day
+	c.year = year
+	c.month = month
+	c.day = day
 	return true
 }
 
@@ -205,11 +213,15 @@ func (c *calendarEvent) readTime(word string) bool {
 	if len(parts) != 3 {
 		return false
 	}
-	hour, minute, second := calendarField(parts[0]), calendarField(parts[1]), calendarField(parts[2])
+	hour := calendarField(parts[0])
+	minute := calendarField(parts[1])
+	second := calendarField(parts[2])
 	if hour == "" || minute == "" || second == "" {
 		return false
 	}
-	c.hour, c.minute, c.second = hour, minute, second
+	c.hour = hour
+	c.minute = minute
+	c.second = second
 	return true
 }
 
@@ -220,11 +232,13 @@ func calendarField(text string) string {
 	for item := range strings.SplitSeq(text, ",") {
 		base, step, stepped := strings.Cut(item, "/")
 		low, high, ranged := strings.Cut(base, "..")
-		out, high, step := plainNumber(low), plainNumber(high), plainNumber(step)
+		out := plainNumber(low)
+		high = plainNumber(high)
+		step = plainNumber(step)
 		if base == "*" {
 			out = "*"
 		}
-		if out == "" || ranged && high == "" || stepped && step == "" {
+		if out == "" || (ranged && high == "") || (stepped && step == "") {
 			return ""
 		}
 		if ranged {

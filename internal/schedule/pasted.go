@@ -50,7 +50,8 @@ func isSpaceOrBOM(r rune) bool { return unicode.IsSpace(r) || r == '\uFEFF' }
 // keyedValue finds the schedule in a line such as "- cron: '30 5 * * 1,3'  # comment".
 func keyedValue(line string) (string, bool) {
 	key, value, ok := strings.Cut(line, ":")
-	if key = strings.TrimSpace(strings.TrimPrefix(key, "-")); !ok || key != "cron" && key != "schedule" {
+	key = strings.TrimSpace(strings.TrimPrefix(key, "-"))
+	if !ok || (key != "cron" && key != "schedule") {
 		return "", false
 	}
 	value, _, _ = strings.Cut(value, " #")
@@ -63,7 +64,8 @@ func keyedValue(line string) (string, bool) {
 func lineHint(text string) string {
 	var lines []string
 	for line := range strings.Lines(asASCII(text)) {
-		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
+		line = strings.TrimSpace(line)
+		if line != "" && line[0] != '#' {
 			lines = append(lines, line)
 		}
 	}
@@ -86,13 +88,16 @@ func pastedError(text string) error {
 	if _, hasZone := cutZone(text); hasZone || text == "" || digit(text[0]) || strings.IndexByte("*@", text[0]) >= 0 || strings.HasPrefix(text, systemdKey) {
 		return nil
 	}
-	surplus, value := "the comma behind it", strings.TrimSuffix(text, ",")
+	surplus := "the comma behind it"
+	value := strings.TrimSuffix(text, ",")
 	if m := keyAndValue.FindStringSubmatch(text); m != nil {
-		surplus, value = "the key "+m[1], m[2]
+		surplus = "the key " + m[1]
+		value = m[2]
 	} else if value == text || unquoted(value) == value {
 		return nil
 	}
-	if value = unquoted(value); !isEverDue(value) {
+	value = unquoted(value)
+	if !isEverDue(value) {
 		return nil
 	}
 	return &Error{"text", "has more than the schedule", fmt.Sprintf("leave out %.80s, and write %q", surplus, value), noPos, ""}

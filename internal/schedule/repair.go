@@ -15,11 +15,15 @@ import (
 func (e *Error) improveHint(s Spec) {
 	expr := s.Expr
 	if dialect, nearest := foreignInterval(plainExpr(expr)); dialect != "" {
-		e.Field, e.Reason, e.Hint = "expression", "is an interval of "+dialect, s.hintToWrite(nearest)
+		e.Field = "expression"
+		e.Reason = "is an interval of " + dialect
+		e.Hint = s.hintToWrite(nearest)
 		return
 	}
 	if isCrontabLine(expr) {
-		e.Field, e.Reason, e.Hint = "expression", "is a line of a crontab, with a command", "import it with jobfile.ParseCrontab, or write only the schedule"
+		e.Field = "expression"
+		e.Reason = "is a line of a crontab, with a command"
+		e.Hint = "import it with jobfile.ParseCrontab, or write only the schedule"
 		return
 	}
 	if fields := strings.Fields(expr); eventBridgeFields(fields) {
@@ -37,14 +41,17 @@ func (e *Error) improveHint(s Spec) {
 	}
 	e.Hint = s.hintToWrite(better)
 	if better == withoutBlanksAtCommas(expr) && better != plainExpr(expr) {
-		e.Field, e.Reason, e.Pos = "expression", "has a blank next to a comma", strings.Index(expr, ",")
+		e.Field = "expression"
+		e.Reason = "has a blank next to a comma"
+		e.Pos = strings.Index(expr, ",")
 	}
 }
 
 // hintToWrite returns the error hint `write "..."` for the corrected expression expr. If the result is
 // valid, the hint includes the zone and options of s, so that the user can paste it.
 func (s Spec) hintToWrite(expr string) string {
-	s.Expr, s.Seed = expr, "" // the seed usually comes from the job's ID, not from the user
+	s.Expr = expr
+	s.Seed = "" // the seed usually comes from the job's ID, not from the user
 	if whole := s.String(); isEverDue(whole) {
 		expr = whole
 	}
@@ -113,7 +120,7 @@ func repairFields(expr string) string {
 	switch n := len(fields); {
 	case n < 5 || n > 7:
 		return ""
-	case n == 5 || n == 6 && fourDigits(fields[5]):
+	case n == 5 || (n == 6 && fourDigits(fields[5])):
 		firstField = minute // there is no seconds field; a sixth field is the year
 	}
 	if slices.Contains(strings.Split(fields[hour-firstField], ","), "24") && !allWildcards(fields[monthday-firstField:]) {
@@ -144,7 +151,9 @@ func repairPart(f field, part string) string {
 	case base == "" && stepped: // "/5" means "*/5"
 		base = "*"
 	case len(base) > 1 && base[0] == '*' && digit(base[1]): // so does "*5"
-		base, step, stepped = "*", base[1:], true
+		stepped = true
+		step = base[1:]
+		base = "*"
 	}
 	if day, ok := repairNthWeekday(base); ok && f == weekday {
 		return day
@@ -196,7 +205,8 @@ func nthLastDay(n int) string { return strings.TrimSuffix("L-"+strconv.Itoa(n-1)
 func repairRange(f field, text string) string {
 	onePastMax := func(v string) bool { return f <= hour && v == strconv.Itoa(f.spec().max+1) }
 	low, high, ranged := strings.Cut(text, "-")
-	low, high = repairValue(f, low), repairValue(f, high)
+	low = repairValue(f, low)
+	high = repairValue(f, high)
 	switch {
 	case ranged && onePastMax(high):
 		return low + "-" + strconv.Itoa(f.spec().max)

@@ -36,7 +36,8 @@ func (b Builder) Review() (warnings []string, err error) {
 
 // zoneWarnings returns what is probably not meant about the time zone of the i-th rule.
 func (b Builder) zoneWarnings(i int) (warnings []string) {
-	s, src := b.specs[i], b.source(i)
+	s := b.specs[i]
+	src := b.source(i)
 	if src.replacedZone != "" {
 		warnings = append(warnings, fmt.Sprintf("its text says CRON_TZ=%s, and In sets %s; DefaultZone keeps the zone of the text", src.replacedZone, cmp.Or(s.Zone, "UTC")))
 	}
@@ -48,7 +49,7 @@ func (b Builder) zoneWarnings(i int) (warnings []string) {
 		}
 		return warnings
 	}
-	chosenForIt := src.zone == zoneOfText || src.zone == zoneOfIn && !slices.ContainsFunc(b.specs, Spec.usesZone)
+	chosenForIt := src.zone == zoneOfText || (src.zone == zoneOfIn && !slices.ContainsFunc(b.specs, Spec.usesZone))
 	if s.Kind == KindEvery && s.Zone != "" && s.Zone != "UTC" && chosenForIt {
 		warnings = append(warnings, fmt.Sprintf("the time zone %s has no effect on @every, which counts elapsed time; %s", s.Zone, zonedIntervalHint(s)))
 	}
@@ -61,7 +62,7 @@ func (b Builder) zoneMeantFor(i int) string {
 	own := b.source(i).zone
 	for j, other := range b.specs {
 		origin := b.source(j).zone
-		mayCover := own == zoneUnset && origin != zoneUnset || own == zoneByDefault && origin == zoneOfText && j < i
+		mayCover := (own == zoneUnset && origin != zoneUnset) || (own == zoneByDefault && origin == zoneOfText && j < i)
 		if zone := cmp.Or(other.Zone, "UTC"); mayCover && zone != cmp.Or(b.specs[i].Zone, "UTC") {
 			return zone
 		}
@@ -91,7 +92,7 @@ func eventBridgeError(s Spec) error {
 // there is no such risk.
 func weekdayWarning(fields []string) string {
 	i := len(fields) - 1
-	if len(fields) == 7 || len(fields) == 6 && fourDigits(fields[5]) {
+	if len(fields) == 7 || (len(fields) == 6 && fourDigits(fields[5])) {
 		i-- // the year follows the day of the week
 	}
 	if i < 4 || fields[i-2] != "?" { // the day of the month

@@ -57,7 +57,7 @@ func (w writtenFields) isAny(f field) bool { return w.text[f] == "*" || w.text[f
 // isOne reports whether a field has one value.
 func (w writtenFields) isOne(f field) bool {
 	_, isNumber := number(w.text[f])
-	return isNumber || startsWithLetter(w.text[f], 'H') && !strings.ContainsAny(w.text[f], "/,")
+	return isNumber || (startsWithLetter(w.text[f], 'H') && !strings.ContainsAny(w.text[f], "/,"))
 }
 
 // unitName returns what a field counts.
@@ -80,13 +80,13 @@ func (w writtenFields) forgottenFieldWarning() string {
 	for picking <= month && w.isAny(picking) {
 		picking++
 	}
-	if picking == lowestAny || picking > month || picking == month && (!w.isAny(weekday) || w.spec.BusinessDay != 0) {
+	if picking == lowestAny || picking > month || (picking == month && (!w.isAny(weekday) || w.spec.BusinessDay != 0)) {
 		return ""
 	}
 	list := w.text[picking]
 	stepped := strings.Contains(list, "/") && !strings.HasSuffix(list, "/1")
 	singleValues := !strings.ContainsAny(list, "-/") || startsWithLetter(list, 'H')
-	plausible := picking == month || picking == monthday && lowestAny == hour // daily in March, or hourly on the 1st
+	plausible := picking == month || (picking == monthday && lowestAny == hour) // daily in March, or hourly on the 1st
 	if !stepped && (!singleValues || plausible) {
 		return ""
 	}

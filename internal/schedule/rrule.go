@@ -25,10 +25,15 @@ func rruleError(text string) error {
 	if !strings.Contains(text, "=") || !strings.Contains(strings.ToUpper(text), "FREQ=") || !rruleMark.MatchString(text) {
 		return nil
 	}
-	start, zone, advice := exampleStart, "", ", with the day and time of its DTSTART"
+	start := exampleStart
+	zone := ""
+	advice := ", with the day and time of its DTSTART"
 	if m := rruleStart.FindStringSubmatch(text); m != nil {
 		if at, err := time.Parse("20060102T150405", m[2]); err == nil {
-			start, zone, advice, text = at, m[1], "", text[len(m[0]):]
+			start = at
+			zone = m[1]
+			advice = ""
+			text = text[len(m[0]):]
 		}
 	}
 	hint := `write a cron expression, such as "0 9 * * MON; every=2 weeks from 2027-01-04"; COUNT is Job.MaxRuns, and UNTIL is until=`
@@ -59,20 +64,25 @@ func fromRRule(rule string, start time.Time) (s Spec, ok bool) {
 	if unit, elapsed := map[string]time.Duration{"SECONDLY": time.Second, "MINUTELY": time.Minute, "HOURLY": time.Hour}[frequency]; elapsed {
 		return Spec{Kind: KindEvery, Period: time.Duration(interval) * unit}, len(parts) == 0 && interval > 0 && start.Equal(exampleStart)
 	}
-	days, months, weekdays := "*", "*", "*" // what the rule takes from start, unless it names days itself
+	// What the rule takes from start, unless it names days itself.
+	days := "*"
+	months := "*"
+	weekdays := "*"
 	if parts["BYDAY"]+parts["BYMONTHDAY"] == "" {
 		switch frequency {
 		case "WEEKLY":
 			weekdays = weekday.spec().names[start.Weekday()]
 		case "YEARLY":
-			days, months = fmt.Sprint(start.Day()), fmt.Sprint(int(start.Month()))
+			days = fmt.Sprint(start.Day())
+			months = fmt.Sprint(int(start.Month()))
 		case "MONTHLY":
 			days = fmt.Sprint(start.Day())
 		}
 	}
 	if list := take("BYDAY", ""); list != "" {
 		countsInMonth := frequency == "MONTHLY" || parts["BYMONTH"] != ""
-		if weekdays = fromRRuleDays(list); weekdays == "" || strings.ContainsAny(list, "12345") && !countsInMonth {
+		weekdays = fromRRuleDays(list)
+		if weekdays == "" || (strings.ContainsAny(list, "12345") && !countsInMonth) {
 			return s, false
 		}
 	}
@@ -88,7 +98,7 @@ func fromRRule(rule string, start time.Time) (s Spec, ok bool) {
 	if interval != 1 {
 		s.Cycle = Cycle{interval, unit, start.Format(time.DateOnly)}
 	}
-	return s, take("WKST", "MO") == "MO" && len(parts) == 0 && (counted || frequency == "YEARLY" && interval == 1)
+	return s, take("WKST", "MO") == "MO" && len(parts) == 0 && (counted || (frequency == "YEARLY" && interval == 1))
 }
 
 // fromRRuleDays translates the value of BYDAY: "MO,-1FR" becomes "MON,FRIL". It returns "" if it

@@ -111,7 +111,8 @@ func (r *rule) errNeverDue() error {
 		return nil
 	}
 	unbounded := *r
-	unbounded.from, unbounded.until = 0, lastNano
+	unbounded.from = 0
+	unbounded.until = lastNano
 	switch {
 	case unbounded.next(-1) != never:
 		return noDue("from, until", "no due time lies between the bounds", "widen them")
@@ -133,7 +134,8 @@ func (r *rule) next(after int64) int64 {
 	case KindCron:
 		next = r.nextCron(max(after, r.from-1))
 	case KindEvery:
-		if after = max(after, r.from-1); r.window != nil {
+		after = max(after, r.from-1)
+		if r.window != nil {
 			next = r.window.next(after)
 		} else {
 			next = r.nextEvery(after)
@@ -178,7 +180,8 @@ func (r *rule) nextEvery(after int64) int64 {
 // rule's anchor (by default the Unix epoch). Times are Unix nanoseconds; on overflow it returns
 // never.
 func (r *rule) nextAligned(after int64) int64 {
-	period, anchor := int64(r.spec.Period), int64(0)
+	period := int64(r.spec.Period)
+	anchor := int64(0)
 	if !r.spec.Anchor.IsZero() {
 		anchor = r.spec.Anchor.UnixNano()
 	}
@@ -226,7 +229,7 @@ func (r *rule) nextAt(low int64) int64 {
 // setBounds sets from when and until when a rule is due. A Spec has these as times, or as days,
 // which begin and end in the zone of the rule.
 func (r *rule) setBounds(s Spec) error {
-	if s.FirstDay != "" && !s.From.IsZero() || s.LastDay != "" && !s.Until.IsZero() {
+	if (s.FirstDay != "" && !s.From.IsZero()) || (s.LastDay != "" && !s.Until.IsZero()) {
 		return &Error{"from, until", "is given as a day and as a time", "keep one", noPos, ""}
 	}
 	if !s.From.IsZero() {

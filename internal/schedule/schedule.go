@@ -153,7 +153,7 @@ func (s *Schedule) Due(at time.Time) bool {
 		return false
 	}
 	low := at.UnixNano() - 1
-	return s.next(low) == low+1 || s.former != nil && s.nextOwn(low) == low+1
+	return s.next(low) == low+1 || (s.former != nil && s.nextOwn(low) == low+1)
 }
 
 func (s *Schedule) next(low int64) int64 {
@@ -168,7 +168,7 @@ func (s *Schedule) next(low int64) int64 {
 func (s *Schedule) nextOwn(after int64) int64 {
 	next := s.rules[0].next(after)
 	for i := 1; i < len(s.rules); i++ {
-		if other := s.rules[i].next(after); next == never || other != never && other < next {
+		if other := s.rules[i].next(after); next == never || (other != never && other < next) {
 			next = other
 		}
 	}
@@ -223,7 +223,8 @@ func (s *Schedule) prev(high int64) int64 {
 		}
 		found = next
 		if middle := found + (emptyFrom-found)/2; middle > found {
-			if next = s.next(middle); next == never || next >= high {
+			next = s.next(middle)
+			if next == never || next >= high {
 				emptyFrom = middle + 1
 			} else {
 				found = next

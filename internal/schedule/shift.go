@@ -40,7 +40,8 @@ func (s *Schedule) Shifts(from, to time.Time, yield func(Shift) bool) {
 // eachShift calls yield for each change of the zone's UTC offset in [from, to] that skips or
 // repeats a due time of the rule. It stops and returns false if yield returns false.
 func (r *rule) eachShift(from, to time.Time, yield func(Shift) bool) bool {
-	firstSecond, lastSecond := ceilSecond(unixNano(from)), civil.FloorDiv(unixNano(to), int64(time.Second))
+	firstSecond := ceilSecond(unixNano(from))
+	lastSecond := civil.FloorDiv(unixNano(to), int64(time.Second))
 	for period := civil.PeriodAt(r.zone, firstSecond-1); period.End <= lastSecond; {
 		following := civil.PeriodAt(r.zone, period.End)
 		if following.Offset != period.Offset {
@@ -60,7 +61,9 @@ func ceilSecond(nano int64) int64 { return -civil.FloorDiv(-nano, int64(time.Sec
 // due time lies in that span.
 func (r *rule) shift(at, oldOffset, newOffset int64) (Shift, bool) {
 	by := newOffset - oldOffset
-	spanStart, spanEnd := at+oldOffset, at+newOffset // that span, in wall-clock seconds
+	// That span, in wall-clock seconds.
+	spanStart := at + oldOffset
+	spanEnd := at + newOffset
 	if by < 0 {
 		spanStart, spanEnd = spanEnd, spanStart
 	}

@@ -113,7 +113,9 @@ type Spec struct {
 // expression, times in UTC without a monotonic reading, and the zone UTC written as "".
 func (s Spec) normalized() Spec {
 	s.Expr = plainExpr(s.Expr)
-	s.Anchor, s.From, s.Until = plainTime(s.Anchor), plainTime(s.From), plainTime(s.Until)
+	s.Anchor = plainTime(s.Anchor)
+	s.From = plainTime(s.From)
+	s.Until = plainTime(s.Until)
 	s.Holidays = normalList(s.Holidays, ",", ",", civil.NormalDay)
 	s.Except = normalList(s.Except, ",", ",", civil.NormalDay)
 	s.Not = normalList(s.Not, "+", " + ", plainExpr)
@@ -283,5 +285,5 @@ func (s Spec) validateElapsed() error {
 
 func inSupportedRange(t time.Time) bool {
 	s := t.Unix()
-	return s >= 0 && (s < civil.LastSecond || s == civil.LastSecond && int64(t.Nanosecond()) <= lastNano%int64(time.Second))
+	return s >= 0 && (s < civil.LastSecond || (s == civil.LastSecond && int64(t.Nanosecond()) <= lastNano%int64(time.Second)))
 }

@@ -26,14 +26,17 @@ func readSpring(s *Spec, src *source, text string) (ok bool, err error) {
 	var expr, zone string
 	var found source // becomes src only if this is an annotation with an expression
 	for m := springAttribute.FindStringSubmatch(rest); m != nil; m = springAttribute.FindStringSubmatch(rest) {
-		name, literal, code := m[1], m[2], strings.TrimSpace(m[3])
+		name := m[1]
+		literal := m[2]
+		code := strings.TrimSpace(m[3])
 		switch name {
 		case "cron":
 			expr = literal
 		case "zone":
 			zone = strings.TrimSpace(literal)
 		case "scheduler", "timeUnit": // they do not change when an expression is due
-			literal, code = "", ""
+			literal = ""
+			code = ""
 		default:
 			found.refuse(field, fmt.Sprintf("Spring does not accept %.40s next to cron", name), "leave it out")
 		}
@@ -41,7 +44,8 @@ func readSpring(s *Spec, src *source, text string) (ok bool, err error) {
 			found.refuse(field, fmt.Sprintf("its %.40s is not a literal, so only the Java program knows it", name),
 				`write the values out: @Scheduled(cron = "0 0 9 * * *", zone = "Europe/Berlin")`)
 		}
-		if rest = rest[len(m[0]):]; m[4] != "," {
+		rest = rest[len(m[0]):]
+		if m[4] != "," {
 			break
 		}
 	}
@@ -55,7 +59,8 @@ func readSpring(s *Spec, src *source, text string) (ok bool, err error) {
 		found.refuse(field, "goes on behind its expression and zone", "write one annotation, or join several with |")
 	}
 	if s.Zone == "" && zone != "" && !strings.Contains(zone, "{") {
-		s.Zone, src.zone = zone, zoneOfText
+		s.Zone = zone
+		src.zone = zoneOfText
 	} else if zone != "" && zone != s.Zone {
 		found.refuse("zone", fmt.Sprintf("is given twice, as %.64s and as %.64s", s.Zone, zone), "keep one")
 	}
@@ -80,7 +85,8 @@ func translateSpring(s *Spec, src *source, expr string) {
 			return
 		}
 		for i, list := range fields {
-			f, items := field(i), strings.Split(list, ",")
+			f := field(i)
+			items := strings.Split(list, ",")
 			for j, item := range items {
 				if !springAccepts(f, item) {
 					src.refuseItem("Spring", f, item, *s)

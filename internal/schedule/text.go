@@ -87,7 +87,8 @@ func parseUnion(text string) (specs []Spec, sources []source, err error) {
 		if err != nil {
 			return nil, nil, err
 		}
-		specs, sources = append(specs, s), append(sources, src)
+		specs = append(specs, s)
+		sources = append(sources, src)
 		pos += len(rule) + 1
 	}
 	return specs, sources, checkUnion(specs)
@@ -135,7 +136,8 @@ func parseBody(text string, pos int, src *source) (Spec, error) {
 		if zone == "" {
 			return s, &Error{"zone", "is empty", "write CRON_TZ=Europe/Berlin, or leave it out for UTC", pos, ""}
 		}
-		s.Zone, src.zone = zone, zoneOfText
+		s.Zone = zone
+		src.zone = zoneOfText
 		body, pos = trim(rest, pos+len(word))
 		word, rest = cutWord(body)
 		if _, twice := cutZone(word); twice {
@@ -194,7 +196,7 @@ func parseOption(s *Spec, item string, pos int, seen map[string]bool) error {
 	if !ok {
 		return &Error{"option", fmt.Sprintf("%q is not a name=value", item), "separate options by one semicolon each, such as \"; jitter=30s\"", pos, ""}
 	}
-	if seen[name] || name == "anchor" && s.Kind == KindAt {
+	if seen[name] || (name == "anchor" && s.Kind == KindAt) {
 		return &Error{name, "is given twice", "keep one", pos, ""}
 	}
 	seen[name] = true
@@ -255,7 +257,8 @@ func (s Spec) String() string {
 func withPosition(err error, field string, pos int) error {
 	var e *Error
 	if errors.As(err, &e) {
-		e.Field, e.Pos = field, pos
+		e.Field = field
+		e.Pos = pos
 	}
 	return err
 }

@@ -31,7 +31,7 @@ func withoutComment(expr string) string {
 // fields, as in "0 12 -1 * *" and "0 /5 * * *".
 func withoutBlanksAtOperators(expr string) string {
 	return blanksAtOperator.ReplaceAllStringFunc(expr, func(operator string) string {
-		if operator == " -" || operator == " /" && !strings.Contains(expr, "* /") {
+		if operator == " -" || (operator == " /" && !strings.Contains(expr, "* /")) {
 			return operator
 		}
 		return strings.TrimSpace(operator)
@@ -98,10 +98,14 @@ func fromForeignMacro(expr string) string {
 // start of a program or a unit.
 func foreignInterval(expr string) (dialect, nearest string) {
 	kind, length, _ := strings.Cut(expr, "=")
-	dialect, defaultUnit := "systemd", "s"
+	dialect = "systemd"
+	defaultUnit := "s"
 	if m := springInterval.FindStringSubmatch(expr); m != nil {
-		dialect, defaultUnit = "Spring", "ms"
-		kind, length = m[1], strings.ReplaceAll(m[2], "_", "")+m[3] // Rate or Delay; the amount and its optional TimeUnit
+		dialect = "Spring"
+		defaultUnit = "ms"
+		// Rate or Delay; the amount and its optional TimeUnit.
+		kind = m[1]
+		length = strings.ReplaceAll(m[2], "_", "") + m[3]
 	}
 	keyword := map[string]string{"Rate": "@every", "Delay": "@after", "OnUnitActiveSec": "@every", "OnUnitInactiveSec": "@after"}[kind]
 	if strings.Trim(length, "0123456789") == "" {
@@ -166,7 +170,7 @@ func fromPhrase(text string) string {
 			continue
 		}
 		at := clockTime(word)
-		if _, isBareNumber := number(word); at == "" || clock != "" || isBareNumber && lastFiller != "at" { // "at 5" is a time, "every 5" is not
+		if _, isBareNumber := number(word); at == "" || clock != "" || (isBareNumber && lastFiller != "at") { // "at 5" is a time, "every 5" is not
 			return ""
 		}
 		clock = at
@@ -191,9 +195,11 @@ func fromCyclePhrase(text string) string {
 	if m == nil {
 		return ""
 	}
-	cycle, rest := Cycle{N: 1, Unit: Week, First: exampleStart.Format(time.DateOnly)}, m[3]
+	cycle := Cycle{N: 1, Unit: Week, First: exampleStart.Format(time.DateOnly)}
+	rest := m[3]
 	if m[1] != "" {
-		if cycle.N, _ = number(m[1]); !digit(m[1][0]) {
+		cycle.N, _ = number(m[1])
+		if !digit(m[1][0]) {
 			cycle.N = 2
 		}
 	}

@@ -57,7 +57,8 @@ func (w *localTimes) next(local int64) int64 {
 		if dueSecond, ok := w.nextTimeOfDay(dueDay, secondOfDay); ok {
 			return dueDay*civil.DaySeconds + int64(dueSecond)
 		}
-		day, secondOfDay = dueDay+1, 0
+		day = dueDay + 1
+		secondOfDay = 0
 	}
 }
 
@@ -133,7 +134,8 @@ func (w *localTimes) nextNotExcluded(from, active int) (int, bool) {
 		if left := w.secondsLeft(minute, active) >> (at % 60); left != 0 {
 			return at + bits.TrailingZeros64(left), true
 		}
-		if from = (minute + 1) * 60; from >= civil.DaySeconds {
+		from = (minute + 1) * 60
+		if from >= civil.DaySeconds {
 			return 0, false
 		}
 	}

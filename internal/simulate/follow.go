@@ -47,7 +47,8 @@ func (s *simulation) queueFollowers(j *job, end time.Time, canceled bool, depth 
 func (s *simulation) follow(trigger parentEnd) {
 	j := trigger.follower
 	if s.out.Instants >= maxInstants {
-		if s.unfollowed++; s.unfollowed == 1 {
+		s.unfollowed++
+		if s.unfollowed == 1 {
 			s.noteLimit("executions that follow others from %s on are not counted, because there are more than %d due times", trigger.at.UTC().Format(time.RFC3339Nano), maxInstants)
 		}
 		return

@@ -22,7 +22,8 @@ type job struct {
 
 func newJob(in *Job, until time.Time) *job {
 	j := &job{Job: in, result: JobResult{Job: in.ID, Until: until, Samples: in.Samples, Typical: in.Typical, Slow: in.Slow}}
-	j.typical.duration, j.slow.duration = in.Typical, in.Slow
+	j.typical.duration = in.Typical
+	j.slow.duration = in.Slow
 	j.setNote()
 	return j
 }
@@ -114,7 +115,8 @@ func (j *job) simulateFire(limits rates) (fire Fire, end time.Time) {
 		start = start.Add(j.Schedule.Offset(j.ID, j.due, j.next)) // adds the jitter
 	}
 	if j.due.Equal(j.SkipDue) { // a user has asked to skip this due time
-		fire.Status, fire.Reason = store.Status_STATUS_SKIPPED, store.Reason_REASON_REQUEST
+		fire.Status = store.Status_STATUS_SKIPPED
+		fire.Reason = store.Reason_REASON_REQUEST
 		j.countDueTime(&fire)
 		return fire, time.Time{}
 	}
@@ -148,7 +150,8 @@ func (j *job) decideStart(fire *Fire, policy store.Overlap, due, earliest time.T
 	if !fire.Start.IsZero() {
 		wait := limits.delay(j, fire.Start)
 		fire.Start = fire.Start.Add(wait).UTC()
-		j.typical.busyUntil, j.slow.busyUntil = j.typical.busyUntil.Add(wait), j.slow.busyUntil.Add(wait)
+		j.typical.busyUntil = j.typical.busyUntil.Add(wait)
+		j.slow.busyUntil = j.slow.busyUntil.Add(wait)
 	}
 }
 

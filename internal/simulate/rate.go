@@ -14,7 +14,8 @@ func (r rates) delay(j *job, start time.Time) time.Duration {
 	if j.Rate == 0 {
 		return 0
 	}
-	starts, at := r[j.Key], start
+	starts := r[j.Key]
+	at := start
 	if n := len(starts); n >= j.Rate {
 		at = later(at, starts[n-j.Rate].Add(j.Per))
 	}

@@ -108,7 +108,8 @@ func (s *simulation) mustStop(j *job, lastDue time.Time) bool {
 // has reached its limit of due times. Notes in the result name the first maxNamed such jobs.
 func (s *simulation) stopJob(j *job) {
 	j.result.Until = j.due.Add(-time.Nanosecond).UTC()
-	if s.stoppedJobs++; s.stoppedJobs == 1 {
+	s.stoppedJobs++
+	if s.stoppedJobs == 1 {
 		s.out.Until = j.result.Until // the whole result is complete only up to the first stop
 	}
 	if s.stoppedJobs <= maxNamed {

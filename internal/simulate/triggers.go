@@ -44,7 +44,7 @@ func (a turn) before(b turn) bool {
 func (s *simulation) setTriggers(all []Trigger) {
 	for _, t := range all {
 		j := s.jobs[t.Job]
-		stillWaits := t.IsDue || t.Held && j.isPausedAt(s.from)
+		stillWaits := t.IsDue || (t.Held && j.isPausedAt(s.from))
 		if (stillWaits || !t.At.Before(s.from)) && !t.At.After(s.to) {
 			s.triggers = append(s.triggers, t)
 		}
@@ -65,7 +65,8 @@ func (s *simulation) runUnscheduled(before time.Time) {
 		at := before
 		offer := func(when time.Time, do func()) {
 			if at.IsZero() || when.Before(at) {
-				at, step = when, do
+				at = when
+				step = do
 			}
 		}
 		if len(s.triggers) > 0 {
@@ -89,15 +90,18 @@ func (s *simulation) runUnscheduled(before time.Time) {
 func (s *simulation) addNextTrigger() {
 	t := s.triggers[0]
 	s.triggers = s.triggers[1:]
-	j, due := s.jobs[t.Job], later(t.At, s.from)
-	fire, earliest := Fire{Job: j.ID, Due: due.UTC(), Execution: t.ID, Group: t.Group}, due
+	j := s.jobs[t.Job]
+	due := later(t.At, s.from)
+	fire := Fire{Job: j.ID, Due: due.UTC(), Execution: t.ID, Group: t.Group}
+	earliest := due
 	j.countDueTime(&fire)
 	if t.Held && j.isPausedAt(due) {
 		earliest = j.PausedUntil
 	}
 	switch {
 	case earliest.IsZero(), t.GroupPaused:
-		fire.Status, fire.Reason = store.Status_STATUS_PENDING, store.Reason_REASON_PAUSED
+		fire.Status = store.Status_STATUS_PENDING
+		fire.Reason = store.Reason_REASON_PAUSED
 		s.addExecution(fire, due, time.Time{})
 	case t.Group != "" || j.Parallel > 0:
 		s.joinGroup(j, fire, earliest)
@@ -132,10 +136,12 @@ func (s *simulation) joinGroup(j *job, fire Fire, earliest time.Time) {
 	}
 	fire.Overlap = g.limit > 0 && len(g.waiting)+g.unfinishedAt(fire.Due) >= g.limit
 	listedAt := len(s.out.Fires)
-	if s.addExecution(fire, fire.Due, time.Time{}); len(s.out.Fires) == listedAt {
+	s.addExecution(fire, fire.Due, time.Time{})
+	if len(s.out.Fires) == listedAt {
 		listedAt = -1
 	}
-	if g.waiting = append(g.waiting, listedAt); len(g.waiting) == 1 {
+	g.waiting = append(g.waiting, listedAt)
+	if len(g.waiting) == 1 {
 		s.queueTurn(g, earliest)
 	}
 }
@@ -159,12 +165,15 @@ func (s *simulation) queueTurn(g *group, earliest time.Time) {
 // takeNextTurn starts the first waiting trigger of the group whose turn comes next.
 func (s *simulation) takeNextTurn() {
 	next := s.turns.Pop()
-	g, j := next.group, next.group.job
+	g := next.group
+	j := next.group.job
 	start := next.at.Add(s.limits.delay(j, next.at)).UTC()
 	if listedAt := g.waiting[0]; listedAt >= 0 {
 		s.out.Fires[listedAt].Start = start
 	}
-	g.waiting, g.ends, g.lastStart = g.waiting[1:], append(g.ends, start.Add(j.Typical)), start
+	g.waiting = g.waiting[1:]
+	g.ends = append(g.ends, start.Add(j.Typical))
+	g.lastStart = start
 	s.starts.Push(execution{start, start.Add(j.Typical)})
 	s.queueFollowersOfTrigger(j, start)
 	if len(g.waiting) > 0 {

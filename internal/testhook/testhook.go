@@ -48,5 +48,7 @@ func (p *Process) Kill() { p.kill() }
 
 // ReduceBackgroundWork adjusts a node to a steady clock.
 func ReduceBackgroundWork(c *raftfsm.Config) {
-	c.NoCompaction, c.NoSync, c.SingleTimeout = true, true, 24*time.Hour
+	c.NoCompaction = true
+	c.NoSync = true
+	c.SingleTimeout = 24 * time.Hour
 }

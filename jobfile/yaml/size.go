@@ -21,7 +21,8 @@ func checkSize(text []byte) error {
 	if len(text) > maxBytes {
 		return problem(nil, "has more than %d MiB of YAML; %s", maxBytes>>20, advice)
 	}
-	parts, line := 0, 1
+	parts := 0
+	line := 1
 	entryCounted := false // a comma or a bracket has counted the name and the value that the next colon joins
 	for i, c := range text {
 		endsWord := i+1 == len(text) || text[i+1] <= ' ' || text[i+1] >= 0x80 // Unicode has further line ends
@@ -36,7 +37,8 @@ func checkSize(text []byte) error {
 			parts++
 			entryCounted = false
 		case c == ':' && (endsWord || !isInWord(text, i)):
-			if parts += 2; entryCounted {
+			parts += 2
+			if entryCounted {
 				parts--
 			}
 			entryCounted = false

@@ -91,7 +91,8 @@ func syntaxProblem(err error) error {
 func problem(n *yaml.Node, format string, args ...any) error {
 	p := jobfile.Problem{Reason: fmt.Sprintf(format, args...)}
 	if n != nil {
-		p.Line, p.Column = n.Line, n.Column
+		p.Line = n.Line
+		p.Column = n.Column
 	}
 	return &jobfile.Error{Problems: []jobfile.Problem{p}}
 }
@@ -131,10 +132,14 @@ func (c *converter) value(n *yaml.Node, depth int) (jobfile.Value, error) {
 	if n.Anchor == "" {
 		return c.convertNode(n, depth)
 	}
-	anchor, valuesBefore, bytesBefore := &anchored{}, c.valueCount, c.byteCount
+	anchor := &anchored{}
+	valuesBefore := c.valueCount
+	bytesBefore := c.byteCount
 	c.anchors[n] = anchor
 	v, err := c.convertNode(n, depth)
-	anchor.value, anchor.valueCount, anchor.byteCount = v, c.valueCount-valuesBefore, c.byteCount-bytesBefore
+	anchor.value = v
+	anchor.valueCount = c.valueCount - valuesBefore
+	anchor.byteCount = c.byteCount - bytesBefore
 	anchor.complete = true // until now, an alias to this node would be a cycle
 	return v, err
 }
@@ -152,7 +157,8 @@ func (c *converter) convertNode(n *yaml.Node, depth int) (jobfile.Value, error) 
 	case yaml.AliasNode:
 		v, err = c.alias(n)
 	case yaml.SequenceNode:
-		v.Kind, v.Items = jobfile.List, make([]jobfile.Value, 0, len(n.Content))
+		v.Kind = jobfile.List
+		v.Items = make([]jobfile.Value, 0, len(n.Content))
 		for i, item := range n.Content {
 			n.Content[i] = nil
 			child, err := c.value(item, depth+1)
@@ -179,23 +185,27 @@ func (c *converter) alias(n *yaml.Node) (jobfile.Value, error) {
 	if anchor == nil || !anchor.complete { // an incomplete anchor contains this alias: a cycle
 		return jobfile.Value{}, problem(n, "*%.40s is within what it stands for", n.Value)
 	}
-	c.valueCount, c.aliasedValues = c.valueCount+anchor.valueCount, c.aliasedValues+anchor.valueCount
+	c.aliasedValues += anchor.valueCount
+	c.valueCount += anchor.valueCount
 	if c.aliasedValues > maxAliased {
 		return jobfile.Value{}, problem(n, "comes to more than %d values by aliases", maxAliased)
 	}
-	c.byteCount, c.aliasedBytes = c.byteCount+anchor.byteCount, c.aliasedBytes+anchor.byteCount
+	c.aliasedBytes += anchor.byteCount
+	c.byteCount += anchor.byteCount
 	if c.aliasedBytes > maxRepeated {
 		return jobfile.Value{}, problem(n, "repeats more than %d MiB of text by aliases", maxRepeated>>20)
 	}
 	v := anchor.value
-	v.Line, v.Column = n.Line, n.Column
+	v.Line = n.Line
+	v.Column = n.Column
 	return v, nil
 }
 
 // fields converts the fields of a YAML mapping, including those that the key << merges in. The
 // mapping's own fields override merged ones.
 func (c *converter) fields(n *yaml.Node, depth int) ([]jobfile.Field, error) {
-	own, merged := make([]jobfile.Field, 0, len(n.Content)/2), []jobfile.Field(nil)
+	own := make([]jobfile.Field, 0, len(n.Content)/2)
+	merged := []jobfile.Field(nil)
 	for i := 0; i+1 < len(n.Content); i += 2 { // keys and values alternate
 		key := n.Content[i]
 		if key.Kind == yaml.AliasNode {
@@ -219,7 +229,8 @@ func (c *converter) fields(n *yaml.Node, depth int) ([]jobfile.Field, error) {
 		}
 		own = append(own, jobfile.Field{Name: key.Value, Line: n.Content[i].Line, Column: n.Content[i].Column, Value: v})
 	}
-	if n.Content = nil; len(merged) == 0 {
+	n.Content = nil
+	if len(merged) == 0 {
 		return own, nil
 	}
 	seen := map[string]bool{}
@@ -262,7 +273,8 @@ func scalar(n *yaml.Node, v *jobfile.Value) error {
 		if err := n.Decode(&b); err != nil {
 			return problem(n, "is not a boolean; write true or false")
 		}
-		v.Kind, v.Text = jobfile.Bool, strconv.FormatBool(b)
+		v.Kind = jobfile.Bool
+		v.Text = strconv.FormatBool(b)
 	case "!!int", "!!float":
 		if leadingZero.MatchString(n.Value) {
 			return problem(n, "is %.40s, a number that begins with 0, which YAML reads as another one; put a postal code or a phone number in quotes, and write a number without the 0", n.Value)
@@ -274,9 +286,11 @@ func scalar(n *yaml.Node, v *jobfile.Value) error {
 		if !ok {
 			return problem(n, "is not a number that JSON has")
 		}
-		v.Kind, v.Text = jobfile.Number, text
+		v.Kind = jobfile.Number
+		v.Text = text
 	case "!!str", "!!timestamp":
-		v.Kind, v.Text = jobfile.String, n.Value
+		v.Kind = jobfile.String
+		v.Text = n.Value
 	default:
 		return problem(n, "has the tag %.40s; use plain texts, numbers and booleans (bytes are payload_base64)", n.Tag)
 	}

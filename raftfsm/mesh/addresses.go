@@ -116,7 +116,8 @@ func (m *Mesh) Learn(node, addr string) {
 // connection. Of the nodes that are known only from that, it keeps the newest knownFromHelloMax, so
 // that ever new names cannot fill the memory.
 func (m *Mesh) noteAddress(h hello) {
-	node, addr := h.node, h.addr
+	node := h.node
+	addr := h.addr
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if addr == "" {
@@ -133,7 +134,8 @@ func (m *Mesh) noteAddress(h hello) {
 	if before := m.announced[node]; before != "" && before != addr {
 		m.dropOutdatedLocked(h)
 	}
-	m.addrs[node], m.announced[node] = addr, addr
+	m.addrs[node] = addr
+	m.announced[node] = addr
 }
 
 // dropOutdatedLocked closes the connections to earlier addresses of a node that has moved. They are dead, or lead to

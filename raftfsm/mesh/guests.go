@@ -89,13 +89,15 @@ func (m *Mesh) HasConnectionFrom(node string) bool {
 // at most once in tooManyLogEvery.
 func (m *Mesh) logTooManyConns(node string, from net.Addr) {
 	m.mu.Lock()
-	n, now := m.inbound.closedSinceLog, time.Now()
+	n := m.inbound.closedSinceLog
+	now := time.Now()
 	loggedRecently := !m.inbound.loggedAt.IsZero() && now.Sub(m.inbound.loggedAt) < tooManyLogEvery
 	if n == 0 || loggedRecently {
 		m.mu.Unlock()
 		return
 	}
-	m.inbound.loggedAt, m.inbound.closedSinceLog = now, 0
+	m.inbound.loggedAt = now
+	m.inbound.closedSinceLog = 0
 	m.mu.Unlock()
 	m.cfg.Logger.Warn("chronos: too many connections to the cluster port; some were closed",
 		"node", node, "from", from, "closed", n, "allowed", inboundPerNode, "allowed_in_all", inboundMax)

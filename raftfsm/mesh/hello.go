@@ -189,7 +189,8 @@ func readAnswer(r io.Reader) (node string, epoch Epoch, err error) {
 	if err != nil {
 		return "", "", err
 	}
-	node, epoch = f.texts[0], f.epoch
+	node = f.texts[0]
+	epoch = f.epoch
 	switch verdict(f.code) {
 	case welcome:
 		return node, epoch, nil

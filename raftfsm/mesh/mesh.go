@@ -383,7 +383,8 @@ func (m *Mesh) reportOtherEpoch(node, addr string, theirs Epoch) {
 func (m *Mesh) Suspend(off bool) (before bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	before, m.suspended = m.suspended, off
+	before = m.suspended
+	m.suspended = off
 	if off && !before && !m.isClosed {
 		m.disconnectLocked()
 	}

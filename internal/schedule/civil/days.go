@@ -107,7 +107,8 @@ func (s *Days) addYearly(low, high string) string {
 // addWeekdays adds a range of days of the week; it returns what is wrong with it.
 func (s *Days) addWeekdays(low, high string) string {
 	names := WeekdayNames()
-	from, to := slices.Index(names, low), slices.Index(names, high)
+	from := slices.Index(names, low)
+	to := slices.Index(names, high)
 	if from < 0 || to < 0 {
 		return "is not a day of the week"
 	}
@@ -179,7 +180,8 @@ func (s *Days) LongestRun(limit int64) (from, length int64) {
 		for ; day <= to && length <= limit; day++ {
 			end := s.runEnd(day, limit)
 			if end-day > length {
-				from, length = day, end-day
+				from = day
+				length = end - day
 			}
 			day = max(day, end)
 		}

@@ -62,7 +62,8 @@ func Fixed(zone *time.Location) bool {
 func SameZone(a, b *time.Location, now int64) bool {
 	const years = 10 * 366 * DaySeconds
 	for t := now; t < now+years; {
-		p, q := PeriodAt(a, t), PeriodAt(b, t)
+		p := PeriodAt(a, t)
+		q := PeriodAt(b, t)
 		if p.Offset != q.Offset {
 			return false
 		}

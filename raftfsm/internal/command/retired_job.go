@@ -21,9 +21,17 @@ func Retired(def *store.Definition) bool {
 // nothing new, and is removed when its last execution has ended. It keeps all that executions need.
 func Retire(def *store.Definition) *store.Definition {
 	out := proto.CloneOf(def)
-	out.Schedule, out.FixedDelay, out.Until, out.MaxRuns = retiredSchedule, 0, 0, 0 // never due
-	out.RemoveAfter, out.SucceedWithin, out.Follow = true, 0, nil
-	out.PauseOnFailure, out.PauseAfterFailures = false, 0 // a paused job is not removed
+	// Never due.
+	out.Schedule = retiredSchedule
+	out.FixedDelay = 0
+	out.Until = 0
+	out.MaxRuns = 0
+	out.RemoveAfter = true
+	out.SucceedWithin = 0
+	out.Follow = nil
+	// A paused job is not removed.
+	out.PauseOnFailure = false
+	out.PauseAfterFailures = 0
 	if out.Webhook != nil {
 		out.Webhook.PauseOnGone = false
 	}

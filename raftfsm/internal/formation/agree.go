@@ -28,7 +28,8 @@ func (f *Finder) willingGroup() (g group, waitsFor string) {
 	if obstacle := f.obstacleLocked(); obstacle != "" {
 		return g, obstacle
 	}
-	names, replicas := map[string]bool{f.cfg.Node: true}, f.cfg.Replicas
+	names := map[string]bool{f.cfg.Node: true}
+	replicas := f.cfg.Replicas
 	for _, o := range f.othersLocked() {
 		if o.Replicas == 0 {
 			continue
@@ -37,7 +38,8 @@ func (f *Finder) willingGroup() (g group, waitsFor string) {
 			f.duplicateName.Error(f.cfg.Logger, "chronos: two processes have the same node name", "node", o.Node, "addr", o.at)
 			return g, fmt.Sprintf("two processes have the node name %q; give each its own Options.Node", o.Node)
 		}
-		names[o.Node], replicas = true, max(replicas, o.Replicas)
+		names[o.Node] = true
+		replicas = max(replicas, o.Replicas)
 		if o.Willing {
 			g.others = append(g.others, o)
 			if o.Node < f.cfg.Node {
@@ -67,7 +69,9 @@ func (f *Finder) vote(q question) (answer, error) {
 	if err := next.write(f.cfg.Dir); err != nil {
 		return a, err
 	}
-	f.promises, a.Promises, a.Granted = next, next, true
+	f.promises = next
+	a.Promises = next
+	a.Granted = true
 	return a, nil
 }
 
@@ -85,7 +89,8 @@ func (f *Finder) propose(ctx context.Context, g group) (*Plan, error) {
 	var newest ballot
 	for _, a := range promised {
 		if earlier := a.Promises.Accepted; earlier != nil && earlier.Ballot.compare(newest) > 0 {
-			newest, p.Plan = earlier.Ballot, earlier.Plan
+			newest = earlier.Ballot
+			p.Plan = earlier.Plan
 		}
 	}
 	accepted, err := f.poll(ctx, g, question{Accept: &p})
@@ -104,7 +109,8 @@ func (f *Finder) propose(ctx context.Context, g group) (*Plan, error) {
 // so on. The plan has no zones, because founders of an older release would write another first configuration.
 func (f *Finder) newPlan(promised []answer) Plan {
 	plan := Plan{Identity: NewIdentity(), Level: f.cfg.Level}
-	inZone, turn := map[string]int{}, map[string]int{}
+	inZone := map[string]int{}
+	turn := map[string]int{}
 	for _, a := range promised {
 		plan.Level = min(plan.Level, a.Card.Level)
 		plan.Founders = append(plan.Founders, Founder{Node: a.Card.Node, Traits: a.Card.Traits, Directory: a.Promises.Directory})

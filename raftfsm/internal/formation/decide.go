@@ -250,7 +250,8 @@ func (f *Finder) clusterFound() (identity string, found bool) {
 			return o.Identity, true // a node names the identity of a plan only when that is agreed
 		}
 		if o.Stage == Member {
-			f.stage, found = Joining, true
+			f.stage = Joining
+			found = true
 			memberAt[o.Identity] = o.at
 		}
 	}
@@ -279,7 +280,8 @@ func (f *Finder) begin(identity string) *Plan {
 	defer f.promising.Unlock()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.stage, f.identity = Joining, identity
+	f.stage = Joining
+	f.identity = identity
 	accepted := f.promises.Accepted
 	if accepted == nil || accepted.Plan.Identity != identity || !accepted.Plan.hasFounder(f.cfg.Node, f.promises.Directory) {
 		return nil
@@ -300,7 +302,8 @@ func (f *Finder) AwaitGrowth(ctx context.Context, patience time.Duration) error 
 	f.SetStage(Growing)
 	for {
 		f.mu.Lock()
-		state, doubt := f.stateSeenLocked(), f.doubtLocked(patience)
+		state := f.stateSeenLocked()
+		doubt := f.doubtLocked(patience)
 		f.mu.Unlock()
 		switch {
 		case state != "":

@@ -107,7 +107,8 @@ func New(cfg Config) *Finder {
 		cfg: cfg, process: rand.Text(), began: time.Now(), survey: cfg.Mesh.Survey, stage: Opening, places: map[string]*place{}, silentSince: map[string]time.Time{},
 		found: make(chan struct{}, 1), changed: make(chan struct{}, 1),
 	}
-	f.discoverFails.Patience, f.waiting.Patience = 10*time.Second, 10*time.Second
+	f.discoverFails.Patience = 10 * time.Second
+	f.waiting.Patience = 10 * time.Second
 	return f
 }
 
@@ -252,7 +253,8 @@ func (f *Finder) dueAddresses() (due []string) {
 		case calm && slices.Contains(members, addr) && !p.claimed:
 		case p.card != nil && p.card.Process == f.process:
 		default:
-			p.asking, p.askedAt = true, time.Now()
+			p.asking = true
+			p.askedAt = time.Now()
 			due = append(due, addr)
 		}
 	}
@@ -269,7 +271,8 @@ func (f *Finder) isLatestAnswerLocked(p *place) bool {
 func (f *Finder) ask(ctx context.Context, addr string, q question) (a answer, err error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	q.From, q.To = f.card(), addr
+	q.From = f.card()
+	q.To = addr
 	text, err := json.Marshal(q)
 	if err != nil {
 		return a, err
@@ -294,11 +297,14 @@ func (f *Finder) noteAnswer(addr string, c card, err error) {
 	defer f.mu.Unlock()
 	defer signal(f.changed)
 	p := f.places[addr]
-	p.asking, p.card, p.err = false, nil, err
+	p.asking = false
+	p.card = nil
+	p.err = err
 	if err != nil {
 		return
 	}
-	p.card, p.namedAt = &c, time.Now()
+	p.card = &c
+	p.namedAt = time.Now()
 	delete(f.silentSince, addr)
 	if c.Process != f.process && c.Addr != addr {
 		f.hearLocked(c.Addr)
@@ -344,7 +350,8 @@ func (c *card) reachedAt(addr string) string {
 
 // card returns what this node says about itself.
 func (f *Finder) card() card {
-	identity, epoch := f.cfg.Identity(), f.epoch()
+	identity := f.cfg.Identity()
+	epoch := f.epoch()
 	members, calm := f.members()
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -72,7 +72,8 @@ func (p promises) after(q question) (next promises, granted bool) {
 	case q.Prepare != nil && q.Prepare.compare(p.Promised) > 0:
 		p.Promised = *q.Prepare
 	case q.Accept != nil && q.Accept.Ballot.compare(p.Promised) >= 0:
-		p.Promised, p.Accepted = q.Accept.Ballot, q.Accept
+		p.Promised = q.Accept.Ballot
+		p.Accepted = q.Accept
 	default:
 		return p, false
 	}

@@ -54,7 +54,8 @@ func ReadFrame(r io.Reader) (f Frame, err error) {
 	if size < 0 || size > FrameMax {
 		return f, fmt.Errorf("%w: %d bytes", ErrFrame, size)
 	}
-	f.Number, f.Code = binary.BigEndian.Uint64(head[4:]), head[12]
+	f.Number = binary.BigEndian.Uint64(head[4:])
+	f.Code = head[12]
 	var body bytes.Buffer // it grows with what really comes
 	if _, err := io.CopyN(&body, r, size); err != nil {
 		return f, io.ErrUnexpectedEOF

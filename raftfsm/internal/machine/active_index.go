@@ -112,7 +112,8 @@ func (e *entry) eachListed(job string, after ledgerKey, fn func(ledgerKey, *stor
 // Its handler may ask for the job's previous successful run. So that run's record is pinned: retention
 // does not remove it while x is listed.
 func (e *entry) putInActiveIndex(job *jobState, exec string, x *store.Execution) error {
-	a, lacksRecord := store.ActiveOf(x), e.lacksActiveRecord(job, exec)
+	a := store.ActiveOf(x)
+	lacksRecord := e.lacksActiveRecord(job, exec)
 	if lacksRecord && a.LockMode == noLockMode {
 		if err := e.tx.assumeNoActiveRecord(job.id, exec); err != nil {
 			return err

@@ -90,7 +90,8 @@ func (o observation) addTo(a *store.Activity) {
 // addActivity adds what the entry has done to the present period of a kind. backlog is the kind's backlog after the
 // entry, and change is how much the entry has added to it.
 func (e *entry) addActivity(res store.Resolution, done *store.Activity, backlog uint64, change int64) error {
-	period, before := res.Period(e.now), backlog-uint64(change)
+	period := res.Period(e.now)
+	before := backlog - uint64(change)
 	a, err := e.tx.Activity(done.Kind, res, period)
 	if err != nil {
 		return err
@@ -99,7 +100,8 @@ func (e *entry) addActivity(res store.Resolution, done *store.Activity, backlog 
 		a = &store.Activity{Kind: done.Kind, Period: period, BacklogBefore: before}
 	}
 	if high := max(before, backlog); high > 0 && high >= a.BacklogPeak {
-		a.BacklogPeak, a.PeakAt = high, e.now
+		a.BacklogPeak = high
+		a.PeakAt = e.now
 	}
 	store.AddActivity(a, done)
 	return e.tx.PutActivity(res, a)

@@ -70,10 +70,17 @@ func (e *entry) rankOf(job *jobState, x *store.Execution) int64 {
 }
 
 // setQueuePosition notes in an execution's record in which queue it waits. Lower ranks start first.
-func setQueuePosition(x *store.Execution, queue string, rank int64) { x.Class, x.Rank = queue, rank }
+func setQueuePosition(x *store.Execution, queue string, rank int64) {
+	x.Class = queue
+	x.Rank = rank
+}
 
 // clearQueuePosition notes in an execution's record that it is in no queue.
-func clearQueuePosition(x *store.Execution) { x.Class, x.Rank, x.OwnTurn = "", 0, 0 }
+func clearQueuePosition(x *store.Execution) {
+	x.Class = ""
+	x.Rank = 0
+	x.OwnTurn = 0
+}
 
 // unhashedQueueName returns the name of the queue that an execution waits in, such as "handler:mail". The
 // store's keys have a hash instead if the name is too long.
@@ -105,7 +112,8 @@ func (e *entry) assign(job *jobState, exec string, x *store.Execution, node stri
 			return e.waitForOthers(job, exec, x)
 		}
 	}
-	x.Token, x.Version = e.nextSequence(), job.version()
+	x.Token = e.nextSequence()
+	x.Version = job.version()
 	if err := e.setPreviousSuccess(job, x); err != nil { // the handler may ask for it
 		return err
 	}
@@ -169,7 +177,7 @@ func (e *entry) startQueued() error {
 			return err
 		}
 		allChecked := len(e.m.keysToRecheck) == 0 && len(e.m.jobsToRecheck) == 0 && e.queueChanges == queueChangesBefore
-		if allChecked && !e.queuedContender || e.hasLeftWork() {
+		if (allChecked && !e.queuedContender) || e.hasLeftWork() {
 			return nil
 		}
 	}

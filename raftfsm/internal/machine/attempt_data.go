@@ -43,7 +43,7 @@ func (e *entry) removeAttachments(job *jobState, exec string, x *store.Execution
 // unless a caller may still run it again (a redrive). The caller writes the execution.
 func (e *entry) removeUnneededAttachments(job *jobState, exec string, x *store.Execution) error {
 	jobRemains := !job.deletedSince(x) || mayComeBack(job, x)
-	requested := x.Origin == store.Origin_ORIGIN_TRIGGER || x.Origin == store.Origin_ORIGIN_FOLLOW && x.Reason == store.Reason_REASON_RESTORE
+	requested := x.Origin == store.Origin_ORIGIN_TRIGGER || (x.Origin == store.Origin_ORIGIN_FOLLOW && x.Reason == store.Reason_REASON_RESTORE)
 	x.KeptForRedrive = jobRemains && requested && neverRan(x.Status) && e.follows(unrunTriggersAreKept)
 	redrivable := jobRemains && IsRedrivable(x)
 	if !redrivable {
@@ -82,7 +82,7 @@ func canRunAgain(status store.Status) bool {
 // IsRedrivable reports whether an ended execution can be run again. A trigger that never ran can only if
 // it has ended at feature level 5 or later: older records do not say whether it had a payload.
 func IsRedrivable(x *store.Execution) bool {
-	return canRunAgain(x.Status) || x.KeptForRedrive && neverRan(x.Status)
+	return canRunAgain(x.Status) || (x.KeptForRedrive && neverRan(x.Status))
 }
 
 // lostPayload reports whether an execution cannot run again, because its own payload is gone. Below

@@ -56,7 +56,8 @@ func (m *Machine) isAwaited(r *store.Reader, c *command.Finish, now int64) (bool
 // waitsForAnyEnd reports whether the job's next start may be waiting for any of its attempts to end. That includes a
 // job that is due soon, because the planner commits a run ahead of its time only if the job is idle.
 func (job *jobState) waitsForAnyEnd(now int64) bool {
-	def, st := job.definition(), job.state
+	def := job.definition()
+	st := job.state
 	isDueSoon := st.NextDue != 0 && st.NextDue < now+aheadMax
 	exceedsParallel := def.Parallel > 0 && st.Active+st.ActiveGrouped > uint64(def.Parallel)
 	return def.FixedDelay > 0 || isDueSoon || exceedsParallel

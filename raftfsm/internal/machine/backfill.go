@@ -103,7 +103,8 @@ func (e *entry) addToBackfillProgress(job *jobState, backfillNumber uint64, due 
 		return err
 	}
 	progress.Created += created
-	progress.First, progress.Last = min(progress.First, slices.Min(due)), max(progress.Last, slices.Max(due))
+	progress.First = min(progress.First, slices.Min(due))
+	progress.Last = max(progress.Last, slices.Max(due))
 	return e.tx.PutBackfill(job.id, progress)
 }
 
@@ -189,7 +190,8 @@ func (e *entry) cancelBackfill(job *jobState, c *command.CancelBackfill) (*comma
 // canceled. One that is on no node ends at once. For any other, its node is asked to stop it. Unless
 // alsoStarted is set, executions that have had an attempt are left to finish.
 func (e *entry) cancelBackfilled(job *jobState, keys []string, alsoStarted bool) (canceled uint64, err error) {
-	anyEnded, anyBoundToNode := false, false
+	anyEnded := false
+	anyBoundToNode := false
 	for _, exec := range keys {
 		x, err := e.tx.Execution(job.id, exec)
 		if err != nil {
@@ -270,8 +272,10 @@ func (e *entry) cacheAbsentKeys(job *jobState, due []int64, keys []string) error
 		return nil
 	}
 	keys = slices.Sorted(slices.Values(keys))
-	lastKey, readMax := keys[len(keys)-1], 2*len(keys) // a longer scan costs more than it saves
-	exists, firstUnread := make(map[string]bool), ""
+	lastKey := keys[len(keys)-1]
+	readMax := 2 * len(keys) // a longer scan costs more than it saves
+	exists := make(map[string]bool)
+	firstUnread := ""
 	err := e.tx.ExecutionKeys(job.id, keys[0], func(exec string) bool {
 		if exec > lastKey || len(exists) == readMax {
 			firstUnread = exec

@@ -43,7 +43,8 @@ func (e *entry) planComeback(job *jobState, x *store.Execution) error {
 		}
 	}
 	job.makeRecordWritable()
-	job.record.Deleted, job.record.Definition = false, last.Definition
+	job.record.Deleted = false
+	job.record.Definition = last.Definition
 	job.comesBack = true
 	return nil
 }
@@ -53,9 +54,12 @@ func (e *entry) completeComeback(job *jobState) error {
 	if !job.comesBack {
 		return nil
 	}
-	job.comesBack, job.state.RemovedByItself = false, false
+	job.comesBack = false
+	job.state.RemovedByItself = false
 	job.record.Version++
-	job.record.UpdatedAt, job.record.Actor, job.record.Note = e.now, e.cmd.Actor, e.cmd.Note
+	job.record.UpdatedAt = e.now
+	job.record.Actor = e.cmd.Actor
+	job.record.Note = e.cmd.Note
 	if err := e.clearPause(job); err != nil { // the removal has left the details of a pause
 		return err
 	}

@@ -26,7 +26,8 @@ func (s *restorePreparer) beginOutage(ctx context.Context) error {
 	}
 	nodes := slices.Sorted(maps.Keys(s.m.sessions))
 	for _, node := range nodes { // all of them first, so that none gets the attempts of another
-		s.m.sessions[node].Capacity, s.m.sessions[node].Expired = 0, true
+		s.m.sessions[node].Capacity = 0
+		s.m.sessions[node].Expired = true
 		if err := s.tx.PutSession(node, s.m.sessions[node].Session); err != nil {
 			return err
 		}
@@ -89,7 +90,8 @@ func (s *restorePreparer) inSteps(ctx context.Context, step func(cursor string) 
 			if err != nil {
 				return err
 			}
-			cursor, scanned = res.Cursor, res.Cursor == ""
+			cursor = res.Cursor
+			scanned = res.Cursor == ""
 		}
 		if err := s.e.endEntry(); err != nil {
 			return err

@@ -67,7 +67,8 @@ func (m *Machine) Reload() error {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.derived, m.highestTriggerKey = d, store.KeyFloor(m.st.Applied().GetLogTime()+1)
+	m.derived = d
+	m.highestTriggerKey = store.KeyFloor(m.st.Applied().GetLogTime() + 1)
 	return nil
 }
 
@@ -244,7 +245,8 @@ func (m *Machine) Backlog(sessions map[string]*store.Session) (out []Backlog, er
 	counts := m.queues()
 	var queues [][]string // of each Backlog
 	for _, key := range slices.Sorted(maps.Keys(counts.queuesAtKey)) {
-		queues, out = append(queues, counts.queuesAtKey[key]), append(out, counts.keyBacklog(key))
+		queues = append(queues, counts.queuesAtKey[key])
+		out = append(out, counts.keyBacklog(key))
 	}
 	indexByNeeds := map[string]int{}
 	for _, queue := range slices.Sorted(maps.Keys(counts.waitingForNode)) {
@@ -254,8 +256,10 @@ func (m *Machine) Backlog(sessions map[string]*store.Session) (out []Backlog, er
 		}
 		i, known := indexByNeeds[needs]
 		if !known {
-			i, indexByNeeds[needs] = len(out), len(out)
-			queues, out = append(queues, nil), append(out, nodeBacklog(parseNodeNeeds(needs), sessions))
+			i = len(out)
+			indexByNeeds[needs] = len(out)
+			queues = append(queues, nil)
+			out = append(out, nodeBacklog(parseNodeNeeds(needs), sessions))
 		}
 		queues[i] = append(queues[i], queue)
 		out[i].Count += counts.waitingForNode[queue]

@@ -46,10 +46,13 @@ func failed(s store.Status) bool {
 // pause the job, but those from before its last resume (FailuresAtResume) are subtracted first. So a
 // success has to reset both numbers.
 func (e *entry) countOutcome(job *jobState, exec string, status store.Status) {
-	job.state.LastStatus, job.state.LastEnd = status, e.now
+	job.state.LastStatus = status
+	job.state.LastEnd = e.now
 	switch {
 	case status == store.Status_STATUS_SUCCEEDED:
-		job.state.LastSuccess, job.state.Failures, job.state.FailuresAtResume = e.now, 0, 0
+		job.state.LastSuccess = e.now
+		job.state.Failures = 0
+		job.state.FailuresAtResume = 0
 		e.noteSuccess(job, exec)
 	case failed(status):
 		job.state.Failures++
@@ -162,7 +165,9 @@ func assignedAttempt(job, exec string, x *store.Execution, reason store.Reason) 
 // createEnded adds the record of a run that does not take place. Listeners get the usual two events:
 // created and ended.
 func (e *entry) createEnded(job *jobState, exec string, x *store.Execution, status store.Status, reason store.Reason) error {
-	x.Status, x.Version, x.CreatedAt = store.Status_STATUS_PENDING, job.version(), e.now
+	x.Status = store.Status_STATUS_PENDING
+	x.Version = job.version()
+	x.CreatedAt = e.now
 	job.countNewRecord()
 	e.report(command.ExecutionCreated, job.id, exec, x)
 	return e.writeEnd(job, exec, x, status, reason)
@@ -172,8 +177,13 @@ func (e *entry) createEnded(job *jobState, exec string, x *store.Execution, stat
 // the progress of its backfill, indexes, jobs that follow it, and a fixed delay. The execution must be
 // in no queue and on no node.
 func (e *entry) writeEnd(job *jobState, exec string, x *store.Execution, status store.Status, reason store.Reason) error {
-	x.Status, x.Reason, x.EndedAt, x.DeadlineAt = status, reason, e.now, never
-	x.DeclinedBy, x.DeclinedUntil = nil, never // a redrive asks all nodes again
+	x.Status = status
+	x.Reason = reason
+	x.EndedAt = e.now
+	x.DeadlineAt = never
+	// A redrive asks all nodes again.
+	x.DeclinedBy = nil
+	x.DeclinedUntil = never
 	x.Kind = noKind
 	e.countEnds(job, status, 1)
 	if err := e.countInBackfill(job, x, +1); err != nil {
@@ -240,7 +250,8 @@ func (e *entry) requestCancel(job *jobState, exec string, x *store.Execution, re
 	if cancelRequested(x) { // its node was asked already
 		return nil
 	}
-	x.Cancel, x.Reason = true, reason
+	x.Cancel = true
+	x.Reason = reason
 	e.eff.Canceled = append(e.eff.Canceled, assignedAttempt(job.id, exec, x, reason))
 	return e.tx.PutExecution(job.id, exec, x)
 }

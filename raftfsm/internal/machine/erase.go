@@ -93,7 +93,8 @@ func (e *entry) eraseExecution(job *jobState, erasure store.ChangeID, exec strin
 			return nil, err
 		}
 	}
-	one, budget := ledgerRecord{exec, x}, command.MaxRecordsPerErase
+	one := ledgerRecord{exec, x}
+	budget := command.MaxRecordsPerErase
 	keysLeft, err := e.removeFormerKeys(job, one, &budget)
 	if err == nil {
 		err = e.removeParents(job, one, min(storedParents(x), command.MaxRecordsPerErase))
@@ -103,7 +104,8 @@ func (e *entry) eraseExecution(job *jobState, erasure store.ChangeID, exec strin
 	}
 	res := &command.Result{Changed: true}
 	if keysLeft || storedParents(x) > 0 {
-		res.Count, err = 1, e.tx.PutExecution(job.id, exec, x)
+		res.Count = 1
+		err = e.tx.PutExecution(job.id, exec, x)
 	} else {
 		err = e.removeErased(job, one, erasure)
 	}
@@ -117,7 +119,10 @@ func (e *entry) eraseExecution(job *jobState, erasure store.ChangeID, exec strin
 // gets them. It returns a copy of the record, because listeners get x after the commit.
 func (e *entry) endForErasure(job *jobState, exec string, x *store.Execution) (*store.Execution, error) {
 	e.revokeToken(job.id, exec, x, store.Reason_REASON_REQUEST)
-	x.Output, x.Truncated, x.Error, x.History = nil, false, "", nil
+	x.Output = nil
+	x.Truncated = false
+	x.Error = ""
+	x.History = nil
 	if err := e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_REQUEST); err != nil {
 		return nil, err
 	}
@@ -146,7 +151,10 @@ func (e *entry) eraseParent(id store.ParentID) (*command.Result, error) {
 	if err != nil || p == nil {
 		return &command.Result{}, err
 	}
-	p.Output, p.Truncated, p.Error, p.Group = nil, false, "", ""
+	p.Output = nil
+	p.Truncated = false
+	p.Error = ""
+	p.Group = ""
 	return &command.Result{Changed: true}, e.tx.PutParent(id.Job, id.Exec, id.Number, p)
 }
 

@@ -15,7 +15,9 @@ func (e *entry) saveEvents(changes []command.Change, checksum uint32) error {
 	if !e.follows(eventsAreStored) {
 		return nil
 	}
-	rec, list, previous := &store.Events{Check: checksum}, e.m.eventList[:0], store.Event{}
+	rec := &store.Events{Check: checksum}
+	list := e.m.eventList[:0]
+	previous := store.Event{}
 	for i := range changes {
 		c := &changes[i]
 		if c.Kind == command.AttemptLost {
@@ -23,10 +25,12 @@ func (e *entry) saveEvents(changes []command.Change, checksum uint32) error {
 		}
 		e.applied.Events++
 		e.applied.EventsCheck = checksum
-		c.Number, c.Check = e.applied.Events, checksum
+		c.Number = e.applied.Events
+		c.Check = checksum
 		ev := store.Event{Kind: uint8(c.Kind), At: c.At, Job: c.Job, Exec: c.Exec, Version: c.Version, Instants: c.Instants}
 		if x := c.Execution; x != nil {
-			ev.Status, ev.Attempts = x.Status, x.Attempts
+			ev.Status = x.Status
+			ev.Attempts = x.Attempts
 		}
 		list = store.AppendEvent(list, &previous, &ev) // encoded relative to the previous event
 		previous = ev
@@ -38,7 +42,9 @@ func (e *entry) saveEvents(changes []command.Change, checksum uint32) error {
 		if err := e.putEvents(rec, list); err != nil {
 			return err
 		}
-		rec.Count, list, previous = 0, list[:0], store.Event{}
+		rec.Count = 0
+		list = list[:0]
+		previous = store.Event{}
 	}
 	e.m.eventList = list
 	if rec.Count == 0 {
@@ -97,7 +103,8 @@ var storedChangeKind = map[command.ChangeKind]store.Changed{
 
 // reportJob reports a change of a job, and records who made it.
 func (e *entry) reportJob(job *jobState, c command.Change) error {
-	c.Job, c.At = job.id, e.now
+	c.Job = job.id
+	c.At = e.now
 	e.eff.Changes = append(e.eff.Changes, c)
 	if !e.follows(changesAreAudited) {
 		return nil
@@ -111,8 +118,10 @@ func (e *entry) reportJob(job *jobState, c command.Change) error {
 // reportPutOrResume reports that the current command has put or resumed a job. The report says whether the
 // job has a time limit for its next success (Limited), so that the nodes begin to watch it.
 func (e *entry) reportPutOrResume(job *jobState, c command.Change) error {
-	c.Version, c.Limited = job.version(), job.mustSucceed()
-	c.Actor, c.Note = e.cmd.Actor, e.cmd.Note
+	c.Version = job.version()
+	c.Limited = job.mustSucceed()
+	c.Actor = e.cmd.Actor
+	c.Note = e.cmd.Note
 	return e.reportJob(job, c)
 }
 

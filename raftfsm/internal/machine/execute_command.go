@@ -211,7 +211,8 @@ func (e *entry) assignOrPostponeIfTooBig(job *jobState, exec string, x *store.Ex
 // placeOrPostponeIfTooBig calls place to assign or queue an execution. If a record becomes too big for the store, it
 // undoes the call, and has the execution try again later.
 func (e *entry) placeOrPostponeIfTooBig(job *jobState, exec string, x *store.Execution, place func(*entry, *jobState, string, *store.Execution) error) error {
-	before, restore := e.savepoint(), copyForUndo(job, x)
+	before := e.savepoint()
+	restore := copyForUndo(job, x)
 	err := place(e, job, exec, x)
 	if !recordTooBig(err) {
 		return err

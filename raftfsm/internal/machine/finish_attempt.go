@@ -53,10 +53,15 @@ func (e *entry) finish(c *command.Finish) (*command.Result, error) {
 			HttpStatus: c.HttpStatus, Stuck: c.Stuck, Stack: c.Stack,
 		})
 	}
-	x.Error, x.Output, x.Truncated = c.Error, c.Output, c.Truncated
+	x.Error = c.Error
+	x.Output = c.Output
+	x.Truncated = c.Truncated
 	if c.Started != 0 && e.postpones(job, c, x) {
 		a := x.History[len(x.History)-1]
-		a.Status, a.Reason, a.Error, x.Error = store.Status_STATUS_PENDING, store.Reason_REASON_POSTPONED, "", ""
+		a.Status = store.Status_STATUS_PENDING
+		a.Reason = store.Reason_REASON_POSTPONED
+		a.Error = ""
+		x.Error = ""
 		if c.Sleep {
 			a.SleepUntil = c.RetryAt
 		}
@@ -94,7 +99,8 @@ func (e *entry) pauseAndFollowUp(job *jobState, c *command.Finish, x *store.Exec
 		}
 		return e.pauseAutomatically(job, fmt.Sprintf("execution %s asked for it", store.JoinID(c.Job, c.Execution)))
 	}
-	first, second := pause, func() error { return e.afterAttempt(job, c, x) }
+	first := pause
+	second := func() error { return e.afterAttempt(job, c, x) }
 	// Such a job may have ended with x, and a pause would keep it from being removed.
 	mayBeRemoved := job.definitionOrNil().GetRemoveAfter() && job.countUnfinished() == 1
 	if !e.follows(pauseComesBeforeEnd) || mayBeRemoved {
@@ -158,9 +164,14 @@ func (e *entry) afterAttempt(job *jobState, c *command.Finish, x *store.Executio
 	if wasReplacedOnNode(x) {
 		return e.endExecution(job, c.Execution, x, store.Status_STATUS_CANCELED, store.Reason_REASON_REPLACED)
 	}
-	x.Output, x.Truncated = nil, false // the record is written again, so it stays small
-	if c.Sleep {                       // the attempts after a sleep have a retry budget of their own
-		x.Sleeping, x.Failures, x.Losses, x.FirstStart = true, 0, 0, 0
+	// The record is written again, so it stays small.
+	x.Output = nil
+	x.Truncated = false
+	if c.Sleep { // the attempts after a sleep have a retry budget of their own
+		x.Sleeping = true
+		x.Failures = 0
+		x.Losses = 0
+		x.FirstStart = 0
 	}
 	if !c.Snooze {
 		e.countRetry(job)

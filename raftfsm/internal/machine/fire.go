@@ -294,7 +294,9 @@ func (e *entry) recordRange(job *jobState, c *command.Span) error {
 		}
 		sameKind := x != nil && x.Status == c.Status && x.Reason == c.Reason && x.Generation == job.state.Generation
 		if sameKind && x.RangeTo == job.state.LastDue && c.From > x.RangeTo { // nothing was due in between
-			x.RangeTo, x.RangeCount, x.RangeMore = c.To, x.RangeCount+c.Count, x.RangeMore || c.More // More: the count is only a lower bound
+			x.RangeTo = c.To
+			x.RangeCount += c.Count
+			x.RangeMore = x.RangeMore || c.More // the count is only a lower bound
 			x.EndedAt = e.now
 			e.reportRunsNotMade(job, job.state.LastRange, x, c.Count)
 			return e.tx.PutExecution(job.id, job.state.LastRange, x)
@@ -313,7 +315,7 @@ func (e *entry) recordNewRange(job *jobState, c *command.Span) error {
 	x := &store.Execution{
 		Generation: job.state.Generation, Version: job.version(), Due: from,
 		Status: c.Status, Reason: c.Reason, CreatedAt: e.now, EndedAt: e.now,
-		RangeTo: c.To, RangeCount: count, RangeMore: c.More, // More: the count is only a lower bound
+		RangeTo: c.To, RangeCount: count, RangeMore: c.More,
 	}
 	job.countNewRecord()
 	job.state.LastRange = exec
@@ -357,7 +359,10 @@ func (e *entry) correctMissed(job *jobState, c *command.Span) error {
 	if c.Count == 0 {
 		return e.removeRecord(job, ledgerRecord{exec, x})
 	}
-	x.RangeTo, x.RangeCount, x.RangeMore, x.EndedAt = c.To, c.Count, c.More, e.now // More: the count is only a lower bound
+	x.RangeTo = c.To
+	x.RangeCount = c.Count
+	x.RangeMore = c.More // the count is only a lower bound
+	x.EndedAt = e.now
 	return e.tx.PutExecution(job.id, exec, x)
 }
 

@@ -40,7 +40,9 @@ func (e *entry) queueForFollowers(job *jobState, exec string, x *store.Execution
 		return nil
 	}
 	if proto.Size(notice) > noticeBytesMax { // each following job stores a copy, so keep it small
-		ended.Output, ended.Truncated, ended.Error = nil, true, clip(ended.Error, errorKept)
+		ended.Output = nil
+		ended.Truncated = true
+		ended.Error = clip(ended.Error, errorKept)
 	}
 	if (len(ended.Output) > 0 || ended.Error != "") && e.follows(parentsHaveGroups) {
 		ended.Group = x.Group // the copy may outlast x
@@ -229,19 +231,23 @@ func (e *entry) countEndsDuringPause(job *jobState, endedRuns []*endedExecution)
 			return err
 		}
 		if x != nil { // retention may have removed it
-			x.ParentCount, x.EndedAt = x.ParentCount+count, e.now
+			x.ParentCount += count
+			x.EndedAt = e.now
 			e.reportRunsNotMade(job, exec, x, count)
 			return e.tx.PutExecution(job.id, exec, x)
 		}
 	}
-	exec, x := followKey(endedRuns[0]), e.newFollowing(job, endedRuns[0])
-	job.state.SkippedFollowRun, x.ParentCount = exec, count
+	exec := followKey(endedRuns[0])
+	x := e.newFollowing(job, endedRuns[0])
+	job.state.SkippedFollowRun = exec
+	x.ParentCount = count
 	return e.createEnded(job, exec, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_PAUSED)
 }
 
 // recordNotFollowed records that a job does not run after an ended execution (Job.Follow), and why.
 func (e *entry) recordNotFollowed(job *jobState, ended *endedExecution, status store.Status, reason store.Reason) error {
-	exec, x := followKey(ended), e.newFollowing(job, ended)
+	exec := followKey(ended)
+	x := e.newFollowing(job, ended)
 	if err := e.addParents(job, exec, x, []*endedExecution{ended}); err != nil {
 		return err
 	}
@@ -278,7 +284,8 @@ func (e *entry) followEach(job *jobState, endedRuns []*endedExecution) error {
 	for _, ended := range endedRuns {
 		x := e.newFollowing(job, ended)
 		if job.definition().Overlap != store.Overlap_OVERLAP_ALLOW_ALL {
-			x.HasOverlap, x.Overlap = true, store.Overlap_OVERLAP_QUEUE
+			x.HasOverlap = true
+			x.Overlap = store.Overlap_OVERLAP_QUEUE
 		}
 		if err := e.createFollowing(job, []*endedExecution{ended}, x); err != nil {
 			return err
@@ -321,7 +328,8 @@ func followKey(first *endedExecution) string {
 func (e *entry) addParents(job *jobState, exec string, x *store.Execution, endedRuns []*endedExecution) error {
 	for _, ended := range endedRuns {
 		x.ParentCount++
-		x.Depth, x.MayRepeat = max(x.Depth, ended.Depth+1), x.MayRepeat || ended.MayRepeat
+		x.Depth = max(x.Depth, ended.Depth+1)
+		x.MayRepeat = x.MayRepeat || ended.MayRepeat
 		if err := e.tx.PutParent(job.id, exec, x.ParentCount, ended); err != nil {
 			return err
 		}

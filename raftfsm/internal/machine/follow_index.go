@@ -129,7 +129,8 @@ func popSmallest(lists [][]*followRule) (smallest *followRule) {
 	from := 0
 	for i, list := range lists {
 		if len(list) > 0 && (smallest == nil || compareRules(list[0], smallest) < 0) {
-			smallest, from = list[0], i
+			smallest = list[0]
+			from = i
 		}
 	}
 	if smallest != nil {
@@ -216,15 +217,20 @@ func (d *derived) readFirstNotice(r records) error {
 
 // rereadFollowRules replaces the rules in memory by those that a restore has loaded or removed.
 func (e *entry) rereadFollowRules() error {
-	followers, firstPending := e.m.followers, e.m.firstPendingNotice
-	e.onUndo(func() { e.m.followers, e.m.firstPendingNotice = followers, firstPending })
+	followers := e.m.followers
+	firstPending := e.m.firstPendingNotice
+	e.onUndo(func() {
+		e.m.followers = followers
+		e.m.firstPendingNotice = firstPending
+	})
 	return e.m.readFollowRules(e.tx)
 }
 
 // updateFollowRule records after which other jobs a job runs from now on (Job.Follow). It is called when
 // the job is created or edited.
 func (e *entry) updateFollowRule(job *jobState) error {
-	want, old := job.definition().GetFollow(), e.m.followers.current[job.id]
+	want := job.definition().GetFollow()
+	old := e.m.followers.current[job.id]
 	if old != nil && old.Generation == job.record.Generation && proto.Equal(old.Follow, want) {
 		return nil
 	}

@@ -21,7 +21,8 @@ type Forecast struct {
 
 // ForecastReport returns what a Finish or a HandBack does if it is the next command, at a feature level.
 func ForecastReport(r *store.Reader, level uint32, c *command.Command) (Forecast, error) {
-	finish, back := c.GetFinish(), c.GetHandBack()
+	finish := c.GetFinish()
+	back := c.GetHandBack()
 	id := cmp.Or(finish.GetJob(), back.GetJob())
 	x, err := r.Execution(id, cmp.Or(finish.GetExecution(), back.GetExecution()))
 	if err != nil || !isCurrentAttempt(x, cmp.Or(finish.GetToken(), back.GetToken())) {

@@ -59,7 +59,8 @@ func (e *entry) countSurvivors(g groupState) (uint64, error) {
 	if !e.m.isSweptToEnd(g.id) {
 		return g.size(), nil
 	}
-	newest, active := &store.GroupSweep{}, g.Active // none has become active since a sweep began
+	newest := &store.GroupSweep{}
+	active := g.Active // none has become active since a sweep began
 	for _, after := range []struct {
 		kind   store.SweepKind
 		active uint64
@@ -193,7 +194,8 @@ func (e *entry) sweepGroups(job *jobState, _ store.GroupSweepID, sweep *store.Gr
 	err = e.tx.Groups(store.GroupID{Job: job.id, Name: sweep.FromGroup, Node: sweep.FromNode}, func(id store.GroupID) bool {
 		done = e.groupSweepBudget() > 0
 		if !done {
-			sweep.FromGroup, sweep.FromNode = id.Name, id.Node
+			sweep.FromGroup = id.Name
+			sweep.FromNode = id.Node
 			return false
 		}
 		e.changedExecutions++

@@ -53,7 +53,7 @@ func (e *entry) saveGroup(job *jobState, g groupState) error {
 	if g.size() == 0 {
 		return e.tx.DeleteGroup(g.id)
 	}
-	if g.Contender == "" && g.InLine+g.Retries > 0 || job.state.Paused && g.Retries > 0 {
+	if (g.Contender == "" && g.InLine+g.Retries > 0) || (job.state.Paused && g.Retries > 0) {
 		job.groupsToAdvance = append(job.groupsToAdvance, g.id)
 	}
 	return e.tx.PutGroup(g.id, g.Group)
@@ -286,7 +286,8 @@ func (e *entry) returnToPlace(job *jobState, exec string, x *store.Execution) er
 // makeContender makes an active execution the contender of its group, which alone waits for a slot and a node. It
 // saves the group.
 func (e *entry) makeContender(job *jobState, g groupState, exec string, x *store.Execution) error {
-	g.Contender, g.LineHasTurn = exec, x.InPlainGroup && store.HasStarted(x)
+	g.Contender = exec
+	g.LineHasTurn = x.InPlainGroup && store.HasStarted(x)
 	if x.ReadyAt > e.now+aheadMax { // the clock that set this ran ahead; the node waits only for a trigger's own time
 		x.ReadyAt = max(e.now, min(x.TriggerTime, e.now+rateSlack))
 	}

@@ -19,9 +19,11 @@ func (e *entry) extendIndex(c *command.IndexFailures) (*command.Result, error) {
 	if e.m.loading != nil { // a backup is being restored
 		return &command.Result{Code: command.Code_CODE_BUSY}, nil
 	}
-	extend, limit := e.extendIndexThenKinds, queryIndexStep
+	extend := e.extendIndexThenKinds
+	limit := queryIndexStep
 	if !e.follows(queryIndexReplacesFailures) {
-		extend, limit = e.extendFailureIndex, indexReadMax
+		extend = e.extendFailureIndex
+		limit = indexReadMax
 	}
 	if c.Limit > 0 {
 		limit = min(limit, int(c.Limit))
@@ -128,7 +130,8 @@ func (e *entry) extendFailureIndex(limit int) (extended bool, err error) {
 		progress = &store.FailureIndex{}
 	}
 	var found []store.Failure
-	read, size := 0, 0
+	read := 0
+	size := 0
 	newProgress := &store.FailureIndex{Complete: true}
 	err = e.tx.AllExecutions(progress.Job, progress.Execution, func(job, exec string, x *store.Execution) (bool, error) {
 		read++

@@ -153,7 +153,8 @@ func (e *entry) startOlderQueued(job *jobState, queue string, readyAt int64) err
 		if err != nil || len(head) == 0 {
 			return err
 		}
-		exec, headReadyAt := head[0].Exec, head[0].Rank
+		exec := head[0].Exec
+		headReadyAt := head[0].Rank
 		if headReadyAt >= readyAt {
 			return nil
 		}
@@ -281,6 +282,8 @@ func (job *jobState) uncountQueuedRetry(x *store.Execution) {
 	}
 	job.state.QueuedRetries--
 	if job.state.QueuedRetries == 0 {
-		job.state.QueuedSuccessUpTo, job.state.PruneFrom = "", "" // retention looks at what it has kept
+		// Retention looks at what it has kept.
+		job.state.QueuedSuccessUpTo = ""
+		job.state.PruneFrom = ""
 	}
 }

@@ -76,7 +76,10 @@ func (job *jobState) definitionOrNil() *store.Definition { return job.recordIfEx
 func (job *jobState) generation() uint64 { return job.recordIfExists().Generation }
 
 // endCatchUp notes that the job no longer runs missed due times late, and resets the count of such runs.
-func (job *jobState) endCatchUp() { job.state.CatchingUp, job.state.CaughtUp = false, 0 }
+func (job *jobState) endCatchUp() {
+	job.state.CatchingUp = false
+	job.state.CaughtUp = 0
+}
 
 // continueCatchUp notes that the job is still running missed due times late. It adds lateRuns to the count
 // of such runs (CaughtUp), which the planner limits.

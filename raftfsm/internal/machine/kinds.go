@@ -142,7 +142,7 @@ func (e *entry) findOrAddKind(table *store.Kinds, name string) (*store.Kind, err
 			alike = append(alike, kind)
 		}
 	}
-	isFull := len(alike) >= handlerKindsMax || isHostKind(name) && len(alike) >= hostKindsMax
+	isFull := len(alike) >= handlerKindsMax || (isHostKind(name) && len(alike) >= hostKindsMax)
 	if isFull {
 		if freed, err := e.forgetIdleKind(alike); !freed {
 			return nil, err

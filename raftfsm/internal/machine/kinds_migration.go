@@ -47,11 +47,13 @@ func (e *entry) giveKindsToJobs(progress *store.Kinds, limit int) error {
 	progress.JobsDone = true
 	err := e.tx.Jobs(progress.NextJob, func(id string, decode func() (*store.Job, error)) (bool, error) {
 		if len(ids) == limit || size >= kindStepSize {
-			progress.NextJob, progress.JobsDone = id, false
+			progress.NextJob = id
+			progress.JobsDone = false
 			return false, nil
 		}
 		rec, err := decode()
-		ids, size = append(ids, id), size+rec.SizeVT()
+		ids = append(ids, id)
+		size += rec.SizeVT()
 		return true, err
 	})
 	if err != nil {
@@ -117,7 +119,8 @@ func (e *entry) giveKindsToExecutions(progress *store.Kinds, limit int) error {
 			return err
 		}
 	}
-	progress.NextExecution, progress.Complete = nil, true
+	progress.NextExecution = nil
+	progress.Complete = true
 	return nil
 }
 

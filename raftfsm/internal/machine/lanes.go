@@ -131,9 +131,11 @@ func (e *entry) passCrowd(heads []store.WaitingEntry, lot uint64, laneLength fun
 	order := heads[:first]
 	for turn := lot * scatter >> 32; len(passing) > 0; turn++ {
 		if turn%crowdShare == 0 && len(passed) > 0 {
-			order, passed = append(order, passed[0]), passed[1:]
+			order = append(order, passed[0])
+			passed = passed[1:]
 		} else {
-			order, passing = append(order, passing[0]), passing[1:]
+			order = append(order, passing[0])
+			passing = passing[1:]
 		}
 	}
 	return append(order, passed...), nil
@@ -146,7 +148,8 @@ func (e *entry) splitAtCrowd(heads []store.WaitingEntry, laneLength func(store.W
 	if err != nil {
 		return nil, nil, err
 	}
-	shortMax, passes := laneLength(heads[0])/2, map[string]bool{}
+	shortMax := laneLength(heads[0]) / 2
+	passes := map[string]bool{}
 	for _, w := range heads {
 		queue := queueOf(w)
 		if _, known := passes[queue]; !known && laneLength(w) <= shortMax {

@@ -109,7 +109,9 @@ func (e *entry) completeRestore(c *command.Load) (*command.Result, error) {
 		return nil, err
 	}
 	restored := *e.m.incoming
-	restored.sessions, restored.answers, restored.firstPendingNotice = e.m.sessions, e.m.answers, e.m.firstPendingNotice
+	restored.sessions = e.m.sessions
+	restored.answers = e.m.answers
+	restored.firstPendingNotice = e.m.firstPendingNotice
 	if len(restored.followers.closed) > 0 { // of jobs that were deleted just before the restore; they may have gone since
 		if err := restored.readFollowRules(e.tx); err != nil {
 			return nil, err
@@ -125,7 +127,7 @@ func (e *entry) completeRestore(c *command.Load) (*command.Result, error) {
 func (e *entry) refuseLoad(restore *store.Loading, c *command.Load) (*command.Result, error) {
 	if restore == nil && c.Part == 0 {
 		blank, err := e.tx.Blank()
-		if err != nil || !blank || c.OnlyIfNew && !store.NeverUsed(e.applied) {
+		if err != nil || !blank || (c.OnlyIfNew && !store.NeverUsed(e.applied)) {
 			return &command.Result{Code: command.Code_CODE_CONFLICT, Text: "there are jobs or a ledger already"}, err
 		}
 	} else if !isPartOf(c, restore) || c.Part != restore.Parts {

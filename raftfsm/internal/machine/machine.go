@@ -56,7 +56,8 @@ func Advance(tx *store.Tx, index, term uint64) bool {
 	if index <= applied.GetIndex() {
 		return false
 	}
-	applied.Index, applied.Term = index, term
+	applied.Index = index
+	applied.Term = term
 	return true
 }
 
@@ -82,7 +83,8 @@ func (m *Machine) Apply(tx *store.Tx, eff *command.Effects, index, term uint64, 
 	eff.More = false
 	defer func() { eff.More = eff.More || leftByEarlier }()
 	e := &entry{m: m, tx: transaction{tx}, eff: eff, index: index, applied: tx.Applied(), cmd: &command.Command{}}
-	e.longSchedules, e.observed = map[string]*longSchedule{}, m.observed[:0]
+	e.longSchedules = map[string]*longSchedule{}
+	e.observed = m.observed[:0]
 	firstChange := len(eff.Changes)
 	e.growEventBuffer(len(batch.Commands))
 	results := make([]*command.Result, len(batch.Commands))

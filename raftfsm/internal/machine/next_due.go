@@ -58,8 +58,10 @@ func (job *jobState) nextTick() store.DueEntry {
 
 // clearNextDue removes the schedule from the due index.
 func (e *entry) clearNextDue(job *jobState) error {
-	old, wasPacked := job.nextTick(), job.state.NextDueIsPacked
-	job.state.NextDue, job.state.NextDueIsPacked = 0, false
+	old := job.nextTick()
+	wasPacked := job.state.NextDueIsPacked
+	job.state.NextDue = 0
+	job.state.NextDueIsPacked = false
 	if old.At == 0 || wasPacked {
 		return nil
 	}

@@ -186,7 +186,8 @@ func (e *entry) setUnschedulable(c *command.Hold) (*command.Result, error) {
 // recoverAttempts recovers attempts of nodes that have ended, as many as one entry may.
 func (e *entry) recoverAttempts(after string, gone func(assignee) bool) (*command.Result, error) {
 	afterJob, afterExec, _ := store.SplitID(after)
-	found, res := e.m.attempts.list(ledgerKey{afterJob, afterExec}, gone), &command.Result{}
+	found := e.m.attempts.list(ledgerKey{afterJob, afterExec}, gone)
+	res := &command.Result{}
 	if len(found) >= command.MaxRecordsPerCommand {
 		found = found[:command.MaxRecordsPerCommand]
 		last := found[len(found)-1]
@@ -204,7 +205,8 @@ func (e *entry) scanUnfinished(after string, want func(exec string, a *store.Act
 	}
 	afterJob, afterExec, _ := store.SplitID(after)
 	var found []ledgerKey
-	res, read := &command.Result{}, 0
+	res := &command.Result{}
+	read := 0
 	err := e.eachListed("", ledgerKey{afterJob, afterExec}, func(one ledgerKey, a *store.Active) bool {
 		if want(one.exec, a) {
 			found = append(found, one)
@@ -325,7 +327,8 @@ func tooManyLost(r *store.Retry, x *store.Execution) bool {
 // repeatedLossDelay returns how long an execution waits after two or more lost attempts, in case it is
 // what crashes its nodes. That is r.Initial after the second loss, and doubles with each, up to r.Max.
 func repeatedLossDelay(r *store.Retry, losses int32) int64 {
-	delay, limit := r.GetInitial(), r.GetMax()
+	delay := r.GetInitial()
+	limit := r.GetMax()
 	for i := int32(2); i < losses && delay < limit; i++ {
 		delay *= 2
 	}

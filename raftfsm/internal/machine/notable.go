@@ -92,7 +92,8 @@ func (e *entry) noteJobChange(c command.Change) error {
 	}
 	like := &store.Notable{Kind: notableKindOf[c.Kind], Actor: c.Actor, Note: c.Note}
 	if c.Self { // its note names an execution, so each job that an outage pauses would begin a series
-		like.Actor, like.Note = chronosActor, ""
+		like.Actor = chronosActor
+		like.Note = ""
 	}
 	return e.countInSeries(like, c.Job)
 }
@@ -263,7 +264,9 @@ func (e *entry) makeRoomForNotable(n *store.Notable, joinable bool) error {
 		}
 	}
 	if joinable {
-		n.At, n.Index, n.Number = e.now, e.index, list.Added
+		n.At = e.now
+		n.Index = e.index
+		n.Number = list.Added
 		older := list.Joinable[:min(len(list.Joinable), joinableKept-1)]
 		list.Joinable = slices.Insert(older, 0, []byte(store.NotableIDOf(n)))
 	}
@@ -278,7 +281,8 @@ func (e *entry) addToNotable(n *store.Notable, job string, count uint64) error {
 
 // countEffect adds count to a record, and names the job in it unless job is "".
 func (e *entry) countEffect(n *store.Notable, job string, count uint64) {
-	n.Count, n.LastAt = n.Count+count, max(n.LastAt, n.At, e.now)
+	n.Count += count
+	n.LastAt = max(n.LastAt, n.At, e.now)
 	switch {
 	case job == "" || slices.Contains(n.Jobs, job):
 	case len(n.Jobs) < jobsNamed:
@@ -304,10 +308,14 @@ func (e *entry) eraseInNotable(job string, c *command.ErasedNotable) (*command.R
 	}
 	n.Erased = true
 	if i := slices.Index(n.Jobs, job); i >= 0 {
-		n.Jobs, n.MoreJobs = slices.Delete(n.Jobs, i, i+1), true
+		n.Jobs = slices.Delete(n.Jobs, i, i+1)
+		n.MoreJobs = true
 	}
 	if c.Texts {
-		n.Group, n.Selection, n.Owner, n.Note = "", "", "", ""
+		n.Group = ""
+		n.Selection = ""
+		n.Owner = ""
+		n.Note = ""
 	}
 	if c.Actor {
 		n.Actor = ""

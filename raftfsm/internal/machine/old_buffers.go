@@ -110,7 +110,8 @@ func copySchedule(st *store.Schedule) *store.Schedule {
 	buffer := slices.Grow(st.Buffer, 1)
 	st.Buffer = nil
 	out := proto.CloneOf(st)
-	st.Buffer, out.Buffer = buffer, buffer
+	st.Buffer = buffer
+	out.Buffer = buffer
 	return out
 }
 

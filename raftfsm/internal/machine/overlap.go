@@ -88,7 +88,7 @@ func (e *entry) applyOverlap(job *jobState, exec string, x *store.Execution) err
 // job's own limit applies to each node, and bufferDefault to all together.
 func (job *jobState) bufferIsFull(boundNode string) bool {
 	limit := job.definition().BufferMax
-	return len(job.state.Buffer) >= bufferDefault || limit > 0 && int64(job.countBuffered(boundNode)) >= limit
+	return len(job.state.Buffer) >= bufferDefault || (limit > 0 && int64(job.countBuffered(boundNode)) >= limit)
 }
 
 // overlapOf returns the overlap policy that applies to an execution. Its own policy overrides those of its

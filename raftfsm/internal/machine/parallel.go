@@ -20,7 +20,8 @@ import (
 
 // within returns the needs of an execution together with the Job.Parallel of its job.
 func (n nodeNeeds) within(job *jobState) nodeNeeds {
-	n.job, n.parallel = job.id, job.definition().Parallel
+	n.job = job.id
+	n.parallel = job.definition().Parallel
 	return n
 }
 

@@ -108,7 +108,8 @@ func (e *entry) stopGroup(job *jobState, name string) error {
 
 // recordGroupPause stores a new pause, and reports it.
 func (e *entry) recordGroupPause(job *jobState, name string, pause *store.GroupPause) error {
-	pause.Number, pause.At = e.nextSequence(), e.now
+	pause.Number = e.nextSequence()
+	pause.At = e.now
 	e.eff.GroupPauses = append(e.eff.GroupPauses, command.GroupPauseChange{
 		Job: job.id, Group: name, Paused: true, Self: pause.Failures > 0, Actor: pause.Actor, Note: pause.Note,
 	})
@@ -156,7 +157,8 @@ func (e *entry) noteBeyondRepair(job *jobState, x *store.Execution) error {
 	if err != nil || pause == nil {
 		return err
 	}
-	pause.Failures, pause.Failed = 0, ""
+	pause.Failures = 0
+	pause.Failed = ""
 	return e.tx.PutGroupPause(job.id, x.Group, pause)
 }
 

@@ -43,7 +43,8 @@ func (e *entry) pause(job *jobState, c *command.Pause) (_ *command.Result, err e
 
 // recordPause stores who has paused a job and why, and reports the pause.
 func (e *entry) recordPause(job *jobState, actor, note string) error {
-	job.state.PauseActor, job.state.PauseNote = actor, note
+	job.state.PauseActor = actor
+	job.state.PauseNote = note
 	automatic := e.cmd.GetPause() == nil // no Pause command asked for it
 	return e.reportJob(job, command.Change{Kind: command.JobPaused, Version: job.version(),
 		Actor: actor, Note: note, Self: automatic})
@@ -121,7 +122,9 @@ func (e *entry) stopSchedule(job *jobState) error {
 	if err := e.setNextTrigger(job, never); err != nil {
 		return err
 	}
-	job.state.Paused, job.state.PausedDue, job.state.PausedAt = true, due, e.now
+	job.state.Paused = true
+	job.state.PausedDue = due
+	job.state.PausedAt = e.now
 	return nil
 }
 
@@ -206,8 +209,13 @@ func (e *entry) clearPause(job *jobState) error {
 	if err := e.setPauseEnd(job, never); err != nil {
 		return err
 	}
-	job.state.Paused, job.state.PausedDue, job.state.PausedAt, job.state.PauseActor, job.state.PauseNote = false, 0, 0, "", ""
-	job.state.PauseHoldsAll, job.state.SelfPause = false, 0
+	job.state.Paused = false
+	job.state.PausedDue = 0
+	job.state.PausedAt = 0
+	job.state.PauseActor = ""
+	job.state.PauseNote = ""
+	job.state.PauseHoldsAll = false
+	job.state.SelfPause = 0
 	job.state.SkippedFollowRun = "" // the next pause counts its skipped Job.Follow runs in a new record
 	if e.follows(resumeForgivesFailures) {
 		job.state.FailuresAtResume = job.state.Failures
@@ -228,14 +236,16 @@ func (e *entry) skipRun(job *jobState, c *command.SkipRun) (*command.Result, err
 	case job.state.SkipDue == c.Due:
 		return &command.Result{Version: job.version()}, nil
 	}
-	job.state.SkipDue, job.state.SkipActor = c.Due, e.cmd.Actor
+	job.state.SkipDue = c.Due
+	job.state.SkipActor = e.cmd.Actor
 	return &command.Result{Version: job.version(), Changed: true}, e.saveJob(job)
 }
 
 // cancelSkip withdraws a request to skip a run. It reports whether there was one.
 func (job *jobState) cancelSkip() bool {
 	was := job.state.SkipDue != 0
-	job.state.SkipDue, job.state.SkipActor = 0, ""
+	job.state.SkipDue = 0
+	job.state.SkipActor = ""
 	return was
 }
 

@@ -125,7 +125,7 @@ func parseNodeNeeds(name string) nodeNeeds {
 // capacity.
 func (s *session) canRun(node string, needs nodeNeeds) bool {
 	forOtherNode := needs.node != "" && needs.node != node
-	if forOtherNode || !needs.webhook && !s.handlers[needs.handler] {
+	if forOtherNode || (!needs.webhook && !s.handlers[needs.handler]) {
 		return false
 	}
 	for _, want := range needs.labels {
@@ -152,14 +152,18 @@ func (e *entry) chooseNode(needs nodeNeeds, prefer string, x *store.Execution) s
 	if sess := e.m.sessions[prefer]; sess != nil && e.isFree(prefer, sess, needs) && e.failuresOn(prefer, x) == 0 {
 		return prefer
 	}
-	best, failures, load := "", 0, int64(0)
+	best := ""
+	failures := 0
+	load := int64(0)
 	for node, sess := range e.m.sessions {
 		if !e.isFree(node, sess, needs) {
 			continue
 		}
 		failed := e.failuresOn(node, x)
 		if best == "" || cmp.Or(cmp.Compare(failed, failures), cmp.Compare(sess.load, load), cmp.Compare(node, best)) < 0 { // the name breaks ties, not the map order
-			best, failures, load = node, failed, sess.load
+			best = node
+			failures = failed
+			load = sess.load
 		}
 	}
 	return best

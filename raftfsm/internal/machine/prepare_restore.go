@@ -288,7 +288,8 @@ func (s *restorePreparer) holdJob(job *jobState) error {
 		if err := s.e.stopSchedule(job); err != nil {
 			return err
 		}
-		job.state.PauseActor, job.state.PauseNote = s.e.cmd.Actor, heldNote
+		job.state.PauseActor = s.e.cmd.Actor
+		job.state.PauseNote = heldNote
 	} else if until := job.state.PauseUntil; until != 0 {
 		job.state.PauseNote += " (until " + s.timeText(until) + ", but a restore has taken the end away)"
 	}
@@ -469,8 +470,10 @@ func (s *restorePreparer) recountTriggers(job *jobState) error {
 	if !s.pageHasTriggers && !countsTriggers {
 		return nil // the scans would take longer than all else for the job
 	}
-	id, waiting := job.id, uint64(0)
-	job.state.EndedKeyedTriggers, job.state.EndedTimedTriggers = 0, 0
+	id := job.id
+	waiting := uint64(0)
+	job.state.EndedKeyedTriggers = 0
+	job.state.EndedTimedTriggers = 0
 	count := func(n *uint64) func(store.TriggerEntry) (bool, error) {
 		return func(store.TriggerEntry) (bool, error) {
 			*n++
@@ -523,7 +526,8 @@ func (s *restorePreparer) missTriggers(id string) (more bool, err error) {
 // writes them anew from the definitions. In the meantime no job follows another one, so the executions
 // that the restore ends start no others.
 func (s *restorePreparer) forgetFollowRules() error {
-	s.m.followers, s.m.firstPendingNotice = newFollowerIndex(), 0
+	s.m.followers = newFollowerIndex()
+	s.m.firstPendingNotice = 0
 	for {
 		type key struct {
 			job   string
@@ -566,7 +570,8 @@ func (s *restorePreparer) forgetRates() error {
 	for from := ""; ; {
 		some := map[string]*keyState{}
 		err := s.tx.ConcurrencyKeys(from, func(key string, keyRecord *keyState) (bool, error) {
-			some[key], from = keyRecord, key+"\x00" // the next batch begins just after this key
+			some[key] = keyRecord
+			from = key + "\x00" // the next batch begins just after this key
 			return len(some) < workMax, nil
 		})
 		if err != nil || len(some) == 0 {
@@ -577,7 +582,8 @@ func (s *restorePreparer) forgetRates() error {
 			if err := s.e.setRateTimer(key, keyRecord, noTimer); err != nil {
 				return err
 			}
-			keyRecord.Windows, keyRecord.RateExceeded = nil, false
+			keyRecord.Windows = nil
+			keyRecord.RateExceeded = false
 			if err := s.e.saveOrDropKeyState(key, keyRecord); err != nil {
 				return err
 			}

@@ -28,7 +28,8 @@ func (e *entry) noteSuccess(job *jobState, exec string) {
 	kept := make([]string, 0, len(job.state.NewestSuccesses)+1)
 	for _, old := range job.state.NewestSuccesses {
 		node := boundNodeOf(old)
-		sameNode, nodeRemoved := node == boundNode, node != anyNode && e.m.sessions[node] == nil
+		sameNode := node == boundNode
+		nodeRemoved := node != anyNode && e.m.sessions[node] == nil
 		switch {
 		case sameNode && old > exec: // keys sort by due time, so the list has a newer success
 			return
@@ -100,7 +101,8 @@ func (e *entry) forgetRemovedSuccess(job *jobState, x *store.Execution) error {
 	}
 	old, err := e.tx.Execution(job.id, x.PreviousSuccessUpTo)
 	if err == nil && old == nil {
-		x.PreviousSuccessUpTo, job.state.SuccessRemoved = "", true
+		x.PreviousSuccessUpTo = ""
+		job.state.SuccessRemoved = true
 	}
 	return err
 }
@@ -130,7 +132,8 @@ func (e *entry) searchPreviousSuccess(job *jobState, x *store.Execution, before 
 	if e.lookedBack >= lookBackMax {
 		return before, nil
 	}
-	stoppedAt, limit := NoPreviousSuccess, lookBackMax
+	stoppedAt := NoPreviousSuccess
+	limit := lookBackMax
 	if x.Origin == store.Origin_ORIGIN_TRIGGER && e.follows(triggerLooksBackLess) {
 		limit = min(limit, e.lookedBack+triggerLookBack)
 		defer func() { e.lookedBack = limit }()

@@ -61,7 +61,7 @@ func (e *entry) refusePut(job *jobState, c *command.Put) *command.Result {
 	if !job.exists() && job.leftToDelete() > 0 {
 		return &command.Result{Code: command.Code_CODE_STALE, Count: job.leftToDelete()} // the deletion of a job with this ID is under way
 	}
-	if c.BaseVersion != cur || job.exists() && job.changedSinceProposed(c) {
+	if c.BaseVersion != cur || (job.exists() && job.changedSinceProposed(c)) {
 		return &command.Result{Code: command.Code_CODE_STALE, Version: cur}
 	}
 	return nil
@@ -110,8 +110,10 @@ func (e *entry) createJob(job *jobState, c *command.Put) error {
 // execution records, which retention still has to remove. So the counts of those records are kept, and so
 // is the key at which retention continues its scan (PruneFrom).
 func (job *jobState) resetState() {
-	records, pruneFrom := job.ledgerSize(), job.state.PruneFrom
-	keyed, timed := job.state.EndedKeyedTriggers, job.state.EndedTimedTriggers
+	records := job.ledgerSize()
+	pruneFrom := job.state.PruneFrom
+	keyed := job.state.EndedKeyedTriggers
+	timed := job.state.EndedTimedTriggers
 	*job.state = store.Schedule{
 		Generation: job.record.Generation,
 		Rows:       records, PruneFrom: pruneFrom, EndedKeyedTriggers: keyed, EndedTimedTriggers: timed, Pruned: job.state.Pruned,
@@ -125,7 +127,9 @@ func (e *entry) editJob(job *jobState, c *command.Put) error {
 	defer func() { job.autoRemovalSuspended = false }()
 	job.makeRecordWritable()
 	job.record.Version++
-	job.record.UpdatedAt, job.record.Actor, job.record.Note = e.now, e.cmd.Actor, e.cmd.Note
+	job.record.UpdatedAt = e.now
+	job.record.Actor = e.cmd.Actor
+	job.record.Note = e.cmd.Note
 	old := job.record.Definition
 	job.record.Definition = c.Definition
 	if err := e.setKind(job); err != nil { // first, because the executions that the edit moves copy the kind
@@ -215,7 +219,8 @@ func (e *entry) hadAllRuns(job *jobState) (bool, error) {
 // level 4 on). Until then the store reads it from the job's record.
 func (e *entry) writeVersion(job *jobState, rolledBackTo uint64) error {
 	// The retention limits may have changed, so retention scans from the oldest records again.
-	job.state.PruneFrom, job.state.PruneVersionsFrom = "", 0
+	job.state.PruneFrom = ""
+	job.state.PruneVersionsFrom = 0
 	firstIsImplicit := e.follows(firstVersionIsImplicit)
 	if firstIsImplicit && job.record.Version == 2 {
 		if err := e.tx.StoreFirstVersion(job.id); err != nil { // copies it from the record that PutJob overwrites
@@ -288,7 +293,8 @@ func sameQueues(a, b *store.Definition) bool {
 // inWrongQueue reports whether an execution is queued for another kind of node, or under another
 // concurrency key, than the definition asks for, or has a slot that it must not keep.
 func inWrongQueue(def *store.Definition, x *store.Execution) bool {
-	queue, key := unhashedQueueName(x), def.ConcurrencyKey
+	queue := unhashedQueueName(x)
+	key := def.ConcurrencyKey
 	switch x.Wait {
 	case waitsForNode:
 		keyChanged := keyOfSlot(x) != key && !isOwnQueue(queue) // it took a slot of its concurrency key before it queued for a node
@@ -333,7 +339,8 @@ func (e *entry) delete(c *command.Delete) (*command.Result, error) {
 // refuseDelete returns why a job cannot be deleted, or nil. A conflict goes back to the user. Stale makes
 // the node that proposed the command read the job again and retry.
 func refuseDelete(job *jobState, c *command.Delete) *command.Result {
-	version, triggers := job.version(), job.state.WaitingTriggers
+	version := job.version()
+	triggers := job.state.WaitingTriggers
 	userExpectsOtherVersion := c.HasExpect && c.ExpectVersion != version
 	changedSinceNodeRead := c.BaseVersion != 0 && job.changedSinceProposed(c) // 0: the node has not read the job
 	switch {
@@ -407,14 +414,18 @@ func (e *entry) markDeleted(job *jobState) error {
 	job.record.Version++
 	// Keep only the limits that retention needs. The previous version has the whole definition.
 	job.record.Definition = &store.Definition{KeepAge: job.record.Definition.KeepAge, KeepCount: job.record.Definition.KeepCount}
-	job.record.UpdatedAt, job.record.Actor, job.record.Note = e.now, e.cmd.Actor, e.cmd.Note
+	job.record.UpdatedAt = e.now
+	job.record.Actor = e.cmd.Actor
+	job.record.Note = e.cmd.Note
 	if err := e.setNextTrigger(job, never); err != nil {
 		return err
 	}
 	if err := e.stopFollowing(job); err != nil {
 		return err
 	}
-	job.state.Paused, job.state.PausedDue, job.state.Exhausted = false, 0, true
+	job.state.Paused = false
+	job.state.PausedDue = 0
+	job.state.Exhausted = true
 	automatic := e.cmd.GetDelete() == nil // RemoveAfter, not a request
 	job.state.RemovedByItself = (automatic || e.cmd.GetDelete().Retired) && e.follows(selfRemovalIsNoted)
 	if err := e.reportJob(job, command.Change{Kind: command.JobDeleted, Version: job.record.Version,

@@ -63,7 +63,8 @@ type earliestStart struct {
 // limit of 2 per minute and starts at 12:00:10 and 12:00:40, that is 12:01:10. reserved counts starts that
 // are promised to other executions and have yet to happen.
 func earliestUnderLimit(keyRecord *keyState, def *store.Definition, reserved uint64, at int64) earliestStart {
-	limit, count := uint64(def.RateLimit), reserved
+	limit := uint64(def.RateLimit)
+	count := reserved
 	if count >= limit { // it depends on when the reserved starts happen
 		return earliestStart{unknown: true}
 	}
@@ -250,7 +251,8 @@ func addStart(w *store.RateWindow, at int64) {
 // uncountStartForRate gives a start back to the rates of a concurrency key, because the attempt was
 // assigned and never started.
 func (e *entry) uncountStartForRate(x *store.Execution) error {
-	at, key := x.RateCountedAt, keyOfSlot(x)
+	at := x.RateCountedAt
+	key := keyOfSlot(x)
 	x.RateCountedAt = 0
 	if at == 0 || key == "" {
 		return nil

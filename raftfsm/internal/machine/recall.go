@@ -82,7 +82,8 @@ func wasRecalled(x *store.Execution) bool { return x.GetRecallAt() != notRecalle
 // clearRecall forgets that the node of an execution was asked to give it back. It returns when that was,
 // or notRecalled.
 func clearRecall(x *store.Execution) (recalledAt int64) {
-	recalledAt, x.RecallAt = x.RecallAt, notRecalled
+	recalledAt = x.RecallAt
+	x.RecallAt = notRecalled
 	return recalledAt
 }
 
@@ -149,7 +150,8 @@ func (e *entry) handBack(c *command.HandBack) (*command.Result, error) {
 func (e *entry) afterHandBack(job *jobState, c *command.HandBack, x *store.Execution) error {
 	recalledAt := clearRecall(x)
 	if c.Started {
-		x.Output, x.Truncated = c.Output, c.Truncated
+		x.Output = c.Output
+		x.Truncated = c.Truncated
 		if err := e.addLog(job, c.Execution, x, c.Log); err != nil {
 			return err
 		}

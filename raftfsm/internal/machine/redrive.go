@@ -88,7 +88,7 @@ func (e *entry) returnsToPlace(job *jobState, x *store.Execution) (bool, error) 
 // needsCopyPerNode reports whether x is a trigger that waited for a time, and ended before it was copied for
 // each node. Such triggers exist from feature level 4 on.
 func (e *entry) needsCopyPerNode(def *store.Definition, x *store.Execution) bool {
-	waited := isTimedTrigger(x) || x.Group != "" && e.follows(triggersWaitBehindOverdue)
+	waited := isTimedTrigger(x) || (x.Group != "" && e.follows(triggersWaitBehindOverdue))
 	return def.EveryNode && waited && !wasAttempted(x) && !boundToNode(x)
 }
 
@@ -143,7 +143,7 @@ func (e *entry) refuseRedrive(job *jobState, c *command.Redrive, x *store.Execut
 // redriveWaitsForTurn reports whether a redrive waits while its job is busy, whatever the overlap policy. A request
 // for that does not apply within a group, where the policy says whether there may be a second execution.
 func redriveWaitsForTurn(c *command.Redrive, x *store.Execution) bool {
-	return x.KeptForRedrive || c.Queue && !isGrouped(x)
+	return x.KeptForRedrive || (c.Queue && !isGrouped(x))
 }
 
 // allowsOrQueuesOverlap reports whether an execution's policy lets it start, or wait in its job's queue,
@@ -184,19 +184,30 @@ func (e *entry) reopenExecution(job *jobState, c *command.Redrive, x *store.Exec
 	if err := e.noteRepair(job, c.Execution, x); err != nil {
 		return err
 	}
-	x.Status, x.Reason, x.Cancel = store.Status_STATUS_PENDING, store.Reason_REASON_NONE, false
-	x.Superseded, x.LeftLine, x.IsReplacement = false, false, false
-	x.Output, x.Truncated = nil, false
-	x.CanceledBy, x.RedrivenBy = "", e.actorForExecution()
+	x.Status = store.Status_STATUS_PENDING
+	x.Reason = store.Reason_REASON_NONE
+	x.Cancel = false
+	x.Superseded = false
+	x.LeftLine = false
+	x.IsReplacement = false
+	x.Output = nil
+	x.Truncated = false
+	x.CanceledBy = ""
+	x.RedrivenBy = e.actorForExecution()
 	if e.follows(redriveRemembersAttempts) {
 		// Remember the attempts so far. Jobs that run after this one run again only after a further
 		// attempt.
 		x.AttemptsBeforeRedrive = x.Attempts
 	}
 	if e.follows(redriveClearsRecall) { // it may have ended before its node answered a recall
-		x.RecallAt, x.Replaced = notRecalled, false
+		x.RecallAt = notRecalled
+		x.Replaced = false
 	}
 	job.noteAccepted(x)
-	x.Failures, x.Losses, x.FirstStart, x.EndedAt, x.ReadyAt = 0, 0, 0, 0, e.now
+	x.Failures = 0
+	x.Losses = 0
+	x.FirstStart = 0
+	x.EndedAt = 0
+	x.ReadyAt = e.now
 	return nil
 }

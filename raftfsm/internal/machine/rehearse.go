@@ -14,7 +14,8 @@ func Rehearse(tx *store.Tx, level uint32, cmds []*command.Command) (results []*c
 		return nil, err
 	}
 	applied := tx.Applied()
-	applied.Index, applied.Level = applied.GetIndex()+1, level
+	applied.Index = applied.GetIndex() + 1
+	applied.Level = level
 	e := &entry{
 		m: &Machine{level: level, derived: d}, tx: transaction{tx}, eff: &command.Effects{},
 		index: applied.Index, applied: applied, cmd: &command.Command{},

@@ -135,7 +135,9 @@ func (e *entry) takeOver(job *jobState, c *command.Trigger, exec string, x *stor
 	if err := e.copyRequest(job, c, exec, x); err != nil {
 		return nil, err
 	}
-	x.TriggerTime, x.ReadyAt, x.DeadlineAt = at, cmp.Or(at, e.now), 0
+	x.TriggerTime = at
+	x.ReadyAt = cmp.Or(at, e.now)
+	x.DeadlineAt = 0
 	switch {
 	case startsLater:
 		err = e.waitForTriggerTime(job, exec, x)
@@ -172,7 +174,11 @@ func (e *entry) withdrawUnstarted(job *jobState, exec string, x *store.Execution
 
 // copyRequest gives x the payload, key and options of a trigger. The caller writes x.
 func (e *entry) copyRequest(job *jobState, c *command.Trigger, exec string, x *store.Execution) (err error) {
-	x.HasOverlap, x.Overlap, x.Actor, x.Note, x.Trace = c.HasOverlap, c.Overlap, e.cmd.Actor, e.cmd.Note, c.Trace
+	x.HasOverlap = c.HasOverlap
+	x.Overlap = c.Overlap
+	x.Actor = e.cmd.Actor
+	x.Note = e.cmd.Note
+	x.Trace = c.Trace
 	x.IsReplacement = e.follows(replaceReachesStarted)
 	switch {
 	case c.HasPayload:

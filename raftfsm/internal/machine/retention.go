@@ -81,7 +81,8 @@ func auditRecordExpired(job *jobState, c *command.Prune, change *store.JobChange
 // and the records of its parents (the runs that caused it, see Job.Follow). Both have a budget, so that the command
 // fits into one transaction. When one is used up, rest is left to the next command.
 func (e *entry) removeSelected(job *jobState, p *pruning) (rest []ledgerRecord, err error) {
-	selected, left := p.selected, &p.removalBudget
+	selected := p.selected
+	left := &p.removalBudget
 	for i, one := range selected {
 		if kept, err := e.keepIfOnlyTooMany(job, p, one); err != nil {
 			return nil, err
@@ -235,7 +236,8 @@ func (e *entry) selectOldVersions(job *jobState, c *command.Prune, used map[uint
 				old = append(old, candidate)
 			}
 		}
-		candidate, resumeAt = successorNumber, successorNumber
+		candidate = successorNumber
+		resumeAt = successorNumber
 		return candidate <= lastRemovable && len(old) < command.MaxRecordsPerCommand, nil
 	})
 	return old, resumeAt, err

@@ -10,7 +10,8 @@ import (
 //
 // The names are only hints. Each record is judged as it is now, so a stale or repeated command does no harm.
 func (e *entry) pruneExpired(c *command.PruneExpired) (*command.Result, error) {
-	p, res := newPruning(c.Before, command.MaxRecordsPerCommand), &command.Result{}
+	p := newPruning(c.Before, command.MaxRecordsPerCommand)
+	res := &command.Result{}
 	for _, id := range c.Executions[:min(len(c.Executions), p.maxSelected)] {
 		done, err := e.removeIfExpired(p, id)
 		res.Changed = res.Changed || len(p.selected) > 0

@@ -62,7 +62,8 @@ func (e *entry) unindexEndedTrigger(job *jobState, exec string, x *store.Executi
 		return nil
 	}
 	kind := store.EndedTriggerKindOf(x)
-	x.InEndedTriggers, x.KeptUntilAge = false, false
+	x.InEndedTriggers = false
+	x.KeptUntilAge = false
 	*job.endedTriggerCounter(kind)--
 	return e.tx.DeleteEndedTrigger(job.id, kind, store.TriggerEntry{At: x.EndedAt, Exec: exec})
 }
@@ -251,9 +252,12 @@ func (e *entry) selectOldest(job *jobState, p *pruning) (err error) {
 // them again. After very many, it stops early.
 func (e *entry) eachRemovable(job *jobState, fn func(exec string, x *store.Execution) (bool, error)) (stoppedEarly bool, err error) {
 	canResume := e.follows(pruneResumes)
-	skipped, seen, lastSeen := 0, 0, ""
+	skipped := 0
+	seen := 0
+	lastSeen := ""
 	err = e.tx.Executions(job.id, job.state.PruneFrom, func(exec string, x *store.Execution) (bool, error) {
-		seen, lastSeen = seen+1, exec
+		seen++
+		lastSeen = exec
 		mustKeep := isUnfinished(x) || e.neededAsPreviousSuccess(job, exec)
 		if mustKeep || x.InEndedTriggers { // retention finds those triggers through their own index
 			skipped++
@@ -275,7 +279,8 @@ func (e *entry) eachRemovable(job *jobState, fn func(exec string, x *store.Execu
 // selects them for removal, as long as they are too old or too many.
 func (e *entry) selectTriggersEndedBy(job *jobState, p *pruning, until int64) error {
 	for ; len(p.triggers) > 0; p.triggers = p.triggers[1:] {
-		exec, endedAt := p.triggers[0].Exec, p.triggers[0].At
+		exec := p.triggers[0].Exec
+		endedAt := p.triggers[0].At
 		if endedAt > until || !p.shouldRemove(endedAt) {
 			break
 		}

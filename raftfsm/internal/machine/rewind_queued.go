@@ -48,7 +48,8 @@ func (e *entry) rewindQueued(c *command.RewindQueued) (*command.Result, error) {
 
 // requeueEarlier moves the future times of a queued execution back by so much, and at least to now.
 func (e *entry) requeueEarlier(job *jobState, exec string, x *store.Execution, by int64) error {
-	wait, rankedBy := x.Wait, queuedAt(x)
+	wait := x.Wait
+	rankedBy := queuedAt(x)
 	if isInLine(x) { // the line of a group is not sorted by time
 		return nil
 	}

@@ -65,7 +65,7 @@ func (e *entry) replaceOnNode(job *jobState, sweep *store.GroupSweep, exec strin
 // wasReplacedOnNode reports whether an execution that has left its node gets no further attempt, because a trigger
 // has replaced it.
 func wasReplacedOnNode(x *store.Execution) bool {
-	return x.Replaced && !wasAttempted(x) || x.Superseded && !x.HasCheckpoint
+	return (x.Replaced && !wasAttempted(x)) || (x.Superseded && !x.HasCheckpoint)
 }
 
 // replacementUnderWay returns the sweep of a replacement that has yet to reach members of a group, nil if there is none.
@@ -113,7 +113,8 @@ func (e *entry) listIfUnsuccessful(job *jobState, exec string, x *store.Executio
 		e.markSuperseded(job, x)
 		return nil
 	}
-	x.UnsuccessfulPosition, job.state.ListsUnsuccessful = e.nextSequence(), true
+	x.UnsuccessfulPosition = e.nextSequence()
+	job.state.ListsUnsuccessful = true
 	return e.tx.InsertMember(store.UnsuccessfulMember(job.id, exec, x))
 }
 
@@ -166,6 +167,7 @@ func (e *entry) supersedeUnsuccessful(job *jobState, exec string) error {
 func (e *entry) markSuperseded(job *jobState, x *store.Execution) {
 	x.Superseded = true
 	if failed(x.Status) {
-		x.Reason, job.state.LastSuperseded = cmp.Or(x.Reason, store.Reason_REASON_REPLACED), max(job.state.LastSuperseded, e.now, x.EndedAt)
+		x.Reason = cmp.Or(x.Reason, store.Reason_REASON_REPLACED)
+		job.state.LastSuperseded = max(job.state.LastSuperseded, e.now, x.EndedAt)
 	}
 }

@@ -64,7 +64,8 @@ func (e *entry) expireFormerKeys(job *jobState, exec string, x *store.Execution)
 		err = e.tx.PutFormerKey(job.id, exec, x.MarkedKey, earlier)
 	}
 	if earlier == "" {
-		x.MarkedKey, x.MarkedAt = x.FormerKey, e.now
+		x.MarkedKey = x.FormerKey
+		x.MarkedAt = e.now
 	}
 	return err
 }

@@ -102,7 +102,10 @@ func (e *entry) newTriggered(job *jobState, c *command.Trigger) *store.Execution
 // triggerLater creates an execution that waits for a time. If the job is paused, it waits for the resume.
 func (e *entry) triggerLater(job *jobState, c *command.Trigger, at int64) (*command.Result, error) {
 	x := e.newTriggered(job, c)
-	x.Status, x.Version, x.CreatedAt, x.ReadyAt = store.Status_STATUS_PENDING, job.version(), e.now, at
+	x.Status = store.Status_STATUS_PENDING
+	x.Version = job.version()
+	x.CreatedAt = e.now
+	x.ReadyAt = at
 	e.setPriority(x, job.definition())
 	job.countNewRecord()
 	e.reportWithJob(job, command.ExecutionCreated, c.Execution, x)
@@ -391,7 +394,8 @@ func (e *entry) parkAgain(job *jobState, exec string, x *store.Execution, at int
 	if err := e.withdrawUnstarted(job, exec, x); err != nil {
 		return err
 	}
-	x.TriggerTime, x.ReadyAt = at, at
+	x.TriggerTime = at
+	x.ReadyAt = at
 	if err := e.waitForTriggerTime(job, exec, x); err != nil || !wasActive {
 		return err
 	}

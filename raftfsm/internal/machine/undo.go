@@ -30,7 +30,10 @@ func (e *entry) undo(to savepoint) {
 		revert()
 	}
 	*e, *e.eff = to.entry, to.eff
-	e.fronts, e.attemptsOnNodes, e.kindNumbers = nil, nil, nil // they are read again
+	// These caches are read again.
+	e.fronts = nil
+	e.attemptsOnNodes = nil
+	e.kindNumbers = nil
 	if !e.follows(undoRechecksNoQueue) {
 		e.m.recheckAllQueues()
 	}

@@ -81,7 +81,8 @@ func (e *entry) loadWaiting(job, exec string, state store.Wait) (*store.Executio
 func (e *entry) enter(job *jobState, exec string, x *store.Execution, state store.Wait) error {
 	x.Wait = state
 	if state != onNode {
-		x.Node, x.Incarnation = "", 0
+		x.Node = ""
+		x.Incarnation = 0
 	}
 	x.Kind = job.kind()
 	if canMissDeadline(state) {
@@ -102,7 +103,8 @@ func (e *entry) enter(job *jobState, exec string, x *store.Execution, state stor
 // waitForTriggerTime has a trigger wait for its start time. The planner watches only the earliest of a job's
 // times (NextTrigger), and none while the job is paused.
 func (e *entry) waitForTriggerTime(job *jobState, exec string, x *store.Execution) error {
-	x.DeadlineAt, x.InPlainGroup = 0, false // the job may have another definition by then
+	x.DeadlineAt = 0
+	x.InPlainGroup = false // the job may have another definition by then
 	job.state.WaitingTriggers++
 	if isGrouped(x) {
 		x.GroupPosition = e.nextSequence()
@@ -177,7 +179,8 @@ func (e *entry) waitForReadyTime(job *jobState, exec string, x *store.Execution,
 			return err
 		}
 	}
-	x.ReadyAt, x.RecallAt = at, notRecalled // it is on no node now that could give it back
+	x.ReadyAt = at
+	x.RecallAt = notRecalled // it is on no node now that could give it back
 	if err := e.putDue(readyEntry(job.id, exec, x), job.definitionOrNil()); err != nil {
 		return err
 	}
@@ -280,7 +283,9 @@ func (e *entry) putOnNode(job *jobState, exec string, x *store.Execution, node s
 	sess := e.m.sessions[node]
 	setValue(e, &sess.load, sess.load+1)
 	clearQueuePosition(x)
-	x.Node, x.Incarnation, x.DeadlineAt = node, sess.Incarnation, 0
+	x.Node = node
+	x.Incarnation = sess.Incarnation
+	x.DeadlineAt = 0
 	if err := e.takeLock(job, exec, x, exclusive); err != nil {
 		return err
 	}
@@ -450,7 +455,8 @@ func (e *entry) activateInPlainGroup(job *jobState, g groupState, exec string, x
 	if err := e.removeFromActiveIndex(job, exec, x); err != nil {
 		return err
 	}
-	x.InPlainGroup, x.GroupPosition = true, e.takePosition(g)
+	x.InPlainGroup = true
+	x.GroupPosition = e.takePosition(g)
 	if err := e.activateInGroup(job, g, exec, x); err != nil {
 		return err
 	}
@@ -485,7 +491,8 @@ func (e *entry) deactivateInGroup(job *jobState, g groupState, exec string, x *s
 
 // withdraw takes an unfinished execution out of all lists, indexes and counts.
 func (e *entry) withdraw(job *jobState, exec string, x *store.Execution) error {
-	wasActive, wasIndexed := isActive(x), inActiveIndex(x)
+	wasActive := isActive(x)
+	wasIndexed := inActiveIndex(x)
 	if err := e.stopWaiting(job, exec, x); err != nil || !wasIndexed {
 		return err
 	}
@@ -519,12 +526,25 @@ func (e *entry) moveToJobQueue(job *jobState, exec string, x *store.Execution) e
 // copyForUndo returns a function that sets x and the counts of its job back to what they are now. Call it before x
 // enters a state, because a savepoint does not cover them.
 func copyForUndo(job *jobState, x *store.Execution) (restore func()) {
-	st, old := job.state, proto.CloneOf(x)
-	active, grouped, queued, buffer := st.Active, st.ActiveGrouped, st.Queued, st.Buffer
-	retries, successUpTo, lastNode, pastLimit := st.QueuedRetries, st.QueuedSuccessUpTo, st.LastNode, st.PastLimit
+	st := job.state
+	old := proto.CloneOf(x)
+	active := st.Active
+	grouped := st.ActiveGrouped
+	queued := st.Queued
+	buffer := st.Buffer
+	retries := st.QueuedRetries
+	successUpTo := st.QueuedSuccessUpTo
+	lastNode := st.LastNode
+	pastLimit := st.PastLimit
 	return func() {
-		st.Active, st.ActiveGrouped, st.Queued, st.Buffer = active, grouped, queued, buffer
-		st.QueuedRetries, st.QueuedSuccessUpTo, st.LastNode, st.PastLimit = retries, successUpTo, lastNode, pastLimit
+		st.Active = active
+		st.ActiveGrouped = grouped
+		st.Queued = queued
+		st.Buffer = buffer
+		st.QueuedRetries = retries
+		st.QueuedSuccessUpTo = successUpTo
+		st.LastNode = lastNode
+		st.PastLimit = pastLimit
 		proto.Reset(x)
 		proto.Merge(x, old)
 	}

@@ -89,7 +89,8 @@ func readBoltFile(path string, entry func(key, value []byte)) error {
 	if err != nil {
 		return err
 	}
-	b.pageSize, b.pages = h.pageSize, h.pages
+	b.pageSize = h.pageSize
+	b.pages = h.pages
 	if h.pages > math.MaxInt64 || int64(h.pages)*int64(h.pageSize) > b.size {
 		return fmt.Errorf("truncated: %d pages of %d bytes do not fit into %d bytes", h.pages, h.pageSize, b.size)
 	}
@@ -145,7 +146,8 @@ func (b *boltFile) readMeta(offset int64) (boltHeader, error) {
 		return boltHeader{}, fmt.Errorf("%w: %v", errBoltMeta, err)
 	}
 	m := p[boltPageHeader:]
-	u32, u64 := binary.NativeEndian.Uint32, binary.NativeEndian.Uint64
+	u32 := binary.NativeEndian.Uint32
+	u64 := binary.NativeEndian.Uint64
 	if u32(m) != boltMagic || u32(m[4:]) != boltVersion {
 		return boltHeader{}, fmt.Errorf("%w: not a Bolt file of version %d", errBoltMeta, boltVersion)
 	}
@@ -231,7 +233,7 @@ func (b *boltFile) checkElements(p []byte, allowed keyRange, bucket string, dept
 			return nil, err
 		}
 		order := bytes.Compare(last, key)
-		tooLow := order > 0 || i > 0 && order == 0 // only the first key may equal the lower bound
+		tooLow := order > 0 || (i > 0 && order == 0) // only the first key may equal the lower bound
 		tooHigh := allowed.below != nil && bytes.Compare(key, allowed.below) >= 0
 		if tooLow || tooHigh {
 			return nil, fmt.Errorf("element %d: key out of order", i)
@@ -254,7 +256,8 @@ func parsePageHeader(p []byte) (pageType uint16, count int, err error) {
 	if len(p) < boltPageHeader {
 		return 0, 0, errors.New("too short for a page")
 	}
-	pageType, count = binary.NativeEndian.Uint16(p[boltFlagsAt:]), int(binary.NativeEndian.Uint16(p[boltCountAt:]))
+	pageType = binary.NativeEndian.Uint16(p[boltFlagsAt:])
+	count = int(binary.NativeEndian.Uint16(p[boltCountAt:]))
 	switch {
 	case pageType != boltBranch && pageType != boltLeaf:
 		return 0, 0, fmt.Errorf("unexpected type %#x", pageType)

@@ -42,6 +42,7 @@ func (r *recovery) leaveCluster() error {
 	if err := r.replaceConfiguration(conf); err != nil {
 		return err
 	}
-	r.conf, r.membersKnown = conf, true
+	r.conf = conf
+	r.membersKnown = true
 	return r.removeEarlierEpochs()
 }

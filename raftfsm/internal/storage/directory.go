@@ -122,7 +122,8 @@ func Open(cfg Config) (*Directory, error) {
 		RestoreSnapshot: r.plan.restore, Recovered: r.plan.reason, Waited: r.waitedForLock, path: cfg.Dir, lastIndex: r.plan.lastIndex,
 	}
 	if r.membersKnown {
-		d.Epoch, d.Identity = EpochOf(r.conf), IdentityOf(r.conf)
+		d.Epoch = EpochOf(r.conf)
+		d.Identity = IdentityOf(r.conf)
 	}
 	d.Grown, d.Since = r.grown, d.readSince(r.conf)
 	d.startPoint = r.startPoint
@@ -132,14 +133,16 @@ func Open(cfg Config) (*Directory, error) {
 // prepareLog connects the log to the snapshots, which decide how far it may be shortened. It also sets
 // disk space aside (the reserve), so that the log can still grow when the disk is full.
 func (r *recovery) prepareLog() error {
-	logs, snaps := r.logs, r.snaps
+	logs := r.logs
+	snaps := r.snaps
 	snaps.onSnapshotTaken = logs.snapshotTaken
 	if err := r.prepareStart(); err != nil {
 		return err
 	}
 	// The entries after the older snapshot stay, in case the newer one is damaged.
 	logs.keepFrom = func() uint64 { return snaps.oldest() + 1 }
-	logs.beforeWrite, logs.beforeSet = r.cfg.BeforeLogWrite, r.cfg.BeforeSettingWrite
+	logs.beforeWrite = r.cfg.BeforeLogWrite
+	logs.beforeSet = r.cfg.BeforeSettingWrite
 	size := r.guard.Reserve()
 	if size <= 0 {
 		return nil
@@ -149,7 +152,8 @@ func (r *recovery) prepareLog() error {
 		return err
 	}
 	reserve.fill()
-	logs.reserve, logs.diskFull = reserve, r.guard.Full
+	logs.reserve = reserve
+	logs.diskFull = r.guard.Full
 	return nil
 }
 
@@ -172,12 +176,14 @@ func OpenMemory(cfg Config) (*Directory, error) {
 	}
 	draft := &logDraft{logID: cfg.newLogID(), nodeID: d.Node, term: 1, firstMembers: founders}
 	if founders != nil { // a node that joins learns the members from the leader
-		d.Epoch, d.Identity = mesh.Unrecovered, IdentityOf(*founders)
+		d.Epoch = mesh.Unrecovered
+		d.Identity = IdentityOf(*founders)
 	}
 	if err := errors.Join(draft.writeTo(d.Log), state.SetLogID(draft.logID)); err != nil {
 		return nil, errors.Join(err, state.Close())
 	}
-	d.Log.beforeWrite, d.Log.beforeSet = cfg.BeforeLogWrite, cfg.BeforeSettingWrite
+	d.Log.beforeWrite = cfg.BeforeLogWrite
+	d.Log.beforeSet = cfg.BeforeSettingWrite
 	return d, nil
 }
 

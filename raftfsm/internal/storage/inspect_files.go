@@ -153,7 +153,8 @@ func (e *evidence) planToKeepState() (plan, error) {
 // new snapshot of the state takes their place. A state at entry 50 makes up for a damaged entry 30, for
 // example, but not for entry 60.
 func (e *evidence) planToRepairLogFromState() (plan, error) {
-	state, log := e.state, e.log
+	state := e.state
+	log := e.log
 	if !e.logHasEverythingAfter(state.index) || state.index < e.newestSnapshotIndex() {
 		return plan{}, e.errUnrecoverable(log.damage)
 	}
@@ -213,7 +214,7 @@ func (e *evidence) newestIntactSnapshot() (intact *snapshot, damaged []string) {
 // hasHistory reports whether the directory has a snapshot, or a command in its log. Only then is a
 // missing state worth a warning.
 func (e *evidence) hasHistory() bool {
-	return len(e.snapshots) > 0 || e.log.first > 0 && e.log.hasCommand(e.log.first, e.log.last)
+	return len(e.snapshots) > 0 || (e.log.first > 0 && e.log.hasCommand(e.log.first, e.log.last))
 }
 
 // planWithoutLog returns the plan for a directory without a usable raft.db. A new directory gets

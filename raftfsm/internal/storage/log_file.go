@@ -129,7 +129,8 @@ func openLog(dir string, noSync bool) (*LogStore, *logContents, error) {
 		return nil, nil, fmt.Errorf("open %s: %w", path, err)
 	}
 	l := newLogStore(b, path)
-	l.boltTxIDBeforeOpen, l.noSync = found, noSync
+	l.boltTxIDBeforeOpen = found
+	l.noSync = noSync
 	return l, contents, nil
 }
 
@@ -183,10 +184,12 @@ func readLog(path string) (*logContents, error) {
 			err = checkPosition(entry, index, c.extent.term)
 		}
 		if err != nil {
-			c.extent.intactFrom, c.extent.damage = index+1, fmt.Sprintf("entry %d: %v", index, err)
+			c.extent.intactFrom = index + 1
+			c.extent.damage = fmt.Sprintf("entry %d: %v", index, err)
 			return
 		}
-		c.extent.term, c.sizes = entry.Term, append(c.sizes, int32(storedSize(entry)))
+		c.extent.term = entry.Term
+		c.sizes = append(c.sizes, int32(storedSize(entry)))
 		if entry.Type == raft.LogConfiguration {
 			c.members = append(c.members, &raft.Log{Index: index, Data: bytes.Clone(entry.Data)})
 		}
@@ -212,9 +215,11 @@ func (c *logContents) bytesAfter(index uint64) (sum int64) {
 // extendTo notes the next entry that was found in the log. After a gap, the log is intact only from there.
 func (l *logExtent) extendTo(index uint64) {
 	if l.first == 0 {
-		l.first, l.intactFrom = index, index
+		l.first = index
+		l.intactFrom = index
 	} else if index != l.last+1 {
-		l.intactFrom, l.damage = index, fmt.Sprintf("entries %d to %d are missing", l.last+1, index-1)
+		l.intactFrom = index
+		l.damage = fmt.Sprintf("entries %d to %d are missing", l.last+1, index-1)
 	}
 	l.last = index
 }

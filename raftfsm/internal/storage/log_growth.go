@@ -32,7 +32,8 @@ func storedSize(l *raft.Log) int64 { return int64(len(l.Data)) + entryFraming }
 func (s *LogStore) Growth() Growth {
 	g := Growth{Bytes: s.growth.bytes.Load()}
 	if m := s.growth.snapshot.Load(); m != nil {
-		g.SnapshotIndex, g.SnapshotSize = m.Index, m.Size
+		g.SnapshotIndex = m.Index
+		g.SnapshotSize = m.Size
 	}
 	return g
 }

@@ -37,7 +37,8 @@ func (r *logReserve) reopen(path string) error {
 		return err
 	}
 	r.mu.Lock()
-	r.file, r.allocatedTo = f, 0
+	r.file = f
+	r.allocatedTo = 0
 	r.mu.Unlock()
 	r.fill()
 	return nil

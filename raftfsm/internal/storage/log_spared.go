@@ -20,7 +20,8 @@ type sparedPart struct {
 
 // Spare keeps compactions from removing the entries from an index on, until some time after release is called.
 func (s *LogStore) Spare(from uint64) (release func(after time.Duration)) {
-	l, part := &s.spared, &sparedPart{from: max(from, 1)}
+	l := &s.spared
+	part := &sparedPart{from: max(from, 1)}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.dropReleased()

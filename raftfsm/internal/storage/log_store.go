@@ -133,7 +133,8 @@ func (s *LogStore) GetLog(index uint64, l *raft.Log) error {
 		if s.beforeFirst == nil || s.beforeFirst.Index != index {
 			return err
 		}
-		got, err = s.beforeFirst, nil
+		got = s.beforeFirst
+		err = nil
 	}
 	if err != nil {
 		return s.stopNode(fmt.Errorf("%s: log entry %d: %w", s.path, index, err))

@@ -86,7 +86,8 @@ func (r *recovery) checkPeers(list memberList) error {
 	if r.evidence.noUsableLog {
 		return errors.New("this directory holds no state: the file is for nodes that survived; others join with an empty directory, without it")
 	}
-	seen, voters := map[string]bool{}, 0
+	seen := map[string]bool{}
+	voters := 0
 	for _, m := range list {
 		switch {
 		case !validName(m.Node):
@@ -115,9 +116,9 @@ func (r *recovery) checkPeers(list memberList) error {
 // validName reports whether a text can be a node's name. Options.Node has the same rule.
 func validName(name string) bool {
 	for i, c := range []byte(name) {
-		alphanumeric := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9'
+		alphanumeric := (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9')
 		separator := c == '.' || c == '_' || c == '-' || c == '/'
-		if allowed := alphanumeric || separator && i > 0; !allowed {
+		if allowed := alphanumeric || (separator && i > 0); !allowed {
 			return false
 		}
 	}

@@ -228,7 +228,8 @@ func (r *recovery) noteConfiguration(l *raft.Log, snapshotIndex uint64) {
 	r.epochByIndex[l.Index] = EpochOf(conf)
 	replaced := isEarlierEpoch(EpochOf(conf), EpochOf(r.conf))
 	if l.Index > snapshotIndex && !replaced {
-		r.conf, r.membersKnown = conf, true
+		r.conf = conf
+		r.membersKnown = true
 	}
 }
 

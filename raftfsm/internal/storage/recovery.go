@@ -149,7 +149,8 @@ func (r *recovery) noteSnapshots() error {
 		})
 	}
 	if len(list) > 0 {
-		r.conf, r.membersKnown = list[0].Configuration, true
+		r.conf = list[0].Configuration
+		r.membersKnown = true
 	}
 	return r.readSnapshotNames()
 }
@@ -279,7 +280,9 @@ func (r *recovery) readState() error {
 		return nil
 	}
 	applied := r.state.Applied()
-	state.index, state.term, state.logID = applied.GetIndex(), applied.GetTerm(), r.state.LogID()
+	state.index = applied.GetIndex()
+	state.term = applied.GetTerm()
+	state.logID = r.state.LogID()
 	if r.evidence.noUsableLog || state.logID == r.logID { // an index of another log says nothing about this one
 		r.evidence.highestIndexSeen = max(r.evidence.highestIndexSeen, state.index)
 	}

@@ -105,14 +105,17 @@ func (r *recovery) describeNewLog() (*logDraft, error) {
 	r.nodeID = cmp.Or(r.cfg.Node, r.nodeID, randomID())
 	r.logID = cmp.Or(r.plan.logID, r.cfg.newLogID())
 	r.snaps.logID = r.logID
-	r.conf, r.membersKnown = onlyMember(r.nodeID), false
+	r.conf = onlyMember(r.nodeID)
+	r.membersKnown = false
 	founders, err := r.cfg.awaitFounders(r.nodeID, r.waitedForLock)
 	if err != nil {
 		return nil, err
 	}
 	draft := &logDraft{dir: r.cfg.Dir, logID: r.logID, nodeID: r.nodeID, term: r.evidence.highestTerm(), noSync: r.cfg.NoSync}
 	if r.plan.isNewDirectory && founders != nil {
-		draft.firstMembers, r.conf, r.membersKnown = founders, *founders, true
+		draft.firstMembers = founders
+		r.conf = *founders
+		r.membersKnown = true
 	}
 	return draft, nil
 }
@@ -147,7 +150,8 @@ func (e *evidence) highestTerm() uint64 {
 // writeSnapshotOfState writes a snapshot of the state for Raft to start from, and removes the
 // entries up to there from the log.
 func (r *recovery) writeSnapshotOfState() error {
-	index, term := r.evidence.state.index, r.evidence.state.term
+	index := r.evidence.state.index
+	term := r.evidence.state.term
 	if r.cfg.Cluster != nil && !r.membersKnown {
 		return &DamageError{Path: r.cfg.Dir, Reason: "no file lists the members of the cluster", Remedy: remedyRejoin}
 	}

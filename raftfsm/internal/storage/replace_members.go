@@ -56,7 +56,8 @@ func RecoveredMembers(before raft.Configuration, leader string, last Position, s
 	for i, s := range conf.Servers {
 		if old := slices.IndexFunc(before.Servers, func(o raft.Server) bool { return o.ID == s.ID }); old >= 0 {
 			seat := SeatOf(before.Servers[old])
-			seat.Epoch, seat.Barred = SeatOf(s).Epoch, Barred{} // the new epoch bars all earlier directories
+			seat.Epoch = SeatOf(s).Epoch
+			seat.Barred = Barred{} // the new epoch bars all earlier directories
 			conf.Servers[i].Address = seat.Address()
 		}
 	}
@@ -71,7 +72,9 @@ var ErrHalfReplaced = errors.New("the recovery is incomplete; start the node aga
 // run (see RaftPauses). After an error other than ErrHalfReplaced, the members are as they were.
 func (d *Directory) ReplaceMembers(cfg Config, conf raft.Configuration) error {
 	r := newRecovery(&cfg)
-	r.logs, r.state, r.nodeID = d.Log, d.State, d.Node
+	r.logs = d.Log
+	r.state = d.State
+	r.nodeID = d.Node
 	if inMemory, ok := d.Snapshots.(*memorySnapshots); ok {
 		return r.replaceInMemory(inMemory, conf)
 	}

@@ -164,7 +164,8 @@ func (s *LogStore) openFilesAgain() error {
 	if err != nil {
 		return err
 	}
-	s.backend, s.file = b, b
+	s.backend = b
+	s.file = b
 	if s.watermark != nil {
 		s.watermark.file = nil
 		if s.watermark.raftDB, err = os.Open(s.path); err != nil {

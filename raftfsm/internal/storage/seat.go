@@ -54,7 +54,8 @@ const queryMark, seatMark = "?", "#"
 
 // Address returns the seat as an address for Raft's configuration.
 func (s Seat) Address() raft.ServerAddress {
-	name, query := s.Node, url.Values{}
+	name := s.Node
+	query := url.Values{}
 	if s.Zone != "" {
 		query.Set("zone", s.Zone)
 	}

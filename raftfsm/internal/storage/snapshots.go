@@ -401,7 +401,8 @@ func parseLogID(body []byte) (logID string, ok bool) {
 	if len(body) <= lengthAt {
 		return "", false
 	}
-	length, rest := int(body[lengthAt]), body[lengthAt+1:]
+	length := int(body[lengthAt])
+	rest := body[lengthAt+1:]
 	if len(rest) < length {
 		return "", false
 	}

@@ -69,9 +69,12 @@ func (r *recovery) findStartPoint(newest *raft.SnapshotMeta) *raft.SnapshotMeta 
 		if err != nil {
 			return nil
 		}
-		point.Configuration, point.ConfigurationIndex = raft.DecodeConfiguration(l.Data), l.Index
+		point.Configuration = raft.DecodeConfiguration(l.Data)
+		point.ConfigurationIndex = l.Index
 	}
-	point.Version, point.Index, point.Term = raft.SnapshotVersionMax, applied.GetIndex(), applied.GetTerm()
+	point.Version = raft.SnapshotVersionMax
+	point.Index = applied.GetIndex()
+	point.Term = applied.GetTerm()
 	return &point
 }
 

@@ -97,7 +97,8 @@ func (l *logReader) readEntry(limit int64) (int64, error) {
 		}
 		fields[i] = v
 	}
-	klen, vlen := fields[0], fields[1]
+	klen := fields[0]
+	vlen := fields[1]
 	size := l.n + int64(klen+vlen) + crc32.Size                    // l.n is the header that was just read
 	possible := klen > 0 && klen <= 1<<16 && vlen <= uint64(limit) // else size may have overflowed
 	if !possible || size > limit {

@@ -49,7 +49,8 @@ var unusedKey = []byte("meta/unused")
 func (c *Control) Next() error {
 	changing.Lock()
 	defer changing.Unlock()
-	full, list := reflect.ValueOf(c.current.Interface()), c.list()
+	full := reflect.ValueOf(c.current.Interface())
+	list := c.list()
 	list.IncrRef() // or Badger would drop it when it has become a table
 	err := c.db.Update(func(w *badger.Txn) error { return w.Delete(unusedKey) })
 	if c.current.IsNil() {

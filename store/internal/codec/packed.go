@@ -64,7 +64,10 @@ func (f *FrameWriter) WritePacked(p *Packer) error {
 	f.stored = p.encoder.EncodeAll(AppendBytes(nil, p.keys), f.stored[:0])
 	f.stored = p.encoder.EncodeAll(p.payloads, f.stored)
 	size := p.size
-	p.keys, p.payloads, p.last, p.size = p.keys[:0], p.payloads[:0], p.last[:0], 0
+	p.keys = p.keys[:0]
+	p.payloads = p.payloads[:0]
+	p.last = p.last[:0]
+	p.size = 0
 	return f.writeStored(FramePacked, size, f.stored)
 }
 
@@ -90,7 +93,8 @@ func (u *unpacker) unpack(content, stored []byte, size int) (_ []byte, err error
 	if err != nil {
 		return nil, damage.Errorf("a packed frame: %w", err)
 	}
-	u.parts, u.key = parts, u.key[:0]
+	u.parts = parts
+	u.key = u.key[:0]
 	keys, payloads, ok := CutBytes(parts)
 	for ok && len(keys) > 0 && len(content) < size {
 		var payload []byte

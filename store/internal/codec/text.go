@@ -67,7 +67,7 @@ func (l *textLayout) valid(b []byte, depthLeft int) bool {
 			var value []byte
 			value, n = protowire.ConsumeBytes(b)
 			f := l.fields[number]
-			if f.isText && !utf8.Valid(value) || f.message != nil && !f.message.valid(value, depthLeft-1) {
+			if (f.isText && !utf8.Valid(value)) || (f.message != nil && !f.message.valid(value, depthLeft-1)) {
 				return false
 			}
 		}

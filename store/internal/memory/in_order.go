@@ -58,12 +58,15 @@ func (v *View) trailOf(key []byte) *trail {
 func (t *trail) get(key []byte) ([]byte, error) {
 	for n, l := range t.view.layers {
 		i := l.lowerBoundNear(key, t.inLayer[n])
-		if t.inLayer[n] = i; i < len(l.Changes) && bytes.Equal(l.Changes[i].Key, key) {
+		t.inLayer[n] = i
+		if i < len(l.Changes) && bytes.Equal(l.Changes[i].Key, key) {
 			return l.Changes[i].Value, nil
 		}
 	}
-	if t.ascending++; bytes.Compare(key, t.last) <= 0 {
-		t.ascending, t.follows = min(t.ascending, 0), false
+	t.ascending++
+	if bytes.Compare(key, t.last) <= 0 {
+		t.ascending = min(t.ascending, 0)
+		t.follows = false
 	}
 	t.last = append(t.last[:0], key...)
 	if t.ascending < ascendingMin {
@@ -95,8 +98,10 @@ func (t *trail) advanceTo(key []byte) (value []byte, err error) {
 	if !t.follows || !t.stepTo(key) {
 		t.it.Seek(key)
 	}
-	if t.follows = t.jumps < jumpsMax; !t.follows {
-		t.jumps, t.ascending = 0, -lookupsAfterJumps
+	t.follows = t.jumps < jumpsMax
+	if !t.follows {
+		t.jumps = 0
+		t.ascending = -lookupsAfterJumps
 	}
 	if !t.it.Valid() {
 		return nil, nil

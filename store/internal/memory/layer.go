@@ -159,7 +159,7 @@ type layerRemainder struct {
 // so that the newer one overwrites it.
 func (m mergeHeap) before(i, j int) bool {
 	order := bytes.Compare(m[i].changes[0].Key, m[j].changes[0].Key)
-	return order < 0 || order == 0 && m[i].layerIndex < m[j].layerIndex
+	return order < 0 || (order == 0 && m[i].layerIndex < m[j].layerIndex)
 }
 
 // countBeforeOtherLayers returns how many changes of the layer at the top of the heap sort before those of all
@@ -173,11 +173,15 @@ func (m mergeHeap) countBeforeOtherLayers() int {
 	if len(m) > 2 && m.before(2, 1) {
 		second = 2
 	}
-	run, limit := m[0].changes, m[second].changes[0].Key
+	run := m[0].changes
+	limit := m[second].changes[0].Key
 	reachesLimit := func(i int) bool { return i >= len(run) || bytes.Compare(run[i].Key, limit) >= 0 }
-	low, high := 1, 1 // the result lies between them
+	// The result lies between low and high.
+	low := 1
+	high := 1
 	for !reachesLimit(high) {
-		low, high = high+1, 2*high
+		low = high + 1
+		high = 2 * high
 	}
 	return low + sort.Search(high-low, func(i int) bool { return reachesLimit(low + i) })
 }
@@ -186,7 +190,8 @@ func (m mergeHeap) countBeforeOtherLayers() int {
 // empty. It restores the order of the heap.
 func (m *mergeHeap) dropFirst(n int) {
 	h := *m
-	if h[0].changes = h[0].changes[n:]; len(h[0].changes) == 0 {
+	h[0].changes = h[0].changes[n:]
+	if len(h[0].changes) == 0 {
 		last := len(h) - 1
 		h[0], h[last] = h[last], layerRemainder{}
 		h = h[:last]

@@ -118,7 +118,8 @@ func (v *View) Release() {
 // release ends one use of the shared read transaction, and discards it after the last. Call it with
 // Pending.mu locked.
 func (b *badgerState) release() {
-	if b.users--; b.users == 0 {
+	b.users--
+	if b.users == 0 {
 		b.txn.Discard()
 	}
 }
@@ -189,9 +190,11 @@ func (p *Pending) mergeNewest() bool {
 	if newest == nil || !worthMerging(newest) {
 		return false
 	}
-	changes, bytes := 0, 0
+	changes := 0
+	bytes := 0
 	for _, l := range newest {
-		changes, bytes = changes+len(l.Changes), bytes+l.Size
+		changes += len(l.Changes)
+		bytes += l.Size
 	}
 	merged := Merge(newest)
 	p.mu.Lock()
@@ -210,7 +213,8 @@ func (p *Pending) mergeNewest() bool {
 // worthMerging reports whether layers, oldest first, are small and of similar size. Merging a large
 // layer with each small one would copy its changes again and again.
 func worthMerging(layers []*Layer) bool {
-	oldest, newest := len(layers[0].Changes), len(layers[len(layers)-1].Changes)
+	oldest := len(layers[0].Changes)
+	newest := len(layers[len(layers)-1].Changes)
 	return oldest < mergeMax && oldest < mergeWidth*max(newest, 1)
 }
 
@@ -286,7 +290,8 @@ func (p *Pending) Size() (changes, bytes int) {
 	defer p.mu.Unlock()
 	changes, bytes = p.sizeOutsideFlush()
 	for _, l := range p.inFlush {
-		changes, bytes = changes+len(l.Changes), bytes+l.Size
+		changes += len(l.Changes)
+		bytes += l.Size
 	}
 	return changes, bytes
 }
@@ -298,8 +303,11 @@ func (p *Pending) TakeForFlush() (layers []*Layer, includesNewest bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.flushUnfinished {
-		p.inFlush, p.awaitingFlush = p.awaitingFlush, nil
-		p.changes, p.bytes = 0, 0 // they measure awaitingFlush, which is now empty
+		p.inFlush = p.awaitingFlush
+		p.awaitingFlush = nil
+		// Both numbers measure awaitingFlush, which is now empty.
+		p.changes = 0
+		p.bytes = 0
 	}
 	if p.deferred != nil { // records that the last flush kept out of Badger
 		layers = append(layers, p.deferred)
@@ -314,7 +322,8 @@ func (p *Pending) TakeForFlush() (layers []*Layer, includesNewest bool) {
 func (p *Pending) UseMerged(merged *Layer) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.inFlush, p.deferred = []*Layer{merged}, nil
+	p.inFlush = []*Layer{merged}
+	p.deferred = nil
 }
 
 // FinishFlush forgets the commits that a flush has written, so that new views read them from Badger.
@@ -332,7 +341,8 @@ func (p *Pending) FinishFlush(deferred *Layer) error {
 	}
 	p.badgerState = afterFlush
 	p.deferred = deferred
-	p.inFlush, p.flushUnfinished = nil, false
+	p.inFlush = nil
+	p.flushUnfinished = false
 	return nil
 }
 
@@ -343,6 +353,11 @@ func (p *Pending) Close() {
 	if p.badgerState != nil {
 		p.badgerState.release()
 	}
-	p.badgerState, p.deferred, p.inFlush, p.awaitingFlush = nil, nil, nil, nil
-	p.flushUnfinished, p.changes, p.bytes = false, 0, 0
+	p.badgerState = nil
+	p.deferred = nil
+	p.inFlush = nil
+	p.awaitingFlush = nil
+	p.flushUnfinished = false
+	p.changes = 0
+	p.bytes = 0
 }

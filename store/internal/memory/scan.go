@@ -36,7 +36,8 @@ func (r *Run) drop() {
 // changesWithin returns the changes to records with a prefix, from start on in the direction of the
 // scan.
 func (l *Layer) changesWithin(prefix, start []byte, reverse bool) Run {
-	low, high := l.lowerBound(prefix), len(l.Changes)
+	low := l.lowerBound(prefix)
+	high := len(l.Changes)
 	if end := PrefixEnd(prefix); end != nil {
 		high = l.lowerBound(end)
 	}
@@ -120,11 +121,15 @@ func (s *Scan) Next() (bool, error) {
 func (s *Scan) findNext() (ok bool) {
 	for i := range s.inMemory {
 		if c := s.inMemory[i].head(); c != nil && (!ok || s.before(c.Key, s.Key)) { // newest first, so the newest wins a tie
-			s.Key, s.Value, ok = c.Key, c.Value, true
+			s.Key = c.Key
+			s.Value = c.Value
+			ok = true
 		}
 	}
 	if s.badgerCursor.inPrefix && (!ok || s.before(s.badgerCursor.key, s.Key)) {
-		s.Key, s.Value, ok = s.badgerCursor.key, s.badgerCursor.value, true
+		s.Key = s.badgerCursor.key
+		s.Value = s.badgerCursor.value
+		ok = true
 		s.currentFromBadger = true
 	}
 	return ok
@@ -133,7 +138,7 @@ func (s *Scan) findNext() (ok bool) {
 // before reports whether key a comes before b in the direction of the scan.
 func (s *Scan) before(a, b []byte) bool {
 	order := bytes.Compare(a, b)
-	return order < 0 && !s.reverse || order > 0 && s.reverse
+	return (order < 0 && !s.reverse) || (order > 0 && s.reverse)
 }
 
 // advanceSourcesPastKey advances each source that stands on Key, so that older values of that record are

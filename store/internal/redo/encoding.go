@@ -96,7 +96,8 @@ func decode(r io.Reader) (*memory.Layer, *record.Format, error) {
 	if err != nil || kind != codec.FrameHead {
 		return nil, nil, errors.Join(damage.Errorf("the redo file has no header"), err)
 	}
-	format, applied := &record.Format{}, &record.Applied{}
+	format := &record.Format{}
+	applied := &record.Applied{}
 	if _, ok := codec.CutHead(head, format, applied); !ok {
 		return nil, nil, damage.Errorf("the header of the redo file is unreadable")
 	}
@@ -126,7 +127,9 @@ func decodeChanges(f *codec.FrameReader) (changes []memory.Change, err error) {
 			if !ok || bytes.Compare(c.Key, last) <= 0 {
 				return nil, damage.Errorf("the redo file is unreadable behind %q", last)
 			}
-			changes, last, content = append(changes, c), c.Key, rest
+			changes = append(changes, c)
+			last = c.Key
+			content = rest
 		}
 	}
 }
