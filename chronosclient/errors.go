@@ -118,9 +118,9 @@ func checkText(field, text string) error {
 	return nil
 }
 
-// checkName refuses a name that is empty or has only spaces, which is most likely a variable that nobody has set.
+// checkName refuses an empty name, which is most likely a variable that nobody has set.
 func checkName(field, name string) error {
-	if strings.TrimSpace(name) == "" {
+	if name == "" {
 		return invalid(field, "is empty")
 	}
 	return checkText(field, name)

@@ -29,13 +29,14 @@ func (b cancelBackfillJSON) filter() (name, value string) { return "backfill", b
 
 // checkFilter refuses a value of a filter that states no condition.
 func (p param) checkFilter(value string) error {
+	if p.name != "group" && p.name != "key" { // these may consist of spaces, and then select only that name
+		value = strings.TrimSpace(value)
+	}
 	switch {
-	case strings.TrimSpace(value) == "":
+	case value == "":
 		return invalid(p.name, "is empty; a call that changes many executions needs a value for each of its filters")
 	case p.kind == "time" && isZeroTime(value):
 		return invalid(p.name, "is the zero time, which sets no bound; give a time, or leave it out")
-	case p == paramAwaitsRetry && value == "false":
-		return invalid(p.name, "is false, which sets no condition; use true, or leave it out")
 	}
 	return nil
 }

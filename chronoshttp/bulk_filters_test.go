@@ -27,12 +27,12 @@ func changesMany(rt route) bool {
 
 // emptyQueries returns the ways to send a parameter without a condition.
 func emptyQueries(p param) []string {
-	queries := []string{p.name, p.name + "=", p.name + "=+", p.name + "=%09%0A%C2%A0", p.name + "=pending&" + p.name + "="}
+	queries := []string{p.name, p.name + "=", p.name + "=pending&" + p.name + "="}
 	if p.kind == "time" {
 		queries = append(queries, p.name+"=0001-01-01T00:00:00Z", p.name+"="+url.QueryEscape("0001-01-01T01:00:00+01:00"))
 	}
-	if p.name == "awaits_retry" {
-		queries = append(queries, p.name+"=false")
+	if p.name != "group" && p.name != "key" {
+		queries = append(queries, p.name+"=+", p.name+"=%09%0A%C2%A0")
 	}
 	return queries
 }
@@ -79,7 +79,7 @@ func (r *rig) sendEmptyQueries(rt route) {
 	}
 	for _, body := range []string{"", "{ }\n", "null"} {
 		w := httptest.NewRecorder() // r.call would object that openapi.json has no body
-		r.h.ServeHTTP(w, httptest.NewRequestWithContext(r.t.Context(), rt.method, path+"key=other&replaced=false&note=", strings.NewReader(body)))
+		r.h.ServeHTTP(w, httptest.NewRequestWithContext(r.t.Context(), rt.method, path+"key=+&replaced=false&awaits_retry=false&note=", strings.NewReader(body)))
 		equal(r.t, "status with the body "+body, w.Code, http.StatusOK)
 	}
 }
@@ -88,7 +88,7 @@ func (r *rig) sendEmptyQueries(rt route) {
 func (r *rig) sendEmptyBodies(rt route) {
 	path := strings.Replace(rt.path, "{id}", "a", 1)
 	name := reflect.TypeOf(rt.body).Field(0).Tag.Get("json")
-	for _, body := range []object{{}, {name: nil}, {name: ""}, {name: " \t"}} {
+	for _, body := range []object{{}, {name: nil}, {name: ""}} {
 		r.call(rt.method, path, body).problem(http.StatusBadRequest, codeInvalid, name)
 	}
 }

@@ -32,7 +32,7 @@ func (r *rig) executionOf(x chronos.Execution) executionJSON {
 func TestGroupsHaveAnyName(t *testing.T) {
 	open(t, func(t *testing.T, r *rig) {
 		r.put(chronos.Job{ID: "a"})
-		names := []string{" a ", "..", "<b>&amp;", "a", "a/../b", "a:cancel", "two\nlines", "ü+%2F"} // sorted
+		names := []string{" ", "..", "<b>&amp;", "a", "a/../b", "a:cancel", "two\nlines", "ü+%2F"} // sorted
 		for i, name := range names {
 			got := decode[jobJSON](r.call("POST", base+"/jobs/a:pause-group", pauseGroupJSON{name, "why"}).want(http.StatusOK))
 			equal(t, "paused groups", got.State.PausedGroups, i+1)

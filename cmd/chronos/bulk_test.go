@@ -22,7 +22,8 @@ func TestChangesOfManyRefuseEmptyFilters(t *testing.T) {
 			w.want(exitUsage, cmd.Name(), empty, "--all")
 			cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
 				isReason := f.Name == "note" && cmd.Name() != "resume"
-				if f.Value.Type() != "bool" && !isReason {
+				isName := empty != "" && (f.Name == "group" || f.Name == "key")
+				if f.Value.Type() != "bool" && !isReason && !isName {
 					w.want(exitUsage, append(strings.Fields(line), "--"+f.Name, empty)...)
 				}
 			})

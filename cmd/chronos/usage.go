@@ -48,7 +48,8 @@ func refuseEmptyFilters(cmd *cobra.Command, args []string, flags ...string) erro
 		if repeated, ok := value.(pflag.SliceValue); ok {
 			values = repeated.GetSlice()
 		}
-		if slices.ContainsFunc(values, isEmpty) {
+		mayBeSpaces := name == "group" || name == "key" // such a name selects only itself
+		if slices.Contains(values, "") || (!mayBeSpaces && slices.ContainsFunc(values, isEmpty)) {
 			return usageError("--" + name + " is empty")
 		}
 	}
