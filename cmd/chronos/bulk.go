@@ -81,9 +81,7 @@ func (c *command) selectBatch(ctx context.Context, a *api, query url.Values, sta
 	if b.counts, err = a.countRuns(ctx, with(b.query, "sync", "true"), countMax); err != nil {
 		return b, err
 	}
-	if err := c.suggestErrorPart(ctx, a, b.query); err != nil {
-		return b, err
-	}
+	c.suggestErrorPart(ctx, a, b.query)
 	b.matched = b.counts.total()
 	if b.matched.N == 0 && query.Has("job") {
 		// A wrong ID is reported as such. A job with runs need not exist: a redrive brings a removed job back.

@@ -45,9 +45,7 @@ by when it was made. Times are in this machine's zone; TZ=UTC changes that.`,
 				return err
 			}
 			defer a.close()
-			if err := c.suggestErrorPart(cmd.Context(), a, query); err != nil {
-				return err
-			}
+			c.suggestErrorPart(cmd.Context(), a, query)
 			truncated := false
 			items := a.list(cmd.Context(), "/executions", query, limit, &truncated)
 			if verbose {

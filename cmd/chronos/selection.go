@@ -121,30 +121,27 @@ func (s *selection) addEnds(c *command, query url.Values) (err error) {
 	return nil
 }
 
-// suggestErrorPart tells the user how many runs --error leaves out although their errors contain its text.
-func (c *command) suggestErrorPart(ctx context.Context, a *api, query url.Values) error {
+// suggestErrorPart tells the user how many runs --error leaves out although their errors contain its text. That is
+// only a hint, so it says nothing if the server cannot count them.
+func (c *command) suggestErrorPart(ctx context.Context, a *api, query url.Values) {
 	text := query.Get("error_group")
 	if text == "" || query.Has("error") {
-		return nil
+		return
 	}
 	query = with(query, "error", text)
 	query.Del("node") // only lists know it
 	selected, err := a.countRuns(ctx, query, countMax)
-	if isUnknownCall(err) { // an older server knows only whole errors
-		return nil
-	}
 	if err != nil {
-		return err
+		return
 	}
 	query.Del("error_group")
 	containing, err := a.countRuns(ctx, query, countMax)
 	if err != nil {
-		return err
+		return
 	}
 	if others := containing.total().N - selected.total().N; others > 0 {
 		c.warn("%s left out, where this text is only a part of the error. --error-part selects by a part.", runsAre(count{N: others}))
 	}
-	return nil
 }
 
 // pastTimeFlag parses the value of a flag as a time in the past. A duration counts back from now, and 09:00 is the last such time.
