@@ -55,7 +55,6 @@ func (k *Keeper) listForLast(ctx context.Context) (listing, bool, error) {
 }
 
 // afterListingWait returns a channel that fires after a wait. It fires early if a listing usually takes longer anyway.
-// shortestListingWait is how long a stop waits for a new listing in any case. That is enough for a small store.
 func (k *Keeper) afterListingWait(wait time.Duration) <-chan time.Time {
 	if k.Lock.catalog.pace() > wait {
 		wait = shortestListingWait

@@ -21,10 +21,11 @@ const listingLimit = 10 * time.Minute
 
 // A listing is what the names in a store say. Goroutines share it, so nobody changes it.
 type listing struct {
-	began time.Time
-	locks lockFiles
-	files []File // newest first; without orderRivals, the order within a claim can be wrong
-	undos []undo
+	began  time.Time
+	isLate bool // it took so much longer than usual that the store may have hung
+	locks  lockFiles
+	files  []File // newest first; without orderRivals, the order within a claim can be wrong
+	undos  []undo
 
 	number uint64 // orders the listings of a catalog by their beginning
 	digest uint64 // of the names of all files but the locks
@@ -62,6 +63,13 @@ func (c *catalog) pace() time.Duration {
 	return c.usual
 }
 
+// hasPace reports whether pace tells how long the next listing should take.
+func (c *catalog) hasPace() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.knowsPace
+}
+
 // patience returns after how long a listing may hang.
 func (c *catalog) patience() time.Duration { return max(lockRound, 2*c.pace()) }
 
@@ -89,9 +97,13 @@ func (c *catalog) list(ctx context.Context, s backup.Store) (listing, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	first := make(chan listResult, 1)
-	for patience := c.patience(); ; patience *= 2 {
+	patience := c.patience()
+	for n := 0; ; n++ {
 		requests.Go(func() {
 			l, err := c.listOnce(ctx, s)
+			if err != nil && n > 0 && !c.hasPace() {
+				return // the first request may be sound, in a store that allows only one at a time
+			}
 			select {
 			case first <- listResult{l, err}:
 			default:
@@ -100,7 +112,7 @@ func (c *catalog) list(ctx context.Context, s backup.Store) (listing, error) {
 		select {
 		case r := <-first:
 			return r.listing, r.err
-		case <-time.After(patience):
+		case <-time.After(patience << n):
 		}
 	}
 }
@@ -111,6 +123,8 @@ var errListingTooLong = errors.New("the store hangs, or has too many files")
 func (c *catalog) listOnce(ctx context.Context, s backup.Store) (listing, error) {
 	l := listing{began: time.Now(), number: c.begun.Add(1)}
 	limit := c.limit()
+	hadPace := c.hasPace()
+	lateFrom := max(c.patience(), lockSilence-lockRound)
 	tooLong := fmt.Errorf("no progress for %v: %w", limit, errListingTooLong)
 	err := callWithin(ctx, limit, tooLong, func(ctx context.Context, _ func()) error {
 		names, err := s.List(ctx)
@@ -127,7 +141,9 @@ func (c *catalog) listOnce(ctx context.Context, s backup.Store) (listing, error)
 	if err != nil { // the call may go on, and write to l
 		return listing{}, fmt.Errorf("listing the backups: %w", err)
 	}
-	c.usual = max(time.Since(l.began), c.usual/2)
+	took := time.Since(l.began)
+	l.isLate = hadPace && took >= lateFrom
+	c.usual = max(took, c.usual/2)
 	c.knowsPace = true
 	if l.number > c.newest.number {
 		c.newest = l

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -94,4 +96,40 @@ func TestRememberedListingGetsOwnChanges(t *testing.T) {
 	if !slices.Equal(got.files, []File{f[2], f[1]}) || !slices.Equal(remembered.files, []File{f[1], f[0]}) {
 		t.Errorf("got %v from %v", got.files, remembered.files)
 	}
+}
+
+// A listing that has stalled shows the store as it was before another scheduler may have taken over.
+func TestLockIsNotCertainAfterAStalledListing(t *testing.T) {
+	withLocks(t, func(s *site) {
+		var takes atomic.Int64
+		l := s.newLock("old/a")
+		l.Store = hookedLists{s, func(ctx context.Context) error { return sleep(ctx, time.Duration(takes.Load())) }}
+		l.Hold()
+		time.Sleep(time.Second)
+		takes.Store(int64(45 * time.Second))
+		time.Sleep(lockRound + 45*time.Second)
+		if l.isCertainlyHeld() {
+			t.Error("the lock is certain right after the stall")
+		}
+		time.Sleep(45 * time.Second)
+		if !l.isCertainlyHeld() {
+			t.Error("the lock is not certain after a second listing of that length")
+		}
+	})
+}
+
+func TestLongListingOutlastsTheRefusalOfASecondRequest(t *testing.T) {
+	withLocks(t, func(s *site) {
+		var listing sync.Mutex
+		oneAtATime := hookedLists{s, func(ctx context.Context) error {
+			if !listing.TryLock() {
+				return errBoom
+			}
+			defer listing.Unlock()
+			return sleep(ctx, 21*time.Second)
+		}}
+		if _, err := Choose(s.t.Context(), oneAtATime); err != nil {
+			t.Error(err)
+		}
+	})
 }

@@ -56,7 +56,7 @@ type Lock struct {
 	own        []lockFile      // the files of this node that may be in the store, oldest first
 	current    lockFile        // the last file that this process has stored
 	answered   map[string]bool // the questions that current answers
-	silence    silence         // of the other holders, for the next question
+	silence    silence         // of the other holders, for the next file
 	keepsFiles bool            // the last delete has failed
 	seen       lockFiles       // at the last look
 	seenNewest string          // the last name that was sent to newest
@@ -271,11 +271,9 @@ func (l *Lock) renew(ctx context.Context, all lockFiles) error {
 // put adds a file of this node.
 func (l *Lock) put(ctx context.Context, kind lockKind) error {
 	f := successor(l.own, l.holder(), kind)
+	f.saved = l.silence.mark()
 	if kind == lockClosed {
 		f.saved = l.savedIn()
-	}
-	if kind == lockAsking {
-		f.saved = l.silence.mark()
 	}
 	f = f.named()
 	l.own = append(l.own, f) // a Put that fails may have stored it

@@ -17,7 +17,7 @@ type lockFile struct {
 	time   time.Time // in whole seconds
 	nonce  uint32    // keeps a name from being used twice
 	kind   lockKind
-	saved  backupMark // with lockClosed, the backup that has all changes; with lockAsking, an encoded silence
+	saved  backupMark // with lockClosed, the backup that has all changes; otherwise an encoded silence
 }
 
 // A backupMark says where a backup ranks among the backups of a store.

@@ -3,6 +3,7 @@ package backups
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -10,11 +11,13 @@ import (
 // A shortStart is a process that gives up its wait for the lock after a limit.
 type shortStart struct {
 	limit    time.Duration
-	isKilled bool // it does not know its limit, and does not release the lock
-	newHosts bool // each start is on another machine
+	isKilled bool          // it does not know its limit, and does not release the lock
+	listing  time.Duration // how long a listing takes
+	restore  time.Duration // how long the start needs once it has the lock
+	sameDir  bool          // all starts have the same directory
 }
 
-// try makes the n-th start, and returns its lock if it has taken that.
+// try makes the n-th start, and returns its lock if the start has succeeded.
 func (c shortStart) try(s *site, n int) *Lock {
 	ctx, cancel := context.WithTimeout(s.t.Context(), c.limit)
 	defer cancel()
@@ -22,36 +25,39 @@ func (c shortStart) try(s *site, n int) *Lock {
 		ctx, cancel = context.WithCancel(s.t.Context())
 		defer time.AfterFunc(c.limit, cancel).Stop()
 	}
-	l := s.newLock(fmt.Sprintf("new%d/a", n))
-	w := l.Wait(time.Minute)
-	w.host = 1
-	if c.newHosts {
-		w.host = uint32(100 + n)
+	if c.sameDir {
+		n = 0
 	}
+	l := s.newLock(fmt.Sprintf("new%d/a", n))
+	l.Store = hookedLists{s, func(ctx context.Context) error { return sleep(ctx, c.listing) }}
+	w := l.Wait(time.Minute)
 	for {
 		taken, err := w.Try(ctx)
-		if taken {
+		if taken && sleep(ctx, c.restore) == nil {
 			return l
 		}
-		if err != nil || sleep(ctx, 100*time.Millisecond) != nil {
+		if taken || err != nil || sleep(ctx, 100*time.Millisecond) != nil {
 			break
 		}
 	}
 	if !c.isKilled {
 		l.Release(time.Second, Left)
+	} else if l.interrupt != nil {
+		l.interrupt()
 	}
 	return nil
 }
 
 // shortStarts has for each kind of start how many of them, ten seconds apart, may fail after a crash.
 var shortStarts = map[shortStart]int{
-	{limit: 20 * time.Second}:                 1,
-	{limit: 5 * time.Second}:                  2,
-	{limit: time.Second}:                      5,
-	{limit: 20 * time.Second, newHosts: true}: 1,
-	{limit: 5 * time.Second, newHosts: true}:  5,
-	{limit: 20 * time.Second, isKilled: true}: 2,
-	{limit: 5 * time.Second, isKilled: true}:  10,
+	{limit: 20 * time.Second}:                                                          1,
+	{limit: 5 * time.Second}:                                                           5,
+	{limit: 20 * time.Second, isKilled: true}:                                          2,
+	{limit: 5 * time.Second, isKilled: true}:                                           10,
+	{limit: 20 * time.Second, listing: 7 * time.Second}:                                7,
+	{limit: 30 * time.Second, restore: 8 * time.Second}:                                1,
+	{limit: 30 * time.Second, restore: 8 * time.Second, isKilled: true}:                4,
+	{limit: 30 * time.Second, restore: 8 * time.Second, isKilled: true, sameDir: true}: 1,
 }
 
 func TestShortStartsAddUpTheSilenceOfACrashedCluster(t *testing.T) {
@@ -63,7 +69,8 @@ func TestShortStartsAddUpTheSilenceOfACrashedCluster(t *testing.T) {
 				crashed := time.Now()
 				for n := 0; start.try(s, n) == nil; n++ {
 					if n == mayFail {
-						s.t.Fatalf("%+v with a skew of %v: %d starts have failed", start, skew, n+1)
+						t.Errorf("%+v with a skew of %v: %d starts have failed", start, skew, n+1)
+						return
 					}
 					time.Sleep(10 * time.Second)
 				}
@@ -92,7 +99,7 @@ func TestShortStartsLeaveALiveHolderItsLock(t *testing.T) {
 
 // The holder has had no round since the first question, which looks five minutes old.
 func TestShortStartDoubtsTheAgeOfAQuestion(t *testing.T) {
-	for _, second := range []shortStart{{limit: 5 * time.Second, newHosts: true}, {limit: 20 * time.Second}} {
+	for _, second := range []shortStart{{limit: 5 * time.Second}, {limit: 20 * time.Second}} {
 		withLocks(t, func(s *site) {
 			s.hold("old/a")
 			shortStart{limit: time.Second}.try(s, 0)
@@ -116,6 +123,30 @@ func TestStartThatFailsWithTheLockPassesOnTheSilence(t *testing.T) {
 		l.Release(time.Second, Left)
 		if w, took, err := s.await("next/a", time.Minute); err != nil || took > 0 || !w.Crashed() {
 			t.Errorf("after %v: %v, and Crashed is %t", took, err, w.Crashed())
+		}
+	})
+}
+
+// The holder cannot answer between two starts, and its listing still hangs when the store works again.
+func TestPauseBetweenStartsIsNoSilence(t *testing.T) {
+	withLocks(t, func(s *site) {
+		var hangs atomic.Bool
+		old := s.newLock("old/a")
+		old.Store = hookedLists{s, func(ctx context.Context) error {
+			if hangs.Load() {
+				return sleep(ctx, day)
+			}
+			return nil
+		}}
+		old.Hold()
+		time.Sleep(time.Second)
+		start := shortStart{limit: 5 * time.Second}
+		start.try(s, 0)
+		hangs.Store(true)
+		time.Sleep(22 * time.Second)
+		hangs.Store(false)
+		if start.try(s, 1) != nil {
+			t.Error("the second start has taken the lock of a live holder")
 		}
 	})
 }

@@ -42,7 +42,11 @@ func (l *Lock) brokenSince(t time.Time) (from time.Time, broken bool) {
 // dead. With long listings, a newcomer waits for requestsPerAnswer of them; half of that leaves a margin.
 func (l *Lock) isCertainlyHeld() bool {
 	limit := max(lockSilence, requestsPerAnswer/2*l.catalog.pace())
-	wasAsked := len(l.catalog.last().locks.questions()) > 0
+	last := l.catalog.last()
+	if last.isLate { // a newcomer may have had quick listings meanwhile
+		return false
+	}
+	wasAsked := len(last.locks.questions()) > 0
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	wasLate := l.lastBreak.until.Equal(l.confirmed) && l.confirmed.Sub(l.lastBreak.from) >= limit
@@ -94,3 +98,6 @@ func (l *Lock) savedIn() backupMark {
 	defer l.mu.Unlock()
 	return l.saved
 }
+
+// ListingTime returns how long a listing of the store usually takes, 0 before the first.
+func (l *Lock) ListingTime() time.Duration { return l.catalog.pace() }

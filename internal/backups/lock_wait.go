@@ -21,7 +21,6 @@ type Wait struct {
 	lock  *Lock
 	limit time.Duration
 	began time.Time
-	host  uint32 // from thisHost
 
 	first    lockFiles            // what the first look has found
 	asked    map[string]time.Time // for each file of a rival: since when it has left a question without an answer
@@ -38,7 +37,7 @@ type Wait struct {
 
 // Wait begins a wait of at most limit.
 func (l *Lock) Wait(limit time.Duration) *Wait {
-	return &Wait{lock: l, limit: limit, began: time.Now(), host: thisHost(), asked: map[string]time.Time{}}
+	return &Wait{lock: l, limit: limit, began: time.Now(), asked: map[string]time.Time{}}
 }
 
 // Try takes the lock and holds it. If another scheduler holds it, Try returns false after a pause, or ErrLocked if the
@@ -51,7 +50,12 @@ func (w *Wait) Try(ctx context.Context) (taken bool, err error) {
 	isLate := w.timeLeft() <= 0
 	listed, rivals, err := w.look(ctx, isLate)
 	othersBefore := listed.locks.digestOfOthers(l.holder())
+	holders := listed.locks.heldByOthers(l.holder())
+	if !isLate && w.lingers(holders) {
+		rivals = holders
+	}
 	if err == nil && len(rivals) == 0 {
+		l.silence = w.silenceOf(holders)
 		// If two processes come at once, at least one sees the other's file now, and withdraws its own by asking. A store
 		// that refuses the file stops no start, but then a rival's silence proves nothing.
 		w.put(ctx, l.wantedKind())
@@ -74,8 +78,8 @@ func (w *Wait) Try(ctx context.Context) (taken bool, err error) {
 	}
 	if !w.logged {
 		w.logged = true
-		l.Logger.Info("chronos: waiting until another scheduler has written its last backup, or has been silent for 25 seconds",
-			"name", rivals[0].name, "timeout", w.limit)
+		l.Logger.Info("chronos: waiting until another scheduler has written its last backup, or has been silent long enough",
+			"name", rivals[0].name, "timeout", w.limit, "silence", w.silenceLimit())
 	}
 	pause := lockPoll/2 + rand.N(lockPoll)
 	pause = min(pause, max(timeLeft(ctx)/2, lockPoll/10)) // leaves time for a last question
@@ -122,7 +126,7 @@ func (w *Wait) look(ctx context.Context, isLate bool) (listed listing, rivals []
 	all := listed.locks
 	if w.first == nil {
 		w.first = all
-		w.acceptFullSilence(ctx, all)
+		w.acceptFullSilence(all)
 	}
 	isDead := func(f lockFile) bool { return w.isDead(f, all, isLate) }
 	return listed, slices.DeleteFunc(all.heldByOthers(w.lock.holder()), isDead), nil
@@ -180,7 +184,11 @@ func (w *Wait) isDead(f lockFile, all lockFiles, isLate bool) bool {
 // So questions are more frequent at first, in case this process is killed, and before the deadline of ctx.
 func (w *Wait) askEvery(ctx context.Context) time.Duration {
 	doubling := max(time.Second, w.askedAt.Sub(w.began))
-	return min(lockRound, doubling, timeLeft(ctx))
+	every := min(lockRound, doubling, timeLeft(ctx))
+	if missing := w.silenceLimit() - w.lock.silence.length; missing > 0 { // a start that lingers reports the full silence at once
+		every = min(every, missing)
+	}
+	return every
 }
 
 // ask asks the other holders to renew their files. It repeats the question, which shows if the store refuses their answers.
@@ -193,7 +201,7 @@ func (w *Wait) ask(ctx context.Context, all lockFiles) {
 	}
 	var earlier time.Duration
 	if w.askedAt.IsZero() && w.failedAt.IsZero() {
-		earlier = w.earlierSilence(ctx, all)
+		earlier = w.earlierSilence(all)
 	}
 	w.lock.silence = w.silenceOf(holders)
 	w.lock.silence.length += earlier
@@ -238,7 +246,6 @@ func (w *Wait) take(ctx context.Context, all lockFiles) {
 			w.lock.remove(ctx, all[h])
 		}
 	}
-	w.lock.silence = w.silenceOf(all.heldByOthers(self))
 	w.lock.wasFree = true
 	if w.putErr == nil {
 		w.lock.confirm()
