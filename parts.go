@@ -46,6 +46,12 @@ func (s *Scheduler) fillBridge() {
 	b := bridge.Of(s)
 	b.Source = s.source()
 	b.JobQueues = func(job string) []raftfsm.JobQueue { return s.node.JobQueues(job) }
+	b.BackupListingTime = func() time.Duration {
+		if s.storeLock == nil {
+			return 0
+		}
+		return s.storeLock.ListingTime()
+	}
 	b.BackupOwnState = s.backupOwnState
 	if s.options.Backups != nil {
 		b.BackupStore = s.options.Backups.Store

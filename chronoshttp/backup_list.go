@@ -1,12 +1,16 @@
 package chronoshttp
 
 import (
+	"context"
 	"net/http"
 	"time"
 
 	"github.com/chronos-go/chronos/internal/backups"
 	"github.com/chronos-go/chronos/internal/bridge"
 )
+
+// listBackupsTimeout is how long a store may take for its list, unless it is known to be slow.
+const listBackupsTimeout = 20 * time.Second
 
 type storedBackupsJSON struct {
 	Items []storedBackupJSON `json:"items" doc:"newest first"`
@@ -28,7 +32,10 @@ func listBackups(c *call) error {
 		return problem{Status: http.StatusConflict, Code: codeConflict, Detail: "this scheduler has no automatic backups: the program has to set Options.Backups"}
 	}
 	defer c.suspendWriteDeadline()()
-	files, err := backups.List(c.ctx, store)
+	usual := bridge.Of(c.sched()).BackupListingTime()
+	ctx, cancel := context.WithTimeout(c.ctx, max(listBackupsTimeout, 4*usual))
+	defer cancel()
+	files, err := backups.List(ctx, store)
 	if err != nil { // the caller does not get its text, which a user's store may fill with a signed URL
 		c.h.log.Warn("chronoshttp: cannot list the backups", "error", err)
 		return problem{Status: http.StatusBadGateway, Code: codeStoreFailed, Detail: "the store of the backups cannot be listed; the program's log says why"}

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/chronos-go/chronos"
@@ -21,7 +22,6 @@ type hangingStore struct {
 
 func (s *hangingStore) List(ctx context.Context) ([]string, error) {
 	if !s.hangs {
-		time.Sleep(21 * time.Second) // it has many files
 		return s.Store.List(ctx)
 	}
 	<-ctx.Done()
@@ -71,5 +71,29 @@ func TestListBackups(t *testing.T) {
 		if p := reader.get(base+"/backups").problem(http.StatusBadGateway, codeStoreFailed, ""); strings.Contains(p.Detail, "SECRET") {
 			t.Error(p.Detail)
 		}
+	})
+}
+
+// crowdedStore has so many files that a listing takes longer than listBackupsTimeout.
+type crowdedStore struct{ backup.Store }
+
+func (s crowdedStore) List(ctx context.Context) ([]string, error) {
+	select {
+	case <-time.After(listBackupsTimeout + time.Second):
+		return s.Store.List(ctx)
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+func TestListBackupsAllowsForASlowStore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := &chronos.Backups{Store: crowdedStore{backup.Dir(t.TempDir())}, Restore: &chronos.RestoreOptions{}}
+		s, err := testrig.New(t, chronos.Options{InMemory: true, Logger: quiet, Backups: b})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Close()
+		on(t, s, anybody).get(base + "/backups").want(http.StatusOK)
 	})
 }

@@ -23,6 +23,8 @@ type Bridge struct {
 	JobQueues func(job string) []raftfsm.JobQueue
 	// BackupStore has the automatic backups. It is nil without Options.Backups.
 	BackupStore backup.Store
+	// BackupListingTime returns how long a listing of BackupStore usually takes, 0 if that is unknown.
+	BackupListingTime func() time.Duration
 	// BackupOwnState writes a backup of all that this node has received, without asking a leader. That saves the
 	// state of a cluster that has lost its majority. But if the node is only cut off, the backup lacks acknowledged
 	// writes, so it must not replace another backup.
