@@ -39,6 +39,22 @@ func (l listing) newestBackup() string {
 	return l.files[0].Name
 }
 
+// hasAllLastBackups reports whether the listing has the last backup of each clean stop that it shows, or a newer one.
+func (l listing) hasAllLastBackups() bool {
+	var newest backupMark
+	for _, f := range l.files {
+		if f.mark().isAfter(newest) {
+			newest = f.mark()
+		}
+	}
+	for h := range l.locks {
+		if f := l.locks.newest(h); f.kind == lockClosed && f.saved.isAfter(newest) {
+			return false
+		}
+	}
+	return true
+}
+
 // A catalog lists a store, and remembers the newest listing and the pace. It is safe for concurrent use.
 type catalog struct {
 	begun atomic.Uint64 // how many listings

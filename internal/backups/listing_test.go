@@ -133,3 +133,29 @@ func TestLongListingOutlastsTheRefusalOfASecondRequest(t *testing.T) {
 		}
 	})
 }
+
+// A program that gives its start a deadline starts as long as one listing fits into it.
+func TestStartWithTimeForOneListing(t *testing.T) {
+	for name, c := range map[string]struct {
+		limit, takes time.Duration
+		lacksLast    bool // the listing shows a clean stop, but not its last backup
+	}{
+		"one listing fits":        {limit: 30 * time.Second, takes: 21 * time.Second},
+		"three fit":               {limit: 70 * time.Second, takes: 42 * time.Second},
+		"the first is incomplete": {limit: 50 * time.Second, takes: 42 * time.Second, lacksLast: true},
+	} {
+		withLocks(t, func(s *site) {
+			closed := successor(nil, holder{1, 1}, lockClosed)
+			closed.saved = s.otherWrites(time.Now()).mark()
+			if c.lacksLast {
+				closed.saved.index++
+			}
+			s.locked(func() { s.files[closed.named().name] = nil })
+			began := time.Now()
+			l := shortStart{limit: c.limit, listing: 21 * time.Second}.try(s, 0)
+			if took := time.Since(began); l == nil || took != c.takes {
+				t.Errorf("%s: after %v, the start has the lock: %t", name, took, l != nil)
+			}
+		})
+	}
+}
