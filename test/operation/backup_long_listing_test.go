@@ -91,7 +91,7 @@ func TestClusterStopsWithALongListing(t *testing.T) {
 	atNight(t, func(n *night) {
 		n.backedUp("early")
 		n.shelf.fail(shelfFaults{listing: 21 * time.Second})
-		time.Sleep(35 * time.Second)
+		time.Sleep(time.Minute) // the first long listing could be a stall; the second shows the pace
 		n.put(n.Leader(), "late")
 		n.CloseAll()
 		n.shelf.fail(shelfFaults{})
