@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/internal/testutil/testseed"
 	"github.com/chronos-go/chronos/store/internal/codec"
 )
@@ -85,7 +84,7 @@ func TestTxAgainstModel(t *testing.T) {
 		o := Options{Dir: dir, InMemory: memory, NoSync: true}
 		s := open(t, o)
 		committed := model{}
-		for round := range testlong.Size(60, 150) {
+		for round := range 150 {
 			next := maps.Clone(committed)
 			runBatch(t, r, s, next, &committed)
 			checkReads(t, r, s, committed)
