@@ -285,7 +285,7 @@ func (f field) hashValues(t token, from, to, step int, stepped bool, pick picker
 			to = 6 // 0-7 has Sunday twice
 		} else {
 			// 7 is Sunday, as 0 is.
-			from = from % 7
+			from %= 7
 			to = 0
 		}
 	}
