@@ -35,12 +35,17 @@ func (a *Agent) Drain(abort context.Context, begun time.Time) error {
 	waitAtMost(announceWaitMax, stopAnnounced) // until then, requeued attempts could be assigned here again
 	drainErr := a.letFinish(abort, begun)
 
-	deadline := a.resultsDeadline(begun)
-	if leaderUnreachable := a.inCluster() && !isClosed(stopAnnounced); leaderUnreachable {
-		deadline = time.Now().Add(commitTimeout) // try only briefly
-	}
-	untilDeadline, cancel := context.WithDeadline(context.Background(), deadline)
+	untilDeadline, cancel := context.WithDeadline(context.Background(), a.resultsDeadline(begun))
 	defer cancel()
+	if a.inCluster() {
+		// Without a leader, try only briefly. An election or a slow write may still end within that time.
+		giveUp := time.AfterFunc(commitTimeout, func() {
+			if !isClosed(stopAnnounced) {
+				cancel()
+			}
+		})
+		defer giveUp.Stop()
+	}
 	if err := a.results.flush(untilDeadline); err != nil {
 		a.log.Warn("chronos: cannot commit results while stopping; the next start recovers their attempts", "error", err)
 	}

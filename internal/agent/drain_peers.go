@@ -73,6 +73,9 @@ func (a *Agent) isVoteNeeded(filter peerFilter) bool {
 	if !canCommit || !a.anyIsBusy(peers, filter) {
 		return false
 	}
+	if a.Sessions()[a.cfg.Name].GetCapacity() > 0 { // the state lacks this node's stop, so it may lack those of the peers
+		return true
+	}
 	return !isMajority(hasVote, keepsRunning) && !a.node.CanHandOverVote(keepsRunning)
 }
 

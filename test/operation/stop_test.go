@@ -327,3 +327,34 @@ func TestNoDrainTimeoutLeavesTheOthers(t *testing.T) {
 		c.CloseAll() // a has lost its majority, and with it what it ran
 	})
 }
+
+// A slow write delays the announcement of their stop, and the idle nodes still keep their votes for the busy one.
+func TestStopClusterAtOnceDuringASlowWrite(t *testing.T) {
+	t.Parallel()
+	rig.PromptFollowers(t)
+	var slowUntil atomic.Int64
+	rig.AdjustRaft(t, func(c *raftfsm.Config) {
+		c.LogWrite = func() error {
+			time.Sleep(time.Until(time.Unix(0, slowUntil.Load())))
+			return nil
+		}
+	})
+	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+		busy := c.LeaderNode()
+		work := chronos.Define(busy, chronos.Job{ID: "work"}, func(ctx context.Context, x chronos.Execution, _ struct{}) error {
+			return rig.Busy(5*time.Second)(ctx, x)
+		})
+		x, err := work.Trigger(t.Context(), struct{}{}, chronos.TriggerRequest{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(100 * time.Millisecond)
+		slowUntil.Store(time.Now().Add(700 * time.Millisecond).UnixNano())
+		c.CloseAll()
+
+		c.Open(c.Names...)
+		if x, err = c.LeaderNode().Execution(t.Context(), x.ID); err != nil || x.Status != chronos.StatusSucceeded {
+			t.Errorf("%s after the attempts %+v: %v", x.Status, x.Attempts, err)
+		}
+	})
+}
