@@ -1,4 +1,4 @@
-package backup
+package backup_test
 
 import (
 	"errors"
@@ -11,13 +11,15 @@ import (
 	"testing"
 	"testing/iotest"
 	"time"
+
+	"github.com/chronos-go/chronos/backup"
 )
 
 func TestDirShowsOnlyWholeFiles(t *testing.T) {
 	path, ctx := t.TempDir(), t.Context()
-	d := Dir(path)
-	abandoned, growing := filepath.Join(path, partialPrefix+"1"), filepath.Join(path, partialPrefix+"2")
-	longAgo := time.Now().Add(-2 * abandonedAfter)
+	d := backup.Dir(path)
+	abandoned, growing := filepath.Join(path, ".chronos-partial-1"), filepath.Join(path, ".chronos-partial-2")
+	longAgo := time.Now().Add(-2 * time.Hour)
 	if err := errors.Join(os.WriteFile(abandoned, nil, 0o600), os.Chtimes(abandoned, longAgo, longAgo), os.WriteFile(growing, nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +45,7 @@ func TestDirShowsOnlyWholeFiles(t *testing.T) {
 }
 
 func TestDirRefuses(t *testing.T) {
-	missing := Dir(filepath.Join(t.TempDir(), "not-mounted"))
+	missing := backup.Dir(filepath.Join(t.TempDir(), "not-mounted"))
 	if err := missing.Put(t.Context(), "a", strings.NewReader("")); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("Put into a missing directory: %v", err)
 	}
@@ -54,15 +56,15 @@ func TestDirRefuses(t *testing.T) {
 	if err := os.MkdirAll(filepath.Join(path, "a", "not-empty"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := Dir(path).Delete(t.Context(), "a"); err == nil {
+	if err := backup.Dir(path).Delete(t.Context(), "a"); err == nil {
 		t.Error("Delete hides that it has failed")
 	}
 	t.Chdir(path)
-	if err := Dir("").Put(t.Context(), "b", strings.NewReader("")); err == nil || !strings.Contains(err.Error(), "is empty") {
+	if err := backup.Dir("").Put(t.Context(), "b", strings.NewReader("")); err == nil || !strings.Contains(err.Error(), "is empty") {
 		t.Errorf("Put without a path: %v", err)
 	}
 	for _, name := range []string{"", "../a", "a/b", ".a"} {
-		if err := Dir(path).Put(t.Context(), name, strings.NewReader("")); err == nil {
+		if err := backup.Dir(path).Put(t.Context(), name, strings.NewReader("")); err == nil {
 			t.Errorf("the name %q is accepted", name)
 		}
 	}
