@@ -15,7 +15,7 @@ in-modules = @for m in $(MODULES); do echo "$$m: $(1)"; (cd $$m && $(1)) || exit
 
 ## Checks of all modules
 
-.PHONY: check fmt-check tidy-check vet lint test test-long tidy verify vulncheck
+.PHONY: check fmt-check tidy-check vet lint test test-long test-long-ci tidy verify vulncheck
 
 check: fmt-check tidy-check vet lint test
 
@@ -37,6 +37,19 @@ test:
 # One package at a time, because the stops of real processes fail on an overloaded machine.
 test-long:
 	$(call in-modules,CHRONOS_LONG_TESTS=1 $(GO) test -p 1 -timeout 30m ./...)
+
+# The long tests whose rules have no quick test, and the sweeps that find the most for their time.
+LONG_CI       := ./raftfsm ./raftfsm/internal/machine ./store ./dispatch ./examples/cluster ./examples/locks
+LONG_CI       += ./test/cluster ./test/operation ./test/jobs ./test/executions
+LONG_CI_TESTS := Recovery|Kill|ClusterSlowLink|ClusterCommitsOnce|RecoverKilledAtEachStep|PeersFileKilled
+LONG_CI_TESTS := $(LONG_CI_TESTS)|Replay|ReplayVaried|WorkIsBoundedWithBacklog|LockModesChangeNoOutcome|RejectedLeavesNothing|SettleAndLoad
+LONG_CI_TESTS := $(LONG_CI_TESTS)|LeaderGoesDuringCrowd|RecoverAFleet|PurgeInACluster|OneNodeGoesBackWithinAWeek|KeepDaysAcrossDeployments
+LONG_CI_TESTS := $(LONG_CI_TESTS)|ClusterFullDiskIsLoggedOnce|RetentionOfManyJobs|DeclareCostsNoMoreThanPutAll
+LONG_CI_TESTS := $(LONG_CI_TESTS)|RegressionDkron1322TwoThousandOneShots|FootprintOfSnapshots|NginxClosesConnections|Show
+
+test-long-ci:
+	CHRONOS_LONG_TESTS=1 $(GO) test -run '^Test($(LONG_CI_TESTS))$$' $(LONG_CI)
+	CHRONOS_LONG_TESTS=1 $(GO) test ./raftfsm/internal/formation
 
 tidy:
 	$(call in-modules,$(GO) mod tidy)
