@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/anishathalye/porcupine v1.3.1
-	github.com/chronos-go/chronos v0.0.0-20261228233440-eabef9b1c68f
+	github.com/chronos-go/chronos v0.0.0-20261229062524-1436bbdc729a
 )
 
 require (
