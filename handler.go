@@ -198,7 +198,9 @@ func JSON[T any](fn func(ctx context.Context, x Execution, payload T) error) Han
 // undecodableError is the error of a handler that cannot read its payload, or what an earlier attempt has saved.
 type undecodableError struct {
 	error
-	atOnce bool // no code of the program has run yet; JSON cannot tell, because another handler may have called it
+	// atOnce says that decoding has failed before any code of the program ran. Only Define sets it, because another
+	// handler may have called a handler that JSON has made.
+	atOnce bool
 }
 
 func (e *undecodableError) Unwrap() error { return e.error }

@@ -113,7 +113,7 @@ func (a *awaitedJobs) renew(job string, tellLeader bool) bool {
 	return true
 }
 
-// add notes callers on another node.
+// add records that callers on another node wait for results of these jobs.
 func (a *awaitedJobs) add(jobs []string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -45,7 +45,7 @@ func TestClusterStuckTransfer(t *testing.T) {
 		var old, other string
 		for try := 0; ; try++ { // whether Raft lets go of the transfer is left to chance
 			if try == 20 {
-				t.Fatal("no transfer stays in progress: if this Raft ends them all, stuck_transfer.go can go")
+				t.Fatal("no transfer stays in progress: if this Raft ends them all, the guard in leader_transfer.go can go")
 			}
 			old = c.leader()
 			other = c.other(old)

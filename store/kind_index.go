@@ -45,7 +45,7 @@ const (
 	tallyCount
 )
 
-// KindCounts has the tallies of a kind.
+// KindCounts has the counters of one kind of work, indexed by the Tally constants.
 type KindCounts [tallyCount]uint64
 
 // Backlog returns how many executions are due, and wait. It omits triggers in TallyBooked, even if their time

@@ -44,7 +44,7 @@ func (t *Tx) DeleteKinds() error {
 	return t.Delete([]byte(keyKinds))
 }
 
-// Resolution is the length of the periods of a ring of activity.
+// Resolution is the time that one Activity record covers: a minute or an hour.
 type Resolution int64
 
 // The resolutions.

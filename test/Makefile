@@ -203,7 +203,7 @@ FUZZTIME    ?= 60s
 
 oracle: # schedules against brute force: EXPRESSIONS at every transition of every zone
 	CHRONOS_LONG_TESTS=1 $(GO) test ../internal/schedule -count=1 -timeout 4h -v -run TestOracle -oracle $(EXPRESSIONS) -seed $(SEED)
-replay: # the state machine's random logs, three times as long as in "make test"
+replay: # the state machine's random logs, much longer than in "make test"
 	CHRONOS_LONG_TESTS=1 $(GO) test ../raftfsm/internal/machine -timeout 30m -replay 1500
 
 fuzz: # every fuzz target for FUZZTIME; "make test" runs their committed inputs

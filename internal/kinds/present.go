@@ -31,8 +31,8 @@ type passedTriggers struct {
 	count  int
 }
 
-// passedAfter is how long after its time, rounded down to the second, a waiting trigger counts as backlog. The
-// planner starts a trigger sooner, unless its job is paused.
+// passedAfter is how late a waiting trigger must be to count as backlog, from its time in whole seconds.
+// Normally, only the triggers of a paused job get that late.
 const passedAfter = int64(2 * time.Second)
 
 // ReadPresent reads what a kind has at the time now.

@@ -9,7 +9,7 @@ import (
 
 // pruneCommandIfNeeded returns the command that removes old records and versions of a job. It returns
 // nil if the job keeps to its limits for their number and age, with some slack. A limit of 0 means none.
-// With byIndex, it leaves the age to pruneExpired where it can.
+// If byIndex is set, it skips the check of the age for jobs whose old records pruneExpired finds in the index.
 func (j *janitor) pruneCommandIfNeeded(r *store.Reader, id string, job *store.Job, st *store.Schedule, byIndex bool, now int64) (_ *raftfsm.Command, err error) {
 	maxAge := effectiveLimit(job.Definition.KeepAge, int64(j.cfg.Retention.Age))
 	maxRecords := effectiveLimit(job.Definition.KeepCount, j.cfg.Retention.Count)

@@ -57,7 +57,7 @@ func TestClusterClockAhead(t *testing.T) {
 					}
 				}
 				if after < minutes-2 || after > minutes {
-					t.Errorf("%d of the 8 due times after the correction have run", after)
+					t.Errorf("%d of the %d due times after the correction have run", after, minutes)
 				}
 				if n := log.count("the clock had run ahead"); n != 1 {
 					t.Errorf("logged %d times:\n%s", n, log)

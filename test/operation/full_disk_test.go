@@ -128,7 +128,7 @@ func TestClusterRunOnFullDisk(t *testing.T) {
 					}
 				}
 				if count["cleanup"] != runs || count["everywhere"] != 3*runs {
-					t.Errorf("executions in two minutes: %v", count)
+					t.Errorf("executions: %v", count)
 				}
 			})
 		})

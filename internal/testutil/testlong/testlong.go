@@ -1,5 +1,5 @@
-// Package testlong keeps long tests out of a plain go test, which must stay under 150 seconds on two
-// cores. CI and make test-long run them.
+// Package testlong keeps long tests out of a plain go test, which people run before each commit.
+// make test-long runs them all, and make test-long-ci some.
 package testlong
 
 import (

@@ -111,7 +111,8 @@ const (
 	retriesAvoidFailedNodes
 	// An execution that no running node can run waits without a slot.
 	strandedGiveUpSlots
-	// Recalls read the attempts on nodes and the runs that are not due, and not all that wait.
+	// To find what an edit recalls, the machine reads only assigned attempts and executions that are not due yet,
+	// instead of every waiting execution.
 	editsLookOnlyAtNodes
 	// An edit that leaves the key and the needs of a job looks at none of its queued executions.
 	editKeepsSameQueues

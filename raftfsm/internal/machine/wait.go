@@ -173,8 +173,7 @@ func (e *entry) waitForResume(job *jobState, exec string, x *store.Execution) (e
 // waitForReadyTime has an active execution wait for the time of its next attempt.
 func (e *entry) waitForReadyTime(job *jobState, exec string, x *store.Execution, at int64) error {
 	delaysOnlyItsGroup := isGrouped(x) || runsInParallel(job.definitionOrNil(), x)
-	isStrandedWithSlot := keyOfSlot(x) != "" && e.isStranded(job, x)
-	if delaysOnlyItsGroup || x.Sleeping || isStrandedWithSlot {
+	if delaysOnlyItsGroup || x.Sleeping || (keyOfSlot(x) != "" && e.isStranded(job, x)) {
 		if err := e.releaseSlot(x); err != nil {
 			return err
 		}
