@@ -21,11 +21,11 @@ const listingLimit = 10 * time.Minute
 
 // A listing is what the names in a store say. Goroutines share it, so nobody changes it.
 type listing struct {
-	began  time.Time
-	isLate bool // it took so much longer than usual that the store may have hung
-	locks  lockFiles
-	files  []File // newest first; without orderRivals, the order within a claim can be wrong
-	undos  []undo
+	began      time.Time
+	hasStalled bool // it took so much longer than usual that the store may have hung
+	locks      lockFiles
+	files      []File // newest first; without orderRivals, the order within a claim can be wrong
+	undos      []undo
 
 	number uint64 // orders the listings of a catalog by their beginning
 	digest uint64 // of the names of all files but the locks
@@ -39,7 +39,8 @@ func (l listing) newestBackup() string {
 	return l.files[0].Name
 }
 
-// hasAllLastBackups reports whether the listing has the last backup of each clean stop that it shows, or a newer one.
+// hasAllLastBackups reports whether the listing has the last backup of each stop that it shows. A listing in
+// pages can miss a backup that was written meanwhile.
 func (l listing) hasAllLastBackups() bool {
 	var newest backupMark
 	for _, f := range l.files {
@@ -48,7 +49,11 @@ func (l listing) hasAllLastBackups() bool {
 		}
 	}
 	for h := range l.locks {
-		if f := l.locks.newest(h); f.kind == lockClosed && f.saved.isAfter(newest) {
+		f := l.locks.newest(h)
+		if f.kind == lockUnsaved && l.began.Sub(f.time) < time.Minute { // it names no backup, and may have just written one
+			return false
+		}
+		if f.kind == lockClosed && f.saved.isAfter(newest) {
 			return false
 		}
 	}
@@ -158,7 +163,7 @@ func (c *catalog) listOnce(ctx context.Context, s backup.Store) (listing, error)
 		return listing{}, fmt.Errorf("listing the backups: %w", err)
 	}
 	took := time.Since(l.began)
-	l.isLate = hadPace && took >= lateFrom
+	l.hasStalled = hadPace && took >= lateFrom
 	c.usual = max(took, c.usual/2)
 	c.knowsPace = true
 	if l.number > c.newest.number {

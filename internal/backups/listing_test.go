@@ -139,7 +139,9 @@ func TestStartWithTimeForOneListing(t *testing.T) {
 	for name, c := range map[string]struct {
 		limit, takes time.Duration
 		lacksLast    bool // the listing shows a clean stop, but not its last backup
+		unsaved      bool // the holder has just ended, and its file names no backup
 	}{
+		"it may be incomplete":    {limit: 50 * time.Second, takes: 42 * time.Second, unsaved: true},
 		"one listing fits":        {limit: 30 * time.Second, takes: 21 * time.Second},
 		"three fit":               {limit: 70 * time.Second, takes: 42 * time.Second},
 		"the first is incomplete": {limit: 50 * time.Second, takes: 42 * time.Second, lacksLast: true},
@@ -147,6 +149,9 @@ func TestStartWithTimeForOneListing(t *testing.T) {
 		withLocks(t, func(s *site) {
 			closed := successor(nil, holder{1, 1}, lockClosed)
 			closed.saved = s.otherWrites(time.Now()).mark()
+			if c.unsaved {
+				closed.kind = lockUnsaved
+			}
 			if c.lacksLast {
 				closed.saved.index++
 			}

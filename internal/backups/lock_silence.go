@@ -82,6 +82,7 @@ func (w *Wait) acceptFullSilence(all lockFiles) {
 // A platform may kill each start after its wait, in the middle of its restore. Each then leaves a new lock, for which
 // the next start has to wait, too. So when the locks of dead schedulers pile up, a start waits longer. If it is
 // killed before it takes the lock, the next start need not wait at all, and has all its time for the restore.
+// Only every second start lingers, because the longer wait may itself be what leaves the restore too little time.
 func (w *Wait) lingers(holders []lockFile) bool {
 	if w.askedAt.IsZero() {
 		return false
@@ -91,5 +92,6 @@ func (w *Wait) lingers(holders []lockFile) bool {
 		schedulers[f.scheduler] = true
 	}
 	failedStarts := len(schedulers) - 1
-	return failedStarts > 1 && w.silenceOf(holders).length < time.Duration(failedStarts)*w.silenceLimit()
+	isItsTurn := failedStarts > 0 && failedStarts%2 == 0
+	return isItsTurn && w.silenceOf(holders).length < time.Duration(failedStarts)*w.silenceLimit()
 }

@@ -150,3 +150,16 @@ func TestPauseBetweenStartsIsNoSilence(t *testing.T) {
 		}
 	})
 }
+
+// The platform allows the usual wait and the restore, but kills a start that lingers after it has taken the lock.
+func TestLingeringKeepsNoServiceDown(t *testing.T) {
+	withLocks(t, func(s *site) {
+		for _, dead := range []string{"first/a", "second/a", "third/a"} {
+			s.leave(dead, lockRenewed, 0)
+		}
+		start := shortStart{limit: 90 * time.Second, restore: 45 * time.Second, isKilled: true}
+		if start.try(s, 0) == nil && start.try(s, 1) == nil {
+			t.Error("two starts in a row have failed")
+		}
+	})
+}

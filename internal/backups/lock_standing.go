@@ -43,7 +43,7 @@ func (l *Lock) brokenSince(t time.Time) (from time.Time, broken bool) {
 func (l *Lock) isCertainlyHeld() bool {
 	limit := max(lockSilence, requestsPerAnswer/2*l.catalog.pace())
 	last := l.catalog.last()
-	if last.isLate { // a newcomer may have had quick listings meanwhile
+	if last.hasStalled { // a newcomer may have had quick listings meanwhile
 		return false
 	}
 	wasAsked := len(last.locks.questions()) > 0

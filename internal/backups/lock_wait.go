@@ -59,7 +59,7 @@ func (w *Wait) Try(ctx context.Context) (taken bool, err error) {
 		// If two processes come at once, at least one sees the other's file now, and withdraws its own by asking. A store
 		// that refuses the file stops no start, but then a rival's silence proves nothing.
 		w.put(ctx, l.wantedKind())
-		if w.hasTimeForOneListing(ctx) && listed.hasAllLastBackups() {
+		if w.lacksTimeForSecondListing(ctx) && listed.hasAllLastBackups() {
 			l.Logger.Warn("chronos: the deadline of the start allows only one listing of the backups; a scheduler that starts at the same time is noticed only later",
 				"duration", l.catalog.pace())
 		} else {
@@ -91,9 +91,9 @@ func (w *Wait) Try(ctx context.Context) (taken bool, err error) {
 	return false, sleep(ctx, min(pause, w.timeLeft()))
 }
 
-// hasTimeForOneListing reports whether a start that has not waited has spent over a third of its time on its first
+// lacksTimeForSecondListing reports whether a start that has not waited has spent over a third of its time on its first
 // listing. A second listing would then leave too little for the restore, in this start and in each later one.
-func (w *Wait) hasTimeForOneListing(ctx context.Context) bool {
+func (w *Wait) lacksTimeForSecondListing(ctx context.Context) bool {
 	return w.askedAt.IsZero() && w.failedAt.IsZero() && timeLeft(ctx) < 2*w.lock.catalog.pace()
 }
 
