@@ -53,6 +53,11 @@ func (a *Agent) Drain(abort context.Context, begun time.Time) error {
 		return drainErr
 	}
 	if a.drainsWithoutLimit() {
+		select { // until this node's stop is in the state, those of its peers may be missing, too
+		case <-stopAnnounced:
+		case <-untilDeadline.Done():
+		case <-abort.Done():
+		}
 		// This wait has no deadline, so it ignores peers that keep running: they may never be idle.
 		a.waitWhileVoteNeeded(abort, isStopping)
 	} else {

@@ -331,6 +331,12 @@ func TestNoDrainTimeoutLeavesTheOthers(t *testing.T) {
 // A slow write delays the announcement of their stop, and the idle nodes still keep their votes for the busy one.
 func TestStopClusterAtOnceDuringASlowWrite(t *testing.T) {
 	t.Parallel()
+	for name, drainTimeout := range map[string]time.Duration{"default": 0, "without a limit": -1} {
+		t.Run(name, func(t *testing.T) { stopDuringASlowWrite(t, drainTimeout) })
+	}
+}
+
+func stopDuringASlowWrite(t *testing.T, drainTimeout time.Duration) {
 	rig.PromptFollowers(t)
 	var slowUntil atomic.Int64
 	rig.AdjustRaft(t, func(c *raftfsm.Config) {
@@ -339,7 +345,12 @@ func TestStopClusterAtOnceDuringASlowWrite(t *testing.T) {
 			return nil
 		}
 	})
-	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+	newCluster := func(t *testing.T) *rig.Cluster {
+		c := rig.NewCluster(t, "a", "b", "c")
+		c.Change = func(o *chronos.Options) { o.DrainTimeout = drainTimeout }
+		return c
+	}
+	rig.WithNodes(t, newCluster, func(t *testing.T, c *rig.Cluster) {
 		busy := c.LeaderNode()
 		work := chronos.Define(busy, chronos.Job{ID: "work"}, func(ctx context.Context, x chronos.Execution, _ struct{}) error {
 			return rig.Busy(5*time.Second)(ctx, x)
