@@ -95,7 +95,8 @@ type Agent struct {
 	capacity    int64         // as last announced, or to be when the node takes part again
 
 	mu                 sync.Mutex
-	cancelAnnounceStop func() // stops the retries of announceStop, and waits for them
+	cancelAnnounceStop func()          // stops the retries of announceStop, and waits for them
+	stopAnnounced      <-chan struct{} // closed when the stop is committed; nil unless the node stops
 
 	unreadSessions lasting.Condition
 }

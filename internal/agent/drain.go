@@ -19,6 +19,8 @@ const (
 	// attempts. Then the stop requeues those that have not started. Without the wait, this node
 	// could get them again.
 	announceWaitMax = 500 * time.Millisecond
+	// unannouncedPause is the time between two commits of results while the announcement of a stop is late.
+	unannouncedPause = 50 * time.Millisecond
 	// stopOutlastsDrain is how long a node still counts as stopping after its drain. Kubernetes and ECS kill a
 	// process within that time. A process that lives longer goes on serving, and may get a vote again.
 	stopOutlastsDrain = 30 * time.Second
@@ -126,11 +128,23 @@ func (a *Agent) announceStop() (announced <-chan struct{}) {
 	})
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	a.stopAnnounced = done
 	a.cancelAnnounceStop = func() {
 		cancel()
 		trying.Wait()
 	}
 	return done
+}
+
+// pauseWhileStopUnannounced waits a moment if this node stops and has not committed that yet. Until then, an attempt
+// that it requeues may be assigned to it again at once, and without a pause that would be a busy loop.
+func (a *Agent) pauseWhileStopUnannounced() {
+	a.mu.Lock()
+	announced := a.stopAnnounced
+	a.mu.Unlock()
+	if announced != nil {
+		waitAtMost(unannouncedPause, announced)
+	}
 }
 
 // EndAnnouncement stops retrying the command "this node takes no more attempts". Drain retries it in the

@@ -232,6 +232,7 @@ func (r *results) commitQueued() {
 			if !r.commitInParts(batch) {
 				return
 			}
+			r.a.pauseWhileStopUnannounced()
 			r.waitForLargerBatch()
 		}
 	}

@@ -71,6 +71,9 @@ func (a *Agent) endOrRetryOldAttempts(ctx context.Context) error {
 // takes, and which handlers it has.
 func (a *Agent) Accept(ctx context.Context) error {
 	a.EndAnnouncement() // the previous stop may still be trying to commit capacity 0
+	a.mu.Lock()
+	a.stopAnnounced = nil
+	a.mu.Unlock()
 	a.node.EndStop()
 	a.dispatcher.ResumeUntil(ctx)
 	return a.setCapacity(ctx, int64(a.cfg.Concurrency))
