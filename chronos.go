@@ -197,7 +197,7 @@ func (o Options) withDefaults() (Options, error) {
 
 // Scheduler is an open directory of jobs. Its methods are safe for concurrent use.
 type Scheduler struct {
-	bridgeHolder
+	bridgeHolder //nolint:unused // bridge.Of calls its unexported method
 
 	options Options
 	log     *slog.Logger

@@ -39,7 +39,7 @@ func (s *Scheduler) makeParts() {
 }
 
 // bridgeHolder lets Scheduler embed bridge.Holder without an exported field.
-type bridgeHolder = bridge.Holder
+type bridgeHolder = bridge.Holder //nolint:unused // see Scheduler
 
 // fillBridge gives the project's other modules what they need beyond the public API.
 func (s *Scheduler) fillBridge() {

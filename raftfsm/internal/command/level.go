@@ -11,8 +11,8 @@ import (
 // of its oldest member. Each node announces its own level, and the leader raises the cluster's when
 // all members have a higher one. It never falls, so a program that does not know it is refused.
 //
-// A call raises the level that it needs before it proposes a command (level.go in the root
-// package). Where levels differ in what a command writes, the state machine has a rule in its levels.go.
+// A call raises the level that it needs before it proposes a command (internal/commit).
+// Where levels differ in what a command writes, the state machine has a rule in its levels.go.
 const (
 	// LevelFirst is the level of programs that do not know feature levels.
 	LevelFirst uint32 = 1
