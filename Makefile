@@ -48,6 +48,9 @@ LONG_CI_TESTS := $(LONG_CI_TESTS)|ClusterFullDiskIsLoggedOnce|RetentionOfManyJob
 LONG_CI_TESTS := $(LONG_CI_TESTS)|RegressionDkron1322TwoThousandOneShots|FootprintOfSnapshots|NginxClosesConnections|Show
 
 test-long-ci:
+	@for t in $(subst |, ,$(LONG_CI_TESTS)); do \
+		grep -q "^func Test$$t(" $(LONG_CI:=/*_test.go) || { echo "LONG_CI_TESTS: there is no Test$$t"; exit 1; }; \
+	done
 	CHRONOS_LONG_TESTS=1 $(GO) test -run '^Test($(LONG_CI_TESTS))$$' $(LONG_CI)
 	CHRONOS_LONG_TESTS=1 $(GO) test ./raftfsm/internal/formation
 
