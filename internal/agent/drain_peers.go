@@ -59,7 +59,7 @@ func (a *Agent) sleep(ctx context.Context, d time.Duration) (interrupted bool) {
 // isVoteNeeded reports whether this node's stop would keep a peer from committing its results: a peer that
 // passes the filter still has attempts, the voters that keep running are not a majority, and no other member
 // can take over this node's vote. Only peers that answer count, because the state may still show the attempts
-// of nodes that have closed. Until this node's own stop is committed, it assumes that the peers stop, too.
+// of nodes that have closed. Until this node's own stop is committed, it does not rely on other voters to stay.
 func (a *Agent) isVoteNeeded(filter peerFilter) bool {
 	hasVote := a.node.HasVoteByMember()
 	peers := a.livePeers()

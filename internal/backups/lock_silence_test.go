@@ -2,7 +2,9 @@ package backups
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -160,6 +162,16 @@ func TestLingeringKeepsNoServiceDown(t *testing.T) {
 		start := shortStart{limit: 90 * time.Second, restore: 45 * time.Second, isKilled: true}
 		if start.try(s, 0) == nil && start.try(s, 1) == nil {
 			t.Error("two starts in a row have failed")
+		}
+	})
+}
+
+func TestShortStartNamesTheLock(t *testing.T) {
+	withLocks(t, func(s *site) {
+		s.leave("first/a", lockRenewed, 0)
+		err := shortStart{limit: 5 * time.Second}.try(s, 0)
+		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "holds the lock") {
+			t.Error(err)
 		}
 	})
 }

@@ -88,7 +88,10 @@ func (w *Wait) Try(ctx context.Context) (taken bool, err error) {
 	}
 	pause := lockPoll/2 + rand.N(lockPoll)
 	pause = min(pause, max(timeLeft(ctx)/2, lockPoll/10)) // leaves time for a last question
-	return false, sleep(ctx, min(pause, w.timeLeft()))
+	if err := sleep(ctx, min(pause, w.timeLeft())); err != nil {
+		return false, fmt.Errorf("another scheduler holds the lock on the store; if it has crashed, the next start continues this wait: %w", err)
+	}
+	return false, nil
 }
 
 // lacksTimeForSecondListing reports whether a start that has not waited has spent over a third of its time on its first
