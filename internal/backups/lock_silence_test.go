@@ -169,7 +169,13 @@ func TestLingeringKeepsNoServiceDown(t *testing.T) {
 func TestShortStartNamesTheLock(t *testing.T) {
 	withLocks(t, func(s *site) {
 		s.leave("first/a", lockRenewed, 0)
-		err := shortStart{limit: 5 * time.Second}.try(s, 0)
+		ctx, cancel := context.WithTimeout(s.t.Context(), 5*time.Second)
+		defer cancel()
+		w := s.newLock("second/a").Wait(time.Minute)
+		taken, err := w.Try(ctx)
+		for !taken && err == nil {
+			taken, err = w.Try(ctx)
+		}
 		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "holds the lock") {
 			t.Error(err)
 		}
