@@ -1,9 +1,12 @@
 package chronoshttp
 
 import (
+	"errors"
+	"fmt"
 	"net/http"
 	"time"
 
+	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/bridge"
 )
 
@@ -43,6 +46,9 @@ func sendBackup(c *call) error {
 	}
 	if err != nil {
 		c.w.Header().Del("Content-Disposition")
+	}
+	if errors.Is(err, chronos.ErrNoLeader) {
+		return fmt.Errorf("%w; ask another node, or add own_state=true for what this one has, which may lack the newest writes", err)
 	}
 	return err
 }

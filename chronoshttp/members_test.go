@@ -64,7 +64,10 @@ func TestNodeWithoutALeaderSendsItsStateOnlyIfAsked(t *testing.T) {
 		equal(t, "mark of a current backup", markOf("", http.StatusOK), "")
 		c.Kill("b")
 		equal(t, "mark of a refusal", markOf("", http.StatusServiceUnavailable), "")
-		r.get(base+"/backup?own_state=false").problem(http.StatusServiceUnavailable, codeNoLeader, "")
+		refusal := r.get(base+"/backup?own_state=false").problem(http.StatusServiceUnavailable, codeNoLeader, "")
+		if !strings.Contains(refusal.Detail, "own_state=true") {
+			t.Errorf("the refusal does not say how to save the node's state: %s", refusal.Detail)
+		}
 		equal(t, "mark of the own state", markOf("?own_state=true", http.StatusOK), "true")
 	})
 }
