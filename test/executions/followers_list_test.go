@@ -53,3 +53,21 @@ func TestFollowersMirrorParents(t *testing.T) {
 		}
 	})
 }
+
+func TestRunningFollowerIsListedAsRunning(t *testing.T) {
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustHandleAs("quick", rig.Succeed)
+		r.MustHandleAs("slow", rig.Busy(5*time.Second))
+		r.MustPut(chronos.Job{ID: "source", Handler: "quick"})
+		r.MustPut(chronos.Job{ID: "follower", Handler: "slow", Follow: chronos.Follow{Job: "source"}})
+		r.Start()
+		source := r.MustTrigger("source", chronos.TriggerRequest{})
+		time.Sleep(2 * time.Second)
+		var got []string
+		for x, err := range r.Followers(r.Ctx, source.ID) {
+			r.Must(err)
+			got = append(got, string(x.Status))
+		}
+		rig.WantSame(r.T, "statuses", got, []string{"running"})
+	})
+}
