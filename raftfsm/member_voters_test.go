@@ -40,3 +40,16 @@ func TestOpeningNodeLetsNobodyDepart(t *testing.T) {
 		t.Errorf("the answer is %d", code)
 	}
 }
+
+// A new leader gives each member time to answer, but does not rely on what it heard in an earlier term.
+func TestOldCallConfirmsNoMember(t *testing.T) {
+	n := &Node{id: "leader", cfg: Config{Cluster: &Cluster{}}, renewals: newRenewals(), leadership: &leadership{}}
+	n.renewals.noteCall("other")
+	called := n.renewals.lastCall("other")
+	for elected, want := range map[time.Time]bool{called: true, called.Add(time.Hour): false} {
+		n.leadership.leadsSince.Store(&elected)
+		if present, confirmed := n.presenceOf("other", elected); !present || confirmed != want {
+			t.Errorf("%v after its call: present %v, confirmed %v", elected.Sub(called), present, confirmed)
+		}
+	}
+}
