@@ -96,7 +96,9 @@ func (s *scenario) retained() map[string]string {
 func TestPruneExpiredLeavesWhatPruneLeaves(t *testing.T) {
 	t.Parallel()
 	removed := 0
-	for n := range uint64(*replayEntries / 50) {
+	enough := testlong.Size(40, 100)
+	logs := uint64(*replayEntries / 50)
+	for n := uint64(0); n < logs || (removed < enough && n < 10*logs); n++ { // some logs leave little to remove
 		seed := testseed.Seed(t)*1_000 + n
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			v := newVaried(t, seed, command.Level-uint32(n%3), 0)
@@ -134,7 +136,7 @@ func TestPruneExpiredLeavesWhatPruneLeaves(t *testing.T) {
 			}
 		})
 	}
-	if removed < testlong.Size(40, 100) {
+	if removed < enough {
 		t.Errorf("only %d records were removed", removed)
 	}
 }
