@@ -41,7 +41,8 @@ func TestOpeningNodeLetsNobodyDepart(t *testing.T) {
 	}
 }
 
-// A new leader gives each member time to answer, but does not rely on what it heard in an earlier term.
+// A new leader counts a silent member as present, because that member has had no time to answer. Only a recent
+// request confirms that the member is alive.
 func TestOldCallConfirmsNoMember(t *testing.T) {
 	n := &Node{id: "leader", cfg: Config{Cluster: &Cluster{}}, renewals: newRenewals(), leadership: &leadership{}}
 	n.renewals.noteCall("other")

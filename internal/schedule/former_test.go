@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// After two edits, a missed due time counts only if all three schedules have it.
+// After two edits, a missed due time counts only if all three schedules have it. A time after the edits
+// needs only the newest schedule.
 func TestDueTimeCountsThroughTwoEdits(t *testing.T) {
 	hour := func(n int) time.Time { return time.Date(2026, 3, 2, n, 0, 0, 0, time.UTC) }
 	first := mustCompile(t, "0 * * * *")

@@ -97,8 +97,12 @@ func TestPruneExpiredLeavesWhatPruneLeaves(t *testing.T) {
 	t.Parallel()
 	removed := 0
 	enough := testlong.Size(40, 100)
-	logs := uint64(*replayEntries / 50)
-	for n := uint64(0); n < logs || (removed < enough && n < 10*logs); n++ { // some logs leave little to remove
+	minLogs := uint64(*replayEntries / 50)
+	maxLogs := 10 * minLogs // some random logs leave little to remove
+	for n := range maxLogs {
+		if n >= minLogs && removed >= enough {
+			break
+		}
 		seed := testseed.Seed(t)*1_000 + n
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			v := newVaried(t, seed, command.Level-uint32(n%3), 0)
