@@ -19,6 +19,7 @@ const (
 	Level4     = command.Level4
 	Level5     = command.Level5
 	Level6     = command.Level6
+	Level7     = command.Level7
 	Level      = command.Level // the highest that this program knows
 )
 

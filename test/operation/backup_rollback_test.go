@@ -79,7 +79,7 @@ func TestRestoredDirectoryIsAnUpgradedOne(t *testing.T) {
 		r := &rig.Node{T: t, Ctx: t.Context(), Opts: backedUpTo(s, &logbook{})}
 		r.Opts.InMemory, r.Opts.Dir, r.Opts.Logger = false, t.TempDir(), slog.New(slog.NewTextHandler(log, nil))
 		r.Open()
-		wantCount(t, "lines about the two days that are left", strings.Count(log.String(), `until it is in use" level=6 duration=4`), 1)
+		wantCount(t, "lines about the two days that are left", strings.Count(log.String(), fmt.Sprintf(`until it is in use" level=%d duration=4`, raftfsm.Level)), 1)
 		r.StopFor(47 * time.Hour)
 		wantLevel(t, r.Scheduler, raftfsm.Level5, "an hour before the end")
 		r.StopFor(2 * time.Hour)

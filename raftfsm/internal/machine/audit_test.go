@@ -25,6 +25,7 @@ func (s *scenario) audit() error {
 		a := &auditor{r: r, known: s.f.successPins, references: map[ledgerKey]int{}, wait: map[string]int{}, turns: map[string]int{}, held: map[string]int{}, admitted: map[string]uint64{}, rateJobs: map[string]uint64{}, want: map[string]int{}, load: map[string]int64{}, slots: map[string]uint64{}, waitingForKey: map[string]int{}}
 		a.workIsLeft = s.last != nil && s.last.More
 		a.deletedUpTo = s.deletedUpTo
+		a.staleSuccesses = s.staleSuccesses
 		if err := a.readOnce(); err != nil {
 			return err
 		}
@@ -73,6 +74,8 @@ type auditor struct {
 	rateJobs      map[string]uint64 // jobs with a rate, by key and period
 
 	known, references map[ledgerKey]int // unfinished executions that refer to a success: in memory, and by the rows
+
+	staleSuccesses map[ledgerKey]bool // see scenario
 
 	workIsLeft   bool              // the last entry has asked for another, which may start what waits
 	deletedUpTo  map[string]uint64 // see scenario

@@ -63,6 +63,9 @@ func (e *entry) completeComeback(job *jobState) error {
 	if err := e.clearPause(job); err != nil { // the removal has left the details of a pause
 		return err
 	}
+	if err := e.unlistRemovedSuccesses(job); err != nil {
+		return err
+	}
 	e.restartSuccessTimer(job)
 	if err := e.registerRateLimit(job.definition()); err != nil {
 		return err

@@ -206,6 +206,12 @@ const (
 	pruningIsNoted
 )
 
+// The rules of feature level 7.
+const (
+	// A job that a redrive brings back no longer lists the newest successes that retention has removed meanwhile.
+	comebackUnlistsRemovedSuccesses = levelRule(command.Level7*rulesPerLevel + iota)
+)
+
 // follows reports whether a rule applies at the feature level that the cluster uses.
 func (e *entry) follows(rule levelRule) bool {
 	since := uint32(rule / rulesPerLevel)

@@ -43,7 +43,7 @@ func (e *entry) noteSuccess(job *jobState, exec string) {
 	job.state.NewestSuccesses = kept
 }
 
-// unlistSuccess takes an erased execution out of the job's newest successes, if it is among them. The success before
+// unlistSuccess takes a removed execution out of the job's newest successes, if it is among them. The success before
 // it takes its place, if the limited search finds that success.
 func (e *entry) unlistSuccess(job *jobState, one ledgerRecord) error {
 	i := slices.Index(job.state.NewestSuccesses, one.exec)
@@ -60,6 +60,28 @@ func (e *entry) unlistSuccess(job *jobState, one ledgerRecord) error {
 		e.noteSuccess(job, key)
 	}
 	return err
+}
+
+// unlistRemovedSuccesses takes the keys without a record out of the newest successes of a job that comes back.
+// Retention spares those successes only while their job exists.
+func (e *entry) unlistRemovedSuccesses(job *jobState) error {
+	if !e.follows(comebackUnlistsRemovedSuccesses) {
+		return nil
+	}
+	for _, exec := range job.state.NewestSuccesses {
+		x, err := e.tx.Execution(job.id, exec)
+		if err != nil {
+			return err
+		}
+		if x != nil {
+			continue
+		}
+		removed := &store.Execution{Generation: job.record.Generation, Target: boundNodeOf(exec)}
+		if err := e.unlistSuccess(job, ledgerRecord{exec: exec, x: removed}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // setPreviousSuccess stores in x where its handler finds the job's previous successful run. It does so only

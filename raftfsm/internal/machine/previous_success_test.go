@@ -22,7 +22,10 @@ func (a *auditor) successes(id string, rec *store.Job, st *store.Schedule) error
 		x, err := a.r.Execution(id, exec)
 		hasComeBack := rec.Generation <= a.deletedUpTo[id]
 		if err == nil && x == nil && hasComeBack && a.level <= command.Level6 {
-			continue // a fault of these levels; see TestJobComesBackAfterItsSuccessWasRemoved
+			a.staleSuccesses[ledgerKey{id, exec}] = true // see TestJobComesBackAfterItsSuccessWasRemoved
+		}
+		if a.staleSuccesses[ledgerKey{id, exec}] {
+			continue
 		}
 		if err != nil || x.GetStatus() != store.Status_STATUS_SUCCEEDED {
 			return fmt.Errorf("its newest success %s is %v, %v", exec, x, err)

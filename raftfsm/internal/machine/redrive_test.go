@@ -81,11 +81,10 @@ func TestRedriveStaysBehindTheQueue(t *testing.T) {
 }
 
 // Retention may remove the newest success of a job that has removed itself. Up to feature level 6, a redrive then
-// brings the job back with the key of that success still in NewestSuccesses. That is a fault: the key keeps an
-// older execution that succeeds from becoming the newest success. A correction changes what Redrive writes, so it
-// needs a rule at the next level.
+// brings the job back with the key of that success still in NewestSuccesses. That key keeps an
+// older execution that succeeds from becoming the newest success.
 func TestJobComesBackAfterItsSuccessWasRemoved(t *testing.T) {
-	for _, level := range []uint32{command.Level5, command.Level} {
+	for _, level := range []uint32{command.Level6, command.Level} {
 		b := newBacklog(t, level, &store.Definition{Handler: "h", RemoveAfter: true, Overlap: allowAll})
 		b.trigger(1, &command.Trigger{HasPayload: true})
 		clear(b.live) // it keeps running

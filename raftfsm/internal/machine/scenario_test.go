@@ -29,6 +29,9 @@ type scenario struct {
 	// deletedUpTo has the sequence number after the last deletion of each job. A job whose generation is not higher
 	// has come back.
 	deletedUpTo map[string]uint64
+	// staleSuccesses has the removed successes with which jobs have come back below feature level 7. They stay listed
+	// when the level rises.
+	staleSuccesses map[ledgerKey]bool
 
 	// crowded has nodes that have no room for long and then much, for jobs of one kind
 	// that may not start late: queues become long, and go in one entry.
@@ -58,6 +61,7 @@ func newScenario(t testing.TB, seed uint64) *scenario {
 	s := &scenario{
 		t: t, rnd: rand.New(rand.NewPCG(seed, 1)), now: 1_000_000_000_000,
 		live: map[string]command.Assignment{}, inc: map[string]uint64{}, deletedUpTo: map[string]uint64{},
+		staleSuccesses: map[ledgerKey]bool{},
 	}
 	s.f = newApplier(t, memoryStore(t), s.observe)
 	for i := range 6 {
