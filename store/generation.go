@@ -34,6 +34,7 @@ type generation struct {
 
 	txCache *txCache        // for the one open transaction
 	pending *memory.Pending // committed, and not yet in Badger
+	size    liveSize
 
 	storeClosing atomic.Bool // the store closes, so scans end early
 

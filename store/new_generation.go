@@ -20,6 +20,7 @@ type generationDraft struct {
 	name, dir string
 	tables    *badgerfile.TableWriter // on disk
 	batch     *batchWriter            // in memory
+	size      int64                   // of its records
 }
 
 func (s *Store) newDraft() (*generationDraft, error) {
@@ -53,6 +54,7 @@ func (s *Store) checkRoomForDraft() error {
 
 // add adds a record, whose key must be above all before. After an error, discard the draft.
 func (d *generationDraft) add(key, value []byte) error {
+	d.size += sizeOfRecord(key, value)
 	if d.tables == nil {
 		return d.batch.add(key, value)
 	}
@@ -74,6 +76,7 @@ func (d *generationDraft) open() (g *generation, err error) {
 	if err != nil {
 		return nil, errors.Join(err, d.discard())
 	}
+	g.size.setInitial(d.size)
 	return g, nil
 }
 

@@ -45,7 +45,8 @@ func (s *Store) Rewrite(ctx context.Context, withoutTx func(func() error) error)
 	w := &rewrite{ctx: ctx, s: s, from: old}
 	defer w.release()
 	defer damage.Recover(&err)
-	if err := cmp.Or(s.guard.CheckRoom(old.tableBytes()), s.Flush()); err != nil {
+	size, _ := old.size.read()
+	if err := cmp.Or(s.guard.CheckRoom(size), s.Flush()); err != nil {
 		return err
 	}
 	if err := w.copyAll(); err != nil {
@@ -61,14 +62,6 @@ func (s *Store) Rewrite(ctx context.Context, withoutTx func(func() error) error)
 		}
 	}
 	return withoutTx(w.switchOver)
-}
-
-// tableBytes returns the size of Badger's tables.
-func (g *generation) tableBytes() (sum int64) {
-	for _, level := range g.db.Levels() {
-		sum += level.Size
-	}
-	return sum
 }
 
 // rewrite is a Rewrite in progress.
@@ -209,6 +202,9 @@ func (w *rewrite) switchOver() error {
 	}
 	if err := s.completeGeneration(w.to, s.format(), applied); err != nil {
 		return err
+	}
+	if size, known := w.from.size.read(); known { // the draft has not counted the later changes
+		w.to.size.setInitial(size)
 	}
 	next := w.to
 	w.to = nil // makeCurrent disposes of it after an error

@@ -334,8 +334,9 @@ func (t *Tx) commitToMemory() error {
 	}
 	t.followStaging()
 	next := proto.CloneOf(t.applied)
-	changes := t.collectChangesAndDigest(next)        // writes the new checksum of the state to next
-	t.gen.pending.Add(memory.NewLayer(changes, next)) // readers see it from here on
+	changes, grown := t.collectChangesAndDigest(next) // writes the new checksum of the state to next
+	layer := memory.NewLayer(changes, next)
+	t.gen.size.commit(grown, func() { t.gen.pending.Add(layer) }) // readers see it from here on
 	t.s.noteCommit()
 	t.s.applied.Store(next)
 	const committed = true
@@ -359,23 +360,24 @@ func (s *Store) makeRoomForCommit(g *generation) error {
 	return s.flush(g, flushAwaited)
 }
 
-// collectChangesAndDigest returns the records that the transaction changes, by key. It also sets the
-// checksum (Digest) and the number of records in next, which describes the state after the commit.
-func (t *Tx) collectChangesAndDigest(next *Applied) []memory.Change {
+// collectChangesAndDigest returns the records that the transaction changes, by key, and the bytes that they add.
+// It also sets the checksum (Digest) and the number of records in next, which describes the state after the commit.
+func (t *Tx) collectChangesAndDigest(next *Applied) (out []memory.Change, grown int64) {
 	last := t.s.applied.Load()
 	next.Digest = last.Digest
 	next.Records = last.Records
-	out := make([]memory.Change, 0, t.dirtyRecords)
+	out = make([]memory.Change, 0, t.dirtyRecords)
 	// A segment holds the keys with one prefix, such as "jobs/", so this order sorts all keys.
 	for _, name := range slices.Sorted(maps.Keys(t.cache.segments)) {
 		for _, c := range t.cache.segments[name].dirtyByKey() {
 			if c.changed() {
 				out = append(out, memory.Change{Key: c.key(), Value: c.value, Existed: c.committed != nil})
 				addToDigest(c, next)
+				grown += sizeOfRecord(c.key(), c.value) - sizeOfRecord(c.key(), c.committed)
 			}
 		}
 	}
-	return out
+	return out, grown
 }
 
 // addToDigest updates the digest and the number of records in next for one changed record. The digest

@@ -23,7 +23,8 @@ func (t *Tx) Snapshot() *Snapshot {
 	sn := t.s.Snapshot() // nothing is committed while t is open
 	if sn.err == nil {
 		next := proto.CloneOf(t.applied)
-		sn.r.view.Cover(memory.NewLayer(t.collectChangesAndDigest(next), next))
+		changes, _ := t.collectChangesAndDigest(next)
+		sn.r.view.Cover(memory.NewLayer(changes, next))
 	}
 	return sn
 }

@@ -16,29 +16,51 @@ const maxRecordsVerifiedInOpen = 200_000
 // Verify reads and checks all records, and compares their digest and count with those of the newest
 // commit, and the query index with the records. It returns ErrCorrupt if they differ.
 func (s *Store) Verify(ctx context.Context) error {
-	return s.View(func(r *Reader) error { return r.verify(ctx) })
+	g, err := s.pin()
+	if err != nil {
+		return err
+	}
+	defer g.leave()
+	var r *Reader
+	grown := g.size.grownAt(func() { r, err = s.newReader(g) })
+	if err != nil {
+		return err
+	}
+	defer r.view.Release()
+	size, err := r.verifyAndMeasure(ctx)
+	if err == nil {
+		g.size.setInitial(size - grown)
+	}
+	return err
 }
 
 // verify reads all records, and compares their digest and number with those that the commit of r
 // has noted. Reading also checks the checksum of each record.
 func (r *Reader) verify(ctx context.Context) error {
+	_, err := r.verifyAndMeasure(ctx)
+	return err
+}
+
+// verifyAndMeasure is verify, and returns the size of the records.
+func (r *Reader) verifyAndMeasure(ctx context.Context) (size int64, err error) {
 	var digest, count uint64
 	index, err := r.newIndexCheck()
 	if err != nil {
-		return err
+		return 0, err
 	}
 	err = r.eachRecord(func(key, value []byte) error {
 		digest += codec.Hash(key, value)
 		count++
+		size += sizeOfRecord(key, value)
 		if count%1024 == 0 && ctx.Err() != nil {
 			return ctx.Err()
 		}
 		return index.add(key, value)
 	})
 	if err != nil {
-		return err
+		return 0, err
 	}
-	return cmp.Or(r.compareDigest(digest, count), index.result())
+	return size, cmp.Or(r.compareDigest(digest, count), index.result())
 }
 
 // compareDigest compares digest and count with those of the newest commit.

@@ -2,7 +2,12 @@
 
 package disk
 
-import "golang.org/x/sys/unix"
+import (
+	"io/fs"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
 
 // freeSpace returns how many bytes an ordinary user may still write, and the size of the volume.
 func freeSpace(dir string) (free, total uint64, err error) {
@@ -13,3 +18,6 @@ func freeSpace(dir string) (free, total uint64, err error) {
 	block := uint64(st.Bsize)
 	return uint64(st.Bavail) * block, uint64(st.Blocks) * block, nil
 }
+
+// occupied returns the bytes of a file's blocks. A sparse file has fewer than its length, a preallocated one more.
+func occupied(info fs.FileInfo) int64 { return info.Sys().(*syscall.Stat_t).Blocks * 512 }

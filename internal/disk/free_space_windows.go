@@ -1,6 +1,10 @@
 package disk
 
-import "golang.org/x/sys/windows"
+import (
+	"io/fs"
+
+	"golang.org/x/sys/windows"
+)
 
 // freeSpace returns how many bytes this user may still write within its quota, and the size of
 // the volume.
@@ -12,3 +16,6 @@ func freeSpace(dir string) (free, total uint64, err error) {
 	err = windows.GetDiskFreeSpaceEx(path, &free, &total, nil)
 	return free, total, err
 }
+
+// occupied returns the length of a file, all of which Windows allocates.
+func occupied(info fs.FileInfo) int64 { return info.Size() }

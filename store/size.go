@@ -1,0 +1,93 @@
+package store
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+
+	"github.com/chronos-go/chronos/internal/disk"
+	"github.com/chronos-go/chronos/store/internal/redo"
+)
+
+// recordFraming is about what a table or a snapshot adds to the key and the value of a record.
+const recordFraming = 16
+
+// sizeOfRecord returns the bytes that a record takes in a copy of the state. A nil value is no record.
+func sizeOfRecord(key, value []byte) int64 {
+	if value == nil {
+		return 0
+	}
+	return int64(len(key) + len(value) + recordFraming)
+}
+
+// liveSize is the size of a generation's records. It is not stored: each start reads all records anyway, to verify
+// them, and commits add their difference.
+type liveSize struct {
+	mu      sync.Mutex // held while a commit becomes visible, so that a view and grown belong together
+	initial int64      // when the generation was opened
+	known   bool       // initial has been counted
+	grown   int64      // since then; negative if the records have shrunk
+}
+
+// commit calls publish, which makes changes visible that add so many bytes.
+func (l *liveSize) commit(bytes int64, publish func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	publish()
+	l.grown += bytes
+}
+
+// grownAt calls view between two commits, and returns the growth until then.
+func (l *liveSize) grownAt(view func()) int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	view()
+	return l.grown
+}
+
+func (l *liveSize) setInitial(bytes int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.initial = bytes
+	l.known = true
+}
+
+func (l *liveSize) read() (bytes int64, known bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return max(l.initial+l.grown, 0), l.known
+}
+
+// LiveBytes returns about how large a snapshot or a new copy of the state would be. That is not known until the
+// records have been verified after a start.
+func (s *Store) LiveBytes() (bytes int64, known bool) { return s.live().size.read() }
+
+// FileBytes returns what the files of the state occupy. records is the live records and their garbage, and copies
+// is the generations that are being written or removed. buffers is what writes take for a while, without the one
+// memtable log that an open store always has.
+func (s *Store) FileBytes() (records, copies, buffers int64) {
+	g := s.live()
+	if !g.onDisk() {
+		return 0, 0, 0
+	}
+	var memtables int64
+	entries, _ := os.ReadDir(g.dir)
+	for _, e := range entries {
+		switch size := disk.Usage(filepath.Join(g.dir, e.Name())); {
+		case strings.HasSuffix(e.Name(), ".mem"):
+			memtables += size
+		case e.Name() == redo.FirstName, e.Name() == redo.SecondName:
+			buffers += size
+		default:
+			records += size
+		}
+	}
+	names, _ := s.layout.Generations()
+	for _, name := range names {
+		if name != g.name {
+			copies += disk.Usage(s.layout.GenerationDir(name))
+		}
+	}
+	return records, copies, buffers + max(memtables-memAllocate, 0)
+}
