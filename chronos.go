@@ -505,6 +505,10 @@ func (s *Scheduler) beginCall(ctx context.Context, checks ...error) (*commit.Cal
 	c := s.commits.Call(actor)
 	c.Note = note
 	c.Scope = bridge.ScopeOf(ctx)
+	c.Source = raftfsm.FromCaller
+	if ctx.Value(handlerCallKey{}) != nil {
+		c.Source = raftfsm.FromHandler
+	}
 	return c, nil
 }
 

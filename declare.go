@@ -301,6 +301,7 @@ type declaration struct {
 
 func (s *Scheduler) newDeclaration(c *commit.Call, list declaredList) *declaration {
 	c.PartOf = list.notable()
+	c.Source = raftfsm.FromProgram
 	return &declaration{declaredList: list, s: s, Call: c, outcomes: make([]jobOutcome, len(list.jobs))}
 }
 

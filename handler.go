@@ -554,6 +554,7 @@ func Parents(ctx context.Context) iter.Seq2[Parent, error] {
 // one while Close waits for it.
 func (n *handlerNode) commitCheckpoint(ctx context.Context, body *raftfsm.Checkpoint) error {
 	c := n.commits.Call("")
+	c.Source = raftfsm.FromHandler
 	_, err := c.Commit(ctx, commit.Fixed(commit.Need{Level: raftfsm.Level4, Field: "Checkpoint"}, &raftfsm.Command{Body: &raftfsm.Command_Checkpoint{Checkpoint: body}}))
 	return err
 }

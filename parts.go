@@ -71,6 +71,7 @@ func (s *Scheduler) plannerConfig() planner.Config {
 		Now:            s.now,
 		SimulatedClock: s.options.hooks.Process != nil,
 		DiskFull:       func() bool { return s.node.DiskFull() },
+		StateFull:      func() bool { return s.node.StopsSchedules() },
 	}
 }
 

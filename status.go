@@ -74,7 +74,7 @@ type NodeStatus struct {
 	LogBytes                        int64  // since the last snapshot
 	Queue                           int    // commands waiting to be committed
 	Records                         uint64 // in the state
-	DiskFull                        bool   // writes are refused until there is free space
+	DiskFull                        bool   // new work is refused (WarningNoRoom); if Ready is false, all writes are
 	DiskFree, DiskTotal             uint64 // bytes of the volume of Options.Dir; zero if in memory or unknown
 	Recovered                       string // what New had to repair, empty if nothing
 	// Backup is the state of the automatic backups, nil unless Options.Backups has the scheduler write some.
@@ -179,7 +179,7 @@ func (s *Scheduler) Status() NodeStatus {
 		Behind:       s.planner.Behind(),
 		Trouble:      s.trouble(),
 		AppliedIndex: raft.AppliedIndex, CommitIndex: raft.CommitIndex, Term: raft.Term, SnapshotIndex: raft.SnapshotIndex,
-		LogBytes: raft.LogBytes, Queue: raft.Queue, DiskFull: raft.DiskFull, DiskFree: raft.DiskFree, DiskTotal: raft.DiskTotal,
+		LogBytes: raft.LogBytes, Queue: raft.Queue, DiskFull: raft.DiskFull || raft.NoRoom, DiskFree: raft.DiskFree, DiskTotal: raft.DiskTotal,
 		Ended: s.outcomes.list(), Recovered: raft.Recovered,
 		Records: applied.GetRecords(), Cursor: ledger.NewestPosition(applied).String(), Level: int(s.node.Level()),
 	}
@@ -343,6 +343,10 @@ const (
 	// for lack of free space, or because quarantine/ has a copy. It tries again every 20 minutes.
 	// A single process can have this warning, too.
 	WarningNotPurged WarningKind = "not_purged"
+	// WarningNoRoom means that new items and jobs get ErrDiskFull, because the state is as large as the disk allows.
+	// The backlog runs, and repairs work. Nodes names the node with the least room. A single process can have this
+	// warning, too.
+	WarningNoRoom WarningKind = "no_room"
 )
 
 // warnings lists what is wrong with this node or its cluster.

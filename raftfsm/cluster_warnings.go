@@ -25,6 +25,7 @@ type Warning struct {
 
 // The kinds of warnings.
 const (
+	NoRoom       = "no_room"
 	NoSpareVoter = "no_spare_voter"
 	NotPurged    = "not_purged"
 	OtherCluster = "other_cluster"
@@ -86,6 +87,9 @@ func (w *warnings) update(change func()) {
 // Warnings returns what is wrong with this node or its cluster, the most urgent first.
 func (n *Node) Warnings() []Warning {
 	list := n.clusterWarnings()
+	if w := n.space.reading.Load().warning(); w != nil {
+		list = append(list, *w)
+	}
 	if w := n.notPurged.Load(); w != nil {
 		list = append(list, *w)
 	}

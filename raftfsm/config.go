@@ -129,7 +129,7 @@ const (
 	// maxAppendEntries bounds how many entries a follower that is behind receives at once. They
 	// must be on its disk within link.RaftTimeout, or the leader sends them again, indefinitely.
 	// With 512 KiB each, that requires 1.7 MB a second.
-	maxAppendEntries = 32
+	maxAppendEntries = storage.ResentEntries
 	trailingLogs     = 64
 	healthyAfter     = time.Minute
 )

@@ -165,8 +165,10 @@ func (n *Node) renewLeaseAt(ctx context.Context, leader string, incarnation uint
 	n.leadership.lastSeenLeader.Store(&leader) // if this node is elected, it knows which leader may be dead
 	body := binary.BigEndian.AppendUint64(nil, incarnation)
 	if n.Level() >= Level2 { // an older leader may refuse a request with checksums
+		disk := n.space.reading.Load()
+		renewal := &renewalRequest{Marks: n.fsm.checksums.newest(), Skew: n.cfg.Clock.skew.Load(), DiskCapacity: disk.capacity, FreesSpace: disk.mustWait}
 		var err error
-		if body, err = (proto.MarshalOptions{}).MarshalAppend(body, &renewalRequest{Marks: n.fsm.checksums.newest(), Skew: n.cfg.Clock.skew.Load()}); err != nil {
+		if body, err = (proto.MarshalOptions{}).MarshalAppend(body, renewal); err != nil {
 			return err
 		}
 	}

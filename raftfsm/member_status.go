@@ -34,6 +34,7 @@ type nodeStatus struct {
 	applied  uint64
 	skew     time.Duration
 	diverged bool
+	disk     memberDisk
 	majority *checksumAtEntry // the checksum of a majority, if the node has another one
 }
 
@@ -174,7 +175,11 @@ func (n *Node) readReport(body []byte, sent time.Time) {
 		n.log.Warn("chronos: cannot read the leader's answer to a lease renewal", "error", err)
 		return
 	}
+	room, _ := n.roomOfOthers()
 	n.members.setReport(r)
+	if r.Room != room {
+		signal(n.space.measure)
+	}
 	n.compareClocks(r.Time, sent)
 	if majorityChecksum := r.Odd; majorityChecksum != nil { // sent only if this node is the odd one out
 		n.stopIfDiverged(majorityChecksum)
@@ -190,6 +195,10 @@ func (n *Node) readReport(body []byte, sent time.Time) {
 // out, whose state has diverged, the report also has the majority's checksum, which makes the node stop.
 func (n *Node) reportFor(node string) *Report {
 	report := n.membersReport()
+	disk := n.space.reading.Load()
+	report.Room = disk.room
+	report.RoomNode = disk.roomNode
+	report.FreesSpace = n.freesSpace()
 	report.Odd = n.members.majorityChecksumIfDiverged(node)
 	return report
 }

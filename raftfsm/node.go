@@ -74,6 +74,7 @@ type Node struct {
 	raiseNeeded  chan struct{} // see raiseIfNeededAtOnce
 	logIsLarge   chan struct{} // see noteLogGrowth
 
+	space     *diskSpace
 	notPurged atomic.Pointer[Warning] // nil unless the last purge has failed
 
 	transfers             transfers
@@ -102,6 +103,7 @@ func OpenNode(cfg Config) (*Node, error) { return OpenNodeContext(context.Backgr
 func OpenNodeContext(ctx context.Context, cfg Config) (*Node, error) {
 	cfg = cfg.withDefaults()
 	n := &Node{cfg: cfg, log: cfg.Logger, starting: ctx, renewals: newRenewals(), closing: make(chan struct{})}
+	n.space = newDiskSpace()
 	n.raiseNeeded = make(chan struct{}, 1)
 	n.logIsLarge = make(chan struct{}, 1)
 	n.clockAdvances = cfg.DeferOnFakeClock || !fakeclock.InUse()
@@ -139,7 +141,7 @@ func OpenNodeContext(ctx context.Context, cfg Config) (*Node, error) {
 	n.tasks.Go(n.maintain)
 	n.tasks.Go(n.takeSnapshots)
 	if !n.cfg.InMemory {
-		n.tasks.Go(n.purgeWhenDue)
+		n.keepSpace()
 	}
 	if n.mesh != nil {
 		n.tasks.Go(n.watchHealth)
@@ -256,6 +258,7 @@ func (n *Node) startProposer() {
 		apply:          n.raft.Apply,
 		onRaftAnswer:   n.stuckTransfer.noteRaftAnswer,
 		checkFreeSpace: n.checkSpace,
+		awaitSpace:     n.awaitSpace,
 		mayUseReserve:  n.mayUseReserve,
 		fsm:            n.fsm,
 		timeout:        n.cfg.EntryTimeout,
@@ -469,6 +472,10 @@ func (n *Node) ID() string { return n.id }
 // first result. After any other error, the commands without a result were not applied and will not
 // be.
 func (n *Node) Propose(ctx context.Context, cmds []*Command) ([]*Result, error) {
+	cmds, err := n.admitResults(cmds)
+	if err != nil {
+		return nil, err
+	}
 	return n.proposer.propose(ctx, cmds)
 }
 
@@ -490,7 +497,7 @@ func (n *Node) Snapshot() error {
 		return err
 	}
 	if n.guard != nil {
-		if err := n.guard.CheckNewFiles(); err != nil {
+		if err := errors.Join(n.guard.CheckNewFiles(), n.makeRoomForCopy()); err != nil {
 			return err
 		}
 	}

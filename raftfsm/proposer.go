@@ -29,6 +29,8 @@ type proposer struct {
 	checkFreeSpace func() error // returns an error while the disk is full; may be nil
 	// mayUseReserve reports whether commands may be committed on a full disk. If it is nil, none may.
 	mayUseReserve func(body []byte) bool
+	// awaitSpace returns when the commands of one entry may be proposed. It may be nil.
+	awaitSpace    func(context.Context, []*Command) error
 	fsm           stopper
 	timeout       time.Duration // per attempt
 	leaderTimeout time.Duration // without a leader
@@ -106,6 +108,11 @@ func (p *proposer) propose(ctx context.Context, cmds []*Command) ([]*Result, err
 	}
 	out := make([]*Result, 0, len(cmds))
 	for i, r := range chunks {
+		if p.awaitSpace != nil {
+			if err := p.awaitSpace(ctx, cmds[len(out):][:r.commandCount]); err != nil {
+				return out, err
+			}
+		}
 		r.ctx = ctx
 		res, err := p.submit(r)
 		if errors.Is(err, ErrNotApplied) && i < len(chunks)-1 { // the rest is not committed

@@ -65,14 +65,8 @@ func (n *Node) noteNewFiles() {
 	}
 }
 
-// purgeWhenDue purges the files after each round of erasures, until the node closes.
-func (n *Node) purgeWhenDue() {
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	n.tasks.Go(func() {
-		<-n.closing
-		cancel()
-	})
+// purgeWhenDue purges the files after each round of erasures, until ctx ends.
+func (n *Node) purgeWhenDue(ctx context.Context) {
 	var failing lasting.Condition
 	wait := purgeCheckEvery
 	for sleep(ctx, wait) {
@@ -124,7 +118,7 @@ func (n *Node) purgeIfDue(ctx context.Context) error {
 	if !isPurgeDue(rounds, purgedAt, now, purgeDelay(n.id)) || !n.ConfirmCurrent(ctx) {
 		return n.dir.CheckQuarantine(purgedAt)
 	}
-	if err := n.purge(ctx); err != nil {
+	if err := n.copyAlone(func() error { return n.purge(ctx) }); err != nil {
 		return err
 	}
 	n.log.Info("chronos: purged erased data from the files", "path", n.cfg.Dir, "duration", time.Since(began).Round(time.Millisecond))
@@ -163,6 +157,9 @@ func (n *Node) purge(ctx context.Context) error {
 
 // rewriteState moves the state to new files. The state machine waits only for the last step.
 func (n *Node) rewriteState(ctx context.Context) error {
+	if err := n.makeRoomForCopy(); err != nil {
+		return err
+	}
 	return n.st.Rewrite(ctx, func(switchOver func() error) error {
 		select {
 		case n.fsm.writing <- struct{}{}:

@@ -212,6 +212,7 @@ func (srv *rpcServer) renewLease(from string, body []byte) (code byte, answer []
 	}
 	srv.node.renewals.renew(from, incarnation)
 	srv.node.members.setSkew(from, time.Duration(renewal.Skew))
+	srv.node.noteDiskOf(from, renewal)
 	theirChecksums := renewal.Marks
 	srv.compareChecksums(from, theirChecksums)
 	answer, err := proto.Marshal(srv.node.reportFor(from))

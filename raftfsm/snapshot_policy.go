@@ -62,6 +62,7 @@ func (n *Node) hasLargeLog() bool {
 
 // noteLogGrowth wakes takeSnapshots if the log has reached SnapshotBytes.
 func (n *Node) noteLogGrowth() {
+	n.space.noteGrowth(n.logs.Appended())
 	if n.hasLargeLog() {
 		signal(n.logIsLarge)
 	}
@@ -88,13 +89,25 @@ func (n *Node) takeSnapshots() {
 		if !due && !n.hasLargeLog() {
 			continue
 		}
-		if err := n.Snapshot(); err != nil && n.Err() == nil {
+		if err := n.snapshotIfRoom(); err != nil && n.Err() == nil {
 			n.log.Log(context.Background(), RetryLevel(err), "chronos: cannot take a snapshot; the log keeps growing", "error", err)
 			// Wait for the next check. Otherwise each entry would begin another snapshot, and fill the disk again.
 			logIsLarge = nil
 			check.Reset(interval())
 		}
 	}
+}
+
+// snapshotIfRoom takes a snapshot that is due. On a tight disk it leaves that to reclaimSpace, whose snapshots also
+// shorten the file of the log.
+func (n *Node) snapshotIfRoom() error {
+	last := n.logs.Growth().SnapshotIndex
+	return n.copyAlone(func() error {
+		if n.logs.Growth().SnapshotIndex != last || n.space.reading.Load().isTight {
+			return nil
+		}
+		return n.Snapshot()
+	})
 }
 
 // signal wakes the goroutine that receives from ch, without waiting. One pending signal is enough.

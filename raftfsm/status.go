@@ -2,6 +2,7 @@ package raftfsm
 
 import (
 	"github.com/chronos-go/chronos/raftfsm/internal/machine"
+	"github.com/chronos-go/chronos/raftfsm/internal/space"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -19,6 +20,7 @@ type Status struct {
 	LogBytes      int64  // bytes appended to the log since then
 	Queue         int    // proposals waiting to be packed
 	DiskFull      bool
+	NoRoom        bool   // new work is refused; see ProposeFrom
 	DiskFree      uint64 // bytes that may still be written to the volume, and its size; 0 if that is not known
 	DiskTotal     uint64
 	Recovered     string // what OpenNode repaired, "" if nothing
@@ -40,6 +42,7 @@ func (n *Node) Status() Status {
 		LogBytes:     n.logs.Growth().Bytes,
 		Queue:        n.proposer.depth(),
 		DiskFull:     n.guard != nil && n.guard.Full(),
+		NoRoom:       n.space.reading.Load().pressure > space.None,
 		Recovered:    n.dir.Recovered,
 		Stopped:      n.fsm.stopped(),
 	}

@@ -1,6 +1,8 @@
 package store
 
 import (
+	"errors"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -84,4 +86,23 @@ func QuarantineFiles(dir string, names []string, why string, log *slog.Logger) (
 		log.Error("chronos: moved files to quarantine", "path", dir, "files", names, "moved_to", to, "reason", why)
 	}
 	return to, nil
+}
+
+// RemoveUnusedCopies removes the copies of the state in dir that a killed process was writing or removing. Open
+// does that, too, but not on a full disk. The state must not be open.
+func RemoveUnusedCopies(dir string) error {
+	l := statedir.In(dir)
+	if _, err := os.Stat(l.Path); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	lock, err := l.Lock()
+	if err != nil {
+		return err
+	}
+	defer lock.Unlock()
+	name, err := l.ReadCurrent()
+	if err != nil {
+		return err
+	}
+	return l.RemoveLeftovers(name)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"sync"
 
+	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
 )
@@ -50,7 +51,9 @@ func (b *batch) build(from, to int, answered map[int]bool) (err error) {
 
 func (b *batch) propose(ctx context.Context) {
 	if len(b.cmds) > 0 {
-		b.results, b.err = b.log.ProposeAll(ctx, b.cmds)
+		results, err := b.log.Node().ProposeFrom(ctx, b.Source, b.cmds)
+		b.results = results
+		b.err = errs.Translate(err)
 	}
 }
 

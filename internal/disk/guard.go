@@ -60,12 +60,16 @@ type Guard struct {
 	path      string
 	reserve   int64
 	minFree   int64 // the floor; see GuardOptions.Floor
+	loan      int64 // the part of the floor that may be lent; see loanOf
 	log       *slog.Logger
 	readSpace func(string) (uint64, uint64, error)
 
 	mu         sync.Mutex
 	hasReserve bool // the reserve exists
 	full       bool // the free space fell below the floor, and has not returned to floor and reserve since
+
+	fillsVolume bool      // the directory takes most of what is in use
+	measuredAt  time.Time // when that was measured
 
 	short bool // new files could not be created when that was last tried
 
@@ -95,6 +99,9 @@ func NewGuard(dir string, opts GuardOptions) (*Guard, error) {
 		floor = largeFloor
 	}
 	g.minFree = sizeOr(opts.Floor, floor)
+	if opts.Floor == 0 {
+		g.loan = loanOf(floor)
+	}
 	g.reserve = sizeOr(opts.Reserve, min(defaultReserve, int64(total/reserveShare)))
 	if info, err := os.Stat(g.path); err == nil {
 		g.hasReserve = info.Size() > 0
@@ -129,21 +136,22 @@ func (g *Guard) Check() error {
 			return err
 		}
 	}
-	size, _, err := g.readSpace(g.dir)
+	size, total, err := g.readSpace(g.dir)
 	if err != nil {
 		return nil // without an answer from the volume, writes are allowed
 	}
 	free := int64(size)
+	floor := g.floorLocked(size, total)
 	switch {
-	case free < g.minFree && !g.full:
+	case free < floor && !g.full:
 		g.full = true
 		g.deleteReserve()
-	case g.full && free >= g.minFree+g.reserve:
+	case g.full && free >= floor+g.reserve:
 		g.full = false
 	}
 	if g.full {
-		g.fullLog.Error(g.log, "chronos: disk full; refusing writes until there is free space", "path", g.dir, "free", free, "needed", g.minFree+g.reserve)
-		return g.refusal(free, g.minFree+g.reserve)
+		g.fullLog.Error(g.log, "chronos: disk full; refusing writes until there is free space", "path", g.dir, "free", free, "needed", floor+g.reserve)
+		return g.refusal(free, floor+g.reserve)
 	}
 	g.fullLog.End(g.log, "chronos: disk has free space again; accepting writes", "path", g.dir, "free", free)
 	g.ensureReserve(free)
@@ -153,11 +161,12 @@ func (g *Guard) Check() error {
 // CheckRoom returns an error if writing the given number of bytes would fill the disk. The error does not match
 // ErrFull, because smaller writes still succeed.
 func (g *Guard) CheckRoom(bytes int64) error {
-	need := bytes + g.minFree + g.reserve
-	if free, _, err := g.readSpace(g.dir); err == nil && int64(free) < need {
-		return fmt.Errorf("%q has %d MiB free and needs %d MiB", g.dir, free>>20, (need+1<<20-1)>>20)
+	lacking := bytes - g.Spare()
+	if lacking <= 0 || lacking <= g.Loan() {
+		return nil
 	}
-	return nil
+	free, _ := g.Space()
+	return fmt.Errorf("%q has %d MiB free and needs %d MiB", g.dir, free>>20, (int64(free)+lacking+1<<20-1)>>20)
 }
 
 // refusal returns an ErrFull that says how much space is free, and how much must be.

@@ -14,10 +14,12 @@ const fullDiskDelay = int64(10 * time.Second)
 // whole due index, so that the jobs which it has put aside start at once.
 func (p *Planner) refreshDiskFull() {
 	full := p.cfg.DiskFull != nil && p.cfg.DiskFull()
-	if p.diskFull && !full {
+	stateFull := p.cfg.StateFull != nil && p.cfg.StateFull()
+	if (p.diskFull && !full) || (p.stateFull && !stateFull) {
 		p.agenda.reset()
 	}
 	p.diskFull = full
+	p.stateFull = stateFull
 }
 
 // runsOnFullDisk reports whether a job may start although the disk is full.

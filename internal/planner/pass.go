@@ -110,7 +110,7 @@ func (p *Planner) plan(r *store.Reader, e task, t present) *raftfsm.Command {
 			return nil
 		}
 	}
-	if p.diskFull && !runsOnFullDisk(r, e.Job) {
+	if full := p.diskFull || (p.stateFull && e.Kind == store.DueTick); full && !runsOnFullDisk(r, e.Job) {
 		p.agenda.revisitAt(e, t.now+fullDiskDelay) // so that it does not block the jobs that do run
 		return nil
 	}

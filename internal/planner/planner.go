@@ -41,7 +41,9 @@ type Config struct {
 	SimulatedClock bool
 	// DiskFull reports whether only jobs with RunOnFullDisk can start. Nil: they all can.
 	DiskFull func() bool
-	Logger   *slog.Logger
+	// StateFull is the same for the due times of schedules only.
+	StateFull func() bool
+	Logger    *slog.Logger
 }
 
 // Planner turns the due index into Fire commands.
@@ -58,6 +60,7 @@ type Planner struct {
 	slots          slotCheck
 	wake           chan struct{}
 	diskFull       bool // the disk was full in the newest pass
+	stateFull      bool // likewise Config.StateFull
 }
 
 // New returns a planner. It does nothing until Run.

@@ -4624,8 +4624,10 @@ func (x *Mark) GetSum() uint64 {
 // Beat renews a node's lease. It follows the node's incarnation.
 type Beat struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Marks         []*Mark                `protobuf:"bytes,1,rep,name=marks,proto3" json:"marks,omitempty"` // newest first
-	Skew          int64                  `protobuf:"varint,2,opt,name=skew,proto3" json:"skew,omitempty"`  // how far its clock is ahead of the leader's, in nanoseconds
+	Marks         []*Mark                `protobuf:"bytes,1,rep,name=marks,proto3" json:"marks,omitempty"`                                     // newest first
+	Skew          int64                  `protobuf:"varint,2,opt,name=skew,proto3" json:"skew,omitempty"`                                      // how far its clock is ahead of the leader's, in nanoseconds
+	DiskCapacity  int64                  `protobuf:"varint,10,opt,name=disk_capacity,json=diskCapacity,proto3" json:"disk_capacity,omitempty"` // bytes that its files could take of an otherwise empty volume; 0 = not known
+	FreesSpace    bool                   `protobuf:"varint,11,opt,name=frees_space,json=freesSpace,proto3" json:"frees_space,omitempty"`       // large writes should wait for it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4674,6 +4676,20 @@ func (x *Beat) GetSkew() int64 {
 	return 0
 }
 
+func (x *Beat) GetDiskCapacity() int64 {
+	if x != nil {
+		return x.DiskCapacity
+	}
+	return 0
+}
+
+func (x *Beat) GetFreesSpace() bool {
+	if x != nil {
+		return x.FreesSpace
+	}
+	return false
+}
+
 // Report is the leader's answer to a Beat: the status of the members.
 type Report struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
@@ -4683,6 +4699,9 @@ type Report struct {
 	Level             uint32                 `protobuf:"varint,4,opt,name=level,proto3" json:"level,omitempty"`                                                    // feature level that all members know
 	LevelSupportedFor int64                  `protobuf:"varint,5,opt,name=level_supported_for,json=levelSupportedFor,proto3" json:"level_supported_for,omitempty"` // for how long they have known it, in nanoseconds
 	Time              int64                  `protobuf:"varint,6,opt,name=time,proto3" json:"time,omitempty"`                                                      // on the leader's clock
+	Room              int64                  `protobuf:"varint,10,opt,name=room,proto3" json:"room,omitempty"`                                                     // the fewest bytes that a member has for its files; 0 = not known
+	RoomNode          string                 `protobuf:"bytes,11,opt,name=room_node,json=roomNode,proto3" json:"room_node,omitempty"`                              // that member
+	FreesSpace        bool                   `protobuf:"varint,12,opt,name=frees_space,json=freesSpace,proto3" json:"frees_space,omitempty"`                       // large writes should wait for a member
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -4757,6 +4776,27 @@ func (x *Report) GetTime() int64 {
 		return x.Time
 	}
 	return 0
+}
+
+func (x *Report) GetRoom() int64 {
+	if x != nil {
+		return x.Room
+	}
+	return 0
+}
+
+func (x *Report) GetRoomNode() string {
+	if x != nil {
+		return x.RoomNode
+	}
+	return ""
+}
+
+func (x *Report) GetFreesSpace() bool {
+	if x != nil {
+		return x.FreesSpace
+	}
+	return false
 }
 
 // Heard is the status of one member.
@@ -5217,17 +5257,26 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	" \x01(\x04R\x05token\".\n" +
 	"\x04Mark\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x10\n" +
-	"\x03sum\x18\x02 \x01(\x04R\x03sum\"J\n" +
+	"\x03sum\x18\x02 \x01(\x04R\x03sum\"\x90\x01\n" +
 	"\x04Beat\x12.\n" +
 	"\x05marks\x18\x01 \x03(\v2\x18.chronos.raftfsm.v1.MarkR\x05marks\x12\x12\n" +
-	"\x04skew\x18\x02 \x01(\x03R\x04skew\"\xd9\x01\n" +
+	"\x04skew\x18\x02 \x01(\x03R\x04skew\x12#\n" +
+	"\rdisk_capacity\x18\n" +
+	" \x01(\x03R\fdiskCapacity\x12\x1f\n" +
+	"\vfrees_space\x18\v \x01(\bR\n" +
+	"freesSpace\"\xab\x02\n" +
 	"\x06Report\x12/\n" +
 	"\x05nodes\x18\x01 \x03(\v2\x19.chronos.raftfsm.v1.HeardR\x05nodes\x12*\n" +
 	"\x03odd\x18\x02 \x01(\v2\x18.chronos.raftfsm.v1.MarkR\x03odd\x12\x18\n" +
 	"\aapplied\x18\x03 \x01(\x04R\aapplied\x12\x14\n" +
 	"\x05level\x18\x04 \x01(\rR\x05level\x12.\n" +
 	"\x13level_supported_for\x18\x05 \x01(\x03R\x11levelSupportedFor\x12\x12\n" +
-	"\x04time\x18\x06 \x01(\x03R\x04time\"\xa9\x01\n" +
+	"\x04time\x18\x06 \x01(\x03R\x04time\x12\x12\n" +
+	"\x04room\x18\n" +
+	" \x01(\x03R\x04room\x12\x1b\n" +
+	"\troom_node\x18\v \x01(\tR\broomNode\x12\x1f\n" +
+	"\vfrees_space\x18\f \x01(\bR\n" +
+	"freesSpace\"\xa9\x01\n" +
 	"\x05Heard\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12\x16\n" +

@@ -135,6 +135,7 @@ func Open(cfg Config) (*Directory, error) {
 func (r *recovery) prepareLog() error {
 	logs := r.logs
 	snaps := r.snaps
+	snaps.guard = r.guard
 	snaps.onSnapshotTaken = logs.snapshotTaken
 	if err := r.prepareStart(); err != nil {
 		return err

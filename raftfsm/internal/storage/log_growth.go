@@ -18,6 +18,7 @@ type Growth struct {
 
 type growth struct {
 	bytes    atomic.Int64
+	appended atomic.Int64                      // since the start
 	snapshot atomic.Pointer[raft.SnapshotMeta] // nil if there is none
 	watch    func()
 }
@@ -37,6 +38,9 @@ func (s *LogStore) Growth() Growth {
 	}
 	return g
 }
+
+// Appended returns how many bytes the log has taken since it was opened.
+func (s *LogStore) Appended() int64 { return s.growth.appended.Load() }
 
 // WatchGrowth makes the log call watch after each append. Call it before Raft starts. watch must not block.
 func (s *LogStore) WatchGrowth(watch func()) { s.growth.watch = watch }

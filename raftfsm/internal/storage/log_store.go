@@ -209,6 +209,7 @@ func (s *LogStore) noteGrowth(size int64) {
 		}
 	}
 	s.growth.bytes.Add(size)
+	s.growth.appended.Add(size)
 	if s.growth.watch != nil {
 		s.growth.watch()
 	}

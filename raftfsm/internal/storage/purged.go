@@ -46,7 +46,7 @@ func (d *Directory) CheckQuarantine(purgedAt time.Time) error {
 // Raft has open for a follower, so RemoveOldSnapshots waits until Raft closes it, or until ctx ends. Purging again
 // later would not help: while a follower is down, Raft nearly always has a snapshot open.
 func (d *Directory) RemoveOldSnapshots(ctx context.Context) error {
-	s := d.Snapshots.(*snapshotStore)
+	s := d.snapshots()
 	for {
 		if err := s.removeOld(); err != nil {
 			return err

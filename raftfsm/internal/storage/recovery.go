@@ -97,6 +97,7 @@ func (r *recovery) openDiskGuard() (err error) {
 	if r.guard, err = store.NewGuard(r.cfg.Dir, r.cfg.Guard); err != nil {
 		return err
 	}
+	r.freeSpace()
 	if err := r.guard.Check(); err != nil {
 		return err
 	}

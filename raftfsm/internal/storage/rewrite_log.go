@@ -23,21 +23,39 @@ var (
 // rewriteStepBytes is how much of the log one transaction copies.
 const rewriteStepBytes = 4 << 20
 
-// RewriteLog replaces raft.db by a file without the entries up to an index, which both snapshots must have. A kill
+// RewriteLog replaces raft.db by a file without the entries up to an index, which all snapshots must have. A kill
 // leaves the old file or the new one. Raft must run.
 //
 // Unlike a compaction, it keeps no entries for a follower that is getting a snapshot, because a leader tries without
 // end to send a snapshot to a follower that is down.
-func (d *Directory) RewriteLog(ctx context.Context, upTo uint64) (err error) {
-	s := d.Log
-	if s.keepFrom() <= upTo {
+func (d *Directory) RewriteLog(ctx context.Context, upTo uint64) error {
+	snapshots, err := d.Snapshots.List()
+	if err != nil {
+		return err
+	}
+	if len(snapshots) == 0 || snapshots[len(snapshots)-1].Index < upTo {
 		return errLogNeeded
 	}
-	w := &logRewrite{d: d, draft: &logDraft{dir: d.path}, copied: upTo, deletions: s.deletions.Load()}
+	if err := errors.Join(d.State.Displaced(), d.Guard.Check(), d.Guard.CheckNewFiles()); err != nil {
+		return err
+	}
+	w := &logRewrite{log: d.Log, draft: &logDraft{dir: d.path}, copied: upTo, mayWrite: d.Guard.Check, replace: d.State.Replace}
+	w.gapsUpTo = snapshots[len(snapshots)-1].Index
+	err = w.run(ctx)
+	if d.State.Displaced() == nil {
+		_ = os.Remove(w.draft.path())
+	}
+	return err
+}
+
+// run rewrites the log. After an error, the caller removes the new file.
+func (w *logRewrite) run(ctx context.Context) error {
+	s := w.log
+	w.deletions = s.deletions.Load()
 	if err := w.begin(); err != nil {
 		return err
 	}
-	defer w.discard()
+	defer w.to.Close()
 	if err := w.copyEntries(ctx); err != nil {
 		return err
 	}
@@ -57,18 +75,19 @@ func (d *Directory) RewriteLog(ctx context.Context, upTo uint64) (err error) {
 
 // logRewrite is a RewriteLog in progress.
 type logRewrite struct {
-	d         *Directory
+	log       *LogStore
+	mayWrite  func() error
+	replace   func(path string, rename func() error) error // see store.Store.Replace
 	draft     *logDraft
 	to        *raftboltdb.BoltStore
 	copied    uint64 // the last entry that needs no copy any more
+	count     int    // of the entries in the new file
+	gapsUpTo  uint64 // a snapshot from the leader may have taken the place of the entries up to here
 	deletions uint64 // of the log, when the rewrite began
 }
 
 // begin creates the new file. It first removes a file that a crash has left.
 func (w *logRewrite) begin() (err error) {
-	if err := errors.Join(w.d.State.Displaced(), w.d.Guard.Check(), w.d.Guard.CheckNewFiles()); err != nil {
-		return err
-	}
 	if err := os.Remove(w.draft.path()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -76,17 +95,9 @@ func (w *logRewrite) begin() (err error) {
 	return err
 }
 
-// discard removes the new file, unless it has become raft.db.
-func (w *logRewrite) discard() {
-	_ = w.to.Close()
-	if w.d.State.Displaced() == nil {
-		_ = os.Remove(w.draft.path())
-	}
-}
-
 // copyEntries copies the entries that the log has at the moment, with their checksums.
 func (w *logRewrite) copyEntries(ctx context.Context) error {
-	s := w.d.Log
+	s := w.log
 	first, errFirst := s.FirstIndex()
 	last, errLast := s.LastIndex()
 	if err := errors.Join(errFirst, errLast); err != nil {
@@ -100,14 +111,19 @@ func (w *logRewrite) copyEntries(ctx context.Context) error {
 		var size int64
 		for size < rewriteStepBytes && w.copied < last {
 			l, err := s.readEntry(w.copied + 1)
+			if errors.Is(err, raft.ErrLogNotFound) && w.copied < w.gapsUpTo && w.count == 0 {
+				w.copied++
+				continue
+			}
 			if err != nil {
 				return fmt.Errorf("%s: log entry %d: %w", s.path, w.copied+1, err)
 			}
 			step = append(step, withChecksum(l))
 			size += storedSize(l)
+			w.count++
 			w.copied++
 		}
-		if err := errors.Join(ctx.Err(), w.d.Guard.Check()); err != nil {
+		if err := errors.Join(ctx.Err(), w.mayWrite()); err != nil {
 			return err
 		}
 		if err := w.to.StoreLogs(step); err != nil {
@@ -119,7 +135,7 @@ func (w *logRewrite) copyEntries(ctx context.Context) error {
 
 // finish copies the last entries and Raft's settings, and replaces the file. Nothing else writes to the log meanwhile.
 func (w *logRewrite) finish(ctx context.Context) error {
-	s := w.d.Log
+	s := w.log
 	if s.deletions.Load() != w.deletions {
 		return errLogChanged
 	}
@@ -138,7 +154,7 @@ func (w *logRewrite) finish(ctx context.Context) error {
 	if err := errors.Join(w.to.Sync(), w.to.Close()); err != nil {
 		return err
 	}
-	return w.d.State.Replace(s.path, func() error { return s.reopenAfter(w.draft.rename) })
+	return w.replace(s.path, func() error { return s.reopenAfter(w.draft.rename) })
 }
 
 // reopenAfter closes raft.db for a function that replaces it, and opens it again. After an error the node stops,

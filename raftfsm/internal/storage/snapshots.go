@@ -24,7 +24,7 @@ import (
 )
 
 // snapshotsKept is 2, so that a damaged snapshot loses nothing: the log reaches back to the
-// older one.
+// older one. A tight disk keeps only the newest.
 const snapshotsKept = 2
 
 const (
@@ -40,6 +40,8 @@ const (
 // and JSON file differ is not listed. The header also says which log the snapshot belongs to.
 type snapshotStore struct {
 	files           *raft.FileSnapshotStore
+	quietFiles      *raft.FileSnapshotStore // the same without a log, for frequent lists
+	guard           *disk.Guard             // nil until the directory is open
 	dir             string
 	log             *slog.Logger
 	logID           string // of the log in raft.db; "" while that is unknown
@@ -58,6 +60,9 @@ func openSnapshots(dir string, log *slog.Logger, raftLog hclog.Logger) (*snapsho
 		return nil, err
 	}
 	s := &snapshotStore{files: files, dir: filepath.Join(dir, snapshotDir), log: log, onSnapshotTaken: func(*raft.SnapshotMeta) {}}
+	if s.quietFiles, err = raft.NewFileSnapshotStoreWithLogger(dir, retainAll, hclog.NewNullLogger()); err != nil {
+		return nil, err
+	}
 	if runtime.GOOS == "windows" {
 		s.readers = &snapshotReaders{}
 	}
@@ -109,8 +114,10 @@ func (s *snapshotStore) syncAndRemoveOld(id string) error {
 
 // removeOld removes all but the newest snapshots. Raft would remove them file by file, and after a
 // crash the rest would stay forever and look like damage.
-func (s *snapshotStore) removeOld() error {
-	paths, err := s.renameOld()
+func (s *snapshotStore) removeOld() error { return s.keepNewest(snapshotsKept) }
+
+func (s *snapshotStore) keepNewest(count int) error {
+	paths, err := s.renameOld(count)
 	for _, path := range paths {
 		err = errors.Join(err, os.RemoveAll(path))
 	}
@@ -120,14 +127,14 @@ func (s *snapshotStore) removeOld() error {
 // renameOld gives old snapshots the names of unfinished ones, and returns their new paths. If the
 // process ends while it removes them, the next start removes the rest. One that cannot be removed
 // because it is open stays until the next snapshot.
-func (s *snapshotStore) renameOld() (paths []string, err error) {
+func (s *snapshotStore) renameOld(kept int) (paths []string, err error) {
 	s.listing.Lock()
 	defer s.listing.Unlock()
 	all, err := s.files.List()
-	if err != nil || len(all) <= snapshotsKept {
+	if err != nil || len(all) <= kept {
 		return nil, err
 	}
-	for _, m := range all[snapshotsKept:] {
+	for _, m := range all[kept:] {
 		if s.readers.has(m.ID) {
 			continue
 		}
@@ -164,7 +171,8 @@ func (s *snapshotStore) create(index, term uint64, c raft.Configuration) (raft.S
 
 type snapshotSink struct {
 	raft.SnapshotSink
-	store *snapshotStore
+	store     *snapshotStore
+	unchecked int64 // bytes since the last look at the free space
 }
 
 // Close completes a snapshot (raft.SnapshotSink), and removes old ones. Raft syncs the files and
@@ -180,6 +188,7 @@ func (s *snapshotSink) Close() error {
 	kept, err := s.store.listKept()
 	if len(kept) > 0 {
 		s.store.onSnapshotTaken(kept[0])
+		_ = s.store.makeRoom(kept[0].Size) // for the next copy: one that the leader has sent becomes a state at once
 	}
 	return err
 }
@@ -234,7 +243,7 @@ func (s *snapshotStore) isOfOtherLog(id string) bool {
 
 // logIDOf returns the ID of the log that a snapshot belongs to.
 func (s *snapshotStore) logIDOf(m *raft.SnapshotMeta) (string, error) {
-	f, err := os.Open(filepath.Join(s.dir, m.ID, snapshotContent))
+	f, err := os.Open(s.contentPath(m))
 	if err != nil {
 		return "", err
 	}

@@ -51,7 +51,7 @@ func TestCrashWhileASnapshotIsRemoved(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	old, err := s.renameOld()
+	old, err := s.renameOld(snapshotsKept)
 	if err != nil || len(old) != 1 {
 		t.Fatal(old, err)
 	}

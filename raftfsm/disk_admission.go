@@ -1,0 +1,211 @@
+package raftfsm
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/space"
+	"github.com/chronos-go/chronos/store"
+)
+
+// The node that gets a call decides whether the state has room for it. Only that node knows who calls, and the
+// leader could refuse only a whole batch, with the results and repairs in it.
+
+// Source says who proposes commands.
+type Source uint8
+
+const (
+	// FromProgram is Chronos itself, or the jobs in the program's code. A start must not depend on free room.
+	FromProgram Source = iota
+	// FromHandler is an attempt. What it adds continues work that has been accepted.
+	FromHandler
+	// FromCaller is any other call.
+	FromCaller
+)
+
+// ProposeFrom is Propose, but returns store.ErrDiskFull if the commands add work for which the disk has no room.
+func (n *Node) ProposeFrom(ctx context.Context, from Source, cmds []*Command) ([]*Result, error) {
+	if from == FromProgram || !slices.ContainsFunc(cmds, carriesData) {
+		return n.Propose(ctx, cmds)
+	}
+	if err := n.waitWhile(ctx, func() bool { return n.space.reading.Load().counting }); err != nil {
+		return nil, err
+	}
+	var size int64
+	for _, c := range cmds {
+		size += int64(proto.Size(c))
+	}
+	underWay := n.space.admitted.Add(size)
+	defer n.space.admitted.Add(-size)
+	if err := n.checkRoomFor(from, cmds, underWay); err != nil {
+		return nil, err
+	}
+	return n.Propose(ctx, cmds)
+}
+
+// checkRoomFor returns an error if the state has no room for one of the commands. underWay is their size, and that of the
+// other calls that the state does not have yet.
+func (n *Node) checkRoomFor(from Source, cmds []*Command, underWay int64) error {
+	r := *n.space.reading.Load()
+	r.state.Bytes, _ = n.st.LiveBytes()
+	if r.pressure == space.None && r.room > 0 && !r.state.Takes(underWay, r.room) {
+		r.pressure = space.NoNewWork
+		r.state.Bytes += underWay
+	}
+	if r.pressure == space.None || (from == FromHandler && r.pressure < space.NoGrowth) {
+		return nil
+	}
+	return n.st.View(func(state *store.Reader) error {
+		for _, c := range cmds {
+			refused, err := isRefused(state, c, r.pressure)
+			if err != nil {
+				return err
+			}
+			if refused {
+				return r.refusal()
+			}
+		}
+		return nil
+	})
+}
+
+// isRefused reports whether a command is refused under a pressure above space.None.
+func isRefused(state *store.Reader, c *Command, pressure space.Pressure) (bool, error) {
+	if share, err := reserveShareOf(state, c); share == wholeReserve || err != nil { // a job with RunOnFullDisk
+		return false, err
+	}
+	switch b := c.Body.(type) {
+	case *Command_Backfill:
+		return true, nil
+	case *Command_Trigger:
+		if b.Trigger.Key == "" {
+			return true, nil
+		}
+		first, err := state.TriggerKey(b.Trigger.Job, b.Trigger.Key) // a repeated call must learn that it has succeeded
+		return first == nil, err
+	case *Command_Put:
+		job, err := state.Job(b.Put.Job)
+		if job == nil || job.Deleted {
+			return true, err
+		}
+		return pressure == space.NoGrowth && onlyAddsVersion(job.Definition, b.Put.Definition), nil
+	}
+	return pressure == space.NoGrowth && carriesData(c), nil
+}
+
+// onlyAddsVersion reports whether an edit makes the state grow, and leaves the job's retention as it is.
+func onlyAddsVersion(old, def *store.Definition) bool {
+	sameRetention := old.GetKeepAge() == def.GetKeepAge() && old.GetKeepCount() == def.GetKeepCount() && old.GetKeepVersions() == def.GetKeepVersions()
+	return sameRetention && !proto.Equal(old, def)
+}
+
+// carriesData reports whether a command brings data of your program into the log.
+func carriesData(c *Command) bool {
+	switch b := c.GetBody().(type) {
+	case *Command_Trigger, *Command_Put, *Command_Backfill, *Command_Checkpoint, *Command_Load:
+		return true
+	case *Command_Finish:
+		return len(b.Finish.Output) > 0
+	}
+	return false
+}
+
+// admitResults returns commands with the results among them as the state has room for them. Failures lose their
+// details, because a backlog that could not fail would never get to succeed. The output of a success is never cut:
+// it is refused, and the agent proposes it again.
+func (n *Node) admitResults(cmds []*Command) ([]*Command, error) {
+	pressure := n.space.reading.Load().pressure
+	if pressure < space.ShortFailures {
+		return cmds, nil
+	}
+	cmds = slices.Clone(cmds)
+	var results []*Command
+	for i, c := range cmds {
+		if c.GetFinish() == nil {
+			continue
+		}
+		if failed := c.GetFinish().Status != store.Status_STATUS_SUCCEEDED; failed || pressure == space.NoGrowth {
+			cmds[i] = withoutDetails(c)
+		}
+		results = append(results, cmds[i])
+	}
+	return cmds, n.checkRoomFor(FromHandler, results, 0)
+}
+
+const (
+	shortErrorBytes = 40
+	shortErrorMark  = " [cut: disk full]"
+)
+
+// withoutDetails returns a copy of a result without its log. If it is a failure, it also loses its stack, its
+// output and most of its error.
+func withoutDetails(c *Command) *Command {
+	c = proto.CloneOf(c)
+	f := c.GetFinish()
+	hasDetails := len(f.Error) > shortErrorBytes+len(shortErrorMark) || len(f.Stack)+len(f.Log)+len(f.Output) > 0
+	f.Log = nil
+	if f.Error == "" || !hasDetails {
+		return c
+	}
+	f.Error = strings.ToValidUTF8(f.Error[:min(len(f.Error), shortErrorBytes)], "") + shortErrorMark
+	f.Stack = ""
+	f.Output = nil
+	return c
+}
+
+// spacePatience is how long a write waits while space is freed.
+const spacePatience = time.Minute
+
+// awaitSpace holds back commands with data while a member frees space that they would take.
+func (n *Node) awaitSpace(ctx context.Context, cmds []*Command) error {
+	if !slices.ContainsFunc(cmds, carriesData) {
+		return nil
+	}
+	return n.waitWhile(ctx, n.freesSpace)
+}
+
+func (n *Node) waitWhile(ctx context.Context, busy func() bool) error {
+	for waited := time.Duration(0); busy(); waited += measureWaitingEvery {
+		if err := n.Err(); err != nil {
+			return err
+		}
+		if waited >= spacePatience {
+			return fmt.Errorf("%w: freeing space takes more than %v; nothing was written, try again", store.ErrDiskFull, spacePatience)
+		}
+		if !sleep(ctx, measureWaitingEvery) {
+			return context.Cause(ctx)
+		}
+	}
+	return nil
+}
+
+// StopsSchedules reports whether the state is so large that due times must not add executions.
+func (n *Node) StopsSchedules() bool { return n.space.reading.Load().pressure == space.NoGrowth }
+
+// warning says what is refused and why. It returns nil if nothing is.
+func (r *spaceReading) warning() *Warning {
+	if r.pressure == space.None {
+		return nil
+	}
+	effect := [...]string{
+		space.NoNewWork:     "new work is refused",
+		space.ShortFailures: "new work is refused, and errors are cut short",
+		space.NoGrowth:      "new work, checkpoints and outputs are refused, errors are cut short, and schedules wait",
+	}[r.pressure]
+	return &Warning{
+		Kind: NoRoom, Nodes: []string{r.roomNode},
+		Problem: fmt.Sprintf("%s: the state needs %d MiB with %d unfinished executions, and the disk of node %s allows %d MiB beside snapshots, log and further attempts",
+			effect, r.state.Bytes>>20, r.state.Unfinished, r.roomNode, r.state.Limit(r.room)>>20),
+		Advice: "let the backlog run, or give the disk more room; failed and canceled items keep their payloads, so redrive or erase them, or shorten Retention.Age",
+	}
+}
+
+func (r *spaceReading) refusal() error {
+	w := r.warning()
+	return fmt.Errorf("%w: %s; %s", store.ErrDiskFull, w.Problem, w.Advice)
+}

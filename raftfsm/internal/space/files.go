@@ -1,0 +1,87 @@
+package space
+
+// Files says what a node's files take of its volume, in bytes.
+type Files struct {
+	Spare int64 // free, beyond the guard's floor and reserve; may be negative
+	Loan  int64 // the part of the floor that a copy may use if nothing else helps
+
+	Live    int64 // the records: the size of the next snapshot, or of a new copy of the state
+	State   int64 // the files with these records, and with their garbage
+	Buffers int64 // other files of the state
+	Log     int64
+	Newest  int64 // snapshot
+	Older   int64 // snapshots
+	Copies  int64 // snapshots, states and logs that are being written or removed
+
+	Emptied bool // EmptyNewest has left no usable snapshot
+}
+
+// A Step frees space.
+type Step uint8
+
+const (
+	// Rest means that no step is needed, or none helps.
+	Rest Step = iota
+	// DropOlder removes all snapshots but the newest. That and the state can still replace each other.
+	DropOlder
+	// ShortenLog takes a snapshot in place of all others, and moves the end of the log to a new file.
+	ShortenLog
+	// RewriteState moves the live records to new files.
+	RewriteState
+	// EmptyNewest gives up the last snapshot to make room for the next. Until then the state is the only copy.
+	EmptyNewest
+)
+
+// Room returns what the files may take together.
+func (f Files) Room() int64 { return f.Spare + f.kept() + f.Buffers + f.Copies }
+
+func (f Files) kept() int64 { return f.State + f.Log + f.Newest + f.Older }
+
+// headroom returns by how much the files can grow before the next copy of the state no longer fits.
+func (f Files) headroom() int64 { return f.Spare + f.Copies + min(f.Older-f.Live, 0) }
+
+// IsTight reports whether it is time to free space.
+func (f Files) IsTight() bool { return f.headroom() < f.Room()/8 }
+
+// MustWait reports whether large writes must wait for the steps that free space, or they would take the space
+// that these need.
+func (f Files) MustWait() bool { return f.headroom() < f.Room()/16 && f.Next() != Rest }
+
+// copySize includes what is written elsewhere during the copy.
+func (f Files) copySize() int64 { return f.Live + min(f.Room()/32, f.Live) }
+
+// hasLongLog reports whether ShortenLog is worth a copy of the state.
+func (f Files) hasLongLog() bool {
+	return f.Log+f.Newest-f.Live > max(f.Room()/16, negligible)
+}
+
+// HasGarbage reports whether RewriteState is worth a copy of the state.
+func (f Files) HasGarbage() bool {
+	return f.State-f.Live > max(f.Live/6, min(f.Room()/24, bloatMin/2), negligible)
+}
+
+// Next returns the next step that frees space on a tight disk.
+func (f Files) Next() Step {
+	available := f.Spare + f.Copies + f.Loan
+	fits := available >= f.copySize()
+	switch {
+	case !f.IsTight() && !f.Emptied, f.Room()+f.Loan <= 0: // in the second case, other programs have filled the disk
+		return Rest
+	case f.Older > negligible:
+		return DropOlder
+	case fits && f.hasLongLog() && !f.Emptied:
+		return ShortenLog
+	case fits && f.HasGarbage():
+		return RewriteState
+	case fits && f.Emptied:
+		return ShortenLog
+	case !fits && f.Spare < f.Room()/8 && available+f.Newest >= f.copySize() && (f.hasLongLog() || f.HasGarbage()):
+		return EmptyNewest
+	}
+	return Rest
+}
+
+const bloatMin = 32 << 20
+
+// IsBloated reports whether the files are larger than a state of this size ever makes them, however much is free.
+func (f Files) IsBloated() bool { return f.kept() > 8*f.Live+bloatMin }

@@ -1,0 +1,196 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/chronos-go/chronos/internal/disk"
+	"github.com/chronos-go/chronos/raftfsm/internal/space"
+	"github.com/chronos-go/chronos/store"
+)
+
+// Measure returns what the files take of the volume. While files come and go, it errs toward less room.
+func (d *Directory) Measure() space.Files {
+	f := space.Files{Spare: d.Guard.Spare(), Loan: d.Guard.Loan()}
+	f.State, f.Copies, f.Buffers = d.State.FileBytes()
+	var known bool
+	if f.Live, known = d.State.LiveBytes(); !known {
+		f.Live = f.State
+	}
+	f.Log = max(disk.Usage(d.Log.path)-d.Guard.Reserve(), 0)
+	f.Copies += disk.Usage((&logDraft{dir: d.path}).path())
+	d.snapshots().measure(&f)
+	f.Spare = min(f.Spare, d.Guard.Spare())
+	return f
+}
+
+func (d *Directory) snapshots() *snapshotStore { return d.Snapshots.(*snapshotStore) }
+
+// measure adds the snapshots to f. One whose description is damaged counts as a file of another program.
+func (s *snapshotStore) measure(f *space.Files) {
+	s.listing.RLock()
+	defer s.listing.RUnlock()
+	names, _ := s.allNames()
+	for _, name := range names {
+		if strings.HasSuffix(name, snapshotTemp) {
+			f.Copies += disk.Usage(filepath.Join(s.dir, name))
+		}
+	}
+	all, _ := s.quietFiles.List()
+	if len(all) == 0 {
+		return
+	}
+	f.Newest = disk.Usage(s.contentPath(all[0]))
+	if info, err := os.Stat(s.contentPath(all[0])); err == nil {
+		f.Emptied = info.Size() < all[0].Size
+	}
+	for _, m := range all[1:] {
+		f.Older += disk.Usage(s.contentPath(m))
+	}
+}
+
+func (s *snapshotStore) contentPath(m *raft.SnapshotMeta) string {
+	return filepath.Join(s.dir, m.ID, snapshotContent)
+}
+
+// DropOlderSnapshots removes all snapshots but the newest.
+func (d *Directory) DropOlderSnapshots() error {
+	if err := d.State.Displaced(); err != nil {
+		return err
+	}
+	return d.snapshots().dropOlder()
+}
+
+var errNewestUnusable = errors.New("the newest snapshot cannot be used")
+
+// dropOlder removes all snapshots but the newest, unless Raft would use another.
+func (s *snapshotStore) dropOlder() error {
+	all, err := s.quietFiles.List()
+	if err != nil || len(all) < 2 {
+		return err
+	}
+	usable, err := s.List()
+	if err != nil {
+		return err
+	}
+	if len(usable) == 0 || usable[0].ID != all[0].ID {
+		return errNewestUnusable
+	}
+	return s.keepNewest(1)
+}
+
+// MakeRoom returns an error unless so many bytes can be written. It removes the older snapshots if space is short.
+func (d *Directory) MakeRoom(bytes int64) error {
+	if err := d.State.Displaced(); err != nil {
+		return err
+	}
+	return d.snapshots().makeRoom(bytes)
+}
+
+func (s *snapshotStore) makeRoom(bytes int64) error {
+	if s.guard == nil {
+		return nil
+	}
+	margin := 2 * s.guard.Reserve() // for what the log and the state write meanwhile
+	if s.guard.Spare() < bytes+margin {
+		_ = s.dropOlder() // CheckRoom says whether that matters
+	}
+	return s.guard.CheckRoom(bytes)
+}
+
+// roomStep is how many bytes of a snapshot are written between two looks at the free space.
+const roomStep = 1 << 20
+
+// Write adds to a snapshot, which this node takes or its leader sends. It fails before it would fill the disk.
+func (s *snapshotSink) Write(p []byte) (int, error) {
+	s.unchecked += int64(len(p))
+	if s.unchecked >= roomStep {
+		if err := s.store.makeRoom(s.unchecked); err != nil {
+			return 0, err
+		}
+		s.unchecked = 0
+	}
+	return s.SnapshotSink.Write(p)
+}
+
+var errSnapshotNeeded = errors.New("the state has not reached the newest snapshot")
+
+// EmptyNewestSnapshot frees the content of the newest snapshot, after it has verified the state. The header stays,
+// because it says where the log begins and who the members are. To a start after a kill, that is a damaged snapshot,
+// which it does not need while the state is intact.
+func (d *Directory) EmptyNewestSnapshot(ctx context.Context) error {
+	s := d.snapshots()
+	all, err := s.List()
+	if err != nil || len(all) == 0 {
+		return err
+	}
+	newest := all[0]
+	if d.Log.hasCommand(d.State.Index()+1, newest.Index) { // the leader has just sent it
+		return errSnapshotNeeded
+	}
+	if err := errors.Join(d.State.Verify(ctx), d.State.Displaced()); err != nil {
+		return err
+	}
+	return os.Truncate(s.contentPath(newest), int64(len(newHeader(s.logID, newest).encode())))
+}
+
+// ResentEntries is how many entries a leader may send a second time. A follower must still have the one before.
+const ResentEntries = 32
+
+// freeSpace removes what a start can do without, if the disk has no room for another snapshot: the copies that a
+// killed process was writing, the older snapshot, and the log up to the newest. It leaves damage to the later steps.
+func (r *recovery) freeSpace() {
+	snapshots := disk.UsageBelow(filepath.Join(r.cfg.Dir, snapshotDir))
+	spare := r.guard.Spare()
+	filledByOthers := spare+r.guard.Loan()+disk.UsageBelow(r.cfg.Dir) < 0
+	if spare >= snapshots/snapshotsKept || filledByOthers {
+		return
+	}
+	_ = os.Remove((&logDraft{dir: r.cfg.Dir}).path())
+	if err := errors.Join(store.RemoveUnusedCopies(r.cfg.Dir), r.keepOnlyNewestSnapshot()); err != nil {
+		r.log.Warn("chronos: cannot free disk space; retrying", "path", r.cfg.Dir, "error", err)
+	}
+}
+
+// keepOnlyNewestSnapshot removes the older snapshot and its part of the log, if the newest one and the log after it
+// are intact.
+func (r *recovery) keepOnlyNewestSnapshot() (err error) {
+	look := newRecovery(r.cfg) // r inspects the files as they are afterwards
+	defer func() { err = errors.Join(err, look.closeLog()) }()
+	if _, err := openSnapshots(r.cfg.Dir, r.log, r.cfg.RaftLogger); err != nil { // removes the unfinished ones
+		return err
+	}
+	for _, step := range []func() error{look.openAndIdentifyLog, look.readSnapshots, look.noteLogContents} {
+		if err := step(); err != nil {
+			return err
+		}
+	}
+	e := &look.evidence
+	newest := e.newestSnapshotIndex()
+	if e.noUsableLog || newest == 0 || !e.logHasEverythingAfter(newest) {
+		return nil
+	}
+	upTo := max(min(newest, e.log.last), ResentEntries+1) - ResentEntries - 1
+	if len(e.snapshots) == 1 && upTo < e.log.first {
+		return nil
+	}
+	if err := e.snapshots[0].verify(); err != nil {
+		return err
+	}
+	if err := look.snaps.dropOlder(); err != nil {
+		return err
+	}
+	// Nothing writes through a memory map yet, so the copy may use all that is free.
+	w := &logRewrite{
+		log: look.logs, draft: &logDraft{dir: r.cfg.Dir}, copied: max(upTo+1, e.log.intactFrom) - 1,
+		mayWrite: func() error { return nil },
+		replace:  func(_ string, rename func() error) error { return rename() },
+	}
+	defer os.Remove(w.draft.path())
+	return w.run(context.Background())
+}
