@@ -506,7 +506,7 @@ func (s *Scheduler) beginCall(ctx context.Context, checks ...error) (*commit.Cal
 	c.Note = note
 	c.Scope = bridge.ScopeOf(ctx)
 	c.Source = raftfsm.FromCaller
-	if ctx.Value(handlerCallKey{}) != nil {
+	if h, ok := ctx.Value(handlerCallKey{}).(*handlerCall); ok && Origin(h.attempt.Origin) != OriginSchedule {
 		c.Source = raftfsm.FromHandler
 	}
 	return c, nil

@@ -47,6 +47,7 @@ var (
 	// ErrDiskFull means that there is not enough free space to write safely, or that file
 	// descriptors or inodes have run out; the text says which. Nothing was changed, unless
 	// ErrUncertain comes with it. Service resumes by itself when there are enough again.
+	// New items and jobs get it long before other writes do; see WarningNoRoom.
 	ErrDiskFull = errs.ErrDiskFull
 	// ErrLocked means that another process has the directory open, or writes to the store of Backups.Restore.
 	ErrLocked = errs.ErrLocked

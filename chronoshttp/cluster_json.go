@@ -41,7 +41,7 @@ type clusterJSON struct {
 	Records       uint64            `json:"records" doc:"in the state"`
 	DiskFree      uint64            `json:"disk_free,omitempty" doc:"bytes left on the volume; absent in memory"`
 	DiskTotal     uint64            `json:"disk_total,omitempty" doc:"of so many"`
-	DiskFull      bool              `json:"disk_full" doc:"writes are refused until there is room"`
+	DiskFull      bool              `json:"disk_full" doc:"new work is refused until there is room; all writes are if the node is not ready"`
 	Recovered     string            `json:"recovered,omitempty" doc:"what had to be repaired at the start"`
 	Backup        *backupJSON       `json:"backup,omitempty" doc:"the automatic backups; absent if the scheduler writes none"`
 	Restored      *restoredJSON     `json:"restored,omitempty" doc:"the newest restore that has led to this state; absent if there was none"`
@@ -49,7 +49,7 @@ type clusterJSON struct {
 }
 
 type warningJSON struct {
-	Kind    string   `json:"kind" doc:"other_cluster, unreachable, no_spare_voter or not_purged; later releases may add kinds"`
+	Kind    string   `json:"kind" doc:"other_cluster, unreachable, no_spare_voter, no_room or not_purged; later releases may add kinds"`
 	Nodes   []string `json:"nodes,omitempty" doc:"the nodes that the warning is about"`
 	Problem string   `json:"problem" doc:"what is wrong, for people"`
 	Advice  string   `json:"advice" doc:"what to do"`

@@ -77,7 +77,7 @@ type Config struct {
 	SnapshotInterval time.Duration
 	// SnapshotBytes is how many bytes of new log entries make a snapshot due at once. The limit grows by
 	// SnapshotBytes with each million records of the state, up to eight times the value. raft.db grows with the
-	// entries between snapshots and never shrinks. Default: two thirds of the last snapshot, at least 64 MiB, and
+	// entries between snapshots. Default: two thirds of the last snapshot, at least 64 MiB, and
 	// below feature level 6 at most 512 MiB.
 	SnapshotBytes int64
 

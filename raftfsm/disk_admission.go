@@ -22,7 +22,8 @@ type Source uint8
 const (
 	// FromProgram is Chronos itself, or the jobs in the program's code. A start must not depend on free room.
 	FromProgram Source = iota
-	// FromHandler is an attempt. What it adds continues work that has been accepted.
+	// FromHandler is an attempt. What it adds continues work that has been accepted. The items and jobs that
+	// a schedule adds are new work, and come FromCaller.
 	FromHandler
 	// FromCaller is any other call.
 	FromCaller
@@ -53,11 +54,15 @@ func (n *Node) ProposeFrom(ctx context.Context, from Source, cmds []*Command) ([
 func (n *Node) checkRoomFor(from Source, cmds []*Command, underWay int64) error {
 	r := *n.space.reading.Load()
 	r.state.Bytes, _ = n.st.LiveBytes()
+	if from == FromHandler && r.pressure < space.NoGrowth && r.state.TakesFromHandler(underWay, r.room) {
+		return nil
+	}
 	if r.pressure == space.None && r.room > 0 && !r.state.Takes(underWay, r.room) {
 		r.pressure = space.NoNewWork
 		r.state.Bytes += underWay
+		signal(n.space.measure) // the last reading may be from before the newest entries were applied
 	}
-	if r.pressure == space.None || (from == FromHandler && r.pressure < space.NoGrowth) {
+	if r.pressure == space.None {
 		return nil
 	}
 	return n.st.View(func(state *store.Reader) error {
@@ -73,6 +78,9 @@ func (n *Node) checkRoomFor(from Source, cmds []*Command, underWay int64) error 
 		return nil
 	})
 }
+
+// smallOutput is the size of an output that is never refused: each execution has room for more than that.
+const smallOutput = 512
 
 // isRefused reports whether a command is refused under a pressure above space.None.
 func isRefused(state *store.Reader, c *Command, pressure space.Pressure) (bool, error) {
@@ -94,6 +102,12 @@ func isRefused(state *store.Reader, c *Command, pressure space.Pressure) (bool, 
 			return true, err
 		}
 		return pressure == space.NoGrowth && onlyAddsVersion(job.Definition, b.Put.Definition), nil
+	case *Command_Finish:
+		if pressure < space.NoGrowth || len(b.Finish.Output) <= smallOutput {
+			return false, nil
+		}
+		freed, err := state.Payload(b.Finish.Job, b.Finish.Execution)
+		return len(b.Finish.Output) > len(freed.GetData()), err
 	}
 	return pressure == space.NoGrowth && carriesData(c), nil
 }
@@ -117,7 +131,7 @@ func carriesData(c *Command) bool {
 
 // admitResults returns commands with the results among them as the state has room for them. Failures lose their
 // details, because a backlog that could not fail would never get to succeed. The output of a success is never cut:
-// it is refused, and the agent proposes it again.
+// if it is refused, the agent proposes it again.
 func (n *Node) admitResults(cmds []*Command) ([]*Command, error) {
 	pressure := n.space.reading.Load().pressure
 	if pressure < space.ShortFailures {
@@ -195,7 +209,7 @@ func (r *spaceReading) warning() *Warning {
 	effect := [...]string{
 		space.NoNewWork:     "new work is refused",
 		space.ShortFailures: "new work is refused, and errors are cut short",
-		space.NoGrowth:      "new work, checkpoints and outputs are refused, errors are cut short, and schedules wait",
+		space.NoGrowth:      "new work, checkpoints and large outputs are refused, errors are cut short, and schedules wait",
 	}[r.pressure]
 	return &Warning{
 		Kind: NoRoom, Nodes: []string{r.roomNode},

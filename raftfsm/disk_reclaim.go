@@ -128,7 +128,7 @@ func (n *Node) takeStep(ctx context.Context, step space.Step) error {
 
 // shrinkFiles writes bloated files anew. There is room, so it leaves two snapshots.
 func (n *Node) shrinkFiles(ctx context.Context) error {
-	if n.dir.Measure().HasGarbage() {
+	if n.dir.Measure().IsMostlyGarbage() {
 		if err := n.rewriteState(ctx); err != nil {
 			return err
 		}

@@ -130,7 +130,8 @@ func (n *Node) measureSpace() time.Duration {
 			signal(d.reclaim)
 		}
 	}
-	n.addPressure(r, d.reading.Load().pressure)
+	last := d.reading.Load()
+	n.addPressure(r, last.pressure)
 	if !known && r.pressure > space.None { // the files, which have stood in for the records, may be mostly garbage
 		r.pressure = space.None
 		r.counting = true
@@ -144,7 +145,7 @@ func (n *Node) measureSpace() time.Duration {
 	switch {
 	case r.mustWait, r.counting:
 		return measureWaitingEvery
-	case r.isTight, !d.roomFell.IsZero(), r.room > 0 && r.state.Bytes > r.state.Limit(r.room)/2:
+	case r.pressure > space.None, !d.roomFell.IsZero(), r.isTight && r.state != last.state:
 		return measureTightEvery
 	}
 	return measureEvery

@@ -28,7 +28,7 @@ export function ofCluster(st) {
   return [
     st.error && bad([name(st.node), ' has stopped.'], st.error),
     st.clustered && (st.stale || !st.leader) && bad([name(st.node), ' has no leader. Without one, nothing starts.']),
-    st.disk_full && bad(['The disk of ', name(st.node), ' is full, and writes are refused.']),
+    st.disk_full && !st.ready && bad(['The disk of ', name(st.node), ' is full, and writes are refused.']),
     members.map((m) => [
       m.expired ? bad(['The node ', name(m.node), ' does not answer.']) : m.held && warn(['The node ', name(m.node), ' misses heartbeats, and gets no work.']),
       m.differs && bad(['The state of ', name(m.node), ' has diverged.'])]),

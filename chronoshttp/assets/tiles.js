@@ -7,7 +7,7 @@ export function tile(name, value, more, kind) {
   return h('div', { class: `tile ${kind || ''}` }, h('div', { class: 'name' }, name), h('div', { class: 'value' }, value), more && h('div', { class: 'faint' }, more));
 }
 
-const warningNames = { other_cluster: 'two clusters', unreachable: 'blocked port', no_spare_voter: 'no spare voter', not_purged: 'erased data is left' };
+const warningNames = { other_cluster: 'two clusters', unreachable: 'blocked port', no_spare_voter: 'no spare voter', no_room: 'no room', not_purged: 'erased data is left' };
 
 export function statusTiles(st) {
   const active = st.clustered ? st.members.reduce((n, m) => n + m.attempts, 0) : st.attempts;
@@ -22,7 +22,7 @@ export function statusTiles(st) {
     tile('Leader', st.clustered ? st.leader || 'none' : st.node, st.clustered ? `term ${st.term}` : 'a single process', st.clustered && !st.leader ? 'bad' : ''),
     ...(st.warnings || []).map((w) => tile('Cluster', warningNames[w.kind], h('a', { href: '#/cluster' }, 'what to do'), 'bad')),
     st.error && tile('Stopped', 'yes', st.error, 'bad'),
-    st.disk_full && tile('Disk', 'full', 'writes are refused', 'bad'),
+    st.disk_full && tile('Disk', 'full', st.ready ? 'new work is refused' : 'writes are refused', 'bad'),
     st.backup && tile('Newest backup', st.backup.newest ? when(st.backup.newest, false) : 'none', st.backup.taken ? 'another scheduler has taken the store; see the log' : st.backup.failing ? 'backups fail; see the log' : st.backup.overdue ? 'newer changes have none' : null,
       st.backup.overdue || st.backup.taken ? 'bad' : st.backup.failing ? 'warn' : ''),
     st.overdue > 0 && tile('Overdue', plural(st.overdue, 'job'), 'no success in time', 'bad'),

@@ -235,7 +235,7 @@ func (e *explanation) aboutScheduler(s status) {
 	case !s.runsJobs():
 		e.addBlocker("not-running", "look for the error that Run returned", "The program is up, but runs no jobs: it has not called Run, or Run has ended.")
 	}
-	if s.DiskFull {
+	if s.DiskFull && !s.Ready { // a ready node refuses only new work, and has a warning about that
 		e.addBlocker("disk-full", "free space; jobs continue by themselves", "The disk of node %s is full, so it records no runs.", s.Node)
 	}
 	if why := s.Trouble[e.job.ID]; why != "" { // it cannot be scheduled, or is retiring and cannot finish

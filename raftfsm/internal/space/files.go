@@ -50,20 +50,22 @@ func (f Files) MustWait() bool { return f.headroom() < f.Room()/16 && f.Next() !
 // copySize includes what is written elsewhere during the copy.
 func (f Files) copySize() int64 { return f.Live + min(f.Room()/32, f.Live) }
 
-// hasLongLog reports whether ShortenLog is worth a copy of the state.
+// hasLongLog reports whether ShortenLog is worth a copy of the state. It is even if the state has grown as much as
+// the log: a snapshot can make way for the next, and the log cannot.
 func (f Files) hasLongLog() bool {
-	return f.Log+f.Newest-f.Live > max(f.Room()/16, negligible)
+	return f.Log+max(f.Newest-f.Live, 0) > max(f.Room()/16, negligible)
 }
 
-// HasGarbage reports whether RewriteState is worth a copy of the state.
-func (f Files) HasGarbage() bool {
-	return f.State-f.Live > max(f.Live/6, min(f.Room()/24, bloatMin/2), negligible)
+// hasGarbage reports whether RewriteState is worth a copy of the state.
+func (f Files) hasGarbage() bool {
+	return f.State-f.Live > max(f.Live/6, f.Room()/24, negligible)
 }
 
 // Next returns the next step that frees space on a tight disk.
 func (f Files) Next() Step {
 	available := f.Spare + f.Copies + f.Loan
 	fits := available >= f.copySize()
+	withoutNewest := available + f.Newest - f.copySize() // what a copy would leave then
 	switch {
 	case !f.IsTight() && !f.Emptied, f.Room()+f.Loan <= 0: // in the second case, other programs have filled the disk
 		return Rest
@@ -71,15 +73,18 @@ func (f Files) Next() Step {
 		return DropOlder
 	case fits && f.hasLongLog() && !f.Emptied:
 		return ShortenLog
-	case fits && f.HasGarbage():
+	case fits && f.hasGarbage():
 		return RewriteState
 	case fits && f.Emptied:
 		return ShortenLog
-	case !fits && f.Spare < f.Room()/8 && available+f.Newest >= f.copySize() && (f.hasLongLog() || f.HasGarbage()):
+	case !fits && withoutNewest >= 0 && min(f.Spare, withoutNewest-f.Loan) < f.Room()/8 && (f.hasLongLog() || f.hasGarbage()):
 		return EmptyNewest
 	}
 	return Rest
 }
+
+// IsMostlyGarbage reports whether RewriteState would halve the files of the state.
+func (f Files) IsMostlyGarbage() bool { return f.State > 2*f.Live+negligible }
 
 const bloatMin = 32 << 20
 

@@ -24,7 +24,7 @@ const (
 	NoNewWork
 	// ShortFailures records only the beginning of an error, so that the rest of the backlog can fail, too.
 	ShortFailures
-	// NoGrowth stops schedules, and refuses what handlers add: items, checkpoints and outputs.
+	// NoGrowth stops schedules, and refuses edits, checkpoints and large outputs.
 	NoGrowth
 )
 
@@ -66,6 +66,12 @@ func (s State) Pressure(room int64, before Pressure) Pressure {
 // little, or the state would never reach it.
 func (s State) Takes(bytes, room int64) bool {
 	return s.Bytes+bytes <= s.Limit(room)+max(room/64, negligible)
+}
+
+// TakesFromHandler is Takes for the items and jobs that a handler adds. They stop well before NoGrowth, at which
+// they could not run.
+func (s State) TakesFromHandler(bytes, room int64) bool {
+	return s.Bytes+bytes <= min(room/3, room/2-s.Unfinished*shortHistory)
 }
 
 // IsAmple reports whether a disk has so many spare bytes that nothing is restricted, whatever the files take.

@@ -108,13 +108,15 @@ const roomStep = 1 << 20
 
 // Write adds to a snapshot, which this node takes or its leader sends. It fails before it would fill the disk.
 func (s *snapshotSink) Write(p []byte) (int, error) {
-	s.unchecked += int64(len(p))
-	if s.unchecked >= roomStep {
-		if err := s.store.makeRoom(s.unchecked); err != nil {
+	size := int64(len(p))
+	if size > s.allowed {
+		s.allowed = max(size, roomStep)
+		if err := s.store.makeRoom(s.allowed); err != nil {
+			s.allowed = 0
 			return 0, err
 		}
-		s.unchecked = 0
 	}
+	s.allowed -= size
 	return s.SnapshotSink.Write(p)
 }
 

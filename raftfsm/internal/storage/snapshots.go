@@ -171,8 +171,8 @@ func (s *snapshotStore) create(index, term uint64, c raft.Configuration) (raft.S
 
 type snapshotSink struct {
 	raft.SnapshotSink
-	store     *snapshotStore
-	unchecked int64 // bytes since the last look at the free space
+	store   *snapshotStore
+	allowed int64 // bytes until the next look at the free space
 }
 
 // Close completes a snapshot (raft.SnapshotSink), and removes old ones. Raft syncs the files and

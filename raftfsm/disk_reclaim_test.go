@@ -1,0 +1,122 @@
+package raftfsm
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/chronos-go/chronos/internal/disk"
+	"github.com/chronos-go/chronos/store"
+)
+
+const stateBytes = 2_000_000
+
+// withTwoSnapshots opens a node on a simulated volume, of which only the log and the snapshots take space. leave
+// resizes the volume, so that so many bytes are free above the floor.
+func withTwoSnapshots(t *testing.T, test func(t *testing.T, n *Node, leave func(spare int64))) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const floor = 64 << 20
+		cfg := simulatedConfig(t)
+		used := func() int64 {
+			return disk.Usage(filepath.Join(cfg.Dir, "raft.db")) + disk.Usage(filepath.Join(cfg.Dir, "snapshots"))
+		}
+		var size atomic.Int64
+		size.Store(1 << 40)
+		cfg.Guard = store.GuardOptions{Reserve: -1, Floor: floor, Free: func(string) (uint64, uint64, error) {
+			return uint64(size.Load() - used()), uint64(size.Load()), nil
+		}}
+		n := mustOpen(t, cfg)
+		defer n.Close()
+		growState(t, n, stateBytes)
+		for range 2 {
+			growLog(t, n, 40, 0)
+			if err := n.Snapshot(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		synctest.Wait()
+		test(t, n, func(spare int64) { size.Store(used() + floor + spare) })
+	})
+}
+
+// wantRebuildable closes a node, and checks that its snapshot and its log lead to its state.
+func wantRebuildable(t *testing.T, n *Node) {
+	t.Helper()
+	want := n.st.Applied().GetDigest()
+	if err := errors.Join(n.Close(), os.RemoveAll(filepath.Join(n.cfg.Dir, "state"))); err != nil {
+		t.Fatal(err)
+	}
+	n = mustOpen(t, n.cfg)
+	defer n.Close()
+	if n.st.Applied().GetDigest() != want {
+		t.Error("the rebuilt state differs")
+	}
+}
+
+func TestSnapshotStopsAtTheFloor(t *testing.T) {
+	withTwoSnapshots(t, func(t *testing.T, n *Node, leave func(int64)) {
+		leave(0)
+		sink, err := n.snaps.Create(1, 1000, 9, raft.Configuration{}, 1, n.trans) // as for one from a leader
+		written := 0
+		for ; err == nil && written < 10*stateBytes; written += 1 << 16 {
+			_, err = sink.Write(make([]byte, 1<<16))
+		}
+		if spare := n.guard.Spare(); spare < 0 || written < stateBytes/2 {
+			t.Errorf("%d bytes are spare after %d: %v", spare, written, err)
+		}
+		_ = sink.Cancel()
+	})
+}
+
+func TestStartFreesAFullDisk(t *testing.T) {
+	withTwoSnapshots(t, func(t *testing.T, n *Node, leave func(int64)) {
+		if err := n.Close(); err != nil {
+			t.Fatal(err)
+		}
+		leave(-stateBytes * 3 / 2) // the older snapshot alone is not enough
+		wantRebuildable(t, mustOpen(t, n.cfg))
+	})
+}
+
+func TestFullStartKeepsTheOnlyIntactSnapshot(t *testing.T) {
+	withTwoSnapshots(t, func(t *testing.T, n *Node, leave func(int64)) {
+		if err := errors.Join(n.dir.EmptyNewestSnapshot(t.Context()), n.Close()); err != nil {
+			t.Fatal(err)
+		}
+		leave(-1)
+		if _, err := OpenNode(n.cfg); !errors.Is(err, store.ErrDiskFull) {
+			t.Fatal(err)
+		}
+		leave(1 << 40)
+		wantRebuildable(t, n)
+	})
+}
+
+func TestLastSnapshotMakesWayForTheNext(t *testing.T) {
+	withTwoSnapshots(t, func(t *testing.T, n *Node, leave func(int64)) {
+		leave(-stateBytes + stateBytes/8)
+		time.Sleep(measureEvery + time.Second)
+		if spare := n.guard.Spare(); spare < stateBytes {
+			t.Errorf("%+v", n.dir.Measure())
+		}
+		wantRebuildable(t, n)
+	})
+}
+
+func TestStartReplacesAnEmptiedSnapshot(t *testing.T) {
+	withTwoSnapshots(t, func(t *testing.T, n *Node, _ func(int64)) {
+		if err := errors.Join(n.shortenLog(t.Context()), n.dir.EmptyNewestSnapshot(t.Context()), n.Close()); err != nil {
+			t.Fatal(err)
+		}
+		n = mustOpen(t, n.cfg)
+		time.Sleep(3 * bloatCheckEvery)
+		wantRebuildable(t, n)
+	})
+}

@@ -1,0 +1,241 @@
+package operation
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/disk"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+const (
+	smallRoom = 12 << 20
+	itemBytes = 100_000
+)
+
+// dataBytes returns what the files of a directory take, without the logs of memtables, which a small room lacks.
+func dataBytes(dir string) int64 {
+	bytes := disk.Usage(dir)
+	memtables, _ := filepath.Glob(filepath.Join(dir, "state", "*", "*.mem"))
+	for _, path := range memtables {
+		bytes -= disk.Usage(path)
+	}
+	return bytes
+}
+
+// smallDisks gives each node a simulated volume of its own, with so much room above the floor.
+func smallDisks(t *testing.T, room func(node string) int64) {
+	const floor = 64 << 20
+	rig.AdjustRaft(t, func(c *raftfsm.Config) {
+		node := c.ID
+		c.Guard = store.GuardOptions{Reserve: -1, Floor: floor, Free: func(dir string) (free, total uint64, err error) {
+			size := floor + room(node)
+			return uint64(size - dataBytes(dir)), uint64(size), nil
+		}}
+	})
+}
+
+func largeItem() chronos.TriggerRequest {
+	payload := make([]byte, itemBytes)
+	_, _ = rand.Read(payload)
+	return chronos.TriggerRequest{Payload: payload}
+}
+
+// fillWithItems triggers "job" until that is refused for the size of the state, and returns the accepted bytes.
+func fillWithItems(ctx context.Context, t *testing.T, s *chronos.Scheduler) (bytes int) {
+	t.Helper()
+	for ; bytes < smallRoom; bytes += itemBytes {
+		req := largeItem()
+		req.Key = rand.Text()
+		if _, err := s.Trigger(ctx, "job", req); err != nil {
+			if !errors.Is(err, chronos.ErrDiskFull) || errors.Is(err, chronos.ErrUncertain) || !strings.Contains(err.Error(), "new work") {
+				t.Errorf("after %d bytes: %v", bytes, err)
+			}
+			return bytes
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
+	t.Error("nothing is refused")
+	return bytes
+}
+
+func errorOf[T any](_ T, err error) error { return err }
+
+// onSmallDisk runs a test with the paused job "job" in a small room.
+func onSmallDisk(t *testing.T, test func(r *rig.Node, room *atomic.Int64)) {
+	t.Parallel()
+	room := new(atomic.Int64)
+	room.Store(smallRoom)
+	smallDisks(t, func(string) int64 { return room.Load() })
+	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{Parallel: 4})
+		r.Must(r.Pause(r.Ctx, "job", ""))
+		test(r, room)
+	})
+}
+
+func TestBacklogLeavesRoomForAllButNewWork(t *testing.T) {
+	onSmallDisk(t, func(r *rig.Node, _ *atomic.Int64) {
+		r.MustPut(chronos.Job{ID: "alarm", RunOnFullDisk: true})
+		r.MustTrigger("job", chronos.TriggerRequest{Key: "first", Group: "ada"})
+		if bytes := fillWithItems(r.Ctx, r.T, r.Scheduler); bytes < smallRoom/5 || bytes > smallRoom*3/10 {
+			r.T.Fatalf("%d bytes were accepted", bytes)
+		}
+		r.StopFor(time.Second)
+		rig.WantError(r.T, errorOf(r.Trigger(r.Ctx, "job", largeItem())), chronos.ErrDiskFull)
+		rig.WantError(r.T, errorOf(r.Put(r.Ctx, chronos.Job{ID: "new", Handler: "h"})), chronos.ErrDiskFull)
+		if s := r.Status(); !s.DiskFull || !s.Ready || len(s.Warnings) != 1 || s.Warnings[0].Kind != chronos.WarningNoRoom {
+			r.T.Errorf("full: %v, ready: %v, %v", s.DiskFull, s.Ready, s.Warnings)
+		}
+		var ticks atomic.Int64
+		r.Func("new-in-the-code", chronos.Every(time.Second), func(context.Context) error { ticks.Add(1); return nil })
+		r.MustHandle(rig.Succeed)
+		r.Start()
+		r.MustTrigger("job", chronos.TriggerRequest{Key: "first", Group: "ada"})
+		r.MustTrigger("alarm", chronos.TriggerRequest{})
+		r.MustPut(chronos.Job{Parallel: 8})
+		r.Must(r.Backup(r.Ctx, io.Discard))
+		r.Must(errorOf(r.Erase(r.Ctx, "ada")))
+		r.Must(errorOf(r.CancelAll(r.Ctx, chronos.Query{Job: "job"})))
+		r.Must(r.Delete(r.Ctx, "alarm"))
+		time.Sleep(3 * time.Second)
+		if ticks.Load() == 0 {
+			r.T.Error("a schedule does not run")
+		}
+		r.Must(r.Resume(r.Ctx, "job"))
+		r.Must(errorOf(r.RedriveAll(r.Ctx, chronos.Query{Job: "job", Status: []chronos.Status{chronos.StatusCanceled}})))
+		time.Sleep(3 * time.Second)
+		if s := r.Status(); s.DiskFull || len(s.Warnings) > 0 {
+			r.T.Errorf("after the backlog: %v", s.Warnings)
+		}
+		r.Must(r.Pause(r.Ctx, "job", ""))
+		if bytes := fillWithItems(r.Ctx, r.T, r.Scheduler); bytes < smallRoom/5 {
+			r.T.Errorf("%d bytes were accepted the second time", bytes)
+		}
+	})
+}
+
+func TestOneCallCannotPassTheRoom(t *testing.T) {
+	onSmallDisk(t, func(r *rig.Node, _ *atomic.Int64) {
+		var items []chronos.TriggerRequest
+		for range smallRoom / 2 / itemBytes {
+			items = append(items, largeItem())
+		}
+		stored, err := r.TriggerAll(r.Ctx, "job", items)
+		if !errors.Is(err, chronos.ErrDiskFull) || len(stored)*itemBytes > smallRoom/3 {
+			r.T.Errorf("%d items are stored; %v", len(stored), err)
+		}
+	})
+}
+
+// An item's handler may go on where callers are refused, but not until nothing else works. A schedule brings new work.
+func TestHandlersAddWorkOnASmallDisk(t *testing.T) {
+	onSmallDisk(t, func(r *rig.Node, _ *atomic.Int64) {
+		added := make(chan int, 1)
+		r.MustHandleAs("fan-out", func(ctx context.Context, _ chronos.Execution) error {
+			added <- fillWithItems(ctx, r.T, r.Scheduler)
+			return chronos.Checkpoint(ctx, []byte("done"))
+		})
+		r.MustPut(chronos.Job{ID: "fan-out", Handler: "fan-out", Schedule: chronos.At(time.Now().Add(5 * time.Second))})
+		item := r.MustTrigger("fan-out", chronos.TriggerRequest{At: time.Now().Add(7 * time.Second)})
+		fillWithItems(r.Ctx, r.T, r.Scheduler)
+		r.Start()
+		if bySchedule, byItem := <-added, <-added; bySchedule != 0 || byItem == 0 {
+			r.T.Errorf("the schedule has added %d bytes, and the item %d", bySchedule, byItem)
+		}
+		if x, err := r.Wait(r.Ctx, item.ID); err != nil || x.Status != chronos.StatusSucceeded {
+			r.T.Errorf("%s: %s; %v", x.Status, x.Error, err)
+		}
+	})
+}
+
+func TestStateBeyondItsRoomCanOnlyShrink(t *testing.T) {
+	onSmallDisk(t, func(r *rig.Node, room *atomic.Int64) {
+		var mended atomic.Bool
+		r.MustHandle(func(ctx context.Context, _ chronos.Execution) error {
+			if !mended.Load() {
+				return errors.New(strings.Repeat("€", 1000))
+			}
+			chronos.SetOutput(ctx, make([]byte, 1000))
+			return nil
+		})
+		r.MustPut(chronos.Job{ID: "ticks", Schedule: chronos.Every(time.Second)})
+		first := r.MustTrigger("job", largeItem())
+		room.Store(int64(fillWithItems(r.Ctx, r.T, r.Scheduler)) * 5 / 2)
+		time.Sleep(10 * time.Second)
+		r.Start()
+		r.Must(r.Resume(r.Ctx, "job"))
+		time.Sleep(3 * time.Second)
+		if x := r.MustExecution(first.ID); x.Error != strings.Repeat("€", 13)+" [cut: disk full]" || r.CountRecords("ticks") > 0 {
+			r.T.Errorf("%d records of the schedule; error: %.80s", r.CountRecords("ticks"), x.Error)
+		}
+		mended.Store(true)
+		r.Must(errorOf(r.RedriveAll(r.Ctx, chronos.Query{Job: "job"})))
+		time.Sleep(15 * time.Second)
+		if s := r.Status(); s.DiskFull || r.CountRecords("ticks") == 0 {
+			r.T.Errorf("%d records of the schedule; %v", r.CountRecords("ticks"), s.Warnings)
+		}
+	})
+}
+
+func TestSmallestVolumeLimitsTheCluster(t *testing.T) {
+	t.Parallel()
+	var small atomic.Value
+	smallDisks(t, func(node string) int64 {
+		if small.Load() == node {
+			return smallRoom
+		}
+		return 1 << 40
+	})
+	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+		follower := c.Follower()
+		c.Close(follower)
+		small.Store(follower)
+		c.Open(follower)
+		c.MustPut(chronos.Job{ID: "job", Handler: "absent", Parallel: 4})
+		time.Sleep(2 * time.Second)
+		fillWithItems(t.Context(), t, c.LeaderNode())
+		time.Sleep(2 * time.Second)
+		for name, s := range c.Nodes {
+			if _, err := s.Trigger(t.Context(), "job", largeItem()); !strings.Contains(fmt.Sprint(err), "node "+follower) {
+				t.Errorf("on %s: %v", name, err)
+			}
+		}
+		if err := c.Nodes[follower].Delete(t.Context(), "job"); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * time.Second)
+		c.MustPut(chronos.Job{ID: "new", Handler: "absent"})
+	})
+}
+
+func TestFilesShrinkWithTheState(t *testing.T) {
+	t.Parallel()
+	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{ID: "stays"})
+		r.MustPut(chronos.Job{Parallel: 4})
+		empty := dataBytes(r.Opts.Dir)
+		for range 350 {
+			r.MustTrigger("job", largeItem())
+		}
+		r.Must(r.Delete(r.Ctx, "job"))
+		time.Sleep(3 * time.Minute)
+		if left := dataBytes(r.Opts.Dir) - empty; left > 4<<20 {
+			r.T.Errorf("%d MiB are left", left>>20)
+		}
+		crashed := r.Crash()
+		crashed.MustGet("stays")
+		crashed.Stop()
+	})
+}
