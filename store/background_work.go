@@ -1,7 +1,6 @@
 package store
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -194,55 +193,29 @@ func (s *Store) adjustBackground(g *generation, full bool) error {
 // while the background work is paused.
 const releaseEvery = time.Minute
 
-// collectEvery is how often the value log is collected. It is empty, because values are small
-// enough to stay in the tables.
-const collectEvery = 5 * time.Minute
-
 // verifyEvery is how often the store reads all records and compares them with the digest. For a
 // million records that takes half a second on one core.
 const verifyEvery = 24 * time.Hour
 
-// startMaintenance starts two tasks in the background: Badger removes old values at intervals, and
+// startMaintenance starts two tasks in the background: the space of deleted values is freed, and
 // once a day the whole state is verified.
 func (s *Store) startMaintenance() {
 	if s.opts.InMemory {
 		return
 	}
+	s.wg.Go(s.runCollector)
 	s.wg.Go(func() {
-		t := time.NewTicker(collectEvery)
-		defer t.Stop()
 		day := time.NewTicker(verifyEvery)
 		defer day.Stop()
 		for {
 			select {
 			case <-s.ctx.Done():
 				return
-			case <-t.C:
-				s.collectValueLog()
 			case <-day.C:
 				s.verifyAndReport()
 			}
 		}
 	})
-}
-
-// collectValueLog lets Badger free the space of values that were deleted.
-func (s *Store) collectValueLog() {
-	g, err := s.pin()
-	if err != nil {
-		return
-	}
-	defer g.leave()
-	for s.ctx.Err() == nil && s.checkSpace(g) == nil {
-		err := g.db.RunValueLogGC(0.5) // rewrites one file, if at least half of it is garbage
-		if err == nil {
-			continue
-		}
-		if !errors.Is(err, badger.ErrNoRewrite) && !errors.Is(err, badger.ErrRejected) {
-			s.log.Warn("chronos: cannot collect the value log; retrying", "path", g.dir, "error", err)
-		}
-		return
-	}
 }
 
 // verifyAndReport verifies the state once, and reports damage. It runs in the background, after a start

@@ -136,6 +136,11 @@ func (f *flushRun) writeCommits(commits []*memory.Layer) error {
 	if err := g.pending.FinishFlush(plan.deferred); err != nil {
 		return s.fail(err)
 	}
+	g.garbage.noteFlushed(plan.toBadger)
+	select {
+	case s.flushed <- struct{}{}:
+	default:
+	}
 	return nil
 }
 
@@ -143,11 +148,14 @@ func (f *flushRun) writeCommits(commits []*memory.Layer) error {
 // one Badger transaction ensures that. Others go to a redo file first, from which a start completes them.
 func (f *flushRun) writePlan(p *flushPlan) error {
 	format := &Format{Version: formatOf(p.merged.Applied), LogId: f.store.LogID()}
+	if err := f.writeValues(p); err != nil {
+		return err
+	}
 	if !p.needsRedo {
 		if err := f.store.prepareWrite(f.gen); err != nil {
 			return err
 		}
-		return f.gen.writeLastPart(p, p.toBadger, p.merged.Size, format)
+		return f.gen.writeLastPart(p, p.toBadger, memory.SizeOf(p.toBadger), format)
 	}
 	if f.gen.onDisk() && !p.redoReady { // a retry after ErrDiskFull may have its file already
 		if err := f.writeRedo(p.merged, format); err != nil {
@@ -156,6 +164,18 @@ func (f *flushRun) writePlan(p *flushPlan) error {
 		p.redoReady = true
 	}
 	return f.writeParts(p, format)
+}
+
+// writeValues writes the large values of a flush to value files, unless an earlier try has done so.
+func (f *flushRun) writeValues(p *flushPlan) error {
+	if !f.store.usesValueFiles(p.merged.Applied) {
+		return nil
+	}
+	withPointers, err := f.store.writeLargeValues(f.gen, p.toBadger)
+	if err == nil {
+		p.toBadger = withPointers
+	}
+	return err
 }
 
 // writeLastPart writes the last or only Badger transaction of a flush, which also stores the position in

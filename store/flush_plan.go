@@ -1,6 +1,9 @@
 package store
 
-import "github.com/chronos-go/chronos/store/internal/memory"
+import (
+	"github.com/chronos-go/chronos/store/internal/memory"
+	"github.com/chronos-go/chronos/store/internal/valuefile"
+)
 
 // Under load, tens of thousands of executions are unfinished at each flush, and the next flush would
 // delete or rewrite all their records. So a large flush defers these records: it writes them to
@@ -26,8 +29,9 @@ type flushPlan struct {
 // may keep short-lived records in memory.
 func (f *flushRun) newPlan(commits []*memory.Layer) *flushPlan {
 	merged := memory.Merge(commits)
-	p := &flushPlan{merged: merged, toBadger: merged.Changes, needsRedo: isLarge(merged) || f.store.opts.Temporary}
-	if f.mayDefer(merged) {
+	large := f.isLarge(merged)
+	p := &flushPlan{merged: merged, toBadger: merged.Changes, needsRedo: large || f.store.opts.Temporary}
+	if f.mayDefer(large) {
 		deferredByLastFlush := f.gen.pending.Deferred()
 		p.deferShortLived(deferredByLastFlush)
 	}
@@ -36,15 +40,25 @@ func (f *flushRun) newPlan(commits []*memory.Layer) *flushPlan {
 
 // mayDefer reports whether a flush may keep records out of Badger, in the hope that the next commits
 // delete them. That needs a redo file, so only a large flush does it, which writes one anyway.
-func (f *flushRun) mayDefer(changes *memory.Layer) bool {
+func (f *flushRun) mayDefer(large bool) bool {
 	if f.urgency == flushAtClose || f.store.timeUntilIdle() <= 0 {
 		return false // no further commits are expected
 	}
-	return isLarge(changes) || f.store.opts.HoldBackAlways // an option for tests
+	return large || f.store.opts.HoldBackAlways // an option for tests
 }
 
 // isLarge reports whether a layer exceeds what one Badger transaction takes.
-func isLarge(l *memory.Layer) bool { return !fitsOneTransaction(len(l.Changes), l.Size) }
+func (f *flushRun) isLarge(l *memory.Layer) bool {
+	size := l.Size
+	if f.store.usesValueFiles(l.Applied) {
+		for _, c := range l.Changes {
+			if hasLargeValue(c) {
+				size -= len(c.Value) - valuefile.PointerSize
+			}
+		}
+	}
+	return !fitsOneTransaction(len(l.Changes), size)
+}
 
 // deferShortLived takes the records that will probably be deleted or rewritten soon out of what the flush
 // writes to Badger. They stay in memory, and a redo file makes them durable.

@@ -77,9 +77,9 @@ func (h *deferring) round(n int) {
 
 func (h *deferring) inBadger(key []byte) bool {
 	h.t.Helper()
-	txn := h.gen.db.NewTransaction(false)
-	defer txn.Discard()
-	value, err := memory.Read(txn, key)
+	tables := h.gen.openTables()
+	defer tables.Close()
+	value, err := tables.Read(key)
 	if err != nil {
 		h.t.Fatal(err)
 	}

@@ -18,8 +18,8 @@ var (
 )
 
 // readMeta reads one of the store's own records, which every state has.
-func readMeta(txn *badger.Txn, key []byte, into Message) error {
-	value, err := memory.Read(txn, key)
+func readMeta(tables *memory.Tables, key []byte, into Message) error {
+	value, err := tables.Read(key)
 	if err != nil {
 		return err
 	}
@@ -30,9 +30,9 @@ func readMeta(txn *badger.Txn, key []byte, into Message) error {
 }
 
 // readApplied reads meta/applied: the position in the log that the data in Badger has reached.
-func readApplied(txn *badger.Txn) (*Applied, error) {
+func readApplied(tables *memory.Tables) (*Applied, error) {
 	a := &Applied{}
-	return a, readMeta(txn, keyApplied, a)
+	return a, readMeta(tables, keyApplied, a)
 }
 
 // addMetaRecords adds the record meta/format to a Badger transaction, and meta/applied unless that is nil.
@@ -71,13 +71,13 @@ func (s *Store) loadMetaRecords() error {
 	if err := s.completeFromRedo(s.gen); err != nil {
 		return err
 	}
-	txn := s.gen.db.NewTransaction(false)
-	defer txn.Discard()
+	tables := s.gen.openTables()
+	defer tables.Close()
 	format := &Format{}
-	if err := readMeta(txn, keyFormat, format); err != nil {
+	if err := readMeta(tables, keyFormat, format); err != nil {
 		return err
 	}
-	applied, err := readApplied(txn)
+	applied, err := readApplied(tables)
 	if err != nil {
 		return err
 	}
@@ -88,10 +88,10 @@ func (s *Store) loadMetaRecords() error {
 
 // checkStoredFormat returns ErrFormat if a newer build wrote the state, before anything is changed.
 func (s *Store) checkStoredFormat() error {
-	txn := s.gen.db.NewTransaction(false)
-	defer txn.Discard()
+	tables := s.gen.openTables()
+	defer tables.Close()
 	format := &Format{}
-	if err := readMeta(txn, keyFormat, format); err != nil {
+	if err := readMeta(tables, keyFormat, format); err != nil {
 		return err
 	}
 	return codec.CheckFormat(format.Version, s.layout.Path)

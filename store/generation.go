@@ -16,6 +16,7 @@ import (
 	"github.com/chronos-go/chronos/store/internal/memory"
 	"github.com/chronos-go/chronos/store/internal/redo"
 	"github.com/chronos-go/chronos/store/internal/statedir"
+	"github.com/chronos-go/chronos/store/internal/valuefile"
 )
 
 // generation is one state in one Badger directory, or in memory. A restore creates the next one.
@@ -26,6 +27,7 @@ type generation struct {
 	realDir string // absolute and without links, as the system lists mapped files
 	db      *badger.DB
 	fix     *badgerfix.Control
+	values  *valuefile.Set // empty in memory
 
 	openFile  disk.OpenFile       // shows whether dir is still in its place
 	logSpace  *logSpace           // nil in memory
@@ -41,6 +43,7 @@ type generation struct {
 	writing            channelLock          // one flush, pause or close at a time
 	lockWaiters        atomic.Int32         // how many callers wait for writing
 	plan               *flushPlan           // of the flush that runs, or that a full disk has interrupted
+	garbage            garbage              // in the value files
 	pausingForFullDisk atomic.Bool          // pauseForFullDisk is at work
 	pausedForFullDisk  atomic.Bool          // currentPause lasts until there is free space
 	currentPause       *badger.StreamWriter // nil while Badger's background work runs
@@ -63,9 +66,10 @@ func openGeneration(name, dir string, o Options, log *slog.Logger) (*generation,
 		return nil, err
 	}
 	g := &generation{
-		name: name, dir: dir, db: db, fix: fix, txCache: newTxCache(), pending: memory.NewPending(db, readApplied),
+		name: name, dir: dir, db: db, fix: fix, values: &valuefile.Set{}, txCache: newTxCache(),
 		writing: newChannelLock(), readersGone: make(chan struct{}), lastWrite: time.Now(),
 	}
+	g.pending = memory.NewPending(g.openTables, readApplied)
 	if o.SmallCache {
 		g.txCache.rotateSize = smallCacheRotateSize
 	}
@@ -81,12 +85,19 @@ func openGeneration(name, dir string, o Options, log *slog.Logger) (*generation,
 	if err == nil {
 		g.redo, err = redo.Open(dir)
 	}
+	if err == nil {
+		g.values, err = valuefile.Open(dir, !o.NoSync)
+	}
 	if err != nil {
+		g.redo.Close()
 		g.watermark.Close()
 		return nil, errors.Join(err, db.Close())
 	}
 	return g, nil
 }
+
+// openTables returns what has been flushed so far. Close it after use.
+func (g *generation) openTables() *memory.Tables { return memory.OpenTables(g.db, g.values) }
 
 // onDisk reports whether this copy of the state has files, or is in memory only.
 func (g *generation) onDisk() bool { return g.dir != "" }
@@ -102,6 +113,7 @@ func (g *generation) close() (err error) {
 	if g.onDisk() {
 		g.watermark.Close()
 		g.redo.Close()
+		g.values.Close()
 	}
 	return g.db.Close()
 }

@@ -3,8 +3,6 @@ package store
 import (
 	"errors"
 
-	"github.com/dgraph-io/badger/v4"
-
 	"github.com/chronos-go/chronos/store/internal/memory"
 	"github.com/chronos-go/chronos/store/internal/redo"
 )
@@ -102,7 +100,7 @@ func firstPart(changes []memory.Change) (part []memory.Change, size int) {
 // completeFromRedo finishes, at a start, a flush that Badger has only in part. In that case a record
 // in Badger, the marker, names the redo file with all changes of the flush. They are written again.
 func (s *Store) completeFromRedo(g *generation) error {
-	marker, currentLogID, err := readMarker(g.db)
+	marker, currentLogID, err := readMarker(g)
 	if err != nil {
 		return err
 	}
@@ -121,18 +119,22 @@ func (s *Store) completeFromRedo(g *generation) error {
 	}
 	s.log.Info("chronos: completing a write that the last stop interrupted", "path", g.dir, "index", unfinished.Applied.Index, "count", len(unfinished.Changes))
 	f := &flushRun{store: s, gen: g, urgency: flushAwaited}
-	return f.writeParts(&flushPlan{merged: unfinished, toBadger: unfinished.Changes}, format)
+	plan := &flushPlan{merged: unfinished, toBadger: unfinished.Changes}
+	if err := f.writeValues(plan); err != nil {
+		return err
+	}
+	return f.writeParts(plan, format)
 }
 
 // readMarker reads two records from Badger: the marker, which names the redo file of an incomplete
 // flush and is nil otherwise, and the ID of the Raft log.
-func readMarker(db *badger.DB) (marker []byte, logID string, err error) {
-	txn := db.NewTransaction(false)
-	defer txn.Discard()
+func readMarker(g *generation) (marker []byte, logID string, err error) {
+	tables := g.openTables()
+	defer tables.Close()
 	format := &Format{}
-	if err := readMeta(txn, keyFormat, format); err != nil {
+	if err := readMeta(tables, keyFormat, format); err != nil {
 		return nil, "", err
 	}
-	marker, err = memory.Read(txn, []byte(redo.MarkerKey))
+	marker, err = tables.Read([]byte(redo.MarkerKey))
 	return marker, format.LogId, err
 }

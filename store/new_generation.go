@@ -6,11 +6,10 @@ import (
 	"errors"
 	"os"
 
-	"github.com/dgraph-io/badger/v4"
-
 	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/store/internal/badgerfile"
 	"github.com/chronos-go/chronos/store/internal/memory"
+	"github.com/chronos-go/chronos/store/internal/valuefile"
 )
 
 // generationDraft is a new generation (a copy of the state) that is filled with records in key order. No start
@@ -19,11 +18,13 @@ type generationDraft struct {
 	s         *Store
 	name, dir string
 	tables    *badgerfile.TableWriter // on disk
+	values    *valuefile.Set          // nil if the tables get all values
 	batch     *batchWriter            // in memory
 	size      int64                   // of its records
 }
 
-func (s *Store) newDraft() (*generationDraft, error) {
+// newDraft returns an empty draft for a state that has at least the feature level of applied.
+func (s *Store) newDraft(applied *Applied) (*generationDraft, error) {
 	if s.opts.InMemory {
 		g, err := s.startGeneration("memory", "", s.opts)
 		if err != nil {
@@ -38,7 +39,13 @@ func (s *Store) newDraft() (*generationDraft, error) {
 	if err != nil {
 		return nil, s.guard.Explain(err)
 	}
-	return &generationDraft{s: s, name: name, dir: dir, tables: badgerfile.NewTableWriter(badgerOptions(dir, s.opts, s.log))}, nil
+	d := &generationDraft{s: s, name: name, dir: dir, tables: badgerfile.NewTableWriter(badgerOptions(dir, s.opts, s.log))}
+	if s.usesValueFiles(applied) {
+		if d.values, err = valuefile.Open(dir, !s.opts.NoSync); err != nil {
+			return nil, errors.Join(s.guard.Explain(err), d.discard())
+		}
+	}
+	return d, nil
 }
 
 // checkRoomForDraft returns an error if a draft must not grow by the next few megabytes.
@@ -53,10 +60,15 @@ func (s *Store) checkRoomForDraft() error {
 }
 
 // add adds a record, whose key must be above all before. After an error, discard the draft.
-func (d *generationDraft) add(key, value []byte) error {
+func (d *generationDraft) add(key, value []byte) (err error) {
 	d.size += sizeOfRecord(key, value)
 	if d.tables == nil {
 		return d.batch.add(key, value)
+	}
+	if d.values != nil && isLargeValue(key, len(value)) {
+		if value, err = appendValue(d.values, value); err != nil {
+			return d.s.guard.Explain(err)
+		}
 	}
 	if err := d.tables.Add(key, value); err != nil {
 		return d.s.guard.Explain(err)
@@ -84,6 +96,12 @@ func (d *generationDraft) completeFiles() error {
 	if err := d.s.failpoint("close"); err != nil {
 		return err
 	}
+	if d.values != nil {
+		defer d.values.Close()
+		if err := d.values.Sync(); err != nil {
+			return err
+		}
+	}
 	if err := d.tables.Finish(); err != nil {
 		return err
 	}
@@ -96,11 +114,13 @@ func (d *generationDraft) completeFiles() error {
 // discard removes the draft. What it cannot remove, the next start does.
 func (d *generationDraft) discard() error {
 	if d.tables == nil {
-		d.batch.discard()
 		d.s.discard(d.batch.gen)
 		return nil
 	}
 	d.tables.Close()
+	if d.values != nil {
+		d.values.Close()
+	}
 	if d.s.filesGone.Load() != nil {
 		return nil
 	}
@@ -140,28 +160,22 @@ const (
 
 // batchWriter writes records to a generation that is not in use yet, in as many Badger transactions as they need.
 type batchWriter struct {
-	s           *Store
-	gen         *generation
-	txn         *badger.Txn // nil between two
-	count, size int
+	s       *Store
+	gen     *generation
+	changes []memory.Change
+	size    int
 }
 
 // add adds a record, or deletes it if value is nil. It keeps neither slice.
 func (w *batchWriter) add(key, value []byte) error {
-	if w.txn == nil {
-		w.txn = w.gen.db.NewTransaction(true)
-	}
 	both := append(bytes.Clone(key), value...)
 	change := memory.Change{Key: both[:len(key):len(key)], Existed: true}
 	if value != nil {
 		change.Value = both[len(key):]
 	}
-	if err := addChanges(w.txn, []memory.Change{change}); err != nil {
-		return err
-	}
-	w.count++
-	w.size = w.size + len(both) + memory.ChangeCost
-	if w.count < restoreRecords && w.size < restoreBytes {
+	w.changes = append(w.changes, change)
+	w.size += change.Size()
+	if len(w.changes) < restoreRecords && w.size < restoreBytes {
 		return nil
 	}
 	return w.flush()
@@ -169,22 +183,28 @@ func (w *batchWriter) add(key, value []byte) error {
 
 // flush commits the records that were added since the last commit.
 func (w *batchWriter) flush() error {
-	if w.txn == nil {
+	changes := w.changes
+	if len(changes) == 0 {
 		return nil
 	}
-	defer w.discard()
-	if err := w.s.writeRestored(w.gen, w.txn.Commit); err != nil {
+	w.changes = nil
+	w.size = 0
+	if err := w.s.checkSpace(w.gen); err != nil {
 		return err
 	}
-	return w.gen.allocateAfterWrite(w.size)
+	return w.gen.writeToBadger(func() error { return w.s.writeOutsideFlush(w.gen, changes) })
 }
 
-// discard drops the records that were added since the last commit.
-func (w *batchWriter) discard() {
-	if w.txn != nil {
-		w.txn.Discard()
-		w.txn = nil
-		w.count = 0
-		w.size = 0
+// writeOutsideFlush writes changes in one Badger transaction, and leaves the position in the log as it is. The
+// caller holds g.writing.
+func (s *Store) writeOutsideFlush(g *generation, changes []memory.Change) (err error) {
+	if err := s.prepareWrite(g); err != nil {
+		return err
 	}
+	if s.usesValueFiles(s.applied.Load()) {
+		if changes, err = s.writeLargeValues(g, changes); err != nil {
+			return err
+		}
+	}
+	return g.writePart(changes, memory.SizeOf(changes))
 }

@@ -239,9 +239,9 @@ func pendingSize(g *generation) int {
 // flushedIndex is up to where Badger's state follows the log.
 func flushedIndex(t *testing.T, s *Store) uint64 {
 	t.Helper()
-	txn := s.gen.db.NewTransaction(false)
-	defer txn.Discard()
-	applied, err := readApplied(txn)
+	tables := s.gen.openTables()
+	defer tables.Close()
+	applied, err := readApplied(tables)
 	if err != nil {
 		t.Fatal(err)
 	}

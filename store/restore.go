@@ -59,7 +59,7 @@ func (s *Store) failpoint(name string) error {
 // buildGeneration writes a snapshot to a new generation (a copy of the state), and checks it. The old one
 // stays in use. After an error it removes what it can; the next start removes the rest.
 func (s *Store) buildGeneration(in *snapshotReader) (*generation, error) {
-	draft, err := s.newDraft()
+	draft, err := s.newDraft(in.applied)
 	if err != nil {
 		return nil, err
 	}

@@ -19,7 +19,7 @@ import (
 // the changes of these commits, which it finds by Badger's version numbers, and switches generations as Restore
 // does.
 
-// errReplaced means that a snapshot or backup has replaced the state during a rewrite.
+// errReplaced means that a snapshot or backup has replaced the state during a rewrite or a collection.
 var errReplaced = errors.New("the state was replaced meanwhile")
 
 // A rewrite copies new changes in passes, until a pass finds at most rewriteFewChanges, or rewritePassesMax
@@ -71,13 +71,13 @@ type rewrite struct {
 	from, to *generation // to is nil before the first copy is complete, and after switchOver has taken it
 	// copied is a read transaction on the old generation, at the version that the copy has reached. While it is
 	// open, Badger's compactions keep all later deletions, so that the next pass finds them.
-	copied *badger.Txn
+	copied *memory.Tables
 	has    tally // the count and digest of the records in the copy
 }
 
 func (w *rewrite) release() {
 	if w.copied != nil {
-		w.copied.Discard()
+		w.copied.Close()
 	}
 	if w.to != nil {
 		w.s.discard(w.to)
@@ -86,11 +86,11 @@ func (w *rewrite) release() {
 
 // copyAll writes the records that Badger has to a new generation.
 func (w *rewrite) copyAll() error {
-	draft, err := w.s.newDraft()
+	draft, err := w.s.newDraft(w.s.applied.Load())
 	if err != nil {
 		return err
 	}
-	w.copied = w.from.db.NewTransaction(false)
+	w.copied = w.from.openTables()
 	err = w.eachChange(w.copied, 0, func(key, value []byte) error {
 		if value == nil {
 			return nil
@@ -110,15 +110,14 @@ func (w *rewrite) copyAll() error {
 // copyChanges copies the records that have changed in Badger since the last pass, and returns their number.
 func (w *rewrite) copyChanges() (changes int, err error) {
 	since := w.copied
-	newest := w.from.db.NewTransaction(false)
-	before := w.to.db.NewTransaction(false)
-	defer since.Discard()
-	defer before.Discard()
+	newest := w.from.openTables()
+	before := w.to.openTables()
+	defer since.Close()
+	defer before.Close()
 	w.copied = newest
 	batch := &batchWriter{s: w.s, gen: w.to}
-	defer batch.discard()
-	err = w.eachChange(newest, since.ReadTs(), func(key, value []byte) error {
-		old, err := memory.Read(before, key)
+	err = w.eachChange(newest, since.Txn.ReadTs(), func(key, value []byte) error {
+		old, err := before.Read(key)
 		if err != nil {
 			return err
 		}
@@ -141,12 +140,12 @@ func (w *rewrite) copyChanges() (changes int, err error) {
 	return changes, batch.flush()
 }
 
-// eachChange calls fn with each record whose newest version in txn is above since, in key order. The value of a
+// eachChange calls fn with each record whose newest version in tables is above since, in key order. The value of a
 // deleted record is nil. It leaves out the store's own records.
-func (w *rewrite) eachChange(txn *badger.Txn, since uint64, fn func(key, value []byte) error) error {
-	it := badgerfix.NewIterator(txn, badger.IteratorOptions{AllVersions: true, SinceTs: since})
+func (w *rewrite) eachChange(tables *memory.Tables, since uint64, fn func(key, value []byte) error) error {
+	it := badgerfix.NewIterator(tables.Txn, badger.IteratorOptions{AllVersions: true, SinceTs: since})
 	defer it.Close()
-	var key []byte
+	var key, value []byte
 	unchecked := 0
 	for it.Rewind(); it.Valid(); it.Next() {
 		item := it.Item()
@@ -154,7 +153,7 @@ func (w *rewrite) eachChange(txn *badger.Txn, since uint64, fn func(key, value [
 			continue
 		}
 		key = item.KeyCopy(key)
-		unchecked += int(item.EstimatedSize())
+		unchecked += len(key) + len(value)
 		if unchecked > blockSize {
 			unchecked = 0
 			if err := cmp.Or(w.ctx.Err(), w.s.checkRoomForDraft()); err != nil {
@@ -164,8 +163,8 @@ func (w *rewrite) eachChange(txn *badger.Txn, since uint64, fn func(key, value [
 		var err error
 		if item.IsDeletedOrExpired() {
 			err = fn(key, nil)
-		} else {
-			err = item.Value(func(value []byte) error { return fn(key, value) })
+		} else if value, err = tables.ValueOf(item, value); err == nil {
+			err = fn(key, value)
 		}
 		if err != nil {
 			return err

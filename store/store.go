@@ -120,6 +120,7 @@ type Store struct {
 	ctx       context.Context
 	diskFull  chan struct{}  // wakes the watch
 	committed chan struct{}  // wakes the flusher
+	flushed   chan struct{}  // wakes the collector
 	wg        sync.WaitGroup // collector, verification, removal of old generations
 }
 
@@ -127,7 +128,10 @@ type Store struct {
 // returns ErrCorrupt: then call Quarantine and rebuild the state.
 func Open(o Options) (*Store, error) {
 	o = o.withDefaults()
-	s := &Store{opts: o, log: o.Logger, layout: statedir.In(o.Dir), diskFull: make(chan struct{}, 1), committed: make(chan struct{}, 1), opened: time.Now()}
+	s := &Store{
+		opts: o, log: o.Logger, layout: statedir.In(o.Dir), opened: time.Now(),
+		diskFull: make(chan struct{}, 1), committed: make(chan struct{}, 1), flushed: make(chan struct{}, 1),
+	}
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	if err := s.open(); err != nil {
 		s.closeFailedOpen()

@@ -371,7 +371,7 @@ func (t *Tx) collectChangesAndDigest(next *Applied) (out []memory.Change, grown 
 	for _, name := range slices.Sorted(maps.Keys(t.cache.segments)) {
 		for _, c := range t.cache.segments[name].dirtyByKey() {
 			if c.changed() {
-				out = append(out, memory.Change{Key: c.key(), Value: c.value, Existed: c.committed != nil})
+				out = append(out, memory.Change{Key: c.key(), Value: c.value, Existed: c.committed != nil, SizeBefore: int32(len(c.committed))})
 				addToDigest(c, next)
 				grown += sizeOfRecord(c.key(), c.value) - sizeOfRecord(c.key(), c.committed)
 			}

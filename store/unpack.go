@@ -45,7 +45,7 @@ func (t *Tx) followStaging() {
 // catchUp adds the blocks that the draft lacks. If there is too little free space, it keeps what it has.
 func (u *unpacker) catchUp(t *Tx) (err error) {
 	if u.draft == nil {
-		if u.draft, err = t.s.newDraft(); err != nil {
+		if u.draft, err = t.s.newDraft(t.applied); err != nil {
 			return err
 		}
 	}
@@ -128,12 +128,11 @@ func (t *Tx) unpackedGeneration() (*generation, *Applied, error) {
 // because a restore needs a state without jobs. If g has a record already, the backup's record stays. It does
 // not copy the activity of kinds, because the backup's kinds use the same numbers.
 func (t *Tx) copyUnstaged(g *generation, applied *Applied) error {
-	unpacked := g.db.NewTransaction(false)
-	defer unpacked.Discard()
+	unpacked := g.openTables()
+	defer unpacked.Close()
 	w := &batchWriter{s: t.s, gen: g}
-	defer w.discard()
 	copyRecord := func(key, value []byte) error {
-		if have, err := memory.Read(unpacked, key); have != nil || err != nil || isActivityKey(key) {
+		if have, err := unpacked.Read(key); have != nil || err != nil || isActivityKey(key) {
 			return err
 		}
 		applied.Digest += codec.Hash(key, value)

@@ -72,6 +72,9 @@ func fillEnvelope(key, value []byte) {
 	binary.BigEndian.PutUint32(value[1:], checksum(key, value[EnvelopeSize:]))
 }
 
+// ChecksumIn returns the checksum that the envelope of a value states.
+func ChecksumIn(value []byte) uint32 { return binary.BigEndian.Uint32(value[1:]) }
+
 // checksum returns the CRC32C of key and payload.
 func checksum(key, payload []byte) uint32 {
 	return crc32.Update(crc32.Checksum(key, Castagnoli), Castagnoli, payload)
@@ -84,7 +87,7 @@ func Unseal(key, value []byte) ([]byte, error) {
 		return nil, damage.Errorf("record %q is %d bytes long, too short for its envelope", key, len(value))
 	}
 	payload := value[EnvelopeSize:]
-	if sum := binary.BigEndian.Uint32(value[1:]); sum != checksum(key, payload) {
+	if ChecksumIn(value) != checksum(key, payload) {
 		return nil, damage.Errorf("record %q does not match its checksum", key)
 	}
 	if value[0] != envelopeVersion {

@@ -7,7 +7,6 @@ import (
 	"github.com/dgraph-io/badger/v4"
 
 	"github.com/chronos-go/chronos/store/internal/badgerfix"
-	"github.com/chronos-go/chronos/store/internal/codec"
 	"github.com/chronos-go/chronos/store/internal/damage"
 )
 
@@ -93,7 +92,7 @@ func (t *trail) advanceTo(key []byte) (value []byte, err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	if t.it == nil {
 		// Otherwise one step would pass any number of deleted records. The newest version of a key comes first.
-		t.it = badgerfix.NewIterator(t.view.badgerState.txn, badger.IteratorOptions{Prefix: t.prefix, AllVersions: true})
+		t.it = badgerfix.NewIterator(t.view.badgerState.tables.Txn, badger.IteratorOptions{Prefix: t.prefix, AllVersions: true})
 	}
 	if !t.follows || !t.stepTo(key) {
 		t.it.Seek(key)
@@ -110,13 +109,7 @@ func (t *trail) advanceTo(key []byte) (value []byte, err error) {
 	if !bytes.Equal(item.Key(), key) || item.IsDeletedOrExpired() {
 		return nil, nil
 	}
-	if value, err = item.ValueCopy(nil); err != nil {
-		return nil, damage.Classify(err)
-	}
-	if _, err = codec.Unseal(key, value); err != nil {
-		return nil, err
-	}
-	return value, nil
+	return t.view.badgerState.tables.ValueOf(item, nil)
 }
 
 // stepTo moves the iterator to the first record that is not below key. It returns false if that is too far.

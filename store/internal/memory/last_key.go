@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"sync"
 	"sync/atomic"
-
-	"github.com/dgraph-io/badger/v4"
 )
 
 // Programs often add many jobs with ascending IDs. Each layer and the tables know the key of their
@@ -35,14 +33,14 @@ func (b *badgerState) isAfterLastJob(key []byte) bool {
 	if l.lookups.Add(1) <= lookupsBeforeSearch {
 		return false
 	}
-	l.once.Do(func() { l.find(b.txn, jobsPrefix) })
+	l.once.Do(func() { l.find(b.tables, jobsPrefix) })
 	return l.known && bytes.Compare(key, l.key) > 0
 }
 
 // find reads the last key with a prefix from Badger. That only saves lookups, so it ignores errors:
 // known stays false, and the normal lookup of a key reports them.
-func (l *lastKey) find(txn *badger.Txn, prefix []byte) {
-	c, err := newCursor(txn, prefix, true)
+func (l *lastKey) find(tables *Tables, prefix []byte) {
+	c, err := newCursor(tables, prefix, true)
 	if err != nil {
 		return
 	}

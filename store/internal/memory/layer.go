@@ -12,13 +12,22 @@ const ChangeCost = 16
 
 // Change is what a commit did to one record.
 type Change struct {
-	Key     []byte
-	Value   []byte // nil: the record was deleted
-	Existed bool   // the record existed before
+	Key        []byte
+	Value      []byte // nil: the record was deleted
+	Existed    bool   // the record existed before
+	SizeBefore int32  // of its value then; 0 if that is not known
 }
 
 // Size returns how many bytes Badger counts for the change.
 func (c *Change) Size() int { return len(c.Key) + len(c.Value) + ChangeCost }
+
+// SizeOf returns how many bytes Badger counts for changes.
+func SizeOf(changes []Change) (size int) {
+	for i := range changes {
+		size += changes[i].Size()
+	}
+	return size
+}
 
 // Layer is what some consecutive commits did: the newest change of each record, in key order. It
 // never changes.
@@ -33,10 +42,7 @@ type Layer struct {
 // NewLayer returns a layer of changes in key order. It notes where the keys of jobs end, so that
 // looking up a job beyond them needs no search.
 func NewLayer(changes []Change, applied *record.Applied) *Layer {
-	l := &Layer{Changes: changes, Applied: applied}
-	for _, c := range changes {
-		l.Size += c.Size()
-	}
+	l := &Layer{Changes: changes, Size: SizeOf(changes), Applied: applied}
 	if n := l.lowerBound(jobsEnd); n > 0 {
 		l.lastJob = changes[n-1].Key
 	}

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/dgraph-io/badger/v4"
-
 	"github.com/chronos-go/chronos/store/internal/record"
 )
 
@@ -22,7 +20,7 @@ const (
 
 // badgerState is Badger's state after the newest flush, which all views share.
 type badgerState struct {
-	txn     *badger.Txn
+	tables  *Tables
 	applied *record.Applied
 	users   int // guarded by Pending.mu
 	lastJob lastKey
@@ -34,8 +32,8 @@ type badgerState struct {
 // in between is never written. After a crash the state lacks the pending commits, and the log has
 // them.
 type Pending struct {
-	db          *badger.DB
-	readApplied func(*badger.Txn) (*record.Applied, error)
+	openTables  func() *Tables
+	readApplied func(*Tables) (*record.Applied, error)
 
 	mu              sync.Mutex
 	badgerState     *badgerState // nil until the first view
@@ -49,8 +47,8 @@ type Pending struct {
 
 // NewPending returns an empty Pending. readApplied reads the position in the log that Badger's
 // state has reached.
-func NewPending(db *badger.DB, readApplied func(*badger.Txn) (*record.Applied, error)) *Pending {
-	return &Pending{db: db, readApplied: readApplied}
+func NewPending(openTables func() *Tables, readApplied func(*Tables) (*record.Applied, error)) *Pending {
+	return &Pending{openTables: openTables, readApplied: readApplied}
 }
 
 // View is the state after one commit, whatever is committed or flushed meanwhile.
@@ -96,10 +94,10 @@ func (p *Pending) View() (*View, error) {
 // openBadgerState opens a read transaction on Badger, which all views share until the next flush. The Pending
 // itself counts as its first user.
 func (p *Pending) openBadgerState() (*badgerState, error) {
-	b := &badgerState{txn: p.db.NewTransaction(false), users: 1}
+	b := &badgerState{tables: p.openTables(), users: 1}
 	var err error
-	if b.applied, err = p.readApplied(b.txn); err != nil {
-		b.txn.Discard()
+	if b.applied, err = p.readApplied(b.tables); err != nil {
+		b.tables.Close()
 		return nil, err
 	}
 	return b, nil
@@ -120,7 +118,7 @@ func (v *View) Release() {
 func (b *badgerState) release() {
 	b.users--
 	if b.users == 0 {
-		b.txn.Discard()
+		b.tables.Close()
 	}
 }
 
@@ -148,7 +146,7 @@ func (v *View) readBadger(key []byte) ([]byte, error) {
 	if bytes.HasPrefix(key, jobsPrefix) && v.badgerState.isAfterLastJob(key) {
 		return nil, nil
 	}
-	return Read(v.badgerState.txn, key)
+	return v.badgerState.tables.Read(key)
 }
 
 // Add adds a commit as a new layer, and merges layers so that reads have few to search.
@@ -344,6 +342,17 @@ func (p *Pending) FinishFlush(deferred *Layer) error {
 	p.inFlush = nil
 	p.flushUnfinished = false
 	return nil
+}
+
+// ReopenTables lets go of the state on disk that views share, so that new views hold no retired value files. An
+// unfinished flush does no harm, because its layers cover what it has written.
+func (p *Pending) ReopenTables() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.badgerState != nil {
+		p.badgerState.release()
+		p.badgerState = nil
+	}
 }
 
 // Close drops everything. There must be no open views.

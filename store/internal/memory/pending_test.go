@@ -9,12 +9,13 @@ import (
 
 	"github.com/chronos-go/chronos/store/internal/codec"
 	"github.com/chronos-go/chronos/store/internal/record"
+	"github.com/chronos-go/chronos/store/internal/valuefile"
 )
 
 // TestPendingKeepsLayersFew: reads have few layers to look through, also after many commits that
 // change little or nothing.
 func TestPendingKeepsLayersFew(t *testing.T) {
-	p := NewPending(nil, func(*badger.Txn) (*record.Applied, error) { return &record.Applied{}, nil })
+	p := NewPending(nil, func(*Tables) (*record.Applied, error) { return &record.Applied{}, nil })
 	for n := range uint64(2_000) {
 		var changes []Change
 		if n%100 == 0 {
@@ -34,7 +35,7 @@ func TestPendingKeepsLayersFew(t *testing.T) {
 // TestPendingCopiesFewTimes: a change is copied once each time that the number of commits grows by
 // mergeWidth, and the layers stay few.
 func TestPendingCopiesFewTimes(t *testing.T) {
-	p := NewPending(nil, func(*badger.Txn) (*record.Applied, error) { return &record.Applied{}, nil })
+	p := NewPending(nil, func(*Tables) (*record.Applied, error) { return &record.Applied{}, nil })
 	const commits = mergeWidth * mergeWidth * mergeWidth * mergeWidth
 	copied, layers := 0, 0
 	for n := range commits {
@@ -79,7 +80,7 @@ func TestLastJob(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	p := NewPending(db, func(*badger.Txn) (*record.Applied, error) { return &record.Applied{}, nil })
+	p := NewPending(func() *Tables { return OpenTables(db, &valuefile.Set{}) }, func(*Tables) (*record.Applied, error) { return &record.Applied{}, nil })
 	write := func(keys ...string) {
 		t.Helper()
 		err := db.Update(func(txn *badger.Txn) (err error) {

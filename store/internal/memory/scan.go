@@ -70,7 +70,7 @@ type Scan struct {
 // Scan starts to read the records with a prefix, beginning at start. Changes in newer replace those
 // of the view.
 func (v *View) Scan(prefix, start []byte, reverse bool, newer ...Run) (*Scan, error) {
-	c, err := newCursor(v.badgerState.txn, prefix, reverse)
+	c, err := newCursor(v.badgerState.tables, prefix, reverse)
 	if err != nil {
 		return nil, err
 	}

@@ -10,33 +10,80 @@ import (
 	"github.com/chronos-go/chronos/store/internal/badgerfix"
 	"github.com/chronos-go/chronos/store/internal/codec"
 	"github.com/chronos-go/chronos/store/internal/damage"
+	"github.com/chronos-go/chronos/store/internal/valuefile"
 )
 
-// Read reads the value of a key from Badger and checks its checksum. It returns nil if there is none.
+// Tables is the state on disk at one moment: Badger's tables, and the value files that they point into.
+type Tables struct {
+	Txn           *badger.Txn
+	values        *valuefile.Set
+	releaseValues func()
+}
+
+// OpenTables returns the newest state on disk. Close it after use.
+func OpenTables(db *badger.DB, values *valuefile.Set) *Tables {
+	release := values.Hold()
+	return &Tables{Txn: db.NewTransaction(false), values: values, releaseValues: release}
+}
+
+// Close lets Badger and the value files drop what only this state has.
+func (t *Tables) Close() {
+	t.Txn.Discard()
+	t.releaseValues()
+}
+
+// Read reads the value of a key and checks its checksum. It returns nil if there is none.
 // The caller may keep the slice. A panic in Badger, or a memory fault in a damaged mapped file, becomes
 // ErrCorrupt.
-func Read(txn *badger.Txn, key []byte) (value []byte, err error) {
+func (t *Tables) Read(key []byte) (value []byte, err error) {
 	defer damage.Recover(&err)
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	item, err := badgerfix.Get(txn, key)
+	item, err := badgerfix.Get(t.Txn, key)
 	if errors.Is(err, badger.ErrKeyNotFound) {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, damage.Classify(err)
 	}
-	value, err = item.ValueCopy(nil)
+	return t.ValueOf(item, nil)
+}
+
+// ValueOf returns the checked value of an item of t.Txn, in buffer if that is large enough.
+func (t *Tables) ValueOf(item *badger.Item, buffer []byte) ([]byte, error) {
+	value, err := item.ValueCopy(buffer)
 	if err != nil {
 		return nil, damage.Classify(err)
 	}
-	if _, err = codec.Unseal(key, value); err != nil {
+	if p, ok := valuefile.ParsePointer(value); ok {
+		if value, err = t.values.Read(p, value); err != nil {
+			return nil, err
+		}
+	}
+	if _, err := codec.Unseal(item.Key(), value); err != nil {
 		return nil, err
 	}
 	return value, nil
 }
 
+// EachStored calls fn with what Badger has for each key with a prefix: an unchecked value, or a pointer. The slices
+// are valid within fn only.
+func (t *Tables) EachStored(prefix []byte, fn func(key, stored []byte) error) (err error) {
+	defer damage.Recover(&err)
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	it := badgerfix.NewIterator(t.Txn, badger.IteratorOptions{Prefix: prefix})
+	defer it.Close()
+	for it.Rewind(); it.Valid(); it.Next() {
+		item := it.Item()
+		if err := item.Value(func(stored []byte) error { return fn(item.Key(), stored) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // cursor reads the records in Badger one after another and checks each one.
 type cursor struct {
+	tables   *Tables
 	it       *badger.Iterator
 	prefix   []byte
 	reverse  bool
@@ -46,7 +93,7 @@ type cursor struct {
 }
 
 // newCursor returns a cursor over Badger's records with a prefix. A panic in Badger becomes ErrCorrupt.
-func newCursor(txn *badger.Txn, prefix []byte, reverse bool) (c *cursor, err error) {
+func newCursor(t *Tables, prefix []byte, reverse bool) (c *cursor, err error) {
 	defer damage.Recover(&err)
 	o := badger.DefaultIteratorOptions
 	o.PrefetchValues = false
@@ -54,7 +101,7 @@ func newCursor(txn *badger.Txn, prefix []byte, reverse bool) (c *cursor, err err
 	if !reverse { // Badger's prefix option does not fit a seek from behind the prefix
 		o.Prefix = prefix
 	}
-	return &cursor{it: badgerfix.NewIterator(txn, o), prefix: prefix, reverse: reverse}, nil
+	return &cursor{tables: t, it: badgerfix.NewIterator(t.Txn, o), prefix: prefix, reverse: reverse}, nil
 }
 
 func (c *cursor) close() { c.it.Close() }
@@ -103,10 +150,7 @@ func (c *cursor) load() error {
 		return nil
 	}
 	var err error
-	if c.value, err = item.ValueCopy(c.value); err != nil {
-		return damage.Classify(err)
-	}
-	_, err = codec.Unseal(c.key, c.value)
+	c.value, err = c.tables.ValueOf(item, c.value)
 	return err
 }
 
