@@ -37,9 +37,8 @@ const (
 	batchRecords = batchBytes / 96
 )
 
-// usualQuarters is the usual size of a memtable, in quarters of memTableSize. Badger builds tables in a pool of
-// eight buffers, each of which grows from 4 to 12 and then to 28 MiB, and does not shrink under load. The table
-// of a usual memtable fits into 12 MiB, which saves up to 128 MiB of heap when many jobs are due together.
+// usualQuarters is the usual size of a memtable, in quarters of memTableSize. Badger builds a table in a buffer
+// that grows from 2 to 6, 14 and then 30 MiB. The table of a usual memtable fits into 14 MiB.
 const usualQuarters = 3
 
 // memTableSizeFor returns the size of the memtable for a Badger in dir.
@@ -60,7 +59,7 @@ func fitsOneTransaction(changes, size int) bool {
 }
 
 // badgerOptions returns options that use little memory. There are no caches, because Badger reads
-// uncompressed blocks from mapped files. At most two memtables wait to be written, so that a bulk load
+// uncompressed blocks from mapped files. At most one memtable waits to be written, so that a bulk load
 // becomes slower instead of larger. Badger's checks for conflicts and damage are off: the store has one
 // writer at a time, and a checksum in each record.
 func badgerOptions(dir string, o Options, log *slog.Logger) badger.Options {
@@ -69,14 +68,13 @@ func badgerOptions(dir string, o Options, log *slog.Logger) badger.Options {
 	b.SyncWrites = !o.NoSync // without it, crashes lose flushed writes, even with a sync before each snapshot
 	b.MemTableSize = memTableSizeFor(dir, o)
 	b.BlockSize = 8 << 10 // with 4 KiB, the unused ends of blocks take a sixth of a buffer, and a table does not fit
-	b.NumMemtables = 2
+	b.NumMemtables = 1
 	b.BaseTableSize = 1 << 20 // what a compaction holds in memory is a multiple of it
 	b.NumLevelZeroTables = 2
 	b.NumLevelZeroTablesStall = 4
 	if o.largeCompactions {
 		// Few large compactions take half the processor time at 10,000 executions a second, but
 		// more disk space.
-		b.BaseTableSize = 2 << 20
 		b.BaseLevelSize = 64 << 20
 		b.NumLevelZeroTables = 5
 		b.NumLevelZeroTablesStall = 10

@@ -36,7 +36,7 @@ func (g *garbage) isDue(size int64) bool {
 // noteFlushed counts the large values that changes have deleted or replaced.
 func (g *garbage) noteFlushed(changes []memory.Change) {
 	for _, c := range changes {
-		if isLargeValue(c.Key, int(c.SizeBefore)) {
+		if valuefile.IsLarge(c.Key, int(c.SizeBefore)) {
 			g.dropped += int64(c.SizeBefore)
 		}
 	}
@@ -118,7 +118,7 @@ func (s *Store) beginCollection(g *generation) *collection {
 	}
 	c := &collection{store: s, gen: g, sizes: g.values.Seal()}
 	all := map[string]bool{}
-	for kind := range largeFrom {
+	for kind := range valuefile.Kinds() {
 		all[kind] = true
 		if !g.garbage.kindsWithoutPointers[kind] {
 			c.kinds = append(c.kinds, kind)
@@ -265,7 +265,7 @@ func (g *generation) readLargeValues(keys [][]byte) (records []memory.Change, er
 		if err != nil {
 			return nil, err
 		}
-		if isLargeValue(key, len(value)) {
+		if valuefile.IsLarge(key, len(value)) {
 			records = append(records, memory.Change{Key: key, Value: value})
 		}
 	}

@@ -52,7 +52,7 @@ func (f *flushRun) isLarge(l *memory.Layer) bool {
 	size := l.Size
 	if f.store.usesValueFiles(l.Applied) {
 		for _, c := range l.Changes {
-			if hasLargeValue(c) {
+			if c.IsLarge() {
 				size -= len(c.Value) - valuefile.PointerSize
 			}
 		}

@@ -16,24 +16,6 @@ import (
 // valueFilesFormat is the first format with value files. Earlier releases cannot follow pointers.
 const valueFilesFormat = 7
 
-// largeFrom has the kinds of records that hold users' data, and the size from which on their values are large.
-// That size is higher for the kinds that lists read, because a scan of a table is faster.
-var largeFrom = map[string]int{
-	prefixPayloads: smallestLarge, prefixCheckpoints: smallestLarge, prefixLogs: smallestLarge, prefixLoading: smallestLarge,
-	prefixExecutions: 4 << 10, prefixEnds: 4 << 10, prefixParents: 4 << 10, prefixJobs: 4 << 10, prefixVersions: 4 << 10,
-}
-
-const smallestLarge = 512
-
-// isLargeValue reports whether a value of this size belongs in a value file.
-func isLargeValue(key []byte, size int) bool {
-	if size < smallestLarge {
-		return false
-	}
-	from, ok := largeFrom[string(segmentOf(key))]
-	return ok && size >= from
-}
-
 // usesValueFiles reports whether a state at this position in the log puts its large values in value files.
 func (s *Store) usesValueFiles(applied *Applied) bool {
 	return !s.opts.InMemory && formatOf(applied) >= valueFilesFormat
@@ -42,7 +24,7 @@ func (s *Store) usesValueFiles(applied *Applied) bool {
 // writeLargeValues writes the large values of changes to g's value files, durably. It returns the changes with
 // pointers in their place, and leaves its argument as it is. The caller holds g.writing.
 func (s *Store) writeLargeValues(g *generation, changes []memory.Change) ([]memory.Change, error) {
-	if !slices.ContainsFunc(changes, hasLargeValue) {
+	if !slices.ContainsFunc(changes, func(c memory.Change) bool { return c.IsLarge() }) {
 		return changes, nil
 	}
 	if err := s.Displaced(); err != nil {
@@ -60,12 +42,10 @@ func (s *Store) writeLargeValues(g *generation, changes []memory.Change) ([]memo
 	return changes, s.failpoint("values")
 }
 
-func hasLargeValue(c memory.Change) bool { return isLargeValue(c.Key, len(c.Value)) }
-
 // replaceLargeValues appends the large values of changes to the value files, and replaces them by pointers.
 func (g *generation) replaceLargeValues(changes []memory.Change) (err error) {
 	for i, c := range changes {
-		if !hasLargeValue(c) {
+		if !c.IsLarge() {
 			continue
 		}
 		delete(g.garbage.kindsWithoutPointers, string(segmentOf(c.Key)))

@@ -65,7 +65,7 @@ func (d *generationDraft) add(key, value []byte) (err error) {
 	if d.tables == nil {
 		return d.batch.add(key, value)
 	}
-	if d.values != nil && isLargeValue(key, len(value)) {
+	if d.values != nil && valuefile.IsLarge(key, len(value)) {
 		if value, err = appendValue(d.values, value); err != nil {
 			return d.s.guard.Explain(err)
 		}

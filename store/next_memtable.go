@@ -34,10 +34,27 @@ func (s *Store) beginNextMemtable(g *generation) error {
 		}
 		time.Sleep(queuePoll)
 	}
+	if err := s.removeAllocPool(g); err != nil {
+		return err
+	}
 	if s.opts.beforeNextMemtable != nil {
 		s.opts.beforeNextMemtable()
 	}
 	return g.fix.Next()
+}
+
+// removeAllocPool makes Badger free the buffer of each table that it has built. Otherwise it keeps eight buffers,
+// and each grows to the size of a memtable. The pool can only be removed while Badger builds no table.
+func (s *Store) removeAllocPool(g *generation) error {
+	if !g.fix.HasAllocPool() {
+		return nil
+	}
+	if err := s.pauseLocked(g); err != nil {
+		return err
+	}
+	g.fix.RemoveAllocPool()
+	g.resumeLocked()
+	return nil
 }
 
 // checkNewFiles returns an error if the store cannot create files, or must not.

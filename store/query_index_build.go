@@ -15,7 +15,7 @@ import (
 // IndexedBlocks calls fn with blocks for [Tx.Stage] that have the records of [Reader.LoadableBlocks] and their
 // complete query index. It sorts the index in a file in the directory of s, which must be a temporary store.
 func (s *Store) IndexedBlocks(fn func(block []byte) error) error {
-	const blocksAhead = 64 // enough to keep fn busy while the builder sorts a run
+	const blocksAhead = 32 // enough to keep fn busy while the builder sorts a run
 	return readAhead(blocksAhead, func(emit func([]byte) error) error { return s.indexedBlocks(sortMemory, emit) }, fn)
 }
 

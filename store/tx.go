@@ -371,7 +371,7 @@ func (t *Tx) collectChangesAndDigest(next *Applied) (out []memory.Change, grown 
 	for _, name := range slices.Sorted(maps.Keys(t.cache.segments)) {
 		for _, c := range t.cache.segments[name].dirtyByKey() {
 			if c.changed() {
-				out = append(out, memory.Change{Key: c.key(), Value: c.value, Existed: c.committed != nil, SizeBefore: int32(len(c.committed))})
+				out = append(out, memory.Change{Key: c.key(), Value: c.value, Existed: c.committed != nil, SizeBefore: c.committedSize()})
 				addToDigest(c, next)
 				grown += sizeOfRecord(c.key(), c.value) - sizeOfRecord(c.key(), c.committed)
 			}
@@ -384,7 +384,7 @@ func (t *Tx) collectChangesAndDigest(next *Applied) (out []memory.Change, grown 
 // is the sum of the hashes of all records.
 func addToDigest(c *cachedRecord, next *Applied) {
 	if c.committed != nil {
-		next.Digest -= codec.Hash(c.key(), c.committed)
+		next.Digest -= c.committedHash()
 		next.Records--
 	}
 	if c.value != nil {

@@ -2,10 +2,14 @@ package store
 
 import (
 	"bytes"
+	"encoding/binary"
 	"slices"
 	"strings"
 	"sync"
 	"unsafe"
+
+	"github.com/chronos-go/chronos/store/internal/codec"
+	"github.com/chronos-go/chronos/store/internal/valuefile"
 )
 
 // cachedRecord is one key that a transaction has touched.
@@ -18,6 +22,7 @@ type cachedRecord struct {
 	hash       uint32 // of the key, set by recordIndex
 	noted      int32  // its place in indexUpdate.noted, from 1; 0 if it is not there
 	dirty      bool   // written by this transaction
+	summarized bool   // committed is not the value, but its summary; see summarize
 	evict      bool   // hardly read again: the commit drops it from the cache
 }
 
@@ -26,7 +31,33 @@ func (c *cachedRecord) key() []byte { return unsafe.Slice(unsafe.StringData(c.na
 
 // changed reports whether the transaction has created, deleted or altered the record.
 func (c *cachedRecord) changed() bool {
-	return (c.committed == nil) != (c.value == nil) || !bytes.Equal(c.committed, c.value)
+	return c.summarized || (c.committed == nil) != (c.value == nil) || !bytes.Equal(c.committed, c.value)
+}
+
+// summarize replaces a large committed value by its hash and size, which is all that the commit needs of it. One
+// transaction can delete a thousand payloads. No undo may lead back to the value.
+func (c *cachedRecord) summarize() {
+	if !valuefile.IsLarge(c.key(), len(c.committed)) {
+		return
+	}
+	summary := binary.BigEndian.AppendUint64(nil, c.committedHash())
+	c.committed = binary.BigEndian.AppendUint32(summary, uint32(len(c.committed)))
+	c.summarized = true
+}
+
+// committedHash returns the part of the digest that the committed value has.
+func (c *cachedRecord) committedHash() uint64 {
+	if c.summarized {
+		return binary.BigEndian.Uint64(c.committed)
+	}
+	return codec.Hash(c.key(), c.committed)
+}
+
+func (c *cachedRecord) committedSize() int32 {
+	if c.summarized {
+		return int32(binary.BigEndian.Uint32(c.committed[8:]))
+	}
+	return int32(len(c.committed))
 }
 
 // cost estimates the memory of a cached record in bytes: key, value, a fixed overhead, and the decoded
@@ -45,6 +76,8 @@ func (c *cachedRecord) cost() int {
 type segment struct {
 	name          string
 	records       recordIndex
+	size          int             // bytes of the records used since the last rotation
+	shares        int             // see cacheShares
 	dirtySorted   []*cachedRecord // written by this transaction, by key
 	dirtyUnsorted []*cachedRecord // written, too, and not sorted yet
 	cachesAbsence bool            // keep records without a value: missing locks are read again and again
@@ -52,17 +85,15 @@ type segment struct {
 	floors        *floors         // nil if its ranges have none
 }
 
-// txCache holds the records that a transaction has read or written. It outlives the transaction,
-// because the next one often reads what this one wrote: jobs that are due every second, executions
-// that end. So most reads need no table. Its size is limited: it rotates after so many bytes, and
-// drops the records that were not used between two rotations. Executions that have ended are dropped
-// at once.
+// txCache holds the records that a transaction has read or written. It outlives the transaction, because the
+// next one often reads what this one wrote: jobs that are due every second, executions that end. So most reads
+// need no table. Its size is limited: each segment rotates after so many bytes, and drops the records that were
+// not used between two rotations. Executions that have ended are dropped at once.
 type txCache struct {
 	segments   map[string]*segment
 	byLetter   [256]*segment // for each first letter the segment used last, which is faster than the map
 	last       *cachedRecord // found or added last, because several calls in a row are often about one record
-	size       int           // bytes of the records used since the last rotation
-	rotateSize int           // the size above which the cache rotates
+	rotateSize int           // the size above which a segment with one share rotates
 	undo       []undoEntry
 	resting    []DueEntry      // the next due times of the jobs that Tx.EvictJob has named
 	schedule   decodedSchedule // see Tx.ReuseSchedule
@@ -87,11 +118,15 @@ func (tc *txCache) takeDecodedSchedule(c *cachedRecord) (*Schedule, bool) {
 	return decoded.record, true
 }
 
-// The cache rotates at these sizes, and so holds about twice as much.
+// A segment rotates at these sizes times its shares, and so holds about twice as much.
 const (
-	cacheRotateSize      = 32 << 20
-	smallCacheRotateSize = 1 << 20 // with Options.SmallCache
+	cacheRotateSize      = 512 << 10
+	smallCacheRotateSize = 16 << 10 // with Options.SmallCache
 )
+
+// cacheShares has the kinds of records with more than one share: those that a crowd reads again and again. So
+// a flood of triggers and payloads takes little memory, and does not push jobs out.
+var cacheShares = map[string]int{prefixJobs: 36, prefixSchedule: 12, prefixExecutions: 10, prefixLocks: 8, prefixDue: 4, prefixActive: 4}
 
 func newTxCache() *txCache {
 	return &txCache{segments: map[string]*segment{}, rotateSize: cacheRotateSize, floors: newFloors()}
@@ -118,6 +153,7 @@ func (tc *txCache) segment(key []byte) *segment {
 	if s == nil {
 		// Missing locks are read again and again, so for locks the cache also remembers absence.
 		s = &segment{name: string(name), cachesAbsence: string(name) == prefixLocks, feedsIndex: feedsQueryIndex(string(name))}
+		s.shares = max(1, cacheShares[s.name])
 		tc.segments[s.name] = s
 		s.floors = tc.floors[s.name]
 	}
@@ -137,7 +173,7 @@ func (tc *txCache) find(key []byte) *cachedRecord {
 	}
 	if !slot.recent {
 		slot.recent = true
-		tc.size += slot.record.cost()
+		slot.record.segment.size += slot.record.cost()
 	}
 	tc.last = slot.record
 	return slot.record
@@ -150,7 +186,7 @@ var spareRecords = sync.Pool{New: func() any { return new(cachedRecord) }}
 // drop removes a record at the end of a transaction, when nothing refers to it any more.
 func (tc *txCache) drop(c *cachedRecord) {
 	c.segment.records.remove(c)
-	tc.size -= c.cost()
+	c.segment.size -= c.cost()
 	*c = cachedRecord{}
 	spareRecords.Put(c)
 }
@@ -160,7 +196,7 @@ func (tc *txCache) remember(key, value []byte) *cachedRecord {
 	c := spareRecords.Get().(*cachedRecord)
 	*c = cachedRecord{name: string(key), segment: tc.segment(key), committed: value, value: value}
 	c.segment.records.add(c)
-	tc.size += c.cost()
+	c.segment.size += c.cost()
 	tc.last = c
 	return c
 }
@@ -180,9 +216,7 @@ func (tc *txCache) end(committed bool) {
 		s.dirtyUnsorted = s.dirtyUnsorted[:0]
 	}
 	tc.dropResting()
-	if tc.size > tc.rotateSize {
-		tc.rotate() // drops the records that were not used recently
-	}
+	tc.rotate()
 }
 
 // dropResting drops the records of the jobs that Tx.EvictJob has named.
@@ -219,19 +253,21 @@ func (tc *txCache) endWrites(s *segment, written []*cachedRecord, keepWrites boo
 		uselessAbsence := c.committed == nil && !s.cachesAbsence
 		c.dirty = false
 		c.evict = false
-		if rarelyReadAgain || uselessAbsence {
+		if rarelyReadAgain || uselessAbsence || c.summarized {
 			tc.drop(c)
 		}
 	}
 	clear(written)
 }
 
-// rotate limits the size of the cache: it drops the records that were not used since the last
+// rotate limits the size of the cache: each full segment drops the records that were not used since its last
 // rotation.
 func (tc *txCache) rotate() {
-	tc.size = 0
 	for _, s := range tc.segments {
-		s.records.rotate()
+		if s.size > tc.rotateSize*s.shares {
+			s.size = 0
+			s.records.rotate()
+		}
 	}
 }
 
@@ -244,10 +280,10 @@ func (tc *txCache) change(c *cachedRecord, value []byte, job *Job) {
 	if f := c.segment.floors; f != nil && c.value == nil && value != nil {
 		f.lower(c)
 	}
-	tc.size -= c.cost()
+	c.segment.size -= c.cost()
 	c.value = value
 	c.decodedJob = job
-	tc.size += c.cost()
+	c.segment.size += c.cost()
 }
 
 // markDirty marks a cached record as written by this transaction.

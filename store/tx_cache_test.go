@@ -10,7 +10,7 @@ import (
 // TestCacheMatchesTables: what a transaction knows from those before it is what the tables say,
 // whether they were committed or discarded, and however little is remembered.
 func TestCacheMatchesTables(t *testing.T) {
-	for _, turn := range []int{0, 2_000, cacheRotateSize} {
+	for _, turn := range []int{0, 50, cacheRotateSize} {
 		t.Run(fmt.Sprint(turn), func(t *testing.T) {
 			s := open(t, Options{InMemory: true})
 			s.gen.txCache.rotateSize = turn
@@ -99,6 +99,13 @@ func TestCacheMemory(t *testing.T) {
 	}
 }
 
+func (tc *txCache) size() (sum int) {
+	for _, s := range tc.segments {
+		sum += s.size
+	}
+	return sum
+}
+
 func remembered(o *txCache) (bytes int) {
 	for _, s := range o.segments {
 		for slot := range usedSlots(s.records.slots) {
@@ -118,7 +125,7 @@ func TestCacheCountsJobs(t *testing.T) {
 		if _, err := tx.Job("job-000000"); err != nil {
 			t.Fatal(err)
 		}
-		if size := tx.cache.size; size < 5*100 {
+		if size := tx.cache.size(); size < 5*100 {
 			t.Errorf("turn %d: counted as %d bytes", n, size)
 		}
 		tx.Discard()
@@ -138,7 +145,7 @@ func TestCacheForgets(t *testing.T) {
 	change(t, s, func(tx *Tx) error {
 		return errors.Join(tx.PutExecution("j", "x", pending), tx.PutDue(at))
 	})
-	if n, size := o.segments[prefixExecutions].records.count, o.size; n != 1 || size < 2*200 {
+	if n, size := o.segments[prefixExecutions].records.count, o.size(); n != 1 || size < 2*200 {
 		t.Fatalf("%d executions, %d bytes", n, size)
 	}
 	tx := s.Begin()
@@ -158,8 +165,8 @@ func TestCacheForgets(t *testing.T) {
 	change(t, s, func(tx *Tx) error {
 		return errors.Join(tx.PutExecution("j", "x", ended), tx.DeleteDue(at))
 	})
-	if size := remembered(o); size != queryIndexAbsence || o.size != queryIndexAbsence {
-		t.Errorf("%d bytes are remembered, %d counted", size, o.size)
+	if size := remembered(o); size != queryIndexAbsence || o.size() != queryIndexAbsence {
+		t.Errorf("%d bytes are remembered, %d counted", size, o.size())
 	}
 	tx = s.Begin()
 	defer tx.Discard()
@@ -185,8 +192,8 @@ func TestCreatedJobsLeaveCache(t *testing.T) {
 		t.Fatal(err)
 	}
 	change(t, s, func(tx *Tx) error { return tx.Load(jobKey("k"), payload) })
-	if size := remembered(o); size != queryIndexAbsence || o.size != queryIndexAbsence {
-		t.Errorf("%d bytes are remembered, %d counted", size, o.size)
+	if size := remembered(o); size != queryIndexAbsence || o.size() != queryIndexAbsence {
+		t.Errorf("%d bytes are remembered, %d counted", size, o.size())
 	}
 	tx := s.Begin()
 	defer tx.Discard()

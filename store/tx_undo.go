@@ -52,9 +52,15 @@ func (t *Tx) Undo(m Mark) {
 
 // Keep makes all writes up to now final within the transaction. Earlier marks become invalid.
 func (t *Tx) Keep() {
-	if t.cache != nil {
-		t.cache.clearUndo()
+	if t.cache == nil {
+		return
 	}
+	for _, step := range t.cache.undo {
+		if step.record.value == nil {
+			step.record.summarize()
+		}
+	}
+	t.cache.clearUndo()
 }
 
 // clearUndo forgets the previous values of all writes, so that they cannot be undone.

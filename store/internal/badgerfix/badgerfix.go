@@ -12,6 +12,8 @@
 //   - No call pauses Badger's background work, which ends the process on a full disk. [Control.Pause] uses a
 //     side effect of PrepareIncremental (TestQuiet in store). No warning is possible if that effect changes, so
 //     only the test notices.
+//   - A pool keeps eight buffers for new tables, however large they have grown. [Control.RemoveAllocPool] removes
+//     it (TestBuffersOfTablesAreFreed in store).
 //   - Two tickers have no option that turns them off, and take most of the time of a simulated year.
 //     [Control.RemoveAllocPool] and [Control.StopSizeUpdates] end them (TestRest, TestRestOnDisk in store).
 package badgerfix
@@ -34,6 +36,7 @@ type Control struct {
 	size      int64 // of a full memtable
 	keepsFull bool  // Next can be applied
 	detaches  bool  // Detach can be applied
+	poolGone  bool  // RemoveAllocPool was called
 
 	current reflect.Value // DB.mt
 	queue   reflect.Value // DB.flushChan: full memtables that wait to become tables
@@ -111,12 +114,16 @@ func (c *Control) Pause(write func() error) (*badger.StreamWriter, error) {
 // RemoveAllocPool removes Badger's pool of allocators, and ends the goroutine that checks it every two seconds.
 // Badger then builds each table with a new allocator. Do not call it while Badger writes a table.
 func (c *Control) RemoveAllocPool() {
+	c.poolGone = true
 	pool, ok := fieldAs[interface{ Release() }](c.private, "allocPool")
-	if c.require(ok, "simulated time is slow, for a pool of allocators") {
+	if c.require(ok, "a pool of buffers takes more memory") {
 		pool.Release()
 		field(c.private, "allocPool").SetZero()
 	}
 }
+
+// HasAllocPool reports whether RemoveAllocPool has yet to be called.
+func (c *Control) HasAllocPool() bool { return !c.poolGone }
 
 // StopSizeUpdates ends the goroutine that walks Badger's directory once a minute, for metrics that are off.
 func (c *Control) StopSizeUpdates() {

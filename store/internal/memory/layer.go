@@ -5,6 +5,7 @@ import (
 	"sort"
 
 	"github.com/chronos-go/chronos/store/internal/record"
+	"github.com/chronos-go/chronos/store/internal/valuefile"
 )
 
 // ChangeCost is how many bytes Badger counts for a change besides its key and value, rounded up.
@@ -21,6 +22,9 @@ type Change struct {
 // Size returns how many bytes Badger counts for the change.
 func (c *Change) Size() int { return len(c.Key) + len(c.Value) + ChangeCost }
 
+// IsLarge reports whether the change writes a large value.
+func (c *Change) IsLarge() bool { return valuefile.IsLarge(c.Key, len(c.Value)) }
+
 // SizeOf returns how many bytes Badger counts for changes.
 func SizeOf(changes []Change) (size int) {
 	for i := range changes {
@@ -32,9 +36,10 @@ func SizeOf(changes []Change) (size int) {
 // Layer is what some consecutive commits did: the newest change of each record, in key order. It
 // never changes.
 type Layer struct {
-	Changes []Change
-	Size    int             // of keys and values, with what Badger adds
-	Applied *record.Applied // of the newest commit
+	Changes    []Change
+	Size       int             // of keys and values, with what Badger adds
+	LargeBytes int             // the part of Size that large values take
+	Applied    *record.Applied // of the newest commit
 
 	lastJob []byte // the greatest key below jobsEnd, nil if there is none
 }
@@ -42,7 +47,14 @@ type Layer struct {
 // NewLayer returns a layer of changes in key order. It notes where the keys of jobs end, so that
 // looking up a job beyond them needs no search.
 func NewLayer(changes []Change, applied *record.Applied) *Layer {
-	l := &Layer{Changes: changes, Size: SizeOf(changes), Applied: applied}
+	l := &Layer{Changes: changes, Applied: applied}
+	for i := range changes {
+		c := &changes[i]
+		l.Size += c.Size()
+		if c.IsLarge() {
+			l.LargeBytes += len(c.Value)
+		}
+	}
 	if n := l.lowerBound(jobsEnd); n > 0 {
 		l.lastJob = changes[n-1].Key
 	}
