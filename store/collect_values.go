@@ -42,9 +42,11 @@ func (g *garbage) noteFlushed(changes []memory.Change) {
 	}
 }
 
-// isSparse reports whether a file's live values are worth moving: that frees half as much as it writes, or it saves
-// a descriptor at little cost.
-func isSparse(live, size int64) bool { return live < max(size*2/3, valuefile.FileSize/32) }
+// isSparse reports whether a file's live values are worth moving, because that frees half as much as it writes.
+func isSparse(live, size int64) bool { return live < size*2/3 }
+
+// tinyFile is the size below which a file is not worth its descriptor. Each start and each collection ends a file.
+const tinyFile = valuefile.FileSize / 32
 
 // runCollector collects after a start and after flushes, if that is due, until the store closes.
 func (s *Store) runCollector() {
@@ -138,10 +140,11 @@ func (c *collection) run() error {
 		return err
 	}
 	var dead, sparse []uint32
-	for _, file := range slices.Sorted(maps.Keys(c.sizes)) {
+	for i, file := range slices.Sorted(maps.Keys(c.sizes)) {
+		isNewest := i == len(c.sizes)-1
 		if live[file] == 0 {
 			dead = append(dead, file)
-		} else if isSparse(live[file], c.sizes[file]) {
+		} else if isSparse(live[file], c.sizes[file]) || (live[file] < tinyFile && !isNewest) {
 			sparse = append(sparse, file)
 		}
 	}

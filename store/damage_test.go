@@ -33,6 +33,8 @@ func damaged(t *testing.T) (clean, unclean image, want string) {
 		closeStore(t, s)
 	}
 	s := open(t, o)
+	raiseToValueFiles(t, s)
+	putPayloads(t, s, 0, 20, 600)
 	for i := range 20 { // and a log
 		jobs(t, s, 1000+i*5, 10)
 		flush(t, s)

@@ -61,7 +61,7 @@ func (s *Store) checkRoomForDraft() error {
 
 // add adds a record, whose key must be above all before. After an error, discard the draft.
 func (d *generationDraft) add(key, value []byte) (err error) {
-	d.size += sizeOfRecord(key, value)
+	d.size += sizeOfRecord(key, len(value))
 	if d.tables == nil {
 		return d.batch.add(key, value)
 	}

@@ -13,12 +13,12 @@ import (
 // recordFraming is about what a table or a snapshot adds to the key and the value of a record.
 const recordFraming = 16
 
-// sizeOfRecord returns the bytes that a record takes in a copy of the state. A nil value is no record.
-func sizeOfRecord(key, value []byte) int64 {
-	if value == nil {
+// sizeOfRecord returns the bytes that a record takes in a copy of the state. Without a value, there is no record.
+func sizeOfRecord(key []byte, valueSize int) int64 {
+	if valueSize == 0 {
 		return 0
 	}
-	return int64(len(key) + len(value) + recordFraming)
+	return int64(len(key) + valueSize + recordFraming)
 }
 
 // liveSize is the size of a generation's records. It is not stored: each start reads all records anyway, to verify

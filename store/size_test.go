@@ -16,7 +16,7 @@ func TestLiveBytesFollowTheRecords(t *testing.T) {
 		var want int64
 		err = errors.Join(err, s.View(func(r *Reader) error {
 			return r.eachRecord(func(key, value []byte) error {
-				want += sizeOfRecord(key, value)
+				want += sizeOfRecord(key, len(value))
 				return nil
 			})
 		}))

@@ -373,7 +373,7 @@ func (t *Tx) collectChangesAndDigest(next *Applied) (out []memory.Change, grown 
 			if c.changed() {
 				out = append(out, memory.Change{Key: c.key(), Value: c.value, Existed: c.committed != nil, SizeBefore: c.committedSize()})
 				addToDigest(c, next)
-				grown += sizeOfRecord(c.key(), c.value) - sizeOfRecord(c.key(), c.committed)
+				grown += sizeOfRecord(c.key(), len(c.value)) - sizeOfRecord(c.key(), int(c.committedSize()))
 			}
 		}
 	}

@@ -51,7 +51,7 @@ func (r *Reader) verifyAndMeasure(ctx context.Context) (size int64, err error) {
 	err = r.eachRecord(func(key, value []byte) error {
 		digest += codec.Hash(key, value)
 		count++
-		size += sizeOfRecord(key, value)
+		size += sizeOfRecord(key, len(value))
 		if count%1024 == 0 && ctx.Err() != nil {
 			return ctx.Err()
 		}

@@ -25,6 +25,13 @@ func (c *Change) Size() int { return len(c.Key) + len(c.Value) + ChangeCost }
 // IsLarge reports whether the change writes a large value.
 func (c *Change) IsLarge() bool { return valuefile.IsLarge(c.Key, len(c.Value)) }
 
+// itemKinds are the kinds of records that only triggers have.
+var itemKinds = [][]byte{[]byte("keys/"), []byte("later/"), []byte("members/"), []byte("payloads/")}
+
+// itemRecordBytes is what a record of these kinds counts toward FlushItemBytes. It also stands for the other
+// records of its trigger.
+const itemRecordBytes = 400
+
 // SizeOf returns how many bytes Badger counts for changes.
 func SizeOf(changes []Change) (size int) {
 	for i := range changes {
@@ -36,10 +43,10 @@ func SizeOf(changes []Change) (size int) {
 // Layer is what some consecutive commits did: the newest change of each record, in key order. It
 // never changes.
 type Layer struct {
-	Changes    []Change
-	Size       int             // of keys and values, with what Badger adds
-	LargeBytes int             // the part of Size that large values take
-	Applied    *record.Applied // of the newest commit
+	Changes   []Change
+	Size      int             // of keys and values, with what Badger adds
+	ItemBytes int             // see FlushItemBytes
+	Applied   *record.Applied // of the newest commit
 
 	lastJob []byte // the greatest key below jobsEnd, nil if there is none
 }
@@ -52,8 +59,13 @@ func NewLayer(changes []Change, applied *record.Applied) *Layer {
 		c := &changes[i]
 		l.Size += c.Size()
 		if c.IsLarge() {
-			l.LargeBytes += len(c.Value)
+			l.ItemBytes += len(c.Value)
 		}
+	}
+	for _, kind := range itemKinds {
+		from := changes[l.lowerBound(kind):]
+		count := sort.Search(len(from), func(i int) bool { return !bytes.HasPrefix(from[i].Key, kind) })
+		l.ItemBytes += count * itemRecordBytes
 	}
 	if n := l.lowerBound(jobsEnd); n > 0 {
 		l.lastJob = changes[n-1].Key

@@ -18,9 +18,9 @@ const (
 	FlushBytes   = 16 << 20
 )
 
-// FlushLargeBytes is how many bytes of large values make a flush due. It is lower than FlushBytes, because they are
-// only appended to a file, which larger flushes do not make cheaper.
-const FlushLargeBytes = 4 << 20
+// FlushItemBytes is how many bytes of large values and of triggers make a flush due. A crowd changes the same
+// records again and again, so it gains from rare flushes. A backlog does not, and would only fill the memory.
+const FlushItemBytes = 4 << 20
 
 // badgerState is Badger's state after the newest flush, which all views share.
 type badgerState struct {
@@ -234,13 +234,13 @@ func (p *Pending) newest() []*Layer {
 func (p *Pending) IsDue() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return reachesFlushSizeTimes(p.flushThresholdMultiplier(), p.changes, p.bytes) || p.largeBytes() >= FlushLargeBytes
+	return reachesFlushSizeTimes(p.flushThresholdMultiplier(), p.changes, p.bytes) || p.itemBytes() >= FlushItemBytes
 }
 
-// largeBytes returns the size of the large values that no flush has taken yet. Call it with p.mu locked.
-func (p *Pending) largeBytes() (sum int) {
+// itemBytes returns the size of the large values and triggers that no flush has taken yet. Call it with p.mu locked.
+func (p *Pending) itemBytes() (sum int) {
 	for _, l := range p.awaitingFlush {
-		sum += l.LargeBytes
+		sum += l.ItemBytes
 	}
 	return sum
 }
@@ -256,13 +256,13 @@ func (p *Pending) flushThresholdMultiplier() int {
 }
 
 // CommitMustWait reports whether the background flush has fallen so far behind that the next commit has
-// to wait for it: the backlog is a whole FlushChanges, FlushBytes or FlushLargeBytes above the size that starts a
+// to wait for it: the backlog is a whole FlushChanges, FlushBytes or FlushItemBytes above the size that starts a
 // flush.
 func (p *Pending) CommitMustWait() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	changes, bytes := p.sizeOutsideFlush()
-	return reachesFlushSizeTimes(p.flushThresholdMultiplier()+1, changes, bytes) || p.largeBytes() >= 2*FlushLargeBytes
+	return reachesFlushSizeTimes(p.flushThresholdMultiplier()+1, changes, bytes) || p.itemBytes() >= 2*FlushItemBytes
 }
 
 // AtHardLimit reports whether the next commit has to wait for free space on a full disk: four times

@@ -130,3 +130,17 @@ func TestViewsUseMerged(t *testing.T) {
 		t.Errorf("the view is %+v, %v", v, err)
 	}
 }
+
+func TestBacklogIsFlushedSoonerThanCrowd(t *testing.T) {
+	for kind, want := range map[string]bool{"keys/": true, "later/": true, "members/": true, "payloads/": true, "locks/": false, "schedule/": false} {
+		changes := make([]Change, FlushItemBytes/itemRecordBytes+1)
+		for i := range changes {
+			changes[i] = Change{Key: fmt.Appendf(nil, "%s%06d", kind, i), Value: []byte("small")}
+		}
+		p := NewPending(nil, nil)
+		p.Add(NewLayer(changes, &record.Applied{}))
+		if p.IsDue() != want || p.CommitMustWait() {
+			t.Errorf("%s: due %v, must wait %v", kind, p.IsDue(), p.CommitMustWait())
+		}
+	}
+}
