@@ -3,6 +3,7 @@ package faults
 import (
 	"encoding/json"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/chronos-go/chronos"
@@ -27,7 +28,8 @@ type plan struct {
 	RetryAfter time.Duration   `json:"retry,omitempty"` // 0: soon
 	Deadline   time.Duration   `json:"deadline,omitempty"`
 	Remove     bool            `json:"remove,omitempty"`
-	Bulk       int             `json:"bulk,omitempty"` // bytes of description, to make entries large
+	Bulk       int             `json:"bulk,omitempty"`    // bytes of description, to make entries large
+	Padding    int             `json:"padding,omitempty"` // spaces after the payload, so that the job is in a value file
 	Timeout    time.Duration   `json:"timeout,omitempty"`
 	Quiet      bool            `json:"quiet,omitempty"` // leaves no trace outside
 	Work       work            `json:"work"`
@@ -73,7 +75,7 @@ func (p *plan) schedule() chronos.Schedule {
 
 func (p *plan) payload() []byte {
 	b, _ := json.Marshal(p.Work) // cannot fail: strings and numbers
-	return b
+	return append(b, strings.Repeat(" ", p.Padding)...)
 }
 
 // job converts the test's description of a job to a chronos.Job.

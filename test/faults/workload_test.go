@@ -14,7 +14,7 @@ import (
 func fixedPlans() []*plan {
 	every := func(d time.Duration) int64 { return int64(d) }
 	return []*plan{
-		{Job: "cron/skip", CronStep: 1, Work: work{Max: 300}},
+		{Job: "cron/skip", Padding: 5_000, CronStep: 1, Work: work{Max: 300}},
 		{Job: "cron/step", CronStep: 2, Work: work{Max: 10}, Misfire: chronos.MisfireAll, Overlap: chronos.OverlapBufferAll},
 		{Job: "every/skip", Every: every(200 * time.Millisecond), Work: work{Max: 300}},
 		{Job: "every/buffer-one", Every: every(250 * time.Millisecond), Overlap: chronos.OverlapBufferOne, Work: work{Max: 400}},
@@ -26,13 +26,13 @@ func fixedPlans() []*plan {
 		{Job: "once/skip", Every: every(150 * time.Millisecond), AtMostOnce: true, Work: work{Max: 200}},
 		{Job: "once/cron", CronStep: 1, AtMostOnce: true, Overlap: chronos.OverlapBufferAll, Work: work{Max: 100}},
 		{Job: "retry/skip", Every: every(700 * time.Millisecond), Attempts: 4, Work: work{Max: 40, Fail: 60}},
-		{Job: "retry/all", Every: every(500 * time.Millisecond), Attempts: 3, Overlap: chronos.OverlapAllowAll, Work: work{Max: 40, Fail: 60}},
+		{Job: "retry/all", Padding: 5_000, Every: every(500 * time.Millisecond), Attempts: 3, Overlap: chronos.OverlapAllowAll, Work: work{Max: 40, Fail: 60}},
 		{Job: "misfire/all", Every: every(300 * time.Millisecond), Misfire: chronos.MisfireAll, CatchUpMax: 3, Overlap: chronos.OverlapBufferAll, Work: work{Max: 20}},
 		{Job: "misfire/earliest", Every: every(300 * time.Millisecond), Misfire: chronos.MisfireEarliest, Work: work{Max: 20}},
 		{Job: "misfire/skip", Every: every(300 * time.Millisecond), Misfire: chronos.MisfireSkip, Work: work{Max: 20}},
 		{Job: "jitter", Every: every(500 * time.Millisecond), Jitter: 300 * time.Millisecond, Work: work{Max: 50}},
 		{Job: "deadline", Every: every(200 * time.Millisecond), Deadline: 300 * time.Millisecond, Overlap: chronos.OverlapBufferAll, Work: work{Max: 500}},
-		{Job: "manual", Overlap: chronos.OverlapAllowAll, Work: work{Max: 30}},
+		{Job: "manual", Padding: 20_000, Overlap: chronos.OverlapAllowAll, Work: work{Max: 30}},
 	}
 }
 
