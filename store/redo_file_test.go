@@ -25,9 +25,9 @@ func largeLayer(t *testing.T, s *Store, round int) {
 		change(t, s, func(tx *Tx) error {
 			text := bytes.Repeat([]byte{byte(round), byte(n)}, 100_000)
 			return errors.Join(
-				tx.PutPayload("old", fmt.Sprint(n), text),
-				tx.PutPayload(fmt.Sprintf("new%d", round), fmt.Sprint(n), text),
-				tx.DeletePayload(fmt.Sprintf("new%d", round-1), fmt.Sprint(n)),
+				tx.Put(fmt.Appendf(nil, "bulk/old/%d", n), &Payload{Data: text}),
+				tx.Put(fmt.Appendf(nil, "bulk/new%d/%d", round, n), &Payload{Data: text}),
+				tx.Delete(fmt.Appendf(nil, "bulk/new%d/%d", round-1, n)),
 			)
 		})
 	}
