@@ -55,7 +55,6 @@ func deletePayloads(t *testing.T, s *Store, from, to int) {
 	change(t, s, func(tx *Tx) (err error) {
 		for n := from; n < to; n++ {
 			err = errors.Join(err, tx.DeletePayload("j", item(n)))
-			tx.Keep()
 		}
 		return err
 	})
@@ -358,7 +357,6 @@ func TestPayloadsTakeLittleMemory(t *testing.T) {
 		change(t, h.Store, func(tx *Tx) (err error) {
 			for n := range items {
 				err = errors.Join(err, tx.DeletePayload("j", item(n)))
-				tx.Keep()
 				if kept := len(cache.find(payloadKey("j", item(n))).committed); kept > 100 {
 					t.Fatalf("the transaction keeps %d bytes of a deleted payload", kept)
 				}
@@ -380,5 +378,21 @@ func TestBuffersOfTablesAreFreed(t *testing.T) {
 	flush(t, s)
 	if hasAllocPool(s.gen.db) {
 		t.Error("Badger has filled a memtable, and still has its pool")
+	}
+}
+
+func TestLargeAttachmentsAreNotStaged(t *testing.T) {
+	s := open(t, Options{InMemory: true})
+	putPayloads(t, s, 0, 3, 10)
+	putPayloads(t, s, 3, 5, 1000)
+	var staged, beside int
+	var blocks blockReader
+	err := s.View(func(r *Reader) error {
+		return errors.Join(
+			r.LoadableBlocks(func(b []byte) error { return blocks.each(b, func(_, _ []byte) error { staged++; return nil }) }),
+			r.LoadableBesideBlocks(func(_, _ []byte) error { beside++; return nil }))
+	})
+	if err != nil || staged != 3 || beside != 2 {
+		t.Errorf("%d payloads in blocks and %d beside them: %v", staged, beside, err)
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/chronos-go/chronos/store/internal/codec"
 	"github.com/chronos-go/chronos/store/internal/damage"
+	"github.com/chronos-go/chronos/store/internal/valuefile"
 )
 
 // Writing a record through a transaction, a flush and Badger's memtable costs ten times as much as reading it.
@@ -37,6 +38,17 @@ func isStagedKind(prefix string) bool {
 	return prefix != prefixFollowers && slices.Contains(historyPrefixes, prefix)
 }
 
+// isAttachmentKind reports whether the records with a prefix only hold data of an execution.
+func isAttachmentKind(prefix string) bool {
+	return prefix == prefixPayloads || prefix == prefixCheckpoints || prefix == prefixLogs
+}
+
+// staysOutOfBlocks reports whether a record of a staged kind is loaded by itself. For a large attachment, a block
+// would save no time, and take its disk space a second time.
+func staysOutOfBlocks(key, value []byte) bool {
+	return valuefile.IsLarge(key, len(value)) && isAttachmentKind(string(segmentOf(key)))
+}
+
 // LoadableBlocks calls fn with the records of Loadable that can be staged, in blocks for Stage.
 func (r *Reader) LoadableBlocks(fn func(block []byte) error) error {
 	out := &blockWriter{emit: fn}
@@ -48,7 +60,16 @@ func (r *Reader) LoadableBlocks(fn func(block []byte) error) error {
 
 // LoadableBesideBlocks is Loadable for the records that LoadableBlocks leaves out.
 func (r *Reader) LoadableBesideBlocks(fn func(key, payload []byte) error) error {
-	return r.eachOfKinds(func(prefix string) bool { return !isSkippedKind(prefix) && !isStagedKind(prefix) }, payloadsTo(fn))
+	isWanted := func(prefix string) bool {
+		return isAttachmentKind(prefix) || (!isSkippedKind(prefix) && !isStagedKind(prefix))
+	}
+	load := payloadsTo(fn)
+	return r.eachOfKinds(isWanted, func(key, value []byte) error {
+		if isAttachmentKind(string(segmentOf(key))) && !staysOutOfBlocks(key, value) {
+			return nil
+		}
+		return load(key, value)
+	})
 }
 
 // blockWriter packs records into blocks. Their keys must ascend.
@@ -57,7 +78,11 @@ type blockWriter struct {
 	content, buffer []byte
 }
 
+// add adds a record to the current block, unless it stays out of blocks.
 func (w *blockWriter) add(key, value []byte) (err error) {
+	if staysOutOfBlocks(key, value) {
+		return nil
+	}
 	if len(w.content)+len(key)+len(value) > blockSize {
 		err = w.endBlock()
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/chronos-go/chronos/store/internal/codec"
 	"github.com/chronos-go/chronos/store/internal/memory"
+	"github.com/chronos-go/chronos/store/internal/valuefile"
 )
 
 var (
@@ -205,7 +206,12 @@ func (t *Tx) set(key, value []byte) error {
 		t.bytes += len(key) + len(value) + memory.ChangeCost
 	}
 	t.cache.index.note(c)
-	t.cache.undo = append(t.cache.undo, c.undoEntry())
+	undo := c.undoEntry()
+	if value == nil && !c.dirty && valuefile.IsLarge(key, len(c.committed)) {
+		c.summarize()
+		undo = undoEntry{record: c, readAgain: true}
+	}
+	t.cache.undo = append(t.cache.undo, undo)
 	t.cache.change(c, value, nil) // nil: not decoded yet
 	c.evict = false               // a request to drop it from the cache was about the previous value
 	c.markDirty()

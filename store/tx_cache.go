@@ -9,7 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/chronos-go/chronos/store/internal/codec"
-	"github.com/chronos-go/chronos/store/internal/valuefile"
+	"github.com/chronos-go/chronos/store/internal/memory"
 )
 
 // cachedRecord is one key that a transaction has touched.
@@ -35,14 +35,22 @@ func (c *cachedRecord) changed() bool {
 }
 
 // summarize replaces a large committed value by its hash and size, which is all that the commit needs of it. One
-// transaction can delete a thousand payloads. No undo may lead back to the value.
+// transaction can delete a thousand payloads.
 func (c *cachedRecord) summarize() {
-	if !valuefile.IsLarge(c.key(), len(c.committed)) {
-		return
-	}
 	summary := binary.BigEndian.AppendUint64(nil, c.committedHash())
 	c.committed = binary.BigEndian.AppendUint32(summary, uint32(len(c.committed)))
 	c.summarized = true
+}
+
+// readAgain undoes summarize.
+func (c *cachedRecord) readAgain(from *memory.View) error {
+	value, err := from.Get(c.key())
+	if err != nil {
+		return err
+	}
+	c.committed = value
+	c.summarized = false
+	return nil
 }
 
 // committedHash returns the part of the digest that the committed value has.

@@ -7,6 +7,7 @@ type undoEntry struct {
 	oldValue      []byte
 	oldDecodedJob *Job
 	oldEvict      bool
+	readAgain     bool // the old value is the committed one, which is not in memory
 }
 
 // undoEntry returns what Undo needs to bring the record back to its present state.
@@ -32,7 +33,7 @@ func (t *Tx) Mark() Mark {
 }
 
 // Undo reverts all writes since a mark, newest first. It also restores the log position and counters of
-// the transaction (Applied).
+// the transaction (Applied). If it cannot read a deleted record again, the transaction ends with that error.
 func (t *Tx) Undo(m Mark) {
 	m.applied.restoreInto(t.applied)
 	t.staging.unpacks = m.unpacks
@@ -42,6 +43,13 @@ func (t *Tx) Undo(m Mark) {
 	journal := t.cache.undo
 	for i := len(journal) - 1; i >= m.writes; i-- {
 		step := journal[i]
+		if step.readAgain {
+			if err := step.record.readAgain(t.view); err != nil {
+				t.abort(err)
+				return
+			}
+			step.oldValue = step.record.committed
+		}
 		t.bytes += len(step.oldValue) - len(step.record.value)
 		t.cache.change(step.record, step.oldValue, step.oldDecodedJob)
 		step.record.evict = step.oldEvict
@@ -52,15 +60,9 @@ func (t *Tx) Undo(m Mark) {
 
 // Keep makes all writes up to now final within the transaction. Earlier marks become invalid.
 func (t *Tx) Keep() {
-	if t.cache == nil {
-		return
+	if t.cache != nil {
+		t.cache.clearUndo()
 	}
-	for _, step := range t.cache.undo {
-		if step.record.value == nil {
-			step.record.summarize()
-		}
-	}
-	t.cache.clearUndo()
 }
 
 // clearUndo forgets the previous values of all writes, so that they cannot be undone.
