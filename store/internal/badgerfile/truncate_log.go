@@ -45,8 +45,12 @@ func truncateLog(path string) error {
 // logEnd returns where the last complete entry ends.
 func logEnd(r io.Reader, size int64) (int64, error) {
 	in := &logReader{r: bufio.NewReaderSize(r, 1<<16), sum: crc32.New(codec.Castagnoli)}
-	if _, err := io.CopyN(io.Discard, in.r, logHeader); err != nil {
+	var header [logHeader]byte
+	if _, err := io.ReadFull(in.r, header[:]); err != nil {
 		return size, nil //nolint:nilerr // shorter than a header: Badger takes it for empty
+	}
+	if encryptionKey := binary.BigEndian.Uint64(header[:]); encryptionKey != 0 { // Badger would fail, and leave goroutines behind
+		return 0, errors.New("the header of a log names an encryption key")
 	}
 	end := int64(logHeader)
 	for {
