@@ -79,9 +79,6 @@ func (n *Node) checkRoomFor(from Source, cmds []*Command, underWay int64) error 
 	})
 }
 
-// smallOutput is the size of an output that is never refused: each execution has room for more than that.
-const smallOutput = 512
-
 // isRefused reports whether a command is refused under a pressure above space.None.
 func isRefused(state *store.Reader, c *Command, pressure space.Pressure) (bool, error) {
 	if share, err := reserveShareOf(state, c); share == wholeReserve || err != nil { // a job with RunOnFullDisk
@@ -101,15 +98,28 @@ func isRefused(state *store.Reader, c *Command, pressure space.Pressure) (bool, 
 		if job == nil || job.Deleted {
 			return true, err
 		}
-		return pressure == space.NoGrowth && onlyAddsVersion(job.Definition, b.Put.Definition), nil
+		return pressure >= space.NoGrowth && onlyAddsVersion(job.Definition, b.Put.Definition), nil
 	case *Command_Finish:
-		if pressure < space.NoGrowth || len(b.Finish.Output) <= smallOutput {
-			return false, nil
-		}
-		freed, err := state.Payload(b.Finish.Job, b.Finish.Execution)
-		return len(b.Finish.Output) > len(freed.GetData()), err
+		return mustResultWait(state, b.Finish, pressure)
 	}
-	return pressure == space.NoGrowth && carriesData(c), nil
+	return pressure >= space.NoGrowth && carriesData(c), nil
+}
+
+// mustResultWait reports whether a result would make its execution grow by more than the pressure allows.
+func mustResultWait(state *store.Reader, f *Finish, pressure space.Pressure) (bool, error) {
+	const (
+		smallOutput  = 512     // each execution has room for it
+		largePayload = 8 << 10 // beside it, a failure hardly counts
+	)
+	if pressure < space.NoGrowth {
+		return false, nil
+	}
+	payload, err := state.Payload(f.Job, f.Execution)
+	size := len(payload.GetData())
+	if f.Status == store.Status_STATUS_FAILED || f.Status == store.Status_STATUS_TIMED_OUT {
+		return pressure == space.NoFailures && size < largePayload, err
+	}
+	return len(f.Output) > max(size, smallOutput), err
 }
 
 // onlyAddsVersion reports whether an edit makes the state grow, and leaves the job's retention as it is.
@@ -143,8 +153,9 @@ func (n *Node) admitResults(cmds []*Command) ([]*Command, error) {
 		if c.GetFinish() == nil {
 			continue
 		}
-		if failed := c.GetFinish().Status != store.Status_STATUS_SUCCEEDED; failed || pressure == space.NoGrowth {
+		if failed := c.GetFinish().Status != store.Status_STATUS_SUCCEEDED; failed || pressure >= space.NoGrowth {
 			cmds[i] = withoutDetails(c)
+			cmds[i].GetFinish().ShortHistory = n.Level() >= Level7
 		}
 		results = append(results, cmds[i])
 	}
@@ -199,7 +210,7 @@ func (n *Node) waitWhile(ctx context.Context, busy func() bool) error {
 }
 
 // StopsSchedules reports whether the state is so large that due times must not add executions.
-func (n *Node) StopsSchedules() bool { return n.space.reading.Load().pressure == space.NoGrowth }
+func (n *Node) StopsSchedules() bool { return n.space.reading.Load().pressure >= space.NoGrowth }
 
 // warning says what is refused and why. It returns nil if nothing is.
 func (r *spaceReading) warning() *Warning {
@@ -210,6 +221,7 @@ func (r *spaceReading) warning() *Warning {
 		space.NoNewWork:     "new work is refused",
 		space.ShortFailures: "new work is refused, and errors are cut short",
 		space.NoGrowth:      "new work, checkpoints and large outputs are refused, errors are cut short, and schedules wait",
+		space.NoFailures:    "new work, checkpoints and large outputs are refused, and schedules and failed attempts wait",
 	}[r.pressure]
 	return &Warning{
 		Kind: NoRoom, Nodes: []string{r.roomNode},

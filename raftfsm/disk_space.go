@@ -162,6 +162,7 @@ func (n *Node) addPressure(r *spaceReading, before space.Pressure) {
 	if r.room == 0 || space.IsAmple(r.room, r.state.Bytes) {
 		return
 	}
+	r.state.LongHistories = n.Level() < Level7
 	r.state.Unfinished = n.countUnfinished()
 	r.pressure = min(r.state.Pressure(r.room, before), space.ShortFailures)
 	if own > 0 {

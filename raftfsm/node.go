@@ -139,10 +139,10 @@ func OpenNodeContext(ctx context.Context, cfg Config) (*Node, error) {
 		n.fsm.stop(*damage)
 	}
 	n.tasks.Go(n.maintain)
-	n.tasks.Go(n.takeSnapshots)
 	if !n.cfg.InMemory {
 		n.keepSpace()
 	}
+	n.tasks.Go(n.takeSnapshots)
 	if n.mesh != nil {
 		n.tasks.Go(n.watchHealth)
 		n.tasks.Go(n.watchRemoval)

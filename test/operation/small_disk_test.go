@@ -171,6 +171,7 @@ func TestStateBeyondItsRoomCanOnlyShrink(t *testing.T) {
 			return nil
 		})
 		r.MustPut(chronos.Job{ID: "ticks", Schedule: chronos.Every(time.Second)})
+		r.MustPut(chronos.Job{Parallel: 40, Retry: chronos.Retry{MaxAttempts: 4, Initial: time.Millisecond}})
 		first := r.MustTrigger("job", largeItem())
 		room.Store(int64(fillWithItems(r.Ctx, r.T, r.Scheduler)) * 5 / 2)
 		time.Sleep(10 * time.Second)
@@ -180,11 +181,35 @@ func TestStateBeyondItsRoomCanOnlyShrink(t *testing.T) {
 		if x := r.MustExecution(first.ID); x.Error != strings.Repeat("€", 13)+" [cut: disk full]" || r.CountRecords("ticks") > 0 {
 			r.T.Errorf("%d records of the schedule; error: %.80s", r.CountRecords("ticks"), x.Error)
 		}
+		if x := r.MustExecution(first.ID); len(x.Attempts) != 2 || x.Elided != 2 {
+			r.T.Errorf("%d attempts are kept, and %d left out", len(x.Attempts), x.Elided)
+		}
 		mended.Store(true)
 		r.Must(errorOf(r.RedriveAll(r.Ctx, chronos.Query{Job: "job"})))
 		time.Sleep(15 * time.Second)
 		if s := r.Status(); s.DiskFull || r.CountRecords("ticks") == 0 {
 			r.T.Errorf("%d records of the schedule; %v", r.CountRecords("ticks"), s.Warnings)
+		}
+	})
+}
+
+func TestFailureOfASmallItemWaitsAtTheLastLimit(t *testing.T) {
+	onSmallDisk(t, func(r *rig.Node, room *atomic.Int64) {
+		r.MustHandle(rig.Fail)
+		r.MustPut(chronos.Job{ID: "small"})
+		item := r.MustTrigger("small", chronos.TriggerRequest{})
+		bytes := int64(fillWithItems(r.Ctx, r.T, r.Scheduler))
+		room.Store(bytes * 7 / 2) // in two steps, so that a snapshot takes the place of the log
+		time.Sleep(10 * time.Second)
+		room.Store(bytes * 22 / 10)
+		time.Sleep(10 * time.Second)
+		r.Start()
+		time.Sleep(3 * time.Second)
+		before := r.MustExecution(item.ID).Status
+		r.Must(r.Delete(r.Ctx, "job"))
+		time.Sleep(5 * time.Second)
+		if after := r.MustExecution(item.ID).Status; before != chronos.StatusRunning || after != chronos.StatusFailed {
+			r.T.Errorf("the item was %s, and is %s", before, after)
 		}
 	})
 }

@@ -2317,11 +2317,12 @@ type Finish struct {
 	Started       int64                  `protobuf:"varint,14,opt,name=started,proto3" json:"started,omitempty"`
 	Ended         int64                  `protobuf:"varint,15,opt,name=ended,proto3" json:"ended,omitempty"`
 	Stuck         bool                   `protobuf:"varint,16,opt,name=stuck,proto3" json:"stuck,omitempty"`
-	Log           []byte                 `protobuf:"bytes,18,opt,name=log,proto3" json:"log,omitempty"`            // what the attempt has logged; from feature level 4 on
-	Progress      *store.Progress        `protobuf:"bytes,17,opt,name=progress,proto3" json:"progress,omitempty"`  // if it is newer than what was committed; from feature level 4 on
-	Declined      bool                   `protobuf:"varint,19,opt,name=declined,proto3" json:"declined,omitempty"` // the node cannot decode the payload, and has failed the attempt for that; from feature level 6 on
-	Retry         *store.Retry           `protobuf:"bytes,20,opt,name=retry,proto3" json:"retry,omitempty"`        // the limits that the attempt began with; they decide in place of the job's. From feature level 6 on
-	Sleep         bool                   `protobuf:"varint,21,opt,name=sleep,proto3" json:"sleep,omitempty"`       // with snooze: the execution sleeps until retry_at. From feature level 6 on
+	Log           []byte                 `protobuf:"bytes,18,opt,name=log,proto3" json:"log,omitempty"`                                        // what the attempt has logged; from feature level 4 on
+	Progress      *store.Progress        `protobuf:"bytes,17,opt,name=progress,proto3" json:"progress,omitempty"`                              // if it is newer than what was committed; from feature level 4 on
+	Declined      bool                   `protobuf:"varint,19,opt,name=declined,proto3" json:"declined,omitempty"`                             // the node cannot decode the payload, and has failed the attempt for that; from feature level 6 on
+	Retry         *store.Retry           `protobuf:"bytes,20,opt,name=retry,proto3" json:"retry,omitempty"`                                    // the limits that the attempt began with; they decide in place of the job's. From feature level 6 on
+	Sleep         bool                   `protobuf:"varint,21,opt,name=sleep,proto3" json:"sleep,omitempty"`                                   // with snooze: the execution sleeps until retry_at. From feature level 6 on
+	ShortHistory  bool                   `protobuf:"varint,30,opt,name=short_history,json=shortHistory,proto3" json:"short_history,omitempty"` // the disk is full, so the execution keeps only its first attempt and this one. From feature level 7 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2499,6 +2500,13 @@ func (x *Finish) GetRetry() *store.Retry {
 func (x *Finish) GetSleep() bool {
 	if x != nil {
 		return x.Sleep
+	}
+	return false
+}
+
+func (x *Finish) GetShortHistory() bool {
+	if x != nil {
+		return x.ShortHistory
 	}
 	return false
 }
@@ -5075,7 +5083,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x1c\n" +
 	"\tterminate\x18\x03 \x01(\bR\tterminate\x12%\n" +
-	"\x0eunless_started\x18\x04 \x01(\bR\runlessStarted\"\xe2\x04\n" +
+	"\x0eunless_started\x18\x04 \x01(\bR\runlessStarted\"\x87\x05\n" +
 	"\x06Finish\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x14\n" +
@@ -5099,7 +5107,8 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\bprogress\x18\x11 \x01(\v2\x1a.chronos.store.v1.ProgressR\bprogress\x12\x1a\n" +
 	"\bdeclined\x18\x13 \x01(\bR\bdeclined\x12-\n" +
 	"\x05retry\x18\x14 \x01(\v2\x17.chronos.store.v1.RetryR\x05retry\x12\x14\n" +
-	"\x05sleep\x18\x15 \x01(\bR\x05sleep\"\xfd\x01\n" +
+	"\x05sleep\x18\x15 \x01(\bR\x05sleep\x12#\n" +
+	"\rshort_history\x18\x1e \x01(\bR\fshortHistory\"\xfd\x01\n" +
 	"\bHandBack\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x14\n" +

@@ -47,6 +47,10 @@ func (e *entry) finish(c *command.Finish) (*command.Result, error) {
 			return nil, err
 		}
 		e.countAttempt(job, c.Started-x.ReadyAt, c.Ended-c.Started)
+		if c.ShortHistory && len(x.History) > 1 {
+			x.Elided += int32(len(x.History) - 1)
+			x.History = x.History[:1:1]
+		}
 		addAttempt(x, &store.Attempt{
 			Number: x.Attempts, Node: x.Node, Token: c.Token, Version: x.Version,
 			Started: c.Started, Ended: c.Ended, Status: c.Status, Error: c.Error,

@@ -38,6 +38,22 @@ func TestHistoryOfManyAttempts(t *testing.T) {
 	}
 }
 
+func TestShortHistoryKeepsTwoAttempts(t *testing.T) {
+	t.Parallel()
+	b := newBacklog(t, command.Level, &store.Definition{Handler: "h"})
+	b.commit(b.edit(func(d *store.Definition) { d.Retry.MaxAttempts = 20 }))
+	b.trigger(1, &command.Trigger{})
+	for _, short := range []bool{true, false, false, false, true} {
+		report := b.finishes(store.Status_STATUS_FAILED)[0]
+		report.GetFinish().ShortHistory = short
+		clear(b.live)
+		b.commit(report, readyCommand(&command.Ready{Execution: b.newest, ReadyAt: report.GetFinish().RetryAt}))
+	}
+	if x := b.record(b.newest); len(x.History) != 2 || x.History[0].Number != 1 || x.History[1].Number != 5 || x.Elided != 3 {
+		t.Errorf("the history has %v and leaves out %d", x.History, x.Elided)
+	}
+}
+
 // A Ready that comes again after the next failure does not cut that attempt's delay short.
 func TestReadyForAnEarlierRetryIsStale(t *testing.T) {
 	t.Parallel()

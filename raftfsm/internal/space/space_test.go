@@ -16,8 +16,10 @@ func TestPressure(t *testing.T) {
 		"more":                        {State{Bytes: 251 * mib}, None, NoNewWork},
 		"just below again":            {State{Bytes: 249 * mib}, NoNewWork, NoNewWork},
 		"well below again":            {State{Bytes: 240 * mib}, NoGrowth, None},
-		"tiny items that may fail":    {State{Bytes: 60 * mib, Unfinished: 240_000}, None, NoNewWork},
-		"tiny items that are failing": {State{Bytes: 180 * mib, Unfinished: 240_000}, None, ShortFailures},
+		"tiny items that may fail":    {State{Bytes: 100 * mib, Unfinished: 320_000}, None, NoNewWork},
+		"tiny items that are failing": {State{Bytes: 250 * mib, Unfinished: 320_000}, None, ShortFailures},
+		"tiny items at level 6":       {State{Bytes: 60 * mib, Unfinished: 150_000, LongHistories: true}, None, NoNewWork},
+		"nearly half":                 {State{Bytes: 451 * mib}, None, NoFailures},
 		"more than two fifths":        {State{Bytes: 401 * mib}, None, NoGrowth},
 	} {
 		if got := c.state.Pressure(1000*mib, c.before); got != c.want {
