@@ -49,13 +49,13 @@
 //	state/CURRENT        format and name of the live generation; replaced by rename
 //	state/CLEAN          written by a clean stop: every file with size and hash
 //	state/LOCK           locked while open
-//	state/gen-NNNNNN/    Badger; APPLIED, the watermark; REDO and REDO2, the redo files
+//	state/gen-NNNNNN/    Badger; APPLIED, the watermark; REDO and REDO2, the redo files; NNNNNN.values
 //	reserve              deleted when the disk is full
 //	quarantine/<time>/   state that was moved away, and WHY
 //
-// A value is an envelope of one byte version, a CRC32C of key and payload, and a protobuf message
-// of record.proto. Values stay in Badger's tables. The value log is empty, and is still collected
-// every five minutes.
+// A value is an envelope of one byte version, a CRC32C of key and payload, and a protobuf message of
+// record.proto. From format 7 on, large values are in value files, and Badger's tables point to them
+// (large_values.go). Badger's own value log is empty.
 //
 // A snapshot is a stream of frames of at most 256 KiB, or one larger record. They are compressed
 // with s2 and have a CRC32C each. Count and digest end the stream.

@@ -54,6 +54,11 @@ fulldisk: # a volume that fills up, and the cleanup on it
 fulldisk-ci:
 	$(MAKE) fulldisk FILLS=1
 
+SCALE ?= 1
+.PHONY: memory
+memory: # peak memory with real payloads: queues, a restore and a join, with SCALE times the usual number of items
+	$(GO) test ./memory -count=1 -timeout 2h -v -scale $(SCALE)
+
 soak: # 1,000 jobs each second
 	$(FAULTS) -run TestSoak -soak $(SOAK)
 

@@ -23,7 +23,7 @@ jobs:
           - wine
           - oldest-go
           - long race
-          - crash powercut disks stops soak
+          - crash powercut disks stops memory soak
           - cluster failover load upgrade
           - rollouts
           - backups
