@@ -73,15 +73,16 @@ linters:
             - github.com/chronos-go/chronos/chronosclient
         leaves:
           list-mode: lax
-          files: ["**/internal/disk/**", "**/dispatch/**", "**/internal/schedule/**", "**/raftfsm/mesh/**", "!$test"]
+          files: ["**/internal/disk/**", "**/dispatch/**", "**/internal/schedule/**", "**/raftfsm/mesh/**", "**/internal/allowance/**", "!$test"]
           allow:
+            - github.com/chronos-go/chronos/internal/allowance
             - github.com/chronos-go/chronos/internal/fakeclock
             - github.com/chronos-go/chronos/internal/heap
             - github.com/chronos-go/chronos/internal/lasting
             - github.com/chronos-go/chronos/internal/schedule/civil
           deny:
             - pkg: github.com/chronos-go/chronos
-              desc: of the module, internal/disk, dispatch, raftfsm/mesh and internal/schedule import only internal/fakeclock, internal/heap, internal/lasting and internal/schedule/civil
+              desc: of the module, internal/disk, dispatch, raftfsm/mesh and internal/schedule import only internal/allowance, internal/fakeclock, internal/heap, internal/lasting and internal/schedule/civil
         store:
           list-mode: lax
           files: ["**/store/**", "!$test"]

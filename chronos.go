@@ -73,6 +73,10 @@ type Options struct {
 	// Concurrency is how many attempts run at once on this node. Further due executions wait by
 	// priority and age. In a cluster it is a limit, not a weight (Placement). Default 10,000.
 	Concurrency int
+	// PayloadMemory is how many bytes running attempts may use on this node for payloads, checkpoints and steps.
+	// An attempt counts with twice its data plus 8 KiB, and not at all with up to 512 bytes. One job gets at
+	// most two thirds, and further attempts wait (docs/limits.md). Default 32 MiB.
+	PayloadMemory int
 	// DrainTimeout is how long Run lets attempts finish after its context has ended. Then their
 	// contexts end too. The default of 7 s lets a program whose handlers respect their contexts
 	// end within the 10 s that docker stop waits.
@@ -113,13 +117,14 @@ type Options struct {
 }
 
 const (
-	defaultConcurrency = 10_000
-	defaultStuck       = 30 * time.Second
-	defaultLock        = time.Minute
-	defaultMaxOutput   = 64 << 10
-	maxOutputLimit     = 256 << 10
-	defaultKeepAge     = 30 * 24 * time.Hour
-	defaultKeepCount   = 1_000
+	defaultConcurrency   = 10_000
+	defaultPayloadMemory = 32 << 20
+	defaultStuck         = 30 * time.Second
+	defaultLock          = time.Minute
+	defaultMaxOutput     = 64 << 10
+	maxOutputLimit       = 256 << 10
+	defaultKeepAge       = 30 * 24 * time.Hour
+	defaultKeepCount     = 1_000
 
 	// lookAhead is how long before its due time an execution is committed, so that only a timer
 	// remains between the due time and the handler. It is not a whole second, because most due
@@ -169,6 +174,7 @@ func (o Options) withDefaults() (Options, error) {
 		checkAmount("Options.Concurrency", o.Concurrency),
 		checkNoOverflow("Options.DrainTimeout", o.DrainTimeout), // a negative one means no limit
 		checkAmount("Options.StuckAfter", o.StuckAfter),
+		checkAmount("Options.PayloadMemory", o.PayloadMemory),
 		checkAmount("Options.MaxOutput", o.MaxOutput),
 		checkNoOverflow("Options.LockTimeout", o.LockTimeout),
 	); err != nil {
@@ -179,6 +185,7 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	o.Owner = cmp.Or(o.Owner, defaultOwner)
 	o.Concurrency = cmp.Or(o.Concurrency, defaultConcurrency)
+	o.PayloadMemory = cmp.Or(o.PayloadMemory, defaultPayloadMemory)
 	o.DrainTimeout = cmp.Or(o.DrainTimeout, agent.DefaultDrainTimeout)
 	o.StuckAfter = cmp.Or(o.StuckAfter, defaultStuck)
 	stop := o.DrainTimeout + o.StuckAfter // an old process may hold Dir, or the store of backups, that long

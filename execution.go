@@ -350,7 +350,13 @@ func (s *Scheduler) Redrive(ctx context.Context, id string) (Execution, error) {
 //
 // Wait learns of an end at once, on any node. On a busy scheduler, Executions and Events may show a success
 // that nothing waits for up to 20 ms later.
+//
+// In a handler, pass the handler's context. Options.PayloadMemory then cannot keep the execution from starting.
 func (s *Scheduler) Wait(ctx context.Context, id string) (Execution, error) {
+	if c, ok := ctx.Value(handlerCallKey{}).(*handlerCall); ok {
+		job, _, _ := store.SplitID(id)
+		defer c.node.agent.Memory().Await(c.attempt.Claim, job)()
+	}
 	for {
 		ended := s.hub.waiting.add(id) // before the read, so that no end is missed
 		x, err := s.Execution(ctx, id)

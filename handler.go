@@ -256,7 +256,10 @@ func (c *handlerCall) fail(err error) { c.readErr.CompareAndSwap(nil, &err) }
 func (c *handlerCall) run(h Handler) error {
 	x := executionOf(c.attempt, c.node.name)
 	x.LastAttempt = c.node.agent.IsLast(c.attempt)
-	x.Payload = bytes.Clone(c.attempt.Payload) // a copy, because the job's attempts share it
+	x.Payload = c.attempt.Payload
+	if c.attempt.Claim == nil { // it has not loaded a copy of its own
+		x.Payload = bytes.Clone(x.Payload)
+	}
 	err := h(context.WithValue(c.ctx, handlerCallKey{}, c), x)
 	if readErr := c.readErr.Load(); readErr != nil {
 		return errors.Join(*readErr, err) // before afterSteps, whose request for a sleep would hide it
@@ -292,7 +295,13 @@ func newHandlerCall(ctx context.Context, node *handlerNode, a *dispatch.Attempt)
 	if err != nil {
 		return nil, fmt.Errorf("reading the checkpoint of the execution: %w", err)
 	}
+	c.countSaved(c.lastCheckpoint.GetData())
 	return c, nil
+}
+
+// countSaved counts a checkpoint or steps toward Options.PayloadMemory.
+func (c *handlerCall) countSaved(data []byte) {
+	c.attempt.Claim.SetSize(len(c.attempt.Payload) + max(len(data), len(c.lastCheckpoint.GetData())))
 }
 
 // revoked reports whether this node has lost the attempt.
@@ -370,6 +379,7 @@ func (c *handlerCall) nextCheckpoint(format uint32, data []byte) *raftfsm.Checkp
 // checkpoint commits a checkpoint, and retries while there is no leader. For steps, it also retries while the
 // disk is full, because an error would make a finished step run again, or end the execution.
 func (c *handlerCall) checkpoint(ctx context.Context, body *raftfsm.Checkpoint) error {
+	c.countSaved(body.Data)
 	ctx, cancel := c.outliveAttemptBriefly(ctx)
 	defer cancel()
 	for {

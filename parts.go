@@ -104,7 +104,8 @@ func (s *Scheduler) nodeConfig() raftfsm.Config {
 func (s *Scheduler) agentConfig() agent.Config {
 	o := &s.options
 	cfg := agent.Config{
-		Name: o.Node, Labels: labelRecords(o.Labels), Concurrency: o.Concurrency, DrainTimeout: o.DrainTimeout, Logger: s.log,
+		Name: o.Node, Labels: labelRecords(o.Labels), Concurrency: o.Concurrency, PayloadMemory: o.PayloadMemory,
+		DrainTimeout: o.DrainTimeout, Logger: s.log,
 		Warn: func(message string, args ...any) { s.eventLog.Say(true, slog.LevelWarn, message, args...) },
 		Dispatch: dispatch.Config{
 			MaxOutput: o.MaxOutput, Client: o.Client, BlockPrivate: o.BlockPrivate, Logger: s.log, Around: s.dispatchMiddleware(),

@@ -30,9 +30,13 @@ type NodeStatus struct {
 	Err     error // what stopped the scheduler, nil while it works
 
 	Attempts int // running on this node
-	Assigned int // assigned to this node, waiting for their due time
+	Assigned int // assigned to this node, waiting for their due time, a processor or memory
 	Stuck    int // abandoned attempts whose handlers have not returned
 	Handlers []string
+	// PayloadMemory is how many bytes of Options.PayloadMemory are in use. ShortOfMemory names up to 100 jobs
+	// that have used up their share of it, so that their further executions wait.
+	PayloadMemory int
+	ShortOfMemory []string
 
 	// The next four fields are set in a cluster. Leader is the name of the leader, as far as
 	// this node knows, and Leading reports whether this node is it. Members lists the nodes by
@@ -183,6 +187,8 @@ func (s *Scheduler) Status() NodeStatus {
 		Ended: s.outcomes.list(), Recovered: raft.Recovered,
 		Records: applied.GetRecords(), Cursor: ledger.NewestPosition(applied).String(), Level: int(s.node.Level()),
 	}
+	out.PayloadMemory = s.agent.Memory().Used()
+	out.ShortOfMemory = s.agent.ShortJobs()
 	out.Backup = s.backupStatus()
 	out.Restored = s.restored()
 	out.Overdue, out.OverdueJobs = s.overdueJobs.Overdue()

@@ -17,6 +17,8 @@ type clusterJSON struct {
 	Attempts      int               `json:"attempts" doc:"running on this node"`
 	Assigned      int               `json:"assigned" doc:"assigned to this node, waiting for their instant"`
 	Stuck         int               `json:"stuck" doc:"given up, but their handlers have not returned"`
+	PayloadMemory int               `json:"payload_memory,omitempty" doc:"bytes of Options.PayloadMemory that running attempts use"`
+	ShortOfMemory int               `json:"short_of_memory,omitempty" doc:"how many jobs have used up their share of it; at most 100"`
 	Handlers      []string          `json:"handlers" doc:"registered on this node"`
 	Clustered     bool              `json:"clustered" doc:"there may be other nodes"`
 	Leader        string            `json:"leader,omitempty" doc:"who leads, as far as this node knows"`
@@ -122,6 +124,7 @@ func showStatus(st chronos.NodeStatus) clusterJSON {
 	out := clusterJSON{
 		Now: time.Now().UTC(), Node: st.Node, Ready: st.Ready, Running: st.Running,
 		Attempts: st.Attempts, Assigned: st.Assigned, Stuck: st.Stuck, Handlers: append([]string{}, st.Handlers...),
+		PayloadMemory: st.PayloadMemory, ShortOfMemory: len(st.ShortOfMemory),
 		Clustered: st.Members != nil, Leader: st.Leader, Leading: st.Leading, LastContact: st.LastContact, NextDue: st.NextDue,
 		Members: make([]memberJSON, len(st.Members)), Waiting: make([]backlogJSON, len(st.Waiting)), Trouble: st.Trouble,
 		BehindSeconds: st.Behind.Seconds(), Overdue: st.Overdue, OverdueJobs: st.OverdueJobs, DiskFree: st.DiskFree, DiskTotal: st.DiskTotal,

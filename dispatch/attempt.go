@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/allowance"
 )
 
 // Handler is the code of a job. Its context ends at the attempt's timeout, when the attempt is
@@ -47,6 +49,8 @@ type Attempt struct {
 	// Previous is where to look for the previous success of the job.
 	Previous string
 	Tag      any // any value of the caller; it is returned in the Result
+	// Claim, if not nil, makes the attempt wait for memory, and then loads its Payload. Only package chronos sets it.
+	Claim *allowance.Claim
 
 	output output
 	header http.Header // what Config.Around adds to a webhook's request
@@ -86,7 +90,7 @@ type Attempt struct {
 type state uint8
 
 const (
-	waiting  state = iota // for its start time, or then for the pacer
+	waiting  state = iota // for its start time, or then for the pacer or for memory
 	starting              // its start time has come, but its handler has not been called yet
 	running               // the handler is called
 	ending                // its result is known and is being reported

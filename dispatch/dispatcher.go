@@ -107,6 +107,7 @@ type Dispatcher struct {
 	drainWaiters []chan struct{} // closed when live becomes empty
 
 	due           dueQueue
+	awaitMemory   map[*Attempt]bool // due attempts whose claims wait
 	pacer         pacer
 	starters      int    // goroutines that take attempts from due
 	starts        uint64 // attempts that they have taken
@@ -144,6 +145,7 @@ func New(cfg Config) *Dispatcher {
 		due:      dueQueue{queues: make(map[queueKey]*handlerQueue)},
 		stuck:    make(map[*Attempt]struct{}),
 	}
+	d.awaitMemory = make(map[*Attempt]bool)
 	d.pacer = newPacer(loadMetric, d.startDelayed)
 	d.workers = workers{d: d, receivers: make(map[receiverKey]*receiver)}
 	d.period.Store(&activePeriod{nodeCtx: context.Background(), drainBegun: make(chan struct{})})
@@ -206,11 +208,11 @@ func (d *Dispatcher) Rush(within time.Duration) bool {
 	return d.waiting.hasAtLeast(time.Now().Add(within), rushMin)
 }
 
-// Pending returns how many attempts wait for their start time, or for a free processor.
+// Pending returns how many attempts wait for their start time, for a free processor or for memory.
 func (d *Dispatcher) Pending() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.waiting.size + d.due.size
+	return d.waiting.size + d.due.size + len(d.awaitMemory)
 }
 
 // Stuck returns how many abandoned handlers have not returned yet.
@@ -289,19 +291,19 @@ func (d *Dispatcher) Recall(id string, token uint64) bool {
 	return true
 }
 
-// RequeueDue requeues the attempts of these jobs that are due, and wait for a free processor: their result
+// RequeueDue requeues the attempts of these jobs that are due, and wait for a processor or for memory: their result
 // is HandedBack. Call it when the jobs have changed.
 func (d *Dispatcher) RequeueDue(jobs []string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.due.size == 0 {
+	if d.due.size+len(d.awaitMemory) == 0 {
 		return
 	}
 	changed := make(map[string]bool, len(jobs))
 	for _, job := range jobs {
 		changed[job] = true
 	}
-	batch := d.due.takeIf(func(a *Attempt) bool { return changed[a.Job] })
+	batch := d.takeDueIfLocked(func(a *Attempt) bool { return changed[a.Job] })
 	for _, a := range batch {
 		a.setState(ending)
 	}
@@ -313,9 +315,12 @@ var errJobChanged = errors.New("the job has changed before the attempt started")
 
 // withdrawLocked takes a waiting attempt out of the list that it is in.
 func (d *Dispatcher) withdrawLocked(a *Attempt) {
-	if a.isDue {
+	switch {
+	case a.isDue:
 		d.due.remove(a)
-	} else {
+	case d.awaitMemory[a]:
+		delete(d.awaitMemory, a)
+	default:
 		d.waiting.remove(a)
 	}
 }
@@ -394,9 +399,10 @@ func (d *Dispatcher) Live() map[string]uint64 {
 	return out
 }
 
-// dropLocked removes an attempt, and wakes Drain if it was the last one.
+// dropLocked removes an attempt, frees its memory, and wakes Drain if it was the last one.
 func (d *Dispatcher) dropLocked(a *Attempt) {
 	delete(d.live, a.key())
+	a.Claim.Release()
 	if len(d.live) > 0 {
 		return
 	}

@@ -63,7 +63,7 @@ func (d *Dispatcher) drain(ctx context.Context, reason error) error {
 	d.mu.Lock()
 	d.refusal = reason
 	d.signalDrainLocked()
-	batch := append(d.due.takeIf(func(*Attempt) bool { return true }), d.waiting.takeAll()...)
+	batch := append(d.takeDueIfLocked(func(*Attempt) bool { return true }), d.waiting.takeAll()...)
 	for _, a := range batch {
 		a.setState(ending)
 	}

@@ -79,10 +79,10 @@ func (d *Dispatcher) startNext() {
 func (d *Dispatcher) takeNext() (a *Attempt, more, yield bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	a = d.takeAdmittedLocked()
+	a = d.takeWithMemoryLocked()
 	if a == nil && d.starters == 1 && d.due.size > 0 {
 		d.delayed.Store(true)
-		a = d.takeAdmittedLocked() // try again: a handler may have returned just before d.delayed was set
+		a = d.takeWithMemoryLocked() // try again: a handler may have returned just before d.delayed was set
 		d.delayed.Store(a == nil)
 	}
 	if a != nil {
@@ -114,8 +114,14 @@ func (d *Dispatcher) takeNext() (a *Attempt, more, yield bool) {
 // neglectedEvery is how many starts include one that ignores priorities, so that no attempt starves.
 const neglectedEvery = 16
 
+// askWaitEvery is after how many starts Config.Wait is asked again, so that it can interrupt a crowd.
+const askWaitEvery = 32
+
 // takeAdmittedLocked takes the first due attempt that the pacer admits, nil if there is none.
 func (d *Dispatcher) takeAdmittedLocked() *Attempt {
+	if d.starts%askWaitEvery == askWaitEvery-1 && d.cfg.Wait != nil && d.cfg.Wait() {
+		return nil
+	}
 	load := reading{starters: d.starters - 1}
 	if d.starts%neglectedEvery == neglectedEvery-1 && len(d.due.turns) > 1 {
 		if h := d.due.mostNeglected(); d.pacer.admit(h, &load) {

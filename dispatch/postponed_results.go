@@ -41,6 +41,9 @@ func (d *Dispatcher) postponeResult(result postponedResult) bool {
 	if len(d.cfg.Around) > 0 { // its functions run in the attempt's goroutine, and may be slow
 		return false
 	}
+	if result.a.holdsMuch() {
+		return false
+	}
 	postponed := &d.postponed
 	postponed.mu.Lock()
 	defer postponed.mu.Unlock()

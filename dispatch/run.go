@@ -15,6 +15,7 @@ var errGoexit = errors.New("handler called runtime.Goexit")
 // run runs one attempt, from its start to its result, in the attempt's goroutine. It passes
 // most webhooks on to a worker.
 func (d *Dispatcher) run(a *Attempt) {
+	a.load()
 	begun := d.markRunning(a)
 	d.addPendingCalls(-1)
 	if !begun {

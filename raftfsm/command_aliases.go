@@ -52,6 +52,8 @@ type (
 	// running attempts and its lease continue. It counts only in the term of the leader that
 	// measured this.
 	Hold = command.Hold
+	// LimitJobs says of which jobs a node takes only some attempts, for lack of memory.
+	LimitJobs = command.LimitJobs
 	// Acquire gives a lock of your program to a node, unless a live node has it.
 	Acquire = command.Acquire
 	// Release releases such a lock.
@@ -157,6 +159,7 @@ type (
 	Command_ClaimBackup    = command.Command_ClaimBackup
 	Command_Forget         = command.Command_Forget
 	Command_Hold           = command.Command_Hold
+	Command_LimitJobs      = command.Command_LimitJobs
 	Command_StartTriggers  = command.Command_StartTriggers
 	Command_MoveTrigger    = command.Command_MoveTrigger
 	Command_SkipRun        = command.Command_SkipRun

@@ -158,7 +158,7 @@ func reserveShareOf(r *store.Reader, c *Command) (reserveShare, error) {
 		forOrdinaryJob = halfReserve
 	case *Command_Checkpoint:
 		job = b.Checkpoint.Job
-	case *Command_Open, *Command_Resolve, *Command_Hold, *Command_Expire:
+	case *Command_Open, *Command_Resolve, *Command_Hold, *Command_LimitJobs, *Command_Expire:
 		return wholeReserve, nil // a node starts, stops or fails
 	default:
 		return noReserve, nil

@@ -403,6 +403,16 @@ func (n *Node) stateDamaged(err error) {
 	}
 }
 
+// StopUnreadable stops the node, because it cannot read a record that it needs. If the record is damaged, the next
+// start rebuilds the state.
+func (n *Node) StopUnreadable(err error) {
+	if errors.Is(err, store.ErrCorrupt) {
+		n.stateDamaged(err)
+	} else {
+		n.stateFailed(err)
+	}
+}
+
 // stateFailed stops the node when the store cannot write any more. Otherwise a leader that has
 // nothing to apply would not notice, and continue to lead. If the node is still opening, OpenNode
 // finds stateError and stops it.

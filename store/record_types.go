@@ -16,6 +16,8 @@ type (
 	Definition = record.Definition
 	// Failing counts the attempts of one handler that have failed in a row on a node.
 	Failing = record.Failing
+	// JobLimit is how many attempts of a job a node takes, because it has no memory for more.
+	JobLimit = record.JobLimit
 	// Label is a label of a job or node.
 	Label = record.Label
 	// Webhook is the request that a job sends instead of calling a handler.

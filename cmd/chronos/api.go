@@ -431,6 +431,7 @@ type status struct {
 	Node          string    `json:"node"`
 	Ready         bool      `json:"ready"`
 	Stuck         int       `json:"stuck"`
+	ShortOfMemory int       `json:"short_of_memory"`
 	Stale         bool      `json:"stale"`
 	LastContact   time.Time `json:"last_contact"`
 	BehindSeconds float64   `json:"behind_seconds"`

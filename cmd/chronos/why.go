@@ -314,7 +314,7 @@ func (e *explanation) aboutUnfinished(x run) {
 	case x.Waiting == "room" && !e.programStopped && parallel > 0:
 		e.addBlocker("capacity", "wait, or raise Job.Parallel or Options.Concurrency", "%s waits until a node has capacity, and fewer than %s of the job.", subject, plural(parallel, "attempt"))
 	case x.Waiting == "room" && !e.programStopped: // "room" is the API's word for free capacity
-		e.addBlocker("capacity", "wait, or raise Options.Concurrency", "%s waits until a node has capacity.", subject)
+		e.addBlocker("capacity", "wait, or raise Options.Concurrency, or Options.PayloadMemory for large payloads", "%s waits until a node has capacity.", subject)
 	case x.Waiting == "key":
 		e.addBlocker("concurrency-key", "wait, or raise the limit or rate of the key",
 			"%s waits for others with the concurrency key %q.", subject, e.job.Definition.Concurrency.Key)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/dispatch"
+	"github.com/chronos-go/chronos/internal/allowance"
 	"github.com/chronos-go/chronos/internal/lasting"
 	"github.com/chronos-go/chronos/internal/leader"
 	"github.com/chronos-go/chronos/raftfsm"
@@ -19,11 +20,12 @@ import (
 
 // Config is what an Agent needs from its scheduler.
 type Config struct {
-	Name         string // of the node
-	Labels       []*store.Label
-	Concurrency  int
-	DrainTimeout time.Duration // negative: no limit
-	Logger       *slog.Logger
+	Name          string // of the node
+	Labels        []*store.Label
+	Concurrency   int
+	PayloadMemory int
+	DrainTimeout  time.Duration // negative: no limit
+	Logger        *slog.Logger
 	// Warn logs what may concern many attempts at once. It limits the number of lines.
 	Warn func(message string, args ...any)
 	// Dispatch says how attempts run. The agent adds the functions by which the dispatcher
@@ -77,6 +79,10 @@ type Agent struct {
 	progress   *progressReports
 	lease      *lease // nil without a cluster
 
+	memory        *allowance.Pool
+	shortJobs     atomic.Pointer[[]string]
+	limitsInDoubt bool // a command with limits may still be committed; only limitJobs uses it
+
 	// incarnation distinguishes this opening of the node from earlier ones, whose attempts are
 	// recovered. The node gets a new one when it loses its lease.
 	incarnation atomic.Uint64
@@ -106,7 +112,7 @@ func New(cfg Config) *Agent {
 	if cfg.ClockAhead == nil {
 		cfg.ClockAhead = func() time.Duration { return 0 }
 	}
-	a := &Agent{cfg: cfg, log: cfg.Logger}
+	a := &Agent{cfg: cfg, log: cfg.Logger, memory: allowance.NewPool(cfg.PayloadMemory)}
 	a.sessionLock = make(chan struct{}, 1) // a channel, so that a context can end the wait for it
 	a.ctx, a.end = context.WithCancel(context.Background())
 	a.incarnation.Store(newIncarnation())
@@ -114,9 +120,9 @@ func New(cfg Config) *Agent {
 	a.progress = &progressReports{a: a, wake: make(chan struct{}, 1)}
 	cfg.Dispatch.Report = a.results.report
 	cfg.Dispatch.MayStart = a.mayStart
+	cfg.Dispatch.Wait = a.delaysStarts
 	if cfg.Cluster != nil {
 		a.lease = newLease(a)
-		cfg.Dispatch.Wait = a.Behind // due attempts wait while this node's state lags the leader's
 	}
 	a.dispatcher = dispatch.New(cfg.Dispatch)
 	return a
@@ -135,6 +141,7 @@ func (a *Agent) Open(node *raftfsm.Node) {
 	a.opened.Store(true)
 	a.done.Go(a.results.commitQueued)
 	a.done.Go(a.progress.run)
+	a.done.Go(a.limitJobs)
 }
 
 // Start begins to renew this node's lease, and to do the leader's duties whenever this node leads.

@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"context"
 	"errors"
 	"slices"
 	"time"
@@ -90,7 +89,7 @@ func (a *Agent) attemptFrom(as raftfsm.Assignment, webhooks map[*store.Webhook]*
 		Generation: x.Generation, Version: x.Version, Number: int(x.Attempts), Token: x.Token, Session: x.Incarnation,
 		Due: timeOf(x.Due), StartAt: a.startAt(x.ReadyAt), Priority: int(x.Priority), Origin: a.cfg.OriginName(x.Origin),
 		At: timeOf(x.TriggerTime), Key: x.Key, Group: x.Group, Actor: x.Actor, Note: x.Note, Parents: int(x.ParentCount),
-		Payload: as.Payload, Handler: def.Handler, Timeout: time.Duration(def.Timeout),
+		Handler: def.Handler, Timeout: time.Duration(def.Timeout),
 		AtMostOnce:    def.Delivery == store.Delivery_DELIVERY_AT_MOST_ONCE,
 		HasCheckpoint: x.HasCheckpoint, Previous: x.PreviousSuccessUpTo,
 		Tag: &attemptState{
@@ -104,10 +103,8 @@ func (a *Agent) attemptFrom(as raftfsm.Assignment, webhooks map[*store.Webhook]*
 			webhooks[def.Webhook] = WebhookFrom(def.Webhook)
 		}
 		out.Webhook = webhooks[def.Webhook]
-		if x.ParentCount > 0 && len(out.Payload) == 0 { // Job.Follow: send the executions that it runs after
-			out.LoadPayload = func(ctx context.Context) ([]byte, error) { return a.cfg.ParentsPayload(ctx, out.ID, out.Parents) }
-		}
 	}
+	a.arrangePayload(out, as)
 	return out
 }
 

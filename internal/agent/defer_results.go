@@ -14,6 +14,8 @@ const (
 	// during a commit share the next log entry anyway.
 	deferBatchMax  = 16
 	unconfirmedMax = 400
+	// deferBytesMax limits the data in a deferred batch, which stays in memory for confirmAfter.
+	deferBytesMax = 16 << 10
 )
 
 // deferredResult is a result that the leader has accepted for its next log entry, but may lose before the
@@ -29,7 +31,7 @@ func (r *results) tryDefer(batch []*raftfsm.Command) bool {
 	r.mu.Lock()
 	declines := len(batch) > deferBatchMax || len(r.deferred) >= unconfirmedMax || len(r.flushWaiters) > 0
 	r.mu.Unlock()
-	if declines || !r.a.node.Defer(r.a.ctx, batch) {
+	if declines || dataBytes(batch...) > deferBytesMax || !r.a.node.Defer(r.a.ctx, batch) {
 		return false
 	}
 	r.mu.Lock()

@@ -6,7 +6,7 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// While the processors are busy, due attempts wait in the dispatcher. The state machine takes them for
+// While the processors are busy or memory is short, due attempts wait in the dispatcher. The state machine takes them for
 // started, so this node applies to them what has happened meanwhile.
 
 // requeueChanged gives back the due attempts of the jobs that a batch has edited or paused, unless they have
@@ -43,4 +43,10 @@ func (a *Agent) mayStart(at *dispatch.Attempt) bool {
 	}
 	a.requeue(at)
 	return false
+}
+
+// delaysStarts reports whether due attempts have to wait: while this node's state lags the leader's, and while
+// handlers produce outputs and logs faster than they are committed. On a full disk, a job may have to run first.
+func (a *Agent) delaysStarts() bool {
+	return (a.inCluster() && a.Behind()) || (a.results.bytes.Load() > resultBytesMax && !a.node.DiskFull())
 }

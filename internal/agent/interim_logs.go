@@ -34,7 +34,7 @@ func (a *Agent) noteInterim(at *dispatch.Attempt, log *attemptLog) {
 	}
 	r := a.progress
 	r.mu.Lock()
-	r.logging = append(r.logging, at)
+	r.logging = appendRunning(r.logging, at)
 	r.mu.Unlock()
 	signal(r.wake)
 }
@@ -97,6 +97,16 @@ func (a *Agent) IsRemoved(at *dispatch.Attempt) (removed bool) {
 		return err
 	})
 	return removed
+}
+
+// appendRunning appends an attempt to a list. Before the list grows, it drops the attempts that have ended, because
+// they keep their payloads and outputs in memory.
+func appendRunning(list []*dispatch.Attempt, at *dispatch.Attempt) []*dispatch.Attempt {
+	if len(list) == cap(list) {
+		running := slices.DeleteFunc(list, hasEnded)
+		list = append(make([]*dispatch.Attempt, 0, 2*len(running)+8), running...)
+	}
+	return append(list, at)
 }
 
 // hasEnded reports whether the log of an attempt has gone into its result.

@@ -5,6 +5,7 @@ import "github.com/chronos-go/chronos/raftfsm"
 // addResult queues the result of an attempt. A job is busy until its result is committed, so one that is due
 // each second would skip a run behind 10,000 results of a crowd. Some results of other lanes go first.
 func (r *results) addResult(c *raftfsm.Command, lane uint32) {
+	r.bytes.Add(dataBytes(c))
 	r.mu.Lock()
 	if len(r.queue) >= splitMin && lane != r.crowd.lane && len(r.passing) < splitMin {
 		r.passing = append(r.passing, c)

@@ -99,7 +99,7 @@ func (a *Agent) ReportProgress(at *dispatch.Attempt, done, total int64) {
 // enqueue adds an attempt to the next commit of progress, and wakes the goroutine that commits.
 func (r *progressReports) enqueue(at *dispatch.Attempt) {
 	r.mu.Lock()
-	r.attempts = append(r.attempts, at)
+	r.attempts = appendRunning(r.attempts, at)
 	r.mu.Unlock()
 	signal(r.wake)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,7 +22,8 @@ import (
 type results struct {
 	a             *Agent
 	wake          chan struct{}
-	clockAdvances bool // false under testing/synctest
+	clockAdvances bool         // false under testing/synctest
+	bytes         atomic.Int64 // of the handlers' data in queue and passing; see dataBytes
 
 	mu           sync.Mutex
 	queue        []*raftfsm.Command
@@ -61,6 +63,10 @@ const (
 	yieldMax = 1_000
 	// batchMax limits how many results are proposed in one call.
 	batchMax = 4_000
+	// batchBytesMax limits the handlers' data in them.
+	batchBytesMax = 2 << 20
+	// resultBytesMax is how much of that data may be queued before due attempts wait.
+	resultBytesMax = 4 << 20
 	// stalledAfter is how long results may wait to be committed before the log says so. An
 	// election takes less.
 	stalledAfter = 5 * time.Second
@@ -200,10 +206,21 @@ func (a *Agent) Commit(c *raftfsm.Command) { a.results.add(c) }
 
 // add queues a command, and wakes the goroutine that commits it.
 func (r *results) add(c *raftfsm.Command) {
+	r.bytes.Add(dataBytes(c))
 	r.mu.Lock()
 	r.queue = append(r.queue, c)
 	r.mu.Unlock()
 	signal(r.wake)
+}
+
+// dataBytes returns the size of what handlers have put into commands.
+func dataBytes(cmds ...*raftfsm.Command) (n int64) {
+	for _, c := range cmds {
+		f := c.GetFinish()
+		back := c.GetHandBack()
+		n += int64(len(f.GetOutput()) + len(f.GetLog()) + len(f.GetError()) + len(f.GetStack()) + len(back.GetOutput()) + len(back.GetLog()))
+	}
+	return n
 }
 
 // commitQueued commits the queued results in batches, until the scheduler closes.
@@ -251,13 +268,16 @@ func (r *results) letHandlersStart() {
 func (r *results) nextBatch() []*raftfsm.Command {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	n := min(len(r.queue), batchMax)
-	batch := r.queue[:n:n]
-	r.queue = r.queue[n:]
-	if len(r.passing) > 0 {
-		batch = append(r.passing, batch...)
-		r.passing = nil
+	n := 0
+	size := int64(0)
+	for ; n < min(len(r.queue), batchMax) && size < batchBytesMax; n++ {
+		size += dataBytes(r.queue[n])
 	}
+	r.bytes.Add(-size - dataBytes(r.passing...))
+	batch := slices.Concat(r.passing, r.queue[:n])
+	r.passing = nil
+	clear(r.queue[:n]) // or the queue would keep them in memory
+	r.queue = r.queue[n:]
 	r.pending = len(batch) // taken, but not committed yet: flush waits for them, too
 	if n == 0 {
 		r.queue = nil

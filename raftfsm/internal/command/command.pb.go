@@ -189,6 +189,7 @@ type Command struct {
 	//	*Command_ResumeGroup
 	//	*Command_BeginErasure
 	//	*Command_Erase
+	//	*Command_LimitJobs
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -644,6 +645,15 @@ func (x *Command) GetErase() *Erase {
 	return nil
 }
 
+func (x *Command) GetLimitJobs() *LimitJobs {
+	if x != nil {
+		if x, ok := x.Body.(*Command_LimitJobs); ok {
+			return x.LimitJobs
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -816,6 +826,10 @@ type Command_Erase struct {
 	Erase *Erase `protobuf:"bytes,151,opt,name=erase,proto3,oneof"`
 }
 
+type Command_LimitJobs struct {
+	LimitJobs *LimitJobs `protobuf:"bytes,160,opt,name=limit_jobs,json=limitJobs,proto3,oneof"`
+}
+
 func (*Command_Put) isCommand_Body() {}
 
 func (*Command_Delete) isCommand_Body() {}
@@ -899,6 +913,8 @@ func (*Command_ResumeGroup) isCommand_Body() {}
 func (*Command_BeginErasure) isCommand_Body() {}
 
 func (*Command_Erase) isCommand_Body() {}
+
+func (*Command_LimitJobs) isCommand_Body() {}
 
 // Span accounts for due times that do not run.
 type Span struct {
@@ -2984,6 +3000,67 @@ func (x *Hold) GetHeld() bool {
 	return false
 }
 
+// LimitJobs replaces the limits in the session of a node. From feature level 7 on.
+type LimitJobs struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	Incarnation   uint64                 `protobuf:"varint,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	Limits        []*store.JobLimit      `protobuf:"bytes,3,rep,name=limits,proto3" json:"limits,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LimitJobs) Reset() {
+	*x = LimitJobs{}
+	mi := &file_raftfsm_command_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LimitJobs) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LimitJobs) ProtoMessage() {}
+
+func (x *LimitJobs) ProtoReflect() protoreflect.Message {
+	mi := &file_raftfsm_command_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LimitJobs.ProtoReflect.Descriptor instead.
+func (*LimitJobs) Descriptor() ([]byte, []int) {
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *LimitJobs) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *LimitJobs) GetIncarnation() uint64 {
+	if x != nil {
+		return x.Incarnation
+	}
+	return 0
+}
+
+func (x *LimitJobs) GetLimits() []*store.JobLimit {
+	if x != nil {
+		return x.Limits
+	}
+	return nil
+}
+
 // Acquire takes a lock of the program's, unless a live node has it.
 type Acquire struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2997,7 +3074,7 @@ type Acquire struct {
 
 func (x *Acquire) Reset() {
 	*x = Acquire{}
-	mi := &file_raftfsm_command_proto_msgTypes[27]
+	mi := &file_raftfsm_command_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3009,7 +3086,7 @@ func (x *Acquire) String() string {
 func (*Acquire) ProtoMessage() {}
 
 func (x *Acquire) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[27]
+	mi := &file_raftfsm_command_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3022,7 +3099,7 @@ func (x *Acquire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acquire.ProtoReflect.Descriptor instead.
 func (*Acquire) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{27}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Acquire) GetName() string {
@@ -3064,7 +3141,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_raftfsm_command_proto_msgTypes[28]
+	mi := &file_raftfsm_command_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3076,7 +3153,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[28]
+	mi := &file_raftfsm_command_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3089,7 +3166,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{28}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Release) GetName() string {
@@ -3119,7 +3196,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_raftfsm_command_proto_msgTypes[29]
+	mi := &file_raftfsm_command_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3131,7 +3208,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[29]
+	mi := &file_raftfsm_command_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3144,7 +3221,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{29}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Forget) GetNode() string {
@@ -3191,7 +3268,7 @@ type Load struct {
 
 func (x *Load) Reset() {
 	*x = Load{}
-	mi := &file_raftfsm_command_proto_msgTypes[30]
+	mi := &file_raftfsm_command_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3203,7 +3280,7 @@ func (x *Load) String() string {
 func (*Load) ProtoMessage() {}
 
 func (x *Load) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[30]
+	mi := &file_raftfsm_command_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3216,7 +3293,7 @@ func (x *Load) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Load.ProtoReflect.Descriptor instead.
 func (*Load) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{30}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Load) GetRestore() []byte {
@@ -3307,7 +3384,7 @@ type ClaimBackup struct {
 
 func (x *ClaimBackup) Reset() {
 	*x = ClaimBackup{}
-	mi := &file_raftfsm_command_proto_msgTypes[31]
+	mi := &file_raftfsm_command_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3319,7 +3396,7 @@ func (x *ClaimBackup) String() string {
 func (*ClaimBackup) ProtoMessage() {}
 
 func (x *ClaimBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[31]
+	mi := &file_raftfsm_command_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3332,7 +3409,7 @@ func (x *ClaimBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimBackup.ProtoReflect.Descriptor instead.
 func (*ClaimBackup) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{31}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ClaimBackup) GetNumber() uint64 {
@@ -3360,7 +3437,7 @@ type Loaded struct {
 
 func (x *Loaded) Reset() {
 	*x = Loaded{}
-	mi := &file_raftfsm_command_proto_msgTypes[32]
+	mi := &file_raftfsm_command_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3372,7 +3449,7 @@ func (x *Loaded) String() string {
 func (*Loaded) ProtoMessage() {}
 
 func (x *Loaded) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[32]
+	mi := &file_raftfsm_command_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3385,7 +3462,7 @@ func (x *Loaded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loaded.ProtoReflect.Descriptor instead.
 func (*Loaded) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{32}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Loaded) GetKey() []byte {
@@ -3414,7 +3491,7 @@ type IndexFailures struct {
 
 func (x *IndexFailures) Reset() {
 	*x = IndexFailures{}
-	mi := &file_raftfsm_command_proto_msgTypes[33]
+	mi := &file_raftfsm_command_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3426,7 +3503,7 @@ func (x *IndexFailures) String() string {
 func (*IndexFailures) ProtoMessage() {}
 
 func (x *IndexFailures) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[33]
+	mi := &file_raftfsm_command_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3439,7 +3516,7 @@ func (x *IndexFailures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IndexFailures.ProtoReflect.Descriptor instead.
 func (*IndexFailures) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{33}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *IndexFailures) GetLimit() uint32 {
@@ -3460,7 +3537,7 @@ type PruneEvents struct {
 
 func (x *PruneEvents) Reset() {
 	*x = PruneEvents{}
-	mi := &file_raftfsm_command_proto_msgTypes[34]
+	mi := &file_raftfsm_command_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3472,7 +3549,7 @@ func (x *PruneEvents) String() string {
 func (*PruneEvents) ProtoMessage() {}
 
 func (x *PruneEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[34]
+	mi := &file_raftfsm_command_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3485,7 +3562,7 @@ func (x *PruneEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PruneEvents.ProtoReflect.Descriptor instead.
 func (*PruneEvents) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{34}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *PruneEvents) GetThrough() uint64 {
@@ -3506,7 +3583,7 @@ type Unload struct {
 
 func (x *Unload) Reset() {
 	*x = Unload{}
-	mi := &file_raftfsm_command_proto_msgTypes[35]
+	mi := &file_raftfsm_command_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3518,7 +3595,7 @@ func (x *Unload) String() string {
 func (*Unload) ProtoMessage() {}
 
 func (x *Unload) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[35]
+	mi := &file_raftfsm_command_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3531,7 +3608,7 @@ func (x *Unload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unload.ProtoReflect.Descriptor instead.
 func (*Unload) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{35}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Unload) GetRestore() []byte {
@@ -3555,7 +3632,7 @@ type Ready struct {
 
 func (x *Ready) Reset() {
 	*x = Ready{}
-	mi := &file_raftfsm_command_proto_msgTypes[36]
+	mi := &file_raftfsm_command_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3567,7 +3644,7 @@ func (x *Ready) String() string {
 func (*Ready) ProtoMessage() {}
 
 func (x *Ready) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[36]
+	mi := &file_raftfsm_command_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3580,7 +3657,7 @@ func (x *Ready) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ready.ProtoReflect.Descriptor instead.
 func (*Ready) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{36}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Ready) GetJob() string {
@@ -3630,7 +3707,7 @@ type FreeSlot struct {
 
 func (x *FreeSlot) Reset() {
 	*x = FreeSlot{}
-	mi := &file_raftfsm_command_proto_msgTypes[37]
+	mi := &file_raftfsm_command_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3642,7 +3719,7 @@ func (x *FreeSlot) String() string {
 func (*FreeSlot) ProtoMessage() {}
 
 func (x *FreeSlot) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[37]
+	mi := &file_raftfsm_command_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3655,7 +3732,7 @@ func (x *FreeSlot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreeSlot.ProtoReflect.Descriptor instead.
 func (*FreeSlot) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{37}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *FreeSlot) GetJob() string {
@@ -3685,7 +3762,7 @@ type RewindQueued struct {
 
 func (x *RewindQueued) Reset() {
 	*x = RewindQueued{}
-	mi := &file_raftfsm_command_proto_msgTypes[38]
+	mi := &file_raftfsm_command_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3697,7 +3774,7 @@ func (x *RewindQueued) String() string {
 func (*RewindQueued) ProtoMessage() {}
 
 func (x *RewindQueued) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[38]
+	mi := &file_raftfsm_command_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3710,7 +3787,7 @@ func (x *RewindQueued) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RewindQueued.ProtoReflect.Descriptor instead.
 func (*RewindQueued) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{38}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *RewindQueued) GetJob() string {
@@ -3750,7 +3827,7 @@ type Prune struct {
 
 func (x *Prune) Reset() {
 	*x = Prune{}
-	mi := &file_raftfsm_command_proto_msgTypes[39]
+	mi := &file_raftfsm_command_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3762,7 +3839,7 @@ func (x *Prune) String() string {
 func (*Prune) ProtoMessage() {}
 
 func (x *Prune) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[39]
+	mi := &file_raftfsm_command_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3775,7 +3852,7 @@ func (x *Prune) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prune.ProtoReflect.Descriptor instead.
 func (*Prune) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{39}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Prune) GetJob() string {
@@ -3833,7 +3910,7 @@ type PruneExpired struct {
 
 func (x *PruneExpired) Reset() {
 	*x = PruneExpired{}
-	mi := &file_raftfsm_command_proto_msgTypes[40]
+	mi := &file_raftfsm_command_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3845,7 +3922,7 @@ func (x *PruneExpired) String() string {
 func (*PruneExpired) ProtoMessage() {}
 
 func (x *PruneExpired) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[40]
+	mi := &file_raftfsm_command_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3858,7 +3935,7 @@ func (x *PruneExpired) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PruneExpired.ProtoReflect.Descriptor instead.
 func (*PruneExpired) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{40}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *PruneExpired) GetBefore() int64 {
@@ -3887,7 +3964,7 @@ type BeginErasure struct {
 
 func (x *BeginErasure) Reset() {
 	*x = BeginErasure{}
-	mi := &file_raftfsm_command_proto_msgTypes[41]
+	mi := &file_raftfsm_command_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3899,7 +3976,7 @@ func (x *BeginErasure) String() string {
 func (*BeginErasure) ProtoMessage() {}
 
 func (x *BeginErasure) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[41]
+	mi := &file_raftfsm_command_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3912,7 +3989,7 @@ func (x *BeginErasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginErasure.ProtoReflect.Descriptor instead.
 func (*BeginErasure) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{41}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *BeginErasure) GetOfJob() bool {
@@ -3949,7 +4026,7 @@ type Erase struct {
 
 func (x *Erase) Reset() {
 	*x = Erase{}
-	mi := &file_raftfsm_command_proto_msgTypes[42]
+	mi := &file_raftfsm_command_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3961,7 +4038,7 @@ func (x *Erase) String() string {
 func (*Erase) ProtoMessage() {}
 
 func (x *Erase) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[42]
+	mi := &file_raftfsm_command_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3974,7 +4051,7 @@ func (x *Erase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Erase.ProtoReflect.Descriptor instead.
 func (*Erase) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{42}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Erase) GetErasure() uint64 {
@@ -4089,7 +4166,7 @@ type ErasedNotable struct {
 
 func (x *ErasedNotable) Reset() {
 	*x = ErasedNotable{}
-	mi := &file_raftfsm_command_proto_msgTypes[43]
+	mi := &file_raftfsm_command_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4101,7 +4178,7 @@ func (x *ErasedNotable) String() string {
 func (*ErasedNotable) ProtoMessage() {}
 
 func (x *ErasedNotable) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[43]
+	mi := &file_raftfsm_command_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4114,7 +4191,7 @@ func (x *ErasedNotable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedNotable.ProtoReflect.Descriptor instead.
 func (*ErasedNotable) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{43}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ErasedNotable) GetId() []byte {
@@ -4149,7 +4226,7 @@ type ErasedParent struct {
 
 func (x *ErasedParent) Reset() {
 	*x = ErasedParent{}
-	mi := &file_raftfsm_command_proto_msgTypes[44]
+	mi := &file_raftfsm_command_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4161,7 +4238,7 @@ func (x *ErasedParent) String() string {
 func (*ErasedParent) ProtoMessage() {}
 
 func (x *ErasedParent) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[44]
+	mi := &file_raftfsm_command_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4174,7 +4251,7 @@ func (x *ErasedParent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedParent.ProtoReflect.Descriptor instead.
 func (*ErasedParent) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{44}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ErasedParent) GetExecution() string {
@@ -4206,7 +4283,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_raftfsm_command_proto_msgTypes[45]
+	mi := &file_raftfsm_command_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4218,7 +4295,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[45]
+	mi := &file_raftfsm_command_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4231,7 +4308,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{45}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Checkpoint) GetJob() string {
@@ -4290,7 +4367,7 @@ type ReportProgress struct {
 
 func (x *ReportProgress) Reset() {
 	*x = ReportProgress{}
-	mi := &file_raftfsm_command_proto_msgTypes[46]
+	mi := &file_raftfsm_command_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4302,7 +4379,7 @@ func (x *ReportProgress) String() string {
 func (*ReportProgress) ProtoMessage() {}
 
 func (x *ReportProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[46]
+	mi := &file_raftfsm_command_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4315,7 +4392,7 @@ func (x *ReportProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProgress.ProtoReflect.Descriptor instead.
 func (*ReportProgress) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{46}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ReportProgress) GetJob() string {
@@ -4366,7 +4443,7 @@ type Redrive struct {
 
 func (x *Redrive) Reset() {
 	*x = Redrive{}
-	mi := &file_raftfsm_command_proto_msgTypes[47]
+	mi := &file_raftfsm_command_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4378,7 +4455,7 @@ func (x *Redrive) String() string {
 func (*Redrive) ProtoMessage() {}
 
 func (x *Redrive) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[47]
+	mi := &file_raftfsm_command_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4391,7 +4468,7 @@ func (x *Redrive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Redrive.ProtoReflect.Descriptor instead.
 func (*Redrive) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{47}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Redrive) GetJob() string {
@@ -4431,7 +4508,7 @@ type Barrier struct {
 
 func (x *Barrier) Reset() {
 	*x = Barrier{}
-	mi := &file_raftfsm_command_proto_msgTypes[48]
+	mi := &file_raftfsm_command_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4443,7 +4520,7 @@ func (x *Barrier) String() string {
 func (*Barrier) ProtoMessage() {}
 
 func (x *Barrier) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[48]
+	mi := &file_raftfsm_command_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4456,7 +4533,7 @@ func (x *Barrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Barrier.ProtoReflect.Descriptor instead.
 func (*Barrier) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{48}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{49}
 }
 
 // Result is the answer to one command.
@@ -4478,7 +4555,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_raftfsm_command_proto_msgTypes[49]
+	mi := &file_raftfsm_command_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4490,7 +4567,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[49]
+	mi := &file_raftfsm_command_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4503,7 +4580,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{49}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Result) GetCode() Code {
@@ -4587,7 +4664,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_raftfsm_command_proto_msgTypes[50]
+	mi := &file_raftfsm_command_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4599,7 +4676,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[50]
+	mi := &file_raftfsm_command_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4612,7 +4689,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{50}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -4642,7 +4719,7 @@ type Beat struct {
 
 func (x *Beat) Reset() {
 	*x = Beat{}
-	mi := &file_raftfsm_command_proto_msgTypes[51]
+	mi := &file_raftfsm_command_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4654,7 +4731,7 @@ func (x *Beat) String() string {
 func (*Beat) ProtoMessage() {}
 
 func (x *Beat) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[51]
+	mi := &file_raftfsm_command_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4667,7 +4744,7 @@ func (x *Beat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Beat.ProtoReflect.Descriptor instead.
 func (*Beat) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{51}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Beat) GetMarks() []*Mark {
@@ -4716,7 +4793,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_raftfsm_command_proto_msgTypes[52]
+	mi := &file_raftfsm_command_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4728,7 +4805,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[52]
+	mi := &file_raftfsm_command_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4741,7 +4818,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{52}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Report) GetNodes() []*Heard {
@@ -4823,7 +4900,7 @@ type Heard struct {
 
 func (x *Heard) Reset() {
 	*x = Heard{}
-	mi := &file_raftfsm_command_proto_msgTypes[53]
+	mi := &file_raftfsm_command_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4835,7 +4912,7 @@ func (x *Heard) String() string {
 func (*Heard) ProtoMessage() {}
 
 func (x *Heard) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[53]
+	mi := &file_raftfsm_command_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4848,7 +4925,7 @@ func (x *Heard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heard.ProtoReflect.Descriptor instead.
 func (*Heard) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{53}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Heard) GetNode() string {
@@ -4906,7 +4983,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\n" +
 	"\x15raftfsm/command.proto\x12\x12chronos.raftfsm.v1\x1a\x12store/record.proto\"@\n" +
 	"\x05Batch\x127\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\xef\x14\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\xb0\x15\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x10\n" +
 	"\x03now\x18\x02 \x01(\x03R\x03now\x12\x14\n" +
@@ -4959,7 +5036,9 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"pauseGroup\x12E\n" +
 	"\fresume_group\x18\x8e\x01 \x01(\v2\x1f.chronos.raftfsm.v1.ResumeGroupH\x00R\vresumeGroup\x12H\n" +
 	"\rbegin_erasure\x18\x96\x01 \x01(\v2 .chronos.raftfsm.v1.BeginErasureH\x00R\fbeginErasure\x122\n" +
-	"\x05erase\x18\x97\x01 \x01(\v2\x19.chronos.raftfsm.v1.EraseH\x00R\x05eraseB\x06\n" +
+	"\x05erase\x18\x97\x01 \x01(\v2\x19.chronos.raftfsm.v1.EraseH\x00R\x05erase\x12?\n" +
+	"\n" +
+	"limit_jobs\x18\xa0\x01 \x01(\v2\x1d.chronos.raftfsm.v1.LimitJobsH\x00R\tlimitJobsB\x06\n" +
 	"\x04body\"\xb8\x01\n" +
 	"\x04Span\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x03R\x04from\x12\x0e\n" +
@@ -5147,7 +5226,11 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x12\n" +
 	"\x04term\x18\x03 \x01(\x04R\x04term\x12\x12\n" +
-	"\x04held\x18\x04 \x01(\bR\x04held\"k\n" +
+	"\x04held\x18\x04 \x01(\bR\x04held\"u\n" +
+	"\tLimitJobs\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
+	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x122\n" +
+	"\x06limits\x18\x03 \x03(\v2\x1a.chronos.store.v1.JobLimitR\x06limits\"k\n" +
 	"\aAcquire\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12 \n" +
@@ -5318,7 +5401,7 @@ func file_raftfsm_command_proto_rawDescGZIP() []byte {
 }
 
 var file_raftfsm_command_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 54)
+var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 55)
 var file_raftfsm_command_proto_goTypes = []any{
 	(Code)(0),                // 0: chronos.raftfsm.v1.Code
 	(*Batch)(nil),            // 1: chronos.raftfsm.v1.Batch
@@ -5348,47 +5431,49 @@ var file_raftfsm_command_proto_goTypes = []any{
 	(*Expire)(nil),           // 25: chronos.raftfsm.v1.Expire
 	(*Raise)(nil),            // 26: chronos.raftfsm.v1.Raise
 	(*Hold)(nil),             // 27: chronos.raftfsm.v1.Hold
-	(*Acquire)(nil),          // 28: chronos.raftfsm.v1.Acquire
-	(*Release)(nil),          // 29: chronos.raftfsm.v1.Release
-	(*Forget)(nil),           // 30: chronos.raftfsm.v1.Forget
-	(*Load)(nil),             // 31: chronos.raftfsm.v1.Load
-	(*ClaimBackup)(nil),      // 32: chronos.raftfsm.v1.ClaimBackup
-	(*Loaded)(nil),           // 33: chronos.raftfsm.v1.Loaded
-	(*IndexFailures)(nil),    // 34: chronos.raftfsm.v1.IndexFailures
-	(*PruneEvents)(nil),      // 35: chronos.raftfsm.v1.PruneEvents
-	(*Unload)(nil),           // 36: chronos.raftfsm.v1.Unload
-	(*Ready)(nil),            // 37: chronos.raftfsm.v1.Ready
-	(*FreeSlot)(nil),         // 38: chronos.raftfsm.v1.FreeSlot
-	(*RewindQueued)(nil),     // 39: chronos.raftfsm.v1.RewindQueued
-	(*Prune)(nil),            // 40: chronos.raftfsm.v1.Prune
-	(*PruneExpired)(nil),     // 41: chronos.raftfsm.v1.PruneExpired
-	(*BeginErasure)(nil),     // 42: chronos.raftfsm.v1.BeginErasure
-	(*Erase)(nil),            // 43: chronos.raftfsm.v1.Erase
-	(*ErasedNotable)(nil),    // 44: chronos.raftfsm.v1.ErasedNotable
-	(*ErasedParent)(nil),     // 45: chronos.raftfsm.v1.ErasedParent
-	(*Checkpoint)(nil),       // 46: chronos.raftfsm.v1.Checkpoint
-	(*ReportProgress)(nil),   // 47: chronos.raftfsm.v1.ReportProgress
-	(*Redrive)(nil),          // 48: chronos.raftfsm.v1.Redrive
-	(*Barrier)(nil),          // 49: chronos.raftfsm.v1.Barrier
-	(*Result)(nil),           // 50: chronos.raftfsm.v1.Result
-	(*Mark)(nil),             // 51: chronos.raftfsm.v1.Mark
-	(*Beat)(nil),             // 52: chronos.raftfsm.v1.Beat
-	(*Report)(nil),           // 53: chronos.raftfsm.v1.Report
-	(*Heard)(nil),            // 54: chronos.raftfsm.v1.Heard
-	(*store.Notable)(nil),    // 55: chronos.store.v1.Notable
-	(store.Status)(0),        // 56: chronos.store.v1.Status
-	(store.Reason)(0),        // 57: chronos.store.v1.Reason
-	(*store.Definition)(nil), // 58: chronos.store.v1.Definition
-	(store.Overlap)(0),       // 59: chronos.store.v1.Overlap
-	(*store.Trace)(nil),      // 60: chronos.store.v1.Trace
-	(*store.Progress)(nil),   // 61: chronos.store.v1.Progress
-	(*store.Retry)(nil),      // 62: chronos.store.v1.Retry
-	(*store.Label)(nil),      // 63: chronos.store.v1.Label
-	(*store.AttemptLog)(nil), // 64: chronos.store.v1.AttemptLog
+	(*LimitJobs)(nil),        // 28: chronos.raftfsm.v1.LimitJobs
+	(*Acquire)(nil),          // 29: chronos.raftfsm.v1.Acquire
+	(*Release)(nil),          // 30: chronos.raftfsm.v1.Release
+	(*Forget)(nil),           // 31: chronos.raftfsm.v1.Forget
+	(*Load)(nil),             // 32: chronos.raftfsm.v1.Load
+	(*ClaimBackup)(nil),      // 33: chronos.raftfsm.v1.ClaimBackup
+	(*Loaded)(nil),           // 34: chronos.raftfsm.v1.Loaded
+	(*IndexFailures)(nil),    // 35: chronos.raftfsm.v1.IndexFailures
+	(*PruneEvents)(nil),      // 36: chronos.raftfsm.v1.PruneEvents
+	(*Unload)(nil),           // 37: chronos.raftfsm.v1.Unload
+	(*Ready)(nil),            // 38: chronos.raftfsm.v1.Ready
+	(*FreeSlot)(nil),         // 39: chronos.raftfsm.v1.FreeSlot
+	(*RewindQueued)(nil),     // 40: chronos.raftfsm.v1.RewindQueued
+	(*Prune)(nil),            // 41: chronos.raftfsm.v1.Prune
+	(*PruneExpired)(nil),     // 42: chronos.raftfsm.v1.PruneExpired
+	(*BeginErasure)(nil),     // 43: chronos.raftfsm.v1.BeginErasure
+	(*Erase)(nil),            // 44: chronos.raftfsm.v1.Erase
+	(*ErasedNotable)(nil),    // 45: chronos.raftfsm.v1.ErasedNotable
+	(*ErasedParent)(nil),     // 46: chronos.raftfsm.v1.ErasedParent
+	(*Checkpoint)(nil),       // 47: chronos.raftfsm.v1.Checkpoint
+	(*ReportProgress)(nil),   // 48: chronos.raftfsm.v1.ReportProgress
+	(*Redrive)(nil),          // 49: chronos.raftfsm.v1.Redrive
+	(*Barrier)(nil),          // 50: chronos.raftfsm.v1.Barrier
+	(*Result)(nil),           // 51: chronos.raftfsm.v1.Result
+	(*Mark)(nil),             // 52: chronos.raftfsm.v1.Mark
+	(*Beat)(nil),             // 53: chronos.raftfsm.v1.Beat
+	(*Report)(nil),           // 54: chronos.raftfsm.v1.Report
+	(*Heard)(nil),            // 55: chronos.raftfsm.v1.Heard
+	(*store.Notable)(nil),    // 56: chronos.store.v1.Notable
+	(store.Status)(0),        // 57: chronos.store.v1.Status
+	(store.Reason)(0),        // 58: chronos.store.v1.Reason
+	(*store.Definition)(nil), // 59: chronos.store.v1.Definition
+	(store.Overlap)(0),       // 60: chronos.store.v1.Overlap
+	(*store.Trace)(nil),      // 61: chronos.store.v1.Trace
+	(*store.Progress)(nil),   // 62: chronos.store.v1.Progress
+	(*store.Retry)(nil),      // 63: chronos.store.v1.Retry
+	(*store.Label)(nil),      // 64: chronos.store.v1.Label
+	(*store.JobLimit)(nil),   // 65: chronos.store.v1.JobLimit
+	(*store.AttemptLog)(nil), // 66: chronos.store.v1.AttemptLog
 }
 var file_raftfsm_command_proto_depIdxs = []int32{
 	2,  // 0: chronos.raftfsm.v1.Batch.commands:type_name -> chronos.raftfsm.v1.Command
-	55, // 1: chronos.raftfsm.v1.Command.part_of:type_name -> chronos.store.v1.Notable
+	56, // 1: chronos.raftfsm.v1.Command.part_of:type_name -> chronos.store.v1.Notable
 	4,  // 2: chronos.raftfsm.v1.Command.put:type_name -> chronos.raftfsm.v1.Put
 	5,  // 3: chronos.raftfsm.v1.Command.delete:type_name -> chronos.raftfsm.v1.Delete
 	6,  // 4: chronos.raftfsm.v1.Command.pause:type_name -> chronos.raftfsm.v1.Pause
@@ -5401,67 +5486,69 @@ var file_raftfsm_command_proto_depIdxs = []int32{
 	22, // 11: chronos.raftfsm.v1.Command.hand_back:type_name -> chronos.raftfsm.v1.HandBack
 	23, // 12: chronos.raftfsm.v1.Command.open:type_name -> chronos.raftfsm.v1.Open
 	24, // 13: chronos.raftfsm.v1.Command.resolve:type_name -> chronos.raftfsm.v1.Resolve
-	37, // 14: chronos.raftfsm.v1.Command.ready:type_name -> chronos.raftfsm.v1.Ready
-	40, // 15: chronos.raftfsm.v1.Command.prune:type_name -> chronos.raftfsm.v1.Prune
-	48, // 16: chronos.raftfsm.v1.Command.redrive:type_name -> chronos.raftfsm.v1.Redrive
-	49, // 17: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
+	38, // 14: chronos.raftfsm.v1.Command.ready:type_name -> chronos.raftfsm.v1.Ready
+	41, // 15: chronos.raftfsm.v1.Command.prune:type_name -> chronos.raftfsm.v1.Prune
+	49, // 16: chronos.raftfsm.v1.Command.redrive:type_name -> chronos.raftfsm.v1.Redrive
+	50, // 17: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
 	25, // 18: chronos.raftfsm.v1.Command.expire:type_name -> chronos.raftfsm.v1.Expire
-	28, // 19: chronos.raftfsm.v1.Command.acquire:type_name -> chronos.raftfsm.v1.Acquire
-	29, // 20: chronos.raftfsm.v1.Command.release:type_name -> chronos.raftfsm.v1.Release
+	29, // 19: chronos.raftfsm.v1.Command.acquire:type_name -> chronos.raftfsm.v1.Acquire
+	30, // 20: chronos.raftfsm.v1.Command.release:type_name -> chronos.raftfsm.v1.Release
 	26, // 21: chronos.raftfsm.v1.Command.raise:type_name -> chronos.raftfsm.v1.Raise
-	31, // 22: chronos.raftfsm.v1.Command.load:type_name -> chronos.raftfsm.v1.Load
-	36, // 23: chronos.raftfsm.v1.Command.unload:type_name -> chronos.raftfsm.v1.Unload
-	32, // 24: chronos.raftfsm.v1.Command.claim_backup:type_name -> chronos.raftfsm.v1.ClaimBackup
-	30, // 25: chronos.raftfsm.v1.Command.forget:type_name -> chronos.raftfsm.v1.Forget
+	32, // 22: chronos.raftfsm.v1.Command.load:type_name -> chronos.raftfsm.v1.Load
+	37, // 23: chronos.raftfsm.v1.Command.unload:type_name -> chronos.raftfsm.v1.Unload
+	33, // 24: chronos.raftfsm.v1.Command.claim_backup:type_name -> chronos.raftfsm.v1.ClaimBackup
+	31, // 25: chronos.raftfsm.v1.Command.forget:type_name -> chronos.raftfsm.v1.Forget
 	27, // 26: chronos.raftfsm.v1.Command.hold:type_name -> chronos.raftfsm.v1.Hold
 	14, // 27: chronos.raftfsm.v1.Command.start_triggers:type_name -> chronos.raftfsm.v1.StartTriggers
 	15, // 28: chronos.raftfsm.v1.Command.move_trigger:type_name -> chronos.raftfsm.v1.MoveTrigger
 	16, // 29: chronos.raftfsm.v1.Command.skip_run:type_name -> chronos.raftfsm.v1.SkipRun
 	17, // 30: chronos.raftfsm.v1.Command.check_rate:type_name -> chronos.raftfsm.v1.CheckRate
-	46, // 31: chronos.raftfsm.v1.Command.checkpoint:type_name -> chronos.raftfsm.v1.Checkpoint
-	47, // 32: chronos.raftfsm.v1.Command.report_progress:type_name -> chronos.raftfsm.v1.ReportProgress
-	34, // 33: chronos.raftfsm.v1.Command.index_failures:type_name -> chronos.raftfsm.v1.IndexFailures
-	35, // 34: chronos.raftfsm.v1.Command.prune_events:type_name -> chronos.raftfsm.v1.PruneEvents
-	41, // 35: chronos.raftfsm.v1.Command.prune_expired:type_name -> chronos.raftfsm.v1.PruneExpired
+	47, // 31: chronos.raftfsm.v1.Command.checkpoint:type_name -> chronos.raftfsm.v1.Checkpoint
+	48, // 32: chronos.raftfsm.v1.Command.report_progress:type_name -> chronos.raftfsm.v1.ReportProgress
+	35, // 33: chronos.raftfsm.v1.Command.index_failures:type_name -> chronos.raftfsm.v1.IndexFailures
+	36, // 34: chronos.raftfsm.v1.Command.prune_events:type_name -> chronos.raftfsm.v1.PruneEvents
+	42, // 35: chronos.raftfsm.v1.Command.prune_expired:type_name -> chronos.raftfsm.v1.PruneExpired
 	19, // 36: chronos.raftfsm.v1.Command.cancel_backfill:type_name -> chronos.raftfsm.v1.CancelBackfill
-	38, // 37: chronos.raftfsm.v1.Command.free_slot:type_name -> chronos.raftfsm.v1.FreeSlot
-	39, // 38: chronos.raftfsm.v1.Command.rewind_queued:type_name -> chronos.raftfsm.v1.RewindQueued
+	39, // 37: chronos.raftfsm.v1.Command.free_slot:type_name -> chronos.raftfsm.v1.FreeSlot
+	40, // 38: chronos.raftfsm.v1.Command.rewind_queued:type_name -> chronos.raftfsm.v1.RewindQueued
 	13, // 39: chronos.raftfsm.v1.Command.retry_now:type_name -> chronos.raftfsm.v1.RetryNow
 	11, // 40: chronos.raftfsm.v1.Command.pause_group:type_name -> chronos.raftfsm.v1.PauseGroup
 	12, // 41: chronos.raftfsm.v1.Command.resume_group:type_name -> chronos.raftfsm.v1.ResumeGroup
-	42, // 42: chronos.raftfsm.v1.Command.begin_erasure:type_name -> chronos.raftfsm.v1.BeginErasure
-	43, // 43: chronos.raftfsm.v1.Command.erase:type_name -> chronos.raftfsm.v1.Erase
-	56, // 44: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
-	57, // 45: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
-	58, // 46: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
-	3,  // 47: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
-	3,  // 48: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
-	3,  // 49: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
-	3,  // 50: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
-	9,  // 51: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
-	59, // 52: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
-	60, // 53: chronos.raftfsm.v1.Trigger.trace:type_name -> chronos.store.v1.Trace
-	59, // 54: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
-	56, // 55: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
-	61, // 56: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
-	62, // 57: chronos.raftfsm.v1.Finish.retry:type_name -> chronos.store.v1.Retry
-	63, // 58: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
-	33, // 59: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
-	57, // 60: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
-	45, // 61: chronos.raftfsm.v1.Erase.parent:type_name -> chronos.raftfsm.v1.ErasedParent
-	44, // 62: chronos.raftfsm.v1.Erase.notable:type_name -> chronos.raftfsm.v1.ErasedNotable
-	61, // 63: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
-	64, // 64: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
-	0,  // 65: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
-	56, // 66: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
-	51, // 67: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
-	54, // 68: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
-	51, // 69: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
-	70, // [70:70] is the sub-list for method output_type
-	70, // [70:70] is the sub-list for method input_type
-	70, // [70:70] is the sub-list for extension type_name
-	70, // [70:70] is the sub-list for extension extendee
-	0,  // [0:70] is the sub-list for field type_name
+	43, // 42: chronos.raftfsm.v1.Command.begin_erasure:type_name -> chronos.raftfsm.v1.BeginErasure
+	44, // 43: chronos.raftfsm.v1.Command.erase:type_name -> chronos.raftfsm.v1.Erase
+	28, // 44: chronos.raftfsm.v1.Command.limit_jobs:type_name -> chronos.raftfsm.v1.LimitJobs
+	57, // 45: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
+	58, // 46: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
+	59, // 47: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
+	3,  // 48: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
+	3,  // 49: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
+	3,  // 50: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
+	3,  // 51: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
+	9,  // 52: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
+	60, // 53: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
+	61, // 54: chronos.raftfsm.v1.Trigger.trace:type_name -> chronos.store.v1.Trace
+	60, // 55: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
+	57, // 56: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
+	62, // 57: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
+	63, // 58: chronos.raftfsm.v1.Finish.retry:type_name -> chronos.store.v1.Retry
+	64, // 59: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
+	65, // 60: chronos.raftfsm.v1.LimitJobs.limits:type_name -> chronos.store.v1.JobLimit
+	34, // 61: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
+	58, // 62: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
+	46, // 63: chronos.raftfsm.v1.Erase.parent:type_name -> chronos.raftfsm.v1.ErasedParent
+	45, // 64: chronos.raftfsm.v1.Erase.notable:type_name -> chronos.raftfsm.v1.ErasedNotable
+	62, // 65: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
+	66, // 66: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
+	0,  // 67: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
+	57, // 68: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
+	52, // 69: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
+	55, // 70: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
+	52, // 71: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
+	72, // [72:72] is the sub-list for method output_type
+	72, // [72:72] is the sub-list for method input_type
+	72, // [72:72] is the sub-list for extension type_name
+	72, // [72:72] is the sub-list for extension extendee
+	0,  // [0:72] is the sub-list for field type_name
 }
 
 func init() { file_raftfsm_command_proto_init() }
@@ -5512,8 +5599,9 @@ func file_raftfsm_command_proto_init() {
 		(*Command_ResumeGroup)(nil),
 		(*Command_BeginErasure)(nil),
 		(*Command_Erase)(nil),
+		(*Command_LimitJobs)(nil),
 	}
-	file_raftfsm_command_proto_msgTypes[42].OneofWrappers = []any{
+	file_raftfsm_command_proto_msgTypes[43].OneofWrappers = []any{
 		(*Erase_Execution)(nil),
 		(*Erase_Parent)(nil),
 		(*Erase_GroupPause)(nil),
@@ -5526,7 +5614,7 @@ func file_raftfsm_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftfsm_command_proto_rawDesc), len(file_raftfsm_command_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   54,
+			NumMessages:   55,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -39,13 +39,12 @@ type DueEntry struct {
 	Definition *store.Definition
 }
 
-// Assignment gives an execution's next attempt to a node.
+// Assignment gives an execution's next attempt to a node. The node reads the payload when the attempt starts.
 type Assignment struct {
 	Job       string
 	Exec      string
 	Execution *store.Execution
 	Record    *store.Job
-	Payload   []byte
 }
 
 // ReadAssignment reads from the state what a node has to know to run an execution's current
@@ -60,15 +59,7 @@ func ReadAssignment(r *store.Reader, job, exec string) (*Assignment, error) {
 	if err != nil || rec == nil {
 		return nil, err
 	}
-	a := &Assignment{Job: job, Exec: exec, Execution: x, Record: rec, Payload: rec.Definition.GetPayload()}
-	if x.HasPayload {
-		p, err := r.Payload(job, exec)
-		if err != nil {
-			return nil, err
-		}
-		a.Payload = p.GetData()
-	}
-	return a, nil
+	return &Assignment{Job: job, Exec: exec, Execution: x, Record: rec}, nil
 }
 
 // Opened is a session of a node, and the node's address.

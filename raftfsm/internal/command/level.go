@@ -34,7 +34,7 @@ const (
 	// Level6 lets releases run side by side: an attempt that a node cannot decode goes to another node. It also
 	// added a limit of attempts for each job, pauses of groups, early retries, and steps.
 	Level6 uint32 = 6
-	// Level7 corrects the newest successes of a job that a redrive brings back.
+	// Level7 lets a node limit the attempts of jobs for whose payloads it has no memory.
 	Level7 uint32 = 7
 	// Level is the highest level that this program knows.
 	Level = Level7

@@ -40,7 +40,7 @@ func (e *entry) findNodeOrQueue(job *jobState, exec string, x *store.Execution) 
 	queue := encodeNodeNeeds(job.definition(), x)
 	nameOrHash := store.QueueName(queue, job.id, exec) // a hash if the three are too long for one store key
 	if e.m.waitingForNode[nameOrHash] == 0 {
-		if node := e.chooseNode(parseNodeNeeds(queue).within(job), job.preferredNode(), x); node != "" {
+		if node := e.chooseNode(e.within(job, parseNodeNeeds(queue)), job.preferredNode(), x); node != "" {
 			if awaited, err := e.othersWaitFor(node); err != nil {
 				return err
 			} else if !awaited {
@@ -124,11 +124,7 @@ func (e *entry) assign(job *jobState, exec string, x *store.Execution, node stri
 	if err := e.countStartForRate(job, x); err != nil {
 		return err
 	}
-	payload, err := e.payloadOf(job, exec, x)
-	if err != nil {
-		return err
-	}
-	e.eff.Assigned = append(e.eff.Assigned, command.Assignment{Job: job.id, Exec: exec, Execution: x, Record: job.record, Payload: payload})
+	e.eff.Assigned = append(e.eff.Assigned, command.Assignment{Job: job.id, Exec: exec, Execution: x, Record: job.record})
 	e.report(command.ExecutionAssigned, job.id, exec, x)
 	return e.putOnNode(job, exec, x, node, exclusive)
 }
@@ -261,18 +257,18 @@ func (e *entry) assignQueued(w store.WaitingEntry) error {
 		err = e.stopAt(o, job, w.Exec, x)
 	case nodeNeedsChanged(job.definition(), x), e.awaitsSweep(job, x):
 		err = e.requeue(job, w.Exec, x)
-	case job.definition().Parallel > 0 && !e.hasFreeNode(queuedNodeNeeds(job, x)):
+	case e.hasLimit(job) && !e.hasFreeNode(e.queuedNodeNeeds(job, x)):
 		if !e.tryChangeQueue(job.id) {
 			return nil
 		}
 		err = e.moveToOwnQueue(job, w.Exec, x)
 	case e.lacksSlot(job, x):
-		if job.definition().Parallel == 0 && !e.tryChangeQueue(job.id) { // Job.Parallel itself bounds how many go to the key
+		if !e.hasLimit(job) && !e.tryChangeQueue(job.id) { // a limit itself bounds how many go to the key
 			return nil
 		}
 		err = e.takeSlotAndAssign(job, w.Exec, x)
 	default:
-		err = e.assignIfRateAllows(job, w.Exec, x, queuedNodeNeeds(job, x))
+		err = e.assignIfRateAllows(job, w.Exec, x, e.queuedNodeNeeds(job, x))
 	}
 	if err != nil {
 		return err
@@ -292,8 +288,8 @@ func (e *entry) loadQueued(w store.WaitingEntry, state store.Wait) (job *jobStat
 
 // queuedNodeNeeds returns what an execution that waits for a node asks of it, such as a handler. The name
 // of its queue encodes that.
-func queuedNodeNeeds(job *jobState, x *store.Execution) nodeNeeds {
-	return parseNodeNeeds(unhashedQueueName(x)).within(job)
+func (e *entry) queuedNodeNeeds(job *jobState, x *store.Execution) nodeNeeds {
+	return e.within(job, parseNodeNeeds(unhashedQueueName(x)))
 }
 
 // nodeNeedsChanged reports whether def asks for another kind of node than the one that x is queued for.

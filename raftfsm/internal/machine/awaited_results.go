@@ -69,7 +69,7 @@ func (m *Machine) otherJobsMayWaitFor(job *jobState, x *store.Execution) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	sess := m.sessions[x.Node]
-	if sess == nil || !sess.hasCapacity() || m.hasWaiters(keyOfSlot(x)) {
+	if sess == nil || !sess.hasCapacity() || m.limitingNodes[job.id] > 0 || m.hasWaiters(keyOfSlot(x)) {
 		return true
 	}
 	if len(m.followers.lists[jobOrLabel{job: job.id}]) > 0 {

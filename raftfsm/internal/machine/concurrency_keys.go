@@ -260,7 +260,7 @@ func (e *entry) leaveKeyQueue(job *jobState, exec string, x *store.Execution) er
 	if o := e.obstacleTo(job, x, noObstacle); o != noObstacle {
 		return e.stopAt(o, job, exec, x)
 	}
-	if def := job.definition(); def.Parallel > 0 && !e.someNodeHasRoom(parseNodeNeeds(encodeNodeNeeds(def, x)).within(job)) {
+	if e.hasLimit(job) && !e.someNodeHasRoom(e.within(job, parseNodeNeeds(encodeNodeNeeds(job.definition(), x)))) {
 		return e.moveToOwnQueue(job, exec, x) // an edit or the loss of a node has taken its room, but not its turn
 	}
 	if err := e.stopWaiting(job, exec, x); err != nil {

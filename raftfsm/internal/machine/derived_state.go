@@ -14,6 +14,7 @@ import (
 // All of it can be read from the store. Change it with the functions of undo.go.
 type derived struct {
 	sessions          map[string]*session
+	limitingNodes     map[string]int              // how many sessions have a limit for each job
 	waitingForNode    map[string]int              // executions that wait for capacity, by queue
 	waitingForSlot    map[string]int              // executions that wait for a slot, by concurrency key and lane
 	waitingForRate    map[string]int              // executions that have a slot, and wait for the key's rate
@@ -76,6 +77,7 @@ func (m *Machine) Reload() error {
 func newDerived() derived {
 	return derived{
 		sessions:          map[string]*session{},
+		limitingNodes:     map[string]int{},
 		waitingForNode:    map[string]int{},
 		waitingForSlot:    map[string]int{},
 		waitingForRate:    map[string]int{},
@@ -105,6 +107,9 @@ func derive(r records) (d derived, err error) {
 	}
 	err = r.Sessions(func(node string, s *store.Session) (bool, error) {
 		d.sessions[node] = newSession(s)
+		for _, l := range s.Limits {
+			d.limitingNodes[l.Job]++
+		}
 		return true, nil
 	})
 	if err != nil {

@@ -110,6 +110,7 @@ func (e *entry) completeRestore(c *command.Load) (*command.Result, error) {
 	}
 	restored := *e.m.incoming
 	restored.sessions = e.m.sessions
+	restored.limitingNodes = e.m.limitingNodes
 	restored.answers = e.m.answers
 	restored.firstPendingNotice = e.m.firstPendingNotice
 	if len(restored.followers.closed) > 0 { // of jobs that were deleted just before the restore; they may have gone since

@@ -235,6 +235,8 @@ func (e *entry) applyClusterWide(c *command.Command) (*command.Result, error) {
 		return e.removeNode(b.Forget)
 	case *command.Command_Hold:
 		return e.setUnschedulable(b.Hold)
+	case *command.Command_LimitJobs:
+		return e.limitJobs(b.LimitJobs)
 	case *command.Command_Acquire:
 		return e.acquireLock(b.Acquire)
 	case *command.Command_Release:

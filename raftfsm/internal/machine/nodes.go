@@ -28,6 +28,9 @@ func (e *entry) openSession(c *command.Open) (*command.Result, error) {
 	next := newSession(rec)
 	if old := e.m.sessions[c.Node]; old != nil && old.Incarnation == c.Incarnation {
 		next.load = old.load // it still has its attempts
+		next.Limits = old.Limits
+	} else if old != nil {
+		e.setLimits(old, nil)
 	}
 	setKey(e, e.m.sessions, c.Node, next)
 	for job := range e.m.queuesAtLimit {
@@ -54,6 +57,7 @@ func (e *entry) expireSession(c *command.Expire) (*command.Result, error) {
 	if !sess.Expired {
 		setValue(e, &sess.Capacity, 0)
 		setValue(e, &sess.Expired, true)
+		e.setLimits(sess, nil)
 		e.eff.Unlocked = true // its named locks are free
 		e.eff.Expired = append(e.eff.Expired, sessionID{Node: c.Node, Incarnation: c.Incarnation})
 		if err := e.tx.PutSession(c.Node, sess.Session); err != nil {

@@ -18,10 +18,10 @@ import (
 // A job gets its own queue only when it needs one, and an entry does not look at it while the job is at its limit on
 // all nodes. That is not stored: a restarted node looks once, and finds that nothing can start.
 
-// within returns the needs of an execution together with the Job.Parallel of its job.
-func (n nodeNeeds) within(job *jobState) nodeNeeds {
+// within returns the needs of an execution together with the limit of its job.
+func (e *entry) within(job *jobState, n nodeNeeds) nodeNeeds {
 	n.job = job.id
-	n.parallel = job.definition().Parallel
+	n.parallel = e.parallelOf(job.id, job.definition())
 	return n
 }
 
@@ -36,7 +36,7 @@ func isOwnQueue(queue string) bool { return strings.Contains(queue, needsSeparat
 // beginsInOwnQueue reports whether an execution that is ready goes to its job's own queue at once.
 func (e *entry) beginsInOwnQueue(job *jobState, exec string, x *store.Execution) bool {
 	def := job.definition()
-	hasLimit := def.Parallel > 0
+	hasLimit := e.hasLimit(job)
 	switch {
 	case hasLimit && def.ConcurrencyKey != "":
 		// If x came back from the key for lack of room, it would lose its turn to the executions that are still there.
@@ -71,7 +71,7 @@ func (e *entry) needsOfQueue(queue string) (needs nodeNeeds, def *store.Definiti
 		return needs, nil, nil
 	}
 	rec, err := e.tx.Job(needs.job)
-	needs.parallel = rec.GetDefinition().GetParallel()
+	needs.parallel = e.parallelOf(needs.job, rec.GetDefinition())
 	return needs, rec.GetDefinition(), err
 }
 
@@ -82,7 +82,7 @@ func (e *entry) roomForQueue(queue string) (int64, error) {
 		return 0, err
 	}
 	free := e.freeCapacity(needs)
-	if free == 0 || needs.parallel == 0 || def.ConcurrencyKey == "" {
+	if free == 0 || needs.parallel == 0 || def.GetConcurrencyKey() == "" {
 		return free, nil
 	}
 	job, err := e.loadJob(needs.job)
@@ -135,12 +135,12 @@ func (d *derived) recheckOwnQueues(job string) {
 	delete(d.queuesAtLimit, job)
 }
 
-// roomOn returns how many more attempts with these needs Job.Parallel allows on a node.
+// roomOn returns how many more attempts with these needs Job.Parallel and the node's own limit allow on a node.
 func (e *entry) roomOn(node string, needs nodeNeeds) int64 {
 	if needs.parallel == 0 {
 		return math.MaxInt64
 	}
-	return needs.parallel - e.countAttemptsOn(needs.job)[node]
+	return min(needs.parallel, e.m.sessions[node].limitOf(needs.job)) - e.countAttemptsOn(needs.job)[node]
 }
 
 // countAttemptsOn returns how many attempts of a job each node has. It counts them once in a log entry, so that jobs

@@ -190,6 +190,10 @@ func (e *entry) deleteOrReassign(job *jobState, exec string, x *store.Execution,
 	if e.missedDeadlineOnNode(job, x) {
 		return e.endExecution(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
 	}
+	if e.m.limitingNodes[job.id] > 0 { // it has waited for memory, and stays ahead of the executions that came later
+		job.requeuedAt = x.ReadyAt
+		defer func() { job.requeuedAt = never }()
+	}
 	return e.assignOrPostponeIfTooBig(job, exec, x) // such as a trigger, a retry, or a run that is due
 }
 

@@ -8,6 +8,7 @@ import (
 	"hash/crc32"
 	"io"
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
@@ -30,15 +31,15 @@ type digest struct {
 }
 
 // digestOf returns the digest of an entry. It leaves out the texts of results and the hints for this node's planner,
-// in which releases may differ.
-func digestOf(a *store.Applied, results []*command.Result, eff *command.Effects) digest {
+// in which releases may differ. payloads are those of eff.Assigned.
+func digestOf(a *store.Applied, results []*command.Result, eff *command.Effects, payloads [][]byte) digest {
 	state := fmt.Appendln(nil, a.Digest, a.Records, a.Sequence, a.LogTime, a.Level, a.Events, a.EventsCheck, a.EventRecords)
 	told := fmt.Appendln(nil, eff.More)
 	for _, r := range results {
 		told = fmt.Appendln(told, int32(r.Code), r.Version, r.Changed, r.Execution, int32(r.Status), r.Count, r.Cursor, r.Token)
 	}
-	for _, one := range eff.Assigned {
-		told = fmt.Appendln(told, one.Job, one.Exec, one.Record.Version, string(one.Payload))
+	for i, one := range eff.Assigned {
+		told = fmt.Appendln(told, one.Job, one.Exec, one.Record.Version, string(payloads[i]))
 	}
 	for kind, list := range [][]command.Holding{eff.Recalled, eff.Canceled, eff.Revoked} {
 		for _, h := range list {
@@ -61,12 +62,42 @@ func newDigester(t testing.TB) *digester {
 }
 
 // next applies the next entry.
-func (d *digester) next(data []byte) (digest, error) {
-	results, err := d.apply(logEntry{d.st.Applied().GetIndex() + 1, data})
-	if err != nil {
-		return digest{}, err
+func (d *digester) next(data []byte) (sums digest, err error) {
+	err = d.st.View(func(before *store.Reader) error {
+		results, err := d.apply(logEntry{d.st.Applied().GetIndex() + 1, data})
+		if err != nil {
+			return err
+		}
+		return d.st.View(func(after *store.Reader) error {
+			var payloads [][]byte
+			for _, a := range d.eff.Assigned {
+				payloads = append(payloads, assignedPayload(a, before, after, data))
+			}
+			sums = digestOf(d.st.Applied(), results[0], d.eff, payloads)
+			return nil
+		})
+	})
+	return sums, err
+}
+
+// assignedPayload returns the payload that a node reads for an attempt. If the entry has also ended the attempt, the
+// payload may be only in the state before it, or in its commands. A read that fails shows as a wrong digest.
+func assignedPayload(a command.Assignment, before, after *store.Reader, entry []byte) []byte {
+	if !a.Execution.HasPayload {
+		return a.Record.Definition.Payload
 	}
-	return digestOf(d.st.Applied(), results[0], d.eff), nil
+	p, _ := after.Payload(a.Job, a.Exec)
+	if x, _ := after.Execution(a.Job, a.Exec); p != nil || isCurrentAttempt(x, a.Execution.Token) {
+		return p.GetData()
+	}
+	batch, _ := command.Decode(entry)
+	for _, c := range batch.Commands {
+		if t := c.GetTrigger(); t.GetJob() == a.Job && strings.HasPrefix(a.Exec, t.Execution) {
+			return t.Payload
+		}
+	}
+	p, _ = before.Payload(a.Job, a.Exec)
+	return p.GetData()
 }
 
 // writeRecording stores a log with what this release makes of it.

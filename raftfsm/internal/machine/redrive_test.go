@@ -25,7 +25,10 @@ func TestLateRedriveOnEveryNode(t *testing.T) {
 	res := s.entry(announced("a", 9, "h"), announced("b", 9, "h"), redrive)[2]
 	var got []string
 	for _, a := range s.last.Assigned {
-		got = append(got, a.Execution.Node+":"+string(a.Payload))
+		_ = s.f.st.View(func(r *store.Reader) error {
+			got = append(got, a.Execution.Node+":"+string(assignedPayload(a, r, r, nil)))
+			return nil
+		})
 	}
 	if fmt.Sprint(got) != "[a:ppp b:ppp]" || res.Execution != store.TargetKey(exec, "a") || res.Status != store.Status_STATUS_PENDING {
 		t.Errorf("%v run, and the answer is %v", got, res)

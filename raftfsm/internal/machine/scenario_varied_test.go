@@ -88,6 +88,9 @@ func (v *varied) steps(n int) {
 		for range oneOf(v, 1, 1, 1, 2, 4) {
 			cmds = append(cmds, oneOf(v, v.kinds...)())
 		}
+		if v.level() >= command.Level7 && v.oneIn(6) {
+			cmds = append(cmds, v.limitJobs())
+		}
 		if v.burst > 0 && v.oneIn(8) {
 			cmds = append(cmds, v.results()...)
 		}
@@ -425,6 +428,18 @@ func (v *varied) remove() *command.Command {
 		Job: job, HasExpect: v.oneIn(4), ExpectVersion: oneOf(v, 1, rec.GetVersion()), BaseVersion: rec.GetVersion(), BaseDue: st.NextDue,
 		BaseWithdrawn: st.Withdrawn, Overdue: v.passed(st.NextDue, store.Reason_REASON_DELETED), Retired: v.oneIn(2), DropTriggers: !v.oneIn(4),
 	}}}
+}
+
+// limitJobs is the command of a node that is short of memory, or no longer.
+func (v *varied) limitJobs() *command.Command {
+	c := &command.LimitJobs{Node: v.node()}
+	c.Incarnation = v.inc[c.Node]
+	for _, job := range v.jobs {
+		if v.oneIn(2) {
+			c.Limits = append(c.Limits, &store.JobLimit{Job: job, Attempts: oneOf[int64](v, 1, 1, 3)})
+		}
+	}
+	return &command.Command{Body: &command.Command_LimitJobs{LimitJobs: c}}
 }
 
 // lock takes or releases a named lock.

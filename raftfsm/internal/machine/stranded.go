@@ -56,7 +56,7 @@ func (e *entry) lacksSlot(job *jobState, x *store.Execution) bool {
 
 // takeSlotAndAssign gives an execution that was stranded to a free node, or queues it at its concurrency key.
 func (e *entry) takeSlotAndAssign(job *jobState, exec string, x *store.Execution) error {
-	needs := queuedNodeNeeds(job, x)
+	needs := e.queuedNodeNeeds(job, x)
 	if isOwnQueue(unhashedQueueName(x)) { // at the key it ranks from now on, so that a backlog passes no other job
 		x.OwnTurn = queuedAt(x)
 	}

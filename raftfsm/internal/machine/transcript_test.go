@@ -236,6 +236,12 @@ func (p *player) rest(verb string, a map[string]string, exec string) *command.Co
 		return &command.Command{Body: &command.Command_Resolve{Resolve: &command.Resolve{Node: a["id"], Incarnation: uint64(p.int(a, "inc"))}}}
 	case "hold", "release":
 		return &command.Command{Body: &command.Command_Hold{Hold: &command.Hold{Node: a["id"], Incarnation: uint64(p.int(a, "inc")), Term: p.term(a), Held: verb == "hold"}}}
+	case "limit": // jobs=job:attempts,job:attempts
+		limit := &command.LimitJobs{Node: a["id"], Incarnation: uint64(p.int(a, "inc"))}
+		for _, l := range labels(a["jobs"]) {
+			limit.Limits = append(limit.Limits, &store.JobLimit{Job: l.Key, Attempts: int64(p.number(l.Value))})
+		}
+		return &command.Command{Body: &command.Command_LimitJobs{LimitJobs: limit}}
 	case "expire":
 		return &command.Command{Body: &command.Command_Expire{Expire: &command.Expire{Node: a["id"], Incarnation: uint64(p.int(a, "inc")), Term: p.term(a)}}}
 	case "cancel":

@@ -266,7 +266,7 @@ func (e *entry) enqueue(job *jobState, exec string, x *store.Execution, queue st
 	x.DeadlineAt = startDeadlineOf(job, x)
 	// An execution that waits for its own node takes no room from the job's executions on other nodes.
 	hasSlotForAnyNode := keyOfSlot(x) != "" && !boundToNode(x)
-	x.PastLimit = job.definition().Parallel > 0 && (state == waitsAtKey || hasSlotForAnyNode)
+	x.PastLimit = e.hasLimit(job) && (state == waitsAtKey || hasSlotForAnyNode)
 	if x.PastLimit {
 		job.state.PastLimit++
 	}

@@ -6068,6 +6068,7 @@ type Session struct {
 	Held          bool                   `protobuf:"varint,8,opt,name=held,proto3" json:"held,omitempty"`       // unschedulable: it missed lease renewals, and receives no new attempts until the next one
 	Labels        []*Label               `protobuf:"bytes,9,rep,name=labels,proto3" json:"labels,omitempty"`    // sorted by key; from feature level 2 on
 	Failing       []*Failing             `protobuf:"bytes,10,rep,name=failing,proto3" json:"failing,omitempty"` // handlers whose last attempts here have failed; from feature level 5 on
+	Limits        []*JobLimit            `protobuf:"bytes,11,rep,name=limits,proto3" json:"limits,omitempty"`   // from feature level 7 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6172,6 +6173,66 @@ func (x *Session) GetFailing() []*Failing {
 	return nil
 }
 
+func (x *Session) GetLimits() []*JobLimit {
+	if x != nil {
+		return x.Limits
+	}
+	return nil
+}
+
+// JobLimit is how many attempts of a job a node takes, because it has no memory for more.
+type JobLimit struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Attempts      int64                  `protobuf:"varint,2,opt,name=attempts,proto3" json:"attempts,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobLimit) Reset() {
+	*x = JobLimit{}
+	mi := &file_store_record_proto_msgTypes[53]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobLimit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobLimit) ProtoMessage() {}
+
+func (x *JobLimit) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[53]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobLimit.ProtoReflect.Descriptor instead.
+func (*JobLimit) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{53}
+}
+
+func (x *JobLimit) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *JobLimit) GetAttempts() int64 {
+	if x != nil {
+		return x.Attempts
+	}
+	return 0
+}
+
 // Failing counts the attempts of one handler that have failed in a row on a node.
 type Failing struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6184,7 +6245,7 @@ type Failing struct {
 
 func (x *Failing) Reset() {
 	*x = Failing{}
-	mi := &file_store_record_proto_msgTypes[53]
+	mi := &file_store_record_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6196,7 +6257,7 @@ func (x *Failing) String() string {
 func (*Failing) ProtoMessage() {}
 
 func (x *Failing) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[53]
+	mi := &file_store_record_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6209,7 +6270,7 @@ func (x *Failing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failing.ProtoReflect.Descriptor instead.
 func (*Failing) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{53}
+	return file_store_record_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Failing) GetHandler() string {
@@ -6253,7 +6314,7 @@ type Applied struct {
 
 func (x *Applied) Reset() {
 	*x = Applied{}
-	mi := &file_store_record_proto_msgTypes[54]
+	mi := &file_store_record_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6265,7 +6326,7 @@ func (x *Applied) String() string {
 func (*Applied) ProtoMessage() {}
 
 func (x *Applied) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[54]
+	mi := &file_store_record_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6278,7 +6339,7 @@ func (x *Applied) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Applied.ProtoReflect.Descriptor instead.
 func (*Applied) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{54}
+	return file_store_record_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Applied) GetIndex() uint64 {
@@ -6362,7 +6423,7 @@ type Format struct {
 
 func (x *Format) Reset() {
 	*x = Format{}
-	mi := &file_store_record_proto_msgTypes[55]
+	mi := &file_store_record_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6374,7 +6435,7 @@ func (x *Format) String() string {
 func (*Format) ProtoMessage() {}
 
 func (x *Format) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[55]
+	mi := &file_store_record_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6387,7 +6448,7 @@ func (x *Format) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Format.ProtoReflect.Descriptor instead.
 func (*Format) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{55}
+	return file_store_record_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Format) GetVersion() uint32 {
@@ -6415,7 +6476,7 @@ type Answers struct {
 
 func (x *Answers) Reset() {
 	*x = Answers{}
-	mi := &file_store_record_proto_msgTypes[56]
+	mi := &file_store_record_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6427,7 +6488,7 @@ func (x *Answers) String() string {
 func (*Answers) ProtoMessage() {}
 
 func (x *Answers) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[56]
+	mi := &file_store_record_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6440,7 +6501,7 @@ func (x *Answers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answers.ProtoReflect.Descriptor instead.
 func (*Answers) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{56}
+	return file_store_record_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Answers) GetAnswers() []*Answer {
@@ -6461,7 +6522,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_store_record_proto_msgTypes[57]
+	mi := &file_store_record_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6473,7 +6534,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[57]
+	mi := &file_store_record_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6486,7 +6547,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{57}
+	return file_store_record_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Answer) GetCommand() []byte {
@@ -6514,7 +6575,7 @@ type Reference struct {
 
 func (x *Reference) Reset() {
 	*x = Reference{}
-	mi := &file_store_record_proto_msgTypes[58]
+	mi := &file_store_record_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6526,7 +6587,7 @@ func (x *Reference) String() string {
 func (*Reference) ProtoMessage() {}
 
 func (x *Reference) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[58]
+	mi := &file_store_record_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6539,7 +6600,7 @@ func (x *Reference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reference.ProtoReflect.Descriptor instead.
 func (*Reference) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{58}
+	return file_store_record_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Reference) GetExecution() string {
@@ -6573,7 +6634,7 @@ type Backup struct {
 
 func (x *Backup) Reset() {
 	*x = Backup{}
-	mi := &file_store_record_proto_msgTypes[59]
+	mi := &file_store_record_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6585,7 +6646,7 @@ func (x *Backup) String() string {
 func (*Backup) ProtoMessage() {}
 
 func (x *Backup) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[59]
+	mi := &file_store_record_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6598,7 +6659,7 @@ func (x *Backup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backup.ProtoReflect.Descriptor instead.
 func (*Backup) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{59}
+	return file_store_record_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Backup) GetLogId() string {
@@ -6669,7 +6730,7 @@ type KnownLevel struct {
 
 func (x *KnownLevel) Reset() {
 	*x = KnownLevel{}
-	mi := &file_store_record_proto_msgTypes[60]
+	mi := &file_store_record_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6681,7 +6742,7 @@ func (x *KnownLevel) String() string {
 func (*KnownLevel) ProtoMessage() {}
 
 func (x *KnownLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[60]
+	mi := &file_store_record_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6694,7 +6755,7 @@ func (x *KnownLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnownLevel.ProtoReflect.Descriptor instead.
 func (*KnownLevel) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{60}
+	return file_store_record_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *KnownLevel) GetLevel() uint32 {
@@ -6725,7 +6786,7 @@ type BackupClaims struct {
 
 func (x *BackupClaims) Reset() {
 	*x = BackupClaims{}
-	mi := &file_store_record_proto_msgTypes[61]
+	mi := &file_store_record_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6737,7 +6798,7 @@ func (x *BackupClaims) String() string {
 func (*BackupClaims) ProtoMessage() {}
 
 func (x *BackupClaims) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[61]
+	mi := &file_store_record_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6750,7 +6811,7 @@ func (x *BackupClaims) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupClaims.ProtoReflect.Descriptor instead.
 func (*BackupClaims) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{61}
+	return file_store_record_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *BackupClaims) GetNumber() uint64 {
@@ -6793,7 +6854,7 @@ type CarriedOn struct {
 
 func (x *CarriedOn) Reset() {
 	*x = CarriedOn{}
-	mi := &file_store_record_proto_msgTypes[62]
+	mi := &file_store_record_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6805,7 +6866,7 @@ func (x *CarriedOn) String() string {
 func (*CarriedOn) ProtoMessage() {}
 
 func (x *CarriedOn) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[62]
+	mi := &file_store_record_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6818,7 +6879,7 @@ func (x *CarriedOn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CarriedOn.ProtoReflect.Descriptor instead.
 func (*CarriedOn) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{62}
+	return file_store_record_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *CarriedOn) GetAt() int64 {
@@ -6854,7 +6915,7 @@ type Restored struct {
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_store_record_proto_msgTypes[63]
+	mi := &file_store_record_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6866,7 +6927,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[63]
+	mi := &file_store_record_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6879,7 +6940,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{63}
+	return file_store_record_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Restored) GetAt() int64 {
@@ -6961,7 +7022,7 @@ type Opaque struct {
 
 func (x *Opaque) Reset() {
 	*x = Opaque{}
-	mi := &file_store_record_proto_msgTypes[64]
+	mi := &file_store_record_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6973,7 +7034,7 @@ func (x *Opaque) String() string {
 func (*Opaque) ProtoMessage() {}
 
 func (x *Opaque) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[64]
+	mi := &file_store_record_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6986,7 +7047,7 @@ func (x *Opaque) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Opaque.ProtoReflect.Descriptor instead.
 func (*Opaque) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{64}
+	return file_store_record_proto_rawDescGZIP(), []int{65}
 }
 
 // Loading is the record loading/restore, which exists while a backup is restored into this state.
@@ -7008,7 +7069,7 @@ type Loading struct {
 
 func (x *Loading) Reset() {
 	*x = Loading{}
-	mi := &file_store_record_proto_msgTypes[65]
+	mi := &file_store_record_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7020,7 +7081,7 @@ func (x *Loading) String() string {
 func (*Loading) ProtoMessage() {}
 
 func (x *Loading) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[65]
+	mi := &file_store_record_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7033,7 +7094,7 @@ func (x *Loading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loading.ProtoReflect.Descriptor instead.
 func (*Loading) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{65}
+	return file_store_record_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Loading) GetId() []byte {
@@ -7660,7 +7721,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x123\n" +
 	"\x16previous_success_up_to\x18\x04 \x01(\tR\x13previousSuccessUpTo\x12\x18\n" +
 	"\agrouped\x18Z \x01(\bR\agrouped\x127\n" +
-	"\tlock_mode\x18[ \x01(\x0e2\x1a.chronos.store.v1.LockModeR\blockMode\"\xb7\x02\n" +
+	"\tlock_mode\x18[ \x01(\x0e2\x1a.chronos.store.v1.LockModeR\blockMode\"\xeb\x02\n" +
 	"\aSession\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\bhandlers\x18\x02 \x03(\tR\bhandlers\x12\x1a\n" +
@@ -7672,7 +7733,11 @@ const file_store_record_proto_rawDesc = "" +
 	"\x04held\x18\b \x01(\bR\x04held\x12/\n" +
 	"\x06labels\x18\t \x03(\v2\x17.chronos.store.v1.LabelR\x06labels\x123\n" +
 	"\afailing\x18\n" +
-	" \x03(\v2\x19.chronos.store.v1.FailingR\afailing\"Z\n" +
+	" \x03(\v2\x19.chronos.store.v1.FailingR\afailing\x122\n" +
+	"\x06limits\x18\v \x03(\v2\x1a.chronos.store.v1.JobLimitR\x06limits\"8\n" +
+	"\bJobLimit\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1a\n" +
+	"\battempts\x18\x02 \x01(\x03R\battempts\"Z\n" +
 	"\aFailing\x12\x18\n" +
 	"\ahandler\x18\x01 \x01(\tR\ahandler\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x1f\n" +
@@ -7864,7 +7929,7 @@ func file_store_record_proto_rawDescGZIP() []byte {
 }
 
 var file_store_record_proto_enumTypes = make([]protoimpl.EnumInfo, 11)
-var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 66)
+var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 67)
 var file_store_record_proto_goTypes = []any{
 	(Ending)(0),           // 0: chronos.store.v1.Ending
 	(Overlap)(0),          // 1: chronos.store.v1.Overlap
@@ -7930,19 +7995,20 @@ var file_store_record_proto_goTypes = []any{
 	(*Replacement)(nil),   // 61: chronos.store.v1.Replacement
 	(*Active)(nil),        // 62: chronos.store.v1.Active
 	(*Session)(nil),       // 63: chronos.store.v1.Session
-	(*Failing)(nil),       // 64: chronos.store.v1.Failing
-	(*Applied)(nil),       // 65: chronos.store.v1.Applied
-	(*Format)(nil),        // 66: chronos.store.v1.Format
-	(*Answers)(nil),       // 67: chronos.store.v1.Answers
-	(*Answer)(nil),        // 68: chronos.store.v1.Answer
-	(*Reference)(nil),     // 69: chronos.store.v1.Reference
-	(*Backup)(nil),        // 70: chronos.store.v1.Backup
-	(*KnownLevel)(nil),    // 71: chronos.store.v1.KnownLevel
-	(*BackupClaims)(nil),  // 72: chronos.store.v1.BackupClaims
-	(*CarriedOn)(nil),     // 73: chronos.store.v1.CarriedOn
-	(*Restored)(nil),      // 74: chronos.store.v1.Restored
-	(*Opaque)(nil),        // 75: chronos.store.v1.Opaque
-	(*Loading)(nil),       // 76: chronos.store.v1.Loading
+	(*JobLimit)(nil),      // 64: chronos.store.v1.JobLimit
+	(*Failing)(nil),       // 65: chronos.store.v1.Failing
+	(*Applied)(nil),       // 66: chronos.store.v1.Applied
+	(*Format)(nil),        // 67: chronos.store.v1.Format
+	(*Answers)(nil),       // 68: chronos.store.v1.Answers
+	(*Answer)(nil),        // 69: chronos.store.v1.Answer
+	(*Reference)(nil),     // 70: chronos.store.v1.Reference
+	(*Backup)(nil),        // 71: chronos.store.v1.Backup
+	(*KnownLevel)(nil),    // 72: chronos.store.v1.KnownLevel
+	(*BackupClaims)(nil),  // 73: chronos.store.v1.BackupClaims
+	(*CarriedOn)(nil),     // 74: chronos.store.v1.CarriedOn
+	(*Restored)(nil),      // 75: chronos.store.v1.Restored
+	(*Opaque)(nil),        // 76: chronos.store.v1.Opaque
+	(*Loading)(nil),       // 77: chronos.store.v1.Loading
 }
 var file_store_record_proto_depIdxs = []int32{
 	14, // 0: chronos.store.v1.Definition.webhook:type_name -> chronos.store.v1.Webhook
@@ -7992,16 +8058,17 @@ var file_store_record_proto_depIdxs = []int32{
 	4,  // 44: chronos.store.v1.Replacement.status:type_name -> chronos.store.v1.Status
 	10, // 45: chronos.store.v1.Active.lock_mode:type_name -> chronos.store.v1.LockMode
 	13, // 46: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
-	64, // 47: chronos.store.v1.Session.failing:type_name -> chronos.store.v1.Failing
-	68, // 48: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
-	71, // 49: chronos.store.v1.Backup.known_level:type_name -> chronos.store.v1.KnownLevel
-	74, // 50: chronos.store.v1.CarriedOn.restores:type_name -> chronos.store.v1.Restored
-	71, // 51: chronos.store.v1.Restored.known_level:type_name -> chronos.store.v1.KnownLevel
-	52, // [52:52] is the sub-list for method output_type
-	52, // [52:52] is the sub-list for method input_type
-	52, // [52:52] is the sub-list for extension type_name
-	52, // [52:52] is the sub-list for extension extendee
-	0,  // [0:52] is the sub-list for field type_name
+	65, // 47: chronos.store.v1.Session.failing:type_name -> chronos.store.v1.Failing
+	64, // 48: chronos.store.v1.Session.limits:type_name -> chronos.store.v1.JobLimit
+	69, // 49: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
+	72, // 50: chronos.store.v1.Backup.known_level:type_name -> chronos.store.v1.KnownLevel
+	75, // 51: chronos.store.v1.CarriedOn.restores:type_name -> chronos.store.v1.Restored
+	72, // 52: chronos.store.v1.Restored.known_level:type_name -> chronos.store.v1.KnownLevel
+	53, // [53:53] is the sub-list for method output_type
+	53, // [53:53] is the sub-list for method input_type
+	53, // [53:53] is the sub-list for extension type_name
+	53, // [53:53] is the sub-list for extension extendee
+	0,  // [0:53] is the sub-list for field type_name
 }
 
 func init() { file_store_record_proto_init() }
@@ -8015,7 +8082,7 @@ func file_store_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_store_record_proto_rawDesc), len(file_store_record_proto_rawDesc)),
 			NumEnums:      11,
-			NumMessages:   66,
+			NumMessages:   67,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

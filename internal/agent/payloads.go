@@ -1,0 +1,126 @@
+package agent
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/chronos-go/chronos/dispatch"
+	"github.com/chronos-go/chronos/internal/allowance"
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// dataMax is the size of the largest payload, and of the largest checkpoint.
+const dataMax = 256 << 10
+
+// errOutdated is the reason for requeuing an attempt whose payload is gone.
+var errOutdated = errors.New("the execution or its job has changed before the attempt started")
+
+// payloadSource says where the payload of an attempt is. It has no records, so a waiting attempt holds little memory.
+type payloadSource struct {
+	agent      *Agent
+	attempt    *dispatch.Attempt
+	isOwn      bool   // the execution has a payload of its own
+	jobVersion uint64 // of the job whose payload is large; 0 if the attempt has it already
+	loadsMore  bool   // a checkpoint or parents are read later, and their reader sets the claim's size
+}
+
+// arrangePayload gives an attempt its job's payload if that is small. For all other data, the attempt gets a claim.
+func (a *Agent) arrangePayload(at *dispatch.Attempt, as raftfsm.Assignment) {
+	def := as.Record.Definition
+	hasParentsAsBody := at.Webhook != nil && at.Parents > 0 && len(def.Payload) == 0
+	source := payloadSource{
+		agent: a, attempt: at, isOwn: as.Execution.HasPayload,
+		loadsMore: hasParentsAsBody || (at.HasCheckpoint && at.Webhook == nil),
+	}
+	size := len(def.Payload)
+	switch {
+	case source.isOwn:
+		size = dataMax
+	case size > allowance.Small:
+		source.jobVersion = as.Record.Version
+	default:
+		at.Payload = def.Payload
+	}
+	if source.loadsMore {
+		size += dataMax
+	}
+	if size <= allowance.Small {
+		return
+	}
+	kind := allowance.Kind{Handler: def.Handler}
+	if def.Webhook != nil {
+		kind = allowance.Kind{Host: as.Record.Kind}
+	}
+	rate := allowance.Rate{Starts: def.RateLimit, Per: time.Duration(def.RatePeriod)}
+	at.Claim = &allowance.Claim{Pool: a.memory, Job: at.Job, Kind: kind, Priority: at.Priority, Rate: rate, Size: size, Load: source.load}
+	if hasParentsAsBody {
+		at.LoadPayload = source.loadParents
+	}
+}
+
+// load returns a copy of the payload. If the state cannot be read, it stops the node, which would otherwise get the
+// attempt again and again.
+func (s payloadSource) load() (payload []byte, err error) {
+	err = s.agent.node.Store().View(func(r *store.Reader) (err error) {
+		payload, err = s.read(r)
+		return err
+	})
+	switch {
+	case err == nil && !s.loadsMore:
+		s.attempt.Claim.SetSize(len(payload))
+	case err != nil && !errors.Is(err, errOutdated) && !errors.Is(err, store.ErrClosed):
+		s.agent.node.StopUnreadable(err)
+	}
+	return payload, err
+}
+
+func (s payloadSource) read(r *store.Reader) ([]byte, error) {
+	switch {
+	case s.isOwn:
+		return readOwnPayload(r, s.attempt)
+	case s.jobVersion != 0:
+		return readJobPayload(r, s.attempt.Job, s.jobVersion)
+	}
+	return bytes.Clone(s.attempt.Payload), nil
+}
+
+// readOwnPayload reads the payload of an execution. It does not change while a node has an attempt.
+func readOwnPayload(r *store.Reader, at *dispatch.Attempt) ([]byte, error) {
+	job, exec, _ := store.SplitID(at.ID)
+	p, err := r.Payload(job, exec)
+	if p != nil || err != nil {
+		return p.GetData(), err
+	}
+	x, err := r.Execution(job, exec)
+	switch {
+	case err != nil:
+		return nil, err
+	case x.GetWait() == store.Wait_WAIT_ASSIGNED && x.Token == at.Token:
+		return nil, fmt.Errorf("execution %s has lost its payload", at.ID)
+	}
+	return nil, errOutdated
+}
+
+// readJobPayload reads the payload of a version of a job.
+func readJobPayload(r *store.Reader, job string, version uint64) ([]byte, error) {
+	rec, err := r.Job(job)
+	if err != nil || rec.GetVersion() == version {
+		return rec.GetDefinition().GetPayload(), err
+	}
+	v, err := r.Version(job, version)
+	if err == nil && v == nil {
+		err = errOutdated
+	}
+	return v.GetDefinition().GetPayload(), err
+}
+
+// loadParents returns the body of a webhook that follows other executions (Job.Follow).
+func (s payloadSource) loadParents(ctx context.Context) ([]byte, error) {
+	body, err := s.agent.cfg.ParentsPayload(ctx, s.attempt.ID, s.attempt.Parents)
+	s.attempt.Claim.SetSize(len(body))
+	return body, err
+}
