@@ -311,7 +311,7 @@ func (s *Scheduler) TriggerAll(ctx context.Context, job string, requests []Trigg
 			return out, err
 		}
 		stored, err := s.triggerPart(patient, c.Part(), job, needs, part, now, trace)
-		out = s.appendTriggered(out, job, stored)
+		out = s.appendTriggered(out, job, stored, c.Scope.WithoutOutputs)
 		if err != nil {
 			return out, fmt.Errorf("after %d of %d triggers: %w", len(out), len(requests), err)
 		}
@@ -368,12 +368,15 @@ func (s *Scheduler) triggerPart(ctx context.Context, c *commit.Call, job string,
 }
 
 // appendTriggered appends the executions of committed triggers. Like executionAfter, it cannot fail.
-func (s *Scheduler) appendTriggered(out []Execution, job string, outcomes []commit.Outcome) []Execution {
+func (s *Scheduler) appendTriggered(out []Execution, job string, outcomes []commit.Outcome, withoutOutputs bool) []Execution {
 	records := make([]*store.Execution, len(outcomes))
 	_ = s.view(func(r *store.Reader) (err error) { // without a record, the result says enough
 		for i := 0; i < len(outcomes) && err == nil; i++ {
 			if res := outcomes[i].Res; res != nil {
 				records[i], err = r.Execution(job, res.Execution)
+			}
+			if withoutOutputs && records[i] != nil {
+				records[i].Output = nil
 			}
 		}
 		return err

@@ -39,7 +39,7 @@ func (c *call) readBody(into any) error {
 	if body, err = utf8Body(body, params["charset"]); err != nil {
 		return err
 	}
-	if err := checkBody(body, reflect.TypeOf(into)); err != nil {
+	if err := checkBody(body, reflect.TypeOf(into), entriesMax(c.h.config.MaxBody)); err != nil {
 		return err
 	}
 	if err := json.Unmarshal(body, into); err != nil {
@@ -94,8 +94,24 @@ func fromWindows1252(body []byte) (out []byte) {
 // takes a name twice, and does not say in which field a time or a duration is wrong. What
 // it says quotes nothing of the body: secrets may be in there.
 type bodyCheck struct {
-	body []byte
-	dec  *json.Decoder
+	body       []byte
+	dec        *json.Decoder
+	entriesMax int
+}
+
+// entriesMax returns how many objects a list in a body may have, and how many entries a map: 10,000 for each MiB
+// that is allowed. An empty object has two bytes, and needs thousands by the time that it is answered.
+func entriesMax(maxBody int64) int {
+	const perMiB, mostMiB = 10_000, 1_000
+	return perMiB * int(min(1+(maxBody-1)>>20, mostMiB))
+}
+
+// tooMany refuses a list or map with more than entriesMax entries.
+func (c bodyCheck) tooMany(path string) error {
+	return problem{
+		Status: http.StatusRequestEntityTooLarge, Code: codeTooLarge,
+		Detail: fmt.Sprintf("%s may have %d entries; send fewer in each request", path, c.entriesMax),
+	}
 }
 
 // readToken reads the next token. It refuses an unpaired surrogate such as \ud800. encoding/json
@@ -113,8 +129,8 @@ func (c bodyCheck) readToken(path string) (json.Token, error) {
 }
 
 // checkBody checks that a body is exactly one JSON value that fits type t.
-func checkBody(body []byte, t reflect.Type) error {
-	c := bodyCheck{body: body, dec: json.NewDecoder(bytes.NewReader(body))}
+func checkBody(body []byte, t reflect.Type, entriesMax int) error {
+	c := bodyCheck{body: body, entriesMax: entriesMax, dec: json.NewDecoder(bytes.NewReader(body))}
 	c.dec.UseNumber()
 	if err := c.checkValue("", t); err != nil {
 		return bodyProblem(err)
@@ -224,6 +240,9 @@ func kindOf(token json.Token) string {
 // bracket.
 func (c bodyCheck) checkList(path string, t reflect.Type) error {
 	for i := 0; c.dec.More(); i++ {
+		if i == c.entriesMax && kindFor(t.Elem()) == "an object" {
+			return c.tooMany(path)
+		}
 		if err := c.checkValue(fmt.Sprintf("%s[%d]", path, i), t.Elem()); err != nil {
 			return err
 		}
@@ -237,6 +256,9 @@ func (c bodyCheck) checkList(path string, t reflect.Type) error {
 func (c bodyCheck) checkObject(path string, t reflect.Type) error {
 	seen := map[string]bool{}
 	for c.dec.More() {
+		if len(seen) == c.entriesMax {
+			return c.tooMany(path)
+		}
 		token, err := c.readToken(path)
 		if err != nil {
 			return err

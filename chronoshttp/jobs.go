@@ -137,6 +137,7 @@ func listJobs(c *call) error {
 		return err
 	}
 	out := jobsJSON{Items: []jobJSON{}, FailuresCut: c.bounds.FailuresCut}
+	size := 0
 	for j, err := range c.foldedCandidates(filter, c.param("cursor")) {
 		if err != nil {
 			return renameField(err, "id", "cursor")
@@ -144,10 +145,11 @@ func listJobs(c *call) error {
 		if !filter.wants(j) {
 			continue
 		}
-		if len(out.Items) == limit {
-			out.NextCursor = out.Items[limit-1].ID
+		if len(out.Items) == limit || size >= pageBytes {
+			out.NextCursor = out.Items[len(out.Items)-1].ID
 			break
 		}
+		size += len(j.Payload)
 		shown, err := c.showJobWithError(j, filter.unrepaired[j.ID])
 		if err != nil {
 			return err

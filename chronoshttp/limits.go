@@ -11,3 +11,6 @@ type limits struct {
 }
 
 var defaultLimits = limits{simulated: 20_000, grouped: 25_000, failures: 50_000, selected: 1_000_000, searched: 200_000, keys: 1000}
+
+// pageBytes is the size of payloads or outputs at which a page of a list ends, even if it has fewer items than asked.
+const pageBytes = 2 << 20

@@ -43,6 +43,7 @@ func listParents(c *call) error {
 	}
 	out := parentsJSON{Items: []parentJSON{}}
 	n := 0
+	size := 0
 	for p, err := range c.sched().Parents(c.ctx, c.id) {
 		if err != nil {
 			return err
@@ -54,10 +55,11 @@ func listParents(c *call) error {
 		if n <= seen {
 			continue
 		}
-		if len(out.Items) == limit {
-			out.NextCursor = strconv.Itoa(seen + limit)
+		if len(out.Items) == limit || size >= pageBytes {
+			out.NextCursor = strconv.Itoa(seen + len(out.Items))
 			break
 		}
+		size += len(p.Output)
 		one := parentJSON{
 			ID: p.ID, Job: p.Job, Status: p.Status, Reason: p.Reason, Error: p.Error, OutputTruncated: p.OutputTruncated, EndedAt: p.EndedAt,
 		}

@@ -81,7 +81,7 @@ func triggerJob(c *call) error {
 
 // triggersJSON is the body of a request for many triggers.
 type triggersJSON struct {
-	Triggers []triggerJSON `json:"triggers" doc:"they take effect in this order"`
+	Triggers []triggerJSON `json:"triggers" doc:"they take effect in this order; at most 10,000 for each MiB of Config.MaxBody"`
 }
 
 // triggeredJSON is the answer to a request for many triggers.
@@ -107,6 +107,7 @@ func triggerAll(c *call) error {
 		}
 		requests[i] = keepingResult(req, wait)
 	}
+	c.ctx = bridge.WithScope(c.ctx, func(s *bridge.Scope) { s.WithoutOutputs = true })
 	stored, err := c.sched().TriggerAll(c.ctx, c.id, requests)
 	if err != nil {
 		return triggersProblem(err, stored)

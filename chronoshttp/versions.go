@@ -32,8 +32,7 @@ func showVersion(v chronos.Version) versionJSON {
 }
 
 // listVersions answers with one page of a job's versions, newest first. The library returns them
-// oldest first, so this keeps the last limit+1 below the cursor; the extra one shows that another
-// page follows.
+// oldest first, so this keeps the last ones below the cursor.
 func listVersions(c *call) error {
 	limit, err := c.pageSize()
 	if err != nil {
@@ -45,7 +44,9 @@ func listVersions(c *call) error {
 			return err
 		}
 	}
+	out := versionsJSON{Items: []versionJSON{}}
 	var kept []chronos.Version
+	size := 0
 	for v, err := range c.sched().Versions(c.ctx, c.id) {
 		if err != nil {
 			return err
@@ -54,17 +55,14 @@ func listVersions(c *call) error {
 			break
 		}
 		kept = append(kept, v)
-		if len(kept) > limit+1 {
+		size += len(v.Job.Payload)
+		for len(kept) > limit || size > pageBytes {
+			size -= len(kept[0].Job.Payload)
 			kept = slices.Delete(kept, 0, 1)
+			out.NextCursor = strconv.FormatUint(kept[0].Number, 10)
 		}
 	}
-	slices.Reverse(kept)
-	out := versionsJSON{Items: []versionJSON{}}
-	for i, v := range kept {
-		if i == limit {
-			out.NextCursor = strconv.FormatUint(kept[limit-1].Number, 10)
-			break
-		}
+	for _, v := range slices.Backward(kept) {
 		out.Items = append(out.Items, showVersion(v))
 	}
 	return c.send(out)

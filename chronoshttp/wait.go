@@ -96,6 +96,9 @@ func (c *call) afterWait(wait time.Duration, stored ...chronos.Execution) []chro
 		}
 		if err == nil {
 			now.Duplicate = x.Duplicate
+			if len(stored) > 1 { // a list shows no outputs
+				now.Output = nil
+			}
 			stored[i] = now
 		}
 	}

@@ -127,4 +127,4 @@ const parentsCard = (x, items) => section('Follows', items.length > 0 && relativ
   x.parents > items.length && h('p', { class: 'faint remark' }, `${plural(x.parents, 'execution')} in all.`));
 
 const followersCard = (list) => list.items.length > 0 && section('Followed by', relatives('Executions that follow it', list.items),
-  list.next_cursor && h('p', { class: 'faint remark' }, `These are the first ${related}.`));
+  list.next_cursor && h('p', { class: 'faint remark' }, `These are the first ${list.items.length}.`));

@@ -26,6 +26,8 @@ type Scope struct {
 	// RepeatAge tells Trigger and TriggerAll that they repeat a request which began so long ago. They refuse a
 	// temporary key that may have expired since.
 	RepeatAge time.Duration
+	// WithoutOutputs makes TriggerAll leave out the outputs of executions that have ended, such as duplicates.
+	WithoutOutputs bool
 	// Bounds limit the memory of calls.
 	Bounds *Bounds
 	// Passed limits the time of CountExecutions for one job.

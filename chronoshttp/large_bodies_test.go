@@ -1,0 +1,49 @@
+package chronoshttp
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/chronos-go/chronos"
+)
+
+func TestBodyThatExpandsIsRefused(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		r.put(chronos.Job{ID: "a"})
+		var labels strings.Builder
+		for i := range 10_000 {
+			fmt.Fprintf(&labels, `"%d":"",`, i)
+		}
+		for _, c := range [][3]string{
+			{"POST", "/jobs/a:trigger-all", `{"triggers":[` + strings.Repeat("{},", 10_000) + `{}]}`},
+			{"POST", "/simulate", `{"drafts":[` + strings.Repeat("null,", 10_000) + `{}]}`},
+			{"PUT", "/jobs/a", `{"definition":{"labels":{` + labels.String() + `"x":""}}}`},
+		} {
+			r.call(c[0], base+c[1], c[2]).problem(http.StatusRequestEntityTooLarge, codeTooLarge, "")
+		}
+		// The last of 10,000 triggers is still looked at.
+		r.call("POST", base+"/jobs/a:trigger-all", `{"triggers":[`+strings.Repeat("{},", 9_999)+`{"at":1}]}`).
+			problem(http.StatusBadRequest, codeInvalid, "triggers[9999].at")
+		equal(t, "executions", len(decode[executionsJSON](r.get(base+"/executions")).Items), 0)
+	})
+	equal(t, "limits", [3]int{entriesMax(100), entriesMax(1 << 20), entriesMax(3 << 20)}, [3]int{10_000, 10_000, 30_000})
+}
+
+func TestPagesOfLargePayloadsAreShort(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		payload := bytes.Repeat([]byte("x"), 256<<10)
+		for i := range 9 {
+			r.put(chronos.Job{ID: fmt.Sprint(i), Payload: payload})
+			r.put(chronos.Job{ID: "0", Payload: payload, Priority: i})
+		}
+		jobs := decode[jobsJSON](r.get(base + "/jobs"))
+		moreJobs := decode[jobsJSON](r.get(base + "/jobs?cursor=" + jobs.NextCursor))
+		equal(t, "jobs", fmt.Sprint(len(jobs.Items), len(moreJobs.Items), moreJobs.NextCursor), "8 1")
+		versions := decode[versionsJSON](r.get(base + "/jobs/0:versions"))
+		older := decode[versionsJSON](r.get(base + "/jobs/0:versions?cursor=" + versions.NextCursor))
+		equal(t, "versions", fmt.Sprint(len(versions.Items), len(older.Items), older.NextCursor), "8 1")
+	})
+}
