@@ -126,9 +126,8 @@ type Config struct {
 }
 
 const (
-	// maxAppendEntries bounds how many entries a follower that is behind receives at once. They
-	// must be on its disk within link.RaftTimeout, or the leader sends them again, indefinitely.
-	// With 512 KiB each, that requires 1.7 MB a second.
+	// maxAppendEntries bounds the entries in a batch for a follower or the state machine. hollow_entries.go
+	// bounds their bytes.
 	maxAppendEntries = storage.ResentEntries
 	trailingLogs     = 64
 	healthyAfter     = time.Minute

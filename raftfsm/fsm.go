@@ -20,6 +20,7 @@ import (
 // the result to the store. If that fails, it stops this node.
 type fsm struct {
 	st      *store.Store
+	logs    raft.LogStore // has the commands of hollow entries
 	machine *machine.Machine
 	onApply func(*Effects)
 	log     *slog.Logger
@@ -161,7 +162,7 @@ func (f *fsm) applyToTx(tx *store.Tx, eff *Effects, logs []*raft.Log, out []any)
 		out[n] = res
 		n++
 		// All members also end a transaction at certain indexes, so that they can compare checksums there.
-		if machine.Full(tx) || f.mustCommitAfter(l.Index) {
+		if machine.Full(tx, eff) || f.mustCommitAfter(l.Index) {
 			break
 		}
 	}
@@ -191,11 +192,15 @@ func (f *fsm) commit(tx *store.Tx) error {
 }
 
 // applyEntry applies one entry. An entry without commands, which Raft writes for itself, only
-// advances the applied index.
+// advances the applied index. One that the state has already does nothing.
 func (f *fsm) applyEntry(tx *store.Tx, eff *Effects, l *raft.Log) (*entryResult, error) {
-	if l.Type != raft.LogCommand {
+	if l.Type != raft.LogCommand || l.Index <= tx.Applied().GetIndex() {
 		machine.Advance(tx, l.Index, l.Term)
 		return &entryResult{}, nil
+	}
+	l, err := wholeEntry(f.logs, l)
+	if err != nil {
+		return nil, err
 	}
 	results, err := f.machine.Apply(tx, eff, l.Index, l.Term, l.Data)
 	return &entryResult{results: results}, err

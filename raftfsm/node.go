@@ -190,6 +190,7 @@ func (n *Node) openFiles() (err error) {
 func (n *Node) startRaft() error {
 	n.openTransport()
 	n.fsm = newFSM(n.st, n.cfg.supportedLevel(), n.reportApplied, n.log)
+	n.fsm.logs = n.logs
 	n.fsm.reuseEffects = n.cfg.ReuseEffects
 	n.fsm.emptySnapshots = n.cfg.InMemory && n.cfg.Cluster == nil
 	n.logs.WatchGrowth(n.noteLogGrowth)
@@ -228,10 +229,10 @@ func (n *Node) newRaft(machine *restorer, restore bool) (r *raft.Raft, err error
 	rc.NoSnapshotRestoreOnStart = !restore
 	trans := n.trans
 	if t, ok := trans.(*link.Transport); ok {
-		trans = sharedTransport{t}
+		trans = sharedTransport{t, n.logs}
 	}
 	err = storage.PanicsAsErrors(func() (err error) {
-		r, err = raft.NewRaft(rc, machine, n.logs, n.logs, n.dir.SnapshotsForStart(), trans)
+		r, err = raft.NewRaft(rc, machine, hollowingLog{n.logs, n.st.Index}, n.logs, n.dir.SnapshotsForStart(), trans)
 		return err
 	})
 	if err != nil {

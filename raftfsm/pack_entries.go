@@ -80,6 +80,7 @@ func (p *proposer) pack() ([]*request, bool) {
 	if r == nil {
 		select {
 		case r = <-p.queue:
+			p.freeRoomOf(r)
 			runtime.Gosched() // lets callers that are about to propose share the entry
 		case <-p.deferred.due:
 		case <-p.closing:
@@ -100,6 +101,7 @@ func (p *proposer) pack() ([]*request, bool) {
 		}
 		select {
 		case r = <-p.queue:
+			p.freeRoomOf(r)
 		default:
 			return batch, true
 		}

@@ -39,6 +39,7 @@ type proposer struct {
 	forward func(ctx context.Context, body []byte) (results []*Result, index uint64, err error)
 
 	queue        chan *request
+	largeQueued  chan struct{} // one element for each large request in the queue
 	deferred     deferredRequests
 	packing      chan struct{}         // held by the worker that packs
 	usingReserve chan struct{}         // one element for each worker that proposes on a full disk
@@ -64,6 +65,10 @@ type stopper interface {
 const (
 	workers    = 4
 	queueDepth = 1024
+	// The queue has at most largeQueueDepth requests of more than largeRequest bytes. It keeps a request even if
+	// its caller has given up, as all do while there is no leader.
+	largeQueueDepth = 32
+	largeRequest    = 8 << 10
 	// workersOnFullDisk is how many entries may be under way on a full disk. reserveEntry has space for them.
 	workersOnFullDisk = 2
 	// pendingInRaftMax is how many entries Raft may owe an answer before a worker waits for its own, instead
@@ -82,6 +87,7 @@ var errNoAnswer = errors.New("no answer from Raft in time")
 // (workers) commit batches in turns.
 func newProposer(p *proposer) *proposer {
 	p.queue = make(chan *request, queueDepth)
+	p.largeQueued = make(chan struct{}, largeQueueDepth)
 	p.deferred.due = make(chan struct{}, 1)
 	p.packing = make(chan struct{}, 1)
 	p.usingReserve = make(chan struct{}, workersOnFullDisk)
@@ -135,12 +141,8 @@ func (p *proposer) submit(r *request) ([]*Result, error) {
 	if err := r.ctx.Err(); err != nil {
 		return nil, context.Cause(r.ctx)
 	}
-	select {
-	case p.queue <- r:
-	case <-r.ctx.Done():
-		return nil, context.Cause(r.ctx)
-	case <-p.ended:
-		return nil, ErrClosed
+	if err := p.enqueue(r); err != nil {
+		return nil, err
 	}
 	select {
 	case a := <-r.done:
@@ -154,6 +156,35 @@ func (p *proposer) submit(r *request) ([]*Result, error) {
 		default:
 			return nil, ErrClosed
 		}
+	}
+}
+
+// enqueue waits until the queue has room for a request, and adds it.
+func (p *proposer) enqueue(r *request) error {
+	if len(r.body) > largeRequest {
+		select {
+		case p.largeQueued <- struct{}{}:
+		case <-r.ctx.Done():
+			return context.Cause(r.ctx)
+		case <-p.ended:
+			return ErrClosed
+		}
+	}
+	select {
+	case p.queue <- r:
+		return nil
+	case <-r.ctx.Done():
+		p.freeRoomOf(r)
+		return context.Cause(r.ctx)
+	case <-p.ended:
+		return ErrClosed
+	}
+}
+
+// freeRoomOf notes that a request is not in the queue any more.
+func (p *proposer) freeRoomOf(r *request) {
+	if len(r.body) > largeRequest {
+		<-p.largeQueued
 	}
 }
 

@@ -520,3 +520,23 @@ func TestProposerWrongAnswer(t *testing.T) {
 		t.Error("the node goes on")
 	}
 }
+
+func TestProposerKeepsFewLargeRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &fakeRaft{delay: time.Minute}
+		p := startProposer(f, func(p *proposer) { p.timeout = time.Hour })
+		defer f.end(p)
+		large := []*Command{noted("", largeRequest)}
+		for range 3 * largeQueueDepth {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+			_, _ = p.propose(ctx, large)
+			cancel()
+		}
+		if p.depth() != largeQueueDepth {
+			t.Errorf("%d requests are queued", p.depth())
+		}
+		if _, err := p.propose(t.Context(), large); err != nil || len(p.largeQueued) > 0 {
+			t.Errorf("%d requests still count: %v", len(p.largeQueued), err)
+		}
+	})
+}

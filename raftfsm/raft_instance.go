@@ -83,8 +83,24 @@ func (f applyFuture) Error() error {
 	return err
 }
 
-// sharedTransport keeps a Raft that ends from closing the transport, which the next one needs.
-type sharedTransport struct{ *link.Transport }
+// sharedTransport keeps a Raft that ends from closing the transport, which the next one needs. It also fills
+// hollow entries.
+type sharedTransport struct {
+	*link.Transport
+	logs raft.LogStore
+}
+
+// AppendEntries implements raft.Transport.
+func (t sharedTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	return appendInParts(t.logs, req, resp, func(part *raft.AppendEntriesRequest) error {
+		return t.Transport.AppendEntries(id, to, part, resp)
+	})
+}
+
+// AppendEntriesPipeline refuses, because a pipeline would send hollow entries.
+func (sharedTransport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
+	return nil, raft.ErrPipelineReplicationNotSupported
+}
 
 // Close does nothing. The node closes the transport.
 func (sharedTransport) Close() error { return nil }

@@ -56,11 +56,10 @@ func narrowLinks(slow *atomic.Bool) func(*Config) {
 	}
 }
 
-// The most that a leader sends in one call takes at most the call's time at 1.7 MB a second.
+// The most that a leader sends in one call takes at most the call's time at 160 KB a second.
 func TestOneAppendFitsASlowLink(t *testing.T) {
-	cfg := Config{Cluster: &Cluster{}}.withDefaults()
-	most := cfg.raftConfig("a", nil).MaxAppendEntries * command.MaxBytes
-	if needs := float64(most) / link.RaftTimeout.Seconds(); needs > 1.7e6 {
+	most := appendBytes + command.MaxBytes
+	if needs := float64(most) / link.RaftTimeout.Seconds(); needs > 160e3 {
 		t.Errorf("a follower needs %.0f bytes a second to catch up", needs)
 	}
 }

@@ -15,6 +15,7 @@ type Effects struct {
 	DueEntries  []DueEntry // what entered the due index, or is to be planned again
 	Freed       []string   // jobs whose last unfinished execution ended
 	More        bool       // work was left for the next entry: propose a Barrier
+	JobBytes    int        // about how many bytes of jobs' payloads were read, and stay in memory until the commit
 	LogTime     int64
 	Opened      []Opened
 	Expired     []Opened // sessions that were ended

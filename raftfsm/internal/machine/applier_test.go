@@ -33,7 +33,7 @@ func (a *applier) apply(log ...logEntry) (results [][]*command.Result, err error
 	for len(results) < len(log) {
 		tx, eff := a.st.Begin(), &command.Effects{}
 		defer tx.Discard()
-		for len(results) < len(log) && !Full(tx) {
+		for len(results) < len(log) && !Full(tx, eff) {
 			l := log[len(results)]
 			res, err := a.Apply(tx, eff, l.Index, 1, l.Data)
 			if err != nil {

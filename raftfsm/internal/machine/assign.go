@@ -273,7 +273,7 @@ func (e *entry) assignQueued(w store.WaitingEntry) error {
 	if err != nil {
 		return err
 	}
-	e.countWork(x)
+	e.countWorkOf(job, x)
 	return e.saveAndReleaseJob(job)
 }
 

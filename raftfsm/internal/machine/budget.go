@@ -1,6 +1,9 @@
 package machine
 
-import "github.com/chronos-go/chronos/store"
+import (
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/store"
+)
 
 // A log entry does limited work, so that it fits into one transaction, and other entries get their turn soon. All
 // nodes must stop at the same point: a change of a limit needs a feature level.
@@ -38,6 +41,7 @@ const (
 	workMax         = 1_000 // executions
 	workBytesMax    = 512 << 10
 	removedBytesMax = 8 << 20 // of payloads and checkpoints, which are only read
+	jobBytesMax     = 2 << 20 // of the payloads of jobs, which are only read
 
 	// These kinds of work get only a part of workMax. The rest is for starts, and for other jobs.
 	groupSweepMax        = workMax / 2
@@ -86,6 +90,8 @@ type budget struct {
 	unbuffered                   int // executions that shortenBuffer has moved
 	followSteps, notifiedBytes   int // notifications of followers, and other small steps for them
 	lookedBack                   int
+	jobBytes                     int    // see countWorkOf
+	countedLast                  string // the job that jobBytes has counted last
 
 	// A pause, a resume and the lack of a node move executions to another queue without starting them. Neither slots
 	// nor capacity limit these moves, so they have a limit of their own.
@@ -98,20 +104,29 @@ type budget struct {
 // Full reports whether a transaction must be committed before another entry. The state does not
 // depend on where a commit ends. Entries are applied whole, and nothing in memory outlives an entry
 // unless the store has it too.
-func Full(tx *store.Tx) bool {
+func Full(tx *store.Tx, eff *command.Effects) bool {
 	cells, bytes := tx.Size()
-	return cells >= commitCells || bytes >= commitBytes || tx.Unpacks()
+	return cells >= commitCells || bytes >= commitBytes || eff.JobBytes >= jobBytesMax || tx.Unpacks()
 }
 
 // atWorkLimit reports whether further executions are left to the next entry.
 func (b *budget) atWorkLimit() bool {
-	return b.changedExecutions >= workMax || b.workBytes >= workBytesMax || b.removedBytes >= removedBytesMax
+	return b.changedExecutions >= workMax || b.workBytes >= workBytesMax || b.removedBytes >= removedBytesMax || b.jobBytes >= jobBytesMax
 }
 
 // countWork counts a changed execution.
 func (b *budget) countWork(x *store.Execution) {
 	b.changedExecutions++
 	b.workBytes += x.SizeVT()
+}
+
+// countWorkOf is countWork for a loop over the executions of many jobs. Each job's record stays in memory until the commit.
+func (e *entry) countWorkOf(job *jobState, x *store.Execution) {
+	e.countWork(x)
+	if job.id != e.countedLast && e.follows(largeJobsCountAsWork) {
+		e.countedLast = job.id
+		e.jobBytes += len(job.definitionOrNil().GetPayload())
+	}
 }
 
 // tryReserveBudget counts x as a changed execution if it fits into the budget, and reports whether it does. The

@@ -164,3 +164,23 @@ func TestQueueChangesAreLimited(t *testing.T) {
 		}
 	})
 }
+
+func TestLargeJobsStartAndAreRecoveredInSteps(t *testing.T) {
+	b := newBacklog(t, command.Level, &store.Definition{Handler: "h"})
+	for i := range 10 {
+		job := fmt.Sprint("large", i)
+		b.putNow(job, &store.Definition{Handler: "large", Payload: make([]byte, 256<<10)})
+		b.commit(&command.Command{Body: &command.Command_Trigger{Trigger: &command.Trigger{Job: job, Execution: "x"}}})
+	}
+	node := announced("b", 99, "large")
+	node.GetOpen().Features = command.Level
+	b.commit(node)
+	if len(b.last.Assigned) != 8 || !b.last.More {
+		t.Errorf("%d start, and another entry is asked for: %t", len(b.last.Assigned), b.last.More)
+	}
+	b.commit(&command.Command{Body: &command.Command_Barrier{Barrier: &command.Barrier{}}})
+	res := b.commit(&command.Command{Body: &command.Command_Resolve{Resolve: &command.Resolve{Node: "b", Incarnation: 99}}})[0]
+	if res.Count != 8 || res.Cursor == "" {
+		t.Errorf("the first step of the recovery is {%v}", res)
+	}
+}

@@ -250,7 +250,7 @@ func (e *entry) startQueuedAtKey(key string, head store.WaitingEntry) (blocker k
 	if err := e.leaveKeyQueue(job, head.Exec, x); err != nil {
 		return 0, err
 	}
-	e.countWork(x)
+	e.countWorkOf(job, x)
 	return notBlocked, e.saveJob(job)
 }
 

@@ -36,6 +36,10 @@ func (e *entry) loadJob(id string) (*jobState, error) {
 		err := e.tx.assumeNoSchedule(id)
 		return &jobState{id: id, state: &store.Schedule{}}, err
 	}
+	if id != e.loadedLast {
+		e.loadedLast = id
+		e.eff.JobBytes += len(rec.Definition.GetPayload())
+	}
 	st, err := e.readSchedule(id)
 	if err != nil {
 		return nil, err

@@ -210,6 +210,8 @@ const (
 const (
 	// A job that a redrive brings back no longer lists the newest successes that retention has removed meanwhile.
 	comebackUnlistsRemovedSuccesses = levelRule(command.Level7*rulesPerLevel + iota)
+	// An entry starts or recovers fewer executions if their jobs have large payloads.
+	largeJobsCountAsWork
 )
 
 // follows reports whether a rule applies at the feature level that the cluster uses.

@@ -141,6 +141,8 @@ type entry struct {
 	unlisted ledgerKey         // a new execution, until it enters the active index; saves looking for it there
 	tickRuns map[int64]tickRun // by due time
 
+	loadedLast string // the job that Effects.JobBytes has counted last
+
 	queuedContender bool // a group's next execution has entered a queue, which startQueued has to look at again
 
 	bulkAction *store.Notable // the bulk action that was counted last; saveBulkAction writes it

@@ -160,7 +160,7 @@ func (e *entry) endForNode(id, exec string) error {
 	if err := e.endExecution(job, exec, x, statusWithoutNode(x), store.Reason_REASON_NODE); err != nil {
 		return err
 	}
-	e.countWork(x)
+	e.countWorkOf(job, x)
 	return e.saveJob(job)
 }
 
@@ -262,7 +262,7 @@ func (e *entry) recoverAttempt(id, exec string) error {
 	if err := e.afterLoss(job, exec, x); err != nil {
 		return err
 	}
-	e.countWork(x)
+	e.countWorkOf(job, x)
 	return e.saveJob(job)
 }
 

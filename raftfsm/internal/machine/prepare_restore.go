@@ -271,7 +271,7 @@ func (s *restorePreparer) completeJob(job *jobState) error {
 	if err := s.e.saveJob(job); err != nil {
 		return err
 	}
-	if Full(s.tx) {
+	if Full(s.tx, s.e.eff) {
 		return s.commitTx()
 	}
 	return nil
