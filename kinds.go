@@ -152,13 +152,12 @@ func (s *Scheduler) JobsOfKind(ctx context.Context, kind, after string) iter.Seq
 			var ids []string
 			err = r.JobsOfKind(table.Number(kind), from, func(id string) bool {
 				ids = append(ids, id)
-				from = id + "\x00"
 				return len(ids) < ledger.PageSize
 			})
 			if err == nil {
-				jobs, err = s.readJobs(r, ids, func(string, *store.Job, *store.Schedule) bool { return true })
+				jobs, from, err = s.readJobs(r, ids, func(string, *store.Job, *store.Schedule) bool { return true })
 			}
-			return jobs, len(ids) == ledger.PageSize, err
+			return jobs, from != "", err
 		})(yield)
 	}
 }

@@ -68,8 +68,9 @@ func (s *Scheduler) jobs(ctx context.Context, matches func(labels map[string]str
 		}
 		ledger.Pages(ctx, s.source(), func(r *store.Reader) (items []Job, more bool, err error) {
 			read := 0
+			size := 0
 			err = r.Jobs(from, func(id string, decode func() (*store.Job, error)) (bool, error) {
-				if read == ledger.PageSize {
+				if read == ledger.PageSize || size >= ledger.PageBytes {
 					more = true
 					return false, nil
 				}
@@ -78,6 +79,7 @@ func (s *Scheduler) jobs(ctx context.Context, matches func(labels map[string]str
 				job, ok, err := s.readIfMatches(r, id, decode, matches)
 				if ok {
 					items = append(items, job)
+					size += len(job.Payload)
 				}
 				return true, err
 			})
@@ -118,13 +120,15 @@ func (s *Scheduler) Versions(ctx context.Context, id string) iter.Seq2[Version, 
 		from := uint64(0)
 		found := false
 		ledger.Pages(ctx, s.source(), func(r *store.Reader) (items []Version, more bool, err error) {
+			size := 0
 			err = r.Versions(id, from, func(n uint64, v *store.Version) (bool, error) {
-				if len(items) == ledger.PageSize {
+				if len(items) == ledger.PageSize || size >= ledger.PageBytes {
 					more = true
 					return false, nil
 				}
 				from = n + 1
 				found = true
+				size += v.SizeVT()
 				items = append(items, s.versionFrom(id, n, v))
 				return true, nil
 			})
@@ -502,9 +506,8 @@ func (s *Scheduler) JobsWith(ctx context.Context, c JobCondition, after string) 
 			if err != nil || len(ids) == 0 {
 				return nil, false, err
 			}
-			from = ids[len(ids)-1] + "\x00"
-			jobs, err = s.readJobsWith(r, c, ids, unrepaired)
-			return jobs, len(ids) == ledger.PageSize, err
+			jobs, from, err = s.readJobsWith(r, c, ids, unrepaired)
+			return jobs, from != "", err
 		})(yield)
 	}
 }
@@ -586,32 +589,41 @@ func allJobs(r *store.Reader, from string) (ids []string, err error) {
 }
 
 // readJobsWith reads jobs by their IDs, and returns the jobs that have a condition.
-func (s *Scheduler) readJobsWith(r *store.Reader, c JobCondition, ids []string, unrepaired map[string]JobFailures) ([]Job, error) {
+func (s *Scheduler) readJobsWith(r *store.Reader, c JobCondition, ids []string, unrepaired map[string]JobFailures) (jobs []Job, next string, err error) {
 	return s.readJobs(r, ids, func(id string, rec *store.Job, st *store.Schedule) bool {
 		state := stateFrom(rec, st, s.now())
 		return c.holds(&state, unrepaired[id]) || (c == JobDeclared && ownerOf(rec.Definition) != "")
 	})
 }
 
-// readJobs reads jobs by their IDs. It leaves out deleted jobs, and jobs that wanted refuses.
-func (s *Scheduler) readJobs(r *store.Reader, ids []string, wanted func(id string, rec *store.Job, st *store.Schedule) bool) (jobs []Job, err error) {
+// readJobs reads the jobs of a page of IDs, or fewer if they are large. It leaves out deleted jobs, and jobs that
+// wanted refuses. next is where the next page begins, "" after the last.
+func (s *Scheduler) readJobs(r *store.Reader, ids []string, wanted func(id string, rec *store.Job, st *store.Schedule) bool) (jobs []Job, next string, err error) {
+	size := 0
 	for _, id := range ids {
+		if size >= ledger.PageBytes {
+			return jobs, id, nil
+		}
 		rec, err := r.Job(id)
 		if err != nil {
-			return nil, err
+			return nil, "", err
 		}
 		if rec == nil || rec.Deleted {
 			continue
 		}
 		st, err := r.Schedule(id)
 		if err != nil {
-			return nil, err
+			return nil, "", err
 		}
 		if wanted(id, rec, st) {
 			jobs = append(jobs, s.jobWithState(id, rec, st))
+			size += len(rec.Definition.Payload)
 		}
 	}
-	return jobs, nil
+	if len(ids) == ledger.PageSize {
+		next = ids[len(ids)-1] + "\x00"
+	}
+	return jobs, next, nil
 }
 
 // JobCounts has the number of all jobs, and of those with each JobCondition. Active may count a deleted job until
@@ -634,12 +646,15 @@ func (s *Scheduler) CountJobs(ctx context.Context) (out JobCounts, err error) {
 		if !counted {
 			return err
 		}
-		alsoOverdue, err := s.readJobsWith(r, JobOverdue, unsure, nil)
-		if err != nil {
-			return err
-		}
 		out = JobCounts{
-			Total: int(index.Jobs), Failing: len(unrepaired), Overdue: len(overdue) + len(alsoOverdue), Active: int(index.Active), Paused: int(index.Paused),
+			Total: int(index.Jobs), Failing: len(unrepaired), Overdue: len(overdue), Active: int(index.Active), Paused: int(index.Paused),
+		}
+		for id := range slices.Chunk(unsure, 1) { // a longer page can end early
+			alsoOverdue, _, err := s.readJobsWith(r, JobOverdue, id, nil)
+			if err != nil {
+				return err
+			}
+			out.Overdue += len(alsoOverdue)
 		}
 		return r.JobsWith(store.JobFailing, "", func(id string) (bool, error) {
 			if unrepaired[id].Count == 0 {

@@ -214,6 +214,7 @@ func (s *Scheduler) setPaused(ctx context.Context, c *commit.Call, sel Selector,
 	}
 	var ids []string
 	var read []planner.StoredJob
+	size := 0
 	for from, more := "", true; more; {
 		if err := s.begin(ctx); err != nil {
 			return n, c.Fail(err)
@@ -227,6 +228,7 @@ func (s *Scheduler) setPaused(ctx context.Context, c *commit.Call, sel Selector,
 				old, err := planner.StoredJobOf(r, id, rec, st)
 				ids = append(ids, id)
 				read = append(read, old)
+				size += len(rec.Definition.Payload)
 				return err
 			})
 			return err
@@ -234,7 +236,7 @@ func (s *Scheduler) setPaused(ctx context.Context, c *commit.Call, sel Selector,
 		if err != nil {
 			return n, c.Fail(err)
 		}
-		if (len(ids) < selectedMax && more) || len(ids) == 0 {
+		if (len(ids) < selectedMax && size < commit.BatchBytes && more) || len(ids) == 0 {
 			continue
 		}
 		changed, err := s.commitPaused(ctx, c, p, ids, read)
@@ -243,7 +245,9 @@ func (s *Scheduler) setPaused(ctx context.Context, c *commit.Call, sel Selector,
 			return n, err
 		}
 		ids = ids[:0]
+		clear(read)
 		read = read[:0]
+		size = 0
 	}
 	return n, nil
 }
@@ -252,9 +256,10 @@ func (s *Scheduler) setPaused(ctx context.Context, c *commit.Call, sel Selector,
 // ID from. If there are more, the next page begins at next.
 func eachSelected(r *store.Reader, sel Selector, from string, fn func(id string, rec *store.Job) error) (next string, more bool, err error) {
 	seen := 0
+	size := 0
 	err = r.Jobs(from, func(id string, decode func() (*store.Job, error)) (bool, error) {
 		seen++
-		if seen > ledger.PageSize {
+		if seen > ledger.PageSize || size >= ledger.PageBytes {
 			next = id
 			more = true
 			return false, nil
@@ -263,6 +268,7 @@ func eachSelected(r *store.Reader, sel Selector, from string, fn func(id string,
 		if err != nil || rec.Deleted || !sel.matches(labelsFrom(rec.Definition.Labels)) {
 			return true, err
 		}
+		size += len(rec.Definition.Payload)
 		return true, fn(id, rec)
 	})
 	return next, more, err

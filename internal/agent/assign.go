@@ -95,7 +95,7 @@ func (a *Agent) attemptFrom(as raftfsm.Assignment, webhooks map[*store.Webhook]*
 		Tag: &attemptState{
 			failures: int(x.Failures), retry: def.Retry, delay: retryDelay(def.Retry, int(x.Failures)+1), firstStart: x.FirstStart, trace: x.Trace,
 			handler: def.Handler, failedOn: nodesThatFailed(x), wokenFrom: store.WokenFrom(x),
-			lane: x.Lane, interrupted: interruptedInARow(x), startBy: startDeadline(def, x),
+			jobBytes: len(def.Payload), lane: x.Lane, interrupted: interruptedInARow(x), startBy: startDeadline(def, x),
 		},
 	}
 	if def.Webhook != nil {
@@ -157,6 +157,7 @@ func WebhookFrom(rec *store.Webhook) *dispatch.Webhook {
 // definition.
 func (a *Agent) requeue(at *dispatch.Attempt) {
 	job, exec, _ := store.SplitID(at.ID)
+	a.results.noteJob(job, at.Tag)
 	a.results.add(&raftfsm.Command{Body: &raftfsm.Command_HandBack{HandBack: &raftfsm.HandBack{Job: job, Execution: exec, Token: at.Token}}})
 }
 

@@ -29,6 +29,7 @@ type results struct {
 	queue        []*raftfsm.Command
 	passing      []*raftfsm.Command // go before the queue; see addResult
 	crowd        majority           // of the lanes of the results in the queue
+	largeJobs    map[string]int     // see noteJob
 	pending      int                // taken from the queue, not committed yet
 	deferred     []deferredResult   // oldest first
 	flushWaiters []chan struct{}    // closed when all is committed
@@ -47,6 +48,7 @@ type attemptState struct {
 	interrupted int      // how many attempts in a row a stop or a crash has ended before this attempt
 	startBy     int64    // the start deadline; 0 if there is none
 	lane        uint32   // in which it has waited for a node
+	jobBytes    int      // of the job's payload
 	trace       *store.Trace
 	progress    progress
 	log         attemptLog
@@ -63,7 +65,7 @@ const (
 	yieldMax = 1_000
 	// batchMax limits how many results are proposed in one call.
 	batchMax = 4_000
-	// batchBytesMax limits the handlers' data in them.
+	// batchBytesMax limits the handlers' data in them, with the payloads of their jobs.
 	batchBytesMax = 2 << 20
 	// resultBytesMax is how much of that data may be queued before due attempts wait.
 	resultBytesMax = 4 << 20
@@ -79,6 +81,7 @@ func newResults(a *Agent) *results {
 // report receives the result of an attempt from the dispatcher, and queues the command that commits it.
 func (r *results) report(res dispatch.Result) {
 	job, exec, _ := store.SplitID(res.ID)
+	r.noteJob(job, res.Tag)
 	verdict := r.a.Judge(res)
 	res.Started = r.wallTime(res.Started)
 	res.Ended = r.wallTime(res.Ended)
@@ -213,16 +216,6 @@ func (r *results) add(c *raftfsm.Command) {
 	signal(r.wake)
 }
 
-// dataBytes returns the size of what handlers have put into commands.
-func dataBytes(cmds ...*raftfsm.Command) (n int64) {
-	for _, c := range cmds {
-		f := c.GetFinish()
-		back := c.GetHandBack()
-		n += int64(len(f.GetOutput()) + len(f.GetLog()) + len(f.GetError()) + len(f.GetStack()) + len(back.GetOutput()) + len(back.GetLog()))
-	}
-	return n
-}
-
 // commitQueued commits the queued results in batches, until the scheduler closes.
 func (r *results) commitQueued() {
 	for {
@@ -268,13 +261,9 @@ func (r *results) letHandlersStart() {
 func (r *results) nextBatch() []*raftfsm.Command {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	n := 0
-	size := int64(0)
-	for ; n < min(len(r.queue), batchMax) && size < batchBytesMax; n++ {
-		size += dataBytes(r.queue[n])
-	}
-	r.bytes.Add(-size - dataBytes(r.passing...))
+	n := r.batchLength()
 	batch := slices.Concat(r.passing, r.queue[:n])
+	r.bytes.Add(-dataBytes(batch...))
 	r.passing = nil
 	clear(r.queue[:n]) // or the queue would keep them in memory
 	r.queue = r.queue[n:]
@@ -282,6 +271,7 @@ func (r *results) nextBatch() []*raftfsm.Command {
 	if n == 0 {
 		r.queue = nil
 		r.crowd = majority{}
+		r.largeJobs = nil
 	}
 	if n == 0 && len(r.deferred) == 0 {
 		for _, ch := range r.flushWaiters {

@@ -13,6 +13,8 @@ import (
 const (
 	// BatchSize is how many commands are proposed together.
 	BatchSize = 1_000
+	// BatchBytes is the size of jobs' payloads at which a batch ends sooner.
+	BatchBytes = 2 << 20
 	// MaxInFlight is how many batches wait for their answers at once.
 	MaxInFlight = 2
 )
@@ -28,15 +30,17 @@ type batch struct {
 	err       error // with an error, results are what was applied before it
 }
 
-// build makes the commands for the changes from..to-1, except for those that are answered.
-func (b *batch) build(from, to int, answered map[int]bool) (err error) {
+// build makes the commands for the changes from..to-1, except for those that are answered. end is
+// where the next batch begins, which is before to if the jobs are large.
+func (b *batch) build(from, to int, answered map[int]bool) (end int, err error) {
 	var old []planner.StoredJob
 	if b.changes.Read != nil {
 		old = b.changes.Read[from:to]
 	} else {
 		old, err = b.readJobs(b.changes, from, to)
 	}
-	for i := from; i < to && err == nil; i++ {
+	i := from
+	for size := 0; i < from+len(old) && size < BatchBytes && err == nil; i++ {
 		if answered[i] {
 			continue
 		}
@@ -44,9 +48,10 @@ func (b *batch) build(from, to int, answered map[int]bool) (err error) {
 		if cmd, err = b.buildCommand(b.changes, i, old[i-from]); cmd != nil {
 			b.indexes = append(b.indexes, i)
 			b.cmds = append(b.cmds, cmd)
+			size += len(cmd.GetPut().GetDefinition().GetPayload())
 		}
 	}
-	return err
+	return i, err
 }
 
 func (b *batch) propose(ctx context.Context) {

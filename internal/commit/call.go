@@ -88,10 +88,9 @@ func (c *Call) Commit(ctx context.Context, one Change) (out Outcome, err error) 
 func (c *Call) CommitEach(ctx context.Context, all Changes) error {
 	answered, err := c.enableLevels(ctx, &all)
 	var inFlight []*batch
-	for from := 0; from < all.Count && err == nil; from += BatchSize {
+	for from := 0; from < all.Count && err == nil; {
 		next := &batch{Call: c, changes: &all}
-		to := min(from+BatchSize, all.Count)
-		if err = next.build(from, to, answered); err != nil {
+		if from, err = next.build(from, min(from+BatchSize, all.Count), answered); err != nil {
 			break
 		}
 		if len(inFlight) == MaxInFlight {
@@ -101,7 +100,7 @@ func (c *Call) CommitEach(ctx context.Context, all Changes) error {
 		if err != nil {
 			break
 		}
-		if to == all.Count {
+		if from == all.Count {
 			next.propose(ctx)
 		} else { // the next batch is built meanwhile
 			next.proposing.Go(func() { next.propose(ctx) })
@@ -174,15 +173,20 @@ func (c *Call) rebuildCommand(all *Changes, i int) (*raftfsm.Command, error) {
 	return c.buildCommand(all, i, old[0])
 }
 
-// readJobs reads the jobs of the changes from..to-1 from one view of the state.
+// readJobs reads the jobs of the changes from..to-1 from one view of the state. It stops at BatchBytes.
 func (c *Call) readJobs(all *Changes, from, to int) ([]planner.StoredJob, error) {
 	old := make([]planner.StoredJob, to-from)
 	if all.Job(from) == "" {
 		return old, nil
 	}
 	err := c.log.View(func(r *store.Reader) (err error) {
+		size := 0
 		for i := 0; i < len(old) && err == nil; i++ {
 			old[i], err = planner.ReadStoredJob(r, all.Job(from+i))
+			size += len(old[i].Job.GetDefinition().GetPayload())
+			if size >= BatchBytes {
+				old = old[:i+1]
+			}
 		}
 		return err
 	})

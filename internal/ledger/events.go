@@ -69,11 +69,11 @@ func (f *EventReader) Pass(p Position) {
 	f.inGap = false
 }
 
-// pageEvents is the most events that one page reads. Like pageBytes, it keeps views of the store short, because
+// pageEvents is the most events that one page reads. Like PageBytes, it keeps views of the store short, because
 // Close waits for them.
 const pageEvents = 500
 
-// Page returns the next stored events after the position f.At, up to pageEvents or about pageBytes, and
+// Page returns the next stored events after the position f.At, up to pageEvents or about PageBytes, and
 // advances f.At. more reports whether events remain. Events are numbered consecutively and stored in
 // batches; where some were deleted unread, the page has a gap marker.
 func (f *EventReader) Page(r *store.Reader) (page []Event, more bool, err error) {
@@ -102,7 +102,7 @@ func (f *EventReader) Page(r *store.Reader) (page []Event, more bool, err error)
 			if number <= f.At.Number { // the reader has had it
 				continue
 			}
-			more = eventsRead >= pageEvents || bytesRead >= pageBytes
+			more = eventsRead >= pageEvents || bytesRead >= PageBytes
 			if more {
 				return false, nil // the page is full: stop the scan
 			}

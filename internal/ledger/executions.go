@@ -114,7 +114,7 @@ func (l *jobList) page(r *store.Reader) (rows []Row, more bool, err error) {
 		if x.Due < l.Due.From {
 			return false, nil
 		}
-		more = l.read == PageSize || bytes >= pageBytes || (l.Limit > 0 && len(rows) == l.Limit)
+		more = l.read == PageSize || bytes >= PageBytes || (l.Limit > 0 && len(rows) == l.Limit)
 		if more {
 			return false, nil
 		}

@@ -15,7 +15,7 @@ func TestPagesAreBounded(t *testing.T) {
 	s := newState(t)
 	s.buildIndex()
 	s.putMany("many", 1, 2*PageSize+1, &store.Execution{Status: succeeded})
-	s.putMany("large", 1, 5, &store.Execution{Status: failed, Output: make([]byte, pageBytes/2)})
+	s.putMany("large", 1, 5, &store.Execution{Status: failed, Output: make([]byte, PageBytes/2)})
 	s.wantCost(Query{Job: "many"}, 2*PageSize+1, 3)
 	s.wantCost(Query{Statuses: final(succeeded)}, 2*PageSize+1, 3)
 	s.wantCost(Query{Job: "large"}, 5, 3)
@@ -65,7 +65,7 @@ func TestSparseListOfAJobUsesTheIndex(t *testing.T) {
 	s.putMany("sparse", 100, PageSize+1, &store.Execution{Status: succeeded})
 	s.put("sparse", &store.Execution{Due: 1_000, Status: failed})
 	s.putMany("dense", 1, PageSize+10, &store.Execution{Status: failed})
-	s.putMany("large", 1, 3, &store.Execution{Status: failed, Output: make([]byte, pageBytes/2)})
+	s.putMany("large", 1, 3, &store.Execution{Status: failed, Output: make([]byte, PageBytes/2)})
 	const others = 102 + 3 // failures of other jobs that come after the first page of sparse
 
 	for _, c := range []struct {

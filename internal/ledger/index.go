@@ -65,7 +65,7 @@ func (l *indexList) page(r *store.Reader) (rows []Row, more bool, err error) {
 		return nil, false, err
 	}
 	page := indexPage{indexList: l, now: l.Now(), missingFinder: MissingFinder{Reader: r}}
-	for seen := 0; seen < entriesPerPage && page.read < PageSize && page.bytes < pageBytes; seen++ {
+	for seen := 0; seen < entriesPerPage && page.read < PageSize && page.bytes < PageBytes; seen++ {
 		entry, inAll, ok, err := entries.next(&l.below)
 		if err != nil || !ok {
 			return rows, false, err

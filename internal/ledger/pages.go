@@ -14,7 +14,7 @@ import (
 // not burden the scheduler.
 const (
 	PageSize  = 256     // items
-	pageBytes = 1 << 20 // of output
+	PageBytes = 1 << 20 // of outputs or payloads
 )
 
 // Source is the state from which lists read.

@@ -87,8 +87,12 @@ func (p *Planner) planAll(tasks []task, t present) ([]item, error) {
 		if err := p.crowd.watch(r, tasks, t.now); err != nil {
 			return err
 		}
+		p.payloads = payloadCount{}
 		for _, e := range tasks {
-			if cmd := p.plan(r, e, t); cmd != nil {
+			if p.payloads.bytes >= passBytesMax {
+				p.agenda.planAgain(e, t.now)
+			} else if cmd := p.plan(r, e, t); cmd != nil {
+				p.payloads.readAndAdd(r, e.Job)
 				work = append(work, item{e, cmd})
 			}
 		}

@@ -52,6 +52,7 @@ type Planner struct {
 	agenda         agenda
 	attendance     attendance
 	crowd          crowd
+	payloads       payloadCount // of the current pass
 	overload       lasting.Condition
 	firstDueFinder firstDueFinder
 	janitor        *janitor

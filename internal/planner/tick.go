@@ -51,6 +51,7 @@ func (p *Planner) planFire(r *store.Reader, e task, t present) (*raftfsm.Fire, e
 		p.agenda.planAgain(e, due)
 		return nil, nil
 	}
+	p.payloads.add(e.Job, job)
 	return fire, err
 }
 
