@@ -21,16 +21,18 @@ import (
 type garbage struct {
 	dropped int64 // bytes of large values that flushes have deleted or replaced since the last collection began
 	scanned int64 // records that the last collection has read
-	// kindsWithoutPointers are the kinds of records that a collection need not read. It is nil before the first
-	// collection, and after one that has failed.
-	kindsWithoutPointers map[string]bool
+	known   bool  // false before the first collection, and after one that has failed
 }
 
-// isDue reports whether a collection of value files with this size would free enough for its cost.
-func (g *garbage) isDue(size int64) bool {
+// isDue reports whether a collection of value files with this size would free enough for its cost. On a full disk,
+// anything is enough.
+func (g *garbage) isDue(size int64, diskFull bool) bool {
 	const least, bytesPerRecord = valuefile.FileSize / 2, 16
-	isUnknown := g.kindsWithoutPointers == nil
-	return size > 0 && (isUnknown || g.dropped >= max(least, size/8, g.scanned*bytesPerRecord))
+	enough := max(least, size/8, g.scanned*bytesPerRecord)
+	if diskFull {
+		enough = 1
+	}
+	return !g.known || g.dropped >= enough
 }
 
 // noteFlushed counts the large values that changes have deleted or replaced.
@@ -48,8 +50,17 @@ func isSparse(live, size int64) bool { return live < size*2/3 }
 // tinyFile is the size below which a file is not worth its descriptor. Each start and each collection ends a file.
 const tinyFile = valuefile.FileSize / 32
 
+// wakeCollector has the collector look whether a collection is due.
+func (s *Store) wakeCollector() {
+	select {
+	case s.flushed <- struct{}{}:
+	default:
+	}
+}
+
 // runCollector collects after a start and after flushes, if that is due, until the store closes.
 func (s *Store) runCollector() {
+	const afterFailure = 30 * time.Second
 	for {
 		var retry <-chan time.Time
 		flushed := s.flushed
@@ -60,10 +71,8 @@ func (s *Store) runCollector() {
 		case errors.Is(err, errReplaced):
 			continue
 		case err != nil:
-			if !errors.Is(err, ErrDiskFull) { // the guard reports that
-				s.log.Warn("chronos: cannot free the space of deleted payloads; retrying", "path", s.layout.Path, "error", err)
-			}
-			retry = time.After(30 * time.Second)
+			s.reportFailedCollection(err)
+			retry = time.After(afterFailure)
 			flushed = nil
 		case held:
 			retry = time.After(time.Second)
@@ -77,6 +86,15 @@ func (s *Store) runCollector() {
 	}
 }
 
+func (s *Store) reportFailedCollection(err error) {
+	switch {
+	case errors.Is(err, ErrCorrupt):
+		s.verifyAndReport()
+	case !errors.Is(err, ErrDiskFull): // the guard reports that
+		s.log.Warn("chronos: cannot free the space of deleted payloads; retrying", "path", s.layout.Path, "error", err)
+	}
+}
+
 // collectValues runs a collection if one is due. It reports whether readers still hold files that are to be removed.
 func (s *Store) collectValues() (held bool, err error) {
 	g, err := s.pin()
@@ -85,14 +103,14 @@ func (s *Store) collectValues() (held bool, err error) {
 	}
 	defer g.leave()
 	if c := s.beginCollection(g); c != nil {
-		if err := c.run(); err != nil {
-			g.writing.Lock()
-			defer g.writing.Unlock()
-			g.garbage.kindsWithoutPointers = nil
-			return false, err
-		}
+		err = c.run()
+		g.writing.Lock()
+		g.garbage.known = err == nil
+		g.garbage.scanned = c.scanned
+		g.writing.Unlock()
 	}
-	return s.removeRetiredValues(g)
+	held, removeErr := s.removeRetiredValues(g)
+	return held, cmp.Or(err, removeErr)
 }
 
 func (s *Store) removeRetiredValues(g *generation) (held bool, err error) {
@@ -104,29 +122,33 @@ func (s *Store) removeRetiredValues(g *generation) (held bool, err error) {
 
 // collection is one collection in progress.
 type collection struct {
-	store *Store
-	gen   *generation
-	sizes map[uint32]int64 // of the files that it may remove; Badger gets no further pointers into them
-	kinds []string         // of the records that may have such pointers
+	store   *Store
+	gen     *generation
+	sizes   map[uint32]int64 // of the files that it may remove; Badger gets no further pointers into them
+	kinds   []string         // of the records that may have such pointers
+	scanned int64            // records that countLive has read
 }
 
-// beginCollection returns nil if no collection is due, or if a flush is unfinished and so has pointers that Badger
-// lacks.
+// beginCollection returns nil if no collection is due.
 func (s *Store) beginCollection(g *generation) *collection {
-	g.writing.Lock() // not lockWriting, which would hurry a flush
-	defer g.writing.Unlock()
-	if g.plan != nil || !g.garbage.isDue(g.values.Size()) {
+	if g.values.Size() == 0 {
 		return nil
 	}
-	c := &collection{store: s, gen: g, sizes: g.values.Seal()}
-	all := map[string]bool{}
-	for kind := range valuefile.Kinds() {
-		all[kind] = true
-		if !g.garbage.kindsWithoutPointers[kind] {
-			c.kinds = append(c.kinds, kind)
+	diskFull := s.guard.Check() != nil
+	g.writing.Lock() // not lockWriting, which would hurry a flush
+	defer g.writing.Unlock()
+	if !g.garbage.isDue(g.values.Size(), diskFull) {
+		return nil
+	}
+	g.garbage.dropped = 0
+	c := &collection{store: s, gen: g, sizes: g.values.Seal(), kinds: slices.Sorted(valuefile.Kinds())}
+	if g.plan != nil { // an interrupted flush has pointers that Badger lacks
+		for _, change := range g.plan.toBadger {
+			if p, ok := valuefile.ParsePointer(change.Value); ok {
+				delete(c.sizes, p.File)
+			}
 		}
 	}
-	g.garbage = garbage{kindsWithoutPointers: all} // countLive and flushes take out the kinds that have pointers
 	return c
 }
 
@@ -176,23 +198,17 @@ func (c *collection) countLive() (map[uint32]int64, error) {
 		return nil
 	})
 	c.kinds = slices.Sorted(maps.Keys(found))
-	c.gen.writing.Lock()
-	defer c.gen.writing.Unlock()
-	for _, kind := range c.kinds {
-		delete(c.gen.garbage.kindsWithoutPointers, kind)
-		c.gen.garbage.scanned += scanned[kind]
-	}
+	c.scanned = scanned
 	return live, err
 }
 
-// eachPointer calls fn with each pointer in Badger's newest state. It returns the number of records of each kind.
-func (c *collection) eachPointer(fn func(kind string, key []byte, p valuefile.Pointer) error) (map[string]int64, error) {
+// eachPointer calls fn with each pointer in Badger's newest state. It returns how many records it has read.
+func (c *collection) eachPointer(fn func(kind string, key []byte, p valuefile.Pointer) error) (scanned int64, _ error) {
 	tables := c.gen.openTables()
 	defer tables.Close()
-	scanned := map[string]int64{}
 	for _, kind := range c.kinds {
 		err := tables.EachStored([]byte(kind), func(key, stored []byte) error {
-			scanned[kind]++
+			scanned++
 			if c.gen.storeClosing.Load() {
 				return ErrClosed
 			}
@@ -202,7 +218,7 @@ func (c *collection) eachPointer(fn func(kind string, key []byte, p valuefile.Po
 			return nil
 		})
 		if err != nil {
-			return nil, err
+			return 0, err
 		}
 	}
 	return scanned, nil

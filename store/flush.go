@@ -137,10 +137,7 @@ func (f *flushRun) writeCommits(commits []*memory.Layer) error {
 		return s.fail(err)
 	}
 	g.garbage.noteFlushed(plan.toBadger)
-	select {
-	case s.flushed <- struct{}{}:
-	default:
-	}
+	s.wakeCollector()
 	return nil
 }
 
@@ -259,6 +256,7 @@ func (s *Store) runFlusher() {
 func (s *Store) flushInBackground() (wait time.Duration, again bool) {
 	switch err := s.flushNow(flushBackground); {
 	case errors.Is(err, ErrDiskFull):
+		s.wakeCollector()
 		return flushDelay, true
 	case errors.Is(err, ErrClosed), errors.Is(err, ErrDisplaced): // OnFailed has reported the latter
 		return 0, false

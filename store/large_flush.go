@@ -119,11 +119,8 @@ func (s *Store) completeFromRedo(g *generation) error {
 	}
 	s.log.Info("chronos: completing a write that the last stop interrupted", "path", g.dir, "index", unfinished.Applied.Index, "count", len(unfinished.Changes))
 	f := &flushRun{store: s, gen: g, urgency: flushAwaited}
-	plan := &flushPlan{merged: unfinished, toBadger: unfinished.Changes}
-	if err := f.writeValues(plan); err != nil {
-		return err
-	}
-	return f.writeParts(plan, format)
+	// Large values go to the tables here. In value files, each start that fails would leave another copy.
+	return f.writeParts(&flushPlan{merged: unfinished, toBadger: unfinished.Changes}, format)
 }
 
 // readMarker reads two records from Badger: the marker, which names the redo file of an incomplete

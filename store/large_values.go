@@ -48,7 +48,6 @@ func (g *generation) replaceLargeValues(changes []memory.Change) (err error) {
 		if !c.IsLarge() {
 			continue
 		}
-		delete(g.garbage.kindsWithoutPointers, string(segmentOf(c.Key)))
 		if changes[i].Value, err = appendValue(g.values, c.Value); err != nil {
 			return err
 		}

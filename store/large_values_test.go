@@ -212,6 +212,34 @@ func TestCollectionWaitsForFreeSpace(t *testing.T) {
 	})
 }
 
+// Dead files need no free space to go, even if a reader has held them when the disk filled.
+func TestDeadFilesGoOnFullDisk(t *testing.T) {
+	withValueFiles(t, func(t *testing.T, h *deferring) {
+		const size = 100_000
+		for _, first := range []int{0, 5} { // two files
+			putPayloads(t, h.Store, first, first+5, size)
+			if err := errors.Join(h.Flush(), h.collectNow()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		reader := h.Snapshot()
+		deletePayloads(t, h.Store, 0, 9)
+		flush(t, h.Store)
+		if _, bytes := h.valueFiles(); bytes/size != 10 {
+			t.Errorf("%d bytes, although so little is not worth a collection", bytes)
+		}
+		h.disk.free.Store(0)
+		jobs(t, h.Store, 0, 1)
+		time.Sleep(time.Minute)
+		reader.Release()
+		time.Sleep(time.Minute)
+		if _, bytes := h.valueFiles(); bytes/size != 5 {
+			t.Errorf("%d bytes, want only the file with the survivor", bytes)
+		}
+		h.disk.free.Store(1 << 30)
+	})
+}
+
 // Badger lacks the pointers of an interrupted flush, so its values look dead.
 func TestInterruptedFlushKeepsItsValues(t *testing.T) {
 	withValueFiles(t, func(t *testing.T, h *deferring) {

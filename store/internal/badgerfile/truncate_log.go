@@ -28,12 +28,13 @@ func truncateLog(path string) error {
 	if info.Size() == 0 { // Badger refuses to open an empty log
 		return os.Remove(path)
 	}
-	f, err := os.Open(path)
+	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
 		return err
 	}
 	end, err := logEnd(f, info.Size())
-	if err := errors.Join(err, f.Close()); err != nil {
+	// A kill can leave an entry in the system's cache alone. It must be durable before value files go because of it.
+	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return err
 	}
 	if end >= info.Size() {

@@ -67,18 +67,19 @@ func (t *Tables) ValueOf(item *badger.Item, buffer []byte) ([]byte, error) {
 
 // EachStored calls fn with what Badger has for each key with a prefix: an unchecked value, or a pointer. The slices
 // are valid within fn only.
-func (t *Tables) EachStored(prefix []byte, fn func(key, stored []byte) error) (err error) {
-	defer damage.Recover(&err)
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	it := badgerfix.NewIterator(t.Txn, badger.IteratorOptions{Prefix: prefix})
-	defer it.Close()
-	for it.Rewind(); it.Valid(); it.Next() {
-		item := it.Item()
-		if err := item.Value(func(stored []byte) error { return fn(item.Key(), stored) }); err != nil {
+func (t *Tables) EachStored(prefix []byte, fn func(key, stored []byte) error) error {
+	c, err := newCursor(t, prefix, false)
+	if err != nil {
+		return err
+	}
+	defer c.close()
+	c.asStored = true
+	for err = c.begin(prefix); err == nil && c.inPrefix; err = c.next() {
+		if err := fn(c.key, c.value); err != nil {
 			return err
 		}
 	}
-	return nil
+	return err
 }
 
 // cursor reads the records in Badger one after another and checks each one.
@@ -87,6 +88,7 @@ type cursor struct {
 	it       *badger.Iterator
 	prefix   []byte
 	reverse  bool
+	asStored bool   // it neither follows pointers nor checks values
 	key      []byte // of the current record; valid until the next move
 	value    []byte
 	inPrefix bool
@@ -150,6 +152,10 @@ func (c *cursor) load() error {
 		return nil
 	}
 	var err error
+	if c.asStored {
+		c.value, err = item.ValueCopy(c.value)
+		return damage.Classify(err)
+	}
 	c.value, err = c.tables.ValueOf(item, c.value)
 	return err
 }

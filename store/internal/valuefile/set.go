@@ -50,7 +50,7 @@ type Set struct {
 type file struct {
 	*os.File
 	size      int64
-	retiredIn uint64 // the round that its retirement began; 0 while it is in use
+	retiredIn uint64 // holders of earlier rounds may still read the file; 0 if it is not retired
 }
 
 // Open opens the value files in dir. New values go to a new file. Unless durable is set, nothing is synced.
