@@ -82,6 +82,7 @@ type Keeper struct {
 	unsavedFrom uint64          // the first log entry that the store may lack after WriteLast
 	logged      *store.Snapshot // the state after the whole log; only in WriteOnlyLast and SaveOrphan
 	unlisted    ownChanges
+	still       stillness
 	failing     lasting.Condition
 	displaced   lasting.Condition
 	copied      lasting.Condition
@@ -184,7 +185,7 @@ func (k *Keeper) round(ctx context.Context, hurried bool) (wait time.Duration, e
 	if hurried {
 		list = k.listForDrain
 	}
-	v, err := k.lookAndJudge(ctx, list)
+	v, err := k.lookThriftily(ctx, list)
 	writes := k.Leads() || (hurried && k.Single)
 	if err != nil || !writes {
 		return wait, err

@@ -113,12 +113,16 @@ type listResult struct {
 // list lists a store. A connection that hangs looks like a long listing, and must not cost the lock. So list sends
 // further requests at doubling intervals, lets the earlier requests go on, and takes the first answer.
 func (c *catalog) list(ctx context.Context, s backup.Store) (listing, error) {
+	return c.listRepeating(ctx, s, c.patience())
+}
+
+// listRepeating is list with a given time until the second request.
+func (c *catalog) listRepeating(ctx context.Context, s backup.Store, patience time.Duration) (listing, error) {
 	var requests sync.WaitGroup
 	defer requests.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	first := make(chan listResult, 1)
-	patience := c.patience()
 	for n := 0; ; n++ {
 		requests.Go(func() {
 			l, err := c.listOnce(ctx, s)

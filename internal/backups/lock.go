@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -23,7 +24,7 @@ import (
 const (
 	// lockRound is how often a holder lists the store, and lockRetry how soon it does so again after a failure.
 	lockRound, lockRetry = 10 * time.Second, 2 * time.Second
-	// lockSilence is how long a holder has to answer. It may miss one round.
+	// lockSilence is how long a holder has to answer. It may miss one round, unless it is idle.
 	lockSilence = 25 * time.Second
 	// lockRefresh is how often a holder renews its file if nobody asks.
 	lockRefresh = 10 * time.Minute
@@ -46,6 +47,7 @@ type Lock struct {
 	LockConfig
 	newest  chan string // has the name of the newest backup when that has changed
 	catalog catalog
+	idle    atomic.Bool // the Keeper has had nothing to save for idleAfter
 
 	stop, endListing, interrupt context.CancelFunc // nil before Hold
 	done                        sync.WaitGroup
@@ -53,16 +55,19 @@ type Lock struct {
 	dead                        map[string]bool // the files of others that were not renewed during the wait; set before Hold
 
 	// One goroutine at a time uses these.
-	own        []lockFile      // the files of this node that may be in the store, oldest first
-	current    lockFile        // the last file that this process has stored
-	answered   map[string]bool // the questions that current answers
-	silence    silence         // of the other holders, for the next file
-	keepsFiles bool            // the last delete has failed
-	seen       lockFiles       // at the last look
-	seenNewest string          // the last name that was sent to newest
-	patience   time.Duration   // how long a Put or Delete may take
-	slowest    time.Duration   // the longest time that a Put or Delete has taken
-	failing    lasting.Condition
+	own         []lockFile      // the files of this node that may be in the store, oldest first
+	current     lockFile        // the last file that this process has stored
+	answered    map[string]bool // the questions that current answers
+	askedAt     time.Time       // when a round last found a new question
+	silence     silence         // of the other holders, for the next file
+	keepsFiles  bool            // the last delete has failed
+	seen        lockFiles       // at the last look
+	listedAt    time.Time       // when that began
+	seenNewest  string          // the last name that was sent to newest
+	patience    time.Duration   // how long a Put or Delete may take
+	slowest     time.Duration   // the longest time that a Put or Delete has taken
+	lastRequest time.Duration   // the time that the last one has taken
+	failing     lasting.Condition
 
 	mu        sync.Mutex
 	standing  standing
@@ -99,8 +104,10 @@ func (l *Lock) Hold() {
 	l.interrupt = interrupt
 	l.done.Go(func() {
 		for rounds.Err() == nil {
-			next := time.After(lockRound)
-			if err := l.round(calls, listings); err != nil && rounds.Err() == nil {
+			began := time.Now()
+			err := l.round(calls, listings)
+			next := time.After(l.roundLength() - time.Since(began))
+			if err != nil && rounds.Err() == nil {
 				l.failing.Warn(l.Logger, "chronos: cannot renew the lock on the store of backups; a new instance may not wait for this one", "error", err)
 				next = time.After(lockRetry)
 			} else {
@@ -180,6 +187,7 @@ func (l *Lock) request(ctx context.Context, do func(context.Context) error) erro
 	began := time.Now()
 	err := do(ctx)
 	if took := time.Since(began); err == nil {
+		l.lastRequest = took
 		l.slowest = max(l.slowest, took)
 		l.patience = min(max(lockRound, 2*l.slowest), l.patience)
 	} else if took >= l.patience {
@@ -191,6 +199,9 @@ func (l *Lock) request(ctx context.Context, do func(context.Context) error) erro
 // round renews the lock if that is due, and removes the files that others have left. The listing has its own context,
 // so that Release can end a long listing without interrupting a Put.
 func (l *Lock) round(ctx, listCtx context.Context) error {
+	if l.renewWithoutListing(ctx) {
+		return nil
+	}
 	listed, err := l.list(listCtx)
 	if err != nil {
 		return err
@@ -204,7 +215,11 @@ func (l *Lock) round(ctx, listCtx context.Context) error {
 	if standing == displaced {
 		return l.drop(ctx)
 	}
-	if l.mustRenew(all) {
+	isAsked := slices.ContainsFunc(all.questions(), func(q lockFile) bool { return !l.answered[q.name] })
+	if isAsked {
+		l.askedAt = time.Now()
+	}
+	if isAsked || l.mustRenew(all) {
 		if err := l.renew(ctx, all); err != nil {
 			return err
 		}
@@ -216,7 +231,7 @@ func (l *Lock) round(ctx, listCtx context.Context) error {
 
 // list lists the store, and tells the Keeper if there is another newest backup.
 func (l *Lock) list(ctx context.Context) (listing, error) {
-	listed, err := l.catalog.list(ctx, l.Store)
+	listed, err := l.catalog.listRepeating(ctx, l.Store, l.listingPatience())
 	if err != nil {
 		return listing{}, err
 	}
@@ -228,6 +243,7 @@ func (l *Lock) list(ctx context.Context) (listing, error) {
 		}
 	}
 	l.seen = listed.locks
+	l.listedAt = listed.began
 	l.own = append(l.own, listed.locks[l.holder()]...) // also those of an earlier process
 	slices.SortFunc(l.own, compareLockFiles)
 	l.own = slices.Compact(l.own)
@@ -242,7 +258,7 @@ func (l *Lock) wantedKind() lockKind {
 	return lockHeld
 }
 
-// mustRenew reports whether this process needs a new lock file.
+// mustRenew reports whether this process needs a new lock file even if nobody asks.
 func (l *Lock) mustRenew(all lockFiles) bool {
 	maxAge := lockRefresh
 	if l.current.kind == lockRenewed {
@@ -250,8 +266,7 @@ func (l *Lock) mustRenew(all lockFiles) bool {
 	}
 	isOld := time.Since(l.current.time).Abs() >= maxAge
 	isWrong := all.newest(l.holder()) != l.current || l.current.kind != l.wantedKind()
-	isAsked := slices.ContainsFunc(all.questions(), func(q lockFile) bool { return !l.answered[q.name] })
-	return isOld || isWrong || isAsked
+	return isOld || isWrong
 }
 
 // renew replaces the files of this node with a new file that holds the lock. That answers all questions so far.
@@ -263,9 +278,14 @@ func (l *Lock) renew(ctx context.Context, all lockFiles) error {
 	for _, q := range all.questions() {
 		l.answered[q.name] = true
 	}
+	l.removeOlder(ctx)
+	return nil
+}
+
+// removeOlder deletes the files of this node before the one that it has just stored.
+func (l *Lock) removeOlder(ctx context.Context) {
 	l.own = l.remove(ctx, l.own[:len(l.own)-1])
 	l.own = append(l.own, l.current)
-	return nil
 }
 
 // put adds a file of this node.

@@ -35,7 +35,7 @@ type holder struct{ scheduler, node uint64 }
 type lockKind string
 
 const (
-	lockRenewed lockKind = "renewed" // the process may write backups, and renews this file each lockRound
+	lockRenewed lockKind = "renewed" // the process may write backups, and renews this file in each round
 	lockHeld    lockKind = "held"    // it may write backups, and renews this file if somebody asks
 	lockAsking  lockKind = "asking"  // it waits, and asks all holders to show that they are alive
 	lockClosed  lockKind = "closed"  // it is closed, and a backup has all its changes
