@@ -134,7 +134,7 @@ type Cluster struct {
 	// See docs/cluster.md for networks in which to use it. Default: only Lease decides.
 	FastTakeover bool
 	// JoinTimeout is how long New waits for its peers, for a leader, and for another process
-	// that has the directory open. It may take longer while a node is brought up to date. The
+	// that has the directory open. The time in which the node receives or loads the state does not count. The
 	// error says which nodes could be reached. Default 1 minute.
 	//
 	// While a discovered address does not answer, empty nodes wait for half of JoinTimeout before they

@@ -228,6 +228,7 @@ func (n *Node) awaitCluster() error {
 			}
 			lastRemovalCheck = time.Now()
 		}
+		stall.excuse(n.raftStreams.TimeReceiving())
 		stalled := stall.observe(n.st.Index())
 		if stalled > n.cfg.StartTimeout {
 			return n.startTimeoutError(stall.applied, joinErr)

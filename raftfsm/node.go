@@ -383,6 +383,14 @@ func (n *Node) awaitLeader() error {
 type stallTimer struct {
 	applied uint64
 	since   time.Time
+	excused time.Duration
+}
+
+// excuse stops the timer for the time in which data has come in. receiving is the sum of that time so far. The
+// pauses between transfers still count, so a transfer that always fails ends the start.
+func (t *stallTimer) excuse(receiving time.Duration) {
+	t.since = t.since.Add(receiving - t.excused)
+	t.excused = receiving
 }
 
 // observe notes the index of the last applied entry, and returns for how long it has not changed.

@@ -3,9 +3,11 @@ package raftfsm
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -153,4 +155,77 @@ func TestClusterSnapshotSlowerThanLog(t *testing.T) {
 			t.Errorf("the log still has the entries %d to %d", first, last)
 		}
 	})
+}
+
+// crawling is a connection that carries 10 KB a second. After cutAt bytes, if that is not 0, it breaks.
+type crawling struct {
+	net.Conn
+	sent, cutAt int
+}
+
+// Write implements net.Conn.
+func (c *crawling) Write(b []byte) (sent int, err error) {
+	if len(b) < 1000 {
+		return c.Conn.Write(b)
+	}
+	for part := range slices.Chunk(b, 1000) {
+		time.Sleep(100 * time.Millisecond)
+		if c.sent += len(part); c.cutAt > 0 && c.sent > c.cutAt {
+			c.Close()
+		}
+		n, err := c.Conn.Write(part)
+		if sent += n; err != nil {
+			return sent, err
+		}
+	}
+	return sent, nil
+}
+
+// StartTimeout and Raft's deadline are both 10 s.
+func TestJoinTakesAsLongAsItsData(t *testing.T) {
+	for name, way := range map[string]struct {
+		snapshot bool
+		cutAt    int
+	}{"entries": {}, "snapshot": {snapshot: true}, "snapshot that always breaks off": {snapshot: true, cutAt: 4000}} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newTrio(t, "a")
+				c.change = func(cfg *Config) {
+					dial := cfg.Cluster.Dial
+					cfg.Cluster.Dial = func(ctx context.Context, to string) (net.Conn, error) {
+						conn, err := dial(ctx, to)
+						return &crawling{Conn: conn, cutAt: way.cutAt}, err
+					}
+				}
+				c.start("a")
+				defer c.close()
+				leader := c.nodes["a"]
+				big := put("big")
+				big.GetPut().Definition.Payload = make([]byte, 200<<10)
+				_, _ = rand.NewChaCha8([32]byte{}).Read(big.GetPut().Definition.Payload)
+				if _, err := leader.Propose(t.Context(), []*Command{big}); err != nil {
+					t.Fatal(err)
+				}
+				for i := 0; way.snapshot && i < 2; i++ {
+					for range trailingLogs {
+						_ = leader.catchUp(t.Context())
+					}
+					if err := leader.Snapshot(); err != nil {
+						t.Fatal(err)
+					}
+				}
+				c.names = append(c.names, "b")
+				c.addrs["b"] = "addr-b"
+				began := time.Now()
+				joined, err := OpenNode(c.config("b"))
+				if err == nil {
+					c.nodes["b"] = joined
+					c.same()
+				}
+				if took := time.Since(began); errors.Is(err, ErrNoLeader) != (way.cutAt > 0) || took < 10*time.Second || took > 90*time.Second {
+					t.Errorf("%v after %v", err, took)
+				}
+			})
+		})
+	}
 }

@@ -109,6 +109,13 @@ func (c *watchedConn) asked(bytes int) {
 	c.open += int64(bytes)
 }
 
+// noteProgress notes that the connection has taken a part of its only open question, so no answer is due yet.
+func (c *watchedConn) noteProgress() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.since = time.Now()
+}
+
 // answered notes that questions of so many bytes have their answer.
 func (c *watchedConn) answered(bytes int64) {
 	c.mu.Lock()

@@ -3,7 +3,6 @@ package link
 import (
 	"context"
 	"errors"
-	"math"
 	"net"
 	"os"
 	"sync"
@@ -25,6 +24,8 @@ type StreamLayer struct {
 	done   chan struct{}
 	once   sync.Once
 	paused atomic.Bool
+
+	receiving busyTime
 }
 
 // NewStreamLayer returns the stream layer of the node self. tryFor bounds one try to connect. Call SetMesh
@@ -50,7 +51,7 @@ func (l *StreamLayer) PassToRaft(_ string, conn net.Conn) {
 		return
 	}
 	select {
-	case l.in <- &incomingStream{Conn: conn}:
+	case l.in <- &incomingStream{Conn: conn, receiving: &l.receiving}:
 	case <-l.done:
 		conn.Close()
 	}
@@ -91,7 +92,7 @@ func (l *StreamLayer) Dial(node raft.ServerAddress, timeout time.Duration) (net.
 		conn, err := l.dialOnce(ctx, string(node))
 		if err == nil {
 			probe := func(ctx context.Context, wait time.Duration) error { return l.probe(ctx, string(node), wait) }
-			return outgoingStream{l.watch.add(conn, string(node), silenceCheck{probe: probe})}, nil
+			return &outgoingStream{watchedConn: l.watch.add(conn, string(node), silenceCheck{probe: probe})}, nil
 		}
 		select {
 		case <-time.After(dialPause):
@@ -140,43 +141,8 @@ func (l *StreamLayer) probe(ctx context.Context, node string, wait time.Duration
 	return err
 }
 
-// outgoingStream is a connection that Raft has made. Requests and answers alternate on it.
-type outgoingStream struct{ *watchedConn }
-
-// Write implements net.Conn.
-func (s outgoingStream) Write(b []byte) (int, error) {
-	s.asked(len(b))
-	return s.watchedConn.Write(b)
-}
-
-// Read implements net.Conn.
-func (s outgoingStream) Read(b []byte) (int, error) {
-	defer s.answered(math.MaxInt64)
-	return s.watchedConn.Read(b)
-}
-
-// incomingStream is a connection that Raft has accepted. It fails if a request breaks off: Raft does nothing
-// else while it reads a snapshot, and would wait for the rest without a limit.
-type incomingStream struct {
-	net.Conn
-	inRequest bool // bytes have come since the last answer
-}
-
-// Read implements net.Conn.
-func (s *incomingStream) Read(b []byte) (int, error) {
-	if s.inRequest {
-		_ = s.SetReadDeadline(time.Now().Add(RaftTimeout))
-		defer func() { _ = s.SetReadDeadline(time.Time{}) }()
-	}
-	s.inRequest = true
-	return s.Conn.Read(b)
-}
-
-// Write implements net.Conn.
-func (s *incomingStream) Write(b []byte) (int, error) {
-	s.inRequest = false
-	return s.Conn.Write(b)
-}
+// TimeReceiving returns for how long this node has been receiving entries, or receiving and loading snapshots.
+func (l *StreamLayer) TimeReceiving() time.Duration { return l.receiving.total() }
 
 // nodeAddr is the name of a node as a net.Addr.
 type nodeAddr string

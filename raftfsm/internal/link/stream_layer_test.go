@@ -4,6 +4,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -93,7 +94,7 @@ func TestIncomingStreamWaitsOnlyBetweenRequests(t *testing.T) {
 			time.Sleep(time.Hour)
 			_, _ = io.WriteString(far, "c")
 		}()
-		s, b, began := &incomingStream{Conn: near}, make([]byte, 1), time.Now()
+		s, b, began := &incomingStream{Conn: near, receiving: new(busyTime)}, make([]byte, 1), time.Now()
 		var err error
 		for _, step := range []func([]byte) (int, error){s.Read, s.Read, s.Write, s.Read, s.Read} {
 			if _, err = step(b); err != nil {
@@ -102,6 +103,30 @@ func TestIncomingStreamWaitsOnlyBetweenRequests(t *testing.T) {
 		}
 		if took := time.Since(began); err == nil || took != time.Hour+10*time.Second {
 			t.Errorf("%v after %v", err, took)
+		}
+	})
+}
+
+// Raft would give this snapshot ten seconds.
+func TestSlowInstallationIsProgressOnBothSides(t *testing.T) {
+	var follower *StreamLayer
+	withStreams(t, func(node string, conn net.Conn) { follower.PassToRaft(node, conn) }, func(t *testing.T, l *StreamLayer, _ *pipenet.Network) {
+		follower = NewStreamLayer("b", time.Second, l.watch)
+		receiver := raft.NewNetworkTransport(follower, 1, RaftTimeout, io.Discard)
+		defer receiver.Close()
+		sender := raft.NewNetworkTransport(l, 1, RaftTimeout, io.Discard)
+		defer sender.Close()
+		const loading = 10 * time.Minute
+		go func() {
+			rpc := <-receiver.Consumer()
+			_, err := io.Copy(io.Discard, rpc.Reader)
+			time.Sleep(loading)
+			rpc.Respond(&raft.InstallSnapshotResponse{}, err)
+		}()
+		err := sender.InstallSnapshot("b", "b", &raft.InstallSnapshotRequest{Size: 5}, &raft.InstallSnapshotResponse{}, strings.NewReader("state"))
+		time.Sleep(time.Hour)
+		if err != nil || follower.TimeReceiving() != loading {
+			t.Errorf("%v; the follower was busy for %v", err, follower.TimeReceiving())
 		}
 	})
 }

@@ -20,7 +20,7 @@ type Transport struct {
 	changing atomic.Pointer[addressChange]
 }
 
-// RaftTimeout bounds a request of Raft to another node. Raft allows a multiple of it for a large snapshot.
+// RaftTimeout is how long a request of Raft to another node may make no progress.
 const RaftTimeout = 10 * time.Second
 
 // NewTransport returns a transport that connects through streams. logs is the log that Raft sends to followers.
