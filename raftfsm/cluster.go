@@ -126,12 +126,15 @@ func (n *Node) openMesh() error {
 			return err
 		}
 	}
+	n.lag.Yield = n.cfg.testYield
+	n.pulse.Gap = c.lease() / 2
 	watch := link.NewSilenceWatch(c.askTimeout()/2, n.log)
+	watch.Lag = &n.lag
 	n.raftStreams = link.NewStreamLayer(n.cfg.ID, c.askTimeout(), watch)
 	n.server = newRPCServer(n)
 	handlers := map[mesh.Kind]func(string, net.Conn){mesh.Raft: n.raftStreams.PassToRaft, mesh.Commands: n.server.serve, mesh.Outlook: n.serveOutlook}
 	n.mesh = mesh.New(mesh.Config{
-		Cluster: c.ID, Node: n.cfg.ID, Listener: c.Listener, Dial: c.Dial, Peers: addrs, Logger: n.log,
+		Cluster: c.ID, Node: n.cfg.ID, Listener: c.Listener, Dial: c.Dial, Peers: addrs, Logger: n.log, Stretch: n.lag.StretchDial,
 		Epoch: n.epoch.current, OnEpoch: n.foundOtherEpoch,
 		OnLeave: n.probeForDeadProcess, // when a node disconnects
 		Keys:    keys, Identity: n.clusterIdentity,
@@ -146,6 +149,7 @@ func (n *Node) openMesh() error {
 	n.commandClient = link.NewClient(n.mesh, watch)
 	n.controlClient = link.NewClient(n.mesh, watch)
 	n.mesh.Start()
+	n.stopWatchingLag = runUntilStopped(n.watchLag)
 	if c.discovers() {
 		n.stopLooking = n.startLooking()
 	}
@@ -159,15 +163,16 @@ func (n *Node) openTransport() {
 		_, n.trans = raft.NewInmemTransport(raft.ServerAddress(n.id))
 		return
 	}
-	n.trans = link.NewTransport(n.raftStreams, n.logs, n.log)
+	n.peers = link.NewTransport(n.raftStreams, n.logs, n.cfg.Cluster.heartbeat(), n.log)
+	n.trans = n.peers
 }
 
 // closeConnections closes the connections to other nodes. Raft must be shutting down.
 func (n *Node) closeConnections() {
 	switch t := n.trans.(type) {
 	case *link.Transport:
-		t.CloseStreams()
 		_ = t.Close()
+		t.CloseStreams()
 	case *raft.InmemTransport:
 		_ = t.Close()
 	}
@@ -175,6 +180,7 @@ func (n *Node) closeConnections() {
 		n.stopLooking()
 	}
 	if n.mesh != nil {
+		n.stopWatchingLag()
 		_ = n.raftStreams.Close()
 		n.commandClient.Close()
 		n.controlClient.Close()
@@ -196,7 +202,7 @@ func (n *Node) awaitCluster() error {
 	var slow slowStart
 	var orphan orphanWatch
 	for {
-		ctx, cancel := context.WithTimeout(n.starting, n.cfg.Cluster.askTimeout())
+		ctx, cancel := context.WithTimeout(n.starting, n.askTimeout())
 		joinErr := n.nextJoinStep(ctx)
 		cancel()
 		if joinErr == nil {

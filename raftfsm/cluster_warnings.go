@@ -253,6 +253,9 @@ func (n *Node) watchPorts() {
 	n.every(lease, func() {
 		s := n.compareOutlooks()
 		found := s.blockedPort()
+		if n.lag.Lag() > n.cfg.Cluster.heartbeat()/2 { // then no connection is made in time
+			found = nil
+		}
 		confirmed := found
 		if found == nil || suspected == nil || !slices.Equal(found.Nodes, suspected.Nodes) {
 			confirmed = nil

@@ -1,6 +1,7 @@
 package raftfsm
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"math"
@@ -81,7 +82,7 @@ type Config struct {
 	// below feature level 6 at most 512 MiB.
 	SnapshotBytes int64
 
-	// CommitTimeout is how often an idle leader tells its followers how far the log is committed. A
+	// CommitTimeout is how soon a leader without new entries tells its followers how far the log is committed. A
 	// caller on a follower waits at most this much longer than the commit takes. Default 20 ms.
 	CommitTimeout time.Duration
 
@@ -122,7 +123,9 @@ type Config struct {
 	// it returns an error, the start ends there. For tests.
 	AtStep func(step string) error
 
-	testIgnoresDivergence bool // for tests: do not compare checksums
+	testIgnoresDivergence bool          // for tests: do not compare checksums
+	testYield             func()        // for tests: the wait for a processor
+	testRaftTimeout       time.Duration // for tests: replaces raftPatience
 }
 
 const (
@@ -192,7 +195,7 @@ func (c *Config) raftConfig(id string, notify chan<- bool) *raft.Config {
 	timeout := c.SingleTimeout
 	rc.CommitTimeout = 50 * time.Millisecond
 	if c.Cluster != nil {
-		timeout = c.Cluster.heartbeat()
+		timeout = cmp.Or(c.testRaftTimeout, max(raftPatience, 3*c.Cluster.heartbeat())) // watchLeader acts sooner
 		rc.CommitTimeout = c.CommitTimeout
 	}
 	rc.HeartbeatTimeout = timeout

@@ -54,7 +54,7 @@ func (n *Node) tellLeader(ctx context.Context, client *link.Client, code byte, b
 	if leader == "" || string(leader) == n.id {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, n.cfg.Cluster.askTimeout())
+	ctx, cancel := context.WithTimeout(ctx, n.askTimeout())
 	defer cancel()
 	asking, cancel := n.untilLeaderChanges(ctx, leader)
 	defer cancel()

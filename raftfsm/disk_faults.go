@@ -21,7 +21,7 @@ const (
 
 // diskTimeout returns how long a write to the log may take before the disk counts as hanging.
 func (n *Node) diskTimeout() time.Duration {
-	return max(diskTimeoutHeartbeats*n.cfg.Cluster.heartbeat(), diskTimeoutMin)
+	return n.lag.Stretch(max(diskTimeoutHeartbeats*n.cfg.Cluster.heartbeat(), diskTimeoutMin))
 }
 
 // watchHealth calls suspendIfUnhealthy at intervals until the node closes. It must not wait for

@@ -3,6 +3,10 @@ package raftfsm
 import (
 	"context"
 	"encoding/binary"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/link"
 )
 
 // ConfirmCurrent waits until this node has applied every change that any node acknowledged before the call,
@@ -36,16 +40,8 @@ func (n *Node) ConfirmCurrent(ctx context.Context) bool {
 // stillLeads reports whether a majority confirms this leader. Its state then has all that was acknowledged:
 // it has applied the entries of earlier terms before it began to lead, and its own before it answered.
 func (n *Node) stillLeads(ctx context.Context) bool {
-	term := n.raft.CurrentTerm()
-	if !n.IsLeader() {
-		return false
-	}
-	select {
-	case err := <-n.askRaft(n.raft.VerifyLeader):
-		return err == nil && n.IsLeader() && n.raft.CurrentTerm() == term
-	case <-ctx.Done():
-		return false
-	}
+	earlier := n.peers.Requests()
+	return n.awaitMajority(ctx, func(_ raft.ServerID, c link.Contact) bool { return c.Request > earlier }) == nil
 }
 
 // answerApplied tells a follower up to which entry it has to apply the log to be current.

@@ -36,6 +36,7 @@ type leadership struct {
 	afterRecovery   atomic.Bool               // the next election is the first after a recovery, so many nodes are gone
 	ledTerm         atomic.Uint64             // newest term in which Led found it leading
 
+	leaderFellSilent  atomic.Bool                       // this node has given up its leader, and has followed none since
 	lastSeenLeader    atomic.Pointer[string]            // leader that this node last sent a lease renewal to, since it led itself
 	silentPredecessor atomic.Pointer[silentPredecessor] // leader that fell silent before the newest election; nil if none is known
 
@@ -56,7 +57,7 @@ type silentPredecessor struct {
 // nil if this node has followed none.
 func (l *leadership) suspectDeadIfSilent(previousLeader *string) {
 	var silent *silentPredecessor
-	if previousLeader != nil && time.Since(l.raft.LastContact()) >= l.raft.ReloadableConfig().HeartbeatTimeout {
+	if fellSilent := l.leaderFellSilent.Swap(false); fellSilent && previousLeader != nil {
 		silent = &silentPredecessor{node: *previousLeader, elected: time.Now()}
 	}
 	l.silentPredecessor.Store(silent)

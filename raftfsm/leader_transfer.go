@@ -136,17 +136,39 @@ func (n *Node) transferLeadership() error { return n.transferBy(n.raft.Leadershi
 
 // transferBy is transferLeadership with another request to Raft, which may name the successor.
 func (n *Node) transferBy(request func() raft.Future) error {
-	if err := n.transfers.begin(n.raft.CurrentTerm()); err != nil {
+	term := n.raft.CurrentTerm()
+	if err := n.transfers.begin(term); err != nil {
 		return err
 	}
+	outcome := make(chan error, 1)
+	n.tasks.Go(func() { outcome <- n.awaitTransfer(term, n.askRaft(request)) })
 	t := time.NewTimer(transferMax)
 	defer t.Stop()
 	select {
-	case err := <-n.askRaft(request):
+	case err := <-outcome:
 		return err
 	case <-t.C:
 		return fmt.Errorf("the leadership transfer took longer than %v", transferMax)
 	}
+}
+
+// awaitTransfer returns Raft's answer to a transfer. Raft rejects commands meanwhile, and gives up only after its long
+// timeout, or with the term. So if the successor does not take over, this node has itself elected again.
+func (n *Node) awaitTransfer(term uint64, answer <-chan error) error {
+	limit := 2 * n.electionTimeout(0)
+	select {
+	case err := <-answer:
+		return err
+	case <-n.closing:
+		return ErrClosed
+	case <-time.After(limit):
+	}
+	err := n.peers.ForgetLeader(term)
+	if err == nil && n.raft.CurrentTerm() == term {
+		_ = n.transfers.begin(term + 1) // the pause outlasts this election
+		err = n.peers.StartElection()
+	}
+	return errors.Join(fmt.Errorf("no successor has taken over within %v", limit), err)
 }
 
 // askRaft makes a call to Raft in the background, so that the caller can stop waiting. The result comes
@@ -166,7 +188,7 @@ func (n *Node) askRaft(ask func() raft.Future) <-chan error {
 }
 
 // setShutdownChannel makes f.Error return when end is closed, and reports whether that worked. It sets a
-// field that Raft (v1.7.3 to v1.8.0) leaves empty for VerifyLeader and LeadershipTransfer, whose futures therefore
+// field that Raft (v1.7.3 to v1.8.0) leaves empty for LeadershipTransfer, whose futures therefore
 // hang after a shutdown. Only the goroutine that calls f.Error reads the field.
 func setShutdownChannel(f raft.Future, end chan struct{}) bool {
 	v := reflect.Indirect(reflect.ValueOf(f))

@@ -33,6 +33,7 @@ func TestClusterStuckTransfer(t *testing.T) {
 		var hung atomic.Pointer[string]
 		c.change = func(cfg *Config) {
 			name := cfg.ID
+			cfg.testRaftTimeout = heartbeatDefault // two transfers must fail before the disk counts as hanging
 			cfg.LogWrite = func() error {
 				for p := hung.Load(); p != nil && *p == name; p = hung.Load() {
 					time.Sleep(10 * time.Millisecond)

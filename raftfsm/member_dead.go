@@ -59,13 +59,15 @@ func (c *contacts) last(term uint64, node string, now time.Time) time.Time {
 }
 
 // watchHeartbeats notes which followers do not answer this leader's heartbeats, until the node
-// closes.
+// closes. It also wakes watchLeader when the leader or the members change.
 func (n *Node) watchHeartbeats() {
 	seen := make(chan raft.Observation, 64)
 	o := raft.NewObserver(seen, false, func(o *raft.Observation) bool {
 		switch o.Data.(type) {
 		case raft.FailedHeartbeatObservation, raft.ResumedHeartbeatObservation:
 			return true
+		case raft.LeaderObservation, raft.PeerObservation:
+			signal(n.roleChanged)
 		}
 		return false
 	})
@@ -139,7 +141,7 @@ func (n *Node) memberContacts() (members []memberContact, now time.Time) {
 			renewedLease := n.renewals.lastRenewalOfNode(m.node)
 			asked := n.renewals.lastCall(m.node)
 			answeredHeartbeat := n.contacts.last(term, m.node, now)
-			m.heard = slices.MaxFunc([]time.Time{*since, renewedLease, asked, answeredHeartbeat}, time.Time.Compare)
+			m.heard = slices.MaxFunc([]time.Time{n.listensSince(), renewedLease, asked, answeredHeartbeat}, time.Time.Compare)
 		}
 		members = append(members, m)
 	}

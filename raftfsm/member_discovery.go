@@ -54,13 +54,16 @@ func (n *Node) newFinder() *formation.Finder {
 }
 
 // startLooking runs the finder until stop is called.
-func (n *Node) startLooking() (stop func()) {
+func (n *Node) startLooking() (stop func()) { return runUntilStopped(n.finder.Run) }
+
+// runUntilStopped calls run in the background. stop ends its context, and waits for it.
+func runUntilStopped(run func(context.Context)) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
-	var looking sync.WaitGroup
-	looking.Go(func() { n.finder.Run(ctx) })
+	var running sync.WaitGroup
+	running.Go(func() { run(ctx) })
 	return func() {
 		cancel()
-		looking.Wait()
+		running.Wait()
 	}
 }
 

@@ -118,7 +118,7 @@ func (n *Node) removeSelf() error {
 // askPeers asks all other nodes the same question at once. The answer of a node that does not
 // answer in time is an empty frame.
 func (n *Node) askPeers(question byte, body []byte) (answers []link.Frame) {
-	ctx, cancel := context.WithTimeout(context.Background(), n.cfg.Cluster.askTimeout())
+	ctx, cancel := context.WithTimeout(context.Background(), n.askTimeout())
 	defer cancel()
 	others := n.otherNodes()
 	got := make(chan link.Frame, len(others))

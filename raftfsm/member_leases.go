@@ -145,18 +145,26 @@ func (n *Node) Beat(ctx context.Context, incarnation uint64) error {
 	}
 	if n.IsLeader() {
 		n.reviewClock()
-		select {
-		case err := <-n.askRaft(n.raft.VerifyLeader):
+		if err := n.awaitSlowWrite(ctx); err != nil {
 			return err
-		case <-ctx.Done():
-			return ctx.Err()
 		}
+		return n.confirmLease(ctx, n.id)
 	}
 	_, leader := n.raft.LeaderWithID()
 	if leader == "" || string(leader) == n.id || n.controlClient == nil {
 		return ErrNoLeader
 	}
 	return n.renewLeaseAt(ctx, string(leader), incarnation)
+}
+
+// awaitSlowWrite waits while a write to the log is overdue. A leader commits nothing meanwhile.
+func (n *Node) awaitSlowWrite(ctx context.Context) error {
+	for n.cfg.Cluster != nil && n.logs.LongestWrite() > n.lag.Stretch(n.cfg.Cluster.heartbeat()) {
+		if err := n.sleep(ctx, diskPollInterval); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // renewLeaseAt sends a follower's lease renewal to the leader. The request also has checksums of this node's
@@ -185,7 +193,7 @@ func (n *Node) renewLeaseAt(ctx context.Context, leader string, incarnation uint
 }
 
 // LeaseStart returns when a node's incarnation last renewed its lease at this leader, and the
-// leader's term. The time is never before this node began to lead. For this node itself, it is the
+// leader's term. The time is never before this node began to lead, or was last frozen. For this node itself, it is the
 // current time. If this node does not lead, LeaseStart returns ErrNoLeader.
 func (n *Node) LeaseStart(node string, incarnation uint64) (at time.Time, term uint64, err error) {
 	term = n.raft.CurrentTerm()
@@ -196,7 +204,12 @@ func (n *Node) LeaseStart(node string, incarnation uint64) (at time.Time, term u
 	if node == n.id {
 		return time.Now(), term, nil
 	}
-	return later(*since, n.renewals.lastAccepted(node, incarnation)), term, nil
+	return later(n.listensSince(), n.renewals.lastAccepted(node, incarnation)), term, nil
+}
+
+// listensSince returns since when this leader can have heard from others without a break.
+func (n *Node) listensSince() time.Time {
+	return later(*n.leadership.leadsSince.Load(), n.pulse.Thawed())
 }
 
 // SilentSince returns since when this leader has heard nothing from a node's incarnation (one start of it),
@@ -244,8 +257,8 @@ func (n *Node) Deposed(node string, incarnation uint64) bool {
 // leader can know. Until that ends, another process must not take over the name.
 func (n *Node) mayHaveLease(node string) bool {
 	at := n.renewals.lastRenewalOfNode(node)
-	if since := n.leadership.leadsSince.Load(); since != nil && since.After(at) {
-		at = *since // it may have renewed at the previous leader until then
+	if n.leadership.hasLed() {
+		at = later(at, n.listensSince()) // it may have renewed at the previous leader until then
 	}
 	return time.Since(at) < n.cfg.Cluster.lease()
 }

@@ -192,7 +192,7 @@ func (n *Node) removeOnce(ctx context.Context, node string) error {
 			// Check again with the lock, because another removal may have come first. Wait only briefly for silent
 			// voters, because all other changes of the members wait for the lock.
 			if n.HasVoteByMember()[node] {
-				if err := n.checkRemoval(ctx, node, n.cfg.Cluster.askTimeout()); err != nil {
+				if err := n.checkRemoval(ctx, node, n.askTimeout()); err != nil {
 					return err
 				}
 			}

@@ -83,7 +83,7 @@ func (n *Node) askToJoin(role byte) error {
 func (n *Node) askAllForSeat(r seatRequest, ask func(context.Context, string, seatRequest) error) error {
 	var older, newer bool
 	askOne := func(ctx context.Context, node string) error { return ask(ctx, node, r) }
-	for _, err := range n.askEach(n.otherNodes(), n.cfg.Cluster.askTimeout(), askOne) {
+	for _, err := range n.askEach(n.otherNodes(), n.askTimeout(), askOne) {
 		switch {
 		case err == nil:
 			return nil
@@ -164,7 +164,7 @@ func (n *Node) announceSeat() (pending bool) {
 	if n.IsLeader() {
 		err = n.admit(n.id, r)
 	} else if leader != "" && string(leader) != n.id {
-		ctx, cancel := context.WithTimeout(context.Background(), c.askTimeout())
+		ctx, cancel := context.WithTimeout(context.Background(), n.askTimeout())
 		defer cancel()
 		asking, end := n.untilLeaderChanges(ctx, leader)
 		defer end()

@@ -11,7 +11,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/chronos-go/chronos/internal/lasting"
-	"github.com/chronos-go/chronos/raftfsm/internal/link"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/raftfsm/internal/votes"
 )
@@ -99,11 +98,15 @@ func (n *Node) writeSeat(seat storage.Seat, suffrage raft.ServerSuffrage) error 
 	if suffrage == raft.Voter {
 		add = n.raft.AddVoter
 	}
-	if t, ok := n.trans.(*link.Transport); ok {
-		endChange := t.ChangeAddress(raft.ServerID(seat.Node), seat.Address(), n.cfg.Cluster.heartbeat())
+	if n.peers != nil {
+		endChange := n.peers.ChangeAddress(raft.ServerID(seat.Node), seat.Address(), n.cfg.Cluster.heartbeat())
 		defer endChange()
 	}
-	return <-n.askRaft(func() raft.Future { return add(raft.ServerID(seat.Node), seat.Address(), 0, n.cfg.EntryTimeout) })
+	return <-n.askRaft(func() raft.Future {
+		added := add(raft.ServerID(seat.Node), seat.Address(), 0, n.cfg.EntryTimeout)
+		n.raft.VerifyLeader() // makes Raft send the heartbeat that ends the change of the address
+		return added
+	})
 }
 
 // seatOf returns the seat of a member.
@@ -216,7 +219,7 @@ func (n *Node) standings() (members []votes.Member) {
 			Node: contact.node, Zone: seat.Zone, Self: contact.node == n.id, Voter: contact.voter,
 			Stopping: seat.Traits.Has(storage.Stopping), Leaving: leaving || seat.Traits.Has(storage.Closing),
 			Managed: seat.Traits.Has(storage.Managed), Ephemeral: seat.Traits.Has(storage.Ephemeral),
-			Dead: now.Sub(contact.heard) >= c.deadAfter(),
+			Dead: now.Sub(contact.heard) >= n.lag.StretchDial(c.deadAfter()),
 		}
 		m.Present, m.Confirmed = n.presenceOf(m.Node, now)
 		m.Fit = n.isFit(m.Node)
@@ -238,7 +241,7 @@ func (n *Node) presenceOf(node string, now time.Time) (present, confirmed bool) 
 		return true, true
 	}
 	k := &n.seats
-	isRecent := func(at time.Time) bool { return now.Sub(at) < n.cfg.Cluster.absentAfter() }
+	isRecent := func(at time.Time) bool { return now.Sub(at) < n.lag.Stretch(n.cfg.Cluster.absentAfter()) }
 	// Raft notices only after many seconds that a machine does not answer, so its heartbeats do not count.
 	heard := later(n.renewals.lastRenewalOfNode(node), n.renewals.lastCall(node))
 	alive, known := k.roll.alive[node]
@@ -246,7 +249,7 @@ func (n *Node) presenceOf(node string, now time.Time) (present, confirmed bool) 
 	if k.departures[node].gone || failedRollCall {
 		return false, false
 	}
-	silentSince := later(heard, *n.leadership.leadsSince.Load()) // a new leader has not had the time to hear from it
+	silentSince := later(heard, n.listensSince()) // a new leader has not had the time to hear from it
 	if !isRecent(silentSince) {
 		return false, false
 	}
@@ -270,7 +273,7 @@ func (n *Node) callRollOfVoters() {
 // isFit reports whether a follower renews its lease and has this leader's state, or had it a moment ago. Until
 // its first renewal here, the last report of the previous leader counts.
 func (n *Node) isFit(node string) bool {
-	recently := n.cfg.Cluster.absentAfter()
+	recently := n.lag.Stretch(n.cfg.Cluster.absentAfter())
 	report := n.followerReport(node)
 	at := time.Now()
 	if n.renewals.lastRenewalOfNode(node).Before(*n.leadership.leadsSince.Load()) {

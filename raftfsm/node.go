@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/chronos-go/chronos/internal/fakeclock"
+	"github.com/chronos-go/chronos/internal/lag"
 	"github.com/chronos-go/chronos/raftfsm/internal/formation"
 	"github.com/chronos-go/chronos/raftfsm/internal/link"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
@@ -49,6 +50,7 @@ type Node struct {
 
 	// For a node that is one of several:
 	mesh          *mesh.Mesh
+	peers         *link.Transport // the same as trans
 	raftStreams   *link.StreamLayer
 	commandClient *link.Client // for commands
 	controlClient *link.Client // for lease renewals and questions, which must not wait for commands
@@ -59,6 +61,11 @@ type Node struct {
 	renewals      *renewals
 	refusals      refusalStreaks
 	members       memberStatus
+
+	lag             lag.Meter
+	pulse           lag.Pulse
+	stopWatchingLag func()
+	roleChanged     chan struct{} // wakes watchLeader
 
 	contacts contacts
 	seats    seatKeeper
@@ -105,6 +112,7 @@ func OpenNodeContext(ctx context.Context, cfg Config) (*Node, error) {
 	n := &Node{cfg: cfg, log: cfg.Logger, starting: ctx, renewals: newRenewals(), closing: make(chan struct{})}
 	n.space = newDiskSpace()
 	n.raiseNeeded = make(chan struct{}, 1)
+	n.roleChanged = make(chan struct{}, 1)
 	n.logIsLarge = make(chan struct{}, 1)
 	n.clockAdvances = cfg.DeferOnFakeClock || !fakeclock.InUse()
 	n.awaited.renewed = map[string]time.Time{}
@@ -193,7 +201,12 @@ func (n *Node) startRaft() error {
 	n.fsm.logs = n.logs
 	n.fsm.reuseEffects = n.cfg.ReuseEffects
 	n.fsm.emptySnapshots = n.cfg.InMemory && n.cfg.Cluster == nil
-	n.logs.WatchGrowth(n.noteLogGrowth)
+	n.logs.WatchGrowth(func() {
+		if n.peers != nil {
+			n.peers.EndRests()
+		}
+		n.noteLogGrowth()
+	})
 	if err := n.cfg.checkLevel(n.st.Applied()); err != nil {
 		return err
 	}
@@ -208,7 +221,7 @@ func (n *Node) startRaft() error {
 	n.raft = newRaftInstance(r)
 	n.joining = n.raft.LastIndex() == 0 // with an empty log, a leader has yet to add this node
 	n.logs.RaftRuns(n.fsm.stop)         // from now on, a failure of the log stops the node
-	n.watchElections(r.ReloadableConfig().HeartbeatTimeout)
+	n.watchElections()
 	n.startProposer()
 	if n.server != nil {
 		n.startServingPeers()
@@ -247,7 +260,7 @@ func (n *Node) startServingPeers() {
 	n.learnAddresses()
 	n.epoch.follow(n.raft) // connections are now checked against the quorum recovery that Raft knows
 	n.tasks.Go(n.watchHeartbeats)
-	n.tasks.Go(n.paceElections)
+	n.tasks.Go(n.watchLeader)
 	n.tasks.Go(n.followRecoveries)
 	n.server.acceptCommands()
 }
@@ -273,9 +286,9 @@ func (n *Node) startProposer() {
 
 // watchElections begins to follow Raft's elections. In a cluster, an elected node has a limited
 // time to apply the log. If it is still far behind then, it lets another node lead.
-func (n *Node) watchElections(heartbeatTimeout time.Duration) {
+func (n *Node) watchElections() {
 	if n.cfg.Cluster != nil {
-		n.leadership.readyWithin = max(catchUpMin, heartbeatTimeout)
+		n.leadership.readyWithin = max(catchUpMin, n.cfg.Cluster.heartbeat())
 		n.leadership.transferIfBehind = n.transferIfBehind
 		n.leadership.chooseClock = n.chooseClock
 		n.leadership.markNodesUnschedulable = n.markNodesUnschedulable // after a restart of the cluster, some may be dead

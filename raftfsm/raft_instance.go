@@ -107,16 +107,22 @@ func (sharedTransport) Close() error { return nil }
 
 func (i *raftInstance) now() *raft.Raft { return i.current.Load() }
 
+// State returns Raft's role. A candidate that has lost follows the winner, but keeps its name until Raft's timeout.
+func (i *raftInstance) State() raft.RaftState {
+	state := i.now().State()
+	if _, leader := i.LeaderWithID(); state == raft.Candidate && leader != "" {
+		return raft.Follower
+	}
+	return state
+}
+
 // The other methods call the present Raft.
 
-func (i *raftInstance) State() raft.RaftState                      { return i.now().State() }
 func (i *raftInstance) CurrentTerm() uint64                        { return i.now().CurrentTerm() }
 func (i *raftInstance) LastIndex() uint64                          { return i.now().LastIndex() }
 func (i *raftInstance) CommitIndex() uint64                        { return i.now().CommitIndex() }
 func (i *raftInstance) LastContact() time.Time                     { return i.now().LastContact() }
 func (i *raftInstance) GetConfiguration() raft.ConfigurationFuture { return i.now().GetConfiguration() }
-func (i *raftInstance) ReloadableConfig() raft.ReloadableConfig    { return i.now().ReloadableConfig() }
-func (i *raftInstance) ReloadConfig(c raft.ReloadableConfig) error { return i.now().ReloadConfig(c) }
 func (i *raftInstance) DeregisterObserver(o *raft.Observer)        { i.now().DeregisterObserver(o) }
 func (i *raftInstance) Barrier(timeout time.Duration) raft.Future  { return i.now().Barrier(timeout) }
 func (i *raftInstance) VerifyLeader() raft.Future                  { return i.now().VerifyLeader() }

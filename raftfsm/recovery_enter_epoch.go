@@ -9,7 +9,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/chronos-go/chronos/internal/lasting"
-	"github.com/chronos-go/chronos/raftfsm/internal/link"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/raftfsm/internal/votes"
 	"github.com/chronos-go/chronos/raftfsm/mesh"
@@ -64,7 +63,8 @@ func (n *Node) restartRaft() (*raft.Raft, error) {
 func (n *Node) dropConnections() {
 	wasSuspended := n.mesh.Suspend(true)
 	n.mesh.Suspend(wasSuspended)
-	n.trans.(*link.Transport).CloseStreams()
+	n.peers.CloseStreams()
+	n.peers.EndRests()
 }
 
 // belongsToRecovery reports whether this node and a node of another epoch take part in the same recovery, and one of

@@ -95,7 +95,7 @@ func (srv *rpcServer) answer(ctx context.Context, from string, f link.Frame) (co
 	case askAwait:
 		return srv.answerAwait(f.Body)
 	case askRenewLease:
-		return srv.renewLease(from, f.Body)
+		return srv.renewLease(ctx, from, f.Body)
 	case askApplied:
 		return srv.answerApplied(ctx)
 	case askChecksum:
@@ -151,7 +151,7 @@ func (srv *rpcServer) stageFor(ctx context.Context, from string) stage {
 	if srv.node.raft.LastIndex() <= 1 {
 		return stageNew // the log has only the first configuration
 	}
-	ctx, cancel := context.WithTimeout(ctx, srv.node.cfg.Cluster.askTimeout())
+	ctx, cancel := context.WithTimeout(ctx, srv.node.askTimeout())
 	defer cancel()
 	// Raft's list of members may be outdated, or contain an uncommitted change. So read it before and
 	// after catching up with the leader, and trust it only if both agree.
@@ -196,7 +196,7 @@ func (srv *rpcServer) changeMembers(from string, f link.Frame) (code byte, answe
 // renewLease renews the lease of the node that asks, if that is a member and this one leads. body has the
 // node's incarnation (which start of it this is) and, from feature level 2 on, checksums of its state.
 // These show whether it has diverged. The answer is a Report about all members.
-func (srv *rpcServer) renewLease(from string, body []byte) (code byte, answer []byte) {
+func (srv *rpcServer) renewLease(ctx context.Context, from string, body []byte) (code byte, answer []byte) {
 	renewal := &renewalRequest{}
 	if len(body) < incarnationBytes || proto.Unmarshal(body[incarnationBytes:], renewal) != nil {
 		return replyRefused, nil
@@ -207,6 +207,9 @@ func (srv *rpcServer) renewLease(from string, body []byte) (code byte, answer []
 	incarnation := binary.BigEndian.Uint64(body)
 	// sessionExpired can block behind a large write, and the node must not seem silent meanwhile.
 	srv.node.renewals.noteArrival(from, incarnation)
+	if srv.node.confirmLease(ctx, from) != nil {
+		return replyTryAgain, nil
+	}
 	if srv.node.sessionExpired(from, incarnation) {
 		return replyRefused, []byte("that session has ended")
 	}

@@ -150,7 +150,7 @@ func (l *leader) decideUnschedulable(node string, sess *store.Session, silentSin
 // toleratedSilence returns how long a node may be silent and still receive attempts: two and a half
 // times the gap between renewals, which is 1.25 s with a lease of 5 s.
 func (l *leader) toleratedSilence() time.Duration {
-	return l.Lease * missedHalfRenewals / 2 / RenewalsPerLease
+	return l.Node.Stretch(l.Lease * missedHalfRenewals / 2 / RenewalsPerLease)
 }
 
 // historyOf returns the history of a node's silences, and creates it at the first call.

@@ -48,6 +48,8 @@ type Config struct {
 	Route func(node, addr string) string
 	// AnswerSurvey returns the answer to the question of a Survey. If it is nil, surveys are refused.
 	AnswerSurvey func(question []byte) ([]byte, error)
+	// Stretch lengthens the time for a hello while the process waits for a processor. It may be nil.
+	Stretch func(time.Duration) time.Duration
 }
 
 const (
@@ -194,7 +196,7 @@ func (m *Mesh) removeUnidentified(conn net.Conn) {
 // refusal. After a welcome it returns the function that serves this kind of connection. A survey needs
 // none: it is answered here.
 func (m *Mesh) answerHello(conn net.Conn) (serve func(string, net.Conn), node string, err error) {
-	if err := conn.SetDeadline(time.Now().Add(helloTimeout)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(m.helloTimeout())); err != nil {
 		return nil, "", err
 	}
 	h, err := readHello(conn)
@@ -298,6 +300,17 @@ func (m *Mesh) dialAs(ctx context.Context, kind Kind, node, addr string) (net.Co
 	return &tracked{conn, m}, nil
 }
 
+// helloTimeout returns how long a new connection may take to identify itself.
+func (m *Mesh) helloTimeout() time.Duration { return m.Stretch(helloTimeout) }
+
+// Stretch returns how long a new connection may take now, given the usual time.
+func (m *Mesh) Stretch(timeout time.Duration) time.Duration {
+	if m.cfg.Stretch == nil {
+		return timeout
+	}
+	return m.cfg.Stretch(timeout)
+}
+
 // destination is where a connection that this node has made leads, and what it is for.
 type destination struct {
 	kind       Kind
@@ -315,7 +328,7 @@ func (m *Mesh) connect(ctx context.Context, addr string) (conn net.Conn, stop fu
 	if !m.track(conn) {
 		return nil, nil, ErrClosed
 	}
-	deadline := time.Now().Add(helloTimeout)
+	deadline := time.Now().Add(m.helloTimeout())
 	if d, ok := ctx.Deadline(); ok && d.Before(deadline) {
 		deadline = d
 	}

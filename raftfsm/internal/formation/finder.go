@@ -269,7 +269,7 @@ func (f *Finder) isLatestAnswerLocked(p *place) bool {
 
 // ask sends a question with this node's card to an address.
 func (f *Finder) ask(ctx context.Context, addr string, q question) (a answer, err error) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, f.cfg.Mesh.Stretch(askTimeout))
 	defer cancel()
 	q.From = f.card()
 	q.To = addr

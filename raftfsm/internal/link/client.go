@@ -152,7 +152,7 @@ func (client *Client) connTo(ctx context.Context, node string) (*clientConn, err
 
 // probe connects to a node, and hangs up.
 func (client *Client) probe(ctx context.Context, node string) error {
-	ctx, cancel := context.WithTimeout(ctx, 2*client.watch.patience)
+	ctx, cancel := context.WithTimeout(ctx, client.watch.Lag.StretchDial(2*client.watch.patience))
 	defer cancel()
 	conn, err := client.mesh.Dial(ctx, mesh.Commands, node)
 	if err != nil {

@@ -7,6 +7,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/lag"
 )
 
 // A connection can die without a reset: a firewall forgets it, or the machine of the peer is gone. It still takes
@@ -27,6 +29,9 @@ var errPeerBusy = errors.New("the peer is busy")
 
 // SilenceWatch drops connections that this node has made, when they have stopped answering.
 type SilenceWatch struct {
+	// Lag lengthens all waits for other nodes. Replace it only before the first connection.
+	Lag *lag.Meter
+
 	patience time.Duration // for each step of a check
 	log      *slog.Logger
 
@@ -37,7 +42,7 @@ type SilenceWatch struct {
 // NewSilenceWatch returns a watch that waits for patience before it checks a silent connection, and after each
 // step of the check.
 func NewSilenceWatch(patience time.Duration, log *slog.Logger) *SilenceWatch {
-	return &SilenceWatch{patience: patience, log: log, conns: map[*watchedConn]struct{}{}}
+	return &SilenceWatch{Lag: new(lag.Meter), patience: patience, log: log, conns: map[*watchedConn]struct{}{}}
 }
 
 // silenceCheck has the questions that distinguish a dead connection from a busy peer.
@@ -180,7 +185,7 @@ func (c *watchedConn) beginCheck(end context.CancelFunc) bool {
 		return false
 	}
 	travel := min(time.Duration(c.open)*(time.Second/slowestLink), RaftTimeout)
-	if left := c.watch.patience + travel - time.Since(c.since); left > 0 {
+	if left := c.watch.Lag.Stretch(c.watch.patience) + travel - time.Since(c.since); left > 0 {
 		c.timer.Reset(left)
 		return false
 	}
@@ -193,7 +198,7 @@ func (c *watchedConn) beginCheck(end context.CancelFunc) bool {
 func (c *watchedConn) isDead(ctx context.Context) bool {
 	staysSilent := func() bool {
 		select {
-		case <-time.After(c.watch.patience):
+		case <-time.After(c.watch.Lag.Stretch(c.watch.patience)):
 		case <-ctx.Done():
 		}
 		return ctx.Err() == nil

@@ -83,11 +83,14 @@ const dialPause = 100 * time.Millisecond
 
 // Dial connects Raft to another node. It tries again until that succeeds or the time is over.
 func (l *StreamLayer) Dial(node raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), l.watch.Lag.StretchDial(timeout))
 	defer cancel()
 	for {
 		if l.paused.Load() {
 			return nil, net.ErrClosed
+		}
+		if string(node) == l.self {
+			return l.dialSelf()
 		}
 		conn, err := l.dialOnce(ctx, string(node))
 		if err == nil {
@@ -106,7 +109,7 @@ func (l *StreamLayer) Dial(node raft.ServerAddress, timeout time.Duration) (net.
 
 // dialOnce tries to connect to a node once. It ends early when the layer closes.
 func (l *StreamLayer) dialOnce(ctx context.Context, node string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, l.tryFor)
+	ctx, cancel := context.WithTimeout(ctx, l.watch.Lag.StretchDial(l.tryFor))
 	defer cancel()
 	go func() { // so that Close does not wait for the connection
 		select {

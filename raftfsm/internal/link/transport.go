@@ -13,18 +13,23 @@ import (
 )
 
 // Transport is Raft's network transport, with two precautions that Raft lacks; see InstallSnapshot and
-// ChangeAddress.
+// ChangeAddress. It also lets the node send heartbeats and start elections.
 type Transport struct {
 	*raft.NetworkTransport
 	logs     *storage.LogStore
 	changing atomic.Pointer[addressChange]
+
+	streams   *StreamLayer
+	answerDue time.Duration
+	followers followers
 }
 
 // RaftTimeout is how long a request of Raft to another node may make no progress.
 const RaftTimeout = 10 * time.Second
 
 // NewTransport returns a transport that connects through streams. logs is the log that Raft sends to followers.
-func NewTransport(streams *StreamLayer, logs *storage.LogStore, log *slog.Logger) *Transport {
+// answerDue is how soon they answer a heartbeat at the latest.
+func NewTransport(streams *StreamLayer, logs *storage.LogStore, answerDue time.Duration, log *slog.Logger) *Transport {
 	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream:                  streams,
 		ServerAddressProvider:   serverNames{},
@@ -34,7 +39,7 @@ func NewTransport(streams *StreamLayer, logs *storage.LogStore, log *slog.Logger
 		Logger:                  RaftLogger(allErrorsAsWarnings(log)),
 		MsgpackUseNewTimeFormat: true,
 	})
-	return &Transport{NetworkTransport: network, logs: logs}
+	return &Transport{NetworkTransport: network, logs: logs, streams: streams, answerDue: answerDue}
 }
 
 // spareMin is the least time that a follower gets for the entries after its snapshot. Otherwise it gets twice
@@ -85,7 +90,7 @@ func (t *Transport) AppendEntries(id raft.ServerID, to raft.ServerAddress, req *
 	if c := t.changing.Load(); c != nil && c.follower == id && c.to == to {
 		c.finish()
 	}
-	err := t.NetworkTransport.AppendEntries(id, to, req, resp)
+	err := t.send(id, to, req, resp)
 	if c := t.changing.Load(); c != nil && c.follower == id && len(req.Entries) > 0 {
 		<-c.done
 	}

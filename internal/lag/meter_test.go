@@ -1,0 +1,28 @@
+package lag
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestMeterRemembersTheLongestLagForAWhile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var m Meter
+		for i, step := range []struct{ pause, wait, want time.Duration }{
+			{0, negligible, 0},
+			{0, time.Second, time.Second},
+			{memory, 100 * time.Millisecond, time.Second},
+			{memory, 0, 100 * time.Millisecond},
+			{0, time.Hour, longest},
+			{2 * memory, 0, 0},
+		} {
+			time.Sleep(step.pause)
+			m.Yield = func() { time.Sleep(step.wait) }
+			m.Sample()
+			if got := m.Lag(); got != step.want {
+				t.Errorf("step %d: %v, want %v", i, got, step.want)
+			}
+		}
+	})
+}

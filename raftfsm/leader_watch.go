@@ -1,0 +1,164 @@
+package raftfsm
+
+import (
+	"context"
+	"math/rand/v2"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/chronos-go/chronos/internal/lasting"
+)
+
+// Raft's timeouts cannot tell a dead peer from a process that gets no processor, and that of a leader is fixed at the
+// start. So they are long, and only a last resort. The node itself sends the heartbeats, and decides when a leader or
+// a majority is lost. It allows for its own lag, which is zero on a healthy machine.
+
+const (
+	// raftPatience is the least value of Raft's own timeouts in a cluster.
+	raftPatience = 10 * time.Second
+	// heartbeatsPerTimeout is how many heartbeats a leader sends within Cluster.HeartbeatTimeout.
+	heartbeatsPerTimeout = 3
+)
+
+// lostAfter returns after how much silence a node without lag gives up its leader, or its leadership: the timeout
+// counts from when a heartbeat is missing.
+func (c *Cluster) lostAfter() time.Duration {
+	return c.heartbeat() + c.heartbeat()/heartbeatsPerTimeout
+}
+
+// leaderWatch is the state of watchLeader.
+type leaderWatch struct {
+	node *Node
+
+	ledTerm      uint64        // the newest term in which this node was seen to lead
+	listensSince time.Time     // earlier silence does not count
+	stoodStill   bool          // this check comes late
+	tolerated    time.Duration // the present silence, if only the lag excuses it
+
+	seen        electionSigns
+	campaignAt  time.Time
+	termWithOne uint64 // the newest term that had a leader
+	failing     lasting.Condition
+}
+
+// watchLeader keeps this node's leadership, or replaces a silent leader, until the node closes.
+func (n *Node) watchLeader() {
+	w := &leaderWatch{node: n, termWithOne: n.raft.CurrentTerm()}
+	w.postponeCampaign()
+	for {
+		wait := w.check()
+		due := time.Now().Add(wait)
+		select {
+		case <-time.After(wait):
+		case <-n.roleChanged:
+		case <-n.closing:
+			return
+		}
+		w.stoodStill = time.Since(due) > n.cfg.Cluster.heartbeat()/2
+	}
+}
+
+// check does what is due, and returns the time until the next check.
+func (w *leaderWatch) check() time.Duration {
+	n := w.node
+	term := n.raft.CurrentTerm()
+	if !n.hasLeader() {
+		return w.seekLeader()
+	}
+	w.termWithOne = term
+	w.failing.Forget()
+	if n.raft.State() == raft.Leader {
+		return w.lead(term)
+	}
+	return w.follow(term)
+}
+
+// lead sends heartbeats, and steps down if no majority answers them.
+func (w *leaderWatch) lead(term uint64) time.Duration {
+	n := w.node
+	if w.ledTerm != term {
+		w.ledTerm = term
+		w.listensSince = time.Now()
+	}
+	if len(n.configuration().Servers) == 1 {
+		return raftPatience // a new member ends the wait
+	}
+	n.sendHeartbeats(term)
+	if w.patienceLeft(func() time.Time { return n.majorityHeard(term) }) <= 0 {
+		n.log.Warn("chronos: raft: no majority answers; stepping down")
+		_ = n.peers.ForgetLeader(term) // the next check tries again
+	}
+	return n.cfg.Cluster.heartbeat() / heartbeatsPerTimeout
+}
+
+// follow gives up a leader that is silent.
+func (w *leaderWatch) follow(term uint64) time.Duration {
+	n := w.node
+	c := n.cfg.Cluster
+	n.leadership.leaderFellSilent.Store(false)
+	if left := w.patienceLeft(n.raft.LastContact); left > 0 {
+		return min(left, c.lostAfter())
+	}
+	if err := n.peers.ForgetLeader(term); err != nil {
+		return c.heartbeat()
+	}
+	n.leadership.leaderFellSilent.Store(true)
+	w.seen = n.electionSigns()
+	w.campaignAt = time.Now().Add(rand.N(n.lag.Stretch(c.heartbeat()))) // so that one follower is the first
+	return 0
+}
+
+// patienceLeft returns for how much longer this node tolerates the silence since heard.
+func (w *leaderWatch) patienceLeft(heard func() time.Time) time.Duration {
+	n := w.node
+	usual := n.cfg.Cluster.lostAfter()
+	if w.stoodStill && !w.listensSince.After(heard()) { // once in each silence, so that it ends
+		w.listensSince = time.Now()
+	}
+	silence := func() time.Duration { return time.Since(later(heard(), w.listensSince)) }
+	if silence() >= n.lag.Stretch(usual) {
+		n.lag.Sample() // a message may be waiting for a processor
+	}
+	length := silence()
+	left := n.lag.Stretch(usual) - length
+	if length < w.tolerated { // the others are alive, and still slow
+		n.lag.Note(w.tolerated / 2)
+	}
+	w.tolerated = 0
+	if length > usual && left > 0 {
+		w.tolerated = length
+	}
+	return left
+}
+
+// watchLag measures how late this process runs, until ctx ends.
+func (n *Node) watchLag(ctx context.Context) {
+	const samplesPerLease = 10
+	c := n.cfg.Cluster
+	starved := lasting.Condition{Patience: c.lease()}
+	tick := time.NewTicker(c.lease() / samplesPerLease)
+	defer tick.Stop()
+	for {
+		n.pulse.Thawed()
+		n.lag.Sample()
+		n.pulse.Thawed()
+		if lag := n.lag.Lag(); lag > c.heartbeat() {
+			starved.Warn(n.log, "chronos: this node or its peers wait for a processor; allowing more time for answers", "duration", lag.Round(time.Millisecond))
+		} else {
+			starved.End(n.log, "chronos: the nodes answer promptly again")
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// Stretch returns how long to wait for an answer of another node, given the time for nodes that get a processor
+// at once.
+func (n *Node) Stretch(timeout time.Duration) time.Duration { return n.lag.Stretch(timeout) }
+
+// askTimeout returns how long a question may take now, with its connection.
+func (n *Node) askTimeout() time.Duration { return n.lag.StretchDial(n.cfg.Cluster.askTimeout()) }

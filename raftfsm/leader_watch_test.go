@@ -1,0 +1,167 @@
+package raftfsm
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// starvable is a cluster whose nodes can be made to wait for a processor.
+type starvable struct {
+	*trio
+	lags   map[string]*atomic.Int64
+	writes atomic.Int64 // to connections that a node has made
+}
+
+func withStarvable(t *testing.T, test func(t *testing.T, c *starvable)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		c := &starvable{trio: newTrio(t, "a", "b", "c"), lags: map[string]*atomic.Int64{"a": {}, "b": {}, "c": {}}}
+		c.change = func(cfg *Config) {
+			inMemory(cfg)
+			pacedLinks(func(int) { c.writes.Add(1) })(cfg)
+			lag := c.lags[cfg.ID]
+			cfg.CommitTimeout = 0
+			cfg.testYield = func() { time.Sleep(time.Duration(lag.Load())) }
+		}
+		c.start(c.names...)
+		defer c.close()
+		time.Sleep(time.Second)
+		test(t, c)
+	})
+}
+
+// starve makes each message to some nodes wait, as each of their goroutines does that yields.
+func (c *starvable) starve(lag time.Duration, names ...string) {
+	for _, name := range names {
+		c.lags[name].Store(int64(lag))
+		for _, from := range c.names {
+			c.wires.Delay(c.addrs[from], c.addrs[name], lag)
+		}
+	}
+}
+
+// wantSteadyLeader fails unless one node leads for a time, and commits.
+func (c *starvable) wantSteadyLeader(d time.Duration) {
+	c.t.Helper()
+	lead := c.nodes[c.leader()]
+	term := lead.raft.CurrentTerm()
+	time.Sleep(d)
+	if err := lead.catchUp(c.t.Context()); err != nil || !lead.IsLeader() || lead.raft.CurrentTerm() != term {
+		c.t.Fatalf("the leader of term %d is %v in term %d: %v", term, lead.raft.State(), lead.raft.CurrentTerm(), err)
+	}
+}
+
+// failover cuts the leader off, and returns how soon another node leads.
+func (c *starvable) failover() time.Duration {
+	old := c.leader()
+	began := time.Now()
+	c.wires.Isolate(c.addrs[old])
+	for ; time.Since(began) < 2*time.Minute; time.Sleep(20 * time.Millisecond) {
+		for name, n := range c.nodes {
+			if name != old && n.IsLeader() {
+				return time.Since(began)
+			}
+		}
+	}
+	return time.Since(began)
+}
+
+const starvedLag = 1200 * time.Millisecond
+
+func TestStarvedNodesKeepTheirLeader(t *testing.T) {
+	withStarvable(t, func(t *testing.T, c *starvable) {
+		c.starve(starvedLag, c.names...)
+		c.wantSteadyLeader(40 * time.Second)
+		c.starve(0, c.names...)
+		c.wantSteadyLeader(25 * time.Second)
+		if took := c.failover(); took > 1500*time.Millisecond {
+			t.Errorf("afterwards, a failover takes %v", took)
+		}
+	})
+}
+
+func TestStarvedNodesReplaceADeadLeader(t *testing.T) {
+	withStarvable(t, func(t *testing.T, c *starvable) {
+		c.starve(starvedLag, c.names...)
+		time.Sleep(5 * time.Second)
+		if took := c.failover(); took >= 2*time.Minute {
+			t.Error("nobody leads")
+		}
+	})
+}
+
+func TestLeaderLearnsThatItsFollowersAreStarved(t *testing.T) {
+	withStarvable(t, func(_ *testing.T, c *starvable) {
+		lead := c.leader()
+		c.starve(starvedLag, c.names...)
+		c.starve(0, lead)
+		time.Sleep(30 * time.Second)
+		c.wantSteadyLeader(time.Minute)
+	})
+}
+
+// A starved leader stays in office while others may already count the leases anew.
+func TestLeaderWithoutMajorityConfirmsNothing(t *testing.T) {
+	withStarvable(t, func(t *testing.T, c *starvable) {
+		lead := c.nodes[c.leader()]
+		lead.lag.Note(starvedLag)
+		c.failover()
+		for _, confirm := range []func(context.Context) bool{
+			lead.ConfirmCurrent,
+			func(ctx context.Context) bool { return lead.Beat(ctx, 1) == nil },
+			func(ctx context.Context) bool { return lead.confirmLease(ctx, "worker") == nil },
+		} {
+			ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
+			if confirmed := confirm(ctx); confirmed || !lead.IsLeader() {
+				t.Errorf("confirmed: %v; in office: %v", confirmed, lead.IsLeader())
+			}
+			cancel()
+		}
+	})
+}
+
+func TestFrozenLeaderCountsLeasesAnew(t *testing.T) {
+	withStarvable(t, func(t *testing.T, c *starvable) {
+		lead := c.nodes[c.leader()]
+		lead.stopWatchingLag()
+		time.Sleep(leaseDefault)
+		if at, _, err := lead.LeaseStart(c.other(lead.id), 1); err != nil || time.Since(at) > 0 {
+			t.Errorf("the lease began %v ago: %v", time.Since(at), err)
+		}
+	})
+}
+
+func TestIdleLeaderSendsLittleAndCommitsAtOnce(t *testing.T) {
+	withStarvable(t, func(t *testing.T, c *starvable) {
+		c.writes.Store(0)
+		time.Sleep(10 * time.Second)
+		if perSecond := c.writes.Load() / 10; perSecond > 26 {
+			t.Errorf("%d messages a second", perSecond)
+		}
+		began := time.Now()
+		if err := c.nodes[c.other(c.leader())].catchUp(t.Context()); err != nil || time.Since(began) > 40*time.Millisecond {
+			t.Errorf("a follower's commit took %v: %v", time.Since(began), err)
+		}
+	})
+}
+
+func TestFailedTransferBlocksCommandsOnlyBriefly(t *testing.T) {
+	withStarvable(t, func(t *testing.T, c *starvable) {
+		lead := c.nodes[c.leader()]
+		gone := c.other(lead.id)
+		c.wires.Isolate(c.addrs[gone])
+		began := time.Now()
+		for range 2 { // the second one is refused
+			if err := lead.TransferLeadershipTo(gone); err == nil || errors.Is(err, ErrClosed) {
+				t.Errorf("the transfer: %v", err)
+			}
+			if err := lead.catchUp(t.Context()); err != nil || time.Since(began) > time.Second {
+				t.Errorf("a commit after %v: %v", time.Since(began), err)
+			}
+		}
+	})
+}
