@@ -48,5 +48,5 @@ func (a *Agent) mayStart(at *dispatch.Attempt) bool {
 // delaysStarts reports whether due attempts have to wait: while this node's state lags the leader's, and while
 // handlers produce outputs and logs faster than they are committed. On a full disk, a job may have to run first.
 func (a *Agent) delaysStarts() bool {
-	return (a.inCluster() && a.Behind()) || (a.results.bytes.Load() > resultBytesMax && !a.node.DiskFull())
+	return (a.inCluster() && a.lease.mustWait()) || (a.results.bytes.Load() > resultBytesMax && !a.node.DiskFull())
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/dispatch"
+	"github.com/chronos-go/chronos/internal/lag"
 	"github.com/chronos-go/chronos/internal/lasting"
 	"github.com/chronos-go/chronos/internal/leader"
 	"github.com/chronos-go/chronos/raftfsm"
@@ -14,6 +15,9 @@ import (
 
 // lease is a node's right to run what was assigned to it. The node renews it. If no leader has
 // answered for too long, it cancels its attempts before another node can receive them.
+//
+// A frozen process cannot do that. When it thaws, others may have its attempts, or may have been frozen, too, or may
+// not exist. So it gets a reprieve: it starts nothing, and asks the log whether its session has ended.
 type lease struct {
 	a *Agent
 
@@ -21,6 +25,8 @@ type lease struct {
 	fenced            atomic.Bool               // the lease is lost, and the node has not joined again
 	cancelingAttempts atomic.Bool               // fence is at work, so attempts may still run
 	mustFence         atomic.Bool               // the node has to be fenced
+	pulse             lag.Pulse
+	regaining         atomic.Bool // see regain
 	wake              chan struct{}
 	opened            chan struct{}             // a node has opened a session
 	labelsDue         chan struct{}             // this node's labels must be announced
@@ -33,13 +39,14 @@ const (
 	// The leader counts from a later time, and assigns them to others only when the whole lease has
 	// ended.
 	holderTenths = 7
-	// sleptMin is the difference between wall clock and elapsed time which shows that the machine
-	// has slept.
-	sleptMin = time.Second
+	// reprieveTenths is how long a node that was frozen may try to prove that it still has its lease. That is
+	// enough for an election.
+	reprieveTenths = 3
 )
 
 func newLease(a *Agent) *lease {
 	l := &lease{a: a, wake: make(chan struct{}, 1), opened: make(chan struct{}, 1), labelsDue: make(chan struct{}, 1)}
+	l.pulse.Gap = l.length() / 2
 	l.countFrom(time.Now())
 	return l
 }
@@ -55,8 +62,15 @@ func (l *lease) start() {
 	}
 }
 
-// countFrom lets the lease count from a time: when the newest answered renewal was sent.
-func (l *lease) countFrom(at time.Time) { l.lastRenewal.Store(&at) }
+// countFrom lets the lease count from a time: when the newest answered renewal was sent. Answers come in any order.
+func (l *lease) countFrom(at time.Time) {
+	for {
+		last := l.lastRenewal.Load()
+		if (last != nil && last.After(at)) || l.lastRenewal.CompareAndSwap(last, &at) {
+			return
+		}
+	}
+}
 
 func (l *lease) length() time.Duration { return l.a.cfg.Cluster.Lease }
 
@@ -72,16 +86,44 @@ func (l *lease) holderLimit() time.Duration { return l.length() * holderTenths /
 func (a *Agent) LastContact() time.Time { return *a.lease.lastRenewal.Load() }
 
 // Alive reports whether this node's lease is valid, so that it may run what was assigned to it.
-//
-// The lease also counts as lost if the machine has slept since the last renewal. The monotonic clock
-// may stand still during a sleep, so Alive takes a gap between it and the wall clock for one.
 func (a *Agent) Alive() bool {
 	l := a.lease
-	last := *l.lastRenewal.Load()
-	elapsed := time.Since(last)
-	slept := time.Now().Round(0).Sub(last.Round(0)) - elapsed // Round(0) makes Sub use the wall clock
-	return !l.fenced.Load() && elapsed < l.holderLimit() && slept < sleptMin && slept > -sleptMin
+	last := a.LastContact()
+	isRenewed := time.Since(last) < l.holderLimit() && !lag.SleptSince(last)
+	return !l.fenced.Load() && (isRenewed || a.node.LeadsAlone())
 }
+
+// isReprieved reports whether the lease has run out during a freeze that has just ended.
+func (l *lease) isReprieved() bool {
+	return !l.fenced.Load() && !l.a.Alive() && time.Now().Before(l.reprieveEnd())
+}
+
+// reprieveEnd returns when the reprieve after the last freeze ends. A node that has thawed in time still cancels its
+// attempts before others can receive them.
+func (l *lease) reprieveEnd() time.Time {
+	thawed := l.pulse.Thawed()
+	end := thawed.Add(l.length() * reprieveTenths / 10)
+	margin := l.renewalInterval() / 2
+	lastMoment := l.a.LastContact().Add(l.length() - margin)
+	if inTime := lastMoment.Sub(thawed) > margin; inTime && lastMoment.Before(end) {
+		return lastMoment
+	}
+	return end
+}
+
+// confirmSession lets a reprieved lease count from sentAt, if the log still accepts the session. The answer to a
+// renewal does not prove that, because the leader may be ending the session at this moment.
+func (l *lease) confirmSession(sentAt time.Time) {
+	ctx, cancel := context.WithDeadline(l.a.ctx, l.reprieveEnd())
+	defer cancel()
+	err := l.a.withSessionLock(ctx, func() error { return l.a.announce(ctx) })
+	if err == nil && !l.mustFence.Load() {
+		l.countFrom(sentAt)
+	}
+}
+
+// mustWait reports whether due attempts have to wait, because this node may not know what has become of them.
+func (l *lease) mustWait() bool { return l.a.Behind() || l.isReprieved() }
 
 // Behind reports whether this node's state lags the leader's by more than the time between two lease
 // renewals. With a full or slow disk it may not know that a job was edited or an attempt withdrawn,
@@ -102,6 +144,10 @@ func (a *Agent) Removed() bool {
 func (l *lease) mayStart(at *dispatch.Attempt) bool {
 	if at.Session != l.a.Incarnation() {
 		return false // assigned under a lease that was lost, so the cluster recovers it
+	}
+	if l.isReprieved() { // the freeze came after the dispatcher had asked mustWait
+		l.a.requeue(at)
+		return false
 	}
 	if !l.a.Alive() {
 		l.requestFence() // the lease has run out: cancel all that this node runs
@@ -140,15 +186,13 @@ func (l *lease) requestFence() {
 // watchExpiry cancels all that this node runs (fence) when no leader has answered a renewal for too
 // long. It has a goroutine of its own, because renew may hang in the network.
 func (l *lease) watchExpiry() {
-	tick := time.NewTicker(l.renewalInterval() / 4)
-	defer tick.Stop()
 	for {
 		requested := l.mustFence.Swap(false)
 		if requested || l.expiredUnnoticed() {
 			l.fence()
 		}
 		select {
-		case <-tick.C:
+		case <-time.After(l.untilNextCheck()):
 		case <-l.wake:
 		case <-l.a.ctx.Done():
 			return
@@ -156,44 +200,72 @@ func (l *lease) watchExpiry() {
 	}
 }
 
-// expiredUnnoticed reports whether the lease has run out, but is not marked as lost (fenced) yet.
-func (l *lease) expiredUnnoticed() bool { return !l.fenced.Load() && !l.a.Alive() }
+// untilNextCheck returns when watchExpiry looks again.
+func (l *lease) untilNextCheck() time.Duration {
+	if time.Since(l.a.LastContact()) < l.length()/2 {
+		return l.length() / 5 // ends before holderLimit
+	}
+	return l.renewalInterval() / 4
+}
 
-// renew sends a lease renewal (Beat) to the leader at regular intervals, until the agent stops.
+// expiredUnnoticed reports whether the lease has run out, but is not marked as lost (fenced) yet.
+func (l *lease) expiredUnnoticed() bool {
+	return !l.fenced.Load() && !l.a.Alive() && !time.Now().Before(l.reprieveEnd())
+}
+
+// renew sends a lease renewal (Beat) to the leader at regular intervals, until the agent stops. It does not wait for
+// the answers, so that slow ones count, and yet delay no other.
 func (l *lease) renew() {
-	every := l.renewalInterval()
-	tick := time.NewTicker(every)
+	tick := time.NewTicker(l.renewalInterval())
 	defer tick.Stop()
 	for {
-		began := time.Now()
-		ctx, cancel := context.WithTimeout(l.a.ctx, every)
-		err := l.a.node.Beat(ctx, l.a.Incarnation())
-		cancel()
-		if err == nil {
-			l.extendOrRejoin(began)
+		l.pulse.Thawed()
+		l.a.done.Go(l.renewOnce)
+		var sooner <-chan time.Time
+		if l.isReprieved() {
+			sooner = time.After(l.renewalInterval() / 10)
+		} else if isStarved := l.a.node.Stretch(0) > l.renewalInterval(); isStarved {
+			sooner = time.After(l.renewalInterval() / 2)
 		}
 		select {
 		case <-tick.C:
+		case <-sooner:
 		case <-l.a.ctx.Done():
 			return
 		}
 	}
 }
 
-// extendOrRejoin is called when a leader has accepted a renewal that was sent at sentAt. A valid lease
-// counts from then. A node that has lost its lease rejoins the cluster, but only after it has canceled
-// its attempts, because other nodes then receive them.
-func (l *lease) extendOrRejoin(sentAt time.Time) {
-	switch leaseLost := l.fenced.Load(); {
-	case leaseLost:
+// renewOnce sends one renewal. If a leader accepts it, a valid lease counts from when it was sent. So does the next
+// lease of a node that has lost its lease.
+func (l *lease) renewOnce() {
+	ctx, cancel := context.WithTimeout(l.a.ctx, l.a.node.Stretch(l.length()))
+	defer cancel()
+	sentAt := time.Now()
+	incarnation := l.a.Incarnation()
+	if l.a.node.Beat(ctx, incarnation) != nil || incarnation != l.a.Incarnation() {
+		return
+	}
+	switch {
+	case l.fenced.Load():
 		l.countFrom(sentAt)
-		if !l.cancelingAttempts.Load() {
-			l.rejoin(sentAt)
-		}
+		// Other nodes receive the attempts of a node that rejoins, so it must have canceled them.
+		l.regain(func() bool { return l.fenced.Load() && !l.cancelingAttempts.Load() }, l.rejoin)
 	case l.a.Alive():
 		l.countFrom(sentAt)
-	default:
-		// Too late: the lease has just run out, and watchExpiry is about to mark it as lost.
+	default: // without a reprieve, watchExpiry is about to mark the lease as lost
+		l.regain(l.isReprieved, func() { l.confirmSession(sentAt) })
+	}
+}
+
+// regain calls try if isDue, unless another renewal is trying to regain the lease.
+func (l *lease) regain(isDue func() bool, try func()) {
+	if l.regaining.Swap(true) {
+		return
+	}
+	defer l.regaining.Store(false)
+	if isDue() {
+		try()
 	}
 }
 
@@ -218,9 +290,10 @@ func (l *lease) fence() {
 }
 
 // rejoin tries once to let a node take part again after it lost its lease. It recovers the node's old
-// attempts, and then accepts new ones. Both must be done while the new lease is valid.
-func (l *lease) rejoin(leaseStart time.Time) {
-	ctx, cancel := context.WithDeadline(l.a.ctx, leaseStart.Add(l.holderLimit()))
+// attempts, and then accepts new ones.
+func (l *lease) rejoin() {
+	const answersToRejoin = 9 // three commits, which are forwarded, replicated and announced
+	ctx, cancel := context.WithTimeout(l.a.ctx, l.holderLimit()+answersToRejoin*l.a.node.Stretch(0))
 	defer cancel()
 	if err := l.a.recoverAttempts(ctx); err != nil {
 		l.rejoinFailures.Warn(l.a.log, "chronos: cannot rejoin the cluster; retrying", "error", err)

@@ -1,13 +1,16 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/pipenet"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
@@ -46,4 +49,88 @@ func TestNoRejoinWhileFencing(t *testing.T) {
 			t.Errorf("after fencing: %d commands, alive %v", n, a.Alive())
 		}
 	})
+}
+
+// openCluster opens nodes until the test ends, and returns a follower, or else the only node.
+func openCluster(t *testing.T, wires *pipenet.Network, names []string) *raftfsm.Node {
+	var peers []raftfsm.Peer
+	for _, name := range names {
+		peers = append(peers, raftfsm.Peer{ID: name, Addr: name})
+	}
+	nodes := make([]*raftfsm.Node, len(names))
+	var opening sync.WaitGroup
+	for i, name := range names {
+		cluster := &raftfsm.Cluster{ID: "test", Listener: wires.Listen(name), Dial: wires.Dialer(name), Peers: peers}
+		opening.Go(func() {
+			node, err := raftfsm.OpenNode(raftfsm.Config{ID: name, InMemory: true, NoCompaction: true, Cluster: cluster})
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			nodes[i] = node
+			t.Cleanup(func() { _ = node.Close() })
+		})
+	}
+	opening.Wait()
+	if t.Failed() {
+		t.FailNow()
+	}
+	if nodes[0].IsLeader() {
+		return nodes[len(nodes)-1]
+	}
+	return nodes[0]
+}
+
+// The goroutines of the lease start late, which is all that they see of a freeze.
+func TestLeaseAfterAFreeze(t *testing.T) {
+	two := []string{"a", "b"}
+	for name, c := range map[string]struct {
+		nodes         []string
+		freeze        time.Duration
+		cutOff, ended bool
+		lostWithin    time.Duration // 0: it is kept
+	}{
+		"the only replica":      {nodes: []string{"a"}, freeze: time.Minute},
+		"shorter than a lease":  {nodes: two, freeze: 4 * time.Second},
+		"nobody has ended it":   {nodes: two, freeze: 10 * time.Second},
+		"the log has ended it":  {nodes: two, freeze: 10 * time.Second, ended: true, lostWithin: time.Millisecond},
+		"cut off, and in time":  {nodes: two, freeze: 4 * time.Second, cutOff: true, lostWithin: 900 * time.Millisecond},
+		"cut off, and too late": {nodes: two, freeze: 10 * time.Second, cutOff: true, lostWithin: 1700 * time.Millisecond},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var wires pipenet.Network
+				node := openCluster(t, &wires, c.nodes)
+				var lost atomic.Bool
+				a := New(Config{
+					Name: node.ID(), Logger: slog.New(slog.DiscardHandler),
+					Cluster: &Cluster{Lease: 5 * time.Second, Fenced: func() { lost.Store(true) }},
+					Propose: func(context.Context, *raftfsm.Command) (*raftfsm.Result, error) {
+						if c.ended {
+							return &raftfsm.Result{Code: raftfsm.Code_CODE_FENCED}, nil
+						}
+						return &raftfsm.Result{Code: raftfsm.Code_CODE_OK}, nil
+					},
+					RemoveAbortedRestore: func(context.Context) error { return nil },
+				})
+				defer a.Dispatcher().Close()
+				defer a.Stop()
+				a.Open(node)
+				a.lease.pulse.Thawed()
+				time.Sleep(c.freeze)
+				if c.cutOff {
+					wires.Isolate(node.ID())
+				}
+				if waits := a.lease.mustWait(); waits != (len(c.nodes) > 1) {
+					t.Errorf("due attempts wait: %v", waits)
+				}
+				a.done.Go(a.lease.watchExpiry)
+				a.done.Go(a.lease.renew)
+				time.Sleep(cmp.Or(c.lostWithin, 5*time.Second))
+				if kept := c.lostWithin == 0; lost.Load() == kept || a.Alive() != kept || a.lease.mustWait() {
+					t.Errorf("lost: %v; alive: %v; due attempts wait: %v", lost.Load(), a.Alive(), a.lease.mustWait())
+				}
+			})
+		})
+	}
 }

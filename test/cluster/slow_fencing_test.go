@@ -66,3 +66,23 @@ func TestLostLeaseCancelsBeforeTheNextAttempt(t *testing.T) {
 		}
 	})
 }
+
+// Each message to a starved node waits for a processor, so each answer takes longer than the time between two renewals.
+func TestSlowAnswersRenewTheLease(t *testing.T) {
+	rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
+		f.Adjust = inMemory
+		f.Start(numbered("n", 3)...)
+		names := leaderFirst(f.Cluster, numbered("n", 3))
+		lock, err := f.Nodes[names[1]].Lock(t.Context(), "lock")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, from := range names {
+			f.Net.Delay("addr-"+from, "addr-"+names[1], 700*time.Millisecond)
+		}
+		time.Sleep(30 * time.Second)
+		if err := context.Cause(lock.Context()); err != nil {
+			t.Errorf("%v:\n%s", err, f.Log(names[1]))
+		}
+	})
+}
