@@ -409,6 +409,8 @@ func (s *Scheduler) backupsConfig() backups.Config {
 // claimBackup records a backup's number and ticket in the state, by which the scheduler later recognizes the
 // file as its own. It also works during Close.
 func (s *Scheduler) claimBackup(ctx context.Context, number, ticket uint64) error {
+	ctx, cancel := s.node.UntilCutOff(ctx)
+	defer cancel()
 	if err := s.commits.RaiseLevel(ctx, commit.Need{Level: raftfsm.Level5, Field: "Options.Backups"}); err != nil {
 		return err
 	}

@@ -171,6 +171,8 @@ func (s *Scheduler) releaseLocks(locks []*Lock) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout)
 	defer cancel()
+	ctx, stopWatching := s.node.UntilCutOff(ctx)
+	defer stopWatching()
 	if _, err := s.node.Propose(ctx, cmds); err != nil {
 		s.log.Info("chronos: locks could not be given back; they are free when the lease of this node ends", "count", len(locks), "error", err)
 	}

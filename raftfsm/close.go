@@ -73,8 +73,8 @@ func (n *Node) closeRaft(wait time.Duration) {
 	n.isOpen.Store(false)
 	close(n.closing)
 	if n.proposer != nil {
-		forProposals := wait / 2 // the other half is for Raft's last answers, below
-		if n.left.Load() {       // it gets no more entries, so it would wait in vain
+		forProposals := wait / 2            // the other half is for Raft's last answers, below
+		if n.left.Load() || n.wasCutOff() { // it gets no more entries, so it would wait in vain
 			forProposals = 0
 		}
 		n.proposer.close(forProposals)

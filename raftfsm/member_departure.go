@@ -119,6 +119,8 @@ func (n *Node) Depart(limit time.Duration) (mayBeLast bool) {
 	n.leaving.Store(true)
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
+	ctx, stopWatching := n.UntilCutOff(ctx)
+	defer stopWatching()
 	defer n.lingerForFollowers(ctx)
 	left := make(chan bool, 1)
 	n.tasks.Go(func() { left <- n.handOver(ctx, limit) }) // Raft's calls have no context; they end with Close

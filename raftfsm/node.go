@@ -69,8 +69,9 @@ type Node struct {
 
 	contacts contacts
 	seats    seatKeeper
-	leaving  atomic.Bool // Depart was called
-	left     atomic.Bool // and the leader has removed this node
+	cutOffAt atomic.Pointer[time.Time] // see wasCutOff
+	leaving  atomic.Bool               // Depart was called
+	left     atomic.Bool               // and the leader has removed this node
 
 	finder         *formation.Finder
 	stopLooking    func()                 // ends the finder of a node that discovers its peers

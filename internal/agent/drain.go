@@ -34,7 +34,7 @@ func (a *Agent) Drain(abort context.Context, begun time.Time) error {
 	a.node.BeginStop(0)
 	defer a.node.BeginStop(stopOutlastsDrain)
 	stopAnnounced := a.announceStop()
-	waitAtMost(announceWaitMax, stopAnnounced) // until then, requeued attempts could be assigned here again
+	a.awaitAnnouncement(stopAnnounced) // until then, requeued attempts could be assigned here again
 	drainErr := a.letFinish(abort, begun)
 
 	untilDeadline, cancel := context.WithDeadline(context.Background(), a.resultsDeadline(begun))
@@ -69,6 +69,17 @@ func (a *Agent) Drain(abort context.Context, begun time.Time) error {
 		a.log.Info("chronos: cannot announce that this node stops; it may be assigned attempts until its lease expires")
 	}
 	return drainErr
+}
+
+// awaitAnnouncement waits briefly until this node's stop is committed, unless nobody is there to commit it.
+func (a *Agent) awaitAnnouncement(announced <-chan struct{}) {
+	connected, cancel := a.node.UntilCutOff(context.Background())
+	defer cancel()
+	select {
+	case <-announced:
+	case <-connected.Done():
+	case <-time.After(announceWaitMax):
+	}
 }
 
 // drainsWithoutLimit reports whether a stop waits for running attempts however long they take.

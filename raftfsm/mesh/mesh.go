@@ -317,10 +317,24 @@ type destination struct {
 	node, addr string
 }
 
+// dialUntilClosed calls Config.Dial, and interrupts it when the mesh closes.
+func (m *Mesh) dialUntilClosed(ctx context.Context, addr string) (net.Conn, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		select {
+		case <-m.closing:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	return m.cfg.Dial(ctx, addr)
+}
+
 // connect dials an address, and registers the connection. Its deadline is that of a hello, and it is
 // interrupted if ctx ends before the caller has called stop.
 func (m *Mesh) connect(ctx context.Context, addr string) (conn net.Conn, stop func() bool, err error) {
-	if conn, err = m.cfg.Dial(ctx, addr); err != nil {
+	if conn, err = m.dialUntilClosed(ctx, addr); err != nil {
 		return nil, nil, err
 	}
 	m.noteSource(conn)
