@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/chronos-go/chronos/internal/grid"
 	"github.com/chronos-go/chronos/internal/lasting"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/raftfsm/mesh"
@@ -321,11 +322,12 @@ func (n *Node) othersHaveLeader() (have bool) {
 
 // every calls check at intervals, until the node closes.
 func (n *Node) every(interval time.Duration, check func()) {
-	tick := time.NewTicker(interval)
-	defer tick.Stop()
+	step := min(interval, time.Second)
+	next := time.After(interval)
 	for {
 		select {
-		case <-tick.C:
+		case <-next:
+			next = time.After(interval - step + grid.Until(step))
 			check()
 		case <-n.closing:
 			return

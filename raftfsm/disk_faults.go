@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chronos-go/chronos/internal/grid"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -27,12 +28,10 @@ func (n *Node) diskTimeout() time.Duration {
 // watchHealth calls suspendIfUnhealthy at intervals until the node closes. It must not wait for
 // anything that can hang with the disk.
 func (n *Node) watchHealth() {
-	ticker := time.NewTicker(diskCheckInterval)
-	defer ticker.Stop()
 	stopped := n.fsm.stopCh
 	for {
 		select {
-		case <-ticker.C:
+		case <-grid.Next(diskCheckInterval):
 		case <-stopped:
 			stopped = nil // once is enough: the channel stays closed
 		case <-n.closing:

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/chronos-go/chronos/internal/grid"
 	"github.com/chronos-go/chronos/internal/lasting"
 )
 
@@ -89,7 +90,7 @@ func (w *leaderWatch) lead(term uint64) time.Duration {
 		n.log.Warn("chronos: raft: no majority answers; stepping down")
 		_ = n.peers.ForgetLeader(term) // the next check tries again
 	}
-	return n.cfg.Cluster.heartbeat() / heartbeatsPerTimeout
+	return grid.Until(n.cfg.Cluster.heartbeat() / heartbeatsPerTimeout)
 }
 
 // follow gives up a leader that is silent.
@@ -137,8 +138,6 @@ func (n *Node) watchLag(ctx context.Context) {
 	const samplesPerLease = 10
 	c := n.cfg.Cluster
 	starved := lasting.Condition{Patience: c.lease()}
-	tick := time.NewTicker(c.lease() / samplesPerLease)
-	defer tick.Stop()
 	for {
 		n.pulse.Thawed()
 		n.lag.Sample()
@@ -149,7 +148,7 @@ func (n *Node) watchLag(ctx context.Context) {
 			starved.End(n.log, "chronos: the nodes answer promptly again")
 		}
 		select {
-		case <-tick.C:
+		case <-grid.Next(c.lease() / samplesPerLease):
 		case <-ctx.Done():
 			return
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/chronos-go/chronos/internal/grid"
 	"github.com/chronos-go/chronos/internal/lasting"
 	"github.com/chronos-go/chronos/raftfsm/internal/link"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
@@ -59,13 +60,11 @@ func (n *Node) watchRemoval() {
 	var majorityLost lasting.Condition
 	var orphan orphanWatch
 	lease := n.cfg.Cluster.lease()
-	ticker := time.NewTicker(lease / checksPerLease)
-	defer ticker.Stop()
 	hadLeader := time.Now()
 	askedAt := time.Now()
 	for {
 		select {
-		case <-ticker.C:
+		case <-grid.Next(lease / checksPerLease):
 		case <-n.closing:
 			return
 		}

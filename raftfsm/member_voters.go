@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/chronos-go/chronos/internal/grid"
 	"github.com/chronos-go/chronos/internal/lasting"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/raftfsm/internal/votes"
@@ -142,7 +143,7 @@ func (n *Node) keepSeats() {
 			timer.Reset(retry) // no leader has granted it yet
 			retry = min(2*retry, every)
 		} else {
-			timer.Reset(every)
+			timer.Reset(grid.Until(every))
 		}
 		if n.IsLeader() {
 			identityErr := n.spreadIdentity()

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/chronos-go/chronos/internal/grid"
 	"github.com/chronos-go/chronos/internal/lasting"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/raftfsm/internal/votes"
@@ -86,8 +86,6 @@ func (n *Node) belongsToRecovery(node string, ours, theirs mesh.Epoch) bool {
 // new epoch, and then asks for the vote that the options call for. It stops the node if a recovery has given it up.
 func (n *Node) followRecoveries() {
 	const ticksPerLease = 5
-	tick := time.NewTicker(n.cfg.Cluster.lease() / ticksPerLease)
-	defer tick.Stop()
 	var failing lasting.Condition
 	leaderless := 0 // ticks
 	for {
@@ -98,7 +96,7 @@ func (n *Node) followRecoveries() {
 				_ = n.sleep(context.Background(), n.cfg.Cluster.lease()) // each try may copy a snapshot
 			}
 			continue
-		case <-tick.C:
+		case <-grid.Next(n.cfg.Cluster.lease() / ticksPerLease):
 		case <-n.closing:
 			return
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/dispatch"
+	"github.com/chronos-go/chronos/internal/grid"
 	"github.com/chronos-go/chronos/internal/lag"
 	"github.com/chronos-go/chronos/internal/lasting"
 	"github.com/chronos-go/chronos/internal/leader"
@@ -203,7 +204,7 @@ func (l *lease) watchExpiry() {
 // untilNextCheck returns when watchExpiry looks again.
 func (l *lease) untilNextCheck() time.Duration {
 	if time.Since(l.a.LastContact()) < l.length()/2 {
-		return l.length() / 5 // ends before holderLimit
+		return grid.Until(l.length() / 5) // ends before holderLimit
 	}
 	return l.renewalInterval() / 4
 }
@@ -216,8 +217,6 @@ func (l *lease) expiredUnnoticed() bool {
 // renew sends a lease renewal (Beat) to the leader at regular intervals, until the agent stops. It does not wait for
 // the answers, so that slow ones count, and yet delay no other.
 func (l *lease) renew() {
-	tick := time.NewTicker(l.renewalInterval())
-	defer tick.Stop()
 	for {
 		l.pulse.Thawed()
 		l.a.done.Go(l.renewOnce)
@@ -228,7 +227,7 @@ func (l *lease) renew() {
 			sooner = time.After(l.renewalInterval() / 2)
 		}
 		select {
-		case <-tick.C:
+		case <-grid.Next(l.renewalInterval()):
 		case <-sooner:
 		case <-l.a.ctx.Done():
 			return

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/grid"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
@@ -20,12 +21,10 @@ const (
 // yieldToBetterLeader lets another voter lead if this machine is unfit to plan for all: its clock differs
 // from those of the majority, or it cannot read schedules that another can.
 func (l *leader) yieldToBetterLeader() {
-	tick := time.NewTicker(l.Lease / RenewalsPerLease)
-	defer tick.Stop()
 	var asked time.Time
 	for wrongClock := 0; ; {
 		select {
-		case <-tick.C:
+		case <-grid.Next(l.Lease / RenewalsPerLease):
 		case <-l.ctx.Done():
 			return
 		}

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/grid"
 	"github.com/chronos-go/chronos/internal/lasting"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -89,16 +90,15 @@ func (l *leader) checkInterval() time.Duration { return l.Lease / checksPerLease
 // lead does the leader's duties while this node leads: at intervals, and at once when the cluster changes.
 func (l *leader) lead() {
 	defer l.planner.stop()
-	tick := time.NewTicker(l.checkInterval())
-	defer tick.Stop()
 	for {
+		next := grid.Next(l.checkInterval())
 		if l.Node.IsLeader() {
 			l.doDuties()
 		} else {
 			l.planner.stop()
 		}
 		select {
-		case <-tick.C:
+		case <-next:
 		case <-l.Node.LeaderCh():
 		case <-l.Opened: // a node has opened a session
 		case <-l.dead.found:

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/chronos-go/chronos/internal/grid"
 )
 
 // restMax is how long Raft sends nothing to a follower that has all entries, and knows that they are committed.
@@ -178,7 +180,7 @@ func (t *Transport) AppendEntriesPipeline(id raft.ServerID, _ raft.ServerAddress
 	if committed > 0 && t.endsAt(committed) {
 		select {
 		case <-news:
-		case <-time.After(restMax):
+		case <-grid.Next(restMax):
 		case <-t.streams.done:
 		}
 	}
