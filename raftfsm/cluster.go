@@ -130,11 +130,12 @@ func (n *Node) openMesh() error {
 	n.pulse.Gap = c.lease() / 2
 	watch := link.NewSilenceWatch(c.askTimeout()/2, n.log)
 	watch.Lag = &n.lag
-	n.raftStreams = link.NewStreamLayer(n.cfg.ID, c.askTimeout(), watch)
+	n.raftStreams = link.NewStreamLayer(n.cfg.ID, link.RaftTimeout, watch)
 	n.server = newRPCServer(n)
 	handlers := map[mesh.Kind]func(string, net.Conn){mesh.Raft: n.raftStreams.PassToRaft, mesh.Commands: n.server.serve, mesh.Outlook: n.serveOutlook}
 	n.mesh = mesh.New(mesh.Config{
-		Cluster: c.ID, Node: n.cfg.ID, Listener: c.Listener, Dial: c.Dial, Peers: addrs, Logger: n.log, Stretch: n.lag.StretchDial,
+		Cluster: c.ID, Node: n.cfg.ID, Listener: c.Listener, Dial: c.Dial, Peers: addrs, Logger: n.log,
+		DialTimeout: c.askTimeout(), Stretch: n.lag.StretchDial,
 		Epoch: n.epoch.current, OnEpoch: n.foundOtherEpoch,
 		OnLeave: n.probeForDeadProcess, // when a node disconnects
 		Keys:    keys, Identity: n.clusterIdentity,

@@ -48,7 +48,10 @@ type Config struct {
 	Route func(node, addr string) string
 	// AnswerSurvey returns the answer to the question of a Survey. If it is nil, surveys are refused.
 	AnswerSurvey func(question []byte) ([]byte, error)
-	// Stretch lengthens the time for a hello while the process waits for a processor. It may be nil.
+	// DialTimeout limits a call of Dial, unless it is 0. The hello has its own time: a machine accepts a connection at
+	// once, even if the process waits for a processor.
+	DialTimeout time.Duration
+	// Stretch lengthens the time for a connection while the process waits for a processor. It may be nil.
 	Stretch func(time.Duration) time.Duration
 }
 
@@ -321,6 +324,11 @@ type destination struct {
 func (m *Mesh) dialUntilClosed(ctx context.Context, addr string) (net.Conn, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	if m.cfg.DialTimeout > 0 {
+		var stop context.CancelFunc
+		ctx, stop = context.WithTimeout(ctx, m.Stretch(m.cfg.DialTimeout))
+		defer stop()
+	}
 	go func() {
 		select {
 		case <-m.closing:
