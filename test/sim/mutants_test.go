@@ -41,7 +41,7 @@ var mutants = []mutant{
 	{"acknowledged writes are lost with the process", "", "", "", []string{"-lies", "10s"}, 0},
 	{"Sync does not wait", "chronos.go", "return s.commits.Sync(ctx)", "return nil", []string{"-nodes", "3"}, 0},
 	{"a follower does not wait for its own writes", "raftfsm/rpc_forward.go", "return results, index, n.awaitCommitted(ctx, index)", "return results, index, nil", []string{"-nodes", "3"}, 1},
-	{"a node that is cut off goes on", "internal/agent/lease.go", "return !l.fenced.Load() && elapsed < l.holderLimit() && slept < sleptMin && slept > -sleptMin", "_, _ = elapsed, slept\n\treturn !l.fenced.Load()", []string{"-nodes", "3", "-faults", "cut off"}, 0},
+	{"a node that is cut off goes on", "internal/agent/lease.go", "(isRenewed || a.node.LeadsAlone())", "(isRenewed || true)", []string{"-nodes", "3", "-faults", "cut off"}, 0},
 	{"a command that is repeated is applied again", "raftfsm/internal/machine/execute_command.go", "raw, ok := e.m.answers.byID[[16]byte(c.Id)]\n\tif !ok {", "raw, ok := e.m.answers.byID[[16]byte(c.Id)]\n\tif !ok || true {", []string{"-nodes", "3"}, 0},
 	{"what may run once is repeated", "raftfsm/internal/machine/nodes.go", "case atMostOnce:", "case atMostOnce && x.Losses > 1:", nil, 0},
 	{"an overlap is not noticed", "raftfsm/internal/machine/overlap.go", "default:\n\t\treturn e.writeEnd(job, exec, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_OVERLAP)", "default:\n\t\treturn e.start(job, exec, x)", nil, 0},
