@@ -30,6 +30,19 @@ type transfers struct {
 	mu   sync.Mutex
 	term uint64
 	at   time.Time
+
+	retryTerm uint64 // the term that has begun because a transfer failed
+}
+
+// noteFailure notes that a failed transfer ends a term. The next term may try again at once. After a second failure,
+// the pause applies to it, because each try costs an election.
+func (t *transfers) noteFailure(term uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.retryTerm == term {
+		t.term = term + 1
+	}
+	t.retryTerm = term + 1
 }
 
 // begin records that a leadership transfer begins. It refuses a second one in the same term within
@@ -165,7 +178,8 @@ func (n *Node) awaitTransfer(term uint64, answer <-chan error) error {
 	}
 	err := n.peers.ForgetLeader(term)
 	if err == nil && n.raft.CurrentTerm() == term {
-		_ = n.transfers.begin(term + 1) // the pause outlasts this election
+		n.log.Warn("chronos: raft: no successor has taken over; starting an election")
+		n.transfers.noteFailure(term)
 		err = n.peers.StartElection()
 	}
 	return errors.Join(fmt.Errorf("no successor has taken over within %v", limit), err)

@@ -68,6 +68,7 @@ func (w *leaderWatch) check() time.Duration {
 		return w.seekLeader()
 	}
 	w.termWithOne = term
+	w.seen = electionSigns{} // whatever election removes this leader gets its time
 	w.failing.Forget()
 	if n.raft.State() == raft.Leader {
 		return w.lead(term)

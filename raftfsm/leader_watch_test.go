@@ -154,12 +154,12 @@ func TestFailedTransferBlocksCommandsOnlyBriefly(t *testing.T) {
 		lead := c.nodes[c.leader()]
 		gone := c.other(lead.id)
 		c.wires.Isolate(c.addrs[gone])
-		began := time.Now()
-		for range 2 { // the second one is refused
+		for _, limit := range []time.Duration{time.Second, time.Second, 0} { // the third is refused
+			began := time.Now()
 			if err := lead.TransferLeadershipTo(gone); err == nil || errors.Is(err, ErrClosed) {
 				t.Errorf("the transfer: %v", err)
 			}
-			if err := lead.catchUp(t.Context()); err != nil || time.Since(began) > time.Second {
+			if err := lead.catchUp(t.Context()); err != nil || time.Since(began) > limit {
 				t.Errorf("a commit after %v: %v", time.Since(began), err)
 			}
 		}

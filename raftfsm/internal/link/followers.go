@@ -12,6 +12,10 @@ import (
 // restMax is how long Raft sends nothing to a follower that has all entries, and knows that they are committed.
 const restMax = time.Second
 
+// repeatsBeforeRest lets Raft first do what has queued up while the follower was behind. A leadership transfer
+// waits for such a request.
+const repeatsBeforeRest = 2
+
 // A Contact is the newest request by which a follower has accepted this node as its leader.
 type Contact struct {
 	// Request counts the requests to all followers, in the order in which they were sent.
@@ -34,7 +38,8 @@ type followers struct {
 
 type follower struct {
 	Contact
-	committed uint64 // it has no later entry, and knows that this one is committed; otherwise 0
+	committed uint64 // the commit index that it got last
+	repeats   int    // how many requests in a row have told it nothing but that index, which is its last entry
 	beating   bool   // a heartbeat is under way
 }
 
@@ -96,10 +101,12 @@ func (fs *followers) noteAnswer(id raft.ServerID, req *raft.AppendEntriesRequest
 		f.Heard = c.Heard
 	}
 	if isHeartbeat := req.LeaderCommitIndex == 0; !isHeartbeat {
-		f.committed = 0
-		if resp.Success && len(req.Entries) == 0 && req.PrevLogEntry == req.LeaderCommitIndex {
-			f.committed = req.LeaderCommitIndex
+		f.repeats++
+		lacksNothing := resp.Success && len(req.Entries) == 0 && req.PrevLogEntry == req.LeaderCommitIndex
+		if !lacksNothing || f.committed != req.LeaderCommitIndex {
+			f.repeats = 0
 		}
+		f.committed = req.LeaderCommitIndex
 	}
 	fs.answered.fire()
 }
@@ -172,7 +179,7 @@ func (t *Transport) AppendEntriesPipeline(id raft.ServerID, _ raft.ServerAddress
 	fs := &t.followers
 	fs.mu.Lock()
 	var committed uint64
-	if f := fs.byID[id]; f != nil {
+	if f := fs.byID[id]; f != nil && f.repeats >= repeatsBeforeRest {
 		committed = f.committed
 	}
 	news := fs.hasNews.next()
