@@ -73,7 +73,7 @@ linters:
             - github.com/chronos-go/chronos/chronosclient
         leaves:
           list-mode: lax
-          files: ["**/internal/disk/**", "**/dispatch/**", "**/internal/schedule/**", "**/raftfsm/mesh/**", "**/internal/allowance/**", "!$test"]
+          files: ["**/internal/disk/**", "**/dispatch/**", "**/internal/schedule/**", "**/raftfsm/mesh/**", "**/internal/allowance/**", "**/internal/grid/**", "**/internal/lag/**", "!$test"]
           allow:
             - github.com/chronos-go/chronos/internal/allowance
             - github.com/chronos-go/chronos/internal/fakeclock
@@ -132,6 +132,8 @@ linters:
             - $gostd
             - github.com/hashicorp/go-hclog
             - github.com/hashicorp/raft$
+            - github.com/chronos-go/chronos/internal/grid
+            - github.com/chronos-go/chronos/internal/lag
             - github.com/chronos-go/chronos/raftfsm/internal/storage
             - github.com/chronos-go/chronos/raftfsm/mesh
             - github.com/chronos-go/chronos/store$
@@ -139,16 +141,18 @@ linters:
           list-mode: lax
           files: ["**/raftfsm/**", "!$test"]
           allow:
+            - github.com/chronos-go/chronos/internal/grid
+            - github.com/chronos-go/chronos/internal/lag
             - github.com/chronos-go/chronos/internal/disk
             - github.com/chronos-go/chronos/internal/fakeclock
             - github.com/chronos-go/chronos/internal/lasting
           deny:
             - pkg: github.com/chronos-go/chronos$
-              desc: of the module, raftfsm imports only store, and internal/disk, fakeclock and lasting
+              desc: of the module, raftfsm imports only store, and internal/disk, fakeclock, grid, lag and lasting
             - pkg: github.com/chronos-go/chronos/dispatch
-              desc: of the module, raftfsm imports only store, and internal/disk, fakeclock and lasting
+              desc: of the module, raftfsm imports only store, and internal/disk, fakeclock, grid, lag and lasting
             - pkg: github.com/chronos-go/chronos/internal
-              desc: of the module, raftfsm imports only store, and internal/disk, fakeclock and lasting
+              desc: of the module, raftfsm imports only store, and internal/disk, fakeclock, grid, lag and lasting
         below-root:
           list-mode: lax
           files: ["**/internal/heap/**", "**/internal/kinds/**", "**/internal/ledger/**", "**/internal/simulate/**", "**/internal/restore/**", "**/internal/roster/**", "!$test"]
