@@ -97,11 +97,6 @@ func (t sharedTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress, 
 	})
 }
 
-// AppendEntriesPipeline refuses, because a pipeline would send hollow entries.
-func (sharedTransport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
-	return nil, raft.ErrPipelineReplicationNotSupported
-}
-
 // Close does nothing. The node closes the transport.
 func (sharedTransport) Close() error { return nil }
 

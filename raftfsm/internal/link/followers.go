@@ -172,9 +172,9 @@ func (t *Transport) NextContact() <-chan struct{} {
 	return t.followers.answered.next()
 }
 
-// AppendEntriesPipeline refuses pipelining, which can deadlock (raft #612). Raft asks for it after each successful
-// request. So this is also where a follower that lacks nothing rests: Raft would repeat the commit index to it
-// 33 times a second.
+// AppendEntriesPipeline refuses pipelining, which can deadlock (raft #612), and would send hollow entries. Raft asks
+// for it after each successful request. So this is also where a follower that lacks nothing rests: Raft would
+// repeat the commit index to it 33 times a second.
 func (t *Transport) AppendEntriesPipeline(id raft.ServerID, _ raft.ServerAddress) (raft.AppendPipeline, error) {
 	fs := &t.followers
 	fs.mu.Lock()
