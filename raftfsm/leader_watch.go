@@ -16,8 +16,8 @@ import (
 // a majority is lost. It allows for its own lag, which is zero on a healthy machine.
 
 const (
-	// raftPatience is the least value of Raft's own timeouts in a cluster.
-	raftPatience = 10 * time.Second
+	// raftPatience is the least value of Raft's own timeouts in a cluster. It lets starved nodes make a new connection.
+	raftPatience = 15 * time.Second
 	// heartbeatsPerTimeout is how many heartbeats a leader sends within Cluster.HeartbeatTimeout.
 	heartbeatsPerTimeout = 3
 )

@@ -59,7 +59,10 @@ func (c *starvable) wantSteadyLeader(d time.Duration) {
 func (c *starvable) failover() time.Duration {
 	old := c.leader()
 	began := time.Now()
-	c.wires.Isolate(c.addrs[old])
+	for _, addr := range c.addrs { // a connection that is being made would survive Isolate
+		c.wires.Cut(c.addrs[old], addr)
+		c.wires.Cut(addr, c.addrs[old])
+	}
 	for ; time.Since(began) < 2*time.Minute; time.Sleep(20 * time.Millisecond) {
 		for name, n := range c.nodes {
 			if name != old && n.IsLeader() {
