@@ -155,11 +155,13 @@ PACE   ?= 3
 
 WEEK = CHRONOS_TEST_SEED=$(SEED) $(GO) test -C week . -count=1 -timeout 2h -v -tags week
 
-.PHONY: week week-ci
+.PHONY: week week-ci guest
 week: # examples/shop goes through eight troubles in a random order, on SQLite and on PostgreSQL; then with planted mistakes
 	$(WEEK) -run 'TestWeek|TestControl' -minute $(MINUTE) -pace $(PACE) -random $(WEEKFLAGS)
 week-ci: # all eight, on SQLite, with shorter minutes and less traffic
 	$(WEEK) -run TestWeek/SQLite $(WEEKFLAGS)
+guest: # the shop with payloads of 1 to 200 KB, in 256 MiB on a volume of 1 GiB, alone and as three nodes; needs root
+	$(WEEK) -run TestGuest -exec 'unshare --mount' $(WEEKFLAGS)
 
 ## Upgrades
 

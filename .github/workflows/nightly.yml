@@ -28,6 +28,7 @@ jobs:
           - rollouts
           - backups
           - week
+          - guest
           - oracle replay sim
           - mutants
           - fuzz

@@ -2,5 +2,7 @@
 // Prometheus with the rules of prometheus/alerts.yml, and a person on call who has only the command and the manual.
 // A judge then reads the shop's database, the mail server's records and the alerts.
 //
-// The campaign needs the build tag "week"; "make week" runs it. Without the tag, the tests check the judge and its tools.
+// A second campaign runs the shop with large payloads in 256 MiB of memory, and fills its volumes of 1 GiB.
+//
+// The campaigns need the build tag "week"; "make week" and "make guest" run them. Without the tag, the tests check the judge and its tools.
 package week

@@ -40,8 +40,11 @@ func (w *week) start(m *machine) {
 		for _, n := range w.workers {
 			peers = append(peers, n.cluster)
 		}
-		args = append(args, "-role", "worker", "-node", m.name, "-listen", m.cluster, "-peers", strings.Join(peers, ","),
-			"-mail", w.mailURL, "-day", w.day().String(), "-backups", w.backups(), "-backup-every", (5 * *minute).String())
+		args = append(args, "-role", "worker", "-node", m.name,
+			"-mail", w.mailURL, "-day", w.day().String(), "-backups", w.backups(), "-backup-every", w.backupEvery.String())
+		if len(peers) > 1 {
+			args = append(args, "-listen", m.cluster, "-peers", strings.Join(peers, ","))
+		}
 	}
 	env := []string{"SHOP_TOKEN=" + token, "SHOP_CLUSTER_SECRET=" + clusterSecret, "ZONEINFO=" + filepath.Join(w.dir, "zones")}
 	m.process = w.launch(m.name, env, m.release, args...)
@@ -101,6 +104,17 @@ func (w *week) rollOut(release string, between func()) {
 	defer w.gate.Unlock()
 	w.replace(w.web, release)
 	w.awaitReady(w.web)
+}
+
+// leader returns the worker that leads, or the only one.
+func (w *week) leader() *machine {
+	var leader int
+	w.await("a worker leads", func() bool {
+		name := ask[struct{ Cluster struct{ Leader string } }](w, "status").Cluster.Leader
+		leader = slices.IndexFunc(w.workers, func(m *machine) bool { return m.name == name || len(w.workers) == 1 })
+		return leader >= 0
+	})
+	return w.workers[leader]
 }
 
 // destroy kills machines at once, and takes their disks.

@@ -157,13 +157,7 @@ func (w *week) flood() {
 func (w *week) killedMachine() {
 	down, member := alarmOf("", "ChronosDown"), alarmOf("", "ChronosMemberDown")
 	w.expect(down, member)
-	var leader int
-	w.await("a worker leads", func() bool {
-		name := ask[struct{ Cluster struct{ Leader string } }](w, "status").Cluster.Leader
-		leader = slices.IndexFunc(w.workers, func(m *machine) bool { return m.name == name })
-		return leader >= 0
-	})
-	victim, buyer := w.workers[leader], w.public.allBuyers()[2]
+	victim, buyer := w.leader(), w.public.allBuyers()[2]
 	w.destroy(victim)
 	w.awaitMail(buyer, w.order(buyer, "kettle"))
 	w.awaitRaised(down, member)

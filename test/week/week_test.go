@@ -53,6 +53,8 @@ type week struct {
 	chance    *rand.Rand
 	addresses map[string]bool // that are given away
 
+	backupEvery time.Duration
+
 	database database
 	web      *machine
 	workers  []*machine
@@ -70,7 +72,7 @@ type week struct {
 
 func newWeek(t *testing.T, programs programs) *week {
 	w := &week{
-		T: t, programs: programs, dir: t.TempDir(), began: time.Now(), chance: testseed.Rand(t),
+		T: t, programs: programs, dir: t.TempDir(), began: time.Now(), chance: testseed.Rand(t), backupEvery: 5 * *minute,
 		addresses: map[string]bool{}, nines: map[string]time.Time{}, public: public{erasedAt: map[string]time.Time{}},
 	}
 	if *keep != "" {
