@@ -86,19 +86,24 @@ func (d *diskSpace) steadyRoom(measured int64) int64 {
 
 // keepSpace starts the goroutines that look after the files, until the node closes.
 func (n *Node) keepSpace() {
+	if !n.cfg.InMemory {
+		n.tasks.Go(n.watchSpace)
+		n.goUntilClose(n.reclaimSpace)
+	}
+}
+
+// goUntilClose runs a task with a context that ends when the node closes.
+func (n *Node) goUntilClose(task func(context.Context)) {
 	ctx, cancel := context.WithCancel(context.Background())
 	n.tasks.Go(func() {
 		<-n.closing
 		cancel()
 	})
-	wait := n.measureSpace() // before the first call
-	n.tasks.Go(func() { n.watchSpace(wait) })
-	n.tasks.Go(func() { n.reclaimSpace(ctx) })
-	n.tasks.Go(func() { n.purgeWhenDue(ctx) })
+	n.tasks.Go(func() { task(ctx) })
 }
 
-func (n *Node) watchSpace(wait time.Duration) {
-	timer := time.NewTimer(wait)
+func (n *Node) watchSpace() {
+	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
 		select {

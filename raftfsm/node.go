@@ -134,6 +134,7 @@ func OpenNodeContext(ctx context.Context, cfg Config) (*Node, error) {
 	}
 	err := n.startRaft()
 	if err == nil {
+		n.keepSpace() // already now, because catching up with the others can fill the disk
 		err = n.awaitReady()
 	}
 	if err != nil {
@@ -149,7 +150,9 @@ func OpenNodeContext(ctx context.Context, cfg Config) (*Node, error) {
 	}
 	n.tasks.Go(n.maintain)
 	if !n.cfg.InMemory {
-		n.keepSpace()
+		n.measureSpace()        // before the first call
+		signal(n.space.measure) // that reading may call for a shorter interval
+		n.goUntilClose(n.purgeWhenDue)
 	}
 	n.tasks.Go(n.takeSnapshots)
 	if n.mesh != nil {

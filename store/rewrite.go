@@ -156,7 +156,7 @@ func (w *rewrite) eachChange(tables *memory.Tables, since uint64, fn func(key, v
 		unchecked += len(key) + len(value)
 		if unchecked > blockSize {
 			unchecked = 0
-			if err := cmp.Or(w.ctx.Err(), w.s.checkRoomForDraft()); err != nil {
+			if err := cmp.Or(w.ctx.Err(), w.s.checkRoomForDraft(), w.s.guard.CheckRoom(0)); err != nil {
 				return err
 			}
 		}

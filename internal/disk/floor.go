@@ -33,12 +33,13 @@ func (g *Guard) floorLocked(free, total uint64) int64 {
 	return g.minFree - g.loanLocked(free, total)
 }
 
-// Loan returns how far Spare may fall below zero before writes are refused.
+// Loan returns how far a copy may bring Spare below zero. Other writes may go further by the size of the reserve, so
+// that the copy fails before they do.
 func (g *Guard) Loan() int64 {
 	free, total := g.Space()
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.loanLocked(free, total)
+	return max(g.loanLocked(free, total)-g.reserve, 0)
 }
 
 // unlimited stands for the free space of a volume that does not report it.

@@ -65,6 +65,8 @@ func (f Files) hasGarbage() bool {
 func (f Files) Next() Step {
 	available := f.Spare + f.Copies + f.Loan
 	fits := available >= f.copySize()
+	// A new state also takes a memtable, for which the loan must be left if a snapshot can make way instead.
+	stateFits := available-min(f.Loan, f.Newest) >= f.copySize()
 	withoutNewest := available + f.Newest - f.copySize() // what a copy would leave then
 	switch {
 	case !f.IsTight() && !f.Emptied, f.Room()+f.Loan <= 0: // in the second case, other programs have filled the disk
@@ -73,11 +75,11 @@ func (f Files) Next() Step {
 		return DropOlder
 	case fits && f.hasLongLog() && !f.Emptied:
 		return ShortenLog
-	case fits && f.hasGarbage():
+	case stateFits && f.hasGarbage():
 		return RewriteState
 	case fits && f.Emptied:
 		return ShortenLog
-	case !fits && withoutNewest >= 0 && min(f.Spare, withoutNewest-f.Loan) < f.Room()/8 && (f.hasLongLog() || f.hasGarbage()):
+	case !f.Emptied && withoutNewest >= 0 && min(f.Spare, withoutNewest-f.Loan) < f.Room()/8 && (f.hasLongLog() || f.hasGarbage()):
 		return EmptyNewest
 	}
 	return Rest
