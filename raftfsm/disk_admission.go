@@ -53,14 +53,18 @@ func (n *Node) ProposeFrom(ctx context.Context, from Source, cmds []*Command) ([
 // other calls that the state does not have yet.
 func (n *Node) checkRoomFor(from Source, cmds []*Command, underWay int64) error {
 	r := *n.space.reading.Load()
-	r.state.Bytes, _ = n.st.LiveBytes()
+	live, _ := n.st.LiveBytes()
+	if r.pressure == space.None && r.room > 0 && live > r.state.Limit(r.room) { // so that the status explains the refusal
+		n.measureNow()
+		r = *n.space.reading.Load()
+	}
+	r.state.Bytes = live
 	if from == FromHandler && r.pressure < space.NoGrowth && r.state.TakesFromHandler(underWay, r.room) {
 		return nil
 	}
 	if r.pressure == space.None && r.room > 0 && !r.state.Takes(underWay, r.room) {
 		r.pressure = space.NoNewWork
 		r.state.Bytes += underWay
-		signal(n.space.measure) // the last reading may be from before the newest entries were applied
 	}
 	if r.pressure == space.None {
 		return nil

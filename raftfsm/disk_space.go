@@ -118,6 +118,12 @@ func (n *Node) watchSpace() {
 	}
 }
 
+// measureNow publishes a new reading, and wakes watchSpace, because the reading may call for a shorter interval.
+func (n *Node) measureNow() {
+	n.measureSpace()
+	signal(n.space.measure)
+}
+
 // measureSpace publishes a new reading, and returns when the next is due.
 func (n *Node) measureSpace() time.Duration {
 	d := n.space
@@ -147,10 +153,11 @@ func (n *Node) measureSpace() time.Duration {
 	} else {
 		d.refusing.End(n.log, "chronos: the disk has room again; accepting new work", "path", n.cfg.Dir)
 	}
+	nearsLimit := r.room > 0 && r.state.Bytes > r.state.Limit(r.room)/2
 	switch {
 	case r.mustWait, r.counting:
 		return measureWaitingEvery
-	case r.pressure > space.None, !d.roomFell.IsZero(), r.isTight && r.state != last.state:
+	case r.pressure > space.None, !d.roomFell.IsZero(), (r.isTight || nearsLimit) && r.state != last.state:
 		return measureTightEvery
 	}
 	return measureEvery

@@ -150,8 +150,7 @@ func OpenNodeContext(ctx context.Context, cfg Config) (*Node, error) {
 	}
 	n.tasks.Go(n.maintain)
 	if !n.cfg.InMemory {
-		n.measureSpace()        // before the first call
-		signal(n.space.measure) // that reading may call for a shorter interval
+		n.measureNow() // before the first call
 		n.goUntilClose(n.purgeWhenDue)
 	}
 	n.tasks.Go(n.takeSnapshots)

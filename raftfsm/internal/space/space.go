@@ -81,7 +81,8 @@ func (s State) Pressure(room int64, before Pressure) Pressure {
 // Takes reports whether a state without pressure can take so many more bytes at once. They may pass the limit a
 // little, or the state would never reach it.
 func (s State) Takes(bytes, room int64) bool {
-	return s.Bytes+bytes <= s.Limit(room)+max(room/64, negligible)
+	limit := s.Limit(room)
+	return s.Bytes <= limit && s.Bytes+bytes <= limit+max(room/64, negligible)
 }
 
 // TakesFromHandler is Takes for the items and jobs that a handler adds. They stop well before NoGrowth, at which
