@@ -194,15 +194,16 @@ func TestStateBeyondItsRoomCanOnlyShrink(t *testing.T) {
 }
 
 func TestFailureOfASmallItemWaitsAtTheLastLimit(t *testing.T) {
-	onSmallDisk(t, func(r *rig.Node, room *atomic.Int64) {
+	onSmallDisk(t, func(r *rig.Node, _ *atomic.Int64) {
 		r.MustHandle(rig.Fail)
 		r.MustPut(chronos.Job{ID: "small"})
 		item := r.MustTrigger("small", chronos.TriggerRequest{})
-		bytes := int64(fillWithItems(r.Ctx, r.T, r.Scheduler))
-		room.Store(bytes * 7 / 2) // in two steps, so that a snapshot takes the place of the log
-		time.Sleep(10 * time.Second)
-		room.Store(bytes * 22 / 10)
-		time.Sleep(10 * time.Second)
+		r.MustPut(chronos.Job{Parallel: 4, RunOnFullDisk: true}) // its items are never refused
+		for range smallRoom * 47 / 100 / itemBytes {
+			r.MustTrigger("job", chronos.TriggerRequest{Payload: make([]byte, itemBytes)})
+			time.Sleep(100 * time.Millisecond)
+		}
+		time.Sleep(2 * time.Second)
 		r.Start()
 		time.Sleep(3 * time.Second)
 		before := r.MustExecution(item.ID).Status
