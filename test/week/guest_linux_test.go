@@ -127,6 +127,7 @@ func (g *guest) awaitAlive(what string, done func() bool) {
 
 // outage orders invoices of 1 to 200 KB while their archive is down, until the workers refuse them.
 func (g *guest) outage() {
+	isFirst := len(g.archive.accepted) == 0 // later, the history of the shop takes a part of the room
 	g.archive.setDown(true)
 	var mu sync.Mutex
 	var accepted int
@@ -155,7 +156,7 @@ func (g *guest) outage() {
 		})
 	}
 	g.say("%d invoices wait, with %d MiB: %s", g.archive.missing(), accepted>>20, refusal)
-	if accepted>>20 < usefulMiB || !strings.Contains(refusal, "new work is refused") {
+	if (isFirst && accepted>>20 < usefulMiB) || !strings.Contains(refusal, "new work is refused") {
 		g.Errorf("refused after %d MiB: %s", accepted>>20, refusal)
 	}
 	g.diagnose("status", "New work is refused")
