@@ -98,6 +98,11 @@ func (n *Node) relieveTightDisk(ctx context.Context) error {
 		if step == space.Rest {
 			return nil
 		}
+		// A starting node may have more of the log to apply, after which the next snapshot would not fit after all.
+		if step == space.EmptyNewest && !n.isOpen.Load() && !n.DiskFull() {
+			sleep(ctx, reclaimRetryMin)
+			return nil
+		}
 		// If a step is due again although little was written or deleted, it would be repeated without end.
 		changed := n.logs.Appended() - appended + max(live-files.Live, 0)
 		if step == last && changed < measureAfterBytes {
