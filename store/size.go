@@ -61,14 +61,20 @@ func (l *liveSize) read() (bytes int64, known bool) {
 
 // LiveBytes returns about how large a snapshot or a new copy of the state would be. That is not known until the
 // records have been verified after a start.
-func (s *Store) LiveBytes() (bytes int64, known bool) { return s.live().size.read() }
+func (s *Store) LiveBytes() (bytes int64, known bool) {
+	g := s.live()
+	if g == nil { // closed
+		return 0, false
+	}
+	return g.size.read()
+}
 
 // FileBytes returns what the files of the state occupy. records is the live records and their garbage, and copies
 // is the generations that are being written or removed. buffers is what writes take for a while, without the one
 // memtable log that an open store always has.
 func (s *Store) FileBytes() (records, copies, buffers int64) {
 	g := s.live()
-	if !g.onDisk() {
+	if g == nil || !g.onDisk() {
 		return 0, 0, 0
 	}
 	var memtables int64

@@ -47,3 +47,13 @@ func TestLiveBytesFollowTheRecords(t *testing.T) {
 	check("a deletion", nil)
 	check("a restore", s.Restore(bytes.NewReader(earlier)))
 }
+
+// A write that began before Close still asks for the sizes.
+func TestSizesAfterClose(t *testing.T) {
+	s := open(t, Options{InMemory: true})
+	closeStore(t, s)
+	_, known := s.LiveBytes()
+	if records, _, _ := s.FileBytes(); known || records != 0 {
+		t.Errorf("known: %v, %d bytes", known, records)
+	}
+}
