@@ -29,7 +29,7 @@ const (
 // quiet that no entry is likely to follow. In a cluster it needs feature level 6, because older members do not tell the
 // leader of their calls of Await.
 func (n *Node) Defer(ctx context.Context, results []*Command) bool {
-	if !n.defersResults() || n.StopsSchedules() || n.freesSpace() || !n.pace.isBusy() || !n.nothingWaitsFor(results) {
+	if !n.defersResults() || n.freesSpace() || !n.pace.isBusy() || !n.nothingWaitsFor(results) {
 		return false
 	}
 	requests, err := splitIntoRequests(results)

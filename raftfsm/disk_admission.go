@@ -2,6 +2,7 @@ package raftfsm
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -54,11 +55,12 @@ func (n *Node) ProposeFrom(ctx context.Context, from Source, cmds []*Command) ([
 func (n *Node) checkRoomFor(from Source, cmds []*Command, underWay int64) error {
 	r := *n.space.reading.Load()
 	live, _ := n.st.LiveBytes()
-	if r.pressure == space.None && r.room > 0 && live > r.state.Limit(r.room) { // so that the status explains the refusal
+	r.state.Bytes = live
+	isFull := r.room > 0 && r.state.Pressure(r.room, r.pressure) > space.None
+	if wasFull := r.pressure > space.None; isFull != wasFull { // so that the answer and the status are both current
 		n.measureNow()
 		r = *n.space.reading.Load()
 	}
-	r.state.Bytes = live
 	if from == FromHandler && r.pressure < space.NoGrowth && r.state.TakesFromHandler(underWay, r.room) {
 		return nil
 	}
@@ -143,27 +145,27 @@ func carriesData(c *Command) bool {
 	return false
 }
 
-// admitResults returns commands with the results among them as the state has room for them. Failures lose their
-// details, because a backlog that could not fail would never get to succeed. The output of a success is never cut:
-// if it is refused, the agent proposes it again.
-func (n *Node) admitResults(cmds []*Command) ([]*Command, error) {
+// FitResults adapts the results among cmds to the room of the state. Failures lose their details, because a backlog
+// that could not fail would never get to succeed. The output of a success is never cut. Results that do not fit
+// are returned as later, and all other commands as now.
+func (n *Node) FitResults(cmds []*Command) (now, later []*Command) {
 	pressure := n.space.reading.Load().pressure
 	if pressure < space.ShortFailures {
 		return cmds, nil
 	}
-	cmds = slices.Clone(cmds)
-	var results []*Command
-	for i, c := range cmds {
-		if c.GetFinish() == nil {
-			continue
+	for _, c := range cmds {
+		f := c.GetFinish()
+		if f != nil && (f.Status != store.Status_STATUS_SUCCEEDED || pressure >= space.NoGrowth) {
+			c = withoutDetails(c)
+			c.GetFinish().ShortHistory = n.Level() >= Level7
 		}
-		if failed := c.GetFinish().Status != store.Status_STATUS_SUCCEEDED; failed || pressure >= space.NoGrowth {
-			cmds[i] = withoutDetails(c)
-			cmds[i].GetFinish().ShortHistory = n.Level() >= Level7
+		if f != nil && errors.Is(n.checkRoomFor(FromHandler, []*Command{c}, 0), store.ErrDiskFull) {
+			later = append(later, c)
+		} else {
+			now = append(now, c)
 		}
-		results = append(results, cmds[i])
 	}
-	return cmds, n.checkRoomFor(FromHandler, results, 0)
+	return now, later
 }
 
 const (
@@ -204,7 +206,7 @@ func (n *Node) waitWhile(ctx context.Context, busy func() bool) error {
 			return err
 		}
 		if waited >= spacePatience {
-			return fmt.Errorf("%w: freeing space takes more than %v; nothing was written, try again", store.ErrDiskFull, spacePatience)
+			return fmt.Errorf("%w: freeing space takes more than %v; try again", store.ErrDiskFull, spacePatience)
 		}
 		if !sleep(ctx, measureWaitingEvery) {
 			return context.Cause(ctx)

@@ -507,10 +507,6 @@ func (n *Node) ID() string { return n.id }
 // first result. After any other error, the commands without a result were not applied and will not
 // be.
 func (n *Node) Propose(ctx context.Context, cmds []*Command) ([]*Result, error) {
-	cmds, err := n.admitResults(cmds)
-	if err != nil {
-		return nil, err
-	}
 	return n.proposer.propose(ctx, cmds)
 }
 

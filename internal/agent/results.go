@@ -23,7 +23,7 @@ type results struct {
 	a             *Agent
 	wake          chan struct{}
 	clockAdvances bool         // false under testing/synctest
-	bytes         atomic.Int64 // of the handlers' data in queue and passing; see dataBytes
+	bytes         atomic.Int64 // of the handlers' data in queue, passing and withoutRoom; see dataBytes
 
 	mu           sync.Mutex
 	queue        []*raftfsm.Command
@@ -32,6 +32,7 @@ type results struct {
 	largeJobs    map[string]int     // see noteJob
 	pending      int                // taken from the queue, not committed yet
 	deferred     []deferredResult   // oldest first
+	withoutRoom  []*raftfsm.Command // see setAside
 	flushWaiters []chan struct{}    // closed when all is committed
 
 	commitFailures lasting.Condition // results cannot be committed
@@ -235,8 +236,9 @@ func (r *results) commitQueued() {
 			if len(batch) == 0 {
 				break
 			}
+			batch = r.setAside(batch)
 			r.stamp(batch)
-			if r.tryDefer(batch) {
+			if len(batch) == 0 || r.tryDefer(batch) {
 				continue
 			}
 			if !r.commitInParts(batch) {
@@ -332,6 +334,7 @@ func (r *results) logRefused(batch []*raftfsm.Command, results []*raftfsm.Result
 // flush waits until all results are committed. It returns an error if ctx or the node ends before.
 func (r *results) flush(ctx context.Context) error {
 	r.mu.Lock()
+	r.queueAgainLocked()
 	if len(r.queue) == 0 && r.pending == 0 && len(r.deferred) == 0 {
 		r.mu.Unlock()
 		return nil

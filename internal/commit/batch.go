@@ -93,9 +93,11 @@ func (b *batch) repeat(ctx context.Context, i int, res *raftfsm.Result) error {
 		if cmd, err = b.rebuildCommand(b.changes, i); cmd == nil {
 			return err
 		}
-		if res, err = b.log.Propose(ctx, cmd); err != nil {
-			return err
+		results, err := b.log.Node().ProposeFrom(ctx, b.Source, []*raftfsm.Command{cmd})
+		if err != nil {
+			return errs.Translate(err)
 		}
+		res = results[0]
 	}
 	return b.answer(b.changes, i, cmd, res)
 }
