@@ -149,7 +149,9 @@ func (n *Node) shortenLog(ctx context.Context) error {
 	keepFrom := n.st.Index()
 	patience, cancel := context.WithTimeout(ctx, barrierPatience)
 	defer cancel()
-	if n.catchUp(patience) != nil { // see purge for why; without this entry, keep all that a leader may send again
+	// The new log needs an entry that the leader knows this node to have (see purge). catchUp commits one. If that
+	// fails, keep all entries that a leader may send again.
+	if n.catchUp(patience) != nil {
 		keepFrom -= min(keepFrom, storage.ResentEntries)
 	}
 	if err := n.snapshotAgain(ctx); err != nil {

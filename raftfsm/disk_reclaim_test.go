@@ -120,3 +120,19 @@ func TestStartReplacesAnEmptiedSnapshot(t *testing.T) {
 		wantRebuildable(t, n)
 	})
 }
+
+func TestPurgeWithoutRoomForAThirdCopy(t *testing.T) {
+	withTwoSnapshots(t, func(t *testing.T, n *Node, leave func(int64)) {
+		if err := n.shortenLog(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		leave(stateBytes / 2)
+		if err := n.copyAlone(func() error { return n.purge(t.Context()) }); err != nil {
+			t.Fatal(err)
+		}
+		if names, _ := os.ReadDir(filepath.Join(n.cfg.Dir, "snapshots")); len(names) != 1 {
+			t.Errorf("snapshots: %v", names)
+		}
+		wantRebuildable(t, n)
+	})
+}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/chronos-go/chronos/internal/lasting"
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/raftfsm/internal/space"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -135,17 +136,14 @@ func (n *Node) purge(ctx context.Context) error {
 	if err := n.catchUp(ctx); err != nil {
 		return err
 	}
+	if err := n.makeWayForCopy(ctx); err != nil {
+		return err
+	}
 	if err := n.rewriteState(ctx); err != nil {
 		return err
 	}
-	// Replace both snapshots. Each also verifies the new state, while the log can still rebuild it.
-	for range 2 {
-		if !sleep(ctx, time.Second) { // the name of a snapshot has its time, and must be new
-			return ctx.Err()
-		}
-		if err := n.Snapshot(); err != nil {
-			return err
-		}
+	if err := n.replaceSnapshots(ctx); err != nil {
+		return err
 	}
 	patience, cancel := context.WithTimeout(ctx, purgeReadersWait)
 	defer cancel()
@@ -153,6 +151,29 @@ func (n *Node) purge(ctx context.Context) error {
 		return err
 	}
 	return n.dir.RewriteLog(ctx, applied)
+}
+
+// makeWayForCopy gives up the snapshots if a copy of the state fits on the disk only without them.
+func (n *Node) makeWayForCopy(ctx context.Context) error {
+	if !n.dir.Measure().CopyDisplacesNewest() {
+		return nil
+	}
+	if err := n.takeStep(ctx, space.DropOlder); err != nil {
+		return err
+	}
+	return n.takeStep(ctx, space.EmptyNewest)
+}
+
+// replaceSnapshots takes two snapshots, or one if the disk has no room for two. Each also verifies the new state,
+// while the log can still rebuild it.
+func (n *Node) replaceSnapshots(ctx context.Context) error {
+	if err := n.snapshotAgain(ctx); err != nil {
+		return err
+	}
+	if n.dir.Measure().CopyDisplacesNewest() {
+		return n.dir.DropOlderSnapshots()
+	}
+	return n.snapshotAgain(ctx)
 }
 
 // rewriteState moves the state to new files. The state machine waits only for the last step.

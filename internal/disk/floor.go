@@ -2,9 +2,9 @@ package disk
 
 import "time"
 
-// If Chronos has filled a volume itself, nobody else can free space there, and Chronos must write to do so. So the
-// guard then lends it a part of the floor. That part is meant for the writes of other programs: the rest still
-// holds one compaction.
+// The floor is the free space below which the guard refuses writes. It has room for one compaction, and for
+// what other programs write meanwhile. If Chronos has filled a volume itself, only Chronos can free space
+// there, and must write to do so. The guard then lends it the part for other programs.
 
 // loanOf returns how much the guard lends of a default floor.
 func loanOf(floor int64) int64 { return floor / 8 * 3 }

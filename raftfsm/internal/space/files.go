@@ -50,8 +50,14 @@ func (f Files) MustWait() bool { return f.headroom() < f.Room()/16 && f.Next() !
 // copySize includes what is written elsewhere during the copy.
 func (f Files) copySize() int64 { return f.Live + min(f.Room()/32, f.Live) }
 
-// hasLongLog reports whether ShortenLog is worth a copy of the state. It is even if the state has grown as much as
-// the log: a snapshot can make way for the next, and the log cannot.
+// CopyDisplacesNewest reports whether a copy of the state fits in place of the newest snapshot, but not beside it.
+func (f Files) CopyDisplacesNewest() bool {
+	beside := f.Spare + f.Copies + f.Older
+	return !f.Emptied && beside < f.copySize() && beside+f.Newest+f.Loan >= f.copySize()
+}
+
+// hasLongLog reports whether ShortenLog is worth a copy of the state. It does not subtract what the snapshot
+// grows by, because EmptyNewest can free a snapshot later, and no step can free the log without a copy.
 func (f Files) hasLongLog() bool {
 	return f.Log+max(f.Newest-f.Live, 0) > max(f.Room()/16, negligible)
 }
@@ -68,6 +74,8 @@ func (f Files) Next() Step {
 	// A new state also takes a memtable, for which the loan must be left if a snapshot can make way instead.
 	stateFits := available-min(f.Loan, f.Newest) >= f.copySize()
 	withoutNewest := available + f.Newest - f.copySize() // what a copy would leave then
+	// The last snapshot stays until the disk is nearly full, or until a copy would soon not fit even without it.
+	isUrgent := min(f.Spare, withoutNewest-f.Loan) < f.Room()/8
 	switch {
 	case !f.IsTight() && !f.Emptied, f.Room()+f.Loan <= 0: // in the second case, other programs have filled the disk
 		return Rest
@@ -79,7 +87,7 @@ func (f Files) Next() Step {
 		return RewriteState
 	case fits && f.Emptied:
 		return ShortenLog
-	case !f.Emptied && withoutNewest >= 0 && min(f.Spare, withoutNewest-f.Loan) < f.Room()/8 && (f.hasLongLog() || f.hasGarbage()):
+	case !f.Emptied && withoutNewest >= 0 && isUrgent && (f.hasLongLog() || f.hasGarbage()):
 		return EmptyNewest
 	}
 	return Rest
@@ -90,5 +98,6 @@ func (f Files) IsMostlyGarbage() bool { return f.State > 2*f.Live+negligible }
 
 const bloatMin = 32 << 20
 
-// IsBloated reports whether the files are larger than a state of this size ever makes them, however much is free.
+// IsBloated reports whether the files are so much larger than the state that it is cheap to write them anew,
+// and to send a snapshot to a follower that then misses a part of the log.
 func (f Files) IsBloated() bool { return f.kept() > 8*f.Live+bloatMin }
