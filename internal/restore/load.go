@@ -37,12 +37,8 @@ func (rs *Restorer) newLoader(options Options) (*loader, error) {
 	return &loader{restorer: rs, part: &raftfsm.Load{Restore: id[:], Node: rs.Node, Incarnation: rs.Agent.Incarnation(), CarryOn: options.CarryOn}}, err
 }
 
-// load copies a backup to all nodes, by committing its records in parts. After a failure, it removes the
-// parts that were committed.
+// load copies a backup to all nodes, by committing its records in parts.
 func (l *loader) load(ctx context.Context, b *preparedBackup) error {
-	if err := l.restorer.Commits.RaiseLevel(ctx, b.needs); err != nil { // only now: a backup that is refused changes nothing
-		return err
-	}
 	l.part.CarryOn = l.part.CarryOn || b.counts.Sleeping > 0
 	err := b.recordRestore()
 	if err == nil {
@@ -54,7 +50,6 @@ func (l *loader) load(ctx context.Context, b *preparedBackup) error {
 		err = l.send(ctx)
 	}
 	if err != nil {
-		l.abort(ctx)
 		return fmt.Errorf("restore: %w", err)
 	}
 	l.restorer.logRestore(b)

@@ -69,7 +69,15 @@ func (rs *Restorer) From(ctx context.Context, r io.Reader, options Options) erro
 	if err != nil {
 		return err
 	}
-	return errors.Join(sender.load(ctx, backup), rs.dropScratch(backup.scratch))
+	if err := rs.Commits.RaiseLevel(ctx, backup.needs); err != nil { // only now: a backup that is refused changes nothing
+		return errors.Join(err, rs.dropScratch(backup.scratch))
+	}
+	err = sender.load(ctx, backup)
+	dropErr := rs.dropScratch(backup.scratch) // before the abort, which may need its disk space
+	if err != nil {
+		sender.abort(ctx)
+	}
+	return errors.Join(err, dropErr)
 }
 
 // requireEmpty returns an error if the scheduler has jobs or history, or if another live node is restoring

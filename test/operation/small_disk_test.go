@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -28,7 +29,8 @@ const (
 func dataBytes(dir string) int64 {
 	bytes := disk.Usage(dir)
 	memtables, _ := filepath.Glob(filepath.Join(dir, "state", "*", "*.mem"))
-	for _, path := range memtables {
+	ofRestore, _ := filepath.Glob(filepath.Join(dir, "restore", "state", "*", "*.mem"))
+	for _, path := range append(memtables, ofRestore...) {
 		bytes -= disk.Usage(path)
 	}
 	return bytes
@@ -193,25 +195,53 @@ func TestStateBeyondItsRoomCanOnlyShrink(t *testing.T) {
 	})
 }
 
+// growBeyondLimits brings the state to a share of the room, with items of "job" that are never refused.
+func growBeyondLimits(r *rig.Node, percent int) {
+	r.MustPut(chronos.Job{Parallel: 4, RunOnFullDisk: true})
+	for range smallRoom * percent / 100 / itemBytes {
+		r.MustTrigger("job", largeItem())
+		time.Sleep(100 * time.Millisecond)
+	}
+	time.Sleep(2 * time.Second)
+}
+
 func TestFailureOfASmallItemWaitsAtTheLastLimit(t *testing.T) {
-	onSmallDisk(t, func(r *rig.Node, _ *atomic.Int64) {
-		r.MustHandle(rig.Fail)
-		r.MustPut(chronos.Job{ID: "small"})
-		item := r.MustTrigger("small", chronos.TriggerRequest{})
-		r.MustPut(chronos.Job{Parallel: 4, RunOnFullDisk: true}) // its items are never refused
-		for range smallRoom * 47 / 100 / itemBytes {
-			r.MustTrigger("job", chronos.TriggerRequest{Payload: make([]byte, itemBytes)})
-			time.Sleep(100 * time.Millisecond)
-		}
-		time.Sleep(2 * time.Second)
-		r.Start()
-		time.Sleep(3 * time.Second)
-		before := r.MustExecution(item.ID).Status
-		r.Must(r.Delete(r.Ctx, "job"))
-		time.Sleep(5 * time.Second)
-		if after := r.MustExecution(item.ID).Status; before != chronos.StatusRunning || after != chronos.StatusFailed {
-			r.T.Errorf("the item was %s, and is %s", before, after)
-		}
+	for name, release := range map[string]func(*rig.Node){
+		"for a deletion":    func(r *rig.Node) { r.Must(r.Delete(r.Ctx, "job")) },
+		"for other results": func(r *rig.Node) { r.Must(r.Resume(r.Ctx, "job")) },
+		"for the stop":      func(r *rig.Node) { r.StopFor(time.Second) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			onSmallDisk(t, func(r *rig.Node, _ *atomic.Int64) {
+				r.MustHandle(rig.Succeed)
+				r.MustHandleAs("fail", rig.Fail)
+				r.MustPut(chronos.Job{ID: "small", Handler: "fail"})
+				item := r.MustTrigger("small", chronos.TriggerRequest{})
+				growBeyondLimits(r, 47)
+				r.Start()
+				time.Sleep(3 * time.Second)
+				before := r.MustExecution(item.ID).Status
+				release(r)
+				time.Sleep(5 * time.Second)
+				if after := r.MustExecution(item.ID).Status; before != chronos.StatusRunning || after != chronos.StatusFailed {
+					r.T.Errorf("the item was %s, and is %s", before, after)
+				}
+			})
+		})
+	}
+}
+
+func TestRestoreThatDoesNotFitLeavesNothing(t *testing.T) {
+	t.Parallel()
+	var backup bytes.Buffer
+	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+		growBeyondLimits(r, 60)
+		r.Must(r.Backup(r.Ctx, &backup))
+	})
+	smallDisks(t, func(string) int64 { return smallRoom })
+	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+		rig.WantError(r.T, r.Restore(r.Ctx, &backup), chronos.ErrDiskFull)
+		r.MustPut(chronos.Job{})
 	})
 }
 
