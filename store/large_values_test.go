@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"math/rand/v2"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -120,6 +122,27 @@ func TestValueFilesFollowTheFormat(t *testing.T) {
 			}
 		}
 		h.checkClose()
+	})
+}
+
+func TestFlushThatCannotWriteValuesStoresNoPointers(t *testing.T) {
+	withValueFiles(t, func(t *testing.T, h *deferring) {
+		obstacle := filepath.Join(h.gen.dir, "000001.values")
+		if err := os.Mkdir(obstacle, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if err := h.Flush(); err != nil {
+			t.Fatal(err)
+		}
+		before := dump(t, h.Store)
+		putPayloads(t, h.Store, 0, 10, 1000)
+		if err := h.Flush(); !errors.Is(err, fs.ErrExist) {
+			t.Fatal(err)
+		}
+		if err := os.Remove(obstacle); err != nil {
+			t.Fatal(err)
+		}
+		h.checkKill("after the failed flush", before)
 	})
 }
 
