@@ -69,6 +69,16 @@ func (s *Store) LiveBytes() (bytes int64, known bool) {
 	return g.size.read()
 }
 
+// PendingBytes returns about how much the next flush adds to the files.
+func (s *Store) PendingBytes() int64 {
+	g := s.live()
+	if g == nil {
+		return 0
+	}
+	_, size := g.pending.Size()
+	return int64(size)
+}
+
 // FileBytes returns what the files of the state occupy. records is the live records and their garbage, and copies
 // is the generations that are being written or removed. buffers is what writes take for a while, without the one
 // memtable log that an open store always has.

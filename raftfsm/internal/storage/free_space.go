@@ -25,7 +25,9 @@ func (d *Directory) Measure() space.Files {
 	f.Log = max(disk.Usage(d.Log.path)-d.Guard.Reserve(), 0)
 	f.Copies += disk.Usage((&logDraft{dir: d.path}).path())
 	d.snapshots().measure(&f)
-	f.Spare = min(f.Spare, d.Guard.Spare())
+	pending := d.State.PendingBytes() // a flush may take their space at any moment
+	f.Spare = min(f.Spare, d.Guard.Spare()) - pending
+	f.Buffers += pending
 	return f
 }
 
