@@ -40,6 +40,7 @@ func TestWhichCallObeysWhichField(t *testing.T) {
 		{"Bounds", bridge.Scope{Bounds: &bridge.Bounds{NoOutputs: true}}, "ErrorGroups"},
 		{"Bounds", bridge.Scope{Bounds: &bridge.Bounds{Selected: 1}}, bulk},
 		{"Bounds", bridge.Scope{Bounds: &bridge.Bounds{Failures: 1}}, "UnrepairedFailures CountJobs JobsWith"},
+		{"WithoutOutputs", bridge.Scope{WithoutOutputs: true}, "TriggerAll(duplicate)"},
 		{"Passed", bridge.Scope{Passed: &bridge.PassedEntries{Max: 1}}, "CountExecutions"},
 		{"KeepLevel", bridge.Scope{KeepLevel: true}, ""}, // the level is the highest; see TestScopeKeepsTheLevel
 	}
@@ -93,6 +94,12 @@ func answersInScope(t *testing.T, scope bridge.Scope) map[string]string {
 		answers["Trigger"] = fmt.Sprint(err)
 		_, err = r.TriggerAll(ctx, "expired", []chronos.TriggerRequest{{Key: chronos.TemporaryKeyPrefix + "all"}})
 		answers["TriggerAll"] = fmt.Sprint(err)
+		twice := chronos.TriggerRequest{Key: "twice"}
+		r.MustTrigger("sparse", twice)
+		time.Sleep(time.Second)
+		duplicates, err := r.TriggerAll(ctx, "sparse", []chronos.TriggerRequest{twice})
+		r.Must(err)
+		answers["TriggerAll(duplicate)"] = string(duplicates[0].Output)
 	})
 	return answers
 }
