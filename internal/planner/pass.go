@@ -59,7 +59,7 @@ func (p *Planner) collect() (work []item, err error) {
 	now = p.now()
 	p.attendance.sign(now, pulse) // the machine may have slept meanwhile
 	t := p.attendance.at(now)
-	tasks, machineHasWorkLeft := p.agenda.take(t.now, batchMax)
+	tasks, machineHasWorkLeft := p.agenda.take(t.now, cmp.Or(p.passLength, batchMax))
 	if len(tasks) > 0 {
 		work, err = p.planAll(tasks, t)
 	}
@@ -88,8 +88,11 @@ func (p *Planner) planAll(tasks []task, t present) ([]item, error) {
 			return err
 		}
 		p.payloads = payloadCount{}
-		for _, e := range tasks {
+		p.passLength = min(2*cmp.Or(p.passLength, batchMax), batchMax)
+		for i, e := range tasks {
 			if p.payloads.bytes >= passBytesMax {
+				// The next pass takes only as many tasks as have fit, so that ranks decide which wait, and not due times.
+				p.passLength = min(p.passLength, i)
 				p.agenda.planAgain(e, t.now)
 			} else if cmd := p.plan(r, e, t); cmd != nil {
 				p.payloads.readAndAdd(r, e.Job)

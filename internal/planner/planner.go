@@ -53,6 +53,7 @@ type Planner struct {
 	attendance     attendance
 	crowd          crowd
 	payloads       payloadCount // of the current pass
+	passLength     int          // how many tasks the next pass takes; 0 means batchMax
 	overload       lasting.Condition
 	firstDueFinder firstDueFinder
 	janitor        *janitor

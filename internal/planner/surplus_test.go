@@ -25,6 +25,7 @@ const (
 type crowdRig struct {
 	*Planner
 	t       *testing.T
+	st      *store.Store
 	fired   map[string]int // by the kind of job
 	failure error          // of the next proposal
 }
@@ -52,7 +53,7 @@ func newCrowdRig(t *testing.T, defs ...*store.Definition) *crowdRig {
 		}
 	}
 	mustCommit(t, tx, errs...)
-	r := &crowdRig{t: t, fired: map[string]int{}}
+	r := &crowdRig{t: t, st: st, fired: map[string]int{}}
 	ahead := 24*time.Hour - time.Second/2
 	r.Planner = New(Config{
 		View: st.View, Propose: r.count, Schedules: new(schedule.Cache), LookAhead: time.Second, Logger: slog.New(slog.DiscardHandler),
