@@ -49,8 +49,11 @@ func (p *Pool) usageOf(job *jobShare) Usage {
 			loadedCost += costOf(c.Size)
 		}
 	}
-	if loaded > 0 && loadedCost >= job.used/2 {
+	switch {
+	case loaded > 0 && loadedCost >= job.used/2:
 		u.Fit = 1 + max(job.used+p.roomOfJob(job)-1, 0)/(loadedCost/loaded)
+	case job.used == 0 && (u.Waiting > 1 || u.Free > 0) && !p.admitsAnotherJob(job.kind):
+		u.Fit = 1 // other jobs have the memory, and one waiting claim is enough to keep this job's turn
 	}
 	return u
 }

@@ -146,6 +146,30 @@ func TestLargePayloadsStopNoOtherJob(t *testing.T) {
 	})
 }
 
+// Other jobs of its handler have taken all memory, so none of the backlog runs.
+func TestBacklogThatCannotStartTakesNoCapacity(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{PayloadMemory: littleMemory, Concurrency: 15}, func(r *rig.Node) {
+		r.MustHandleAs("slow", rig.Busy(5*time.Second))
+		r.MustHandleAs("quick", rig.Busy(time.Millisecond))
+		r.MustPut(chronos.Job{ID: "j", Handler: "slow"})
+		r.MustPut(chronos.Job{ID: "other", Handler: "quick"})
+		r.Start()
+		for i := range 8 {
+			r.MustPut(chronos.Job{ID: fmt.Sprint(i), Handler: "slow", Payload: largePayload})
+			r.MustTrigger(fmt.Sprint(i), chronos.TriggerRequest{})
+		}
+		time.Sleep(time.Second)
+		backlog := triggerInGroups(r, "j", largePayload)
+		others := triggerInGroups(r, "other", nil)
+		time.Sleep(time.Second)
+		wantItems(r, backlog, largeItems-1, chronos.StatusPending, 0)
+		wantItems(r, others, largeItems, chronos.StatusSucceeded, 1)
+		time.Sleep(30 * time.Second)
+		wantItems(r, backlog, largeItems, chronos.StatusSucceeded, 1)
+	})
+}
+
 func TestParentsLeaveMemoryForChildren(t *testing.T) {
 	t.Parallel()
 	for _, childJob := range []string{"j", "child"} {
