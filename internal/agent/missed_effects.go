@@ -3,6 +3,7 @@ package agent
 import (
 	"maps"
 
+	"github.com/chronos-go/chronos/internal/allowance"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -12,7 +13,7 @@ import (
 // assigns to it.
 func (a *Agent) effectsFromState() *raftfsm.Effects {
 	running := a.dispatcher.Live()
-	assigned, ofPausedJobs, err := a.readAssignments()
+	assigned, ofPausedJobs, err := a.readAssignments(a.node.Store())
 	if err != nil {
 		a.log.Error("chronos: cannot read what this node must run; abandoning its attempts", "error", err)
 		if a.inCluster() {
@@ -32,9 +33,12 @@ func (a *Agent) effectsFromState() *raftfsm.Effects {
 
 // readAssignments returns the attempts that the state assigns to this node's current session. ofPausedJobs
 // has those that a pause may hold, although their records show no recall.
-func (a *Agent) readAssignments() (assigned []raftfsm.Assignment, ofPausedJobs []raftfsm.Holding, err error) {
+//
+// Large payloads of jobs are replaced by shared zeros, because arrangePayload needs only their sizes.
+func (a *Agent) readAssignments(state *store.Store) (assigned []raftfsm.Assignment, ofPausedJobs []raftfsm.Holding, err error) {
 	const allJobs, fromStart = "", ""
-	err = a.node.Store().View(func(r *store.Reader) error {
+	zeros := make([]byte, dataMax)
+	err = state.View(func(r *store.Reader) error {
 		return r.Active(allJobs, fromStart, fromStart, func(job, exec string, x *store.Active) (more bool, err error) {
 			if x.Node != a.cfg.Name || x.Incarnation != a.Incarnation() {
 				return true, nil
@@ -42,6 +46,9 @@ func (a *Agent) readAssignments() (assigned []raftfsm.Assignment, ofPausedJobs [
 			found, err := raftfsm.ReadAssignment(r, job, exec)
 			if found == nil {
 				return true, err
+			}
+			if size := len(found.Record.Definition.GetPayload()); size > allowance.Small {
+				found.Record.Definition.Payload = zeros[:min(size, dataMax)]
 			}
 			assigned = append(assigned, *found)
 			st, err := r.Schedule(job)

@@ -7,7 +7,8 @@ import "github.com/chronos-go/chronos/raftfsm"
 func (r *results) addResult(c *raftfsm.Command, lane uint32) {
 	r.bytes.Add(dataBytes(c))
 	r.mu.Lock()
-	if len(r.queue) >= splitMin && lane != r.crowd.lane && len(r.passing) < splitMin {
+	hasRoom := len(r.passing) < splitMin && len(r.passing)*r.largeJobs[c.GetFinish().GetJob()] < batchBytesMax
+	if len(r.queue) >= splitMin && lane != r.crowd.lane && hasRoom {
 		r.passing = append(r.passing, c)
 	} else {
 		r.queue = append(r.queue, c)

@@ -40,7 +40,7 @@ func (a *Agent) arrangePayload(at *dispatch.Attempt, as raftfsm.Assignment) {
 	switch {
 	case source.isOwn:
 		size = dataMax
-	case size > allowance.Small:
+	case size > allowance.Small: // def.Payload may be zeros; see readAssignments
 		source.jobVersion = as.Record.Version
 	default:
 		at.Payload = def.Payload

@@ -24,6 +24,18 @@ func TestBatchesAreBoundedInBytes(t *testing.T) {
 	}
 }
 
+func TestFewLargeJobsPassACrowd(t *testing.T) {
+	r := newResults(&Agent{})
+	for i := range splitMin + 100 {
+		job := fmt.Sprint(i)
+		r.noteJob(job, &attemptState{jobBytes: dataMax})
+		r.addResult(&raftfsm.Command{Body: &raftfsm.Command_Finish{Finish: &raftfsm.Finish{Job: job}}}, uint32(i/splitMin))
+	}
+	if n := len(r.nextBatch()); n != 2*batchBytesMax/dataMax {
+		t.Errorf("the batch has %d results", n)
+	}
+}
+
 func TestEndedAttemptsLeaveTheListsOfProgress(t *testing.T) {
 	running := &dispatch.Attempt{Tag: &attemptState{}}
 	list := appendRunning(nil, running)
