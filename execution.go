@@ -10,6 +10,7 @@ import (
 
 	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/agent"
+	"github.com/chronos-go/chronos/internal/allowance"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/ledger"
@@ -355,7 +356,7 @@ func (s *Scheduler) Redrive(ctx context.Context, id string) (Execution, error) {
 func (s *Scheduler) Wait(ctx context.Context, id string) (Execution, error) {
 	if c, ok := ctx.Value(handlerCallKey{}).(*handlerCall); ok {
 		job, _, _ := store.SplitID(id)
-		defer c.node.agent.Memory().Await(c.attempt.Claim, job)()
+		defer c.node.agent.Memory().Await(allowance.ClaimOf(c.attempt), job)()
 	}
 	for {
 		ended := s.hub.waiting.add(id) // before the read, so that no end is missed

@@ -16,6 +16,7 @@ import (
 
 	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/agent"
+	"github.com/chronos-go/chronos/internal/allowance"
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/ledger"
@@ -257,7 +258,7 @@ func (c *handlerCall) run(h Handler) error {
 	x := executionOf(c.attempt, c.node.name)
 	x.LastAttempt = c.node.agent.IsLast(c.attempt)
 	x.Payload = c.attempt.Payload
-	if c.attempt.Claim == nil { // it has not loaded a copy of its own
+	if allowance.ClaimOf(c.attempt) == nil { // it has not loaded a copy of its own
 		x.Payload = bytes.Clone(x.Payload)
 	}
 	err := h(context.WithValue(c.ctx, handlerCallKey{}, c), x)
@@ -301,7 +302,7 @@ func newHandlerCall(ctx context.Context, node *handlerNode, a *dispatch.Attempt)
 
 // countSaved counts a checkpoint or steps toward Options.PayloadMemory.
 func (c *handlerCall) countSaved(data []byte) {
-	c.attempt.Claim.SetSize(len(c.attempt.Payload) + max(len(data), len(c.lastCheckpoint.GetData())))
+	allowance.ClaimOf(c.attempt).SetSize(len(c.attempt.Payload) + max(len(data), len(c.lastCheckpoint.GetData())))
 }
 
 // revoked reports whether this node has lost the attempt.

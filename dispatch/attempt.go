@@ -7,8 +7,6 @@ import (
 	"slices"
 	"sync"
 	"time"
-
-	"github.com/chronos-go/chronos/internal/allowance"
 )
 
 // Handler is the code of a job. Its context ends at the attempt's timeout, when the attempt is
@@ -49,8 +47,8 @@ type Attempt struct {
 	// Previous is where to look for the previous success of the job.
 	Previous string
 	Tag      any // any value of the caller; it is returned in the Result
-	// Claim, if not nil, makes the attempt wait for memory, and then loads its Payload. Only package chronos sets it.
-	Claim *allowance.Claim
+
+	claimSlot // a claim makes the attempt wait for memory, and then loads its Payload
 
 	output output
 	header http.Header // what Config.Around adds to a webhook's request

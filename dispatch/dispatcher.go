@@ -402,7 +402,7 @@ func (d *Dispatcher) Live() map[string]uint64 {
 // dropLocked removes an attempt, frees its memory, and wakes Drain if it was the last one.
 func (d *Dispatcher) dropLocked(a *Attempt) {
 	delete(d.live, a.key())
-	a.Claim.Release()
+	a.claim().Release()
 	if len(d.live) > 0 {
 		return
 	}

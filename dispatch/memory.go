@@ -6,8 +6,13 @@ import (
 	"github.com/chronos-go/chronos/internal/allowance"
 )
 
-// An attempt with a Claim asks for its memory when the pacer has admitted it. If it has to wait, it leaves the queue
+// An attempt with a claim asks for its memory when the pacer has admitted it. If it has to wait, it leaves the queue
 // of due attempts meanwhile, so that it delays no others. Its timeout has not begun.
+
+// claimSlot lets Attempt embed a Slot without an exported field.
+type claimSlot = allowance.Slot
+
+func (a *Attempt) claim() *allowance.Claim { return allowance.ClaimOf(&a.claimSlot) }
 
 // errNoMemory is the reason for requeuing an attempt whose claim was turned away.
 var errNoMemory = errors.New("the node has no memory for the attempt's payload")
@@ -16,7 +21,7 @@ var errNoMemory = errors.New("the node has no memory for the attempt's payload")
 func (d *Dispatcher) takeWithMemoryLocked() *Attempt {
 	for {
 		a := d.takeAdmittedLocked()
-		if a == nil || a.Claim == nil || a.Claim.Acquire(func(granted bool) { d.endWaitForMemory(a, granted) }) {
+		if a == nil || a.claim() == nil || a.claim().Acquire(func(granted bool) { d.endWaitForMemory(a, granted) }) {
 			return a
 		}
 		d.pacer.release(a.queue)
@@ -58,10 +63,10 @@ func (d *Dispatcher) takeDueIfLocked(want func(*Attempt) bool) []*Attempt {
 
 // load loads the payload of a starting attempt. After an error it ends the attempt's context, which requeues it.
 func (a *Attempt) load() {
-	if a.Claim == nil {
+	if a.claim() == nil {
 		return
 	}
-	payload, err := a.Claim.Load()
+	payload, err := a.claim().Load()
 	if err != nil {
 		a.cancel(err)
 	}

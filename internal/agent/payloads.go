@@ -56,7 +56,7 @@ func (a *Agent) arrangePayload(at *dispatch.Attempt, as raftfsm.Assignment) {
 		kind = allowance.Kind{Host: as.Record.Kind}
 	}
 	rate := allowance.Rate{Starts: def.RateLimit, Per: time.Duration(def.RatePeriod)}
-	at.Claim = &allowance.Claim{Pool: a.memory, Job: at.Job, Kind: kind, Priority: at.Priority, Rate: rate, Size: size, Load: source.load}
+	allowance.Attach(at, &allowance.Claim{Pool: a.memory, Job: at.Job, Kind: kind, Priority: at.Priority, Rate: rate, Size: size, Load: source.load})
 	if hasParentsAsBody {
 		at.LoadPayload = source.loadParents
 	}
@@ -71,7 +71,7 @@ func (s payloadSource) load() (payload []byte, err error) {
 	})
 	switch {
 	case err == nil && !s.loadsMore:
-		s.attempt.Claim.SetSize(len(payload))
+		allowance.ClaimOf(s.attempt).SetSize(len(payload))
 	case err != nil && !errors.Is(err, errOutdated) && !errors.Is(err, store.ErrClosed):
 		s.agent.node.StopUnreadable(err)
 	}
@@ -121,6 +121,6 @@ func readJobPayload(r *store.Reader, job string, version uint64) ([]byte, error)
 // loadParents returns the body of a webhook that follows other executions (Job.Follow).
 func (s payloadSource) loadParents(ctx context.Context) ([]byte, error) {
 	body, err := s.agent.cfg.ParentsPayload(ctx, s.attempt.ID, s.attempt.Parents)
-	s.attempt.Claim.SetSize(len(body))
+	allowance.ClaimOf(s.attempt).SetSize(len(body))
 	return body, err
 }

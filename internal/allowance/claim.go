@@ -24,6 +24,17 @@ type Claim struct {
 	answer   func(isGranted bool)
 }
 
+// Slot keeps the claim of the attempt that embeds it. It adds no name to the public API of package dispatch.
+type Slot struct{ attached *Claim }
+
+func (s *Slot) slot() *Slot { return s }
+
+// ClaimOf returns the claim of an attempt, nil if it has none.
+func ClaimOf(attempt interface{ slot() *Slot }) *Claim { return attempt.slot().attached }
+
+// Attach gives an attempt its claim.
+func Attach(attempt interface{ slot() *Slot }, c *Claim) { attempt.slot().attached = c }
+
 type claimState uint8
 
 const (
