@@ -55,7 +55,7 @@ func (a *Agent) arrangePayload(at *dispatch.Attempt, as raftfsm.Assignment) {
 	if def.Webhook != nil {
 		kind = allowance.Kind{Host: as.Record.Kind}
 	}
-	rate := allowance.Rate{Starts: def.RateLimit, Per: time.Duration(def.RatePeriod)}
+	rate := allowance.Rate{Key: def.ConcurrencyKey, Starts: def.RateLimit, Per: time.Duration(def.RatePeriod)}
 	allowance.Attach(at, &allowance.Claim{Pool: a.memory, Job: at.Job, Kind: kind, Priority: at.Priority, Rate: rate, Size: size, Load: source.load})
 	if hasParentsAsBody {
 		at.LoadPayload = source.loadParents

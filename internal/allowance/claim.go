@@ -54,7 +54,7 @@ func (c *Claim) Acquire(answer func(isGranted bool)) bool {
 		return c.state == granted
 	}
 	c.share = p.shareOf(c)
-	c.share.window.follow(c.Rate)
+	p.followRate(c.share, c.Rate)
 	if c.share.waiting.Len() == 0 && p.admits(c.share) {
 		p.grant(c)
 		return true

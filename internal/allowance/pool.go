@@ -40,6 +40,7 @@ type Pool struct {
 	used    int
 	kinds   map[Kind]*kindShare
 	jobs    map[string]*jobShare
+	windows map[Rate]*rateWindow
 	turns   list.List      // of *kindShare, those with waiting claims
 	awaited map[string]int // how many handlers wait for an execution of each job
 }
@@ -66,7 +67,7 @@ type jobShare struct {
 	kind     *kindShare
 	priority int
 	used     int
-	window   rateWindow
+	window   *rateWindow
 	granted  list.List     // of *Claim
 	waiting  list.List     // of *Claim, oldest first
 	turn     *list.Element // in kindShare.turns
@@ -77,7 +78,7 @@ func NewPool(limit int) *Pool {
 	const limitMax = math.MaxInt / (kindFactor + 1) // so that no product overflows
 	return &Pool{
 		limit: min(limit, limitMax), short: make(chan struct{}, 1),
-		kinds: map[Kind]*kindShare{}, jobs: map[string]*jobShare{}, awaited: map[string]int{},
+		kinds: map[Kind]*kindShare{}, jobs: map[string]*jobShare{}, windows: map[Rate]*rateWindow{}, awaited: map[string]int{},
 	}
 }
 
@@ -109,9 +110,7 @@ func (p *Pool) forgetIfIdle(job *jobShare) {
 	if job.granted.Len()+job.waiting.Len() > 0 {
 		return
 	}
-	if job.window.end != nil {
-		job.window.end.Stop()
-	}
+	p.leaveWindow(job.window)
 	delete(p.jobs, job.id)
 	job.kind.jobs--
 	if job.kind.jobs == 0 {
@@ -250,7 +249,7 @@ func (p *Pool) grantWaiting() {
 	for job := p.nextInTurn(); job != nil; job = p.nextInTurn() {
 		c := job.waiting.Front().Value.(*Claim)
 		p.dequeue(c)
-		p.countStart(&job.window)
+		p.countStart(job.window)
 		p.grant(c)
 		claims = append(claims, c)
 	}

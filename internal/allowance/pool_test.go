@@ -94,7 +94,7 @@ func TestRandomCalls(t *testing.T) {
 	for _, end := range ends {
 		end()
 	}
-	if p.used != 0 || len(p.jobs)+len(p.kinds)+len(p.awaited)+p.turns.Len() > 0 {
+	if p.used != 0 || len(p.jobs)+len(p.kinds)+len(p.windows)+len(p.awaited)+p.turns.Len() > 0 {
 		t.Errorf("something is left: %+v", p)
 	}
 }

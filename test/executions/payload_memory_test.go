@@ -259,6 +259,33 @@ func TestRateOutlastsAWaitForMemory(t *testing.T) {
 	})
 }
 
+func TestSharedRateOutlastsAWaitForMemory(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{PayloadMemory: littleMemory}, func(r *rig.Node) {
+		var starts atomic.Int64
+		recovery := time.Now().Add(30 * time.Second)
+		r.MustHandleAs("hangs", func(context.Context, chronos.Execution) error {
+			if !time.Now().Before(recovery) {
+				starts.Add(1)
+			}
+			time.Sleep(time.Until(recovery))
+			return nil
+		})
+		r.Start()
+		var items []chronos.Execution
+		for i := range largeItems {
+			r.MustPut(chronos.Job{ID: fmt.Sprint(i), Handler: "hangs", Concurrency: chronos.Concurrency{Key: "k", Rate: 1, Per: time.Second}})
+			items = append(items, r.MustTrigger(fmt.Sprint(i), chronos.TriggerRequest{Payload: largePayload}))
+		}
+		time.Sleep(time.Until(recovery) + time.Second/2)
+		if n := starts.Load(); n != 1 {
+			t.Errorf("%d attempts have started within the period", n)
+		}
+		time.Sleep(20 * time.Second)
+		wantItems(r, items, largeItems, chronos.StatusSucceeded, 1)
+	})
+}
+
 // Each node runs its share of a backlog, also one that joins late, and the loss of the leader loses nothing.
 func TestNodesShareWhatWaitsForMemory(t *testing.T) {
 	t.Parallel()
