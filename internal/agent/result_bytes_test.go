@@ -24,6 +24,20 @@ func TestBatchesAreBoundedInBytes(t *testing.T) {
 	}
 }
 
+func TestStartsWaitWhileOutputsPileUp(t *testing.T) {
+	a := &Agent{node: &raftfsm.Node{}}
+	a.results = newResults(a)
+	finish := &raftfsm.Finish{Output: make([]byte, dataMax)}
+	for range resultBytesMax/dataMax + 1 {
+		a.results.addResult(&raftfsm.Command{Body: &raftfsm.Command_Finish{Finish: finish}}, 0)
+	}
+	before := a.delaysStarts()
+	a.results.nextBatch()
+	if !before || a.delaysStarts() {
+		t.Errorf("starts wait before a commit: %t, and after it: %t", before, a.delaysStarts())
+	}
+}
+
 func TestFewLargeJobsPassACrowd(t *testing.T) {
 	r := newResults(&Agent{})
 	for i := range splitMin + 100 {
