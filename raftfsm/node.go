@@ -245,7 +245,7 @@ func (n *Node) newRaft(machine *restorer, restore bool) (r *raft.Raft, err error
 	rc.NoSnapshotRestoreOnStart = !restore
 	trans := n.trans
 	if t, ok := trans.(*link.Transport); ok {
-		trans = sharedTransport{t, n.logs}
+		trans = sharedTransport{t, n.logs, &n.epoch.raft}
 	}
 	err = storage.PanicsAsErrors(func() (err error) {
 		r, err = raft.NewRaft(rc, machine, hollowingLog{n.logs, n.st.Index}, n.logs, n.dir.SnapshotsForStart(), trans)

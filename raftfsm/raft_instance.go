@@ -88,6 +88,23 @@ func (f applyFuture) Error() error {
 type sharedTransport struct {
 	*link.Transport
 	logs raft.LogStore
+	raft *atomic.Pointer[raftInstance] // empty until Raft has started
+}
+
+// SetHeartbeatHandler implements raft.Transport. Raft handles heartbeats beside its main loop, which does not notice
+// if one begins a later term. A candidate would win that term with a late vote for its own, and a leader would write
+// an entry in it. So they first step down in the main loop.
+func (t sharedTransport) SetHeartbeatHandler(handle func(raft.RPC)) {
+	t.Transport.SetHeartbeatHandler(func(rpc raft.RPC) {
+		req, ok := rpc.Command.(*raft.AppendEntriesRequest)
+		if r := t.raft.Load(); ok && r != nil && req.Term > r.CurrentTerm() && r.now().State() != raft.Follower {
+			if err := t.ForgetLeader(req.Term); err != nil {
+				rpc.Respond(nil, err)
+				return
+			}
+		}
+		handle(rpc)
+	})
 }
 
 // AppendEntries implements raft.Transport.
