@@ -32,7 +32,7 @@ func (c *Cluster) lostAfter() time.Duration {
 type leaderWatch struct {
 	node *Node
 
-	ledTerm      uint64        // the newest term in which this node was seen to lead
+	hadLeader    bool          // at the last check
 	listensSince time.Time     // earlier silence does not count
 	stoodStill   bool          // this check comes late
 	tolerated    time.Duration // the present silence, if only the lag excuses it
@@ -65,8 +65,13 @@ func (w *leaderWatch) check() time.Duration {
 	n := w.node
 	term := n.raft.CurrentTerm()
 	if !n.hasLeader() {
+		w.hadLeader = false
 		return w.seekLeader()
 	}
+	if isNew := !w.hadLeader || term != w.termWithOne; isNew {
+		w.listensSince = time.Now()
+	}
+	w.hadLeader = true
 	w.termWithOne = term
 	w.seen = electionSigns{} // whatever election removes this leader gets its time
 	w.failing.Forget()
@@ -79,10 +84,6 @@ func (w *leaderWatch) check() time.Duration {
 // lead sends heartbeats, and steps down if no majority answers them.
 func (w *leaderWatch) lead(term uint64) time.Duration {
 	n := w.node
-	if w.ledTerm != term {
-		w.ledTerm = term
-		w.listensSince = time.Now()
-	}
 	if len(n.configuration().Servers) == 1 {
 		return raftPatience // a new member ends the wait
 	}

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hashicorp/raft"
 )
 
 // starvable is a cluster whose nodes can be made to wait for a processor.
@@ -165,6 +167,20 @@ func TestFailedTransferBlocksCommandsOnlyBriefly(t *testing.T) {
 			if err := lead.catchUp(t.Context()); err != nil || time.Since(began) > limit {
 				t.Errorf("a commit after %v: %v", time.Since(began), err)
 			}
+		}
+	})
+}
+
+// Raft counts a request as contact only once it has accepted the entries.
+func TestNewLeaderIsNotBlamedForEarlierSilence(t *testing.T) {
+	withStarvable(t, func(t *testing.T, c *starvable) {
+		lead := c.leader()
+		n := c.nodes[c.other(lead)]
+		c.wires.Isolate(c.addrs[n.id])
+		time.Sleep(2 * time.Second)
+		sendAsLeader(t, n, lead, raft.AppendEntriesRequest{Term: n.raft.CurrentTerm(), PrevLogEntry: n.raft.LastIndex() + 1})
+		if !n.hasLeader() {
+			t.Error("it has given up its new leader at once")
 		}
 	})
 }
