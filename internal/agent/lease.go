@@ -27,7 +27,8 @@ type lease struct {
 	cancelingAttempts atomic.Bool               // fence is at work, so attempts may still run
 	mustFence         atomic.Bool               // the node has to be fenced
 	pulse             lag.Pulse
-	regaining         atomic.Bool // see regain
+	thawed            atomic.Pointer[time.Time] // see firstThaw
+	regaining         atomic.Bool               // see regain
 	wake              chan struct{}
 	opened            chan struct{}             // a node has opened a session
 	labelsDue         chan struct{}             // this node's labels must be announced
@@ -99,10 +100,21 @@ func (l *lease) isReprieved() bool {
 	return !l.fenced.Load() && !l.a.Alive() && time.Now().Before(l.reprieveEnd())
 }
 
-// reprieveEnd returns when the reprieve after the last freeze ends. A node that has thawed in time still cancels its
+// firstThaw returns when the first freeze since the last renewal has ended, or else the last one before it. Further
+// freezes do not count, or a node that is cut off and runs only for moments would keep its attempts for good.
+func (l *lease) firstThaw() time.Time {
+	if first := l.thawed.Load(); first != nil && first.After(l.a.LastContact()) {
+		return *first
+	}
+	last := l.pulse.Thawed()
+	l.thawed.Store(&last)
+	return last
+}
+
+// reprieveEnd returns when the reprieve after a freeze ends. A node that has thawed in time still cancels its
 // attempts before others can receive them.
 func (l *lease) reprieveEnd() time.Time {
-	thawed := l.pulse.Thawed()
+	thawed := l.firstThaw()
 	end := thawed.Add(l.length() * reprieveTenths / 10)
 	margin := l.renewalInterval() / 2
 	lastMoment := l.a.LastContact().Add(l.length() - margin)
@@ -218,7 +230,7 @@ func (l *lease) expiredUnnoticed() bool {
 // the answers, so that slow ones count, and yet delay no other.
 func (l *lease) renew() {
 	for {
-		l.pulse.Thawed()
+		l.pulse.Thawed() // shows that the process runs
 		l.a.done.Go(l.renewOnce)
 		var sooner <-chan time.Time
 		if l.isReprieved() {

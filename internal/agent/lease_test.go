@@ -134,3 +134,22 @@ func TestLeaseAfterAFreeze(t *testing.T) {
 		})
 	}
 }
+
+// A platform may let a process run for only a moment at a time.
+func TestFurtherFreezesDoNotProlongAReprieve(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLease(&Agent{cfg: Config{Cluster: &Cluster{Lease: 5 * time.Second}}})
+		l.a.lease = l
+		l.pulse.Thawed()
+		for range 2 {
+			for i := range 3 {
+				time.Sleep(10 * time.Second)
+				if reprieved := time.Now().Before(l.reprieveEnd()); reprieved != (i == 0) {
+					t.Errorf("reprieved after freeze %d: %v", i, reprieved)
+				}
+				time.Sleep(time.Second)
+			}
+			l.countFrom(time.Now())
+		}
+	})
+}
