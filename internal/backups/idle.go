@@ -64,16 +64,27 @@ func (l *Lock) roundLength() time.Duration {
 	if !l.isIdle() {
 		return lockRound
 	}
-	answer := (l.catalog.pace() + l.lastRequest).Truncate(time.Second)
+	answer := (l.catalog.pace() + l.lastPut).Truncate(time.Second)
 	return max(lockRound, idleRound-4*answer)
 }
 
 // listingPatience returns after how long a listing of the lock is repeated. An idle holder has less time to lose.
 func (l *Lock) listingPatience() time.Duration {
-	if l.isIdle() {
+	if l.hasRested || l.isIdle() {
 		return max(lockRetry, 2*l.catalog.pace())
 	}
 	return l.catalog.patience()
+}
+
+// putQuickly is put that gives up while there is still time for a second try. It reports whether it has succeeded.
+func (l *Lock) putQuickly(ctx context.Context, kind lockKind) bool {
+	ctx, cancel := context.WithTimeout(ctx, max(lockRetry, 2*l.lastPut))
+	defer cancel()
+	err := l.put(ctx, kind)
+	if err != nil {
+		l.hasRested = false // the second try gets the usual time, because the store may have become slow
+	}
+	return err == nil
 }
 
 // renewWithoutListing is the round of an idle leader. It reports whether that was enough. After a failure or a delay,
@@ -83,9 +94,7 @@ func (l *Lock) renewWithoutListing(ctx context.Context) bool {
 	if !isUndisputed || l.roundLength() < idleRound || time.Since(l.listedAt) >= idleListing || l.isOverdue() {
 		return false
 	}
-	briefly, cancel := context.WithTimeout(ctx, lockRetry)
-	defer cancel()
-	if l.put(briefly, lockRenewed) != nil || l.isOverdue() {
+	if !l.putQuickly(ctx, lockRenewed) || l.isOverdue() {
 		return false
 	}
 	l.confirm()

@@ -14,6 +14,7 @@ type billedStore struct {
 	*site
 	requests atomic.Int64
 	hangs    atomic.Bool // the next request
+	putHangs atomic.Bool // the request after the next listing
 }
 
 func (b *billedStore) bill(ctx context.Context) error {
@@ -34,6 +35,9 @@ func (b *billedStore) Put(ctx context.Context, name string, r io.Reader) error {
 func (b *billedStore) List(ctx context.Context) ([]string, error) {
 	if err := b.bill(ctx); err != nil {
 		return nil, err
+	}
+	if b.putHangs.Swap(false) {
+		b.hangs.Store(true)
 	}
 	return b.site.List(ctx)
 }
@@ -83,6 +87,21 @@ func TestIdleHolderAnswersInTime(t *testing.T) {
 				if _, took, err := s.await("new/a", limit); !errors.Is(err, ErrLocked) {
 					t.Errorf("asked at %v: %v after %v", phase, err, took)
 				}
+			}
+		})
+	}
+}
+
+func TestIdleHolderRepeatsAnAnswerThatHangs(t *testing.T) {
+	for follows, listsEvery := range map[bool]time.Duration{false: idleListing, true: idleRound} {
+		whenIdle(t, func(s *billedStore) {
+			s.set(circumstances{follows: follows})
+			time.Sleep(time.Minute)
+			listsAt := s.Lock.catalog.last().began.Add(2 * listsEvery)
+			time.Sleep(time.Until(listsAt) - idleRound + time.Second) // just after the round before
+			s.putHangs.Store(true)
+			if _, took, err := s.await("new/a", time.Minute); !errors.Is(err, ErrLocked) {
+				t.Errorf("follows %v: %v after %v", follows, err, took)
 			}
 		})
 	}

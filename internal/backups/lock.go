@@ -55,19 +55,20 @@ type Lock struct {
 	dead                        map[string]bool // the files of others that were not renewed during the wait; set before Hold
 
 	// One goroutine at a time uses these.
-	own         []lockFile      // the files of this node that may be in the store, oldest first
-	current     lockFile        // the last file that this process has stored
-	answered    map[string]bool // the questions that current answers
-	askedAt     time.Time       // when a round last found a new question
-	silence     silence         // of the other holders, for the next file
-	keepsFiles  bool            // the last delete has failed
-	seen        lockFiles       // at the last look
-	listedAt    time.Time       // when that began
-	seenNewest  string          // the last name that was sent to newest
-	patience    time.Duration   // how long a Put or Delete may take
-	slowest     time.Duration   // the longest time that a Put or Delete has taken
-	lastRequest time.Duration   // the time that the last one has taken
-	failing     lasting.Condition
+	own        []lockFile      // the files of this node that may be in the store, oldest first
+	current    lockFile        // the last file that this process has stored
+	answered   map[string]bool // the questions that current answers
+	askedAt    time.Time       // when a round last found a new question
+	silence    silence         // of the other holders, for the next file
+	keepsFiles bool            // the last delete has failed
+	seen       lockFiles       // at the last look
+	listedAt   time.Time       // when that began
+	seenNewest string          // the last name that was sent to newest
+	patience   time.Duration   // how long a Put or Delete may take
+	slowest    time.Duration   // the longest time that a Put or Delete has taken
+	lastPut    time.Duration   // the time that the last Put has taken
+	hasRested  bool            // after an idle round, little of lockSilence is left for a request that hangs
+	failing    lasting.Condition
 
 	mu        sync.Mutex
 	standing  standing
@@ -106,7 +107,9 @@ func (l *Lock) Hold() {
 		for rounds.Err() == nil {
 			began := time.Now()
 			err := l.round(calls, listings)
-			next := time.After(l.roundLength() - time.Since(began))
+			length := l.roundLength()
+			l.hasRested = err == nil && length > lockRound
+			next := time.After(length - time.Since(began))
 			if err != nil && rounds.Err() == nil {
 				l.failing.Warn(l.Logger, "chronos: cannot renew the lock on the store of backups; a new instance may not wait for this one", "error", err)
 				next = time.After(lockRetry)
@@ -187,7 +190,6 @@ func (l *Lock) request(ctx context.Context, do func(context.Context) error) erro
 	began := time.Now()
 	err := do(ctx)
 	if took := time.Since(began); err == nil {
-		l.lastRequest = took
 		l.slowest = max(l.slowest, took)
 		l.patience = min(max(lockRound, 2*l.slowest), l.patience)
 	} else if took >= l.patience {
@@ -271,8 +273,10 @@ func (l *Lock) mustRenew(all lockFiles) bool {
 
 // renew replaces the files of this node with a new file that holds the lock. That answers all questions so far.
 func (l *Lock) renew(ctx context.Context, all lockFiles) error {
-	if err := l.put(ctx, l.wantedKind()); err != nil {
-		return err
+	if isStored := l.hasRested && l.putQuickly(ctx, l.wantedKind()); !isStored {
+		if err := l.put(ctx, l.wantedKind()); err != nil {
+			return err
+		}
 	}
 	l.answered = map[string]bool{}
 	for _, q := range all.questions() {
@@ -297,8 +301,10 @@ func (l *Lock) put(ctx context.Context, kind lockKind) error {
 	}
 	f = f.named()
 	l.own = append(l.own, f) // a Put that fails may have stored it
+	began := time.Now()
 	err := l.store(ctx, f)
 	if err == nil {
+		l.lastPut = time.Since(began)
 		l.current = f
 	} else if ctx.Err() == nil {
 		l.own = l.own[:len(l.own)-1] // or own would grow throughout an outage; the next listing shows a stored file
