@@ -118,13 +118,41 @@ func TestLeaderWithoutMajorityConfirmsNothing(t *testing.T) {
 		for _, confirm := range []func(context.Context) bool{
 			lead.ConfirmCurrent,
 			func(ctx context.Context) bool { return lead.Beat(ctx, 1) == nil },
-			func(ctx context.Context) bool { return lead.confirmLease(ctx, "worker") == nil },
+			func(ctx context.Context) bool { // like a worker, the node that asks adds no vote
+				code, _ := lead.server.renewLease(ctx, lead.id, make([]byte, incarnationBytes))
+				return code == replyDone
+			},
 		} {
 			ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
 			if confirmed := confirm(ctx); confirmed || !lead.IsLeader() {
 				t.Errorf("confirmed: %v; in office: %v", confirmed, lead.IsLeader())
 			}
 			cancel()
+		}
+	})
+}
+
+func TestOverdueAnswerCountsFromWhenItWasDue(t *testing.T) {
+	withStarvable(t, func(t *testing.T, c *starvable) {
+		lead := c.nodes[c.leader()]
+		slow := c.other(lead.id)
+		c.wires.Delay(c.addrs[slow], c.addrs[lead.id], 2*time.Second)
+		time.Sleep(2200 * time.Millisecond)
+		if age := time.Since(lead.peers.Contact(lead.raft.CurrentTerm(), raft.ServerID(slow)).Heard); age < time.Second || age > 2*time.Second {
+			t.Errorf("heard %v ago", age)
+		}
+	})
+}
+
+func TestFreezeExcusesASilenceOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &leaderWatch{node: &Node{cfg: Config{Cluster: &Cluster{}}}, stoodStill: true}
+		heard := time.Now()
+		for i := range 2 {
+			time.Sleep(time.Minute)
+			if left := w.patienceLeft(func() time.Time { return heard }); (left > 0) != (i == 0) {
+				t.Errorf("after freeze %d, %v are left", i, left)
+			}
 		}
 	})
 }

@@ -145,3 +145,17 @@ func TestIdleLeaderNoticesASuccessorAfterAnOutage(t *testing.T) {
 		}
 	})
 }
+
+func TestIdleLeaderListsAfterAFreeze(t *testing.T) {
+	whenIdle(t, func(s *billedStore) {
+		s.Stop() // the Keeper would list, too
+		thawed := time.Now()
+		s.Lock.mu.Lock()
+		s.Lock.confirmed = thawed.Add(-lockSilence)
+		s.Lock.mu.Unlock()
+		time.Sleep(idleRound + time.Second)
+		if s.Lock.catalog.last().began.Before(thawed) {
+			t.Error("it has renewed its lock without looking for a successor")
+		}
+	})
+}

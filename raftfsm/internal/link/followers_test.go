@@ -21,3 +21,14 @@ func TestFollowerRestsOnlyAfterRepeats(t *testing.T) {
 		}
 	}
 }
+
+// Otherwise a deposed leader would confirm reads and leases with the answers that refuse it.
+func TestAnswerFromALaterTermIsNoContact(t *testing.T) {
+	var fs followers
+	req := &raft.AppendEntriesRequest{Term: 1}
+	contact := Contact{Request: fs.noteRequest("b", req)}
+	fs.noteAnswer("b", req, &raft.AppendEntriesResponse{Term: 2}, contact)
+	if got := fs.byID["b"].Contact; got != (Contact{}) {
+		t.Errorf("%+v", got)
+	}
+}
