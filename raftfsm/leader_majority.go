@@ -85,6 +85,9 @@ func (n *Node) confirmLease(ctx context.Context, node string) error {
 	if n.peers == nil {
 		return nil
 	}
-	since := time.Now().Add(-n.cfg.Cluster.heartbeat() / 2)
+	// An answer may have waited for this node's lag before it was heard. A node cancels its attempts three tenths before
+	// the end of its lease, which covers that much lag. With more, only a later answer counts.
+	uncovered := max(0, n.lag.Lag()-n.cfg.Cluster.lease()*3/10)
+	since := time.Now().Add(uncovered - n.cfg.Cluster.heartbeat()/2)
 	return n.awaitMajority(ctx, func(id raft.ServerID, c link.Contact) bool { return string(id) == node || c.Heard.After(since) })
 }

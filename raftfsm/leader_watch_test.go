@@ -212,3 +212,21 @@ func TestNewLeaderIsNotBlamedForEarlierSilence(t *testing.T) {
 		}
 	})
 }
+
+// The answers that a starved leader reads may be older than the election of its successor.
+func TestStarvedLeaderRenewsNoLeaseByOldAnswers(t *testing.T) {
+	withStarvable(t, func(t *testing.T, c *starvable) {
+		const lag = 2800 * time.Millisecond
+		old := c.nodes[c.leader()]
+		old.lag.Note(lag)
+		c.starve(lag, old.id)
+		time.Sleep(110 * time.Millisecond) // for a heartbeat
+		for _, to := range c.addrs {
+			c.wires.Cut(c.addrs[old.id], to)
+		}
+		time.Sleep(old.cfg.Cluster.lostAfter() + leaseDefault*3/10)
+		if old.Beat(t.Context(), 1) == nil {
+			t.Error("it has renewed a lease that a successor may end first")
+		}
+	})
+}
