@@ -79,7 +79,7 @@ var Readings = []Reading{
 	{Metric{"chronos.log", "By", "Bytes of the log since the newest snapshot.", nil}, Gauge, always(func(s *State) float64 { return float64(s.LogBytes) })},
 	{Metric{"chronos.records", "", "Records in the state.", nil}, Gauge, always(func(s *State) float64 { return float64(s.Records) })},
 	{Metric{"chronos.feature_level", "", "Feature level in use.", nil}, Gauge, always(func(s *State) float64 { return float64(s.Level) })},
-	{Metric{"chronos.disk.full", "", "1 while writes are refused for want of room.", nil}, Gauge, always(func(s *State) float64 { return truth(s.DiskFull) })},
+	{Metric{"chronos.disk.full", "", "1 while new work, or all writes, are refused for want of room.", nil}, Gauge, always(func(s *State) float64 { return truth(s.DiskFull) })},
 	{Metric{"chronos.disk.free", "By", "Bytes that may still be written to the volume of the directory.", nil}, Gauge, onDisk(func(s *State) uint64 { return s.DiskFree })},
 	{Metric{"chronos.disk.size", "By", "Size of the volume of the directory.", nil}, Gauge, onDisk(func(s *State) uint64 { return s.DiskTotal })},
 	{Metric{"chronos.backup.age", "s", "Age of the newest automatic backup.", nil}, Gauge, func(s *State, report Report) {

@@ -34,7 +34,8 @@ const (
 	// Level6 lets releases run side by side: an attempt that a node cannot decode goes to another node. It also
 	// added a limit of attempts for each job, pauses of groups, early retries, and steps.
 	Level6 uint32 = 6
-	// Level7 lets a node limit the attempts of jobs for whose payloads it has no memory.
+	// Level7 keeps large values in files of their own, lets a node limit the attempts of jobs for whose payloads
+	// it has no memory, and shortens the history of attempts on a full disk.
 	Level7 uint32 = 7
 	// Level is the highest level that this program knows.
 	Level = Level7
