@@ -17,15 +17,18 @@ import (
 
 const stateBytes = 2_000_000
 
-// withTwoSnapshots opens a node on a simulated volume, of which only the log and the snapshots take space. leave
+// withTwoSnapshots opens a node on a simulated volume, on which the state takes no space. leave
 // resizes the volume, so that so many bytes are free above the floor.
 func withTwoSnapshots(t *testing.T, test func(t *testing.T, n *Node, leave func(spare int64))) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const floor = 64 << 20
 		cfg := simulatedConfig(t)
-		used := func() int64 {
-			return disk.Usage(filepath.Join(cfg.Dir, "raft.db")) + disk.Usage(filepath.Join(cfg.Dir, "snapshots"))
+		used := func() (bytes int64) {
+			for _, name := range []string{"raft.db", "snapshots", disk.ScratchDir} {
+				bytes += disk.Usage(filepath.Join(cfg.Dir, name))
+			}
+			return bytes
 		}
 		var size atomic.Int64
 		size.Store(1 << 40)
@@ -81,6 +84,18 @@ func TestStartFreesAFullDisk(t *testing.T) {
 			t.Fatal(err)
 		}
 		leave(-stateBytes * 3 / 2) // the older snapshot alone is not enough
+		wantRebuildable(t, mustOpen(t, n.cfg))
+	})
+}
+
+func TestStartFreesWhatAKilledRestoreHasLeft(t *testing.T) {
+	withTwoSnapshots(t, func(t *testing.T, n *Node, leave func(int64)) {
+		leave(stateBytes)
+		scratch := filepath.Join(n.cfg.Dir, disk.ScratchDir)
+		err := errors.Join(n.Close(), os.Mkdir(scratch, 0o700), os.WriteFile(filepath.Join(scratch, "table"), make([]byte, 5*stateBytes), 0o600))
+		if err != nil {
+			t.Fatal(err)
+		}
 		wantRebuildable(t, mustOpen(t, n.cfg))
 	})
 }

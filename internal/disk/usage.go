@@ -5,6 +5,9 @@ import (
 	"path/filepath"
 )
 
+// ScratchDir is the folder of a node's directory that has a backup while it is restored.
+const ScratchDir = "restore"
+
 // Usage returns how many bytes of the volume a file occupies, or all files below a folder. It skips what it
 // cannot read, because files come and go meanwhile.
 func Usage(path string) (bytes int64) {

@@ -235,7 +235,7 @@ func (s starter) tryRestore(ctx context.Context, wait *backups.Wait) (done bool,
 	if s.ReadOnly && !options.Hold {
 		s.Logger.Warn("chronos: this copy runs the jobs of the original, with its payloads and webhook secrets; set RestoreOptions.Hold")
 	}
-	return true, errors.Join(sender.load(ctx, b), s.dropScratch(b.scratch))
+	return true, sender.load(ctx, b)
 }
 
 // enableAtStart raises the feature level. It waits up to JoinTimeout for members that are still starting.

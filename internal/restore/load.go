@@ -37,8 +37,22 @@ func (rs *Restorer) newLoader(options Options) (*loader, error) {
 	return &loader{restorer: rs, part: &raftfsm.Load{Restore: id[:], Node: rs.Node, Incarnation: rs.Agent.Incarnation(), CarryOn: options.CarryOn}}, err
 }
 
-// load copies a backup to all nodes, by committing its records in parts.
+// load copies a backup to all nodes, and drops its scratch store. After a failure, it removes the parts that were
+// committed.
 func (l *loader) load(ctx context.Context, b *preparedBackup) error {
+	if err := l.restorer.Commits.RaiseLevel(ctx, b.needs); err != nil { // only now: a backup that is refused changes nothing
+		return errors.Join(err, l.restorer.dropScratch(b.scratch))
+	}
+	err := l.sendAll(ctx, b)
+	dropErr := l.restorer.dropScratch(b.scratch) // before the abort, which may need its disk space
+	if err != nil {
+		l.abort(ctx)
+	}
+	return errors.Join(err, dropErr)
+}
+
+// sendAll commits the records of a backup in parts.
+func (l *loader) sendAll(ctx context.Context, b *preparedBackup) error {
 	l.part.CarryOn = l.part.CarryOn || b.counts.Sleeping > 0
 	err := b.recordRestore()
 	if err == nil {

@@ -6,7 +6,6 @@ package restore
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -69,15 +68,7 @@ func (rs *Restorer) From(ctx context.Context, r io.Reader, options Options) erro
 	if err != nil {
 		return err
 	}
-	if err := rs.Commits.RaiseLevel(ctx, backup.needs); err != nil { // only now: a backup that is refused changes nothing
-		return errors.Join(err, rs.dropScratch(backup.scratch))
-	}
-	err = sender.load(ctx, backup)
-	dropErr := rs.dropScratch(backup.scratch) // before the abort, which may need its disk space
-	if err != nil {
-		sender.abort(ctx)
-	}
-	return errors.Join(err, dropErr)
+	return sender.load(ctx, backup)
 }
 
 // requireEmpty returns an error if the scheduler has jobs or history, or if another live node is restoring

@@ -5,12 +5,13 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/store"
 )
 
 // scratchDir is the directory that contains a backup while it is read. It is removed afterwards.
-func (rs *Restorer) scratchDir() string { return filepath.Join(rs.Dir, "restore") }
+func (rs *Restorer) scratchDir() string { return filepath.Join(rs.Dir, disk.ScratchDir) }
 
 // openScratch opens an empty, temporary store into which a backup is read before it is restored.
 func (rs *Restorer) openScratch() (*store.Store, error) {

@@ -7,7 +7,7 @@ type Files struct {
 
 	Live    int64 // the records: the size of the next snapshot, or of a new copy of the state
 	State   int64 // the files with these records, and with their garbage
-	Buffers int64 // other files of the state, and commits that are about to be written
+	Buffers int64 // other files of the state, commits that are about to be written, and a backup that is being restored
 	Log     int64
 	Newest  int64 // snapshot
 	Older   int64 // snapshots

@@ -24,6 +24,7 @@ func (d *Directory) Measure() space.Files {
 	}
 	f.Log = max(disk.Usage(d.Log.path)-d.Guard.Reserve(), 0)
 	f.Copies += disk.Usage((&logDraft{dir: d.path}).path())
+	f.Buffers += disk.UsageBelow(filepath.Join(d.path, disk.ScratchDir))
 	d.snapshots().measure(&f)
 	pending := d.State.PendingBytes() // a flush may take their space at any moment
 	f.Spare = min(f.Spare, d.Guard.Spare()) - pending
@@ -156,6 +157,7 @@ func (r *recovery) freeSpace() {
 		return
 	}
 	_ = os.Remove((&logDraft{dir: r.cfg.Dir}).path())
+	_ = os.RemoveAll(filepath.Join(r.cfg.Dir, disk.ScratchDir))
 	if err := errors.Join(store.RemoveUnusedCopies(r.cfg.Dir), r.keepOnlyNewestSnapshot()); err != nil {
 		r.log.Warn("chronos: cannot free disk space; retrying", "path", r.cfg.Dir, "error", err)
 	}
