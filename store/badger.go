@@ -70,14 +70,16 @@ func badgerOptions(dir string, o Options, log *slog.Logger) badger.Options {
 	b.BlockSize = 8 << 10 // with 4 KiB, the unused ends of blocks take a sixth of a buffer, and a table does not fit
 	b.NumMemtables = 1
 	b.BaseTableSize = 1 << 20 // what a compaction holds in memory is a multiple of it
+	b.TableSizeMultiplier = 1
 	b.NumLevelZeroTables = 2
-	b.NumLevelZeroTablesStall = 4
+	b.NumLevelZeroTablesStall = 3 // from four tables on, Badger merges within level 0, in a buffer of 256 MiB
 	if o.largeCompactions {
 		// Few large compactions take half the processor time at 10,000 executions a second, but
 		// more disk space.
 		b.BaseLevelSize = 64 << 20
 		b.NumLevelZeroTables = 5
 		b.NumLevelZeroTablesStall = 10
+		b.TableSizeMultiplier = 2 // the state may be large here, and each table needs a file descriptor
 	}
 	b.NumCompactors = 2
 	if o.NoCompaction || (o.Temporary && !o.InMemory) {
