@@ -311,7 +311,7 @@ func (s *Scheduler) TriggerAll(ctx context.Context, job string, requests []Trigg
 			return out, err
 		}
 		stored, err := s.triggerPart(patient, c.Part(), job, needs, part, now, trace)
-		out = s.appendTriggered(out, job, stored, c.Scope.WithoutOutputs)
+		out = s.appendTriggered(out, job, stored, c.Scope.Bounds != nil && c.Scope.Bounds.NoOutputs)
 		if err != nil {
 			return out, fmt.Errorf("after %d of %d triggers: %w", len(out), len(requests), err)
 		}

@@ -107,7 +107,6 @@ func triggerAll(c *call) error {
 		}
 		requests[i] = keepingResult(req, wait)
 	}
-	c.ctx = bridge.WithScope(c.ctx, func(s *bridge.Scope) { s.WithoutOutputs = true })
 	stored, err := c.sched().TriggerAll(c.ctx, c.id, requests)
 	if err != nil {
 		return triggersProblem(err, stored)

@@ -26,8 +26,6 @@ type Scope struct {
 	// RepeatAge tells Trigger and TriggerAll that they repeat a request which began so long ago. They refuse a
 	// temporary key that may have expired since.
 	RepeatAge time.Duration
-	// WithoutOutputs makes TriggerAll leave out the outputs of executions that have ended, such as duplicates.
-	WithoutOutputs bool
 	// Bounds limit the memory of calls.
 	Bounds *Bounds
 	// Passed limits the time of CountExecutions for one job.
@@ -63,7 +61,7 @@ type Narrowing struct {
 
 // Bounds keep the memory of a call from growing with the number of jobs. A zero field is no bound.
 type Bounds struct {
-	NoOutputs bool // the examples of ErrorGroups have no outputs, which may be large
+	NoOutputs bool // the examples of ErrorGroups and the duplicates of TriggerAll have no outputs, which may be large
 	Selected  int  // the bulk calls refuse to select more executions
 	// Failures is how many of the newest failures of all jobs UnrepairedFailures, CountJobs and JobsWith read. They set
 	// FailuresCut if there are more.

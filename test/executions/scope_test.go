@@ -37,10 +37,9 @@ func TestWhichCallObeysWhichField(t *testing.T) {
 		{"Execution", bridge.Scope{Execution: "another"}, "RetryNow"},
 		{"FirstGroup", bridge.Scope{FirstGroup: "z"}, "PausedGroups"},
 		{"RepeatAge", bridge.Scope{RepeatAge: 24 * time.Hour}, "Trigger TriggerAll"},
-		{"Bounds", bridge.Scope{Bounds: &bridge.Bounds{NoOutputs: true}}, "ErrorGroups"},
+		{"Bounds", bridge.Scope{Bounds: &bridge.Bounds{NoOutputs: true}}, "ErrorGroups TriggerAll(duplicate)"},
 		{"Bounds", bridge.Scope{Bounds: &bridge.Bounds{Selected: 1}}, bulk},
 		{"Bounds", bridge.Scope{Bounds: &bridge.Bounds{Failures: 1}}, "UnrepairedFailures CountJobs JobsWith"},
-		{"WithoutOutputs", bridge.Scope{WithoutOutputs: true}, "TriggerAll(duplicate)"},
 		{"Passed", bridge.Scope{Passed: &bridge.PassedEntries{Max: 1}}, "CountExecutions"},
 		{"KeepLevel", bridge.Scope{KeepLevel: true}, ""}, // the level is the highest; see TestScopeKeepsTheLevel
 	}
