@@ -136,11 +136,9 @@ func onlyAddsVersion(old, def *store.Definition) bool {
 
 // carriesData reports whether a command brings data of your program into the log.
 func carriesData(c *Command) bool {
-	switch b := c.GetBody().(type) {
+	switch c.GetBody().(type) {
 	case *Command_Trigger, *Command_Put, *Command_Backfill, *Command_Checkpoint, *Command_Load:
 		return true
-	case *Command_Finish:
-		return len(b.Finish.Output) > 0
 	}
 	return false
 }
@@ -192,8 +190,12 @@ func withoutDetails(c *Command) *Command {
 // spacePatience is how long a write waits while space is freed.
 const spacePatience = time.Minute
 
-// awaitSpace holds back commands with data while a member frees space that they would take.
+// awaitSpace holds back commands with data while a member frees space that they would take. It also holds back
+// results, which stops the further attempts of a backlog, unless this node stops and would lose them.
 func (n *Node) awaitSpace(ctx context.Context, cmds []*Command) error {
+	if slices.ContainsFunc(cmds, func(c *Command) bool { return c.GetFinish() != nil }) {
+		return n.waitWhile(ctx, func() bool { return n.freesSpace() && !n.isStopping() })
+	}
 	if !slices.ContainsFunc(cmds, carriesData) {
 		return nil
 	}
@@ -233,7 +235,7 @@ func (r *spaceReading) warning() *Warning {
 		Kind: NoRoom, Nodes: []string{r.roomNode},
 		Problem: fmt.Sprintf("%s: the state needs %d MiB with %d unfinished executions, and the disk of node %s allows %d MiB beside snapshots, log and further attempts",
 			effect, r.state.Bytes>>20, r.state.Unfinished, r.roomNode, r.state.Limit(r.room)>>20),
-		Advice: "let the backlog run, or give the disk more room; failed and canceled items keep their payloads, so redrive or erase them, or shorten Retention.Age",
+		Advice: "let the backlog run, or give the disk more room; failed and canceled items keep their payloads, so redrive them (canceled ones with --status canceled), erase them, or shorten Retention.Age",
 	}
 }
 

@@ -54,8 +54,17 @@ func (n *Node) reclaimSpace(ctx context.Context) {
 			pause = reclaimRetryMin
 			continue
 		}
-		sleep(ctx, pause)
+		n.pauseReclaiming(ctx, pause)
 		pause = min(2*pause, reclaimRetryMax)
+	}
+}
+
+// pauseReclaiming waits after a failure. If writes go on meanwhile, it keeps their log from filling the disk.
+func (n *Node) pauseReclaiming(ctx context.Context, pause time.Duration) {
+	for ; pause > 0 && sleep(ctx, reclaimRetryMin); pause -= reclaimRetryMin {
+		if n.space.stuck.Load() && n.dir.Measure().LogFillsDisk() {
+			_ = n.copyAlone(func() error { return n.takeStep(ctx, space.DropLog) }) // the failure before it is logged
+		}
 	}
 }
 
@@ -99,7 +108,7 @@ func (n *Node) relieveTightDisk(ctx context.Context) error {
 			return nil
 		}
 		// A starting node may have more of the log to apply, after which the next snapshot would not fit after all.
-		if step == space.EmptyNewest && !n.isOpen.Load() && !n.DiskFull() {
+		if step >= space.EmptyNewest && !n.isOpen.Load() && !n.DiskFull() {
 			sleep(ctx, reclaimRetryMin)
 			return nil
 		}
@@ -125,10 +134,23 @@ func (n *Node) takeStep(ctx context.Context, step space.Step) error {
 	case space.RewriteState:
 		return n.rewriteState(ctx)
 	case space.EmptyNewest:
-		n.log.Warn("chronos: no room for a second snapshot; the state is the only copy until the next is written", "path", n.cfg.Dir)
+		n.warnOfOnlyCopy()
 		return n.dir.EmptyNewestSnapshot(ctx)
+	case space.DropLog:
+		n.warnOfOnlyCopy()
+		n.fsm.omitsContent.Store(true)
+		defer n.fsm.omitsContent.Store(false)
 	}
 	return n.shortenLog(ctx)
+}
+
+// warnOfOnlyCopy logs at most once a minute that the last snapshot goes. The caller is within copyAlone.
+func (n *Node) warnOfOnlyCopy() {
+	if time.Since(n.space.warnedAt) < time.Minute {
+		return
+	}
+	n.space.warnedAt = time.Now()
+	n.log.Warn("chronos: no room for a second snapshot; the state is the only copy until the next is written", "path", n.cfg.Dir)
 }
 
 // shrinkFiles writes bloated files anew. There is room, so it leaves two snapshots.

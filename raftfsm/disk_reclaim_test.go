@@ -1,6 +1,7 @@
 package raftfsm
 
 import (
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/chronos-go/chronos/internal/disk"
+	"github.com/chronos-go/chronos/raftfsm/internal/space"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -149,5 +151,78 @@ func TestPurgeWithoutRoomForAThirdCopy(t *testing.T) {
 			t.Errorf("snapshots: %v", names)
 		}
 		wantRebuildable(t, n)
+	})
+}
+
+func TestLogGoesIfNoCopyFits(t *testing.T) {
+	withTwoSnapshots(t, func(t *testing.T, n *Node, leave func(int64)) {
+		if err := errors.Join(n.dir.DropOlderSnapshots(), n.dir.EmptyNewestSnapshot(t.Context())); err != nil {
+			t.Fatal(err)
+		}
+		leave(stateBytes / 16)
+		time.Sleep(measureEvery + time.Second)
+		if files := n.dir.Measure(); files.Log > stateBytes/2 {
+			t.Errorf("%+v", files)
+		}
+		leave(1 << 30)
+		time.Sleep(measureEvery + time.Second)
+		wantRebuildable(t, n)
+	})
+}
+
+func TestLogGoesIfOtherStepsFail(t *testing.T) {
+	withTwoSnapshots(t, func(t *testing.T, n *Node, leave func(int64)) {
+		all, _ := n.snaps.List()
+		// Without a usable newest snapshot, the older one cannot be dropped.
+		if err := os.WriteFile(filepath.Join(n.cfg.Dir, "snapshots", all[0].ID, "state.bin"), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		leave(stateBytes / 16)
+		time.Sleep(2 * measureEvery)
+		if files := n.dir.Measure(); files.Log > stateBytes/2 {
+			t.Errorf("%+v", files)
+		}
+	})
+}
+
+// The state is then the only copy: a start needs no other, and does not take the empty snapshot for one.
+func TestStartAfterTheLogWasDropped(t *testing.T) {
+	withTwoSnapshots(t, func(t *testing.T, n *Node, _ func(int64)) {
+		if err := errors.Join(n.takeStep(t.Context(), space.DropLog), n.Close()); err != nil {
+			t.Fatal(err)
+		}
+		state, aside := filepath.Join(n.cfg.Dir, "state"), filepath.Join(n.cfg.Dir, "aside")
+		if err := os.Rename(state, aside); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := OpenNode(n.cfg); !errors.Is(err, store.ErrCorrupt) {
+			t.Fatal(err)
+		}
+		if err := errors.Join(os.RemoveAll(state), os.Rename(aside, state)); err != nil {
+			t.Fatal(err)
+		}
+		n = mustOpen(t, n.cfg)
+		all, _ := n.snaps.List()
+		if _, _, err := n.snaps.Open(all[0].ID); err == nil {
+			t.Error("a follower would get the empty snapshot")
+		}
+		time.Sleep(3 * bloatCheckEvery)
+		wantRebuildable(t, n)
+	})
+}
+
+func TestResultsWaitWhileSpaceIsFreed(t *testing.T) {
+	withTwoSnapshots(t, func(t *testing.T, n *Node, leave func(int64)) {
+		_ = n.copyAlone(func() error { // so that nothing is freed meanwhile
+			leave(stateBytes / 16)
+			n.measureNow()
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			failure := &Command{Now: 1, Body: &Command_Finish{Finish: &Finish{Job: "job", Execution: "1", Error: "no"}}}
+			if _, err := n.Propose(ctx, []*Command{failure}); !errors.Is(err, context.DeadlineExceeded) {
+				t.Error(err)
+			}
+			return nil
+		})
 	})
 }

@@ -45,9 +45,10 @@ type diskSpace struct {
 	admitted   atomic.Int64 // bytes of new work on its way into the state
 	stuck      atomic.Bool  // the last attempt to free space has failed, so waiting does not help
 
-	measure chan struct{} // wakes watchSpace
-	reclaim chan struct{} // wakes reclaimSpace
-	copying chan struct{} // has an element while a goroutine copies the state or the log
+	measure  chan struct{} // wakes watchSpace
+	reclaim  chan struct{} // wakes reclaimSpace
+	copying  chan struct{} // has an element while a goroutine copies the state or the log
+	warnedAt time.Time     // see warnOfOnlyCopy
 
 	mu       sync.Mutex // for one measurement at a time
 	room     int64

@@ -32,6 +32,7 @@ type fsm struct {
 
 	// emptySnapshots is set if nobody ever reads a snapshot. It then only lets Raft shorten the log.
 	emptySnapshots bool
+	omitsContent   atomic.Bool // of the snapshots on a disk; see space.DropLog
 
 	applied   progress
 	checksums *recentChecksums // nil on a node that is alone

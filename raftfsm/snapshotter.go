@@ -31,7 +31,7 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	if err := f.st.Flush(); err != nil {
 		return nil, err
 	}
-	return &snapshotter{content: f.st.Snapshot(), stop: f.stopCh, fail: f.stop}, nil
+	return &snapshotter{content: f.st.Snapshot(), stop: f.stopCh, fail: f.stop, omitsContent: f.omitsContent.Load()}, nil
 }
 
 // errStale means that a snapshot is older than the state. A leader can send several over different
@@ -76,11 +76,17 @@ type snapshotter struct {
 	content *store.Snapshot
 	stop    <-chan struct{}
 	fail    func(error)
+
+	omitsContent bool
 }
 
 // Persist implements raft.FSMSnapshot. It fails when the node closes.
 func (s *snapshotter) Persist(sink raft.SnapshotSink) error {
-	_, err := s.content.WriteTo(abortable{w: sink, stop: s.stop})
+	var w io.Writer = sink
+	if s.omitsContent {
+		w = io.Discard // the state is still read, which verifies it
+	}
+	_, err := s.content.WriteTo(abortable{w: w, stop: s.stop})
 	if err != nil {
 		_ = sink.Cancel()
 		if errors.Is(err, store.ErrCorrupt) {

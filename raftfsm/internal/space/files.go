@@ -13,7 +13,7 @@ type Files struct {
 	Older   int64 // snapshots
 	Copies  int64 // snapshots, states and logs that are being written or removed
 
-	Emptied bool // EmptyNewest has left no usable snapshot
+	Emptied bool // EmptyNewest or DropLog has left no usable snapshot
 }
 
 // A Step frees space.
@@ -30,6 +30,8 @@ const (
 	RewriteState
 	// EmptyNewest gives up the last snapshot to make room for the next. Until then the state is the only copy.
 	EmptyNewest
+	// DropLog is ShortenLog with an empty snapshot, so it needs no room. The state is the only copy until one fits again.
+	DropLog
 )
 
 // Room returns what the files may take together.
@@ -57,9 +59,14 @@ func (f Files) CopyDisplacesNewest() bool {
 }
 
 // hasLongLog reports whether ShortenLog is worth a copy of the state. It does not subtract what the snapshot
-// grows by, because EmptyNewest can free a snapshot later, and no step can free the log without a copy.
+// grows by, because a snapshot can make way for the next.
 func (f Files) hasLongLog() bool {
 	return f.Log+max(f.Newest-f.Live, 0) > max(f.Room()/16, negligible)
+}
+
+// LogFillsDisk reports whether it is time for DropLog, unless another step helps.
+func (f Files) LogFillsDisk() bool {
+	return f.hasLongLog() && f.Spare < f.Room()/16 && f.Spare+f.Loan > 0
 }
 
 // hasGarbage reports whether RewriteState is worth a copy of the state.
@@ -89,6 +96,8 @@ func (f Files) Next() Step {
 		return ShortenLog
 	case !f.Emptied && withoutNewest >= 0 && isUrgent && (f.hasLongLog() || f.hasGarbage()):
 		return EmptyNewest
+	case f.LogFillsDisk():
+		return DropLog
 	}
 	return Rest
 }

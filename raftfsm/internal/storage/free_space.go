@@ -50,11 +50,15 @@ func (s *snapshotStore) measure(f *space.Files) {
 	}
 	f.Newest = disk.Usage(s.contentPath(all[0]))
 	if info, err := os.Stat(s.contentPath(all[0])); err == nil {
-		f.Emptied = info.Size() < all[0].Size
+		f.Emptied = info.Size() < all[0].Size || info.Size() == s.headerSize(all[0])
 	}
 	for _, m := range all[1:] {
 		f.Older += disk.Usage(s.contentPath(m))
 	}
+}
+
+func (s *snapshotStore) headerSize(m *raft.SnapshotMeta) int64 {
+	return int64(len(newHeader(s.logID, m).encode()))
 }
 
 func (s *snapshotStore) contentPath(m *raft.SnapshotMeta) string {
@@ -141,7 +145,7 @@ func (d *Directory) EmptyNewestSnapshot(ctx context.Context) error {
 	if err := errors.Join(d.State.Verify(ctx), d.State.Displaced()); err != nil {
 		return err
 	}
-	return os.Truncate(s.contentPath(newest), int64(len(newHeader(s.logID, newest).encode())))
+	return os.Truncate(s.contentPath(newest), s.headerSize(newest))
 }
 
 // ResentEntries is how many entries a leader may send a second time. A follower must still have the one before.

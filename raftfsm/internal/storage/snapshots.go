@@ -252,6 +252,8 @@ func (s *snapshotStore) logIDOf(m *raft.SnapshotMeta) (string, error) {
 	return h.logID, err
 }
 
+var errEmptySnapshot = errors.New("the disk had no room for the content of this snapshot")
+
 // Open opens a snapshot for reading (raft.SnapshotStore), after its header. It verifies the whole
 // content before it returns.
 func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
@@ -265,6 +267,9 @@ func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, erro
 	}
 	c := content{r, meta.Index, release}
 	_, n, err := readHeader(c, meta)
+	if err == nil && meta.Size == int64(n) {
+		err = errEmptySnapshot
+	}
 	if err != nil {
 		return nil, nil, errors.Join(err, c.Close())
 	}

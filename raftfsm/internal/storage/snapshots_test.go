@@ -107,7 +107,8 @@ func mustTakeSnapshot(t *testing.T, s *snapshotStore, index uint64) (id string) 
 	t.Helper()
 	sink, err := s.create(index, 1, raft.Configuration{})
 	if err == nil {
-		err = sink.Close()
+		_, err = io.WriteString(sink, "state")
+		err = errors.Join(err, sink.Close())
 	}
 	if err != nil {
 		t.Fatal(err)
