@@ -245,11 +245,15 @@ func (s status) hasBlockedPort() bool {
 // lagMax is how far a node may be behind its leader before "chronos status" says so.
 const lagMax = 10 * time.Second
 
-// aboutNodes adds findings about single nodes.
-func (e *explanation) aboutNodes(s status) {
+func (e *explanation) aboutMemory(s status) {
 	if s.ShortOfMemory > 0 {
 		e.addFinding("memory", "wait, or raise Options.PayloadMemory", "Node %s has no memory for more payloads of %s.", s.Node, plural(s.ShortOfMemory, "job"))
 	}
+}
+
+// aboutNodes adds findings about single nodes.
+func (e *explanation) aboutNodes(s status) {
+	e.aboutMemory(s)
 	if s.Stuck > 0 {
 		e.addFinding("stuck", "let the handlers return when their contexts end", "Node %s has given up %s whose handler has not returned.", s.Node, plural(s.Stuck, "attempt"))
 	}

@@ -52,6 +52,16 @@ func TestJobsSaysThatFailuresWereCut(t *testing.T) {
 	})
 }
 
+func TestWhyNamesShortages(t *testing.T) {
+	for hasUnfinished, want := range map[bool]int{false: 1, true: 2} {
+		e := &explanation{}
+		e.aboutShortages(status{Ready: true, DiskFull: true, ShortOfMemory: 1}, hasUnfinished)
+		if len(e.findings) != want {
+			t.Errorf("with unfinished runs: %v; %+v", hasUnfinished, e.findings)
+		}
+	}
+}
+
 // The followers are healthy, and a recovery would make a second cluster.
 func TestStatusBlamesTheBlockedPort(t *testing.T) {
 	for _, leader := range []string{"a", ""} {

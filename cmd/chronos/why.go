@@ -113,6 +113,7 @@ func (c *command) explain(ctx context.Context, a *api, id string) ([]finding, er
 		}
 	}
 	e.aboutBacklog(len(unfinished))
+	e.aboutShortages(cluster, len(unfinished) > 0)
 	e.aboutHandler(cluster)
 	e.aboutLast(newest)
 	if err := e.aboutFailures(ctx, a, failed, cluster.keepsPayloads()); err != nil {
@@ -240,6 +241,16 @@ func (e *explanation) aboutScheduler(s status) {
 	}
 	if why := s.Trouble[e.job.ID]; why != "" { // it cannot be scheduled, or is retiring and cannot finish
 		e.addBlocker("trouble", noAdvice, "The job cannot go on: %s", sentence(why))
+	}
+}
+
+// aboutShortages adds findings if the job's runs may wait for memory, or new ones are refused.
+func (e *explanation) aboutShortages(s status, hasUnfinished bool) {
+	if hasUnfinished {
+		e.aboutMemory(s)
+	}
+	if s.DiskFull && s.Ready {
+		e.addFinding("no-room", "chronos status", "New work is refused, because the state has filled its share of the disk.")
 	}
 }
 
