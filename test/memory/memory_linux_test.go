@@ -143,7 +143,7 @@ func TestRestoreAtStart(t *testing.T) {
 		t.Run(b.String(), func(t *testing.T) {
 			start := func(backups string) *chronos.Scheduler {
 				return open(t, chronos.Options{
-					Dir: t.TempDir(),
+					Dir:     t.TempDir(),
 					Backups: &chronos.Backups{Store: backup.Dir(backups), Restore: &chronos.RestoreOptions{CarryOn: true}, CloseTimeout: 5 * time.Minute},
 				})
 			}
