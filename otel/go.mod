@@ -3,7 +3,7 @@ module github.com/chronos-go/chronos/otel
 go 1.25.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20261229161727-95fefd729c89
+	github.com/chronos-go/chronos v0.0.0-20261230024902-1fcc4e6c4843
 	go.opentelemetry.io/otel v1.41.0
 	go.opentelemetry.io/otel/metric v1.41.0
 	go.opentelemetry.io/otel/sdk v1.41.0

@@ -3,7 +3,7 @@ module github.com/chronos-go/chronos/prometheus
 go 1.25.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20261229161727-95fefd729c89
+	github.com/chronos-go/chronos v0.0.0-20261230024902-1fcc4e6c4843
 	go.yaml.in/yaml/v3 v3.0.6
 )
 
