@@ -168,7 +168,7 @@ func TestFirstPageOfCluster(t *testing.T) {
 		`{ clustered: true, leader: '' }`: "node-1 has no leader",
 		`{ backup: { overdue: true, newest: new Date(Date.now() - 3 * 3600e3).toISOString() } }`:                                "Backups are overdue. The newest backup was made 3 h ago.",
 		`{ level: 5, waiting: [{ waiting: 'key', key: 'smtp', count: 9, since: new Date(Date.now() - 600e3).toISOString() }] }`: "9 executions have waited up to 10 min for a slot of smtp.",
-		`{ disk_full: true }`:                      "The disk of node-1 is full",
+		`{ disk_full: true, ready: false }`:        "The disk of node-1 is full",
 		`{ running: false }`:                       "Scheduler.Run does not run on node-1",
 		`{ overdue: 1, overdue_jobs: ['report'] }`: "report has not succeeded in time.",
 		`{ trouble: { report: 'no such zone' } }`:  "no such zone",
