@@ -37,6 +37,10 @@ func (a *Agent) mayStart(at *dispatch.Attempt) bool {
 	if a.inCluster() && !a.lease.mayStart(at) {
 		return false
 	}
+	if a.results.lacksRoomFor(at.Job) {
+		a.requeue(at)
+		return false
+	}
 	startBy := at.Tag.(*attemptState).startBy
 	if startBy == 0 || a.cfg.Now().UnixNano() <= startBy || !a.opened.Load() || a.node.Level() < raftfsm.Level5 {
 		return true

@@ -23,7 +23,7 @@ type results struct {
 	a             *Agent
 	wake          chan struct{}
 	clockAdvances bool         // false under testing/synctest
-	bytes         atomic.Int64 // of the handlers' data in queue, passing and withoutRoom; see dataBytes
+	bytes         atomic.Int64 // of the handlers' data in queue and passing; see dataBytes
 
 	mu           sync.Mutex
 	queue        []*raftfsm.Command
@@ -32,8 +32,8 @@ type results struct {
 	largeJobs    map[string]int     // see noteJob
 	pending      int                // taken from the queue, not committed yet
 	deferred     []deferredResult   // oldest first
-	withoutRoom  []*raftfsm.Command // see setAside
-	flushWaiters []chan struct{}    // closed when all is committed
+	withoutRoom  withoutRoom
+	flushWaiters []chan struct{} // closed when all is committed
 
 	commitFailures lasting.Condition // results cannot be committed
 }

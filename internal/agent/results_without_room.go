@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"slices"
 	"time"
 
 	"github.com/chronos-go/chronos/raftfsm"
@@ -9,30 +10,75 @@ import (
 // setAsideFor is how long a result for which the disk has no room waits for its next try.
 const setAsideFor = time.Second
 
+// withoutRoom is what waits until the state has shrunk.
+type withoutRoom struct {
+	commands []*raftfsm.Command
+	bytes    int64 // of the handlers' data in them
+	// stopped has the jobs whose outputs would fill the memory. Their further attempts are given back, and the
+	// commands for that wait, too, so that the attempts are not assigned again at once.
+	stopped map[string]bool
+}
+
 // setAside keeps back the results for which the disk has no room, and returns the rest of the batch, which may free
 // some. A node that stops keeps nothing back, or these attempts would run again.
 func (r *results) setAside(batch []*raftfsm.Command) []*raftfsm.Command {
 	now, later := r.a.node.FitResults(batch)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if len(later) == 0 || len(r.flushWaiters) > 0 {
+	w := &r.withoutRoom
+	if !r.a.node.StopsSchedules() || len(r.flushWaiters) > 0 {
+		w.stopped = nil
 		return append(now, later...)
 	}
-	if len(r.withoutRoom) == 0 {
+	wasEmpty := len(w.commands) == 0
+	for _, c := range later {
+		w.add(c)
+	}
+	now = slices.DeleteFunc(now, func(c *raftfsm.Command) bool {
+		waits := w.stopped[c.GetHandBack().GetJob()]
+		if waits {
+			w.add(c)
+		}
+		return waits
+	})
+	if wasEmpty && len(w.commands) > 0 {
 		time.AfterFunc(setAsideFor, func() {
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			r.queueAgainLocked()
 		})
 	}
-	r.bytes.Add(dataBytes(later...))
-	r.withoutRoom = append(r.withoutRoom, later...)
 	return now
 }
 
-// queueAgainLocked moves the results that were set aside to the queue.
+func (w *withoutRoom) add(c *raftfsm.Command) {
+	w.commands = append(w.commands, c)
+	w.bytes += dataBytes(c)
+	if w.bytes <= resultBytesMax || len(c.GetFinish().GetOutput()) == 0 {
+		return
+	}
+	if w.stopped == nil {
+		w.stopped = map[string]bool{}
+	}
+	w.stopped[c.GetFinish().Job] = true
+}
+
+// queueAgainLocked moves the commands that were set aside to the queue.
 func (r *results) queueAgainLocked() {
-	r.queue = append(r.queue, r.withoutRoom...)
-	r.withoutRoom = nil
+	w := &r.withoutRoom
+	r.bytes.Add(w.bytes)
+	r.queue = append(r.queue, w.commands...)
+	w.commands = nil
+	w.bytes = 0
 	signal(r.wake)
+}
+
+// lacksRoomFor reports whether so many outputs wait for disk space that a job must start no more attempts.
+func (r *results) lacksRoomFor(job string) bool {
+	if !r.a.node.StopsSchedules() { // saves the lock
+		return false
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.withoutRoom.stopped[job]
 }

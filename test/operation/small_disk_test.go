@@ -231,6 +231,35 @@ func TestFailureOfASmallItemWaitsAtTheLastLimit(t *testing.T) {
 	}
 }
 
+func TestOutputsWithoutRoomStopOnlyTheirJob(t *testing.T) {
+	onSmallDisk(t, func(r *rig.Node, room *atomic.Int64) {
+		var outputs, others atomic.Int64
+		r.MustHandle(func(context.Context, chronos.Execution) error { others.Add(1); return nil })
+		r.MustHandleAs("output", func(ctx context.Context, _ chronos.Execution) error {
+			outputs.Add(1)
+			chronos.SetOutput(ctx, make([]byte, 60_000))
+			return nil
+		})
+		r.MustPut(chronos.Job{ID: "outputs", Handler: "output", Parallel: 100})
+		r.Must(errorOf(r.TriggerAll(r.Ctx, "outputs", make([]chronos.TriggerRequest, 80))))
+		last := r.MustTrigger("outputs", chronos.TriggerRequest{At: time.Now().Add(time.Minute)})
+		growBeyondLimits(r, 43)
+		r.Start()
+		time.Sleep(time.Minute)
+		before := outputs.Load()
+		r.Must(r.Resume(r.Ctx, "job"))
+		time.Sleep(100 * time.Millisecond)
+		if before > 80 || others.Load() == 0 {
+			r.T.Errorf("%d attempts with outputs have run, and %d others", before, others.Load())
+		}
+		room.Store(1 << 40)
+		time.Sleep(10 * time.Second)
+		if x := r.MustExecution(last.ID); x.Status != chronos.StatusSucceeded || outputs.Load() != 81 {
+			r.T.Errorf("the last item is %s after %d attempts of its job", x.Status, outputs.Load())
+		}
+	})
+}
+
 func TestRestoreThatDoesNotFitLeavesNothing(t *testing.T) {
 	t.Parallel()
 	var backup bytes.Buffer
