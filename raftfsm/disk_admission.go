@@ -190,11 +190,11 @@ func withoutDetails(c *Command) *Command {
 // spacePatience is how long a write waits while space is freed.
 const spacePatience = time.Minute
 
-// awaitSpace holds back commands with data while a member frees space that they would take. It also holds back
-// results, which stops the further attempts of a backlog, unless this node stops and would lose them.
+// awaitSpace holds back commands with data while a member frees space that they would take. Results wait only
+// for this node's own disk, which slows its attempts, and not while the node stops and would lose them.
 func (n *Node) awaitSpace(ctx context.Context, cmds []*Command) error {
 	if slices.ContainsFunc(cmds, func(c *Command) bool { return c.GetFinish() != nil }) {
-		return n.waitWhile(ctx, func() bool { return n.freesSpace() && !n.isStopping() })
+		return n.waitWhile(ctx, func() bool { return n.space.reading.Load().mustWait && !n.isStopping() })
 	}
 	if !slices.ContainsFunc(cmds, carriesData) {
 		return nil

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/internal/lasting"
 	"github.com/chronos-go/chronos/raftfsm/internal/space"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
@@ -62,10 +63,23 @@ func (n *Node) reclaimSpace(ctx context.Context) {
 // pauseReclaiming waits after a failure. If writes go on meanwhile, it keeps their log from filling the disk.
 func (n *Node) pauseReclaiming(ctx context.Context, pause time.Duration) {
 	for ; pause > 0 && sleep(ctx, reclaimRetryMin); pause -= reclaimRetryMin {
-		if n.space.stuck.Load() && n.dir.Measure().LogFillsDisk() {
-			_ = n.copyAlone(func() error { return n.takeStep(ctx, space.DropLog) }) // the failure before it is logged
+		if !n.space.stuck.Load() || !n.isOpen.Load() || !n.dir.Measure().LogFillsDisk() {
+			continue
+		}
+		if err := n.copyAlone(func() error { return n.shortenOrDropLog(ctx) }); err != nil {
+			n.log.Debug("chronos: freeing disk space", "error", err)
+			sleep(ctx, pause)
+			return
 		}
 	}
+}
+
+// shortenOrDropLog frees the space of the log, with a whole snapshot if that fits.
+func (n *Node) shortenOrDropLog(ctx context.Context) error {
+	if err := n.shortenLog(ctx); !errors.Is(err, disk.ErrNoRoom) {
+		return err
+	}
+	return n.takeStep(ctx, space.DropLog)
 }
 
 // bloatCheck remembers the last check for files that are far too large.
@@ -108,7 +122,7 @@ func (n *Node) relieveTightDisk(ctx context.Context) error {
 			return nil
 		}
 		// A starting node may have more of the log to apply, after which the next snapshot would not fit after all.
-		if step >= space.EmptyNewest && !n.isOpen.Load() && !n.DiskFull() {
+		if (step == space.EmptyNewest || step == space.DropLog) && !n.isOpen.Load() && !n.DiskFull() {
 			sleep(ctx, reclaimRetryMin)
 			return nil
 		}
@@ -196,6 +210,9 @@ func (n *Node) snapshotAgain(ctx context.Context) error {
 
 // makeRoomForCopy returns an error if a copy of the state does not fit on the disk.
 func (n *Node) makeRoomForCopy() error {
+	if n.fsm.omitsContent.Load() {
+		return nil
+	}
 	live, _ := n.st.LiveBytes()
 	return n.dir.MakeRoom(live)
 }

@@ -3,6 +3,7 @@ package raftfsm
 import (
 	"context"
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"sync/atomic"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/raftfsm/internal/space"
+	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -182,13 +184,16 @@ func TestLogGoesIfOtherStepsFail(t *testing.T) {
 		if files := n.dir.Measure(); files.Log > stateBytes/2 {
 			t.Errorf("%+v", files)
 		}
+		wantRebuildable(t, n)
 	})
 }
 
 // The state is then the only copy: a start needs no other, and does not take the empty snapshot for one.
 func TestStartAfterTheLogWasDropped(t *testing.T) {
 	withTwoSnapshots(t, func(t *testing.T, n *Node, _ func(int64)) {
-		if err := errors.Join(n.takeStep(t.Context(), space.DropLog), n.Close()); err != nil {
+		want := n.st.Applied().GetDigest()
+		mustDropLog(t, n)
+		if err := n.Close(); err != nil {
 			t.Fatal(err)
 		}
 		state, aside := filepath.Join(n.cfg.Dir, "state"), filepath.Join(n.cfg.Dir, "aside")
@@ -202,9 +207,13 @@ func TestStartAfterTheLogWasDropped(t *testing.T) {
 			t.Fatal(err)
 		}
 		n = mustOpen(t, n.cfg)
-		all, _ := n.snaps.List()
-		if _, _, err := n.snaps.Open(all[0].ID); err == nil {
-			t.Error("a follower would get the empty snapshot")
+		if n.st.Applied().GetDigest() != want {
+			t.Error("the state has changed")
+		}
+		plain, _ := raft.NewFileSnapshotStore(n.cfg.Dir, 2, io.Discard)
+		all, _ := plain.List()
+		if _, _, err := plain.Open(all[0].ID); err == nil {
+			t.Error("an earlier release takes the empty snapshot for intact")
 		}
 		time.Sleep(3 * bloatCheckEvery)
 		wantRebuildable(t, n)
@@ -222,7 +231,59 @@ func TestResultsWaitWhileSpaceIsFreed(t *testing.T) {
 			if _, err := n.Propose(ctx, []*Command{failure}); !errors.Is(err, context.DeadlineExceeded) {
 				t.Error(err)
 			}
+			n.BeginStop(0)
+			if _, err := n.Propose(t.Context(), []*Command{failure}); err != nil {
+				t.Errorf("during a stop: %v", err)
+			}
 			return nil
 		})
 	})
+}
+
+func mustDropLog(t *testing.T, n *Node) {
+	t.Helper()
+	if err := n.copyAlone(func() error { return n.takeStep(t.Context(), space.DropLog) }); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestClusterComesBackAfterALogWasDropped(t *testing.T) {
+	for name, comeBack := range map[string]func(c *trio){
+		"with a member that lags": func(c *trio) { c.start("a", "c") },
+		"from a lost majority":    func(c *trio) { c.listing("a"); c.start("a") },
+		"without room for a snapshot": func(c *trio) {
+			const floor = 64 << 20
+			c.change = func(cfg *Config) {
+				cfg.Guard = store.GuardOptions{Reserve: -1, Floor: floor, Free: func(string) (uint64, uint64, error) { return floor + 1000, 1 << 30, nil }}
+			}
+			c.listing("a")
+			if _, err := OpenNode(c.config("a")); !errors.Is(err, store.ErrDiskFull) {
+				c.t.Errorf("a recovery: %v", err)
+			}
+			_ = os.Remove(filepath.Join(c.dir, "a", storage.PeersFile))
+			c.start("a", "b")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newTrio(t, "a", "b", "c")
+				c.start("a", "b", "c")
+				defer c.close()
+				fill(t, c.nodes["a"], 0, 10)
+				c.same()
+				c.stop("c")
+				time.Sleep(5 * time.Second)
+				fill(t, c.nodes["a"], 10, 100)
+				mustDropLog(t, c.nodes["a"])
+				fill(t, c.nodes["a"], 100, 110)
+				want := c.nodes["a"].st.Applied().GetDigest()
+				c.stop("a", "b")
+				comeBack(c)
+				c.same()
+				if c.nodes["a"].st.Applied().GetDigest() != want {
+					t.Error("the state has changed")
+				}
+			})
+		})
+	}
 }

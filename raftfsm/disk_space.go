@@ -34,7 +34,7 @@ type spaceReading struct {
 	roomNode string // whose room that is
 	capacity int64  // of this node's volume
 	isTight  bool   // this node frees space as soon as that is worth a copy
-	mustWait bool   // large writes wait while this node frees space
+	mustWait bool   // large writes and results wait while this node frees space
 	counting bool   // new work waits until the size of the state is known
 }
 

@@ -527,7 +527,7 @@ func (n *Node) Snapshot() error {
 	if err := n.checkSpace(); err != nil {
 		return err
 	}
-	if n.guard != nil && !n.fsm.omitsContent.Load() {
+	if n.guard != nil {
 		if err := errors.Join(n.guard.CheckNewFiles(), n.makeRoomForCopy()); err != nil {
 			return err
 		}

@@ -164,8 +164,8 @@ func (n *Node) makeWayForCopy(ctx context.Context) error {
 	return n.takeStep(ctx, space.EmptyNewest)
 }
 
-// replaceSnapshots takes two snapshots, or one if the disk has no room for two. Each also verifies the new state,
-// while the log can still rebuild it.
+// replaceSnapshots takes two snapshots, or one if the disk has no room for two. Each also verifies the new
+// state, before the log is cut.
 func (n *Node) replaceSnapshots(ctx context.Context) error {
 	if err := n.snapshotAgain(ctx); err != nil {
 		return err

@@ -13,6 +13,8 @@ var (
 	// ErrFull means that there is too little free space to write. Nothing was changed, and the same call
 	// works once there is more.
 	ErrFull = errors.New("disk full")
+	// ErrNoRoom means that a copy of the state does not fit. Smaller writes still succeed.
+	ErrNoRoom = errors.New("no room for a copy")
 )
 
 // IsFull reports whether an error means that a disk or quota is full. Bolt and Badger turn some

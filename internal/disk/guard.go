@@ -158,15 +158,14 @@ func (g *Guard) Check() error {
 	return nil
 }
 
-// CheckRoom returns an error if writing the given number of bytes would fill the disk. The error does not match
-// ErrFull, because smaller writes still succeed.
+// CheckRoom returns an ErrNoRoom if writing the given number of bytes would fill the disk.
 func (g *Guard) CheckRoom(bytes int64) error {
 	lacking := bytes - g.Spare()
 	if lacking <= 0 || lacking <= g.Loan() {
 		return nil
 	}
 	free, _ := g.Space()
-	return fmt.Errorf("%q has %d MiB free and needs %d MiB", g.dir, free>>20, (int64(free)+lacking+1<<20-1)>>20)
+	return fmt.Errorf("%w: %q has %d MiB free and needs %d MiB", ErrNoRoom, g.dir, free>>20, (int64(free)+lacking+1<<20-1)>>20)
 }
 
 // refusal returns an ErrFull that says how much space is free, and how much must be.

@@ -49,16 +49,10 @@ func (s *snapshotStore) measure(f *space.Files) {
 		return
 	}
 	f.Newest = disk.Usage(s.contentPath(all[0]))
-	if info, err := os.Stat(s.contentPath(all[0])); err == nil {
-		f.Emptied = info.Size() < all[0].Size || info.Size() == s.headerSize(all[0])
-	}
+	f.Emptied = s.isEmpty(all[0])
 	for _, m := range all[1:] {
 		f.Older += disk.Usage(s.contentPath(m))
 	}
-}
-
-func (s *snapshotStore) headerSize(m *raft.SnapshotMeta) int64 {
-	return int64(len(newHeader(s.logID, m).encode()))
 }
 
 func (s *snapshotStore) contentPath(m *raft.SnapshotMeta) string {
@@ -125,27 +119,6 @@ func (s *snapshotSink) Write(p []byte) (int, error) {
 	}
 	s.allowed -= size
 	return s.SnapshotSink.Write(p)
-}
-
-var errSnapshotNeeded = errors.New("the state has not reached the newest snapshot")
-
-// EmptyNewestSnapshot frees the content of the newest snapshot, after it has verified the state. The header stays,
-// because it says where the log begins and who the members are. To a start after a kill, that is a damaged snapshot,
-// which it does not need while the state is intact.
-func (d *Directory) EmptyNewestSnapshot(ctx context.Context) error {
-	s := d.snapshots()
-	all, err := s.List()
-	if err != nil || len(all) == 0 {
-		return err
-	}
-	newest := all[0]
-	if d.Log.hasCommand(d.State.Index()+1, newest.Index) { // the leader has just sent it
-		return errSnapshotNeeded
-	}
-	if err := errors.Join(d.State.Verify(ctx), d.State.Displaced()); err != nil {
-		return err
-	}
-	return os.Truncate(s.contentPath(newest), s.headerSize(newest))
 }
 
 // ResentEntries is how many entries a leader may send a second time. A follower must still have the one before.

@@ -80,6 +80,9 @@ func (r *recovery) replaceConfiguration(conf raft.Configuration) error {
 	if err != nil {
 		return err
 	}
+	if len(list) == 1 && r.snaps.isEmpty(list[0]) && !r.evidence.log.isIntactFrom(1) { // no other file may list the members
+		return fmt.Errorf("%w: a recovery needs a snapshot; give %q room for one, and restart the node", disk.ErrFull, r.cfg.Dir)
+	}
 	for _, m := range list {
 		if err := r.snaps.verify(m.ID); err != nil {
 			if err := r.quarantineFile(filepath.Join(snapshotDir, m.ID), "snapshot "+m.ID+" is damaged: "+err.Error()); err != nil {

@@ -66,7 +66,7 @@ func (r *recovery) run() error {
 		r.openAndIdentifyLog, r.loadPeersFile, r.readSnapshots, r.noteLogContents, r.readState,
 		r.checkCluster, r.abandonEmptyLog,
 		// Repair them.
-		r.choosePlan, r.carryOutPlan, r.writeLogIDToState, r.resetLevelAgeAfterRollback,
+		r.choosePlan, r.carryOutPlan, r.writeLogIDToState, r.resetLevelAgeAfterRollback, r.replaceEmptySnapshot,
 		// Recover from a lost majority, if an operator has listed the remaining members in peers.json.
 		r.applyPeersFile, r.removeEarlierEpochs, r.renamePeersFile,
 	}

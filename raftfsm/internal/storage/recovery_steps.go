@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/store"
 )
@@ -147,15 +149,9 @@ func (e *evidence) highestTerm() uint64 {
 	return term
 }
 
-// writeSnapshotOfState writes a snapshot of the state for Raft to start from, and removes the
-// entries up to there from the log.
-func (r *recovery) writeSnapshotOfState() error {
-	index := r.evidence.state.index
-	term := r.evidence.state.term
-	if r.cfg.Cluster != nil && !r.membersKnown {
-		return &DamageError{Path: r.cfg.Dir, Reason: "no file lists the members of the cluster", Remedy: remedyRejoin}
-	}
-	sink, err := r.snaps.create(index, max(term, 1), r.conf)
+// writeSnapshot writes the state as the snapshot of a log entry.
+func (r *recovery) writeSnapshot(index, term uint64, conf raft.Configuration) error {
+	sink, err := r.snaps.create(index, term, conf)
 	if err != nil {
 		return err
 	}
@@ -164,7 +160,18 @@ func (r *recovery) writeSnapshotOfState() error {
 	if _, err := content.WriteTo(sink); err != nil {
 		return errors.Join(err, sink.Cancel())
 	}
-	if err := sink.Close(); err != nil {
+	return sink.Close()
+}
+
+// writeSnapshotOfState writes a snapshot of the state for Raft to start from, and removes the
+// entries up to there from the log.
+func (r *recovery) writeSnapshotOfState() error {
+	index := r.evidence.state.index
+	term := r.evidence.state.term
+	if r.cfg.Cluster != nil && !r.membersKnown {
+		return &DamageError{Path: r.cfg.Dir, Reason: "no file lists the members of the cluster", Remedy: remedyRejoin}
+	}
+	if err := r.writeSnapshot(index, max(term, 1), r.conf); err != nil {
 		return err
 	}
 	if r.logs == nil { // a new, empty log is being made

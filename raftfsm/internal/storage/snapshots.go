@@ -187,6 +187,7 @@ func (s *snapshotSink) Close() error {
 	}
 	kept, err := s.store.listKept()
 	if len(kept) > 0 {
+		err = s.store.spoilIfEmpty(kept[0])
 		s.store.onSnapshotTaken(kept[0])
 		_ = s.store.makeRoom(kept[0].Size) // for the next copy: one that the leader has sent becomes a state at once
 	}
@@ -251,8 +252,6 @@ func (s *snapshotStore) logIDOf(m *raft.SnapshotMeta) (string, error) {
 	h, _, err := readHeader(f, m)
 	return h.logID, err
 }
-
-var errEmptySnapshot = errors.New("the disk had no room for the content of this snapshot")
 
 // Open opens a snapshot for reading (raft.SnapshotStore), after its header. It verifies the whole
 // content before it returns.
