@@ -3,9 +3,9 @@ module github.com/chronos-go/chronos/test/client
 go 1.25.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20261230024902-1fcc4e6c4843
-	github.com/chronos-go/chronos/chronosclient v0.0.0-20261230024902-1fcc4e6c4843
-	github.com/chronos-go/chronos/chronoshttp v0.0.0-20261230024902-1fcc4e6c4843
+	github.com/chronos-go/chronos v0.0.0-20261230030232-becb4e9ae42f
+	github.com/chronos-go/chronos/chronosclient v0.0.0-20261230030232-becb4e9ae42f
+	github.com/chronos-go/chronos/chronoshttp v0.0.0-20261230030232-becb4e9ae42f
 )
 
 require (
