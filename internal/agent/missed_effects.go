@@ -47,6 +47,7 @@ func (a *Agent) readAssignments(state *store.Store) (assigned []raftfsm.Assignme
 			if found == nil {
 				return true, err
 			}
+			found.Payload = nil // it is loaded when the attempt starts
 			if size := len(found.Record.Definition.GetPayload()); size > allowance.Small {
 				found.Record.Definition.Payload = zeros[:min(size, dataMax)]
 			}

@@ -46,6 +46,7 @@ type Assignment struct {
 	Exec      string
 	Execution *store.Execution
 	Record    *store.Job
+	Payload   []byte // set only by ReadAssignment
 }
 
 // ReadAssignment reads from the state what a node has to know to run an execution's current
@@ -60,7 +61,15 @@ func ReadAssignment(r *store.Reader, job, exec string) (*Assignment, error) {
 	if err != nil || rec == nil {
 		return nil, err
 	}
-	return &Assignment{Job: job, Exec: exec, Execution: x, Record: rec}, nil
+	a := &Assignment{Job: job, Exec: exec, Execution: x, Record: rec, Payload: rec.Definition.GetPayload()}
+	if x.HasPayload {
+		p, err := r.Payload(job, exec)
+		if err != nil {
+			return nil, err
+		}
+		a.Payload = p.GetData()
+	}
+	return a, nil
 }
 
 // Opened is a session of a node, and the node's address.
