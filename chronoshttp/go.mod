@@ -2,7 +2,7 @@ module github.com/chronos-go/chronos/chronoshttp
 
 go 1.25.0
 
-require github.com/chronos-go/chronos v0.0.0-20261230030232-becb4e9ae42f
+require github.com/chronos-go/chronos v0.0.0-20261230031749-14694c2bccca
 
 require (
 	code.dny.dev/ssrf v0.3.0 // indirect

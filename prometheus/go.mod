@@ -3,7 +3,7 @@ module github.com/chronos-go/chronos/prometheus
 go 1.25.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20261230030232-becb4e9ae42f
+	github.com/chronos-go/chronos v0.0.0-20261230031749-14694c2bccca
 	go.yaml.in/yaml/v3 v3.0.6
 )
 
