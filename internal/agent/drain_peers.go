@@ -62,7 +62,8 @@ func (a *Agent) sleep(ctx context.Context, d time.Duration) (interrupted bool) {
 // of nodes that have closed. Until this node's own stop is committed, it does not rely on other voters to stay.
 func (a *Agent) isVoteNeeded(filter peerFilter) bool {
 	hasVote := a.node.HasVoteByMember()
-	peers := a.livePeers()
+	sessions := a.Sessions() // read once: this node's stop vouches only for the sessions that were read with it
+	peers := a.livePeers(sessions)
 	if !hasVote[a.cfg.Name] || !a.anyIsBusy(peers, filter) {
 		return false
 	}
@@ -73,7 +74,7 @@ func (a *Agent) isVoteNeeded(filter peerFilter) bool {
 	if !canCommit || !a.anyIsBusy(peers, filter) {
 		return false
 	}
-	if a.Sessions()[a.cfg.Name].GetCapacity() > 0 { // the state lacks this node's stop, so it may lack those of the peers
+	if sessions[a.cfg.Name].GetCapacity() > 0 { // the state lacks this node's stop, so it may lack those of the peers
 		return true
 	}
 	return !isMajority(hasVote, keepsRunning) && !a.node.CanHandOverVote(keepsRunning)
@@ -113,9 +114,9 @@ func (a *Agent) keepAnswering(peers map[string]*store.Session) map[string]*store
 }
 
 // livePeers returns the sessions of the other nodes that renew their leases.
-func (a *Agent) livePeers() map[string]*store.Session {
+func (a *Agent) livePeers(sessions map[string]*store.Session) map[string]*store.Session {
 	peers := map[string]*store.Session{}
-	for node, sess := range a.Sessions() {
+	for node, sess := range sessions {
 		if missesRenewals := sess.Held || sess.Expired; node != a.cfg.Name && !missesRenewals {
 			peers[node] = sess
 		}
