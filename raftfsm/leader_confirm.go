@@ -3,6 +3,7 @@ package raftfsm
 import (
 	"context"
 	"encoding/binary"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -41,7 +42,7 @@ func (n *Node) ConfirmCurrent(ctx context.Context) bool {
 // it has applied the entries of earlier terms before it began to lead, and its own before it answered.
 func (n *Node) stillLeads(ctx context.Context) bool {
 	earlier := n.peers.Requests()
-	return n.awaitMajority(ctx, func(_ raft.ServerID, c link.Contact) bool { return c.Request > earlier }) == nil
+	return n.awaitMajority(ctx, time.Now(), func(_ raft.ServerID, c link.Contact) bool { return c.Request > earlier }) == nil
 }
 
 // answerApplied tells a follower up to which entry it has to apply the log to be current.

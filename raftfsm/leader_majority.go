@@ -53,8 +53,8 @@ func (n *Node) majorityHeard(term uint64) time.Time {
 }
 
 // awaitMajority waits until this leader's contacts with a majority count, and sends heartbeats to the other voters
-// meanwhile. It fails if the node does not lead all the time.
-func (n *Node) awaitMajority(ctx context.Context, counts func(raft.ServerID, link.Contact) bool) error {
+// from askFrom on. It fails if the node does not lead all the time.
+func (n *Node) awaitMajority(ctx context.Context, askFrom time.Time, counts func(raft.ServerID, link.Contact) bool) error {
 	for term := n.raft.CurrentTerm(); ; {
 		next := n.peers.NextContact()
 		others, needed := n.otherVoters()
@@ -65,8 +65,10 @@ func (n *Node) awaitMajority(ctx context.Context, counts func(raft.ServerID, lin
 		if len(others)-len(missing) >= needed {
 			return nil
 		}
-		for _, id := range missing {
-			n.tasks.Go(func() { n.peers.Heartbeat(term, id) })
+		if !time.Now().Before(askFrom) { // each answer that is too early to count would cause the next heartbeat
+			for _, id := range missing {
+				n.tasks.Go(func() { n.peers.Heartbeat(term, id) })
+			}
 		}
 		select {
 		case <-next:
@@ -89,5 +91,5 @@ func (n *Node) confirmLease(ctx context.Context, node string) error {
 	// the end of its lease, which covers that much lag. With more, only a later answer counts.
 	uncovered := max(0, n.lag.Lag()-n.cfg.Cluster.lease()*3/10)
 	since := time.Now().Add(uncovered - n.cfg.Cluster.heartbeat()/2)
-	return n.awaitMajority(ctx, func(id raft.ServerID, c link.Contact) bool { return string(id) == node || c.Heard.After(since) })
+	return n.awaitMajority(ctx, since, func(id raft.ServerID, c link.Contact) bool { return string(id) == node || !c.Heard.Before(since) })
 }
