@@ -126,8 +126,9 @@ func (n *Node) openMesh() error {
 			return err
 		}
 	}
-	n.lag.Yield = n.cfg.testYield
+	n.lag.Yield = n.cfg.Yield
 	n.pulse.Gap = c.lease() / 2
+	n.pulse.Lag = &n.lag
 	watch := link.NewSilenceWatch(c.askTimeout()/2, n.log)
 	watch.Lag = &n.lag
 	n.raftStreams = link.NewStreamLayer(n.cfg.ID, link.RaftTimeout, watch)

@@ -119,12 +119,13 @@ type Config struct {
 	LogWrite func() error
 	// SettingWrite, if not nil, is called before Raft's term or vote is written. For tests of slow disks.
 	SettingWrite func()
+	// Yield, if not nil, replaces the wait for a processor that the node measures. For tests of starved nodes.
+	Yield func()
 	// AtStep, if not nil, is called between the steps of a quorum recovery, and of growing into a cluster. If
 	// it returns an error, the start ends there. For tests.
 	AtStep func(step string) error
 
 	testIgnoresDivergence bool          // for tests: do not compare checksums
-	testYield             func()        // for tests: the wait for a processor
 	testRaftTimeout       time.Duration // for tests: replaces raftPatience
 }
 

@@ -17,7 +17,7 @@ import (
 
 const (
 	// raftPatience is the least value of Raft's own timeouts in a cluster. It lets starved nodes make a new connection.
-	raftPatience = 15 * time.Second
+	raftPatience = 30 * time.Second
 	// heartbeatsPerTimeout is how many heartbeats a leader sends within Cluster.HeartbeatTimeout.
 	heartbeatsPerTimeout = 3
 )
@@ -45,6 +45,15 @@ type leaderWatch struct {
 
 // watchLeader keeps this node's leadership, or replaces a silent leader, until the node closes.
 func (n *Node) watchLeader() {
+	observer := raft.NewObserver(nil, false, func(o *raft.Observation) bool {
+		switch o.Data.(type) {
+		case raft.LeaderObservation, raft.PeerObservation:
+			signal(n.roleChanged)
+		}
+		return false
+	})
+	n.raft.RegisterObserver(observer)
+	defer n.raft.DeregisterObserver(observer)
 	w := &leaderWatch{node: n, termWithOne: n.raft.CurrentTerm()}
 	w.postponeCampaign()
 	for {
@@ -160,6 +169,12 @@ func (n *Node) watchLag(ctx context.Context) {
 // Stretch returns how long to wait for an answer of another node, given the time for nodes that get a processor
 // at once.
 func (n *Node) Stretch(timeout time.Duration) time.Duration { return n.lag.Stretch(timeout) }
+
+// Lag returns the longest recent wait for a processor: of this node, and of any node as far as this one can tell.
+func (n *Node) Lag() (own, anyNode time.Duration) { return n.lag.Own(), n.lag.Lag() }
+
+// entryTimeout returns how long a log entry may take now. It is forwarded, replicated, and announced as committed.
+func (n *Node) entryTimeout() time.Duration { return n.cfg.EntryTimeout + 3*n.lag.Stretch(0) }
 
 // askTimeout returns how long a question may take now, with its connection.
 func (n *Node) askTimeout() time.Duration { return n.lag.StretchDial(n.cfg.Cluster.askTimeout()) }

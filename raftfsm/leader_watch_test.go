@@ -27,7 +27,7 @@ func withStarvable(t *testing.T, test func(t *testing.T, c *starvable)) {
 			pacedLinks(func(int) { c.writes.Add(1) })(cfg)
 			lag := c.lags[cfg.ID]
 			cfg.CommitTimeout = 0
-			cfg.testYield = func() { time.Sleep(time.Duration(lag.Load())) }
+			cfg.Yield = func() { time.Sleep(time.Duration(lag.Load())) }
 		}
 		c.start(c.names...)
 		defer c.close()
@@ -227,6 +227,22 @@ func TestStarvedLeaderRenewsNoLeaseByOldAnswers(t *testing.T) {
 		time.Sleep(old.cfg.Cluster.lostAfter() + leaseDefault*3/10)
 		if old.Beat(t.Context(), 1) == nil {
 			t.Error("it has renewed a lease that a successor may end first")
+		}
+	})
+}
+
+// The lag is remembered for a while, and until then only a later answer renews the leader's lease.
+func TestNoFloodOfHeartbeatsAfterStarving(t *testing.T) {
+	withStarvable(t, func(t *testing.T, c *starvable) {
+		lead := c.nodes[c.leader()]
+		c.starve(time.Millisecond, c.names...)
+		lead.lag.Note(3 * time.Second)
+		before := c.writes.Load()
+		if err := lead.Beat(t.Context(), 1); err != nil {
+			t.Fatal(err)
+		}
+		if writes := c.writes.Load() - before; writes > 100 {
+			t.Errorf("%d messages for one renewal", writes)
 		}
 	})
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -19,74 +18,6 @@ import (
 // votersKept is how many voters remain at least when dead members are removed. With fewer, the
 // loss of one more would be the loss of the majority.
 const votersKept = 3
-
-// contacts remembers since when heartbeats to other nodes fail. A node that answers heartbeats is
-// not dead, even if it cannot reach the leader itself.
-type contacts struct {
-	mu           sync.Mutex
-	term         uint64
-	failingSince map[raft.ServerID]time.Time
-}
-
-// setFailing notes that a node has not answered this leader's heartbeats since a time. It forgets
-// what was noted in other terms.
-func (c *contacts) setFailing(term uint64, node raft.ServerID, since time.Time) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.failingSince == nil || c.term != term {
-		c.term = term
-		c.failingSince = map[raft.ServerID]time.Time{}
-	}
-	c.failingSince[node] = since
-}
-
-// setWorking notes that a node answers heartbeats again.
-func (c *contacts) setWorking(node raft.ServerID) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	delete(c.failingSince, node)
-}
-
-// last returns when a node last answered a heartbeat in a term. That is now if no heartbeat has
-// failed.
-func (c *contacts) last(term uint64, node string, now time.Time) time.Time {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if at, ok := c.failingSince[raft.ServerID(node)]; ok && c.term == term {
-		return at
-	}
-	return now
-}
-
-// watchHeartbeats notes which followers do not answer this leader's heartbeats, until the node
-// closes. It also wakes watchLeader when the leader or the members change.
-func (n *Node) watchHeartbeats() {
-	seen := make(chan raft.Observation, 64)
-	o := raft.NewObserver(seen, false, func(o *raft.Observation) bool {
-		switch o.Data.(type) {
-		case raft.FailedHeartbeatObservation, raft.ResumedHeartbeatObservation:
-			return true
-		case raft.LeaderObservation, raft.PeerObservation:
-			signal(n.roleChanged)
-		}
-		return false
-	})
-	n.raft.RegisterObserver(o)
-	defer n.raft.DeregisterObserver(o)
-	for {
-		select {
-		case one := <-seen:
-			switch heartbeat := one.Data.(type) {
-			case raft.FailedHeartbeatObservation:
-				n.contacts.setFailing(n.raft.CurrentTerm(), heartbeat.PeerID, heartbeat.LastContact)
-			case raft.ResumedHeartbeatObservation:
-				n.contacts.setWorking(heartbeat.PeerID)
-			}
-		case <-n.closing:
-			return
-		}
-	}
-}
 
 // memberContact is when the leader last heard from a member.
 type memberContact struct {
@@ -140,7 +71,7 @@ func (n *Node) memberContacts() (members []memberContact, now time.Time) {
 		if m.node != n.id {
 			renewedLease := n.renewals.lastRenewalOfNode(m.node)
 			asked := n.renewals.lastCall(m.node)
-			answeredHeartbeat := n.contacts.last(term, m.node, now)
+			answeredHeartbeat := n.peers.Contact(term, s.ID).Heard // it may be unable to reach this node
 			m.heard = slices.MaxFunc([]time.Time{n.listensSince(), renewedLease, asked, answeredHeartbeat}, time.Time.Compare)
 		}
 		members = append(members, m)

@@ -260,19 +260,25 @@ func (n *Node) mayHaveLease(node string) bool {
 	if n.leadership.hasLed() {
 		at = later(at, n.listensSince()) // it may have renewed at the previous leader until then
 	}
-	return time.Since(at) < n.cfg.Cluster.lease()
+	sess, err := n.sessionOf(node)
+	return err != nil || time.Since(at) < max(n.cfg.Cluster.lease(), time.Duration(sess.GetLease()))
+}
+
+// sessionOf returns the session of a node, nil if it has none.
+func (n *Node) sessionOf(node string) (sess *store.Session, err error) {
+	err = n.st.View(func(r *store.Reader) error {
+		sess, err = r.Session(node)
+		return err
+	})
+	return sess, err
 }
 
 // sessionExpired reports whether the cluster has committed that the lease of a node's incarnation has
 // expired, as far as this node has applied the log. It is also true if the state cannot be read, so
 // that no lease is renewed in doubt.
-func (n *Node) sessionExpired(node string, incarnation uint64) (ended bool) {
-	err := n.st.View(func(r *store.Reader) error {
-		sess, err := r.Session(node)
-		ended = sess.GetExpired() && sess.GetIncarnation() == incarnation
-		return err
-	})
-	return ended || err != nil
+func (n *Node) sessionExpired(node string, incarnation uint64) bool {
+	sess, err := n.sessionOf(node)
+	return err != nil || (sess.GetExpired() && sess.GetIncarnation() == incarnation)
 }
 
 // LastBeat is another name for LeaseStart. It returns from when this leader counts a node's lease.

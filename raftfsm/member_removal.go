@@ -14,7 +14,6 @@ import (
 	"github.com/chronos-go/chronos/internal/lasting"
 	"github.com/chronos-go/chronos/raftfsm/internal/link"
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
-	"github.com/chronos-go/chronos/store"
 )
 
 // wasRemoved asks the other nodes whether the cluster has removed this one. Only nodes that reach
@@ -45,11 +44,7 @@ func (n *Node) mayRejoin() bool {
 	if !n.cfg.Cluster.discovers() {
 		return false
 	}
-	var session *store.Session
-	err := n.st.View(func(r *store.Reader) (err error) {
-		session, err = r.Session(n.id)
-		return err
-	})
+	session, err := n.sessionOf(n.id)
 	return err == nil && session == nil
 }
 

@@ -243,7 +243,7 @@ func (n *Node) presenceOf(node string, now time.Time) (present, confirmed bool) 
 	}
 	k := &n.seats
 	isRecent := func(at time.Time) bool { return now.Sub(at) < n.lag.Stretch(n.cfg.Cluster.absentAfter()) }
-	// Raft notices only after many seconds that a machine does not answer, so its heartbeats do not count.
+	// Answers to heartbeats do not count, because a node that closes still gives them.
 	heard := later(n.renewals.lastRenewalOfNode(node), n.renewals.lastCall(node))
 	alive, known := k.roll.alive[node]
 	failedRollCall := known && !alive && !heard.After(k.roll.at)

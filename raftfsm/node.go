@@ -67,7 +67,6 @@ type Node struct {
 	stopWatchingLag func()
 	roleChanged     chan struct{} // wakes watchLeader
 
-	contacts contacts
 	seats    seatKeeper
 	cutOffAt atomic.Pointer[time.Time] // see wasCutOff
 	leaving  atomic.Bool               // Depart was called
@@ -262,7 +261,6 @@ func (n *Node) newRaft(machine *restorer, restore bool) (r *raft.Raft, err error
 func (n *Node) startServingPeers() {
 	n.learnAddresses()
 	n.epoch.follow(n.raft) // connections are now checked against the quorum recovery that Raft knows
-	n.tasks.Go(n.watchHeartbeats)
 	n.tasks.Go(n.watchLeader)
 	n.tasks.Go(n.followRecoveries)
 	n.server.acceptCommands()
@@ -278,7 +276,7 @@ func (n *Node) startProposer() {
 		awaitSpace:     n.awaitSpace,
 		mayUseReserve:  n.mayUseReserve,
 		fsm:            n.fsm,
-		timeout:        n.cfg.EntryTimeout,
+		timeout:        n.entryTimeout,
 		leaderTimeout:  n.cfg.LeaderTimeout,
 	}
 	if n.cfg.Cluster != nil {

@@ -55,7 +55,7 @@ func BenchmarkPack(b *testing.B) {
 		b.Run(fmt.Sprintf("callers=%d/commands=%d", c.callers, c.commands), func(b *testing.B) {
 			a := &atOnce{}
 			a.never = make(chan struct{})
-			p := newProposer(&proposer{apply: a.apply, fsm: a, timeout: 10 * time.Second, leaderTimeout: 5 * time.Second})
+			p := newProposer(&proposer{apply: a.apply, fsm: a, timeout: always(10 * time.Second), leaderTimeout: 5 * time.Second})
 			cmds := make([]*Command, c.commands)
 			for i := range cmds {
 				cmds[i] = benchmarkFinish(i)

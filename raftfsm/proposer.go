@@ -32,8 +32,8 @@ type proposer struct {
 	// awaitSpace returns when the commands of one entry may be proposed. It may be nil.
 	awaitSpace    func(context.Context, []*Command) error
 	fsm           stopper
-	timeout       time.Duration // per attempt
-	leaderTimeout time.Duration // without a leader
+	timeout       func() time.Duration // per attempt
+	leaderTimeout time.Duration        // without a leader
 	// forward lets the leader commit commands, if that is another node, and waits until they are
 	// applied here. It is nil if there are no other nodes.
 	forward func(ctx context.Context, body []byte) (results []*Result, index uint64, err error)
@@ -366,7 +366,7 @@ func (p *proposer) resultsOf(f raft.ApplyFuture, batch []*request, commandCount 
 // commitAtLeader lets the leader, which is another node, commit a batch. It waits until the batch is
 // applied here, too. A full disk on this node ends the wait, unless the batch may use reserved space.
 func (p *proposer) commitAtLeader(batch []*request, bodies [][]byte, commandCount int, mayUseDiskReserve bool) ([]*Result, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), p.timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), p.timeout())
 	defer cancel()
 	diskFull := make(chan error, 1)
 	p.tasks.Go(func() { p.cancelOnFullDiskOrAbort(ctx, cancel, mayUseDiskReserve, diskFull) })
@@ -439,7 +439,7 @@ func (p *proposer) applyAndWait(entry []byte, mayUseDiskReserve bool) (raft.Appl
 	done := make(chan raft.ApplyFuture, 1)
 	p.pendingInRaft.Add(1)
 	p.raftCalls.Go(func() {
-		f := p.apply(entry, p.timeout)
+		f := p.apply(entry, p.timeout())
 		_ = f.Error() // blocks until Raft answers
 		p.pendingInRaft.Add(-1)
 		done <- f
@@ -448,7 +448,7 @@ func (p *proposer) applyAndWait(entry []byte, mayUseDiskReserve bool) (raft.Appl
 	// would only fill the log, so this call waits without a limit.
 	begun := time.Now()
 	mayTimeOut := p.pendingInRaft.Load() <= pendingInRaftMax
-	poll := time.NewTimer(min(diskPollInterval, p.timeout))
+	poll := time.NewTimer(min(diskPollInterval, p.timeout()))
 	defer poll.Stop()
 	for {
 		select {
@@ -464,7 +464,7 @@ func (p *proposer) applyAndWait(entry []byte, mayUseDiskReserve bool) (raft.Appl
 			}
 			nextPoll := diskPollInterval
 			if mayTimeOut {
-				left := p.timeout - time.Since(begun)
+				left := p.timeout() - time.Since(begun)
 				if left <= 0 {
 					return nil, errNoAnswer
 				}

@@ -99,7 +99,7 @@ func (f *fakeRaft) commands() (n int) {
 
 func startProposer(f *fakeRaft, with ...func(*proposer)) *proposer {
 	f.never = make(chan struct{})
-	p := &proposer{apply: f.apply, fsm: f, timeout: 10 * time.Second, leaderTimeout: 5 * time.Second}
+	p := &proposer{apply: f.apply, fsm: f, timeout: always(10 * time.Second), leaderTimeout: 5 * time.Second}
 	for _, fn := range with {
 		fn(p)
 	}
@@ -201,7 +201,7 @@ func TestProposerLimits(t *testing.T) {
 func TestProposerCancel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fakeRaft{delay: time.Minute}
-		p := startProposer(f, func(p *proposer) { p.timeout = time.Hour })
+		p := startProposer(f, func(p *proposer) { p.timeout = always(time.Hour) })
 		defer f.end(p)
 		cause := errors.New("enough")
 		try := func(after time.Duration) error {
@@ -330,7 +330,7 @@ func TestProposerNoLeader(t *testing.T) {
 func TestProposerClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fakeRaft{answer: func(int, *command.Batch) (error, bool) { return nil, false }}
-		p := startProposer(f, func(p *proposer) { p.timeout = time.Hour })
+		p := startProposer(f, func(p *proposer) { p.timeout = always(time.Hour) })
 		var wg sync.WaitGroup
 		var open, sure atomic.Int32
 		for range 50 {
@@ -524,7 +524,7 @@ func TestProposerWrongAnswer(t *testing.T) {
 func TestProposerKeepsFewLargeRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fakeRaft{delay: time.Minute}
-		p := startProposer(f, func(p *proposer) { p.timeout = time.Hour })
+		p := startProposer(f, func(p *proposer) { p.timeout = always(time.Hour) })
 		defer f.end(p)
 		large := []*Command{noted("", largeRequest)}
 		for range 3 * largeQueueDepth {
@@ -540,3 +540,5 @@ func TestProposerKeepsFewLargeRequests(t *testing.T) {
 		}
 	})
 }
+
+func always(d time.Duration) func() time.Duration { return func() time.Duration { return d } }

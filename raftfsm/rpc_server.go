@@ -234,7 +234,7 @@ func (srv *rpcServer) commit(ctx context.Context, body []byte) (code byte, answe
 	if err != nil {
 		return replyRefused, []byte(err.Error())
 	}
-	ctx, cancel := context.WithTimeout(ctx, srv.node.cfg.EntryTimeout)
+	ctx, cancel := context.WithTimeout(ctx, srv.node.entryTimeout())
 	defer cancel()
 	r.ctx = ctx
 	results, err := srv.node.proposer.submit(r)

@@ -18,17 +18,21 @@ import (
 // answered for too long, it cancels its attempts before another node can receive them.
 //
 // A frozen process cannot do that. When it thaws, others may have its attempts, or may have been frozen, too, or may
-// not exist. So it gets a reprieve: it starts nothing, and asks the log whether its session has ended.
+// not exist. So it gets a reprieve: it starts nothing, and asks the log whether its session has ended. A process that
+// begins to starve gets one, too, until the log has a longer lease for it (lease_length.go).
 type lease struct {
 	a *Agent
 
-	lastRenewal       atomic.Pointer[time.Time] // when the newest answered renewal was made
+	lastRenewal       atomic.Pointer[time.Time] // when the newest renewal was sent that counts
+	lastAnswered      atomic.Pointer[time.Time] // the same, with those that do not count during a reprieve
+	lengthened        atomic.Int64              // the lease in this node's session, 0 if it is the usual one
+	lengthInDoubt     atomic.Bool               // the session may have a longer lease than that
 	fenced            atomic.Bool               // the lease is lost, and the node has not joined again
 	cancelingAttempts atomic.Bool               // fence is at work, so attempts may still run
 	mustFence         atomic.Bool               // the node has to be fenced
 	pulse             lag.Pulse
 	thawed            atomic.Pointer[time.Time] // see firstThaw
-	regaining         atomic.Bool               // see regain
+	committing        atomic.Bool               // see commitIf
 	wake              chan struct{}
 	opened            chan struct{}             // a node has opened a session
 	labelsDue         chan struct{}             // this node's labels must be announced
@@ -44,6 +48,8 @@ const (
 	// reprieveTenths is how long a node that was frozen may try to prove that it still has its lease. That is
 	// enough for an election.
 	reprieveTenths = 3
+	// answersPerCommit is how many answers a commit needs: it is forwarded, replicated and announced.
+	answersPerCommit = 3
 )
 
 func newLease(a *Agent) *lease {
@@ -64,11 +70,17 @@ func (l *lease) start() {
 	}
 }
 
-// countFrom lets the lease count from a time: when the newest answered renewal was sent. Answers come in any order.
+// countFrom lets the lease count from a time: when the newest answered renewal was sent.
 func (l *lease) countFrom(at time.Time) {
+	advance(&l.lastAnswered, at)
+	advance(&l.lastRenewal, at)
+}
+
+// advance sets a time, unless it is later already. Answers come in any order.
+func advance(t *atomic.Pointer[time.Time], to time.Time) {
 	for {
-		last := l.lastRenewal.Load()
-		if (last != nil && last.After(at)) || l.lastRenewal.CompareAndSwap(last, &at) {
+		last := t.Load()
+		if (last != nil && last.After(to)) || t.CompareAndSwap(last, &to) {
 			return
 		}
 	}
@@ -81,7 +93,7 @@ func (l *lease) renewalInterval() time.Duration { return l.length() / leader.Ren
 
 // holderLimit returns how long after an answered renewal the node may run its attempts. That is less
 // than the lease, so that it cancels them before the leader gives them to others.
-func (l *lease) holderLimit() time.Duration { return l.length() * holderTenths / 10 }
+func (l *lease) holderLimit() time.Duration { return l.presentLength() * holderTenths / 10 }
 
 // LastContact returns when this node made the newest lease renewal that a leader has
 // answered.
@@ -95,7 +107,7 @@ func (a *Agent) Alive() bool {
 	return !l.fenced.Load() && (isRenewed || a.node.LeadsAlone())
 }
 
-// isReprieved reports whether the lease has run out during a freeze that has just ended.
+// isReprieved reports whether the lease has run out during a freeze that has just ended, or because this node starves.
 func (l *lease) isReprieved() bool {
 	return !l.fenced.Load() && !l.a.Alive() && time.Now().Before(l.reprieveEnd())
 }
@@ -111,27 +123,31 @@ func (l *lease) firstThaw() time.Time {
 	return last
 }
 
-// reprieveEnd returns when the reprieve after a freeze ends. A node that has thawed in time still cancels its
+// reprieveEnd returns until when a node whose lease has run out keeps its attempts.
+func (l *lease) reprieveEnd() time.Time { return latest(l.thawedReprieveEnd(), l.starvedReprieveEnd()) }
+
+// thawedReprieveEnd returns when the reprieve after a freeze ends. A node that has thawed in time still cancels its
 // attempts before others can receive them.
-func (l *lease) reprieveEnd() time.Time {
+func (l *lease) thawedReprieveEnd() time.Time {
 	thawed := l.firstThaw()
 	end := thawed.Add(l.length() * reprieveTenths / 10)
 	margin := l.renewalInterval() / 2
-	lastMoment := l.a.LastContact().Add(l.length() - margin)
+	lastMoment := l.a.LastContact().Add(l.presentLength() - margin)
 	if inTime := lastMoment.Sub(thawed) > margin; inTime && lastMoment.Before(end) {
 		return lastMoment
 	}
 	return end
 }
 
-// confirmSession lets a reprieved lease count from sentAt, if the log still accepts the session. The answer to a
-// renewal does not prove that, because the leader may be ending the session at this moment.
-func (l *lease) confirmSession(sentAt time.Time) {
-	ctx, cancel := context.WithDeadline(l.a.ctx, l.reprieveEnd())
+// confirmSession commits this node's session, with the lease that it needs now. If the log accepts that, the
+// renewals of a reprieve count. Their answers do not prove that the session lasts, because the leader may be ending it
+// at that moment.
+func (l *lease) confirmSession() {
+	ctx, cancel := context.WithTimeout(l.a.ctx, l.length()*reprieveTenths/10+answersPerCommit*l.a.node.Stretch(0))
 	defer cancel()
 	err := l.a.withSessionLock(ctx, func() error { return l.a.announce(ctx) })
 	if err == nil && !l.mustFence.Load() {
-		l.countFrom(sentAt)
+		l.countFrom(*l.lastAnswered.Load())
 	}
 }
 
@@ -233,10 +249,8 @@ func (l *lease) renew() {
 		l.pulse.Thawed() // shows that the process runs
 		l.a.done.Go(l.renewOnce)
 		var sooner <-chan time.Time
-		if l.isReprieved() {
+		if l.isReprieved() && l.wantedLength() == 0 { // between starved nodes, more renewals would only queue up
 			sooner = time.After(l.renewalInterval() / 10)
-		} else if isStarved := l.a.node.Stretch(0) > l.renewalInterval(); isStarved {
-			sooner = time.After(l.renewalInterval() / 2)
 		}
 		select {
 		case <-grid.Next(l.renewalInterval()):
@@ -261,22 +275,24 @@ func (l *lease) renewOnce() {
 	case l.fenced.Load():
 		l.countFrom(sentAt)
 		// Other nodes receive the attempts of a node that rejoins, so it must have canceled them.
-		l.regain(func() bool { return l.fenced.Load() && !l.cancelingAttempts.Load() }, l.rejoin)
+		l.commitIf(func() bool { return l.fenced.Load() && !l.cancelingAttempts.Load() }, l.rejoin)
 	case l.a.Alive():
 		l.countFrom(sentAt)
-	default: // without a reprieve, watchExpiry is about to mark the lease as lost
-		l.regain(l.isReprieved, func() { l.confirmSession(sentAt) })
+		l.commitIf(l.needsOtherLength, l.confirmSession)
+	case l.isReprieved(): // without a reprieve, watchExpiry is about to mark the lease as lost
+		advance(&l.lastAnswered, sentAt)
+		l.commitIf(l.isReprieved, l.confirmSession)
 	}
 }
 
-// regain calls try if isDue, unless another renewal is trying to regain the lease.
-func (l *lease) regain(isDue func() bool, try func()) {
-	if l.regaining.Swap(true) {
+// commitIf calls commit if isDue, unless another renewal is still committing something.
+func (l *lease) commitIf(isDue func() bool, commit func()) {
+	if l.committing.Swap(true) {
 		return
 	}
-	defer l.regaining.Store(false)
+	defer l.committing.Store(false)
 	if isDue() {
-		try()
+		commit()
 	}
 }
 
@@ -297,13 +313,13 @@ func (l *lease) fence() {
 	notifyLeaseLost()
 	l.a.dispatcher.RevokeAll(ErrRevoked)
 	// This comes last, because the log of the program may be slow.
-	l.a.log.Warn("chronos: lost contact with leader; canceling local attempts", "lease", l.length())
+	l.a.log.Warn("chronos: lost contact with leader; canceling local attempts", "lease", l.presentLength())
 }
 
 // rejoin tries once to let a node take part again after it lost its lease. It recovers the node's old
 // attempts, and then accepts new ones.
 func (l *lease) rejoin() {
-	const answersToRejoin = 9 // three commits, which are forwarded, replicated and announced
+	const answersToRejoin = 3 * answersPerCommit
 	ctx, cancel := context.WithTimeout(l.a.ctx, l.holderLimit()+answersToRejoin*l.a.node.Stretch(0))
 	defer cancel()
 	if err := l.a.recoverAttempts(ctx); err != nil {

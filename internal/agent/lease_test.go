@@ -144,7 +144,7 @@ func TestFurtherFreezesDoNotProlongAReprieve(t *testing.T) {
 		for range 2 {
 			for i := range 3 {
 				time.Sleep(10 * time.Second)
-				if reprieved := time.Now().Before(l.reprieveEnd()); reprieved != (i == 0) {
+				if reprieved := time.Now().Before(l.thawedReprieveEnd()); reprieved != (i == 0) {
 					t.Errorf("reprieved after freeze %d: %v", i, reprieved)
 				}
 				time.Sleep(time.Second)

@@ -131,6 +131,7 @@ func (a *Agent) openSession(ctx context.Context, incarnation uint64, capacity in
 	body := &raftfsm.Open{Node: a.cfg.Name, Incarnation: incarnation, Capacity: capacity, Handlers: a.dispatcher.Handlers()}
 	if a.cfg.Cluster != nil {
 		body.Addr = a.node.Addr(a.cfg.Name)
+		body.Lease = int64(a.lease.requestLength())
 	}
 	highestSupportedLevel := a.node.Knows()
 	body.Features = highestSupportedLevel
@@ -145,6 +146,8 @@ func (a *Agent) openSession(ctx context.Context, incarnation uint64, capacity in
 		a.lease.requestFence() // not an error: the node rejoins by itself at its next renewal
 	case res.Code == raftfsm.Code_CODE_INVALID:
 		return a.cfg.ResultError(res)
+	case a.inCluster():
+		a.lease.grantLength(time.Duration(body.Lease))
 	}
 	return nil
 }

@@ -26,3 +26,17 @@ func TestMeterRemembersTheLongestLagForAWhile(t *testing.T) {
 		}
 	})
 }
+
+func TestOwnLagCountsDuringItsSample(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := Meter{Yield: func() { time.Sleep(time.Second) }}
+		m.Note(2 * time.Second)
+		go m.Sample()
+		for _, want := range []time.Duration{700 * time.Millisecond, time.Second} {
+			time.Sleep(700 * time.Millisecond)
+			if m.Own() != want || m.Lag() != 2*time.Second {
+				t.Errorf("own lag %v, want %v; of any node %v", m.Own(), want, m.Lag())
+			}
+		}
+	})
+}

@@ -9,6 +9,8 @@ import (
 // intervals than Gap. Each call looks for itself, so it does not matter which goroutine wakes first.
 type Pulse struct {
 	Gap time.Duration
+	// Lag, if not nil, lengthens Gap, so that the waits of a starved process do not count as freezes.
+	Lag *Meter
 
 	mu           sync.Mutex
 	last, thawed time.Time
@@ -18,8 +20,12 @@ type Pulse struct {
 func (p *Pulse) Thawed() time.Time {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	gap := p.Gap
+	if p.Lag != nil {
+		gap = p.Lag.Stretch(gap)
+	}
 	now := time.Now()
-	if !p.last.IsZero() && (now.Sub(p.last) >= p.Gap || SleptSince(p.last)) {
+	if !p.last.IsZero() && (now.Sub(p.last) >= gap || SleptSince(p.last)) {
 		p.thawed = now
 	}
 	p.last = now

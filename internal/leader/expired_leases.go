@@ -80,7 +80,7 @@ func (l *leader) detectLostLease(node string, sess *store.Session, term uint64) 
 	if l.isKnownDead(node, sess.Incarnation) {
 		return true // findDeadNodes has logged it
 	}
-	if time.Since(renewed) < l.Node.Stretch(l.Lease) {
+	if time.Since(renewed) < max(l.Node.Stretch(l.Lease), time.Duration(sess.Lease)) {
 		return false
 	}
 	level := slog.LevelWarn

@@ -2654,6 +2654,7 @@ type Open struct {
 	Features      uint32                 `protobuf:"varint,5,opt,name=features,proto3" json:"features,omitempty"`
 	Addr          string                 `protobuf:"bytes,6,opt,name=addr,proto3" json:"addr,omitempty"`     // where it is, "" without a cluster
 	Labels        []*store.Label         `protobuf:"bytes,7,rep,name=labels,proto3" json:"labels,omitempty"` // sorted by key; from feature level 2 on
+	Lease         int64                  `protobuf:"varint,8,opt,name=lease,proto3" json:"lease,omitempty"`  // as in Session
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2735,6 +2736,13 @@ func (x *Open) GetLabels() []*store.Label {
 		return x.Labels
 	}
 	return nil
+}
+
+func (x *Open) GetLease() int64 {
+	if x != nil {
+		return x.Lease
+	}
+	return 0
 }
 
 // Resolve recovers the attempts of earlier incarnations of a node, in bounded steps.
@@ -5200,7 +5208,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x06output\x18\b \x01(\fR\x06output\x12\x1c\n" +
 	"\ttruncated\x18\t \x01(\bR\ttruncated\x12\x10\n" +
 	"\x03log\x18\n" +
-	" \x01(\fR\x03log\"\xd5\x01\n" +
+	" \x01(\fR\x03log\"\xeb\x01\n" +
 	"\x04Open\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x1a\n" +
@@ -5208,7 +5216,8 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\bcapacity\x18\x04 \x01(\x03R\bcapacity\x12\x1a\n" +
 	"\bfeatures\x18\x05 \x01(\rR\bfeatures\x12\x12\n" +
 	"\x04addr\x18\x06 \x01(\tR\x04addr\x12/\n" +
-	"\x06labels\x18\a \x03(\v2\x17.chronos.store.v1.LabelR\x06labels\"\x8e\x01\n" +
+	"\x06labels\x18\a \x03(\v2\x17.chronos.store.v1.LabelR\x06labels\x12\x14\n" +
+	"\x05lease\x18\b \x01(\x03R\x05lease\"\x8e\x01\n" +
 	"\aResolve\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x14\n" +

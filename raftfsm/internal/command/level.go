@@ -35,7 +35,7 @@ const (
 	// added a limit of attempts for each job, pauses of groups, early retries, and steps.
 	Level6 uint32 = 6
 	// Level7 keeps large values in files of their own, lets a node limit the attempts of jobs for whose payloads
-	// it has no memory, and shortens the history of attempts on a full disk.
+	// it has no memory, shortens the history of attempts on a full disk, and lengthens the leases of starved nodes.
 	Level7 uint32 = 7
 	// Level is the highest level that this program knows.
 	Level = Level7

@@ -83,26 +83,25 @@ const dialPause = 100 * time.Millisecond
 
 // Dial connects Raft to another node. It tries again until that succeeds or the time is over.
 func (l *StreamLayer) Dial(node raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), l.watch.Lag.StretchDial(timeout))
-	defer cancel()
-	for {
+	for began := time.Now(); ; {
 		if l.paused.Load() {
 			return nil, net.ErrClosed
 		}
 		if string(node) == l.self {
 			return l.dialSelf()
 		}
-		conn, err := l.dialOnce(ctx, string(node))
+		conn, err := l.dialOnce(context.Background(), string(node))
 		if err == nil {
 			probe := func(ctx context.Context, wait time.Duration) error { return l.probe(ctx, string(node), wait) }
 			return &outgoingStream{watchedConn: l.watch.add(conn, string(node), silenceCheck{probe: probe})}, nil
+		}
+		if time.Since(began) >= l.watch.Lag.StretchDial(timeout) { // the lag may have begun since the first try
+			return nil, err
 		}
 		select {
 		case <-time.After(dialPause):
 		case <-l.done:
 			return nil, net.ErrClosed
-		case <-ctx.Done():
-			return nil, err
 		}
 	}
 }

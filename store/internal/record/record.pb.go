@@ -6069,6 +6069,7 @@ type Session struct {
 	Labels        []*Label               `protobuf:"bytes,9,rep,name=labels,proto3" json:"labels,omitempty"`    // sorted by key; from feature level 2 on
 	Failing       []*Failing             `protobuf:"bytes,10,rep,name=failing,proto3" json:"failing,omitempty"` // handlers whose last attempts here have failed; from feature level 5 on
 	Limits        []*JobLimit            `protobuf:"bytes,11,rep,name=limits,proto3" json:"limits,omitempty"`   // from feature level 7 on
+	Lease         int64                  `protobuf:"varint,12,opt,name=lease,proto3" json:"lease,omitempty"`    // in nanoseconds, if starved nodes make it longer than usual; from feature level 7 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6178,6 +6179,13 @@ func (x *Session) GetLimits() []*JobLimit {
 		return x.Limits
 	}
 	return nil
+}
+
+func (x *Session) GetLease() int64 {
+	if x != nil {
+		return x.Lease
+	}
+	return 0
 }
 
 // JobLimit is how many attempts of a job a node takes, because it has no memory for more.
@@ -7721,7 +7729,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x123\n" +
 	"\x16previous_success_up_to\x18\x04 \x01(\tR\x13previousSuccessUpTo\x12\x18\n" +
 	"\agrouped\x18Z \x01(\bR\agrouped\x127\n" +
-	"\tlock_mode\x18[ \x01(\x0e2\x1a.chronos.store.v1.LockModeR\blockMode\"\xeb\x02\n" +
+	"\tlock_mode\x18[ \x01(\x0e2\x1a.chronos.store.v1.LockModeR\blockMode\"\x81\x03\n" +
 	"\aSession\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\bhandlers\x18\x02 \x03(\tR\bhandlers\x12\x1a\n" +
@@ -7734,7 +7742,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\x06labels\x18\t \x03(\v2\x17.chronos.store.v1.LabelR\x06labels\x123\n" +
 	"\afailing\x18\n" +
 	" \x03(\v2\x19.chronos.store.v1.FailingR\afailing\x122\n" +
-	"\x06limits\x18\v \x03(\v2\x1a.chronos.store.v1.JobLimitR\x06limits\"8\n" +
+	"\x06limits\x18\v \x03(\v2\x1a.chronos.store.v1.JobLimitR\x06limits\x12\x14\n" +
+	"\x05lease\x18\f \x01(\x03R\x05lease\"8\n" +
 	"\bJobLimit\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1a\n" +
 	"\battempts\x18\x02 \x01(\x03R\battempts\"Z\n" +

@@ -1,0 +1,151 @@
+package cluster
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/raftfsm"
+)
+
+// starvedLag is the wait for a processor beside 32 computing goroutines, on a quarter of a core.
+const starvedLag = 2800 * time.Millisecond
+
+// starvable is a cluster whose nodes can be made to wait for a processor. Each runs an attempt that never ends.
+type starvable struct {
+	*rig.Cluster
+	lags map[string]*atomic.Int64
+
+	mu     sync.Mutex
+	events []string // "canceled" and "repeated", of those attempts
+}
+
+func withStarvable(t *testing.T, test func(t *testing.T, c *starvable)) {
+	t.Helper()
+	c := &starvable{lags: map[string]*atomic.Int64{"a": {}, "b": {}, "c": {}}}
+	rig.AdjustRaft(t, func(cfg *raftfsm.Config) {
+		cfg.Yield = func() { time.Sleep(time.Duration(c.lags[cfg.ID].Load())) }
+	})
+	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, nodes *rig.Cluster) {
+		c.Cluster = nodes
+		for _, name := range c.Names {
+			c.runEndlessAttempt(t, name)
+		}
+		test(t, c)
+		c.starve(0, c.Names...)
+		time.Sleep(starvedLag)
+	})
+}
+
+// runEndlessAttempt starts an attempt on a node, which the others can repeat.
+func (c *starvable) runEndlessAttempt(t *testing.T, node string) {
+	handle := func(on string) {
+		if err := c.Nodes[on].Handle(node, c.waitUnlessRepeated); err != nil {
+			t.Fatal(err)
+		}
+	}
+	handle(node)
+	c.MustPut(chronos.Job{ID: node, Handler: node, Timeout: time.Hour})
+	if _, err := c.Nodes[node].Trigger(t.Context(), node, chronos.TriggerRequest{}); err != nil {
+		t.Fatal(err)
+	}
+	time.Sleep(time.Second)
+	for _, other := range c.Names {
+		if other != node {
+			handle(other)
+		}
+	}
+}
+
+func (c *starvable) waitUnlessRepeated(ctx context.Context, x chronos.Execution) error {
+	event := "repeated"
+	if x.Attempt == 1 {
+		<-ctx.Done()
+		event = "canceled"
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.events = append(c.events, event)
+	return ctx.Err()
+}
+
+// starve makes each message to some nodes wait, as each of their goroutines does that yields.
+func (c *starvable) starve(lag time.Duration, names ...string) {
+	for _, name := range names {
+		c.lags[name].Store(int64(lag))
+		for _, from := range c.Names {
+			c.Net.Delay("addr-"+from, "addr-"+name, lag)
+		}
+	}
+}
+
+// cutOff cuts a node off. Isolate would spare a connection that is being made.
+func (c *starvable) cutOff(node string) {
+	for _, other := range c.Names {
+		c.Net.Cut("addr-"+node, "addr-"+other)
+		c.Net.Cut("addr-"+other, "addr-"+node)
+	}
+}
+
+// wantAfter waits, and then checks what has become of the endless attempts.
+func (c *starvable) wantAfter(t *testing.T, wait time.Duration, want ...string) {
+	t.Helper()
+	time.Sleep(wait)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !slices.Equal(c.events, want) {
+		t.Errorf("after %v, attempts were %q, want %q", wait, c.events, want)
+	}
+}
+
+func TestStarvedNodesKeepTheirAttemptsAndStartMore(t *testing.T) {
+	t.Parallel()
+	withStarvable(t, func(t *testing.T, c *starvable) {
+		c.MustPut(chronos.Job{ID: "new", Handler: "h"})
+		follower := c.Follower()
+		c.starve(starvedLag, c.Names...)
+		c.wantAfter(t, 10*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if _, err := c.Nodes[follower].Trigger(ctx, "new", chronos.TriggerRequest{}); err != nil {
+			t.Error(err)
+		}
+		c.wantAfter(t, 30*time.Second)
+		if starts := c.Starts(); len(starts) != 1 {
+			t.Errorf("starts of the new job: %v", starts)
+		}
+
+		c.starve(0, c.Names...)
+		c.wantAfter(t, 30*time.Second)
+		c.cutOff(follower)
+		c.wantAfter(t, 7*time.Second, "canceled", "repeated") // the lease is the usual one again
+	})
+}
+
+func TestStarvedLeaderEndsTheLeaseOfASilentNode(t *testing.T) {
+	t.Parallel()
+	withStarvable(t, func(t *testing.T, c *starvable) {
+		follower := c.Follower()
+		c.starve(starvedLag, c.Names...)
+		c.wantAfter(t, 30*time.Second)
+		c.cutOff(follower)
+		c.wantAfter(t, time.Minute, "canceled", "repeated")
+	})
+}
+
+// The leader has no lag of its own, so it knows of the longer lease only from the log.
+func TestStarvedNodeCancelsItsAttemptsBeforeOthersGetThem(t *testing.T) {
+	t.Parallel()
+	withStarvable(t, func(t *testing.T, c *starvable) {
+		follower := c.Follower()
+		c.starve(starvedLag, follower)
+		c.wantAfter(t, 30*time.Second)
+		c.cutOff(follower)
+		c.wantAfter(t, 30*time.Second, "canceled", "repeated")
+	})
+}
