@@ -199,6 +199,9 @@ func (srv *rpcServer) answerSeatRequest(from string, f link.Frame) (code byte, a
 // admit grants a request on the leader. It adds a node without a vote, so that commits do not wait while it
 // catches up. A member that has caught up may ask for a vote.
 func (n *Node) admit(node string, r seatRequest) error {
+	if r.Role == joinWithoutVote {
+		n.snapshotForNewMember(node)
+	}
 	return n.changeSeats(func() error {
 		seat, member := n.seatOf(node)
 		if !member && r.Role != joinWithoutVote {

@@ -247,7 +247,7 @@ func (n *Node) newRaft(machine *restorer, restore bool) (r *raft.Raft, err error
 		trans = sharedTransport{t, n.logs, &n.epoch.raft}
 	}
 	err = storage.PanicsAsErrors(func() (err error) {
-		r, err = raft.NewRaft(rc, machine, hollowingLog{n.logs, n.st.Index}, n.logs, n.dir.SnapshotsForStart(), trans)
+		r, err = raft.NewRaft(rc, machine, snapshotFirstLog{hollowingLog{n.logs, n.st.Index}, n.IsLeader}, n.logs, n.dir.SnapshotsForStart(), trans)
 		return err
 	})
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 
 // A snapshot writes the whole state. So by default, the next snapshot is due only when the log has grown by two
 // thirds of the last snapshot's size. At any size, snapshots then write 1.5 times as many bytes as the log, plus the
-// growth of the state. A longer log would save more, but each start verifies it, and a new member applies it. While
+// growth of the state. A longer log would save more, but each start verifies it. While
 // snapshots are small, only these two limits matter.
 const (
 	defaultSnapshotThreshold = 8192

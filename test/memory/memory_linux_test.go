@@ -104,12 +104,8 @@ func (b backlog) checkWaits(t *testing.T, s *chronos.Scheduler) {
 	}
 }
 
-const (
-	// limit leaves a part of 256 MiB to the program.
-	limit = 200
-	// joinLimit is higher, because a new member applies the log as fast as it can.
-	joinLimit = 240
-)
+// limit leaves a part of 256 MiB to the program.
+const limit = 200
 
 func TestStoreAndRun(t *testing.T) {
 	for _, b := range []backlog{{items: 50_000, size: 200}, {items: 50_000, size: 2_000}, {items: 5_000, size: 20_000}, {items: 2_000, size: 200_000}} {
@@ -176,7 +172,7 @@ func TestJoin(t *testing.T) {
 				b.store(t, s)
 				return address
 			}
-			withinMemory(t, joinLimit, prepare, func(first string) {
+			withinMemory(t, limit, prepare, func(first string) {
 				s, _ := start("second", first)
 				b.checkWaits(t, s)
 			})
