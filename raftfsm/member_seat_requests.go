@@ -199,7 +199,7 @@ func (srv *rpcServer) answerSeatRequest(from string, f link.Frame) (code byte, a
 // admit grants a request on the leader. It adds a node without a vote, so that commits do not wait while it
 // catches up. A member that has caught up may ask for a vote.
 func (n *Node) admit(node string, r seatRequest) error {
-	if r.Role == joinWithoutVote {
+	if r.Role == joinWithoutVote && !r.HasState {
 		n.snapshotForNewMember(node)
 	}
 	return n.changeSeats(func() error {
@@ -218,6 +218,7 @@ func (n *Node) admit(node string, r seatRequest) error {
 			if r.Since == mesh.Joining {
 				seat.Since = n.raft.CommitIndex()
 			}
+			signal(n.newMembers)
 		}
 		suffrage := raft.Nonvoter
 		if r.Role == joinWithVote {

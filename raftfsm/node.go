@@ -80,6 +80,7 @@ type Node struct {
 	upgradeTimer *upgradeTimer
 	raiseNeeded  chan struct{} // see raiseIfNeededAtOnce
 	logIsLarge   chan struct{} // see noteLogGrowth
+	newMembers   chan struct{} // an element for each that has got nothing yet; see snapshotFirstLog
 
 	space     *diskSpace
 	notPurged atomic.Pointer[Warning] // nil unless the last purge has failed
@@ -114,6 +115,7 @@ func OpenNodeContext(ctx context.Context, cfg Config) (*Node, error) {
 	n.raiseNeeded = make(chan struct{}, 1)
 	n.roleChanged = make(chan struct{}, 1)
 	n.logIsLarge = make(chan struct{}, 1)
+	n.newMembers = make(chan struct{}, newMembersMax)
 	n.clockAdvances = cfg.DeferOnFakeClock || !fakeclock.InUse()
 	n.awaited.renewed = map[string]time.Time{}
 	n.awaited.hasUntold = make(chan struct{}, 1)
@@ -247,7 +249,7 @@ func (n *Node) newRaft(machine *restorer, restore bool) (r *raft.Raft, err error
 		trans = sharedTransport{t, n.logs, &n.epoch.raft}
 	}
 	err = storage.PanicsAsErrors(func() (err error) {
-		r, err = raft.NewRaft(rc, machine, snapshotFirstLog{hollowingLog{n.logs, n.st.Index}, n.IsLeader}, n.logs, n.dir.SnapshotsForStart(), trans)
+		r, err = raft.NewRaft(rc, machine, snapshotFirstLog{hollowingLog{n.logs, n.st.Index}, n}, n.logs, n.dir.SnapshotsForStart(), trans)
 		return err
 	})
 	if err != nil {

@@ -8,6 +8,9 @@ import (
 	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 )
 
+// newMembersMax is how many members that join at one moment get the snapshot first. Further ones may get the log.
+const newMembersMax = 64
+
 // paysForNewMember reports whether a new member should get a fresh snapshot. Applying a long log at full speed takes
 // twice the memory of loading its result, and writes several times as much.
 func paysForNewMember(g storage.Growth) bool { return g.Bytes > max(8<<20, g.SnapshotSize/8) }
@@ -30,17 +33,23 @@ func (n *Node) snapshotForNewMember(node string) {
 	}
 }
 
-// snapshotFirstLog makes Raft send its snapshot to a member that has nothing. The log is kept from its first entry
-// until there is a second snapshot, and Raft would send all of it.
+// snapshotFirstLog makes Raft send its snapshot to a new member. The log is kept from its first entry until there
+// is a second snapshot, and Raft would send all of it. Each member gets one try, because the snapshot may be damaged.
 type snapshotFirstLog struct {
 	hollowingLog
-	leads func() bool // any other node may need the first entry itself
+	node *Node
 }
 
 // GetLog implements raft.LogStore.
 func (s snapshotFirstLog) GetLog(index uint64, l *raft.Log) error {
-	if index == 1 && s.leads() && s.Growth().SnapshotIndex > index {
-		return raft.ErrLogNotFound
+	if index == 1 && s.node.IsLeader() { // any other node reads the entry for itself
+		select {
+		case <-s.node.newMembers:
+			if s.Growth().SnapshotIndex > index {
+				return raft.ErrLogNotFound
+			}
+		default:
+		}
 	}
 	return s.hollowingLog.GetLog(index, l)
 }

@@ -74,6 +74,7 @@ var routineMessages = map[string]bool{
 	"found temporary snapshot":                   true, // one that is being written or removed
 	"failed to get previous log":                 true, // a follower is behind
 	"appendEntries rejected, sending older logs": true, // and its leader finds out how far
+	"failed to get log":                          true, // so it gets a snapshot; the log itself reports damage
 	"skipping application of old log":            true, // a follower has started with all that is committed
 	"peer has newer term, stopping replication":  true, // the next leader has taken over
 }
