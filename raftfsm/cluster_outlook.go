@@ -71,7 +71,7 @@ func (n *Node) serveOutlook(from string, conn net.Conn) {
 	o := n.ownOutlook()
 	if n.server.leads() && n.isMember(from) {
 		n.members.warnings.hear(from, q.Foreigners)
-		o.HasLease = time.Since(n.renewals.lastRenewalOfNode(from)) < n.cfg.Cluster.lease()
+		o.HasLease = n.leaseLasts(from, n.renewals.lastRenewalOfNode(from))
 	}
 	if q.CallBack {
 		ctx, cancel := context.WithTimeout(context.Background(), limit*2/3) // the answer must arrive within limit

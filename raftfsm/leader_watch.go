@@ -36,6 +36,7 @@ type leaderWatch struct {
 	listensSince time.Time     // earlier silence does not count
 	stoodStill   bool          // this check comes late
 	tolerated    time.Duration // the present silence, if only the lag excuses it
+	connectedAt  time.Time     // the last call of connectToVoters
 
 	seen        electionSigns
 	campaignAt  time.Time
@@ -97,6 +98,10 @@ func (w *leaderWatch) lead(term uint64) time.Duration {
 		return raftPatience // a new member ends the wait
 	}
 	n.sendHeartbeats(term)
+	if time.Since(w.connectedAt) >= n.askTimeout() {
+		w.connectedAt = time.Now()
+		n.connectToVoters()
+	}
 	if w.patienceLeft(func() time.Time { return n.majorityHeard(term) }) <= 0 {
 		n.log.Warn("chronos: raft: no majority answers; stepping down")
 		_ = n.peers.ForgetLeader(term) // the next check tries again
@@ -170,7 +175,7 @@ func (n *Node) watchLag(ctx context.Context) {
 // at once.
 func (n *Node) Stretch(timeout time.Duration) time.Duration { return n.lag.Stretch(timeout) }
 
-// Lag returns the longest recent wait for a processor: of this node, and of any node as far as this one can tell.
+// Lag returns how long this node waits for a processor now, and the longest recent wait that it has noticed of any node.
 func (n *Node) Lag() (own, anyNode time.Duration) { return n.lag.Own(), n.lag.Lag() }
 
 // entryTimeout returns how long a log entry may take now. It is forwarded, replicated, and announced as committed.

@@ -4,9 +4,11 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
+	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/chronos-go/chronos/store"
@@ -154,7 +156,46 @@ func (n *Node) Beat(ctx context.Context, incarnation uint64) error {
 	if leader == "" || string(leader) == n.id || n.controlClient == nil {
 		return ErrNoLeader
 	}
-	return n.renewLeaseAt(ctx, string(leader), incarnation)
+	name := string(leader)
+	n.leadership.lastSeenLeader.Store(&name) // if this node is elected, it knows which leader may be dead
+	return n.renewLeaseAt(ctx, name, incarnation)
+}
+
+// BeatAtAll is Beat for a starving node, which may learn of a new leader only after its lease has ended. It sends the
+// renewal to every voter.
+func (n *Node) BeatAtAll(ctx context.Context, incarnation uint64) error {
+	if err := n.Err(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	_, leader := n.raft.LeaderWithID()
+	others, _ := n.otherVoters()
+	others = slices.DeleteFunc(others, func(id raft.ServerID) bool { return id == leader })
+	outcomes := make(chan error, len(others)+1)
+	n.tasks.Go(func() { outcomes <- n.Beat(ctx, incarnation) })
+	for _, id := range others {
+		n.tasks.Go(func() { outcomes <- n.renewLeaseAt(ctx, string(id), incarnation) })
+	}
+	for range cap(outcomes) {
+		if err := <-outcomes; err == nil {
+			return nil
+		}
+	}
+	return ErrNoLeader
+}
+
+// connectToVoters keeps the connections for BeatAtAll open. A leader that starves is replaced at once, and could not
+// connect to its successor in time.
+func (n *Node) connectToVoters() {
+	others, _ := n.otherVoters()
+	for _, id := range others {
+		n.tasks.Go(func() {
+			ctx, cancel := context.WithTimeout(context.Background(), n.askTimeout())
+			defer cancel()
+			_ = n.controlClient.Connect(ctx, string(id)) // Raft reports a voter that cannot be reached
+		})
+	}
 }
 
 // awaitSlowWrite waits while a write to the log is overdue. A leader commits nothing meanwhile.
@@ -170,7 +211,6 @@ func (n *Node) awaitSlowWrite(ctx context.Context) error {
 // renewLeaseAt sends a follower's lease renewal to the leader. The request also has checksums of this node's
 // state, which reveal divergence. The answer has the status of all members.
 func (n *Node) renewLeaseAt(ctx context.Context, leader string, incarnation uint64) error {
-	n.leadership.lastSeenLeader.Store(&leader) // if this node is elected, it knows which leader may be dead
 	body := binary.BigEndian.AppendUint64(nil, incarnation)
 	if n.Level() >= Level2 { // an older leader may refuse a request with checksums
 		disk := n.space.reading.Load()
@@ -260,8 +300,16 @@ func (n *Node) mayHaveLease(node string) bool {
 	if n.leadership.hasLed() {
 		at = later(at, n.listensSince()) // it may have renewed at the previous leader until then
 	}
+	return n.leaseLasts(node, at)
+}
+
+// leaseLasts reports whether a node's lease is still valid if it counts from a time. In doubt, it is.
+func (n *Node) leaseLasts(node string, from time.Time) bool {
+	if time.Since(from) < n.cfg.Cluster.lease() {
+		return true
+	}
 	sess, err := n.sessionOf(node)
-	return err != nil || time.Since(at) < max(n.cfg.Cluster.lease(), time.Duration(sess.GetLease()))
+	return err != nil || (!sess.GetExpired() && time.Since(from) < time.Duration(sess.GetLease()))
 }
 
 // sessionOf returns the session of a node, nil if it has none.

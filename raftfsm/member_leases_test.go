@@ -72,3 +72,20 @@ func TestTransferIsAnswered(t *testing.T) {
 		}
 	})
 }
+
+func TestLengthenedLeaseKeepsTheName(t *testing.T) {
+	withStarvable(t, func(t *testing.T, c *starvable) {
+		lead := c.nodes[c.leader()]
+		follower := c.other(lead.id)
+		open := &Open{Node: follower, Incarnation: 1, Features: lead.Knows(), Lease: int64(15 * time.Second)}
+		if _, err := lead.Propose(t.Context(), []*Command{{Body: &Command_Open{Open: open}}}); err != nil {
+			t.Fatal(err)
+		}
+		for _, want := range []bool{true, false} {
+			time.Sleep(10 * time.Second)
+			if got := lead.mayHaveLease(follower); got != want {
+				t.Errorf("it may have a lease: %v, want %v", got, want)
+			}
+		}
+	})
+}

@@ -220,7 +220,7 @@ func (n *Node) standings() (members []votes.Member) {
 			Node: contact.node, Zone: seat.Zone, Self: contact.node == n.id, Voter: contact.voter,
 			Stopping: seat.Traits.Has(storage.Stopping), Leaving: leaving || seat.Traits.Has(storage.Closing),
 			Managed: seat.Traits.Has(storage.Managed), Ephemeral: seat.Traits.Has(storage.Ephemeral),
-			Dead: now.Sub(contact.heard) >= n.lag.StretchDial(c.deadAfter()),
+			Dead: now.Sub(contact.heard) >= n.lag.StretchDial(c.deadAfter()) && !n.leaseLasts(contact.node, contact.heard),
 		}
 		m.Present, m.Confirmed = n.presenceOf(m.Node, now)
 		m.Fit = n.isFit(m.Node)

@@ -268,7 +268,11 @@ func (l *lease) renewOnce() {
 	defer cancel()
 	sentAt := time.Now()
 	incarnation := l.a.Incarnation()
-	if l.a.node.Beat(ctx, incarnation) != nil || incarnation != l.a.Incarnation() {
+	beat := l.a.node.Beat
+	if l.starvesUnannounced() {
+		beat = l.a.node.BeatAtAll
+	}
+	if beat(ctx, incarnation) != nil || incarnation != l.a.Incarnation() {
 		return
 	}
 	switch {

@@ -32,10 +32,14 @@ func (l *lease) lengthFor(lag time.Duration) time.Duration {
 }
 
 // wantedLength returns the lease for this node's session, 0 for the usual one. It is a multiple of the usual one, so
-// that it seldom changes.
+// that it seldom changes. It does not shrink while the answers would be too slow for that.
 func (l *lease) wantedLength() time.Duration {
 	_, lag := l.a.node.Lag()
-	return (l.lengthFor(lag) + l.length() - 1).Truncate(l.length())
+	wanted := (l.lengthFor(lag) + l.length() - 1).Truncate(l.length())
+	if time.Since(l.a.LastContact()) > max(wanted, l.length())/3 {
+		return max(wanted, time.Duration(l.lengthened.Load()))
+	}
+	return wanted
 }
 
 // needsOtherLength reports whether the session may have another lease than this node wants.
@@ -60,8 +64,14 @@ func (l *lease) grantLength(length time.Duration) {
 	l.lengthInDoubt.Store(false)
 }
 
+// starvesUnannounced reports whether this node needs a longer lease for its own lag than the leaders know of.
+func (l *lease) starvesUnannounced() bool {
+	own, _ := l.a.node.Lag()
+	return l.lengthFor(own) > l.presentLength()
+}
+
 // starvedReprieveEnd returns until when a node keeps its attempts while it commits a longer lease, which takes longer
-// than the usual one lasts. Only its own lag counts: a node that has a processor can cancel its attempts in time.
+// than the usual one lasts. Only its present lag counts: a node that has a processor can cancel its attempts in time.
 func (l *lease) starvedReprieveEnd() time.Time {
 	own, _ := l.a.node.Lag()
 	return l.lastAnswered.Load().Add(l.lengthFor(own) * holderTenths / 10)

@@ -153,3 +153,25 @@ func TestFurtherFreezesDoNotProlongAReprieve(t *testing.T) {
 		}
 	})
 }
+
+func TestLeaseShrinksOnlyWhenAnswersAreQuick(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const long = 20 * time.Second
+		var wires pipenet.Network
+		l := newLease(&Agent{cfg: Config{Cluster: &Cluster{Lease: 5 * time.Second}}, node: openCluster(t, &wires, []string{"a"})})
+		l.a.lease = l
+		l.grantLength(long)
+		time.Sleep(2 * time.Second)
+		if l.needsOtherLength() {
+			t.Errorf("after a slow answer, it wants %v", l.wantedLength())
+		}
+		l.countFrom(time.Now())
+		if asked := l.requestLength(); asked != 0 || l.presentLength() != l.length() || !l.needsOtherLength() {
+			t.Errorf("it has asked for %v, relies on %v, and would ask again: %v", asked, l.presentLength(), l.needsOtherLength())
+		}
+		l.grantLength(0)
+		if l.needsOtherLength() {
+			t.Error("it asks again after the answer")
+		}
+	})
+}

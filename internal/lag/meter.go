@@ -6,6 +6,7 @@ package lag
 
 import (
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 )
@@ -26,9 +27,11 @@ type Meter struct {
 	// Yield waits behind the goroutines that are ready to run. Default: runtime.Gosched.
 	Yield func()
 
-	mu           sync.Mutex
-	own, peers   recentPeak
-	waitingSince time.Time // when the sample began that is under way; zero if none is
+	mu               sync.Mutex
+	began            time.Time        // the present period, which lasts for memory
+	present, earlier time.Duration    // the longest lag of that period, and of the one before
+	samples          [3]time.Duration // the newest first
+	waitingSince     time.Time        // when the sample began that is under way; zero if none is
 }
 
 // Sample measures the lag once. It returns after the goroutines that were ready to run have had their turn.
@@ -44,36 +47,61 @@ func (m *Meter) Sample() {
 	} else {
 		runtime.Gosched()
 	}
+	lag := time.Since(began)
+	m.Note(lag)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.own.note(time.Since(began))
+	copy(m.samples[1:], m.samples[:])
+	m.samples[0] = lag
 	m.waitingSince = time.Time{}
 }
 
-// Note records the lag of another node, as its late answers show it.
+// Note records a lag that was measured in another way. It may be that of another node.
 func (m *Meter) Note(lag time.Duration) {
+	if lag <= negligible {
+		return
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.peers.note(lag)
+	m.forgetOld()
+	m.present = max(m.present, min(lag, longest))
 }
 
-// Own returns the longest recent lag of this process, 0 if it is negligible. A sample counts while it is still under
-// way, because a timeout can end before the first slow sample does.
+// Own returns the lag that this process has now, by its last few samples. A sample counts while it is still under way,
+// because a timeout can end before the first slow sample does.
 func (m *Meter) Own() time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !m.waitingSince.IsZero() {
-		m.own.note(time.Since(m.waitingSince))
-	}
-	return m.own.value()
+	return min(max(slices.Max(m.samples[:]), m.waited()), longest)
 }
 
-// Lag returns the longest recent lag of this process or of another node, 0 if it is negligible.
+// Lag returns the longest recent lag, 0 if it is negligible.
 func (m *Meter) Lag() time.Duration {
-	own := m.Own()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return max(own, m.peers.value())
+	m.forgetOld()
+	return max(m.present, m.earlier, m.waited())
+}
+
+// waited returns the lag of the sample that is under way, 0 if it is negligible.
+func (m *Meter) waited() time.Duration {
+	if m.waitingSince.IsZero() || time.Since(m.waitingSince) <= negligible {
+		return 0
+	}
+	return min(time.Since(m.waitingSince), longest)
+}
+
+func (m *Meter) forgetOld() {
+	switch age := time.Since(m.began); {
+	case age >= 2*memory:
+		m.earlier = 0
+		m.present = 0
+		m.began = time.Now()
+	case age >= memory:
+		m.earlier = m.present
+		m.present = 0
+		m.began = m.began.Add(memory)
+	}
 }
 
 // Stretch returns the timeout for an answer of another node, given the timeout without lag.
@@ -82,31 +110,4 @@ func (m *Meter) Stretch(timeout time.Duration) time.Duration { return timeout + 
 // StretchDial is Stretch for a new connection, which needs the answers of TLS and of the hello.
 func (m *Meter) StretchDial(timeout time.Duration) time.Duration {
 	return m.Stretch(m.Stretch(timeout))
-}
-
-// recentPeak is the longest lag of the last two periods.
-type recentPeak struct {
-	began            time.Time     // the present period, which lasts for memory
-	present, earlier time.Duration // the longest lag of that period, and of the one before
-}
-
-func (p *recentPeak) note(lag time.Duration) {
-	if lag > negligible {
-		p.forgetOld()
-		p.present = max(p.present, min(lag, longest))
-	}
-}
-
-func (p *recentPeak) value() time.Duration {
-	p.forgetOld()
-	return max(p.present, p.earlier)
-}
-
-func (p *recentPeak) forgetOld() {
-	switch age := time.Since(p.began); {
-	case age >= 2*memory:
-		*p = recentPeak{began: time.Now()}
-	case age >= memory:
-		*p = recentPeak{began: p.began.Add(memory), earlier: p.present}
-	}
 }

@@ -50,8 +50,10 @@ func (l *leader) expireLeaseIfLost(node string, sess *store.Session, term uint64
 	// A node that has started again has a new incarnation, and recovers its attempts itself.
 	isRetry := l.expired.unrecovered[node] == sess.Incarnation
 	delete(l.expired.unrecovered, node)
+	// It may have lengthened its lease since the last try, so a longer one is judged again.
+	isRetry = isRetry && (sess.Expired || sess.Lease == 0)
 	if isRetry || l.detectLostLease(node, sess, term) {
-		err := l.expireLease(node, sess.Incarnation, term)
+		err := l.expireLease(node, sess, term)
 		if err != nil {
 			l.expired.unrecovered[node] = sess.Incarnation
 		}
@@ -119,11 +121,11 @@ func (l *leader) expiredNodesWithAttempts(sessions map[string]*store.Session) (m
 	return out, nil
 }
 
-// expireLease commits the end of a node's session, and recovers its attempts. incarnation says which
-// start of the node is meant, and term when this leader found the lease expired.
-func (l *leader) expireLease(node string, incarnation, term uint64) error {
+// expireLease commits the end of a node's session, and recovers its attempts. term says when this leader
+// found the lease expired.
+func (l *leader) expireLease(node string, sess *store.Session, term uint64) error {
 	return l.inSteps(func(after string) *raftfsm.Command {
-		body := &raftfsm.Expire{Node: node, Incarnation: incarnation, Term: term, After: after}
+		body := &raftfsm.Expire{Node: node, Incarnation: sess.Incarnation, Lease: sess.Lease, Term: term, After: after}
 		return &raftfsm.Command{Body: &raftfsm.Command_Expire{Expire: body}}
 	})
 }

@@ -30,9 +30,10 @@ type way struct{ from, to string }
 
 // linkState is how a way is when it is not as usual.
 type linkState struct {
-	cut    bool
-	delay  time.Duration
-	mended chan struct{} // closed when it is mended
+	cut      bool
+	delay    time.Duration
+	onlyData bool          // the delay does not apply to connecting
+	mended   chan struct{} // closed when it is mended
 }
 
 var (
@@ -126,7 +127,7 @@ func (n *Network) awaitRoundTrip(ctx context.Context, from, to string) error {
 }
 
 func (s *linkState) lag() time.Duration {
-	if s == nil {
+	if s == nil || s.onlyData {
 		return 0
 	}
 	return s.delay
@@ -194,7 +195,18 @@ func (n *Network) Mend(from, to string) {
 
 // Delay lets what is sent from now on from one address to another take d.
 func (n *Network) Delay(from, to string, d time.Duration) {
-	n.change(from, to, func(s *linkState) { s.delay = d })
+	n.change(from, to, func(s *linkState) {
+		s.delay = d
+		s.onlyData = false
+	})
+}
+
+// DelayData is Delay for a process that reads late, on a machine that accepts connections at once.
+func (n *Network) DelayData(from, to string, d time.Duration) {
+	n.change(from, to, func(s *linkState) {
+		s.delay = d
+		s.onlyData = true
+	})
 }
 
 // change changes the state of one direction of a link: whether it is cut, and its delay. That also

@@ -79,7 +79,7 @@ func (c *starvable) starve(lag time.Duration, names ...string) {
 	for _, name := range names {
 		c.lags[name].Store(int64(lag))
 		for _, from := range c.Names {
-			c.Net.Delay("addr-"+from, "addr-"+name, lag)
+			c.Net.DelayData("addr-"+from, "addr-"+name, lag)
 		}
 	}
 }
@@ -147,5 +147,26 @@ func TestStarvedNodeCancelsItsAttemptsBeforeOthersGetThem(t *testing.T) {
 		c.wantAfter(t, 30*time.Second)
 		c.cutOff(follower)
 		c.wantAfter(t, 30*time.Second, "canceled", "repeated")
+	})
+}
+
+func TestOneLongWaitDoesNotDelayTheCancellation(t *testing.T) {
+	t.Parallel()
+	withStarvable(t, func(t *testing.T, c *starvable) {
+		follower := c.Follower()
+		c.cutOff(follower)
+		c.starve(1500*time.Millisecond, follower)
+		time.Sleep(time.Second)
+		c.starve(0, follower)
+		c.wantAfter(t, 10*time.Second, "canceled", "repeated")
+	})
+}
+
+// The others replace it at once, and it learns of that only when its usual lease has ended.
+func TestLeaderThatStarvesAloneKeepsItsAttempts(t *testing.T) {
+	t.Parallel()
+	withStarvable(t, func(t *testing.T, c *starvable) {
+		c.starve(starvedLag, c.Leader())
+		c.wantAfter(t, 40*time.Second)
 	})
 }

@@ -2829,7 +2829,8 @@ type Expire struct {
 	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
 	Incarnation   uint64                 `protobuf:"varint,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
 	Term          uint64                 `protobuf:"varint,3,opt,name=term,proto3" json:"term,omitempty"`
-	After         string                 `protobuf:"bytes,4,opt,name=after,proto3" json:"after,omitempty"` // cursor: active key
+	After         string                 `protobuf:"bytes,4,opt,name=after,proto3" json:"after,omitempty"`  // cursor: active key
+	Lease         int64                  `protobuf:"varint,5,opt,name=lease,proto3" json:"lease,omitempty"` // of the session, as the leader has read it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2890,6 +2891,13 @@ func (x *Expire) GetAfter() string {
 		return x.After
 	}
 	return ""
+}
+
+func (x *Expire) GetLease() int64 {
+	if x != nil {
+		return x.Lease
+	}
+	return 0
 }
 
 // Raise raises the feature level of the cluster, once every member knows it.
@@ -5223,12 +5231,13 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x14\n" +
 	"\x05after\x18\x03 \x01(\tR\x05after\x12\x14\n" +
 	"\x05limit\x18\x04 \x01(\rR\x05limit\x12!\n" +
-	"\fbackoff_seed\x18\x05 \x01(\x03R\vbackoffSeed\"h\n" +
+	"\fbackoff_seed\x18\x05 \x01(\x03R\vbackoffSeed\"~\n" +
 	"\x06Expire\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x12\n" +
 	"\x04term\x18\x03 \x01(\x04R\x04term\x12\x14\n" +
-	"\x05after\x18\x04 \x01(\tR\x05after\"\x1d\n" +
+	"\x05after\x18\x04 \x01(\tR\x05after\x12\x14\n" +
+	"\x05lease\x18\x05 \x01(\x03R\x05lease\"\x1d\n" +
 	"\x05Raise\x12\x14\n" +
 	"\x05level\x18\x01 \x01(\rR\x05level\"d\n" +
 	"\x04Hold\x12\x12\n" +

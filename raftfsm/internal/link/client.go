@@ -117,6 +117,12 @@ func (c *clientConn) ping() {
 	}
 }
 
+// Connect connects to a node ahead of a question, unless there is a connection.
+func (client *Client) Connect(ctx context.Context, node string) error {
+	_, err := client.connTo(ctx, node)
+	return err
+}
+
 // connTo returns the open connection to a node, or makes one.
 func (client *Client) connTo(ctx context.Context, node string) (*clientConn, error) {
 	client.mu.Lock()

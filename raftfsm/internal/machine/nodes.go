@@ -30,6 +30,10 @@ func (e *entry) openSession(c *command.Open) (*command.Result, error) {
 	if old := e.m.sessions[c.Node]; old != nil && old.Incarnation == c.Incarnation {
 		next.load = old.load // it still has its attempts
 		next.Limits = old.Limits
+		if old.Lease != c.Lease { // that says nothing about its health
+			next.Held = old.Held
+			next.Failing = old.Failing
+		}
 	} else if old != nil {
 		e.setLimits(old, nil)
 	}
@@ -56,6 +60,9 @@ func (e *entry) expireSession(c *command.Expire) (*command.Result, error) {
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
 	}
 	if !sess.Expired {
+		if sess.Lease > c.Lease { // the node has lengthened its lease since the leader has looked, and relies on that
+			return &command.Result{Code: command.Code_CODE_STALE}, nil
+		}
 		setValue(e, &sess.Capacity, 0)
 		setValue(e, &sess.Expired, true)
 		e.setLimits(sess, nil)

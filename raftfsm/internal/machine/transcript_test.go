@@ -186,6 +186,7 @@ func (p *player) command(verb string, a map[string]string) *command.Command {
 		}
 		return &command.Command{Body: &command.Command_Open{Open: &command.Open{
 			Node: a["id"], Incarnation: uint64(p.int(a, "inc")), Capacity: p.int(a, "room"), Handlers: handlers, Labels: labels(a["has"]), Features: command.Level,
+			Lease: p.at(a, "lease"),
 		}}}
 	case "put":
 		put := &command.Put{Job: job, NextDue: p.at(a, "next"), BaseVersion: rec.GetVersion(), BaseDue: (&jobState{state: st}).nextDue(), BaseWithdrawn: st.Withdrawn, Definition: &store.Definition{
@@ -243,7 +244,7 @@ func (p *player) rest(verb string, a map[string]string, exec string) *command.Co
 		}
 		return &command.Command{Body: &command.Command_LimitJobs{LimitJobs: limit}}
 	case "expire":
-		return &command.Command{Body: &command.Command_Expire{Expire: &command.Expire{Node: a["id"], Incarnation: uint64(p.int(a, "inc")), Term: p.term(a)}}}
+		return &command.Command{Body: &command.Command_Expire{Expire: &command.Expire{Node: a["id"], Lease: p.at(a, "lease"), Incarnation: uint64(p.int(a, "inc")), Term: p.term(a)}}}
 	case "cancel":
 		return &command.Command{Body: &command.Command_Cancel{Cancel: &command.Cancel{Job: job, Execution: exec, Terminate: a["terminate"] == "yes", UnlessStarted: a["waiting"] == "yes"}}}
 	case "redrive":
