@@ -3,7 +3,7 @@ module github.com/chronos-go/chronos/gocronlock
 go 1.25.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20261230031749-14694c2bccca
+	github.com/chronos-go/chronos v0.0.0-20261230090748-4e37bd23a700
 	github.com/go-co-op/gocron/v2 v2.23.2
 )
 

@@ -3,7 +3,7 @@ module github.com/chronos-go/chronos/examples/outbox
 go 1.26.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20261230031749-14694c2bccca
+	github.com/chronos-go/chronos v0.0.0-20261230090748-4e37bd23a700
 	github.com/google/uuid v1.6.0
 	github.com/jackc/pgx/v5 v5.11.0
 	modernc.org/sqlite v1.64.0
