@@ -81,9 +81,9 @@ func (n *Node) awaitMajority(ctx context.Context, askFrom time.Time, counts func
 	}
 }
 
-// confirmLease waits until this leader may renew a node's lease: it has just heard from a majority. The node itself
-// counts, because it followed this leader at the time from which it counts the lease.
-func (n *Node) confirmLease(ctx context.Context, node string) error {
+// confirmLease waits until this leader may renew a node's lease: it has just heard from a majority. follower counts
+// toward that. It is the node itself, if that followed this leader at the time from which it counts the lease.
+func (n *Node) confirmLease(ctx context.Context, follower string) error {
 	if n.peers == nil {
 		return nil
 	}
@@ -91,5 +91,5 @@ func (n *Node) confirmLease(ctx context.Context, node string) error {
 	// the end of its lease, which covers that much lag. With more, only a later answer counts.
 	uncovered := max(0, n.lag.Lag()-n.cfg.Cluster.lease()*3/10)
 	since := time.Now().Add(uncovered - n.cfg.Cluster.heartbeat()/2)
-	return n.awaitMajority(ctx, since, func(id raft.ServerID, c link.Contact) bool { return string(id) == node || !c.Heard.Before(since) })
+	return n.awaitMajority(ctx, since, func(id raft.ServerID, c link.Contact) bool { return string(id) == follower || !c.Heard.Before(since) })
 }

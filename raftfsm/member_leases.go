@@ -167,19 +167,26 @@ func (n *Node) BeatAtAll(ctx context.Context, incarnation uint64) error {
 	if err := n.Err(); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
 	_, leader := n.raft.LeaderWithID()
 	others, _ := n.otherVoters()
 	others = slices.DeleteFunc(others, func(id raft.ServerID) bool { return id == leader })
 	outcomes := make(chan error, len(others)+1)
 	n.tasks.Go(func() { outcomes <- n.Beat(ctx, incarnation) })
 	for _, id := range others {
-		n.tasks.Go(func() { outcomes <- n.renewLeaseAt(ctx, string(id), incarnation) })
+		n.tasks.Go(func() {
+			asking, cancel := context.WithTimeout(context.Background(), n.askTimeout()) // a new connection outlasts this call
+			defer cancel()
+			outcomes <- n.renewLeaseAt(asking, string(id), incarnation)
+		})
 	}
 	for range cap(outcomes) {
-		if err := <-outcomes; err == nil {
-			return nil
+		select {
+		case err := <-outcomes:
+			if err == nil {
+				return nil
+			}
+		case <-ctx.Done():
+			return ctx.Err()
 		}
 	}
 	return ErrNoLeader
@@ -215,6 +222,8 @@ func (n *Node) renewLeaseAt(ctx context.Context, leader string, incarnation uint
 	if n.Level() >= Level2 { // an older leader may refuse a request with checksums
 		disk := n.space.reading.Load()
 		renewal := &renewalRequest{Marks: n.fsm.checksums.newest(), Skew: n.cfg.Clock.skew.Load(), DiskCapacity: disk.capacity, FreesSpace: disk.mustWait}
+		_, followed := n.raft.LeaderWithID()
+		renewal.FollowsOther = string(followed) != leader
 		var err error
 		if body, err = (proto.MarshalOptions{}).MarshalAppend(body, renewal); err != nil {
 			return err

@@ -89,3 +89,26 @@ func TestLengthenedLeaseKeepsTheName(t *testing.T) {
 		}
 	})
 }
+
+func TestLeaderDoesNotCountANodeThatHasLeftIt(t *testing.T) {
+	withStarvable(t, func(t *testing.T, c *starvable) {
+		c.raise()
+		time.Sleep(time.Second) // until the followers know the level
+		old := c.nodes[c.leader()]
+		follower := c.nodes[c.other(old.id)]
+		if err := follower.Beat(t.Context(), 1); err != nil { // makes the connection
+			t.Fatal(err)
+		}
+		old.lag.Note(starvedLag) // so that it goes on leading
+		c.stop(c.otherThan(old.id, follower.id))
+		c.wires.Cut(c.addrs[old.id], c.addrs[follower.id])
+		time.Sleep(time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		_ = follower.BeatAtAll(ctx, 2) // no answer gets through
+		arrived := old.renewals.lastArrival(follower.id, 2)
+		if accepted := old.renewals.lastAccepted(follower.id, 2); arrived.IsZero() || !accepted.IsZero() {
+			t.Errorf("the renewal arrived at %v, and was accepted at %v", arrived, accepted)
+		}
+	})
+}

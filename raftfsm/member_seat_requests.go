@@ -218,7 +218,9 @@ func (n *Node) admit(node string, r seatRequest) error {
 			if r.Since == mesh.Joining {
 				seat.Since = n.raft.CommitIndex()
 			}
-			signal(n.newMembers)
+			if !r.HasState {
+				signal(n.newMembers)
+			}
 		}
 		suffrage := raft.Nonvoter
 		if r.Role == joinWithVote {

@@ -207,7 +207,11 @@ func (srv *rpcServer) renewLease(ctx context.Context, from string, body []byte) 
 	incarnation := binary.BigEndian.Uint64(body)
 	// sessionExpired can block behind a large write, and the node must not seem silent meanwhile.
 	srv.node.renewals.noteArrival(from, incarnation)
-	if srv.node.confirmLease(ctx, from) != nil {
+	follower := from
+	if renewal.FollowsOther {
+		follower = ""
+	}
+	if srv.node.confirmLease(ctx, follower) != nil {
 		return replyTryAgain, nil
 	}
 	if srv.node.sessionExpired(from, incarnation) {

@@ -34,7 +34,7 @@ func (n *Node) snapshotForNewMember(node string) {
 }
 
 // snapshotFirstLog makes Raft send its snapshot to a new member. The log is kept from its first entry until there
-// is a second snapshot, and Raft would send all of it. Each member gets one try, because the snapshot may be damaged.
+// is a second snapshot, and Raft would send all of it. Each admission allows one try, because the snapshot may be damaged.
 type snapshotFirstLog struct {
 	hollowingLog
 	node *Node

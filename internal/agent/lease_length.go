@@ -71,7 +71,7 @@ func (l *lease) starvesUnannounced() bool {
 }
 
 // starvedReprieveEnd returns until when a node keeps its attempts while it commits a longer lease, which takes longer
-// than the usual one lasts. Only its present lag counts: a node that has a processor can cancel its attempts in time.
+// than the usual one lasts. Only its present lag counts, so the reprieve ends soon after it has a processor again.
 func (l *lease) starvedReprieveEnd() time.Time {
 	own, _ := l.a.node.Lag()
 	return l.lastAnswered.Load().Add(l.lengthFor(own) * holderTenths / 10)

@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/chronos-go/chronos/internal/lasting"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -50,10 +52,12 @@ func (l *leader) expireLeaseIfLost(node string, sess *store.Session, term uint64
 	// A node that has started again has a new incarnation, and recovers its attempts itself.
 	isRetry := l.expired.unrecovered[node] == sess.Incarnation
 	delete(l.expired.unrecovered, node)
-	// It may have lengthened its lease since the last try, so a longer one is judged again.
-	isRetry = isRetry && (sess.Expired || sess.Lease == 0)
+	expiry := &raftfsm.Expire{Node: node, Incarnation: sess.Incarnation, Term: term}
+	if !isRetry { // a retry ends no lengthened lease, which may be new; the next check judges it
+		expiry.Lease = sess.Lease
+	}
 	if isRetry || l.detectLostLease(node, sess, term) {
-		err := l.expireLease(node, sess, term)
+		err := l.expireLease(expiry)
 		if err != nil {
 			l.expired.unrecovered[node] = sess.Incarnation
 		}
@@ -121,11 +125,11 @@ func (l *leader) expiredNodesWithAttempts(sessions map[string]*store.Session) (m
 	return out, nil
 }
 
-// expireLease commits the end of a node's session, and recovers its attempts. term says when this leader
-// found the lease expired.
-func (l *leader) expireLease(node string, sess *store.Session, term uint64) error {
+// expireLease commits the end of a node's session, and recovers its attempts.
+func (l *leader) expireLease(expiry *raftfsm.Expire) error {
 	return l.inSteps(func(after string) *raftfsm.Command {
-		body := &raftfsm.Expire{Node: node, Incarnation: sess.Incarnation, Lease: sess.Lease, Term: term, After: after}
+		body := proto.CloneOf(expiry)
+		body.After = after
 		return &raftfsm.Command{Body: &raftfsm.Command_Expire{Expire: body}}
 	})
 }

@@ -150,7 +150,7 @@ func TestStarvedNodeCancelsItsAttemptsBeforeOthersGetThem(t *testing.T) {
 	})
 }
 
-func TestOneLongWaitDoesNotDelayTheCancellation(t *testing.T) {
+func TestEarlierStarvingDoesNotDelayTheCancellation(t *testing.T) {
 	t.Parallel()
 	withStarvable(t, func(t *testing.T, c *starvable) {
 		follower := c.Follower()

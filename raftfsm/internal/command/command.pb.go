@@ -4729,6 +4729,7 @@ type Beat struct {
 	Skew          int64                  `protobuf:"varint,2,opt,name=skew,proto3" json:"skew,omitempty"`                                      // how far its clock is ahead of the leader's, in nanoseconds
 	DiskCapacity  int64                  `protobuf:"varint,10,opt,name=disk_capacity,json=diskCapacity,proto3" json:"disk_capacity,omitempty"` // bytes that its files could take of an otherwise empty volume; 0 = not known
 	FreesSpace    bool                   `protobuf:"varint,11,opt,name=frees_space,json=freesSpace,proto3" json:"frees_space,omitempty"`       // large writes should wait for it
+	FollowsOther  bool                   `protobuf:"varint,12,opt,name=follows_other,json=followsOther,proto3" json:"follows_other,omitempty"` // it does not take the receiver for its leader, so it is no part of that one's majority
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4787,6 +4788,13 @@ func (x *Beat) GetDiskCapacity() int64 {
 func (x *Beat) GetFreesSpace() bool {
 	if x != nil {
 		return x.FreesSpace
+	}
+	return false
+}
+
+func (x *Beat) GetFollowsOther() bool {
+	if x != nil {
+		return x.FollowsOther
 	}
 	return false
 }
@@ -5367,14 +5375,15 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	" \x01(\x04R\x05token\".\n" +
 	"\x04Mark\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x10\n" +
-	"\x03sum\x18\x02 \x01(\x04R\x03sum\"\x90\x01\n" +
+	"\x03sum\x18\x02 \x01(\x04R\x03sum\"\xb5\x01\n" +
 	"\x04Beat\x12.\n" +
 	"\x05marks\x18\x01 \x03(\v2\x18.chronos.raftfsm.v1.MarkR\x05marks\x12\x12\n" +
 	"\x04skew\x18\x02 \x01(\x03R\x04skew\x12#\n" +
 	"\rdisk_capacity\x18\n" +
 	" \x01(\x03R\fdiskCapacity\x12\x1f\n" +
 	"\vfrees_space\x18\v \x01(\bR\n" +
-	"freesSpace\"\xab\x02\n" +
+	"freesSpace\x12#\n" +
+	"\rfollows_other\x18\f \x01(\bR\ffollowsOther\"\xab\x02\n" +
 	"\x06Report\x12/\n" +
 	"\x05nodes\x18\x01 \x03(\v2\x19.chronos.raftfsm.v1.HeardR\x05nodes\x12*\n" +
 	"\x03odd\x18\x02 \x01(\v2\x18.chronos.raftfsm.v1.MarkR\x03odd\x12\x18\n" +
