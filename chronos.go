@@ -206,8 +206,9 @@ func (o Options) withDefaults() (Options, error) {
 type Scheduler struct {
 	bridgeHolder //nolint:unused // bridge.Of calls its unexported method
 
-	options Options
-	log     *slog.Logger
+	options    Options
+	leaseIsSet bool // Cluster.Lease is the caller's, and not the default
+	log        *slog.Logger
 
 	node        *raftfsm.Node
 	clock       raftfsm.Clock
@@ -270,6 +271,7 @@ func NewContext(ctx context.Context, options Options) (*Scheduler, error) {
 
 // open does the work of NewContext.
 func open(ctx context.Context, options Options) (*Scheduler, error) {
+	leaseIsSet := options.Cluster != nil && options.Cluster.Lease != 0
 	options, err := options.withDefaults()
 	if err != nil {
 		return nil, err
@@ -277,7 +279,7 @@ func open(ctx context.Context, options Options) (*Scheduler, error) {
 	if err := options.prepareCluster(ctx); err != nil {
 		return nil, err
 	}
-	s := &Scheduler{options: options, log: options.Logger, hub: newHub(), defined: newDefinitions()}
+	s := &Scheduler{options: options, leaseIsSet: leaseIsSet, log: options.Logger, hub: newHub(), defined: newDefinitions()}
 	s.rollout = newRollout(s)
 	s.makeParts()
 	s.storeLock = s.newStoreLock()

@@ -110,7 +110,7 @@ type Cluster struct {
 	Heartbeat time.Duration
 	// Lease is how long a node without contact keeps its attempts. It cancels them itself
 	// shortly before that. Default 5 s, or ten times Heartbeat if that is longer; from ten
-	// times Heartbeat to 10 minutes. It grows while nodes wait long for a processor.
+	// times Heartbeat to 10 minutes. Only the default grows while nodes wait long for a processor.
 	Lease time.Duration
 	// RemoveDeadAfter makes the leader remove a member, also a Worker, that it has not heard
 	// from for this long. The time starts at the earliest when the leader is elected. Default:

@@ -122,7 +122,7 @@ func (s *Scheduler) agentConfig() agent.Config {
 	}
 	if c := o.Cluster; c != nil {
 		cfg.Cluster = &agent.Cluster{
-			Lease: c.Lease, RemoveDeadAfter: c.RemoveDeadAfter, FastTakeover: c.FastTakeover,
+			Lease: c.Lease, FixedLease: s.leaseIsSet, RemoveDeadAfter: c.RemoveDeadAfter, FastTakeover: c.FastTakeover,
 			Plan: s.planner.Run, Trouble: s.planner.Trouble,
 			Fenced: func() { s.locks.loseAll(ErrFenced) }, // named locks end with the node's lease
 		}

@@ -59,6 +59,7 @@ type Config struct {
 // Cluster is what an Agent needs to take part in a cluster.
 type Cluster struct {
 	Lease           time.Duration
+	FixedLease      bool          // it does not grow while nodes starve
 	RemoveDeadAfter time.Duration // 0: never
 	FastTakeover    bool          // end the lease of a node whose machine refuses connections to it
 	// Plan fires jobs until its context ends. It runs while this node leads.

@@ -22,10 +22,10 @@ func (l *lease) presentLength() time.Duration {
 	return max(l.length(), time.Duration(l.lengthened.Load()))
 }
 
-// lengthFor returns the lease that a lag needs, 0 if the usual one is enough or the cluster knows no other.
+// lengthFor returns the lease that a lag needs, 0 if the usual one is enough or must not grow.
 func (l *lease) lengthFor(lag time.Duration) time.Duration {
 	needed := lag * lagsPerLease
-	if lag < starvedLag || needed <= l.length() || l.a.node.Level() < raftfsm.Level7 {
+	if lag < starvedLag || needed <= l.length() || l.a.cfg.Cluster.FixedLease || l.a.node.Level() < raftfsm.Level7 {
 		return 0
 	}
 	return needed

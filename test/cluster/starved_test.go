@@ -27,11 +27,20 @@ type starvable struct {
 
 func withStarvable(t *testing.T, test func(t *testing.T, c *starvable)) {
 	t.Helper()
+	withStarvableLease(t, 0, test)
+}
+
+func withStarvableLease(t *testing.T, lease time.Duration, test func(t *testing.T, c *starvable)) {
+	t.Helper()
 	c := &starvable{lags: map[string]*atomic.Int64{"a": {}, "b": {}, "c": {}}}
 	rig.AdjustRaft(t, func(cfg *raftfsm.Config) {
 		cfg.Yield = func() { time.Sleep(time.Duration(c.lags[cfg.ID].Load())) }
 	})
-	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, nodes *rig.Cluster) {
+	rig.WithNodes(t, func(t *testing.T) *rig.Cluster {
+		nodes := rig.NewCluster(t, "a", "b", "c")
+		nodes.Change = func(o *chronos.Options) { o.Cluster.Lease = lease }
+		return nodes
+	}, func(t *testing.T, nodes *rig.Cluster) {
 		c.Cluster = nodes
 		for _, name := range c.Names {
 			c.runEndlessAttempt(t, name)
@@ -168,5 +177,28 @@ func TestLeaderThatStarvesAloneKeepsItsAttempts(t *testing.T) {
 	withStarvable(t, func(t *testing.T, c *starvable) {
 		c.starve(starvedLag, c.Leader())
 		c.wantAfter(t, 40*time.Second)
+	})
+}
+
+func TestStarvingNodeKeepsToALeaseThatIsSet(t *testing.T) {
+	t.Parallel()
+	withStarvableLease(t, 5*time.Second, func(t *testing.T, c *starvable) {
+		follower := c.Follower()
+		c.cutOff(follower)
+		c.starve(starvedLag, follower)
+		c.wantAfter(t, 7*time.Second, "canceled", "repeated")
+	})
+}
+
+// The node has a processor again, but its messages still take long.
+func TestLeaseStaysLongWhileAnswersAreSlow(t *testing.T) {
+	t.Parallel()
+	withStarvable(t, func(t *testing.T, c *starvable) {
+		follower := c.Follower()
+		c.starve(starvedLag, follower)
+		c.wantAfter(t, 30*time.Second)
+		c.starve(0, follower)
+		c.Net.DelayData("addr-"+follower, "addr-"+c.Leader(), 4*time.Second)
+		c.wantAfter(t, time.Minute)
 	})
 }
