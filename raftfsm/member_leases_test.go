@@ -112,3 +112,17 @@ func TestLeaderDoesNotCountANodeThatHasLeftIt(t *testing.T) {
 		}
 	})
 }
+
+// After a freeze, all leases begin anew. So a starved leader that took its waits for freezes would end none.
+func TestStarvingIsNoFreeze(t *testing.T) {
+	withStarvable(t, func(t *testing.T, c *starvable) {
+		lead := c.nodes[c.leader()]
+		c.lags[lead.id].Store(int64(2800 * time.Millisecond))
+		time.Sleep(10 * time.Second)
+		since := lead.listensSince()
+		time.Sleep(10 * time.Second)
+		if now := lead.listensSince(); !now.Equal(since) {
+			t.Errorf("the leader has listened since %v, and then since %v", since, now)
+		}
+	})
+}
