@@ -19,7 +19,8 @@ import (
 // (see Overlap).
 //
 // The lock is lost when this node's lease expires. Its Context then ends before another node
-// can get the lock. [Scheduler.Close] releases this node's locks without waiting for their holders.
+// can get the lock, unless the process gets no processor (docs/cluster.md#frozen-and-starved-nodes).
+// [Scheduler.Close] releases this node's locks without waiting for their holders.
 type Lock struct {
 	name   string
 	token  uint64
