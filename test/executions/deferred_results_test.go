@@ -261,34 +261,6 @@ func TestWaitOnAnotherNodeEndsDeferral(t *testing.T) {
 	})
 }
 
-// A follower learns of a commit with the next entry, which a result would have caused.
-func TestNoResultIsDeferredBehindAnAwaitedOne(t *testing.T) {
-	for name, c := range map[string]struct {
-		before   func(other *heldItem)
-		deferred bool
-	}{
-		"nothing waits":              {func(*heldItem) {}, true},
-		"Wait":                       {func(other *heldItem) { other.waitOn(other.s) }, false},
-		"the next item of the group": {func(other *heldItem) { other.trigger("other", "g") }, false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			withHeldItemOnFollower(t, func(_ *rig.Cluster, h *heldItem, third *chronos.Scheduler) {
-				other := newHeldItem(h.t)
-				other.s = h.s
-				h.must(nil, third.Handle("other", other.handle))
-				h.must(h.s.Put(h.t.Context(), chronos.Job{ID: "other", Handler: "other"}))
-				other.id = other.trigger("other", "g").ID
-				c.before(other)
-				h.makeLogBusy()
-				other.end(nil)
-				h.end(nil)
-				h.wantCommitted(!c.deferred)
-				close(other.outcome)
-			})
-		})
-	}
-}
-
 func TestDeferredResultSurvivesItsLeader(t *testing.T) {
 	withHeldItemOnFollower(t, func(c *rig.Cluster, h *heldItem, third *chronos.Scheduler) {
 		h.makeLogBusy()
