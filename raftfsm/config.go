@@ -82,8 +82,8 @@ type Config struct {
 	// below feature level 6 at most 512 MiB.
 	SnapshotBytes int64
 
-	// CommitTimeout is how soon a leader without new entries tells its followers how far the log is committed. A
-	// caller on a follower waits at most this much longer than the commit takes. Default 20 ms.
+	// CommitTimeout is how soon a leader without new entries repeats to its followers how far the log is committed.
+	// Default 20 ms.
 	CommitTimeout time.Duration
 
 	// NoSync gives up durability: files are not synced. For tests that must detect the loss.

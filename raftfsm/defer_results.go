@@ -90,28 +90,9 @@ func (n *Node) releaseIfAwaited() {
 	if len(results) == 0 {
 		return
 	}
-	if n.commitIsAwaited.Load() || !n.nothingWaitsFor(results) {
+	if !n.nothingWaitsFor(results) {
 		signal(n.proposer.deferred.due)
 	}
-}
-
-// endsAWait reports whether applied entries end an execution that something has waited for. Either a caller awaits
-// its job, or the entries also start more executions than they create, so some were queued.
-func (n *Node) endsAWait(e *Effects) bool {
-	ended := 0
-	created := 0
-	for _, c := range e.Changes {
-		switch c.Kind {
-		case ExecutionCreated:
-			created++
-		case ExecutionEnded:
-			if n.awaited.has(c.Job) {
-				return true
-			}
-			ended++
-		}
-	}
-	return ended > 0 && len(e.Assigned) > created
 }
 
 // nothingWaitsFor reports whether no caller and no execution waits for any of the results.

@@ -23,7 +23,9 @@ type fsm struct {
 	logs    raft.LogStore // has the commands of hollow entries
 	machine *machine.Machine
 	onApply func(*Effects)
-	log     *slog.Logger
+	// onCommit, if not nil, is called with the last entry of a batch, before that is applied.
+	onCommit func(index, term uint64)
+	log      *slog.Logger
 
 	writing chan struct{} // has an element while a goroutine changes the store, or rehearses a change
 
@@ -91,6 +93,10 @@ func (f *fsm) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[0] }
 // Raft calls it. After an error, the state machine stops: to skip an entry would make this node
 // diverge.
 func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
+	if f.onCommit != nil && len(logs) > 0 {
+		last := logs[len(logs)-1]
+		f.onCommit(last.Index, last.Term)
+	}
 	out := make([]any, len(logs))
 	for i := 0; i < len(logs); {
 		n, err := f.applySome(logs[i:], out[i:])

@@ -44,9 +44,6 @@ type Node struct {
 	clockAdvances bool // false under testing/synctest, where programs expect results without advancing it
 	pace          logPace
 	awaited       awaitedJobs
-	// commitIsAwaited is set in a cluster while the newest entry has a result that something waited for. Followers
-	// learn of its commit only with the next entry, so Defer must not delay that entry.
-	commitIsAwaited atomic.Bool
 
 	// For a node that is one of several:
 	mesh          *mesh.Mesh
@@ -216,6 +213,7 @@ func (n *Node) startRaft() error {
 	}
 	if n.mesh != nil {
 		n.fsm.checksums = newRecentChecksums(n.st.Applied()) // members compare them to detect divergence
+		n.fsm.onCommit = n.peers.TellCommitted
 	}
 	machine := &restorer{fsm: n.fsm} // keeps the error of a failed restore
 	r, err := n.newRaft(machine, n.dir.RestoreSnapshot)
@@ -320,7 +318,6 @@ func (n *Node) reportApplied(e *Effects) {
 	n.pace.noteApplied(n.st.Index())
 	if n.isOpen.Load() {
 		n.raiseIfNeededAtOnce()
-		n.commitIsAwaited.Store(n.mesh != nil && n.IsLeader() && n.endsAWait(e))
 		n.releaseIfAwaited() // this entry may have made something wait for a result that was deferred meanwhile
 		n.cfg.OnApply(e)
 	}

@@ -41,6 +41,10 @@ type follower struct {
 	committed uint64 // the commit index that it got last
 	repeats   int    // how many requests in a row have told it nothing but that index, which is its last entry
 	beating   bool   // a heartbeat is under way
+
+	stored  uint64 // the last entry that it has accepted
+	toTell  uint64 // see TellCommitted; 0 once it is sent
+	telling bool
 }
 
 // An event wakes all that wait for it. Its user provides the lock.
@@ -120,6 +124,9 @@ func (t *Transport) send(id raft.ServerID, to raft.ServerAddress, req *raft.Appe
 	}
 	took := min(time.Since(sent), t.streams.watch.Lag.Stretch(t.answerDue))
 	t.followers.noteAnswer(id, req, resp, Contact{Request: number, Heard: sent.Add(took)})
+	if resp.Success && len(req.Entries) > 0 {
+		t.noteStored(id, req)
+	}
 	return nil
 }
 
