@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -44,6 +45,9 @@ type Attempt struct {
 	Timeout     time.Duration // 0: none for handlers, 5 minutes for webhooks
 	// HasCheckpoint reports whether an earlier attempt has saved how far it had come.
 	HasCheckpoint bool
+	// Slots, if not 0, keeps the attempt on standby until fewer than so many attempts of its job are under way.
+	// Attempts on standby start in the order of their assignment.
+	Slots int
 	// Previous is where to look for the previous success of the job.
 	Previous string
 	Tag      any // any value of the caller; it is returned in the Result
@@ -62,6 +66,8 @@ type Attempt struct {
 	indexInGroup int           // its position in that group
 	queue        *handlerQueue // set when its start time has come
 	isDue        bool          // it is in that queue; guarded by Dispatcher.mu
+	isOnStandby  bool          // it is in the standbyLine of its job; likewise
+	hasSlot      atomic.Bool   // that line counts it
 
 	queueEntry *list.Element // in the queue of queuedFor, nil once it has left; guarded by workers.mu
 
@@ -88,7 +94,7 @@ type Attempt struct {
 type state uint8
 
 const (
-	waiting  state = iota // for its start time, or then for the pacer or for memory
+	waiting  state = iota // for a slot, for its start time, or then for the pacer or for memory
 	starting              // its start time has come, but its handler has not been called yet
 	running               // the handler is called
 	ending                // its result is known and is being reported

@@ -101,6 +101,7 @@ type Dispatcher struct {
 	handlers     map[string]Handler
 	live         map[key]*Attempt // assigned and not yet reported
 	waiting      waitlist
+	standby      map[string]*standbyLine // by job
 	stuck        map[*Attempt]struct{}
 	ended        endedAttempts
 	refusal      error           // if not nil, why no attempt is started
@@ -142,6 +143,7 @@ func New(cfg Config) *Dispatcher {
 		handlers: make(map[string]Handler),
 		live:     make(map[key]*Attempt),
 		waiting:  newWaitlist(),
+		standby:  make(map[string]*standbyLine),
 		due:      dueQueue{queues: make(map[queueKey]*handlerQueue)},
 		stuck:    make(map[*Attempt]struct{}),
 	}
@@ -208,11 +210,15 @@ func (d *Dispatcher) Rush(within time.Duration) bool {
 	return d.waiting.hasAtLeast(time.Now().Add(within), rushMin)
 }
 
-// Pending returns how many attempts wait for their start time, for a free processor or for memory.
+// Pending returns how many attempts wait for their start time, a slot, a free processor or memory.
 func (d *Dispatcher) Pending() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.waiting.size + d.due.size + len(d.awaitMemory)
+	n := d.waiting.size + d.due.size + len(d.awaitMemory)
+	for _, line := range d.standby {
+		n += len(line.attempts)
+	}
+	return n
 }
 
 // Stuck returns how many abandoned handlers have not returned yet.
@@ -234,14 +240,17 @@ func (d *Dispatcher) Assign(attempts []*Attempt) {
 		if a == nil || d.live[a.key()] != nil || d.ended.has(a.key()) {
 			continue
 		}
-		d.live[a.key()] = a
 		if reason != nil {
 			a.setState(ending)
 			refused = append(refused, a)
-			continue
+		} else {
+			a.prepare(now, d.cfg.MaxOutput)
+			d.placeLocked(a)
 		}
-		a.prepare(now, d.cfg.MaxOutput)
-		d.waiting.add(a)
+		d.live[a.key()] = a
+	}
+	for _, line := range d.standby {
+		d.fillSlotsLocked(line)
 	}
 	d.mu.Unlock()
 	d.handBack(refused, reason)
@@ -291,12 +300,12 @@ func (d *Dispatcher) Recall(id string, token uint64) bool {
 	return true
 }
 
-// RequeueDue requeues the attempts of these jobs that are due, and wait for a processor or for memory: their result
+// RequeueDue requeues the attempts of these jobs that are due, and wait for a slot, a processor or memory: their result
 // is HandedBack. Call it when the jobs have changed.
 func (d *Dispatcher) RequeueDue(jobs []string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.due.size+len(d.awaitMemory) == 0 {
+	if d.due.size+len(d.awaitMemory)+len(d.standby) == 0 {
 		return
 	}
 	changed := make(map[string]bool, len(jobs))
@@ -316,6 +325,8 @@ var errJobChanged = errors.New("the job has changed before the attempt started")
 // withdrawLocked takes a waiting attempt out of the list that it is in.
 func (d *Dispatcher) withdrawLocked(a *Attempt) {
 	switch {
+	case a.isOnStandby:
+		d.takeStandbyIfLocked(d.standby[a.Job], func(other *Attempt) bool { return other == a })
 	case a.isDue:
 		d.due.remove(a)
 	case d.awaitMemory[a]:
@@ -399,10 +410,11 @@ func (d *Dispatcher) Live() map[string]uint64 {
 	return out
 }
 
-// dropLocked removes an attempt, frees its memory, and wakes Drain if it was the last one.
+// dropLocked removes an attempt, frees its memory and its slot, and wakes Drain if it was the last one.
 func (d *Dispatcher) dropLocked(a *Attempt) {
 	delete(d.live, a.key())
 	a.claim().Release()
+	d.freeSlotLocked(a)
 	if len(d.live) > 0 {
 		return
 	}

@@ -110,8 +110,16 @@ func (d *Dispatcher) drain(ctx context.Context, reason error) error {
 // handBack reports that attempts will not start here, so that they are requeued. It does not
 // wait.
 func (d *Dispatcher) handBack(attempts []*Attempt, reason error) {
+	var inOrder []postponedResult // another node must not start the last of a line first
 	for _, a := range attempts {
-		go d.reportUnstarted(a, HandedBack, reason)
+		if a.Slots > 0 {
+			inOrder = append(inOrder, postponedResult{a: a, res: notStartedResult(a, HandedBack, reason)})
+		} else {
+			go d.reportUnstarted(a, HandedBack, reason)
+		}
+	}
+	if len(inOrder) > 0 {
+		go d.reportPostponed(inOrder)
 	}
 }
 

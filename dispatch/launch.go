@@ -71,6 +71,9 @@ func (d *Dispatcher) startNext() {
 	if more { // first, because this attempt may take long
 		go d.startNext()
 	}
+	if a.claim() != nil {
+		growStackForLoad()
+	}
 	d.run(a)
 }
 
@@ -173,5 +176,13 @@ func (d *Dispatcher) logDelayed(since time.Time) {
 //go:noinline
 func growStack() {
 	var frame [1536]byte
+	runtime.KeepAlive(&frame)
+}
+
+// growStackForLoad is growStack for an attempt that reads its payload from the store.
+//
+//go:noinline
+func growStackForLoad() {
+	var frame [5 << 10]byte
 	runtime.KeepAlive(&frame)
 }

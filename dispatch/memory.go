@@ -58,6 +58,9 @@ func (d *Dispatcher) takeDueIfLocked(want func(*Attempt) bool) []*Attempt {
 			out = append(out, a)
 		}
 	}
+	for _, line := range d.standby {
+		out = append(out, d.takeStandbyIfLocked(line, want)...)
+	}
 	return out
 }
 

@@ -16,6 +16,7 @@ import (
 // Chronos and the rest of the program, and delaying handlers does not reduce their part. So:
 //
 //   - Handlers that return at once are not delayed.
+//   - A job with attempts on standby keeps Chronos itself busy. It may cause a higher load while its attempts are brief.
 //   - The load from before a handler began to run does not count against it.
 //   - From time to time there is a trial: attempts start as long as they do not raise the load.
 //   - A handler with a higher priority than the others starts at once.
@@ -28,6 +29,10 @@ const (
 	paceCheck = 2 * time.Millisecond
 	// quickMax is how long a handler may take and still count as one that returns at once.
 	quickMax = 2 * time.Millisecond
+	// briefMax is how long an attempt may take and still show that no goroutine waits long for a processor.
+	briefMax = 30 * time.Millisecond
+	// briefLoad is the load for each processor up to which brief attempts start. Many of them wake up together.
+	briefLoad = 16
 	// windowGrowsAfter is how long a window is full before it doubles. From 2 to 10,000 takes 0.26 s.
 	windowGrowsAfter = 20 * time.Millisecond
 	// windowShrinksAfter is how long the load is too high before a window shrinks.
@@ -61,13 +66,15 @@ type pacer struct {
 
 // pace is what the pacer knows about a handlerQueue.
 type pace struct {
-	running atomic.Int64
-	quick   atomic.Bool // the handler returned at once when it last returned
+	running   atomic.Int64
+	quick     atomic.Bool  // the handler returned at once when it last returned
+	briefLead atomic.Int64 // positive while nearly all attempts are brief, and of a job with attempts on standby
 
 	otherLoad    int // the load when none of the queue's attempts ran, or the lowest since
 	window       int
-	fullSince    time.Time // since when the window delays attempts; zero if it does not
-	tooHighSince time.Time // since when the load is too high, perhaps because of this queue; zero if it is not
+	fullFor      time.Duration // how long this window has delayed attempts; under a limit a little above it, that has many breaks
+	fullAt       time.Time     // when it last did; zero after a break
+	tooHighSince time.Time     // since when the load is too high, perhaps because of this queue; zero if it is not
 }
 
 // newPacer returns a pacer that reads the load from a metric, or else estimates it. It calls lookAgain after
@@ -121,9 +128,10 @@ func (p *pacer) noteDue(h *handlerQueue, r *reading) {
 	if !p.paces(h) {
 		return
 	}
-	h.fullSince = time.Time{}
+	h.fullAt = time.Time{}
 	h.tooHighSince = time.Time{}
 	if h.running.Load() == 0 {
+		h.fullFor = 0
 		p.complete(r)
 		h.otherLoad = r.load
 	}
@@ -139,6 +147,9 @@ func (p *pacer) admit(h *handlerQueue, r *reading) bool {
 		running := int(h.running.Load())
 		p.complete(r)
 		switch {
+		case h.briefLead.Load() > 0 && r.load != unknownLoad && r.ofOthers() < p.processors*briefLoad:
+			h.tooHighSince = time.Time{}
+			admitted = h.hasRoom(r.at, running, p.processors)
 		case p.estimates:
 			admitted = p.admitByEstimate(h, r, running)
 		case running == 0:
@@ -222,8 +233,7 @@ func (p *pacer) admitByEstimate(h *handlerQueue, r *reading, running int) bool {
 	known := r.load != unknownLoad
 	tooHigh := known && r.load > max(estimateSpread*h.otherLoad, p.processors+trialExcessMax)
 	if tooHigh && 2*r.load >= running { // most attempts compute, so reduce the window to the attempts that wait
-		h.window = min(h.window, running-r.load)
-		h.fullSince = time.Time{}
+		h.setWindow(min(h.window, running-r.load))
 	}
 	h.otherLoad = min(h.otherLoad, r.load)
 	switch {
@@ -241,6 +251,18 @@ func (p *pacer) admitByEstimate(h *handlerQueue, r *reading, running int) bool {
 	return loadAllows && h.hasRoom(r.at, running, p.processors)
 }
 
+// noteReturn notes how long an attempt has taken. It needs no lock, and may then miss one.
+func (p *pace) noteReturn(took time.Duration, hasStandbys bool) {
+	const leadMax, longWeighs = 128, 4
+	p.quick.Store(took < quickMax)
+	switch lead := p.briefLead.Load(); {
+	case hasStandbys && took < briefMax:
+		p.briefLead.Store(min(lead+1, leadMax))
+	case hasStandbys || lead > 0:
+		p.briefLead.Store(max(lead-longWeighs, -leadMax))
+	}
+}
+
 // noteHighLoad reduces the window to the attempts that wait, if most compute, and not only for a moment.
 // A brief peak means that many have woken up at once.
 func (p *pace) noteHighLoad(now time.Time, running, computing int) {
@@ -250,23 +272,29 @@ func (p *pace) noteHighLoad(now time.Time, running, computing int) {
 	case p.tooHighSince.IsZero():
 		p.tooHighSince = now
 	case now.Sub(p.tooHighSince) >= windowShrinksAfter:
-		p.window = min(p.window, running-computing)
-		p.fullSince = time.Time{}
+		p.setWindow(min(p.window, running-computing))
 	}
 }
 
 // hasRoom reports whether the window has room for another attempt. It doubles one that has been full for
 // a while.
 func (p *pace) hasRoom(now time.Time, running, least int) bool {
-	switch {
-	case running < max(p.window, least):
-		return true
-	case p.fullSince.IsZero():
-		p.fullSince = now
-	case now.Sub(p.fullSince) >= windowGrowsAfter:
-		p.window = 2 * running
-		p.fullSince = time.Time{}
+	if running < max(p.window, least) {
 		return true
 	}
-	return false
+	if !p.fullAt.IsZero() {
+		p.fullFor += now.Sub(p.fullAt)
+	}
+	p.fullAt = now
+	if p.fullFor < windowGrowsAfter {
+		return false
+	}
+	p.setWindow(2 * running)
+	return true
+}
+
+func (p *pace) setWindow(size int) {
+	p.window = size
+	p.fullFor = 0
+	p.fullAt = time.Time{}
 }

@@ -64,6 +64,28 @@ func TestRulesOfBothLoads(t *testing.T) {
 			p.starts(queueOf("higher", 1), 9, 1)
 			p.starts(queueOf("as high", 1), 9, 0)
 		})
+		withScriptedPacer(t, signal+": a window that is full again and again doubles", estimates, func(p *scriptedPacer, h *handlerQueue) {
+			p.grows(h, 0, 8)
+			for _, want := range []int{0, 8} {
+				p.noteDue(h, &reading{})
+				p.starts(h, 0, 0)
+				time.Sleep(windowGrowsAfter / 2)
+				p.starts(h, 0, want)
+			}
+		})
+		withScriptedPacer(t, signal+": brief attempts with standbys pass a moderate load", estimates, func(p *scriptedPacer, h *handlerQueue) {
+			p.grows(h, 0, 64)
+			p.end(h, 1)
+			h.noteReturn(briefMax/2, false)
+			p.starts(h, briefLoad-1, 0)
+			h.noteReturn(briefMax/2, true)
+			h.noteReturn(briefMax/2, true)
+			p.starts(h, briefLoad, 0)
+			p.starts(h, briefLoad-1, 1)
+			p.end(h, 1)
+			h.noteReturn(briefMax, true)
+			p.starts(h, briefLoad-1, 0)
+		})
 		withScriptedPacer(t, signal+": earlier load counts once it has fallen", estimates, func(p *scriptedPacer, h *handlerQueue) {
 			p.grows(h, 20, 4)
 			p.end(h, 1)

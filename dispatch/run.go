@@ -136,7 +136,7 @@ func (d *Dispatcher) handlerReturned(a *Attempt, call callResult) {
 	a.mu.Unlock()
 	at := time.Now()
 	if a.queue != nil {
-		a.queue.quick.Store(at.Sub(a.started) < quickMax)
+		a.queue.noteReturn(at.Sub(a.started), a.hasSlot.Load())
 	}
 	d.startDelayed()
 	switch {
