@@ -25,6 +25,11 @@ type asynqQueue struct {
 
 // openAsynq connects to Redis, and prepares a queue of asynq that only this process uses.
 func (c *child) openAsynq() (*asynqQueue, error) {
+	return c.openAsynqWith(asynq.Config{Concurrency: 256})
+}
+
+// openAsynqWith is openAsynq for any limit and delay of retries.
+func (c *child) openAsynqWith(config asynq.Config) (*asynqQueue, error) {
 	to := asynq.RedisClientOpt{Addr: c.Settings.Redis, PoolSize: 64}
 	plain := redis.NewClient(&redis.Options{Addr: c.Settings.Redis})
 	defer plain.Close()
@@ -43,10 +48,11 @@ func (c *child) openAsynq() (*asynqQueue, error) {
 	c.note("Redis %s, %s", version, kept)
 	q := &asynqQueue{name: fmt.Sprintf("chronos_bench_%d", os.Getpid())}
 	q.client, q.inspector = asynq.NewClient(to), asynq.NewInspector(to)
-	q.server = asynq.NewServer(to, asynq.Config{
-		Concurrency: 256, Queues: map[string]int{q.name: 1}, LogLevel: asynq.WarnLevel,
-		TaskCheckInterval: 10 * time.Millisecond, DelayedTaskCheckInterval: 100 * time.Millisecond,
-	})
+	config.Queues = map[string]int{q.name: 1}
+	config.LogLevel = asynq.WarnLevel
+	config.TaskCheckInterval = 10 * time.Millisecond
+	config.DelayedTaskCheckInterval = 100 * time.Millisecond
+	q.server = asynq.NewServer(to, config)
 	return q, nil
 }
 
@@ -62,19 +68,19 @@ func (q *asynqQueue) close() {
 
 // enqueue adds one task that does nothing. It runs at a time, or at once if that is zero.
 func (q *asynqQueue) enqueue(i int, at time.Time) error {
-	args := noopArgs{Job: i}
-	if !at.IsZero() {
-		args.Due = at.Unix()
+	if at.IsZero() {
+		return q.enqueueJSON("noop", noopArgs{Job: i})
 	}
+	return q.enqueueJSON("noop", noopArgs{Job: i, Due: at.Unix()}, asynq.ProcessAt(at))
+}
+
+func (q *asynqQueue) enqueueJSON(kind string, args any, options ...asynq.Option) error {
 	payload, err := json.Marshal(args)
 	if err != nil {
 		return err
 	}
-	options := []asynq.Option{asynq.Queue(q.name), asynq.Retention(24 * time.Hour)}
-	if !at.IsZero() {
-		options = append(options, asynq.ProcessAt(at))
-	}
-	_, err = q.client.Enqueue(asynq.NewTask("noop", payload), options...)
+	options = append(options, asynq.Queue(q.name), asynq.Retention(24*time.Hour))
+	_, err = q.client.Enqueue(asynq.NewTask(kind, payload), options...)
 	return err
 }
 

@@ -7,6 +7,7 @@ type bench struct {
 	name       string
 	about      string
 	mainFigure string // the figure that ratios are of
+	ratioTo    string // the engine that the others are compared with; if empty or not measured, the first
 	engines    []engine
 	goals      []goal
 }
@@ -37,7 +38,7 @@ type goal struct {
 // benches lists all cases with their engines and goals, in the order of the table in
 // docs/performance.md.
 func benches() []bench {
-	return slices.Concat(speedCases(), overheadCases(), clusterCases(), historyCases(), day31Cases(), trickleCases(), webhookCases())
+	return slices.Concat(everydayCases(), speedCases(), overheadCases(), clusterCases(), historyCases(), day31Cases(), trickleCases(), webhookCases())
 }
 
 // speedCases lists the benchmarks of how late handlers start, and how fast executions run and jobs

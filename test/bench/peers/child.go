@@ -23,6 +23,8 @@ type task struct {
 	Dir          string // its own, empty
 	Prepared     string // of all: data that several measurements use
 	Settings     settings
+
+	under []string // the command that starts its process; steps inherit its effect, so it is not passed on
 }
 
 // message is what a child says, one JSON line each.

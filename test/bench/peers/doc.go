@@ -7,7 +7,10 @@
 //	go run ./peers -short            # does every case still work?
 //
 // robfig/cron and gocron are always measured, River and DBOS Transact with
-// -postgres, asynq with -redis.
+// -postgres, asynq with -redis. The script with-servers starts both servers for
+// one run, and can slow the disk:
+//
+//	./with-servers -slow-disk -case everyday -count 3
 //
 // Chronos is used as any host uses it: by its public API, on a directory,
 // with all that it does to keep what it acknowledges.

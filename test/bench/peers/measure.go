@@ -44,6 +44,9 @@ func measure(ctx context.Context, s settings, w io.Writer) (err error) {
 	}
 	m := describeMachine(r.dir)
 	fmt.Fprintln(w, m)
+	if s.Under != "" {
+		fmt.Fprintf(w, "engines without a server run under: %s\n\n", s.Under)
+	}
 	r.measureAll(ctx)
 	if !s.Keep {
 		if err := os.RemoveAll(filepath.Join(r.dir, "prepared")); err != nil {
@@ -103,6 +106,9 @@ func (r *run) tasks() []task {
 				}
 				t := task{Case: b.name, Engine: e.name, Settings: r.settings, Prepared: filepath.Join(r.dir, "prepared")}
 				t.Dir = filepath.Join(r.dir, fmt.Sprintf("%s.%s.%d", b.name, e.name, round))
+				if e.needs == "" { // the others leave the disk to their server
+					t.under = strings.Fields(r.settings.Under)
+				}
 				out = append(out, t)
 			}
 		}
@@ -187,20 +193,20 @@ func (r *run) measureInProcess(ctx context.Context, t task, log io.Writer) (*out
 // printOutcome prints the figures of one measurement when it has ended.
 func (r *run) printOutcome(o *outcome, took time.Duration) {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%-11s %-18s", o.Case, o.Engine)
+	fmt.Fprintf(&b, "%-14s %-18s", o.Case, o.Engine)
 	for _, f := range o.Figures {
 		fmt.Fprintf(&b, " %s %s", f.Name, amount(f.Value, f.Unit))
 	}
 	fmt.Fprintf(&b, "  (%.1f s, load %.1f, others %.1f cores)", took.Seconds(), o.Load, o.Others)
 	if err := o.whyRefused(); err != nil {
-		fmt.Fprintf(&b, "\n%-30s REFUSED: %s", "", firstLine(err.Error()))
+		fmt.Fprintf(&b, "\n%-33s REFUSED: %s", "", firstLine(err.Error()))
 	} else {
 		for _, c := range o.Controls {
-			fmt.Fprintf(&b, "\n%-30s counted: %s: %d", "", c.What, c.Got)
+			fmt.Fprintf(&b, "\n%-33s counted: %s: %d", "", c.What, c.Got)
 		}
 	}
 	for _, n := range o.Notes {
-		fmt.Fprintf(&b, "\n%-30s %s", "", n)
+		fmt.Fprintf(&b, "\n%-33s %s", "", n)
 	}
 	fmt.Fprintln(r.w, b.String())
 }

@@ -5,8 +5,10 @@ import (
 	"io"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -20,7 +22,7 @@ func TestMain(m *testing.M) {
 // TestLostStartsAreRefused: a measurement that does not find what it should have
 // found must not count, whichever it is. All starts are forgotten here.
 func TestLostStartsAreRefused(t *testing.T) {
-	s, err := parse([]string{"-short", "-lose", "1", "-dir", t.TempDir(), "-case", "late-some|rate|bulk|put-one|empty|open", "-engine", "chronos$|robfig|timer"})
+	s, err := parse([]string{"-short", "-lose", "1", "-dir", t.TempDir(), "-case", "everyday$|late-some|rate|bulk|put-one|empty|open", "-engine", "chronos$|robfig|timer"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,6 +37,62 @@ func TestLostStartsAreRefused(t *testing.T) {
 			t.Errorf("%s by %s counts, although everything was forgotten", o.Case, o.Engine)
 		case !strings.Contains(err.Error(), "instead of") && !strings.Contains(err.Error(), "have no start"):
 			t.Errorf("%s by %s: %v", o.Case, o.Engine, err)
+		}
+	}
+}
+
+// TestEveryday: in each variant, every item succeeds once and is recorded, within the limit.
+func TestEveryday(t *testing.T) {
+	s, err := parse([]string{"-short", "-items", "40", "-dir", t.TempDir(), "-case", "everyday"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := measure(t.Context(), s, t.Output()); err != nil {
+		t.Error(err)
+	}
+}
+
+// TestDrainFigures: neither a slow start nor a slow tail counts, and a failed attempt is busy without adding to the rate.
+func TestDrainFigures(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDrain(workload{nodes: 1, work: time.Second}, 10)
+		for n := range 10 {
+			if n == 0 || n == 9 {
+				time.Sleep(time.Hour)
+			}
+			for _, err := range []error{io.EOF, nil} {
+				d.enter(0)
+				time.Sleep(time.Second)
+				d.leave(0, err)
+			}
+		}
+		c := &child{}
+		err := c.reportDrain(d, everydayLimit, 10)
+		want := []figure{{"rate", 0.5, "/s"}, {"busy", 100.0 / everydayLimit, "%"}}
+		if err != nil || !slices.Equal(c.Figures, want) {
+			t.Errorf("%v, %v; want %v", c.Figures, err, want)
+		}
+	})
+}
+
+// TestExceededLimitIsRefused: the limit holds for each node, even if the others are idle.
+func TestExceededLimitIsRefused(t *testing.T) {
+	d := newDrain(workload{nodes: 3}, 100)
+	for range everydayLimit + 1 {
+		d.enter(1)
+	}
+	err := new(child).reportDrain(d, everydayLimit, 100)
+	if err == nil || !strings.Contains(err.Error(), "21 handlers ran at once") {
+		t.Errorf("got %v", err)
+	}
+}
+
+// TestUnder: a tracer around the client of a server would slow more than its disk.
+func TestUnder(t *testing.T) {
+	r := &run{settings: settings{Cases: "everyday$", Count: 1, Postgres: "unused", Redis: "unused", Under: "strace -f"}}
+	for _, task := range r.tasks() {
+		if traced := slices.Equal(task.under, []string{"strace", "-f"}); traced != (task.Engine == "chronos") {
+			t.Errorf("%s runs under %q", task.Engine, task.under)
 		}
 	}
 }

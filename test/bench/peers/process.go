@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"time"
 )
 
@@ -35,7 +36,8 @@ func launch(ctx context.Context, t task, stderr io.Writer) (*process, error) {
 	if err := os.MkdirAll(t.Dir, 0o700); err != nil {
 		return nil, err
 	}
-	p := &process{cmd: exec.CommandContext(ctx, self), messages: make(chan message, 1<<16)}
+	command := slices.Concat(t.under, []string{self})
+	p := &process{cmd: exec.CommandContext(ctx, command[0], command[1:]...), messages: make(chan message, 1<<16)}
 	p.cmd.Env = append(os.Environ(), taskEnv+"="+string(text))
 	p.cmd.Stderr = stderr
 	p.cmd.WaitDelay = 5 * time.Second

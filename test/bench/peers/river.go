@@ -22,7 +22,7 @@ type noopArgs struct {
 func (noopArgs) Kind() string { return "noop" }
 
 // riverClient is River in a schema of its own, tuned: fetches follow each other
-// without a pause, and as many workers as it allows.
+// without a pause, and as many workers as it allows, unless the case sets a limit.
 type riverClient struct {
 	*database
 	client *river.Client[pgx.Tx]
@@ -41,6 +41,26 @@ func (w *noopWorker) Work(_ context.Context, job *river.Job[noopArgs]) error {
 // openRiver connects to PostgreSQL, and prepares River in a schema that only this process uses.
 // Without work, the client only inserts.
 func (c *child) openRiver(work func(noopArgs, time.Time), periodic []*river.PeriodicJob) (*riverClient, error) {
+	if work == nil {
+		return c.openRiverWith(&river.Config{})
+	}
+	options := riverConfig(&noopWorker{work: work}, river.QueueNumWorkersMax)
+	options.PeriodicJobs = periodic
+	return c.openRiverWith(options)
+}
+
+// riverConfig has River run up to limit jobs at once, and fetch them without a pause.
+func riverConfig[T river.JobArgs](worker river.Worker[T], limit int) *river.Config {
+	workers := river.NewWorkers()
+	river.AddWorker(workers, worker)
+	return &river.Config{
+		Workers: workers, Queues: map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: limit}},
+		FetchCooldown: river.FetchCooldownMin, FetchPollInterval: 10 * time.Millisecond,
+	}
+}
+
+// openRiverWith is openRiver for any worker and limit.
+func (c *child) openRiverWith(options *river.Config) (*riverClient, error) {
 	db, err := c.openDatabase()
 	if err != nil {
 		return nil, err
@@ -50,14 +70,8 @@ func (c *child) openRiver(work func(noopArgs, time.Time), periodic []*river.Peri
 		r.close()
 		return nil, err
 	}
-	options := &river.Config{Schema: r.schema, Logger: logger()}
-	if work != nil {
-		options.Workers = river.NewWorkers()
-		river.AddWorker(options.Workers, &noopWorker{work: work})
-		options.Queues = map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: river.QueueNumWorkersMax}}
-		options.FetchCooldown, options.FetchPollInterval = river.FetchCooldownMin, 10*time.Millisecond
-		options.PeriodicJobs = periodic
-	}
+	options.Schema = r.schema
+	options.Logger = logger()
 	if r.client, err = river.NewClient(riverpgxv5.New(r.pool), options); err != nil {
 		r.close()
 		return nil, err

@@ -21,6 +21,7 @@ type settings struct {
 	JSON            string
 	Postgres, Redis string
 	CPUProfile      string
+	Under           string
 	Lose            int
 	Sizes           sizes
 }
@@ -46,6 +47,7 @@ type sizes struct {
 	Retention         time.Duration
 	Customers         int // daily jobs with a month of history
 	Trickle, Log      time.Duration
+	Items             int // in the everyday queue
 }
 
 var full = sizes{
@@ -55,6 +57,8 @@ var full = sizes{
 	History: 1_000_000, HistJobs: 1_000, Hooks: 20 * time.Second, Retention: 3 * time.Minute,
 	Customers: 100_000,
 	Trickle:   time.Minute, Log: 10 * time.Minute,
+	// If half fail, about 650 items wait for their retry at the end. They have to fit in the tenth that is not measured.
+	Items: 7_000,
 }
 
 // short proves that every case works; its figures mean nothing. Rows are pruned once
@@ -66,6 +70,7 @@ var short = sizes{
 	History: 20_000, HistJobs: 50, Hooks: time.Second, Retention: 66 * time.Second,
 	Customers: 500,
 	Trickle:   2 * time.Second, Log: 2 * time.Second,
+	Items: 100,
 }
 
 // parse reads the command line. With -short, all sizes are small unless they are set.
@@ -88,6 +93,7 @@ func parse(args []string) (settings, error) {
 	f.StringVar(&s.Postgres, "postgres", "", "measure River and DBOS on this database `URL`, in schemas of their own")
 	f.StringVar(&s.Redis, "redis", "", "measure asynq on this `address`, in queues of its own")
 	f.StringVar(&s.CPUProfile, "cpuprofile", "", "write CPU profiles of the measurements to this `directory`")
+	f.StringVar(&s.Under, "under", "", "run the engines that have no server under this `command`, such as one that slows their disk")
 	f.IntVar(&s.Lose, "lose", 0, "forget each n-th start: every measurement has to be refused then")
 	s.Sizes.flags(f)
 	if err := f.Parse(args); err != nil {
@@ -101,6 +107,7 @@ func parse(args []string) (settings, error) {
 
 // flags defines a flag for each size.
 func (z *sizes) flags(f *flag.FlagSet) {
+	f.IntVar(&z.Items, "items", z.Items, "everyday*: items in the queue; twice as many for three nodes, four times for empty handlers")
 	f.IntVar(&z.Many, "many", z.Many, "late-many: jobs due in the same second")
 	f.IntVar(&z.Some, "some", z.Some, "late-some: the same, fewer")
 	f.DurationVar(&z.Late, "late", z.Late, "late-*: how long starts are measured")
@@ -137,6 +144,9 @@ func (s *settings) prepare() error {
 	}
 	if s.Count < 1 || s.Parallel < 1 {
 		return errors.New("-count and -parallel are at least 1")
+	}
+	if s.Sizes.Items < 10 {
+		return errors.New("-items is at least 10")
 	}
 	if s.CPUProfile != "" {
 		dir, err := filepath.Abs(s.CPUProfile)

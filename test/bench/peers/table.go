@@ -146,7 +146,7 @@ func unitOf(rs []row, figure string) string {
 }
 
 // printTable prints for each case the medians of all engines, with their ranges and their ratio to
-// Chronos, and whether its goals are met.
+// one of them, and whether its goals are met.
 func (r *run) printTable(verdicts []verdict) {
 	for _, b := range benches() {
 		rs := rows(b, r.outcomes)
@@ -201,12 +201,16 @@ func cell(r row, rs []row, name string) string {
 }
 
 func ratio(b bench, r row, rs []row) string {
-	ours, ok := rs[0].median(b.mainFigure)
-	theirs, has := r.median(b.mainFigure)
-	if !ok || !has || ours == 0 || r.engine == rs[0].engine {
+	base := rs[0]
+	if i := slices.IndexFunc(rs, func(r row) bool { return r.engine == b.ratioTo }); i >= 0 {
+		base = rs[i]
+	}
+	unit, ok := base.median(b.mainFigure)
+	value, has := r.median(b.mainFigure)
+	if !ok || !has || unit == 0 || r.engine == base.engine {
 		return ""
 	}
-	return fmt.Sprintf("%s %.2f × %s's", b.mainFigure, theirs/ours, rs[0].engine)
+	return fmt.Sprintf("%s %.2f × %s's", b.mainFigure, value/unit, base.engine)
 }
 
 func amount(v float64, unit string) string { return strings.TrimSpace(number(v) + " " + unit) }
