@@ -151,7 +151,7 @@ type Status string
 // The statuses. Succeeded and those after it are final.
 const (
 	StatusPending    Status = "pending"    // committed; waits for its due time, for capacity, or for a retry
-	StatusRunning    Status = "running"    // assigned to a node, and due
+	StatusRunning    Status = "running"    // has a slot on a node, and is due
 	StatusSucceeded  Status = "succeeded"  // the handler returned no error, or the webhook was accepted
 	StatusFailed     Status = "failed"     // after all retries
 	StatusCanceled   Status = "canceled"   // a caller or a policy canceled it
@@ -270,6 +270,8 @@ func executionFrom(job, exec string, x *store.Execution, now time.Time) Executio
 	}
 	if out.Status == StatusRunning {
 		out.Waiting = WaitingNone
+	} else if x.Standby > 0 {
+		out.Waiting = WaitingCapacity
 	}
 	for _, a := range x.History {
 		out.Attempts = append(out.Attempts, Attempt{

@@ -44,7 +44,7 @@ func (s *Scheduler) cancelSelected(ctx context.Context, c *commit.Call, q Query)
 	statuses := q.statuses()
 	onlyPending := statuses != nil && !statuses.Running && s.node.Level() >= raftfsm.Level4
 	return s.changeExecutions(ctx, c, found, commit.Need{}, func(x selectedExecution) *raftfsm.Command {
-		body := &raftfsm.Cancel{Job: x.job, Execution: x.exec, UnlessStarted: onlyPending && x.attempts == 0}
+		body := &raftfsm.Cancel{Job: x.job, Execution: x.exec, UnlessStarted: onlyPending && x.isUnstarted}
 		return &raftfsm.Command{Body: &raftfsm.Command_Cancel{Cancel: body}}
 	})
 }
@@ -125,8 +125,9 @@ func (q Query) checkSelective() error {
 
 // selectedExecution is an execution that a bulk call is going to change.
 type selectedExecution struct {
-	job, exec string
-	attempts  int32 // how many it had when it was selected
+	job, exec   string
+	attempts    int32 // how many it had when it was selected
+	isUnstarted bool
 }
 
 // selectExecutions lists the executions of a query, newest first. narrow removes the statuses for which the call
@@ -154,7 +155,9 @@ func (s *Scheduler) selectExecutions(ctx context.Context, c *commit.Call, q Quer
 		if b := c.Scope.Bounds; b != nil && b.Selected > 0 && len(found) == b.Selected {
 			return nil, invalid("Query", "selects more than %d executions, and nothing was changed; take them in parts, by a shorter period or a limit", b.Selected)
 		}
-		found = append(found, selectedExecution{row.Job, row.Exec, row.Record.Attempts})
+		x := row.Record
+		isUnstarted := (x.Attempts == 0 && !x.MayHaveRun) || (x.Attempts == 1 && x.Standby > 0)
+		found = append(found, selectedExecution{row.Job, row.Exec, x.Attempts, isUnstarted})
 		if len(found) == q.Limit {
 			break
 		}

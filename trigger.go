@@ -224,7 +224,7 @@ func (s *Scheduler) MoveTrigger(ctx context.Context, executionID string, at time
 }
 
 // CancelTrigger cancels a trigger that has not started. Unlike Cancel, it returns ErrConflict once it
-// has started.
+// has started, or may have on a node that has crashed.
 func (s *Scheduler) CancelTrigger(ctx context.Context, executionID string) error {
 	return s.cancel(ctx, executionID, commit.Need{Level: raftfsm.Level4, Field: "CancelTrigger"}, &raftfsm.Cancel{UnlessStarted: true})
 }

@@ -34,6 +34,7 @@ const (
 	executionLockMode = 150
 	executionSleeping = 151
 	executionKind     = 180
+	executionStandby  = 200
 
 	scheduleNextDue  = 2
 	schedulePaused   = 5

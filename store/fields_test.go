@@ -17,7 +17,7 @@ func TestFieldNumbers(t *testing.T) {
 			"due": executionDue, "origin": executionOrigin, "status": executionStatus, "ended_at": executionEndedAt, "wait": executionWait,
 			"failures": executionFailures, "losses": executionLosses, "key": executionIdemKey, "group": executionGroup,
 			"token": executionToken, "lock_mode": executionLockMode, "ready_at": executionReadyAt, "attempts": executionAttempts,
-			"attempts_before_redrive": executionRedriven, "sleeping": executionSleeping, "kind": executionKind,
+			"attempts_before_redrive": executionRedriven, "sleeping": executionSleeping, "kind": executionKind, "standby": executionStandby,
 		},
 		&Schedule{}: {
 			"paused": schedulePaused, "active": scheduleActive, "buffer": scheduleBuffer, "failures": scheduleFailures,

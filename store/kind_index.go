@@ -65,7 +65,7 @@ type cell struct {
 }
 
 // countedFields has the fields of an execution that, with its Wait, decide its tally.
-type countedFields struct{ readyAt, attempts, redriven, sleeping, kind uint64 }
+type countedFields struct{ readyAt, attempts, redriven, sleeping, kind, standby uint64 }
 
 func (f *countedFields) take(num protowire.Number, n uint64) {
 	switch num {
@@ -79,6 +79,8 @@ func (f *countedFields) take(num protowire.Number, n uint64) {
 		f.sleeping = n
 	case executionKind:
 		f.kind = n
+	case executionStandby:
+		f.standby = n
 	}
 }
 
@@ -87,7 +89,7 @@ func (f *countedFields) cell(wait Wait) cell {
 	switch {
 	case f.kind == 0 || wait == Wait_WAIT_NONE:
 		return cell{}
-	case wait == Wait_WAIT_ASSIGNED:
+	case wait == Wait_WAIT_ASSIGNED && f.standby == 0:
 		t.tally = TallyRunning
 	case wait == Wait_WAIT_INSTANT && f.sleeping != 0:
 		t.tally = TallySleeping
@@ -97,7 +99,7 @@ func (f *countedFields) cell(wait Wait) cell {
 		t.tally = TallyJitter
 	case wait == Wait_WAIT_TRIGGER:
 		t.tally = TallyBooked
-	case wait == Wait_WAIT_ROOM:
+	case wait == Wait_WAIT_ROOM, wait == Wait_WAIT_ASSIGNED:
 		t.tally = TallyRoom
 	case wait == Wait_WAIT_KEY:
 		t.tally = TallyKey

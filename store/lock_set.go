@@ -162,6 +162,13 @@ func ActiveOf(x *Execution) *Active {
 		a.Incarnation = x.Incarnation
 		a.Token = x.Token
 	}
+	if x.LockMode != LockMode_LOCK_MODE_NONE {
+		a.Standby = x.Standby > 0
+		a.Slot = x.Slot
+		if x.Origin == Origin_ORIGIN_SCHEDULE && x.Attempts == 1 {
+			a.RunStartsAt = x.ReadyAt
+		}
+	}
 	if x.PreviousSuccessUpTo != NoPreviousSuccess {
 		a.PreviousSuccessUpTo = x.PreviousSuccessUpTo
 	}

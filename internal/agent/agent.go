@@ -78,6 +78,7 @@ type Agent struct {
 	dispatcher *dispatch.Dispatcher
 	results    *results
 	progress   *progressReports
+	standbys   standbys
 	lease      *lease // nil without a cluster
 
 	memory        *allowance.Pool
@@ -118,6 +119,7 @@ func New(cfg Config) *Agent {
 	a.ctx, a.end = context.WithCancel(context.Background())
 	a.incarnation.Store(newIncarnation())
 	a.results = newResults(a)
+	a.standbys.byJob = map[string][]standby{}
 	a.progress = &progressReports{a: a, wake: make(chan struct{}, 1)}
 	cfg.Dispatch.Report = a.results.report
 	cfg.Dispatch.MayStart = a.mayStart

@@ -32,12 +32,13 @@ func (a *Agent) applyEffects(eff *raftfsm.Effects) {
 			a.answerRecall(h)
 		}
 	}
-	for _, h := range eff.Canceled {
+	// The newest come first, or an attempt on standby could take the slot of one that has just been stopped.
+	for _, h := range slices.Backward(eff.Canceled) {
 		if a.isMine(h) {
 			a.dispatcher.Cancel(store.JoinID(h.Job, h.Exec), h.Token, ErrCanceled)
 		}
 	}
-	for _, h := range eff.Revoked {
+	for _, h := range slices.Backward(eff.Revoked) {
 		if a.isMine(h) {
 			a.dispatcher.Revoke(store.JoinID(h.Job, h.Exec), h.Token, ErrRevoked)
 		}
@@ -75,6 +76,9 @@ func (a *Agent) assign(eff *raftfsm.Effects) {
 		mine = append(mine, at)
 	}
 	if len(mine) > 0 {
+		if a.standbys.add(mine) {
+			signal(a.results.wake)
+		}
 		a.dispatcher.Assign(mine)
 	}
 }
@@ -91,7 +95,7 @@ func (a *Agent) attemptFrom(as raftfsm.Assignment, webhooks map[*store.Webhook]*
 		At: timeOf(x.TriggerTime), Key: x.Key, Group: x.Group, Actor: x.Actor, Note: x.Note, Parents: int(x.ParentCount),
 		Handler: def.Handler, Timeout: time.Duration(def.Timeout),
 		AtMostOnce:    def.Delivery == store.Delivery_DELIVERY_AT_MOST_ONCE,
-		HasCheckpoint: x.HasCheckpoint, Previous: x.PreviousSuccessUpTo,
+		HasCheckpoint: x.HasCheckpoint, Previous: x.PreviousSuccessUpTo, Slots: int(x.Standby),
 		Tag: &attemptState{
 			failures: int(x.Failures), retry: def.Retry, delay: retryDelay(def.Retry, int(x.Failures)+1), firstStart: x.FirstStart, trace: x.Trace,
 			handler: def.Handler, failedOn: nodesThatFailed(x), wokenFrom: store.WokenFrom(x),

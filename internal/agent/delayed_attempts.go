@@ -37,7 +37,7 @@ func (a *Agent) mayStart(at *dispatch.Attempt) bool {
 	if a.inCluster() && !a.lease.mayStart(at) {
 		return false
 	}
-	if a.results.lacksRoomFor(at.Job) {
+	if a.results.lacksRoomFor(at.Job) || !a.standbys.tryStart(at) {
 		a.requeue(at)
 		return false
 	}

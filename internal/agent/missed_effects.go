@@ -1,7 +1,9 @@
 package agent
 
 import (
+	"cmp"
 	"maps"
+	"slices"
 
 	"github.com/chronos-go/chronos/internal/allowance"
 	"github.com/chronos-go/chronos/raftfsm"
@@ -21,6 +23,8 @@ func (a *Agent) effectsFromState() *raftfsm.Effects {
 		}
 		return &raftfsm.Effects{}
 	}
+	byToken := func(a, b raftfsm.Assignment) int { return cmp.Compare(a.Execution.Token, b.Execution.Token) }
+	slices.SortFunc(assigned, byToken) // attempts on standby start in this order
 	eff, noLongerAssigned := compareAttempts(assigned, running)
 	eff.Recalled = append(eff.Recalled, ofPausedJobs...) // the state machine decides which of them the pause holds
 	for id, token := range noLongerAssigned {

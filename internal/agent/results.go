@@ -35,6 +35,7 @@ type results struct {
 	withoutRoom  withoutRoom
 	flushWaiters []chan struct{} // closed when all is committed
 
+	commitTakes    time.Duration     // on average; only commitQueued uses it
 	commitFailures lasting.Condition // results cannot be committed
 }
 
@@ -55,6 +56,7 @@ type attemptState struct {
 	log         attemptLog
 	undecodable atomic.Bool  // see NoteUndecodable
 	sleepUntil  atomic.Int64 // see SleepUntil
+	isOverdue   bool         // it has been on standby for too long; guarded by standbys.mu
 	wokenFrom   int64        // see WokenFrom
 
 	judged  sync.Once
@@ -225,6 +227,7 @@ func (r *results) commitQueued() {
 			return
 		case <-r.wake:
 		case <-r.nextConfirmation():
+		case <-r.a.standbys.nextOverdue():
 		}
 		for {
 			again := r.takeUnconfirmed()
@@ -232,6 +235,7 @@ func (r *results) commitQueued() {
 				return
 			}
 			r.letHandlersStart() // due handlers get the processor first
+			hasReturned := r.a.returnOverdueStandbys()
 			batch := r.nextBatch()
 			if len(batch) == 0 {
 				break
@@ -241,9 +245,14 @@ func (r *results) commitQueued() {
 			if len(batch) == 0 || r.tryDefer(batch) {
 				continue
 			}
+			if !hasReturned {
+				r.askForStandbys(batch)
+			}
+			began := time.Now()
 			if !r.commitInParts(batch) {
 				return
 			}
+			r.noteCommit(time.Since(began))
 			r.a.pauseWhileStopUnannounced()
 			r.waitForLargerBatch()
 		}

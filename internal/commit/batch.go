@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"sync"
+	"time"
 
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
 )
 
 const (
@@ -79,10 +81,20 @@ func (b *batch) finish(ctx context.Context) (firstErr error) {
 	return cmp.Or(firstErr, b.err)
 }
 
-// repeat builds and proposes change i again while it is stale, because its job changed after it was read.
+// askAgainMax is the longest pause between two tries of a command that waits for a node.
+const askAgainMax = 250 * time.Millisecond
+
+// repeat builds and proposes change i again while it is stale: its job changed after it was read, or a node has yet to
+// give its execution back.
 func (b *batch) repeat(ctx context.Context, i int, res *raftfsm.Result) error {
 	var cmd *raftfsm.Command
-	for res.Code == raftfsm.Code_CODE_STALE {
+	for delay := time.Millisecond; res.Code == raftfsm.Code_CODE_STALE; delay = min(2*delay, askAgainMax) {
+		if awaitsNode := res.Status == store.Status_STATUS_PENDING; awaitsNode {
+			select {
+			case <-time.After(delay):
+			case <-ctx.Done():
+			}
+		}
 		err := ctx.Err()
 		if err == nil && waitsForDeletion(res) {
 			_, err = b.log.Propose(ctx, continueDeletion(b.changes.Job(i)))

@@ -56,9 +56,9 @@ func AnyStatus() *Statuses {
 }
 
 // IsRunning reports whether an execution runs at a time. That is not stored: an execution is assigned in
-// advance, and counts as running from the time at which it may start.
+// advance, and counts as running from the time at which it may start, unless it is on standby.
 func IsRunning(x *store.Execution, now time.Time) bool {
-	return x.Wait == store.Wait_WAIT_ASSIGNED && x.ReadyAt <= now.UnixNano()
+	return x.Wait == store.Wait_WAIT_ASSIGNED && x.Standby == 0 && x.ReadyAt <= now.UnixNano()
 }
 
 // IsRetrying reports whether an execution is unfinished after an attempt that failed or was lost.

@@ -176,7 +176,7 @@ func TestRetriesHoldUpOnlyTheirGroup(t *testing.T) {
 		time.Sleep(time.Minute)
 		triggerItems(r, itemsOf("b", 1))
 		time.Sleep(3 * time.Minute)
-		wantItemStarts(r, "a1@0 a2@0 a3@0 a4@0 c1@5 a1@60 a2@70 b1@80 a3@90 a4@100 a5@110 a5@170")
+		wantItemStarts(r, "a1@0 a2@0 a3@0 a4@0 a5@0 c1@5 a1@60 a2@70 b1@80 a3@90 a4@100 a5@110")
 	})
 }
 

@@ -371,10 +371,12 @@ func (m *model) obstacle(x *item) string {
 		return "it is " + string(x.state)
 	case m.held(x):
 		return "a pause holds it"
-	case x.started:
+	case x.started && !m.countsOnlyRunning(x.lane):
 		return ""
 	case m.begun(x) >= m.width(x.lane):
 		return "its lane is full"
+	case x.started:
+		return ""
 	}
 	for _, y := range m.items {
 		if y.lane == x.lane && y.state == ready && !y.started && y.place < x.place && !m.held(y) && !slices.Contains(x.mayPass, y.id) {
@@ -388,9 +390,13 @@ func (m *model) obstacle(x *item) string {
 // Parallel does not wait for an item that started before it.
 func (m *model) begun(x *item) int {
 	return m.count(func(y *item) bool {
-		return y.lane == x.lane && y.started && y.state != ended && (y.inBacklog || !x.inBacklog)
+		counts := y.state == running || y.started && y.state != ended && !m.countsOnlyRunning(x.lane)
+		return y.lane == x.lane && counts && (y.inBacklog || !x.inBacklog)
 	})
 }
+
+// countsOnlyRunning reports whether an item that waits for a retry leaves its place in a group to others.
+func (m *model) countsOnlyRunning(l lane) bool { return l.group != "" && m.width(l) > 1 }
 
 func (m *model) width(l lane) int {
 	switch j := m.jobs[l.job]; {
@@ -419,13 +425,12 @@ func (m *model) anyRoom(job string) bool {
 
 // start judges the start of an attempt.
 func (m *model) start(x *item, node string) error {
-	withKey := func(y *item) bool { return y.state == running && m.jobs[y.job].hasKey }
 	switch why := m.obstacle(x); {
 	case why != "":
 		return fmt.Errorf("%v starts, but %s", x, why)
 	case !m.hasRoom(node, x.job):
 		return fmt.Errorf("%v starts on %s, which has no room", x, node)
-	case m.jobs[x.job].hasKey && m.count(withKey) >= keySlots:
+	case m.jobs[x.job].hasKey && m.count(m.hasSlot) >= keySlots:
 		return fmt.Errorf("%v starts without a slot", x)
 	}
 	for _, y := range m.items { // lanes take turns: none starts two items while another waits with one
@@ -443,9 +448,9 @@ func (m *model) start(x *item, node string) error {
 	return nil
 }
 
-// idle judges a moment at which nothing more starts.
+// idle judges a moment at which nothing more starts: only running handlers may keep a ready item waiting.
 func (m *model) idle() error {
-	slots := m.count(m.mayHaveSlot)
+	slots := m.count(m.hasSlot)
 	for _, x := range m.items {
 		switch x.inTurn = len(m.nodes) > 0 && m.obstacle(x) == "" && !m.overLimit(x) && !m.mayWaitWithWoken(x); {
 		case !x.inTurn:
@@ -468,12 +473,8 @@ func (m *model) mayWaitWithWoken(x *item) bool {
 	return slices.ContainsFunc(m.items, func(y *item) bool { return y.lane == x.lane && y.state == ready && y.slept && m.held(y) })
 }
 
-// mayHaveSlot reports whether an item may keep others from a slot of the key: while it runs, and between
-// its attempts if it has neither a group nor Parallel, and does not sleep.
-func (m *model) mayHaveSlot(x *item) bool {
-	j := m.jobs[x.job]
-	return j.hasKey && (x.state == running || x.state == delayed && !x.slept && x.group == "" && j.parallel == 0 && !x.inBacklog)
-}
+// hasSlot reports whether an item keeps others from a slot of the key.
+func (m *model) hasSlot(x *item) bool { return x.state == running && m.jobs[x.job].hasKey }
 
 // What reads return.
 

@@ -17,7 +17,7 @@ import (
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
-// step is enough for a change to reach all nodes.
+// step is how soon an item starts once it is ready, and all its limits have room.
 const step = 200 * time.Millisecond
 
 // world has the schedulers and their model, and compares them.
@@ -104,12 +104,11 @@ func (w *world) same(what string, got, want any) {
 	}
 }
 
-// settle waits until all is quiet, and compares. Nodes get an attempt up to a second before its time, so it
-// also waits for what is that near.
+// settle waits until all is quiet, and compares. An item whose time comes meanwhile gets a whole step, too.
 func (w *world) settle() {
 	time.Sleep(step)
 	for _, x := range w.m.timers() {
-		if d := time.Until(x.until); d < time.Second+step {
+		if d := time.Until(x.until); d <= 0 {
 			time.Sleep(d + step)
 		}
 	}

@@ -308,7 +308,7 @@ func (w *world) query(fits func(*item) bool) (chronos.Query, []*item) {
 	return q, w.m.where(func(x *item) bool { return x.job == q.Job && (q.Group == "" || x.group == q.Group) && fits(x) })
 }
 
-// retryNow leaves open whether the call counts a retry that is due within a second, or overdue while no node runs.
+// retryNow leaves open whether the call counts a retry that is overdue while no node runs.
 func (w *world) retryNow() {
 	q, all := w.query(func(x *item) bool { return x.state == delayed && !x.slept })
 	w.note("retry now %s/%s: %v", q.Job, q.Group, all)
@@ -318,7 +318,7 @@ func (w *world) retryNow() {
 	}
 	for _, x := range all {
 		x.state = ready
-		if time.Until(x.until) > time.Second {
+		if time.Until(x.until) > 0 {
 			least++
 		}
 	}
@@ -421,12 +421,12 @@ func (w *world) sleep() {
 	time.Sleep(d)
 }
 
-// callAtLastMoment makes a call when a node may have an attempt already whose time is about to come.
+// callAtLastMoment makes a call when the time of an item is about to come. That item must hold nothing yet.
 func (w *world) callAtLastMoment() {
 	if timers := w.m.timers(); len(timers) == 1 || len(timers) > 1 && timers[1].until.Sub(timers[0].until) > time.Second {
 		w.note("wait for the last moment of %v", timers[0])
 		time.Sleep(time.Until(timers[0].until) - 500*time.Millisecond)
-		w.choose(calls)(w)
+		w.do(calls)
 		time.Sleep(time.Second)
 	}
 }

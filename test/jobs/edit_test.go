@@ -222,8 +222,7 @@ func TestEditWhileRunning(t *testing.T) {
 	})
 }
 
-// The next attempt, committed ahead of its instant, is withdrawn by an edit and
-// started with the new definition.
+// A retry gets no node before its time, and starts with the definition of an edit at the last moment.
 func TestEditInTheLookAheadOfARetry(t *testing.T) {
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustHandle(rig.Fail)
@@ -232,8 +231,8 @@ func TestEditInTheLookAheadOfARetry(t *testing.T) {
 		r.Start()
 		r.AdvanceTo("00:01:59")
 		time.Sleep(500 * time.Millisecond)
-		if r.Status().Assigned != 1 {
-			t.Fatal("nothing was assigned ahead")
+		if r.Status().Assigned != 0 {
+			t.Error("the retry was assigned ahead")
 		}
 		job.Payload, job.Schedule = []byte("new"), chronos.At(rig.At("05:00:00"))
 		r.MustPut(job)

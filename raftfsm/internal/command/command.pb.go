@@ -2339,6 +2339,7 @@ type Finish struct {
 	Retry         *store.Retry           `protobuf:"bytes,20,opt,name=retry,proto3" json:"retry,omitempty"`                                    // the limits that the attempt began with; they decide in place of the job's. From feature level 6 on
 	Sleep         bool                   `protobuf:"varint,21,opt,name=sleep,proto3" json:"sleep,omitempty"`                                   // with snooze: the execution sleeps until retry_at. From feature level 6 on
 	ShortHistory  bool                   `protobuf:"varint,30,opt,name=short_history,json=shortHistory,proto3" json:"short_history,omitempty"` // the disk is full, so the execution keeps only its first attempt and this one. From feature level 7 on
+	StandbyFor    int64                  `protobuf:"varint,31,opt,name=standby_for,json=standbyFor,proto3" json:"standby_for,omitempty"`       // the node asks for enough attempts on standby to keep the job's slots busy this long. From feature level 7 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2525,6 +2526,13 @@ func (x *Finish) GetShortHistory() bool {
 		return x.ShortHistory
 	}
 	return false
+}
+
+func (x *Finish) GetStandbyFor() int64 {
+	if x != nil {
+		return x.StandbyFor
+	}
+	return 0
 }
 
 // HandBack answers for an attempt that its node will not finish, or was asked to requeue.
@@ -5186,7 +5194,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x1c\n" +
 	"\tterminate\x18\x03 \x01(\bR\tterminate\x12%\n" +
-	"\x0eunless_started\x18\x04 \x01(\bR\runlessStarted\"\x87\x05\n" +
+	"\x0eunless_started\x18\x04 \x01(\bR\runlessStarted\"\xa8\x05\n" +
 	"\x06Finish\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x14\n" +
@@ -5211,7 +5219,9 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\bdeclined\x18\x13 \x01(\bR\bdeclined\x12-\n" +
 	"\x05retry\x18\x14 \x01(\v2\x17.chronos.store.v1.RetryR\x05retry\x12\x14\n" +
 	"\x05sleep\x18\x15 \x01(\bR\x05sleep\x12#\n" +
-	"\rshort_history\x18\x1e \x01(\bR\fshortHistory\"\xfd\x01\n" +
+	"\rshort_history\x18\x1e \x01(\bR\fshortHistory\x12\x1f\n" +
+	"\vstandby_for\x18\x1f \x01(\x03R\n" +
+	"standbyFor\"\xfd\x01\n" +
 	"\bHandBack\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x14\n" +

@@ -16,6 +16,8 @@ type activeIndex struct {
 	attempts attemptsByJob
 	excluder map[jobOnNode]string // the attempt with LockMode_LOCK_MODE_EXCLUSIVE, by job and target
 	bound    map[jobOnNode]int    // entries without a group that are bound to a node; under anyNode, the sum for the job
+	standbys map[jobOnNode]int    // attempts on standby
+	startBounds
 }
 
 // attemptsByJob has the node of each assigned execution, by job and key.
@@ -38,7 +40,7 @@ func assigneeOf(a *store.Active) assignee {
 type jobOnNode struct{ job, node string }
 
 func newActiveIndex() activeIndex {
-	return activeIndex{attempts: attemptsByJob{}, excluder: map[jobOnNode]string{}, bound: map[jobOnNode]int{}}
+	return activeIndex{attempts: attemptsByJob{}, excluder: map[jobOnNode]string{}, bound: map[jobOnNode]int{}, standbys: map[jobOnNode]int{}}
 }
 
 // read adds an entry that the store has.
@@ -54,6 +56,10 @@ func (x *activeIndex) read(job, exec string, a *store.Active) {
 		x.attempts[job] = map[string]assignee{}
 	}
 	x.attempts[job][exec] = assigneeOf(a)
+	x.noteStart(a)
+	if a.Standby {
+		x.standbys[jobOnNode{job, a.Node}]++
+	}
 	if a.LockMode == exclusiveLock {
 		x.excluder[jobOnNode{job, boundNodeOf(exec)}] = exec
 	}
@@ -164,6 +170,9 @@ func (e *entry) noteListed(job *jobState, exec string, a *store.Active) error {
 		return nil
 	}
 	e.recountAttempt(job.id, exec, a.Node)
+	e.countStandby(job, e.m.attempts[job.id][exec].listing, -1)
+	e.countStandby(job, a, +1)
+	e.m.noteStart(a)
 	if e.m.attempts[job.id] == nil {
 		setKey(e, e.m.attempts, job.id, map[string]assignee{})
 	}
@@ -184,10 +193,18 @@ func (e *entry) noteUnlisted(job *jobState, exec string) error {
 func (e *entry) forgetAttempt(job *jobState, exec string) {
 	e.recountAttempt(job.id, exec, "")
 	ofJob := e.m.attempts[job.id]
+	e.countStandby(job, ofJob[exec].listing, -1)
 	if _, assigned := ofJob[exec]; assigned && len(ofJob) == 1 {
 		deleteKey(e, e.m.attempts, job.id)
 	} else {
 		deleteKey(e, ofJob, exec)
+	}
+}
+
+// countStandby counts an entry that comes (+1) or goes (-1), if its attempt is on standby. a may be nil.
+func (e *entry) countStandby(job *jobState, a *store.Active, change int) {
+	if a.GetStandby() {
+		addToCount(e, e.m.standbys, jobOnNode{job.id, a.Node}, change)
 	}
 }
 

@@ -99,6 +99,11 @@ func waitingEntry(job, exec string, x *store.Execution) store.WaitingEntry {
 // not overlap, the execution also takes the job's lock. If another execution still has the lock, which happens only
 // after an edit, x waits for its turn instead (waitForOthers).
 func (e *entry) assign(job *jobState, exec string, x *store.Execution, node string) error {
+	if givesWay, err := e.mustGiveWay(job, x, node); err != nil {
+		return err
+	} else if givesWay {
+		return e.giveWay(job, exec, x)
+	}
 	if isGrouped(x) {
 		if starts, err := e.startOrReturn(job, exec, x); err != nil || !starts {
 			return err
@@ -118,6 +123,7 @@ func (e *entry) assign(job *jobState, exec string, x *store.Execution, node stri
 		return err
 	}
 	x.Attempts++
+	x.NotAhead = false
 	if job.definition().Sticky { // the job prefers the node that ran it last
 		job.state.LastNode = node
 	}
@@ -155,6 +161,28 @@ func (e *entry) requeue(job *jobState, exec string, x *store.Execution) error {
 	job.requeuedAt = e.m.sweeps[job.id].GetEditedAt() // so that executions from after the edit do not overtake it
 	defer func() { job.requeuedAt = never }()
 	return e.assignOrQueue(job, exec, x)
+}
+
+// fillSlots gives the slots that the entry has freed first to attempts on standby, and then to queued executions. Those
+// that are left may go on standby.
+func (e *entry) fillSlots() error {
+	for {
+		if err := e.fillVacancies(); err != nil {
+			return err
+		}
+		if err := e.startQueued(); err != nil {
+			return err
+		}
+		switch {
+		case len(e.vacancies) > 0: // a start has terminated another execution
+		case len(e.requests) == 0:
+			return nil
+		default:
+			if err := e.assignStandbys(); err != nil {
+				return err
+			}
+		}
+	}
 }
 
 // startQueued starts all queued executions that can start, as the last step of a log entry. It loops,

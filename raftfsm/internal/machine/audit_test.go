@@ -35,6 +35,9 @@ func (s *scenario) audit() error {
 		if err := auditGroups(r, s.f); err != nil {
 			return err
 		}
+		if err := auditStandbys(r, s.f); err != nil {
+			return err
+		}
 		if err := auditKinds(r); err != nil {
 			return err
 		}
@@ -380,7 +383,7 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 	if x.Sleeping && (x.Wait != waitsForReadyTime || x.Slot != "" || x.PastLimit || x.Failures+x.Losses > 0) {
 		return fmt.Errorf("%s sleeps, and is %v", exec, x)
 	}
-	if x.OwnTurn != 0 && x.Wait == onNode {
+	if x.OwnTurn != 0 && x.Wait == onNode && !isOnStandby(x) {
 		return fmt.Errorf("%s is on a node, and remembers its turn", exec)
 	}
 	if x.Slot != "" {
@@ -507,7 +510,9 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 	case store.Wait_WAIT_INSTANT:
 		a.want[fmt.Sprintf("due %d %d %s %s", x.ReadyAt, store.DueReady, id, exec)]++
 	case onNode:
-		a.load[fmt.Sprint(x.Node, x.Incarnation)]++
+		if !isOnStandby(x) {
+			a.load[fmt.Sprint(x.Node, x.Incarnation)]++
+		}
 		if c.byExec == nil {
 			c.byExec = map[string]uint64{}
 		}

@@ -72,6 +72,9 @@ func (m *Machine) otherJobsMayWaitFor(job *jobState, x *store.Execution) bool {
 	if sess == nil || !sess.hasCapacity() || m.limitingNodes[job.id] > 0 || m.hasWaiters(keyOfSlot(x)) {
 		return true
 	}
+	if m.standbys[jobOnNode{job.id, x.Node}] > 0 {
+		return true
+	}
 	if len(m.followers.lists[jobOrLabel{job: job.id}]) > 0 {
 		return true
 	}

@@ -147,7 +147,7 @@ func (d *derived) addActive(job, exec string, a *store.Active) (more bool, _ err
 	if a.PreviousSuccessUpTo != "" { // retention must keep the previous success of this execution
 		d.successPins[ledgerKey{job, a.PreviousSuccessUpTo}]++
 	}
-	if s := d.sessions[a.Node]; s != nil && s.Incarnation == a.Incarnation {
+	if s := d.sessions[a.Node]; s != nil && s.Incarnation == a.Incarnation && !a.Standby {
 		s.load++ // the node has this attempt
 	}
 	return true, nil
@@ -200,7 +200,7 @@ func (d *derived) readQueues(r records) error {
 type session struct {
 	*store.Session
 	handlers map[string]bool
-	load     int64 // attempts this incarnation has
+	load     int64 // attempts this incarnation has, without those on standby
 }
 
 func newSession(s *store.Session) *session {

@@ -35,6 +35,9 @@ func (e *entry) carryOut(c *command.Command) (*command.Result, error) {
 			return nil, err
 		}
 	}
+	if asksAgain(res) { // the same command comes again
+		return res, nil
+	}
 	return res, e.keepAnswer(c, res)
 }
 

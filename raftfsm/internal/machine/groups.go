@@ -171,12 +171,17 @@ func hasRoomFor(def *store.Definition, x *store.Execution, others uint64) bool {
 }
 
 // groupLetsStart reports whether x may have its next attempt. If x has started, it is ahead of the line, and waits
-// only for running members. Otherwise it waits for all active members.
+// only for running members. Otherwise it waits for all active members, unless they may overlap.
 func (e *entry) groupLetsStart(job *jobState, g groupState, x *store.Execution, otherActive uint64) bool {
 	if store.HasStarted(x) {
 		return !e.mayAllBeReplaced(g.id) && hasRoomFor(job.definition(), x, g.Running)
 	}
-	return !e.m.isSwept(g.id) && hasRoomFor(job.definition(), x, otherActive)
+	def := job.definition()
+	others := otherActive
+	if def.PerGroup > 1 && groupOverlapOf(def, x) == store.Overlap_OVERLAP_ALLOW_ALL && e.follows(perGroupCountsRunning) {
+		others = g.Running
+	}
+	return !e.m.isSwept(g.id) && hasRoomFor(def, x, others)
 }
 
 // mayContend reports whether x may become the contender of its group, which has none.
@@ -431,6 +436,10 @@ func (e *entry) advanceGroup(job *jobState, id store.GroupID) error {
 func (e *entry) queueForTurn(job *jobState, exec string, x *store.Execution) error {
 	if e.pauseHolds(job, x) {
 		return e.waitForResume(job, exec, x)
+	}
+	if e.followsOnStandby(job, x) {
+		x.Rank = e.rankOf(job, x) // its turn, if it comes back
+		return e.putOnStandby(job.supply, job, exec, x)
 	}
 	e.queuedContender = true
 	if e.beginsInOwnQueue(job, exec, x) {

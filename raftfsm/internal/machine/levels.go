@@ -212,6 +212,14 @@ const (
 	comebackUnlistsRemovedSuccesses = levelRule(command.Level7*rulesPerLevel + iota)
 	// An entry starts or recovers fewer executions if their jobs have large payloads.
 	largeJobsCountAsWork
+	// Above 1, PerGroup counts only the members that a node has.
+	perGroupCountsRunning
+	// An execution keeps its slot between attempts only if its job allows no second one.
+	retriesFreeSharedSlots
+	// A run whose time has not come gives way to executions that can start earlier.
+	earlyRunsGiveWay
+	// An attempt that comes back unstarted after the period of a rate frees no start of the next period.
+	lateReturnFreesNoStart
 )
 
 // follows reports whether a rule applies at the feature level that the cluster uses.

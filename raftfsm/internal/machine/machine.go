@@ -137,13 +137,17 @@ type entry struct {
 	awaitedNodes    map[string]bool             // see othersWaitFor
 	fronts          map[string]*queueFront      // by queue
 	attemptsOnNodes map[string]map[string]int64 // by job and node; see countAttemptsOn
+	changedQueues   map[string]bool             // see recallEarlyRuns
+
+	vacancies []vacancy        // for fillVacancies
+	requests  []standbyRequest // for assignStandbys
 
 	unlisted ledgerKey         // a new execution, until it enters the active index; saves looking for it there
 	tickRuns map[int64]tickRun // by due time
 
 	loadedLast string // the job that Effects.JobBytes has counted last
 
-	queuedContender bool // a group's next execution has entered a queue, which startQueued has to look at again
+	queuedContender bool // startQueued has to look again, as when a group's next execution has entered a queue
 
 	bulkAction *store.Notable // the bulk action that was counted last; saveBulkAction writes it
 
@@ -349,7 +353,7 @@ func (e *entry) endEntry() error {
 		if err := e.removeClosedFollowRules(); err != nil {
 			return err
 		}
-		if err := e.startQueued(); err != nil {
+		if err := e.fillSlots(); err != nil {
 			return err
 		}
 		// startQueued ends executions that are past their start deadline. If other jobs follow those,
@@ -359,7 +363,7 @@ func (e *entry) endEntry() error {
 			if len(e.m.groupSweeps) > 0 {
 				e.continueInNextEntry()
 			}
-			return nil
+			return e.recallEarlyRuns()
 		}
 	}
 }

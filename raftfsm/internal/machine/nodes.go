@@ -264,10 +264,16 @@ func (e *entry) recoverAttempt(id, exec string) error {
 	if err != nil || x == nil {
 		return err
 	}
+	hasWaited := x.ReadyAt > e.now
+	if isOnStandby(x) {
+		hasWaited = x.Attempts > 1 || !x.HasCheckpoint // a checkpoint proves that a first attempt has started
+		x.MayHaveRun = true                            // at the last moment
+	}
+	defer job.keepTurnOfStandby(x)()
 	if err := e.stopWaiting(job, exec, x); err != nil {
 		return err
 	}
-	if err := e.afterLoss(job, exec, x); err != nil {
+	if err := e.afterLoss(job, exec, x, hasWaited); err != nil {
 		return err
 	}
 	e.countWorkOf(job, x)
@@ -275,13 +281,13 @@ func (e *entry) recoverAttempt(id, exec string) error {
 }
 
 // afterLoss decides what becomes of an execution whose node has ended without reporting a result. Nodes
-// get attempts ahead of their start time, so one that is still wanted and cannot have run yet is undone.
+// get attempts ahead of their start, so one that is still wanted and has only waited there is undone.
 // Any other is recorded as lost, and the execution is retried or ends.
-func (e *entry) afterLoss(job *jobState, exec string, x *store.Execution) error {
+func (e *entry) afterLoss(job *jobState, exec string, x *store.Execution, hasWaited bool) error {
 	recalledAt := clearRecall(x)
 	deleted := job.deletedSince(x)
 	atMostOnce := !deleted && job.definition().Delivery == store.Delivery_DELIVERY_AT_MOST_ONCE
-	mayHaveRun := x.ReadyAt <= e.now || atMostOnce // at most once takes no risk: a clock may have been set back
+	mayHaveRun := !hasWaited || atMostOnce // at most once takes no risk: a clock may have been set back
 	stillWanted := !deleted && !cancelRequested(x)
 	if stillWanted && !mayHaveRun {
 		return e.undoUnstartedAttempt(job, exec, x, recalledAt)

@@ -140,6 +140,9 @@ func (e *entry) roomOn(node string, needs nodeNeeds) int64 {
 	if needs.parallel == 0 {
 		return math.MaxInt64
 	}
+	if e.m.standbys[jobOnNode{needs.job, node}] > 0 { // none may overtake them
+		return 0
+	}
 	return min(needs.parallel, e.m.sessions[node].limitOf(needs.job)) - e.countAttemptsOn(needs.job)[node]
 }
 

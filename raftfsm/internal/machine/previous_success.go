@@ -151,7 +151,7 @@ func (e *entry) locatePreviousSuccess(job *jobState, x *store.Execution) (string
 // first success, or NoPreviousSuccess. A log entry may read only lookBackMax records. At that limit it returns
 // the key that it has reached, and the node that runs x searches on from there.
 func (e *entry) searchPreviousSuccess(job *jobState, x *store.Execution, before string) (string, error) {
-	if e.lookedBack >= lookBackMax {
+	if e.lookedBack >= lookBackMax || isOnStandby(x) { // the items before one on standby have not ended either
 		return before, nil
 	}
 	stoppedAt := NoPreviousSuccess

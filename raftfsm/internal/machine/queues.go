@@ -100,6 +100,16 @@ func (e *entry) queueHead(queue string, limit int64) ([]store.WaitingEntry, erro
 	return e.readQueue(queue, limit)
 }
 
+// firstQueued returns the first entry of a queue with its execution, which is nil if the queue is empty.
+func (e *entry) firstQueued(queue string) (store.WaitingEntry, *store.Execution, error) {
+	head, err := e.queueHead(queue, 1)
+	if err != nil || len(head) == 0 {
+		return store.WaitingEntry{}, nil, err
+	}
+	x, err := e.tx.Execution(head[0].Job, head[0].Exec)
+	return head[0], x, err
+}
+
 // firstOfFront returns the first entry of a queue as a list, which is empty if the queue is. It reads ahead, so that
 // the next calls in this log entry need no scan.
 func (e *entry) firstOfFront(queue string) (_ []store.WaitingEntry, err error) {

@@ -264,7 +264,7 @@ func (e *entry) uncountStartForRate(x *store.Execution) error {
 	for _, w := range keyRecord.Windows { // one per rate period
 		// Starts are counted in groups, oldest first. This one is in the first group that reaches its time.
 		i := slices.IndexFunc(w.Started, func(s *startGroup) bool { return s.Last >= at })
-		if i < 0 {
+		if i < 0 || (at <= e.now-w.Period && e.follows(lateReturnFreesNoStart)) {
 			continue // it does not count any more
 		}
 		w.Started[i].Count--

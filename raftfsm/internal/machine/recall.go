@@ -54,7 +54,7 @@ func (e *entry) recallForPause(job *jobState, holds func(*store.Execution) bool)
 // node to give it back (a recall), or deletes x if it has no node yet.
 func (e *entry) needsRecallOrDeletion(x *store.Execution) bool {
 	switch {
-	case x.ReadyAt <= e.now, wasRecalled(x): // too late, or its node was asked already
+	case x.ReadyAt <= e.now && !isOnStandby(x), wasRecalled(x): // too late, or its node was asked already
 		return false
 	case x.Wait == onNode: // its node has the old definition
 		return true
@@ -71,6 +71,17 @@ func (e *entry) recallFromNode(job *jobState, exec string, x *store.Execution) e
 	x.RecallAt = e.now
 	e.eff.Recalled = append(e.eff.Recalled, assignedAttempt(job.id, exec, x, store.Reason_REASON_EDIT))
 	return e.tx.PutExecution(job.id, exec, x)
+}
+
+// recallUntilItCanStart asks a node for an attempt that was committed ahead, unless it was asked already. As for a
+// pause, a node that keeps the attempt does not answer.
+func (e *entry) recallUntilItCanStart(job, exec string, x *store.Execution) error {
+	if x.NotAhead {
+		return nil
+	}
+	x.NotAhead = true
+	e.eff.Recalled = append(e.eff.Recalled, assignedAttempt(job, exec, x, store.Reason_REASON_PAUSED))
+	return e.tx.PutExecution(job, exec, x)
 }
 
 // notRecalled is the RecallAt of an execution that no edit or pause has asked back from its node.
@@ -135,6 +146,7 @@ func (e *entry) handBack(c *command.HandBack) (*command.Result, error) {
 		x.RecallAt = notRecalled
 		return &command.Result{}, e.tx.PutExecution(c.Job, c.Execution, x)
 	}
+	defer job.keepTurnOfStandby(x)()
 	if err := e.stopWaiting(job, c.Execution, x); err != nil {
 		return nil, err
 	}
@@ -182,13 +194,16 @@ func (e *entry) afterHandBack(job *jobState, c *command.HandBack, x *store.Execu
 // asked for that at recalledAt, or else (notRecalled) because the node stops.
 func (e *entry) deleteOrReassign(job *jobState, exec string, x *store.Execution, recalledAt int64) error {
 	outdated := recalledBeforeDue(x, recalledAt) // the changed job may not call for this run
-	nodeStops := recalledAt == notRecalled
+	nodeStops := recalledAt == notRecalled && !x.NotAhead
 	plannerCreatesItAgain := nodeStops && isFreshRunDueAfter(x, e.now) && !boundToNode(x)
 	if outdated || plannerCreatesItAgain {
 		return e.deleteUnstarted(job, exec, x, recalledAt)
 	}
 	if e.missedDeadlineOnNode(job, x) {
 		return e.endExecution(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
+	}
+	if x.NotAhead && !isGrouped(x) && e.isEarlyFor(x.ReadyAt, e.now) {
+		return e.giveWay(job, exec, x)
 	}
 	if e.m.limitingNodes[job.id] > 0 { // it has waited for memory, and stays ahead of the executions that came later
 		job.requeuedAt = x.ReadyAt

@@ -402,6 +402,9 @@ func (s *scenario) report() *command.Command {
 			Error: "it went wrong", Output: s.output(), Log: s.logged(), PauseJob: s.pick(20) == 0, Stuck: s.pick(20) == 0,
 			Declined: status == store.Status_STATUS_FAILED && token%2 == 0 && s.f.st.Level() >= command.Level6,
 		}
+		if s.f.st.Level() >= command.Level7 {
+			finish.StandbyFor = second
+		}
 		if status == store.Status_STATUS_FAILED && token%4 == 1 && s.f.st.Level() >= command.Level6 {
 			finish.Snooze, finish.Sleep, finish.Permanent = true, true, false
 		}

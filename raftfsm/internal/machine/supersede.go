@@ -51,7 +51,7 @@ func (e *entry) replaceOnNode(job *jobState, sweep *store.GroupSweep, exec strin
 	supersedes := !x.Superseded && e.follows(replaceReachesStarted)
 	x.Superseded = x.Superseded || supersedes
 	switch isFirstAttempt := x.Attempts <= 1; {
-	case isFirstAttempt && !x.Replaced && (sweep.Recalls || !e.follows(replaceReachesStarted)):
+	case isFirstAttempt && !x.Replaced && (sweep.Recalls || isOnStandby(x) || !e.follows(replaceReachesStarted)):
 		x.Replaced = true
 		return e.recallFromNode(job, exec, x)
 	case !supersedes:

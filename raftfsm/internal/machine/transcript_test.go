@@ -74,12 +74,17 @@ func play(t *testing.T, script string, auditEach bool) string {
 	return p.out.String()
 }
 
-func (p *player) line(words []string) {
+func arguments(words []string) map[string]string {
 	args := map[string]string{}
-	for _, w := range words[1:] {
+	for _, w := range words {
 		k, v, _ := strings.Cut(w, "=")
 		args[k] = v
 	}
+	return args
+}
+
+func (p *player) line(words []string) {
+	args := arguments(words[1:])
 	if v, ok := args["t"]; ok {
 		p.now = p.number(v)
 	}
@@ -173,7 +178,7 @@ func (p *player) command(verb string, a map[string]string) *command.Command {
 		exec = a["exec"]
 	}
 	token := uint64(p.int(a, "token"))
-	if a["exec"] != "" && token == 0 {
+	if (a["exec"] != "" || a["due"] != "") && token == 0 {
 		token = p.execution(job, exec).GetToken()
 	} else if verb == "finish" && a["due"] == "" {
 		exec, token = p.running(job)
@@ -196,9 +201,9 @@ func (p *player) command(verb string, a map[string]string) *command.Command {
 			NodeLabels: labels(a["on"]), EveryNode: a["every"] == "yes", Sticky: a["sticky"] == "yes",
 			SucceedWithin: p.at(a, "within"), KeepAge: p.at(a, "age"),
 			Labels: labels(a["labels"]), Follow: p.follow(a),
-			ConcurrencyKey: a["key"], ConcurrencyLimit: p.int(a, "limit"), PerGroup: p.int(a, "each"),
+			ConcurrencyKey: a["key"], ConcurrencyLimit: p.int(a, "limit"), PerGroup: p.int(a, "each"), RateLimit: p.int(a, "rate"), RatePeriod: p.at(a, "per"),
 			Parallel: p.int(a, "parallel"), PauseGroupOnFailure: a["pausing"] == "group", Priority: int32(p.int(a, "priority")),
-			Retry: &store.Retry{MaxAttempts: int32(max(1, p.int(a, "attempts"))), Initial: 1e9, Multiplier: 2, Max: 60e9},
+			Retry: &store.Retry{MaxAttempts: int32(max(1, p.int(a, "attempts"))), MaxLost: int32(p.int(a, "lost")), Initial: 1e9, Multiplier: 2, Max: 60e9},
 		}}
 		return &command.Command{Body: &command.Command_Put{Put: put}}
 	case "fire":
@@ -216,7 +221,7 @@ func (p *player) command(verb string, a map[string]string) *command.Command {
 		return &command.Command{Body: &command.Command_Finish{Finish: &command.Finish{
 			Job: job, Execution: exec, Token: token, Started: seconds(p.now - 1), Ended: seconds(p.now), RetryAt: p.at(a, "retry"),
 			Status: store.Status(named(store.Status_value, "STATUS_", a["as"])), Declined: a["declined"] == "yes", Permanent: a["declined"] == "yes",
-			Snooze: a["sleep"] == "yes", Sleep: a["sleep"] == "yes",
+			Snooze: a["sleep"] == "yes", Sleep: a["sleep"] == "yes", StandbyFor: p.at(a, "standby"),
 		}}}
 	case "back":
 		return &command.Command{Body: &command.Command_HandBack{HandBack: &command.HandBack{Job: job, Execution: exec, Token: token, Started: a["started"] == "yes", Kept: a["kept"] == "yes"}}}
@@ -319,6 +324,9 @@ func (p *player) result(res *command.Result) {
 	for _, a := range p.last.Assigned {
 		fmt.Fprintf(&p.out, "  assigned: due %s to %s/%d, attempt %d, token %d, version %d\n",
 			short(a.Execution.Due), a.Execution.Node, a.Execution.Incarnation, a.Execution.Attempts, a.Execution.Token, a.Record.Version)
+		if isOnStandby(a.Execution) {
+			fmt.Fprintf(&p.out, "    on standby for %d slots\n", a.Execution.Standby)
+		}
 	}
 	for _, list := range []struct {
 		what string
@@ -345,6 +353,9 @@ func outcomeText(x *store.Execution) string {
 	text := strings.ToLower(strings.TrimPrefix(x.Status.String(), "STATUS_"))
 	if x.Status == store.Status_STATUS_PENDING {
 		text += " " + strings.ToLower(strings.TrimPrefix(x.Wait.String(), "WAIT_"))
+	}
+	if isOnStandby(x) {
+		text += ", on standby"
 	}
 	if x.Sleeping {
 		text += ", sleeping"

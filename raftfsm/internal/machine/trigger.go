@@ -368,6 +368,8 @@ func (e *entry) moveTrigger(c *command.MoveTrigger) (*command.Result, error) {
 		return notFound("execution", store.JoinID(c.Job, c.Execution)), nil
 	case job.deletedSince(x):
 		return notFound("job", c.Job), nil
+	case mayBeUnstarted(x):
+		return e.recallAndAskAgain(job, c.Execution, x)
 	case wasAttempted(x):
 		return conflict("execution %s has started or ended (%s)", store.JoinID(c.Job, c.Execution), x.Status), nil
 	case !e.isMovableTrigger(x):

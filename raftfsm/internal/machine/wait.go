@@ -19,11 +19,12 @@ import (
 //	  with a group        the group's line                     Queued           no            no
 //	waitsForResume        the job's queue "held:"              Queued           no            no
 //	  keepsTurnWhileHeld  the same                             Active           yes           no
-//	waitsForReadyTime     the due index                        Active           yes           unless grouped, sleeping or stranded
+//	waitsForReadyTime     the due index                        Active           yes           keepsSlotBetweenAttempts, unless stranded
 //	waitsForGroupTurn     the group's retries                  Active           yes           no
 //	waitsAtKey            the key's queue "key:" or "rate:"    Active           yes           in "rate:"
 //	waitsForNode          a queue such as "handler:mail"       Active           yes           unless stranded, or in the job's own
 //	onNode                the node's load                      Active           yes           yes
+//	  on standby          none                                 Active           yes           no
 //
 // For an execution with a group, Active stands for ActiveGrouped. Only this file sets Execution.Wait and changes
 // these counts. Each list has one function that enters it, and stopWaiting leaves all of them. In between, an
@@ -172,8 +173,7 @@ func (e *entry) waitForResume(job *jobState, exec string, x *store.Execution) (e
 
 // waitForReadyTime has an active execution wait for the time of its next attempt.
 func (e *entry) waitForReadyTime(job *jobState, exec string, x *store.Execution, at int64) error {
-	delaysOnlyItsGroup := isGrouped(x) || runsInParallel(job.definitionOrNil(), x)
-	if delaysOnlyItsGroup || x.Sleeping || (keyOfSlot(x) != "" && e.isStranded(job, x)) {
+	if !e.keepsSlotBetweenAttempts(job, x) || (keyOfSlot(x) != "" && e.isStranded(job, x)) {
 		if err := e.releaseSlot(x); err != nil {
 			return err
 		}
@@ -270,7 +270,9 @@ func (e *entry) enqueue(job *jobState, exec string, x *store.Execution, queue st
 	if x.PastLimit {
 		job.state.PastLimit++
 	}
-	if err := e.insertIntoQueue(waitingEntry(job.id, exec, x)); err != nil {
+	w := waitingEntry(job.id, exec, x)
+	e.noteChangedQueue(queueOf(w))
+	if err := e.insertIntoQueue(w); err != nil {
 		return err
 	}
 	return e.enter(job, exec, x, state)
@@ -280,8 +282,13 @@ func (e *entry) enqueue(job *jobState, exec string, x *store.Execution, queue st
 // executions from overlapping.
 func (e *entry) putOnNode(job *jobState, exec string, x *store.Execution, node string, exclusive bool) error {
 	sess := e.m.sessions[node]
-	setValue(e, &sess.load, sess.load+1)
+	turn := queuedAt(x)
 	clearQueuePosition(x)
+	if isOnStandby(x) {
+		x.OwnTurn = turn
+	} else {
+		setValue(e, &sess.load, sess.load+1)
+	}
 	x.Node = node
 	x.Incarnation = sess.Incarnation
 	x.DeadlineAt = 0
@@ -408,6 +415,7 @@ func (e *entry) dequeue(job *jobState, exec string, x *store.Execution, state st
 	}
 	job.uncountPastLimit(x)
 	w := waitingEntry(job.id, exec, x)
+	e.noteChangedQueue(queueOf(w))
 	if queueOf(w) != unhashedQueueName(x) { // such a long name takes space in the record
 		setQueuePosition(x, "", x.Rank)
 	}
@@ -424,7 +432,12 @@ func (job *jobState) uncountPastLimit(x *store.Execution) {
 
 // takeFromNode frees the capacity that an attempt has taken, and the lock of its job.
 func (e *entry) takeFromNode(job *jobState, exec string, x *store.Execution) error {
-	if sess := e.m.sessions[x.Node]; sess != nil && sess.Incarnation == x.Incarnation { // a node that has restarted does not count it
+	switch sess := e.m.sessions[x.Node]; {
+	case isOnStandby(x):
+		endStandby(x)
+	case e.hasSuccessor(job, x):
+		e.vacate(job, x)
+	case sess != nil && sess.Incarnation == x.Incarnation: // a node that has restarted does not count it
 		setValue(e, &sess.load, sess.load-1)
 	}
 	if err := e.dropLock(job, exec, x); err != nil || !isGrouped(x) {

@@ -2403,15 +2403,19 @@ type Execution struct {
 	Trace                *Trace   `protobuf:"bytes,146,opt,name=trace,proto3" json:"trace,omitempty"`                                                            // of the call that has triggered it
 	LockMode             LockMode `protobuf:"varint,150,opt,name=lock_mode,json=lockMode,proto3,enum=chronos.store.v1.LockMode" json:"lock_mode,omitempty"`      // of its attempt, while a node has that
 	Sleeping             bool     `protobuf:"varint,151,opt,name=sleeping,proto3" json:"sleeping,omitempty"`                                                     // it has WAIT_INSTANT because its handler sleeps, and not for a retry
-	OwnTurn              int64    `protobuf:"varint,152,opt,name=own_turn,json=ownTurn,proto3" json:"own_turn,omitempty"`                                        // the time by which it ranked in its job's own queue, until it gets a node; 0 = none
+	OwnTurn              int64    `protobuf:"varint,152,opt,name=own_turn,json=ownTurn,proto3" json:"own_turn,omitempty"`                                        // the time by which it ranked in its job's own queue until it gets a node, or in any queue before it went on standby; 0 = none
 	KeysAreTemporary     bool     `protobuf:"varint,170,opt,name=keys_are_temporary,json=keysAreTemporary,proto3" json:"keys_are_temporary,omitempty"`           // it has had idempotency keys, and only temporary ones
 	MarkedKey            string   `protobuf:"bytes,171,opt,name=marked_key,json=markedKey,proto3" json:"marked_key,omitempty"`                                   // a former key; all keys before it had been replaced at the time marked_at
 	MarkedAt             int64    `protobuf:"varint,172,opt,name=marked_at,json=markedAt,proto3" json:"marked_at,omitempty"`
 	Kind                 uint32   `protobuf:"varint,180,opt,name=kind,proto3" json:"kind,omitempty"`                              // of its job when it began its present wait or attempt; 0 = it has ended, or is not counted
 	CanceledBy           string   `protobuf:"bytes,190,opt,name=canceled_by,json=canceledBy,proto3" json:"canceled_by,omitempty"` // who has asked for its end, since its last redrive
 	RedrivenBy           string   `protobuf:"bytes,191,opt,name=redriven_by,json=redrivenBy,proto3" json:"redriven_by,omitempty"` // who has asked for its last redrive
-	unknownFields        protoimpl.UnknownFields
-	sizeCache            protoimpl.SizeCache
+	// From feature level 7 on.
+	Standby       uint32 `protobuf:"varint,200,opt,name=standby,proto3" json:"standby,omitempty"`                           // its attempt waits on its node for one of so many slots of its job; 0 = it does not
+	NotAhead      bool   `protobuf:"varint,201,opt,name=not_ahead,json=notAhead,proto3" json:"not_ahead,omitempty"`         // a node gets its next attempt only when that can start at once
+	MayHaveRun    bool   `protobuf:"varint,202,opt,name=may_have_run,json=mayHaveRun,proto3" json:"may_have_run,omitempty"` // it was on standby on a node that ended without a report
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Execution) Reset() {
@@ -3002,6 +3006,27 @@ func (x *Execution) GetRedrivenBy() string {
 		return x.RedrivenBy
 	}
 	return ""
+}
+
+func (x *Execution) GetStandby() uint32 {
+	if x != nil {
+		return x.Standby
+	}
+	return 0
+}
+
+func (x *Execution) GetNotAhead() bool {
+	if x != nil {
+		return x.NotAhead
+	}
+	return false
+}
+
+func (x *Execution) GetMayHaveRun() bool {
+	if x != nil {
+		return x.MayHaveRun
+	}
+	return false
 }
 
 // Trace is a W3C trace context. From feature level 6 on.
@@ -5979,8 +6004,12 @@ type Active struct {
 	PreviousSuccessUpTo string                 `protobuf:"bytes,4,opt,name=previous_success_up_to,json=previousSuccessUpTo,proto3" json:"previous_success_up_to,omitempty"` // as in the execution; "" = not fixed, or there is none
 	Grouped             bool                   `protobuf:"varint,90,opt,name=grouped,proto3" json:"grouped,omitempty"`                                                      // the execution has a group. From feature level 5 on
 	LockMode            LockMode               `protobuf:"varint,91,opt,name=lock_mode,json=lockMode,proto3,enum=chronos.store.v1.LockMode" json:"lock_mode,omitempty"`     // as in the execution. An entry that has one is not stored: readers make it from the execution
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// Only with a lock mode.
+	Standby       bool   `protobuf:"varint,92,opt,name=standby,proto3" json:"standby,omitempty"`
+	Slot          string `protobuf:"bytes,93,opt,name=slot,proto3" json:"slot,omitempty"`
+	RunStartsAt   int64  `protobuf:"varint,94,opt,name=run_starts_at,json=runStartsAt,proto3" json:"run_starts_at,omitempty"` // ready_at of the first attempt of a scheduled run, otherwise 0
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Active) Reset() {
@@ -6053,6 +6082,27 @@ func (x *Active) GetLockMode() LockMode {
 		return x.LockMode
 	}
 	return LockMode_LOCK_MODE_NONE
+}
+
+func (x *Active) GetStandby() bool {
+	if x != nil {
+		return x.Standby
+	}
+	return false
+}
+
+func (x *Active) GetSlot() string {
+	if x != nil {
+		return x.Slot
+	}
+	return ""
+}
+
+func (x *Active) GetRunStartsAt() int64 {
+	if x != nil {
+		return x.RunStartsAt
+	}
+	return 0
 }
 
 // Session is the record nodes/{id}: what a node last reported about itself.
@@ -7377,7 +7427,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\x89\x15\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\xe5\x15\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -7477,7 +7527,11 @@ const file_store_record_proto_rawDesc = "" +
 	"\vcanceled_by\x18\xbe\x01 \x01(\tR\n" +
 	"canceledBy\x12 \n" +
 	"\vredriven_by\x18\xbf\x01 \x01(\tR\n" +
-	"redrivenBy\"5\n" +
+	"redrivenBy\x12\x19\n" +
+	"\astandby\x18\xc8\x01 \x01(\rR\astandby\x12\x1c\n" +
+	"\tnot_ahead\x18\xc9\x01 \x01(\bR\bnotAhead\x12!\n" +
+	"\fmay_have_run\x18\xca\x01 \x01(\bR\n" +
+	"mayHaveRun\"5\n" +
 	"\x05Trace\x12\x16\n" +
 	"\x06parent\x18\x01 \x01(\tR\x06parent\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\"\x92\x01\n" +
@@ -7722,14 +7776,17 @@ const file_store_record_proto_rawDesc = "" +
 	"\vReplacement\x12\x16\n" +
 	"\x06target\x18\x01 \x01(\tR\x06target\x12\x1a\n" +
 	"\bsequence\x18\x02 \x01(\x04R\bsequence\x120\n" +
-	"\x06status\x18\x03 \x01(\x0e2\x18.chronos.store.v1.StatusR\x06status\"\xdc\x01\n" +
+	"\x06status\x18\x03 \x01(\x0e2\x18.chronos.store.v1.StatusR\x06status\"\xae\x02\n" +
 	"\x06Active\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x123\n" +
 	"\x16previous_success_up_to\x18\x04 \x01(\tR\x13previousSuccessUpTo\x12\x18\n" +
 	"\agrouped\x18Z \x01(\bR\agrouped\x127\n" +
-	"\tlock_mode\x18[ \x01(\x0e2\x1a.chronos.store.v1.LockModeR\blockMode\"\x81\x03\n" +
+	"\tlock_mode\x18[ \x01(\x0e2\x1a.chronos.store.v1.LockModeR\blockMode\x12\x18\n" +
+	"\astandby\x18\\ \x01(\bR\astandby\x12\x12\n" +
+	"\x04slot\x18] \x01(\tR\x04slot\x12\"\n" +
+	"\rrun_starts_at\x18^ \x01(\x03R\vrunStartsAt\"\x81\x03\n" +
 	"\aSession\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\bhandlers\x18\x02 \x03(\tR\bhandlers\x12\x1a\n" +
