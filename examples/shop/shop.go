@@ -71,8 +71,8 @@ func (p *shop) defineJobs(s *chronos.Scheduler) error {
 
 	chronos.Define(s, job(jobAnnounce), p.announce)
 	newsletter := job("newsletter")
-	// Tenants take turns at the 8 slots. A tenant's mails go on until 100 of them wait for a retry, as in an outage.
-	newsletter.Concurrency = chronos.Concurrency{Key: "newsletters", Limit: 8, PerGroup: 100}
+	// Tenants take turns at the 8 slots, and none gets more than half of them.
+	newsletter.Concurrency = chronos.Concurrency{Key: "newsletters", Limit: 8, PerGroup: 4}
 	p.newsletter = chronos.Define(s, newsletter, p.sendNewsletter)
 
 	p.indexWith(chronos.Define(s, job(jobIndex), p.index))
