@@ -2,7 +2,7 @@ module github.com/chronos-go/chronos/chronoshttp
 
 go 1.25.0
 
-require github.com/chronos-go/chronos v0.0.0-20261230091333-8bb9b1f27ac8
+require github.com/chronos-go/chronos v0.0.0-20261230123825-f791d8295341
 
 require (
 	code.dny.dev/ssrf v0.3.0 // indirect
