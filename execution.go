@@ -45,7 +45,7 @@ type Execution struct {
 	// events. It is empty while no node is running.
 	Missing string
 
-	Attempt      int    // number of the current or newest attempt, from 1
+	Attempt      int    // number of the current or newest attempt, from 1; a crash can repeat it (docs/queue.md#short-handlers)
 	FencingToken uint64 // of the newest attempt; grows with every attempt of the job
 	Node         string // the node that runs it, or ran it last
 	Target       string // the node that it is for, if the job runs on every node

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -119,6 +120,7 @@ func (d *Dispatcher) handBack(attempts []*Attempt, reason error) {
 		}
 	}
 	if len(inOrder) > 0 {
+		slices.SortFunc(inOrder, func(x, y postponedResult) int { return cmp.Compare(x.a.Token, y.a.Token) })
 		go d.reportPostponed(inOrder)
 	}
 }

@@ -119,7 +119,7 @@ func New(cfg Config) *Agent {
 	a.ctx, a.end = context.WithCancel(context.Background())
 	a.incarnation.Store(newIncarnation())
 	a.results = newResults(a)
-	a.standbys.byJob = map[string][]standby{}
+	a.standbys.byJob = map[string][]*dispatch.Attempt{}
 	a.progress = &progressReports{a: a, wake: make(chan struct{}, 1)}
 	cfg.Dispatch.Report = a.results.report
 	cfg.Dispatch.MayStart = a.mayStart

@@ -56,8 +56,8 @@ type attemptState struct {
 	log         attemptLog
 	undecodable atomic.Bool  // see NoteUndecodable
 	sleepUntil  atomic.Int64 // see SleepUntil
-	isOverdue   bool         // it has been on standby for too long; guarded by standbys.mu
-	wokenFrom   int64        // see WokenFrom
+	standbyEnd  time.Time
+	wokenFrom   int64 // see WokenFrom
 
 	judged  sync.Once
 	verdict Verdict

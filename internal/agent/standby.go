@@ -52,22 +52,20 @@ func (a *Agent) returnOverdueStandbys() bool {
 	overdue := a.standbys.takeOverdue()
 	for _, at := range overdue {
 		if a.dispatcher.Recall(at.ID, at.Token) {
-			a.requeue(at.Attempt)
+			a.requeue(at)
 		}
 	}
 	return len(overdue) > 0
 }
 
-// standbys knows since when attempts are on standby.
+// standbys knows until when attempts may stay on standby.
 type standbys struct {
 	mu    sync.Mutex
-	byJob map[string][]standby // oldest first; none is empty
+	byJob map[string][]*dispatch.Attempt // oldest first; none is empty
 }
 
-type standby struct {
-	*dispatch.Attempt
-	until time.Time
-}
+// standbyEnd returns when an attempt on standby is overdue. standbys.mu guards it.
+func standbyEnd(at *dispatch.Attempt) *time.Time { return &at.Tag.(*attemptState).standbyEnd }
 
 // add notes those of some new attempts that are on standby, and reports whether there are any.
 func (s *standbys) add(attempts []*dispatch.Attempt) (added bool) {
@@ -76,7 +74,8 @@ func (s *standbys) add(attempts []*dispatch.Attempt) (added bool) {
 	until := time.Now().Add(standbyWaitMax)
 	for _, at := range attempts {
 		if at.Slots > 0 {
-			s.byJob[at.Job] = append(s.byJob[at.Job], standby{at, until})
+			s.byJob[at.Job] = append(s.byJob[at.Job], at)
+			*standbyEnd(at) = until
 			added = true
 		}
 	}
@@ -92,11 +91,11 @@ func (s *standbys) tryStart(at *dispatch.Attempt) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	line := s.byJob[at.Job]
-	if at.Tag.(*attemptState).isOverdue || (len(line) > 0 && !time.Now().Before(line[0].until)) {
+	if now := time.Now(); !now.Before(*standbyEnd(at)) || (len(line) > 0 && !now.Before(*standbyEnd(line[0]))) {
 		return false
 	}
 	for len(line) > 0 && line[0].Token <= at.Token {
-		line[0] = standby{}
+		line[0] = nil
 		line = line[1:]
 	}
 	s.byJob[at.Job] = line
@@ -107,16 +106,16 @@ func (s *standbys) tryStart(at *dispatch.Attempt) bool {
 }
 
 // takeOverdue removes and returns all attempts of the jobs whose first has waited too long.
-func (s *standbys) takeOverdue() (overdue []standby) {
+func (s *standbys) takeOverdue() (overdue []*dispatch.Attempt) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
-	maps.DeleteFunc(s.byJob, func(_ string, line []standby) bool {
-		if now.Before(line[0].until) {
+	maps.DeleteFunc(s.byJob, func(_ string, line []*dispatch.Attempt) bool {
+		if now.Before(*standbyEnd(line[0])) {
 			return false
 		}
 		for _, at := range line {
-			at.Tag.(*attemptState).isOverdue = true
+			*standbyEnd(at) = now
 		}
 		overdue = append(overdue, line...)
 		return true
@@ -133,7 +132,7 @@ func (s *standbys) nextOverdue() <-chan time.Time {
 	}
 	wait := standbyWaitMax
 	for _, line := range s.byJob {
-		wait = min(wait, time.Until(line[0].until))
+		wait = min(wait, time.Until(*standbyEnd(line[0])))
 	}
 	return time.After(wait)
 }

@@ -93,12 +93,13 @@ type supply struct {
 // allowsStandby reports whether a job's attempts may start before the state knows how earlier ones have ended, and
 // without a record if their node crashes.
 func (e *entry) allowsStandby(job *jobState) bool {
-	if !job.exists() || job.state.Paused || runsAtMostOnce(job) || job.definition().Retry.GetMaxLost() == 1 {
+	if !job.exists() || job.state.Paused || e.m.limitingNodes[job.id] > 0 || e.m.sweeps[job.id] != nil {
 		return false
 	}
 	def := job.definition()
 	pausesItself := def.PauseOnFailure || def.PauseAfterFailures > 0 || def.Webhook.GetPauseOnGone()
-	return !pausesItself && e.m.limitingNodes[job.id] == 0 && e.m.sweeps[job.id] == nil && e.follows(attemptsHaveLockModes)
+	mustKnowOfStarts := runsAtMostOnce(job) || def.Retry.GetMaxLost() > 0 || def.StartDeadline > 0
+	return !pausesItself && !mustKnowOfStarts && e.follows(attemptsHaveLockModes)
 }
 
 // slotsForStandby returns how many slots a job has on a node, 0 if attempts on standby cannot count on them. The job

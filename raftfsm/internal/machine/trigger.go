@@ -370,7 +370,7 @@ func (e *entry) moveTrigger(c *command.MoveTrigger) (*command.Result, error) {
 		return notFound("job", c.Job), nil
 	case mayBeUnstarted(x):
 		return e.recallAndAskAgain(job, c.Execution, x)
-	case wasAttempted(x):
+	case wasAttempted(x), x.MayHaveRun:
 		return conflict("execution %s has started or ended (%s)", store.JoinID(c.Job, c.Execution), x.Status), nil
 	case !e.isMovableTrigger(x):
 		return conflict("execution %s cannot be moved: it is not a trigger that waits (%s)", store.JoinID(c.Job, c.Execution), x.Status), nil
