@@ -133,7 +133,8 @@ func (k *checker) checkHeld(job string, attempts []itemAttempt, items map[string
 		}
 		k.log.count("pauses of groups checked", 1)
 		for _, a := range attempts {
-			held := slices.Contains(k.log.groups.unstarted[pause.id], a.exec) || items[a.item].sentPos >= pause.endPos
+			token, wasUnstarted := k.log.groups.unstarted[pause.id][a.exec] // a crash may have hidden a start on standby
+			held := wasUnstarted && a.token > token || items[a.item].sentPos >= pause.endPos
 			if held && a.startPos < resumePos {
 				k.violation("pause", job, a.start, "%s began during the pause of %s: %s", a.item, pause.id, a.attempt)
 			}

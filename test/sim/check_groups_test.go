@@ -42,7 +42,7 @@ func TestCheckerGroups(t *testing.T) {
 		"pause": func(l *log, g *groupLog) {
 			l.calls = append(l.calls, &call{id: "p", op: "pause", beginPos: 6, endPos: 7}, &call{id: "r", op: "resume", beginPos: 15, endPos: 16})
 			g.changes = map[string][]chronos.JobChange{orderedJob: {{Kind: chronos.EventJobPaused, Actor: "p"}, {Kind: chronos.EventJobResumed, Actor: "r"}}}
-			g.unstarted = map[string][]string{"p": {g.attempts[0].exec}}
+			g.unstarted = map[string]map[string]uint64{"p": {g.attempts[0].exec: 0}}
 		},
 	} {
 		found := fixture(func(w *world, _ *jobDump) {

@@ -48,7 +48,7 @@ type groupLog struct {
 	items     []*item
 	attempts  []itemAttempt
 	live      map[string]map[*attempt]bool // by job and group
-	unstarted map[string][]string          // executions, by the pause after which they had no attempt
+	unstarted map[string]map[string]uint64 // newest tokens of executions, by the pause after which they had no attempt
 
 	// At the end, by job and oldest first.
 	records map[string][]chronos.Execution
@@ -175,15 +175,15 @@ func (c *caller) pauseGroupJob(job string) {
 		if err := s.Pause(ctx, job, "simulated"); err != nil {
 			return nil, err
 		}
-		var unstarted []string
+		unstarted := map[string]uint64{}
 		for x, err := range s.Executions(ctx, chronos.Query{Job: job, Status: []chronos.Status{chronos.StatusPending}}) {
 			if err == nil && !x.Ran() {
-				unstarted = append(unstarted, x.ID)
+				unstarted[x.ID] = x.FencingToken
 			}
 		}
 		return func() {
 			if c.w.log.groups.unstarted == nil {
-				c.w.log.groups.unstarted = map[string][]string{}
+				c.w.log.groups.unstarted = map[string]map[string]uint64{}
 			}
 			c.w.log.groups.unstarted[logged.id] = unstarted
 		}, nil
