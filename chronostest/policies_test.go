@@ -188,8 +188,7 @@ func TestRetryTillSuccess(t *testing.T) {
 	})
 }
 
-// A line counts the attempts that there were. The next one is assigned up to a second
-// before it may start, and is none yet.
+// A line counts the attempts that there were. The next one is none until its time.
 func TestAttemptsCounted(t *testing.T) {
 	flaky := func(ctx context.Context, x chronos.Execution) error {
 		if x.Attempt < 3 {
@@ -203,8 +202,8 @@ func TestAttemptsCounted(t *testing.T) {
 		const instant = "2026-03-02T09:00:00Z "
 		f.passes(t, func() {
 			k.AssertLedger("job", instant+"pending(instant)")
-			k.AdvanceTo(due.Add(time.Minute - 500*time.Millisecond)) // the second one is assigned
-			if x := k.Executions("job")[0]; x.Attempt != 2 {
+			k.AdvanceTo(due.Add(time.Minute - 500*time.Millisecond))
+			if x := k.Executions("job")[0]; x.Attempt != 1 {
 				t.Errorf("attempt %d", x.Attempt)
 			}
 			k.AssertLedger("job", instant+"pending(instant)")
