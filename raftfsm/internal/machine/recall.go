@@ -111,7 +111,7 @@ func awaitsDeletionByRecall(x *store.Execution) bool { return recalledBeforeDue(
 // are due by now. Call it before the schedule moves past now: a recalled run may be deleted, and
 // nothing would then record its due time.
 func (e *entry) dropRecallsOfDueExecutions(job *jobState) error {
-	passed, err := e.listAssigned(job, func(x *store.Execution) bool { return wasRecalled(x) && x.Due <= e.now })
+	passed, err := e.listAssigned(job, func(x *store.Execution) bool { return wasRecalled(x) && x.Due <= e.now && !isOnStandby(x) })
 	if err != nil {
 		return err
 	}
