@@ -3,7 +3,7 @@ module github.com/chronos-go/chronos/gocronlock
 go 1.25.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20261230123825-f791d8295341
+	github.com/chronos-go/chronos v0.0.0-20261230125918-7fdaeebb2bd0
 	github.com/go-co-op/gocron/v2 v2.23.2
 )
 

@@ -3,7 +3,7 @@ module github.com/chronos-go/chronos/jobfile/yaml
 go 1.25.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20261230123825-f791d8295341
+	github.com/chronos-go/chronos v0.0.0-20261230125918-7fdaeebb2bd0
 	go.yaml.in/yaml/v3 v3.0.6
 )
 

@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/anishathalye/porcupine v1.3.1
-	github.com/chronos-go/chronos v0.0.0-20261230123825-f791d8295341
+	github.com/chronos-go/chronos v0.0.0-20261230125918-7fdaeebb2bd0
 )
 
 require (
