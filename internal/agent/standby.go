@@ -34,8 +34,8 @@ func (r *results) askForStandbys(batch []*raftfsm.Command) {
 	}
 	for _, c := range batch {
 		f := c.GetFinish()
-		hasWorked := f.GetStatus() == store.Status_STATUS_SUCCEEDED || f.GetSnooze()
-		if hasWorked && store.KeyGeneration(f.Execution) == 0 && time.Duration(f.Ended-f.Started) <= min(shortCommits*r.commitTakes, shortMax) {
+		hasSucceeded := f.GetStatus() == store.Status_STATUS_SUCCEEDED
+		if hasSucceeded && store.KeyGeneration(f.Execution) == 0 && time.Duration(f.Ended-f.Started) <= min(shortCommits*r.commitTakes, shortMax) {
 			f.StandbyFor = int64(min(standbyCommits*r.commitTakes, standbyForMax))
 		}
 	}

@@ -16,7 +16,7 @@ import (
 const (
 	// earlyMin is from when on it pays to give way, which takes a commit.
 	earlyMin = second / 50
-	// giveWayMax is how many early runs one entry recalls. Their return leads to the next entry.
+	// giveWayMax is how many early runs one entry recalls for a queue. Their return leads to the next entry.
 	giveWayMax = 64
 )
 
@@ -81,25 +81,24 @@ func (e *entry) recallEarlyRuns() error {
 	if !e.follows(earlyRunsGiveWay) || e.m.latestStart <= e.now+earlyMin {
 		return nil
 	}
-	left := giveWayMax
 	early := earlyRuns{e: e}
 	for _, queue := range slices.Sorted(maps.Keys(e.changedQueues)) {
 		runs, err := early.inWayOf(queue)
 		if err != nil {
 			return err
 		}
-		for _, run := range runs[:min(len(runs), left)] {
-			left--
+		for _, run := range runs {
+			if e.atWorkLimit() {
+				return nil
+			}
 			x, err := e.loadWaiting(run.job, run.exec, onNode)
 			if err == nil {
+				e.countWork(x)
 				err = e.recallUntilItCanStart(run.job, run.exec, x)
 			}
 			if err != nil {
 				return err
 			}
-		}
-		if left == 0 {
-			break
 		}
 	}
 	return nil
