@@ -126,3 +126,20 @@ func TestStarvingIsNoFreeze(t *testing.T) {
 		}
 	})
 }
+
+func TestExpiryConcernsOneIncarnation(t *testing.T) {
+	withStarvable(t, func(t *testing.T, c *starvable) {
+		lead := c.nodes[c.leader()]
+		follower := c.other(lead.id)
+		_, err := lead.Propose(t.Context(), []*Command{
+			{Body: &Command_Open{Open: &Open{Node: follower, Incarnation: 1, Features: lead.Knows()}}},
+			{Body: &Command_Expire{Expire: &Expire{Node: follower, Incarnation: 1, Term: lead.raft.CurrentTerm()}}},
+		})
+		if err != nil || !lead.sessionExpired(follower, 1) {
+			t.Fatalf("the session has not expired: %v", err)
+		}
+		if err := c.nodes[follower].Beat(t.Context(), 2); err != nil || !lead.mayHaveLease(follower) {
+			t.Errorf("the next incarnation has no lease: %v", err)
+		}
+	})
+}

@@ -40,3 +40,17 @@ func TestOwnLagCountsDuringItsSample(t *testing.T) {
 		}
 	})
 }
+
+func TestOwnLagOutlastsTwoQuickSamples(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := Meter{Yield: func() { time.Sleep(time.Second) }}
+		m.Sample()
+		m.Yield = func() {}
+		for i, want := range []time.Duration{time.Second, time.Second, 0} {
+			m.Sample()
+			if got := m.Own(); got != want {
+				t.Errorf("after %d quick samples, the lag is %v, want %v", i+1, got, want)
+			}
+		}
+	})
+}
