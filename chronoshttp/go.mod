@@ -2,7 +2,7 @@ module github.com/chronos-go/chronos/chronoshttp
 
 go 1.25.0
 
-require github.com/chronos-go/chronos v0.0.0-20261230125918-7fdaeebb2bd0
+require github.com/chronos-go/chronos v0.0.0-20261230133353-27595deb5dca
 
 require (
 	code.dny.dev/ssrf v0.3.0 // indirect
