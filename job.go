@@ -234,9 +234,9 @@ type Placement struct {
 // Concurrency limits how many executions with the same key are unfinished at once in the whole
 // cluster. Jobs with the same key share these slots.
 //
-// An execution takes its slot when it is ready to start, and keeps it while it waits for a node.
-// It frees the slot between attempts, unless Limit is 1 and it has neither a Group nor Job.Parallel.
-// Executions without a slot wait (WaitingKey), by priority and age: see Job.Priority.
+// An execution takes its slot when it is ready to start, and keeps it until it has ended, also while it waits
+// for a node or a retry. Only an item with a Group or Job.Parallel frees its slot between attempts. Executions
+// without a slot wait (WaitingKey), by priority and age: see Job.Priority.
 //
 // If jobs set different limits for a key, each execution obeys the limit of its own job. While the first
 // execution in the queue waits, so do all behind it. After an edit of the key, running executions keep their

@@ -425,12 +425,13 @@ func (m *model) anyRoom(job string) bool {
 
 // start judges the start of an attempt.
 func (m *model) start(x *item, node string) error {
+	withKey := func(y *item) bool { return y.state == running && m.jobs[y.job].hasKey }
 	switch why := m.obstacle(x); {
 	case why != "":
 		return fmt.Errorf("%v starts, but %s", x, why)
 	case !m.hasRoom(node, x.job):
 		return fmt.Errorf("%v starts on %s, which has no room", x, node)
-	case m.jobs[x.job].hasKey && m.count(m.hasSlot) >= keySlots:
+	case m.jobs[x.job].hasKey && m.count(withKey) >= keySlots:
 		return fmt.Errorf("%v starts without a slot", x)
 	}
 	for _, y := range m.items { // lanes take turns: none starts two items while another waits with one
@@ -448,9 +449,9 @@ func (m *model) start(x *item, node string) error {
 	return nil
 }
 
-// idle judges a moment at which nothing more starts: only running handlers may keep a ready item waiting.
+// idle judges a moment at which nothing more starts: a ready item waits only if one of its limits has no room.
 func (m *model) idle() error {
-	slots := m.count(m.hasSlot)
+	slots := m.count(m.mayHaveSlot)
 	for _, x := range m.items {
 		switch x.inTurn = len(m.nodes) > 0 && m.obstacle(x) == "" && !m.overLimit(x) && !m.mayWaitWithWoken(x); {
 		case !x.inTurn:
@@ -473,8 +474,12 @@ func (m *model) mayWaitWithWoken(x *item) bool {
 	return slices.ContainsFunc(m.items, func(y *item) bool { return y.lane == x.lane && y.state == ready && y.slept && m.held(y) })
 }
 
-// hasSlot reports whether an item keeps others from a slot of the key.
-func (m *model) hasSlot(x *item) bool { return x.state == running && m.jobs[x.job].hasKey }
+// mayHaveSlot reports whether an item may keep others from a slot of the key: while it runs, and between
+// its attempts if it has neither a group nor Parallel, and does not sleep.
+func (m *model) mayHaveSlot(x *item) bool {
+	j := m.jobs[x.job]
+	return j.hasKey && (x.state == running || x.state == delayed && !x.slept && x.group == "" && j.parallel == 0 && !x.inBacklog)
+}
 
 // What reads return.
 

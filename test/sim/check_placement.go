@@ -154,8 +154,9 @@ func (s *spans) covering(from, to int64) (out []*attempt) {
 	return out
 }
 
-// checkSlots checks the concurrency keys with one slot: only one execution may be between its first start and its end.
-// It replays these starts and ends in the order of time. beginAttempt checks the running attempts of all keys.
+// checkSlots checks the limit of each concurrency key: with a limit of 2, at most two executions may
+// be between their first start and their end. It collects these starts and ends for each key, and
+// replays them in the order of time.
 func (k *checker) checkSlots() {
 	type event struct {
 		at     int64
@@ -173,7 +174,7 @@ func (k *checker) checkSlots() {
 		for i := range dump.records {
 			r := &dump.records[i]
 			p := k.planOf(dump, r.Version)
-			hasConstantLimit := p != nil && p.Places == 1 && isNeverEdited(id)
+			hasConstantLimit := p != nil && p.Places != 0 && isNeverEdited(id)
 			// An execution that Redrive ran again did not count against the limit between its runs.
 			ranInOneInterval := firstStart[r.ID] != 0 && !k.redriven[r.ID] && nanos(r.EndedAt) > firstStart[r.ID]
 			if !hasConstantLimit || !ranInOneInterval {

@@ -10,8 +10,8 @@ import (
 )
 
 // A concurrency key stands for a number of slots that jobs share in the cluster. An
-// execution takes a slot before it gets a node, and keeps it until its attempt
-// ends (keepsSlotBetweenAttempts). Without a free slot it waits in the queue of the key, which is ordered
+// execution takes a slot before it gets a node, and keeps it until it ends, also while it
+// waits for a retry. Without a free slot it waits in the queue of the key, which is ordered
 // by rank. Each job has its own limit for the slots that may be taken.
 //
 // A key can have a rate, too (rate_limits.go). An execution that has a slot, and only waits until
@@ -95,16 +95,6 @@ func allSlotsTaken(def *store.Definition, p *keyState) bool {
 		return false
 	}
 	return p.Taken >= uint64(def.ConcurrencyLimit)
-}
-
-// keepsSlotBetweenAttempts reports whether an execution keeps its slot while it waits for a retry. A key with one slot
-// is a lock, so no other job gets at work that is half done. An item of a group delays only its group.
-func (e *entry) keepsSlotBetweenAttempts(job *jobState, x *store.Execution) bool {
-	def := job.definitionOrNil()
-	if isGrouped(x) || runsInParallel(def, x) || x.Sleeping {
-		return false
-	}
-	return def.GetConcurrencyLimit() <= 1 || !e.follows(retriesFreeSharedSlots)
 }
 
 // releaseSlot returns the slot of a concurrency key that an execution has taken, if it has one. The

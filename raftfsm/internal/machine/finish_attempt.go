@@ -200,7 +200,7 @@ func (e *entry) retryBlocksOthers(job *jobState, x *store.Execution) bool {
 	if len(job.state.Buffer) > 0 || e.m.waitingInJobQueue[jobQueue(job.id, x.Target)] > 0 {
 		return true
 	}
-	return job.state.Active > 1 && e.keepsSlotBetweenAttempts(job, x) && e.m.hasWaiters(keyOfSlot(x))
+	return job.state.Active > 1 && !x.Sleeping && e.m.hasWaiters(keyOfSlot(x))
 }
 
 // cancelReason returns the reason to record for a canceled execution. stuck says that its handler did not

@@ -214,8 +214,6 @@ const (
 	largeJobsCountAsWork
 	// Above 1, PerGroup counts only the members that a node has.
 	perGroupCountsRunning
-	// An execution keeps its slot between attempts only if its job allows no second one.
-	retriesFreeSharedSlots
 	// A run whose time has not come gives way to executions that can start earlier.
 	earlyRunsGiveWay
 	// An attempt that comes back unstarted after the period of a rate frees no start of the next period.

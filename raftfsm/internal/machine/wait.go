@@ -19,7 +19,7 @@ import (
 //	  with a group        the group's line                     Queued           no            no
 //	waitsForResume        the job's queue "held:"              Queued           no            no
 //	  keepsTurnWhileHeld  the same                             Active           yes           no
-//	waitsForReadyTime     the due index                        Active           yes           keepsSlotBetweenAttempts, unless stranded
+//	waitsForReadyTime     the due index                        Active           yes           unless grouped, sleeping or stranded
 //	waitsForGroupTurn     the group's retries                  Active           yes           no
 //	waitsAtKey            the key's queue "key:" or "rate:"    Active           yes           in "rate:"
 //	waitsForNode          a queue such as "handler:mail"       Active           yes           unless stranded, or in the job's own
@@ -173,7 +173,8 @@ func (e *entry) waitForResume(job *jobState, exec string, x *store.Execution) (e
 
 // waitForReadyTime has an active execution wait for the time of its next attempt.
 func (e *entry) waitForReadyTime(job *jobState, exec string, x *store.Execution, at int64) error {
-	if !e.keepsSlotBetweenAttempts(job, x) || (keyOfSlot(x) != "" && e.isStranded(job, x)) {
+	delaysOnlyItsGroup := isGrouped(x) || runsInParallel(job.definitionOrNil(), x)
+	if delaysOnlyItsGroup || x.Sleeping || (keyOfSlot(x) != "" && e.isStranded(job, x)) {
 		if err := e.releaseSlot(x); err != nil {
 			return err
 		}
