@@ -192,7 +192,7 @@ func (l *lease) mayStart(at *dispatch.Attempt) bool {
 // isOutdated reports whether an attempt is late, and its job was edited since it was assigned. An edit
 // normally withdraws such an attempt, but a node that stood still may have missed that.
 func (l *lease) isOutdated(at *dispatch.Attempt) bool {
-	if onTime := time.Since(at.StartAt) < l.renewalInterval(); onTime || at.Slots > 0 { // on standby, it would be overdue
+	if time.Since(at.StartAt) < l.renewalInterval() || at.Slots > 0 { // tryStart refuses a late attempt on standby
 		return false
 	}
 	outdated := false

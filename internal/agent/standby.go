@@ -34,8 +34,10 @@ func (r *results) askForStandbys(batch []*raftfsm.Command) {
 	}
 	for _, c := range batch {
 		f := c.GetFinish()
-		hasSucceeded := f.GetStatus() == store.Status_STATUS_SUCCEEDED
-		if hasSucceeded && store.KeyGeneration(f.Execution) == 0 && time.Duration(f.Ended-f.Started) <= min(shortCommits*r.commitTakes, shortMax) {
+		if f.GetStatus() != store.Status_STATUS_SUCCEEDED || store.KeyGeneration(f.Execution) != 0 { // scheduled runs ask for none
+			continue
+		}
+		if time.Duration(f.Ended-f.Started) <= min(shortCommits*r.commitTakes, shortMax) {
 			f.StandbyFor = int64(min(standbyCommits*r.commitTakes, standbyForMax))
 		}
 	}

@@ -89,7 +89,7 @@ const askAgainMax = 250 * time.Millisecond
 func (b *batch) repeat(ctx context.Context, i int, res *raftfsm.Result) error {
 	var cmd *raftfsm.Command
 	for delay := time.Millisecond; res.Code == raftfsm.Code_CODE_STALE; delay = min(2*delay, askAgainMax) {
-		if awaitsNode := res.Status == store.Status_STATUS_PENDING; awaitsNode {
+		if res.Status == store.Status_STATUS_PENDING { // a node has yet to give the execution back
 			select {
 			case <-time.After(delay):
 			case <-ctx.Done():

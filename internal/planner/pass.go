@@ -125,8 +125,8 @@ func (p *Planner) plan(r *store.Reader, e task, t present) *raftfsm.Command {
 		p.agenda.revisitAt(e, earliest)
 		return nil
 	}
-	isAhead := e.At > t.now && e.At <= t.now+int64(p.cfg.LookAhead) // shortenWaits has corrected a later time
-	if e.Kind == store.DueReady && isAhead && !mayStartAhead(r, e) {
+	// A time beyond the look-ahead is from a wrong clock, and shortenWaits has asked for the command now.
+	if e.Kind == store.DueReady && e.At > t.now && e.At <= t.now+int64(p.cfg.LookAhead) && !mayStartAhead(r, e) {
 		p.agenda.revisitAt(e, e.At)
 		return nil
 	}
@@ -136,7 +136,7 @@ func (p *Planner) plan(r *store.Reader, e task, t present) *raftfsm.Command {
 // mayStartAhead reports whether a node may get an execution before the time for which it waits. That holds only for a
 // scheduled run after its jitter, because no other execution gives way to work that could use its slot meanwhile.
 func mayStartAhead(r *store.Reader, e task) bool {
-	if isScheduled := store.KeyGeneration(e.Exec) != 0; !isScheduled { // saves the read
+	if store.KeyGeneration(e.Exec) == 0 { // only the keys of scheduled runs have a generation
 		return false
 	}
 	x, _ := r.Execution(e.Job, e.Exec) // the state machine reports what cannot be read

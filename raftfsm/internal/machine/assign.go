@@ -196,12 +196,12 @@ func (e *entry) startQueued() error {
 		if err := e.advanceKeyQueues(); err != nil {
 			return err
 		}
-		e.queuedContender = false
+		e.checkQueuesAgain = false
 		if err := e.assignQueuedExecutions(); err != nil {
 			return err
 		}
 		allChecked := len(e.m.keysToRecheck) == 0 && len(e.m.jobsToRecheck) == 0 && e.queueChanges == queueChangesBefore
-		if (allChecked && !e.queuedContender) || e.hasLeftWork() {
+		if (allChecked && !e.checkQueuesAgain) || e.hasLeftWork() {
 			return nil
 		}
 	}

@@ -64,7 +64,7 @@ func (e *entry) giveWay(job *jobState, exec string, x *store.Execution) error {
 	if err := e.releaseSlot(x); err != nil {
 		return err
 	}
-	e.queuedContender = true // another execution can have its place
+	e.checkQueuesAgain = true // another execution can have its place
 	return e.waitForReadyTime(job, exec, x, x.ReadyAt)
 }
 

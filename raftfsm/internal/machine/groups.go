@@ -441,7 +441,7 @@ func (e *entry) queueForTurn(job *jobState, exec string, x *store.Execution) err
 		x.Rank = e.rankOf(job, x) // its turn, if it comes back
 		return e.putOnStandby(job.supply, job, exec, x)
 	}
-	e.queuedContender = true
+	e.checkQueuesAgain = true
 	if e.beginsInOwnQueue(job, exec, x) {
 		return e.waitInOwnQueue(job, exec, x)
 	}

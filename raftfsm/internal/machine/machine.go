@@ -147,7 +147,7 @@ type entry struct {
 
 	loadedLast string // the job that Effects.JobBytes has counted last
 
-	queuedContender bool // startQueued has to look again, as when a group's next execution has entered a queue
+	checkQueuesAgain bool // set for startQueued, as when a group's next execution has entered a queue
 
 	bulkAction *store.Notable // the bulk action that was counted last; saveBulkAction writes it
 

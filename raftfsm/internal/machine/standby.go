@@ -33,8 +33,10 @@ type vacancy struct {
 
 // hasSuccessor reports whether an attempt that leaves its node has to leave its slot to one on standby.
 func (e *entry) hasSuccessor(job *jobState, x *store.Execution) bool {
-	preparesRestore := e.index == 0 // no node runs then
-	return isGrouped(x) && e.m.standbys[jobOnNode{job.id, x.Node}] > 0 && e.sessionLives(x.Node, x.Incarnation) && !preparesRestore
+	if e.index == 0 { // this is no log entry, but the preparation of a restore, in which no node runs
+		return false
+	}
+	return isGrouped(x) && e.m.standbys[jobOnNode{job.id, x.Node}] > 0 && e.sessionLives(x.Node, x.Incarnation)
 }
 
 // vacate takes its slot from an attempt, and keeps it for fillVacancies.

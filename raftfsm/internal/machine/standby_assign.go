@@ -108,8 +108,8 @@ func (e *entry) slotsForStandby(job *jobState, node string) (int64, error) {
 	def := job.definition()
 	sess := e.m.sessions[node]
 	keyRecord, err := e.keyStateOrEmpty(def.ConcurrencyKey)
-	countsStarts := len(keyRecord.Windows) > 0 // a rate must know their times
-	if err != nil || countsStarts || sess == nil || !runsJobs(sess.Session) || sess.Held {
+	// A key with a rate has windows, which need the time of each start.
+	if err != nil || len(keyRecord.Windows) > 0 || sess == nil || !runsJobs(sess.Session) || sess.Held {
 		return 0, err
 	}
 	var slots, ofKey int64
