@@ -2,7 +2,7 @@ module github.com/chronos-go/chronos/chronoshttp
 
 go 1.25.0
 
-require github.com/chronos-go/chronos v0.0.0-20261230133353-27595deb5dca
+require github.com/chronos-go/chronos v0.0.0-20261230140404-26a1b44a6e62
 
 require (
 	code.dny.dev/ssrf v0.3.0 // indirect
