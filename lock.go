@@ -19,8 +19,7 @@ import (
 // (see Overlap).
 //
 // The lock is lost when this node's lease expires. Its Context then ends before another node
-// can get the lock, unless the process gets no processor (docs/cluster.md#frozen-and-starved-nodes).
-// [Scheduler.Close] releases this node's locks without waiting for their holders.
+// can get the lock. [Scheduler.Close] releases this node's locks without waiting for their holders.
 type Lock struct {
 	name   string
 	token  uint64
@@ -141,19 +140,31 @@ func (s *Scheduler) acquireLock(name string) acquired {
 
 // registerLock records a lock that the cluster has granted, and returns it. The grant is tied to the node's
 // incarnation, a number that changes when the node starts a new session, as after losing its lease. If
-// that has changed or the node has closed meanwhile, registerLock fails: nothing would end the lock's context.
+// that has changed, the lease has run out or the node has closed meanwhile, registerLock fails.
 func (s *Scheduler) registerLock(name string, token, incarnation uint64) acquired {
 	l := &Lock{name: name, token: token, s: s}
 	l.ctx, l.cancel = context.WithCancelCause(context.Background())
-	stillValid := func() bool { return s.agent.Incarnation() == incarnation && !s.closed() }
+	stillValid := func() bool {
+		return s.agent.Incarnation() == incarnation && !s.closed() && (s.options.Cluster == nil || s.agent.Alive())
+	}
 	if !s.locks.addIfValid(l, stillValid) {
 		l.cancel(ErrFenced)
 		if s.closed() {
 			s.releaseLocks([]*Lock{l}) // so that other nodes need not wait for the lease to end
+		} else {
+			s.agent.Commit(l.releaseCommand())
 		}
 		return acquired{err: fmt.Errorf("%w: the node was given up while it took lock %q", ErrFenced, name)}
 	}
 	return acquired{lock: l}
+}
+
+// loseLocks ends this node's locks, because its lease has run out. It also releases them: if the node keeps its
+// session after all, nothing else would.
+func (s *Scheduler) loseLocks() {
+	for _, l := range s.locks.loseAll(ErrFenced) {
+		s.agent.Commit(l.releaseCommand())
+	}
 }
 
 // releaseTimeout is how long a closing scheduler tries to release its locks. The other nodes may

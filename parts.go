@@ -124,7 +124,7 @@ func (s *Scheduler) agentConfig() agent.Config {
 		cfg.Cluster = &agent.Cluster{
 			Lease: c.Lease, FixedLease: s.leaseIsSet, RemoveDeadAfter: c.RemoveDeadAfter, FastTakeover: c.FastTakeover,
 			Plan: s.planner.Run, Trouble: s.planner.Trouble,
-			Fenced: func() { s.locks.loseAll(ErrFenced) }, // named locks end with the node's lease
+			Lapsed: s.loseLocks,
 		}
 	}
 	return cfg

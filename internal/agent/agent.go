@@ -66,9 +66,9 @@ type Cluster struct {
 	Plan func(context.Context)
 	// Trouble returns the jobs that Plan cannot plan.
 	Trouble func() map[string]string
-	// Fenced is called when the node has lost its lease, before anybody else can have what it
-	// holds.
-	Fenced func()
+	// Lapsed is called when the node's lease has run out, before anybody else can have what it holds. The session
+	// may outlive that. Further calls can follow while Alive is false.
+	Lapsed func()
 }
 
 // Agent runs what is assigned to its node.

@@ -219,6 +219,8 @@ func (l *lease) watchExpiry() {
 		requested := l.mustFence.Swap(false)
 		if requested || l.expiredUnnoticed() {
 			l.fence()
+		} else if l.isReprieved() { // only attempts get a reprieve
+			l.a.cfg.Cluster.Lapsed()
 		}
 		select {
 		case <-time.After(l.untilNextCheck()):
@@ -313,8 +315,7 @@ func (l *lease) fence() {
 	}
 	now := time.Now()
 	l.fencedAt.Store(&now)
-	notifyLeaseLost := l.a.cfg.Cluster.Fenced
-	notifyLeaseLost()
+	l.a.cfg.Cluster.Lapsed()
 	l.a.dispatcher.RevokeAll(ErrRevoked)
 	// This comes last, because the log of the program may be slow.
 	l.a.log.Warn("chronos: lost contact with leader; canceling local attempts", "lease", l.presentLength())

@@ -27,7 +27,7 @@ func TestNoRejoinWhileFencing(t *testing.T) {
 		release := make(chan struct{})
 		a := New(Config{
 			Name: "a", Logger: slog.New(slog.DiscardHandler),
-			Cluster:              &Cluster{Lease: length, Fenced: func() { <-release }},
+			Cluster:              &Cluster{Lease: length, Lapsed: func() { <-release }},
 			RemoveAbortedRestore: func(context.Context) error { return nil },
 			Propose: func(context.Context, *raftfsm.Command) (*raftfsm.Result, error) {
 				proposed.Add(1)
@@ -101,10 +101,9 @@ func TestLeaseAfterAFreeze(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var wires pipenet.Network
 				node := openCluster(t, &wires, c.nodes)
-				var lost atomic.Bool
 				a := New(Config{
 					Name: node.ID(), Logger: slog.New(slog.DiscardHandler),
-					Cluster: &Cluster{Lease: 5 * time.Second, Fenced: func() { lost.Store(true) }},
+					Cluster: &Cluster{Lease: 5 * time.Second, Lapsed: func() {}},
 					Propose: func(context.Context, *raftfsm.Command) (*raftfsm.Result, error) {
 						if c.ended {
 							return &raftfsm.Result{Code: raftfsm.Code_CODE_FENCED}, nil
@@ -116,6 +115,7 @@ func TestLeaseAfterAFreeze(t *testing.T) {
 				defer a.Dispatcher().Close()
 				defer a.Stop()
 				a.Open(node)
+				incarnation := a.Incarnation()
 				a.lease.pulse.Thawed()
 				time.Sleep(c.freeze)
 				if c.cutOff {
@@ -127,8 +127,9 @@ func TestLeaseAfterAFreeze(t *testing.T) {
 				a.done.Go(a.lease.watchExpiry)
 				a.done.Go(a.lease.renew)
 				time.Sleep(cmp.Or(c.lostWithin, 5*time.Second))
-				if kept := c.lostWithin == 0; lost.Load() == kept || a.Alive() != kept || a.lease.mustWait() {
-					t.Errorf("lost: %v; alive: %v; due attempts wait: %v", lost.Load(), a.Alive(), a.lease.mustWait())
+				lost := a.Incarnation() != incarnation
+				if kept := c.lostWithin == 0; lost == kept || a.Alive() != kept || a.lease.mustWait() {
+					t.Errorf("lost: %v; alive: %v; due attempts wait: %v", lost, a.Alive(), a.lease.mustWait())
 				}
 			})
 		})

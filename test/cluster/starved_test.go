@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -200,5 +201,58 @@ func TestLeaseStaysLongWhileAnswersAreSlow(t *testing.T) {
 		c.starve(0, follower)
 		c.Net.DelayData("addr-"+follower, "addr-"+c.Leader(), 4*time.Second)
 		c.wantAfter(t, time.Minute)
+	})
+}
+
+func TestStarvingNodeLosesItsLockBeforeAnotherGetsIt(t *testing.T) {
+	t.Parallel()
+	for name, isCutOff := range map[string]bool{"its session ends": true, "its session lasts": false} {
+		t.Run(name, func(t *testing.T) {
+			withStarvable(t, func(t *testing.T, c *starvable) {
+				follower := c.Follower()
+				first, err := c.Nodes[follower].Lock(t.Context(), "l")
+				if err != nil {
+					t.Fatal(err)
+				}
+				if isCutOff {
+					c.cutOff(follower)
+				}
+				c.starve(starvedLag, follower)
+				c.Net.DelayData("addr-"+follower, "addr-"+c.Leader(), time.Second)
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				if _, err := c.Nodes[c.Leader()].Lock(ctx, "l"); err != nil {
+					t.Error(err)
+				}
+				if cause := context.Cause(first.Context()); !errors.Is(cause, chronos.ErrFenced) {
+					t.Errorf("the first lock has ended with %v", cause)
+				}
+				if !isCutOff {
+					c.wantAfter(t, 30*time.Second)
+				}
+			})
+		})
+	}
+}
+
+func TestLockThatIsGrantedAfterTheLeaseIsReleased(t *testing.T) {
+	t.Parallel()
+	withStarvable(t, func(t *testing.T, c *starvable) {
+		follower := c.Follower()
+		c.starve(starvedLag, follower)
+		time.Sleep(time.Second)
+		c.Net.DelayData("addr-"+follower, "addr-"+c.Leader(), time.Second)
+		if _, err := c.Nodes[follower].TryLock(t.Context(), "l"); !errors.Is(err, chronos.ErrFenced) {
+			t.Errorf("TryLock without a lease: %v", err)
+		}
+		c.wantAfter(t, 30*time.Second)
+		lock, err := c.Nodes[follower].TryLock(t.Context(), "l")
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.wantAfter(t, 30*time.Second)
+		if cause := context.Cause(lock.Context()); cause != nil {
+			t.Errorf("under the longer lease, the lock has ended with %v", cause)
+		}
 	})
 }
