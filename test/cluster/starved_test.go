@@ -239,9 +239,8 @@ func TestLockThatIsGrantedAfterTheLeaseIsReleased(t *testing.T) {
 	t.Parallel()
 	withStarvable(t, func(t *testing.T, c *starvable) {
 		follower := c.Follower()
-		c.starve(starvedLag, follower)
-		time.Sleep(time.Second)
-		c.Net.DelayData("addr-"+follower, "addr-"+c.Leader(), time.Second)
+		c.lags[follower].Store(int64(starvedLag))
+		c.Net.DelayData("addr-"+follower, "addr-"+c.Leader(), 4*time.Second)
 		if _, err := c.Nodes[follower].TryLock(t.Context(), "l"); !errors.Is(err, chronos.ErrFenced) {
 			t.Errorf("TryLock without a lease: %v", err)
 		}
