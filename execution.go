@@ -272,6 +272,7 @@ func executionFrom(job, exec string, x *store.Execution, now time.Time) Executio
 		out.Waiting = WaitingNone
 	} else if x.Standby > 0 {
 		out.Waiting = WaitingCapacity
+		out.Attempt-- // the record counts it in advance
 	}
 	for _, a := range x.History {
 		out.Attempts = append(out.Attempts, Attempt{
@@ -321,7 +322,35 @@ func (s *Scheduler) cancel(ctx context.Context, id string, needs commit.Need, bo
 		return err
 	}
 	_, err = c.Commit(ctx, commit.Fixed(needs, &raftfsm.Command{Body: &raftfsm.Command_Cancel{Cancel: body}}))
+	if err == nil {
+		s.awaitCanceledOnStandby(ctx, selectedExecution{job: body.Job, exec: body.Execution})
+	}
 	return err
+}
+
+// awaitCanceledOnStandby waits until the nodes have ended those of some canceled executions that are on standby,
+// because a waiting execution has to end at once. The cancellations hold without that, so it gives up on a silent node.
+func (s *Scheduler) awaitCanceledOnStandby(ctx context.Context, all ...selectedExecution) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	for delay := time.Millisecond; ; delay += time.Millisecond {
+		all = slices.DeleteFunc(all, func(one selectedExecution) bool {
+			var x *store.Execution
+			err := s.commits.View(func(r *store.Reader) (err error) {
+				x, err = r.Execution(one.job, one.exec)
+				return err
+			})
+			return err != nil || x.GetStandby() == 0 || !x.Cancel
+		})
+		if len(all) == 0 {
+			return
+		}
+		select {
+		case <-time.After(delay):
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
 // Redrive gives an execution that ended without success a new round of attempts, under the same

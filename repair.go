@@ -43,10 +43,14 @@ func (s *Scheduler) cancelSelected(ctx context.Context, c *commit.Call, q Query)
 	// Older releases cannot refuse an execution that has started.
 	statuses := q.statuses()
 	onlyPending := statuses != nil && !statuses.Running && s.node.Level() >= raftfsm.Level4
-	return s.changeExecutions(ctx, c, found, commit.Need{}, func(x selectedExecution) *raftfsm.Command {
+	n, err := s.changeExecutions(ctx, c, found, commit.Need{}, func(x selectedExecution) *raftfsm.Command {
 		body := &raftfsm.Cancel{Job: x.job, Execution: x.exec, UnlessStarted: onlyPending && x.isUnstarted}
 		return &raftfsm.Command{Body: &raftfsm.Command_Cancel{Cancel: body}}
 	})
+	if err == nil {
+		s.awaitCanceledOnStandby(ctx, found...)
+	}
+	return n, err
 }
 
 // RedriveAll redrives each execution that the query selects when the call begins, so an execution that fails

@@ -407,3 +407,56 @@ func TestCallOnAFollowerTakesTwoRoundTrips(t *testing.T) {
 		}
 	})
 }
+
+func TestItemOnStandbyHasEndedWhenItsCancellationReturns(t *testing.T) {
+	withBusyQueue(t, chronos.Job{Parallel: 1}, func(t *testing.T, q *busyQueue) {
+		node := q.Follower()
+		q.blockOn(node, 40, time.Second)
+		s := q.LeaderNode()
+		q.Net.DelayData("addr-"+node, "addr-"+q.Leader(), 2*short)
+		wantCanceled := func(before chronos.Execution) {
+			t.Helper()
+			x, err := s.Execution(t.Context(), before.ID)
+			if err != nil || x.Status != chronos.StatusCanceled || x.Ran() || before.Ran() {
+				t.Errorf("it is %s, with attempt %d and %d before: %v", x.Status, x.Attempt, before.Attempt, err)
+			}
+		}
+		x := q.onStandby(node)[0]
+		q.must(s.Cancel(t.Context(), x.ID))
+		wantCanceled(x)
+
+		x = q.onStandby(node)[0]
+		_, err := s.CancelGroup(t.Context(), "job", x.Group)
+		q.must(err)
+		wantCanceled(x)
+
+		x = q.onStandby(node)[0]
+		q.Kill(node)
+		began := time.Now()
+		q.must(s.Cancel(t.Context(), x.ID))
+		if took := time.Since(began); took > 2*time.Second {
+			t.Errorf("Cancel has waited %v for a dead node", took)
+		}
+		time.Sleep(10 * time.Second)
+		if x, err = s.Execution(t.Context(), x.ID); err != nil || x.Status != chronos.StatusCanceled {
+			t.Errorf("after the lease, it is %s: %v", x.Status, err)
+		}
+	})
+}
+
+func TestAssignmentOnStandbyNamesItsAttempt(t *testing.T) {
+	withBusyQueue(t, chronos.Job{Parallel: 1}, func(t *testing.T, q *busyQueue) {
+		events := q.LeaderNode().Events(t.Context())
+		q.blockOn("a", 0, time.Second)
+		id := q.onStandby("a")[0].ID
+		for ev := range events {
+			if ev.Kind == chronos.EventExecutionAssigned && ev.Execution.ID == id {
+				if ev.Execution.Attempt != 1 {
+					t.Errorf("the event has attempt %d", ev.Execution.Attempt)
+				}
+				return
+			}
+		}
+		t.Error("there was no event")
+	})
+}
