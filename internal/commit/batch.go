@@ -81,6 +81,11 @@ func (b *batch) finish(ctx context.Context) (firstErr error) {
 	return cmp.Or(firstErr, b.err)
 }
 
+// waitsForNode reports whether a command is stale because a node has yet to give its execution back.
+func waitsForNode(res *raftfsm.Result) bool {
+	return res.Code == raftfsm.Code_CODE_STALE && res.Status == store.Status_STATUS_PENDING
+}
+
 // askAgainMax is the longest pause between two tries of a command that waits for a node.
 const askAgainMax = 250 * time.Millisecond
 
@@ -89,7 +94,7 @@ const askAgainMax = 250 * time.Millisecond
 func (b *batch) repeat(ctx context.Context, i int, res *raftfsm.Result) error {
 	var cmd *raftfsm.Command
 	for delay := time.Millisecond; res.Code == raftfsm.Code_CODE_STALE; delay = min(2*delay, askAgainMax) {
-		if res.Status == store.Status_STATUS_PENDING { // a node has yet to give the execution back
+		if waitsForNode(res) {
 			select {
 			case <-time.After(delay):
 			case <-ctx.Done():

@@ -5,6 +5,9 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
+// recallWithoutAnswer is the reason of a recall that a node does not answer if it keeps the attempt (Effects.Recalled).
+const recallWithoutAnswer = store.Reason_REASON_PAUSED
+
 // recallAhead takes back the executions that were prepared ahead of their start time, because an edit or
 // pause has made them outdated. If one is on a node, the node is asked to give it back (a recall): only
 // the node knows whether it has started.
@@ -44,7 +47,7 @@ func (e *entry) recallHeld(job *jobState) error {
 func (e *entry) recallForPause(job *jobState, holds func(*store.Execution) bool) error {
 	held, err := e.listAssigned(job, func(x *store.Execution) bool { return !wasRecalled(x) && holds(x) })
 	for _, one := range held {
-		e.eff.Recalled = append(e.eff.Recalled, assignedAttempt(job.id, one.exec, one.x, store.Reason_REASON_PAUSED))
+		e.eff.Recalled = append(e.eff.Recalled, assignedAttempt(job.id, one.exec, one.x, recallWithoutAnswer))
 	}
 	return err
 }
@@ -73,14 +76,13 @@ func (e *entry) recallFromNode(job *jobState, exec string, x *store.Execution) e
 	return e.tx.PutExecution(job.id, exec, x)
 }
 
-// recallUntilItCanStart asks a node for an attempt that was committed ahead, unless it was asked already. As for a
-// pause, a node that keeps the attempt does not answer.
+// recallUntilItCanStart asks a node for an attempt that was committed ahead, unless it was asked already.
 func (e *entry) recallUntilItCanStart(job, exec string, x *store.Execution) error {
 	if x.NotAhead {
 		return nil
 	}
 	x.NotAhead = true
-	e.eff.Recalled = append(e.eff.Recalled, assignedAttempt(job, exec, x, store.Reason_REASON_PAUSED))
+	e.eff.Recalled = append(e.eff.Recalled, assignedAttempt(job, exec, x, recallWithoutAnswer))
 	return e.tx.PutExecution(job, exec, x)
 }
 
