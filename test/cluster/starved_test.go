@@ -28,10 +28,10 @@ type starvable struct {
 
 func withStarvable(t *testing.T, test func(t *testing.T, c *starvable)) {
 	t.Helper()
-	withStarvableLease(t, 0, test)
+	withStarvableOptions(t, nil, test)
 }
 
-func withStarvableLease(t *testing.T, lease time.Duration, test func(t *testing.T, c *starvable)) {
+func withStarvableOptions(t *testing.T, change func(*chronos.Options), test func(t *testing.T, c *starvable)) {
 	t.Helper()
 	c := &starvable{lags: map[string]*atomic.Int64{"a": {}, "b": {}, "c": {}}}
 	rig.AdjustRaft(t, func(cfg *raftfsm.Config) {
@@ -39,7 +39,7 @@ func withStarvableLease(t *testing.T, lease time.Duration, test func(t *testing.
 	})
 	rig.WithNodes(t, func(t *testing.T) *rig.Cluster {
 		nodes := rig.NewCluster(t, "a", "b", "c")
-		nodes.Change = func(o *chronos.Options) { o.Cluster.Lease = lease }
+		nodes.Change = change
 		return nodes
 	}, func(t *testing.T, nodes *rig.Cluster) {
 		c.Cluster = nodes
@@ -175,7 +175,13 @@ func TestEarlierStarvingDoesNotDelayTheCancellation(t *testing.T) {
 // The others replace it at once, and it learns of that only when its usual lease has ended.
 func TestLeaderThatStarvesAloneKeepsItsAttempts(t *testing.T) {
 	t.Parallel()
-	withStarvable(t, func(t *testing.T, c *starvable) {
+	secrets := []chronos.Secret{rig.NewSecret()} // with TLS, a new connection takes several answers
+	withStarvableOptions(t, func(o *chronos.Options) { o.Cluster.Secrets = secrets }, func(t *testing.T, c *starvable) {
+		leader := c.Leader()
+		for _, other := range c.Names { // the connections from the start do not last for good
+			c.Net.Break("addr-"+leader, "addr-"+other)
+		}
+		c.wantAfter(t, 10*time.Second)
 		c.starve(starvedLag, c.Leader())
 		c.wantAfter(t, 40*time.Second)
 	})
@@ -183,7 +189,7 @@ func TestLeaderThatStarvesAloneKeepsItsAttempts(t *testing.T) {
 
 func TestStarvingNodeKeepsToALeaseThatIsSet(t *testing.T) {
 	t.Parallel()
-	withStarvableLease(t, 5*time.Second, func(t *testing.T, c *starvable) {
+	withStarvableOptions(t, func(o *chronos.Options) { o.Cluster.Lease = 5 * time.Second }, func(t *testing.T, c *starvable) {
 		follower := c.Follower()
 		c.cutOff(follower)
 		c.starve(starvedLag, follower)
