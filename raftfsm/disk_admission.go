@@ -120,6 +120,9 @@ func mustResultWait(state *store.Reader, f *Finish, pressure space.Pressure) (bo
 	if pressure < space.NoGrowth {
 		return false, nil
 	}
+	if x, err := state.Execution(f.Job, f.Execution); x.GetCancel() || err != nil { // a cancellation has to free its slot
+		return false, err
+	}
 	payload, err := state.Payload(f.Job, f.Execution)
 	size := len(payload.GetData())
 	if f.Status == store.Status_STATUS_FAILED || f.Status == store.Status_STATUS_TIMED_OUT {

@@ -260,6 +260,36 @@ func TestOutputsWithoutRoomStopOnlyTheirJob(t *testing.T) {
 	})
 }
 
+func TestRepairFreesTheSlotOfAnOutputWithoutRoom(t *testing.T) {
+	for name, repair := range map[string]func(*rig.Node) error{
+		"Delete":    func(r *rig.Node) error { return r.Delete(r.Ctx, "outputs") },
+		"CancelAll": func(r *rig.Node) error { return errorOf(r.CancelAll(r.Ctx, chronos.Query{Job: "outputs"})) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			onSmallDisk(t, func(r *rig.Node, _ *atomic.Int64) {
+				r.MustHandle(func(ctx context.Context, _ chronos.Execution) error {
+					chronos.SetOutput(ctx, make([]byte, 60_000))
+					return nil
+				})
+				key := chronos.Concurrency{Key: "k"}
+				r.MustPut(chronos.Job{ID: "outputs", Concurrency: key})
+				r.MustPut(chronos.Job{ID: "other", Concurrency: key})
+				r.MustTrigger("outputs", chronos.TriggerRequest{})
+				other := r.MustTrigger("other", largeItem())
+				growBeyondLimits(r, 43)
+				r.Start()
+				time.Sleep(3 * time.Second)
+				before := r.MustExecution(other.ID).Status
+				r.Must(repair(r))
+				time.Sleep(3 * time.Second)
+				if after := r.MustExecution(other.ID).Status; before != chronos.StatusPending || after != chronos.StatusSucceeded {
+					r.T.Errorf("the other item was %s, and is %s", before, after)
+				}
+			})
+		})
+	}
+}
+
 func TestRestoreThatDoesNotFitLeavesNothing(t *testing.T) {
 	t.Parallel()
 	var backup bytes.Buffer
