@@ -42,7 +42,7 @@ func (a *Agent) Drain(abort context.Context, begun time.Time) error {
 	if a.inCluster() {
 		// Without a leader, try only briefly. An election or a slow write may still end within that time.
 		giveUp := time.AfterFunc(commitTimeout, func() {
-			if !isClosed(stopAnnounced) {
+			if !isClosed(stopAnnounced) || a.lease.fenced.Load() { // a fenced node has nothing to announce
 				cancel()
 			}
 		})

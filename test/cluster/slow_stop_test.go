@@ -116,3 +116,20 @@ func TestLastBackupIsNotLeftToANodeThatIsGone(t *testing.T) {
 		})
 	}
 }
+
+// The release of its lock waits to be committed, as a result would.
+func TestNodeThatHasLostItsLeaseStopsSoon(t *testing.T) {
+	rig.InCluster(t, numbered("n", 3), func(t *testing.T, c *rig.Cluster) {
+		node := c.Follower()
+		if _, err := c.Nodes[node].Lock(t.Context(), "l"); err != nil {
+			t.Fatal(err)
+		}
+		c.Net.Isolate("addr-" + node)
+		time.Sleep(20 * time.Second)
+		began := time.Now()
+		c.Close(node)
+		if took := time.Since(began); took > 2*time.Second {
+			t.Errorf("the stop took %v", took)
+		}
+	})
+}
