@@ -106,7 +106,8 @@ type Execution struct {
 // Final reports whether the execution has ended.
 func (x Execution) Final() bool { return x.Status != StatusPending && x.Status != StatusRunning }
 
-// Ran reports whether a handler or webhook was called for the execution.
+// Ran reports whether a handler or webhook was called for the execution. If it has ended on a node that could not
+// report first, as after Terminate or a crash, that counts as a call.
 func (x Execution) Ran() bool { return x.Attempt > 0 }
 
 // Attempt is one call of the handler or the webhook.
@@ -302,7 +303,7 @@ func timeFrom(ns int64) time.Time {
 
 // Cancel asks an execution to end. A waiting one ends at once. For a running one, the context
 // ends, and the execution is canceled when its handler returns an error. An execution that has
-// ended stays as it is.
+// ended stays as it is. One that waits on a dead node ends with that node's lease.
 func (s *Scheduler) Cancel(ctx context.Context, id string) error {
 	return s.cancel(ctx, id, commit.Need{}, &raftfsm.Cancel{})
 }

@@ -44,13 +44,29 @@ func (s *Scheduler) cancelSelected(ctx context.Context, c *commit.Call, q Query)
 	statuses := q.statuses()
 	onlyPending := statuses != nil && !statuses.Running && s.node.Level() >= raftfsm.Level4
 	n, err := s.changeExecutions(ctx, c, found, commit.Need{}, func(x selectedExecution) *raftfsm.Command {
-		body := &raftfsm.Cancel{Job: x.job, Execution: x.exec, UnlessStarted: onlyPending && x.isUnstarted}
+		body := &raftfsm.Cancel{Job: x.job, Execution: x.exec, UnlessStarted: onlyPending && x.isUnstarted && !s.startIsUnknown(x)}
 		return &raftfsm.Command{Body: &raftfsm.Command_Cancel{Cancel: body}}
 	})
 	if err == nil {
 		s.awaitCanceledOnStandby(ctx, found...)
 	}
 	return n, err
+}
+
+// startIsUnknown reports whether an execution is or was on standby on a node that has fallen silent. Nobody can tell
+// whether it has started there, so it counts as pending.
+func (s *Scheduler) startIsUnknown(one selectedExecution) (unknown bool) {
+	err := s.commits.View(func(r *store.Reader) error {
+		x, err := r.Execution(one.job, one.exec)
+		if x.GetStandby() == 0 {
+			unknown = x.GetMayHaveRun() && x.Attempts == 0
+			return err
+		}
+		sess, err := r.Session(x.Node)
+		unknown = sess.GetHeld()
+		return err
+	})
+	return err == nil && unknown
 }
 
 // RedriveAll redrives each execution that the query selects when the call begins, so an execution that fails

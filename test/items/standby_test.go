@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/internal/testutil/testseed"
 )
@@ -459,4 +460,33 @@ func TestAssignmentOnStandbyNamesItsAttempt(t *testing.T) {
 		}
 		t.Error("there was no event")
 	})
+}
+
+func TestCancelAllOfPendingItemsReachesThoseOnADeadNode(t *testing.T) {
+	for name, selecting := range map[string]time.Duration{"within its lease": 0, "its lease ends during the call": 10 * time.Second} {
+		t.Run(name, func(t *testing.T) {
+			withBusyQueue(t, chronos.Job{Parallel: 1}, func(t *testing.T, q *busyQueue) {
+				s := q.LeaderNode()
+				node := q.Follower()
+				q.blockOn(node, 0, time.Second)
+				q.Kill(node)
+				ctx := bridge.WithScope(t.Context(), func(scope *bridge.Scope) {
+					scope.Jobs = func(string) (bool, error) {
+						time.Sleep(selecting)
+						return true, nil
+					}
+				})
+				began := time.Now()
+				n, err := s.CancelAll(ctx, chronos.Query{Job: "job", Stage: chronos.StageWaiting})
+				if took := time.Since(began); n != 9 || err != nil || took > selecting+2*time.Second {
+					t.Errorf("%d of 9 items were canceled in %v: %v", n, took, err)
+				}
+				q.must(s.Handle("item", q.handle))
+				time.Sleep(15 * time.Second)
+				if slices.ContainsFunc(q.started(), func(c call) bool { return c.item > blocker }) {
+					t.Error("a pending item has started")
+				}
+			})
+		})
+	}
 }
