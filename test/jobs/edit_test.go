@@ -223,7 +223,7 @@ func TestEditWhileRunning(t *testing.T) {
 }
 
 // A retry gets no node before its time, and starts with the definition of an edit at the last moment.
-func TestEditInTheLookAheadOfARetry(t *testing.T) {
+func TestEditJustBeforeARetry(t *testing.T) {
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustHandle(rig.Fail)
 		job := chronos.Job{Schedule: chronos.At(rig.At("00:01:00")), Retry: chronos.Retry{MaxAttempts: 2, Initial: time.Minute, NoJitter: true}}

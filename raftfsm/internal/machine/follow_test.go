@@ -200,7 +200,7 @@ func TestEachEndCountedOnce(t *testing.T) {
 	ends, left := 0, 0
 	seeds := testlong.Size(1, 4)
 	for seed := range uint64(seeds) {
-		s := newScenario(t, seed+1)
+		s := newScenario(t, seed)
 		s.follows = true
 		l := &ledgerOfEnds{s: s, want: map[uint64]int{}}
 		l.step(&command.Command{Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level}}})
