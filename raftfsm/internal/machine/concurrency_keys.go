@@ -45,10 +45,8 @@ const (
 func (e *entry) takeSlotOrQueue(job *jobState, exec string, x *store.Execution) (mayStart bool, err error) {
 	def := job.definition()
 	key := def.ConcurrencyKey
-	if keyOfSlot(x) != key { // it may have a slot of the key that the job had before an edit
-		if err := e.releaseSlot(x); err != nil {
-			return false, err
-		}
+	if err := e.releaseOutdatedSlot(def, x); err != nil {
+		return false, err
 	}
 	hasSlot := keyOfSlot(x) != "" // a retry keeps the slot of its first attempt
 	if key == "" || (hasSlot && !hasRate(def)) {
@@ -60,6 +58,22 @@ func (e *entry) takeSlotOrQueue(job *jobState, exec string, x *store.Execution) 
 		}
 	}
 	return false, e.waitAtKey(job, exec, x)
+}
+
+// releaseOutdatedSlot frees the slot of an execution if an edit has changed the key. An item with a group or Job.Parallel
+// has no claim to its slot between attempts, so a lowered limit takes that, too.
+func (e *entry) releaseOutdatedSlot(def *store.Definition, x *store.Execution) error {
+	if keyOfSlot(x) != def.ConcurrencyKey {
+		return e.releaseSlot(x)
+	}
+	if def.ConcurrencyLimit == 0 || !isGrouped(x) || !e.follows(loweredLimitTakesSlots) {
+		return nil
+	}
+	keyRecord, err := e.keyStateOrEmpty(def.ConcurrencyKey)
+	if err != nil || keyRecord.Taken <= uint64(def.ConcurrencyLimit) {
+		return err
+	}
+	return e.releaseSlot(x)
 }
 
 // hasWaiters reports whether executions wait at a concurrency key.

@@ -218,6 +218,8 @@ const (
 	earlyRunsGiveWay
 	// An attempt that comes back unstarted after the period of a rate frees no start of the next period.
 	lateReturnFreesNoStart
+	// An item that comes back from its node gives up its slot if an edit has lowered the key's limit below those taken.
+	loweredLimitTakesSlots
 )
 
 // follows reports whether a rule applies at the feature level that the cluster uses.
