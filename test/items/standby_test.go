@@ -462,6 +462,37 @@ func TestAssignmentOnStandbyNamesItsAttempt(t *testing.T) {
 	})
 }
 
+// withSlowSelection lets time pass between the reading and the changes of a bulk call, as a large backlog does.
+func withSlowSelection(ctx context.Context, takes time.Duration) context.Context {
+	return bridge.WithScope(ctx, func(scope *bridge.Scope) {
+		scope.Jobs = func(string) (bool, error) {
+			time.Sleep(takes)
+			return true, nil
+		}
+	})
+}
+
+func TestCancelAllOfPendingItemsSparesOneThatStartsAfterACrash(t *testing.T) {
+	withBusyQueue(t, chronos.Job{Parallel: 1}, func(t *testing.T, q *busyQueue) {
+		s := q.LeaderNode()
+		node := q.Follower()
+		q.blockOn(node, 0, time.Second)
+		id := q.onStandby(node)[0].ID
+		q.Kill(node)
+		q.must(s.Handle("item", func(ctx context.Context, x chronos.Execution) error {
+			if x.ID == id {
+				time.Sleep(10 * time.Second)
+			}
+			return ctx.Err()
+		}))
+		_, err := s.CancelAll(withSlowSelection(t.Context(), 10*time.Second), chronos.Query{Job: "job", Stage: chronos.StageWaiting})
+		q.must(err)
+		if x, err := s.Wait(t.Context(), id); err != nil || x.Status != chronos.StatusSucceeded {
+			t.Errorf("the item is %s: %v", x.Status, err)
+		}
+	})
+}
+
 func TestCancelAllOfPendingItemsReachesThoseOnADeadNode(t *testing.T) {
 	for name, selecting := range map[string]time.Duration{"within its lease": 0, "its lease ends during the call": 10 * time.Second} {
 		t.Run(name, func(t *testing.T) {
@@ -470,14 +501,8 @@ func TestCancelAllOfPendingItemsReachesThoseOnADeadNode(t *testing.T) {
 				node := q.Follower()
 				q.blockOn(node, 0, time.Second)
 				q.Kill(node)
-				ctx := bridge.WithScope(t.Context(), func(scope *bridge.Scope) {
-					scope.Jobs = func(string) (bool, error) {
-						time.Sleep(selecting)
-						return true, nil
-					}
-				})
 				began := time.Now()
-				n, err := s.CancelAll(ctx, chronos.Query{Job: "job", Stage: chronos.StageWaiting})
+				n, err := s.CancelAll(withSlowSelection(t.Context(), selecting), chronos.Query{Job: "job", Stage: chronos.StageWaiting})
 				if took := time.Since(began); n != 9 || err != nil || took > selecting+2*time.Second {
 					t.Errorf("%d of 9 items were canceled in %v: %v", n, took, err)
 				}
