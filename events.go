@@ -357,8 +357,8 @@ func eventFrom(c raftfsm.Change) Event {
 	if c.Execution != nil {
 		x := executionFrom(c.Job, c.Exec, c.Execution, timeFrom(c.At))
 		x.Output = nil // it can be large, and many events may wait for a slow reader
-		if c.Kind == raftfsm.ExecutionAssigned { // it names the attempt, even if that is on standby
-			x.Attempt = int(c.Execution.Attempts)
+		if c.Kind == raftfsm.ExecutionAssigned {
+			x.Attempt = int(c.Execution.Attempts) // even if that is on standby
 		}
 		ev.Execution = &x
 	}
