@@ -48,7 +48,7 @@ func (s *Scheduler) cancelSelected(ctx context.Context, c *commit.Call, q Query)
 		return &raftfsm.Command{Body: &raftfsm.Command_Cancel{Cancel: body}}
 	})
 	if err == nil {
-		s.awaitCanceledOnStandby(ctx, found...)
+		s.awaitCanceledOnStandby(ctx, slices.DeleteFunc(found, func(x selectedExecution) bool { return x.hasEnded })...)
 	}
 	return n, err
 }
@@ -56,6 +56,9 @@ func (s *Scheduler) cancelSelected(ctx context.Context, c *commit.Call, q Query)
 // startIsUnknown reports whether an execution is or was on standby on a node that has fallen silent. Nobody can tell
 // whether it has started there, so it counts as pending.
 func (s *Scheduler) startIsUnknown(one selectedExecution) (unknown bool) {
+	if !one.wasOnStandby && !one.wasTried { // saves a read; on standby by now, it is tried again
+		return false
+	}
 	err := s.commits.View(func(r *store.Reader) error {
 		x, err := r.Execution(one.job, one.exec)
 		if x.GetStandby() == 0 {
@@ -145,9 +148,14 @@ func (q Query) checkSelective() error {
 
 // selectedExecution is an execution that a bulk call is going to change.
 type selectedExecution struct {
-	job, exec   string
-	attempts    int32 // how many it had when it was selected
-	isUnstarted bool
+	job, exec    string
+	attempts     int32 // how many it had when it was selected
+	isUnstarted  bool
+	wasOnStandby bool
+
+	// changeExecutions sets these.
+	wasTried bool // a command for it has been made before
+	hasEnded bool // by a cancellation
 }
 
 // selectExecutions lists the executions of a query, newest first. narrow removes the statuses for which the call
@@ -177,7 +185,7 @@ func (s *Scheduler) selectExecutions(ctx context.Context, c *commit.Call, q Quer
 		}
 		x := row.Record
 		isUnstarted := (x.Attempts == 0 && !x.MayHaveRun) || (x.Attempts == 1 && x.Standby > 0)
-		found = append(found, selectedExecution{row.Job, row.Exec, x.Attempts, isUnstarted})
+		found = append(found, selectedExecution{job: row.Job, exec: row.Exec, attempts: x.Attempts, isUnstarted: isUnstarted, wasOnStandby: x.Standby > 0})
 		if len(found) == q.Limit {
 			break
 		}
@@ -212,16 +220,21 @@ func (s *Scheduler) rowsInScope(ctx context.Context, scope bridge.Scope, q ledge
 func (s *Scheduler) changeExecutions(ctx context.Context, c *commit.Call, all []selectedExecution, needs commit.Need, command func(selectedExecution) *raftfsm.Command) (n int, err error) {
 	for some := range slices.Chunk(all, commit.BatchSize) { // CommitEach keeps the order only within a batch
 		err := c.CommitEach(ctx, commit.Changes{
-			Count:   len(some),
-			Needs:   func(int) commit.Need { return needs },
-			Job:     func(int) string { return "" },
-			Command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) { return command(some[i]), nil },
+			Count: len(some),
+			Needs: func(int) commit.Need { return needs },
+			Job:   func(int) string { return "" },
+			Command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) {
+				cmd := command(some[i])
+				some[i].wasTried = true
+				return cmd, nil
+			},
 			Done: func(i int, o commit.Outcome) error {
 				switch {
 				case errors.Is(o.Err, ErrNotFound), errors.Is(o.Err, ErrConflict):
 				case o.Err != nil:
 					return fmt.Errorf("execution %s: %w", store.JoinID(some[i].job, some[i].exec), o.Err)
 				case o.Res.Changed:
+					some[i].hasEnded = o.Res.Status != store.Status_STATUS_PENDING
 					n++
 				}
 				return nil
