@@ -21,11 +21,12 @@ import (
 // The lock is lost when this node's lease expires. Its Context then ends before another node
 // can get the lock. [Scheduler.Close] releases this node's locks without waiting for their holders.
 type Lock struct {
-	name   string
-	token  uint64
-	ctx    context.Context
-	cancel context.CancelCauseFunc
-	s      *Scheduler
+	name        string
+	token       uint64
+	incarnation uint64 // of the session that holds it
+	ctx         context.Context
+	cancel      context.CancelCauseFunc
+	s           *Scheduler
 }
 
 // Name returns the name of the lock.
@@ -142,7 +143,7 @@ func (s *Scheduler) acquireLock(name string) acquired {
 // incarnation, a number that changes when the node starts a new session, as after losing its lease. If
 // that has changed, the lease has run out or the node has closed meanwhile, registerLock fails.
 func (s *Scheduler) registerLock(name string, token, incarnation uint64) acquired {
-	l := &Lock{name: name, token: token, s: s}
+	l := &Lock{name: name, token: token, incarnation: incarnation, s: s}
 	l.ctx, l.cancel = context.WithCancelCause(context.Background())
 	stillValid := func() bool {
 		return s.agent.Incarnation() == incarnation && !s.closed() && (s.options.Cluster == nil || s.agent.Alive())
@@ -152,18 +153,25 @@ func (s *Scheduler) registerLock(name string, token, incarnation uint64) acquire
 		if s.closed() {
 			s.releaseLocks([]*Lock{l}) // so that other nodes need not wait for the lease to end
 		} else {
-			s.agent.Commit(l.releaseCommand())
+			l.releaseLost()
 		}
 		return acquired{err: fmt.Errorf("%w: the node was given up while it took lock %q", ErrFenced, name)}
 	}
 	return acquired{lock: l}
 }
 
-// loseLocks ends this node's locks, because its lease has run out. It also releases them: if the node keeps its
-// session after all, nothing else would.
+// loseLocks ends this node's locks, because its lease has run out.
 func (s *Scheduler) loseLocks() {
 	for _, l := range s.locks.loseAll(ErrFenced) {
-		s.agent.Commit(l.releaseCommand())
+		l.releaseLost()
+	}
+}
+
+// releaseLost releases a lost lock in the background if its session goes on. The end of a session frees its
+// locks anyway, and a queued release would only delay the node's stop.
+func (l *Lock) releaseLost() {
+	if l.incarnation == l.s.agent.Incarnation() {
+		l.s.agent.Commit(l.releaseCommand())
 	}
 }
 

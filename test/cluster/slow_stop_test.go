@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -121,10 +122,14 @@ func TestLastBackupIsNotLeftToANodeThatIsGone(t *testing.T) {
 func TestNodeThatHasLostItsLeaseStopsSoon(t *testing.T) {
 	rig.InCluster(t, numbered("n", 3), func(t *testing.T, c *rig.Cluster) {
 		node := c.Follower()
-		if _, err := c.Nodes[node].Lock(t.Context(), "l"); err != nil {
+		lock, err := c.Nodes[node].Lock(t.Context(), "l")
+		if err != nil {
 			t.Fatal(err)
 		}
 		c.Net.Isolate("addr-" + node)
+		if err := lock.Unlock(t.Context()); !errors.Is(err, chronos.ErrUncertain) {
+			t.Fatalf("Unlock: %v", err)
+		}
 		time.Sleep(20 * time.Second)
 		began := time.Now()
 		c.Close(node)
