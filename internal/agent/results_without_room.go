@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
 )
 
 // setAsideFor is how long a result for which the disk has no room waits for its next try.
@@ -23,6 +24,13 @@ type withoutRoom struct {
 // some. A node that stops keeps nothing back, or these attempts would run again.
 func (r *results) setAside(batch []*raftfsm.Command) []*raftfsm.Command {
 	now, later := r.a.node.FitResults(batch)
+	now = slices.DeleteFunc(now, func(c *raftfsm.Command) bool {
+		waits := r.mustWait(c.GetHandBack())
+		if waits {
+			later = append(later, c)
+		}
+		return waits
+	})
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	w := &r.withoutRoom
@@ -34,13 +42,6 @@ func (r *results) setAside(batch []*raftfsm.Command) []*raftfsm.Command {
 	for _, c := range later {
 		w.add(c)
 	}
-	now = slices.DeleteFunc(now, func(c *raftfsm.Command) bool {
-		waits := w.stopped[c.GetHandBack().GetJob()]
-		if waits {
-			w.add(c)
-		}
-		return waits
-	})
 	if wasEmpty && len(w.commands) > 0 {
 		time.AfterFunc(setAsideFor, func() {
 			r.mu.Lock()
@@ -49,6 +50,20 @@ func (r *results) setAside(batch []*raftfsm.Command) []*raftfsm.Command {
 		})
 	}
 	return now
+}
+
+// mustWait reports whether back gives back an attempt of a stopped job that would be assigned again. A canceled one
+// ends instead.
+func (r *results) mustWait(back *raftfsm.HandBack) bool {
+	if back == nil || !r.lacksRoomFor(back.Job) {
+		return false
+	}
+	var x *store.Execution
+	err := r.a.node.Store().View(func(state *store.Reader) (err error) {
+		x, err = state.Execution(back.Job, back.Execution)
+		return err
+	})
+	return err != nil || !x.GetCancel()
 }
 
 func (w *withoutRoom) add(c *raftfsm.Command) {

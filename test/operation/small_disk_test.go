@@ -290,6 +290,26 @@ func TestRepairFreesTheSlotOfAnOutputWithoutRoom(t *testing.T) {
 	}
 }
 
+func TestCancelEndsAnItemBehindOutputsWithoutRoom(t *testing.T) {
+	onSmallDisk(t, func(r *rig.Node, _ *atomic.Int64) {
+		r.MustHandle(func(ctx context.Context, _ chronos.Execution) error {
+			chronos.SetOutput(ctx, make([]byte, 60_000))
+			return nil
+		})
+		r.MustPut(chronos.Job{ID: "outputs", Parallel: 100})
+		r.Must(errorOf(r.TriggerAll(r.Ctx, "outputs", make([]chronos.TriggerRequest, 80))))
+		last := r.MustTrigger("outputs", chronos.TriggerRequest{At: time.Now().Add(time.Minute)})
+		growBeyondLimits(r, 43)
+		r.Start()
+		time.Sleep(time.Minute + 3*time.Second)
+		r.Must(r.Cancel(r.Ctx, last.ID))
+		time.Sleep(3 * time.Second)
+		if x := r.MustExecution(last.ID); x.Status != chronos.StatusCanceled {
+			r.T.Errorf("the item is %s", x.Status)
+		}
+	})
+}
+
 func TestRestoreThatDoesNotFitLeavesNothing(t *testing.T) {
 	t.Parallel()
 	var backup bytes.Buffer
