@@ -138,3 +138,29 @@ func TestNodeThatHasLostItsLeaseStopsSoon(t *testing.T) {
 		}
 	})
 }
+
+// Without a leader nobody ends the node's session, so its results still count afterwards.
+func TestLongDrainKeepsItsResultsThroughAnOutage(t *testing.T) {
+	rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
+		f.Adjust = func(o *chronos.Options) {
+			inMemory(o)
+			o.DrainTimeout = time.Minute
+		}
+		names := numbered("n", 3)
+		f.Start(names...)
+		startLongAttempts(t, f.Cluster, 4*time.Second)
+		node := leaderFirst(f.Cluster, names)[1]
+		wait := beginStops(f.Cluster, time.Second, node)
+		for _, name := range names {
+			f.Net.Isolate("addr-" + name)
+		}
+		time.Sleep(6 * time.Second)
+		for _, name := range names {
+			f.Net.Join("addr-" + name)
+		}
+		wait()
+		if log := f.Log(node); !strings.Contains(log, "canceling local attempts") || strings.Contains(log, "cannot commit results while stopping") {
+			t.Errorf("the node must lose its lease, and still commit:\n%s", log)
+		}
+	})
+}
