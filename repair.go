@@ -44,32 +44,14 @@ func (s *Scheduler) cancelSelected(ctx context.Context, c *commit.Call, q Query)
 	statuses := q.statuses()
 	onlyPending := statuses != nil && !statuses.Running && s.node.Level() >= raftfsm.Level4
 	n, err := s.changeExecutions(ctx, c, found, commit.Need{}, func(x selectedExecution) *raftfsm.Command {
-		body := &raftfsm.Cancel{Job: x.job, Execution: x.exec, UnlessStarted: onlyPending && x.isUnstarted && !s.startIsUnknown(x)}
+		body := &raftfsm.Cancel{Job: x.job, Execution: x.exec, UnlessStarted: onlyPending && x.isUnstarted}
+		body.EvenIfUncertain = body.UnlessStarted && s.node.Level() >= raftfsm.Level7 // or it would stay pending, and run later
 		return &raftfsm.Command{Body: &raftfsm.Command_Cancel{Cancel: body}}
 	})
 	if err == nil {
 		s.awaitCanceledOnStandby(ctx, slices.DeleteFunc(found, func(x selectedExecution) bool { return x.hasEnded })...)
 	}
 	return n, err
-}
-
-// startIsUnknown reports whether an execution is or was on standby on a node that has fallen silent. Nobody can tell
-// whether it has started there, so it counts as pending.
-func (s *Scheduler) startIsUnknown(one selectedExecution) (unknown bool) {
-	if !one.wasOnStandby && !one.wasTried { // saves a read; on standby by now, it is tried again
-		return false
-	}
-	err := s.commits.View(func(r *store.Reader) error {
-		x, err := r.Execution(one.job, one.exec)
-		if x.GetStandby() == 0 {
-			unknown = x.GetMayHaveRun() && x.Attempts == 0
-			return err
-		}
-		sess, err := r.Session(x.Node)
-		unknown = sess.GetHeld()
-		return err
-	})
-	return err == nil && unknown
 }
 
 // RedriveAll redrives each execution that the query selects when the call begins, so an execution that fails
@@ -148,14 +130,10 @@ func (q Query) checkSelective() error {
 
 // selectedExecution is an execution that a bulk call is going to change.
 type selectedExecution struct {
-	job, exec    string
-	attempts     int32 // how many it had when it was selected
-	isUnstarted  bool
-	wasOnStandby bool
-
-	// changeExecutions sets these.
-	wasTried bool // a command for it has been made before
-	hasEnded bool // by a cancellation
+	job, exec   string
+	attempts    int32 // how many it had when it was selected
+	isUnstarted bool
+	hasEnded    bool // by a cancellation; changeExecutions sets it
 }
 
 // selectExecutions lists the executions of a query, newest first. narrow removes the statuses for which the call
@@ -184,8 +162,8 @@ func (s *Scheduler) selectExecutions(ctx context.Context, c *commit.Call, q Quer
 			return nil, invalid("Query", "selects more than %d executions, and nothing was changed; take them in parts, by a shorter period or a limit", b.Selected)
 		}
 		x := row.Record
-		isUnstarted := (x.Attempts == 0 && !x.MayHaveRun) || (x.Attempts == 1 && x.Standby > 0)
-		found = append(found, selectedExecution{job: row.Job, exec: row.Exec, attempts: x.Attempts, isUnstarted: isUnstarted, wasOnStandby: x.Standby > 0})
+		isUnstarted := x.Attempts == 0 || (x.Attempts == 1 && x.Standby > 0)
+		found = append(found, selectedExecution{job: row.Job, exec: row.Exec, attempts: x.Attempts, isUnstarted: isUnstarted})
 		if len(found) == q.Limit {
 			break
 		}
@@ -220,14 +198,10 @@ func (s *Scheduler) rowsInScope(ctx context.Context, scope bridge.Scope, q ledge
 func (s *Scheduler) changeExecutions(ctx context.Context, c *commit.Call, all []selectedExecution, needs commit.Need, command func(selectedExecution) *raftfsm.Command) (n int, err error) {
 	for some := range slices.Chunk(all, commit.BatchSize) { // CommitEach keeps the order only within a batch
 		err := c.CommitEach(ctx, commit.Changes{
-			Count: len(some),
-			Needs: func(int) commit.Need { return needs },
-			Job:   func(int) string { return "" },
-			Command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) {
-				cmd := command(some[i])
-				some[i].wasTried = true
-				return cmd, nil
-			},
+			Count:   len(some),
+			Needs:   func(int) commit.Need { return needs },
+			Job:     func(int) string { return "" },
+			Command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) { return command(some[i]), nil },
 			Done: func(i int, o commit.Outcome) error {
 				switch {
 				case errors.Is(o.Err, ErrNotFound), errors.Is(o.Err, ErrConflict):

@@ -2247,13 +2247,14 @@ func (x *CancelBackfill) GetStarted() bool {
 
 // Cancel ends an execution.
 type Cancel struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
-	Execution     string                 `protobuf:"bytes,2,opt,name=execution,proto3" json:"execution,omitempty"`
-	Terminate     bool                   `protobuf:"varint,3,opt,name=terminate,proto3" json:"terminate,omitempty"`
-	UnlessStarted bool                   `protobuf:"varint,4,opt,name=unless_started,json=unlessStarted,proto3" json:"unless_started,omitempty"` // refuse an execution that has started; from feature level 4 on
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Job             string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Execution       string                 `protobuf:"bytes,2,opt,name=execution,proto3" json:"execution,omitempty"`
+	Terminate       bool                   `protobuf:"varint,3,opt,name=terminate,proto3" json:"terminate,omitempty"`
+	UnlessStarted   bool                   `protobuf:"varint,4,opt,name=unless_started,json=unlessStarted,proto3" json:"unless_started,omitempty"`         // refuse an execution that has started; from feature level 4 on
+	EvenIfUncertain bool                   `protobuf:"varint,5,opt,name=even_if_uncertain,json=evenIfUncertain,proto3" json:"even_if_uncertain,omitempty"` // with unless_started: accept one that may have started on a silent node; from level 7 on
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Cancel) Reset() {
@@ -2310,6 +2311,13 @@ func (x *Cancel) GetTerminate() bool {
 func (x *Cancel) GetUnlessStarted() bool {
 	if x != nil {
 		return x.UnlessStarted
+	}
+	return false
+}
+
+func (x *Cancel) GetEvenIfUncertain() bool {
+	if x != nil {
+		return x.EvenIfUncertain
 	}
 	return false
 }
@@ -5189,12 +5197,13 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x12\n" +
 	"\x04from\x18\x03 \x01(\tR\x04from\x12\x18\n" +
-	"\astarted\x18\x04 \x01(\bR\astarted\"}\n" +
+	"\astarted\x18\x04 \x01(\bR\astarted\"\xa9\x01\n" +
 	"\x06Cancel\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x1c\n" +
 	"\tterminate\x18\x03 \x01(\bR\tterminate\x12%\n" +
-	"\x0eunless_started\x18\x04 \x01(\bR\runlessStarted\"\xa8\x05\n" +
+	"\x0eunless_started\x18\x04 \x01(\bR\runlessStarted\x12*\n" +
+	"\x11even_if_uncertain\x18\x05 \x01(\bR\x0fevenIfUncertain\"\xa8\x05\n" +
 	"\x06Finish\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x14\n" +

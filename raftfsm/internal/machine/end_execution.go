@@ -221,12 +221,13 @@ func (e *entry) cancel(c *command.Cancel) (*command.Result, error) {
 	if x == nil {
 		return notFound("execution", store.JoinID(c.Job, c.Execution)), nil
 	}
-	if c.UnlessStarted && mayBeUnstarted(x) {
+	refusesStarted := c.UnlessStarted && (!c.EvenIfUncertain || !e.startIsUncertain(x))
+	if refusesStarted && mayBeUnstarted(x) {
 		return e.recallAndAskAgain(job, c.Execution, x)
 	}
 	ended := x.Status != store.Status_STATUS_PENDING // PENDING means waiting or running
 	startedOrEnded := wasAttempted(x) || x.MayHaveRun || ended
-	if c.UnlessStarted && startedOrEnded && x.Status != store.Status_STATUS_CANCELED { // a repeated cancel is not a conflict
+	if refusesStarted && startedOrEnded && x.Status != store.Status_STATUS_CANCELED { // a repeated cancel is not a conflict
 		return conflict("execution %s has started or ended (%s)", store.JoinID(c.Job, c.Execution), x.Status), nil
 	}
 	if ended {

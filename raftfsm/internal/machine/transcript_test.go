@@ -251,7 +251,7 @@ func (p *player) rest(verb string, a map[string]string, exec string) *command.Co
 	case "expire":
 		return &command.Command{Body: &command.Command_Expire{Expire: &command.Expire{Node: a["id"], Lease: p.at(a, "lease"), Incarnation: uint64(p.int(a, "inc")), Term: p.term(a)}}}
 	case "cancel":
-		return &command.Command{Body: &command.Command_Cancel{Cancel: &command.Cancel{Job: job, Execution: exec, Terminate: a["terminate"] == "yes", UnlessStarted: a["waiting"] == "yes"}}}
+		return &command.Command{Body: &command.Command_Cancel{Cancel: &command.Cancel{Job: job, Execution: exec, Terminate: a["terminate"] == "yes", UnlessStarted: a["waiting"] == "yes", EvenIfUncertain: a["uncertain"] == "yes"}}}
 	case "redrive":
 		return &command.Command{Body: &command.Command_Redrive{Redrive: &command.Redrive{Job: job, Execution: exec, Queue: a["all"] == "yes"}}}
 	case "retry":
