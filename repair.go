@@ -45,7 +45,8 @@ func (s *Scheduler) cancelSelected(ctx context.Context, c *commit.Call, q Query)
 	onlyPending := statuses != nil && !statuses.Running && s.node.Level() >= raftfsm.Level4
 	n, err := s.changeExecutions(ctx, c, found, commit.Need{}, func(x selectedExecution) *raftfsm.Command {
 		body := &raftfsm.Cancel{Job: x.job, Execution: x.exec, UnlessStarted: onlyPending && x.isUnstarted}
-		body.EvenIfUncertain = body.UnlessStarted && s.node.Level() >= raftfsm.Level7 // or it would stay pending, and run later
+		// Without this, an item on standby on a dead node would stay pending, and run later.
+		body.EvenIfUncertain = body.UnlessStarted && s.node.Level() >= raftfsm.Level7
 		return &raftfsm.Command{Body: &raftfsm.Command_Cancel{Cancel: body}}
 	})
 	if err == nil {

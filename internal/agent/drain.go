@@ -35,6 +35,7 @@ func (a *Agent) Drain(abort context.Context, begun time.Time) error {
 	defer a.node.BeginStop(stopOutlastsDrain)
 	stopAnnounced := a.announceStop()
 	a.awaitAnnouncement(stopAnnounced) // until then, requeued attempts could be assigned here again
+	// A node that has lost its lease skips the announcement, so there stopAnnounced does not prove that it has a leader.
 	beganFenced := a.inCluster() && a.lease.fenced.Load()
 	drainErr := a.letFinish(abort, begun)
 
@@ -43,7 +44,7 @@ func (a *Agent) Drain(abort context.Context, begun time.Time) error {
 	if a.inCluster() {
 		// Without a leader, try only briefly. An election or a slow write may still end within that time.
 		giveUp := time.AfterFunc(commitTimeout, func() {
-			if !isClosed(stopAnnounced) || (beganFenced && a.lease.fenced.Load()) { // a fenced node has nothing to announce
+			if !isClosed(stopAnnounced) || (beganFenced && a.lease.fenced.Load()) {
 				cancel()
 			}
 		})

@@ -52,8 +52,8 @@ func (r *results) setAside(batch []*raftfsm.Command) []*raftfsm.Command {
 	return now
 }
 
-// mustWait reports whether back gives back an attempt of a stopped job that would be assigned again. A canceled one
-// ends instead.
+// mustWait reports whether the return of an attempt has to wait, because its job lacks room and the attempt would
+// be assigned again at once. A canceled attempt need not wait: its return ends it.
 func (r *results) mustWait(back *raftfsm.HandBack) bool {
 	if back == nil || !r.lacksRoomFor(back.Job) {
 		return false
