@@ -139,8 +139,8 @@ func TestNodeThatHasLostItsLeaseStopsSoon(t *testing.T) {
 	})
 }
 
-// Without a leader nobody ends the node's session, so its results still count afterwards.
-func TestLongDrainKeepsItsResultsThroughAnOutage(t *testing.T) {
+// Without a leader nobody ends the node's session, so its results may still count afterwards.
+func TestLongDrainKeepsTryingToCommitThroughAnOutage(t *testing.T) {
 	rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
 		f.Adjust = func(o *chronos.Options) {
 			inMemory(o)
@@ -160,7 +160,7 @@ func TestLongDrainKeepsItsResultsThroughAnOutage(t *testing.T) {
 		}
 		wait()
 		if log := f.Log(node); !strings.Contains(log, "canceling local attempts") || strings.Contains(log, "cannot commit results while stopping") {
-			t.Errorf("the node must lose its lease, and still commit:\n%s", log)
+			t.Errorf("the node must lose its lease, and keep trying to commit:\n%s", log)
 		}
 	})
 }
