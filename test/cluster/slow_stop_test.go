@@ -164,3 +164,39 @@ func TestLongDrainKeepsTryingToCommitThroughAnOutage(t *testing.T) {
 		}
 	})
 }
+
+func TestNodeThatRejoinsDuringItsStopStaysWhileItsVoteIsNeeded(t *testing.T) {
+	rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
+		f.Adjust = func(o *chronos.Options) {
+			inMemory(o)
+			o.DrainTimeout = time.Minute
+		}
+		f.Start(numbered("n", 3)...)
+		names := leaderFirst(f.Cluster, numbered("n", 3))
+		node := names[1]
+		err := f.Nodes[node].Handle("deaf", func(context.Context, chronos.Execution) error {
+			time.Sleep(12 * time.Second) // makes the stop outlast the outage
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		f.MustPut(chronos.Job{ID: "deaf", Handler: "deaf"})
+		if _, err := f.LeaderNode().Trigger(t.Context(), "deaf", chronos.TriggerRequest{}); err != nil {
+			t.Fatal(err)
+		}
+		startLongAttempts(t, f.Cluster, 30*time.Second)
+		began := time.Now()
+		f.Net.Isolate("addr-" + node)
+		time.Sleep(4500 * time.Millisecond)
+		wait := beginStops(f.Cluster, 100*time.Millisecond, node)
+		f.Net.Join("addr-" + node)
+		time.Sleep(6 * time.Second)
+		others := beginStops(f.Cluster, 0, names[0], names[2])
+		defer others()
+		wait()
+		if took := time.Since(began); took < 29*time.Second {
+			t.Errorf("the node left after %v, before the others had their results:\n%s", took, f.Log(node))
+		}
+	})
+}

@@ -374,3 +374,22 @@ func TestFilesShrinkWithTheState(t *testing.T) {
 		crashed.Stop()
 	})
 }
+
+func TestAttemptThatIsGivenBackRunsOnAFullDisk(t *testing.T) {
+	onSmallDisk(t, func(r *rig.Node, _ *atomic.Int64) {
+		var runs atomic.Int64
+		r.MustHandleAs("count", func(context.Context, chronos.Execution) error { runs.Add(1); return nil })
+		at := time.Now().Add(time.Minute)
+		job := chronos.Job{ID: "edited", Handler: "count", Schedule: chronos.At(at), RunOnFullDisk: true}
+		r.MustPut(job)
+		growBeyondLimits(r, 43)
+		r.Start()
+		time.Sleep(time.Until(at) - 100*time.Millisecond)
+		job.Retention.Count = 5
+		r.MustPut(job) // recalls the attempt
+		time.Sleep(3 * time.Second)
+		if runs.Load() != 1 {
+			r.T.Errorf("the job has run %d times", runs.Load())
+		}
+	})
+}
