@@ -50,7 +50,7 @@ func (a *Agent) Drain(abort context.Context, begun time.Time) error {
 		})
 		defer giveUp.Stop()
 	}
-	if err := a.results.flush(untilDeadline); err != nil {
+	if err := a.results.flushAll(untilDeadline); err != nil {
 		a.log.Warn("chronos: cannot commit results while stopping; the next start recovers their attempts", "error", err)
 	}
 	if !a.inCluster() {

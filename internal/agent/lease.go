@@ -324,6 +324,7 @@ func (l *lease) fence() {
 // rejoin tries once to let a node take part again after it lost its lease. It recovers the node's old
 // attempts, and then accepts new ones.
 func (l *lease) rejoin() {
+	l.awaitResults()
 	const answersToRejoin = 3 * answersPerCommit
 	ctx, cancel := context.WithTimeout(l.a.ctx, l.holderLimit()+answersToRejoin*l.a.node.Stretch(0))
 	defer cancel()
@@ -344,6 +345,14 @@ func (l *lease) rejoin() {
 	}
 	l.rejoinFailures.Forget()
 	l.a.log.Info("chronos: node takes part again", "duration", time.Since(*l.fencedAt.Load()).Round(time.Millisecond))
+}
+
+// awaitResults lets the results from before the loss of the lease into the log, which refuses them once their attempts
+// are recovered. If that takes too long, the attempts are repeated.
+func (l *lease) awaitResults() {
+	ctx, cancel := context.WithTimeout(l.a.ctx, l.holderLimit())
+	defer cancel()
+	_ = l.a.results.flush(ctx)
 }
 
 // watchLog wakes the goroutines that have to react to a committed batch.

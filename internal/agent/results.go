@@ -340,10 +340,10 @@ func (r *results) logRefused(batch []*raftfsm.Command, results []*raftfsm.Result
 	}
 }
 
-// flush waits until all results are committed. It returns an error if ctx or the node ends before.
+// flush waits until all results are committed for which the disk has room. It returns an error if ctx or the node
+// ends before.
 func (r *results) flush(ctx context.Context) error {
 	r.mu.Lock()
-	r.queueAgainLocked()
 	if len(r.queue) == 0 && r.pending == 0 && len(r.deferred) == 0 {
 		r.mu.Unlock()
 		return nil

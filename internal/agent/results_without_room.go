@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -17,11 +18,12 @@ type withoutRoom struct {
 	bytes    int64 // of the handlers' data in them
 	// stopped has the jobs whose outputs would fill the memory. Their further attempts are given back, and the
 	// commands for that wait, too, so that the attempts are not assigned again at once.
-	stopped map[string]bool
+	stopped   map[string]bool
+	overruled bool // by flushAll
 }
 
 // setAside keeps back the results for which the disk has no room, and returns the rest of the batch, which may free
-// some. A node that stops keeps nothing back, or these attempts would run again.
+// some.
 func (r *results) setAside(batch []*raftfsm.Command) []*raftfsm.Command {
 	now, later := r.a.node.FitResults(batch)
 	now = slices.DeleteFunc(now, func(c *raftfsm.Command) bool {
@@ -34,7 +36,7 @@ func (r *results) setAside(batch []*raftfsm.Command) []*raftfsm.Command {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	w := &r.withoutRoom
-	if !r.a.node.StopsSchedules() || len(r.flushWaiters) > 0 {
+	if !r.a.node.StopsSchedules() || w.overruled {
 		w.stopped = nil
 		return append(now, later...)
 	}
@@ -76,6 +78,19 @@ func (w *withoutRoom) add(c *raftfsm.Command) {
 		w.stopped = map[string]bool{}
 	}
 	w.stopped[c.GetFinish().Job] = true
+}
+
+// flushAll is flush for a node that stops. It keeps nothing back, or these attempts would run again.
+func (r *results) flushAll(ctx context.Context) error {
+	r.mu.Lock()
+	r.withoutRoom.overruled = true
+	r.queueAgainLocked()
+	r.mu.Unlock()
+	err := r.flush(ctx)
+	r.mu.Lock()
+	r.withoutRoom.overruled = false
+	r.mu.Unlock()
+	return err
 }
 
 // queueAgainLocked moves the commands that were set aside to the queue.

@@ -140,7 +140,7 @@ func TestNodeThatHasLostItsLeaseStopsSoon(t *testing.T) {
 }
 
 // Without a leader nobody ends the node's session, so its results may still count afterwards.
-func TestLongDrainKeepsTryingToCommitThroughAnOutage(t *testing.T) {
+func TestLongDrainKeepsItsResultsThroughAnOutage(t *testing.T) {
 	rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
 		f.Adjust = func(o *chronos.Options) {
 			inMemory(o)
@@ -162,6 +162,14 @@ func TestLongDrainKeepsTryingToCommitThroughAnOutage(t *testing.T) {
 		if log := f.Log(node); !strings.Contains(log, "canceling local attempts") || strings.Contains(log, "cannot commit results while stopping") {
 			t.Errorf("the node must lose its lease, and keep trying to commit:\n%s", log)
 		}
+		time.Sleep(3 * time.Second)
+		succeeded := chronos.Query{Job: "long", Status: []chronos.Status{chronos.StatusSucceeded}}
+		for x, err := range f.LeaderNode().Executions(t.Context(), succeeded) {
+			if err == nil && x.Node == node {
+				return
+			}
+		}
+		t.Errorf("the success on %s is not in the history:\n%s", node, f.Log(node))
 	})
 }
 
