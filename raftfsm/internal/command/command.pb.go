@@ -2252,7 +2252,7 @@ type Cancel struct {
 	Execution       string                 `protobuf:"bytes,2,opt,name=execution,proto3" json:"execution,omitempty"`
 	Terminate       bool                   `protobuf:"varint,3,opt,name=terminate,proto3" json:"terminate,omitempty"`
 	UnlessStarted   bool                   `protobuf:"varint,4,opt,name=unless_started,json=unlessStarted,proto3" json:"unless_started,omitempty"`         // refuse an execution that has started; from feature level 4 on
-	EvenIfUncertain bool                   `protobuf:"varint,5,opt,name=even_if_uncertain,json=evenIfUncertain,proto3" json:"even_if_uncertain,omitempty"` // with unless_started: accept one that may have started on a silent node; from level 7 on
+	EvenIfUncertain bool                   `protobuf:"varint,5,opt,name=even_if_uncertain,json=evenIfUncertain,proto3" json:"even_if_uncertain,omitempty"` // with unless_started: do not wait for a silent node to say whether it has; from level 7 on
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }

@@ -221,13 +221,15 @@ func (e *entry) cancel(c *command.Cancel) (*command.Result, error) {
 	if x == nil {
 		return notFound("execution", store.JoinID(c.Job, c.Execution)), nil
 	}
-	refusesStarted := c.UnlessStarted && (!c.EvenIfUncertain || !e.startIsUncertain(x))
-	if refusesStarted && mayBeUnstarted(x) {
+	if c.UnlessStarted && mayBeUnstarted(x) {
+		if sess := e.m.sessions[x.Node]; c.EvenIfUncertain && sess != nil && sess.Held {
+			return e.cancelOnReturn(job, c.Execution, x)
+		}
 		return e.recallAndAskAgain(job, c.Execution, x)
 	}
 	ended := x.Status != store.Status_STATUS_PENDING // PENDING means waiting or running
-	startedOrEnded := wasAttempted(x) || x.MayHaveRun || ended
-	if refusesStarted && startedOrEnded && x.Status != store.Status_STATUS_CANCELED { // a repeated cancel is not a conflict
+	startedOrEnded := wasAttempted(x) || (x.MayHaveRun && !c.EvenIfUncertain) || ended
+	if c.UnlessStarted && startedOrEnded && x.Status != store.Status_STATUS_CANCELED { // a repeated cancel is not a conflict
 		return conflict("execution %s has started or ended (%s)", store.JoinID(c.Job, c.Execution), x.Status), nil
 	}
 	if ended {
@@ -260,5 +262,7 @@ func (e *entry) requestCancel(job *jobState, exec string, x *store.Execution, re
 	return e.tx.PutExecution(job.id, exec, x)
 }
 
-// cancelRequested reports whether the node of an execution was asked to cancel it.
-func cancelRequested(x *store.Execution) bool { return x.Cancel }
+// cancelRequested reports whether a cancellation has reached an execution while a node had it.
+func cancelRequested(x *store.Execution) bool {
+	return x.Cancel || (x.CancelIfUnstarted && !wasAttempted(x))
+}

@@ -328,6 +328,9 @@ func (e *entry) undoUnstartedAttempt(job *jobState, exec string, x *store.Execut
 	if err := e.uncountAttempt(x); err != nil {
 		return err
 	}
+	if cancelRequested(x) {
+		return e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, requestedCancelReason(x))
+	}
 	if wasReplacedOnNode(x) {
 		return e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_REPLACED)
 	}

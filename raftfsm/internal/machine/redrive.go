@@ -187,6 +187,7 @@ func (e *entry) reopenExecution(job *jobState, c *command.Redrive, x *store.Exec
 	x.Status = store.Status_STATUS_PENDING
 	x.Reason = store.Reason_REASON_NONE
 	x.Cancel = false
+	x.CancelIfUnstarted = false
 	x.Superseded = false
 	x.LeftLine = false
 	x.IsReplacement = false

@@ -113,13 +113,11 @@ func (job *jobState) keepTurnOfStandby(x *store.Execution) (end func()) {
 // mayBeUnstarted reports whether only its node knows if an execution has had an attempt.
 func mayBeUnstarted(x *store.Execution) bool { return isOnStandby(x) && x.Attempts == 1 }
 
-// startIsUncertain reports whether the first attempt of an execution is or was on standby on a node that has fallen silent.
-func (e *entry) startIsUncertain(x *store.Execution) bool {
-	if !mayBeUnstarted(x) {
-		return x.MayHaveRun && !wasAttempted(x)
-	}
-	sess := e.m.sessions[x.Node]
-	return sess != nil && sess.Held
+// cancelOnReturn cancels an execution on standby on a silent node, unless that reports later that it has started.
+func (e *entry) cancelOnReturn(job *jobState, exec string, x *store.Execution) (*command.Result, error) {
+	x.CancelIfUnstarted = true
+	x.CanceledBy = e.actorForExecution()
+	return &command.Result{Status: x.Status, Changed: true}, e.recallFromNode(job, exec, x)
 }
 
 // recallAndAskAgain answers a command that applies only to an execution which has not started. The proposer repeats

@@ -2411,11 +2411,12 @@ type Execution struct {
 	CanceledBy           string   `protobuf:"bytes,190,opt,name=canceled_by,json=canceledBy,proto3" json:"canceled_by,omitempty"` // who has asked for its end, since its last redrive
 	RedrivenBy           string   `protobuf:"bytes,191,opt,name=redriven_by,json=redrivenBy,proto3" json:"redriven_by,omitempty"` // who has asked for its last redrive
 	// From feature level 7 on.
-	Standby       uint32 `protobuf:"varint,200,opt,name=standby,proto3" json:"standby,omitempty"`                           // its attempt waits on its node for one of so many slots of its job; 0 = it does not
-	NotAhead      bool   `protobuf:"varint,201,opt,name=not_ahead,json=notAhead,proto3" json:"not_ahead,omitempty"`         // a node gets its next attempt only when that can start at once
-	MayHaveRun    bool   `protobuf:"varint,202,opt,name=may_have_run,json=mayHaveRun,proto3" json:"may_have_run,omitempty"` // it was on standby on a node that ended without a report
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Standby           uint32 `protobuf:"varint,200,opt,name=standby,proto3" json:"standby,omitempty"`                                                // its attempt waits on its node for one of so many slots of its job; 0 = it does not
+	NotAhead          bool   `protobuf:"varint,201,opt,name=not_ahead,json=notAhead,proto3" json:"not_ahead,omitempty"`                              // a node gets its next attempt only when that can start at once
+	MayHaveRun        bool   `protobuf:"varint,202,opt,name=may_have_run,json=mayHaveRun,proto3" json:"may_have_run,omitempty"`                      // it was on standby on a node that ended without a report
+	CancelIfUnstarted bool   `protobuf:"varint,210,opt,name=cancel_if_unstarted,json=cancelIfUnstarted,proto3" json:"cancel_if_unstarted,omitempty"` // it ends as canceled if its first attempt comes back from its node unstarted
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *Execution) Reset() {
@@ -3025,6 +3026,13 @@ func (x *Execution) GetNotAhead() bool {
 func (x *Execution) GetMayHaveRun() bool {
 	if x != nil {
 		return x.MayHaveRun
+	}
+	return false
+}
+
+func (x *Execution) GetCancelIfUnstarted() bool {
+	if x != nil {
+		return x.CancelIfUnstarted
 	}
 	return false
 }
@@ -7427,7 +7435,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\xe5\x15\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\x96\x16\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -7531,7 +7539,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\astandby\x18\xc8\x01 \x01(\rR\astandby\x12\x1c\n" +
 	"\tnot_ahead\x18\xc9\x01 \x01(\bR\bnotAhead\x12!\n" +
 	"\fmay_have_run\x18\xca\x01 \x01(\bR\n" +
-	"mayHaveRun\"5\n" +
+	"mayHaveRun\x12/\n" +
+	"\x13cancel_if_unstarted\x18\xd2\x01 \x01(\bR\x11cancelIfUnstarted\"5\n" +
 	"\x05Trace\x12\x16\n" +
 	"\x06parent\x18\x01 \x01(\tR\x06parent\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\"\x92\x01\n" +

@@ -1554,6 +1554,18 @@ func (m *Execution) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.CancelIfUnstarted {
+		i--
+		if m.CancelIfUnstarted {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0xd
+		i--
+		dAtA[i] = 0x90
+	}
 	if m.MayHaveRun {
 		i--
 		if m.MayHaveRun {
@@ -6786,6 +6798,9 @@ func (m *Execution) SizeVT() (n int) {
 		n += 3
 	}
 	if m.MayHaveRun {
+		n += 3
+	}
+	if m.CancelIfUnstarted {
 		n += 3
 	}
 	n += len(m.unknownFields)
@@ -14338,6 +14353,26 @@ func (m *Execution) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.MayHaveRun = bool(v != 0)
+		case 210:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field CancelIfUnstarted", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.CancelIfUnstarted = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
