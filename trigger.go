@@ -55,10 +55,10 @@ type TriggerRequest struct {
 	Group string
 	// Replace makes this item replace the earlier items of its Group:
 	//   - The first item that has not started keeps its ID, and gets the new payload, time and note.
-	//   - Other items that wait, also for a retry, end as canceled, with ReasonReplaced.
+	//   - Other items that wait, also for a retry or in a Sleep, end as canceled, with ReasonReplaced.
 	//   - A running item finishes its attempt, and is not retried. Its failure pauses neither the job nor the
 	//     group. The new item is not skipped, and runs after it, unless Concurrency.PerGroup allows more.
-	//   - An item with a checkpoint or steps is completed.
+	//   - An item with a checkpoint or a finished Step is completed.
 	//   - Failed items need no repair any more, so RedriveAll leaves them. They get ReasonReplaced, unless they
 	//     have a reason.
 	//

@@ -116,15 +116,17 @@ func (e *entry) saveCheckpoint(c *command.Checkpoint) (*command.Result, error) {
 		if old.GetToken() == c.Token && old.GetNumber() >= c.Number { // a newer call has overtaken this one
 			return &command.Result{}, nil
 		}
-	} else {
+	}
+	saved := &store.Checkpoint{Data: c.Data, At: e.now, Version: x.Version, Attempt: x.Attempts, Token: c.Token, Number: c.Number, Format: c.Format}
+	onlySlept := x.Superseded && e.follows(sleepingIsNoProgress) && hasOnlySleeps(saved)
+	if !x.HasCheckpoint || x.OnlySlept != onlySlept {
 		x.HasCheckpoint = true
+		x.OnlySlept = onlySlept
 		if err := e.tx.PutExecution(c.Job, c.Execution, x); err != nil {
 			return nil, err
 		}
 	}
-	return &command.Result{Changed: true}, e.tx.PutCheckpoint(c.Job, c.Execution, &store.Checkpoint{
-		Data: c.Data, At: e.now, Version: x.Version, Attempt: x.Attempts, Token: c.Token, Number: c.Number, Format: c.Format,
-	})
+	return &command.Result{Changed: true}, e.tx.PutCheckpoint(c.Job, c.Execution, saved)
 }
 
 // removeCheckpoint removes the checkpoint of an execution, if it has one. The caller writes or removes

@@ -28,7 +28,7 @@ func (e *entry) passToOtherNode(job *jobState, c *command.Finish, x *store.Execu
 		return false, nil
 	}
 	x.Error = c.Error // it says why the execution waits
-	isSuperseded := x.Superseded && !x.HasCheckpoint
+	isSuperseded := x.Superseded && !isHalfDone(x)
 	if !waitsForStart || x.RecallAt != notRecalled || isSuperseded {
 		return true, e.afterHandBack(job, &command.HandBack{Job: c.Job, Execution: c.Execution, Token: c.Token}, x)
 	}

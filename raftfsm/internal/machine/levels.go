@@ -220,6 +220,8 @@ const (
 	lateReturnFreesNoStart
 	// An item that comes back from its node gives up its slot if an edit has lowered the key's limit below those taken.
 	loweredLimitTakesSlots
+	// Replace ends a member that has slept, unless it has finished a step.
+	sleepingIsNoProgress
 )
 
 // follows reports whether a rule applies at the feature level that the cluster uses.

@@ -189,6 +189,7 @@ func (e *entry) reopenExecution(job *jobState, c *command.Redrive, x *store.Exec
 	x.Cancel = false
 	x.CancelIfUnstarted = false
 	x.Superseded = false
+	x.OnlySlept = false
 	x.LeftLine = false
 	x.IsReplacement = false
 	x.Output = nil

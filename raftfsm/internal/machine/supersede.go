@@ -3,6 +3,7 @@ package machine
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/chronos-go/chronos/store"
 )
@@ -11,12 +12,20 @@ import (
 // replaced. The others cannot simply end, and are superseded instead:
 //
 //   - A member on a node finishes its attempt, and gets no further attempt.
-//   - A member with a checkpoint is half done, and is completed.
+//   - A member with a checkpoint or a finished step is half done, and is completed.
 //   - A member that has ended without success needs no repair any more. The group has a list of these members, so
 //     that no replacement has to read the ledger.
 
 // replaceMember applies the sweep of a replacement to an unfinished member of its group.
 func (e *entry) replaceMember(job *jobState, sweep *store.GroupSweep, exec string, x *store.Execution) error {
+	if x.HasCheckpoint && e.follows(sleepingIsNoProgress) {
+		saved, err := e.tx.Checkpoint(job.id, exec)
+		if err != nil {
+			return err
+		}
+		e.removedBytes += len(saved.GetData()) // reading costs the entry as much as removing
+		x.OnlySlept = hasOnlySleeps(saved)
+	}
 	switch {
 	case x.Wait == onNode:
 		return e.replaceOnNode(job, sweep, exec, x)
@@ -27,6 +36,16 @@ func (e *entry) replaceMember(job *jobState, sweep *store.GroupSweep, exec strin
 		return e.tx.PutExecution(job.id, exec, x)
 	}
 	return nil
+}
+
+// isHalfDone reports whether an execution that a replacement has reached must be completed.
+func isHalfDone(x *store.Execution) bool { return x.HasCheckpoint && !x.OnlySlept }
+
+// hasOnlySleeps reports whether a checkpoint is known to record no work.
+func hasOnlySleeps(c *store.Checkpoint) bool {
+	steps, err := store.StepsOf(c)
+	isWork := func(step *store.Step) bool { return step.Until == 0 }
+	return err == nil && len(steps.List) > 0 && !slices.ContainsFunc(steps.List, isWork)
 }
 
 // appliesTo reports whether a sweep applies to the member at a position of a list.
@@ -42,7 +61,7 @@ func (e *entry) replaces(sweep *store.GroupSweep, exec string, x *store.Executio
 	if !wasAttempted(x) {
 		return true
 	}
-	return !x.HasCheckpoint && e.follows(replaceReachesStarted)
+	return !isHalfDone(x) && e.follows(replaceReachesStarted)
 }
 
 // replaceOnNode supersedes an execution that a node has, and asks the node to give it back unless it has started.
@@ -56,7 +75,7 @@ func (e *entry) replaceOnNode(job *jobState, sweep *store.GroupSweep, exec strin
 		return e.recallFromNode(job, exec, x)
 	case !supersedes:
 		return nil
-	case !isFirstAttempt && !x.HasCheckpoint:
+	case !isFirstAttempt && !isHalfDone(x):
 		return e.recallFromNode(job, exec, x)
 	}
 	return e.tx.PutExecution(job.id, exec, x)
@@ -65,7 +84,7 @@ func (e *entry) replaceOnNode(job *jobState, sweep *store.GroupSweep, exec strin
 // wasReplacedOnNode reports whether an execution that has left its node gets no further attempt, because a trigger
 // has replaced it.
 func wasReplacedOnNode(x *store.Execution) bool {
-	return (x.Replaced && !wasAttempted(x)) || (x.Superseded && !x.HasCheckpoint)
+	return (x.Replaced && !wasAttempted(x)) || (x.Superseded && !isHalfDone(x))
 }
 
 // replacementUnderWay returns the sweep of a replacement that has yet to reach members of a group, nil if there is none.

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
@@ -203,7 +205,7 @@ func (p *player) command(verb string, a map[string]string) *command.Command {
 			Labels: labels(a["labels"]), Follow: p.follow(a),
 			ConcurrencyKey: a["key"], ConcurrencyLimit: p.int(a, "limit"), PerGroup: p.int(a, "each"), RateLimit: p.int(a, "rate"), RatePeriod: p.at(a, "per"),
 			Parallel: p.int(a, "parallel"), PauseGroupOnFailure: a["pausing"] == "group", Priority: int32(p.int(a, "priority")),
-			Retry: &store.Retry{MaxAttempts: int32(max(1, p.int(a, "attempts"))), MaxLost: int32(p.int(a, "lost")), Initial: 1e9, Multiplier: 2, Max: 60e9},
+			Retry: &store.Retry{MaxAttempts: int32(max(1, p.int(a, "attempts"))), MaxLost: int32(p.int(a, "lost")), MaxElapsed: p.at(a, "elapsed"), Initial: 1e9, Multiplier: 2, Max: 60e9},
 		}}
 		return &command.Command{Body: &command.Command_Put{Put: put}}
 	case "fire":
@@ -224,7 +226,7 @@ func (p *player) command(verb string, a map[string]string) *command.Command {
 			Snooze: a["sleep"] == "yes", Sleep: a["sleep"] == "yes", StandbyFor: p.at(a, "standby"),
 		}}}
 	case "back":
-		return &command.Command{Body: &command.Command_HandBack{HandBack: &command.HandBack{Job: job, Execution: exec, Token: token, Started: a["started"] == "yes", Kept: a["kept"] == "yes"}}}
+		return &command.Command{Body: &command.Command_HandBack{HandBack: &command.HandBack{Job: job, Execution: exec, Token: token, Started: a["started"] == "yes", StartedAt: p.at(a, "began"), Kept: a["kept"] == "yes"}}}
 	default:
 		return p.rest(verb, a, exec)
 	}
@@ -258,6 +260,15 @@ func (p *player) rest(verb string, a map[string]string, exec string) *command.Co
 		return &command.Command{Body: &command.Command_RetryNow{RetryNow: &command.RetryNow{Job: job, Execution: exec, Attempts: int32(p.int(a, "attempts"))}}}
 	case "checkpoint":
 		return &command.Command{Body: &command.Command_Checkpoint{Checkpoint: &command.Checkpoint{Job: job, Execution: exec, Token: p.execution(job, exec).GetToken()}}}
+	case "steps": // saved=name:step,name:sleep
+		steps := &store.Steps{}
+		for _, l := range labels(a["saved"]) {
+			steps.List = append(steps.List, &store.Step{Name: l.Key, Until: map[string]int64{"sleep": 1}[l.Value]})
+		}
+		data, _ := proto.Marshal(steps)
+		return &command.Command{Body: &command.Command_Checkpoint{Checkpoint: &command.Checkpoint{
+			Job: job, Execution: exec, Token: p.execution(job, exec).GetToken(), Number: uint64(len(steps.List)), Format: store.FormatSteps, Data: data,
+		}}}
 	case "pause-group":
 		return &command.Command{Body: &command.Command_PauseGroup{PauseGroup: &command.PauseGroup{Job: job, Group: a["group"]}}}
 	case "resume-group":

@@ -2415,6 +2415,7 @@ type Execution struct {
 	NotAhead          bool   `protobuf:"varint,201,opt,name=not_ahead,json=notAhead,proto3" json:"not_ahead,omitempty"`                              // a node gets its next attempt only when that can start at once
 	MayHaveRun        bool   `protobuf:"varint,202,opt,name=may_have_run,json=mayHaveRun,proto3" json:"may_have_run,omitempty"`                      // it was on standby on a node that ended without a report
 	CancelIfUnstarted bool   `protobuf:"varint,210,opt,name=cancel_if_unstarted,json=cancelIfUnstarted,proto3" json:"cancel_if_unstarted,omitempty"` // it ends as canceled if its first attempt comes back from its node unstarted
+	OnlySlept         bool   `protobuf:"varint,211,opt,name=only_slept,json=onlySlept,proto3" json:"only_slept,omitempty"`                           // it is superseded, and its checkpoint has sleeps, but no finished step
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -3033,6 +3034,13 @@ func (x *Execution) GetMayHaveRun() bool {
 func (x *Execution) GetCancelIfUnstarted() bool {
 	if x != nil {
 		return x.CancelIfUnstarted
+	}
+	return false
+}
+
+func (x *Execution) GetOnlySlept() bool {
+	if x != nil {
+		return x.OnlySlept
 	}
 	return false
 }
@@ -7435,7 +7443,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\x96\x16\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\xb6\x16\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -7540,7 +7548,9 @@ const file_store_record_proto_rawDesc = "" +
 	"\tnot_ahead\x18\xc9\x01 \x01(\bR\bnotAhead\x12!\n" +
 	"\fmay_have_run\x18\xca\x01 \x01(\bR\n" +
 	"mayHaveRun\x12/\n" +
-	"\x13cancel_if_unstarted\x18\xd2\x01 \x01(\bR\x11cancelIfUnstarted\"5\n" +
+	"\x13cancel_if_unstarted\x18\xd2\x01 \x01(\bR\x11cancelIfUnstarted\x12\x1e\n" +
+	"\n" +
+	"only_slept\x18\xd3\x01 \x01(\bR\tonlySlept\"5\n" +
 	"\x05Trace\x12\x16\n" +
 	"\x06parent\x18\x01 \x01(\tR\x06parent\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\"\x92\x01\n" +

@@ -1554,6 +1554,18 @@ func (m *Execution) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.OnlySlept {
+		i--
+		if m.OnlySlept {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0xd
+		i--
+		dAtA[i] = 0x98
+	}
 	if m.CancelIfUnstarted {
 		i--
 		if m.CancelIfUnstarted {
@@ -6801,6 +6813,9 @@ func (m *Execution) SizeVT() (n int) {
 		n += 3
 	}
 	if m.CancelIfUnstarted {
+		n += 3
+	}
+	if m.OnlySlept {
 		n += 3
 	}
 	n += len(m.unknownFields)
@@ -14373,6 +14388,26 @@ func (m *Execution) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.CancelIfUnstarted = bool(v != 0)
+		case 211:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field OnlySlept", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.OnlySlept = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
