@@ -171,7 +171,7 @@ type Reason string
 const (
 	ReasonNone       Reason = ""
 	ReasonOverlap    Reason = "overlap"
-	ReasonDeadline   Reason = "deadline"     // Job.StartDeadline
+	ReasonDeadline   Reason = "deadline"     // Job.StartDeadline, or Retry.MaxElapsed has passed during a wait
 	ReasonPaused     Reason = "paused"       // due while the job was paused
 	ReasonWindow     Reason = "window"       // older than Job.CatchUpWindow
 	ReasonCatchUp    Reason = "catch_up"     // the misfire policy chose other due times

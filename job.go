@@ -266,6 +266,10 @@ type Concurrency struct {
 // Retry says how failed attempts are repeated. The delay before attempt n+1 is Initial ×
 // Multiplier^(n-1), at most Max. Chronos waits a random part of it (full jitter). After a Sleep,
 // MaxAttempts and MaxElapsed count from the start again.
+//
+// MaxElapsed also applies after a crash, and whatever an attempt waits for. If it passes meanwhile, the
+// execution ends as failed, timed out or lost, with ReasonDeadline. The duration of an attempt that a stop interrupts
+// does not count.
 type Retry struct {
 	MaxAttempts int           // including the first; default 1: no retry. At most 10,000
 	Initial     time.Duration // default 1 s

@@ -99,7 +99,7 @@ func (a *Agent) attemptFrom(as raftfsm.Assignment, webhooks map[*store.Webhook]*
 		Tag: &attemptState{
 			failures: int(x.Failures), retry: def.Retry, delay: retryDelay(def.Retry, int(x.Failures)+1), firstStart: x.FirstStart, trace: x.Trace,
 			handler: def.Handler, failedOn: nodesThatFailed(x), wokenFrom: store.WokenFrom(x),
-			jobBytes: len(def.Payload), lane: x.Lane, interrupted: interruptedInARow(x), startBy: startDeadline(def, x),
+			jobBytes: len(def.Payload), lane: x.Lane, interrupted: interruptedInARow(x), startBy: deadlineOf(def, x),
 		},
 	}
 	if def.Webhook != nil {

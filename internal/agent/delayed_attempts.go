@@ -23,30 +23,39 @@ func (a *Agent) requeueChanged(eff *raftfsm.Effects) {
 	}
 }
 
-// startDeadline returns the last time at which an assigned attempt may start, 0 if there is none.
-func startDeadline(def *store.Definition, x *store.Execution) int64 {
+// deadlineOf returns the last time at which an assigned attempt may start, 0 if there is none.
+func deadlineOf(def *store.Definition, x *store.Execution) int64 {
+	if within := def.Retry.GetMaxElapsed(); within > 0 && x.FirstStart != 0 {
+		return x.FirstStart + within
+	}
 	if isFirst := x.Attempts == 1; !isFirst || def.StartDeadline == 0 || x.KeptForRedrive { // a redrive asks for a late run
 		return 0
 	}
 	return x.ReadyAt + def.StartDeadline
 }
 
-// mayStart reports whether an attempt may start. One that is past its start deadline is given back, and the
-// state machine records it as missed. Below feature level 5 that would assign it again, so it starts late.
+// mayStart reports whether an attempt may start. If not, it is given back, unless the node has lost it.
 func (a *Agent) mayStart(at *dispatch.Attempt) bool {
 	if a.inCluster() && !a.lease.mayStart(at) {
 		return false
 	}
-	if a.results.lacksRoomFor(at.Job) || !a.standbys.tryStart(at) {
+	if a.results.lacksRoomFor(at.Job) || !a.standbys.tryStart(at) || a.isTooLate(at.Tag.(*attemptState)) {
 		a.requeue(at)
 		return false
 	}
-	startBy := at.Tag.(*attemptState).startBy
-	if startBy == 0 || a.cfg.Now().UnixNano() <= startBy || !a.opened.Load() || a.node.Level() < raftfsm.Level5 {
-		return true
+	return true
+}
+
+// isTooLate reports whether an attempt is past its deadline, and the state machine ends its execution if it comes back.
+// At an older feature level it would be assigned again, so it starts late.
+func (a *Agent) isTooLate(state *attemptState) bool {
+	if state.startBy == 0 || a.cfg.Now().UnixNano() <= state.startBy || !a.opened.Load() {
+		return false
 	}
-	a.requeue(at)
-	return false
+	if isRetry := state.firstStart != 0; isRetry {
+		return a.node.Level() >= raftfsm.Level7
+	}
+	return a.node.Level() >= raftfsm.Level5
 }
 
 // delaysStarts reports whether due attempts have to wait: while this node's state lags the leader's, and while

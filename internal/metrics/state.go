@@ -96,9 +96,9 @@ func reportTime(report Report, t time.Time, labels ...string) {
 // outcomes are the statuses with which executions end, and the reasons for each.
 var outcomes = map[chronos.Status][]chronos.Reason{
 	chronos.StatusSucceeded:  {chronos.ReasonNone},
-	chronos.StatusFailed:     {chronos.ReasonNone, chronos.ReasonStuck},
-	chronos.StatusTimedOut:   {chronos.ReasonNone, chronos.ReasonStuck},
-	chronos.StatusLost:       {chronos.ReasonNone, chronos.ReasonShutdown, chronos.ReasonMaxLost},
+	chronos.StatusFailed:     {chronos.ReasonNone, chronos.ReasonStuck, chronos.ReasonDeadline},
+	chronos.StatusTimedOut:   {chronos.ReasonNone, chronos.ReasonStuck, chronos.ReasonDeadline},
+	chronos.StatusLost:       {chronos.ReasonNone, chronos.ReasonShutdown, chronos.ReasonMaxLost, chronos.ReasonDeadline},
 	chronos.StatusCanceled:   {chronos.ReasonRequest, chronos.ReasonOverlap, chronos.ReasonReplaced, chronos.ReasonDeleted},
 	chronos.StatusTerminated: {chronos.ReasonRequest, chronos.ReasonOverlap},
 	chronos.StatusSkipped:    {chronos.ReasonOverlap, chronos.ReasonPaused, chronos.ReasonDepth},

@@ -124,6 +124,10 @@ func (e *entry) assign(job *jobState, exec string, x *store.Execution, node stri
 	}
 	x.Attempts++
 	x.NotAhead = false
+	x.AssignedFor = never
+	if job.definition().Retry.GetMaxElapsed() > 0 && e.follows(retriesHaveDeadline) { // a lost attempt reports no start
+		x.AssignedFor = max(x.ReadyAt, e.now)
+	}
 	if job.definition().Sticky { // the job prefers the node that ran it last
 		job.state.LastNode = node
 	}

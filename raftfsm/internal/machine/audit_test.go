@@ -507,6 +507,7 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 		a.deadline(id, exec, x)
 	case store.Wait_WAIT_PAUSE:
 	case store.Wait_WAIT_GROUP:
+		a.deadline(id, exec, x)
 	case store.Wait_WAIT_INSTANT:
 		a.want[fmt.Sprintf("due %d %d %s %s", x.ReadyAt, store.DueReady, id, exec)]++
 	case onNode:

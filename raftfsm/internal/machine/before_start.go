@@ -44,43 +44,11 @@ func (e *entry) stopAt(o obstacle, job *jobState, exec string, x *store.Executio
 	case preempted:
 		return e.endPreempted(job, exec, x)
 	case pastDeadline:
-		return e.endExecution(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
+		return e.endAtDeadline(job, exec, x)
 	}
 	e.tryChangeQueue(job.id)
 	if err := e.stopWaiting(job, exec, x); err != nil {
 		return err
 	}
 	return e.waitForResume(job, exec, x)
-}
-
-// hasStartDeadline reports whether the start deadline of its job applies to an execution. It does not after
-// the first attempt, nor after the redrive of a trigger that never ran: that asks for a late run.
-func hasStartDeadline(x *store.Execution) bool { return !wasAttempted(x) && !x.KeptForRedrive }
-
-// startDeadlineOf returns the last time at which an execution may start, or never.
-func startDeadlineOf(job *jobState, x *store.Execution) int64 {
-	if within := job.definition().StartDeadline; within > 0 && hasStartDeadline(x) {
-		return x.ReadyAt + within
-	}
-	return never
-}
-
-// pastStartDeadline reports whether it is too late to start an execution (Job.StartDeadline).
-func (e *entry) pastStartDeadline(x *store.Execution) bool {
-	return x.DeadlineAt > 0 && e.now > x.DeadlineAt
-}
-
-// watchDeadline has the planner end a waiting execution when its start deadline has passed.
-func (e *entry) watchDeadline(job *jobState, exec string, x *store.Execution) error {
-	if x.DeadlineAt == never {
-		return nil
-	}
-	return e.putDue(store.DueEntry{At: x.DeadlineAt, Kind: store.DueDeadline, Job: job.id, Exec: exec}, job.definitionOrNil())
-}
-
-func (e *entry) unwatchDeadline(job *jobState, exec string, x *store.Execution) error {
-	if x.DeadlineAt == never {
-		return nil
-	}
-	return e.tx.DeleteDue(store.DueEntry{At: x.DeadlineAt, Kind: store.DueDeadline, Job: job.id, Exec: exec})
 }

@@ -222,6 +222,8 @@ const (
 	loweredLimitTakesSlots
 	// Replace ends a member that has slept, unless it has finished a step.
 	sleepingIsNoProgress
+	// Retry.MaxElapsed applies whatever an attempt waits for, and also counts from a lost or interrupted attempt.
+	retriesHaveDeadline
 )
 
 // follows reports whether a rule applies at the feature level that the cluster uses.

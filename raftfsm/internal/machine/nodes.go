@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -298,6 +299,8 @@ func (e *entry) afterLoss(job *jobState, exec string, x *store.Execution, hasWai
 		Error: "the node stopped or was restarted before it could report",
 	})
 	x.Losses++
+	x.FirstStart = cmp.Or(x.FirstStart, x.AssignedFor)
+	repeatAt := e.now + lossDelay(job.definitionOrNil().GetRetry(), x.Losses)
 	if !deleted {
 		e.reportWithJob(job, command.AttemptLost, exec, x)
 	}
@@ -312,10 +315,12 @@ func (e *entry) afterLoss(job *jobState, exec string, x *store.Execution, hasWai
 		return e.endExecution(job, exec, x, store.Status_STATUS_LOST, store.Reason_REASON_MAX_LOST)
 	case wasReplacedOnNode(x):
 		return e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_REPLACED)
-	case x.Losses == 1: // only repeated losses delay the next attempt
+	case isPast(e.retryDeadlineOf(job, x), repeatAt):
+		return e.endAtDeadline(job, exec, x)
+	case x.Losses == 1:
 		return e.assignOrPostponeIfTooBig(job, exec, x)
 	default:
-		return e.waitForReadyTime(job, exec, x, e.now+repeatedLossDelay(job.definition().Retry, x.Losses))
+		return e.waitForReadyTime(job, exec, x, repeatAt)
 	}
 }
 
@@ -345,9 +350,12 @@ func tooManyLost(r *store.Retry, x *store.Execution) bool {
 	return r.GetMaxLost() > 0 && x.Losses >= r.GetMaxLost()
 }
 
-// repeatedLossDelay returns how long an execution waits after two or more lost attempts, in case it is
+// lossDelay returns how long an execution waits after a lost attempt, in case it is
 // what crashes its nodes. That is r.Initial after the second loss, and doubles with each, up to r.Max.
-func repeatedLossDelay(r *store.Retry, losses int32) int64 {
+func lossDelay(r *store.Retry, losses int32) int64 {
+	if losses == 1 {
+		return 0
+	}
 	delay := r.GetInitial()
 	limit := r.GetMax()
 	for i := int32(2); i < losses && delay < limit; i++ {

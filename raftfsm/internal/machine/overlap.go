@@ -35,7 +35,7 @@ const bufferDefault = 1_000
 // the overlap policy it starts, waits, ends as skipped, or ends the others.
 func (e *entry) applyOverlap(job *jobState, exec string, x *store.Execution) error {
 	def := job.definition()
-	if def.StartDeadline > 0 && !x.KeptForRedrive { // see hasStartDeadline
+	if def.StartDeadline > 0 && !x.KeptForRedrive { // see startDeadlineOf
 		x.DeadlineAt = x.ReadyAt + def.StartDeadline
 		if e.now > x.DeadlineAt {
 			return e.writeEnd(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)

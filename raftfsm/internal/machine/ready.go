@@ -6,7 +6,7 @@ import (
 )
 
 // ready carries out the planner's notice that a time has come for an execution. It starts the next
-// attempt, or ends the execution at its start deadline. The command is stale if the execution no
+// attempt, or ends the execution at its deadline. The command is stale if the execution no
 // longer waits for that time.
 func (e *entry) ready(c *command.Ready) (*command.Result, error) {
 	job, x, err := e.loadExecution(c.Job, c.Execution)
@@ -56,6 +56,8 @@ func (e *entry) endDelay(job *jobState, exec string, x *store.Execution, missed 
 		err = e.endExecution(job, exec, x, store.Status_STATUS_MISSED, missed)
 	case o != noObstacle:
 		err = e.stopAt(o, job, exec, x)
+	case isPast(e.retryDeadlineOf(job, x), e.now):
+		err = e.endAtDeadline(job, exec, x)
 	default:
 		err = e.assignOrQueue(job, exec, x)
 	}
@@ -65,7 +67,7 @@ func (e *entry) endDelay(job *jobState, exec string, x *store.Execution, missed 
 	return &command.Result{Changed: true}, e.saveJob(job)
 }
 
-// missDeadline ends an execution that has waited until its start deadline. c.ReadyAt is the deadline
+// missDeadline ends an execution that has waited until its deadline. c.ReadyAt is the deadline
 // that the planner saw. The command is stale if that has changed, or if the execution is no longer
 // queued or buffered.
 func (e *entry) missDeadline(job *jobState, c *command.Ready, x *store.Execution) (*command.Result, error) {
@@ -73,7 +75,10 @@ func (e *entry) missDeadline(job *jobState, c *command.Ready, x *store.Execution
 	if !canMissDeadline(x.Wait) || x.DeadlineAt != c.ReadyAt || refusedAsEarly {
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
 	}
-	if err := e.stopAt(pastDeadline, job, c.Execution, x); err != nil {
+	if present := e.retryDeadlineOf(job, x); x.FirstStart != never && present != x.DeadlineAt { // the job was edited
+		return &command.Result{Changed: true}, e.moveDeadline(job, c.Execution, x, present)
+	}
+	if err := e.endAtDeadline(job, c.Execution, x); err != nil {
 		return nil, err
 	}
 	return &command.Result{Changed: true}, e.saveJob(job)

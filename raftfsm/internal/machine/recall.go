@@ -164,6 +164,7 @@ func (e *entry) handBack(c *command.HandBack) (*command.Result, error) {
 func (e *entry) afterHandBack(job *jobState, c *command.HandBack, x *store.Execution) error {
 	recalledAt := clearRecall(x)
 	if c.Started {
+		e.discountInterrupted(x, c.StartedAt)
 		x.Output = c.Output
 		x.Truncated = c.Truncated
 		if err := e.addLog(job, c.Execution, x, c.Log); err != nil {
@@ -201,8 +202,8 @@ func (e *entry) deleteOrReassign(job *jobState, exec string, x *store.Execution,
 	if outdated || plannerCreatesItAgain {
 		return e.deleteUnstarted(job, exec, x, recalledAt)
 	}
-	if e.missedDeadlineOnNode(job, x) {
-		return e.endExecution(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
+	if isPast(e.deadlineOf(job, x), e.now) && e.follows(deadlineAppliesOnNode) {
+		return e.endAtDeadline(job, exec, x)
 	}
 	if x.NotAhead && !isGrouped(x) && e.isEarlyFor(x.ReadyAt, e.now) {
 		return e.giveWay(job, exec, x)
@@ -212,13 +213,6 @@ func (e *entry) deleteOrReassign(job *jobState, exec string, x *store.Execution,
 		defer func() { job.requeuedAt = never }()
 	}
 	return e.assignOrPostponeIfTooBig(job, exec, x) // such as a trigger, a retry, or a run that is due
-}
-
-// missedDeadlineOnNode reports whether the start deadline of an execution has passed while a node had it and
-// did not start it.
-func (e *entry) missedDeadlineOnNode(job *jobState, x *store.Execution) bool {
-	deadline := startDeadlineOf(job, x)
-	return deadline != never && e.now > deadline && e.follows(deadlineAppliesOnNode)
 }
 
 // deleteUnstarted undoes the creation of a scheduled run that was prepared ahead of its due time, and

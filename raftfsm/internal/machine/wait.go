@@ -63,9 +63,13 @@ func keepsTurnWhileHeld(x *store.Execution) bool { return isGrouped(x) || store.
 // isHeldAside reports whether an execution is held, and not active meanwhile.
 func isHeldAside(x *store.Execution) bool { return x.Wait == waitsForResume && !keepsTurnWhileHeld(x) }
 
-// canMissDeadline reports whether the planner ends an execution in this state at its start deadline.
+// canMissDeadline reports whether the planner ends an execution in this state at its deadline.
 func canMissDeadline(state store.Wait) bool {
-	return state == waitsInBuffer || state == waitsInJobQueue || state == waitsForResume || state == waitsAtKey || state == waitsForNode
+	switch state {
+	case waitsInBuffer, waitsInJobQueue, waitsForResume, waitsForGroupTurn, waitsAtKey, waitsForNode:
+		return true
+	}
+	return false
 }
 
 // loadWaiting reads an execution that a list or queue names. It fails if the execution is not in the state of that
@@ -87,6 +91,9 @@ func (e *entry) enter(job *jobState, exec string, x *store.Execution, state stor
 	}
 	x.Kind = job.kind()
 	if canMissDeadline(state) {
+		if x.FirstStart != never {
+			x.DeadlineAt = e.retryDeadlineOf(job, x)
+		}
 		if err := e.watchDeadline(job, exec, x); err != nil {
 			return err
 		}

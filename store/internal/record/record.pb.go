@@ -2416,6 +2416,7 @@ type Execution struct {
 	MayHaveRun        bool   `protobuf:"varint,202,opt,name=may_have_run,json=mayHaveRun,proto3" json:"may_have_run,omitempty"`                      // it was on standby on a node that ended without a report
 	CancelIfUnstarted bool   `protobuf:"varint,210,opt,name=cancel_if_unstarted,json=cancelIfUnstarted,proto3" json:"cancel_if_unstarted,omitempty"` // it ends as canceled if its first attempt comes back from its node unstarted
 	OnlySlept         bool   `protobuf:"varint,211,opt,name=only_slept,json=onlySlept,proto3" json:"only_slept,omitempty"`                           // it is superseded, and its checkpoint has sleeps, but no finished step
+	AssignedFor       int64  `protobuf:"varint,212,opt,name=assigned_for,json=assignedFor,proto3" json:"assigned_for,omitempty"`                     // when its newest attempt was to start, if the job has max_elapsed
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -3043,6 +3044,13 @@ func (x *Execution) GetOnlySlept() bool {
 		return x.OnlySlept
 	}
 	return false
+}
+
+func (x *Execution) GetAssignedFor() int64 {
+	if x != nil {
+		return x.AssignedFor
+	}
+	return 0
 }
 
 // Trace is a W3C trace context. From feature level 6 on.
@@ -7443,7 +7451,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\xb6\x16\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\xda\x16\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -7550,7 +7558,8 @@ const file_store_record_proto_rawDesc = "" +
 	"mayHaveRun\x12/\n" +
 	"\x13cancel_if_unstarted\x18\xd2\x01 \x01(\bR\x11cancelIfUnstarted\x12\x1e\n" +
 	"\n" +
-	"only_slept\x18\xd3\x01 \x01(\bR\tonlySlept\"5\n" +
+	"only_slept\x18\xd3\x01 \x01(\bR\tonlySlept\x12\"\n" +
+	"\fassigned_for\x18\xd4\x01 \x01(\x03R\vassignedFor\"5\n" +
 	"\x05Trace\x12\x16\n" +
 	"\x06parent\x18\x01 \x01(\tR\x06parent\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\"\x92\x01\n" +

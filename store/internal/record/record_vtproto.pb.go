@@ -1554,6 +1554,13 @@ func (m *Execution) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.AssignedFor != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.AssignedFor))
+		i--
+		dAtA[i] = 0xd
+		i--
+		dAtA[i] = 0xa0
+	}
 	if m.OnlySlept {
 		i--
 		if m.OnlySlept {
@@ -6817,6 +6824,9 @@ func (m *Execution) SizeVT() (n int) {
 	}
 	if m.OnlySlept {
 		n += 3
+	}
+	if m.AssignedFor != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.AssignedFor))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -14408,6 +14418,25 @@ func (m *Execution) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.OnlySlept = bool(v != 0)
+		case 212:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field AssignedFor", wireType)
+			}
+			m.AssignedFor = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.AssignedFor |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

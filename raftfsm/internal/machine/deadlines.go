@@ -1,0 +1,97 @@
+package machine
+
+import (
+	"cmp"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// The first attempt of an execution must start by its start deadline (Job.StartDeadline), and each later one by its
+// retry deadline (Retry.MaxElapsed). While the execution waits, the planner watches the deadline. A node gives back an
+// attempt that it cannot start in time.
+//
+// Only the start deadline is also an obstacle (before_start.go). An execution that misses the other has failed, which
+// may pause its job, and that must not happen while an entry goes through the queues.
+
+// startDeadlineOf returns the last time for the first attempt of an execution, or never. The redrive of a trigger that
+// never ran has none: it asks for a late run.
+func startDeadlineOf(job *jobState, x *store.Execution) int64 {
+	if within := job.definition().StartDeadline; within > 0 && !wasAttempted(x) && !x.KeptForRedrive {
+		return x.ReadyAt + within
+	}
+	return never
+}
+
+// retryDeadlineOf returns the last time for a further attempt of an execution, or never.
+func (e *entry) retryDeadlineOf(job *jobState, x *store.Execution) int64 {
+	if within := job.definitionOrNil().GetRetry().GetMaxElapsed(); within > 0 && x.FirstStart != never && e.follows(retriesHaveDeadline) {
+		return x.FirstStart + within
+	}
+	return never
+}
+
+// deadlineOf returns the last time for the next attempt of an execution, or never.
+func (e *entry) deadlineOf(job *jobState, x *store.Execution) int64 {
+	return cmp.Or(startDeadlineOf(job, x), e.retryDeadlineOf(job, x))
+}
+
+// isPast reports whether a time is too late for a deadline.
+func isPast(deadline, at int64) bool { return deadline != never && at > deadline }
+
+// pastStartDeadline reports whether it is too late for the first attempt of a waiting execution.
+func (e *entry) pastStartDeadline(x *store.Execution) bool {
+	return x.FirstStart == never && isPast(x.DeadlineAt, e.now)
+}
+
+// discountInterrupted moves the retry deadline by the duration of an attempt that a stop has just interrupted. So a
+// deployment ends no long job, but the wait for the next attempt counts.
+func (e *entry) discountInterrupted(x *store.Execution, started int64) {
+	if started != never && e.follows(retriesHaveDeadline) {
+		x.FirstStart = cmp.Or(x.FirstStart, started) + max(e.now-started, 0)
+	}
+}
+
+// endAtDeadline ends an execution whose next attempt has not started in time. Its last attempt decides the status.
+func (e *entry) endAtDeadline(job *jobState, exec string, x *store.Execution) error {
+	if x.FirstStart == never {
+		return e.endExecution(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
+	}
+	status := store.Status_STATUS_FAILED
+	if n := len(x.History); n > 0 {
+		switch x.History[n-1].Status {
+		case store.Status_STATUS_TIMED_OUT:
+			status = store.Status_STATUS_TIMED_OUT
+		case store.Status_STATUS_LOST, store.Status_STATUS_CANCELED: // by a stop
+			status = store.Status_STATUS_LOST
+		}
+	}
+	x.Error = cmp.Or(x.Error, "chronos: Retry.MaxElapsed allows no further attempt")
+	return e.endExecution(job, exec, x, status, store.Reason_REASON_DEADLINE)
+}
+
+// moveDeadline writes a waiting execution with another deadline.
+func (e *entry) moveDeadline(job *jobState, exec string, x *store.Execution, to int64) error {
+	if err := e.unwatchDeadline(job, exec, x); err != nil {
+		return err
+	}
+	x.DeadlineAt = to
+	if err := e.watchDeadline(job, exec, x); err != nil {
+		return err
+	}
+	return e.tx.PutExecution(job.id, exec, x)
+}
+
+// watchDeadline has the planner end a waiting execution when its deadline has passed.
+func (e *entry) watchDeadline(job *jobState, exec string, x *store.Execution) error {
+	if x.DeadlineAt == never {
+		return nil
+	}
+	return e.putDue(store.DueEntry{At: x.DeadlineAt, Kind: store.DueDeadline, Job: job.id, Exec: exec}, job.definitionOrNil())
+}
+
+func (e *entry) unwatchDeadline(job *jobState, exec string, x *store.Execution) error {
+	if x.DeadlineAt == never {
+		return nil
+	}
+	return e.tx.DeleteDue(store.DueEntry{At: x.DeadlineAt, Kind: store.DueDeadline, Job: job.id, Exec: exec})
+}
