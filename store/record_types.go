@@ -18,6 +18,8 @@ type (
 	Failing = record.Failing
 	// JobLimit is how many attempts of a job a node takes, because it has no memory for more.
 	JobLimit = record.JobLimit
+	// Trial counts the attempts on a node whose executions may be what ends their nodes.
+	Trial = record.Trial
 	// Label is a label of a job or node.
 	Label = record.Label
 	// Webhook is the request that a job sends instead of calling a handler.

@@ -167,8 +167,13 @@ func (l *Log) summarizeFailures(now time.Time, flush bool) {
 	}
 }
 
-// logAttemptLost logs how to end a crash loop, when an execution has lost adviceAfter attempts.
+// logAttemptLost names the likely cause of a crash loop. It says how to end the loop when an execution has lost
+// adviceAfter attempts.
 func (l *Log) logAttemptLost(now time.Time, c *raftfsm.Change) {
+	if newestAttempt(c.Execution).GetLostApart() {
+		l.write(now, slog.LevelError, "chronos: execution probably kills its process; it was lost again, apart from the other suspects", oneEvent,
+			"job", c.Job, "execution", store.JoinID(c.Job, c.Exec), "count", int(c.Execution.Losses))
+	}
 	if c.Execution.Losses != adviceAfter || c.Definition.GetRetry().GetMaxLost() > 0 || c.Definition.GetDelivery() == store.Delivery_DELIVERY_AT_MOST_ONCE {
 		return
 	}

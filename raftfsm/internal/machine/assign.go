@@ -40,7 +40,7 @@ func (e *entry) findNodeOrQueue(job *jobState, exec string, x *store.Execution) 
 	queue := encodeNodeNeeds(job.definition(), x)
 	nameOrHash := store.QueueName(queue, job.id, exec) // a hash if the three are too long for one store key
 	if e.m.waitingForNode[nameOrHash] == 0 {
-		if node := e.chooseNode(e.within(job, parseNodeNeeds(queue)), job.preferredNode(), x); node != "" {
+		if node := e.chooseNode(e.within(job, parseNodeNeeds(queue)), job, x); node != "" {
 			if awaited, err := e.othersWaitFor(node); err != nil {
 				return err
 			} else if !awaited {
@@ -103,6 +103,9 @@ func (e *entry) assign(job *jobState, exec string, x *store.Execution, node stri
 		return err
 	} else if givesWay {
 		return e.giveWay(job, exec, x)
+	}
+	if e.turnsAway(node, job, x) {
+		return e.waitForTrial(job, exec, x, node)
 	}
 	if isGrouped(x) {
 		if starts, err := e.startOrReturn(job, exec, x); err != nil || !starts {

@@ -53,6 +53,7 @@ func (s *restorePreparer) beginOutage(ctx context.Context) error {
 // only lose their node, with ReasonRestore: they have probably succeeded, so their end must not pause the
 // job, or start those that follow its failures.
 func (s *restorePreparer) recoverRepeatableAttempts(cursor string) (*command.Result, error) {
+	lostTogether := len(s.m.attempts.list(ledgerKey{}, func(assignee) bool { return true }))
 	isAssigned := func(_ string, a *store.Active) bool { return a.Node != "" }
 	return s.e.scanUnfinished(cursor, isAssigned, func(id, exec string) error {
 		job, x, err := s.e.loadExecution(id, exec)
@@ -60,7 +61,7 @@ func (s *restorePreparer) recoverRepeatableAttempts(cursor string) (*command.Res
 			return err
 		}
 		if !runsAtMostOnce(job) {
-			return s.e.recoverAttempt(id, exec)
+			return s.e.recoverAttempt(id, exec, lostTogether)
 		}
 		followers := s.m.followers
 		s.m.followers = newFollowerIndex()

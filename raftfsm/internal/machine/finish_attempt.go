@@ -47,6 +47,7 @@ func (e *entry) finish(c *command.Finish) (*command.Result, error) {
 		if err := e.noteOutcome(job, x, c); err != nil {
 			return nil, err
 		}
+		x.TrialWidth = 0 // its node has survived it
 		e.countAttempt(job, c.Started-x.ReadyAt, c.Ended-c.Started)
 		if c.ShortHistory && len(x.History) > 1 {
 			x.Elided += int32(len(x.History) - 1)

@@ -224,6 +224,8 @@ const (
 	sleepingIsNoProgress
 	// Retry.MaxElapsed applies whatever an attempt waits for, and also counts from a lost or interrupted attempt.
 	retriesHaveDeadline
+	// Executions that were lost repeatedly run apart from each other.
+	suspectsRunApart
 )
 
 // follows reports whether a rule applies at the feature level that the cluster uses.

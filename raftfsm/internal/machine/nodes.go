@@ -1,7 +1,6 @@
 package machine
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 
@@ -31,6 +30,7 @@ func (e *entry) openSession(c *command.Open) (*command.Result, error) {
 	if old := e.m.sessions[c.Node]; old != nil && old.Incarnation == c.Incarnation {
 		next.load = old.load // it still has its attempts
 		next.Limits = old.Limits
+		next.Trial = old.Trial
 		if old.Lease != c.Lease { // that says nothing about its health
 			next.Held = old.Held
 			next.Failing = old.Failing
@@ -149,7 +149,7 @@ func (e *entry) endForNode(id, exec string) error {
 		return err
 	}
 	if x.Wait == onNode {
-		if err := e.recoverAttempt(id, exec); err != nil {
+		if err := e.recoverAttempt(id, exec, 1); err != nil {
 			return err
 		}
 		if !boundToNode(x) {
@@ -200,13 +200,14 @@ func (e *entry) setUnschedulable(c *command.Hold) (*command.Result, error) {
 func (e *entry) recoverAttempts(after string, gone func(assignee) bool) (*command.Result, error) {
 	afterJob, afterExec, _ := store.SplitID(after)
 	found := e.m.attempts.list(ledgerKey{afterJob, afterExec}, gone)
+	lostTogether := len(found)
 	res := &command.Result{}
 	if len(found) >= command.MaxRecordsPerCommand {
 		found = found[:command.MaxRecordsPerCommand]
 		last := found[len(found)-1]
 		res.Cursor = store.JoinID(last.job, last.exec)
 	}
-	return res, e.cleanUpEach(found, res, e.recoverAttempt)
+	return res, e.cleanUpEach(found, res, func(job, exec string) error { return e.recoverAttempt(job, exec, lostTogether) })
 }
 
 // scanUnfinished calls do for the unfinished executions of all jobs that want selects, beginning
@@ -257,111 +258,6 @@ func (e *entry) cleanUpEach(found []ledgerKey, res *command.Result, do func(job,
 		}
 	}
 	return nil
-}
-
-// recoverAttempt takes an execution from a node that has ended, and decides what becomes of it.
-func (e *entry) recoverAttempt(id, exec string) error {
-	job, x, err := e.loadExecution(id, exec)
-	if err != nil || x == nil {
-		return err
-	}
-	hasWaited := x.ReadyAt > e.now
-	if isOnStandby(x) {
-		hasWaited = x.Attempts > 1 || !x.HasCheckpoint // a checkpoint proves that a first attempt has started
-		x.MayHaveRun = true                            // at the last moment
-	}
-	defer job.keepTurnOfStandby(x)()
-	if err := e.stopWaiting(job, exec, x); err != nil {
-		return err
-	}
-	if err := e.afterLoss(job, exec, x, hasWaited); err != nil {
-		return err
-	}
-	e.countWorkOf(job, x)
-	return e.saveJob(job)
-}
-
-// afterLoss decides what becomes of an execution whose node has ended without reporting a result. Nodes
-// get attempts ahead of their start, so one that is still wanted and has only waited there is undone.
-// Any other is recorded as lost, and the execution is retried or ends.
-func (e *entry) afterLoss(job *jobState, exec string, x *store.Execution, hasWaited bool) error {
-	recalledAt := clearRecall(x)
-	deleted := job.deletedSince(x)
-	atMostOnce := !deleted && job.definition().Delivery == store.Delivery_DELIVERY_AT_MOST_ONCE
-	mayHaveRun := !hasWaited || atMostOnce // at most once takes no risk: a clock may have been set back
-	stillWanted := !deleted && !cancelRequested(x)
-	if stillWanted && !mayHaveRun {
-		return e.undoUnstartedAttempt(job, exec, x, recalledAt)
-	}
-	addAttempt(x, &store.Attempt{
-		Number: x.Attempts, Node: x.Node, Token: x.Token, Version: x.Version,
-		Started: x.ReadyAt, Ended: e.now, Status: store.Status_STATUS_LOST,
-		Error: "the node stopped or was restarted before it could report",
-	})
-	x.Losses++
-	x.FirstStart = cmp.Or(x.FirstStart, x.AssignedFor)
-	repeatAt := e.now + lossDelay(job.definitionOrNil().GetRetry(), x.Losses)
-	if !deleted {
-		e.reportWithJob(job, command.AttemptLost, exec, x)
-	}
-	switch {
-	case deleted:
-		return e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
-	case cancelRequested(x):
-		return e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, requestedCancelReason(x))
-	case atMostOnce:
-		return e.endExecution(job, exec, x, store.Status_STATUS_LOST, store.Reason_REASON_NONE)
-	case tooManyLost(job.definition().Retry, x):
-		return e.endExecution(job, exec, x, store.Status_STATUS_LOST, store.Reason_REASON_MAX_LOST)
-	case wasReplacedOnNode(x):
-		return e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_REPLACED)
-	case isPast(e.retryDeadlineOf(job, x), repeatAt):
-		return e.endAtDeadline(job, exec, x)
-	case x.Losses == 1:
-		return e.assignOrPostponeIfTooBig(job, exec, x)
-	default:
-		return e.waitForReadyTime(job, exec, x, repeatAt)
-	}
-}
-
-// undoUnstartedAttempt handles an attempt whose node ended before the attempt was to start. The attempt
-// does not count, and the execution is assigned again.
-//
-// recalledAt is when an edit or pause of the job asked the node to give the execution back, if that
-// happened. A scheduled run that was not due by then is no longer wanted, and is deleted instead.
-func (e *entry) undoUnstartedAttempt(job *jobState, exec string, x *store.Execution, recalledAt int64) error {
-	if err := e.uncountAttempt(x); err != nil {
-		return err
-	}
-	if cancelRequested(x) {
-		return e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, requestedCancelReason(x))
-	}
-	if wasReplacedOnNode(x) {
-		return e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_REPLACED)
-	}
-	if recalledBeforeDue(x, recalledAt) {
-		return e.deleteUnstarted(job, exec, x, recalledAt)
-	}
-	return e.assignOrPostponeIfTooBig(job, exec, x)
-}
-
-// tooManyLost reports whether as many attempts were lost as the job allows.
-func tooManyLost(r *store.Retry, x *store.Execution) bool {
-	return r.GetMaxLost() > 0 && x.Losses >= r.GetMaxLost()
-}
-
-// lossDelay returns how long an execution waits after a lost attempt, in case it is
-// what crashes its nodes. That is r.Initial after the second loss, and doubles with each, up to r.Max.
-func lossDelay(r *store.Retry, losses int32) int64 {
-	if losses == 1 {
-		return 0
-	}
-	delay := r.GetInitial()
-	limit := r.GetMax()
-	for i := int32(2); i < losses && delay < limit; i++ {
-		delay *= 2
-	}
-	return min(delay, limit)
 }
 
 // raiseLevel raises the feature level of the cluster.

@@ -146,27 +146,36 @@ func (e *entry) isFree(node string, sess *session, needs nodeNeeds) bool {
 	return sess.hasCapacity() && sess.canRun(node, needs) && !e.rests(sess, needs) && !e.isAvoided(sess, needs) && e.roomOn(node, needs) > 0
 }
 
-// chooseNode returns a free node for an execution, "" if there is none. Of those on which x has failed least
-// often, it is the preferred one, or else the one with the fewest attempts.
-func (e *entry) chooseNode(needs nodeNeeds, prefer string, x *store.Execution) string {
-	if sess := e.m.sessions[prefer]; sess != nil && e.isFree(prefer, sess, needs) && e.failuresOn(prefer, x) == 0 {
+// chooseNode returns a free node for an execution, "" if there is none. Of those with the fewest objections, it is
+// the job's preferred one, or else the one with the fewest attempts.
+func (e *entry) chooseNode(needs nodeNeeds, job *jobState, x *store.Execution) string {
+	prefer := job.preferredNode()
+	if sess := e.m.sessions[prefer]; sess != nil && e.isFree(prefer, sess, needs) && e.objectionsTo(prefer, job, x) == 0 {
 		return prefer
 	}
 	best := ""
-	failures := 0
+	fewest := 0
 	load := int64(0)
 	for node, sess := range e.m.sessions {
 		if !e.isFree(node, sess, needs) {
 			continue
 		}
-		failed := e.failuresOn(node, x)
-		if best == "" || cmp.Or(cmp.Compare(failed, failures), cmp.Compare(sess.load, load), cmp.Compare(node, best)) < 0 { // the name breaks ties, not the map order
+		objections := e.objectionsTo(node, job, x)
+		if best == "" || cmp.Or(cmp.Compare(objections, fewest), cmp.Compare(sess.load, load), cmp.Compare(node, best)) < 0 { // the name breaks ties, not the map order
 			best = node
-			failures = failed
+			fewest = objections
 			load = sess.load
 		}
 	}
 	return best
+}
+
+// objectionsTo weighs what speaks against a node for an execution.
+func (e *entry) objectionsTo(node string, job *jobState, x *store.Execution) int {
+	if e.turnsAway(node, job, x) {
+		return math.MaxInt
+	}
+	return e.failuresOn(node, x)
 }
 
 // hasFreeNode reports whether some node has free capacity and meets the needs of an execution.

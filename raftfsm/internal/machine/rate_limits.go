@@ -122,7 +122,7 @@ func (e *entry) assignIfRateAllows(job *jobState, exec string, x *store.Executio
 	if !allowed {
 		return e.waitAtKey(job, exec, x)
 	}
-	return e.assign(job, exec, x, e.chooseNode(needs, job.preferredNode(), x))
+	return e.assign(job, exec, x, e.chooseNode(needs, job, x))
 }
 
 // scheduleRateRecheck blocks the queues of a concurrency key, and sets a timer for when the rate limit lets

@@ -197,7 +197,7 @@ func (e *entry) mayGoOnStandby(job *jobState, x *store.Execution, node string) b
 	switch {
 	case !isGrouped(x) || x.NotAhead || boundToNode(x) || x.ReadyAt > e.now+earlyMin || e.obstacleTo(job, x, noObstacle) != noObstacle:
 		return false
-	case x.MayHaveRun: // if it crashes its nodes, the next loss has to count
+	case x.MayHaveRun, isSuspect(x): // if it crashes its nodes, the next loss has to count
 		return false
 	case x.IsReplacement: // the next replacement would recall it, and a stream of them would never run
 		return false

@@ -66,7 +66,7 @@ func (e *entry) takeSlotAndAssign(job *jobState, exec string, x *store.Execution
 	if passed, err := e.takeSlotOrQueue(job, exec, x); err != nil || !passed {
 		return err
 	}
-	return e.assign(job, exec, x, e.chooseNode(needs, job.preferredNode(), x))
+	return e.assign(job, exec, x, e.chooseNode(needs, job, x))
 }
 
 // WaitsWithSlot reports whether an execution has a slot while it waits for a node or for a retry.

@@ -300,6 +300,9 @@ func (e *entry) putOnNode(job *jobState, exec string, x *store.Execution, node s
 	x.Node = node
 	x.Incarnation = sess.Incarnation
 	x.DeadlineAt = 0
+	if err := e.joinTrial(job, x); err != nil {
+		return err
+	}
 	if err := e.takeLock(job, exec, x, exclusive); err != nil {
 		return err
 	}
@@ -447,6 +450,9 @@ func (e *entry) takeFromNode(job *jobState, exec string, x *store.Execution) err
 		e.vacate(job, x)
 	case sess != nil && sess.Incarnation == x.Incarnation: // a node that has restarted does not count it
 		setValue(e, &sess.load, sess.load-1)
+	}
+	if err := e.leaveTrial(x); err != nil {
+		return err
 	}
 	if err := e.dropLock(job, exec, x); err != nil || !isGrouped(x) {
 		return err

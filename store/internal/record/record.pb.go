@@ -2417,6 +2417,7 @@ type Execution struct {
 	CancelIfUnstarted bool   `protobuf:"varint,210,opt,name=cancel_if_unstarted,json=cancelIfUnstarted,proto3" json:"cancel_if_unstarted,omitempty"` // it ends as canceled if its first attempt comes back from its node unstarted
 	OnlySlept         bool   `protobuf:"varint,211,opt,name=only_slept,json=onlySlept,proto3" json:"only_slept,omitempty"`                           // it is superseded, and its checkpoint has sleeps, but no finished step
 	AssignedFor       int64  `protobuf:"varint,212,opt,name=assigned_for,json=assignedFor,proto3" json:"assigned_for,omitempty"`                     // when its newest attempt was to start, if the job has max_elapsed
+	TrialWidth        uint32 `protobuf:"varint,213,opt,name=trial_width,json=trialWidth,proto3" json:"trial_width,omitempty"`                        // it may be what ends its nodes, and runs among at most so many such suspects; 0 = it is none
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -3053,6 +3054,13 @@ func (x *Execution) GetAssignedFor() int64 {
 	return 0
 }
 
+func (x *Execution) GetTrialWidth() uint32 {
+	if x != nil {
+		return x.TrialWidth
+	}
+	return 0
+}
+
 // Trace is a W3C trace context. From feature level 6 on.
 type Trace struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3428,6 +3436,7 @@ type Attempt struct {
 	Stack         string                 `protobuf:"bytes,11,opt,name=stack,proto3" json:"stack,omitempty"`
 	Reason        Reason                 `protobuf:"varint,12,opt,name=reason,proto3,enum=chronos.store.v1.Reason" json:"reason,omitempty"`
 	SleepUntil    int64                  `protobuf:"varint,13,opt,name=sleep_until,json=sleepUntil,proto3" json:"sleep_until,omitempty"` // the end of the sleep that this attempt has begun; 0 = none. From feature level 6 on
+	LostApart     bool                   `protobuf:"varint,14,opt,name=lost_apart,json=lostApart,proto3" json:"lost_apart,omitempty"`    // it was lost in a trial of its own. From feature level 7 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3551,6 +3560,13 @@ func (x *Attempt) GetSleepUntil() int64 {
 		return x.SleepUntil
 	}
 	return 0
+}
+
+func (x *Attempt) GetLostApart() bool {
+	if x != nil {
+		return x.LostApart
+	}
+	return false
 }
 
 // Payload is the record payloads/{job}/{exec}. It is not part of the execution, so that the
@@ -6144,6 +6160,7 @@ type Session struct {
 	Failing       []*Failing             `protobuf:"bytes,10,rep,name=failing,proto3" json:"failing,omitempty"` // handlers whose last attempts here have failed; from feature level 5 on
 	Limits        []*JobLimit            `protobuf:"bytes,11,rep,name=limits,proto3" json:"limits,omitempty"`   // from feature level 7 on
 	Lease         int64                  `protobuf:"varint,12,opt,name=lease,proto3" json:"lease,omitempty"`    // in nanoseconds, if starved nodes make it longer than usual; from feature level 7 on
+	Trial         *Trial                 `protobuf:"bytes,13,opt,name=trial,proto3" json:"trial,omitempty"`     // from feature level 7 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6262,6 +6279,98 @@ func (x *Session) GetLease() int64 {
 	return 0
 }
 
+func (x *Session) GetTrial() *Trial {
+	if x != nil {
+		return x.Trial
+	}
+	return nil
+}
+
+// Trial counts the attempts of suspects that a node runs. A suspect is an execution that may be what ends its nodes.
+type Trial struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Width         uint32                 `protobuf:"varint,1,opt,name=width,proto3" json:"width,omitempty"` // trial_width of each of them
+	Running       uint32                 `protobuf:"varint,2,opt,name=running,proto3" json:"running,omitempty"`
+	FirstToken    uint64                 `protobuf:"varint,3,opt,name=first_token,json=firstToken,proto3" json:"first_token,omitempty"`    // attempts with lower tokens belong to an earlier trial
+	AdmittedAt    int64                  `protobuf:"varint,4,opt,name=admitted_at,json=admittedAt,proto3" json:"admitted_at,omitempty"`    // when the newest of them came
+	Patience      int64                  `protobuf:"varint,5,opt,name=patience,proto3" json:"patience,omitempty"`                          // the longest that one of them has
+	BookedUntil   int64                  `protobuf:"varint,6,opt,name=booked_until,json=bookedUntil,proto3" json:"booked_until,omitempty"` // when the suspect that was turned away last asks again
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Trial) Reset() {
+	*x = Trial{}
+	mi := &file_store_record_proto_msgTypes[53]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Trial) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Trial) ProtoMessage() {}
+
+func (x *Trial) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[53]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Trial.ProtoReflect.Descriptor instead.
+func (*Trial) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{53}
+}
+
+func (x *Trial) GetWidth() uint32 {
+	if x != nil {
+		return x.Width
+	}
+	return 0
+}
+
+func (x *Trial) GetRunning() uint32 {
+	if x != nil {
+		return x.Running
+	}
+	return 0
+}
+
+func (x *Trial) GetFirstToken() uint64 {
+	if x != nil {
+		return x.FirstToken
+	}
+	return 0
+}
+
+func (x *Trial) GetAdmittedAt() int64 {
+	if x != nil {
+		return x.AdmittedAt
+	}
+	return 0
+}
+
+func (x *Trial) GetPatience() int64 {
+	if x != nil {
+		return x.Patience
+	}
+	return 0
+}
+
+func (x *Trial) GetBookedUntil() int64 {
+	if x != nil {
+		return x.BookedUntil
+	}
+	return 0
+}
+
 // JobLimit is how many attempts of a job a node takes, because it has no memory for more.
 type JobLimit struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6273,7 +6382,7 @@ type JobLimit struct {
 
 func (x *JobLimit) Reset() {
 	*x = JobLimit{}
-	mi := &file_store_record_proto_msgTypes[53]
+	mi := &file_store_record_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6285,7 +6394,7 @@ func (x *JobLimit) String() string {
 func (*JobLimit) ProtoMessage() {}
 
 func (x *JobLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[53]
+	mi := &file_store_record_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6298,7 +6407,7 @@ func (x *JobLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobLimit.ProtoReflect.Descriptor instead.
 func (*JobLimit) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{53}
+	return file_store_record_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *JobLimit) GetJob() string {
@@ -6327,7 +6436,7 @@ type Failing struct {
 
 func (x *Failing) Reset() {
 	*x = Failing{}
-	mi := &file_store_record_proto_msgTypes[54]
+	mi := &file_store_record_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6339,7 +6448,7 @@ func (x *Failing) String() string {
 func (*Failing) ProtoMessage() {}
 
 func (x *Failing) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[54]
+	mi := &file_store_record_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6352,7 +6461,7 @@ func (x *Failing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failing.ProtoReflect.Descriptor instead.
 func (*Failing) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{54}
+	return file_store_record_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Failing) GetHandler() string {
@@ -6396,7 +6505,7 @@ type Applied struct {
 
 func (x *Applied) Reset() {
 	*x = Applied{}
-	mi := &file_store_record_proto_msgTypes[55]
+	mi := &file_store_record_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6408,7 +6517,7 @@ func (x *Applied) String() string {
 func (*Applied) ProtoMessage() {}
 
 func (x *Applied) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[55]
+	mi := &file_store_record_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6421,7 +6530,7 @@ func (x *Applied) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Applied.ProtoReflect.Descriptor instead.
 func (*Applied) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{55}
+	return file_store_record_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Applied) GetIndex() uint64 {
@@ -6505,7 +6614,7 @@ type Format struct {
 
 func (x *Format) Reset() {
 	*x = Format{}
-	mi := &file_store_record_proto_msgTypes[56]
+	mi := &file_store_record_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6517,7 +6626,7 @@ func (x *Format) String() string {
 func (*Format) ProtoMessage() {}
 
 func (x *Format) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[56]
+	mi := &file_store_record_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6530,7 +6639,7 @@ func (x *Format) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Format.ProtoReflect.Descriptor instead.
 func (*Format) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{56}
+	return file_store_record_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Format) GetVersion() uint32 {
@@ -6558,7 +6667,7 @@ type Answers struct {
 
 func (x *Answers) Reset() {
 	*x = Answers{}
-	mi := &file_store_record_proto_msgTypes[57]
+	mi := &file_store_record_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6570,7 +6679,7 @@ func (x *Answers) String() string {
 func (*Answers) ProtoMessage() {}
 
 func (x *Answers) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[57]
+	mi := &file_store_record_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6583,7 +6692,7 @@ func (x *Answers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answers.ProtoReflect.Descriptor instead.
 func (*Answers) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{57}
+	return file_store_record_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Answers) GetAnswers() []*Answer {
@@ -6604,7 +6713,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_store_record_proto_msgTypes[58]
+	mi := &file_store_record_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6616,7 +6725,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[58]
+	mi := &file_store_record_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6629,7 +6738,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{58}
+	return file_store_record_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Answer) GetCommand() []byte {
@@ -6657,7 +6766,7 @@ type Reference struct {
 
 func (x *Reference) Reset() {
 	*x = Reference{}
-	mi := &file_store_record_proto_msgTypes[59]
+	mi := &file_store_record_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6669,7 +6778,7 @@ func (x *Reference) String() string {
 func (*Reference) ProtoMessage() {}
 
 func (x *Reference) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[59]
+	mi := &file_store_record_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6682,7 +6791,7 @@ func (x *Reference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reference.ProtoReflect.Descriptor instead.
 func (*Reference) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{59}
+	return file_store_record_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Reference) GetExecution() string {
@@ -6716,7 +6825,7 @@ type Backup struct {
 
 func (x *Backup) Reset() {
 	*x = Backup{}
-	mi := &file_store_record_proto_msgTypes[60]
+	mi := &file_store_record_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6728,7 +6837,7 @@ func (x *Backup) String() string {
 func (*Backup) ProtoMessage() {}
 
 func (x *Backup) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[60]
+	mi := &file_store_record_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6741,7 +6850,7 @@ func (x *Backup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backup.ProtoReflect.Descriptor instead.
 func (*Backup) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{60}
+	return file_store_record_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Backup) GetLogId() string {
@@ -6812,7 +6921,7 @@ type KnownLevel struct {
 
 func (x *KnownLevel) Reset() {
 	*x = KnownLevel{}
-	mi := &file_store_record_proto_msgTypes[61]
+	mi := &file_store_record_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6824,7 +6933,7 @@ func (x *KnownLevel) String() string {
 func (*KnownLevel) ProtoMessage() {}
 
 func (x *KnownLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[61]
+	mi := &file_store_record_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6837,7 +6946,7 @@ func (x *KnownLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnownLevel.ProtoReflect.Descriptor instead.
 func (*KnownLevel) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{61}
+	return file_store_record_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *KnownLevel) GetLevel() uint32 {
@@ -6868,7 +6977,7 @@ type BackupClaims struct {
 
 func (x *BackupClaims) Reset() {
 	*x = BackupClaims{}
-	mi := &file_store_record_proto_msgTypes[62]
+	mi := &file_store_record_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6880,7 +6989,7 @@ func (x *BackupClaims) String() string {
 func (*BackupClaims) ProtoMessage() {}
 
 func (x *BackupClaims) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[62]
+	mi := &file_store_record_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6893,7 +7002,7 @@ func (x *BackupClaims) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupClaims.ProtoReflect.Descriptor instead.
 func (*BackupClaims) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{62}
+	return file_store_record_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *BackupClaims) GetNumber() uint64 {
@@ -6936,7 +7045,7 @@ type CarriedOn struct {
 
 func (x *CarriedOn) Reset() {
 	*x = CarriedOn{}
-	mi := &file_store_record_proto_msgTypes[63]
+	mi := &file_store_record_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6948,7 +7057,7 @@ func (x *CarriedOn) String() string {
 func (*CarriedOn) ProtoMessage() {}
 
 func (x *CarriedOn) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[63]
+	mi := &file_store_record_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6961,7 +7070,7 @@ func (x *CarriedOn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CarriedOn.ProtoReflect.Descriptor instead.
 func (*CarriedOn) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{63}
+	return file_store_record_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *CarriedOn) GetAt() int64 {
@@ -6997,7 +7106,7 @@ type Restored struct {
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_store_record_proto_msgTypes[64]
+	mi := &file_store_record_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7009,7 +7118,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[64]
+	mi := &file_store_record_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7022,7 +7131,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{64}
+	return file_store_record_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Restored) GetAt() int64 {
@@ -7104,7 +7213,7 @@ type Opaque struct {
 
 func (x *Opaque) Reset() {
 	*x = Opaque{}
-	mi := &file_store_record_proto_msgTypes[65]
+	mi := &file_store_record_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7116,7 +7225,7 @@ func (x *Opaque) String() string {
 func (*Opaque) ProtoMessage() {}
 
 func (x *Opaque) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[65]
+	mi := &file_store_record_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7129,7 +7238,7 @@ func (x *Opaque) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Opaque.ProtoReflect.Descriptor instead.
 func (*Opaque) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{65}
+	return file_store_record_proto_rawDescGZIP(), []int{66}
 }
 
 // Loading is the record loading/restore, which exists while a backup is restored into this state.
@@ -7151,7 +7260,7 @@ type Loading struct {
 
 func (x *Loading) Reset() {
 	*x = Loading{}
-	mi := &file_store_record_proto_msgTypes[66]
+	mi := &file_store_record_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7163,7 +7272,7 @@ func (x *Loading) String() string {
 func (*Loading) ProtoMessage() {}
 
 func (x *Loading) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[66]
+	mi := &file_store_record_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7176,7 +7285,7 @@ func (x *Loading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loading.ProtoReflect.Descriptor instead.
 func (*Loading) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{66}
+	return file_store_record_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Loading) GetId() []byte {
@@ -7451,7 +7560,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\xda\x16\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\xfc\x16\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -7559,7 +7668,9 @@ const file_store_record_proto_rawDesc = "" +
 	"\x13cancel_if_unstarted\x18\xd2\x01 \x01(\bR\x11cancelIfUnstarted\x12\x1e\n" +
 	"\n" +
 	"only_slept\x18\xd3\x01 \x01(\bR\tonlySlept\x12\"\n" +
-	"\fassigned_for\x18\xd4\x01 \x01(\x03R\vassignedFor\"5\n" +
+	"\fassigned_for\x18\xd4\x01 \x01(\x03R\vassignedFor\x12 \n" +
+	"\vtrial_width\x18\xd5\x01 \x01(\rR\n" +
+	"trialWidth\"5\n" +
 	"\x05Trace\x12\x16\n" +
 	"\x06parent\x18\x01 \x01(\tR\x06parent\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\"\x92\x01\n" +
@@ -7595,7 +7706,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\n" +
 	"from_group\x18\x05 \x01(\tR\tfromGroup\x12\x1b\n" +
 	"\tfrom_node\x18\x06 \x01(\tR\bfromNode\x12\x18\n" +
-	"\arecalls\x18\a \x01(\bR\arecalls\"\xfd\x02\n" +
+	"\arecalls\x18\a \x01(\bR\arecalls\"\x9c\x03\n" +
 	"\aAttempt\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x05R\x06number\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x14\n" +
@@ -7612,7 +7723,9 @@ const file_store_record_proto_rawDesc = "" +
 	"\x05stack\x18\v \x01(\tR\x05stack\x120\n" +
 	"\x06reason\x18\f \x01(\x0e2\x18.chronos.store.v1.ReasonR\x06reason\x12\x1f\n" +
 	"\vsleep_until\x18\r \x01(\x03R\n" +
-	"sleepUntil\"\x1d\n" +
+	"sleepUntil\x12\x1d\n" +
+	"\n" +
+	"lost_apart\x18\x0e \x01(\bR\tlostApart\"\x1d\n" +
 	"\aPayload\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\"D\n" +
 	"\bProgress\x12\x12\n" +
@@ -7814,7 +7927,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\tlock_mode\x18[ \x01(\x0e2\x1a.chronos.store.v1.LockModeR\blockMode\x12\x18\n" +
 	"\astandby\x18\\ \x01(\bR\astandby\x12\x12\n" +
 	"\x04slot\x18] \x01(\tR\x04slot\x12\"\n" +
-	"\rrun_starts_at\x18^ \x01(\x03R\vrunStartsAt\"\x81\x03\n" +
+	"\rrun_starts_at\x18^ \x01(\x03R\vrunStartsAt\"\xb0\x03\n" +
 	"\aSession\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\bhandlers\x18\x02 \x03(\tR\bhandlers\x12\x1a\n" +
@@ -7828,7 +7941,17 @@ const file_store_record_proto_rawDesc = "" +
 	"\afailing\x18\n" +
 	" \x03(\v2\x19.chronos.store.v1.FailingR\afailing\x122\n" +
 	"\x06limits\x18\v \x03(\v2\x1a.chronos.store.v1.JobLimitR\x06limits\x12\x14\n" +
-	"\x05lease\x18\f \x01(\x03R\x05lease\"8\n" +
+	"\x05lease\x18\f \x01(\x03R\x05lease\x12-\n" +
+	"\x05trial\x18\r \x01(\v2\x17.chronos.store.v1.TrialR\x05trial\"\xb8\x01\n" +
+	"\x05Trial\x12\x14\n" +
+	"\x05width\x18\x01 \x01(\rR\x05width\x12\x18\n" +
+	"\arunning\x18\x02 \x01(\rR\arunning\x12\x1f\n" +
+	"\vfirst_token\x18\x03 \x01(\x04R\n" +
+	"firstToken\x12\x1f\n" +
+	"\vadmitted_at\x18\x04 \x01(\x03R\n" +
+	"admittedAt\x12\x1a\n" +
+	"\bpatience\x18\x05 \x01(\x03R\bpatience\x12!\n" +
+	"\fbooked_until\x18\x06 \x01(\x03R\vbookedUntil\"8\n" +
 	"\bJobLimit\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1a\n" +
 	"\battempts\x18\x02 \x01(\x03R\battempts\"Z\n" +
@@ -8023,7 +8146,7 @@ func file_store_record_proto_rawDescGZIP() []byte {
 }
 
 var file_store_record_proto_enumTypes = make([]protoimpl.EnumInfo, 11)
-var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 67)
+var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 68)
 var file_store_record_proto_goTypes = []any{
 	(Ending)(0),           // 0: chronos.store.v1.Ending
 	(Overlap)(0),          // 1: chronos.store.v1.Overlap
@@ -8089,20 +8212,21 @@ var file_store_record_proto_goTypes = []any{
 	(*Replacement)(nil),   // 61: chronos.store.v1.Replacement
 	(*Active)(nil),        // 62: chronos.store.v1.Active
 	(*Session)(nil),       // 63: chronos.store.v1.Session
-	(*JobLimit)(nil),      // 64: chronos.store.v1.JobLimit
-	(*Failing)(nil),       // 65: chronos.store.v1.Failing
-	(*Applied)(nil),       // 66: chronos.store.v1.Applied
-	(*Format)(nil),        // 67: chronos.store.v1.Format
-	(*Answers)(nil),       // 68: chronos.store.v1.Answers
-	(*Answer)(nil),        // 69: chronos.store.v1.Answer
-	(*Reference)(nil),     // 70: chronos.store.v1.Reference
-	(*Backup)(nil),        // 71: chronos.store.v1.Backup
-	(*KnownLevel)(nil),    // 72: chronos.store.v1.KnownLevel
-	(*BackupClaims)(nil),  // 73: chronos.store.v1.BackupClaims
-	(*CarriedOn)(nil),     // 74: chronos.store.v1.CarriedOn
-	(*Restored)(nil),      // 75: chronos.store.v1.Restored
-	(*Opaque)(nil),        // 76: chronos.store.v1.Opaque
-	(*Loading)(nil),       // 77: chronos.store.v1.Loading
+	(*Trial)(nil),         // 64: chronos.store.v1.Trial
+	(*JobLimit)(nil),      // 65: chronos.store.v1.JobLimit
+	(*Failing)(nil),       // 66: chronos.store.v1.Failing
+	(*Applied)(nil),       // 67: chronos.store.v1.Applied
+	(*Format)(nil),        // 68: chronos.store.v1.Format
+	(*Answers)(nil),       // 69: chronos.store.v1.Answers
+	(*Answer)(nil),        // 70: chronos.store.v1.Answer
+	(*Reference)(nil),     // 71: chronos.store.v1.Reference
+	(*Backup)(nil),        // 72: chronos.store.v1.Backup
+	(*KnownLevel)(nil),    // 73: chronos.store.v1.KnownLevel
+	(*BackupClaims)(nil),  // 74: chronos.store.v1.BackupClaims
+	(*CarriedOn)(nil),     // 75: chronos.store.v1.CarriedOn
+	(*Restored)(nil),      // 76: chronos.store.v1.Restored
+	(*Opaque)(nil),        // 77: chronos.store.v1.Opaque
+	(*Loading)(nil),       // 78: chronos.store.v1.Loading
 }
 var file_store_record_proto_depIdxs = []int32{
 	14, // 0: chronos.store.v1.Definition.webhook:type_name -> chronos.store.v1.Webhook
@@ -8152,17 +8276,18 @@ var file_store_record_proto_depIdxs = []int32{
 	4,  // 44: chronos.store.v1.Replacement.status:type_name -> chronos.store.v1.Status
 	10, // 45: chronos.store.v1.Active.lock_mode:type_name -> chronos.store.v1.LockMode
 	13, // 46: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
-	65, // 47: chronos.store.v1.Session.failing:type_name -> chronos.store.v1.Failing
-	64, // 48: chronos.store.v1.Session.limits:type_name -> chronos.store.v1.JobLimit
-	69, // 49: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
-	72, // 50: chronos.store.v1.Backup.known_level:type_name -> chronos.store.v1.KnownLevel
-	75, // 51: chronos.store.v1.CarriedOn.restores:type_name -> chronos.store.v1.Restored
-	72, // 52: chronos.store.v1.Restored.known_level:type_name -> chronos.store.v1.KnownLevel
-	53, // [53:53] is the sub-list for method output_type
-	53, // [53:53] is the sub-list for method input_type
-	53, // [53:53] is the sub-list for extension type_name
-	53, // [53:53] is the sub-list for extension extendee
-	0,  // [0:53] is the sub-list for field type_name
+	66, // 47: chronos.store.v1.Session.failing:type_name -> chronos.store.v1.Failing
+	65, // 48: chronos.store.v1.Session.limits:type_name -> chronos.store.v1.JobLimit
+	64, // 49: chronos.store.v1.Session.trial:type_name -> chronos.store.v1.Trial
+	70, // 50: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
+	73, // 51: chronos.store.v1.Backup.known_level:type_name -> chronos.store.v1.KnownLevel
+	76, // 52: chronos.store.v1.CarriedOn.restores:type_name -> chronos.store.v1.Restored
+	73, // 53: chronos.store.v1.Restored.known_level:type_name -> chronos.store.v1.KnownLevel
+	54, // [54:54] is the sub-list for method output_type
+	54, // [54:54] is the sub-list for method input_type
+	54, // [54:54] is the sub-list for extension type_name
+	54, // [54:54] is the sub-list for extension extendee
+	0,  // [0:54] is the sub-list for field type_name
 }
 
 func init() { file_store_record_proto_init() }
@@ -8176,7 +8301,7 @@ func file_store_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_store_record_proto_rawDesc), len(file_store_record_proto_rawDesc)),
 			NumEnums:      11,
-			NumMessages:   67,
+			NumMessages:   68,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

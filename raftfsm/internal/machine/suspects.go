@@ -1,0 +1,135 @@
+package machine
+
+import (
+	"cmp"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// An execution that ends its process takes all attempts of that node along, and they would meet again each time. So
+// after repeated losses an execution is a suspect, until one of its attempts reports a result. A node has one trial at
+// a time, in which it runs one suspect beside its other work. Thousands would take too long that way, so they share
+// trials, which get narrower with each loss.
+//
+// A suspect that is turned away waits like a retry, and asks again. In a queue, it would block the items behind it.
+
+const (
+	suspectAfter = 2 // losses
+	// trialRounds is in how many rounds the attempts of one crash are tried.
+	trialRounds = 32
+
+	// The next trial begins beside one that has lasted this long, because some handlers never return. The long
+	// patience is for a suspect that has been lost in a trial, or must not be lost again.
+	shortPatience = 60 * minute
+	longPatience  = 24 * shortPatience
+
+	// The suspects that a node turns away ask again one after the other, so their number adds no load. The gaps grow
+	// with the age of the trial, within these limits.
+	askGapMin = second / 10
+	askGapMax = 10 * second
+)
+
+func isSuspect(x *store.Execution) bool { return x.GetTrialWidth() > 0 }
+
+// hasLastChance reports whether one more loss would end an execution.
+func hasLastChance(job *jobState, x *store.Execution) bool {
+	return x.Losses+1 == job.definition().Retry.GetMaxLost()
+}
+
+func patienceOf(job *jobState, x *store.Execution) int64 {
+	if x.Losses > suspectAfter || hasLastChance(job, x) {
+		return longPatience
+	}
+	return shortPatience
+}
+
+// suspectIfLostOften decides whether the next attempt of an execution is a trial. Its last one was among so many
+// that were lost together.
+func (e *entry) suspectIfLostOften(job *jobState, x *store.Execution, lostTogether int) {
+	switch {
+	case !e.follows(suspectsRunApart):
+	case hasLastChance(job, x):
+		x.TrialWidth = 1
+	case x.Losses >= suspectAfter:
+		candidates := cmp.Or(x.TrialWidth, uint32(lostTogether))
+		x.TrialWidth = (candidates + trialRounds - 1) / trialRounds
+	}
+}
+
+// trialOn returns the trial that a suspect has to respect on a node, nil if there is none.
+func (e *entry) trialOn(node string, job *jobState, x *store.Execution) *store.Trial {
+	trial := e.m.sessions[node].Trial
+	age := e.now - trial.GetAdmittedAt()
+	clockWasSetBack := age < -shortPatience
+	if trial.GetRunning() == 0 || age >= max(trial.Patience, patienceOf(job, x)) || clockWasSetBack {
+		return nil
+	}
+	return trial
+}
+
+// turnsAway reports whether an execution is a suspect for which the trial on a node has no room.
+func (e *entry) turnsAway(node string, job *jobState, x *store.Execution) bool {
+	if !isSuspect(x) {
+		return false
+	}
+	trial := e.trialOn(node, job, x)
+	return trial != nil && (trial.Width != x.TrialWidth || trial.Running >= trial.Width)
+}
+
+// waitForTrial has a suspect that a node turns away ask again later.
+func (e *entry) waitForTrial(job *jobState, exec string, x *store.Execution, node string) error {
+	trial := proto.CloneOf(e.m.sessions[node].Trial)
+	gap := min(max((e.now-trial.AdmittedAt)/trialRounds, askGapMin), askGapMax)
+	trial.BookedUntil = min(max(trial.BookedUntil, e.now)+gap/int64(x.TrialWidth), e.now+shortPatience)
+	if err := e.putTrial(node, trial); err != nil {
+		return err
+	}
+	if isGrouped(x) {
+		err := e.changeGroup(job, x, func(g groupState) error {
+			g.dropContender(exec)
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	clearQueuePosition(x)
+	e.checkQueuesAgain = true // another execution can have its place
+	return e.waitForReadyTime(job, exec, x, trial.BookedUntil)
+}
+
+// joinTrial counts an attempt that a node has just got, if it is that of a suspect.
+func (e *entry) joinTrial(job *jobState, x *store.Execution) error {
+	if !isSuspect(x) {
+		return nil
+	}
+	trial := proto.CloneOf(e.trialOn(x.Node, job, x))
+	if trial == nil {
+		trial = &store.Trial{Width: x.TrialWidth, FirstToken: x.Token, BookedUntil: e.m.sessions[x.Node].Trial.GetBookedUntil()}
+	}
+	trial.Running++
+	trial.AdmittedAt = e.now
+	trial.Patience = max(trial.Patience, patienceOf(job, x))
+	return e.putTrial(x.Node, trial)
+}
+
+// leaveTrial uncounts an attempt that leaves its node, if it is in the present trial there.
+func (e *entry) leaveTrial(x *store.Execution) error {
+	if !isSuspect(x) || !e.sessionLives(x.Node, x.Incarnation) {
+		return nil
+	}
+	trial := proto.CloneOf(e.m.sessions[x.Node].Trial)
+	if trial.GetRunning() == 0 || x.Token < trial.FirstToken {
+		return nil
+	}
+	trial.Running--
+	return e.putTrial(x.Node, trial)
+}
+
+func (e *entry) putTrial(node string, trial *store.Trial) error {
+	sess := e.m.sessions[node]
+	setValue(e, &sess.Trial, trial)
+	return e.tx.PutSession(node, sess.Session)
+}
