@@ -282,7 +282,8 @@ type Retry struct {
 	// report. Set it for a job that could kill its process. Default: no limit; at most 10,000.
 	//
 	// It counts attempts, not repetitions, so 1 means that a lost attempt is not repeated.
-	// Failed attempts, and those that a stopping node requeues, do not count.
+	// Failed attempts, and those that a stopping node requeues, do not count. Executions that were
+	// lost together repeatedly run apart, so that the limit ends only the one that is the cause.
 	MaxLost int
 }
 

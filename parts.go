@@ -120,6 +120,9 @@ func (s *Scheduler) agentConfig() agent.Config {
 		OriginName:           func(o store.Origin) string { return string(originNames[o]) }, LabelMap: labelsFrom,
 		ParentsPayload: s.parentsPayload,
 	}
+	if len(o.Around) > 0 {
+		cfg.ReportFailure = s.reportFailure
+	}
 	if c := o.Cluster; c != nil {
 		cfg.Cluster = &agent.Cluster{
 			Lease: c.Lease, FixedLease: s.leaseIsSet, RemoveDeadAfter: c.RemoveDeadAfter, FastTakeover: c.FastTakeover,

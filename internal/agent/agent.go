@@ -31,6 +31,8 @@ type Config struct {
 	// Dispatch says how attempts run. The agent adds the functions by which the dispatcher
 	// reports to it.
 	Dispatch dispatch.Config
+	// ReportFailure, if set, hears of executions that fail outside of an attempt. def may be nil.
+	ReportFailure func(job, exec string, x *store.Execution, def *store.Definition)
 
 	// Cluster is nil if the node is alone.
 	Cluster *Cluster
@@ -79,6 +81,7 @@ type Agent struct {
 	results    *results
 	progress   *progressReports
 	standbys   standbys
+	unseen     *unseenFailures
 	lease      *lease // nil without a cluster
 
 	memory        *allowance.Pool
@@ -119,6 +122,7 @@ func New(cfg Config) *Agent {
 	a.ctx, a.end = context.WithCancel(context.Background())
 	a.incarnation.Store(newIncarnation())
 	a.results = newResults(a)
+	a.unseen = newUnseenFailures()
 	a.standbys.byJob = map[string][]*dispatch.Attempt{}
 	a.progress = &progressReports{a: a, wake: make(chan struct{}, 1)}
 	cfg.Dispatch.Report = a.results.report
@@ -145,6 +149,7 @@ func (a *Agent) Open(node *raftfsm.Node) {
 	a.done.Go(a.results.commitQueued)
 	a.done.Go(a.progress.run)
 	a.done.Go(a.limitJobs)
+	go a.reportUnseenFailures()
 }
 
 // Start begins to renew this node's lease, and to do the leader's duties whenever this node leads.
@@ -180,6 +185,7 @@ func (a *Agent) startRaisingFeatureLevel() {
 func (a *Agent) Stop() {
 	a.end()
 	a.done.Wait()
+	a.unseen.awaitLast()
 }
 
 // Observe does what a committed batch asks of this node. It runs in the state machine's goroutine,
@@ -195,6 +201,7 @@ func (a *Agent) Observe(eff *raftfsm.Effects) {
 		a.lease.watchLog(eff)
 	}
 	a.applyEffects(eff)
+	a.noteUnseenFailures(eff)
 }
 
 // signal wakes the goroutine that receives from ch, without waiting. One pending signal is enough.

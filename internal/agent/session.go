@@ -75,6 +75,7 @@ func (a *Agent) Accept(ctx context.Context) error {
 	a.stopAnnounced = nil
 	a.mu.Unlock()
 	a.node.EndStop()
+	signal(a.unseen.runs)
 	a.dispatcher.ResumeUntil(ctx)
 	return a.setCapacity(ctx, int64(a.cfg.Concurrency))
 }

@@ -1,0 +1,93 @@
+package executions
+
+import (
+	"context"
+	"log/slog"
+	"regexp"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/chronostest"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+)
+
+// A crashLoop is a backlog in which one item kills its process.
+type crashLoop struct {
+	job          chronos.Job
+	nodes, items int
+	takes        time.Duration // a good item
+	within       time.Duration // all good items
+	mostLosses   int           // of a good item
+}
+
+func TestItemThatKillsItsProcessSparesItsNeighbors(t *testing.T) {
+	limited := chronos.Retry{MaxLost: 5}
+	key := chronos.Concurrency{Key: "k", Limit: 20}
+	for name, c := range map[string]crashLoop{
+		"with MaxLost":     {chronos.Job{Parallel: 20, Retry: limited}, 1, 20, 3 * time.Second, 3 * time.Minute, 2},
+		"without MaxLost":  {chronos.Job{Parallel: 20}, 1, 20, 3 * time.Second, 3 * time.Minute, 2},
+		"MaxLost is 2":     {chronos.Job{Parallel: 20, Retry: chronos.Retry{MaxLost: 2}}, 1, 20, 3 * time.Second, 3 * time.Minute, 1},
+		"long handlers":    {chronos.Job{Parallel: 20, Retry: limited}, 1, 9, 10 * time.Minute, 90 * time.Minute, 2},
+		"a backlog":        {chronos.Job{Parallel: 10, Retry: limited, Concurrency: key}, 1, 100, 10 * time.Second, 10 * time.Minute, 2},
+		"without Parallel": {chronos.Job{Overlap: chronos.OverlapAllowAll, Retry: limited, Concurrency: key}, 1, 20, 3 * time.Second, 3 * time.Minute, 2},
+		"a crowd":          {chronos.Job{Parallel: 200, Retry: limited}, 1, 200, 3 * time.Second, 4 * time.Minute, 3},
+		"three nodes":      {chronos.Job{Parallel: 20, Retry: limited}, 3, 20, 20 * time.Second, 5 * time.Minute, 2},
+	} {
+		t.Run(name, func(t *testing.T) { synctest.Test(t, c.run) })
+	}
+}
+
+func (c crashLoop) run(t *testing.T) {
+	var reports sentry
+	var log rig.SafeBuffer
+	dying := make(chan string, 1)
+	c.job.ID = "resize"
+	k := chronostest.New(t, chronostest.Options{
+		Nodes: c.nodes, OnDisk: true,
+		Adjust: func(node string, o *chronos.Options) {
+			reports.listen(node, o)
+			o.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		},
+		Define: func(s *chronos.Scheduler) {
+			chronos.Define(s, c.job, func(ctx context.Context, x chronos.Execution, _ struct{}) error {
+				if x.Note == "huge" {
+					dying <- x.Node
+				}
+				return rig.Busy(c.takes)(ctx, x)
+			})
+		},
+	})
+	requests := make([]chronos.TriggerRequest, c.items)
+	requests[7].Note = "huge"
+	stored, err := k.Scheduler().TriggerAll(t.Context(), "resize", requests)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for end := time.Now().Add(c.within); time.Now().Before(end); {
+		k.Advance(c.takes / 10)
+		if len(dying) > 0 {
+			node := <-dying
+			k.Kill(node)
+			k.Restart(node)
+		}
+	}
+	for _, x := range k.Executions("resize") {
+		if x.Note != "huge" && (x.Status != chronos.StatusSucceeded || x.Attempt-1 > c.mostLosses) {
+			t.Errorf("a good item is %s after %d attempts", x.Status, x.Attempt)
+		}
+	}
+	named := regexp.MustCompile(`probably kills its process.* execution=(\S+)`).FindAllStringSubmatch(log.String(), -1)
+	if len(named) == 0 {
+		t.Error("the log names no item")
+	}
+	for _, line := range named {
+		if line[1] != stored[7].ID {
+			t.Errorf("the log names the good item %s", line[1])
+		}
+	}
+	if c.job.Retry.MaxLost > 0 {
+		reports.want(t, "huge lost(max_lost): the node stopped or was restarted before it could report")
+	}
+}
