@@ -38,8 +38,15 @@ var ErrSleeping = errors.New("chronos: the execution sleeps")
 // writes all earlier steps again. The result is stored as JSON, and even the first call returns the decoded
 // copy. Use struct{} for a step without a result.
 //
-// An error of fn is returned with the name of the step, and is not stored: the step may be called again. Once ctx has
-// ended, Step calls no further fn. Several goroutines may run steps at once.
+// An error of fn is returned with the name of the step, and a second call in the attempt runs fn again. A
+// Permanent error is stored like a result, so a handler that goes on takes the same path in later attempts. They get
+// up to 4 KiB of its text. errors.Is recognizes its sentinels by their type and text, and errors.As finds the types
+// that JSON can restore. Other errors are not stored.
+//
+// Redrive repeats a failed step if the handler has returned its error, also wrapped with %w or joined, or has begun
+// no other step or sleep after it.
+//
+// Once ctx has ended, Step calls no further fn. Several goroutines may run steps at once.
 // While there is no leader or the disk is full, Step waits to save its result.
 //
 // Chronos removes the stored steps when the execution succeeds, or with RedriveOptions.StartOver. Until then,
@@ -72,6 +79,9 @@ func Step[T any](ctx context.Context, name string, fn func(ctx context.Context) 
 		return none, err
 	case saved == nil:
 		return runStep(ctx, c, name, fn)
+	case saved.Error != nil:
+		defer c.steps.release(name)
+		return none, c.steps.errorOf(saved, nil)
 	case saved.Until != 0:
 		return none, ofOtherRelease(invalid(stepField(name), "was a Sleep in an earlier attempt; give the step another name"))
 	}
@@ -82,23 +92,37 @@ func Step[T any](ctx context.Context, name string, fn func(ctx context.Context) 
 	return result, nil
 }
 
-// runStep calls the function of a step that has begun, and saves its result.
+// runStep calls the function of a step that has begun, and saves its result or its Permanent error.
 func runStep[T any](ctx context.Context, c *handlerCall, name string, fn func(context.Context) (T, error)) (T, error) {
-	var result, none T
+	var none T
 	succeeded := false
 	defer func() { // also after a panic, from which the handler may recover
 		if !succeeded {
-			c.steps.abandon(name)
+			c.steps.release(name)
 		}
 	}()
-	err := context.Cause(ctx)
-	if err == nil {
-		result, err = fn(context.WithValue(ctx, insideStepKey{}, name))
-	}
-	if err != nil {
+	if err := context.Cause(ctx); err != nil {
 		return none, fmt.Errorf("step %q: %w", name, err)
 	}
-	succeeded = true
+	result, err := fn(context.WithValue(ctx, insideStepKey{}, name))
+	if err == nil {
+		succeeded = true
+		result, err = saveResult(c, name, result)
+	} else {
+		err = fmt.Errorf("step %q: %w", name, err)
+	}
+	switch {
+	case err == nil:
+		return result, nil
+	case c.isStepResult(err):
+		return none, c.failStep(name, err)
+	}
+	return none, err
+}
+
+// saveResult saves the result of a step, and returns its decoded copy.
+func saveResult[T any](c *handlerCall, name string, result T) (T, error) {
+	var none T
 	data, err := json.Marshal(&result) // a pointer finds all methods that encode
 	if err != nil {
 		return none, stepMistake(name, "has run, but its result cannot be stored as JSON: %v", err)
@@ -171,6 +195,8 @@ type SavedStep struct {
 	Name  string
 	At    time.Time // when the step ended, or the sleep began
 	Until time.Time // the end of a sleep; zero for a step
+	// Failed reports whether the step has returned a Permanent error, after which the handler has gone on.
+	Failed bool
 }
 
 // Steps lists what an execution has saved with Step and Sleep, oldest first, without the results. The list is
@@ -199,7 +225,7 @@ func (s *Scheduler) Steps(ctx context.Context, executionID string) (out []SavedS
 		return err
 	})
 	for _, step := range steps.GetList() {
-		out = append(out, SavedStep{Name: step.Name, At: timeFrom(step.At), Until: timeFrom(step.Until)})
+		out = append(out, SavedStep{Name: step.Name, At: timeFrom(step.At), Until: timeFrom(step.Until), Failed: step.Error != nil})
 	}
 	return out, err
 }
@@ -231,14 +257,16 @@ type stepState struct {
 	mu           sync.Mutex
 	saved        *store.Steps         // nil until the attempt begins a step. It keeps those that this release does not call
 	byName       map[string]*stepCall // the saved steps, and those that run
+	failed       []*stepError         // the stored errors that the handler has got
 	checkpointed bool                 // the attempt has called Checkpoint
 	stop         error                // why the attempt runs no further step, and does not succeed
 }
 
 // stepCall is the use of one name.
 type stepCall struct {
-	earlier *store.Step // what an earlier attempt has saved
-	called  bool        // in this attempt
+	saved    *store.Step // by this attempt or an earlier one
+	failures int32       // how many calls in this attempt have returned a stored error
+	called   bool        // in this attempt
 }
 
 // beginStep reserves a name for a step or a sleep. It returns what an earlier attempt has saved under it, nil if nothing.
@@ -256,12 +284,19 @@ func (c *handlerCall) beginStep(ctx context.Context, name string) (*store.Step, 
 	if err := c.node.commits.RaiseLevelSoon(c.ctx, commit.Need{Level: raftfsm.Level6, Field: "Step"}); err != nil {
 		return nil, c.steps.stopWith(&suspension{text: fmt.Sprintf("chronos: steps wait for the upgrade of the cluster: %v", err)})
 	}
-	return c.steps.reserve(name, c.lastCheckpoint)
+	saved, err := c.steps.reserve(name, c.lastCheckpoint, agent.AttemptsBeforeRedrive(c.attempt))
+	if err != nil || ctx.Err() != nil {
+		return saved, err
+	}
+	if err := c.goOnWith(name); err != nil {
+		return nil, c.steps.stopWith(err)
+	}
+	return saved, nil
 }
 
 // reserve marks a name as used in this attempt, and returns what an earlier attempt has saved under it. last is
 // the checkpoint with which the attempt began.
-func (s *stepState) reserve(name string, last *store.Checkpoint) (*store.Step, error) {
+func (s *stepState) reserve(name string, last *store.Checkpoint, attemptsBeforeRedrive int32) (*store.Step, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
@@ -272,7 +307,7 @@ func (s *stepState) reserve(name string, last *store.Checkpoint) (*store.Step, e
 	case last != nil && last.Format == store.FormatOpaque:
 		return nil, ofOtherRelease(invalid(stepField(name), "is in an execution that has a checkpoint; continue from LastCheckpoint, or redrive it with StartOver"))
 	}
-	if err := s.loadOnce(last); err != nil {
+	if err := s.loadOnce(last, attemptsBeforeRedrive); err != nil {
 		return nil, ofOtherRelease(err)
 	}
 	call := s.byName[name]
@@ -286,20 +321,23 @@ func (s *stepState) reserve(name string, last *store.Checkpoint) (*store.Step, e
 		return nil, stepMistake(name, "is used twice in one attempt; in a loop, add the ID of the element to the name")
 	}
 	call.called = true
-	return call.earlier, nil
+	if failed := call.saved.GetError(); failed != nil && call.failures >= failed.Calls {
+		return nil, nil // the stored error answers only as many calls as have failed
+	}
+	return call.saved, nil
 }
 
 // loadOnce reads the steps of earlier attempts. The caller holds s.mu.
-func (s *stepState) loadOnce(last *store.Checkpoint) (err error) {
+func (s *stepState) loadOnce(last *store.Checkpoint, attemptsBeforeRedrive int32) (err error) {
 	if s.saved != nil {
 		return nil
 	}
-	if s.saved, err = store.StepsOf(last); err != nil {
+	if s.saved, err = store.StepsToContinue(last, attemptsBeforeRedrive); err != nil {
 		return errs.Translate(err)
 	}
 	s.byName = make(map[string]*stepCall, len(s.saved.List))
 	for _, step := range s.saved.List {
-		s.byName[step.Name] = &stepCall{earlier: step}
+		s.byName[step.Name] = &stepCall{saved: step}
 	}
 	return nil
 }
@@ -318,39 +356,65 @@ func (s *stepState) reserveForCheckpoint(last *store.Checkpoint) error {
 	return nil
 }
 
-// abandon frees the name of a step whose function has failed.
-func (s *stepState) abandon(name string) {
+// release frees the name of a step that has failed for another call.
+func (s *stepState) release(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.byName, name)
+	call := s.byName[name]
+	call.called = false
+	if call.saved == nil {
+		delete(s.byName, name)
+	}
 }
 
-// saveStep adds a step to the others, and returns when they are on disk. It uses the context of the attempt, because
-// the step's effect has happened, also if the context of its caller has ended.
+// saveStep adds a step to the others, and returns when they are on disk.
 func (c *handlerCall) saveStep(step *store.Step) error {
-	body, err := c.checkpointWith(step)
+	return c.saveSteps(func() error { return c.steps.add(step) })
+}
+
+// add adds a step, in place of an error under its name. The caller holds s.mu.
+func (s *stepState) add(step *store.Step) error {
+	call := s.byName[step.Name]
+	before := s.saved.List
+	s.saved.List = slices.DeleteFunc(slices.Clone(before), func(old *store.Step) bool { return old == call.saved })
+	s.saved.List = append(s.saved.List, step)
+	size := proto.Size(s.saved)
+	if size > maxCheckpoint {
+		s.shortenErrors()
+		size = proto.Size(s.saved)
+	}
+	if size > maxCheckpoint {
+		s.saved.List = before
+		return stepMistake(step.Name, "cannot be saved: with it, the steps have %d bytes, and at most %d are allowed; "+
+			"store large results elsewhere, and return their IDs", size, maxCheckpoint)
+	}
+	call.saved = step
+	return nil
+}
+
+// saveSteps changes the steps, and returns when they are on disk. It uses the context of the attempt, because
+// a step's effect has happened, also if the context of its caller has ended.
+func (c *handlerCall) saveSteps(change func() error) error {
+	body, err := c.checkpointAfter(change)
 	if err != nil {
 		return err
 	}
 	if err := c.checkpoint(c.ctx, body); err != nil {
-		return fmt.Errorf("saving step %q: %w", step.Name, err)
+		return fmt.Errorf("saving steps: %w", err)
 	}
 	return nil
 }
 
-// checkpointWith adds a step, and returns a checkpoint with all steps. It numbers the checkpoint under the same
-// lock, so a higher number always has more steps, and checkpoints may be committed in any order.
-func (c *handlerCall) checkpointWith(step *store.Step) (*raftfsm.Checkpoint, error) {
+// checkpointAfter changes the steps, and returns a checkpoint with all of them. It numbers the checkpoint under the
+// same lock, so a higher number always has the newer steps, and checkpoints may be committed in any order.
+func (c *handlerCall) checkpointAfter(change func() error) (*raftfsm.Checkpoint, error) {
 	s := &c.steps
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.saved.List = append(s.saved.List, step)
-	if size := proto.Size(s.saved); size > maxCheckpoint {
-		s.saved.List = s.saved.List[:len(s.saved.List)-1]
-		return nil, stepMistake(step.Name, "cannot be saved: with it, the steps have %d bytes, and at most %d are allowed; "+
-			"store large results elsewhere, and return their IDs", size, maxCheckpoint)
+	if err := change(); err != nil {
+		return nil, err
 	}
-	data, err := proto.Marshal(s.saved)
+	data, err := store.EncodeSteps(s.saved)
 	return c.nextCheckpoint(store.FormatSteps, data), err
 }
 

@@ -60,9 +60,10 @@ type progressJSON struct {
 }
 
 type stepJSON struct {
-	Name  string    `json:"name" doc:"as the handler calls it"`
-	At    time.Time `json:"at" doc:"when the step ended, or the sleep began"`
-	Until time.Time `json:"until,omitzero" doc:"the end of a sleep; absent: it is a step"`
+	Name   string    `json:"name" doc:"as the handler calls it"`
+	At     time.Time `json:"at" doc:"when the step ended, or the sleep began"`
+	Until  time.Time `json:"until,omitzero" doc:"the end of a sleep; absent: it is a step"`
+	Failed bool      `json:"failed,omitempty" doc:"the step has failed for good, and the handler has gone on"`
 }
 
 type attemptJSON struct {

@@ -36,6 +36,9 @@ type permanentError struct{ err error }
 func (e *permanentError) Error() string { return e.err.Error() }
 func (e *permanentError) Unwrap() error { return e.err }
 
+// ForbidsRetry lets package chronos recognize the type.
+func (e *permanentError) ForbidsRetry() {}
+
 // RetryAfter requests the next attempt after d instead of the job's retry delay. With a nil
 // err, it postpones the execution by d, and the attempt does not count. A negative d means at
 // once.

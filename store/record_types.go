@@ -57,6 +57,10 @@ type (
 	Steps = record.Steps
 	// Step is a step that a handler has finished, or a sleep that it has begun.
 	Step = record.Step
+	// StepError is the permanent error of a step.
+	StepError = record.StepError
+	// ErrorValue is an error of one of the program's own types.
+	ErrorValue = record.ErrorValue
 	// JobChange is the record changes/{job}/{number}: who changed a job, and how.
 	JobChange = record.JobChange
 	// Erasure is the record erasures/{number}: who has erased a group or a job.

@@ -2,6 +2,7 @@ package store
 
 import (
 	"fmt"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 )
@@ -33,6 +34,43 @@ func StepsOf(c *Checkpoint) (*Steps, error) {
 		names[step.Name] = true
 	}
 	return steps, nil
+}
+
+// FailedStep returns the record of a step that has failed for good. Its result is not JSON, so that a release
+// which stores no errors cannot take it for a success.
+func FailedStep(name string, at int64, err *StepError) *Step {
+	return &Step{Name: name, At: at, Result: []byte("!"), Error: err}
+}
+
+// StepsToContinue returns the steps from which an attempt continues, all in List. It leaves out the unhandled
+// errors from before a redrive, and those of steps that an older release has finished since.
+func StepsToContinue(c *Checkpoint, attemptsBeforeRedrive int32) (*Steps, error) {
+	steps, err := StepsOf(c)
+	if err != nil {
+		return nil, err
+	}
+	for _, failed := range steps.Unhandled {
+		finished := slices.ContainsFunc(steps.List, func(s *Step) bool { return s.Name == failed.Name })
+		if !finished && failed.Error.GetAttempt() > attemptsBeforeRedrive {
+			steps.List = append(steps.List, failed)
+		}
+	}
+	steps.Unhandled = nil
+	return steps, nil
+}
+
+// EncodeSteps returns the data of a checkpoint for steps that are all in List.
+func EncodeSteps(steps *Steps) ([]byte, error) {
+	out := &Steps{}
+	out.ProtoReflect().SetUnknown(steps.ProtoReflect().GetUnknown())
+	for _, step := range steps.List {
+		if step.Error != nil && !step.Error.Handled {
+			out.Unhandled = append(out.Unhandled, step)
+		} else {
+			out.List = append(out.List, step)
+		}
+	}
+	return proto.Marshal(out)
 }
 
 // WokenFrom returns the end of the sleep from which an execution continues, given that its next attempt is due.

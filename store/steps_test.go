@@ -2,6 +2,7 @@ package store
 
 import (
 	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"strings"
 	"testing"
@@ -65,4 +66,26 @@ func FuzzStepsOf(f *testing.F) {
 			t.Errorf("%v is read again as %v (%v)", steps, again, err)
 		}
 	})
+}
+
+// A release that stores no errors reads only List, and takes a result that is empty or JSON for a success.
+func TestFailedStepsInAnOlderRelease(t *testing.T) {
+	data, err := EncodeSteps(&Steps{List: []*Step{
+		FailedStep("card", 1, &StepError{Attempt: 1, Handled: true}), FailedStep("wallet", 2, &StepError{Attempt: 1}),
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	old, err := StepsOf(&Checkpoint{Format: FormatSteps, Data: data})
+	if err != nil || len(old.List) != 1 || len(old.List[0].Result) == 0 || json.Valid(old.List[0].Result) {
+		t.Fatalf("it reads %v (%v)", old, err)
+	}
+	old.List = append(old.List, &Step{Name: "wallet", Result: []byte("1")})
+	if data, err = proto.Marshal(old); err != nil {
+		t.Fatal(err)
+	}
+	steps, err := StepsToContinue(&Checkpoint{Format: FormatSteps, Data: data}, 0)
+	if err != nil || !proto.Equal(steps, &Steps{List: old.List}) {
+		t.Errorf("after it has finished the step: %v (%v)", steps, err)
+	}
 }

@@ -103,7 +103,7 @@ function details(x) {
 
 // stepsCard lists the saved steps and sleeps. The API has no results, which are as private as payloads.
 function stepsCard(x) {
-  const state = (s) => (s.until ? [x.sleeping && s.until === x.ready_at ? 'sleeps until ' : 'a sleep until ', at(s.until)] : 'done');
+  const state = (s) => (s.until ? [x.sleeping && s.until === x.ready_at ? 'sleeps until ' : 'a sleep until ', at(s.until)] : s.failed ? 'failed' : 'done');
   return section('Steps', table('Steps', ['Step', 'Saved', { name: 'State', class: 'most' }], x.steps.map((s) => [h('span', { class: 'clip' }, s.name), at(s.at), state(s)])));
 }
 

@@ -9,9 +9,10 @@ import (
 
 // step is a step that a run has finished, or a sleep that it has begun.
 type step struct {
-	Name  string    `json:"name"`
-	At    time.Time `json:"at"`
-	Until time.Time `json:"until,omitzero"` // of a sleep
+	Name   string    `json:"name"`
+	At     time.Time `json:"at"`
+	Until  time.Time `json:"until,omitzero"` // of a sleep
+	Failed bool      `json:"failed,omitempty"`
 }
 
 // stepsOf returns the steps of a run that comes from a list. Lists leave out steps, so it reads the run again.
@@ -29,6 +30,9 @@ func (c *command) stepLines(steps []step) []string {
 		fmt.Fprintf(&text, "%s  %q", c.formatTime(s.At), s.Name)
 		if !s.Until.IsZero() {
 			fmt.Fprintf(&text, ", a sleep until %s", c.formatTime(s.Until))
+		}
+		if s.Failed {
+			text.WriteString(", failed")
 		}
 		text.WriteByte('\n')
 	}

@@ -59,6 +59,8 @@ type attemptState struct {
 	standbyEnd  time.Time
 	wokenFrom   int64 // see WokenFrom
 
+	beforeRedrive int32 // see AttemptsBeforeRedrive
+
 	judged  sync.Once
 	verdict Verdict
 }

@@ -1,0 +1,136 @@
+package chronos
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+
+	"github.com/chronos-go/chronos/internal/storederr"
+	"github.com/chronos-go/chronos/store"
+)
+
+// The Permanent error of a step is saved before the handler sees it, so that later attempts take the same path.
+// It is handled once the handler begins another step or a sleep, and unhandled again if the handler returns it.
+// A redrive forgets the unhandled errors.
+
+// stepError is the Permanent error of a step, as the handler gets it.
+type stepError struct {
+	text     string
+	original error       // nil if the step has failed in an earlier attempt
+	mu       *sync.Mutex // of the stepState; it guards step
+	step     *store.Step
+}
+
+func (e *stepError) Error() string { return e.text }
+func (e *stepError) Unwrap() error { return e.original }
+
+// Is answers from the stored error in later attempts. In the first one, it notes each match for the next save,
+// because nothing else reveals which sentinels an Is method accepts.
+func (e *stepError) Is(target error) bool {
+	if other, ok := target.(*stepError); ok {
+		return other.step.Name == e.step.Name
+	}
+	matches := errors.Is(e.original, target)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.original == nil {
+		return storederr.Is(e.step.Error, target)
+	}
+	if matches {
+		storederr.AddMatch(e.step.Error, target)
+	}
+	return matches
+}
+
+// As answers from the stored error in later attempts.
+func (e *stepError) As(target any) bool {
+	return e.original == nil && storederr.As(e.step.Error, target)
+}
+
+// isStepResult reports whether the error of a step is stored. An error that the end of the attempt has caused is
+// not, nor is one that a node with another release may avoid.
+func (c *handlerCall) isStepResult(err error) bool {
+	var permanent interface{ ForbidsRetry() }
+	if !errors.As(err, &permanent) {
+		return false
+	}
+	interrupted := c.ctx.Err() != nil && (errors.Is(err, c.ctx.Err()) || errors.Is(err, context.Cause(c.ctx)))
+	return !interrupted && !c.mayDecline(err)
+}
+
+// failStep saves the Permanent error of a step, and returns it for the handler. If it cannot be saved, the attempt
+// runs no further step, because a later attempt might take another path.
+func (c *handlerCall) failStep(name string, cause error) error {
+	rec := storederr.Record(cause)
+	rec.Attempt = int32(c.attempt.Number)
+	rec.Calls, rec.Handled = c.steps.failuresOf(name)
+	rec.Calls++
+	step := store.FailedStep(name, c.node.commits.Now().UnixNano(), rec)
+	if err := c.saveStep(step); err != nil {
+		return errors.Join(cause, c.steps.stopWith(err))
+	}
+	return c.steps.errorOf(step, cause)
+}
+
+// failuresOf returns how many calls of a step have a stored error, and whether that is handled.
+func (s *stepState) failuresOf(name string) (calls int32, handled bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	rec := s.byName[name].saved.GetError()
+	return rec.GetCalls(), rec.GetHandled()
+}
+
+// errorOf returns the error for one call of a failed step, and notes that the handler has got it. original is nil
+// if the step has failed in an earlier attempt.
+func (s *stepState) errorOf(step *store.Step, original error) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	err := &stepError{text: step.Error.Text, original: original, mu: &s.mu, step: step}
+	if original != nil {
+		err.text = original.Error()
+	}
+	s.byName[step.Name].failures++
+	s.failed = append(s.failed, err)
+	return Permanent(err)
+}
+
+// goOnWith saves that the handler begins a step or sleep in spite of the errors of other steps.
+func (c *handlerCall) goOnWith(name string) error {
+	return c.setHandled(true, func(e *stepError) bool { return e.step.Name != name })
+}
+
+// endWith saves which errors of steps the handler has returned. If that fails, the first redrive returns the same
+// errors, and saves it.
+func (c *handlerCall) endWith(err error) {
+	_ = c.setHandled(false, func(e *stepError) bool { return errors.Is(err, e) })
+}
+
+// setHandled marks some of the errors that the handler has got, and saves the steps if that changes them.
+func (c *handlerCall) setHandled(handled bool, applies func(*stepError) bool) error {
+	s := &c.steps
+	s.mu.Lock()
+	changing := slices.DeleteFunc(slices.Clone(s.failed), func(e *stepError) bool { return e.step.Error.Handled == handled })
+	s.mu.Unlock()
+	// applies runs without the lock, because stepError.Is takes it.
+	changing = slices.DeleteFunc(changing, func(e *stepError) bool { return !applies(e) })
+	if len(changing) == 0 {
+		return nil
+	}
+	return c.saveSteps(func() error {
+		for _, e := range changing {
+			e.step.Error.Handled = handled
+			e.step.Error.Attempt = int32(c.attempt.Number)
+		}
+		return nil
+	})
+}
+
+// shortenErrors makes room for further steps. The caller holds s.mu.
+func (s *stepState) shortenErrors() {
+	for _, step := range s.saved.List {
+		if step.Error != nil {
+			storederr.Shorten(step.Error)
+		}
+	}
+}
