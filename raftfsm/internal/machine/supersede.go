@@ -45,7 +45,7 @@ func isHalfDone(x *store.Execution) bool { return x.HasCheckpoint && !x.OnlySlep
 func hasOnlySleeps(c *store.Checkpoint) bool {
 	steps, err := store.StepsOf(c)
 	isWork := func(step *store.Step) bool { return step.Until == 0 }
-	return err == nil && len(steps.List) > 0 && !slices.ContainsFunc(steps.List, isWork)
+	return err == nil && c.GetFormat() == store.FormatSteps && !slices.ContainsFunc(steps.List, isWork)
 }
 
 // appliesTo reports whether a sweep applies to the member at a position of a list.
