@@ -226,6 +226,8 @@ const (
 	retriesHaveDeadline
 	// Executions that were lost repeatedly run apart from each other.
 	suspectsRunApart
+	// A redrive or a replacement sets the start deadline, wherever the execution waits, and whatever it was before.
+	newestCallSetsDeadline
 )
 
 // follows reports whether a rule applies at the feature level that the cluster uses.

@@ -211,5 +211,8 @@ func (e *entry) reopenExecution(job *jobState, c *command.Redrive, x *store.Exec
 	x.FirstStart = 0
 	x.EndedAt = 0
 	x.ReadyAt = e.now
+	if e.follows(newestCallSetsDeadline) {
+		x.DeadlineAt = startDeadlineOf(job, x)
+	}
 	return nil
 }

@@ -138,6 +138,9 @@ func (e *entry) takeOver(job *jobState, c *command.Trigger, exec string, x *stor
 	x.TriggerTime = at
 	x.ReadyAt = cmp.Or(at, e.now)
 	x.DeadlineAt = 0
+	if e.follows(newestCallSetsDeadline) {
+		x.KeptForRedrive = false // a redrive has asked for a late run only of the old item
+	}
 	switch {
 	case startsLater:
 		err = e.waitForTriggerTime(job, exec, x)
