@@ -16,6 +16,10 @@ const (
 	maxAttempts = 3
 	retryDelay  = 20 * time.Second
 	keySlots    = 3
+	// suspectAfter is the number of losses after which an item runs apart from others that have as many.
+	suspectAfter = 2
+	// suspectWait is how long a suspect may take to notice that it can run: its delay, and the turns of the others.
+	suspectWait = 3 * time.Minute
 )
 
 // model says what the manual promises. It does not choose which item starts next: it hears of each
@@ -32,6 +36,13 @@ type job struct {
 	parallel, perGroup     int
 	hasKey, pauseOnFailure bool
 	paused, holdsAll       bool
+	limits
+}
+
+// limits are what may end an item without an attempt. Zero is no limit.
+type limits struct {
+	startDeadline, maxElapsed time.Duration
+	maxLost                   int
 }
 
 // A lane is a group of a job. The plain items of the job are the lane without a group.
@@ -66,17 +77,23 @@ type item struct {
 	failures   int  // since its last redrive
 	started    bool // since its last redrive
 	attempted  bool // ever
-	wasLost    bool
-	inBacklog  bool     // it is plain, and Parallel applies or has applied to it
-	hadJoined  bool     // when it ended
-	overdue    bool     // it is ready, but joins its lane only when its job's pause or the outage is over
-	checkpoint bool     // of its own, or of its sleeps
-	sleeps     int      // how many it has begun
-	slept      bool     // its newest attempt has ended in a sleep, and no redrive has followed
-	superseded bool     // a trigger with Replace has followed it
-	mayPass    []string // the IDs of earlier items whose order with it is left open
-	inTurn     bool     // at the last quiet moment, it waited only for a node or a slot
-	passedBy   []string // the groups that have started an item since then
+	losses     int  // since its last redrive or sleep
+	suspect    bool
+	idleSince  time.Time // from when on it could have run, while it is a suspect
+	deadline   time.Time // for the start of its next attempt
+	began      time.Time // its newest attempt
+	cutShort   bool      // a stop or a crash has ended that
+	steps      []error   // the results of those that it has finished
+	inBacklog  bool      // it is plain, and Parallel applies or has applied to it
+	hadJoined  bool      // when it ended
+	overdue    bool      // it is ready, but joins its lane only when its job's pause or the outage is over
+	checkpoint bool      // of its own
+	sleeps     int       // how many it has begun
+	slept      bool      // its newest attempt has ended in a sleep, and no redrive has followed
+	superseded bool      // a trigger with Replace has followed it
+	mayPass    []string  // the IDs of earlier items whose order with it is left open
+	inTurn     bool      // at the last quiet moment, it waited only for a node or a slot
+	passedBy   []string  // the groups that have started an item since then
 }
 
 func (x *item) String() string { return fmt.Sprintf("%s(%s/%s)", x.payload, x.job, x.group) }
@@ -87,8 +104,13 @@ func (x *item) failed() bool {
 
 func (x *item) asleep() bool { return x.state == delayed && x.slept }
 
+// mayAwaitRetry includes suspects, whose times the model does not know.
+func (x *item) mayAwaitRetry() bool {
+	return x.state == delayed && !x.slept || x.state == ready && x.suspect
+}
+
 // obsolete reports whether the item must get no further attempt because of a Replace.
-func (x *item) obsolete() bool { return x.superseded && !x.checkpoint }
+func (x *item) obsolete() bool { return x.superseded && !x.checkpoint && len(x.steps) == 0 }
 
 func (x *item) end(status chronos.Status, reason chronos.Reason) {
 	x.hadJoined = x.state != timed && !x.overdue
@@ -183,6 +205,7 @@ func (m *model) advance(now time.Time) {
 			x.overdue, x.inBacklog = false, m.joinsBacklog(x)
 		}
 	}
+	m.expire(now)
 }
 
 // overdueBefore reports whether a new item of a lane waits among overdue ones. A plain item waits for those of its
@@ -227,7 +250,8 @@ func (m *model) trigger(job string, req chronos.TriggerRequest, id string, now t
 	case !reusable(x):
 		return fmt.Errorf("%s has the ID of %v", req.Payload, x)
 	}
-	x.payload, x.at = string(req.Payload), req.At
+	x.payload, x.at, x.status = string(req.Payload), req.At, chronos.StatusPending
+	m.setStartDeadline(x, now)
 	behind, waited := m.overdueBefore(l) && !req.Replace, *x
 	m.join(x, now)
 	if x.overdue = behind; !behind {
@@ -271,25 +295,76 @@ func (m *model) again(x *item, at time.Time) {
 // sleep records an attempt that has ended in a sleep.
 func (m *model) sleep(x *item, until time.Time) {
 	x.sleeps++
-	x.checkpoint, x.slept, x.failures, x.wasLost = true, true, 0, false
+	x.slept, x.failures, x.losses, x.suspect, x.deadline = true, 0, 0, false, time.Time{}
 	m.again(x, until)
 }
 
-// fail records a failed attempt. If it is the last, it may pause the group.
+// fail records a failed attempt.
 func (m *model) fail(x *item, permanent bool, retryAt time.Time) {
 	x.failures++
-	switch {
-	case !permanent && x.failures < maxAttempts:
-		m.again(x, retryAt)
-	case x.superseded:
-		x.end(chronos.StatusFailed, chronos.ReasonReplaced)
-	default:
-		x.end(chronos.StatusFailed, chronos.ReasonNone)
-		if p := m.pauses[x.lane]; x.group != "" && m.jobs[x.job].pauseOnFailure {
-			p.failed = append(slices.Clone(p.failed), x)
-			m.pauses[x.lane] = p
+	x.suspect = false
+	if permanent || x.failures >= maxAttempts {
+		m.giveUp(x, chronos.StatusFailed, chronos.ReasonNone)
+	} else {
+		m.postpone(x, retryAt)
+	}
+}
+
+// postpone records an attempt that asks for another.
+func (m *model) postpone(x *item, until time.Time) {
+	x.suspect = false
+	if x.isTooLate(until) {
+		m.giveUp(x, chronos.StatusFailed, chronos.ReasonNone)
+	} else {
+		m.again(x, until)
+	}
+}
+
+// giveUp ends an item as a failure, which may pause its group.
+func (m *model) giveUp(x *item, status chronos.Status, reason chronos.Reason) {
+	if x.superseded {
+		x.end(status, cmp.Or(reason, chronos.ReasonReplaced))
+		return
+	}
+	x.end(status, reason)
+	if p := m.pauses[x.lane]; x.group != "" && m.jobs[x.job].pauseOnFailure {
+		p.failed = append(slices.Clone(p.failed), x)
+		m.pauses[x.lane] = p
+	}
+}
+
+func (x *item) isTooLate(at time.Time) bool { return !x.deadline.IsZero() && at.After(x.deadline) }
+
+// setStartDeadline gives an item that has never run its time to start.
+func (m *model) setStartDeadline(x *item, now time.Time) {
+	x.deadline = time.Time{}
+	if d := m.jobs[x.job].startDeadline; d > 0 && !x.attempted && x.status != chronos.StatusMissed {
+		x.deadline = now.Add(max(x.at.Sub(now), 0) + d)
+	}
+}
+
+// expire ends the items whose deadlines have passed. While no node runs, nobody looks.
+func (m *model) expire(now time.Time) {
+	late := m.where(func(x *item) bool { return len(m.nodes) > 0 && x.state == ready && !x.overdue && x.isTooLate(now) })
+	slices.SortStableFunc(late, func(a, b *item) int { return a.deadline.Compare(b.deadline) })
+	for _, x := range late {
+		switch {
+		case !x.started:
+			x.end(chronos.StatusMissed, chronos.ReasonDeadline)
+		case x.cutShort:
+			m.giveUp(x, chronos.StatusLost, chronos.ReasonDeadline)
+		default:
+			m.giveUp(x, chronos.StatusFailed, chronos.ReasonDeadline)
 		}
 	}
+}
+
+// erase removes the items and pauses of a group in all jobs, and returns the items.
+func (m *model) erase(group string) []*item {
+	erased := m.where(func(x *item) bool { return x.group == group })
+	m.items = m.where(func(x *item) bool { return x.group != group })
+	maps.DeleteFunc(m.pauses, func(l lane, _ groupPause) bool { return l.group == group })
+	return erased
 }
 
 // repaired ends the pause of a group if it has no other cause than this item.
@@ -310,16 +385,27 @@ func (m *model) redrive(x *item, now time.Time) {
 		m.join(x, now)
 		m.passOverdue(x)
 	}
-	x.failures, x.started, x.superseded, x.slept = 0, false, false, false
+	x.failures, x.started, x.superseded, x.slept, x.losses = 0, false, false, false, 0
+	m.setStartDeadline(x, now)
 	m.repaired(x)
 }
 
-// stop takes a node away. Its attempts do not count, and are repeated at once.
+// stop takes a node away. Its attempts are no failures, and are repeated.
 func (m *model) stop(node string, crash bool, now time.Time) {
 	delete(m.nodes, node)
 	for _, x := range m.where(func(x *item) bool { return x.state == running && x.node == node }) {
-		x.wasLost = x.wasLost || crash
-		m.again(x, now)
+		x.cutShort = true
+		if crash {
+			x.losses++
+			x.suspect = x.suspect || x.losses >= suspectAfter
+		} else if !x.deadline.IsZero() {
+			x.deadline = x.deadline.Add(now.Sub(x.began))
+		}
+		if crash && x.losses == m.jobs[x.job].maxLost {
+			m.giveUp(x, chronos.StatusLost, chronos.ReasonMaxLost)
+		} else {
+			m.again(x, now)
+		}
 	}
 }
 
@@ -328,7 +414,7 @@ func (m *model) backup() *model {
 	c := &model{jobs: maps.Clone(m.jobs), pauses: maps.Clone(m.pauses), nodes: maps.Clone(m.nodes), places: m.places}
 	for _, x := range m.items {
 		y := *x
-		y.inTurn, y.passedBy = false, nil
+		y.inTurn, y.passedBy, y.steps = false, nil, slices.Clone(x.steps)
 		c.items = append(c.items, &y)
 	}
 	return c
@@ -424,7 +510,7 @@ func (m *model) anyRoom(job string) bool {
 }
 
 // start judges the start of an attempt.
-func (m *model) start(x *item, node string) error {
+func (m *model) start(x *item, node string, now time.Time) error {
 	withKey := func(y *item) bool { return y.state == running && m.jobs[y.job].hasKey }
 	switch why := m.obstacle(x); {
 	case why != "":
@@ -433,6 +519,8 @@ func (m *model) start(x *item, node string) error {
 		return fmt.Errorf("%v starts on %s, which has no room", x, node)
 	case m.jobs[x.job].hasKey && m.count(withKey) >= keySlots:
 		return fmt.Errorf("%v starts without a slot", x)
+	case x.suspect && m.triesSuspect(node):
+		return fmt.Errorf("%v starts beside another suspect", x)
 	}
 	for _, y := range m.items { // lanes take turns: none starts two items while another waits with one
 		switch {
@@ -445,18 +533,34 @@ func (m *model) start(x *item, node string) error {
 			y.passedBy = append(y.passedBy, x.group)
 		}
 	}
+	if !x.started || x.slept {
+		x.deadline = time.Time{}
+		if d := m.jobs[x.job].maxElapsed; d > 0 {
+			x.deadline = now.Add(d)
+		}
+	}
 	x.state, x.node, x.started, x.attempted, x.slept = running, node, true, true, false
+	x.began, x.cutShort = now, false
 	return nil
+}
+
+func (m *model) triesSuspect(node string) bool {
+	return m.count(func(x *item) bool { return x.suspect && x.state == running && x.node == node }) > 0
 }
 
 // idle judges a moment at which nothing more starts: a ready item waits only if one of its limits has no room.
 func (m *model) idle() error {
 	slots := m.count(m.mayHaveSlot)
 	for _, x := range m.items {
+		idleSince := cmp.Or(x.idleSince, time.Now())
+		x.idleSince = time.Time{}
 		switch x.inTurn = len(m.nodes) > 0 && m.obstacle(x) == "" && !m.overLimit(x) && !m.mayWaitWithWoken(x); {
 		case !x.inTurn:
 			x.passedBy = nil
-		case m.anyRoom(x.job) && (!m.jobs[x.job].hasKey || slots < keySlots):
+		case !m.anyRoom(x.job), m.jobs[x.job].hasKey && slots >= keySlots, x.suspect && m.triesSuspect(x.node):
+		case x.suspect && time.Since(idleSince) < suspectWait:
+			x.idleSince = idleSince
+		default:
 			return fmt.Errorf("%v waits, but could run", x)
 		}
 	}
@@ -478,7 +582,7 @@ func (m *model) mayWaitWithWoken(x *item) bool {
 // its attempts if it has neither a group nor Parallel, and does not sleep.
 func (m *model) mayHaveSlot(x *item) bool {
 	j := m.jobs[x.job]
-	return j.hasKey && (x.state == running || x.state == delayed && !x.slept && x.group == "" && j.parallel == 0 && !x.inBacklog)
+	return j.hasKey && (x.state == running || x.mayAwaitRetry() && x.group == "" && j.parallel == 0 && !x.inBacklog)
 }
 
 // What reads return.

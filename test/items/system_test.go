@@ -136,13 +136,14 @@ func (w *world) judgeStarts() {
 		x := w.m.item(a.ID)
 		w.note("    %v began on %s at %s", x, a.Node, rig.ClockText(a.began))
 		w.m.advance(a.began)
-		w.must(w.m.start(x, a.Node))
+		w.must(w.m.start(x, a.Node, a.began))
 		w.same("payload", string(a.Payload), x.payload)
 		if !x.superseded {
-			w.same(fmt.Sprint("LastAttempt of ", x), a.LastAttempt, x.failures == maxAttempts-1)
+			w.same(fmt.Sprint("LastAttempt of ", x), a.LastAttempt, x.failures == maxAttempts-1 || x.isTooLate(a.began.Add(retryDelay)))
 		}
 		_, has := chronos.LastCheckpoint(a.ctx)
-		w.same(fmt.Sprint("checkpoint of ", x), has, x.checkpoint && x.sleeps == 0)
+		w.same(fmt.Sprint("checkpoint of ", x), has, x.checkpoint)
+		w.replaySteps(x, a)
 	}
 }
 

@@ -31,17 +31,20 @@ func TestManyWorkloads(t *testing.T) {
 	t.Run("sleepers", func(t *testing.T) { workloads(t, 50, resultsWithSleeps, "n1") })
 }
 
-// workloads runs a subtest for each workload. Its name and the seed decide what it does.
 func workloads(t *testing.T, count int, results []operation, nodes ...string) {
+	playEach(t, count, nodes, func(w *world) {
+		w.putJobs(limits{})
+		w.runAll()
+		for range 150 {
+			w.do(calls, results, events)
+		}
+	})
+}
+
+// playEach runs a subtest for each workload. Its name and the seed decide what it does.
+func playEach(t *testing.T, count int, nodes []string, workload func(*world)) {
 	for i := range count {
-		t.Run(fmt.Sprint(i), func(t *testing.T) {
-			play(t, nodes, func(w *world) {
-				w.begin()
-				for range 150 {
-					w.do(calls, results, events)
-				}
-			})
-		})
+		t.Run(fmt.Sprint(i), func(t *testing.T) { play(t, nodes, workload) })
 	}
 }
 
@@ -79,7 +82,7 @@ var calls = []operation{
 
 var (
 	results           = []operation{{90, (*world).finish}}
-	resultsWithSleeps = []operation{{65, (*world).finish}, {25, (*world).fallAsleep}}
+	resultsWithSleeps = []operation{{65, (*world).finish}, {25, (*world).fallAsleep}, {12, (*world).finishStep}, {2, (*world).erase}}
 )
 
 var events = []operation{
@@ -140,12 +143,11 @@ func (w *world) open() {
 	w.cluster.Open(w.cluster.Names...)
 }
 
-func (w *world) begin() {
+func (w *world) putJobs(l limits) {
 	hasKey := w.oneIn(3)
 	for _, id := range jobs {
-		w.put(id, job{parallel: w.rand.IntN(3), perGroup: pick(w, 1, 1, 2), hasKey: hasKey, pauseOnFailure: w.oneIn(2)})
+		w.put(id, job{parallel: w.rand.IntN(3), perGroup: pick(w, 1, 1, 2), hasKey: hasKey, pauseOnFailure: w.oneIn(2), limits: l})
 	}
-	w.runAll()
 }
 
 // drain ends all pauses and lets every attempt succeed. Then no item may be left.
@@ -163,6 +165,8 @@ func (w *world) drain() {
 			w.succeed(x)
 		} else if timers := w.m.timers(); len(timers) > 0 {
 			time.Sleep(time.Until(timers[0].until))
+		} else if w.some((*item).mayAwaitRetry) != nil {
+			time.Sleep(time.Second)
 		} else {
 			break
 		}
@@ -186,6 +190,7 @@ func (w *world) put(id string, j job) {
 		Retry:       chronos.Retry{MaxAttempts: maxAttempts, Initial: retryDelay, Multiplier: 1, NoJitter: true},
 		Concurrency: chronos.Concurrency{PerGroup: j.perGroup},
 	}
+	def.StartDeadline, def.Retry.MaxElapsed, def.Retry.MaxLost = j.startDeadline, j.maxElapsed, j.maxLost
 	if j.hasKey {
 		def.Concurrency.Key, def.Concurrency.Limit = "key", keySlots
 	}
@@ -312,7 +317,7 @@ func (w *world) query(fits func(*item) bool) (chronos.Query, []*item) {
 func (w *world) retryNow() {
 	q, all := w.query(func(x *item) bool { return x.state == delayed && !x.slept })
 	w.note("retry now %s/%s: %v", q.Job, q.Group, all)
-	least, most := 0, len(all)
+	least, most := 0, len(all)+w.m.count(func(x *item) bool { return x.suspect })
 	if len(w.m.nodes) == 0 {
 		most = w.m.count(func(x *item) bool { return x.started && x.state != ended })
 	}
@@ -370,7 +375,7 @@ func (w *world) finish() {
 		return
 	}
 	a := w.attemptsOf(x)[0]
-	if w.oneIn(8) && x.sleeps == 0 {
+	if w.oneIn(8) && x.sleeps+len(x.steps) == 0 {
 		w.note("%v saves a checkpoint", x)
 		x.checkpoint = true
 		w.must(chronos.Checkpoint(a.ctx, []byte("half")))
@@ -397,7 +402,7 @@ func (w *world) finish() {
 		a.result <- chronos.Permanent(rig.ErrBoom)
 	case 5:
 		w.note("%v is postponed by %v", x, d)
-		w.m.again(x, now.Add(d))
+		w.m.postpone(x, now.Add(d))
 		a.result <- chronos.RetryAfter(d, nil)
 	default:
 		w.succeed(x)
@@ -406,7 +411,7 @@ func (w *world) finish() {
 
 // fallAsleep ends an attempt with Sleep, which an item with a checkpoint of its own cannot do.
 func (w *world) fallAsleep() {
-	if x := w.some(func(x *item) bool { return isRunning(x) && (!x.checkpoint || x.sleeps > 0) }); x != nil {
+	if x := w.some(func(x *item) bool { return isRunning(x) && !x.checkpoint }); x != nil {
 		a, d := w.attemptsOf(x)[0], w.delay()
 		w.note("%v sleeps for %v", x, d)
 		w.m.sleep(x, time.Now().Add(d))
@@ -468,7 +473,7 @@ func (w *world) restart() {
 
 // mayLose reports whether no attempt would be lost for a second time. The model does not know the delay after that.
 func (w *world) mayLose() bool {
-	return w.m.count(func(x *item) bool { return isRunning(x) && x.wasLost }) == 0
+	return w.m.count(func(x *item) bool { return isRunning(x) && x.losses > 0 }) == 0
 }
 
 // replaceNode stops or kills one node of a cluster. The others go on for a while without it.
