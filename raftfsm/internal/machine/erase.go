@@ -173,6 +173,9 @@ func (e *entry) eraseDeletedJob(job *jobState) (*command.Result, error) {
 	if job.exists() || job.ledgerSize() > 0 || job.leftToDelete() > 0 {
 		return &command.Result{Code: command.Code_CODE_CONFLICT, Text: fmt.Sprintf("job %q was put again while it was erased", job.id)}, nil
 	}
+	if err := e.liftLimitsOf(job.id); err != nil {
+		return nil, err
+	}
 	if err := e.finishPrune(job, &command.Prune{Job: job.id, Before: math.MaxInt64}, &command.Result{}); err != nil {
 		return nil, err
 	}

@@ -1,7 +1,9 @@
 package machine
 
 import (
+	"maps"
 	"math"
+	"slices"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
@@ -31,6 +33,21 @@ func (e *entry) setLimits(sess *session, limits []*store.JobLimit) {
 		addToCount(e, e.m.limitingNodes, l.Job, +1)
 	}
 	setValue(e, &sess.Limits, limits)
+}
+
+// liftLimitsOf removes a job from the limits of all nodes.
+func (e *entry) liftLimitsOf(job string) error {
+	if e.m.limitingNodes[job] == 0 {
+		return nil
+	}
+	for _, node := range slices.Sorted(maps.Keys(e.m.sessions)) {
+		sess := e.m.sessions[node]
+		e.setLimits(sess, slices.DeleteFunc(slices.Clone(sess.Limits), func(l *store.JobLimit) bool { return l.Job == job }))
+		if err := e.tx.PutSession(node, sess.Session); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // limitOf returns how many attempts of a job the node has memory for.
