@@ -26,11 +26,16 @@ func TestDeadlines(t *testing.T) {
 
 // Only one node runs items, so that they meet. The others keep the majority.
 func TestItemsThatKillTheirNode(t *testing.T) {
-	troubles := []operation{{10, (*world).sleep}, {60, (*world).killByItem}}
+	troubles := []operation{{30, (*world).sleep}, {200, (*world).killByItem}}
 	playEach(t, testlong.Size(2, 12), []string{"n1", "n2", "n3"}, func(w *world) {
 		w.putJobs(limits{maxLost: 4})
+		w.put("a", job{parallel: 9, perGroup: 2, limits: limits{maxLost: 4}})
+		for i := range 6 {
+			w.send("a", chronos.TriggerRequest{Payload: fmt.Append(nil, "first ", i)})
+		}
 		w.run("n1")
-		for range 100 {
+		w.settle()
+		for range 80 {
 			w.do(calls, resultsWithSleeps, troubles)
 		}
 	})
