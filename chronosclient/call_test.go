@@ -298,3 +298,26 @@ func FuzzAnswers(f *testing.F) {
 		})
 	})
 }
+
+func TestRetryAfter(t *testing.T) {
+	const proxyTime = "Tue, 01 Jan 2030 00:00:00 GMT"
+	for _, c := range []struct {
+		retryAfter, date string
+		seconds          float64
+	}{
+		{"Sat, 01 Jan 2000 00:00:30 GMT", "", 30}, // the fake clock begins that day
+		{"Tue, 01 Jan 2030 00:00:07 GMT", proxyTime, 7},
+		{"Tue Jan  1 00:00:07 2030", proxyTime, 7},
+		{"Sat, 01 Jan 2000 00:00:30 GMT", proxyTime, 0},
+		{proxyTime, "", 80},
+		{"86400", "", 80},
+		{"soon", "", 0},
+	} {
+		play(t, []reply{answered(429, "", "Retry-After", c.retryAfter, "Date", c.date), accepted}, func(t *testing.T, client *Client, s *script) {
+			_, err := client.Trigger(t.Context(), "job", TriggerRequest{})
+			if err != nil || s.times[1].Truncate(time.Second).Seconds() != c.seconds {
+				t.Errorf("%+v: requests at %v, %v", c, s.times, err)
+			}
+		})
+	}
+}

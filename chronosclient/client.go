@@ -40,7 +40,7 @@ func (Secret) MarshalText() ([]byte, error) { return []byte(hidden), nil }
 // Client calls a scheduler. It is safe for concurrent use.
 type Client struct {
 	base      string // up to apiPath
-	http      *http.Client
+	conns     *connections
 	authorize func(http.Header) // hides the token, which fmt would print from an unexported string field
 	repeats   bool
 }
@@ -67,7 +67,7 @@ func New(c Config) (*Client, error) {
 	// A redirect would take credentials and payloads to another host, or turn a POST into a GET.
 	sender.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	base := strings.TrimSuffix(strings.TrimRight(c.URL, "/"), apiPath) + apiPath
-	return &Client{base: base, http: &sender, authorize: c.authorize, repeats: !c.NoRepeat}, nil
+	return &Client{base: base, conns: &connections{http: &sender}, authorize: c.authorize, repeats: !c.NoRepeat}, nil
 }
 
 // check refuses options with which no request could succeed. Its errors quote no value, because a URL may have a password.

@@ -7,15 +7,12 @@ import (
 	"crypto/tls"
 	"encoding/json"
 	"errors"
-	"io"
 	"maps"
 	"net/http"
-	"net/http/httptrace"
 	"net/url"
 	"path"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"time"
 )
 
@@ -54,16 +51,8 @@ type failure struct {
 	retryAfter    time.Duration // what a proxy has asked for
 }
 
-// maxAnswer bounds the memory that a wrong server can take. The scheduler's answers have a few MiB at most.
-const maxAnswer = 64 << 20
-
 // send makes a request once, and decodes a good answer into out, unless that is nil.
 func (c *Client) send(ctx context.Context, r request, out any) *failure {
-	var dialed, connected atomic.Bool
-	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		GetConn: func(string) { dialed.Store(true) },
-		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
-	})
 	req, err := http.NewRequestWithContext(ctx, r.method, c.base+r.path, bytes.NewReader(r.body))
 	if err != nil {
 		return &failure{err: err}
@@ -78,27 +67,23 @@ func (c *Client) send(ctx context.Context, r request, out any) *failure {
 		req.Header.Set("Chronos-Repeating-For", r.repeatingFor.Round(time.Second).String())
 	}
 	c.authorize(req.Header)
-	resp, err := c.http.Do(req)
+	resp, maybeSent, err := c.conns.exchange(req, r.wait)
 	if err != nil {
-		// A Transport that does not report its connections may have sent the request.
-		return r.noAnswer(c.base, err, connected.Load() || !dialed.Load())
+		// HTTP/2 reports the end of a context without its cause.
+		return r.noAnswer(c.base, cmp.Or(context.Cause(ctx), err), maybeSent)
 	}
-	defer resp.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
 	isJSON := strings.HasPrefix(resp.Header.Get("Content-Type"), "application/json")
 	switch {
-	case err != nil:
-		return r.noAnswer(c.base, err, true)
 	case resp.StatusCode != r.status || (out != nil && !isJSON):
-		return badAnswer(resp, body)
+		return badAnswer(resp)
 	case out == nil:
 		return nil
 	}
-	if err := json.Unmarshal(body, out); err != nil { // a proxy may have cut it off
+	if err := json.Unmarshal(resp.body, out); err != nil { // a proxy may have cut it off
 		return r.noAnswer(c.base, err, true)
 	}
 	if a, ok := out.(answer); ok && !a.isComplete() {
-		return badAnswer(resp, body)
+		return badAnswer(resp)
 	}
 	return nil
 }
@@ -117,23 +102,39 @@ func (r request) noAnswer(base string, err error, maybeSent bool) *failure {
 }
 
 // badAnswer returns the failure of a request that was refused, or that another server has answered.
-func badAnswer(resp *http.Response, body []byte) *failure {
+func badAnswer(resp response) *failure {
 	e := &ResponseError{Status: resp.StatusCode, Challenge: resp.Header.Get("WWW-Authenticate")}
 	if to, err := resp.Location(); err == nil {
 		e.Location = (&url.URL{Scheme: to.Scheme, Host: to.Host, Path: to.Path}).String()
 	}
 	var retryAfter time.Duration
 	var p problem
-	err := json.Unmarshal(body, &p)
+	err := json.Unmarshal(resp.body, &p)
 	isOfScheduler := err == nil && p.Code != "" && strings.HasSuffix(p.Type, "#"+p.Code)
 	if isOfScheduler { // a node's Retry-After does not count, because another node may answer at once
 		e.Code = p.Code
 		e.Detail = cmp.Or(p.Detail, p.Title)
 		e.problem = p
-	} else if seconds, err := strconv.ParseUint(resp.Header.Get("Retry-After"), 10, 16); err == nil {
-		retryAfter = time.Duration(seconds) * time.Second
+	} else {
+		retryAfter = requestedPause(resp.Header)
 	}
 	return &failure{err: e, transient: e.isTransient(), mayHaveEffect: e.mayFollowEffect(), retryAfter: retryAfter}
+}
+
+// requestedPause returns the time that Retry-After asks for. A date counts from the sender's own clock, which may differ.
+func requestedPause(h http.Header) time.Duration {
+	text := h.Get("Retry-After")
+	if seconds, err := strconv.ParseUint(text, 10, 32); err == nil {
+		return time.Duration(seconds) * time.Second
+	}
+	until, err := http.ParseTime(text)
+	if err != nil {
+		return 0
+	}
+	if sent, err := http.ParseTime(h.Get("Date")); err == nil {
+		return until.Sub(sent)
+	}
+	return time.Until(until)
 }
 
 // isMisconfigured reports whether a connection has failed in a way that only a person can repair.
