@@ -56,7 +56,8 @@ func ExampleNew() {
 		panic(err)
 	}
 	defer s.Close()
-	mux, server := http.NewServeMux(), &http.Server{}
+	mux := http.NewServeMux()
+	server := &http.Server{Handler: mux}
 	slog.SetDefault(quiet)
 	if err := mount(s, mux, server); err != nil {
 		panic(err)

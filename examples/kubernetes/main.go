@@ -56,9 +56,10 @@ func run() error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	var probes chronos.Probes
-	http.HandleFunc("GET /livez", probes.Live)
-	http.HandleFunc("GET /readyz", probes.Ready)
-	go func() { slog.Error("no probes", "error", http.ListenAndServe(*web, nil)) }()
+	mux := http.NewServeMux() // the default one shows the command line at /debug/vars
+	mux.HandleFunc("GET /livez", probes.Live)
+	mux.HandleFunc("GET /readyz", probes.Ready)
+	go func() { slog.Error("no probes", "error", http.ListenAndServe(*web, mux)) }()
 
 	cluster := &chronos.Cluster{ID: "example", Listen: *listen, Discover: chronos.DNS(os.Getenv("CHRONOS_PEERS")), Replicas: 3, Ephemeral: *ephemeral}
 	cluster.Zone = os.Getenv("CHRONOS_ZONE")

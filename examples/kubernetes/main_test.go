@@ -46,6 +46,11 @@ func TestProgram(t *testing.T) {
 	if code := probe(t, probes, "/readyz"); code != http.StatusServiceUnavailable {
 		t.Errorf("alone, readiness is %d", code)
 	}
+	for _, path := range []string{"/debug/vars", "/debug/requests"} {
+		if code := probe(t, probes, path); code != http.StatusNotFound {
+			t.Errorf("%s answers %d", path, code)
+		}
+	}
 	_ = cmd.Process.Signal(syscall.SIGTERM)
 	if err := cmd.Wait(); err != nil {
 		t.Errorf("deleted while it waits: %v\n%s", err, said.String())
