@@ -37,6 +37,7 @@ begin() {
 	# A test whose program is installed must not skip itself.
 	if has_postgres && command -v redis-server > /dev/null; then export CHRONOS_DATABASES=required; fi
 	if command -v chromium > /dev/null; then export CHRONOS_BROWSER=required; fi
+	if has_nginx; then export CHRONOS_NGINX=required; fi
 }
 
 # section NAME runs a section, notes its time, and returns its exit code. Do not call it in a
@@ -96,6 +97,7 @@ rejoin() {
 # compiling COMMAND... runs a command that only compiles or analyzes, with fewer garbage collections.
 compiling() { GOGC=400 GOMEMLIMIT=3GiB "$@"; }
 
+has_nginx() { command -v nginx > /dev/null || [ -x /usr/sbin/nginx ]; }
 has_postgres() { compgen -G '/usr/lib/postgresql/*/bin/initdb' > /dev/null || command -v initdb > /dev/null; }
 
 # Installs the Debian packages that are missing. Without root, the tests that need them are skipped,
@@ -111,7 +113,7 @@ section_packages() {
 	command -v curl > /dev/null || missing+=(curl)                 # for the commands of docs/http.md
 	command -v chromium > /dev/null || missing+=(chromium)         # for the tests of the dashboard
 	command -v promtool > /dev/null || missing+=(prometheus)       # for the tests of the alerting rules, and the week
-	command -v nginx > /dev/null || missing+=(nginx-light)         # as a receiver of webhooks
+	has_nginx || missing+=(nginx-light)                            # in front of the API, and to receive webhooks
 	command -v age > /dev/null || missing+=(age)                   # to decrypt a backup
 	has_postgres || missing+=(postgresql)                          # for the outbox, and for River
 	command -v redis-server > /dev/null || missing+=(redis-server) # for asynq
