@@ -256,7 +256,7 @@ func (w *team) requestsFor(rt *route) (all []aimedRequest) {
 
 // volatile matches what differs between any two schedulers, and the figures of a node that docs/http.md lists as
 // visible: positions in the log, and sizes.
-var volatile = regexp.MustCompile(`:[\w.-]{16,}|"[0-9a-f-]{32,}"|"(fencing_token|\w+_index|log_bytes|records)":\d+|\nid: .*`)
+var volatile = regexp.MustCompile(`:[\w.-]{16,}|"[0-9a-f-]{32,}"|"(fencing_token|\w+_index|log_bytes|records)":\d+|Chronos-Position:\[\d+\]|\nid: .*`)
 
 // cursor matches a cursor. Its text may differ between two schedulers, but not whether there is one.
 var cursor = regexp.MustCompile(`("next_cursor"):"[^"]*"`)

@@ -32,6 +32,8 @@ type exchange struct {
 type balancer struct {
 	t       *testing.T
 	maxBody int64
+	// ignoresRequestIDs makes the nodes recognize no repeat, like the previous release.
+	ignoresRequestIDs bool
 	// fault returns the answer to a request, nil if that is lost. Without one, the request is delivered.
 	fault func(*exchange) *http.Response
 
@@ -79,6 +81,9 @@ func (b *balancer) next() http.Handler {
 
 func (b *balancer) RoundTrip(r *http.Request) (*http.Response, error) {
 	e := &exchange{Request: r.Clone(r.Context())}
+	if b.ignoresRequestIDs {
+		e.Header.Del("Chronos-Request-Id")
+	}
 	e.body, _ = io.ReadAll(r.Body)
 	e.deliver = func() *http.Response {
 		w, served := httptest.NewRecorder(), e.Clone(e.Context())

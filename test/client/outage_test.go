@@ -65,6 +65,7 @@ func TestCallsOutlastAnOutage(t *testing.T) {
 
 func TestRepeatIsRefusedIfItsKeyMayHaveExpired(t *testing.T) {
 	withShortHistory(t, func(r *rig.Node, b *balancer, c *chronosclient.Client, crowd func()) {
+		b.ignoresRequestIDs = true // a busy scheduler forgets them before the keys
 		for group, trigger := range map[string]func(request) error{
 			"one":  func(req request) error { return errOf(c.Trigger(r.Ctx, "job", req)) },
 			"list": func(req request) error { return errOf(c.TriggerAll(r.Ctx, "job", []request{req})) },

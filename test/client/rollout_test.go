@@ -102,15 +102,15 @@ func (w *web) judge(killed string) (wrong, interrupted int) {
 }
 
 // rollOut enqueues items while all nodes are replaced, the leader dies, and each seventh answer is lost. change may alter
-// the body of a request. It returns how many items have not run once.
-func rollOut(t *testing.T, items int, change func([]byte) []byte) (wrong int) {
+// a request. It returns how many items have not run once.
+func rollOut(t *testing.T, items int, change func(*exchange)) (wrong int) {
 	rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
 		f.Adjust = func(o *chronos.Options) { o.Cluster.Ephemeral = true }
 		w := newWeb(t, items)
 		b, c := newBalancer(t)
 		var answers atomic.Int64
 		b.fault = func(e *exchange) *http.Response {
-			e.body = change(e.body)
+			change(e)
 			if resp := e.deliver(); answers.Add(1)%7 != 0 {
 				return resp
 			}
@@ -155,13 +155,17 @@ func rollOut(t *testing.T, items int, change func([]byte) []byte) (wrong int) {
 }
 
 func TestEachItemRunsOnceThroughARollout(t *testing.T) {
-	equal(t, "items that have not run once", rollOut(t, 2_000, func(body []byte) []byte { return body }), 0)
+	equal(t, "items that have not run once", rollOut(t, 2_000, func(*exchange) {}), 0)
 }
 
 // This is the control.
 func TestWithoutKeysItemsRunTwice(t *testing.T) {
 	key := regexp.MustCompile(`"key":"[^"]*"`)
-	if rollOut(t, 1_000, func(body []byte) []byte { return key.ReplaceAll(body, []byte(`"key":""`)) }) == 0 {
+	unnamed := func(e *exchange) {
+		e.body = key.ReplaceAll(e.body, []byte(`"key":""`))
+		e.Header.Del("Chronos-Request-Id")
+	}
+	if rollOut(t, 1_000, unnamed) == 0 {
 		t.Error("each item has run once")
 	}
 }
