@@ -43,7 +43,11 @@ func (s *Scheduler) Put(ctx context.Context, job Job) (Job, error) {
 		return Job{}, err
 	}
 	o, err := c.Commit(ctx, commit.Change{Needs: job.needs(), Job: job.ID, Command: func(old planner.StoredJob) (*raftfsm.Command, error) {
-		return s.checkedPutCommand(ctx, c, &job, old)
+		cmd, err := s.checkedPutCommand(ctx, c, &job, old)
+		if cmd.GetId() != nil { // all callers that create this job share the ID
+			err = c.MarkBegun(ctx)
+		}
+		return cmd, err
 	}})
 	switch {
 	case err != nil:

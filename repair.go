@@ -152,11 +152,19 @@ func (s *Scheduler) selectExecutions(ctx context.Context, c *commit.Call, q Quer
 	}
 	narrow(selected.Statuses)
 	selected.Limit = 0 // q.Limit counts only the wanted executions
+	newer, err := c.NewerItems()
+	if err != nil {
+		return nil, err
+	}
 	for row, err := range s.rowsInScope(ctx, c.Scope, selected) {
 		if err != nil {
 			return nil, err
 		}
-		if wanted != nil && !wanted(row.Record) {
+		isNewer, err := newer.Has(row.Exec, row.Record)
+		if err != nil {
+			return nil, err
+		}
+		if isNewer || (wanted != nil && !wanted(row.Record)) {
 			continue
 		}
 		if b := c.Scope.Bounds; b != nil && b.Selected > 0 && len(found) == b.Selected {

@@ -2,10 +2,10 @@ package chronosclient
 
 import (
 	"context"
+	cryptorand "crypto/rand"
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net/http"
 	"time"
 )
 
@@ -25,6 +25,9 @@ var errNoAnswer = errors.New("no answer in time")
 type call struct {
 	*Client
 	uncertainSince time.Time // the start of the first failed request that may have taken effect; zero if there is none
+	// mayBeRepeated reports whether a refusal may have answered a proxy's repeat of a request that had taken effect.
+	mayBeRepeated bool
+	position      string // of the log at the call's newest read; the scheduler tells from it what is newer than the call
 }
 
 func (c *Client) newCall() *call { return &call{Client: c} }
@@ -35,14 +38,20 @@ func (c *call) isUncertain() bool { return !c.uncertainSince.IsZero() }
 func (c *call) do(ctx context.Context, r request, out any) error {
 	var last error // why the request is repeated
 	patience := firstPatience
+	if r.writes() {
+		r.id = cryptorand.Text()
+	}
 	for pause := firstPause; ctx.Err() == nil; pause = min(2*pause, longestPause) {
 		began := time.Now()
 		f := c.sendWithin(ctx, r.wait+patience, r, out)
 		if f == nil {
 			return nil
 		}
-		if f.mayHaveEffect && r.method != http.MethodGet && !c.isUncertain() {
+		if f.mayHaveEffect && r.writes() && !c.isUncertain() {
 			c.uncertainSince = began
+		}
+		if r.writes() { // a node that works recognizes a repeat, so its lasting refusal ends the doubt
+			c.mayBeRepeated = f.mayBeRepeat || (c.mayBeRepeated && !f.isVerdict)
 		}
 		switch {
 		case !f.transient:
@@ -81,7 +90,7 @@ func (c *call) fail(err, unavailable error) error {
 	if unavailable != nil {
 		err = fmt.Errorf("%w (%w: %w)", err, ErrUnavailable, unavailable)
 	}
-	if c.isUncertain() {
+	if c.isUncertain() || c.mayBeRepeated {
 		err = fmt.Errorf("%w (%w)", err, ErrUncertain)
 	}
 	return err

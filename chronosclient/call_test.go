@@ -321,3 +321,24 @@ func TestRetryAfter(t *testing.T) {
 		})
 	}
 }
+
+// The proxy may have tried a node that took the request, and whose death has cost the next one its leader.
+func TestRefusalThroughAProxy(t *testing.T) {
+	for _, header := range []string{"Server", "Via"} {
+		noLeader := answered(503, `{"type": "#no-leader", "code": "no-leader"}`, header, "proxy")
+		play(t, []reply{noLeader, noConnection}, func(t *testing.T, c *Client, _ *script) {
+			wantOnly(t, errOf(c.Trigger(within(t, time.Minute), "job", TriggerRequest{})), ErrUnavailable, ErrUncertain, context.DeadlineExceeded)
+		})
+		play(t, []reply{noLeader, withProblem(404, "not-found", "")}, func(t *testing.T, c *Client, _ *script) {
+			wantOnly(t, errOf(c.Trigger(t.Context(), "job", TriggerRequest{})), ErrNotFound)
+		})
+	}
+}
+
+func TestPutOfAVersionNeedsNoRead(t *testing.T) {
+	play(t, []reply{withProblem(403, "forbidden", ""), withJSON(200, `{"id": "job"}`)}, func(t *testing.T, c *Client, _ *script) {
+		if _, err := c.Put(t.Context(), Job{ID: "job", Version: 3}); err != nil {
+			t.Error(err)
+		}
+	})
+}

@@ -11,8 +11,8 @@ import (
 // Erase cancels and removes the executions of a group in every job, with all their data, as chronos.Scheduler.Erase does.
 // It refuses an empty name, and needs chronoshttp.Config.AllowErase and the action erase for all jobs.
 //
-// It returns how many executions it has removed. If the client had to repeat the request, the count lacks what the earlier
-// requests have removed, and items triggered meanwhile are erased, too. After an error, call Erase again to remove the rest.
+// It returns how many executions it has removed. If the request was repeated, the count lacks what the earlier
+// requests have removed. After an error, call Erase again to remove the rest.
 func (c *Client) Erase(ctx context.Context, group string) (int, error) {
 	if err := checkName("group", group); err != nil {
 		return 0, err

@@ -47,10 +47,11 @@ type ResponseError struct {
 
 // problem is the body of the scheduler's refusals.
 type problem struct {
-	Type, Title, Code, Detail string
-	Errors                    []struct{ Field string }
-	Stored                    []string
-	Uncertain, Unchanged      bool
+	Type, Title, Code, Detail       string
+	Errors                          []struct{ Field string }
+	Stored                          []string
+	Version                         uint64
+	Uncertain, Unchanged, Unapplied bool
 }
 
 // Error returns the status and the explanation.

@@ -36,7 +36,7 @@ type Execution struct {
 	EndedAt time.Time `json:"ended_at"`
 
 	// Duplicate reports whether TriggerRequest.Key was already in use, so that this is the earlier execution. After a
-	// lost answer, an earlier request of the same call may have created it. Only Trigger and TriggerAll set Duplicate.
+	// long outage, an earlier request of the same call may have created it. Only Trigger and TriggerAll set Duplicate.
 	Duplicate bool `json:"duplicate"`
 }
 

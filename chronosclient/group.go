@@ -11,6 +11,8 @@ import (
 // CancelGroup cancels the executions of a group that are unfinished when the call begins. Waiting executions end at once,
 // and running executions are asked to stop. It returns their number, which is too low if an answer was lost. It refuses
 // an empty name, and needs the actions read and cancel.
+//
+// Items that are triggered, replaced or redriven during the call stay, also if the client or a proxy repeats the request.
 func (c *Client) CancelGroup(ctx context.Context, job, group string) (int, error) {
 	if err := cmp.Or(checkJob("job", job), checkName("group", group)); err != nil {
 		return 0, err
@@ -24,7 +26,7 @@ func (c *Client) CancelGroup(ctx context.Context, job, group string) (int, error
 	if len(newest.Items) == 0 { // a mistyped job must not look like an empty group
 		return 0, call.do(ctx, get(jobPath(job), synced), nil)
 	}
-	// A trigger is due at the time of its call. With this bound, a repeated or delayed request cancels no later trigger.
+	// A trigger is due at the time of its call. This bound spares later triggers even if the scheduler cannot use call.position.
 	upToNewest := url.Values{"job": {job}, "group": {group}, "to": {newest.Items[0].Due.Format(time.RFC3339Nano)}}
 	var changed countJSON
 	if err := call.do(ctx, request{method: http.MethodPost, path: "/executions:cancel", query: upToNewest, status: http.StatusOK}, &changed); err != nil {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -110,8 +111,8 @@ func ifVersion(version uint64) http.Header {
 // Put creates a job or replaces its whole definition, and returns the job as stored. An unchanged definition creates no
 // new version. It needs the actions read and put.
 //
-// If an answer is lost, and another caller changes the job meanwhile, Put does not undo that change. Its error then matches
-// ErrConflict and ErrUncertain.
+// If the client or a proxy repeats the request, Put does not undo what another caller has changed meanwhile. If it cannot
+// tell whether its own change came first, its error matches ErrConflict and ErrUncertain.
 func (c *Client) Put(ctx context.Context, job Job) (Job, error) {
 	body, err := encodeJob(job)
 	if err = cmp.Or(checkJob("Job.ID", job.ID), err); err != nil {
@@ -119,34 +120,51 @@ func (c *Client) Put(ctx context.Context, job Job) (Job, error) {
 	}
 	call := c.newCall()
 	for {
-		version, err := call.versionToReplace(ctx, job)
+		current, err := call.currentVersion(ctx, job)
 		if err != nil {
 			return Job{}, err
 		}
+		expected := cmp.Or(job.Version, current)
 		var stored jobJSON
-		err = call.do(ctx, request{method: http.MethodPut, path: jobPath(job.ID), header: ifVersion(version), body: body, status: http.StatusOK}, &stored)
+		err = call.do(ctx, request{method: http.MethodPut, path: jobPath(job.ID), header: ifVersion(expected), body: body, status: http.StatusOK}, &stored)
 		outdated := refusal(err, http.StatusPreconditionFailed)
-		switch {
-		case outdated == nil:
+		if outdated == nil || outdated.Code == "" {
 			return Job(stored), err
-		case call.isUncertain() && outdated.problem.Unchanged: // an earlier request of this call has stored it
+		}
+		mayBeOwn := expected == current && outdated.problem.mayFollowOwnPut(expected)
+		call.mayBeRepeated = mayBeOwn
+		// With a Version, the same definition from another caller is a conflict. Only a lost answer speaks for this call.
+		isSatisfied := job.Version == 0 || (mayBeOwn && call.isUncertain())
+		switch {
+		case outdated.problem.Unchanged && isSatisfied:
 			return call.readJob(ctx, job.ID)
-		case call.isUncertain() || job.Version != 0 || outdated.Code == "":
-			return Job{}, err
+		case mayBeOwn || call.isUncertain() || job.Version != 0:
+			return Job{}, call.fail(fmt.Errorf("chronosclient: %w", outdated), nil)
 		}
 	}
 }
 
-// versionToReplace returns the version that a put expects: job.Version if it is set, and otherwise the stored version.
-func (c *call) versionToReplace(ctx context.Context, job Job) (uint64, error) {
-	if job.Version != 0 {
+// currentVersion returns the stored version of a job, or MustNotExist. A caller that names a version need not be allowed
+// to read, and is then taken at its word.
+func (c *call) currentVersion(ctx context.Context, job Job) (uint64, error) {
+	now, err := c.readJob(ctx, job.ID)
+	switch {
+	case errors.Is(err, ErrNotFound):
+		return MustNotExist, nil
+	case errors.Is(err, ErrForbidden) && job.Version != 0:
 		return job.Version, nil
 	}
-	now, err := c.readJob(ctx, job.ID)
-	if errors.Is(err, ErrNotFound) {
-		return MustNotExist, nil
-	}
 	return now.Version, err
+}
+
+// mayFollowOwnPut reports whether an earlier copy of the refused put may have replaced the version that it expects.
+func (p problem) mayFollowOwnPut(expected uint64) bool {
+	next := expected + 1
+	if expected == MustNotExist {
+		next = 1
+	}
+	nextIsOfAnother := p.Version == next && !p.Unchanged
+	return !p.Unapplied && !nextIsOfAnother
 }
 
 // DeleteOptions has the options of Delete.
@@ -158,7 +176,7 @@ type DeleteOptions struct {
 	DropTriggers bool
 	// Erase also removes the job's executions, versions and changes, as [Client.Erase] does for a group. It implies
 	// DropTriggers, and also works for a job that was deleted before. It needs chronoshttp.Config.AllowErase, and only
-	// the action erase. If the client has to repeat the request, it also erases a job that somebody has put meanwhile.
+	// the action erase.
 	Erase bool
 }
 
@@ -178,9 +196,11 @@ func (c *Client) Delete(ctx context.Context, id string, o DeleteOptions) error {
 	for err == nil {
 		r := request{method: http.MethodDelete, path: jobPath(id), query: query, header: ifVersion(cmp.Or(o.Version, job.Version)), status: http.StatusNoContent}
 		refused := call.do(ctx, r, nil)
-		if outdated := refusal(refused, http.StatusPreconditionFailed); outdated == nil || outdated.Code == "" {
+		outdated := refusal(refused, http.StatusPreconditionFailed)
+		if outdated == nil || outdated.Code == "" {
 			return refused
 		}
+		call.mayBeRepeated = !outdated.problem.Unapplied
 		job, err = call.readJob(ctx, id)
 		isRecreated := err == nil && job.State.Generation != generation
 		switch {

@@ -19,6 +19,7 @@ import (
 // A request is one operation of the API. It must do no harm if it arrives twice, or after its call has returned.
 type request struct {
 	method, path string
+	id           string // by which the nodes recognize a repeat of a write, also one that a proxy makes
 	query        url.Values
 	header       http.Header
 	body         []byte        // JSON
@@ -28,6 +29,8 @@ type request struct {
 	// closesConnection closes the connection after this request. A load balancer may have tied it to a node that has stopped.
 	closesConnection bool
 }
+
+func (r request) writes() bool { return r.method != http.MethodGet }
 
 // get returns a request that reads.
 func get(path string, query url.Values) request {
@@ -48,11 +51,15 @@ type failure struct {
 	err           error
 	transient     bool          // a repeat may succeed
 	mayHaveEffect bool          // the server may have carried out the request
+	mayBeRepeat   bool          // a node that cannot work has refused it, but a proxy may have tried another node first
+	isVerdict     bool          // a node that works has refused it
 	retryAfter    time.Duration // what a proxy has asked for
 }
 
+const positionHeader = "Chronos-Position"
+
 // send makes a request once, and decodes a good answer into out, unless that is nil.
-func (c *Client) send(ctx context.Context, r request, out any) *failure {
+func (c *call) send(ctx context.Context, r request, out any) *failure {
 	req, err := http.NewRequestWithContext(ctx, r.method, c.base+r.path, bytes.NewReader(r.body))
 	if err != nil {
 		return &failure{err: err}
@@ -66,16 +73,25 @@ func (c *Client) send(ctx context.Context, r request, out any) *failure {
 	if r.repeatingFor > 0 {
 		req.Header.Set("Chronos-Repeating-For", r.repeatingFor.Round(time.Second).String())
 	}
+	if r.writes() {
+		req.Header.Set("Chronos-Request-Id", r.id)
+		if c.position != "" {
+			req.Header.Set(positionHeader, c.position)
+		}
+	}
 	c.authorize(req.Header)
 	resp, maybeSent, err := c.conns.exchange(req, r.wait)
 	if err != nil {
 		// HTTP/2 reports the end of a context without its cause.
 		return r.noAnswer(c.base, cmp.Or(context.Cause(ctx), err), maybeSent)
 	}
+	if !r.writes() {
+		c.position = resp.Header.Get(positionHeader)
+	}
 	isJSON := strings.HasPrefix(resp.Header.Get("Content-Type"), "application/json")
 	switch {
 	case resp.StatusCode != r.status || (out != nil && !isJSON):
-		return badAnswer(resp)
+		return r.badAnswer(resp)
 	case out == nil:
 		return nil
 	}
@@ -83,7 +99,7 @@ func (c *Client) send(ctx context.Context, r request, out any) *failure {
 		return r.noAnswer(c.base, err, true)
 	}
 	if a, ok := out.(answer); ok && !a.isComplete() {
-		return badAnswer(resp)
+		return r.badAnswer(resp)
 	}
 	return nil
 }
@@ -102,7 +118,7 @@ func (r request) noAnswer(base string, err error, maybeSent bool) *failure {
 }
 
 // badAnswer returns the failure of a request that was refused, or that another server has answered.
-func badAnswer(resp response) *failure {
+func (r request) badAnswer(resp response) *failure {
 	e := &ResponseError{Status: resp.StatusCode, Challenge: resp.Header.Get("WWW-Authenticate")}
 	if to, err := resp.Location(); err == nil {
 		e.Location = (&url.URL{Scheme: to.Scheme, Host: to.Host, Path: to.Path}).String()
@@ -118,7 +134,17 @@ func badAnswer(resp response) *failure {
 	} else {
 		retryAfter = requestedPause(resp.Header)
 	}
-	return &failure{err: e, transient: e.isTransient(), mayHaveEffect: e.mayFollowEffect(), retryAfter: retryAfter}
+	return &failure{
+		err: e, transient: e.isTransient(), mayHaveEffect: e.mayFollowEffect(), retryAfter: retryAfter,
+		mayBeRepeat: isOfScheduler && e.isTransient() && r.proxyMayRepeat(resp),
+		isVerdict:   isOfScheduler && !e.isTransient(),
+	}
+}
+
+// proxyMayRepeat reports whether a proxy may have sent the request to several nodes. HTTP allows that for all methods but
+// POST. Many proxies can be told to repeat that, too, and they show in headers that chronoshttp does not set.
+func (r request) proxyMayRepeat(resp response) bool {
+	return r.method != http.MethodPost || resp.Header.Get("Server") != "" || resp.Header.Get("Via") != ""
 }
 
 // requestedPause returns the time that Retry-After asks for. A date counts from the sender's own clock, which may differ.

@@ -13,7 +13,12 @@ type changedJSON struct {
 	Count int `json:"count" doc:"how many executions the call has changed"`
 }
 
-func cancelExecutions(c *call) error { return c.changeExecutions(c.sched().CancelAll) }
+func cancelExecutions(c *call) error {
+	if err := c.recognizeRepeats(); err != nil {
+		return err
+	}
+	return c.changeExecutions(c.sched().CancelAll)
+}
 
 func redriveExecutions(c *call) error { return c.changeExecutions(c.sched().RedriveAll) }
 

@@ -218,7 +218,7 @@ func (h *Handler) runRoute(w http.ResponseWriter, r *http.Request, call call) {
 		err = rt.run(&call)
 	}
 	if err != nil {
-		h.fail(w, r, cmp.Or(call.failure, err))
+		h.fail(w, r, call.withEarlierEffect(cmp.Or(call.failure, err)))
 	} else if call.leftOut > 0 {
 		h.log.Debug("chronoshttp: left out jobs that Authorize refused", "path", r.URL.Path, "count", call.leftOut, "error", call.firstRefusal)
 	}

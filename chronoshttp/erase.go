@@ -9,13 +9,13 @@ import (
 var eraseRoutes = []route{
 	{
 		method: "POST", path: base + "/groups:erase", action: ActionErase, name: "eraseGroup",
-		doc:  "Cancel and remove the executions of one group in every job, with all their data; only if the program allows that",
-		body: groupJSON{}, status: http.StatusOK, result: changedJSON{}, run: eraseGroup,
+		doc:    "Cancel and remove the executions of one group in every job, with all their data; only if the program allows that",
+		header: []param{headerRequestID}, body: groupJSON{}, status: http.StatusOK, result: changedJSON{}, run: eraseGroup,
 	},
 	{
 		method: "POST", path: base + "/jobs/{id}:erase", action: ActionErase, name: "eraseJob",
 		doc:    "Delete a job, also one that was deleted before, with its history and versions; only if the program allows that",
-		header: []param{headerMatch}, status: http.StatusNoContent, run: eraseJob,
+		header: []param{headerMatch, headerRequestID}, status: http.StatusNoContent, run: eraseJob,
 	},
 }
 
@@ -28,7 +28,11 @@ func eraseGroup(c *call) error {
 	if err := c.readBody(&body); err != nil {
 		return err
 	}
-	n, err := c.sched().Erase(c.ctx, body.Group)
+	var n int
+	err := c.once(func() (err error) {
+		n, err = c.sched().Erase(c.ctx, body.Group)
+		return err
+	})
 	if err != nil {
 		return err
 	}
@@ -39,7 +43,7 @@ func eraseJob(c *call) error {
 	if err := c.requireEnabled(); err != nil {
 		return err
 	}
-	if err := c.compareAndDelete(chronos.DeleteOptions{Erase: true}); err != nil {
+	if err := c.once(func() error { return c.compareAndDelete(chronos.DeleteOptions{Erase: true}) }); err != nil {
 		return err
 	}
 	return c.done()

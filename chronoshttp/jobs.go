@@ -204,6 +204,9 @@ func putJob(c *call) error {
 		return err
 	}
 	j.Note = body.Note
+	if err := c.recognizeRepeats(); err != nil {
+		return err
+	}
 	match := strings.Join(c.r.Header.Values("If-Match"), ", ")
 	none := c.r.Header.Get("If-None-Match")
 	switch {
@@ -292,6 +295,9 @@ func (c *call) asFailedPrecondition(err error, id string) error {
 func deleteJob(c *call) error {
 	drop, err := c.isTrue("drop_triggers")
 	if err != nil {
+		return err
+	}
+	if err := c.recognizeRepeats(); err != nil {
 		return err
 	}
 	if err := c.compareAndDelete(chronos.DeleteOptions{DropTriggers: drop}); err != nil {

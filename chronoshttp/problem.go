@@ -72,6 +72,7 @@ type problem struct {
 	Uncertain bool           `json:"uncertain,omitempty" doc:"the call may have taken effect all the same, or may yet"`
 	Version   uint64         `json:"version,omitempty" doc:"the version that the job has, when another one was expected"`
 	Unchanged bool           `json:"unchanged,omitempty" doc:"with precondition-failed of a put: that version has the definition that was sent, as after a lost answer"`
+	Unapplied bool           `json:"unapplied,omitempty" doc:"with precondition-failed: no earlier request with this Chronos-Request-Id has taken effect either; absent: that is unknown"`
 	Stored    []string       `json:"stored,omitempty" doc:"of a list of triggers: the IDs of the executions that were stored before the error, in order"`
 	Level     *levelRiseJSON `json:"level,omitempty" doc:"with raises-level: how the call would raise it"`
 
@@ -121,6 +122,7 @@ var sentinels = []struct {
 func problemOf(err error) problem {
 	var p problem
 	if errors.As(err, &p) {
+		p.Uncertain = p.Uncertain || errors.Is(err, chronos.ErrUncertain)
 		return p
 	}
 	var rise *bridge.LevelError

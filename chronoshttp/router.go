@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/chronos-go/chronos/internal/bridge"
@@ -171,5 +172,9 @@ func (c *call) syncIfAsked() error {
 	if asked, err := c.isTrue(paramSync.name); !asked {
 		return err
 	}
-	return c.sched().Sync(c.ctx)
+	if err := c.sched().Sync(c.ctx); err != nil {
+		return err
+	}
+	c.w.Header().Set(headerPosition.name, strconv.FormatUint(c.requests().Position(), 10))
+	return nil
 }

@@ -70,14 +70,14 @@ var jobRoutes = []route{
 		method: "PUT", path: base + "/jobs/{id}", action: ActionPut, name: "putJob", doc: "Create a job, or replace its definition; an unchanged one makes no new version",
 		body: putJSON{}, status: http.StatusOK, result: jobJSON{}, run: putJob,
 		header: []param{
-			headerMatch,
+			headerMatch, headerRequestID, headerPosition,
 			{name: "If-None-Match", kind: "string", doc: "*: 412 if there is such a job"},
 		},
 	},
 	{
 		method: "DELETE", path: base + "/jobs/{id}", action: ActionDelete, name: "deleteJob", doc: "Delete a job; its history stays as long as retention keeps it",
 		query:  []param{{name: "drop_triggers", kind: "boolean", doc: "cancel triggers that wait for their time; without it, 409 while some wait"}},
-		header: []param{headerMatch}, status: http.StatusNoContent, run: deleteJob,
+		header: []param{headerMatch, headerRequestID, headerPosition}, status: http.StatusNoContent, run: deleteJob,
 	},
 	{
 		method: "POST", path: base + "/jobs/{id}:pause", action: ActionPause, name: "pauseJob", doc: "Stop a job's schedule and hold its reminders, until somebody resumes it or until a given time", body: noteJSON{}, empty: true,
@@ -93,11 +93,11 @@ var jobRoutes = []route{
 	},
 	{
 		method: "POST", path: base + "/jobs/{id}:trigger", action: ActionTrigger, name: "triggerJob", doc: "Run a job now, outside its schedule; the status of the answer may be skipped",
-		query: []param{paramWait}, header: []param{headerKey, headerRepeating}, body: triggerJSON{}, empty: true, status: http.StatusAccepted, result: executionJSON{}, run: triggerJob,
+		query: []param{paramWait}, header: []param{headerKey, headerRepeating, headerRequestID}, body: triggerJSON{}, empty: true, status: http.StatusAccepted, result: executionJSON{}, run: triggerJob,
 	},
 	{
 		method: "POST", path: base + "/jobs/{id}:trigger-all", action: ActionTrigger, name: "triggerAll", doc: "Store many triggers of a job, in order",
-		query: []param{paramWait}, header: []param{headerRepeating}, body: triggersJSON{}, status: http.StatusAccepted, result: triggeredJSON{}, run: triggerAll,
+		query: []param{paramWait}, header: []param{headerRepeating, headerRequestID}, body: triggersJSON{}, status: http.StatusAccepted, result: triggeredJSON{}, run: triggerAll,
 	},
 	{
 		method: "POST", path: base + "/jobs/{id}:backfill", action: ActionBackfill, name: "backfillJob", doc: "Make executions for the due times of a range of the past: at most 1000, or 100000 with the overlap policy queue",
@@ -199,7 +199,7 @@ var executionRoutes = []route{
 	},
 	{
 		method: "POST", path: base + "/executions:cancel", action: ActionCancel, name: "cancelExecutions", doc: "Cancel the unfinished executions that the parameters select; at least one has to select, and none may be empty",
-		status: http.StatusOK, result: changedJSON{}, run: cancelExecutions, query: paramsOfBulkCalls,
+		status: http.StatusOK, result: changedJSON{}, run: cancelExecutions, query: paramsOfBulkCalls, header: []param{headerRequestID, headerPosition},
 	},
 	{
 		method: "POST", path: base + "/executions:redrive", action: ActionRedrive, name: "redriveExecutions", doc: "Run the unsuccessful executions again that the parameters select; at least one has to select, and none may be empty",

@@ -215,6 +215,9 @@ var File_raftfsm_propose_proto = command.File_raftfsm_command_proto
 // versions.
 func TooBusyForVersions(st *store.Schedule) bool { return command.TooBusyForVersions(st) }
 
+// DecodeResult reads the Result of a store.Answer.
+func DecodeResult(raw []byte) (*Result, error) { return command.DecodeResult(raw) }
+
 // HasDefaultAge reports whether a job exists, and has no age limit of its own.
 func HasDefaultAge(job *store.Job) bool { return command.HasDefaultAge(job) }
 

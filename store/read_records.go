@@ -227,7 +227,16 @@ func (r records) Sessions(fn func(node string, s *Session) (bool, error)) error 
 // Results calls fn with the results that are saved to answer repeated commands, oldest log entry
 // first.
 func (r records) Results(fn func(index uint64, a *Answers) (bool, error)) error {
-	return r.src.Scan([]byte(prefixResults), nil, func(key []byte, decode func(Message) error) (bool, error) {
+	return r.src.Scan([]byte(prefixResults), nil, decodingResults(fn))
+}
+
+// ResultsReverse is like Results, but begins with the newest log entry.
+func (r *Reader) ResultsReverse(fn func(index uint64, a *Answers) (bool, error)) error {
+	return r.ScanReverse([]byte(prefixResults), nil, decodingResults(fn))
+}
+
+func decodingResults(fn func(index uint64, a *Answers) (bool, error)) func([]byte, func(Message) error) (bool, error) {
+	return func(key []byte, decode func(Message) error) (bool, error) {
 		index, err := numberAtEnd(key)
 		if err != nil {
 			return false, err
@@ -237,7 +246,7 @@ func (r records) Results(fn func(index uint64, a *Answers) (bool, error)) error 
 			return false, err
 		}
 		return fn(index, a)
-	})
+	}
 }
 
 // JoinID returns the public ID of an execution.

@@ -19,6 +19,8 @@ import (
 type Bridge struct {
 	// Source is the scheduler's state, for the scans of packages ledger and backlog.
 	Source Source
+	// Requests recognizes repeated requests.
+	Requests Requests
 	// JobQueues returns the queues of a job, or of all jobs if job is "".
 	JobQueues func(job string) []raftfsm.JobQueue
 	// BackupStore has the automatic backups. It is nil without Options.Backups.

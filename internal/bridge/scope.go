@@ -26,6 +26,9 @@ type Scope struct {
 	// RepeatAge tells Trigger and TriggerAll that they repeat a request which began so long ago. They refuse a
 	// temporary key that may have expired since.
 	RepeatAge time.Duration
+	// Request makes Put, DeleteWith, Trigger and TriggerAll take effect once for all copies of a request. The bulk calls
+	// leave items that are newer than it.
+	Request *Request
 	// Bounds limit the memory of calls.
 	Bounds *Bounds
 	// Passed limits the time of CountExecutions for one job.

@@ -144,12 +144,16 @@ func (c *Call) buildCommand(all *Changes, i int, old planner.StoredJob) (*raftfs
 	if cmd.PartOf, err = c.notable(); err != nil {
 		return nil, err
 	}
+	c.identifyByRequest(cmd)
 	if cmd.Id == nil && needsID(cmd, all.Count) {
 		id, err := CommandID()
 		if err != nil {
 			return nil, err
 		}
 		cmd.Id = id[:]
+		if cmd.GetMoveTrigger() != nil {
+			copy(cmd.Id, movePrefix)
+		}
 	}
 	return cmd, nil
 }

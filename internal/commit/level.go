@@ -38,7 +38,7 @@ func (c *Call) enableLevels(ctx context.Context, all *Changes) (answered map[int
 		return nil, err
 	}
 	if l.Clustered { // a rehearsal uses this node's state
-		if err := l.barrier(ctx); err != nil {
+		if err := l.barrier(ctx, nil); err != nil {
 			return nil, err
 		}
 	}

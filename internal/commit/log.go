@@ -56,12 +56,12 @@ func (l *Log) Sync(ctx context.Context) error {
 	if err := l.Begin(ctx); err != nil {
 		return err
 	}
-	return l.barrier(ctx)
+	return l.barrier(ctx, nil)
 }
 
-// barrier commits an empty command, even after Close.
-func (l *Log) barrier(ctx context.Context) error {
-	cmd := &raftfsm.Command{Body: &raftfsm.Command_Barrier{Barrier: &raftfsm.Barrier{}}}
+// barrier commits an empty command, even after Close. If id is nil, it gets a random one.
+func (l *Log) barrier(ctx context.Context, id []byte) error {
+	cmd := &raftfsm.Command{Id: id, Body: &raftfsm.Command_Barrier{Barrier: &raftfsm.Barrier{}}}
 	_, err := l.Call("").Commit(ctx, Fixed(Need{}, cmd))
 	return err
 }

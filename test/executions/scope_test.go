@@ -41,7 +41,8 @@ func TestWhichCallObeysWhichField(t *testing.T) {
 		{"Bounds", bridge.Scope{Bounds: &bridge.Bounds{Selected: 1}}, bulk},
 		{"Bounds", bridge.Scope{Bounds: &bridge.Bounds{Failures: 1}}, "UnrepairedFailures CountJobs JobsWith"},
 		{"Passed", bridge.Scope{Passed: &bridge.PassedEntries{Max: 1}}, "CountExecutions"},
-		{"KeepLevel", bridge.Scope{KeepLevel: true}, ""}, // the level is the highest; see TestScopeKeepsTheLevel
+		{"Request", bridge.Scope{Request: &bridge.Request{Since: 1}}, bulk}, // test/client repeats the other calls
+		{"KeepLevel", bridge.Scope{KeepLevel: true}, ""},                    // the level is the highest; see TestScopeKeepsTheLevel
 	}
 	unrestricted := answersInScope(t, bridge.Scope{})
 	fields := map[string]bool{}

@@ -1,0 +1,111 @@
+package commit
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"math"
+
+	"github.com/chronos-go/chronos/internal/bridge"
+	"github.com/chronos-go/chronos/internal/errs"
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// The state machine keeps its answers to recent commands, and applies an ID only once. The ID of a command of a
+// bridge.Request consists of the request's ID and a number. So each copy of the request gets the answers of the first, on any node.
+
+// These numbers belong to marks: empty commands that record the progress of work whose own commands differ between copies.
+const (
+	markBegun uint32 = math.MaxUint32 - iota
+	markFinished
+)
+
+func idInRequest(r *bridge.Request, number uint32) []byte {
+	return binary.BigEndian.AppendUint32(bytes.Clone(r.ID[:]), number)
+}
+
+// identifyByRequest gives cmd the next ID of the call's request, if each copy sends such commands in the same order.
+func (c *Call) identifyByRequest(cmd *raftfsm.Command) {
+	r := c.Scope.Request
+	isOwnPut := cmd.GetPut() != nil && cmd.Id == nil // other callers may share the ID of a Put
+	if r != nil && (isOwnPut || cmd.GetDelete() != nil || cmd.GetTrigger() != nil) {
+		cmd.Id = idInRequest(r, r.Commands)
+		r.Commands++
+	}
+}
+
+// MarkBegun records that the call's request, if it has one, is about to send a command that lacks its ID.
+func (c *Call) MarkBegun(ctx context.Context) error {
+	if c.Scope.Request == nil {
+		return nil
+	}
+	return c.log.barrier(ctx, idInRequest(c.Scope.Request, markBegun))
+}
+
+// Once implements bridge.Requests.
+func (l *Log) Once(ctx context.Context, r *bridge.Request, work func() error) error {
+	if err := l.CatchUp(ctx); err != nil {
+		return err
+	}
+	earlier, err := l.EffectOf(r)
+	if err != nil || earlier == bridge.EffectFinished {
+		return err
+	}
+	err = l.barrier(ctx, idInRequest(r, markBegun))
+	if err == nil {
+		err = work()
+	}
+	switch {
+	case err == nil:
+		_ = l.barrier(ctx, idInRequest(r, markFinished)) // the work is done even without the mark
+	case earlier == bridge.EffectBegun:
+		return errs.Uncertain(err)
+	}
+	return err
+}
+
+// Position implements bridge.Requests.
+func (l *Log) Position() uint64 { return l.Node().Store().Applied().GetIndex() }
+
+// EffectOf implements bridge.Requests.
+func (l *Log) EffectOf(r *bridge.Request) (bridge.Effect, error) {
+	effect := bridge.EffectNone
+	isComplete, err := l.answersSince(r.Since, func(id []byte, res *raftfsm.Result) {
+		number, isOwn := bytes.CutPrefix(id, r.ID[:])
+		switch {
+		case !isOwn:
+		case binary.BigEndian.Uint32(number) == markFinished:
+			effect = bridge.EffectFinished
+		case binary.BigEndian.Uint32(number) == markBegun || res.Changed:
+			effect = max(effect, bridge.EffectBegun)
+		}
+	})
+	allNodesIdentify := l.CheckMembers(Need{Level: raftfsm.Level7}) == nil
+	if effect == bridge.EffectNone && (!isComplete || !allNodesIdentify) {
+		return bridge.EffectUnknown, err
+	}
+	return effect, err
+}
+
+// answersSince calls fn with the kept answers to the commands after a position in the log. isComplete reports whether
+// none of them is forgotten.
+func (l *Log) answersSince(position uint64, fn func(id []byte, res *raftfsm.Result)) (isComplete bool, err error) {
+	err = l.View(func(r *store.Reader) error {
+		return r.ResultsReverse(func(index uint64, all *store.Answers) (more bool, _ error) {
+			if index <= position {
+				isComplete = true
+				return false, nil
+			}
+			for _, one := range all.Answers {
+				res, err := raftfsm.DecodeResult(one.Result)
+				if err != nil {
+					return false, err
+				}
+				fn(one.Command, res)
+			}
+			return true, nil
+		})
+	})
+	return isComplete, err
+}
