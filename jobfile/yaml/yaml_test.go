@@ -105,7 +105,7 @@ func TestProblems(t *testing.T) {
 		{"twice", "jobs:\n  - id: a\n    timeout: 1m\n    timeout: 2m\n", "line 4: jobs[0].timeout (job \"a\") is there twice"},
 		{"no value", "jobs:\n  - id: a\n    handler:\n", "line 3: jobs[0].handler (job \"a\") is null"},
 		{"unit", "jobs:\n  - id: a\n    timeout: 300\n", "line 3: jobs[0].timeout (job \"a\") has no unit"},
-		{"yes", "jobs:\n  - id: a\n    remove_after: yes\n", "line 3: jobs[0].remove_after (job \"a\") is a text where a boolean is wanted"},
+		{"maybe", "jobs:\n  - id: a\n    remove_after: maybe\n", "line 3: jobs[0].remove_after (job \"a\") is a text where a boolean is wanted"},
 		{"secret", "jobs:\n  - id: a\n    webhook:\n      url: https://x\n      bearer: s3cret\n", "line 5: jobs[0].webhook.bearer (job \"a\") is written out"},
 		{"binary", "jobs:\n  - id: a\n    payload: !!binary AAEC\n", "line 3: has the tag"},
 		{"infinity", "jobs:\n  - id: a\n    payload_json: .inf\n", "line 3: is not a number that JSON has"},
