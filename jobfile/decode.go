@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/schedule"
@@ -71,10 +69,6 @@ func (p located) expectKind(kind Kind) bool {
 	if p.value.Kind == kind {
 		return true
 	}
-	if p.value.Kind == Null {
-		p.problem("is null; leave it out for the default")
-		return false
-	}
 	p.problem("is %s where %s is wanted", p.value.Kind, kind)
 	return false
 }
@@ -108,7 +102,9 @@ func (p located) readFields(known fields) {
 }
 
 // object returns a function that reads an object with these fields.
-func object(known fields) func(located) { return func(p located) { p.readFields(known) } }
+func object(known fields) func(located) {
+	return optional(func(p located) { p.readFields(known) })
+}
 
 func join(path, name string) string {
 	if path == "" {
@@ -178,91 +174,11 @@ func editDistance(a, b string) int {
 	return row[len(b)]
 }
 
-// text returns a function that reads a string into to.
-func text[T ~string](to *T) func(located) {
-	return func(p located) {
-		if p.expectKind(String) {
-			*to = T(p.value.Text)
-			p.decoder.memory.keep(len(p.value.Text))
-		}
-	}
-}
-
-func boolean(to *bool) func(located) {
-	return func(p located) {
-		if p.expectKind(Bool) {
-			*to = p.value.Text == "true"
-		}
-	}
-}
-
-// integer returns a function that reads a whole number into to.
-func integer(to *int) func(located) {
-	return func(p located) {
-		if !p.expectKind(Number) {
-			return
-		}
-		n, err := strconv.Atoi(p.value.Text)
-		if err != nil {
-			p.problem("is %s where a whole number is wanted", p.value.Text)
-			return
-		}
-		*to = n
-	}
-}
-
-// number returns a function that reads a number into to.
-func number(to *float64) func(located) {
-	return func(p located) {
-		if !p.expectKind(Number) {
-			return
-		}
-		n, err := strconv.ParseFloat(p.value.Text, 64)
-		if err != nil {
-			p.problem("is %s, which is too large", p.value.Text)
-			return
-		}
-		*to = n
-	}
-}
-
-// duration returns a function that reads a duration, such as "5m", into to.
-func duration(to *time.Duration) func(located) {
-	return func(p located) {
-		if p.value.Kind == Number {
-			p.problem("has no unit; write it as a text, such as \"5m\" or \"1h30m\"")
-			return
-		}
-		if !p.expectKind(String) {
-			return
-		}
-		d, err := ParseDuration(p.value.Text)
-		if err != nil {
-			p.problem("is %.40q, which is not a duration; write it like 90s, 5m, 1h30m or 2 days", p.value.Text)
-			return
-		}
-		*to = d
-	}
-}
-
-// oneOf returns a function that reads a text into to, and records a problem unless it is among all.
-func oneOf[T ~string](to *T, all ...T) func(located) {
-	return func(p located) {
-		if !p.expectKind(String) {
-			return
-		}
-		*to = T(p.value.Text)
-		if !slices.Contains(all, *to) {
-			p.problem("is %.40q; use one of %s", p.value.Text, strings.Trim(fmt.Sprint(all), "[]"))
-		}
-	}
-}
-
 // mapOf returns a function that reads an object with arbitrary names, such as labels, into to.
 // readerFor, such as secret, makes the function that reads one value into a given variable.
 func mapOf[T any](to *map[string]T, readerFor func(*T) func(located)) func(located) {
 	return func(p located) {
-		if !p.expectKind(Object) {
+		if p.value.isEmpty() || !p.expectKind(Object) {
 			return
 		}
 		*to = make(map[string]T, len(p.value.Fields))
@@ -273,6 +189,9 @@ func mapOf[T any](to *map[string]T, readerFor func(*T) func(located)) func(locat
 			child := located{p.decoder, p.path + "[" + f.Name + "]", f.Value}
 			if _, twice := (*to)[f.Name]; twice {
 				child.problem("is there twice; leave one of them out")
+			}
+			if f.Value.Kind == Null && strings.Contains(f.Name, ":") { // YAML reads {a:b} as one name
+				child.problem("has no value; put a space after the colon")
 			}
 			read(child)
 			p.decoder.memory.keep(len(f.Name))
@@ -285,13 +204,19 @@ func mapOf[T any](to *map[string]T, readerFor func(*T) func(located)) func(locat
 // that reads one item into a given variable.
 func list[T any](to *[]T, readerFor func(*T) func(located)) func(located) {
 	return func(p located) {
-		if !p.expectKind(List) {
-			return
+		items := p.value.Items
+		if p.value.Kind != List && !p.value.isEmpty() { // PowerShell writes a list of one as its item
+			items = []Value{p.value}
 		}
-		p.decoder.memory.keep(len(p.value.Items) * entryBytes)
-		for i, item := range p.value.Items {
+		p.decoder.memory.keep(len(items) * entryBytes)
+		for i, item := range items {
+			child := located{p.decoder, fmt.Sprintf("%s[%d]", p.path, i), item}
+			if item.isEmpty() {
+				child.problem("is empty; take it out of the list")
+				continue
+			}
 			var element T
-			readerFor(&element)(located{p.decoder, fmt.Sprintf("%s[%d]", p.path, i), item})
+			readerFor(&element)(child)
 			*to = append(*to, element)
 		}
 	}

@@ -23,7 +23,9 @@ func (d *decoder) readTopLevel(v Value) (err error) {
 	}
 	top.readFields(fields{"jobs": func(p located) {
 		hasJobList = true
-		if p.expectKind(List) {
+		if p.value.Kind == Null { // the file may be cut off, and would remove all jobs
+			p.problem("is null; no jobs at all are written as []")
+		} else if p.expectKind(List) {
 			err = d.expectJobs(len(p.value.Items), p.value)
 			for i := 0; i < len(p.value.Items) && err == nil; i++ {
 				err = d.addJob(p.value.Items[i])
@@ -71,12 +73,15 @@ func (d *decoder) decodeJob(p located) chronos.Job {
 	d.job = chronos.Job{}
 	d.payload = payload{}
 	// Read the ID first, so that the problems of all fields can name the job.
-	if id, ok := p.value.field("id"); ok && id.Kind == String {
+	if id, ok := p.value.field("id"); ok && id.Kind != Null {
 		d.currentJobID = id.Text
-	} else if !ok && p.value.Kind == Object {
+	} else if p.value.Kind == Object {
 		p.problem("has no id; every job has one of its own")
 	}
 	p.readFields(d.jobFields)
+	if handler, ok := p.value.field("handler"); ok && handler.Kind == Null && d.job.Webhook == nil {
+		located{d, join(p.path, "handler"), handler}.problem("is null; a job needs a handler or a webhook")
+	}
 	if d.payload.fieldsGiven > 1 {
 		p.problem("has more than one of payload, payload_json and payload_base64; choose one")
 	}
@@ -115,11 +120,13 @@ func jobFields(j *chronos.Job, content *payload) fields {
 // because many jobs share one.
 func cachedSchedule(to *chronos.Schedule) func(located) {
 	return func(p located) {
-		if !p.expectKind(String) {
+		switch {
+		case p.value.isExplicitNull():
 			return
-		}
-		if p.value.Text == "" {
+		case p.value.isEmpty(): // an unset variable would silently stop the job
 			p.problem("is empty; leave it out of a job that only runs when it is triggered")
+			return
+		case !p.expectKind(String):
 			return
 		}
 		s, known := p.decoder.schedules[p.value.Text]
@@ -159,29 +166,38 @@ func reasonOf(err error) string {
 }
 
 // payload collects the payload of a job, which can be written in three ways. fieldsGiven counts how
-// many of them were used.
+// many of them have a value.
 type payload struct {
 	bytes       []byte
 	fieldsGiven int
 }
 
+// set takes the bytes of one field. A field without a value gives way to the others.
+func (content *payload) set(b []byte, from Value) {
+	switch {
+	case from.Kind != Null && len(b) > 0:
+		content.fieldsGiven++
+		content.bytes = b
+	case content.fieldsGiven == 0 && (content.bytes == nil || len(b) == 0):
+		content.bytes = b
+	}
+}
+
 func (content *payload) text(field located) {
-	content.fieldsGiven++
-	if field.expectKind(String) {
-		content.bytes = []byte(field.value.Text)
+	if field.value.Kind != Null {
+		content.set([]byte(field.asText()), field.value)
 	}
 }
 
 // json reads the field payload_json: any JSON value, whose compact text becomes the payload.
 func (content *payload) json(field located) {
-	content.fieldsGiven++ // decodeJob refuses a job with more than one payload field
 	if path, ok := duplicateName(field.value); ok {
 		field.problem("has %s%s twice; leave one of them out", field.path, path)
 		return
 	}
 	var b bytes.Buffer
 	field.value.appendJSON(&b)
-	content.bytes = b.Bytes()
+	content.set(b.Bytes(), field.value)
 }
 
 // duplicateName returns the path from v to a name that occurs twice in an object, at any depth.
@@ -206,15 +222,14 @@ func duplicateName(v Value) (string, bool) {
 
 // base64 reads the field payload_base64, and decodes it into the payload.
 func (content *payload) base64(field located) {
-	content.fieldsGiven++ // decodeJob refuses a job with more than one payload field
-	if !field.expectKind(String) {
+	if field.value.Kind == Null || !field.expectKind(String) {
 		return
 	}
 	b, err := base64.StdEncoding.DecodeString(field.value.Text)
 	if err != nil {
 		field.problem("is not base64 (the standard alphabet, with padding)")
 	}
-	content.bytes = b
+	content.set(b, field.value)
 }
 
 // retry returns a function that reads the fields of a retry policy into to.
@@ -249,17 +264,17 @@ func retention(to *chronos.Retention) func(located) {
 func webhook(to **chronos.Webhook) func(located) {
 	w := &chronos.Webhook{}
 	known := fields{
-		"url": text(&w.URL), "secret_url": secret(&w.SecretURL), "method": text(&w.Method), "headers": mapOf(&w.Headers, text[string]),
-		"secret_headers": mapOf(&w.SecretHeaders, secret), "basic_user": text(&w.BasicUser), "basic_password": secret(&w.BasicPassword),
-		"bearer": secret(&w.Bearer), "secrets": list(&w.Secrets, secret), "success_codes": list(&w.SuccessCodes, integer), "retry_codes": list(&w.RetryCodes, integer),
+		"url": text(&w.URL), "secret_url": optionalSecret(&w.SecretURL), "method": text(&w.Method), "headers": mapOf(&w.Headers, text[string]),
+		"secret_headers": mapOf(&w.SecretHeaders, secret), "basic_user": text(&w.BasicUser), "basic_password": optionalSecret(&w.BasicPassword),
+		"bearer": optionalSecret(&w.Bearer), "secrets": list(&w.Secrets, secret), "success_codes": list(&w.SuccessCodes, integer), "retry_codes": list(&w.RetryCodes, integer),
 		"max_response": integer(&w.MaxResponse), "follow_redirects": integer(&w.FollowRedirects),
 		"pause_on_gone": boolean(&w.PauseOnGone), "content_type": text(&w.ContentType),
 	}
-	return func(p located) {
+	return optional(func(p located) {
 		p.readFields(known)
 		p.decoder.memory.keep(webhookBytes)
 		read := *w
 		*to = &read
 		*w = chronos.Webhook{}
-	}
+	})
 }

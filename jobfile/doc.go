@@ -31,6 +31,11 @@
 // A payload is a text (payload), any JSON (payload_json, which the handler gets without white
 // space), or bytes (payload_base64).
 //
+// A value may have any form with one meaning, as templates and other programs write it: 16.0 or "16"
+// for a count, "true" or yes for a boolean, and 4711 for a text. A field that is null or empty has its
+// default. An empty schedule or secret is refused, because a variable may be unset: write null, or leave
+// it out. payload_json stays as it is written, so null there is the payload null, unless the job has another.
+//
 // A field that is unknown or occurs twice is an error, because a misspelled policy would
 // otherwise have no effect. The error has the line and, if possible, the name that was meant.
 // All problems of a file are in one [Error].

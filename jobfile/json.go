@@ -98,7 +98,8 @@ func (r *jsonReader) readValue(depth int) (v Value, err error) {
 		v.Kind = String
 		v.Text, err = r.readString()
 	case 'n':
-		r.at += len("null")
+		v.Text = "null"
+		r.at += len(v.Text)
 	case 't', 'f':
 		v.Kind = Bool
 		v.Text = r.readWord()

@@ -32,7 +32,11 @@ func syntaxError(text []byte) error {
 			depth--
 		}
 		if depth == 0 {
-			line, column := lineAndColumn(text, skipSeparators(text, int(dec.InputOffset())))
+			rest := skipSeparators(text, int(dec.InputOffset()))
+			if beginsWithComment(text[rest:]) {
+				return locateError(text, rest, nil)
+			}
+			line, column := lineAndColumn(text, rest)
 			return fileError(line, column, "goes on behind its end; a file is one object with the list \"jobs\"")
 		}
 	}
@@ -68,6 +72,12 @@ func skipSeparators(text []byte, i int) int {
 // syntaxHint says how to fix the mistake at an offset. It quotes no text, which may be a secret.
 func syntaxHint(text []byte, offset int) string {
 	switch c, _ := utf8.DecodeRune(text[offset:]); {
+	case beginsWithComment(text[offset:]):
+		return `remove the comment, which JSON does not allow; use "description", or YAML`
+	case c == '`':
+		return "remove the backticks of Markdown"
+	case bytes.HasPrefix(text[offset:], []byte("NaN")) || bytes.HasPrefix(text[offset:], []byte("Infinity")):
+		return "write a number in place of NaN or Infinity"
 	case (c == '}' || c == ']') && bytes.HasSuffix(bytes.TrimSpace(text[:offset]), []byte(",")):
 		return "remove the comma before the bracket"
 	case c == '\'' || unicode.In(c, unicode.Pi, unicode.Pf): // single or typographic quotes
@@ -75,5 +85,9 @@ func syntaxHint(text []byte, offset int) string {
 	case unicode.In(c, unicode.Zs, unicode.Cf): // such as a no-break or zero-width space
 		return fmt.Sprintf("remove the invisible character %U", c)
 	}
-	return `look for a comma, a quote or a bracket that is missing, write \ as \\, and leave out comments`
+	return `look for a comma, a quote or a bracket that is missing, and write \ as \\`
+}
+
+func beginsWithComment(text []byte) bool {
+	return bytes.HasPrefix(text, []byte("//")) || bytes.HasPrefix(text, []byte("/*")) || bytes.HasPrefix(text, []byte("#"))
 }

@@ -2,6 +2,7 @@ package jobfile
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/chronos-go/chronos"
@@ -26,21 +27,33 @@ func secret(to *chronos.Secret) func(located) {
 			p.problem("is written out, and secrets do not belong in a job file; %s", secretForm)
 			return
 		}
-		if p.value.Kind != Object || len(p.value.Fields) != 1 {
+		given := slices.DeleteFunc(slices.Clone(p.value.Fields), func(f Field) bool {
+			return f.Value.isEmpty() || (f.Name == "keep" && f.Value.word() == "false")
+		})
+		if len(given) != 1 {
 			p.problem("is not a reference to a secret; %s", secretForm)
 			return
 		}
-		f := p.value.Fields[0]
+		f := given[0]
 		source := located{p.decoder, join(p.path, f.Name), f.Value}
 		switch {
 		case f.Name == "env" && f.Value.Kind == String:
 			*to = source.fromEnv()
 		case f.Name == "file" && f.Value.Kind == String:
 			*to = source.fromFile()
-		case f.Name == "keep" && f.Value.Kind == Bool && f.Value.Text == "true":
+		case f.Name == "keep" && truthOf[f.Value.word()]:
 			*to = chronos.SecretKept
 		default:
 			p.problem("is not a reference to a secret; %s", secretForm)
+		}
+	}
+}
+
+// optionalSecret is like secret, but takes null for no secret.
+func optionalSecret(to *chronos.Secret) func(located) {
+	return func(p located) {
+		if !p.value.isExplicitNull() {
+			secret(to)(p)
 		}
 	}
 }

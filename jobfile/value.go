@@ -29,9 +29,11 @@ func (k Kind) String() string {
 type Value struct {
 	Kind         Kind
 	Line, Column int     // from 1
-	Text         string  // of a String; of a Number and a Bool as JSON writes it
+	Text         string  // of a String; of a Number and a Bool as JSON writes it; of a Null, empty if the file has only a gap
 	Items        []Value // of a List
 	Fields       []Field // of an Object, in the order of the file
+	// Respelled reports whether the file spells a Number or Bool otherwise than Text, such as 0x10. It cannot stand for a text then.
+	Respelled bool
 }
 
 // Field is one field of an object.

@@ -95,8 +95,10 @@ func placesInYAML(text []byte, wanted map[int]bool) map[int]place {
 	if json.Valid(text) && bytes.HasPrefix(bytes.TrimLeft(text, "{ \t\r\n"), []byte(`"jobs"`)) {
 		return placesInJSON(text, wanted) // it may be too large for YAML
 	}
-	if yaml.Unmarshal(text, &file) != nil {
-		return nil
+	for documents := yaml.NewDecoder(bytes.NewReader(text)); file.Jobs == nil; { // the first may be empty
+		if documents.Decode(&file) != nil {
+			return nil
+		}
 	}
 	places := map[int]place{}
 	for i := range file.Jobs {

@@ -14,7 +14,7 @@
 //	      bearer: {env: PING_TOKEN}
 //
 // Anchors, aliases and << work. Names at the top that begin with x- are ignored, so that you can
-// keep shared parts there. Booleans are true and false; yes and on are texts, and so are dates.
+// keep shared parts there. In payload_json, yes and on are texts, and so are dates.
 // Quote numbers that begin with 0, such as postal codes.
 //
 // A file is one document, nested up to 100 levels deep. It may have 32 MiB and 2,500,000 parts: names,

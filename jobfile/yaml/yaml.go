@@ -50,42 +50,48 @@ func Parse(r io.Reader, o jobfile.Options) ([]chronos.Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	return jobfile.Decode(withoutExtras(v), o)
+	jobs, err := jobfile.Decode(withoutExtras(v), o)
+	addSpaceHints(err, b)
+	return jobs, err
 }
 
-// document parses a text that has exactly one YAML document.
+// document parses a text that has exactly one YAML document with content.
 func document(text []byte) (*yaml.Node, error) {
 	if err := checkSize(text); err != nil {
 		return nil, err
 	}
 	dec := yaml.NewDecoder(bytes.NewReader(text))
-	var doc, more yaml.Node
-	if err := dec.Decode(&doc); errors.Is(err, io.EOF) {
-		return nil, problem(nil, "is empty; no jobs at all are written as jobs: []")
-	} else if err != nil {
-		return nil, syntaxProblem(err)
+	var top *yaml.Node
+	for {
+		var doc yaml.Node
+		switch err := dec.Decode(&doc); {
+		case errors.Is(err, io.EOF) && top == nil:
+			return nil, problem(nil, "is empty; no jobs at all are written as jobs: []")
+		case errors.Is(err, io.EOF):
+			return top, nil
+		case err != nil:
+			return nil, syntaxProblem(err, text)
+		case doc.Content[0].ShortTag() == "!!null": // templates leave empty documents
+		case top != nil:
+			return nil, problem(&doc, "has a second document (---); a file is one, with the list jobs")
+		default:
+			top = doc.Content[0]
+		}
 	}
-	switch err := dec.Decode(&more); {
-	case err == nil:
-		return nil, problem(&more, "has a second document (---); a file is one, with the list jobs")
-	case !errors.Is(err, io.EOF):
-		return nil, syntaxProblem(err)
-	}
-	return doc.Content[0], nil
 }
 
 var lineOf = regexp.MustCompile(`^yaml: (?:line (\d+): )?`)
 
 // syntaxProblem converts an error of the YAML parser to a problem, with the line number from its
 // text.
-func syntaxProblem(err error) error {
+func syntaxProblem(err error, file []byte) error {
 	text := err.Error()
 	m := lineOf.FindStringSubmatch(text)
 	if m == nil {
 		return problem(nil, "is not YAML: %s", text)
 	}
 	line, _ := strconv.Atoi(m[1])
-	return problem(&yaml.Node{Line: line}, "is not YAML: %s; look at the indentation, and at texts that need quotes", text[len(m[0]):])
+	return problem(&yaml.Node{Line: line}, "is not YAML: %s; %s", text[len(m[0]):], syntaxHint(file, line))
 }
 
 func problem(n *yaml.Node, format string, args ...any) error {
@@ -215,6 +221,9 @@ func (c *converter) fields(n *yaml.Node, depth int) ([]jobfile.Field, error) {
 		if key.Kind != yaml.ScalarNode || key.ShortTag() == "!!null" {
 			return nil, problem(n.Content[i], "has a name that is not a text")
 		}
+		if key.Style == 0 && inName.MatchString(key.Value) { // not in quotes
+			return nil, problem(key, "has a wrong space in a name; %s", hintAtSpace(inName, []byte(key.Value), key.Line))
+		}
 		v, err := c.value(n.Content[i+1], depth+1)
 		if err != nil {
 			return nil, err
@@ -268,6 +277,7 @@ func scalar(n *yaml.Node, v *jobfile.Value) error {
 	switch n.ShortTag() {
 	case "!!null":
 		v.Kind = jobfile.Null
+		v.Text = n.Value
 	case "!!bool":
 		var b bool
 		if err := n.Decode(&b); err != nil {
@@ -294,6 +304,7 @@ func scalar(n *yaml.Node, v *jobfile.Value) error {
 	default:
 		return problem(n, "has the tag %.40s; use plain texts, numbers and booleans (bytes are payload_base64)", n.Tag)
 	}
+	v.Respelled = v.Text != n.Value
 	return nil
 }
 

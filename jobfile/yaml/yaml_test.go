@@ -233,3 +233,35 @@ func TestValuesThatWouldChange(t *testing.T) {
 		}
 	}
 }
+
+func TestFileFromATemplate(t *testing.T) {
+	got, err := parse("---\n# Source: a\n---\njobs:\n- id: 4711\n  description:\n  schedule: null\n  retry:\n  parallel: 16.0\n  labels: {v: 1.10}\n  remove_after: yes\n---\n")
+	want := []chronos.Job{{ID: "4711", Parallel: 16, Labels: map[string]string{"v": "1.10"}, RemoveAfter: true}}
+	if err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, %v", got, err)
+	}
+}
+
+func TestCausesAreNamed(t *testing.T) {
+	for rest, want := range map[string]string{
+		"\thandler: h":                 "line 3 has a tab",
+		"  labels:\n  \ta: b":          "line 4 has a tab",
+		"\u00a0\u00a0handler: h":       "line 3 has a no-break space",
+		"  handler:\u00a0h\n  note: n": "line 3 has a no-break space",
+		"-\u00a0id: b":                 "line 3 has a no-break space",
+		"  overlap: sk\u200bip":        "line 3 has an invisible character (U+200B)",
+		"  labels:\n    \u00a0a: b":    "line 4 has a no-break space",
+		"  labels: {a:\u00a0b}":        "line 3 has a no-break space",
+		"  labels: {a: 0x10}":          "put it in quotes",
+		"  labels: {team:shop}":        "a space after the colon",
+		"  schedule:":                  "is empty; leave it out",
+		"  webhook:\n    bearer:":      "is not a reference to a secret",
+	} {
+		if _, err := parse("jobs:\n- id: a\n" + rest + "\n"); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %s", rest, err, want)
+		}
+	}
+	if jobs, err := parse("jobs:\n- id: a\n  note: 5\u00a0km\n  payload: |\n    a:\n    \tb\n"); err != nil || string(jobs[0].Payload) != "a:\n\tb\n" {
+		t.Errorf("within texts: %+v, %v", jobs, err)
+	}
+}
