@@ -45,18 +45,21 @@ func (e *stepError) Is(target error) bool {
 
 // As answers from the stored error in later attempts.
 func (e *stepError) As(target any) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
 	return e.original == nil && storederr.As(e.step.Error, target)
 }
 
-// isStepResult reports whether the error of a step is stored. An error that the end of the attempt has caused is
-// not, nor is one that a node with another release may avoid.
-func (c *handlerCall) isStepResult(err error) bool {
+// isStepResult reports whether the error of a step is stored. It is not if the end of the attempt has caused it, or
+// the cancellation of the step's ctx, or if a node with another release may avoid it.
+func (c *handlerCall) isStepResult(ctx context.Context, err error) bool {
 	var permanent interface{ ForbidsRetry() }
 	if !errors.As(err, &permanent) {
 		return false
 	}
 	interrupted := c.ctx.Err() != nil && (errors.Is(err, c.ctx.Err()) || errors.Is(err, context.Cause(c.ctx)))
-	return !interrupted && !c.mayDecline(err)
+	canceled := ctx.Err() != nil && errors.Is(err, context.Canceled)
+	return !interrupted && !canceled && !c.mayDecline(err)
 }
 
 // failStep saves the Permanent error of a step, and returns it for the handler. If it cannot be saved, the attempt

@@ -114,7 +114,7 @@ func runStep[T any](ctx context.Context, c *handlerCall, name string, fn func(co
 	switch {
 	case err == nil:
 		return result, nil
-	case c.isStepResult(err):
+	case c.isStepResult(ctx, err):
 		return none, c.failStep(name, err)
 	}
 	return none, err

@@ -14,6 +14,8 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/chronos-go/chronos/internal/errs"
 	"github.com/chronos-go/chronos/store"
 )
@@ -46,9 +48,9 @@ func Record(err error) (rec *store.StepError) {
 	}
 	room := maxValues
 	for _, cause := range causes {
-		if data, ok := encode(cause); ok && len(data) <= room {
-			room -= len(data)
-			rec.Values = append(rec.Values, &store.ErrorValue{Type: reflect.TypeOf(cause).String(), Json: data})
+		if v, ok := encode(cause); ok && proto.Size(v) <= room {
+			room -= proto.Size(v)
+			rec.Values = append(rec.Values, v)
 		}
 	}
 	return rec
@@ -61,8 +63,11 @@ func AddMatch(rec *store.StepError, sentinel error) {
 	}
 }
 
-// Shorten cuts the text of a stored error. Is and As give the same answers afterwards.
-func Shorten(rec *store.StepError) { rec.Text = cut(rec.Text, shortText) }
+// Shorten cuts the text of a stored error, and drops its large values. Is gives the same answers afterwards.
+func Shorten(rec *store.StepError) {
+	rec.Text = cut(rec.Text, shortText)
+	rec.Values = slices.DeleteFunc(rec.Values, func(v *store.ErrorValue) bool { return proto.Size(v) > shortText })
+}
 
 // Is does for a stored error what errors.Is does.
 func Is(rec *store.StepError, target error) bool {
@@ -73,7 +78,7 @@ func Is(rec *store.StepError, target error) bool {
 func As(rec *store.StepError, target any) bool {
 	wanted := reflect.TypeOf(target).Elem().String()
 	return slices.ContainsFunc(rec.Values, func(v *store.ErrorValue) bool {
-		return v.Type == wanted && json.Unmarshal(v.Json, target) == nil
+		return v.Type == wanted && decode(v, target)
 	})
 }
 
@@ -99,14 +104,55 @@ func fingerprint(err error) uint64 {
 	return h.Sum64()
 }
 
-// encode returns the JSON of an error, and reports whether that restores an error with the same fingerprint.
-func encode(original error) ([]byte, bool) {
+// encode returns the stored form of one error, and reports whether that restores an error with the same fingerprint.
+func encode(original error) (*store.ErrorValue, bool) {
 	data, err := json.Marshal(original)
+	v := &store.ErrorValue{Type: reflect.TypeOf(original).String(), Json: data}
+	for _, field := range errorFields(original) {
+		text := ""
+		if !field.IsNil() {
+			text = cut(fmt.Sprint(field), maxText)
+		}
+		v.Inner = append(v.Inner, text)
+	}
 	restored := reflect.New(reflect.TypeOf(original))
-	if err != nil || json.Unmarshal(data, restored.Interface()) != nil {
+	if err != nil || !decode(v, restored.Interface()) {
 		return nil, false
 	}
-	return data, fingerprint(restored.Elem().Interface().(error)) == fingerprint(original)
+	return v, fingerprint(restored.Elem().Interface().(error)) == fingerprint(original)
+}
+
+// decode restores an error in what target points to. JSON skips the fields of type error, which get only their texts.
+func decode(v *store.ErrorValue, target any) bool {
+	var skipped *json.UnmarshalTypeError
+	if err := json.Unmarshal(v.Json, target); err != nil && (!errors.As(err, &skipped) || skipped.Type != errorType) {
+		return false
+	}
+	for i, field := range errorFields(target) {
+		if i < len(v.Inner) && v.Inner[i] != "" {
+			field.Set(reflect.ValueOf(errors.New(v.Inner[i])))
+		}
+	}
+	return true
+}
+
+var errorType = reflect.TypeFor[error]()
+
+// errorFields lists the exported fields of type error in a struct, also behind pointers.
+func errorFields(of any) (fields []reflect.Value) {
+	v := reflect.ValueOf(of)
+	for v.Kind() == reflect.Pointer {
+		v = v.Elem()
+	}
+	if v.Kind() != reflect.Struct {
+		return nil
+	}
+	for i := range v.NumField() {
+		if f := v.Type().Field(i); f.IsExported() && f.Type == errorType {
+			fields = append(fields, v.Field(i))
+		}
+	}
+	return fields
 }
 
 // cut returns at most size bytes of a text, as valid UTF-8.

@@ -5,8 +5,11 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"strings"
 	"syscall"
 	"testing"
+
+	"google.golang.org/protobuf/proto"
 )
 
 type bankError struct{ Code int }
@@ -33,8 +36,23 @@ func TestAs(t *testing.T) {
 	if bank := (*bankError)(nil); !As(rec, &bank) || bank.Code != 51 {
 		t.Errorf("the bank's error is %v", bank)
 	}
-	if path := (*fs.PathError)(nil); As(rec, &path) {
-		t.Errorf("JSON cannot restore an interface, but As gives %#v", path)
+	if path := (*fs.PathError)(nil); !As(rec, &path) || path.Op != "open" || path.Err.Error() != "code 51" {
+		t.Errorf("the outer error is %#v", path)
+	}
+	if hidden := (hiddenError{}); As(Record(hiddenError{51}), &hidden) {
+		t.Errorf("JSON cannot restore the code, but As gives %#v", hidden)
+	}
+}
+
+type hiddenError struct{ code int }
+
+func (e hiddenError) Error() string { return fmt.Sprint("code ", e.code) }
+
+func TestShortenKeepsSmallValues(t *testing.T) {
+	rec := Record(&fs.PathError{Path: strings.Repeat("x", 2_000), Err: &bankError{51}})
+	Shorten(rec)
+	if bank := (*bankError)(nil); proto.Size(rec) > 300 || !As(rec, &bank) {
+		t.Errorf("%d bytes are left, with %v", proto.Size(rec), bank)
 	}
 }
 

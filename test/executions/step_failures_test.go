@@ -81,6 +81,16 @@ func TestWhichFailedStepsRunAgain(t *testing.T) {
 			_ = e.decline(ctx, "card")
 			return errors.Join(nap(ctx), e.run(ctx, "card"))
 		}},
+		{"the handler cancels the step", "card card", func(ctx context.Context, e *effects) error {
+			shared, cancel := context.WithCancel(ctx)
+			defer cancel()
+			_, _ = chronos.Step(shared, "card", func(ctx context.Context) (int, error) {
+				e.note("card")
+				cancel()
+				return 0, chronos.Permanent(ctx.Err())
+			})
+			return nap(ctx)
+		}},
 		{"other errors", "card card", func(ctx context.Context, e *effects) error {
 			_ = e.fail(ctx, "card", rig.ErrBoom)
 			return nap(ctx)

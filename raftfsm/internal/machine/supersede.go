@@ -44,7 +44,7 @@ func isHalfDone(x *store.Execution) bool { return x.HasCheckpoint && !x.OnlySlep
 // hasOnlySleeps reports whether a checkpoint is known to record no work.
 func hasOnlySleeps(c *store.Checkpoint) bool {
 	steps, err := store.StepsOf(c)
-	isWork := func(step *store.Step) bool { return step.Until == 0 }
+	isWork := func(step *store.Step) bool { return step.Until == 0 && step.Error == nil }
 	return err == nil && c.GetFormat() == store.FormatSteps && !slices.ContainsFunc(steps.List, isWork)
 }
 

@@ -260,10 +260,12 @@ func (p *player) rest(verb string, a map[string]string, exec string) *command.Co
 		return &command.Command{Body: &command.Command_RetryNow{RetryNow: &command.RetryNow{Job: job, Execution: exec, Attempts: int32(p.int(a, "attempts"))}}}
 	case "checkpoint":
 		return &command.Command{Body: &command.Command_Checkpoint{Checkpoint: &command.Checkpoint{Job: job, Execution: exec, Token: p.execution(job, exec).GetToken()}}}
-	case "steps": // saved=name:step,name:sleep
+	case "steps": // saved=name:step,name:sleep,name:failed
 		steps := &store.Steps{}
 		for _, l := range labels(a["saved"]) {
-			steps.List = append(steps.List, &store.Step{Name: l.Key, Until: map[string]int64{"sleep": 1}[l.Value]})
+			step := map[string]*store.Step{"step": {}, "sleep": {Until: 1}, "failed": {Error: &store.StepError{}}}[l.Value]
+			step.Name = l.Key
+			steps.List = append(steps.List, step)
 		}
 		data, _ := proto.Marshal(steps)
 		return &command.Command{Body: &command.Command_Checkpoint{Checkpoint: &command.Checkpoint{

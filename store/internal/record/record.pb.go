@@ -4120,6 +4120,7 @@ type ErrorValue struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Type          string                 `protobuf:"bytes,1,opt,name=type,proto3" json:"type,omitempty"`
 	Json          []byte                 `protobuf:"bytes,2,opt,name=json,proto3" json:"json,omitempty"`
+	Inner         []string               `protobuf:"bytes,3,rep,name=inner,proto3" json:"inner,omitempty"` // the texts of its exported fields of type error; "" = nil
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4164,6 +4165,13 @@ func (x *ErrorValue) GetType() string {
 func (x *ErrorValue) GetJson() []byte {
 	if x != nil {
 		return x.Json
+	}
+	return nil
+}
+
+func (x *ErrorValue) GetInner() []string {
+	if x != nil {
+		return x.Inner
 	}
 	return nil
 }
@@ -7920,11 +7928,12 @@ const file_store_record_proto_rawDesc = "" +
 	"\x06values\x18\x03 \x03(\v2\x1c.chronos.store.v1.ErrorValueR\x06values\x12\x14\n" +
 	"\x05calls\x18\x04 \x01(\x05R\x05calls\x12\x18\n" +
 	"\ahandled\x18\x05 \x01(\bR\ahandled\x12\x18\n" +
-	"\aattempt\x18\x06 \x01(\x05R\aattempt\"4\n" +
+	"\aattempt\x18\x06 \x01(\x05R\aattempt\"J\n" +
 	"\n" +
 	"ErrorValue\x12\x12\n" +
 	"\x04type\x18\x01 \x01(\tR\x04type\x12\x12\n" +
-	"\x04json\x18\x02 \x01(\fR\x04json\"G\n" +
+	"\x04json\x18\x02 \x01(\fR\x04json\x12\x14\n" +
+	"\x05inner\x18\x03 \x03(\tR\x05inner\"G\n" +
 	"\vChangeGroup\x128\n" +
 	"\achanges\x18\x01 \x03(\v2\x1e.chronos.store.v1.ListedChangeR\achanges\"8\n" +
 	"\fListedChange\x12\x16\n" +
