@@ -283,7 +283,7 @@ type Retry struct {
 	//
 	// It counts attempts, not repetitions, so 1 means that a lost attempt is not repeated.
 	// Failed attempts, and those that a stopping node requeues, do not count. Executions that were
-	// lost together repeatedly run apart, so that the limit ends only the one that is the cause.
+	// lost together repeatedly run apart, which spares the neighbors of the cause: see docs/policies.md#delivery.
 	MaxLost int
 }
 

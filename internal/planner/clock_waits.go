@@ -54,7 +54,7 @@ func (p *Planner) shortenWaitsIfLogIsAhead() {
 }
 
 // waitsBegunAfter calls fn for each due entry with which an execution waits for its next attempt (DueReady)
-// or its start deadline, if that wait began after the given time.
+// or its deadline, if that wait began after the given time.
 func waitsBegunAfter(r *store.Reader, after int64, fn func(e store.DueEntry, began int64)) error {
 	return r.Due(after, func(e store.DueEntry) (more bool, _ error) {
 		if e.Kind != store.DueReady && e.Kind != store.DueDeadline {
@@ -90,13 +90,13 @@ func anyActiveCreatedAfter(r *store.Reader, after int64) (found bool, err error)
 	return found, err
 }
 
-// waitingSince returns when an execution began to wait for its start deadline or its next attempt.
+// waitingSince returns when an execution began to wait for its deadline or its next attempt.
 func waitingSince(x *store.Execution, kind store.DueKind) int64 {
 	if kind == store.DueDeadline {
 		return x.ReadyAt
 	}
 	if n := len(x.History); n > 0 {
-		return x.History[n-1].Ended
+		return max(x.History[n-1].Ended, x.TurnedAwayAt)
 	}
 	return x.CreatedAt
 }

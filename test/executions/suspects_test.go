@@ -91,3 +91,22 @@ func (c crashLoop) run(t *testing.T) {
 		reports.want(t, "huge lost(max_lost): the node stopped or was restarted before it could report")
 	}
 }
+
+func TestSuspectsMissNoDeadlineAfterAnUnrelatedCrash(t *testing.T) {
+	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustHandle(rig.Busy(time.Minute))
+		r.MustPut(chronos.Job{Parallel: 9, Retry: chronos.Retry{MaxLost: 2, MaxElapsed: 2 * time.Minute}})
+		r.Start()
+		_, err := r.TriggerAll(r.Ctx, "job", make([]chronos.TriggerRequest, 9))
+		r.Must(err)
+		time.Sleep(time.Second)
+		after := r.Crash()
+		defer after.Stop()
+		after.MustHandle(rig.Busy(time.Minute))
+		after.Start()
+		time.Sleep(3 * time.Minute)
+		if n, err := after.CountExecutions(r.Ctx, chronos.Query{Status: []chronos.Status{chronos.StatusSucceeded}}); n != 9 {
+			t.Errorf("%d of 9 items have succeeded: %v", n, err)
+		}
+	})
+}

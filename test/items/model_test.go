@@ -385,7 +385,7 @@ func (m *model) redrive(x *item, now time.Time) {
 		m.join(x, now)
 		m.passOverdue(x)
 	}
-	x.failures, x.started, x.superseded, x.slept, x.losses = 0, false, false, false, 0
+	x.failures, x.started, x.superseded, x.slept, x.losses, x.suspect = 0, false, false, false, 0, false
 	m.setStartDeadline(x, now)
 	m.repaired(x)
 }

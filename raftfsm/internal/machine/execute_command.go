@@ -225,7 +225,7 @@ func (e *entry) placeOrPostponeIfTooBig(job *jobState, exec string, x *store.Exe
 	return e.waitForReadyTime(job, exec, x, e.retryTime(x))
 }
 
-// retryTime returns when to try again to assign an execution, at the latest at its start deadline.
+// retryTime returns when to try again to assign an execution, at the latest at its deadline.
 func (e *entry) retryTime(x *store.Execution) int64 {
 	if x.DeadlineAt > e.now {
 		return min(x.DeadlineAt, e.now+postponement)

@@ -42,16 +42,16 @@ func (e *entry) afterLoss(job *jobState, exec string, x *store.Execution, hasWai
 	if stillWanted && !mayHaveRun {
 		return e.undoUnstartedAttempt(job, exec, x, recalledAt)
 	}
-	addAttempt(x, &store.Attempt{
+	lost := &store.Attempt{
 		Number: x.Attempts, Node: x.Node, Token: x.Token, Version: x.Version,
 		Started: x.ReadyAt, Ended: e.now, Status: store.Status_STATUS_LOST,
 		Error: "the node stopped or was restarted before it could report", LostApart: x.TrialWidth == 1,
-	})
+	}
+	addAttempt(x, lost)
 	x.Losses++
 	x.FirstStart = cmp.Or(x.FirstStart, x.AssignedFor)
 	repeatAt := e.now + lossDelay(job.definitionOrNil().GetRetry(), x.Losses)
 	if !deleted {
-		e.suspectIfLostOften(job, x, lostTogether)
 		e.reportWithJob(job, command.AttemptLost, exec, x)
 	}
 	switch {
@@ -67,11 +67,15 @@ func (e *entry) afterLoss(job *jobState, exec string, x *store.Execution, hasWai
 		return e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_REPLACED)
 	case isPast(e.retryDeadlineOf(job, x), repeatAt):
 		return e.endAtDeadline(job, exec, x)
-	case x.Losses == 1:
-		return e.assignOrPostponeIfTooBig(job, exec, x)
-	default:
-		return e.waitForReadyTime(job, exec, x, repeatAt)
 	}
+	e.suspectIfLostOften(job, x, lostTogether)
+	if isSuspect(x) {
+		lost.Error += "; the next attempt waits until it can run apart from other lost ones"
+	}
+	if x.Losses == 1 {
+		return e.assignOrPostponeIfTooBig(job, exec, x)
+	}
+	return e.waitForReadyTime(job, exec, x, repeatAt)
 }
 
 // undoUnstartedAttempt handles an attempt whose node ended before the attempt was to start. The attempt

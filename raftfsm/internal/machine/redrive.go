@@ -208,6 +208,8 @@ func (e *entry) reopenExecution(job *jobState, c *command.Redrive, x *store.Exec
 	job.noteAccepted(x)
 	x.Failures = 0
 	x.Losses = 0
+	x.TrialWidth = 0
+	x.TurnedAwayAt = never
 	x.FirstStart = 0
 	x.EndedAt = 0
 	x.ReadyAt = e.now

@@ -20,8 +20,8 @@ const (
 	// trialRounds is in how many rounds the attempts of one crash are tried.
 	trialRounds = 32
 
-	// The next trial begins beside one that has lasted this long, because some handlers never return. The long
-	// patience is for a suspect that has been lost in a trial, or must not be lost again.
+	// The next trial begins beside one that has lasted this long, because some handlers never return. See
+	// patienceWith.
 	shortPatience = 60 * minute
 	longPatience  = 24 * shortPatience
 
@@ -38,11 +38,20 @@ func hasLastChance(job *jobState, x *store.Execution) bool {
 	return x.Losses+1 == job.definition().Retry.GetMaxLost()
 }
 
-func patienceOf(job *jobState, x *store.Execution) int64 {
-	if x.Losses > suspectAfter || hasLastChance(job, x) {
+// patienceWith returns how long a suspect waits for a trial. Other kinds of work, such as a frequent schedule, must not
+// wait for a long job, unless they are the likely cause.
+func patienceWith(trial *store.Trial, job *jobState, x *store.Execution) int64 {
+	if x.Losses > suspectAfter || job.kind() == trial.Kind {
 		return longPatience
 	}
 	return shortPatience
+}
+
+// isLostAgainSoon reports whether the newest loss of an execution is a repeated one. A handler that runs for weeks meets
+// unrelated crashes.
+func (e *entry) isLostAgainSoon(x *store.Execution) bool {
+	n := len(x.History)
+	return x.Losses >= suspectAfter && n > 1 && e.now-max(x.History[n-2].Ended, x.ReadyAt) < longPatience
 }
 
 // suspectIfLostOften decides whether the next attempt of an execution is a trial. Its last one was among so many
@@ -52,7 +61,9 @@ func (e *entry) suspectIfLostOften(job *jobState, x *store.Execution, lostTogeth
 	case !e.follows(suspectsRunApart):
 	case hasLastChance(job, x):
 		x.TrialWidth = 1
-	case x.Losses >= suspectAfter:
+	case !e.isLostAgainSoon(x):
+		x.TrialWidth = 0
+	default:
 		candidates := cmp.Or(x.TrialWidth, uint32(lostTogether))
 		x.TrialWidth = (candidates + trialRounds - 1) / trialRounds
 	}
@@ -63,26 +74,41 @@ func (e *entry) trialOn(node string, job *jobState, x *store.Execution) *store.T
 	trial := e.m.sessions[node].Trial
 	age := e.now - trial.GetAdmittedAt()
 	clockWasSetBack := age < -shortPatience
-	if trial.GetRunning() == 0 || age >= max(trial.Patience, patienceOf(job, x)) || clockWasSetBack {
+	if trial.GetRunning() == 0 || age >= patienceWith(trial, job, x) || clockWasSetBack {
 		return nil
 	}
 	return trial
 }
 
-// turnsAway reports whether an execution is a suspect for which the trial on a node has no room.
+func hasRoomInTrial(trial *store.Trial, x *store.Execution) bool {
+	return trial == nil || (trial.Width == x.TrialWidth && trial.Running < trial.Width)
+}
+
+// turnsAway reports whether an execution is a suspect that has to wait for the trial on a node. One that would miss its
+// retry deadline that way does not wait.
 func (e *entry) turnsAway(node string, job *jobState, x *store.Execution) bool {
 	if !isSuspect(x) {
 		return false
 	}
 	trial := e.trialOn(node, job, x)
-	return trial != nil && (trial.Width != x.TrialWidth || trial.Running >= trial.Width)
+	return !hasRoomInTrial(trial, x) && !isPast(e.retryDeadlineOf(job, x), e.nextTimeToAsk(trial, x)+second)
+}
+
+// nextTimeToAsk returns when a suspect that is turned away now asks again.
+func (e *entry) nextTimeToAsk(trial *store.Trial, x *store.Execution) int64 {
+	latest := e.now + shortPatience
+	last := trial.BookedUntil
+	if last < e.now || last > latest { // the latter after a clock was set back
+		last = e.now
+	}
+	gap := min(max((e.now-trial.AdmittedAt)/trialRounds, askGapMin), askGapMax)
+	return min(last+gap/int64(x.TrialWidth), latest)
 }
 
 // waitForTrial has a suspect that a node turns away ask again later.
 func (e *entry) waitForTrial(job *jobState, exec string, x *store.Execution, node string) error {
 	trial := proto.CloneOf(e.m.sessions[node].Trial)
-	gap := min(max((e.now-trial.AdmittedAt)/trialRounds, askGapMin), askGapMax)
-	trial.BookedUntil = min(max(trial.BookedUntil, e.now)+gap/int64(x.TrialWidth), e.now+shortPatience)
+	trial.BookedUntil = e.nextTimeToAsk(trial, x)
 	if err := e.putTrial(node, trial); err != nil {
 		return err
 	}
@@ -96,6 +122,7 @@ func (e *entry) waitForTrial(job *jobState, exec string, x *store.Execution, nod
 		}
 	}
 	clearQueuePosition(x)
+	x.TurnedAwayAt = e.now
 	e.checkQueuesAgain = true // another execution can have its place
 	return e.waitForReadyTime(job, exec, x, trial.BookedUntil)
 }
@@ -105,13 +132,18 @@ func (e *entry) joinTrial(job *jobState, x *store.Execution) error {
 	if !isSuspect(x) {
 		return nil
 	}
+	x.TurnedAwayAt = never
 	trial := proto.CloneOf(e.trialOn(x.Node, job, x))
+	if !hasRoomInTrial(trial, x) { // it could not wait, so its loss would prove nothing
+		x.TrialWidth = 0
+		return nil
+	}
 	if trial == nil {
 		trial = &store.Trial{Width: x.TrialWidth, FirstToken: x.Token, BookedUntil: e.m.sessions[x.Node].Trial.GetBookedUntil()}
 	}
 	trial.Running++
 	trial.AdmittedAt = e.now
-	trial.Patience = max(trial.Patience, patienceOf(job, x))
+	trial.Kind = job.kind()
 	return e.putTrial(x.Node, trial)
 }
 

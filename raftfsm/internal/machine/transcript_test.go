@@ -187,7 +187,7 @@ func (p *player) command(verb string, a map[string]string) *command.Command {
 	}
 	switch verb {
 	case "node":
-		handlers := []string{"h"}
+		handlers := strings.Split(cmp.Or(a["handlers"], "h"), ",")
 		if a["starting"] == "yes" {
 			handlers = nil
 		}
@@ -197,7 +197,7 @@ func (p *player) command(verb string, a map[string]string) *command.Command {
 		}}}
 	case "put":
 		put := &command.Put{Job: job, NextDue: p.at(a, "next"), BaseVersion: rec.GetVersion(), BaseDue: (&jobState{state: st}).nextDue(), BaseWithdrawn: st.Withdrawn, Definition: &store.Definition{
-			Schedule: cmp.Or(a["schedule"], "@every 10s"), FixedDelay: p.at(a, "delay"), Handler: "h", PauseOnFailure: a["pausing"] == "yes", PauseAfterFailures: int32(p.int(a, "failures")), Description: a["text"], BufferMax: 2, StartDeadline: p.at(a, "deadline"),
+			Schedule: cmp.Or(a["schedule"], "@every 10s"), FixedDelay: p.at(a, "delay"), Handler: cmp.Or(a["handler"], "h"), PauseOnFailure: a["pausing"] == "yes", PauseAfterFailures: int32(p.int(a, "failures")), Description: a["text"], BufferMax: 2, StartDeadline: p.at(a, "deadline"),
 			Overlap:    store.Overlap(named(store.Overlap_value, "OVERLAP_", a["overlap"])),
 			Delivery:   store.Delivery(named(store.Delivery_value, "DELIVERY_", a["delivery"])),
 			NodeLabels: labels(a["on"]), EveryNode: a["every"] == "yes", Sticky: a["sticky"] == "yes",

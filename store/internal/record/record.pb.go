@@ -2418,6 +2418,7 @@ type Execution struct {
 	OnlySlept         bool   `protobuf:"varint,211,opt,name=only_slept,json=onlySlept,proto3" json:"only_slept,omitempty"`                           // it is superseded, and its checkpoint has sleeps, but no finished step
 	AssignedFor       int64  `protobuf:"varint,212,opt,name=assigned_for,json=assignedFor,proto3" json:"assigned_for,omitempty"`                     // when its newest attempt was to start, if the job has max_elapsed
 	TrialWidth        uint32 `protobuf:"varint,213,opt,name=trial_width,json=trialWidth,proto3" json:"trial_width,omitempty"`                        // it may be what ends its nodes, and runs among at most so many such suspects; 0 = it is none
+	TurnedAwayAt      int64  `protobuf:"varint,214,opt,name=turned_away_at,json=turnedAwayAt,proto3" json:"turned_away_at,omitempty"`                // when the trial on a node last had no room for it
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -3057,6 +3058,13 @@ func (x *Execution) GetAssignedFor() int64 {
 func (x *Execution) GetTrialWidth() uint32 {
 	if x != nil {
 		return x.TrialWidth
+	}
+	return 0
+}
+
+func (x *Execution) GetTurnedAwayAt() int64 {
+	if x != nil {
+		return x.TurnedAwayAt
 	}
 	return 0
 }
@@ -6455,7 +6463,7 @@ type Trial struct {
 	Running       uint32                 `protobuf:"varint,2,opt,name=running,proto3" json:"running,omitempty"`
 	FirstToken    uint64                 `protobuf:"varint,3,opt,name=first_token,json=firstToken,proto3" json:"first_token,omitempty"`    // attempts with lower tokens belong to an earlier trial
 	AdmittedAt    int64                  `protobuf:"varint,4,opt,name=admitted_at,json=admittedAt,proto3" json:"admitted_at,omitempty"`    // when the newest of them came
-	Patience      int64                  `protobuf:"varint,5,opt,name=patience,proto3" json:"patience,omitempty"`                          // the longest that one of them has
+	Kind          uint32                 `protobuf:"varint,5,opt,name=kind,proto3" json:"kind,omitempty"`                                  // of the newest
 	BookedUntil   int64                  `protobuf:"varint,6,opt,name=booked_until,json=bookedUntil,proto3" json:"booked_until,omitempty"` // when the suspect that was turned away last asks again
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6519,9 +6527,9 @@ func (x *Trial) GetAdmittedAt() int64 {
 	return 0
 }
 
-func (x *Trial) GetPatience() int64 {
+func (x *Trial) GetKind() uint32 {
 	if x != nil {
-		return x.Patience
+		return x.Kind
 	}
 	return 0
 }
@@ -7722,7 +7730,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\xfc\x16\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\xa3\x17\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -7832,7 +7840,8 @@ const file_store_record_proto_rawDesc = "" +
 	"only_slept\x18\xd3\x01 \x01(\bR\tonlySlept\x12\"\n" +
 	"\fassigned_for\x18\xd4\x01 \x01(\x03R\vassignedFor\x12 \n" +
 	"\vtrial_width\x18\xd5\x01 \x01(\rR\n" +
-	"trialWidth\"5\n" +
+	"trialWidth\x12%\n" +
+	"\x0eturned_away_at\x18\xd6\x01 \x01(\x03R\fturnedAwayAt\"5\n" +
 	"\x05Trace\x12\x16\n" +
 	"\x06parent\x18\x01 \x01(\tR\x06parent\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\"\x92\x01\n" +
@@ -8118,15 +8127,15 @@ const file_store_record_proto_rawDesc = "" +
 	" \x03(\v2\x19.chronos.store.v1.FailingR\afailing\x122\n" +
 	"\x06limits\x18\v \x03(\v2\x1a.chronos.store.v1.JobLimitR\x06limits\x12\x14\n" +
 	"\x05lease\x18\f \x01(\x03R\x05lease\x12-\n" +
-	"\x05trial\x18\r \x01(\v2\x17.chronos.store.v1.TrialR\x05trial\"\xb8\x01\n" +
+	"\x05trial\x18\r \x01(\v2\x17.chronos.store.v1.TrialR\x05trial\"\xb0\x01\n" +
 	"\x05Trial\x12\x14\n" +
 	"\x05width\x18\x01 \x01(\rR\x05width\x12\x18\n" +
 	"\arunning\x18\x02 \x01(\rR\arunning\x12\x1f\n" +
 	"\vfirst_token\x18\x03 \x01(\x04R\n" +
 	"firstToken\x12\x1f\n" +
 	"\vadmitted_at\x18\x04 \x01(\x03R\n" +
-	"admittedAt\x12\x1a\n" +
-	"\bpatience\x18\x05 \x01(\x03R\bpatience\x12!\n" +
+	"admittedAt\x12\x12\n" +
+	"\x04kind\x18\x05 \x01(\rR\x04kind\x12!\n" +
 	"\fbooked_until\x18\x06 \x01(\x03R\vbookedUntil\"8\n" +
 	"\bJobLimit\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1a\n" +

@@ -1554,6 +1554,13 @@ func (m *Execution) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.TurnedAwayAt != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.TurnedAwayAt))
+		i--
+		dAtA[i] = 0xd
+		i--
+		dAtA[i] = 0xb0
+	}
 	if m.TrialWidth != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.TrialWidth))
 		i--
@@ -5311,8 +5318,8 @@ func (m *Trial) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0x30
 	}
-	if m.Patience != 0 {
-		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Patience))
+	if m.Kind != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Kind))
 		i--
 		dAtA[i] = 0x28
 	}
@@ -7080,6 +7087,9 @@ func (m *Execution) SizeVT() (n int) {
 	if m.TrialWidth != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.TrialWidth))
 	}
+	if m.TurnedAwayAt != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.TurnedAwayAt))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -8321,8 +8331,8 @@ func (m *Trial) SizeVT() (n int) {
 	if m.AdmittedAt != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.AdmittedAt))
 	}
-	if m.Patience != 0 {
-		n += 1 + protohelpers.SizeOfVarint(uint64(m.Patience))
+	if m.Kind != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.Kind))
 	}
 	if m.BookedUntil != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.BookedUntil))
@@ -14805,6 +14815,25 @@ func (m *Execution) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.TrialWidth |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 214:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field TurnedAwayAt", wireType)
+			}
+			m.TurnedAwayAt = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.TurnedAwayAt |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
@@ -22627,9 +22656,9 @@ func (m *Trial) UnmarshalVT(dAtA []byte) error {
 			}
 		case 5:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Patience", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field Kind", wireType)
 			}
-			m.Patience = 0
+			m.Kind = 0
 			for shift := uint(0); ; shift += 7 {
 				if shift >= 64 {
 					return protohelpers.ErrIntOverflow
@@ -22639,7 +22668,7 @@ func (m *Trial) UnmarshalVT(dAtA []byte) error {
 				}
 				b := dAtA[iNdEx]
 				iNdEx++
-				m.Patience |= int64(b&0x7F) << shift
+				m.Kind |= uint32(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
