@@ -27,7 +27,7 @@ func (e *entry) obstacleTo(job *jobState, x *store.Execution, ignore obstacle) o
 		return jobDeleted
 	case ignore&preempted == 0 && e.isPreempted(job, x):
 		return preempted
-	case ignore&pastDeadline == 0 && e.pastStartDeadline(x):
+	case ignore&pastDeadline == 0 && e.pastStartDeadline(job, x):
 		return pastDeadline
 	case ignore&heldByPause == 0 && e.pauseHolds(job, x):
 		return heldByPause

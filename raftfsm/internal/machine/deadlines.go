@@ -39,8 +39,18 @@ func (e *entry) deadlineOf(job *jobState, x *store.Execution) int64 {
 func isPast(deadline, at int64) bool { return deadline != never && at > deadline }
 
 // pastStartDeadline reports whether it is too late for the first attempt of a waiting execution.
-func (e *entry) pastStartDeadline(x *store.Execution) bool {
-	return x.FirstStart == never && isPast(x.DeadlineAt, e.now)
+func (e *entry) pastStartDeadline(job *jobState, x *store.Execution) bool {
+	return x.FirstStart == never && isPast(x.DeadlineAt, e.now) && !e.hasMoreTime(job, x)
+}
+
+// hasMoreTime reports whether an edit has lifted the deadline with which an execution began to wait, or has moved it
+// into the future.
+func (e *entry) hasMoreTime(job *jobState, x *store.Execution) bool {
+	if job.deletedSince(x) || x.Version == job.version() || !e.follows(newestCallSetsDeadline) {
+		return false
+	}
+	present := e.deadlineOf(job, x)
+	return present != x.DeadlineAt && !isPast(present, e.now)
 }
 
 // discountInterrupted moves the retry deadline by the duration of an attempt that a stop has just interrupted. So a
@@ -65,7 +75,7 @@ func (e *entry) endAtDeadline(job *jobState, exec string, x *store.Execution) er
 			status = store.Status_STATUS_LOST
 		}
 	}
-	x.Error = cmp.Or(x.Error, "chronos: Retry.MaxElapsed allows no further attempt")
+	x.Error = cmp.Or(x.Error, "Retry.MaxElapsed allows no further attempt")
 	return e.endExecution(job, exec, x, status, store.Reason_REASON_DEADLINE)
 }
 

@@ -241,7 +241,7 @@ func (e *entry) postpone(w store.WaitingEntry) error {
 	if err != nil {
 		return err
 	}
-	late := e.pastStartDeadline(x)
+	late := e.pastStartDeadline(job, x)
 	if late {
 		err = e.endWithoutStartingNext(job, w.Exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
 	} else {

@@ -226,7 +226,7 @@ const (
 	retriesHaveDeadline
 	// Executions that were lost repeatedly run apart from each other.
 	suspectsRunApart
-	// A redrive or a replacement sets the start deadline, wherever the execution waits, and whatever it was before.
+	// A redrive, a replacement or an edit sets the deadline, wherever the execution waits, and whatever it was before.
 	newestCallSetsDeadline
 )
 

@@ -75,8 +75,8 @@ func (e *entry) missDeadline(job *jobState, c *command.Ready, x *store.Execution
 	if !canMissDeadline(x.Wait) || x.DeadlineAt != c.ReadyAt || refusedAsEarly {
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
 	}
-	if present := e.retryDeadlineOf(job, x); x.FirstStart != never && present != x.DeadlineAt { // the job was edited
-		return &command.Result{Changed: true}, e.moveDeadline(job, c.Execution, x, present)
+	if e.hasMoreTime(job, x) {
+		return &command.Result{Changed: true}, e.moveDeadline(job, c.Execution, x, e.deadlineOf(job, x))
 	}
 	if err := e.endAtDeadline(job, c.Execution, x); err != nil {
 		return nil, err
