@@ -42,7 +42,7 @@ func TestMisfirePolicies(t *testing.T) {
 		{"all, one after the other", chronos.Job{Misfire: chronos.MisfireAll, Overlap: chronos.OverlapBufferAll}, []string{
 			first, "00:20:00 succeeded", "00:30:00 succeeded", "00:40:00 succeeded", "00:50:00 succeeded", "01:00:00 succeeded", then,
 		}},
-		{"all, under skip", chronos.Job{Misfire: chronos.MisfireAll}, []string{
+		{"all, under skip", chronos.Job{Misfire: chronos.MisfireAll, Overlap: chronos.OverlapSkip}, []string{
 			first, "00:20:00 succeeded", "00:30:00 skipped(overlap)", "00:40:00 skipped(overlap)", "00:50:00 skipped(overlap)", "01:00:00 skipped(overlap)", then,
 		}},
 		{"all, bounded, oldest first", chronos.Job{Misfire: chronos.MisfireAll, Overlap: chronos.OverlapAllowAll, CatchUpMax: 2}, []string{
