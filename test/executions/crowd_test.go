@@ -109,7 +109,11 @@ func TestBehindByMoreThanPeriod(t *testing.T) {
 				r.AdvanceTo("00:00:09")
 				delay.Store(0)
 				r.AdvanceTo("00:00:20")
-				if calls := r.Calls(); len(calls) != 2 || !slices.ContainsFunc(calls, func(x chronos.Execution) bool { return x.Due.Equal(rig.At("00:00:12")) }) {
+				want := 2
+				if misfire == chronos.MisfireAll { // the older ones run, too
+					want = 4
+				}
+				if calls := r.Calls(); len(calls) != want || !slices.ContainsFunc(calls, func(x chronos.Execution) bool { return x.Due.Equal(rig.At("00:00:12")) }) {
 					t.Errorf("the ledger is %q", r.LedgerText("j"))
 				}
 			})
