@@ -512,7 +512,7 @@ func (d *declaration) putCommand(ctx context.Context, i int, stored planner.Stor
 // putOwned returns the command that puts a job with its owner's label. It returns nil if the
 // stored job is the same.
 func (s *Scheduler) putOwned(ctx context.Context, c *commit.Call, job *Job, owner string, old planner.StoredJob) (*raftfsm.Command, error) {
-	def, err := job.definitionReplacing(old.Job.GetDefinition())
+	def, err := job.definitionReplacing(old.Job.GetDefinition(), s.node.Level())
 	if err != nil {
 		return nil, err
 	}

@@ -306,7 +306,7 @@ func (s *Scheduler) addDefined(d *definedJob, h Handler) <-chan struct{} {
 
 // entryOf returns a job as a roster has it.
 func (s *Scheduler) entryOf(job *Job) (roster.Entry, error) {
-	def, err := job.definitionReplacing(nil)
+	def, err := job.definitionReplacing(nil, s.node.Level())
 	if err != nil {
 		return roster.Entry{}, err
 	}

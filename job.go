@@ -40,7 +40,8 @@ type Job struct {
 	Description string
 
 	// Overlap says what happens when the job is due while an earlier execution is unfinished.
-	// Default OverlapSkip.
+	// Default OverlapSkip, except that the late runs of MisfireAll wait for their turn. For such a
+	// job, the field stays empty in the result of Get.
 	Overlap Overlap
 	// TriggerOverlap is the overlap policy of triggers. With OverlapQueue, each trigger runs, one
 	// after the other. Default: that of Overlap, which by default skips a trigger while the job is
@@ -190,8 +191,8 @@ const (
 // fire them. The ledger records each of them, run or not.
 type Misfire string
 
-// The misfire policies. With MisfireAll, the overlap policy applies to what is run late:
-// OverlapBufferAll runs the executions one after the other, OverlapSkip only the first.
+// The misfire policies. With MisfireAll, the late runs go one after the other, unless Job.Overlap
+// is set: then that policy applies to them.
 const (
 	MisfireLatest   Misfire = "latest"   // one execution, for the last missed due time (default)
 	MisfireEarliest Misfire = "earliest" // one execution, for the first missed due time

@@ -79,6 +79,7 @@ func (j *Job) definition(old *store.Definition) *store.Definition {
 	if misfire == store.Misfire_MISFIRE_ALL {
 		def.CatchUpMax = int64(cmp.Or(j.CatchUpMax, catchUpDefault))
 		def.CatchUpWindow = int64(cmp.Or(j.CatchUpWindow, 24*time.Hour))
+		def.QueueLateRuns = j.Overlap == ""
 	}
 	if specs := j.Schedule.builder.Specs(); len(specs) == 1 && specs[0].Kind == schedule.KindAfter { // the state machine needs the delay, and parses no schedules
 		spec := specs[0]
@@ -97,9 +98,12 @@ func (j *Job) definition(old *store.Definition) *store.Definition {
 }
 
 // definitionReplacing returns the definition of a valid job that replaces a stored one. It fails if
-// the job has SecretKept for a secret that is not stored.
-func (j *Job) definitionReplacing(old *store.Definition) (*store.Definition, error) {
+// the job has SecretKept for a secret that is not stored. level is the feature level in use.
+func (j *Job) definitionReplacing(old *store.Definition, level uint32) (*store.Definition, error) {
 	def := j.definition(old)
+	if level < raftfsm.Level7 { // older members do not know the field, and a default must not end the time for going back
+		def.QueueLateRuns = false
+	}
 	if j.Webhook == nil {
 		return def, nil
 	}
@@ -167,6 +171,9 @@ func (s *Scheduler) jobFrom(id string, def *store.Definition) Job {
 			MaxAttempts: int(r.MaxAttempts), Initial: time.Duration(r.Initial), Multiplier: r.Multiplier,
 			Max: time.Duration(r.Max), MaxElapsed: time.Duration(r.MaxElapsed), NoJitter: r.NoJitter, MaxLost: int(r.MaxLost),
 		}
+	}
+	if def.QueueLateRuns {
+		j.Overlap = "" // a Put would take OverlapSkip for a choice
 	}
 	if def.HasTriggerOverlap {
 		j.TriggerOverlap = overlapNames[def.TriggerOverlap]

@@ -207,7 +207,7 @@ func (s *Scheduler) rollbackCommand(ctx context.Context, c *commit.Call, id stri
 
 // putJobCommand makes the command that puts a valid job in place of what is stored.
 func (s *Scheduler) putJobCommand(ctx context.Context, c *commit.Call, job *Job, old planner.StoredJob) (*raftfsm.Command, error) {
-	def, err := job.definitionReplacing(old.Job.GetDefinition())
+	def, err := job.definitionReplacing(old.Job.GetDefinition(), s.node.Level())
 	if err != nil {
 		return nil, err
 	}

@@ -188,7 +188,7 @@ func jobToJSON(j chronos.Job, o WriteOptions) (jobJSON, error) {
 // leaveOutDefaults clears the fields that have their default value, so that the written file omits
 // them.
 func (j *jobJSON) leaveOutDefaults() {
-	if j.Overlap == chronos.OverlapSkip {
+	if j.Overlap == chronos.OverlapSkip && j.Misfire != chronos.MisfireAll { // with MisfireAll, the default skips no late runs
 		j.Overlap = ""
 	}
 	if j.Misfire == chronos.MisfireLatest {

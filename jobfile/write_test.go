@@ -180,3 +180,17 @@ func TestWriteSecrets(t *testing.T) {
 		t.Error("a schedule that is none was written")
 	}
 }
+
+// With MisfireAll, OverlapSkip differs from the default.
+func TestOverlapOfMisfireAllIsKept(t *testing.T) {
+	for _, overlap := range []chronos.Overlap{"", chronos.OverlapSkip} {
+		var file bytes.Buffer
+		job := chronos.Job{ID: "report", Handler: "report", Misfire: chronos.MisfireAll, Overlap: overlap}
+		if err := jobfile.Write(&file, []chronos.Job{job}, jobfile.WriteOptions{}); err != nil {
+			t.Fatal(err)
+		}
+		if jobs, err := jobfile.Parse(&file); err != nil || jobs[0].Overlap != overlap {
+			t.Errorf("%q comes back as %+v (%v)", overlap, jobs, err)
+		}
+	}
+}

@@ -64,7 +64,7 @@ export const groups = {
   about: [['description', 'Description', text, { lines: 2, wide: true }]],
   schedule: [['schedule', 'Schedule', word, { mono: true, wide: true, placeholder: 'minute hour day month weekday' }]],
   timing: [
-    ['overlap', 'If it is due while it still runs', choice(overlaps)],
+    ['overlap', 'If it is due while it still runs', choice([['', 'Skip it, unless each missed one is to run'], ...overlaps])],
     ['misfire', 'If due times were missed', choice([['latest', 'Run the last one'], ['earliest', 'Run the first one'], ['all', 'Run each of them'], ['skip', 'Run none']])],
   ],
   handler: [['handler', 'Handler', word, { mono: true, wide: true, list: 'handlers', hint: 'The name under which your program has registered the function.' }]],

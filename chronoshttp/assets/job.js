@@ -181,7 +181,7 @@ function definition(job, cluster) {
     d.labels && ['Labels', pairs(d.labels)],
     d.payload && ['Payload', h('pre', null, d.payload.length > 2000 ? `${d.payload.slice(0, 2000)}…` : d.payload)],
     d.payload_base64 && ['Payload', 'binary data'],
-    ['Overlap', (d.overlap || 'skip').replace('_', ' ')], ['Misfire', d.misfire || 'latest'], ['Delivery', (d.delivery || 'at_least_once').replaceAll('_', ' ')],
+    ['Overlap', (d.overlap || 'skip, but late runs wait').replace('_', ' ')], ['Misfire', d.misfire || 'latest'], ['Delivery', (d.delivery || 'at_least_once').replaceAll('_', ' ')],
     ['Retry', d.retry?.max_attempts > 1 ? `up to ${d.retry.max_attempts} attempts${d.retry.initial ? `, first after ${d.retry.initial}` : ''}` : 'none'],
     policy('Timeout', d.timeout), policy('Start deadline', d.start_deadline), policy('Priority', d.priority), policy('Max runs', d.max_runs),
     d.parallel && ['Parallel', `at most ${plural(d.parallel, 'attempt')} at once on each node; triggers without a group run side by side, oldest first`],

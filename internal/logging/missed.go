@@ -38,16 +38,32 @@ type missedJob struct {
 	job      string
 	priority int32
 	runsLate bool
+	leftOut  map[string]uint64 // due times that do not run in spite of MisfireAll, by the field that is the reason
+}
+
+// limitingFields names the fields that can keep MisfireAll from running a due time.
+var limitingFields = map[store.Reason]string{
+	store.Reason_REASON_WINDOW:       "Job.CatchUpWindow",
+	store.Reason_REASON_CATCH_UP_MAX: "Job.CatchUpMax",
+	store.Reason_REASON_OVERLAP:      "Job.Overlap",
+	store.Reason_REASON_BUFFER:       "Job.BufferMax",
+	store.Reason_REASON_DEADLINE:     "Job.StartDeadline",
 }
 
 // logIfLate logs a new execution that its schedule has created more than lateAfter past its due time, as
 // after downtime. It also counts the execution for the summary line about that outage.
 func (l *Log) logIfLate(now time.Time, c *raftfsm.Change) {
 	x := c.Execution
-	if x.Origin != store.Origin_ORIGIN_SCHEDULE || c.At-x.Due <= lateAfter || x.Status != store.Status_STATUS_PENDING {
+	if x.Origin != store.Origin_ORIGIN_SCHEDULE || c.At-x.Due <= lateAfter {
 		return
 	}
 	if l.cfg.Missed != nil && !l.cfg.Missed(c.Job, c.Definition, x.Due) { // the planner logs overload
+		return
+	}
+	if x.Status != store.Status_STATUS_PENDING {
+		if isLeftOut(c) {
+			l.countNotRun(now, c)
+		}
 		return
 	}
 	entry := l.addToOutage(now, c.Job, x.Due, x.Due)
@@ -69,17 +85,32 @@ func policyOf(def *store.Definition) string {
 }
 
 // logMissed counts due times that passed during an outage and will not run, for the outage's summary line.
-// One record may stand for several: c.Instants due times (0 means one), from x.Due to x.RangeTo.
 func (l *Log) logMissed(now time.Time, c *raftfsm.Change) {
-	x := c.Execution
-	switch x.Reason {
+	switch c.Execution.Reason {
 	case store.Reason_REASON_CATCH_UP, store.Reason_REASON_CATCH_UP_MAX, store.Reason_REASON_WINDOW:
-		// The job's rules for catching up have dropped them.
+		l.countNotRun(now, c) // the job's rules for catching up have dropped them
 	default: // not caused by an outage
+	}
+}
+
+// countNotRun adds a record to the outage. It stands for c.Instants due times (0 means one), from x.Due to x.RangeTo.
+func (l *Log) countNotRun(now time.Time, c *raftfsm.Change) {
+	x := c.Execution
+	count := max(c.Instants, 1)
+	entry := l.addToOutage(now, c.Job, x.Due, max(x.Due, x.RangeTo))
+	l.outage.notRun[x.Reason] += count
+	if !isLeftOut(c) {
 		return
 	}
-	l.addToOutage(now, c.Job, x.Due, max(x.Due, x.RangeTo))
-	l.outage.notRun[x.Reason] += max(c.Instants, 1)
+	if entry.leftOut == nil {
+		entry.leftOut = map[string]uint64{}
+	}
+	entry.leftOut[limitingFields[x.Reason]] += count
+}
+
+// isLeftOut reports whether another field has kept MisfireAll from running a missed due time.
+func isLeftOut(c *raftfsm.Change) bool {
+	return c.Definition.GetMisfire() == store.Misfire_MISFIRE_ALL && limitingFields[c.Execution.Reason] != ""
 }
 
 // addToOutage notes that a job has missed the due times from firstDue to lastDue. An outage, such as a
@@ -134,6 +165,12 @@ func (l *Log) summarizeOutage(now time.Time, flush bool) {
 		names = append(names, j.job)
 	}
 	l.write(now, level, "chronos: due times were missed while nothing could be fired", oneEvent, append(args, "jobs", len(jobs), "most_important", names)...)
+	for _, j := range jobs {
+		for _, field := range slices.Sorted(maps.Keys(j.leftOut)) {
+			l.write(now, slog.LevelWarn, "chronos: due times are left out in spite of MisfireAll; run them with Backfill", oneEvent,
+				"job", j.job, "count", j.leftOut[field], "reason", field)
+		}
+	}
 	*summary = outage{}
 }
 

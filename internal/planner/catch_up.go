@@ -87,7 +87,7 @@ func catchUp(fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition
 	if st.CatchingUp { // not the first Fire: a long outage must not flood the history
 		m.spanLimit = oneSpanPerReason
 	}
-	policy := newLateRunPolicy(sched, def, st, t)
+	policy := newLateRunPolicy(sched, def, overlapOf(fire, def), st, t)
 	due := st.NextDue
 	hasPassed := true
 	for handled := 0; hasPassed && handled < missedPerFireMax && len(fire.Runs) < runsPerFireMax; handled++ {
@@ -112,9 +112,10 @@ func catchUp(fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition
 
 // lateRunPolicy decides which missed due times of a job still run.
 type lateRunPolicy struct {
-	sched *schedule.Schedule
-	def   *store.Definition
-	st    *store.Schedule
+	sched   *schedule.Schedule
+	def     *store.Definition
+	st      *store.Schedule
+	overlap store.Overlap // of the late runs
 	present
 	lateRuns int64 // so far, including those of the earlier Fires of this catch-up
 
@@ -126,8 +127,8 @@ type lateRunPolicy struct {
 // newLateRunPolicy returns the policy that decides which of a job's missed due times, from st.NextDue up to
 // now, still run. With MISFIRE_LATEST, only the latest one runs. If the schedule was edited meanwhile, that
 // means the latest one which the edit has kept, so it is looked up here.
-func newLateRunPolicy(sched *schedule.Schedule, def *store.Definition, st *store.Schedule, t present) lateRunPolicy {
-	p := lateRunPolicy{sched: sched, def: def, st: st, present: t, lateRuns: int64(st.CaughtUp)}
+func newLateRunPolicy(sched *schedule.Schedule, def *store.Definition, overlap store.Overlap, st *store.Schedule, t present) lateRunPolicy {
+	p := lateRunPolicy{sched: sched, def: def, st: st, overlap: overlap, present: t, lateRuns: int64(st.CaughtUp)}
 	if wasEdited := sched.HasFormer(); wasEdited && def.Misfire == store.Misfire_MISFIRE_LATEST {
 		// Last considers only due times that both the old and the new schedule have.
 		if last, ok := sched.Last(time.Unix(0, st.NextDue), time.Unix(0, t.now)); ok {
@@ -152,7 +153,7 @@ func (p *lateRunPolicy) decide(due, start int64, isLatest bool) (run bool, reaso
 		return true, store.Reason_REASON_NONE
 	case onlyWaited && isLatest:
 		return true, store.Reason_REASON_NONE
-	case onlyWaited && skipsNewer(p.def.Overlap): // it would take the place of the latest
+	case onlyWaited && skipsNewer(p.overlap): // it would take the place of the latest
 		return false, store.Reason_REASON_CATCH_UP
 	case wasEdited && p.def.Misfire == store.Misfire_MISFIRE_LATEST:
 		isLatest = due == p.latestKeptByEdit

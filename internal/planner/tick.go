@@ -107,6 +107,9 @@ func omitRunEndedDuringRecall(r *store.Reader, fire *raftfsm.Fire, st *store.Sch
 // later ones up to now.
 func newFire(r *store.Reader, id string, job *store.Job, st *store.Schedule, sched *schedule.Schedule, t present) (fire *raftfsm.Fire, err error) {
 	fire = emptyFire(id, job, st)
+	if fire.Queue, err = queuesRuns(r, id, job.Definition, st, t.now); err != nil {
+		return nil, err
+	}
 	// Both run however late they are.
 	fixedDelay := sched.Is(schedule.KindAfter)
 	fixedDates := sched.Is(schedule.KindAt)
@@ -125,6 +128,9 @@ func newFire(r *store.Reader, id string, job *store.Job, st *store.Schedule, sch
 		return nil, err
 	}
 	spreadMissedRuns(fire, job.Definition, t)
+	if overlapOf(fire, job.Definition) == store.Overlap_OVERLAP_QUEUE {
+		keepInOrder(fire.Runs)
+	}
 	return fire, avoidOtherZones(r, fire, sched, st)
 }
 

@@ -17,6 +17,8 @@ import (
 	"strconv"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -27,6 +29,10 @@ type Entry struct{ job, definition uint64 }
 // definition to other nodes.
 func NewEntry(job string, def *store.Definition) Entry {
 	entry := Entry{job: checksum([]byte(job))}
+	if def.GetQueueLateRuns() { // it depends on the feature level, and the same code must give the same entry
+		def = proto.CloneOf(def)
+		def.QueueLateRuns = false
+	}
 	if def != nil {
 		encoded, _ := def.MarshalVT() // it has no error to return
 		entry.definition = checksum(encoded)

@@ -1402,6 +1402,7 @@ type Fire struct {
 	NextDue       int64                  `protobuf:"varint,7,opt,name=next_due,json=nextDue,proto3" json:"next_due,omitempty"`          // 0: none follows
 	CatchingUp    bool                   `protobuf:"varint,8,opt,name=catching_up,json=catchingUp,proto3" json:"catching_up,omitempty"` // missed due times are left, which come with the next Fire
 	BaseWithdrawn uint64                 `protobuf:"varint,9,opt,name=base_withdrawn,json=baseWithdrawn,proto3" json:"base_withdrawn,omitempty"`
+	Queue         bool                   `protobuf:"varint,10,opt,name=queue,proto3" json:"queue,omitempty"` // the runs have OVERLAP_QUEUE instead of the job's policy. From feature level 7 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1497,6 +1498,13 @@ func (x *Fire) GetBaseWithdrawn() uint64 {
 		return x.BaseWithdrawn
 	}
 	return 0
+}
+
+func (x *Fire) GetQueue() bool {
+	if x != nil {
+		return x.Queue
+	}
+	return false
 }
 
 // Run is a due time that gets an execution.
@@ -5126,7 +5134,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x06paused\x18\x04 \x01(\v2\x18.chronos.raftfsm.v1.SpanR\x06paused\x12\x19\n" +
 	"\bnext_due\x18\x05 \x01(\x03R\anextDue\x12%\n" +
 	"\x0ebase_withdrawn\x18\x06 \x01(\x04R\rbaseWithdrawn\x12!\n" +
-	"\fexpect_until\x18\a \x01(\x03R\vexpectUntil\"\xb1\x02\n" +
+	"\fexpect_until\x18\a \x01(\x03R\vexpectUntil\"\xc7\x02\n" +
 	"\x04Fire\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1e\n" +
 	"\n" +
@@ -5140,7 +5148,9 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\bnext_due\x18\a \x01(\x03R\anextDue\x12\x1f\n" +
 	"\vcatching_up\x18\b \x01(\bR\n" +
 	"catchingUp\x12%\n" +
-	"\x0ebase_withdrawn\x18\t \x01(\x04R\rbaseWithdrawn\"2\n" +
+	"\x0ebase_withdrawn\x18\t \x01(\x04R\rbaseWithdrawn\x12\x14\n" +
+	"\x05queue\x18\n" +
+	" \x01(\bR\x05queue\"2\n" +
 	"\x03Run\x12\x10\n" +
 	"\x03due\x18\x01 \x01(\x03R\x03due\x12\x19\n" +
 	"\bstart_at\x18\x02 \x01(\x03R\astartAt\"\xb2\x03\n" +

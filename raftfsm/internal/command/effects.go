@@ -127,5 +127,5 @@ type Change struct {
 	Actor, Note string
 	Self        bool
 	Replaces    uint64            // of JobPut: the version before, 0 if there was no such job
-	Definition  *store.Definition // of ExecutionCreated, ExecutionRetrying and AttemptLost: the job's
+	Definition  *store.Definition // of ExecutionCreated, ExecutionRetrying, AttemptLost, and with Instants: the job's
 }

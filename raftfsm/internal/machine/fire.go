@@ -233,7 +233,7 @@ func (e *entry) fireRuns(job *jobState, c *command.Fire) (reachedMaxRuns bool, e
 		if job.reachedMaxRuns() {
 			return true, nil
 		}
-		if err := e.fireRun(job, run, e.laneOf(job.definition(), periodOf(job, c))); err != nil {
+		if err := e.fireRun(job, c, run); err != nil {
 			return false, err
 		}
 	}
@@ -253,7 +253,7 @@ func periodOf(job *jobState, c *command.Fire) int64 {
 
 // fireRun creates the execution of one due time, unless that has a record already or a user has asked
 // to skip it.
-func (e *entry) fireRun(job *jobState, run *command.Run, lane uint32) error {
+func (e *entry) fireRun(job *jobState, c *command.Fire, run *command.Run) error {
 	key := store.ScheduledKey(run.Due, job.generation())
 	if run.Due > job.state.LastDue { // it cannot have a record, so the store need not look for one
 		if err := e.tx.assumeNoExecution(job.id, key); err != nil {
@@ -267,8 +267,14 @@ func (e *entry) fireRun(job *jobState, run *command.Run, lane uint32) error {
 	if run.Due == job.state.SkipDue {
 		return e.recordSkipped(job, key, run)
 	}
+	lane := e.laneOf(job.definition(), periodOf(job, c))
 	newExecution := func() *store.Execution {
-		return &store.Execution{Generation: job.generation(), Due: run.Due, ReadyAt: max(run.StartAt, run.Due), Lane: lane}
+		x := &store.Execution{Generation: job.generation(), Due: run.Due, ReadyAt: max(run.StartAt, run.Due), Lane: lane}
+		if c.Queue {
+			x.HasOverlap = true
+			x.Overlap = store.Overlap_OVERLAP_QUEUE
+		}
+		return x
 	}
 	keys, _, err := e.createExecutions(job, key, newExecution, noPayload)
 	if err != nil {

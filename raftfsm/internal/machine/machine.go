@@ -302,7 +302,7 @@ func (e *entry) reportWithJob(job *jobState, kind command.ChangeKind, exec strin
 // reportRunsNotMade reports that the record x now stands for count more runs that did not take place.
 func (e *entry) reportRunsNotMade(job *jobState, exec string, x *store.Execution, count uint64) {
 	e.countEnds(job, x.Status, count)
-	e.report(command.ExecutionEnded, job.id, exec, x)
+	e.reportWithJob(job, command.ExecutionEnded, exec, x)
 	e.eff.Changes[len(e.eff.Changes)-1].Instants = count
 }
 

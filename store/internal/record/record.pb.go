@@ -777,8 +777,10 @@ type Definition struct {
 	// From feature level 6 on.
 	Parallel            int64 `protobuf:"varint,92,opt,name=parallel,proto3" json:"parallel,omitempty"` // at most so many attempts are on each node, and plain triggers join the plain group; 0 = neither
 	PauseGroupOnFailure bool  `protobuf:"varint,93,opt,name=pause_group_on_failure,json=pauseGroupOnFailure,proto3" json:"pause_group_on_failure,omitempty"`
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// From feature level 7 on.
+	QueueLateRuns bool `protobuf:"varint,94,opt,name=queue_late_runs,json=queueLateRuns,proto3" json:"queue_late_runs,omitempty"` // the job has MISFIRE_ALL, and no overlap policy was chosen
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Definition) Reset() {
@@ -1094,6 +1096,13 @@ func (x *Definition) GetParallel() int64 {
 func (x *Definition) GetPauseGroupOnFailure() bool {
 	if x != nil {
 		return x.PauseGroupOnFailure
+	}
+	return false
+}
+
+func (x *Definition) GetQueueLateRuns() bool {
+	if x != nil {
+		return x.QueueLateRuns
 	}
 	return false
 }
@@ -7525,7 +7534,7 @@ var File_store_record_proto protoreflect.FileDescriptor
 
 const file_store_record_proto_rawDesc = "" +
 	"\n" +
-	"\x12store/record.proto\x12\x10chronos.store.v1\"\xb8\f\n" +
+	"\x12store/record.proto\x12\x10chronos.store.v1\"\xe0\f\n" +
 	"\n" +
 	"Definition\x12\x1a\n" +
 	"\bschedule\x18\x01 \x01(\tR\bschedule\x12\x18\n" +
@@ -7578,7 +7587,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\frun_at_start\x18[ \x01(\bR\n" +
 	"runAtStart\x12\x1a\n" +
 	"\bparallel\x18\\ \x01(\x03R\bparallel\x123\n" +
-	"\x16pause_group_on_failure\x18] \x01(\bR\x13pauseGroupOnFailure\"\x91\x01\n" +
+	"\x16pause_group_on_failure\x18] \x01(\bR\x13pauseGroupOnFailure\x12&\n" +
+	"\x0fqueue_late_runs\x18^ \x01(\bR\rqueueLateRuns\"\x91\x01\n" +
 	"\x06Follow\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12/\n" +
 	"\x06labels\x18\x02 \x03(\v2\x17.chronos.store.v1.LabelR\x06labels\x120\n" +

@@ -50,6 +50,18 @@ func (m *Definition) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.QueueLateRuns {
+		i--
+		if m.QueueLateRuns {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x5
+		i--
+		dAtA[i] = 0xf0
+	}
 	if m.PauseGroupOnFailure {
 		i--
 		if m.PauseGroupOnFailure {
@@ -6317,6 +6329,9 @@ func (m *Definition) SizeVT() (n int) {
 	if m.PauseGroupOnFailure {
 		n += 3
 	}
+	if m.QueueLateRuns {
+		n += 3
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -9638,6 +9653,26 @@ func (m *Definition) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.PauseGroupOnFailure = bool(v != 0)
+		case 94:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field QueueLateRuns", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.QueueLateRuns = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
