@@ -58,6 +58,7 @@ func (k *Kit) Kill(name string) {
 	}
 	dead := *n
 	k.killed.Go(func() {
+		dead.cancelRun() // or it would take attempts and give them back for as long as a handler has not returned
 		dead.process.Kill()
 		_ = dead.close(false) // a killed process reports no errors
 	})
