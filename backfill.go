@@ -31,9 +31,9 @@ type BackfillRequest struct {
 }
 
 // id returns the part of the execution IDs that distinguishes this backfill from others.
-func (req BackfillRequest) id(unique uuid.UUID) string {
+func (req BackfillRequest) id(unique string) string {
 	if req.Key == "" {
-		return hexID(unique)
+		return unique
 	}
 	return backfillID(req.Key)
 }
@@ -98,12 +98,12 @@ func (s *Scheduler) backfill(ctx context.Context, id string, req BackfillRequest
 		return out, err
 	}
 	if req.DryRun {
-		return s.planBackfill(id, req.id(unique), dues)
+		return s.planBackfill(id, req.id(s.uniqueID(unique)), dues)
 	}
 	if req.Overlap == OverlapQueue {
 		needs = commit.Need{Level: raftfsm.Level4, Field: "BackfillRequest.Overlap"}
 	}
-	out.ID = req.id(unique)
+	out.ID = req.id(s.uniqueID(unique))
 	c.PartOf = &store.Notable{Kind: store.NotableKind_NOTABLE_BACKFILLED, Selection: periodInWords("due", req.From, req.To), Note: req.Note}
 	overlap, _ := storedValue(overlapNames, cmp.Or(req.Overlap, OverlapBufferAll))
 	duesPerCommand := backfillChunk

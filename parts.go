@@ -3,6 +3,7 @@ package chronos
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/chronos-go/chronos/dispatch"
@@ -10,6 +11,7 @@ import (
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
+	"github.com/chronos-go/chronos/internal/lockstep"
 	"github.com/chronos-go/chronos/internal/logging"
 	"github.com/chronos-go/chronos/internal/overdue"
 	"github.com/chronos-go/chronos/internal/planner"
@@ -62,7 +64,7 @@ func (s *Scheduler) fillBridge() {
 // plannerConfig connects the planner, which decides what is due, with the scheduler.
 func (s *Scheduler) plannerConfig() planner.Config {
 	retention := s.options.Retention
-	return planner.Config{
+	cfg := planner.Config{
 		View: s.viewStore,
 		Propose: func(ctx context.Context, c []*raftfsm.Command) ([]*raftfsm.Result, error) {
 			return s.node.Propose(ctx, c)
@@ -74,6 +76,10 @@ func (s *Scheduler) plannerConfig() planner.Config {
 		DiskFull:       func() bool { return s.node.DiskFull() },
 		StateFull:      func() bool { return s.node.StopsSchedules() },
 	}
+	if order := s.options.hooks.Order; order != nil {
+		cfg.BeforePass = order.BeforePlanning
+	}
+	return cfg
 }
 
 // nodeConfig derives the configuration of the Raft node from the options. With FastTakeover it also
@@ -130,6 +136,11 @@ func (s *Scheduler) agentConfig() agent.Config {
 			Plan: s.planner.Run, Trouble: s.planner.Trouble,
 			Lapsed: s.loseLocks,
 		}
+	}
+	if order := o.hooks.Order; order != nil {
+		cfg.Jitter = lockstep.Jitter
+		cfg.Dispatch.Around = slices.Insert(cfg.Dispatch.Around, 0, order.BeforeAttempt)
+		cfg.Dispatch.Around = append(cfg.Dispatch.Around, order.AfterAttempt)
 	}
 	return cfg
 }

@@ -132,7 +132,7 @@ func (s *Scheduler) triggerCommand(c *commit.Call, job string, req TriggerReques
 	}
 	overlap, _ := storedValue(overlapNames, req.Overlap)
 	body := &raftfsm.Trigger{
-		Job: job, Key: req.Key, Execution: store.ExecutionKey(now, store.Origin_ORIGIN_TRIGGER, hexID(unique)),
+		Job: job, Key: req.Key, Execution: store.ExecutionKey(now, store.Origin_ORIGIN_TRIGGER, s.uniqueID(unique)),
 		HasPayload: req.Payload != nil, Payload: req.Payload, HasOverlap: req.Overlap != "", Overlap: overlap,
 		At: triggerTime(req.At), Group: req.Group, Replace: req.Replace, MaxDelay: int64(req.MaxDelay), Trace: trace,
 		// A key that lasts longer does no harm, so this is no reason to raise the feature level.
@@ -227,6 +227,14 @@ func (s *Scheduler) MoveTrigger(ctx context.Context, executionID string, at time
 // has started, or may have on a node that has crashed.
 func (s *Scheduler) CancelTrigger(ctx context.Context, executionID string) error {
 	return s.cancel(ctx, executionID, commit.Need{Level: raftfsm.Level4, Field: "CancelTrigger"}, &raftfsm.Cancel{UnlessStarted: true})
+}
+
+// uniqueID returns the unique part of the ID of an item or a backfill. Under chronostest, it is a serial number.
+func (s *Scheduler) uniqueID(random uuid.UUID) string {
+	if order := s.options.hooks.Order; order != nil {
+		return order.NextID()
+	}
+	return hexID(random)
 }
 
 // hexID formats a UUID for use in an execution's ID.

@@ -1,6 +1,6 @@
 // Package chronostest tests your jobs in virtual time. It runs the jobs and handlers that your
-// program declares on real schedulers: a night takes milliseconds, and always gives the same
-// result.
+// program declares on real schedulers: a night takes milliseconds, and one scheduler gives the same
+// result each time.
 //
 //	func TestNightly(t *testing.T) {
 //		synctest.Test(t, func(t *testing.T) {
@@ -59,6 +59,17 @@
 //     a process, stops the clock. Give handlers a fake in its place, or test them with RunNow.
 //   - Goroutines that a handler starts must end before the test does.
 //
+// # The same result each time
+//
+// IDs are serial numbers, and the jitter of a retry follows from the ID. What happens at one
+// instant takes turns: first attempts end, then jobs come due, and then handlers start, by
+// priority and in the order of their fencing tokens. Each turn begins when all other goroutines
+// wait, also that of the test. So call Advance(0) to start what you have triggered.
+//
+// Chance remains in two places. Go wakes handlers whose own timers end at the same instant in any
+// order. In a cluster, Raft draws its timeouts, so the leader, the node of an attempt and exact
+// times vary.
+//
 // # Speed
 //
 // A year of one scheduler takes about ten seconds of processor time, and an hour of three nodes
@@ -66,6 +77,6 @@
 // (Options.Start). Ten times longer Cluster.Heartbeat and Cluster.Lease, set in Options.Adjust,
 // halve the time of a cluster.
 //
-// Two things differ from production: nothing is synced to disk, and retention and time-zone data
+// Two more things differ from production: nothing is synced to disk, and retention and time-zone data
 // are checked every hour or day, not every minute.
 package chronostest

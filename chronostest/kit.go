@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/lockstep"
 	"github.com/chronos-go/chronos/internal/pipenet"
 	"github.com/chronos-go/chronos/internal/testhook"
 )
@@ -54,6 +55,7 @@ type Kit struct {
 	tb      testing.TB
 	options Options
 	net     pipenet.Network
+	order   lockstep.Order
 	dir     string // "" in memory
 	names   []string
 	nodes   map[string]*node
@@ -187,6 +189,7 @@ func (k *Kit) schedulerOptions(name string) chronos.Options {
 	}
 	n.process = new(testhook.Process)
 	testhook.Of(&o).Process = n.process
+	testhook.Of(&o).Order = &k.order
 	testhook.Of(&o).Declared = func() { n.declared <- struct{}{} }
 	return o
 }

@@ -42,6 +42,8 @@ type Config struct {
 	// ClockAhead returns by how much Now differs from time.Now, which the dispatcher goes by. Two
 	// readings of the clocks would not give an exact 0. Nil: they do not differ.
 	ClockAhead func() time.Duration
+	// Jitter returns the number in [0, 1) that shortens the delay after an attempt. Nil: it is random.
+	Jitter func(execution string, attempt int32) float64
 	// Propose commits a command, and stamps it with the wall clock.
 	Propose func(context.Context, *raftfsm.Command) (*raftfsm.Result, error)
 	// EnableLevel enables a feature level for a call that works only then, if all members know it.

@@ -88,8 +88,9 @@ func (a *Agent) assign(eff *raftfsm.Effects) {
 func (a *Agent) attemptFrom(as raftfsm.Assignment, webhooks map[*store.Webhook]*dispatch.Webhook) *dispatch.Attempt {
 	x := as.Execution
 	def := as.Record.Definition
+	id := store.JoinID(as.Job, as.Exec)
 	out := &dispatch.Attempt{
-		ID: store.JoinID(as.Job, as.Exec), Job: as.Job, Labels: a.cfg.LabelMap(def.Labels),
+		ID: id, Job: as.Job, Labels: a.cfg.LabelMap(def.Labels),
 		Generation: x.Generation, Version: x.Version, Number: int(x.Attempts), Token: x.Token, Session: x.Incarnation,
 		Due: timeOf(x.Due), StartAt: a.startAt(x.ReadyAt), Priority: int(x.Priority), Origin: a.cfg.OriginName(x.Origin),
 		At: timeOf(x.TriggerTime), Key: x.Key, Group: x.Group, Actor: x.Actor, Note: x.Note, Parents: int(x.ParentCount),
@@ -97,7 +98,7 @@ func (a *Agent) attemptFrom(as raftfsm.Assignment, webhooks map[*store.Webhook]*
 		AtMostOnce:    def.Delivery == store.Delivery_DELIVERY_AT_MOST_ONCE,
 		HasCheckpoint: x.HasCheckpoint, Previous: x.PreviousSuccessUpTo, Slots: int(x.Standby),
 		Tag: &attemptState{
-			failures: int(x.Failures), retry: def.Retry, delay: retryDelay(def.Retry, int(x.Failures)+1), firstStart: x.FirstStart, trace: x.Trace,
+			failures: int(x.Failures), retry: def.Retry, delay: retryDelay(def.Retry, int(x.Failures)+1, a.jitter(id, x.Attempts)), firstStart: x.FirstStart, trace: x.Trace,
 			handler: def.Handler, failedOn: nodesThatFailed(x), wokenFrom: store.WokenFrom(x), beforeRedrive: x.AttemptsBeforeRedrive,
 			jobBytes: len(def.Payload), lane: x.Lane, interrupted: interruptedInARow(x), startBy: deadlineOf(def, x),
 		},

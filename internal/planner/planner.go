@@ -39,6 +39,8 @@ type Config struct {
 	// same. Then the planner checks both rarely, and also runs retention rarely. It is for
 	// simulated years, which would spend most of their time on these checks.
 	SimulatedClock bool
+	// BeforePass lets a test decide when a pass begins. It may be nil.
+	BeforePass func()
 	// DiskFull reports whether only jobs with RunOnFullDisk can start. Nil: they all can.
 	DiskFull func() bool
 	// StateFull is the same for the due times of schedules only.
@@ -140,6 +142,9 @@ func (p *Planner) Run(ctx context.Context) {
 			return
 		case <-p.wake:
 		case <-timer.C:
+		}
+		if p.cfg.BeforePass != nil {
+			p.cfg.BeforePass()
 		}
 		var err error
 		p.attend(func() { err = p.pass(ctx) })

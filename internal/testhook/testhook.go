@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/lockstep"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
@@ -20,6 +21,8 @@ type Hooks struct {
 	Clock *Clock
 	// Process makes the scheduler a simulated process.
 	Process *Process
+	// Order makes the scheduler do the same in each run of a test. It needs a bubble.
+	Order *lockstep.Order
 	// Declared is called when Run has declared the jobs of Func and Define, or found none.
 	Declared func()
 }
