@@ -518,6 +518,9 @@ func (s *Scheduler) beginCall(ctx context.Context, checks ...error) (*commit.Cal
 	if h, ok := ctx.Value(handlerCallKey{}).(*handlerCall); ok && Origin(h.attempt.Origin) != OriginSchedule {
 		c.Source = raftfsm.FromHandler
 	}
+	if h := s.callingHandler(ctx); h != nil {
+		c.Sender = h.sender
+	}
 	return c, nil
 }
 

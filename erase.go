@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 	"unicode"
 	"unicode/utf8"
 
@@ -17,13 +18,17 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// Erase cancels and removes the executions of a group (TriggerRequest.Group) in every job, as they are when the
-// call begins. Their payloads, outputs, errors, logs, checkpoints, steps and keys go with them, and so do the
-// pauses of the group. It returns how many executions it has removed, also with an error; repeat the call then.
-// It refuses an empty name.
+// Erase cancels and removes the executions of a group (TriggerRequest.Group) in every job, also those that the
+// group's handlers enqueue meanwhile. Their payloads, outputs, errors, logs, checkpoints, steps and keys go with them,
+// and so do the pauses of the group. All jobs share the names of groups, so use names such as "customer/47". It
+// refuses an empty name.
 //
-// The context of a running handler ends with ErrRevoked, and nothing that it saves or returns is kept. Erase does not
-// wait for it. Jobs that follow an erased execution lose their copy of its output and error.
+// It returns how many executions it has removed, also with an error. Repeat the call then; until it succeeds, the
+// group may be paused.
+//
+// The context of a running handler ends with ErrRevoked, and nothing that it saves or returns is kept. With that
+// context, it can add no items or jobs, even through context.WithoutCancel, unless it has called Erase itself. Erase
+// does not wait for it. Jobs that follow an erased execution lose their copy of its output and error.
 //
 // When Erase returns, reads on this node and new backups lack the data. Within 24 hours it has left the files of
 // each running node. Older backups keep it, and a restore brings it back. Changes lists who erased how many
@@ -33,9 +38,11 @@ func (s *Scheduler) Erase(ctx context.Context, group string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	e := &erasure{s: s, Call: c}
+	q := Query{Group: group}
+	ctx = s.outliveOwnErasure(ctx, q)
+	e := s.newErasure(c)
 	if err = e.begin(ctx, &raftfsm.BeginErasure{}); err == nil {
-		err = e.removeExecutions(ctx, Query{Group: group})
+		err = e.removeExecutions(ctx, q)
 	}
 	if err == nil { // last, so that the group's line does not start meanwhile
 		err = e.removeGroupPauses(ctx, group)
@@ -55,6 +62,8 @@ func (s *Scheduler) eraseJob(ctx context.Context, id string, version uint64) err
 	if err != nil {
 		return err
 	}
+	q := Query{Job: id}
+	ctx = s.outliveOwnErasure(ctx, q)
 	err = c.DeleteInSteps(ctx, id, commit.Need{Level: raftfsm.Level6, Field: "DeleteOptions.Erase"}, func(old planner.StoredJob) (*raftfsm.Command, error) {
 		return s.deleteCommand(id, DeleteOptions{Version: version, DropTriggers: true}, old), nil
 	})
@@ -74,9 +83,9 @@ func (s *Scheduler) eraseJob(ctx context.Context, id string, version uint64) err
 	}
 	// Erase even if the job is gone: records that retention has removed are still in the files, and followers may
 	// have copies of their results.
-	e := &erasure{s: s, Call: c}
+	e := s.newErasure(c)
 	if err = e.begin(ctx, &raftfsm.BeginErasure{OfJob: true}); err == nil {
-		err = e.removeExecutions(ctx, Query{Job: id})
+		err = e.removeExecutions(ctx, q)
 	}
 	if err == nil {
 		err = e.removeFromNotable(ctx, id, id)
@@ -96,6 +105,13 @@ type erasure struct {
 	s       *Scheduler
 	number  uint64 // of its record
 	removed int    // executions
+
+	attempted map[string]bool // IDs of executions; followers' copies from before feature level 6 name no group
+	paused    map[string]bool // the jobs in which it has paused the group
+}
+
+func (s *Scheduler) newErasure(c *commit.Call) *erasure {
+	return &erasure{s: s, Call: c, attempted: map[string]bool{}, paused: map[string]bool{}}
 }
 
 // begin commits the record of the erasure. When it returns, this node has applied all earlier writes.
@@ -110,28 +126,102 @@ func (e *erasure) begin(ctx context.Context, body *raftfsm.BeginErasure) error {
 }
 
 // removeExecutions removes the executions of a group or a job, and then the copies that followers have of their results.
-// The newest goes first, so that the end of one starts no other.
 func (e *erasure) removeExecutions(ctx context.Context, q Query) error {
-	selected, err := q.ledger()
+	last, err := e.removeListed(ctx, q)
+	if err == nil && q.Group != "" { // a deleted job gets no further items
+		err = e.removeEnqueued(ctx, q, last)
+	}
 	if err != nil {
 		return err
 	}
+	return e.removeCopies(ctx, func(p *store.Parent) bool {
+		return p.Job == q.Job || (q.Group != "" && p.Group == q.Group) || e.attempted[store.JoinID(p.Job, p.Execution)]
+	})
+}
+
+// An erasurePass says which handlers may have enqueued items while an erasure listed and removed their executions.
+type erasurePass struct {
+	jobs         map[string]bool
+	ranElsewhere bool // one of them ran on another node
+}
+
+// removeListed removes the executions that q selects now. The newest goes first, so that the end of one starts no other.
+func (e *erasure) removeListed(ctx context.Context, q Query) (erasurePass, error) {
+	pass := erasurePass{jobs: map[string]bool{}}
+	selected, err := q.ledger()
+	if err != nil {
+		return pass, err
+	}
 	var all []*raftfsm.Erase
-	attempted := map[string]bool{} // copies from before feature level 6 name no group
 	for row, err := range ledger.Executions(ctx, e.s.source(), selected) {
+		if err != nil {
+			return pass, err
+		}
+		all = append(all, &raftfsm.Erase{Job: row.Job, What: &raftfsm.Erase_Execution{Execution: row.Exec}})
+		x := row.Record
+		if x.Attempts > 0 {
+			e.attempted[store.JoinID(row.Job, row.Exec)] = true
+		}
+		if x.Attempts > 0 || !e.paused[row.Job] {
+			pass.jobs[row.Job] = true
+		}
+		if x.Wait == store.Wait_WAIT_ASSIGNED && x.Node != e.s.options.Node {
+			pass.ranElsewhere = true
+		}
+	}
+	return pass, e.commitAll(ctx, all)
+}
+
+// removeEnqueued removes the items that a group's handlers have enqueued during the last pass, until none of them can
+// have run. It pauses the group in the jobs that get new items, or items that each enqueue the next could outrun it.
+// So it also ends if another caller keeps triggering.
+func (e *erasure) removeEnqueued(ctx context.Context, q Query, last erasurePass) error {
+	for len(last.jobs) > 0 {
+		err := e.awaitLastCalls(ctx, last)
 		if err != nil {
 			return err
 		}
-		all = append(all, &raftfsm.Erase{Job: row.Job, What: &raftfsm.Erase_Execution{Execution: row.Exec}})
-		if row.Record.Attempts > 0 {
-			attempted[store.JoinID(row.Job, row.Exec)] = true
+		if last, err = e.removeListed(ctx, q); err != nil {
+			return err
+		}
+		if err := e.pauseGroup(ctx, q.Group, slices.Sorted(maps.Keys(last.jobs))); err != nil {
+			return err
 		}
 	}
-	if err := e.commitAll(ctx, all); err != nil {
-		return err
+	return nil
+}
+
+// lastCallsTime is how long an erasure waits for the calls of handlers on other nodes.
+const lastCallsTime = 500 * time.Millisecond
+
+// awaitLastCalls waits for the calls that erased handlers have under way. The state machine cannot refuse those that
+// name no sender: calls with another context, and all calls below feature level 7.
+func (e *erasure) awaitLastCalls(ctx context.Context, pass erasurePass) error {
+	if pass.ranElsewhere && e.s.commits.Clustered {
+		select {
+		case <-time.After(lastCallsTime):
+		case <-ctx.Done():
+		}
 	}
-	return e.removeCopies(ctx, func(p *store.Parent) bool {
-		return p.Job == q.Job || (q.Group != "" && p.Group == q.Group) || attempted[store.JoinID(p.Job, p.Execution)]
+	return e.s.commits.Sync(ctx)
+}
+
+// pauseGroup pauses the group in some jobs, until removeGroupPauses.
+func (e *erasure) pauseGroup(ctx context.Context, group string, jobs []string) error {
+	return e.CommitEach(ctx, commit.Changes{
+		Count: len(jobs),
+		Job:   func(int) string { return "" },
+		Command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) {
+			body := &raftfsm.PauseGroup{Job: jobs[i], Group: group}
+			return &raftfsm.Command{Note: "its erasure has not finished", Body: &raftfsm.Command_PauseGroup{PauseGroup: body}}, nil
+		},
+		Done: func(i int, o commit.Outcome) error {
+			if errors.Is(o.Err, ErrNotFound) { // the job was deleted meanwhile
+				return nil
+			}
+			e.paused[jobs[i]] = true
+			return o.Err
+		},
 	})
 }
 

@@ -34,7 +34,8 @@ var (
 	// but it may already have taken effect.
 	ErrNoLeader = errs.ErrNoLeader
 	// ErrFenced means that a newer attempt of the execution exists, so the result of this one
-	// is refused. For a lock, it means that the lock was lost because its node's lease expired.
+	// is refused. A handler also gets it if it adds items or jobs after its execution was erased.
+	// For a lock, it means that the lock was lost because its node's lease expired.
 	ErrFenced = errs.ErrFenced
 	// ErrClosed means that the scheduler was closed.
 	ErrClosed = errs.ErrClosed

@@ -64,6 +64,7 @@ func (s *Scheduler) register(name, job string, h Handler) error {
 		if err != nil {
 			return err
 		}
+		defer call.detachUnlessErased()
 		return call.run(h)
 	})
 	if err != nil {
@@ -146,6 +147,7 @@ type handlerCall struct {
 	checkpoints    atomic.Uint64         // how many this attempt has made
 	readErr        atomic.Pointer[error] // set by fail
 	logged         atomic.Bool
+	detached       atomic.Bool // calls with its context no longer need the record of its execution
 	steps          stepState
 }
 

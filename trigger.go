@@ -311,6 +311,9 @@ func (s *Scheduler) TriggerAll(ctx context.Context, job string, requests []Trigg
 	}
 	trace := s.traceOf(ctx)
 	sharedBytes := len(job) + len(c.Actor) + proto.Size(&raftfsm.Trigger{Trace: trace})
+	if h := s.callingHandler(ctx); h != nil {
+		sharedBytes += proto.Size(&raftfsm.Command{Sender: h.attempt.ID})
+	}
 	out := make([]Execution, 0, len(requests))
 	for len(out) < len(requests) {
 		rest := requests[len(out):]

@@ -26,12 +26,16 @@ type Call struct {
 	Source     raftfsm.Source // decides what a full disk refuses
 	PartOf     *store.Notable // the notable change in which the commands count; nil unless the call is a bulk action
 	tookEffect bool           // one of its commands has changed something
+
+	// Sender is set if a handler makes the call. It returns the execution whose erasure must stop the call from adding
+	// data, "" if there is none, and an error if that execution is erased already.
+	Sender func() (string, error)
 }
 
 // Part begins another call for the same caller. It is for a method that reports what its earlier parts have
 // stored, so that their effects do not make a later error uncertain.
 func (c *Call) Part() *Call {
-	return &Call{log: c.log, Actor: c.Actor, Note: c.Note, Scope: c.Scope, Source: c.Source}
+	return &Call{log: c.log, Actor: c.Actor, Note: c.Note, Scope: c.Scope, Source: c.Source, Sender: c.Sender}
 }
 
 // A Change is one command of a call.
@@ -137,6 +141,9 @@ func (c *Call) buildCommand(all *Changes, i int, old planner.StoredJob) (*raftfs
 	if cmd == nil || err != nil {
 		return nil, all.Done(i, Outcome{Err: err})
 	}
+	if err := c.nameSender(cmd); err != nil {
+		return nil, all.Done(i, Outcome{Err: err})
+	}
 	if cmd.Now == 0 {
 		cmd.Now = c.log.Now().UnixNano()
 	}
@@ -156,6 +163,20 @@ func (c *Call) buildCommand(all *Changes, i int, old planner.StoredJob) (*raftfs
 		}
 	}
 	return cmd, nil
+}
+
+// nameSender names the handler's execution in a command that could bring back what an erasure removes. It does not
+// raise the feature level for that, because the user could then not go back to an older release.
+func (c *Call) nameSender(cmd *raftfsm.Command) error {
+	addsData := cmd.GetTrigger() != nil || cmd.GetPut() != nil || cmd.GetPauseGroup() != nil
+	if c.Sender == nil || !addsData {
+		return nil
+	}
+	sender, err := c.Sender()
+	if c.log.Node().Level() >= raftfsm.Level7 {
+		cmd.Sender = sender
+	}
+	return err
 }
 
 // needsID reports whether one of count commands gets an ID, by which it is applied only once even if it

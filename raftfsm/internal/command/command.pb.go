@@ -145,6 +145,9 @@ type Command struct {
 	// The change that this command is a part of. Each part has it, so the count is right wherever a call is
 	// interrupted. With an Open, it is the node's release. From feature level 6 on.
 	PartOf *store.Notable `protobuf:"bytes,190,opt,name=part_of,json=partOf,proto3" json:"part_of,omitempty"`
+	// The ID of the execution whose handler sends the command. If that execution is erased, the command is refused.
+	// From feature level 7 on.
+	Sender string `protobuf:"bytes,191,opt,name=sender,proto3" json:"sender,omitempty"`
 	// Types that are valid to be assigned to Body:
 	//
 	//	*Command_Put
@@ -258,6 +261,13 @@ func (x *Command) GetPartOf() *store.Notable {
 		return x.PartOf
 	}
 	return nil
+}
+
+func (x *Command) GetSender() string {
+	if x != nil {
+		return x.Sender
+	}
+	return ""
 }
 
 func (x *Command) GetBody() isCommand_Body {
@@ -5031,13 +5041,14 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\n" +
 	"\x15raftfsm/command.proto\x12\x12chronos.raftfsm.v1\x1a\x12store/record.proto\"@\n" +
 	"\x05Batch\x127\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\xb0\x15\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\xc9\x15\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x10\n" +
 	"\x03now\x18\x02 \x01(\x03R\x03now\x12\x14\n" +
 	"\x05actor\x18\x03 \x01(\tR\x05actor\x12\x12\n" +
 	"\x04note\x18\x04 \x01(\tR\x04note\x123\n" +
-	"\apart_of\x18\xbe\x01 \x01(\v2\x19.chronos.store.v1.NotableR\x06partOf\x12+\n" +
+	"\apart_of\x18\xbe\x01 \x01(\v2\x19.chronos.store.v1.NotableR\x06partOf\x12\x17\n" +
+	"\x06sender\x18\xbf\x01 \x01(\tR\x06sender\x12+\n" +
 	"\x03put\x18\n" +
 	" \x01(\v2\x17.chronos.raftfsm.v1.PutH\x00R\x03put\x124\n" +
 	"\x06delete\x18\v \x01(\v2\x1a.chronos.raftfsm.v1.DeleteH\x00R\x06delete\x121\n" +

@@ -75,7 +75,7 @@ func (e *entry) erase(c *command.Erase) (*command.Result, error) {
 	case *command.Erase_Parent:
 		return e.eraseParent(store.ParentID{Job: c.Job, Exec: what.Parent.GetExecution(), Number: what.Parent.GetNumber()})
 	case *command.Erase_GroupPause:
-		return e.eraseGroupPause(job, what.GroupPause)
+		return e.resumeGroup(job, &command.ResumeGroup{Job: job.id, Group: what.GroupPause})
 	case *command.Erase_DeletedJob:
 		return e.eraseDeletedJob(job)
 	}
@@ -158,13 +158,17 @@ func (e *entry) eraseParent(id store.ParentID) (*command.Result, error) {
 	return &command.Result{Changed: true}, e.tx.PutParent(id.Job, id.Exec, id.Number, p)
 }
 
-// eraseGroupPause ends the pause of a group. It does not report the end, because the node would log the group's
-// name.
-func (e *entry) eraseGroupPause(job *jobState, name string) (*command.Result, error) {
-	reported := len(e.eff.GroupPauses)
-	res, err := e.resumeGroup(job, &command.ResumeGroup{Job: job.id, Group: name})
-	e.eff.GroupPauses = e.eff.GroupPauses[:reported]
-	return res, err
+// refuseErasedSender refuses a command from a handler whose execution is gone, and returns nil for any other. The
+// handler's node may hear of the erasure only after it has sent the command.
+func (e *entry) refuseErasedSender(c *command.Command) (*command.Result, error) {
+	job, exec, ok := store.SplitID(c.Sender)
+	if !ok {
+		return nil, nil
+	}
+	if x, err := e.tx.Execution(job, exec); x != nil || err != nil {
+		return nil, err
+	}
+	return &command.Result{Code: command.Code_CODE_FENCED, Text: "the execution of this handler was removed"}, nil
 }
 
 // eraseDeletedJob removes the remaining records of a deleted job without executions, as retention would do later.

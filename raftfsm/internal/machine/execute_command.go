@@ -17,7 +17,7 @@ func (e *entry) execute(c *command.Command) (*command.Result, error) {
 	return e.carryOutOrReject(c)
 }
 
-// carryOut applies a command, unless a restore blocks it. It keeps the answer, so that a retry of the
+// carryOut applies a command, unless an erasure or a restore blocks it. It keeps the answer, so that a retry of the
 // command gets the same one.
 func (e *entry) carryOut(c *command.Command) (*command.Result, error) {
 	// The time is that of the proposer's clock, and may go backwards. Nothing runs twice then, because
@@ -25,9 +25,14 @@ func (e *entry) carryOut(c *command.Command) (*command.Result, error) {
 	e.now = c.Now
 	e.applied.LogTime = max(e.applied.LogTime, c.Now)
 	e.cmd = c
-	res := e.refuseDuringRestore(c)
+	res, err := e.refuseErasedSender(c)
+	if err != nil {
+		return nil, err
+	}
 	if res == nil {
-		var err error
+		res = e.refuseDuringRestore(c)
+	}
+	if res == nil {
 		if res, err = e.apply(c); err != nil {
 			return nil, err
 		}

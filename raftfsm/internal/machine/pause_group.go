@@ -110,10 +110,18 @@ func (e *entry) stopGroup(job *jobState, name string) error {
 func (e *entry) recordGroupPause(job *jobState, name string, pause *store.GroupPause) error {
 	pause.Number = e.nextSequence()
 	pause.At = e.now
-	e.eff.GroupPauses = append(e.eff.GroupPauses, command.GroupPauseChange{
+	e.reportGroupPause(command.GroupPauseChange{
 		Job: job.id, Group: name, Paused: true, Self: pause.Failures > 0, Actor: pause.Actor, Note: pause.Note,
 	})
 	return e.tx.PutGroupPause(job.id, name, pause)
+}
+
+// reportGroupPause reports that a pause begins or ends. An erasure reports none, because the node would log the
+// group's name.
+func (e *entry) reportGroupPause(c command.GroupPauseChange) {
+	if e.cmd.GetErase() == nil && e.cmd.GetPartOf().GetKind() != store.NotableKind_NOTABLE_ERASED {
+		e.eff.GroupPauses = append(e.eff.GroupPauses, c)
+	}
 }
 
 // resumeGroup ends the pause of a group on request.
@@ -208,7 +216,7 @@ func (e *entry) findFailure(id store.GroupID, pause *store.GroupPause) (exec str
 // endGroupPause removes the pause of a group. The group gets its next contender when the caller saves the job.
 func (e *entry) endGroupPause(job *jobState, name string) error {
 	job.state.PausedGroups--
-	e.eff.GroupPauses = append(e.eff.GroupPauses, command.GroupPauseChange{Job: job.id, Group: name, Self: e.cmd.GetResumeGroup() == nil, Actor: e.cmd.Actor})
+	e.reportGroupPause(command.GroupPauseChange{Job: job.id, Group: name, Self: e.cmd.GetResumeGroup() == nil, Actor: e.cmd.Actor})
 	if err := e.tx.DeleteGroupPause(job.id, name); err != nil {
 		return err
 	}

@@ -100,6 +100,7 @@ func (p *player) line(words []string) {
 		return
 	}
 	cmd.Now = seconds(p.now)
+	cmd.Sender = args["sender"]
 	p.result(p.entry(cmd)[0])
 }
 

@@ -1,0 +1,57 @@
+package chronos
+
+import (
+	"context"
+	"fmt"
+)
+
+// An erasure does not wait for handlers. Instead, a call with a handler's context adds data only while the handler's
+// execution exists. This node checks that, so that the data stays out of the log. The state machine checks it again
+// for the calls that are already under way.
+
+// callingHandler returns the handler of this scheduler whose context ctx is, nil if there is none.
+func (s *Scheduler) callingHandler(ctx context.Context) *handlerCall {
+	if c, ok := ctx.Value(handlerCallKey{}).(*handlerCall); ok && c.node.commits == s.commits {
+		return c
+	}
+	return nil
+}
+
+// sender is commit.Call.Sender for the calls of a handler.
+func (c *handlerCall) sender() (string, error) {
+	if c.detached.Load() {
+		return "", nil
+	}
+	if c.isErased() {
+		return "", fmt.Errorf("%w: execution %s was removed", ErrFenced, c.attempt.ID)
+	}
+	return c.attempt.ID, nil
+}
+
+// isErased reports whether the handler's execution is gone. An erasure ends the context, so most calls need no read.
+func (c *handlerCall) isErased() bool {
+	return c.ctx.Err() != nil && c.node.agent.IsRemoved(c.attempt)
+}
+
+// detachUnlessErased is called when the handler returns. A goroutine may keep its context, and must not take the work
+// of retention for an erasure.
+func (c *handlerCall) detachUnlessErased() {
+	if !c.isErased() {
+		c.detached.Store(true)
+	}
+}
+
+// outliveOwnErasure returns the context for an erasure of the group or job in q. A handler that erases its own
+// execution ends its context halfway, and no retry could finish the work. So the erasure goes on without that context,
+// and the handler may add items afterwards.
+func (s *Scheduler) outliveOwnErasure(ctx context.Context, q Query) context.Context {
+	c := s.callingHandler(ctx)
+	if c == nil {
+		return ctx
+	}
+	if isOwn := q.Job == c.attempt.Job || (q.Group != "" && q.Group == c.attempt.Group); !isOwn {
+		return ctx
+	}
+	c.detached.Store(true)
+	return context.WithoutCancel(ctx)
+}
