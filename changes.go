@@ -388,7 +388,7 @@ func periodInWords(what string, from, to time.Time) string {
 // maxSelection limits NotableChange.Selection, which each command of a call carries.
 const maxSelection = 512
 
-// shortSelection makes a text fit for a record. It cuts between words, so that an erasure finds each name whole.
+// shortSelection makes a text fit for a record. It cuts between words.
 func shortSelection(text string) string {
 	text = strings.ToValidUTF8(text, "\uFFFD")
 	if len(text) <= maxSelection {

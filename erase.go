@@ -6,10 +6,7 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/ledger"
@@ -48,7 +45,7 @@ func (s *Scheduler) Erase(ctx context.Context, group string) (int, error) {
 		err = e.removeGroupPauses(ctx, group)
 	}
 	if err == nil {
-		err = e.removeFromNotable(ctx, "", group)
+		err = e.removeFromNotable(ctx, q)
 	}
 	return e.removed, c.Fail(err)
 }
@@ -88,7 +85,7 @@ func (s *Scheduler) eraseJob(ctx context.Context, id string, version uint64) err
 		err = e.removeExecutions(ctx, q)
 	}
 	if err == nil {
-		err = e.removeFromNotable(ctx, id, id)
+		err = e.removeFromNotable(ctx, q)
 	}
 	switch {
 	case err != nil:
@@ -349,9 +346,8 @@ func erasedInWords(isJob bool) string {
 	return "a group"
 }
 
-// removeFromNotable removes the name of a group or a job from the notable changes, together with each text that
-// mentions it. job is empty for a group. It reads all notable changes, whose number is limited.
-func (e *erasure) removeFromNotable(ctx context.Context, job, name string) error {
+// removeFromNotable removes the group or job in q from the notable changes. It reads them all; their number is limited.
+func (e *erasure) removeFromNotable(ctx context.Context, q Query) error {
 	var all []*raftfsm.Erase
 	for _, kind := range slices.Sorted(maps.Keys(notableKinds)) { // one at a time, so that no page is read twice
 		list := &ledger.NotableList{Kinds: []store.NotableKind{kind}, From: math.MinInt64, Before: store.NotableIDAbove(math.MaxInt64)}
@@ -363,42 +359,29 @@ func (e *erasure) removeFromNotable(ctx context.Context, job, name string) error
 			if err != nil {
 				return err
 			}
-			if what := toErase(n, job, name); what != nil {
-				all = append(all, &raftfsm.Erase{Job: job, What: &raftfsm.Erase_Notable{Notable: what}})
+			if what := toErase(n, q.Job, q.Group); what != nil {
+				all = append(all, &raftfsm.Erase{Job: q.Job, What: &raftfsm.Erase_Notable{Notable: what}})
 			}
 		}
 	}
 	return e.commitAll(ctx, all)
 }
 
-// toErase returns what an erasure removes from a change, nil if nothing. A change that concerns only the erased
-// group or job always loses its note and its actor.
-func toErase(n *store.Notable, job, name string) *raftfsm.ErasedNotable {
-	isAboutIt := (job == "" && n.Group == name) || slices.Equal(n.Jobs, []string{job})
-	isOwner := n.Kind == store.NotableKind_NOTABLE_DECLARED && mentions(n.Owner, name)
-	isTyped := mentions(strings.ToLower(n.Selection+"\n"+n.Note), strings.ToLower(name)) // people write it in any case
-	what := &raftfsm.ErasedNotable{
-		Texts: isAboutIt || isOwner || isTyped || mentions(n.Group, name),
-		Actor: isAboutIt || mentions(n.Actor, name),
+// toErase returns what the erasure of a job or a group removes from a change, nil if nothing. It compares only whole
+// fields: a word in a note or a selection may mean anything, and the change belongs to somebody else.
+func toErase(n *store.Notable, job, group string) *raftfsm.ErasedNotable {
+	what := &raftfsm.ErasedNotable{}
+	if job != "" {
+		concernsOnlyIt := slices.Equal(n.Jobs, []string{job}) && !n.MoreJobs
+		what.Texts = concernsOnlyIt
+		what.Actor = concernsOnlyIt
+	} else {
+		what.Texts = n.Group == group || (n.Kind == store.NotableKind_NOTABLE_DECLARED && n.Owner == group)
+		what.Actor = n.Group == group || n.Actor == group
 	}
 	if !what.Texts && !what.Actor && !slices.Contains(n.Jobs, job) {
 		return nil
 	}
 	what.Id = []byte(store.NotableIDOf(n))
 	return what
-}
-
-// mentions reports whether a text has a name other than as a part of a longer word or number.
-func mentions(text, name string) bool {
-	inWord := func(r rune, _ int) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
-	for from := 0; ; from++ {
-		i := strings.Index(text[from:], name)
-		if i < 0 {
-			return false
-		}
-		from += i
-		if !inWord(utf8.DecodeLastRuneInString(text[:from])) && !inWord(utf8.DecodeRuneInString(text[from+len(name):])) {
-			return true
-		}
-	}
 }
