@@ -265,7 +265,7 @@ func TestNothingIsRecordedBelowLevel6(t *testing.T) {
 	})
 }
 
-func TestErasureLeavesNoNameInNotableChanges(t *testing.T) {
+func TestErasureRemovesItsNameFromNotableChanges(t *testing.T) {
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		const group, job = "customer-47", "digest/99"
 		must := mustCount(r)
@@ -282,7 +282,7 @@ func TestErasureLeavesNoNameInNotableChanges(t *testing.T) {
 			"executions.canceled 1 [mail]",
 			"executions.canceled 1 by=user customer-4711 group=customer-4711 selected=job mail [mail]",
 			"executions.redriven 1 selected=one key [mail]",
-			"jobs.paused 2 [mail]+",
+			"jobs.paused 2 note=asked for by customer-47. selected=all jobs [mail]+",
 			"erased 1 selected=a group",
 			"jobs.deleted 1+",
 			"erased 0 by=ann selected=a job",
@@ -322,8 +322,8 @@ func TestRestoreBringsChangesAndWhatWasPruned(t *testing.T) {
 	})
 }
 
-// A part of an error is copied from an execution, and selects in any case.
-func TestErasureLeavesNoQuotedErrorInNotableChanges(t *testing.T) {
+// A part of an error is copied from an execution, and no erasure could tell whose it is.
+func TestNotableChangesQuoteOnlyThePatternOfAnError(t *testing.T) {
 	rig.InMemory(t, chronos.Options{Release: "v1"}, func(r *rig.Node) {
 		r.MustHandle(func(context.Context, chronos.Execution) error {
 			return errors.New("tenant acme: status 503 for ada@example.com, token k3y")
@@ -331,19 +331,37 @@ func TestErasureLeavesNoQuotedErrorInNotableChanges(t *testing.T) {
 		r.MustPut(chronos.Job{ID: "mail", Handler: "h"})
 		r.Start()
 		r.MustTrigger("mail", chronos.TriggerRequest{Group: "acme"})
-		for _, part := range []string{"status 503 for ada@example.com, token k3y", "Tenant ACME"} {
-			time.Sleep(time.Minute)
-			mustCount(r)(r.RedriveAll(r.Ctx, chronos.Query{Error: part}))
-		}
 		time.Sleep(time.Minute)
-		mustCount(r)(r.PauseAll(r.Ctx, nil, "Acme has asked"))
-		mustCount(r)(r.Erase(r.Ctx, "acme"))
+		mustCount(r)(r.RedriveAll(r.Ctx, chronos.Query{Error: "status 503 for ada@example.com, token k3y"}))
 		rig.WantSame(t, "changes", notableText(r.T, r.Scheduler), []string{
 			"deployed 1 release=v1",
 			"executions.redriven 1 selected=error with status 503 for *, token * [mail]",
-			"executions.redriven 1 [mail]",
-			"jobs.paused 1 [mail]",
-			"erased 1 selected=a group",
+		})
+	})
+}
+
+func TestErasureLeavesTheChangesOfOthers(t *testing.T) {
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		ann := chronos.WithActor(r.Ctx, "ann@example.com")
+		billing := []string{"billing/1", "billing/2", "billing/3", "billing/4", "billing/5"}
+		for _, id := range append(billing, "hr/pay") {
+			r.MustPut(chronos.Job{ID: id})
+		}
+		mustCount(r)(r.PauseAll(ann, nil, "status 503"))
+		r.Must(r.PauseGroup(ann, "hr/pay", "billing/1", "waits for billing/2"))
+		r.Must(r.PauseGroup(ann, "hr/pay", "order/503", ""))
+		r.Must(r.Resume(chronos.WithActor(r.Ctx, "customer/7"), "hr/pay"))
+		for _, group := range []string{"503", "ann", "jobs", "customer/7"} {
+			mustCount(r)(r.Erase(r.Ctx, group))
+		}
+		for _, id := range billing {
+			r.Must(r.DeleteWith(r.Ctx, id, chronos.DeleteOptions{Erase: true}))
+		}
+		rig.WantSame(t, "changes", notableText(r.T, r.Scheduler)[:4], []string{
+			"jobs.paused 6 by=ann@example.com note=status 503 selected=all jobs+",
+			"group.paused 1 by=ann@example.com note=waits for billing/2 group=billing/1 [hr/pay]",
+			"group.paused 1 by=ann@example.com group=order/503 [hr/pay]",
+			"jobs.resumed 1 [hr/pay]",
 		})
 	})
 }
