@@ -276,7 +276,8 @@ type Backups struct {
 	// Stop all nodes first, and start them with empty directories.
 	//
 	// The scheduler goes back only once: later starts with the same value restore the newest backup, and log a
-	// warning. With ReadOnly, it applies at every start, and sets nothing aside.
+	// warning. A scheduler that has state ignores the value, and uses it up with its next backup, or after an hour.
+	// With ReadOnly, it applies at every start, and sets nothing aside.
 	RestoreBefore time.Time
 	// ReadOnly never changes the store, and never waits for its writer. Set it, with Restore and
 	// RestoreOptions.Hold, for a copy of production.
@@ -400,7 +401,7 @@ func (s *Scheduler) backupsConfig() backups.Config {
 	b := s.options.Backups
 	return backups.Config{
 		Store: b.Store, Interval: b.Interval, Keep: b.Keep, KeepDays: b.KeepDays, Logger: s.log,
-		Vital: s.livesOnBackups(), Single: s.isSingleReplica(), Lock: s.storeLock,
+		Vital: s.livesOnBackups(), Single: s.isSingleReplica(), Lock: s.storeLock, RestoreBefore: b.RestoreBefore,
 		State: s.node.Store(), Leads: s.node.IsLeader, CatchUp: s.commits.CatchUp, Claim: s.claimBackup, WholeLog: s.wholeLogState,
 		Write: s.writeBackup, Busy: s.dispatcher.Rush,
 	}

@@ -46,9 +46,10 @@ func choiceFrom(ctx context.Context, s backup.Store, l listing) (*Choice, error)
 	return &Choice{store: s, undos: l.undos, All: files}, err
 }
 
-// WentBack reports whether a scheduler has already applied this time as its Backups.RestoreBefore.
-func (c *Choice) WentBack(before time.Time) bool {
-	return slices.ContainsFunc(c.undos, func(u undo) bool { return u.before == uint64(before.UnixNano()) })
+// IsUsedUp reports whether a time no longer applies as Backups.RestoreBefore: a scheduler has gone back to it, or has
+// ignored it and gone on.
+func (c *Choice) IsUsedUp(before time.Time) bool {
+	return slices.ContainsFunc(c.undos, func(u undo) bool { return u.before == uint64(before.UnixNano()) && !u.allowsSecondTry(c.All) })
 }
 
 // Newest returns the backups that are not set aside, newest first, or ErrNoBackup.

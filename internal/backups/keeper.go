@@ -27,6 +27,8 @@ type Config struct {
 	Vital bool
 	// Single reports whether only one node has the state, except during a handover. Hurry then also works on a follower.
 	Single bool
+	// RestoreBefore is the option with which the scheduler has started. The Keeper keeps later starts from applying it.
+	RestoreBefore time.Time
 
 	Lock  *Lock
 	State *store.Store
@@ -81,6 +83,7 @@ type Keeper struct {
 	damaged     string          // the newest file that it has found damaged, and could not remove
 	unsavedFrom uint64          // the first log entry that the store may lack after WriteLast
 	logged      *store.Snapshot // the state after the whole log; only in WriteOnlyLast and SaveOrphan
+	disarmed    bool            // this process has stored an undo for RestoreBefore
 	unlisted    ownChanges
 	still       stillness
 	failing     lasting.Condition
@@ -186,6 +189,9 @@ func (k *Keeper) round(ctx context.Context, hurried bool) (wait time.Duration, e
 		list = k.listForDrain
 	}
 	v, err := k.lookThriftily(ctx, list)
+	if err == nil {
+		err = k.disarmRestoreBefore(ctx, v.listing)
+	}
 	writes := k.Leads() || (hurried && k.Single)
 	if err != nil || !writes {
 		return wait, err

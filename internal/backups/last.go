@@ -153,7 +153,8 @@ func (k *Keeper) writeLast(ctx context.Context, alone bool) error {
 	if err != nil {
 		return err
 	}
-	if v.saved && k.doubts(v.files[0]) { // the stop has interrupted the check of that file
+	_ = k.disarmRestoreBefore(ctx, v.listing) // the backup matters more
+	if v.saved && k.doubts(v.files[0]) {      // the stop has interrupted the check of that file
 		if err := k.readBack(ctx, v.files[0], func() {}); err != nil && !IsDamage(err) {
 			return err
 		}

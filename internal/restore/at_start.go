@@ -90,7 +90,7 @@ func (s starter) warnIfNotGoingBack() {
 	}
 	if r := s.Last(); r == nil || !timeFrom(r.BackupAt).Before(before) || s.Commits.Now().Sub(timeFrom(r.At)) > time.Hour {
 		s.Logger.Warn("chronos: Backups.RestoreBefore has no effect, because this scheduler has state; to go back, stop all nodes, "+
-			"and start them with empty directories; otherwise remove it, or a later start without state may go back", "before", before)
+			"change it by a second, and start them with empty directories; otherwise remove it", "before", before)
 	}
 }
 
@@ -166,7 +166,7 @@ func (s starter) planRestore(ctx context.Context, wait *backups.Wait) (p restore
 		return p, err
 	}
 	p.before = b.RestoreBefore
-	if !p.before.IsZero() && !b.ReadOnly && p.WentBack(p.before) {
+	if !p.before.IsZero() && !b.ReadOnly && p.IsUsedUp(p.before) {
 		p.before = time.Time{}
 	}
 	switch {
@@ -230,7 +230,8 @@ func (s starter) tryRestore(ctx context.Context, wait *backups.Wait) (done bool,
 		return false, err
 	}
 	if before := s.RestoreBefore; !before.Equal(plan.before) {
-		s.Logger.Warn("chronos: Backups.RestoreBefore has been applied already; the newest backup counts. Remove it, or to go back again, change it", "before", before)
+		s.Logger.Warn("chronos: Backups.RestoreBefore has been applied already, or ignored by a scheduler with state; the newest backup counts. "+
+			"Remove it, or to go back, change it", "before", before)
 	}
 	if s.ReadOnly && !options.Hold {
 		s.Logger.Warn("chronos: this copy runs the jobs of the original, with its payloads and webhook secrets; set RestoreOptions.Hold")

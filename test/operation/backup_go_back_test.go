@@ -198,6 +198,44 @@ func TestRestartWithRestoreBefore(t *testing.T) {
 	})
 }
 
+// Somebody sets the option, leaves the directory as it is, and forgets both. Later the directory is lost.
+func TestUnusedRestoreBeforeExpires(t *testing.T) {
+	for name, c := range map[string]struct {
+		isDown  bool // the store, at the start
+		newJobs int
+		later   time.Duration
+		want    int
+	}{
+		"the service has gone on": {newJobs: 1, want: 4},
+		"the store was down":      {isDown: true, newJobs: 1, want: 4},
+		"nothing has changed":     {later: 2 * time.Hour, want: 3},
+		"corrected at once":       {want: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			atSite(t, func(s *site) {
+				mistake, _ := s.withAMistake()
+				dir := s.t.TempDir()
+				onDisk := func(o *chronos.Options) { o.InMemory, o.Dir = false, dir }
+				s.must(s.start(onDisk).Close())
+				s.shelf.fail(shelfFaults{refusesPuts: c.isDown})
+				live := s.start(onDisk, before(mistake))
+				time.Sleep(time.Second)
+				s.shelf.fail(shelfFaults{})
+				for range c.newJobs {
+					s.book(live)
+				}
+				s.must(live.Close())
+				time.Sleep(c.later)
+
+				live = s.start(before(mistake))
+				s.wantBooked(live, c.want)
+				s.must(live.Close())
+				s.wantBooked(s.start(before(mistake.Add(time.Millisecond))), 1)
+			})
+		})
+	}
+}
+
 func TestClusterGoesBack(t *testing.T) {
 	atNight(t, func(n *night) {
 		n.put("a", "good")
