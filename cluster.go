@@ -261,9 +261,9 @@ func (c *Cluster) raftCluster() *raftfsm.Cluster {
 // The removed node keeps its directory, and New refuses that directory from then on (ErrConflict). The node can
 // join again with an empty directory.
 //
-// The call also keeps an Ephemeral node from rejoining by itself, unless that node or the leader runs an older
-// release. If the leader has already removed the node for its silence, the call has the same effect, but
-// returns ErrNotFound.
+// An Ephemeral node stops, too, or fails to start once. Its next start moves its files to quarantine, and joins as a
+// new node. If that node or the leader runs an older release, it may rejoin with its state. If the leader has already
+// removed the node for its silence, the call has the same effect, but returns ErrNotFound.
 //
 // RemoveMember returns ErrConflict if the voters that would remain have no majority that answers. If
 // the majority is lost already, it returns ErrNoLeader after 5 seconds: see Recover. The log names

@@ -224,13 +224,13 @@ func (n *Node) awaitCluster() error {
 			return err
 		}
 		if errors.Is(joinErr, ErrRemoved) {
-			return n.removedError()
+			return n.acceptRemoval()
 		}
 		// A node that was removed while it was down gets no entries, so it has to ask the others.
 		if time.Since(lastRemovalCheck) > time.Second {
 			if n.wasRemoved() {
 				if !n.mayRejoin() {
-					return n.removedError()
+					return n.acceptRemoval()
 				}
 				_ = n.askToJoin(joinWithoutVote) // repeated until it succeeds
 			}

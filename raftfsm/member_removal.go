@@ -79,7 +79,7 @@ func (n *Node) watchRemoval() {
 		if !mayComeBack && leaderless > lease && time.Since(askedAt) >= lease {
 			askedAt = time.Now()
 			if n.wasRemoved() {
-				n.fsm.stop(n.removedError())
+				n.fsm.stop(n.acceptRemoval())
 				return
 			}
 		}
@@ -141,9 +141,14 @@ func (n *Node) writeBarred(barred storage.Barred) error {
 	return nil
 }
 
-// removedError is the error of a removed node.
-func (n *Node) removedError() error {
-	return fmt.Errorf("%w: start node %q with an empty directory to join again", ErrRemoved, n.id)
+// acceptRemoval returns the error of a removed node. An ephemeral one gives way, unless another process has its name:
+// with an empty directory, it could take that process's place.
+func (n *Node) acceptRemoval() error {
+	err := fmt.Errorf("%w: start node %q with an empty directory to join again", ErrRemoved, n.id)
+	if n.seats.replaced.Load() {
+		return err
+	}
+	return n.giveWayIfEphemeral(err)
 }
 
 // Remove removes a node from the cluster permanently: it cannot come back with its state, also if it is no member

@@ -20,8 +20,8 @@ func MarkDiverged(dir, reason string) error {
 	return store.WriteDurably(filepath.Join(dir, divergedName), []byte(reason+"\n"))
 }
 
-// gaveWayName is the file that marks a directory which is not needed any more: its cluster has ended, and it has no
-// data that exists only there. The file contains the reason.
+// gaveWayName is the file that marks a directory which is not needed any more: its cluster has ended, or has gone on
+// without it. The file contains the reason.
 const gaveWayName = "gave-way"
 
 // MarkGivenWay makes the next start move the content of a directory to quarantine and begin with an empty one.
@@ -30,9 +30,11 @@ func MarkGivenWay(dir, reason string) error {
 }
 
 // quarantineGivenWay moves the files of a directory that MarkGivenWay has marked to quarantine. A start without a
-// cluster removes the mark instead, because the directory may then get jobs that exist only there.
+// cluster removes the mark instead, because the directory may then get jobs that exist only there. So does a start with
+// a PeersFile, by which an operator recovers a cluster from these files.
 func (r *recovery) quarantineGivenWay() error {
-	if r.cfg.Cluster == nil {
+	_, peersErr := os.Stat(filepath.Join(r.cfg.Dir, PeersFile))
+	if r.cfg.Cluster == nil || peersErr == nil {
 		if err := os.Remove(filepath.Join(r.cfg.Dir, gaveWayName)); errors.Is(err, fs.ErrNotExist) {
 			return nil
 		} else if err != nil {
