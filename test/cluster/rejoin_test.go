@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -118,20 +117,68 @@ func TestRemovedEphemeralNodeDoesNotRejoinWithItsState(t *testing.T) {
 					t.Errorf("Run: %v", err)
 				}
 				f.Stop("gone")
-				wantNoStart(t, f, chronos.ErrConflict, "empty directory", "gone")
 				if members, _ := f.Members(); strings.Join(members, " ") != "c d" {
 					t.Fatalf("members: %v", members)
 				}
 
-				if err := os.RemoveAll(filepath.Join(f.Dir, "gone")); err != nil {
-					t.Fatal(err)
-				}
 				f.Start("gone")
+				wantSetAside(t, f, "gone")
 				f.Stop("gone")
 				f.Start("gone") // its new state is welcome
 			})
 		})
 	}
+}
+
+// wantSetAside checks that a node has moved its files to quarantine once, and is a member.
+func wantSetAside(t *testing.T, f *rig.Fleet, node string) {
+	t.Helper()
+	if logs, _ := filepath.Glob(filepath.Join(f.Dir, node, "quarantine", "*", "raft.db")); len(logs) != 1 {
+		t.Errorf("the logs of %s in quarantine: %v", node, logs)
+	}
+	if members, _ := f.Members(); !slices.Contains(members, node) {
+		t.Errorf("members: %v", members)
+	}
+}
+
+func TestEphemeralNodeIsRemovedWhileItIsDown(t *testing.T) {
+	rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
+		f.Adjust = func(o *chronos.Options) { o.Cluster.Ephemeral = true }
+		f.Start("a", "b", "gone")
+		time.Sleep(time.Second)
+		f.Crash("gone")
+		if err := f.Nodes["a"].RemoveMember(t.Context(), "gone"); err != nil {
+			t.Fatal(err)
+		}
+		f.Net.Join("addr-gone")
+		wantNoStart(t, f, chronos.ErrConflict, "its next start", "gone")
+		f.Start("gone")
+		wantSetAside(t, f, "gone")
+	})
+}
+
+func TestEphemeralNodesJoinAfterARecoveryWithoutThem(t *testing.T) {
+	rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
+		f.Adjust = func(o *chronos.Options) { o.Cluster.Ephemeral = true }
+		f.Start("a", "cut", "down")
+		time.Sleep(time.Second)
+		f.Net.Isolate("addr-cut")
+		f.Crash("down")
+		time.Sleep(10 * time.Second)
+		recoverAt(t, f.Nodes["a"])
+		f.Net.Join("addr-cut")
+		time.Sleep(12 * time.Second)
+		if err := f.EndRun("cut"); !errors.Is(err, chronos.ErrStopped) {
+			t.Errorf("Run: %v", err)
+		}
+		f.Stop("cut")
+		f.Net.Join("addr-down")
+		wantNoStart(t, f, chronos.ErrConflict, "its next start", "down")
+		for _, node := range []string{"cut", "down"} {
+			f.Start(node)
+			wantSetAside(t, f, node)
+		}
+	})
 }
 
 // A node that no leader can reach asks to rejoin, although it is a member. That must not pass for good health.
