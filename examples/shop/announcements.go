@@ -25,10 +25,10 @@ type announcementRef struct {
 	Announcement int64 `json:"announcement"`
 }
 
-// newsletterRef is the payload of one mail of an announcement.
+// newsletterRef is the payload of one mail of an announcement. Its item is in the tenant's group, where erasing the
+// customer does not reach it. So it names a row that is deleted with the customer, and not the customer.
 type newsletterRef struct {
-	Announcement int64 `json:"announcement"`
-	Customer     int64 `json:"customer"`
+	Newsletter int64 `json:"newsletter"`
 }
 
 // newAnnouncement is the body of POST /tenants/{tenant}/announcements.
@@ -71,28 +71,46 @@ func (p *shop) announce(ctx context.Context, x chronos.Execution, ref announceme
 			WHERE a.id = $1 AND c.id > $2 AND c.id <= a.last_customer ORDER BY c.id LIMIT $3`, ref.Announcement, after, pageSize)
 	}
 	return walk(ctx, nextPage, func(customers []int64) error {
-		mails := make([]newsletterRef, len(customers))
-		for i, id := range customers {
-			mails[i] = newsletterRef{ref.Announcement, id}
+		mails, err := p.addNewsletters(ctx, ref, customers[0], customers[len(customers)-1])
+		if err != nil {
+			return err
 		}
-		_, err := p.newsletter.TriggerAll(ctx, mails, func(m newsletterRef) chronos.TriggerRequest {
-			return chronos.TriggerRequest{Group: x.Group, Key: m.key()}
+		_, err = p.newsletter.TriggerAll(ctx, mails, func(m newsletterRef) chronos.TriggerRequest {
+			return chronos.TriggerRequest{Group: x.Group, Key: fmt.Sprint("newsletter/", m.Newsletter)}
 		})
 		return err
 	})
 }
 
-func (m newsletterRef) key() string {
-	return fmt.Sprint("newsletter/", m.Announcement, "/", m.Customer)
+// addNewsletters stores a newsletter for each of the tenant's customers from first to last. A repeated call returns the
+// same ones.
+func (p *shop) addNewsletters(ctx context.Context, ref announcementRef, first, last int64) ([]newsletterRef, error) {
+	_, err := p.db.ExecContext(ctx, `
+		INSERT INTO newsletters (announcement, customer)
+		SELECT a.id, c.id FROM announcements a JOIN customers c ON c.tenant = a.tenant
+		WHERE a.id = $1 AND c.id BETWEEN $2 AND $3 ON CONFLICT DO NOTHING`, ref.Announcement, first, last)
+	if err != nil {
+		return nil, err
+	}
+	ids, err := column[int64](ctx, p.db, `
+		SELECT id FROM newsletters WHERE announcement = $1 AND customer BETWEEN $2 AND $3 ORDER BY customer`, ref.Announcement, first, last)
+	mails := make([]newsletterRef, len(ids))
+	for i, id := range ids {
+		mails[i] = newsletterRef{id}
+	}
+	return mails, err
 }
 
-// sendNewsletter mails an announcement to one customer. Its item is in the tenant's group, so erasing the
-// customer does not remove the item. But the item has only the customer's ID.
+// sendNewsletter mails an announcement to one customer.
 func (p *shop) sendNewsletter(ctx context.Context, _ chronos.Execution, ref newsletterRef) error {
 	m := message{Subject: "News"}
-	err := p.db.QueryRowContext(ctx, `SELECT c.email, a.text FROM customers c, announcements a WHERE c.id = $1 AND a.id = $2`, ref.Customer, ref.Announcement).Scan(&m.To, &m.Text)
+	var announcement, customer int64
+	err := p.db.QueryRowContext(ctx, `
+		SELECT a.id, a.text, c.id, c.email
+		FROM newsletters n JOIN announcements a ON a.id = n.announcement JOIN customers c ON c.id = n.customer
+		WHERE n.id = $1`, ref.Newsletter).Scan(&announcement, &m.Text, &customer, &m.To)
 	if err != nil {
 		return unlessGone(err)
 	}
-	return p.mail.send(ctx, ref.key(), m)
+	return p.mail.send(ctx, fmt.Sprint("newsletter/", announcement, "/", customer), m)
 }

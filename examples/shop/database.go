@@ -35,8 +35,8 @@ func openDatabase(ctx context.Context, file, postgres string) (*sql.DB, error) {
 	db.SetMaxOpenConns(connections)
 	db.SetMaxIdleConns(connections)
 	// Skip the schema if the tables exist: even with IF NOT EXISTS, CREATE INDEX waits for all writers, and blocks
-	// new writers. One transaction creates all tables, so it suffices to look for one.
-	if _, err := db.ExecContext(ctx, `SELECT 1 FROM outbox LIMIT 1`); err == nil {
+	// new writers. One transaction creates all tables, so it suffices to look for the one that was added last.
+	if _, err := db.ExecContext(ctx, `SELECT 1 FROM newsletters LIMIT 1`); err == nil {
 		return db, nil
 	}
 	err = inTransaction(ctx, db, func(tx *sql.Tx) error {

@@ -48,6 +48,14 @@ CREATE TABLE IF NOT EXISTS announcements (
 	last_customer BIGINT NOT NULL -- later ones do not get it
 );
 
+CREATE TABLE IF NOT EXISTS newsletters (
+	id           BIGSERIAL PRIMARY KEY,
+	announcement BIGINT NOT NULL REFERENCES announcements,
+	customer     BIGINT NOT NULL REFERENCES customers ON DELETE CASCADE,
+	UNIQUE (announcement, customer)
+);
+CREATE INDEX IF NOT EXISTS newsletters_of_customer ON newsletters (customer);
+
 CREATE TABLE IF NOT EXISTS outbox (
 	id         BIGSERIAL PRIMARY KEY,
 	job        TEXT NOT NULL,

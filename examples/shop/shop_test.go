@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -376,6 +377,13 @@ func TestErasureLeavesNothing(t *testing.T) {
 		s.order(1, "lamp")
 		s.do("POST /tenants/acme/announcements", `{"text": "Sale"}`)
 		s.do("DELETE /customers/1", "")
+		hasID := regexp.MustCompile(`(customer\W+|newsletter/1/)1\b`)
+		for x, err := range s.scheduler.Executions(s.Context(), chronos.Query{}) {
+			payload, _ := s.scheduler.Payload(s.Context(), x.ID) // an item that has succeeded has none
+			if text := fmt.Sprintf("%+v %s", x, payload); err != nil || hasID.MatchString(text) {
+				s.Errorf("left: %s, %v", text, err)
+			}
+		}
 		s.server.answer(0, 0)
 		s.kit.Advance(2 * day)
 
@@ -391,6 +399,7 @@ func TestErasureLeavesNothing(t *testing.T) {
 		}
 		s.wantNumbers(`SELECT id FROM customers`, 2)
 		s.wantNumbers(`SELECT id FROM orders`)
+		s.wantNumbers(`SELECT customer FROM newsletters`, 2)
 		s.wantNumbers(`SELECT id FROM outbox WHERE item_group = 'customer-1'`)
 		s.kit.AssertNoFailures()
 	})
