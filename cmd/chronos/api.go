@@ -56,6 +56,9 @@ type apiError struct {
 }
 
 func (e *apiError) Error() string {
+	if e.Code == "raises-level" {
+		return levelRefusal
+	}
 	text := strings.TrimPrefix(e.Detail, "chronos: ")
 	if text == "" {
 		text = e.Title
@@ -106,29 +109,14 @@ func (c *command) connectToServer() (*api, error) {
 	out.client = &http.Client{Transport: c.transport, CheckRedirect: func(r *http.Request, _ []*http.Request) error {
 		return movedError(r.URL.Redacted())
 	}}
-	out.shared, err = out.sharedWith(nil)
-	return out, err
-}
-
-// sharedWith returns a chronosclient.Client for the same server, which adds header to each request.
-func (a *api) sharedWith(header http.Header) (*chronosclient.Client, error) {
-	client := *a.client
-	client.Transport = withHeader{cmp.Or(client.Transport, http.DefaultTransport), header}
+	if !c.raiseLevel {
+		out.client.Transport = keepLevel{cmp.Or(c.transport, http.DefaultTransport)}
+	}
 	// A person wants to see a failure at once, and may need this command because the scheduler is unavailable.
-	return chronosclient.New(chronosclient.Config{
-		URL: a.base, HTTPClient: &client, User: a.user, Token: chronosclient.Secret(a.token), NoRepeat: true,
+	out.shared, err = chronosclient.New(chronosclient.Config{
+		URL: out.base, HTTPClient: out.client, User: out.user, Token: chronosclient.Secret(token), NoRepeat: true,
 	})
-}
-
-type withHeader struct {
-	next   http.RoundTripper
-	header http.Header
-}
-
-func (w withHeader) RoundTrip(r *http.Request) (*http.Response, error) {
-	r = r.Clone(r.Context())
-	maps.Copy(r.Header, w.header)
-	return w.next.RoundTrip(r)
+	return out, err
 }
 
 func movedError(to string) error { return fmt.Errorf("the server is at another address: %s", to) }
@@ -243,8 +231,8 @@ func problemOf(resp *http.Response) error {
 }
 
 // call makes a request, and decodes its answer into out.
-func (a *api) call(ctx context.Context, method, path string, body, out any, header http.Header) error {
-	resp, err := a.send(ctx, method, path, body, header)
+func (a *api) call(ctx context.Context, method, path string, body, out any) error {
+	resp, err := a.send(ctx, method, path, body, nil)
 	if err != nil {
 		return err
 	}
@@ -259,7 +247,7 @@ func (a *api) call(ctx context.Context, method, path string, body, out any, head
 }
 
 func (a *api) get(ctx context.Context, path string, out any) error {
-	return a.call(ctx, http.MethodGet, path, nil, out, nil)
+	return a.call(ctx, http.MethodGet, path, nil, out)
 }
 
 const pageMax = 1_000 // items that the API gives at once

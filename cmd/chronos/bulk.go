@@ -91,7 +91,7 @@ func (c *command) selectBatch(ctx context.Context, a *api, query url.Values, sta
 }
 
 // changeBatch posts an action, such as ":cancel", for a batch, and returns how many runs have changed.
-func (a *api) changeBatch(ctx context.Context, b batch, action string, header http.Header) (int, error) {
+func (a *api) changeBatch(ctx context.Context, b batch, action string) (int, error) {
 	if b.matched.N == 0 {
 		return 0, nil
 	}
@@ -99,7 +99,7 @@ func (a *api) changeBatch(ctx context.Context, b batch, action string, header ht
 		b.query = with(b.query, "note", a.note)
 	}
 	var changed count
-	err := a.call(ctx, http.MethodPost, "/executions"+action+"?"+b.query.Encode(), nil, &changed, header)
+	err := a.call(ctx, http.MethodPost, "/executions"+action+"?"+b.query.Encode(), nil, &changed)
 	return changed.N, explainPartialChange(err)
 }
 

@@ -52,7 +52,7 @@ handler returns. The schedule goes on; "chronos pause" stops it.`,
 // cancelOne cancels an execution. It fails if that has ended in another way, because its work may be done.
 func (c *command) cancelOne(ctx context.Context, a *api, id string) error {
 	var whole json.RawMessage
-	if err := a.call(ctx, http.MethodPost, "/executions/"+escaped(id)+":cancel", nil, &whole, nil); err != nil {
+	if err := a.call(ctx, http.MethodPost, "/executions/"+escaped(id)+":cancel", nil, &whole); err != nil {
 		return err
 	}
 	var x run
@@ -106,7 +106,7 @@ func (c *command) cancelAll(ctx context.Context, b *bulk, args []string) error {
 func (a *api) cancelBatch(ctx context.Context, b batch, query url.Values) (int, error) {
 	isWholeGroup := len(query) == 2 && query.Has("job") && query.Has("group")
 	if !isWholeGroup || b.matched.N == 0 || a.note != "" {
-		return a.changeBatch(ctx, b, ":cancel", nil)
+		return a.changeBatch(ctx, b, ":cancel")
 	}
 	n, err := a.shared.CancelGroup(ctx, query.Get("job"), query.Get("group"))
 	return n, explainPartialChange(a.fromShared(err))

@@ -54,6 +54,8 @@ type command struct {
 	dir       string
 	tokenFile string
 
+	raiseLevel bool // only some commands have this flag
+
 	argsValid bool              // the arguments are right
 	transport http.RoundTripper // replaced by tests
 }

@@ -65,6 +65,7 @@ Jobs that exist already stay as they are.`,
 	flags.StringVar(&o.options.Prefix, "prefix", "", "begin each ID with this `TEXT`")
 	flags.StringVar(&o.options.Handler, "handler", "shell", "the handler that runs the commands")
 	flags.BoolVar(&o.likeCron, "like-cron", false, "start a job also while it runs, and forget missed runs")
+	c.addRaiseLevel(cmd)
 	return cmd
 }
 

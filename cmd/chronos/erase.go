@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"net/http"
 
 	"github.com/spf13/cobra"
 
@@ -13,7 +12,6 @@ import (
 // eraseCommand removes the data of a customer.
 func (c *command) eraseCommand() *cobra.Command {
 	var group, job string
-	var level levelGuard
 	cmd := &cobra.Command{
 		Use: "erase --group GROUP | --job JOB", Short: "Remove a group or a job with all its data, for good",
 		Long: `Cancel and remove the runs of a group in every job, or a job with its runs and
@@ -36,21 +34,15 @@ allow this (chronoshttp.Config.AllowErase).`,
 			if err != nil {
 				return err
 			}
-			return level.guard("erase", "erase when the level has risen by itself", func(header http.Header) error {
-				shared, err := a.sharedWith(header)
-				if err != nil {
-					return err
-				}
-				if job != "" {
-					return a.fromShared(c.eraseJob(cmd.Context(), shared, job))
-				}
-				return a.fromShared(c.eraseGroup(cmd.Context(), shared, group))
-			})
+			if job != "" {
+				return a.fromShared(c.eraseJob(cmd.Context(), a.shared, job))
+			}
+			return a.fromShared(c.eraseGroup(cmd.Context(), a.shared, group))
 		},
 	}
 	cmd.Flags().StringVar(&group, "group", "", "erase this `GROUP` in every job")
 	cmd.Flags().StringVar(&job, "job", "", "erase this `JOB`")
-	level.addFlag(cmd, "it")
+	c.addRaiseLevel(cmd)
 	return cmd
 }
 

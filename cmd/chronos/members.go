@@ -35,7 +35,7 @@ func (c *command) removeMember(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	if err := a.call(cmd.Context(), http.MethodDelete, "/cluster/members/"+escaped(args[0]), nil, nil, nil); err != nil {
+	if err := a.call(cmd.Context(), http.MethodDelete, "/cluster/members/"+escaped(args[0]), nil, nil); err != nil {
 		return err
 	}
 	if c.json {

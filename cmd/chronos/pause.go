@@ -12,7 +12,6 @@ import (
 // pauseCommand stops the schedules of jobs.
 func (c *command) pauseCommand() *cobra.Command {
 	var until, note, group string
-	var level levelGuard
 	var holdAll bool
 	cmd := &cobra.Command{
 		Use: "pause JOB...", Short: "Stop the schedule of a job, or one of its groups",
@@ -35,9 +34,7 @@ With --group, only that group stops, with its retries and later items.`,
 			}
 			if group != "" {
 				body["group"] = group
-				return level.guard("--group", "pause the whole job", func(header http.Header) error {
-					return c.changeGroup(cmd.Context(), args, ":pause-group", body, header, "is paused")
-				})
+				return c.changeGroup(cmd.Context(), args, ":pause-group", body, "is paused")
 			}
 			end, err := c.timeFlag("--until", until)
 			if err != nil {
@@ -56,7 +53,7 @@ With --group, only that group stops, with its retries and later items.`,
 	cmd.Flags().BoolVar(&holdAll, "hold-all", false, "let nothing start, not even triggers and retries")
 	cmd.Flags().StringVar(&note, "note", "", "why; others see it")
 	cmd.Flags().StringVar(&group, "group", "", "pause only this `GROUP`, even if it has no runs yet")
-	level.addFlag(cmd, "--group")
+	c.addRaiseLevel(cmd)
 	return cmd
 }
 
@@ -69,7 +66,7 @@ func (c *command) changeJobs(ctx context.Context, ids []string, action string, b
 	defer a.close()
 	for _, id := range ids {
 		var response map[string]any
-		if err := a.call(ctx, http.MethodPost, jobPath(id, action), body, &response, nil); err != nil {
+		if err := a.call(ctx, http.MethodPost, jobPath(id, action), body, &response); err != nil {
 			return err
 		}
 		if c.json {

@@ -103,7 +103,7 @@ func checkGroupFlag(cmd *cobra.Command, group string, jobs []string) error {
 }
 
 // changeGroup posts an action, such as ":pause-group", for a group of each job. It prints result, such as "is paused".
-func (c *command) changeGroup(ctx context.Context, ids []string, action string, body map[string]any, header http.Header, result string) error {
+func (c *command) changeGroup(ctx context.Context, ids []string, action string, body map[string]any, result string) error {
 	a, err := c.connectToServer()
 	if err != nil {
 		return err
@@ -111,7 +111,7 @@ func (c *command) changeGroup(ctx context.Context, ids []string, action string, 
 	defer a.close()
 	for _, id := range ids {
 		var whole json.RawMessage
-		if err := a.call(ctx, http.MethodPost, jobPath(id, action), body, &whole, header); err != nil {
+		if err := a.call(ctx, http.MethodPost, jobPath(id, action), body, &whole); err != nil {
 			return explainOlderServer(err)
 		}
 		var j job

@@ -186,13 +186,18 @@ func TestWhyWithParallel(t *testing.T) {
 	})
 }
 
-func TestRepairsKeepTheLevel(t *testing.T) {
-	for _, line := range []string{"pause report --group g", "retry report --all", "erase --group g", "erase --job report"} {
+func TestCommandsKeepTheLevel(t *testing.T) {
+	for _, line := range []string{
+		"pause report --group g", "pause report --until 2h", "pause report --hold-all", "retry report --all", "erase --group g", "erase --job report",
+		"trigger report --group g", "trigger report --at 2h", "redrive once --start-over",
+	} {
 		rig.Upgraded(t, chronos.Options{Logger: quiet}, func(r *rig.Node) {
 			w := terminalOf(r.T, r.Scheduler)
 			r.Must(r.Handle("fail", rig.Fail))
 			r.MustPut(chronos.Job{ID: "report", Handler: "fail", Retry: hourly})
+			r.MustPut(chronos.Job{ID: "once", Handler: "fail"})
 			r.Start()
+			w.says(exitBad, "trigger once --wait")
 			w.says(exitDone, "trigger report")
 			time.Sleep(time.Second)
 			level := r.Status().Level

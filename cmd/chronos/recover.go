@@ -48,7 +48,7 @@ to allow it (chronoshttp.Config.AllowRecover).`,
 			}
 			var answer json.RawMessage
 			body := map[string]string{"confirmation": confirmation}
-			if err := a.call(cmd.Context(), http.MethodPost, "/cluster:recover", body, &answer, nil); err != nil {
+			if err := a.call(cmd.Context(), http.MethodPost, "/cluster:recover", body, &answer); err != nil {
 				return explainRecoverError(err, confirmation != "")
 			}
 			if c.json {

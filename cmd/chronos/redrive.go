@@ -44,7 +44,7 @@ With --wait, the exit code is 3 if a run does not succeed.`,
 	f.addTo(cmd, redrivableStatuses, "runs with this `STATUS` instead of the failed ones, such as missed; can be repeated")
 	cmd.Flags().BoolVarP(&f.wait, "wait", "w", false, "wait until the runs have ended")
 	cmd.Flags().BoolVar(&f.startOver, "start-over", false, "begin anew, not at the checkpoint that it has")
-	f.addFlag(cmd, "--all")
+	c.addRaiseLevel(cmd)
 	return cmd
 }
 
@@ -73,7 +73,7 @@ func (c *command) redriveOne(ctx context.Context, f *redriveFlags, id string) er
 		body["start_over"] = true
 	}
 	var x run
-	if err := a.call(ctx, http.MethodPost, "/executions/"+escaped(id)+":redrive", body, &x, nil); err != nil {
+	if err := a.call(ctx, http.MethodPost, "/executions/"+escaped(id)+":redrive", body, &x); err != nil {
 		return err
 	}
 	return c.followRun(ctx, a, x, f.wait, fmt.Sprintf("%s runs again for %s", x.Job, c.formatTime(cmp.Or(x.At, x.Due))))

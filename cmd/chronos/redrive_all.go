@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"net/url"
 	"slices"
 	"time"
@@ -14,7 +13,6 @@ import (
 // redriveFlags are the flags of "chronos redrive".
 type redriveFlags struct {
 	bulk
-	levelGuard
 	wait, startOver bool
 }
 
@@ -62,10 +60,7 @@ func (c *command) redriveAll(ctx context.Context, f *redriveFlags, args []string
 		}
 	}
 	result := batchResult{Matched: selected.matched.N, NeedBackfill: selected.needBackfill, Replaced: selected.replaced}
-	err = f.guard("--all", "redrive single executions", func(header http.Header) (err error) {
-		result.Changed, err = a.changeBatch(ctx, selected, ":redrive", header)
-		return err
-	})
+	result.Changed, err = a.changeBatch(ctx, selected, ":redrive")
 	if err != nil {
 		return err
 	}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
@@ -40,25 +39,21 @@ func withoutReplaced(query url.Values, read func(url.Values) error) error {
 	return read(query)
 }
 
-// levelGuard is the flag --raise-level. Without the flag, the server refuses a call that would raise the feature level,
-// so that the user can still go back to the previous release.
-type levelGuard struct{ raise bool }
-
-func (g *levelGuard) addFlag(cmd *cobra.Command, what string) {
-	cmd.Flags().BoolVar(&g.raise, "raise-level", false, "let "+what+" end the time for going back to the previous release")
+// addRaiseLevel adds the flag --raise-level to a command whose calls can need a new feature level.
+func (c *command) addRaiseLevel(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&c.raiseLevel, "raise-level", false, "let it end the time for going back to the previous release")
 }
 
-// guard calls send with the header that keeps the feature level, unless the user allows raising it. If the server refuses,
-// the error names what as the cause, and offers otherwise as an alternative to --raise-level.
-func (g levelGuard) guard(what, otherwise string, send func(http.Header) error) error {
-	header := http.Header{}
-	if !g.raise {
-		header.Set("Chronos-Keep-Level", "true")
-	}
-	err := send(header)
-	var refused *apiError
-	if errors.As(err, &refused) && refused.Code == "raises-level" {
-		return fmt.Errorf("nothing has changed: %s needs a new feature level, after which the previous release cannot open the data; add --raise-level, or %s", what, otherwise)
-	}
-	return err
+// keepLevel is the transport of every command without --raise-level. It has the server refuse a call that would raise
+// the feature level, so that the user can still go back to the previous release.
+type keepLevel struct{ next http.RoundTripper }
+
+func (k keepLevel) RoundTrip(r *http.Request) (*http.Response, error) {
+	r = r.Clone(r.Context())
+	r.Header.Set("Chronos-Keep-Level", "true")
+	return k.next.RoundTrip(r)
 }
+
+// levelRefusal explains the server's refusal of such a call.
+const levelRefusal = "not done: this needs a new feature level, after which the previous release cannot open the data; " +
+	"add --raise-level, or wait until the level has risen by itself"

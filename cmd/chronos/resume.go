@@ -43,7 +43,7 @@ func (c *command) resumeCommand() *cobra.Command {
 				return err
 			}
 			if group != "" {
-				return c.changeGroup(cmd.Context(), args, ":resume-group", map[string]any{"group": group}, nil, "is not paused now")
+				return c.changeGroup(cmd.Context(), args, ":resume-group", map[string]any{"group": group}, "is not paused now")
 			}
 			return c.changeJobs(cmd.Context(), args, ":resume", nil)
 		},
@@ -104,7 +104,7 @@ func (a *api) resumePaused(ctx context.Context, note string, report func(int)) (
 		requests.Go(func() {
 			defer func() { <-slots }()
 			var refused *apiError
-			err := a.call(ctx, http.MethodPost, jobPath(j.ID, ":resume"), nil, new(job), nil)
+			err := a.call(ctx, http.MethodPost, jobPath(j.ID, ":resume"), nil, new(job))
 			isDeleted := errors.As(err, &refused) && refused.Status == http.StatusNotFound
 			switch {
 			case err == nil:

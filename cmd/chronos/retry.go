@@ -8,15 +8,9 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// retryFlags are the flags of "chronos retry".
-type retryFlags struct {
-	bulk
-	levelGuard
-}
-
 // retryCommand ends the delays of retries.
 func (c *command) retryCommand() *cobra.Command {
-	var f retryFlags
+	var f bulk
 	cmd := &cobra.Command{
 		Use: "retry EXECUTION | [JOB] --all", Short: "Start runs now that wait for a retry",
 		Long: `End the delay of one execution that waits for a retry, or with --all of each one
@@ -42,15 +36,11 @@ pauses still apply. For a run that has no attempts left, use "chronos redrive".`
 		},
 	}
 	f.addTo(cmd, []string{"pending"}, "the `STATUS` pending selects the retries of all jobs")
-	f.addFlag(cmd, "it")
+	c.addRaiseLevel(cmd)
 	return cmd
 }
 
-func (f *retryFlags) send(send func(http.Header) error) error {
-	return f.guard("retry", "wait for the retries", send)
-}
-
-func (c *command) retryOne(ctx context.Context, f *retryFlags, id string) error {
+func (c *command) retryOne(ctx context.Context, f *bulk, id string) error {
 	a, err := f.connect(ctx, c)
 	if err != nil {
 		return err
@@ -60,15 +50,13 @@ func (c *command) retryOne(ctx context.Context, f *retryFlags, id string) error 
 		return c.previewOne(ctx, a, id)
 	}
 	var x run
-	if err := f.send(func(header http.Header) error {
-		return a.call(ctx, http.MethodPost, "/executions/"+escaped(id)+":retry", nil, &x, header)
-	}); err != nil {
+	if err := a.call(ctx, http.MethodPost, "/executions/"+escaped(id)+":retry", nil, &x); err != nil {
 		return err
 	}
 	return c.followRun(ctx, a, x, false, id+" is due now")
 }
 
-func (c *command) retryAll(ctx context.Context, f *retryFlags, args []string) error {
+func (c *command) retryAll(ctx context.Context, f *bulk, args []string) error {
 	query, err := f.query(c, args)
 	if err != nil {
 		return err
@@ -90,10 +78,7 @@ func (c *command) retryAll(ctx context.Context, f *retryFlags, args []string) er
 		return c.preview(ctx, a, selected, causes)
 	}
 	result := batchResult{Matched: selected.matched.N}
-	err = f.send(func(header http.Header) (err error) {
-		result.Changed, err = a.changeBatch(ctx, selected, ":retry", header)
-		return err
-	})
+	result.Changed, err = a.changeBatch(ctx, selected, ":retry")
 	switch {
 	case err != nil:
 		return err

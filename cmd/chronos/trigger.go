@@ -67,6 +67,7 @@ func (c *command) triggerCommand() *cobra.Command {
 	cmd.Flags().StringVar(&req.Key, "key", "", "a second call with the same `KEY` does not run it again")
 	cmd.Flags().StringVar(&req.Group, "group", "", "what the run is about; the runs of a `GROUP` keep their order")
 	cmd.Flags().StringVar(&payload, "payload-file", "", "`FILE` with a payload for this run; - is standard input")
+	c.addRaiseLevel(cmd)
 	return cmd
 }
 
