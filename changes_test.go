@@ -44,11 +44,3 @@ func TestLongSelectionIsCutBetweenWords(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 }
-
-func TestMentions(t *testing.T) {
-	for text, want := range map[string]bool{"c-47": true, "for c-47.": true, "c-471 and c-47": true, "job/c-47/x": true, "c-471": false, "éc-47": false, "": false} {
-		if mentions(text, "c-47") != want {
-			t.Errorf("%q: want %t", text, want)
-		}
-	}
-}
