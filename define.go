@@ -39,7 +39,7 @@ func (s *Scheduler) Func(id string, schedule Schedule, fn func(context.Context) 
 // payload, T is struct{}. The function is the job's handler, under the name Job.Handler or else Job.ID.
 //
 //	remind := chronos.Define(s, chronos.Job{ID: "remind"}, sendReminder)
-//	_, err := remind.Trigger(ctx, order, chronos.TriggerRequest{Group: order.ID, At: tomorrow})
+//	_, err := remind.Trigger(ctx, order, chronos.TriggerRequest{Group: "order/" + order.ID, At: tomorrow})
 //
 // Unless the job sets Overlap or TriggerOverlap, no trigger is skipped: those without a Group run one
 // after the other, or side by side with Job.Parallel.

@@ -28,8 +28,8 @@
 //
 // A [TriggerRequest] can name a time, and a group, whose items run in order. [TypedJob.Cancel] cancels them:
 //
-//	x, err = mail.Trigger(ctx, reminder, chronos.TriggerRequest{Group: user, At: tomorrow, Replace: true})
-//	n, err := mail.Cancel(ctx, user)
+//	x, err = mail.Trigger(ctx, reminder, chronos.TriggerRequest{Group: "user/" + user, At: tomorrow, Replace: true})
+//	n, err := mail.Cancel(ctx, "user/"+user)
 //
 // # Schedule
 //

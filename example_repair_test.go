@@ -41,10 +41,10 @@ func ExampleScheduler_CancelGroup() {
 	defer s.Close()
 
 	tomorrow := time.Now().AddDate(0, 0, 1)
-	if _, err := s.TriggerAll(ctx, "remind", []chronos.TriggerRequest{{Group: "order-7", At: tomorrow}, {Group: "order-8", At: tomorrow}}); err != nil {
+	if _, err := s.TriggerAll(ctx, "remind", []chronos.TriggerRequest{{Group: "order/7", At: tomorrow}, {Group: "order/8", At: tomorrow}}); err != nil {
 		panic(err)
 	}
-	fmt.Println(s.CancelGroup(ctx, "remind", "order-7"))
+	fmt.Println(s.CancelGroup(ctx, "remind", "order/7"))
 	_, err := s.CancelGroup(ctx, "remind", "")
 	fmt.Println(errors.Is(err, chronos.ErrInvalid))
 	// Output:
@@ -61,10 +61,10 @@ func ExampleTypedJob_Cancel() {
 	defer s.Close()
 
 	remind := chronos.Define(s, chronos.Job{ID: "remind"}, func(context.Context, chronos.Execution, string) error { return nil })
-	if _, err := remind.Trigger(ctx, "see you soon", chronos.TriggerRequest{Group: "order-7", At: time.Now().AddDate(0, 0, 1)}); err != nil {
+	if _, err := remind.Trigger(ctx, "see you soon", chronos.TriggerRequest{Group: "order/7", At: time.Now().AddDate(0, 0, 1)}); err != nil {
 		panic(err)
 	}
-	fmt.Println(remind.Cancel(ctx, "order-7"))
+	fmt.Println(remind.Cancel(ctx, "order/7"))
 	// Output: 1 <nil>
 }
 
@@ -87,11 +87,11 @@ func ExampleScheduler_CancelAll() {
 	s, ctx := withJobs("reminder"), context.Background()
 	defer s.Close()
 	for _, customer := range []string{"ann", "bob", "ann"} {
-		if _, err := s.Trigger(ctx, "reminder", chronos.TriggerRequest{Group: customer, At: time.Now().Add(time.Hour)}); err != nil {
+		if _, err := s.Trigger(ctx, "reminder", chronos.TriggerRequest{Group: "customer/" + customer, At: time.Now().Add(time.Hour)}); err != nil {
 			panic(err)
 		}
 	}
-	fmt.Println(s.CancelAll(ctx, chronos.Query{Group: "ann"}))
+	fmt.Println(s.CancelAll(ctx, chronos.Query{Group: "customer/ann"}))
 	// Output: 2 <nil>
 }
 
@@ -133,11 +133,11 @@ func ExampleScheduler_RedriveAll() {
 func ExampleScheduler_Payload() {
 	s, ctx := withJobs("reminder"), context.Background()
 	defer s.Close()
-	_, err := s.Trigger(ctx, "reminder", chronos.TriggerRequest{Group: "order-7", Payload: []byte("please pay"), At: time.Now().Add(time.Hour)})
+	_, err := s.Trigger(ctx, "reminder", chronos.TriggerRequest{Group: "order/7", Payload: []byte("please pay"), At: time.Now().Add(time.Hour)})
 	if err != nil {
 		panic(err)
 	}
-	for x, err := range s.Executions(ctx, chronos.Query{Group: "order-7"}) {
+	for x, err := range s.Executions(ctx, chronos.Query{Group: "order/7"}) {
 		if err != nil {
 			panic(err)
 		}
@@ -241,7 +241,7 @@ func ExampleScheduler_Redrive() {
 func afterOutage() *chronos.Scheduler {
 	s, ctx := withJobs("reminder"), context.Background()
 	err := s.Handle("mail", func(_ context.Context, x chronos.Execution) error {
-		if x.Group != "order-3" {
+		if x.Group != "order/3" {
 			return fmt.Errorf("%s: the mail server is down", x.Group)
 		}
 		return nil
@@ -250,7 +250,7 @@ func afterOutage() *chronos.Scheduler {
 		panic(err)
 	}
 	go s.Run(ctx)
-	for _, order := range []string{"order-1", "order-2", "order-3"} {
+	for _, order := range []string{"order/1", "order/2", "order/3"} {
 		x, err := s.Trigger(ctx, "reminder", chronos.TriggerRequest{Group: order})
 		if err != nil {
 			panic(err)
@@ -290,7 +290,7 @@ func ExampleScheduler_ErrorGroups() {
 		n, err := s.RedriveAll(ctx, chronos.Query{Job: "reminder", Stage: chronos.StageFailed, ErrorGroup: g.Pattern})
 		fmt.Printf("%q: %d of %d redriven, %v\n", g.Pattern, n, g.Count, err)
 	}
-	// Output: "*: the mail server is down": 2 of 2 redriven, <nil>
+	// Output: "order/*: the mail server is down": 2 of 2 redriven, <nil>
 }
 
 // Has anybody been told of a failure?
@@ -300,7 +300,7 @@ func ExampleScheduler_Followers() {
 	if _, err := s.Put(ctx, chronos.Job{ID: "alert", Handler: "page", Follow: chronos.Follow{Job: "reminder", On: chronos.FollowFailure}}); err != nil {
 		panic(err)
 	}
-	failed, err := s.Trigger(ctx, "reminder", chronos.TriggerRequest{Group: "order-4"})
+	failed, err := s.Trigger(ctx, "reminder", chronos.TriggerRequest{Group: "order/4"})
 	if err != nil {
 		panic(err)
 	}
@@ -377,17 +377,17 @@ func ExampleWithNote() {
 	ctx := context.Background()
 	s := withJobs("mail")
 	defer s.Close()
-	if _, err := s.Trigger(ctx, "mail", chronos.TriggerRequest{Group: "order-17", At: time.Now().Add(time.Hour)}); err != nil {
+	if _, err := s.Trigger(ctx, "mail", chronos.TriggerRequest{Group: "order/17", At: time.Now().Add(time.Hour)}); err != nil {
 		panic(err)
 	}
 
-	if _, err := s.CancelGroup(chronos.WithNote(ctx, "the order was a test"), "mail", "order-17"); err != nil {
+	if _, err := s.CancelGroup(chronos.WithNote(ctx, "the order was a test"), "mail", "order/17"); err != nil {
 		panic(err)
 	}
 	for c, err := range s.NotableChanges(ctx, chronos.NotableChangeQuery{Kinds: []chronos.ChangeKind{chronos.ChangeCanceled}}) {
 		fmt.Println(c.Count, c.Group, c.Note, err)
 	}
-	// Output: 1 order-17 the order was a test <nil>
+	// Output: 1 order/17 the order was a test <nil>
 }
 
 // A search has found no mail with this key. Was there none, or is it too long ago?
@@ -411,7 +411,7 @@ func ExampleScheduler_Erase() {
 	ctx := context.Background()
 	s := withJobs("mail")
 	defer s.Close()
-	reminder := chronos.TriggerRequest{Group: "customer-4711", Payload: []byte("ada@example.com"), At: time.Now().Add(time.Hour)}
+	reminder := chronos.TriggerRequest{Group: "customer/4711", Payload: []byte("ada@example.com"), At: time.Now().Add(time.Hour)}
 	if _, err := s.Trigger(ctx, "mail", reminder); err != nil {
 		panic(err)
 	}
@@ -432,7 +432,7 @@ func ExampleScheduler_Erase() {
 
 func closeAccount(ctx context.Context, s *chronos.Scheduler) error {
 	ctx = chronos.WithActor(ctx, "account page")
-	if _, err := s.Erase(ctx, "customer-4711"); err != nil {
+	if _, err := s.Erase(ctx, "customer/4711"); err != nil {
 		return err // repeat the call: it continues with what is left
 	}
 	err := s.DeleteWith(ctx, "digest/4711", chronos.DeleteOptions{Erase: true})

@@ -160,7 +160,7 @@ func withPoisonedOrder() *chronos.Scheduler {
 	book := chronos.Define(s, job, func(context.Context, chronos.Execution, struct{}) error { return errors.New("no such room") })
 	go s.Run(ctx)
 	for range 3 {
-		if _, err := book.Trigger(ctx, struct{}{}, chronos.TriggerRequest{Group: "hotel-7"}); err != nil {
+		if _, err := book.Trigger(ctx, struct{}{}, chronos.TriggerRequest{Group: "hotel/7"}); err != nil {
 			panic(err)
 		}
 	}
@@ -196,7 +196,7 @@ func ExampleScheduler_Groups() {
 	for _, g := range groups {
 		fmt.Printf("%s: %d wait behind %q\n", g.Name, g.Backlog, g.Blocker.Error)
 	}
-	// Output: hotel-7: 2 wait behind "no such room"
+	// Output: hotel/7: 2 wait behind "no such room"
 }
 
 // page stands for your pager. The key identifies the alert.

@@ -86,7 +86,7 @@ func ExampleSleep() {
 		})
 	})
 	defer stop()
-	x, err := remind.Trigger(context.Background(), "ada", chronos.TriggerRequest{Group: "ada"})
+	x, err := remind.Trigger(context.Background(), "ada", chronos.TriggerRequest{Group: "user/ada"})
 	fmt.Println(awaitEnd(s, x, err).Status)
 	// Output:
 	// handler called

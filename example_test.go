@@ -220,12 +220,12 @@ func ExampleTypedJob_Trigger() {
 	remind := chronos.Define(s, chronos.Job{ID: "remind", Parallel: 20, Retry: chronos.Retry{MaxAttempts: 10}},
 		func(ctx context.Context, x chronos.Execution, o Order) error { return sendReminder(ctx, o) })
 
-	_, err = remind.Trigger(ctx, order, chronos.TriggerRequest{Group: order.ID, At: tomorrow, Replace: true})
+	_, err = remind.Trigger(ctx, order, chronos.TriggerRequest{Group: "order/" + order.ID, At: tomorrow, Replace: true})
 	if err != nil {
 		panic(err)
 	}
 	order.Items = 3
-	if _, err := remind.Trigger(ctx, order, chronos.TriggerRequest{Group: order.ID, Replace: true}); err != nil {
+	if _, err := remind.Trigger(ctx, order, chronos.TriggerRequest{Group: "order/" + order.ID, Replace: true}); err != nil {
 		panic(err)
 	}
 	if err := s.Run(ctx); err != nil {
@@ -250,7 +250,7 @@ func ExampleTypedJob_TriggerAll() {
 	book := chronos.Define(s, chronos.Job{ID: "book"}, func(context.Context, chronos.Execution, Entry) error { return nil })
 	entries := []Entry{{"1200", 500}, {"1400", 70}, {"1200", -300}}
 	stored, err := book.TriggerAll(ctx, entries, func(e Entry) chronos.TriggerRequest {
-		return chronos.TriggerRequest{Group: e.Account}
+		return chronos.TriggerRequest{Group: "account/" + e.Account}
 	})
 	if err != nil {
 		panic(err)
@@ -259,9 +259,9 @@ func ExampleTypedJob_TriggerAll() {
 		fmt.Println(x.Group, x.Status)
 	}
 	// Output:
-	// 1200 pending
-	// 1400 pending
-	// 1200 pending
+	// account/1200 pending
+	// account/1400 pending
+	// account/1200 pending
 }
 
 // A service declares all of its jobs at every start. The next release has no job "cleanup"

@@ -69,8 +69,8 @@ func ExampleScheduler_MoveTrigger() {
 	defer stop()
 	go s.Run(ctx)
 
-	in14Days := chronos.TriggerRequest{Group: "customer-7", At: time.Now().AddDate(0, 0, 14)}
-	x, err := endTrial.Trigger(ctx, "customer-7", in14Days)
+	in14Days := chronos.TriggerRequest{Group: "customer/7", At: time.Now().AddDate(0, 0, 14)}
+	x, err := endTrial.Trigger(ctx, "customer/7", in14Days)
 	if err != nil {
 		panic(err)
 	}
@@ -80,7 +80,7 @@ func ExampleScheduler_MoveTrigger() {
 	x, err = s.Wait(ctx, x.ID)
 	fmt.Println(x.Status, err)
 	// Output:
-	// the trial of customer-7 has ended
+	// the trial of customer/7 has ended
 	// succeeded <nil>
 }
 
@@ -210,7 +210,7 @@ func Example_reminder() {
 	remind := chronos.Define(s, chronos.Job{ID: "remind", Retry: chronos.Retry{MaxAttempts: 10}}, printText)
 
 	book := func(text string, at time.Time) (chronos.Execution, error) {
-		return remind.Trigger(ctx, text, chronos.TriggerRequest{Group: "order-7", At: at, Replace: true})
+		return remind.Trigger(ctx, text, chronos.TriggerRequest{Group: "order/7", At: at, Replace: true})
 	}
 	if _, err := book("see you on Monday", time.Now().AddDate(0, 0, 1)); err != nil {
 		panic(err)
@@ -219,12 +219,12 @@ func Example_reminder() {
 	if err != nil {
 		panic(err)
 	}
-	if err := s.CancelTrigger(ctx, moved.ID); err != nil { // or remind.Cancel(ctx, "order-7")
+	if err := s.CancelTrigger(ctx, moved.ID); err != nil { // or remind.Cancel(ctx, "order/7")
 		panic(err)
 	}
 	again, err := book("see you today", time.Now())
 	runUntilEnded(s, err, again)
-	// Output: order-7: see you today
+	// Output: order/7: see you today
 }
 
 // Of several edits in a row, only the last is indexed.
@@ -238,7 +238,7 @@ func Example_debounce() {
 	var err error
 	for _, text := range []string{"H", "Hel", "Hello"} {
 		x, err = index.Trigger(ctx, text, chronos.TriggerRequest{
-			Group: "document-3", Replace: true, At: time.Now().Add(quiet), // when the edits have stopped,
+			Group: "document/3", Replace: true, At: time.Now().Add(quiet), // when the edits have stopped,
 			MaxDelay: time.Minute, // but at most a minute after the first
 		})
 		if err != nil {
@@ -246,7 +246,7 @@ func Example_debounce() {
 		}
 	}
 	runUntilEnded(s, err, x)
-	// Output: document-3: Hello
+	// Output: document/3: Hello
 }
 
 // The bookings of an account run in order, and stop at one that fails for good. Those of other accounts would run beside them.
@@ -262,15 +262,15 @@ func ExampleScheduler_TriggerAll() {
 	}
 
 	stored, err := s.TriggerAll(ctx, "book", []chronos.TriggerRequest{
-		{Group: "account-1", Key: "event-101", Payload: []byte("open")},
-		{Group: "account-1", Key: "event-102", Payload: []byte("deposit 50")},
-		{Group: "account-1", Key: "event-103", Payload: []byte("withdraw 20")},
+		{Group: "account/1", Key: "event-101", Payload: []byte("open")},
+		{Group: "account/1", Key: "event-102", Payload: []byte("deposit 50")},
+		{Group: "account/1", Key: "event-103", Payload: []byte("withdraw 20")},
 	})
 	runUntilEnded(s, err, stored...)
 	// Output:
-	// account-1: open
-	// account-1: deposit 50
-	// account-1: withdraw 20
+	// account/1: open
+	// account/1: deposit 50
+	// account/1: withdraw 20
 }
 
 // A tenant's only export does not wait for all exports of a larger one.
@@ -281,7 +281,7 @@ func Example_fairTenants() {
 	export := chronos.Define(s, job, func(context.Context, chronos.Execution, string) error { return nil })
 
 	tenants := append(slices.Repeat([]string{"large"}, 100), "small")
-	stored, err := export.TriggerAll(ctx, tenants, func(tenant string) chronos.TriggerRequest { return chronos.TriggerRequest{Group: tenant} })
+	stored, err := export.TriggerAll(ctx, tenants, func(tenant string) chronos.TriggerRequest { return chronos.TriggerRequest{Group: "tenant/" + tenant} })
 	runUntilEnded(s, err, stored...)
 
 	tenth, err := s.Execution(ctx, stored[9].ID)
@@ -303,7 +303,7 @@ func Example_uniqueItem() {
 	sync := chronos.Define(s, chronos.Job{ID: "sync", TriggerOverlap: chronos.OverlapSkip}, printText)
 
 	for _, user := range []string{"ada", "ada", "grace"} {
-		x, err := sync.Trigger(ctx, "contacts", chronos.TriggerRequest{Group: user})
+		x, err := sync.Trigger(ctx, "contacts", chronos.TriggerRequest{Group: "user/" + user})
 		if err != nil {
 			panic(err)
 		}
@@ -341,39 +341,39 @@ func ExampleScheduler_PauseGroup() {
 	s, ctx := newInMemory(), context.Background()
 	defer s.Close()
 	sync := chronos.Define(s, chronos.Job{ID: "sync"}, printText)
-	other, err := sync.Trigger(ctx, "contacts", chronos.TriggerRequest{Group: "tenant-8"}) // before Run, this stores the job
+	other, err := sync.Trigger(ctx, "contacts", chronos.TriggerRequest{Group: "tenant/8"}) // before Run, this stores the job
 	if err != nil {
 		panic(err)
 	}
 
-	if err := s.PauseGroup(ctx, "sync", "tenant-7", "its server is moving"); err != nil { // it needs no items yet
+	if err := s.PauseGroup(ctx, "sync", "tenant/7", "its server is moving"); err != nil { // it needs no items yet
 		panic(err)
 	}
-	held, err := sync.Trigger(ctx, "contacts", chronos.TriggerRequest{Group: "tenant-7"})
+	held, err := sync.Trigger(ctx, "contacts", chronos.TriggerRequest{Group: "tenant/7"})
 	fmt.Println(held.Group, "is", held.Waiting)
 	runUntilEnded(s, err, other)
 	// Output:
-	// tenant-7 is paused
-	// tenant-8: contacts
+	// tenant/7 is paused
+	// tenant/8: contacts
 }
 
 func ExampleScheduler_ResumeGroup() {
 	s, ctx := newInMemory(), context.Background()
 	defer s.Close()
-	x, err := chronos.Define(s, chronos.Job{ID: "sync"}, printText).Trigger(ctx, "contacts", chronos.TriggerRequest{Group: "tenant-7"})
+	x, err := chronos.Define(s, chronos.Job{ID: "sync"}, printText).Trigger(ctx, "contacts", chronos.TriggerRequest{Group: "tenant/7"})
 	if err != nil {
 		panic(err)
 	}
-	if err := s.PauseGroup(ctx, "sync", "tenant-7", "its server is moving"); err != nil {
+	if err := s.PauseGroup(ctx, "sync", "tenant/7", "its server is moving"); err != nil {
 		panic(err)
 	}
 	x, err = s.Execution(ctx, x.ID)
 	fmt.Println(x.Waiting, err)
 
-	runUntilEnded(s, s.ResumeGroup(ctx, "sync", "tenant-7"), x)
+	runUntilEnded(s, s.ResumeGroup(ctx, "sync", "tenant/7"), x)
 	// Output:
 	// paused <nil>
-	// tenant-7: contacts
+	// tenant/7: contacts
 }
 
 // The withdrawal waits until the deposit is repaired.
@@ -389,7 +389,7 @@ func ExampleScheduler_PausedGroups() {
 	go s.Run(ctx)
 
 	stored, err := book.TriggerAll(ctx, []string{"deposit 50", "withdraw 20"}, func(string) chronos.TriggerRequest {
-		return chronos.TriggerRequest{Group: "account-1"}
+		return chronos.TriggerRequest{Group: "account/1"}
 	})
 	if err != nil {
 		panic(err)
@@ -410,7 +410,7 @@ func ExampleScheduler_PausedGroups() {
 		panic(err)
 	}
 	// Output:
-	// account-1 is paused by chronos
-	// account-1: deposit 50
-	// account-1: withdraw 20
+	// account/1 is paused by chronos
+	// account/1: deposit 50
+	// account/1: withdraw 20
 }

@@ -48,6 +48,7 @@ type TriggerRequest struct {
 	// For a key that only serves to repeat one call, see [TemporaryKeyPrefix].
 	Key string
 	// Group says what the trigger is about: an order, a document, a tenant. At most 256 bytes.
+	// Put the type into the name, as in "order/" + id, because Erase removes a name from every job.
 	//
 	// By default, the items of a group run one by one, in the order in which their time comes, and none is skipped.
 	// Job.TriggerOverlap applies within the group, or else Job.Overlap unless that is OverlapSkip. Different groups

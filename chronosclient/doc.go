@@ -3,7 +3,7 @@
 //
 //	c, err := chronosclient.New(chronosclient.Config{URL: "https://workers/chronos"})
 //	mail := chronosclient.For[Order](c, "mail")
-//	x, err := mail.Trigger(ctx, order, chronosclient.TriggerRequest{Group: order.ID})
+//	x, err := mail.Trigger(ctx, order, chronosclient.TriggerRequest{Group: "order/" + order.ID})
 //	x, err = c.Wait(ctx, x.ID)
 //
 // Each call repeats its request through elections, deployments and lost answers until its context ends, so give the

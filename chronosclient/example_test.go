@@ -55,7 +55,7 @@ func confirm(ctx context.Context, url string, order Order) error {
 	defer cancel()
 
 	mail := chronosclient.For[Order](c, "mail") // the workers have chronos.Define(s, chronos.Job{ID: "mail"}, send)
-	x, err := mail.Trigger(ctx, order, chronosclient.TriggerRequest{Group: order.ID})
+	x, err := mail.Trigger(ctx, order, chronosclient.TriggerRequest{Group: "order/" + order.ID})
 	if err != nil {
 		return err
 	}
@@ -67,7 +67,7 @@ func confirm(ctx context.Context, url string, order Order) error {
 func Example() {
 	server := workers()
 	defer server.Close()
-	fmt.Println(confirm(context.Background(), server.URL, Order{ID: "order-17"}))
+	fmt.Println(confirm(context.Background(), server.URL, Order{ID: "17"}))
 	// Output:
 	// succeeded: sent
 	// <nil>
@@ -87,12 +87,12 @@ func tryAgainLater(Order) {}
 
 func confirmAll(ctx context.Context, mail *chronosclient.TypedJob[Order], orders []Order) error {
 	stored, err := mail.TriggerAll(ctx, orders, func(o Order) chronosclient.TriggerRequest {
-		return chronosclient.TriggerRequest{Group: o.ID}
+		return chronosclient.TriggerRequest{Group: "order/" + o.ID}
 	})
 	if err != nil {
 		return err // orders[len(stored):] are left
 	}
-	canceled, err := mail.Cancel(ctx, "order-16") // or c.CancelGroup(ctx, "mail", "order-16")
+	canceled, err := mail.Cancel(ctx, "order/16") // or c.CancelGroup(ctx, "mail", "order/16")
 	fmt.Println(len(stored), "stored,", canceled, "canceled")
 	return err
 }
@@ -100,10 +100,10 @@ func confirmAll(ctx context.Context, mail *chronosclient.TypedJob[Order], orders
 func ExampleFor() {
 	c, stop := connect()
 	defer stop()
-	ctx, order := context.Background(), Order{ID: "order-17"}
+	ctx, order := context.Background(), Order{ID: "17"}
 
 	mail := chronosclient.For[Order](c, "mail")
-	err := confirmAll(ctx, mail, []Order{{"order-15"}, {"order-16"}})
+	err := confirmAll(ctx, mail, []Order{{"15"}, {"16"}})
 	fmt.Println(err)
 
 	_, err = mail.Trigger(ctx, order, chronosclient.TriggerRequest{Key: "confirm-" + order.ID})
@@ -119,7 +119,7 @@ func ExampleClient_Trigger() {
 	c, stop := connect()
 	defer stop()
 	x, err := c.Trigger(context.Background(), "mail", chronosclient.TriggerRequest{
-		Payload: []byte("order-17"), Group: "order-17", At: time.Now().Add(24 * time.Hour), Replace: true,
+		Payload: []byte("order/17"), Group: "order/17", At: time.Now().Add(24 * time.Hour), Replace: true,
 	})
 	fmt.Println(x.Status, err)
 	// Output: pending <nil>
@@ -128,7 +128,7 @@ func ExampleClient_Trigger() {
 func ExampleClient_TriggerAll() {
 	c, stop := connect()
 	defer stop()
-	requests := []chronosclient.TriggerRequest{{Payload: []byte("order-15")}, {Payload: []byte("order-16")}}
+	requests := []chronosclient.TriggerRequest{{Payload: []byte("order/15")}, {Payload: []byte("order/16")}}
 	stored, err := c.TriggerAll(context.Background(), "mail", requests)
 	fmt.Println(len(requests[len(stored):]), "are left:", err)
 	// Output: 0 are left: <nil>
@@ -153,7 +153,7 @@ func ExampleClient_Execution() {
 func ExampleClient_CancelGroup() {
 	c, stop := connect()
 	defer stop()
-	fmt.Println(c.CancelGroup(context.Background(), "mail", "order-17"))
+	fmt.Println(c.CancelGroup(context.Background(), "mail", "order/17"))
 	// Output: 1 <nil>
 }
 
@@ -190,7 +190,7 @@ func ExampleClient_Delete() {
 }
 
 func forget(ctx context.Context, c *chronosclient.Client) error {
-	if _, err := c.Erase(ctx, "customer-4711"); err != nil {
+	if _, err := c.Erase(ctx, "customer/4711"); err != nil {
 		return err
 	}
 	err := c.Delete(ctx, "report/4711", chronosclient.DeleteOptions{Erase: true})
@@ -203,7 +203,7 @@ func forget(ctx context.Context, c *chronosclient.Client) error {
 func ExampleClient_Erase() {
 	c, stop := connect()
 	defer stop()
-	fmt.Println(c.Erase(context.Background(), "customer-4711"))
+	fmt.Println(c.Erase(context.Background(), "customer/4711"))
 	// Output: 3 <nil>
 }
 

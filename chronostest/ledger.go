@@ -40,7 +40,7 @@ func (k *Kit) Executions(job string) []chronos.Execution {
 //	2026-03-29T04:05:00+02:00 running, attempt 2
 //	2026-03-29T04:10:00+02:00 pending(room)
 //	2026-03-29T04:15:00+02:00 pending(instant) after 2 attempts
-//	2026-03-29T04:16:00+02:00 trigger for "order-7" succeeded
+//	2026-03-29T04:16:00+02:00 trigger for "order/7" succeeded
 //
 // The word after pending is what the execution waits for. The number of attempts is shown if
 // there was more than one. The records of a job for every node end in "on" and the node. A

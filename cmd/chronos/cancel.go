@@ -21,7 +21,7 @@ IDs of executions are in "chronos runs --verbose".
 A waiting run ends at once. A running one is asked to stop, and ends when its
 handler returns. The schedule goes on; "chronos pause" stops it.`,
 		Example: `  chronos cancel orders:0d5c2e6f0b1f8000-7k2m
-  chronos cancel reminders --all --group order-17
+  chronos cancel reminders --all --group order/17
   chronos cancel import --all --status pending --dry-run`,
 		Args: mayHave("the ID of a job or an execution"), ValidArgsFunction: c.completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {

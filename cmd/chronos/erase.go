@@ -20,7 +20,7 @@ versions. Their payloads, outputs, errors, logs and keys go with them.
 This cannot be undone; "chronos runs --group" shows what a group has. The data
 leaves the files within 24 hours. Older backups keep it. The program has to
 allow this (chronoshttp.Config.AllowErase).`,
-		Example: `  chronos erase --group customer-4711
+		Example: `  chronos erase --group customer/4711
   chronos erase --job digest/4711`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

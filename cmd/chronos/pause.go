@@ -22,7 +22,7 @@ continues.
 With --group, only that group stops, with its retries and later items.`,
 		Example: `  chronos pause nightly-report --note "the database moves"
   chronos pause nightly-report --until "2027-01-04 09:00"
-  chronos pause bookings --group account-17 --note "disputed"`,
+  chronos pause bookings --group account/17 --note "disputed"`,
 		Args: needsSome("the ID of a job"), ValidArgsFunction: c.completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := cmp.Or(checkGroupFlag(cmd, group, args), notBoth(cmd, "group", "until"), notBoth(cmd, "group", "hold-all")); err != nil {

@@ -32,7 +32,7 @@ func (c *command) pausedGroupsCommand() *cobra.Command {
 		Use: "paused-groups JOB", Short: "List the paused groups of a job",
 		Long: "List the paused groups of a job, by name. With --group, explain the pause of\none, and say what ends it.",
 		Example: `  chronos paused-groups bookings
-  chronos paused-groups bookings --group account-17`,
+  chronos paused-groups bookings --group account/17`,
 		Args: needs("the ID of a job"), ValidArgsFunction: c.completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			query := url.Values{}

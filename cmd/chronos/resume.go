@@ -23,7 +23,7 @@ func (c *command) resumeCommand() *cobra.Command {
 		Use: "resume JOB... | --all", Short: "Let a paused job or group go on",
 		Long: "Let the schedule of a paused job go on, from now. Its due times of the pause do\nnot run. The reminders and items that the pause has held do.\n\nWith --group, that group goes on. A run whose failure has paused it stays\nfailed: to run that first, use \"chronos redrive\" instead.",
 		Example: `  chronos resume nightly-report
-  chronos resume bookings --group account-17
+  chronos resume bookings --group account/17
   chronos resume --all --note "the database moves"
   ` + resumeHeld,
 		ValidArgsFunction: c.completeJobs,

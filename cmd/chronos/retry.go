@@ -19,7 +19,7 @@ that is selected. The IDs of executions are in "chronos runs --verbose".
 Each keeps its place in its group and the attempts that it has left. Limits and
 pauses still apply. For a run that has no attempts left, use "chronos redrive".`,
 		Example: `  chronos retry mail --all --dry-run
-  chronos retry bookings --all --group account-17
+  chronos retry bookings --all --group account/17
   chronos retry orders:0d5c2e6f0b1f8000-7k2m`,
 		Args: mayHave("the ID of a job or an execution"), ValidArgsFunction: c.completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {

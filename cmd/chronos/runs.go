@@ -26,7 +26,7 @@ dropped. A trigger for a set time shows that time, and has its place in the list
 by when it was made. Times are in this machine's zone; TZ=UTC changes that.`,
 		Example: `  chronos runs
   chronos runs nightly-report --failed --verbose
-  chronos runs reminders --group order-17
+  chronos runs reminders --group order/17
   chronos runs --status missed --status skipped -n 50`,
 		Args: mayHave("the ID of a job"), ValidArgsFunction: c.completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {

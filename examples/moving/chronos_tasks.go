@@ -25,11 +25,11 @@ func chronosLater(ctx context.Context, s *chronos.Scheduler, remind func(context
 
 func chronosCancel(ctx context.Context, s *chronos.Scheduler, remind func(context.Context, chronos.Execution, order) error, o order, at time.Time, id string) error {
 	reminder := chronos.Define(s, chronos.Job{ID: "remind"}, remind)
-	_, err := reminder.Trigger(ctx, o, chronos.TriggerRequest{At: at, Group: o.ID})
+	_, err := reminder.Trigger(ctx, o, chronos.TriggerRequest{At: at, Group: "order/" + o.ID})
 	if err != nil {
 		return err
 	}
-	_, err = s.CancelGroup(ctx, "remind", id)
+	_, err = s.CancelGroup(ctx, "remind", "order/"+id)
 	return err
 }
 

@@ -53,7 +53,7 @@ func (p *shop) postAnnouncement(w http.ResponseWriter, r *http.Request) error {
 		if err != nil {
 			return err
 		}
-		return enqueue(ctx, tx, jobAnnounce, "tenant-"+tenant, ref)
+		return enqueue(ctx, tx, jobAnnounce, "tenant/"+tenant, ref)
 	})
 	if err != nil {
 		return err

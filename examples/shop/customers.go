@@ -19,7 +19,7 @@ type customerRef struct {
 
 // group returns the group of the customer's items. All jobs use the same name, so that one call of Erase finds
 // all items.
-func (c customerRef) group() string { return fmt.Sprint("customer-", c.Customer) }
+func (c customerRef) group() string { return fmt.Sprint("customer/", c.Customer) }
 
 type customer struct {
 	email, zone string

@@ -25,7 +25,7 @@ type productRef struct {
 	Product int64 `json:"product"`
 }
 
-func (r productRef) group() string { return fmt.Sprint("product-", r.Product) }
+func (r productRef) group() string { return fmt.Sprint("product/", r.Product) }
 
 // indexWith sets p.triggerIndex for a process with a scheduler, which triggers the job directly.
 func (p *shop) indexWith(job *chronos.TypedJob[productRef]) {

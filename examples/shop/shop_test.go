@@ -314,7 +314,7 @@ func TestIndexWaitsUntilTheEditsStop(t *testing.T) {
 		}
 
 		s.do("PUT /tenants/acme/products/lamp", `{"description": "white"}`)
-		if _, err := s.scheduler.CancelGroup(s.Context(), jobIndex, "product-1"); err != nil { // the trigger gets lost
+		if _, err := s.scheduler.CancelGroup(s.Context(), jobIndex, "product/1"); err != nil { // the trigger gets lost
 			s.Fatal(err)
 		}
 		s.kit.Advance(time.Hour)
@@ -392,7 +392,7 @@ func TestErasureLeavesNothing(t *testing.T) {
 				s.Errorf("after the erasure: %s", mail)
 			}
 		}
-		for _, q := range []chronos.Query{{Group: "customer-1"}, {Job: "digest/1"}} {
+		for _, q := range []chronos.Query{{Group: "customer/1"}, {Job: "digest/1"}} {
 			if n, err := s.scheduler.CountExecutions(s.Context(), q); n != 0 || err != nil {
 				s.Errorf("%+v: %d executions, %v", q, n, err)
 			}
@@ -400,7 +400,7 @@ func TestErasureLeavesNothing(t *testing.T) {
 		s.wantNumbers(`SELECT id FROM customers`, 2)
 		s.wantNumbers(`SELECT id FROM orders`)
 		s.wantNumbers(`SELECT customer FROM newsletters`, 2)
-		s.wantNumbers(`SELECT id FROM outbox WHERE item_group = 'customer-1'`)
+		s.wantNumbers(`SELECT id FROM outbox WHERE item_group = 'customer/1'`)
 		s.kit.AssertNoFailures()
 	})
 }

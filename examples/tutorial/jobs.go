@@ -38,11 +38,11 @@ func setUp(s *chronos.Scheduler, mux *http.ServeMux) {
 	remind := chronos.Define(s, chronos.Job{ID: "remind", Parallel: 10, Retry: chronos.Retry{MaxAttempts: 20}}, sendMail)
 	mux.HandleFunc("POST /cart/{user}", func(w http.ResponseWriter, r *http.Request) {
 		user, later := r.PathValue("user"), time.Now().Add(30*time.Second)
-		_, err := remind.Trigger(r.Context(), Mail{user, "Your cart waits"}, chronos.TriggerRequest{Group: user, At: later, Replace: true})
+		_, err := remind.Trigger(r.Context(), Mail{user, "Your cart waits"}, chronos.TriggerRequest{Group: "user/" + user, At: later, Replace: true})
 		answer(w, err)
 	})
 	mux.HandleFunc("POST /checkout/{user}", func(w http.ResponseWriter, r *http.Request) {
-		_, err := remind.Cancel(r.Context(), r.PathValue("user"))
+		_, err := remind.Cancel(r.Context(), "user/"+r.PathValue("user"))
 		answer(w, err)
 	})
 	s.Func("report", chronos.Cron("* * * * *"), func(ctx context.Context) error {

@@ -21,7 +21,7 @@ func TestCheckoutCancelsTheReminder(t *testing.T) {
 		}
 		k.Advance(time.Hour)
 		k.AssertLedger("remind",
-			`2000-01-01T00:00:00Z trigger for "ada" canceled(request)`,
-			`2000-01-01T00:00:02Z trigger for "bob" succeeded after 3 attempts`)
+			`2000-01-01T00:00:00Z trigger for "user/ada" canceled(request)`,
+			`2000-01-01T00:00:02Z trigger for "user/bob" succeeded after 3 attempts`)
 	})
 }

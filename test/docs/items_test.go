@@ -90,7 +90,7 @@ func TestUniqueItemWithADelay(t *testing.T) {
 		var st starts
 		digest, ctx, user := chronos.Define(s, chronos.Job{ID: "digest"}, st.handler), t.Context(), "ada"
 		for _, news := range []string{"a", "b", "c", "d", "e"} {
-			_, err := digest.Trigger(ctx, news, chronos.TriggerRequest{Group: user, Replace: true, At: time.Now().Add(time.Hour), MaxDelay: time.Hour})
+			_, err := digest.Trigger(ctx, news, chronos.TriggerRequest{Group: "user/" + user, Replace: true, At: time.Now().Add(time.Hour), MaxDelay: time.Hour})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -96,7 +96,7 @@ func TestReminderOfAnOrder(t *testing.T) {
 
 		book := func(order Order) {
 			tomorrow := time.Now().Add(24 * time.Hour)
-			_, err := remind.Trigger(ctx, order, chronos.TriggerRequest{Group: order.ID, At: tomorrow, Replace: true})
+			_, err := remind.Trigger(ctx, order, chronos.TriggerRequest{Group: "order/" + order.ID, At: tomorrow, Replace: true})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -104,7 +104,7 @@ func TestReminderOfAnOrder(t *testing.T) {
 		order := Order{"A7", "canceled"}
 		book(Order{"A7", "replaced"})
 		book(order)
-		n, err := remind.Cancel(ctx, order.ID)
+		n, err := remind.Cancel(ctx, "order/"+order.ID)
 		if n != 1 || err != nil {
 			t.Errorf("%d were canceled: %v", n, err)
 		}

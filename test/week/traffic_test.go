@@ -30,7 +30,7 @@ type account struct {
 	email string
 }
 
-func (a account) group() string { return fmt.Sprint("customer-", a.id) }
+func (a account) group() string { return fmt.Sprint("customer/", a.id) }
 
 // public is what the people outside the shop remember.
 type public struct {

@@ -143,7 +143,7 @@ func (w *week) flood() {
 	if w.mail.count(isFlood)-before == announcements*floodedCustomers {
 		w.Error("the mail of another tenant has waited for the whole flood")
 	}
-	group := "tenant-" + floodingTenant
+	group := "tenant/" + floodingTenant
 	w.diagnose("status", "newsletter "+group)
 
 	w.chronos("pause", "newsletter", "--group", group, "--note", "floods the mail server")

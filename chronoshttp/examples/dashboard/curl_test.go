@@ -117,7 +117,7 @@ func TestCommandsOfTheDocs(t *testing.T) {
 	setting, all := commands(t)
 	env := map[string]string{"CHRONOS": strings.Replace(strings.TrimPrefix(setting, "CHRONOS="), "127.0.0.1:8080", dashboard(t), 1), "CHRONOS_PASSWORD": "secret"}
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	has := []string{`"schedule_in_words"`, `"id":"rebuild-index"`, `"note":"after the import"`, `"output":"done"`, `"group":"b"`, `"key":"after-the-import"`, `"code":"precondition-failed"`}
+	has := []string{`"schedule_in_words"`, `"id":"rebuild-index"`, `"note":"after the import"`, `"output":"done"`, `"group":"order/2"`, `"key":"after-the-import"`, `"code":"precondition-failed"`}
 	for i, c := range all {
 		resp, err := client.Do(request(t, words(c.line, env)))
 		if err != nil {

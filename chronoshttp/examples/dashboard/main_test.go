@@ -54,7 +54,7 @@ func TestDashboard(t *testing.T) {
 		{"nobody", "secret", "GET", "/", 401, ""},
 		{"viewer", "secret", "GET", "/", 200, "<title>Chronos</title>"},
 		{"viewer", "secret", "GET", "/api/v1/jobs?fold=20", 200, "sync-inventory"},
-		{"viewer", "secret", "GET", "/api/v1/groups", 200, "hotel-17"},
+		{"viewer", "secret", "GET", "/api/v1/groups", 200, "hotel/17"},
 		{"viewer", "secret", "POST", "/api/v1/jobs/rebuild-index:trigger", 403, "forbidden"},
 		{"operator", "secret", "POST", "/api/v1/jobs/rebuild-index:trigger", 202, "rebuild-index:"},
 		{"viewer", "secret", "GET", "/api/v1/executions?job=rebuild-index", 200, `"actor":"operator"`},

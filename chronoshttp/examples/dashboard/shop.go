@@ -46,12 +46,12 @@ func openShop(ctx context.Context, s *chronos.Scheduler) error {
 	if _, err := s.PutAll(ctx, jobs); err != nil {
 		return err
 	}
-	bookings := items("hotel-17", 401)
+	bookings := items("hotel/17", 401)
 	bookings[0].Key = poisoned
-	if _, err := s.TriggerAll(ctx, "booking", append(bookings, items("hotel-4", 200)...)); err != nil {
+	if _, err := s.TriggerAll(ctx, "booking", append(bookings, items("hotel/4", 200)...)); err != nil {
 		return err
 	}
-	_, err = s.TriggerAll(ctx, "export", append(items("acme", 900), items("globex", 60)...))
+	_, err = s.TriggerAll(ctx, "export", append(items("tenant/acme", 900), items("tenant/globex", 60)...))
 	return err
 }
 
