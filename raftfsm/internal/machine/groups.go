@@ -407,6 +407,9 @@ func (e *entry) advanceGroup(job *jobState, id store.GroupID) error {
 	if e.mayAllBeReplaced(id) { // no member may start, and a search would pass the deleted keys of all that the sweep has ended
 		return nil
 	}
+	if pause, err := e.groupPause(job, id.Name); pause != nil || err != nil { // likewise while its members are erased or canceled
+		return err
+	}
 	list := nextList(job, g)
 	next, err := e.firstMember(g, list)
 	if err != nil {
