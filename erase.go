@@ -124,11 +124,11 @@ func (e *erasure) begin(ctx context.Context, body *raftfsm.BeginErasure) error {
 
 // removeExecutions removes the executions of a group or a job, and then the copies that followers have of their results.
 func (e *erasure) removeExecutions(ctx context.Context, q Query) error {
-	last, err := e.removeListed(ctx, q)
-	if err == nil && q.Group != "" { // a deleted job gets no further items
-		err = e.removeEnqueued(ctx, q, last)
+	remove := e.removeOfJob
+	if q.Group != "" {
+		remove = e.removeOfGroup
 	}
-	if err != nil {
+	if err := remove(ctx, q); err != nil {
 		return err
 	}
 	return e.removeCopies(ctx, func(p *store.Parent) bool {
@@ -136,56 +136,74 @@ func (e *erasure) removeExecutions(ctx context.Context, q Query) error {
 	})
 }
 
-// An erasurePass says which handlers may have enqueued items while an erasure listed and removed their executions.
-type erasurePass struct {
-	jobs         map[string]bool
-	ranElsewhere bool // one of them ran on another node
+// removeOfJob removes the executions of a deleted job, which gets no further ones.
+func (e *erasure) removeOfJob(ctx context.Context, q Query) error {
+	found, err := e.list(ctx, q)
+	if err != nil {
+		return err
+	}
+	return e.commitAll(ctx, found.commands)
 }
 
-// removeListed removes the executions that q selects now. The newest goes first, so that the end of one starts no other.
-func (e *erasure) removeListed(ctx context.Context, q Query) (erasurePass, error) {
-	pass := erasurePass{jobs: map[string]bool{}}
+// removeOfGroup lists and removes the executions of a group, until none of its handlers can have run since the last
+// list began. It pauses the group first, or items that each enqueue the next could outrun it. So it also ends if
+// another caller keeps triggering.
+func (e *erasure) removeOfGroup(ctx context.Context, q Query) error {
+	for {
+		found, err := e.list(ctx, q)
+		if err != nil {
+			return err
+		}
+		if err := e.pauseGroup(ctx, q.Group, slices.Sorted(maps.Keys(found.liveJobs))); err != nil {
+			return err
+		}
+		if err := e.commitAll(ctx, found.commands); err != nil || len(found.liveJobs) == 0 {
+			return err
+		}
+		if err := e.awaitLastCalls(ctx, found); err != nil {
+			return err
+		}
+	}
+}
+
+// An erasureList has the executions that an erasure has found.
+type erasureList struct {
+	// commands begins with the running executions, which may keep enqueuing. The others follow newest first, so that
+	// the end of one starts no other.
+	commands      []*raftfsm.Erase
+	liveJobs      map[string]bool // their handlers may have enqueued items that the list lacks
+	runsElsewhere bool            // an execution runs on another node
+}
+
+// list finds the executions that q selects.
+func (e *erasure) list(ctx context.Context, q Query) (erasureList, error) {
+	found := erasureList{liveJobs: map[string]bool{}}
 	selected, err := q.ledger()
 	if err != nil {
-		return pass, err
+		return found, err
 	}
-	var all []*raftfsm.Erase
+	var running, others []*raftfsm.Erase
 	for row, err := range ledger.Executions(ctx, e.s.source(), selected) {
 		if err != nil {
-			return pass, err
+			return found, err
 		}
-		all = append(all, &raftfsm.Erase{Job: row.Job, What: &raftfsm.Erase_Execution{Execution: row.Exec}})
 		x := row.Record
 		if x.Attempts > 0 {
 			e.attempted[store.JoinID(row.Job, row.Exec)] = true
 		}
 		if x.Attempts > 0 || !e.paused[row.Job] {
-			pass.jobs[row.Job] = true
+			found.liveJobs[row.Job] = true
 		}
-		if x.Wait == store.Wait_WAIT_ASSIGNED && x.Node != e.s.options.Node {
-			pass.ranElsewhere = true
-		}
-	}
-	return pass, e.commitAll(ctx, all)
-}
-
-// removeEnqueued removes the items that a group's handlers have enqueued during the last pass, until none of them can
-// have run. It pauses the group in the jobs that get new items, or items that each enqueue the next could outrun it.
-// So it also ends if another caller keeps triggering.
-func (e *erasure) removeEnqueued(ctx context.Context, q Query, last erasurePass) error {
-	for len(last.jobs) > 0 {
-		err := e.awaitLastCalls(ctx, last)
-		if err != nil {
-			return err
-		}
-		if last, err = e.removeListed(ctx, q); err != nil {
-			return err
-		}
-		if err := e.pauseGroup(ctx, q.Group, slices.Sorted(maps.Keys(last.jobs))); err != nil {
-			return err
+		cmd := &raftfsm.Erase{Job: row.Job, What: &raftfsm.Erase_Execution{Execution: row.Exec}}
+		if x.Wait == store.Wait_WAIT_ASSIGNED {
+			running = append(running, cmd)
+			found.runsElsewhere = found.runsElsewhere || x.Node != e.s.options.Node
+		} else {
+			others = append(others, cmd)
 		}
 	}
-	return nil
+	found.commands = slices.Concat(running, others)
+	return found, nil
 }
 
 // lastCallsTime is how long an erasure waits for the calls of handlers on other nodes.
@@ -193,8 +211,8 @@ const lastCallsTime = 500 * time.Millisecond
 
 // awaitLastCalls waits for the calls that erased handlers have under way. The state machine cannot refuse those that
 // name no sender: calls with another context, and all calls below feature level 7.
-func (e *erasure) awaitLastCalls(ctx context.Context, pass erasurePass) error {
-	if pass.ranElsewhere && e.s.commits.Clustered {
+func (e *erasure) awaitLastCalls(ctx context.Context, erased erasureList) error {
+	if erased.runsElsewhere && e.s.commits.Clustered {
 		select {
 		case <-time.After(lastCallsTime):
 		case <-ctx.Done():
@@ -213,7 +231,7 @@ func (e *erasure) pauseGroup(ctx context.Context, group string, jobs []string) e
 			return &raftfsm.Command{Note: "its erasure has not finished", Body: &raftfsm.Command_PauseGroup{PauseGroup: body}}, nil
 		},
 		Done: func(i int, o commit.Outcome) error {
-			if errors.Is(o.Err, ErrNotFound) { // the job was deleted meanwhile
+			if errors.Is(o.Err, ErrNotFound) { // the job is deleted
 				return nil
 			}
 			e.paused[jobs[i]] = true

@@ -3,6 +3,7 @@ package operation
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -107,6 +108,30 @@ func TestEraseAnImportOnAnotherNode(t *testing.T) {
 			time.Sleep(3 * time.Second)
 			rig.WantSame(t, "left", inBackup(t, leader, ada), nil)
 		})
+	})
+}
+
+// Items are stored faster than they are erased, so the import has to stop first.
+func TestEraseStopsAnImportBeforeItsBacklog(t *testing.T) {
+	t.Parallel()
+	rig.SlowLog(t)
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		item := chronos.TriggerRequest{Group: ada}
+		r.MustHandle(func(ctx context.Context, _ chronos.Execution) (err error) {
+			for err == nil {
+				_, err = r.TriggerAll(ctx, "mail", slices.Repeat([]chronos.TriggerRequest{item}, 50))
+			}
+			return err
+		})
+		r.MustPut(chronos.Job{})
+		r.MustPut(chronos.Job{ID: "mail", Handler: "absent"})
+		r.Start()
+		r.MustTrigger("job", item)
+		time.Sleep(60 * time.Millisecond)
+		backlog := r.CountRecords("mail")
+		if n, err := r.Erase(r.Ctx, ada); err != nil || n > backlog+400 {
+			r.T.Errorf("Erase has removed %d items of a backlog of %d: %v", n, backlog, err)
+		}
 	})
 }
 
