@@ -3,7 +3,7 @@ module github.com/chronos-go/chronos/jobfile/yaml
 go 1.25.0
 
 require (
-	github.com/chronos-go/chronos v0.0.0-20261231050637-dd1125116b37
+	github.com/chronos-go/chronos v0.0.0-20261231070701-0ef0edc1f101
 	go.yaml.in/yaml/v3 v3.0.6
 )
 
