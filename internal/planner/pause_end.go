@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/chronos-go/chronos/raftfsm"
@@ -28,7 +29,8 @@ func (d *DueTimes) Resume(job string, stored StoredJob, now time.Time) (*raftfsm
 	// The state machine refuses the command if the job no longer matches the Base fields. Withdrawn counts
 	// the job's executions that were created ahead of time and then deleted unstarted.
 	out := &raftfsm.Resume{Job: job, Paused: skippedDuringPause, BaseVersion: stored.Job.Version, BaseDue: nextDueAtPause, BaseWithdrawn: st.Withdrawn}
-	if def.Schedule == "" || nextDueAtPause == 0 {
+	stoppedAt := cmp.Or(nextDueAtPause, st.WithheldDue) // a due time that MaxRuns withholds moves past the pause, too
+	if def.Schedule == "" || stoppedAt == 0 {
 		return out, nil
 	}
 	sched, err := d.currentSchedule(job, stored, now)
@@ -42,8 +44,8 @@ func (d *DueTimes) Resume(job string, stored StoredJob, now time.Time) (*raftfsm
 		countFrom = time.Unix(0, nextDueAtPause-def.FixedDelay)
 	case def.FixedDelay > 0:
 		countFrom = time.Unix(0, st.PauseUntil)
-	case nextDueAtPause > st.PauseUntil: // earlier due times have a record, or are from before an edit
-		countFrom = time.Unix(0, min(nextDueAtPause-1, now.UnixNano()))
+	case stoppedAt > st.PauseUntil: // earlier due times have a record, or are from before an edit
+		countFrom = time.Unix(0, min(stoppedAt-1, now.UnixNano()))
 	}
 	if next, ok := sched.Next(countFrom); ok {
 		out.NextDue = next.UnixNano()

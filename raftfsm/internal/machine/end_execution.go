@@ -35,6 +35,9 @@ func (e *entry) endWithoutStartingNext(job *jobState, exec string, x *store.Exec
 	if err := e.withdraw(job, exec, x); err != nil {
 		return err
 	}
+	if err := e.uncountIfNeverRan(job, x, status); err != nil {
+		return err
+	}
 	return e.writeEnd(job, exec, x, status, reason)
 }
 

@@ -116,6 +116,7 @@ func (e *entry) advanceSchedule(job *jobState, c *command.Fire, reachedMaxRuns b
 	}
 	next := c.NextDue
 	if reachedMaxRuns {
+		e.withholdDue(job, firstDueLeft(job, c))
 		next = 0
 	}
 	if moreMissedTimes := c.CatchingUp && next != 0; moreMissedTimes {

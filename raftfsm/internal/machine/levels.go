@@ -228,6 +228,8 @@ const (
 	suspectsRunApart
 	// A redrive, a replacement or an edit sets the deadline, wherever the execution waits, and whatever it was before.
 	newestCallSetsDeadline
+	// A scheduled run that is missed or skipped after a wait does not count toward MaxRuns.
+	missedRunsDoNotCount
 )
 
 // follows reports whether a rule applies at the feature level that the cluster uses.

@@ -191,9 +191,11 @@ func (e *entry) restartSchedule(job *jobState, next int64) error {
 			return err
 		}
 	}
-	if reachedMaxRuns, err := e.hadAllRuns(job); err != nil {
+	next, err := e.dueWithinMaxRuns(job, next)
+	if err != nil {
 		return err
-	} else if reachedMaxRuns || waitsForActiveRun {
+	}
+	if waitsForActiveRun {
 		next = never
 	}
 	job.endCatchUp()

@@ -168,11 +168,12 @@ func (e *entry) rescheduleEdited(job *jobState, c *command.Put) error {
 	if c.MovedDue != 0 && job.state.SkipDue == c.BaseDue { // the same run, in another zone
 		job.state.SkipDue = c.MovedDue
 	}
-	next := c.NextDue
 	waitsForActiveRun := c.Definition.FixedDelay > 0 && job.state.Active > 0 && !e.editKeepsRunningDelay(c)
-	if reachedMaxRuns, err := e.hadAllRuns(job); err != nil {
+	next, err := e.dueWithinMaxRuns(job, c.NextDue)
+	if err != nil {
 		return err
-	} else if reachedMaxRuns || waitsForActiveRun {
+	}
+	if waitsForActiveRun {
 		next = never
 	}
 	// A job that is running missed due times late (CatchingUp) continues only if next has passed, too.
@@ -425,6 +426,7 @@ func (e *entry) markDeleted(job *jobState) error {
 	}
 	job.state.Paused = false
 	job.state.PausedDue = 0
+	job.state.WithheldDue = never
 	job.state.Exhausted = true
 	automatic := e.cmd.GetDelete() == nil // RemoveAfter, not a request
 	job.state.RemovedByItself = (automatic || e.cmd.GetDelete().Retired) && e.follows(selfRemovalIsNoted)

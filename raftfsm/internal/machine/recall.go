@@ -290,6 +290,7 @@ func (e *entry) dueAfterRecall(job *jobState, x *store.Execution, recalledAt int
 // makeDueAgain sets the next due time of a job whose schedule may have counted as ended.
 func (e *entry) makeDueAgain(job *jobState, due int64) error {
 	job.state.Exhausted = false
+	job.state.WithheldDue = never
 	return e.setNextDue(job, due)
 }
 

@@ -1794,8 +1794,10 @@ type Schedule struct {
 	NextDueIsPacked   bool    `protobuf:"varint,145,opt,name=next_due_is_packed,json=nextDueIsPacked,proto3" json:"next_due_is_packed,omitempty"`     // next_due is in a page of ticks/, and not in due/
 	KeysExpiredTo     int64   `protobuf:"varint,170,opt,name=keys_expired_to,json=keysExpiredTo,proto3" json:"keys_expired_to,omitempty"`             // temporary keys that were stored up to this time may be gone; later ones have not expired
 	Pruned            *Pruned `protobuf:"bytes,190,opt,name=pruned,proto3" json:"pruned,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// From feature level 7 on.
+	WithheldDue   int64 `protobuf:"varint,230,opt,name=withheld_due,json=withheldDue,proto3" json:"withheld_due,omitempty"` // what next_due would be without max_runs; 0 = none, or max_runs is not reached
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Schedule) Reset() {
@@ -2197,6 +2199,13 @@ func (x *Schedule) GetPruned() *Pruned {
 		return x.Pruned
 	}
 	return nil
+}
+
+func (x *Schedule) GetWithheldDue() int64 {
+	if x != nil {
+		return x.WithheldDue
+	}
+	return 0
 }
 
 // BackfillCount is the record backfills/{job}/{number}: what became of the executions that a backfill
@@ -7658,7 +7667,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0erolled_back_to\x18\x06 \x01(\x04R\frolledBackTo\x12<\n" +
 	"\n" +
 	"definition\x18\a \x01(\v2\x1c.chronos.store.v1.DefinitionR\n" +
-	"definition\"\x80\x0f\n" +
+	"definition\"\xa4\x0f\n" +
 	"\bSchedule\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -7726,7 +7735,8 @@ const file_store_record_proto_rawDesc = "" +
 	"past_limit\x18\x90\x01 \x01(\x04R\tpastLimit\x12,\n" +
 	"\x12next_due_is_packed\x18\x91\x01 \x01(\bR\x0fnextDueIsPacked\x12'\n" +
 	"\x0fkeys_expired_to\x18\xaa\x01 \x01(\x03R\rkeysExpiredTo\x121\n" +
-	"\x06pruned\x18\xbe\x01 \x01(\v2\x18.chronos.store.v1.PrunedR\x06prunedJ\x04\bF\x10G\"\xa5\x02\n" +
+	"\x06pruned\x18\xbe\x01 \x01(\v2\x18.chronos.store.v1.PrunedR\x06pruned\x12\"\n" +
+	"\fwithheld_due\x18\xe6\x01 \x01(\x03R\vwithheldDueJ\x04\bF\x10G\"\xa5\x02\n" +
 	"\rBackfillCount\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x0e\n" +

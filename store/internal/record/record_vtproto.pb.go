@@ -1017,6 +1017,13 @@ func (m *Schedule) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.WithheldDue != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.WithheldDue))
+		i--
+		dAtA[i] = 0xe
+		i--
+		dAtA[i] = 0xb0
+	}
 	if m.Pruned != nil {
 		size, err := m.Pruned.MarshalToSizedBufferVT(dAtA[:i])
 		if err != nil {
@@ -6762,6 +6769,9 @@ func (m *Schedule) SizeVT() (n int) {
 	if m.Pruned != nil {
 		l = m.Pruned.SizeVT()
 		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
+	if m.WithheldDue != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.WithheldDue))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -12541,6 +12551,25 @@ func (m *Schedule) UnmarshalVT(dAtA []byte) error {
 				return err
 			}
 			iNdEx = postIndex
+		case 230:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field WithheldDue", wireType)
+			}
+			m.WithheldDue = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.WithheldDue |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
