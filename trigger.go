@@ -473,7 +473,9 @@ func (r *startRuns) run(ctx context.Context, ids []string) error {
 				if !def.GetRunAtStart() || raftfsm.Retired(def) || (def.Webhook == nil && !hasHandler) {
 					return nil, nil
 				}
-				if old.State.Paused {
+				// After an outage, the planner has yet to end a pause whose time is over.
+				pauseIsOver := old.State.PauseUntil != 0 && old.State.PauseUntil <= r.s.now().UnixNano()
+				if old.State.Paused && !pauseIsOver {
 					r.done[ids[i]] = true
 					return nil, nil
 				}

@@ -219,3 +219,22 @@ func TestRunAtStartInACluster(t *testing.T) {
 		}
 	})
 }
+
+func TestRunAtStartAfterTimedPause(t *testing.T) {
+	t.Parallel()
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustHandle(rig.Succeed)
+		for id, pause := range map[string]chronos.PauseOptions{
+			"ended": {Until: rig.At("00:01:00")},
+			"held":  {Until: rig.At("00:01:00"), HoldAll: true},
+			"lasts": {Until: rig.At("00:03:00")},
+		} {
+			r.MustPut(chronos.Job{ID: id, RunAtStart: true})
+			r.Must(r.PauseWith(r.Ctx, id, pause))
+		}
+		r.AdvanceTo("00:02:00")
+		r.Start()
+		r.AdvanceTo("00:04:00")
+		rig.WantSame(t, "jobs that ran", calledJobs(r), []string{"ended", "held"})
+	})
+}
