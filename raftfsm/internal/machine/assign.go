@@ -200,6 +200,9 @@ func (e *entry) startQueued() error {
 		if err := e.advanceJobQueues(); err != nil {
 			return err
 		}
+		if err := e.advanceUrgentQueues(anyKey); err != nil {
+			return err
+		}
 		if err := e.advanceKeyQueues(); err != nil {
 			return err
 		}
@@ -220,7 +223,16 @@ func (e *entry) assignQueuedExecutions() error {
 	if len(e.m.waitingForNode) == 0 {
 		return nil
 	}
-	heads, err := e.firstInQueues()
+	queues, err := e.checkedQueues()
+	if err != nil {
+		return err
+	}
+	return e.assignFromQueues(queues)
+}
+
+// assignFromQueues is assignQueuedExecutions for some of the queues.
+func (e *entry) assignFromQueues(queues []string) error {
+	heads, err := e.firstInQueues(queues)
 	if err != nil {
 		return err
 	}
@@ -249,11 +261,7 @@ func (e *entry) assignQueuedExecutions() error {
 
 // firstInQueues lists the executions that wait for a node and may start now: of each queue, as many as
 // suitable nodes have free capacity for. They come in the order of their turns.
-func (e *entry) firstInQueues() ([]store.WaitingEntry, error) {
-	queues, err := e.checkedQueues()
-	if err != nil {
-		return nil, err
-	}
+func (e *entry) firstInQueues(queues []string) ([]store.WaitingEntry, error) {
 	var out []store.WaitingEntry
 	for _, queue := range queues {
 		free, err := e.roomForQueue(queue)

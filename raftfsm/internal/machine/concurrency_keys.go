@@ -210,7 +210,7 @@ func (e *entry) advanceKeyQueue(key string) (moved bool, err error) {
 			return false, err
 		}
 		if blocker == notBlocked {
-			return true, nil
+			return true, e.refillKey(key, head.Job)
 		}
 		noSlot = noSlot || needsSlot
 	}

@@ -230,6 +230,8 @@ const (
 	newestCallSetsDeadline
 	// A scheduled run that is missed or skipped after a wait does not count toward MaxRuns.
 	missedRunsDoNotCount
+	// A job's own queue advances before its concurrency key gives a slot to a lower priority.
+	urgentJobsReachKeyFirst
 )
 
 // follows reports whether a rule applies at the feature level that the cluster uses.
