@@ -150,6 +150,9 @@ func Settle(ctx context.Context, st *store.Store, now int64, passed Passed) (Set
 // IsRedrivable reports whether an execution has ended in a way that lets it run again.
 func IsRedrivable(x *store.Execution) bool { return machine.IsRedrivable(x) }
 
+// Rank returns the place of work that has waited since a time. The lowest goes first.
+func Rank(since int64, priority int32) int64 { return machine.Rank(since, priority) }
+
 // IsStranded reports whether nodes are running, and none can run a job. boundNode is the only node that may
 // run the execution in question, "" if any may.
 func IsStranded(sessions map[string]*store.Session, def *store.Definition, boundNode string) bool {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sort"
 
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -45,7 +46,16 @@ func byDueThenPriority(a, b task) int {
 	return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Job, b.Job), cmp.Compare(a.Exec, b.Exec))
 }
 
-// collect returns the commands for the tasks whose turn has come, earliest first. If the state machine has
+// sortTasks orders the tasks of a pass. Those whose time has come all compete for the same free slots, as after an
+// outage, so they rank like queued executions: by priority and waiting time.
+func sortTasks(tasks []task, now int64) {
+	slices.SortFunc(tasks, byDueThenPriority)
+	due := sort.Search(len(tasks), func(i int) bool { return tasks[i].At > now })
+	rankOf := func(t task) int64 { return raftfsm.Rank(t.At, t.rank.priority) }
+	slices.SortStableFunc(tasks[:due], func(a, b task) int { return cmp.Compare(rankOf(a), rankOf(b)) })
+}
+
+// collect returns the commands for the tasks whose turn has come, in order. If the state machine has
 // left work for the next log entry, it adds a Barrier, an empty command.
 func (p *Planner) collect() (work []item, err error) {
 	p.refreshDiskFull()
@@ -81,7 +91,7 @@ func (p *Planner) viewInOrder(fn func(*store.Reader) error) error {
 
 // planAll returns the commands for tasks. After an error, the next pass repeats them all.
 func (p *Planner) planAll(tasks []task, t present) ([]item, error) {
-	slices.SortFunc(tasks, byDueThenPriority)
+	sortTasks(tasks, t.now)
 	work := make([]item, 0, len(tasks)+1)
 	err := p.viewInOrder(func(r *store.Reader) error {
 		if err := p.crowd.watch(r, tasks, t.now); err != nil {

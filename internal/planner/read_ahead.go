@@ -73,7 +73,7 @@ type ranker struct {
 func (r *ranker) of(e store.DueEntry, def *store.Definition) rank {
 	switch {
 	case def == nil: // the timer of a concurrency key, at which jobs of any priority may wait
-		return rank{priority: math.MaxInt32}
+		return rank{priority: math.MaxInt16} // above all jobs, and too small to overflow raftfsm.Rank
 	case e.Kind != store.DueTick: // work that has begun goes before new work
 		return rank{priority: def.Priority}
 	}

@@ -48,7 +48,7 @@ type laneCount struct {
 }
 
 // watch starts a new count if a pass has many tasks, and their median due time is in the future and not counted
-// yet. tasks must be sorted by time, and not empty.
+// yet. tasks must be in the order of sortTasks, and not empty.
 func (c *crowd) watch(r *store.Reader, tasks []task, now int64) error {
 	due := tasks[len(tasks)/2].At
 	if len(tasks) < batchMax/2 || due <= now || due == c.due {

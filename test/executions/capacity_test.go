@@ -127,3 +127,21 @@ func TestHandlerMissingThenEdited(t *testing.T) {
 		r.WantLedger("00:01:00 succeeded")
 	})
 }
+
+// Priority and waiting time also decide which of the runs that an outage has delayed takes a free slot.
+func TestPriorityAfterOutage(t *testing.T) {
+	for priority, first := range map[int]string{2: "older", 4: "urgent"} {
+		rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+			key := chronos.Concurrency{Key: "db"}
+			r.MustHandle(rig.Busy(time.Second))
+			r.MustPut(chronos.Job{ID: "older", Schedule: chronos.Cron("1 * * * *"), Concurrency: key})
+			r.MustPut(chronos.Job{ID: "urgent", Schedule: chronos.Cron("4 * * * *"), Concurrency: key, Priority: priority})
+			r.AdvanceTo("00:05:00")
+			r.Start()
+			r.AdvanceTo("00:05:10")
+			if got := r.Calls()[0].Job; got != first {
+				t.Errorf("with priority %d, %s starts first, want %s", priority, got, first)
+			}
+		})
+	}
+}

@@ -66,8 +66,11 @@ func (e *entry) rankOf(job *jobState, x *store.Execution) int64 {
 	if isGrouped(x) && job.requeuedAt == never {
 		since = e.nextTurn(job)
 	}
-	return since - int64(x.Priority)*agingStep
+	return Rank(since, x.Priority)
 }
+
+// Rank returns the place of work that has waited since a time. The lowest goes first.
+func Rank(since int64, priority int32) int64 { return since - int64(priority)*agingStep }
 
 // setQueuePosition notes in an execution's record in which queue it waits. Lower ranks start first.
 func setQueuePosition(x *store.Execution, queue string, rank int64) {
