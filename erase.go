@@ -38,14 +38,22 @@ func (s *Scheduler) Erase(ctx context.Context, group string) (int, error) {
 	q := Query{Group: group}
 	ctx = s.outliveOwnErasure(ctx, q)
 	e := s.newErasure(c)
+	if caller := s.callingHandler(ctx); caller != nil && caller.attempt.Group == group {
+		e.caller = caller.attempt.ID
+		e.paused[caller.attempt.Job] = true // a real pause would hold its retry
+	}
 	if err = e.begin(ctx, &raftfsm.BeginErasure{}); err == nil {
 		err = e.removeExecutions(ctx, q)
 	}
-	if err == nil { // last, so that the group's line does not start meanwhile
+	if err == nil { // only now, so that the group's line does not start meanwhile
 		err = e.removeGroupPauses(ctx, group)
 	}
 	if err == nil {
 		err = e.removeFromNotable(ctx, q)
+	}
+	if err == nil && e.caller != "" {
+		job, exec, _ := store.SplitID(e.caller)
+		err = e.commitAll(ctx, []*raftfsm.Erase{{Job: job, What: &raftfsm.Erase_Execution{Execution: exec}}})
 	}
 	return e.removed, c.Fail(err)
 }
@@ -102,9 +110,10 @@ type erasure struct {
 	s       *Scheduler
 	number  uint64 // of its record
 	removed int    // executions
+	caller  string // the execution that erases its own group. It goes last, so that its retry can finish the work
 
 	attempted map[string]bool // IDs of executions; followers' copies from before feature level 6 name no group
-	paused    map[string]bool // the jobs in which it has paused the group
+	paused    map[string]bool // the jobs in which the group needs no further pause
 }
 
 func (s *Scheduler) newErasure(c *commit.Call) *erasure {
@@ -154,7 +163,8 @@ func (e *erasure) removeOfGroup(ctx context.Context, q Query) error {
 		if err != nil {
 			return err
 		}
-		if err := e.pauseGroup(ctx, q.Group, slices.Sorted(maps.Keys(found.liveJobs))); err != nil {
+		unpaused := slices.DeleteFunc(slices.Sorted(maps.Keys(found.liveJobs)), func(job string) bool { return e.paused[job] })
+		if err := e.pauseGroup(ctx, q.Group, unpaused); err != nil {
 			return err
 		}
 		if err := e.commitAll(ctx, found.commands); err != nil || len(found.liveJobs) == 0 {
@@ -190,6 +200,9 @@ func (e *erasure) list(ctx context.Context, q Query) (erasureList, error) {
 		x := row.Record
 		if x.Attempts > 0 {
 			e.attempted[store.JoinID(row.Job, row.Exec)] = true
+		}
+		if store.JoinID(row.Job, row.Exec) == e.caller {
+			continue
 		}
 		if x.Attempts > 0 || !e.paused[row.Job] {
 			found.liveJobs[row.Job] = true

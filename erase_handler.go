@@ -42,7 +42,7 @@ func (c *handlerCall) detachUnlessErased() {
 }
 
 // outliveOwnErasure returns the context for an erasure of the group or job in q. A handler that erases its own
-// execution ends its context halfway, and no retry could finish the work. So the erasure goes on without that context,
+// execution ends its context before the call has returned. So the erasure goes on without that context,
 // and the handler may add items afterwards.
 func (s *Scheduler) outliveOwnErasure(ctx context.Context, q Query) context.Context {
 	c := s.callingHandler(ctx)

@@ -198,3 +198,41 @@ func TestRetentionIsNoErasure(t *testing.T) {
 		r.Must(err)
 	})
 }
+
+func TestRetryFinishesTheErasureOfItsOwnGroup(t *testing.T) {
+	rig.SlowLog(t)
+	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+		must := func(err error) {
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		s, node := c.LeaderNode(), c.Follower()
+		left := func() int {
+			n, err := s.CountExecutions(t.Context(), chronos.Query{Group: ada})
+			must(err)
+			return n
+		}
+		worker := c.Nodes[node]
+		must(worker.Handle("close", func(ctx context.Context, x chronos.Execution) error {
+			_, err := worker.Erase(ctx, x.Group)
+			return err
+		}))
+		c.MustPut(chronos.Job{ID: "close", Handler: "close", Retry: chronos.Retry{MaxAttempts: 9}}, chronos.Job{ID: "mail", Handler: "absent"})
+		for _, job := range []string{"mail", "close"} {
+			_, err := s.TriggerAll(t.Context(), job, []chronos.TriggerRequest{{Group: ada}, {Group: ada}})
+			must(err)
+		}
+		for left() == 4 {
+			time.Sleep(time.Millisecond)
+		}
+		c.Net.Isolate("addr-" + node)
+		time.Sleep(10 * time.Second)
+		c.Net.Join("addr-" + node)
+		time.Sleep(20 * time.Second)
+		mail, err := s.Get(t.Context(), "mail")
+		if n := left(); err != nil || n > 0 || mail.State.PausedGroups > 0 {
+			t.Errorf("%d items and %d pauses are left: %v", n, mail.State.PausedGroups, err)
+		}
+	})
+}
