@@ -42,6 +42,9 @@ func (c *Call) enableLevels(ctx context.Context, all *Changes) (answered map[int
 			return nil, err
 		}
 	}
+	request := c.Scope.Request
+	c.Scope.Request = nil // rehearsals must take no IDs from it, because its later copies do not rehearse
+	defer func() { c.Scope.Request = request }()
 	answered = map[int]bool{}
 	// The highest level comes first, so that one step is enough and no refusal follows it.
 	for level := highest.Level; level > l.Node().Level() && err == nil; level-- {
