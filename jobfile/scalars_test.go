@@ -67,3 +67,14 @@ func TestForeignSyntaxIsRefusedByName(t *testing.T) {
 		}
 	}
 }
+
+func TestBlankIsNoListOfSecrets(t *testing.T) {
+	for _, field := range []string{"secrets", "secret_headers"} {
+		for value, accepted := range map[string]bool{`""`: false, `null`: true, `[]`: true} {
+			text := `{"jobs": [{"id": "a", "webhook": {"url": "https://example.com", "` + field + `": ` + value + `}}]}`
+			if _, err := jobfile.Parse(strings.NewReader(text)); (err == nil) != accepted {
+				t.Errorf("%s is %s: %v", field, value, err)
+			}
+		}
+	}
+}
