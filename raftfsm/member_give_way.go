@@ -14,7 +14,7 @@ import (
 // A single ephemeral replica is a cluster only so that it can hand over to its successor. Its users do not expect to
 // repair a cluster, and its directory outlives a restart of its container. So if that directory would make every
 // later start fail, the node gives way: its next start begins with an empty directory. So does any ephemeral node that
-// its cluster has shut out.
+// its cluster has removed.
 
 // ErrSaved is in the error of an orphan that has stopped itself after its last backup.
 var ErrSaved = errors.New("it has given way to the backups")
@@ -37,16 +37,6 @@ func (n *Node) hasNothingToKeep() bool {
 		return false
 	}
 	return n.left.Load() || len(n.HasVoteByMember()) == 1
-}
-
-// giveWayIfEphemeral takes the error of a node whose files the cluster refuses for good. If the node is ephemeral, it
-// gives way, and the returned error says so. Nobody empties the directory of such a node between two starts.
-func (n *Node) giveWayIfEphemeral(shutOut error) error {
-	if !n.cfg.Cluster.Ephemeral {
-		return shutOut
-	}
-	n.giveWay("the cluster has gone on without this node")
-	return fmt.Errorf("%w; this node is ephemeral, so its next start moves its files to quarantine by itself", shutOut)
 }
 
 // orphanWatch decides when a node without a leader gives way. One goroutine uses it.

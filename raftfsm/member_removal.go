@@ -145,10 +145,11 @@ func (n *Node) writeBarred(barred storage.Barred) error {
 // with an empty directory, it could take that process's place.
 func (n *Node) acceptRemoval() error {
 	err := fmt.Errorf("%w: start node %q with an empty directory to join again", ErrRemoved, n.id)
-	if n.seats.replaced.Load() {
+	if !n.cfg.Cluster.Ephemeral || n.seats.replaced.Load() {
 		return err
 	}
-	return n.giveWayIfEphemeral(err)
+	n.giveWay("the cluster has gone on without this node")
+	return fmt.Errorf("%w; this node is ephemeral, so its next start moves its files to quarantine by itself", err)
 }
 
 // Remove removes a node from the cluster permanently: it cannot come back with its state, also if it is no member

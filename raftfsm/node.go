@@ -134,9 +134,6 @@ func OpenNodeContext(ctx context.Context, cfg Config) (*Node, error) {
 	if err == nil {
 		n.keepSpace() // already now, because catching up with the others can fill the disk
 		err = n.awaitReady()
-		if errors.Is(err, ErrLeftBehind) && n.givenUpError() != nil {
-			err = n.giveWayIfEphemeral(err)
-		}
 	}
 	if err != nil {
 		return nil, errors.Join(err, n.Close())

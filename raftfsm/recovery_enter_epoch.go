@@ -107,8 +107,8 @@ func (n *Node) followRecoveries() {
 		}
 		// A node with a leader goes on: only a person can say which of two working clusters is the right one.
 		if leaderless > ticksPerLease && n.isOpen.Load() {
-			if err := n.givenUpError(); err != nil && n.fsm.stopped() == nil {
-				n.fsm.stop(n.giveWayIfEphemeral(err))
+			if err := n.givenUpError(); err != nil {
+				n.fsm.stop(err)
 			}
 		}
 	}

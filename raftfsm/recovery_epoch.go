@@ -121,7 +121,7 @@ func (e *clusterEpoch) isLeftBehind(node string) bool {
 	return ours.Compare(e.met[node].epoch) == mesh.Older
 }
 
-// givenUpError returns an error if a recovery has given up this node, which a node of a later epoch shows.
+// givenUpError returns an error if a recovery has given up this running node, which a node of a later epoch shows.
 // That node must be a member or a peer, because the mesh compares epochs before it compares the identities of
 // clusters. It must also have been met lately, because a person may have ended that recovery, and kept this cluster.
 func (n *Node) givenUpError() error {

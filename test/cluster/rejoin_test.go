@@ -157,7 +157,8 @@ func TestEphemeralNodeIsRemovedWhileItIsDown(t *testing.T) {
 	})
 }
 
-func TestEphemeralNodesJoinAfterARecoveryWithoutThem(t *testing.T) {
+// They may have writes that the recovered node lacks, so a person decides.
+func TestEphemeralNodesKeepTheirFilesAfterARecoveryWithoutThem(t *testing.T) {
 	rig.InFleet(t, 3, func(t *testing.T, f *rig.Fleet) {
 		f.Adjust = func(o *chronos.Options) { o.Cluster.Ephemeral = true }
 		f.Start("a", "cut", "down")
@@ -173,10 +174,8 @@ func TestEphemeralNodesJoinAfterARecoveryWithoutThem(t *testing.T) {
 		}
 		f.Stop("cut")
 		f.Net.Join("addr-down")
-		wantNoStart(t, f, chronos.ErrConflict, "its next start", "down")
-		for _, node := range []string{"cut", "down"} {
-			f.Start(node)
-			wantSetAside(t, f, node)
+		for _, node := range []string{"cut", "down", "down"} {
+			wantNoStart(t, f, chronos.ErrConflict, "recover", node)
 		}
 	})
 }
