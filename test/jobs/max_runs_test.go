@@ -13,7 +13,9 @@ func TestMaxRunsLeavesOutMissedRuns(t *testing.T) {
 	t.Parallel()
 	everyMinute := chronos.Every(time.Minute)
 	pauseUntil := func(clock string) func(*rig.Node, chronos.Job) {
-		return func(r *rig.Node, _ chronos.Job) { r.Must(r.PauseUntil(r.Ctx, "job", rig.At(clock), "")) }
+		return func(r *rig.Node, _ chronos.Job) {
+			r.Must(r.PauseWith(r.Ctx, "job", chronos.PauseOptions{Until: rig.At(clock)}))
+		}
 	}
 	editTo := func(s chronos.Schedule) func(*rig.Node, chronos.Job) {
 		return func(r *rig.Node, job chronos.Job) {
