@@ -167,18 +167,27 @@ func (l *Log) summarizeFailures(now time.Time, flush bool) {
 	}
 }
 
-// logAttemptLost names the likely cause of a crash loop. It says how to end the loop when an execution has lost
-// adviceAfter attempts.
+// logAttemptLost names the likely cause of a crash loop, once. An execution that the loss has ended gets its own line.
 func (l *Log) logAttemptLost(now time.Time, c *raftfsm.Change) {
-	if newestAttempt(c.Execution).GetLostApart() {
-		l.write(now, slog.LevelError, "chronos: execution probably kills its process; it was lost again, apart from the other suspects", oneEvent,
-			"job", c.Job, "execution", store.JoinID(c.Job, c.Exec), "count", int(c.Execution.Losses))
-	}
-	if c.Execution.Losses != adviceAfter || c.Definition.GetRetry().GetMaxLost() > 0 || c.Definition.GetDelivery() == store.Delivery_DELIVERY_AT_MOST_ONCE {
+	x := c.Execution
+	if x.Status != store.Status_STATUS_PENDING || !turnsOutAsCause(x) {
 		return
 	}
-	l.write(now, slog.LevelError, "chronos: execution keeps losing its process and is repeated; set Job.Retry.MaxLost to limit this", oneEvent,
-		"job", c.Job, "execution", store.JoinID(c.Job, c.Exec), "count", int(c.Execution.Losses))
+	message := "chronos: execution keeps losing its process and is repeated; set Job.Retry.MaxLost to limit this"
+	if c.Definition.GetRetry().GetMaxLost() > 0 {
+		message = "chronos: execution keeps losing its process and is repeated; Job.Retry.MaxLost will end it"
+	}
+	l.write(now, slog.LevelError, message, oneEvent, "job", c.Job, "execution", store.JoinID(c.Job, c.Exec), "count", int(x.Losses))
+}
+
+// turnsOutAsCause reports whether the newest loss of an execution is its first apart from the other suspects. Without
+// trials, as below feature level 7, the number of losses has to do.
+func turnsOutAsCause(x *store.Execution) bool {
+	n := len(x.History)
+	if x.TrialWidth == 0 || n < 2 {
+		return x.Losses == adviceAfter
+	}
+	return x.History[n-1].LostApart && !x.History[n-2].LostApart
 }
 
 func newestAttempt(x *store.Execution) *store.Attempt {

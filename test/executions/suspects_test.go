@@ -78,9 +78,9 @@ func (c crashLoop) run(t *testing.T) {
 			t.Errorf("a good item is %s after %d attempts", x.Status, x.Attempt)
 		}
 	}
-	named := regexp.MustCompile(`probably kills its process.* execution=(\S+)`).FindAllStringSubmatch(log.String(), -1)
-	if len(named) == 0 {
-		t.Error("the log names no item")
+	named := regexp.MustCompile(`execution (?:keeps losing|lost).* execution=(\S+)`).FindAllStringSubmatch(log.String(), -1)
+	if want := map[int]int{0: 1, 2: 1, 5: 2}[c.job.Retry.MaxLost]; len(named) != want { // as the cause, and at its end
+		t.Errorf("the log names an item %d times, want %d", len(named), want)
 	}
 	for _, line := range named {
 		if line[1] != stored[7].ID {
