@@ -17,18 +17,19 @@ import (
 
 const (
 	suspectAfter = 2 // losses
-	// trialRounds is in how many rounds the attempts of one crash are tried.
-	trialRounds = 32
+	// trialNarrowing is the factor by which each loss narrows a trial.
+	trialNarrowing = 32
 
 	// The next trial begins beside one that has lasted this long, because some handlers never return. See
 	// patienceWith.
 	shortPatience = 60 * minute
 	longPatience  = 24 * shortPatience
 
-	// The suspects that a node turns away ask again one after the other, so their number adds no load. The gaps grow
-	// with the age of the trial, within these limits.
-	askGapMin = second / 10
-	askGapMax = 10 * second
+	// The suspects that a node turns away ask again one after the other. So about asksPerPlace of them ask for each place
+	// that becomes free, however many wait. The time between two that ask for one place has limits.
+	asksPerPlace = 4
+	askGapMin    = second / 10
+	askGapMax    = 10 * second
 )
 
 func isSuspect(x *store.Execution) bool { return x.GetTrialWidth() > 0 }
@@ -65,7 +66,7 @@ func (e *entry) suspectIfLostOften(job *jobState, x *store.Execution, lostTogeth
 		x.TrialWidth = 0
 	default:
 		candidates := cmp.Or(x.TrialWidth, uint32(lostTogether))
-		x.TrialWidth = (candidates + trialRounds - 1) / trialRounds
+		x.TrialWidth = (candidates + trialNarrowing - 1) / trialNarrowing
 	}
 }
 
@@ -101,7 +102,8 @@ func (e *entry) nextTimeToAsk(trial *store.Trial, x *store.Execution) int64 {
 	if last < e.now || last > latest { // the latter after a clock was set back
 		last = e.now
 	}
-	gap := min(max((e.now-trial.AdmittedAt)/trialRounds, askGapMin), askGapMax)
+	expected := max(e.now-trial.AdmittedAt, trial.LastDuration)
+	gap := min(max(expected/asksPerPlace, askGapMin), askGapMax)
 	return min(last+gap/int64(x.TrialWidth), latest)
 }
 
@@ -139,7 +141,8 @@ func (e *entry) joinTrial(job *jobState, x *store.Execution) error {
 		return nil
 	}
 	if trial == nil {
-		trial = &store.Trial{Width: x.TrialWidth, FirstToken: x.Token, BookedUntil: e.m.sessions[x.Node].Trial.GetBookedUntil()}
+		old := e.m.sessions[x.Node].Trial
+		trial = &store.Trial{Width: x.TrialWidth, FirstToken: x.Token, BookedUntil: old.GetBookedUntil(), LastDuration: old.GetLastDuration()}
 	}
 	trial.Running++
 	trial.AdmittedAt = e.now
@@ -157,6 +160,7 @@ func (e *entry) leaveTrial(x *store.Execution) error {
 		return nil
 	}
 	trial.Running--
+	trial.LastDuration = e.now - x.ReadyAt
 	return e.putTrial(x.Node, trial)
 }
 

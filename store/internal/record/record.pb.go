@@ -6479,10 +6479,11 @@ type Trial struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Width         uint32                 `protobuf:"varint,1,opt,name=width,proto3" json:"width,omitempty"` // trial_width of each of them
 	Running       uint32                 `protobuf:"varint,2,opt,name=running,proto3" json:"running,omitempty"`
-	FirstToken    uint64                 `protobuf:"varint,3,opt,name=first_token,json=firstToken,proto3" json:"first_token,omitempty"`    // attempts with lower tokens belong to an earlier trial
-	AdmittedAt    int64                  `protobuf:"varint,4,opt,name=admitted_at,json=admittedAt,proto3" json:"admitted_at,omitempty"`    // when the newest of them came
-	Kind          uint32                 `protobuf:"varint,5,opt,name=kind,proto3" json:"kind,omitempty"`                                  // of the newest
-	BookedUntil   int64                  `protobuf:"varint,6,opt,name=booked_until,json=bookedUntil,proto3" json:"booked_until,omitempty"` // when the suspect that was turned away last asks again
+	FirstToken    uint64                 `protobuf:"varint,3,opt,name=first_token,json=firstToken,proto3" json:"first_token,omitempty"`       // attempts with lower tokens belong to an earlier trial
+	AdmittedAt    int64                  `protobuf:"varint,4,opt,name=admitted_at,json=admittedAt,proto3" json:"admitted_at,omitempty"`       // when the newest of them came
+	Kind          uint32                 `protobuf:"varint,5,opt,name=kind,proto3" json:"kind,omitempty"`                                     // of the newest
+	BookedUntil   int64                  `protobuf:"varint,6,opt,name=booked_until,json=bookedUntil,proto3" json:"booked_until,omitempty"`    // when the suspect that was turned away last asks again
+	LastDuration  int64                  `protobuf:"varint,7,opt,name=last_duration,json=lastDuration,proto3" json:"last_duration,omitempty"` // of the suspect that has left last
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6555,6 +6556,13 @@ func (x *Trial) GetKind() uint32 {
 func (x *Trial) GetBookedUntil() int64 {
 	if x != nil {
 		return x.BookedUntil
+	}
+	return 0
+}
+
+func (x *Trial) GetLastDuration() int64 {
+	if x != nil {
+		return x.LastDuration
 	}
 	return 0
 }
@@ -8147,7 +8155,7 @@ const file_store_record_proto_rawDesc = "" +
 	" \x03(\v2\x19.chronos.store.v1.FailingR\afailing\x122\n" +
 	"\x06limits\x18\v \x03(\v2\x1a.chronos.store.v1.JobLimitR\x06limits\x12\x14\n" +
 	"\x05lease\x18\f \x01(\x03R\x05lease\x12-\n" +
-	"\x05trial\x18\r \x01(\v2\x17.chronos.store.v1.TrialR\x05trial\"\xb0\x01\n" +
+	"\x05trial\x18\r \x01(\v2\x17.chronos.store.v1.TrialR\x05trial\"\xd5\x01\n" +
 	"\x05Trial\x12\x14\n" +
 	"\x05width\x18\x01 \x01(\rR\x05width\x12\x18\n" +
 	"\arunning\x18\x02 \x01(\rR\arunning\x12\x1f\n" +
@@ -8156,7 +8164,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\vadmitted_at\x18\x04 \x01(\x03R\n" +
 	"admittedAt\x12\x12\n" +
 	"\x04kind\x18\x05 \x01(\rR\x04kind\x12!\n" +
-	"\fbooked_until\x18\x06 \x01(\x03R\vbookedUntil\"8\n" +
+	"\fbooked_until\x18\x06 \x01(\x03R\vbookedUntil\x12#\n" +
+	"\rlast_duration\x18\a \x01(\x03R\flastDuration\"8\n" +
 	"\bJobLimit\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1a\n" +
 	"\battempts\x18\x02 \x01(\x03R\battempts\"Z\n" +

@@ -5332,6 +5332,11 @@ func (m *Trial) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.LastDuration != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.LastDuration))
+		i--
+		dAtA[i] = 0x38
+	}
 	if m.BookedUntil != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.BookedUntil))
 		i--
@@ -8361,6 +8366,9 @@ func (m *Trial) SizeVT() (n int) {
 	}
 	if m.BookedUntil != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.BookedUntil))
+	}
+	if m.LastDuration != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.LastDuration))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -22752,6 +22760,25 @@ func (m *Trial) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.BookedUntil |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 7:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field LastDuration", wireType)
+			}
+			m.LastDuration = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.LastDuration |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
