@@ -16,7 +16,7 @@ func parseFields(fields string) ([]chronos.Job, error) {
 func TestFormsWithOneMeaning(t *testing.T) {
 	const nothing = `"note": ""`
 	for _, c := range [][2]string{
-		{`"description": null, "schedule": null, "labels": null, "retry": null, "webhook": null, "parallel": null, "payload": null`, nothing},
+		{`"description": null, "schedule": null, "labels": null, "retry": null, "webhook": null, "parallel": null, "payload": null, "payload_base64": null`, nothing},
 		{`"timeout": "", "overlap": "", "parallel": "", "remove_after": "", "retry": {"multiplier": ""}, "placement": [], "labels": []`, nothing},
 		{`"timeout": 0`, nothing},
 		{`"parallel": 16.0, "priority": "-3", "max_runs": 1e+06, "buffer_max": " 16.0 "`, `"parallel": 16, "priority": -3, "max_runs": 1000000, "buffer_max": 16`},
@@ -43,7 +43,7 @@ func TestFormsWithSeveralMeanings(t *testing.T) {
 	for _, fields := range []string{
 		`"parallel": "1.000"`, `"parallel": 1.000`, `"parallel": "1,000"`, `"parallel": "010"`, `"parallel": "0x10"`, `"parallel": "16.5"`,
 		`"parallel": 16.00000000000000000001`, `"parallel": 1e30`, `"parallel": 1e999999999`, `"retry": {"multiplier": "NaN"}`,
-		`"timeout": "300"`, `"remove_after": 2`, `"handler": null`, `"colour": null`, `"note": null, "note": "x"`,
+		`"timeout": "300"`, `"payload_base64": 1234`, `"remove_after": 2`, `"handler": null`, `"colour": null`, `"note": null, "note": "x"`,
 		`"webhook": {"success_codes": [null]}`, `"webhook": {"success_codes": [""]}`, `"webhook": {"bearer": {"env": null}}`,
 	} {
 		if _, err := parseFields(fields); err == nil {
