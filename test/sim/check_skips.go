@@ -76,10 +76,27 @@ func (k *checker) checkOverlapSkips(id string, dump *jobDump) {
 	for _, rows := range byTarget {
 		slices.SortFunc(rows, func(a, b chronos.Execution) int { return cmp.Compare(nanos(a.CreatedAt), nanos(b.CreatedAt)) })
 		for i := 1; i < len(rows); i++ {
+			if p.Misfire == chronos.MisfireAll && waitsBehindLateRuns(dump, rows[:i+1]) {
+				continue
+			}
 			k.log.count("skips checked", 1)
 			if previous := rows[i-1]; previous.CreatedAt.Before(rows[i].CreatedAt) && previous.EndedAt.After(rows[i].CreatedAt) {
 				k.violation("overlap", id, nanos(rows[i].CreatedAt), "was let in while another one was unfinished: %s, and before %s", formatRecord(rows[i]), formatRecord(previous))
 			}
 		}
 	}
+}
+
+// waitsBehindLateRuns reports whether the last of some runs belongs to a catch-up: a due time was recorded late, and
+// the job has not been idle since.
+func waitsBehindLateRuns(dump *jobDump, runs []chronos.Execution) bool {
+	last := len(runs) - 1
+	first := last
+	for first > 0 && !runs[first-1].EndedAt.Before(runs[first].CreatedAt) {
+		first--
+	}
+	return slices.ContainsFunc(dump.records, func(r chronos.Execution) bool {
+		wasLate := r.Origin == chronos.OriginSchedule && r.CreatedAt.Sub(r.Due) > time.Second
+		return wasLate && !r.CreatedAt.Before(runs[first].CreatedAt) && !r.CreatedAt.After(runs[last].CreatedAt)
+	})
 }
