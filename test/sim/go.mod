@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/anishathalye/porcupine v1.3.1
-	github.com/chronos-go/chronos v0.0.0-20261231071706-45e93232dc85
+	github.com/chronos-go/chronos v0.0.0-20261231083507-e84c895e30ce
 )
 
 require (
