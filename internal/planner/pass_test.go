@@ -9,8 +9,8 @@ import (
 )
 
 func TestPriorityOutweighsTimeOnlyAmongDueTasks(t *testing.T) {
-	at := func(minute time.Duration, priority int32) task {
-		return task{store.DueEntry{At: int64(minute * time.Minute)}, rank{priority: priority}}
+	at := func(minute int64, priority int32) task {
+		return task{store.DueEntry{At: minute * int64(time.Minute)}, rank{priority: priority}}
 	}
 	want := []task{at(10, 100), at(1, 0), at(5, 1), at(11, 0), at(12, 100)}
 	got := slices.Clone(want)
