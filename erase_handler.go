@@ -49,7 +49,7 @@ func (s *Scheduler) outliveOwnErasure(ctx context.Context, q Query) context.Cont
 	if c == nil {
 		return ctx
 	}
-	if isOwn := q.Job == c.attempt.Job || (q.Group != "" && q.Group == c.attempt.Group); !isOwn {
+	if q.Job != c.attempt.Job && (q.Group == "" || q.Group != c.attempt.Group) {
 		return ctx
 	}
 	c.detached.Store(true)

@@ -147,7 +147,7 @@ type handlerCall struct {
 	checkpoints    atomic.Uint64         // how many this attempt has made
 	readErr        atomic.Pointer[error] // set by fail
 	logged         atomic.Bool
-	detached       atomic.Bool // calls with its context no longer need the record of its execution
+	detached       atomic.Bool // calls with its context do not need the record of its execution
 	steps          stepState
 }
 

@@ -52,7 +52,7 @@ func (a *Agent) isTooLate(state *attemptState) bool {
 	if state.startBy == 0 || a.cfg.Now().UnixNano() <= state.startBy || !a.opened.Load() {
 		return false
 	}
-	if isRetry := state.firstStart != 0; isRetry {
+	if state.firstStart != 0 { // the deadline is that of Retry.MaxElapsed
 		return a.node.Level() >= raftfsm.Level7
 	}
 	return a.node.Level() >= raftfsm.Level5

@@ -46,7 +46,7 @@ func choiceFrom(ctx context.Context, s backup.Store, l listing) (*Choice, error)
 	return &Choice{store: s, undos: l.undos, All: files}, err
 }
 
-// IsUsedUp reports whether a time no longer applies as Backups.RestoreBefore: a scheduler has gone back to it, or has
+// IsUsedUp reports whether a time is spent as Backups.RestoreBefore: a scheduler has gone back to it, or has
 // ignored it and gone on.
 func (c *Choice) IsUsedUp(before time.Time) bool {
 	return slices.ContainsFunc(c.undos, func(u undo) bool { return u.before == uint64(before.UnixNano()) && !u.allowsSecondTry(c.All) })

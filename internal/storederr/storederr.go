@@ -36,7 +36,7 @@ var matchedByMethods = []error{
 // Record returns the stored form of err.
 func Record(err error) (rec *store.StepError) {
 	rec = &store.StepError{Text: cut(fmt.Sprint(err), maxText)}
-	defer func() { _ = recover() }() // if a method panics, as that of a nil pointer may, rec has what was found before
+	defer func() { _ = recover() }() // if a method panics, as that of a nil pointer may, rec keeps its partial content
 	for _, sentinel := range matchedByMethods {
 		if errors.Is(err, sentinel) {
 			AddMatch(rec, sentinel)

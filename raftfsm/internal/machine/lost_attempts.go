@@ -82,7 +82,7 @@ func (e *entry) afterLoss(job *jobState, exec string, x *store.Execution, hasWai
 // does not count, and the execution is assigned again.
 //
 // recalledAt is when an edit or pause of the job asked the node to give the execution back, if that
-// happened. A scheduled run that was not due by then is no longer wanted, and is deleted instead.
+// happened. A scheduled run that was not due by then is outdated, and is deleted instead.
 func (e *entry) undoUnstartedAttempt(job *jobState, exec string, x *store.Execution, recalledAt int64) error {
 	if err := e.uncountAttempt(x); err != nil {
 		return err
