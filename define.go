@@ -49,7 +49,7 @@ func (s *Scheduler) Func(id string, schedule Schedule, fn func(context.Context) 
 // that one node cannot decode goes to the others, and uses no attempt; it fails if none can.
 //
 // If any of the calls has a mistake, Run starts nothing, and returns all mistakes, each with the file and
-// line of its call. There may be up to 5,000 calls. For a job for each customer, use Handle and Put.
+// line of its call. There may be up to 5,000 calls. For a schedule for each customer, use [TypedJob.Schedule].
 //
 // A call after Run has begun declares its job at once. Its mistake stops no other job: it is logged,
 // NodeStatus.Trouble shows it, and Run returns it at its end. The job has the label "chronos.late", and
@@ -80,7 +80,7 @@ func Define[T any](s *Scheduler, job Job, fn func(ctx context.Context, x Executi
 	return &TypedJob[T]{s, d}
 }
 
-// TypedJob triggers a job whose payload is a T. [Define] returns it. Its methods are safe for concurrent
+// TypedJob triggers and schedules a job whose payload is a T. [Define] returns it. Its methods are safe for concurrent
 // use, and work before Run: they create the job if it is missing. Only Run changes it.
 type TypedJob[T any] struct {
 	s       *Scheduler
@@ -141,10 +141,16 @@ func encodePayload[T any](req *TriggerRequest, payload T) (err error) {
 	if req.Payload != nil {
 		return invalid("TriggerRequest.Payload", "must be nil: the typed payload takes its place")
 	}
-	if req.Payload, err = json.Marshal(&payload); err != nil { // a pointer finds all methods that encode
-		return invalid("payload", "cannot be stored as JSON: %v", err)
+	req.Payload, err = marshalPayload(payload)
+	return err
+}
+
+func marshalPayload[T any](payload T) ([]byte, error) {
+	data, err := json.Marshal(&payload) // a pointer finds all methods that encode
+	if err != nil {
+		return nil, invalid("payload", "cannot be stored as JSON: %v", err)
 	}
-	return nil
+	return data, nil
 }
 
 // decodePayload decodes JSON into a T. It ignores unknown fields, because another release of the program may
@@ -267,7 +273,7 @@ func (s *Scheduler) addDefined(d *definedJob, h Handler) <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.all) >= maxDefined {
-		d.mistake = invalid("Job.ID", "is beyond the %d jobs that Func and Define take; for a job for each customer, Put jobs that share one Handler", maxDefined)
+		d.mistake = invalid("Job.ID", "is beyond the %d jobs that Func and Define take; for a schedule for each customer, call Schedule on one job", maxDefined)
 		if len(l.all) > maxDefined { // one report is enough
 			return nil
 		}

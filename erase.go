@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/commit"
+	"github.com/chronos-go/chronos/internal/groupschedules"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
@@ -17,7 +18,7 @@ import (
 
 // Erase cancels and removes the executions of a group (TriggerRequest.Group) in every job, also those that the
 // group's handlers enqueue meanwhile. Their payloads, outputs, errors, logs, checkpoints, steps and keys go with them,
-// and so do the pauses of the group. All jobs share the names of groups, so use names such as "customer/47". It
+// and so do the schedules and pauses of the group. All jobs share the names of groups, so use names such as "customer/47". It
 // refuses an empty name.
 //
 // It returns how many executions it has removed, also with an error. Repeat the call then; until it succeeds, the
@@ -159,6 +160,9 @@ func (e *erasure) removeOfJob(ctx context.Context, q Query) error {
 // another caller keeps triggering.
 func (e *erasure) removeOfGroup(ctx context.Context, q Query) error {
 	for {
+		if err := e.removeSchedules(ctx, q.Group); err != nil {
+			return err
+		}
 		found, err := e.list(ctx, q)
 		if err != nil {
 			return err
@@ -174,6 +178,19 @@ func (e *erasure) removeOfGroup(ctx context.Context, q Query) error {
 			return err
 		}
 	}
+}
+
+// removeSchedules removes the schedules of a group in all jobs.
+func (e *erasure) removeSchedules(ctx context.Context, group string) error {
+	var schedules []*raftfsm.Erase
+	err := e.s.view(func(r *store.Reader) (err error) {
+		schedules, err = groupschedules.Erasures(r, group)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return e.commitAll(ctx, schedules)
 }
 
 // An erasureList has the executions that an erasure has found.

@@ -18,8 +18,8 @@ var (
 	// ErrConflict means that the job is not at the version the caller expected, or that the
 	// current state does not allow the call.
 	ErrConflict = errs.ErrConflict
-	// ErrTriggersWaiting means that a job is not deleted because triggers wait for their time
-	// (DeleteOptions.DropTriggers). It also matches ErrConflict.
+	// ErrTriggersWaiting means that a job is not deleted because triggers wait for their time, or groups have
+	// schedules (DeleteOptions.DropTriggers). It also matches ErrConflict.
 	ErrTriggersWaiting = errs.ErrTriggersWaiting
 	// ErrRejected means that a record would become too large. Nothing was changed, and
 	// repeating the call does not help.

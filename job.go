@@ -90,7 +90,8 @@ type Job struct {
 	// neither do due times that were skipped, missed or dropped. Default: no limit.
 	MaxRuns int
 	// RemoveAfter deletes the job when its schedule has no further due time and its last
-	// execution has ended. A job stays while it or one of its groups is paused. The history stays as Retention says. Your
+	// execution has ended. A job stays while it or one of its groups is paused, and while a group has a schedule.
+	// The history stays as Retention says. Your
 	// program may put such a job at every start: it does not come back. Redrive still runs
 	// an execution that has failed.
 	RemoveAfter bool
@@ -157,6 +158,7 @@ type JobState struct {
 	Triggers             int       // triggers that wait for their time (TriggerRequest.At)
 	NextTrigger          time.Time // when the first of them starts; zero if there is none, or the job is paused
 	PausedGroups         int       // how many of its groups are paused (Scheduler.PausedGroups)
+	Schedules            int       // how many of its groups have a schedule (Scheduler.Schedules)
 	Failures             int       // final failures in a row
 	LastStatus           Status
 	LastEnd, LastSuccess time.Time

@@ -48,8 +48,10 @@ func (j *Job) definition(old *store.Definition) *store.Definition {
 	overlap, _ := storedValue(overlapNames, j.Overlap)
 	misfire, _ := storedValue(misfireNames, j.Misfire)
 	delivery, _ := storedValue(deliveryNames, j.Delivery)
+	timing := j.Schedule.timing()
 	def := &store.Definition{
-		Schedule: j.Schedule.String(), Handler: j.Handler, Payload: j.Payload, Description: j.Description,
+		Schedule: timing.Schedule, FixedDelay: timing.FixedDelay, Until: timing.Until,
+		Handler: j.Handler, Payload: j.Payload, Description: j.Description,
 		Labels: labelRecords(j.Labels), Overlap: overlap, Misfire: misfire, Delivery: delivery,
 		CatchUpWindow: int64(j.CatchUpWindow), StartDeadline: int64(j.StartDeadline), Timeout: int64(j.Timeout),
 		Priority: int32(j.Priority), MaxRuns: int64(j.MaxRuns), RemoveAfter: j.RemoveAfter,
@@ -80,13 +82,6 @@ func (j *Job) definition(old *store.Definition) *store.Definition {
 		def.CatchUpMax = int64(cmp.Or(j.CatchUpMax, catchUpDefault))
 		def.CatchUpWindow = int64(cmp.Or(j.CatchUpWindow, 24*time.Hour))
 		def.QueueLateRuns = j.Overlap == ""
-	}
-	if specs := j.Schedule.builder.Specs(); len(specs) == 1 && specs[0].Kind == schedule.KindAfter { // the state machine needs the delay, and parses no schedules
-		spec := specs[0]
-		def.FixedDelay = int64(spec.Period)
-		if !spec.Until.IsZero() {
-			def.Until = spec.Until.UnixNano()
-		}
 	}
 	if j.Webhook != nil {
 		def.Webhook = j.Webhook.record(old.GetWebhook())
@@ -143,16 +138,37 @@ func labelsFrom(labels []*store.Label) map[string]string {
 	return out
 }
 
-// jobFrom converts a stored definition to a Job, without its secrets.
-func (s *Scheduler) jobFrom(id string, def *store.Definition) Job {
-	// The schedule stays empty if the job is no longer declared (retired), or if it cannot be parsed,
-	// which the planner reports (NodeStatus.Trouble).
+// scheduleFrom converts the stored schedule of a job or a group, which id names. The result is empty if the text cannot
+// be parsed, which the planner reports (NodeStatus.Trouble).
+func (s *Scheduler) scheduleFrom(id, text string) Schedule {
 	var sched schedule.Builder
-	if specs, err := s.schedules.Specs(def.Schedule); err == nil && def.Schedule != "" && !raftfsm.Retired(def) {
+	if specs, err := s.schedules.Specs(text); err == nil && text != "" {
 		sched = schedule.NewBuilder(nil, specs...)
 	}
+	return Schedule{sched.OfJob(id)}
+}
+
+// timing converts a schedule for the store. The state machine needs a fixed delay, and parses no schedules.
+func (s Schedule) timing() *store.Timing {
+	t := &store.Timing{Schedule: s.String()}
+	if specs := s.builder.Specs(); len(specs) == 1 && specs[0].Kind == schedule.KindAfter {
+		spec := specs[0]
+		t.FixedDelay = int64(spec.Period)
+		if !spec.Until.IsZero() {
+			t.Until = spec.Until.UnixNano()
+		}
+	}
+	return t
+}
+
+// jobFrom converts a stored definition to a Job, without its secrets.
+func (s *Scheduler) jobFrom(id string, def *store.Definition) Job {
+	text := def.Schedule
+	if raftfsm.Retired(def) {
+		text = ""
+	}
 	j := Job{
-		ID: id, Schedule: Schedule{sched.OfJob(id)}, Handler: def.Handler, Payload: def.Payload, Description: def.Description,
+		ID: id, Schedule: s.scheduleFrom(id, text), Handler: def.Handler, Payload: def.Payload, Description: def.Description,
 		Labels: labelsFrom(def.Labels), Overlap: overlapNames[def.Overlap], BufferMax: int(def.BufferMax),
 		Misfire: misfireNames[def.Misfire], CatchUpMax: int(def.CatchUpMax), CatchUpWindow: time.Duration(def.CatchUpWindow),
 		StartDeadline: time.Duration(def.StartDeadline), Delivery: deliveryNames[def.Delivery],
@@ -227,6 +243,7 @@ func stateFrom(rec *store.Job, st *store.Schedule, now time.Time) JobState {
 	out.PausedBy = st.PauseActor
 	out.PauseNote = st.PauseNote
 	out.PausedAt = timeFrom(st.PausedAt)
+	out.Schedules = int(st.GroupSchedules)
 	out.PausedUntil = timeFrom(st.PauseUntil)
 	out.HoldsAll = st.PauseHoldsAll
 	out.SkipDue = timeFrom(st.SkipDue)

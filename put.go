@@ -332,7 +332,8 @@ func (s *Scheduler) exhaustedJob(job Job) Job {
 // nothing old affects.
 //
 // While triggers with a time (TriggerRequest.At) have not started, even if that time has come, Delete
-// changes nothing and returns ErrTriggersWaiting with their number. DeleteWith can drop them.
+// changes nothing and returns ErrTriggersWaiting with their number. So it does while groups have schedules
+// (Scheduler.Schedule). DeleteWith can drop them.
 func (s *Scheduler) Delete(ctx context.Context, id string) error {
 	return s.delete(ctx, id, DeleteOptions{})
 }
@@ -342,7 +343,7 @@ type DeleteOptions struct {
 	// Version is the Job.Version that the caller last saw. If the job has another one by now,
 	// it is not deleted (ErrConflict). Default: any.
 	Version uint64
-	// DropTriggers cancels triggers with a time that have not started.
+	// DropTriggers cancels triggers with a time that have not started, and removes the schedules of groups.
 	DropTriggers bool
 	// Erase also removes the job's executions, versions and changes: from all reads at once, and from the files
 	// within 24 hours (see Scheduler.Erase). It implies DropTriggers, and also works for a job that was deleted

@@ -22,7 +22,7 @@ func (d *declaration) retireObsolete(ctx context.Context) error {
 	if d.removed == nil {
 		d.removed = make(map[string]bool, len(d.obsolete))
 	}
-	paused := map[string]bool{} // the state machine does not remove these
+	kept := map[string]bool{} // the state machine does not remove these
 	var failed []error
 	id := func(i int) string { return d.obsolete[i].id }
 	err := d.CommitEach(ctx, commit.Changes{
@@ -31,10 +31,10 @@ func (d *declaration) retireObsolete(ctx context.Context) error {
 			if old.Job == nil || old.Job.Version != d.obsolete[i].version {
 				return nil, nil // somebody has removed it, or declared it again
 			}
-			if old.State.Paused || old.State.PausedGroups > 0 {
-				paused[id(i)] = true
+			if old.State.Paused || old.State.PausedGroups > 0 || old.State.GroupSchedules > 0 {
+				kept[id(i)] = true
 			}
-			if paused[id(i)] || store.Unfinished(old.State) > 0 {
+			if kept[id(i)] || store.Unfinished(old.State) > 0 {
 				d.s.watchRetiring(id(i)) // it may get stuck, so check on it in the background
 			}
 			if raftfsm.Retired(old.Job.Definition) { // by an earlier call or try
@@ -55,16 +55,16 @@ func (d *declaration) retireObsolete(ctx context.Context) error {
 	if err = errors.Join(err, errors.Join(failed...)); err != nil {
 		return err
 	}
-	return d.removePaused(ctx, slices.Sorted(maps.Keys(paused)))
+	return d.removeKept(ctx, slices.Sorted(maps.Keys(kept)))
 }
 
-// removePaused removes the paused, retired jobs that have nothing left to run, and reports the others as
+// removeKept removes the retired jobs that only a pause has kept, and reports the others as
 // stuck. It ignores the result for each job: watchAllRetiring tries again.
-func (d *declaration) removePaused(ctx context.Context, jobs []string) error {
+func (d *declaration) removeKept(ctx context.Context, jobs []string) error {
 	err := d.CommitEach(ctx, commit.Changes{
 		Count: len(jobs), Job: func(i int) string { return jobs[i] },
 		Command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) {
-			if !raftfsm.Retired(old.Job.GetDefinition()) || store.Unfinished(old.State) > 0 {
+			if !raftfsm.Retired(old.Job.GetDefinition()) || store.Unfinished(old.State)+old.State.GroupSchedules > 0 {
 				return nil, nil
 			}
 			return d.s.removalCommand(jobs[i], old.Job.Version, old), nil
@@ -233,6 +233,10 @@ func (s *Scheduler) readRetired(id string) (job retiredJob, err error) {
 		}
 		st := job.State
 		unfinished := store.Unfinished(st)
+		if st.GroupSchedules > 0 {
+			job.stuck = fmt.Sprintf("it is no longer declared, so the schedules of %d groups do not run; declare it again, move them to another job, or call DeleteWith to drop them", st.GroupSchedules)
+			return nil
+		}
 		if st.Paused {
 			job.removable = unfinished == 0
 			if unfinished > 0 && st.PauseUntil == 0 {

@@ -118,6 +118,10 @@ type (
 	PauseGroup = command.PauseGroup
 	// ResumeGroup ends the pause of a group.
 	ResumeGroup = command.ResumeGroup
+	// ScheduleGroup creates or edits the schedule of a group.
+	ScheduleGroup = command.ScheduleGroup
+	// UnscheduleGroup removes the schedule of a group.
+	UnscheduleGroup = command.UnscheduleGroup
 	// Result is the answer to one command.
 	Result = command.Result
 	// Mark is the checksum of a node's state after it has applied an entry.
@@ -182,6 +186,10 @@ type (
 	Command_RetryNow       = command.Command_RetryNow
 	Command_PauseGroup     = command.Command_PauseGroup
 	Command_ResumeGroup    = command.Command_ResumeGroup
+
+	Command_ScheduleGroup   = command.Command_ScheduleGroup
+	Command_UnscheduleGroup = command.Command_UnscheduleGroup
+	Erase_GroupSchedule     = command.Erase_GroupSchedule
 )
 
 // Code says whether a command was carried out, and if not, why.

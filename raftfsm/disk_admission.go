@@ -105,6 +105,9 @@ func isRefused(state *store.Reader, c *Command, pressure space.Pressure) (bool, 
 			return true, err
 		}
 		return pressure >= space.NoGrowth && onlyAddsVersion(job.Definition, b.Put.Definition), nil
+	case *Command_ScheduleGroup:
+		old, err := state.GroupSchedule(b.ScheduleGroup.Job, b.ScheduleGroup.Group)
+		return old == nil || (pressure >= space.NoGrowth && len(b.ScheduleGroup.Payload) > int(old.PayloadSize)), err
 	case *Command_Finish:
 		return mustResultWait(state, b.Finish, pressure)
 	}
@@ -140,7 +143,7 @@ func onlyAddsVersion(old, def *store.Definition) bool {
 // carriesData reports whether a command brings data of your program into the log.
 func carriesData(c *Command) bool {
 	switch c.GetBody().(type) {
-	case *Command_Trigger, *Command_Put, *Command_Backfill, *Command_Checkpoint, *Command_Load:
+	case *Command_Trigger, *Command_Put, *Command_ScheduleGroup, *Command_Backfill, *Command_Checkpoint, *Command_Load:
 		return true
 	}
 	return false

@@ -175,6 +175,8 @@ func newLoadable(key []byte) Message {
 		return &Payload{}
 	case prefix == prefixGroupPauses && isJobItem:
 		return &GroupPause{}
+	case prefix == prefixGroupSchedules && isJobItem:
+		return &GroupSchedule{}
 	case prefix == prefixPlaces && len(rest) > 0:
 		return &Places{} // the slots of a concurrency key
 	case isJobItem && (prefix == prefixTriggers || prefix == prefixWaitingTriggers || prefix == prefixEndedTriggers):
@@ -290,7 +292,7 @@ func (t *Tx) Load(key, payload []byte) error {
 // historyPrefixes are the kinds of records that newLoadable knows, in the order in which Unload removes them.
 var historyPrefixes = []string{
 	prefixDue, prefixPlaces, prefixFollowers, prefixParents, prefixCheckpoints, prefixLogs, prefixMembers,
-	prefixGroupPauses, prefixWaitingTriggers, prefixEndedTriggers, prefixBackfills, prefixKinds, prefixErasures,
+	prefixGroupPauses, prefixGroupSchedules, prefixWaitingTriggers, prefixEndedTriggers, prefixBackfills, prefixKinds, prefixErasures,
 	prefixNotable, prefixNotableLists, prefixPruned, prefixChangeIndex, prefixChanges, prefixPayloads,
 	prefixExecutions, prefixTriggers, prefixFormerKeys, prefixSchedule, prefixVersions, prefixJobs,
 }

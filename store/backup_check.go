@@ -105,6 +105,8 @@ type backupCheck struct {
 	endedTriggers, endedEntries     int
 	groupedTriggers, members        int
 	pausedGroups, groupPauses       uint64 // the sum of Schedule.PausedGroups, and the number of records in grouppauses/
+	scheduledGroups, groupSchedules uint64 // likewise Schedule.GroupSchedules, and the schedules that are not removed
+	payloadsWanted, sharedPayloads  int    // schedules of groups that have a payload, and such payloads
 
 	// These save reading the same job or execution for consecutive records.
 	lastJobID      string
@@ -122,6 +124,18 @@ func (c *backupCheck) count(key []byte, m Message) {
 	case prefixSchedule:
 		c.schedules++
 		c.pausedGroups += m.(*Schedule).PausedGroups
+		c.scheduledGroups += m.(*Schedule).GroupSchedules
+	case prefixGroupSchedules:
+		if !m.(*GroupSchedule).Removed {
+			c.groupSchedules++
+		}
+		if m.(*GroupSchedule).PayloadSize > 0 {
+			c.payloadsWanted++
+		}
+	case prefixPayloads:
+		if isSharedPayload(key) {
+			c.sharedPayloads++
+		}
 	case prefixGroupPauses:
 		c.groupPauses++
 	case prefixWaitingTriggers:
@@ -157,6 +171,12 @@ func (c *backupCheck) checkCounts() error {
 	}
 	if c.pausedGroups != c.groupPauses {
 		return damage.Errorf("the jobs count %d paused groups, and there are %d", c.pausedGroups, c.groupPauses)
+	}
+	if c.scheduledGroups != c.groupSchedules {
+		return damage.Errorf("the jobs count %d schedules of groups, and there are %d", c.scheduledGroups, c.groupSchedules)
+	}
+	if c.payloadsWanted != c.sharedPayloads {
+		return damage.Errorf("%d schedules of groups have a payload, and there are %d", c.payloadsWanted, c.sharedPayloads)
 	}
 	waiting := c.waitingTriggers - c.waitingEntries
 	ended := c.endedTriggers - c.endedEntries
@@ -279,6 +299,9 @@ func (c *backupCheck) checkExecutionHas(prefix string, key []byte, hasFlag func(
 
 // checkPayload checks that the execution in a key payloads/{job}/{exec} exists and knows of its payload.
 func (c *backupCheck) checkPayload(key []byte) error {
+	if isSharedPayload(key) { // checkCounts checks these
+		return nil
+	}
 	const bytesBeforeExec = 0
 	return c.matchExecution(key, bytesBeforeExec, func(_, _ string, x *Execution) bool { return x.HasPayload })
 }
@@ -433,6 +456,11 @@ func checkPlausible(key []byte, m Message, highestSequence uint64) error {
 		generation = m.Generation
 	case *Schedule:
 		generation = m.Generation
+	case *GroupSchedule:
+		if m.State == nil || m.Timing == nil {
+			return damage.Errorf("record %q: the schedule is incomplete", key)
+		}
+		generation = m.State.Generation
 	case *Version:
 		if m.Definition == nil {
 			return damage.Errorf("record %q: the version has no definition", key)

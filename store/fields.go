@@ -19,7 +19,6 @@ const (
 	labelValue = 2
 
 	executionDue      = 3
-	executionOrigin   = 4
 	executionStatus   = 5
 	executionReadyAt  = 8
 	executionEndedAt  = 9

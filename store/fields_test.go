@@ -14,7 +14,7 @@ func TestFieldNumbers(t *testing.T) {
 		&Definition{}: {"description": definitionDescription, "labels": definitionLabels, "run_at_start": definitionRunAtStart},
 		&Label{}:      {"key": labelKey, "value": labelValue},
 		&Execution{}: {
-			"due": executionDue, "origin": executionOrigin, "status": executionStatus, "ended_at": executionEndedAt, "wait": executionWait,
+			"due": executionDue, "status": executionStatus, "ended_at": executionEndedAt, "wait": executionWait,
 			"failures": executionFailures, "losses": executionLosses, "key": executionIdemKey, "group": executionGroup,
 			"token": executionToken, "lock_mode": executionLockMode, "ready_at": executionReadyAt, "attempts": executionAttempts,
 			"attempts_before_redrive": executionRedriven, "sleeping": executionSleeping, "kind": executionKind, "standby": executionStandby,

@@ -19,6 +19,7 @@ var rangeSuffix = map[string]int{
 	prefixWaiting:         0, // a queue
 	prefixActive:          0, // a job
 	prefixWaitingTriggers: 0,
+	prefixGroupSchedules:  0,
 	prefixGroupPauses:     0,
 	prefixNotable:         0, // a NotableKind
 	prefixEndedTriggers:   1, // a job and an EndedTriggerKind

@@ -49,6 +49,8 @@ const (
 	SweepEarly     SweepKind = 'e' // has those in its line wait for their time again, if that has not come
 	SweepLostNode  SweepKind = 'n' // ends the executions in its line, because their node was removed during the group's pause
 	SweepAdvance   SweepKind = 'a' // looks at the lines of all groups of a job; the group has no name
+
+	SweepUnschedule SweepKind = 'u' // cancels its scheduled runs that have not started
 )
 
 // GroupSweepID names a sweep.
@@ -264,9 +266,14 @@ func (t *Tx) DeleteGroupPause(job, name string) error {
 // NextJobWithGroupPause returns the first job that has a paused group, starting at the ID from, or "" if there
 // is none. To continue after a job, append a zero byte to its ID.
 func (r *Reader) NextJobWithGroupPause(from string) (job string, err error) {
-	start := prefixGroupPauses + strings.ReplaceAll(from, "\x00", "\x01") // sorts after all keys of the job to skip
-	err = r.src.Scan([]byte(prefixGroupPauses), []byte(start), func(key []byte, _ func(Message) error) (bool, error) {
-		job, _, _ = strings.Cut(string(key[len(prefixGroupPauses):]), "\x00")
+	return r.nextJobWith(prefixGroupPauses, from)
+}
+
+// nextJobWith is NextJobWithGroupPause for any kind of record with keys {prefix}{job}\x00{name}.
+func (r *Reader) nextJobWith(prefix, from string) (job string, err error) {
+	start := prefix + strings.ReplaceAll(from, "\x00", "\x01") // sorts after all keys of the job to skip
+	err = r.src.Scan([]byte(prefix), []byte(start), func(key []byte, _ func(Message) error) (bool, error) {
+		job, _, _ = strings.Cut(string(key[len(prefix):]), "\x00")
 		return false, nil
 	})
 	return job, err

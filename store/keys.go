@@ -16,50 +16,51 @@ import (
 // Key prefixes. A zero byte ends a job ID, which contains none. The parts after it have a fixed
 // width or come last, so that keys sort as their parts do.
 const (
-	prefixJobs            = "jobs/"         // jobs
-	prefixVersions        = "versions/"     // definitions that jobs have had
-	prefixSchedule        = "schedule/"     // how far each job has come
-	prefixExecutions      = "executions/"   // the ledger
-	prefixLocks           = "locks/"        // attempts on nodes; see lock_set.go
-	prefixHeld            = "held/"         // locks that the program has acquired
-	prefixPlaces          = "places/"       // slots and rates of concurrency keys
-	prefixDue             = "due/"          // index of what is due, by time
-	prefixTicks           = "ticks/"        // the part of that index for crowds; see tick_set.go
-	prefixActive          = "active/"       // index of active and buffered executions, by job
-	prefixWaiting         = "waiting/"      // queues of executions
-	prefixSweeps          = "sweeps/"       // changes that have yet to reach all active executions of a job
-	prefixGroups          = "groups/"       // counts of groups of triggers
-	prefixMembers         = "members/"      // index of unfinished and unsuccessful executions, by group
-	prefixGroupPauses     = "grouppauses/"  // pauses of groups
-	prefixGroupSweeps     = "groupsweeps/"  // work on groups that later log entries continue
-	prefixNodes           = "nodes/"        // sessions of nodes
-	prefixResults         = "results/"      // answers to commands, for repeated ones
-	prefixTriggers        = "keys/"         // idempotency keys of triggers
-	prefixFormerKeys      = "formerkeys/"   // idempotency keys that triggers had before a replacement
-	prefixPayloads        = "payloads/"     // payloads of triggers
-	prefixLoading         = "loading/"      // exists while a backup is restored
-	prefixBackups         = "backups/"      // which automatic backups are of this state
-	prefixFollowers       = "followers/"    // who follows whom
-	prefixEnds            = "ends/"         // ends that not all followers know yet
-	prefixParents         = "parents/"      // ends that an execution follows
-	prefixLogs            = "logs/"         // what attempts have logged
-	prefixCheckpoints     = "checkpoints/"  // how far executions have come
-	prefixWaitingTriggers = "later/"        // index of triggers that wait for their time
-	prefixEndedTriggers   = "kept/"         // index of ended triggers, by their end
-	prefixFailures        = "failures/"     // index of executions without success, by status
-	prefixOrder           = "order/"        // query index: executions by due time, and jobs by condition
-	prefixNamed           = "named/"        // query index: triggers by group and by idempotency key
-	prefixIndexes         = "indexes/"      // how far indexes have come, and which events are gone
-	prefixChanges         = "changes/"      // who changed a job, by job
-	prefixChangeIndex     = "changed/"      // index of these changes, newest of all jobs last
-	prefixErasures        = "erasures/"     // who erased how many executions
-	prefixNotable         = "actions/"      // notable changes, such as deployments and bulk actions, by kind and time; not the creation of jobs
-	prefixNotableLists    = "actiontotals/" // counts of the notable changes
-	prefixPruned          = "pruned/"       // up to when retention has removed executions
-	prefixBackfills       = "backfills/"    // how far backfills have come
-	prefixKinds           = "kinds/"        // kinds of work, and what each has done
-	prefixEvents          = "events/"       // what log entries have changed, by number
-	prefixMeta            = "meta/"         // records of the store itself
+	prefixJobs            = "jobs/"           // jobs
+	prefixVersions        = "versions/"       // definitions that jobs have had
+	prefixSchedule        = "schedule/"       // how far each job has come
+	prefixExecutions      = "executions/"     // the ledger
+	prefixLocks           = "locks/"          // attempts on nodes; see lock_set.go
+	prefixHeld            = "held/"           // locks that the program has acquired
+	prefixPlaces          = "places/"         // slots and rates of concurrency keys
+	prefixDue             = "due/"            // index of what is due, by time
+	prefixTicks           = "ticks/"          // the part of that index for crowds; see tick_set.go
+	prefixActive          = "active/"         // index of active and buffered executions, by job
+	prefixWaiting         = "waiting/"        // queues of executions
+	prefixSweeps          = "sweeps/"         // changes that have yet to reach all active executions of a job
+	prefixGroups          = "groups/"         // counts of groups of triggers
+	prefixMembers         = "members/"        // index of unfinished and unsuccessful executions, by group
+	prefixGroupPauses     = "grouppauses/"    // pauses of groups
+	prefixGroupSchedules  = "groupschedules/" // schedules of groups
+	prefixGroupSweeps     = "groupsweeps/"    // work on groups that later log entries continue
+	prefixNodes           = "nodes/"          // sessions of nodes
+	prefixResults         = "results/"        // answers to commands, for repeated ones
+	prefixTriggers        = "keys/"           // idempotency keys of triggers
+	prefixFormerKeys      = "formerkeys/"     // idempotency keys that triggers had before a replacement
+	prefixPayloads        = "payloads/"       // payloads of triggers, and of the schedules of groups
+	prefixLoading         = "loading/"        // exists while a backup is restored
+	prefixBackups         = "backups/"        // which automatic backups are of this state
+	prefixFollowers       = "followers/"      // who follows whom
+	prefixEnds            = "ends/"           // ends that not all followers know yet
+	prefixParents         = "parents/"        // ends that an execution follows
+	prefixLogs            = "logs/"           // what attempts have logged
+	prefixCheckpoints     = "checkpoints/"    // how far executions have come
+	prefixWaitingTriggers = "later/"          // index of triggers that wait for their time
+	prefixEndedTriggers   = "kept/"           // index of ended triggers, by their end
+	prefixFailures        = "failures/"       // index of executions without success, by status
+	prefixOrder           = "order/"          // query index: executions by due time, and jobs by condition
+	prefixNamed           = "named/"          // query index: triggers by group and by idempotency key
+	prefixIndexes         = "indexes/"        // how far indexes have come, and which events are gone
+	prefixChanges         = "changes/"        // who changed a job, by job
+	prefixChangeIndex     = "changed/"        // index of these changes, newest of all jobs last
+	prefixErasures        = "erasures/"       // who erased how many executions
+	prefixNotable         = "actions/"        // notable changes, such as deployments and bulk actions, by kind and time; not the creation of jobs
+	prefixNotableLists    = "actiontotals/"   // counts of the notable changes
+	prefixPruned          = "pruned/"         // up to when retention has removed executions
+	prefixBackfills       = "backfills/"      // how far backfills have come
+	prefixKinds           = "kinds/"          // kinds of work, and what each has done
+	prefixEvents          = "events/"         // what log entries have changed, by number
+	prefixMeta            = "meta/"           // records of the store itself
 )
 
 // keyLoading is the key of the only record below loading/.
@@ -70,7 +71,7 @@ type DueKind byte
 
 // The kinds of due index entries.
 const (
-	DueTick     DueKind = 1 // the next due time of a schedule
+	DueTick     DueKind = 1 // the next due time of a schedule: Exec is its group, or empty for the job's own
 	DueReady    DueKind = 2 // the next attempt of an execution
 	DueDeadline DueKind = 3 // the last time at which an execution may start
 	// From feature level 4 on.

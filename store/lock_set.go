@@ -165,7 +165,7 @@ func ActiveOf(x *Execution) *Active {
 	if x.LockMode != LockMode_LOCK_MODE_NONE {
 		a.Standby = x.Standby > 0
 		a.Slot = x.Slot
-		if x.Origin == Origin_ORIGIN_SCHEDULE && x.Attempts == 1 {
+		if x.Origin == Origin_ORIGIN_SCHEDULE && x.Group == "" && x.Attempts == 1 {
 			a.RunStartsAt = x.ReadyAt
 		}
 	}

@@ -89,14 +89,12 @@ func indexedExecutionOf(key, value []byte) (x indexedExecution) {
 	if value == nil {
 		return x
 	}
-	var origin, status, endedAt, wait, setbacks, token, lockMode uint64
+	var status, endedAt, wait, setbacks, token, lockMode uint64
 	var counted countedFields
 	_ = eachField(value[codec.EnvelopeSize:], func(num protowire.Number, n uint64, data []byte) bool {
 		switch num {
 		case executionDue:
 			x.due = int64(n)
-		case executionOrigin:
-			origin = n
 		case executionStatus:
 			status = n
 		case executionEndedAt:
@@ -116,8 +114,8 @@ func indexedExecutionOf(key, value []byte) (x indexedExecution) {
 		default:
 			counted.take(num, n)
 		}
-		// Stop early if possible: only triggers have names, and only unfinished executions have locks and kinds.
-		return num < executionLosses || Origin(origin) == Origin_ORIGIN_TRIGGER || Wait(wait) != Wait_WAIT_NONE
+		// Stop early if possible: only unfinished executions have locks and kinds.
+		return num < executionGroup || Wait(wait) != Wait_WAIT_NONE
 	})
 	x.cell = counted.cell(Wait(wait))
 	const room = 32 // for times and separators

@@ -129,6 +129,10 @@ type (
 	GroupSweep = record.GroupSweep
 	// GroupPause is the record grouppauses/{job}/{name}, which exists while a group is paused.
 	GroupPause = record.GroupPause
+	// GroupSchedule is the record groupschedules/{job}/{group}.
+	GroupSchedule = record.GroupSchedule
+	// Timing says when a group is due.
+	Timing = record.Timing
 	// Trace is the W3C trace context of a trigger's call.
 	Trace = record.Trace
 	// Session is the record nodes/{id}: what a node last reported about itself.

@@ -57,7 +57,7 @@ func (a *Agent) readAssignments(state *store.Store) (assigned []raftfsm.Assignme
 			}
 			assigned = append(assigned, *found)
 			st, err := r.Schedule(job)
-			if rec := found.Execution; st.GetPaused() && (rec.Origin != store.Origin_ORIGIN_SCHEDULE || rec.Attempts > 1) {
+			if rec := found.Execution; st.GetPaused() && (rec.Origin != store.Origin_ORIGIN_SCHEDULE || rec.Group != "" || rec.Attempts > 1) {
 				ofPausedJobs = append(ofPausedJobs, raftfsm.Holding{
 					Job: job, Exec: exec, Node: x.Node, Incarnation: x.Incarnation, Token: x.Token, Reason: store.Reason_REASON_PAUSED,
 				})

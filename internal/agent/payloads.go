@@ -24,6 +24,7 @@ type payloadSource struct {
 	agent      *Agent
 	attempt    *dispatch.Attempt
 	isOwn      bool   // the execution has a payload of its own
+	sharedKey  string // of the payload of its group's schedule; "" if it is no run of one
 	jobVersion uint64 // of the job whose payload is large; 0 if the attempt has it already
 	loadsMore  bool   // a checkpoint or parents are read later, and their reader sets the claim's size
 }
@@ -40,6 +41,10 @@ func (a *Agent) arrangePayload(at *dispatch.Attempt, as raftfsm.Assignment) {
 	switch {
 	case source.isOwn:
 		size = dataMax
+	case store.IsGroupRun(as.Execution):
+		size = dataMax
+		source.sharedKey = store.PayloadKeyOf(as.Exec, as.Execution)
+		source.jobVersion = as.Record.Version
 	case size > allowance.Small: // def.Payload may be zeros; see readAssignments
 		source.jobVersion = as.Record.Version
 	default:
@@ -82,10 +87,24 @@ func (s payloadSource) read(r *store.Reader) ([]byte, error) {
 	switch {
 	case s.isOwn:
 		return readOwnPayload(r, s.attempt)
+	case s.sharedKey != "":
+		return s.readShared(r)
 	case s.jobVersion != 0:
 		return readJobPayload(r, s.attempt.Job, s.jobVersion)
 	}
 	return bytes.Clone(s.attempt.Payload), nil
+}
+
+// readShared reads the payload of a group's schedule, or that of the job if the schedule has none.
+func (s payloadSource) readShared(r *store.Reader) ([]byte, error) {
+	p, err := r.Payload(s.attempt.Job, s.sharedKey)
+	if p != nil || err != nil {
+		return p.GetData(), err
+	}
+	if err := checkAssigned(r, s.attempt); err != nil {
+		return nil, err
+	}
+	return readJobPayload(r, s.attempt.Job, s.jobVersion)
 }
 
 // readOwnPayload reads the payload of an execution. It does not change while a node has an attempt.
@@ -95,14 +114,20 @@ func readOwnPayload(r *store.Reader, at *dispatch.Attempt) ([]byte, error) {
 	if p != nil || err != nil {
 		return p.GetData(), err
 	}
-	x, err := r.Execution(job, exec)
-	switch {
-	case err != nil:
+	if err := checkAssigned(r, at); err != nil {
 		return nil, err
-	case x.GetWait() == store.Wait_WAIT_ASSIGNED && x.Token == at.Token:
-		return nil, fmt.Errorf("execution %s has lost its payload", at.ID)
 	}
-	return nil, errOutdated
+	return nil, fmt.Errorf("execution %s has lost its payload", at.ID)
+}
+
+// checkAssigned returns errOutdated if the state has taken an attempt from its node.
+func checkAssigned(r *store.Reader, at *dispatch.Attempt) error {
+	job, exec, _ := store.SplitID(at.ID)
+	x, err := r.Execution(job, exec)
+	if err == nil && (x.GetWait() != store.Wait_WAIT_ASSIGNED || x.Token != at.Token) {
+		return errOutdated
+	}
+	return err
 }
 
 // readJobPayload reads the payload of a version of a job.

@@ -50,7 +50,7 @@ func (b *batch) build(from, to int, answered map[int]bool) (end int, err error) 
 		if cmd, err = b.buildCommand(b.changes, i, old[i-from]); cmd != nil {
 			b.indexes = append(b.indexes, i)
 			b.cmds = append(b.cmds, cmd)
-			size += len(cmd.GetPut().GetDefinition().GetPayload())
+			size += len(cmd.GetPut().GetDefinition().GetPayload()) + len(cmd.GetScheduleGroup().GetPayload())
 		}
 	}
 	return i, err

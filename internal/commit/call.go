@@ -168,7 +168,7 @@ func (c *Call) buildCommand(all *Changes, i int, old planner.StoredJob) (*raftfs
 // nameSender names the handler's execution in a command that could bring back what an erasure removes. It does not
 // raise the feature level for that, because the user could then not go back to an older release.
 func (c *Call) nameSender(cmd *raftfsm.Command) error {
-	addsData := cmd.GetTrigger() != nil || cmd.GetPut() != nil || cmd.GetPauseGroup() != nil
+	addsData := cmd.GetTrigger() != nil || cmd.GetPut() != nil || cmd.GetPauseGroup() != nil || cmd.GetScheduleGroup() != nil
 	if c.Sender == nil || !addsData {
 		return nil
 	}
@@ -181,10 +181,13 @@ func (c *Call) nameSender(cmd *raftfsm.Command) error {
 
 // needsID reports whether one of count commands gets an ID, by which it is applied only once even if it
 // is sent twice. Each ID costs a stored answer, so those that come in masses and are safe to repeat
-// have none: a Put in a list that expects no version, a checkpoint, and the request for a lock.
+// have none: a Put in a list that expects no version, a schedule in a list, a checkpoint, and the request for a lock.
 func needsID(cmd *raftfsm.Command, count int) bool {
 	if put := cmd.GetPut(); put != nil && count > 1 {
 		return put.HasExpect
+	}
+	if cmd.GetScheduleGroup() != nil {
+		return count == 1
 	}
 	return cmd.GetCheckpoint() == nil && cmd.GetAcquire() == nil
 }

@@ -13,7 +13,7 @@ import (
 // DeleteInSteps commits the command that deletes a job, and then those that end the rest of its executions.
 func (c *Call) DeleteInSteps(ctx context.Context, id string, needs Need, first func(planner.StoredJob) (*raftfsm.Command, error)) error {
 	last, err := c.Commit(ctx, Change{Needs: needs, Job: id, Command: first})
-	if errors.Is(err, errs.ErrConflict) && last.Res.GetCount() > 0 { // in a refusal, Count is the number of triggers
+	if errors.Is(err, errs.ErrConflict) && last.Res.GetCount() > 0 { // in a refusal, Count is the number of triggers or schedules
 		return fmt.Errorf("%w: %s", errs.ErrTriggersWaiting, last.Res.Text)
 	}
 	for err == nil && last.Res.Count > 0 {

@@ -57,7 +57,7 @@ func (l *Log) logIfLate(now time.Time, c *raftfsm.Change) {
 	if x.Origin != store.Origin_ORIGIN_SCHEDULE || c.At-x.Due <= lateAfter {
 		return
 	}
-	if l.cfg.Missed != nil && !l.cfg.Missed(c.Job, c.Definition, x.Due) { // the planner logs overload
+	if l.cfg.Missed != nil && !l.cfg.Missed(store.SeriesID(c.Job, x.Group), c.Definition, x.Due) { // the planner logs overload
 		return
 	}
 	if x.Status != store.Status_STATUS_PENDING {

@@ -210,8 +210,7 @@ func (p *Planner) correctJobsOfFastNode(ctx context.Context, jobs map[string]boo
 	var work []*raftfsm.Command
 	err = p.cfg.View(func(r *store.Reader) error {
 		for id := range jobs {
-			decode := func() (*store.Job, error) { return r.Job(id) }
-			work = append(work, p.dueTimeCorrections(r, id, decode, now, setBack)...)
+			work = append(work, p.dueTimeCorrections(r, id, now, setBack)...)
 		}
 		return nil
 	})
@@ -226,14 +225,15 @@ func (p *Planner) correctJobsOfFastNode(ctx context.Context, jobs map[string]boo
 	return again, err
 }
 
-// findCorrections looks at some jobs, starting at the ID from. It returns the commands for each whose
-// next due time does not match its schedule, and the ID at which to continue.
+// findCorrections looks at some series, starting at the position from. It returns the commands for each whose
+// next due time does not match its schedule, and the position at which to continue, "" after the last.
 func (p *Planner) findCorrections(from string, now int64, setBack *clockSetBack) (work []*raftfsm.Command, next string, err error) {
-	err = p.cfg.View(func(r *store.Reader) (err error) {
-		next, err = visitSomeJobs(r, from, func(id string, decode func() (*store.Job, error)) error {
-			work = append(work, p.dueTimeCorrections(r, id, decode, now, setBack)...)
-			return nil
-		})
+	err = p.viewInOrder(func(r *store.Reader) (err error) {
+		var ids []string
+		ids, next, err = listSomeSeries(r, from)
+		for _, id := range ids {
+			work = append(work, p.dueTimeCorrections(r, id, now, setBack)...)
+		}
 		return err
 	})
 	return work, next, err
@@ -256,8 +256,8 @@ func visitSomeJobs(r *store.Reader, from string, visit func(id string, decode fu
 
 // dueTimeCorrections reads a job, and returns the commands that correct its next due time, if that is wrong.
 // setBack is nil unless the clock was set back.
-func (p *Planner) dueTimeCorrections(r *store.Reader, id string, decode func() (*store.Job, error), now int64, setBack *clockSetBack) []*raftfsm.Command {
-	c, ok := p.newJobCorrector(r, id, decode, now)
+func (p *Planner) dueTimeCorrections(r *store.Reader, id string, now int64, setBack *clockSetBack) []*raftfsm.Command {
+	c, ok := p.newJobCorrector(r, id, now)
 	if !ok {
 		return nil
 	}
@@ -273,13 +273,9 @@ func (p *Planner) dueTimeCorrections(r *store.Reader, id string, decode func() (
 
 // newJobCorrector reads a job and its schedule. ok is false if it has no schedule, or cannot be read: the
 // planner reports that when the job is due.
-func (p *Planner) newJobCorrector(r *store.Reader, id string, decode func() (*store.Job, error), now int64) (c jobCorrector, ok bool) {
-	job, err := decode()
-	if err != nil || job == nil || job.Deleted || job.Definition.Schedule == "" {
-		return c, false
-	}
-	st, err := r.Schedule(id)
-	if err != nil || st == nil {
+func (p *Planner) newJobCorrector(r *store.Reader, id string, now int64) (c jobCorrector, ok bool) {
+	job, st, err := readSeries(r, id)
+	if err != nil || st == nil || job.Definition.Schedule == "" {
 		return c, false
 	}
 	sched, err := scheduleAfterMoves(r, p.cfg.Schedules, id, StoredJob{Job: job, State: st}, now)

@@ -59,10 +59,10 @@ func (a *agenda) reset() {
 }
 
 // entryKey returns the map key for a piece of due work that the planner has to look at again later. A
-// schedule has only one next due time (DueTick), so the job's ID is enough. A job can have many other
+// job's own schedule has only one next due time (DueTick), so the job's ID is enough. A job can have many other
 // entries, such as retries, so their keys also have the kind, execution and time.
 func entryKey(e store.DueEntry) string {
-	if e.Kind == store.DueTick {
+	if e.Kind == store.DueTick && !isGroupTick(e) {
 		return e.Job
 	}
 	return e.Job + "\x00" + string(rune(e.Kind)) + e.Exec + "\x00" + strconv.FormatInt(e.At, 10)

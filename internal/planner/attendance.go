@@ -112,8 +112,8 @@ func (p *Planner) attend(work func()) {
 // Missed reports whether a due time of a job fell into an outage. If not, and it starts late, Chronos was busy.
 func (p *Planner) Missed(job string, def *store.Definition, due int64) bool {
 	t := p.attendance.at(p.now())
-	if !t.missed(due) {
-		return false
+	if !t.missed(due) || isOfGroup(job) { // def does not have the jitter of a group
+		return t.missed(due)
 	}
 	sched, err := p.cfg.Schedules.Get(def.GetSchedule(), job)
 	return err != nil || t.missed(startOf(sched, job, due, nextAfter(sched, due)))

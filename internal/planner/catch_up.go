@@ -92,7 +92,7 @@ func catchUp(fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition
 	hasPassed := true
 	for handled := 0; hasPassed && handled < missedPerFireMax && len(fire.Runs) < runsPerFireMax; handled++ {
 		next, nextHasPassed := nextAndWhetherPassed(sched, due, t.now)
-		start := startOf(sched, fire.Job, due, next)
+		start := startOf(sched, seriesOf(fire), due, next)
 		switch run, reasonIfNot := policy.decide(due, start, !nextHasPassed); {
 		case run && records[due] != mustNotRunAgain:
 			m.addRun(due, start)

@@ -143,6 +143,15 @@ func (c *clock) noteChangesDatedInFuture(eff *raftfsm.Effects, now int64) {
 	for i := range eff.Changes {
 		if eff.Changes[i].At > now+clockSlack {
 			c.jobsChangedByFastClock[eff.Changes[i].Job] = true
+			if group := eff.Changes[i].Execution.GetGroup(); group != "" { // its end may have begun a fixed delay
+				c.jobsChangedByFastClock[store.SeriesID(eff.Changes[i].Job, group)] = true
+			}
+			c.wake()
+		}
+	}
+	for _, s := range eff.Scheduled {
+		if s.At > now+clockSlack {
+			c.jobsChangedByFastClock[store.SeriesID(s.Job, s.Group)] = true
 			c.wake()
 		}
 	}

@@ -39,7 +39,7 @@ func (c *jobCorrector) correctMissedRecords(rewindTo, nextDue int64) (out []*raf
 func (c *jobCorrector) recordCorrections(rewindTo int64) (replacements []*raftfsm.Span, err error) {
 	var wrongRecords []int64         // the first due time of each
 	hasOwnRecord := map[int64]bool{} // due times that a range around them must not count
-	err = scheduledRecords(c.r, c.id, c.st.Generation, "", func(x *store.Execution) (more bool) {
+	err = scheduledRecords(c.r, c.id, c.st.Generation, minTime, func(x *store.Execution) (more bool) {
 		if last := max(x.Due, x.RangeTo); last > rewindTo && wasPassedOver(x) {
 			wrongRecords = append(wrongRecords, x.Due)
 		} else {
@@ -81,8 +81,8 @@ func spanOfDueTimes(sched *schedule.Schedule, first, until int64, except map[int
 // scheduleOfRecord returns the schedule that the job had when it missed the due times in the record at due.
 // If that cannot be read any more, it returns the current schedule.
 func (c *jobCorrector) scheduleOfRecord(due int64) *schedule.Schedule {
-	x, err := c.r.Execution(c.id, store.ScheduledKey(due, c.st.Generation))
-	if err != nil || x == nil {
+	x, err := readExecution(c.r, c.id, store.ScheduledKey(due, c.st.Generation))
+	if err != nil || x == nil || x.Group != "" { // the record of a group has its job's version
 		return c.sched
 	}
 	version := x.Version
@@ -114,6 +114,9 @@ const clockBackfillID = "clock"
 func backfillWronglyMissed(r *store.Reader, def *store.Definition, st *store.Schedule, fire *raftfsm.Fire, now int64) (*raftfsm.Command, error) {
 	if def.EveryNode {
 		return nil, nil // needsBackfill cannot find per-node executions, so the backfill would repeat endlessly
+	}
+	if fire.Group != "" {
+		return nil, nil // a Backfill has no group, and correctMissedRecords removes the record
 	}
 	if def.FixedDelay > 0 {
 		return nil, nil // such a job avoids the record by moving its due time; see firstWithoutRecord

@@ -29,7 +29,7 @@ func (p *Planner) inferSetBackFromLog(now int64) (setBack *clockSetBack, ownCloc
 // rewind returns the commands that move the job back after a fast clock was set back; none if the job is
 // not affected.
 func (c *jobCorrector) rewind(setBack *clockSetBack) []*raftfsm.Command {
-	if maxRunsUsedUp(c.job.Definition, c.st) {
+	if maxRunsUsedUp(c.job.Definition, c.st) && !isOfGroup(c.id) {
 		return nil
 	}
 	if c.job.Definition.FixedDelay > 0 {
@@ -48,6 +48,9 @@ type moment struct {
 // that, as below feature level 4, it returns the time of the last put and the sequence of the creation.
 func (c *jobCorrector) lastChange() moment {
 	last := moment{c.job.UpdatedAt, c.job.Generation}
+	if isOfGroup(c.id) {
+		return last
+	}
 	// An error is ignored, so that one damaged record does not keep all jobs from being corrected.
 	_ = c.r.ChangesReverse(c.id, nil, func(_ string, sequence store.ChangeID, newest *store.JobChange) (more bool, _ error) {
 		last = moment{newest.At, uint64(sequence)}

@@ -40,7 +40,7 @@ type formerSchedule struct {
 func formerSchedules(r *store.Reader, schedules *schedule.Cache, id string, job *store.Job, since int64) (former []formerSchedule, _ error) {
 	successor := &store.Version{At: job.UpdatedAt, Definition: job.Definition}
 	for n := job.Version - 1; n > 0 && successor.At >= since; n-- {
-		v, err := r.Version(id, n)
+		v, err := readVersion(r, id, n)
 		if err != nil || !hasComparableSchedule(v, job) || isMove(schedules, id, v.Definition, successor.Definition) {
 			return former, err
 		}

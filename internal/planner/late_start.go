@@ -56,12 +56,16 @@ func (p *Planner) readyCommand(r *store.Reader, e task, t present) *raftfsm.Read
 		return ready
 	}
 	x, _ := r.Execution(e.Job, e.Exec) // the state machine reports what cannot be read
-	stored, err := ReadStoredJob(r, e.Job)
-	if err != nil || stored.Job == nil || x == nil || x.Origin != store.Origin_ORIGIN_SCHEDULE || x.Attempts > 0 {
+	if x == nil || x.Origin != store.Origin_ORIGIN_SCHEDULE || x.Attempts > 0 {
+		return ready
+	}
+	id := store.SeriesID(e.Job, x.Group)
+	stored, err := ReadStoredJob(r, id)
+	if err != nil || stored.Job == nil {
 		return ready
 	}
 	def := stored.Job.Definition
-	ready.Missed = p.whyNotMadeUp(e.Job, def, x.Due, t.now)
+	ready.Missed = p.whyNotMadeUp(id, def, x.Due, t.now)
 	if r.Applied().GetLevel() < raftfsm.Level5 {
 		ready.Missed = store.Reason_REASON_NONE
 	}

@@ -25,10 +25,10 @@ func isScheduled(key string, x *store.Execution, generation uint64) bool {
 	return store.KeyOccurrence(key) == store.ScheduledKey(x.Due, generation)
 }
 
-// scheduledRecords calls fn with the records of a job's due times, starting at the key from. It
+// scheduledRecords calls fn with the records of a job's due times, from a due time on. It
 // leaves out triggers and backfills.
-func scheduledRecords(r *store.Reader, job string, generation uint64, from string, fn func(*store.Execution) (more bool)) error {
-	return r.Executions(job, from, func(key string, x *store.Execution) (bool, error) {
+func scheduledRecords(r *store.Reader, job string, generation uint64, from int64, fn func(*store.Execution) (more bool)) error {
+	return eachExecution(r, job, from, func(key string, x *store.Execution) (bool, error) {
 		if !isScheduled(key, x, generation) {
 			return true, nil
 		}
@@ -43,7 +43,7 @@ func nextNotRun(r *store.Reader, sched *schedule.Schedule, job string, st *store
 	if next == 0 || st.LastDue < next { // no record is that late
 		return next, nil
 	}
-	err := scheduledRecords(r, job, st.Generation, store.KeyFloor(next), func(x *store.Execution) bool {
+	err := scheduledRecords(r, job, st.Generation, next, func(x *store.Execution) bool {
 		if x.Due == next && !wasPassedOver(x) {
 			next = nextAfter(sched, next)
 		}
@@ -60,7 +60,7 @@ func dueTimesWithRecord(r *store.Reader, sched *schedule.Schedule, job string, s
 		return dueTimesFiredAhead(r, job, st, first)
 	}
 	out := recordedDueTimes{}
-	err := scheduledRecords(r, job, st.Generation, "", func(x *store.Execution) bool {
+	err := scheduledRecords(r, job, st.Generation, minTime, func(x *store.Execution) bool {
 		writtenByFastClock := x.EndedAt > now+clockSlack
 		kind := mustNotRunAgain
 		if writtenByFastClock && wasPassedOver(x) {
@@ -125,7 +125,7 @@ func earliestSafeCatchUp(r *store.Reader, job string, st *store.Schedule, now in
 // none. It ignores records whose creation time is in the future: they were written while a clock ran
 // ahead.
 func oldestRecordedDue(r *store.Reader, job string, st *store.Schedule, now int64) (oldest int64, err error) {
-	err = scheduledRecords(r, job, st.Generation, "", func(x *store.Execution) (more bool) {
+	err = scheduledRecords(r, job, st.Generation, minTime, func(x *store.Execution) (more bool) {
 		if x.Due > now {
 			return false
 		}
@@ -142,7 +142,7 @@ func oldestRecordedDue(r *store.Reader, job string, st *store.Schedule, now int6
 // record in the way nothing would run, and the job would wait for an end that never comes.
 func firstWithoutRecord(r *store.Reader, job string, st *store.Schedule, due int64) (int64, error) {
 	for ; due <= st.LastDue; due++ { // in nanoseconds; no record is later than LastDue
-		x, err := r.Execution(job, store.ScheduledKey(due, st.Generation))
+		x, err := readExecution(r, job, store.ScheduledKey(due, st.Generation))
 		if err != nil || x == nil {
 			return due, err
 		}
@@ -173,7 +173,7 @@ func dueTimesFiredAhead(r *store.Reader, job string, st *store.Schedule, first i
 		return nil, nil
 	}
 	var out recordedDueTimes
-	err := r.Executions(job, store.KeyFloor(first), func(key string, x *store.Execution) (bool, error) {
+	err := eachExecution(r, job, first, func(key string, x *store.Execution) (bool, error) {
 		if x.Due > first+firedAheadMax { // nothing is committed that far ahead
 			return false, nil
 		}

@@ -98,6 +98,7 @@ func (p *Planner) planAll(tasks []task, t present) ([]item, error) {
 			return err
 		}
 		p.payloads = payloadCount{}
+		p.lastGroup = GroupSeries{}
 		p.passLength = min(2*cmp.Or(p.passLength, batchMax), batchMax)
 		for i, e := range tasks {
 			if p.payloads.bytes >= passBytesMax {
@@ -150,12 +151,15 @@ func mayStartAhead(r *store.Reader, e task) bool {
 		return false
 	}
 	x, _ := r.Execution(e.Job, e.Exec) // the state machine reports what cannot be read
-	return x.GetAttempts() == 0 && !x.GetNotAhead()
+	return x.GetAttempts() == 0 && !x.GetNotAhead() && x.GetGroup() == ""
 }
 
 // earliestCommitTime returns from when on the command for a due entry may be committed. Most are
 // committed ahead of their time, so that no disk write delays the start.
 func earliestCommitTime(e store.DueEntry) int64 {
+	if isGroupTick(e) {
+		return e.At // so no edit or pause has to take the run back
+	}
 	switch e.Kind {
 	case store.DueResume, store.DueRate:
 		return e.At // committed ahead, it would end the pause or the rate limit too early
@@ -223,6 +227,9 @@ func (p *Planner) putAsideUnplannable(e task, now int64, err error) {
 	p.agenda.revisitAt(e, now+unplannableDelay)
 	if p.agenda.setTrouble(e.Job, err.Error()) {
 		p.cfg.Logger.Error("chronos: job cannot be scheduled, put it again with a valid definition", "job", e.Job, "error", err)
+	}
+	if isGroupTick(e.DueEntry) { // the runs of other groups must not end the trouble
+		p.agenda.reject(e.DueEntry, err.Error())
 	}
 }
 

@@ -66,9 +66,7 @@ func (p *Planner) endPause(r *store.Reader, e task, now int64) *raftfsm.Command 
 	if stored.Job == nil || !stored.State.Paused || stored.State.PauseUntil != e.At {
 		return nil
 	}
-	// Resume has to read the same state as this pass, so its View reuses r.
-	due := DueTimes{View: func(fn func(*store.Reader) error) error { return fn(r) }, Schedules: p.cfg.Schedules}
-	body, err := due.Resume(e.Job, stored, time.Unix(0, now))
+	body, err := dueTimesIn(r, p.cfg.Schedules).Resume(e.Job, stored, time.Unix(0, now))
 	if err != nil {
 		p.putAsideUnplannable(e, now, &scheduleError{stored.Job.Definition.Schedule, err})
 		return nil

@@ -255,6 +255,9 @@ func (d *DueTimes) justMissedDue(job string, sched *schedule.Schedule, now time.
 	if !ok || fixedDelay {
 		return 0, nil, nil
 	}
+	if isOfGroup(job) { // its schedule stays after the run, so a repeated call finds it
+		return last.UnixNano(), nil, nil
+	}
 	err = d.View(func(r *store.Reader) error {
 		newestVersion, wasDue, err := d.wasDueAt(r, job, last)
 		if err != nil || wasDue {

@@ -35,7 +35,8 @@ func worksOffLateRuns(r *store.Reader, job string, st *store.Schedule) (behind b
 		return beyond, err
 	}
 	newest := store.ScheduledKey(st.LastDue, st.Generation)
-	err = r.Executions(job, newest, func(key string, x *store.Execution) (more bool, _ error) { // one for each node
+	ofJob, _ := store.SplitSeriesID(job)
+	err = r.Executions(ofJob, newest, func(key string, x *store.Execution) (more bool, _ error) { // one for each node
 		if store.KeyOccurrence(key) != newest {
 			return false, nil
 		}
@@ -51,7 +52,7 @@ func newestIsBeyondMax(r *store.Reader, job string, st *store.Schedule) (bool, e
 	if st.LastRange == "" {
 		return false, nil
 	}
-	x, err := r.Execution(job, st.LastRange)
+	x, err := readExecution(r, job, st.LastRange)
 	return x.GetReason() == store.Reason_REASON_CATCH_UP_MAX && x.RangeTo == st.LastDue, err
 }
 

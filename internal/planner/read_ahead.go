@@ -44,6 +44,8 @@ func (p *Planner) readAhead(r *store.Reader, step readPosition, now int64) error
 		limit = readStepWhenDue
 	}
 	var tasks []task
+	var jobID string
+	var job *store.Job
 	ranks := ranker{schedules: p.cfg.Schedules}
 	next := store.DueEntry{At: noneKnown}
 	err := r.DueFrom(step.from, func(e store.DueEntry) (bool, error) {
@@ -51,8 +53,11 @@ func (p *Planner) readAhead(r *store.Reader, step readPosition, now int64) error
 			next = e
 			return false, nil
 		}
-		job, _ := r.Job(e.Job) // planning the task reports the error
-		tasks = append(tasks, task{e, ranks.of(e, job.GetDefinition())})
+		if e.Job != jobID {
+			jobID = e.Job
+			job, _ = r.Job(e.Job) // planning the task reports the error
+		}
+		tasks = append(tasks, task{e, ranks.of(e, definitionFor(r, e, job))})
 		return true, nil
 	})
 	if err != nil {
@@ -61,6 +66,16 @@ func (p *Planner) readAhead(r *store.Reader, step readPosition, now int64) error
 	p.agenda.lineUp(tasks, int64(p.cfg.LookAhead))
 	p.agenda.endRead(step, next)
 	return nil
+}
+
+// definitionFor returns the definition by which an entry of a job ranks.
+func definitionFor(r *store.Reader, e store.DueEntry, job *store.Job) *store.Definition {
+	if isGroupTick(e) {
+		if g, _ := r.GroupSchedule(e.Job, e.Exec); g != nil { // planning the task reports the error
+			return definitionOf(g.Timing, job.GetDefinition())
+		}
+	}
+	return job.GetDefinition()
 }
 
 // A ranker ranks some entries whose times are close. It computes the period of each schedule once.
@@ -93,7 +108,7 @@ func (r *ranker) period(e store.DueEntry, def *store.Definition) int64 {
 	if def.FixedDelay > 0 {
 		return def.FixedDelay
 	}
-	sched, err := r.schedules.Get(def.Schedule, e.Job)
+	sched, err := r.schedules.Get(def.Schedule, store.SeriesID(e.Job, e.Exec))
 	if err != nil { // planning the task reports it
 		return maxTime
 	}

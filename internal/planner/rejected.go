@@ -41,7 +41,7 @@ func (p *Planner) putAsideRefused(work []item, results []*raftfsm.Result) {
 
 // publicID returns the ID of the execution that an entry is about, "" if it is about the job.
 func publicID(e store.DueEntry) string {
-	if e.Exec == "" {
+	if e.Exec == "" || isGroupTick(e) {
 		return ""
 	}
 	return store.JoinID(e.Job, e.Exec)
@@ -64,6 +64,9 @@ func (a *agenda) reject(e store.DueEntry, why string) bool {
 func (a *agenda) accept(e store.DueEntry) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	if len(a.jobByRejectedEntry) == 0 {
+		return
+	}
 	if _, known := a.jobByRejectedEntry[entryKey(e)]; !known {
 		return
 	}

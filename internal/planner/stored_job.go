@@ -29,12 +29,8 @@ var noSchedule = &store.Schedule{}
 // not record them again.
 func ReadStoredJob(r *store.Reader, job string) (out StoredJob, err error) {
 	out.State = noSchedule
-	rec, err := r.Job(job)
-	if err != nil || rec == nil || rec.Deleted {
-		return out, err
-	}
-	st, err := r.Schedule(job)
-	if err != nil {
+	rec, st, err := readSeries(r, job)
+	if err != nil || rec == nil {
 		return out, err
 	}
 	return StoredJobOf(r, job, rec, st)
@@ -79,6 +75,14 @@ type DueTimes struct {
 	View      func(func(*store.Reader) error) error
 	Schedules *schedule.Cache
 	Level     func() uint32 // feature level in use
+}
+
+// dueTimesIn returns DueTimes that read the state from r.
+func dueTimesIn(r *store.Reader, schedules *schedule.Cache) *DueTimes {
+	return &DueTimes{
+		View: func(fn func(*store.Reader) error) error { return fn(r) }, Schedules: schedules,
+		Level: func() uint32 { return r.Applied().GetLevel() },
+	}
 }
 
 // unrecordedCountMax is how many passed due times a change of a job counts one by one. More are
@@ -178,6 +182,13 @@ func (d *DueTimes) scheduleOfMissed(job string, stored StoredJob, now time.Time)
 // passed since the backup was made and do not run, and the next due time. That is 0 if there is none,
 // and for a job with a fixed delay, which counts from now. r reads the backup.
 func (d *DueTimes) AfterRestore(r *store.Reader, job string, rec *store.Job, st *store.Schedule, now time.Time) (*raftfsm.Span, int64, error) {
+	if name, group := store.SplitSeriesID(job); group != "" {
+		g, err := r.GroupSchedule(name, group)
+		if err != nil {
+			return nil, 0, err
+		}
+		rec = asJob(g, rec.Definition)
+	}
 	stored := StoredJob{Job: rec, State: st}
 	firedAhead, err := dueTimesFiredAhead(r, job, st, stored.Due())
 	if err != nil {

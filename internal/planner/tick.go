@@ -21,6 +21,9 @@ const (
 // The Fire is nil if the job is not due any more, or is put aside until later: the clock is
 // not set, the job is busy, the nodes are full, or another command has to be committed first.
 func (p *Planner) planFire(r *store.Reader, e task, t present) (*raftfsm.Fire, error) {
+	if isGroupTick(e.DueEntry) {
+		return p.planGroupFire(r, e, t)
+	}
 	st, err := r.Schedule(e.Job)
 	if err != nil || st == nil || st.Paused || st.NextDue != e.At { // another due time has its own entry
 		return nil, err
@@ -35,9 +38,7 @@ func (p *Planner) planFire(r *store.Reader, e task, t present) (*raftfsm.Fire, e
 		p.agenda.revisitAt(e, from)
 		return nil, nil
 	}
-	p.clock.noteReading(now)        // to notice if the clock is set back from this reading
-	if p.detectUnsetClock(r, now) { // the machine has not learned the time since it booted
-		p.agenda.revisitAt(e, now+sleepMax)
+	if p.awaitsClock(r, e, now) {
 		return nil, nil
 	}
 	busy := st.Active > 0 && job.Definition.Overlap != store.Overlap_OVERLAP_ALLOW_ALL
@@ -55,15 +56,26 @@ func (p *Planner) planFire(r *store.Reader, e task, t present) (*raftfsm.Fire, e
 	return fire, err
 }
 
+// awaitsClock reports whether the machine has not learned the time since it booted, and puts the task aside if so.
+func (p *Planner) awaitsClock(r *store.Reader, e task, now int64) bool {
+	p.clock.noteReading(now) // to notice if the clock is set back from this reading
+	unset := p.detectUnsetClock(r, now)
+	if unset {
+		p.agenda.revisitAt(e, now+sleepMax)
+	}
+	return unset
+}
+
 // fireBySchedule returns the Fire for a job whose next due time can be committed now. It returns nil if the
 // job has to wait for a backfill, which runs due times that a fast clock has wrongly recorded as missed.
 func (p *Planner) fireBySchedule(r *store.Reader, e task, job *store.Job, st *store.Schedule, t present) (*raftfsm.Fire, error) {
+	id := store.SeriesID(e.Job, e.Exec)
 	def := job.Definition
 	due := st.NextDue
 	now := t.now
-	sched, err := scheduleAcrossEdits(r, p.cfg.Schedules, e.Job, StoredJob{Job: job, State: st}, now)
+	sched, err := scheduleAcrossEdits(r, p.cfg.Schedules, id, StoredJob{Job: job, State: st}, now)
 	if err != nil {
-		if _, invalid := p.cfg.Schedules.Get(def.Schedule, e.Job); invalid != nil {
+		if _, invalid := p.cfg.Schedules.Get(def.Schedule, id); invalid != nil {
 			return nil, &scheduleError{def.Schedule, invalid}
 		}
 		return nil, err // the store cannot read a former version now
@@ -71,9 +83,9 @@ func (p *Planner) fireBySchedule(r *store.Reader, e task, job *store.Job, st *st
 	fixedDelay := sched.Is(schedule.KindAfter) // can be due at any time
 	if !fixedDelay && !sched.Due(time.Unix(0, due)) {
 		// Only new time-zone data takes a stored due time out of a schedule.
-		return zoneCorrectionWhenDue(r, sched, e.Job, job, st, now), nil
+		return zoneCorrectionWhenDue(r, sched, id, job, st, now), nil
 	}
-	fire, err := newFire(r, e.Job, job, st, sched, t)
+	fire, err := newFire(r, id, job, st, sched, t)
 	if err != nil {
 		return nil, err
 	}
@@ -137,7 +149,7 @@ func newFire(r *store.Reader, id string, job *store.Job, st *store.Schedule, sch
 // fireAfterDelay makes a Fire run a job whose fixed delay is over. It sets no next due time: the end of the
 // run does that.
 func fireAfterDelay(r *store.Reader, fire *raftfsm.Fire, st *store.Schedule) error {
-	at, err := firstWithoutRecord(r, fire.Job, st, st.NextDue) // after a clock was set back, an earlier run may have that time
+	at, err := firstWithoutRecord(r, seriesOf(fire), st, st.NextDue) // after a clock was set back, an earlier run may have that time
 	fire.Runs = []*raftfsm.Run{{Due: at, StartAt: at}}
 	return err
 }
@@ -148,7 +160,7 @@ func fireLate(r *store.Reader, fire *raftfsm.Fire, sched *schedule.Schedule, def
 	if st.NextDue < st.LastDue && sched.PassedAtMove(st.NextDue) { // a move to another zone has set the job back, not a wrong clock
 		return firePassedDueTimes(r, fire, sched, def, st, t)
 	}
-	validFrom, err := firstValidDue(r, fire.Job, st, t.now)
+	validFrom, err := firstValidDue(r, seriesOf(fire), st, t.now)
 	if err != nil {
 		return err
 	}
@@ -162,7 +174,7 @@ func fireLate(r *store.Reader, fire *raftfsm.Fire, sched *schedule.Schedule, def
 // firePassedDueTimes makes a Fire run, or record as missed, a job's due times up to now. It first looks up
 // which have a record already, so that none runs twice.
 func firePassedDueTimes(r *store.Reader, fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition, st *store.Schedule, t present) error {
-	recorded, err := dueTimesWithRecord(r, sched, fire.Job, st, st.NextDue, t.now)
+	recorded, err := dueTimesWithRecord(r, sched, seriesOf(fire), st, st.NextDue, t.now)
 	if err == nil {
 		catchUp(fire, sched, def, st, recorded.withoutOtherZones(sched), t)
 	}
@@ -179,13 +191,14 @@ func skipAheadTo(fire *raftfsm.Fire, sched *schedule.Schedule, due, target int64
 // emptyFire returns a Fire command without runs or a next due time. It has the values that the
 // planner has read, so that the state machine refuses it if the job has changed since.
 func emptyFire(id string, job *store.Job, st *store.Schedule) *raftfsm.Fire {
-	return &raftfsm.Fire{Job: id, Generation: job.Generation, Version: job.Version, ExpectDue: st.NextDue, BaseWithdrawn: st.Withdrawn}
+	name, group := store.SplitSeriesID(id)
+	return &raftfsm.Fire{Job: name, Group: group, Generation: job.Generation, Version: job.Version, ExpectDue: st.NextDue, BaseWithdrawn: st.Withdrawn}
 }
 
 // fireOnTime makes a Fire run one due time and move the schedule to the next.
 func fireOnTime(fire *raftfsm.Fire, sched *schedule.Schedule, due int64) {
 	fire.NextDue = nextAfter(sched, due)
-	fire.Runs = []*raftfsm.Run{{Due: due, StartAt: startOf(sched, fire.Job, due, fire.NextDue)}}
+	fire.Runs = []*raftfsm.Run{{Due: due, StartAt: startOf(sched, seriesOf(fire), due, fire.NextDue)}}
 }
 
 // countDue returns how many due times a schedule has from first up to and including until, and the

@@ -152,7 +152,7 @@ type move struct {
 // false if a version is missing.
 func recentMoves(r *store.Reader, schedules *schedule.Cache, id string, job *store.Job, sched *schedule.Schedule, since int64) (moves []move, complete bool, _ error) {
 	for n, editedAt := job.Version-1, job.UpdatedAt; n > 0 && editedAt >= since; n-- {
-		v, err := r.Version(id, n)
+		v, err := readVersion(r, id, n)
 		if err != nil || !hasComparableSchedule(v, job) {
 			return moves, v != nil, err
 		}
@@ -185,14 +185,14 @@ func (records recordedDueTimes) withoutOtherZones(sched *schedule.Schedule) reco
 // record from another zone.
 func avoidOtherZones(r *store.Reader, fire *raftfsm.Fire, sched *schedule.Schedule, st *store.Schedule) error {
 	for _, span := range fire.Spans {
-		if err := avoidOtherZonesInSpan(r, fire.Job, span, sched, st); err != nil {
+		if err := avoidOtherZonesInSpan(r, seriesOf(fire), span, sched, st); err != nil {
 			return err
 		}
 	}
 	runs := fire.Runs
 	fire.Runs = runs[:0]
 	for _, run := range runs {
-		due, err := dueWithFreeKey(r, fire.Job, run.Due, sched, st)
+		due, err := dueWithFreeKey(r, seriesOf(fire), run.Due, sched, st)
 		if err != nil {
 			return err
 		}

@@ -193,6 +193,8 @@ type Command struct {
 	//	*Command_BeginErasure
 	//	*Command_Erase
 	//	*Command_LimitJobs
+	//	*Command_ScheduleGroup
+	//	*Command_UnscheduleGroup
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -664,6 +666,24 @@ func (x *Command) GetLimitJobs() *LimitJobs {
 	return nil
 }
 
+func (x *Command) GetScheduleGroup() *ScheduleGroup {
+	if x != nil {
+		if x, ok := x.Body.(*Command_ScheduleGroup); ok {
+			return x.ScheduleGroup
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetUnscheduleGroup() *UnscheduleGroup {
+	if x != nil {
+		if x, ok := x.Body.(*Command_UnscheduleGroup); ok {
+			return x.UnscheduleGroup
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -840,6 +860,14 @@ type Command_LimitJobs struct {
 	LimitJobs *LimitJobs `protobuf:"bytes,160,opt,name=limit_jobs,json=limitJobs,proto3,oneof"`
 }
 
+type Command_ScheduleGroup struct {
+	ScheduleGroup *ScheduleGroup `protobuf:"bytes,170,opt,name=schedule_group,json=scheduleGroup,proto3,oneof"`
+}
+
+type Command_UnscheduleGroup struct {
+	UnscheduleGroup *UnscheduleGroup `protobuf:"bytes,171,opt,name=unschedule_group,json=unscheduleGroup,proto3,oneof"`
+}
+
 func (*Command_Put) isCommand_Body() {}
 
 func (*Command_Delete) isCommand_Body() {}
@@ -925,6 +953,10 @@ func (*Command_BeginErasure) isCommand_Body() {}
 func (*Command_Erase) isCommand_Body() {}
 
 func (*Command_LimitJobs) isCommand_Body() {}
+
+func (*Command_ScheduleGroup) isCommand_Body() {}
+
+func (*Command_UnscheduleGroup) isCommand_Body() {}
 
 // Span accounts for due times that do not run.
 type Span struct {
@@ -1148,7 +1180,7 @@ type Delete struct {
 	Overdue       *Span                  `protobuf:"bytes,6,opt,name=overdue,proto3" json:"overdue,omitempty"`                             // due times that had passed without a fire
 	BaseWithdrawn uint64                 `protobuf:"varint,7,opt,name=base_withdrawn,json=baseWithdrawn,proto3" json:"base_withdrawn,omitempty"`
 	Retired       bool                   `protobuf:"varint,15,opt,name=retired,proto3" json:"retired,omitempty"`                              // Chronos removes a job that is no longer declared, so a redrive brings it back; from feature level 5 on
-	DropTriggers  bool                   `protobuf:"varint,8,opt,name=drop_triggers,json=dropTriggers,proto3" json:"drop_triggers,omitempty"` // end the triggers that wait for their time; from feature level 4 on
+	DropTriggers  bool                   `protobuf:"varint,8,opt,name=drop_triggers,json=dropTriggers,proto3" json:"drop_triggers,omitempty"` // end the triggers that wait for their time, and the schedules of groups; from feature level 4 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1412,7 +1444,9 @@ type Fire struct {
 	NextDue       int64                  `protobuf:"varint,7,opt,name=next_due,json=nextDue,proto3" json:"next_due,omitempty"`          // 0: none follows
 	CatchingUp    bool                   `protobuf:"varint,8,opt,name=catching_up,json=catchingUp,proto3" json:"catching_up,omitempty"` // missed due times are left, which come with the next Fire
 	BaseWithdrawn uint64                 `protobuf:"varint,9,opt,name=base_withdrawn,json=baseWithdrawn,proto3" json:"base_withdrawn,omitempty"`
-	Queue         bool                   `protobuf:"varint,10,opt,name=queue,proto3" json:"queue,omitempty"` // the runs have OVERLAP_QUEUE instead of the job's policy. From feature level 7 on
+	Queue         bool                   `protobuf:"varint,10,opt,name=queue,proto3" json:"queue,omitempty"`                                      // the runs have OVERLAP_QUEUE instead of the job's policy. From feature level 7 on
+	Group         string                 `protobuf:"bytes,11,opt,name=group,proto3" json:"group,omitempty"`                                       // generation, version and due times are those of its schedule. From feature level 7 on
+	PausedThrough int64                  `protobuf:"varint,12,opt,name=paused_through,json=pausedThrough,proto3" json:"paused_through,omitempty"` // of the group's schedule, if the Fire skips the due times of that pause
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1515,6 +1549,20 @@ func (x *Fire) GetQueue() bool {
 		return x.Queue
 	}
 	return false
+}
+
+func (x *Fire) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *Fire) GetPausedThrough() int64 {
+	if x != nil {
+		return x.PausedThrough
+	}
+	return 0
 }
 
 // Run is a due time that gets an execution.
@@ -1826,6 +1874,185 @@ func (x *ResumeGroup) GetGroup() string {
 	return ""
 }
 
+// ScheduleGroup creates or edits the schedule of a group. From feature level 7 on.
+type ScheduleGroup struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Job     string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Group   string                 `protobuf:"bytes,2,opt,name=group,proto3" json:"group,omitempty"`
+	Timing  *store.Timing          `protobuf:"bytes,3,opt,name=timing,proto3" json:"timing,omitempty"`
+	Payload []byte                 `protobuf:"bytes,4,opt,name=payload,proto3" json:"payload,omitempty"`
+	// These apply if the timing changes.
+	NextDue        int64  `protobuf:"varint,5,opt,name=next_due,json=nextDue,proto3" json:"next_due,omitempty"`
+	Overdue        *Span  `protobuf:"bytes,6,opt,name=overdue,proto3" json:"overdue,omitempty"`                                      // due times of the old timing that this edit passes
+	BaseGeneration uint64 `protobuf:"varint,7,opt,name=base_generation,json=baseGeneration,proto3" json:"base_generation,omitempty"` // of the schedule that the proposer saw
+	BaseVersion    uint64 `protobuf:"varint,8,opt,name=base_version,json=baseVersion,proto3" json:"base_version,omitempty"`          // 0 = it saw none
+	BaseDue        int64  `protobuf:"varint,9,opt,name=base_due,json=baseDue,proto3" json:"base_due,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *ScheduleGroup) Reset() {
+	*x = ScheduleGroup{}
+	mi := &file_raftfsm_command_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ScheduleGroup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ScheduleGroup) ProtoMessage() {}
+
+func (x *ScheduleGroup) ProtoReflect() protoreflect.Message {
+	mi := &file_raftfsm_command_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ScheduleGroup.ProtoReflect.Descriptor instead.
+func (*ScheduleGroup) Descriptor() ([]byte, []int) {
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *ScheduleGroup) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *ScheduleGroup) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *ScheduleGroup) GetTiming() *store.Timing {
+	if x != nil {
+		return x.Timing
+	}
+	return nil
+}
+
+func (x *ScheduleGroup) GetPayload() []byte {
+	if x != nil {
+		return x.Payload
+	}
+	return nil
+}
+
+func (x *ScheduleGroup) GetNextDue() int64 {
+	if x != nil {
+		return x.NextDue
+	}
+	return 0
+}
+
+func (x *ScheduleGroup) GetOverdue() *Span {
+	if x != nil {
+		return x.Overdue
+	}
+	return nil
+}
+
+func (x *ScheduleGroup) GetBaseGeneration() uint64 {
+	if x != nil {
+		return x.BaseGeneration
+	}
+	return 0
+}
+
+func (x *ScheduleGroup) GetBaseVersion() uint64 {
+	if x != nil {
+		return x.BaseVersion
+	}
+	return 0
+}
+
+func (x *ScheduleGroup) GetBaseDue() int64 {
+	if x != nil {
+		return x.BaseDue
+	}
+	return 0
+}
+
+// UnscheduleGroup removes the schedule of a group. From feature level 7 on.
+type UnscheduleGroup struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Group         string                 `protobuf:"bytes,2,opt,name=group,proto3" json:"group,omitempty"`
+	Overdue       *Span                  `protobuf:"bytes,3,opt,name=overdue,proto3" json:"overdue,omitempty"`                 // due times that had passed without a fire
+	BaseDue       int64                  `protobuf:"varint,4,opt,name=base_due,json=baseDue,proto3" json:"base_due,omitempty"` // overdue applies if this is still the next due time
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnscheduleGroup) Reset() {
+	*x = UnscheduleGroup{}
+	mi := &file_raftfsm_command_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnscheduleGroup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnscheduleGroup) ProtoMessage() {}
+
+func (x *UnscheduleGroup) ProtoReflect() protoreflect.Message {
+	mi := &file_raftfsm_command_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnscheduleGroup.ProtoReflect.Descriptor instead.
+func (*UnscheduleGroup) Descriptor() ([]byte, []int) {
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *UnscheduleGroup) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *UnscheduleGroup) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *UnscheduleGroup) GetOverdue() *Span {
+	if x != nil {
+		return x.Overdue
+	}
+	return nil
+}
+
+func (x *UnscheduleGroup) GetBaseDue() int64 {
+	if x != nil {
+		return x.BaseDue
+	}
+	return 0
+}
+
 // RetryNow ends the wait of an execution for the time of its next attempt. From feature level 6 on.
 type RetryNow struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1838,7 +2065,7 @@ type RetryNow struct {
 
 func (x *RetryNow) Reset() {
 	*x = RetryNow{}
-	mi := &file_raftfsm_command_proto_msgTypes[12]
+	mi := &file_raftfsm_command_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1850,7 +2077,7 @@ func (x *RetryNow) String() string {
 func (*RetryNow) ProtoMessage() {}
 
 func (x *RetryNow) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[12]
+	mi := &file_raftfsm_command_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1863,7 +2090,7 @@ func (x *RetryNow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetryNow.ProtoReflect.Descriptor instead.
 func (*RetryNow) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{12}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RetryNow) GetJob() string {
@@ -1898,7 +2125,7 @@ type StartTriggers struct {
 
 func (x *StartTriggers) Reset() {
 	*x = StartTriggers{}
-	mi := &file_raftfsm_command_proto_msgTypes[13]
+	mi := &file_raftfsm_command_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1910,7 +2137,7 @@ func (x *StartTriggers) String() string {
 func (*StartTriggers) ProtoMessage() {}
 
 func (x *StartTriggers) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[13]
+	mi := &file_raftfsm_command_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1923,7 +2150,7 @@ func (x *StartTriggers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartTriggers.ProtoReflect.Descriptor instead.
 func (*StartTriggers) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{13}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *StartTriggers) GetJob() string {
@@ -1952,7 +2179,7 @@ type MoveTrigger struct {
 
 func (x *MoveTrigger) Reset() {
 	*x = MoveTrigger{}
-	mi := &file_raftfsm_command_proto_msgTypes[14]
+	mi := &file_raftfsm_command_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1964,7 +2191,7 @@ func (x *MoveTrigger) String() string {
 func (*MoveTrigger) ProtoMessage() {}
 
 func (x *MoveTrigger) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[14]
+	mi := &file_raftfsm_command_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1977,7 +2204,7 @@ func (x *MoveTrigger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveTrigger.ProtoReflect.Descriptor instead.
 func (*MoveTrigger) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{14}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *MoveTrigger) GetJob() string {
@@ -2012,7 +2239,7 @@ type SkipRun struct {
 
 func (x *SkipRun) Reset() {
 	*x = SkipRun{}
-	mi := &file_raftfsm_command_proto_msgTypes[15]
+	mi := &file_raftfsm_command_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2024,7 +2251,7 @@ func (x *SkipRun) String() string {
 func (*SkipRun) ProtoMessage() {}
 
 func (x *SkipRun) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[15]
+	mi := &file_raftfsm_command_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2037,7 +2264,7 @@ func (x *SkipRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkipRun.ProtoReflect.Descriptor instead.
 func (*SkipRun) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{15}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SkipRun) GetJob() string {
@@ -2066,7 +2293,7 @@ type CheckRate struct {
 
 func (x *CheckRate) Reset() {
 	*x = CheckRate{}
-	mi := &file_raftfsm_command_proto_msgTypes[16]
+	mi := &file_raftfsm_command_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2078,7 +2305,7 @@ func (x *CheckRate) String() string {
 func (*CheckRate) ProtoMessage() {}
 
 func (x *CheckRate) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[16]
+	mi := &file_raftfsm_command_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2091,7 +2318,7 @@ func (x *CheckRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRate.ProtoReflect.Descriptor instead.
 func (*CheckRate) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{16}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *CheckRate) GetKey() string {
@@ -2123,7 +2350,7 @@ type Backfill struct {
 
 func (x *Backfill) Reset() {
 	*x = Backfill{}
-	mi := &file_raftfsm_command_proto_msgTypes[17]
+	mi := &file_raftfsm_command_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2135,7 +2362,7 @@ func (x *Backfill) String() string {
 func (*Backfill) ProtoMessage() {}
 
 func (x *Backfill) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[17]
+	mi := &file_raftfsm_command_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2148,7 +2375,7 @@ func (x *Backfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backfill.ProtoReflect.Descriptor instead.
 func (*Backfill) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{17}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Backfill) GetJob() string {
@@ -2207,7 +2434,7 @@ type CancelBackfill struct {
 
 func (x *CancelBackfill) Reset() {
 	*x = CancelBackfill{}
-	mi := &file_raftfsm_command_proto_msgTypes[18]
+	mi := &file_raftfsm_command_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2219,7 +2446,7 @@ func (x *CancelBackfill) String() string {
 func (*CancelBackfill) ProtoMessage() {}
 
 func (x *CancelBackfill) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[18]
+	mi := &file_raftfsm_command_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2232,7 +2459,7 @@ func (x *CancelBackfill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelBackfill.ProtoReflect.Descriptor instead.
 func (*CancelBackfill) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{18}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *CancelBackfill) GetJob() string {
@@ -2277,7 +2504,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_raftfsm_command_proto_msgTypes[19]
+	mi := &file_raftfsm_command_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2289,7 +2516,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[19]
+	mi := &file_raftfsm_command_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2302,7 +2529,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{19}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Cancel) GetJob() string {
@@ -2372,7 +2599,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_raftfsm_command_proto_msgTypes[20]
+	mi := &file_raftfsm_command_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2384,7 +2611,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[20]
+	mi := &file_raftfsm_command_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2397,7 +2624,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{20}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Finish) GetJob() string {
@@ -2580,7 +2807,7 @@ type HandBack struct {
 
 func (x *HandBack) Reset() {
 	*x = HandBack{}
-	mi := &file_raftfsm_command_proto_msgTypes[21]
+	mi := &file_raftfsm_command_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2592,7 +2819,7 @@ func (x *HandBack) String() string {
 func (*HandBack) ProtoMessage() {}
 
 func (x *HandBack) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[21]
+	mi := &file_raftfsm_command_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2605,7 +2832,7 @@ func (x *HandBack) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandBack.ProtoReflect.Descriptor instead.
 func (*HandBack) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{21}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *HandBack) GetJob() string {
@@ -2695,7 +2922,7 @@ type Open struct {
 
 func (x *Open) Reset() {
 	*x = Open{}
-	mi := &file_raftfsm_command_proto_msgTypes[22]
+	mi := &file_raftfsm_command_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2707,7 +2934,7 @@ func (x *Open) String() string {
 func (*Open) ProtoMessage() {}
 
 func (x *Open) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[22]
+	mi := &file_raftfsm_command_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2720,7 +2947,7 @@ func (x *Open) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Open.ProtoReflect.Descriptor instead.
 func (*Open) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{22}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Open) GetNode() string {
@@ -2793,7 +3020,7 @@ type Resolve struct {
 
 func (x *Resolve) Reset() {
 	*x = Resolve{}
-	mi := &file_raftfsm_command_proto_msgTypes[23]
+	mi := &file_raftfsm_command_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2805,7 +3032,7 @@ func (x *Resolve) String() string {
 func (*Resolve) ProtoMessage() {}
 
 func (x *Resolve) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[23]
+	mi := &file_raftfsm_command_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2818,7 +3045,7 @@ func (x *Resolve) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resolve.ProtoReflect.Descriptor instead.
 func (*Resolve) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{23}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Resolve) GetNode() string {
@@ -2871,7 +3098,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_raftfsm_command_proto_msgTypes[24]
+	mi := &file_raftfsm_command_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2883,7 +3110,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[24]
+	mi := &file_raftfsm_command_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2896,7 +3123,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{24}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Expire) GetNode() string {
@@ -2944,7 +3171,7 @@ type Raise struct {
 
 func (x *Raise) Reset() {
 	*x = Raise{}
-	mi := &file_raftfsm_command_proto_msgTypes[25]
+	mi := &file_raftfsm_command_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2956,7 +3183,7 @@ func (x *Raise) String() string {
 func (*Raise) ProtoMessage() {}
 
 func (x *Raise) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[25]
+	mi := &file_raftfsm_command_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2969,7 +3196,7 @@ func (x *Raise) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Raise.ProtoReflect.Descriptor instead.
 func (*Raise) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{25}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Raise) GetLevel() uint32 {
@@ -2994,7 +3221,7 @@ type Hold struct {
 
 func (x *Hold) Reset() {
 	*x = Hold{}
-	mi := &file_raftfsm_command_proto_msgTypes[26]
+	mi := &file_raftfsm_command_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3006,7 +3233,7 @@ func (x *Hold) String() string {
 func (*Hold) ProtoMessage() {}
 
 func (x *Hold) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[26]
+	mi := &file_raftfsm_command_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3019,7 +3246,7 @@ func (x *Hold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hold.ProtoReflect.Descriptor instead.
 func (*Hold) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{26}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Hold) GetNode() string {
@@ -3062,7 +3289,7 @@ type LimitJobs struct {
 
 func (x *LimitJobs) Reset() {
 	*x = LimitJobs{}
-	mi := &file_raftfsm_command_proto_msgTypes[27]
+	mi := &file_raftfsm_command_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3074,7 +3301,7 @@ func (x *LimitJobs) String() string {
 func (*LimitJobs) ProtoMessage() {}
 
 func (x *LimitJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[27]
+	mi := &file_raftfsm_command_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3087,7 +3314,7 @@ func (x *LimitJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimitJobs.ProtoReflect.Descriptor instead.
 func (*LimitJobs) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{27}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *LimitJobs) GetNode() string {
@@ -3124,7 +3351,7 @@ type Acquire struct {
 
 func (x *Acquire) Reset() {
 	*x = Acquire{}
-	mi := &file_raftfsm_command_proto_msgTypes[28]
+	mi := &file_raftfsm_command_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3136,7 +3363,7 @@ func (x *Acquire) String() string {
 func (*Acquire) ProtoMessage() {}
 
 func (x *Acquire) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[28]
+	mi := &file_raftfsm_command_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3149,7 +3376,7 @@ func (x *Acquire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acquire.ProtoReflect.Descriptor instead.
 func (*Acquire) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{28}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Acquire) GetName() string {
@@ -3191,7 +3418,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_raftfsm_command_proto_msgTypes[29]
+	mi := &file_raftfsm_command_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3203,7 +3430,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[29]
+	mi := &file_raftfsm_command_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3216,7 +3443,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{29}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Release) GetName() string {
@@ -3246,7 +3473,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_raftfsm_command_proto_msgTypes[30]
+	mi := &file_raftfsm_command_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3258,7 +3485,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[30]
+	mi := &file_raftfsm_command_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3271,7 +3498,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{30}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Forget) GetNode() string {
@@ -3318,7 +3545,7 @@ type Load struct {
 
 func (x *Load) Reset() {
 	*x = Load{}
-	mi := &file_raftfsm_command_proto_msgTypes[31]
+	mi := &file_raftfsm_command_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3330,7 +3557,7 @@ func (x *Load) String() string {
 func (*Load) ProtoMessage() {}
 
 func (x *Load) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[31]
+	mi := &file_raftfsm_command_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3343,7 +3570,7 @@ func (x *Load) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Load.ProtoReflect.Descriptor instead.
 func (*Load) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{31}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Load) GetRestore() []byte {
@@ -3434,7 +3661,7 @@ type ClaimBackup struct {
 
 func (x *ClaimBackup) Reset() {
 	*x = ClaimBackup{}
-	mi := &file_raftfsm_command_proto_msgTypes[32]
+	mi := &file_raftfsm_command_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3446,7 +3673,7 @@ func (x *ClaimBackup) String() string {
 func (*ClaimBackup) ProtoMessage() {}
 
 func (x *ClaimBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[32]
+	mi := &file_raftfsm_command_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3459,7 +3686,7 @@ func (x *ClaimBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimBackup.ProtoReflect.Descriptor instead.
 func (*ClaimBackup) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{32}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ClaimBackup) GetNumber() uint64 {
@@ -3487,7 +3714,7 @@ type Loaded struct {
 
 func (x *Loaded) Reset() {
 	*x = Loaded{}
-	mi := &file_raftfsm_command_proto_msgTypes[33]
+	mi := &file_raftfsm_command_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3499,7 +3726,7 @@ func (x *Loaded) String() string {
 func (*Loaded) ProtoMessage() {}
 
 func (x *Loaded) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[33]
+	mi := &file_raftfsm_command_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3512,7 +3739,7 @@ func (x *Loaded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loaded.ProtoReflect.Descriptor instead.
 func (*Loaded) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{33}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Loaded) GetKey() []byte {
@@ -3541,7 +3768,7 @@ type IndexFailures struct {
 
 func (x *IndexFailures) Reset() {
 	*x = IndexFailures{}
-	mi := &file_raftfsm_command_proto_msgTypes[34]
+	mi := &file_raftfsm_command_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3553,7 +3780,7 @@ func (x *IndexFailures) String() string {
 func (*IndexFailures) ProtoMessage() {}
 
 func (x *IndexFailures) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[34]
+	mi := &file_raftfsm_command_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3566,7 +3793,7 @@ func (x *IndexFailures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IndexFailures.ProtoReflect.Descriptor instead.
 func (*IndexFailures) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{34}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *IndexFailures) GetLimit() uint32 {
@@ -3587,7 +3814,7 @@ type PruneEvents struct {
 
 func (x *PruneEvents) Reset() {
 	*x = PruneEvents{}
-	mi := &file_raftfsm_command_proto_msgTypes[35]
+	mi := &file_raftfsm_command_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3599,7 +3826,7 @@ func (x *PruneEvents) String() string {
 func (*PruneEvents) ProtoMessage() {}
 
 func (x *PruneEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[35]
+	mi := &file_raftfsm_command_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3612,7 +3839,7 @@ func (x *PruneEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PruneEvents.ProtoReflect.Descriptor instead.
 func (*PruneEvents) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{35}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *PruneEvents) GetThrough() uint64 {
@@ -3633,7 +3860,7 @@ type Unload struct {
 
 func (x *Unload) Reset() {
 	*x = Unload{}
-	mi := &file_raftfsm_command_proto_msgTypes[36]
+	mi := &file_raftfsm_command_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3645,7 +3872,7 @@ func (x *Unload) String() string {
 func (*Unload) ProtoMessage() {}
 
 func (x *Unload) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[36]
+	mi := &file_raftfsm_command_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3658,7 +3885,7 @@ func (x *Unload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unload.ProtoReflect.Descriptor instead.
 func (*Unload) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{36}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Unload) GetRestore() []byte {
@@ -3682,7 +3909,7 @@ type Ready struct {
 
 func (x *Ready) Reset() {
 	*x = Ready{}
-	mi := &file_raftfsm_command_proto_msgTypes[37]
+	mi := &file_raftfsm_command_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3694,7 +3921,7 @@ func (x *Ready) String() string {
 func (*Ready) ProtoMessage() {}
 
 func (x *Ready) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[37]
+	mi := &file_raftfsm_command_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3707,7 +3934,7 @@ func (x *Ready) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ready.ProtoReflect.Descriptor instead.
 func (*Ready) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{37}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Ready) GetJob() string {
@@ -3757,7 +3984,7 @@ type FreeSlot struct {
 
 func (x *FreeSlot) Reset() {
 	*x = FreeSlot{}
-	mi := &file_raftfsm_command_proto_msgTypes[38]
+	mi := &file_raftfsm_command_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3769,7 +3996,7 @@ func (x *FreeSlot) String() string {
 func (*FreeSlot) ProtoMessage() {}
 
 func (x *FreeSlot) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[38]
+	mi := &file_raftfsm_command_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3782,7 +4009,7 @@ func (x *FreeSlot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreeSlot.ProtoReflect.Descriptor instead.
 func (*FreeSlot) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{38}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *FreeSlot) GetJob() string {
@@ -3812,7 +4039,7 @@ type RewindQueued struct {
 
 func (x *RewindQueued) Reset() {
 	*x = RewindQueued{}
-	mi := &file_raftfsm_command_proto_msgTypes[39]
+	mi := &file_raftfsm_command_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3824,7 +4051,7 @@ func (x *RewindQueued) String() string {
 func (*RewindQueued) ProtoMessage() {}
 
 func (x *RewindQueued) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[39]
+	mi := &file_raftfsm_command_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3837,7 +4064,7 @@ func (x *RewindQueued) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RewindQueued.ProtoReflect.Descriptor instead.
 func (*RewindQueued) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{39}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *RewindQueued) GetJob() string {
@@ -3877,7 +4104,7 @@ type Prune struct {
 
 func (x *Prune) Reset() {
 	*x = Prune{}
-	mi := &file_raftfsm_command_proto_msgTypes[40]
+	mi := &file_raftfsm_command_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3889,7 +4116,7 @@ func (x *Prune) String() string {
 func (*Prune) ProtoMessage() {}
 
 func (x *Prune) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[40]
+	mi := &file_raftfsm_command_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3902,7 +4129,7 @@ func (x *Prune) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prune.ProtoReflect.Descriptor instead.
 func (*Prune) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{40}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Prune) GetJob() string {
@@ -3960,7 +4187,7 @@ type PruneExpired struct {
 
 func (x *PruneExpired) Reset() {
 	*x = PruneExpired{}
-	mi := &file_raftfsm_command_proto_msgTypes[41]
+	mi := &file_raftfsm_command_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3972,7 +4199,7 @@ func (x *PruneExpired) String() string {
 func (*PruneExpired) ProtoMessage() {}
 
 func (x *PruneExpired) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[41]
+	mi := &file_raftfsm_command_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3985,7 +4212,7 @@ func (x *PruneExpired) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PruneExpired.ProtoReflect.Descriptor instead.
 func (*PruneExpired) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{41}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *PruneExpired) GetBefore() int64 {
@@ -4014,7 +4241,7 @@ type BeginErasure struct {
 
 func (x *BeginErasure) Reset() {
 	*x = BeginErasure{}
-	mi := &file_raftfsm_command_proto_msgTypes[42]
+	mi := &file_raftfsm_command_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4026,7 +4253,7 @@ func (x *BeginErasure) String() string {
 func (*BeginErasure) ProtoMessage() {}
 
 func (x *BeginErasure) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[42]
+	mi := &file_raftfsm_command_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4039,7 +4266,7 @@ func (x *BeginErasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginErasure.ProtoReflect.Descriptor instead.
 func (*BeginErasure) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{42}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *BeginErasure) GetOfJob() bool {
@@ -4069,6 +4296,7 @@ type Erase struct {
 	//	*Erase_GroupPause
 	//	*Erase_DeletedJob
 	//	*Erase_Notable
+	//	*Erase_GroupSchedule
 	What          isErase_What `protobuf_oneof:"what"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4076,7 +4304,7 @@ type Erase struct {
 
 func (x *Erase) Reset() {
 	*x = Erase{}
-	mi := &file_raftfsm_command_proto_msgTypes[43]
+	mi := &file_raftfsm_command_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4088,7 +4316,7 @@ func (x *Erase) String() string {
 func (*Erase) ProtoMessage() {}
 
 func (x *Erase) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[43]
+	mi := &file_raftfsm_command_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4101,7 +4329,7 @@ func (x *Erase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Erase.ProtoReflect.Descriptor instead.
 func (*Erase) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{43}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Erase) GetErasure() uint64 {
@@ -4170,6 +4398,15 @@ func (x *Erase) GetNotable() *ErasedNotable {
 	return nil
 }
 
+func (x *Erase) GetGroupSchedule() string {
+	if x != nil {
+		if x, ok := x.What.(*Erase_GroupSchedule); ok {
+			return x.GroupSchedule
+		}
+	}
+	return ""
+}
+
 type isErase_What interface {
 	isErase_What()
 }
@@ -4194,6 +4431,10 @@ type Erase_Notable struct {
 	Notable *ErasedNotable `protobuf:"bytes,190,opt,name=notable,proto3,oneof"`
 }
 
+type Erase_GroupSchedule struct {
+	GroupSchedule string `protobuf:"bytes,7,opt,name=group_schedule,json=groupSchedule,proto3,oneof"` // the name of the group. From feature level 7 on
+}
+
 func (*Erase_Execution) isErase_What() {}
 
 func (*Erase_Parent) isErase_What() {}
@@ -4203,6 +4444,8 @@ func (*Erase_GroupPause) isErase_What() {}
 func (*Erase_DeletedJob) isErase_What() {}
 
 func (*Erase_Notable) isErase_What() {}
+
+func (*Erase_GroupSchedule) isErase_What() {}
 
 // ErasedNotable is a notable change that names what is erased. Erase.job, if it is set, leaves its list of jobs.
 type ErasedNotable struct {
@@ -4216,7 +4459,7 @@ type ErasedNotable struct {
 
 func (x *ErasedNotable) Reset() {
 	*x = ErasedNotable{}
-	mi := &file_raftfsm_command_proto_msgTypes[44]
+	mi := &file_raftfsm_command_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4228,7 +4471,7 @@ func (x *ErasedNotable) String() string {
 func (*ErasedNotable) ProtoMessage() {}
 
 func (x *ErasedNotable) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[44]
+	mi := &file_raftfsm_command_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4241,7 +4484,7 @@ func (x *ErasedNotable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedNotable.ProtoReflect.Descriptor instead.
 func (*ErasedNotable) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{44}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ErasedNotable) GetId() []byte {
@@ -4276,7 +4519,7 @@ type ErasedParent struct {
 
 func (x *ErasedParent) Reset() {
 	*x = ErasedParent{}
-	mi := &file_raftfsm_command_proto_msgTypes[45]
+	mi := &file_raftfsm_command_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4288,7 +4531,7 @@ func (x *ErasedParent) String() string {
 func (*ErasedParent) ProtoMessage() {}
 
 func (x *ErasedParent) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[45]
+	mi := &file_raftfsm_command_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4301,7 +4544,7 @@ func (x *ErasedParent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedParent.ProtoReflect.Descriptor instead.
 func (*ErasedParent) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{45}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ErasedParent) GetExecution() string {
@@ -4333,7 +4576,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_raftfsm_command_proto_msgTypes[46]
+	mi := &file_raftfsm_command_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4345,7 +4588,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[46]
+	mi := &file_raftfsm_command_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4358,7 +4601,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{46}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Checkpoint) GetJob() string {
@@ -4417,7 +4660,7 @@ type ReportProgress struct {
 
 func (x *ReportProgress) Reset() {
 	*x = ReportProgress{}
-	mi := &file_raftfsm_command_proto_msgTypes[47]
+	mi := &file_raftfsm_command_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4429,7 +4672,7 @@ func (x *ReportProgress) String() string {
 func (*ReportProgress) ProtoMessage() {}
 
 func (x *ReportProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[47]
+	mi := &file_raftfsm_command_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4442,7 +4685,7 @@ func (x *ReportProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProgress.ProtoReflect.Descriptor instead.
 func (*ReportProgress) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{47}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ReportProgress) GetJob() string {
@@ -4493,7 +4736,7 @@ type Redrive struct {
 
 func (x *Redrive) Reset() {
 	*x = Redrive{}
-	mi := &file_raftfsm_command_proto_msgTypes[48]
+	mi := &file_raftfsm_command_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4505,7 +4748,7 @@ func (x *Redrive) String() string {
 func (*Redrive) ProtoMessage() {}
 
 func (x *Redrive) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[48]
+	mi := &file_raftfsm_command_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4518,7 +4761,7 @@ func (x *Redrive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Redrive.ProtoReflect.Descriptor instead.
 func (*Redrive) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{48}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Redrive) GetJob() string {
@@ -4558,7 +4801,7 @@ type Barrier struct {
 
 func (x *Barrier) Reset() {
 	*x = Barrier{}
-	mi := &file_raftfsm_command_proto_msgTypes[49]
+	mi := &file_raftfsm_command_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4570,7 +4813,7 @@ func (x *Barrier) String() string {
 func (*Barrier) ProtoMessage() {}
 
 func (x *Barrier) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[49]
+	mi := &file_raftfsm_command_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4583,7 +4826,7 @@ func (x *Barrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Barrier.ProtoReflect.Descriptor instead.
 func (*Barrier) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{49}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{51}
 }
 
 // Result is the answer to one command.
@@ -4605,7 +4848,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_raftfsm_command_proto_msgTypes[50]
+	mi := &file_raftfsm_command_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4617,7 +4860,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[50]
+	mi := &file_raftfsm_command_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4630,7 +4873,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{50}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Result) GetCode() Code {
@@ -4714,7 +4957,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_raftfsm_command_proto_msgTypes[51]
+	mi := &file_raftfsm_command_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4726,7 +4969,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[51]
+	mi := &file_raftfsm_command_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4739,7 +4982,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{51}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -4770,7 +5013,7 @@ type Beat struct {
 
 func (x *Beat) Reset() {
 	*x = Beat{}
-	mi := &file_raftfsm_command_proto_msgTypes[52]
+	mi := &file_raftfsm_command_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4782,7 +5025,7 @@ func (x *Beat) String() string {
 func (*Beat) ProtoMessage() {}
 
 func (x *Beat) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[52]
+	mi := &file_raftfsm_command_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4795,7 +5038,7 @@ func (x *Beat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Beat.ProtoReflect.Descriptor instead.
 func (*Beat) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{52}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Beat) GetMarks() []*Mark {
@@ -4851,7 +5094,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_raftfsm_command_proto_msgTypes[53]
+	mi := &file_raftfsm_command_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4863,7 +5106,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[53]
+	mi := &file_raftfsm_command_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4876,7 +5119,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{53}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Report) GetNodes() []*Heard {
@@ -4958,7 +5201,7 @@ type Heard struct {
 
 func (x *Heard) Reset() {
 	*x = Heard{}
-	mi := &file_raftfsm_command_proto_msgTypes[54]
+	mi := &file_raftfsm_command_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4970,7 +5213,7 @@ func (x *Heard) String() string {
 func (*Heard) ProtoMessage() {}
 
 func (x *Heard) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[54]
+	mi := &file_raftfsm_command_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4983,7 +5226,7 @@ func (x *Heard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heard.ProtoReflect.Descriptor instead.
 func (*Heard) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{54}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Heard) GetNode() string {
@@ -5041,7 +5284,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\n" +
 	"\x15raftfsm/command.proto\x12\x12chronos.raftfsm.v1\x1a\x12store/record.proto\"@\n" +
 	"\x05Batch\x127\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\xc9\x15\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\xe9\x16\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x10\n" +
 	"\x03now\x18\x02 \x01(\x03R\x03now\x12\x14\n" +
@@ -5097,7 +5340,9 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\rbegin_erasure\x18\x96\x01 \x01(\v2 .chronos.raftfsm.v1.BeginErasureH\x00R\fbeginErasure\x122\n" +
 	"\x05erase\x18\x97\x01 \x01(\v2\x19.chronos.raftfsm.v1.EraseH\x00R\x05erase\x12?\n" +
 	"\n" +
-	"limit_jobs\x18\xa0\x01 \x01(\v2\x1d.chronos.raftfsm.v1.LimitJobsH\x00R\tlimitJobsB\x06\n" +
+	"limit_jobs\x18\xa0\x01 \x01(\v2\x1d.chronos.raftfsm.v1.LimitJobsH\x00R\tlimitJobs\x12K\n" +
+	"\x0eschedule_group\x18\xaa\x01 \x01(\v2!.chronos.raftfsm.v1.ScheduleGroupH\x00R\rscheduleGroup\x12Q\n" +
+	"\x10unschedule_group\x18\xab\x01 \x01(\v2#.chronos.raftfsm.v1.UnscheduleGroupH\x00R\x0funscheduleGroupB\x06\n" +
 	"\x04body\"\xb8\x01\n" +
 	"\x04Span\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x03R\x04from\x12\x0e\n" +
@@ -5145,7 +5390,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x06paused\x18\x04 \x01(\v2\x18.chronos.raftfsm.v1.SpanR\x06paused\x12\x19\n" +
 	"\bnext_due\x18\x05 \x01(\x03R\anextDue\x12%\n" +
 	"\x0ebase_withdrawn\x18\x06 \x01(\x04R\rbaseWithdrawn\x12!\n" +
-	"\fexpect_until\x18\a \x01(\x03R\vexpectUntil\"\xc7\x02\n" +
+	"\fexpect_until\x18\a \x01(\x03R\vexpectUntil\"\x84\x03\n" +
 	"\x04Fire\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1e\n" +
 	"\n" +
@@ -5161,7 +5406,9 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"catchingUp\x12%\n" +
 	"\x0ebase_withdrawn\x18\t \x01(\x04R\rbaseWithdrawn\x12\x14\n" +
 	"\x05queue\x18\n" +
-	" \x01(\bR\x05queue\"2\n" +
+	" \x01(\bR\x05queue\x12\x14\n" +
+	"\x05group\x18\v \x01(\tR\x05group\x12%\n" +
+	"\x0epaused_through\x18\f \x01(\x03R\rpausedThrough\"2\n" +
 	"\x03Run\x12\x10\n" +
 	"\x03due\x18\x01 \x01(\x03R\x03due\x12\x19\n" +
 	"\bstart_at\x18\x02 \x01(\x03R\astartAt\"\xb2\x03\n" +
@@ -5188,7 +5435,22 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x05group\x18\x02 \x01(\tR\x05group\"5\n" +
 	"\vResumeGroup\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
-	"\x05group\x18\x02 \x01(\tR\x05group\"V\n" +
+	"\x05group\x18\x02 \x01(\tR\x05group\"\xb9\x02\n" +
+	"\rScheduleGroup\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
+	"\x05group\x18\x02 \x01(\tR\x05group\x120\n" +
+	"\x06timing\x18\x03 \x01(\v2\x18.chronos.store.v1.TimingR\x06timing\x12\x18\n" +
+	"\apayload\x18\x04 \x01(\fR\apayload\x12\x19\n" +
+	"\bnext_due\x18\x05 \x01(\x03R\anextDue\x122\n" +
+	"\aoverdue\x18\x06 \x01(\v2\x18.chronos.raftfsm.v1.SpanR\aoverdue\x12'\n" +
+	"\x0fbase_generation\x18\a \x01(\x04R\x0ebaseGeneration\x12!\n" +
+	"\fbase_version\x18\b \x01(\x04R\vbaseVersion\x12\x19\n" +
+	"\bbase_due\x18\t \x01(\x03R\abaseDue\"\x88\x01\n" +
+	"\x0fUnscheduleGroup\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
+	"\x05group\x18\x02 \x01(\tR\x05group\x122\n" +
+	"\aoverdue\x18\x03 \x01(\v2\x18.chronos.raftfsm.v1.SpanR\aoverdue\x12\x19\n" +
+	"\bbase_due\x18\x04 \x01(\x03R\abaseDue\"V\n" +
 	"\bRetryNow\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x1a\n" +
@@ -5361,7 +5623,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"executions\"J\n" +
 	"\fBeginErasure\x12\x15\n" +
 	"\x06of_job\x18\x01 \x01(\bR\x05ofJob\x12#\n" +
-	"\rforget_before\x18\x02 \x01(\x03R\fforgetBefore\"\x9d\x02\n" +
+	"\rforget_before\x18\x02 \x01(\x03R\fforgetBefore\"\xc6\x02\n" +
 	"\x05Erase\x12\x18\n" +
 	"\aerasure\x18\x01 \x01(\x04R\aerasure\x12\x10\n" +
 	"\x03job\x18\x02 \x01(\tR\x03job\x12\x1e\n" +
@@ -5371,7 +5633,8 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"groupPause\x12!\n" +
 	"\vdeleted_job\x18\x06 \x01(\bH\x00R\n" +
 	"deletedJob\x12>\n" +
-	"\anotable\x18\xbe\x01 \x01(\v2!.chronos.raftfsm.v1.ErasedNotableH\x00R\anotableB\x06\n" +
+	"\anotable\x18\xbe\x01 \x01(\v2!.chronos.raftfsm.v1.ErasedNotableH\x00R\anotable\x12'\n" +
+	"\x0egroup_schedule\x18\a \x01(\tH\x00R\rgroupScheduleB\x06\n" +
 	"\x04what\"K\n" +
 	"\rErasedNotable\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x14\n" +
@@ -5468,7 +5731,7 @@ func file_raftfsm_command_proto_rawDescGZIP() []byte {
 }
 
 var file_raftfsm_command_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 55)
+var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 57)
 var file_raftfsm_command_proto_goTypes = []any{
 	(Code)(0),                // 0: chronos.raftfsm.v1.Code
 	(*Batch)(nil),            // 1: chronos.raftfsm.v1.Batch
@@ -5483,139 +5746,147 @@ var file_raftfsm_command_proto_goTypes = []any{
 	(*Trigger)(nil),          // 10: chronos.raftfsm.v1.Trigger
 	(*PauseGroup)(nil),       // 11: chronos.raftfsm.v1.PauseGroup
 	(*ResumeGroup)(nil),      // 12: chronos.raftfsm.v1.ResumeGroup
-	(*RetryNow)(nil),         // 13: chronos.raftfsm.v1.RetryNow
-	(*StartTriggers)(nil),    // 14: chronos.raftfsm.v1.StartTriggers
-	(*MoveTrigger)(nil),      // 15: chronos.raftfsm.v1.MoveTrigger
-	(*SkipRun)(nil),          // 16: chronos.raftfsm.v1.SkipRun
-	(*CheckRate)(nil),        // 17: chronos.raftfsm.v1.CheckRate
-	(*Backfill)(nil),         // 18: chronos.raftfsm.v1.Backfill
-	(*CancelBackfill)(nil),   // 19: chronos.raftfsm.v1.CancelBackfill
-	(*Cancel)(nil),           // 20: chronos.raftfsm.v1.Cancel
-	(*Finish)(nil),           // 21: chronos.raftfsm.v1.Finish
-	(*HandBack)(nil),         // 22: chronos.raftfsm.v1.HandBack
-	(*Open)(nil),             // 23: chronos.raftfsm.v1.Open
-	(*Resolve)(nil),          // 24: chronos.raftfsm.v1.Resolve
-	(*Expire)(nil),           // 25: chronos.raftfsm.v1.Expire
-	(*Raise)(nil),            // 26: chronos.raftfsm.v1.Raise
-	(*Hold)(nil),             // 27: chronos.raftfsm.v1.Hold
-	(*LimitJobs)(nil),        // 28: chronos.raftfsm.v1.LimitJobs
-	(*Acquire)(nil),          // 29: chronos.raftfsm.v1.Acquire
-	(*Release)(nil),          // 30: chronos.raftfsm.v1.Release
-	(*Forget)(nil),           // 31: chronos.raftfsm.v1.Forget
-	(*Load)(nil),             // 32: chronos.raftfsm.v1.Load
-	(*ClaimBackup)(nil),      // 33: chronos.raftfsm.v1.ClaimBackup
-	(*Loaded)(nil),           // 34: chronos.raftfsm.v1.Loaded
-	(*IndexFailures)(nil),    // 35: chronos.raftfsm.v1.IndexFailures
-	(*PruneEvents)(nil),      // 36: chronos.raftfsm.v1.PruneEvents
-	(*Unload)(nil),           // 37: chronos.raftfsm.v1.Unload
-	(*Ready)(nil),            // 38: chronos.raftfsm.v1.Ready
-	(*FreeSlot)(nil),         // 39: chronos.raftfsm.v1.FreeSlot
-	(*RewindQueued)(nil),     // 40: chronos.raftfsm.v1.RewindQueued
-	(*Prune)(nil),            // 41: chronos.raftfsm.v1.Prune
-	(*PruneExpired)(nil),     // 42: chronos.raftfsm.v1.PruneExpired
-	(*BeginErasure)(nil),     // 43: chronos.raftfsm.v1.BeginErasure
-	(*Erase)(nil),            // 44: chronos.raftfsm.v1.Erase
-	(*ErasedNotable)(nil),    // 45: chronos.raftfsm.v1.ErasedNotable
-	(*ErasedParent)(nil),     // 46: chronos.raftfsm.v1.ErasedParent
-	(*Checkpoint)(nil),       // 47: chronos.raftfsm.v1.Checkpoint
-	(*ReportProgress)(nil),   // 48: chronos.raftfsm.v1.ReportProgress
-	(*Redrive)(nil),          // 49: chronos.raftfsm.v1.Redrive
-	(*Barrier)(nil),          // 50: chronos.raftfsm.v1.Barrier
-	(*Result)(nil),           // 51: chronos.raftfsm.v1.Result
-	(*Mark)(nil),             // 52: chronos.raftfsm.v1.Mark
-	(*Beat)(nil),             // 53: chronos.raftfsm.v1.Beat
-	(*Report)(nil),           // 54: chronos.raftfsm.v1.Report
-	(*Heard)(nil),            // 55: chronos.raftfsm.v1.Heard
-	(*store.Notable)(nil),    // 56: chronos.store.v1.Notable
-	(store.Status)(0),        // 57: chronos.store.v1.Status
-	(store.Reason)(0),        // 58: chronos.store.v1.Reason
-	(*store.Definition)(nil), // 59: chronos.store.v1.Definition
-	(store.Overlap)(0),       // 60: chronos.store.v1.Overlap
-	(*store.Trace)(nil),      // 61: chronos.store.v1.Trace
-	(*store.Progress)(nil),   // 62: chronos.store.v1.Progress
-	(*store.Retry)(nil),      // 63: chronos.store.v1.Retry
-	(*store.Label)(nil),      // 64: chronos.store.v1.Label
-	(*store.JobLimit)(nil),   // 65: chronos.store.v1.JobLimit
-	(*store.AttemptLog)(nil), // 66: chronos.store.v1.AttemptLog
+	(*ScheduleGroup)(nil),    // 13: chronos.raftfsm.v1.ScheduleGroup
+	(*UnscheduleGroup)(nil),  // 14: chronos.raftfsm.v1.UnscheduleGroup
+	(*RetryNow)(nil),         // 15: chronos.raftfsm.v1.RetryNow
+	(*StartTriggers)(nil),    // 16: chronos.raftfsm.v1.StartTriggers
+	(*MoveTrigger)(nil),      // 17: chronos.raftfsm.v1.MoveTrigger
+	(*SkipRun)(nil),          // 18: chronos.raftfsm.v1.SkipRun
+	(*CheckRate)(nil),        // 19: chronos.raftfsm.v1.CheckRate
+	(*Backfill)(nil),         // 20: chronos.raftfsm.v1.Backfill
+	(*CancelBackfill)(nil),   // 21: chronos.raftfsm.v1.CancelBackfill
+	(*Cancel)(nil),           // 22: chronos.raftfsm.v1.Cancel
+	(*Finish)(nil),           // 23: chronos.raftfsm.v1.Finish
+	(*HandBack)(nil),         // 24: chronos.raftfsm.v1.HandBack
+	(*Open)(nil),             // 25: chronos.raftfsm.v1.Open
+	(*Resolve)(nil),          // 26: chronos.raftfsm.v1.Resolve
+	(*Expire)(nil),           // 27: chronos.raftfsm.v1.Expire
+	(*Raise)(nil),            // 28: chronos.raftfsm.v1.Raise
+	(*Hold)(nil),             // 29: chronos.raftfsm.v1.Hold
+	(*LimitJobs)(nil),        // 30: chronos.raftfsm.v1.LimitJobs
+	(*Acquire)(nil),          // 31: chronos.raftfsm.v1.Acquire
+	(*Release)(nil),          // 32: chronos.raftfsm.v1.Release
+	(*Forget)(nil),           // 33: chronos.raftfsm.v1.Forget
+	(*Load)(nil),             // 34: chronos.raftfsm.v1.Load
+	(*ClaimBackup)(nil),      // 35: chronos.raftfsm.v1.ClaimBackup
+	(*Loaded)(nil),           // 36: chronos.raftfsm.v1.Loaded
+	(*IndexFailures)(nil),    // 37: chronos.raftfsm.v1.IndexFailures
+	(*PruneEvents)(nil),      // 38: chronos.raftfsm.v1.PruneEvents
+	(*Unload)(nil),           // 39: chronos.raftfsm.v1.Unload
+	(*Ready)(nil),            // 40: chronos.raftfsm.v1.Ready
+	(*FreeSlot)(nil),         // 41: chronos.raftfsm.v1.FreeSlot
+	(*RewindQueued)(nil),     // 42: chronos.raftfsm.v1.RewindQueued
+	(*Prune)(nil),            // 43: chronos.raftfsm.v1.Prune
+	(*PruneExpired)(nil),     // 44: chronos.raftfsm.v1.PruneExpired
+	(*BeginErasure)(nil),     // 45: chronos.raftfsm.v1.BeginErasure
+	(*Erase)(nil),            // 46: chronos.raftfsm.v1.Erase
+	(*ErasedNotable)(nil),    // 47: chronos.raftfsm.v1.ErasedNotable
+	(*ErasedParent)(nil),     // 48: chronos.raftfsm.v1.ErasedParent
+	(*Checkpoint)(nil),       // 49: chronos.raftfsm.v1.Checkpoint
+	(*ReportProgress)(nil),   // 50: chronos.raftfsm.v1.ReportProgress
+	(*Redrive)(nil),          // 51: chronos.raftfsm.v1.Redrive
+	(*Barrier)(nil),          // 52: chronos.raftfsm.v1.Barrier
+	(*Result)(nil),           // 53: chronos.raftfsm.v1.Result
+	(*Mark)(nil),             // 54: chronos.raftfsm.v1.Mark
+	(*Beat)(nil),             // 55: chronos.raftfsm.v1.Beat
+	(*Report)(nil),           // 56: chronos.raftfsm.v1.Report
+	(*Heard)(nil),            // 57: chronos.raftfsm.v1.Heard
+	(*store.Notable)(nil),    // 58: chronos.store.v1.Notable
+	(store.Status)(0),        // 59: chronos.store.v1.Status
+	(store.Reason)(0),        // 60: chronos.store.v1.Reason
+	(*store.Definition)(nil), // 61: chronos.store.v1.Definition
+	(store.Overlap)(0),       // 62: chronos.store.v1.Overlap
+	(*store.Trace)(nil),      // 63: chronos.store.v1.Trace
+	(*store.Timing)(nil),     // 64: chronos.store.v1.Timing
+	(*store.Progress)(nil),   // 65: chronos.store.v1.Progress
+	(*store.Retry)(nil),      // 66: chronos.store.v1.Retry
+	(*store.Label)(nil),      // 67: chronos.store.v1.Label
+	(*store.JobLimit)(nil),   // 68: chronos.store.v1.JobLimit
+	(*store.AttemptLog)(nil), // 69: chronos.store.v1.AttemptLog
 }
 var file_raftfsm_command_proto_depIdxs = []int32{
 	2,  // 0: chronos.raftfsm.v1.Batch.commands:type_name -> chronos.raftfsm.v1.Command
-	56, // 1: chronos.raftfsm.v1.Command.part_of:type_name -> chronos.store.v1.Notable
+	58, // 1: chronos.raftfsm.v1.Command.part_of:type_name -> chronos.store.v1.Notable
 	4,  // 2: chronos.raftfsm.v1.Command.put:type_name -> chronos.raftfsm.v1.Put
 	5,  // 3: chronos.raftfsm.v1.Command.delete:type_name -> chronos.raftfsm.v1.Delete
 	6,  // 4: chronos.raftfsm.v1.Command.pause:type_name -> chronos.raftfsm.v1.Pause
 	7,  // 5: chronos.raftfsm.v1.Command.resume:type_name -> chronos.raftfsm.v1.Resume
 	8,  // 6: chronos.raftfsm.v1.Command.fire:type_name -> chronos.raftfsm.v1.Fire
 	10, // 7: chronos.raftfsm.v1.Command.trigger:type_name -> chronos.raftfsm.v1.Trigger
-	18, // 8: chronos.raftfsm.v1.Command.backfill:type_name -> chronos.raftfsm.v1.Backfill
-	20, // 9: chronos.raftfsm.v1.Command.cancel:type_name -> chronos.raftfsm.v1.Cancel
-	21, // 10: chronos.raftfsm.v1.Command.finish:type_name -> chronos.raftfsm.v1.Finish
-	22, // 11: chronos.raftfsm.v1.Command.hand_back:type_name -> chronos.raftfsm.v1.HandBack
-	23, // 12: chronos.raftfsm.v1.Command.open:type_name -> chronos.raftfsm.v1.Open
-	24, // 13: chronos.raftfsm.v1.Command.resolve:type_name -> chronos.raftfsm.v1.Resolve
-	38, // 14: chronos.raftfsm.v1.Command.ready:type_name -> chronos.raftfsm.v1.Ready
-	41, // 15: chronos.raftfsm.v1.Command.prune:type_name -> chronos.raftfsm.v1.Prune
-	49, // 16: chronos.raftfsm.v1.Command.redrive:type_name -> chronos.raftfsm.v1.Redrive
-	50, // 17: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
-	25, // 18: chronos.raftfsm.v1.Command.expire:type_name -> chronos.raftfsm.v1.Expire
-	29, // 19: chronos.raftfsm.v1.Command.acquire:type_name -> chronos.raftfsm.v1.Acquire
-	30, // 20: chronos.raftfsm.v1.Command.release:type_name -> chronos.raftfsm.v1.Release
-	26, // 21: chronos.raftfsm.v1.Command.raise:type_name -> chronos.raftfsm.v1.Raise
-	32, // 22: chronos.raftfsm.v1.Command.load:type_name -> chronos.raftfsm.v1.Load
-	37, // 23: chronos.raftfsm.v1.Command.unload:type_name -> chronos.raftfsm.v1.Unload
-	33, // 24: chronos.raftfsm.v1.Command.claim_backup:type_name -> chronos.raftfsm.v1.ClaimBackup
-	31, // 25: chronos.raftfsm.v1.Command.forget:type_name -> chronos.raftfsm.v1.Forget
-	27, // 26: chronos.raftfsm.v1.Command.hold:type_name -> chronos.raftfsm.v1.Hold
-	14, // 27: chronos.raftfsm.v1.Command.start_triggers:type_name -> chronos.raftfsm.v1.StartTriggers
-	15, // 28: chronos.raftfsm.v1.Command.move_trigger:type_name -> chronos.raftfsm.v1.MoveTrigger
-	16, // 29: chronos.raftfsm.v1.Command.skip_run:type_name -> chronos.raftfsm.v1.SkipRun
-	17, // 30: chronos.raftfsm.v1.Command.check_rate:type_name -> chronos.raftfsm.v1.CheckRate
-	47, // 31: chronos.raftfsm.v1.Command.checkpoint:type_name -> chronos.raftfsm.v1.Checkpoint
-	48, // 32: chronos.raftfsm.v1.Command.report_progress:type_name -> chronos.raftfsm.v1.ReportProgress
-	35, // 33: chronos.raftfsm.v1.Command.index_failures:type_name -> chronos.raftfsm.v1.IndexFailures
-	36, // 34: chronos.raftfsm.v1.Command.prune_events:type_name -> chronos.raftfsm.v1.PruneEvents
-	42, // 35: chronos.raftfsm.v1.Command.prune_expired:type_name -> chronos.raftfsm.v1.PruneExpired
-	19, // 36: chronos.raftfsm.v1.Command.cancel_backfill:type_name -> chronos.raftfsm.v1.CancelBackfill
-	39, // 37: chronos.raftfsm.v1.Command.free_slot:type_name -> chronos.raftfsm.v1.FreeSlot
-	40, // 38: chronos.raftfsm.v1.Command.rewind_queued:type_name -> chronos.raftfsm.v1.RewindQueued
-	13, // 39: chronos.raftfsm.v1.Command.retry_now:type_name -> chronos.raftfsm.v1.RetryNow
+	20, // 8: chronos.raftfsm.v1.Command.backfill:type_name -> chronos.raftfsm.v1.Backfill
+	22, // 9: chronos.raftfsm.v1.Command.cancel:type_name -> chronos.raftfsm.v1.Cancel
+	23, // 10: chronos.raftfsm.v1.Command.finish:type_name -> chronos.raftfsm.v1.Finish
+	24, // 11: chronos.raftfsm.v1.Command.hand_back:type_name -> chronos.raftfsm.v1.HandBack
+	25, // 12: chronos.raftfsm.v1.Command.open:type_name -> chronos.raftfsm.v1.Open
+	26, // 13: chronos.raftfsm.v1.Command.resolve:type_name -> chronos.raftfsm.v1.Resolve
+	40, // 14: chronos.raftfsm.v1.Command.ready:type_name -> chronos.raftfsm.v1.Ready
+	43, // 15: chronos.raftfsm.v1.Command.prune:type_name -> chronos.raftfsm.v1.Prune
+	51, // 16: chronos.raftfsm.v1.Command.redrive:type_name -> chronos.raftfsm.v1.Redrive
+	52, // 17: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
+	27, // 18: chronos.raftfsm.v1.Command.expire:type_name -> chronos.raftfsm.v1.Expire
+	31, // 19: chronos.raftfsm.v1.Command.acquire:type_name -> chronos.raftfsm.v1.Acquire
+	32, // 20: chronos.raftfsm.v1.Command.release:type_name -> chronos.raftfsm.v1.Release
+	28, // 21: chronos.raftfsm.v1.Command.raise:type_name -> chronos.raftfsm.v1.Raise
+	34, // 22: chronos.raftfsm.v1.Command.load:type_name -> chronos.raftfsm.v1.Load
+	39, // 23: chronos.raftfsm.v1.Command.unload:type_name -> chronos.raftfsm.v1.Unload
+	35, // 24: chronos.raftfsm.v1.Command.claim_backup:type_name -> chronos.raftfsm.v1.ClaimBackup
+	33, // 25: chronos.raftfsm.v1.Command.forget:type_name -> chronos.raftfsm.v1.Forget
+	29, // 26: chronos.raftfsm.v1.Command.hold:type_name -> chronos.raftfsm.v1.Hold
+	16, // 27: chronos.raftfsm.v1.Command.start_triggers:type_name -> chronos.raftfsm.v1.StartTriggers
+	17, // 28: chronos.raftfsm.v1.Command.move_trigger:type_name -> chronos.raftfsm.v1.MoveTrigger
+	18, // 29: chronos.raftfsm.v1.Command.skip_run:type_name -> chronos.raftfsm.v1.SkipRun
+	19, // 30: chronos.raftfsm.v1.Command.check_rate:type_name -> chronos.raftfsm.v1.CheckRate
+	49, // 31: chronos.raftfsm.v1.Command.checkpoint:type_name -> chronos.raftfsm.v1.Checkpoint
+	50, // 32: chronos.raftfsm.v1.Command.report_progress:type_name -> chronos.raftfsm.v1.ReportProgress
+	37, // 33: chronos.raftfsm.v1.Command.index_failures:type_name -> chronos.raftfsm.v1.IndexFailures
+	38, // 34: chronos.raftfsm.v1.Command.prune_events:type_name -> chronos.raftfsm.v1.PruneEvents
+	44, // 35: chronos.raftfsm.v1.Command.prune_expired:type_name -> chronos.raftfsm.v1.PruneExpired
+	21, // 36: chronos.raftfsm.v1.Command.cancel_backfill:type_name -> chronos.raftfsm.v1.CancelBackfill
+	41, // 37: chronos.raftfsm.v1.Command.free_slot:type_name -> chronos.raftfsm.v1.FreeSlot
+	42, // 38: chronos.raftfsm.v1.Command.rewind_queued:type_name -> chronos.raftfsm.v1.RewindQueued
+	15, // 39: chronos.raftfsm.v1.Command.retry_now:type_name -> chronos.raftfsm.v1.RetryNow
 	11, // 40: chronos.raftfsm.v1.Command.pause_group:type_name -> chronos.raftfsm.v1.PauseGroup
 	12, // 41: chronos.raftfsm.v1.Command.resume_group:type_name -> chronos.raftfsm.v1.ResumeGroup
-	43, // 42: chronos.raftfsm.v1.Command.begin_erasure:type_name -> chronos.raftfsm.v1.BeginErasure
-	44, // 43: chronos.raftfsm.v1.Command.erase:type_name -> chronos.raftfsm.v1.Erase
-	28, // 44: chronos.raftfsm.v1.Command.limit_jobs:type_name -> chronos.raftfsm.v1.LimitJobs
-	57, // 45: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
-	58, // 46: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
-	59, // 47: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
-	3,  // 48: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
-	3,  // 49: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
-	3,  // 50: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
-	3,  // 51: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
-	9,  // 52: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
-	60, // 53: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
-	61, // 54: chronos.raftfsm.v1.Trigger.trace:type_name -> chronos.store.v1.Trace
-	60, // 55: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
-	57, // 56: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
-	62, // 57: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
-	63, // 58: chronos.raftfsm.v1.Finish.retry:type_name -> chronos.store.v1.Retry
-	64, // 59: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
-	65, // 60: chronos.raftfsm.v1.LimitJobs.limits:type_name -> chronos.store.v1.JobLimit
-	34, // 61: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
-	58, // 62: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
-	46, // 63: chronos.raftfsm.v1.Erase.parent:type_name -> chronos.raftfsm.v1.ErasedParent
-	45, // 64: chronos.raftfsm.v1.Erase.notable:type_name -> chronos.raftfsm.v1.ErasedNotable
-	62, // 65: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
-	66, // 66: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
-	0,  // 67: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
-	57, // 68: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
-	52, // 69: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
-	55, // 70: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
-	52, // 71: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
-	72, // [72:72] is the sub-list for method output_type
-	72, // [72:72] is the sub-list for method input_type
-	72, // [72:72] is the sub-list for extension type_name
-	72, // [72:72] is the sub-list for extension extendee
-	0,  // [0:72] is the sub-list for field type_name
+	45, // 42: chronos.raftfsm.v1.Command.begin_erasure:type_name -> chronos.raftfsm.v1.BeginErasure
+	46, // 43: chronos.raftfsm.v1.Command.erase:type_name -> chronos.raftfsm.v1.Erase
+	30, // 44: chronos.raftfsm.v1.Command.limit_jobs:type_name -> chronos.raftfsm.v1.LimitJobs
+	13, // 45: chronos.raftfsm.v1.Command.schedule_group:type_name -> chronos.raftfsm.v1.ScheduleGroup
+	14, // 46: chronos.raftfsm.v1.Command.unschedule_group:type_name -> chronos.raftfsm.v1.UnscheduleGroup
+	59, // 47: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
+	60, // 48: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
+	61, // 49: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
+	3,  // 50: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
+	3,  // 51: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
+	3,  // 52: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
+	3,  // 53: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
+	9,  // 54: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
+	62, // 55: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
+	63, // 56: chronos.raftfsm.v1.Trigger.trace:type_name -> chronos.store.v1.Trace
+	64, // 57: chronos.raftfsm.v1.ScheduleGroup.timing:type_name -> chronos.store.v1.Timing
+	3,  // 58: chronos.raftfsm.v1.ScheduleGroup.overdue:type_name -> chronos.raftfsm.v1.Span
+	3,  // 59: chronos.raftfsm.v1.UnscheduleGroup.overdue:type_name -> chronos.raftfsm.v1.Span
+	62, // 60: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
+	59, // 61: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
+	65, // 62: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
+	66, // 63: chronos.raftfsm.v1.Finish.retry:type_name -> chronos.store.v1.Retry
+	67, // 64: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
+	68, // 65: chronos.raftfsm.v1.LimitJobs.limits:type_name -> chronos.store.v1.JobLimit
+	36, // 66: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
+	60, // 67: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
+	48, // 68: chronos.raftfsm.v1.Erase.parent:type_name -> chronos.raftfsm.v1.ErasedParent
+	47, // 69: chronos.raftfsm.v1.Erase.notable:type_name -> chronos.raftfsm.v1.ErasedNotable
+	65, // 70: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
+	69, // 71: chronos.raftfsm.v1.ReportProgress.log:type_name -> chronos.store.v1.AttemptLog
+	0,  // 72: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
+	59, // 73: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
+	54, // 74: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
+	57, // 75: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
+	54, // 76: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
+	77, // [77:77] is the sub-list for method output_type
+	77, // [77:77] is the sub-list for method input_type
+	77, // [77:77] is the sub-list for extension type_name
+	77, // [77:77] is the sub-list for extension extendee
+	0,  // [0:77] is the sub-list for field type_name
 }
 
 func init() { file_raftfsm_command_proto_init() }
@@ -5667,13 +5938,16 @@ func file_raftfsm_command_proto_init() {
 		(*Command_BeginErasure)(nil),
 		(*Command_Erase)(nil),
 		(*Command_LimitJobs)(nil),
+		(*Command_ScheduleGroup)(nil),
+		(*Command_UnscheduleGroup)(nil),
 	}
-	file_raftfsm_command_proto_msgTypes[43].OneofWrappers = []any{
+	file_raftfsm_command_proto_msgTypes[45].OneofWrappers = []any{
 		(*Erase_Execution)(nil),
 		(*Erase_Parent)(nil),
 		(*Erase_GroupPause)(nil),
 		(*Erase_DeletedJob)(nil),
 		(*Erase_Notable)(nil),
+		(*Erase_GroupSchedule)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -5681,7 +5955,7 @@ func file_raftfsm_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftfsm_command_proto_rawDesc), len(file_raftfsm_command_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   55,
+			NumMessages:   57,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -11,6 +11,7 @@ type Effects struct {
 	Revoked     []Holding // end the attempt; its token is void, and its result will be refused
 	Changes     []Change
 	GroupPauses []GroupPauseChange
+	Scheduled   []Scheduled
 	Due         int64      // earliest time that entered the due index, 0 if none
 	DueEntries  []DueEntry // what entered the due index, or is to be planned again
 	Freed       []string   // jobs whose last unfinished execution ended
@@ -32,6 +33,12 @@ type GroupPauseChange struct {
 	Paused      bool
 	Self        bool // a failure or its repair has caused the change, and not a request
 	Actor, Note string
+}
+
+// Scheduled says that a group has got other due times. Unlike a Change, it is not stored as an event.
+type Scheduled struct {
+	Job, Group string
+	At         int64
 }
 
 // DueEntry is an entry of the due index with the definition of its job, nil if it has none.
@@ -62,12 +69,14 @@ func ReadAssignment(r *store.Reader, job, exec string) (*Assignment, error) {
 		return nil, err
 	}
 	a := &Assignment{Job: job, Exec: exec, Execution: x, Record: rec, Payload: rec.Definition.GetPayload()}
-	if x.HasPayload {
-		p, err := r.Payload(job, exec)
+	if x.HasPayload || store.IsGroupRun(x) {
+		p, err := r.Payload(job, store.PayloadKeyOf(exec, x))
 		if err != nil {
 			return nil, err
 		}
-		a.Payload = p.GetData()
+		if x.HasPayload || p != nil {
+			a.Payload = p.GetData()
+		}
 	}
 	return a, nil
 }

@@ -28,7 +28,7 @@ func (e *entry) isEarlyFor(startsAt, readyAt int64) bool {
 
 // mustGiveWay reports whether an execution that is about to get a node has to wait for its time instead.
 func (e *entry) mustGiveWay(job *jobState, x *store.Execution, node string) (bool, error) {
-	if x.Origin != store.Origin_ORIGIN_SCHEDULE || wasAttempted(x) || !e.isEarlyFor(x.ReadyAt, e.now) || !e.follows(earlyRunsGiveWay) {
+	if !isOwnRun(x) || wasAttempted(x) || !e.isEarlyFor(x.ReadyAt, e.now) || !e.follows(earlyRunsGiveWay) {
 		return false, nil
 	}
 	queues := slices.Clone(e.m.queuesAtKey[keyOfSlot(x)])

@@ -30,6 +30,9 @@ func (e *entry) endWithoutStartingNext(job *jobState, exec string, x *store.Exec
 	if isActive(x) {
 		e.countOutcome(job, exec, status)
 	}
+	if err := e.noteLastResult(job, exec, x); err != nil {
+		return err
+	}
 	hadPlaceInGroup := x.Group != "" && x.Wait != waitsForTriggerTime
 	x.LeftLine = hadPlaceInGroup && status != store.Status_STATUS_SUCCEEDED && e.follows(unsuccessfulAreListed)
 	if err := e.withdraw(job, exec, x); err != nil {
@@ -68,7 +71,7 @@ func (e *entry) scheduleAfterDelay(job *jobState, x *store.Execution) error {
 	if job.deletedSince(x) || job.definition().FixedDelay == 0 || job.state.NextDue != 0 {
 		return nil
 	}
-	if x.Origin != store.Origin_ORIGIN_SCHEDULE {
+	if !isOwnRun(x) {
 		waits, err := e.scheduledRunWaits(job)
 		if err != nil {
 			return err
@@ -77,24 +80,22 @@ func (e *entry) scheduleAfterDelay(job *jobState, x *store.Execution) error {
 			return nil // x was an extra run, such as a trigger; the end of the unfinished one sets the time
 		}
 	}
-	return e.startFixedDelay(job)
+	return e.startFixedDelay(job.ownSeries())
 }
 
-// startFixedDelay makes a job due one fixed delay from now, unless its schedule ends before that or it has
+// startFixedDelay makes a series due one fixed delay from now, unless its schedule ends before that or it has
 // reached MaxRuns. For a paused job, it only saves that time for the resume.
-func (e *entry) startFixedDelay(job *jobState) error {
-	def := job.definition()
-	next := e.now + def.FixedDelay
-	pastScheduleEnd := def.Until != 0 && next > def.Until
-	if pastScheduleEnd || job.reachedMaxRuns() {
-		job.state.Exhausted = true
+func (e *entry) startFixedDelay(s series) error {
+	next := e.now + s.fixedDelay()
+	if isPast(s.until(), next) || s.endsAtMaxRuns() {
+		s.state.Exhausted = true
 		return nil
 	}
-	if job.state.Paused {
-		job.state.PausedDue = next
+	if s.state.Paused {
+		s.state.PausedDue = next
 		return nil
 	}
-	return e.setNextDue(job, next)
+	return e.setNextDue(s, next)
 }
 
 // scheduledRunWaits reports whether the execution for a job's newest due time waits for another execution
@@ -131,7 +132,7 @@ func (e *entry) startNextAfterEnd(job *jobState, wasBoundToNode bool) error {
 }
 
 // removeIfDone deletes a job with RemoveAfter, once it has no further due time, no unfinished
-// execution and no pause.
+// execution, no pause and no schedule of a group.
 func (e *entry) removeIfDone(job *jobState) error {
 	if job.autoRemovalSuspended || !job.exists() || !job.definition().RemoveAfter {
 		return nil
@@ -172,6 +173,9 @@ func (e *entry) createEnded(job *jobState, exec string, x *store.Execution, stat
 	x.Version = job.version()
 	x.CreatedAt = e.now
 	job.countNewRecord()
+	if err := e.countIfGroupRun(job, x); err != nil {
+		return err
+	}
 	e.report(command.ExecutionCreated, job.id, exec, x)
 	return e.writeEnd(job, exec, x, status, reason)
 }
@@ -203,6 +207,9 @@ func (e *entry) writeEnd(job *jobState, exec string, x *store.Execution, status 
 	}
 	e.report(command.ExecutionEnded, job.id, exec, x)
 	if err := e.queueForFollowers(job, exec, x); err != nil {
+		return err
+	}
+	if err := e.uncountIfGroupRun(job, x); err != nil {
 		return err
 	}
 	if err := e.scheduleAfterDelay(job, x); err != nil {

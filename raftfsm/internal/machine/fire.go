@@ -7,7 +7,7 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// fire carries out the planner's command for a job's due times. It creates executions for those that
+// fire carries out the planner's command for the due times of a series. It creates executions for those that
 // should run (c.Runs), records those that do not (c.Spans), and sets the next due time in the same step.
 // It refuses a command that was made from an older state of the job. It answers BUSY if it cannot decide
 // yet, for example because the job is running but may be free by the due time. The planner then tries
@@ -17,24 +17,27 @@ func (e *entry) fire(c *command.Fire) (*command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	if e.isStaleFire(job, c) {
-		return &command.Result{Code: command.Code_CODE_STALE}, nil
-	}
-	early, err := e.tooEarly(job, c)
-	if err != nil || early {
-		return &command.Result{Code: command.Code_CODE_BUSY}, err
-	}
-	if err := e.clearNextDue(job); err != nil {
-		return nil, err
-	}
-	if err := e.recordRangesNotRun(job, c); err != nil {
-		return nil, err
-	}
-	reachedMaxRuns, err := e.fireRuns(job, c)
+	s, err := e.loadSeries(job, c.Group)
 	if err != nil {
 		return nil, err
 	}
-	if err := e.advanceSchedule(job, c, reachedMaxRuns); err != nil {
+	if res, err := e.refuseFire(s, c); res != nil || err != nil {
+		return res, err
+	}
+	if s.isOfGroup() && c.PausedThrough == s.record.PausedThrough {
+		s.record.PausedThrough = never
+	}
+	if err := e.clearNextDue(s); err != nil {
+		return nil, err
+	}
+	if err := e.recordRangesNotRun(s, c); err != nil {
+		return nil, err
+	}
+	reachedMaxRuns, err := e.fireRuns(s, c)
+	if err != nil {
+		return nil, err
+	}
+	if err := e.advanceSchedule(s, c, reachedMaxRuns); err != nil {
 		return nil, err
 	}
 	if err := e.removeIfDone(job); err != nil {
@@ -43,41 +46,58 @@ func (e *entry) fire(c *command.Fire) (*command.Result, error) {
 	return &command.Result{Changed: true}, e.saveJob(job)
 }
 
+// refuseFire returns the answer to a Fire that cannot be applied now, and otherwise nil.
+func (e *entry) refuseFire(s series, c *command.Fire) (*command.Result, error) {
+	switch {
+	case e.isStaleFire(s, c):
+		return &command.Result{Code: command.Code_CODE_STALE}, nil
+	case !s.isOfGroup():
+		if early, err := e.tooEarly(s.job, c); err != nil || early {
+			return &command.Result{Code: command.Code_CODE_BUSY}, err
+		}
+	case len(c.Runs) > 0:
+		if stopped, err := e.isStopped(s); err != nil || stopped || s.record.PausedThrough != never {
+			return &command.Result{Code: command.Code_CODE_STALE}, err
+		}
+	}
+	return nil, nil
+}
+
 // isStaleFire reports whether a Fire, the planner's command for a job's due times, must be refused. That
 // is so if the job has changed since the planner read it, is paused, or has no next due time. A job
 // without one still accepts a Fire that only gives it one, after the clock was set back.
-func (e *entry) isStaleFire(job *jobState, c *command.Fire) bool {
-	if !job.exists() || job.generation() != c.Generation || job.version() != c.Version {
+func (e *entry) isStaleFire(s series, c *command.Fire) bool {
+	if !s.exists() || s.state.Generation != c.Generation || s.version() != c.Version {
 		return true
 	}
-	executionDeletedSince := job.state.Withdrawn != c.BaseWithdrawn // counts runs deleted before they started
-	if job.state.Paused || job.state.NextDue != c.ExpectDue || executionDeletedSince {
+	executionDeletedSince := s.state.Withdrawn != c.BaseWithdrawn // counts runs deleted before they started
+	if s.state.Paused || s.state.NextDue != c.ExpectDue || executionDeletedSince {
 		return true
 	}
-	hasNoDueTime := job.state.NextDue == 0
-	return hasNoDueTime && !e.restoresDueAfterClockSetBack(job, c)
+	hasNoDueTime := s.state.NextDue == 0
+	return hasNoDueTime && !e.restoresDueAfterClockSetBack(s, c)
 }
 
 // recordRangesNotRun writes to the job's history which due times a Fire command does not run, for example
 // because they were missed. Each span is a range of such due times, which share one record. After the clock
 // was set back, a span may instead shorten or remove a record that calls future due times missed.
-func (e *entry) recordRangesNotRun(job *jobState, c *command.Fire) error {
-	if len(c.Spans) > 0 { // they omit due times that have an execution, so keep those from being deleted
-		if err := e.dropRecallsOfDueExecutions(job); err != nil {
+func (e *entry) recordRangesNotRun(s series, c *command.Fire) error {
+	if len(c.Spans) > 0 && !s.isOfGroup() { // they omit due times that have an execution, so keep those from being deleted
+		if err := e.dropRecallsOfDueExecutions(s.job); err != nil {
 			return err
 		}
 	}
 	for _, span := range c.Spans {
 		if e.isClockCorrection(span) {
-			if err := e.correctMissed(job, span); err != nil {
+			if err := e.correctMissed(s, span); err != nil {
 				return err
 			}
 			continue
 		}
-		if hasRunBeforeSpan(job.state.LastDue, span, c.Runs) {
-			job.state.LastRange = "" // begin a new record instead of extending the last one
+		if hasRunBeforeSpan(s.state.LastDue, span, c.Runs) {
+			s.state.LastRange = "" // begin a new record instead of extending the last one
 		}
-		if err := e.recordRange(job, span); err != nil {
+		if err := e.recordRange(s, span); err != nil {
 			return err
 		}
 	}
@@ -92,9 +112,9 @@ func (e *entry) isClockCorrection(span *command.Span) bool {
 
 // restoresDueAfterClockSetBack reports whether a fire runs nothing, and gives a due time to a job that has
 // none. That is how the planner corrects a schedule after the clock was set back.
-func (e *entry) restoresDueAfterClockSetBack(job *jobState, c *command.Fire) bool {
+func (e *entry) restoresDueAfterClockSetBack(s series, c *command.Fire) bool {
 	return e.follows(fireRestoresDueTime) && c.NextDue != 0 && len(c.Runs) == 0 &&
-		(job.definition().FixedDelay == 0 || job.state.Active == 0) // else the end of the active run sets it
+		(s.fixedDelay() == 0 || s.state.Active == 0) // else the end of the active run sets it
 }
 
 // hasRunBeforeSpan reports whether one of runs is due between last, the newest due time on record, and
@@ -110,31 +130,31 @@ func hasRunBeforeSpan(last int64, span *command.Span, runs []*command.Run) bool 
 }
 
 // advanceSchedule sets a job's next due time after a Fire command, or notes that none is left (Exhausted).
-func (e *entry) advanceSchedule(job *jobState, c *command.Fire, reachedMaxRuns bool) error {
-	if job.definition().FixedDelay > 0 {
-		return e.advanceFixedDelay(job, c, reachedMaxRuns)
+func (e *entry) advanceSchedule(s series, c *command.Fire, reachedMaxRuns bool) error {
+	if s.fixedDelay() > 0 {
+		return e.advanceFixedDelay(s, c, reachedMaxRuns)
 	}
 	next := c.NextDue
 	if reachedMaxRuns {
-		e.withholdDue(job, firstDueLeft(job, c))
+		e.withholdDue(s.job, firstDueLeft(s.job, c))
 		next = 0
 	}
 	if moreMissedTimes := c.CatchingUp && next != 0; moreMissedTimes {
-		job.continueCatchUp(len(c.Runs))
+		s.continueCatchUp(len(c.Runs))
 	} else {
-		job.endCatchUp()
+		s.endCatchUp()
 	}
-	job.state.Exhausted = next == 0
-	return e.setNextDue(job, next)
+	s.state.Exhausted = next == 0
+	return e.setNextDue(s, next)
 }
 
 // advanceFixedDelay is for a job that is due a fixed time after each run ends. If the Fire command has a
 // run, the end of that run sets the next due time. A Fire without runs moves the job to c.NextDue, for
 // example after a clock was set back.
-func (e *entry) advanceFixedDelay(job *jobState, c *command.Fire, reachedMaxRuns bool) error {
+func (e *entry) advanceFixedDelay(s series, c *command.Fire, reachedMaxRuns bool) error {
 	if reachedMaxRuns {
-		job.state.Exhausted = true
-		return e.clearNextDue(job)
+		s.state.Exhausted = true
+		return e.clearNextDue(s)
 	}
 	if len(c.Runs) > 0 { // the delay begins when the run ends
 		return nil
@@ -142,7 +162,7 @@ func (e *entry) advanceFixedDelay(job *jobState, c *command.Fire, reachedMaxRuns
 	if !e.follows(fireMovesFixedDelay) {
 		return nil
 	}
-	return e.makeDueAgain(job, c.NextDue)
+	return e.makeDueAgain(s, c.NextDue)
 }
 
 // tooEarly reports whether a Fire cannot be decided yet, so that the planner has to send it again later.
@@ -180,9 +200,10 @@ func dueNearLastEdit(job *jobState, due int64) bool {
 // firedBeforeEveryNodeChanged reports whether a due time has executions from before an edit that turned
 // Placement.EveryNode on or off. It must not run again then. A plain lookup misses them, because the key
 // differs: base alone, or base with a node's name for EveryNode.
-func (e *entry) firedBeforeEveryNodeChanged(job *jobState, base string, due int64) (found bool, err error) {
-	if !dueNearLastEdit(job, due) {
-		return false, nil // no edit, or due too long after it to have been fired before it
+func (e *entry) firedBeforeEveryNodeChanged(s series, base string, due int64) (found bool, err error) {
+	job := s.job
+	if s.isOfGroup() || !dueNearLastEdit(job, due) {
+		return false, nil // it cannot have been fired ahead of an edit
 	}
 	return e.hasRecord(job, base, func(exec string, _ *store.Execution) bool {
 		wasPerNode := exec != base
@@ -227,23 +248,23 @@ func mayHaveRecordPerNode(job *jobState, due int64) bool {
 	return job.definition().EveryNode || dueNearLastEdit(job, due)
 }
 
-// fireRuns creates the executions of due times, until the job reaches MaxRuns. reachedMaxRuns reports
-// whether it has.
-func (e *entry) fireRuns(job *jobState, c *command.Fire) (reachedMaxRuns bool, err error) {
+// fireRuns creates the executions of due times, until the series reaches MaxRuns. reachedMaxRuns reports
+// whether that has ended it.
+func (e *entry) fireRuns(s series, c *command.Fire) (reachedMaxRuns bool, err error) {
 	for _, run := range c.Runs {
-		if job.reachedMaxRuns() {
-			return true, nil
+		if s.reachedMaxRuns() {
+			break
 		}
-		if err := e.fireRun(job, c, run); err != nil {
+		if err := e.fireRun(s, c, run); err != nil {
 			return false, err
 		}
 	}
-	return job.reachedMaxRuns(), nil
+	return s.endsAtMaxRuns(), nil
 }
 
 // periodOf returns how long after the last run of a Fire its job is due again, -1 if it is not.
-func periodOf(job *jobState, c *command.Fire) int64 {
-	if delay := job.definition().FixedDelay; delay > 0 {
+func periodOf(s series, c *command.Fire) int64 {
+	if delay := s.fixedDelay(); delay > 0 {
 		return delay
 	}
 	if c.NextDue == 0 {
@@ -254,81 +275,81 @@ func periodOf(job *jobState, c *command.Fire) int64 {
 
 // fireRun creates the execution of one due time, unless that has a record already or a user has asked
 // to skip it.
-func (e *entry) fireRun(job *jobState, c *command.Fire, run *command.Run) error {
-	key := store.ScheduledKey(run.Due, job.generation())
-	if run.Due > job.state.LastDue { // it cannot have a record, so the store need not look for one
-		if err := e.tx.assumeNoExecution(job.id, key); err != nil {
+func (e *entry) fireRun(s series, c *command.Fire, run *command.Run) error {
+	key := s.keyOf(run.Due)
+	if run.Due > s.state.LastDue { // it cannot have a record, so the store need not look for one
+		if err := e.tx.assumeNoExecution(s.job.id, key); err != nil {
 			return err
 		}
-		job.state.LastDue = run.Due
+		s.state.LastDue = run.Due
 	}
-	if fired, err := e.firedBeforeEveryNodeChanged(job, key, run.Due); err != nil || fired {
+	if fired, err := e.firedBeforeEveryNodeChanged(s, key, run.Due); err != nil || fired {
 		return err
 	}
-	if run.Due == job.state.SkipDue {
-		return e.recordSkipped(job, key, run)
+	if run.Due == s.state.SkipDue {
+		return e.recordSkipped(s.job, key, run)
 	}
-	lane := e.laneOf(job.definition(), periodOf(job, c))
+	lane := e.laneOf(s.job.definition(), periodOf(s, c))
 	newExecution := func() *store.Execution {
-		x := &store.Execution{Generation: job.generation(), Due: run.Due, ReadyAt: max(run.StartAt, run.Due), Lane: lane}
+		x := &store.Execution{Generation: s.job.generation(), Group: s.group, Due: run.Due, ReadyAt: max(run.StartAt, run.Due), Lane: lane}
 		if c.Queue {
 			x.HasOverlap = true
 			x.Overlap = store.Overlap_OVERLAP_QUEUE
 		}
 		return x
 	}
-	keys, _, err := e.createExecutions(job, key, newExecution, noPayload)
+	keys, _, err := e.createExecutions(s.job, key, newExecution, noPayload)
 	if err != nil {
 		return err
 	}
 	if len(keys) == 0 { // the job runs on every node, and no node can run it
-		return e.recordNotRun(job, key, newExecution(), store.Status_STATUS_MISSED, store.Reason_REASON_NODE)
+		return e.recordNotRun(s.job, key, newExecution(), store.Status_STATUS_MISSED, store.Reason_REASON_NODE)
 	}
 	return nil
 }
 
 // recordRange records a range of due times that do not run. It extends the newest range if it
 // can, so that a long outage or pause does not fill the ledger.
-func (e *entry) recordRange(job *jobState, c *command.Span) error {
+func (e *entry) recordRange(s series, c *command.Span) error {
 	if c.Count == 0 {
 		return nil
 	}
-	defer func() { job.state.LastDue = max(job.state.LastDue, c.To) }()
-	if job.state.LastRange != "" { // the key of the newest record of a range
-		x, err := e.tx.Execution(job.id, job.state.LastRange)
+	defer func() { s.state.LastDue = max(s.state.LastDue, c.To) }()
+	if s.state.LastRange != "" { // the key of the newest record of a range
+		x, err := e.tx.Execution(s.job.id, s.state.LastRange)
 		if err != nil {
 			return err
 		}
-		sameKind := x != nil && x.Status == c.Status && x.Reason == c.Reason && x.Generation == job.state.Generation
-		if sameKind && x.RangeTo == job.state.LastDue && c.From > x.RangeTo { // nothing was due in between
+		sameKind := x != nil && x.Status == c.Status && x.Reason == c.Reason && x.Generation == s.job.state.Generation
+		if sameKind && x.RangeTo == s.state.LastDue && c.From > x.RangeTo { // nothing was due in between
 			x.RangeTo = c.To
 			x.RangeCount += c.Count
 			x.RangeMore = x.RangeMore || c.More // the count is only a lower bound
 			x.EndedAt = e.now
-			e.reportRunsNotMade(job, job.state.LastRange, x, c.Count)
-			return e.tx.PutExecution(job.id, job.state.LastRange, x)
+			e.reportRunsNotMade(s.job, s.state.LastRange, x, c.Count)
+			return e.tx.PutExecution(s.job.id, s.state.LastRange, x)
 		}
 	}
-	return e.recordNewRange(job, c)
+	return e.recordNewRange(s, c)
 }
 
 // recordNewRange writes one new record for a range of due times that do not run. Its key is made from the
 // start of the range.
-func (e *entry) recordNewRange(job *jobState, c *command.Span) error {
-	exec, from, count, err := e.findFreeRangeKey(job, c)
+func (e *entry) recordNewRange(s series, c *command.Span) error {
+	exec, from, count, err := e.findFreeRangeKey(s, c)
 	if err != nil || count == 0 {
 		return err
 	}
 	x := &store.Execution{
-		Generation: job.state.Generation, Version: job.version(), Due: from,
+		Generation: s.job.state.Generation, Version: s.job.version(), Group: s.group, Due: from,
 		Status: c.Status, Reason: c.Reason, CreatedAt: e.now, EndedAt: e.now,
 		RangeTo: c.To, RangeCount: count, RangeMore: c.More,
 	}
-	job.countNewRecord()
-	job.state.LastRange = exec
-	job.revisitInRetention(exec) // retention's scan may have passed this key already
-	e.reportRunsNotMade(job, exec, x, count)
-	return e.tx.PutExecution(job.id, exec, x)
+	s.job.countNewRecord()
+	s.state.LastRange = exec
+	s.job.revisitInRetention(exec) // retention's scan may have passed this key already
+	e.reportRunsNotMade(s.job, exec, x, count)
+	return e.tx.PutExecution(s.job.id, exec, x)
 }
 
 // findFreeRangeKey finds an unused ledger key for the one record that covers c, a range of due times that
@@ -337,10 +358,10 @@ func (e *entry) recordNewRange(job *jobState, c *command.Span) error {
 //
 // The state machine cannot compute the next due time, so the rest starts a nanosecond later. An earlier
 // range may have moved to that key in the same way, so the step repeats.
-func (e *entry) findFreeRangeKey(job *jobState, c *command.Span) (exec string, from int64, count uint64, err error) {
+func (e *entry) findFreeRangeKey(s series, c *command.Span) (exec string, from int64, count uint64, err error) {
 	for from, count = c.From, c.Count; count > 0; from, count = from+1, count-1 {
-		exec = store.ScheduledKey(from, job.state.Generation)
-		if taken, err := e.tx.Execution(job.id, exec); err != nil || taken == nil {
+		exec = s.keyOf(from)
+		if taken, err := e.tx.Execution(s.job.id, exec); err != nil || taken == nil {
 			return exec, from, count, err
 		}
 	}
@@ -354,23 +375,23 @@ func (e *entry) findFreeRangeKey(job *jobState, c *command.Span) (exec string, f
 // correctMissed shortens a record of missed due times after a clock that ran ahead was set back,
 // because some of them are still to come. The record begins at c.From. It then ends at c.To, or is
 // removed if c has no due times. An execution that ran keeps its record.
-func (e *entry) correctMissed(job *jobState, c *command.Span) error {
-	exec := store.ScheduledKey(c.From, job.state.Generation)
-	x, err := e.tx.Execution(job.id, exec)
+func (e *entry) correctMissed(s series, c *command.Span) error {
+	exec := s.keyOf(c.From)
+	x, err := e.tx.Execution(s.job.id, exec)
 	if err != nil || x == nil || !neverRan(x.Status) {
 		return err
 	}
-	if job.state.LastRange == exec {
-		job.state.LastRange = "" // the next range begins a record of its own
+	if s.state.LastRange == exec {
+		s.state.LastRange = "" // the next range begins a record of its own
 	}
 	if c.Count == 0 {
-		return e.removeRecord(job, ledgerRecord{exec, x})
+		return e.removeRecord(s.job, ledgerRecord{exec, x})
 	}
 	x.RangeTo = c.To
 	x.RangeCount = c.Count
 	x.RangeMore = c.More // the count is only a lower bound
 	x.EndedAt = e.now
-	return e.tx.PutExecution(job.id, exec, x)
+	return e.tx.PutExecution(s.job.id, exec, x)
 }
 
 // neverRan reports whether a status is one of due times that did not run.

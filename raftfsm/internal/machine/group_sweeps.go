@@ -15,26 +15,31 @@ import (
 
 // sweptLists has the lists of a group that each kind of sweep goes through, in order.
 var sweptLists = map[store.SweepKind][]store.GroupList{
-	store.SweepReplace:   {store.ActiveList, store.LineList, store.TimedList, store.UnsuccessfulList}, // an active member may return to the line
-	store.SweepEarly:     {store.LineList},
-	store.SweepLostNode:  {store.LineList},
-	store.SweepCancel:    {store.LineList, store.ActiveList},
-	store.SweepTerminate: {store.LineList, store.ActiveList},
+	store.SweepReplace:    {store.ActiveList, store.LineList, store.TimedList, store.UnsuccessfulList}, // an active member may return to the line
+	store.SweepUnschedule: {store.ActiveList, store.LineList},
+	store.SweepEarly:      {store.LineList},
+	store.SweepLostNode:   {store.LineList},
+	store.SweepCancel:     {store.LineList, store.ActiveList},
+	store.SweepTerminate:  {store.LineList, store.ActiveList},
+}
+
+func (d *derived) hasSweep(id store.GroupID, kind store.SweepKind) bool {
+	return d.groupSweeps[store.GroupSweepID{Group: id, Kind: kind}]
 }
 
 // isSwept reports whether a sweep has yet to take members out of a group.
 func (d *derived) isSwept(id store.GroupID) bool {
-	return d.isSweptToEnd(id) || d.groupSweeps[store.GroupSweepID{Group: id, Kind: store.SweepEarly}]
+	return d.isSweptToEnd(id) || d.hasSweep(id, store.SweepEarly) || d.hasSweep(id, store.SweepUnschedule)
 }
 
 // isSweptToEnd reports whether a sweep has yet to end members of a group.
 func (d *derived) isSweptToEnd(id store.GroupID) bool {
-	return d.isSweptToReplace(id) || d.isSweptForOverlap(id) || d.groupSweeps[store.GroupSweepID{Group: id, Kind: store.SweepLostNode}]
+	return d.isSweptToReplace(id) || d.isSweptForOverlap(id) || d.hasSweep(id, store.SweepLostNode)
 }
 
 // isSweptToReplace reports whether a trigger with Replace has yet to reach members of a group.
 func (d *derived) isSweptToReplace(id store.GroupID) bool {
-	return d.groupSweeps[store.GroupSweepID{Group: id, Kind: store.SweepReplace}]
+	return d.hasSweep(id, store.SweepReplace)
 }
 
 // sweepsGroupOn reports whether a sweep is under way in a group that only one node may run. Its line may have
@@ -50,8 +55,7 @@ func (d *derived) sweepsGroupOn(node string) bool {
 
 // isSweptForOverlap reports whether an overlap policy has yet to end members of a group.
 func (d *derived) isSweptForOverlap(id store.GroupID) bool {
-	under := func(kind store.SweepKind) bool { return d.groupSweeps[store.GroupSweepID{Group: id, Kind: kind}] }
-	return under(store.SweepCancel) || under(store.SweepTerminate)
+	return d.hasSweep(id, store.SweepCancel) || d.hasSweep(id, store.SweepTerminate)
 }
 
 // countSurvivors counts the executions of a group whose time has come, without those that sweeps are about to end.
@@ -279,6 +283,8 @@ func (e *entry) sweepMember(job *jobState, id store.GroupSweepID, sweep *store.G
 		return e.parkAgain(job, exec, x, x.TriggerTime)
 	case id.Kind == store.SweepReplace:
 		return e.replaceMember(job, sweep, exec, x)
+	case id.Kind == store.SweepUnschedule:
+		return e.cancelIfUnstartedRun(job, exec, x)
 	case id.Kind == store.SweepLostNode:
 		return end(statusWithoutNode(x), store.Reason_REASON_NODE)
 	case x.Wait == waitsInJobQueue:

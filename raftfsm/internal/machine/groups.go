@@ -139,7 +139,7 @@ func (e *entry) loadMember(id store.GroupID, exec string) (ledgerRecord, error) 
 }
 
 // groupOverlapOf returns the overlap policy of a grouped execution. It differs from that of other triggers
-// in its default, which skips nothing.
+// in its default, which skips nothing. A scheduled run has the job's policy.
 func groupOverlapOf(def *store.Definition, x *store.Execution) store.Overlap {
 	named := def.Overlap
 	switch {
@@ -147,6 +147,7 @@ func groupOverlapOf(def *store.Definition, x *store.Execution) store.Overlap {
 		return plainGroupOverlapOf(def, x)
 	case x.HasOverlap:
 		named = x.Overlap
+	case store.IsGroupRun(x):
 	case def.HasTriggerOverlap:
 		named = def.TriggerOverlap
 	case named == store.Overlap_OVERLAP_SKIP:
@@ -155,7 +156,7 @@ func groupOverlapOf(def *store.Definition, x *store.Execution) store.Overlap {
 	switch {
 	case named == store.Overlap_OVERLAP_QUEUE && def.PerGroup > 1:
 		return store.Overlap_OVERLAP_ALLOW_ALL
-	case named == store.Overlap_OVERLAP_QUEUE || x.HasOverlap:
+	case named == store.Overlap_OVERLAP_QUEUE || x.HasOverlap || store.IsGroupRun(x):
 		return named
 	default:
 		return triggerOverlapOf(def, x)
@@ -254,6 +255,9 @@ func (e *entry) joinGroup(job *jobState, exec string, x *store.Execution) error 
 	}
 	if err := e.activateInGroup(job, g, exec, x); err != nil {
 		return err
+	}
+	if e.waitsForJitter(x) {
+		return e.waitForJitter(job, g, exec, x)
 	}
 	if err := e.makeContender(job, g, exec, x); err != nil {
 		return err
@@ -427,6 +431,9 @@ func (e *entry) advanceGroup(job *jobState, id store.GroupID) error {
 	}
 	if err != nil {
 		return err
+	}
+	if e.waitsForJitter(next.x) {
+		return e.waitForJitter(job, g, next.exec, next.x)
 	}
 	if err := e.makeContender(job, g, next.exec, next.x); err != nil {
 		return err

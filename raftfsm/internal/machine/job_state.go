@@ -20,7 +20,8 @@ type jobState struct {
 	takenFromBuffer map[string]bool // see takeBuffer
 	requeuedAt      int64           // while requeue runs: the time by which the execution ranks, if that is not now
 
-	groupsToAdvance []store.GroupID // changed groups, which saveJob gives their next contender
+	groupsToAdvance []store.GroupID                 // changed groups, which saveJob gives their next contender
+	groupSchedules  map[string]*store.GroupSchedule // by group; saveJob writes them
 
 	autoRemovalSuspended bool // RemoveAfter does not apply, because the job may only look finished
 	comesBack            bool // the job is removed in the store, and record has it as a redrive brings it back
@@ -81,19 +82,6 @@ func (job *jobState) definitionOrNil() *store.Definition { return job.recordIfEx
 // generation returns the number that tells a job from deleted ones with the same ID. The job must exist.
 func (job *jobState) generation() uint64 { return job.recordIfExists().Generation }
 
-// endCatchUp notes that the job no longer runs missed due times late, and resets the count of such runs.
-func (job *jobState) endCatchUp() {
-	job.state.CatchingUp = false
-	job.state.CaughtUp = 0
-}
-
-// continueCatchUp notes that the job is still running missed due times late. It adds lateRuns to the count
-// of such runs (CaughtUp), which the planner limits.
-func (job *jobState) continueCatchUp(lateRuns int) {
-	job.state.CatchingUp = true
-	job.state.CaughtUp += uint64(lateRuns)
-}
-
 // countNewRecord notes that the job's ledger has one record more.
 func (job *jobState) countNewRecord() { job.state.Rows++ }
 
@@ -115,6 +103,9 @@ func (e *entry) saveJob(job *jobState) error {
 		return nil
 	}
 	if err := e.advanceGroups(job); err != nil {
+		return err
+	}
+	if err := e.saveGroupSchedules(job); err != nil {
 		return err
 	}
 	if err := e.shortenBuffer(job); err != nil {
@@ -171,9 +162,11 @@ func (job *jobState) changedSinceProposed(c basedOnRead) bool {
 // countUnfinished counts the job's executions that have not ended.
 func (job *jobState) countUnfinished() uint64 { return store.Unfinished(job.state) }
 
-// leftToDelete counts the unfinished executions and the paused groups of a job. The ID of a deleted job is free when
-// none is left.
-func (job *jobState) leftToDelete() uint64 { return job.countUnfinished() + job.state.PausedGroups }
+// leftToDelete counts the unfinished executions of a job, and the pauses and schedules of its groups. The ID of a
+// deleted job is free when none is left.
+func (job *jobState) leftToDelete() uint64 {
+	return job.countUnfinished() + job.state.PausedGroups + job.state.GroupSchedules
+}
 
 // ledgerKey names a record of a ledger.
 type ledgerKey struct{ job, exec string }
@@ -266,9 +259,3 @@ func isUnfinished(x *store.Execution) bool { return x.Status == store.Status_STA
 // wasAttempted reports whether a node has ever had an attempt of an execution, and has not given it back
 // unstarted. store.HasStarted asks the same about the time since the last redrive.
 func wasAttempted(x *store.Execution) bool { return x.Attempts > 0 }
-
-// reachedMaxRuns reports whether the schedule has created as many executions as MaxRuns allows.
-func (job *jobState) reachedMaxRuns() bool {
-	limit := job.definition().MaxRuns
-	return limit > 0 && job.state.Runs >= uint64(limit)
-}

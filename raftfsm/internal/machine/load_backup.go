@@ -226,10 +226,10 @@ func (e *entry) claimBackup(c *command.ClaimBackup) (*command.Result, error) {
 func (s *restorePreparer) checkDueIndex(r *store.Reader) error {
 	found := uint64(0)
 	err := r.Due(math.MinInt64, func(d store.DueEntry) (bool, error) {
-		if d.Exec != "" && s.keepsWork() { // about unfinished work, which CheckLoadableWithWork checks
+		if isAboutWork(d) && s.keepsWork() { // about unfinished work, which CheckLoadableWithWork checks
 			return true, nil
 		}
-		st, err := r.Schedule(d.Job)
+		st, err := stateOfEntry(r, d)
 		if err == nil && !scheduleHasDueEntry(st, d) {
 			err = fmt.Errorf("%w: job %s is due at %d, and its schedule does not say so", store.ErrCorrupt, d.Job, d.At)
 		}
@@ -242,11 +242,23 @@ func (s *restorePreparer) checkDueIndex(r *store.Reader) error {
 	return err
 }
 
+// isAboutWork reports whether an entry of the due index is about an execution or a concurrency key.
+func isAboutWork(d store.DueEntry) bool { return d.Exec != "" && d.Kind != store.DueTick }
+
+// stateOfEntry reads the state of the job or the group's schedule to which an entry of the due index belongs.
+func stateOfEntry(r *store.Reader, d store.DueEntry) (*store.Schedule, error) {
+	if d.Exec == "" {
+		return r.Schedule(d.Job)
+	}
+	g, err := r.GroupSchedule(d.Job, d.Exec)
+	return g.GetState(), err
+}
+
 // scheduleHasDueEntry reports whether an entry of the due index is the job's next due time, the end of its
 // pause, or its next trigger. A job without active executions has no other entries.
 func scheduleHasDueEntry(st *store.Schedule, d store.DueEntry) bool {
 	next := map[store.DueKind]int64{store.DueTick: st.GetNextDue(), store.DueResume: st.GetPauseUntil(), store.DueTrigger: st.GetNextTrigger()}
-	return d.Exec == "" && d.At != never && next[d.Kind] == d.At
+	return !isAboutWork(d) && d.At != never && next[d.Kind] == d.At
 }
 
 // expectedDueEntries returns how many entries a job without active executions has in the due index.

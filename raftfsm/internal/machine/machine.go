@@ -211,6 +211,10 @@ func (e *entry) apply(c *command.Command) (*command.Result, error) {
 		return onExistingJob(e, b.PauseGroup, e.pauseGroup)
 	case *command.Command_ResumeGroup:
 		return onExistingJob(e, b.ResumeGroup, e.resumeGroup)
+	case *command.Command_ScheduleGroup:
+		return onExistingJob(e, b.ScheduleGroup, e.scheduleGroup)
+	case *command.Command_UnscheduleGroup:
+		return onExistingJob(e, b.UnscheduleGroup, e.unscheduleGroup)
 	default:
 		return e.applyClusterWide(c)
 	}
@@ -325,6 +329,10 @@ func (e *entry) tellPlanner(d store.DueEntry, def *store.Definition) {
 
 func notFound(what, id string) *command.Result {
 	return &command.Result{Code: command.Code_CODE_NOT_FOUND, Text: fmt.Sprintf("%s %q does not exist", what, id)}
+}
+
+func refusalOfRetired(job *jobState) *command.Result {
+	return &command.Result{Code: command.Code_CODE_CONFLICT, Text: fmt.Sprintf("job %q is not declared any more", job.id)}
 }
 
 // conflict returns a refusal. format has one verb for the execution's ID and one for its status.

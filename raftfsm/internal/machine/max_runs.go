@@ -40,15 +40,19 @@ func firstDueLeft(job *jobState, c *command.Fire) int64 {
 // MaxRuns has ended continues.
 func (e *entry) uncountIfNeverRan(job *jobState, x *store.Execution, status store.Status) error {
 	isUnusedRun := neverRan(status) && x.Origin == store.Origin_ORIGIN_SCHEDULE && !wasAttempted(x)
-	if !isUnusedRun || job.deletedSince(x) || job.state.Runs == 0 || !e.follows(missedRunsDoNotCount) {
+	if !isUnusedRun || job.deletedSince(x) || !e.follows(missedRunsDoNotCount) {
 		return nil
 	}
-	job.state.Runs--
-	if job.reachedMaxRuns() || job.nextDue() != never {
+	s, err := e.loadSeriesOfRun(job, x)
+	if err != nil || s.state.Runs == 0 {
+		return err
+	}
+	s.state.Runs--
+	if s.isOfGroup() || s.reachedMaxRuns() || job.nextDue() != never {
 		return nil
 	}
 	if job.definition().FixedDelay > 0 { // the end of x begins the delay
-		return e.makeDueAgain(job, never)
+		return e.makeDueAgain(s, never)
 	}
 	due := job.state.WithheldDue
 	if due == never {
@@ -58,5 +62,5 @@ func (e *entry) uncountIfNeverRan(job *jobState, x *store.Execution, status stor
 		job.state.PausedDue = due
 		due = never
 	}
-	return e.makeDueAgain(job, due)
+	return e.makeDueAgain(s, due)
 }

@@ -19,23 +19,23 @@ type tickRun struct {
 const packedRunMin = 4
 
 // setNextDue sets when the schedule is due next, also in the due index.
-func (e *entry) setNextDue(job *jobState, due int64) error {
-	if err := e.clearNextDue(job); err != nil {
+func (e *entry) setNextDue(s series, due int64) error {
+	if err := e.clearNextDue(s); err != nil {
 		return err
 	}
-	job.state.NextDue = due
+	s.state.NextDue = due
 	if due == 0 {
 		return nil
 	}
-	e.tellPlanner(job.nextTick(), job.definitionOrNil())
-	if e.follows(crowdsArePacked) && store.Packable(job.id, "") {
-		runLength := e.extendTickRun(job.id, due)
+	e.tellPlanner(s.nextTick(), s.forPlanner())
+	if e.follows(crowdsArePacked) && !s.isOfGroup() && store.Packable(s.job.id, "") {
+		runLength := e.extendTickRun(s.job.id, due)
 		if runLength >= packedRunMin {
-			job.state.NextDueIsPacked = true
+			s.state.NextDueIsPacked = true
 			return nil
 		}
 	}
-	return e.tx.insertDue(job.nextTick())
+	return e.tx.insertDue(s.nextTick())
 }
 
 // extendTickRun adds a job to the run for its next due time, or begins a new run, and returns the length.
@@ -52,16 +52,16 @@ func (e *entry) extendTickRun(job string, due int64) int {
 }
 
 // nextTick returns the schedule's entry in the due index.
-func (job *jobState) nextTick() store.DueEntry {
-	return store.DueEntry{At: job.state.NextDue, Kind: store.DueTick, Job: job.id}
+func (s series) nextTick() store.DueEntry {
+	return store.DueEntry{At: s.state.NextDue, Kind: store.DueTick, Job: s.job.id, Exec: s.group}
 }
 
 // clearNextDue removes the schedule from the due index.
-func (e *entry) clearNextDue(job *jobState) error {
-	old := job.nextTick()
-	wasPacked := job.state.NextDueIsPacked
-	job.state.NextDue = 0
-	job.state.NextDueIsPacked = false
+func (e *entry) clearNextDue(s series) error {
+	old := s.nextTick()
+	wasPacked := s.state.NextDueIsPacked
+	s.state.NextDue = 0
+	s.state.NextDueIsPacked = false
 	if old.At == 0 || wasPacked {
 		return nil
 	}
@@ -69,11 +69,11 @@ func (e *entry) clearNextDue(job *jobState) error {
 }
 
 // unpackNextDue gives a packed next due time a record of its own. A restore loads no pages.
-func (e *entry) unpackNextDue(job *jobState) error {
-	wasPacked := job.state.NextDueIsPacked
-	job.state.NextDueIsPacked = false
-	if !wasPacked || job.state.NextDue == 0 {
+func (e *entry) unpackNextDue(s series) error {
+	wasPacked := s.state.NextDueIsPacked
+	s.state.NextDueIsPacked = false
+	if !wasPacked || s.state.NextDue == 0 {
 		return nil
 	}
-	return e.tx.PutDue(job.nextTick())
+	return e.tx.PutDue(s.nextTick())
 }

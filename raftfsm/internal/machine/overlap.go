@@ -17,14 +17,21 @@ func (e *entry) createExecution(job *jobState, exec string, x *store.Execution) 
 	e.setPriority(x, def)
 	job.noteAccepted(x)
 	job.countNewRecord()
+	if err := e.countIfGroupRun(job, x); err != nil {
+		return err
+	}
 	e.reportWithJob(job, command.ExecutionCreated, exec, x)
 	if err := e.applyOverlap(job, exec, x); err != nil {
 		return err
 	}
-	if x.Origin == store.Origin_ORIGIN_SCHEDULE && isUnfinished(x) {
-		job.state.Runs++ // counts toward MaxRuns, even if it has to wait
+	if x.Origin != store.Origin_ORIGIN_SCHEDULE || !isUnfinished(x) {
+		return nil
 	}
-	return nil
+	s, err := e.loadSeriesOfRun(job, x)
+	if err == nil {
+		s.state.Runs++ // counts toward MaxRuns, even if it has to wait
+	}
+	return err
 }
 
 // bufferDefault bounds the buffer where a request asked for OverlapBufferAll

@@ -220,6 +220,9 @@ func (e *entry) endGroupPause(job *jobState, name string) error {
 	if err := e.tx.DeleteGroupPause(job.id, name); err != nil {
 		return err
 	}
+	if err := e.noteGroupResumed(job, name); err != nil {
+		return err
+	}
 	ids, err := e.tx.GroupsNamed(job.id, name)
 	if err != nil {
 		return err

@@ -116,7 +116,7 @@ func (e *entry) beginPause(job *jobState, actor, note string) error {
 // stopSchedule marks a job as paused, and takes its next due time and its next trigger out of the due index.
 func (e *entry) stopSchedule(job *jobState) error {
 	due := job.state.NextDue // the resume records skipped due times from here on
-	if err := e.clearNextDue(job); err != nil {
+	if err := e.clearNextDue(job.ownSeries()); err != nil {
 		return err
 	}
 	if err := e.setNextTrigger(job, never); err != nil {
@@ -149,6 +149,7 @@ func (e *entry) resume(job *jobState, c *command.Resume) (*command.Result, error
 	if err := e.recordPassedDueTimes(job, dueDuringPause); err != nil {
 		return nil, err
 	}
+	e.noteJobResumed(job)
 	if err := e.clearPause(job); err != nil {
 		return nil, err
 	}
@@ -173,7 +174,7 @@ func (e *entry) resume(job *jobState, c *command.Resume) (*command.Result, error
 // moves the schedule past them. passed is the range of those without an execution, nil if none.
 func (e *entry) recordPassedDueTimes(job *jobState, passed *command.Span) error {
 	if passed != nil {
-		if err := e.recordRange(job, passed); err != nil {
+		if err := e.recordRange(job.ownSeries(), passed); err != nil {
 			return err
 		}
 	}
@@ -198,8 +199,8 @@ func (e *entry) restartSchedule(job *jobState, next int64) error {
 	if waitsForActiveRun {
 		next = never
 	}
-	job.endCatchUp()
-	if err := e.setNextDue(job, next); err != nil {
+	job.ownSeries().endCatchUp()
+	if err := e.setNextDue(job.ownSeries(), next); err != nil {
 		return err
 	}
 	job.state.Exhausted = scheduleHasEnded(def, next, waitsForActiveRun)

@@ -22,7 +22,8 @@ type Settled struct {
 }
 
 // Passed is called for a job whose next due time is not after now. It returns the due times up to
-// now that have no record yet, and the next one after now.
+// now that have no record yet, and the next one after now. For the schedule of a group, job is its
+// store.SeriesID, and st its state.
 type Passed func(job string, rec *store.Job, st *store.Schedule) (span *command.Span, next int64, err error)
 
 // Settle prepares a backup for a restore at the time now, without running anything. st holds the backup,
@@ -251,8 +252,11 @@ func (s *restorePreparer) prepareJob(id string) error {
 	return s.completeJob(job)
 }
 
-// completeJob saves a job whose executions and due times are ready for the restore.
+// completeJob saves a job whose executions and own due times are ready for the restore.
 func (s *restorePreparer) completeJob(job *jobState) error {
+	if err := s.prepareGroupSchedules(job); err != nil {
+		return err
+	}
 	if s.holds && job.exists() { // the executions of a deleted job end before they can start
 		if err := s.holdJob(job); err != nil {
 			return err
@@ -264,7 +268,7 @@ func (s *restorePreparer) completeJob(job *jobState) error {
 	if err := s.restoreFollowRule(job); err != nil {
 		return err
 	}
-	if err := s.e.unpackNextDue(job); err != nil {
+	if err := s.e.unpackNextDue(job.ownSeries()); err != nil {
 		return err
 	}
 	s.dueEntries += expectedDueEntries(job.state)
@@ -411,34 +415,78 @@ func (s *restorePreparer) advanceToNow(job *jobState) error {
 			return err
 		}
 	}
-	if job.state.NextDue == 0 || job.state.NextDue > s.now {
-		return nil
-	}
-	return s.missPassedDueTimes(job)
+	return s.missPassedDueTimes(job.ownSeries())
 }
 
 // missPassedDueTimes records the due times between the backup and now as missed, and sets the next one.
-func (s *restorePreparer) missPassedDueTimes(job *jobState) error {
-	span, next, err := s.dueSinceBackup(job.id, job.record, job.state)
+func (s *restorePreparer) missPassedDueTimes(of series) error {
+	if of.state.NextDue == 0 || of.state.NextDue > s.now {
+		return nil
+	}
+	job := of.job
+	span, next, err := s.dueSinceBackup(store.SeriesID(job.id, of.group), job.record, of.state)
 	if err != nil { // pause the job, or it would run the old due times once its schedule can be read
 		s.summary.Held++ // the number of jobs paused for this reason
 		return s.e.pauseAutomatically(job, fmt.Sprintf("when the job was restored from a backup its schedule could not be read: %.300v", err))
 	}
-	if err := s.e.clearNextDue(job); err != nil {
+	if err := s.e.clearNextDue(of); err != nil {
 		return err
 	}
-	job.endCatchUp()
+	of.endCatchUp()
 	if span != nil {
 		s.summary.Missed += span.Count
-		if err := s.e.recordRange(job, span); err != nil {
+		if err := s.e.recordRange(of, span); err != nil {
 			return err
 		}
 	}
-	if job.definition().FixedDelay > 0 { // as if a run had ended now
-		return s.e.startFixedDelay(job)
+	if of.fixedDelay() > 0 { // as if a run had ended now
+		return s.e.startFixedDelay(of)
 	}
-	job.state.Exhausted = next == 0
-	return s.e.setNextDue(job, next)
+	of.state.Exhausted = next == 0
+	return s.e.setNextDue(of, next)
+}
+
+// prepareGroupSchedules prepares the schedules of a job's groups, page by page.
+func (s *restorePreparer) prepareGroupSchedules(job *jobState) error {
+	for after := ""; job.state.GroupSchedules > 0; {
+		groups, err := s.tx.ScheduledGroups(job.id, after, workMax)
+		if err != nil || len(groups) == 0 {
+			return err
+		}
+		for _, group := range groups {
+			if err := s.prepareGroupSchedule(job, group); err != nil {
+				return err
+			}
+			after = group
+		}
+		if err := s.e.saveJob(job); err != nil {
+			return err
+		}
+		if err := s.commitTx(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// prepareGroupSchedule treats the passed due times of a group like those of its job. It leaves those that cannot run
+// anyway to the planner.
+func (s *restorePreparer) prepareGroupSchedule(job *jobState, group string) error {
+	of, err := s.e.loadSeries(job, group)
+	if err != nil {
+		return err
+	}
+	if of.exists() && (!s.carriesOn || runsAtMostOnce(job)) {
+		stopped, err := s.e.isStopped(of)
+		if err == nil && !stopped {
+			err = s.missPassedDueTimes(of)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	s.dueEntries += expectedDueEntries(of.state)
+	return nil
 }
 
 // prepareTriggers prepares the triggers of a job in a backup. It records those as missed whose time

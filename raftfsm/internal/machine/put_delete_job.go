@@ -96,7 +96,7 @@ func (e *entry) createJob(job *jobState, c *command.Put) error {
 	if err := e.registerRateLimit(c.Definition); err != nil {
 		return err
 	}
-	if err := e.setNextDue(job, c.NextDue); err != nil {
+	if err := e.setNextDue(job.ownSeries(), c.NextDue); err != nil {
 		return err
 	}
 	job.state.Exhausted = c.NextDue == 0 && c.Definition.Schedule != "" // a schedule without any due time left
@@ -179,11 +179,11 @@ func (e *entry) rescheduleEdited(job *jobState, c *command.Put) error {
 	// A job that is running missed due times late (CatchingUp) continues only if next has passed, too.
 	stillBehind := next != never && next <= e.now
 	if !stillBehind || !e.follows(editKeepsCatchUp) {
-		job.endCatchUp()
+		job.ownSeries().endCatchUp()
 	}
 	if job.state.Paused {
 		job.state.PausedDue = next // kept for the resume
-	} else if err := e.setNextDue(job, next); err != nil {
+	} else if err := e.setNextDue(job.ownSeries(), next); err != nil {
 		return err
 	}
 	job.state.Exhausted = scheduleHasEnded(c.Definition, next, waitsForActiveRun)
@@ -308,8 +308,8 @@ func inWrongQueue(def *store.Definition, x *store.Execution) bool {
 	return false
 }
 
-// delete removes the job and ends its unfinished executions and the pauses of its groups, as many as one entry may.
-// Result.Count is how many are left; the same command ends the next ones.
+// delete removes the job and ends its unfinished executions and the pauses and schedules of its groups, as many as
+// one entry may. Result.Count is how many are left; the same command ends the next ones.
 func (e *entry) delete(c *command.Delete) (*command.Result, error) {
 	job, err := e.loadJob(c.Job)
 	if err != nil {
@@ -320,7 +320,7 @@ func (e *entry) delete(c *command.Delete) (*command.Result, error) {
 	}
 	if job.exists() {
 		if unrecordedDueTimes := c.Overdue; unrecordedDueTimes != nil {
-			if err := e.recordRange(job, unrecordedDueTimes); err != nil {
+			if err := e.recordRange(job.ownSeries(), unrecordedDueTimes); err != nil {
 				return nil, err
 			}
 		}
@@ -329,6 +329,9 @@ func (e *entry) delete(c *command.Delete) (*command.Result, error) {
 		}
 	}
 	if err := e.cancelUnfinished(job); err != nil {
+		return nil, err
+	}
+	if err := e.removeGroupSchedules(job); err != nil {
 		return nil, err
 	}
 	if err := e.removeGroupPauses(job); err != nil {
@@ -355,6 +358,9 @@ func refuseDelete(job *jobState, c *command.Delete) *command.Result {
 		return &command.Result{Code: command.Code_CODE_STALE, Version: version}
 	case c.Retired && (job.state.Paused || job.state.PausedGroups > 0) && job.countUnfinished() > 0:
 		return &command.Result{Code: command.Code_CODE_CONFLICT, Version: version, Text: fmt.Sprintf("job %q is paused, and has unfinished executions", c.Job)}
+	case job.state.GroupSchedules > 0 && !c.DropTriggers:
+		text := fmt.Sprintf("job %q has %d schedules of groups; drop them with it, or unschedule them", c.Job, job.state.GroupSchedules)
+		return &command.Result{Code: command.Code_CODE_CONFLICT, Version: version, Count: job.state.GroupSchedules, Text: text}
 	case triggers > 0 && !c.DropTriggers:
 		text := fmt.Sprintf("job %q has %d triggers that wait for their time; drop them with it, or cancel them", c.Job, triggers)
 		return &command.Result{Code: command.Code_CODE_CONFLICT, Version: version, Count: triggers, Text: text}
@@ -393,7 +399,7 @@ func (e *entry) cancelUnfinished(job *jobState) error {
 // markDeleted marks a job as deleted, in a new version, and removes all that would make it due. Its record
 // stays until retention has removed its history. The caller ends unfinished executions.
 func (e *entry) markDeleted(job *jobState) error {
-	if err := e.clearNextDue(job); err != nil {
+	if err := e.clearNextDue(job.ownSeries()); err != nil {
 		return err
 	}
 	if err := e.setPauseEnd(job, never); err != nil {

@@ -130,7 +130,7 @@ func (e *entry) dropRecallsOfDueExecutions(job *jobState) error {
 // nor been lost, and has at most one attempt (an assignment counts as one). Only such a run may be deleted
 // unstarted, so that its due time is planned again.
 func isFreshRunDueAfter(x *store.Execution, at int64) bool {
-	return x.Origin == store.Origin_ORIGIN_SCHEDULE && x.Attempts <= 1 && x.Failures+x.Losses == 0 && x.Due > at
+	return isOwnRun(x) && x.Attempts <= 1 && x.Failures+x.Losses == 0 && x.Due > at
 }
 
 // handBack handles an attempt that its node gives back. Either the node stops, or it was asked to return
@@ -229,7 +229,7 @@ func (e *entry) deleteUnstarted(job *jobState, exec string, x *store.Execution, 
 		return err
 	}
 	if job.state.NextDue != 0 {
-		e.tellPlanner(job.nextTick(), job.definitionOrNil())
+		e.tellPlanner(job.ownSeries().nextTick(), job.definitionOrNil())
 	}
 	e.report(command.ExecutionWithdrawn, job.id, exec, x)
 	// After a clock was set back, an execution that looks unstarted may have a checkpoint or logs.
@@ -265,11 +265,11 @@ func (e *entry) rewindSchedule(job *jobState, x *store.Execution, recalledAt int
 		if err != nil {
 			return err
 		}
-		return e.makeDueAgain(job, due)
+		return e.makeDueAgain(job.ownSeries(), due)
 	case job.state.NextDue != never && job.state.NextDue < x.Due: // the schedule is already back before x
 		return nil
 	default:
-		return e.makeDueAgain(job, x.Due)
+		return e.makeDueAgain(job.ownSeries(), x.Due)
 	}
 }
 
@@ -288,10 +288,10 @@ func (e *entry) dueAfterRecall(job *jobState, x *store.Execution, recalledAt int
 }
 
 // makeDueAgain sets the next due time of a job whose schedule may have counted as ended.
-func (e *entry) makeDueAgain(job *jobState, due int64) error {
-	job.state.Exhausted = false
-	job.state.WithheldDue = never
-	return e.setNextDue(job, due)
+func (e *entry) makeDueAgain(s series, due int64) error {
+	s.state.Exhausted = false
+	s.state.WithheldDue = never
+	return e.setNextDue(s, due)
 }
 
 // editKeptSchedule reports whether the job was edited since the version that x has, and still has the same

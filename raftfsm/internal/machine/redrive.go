@@ -134,6 +134,9 @@ func (e *entry) refuseRedrive(job *jobState, c *command.Redrive, x *store.Execut
 	if superseded && c.Queue && e.follows(unsuccessfulAreListed) { // a redrive of this execution alone is still allowed
 		return conflict("execution %s was replaced by a later trigger (%s)", id, x.Status), nil
 	}
+	if lost, err := e.lostItsSchedule(job, c.Execution, x); lost || err != nil {
+		return conflict("execution %s is of a schedule that was removed, with its payload (%s)", id, x.Status), err
+	}
 	if lost, err := e.lostPayload(c, x); lost || err != nil { // it may have ended before the upgrade
 		return conflict("execution %s had a payload of its own, which an older release did not keep after the end (%s): trigger the job again", id, x.Status), err
 	}
@@ -141,9 +144,9 @@ func (e *entry) refuseRedrive(job *jobState, c *command.Redrive, x *store.Execut
 }
 
 // redriveWaitsForTurn reports whether a redrive waits while its job is busy, whatever the overlap policy. A request
-// for that does not apply within a group, where the policy says whether there may be a second execution.
+// for that does not apply to the items of a group, where the policy says whether there may be a second execution.
 func redriveWaitsForTurn(c *command.Redrive, x *store.Execution) bool {
-	return x.KeptForRedrive || (c.Queue && !isGrouped(x))
+	return x.KeptForRedrive || (c.Queue && (!isGrouped(x) || store.IsGroupRun(x)))
 }
 
 // allowsOrQueuesOverlap reports whether an execution's policy lets it start, or wait in its job's queue,
@@ -182,6 +185,9 @@ func (e *entry) reopenExecution(job *jobState, c *command.Redrive, x *store.Exec
 		return err
 	}
 	if err := e.noteRepair(job, c.Execution, x); err != nil {
+		return err
+	}
+	if err := e.countIfGroupRun(job, x); err != nil {
 		return err
 	}
 	x.Status = store.Status_STATUS_PENDING

@@ -103,7 +103,7 @@ func (e *entry) firstUnstarted(id store.GroupID, recalls bool) (first ledgerReco
 		if err != nil {
 			return first, false, err
 		}
-		if !wasAttempted(one.x) && !one.x.MayHaveRun && !boundToNode(one.x) {
+		if !wasAttempted(one.x) && !one.x.MayHaveRun && !boundToNode(one.x) && !store.IsGroupRun(one.x) {
 			return one, len(candidates) > 1 || g.InLine > 1 || hasStarted, nil
 		}
 	}

@@ -52,7 +52,7 @@ func (e *entry) finishPrune(job *jobState, c *command.Prune, res *command.Result
 	if removed == pruneLimit(c) {
 		res.Count = pruneAgain
 	}
-	historyEmpty := job.ledgerSize() == 0 && job.state.Active == 0 && job.state.PausedGroups == 0 && !anyLeft
+	historyEmpty := job.ledgerSize() == 0 && job.state.Active == 0 && job.state.PausedGroups == 0 && job.state.GroupSchedules == 0 && !anyLeft
 	if deletedLongAgo && historyEmpty {
 		return e.removeJob(job)
 	}

@@ -37,7 +37,7 @@ func (e *entry) indexForRetention(job *jobState, exec string, x *store.Execution
 // Retention keeps such a trigger until the age limit, however many newer records there are. It reports false for a
 // trigger with a lasting key, which stays that long anyway.
 func (e *entry) staysUntilAge(x *store.Execution) bool {
-	hasOwnWork := x.HasPayload || x.Group != ""
+	hasOwnWork := x.HasPayload || (x.Group != "" && !store.IsGroupRun(x))
 	return x.Status != store.Status_STATUS_SUCCEEDED && hasOwnWork && !store.HasLastingKey(x) && e.follows(failedTriggersStayUntilAge)
 }
 

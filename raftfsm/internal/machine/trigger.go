@@ -14,7 +14,7 @@ import (
 // trigger had the same idempotency key, it returns the execution of that one instead.
 func (e *entry) trigger(job *jobState, c *command.Trigger) (*command.Result, error) {
 	if command.Retired(job.definition()) && e.follows(retiredJobRefusesTriggers) {
-		return &command.Result{Code: command.Code_CODE_CONFLICT, Text: fmt.Sprintf("job %q is not declared any more", job.id)}, nil
+		return refusalOfRetired(job), nil
 	}
 	if err := e.noteTriggerKey(job, c); err != nil {
 		return nil, err

@@ -1,0 +1,244 @@
+package chronos
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/groupschedules"
+	"github.com/chronos-go/chronos/internal/ledger"
+	"github.com/chronos-go/chronos/internal/planner"
+	"github.com/chronos-go/chronos/store"
+)
+
+// GroupSchedule is the schedule that one group, such as a customer, has in a job. T is the type of a [TypedJob]'s
+// payload, and []byte for the methods of [Scheduler].
+type GroupSchedule[T any] struct {
+	Group    string
+	Schedule Schedule
+	Payload  T
+
+	// The other fields are set by reads, and ignored by ScheduleAll.
+
+	// NextDue is the next due time. It is zero during a pause, after the end of the schedule, and while After waits
+	// for the end of a run.
+	NextDue time.Time
+	// Paused reports whether the group or its job is paused.
+	Paused bool
+	// Last is the scheduled or triggered execution of the group that has run and ended last, nil if there is none.
+	Last *Execution
+}
+
+// Schedule gives a group its own schedule in a job, or changes that or its payload. It returns the
+// GroupSchedule.NextDue, and writes nothing if both are the same as before. An empty payload stands for the job's.
+//
+// Each due time is an execution of the job in that group. It has the policies that the job has then, and each attempt
+// gets the newest payload. Overlap, Misfire, MaxRuns, jitter and H apply to each group by itself. Edits follow the
+// rules of [Scheduler.Put]. While the group or the job is paused, due times are skipped.
+//
+// The schedule stays until Unschedule or Erase, even after its last due time. It keeps its job from being removed,
+// unless DeleteOptions.DropTriggers is set.
+func (s *Scheduler) Schedule(ctx context.Context, job, group string, schedule Schedule, payload []byte) (next time.Time, err error) {
+	if _, err := s.ScheduleAll(ctx, job, []GroupSchedule[[]byte]{{Group: group, Schedule: schedule, Payload: payload}}); err != nil {
+		return time.Time{}, err
+	}
+	// The schedule is stored, so the call succeeds even if somebody has removed it since.
+	stored, _ := s.ScheduleOf(context.WithoutCancel(ctx), job, group)
+	return stored.NextDue, nil
+}
+
+// ScheduleAll is Schedule for many groups, and returns how many schedules were new or changed. It checks all of them
+// before it writes anything, and leaves other groups as they are. After an error, some may be stored; calling
+// it again is safe.
+func (s *Scheduler) ScheduleAll(ctx context.Context, job string, schedules []GroupSchedule[[]byte]) (changed int, err error) {
+	return scheduleAll(ctx, s, job, schedules, func(i int) []byte { return schedules[i].Payload })
+}
+
+// Unschedule removes the schedule of a group, if it has one, and cancels its due times that have not started. A run
+// that has started continues, also with its retries. The group's triggers and its pause stay.
+func (s *Scheduler) Unschedule(ctx context.Context, job, group string) error {
+	c, err := s.beginCall(ctx, checkID("job", job), checkGroup(group))
+	if err != nil {
+		return err
+	}
+	return s.schedulesOf(job).Remove(ctx, c, group)
+}
+
+// ScheduleOf returns the schedule of a group, or ErrNotFound.
+func (s *Scheduler) ScheduleOf(ctx context.Context, job, group string) (found GroupSchedule[[]byte], err error) {
+	if err := cmp.Or(s.begin(ctx), checkID("job", job), checkGroup(group)); err != nil {
+		return found, err
+	}
+	err = s.view(func(r *store.Reader) error {
+		row, err := s.schedulesOf(job).Read(r, group)
+		if err == nil {
+			found, err = s.groupScheduleFrom(r, row)
+		}
+		return err
+	})
+	return found, err
+}
+
+// Schedules lists the schedules of a job's groups, sorted by group. It begins after a group, or with the first if
+// after is empty. JobState.Schedules counts them.
+func (s *Scheduler) Schedules(ctx context.Context, job, after string) iter.Seq2[GroupSchedule[[]byte], error] {
+	return func(yield func(GroupSchedule[[]byte], error) bool) {
+		if err := cmp.Or(checkID("job", job), checkText("after", after, maxKey)); err != nil {
+			yield(GroupSchedule[[]byte]{}, err)
+			return
+		}
+		position := after
+		ledger.Pages(ctx, s.source(), func(r *store.Reader) ([]GroupSchedule[[]byte], bool, error) {
+			rows, next, err := s.schedulesOf(job).Page(r, position)
+			position = next
+			page := make([]GroupSchedule[[]byte], len(rows))
+			for i := 0; i < len(rows) && err == nil; i++ {
+				page[i], err = s.groupScheduleFrom(r, rows[i])
+			}
+			return page, next != "", err
+		})(yield)
+	}
+}
+
+// Schedule is [Scheduler.Schedule] with a typed payload.
+//
+//	next, err := digest.Schedule(ctx, "customer/4711", chronos.Cron("0 9 * * MON").In(zone), Digest{To: address})
+func (j *TypedJob[T]) Schedule(ctx context.Context, group string, schedule Schedule, payload T) (next time.Time, err error) {
+	data, err := marshalPayload(payload)
+	if err != nil {
+		return time.Time{}, err
+	}
+	err = j.s.triggerDefined(ctx, j.defined, func() (_ bool, err error) {
+		next, err = j.s.Schedule(ctx, j.defined.job.ID, group, schedule, data)
+		return err == nil, err
+	})
+	return next, err
+}
+
+// ScheduleAll is [Scheduler.ScheduleAll] with typed payloads.
+func (j *TypedJob[T]) ScheduleAll(ctx context.Context, schedules []GroupSchedule[T]) (changed int, err error) {
+	payloads := make([][]byte, len(schedules))
+	for i := range schedules {
+		if payloads[i], err = marshalPayload(schedules[i].Payload); err != nil {
+			return 0, fmt.Errorf("schedule %d: %w", i, err)
+		}
+	}
+	err = j.s.triggerDefined(ctx, j.defined, func() (_ bool, err error) {
+		changed, err = scheduleAll(ctx, j.s, j.defined.job.ID, schedules, func(i int) []byte { return payloads[i] })
+		return changed > 0, err
+	})
+	return changed, err
+}
+
+// Unschedule is [Scheduler.Unschedule] for this job.
+func (j *TypedJob[T]) Unschedule(ctx context.Context, group string) error {
+	return j.s.triggerDefined(ctx, j.defined, func() (bool, error) {
+		err := j.s.Unschedule(ctx, j.defined.job.ID, group)
+		return err == nil, err
+	})
+}
+
+// ScheduleOf is [Scheduler.ScheduleOf] with a typed payload. If the payload is no T, it returns the other fields with
+// ErrInvalid.
+func (j *TypedJob[T]) ScheduleOf(ctx context.Context, group string) (GroupSchedule[T], error) {
+	return j.typed(j.s.ScheduleOf(ctx, j.defined.job.ID, group))
+}
+
+// Schedules is [Scheduler.Schedules] with typed payloads. A schedule whose payload is no T comes with ErrInvalid,
+// and the list goes on.
+func (j *TypedJob[T]) Schedules(ctx context.Context, after string) iter.Seq2[GroupSchedule[T], error] {
+	return func(yield func(GroupSchedule[T], error) bool) {
+		for stored, err := range j.s.Schedules(ctx, j.defined.job.ID, after) {
+			if !yield(j.typed(stored, err)) {
+				return
+			}
+		}
+	}
+}
+
+// typed decodes the result of a read.
+func (j *TypedJob[T]) typed(stored GroupSchedule[[]byte], err error) (GroupSchedule[T], error) {
+	out := GroupSchedule[T]{Group: stored.Group, Schedule: stored.Schedule, NextDue: stored.NextDue, Paused: stored.Paused, Last: stored.Last}
+	if err != nil {
+		return out, err
+	}
+	if len(stored.Payload) == 0 {
+		stored.Payload = j.defined.job.Payload
+	}
+	if out.Payload, err = decodePayload[T](stored.Payload); err != nil {
+		return out, invalid("payload", "%v", err)
+	}
+	return out, nil
+}
+
+func (s *Scheduler) schedulesOf(job string) groupschedules.OfJob {
+	return groupschedules.OfJob{Job: job, Log: s.commits, Schedules: &s.schedules}
+}
+
+// scheduleAll checks and stores schedules. payload returns the encoded payload of one of them.
+func scheduleAll[T any](ctx context.Context, s *Scheduler, job string, all []GroupSchedule[T], payload func(i int) []byte) (int, error) {
+	c, err := s.beginCall(ctx, checkID("job", job))
+	if err != nil {
+		return 0, err
+	}
+	request := func(i int) groupschedules.Request {
+		return groupschedules.Request{Group: all[i].Group, Timing: all[i].Schedule.timing(), Payload: payload(i)}
+	}
+	explain := func(i int, err error) error {
+		if errors.Is(err, planner.ErrPassed) {
+			err = invalid("schedule", "%s has no due time after now (%s)", all[i].Schedule, s.now().UTC().Format(time.RFC3339))
+		}
+		if len(all) > 1 {
+			err = fmt.Errorf("schedule %d: %w", i, err)
+		}
+		return err
+	}
+	listed := make(map[string]bool, len(all))
+	for i := range all {
+		if listed[all[i].Group] {
+			return 0, explain(i, invalid("group", "is in the list twice"))
+		}
+		listed[all[i].Group] = true
+		if err := s.checkGroupSchedule(job, all[i].Schedule, request(i)); err != nil {
+			return 0, explain(i, err)
+		}
+	}
+	return s.schedulesOf(job).PutAll(ctx, c, len(all), request, explain)
+}
+
+// checkGroupSchedule checks a schedule as Put does, and the request that has it.
+func (s *Scheduler) checkGroupSchedule(job string, schedule Schedule, req groupschedules.Request) error {
+	if err := checkGroup(req.Group); err != nil {
+		return err
+	}
+	if len(req.Payload) > maxPayload {
+		return invalid("payload", "has %d bytes; at most %d are allowed", len(req.Payload), maxPayload)
+	}
+	if schedule.IsZero() {
+		return invalid("schedule", "is empty; Unschedule removes a schedule")
+	}
+	asJob := Job{ID: job, Schedule: schedule}
+	err := cmp.Or(s.checkScheduleCompiles(&asJob), s.checkScheduleDialect(&asJob, planner.StoredJob{}))
+	if bad := (*FieldError)(nil); errors.As(err, &bad) {
+		bad.Field = "schedule"
+	}
+	if err != nil {
+		return err
+	}
+	return s.schedulesOf(job).Check(req)
+}
+
+func (s *Scheduler) groupScheduleFrom(r *store.Reader, row groupschedules.Row) (GroupSchedule[[]byte], error) {
+	last, err := s.executionIn(r, row.Job, row.Record.LastResult)
+	out := GroupSchedule[[]byte]{
+		Group: row.Group, Schedule: s.scheduleFrom(row.ID(), row.Record.Timing.Schedule), Payload: row.Payload,
+		NextDue: timeFrom(row.NextDue), Paused: row.Paused(),
+	}
+	if last.ID != "" {
+		out.Last = &last
+	}
+	return out, err
+}

@@ -1,0 +1,70 @@
+package groupschedules
+
+import (
+	"fmt"
+
+	"github.com/chronos-go/chronos/internal/errs"
+	"github.com/chronos-go/chronos/internal/ledger"
+	"github.com/chronos-go/chronos/internal/planner"
+	"github.com/chronos-go/chronos/store"
+)
+
+// A Row is the schedule of a group, as a read finds it.
+type Row struct {
+	planner.GroupSeries
+	Payload []byte
+	NextDue int64 // 0 if no run is to come at present
+}
+
+// Read returns the schedule of a group, or ErrNotFound.
+func (o OfJob) Read(r *store.Reader, group string) (Row, error) {
+	s, err := planner.ReadGroupSeries(r, o.Job, group, o.Log.Now().UnixNano())
+	switch {
+	case err != nil:
+		return Row{}, err
+	case !s.JobExists():
+		return Row{}, o.noJob()
+	case s.Record == nil:
+		return Row{}, fmt.Errorf("%w: the group has no schedule in job %q", errs.ErrNotFound, o.Job)
+	}
+	return o.rowOf(r, s)
+}
+
+// Page returns the next schedules after a group, and the group after which to continue, "" after the last page.
+func (o OfJob) Page(r *store.Reader, after string) (rows []Row, next string, err error) {
+	groups, err := r.ScheduledGroups(o.Job, after, ledger.PageSize)
+	if err != nil {
+		return nil, "", err
+	}
+	var s planner.GroupSeries
+	for i, size := 0, 0; i < len(groups) && size < ledger.PageBytes; i++ {
+		next = groups[i]
+		if s, err = s.Another(r, o.Job, next, o.Log.Now().UnixNano()); err != nil {
+			return nil, "", err
+		}
+		if s.Record == nil {
+			continue
+		}
+		row, err := o.rowOf(r, s)
+		if err != nil {
+			return nil, "", err
+		}
+		rows = append(rows, row)
+		size += len(row.Payload)
+	}
+	return rows, next, nil
+}
+
+func (o OfJob) rowOf(r *store.Reader, s planner.GroupSeries) (Row, error) {
+	payload, err := payloadOf(r, s)
+	if err != nil {
+		return Row{}, err
+	}
+	next, err := s.NextRun(r, o.Schedules, o.Log.Now().UnixNano())
+	return Row{s, payload, next}, err
+}
+
+func payloadOf(r *store.Reader, s planner.GroupSeries) ([]byte, error) {
+	p, err := r.Payload(s.Job, store.SharedPayloadKey(s.Record.State.Generation))
+	return p.GetData(), err
+}

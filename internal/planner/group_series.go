@@ -1,0 +1,192 @@
+package planner
+
+import (
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/chronos-go/chronos/internal/schedule"
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// A job's own series leaves the due index when it stops. That of a group stays there, and the planner passes over its
+// due times.
+
+// A GroupSeries is the schedule of a group, with all that can keep it from running.
+type GroupSeries struct {
+	Job, Group string
+	Record     *store.GroupSchedule // nil if the group has no schedule
+
+	policies    *store.Definition // of the job; nil if that does not exist
+	ofJob       *store.Schedule
+	groupPaused bool
+}
+
+// ReadGroupSeries reads the schedule of a group.
+func ReadGroupSeries(r *store.Reader, job, group string, now int64) (GroupSeries, error) {
+	return GroupSeries{}.Another(r, job, group, now)
+}
+
+// Another is ReadGroupSeries, and does not read the job again if s has it. s must be from the same reader.
+func (s GroupSeries) Another(r *store.Reader, job, group string, now int64) (GroupSeries, error) {
+	out := GroupSeries{Job: job, Group: group, policies: s.policies, ofJob: s.ofJob}
+	if job != s.Job {
+		rec, st, err := readSeries(r, job)
+		if err != nil {
+			return GroupSeries{}, err
+		}
+		out.policies = rec.GetDefinition()
+		out.ofJob = st
+	}
+	if out.ofJob.GetGroupSchedules() == 0 {
+		return out, nil
+	}
+	g, err := r.GroupSchedule(job, group)
+	if g == nil || g.Removed {
+		return out, err
+	}
+	store.UpdatePauseEnd(g, out.ofJob, now)
+	out.Record = g
+	if out.ofJob.PausedGroups == 0 {
+		return out, nil
+	}
+	pause, err := r.GroupPause(job, group)
+	out.groupPaused = pause != nil
+	return out, err
+}
+
+// ID returns the store.SeriesID.
+func (s GroupSeries) ID() string { return store.SeriesID(s.Job, s.Group) }
+
+// JobExists reports whether there is such a job.
+func (s GroupSeries) JobExists() bool { return s.policies != nil }
+
+// Paused reports whether the group or its job is paused.
+func (s GroupSeries) Paused() bool { return s.groupPaused || s.ofJob.GetPaused() }
+
+// Retired reports whether the job only waits for its removal.
+func (s GroupSeries) Retired() bool { return raftfsm.Retired(s.policies) }
+
+// hasPausedDue reports whether the next due time is in a pause, which may have ended.
+func (s GroupSeries) hasPausedDue() bool { return s.Paused() || s.Record.PausedThrough != 0 }
+
+// stored returns the series as a job, which is paused if its next due time is.
+func (s GroupSeries) stored(r *store.Reader) (StoredJob, error) {
+	if s.Record == nil {
+		return StoredJob{State: noSchedule}, nil
+	}
+	st := s.Record.State
+	if s.hasPausedDue() {
+		st = proto.CloneOf(st)
+		st.Paused = true
+		st.PausedDue = st.NextDue
+	}
+	return StoredJobOf(r, s.ID(), asJob(s.Record, s.policies), st)
+}
+
+// pausedThrough returns the last time up to now that was in a pause.
+func (s GroupSeries) pausedThrough(now int64) int64 {
+	switch {
+	case !s.Paused():
+		return min(now, s.Record.PausedThrough)
+	case !s.groupPaused && s.ofJob.PauseUntil != 0:
+		return min(now, s.ofJob.PauseUntil-1)
+	}
+	return now
+}
+
+// isStopped reports whether the due times get no runs at present.
+func (s GroupSeries) isStopped() bool {
+	return s.Paused() || s.Retired() || maxRunsUsedUp(s.policies, s.Record.State)
+}
+
+// passOver returns the Fire that takes a series past the due times that get no run, as a resume does for a job.
+func (s GroupSeries) passOver(r *store.Reader, schedules *schedule.Cache, now int64) (*raftfsm.Fire, error) {
+	stored, err := s.stored(r)
+	if err != nil {
+		return nil, err
+	}
+	through := time.Unix(0, now)
+	if s.hasPausedDue() {
+		through = time.Unix(0, s.pausedThrough(now))
+	}
+	due := dueTimesIn(r, schedules)
+	sched, err := due.currentSchedule(s.ID(), stored, through)
+	if err != nil {
+		return nil, &scheduleError{s.Record.Timing.Schedule, err}
+	}
+	fire := emptyFire(s.ID(), stored.Job, stored.State)
+	fire.PausedThrough = s.Record.PausedThrough
+	fire.NextDue = nextAfter(sched, through.UnixNano())
+	if span := s.unrecordedUpTo(due, stored, through); span != nil {
+		fire.Spans = []*raftfsm.Span{span}
+	}
+	return fire, nil
+}
+
+// unrecordedUpTo returns the record for the passed due times of a series that is stopped or removed, nil if there is
+// none. Beyond MaxRuns, a job has no due times, so they get no record.
+func (s GroupSeries) unrecordedUpTo(due *DueTimes, stored StoredJob, through time.Time) *raftfsm.Span {
+	if maxRunsUsedUp(s.policies, s.Record.State) {
+		return nil
+	}
+	return due.UnrecordedUpTo(s.ID(), stored, through, store.Reason_REASON_DELETED)
+}
+
+// NextRun returns the first due time that may get a run, 0 if there is none at present.
+func (s GroupSeries) NextRun(r *store.Reader, schedules *schedule.Cache, now int64) (int64, error) {
+	switch {
+	case s.isStopped():
+		return 0, nil
+	case s.hasPausedDue():
+		fire, err := s.passOver(r, schedules, now)
+		return fire.GetNextDue(), err
+	}
+	return s.Record.State.NextDue, nil
+}
+
+// Edit returns the command that gives the group a timing, by the rules for the edit of a job. It may return ErrPassed.
+func (s GroupSeries) Edit(r *store.Reader, schedules *schedule.Cache, t *store.Timing, now time.Time) (*raftfsm.ScheduleGroup, error) {
+	old, err := s.stored(r)
+	if err != nil {
+		return nil, err
+	}
+	const startOver = true
+	due, err := dueTimesIn(r, schedules).AfterPut(s.ID(), definitionOf(t, s.policies), old, startOver, now)
+	return &raftfsm.ScheduleGroup{
+		Job: s.Job, Group: s.Group, Timing: t, NextDue: due.Next, Overdue: due.Missed,
+		BaseGeneration: old.Job.GetGeneration(), BaseVersion: old.Job.GetVersion(), BaseDue: old.Due(),
+	}, err
+}
+
+// Removal returns the command that removes the schedule.
+func (s GroupSeries) Removal(r *store.Reader, schedules *schedule.Cache, now time.Time) (*raftfsm.UnscheduleGroup, error) {
+	old, err := s.stored(r)
+	if err != nil {
+		return nil, err
+	}
+	overdue := s.unrecordedUpTo(dueTimesIn(r, schedules), old, now)
+	return &raftfsm.UnscheduleGroup{Job: s.Job, Group: s.Group, Overdue: overdue, BaseDue: old.Due()}, nil
+}
+
+// planGroupFire is planFire for the series of a group, whose due time has come.
+func (p *Planner) planGroupFire(r *store.Reader, e task, t present) (*raftfsm.Fire, error) {
+	s, err := p.lastGroup.Another(r, e.Job, e.Exec, t.now)
+	p.lastGroup = s
+	switch {
+	case err != nil:
+		return nil, err
+	case s.Record.GetState().GetNextDue() != e.At:
+		p.agenda.accept(e.DueEntry) // its trouble has gone with it
+		return nil, nil
+	case p.awaitsClock(r, e, t.now):
+		return nil, nil
+	case s.Paused() && s.pausedThrough(t.now) < e.At: // the job is about to resume by itself
+		p.agenda.revisitAt(e, t.now+int64(busyDelay))
+		return nil, nil
+	case s.isStopped() || s.hasPausedDue():
+		return s.passOver(r, p.cfg.Schedules, t.now)
+	}
+	return p.fireBySchedule(r, e, asJob(s.Record, s.policies), s.Record.State, t)
+}

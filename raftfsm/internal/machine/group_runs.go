@@ -1,0 +1,105 @@
+package machine
+
+import (
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/store"
+)
+
+// A run of a group's schedule waits and ends like an item of the group. This file has what differs.
+
+// isStopped reports whether the due times of a group's series get no runs at present.
+func (e *entry) isStopped(s series) (bool, error) {
+	if s.job.state.Paused || s.reachedMaxRuns() || command.Retired(s.job.definition()) {
+		return true, nil
+	}
+	pause, err := e.groupPause(s.job, s.group)
+	return pause != nil, err
+}
+
+// noteJobResumed has the schedules of a job's groups skip the due times of its pause that are still to be planned.
+func (e *entry) noteJobResumed(job *jobState) {
+	if job.state.GroupSchedules == 0 {
+		return
+	}
+	job.state.PausedThrough = e.now
+	if until := job.state.PauseUntil; until != never && until <= e.now {
+		job.state.PausedThrough = until - 1 // a due time at the very end is not in the pause
+	}
+}
+
+// noteGroupResumed is noteJobResumed for the pause of one group.
+func (e *entry) noteGroupResumed(job *jobState, group string) error {
+	if job.state.GroupSchedules == 0 {
+		return nil
+	}
+	g, err := e.loadGroupSchedule(job, group)
+	if g != nil {
+		g.PausedThrough = e.now
+	}
+	return err
+}
+
+// countIfGroupRun counts an execution that becomes unfinished in the series of its group, if it is a run of that.
+func (e *entry) countIfGroupRun(job *jobState, x *store.Execution) error {
+	if !store.IsGroupRun(x) {
+		return nil
+	}
+	s, err := e.loadSeriesOfRun(job, x)
+	if err == nil {
+		s.state.Active++
+	}
+	return err
+}
+
+// uncountIfGroupRun reverses countIfGroupRun at the end of an execution, which may begin a fixed delay.
+func (e *entry) uncountIfGroupRun(job *jobState, x *store.Execution) error {
+	if !store.IsGroupRun(x) {
+		return nil
+	}
+	s, err := e.loadSeriesOfRun(job, x)
+	if err != nil {
+		return err
+	}
+	s.state.Active--
+	if !s.exists() || s.fixedDelay() == 0 || s.state.NextDue != never {
+		return nil
+	}
+	return e.startFixedDelay(s)
+}
+
+// lostItsSchedule reports whether an ended execution is the run of a group whose schedule was removed since.
+func (e *entry) lostItsSchedule(job *jobState, exec string, x *store.Execution) (bool, error) {
+	if !store.IsGroupRun(x) {
+		return false, nil
+	}
+	s, err := e.loadSeries(job, x.Group)
+	return !s.exists() || s.state.Generation != store.KeyGeneration(exec), err
+}
+
+// waitsForJitter reports whether a member of a group is a scheduled run whose start is still to come. A start that a
+// fast clock has set does not count.
+func (e *entry) waitsForJitter(x *store.Execution) bool {
+	return store.IsGroupRun(x) && !wasAttempted(x) && x.ReadyAt > max(x.Due, e.now) && x.CreatedAt <= e.now+rateSlack
+}
+
+// waitForJitter has an active run wait for its start, without becoming the contender. It saves the group.
+func (e *entry) waitForJitter(job *jobState, g groupState, exec string, x *store.Execution) error {
+	if err := e.saveGroup(job, g); err != nil {
+		return err
+	}
+	return e.waitForReadyTime(job, exec, x, x.ReadyAt)
+}
+
+// noteLastResult notes the end of an active execution in the schedule of its group, if that has one.
+func (e *entry) noteLastResult(job *jobState, exec string, x *store.Execution) error {
+	if x.Group == "" || job.state.GroupSchedules == 0 || !wasAttempted(x) {
+		return nil
+	}
+	s, err := e.loadSeries(job, x.Group)
+	if err != nil || !s.exists() {
+		return err
+	}
+	s.state.LastEnd = e.now
+	s.record.LastResult = exec
+	return nil
+}

@@ -1,0 +1,110 @@
+package machine
+
+import (
+	"fmt"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// A series is the due times of one schedule: a job's own, or that of one of its groups. It has the job's policies,
+// and its runs are in the job's ledger. saveJob writes it.
+type series struct {
+	job   *jobState
+	state *store.Schedule // how far it has come; nil if the group has no schedule
+	group string          // "" for the job's own
+
+	record *store.GroupSchedule // of the group
+}
+
+// ownSeries returns the series of the job's own schedule.
+func (job *jobState) ownSeries() series { return series{job: job, state: job.state} }
+
+// loadSeries returns the series of a group, or the job's own if group is "".
+func (e *entry) loadSeries(job *jobState, group string) (series, error) {
+	if group == "" {
+		return job.ownSeries(), nil
+	}
+	record, err := e.loadGroupSchedule(job, group)
+	return series{job: job, state: record.GetState(), group: group, record: record}, err
+}
+
+// loadSeriesOfRun returns the series that has created an unfinished execution.
+func (e *entry) loadSeriesOfRun(job *jobState, x *store.Execution) (series, error) {
+	s, err := e.loadSeries(job, x.Group)
+	if err == nil && s.state == nil {
+		err = fmt.Errorf("the schedule of a group of job %s has a run, and %w", job.id, errNoRecord)
+	}
+	return s, err
+}
+
+// isOwnRun reports whether the job's own schedule has created an execution.
+func isOwnRun(x *store.Execution) bool {
+	return x.Origin == store.Origin_ORIGIN_SCHEDULE && x.Group == ""
+}
+
+func (s series) isOfGroup() bool { return s.group != "" }
+
+// exists reports whether the series and its job were created, and have not been removed since.
+func (s series) exists() bool { return s.job.exists() && s.state != nil && !s.record.GetRemoved() }
+
+// version counts the edits of the series. It is 0 if the series does not exist.
+func (s series) version() uint64 {
+	switch {
+	case !s.exists():
+		return 0
+	case s.isOfGroup():
+		return s.record.Version
+	}
+	return s.job.version()
+}
+
+// keyOf returns the key of the execution for a due time.
+func (s series) keyOf(due int64) string { return store.ScheduledKey(due, s.state.Generation) }
+
+// fixedDelay returns how long after the end of a run the series is due again, 0 if it has other due times.
+func (s series) fixedDelay() int64 {
+	if s.isOfGroup() {
+		return s.record.Timing.FixedDelay
+	}
+	return s.job.definition().FixedDelay
+}
+
+// until returns the last due time to which a fixed delay may lead, or never.
+func (s series) until() int64 {
+	if s.isOfGroup() {
+		return s.record.Timing.Until
+	}
+	return s.job.definition().Until
+}
+
+// forPlanner returns the fields by which the planner ranks the series.
+func (s series) forPlanner() *store.Definition {
+	def := s.job.definitionOrNil()
+	if !s.isOfGroup() {
+		return def
+	}
+	return &store.Definition{Schedule: s.record.Timing.Schedule, FixedDelay: s.fixedDelay(), Priority: def.GetPriority()}
+}
+
+// endCatchUp notes that the series runs no further missed due times late, and resets the count of such runs.
+func (s series) endCatchUp() {
+	s.state.CatchingUp = false
+	s.state.CaughtUp = 0
+}
+
+// continueCatchUp notes that the series is still running missed due times late. It adds lateRuns to the count
+// of such runs (CaughtUp), which the planner limits.
+func (s series) continueCatchUp(lateRuns int) {
+	s.state.CatchingUp = true
+	s.state.CaughtUp += uint64(lateRuns)
+}
+
+// reachedMaxRuns reports whether the series has created as many executions as MaxRuns allows.
+func (s series) reachedMaxRuns() bool {
+	limit := s.job.definition().MaxRuns
+	return limit > 0 && s.state.Runs >= uint64(limit)
+}
+
+// endsAtMaxRuns reports whether MaxRuns leaves the series without a due time. That of a group keeps its due times,
+// because an edit that raises the limit could not give them back.
+func (s series) endsAtMaxRuns() bool { return s.reachedMaxRuns() && !s.isOfGroup() }
