@@ -358,7 +358,8 @@ type Success struct {
 //
 // Continue from Start, not from the end: otherwise you lose what arrived while the previous execution
 // ran. All attempts of an execution get the same success, and retention keeps it for the next one. For
-// a job that runs on every node, the successes on the same node count.
+// a job that runs on every node, the successes on the same node count. In a group that has a schedule, it is the
+// group's newest success.
 func PreviousSuccess(ctx context.Context) (Success, bool) {
 	c, ok := ctx.Value(handlerCallKey{}).(*handlerCall)
 	if !ok {

@@ -64,7 +64,7 @@ func retentionCutoff(job *store.Job, maxAge, now int64) (cutoff int64) {
 // hasTooManyRecords reports whether a job has clearly more ended executions on record than maxCount.
 // Tolerating a few more (slack) lets one command remove many records. A limit of 0 means none.
 func hasTooManyRecords(r *store.Reader, st *store.Schedule, maxAge int64, maxCount uint64) bool {
-	ended := st.Rows - min(st.Rows, store.Unfinished(st)) // Rows counts all records; min prevents an underflow
+	ended := st.Rows - min(st.Rows, store.Unfinished(st)+st.KeptForGroups) // Rows counts all records; min prevents an underflow
 	if st.EndedKeyedTriggers > 0 && raftfsm.KeysOutlastCount(r.Applied().GetLevel(), maxAge > 0) {
 		ended -= min(ended, st.EndedKeyedTriggers) // triggers with an idempotency key are removed by age only
 	}
@@ -184,7 +184,7 @@ func executionsNeedPrune(r *store.Reader, id string, st *store.Schedule, exempt 
 		switch {
 		case slices.Contains(exempt, exec): // stays at any age
 			return true, nil
-		case x.Status == store.Status_STATUS_PENDING, x.InEndedTriggers: // unfinished, or left to hasOldTrigger
+		case x.Status == store.Status_STATUS_PENDING, x.KeptForGroup, x.InEndedTriggers: // it stays, or is left to hasOldTrigger
 			skipped++
 			needed = skipped == skippedMax && pruneMovesStart
 			return !needed, nil

@@ -30,9 +30,6 @@ func (e *entry) endWithoutStartingNext(job *jobState, exec string, x *store.Exec
 	if isActive(x) {
 		e.countOutcome(job, exec, status)
 	}
-	if err := e.noteLastResult(job, exec, x); err != nil {
-		return err
-	}
 	hadPlaceInGroup := x.Group != "" && x.Wait != waitsForTriggerTime
 	x.LeftLine = hadPlaceInGroup && status != store.Status_STATUS_SUCCEEDED && e.follows(unsuccessfulAreListed)
 	if err := e.withdraw(job, exec, x); err != nil {
@@ -200,6 +197,9 @@ func (e *entry) writeEnd(job *jobState, exec string, x *store.Execution, status 
 		return err
 	}
 	if err := e.listIfUnsuccessful(job, exec, x); err != nil {
+		return err
+	}
+	if err := e.keepAsLastResult(job, exec, x); err != nil {
 		return err
 	}
 	if err := e.indexForRetention(job, exec, x); err != nil {

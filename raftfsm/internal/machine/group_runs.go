@@ -89,17 +89,3 @@ func (e *entry) waitForJitter(job *jobState, g groupState, exec string, x *store
 	}
 	return e.waitForReadyTime(job, exec, x, x.ReadyAt)
 }
-
-// noteLastResult notes the end of an active execution in the schedule of its group, if that has one.
-func (e *entry) noteLastResult(job *jobState, exec string, x *store.Execution) error {
-	if x.Group == "" || job.state.GroupSchedules == 0 || !wasAttempted(x) {
-		return nil
-	}
-	s, err := e.loadSeries(job, x.Group)
-	if err != nil || !s.exists() {
-		return err
-	}
-	s.state.LastEnd = e.now
-	s.record.LastResult = exec
-	return nil
-}

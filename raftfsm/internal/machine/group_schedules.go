@@ -176,10 +176,15 @@ func (e *entry) unscheduleGroup(job *jobState, c *command.UnscheduleGroup) (*com
 	return &command.Result{Changed: true}, e.saveJob(job)
 }
 
-// removeSeries ends the due times of a group.
+// removeSeries ends the due times of a group, and leaves its results to retention.
 func (e *entry) removeSeries(s series) error {
 	s.record.Removed = true
 	s.job.state.GroupSchedules--
+	if err := e.releaseResults(s.job, keptBy(s.record)); err != nil {
+		return err
+	}
+	s.record.LastResult = ""
+	s.state.NewestSuccesses = nil
 	s.endCatchUp()
 	return e.clearNextDue(s)
 }

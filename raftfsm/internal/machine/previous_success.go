@@ -9,7 +9,7 @@ import (
 
 // A handler can ask for the previous success of its job: the newest one that was due before its own due
 // time. The first assignment fixes it, so that all attempts get the same. For a job that runs on every
-// node, the successes on the same node count.
+// node, the successes on the same node count. A group with a schedule has its own newest success.
 //
 // A trigger with a time counts as due then. If retention has removed the earlier successes, the newest one
 // stands in: a handler that continues from it repeats no work, and without any it would repeat all.
@@ -24,23 +24,27 @@ func (e *entry) noteSuccess(job *jobState, exec string) {
 	if !e.follows(newestSuccessesAreListed) || !job.exists() {
 		return
 	}
+	job.state.NewestSuccesses = e.withSuccess(job.state.NewestSuccesses, exec, job.revisitInRetention)
+}
+
+// withSuccess returns a list of newest successes after exec has succeeded. It calls leaves for each that it takes out.
+func (e *entry) withSuccess(newest []string, exec string, leaves func(exec string)) []string {
 	boundNode := boundNodeOf(exec)
-	kept := make([]string, 0, len(job.state.NewestSuccesses)+1)
-	for _, old := range job.state.NewestSuccesses {
+	kept := make([]string, 0, len(newest)+1)
+	for _, old := range newest {
 		node := boundNodeOf(old)
 		sameNode := node == boundNode
 		nodeRemoved := node != anyNode && e.m.sessions[node] == nil
 		switch {
 		case sameNode && old > exec: // keys sort by due time, so the list has a newer success
-			return
+			return newest
 		case sameNode, nodeRemoved:
-			job.revisitInRetention(old) // it leaves the list, so retention may remove it
+			leaves(old)
 		default:
 			kept = append(kept, old)
 		}
 	}
-	kept = append(kept, exec)
-	job.state.NewestSuccesses = kept
+	return append(kept, exec)
 }
 
 // unlistSuccess takes a removed execution out of the job's newest successes, if it is among them. The success before
@@ -94,6 +98,10 @@ func (e *entry) setPreviousSuccess(job *jobState, x *store.Execution) (err error
 	if assignedBefore || !e.follows(previousSuccessIsFixed) {
 		return nil
 	}
+	if g, err := e.scheduleOfGroup(job, x); g != nil || err != nil || store.IsGroupRun(x) {
+		x.PreviousSuccessUpTo = cmp.Or(newestSuccessOn(g.GetState(), x.Target), NoPreviousSuccess)
+		return err
+	}
 	x.PreviousSuccessUpTo, err = e.locatePreviousSuccess(job, x)
 	if x.PreviousSuccessUpTo == NoPreviousSuccess {
 		x.PreviousSuccessUpTo = cmp.Or(StandInSuccess(job.state, x.Origin, x.Target), NoPreviousSuccess)
@@ -107,7 +115,12 @@ func StandInSuccess(st *store.Schedule, origin store.Origin, boundNode string) s
 	if !st.GetSuccessRemoved() || origin == store.Origin_ORIGIN_BACKFILL {
 		return ""
 	}
-	for _, newest := range st.NewestSuccesses {
+	return newestSuccessOn(st, boundNode)
+}
+
+// newestSuccessOn returns the key of the newest success for a node or anyNode, "" if there is none.
+func newestSuccessOn(st *store.Schedule, boundNode string) string {
+	for _, newest := range st.GetNewestSuccesses() {
 		if boundNodeOf(newest) == boundNode {
 			return newest
 		}
@@ -208,9 +221,15 @@ func (e *entry) unpinPreviousSuccess(job *jobState, exec, successKey string) err
 		return err
 	}
 	addToCount(e, e.m.successPins, ledgerKey{job.id, successKey}, -1)
-	if !e.neededAsPreviousSuccess(job, successKey) {
-		job.revisitInRetention(successKey)
+	if e.neededAsPreviousSuccess(job, successKey) {
+		return nil
 	}
+	if job.state.KeptForGroups > 0 { // a needless scan would pass all of these
+		if x, err := e.tx.Execution(job.id, successKey); err != nil || x.GetKeptForGroup() || x.GetInEndedTriggers() {
+			return err
+		}
+	}
+	job.revisitInRetention(successKey)
 	return nil
 }
 

@@ -172,6 +172,9 @@ func (e *entry) reopenExecution(job *jobState, c *command.Redrive, x *store.Exec
 			return err
 		}
 	}
+	if err := e.forgetResult(job, c.Execution, x); err != nil {
+		return err
+	}
 	if err := e.unindexEndedTrigger(job, c.Execution, x); err != nil {
 		return err
 	}

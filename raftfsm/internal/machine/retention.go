@@ -92,6 +92,12 @@ func (e *entry) removeSelected(job *jobState, p *pruning) (rest []ledgerRecord, 
 		if more, err := e.removeFormerKeys(job, one, &left.formerKeys); more || err != nil {
 			return selected[i:], err
 		}
+		if one.x.KeptForGroup {
+			if err := e.expireKeptTrigger(job, one); err != nil {
+				return nil, err
+			}
+			continue
+		}
 		left.attachments -= e.countAttachments(one.x)
 		if left.attachments < 0 {
 			return selected[i:], nil
@@ -133,6 +139,9 @@ func (e *entry) removeRecord(job *jobState, one ledgerRecord) error {
 	}
 	if job.state.LastRange == one.exec { // later missed due times must not be added to this record
 		job.state.LastRange = ""
+	}
+	if err := e.forgetResult(job, one.exec, one.x); err != nil {
+		return err
 	}
 	if err := e.removeTriggerKey(job, one.x.Key, one.exec); err != nil {
 		return err

@@ -34,7 +34,7 @@ func (e *entry) removeIfExpired(p *pruning, id string) (done bool, err error) {
 	}
 	if x.InEndedTriggers {
 		err = e.selectEndedTrigger(job, p, exec)
-	} else if !e.neededAsPreviousSuccess(job, exec) {
+	} else if !x.KeptForGroup && !e.neededAsPreviousSuccess(job, exec) {
 		p.selectForRemoval(exec, x)
 	}
 	if err != nil || len(p.selected) == 0 {

@@ -23,10 +23,19 @@ func (e *entry) indexForRetention(job *jobState, exec string, x *store.Execution
 		return nil
 	}
 	x.KeptUntilAge = e.staysUntilAge(x)
-	if hasIdempotencyKey := x.Key != ""; !hasIdempotencyKey && !isTimedTrigger(x) && !x.KeptUntilAge {
+	switch {
+	case x.Key != "" || isTimedTrigger(x) || x.KeptUntilAge:
+		return e.indexEndedTrigger(job, exec, x)
+	case x.KeptForGroup:
+		job.state.KeptForGroups++
+	default:
 		job.revisitInRetention(exec) // an earlier scan may have moved past x while x was unfinished
-		return nil
 	}
+	return nil
+}
+
+// indexEndedTrigger adds a record to the index by end time. The caller writes x.
+func (e *entry) indexEndedTrigger(job *jobState, exec string, x *store.Execution) error {
 	x.InEndedTriggers = true
 	kind := store.EndedTriggerKindOf(x)
 	*job.endedTriggerCounter(kind)++
@@ -150,7 +159,7 @@ func (job *jobState) recordsOverLimit(c *command.Prune, keysOutlastCount bool) u
 		return 0
 	}
 	minus := func(a, b uint64) uint64 { return a - min(a, b) } // stops at 0
-	ended := minus(job.ledgerSize(), job.countUnfinished())
+	ended := minus(job.ledgerSize(), job.countUnfinished()+job.state.KeptForGroups)
 	if keysOutlastCount {
 		ended = minus(ended, job.state.EndedKeyedTriggers)
 	}
@@ -258,7 +267,7 @@ func (e *entry) eachRemovable(job *jobState, fn func(exec string, x *store.Execu
 	err = e.tx.Executions(job.id, job.state.PruneFrom, func(exec string, x *store.Execution) (bool, error) {
 		seen++
 		lastSeen = exec
-		mustKeep := isUnfinished(x) || e.neededAsPreviousSuccess(job, exec)
+		mustKeep := isUnfinished(x) || x.KeptForGroup || e.neededAsPreviousSuccess(job, exec)
 		if mustKeep || x.InEndedTriggers { // retention finds those triggers through their own index
 			skipped++
 			stoppedEarly = canResume && skipped >= skipsBeforeStop

@@ -1798,6 +1798,7 @@ type Schedule struct {
 	WithheldDue    int64  `protobuf:"varint,230,opt,name=withheld_due,json=withheldDue,proto3" json:"withheld_due,omitempty"`          // what next_due would be without max_runs; 0 = none, or max_runs is not reached
 	GroupSchedules uint64 `protobuf:"varint,240,opt,name=group_schedules,json=groupSchedules,proto3" json:"group_schedules,omitempty"` // records groupschedules/{job}/ that are not removed
 	PausedThrough  int64  `protobuf:"varint,241,opt,name=paused_through,json=pausedThrough,proto3" json:"paused_through,omitempty"`    // the last moment of the newest pause that has ended while groups had schedules
+	KeptForGroups  uint64 `protobuf:"varint,242,opt,name=kept_for_groups,json=keptForGroups,proto3" json:"kept_for_groups,omitempty"`  // records with kept_for_group that are not in kept/
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -2224,10 +2225,17 @@ func (x *Schedule) GetPausedThrough() int64 {
 	return 0
 }
 
+func (x *Schedule) GetKeptForGroups() uint64 {
+	if x != nil {
+		return x.KeptForGroups
+	}
+	return 0
+}
+
 // GroupSchedule is the record groupschedules/{job}/{group}. From feature level 7 on.
 type GroupSchedule struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Only the fields about due times are set. The generation is the schedule's own, and active counts its unfinished runs.
+	// Only the fields about due times and successes are set. The generation is the schedule's own, and active counts its unfinished runs.
 	State            *Schedule `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
 	Timing           *Timing   `protobuf:"bytes,2,opt,name=timing,proto3" json:"timing,omitempty"`
 	Former           []*Timing `protobuf:"bytes,3,rep,name=former,proto3" json:"former,omitempty"`    // that recent edits have replaced, newest first
@@ -2640,6 +2648,7 @@ type Execution struct {
 	AssignedFor       int64  `protobuf:"varint,212,opt,name=assigned_for,json=assignedFor,proto3" json:"assigned_for,omitempty"`                     // when its newest attempt was to start, if the job has max_elapsed
 	TrialWidth        uint32 `protobuf:"varint,213,opt,name=trial_width,json=trialWidth,proto3" json:"trial_width,omitempty"`                        // it may be what ends its nodes, and runs among at most so many such suspects; 0 = it is none
 	TurnedAwayAt      int64  `protobuf:"varint,214,opt,name=turned_away_at,json=turnedAwayAt,proto3" json:"turned_away_at,omitempty"`                // when the trial on a node last had no room for it
+	KeptForGroup      bool   `protobuf:"varint,240,opt,name=kept_for_group,json=keptForGroup,proto3" json:"kept_for_group,omitempty"`                // it is the last result or a newest success of its group's schedule
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -3288,6 +3297,13 @@ func (x *Execution) GetTurnedAwayAt() int64 {
 		return x.TurnedAwayAt
 	}
 	return 0
+}
+
+func (x *Execution) GetKeptForGroup() bool {
+	if x != nil {
+		return x.KeptForGroup
+	}
+	return false
 }
 
 // Trace is a W3C trace context. From feature level 6 on.
@@ -7878,7 +7894,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0erolled_back_to\x18\x06 \x01(\x04R\frolledBackTo\x12<\n" +
 	"\n" +
 	"definition\x18\a \x01(\v2\x1c.chronos.store.v1.DefinitionR\n" +
-	"definition\"\xf6\x0f\n" +
+	"definition\"\x9f\x10\n" +
 	"\bSchedule\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -7949,7 +7965,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\x06pruned\x18\xbe\x01 \x01(\v2\x18.chronos.store.v1.PrunedR\x06pruned\x12\"\n" +
 	"\fwithheld_due\x18\xe6\x01 \x01(\x03R\vwithheldDue\x12(\n" +
 	"\x0fgroup_schedules\x18\xf0\x01 \x01(\x04R\x0egroupSchedules\x12&\n" +
-	"\x0epaused_through\x18\xf1\x01 \x01(\x03R\rpausedThroughJ\x04\bF\x10G\"\x91\x03\n" +
+	"\x0epaused_through\x18\xf1\x01 \x01(\x03R\rpausedThrough\x12'\n" +
+	"\x0fkept_for_groups\x18\xf2\x01 \x01(\x04R\rkeptForGroupsJ\x04\bF\x10G\"\x91\x03\n" +
 	"\rGroupSchedule\x120\n" +
 	"\x05state\x18\x01 \x01(\v2\x1a.chronos.store.v1.ScheduleR\x05state\x120\n" +
 	"\x06timing\x18\x02 \x01(\v2\x18.chronos.store.v1.TimingR\x06timing\x120\n" +
@@ -7983,7 +8000,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\xa3\x17\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\xca\x17\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -8094,7 +8111,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\fassigned_for\x18\xd4\x01 \x01(\x03R\vassignedFor\x12 \n" +
 	"\vtrial_width\x18\xd5\x01 \x01(\rR\n" +
 	"trialWidth\x12%\n" +
-	"\x0eturned_away_at\x18\xd6\x01 \x01(\x03R\fturnedAwayAt\"5\n" +
+	"\x0eturned_away_at\x18\xd6\x01 \x01(\x03R\fturnedAwayAt\x12%\n" +
+	"\x0ekept_for_group\x18\xf0\x01 \x01(\bR\fkeptForGroup\"5\n" +
 	"\x05Trace\x12\x16\n" +
 	"\x06parent\x18\x01 \x01(\tR\x06parent\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\"\x92\x01\n" +

@@ -1017,6 +1017,13 @@ func (m *Schedule) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.KeptForGroups != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.KeptForGroups))
+		i--
+		dAtA[i] = 0xf
+		i--
+		dAtA[i] = 0x90
+	}
 	if m.PausedThrough != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.PausedThrough))
 		i--
@@ -1748,6 +1755,18 @@ func (m *Execution) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.KeptForGroup {
+		i--
+		if m.KeptForGroup {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0xf
+		i--
+		dAtA[i] = 0x80
 	}
 	if m.TurnedAwayAt != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.TurnedAwayAt))
@@ -6960,6 +6979,9 @@ func (m *Schedule) SizeVT() (n int) {
 	if m.PausedThrough != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.PausedThrough))
 	}
+	if m.KeptForGroups != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.KeptForGroups))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -7370,6 +7392,9 @@ func (m *Execution) SizeVT() (n int) {
 	}
 	if m.TurnedAwayAt != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.TurnedAwayAt))
+	}
+	if m.KeptForGroup {
+		n += 3
 	}
 	n += len(m.unknownFields)
 	return n
@@ -12867,6 +12892,25 @@ func (m *Schedule) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 242:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field KeptForGroups", wireType)
+			}
+			m.KeptForGroups = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.KeptForGroups |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -15643,6 +15687,26 @@ func (m *Execution) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 240:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field KeptForGroup", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.KeptForGroup = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
