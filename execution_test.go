@@ -69,7 +69,10 @@ var longestKeys = func() map[string]func(*store.Tx) error {
 			return tx.PutGroupSweep(store.GroupSweepID{Group: group}, &store.GroupSweep{})
 		},
 		"PutGroupPause": func(tx *store.Tx) error { return tx.PutGroupPause(id, group.Name, &store.GroupPause{}) },
-		"PutKinds":      func(tx *store.Tx) error { return tx.PutKinds(&store.Kinds{}) },
+		"PutGroupSchedule": func(tx *store.Tx) error {
+			return tx.PutGroupSchedule(id, group.Name, &store.GroupSchedule{State: &store.Schedule{}})
+		},
+		"PutKinds": func(tx *store.Tx) error { return tx.PutKinds(&store.Kinds{}) },
 		"PutActivity": func(tx *store.Tx) error {
 			return tx.PutActivity(store.ByHour, &store.Activity{Kind: math.MaxUint32, Period: math.MaxInt64})
 		},
