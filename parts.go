@@ -47,7 +47,7 @@ type bridgeHolder = bridge.Holder //nolint:unused // see Scheduler
 func (s *Scheduler) fillBridge() {
 	b := bridge.Of(s)
 	b.Source = s.source()
-	b.Requests = s.commits
+	b.Requests = s.commits.Requests()
 	b.JobQueues = func(job string) []raftfsm.JobQueue { return s.node.JobQueues(job) }
 	b.BackupListingTime = func() time.Duration {
 		if s.storeLock == nil {

@@ -24,11 +24,11 @@ const (
 )
 
 // Requests recognizes the copies of a request.
-type Requests interface {
+type Requests struct {
 	// Position returns a value for Request.Since. Call Sync first.
-	Position() uint64
+	Position func() uint64
 	// EffectOf returns the effect of a request, as far as this node has applied the log.
-	EffectOf(*Request) (Effect, error)
+	EffectOf func(*Request) (Effect, error)
 	// Once calls work, unless a copy of the request has completed it. If a copy has begun it, an error matches ErrUncertain.
-	Once(ctx context.Context, r *Request, work func() error) error
+	Once func(ctx context.Context, r *Request, work func() error) error
 }

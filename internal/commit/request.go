@@ -43,12 +43,16 @@ func (c *Call) MarkBegun(ctx context.Context) error {
 	return c.log.barrier(ctx, idInRequest(c.Scope.Request, markBegun))
 }
 
-// Once implements bridge.Requests.
-func (l *Log) Once(ctx context.Context, r *bridge.Request, work func() error) error {
+// Requests returns the functions with which chronoshttp recognizes the copies of a request.
+func (l *Log) Requests() bridge.Requests {
+	return bridge.Requests{Position: l.position, EffectOf: l.effectOf, Once: l.once}
+}
+
+func (l *Log) once(ctx context.Context, r *bridge.Request, work func() error) error {
 	if err := l.CatchUp(ctx); err != nil {
 		return err
 	}
-	earlier, err := l.EffectOf(r)
+	earlier, err := l.effectOf(r)
 	if err != nil || earlier == bridge.EffectFinished {
 		return err
 	}
@@ -65,11 +69,9 @@ func (l *Log) Once(ctx context.Context, r *bridge.Request, work func() error) er
 	return err
 }
 
-// Position implements bridge.Requests.
-func (l *Log) Position() uint64 { return l.Node().Store().Applied().GetIndex() }
+func (l *Log) position() uint64 { return l.Node().Store().Applied().GetIndex() }
 
-// EffectOf implements bridge.Requests.
-func (l *Log) EffectOf(r *bridge.Request) (bridge.Effect, error) {
+func (l *Log) effectOf(r *bridge.Request) (bridge.Effect, error) {
 	effect := bridge.EffectNone
 	isComplete, err := l.answersSince(r.Since, func(id []byte, res *raftfsm.Result) {
 		number, isOwn := bytes.CutPrefix(id, r.ID[:])
