@@ -1,18 +1,14 @@
 package chronos
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"reflect"
-	"slices"
 
 	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/agent"
 	"github.com/chronos-go/chronos/internal/tracing"
-	"github.com/chronos-go/chronos/store"
 )
 
 // Call describes an attempt that begins on this node, for Options.Around.
@@ -38,11 +34,7 @@ type Call struct {
 // function is called once, when the attempt has ended on this node. It receives what is
 // reported about the attempt, with StatusTerminated if the result would be refused, and with
 // Stuck if the handler has not returned. The report waits for the function, but at most for
-// Options.StuckAfter. To report each failed execution once, look at Attempt.Final and Attempt.Err.
-//
-// An execution can also fail outside of an attempt: it is lost with its process, or Retry.MaxElapsed passes while it
-// waits. The leader then calls both functions at once, with the last attempt as Final. Call.Execution.Final
-// reports true in such a call, and no handler runs.
+// Options.StuckAfter. To report failed executions, use Options.OnFailure: some fail outside of an attempt.
 //
 // Both return values may be nil. A panic in either function is logged and does not affect the
 // attempt.
@@ -53,9 +45,13 @@ type Around func(ctx context.Context, c Call) (context.Context, func(Attempt))
 // Deprecated: Use [Around].
 type Middleware = Around
 
-// dispatchMiddleware adapts the functions of Options.Around to the dispatcher.
+// dispatchMiddleware adapts Options.Around and Options.OnFailure to the dispatcher.
 func (s *Scheduler) dispatchMiddleware() (out []func(context.Context, *dispatch.Attempt, http.Header) (context.Context, func(dispatch.Result))) {
-	for _, fn := range s.options.Around {
+	all := s.options.Around
+	if s.options.OnFailure != nil {
+		all = append([]Around{s.reportFinalAttempt}, all...)
+	}
+	for _, fn := range all {
 		if fn == nil {
 			continue
 		}
@@ -76,57 +72,6 @@ func (s *Scheduler) dispatchMiddleware() (out []func(context.Context, *dispatch.
 		})
 	}
 	return out
-}
-
-// reportFailure tells Options.Around of an execution that has failed outside of an attempt.
-func (s *Scheduler) reportFailure(job, exec string, record *store.Execution, def *store.Definition) {
-	x := executionFrom(job, exec, record, s.now())
-	x.Labels = labelsFrom(def.GetLabels())
-	call := Call{Execution: x, Handler: def.GetHandler()}
-	if webhook := def.GetWebhook(); webhook != nil {
-		call.Method, call.URL = agent.WebhookFrom(webhook).Target()
-		call.Header = http.Header{}
-	}
-	var last Attempt
-	if n := len(x.Attempts); n > 0 {
-		last = x.Attempts[n-1]
-	}
-	last.Status = x.Status
-	last.Reason = x.Reason
-	last.Error = cmp.Or(last.Error, x.Error, string(x.Status))
-	last.Err = errors.New(last.Error)
-	last.Final = true
-	s.callAround(context.Background(), call, last)
-}
-
-// callAround calls the functions of Options.Around as for an attempt that takes no time.
-func (s *Scheduler) callAround(ctx context.Context, call Call, a Attempt) {
-	guard := func(fn func()) {
-		defer func() {
-			if p := recover(); p != nil {
-				s.log.Error("chronos: Around panicked", "job", call.Execution.Job, "execution", call.Execution.ID, "panic", fmt.Sprint(p))
-			}
-		}()
-		fn()
-	}
-	var after []func(Attempt)
-	for _, fn := range s.options.Around {
-		if fn == nil {
-			continue
-		}
-		guard(func() {
-			inner, done := fn(ctx, call)
-			if inner != nil {
-				ctx = inner
-			}
-			if done != nil {
-				after = append(after, done)
-			}
-		})
-	}
-	for _, done := range slices.Backward(after) {
-		guard(func() { done(a) })
-	}
 }
 
 // attemptOf predicts the record that the ledger will have of an attempt, from what this node

@@ -105,6 +105,13 @@ type Options struct {
 	// begins. Each can return a function that is called when the attempt has ended. Use them
 	// for traces, metrics, and values that handlers need in their contexts. See Around.
 	Around []Around
+	// OnFailure hears of each execution that fails for good (StageFailed): by an error, a panic or a
+	// timeout, because it is lost with its process, or because Retry.MaxElapsed passes while it waits.
+	// One node calls it for each failure, so set it on all. Calls may be concurrent, and should be quick.
+	//
+	// x has its final Status and Reason, and no Payload. last.Err is never nil. A panic is logged.
+	// A crash can repeat or lose a call: see docs/handlers.md#the-last-attempt.
+	OnFailure func(x Execution, last Attempt)
 	// Backups makes the scheduler write backups by itself, and restore the newest at a start without
 	// state. Default: none.
 	Backups *Backups

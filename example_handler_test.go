@@ -136,17 +136,10 @@ func ExamplePermanent() {
 	// failed 1 the card is stolen
 }
 
-// Around hears of each execution that fails for good, once.
-func ExampleAround_finalFailures() {
-	capture := func(job string, err error) { fmt.Println(job, "has failed:", err) }
-	report := func(ctx context.Context, c chronos.Call) (context.Context, func(chronos.Attempt)) {
-		return ctx, func(a chronos.Attempt) {
-			if a.Final {
-				capture(c.Execution.Job, a.Err) // the error itself, for errors.Is and errors.As
-			}
-		}
-	}
-	s, err := chronos.New(chronos.Options{InMemory: true, Around: []chronos.Around{report}})
+// OnFailure hears of each execution that fails for good, once.
+func ExampleOptions_onFailure() {
+	report := func(x chronos.Execution, last chronos.Attempt) { fmt.Println(x.Job, "has failed:", last.Err) }
+	s, err := chronos.New(chronos.Options{InMemory: true, OnFailure: report})
 	if err != nil {
 		panic(err)
 	}

@@ -126,10 +126,10 @@ type Attempt struct {
 	Stack        string // of a panic, while the attempt is the newest
 
 	// Err is the error that the handler has returned, and nil if the attempt has succeeded or is postponed. For a
-	// panic, a webhook or a stuck handler, errors.Is and errors.As find the cause in it. Only Around gets it.
+	// panic, a webhook or a stuck handler, errors.Is and errors.As find the cause in it. Only Around and OnFailure get it.
 	Err error
 	// Final reports whether the execution has failed for good with this attempt (StageFailed). Err is not nil
-	// then. Only Around gets it.
+	// then. Only Around and OnFailure get it.
 	Final bool
 }
 

@@ -127,8 +127,8 @@ func (s *Scheduler) agentConfig() agent.Config {
 		OriginName:           func(o store.Origin) string { return string(originNames[o]) }, LabelMap: labelsFrom,
 		ParentsPayload: s.parentsPayload,
 	}
-	if len(o.Around) > 0 {
-		cfg.ReportFailure = s.reportFailure
+	if o.OnFailure != nil {
+		cfg.ReportFailure = s.reportUnseenFailure
 	}
 	if c := o.Cluster; c != nil {
 		cfg.Cluster = &agent.Cluster{

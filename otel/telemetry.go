@@ -82,9 +82,6 @@ func New(o Options) (*Telemetry, error) {
 
 // Around creates a span for each attempt and measures it. Put it into chronos.Options.Around.
 func (t *Telemetry) Around(ctx context.Context, c chronos.Call) (context.Context, func(chronos.Attempt)) {
-	if c.Execution.Final() { // no attempt begins
-		return ctx, func(chronos.Attempt) {}
-	}
 	ctx, span := t.startSpan(ctx, c)
 	ended := t.instruments.measureAttempt(ctx, c)
 	return ctx, func(a chronos.Attempt) {

@@ -88,9 +88,6 @@ func New(o Options) *Collector {
 // Around measures how late attempts start, how long they take and how they end. Put it into
 // chronos.Options.Around.
 func (c *Collector) Around(ctx context.Context, call chronos.Call) (context.Context, func(chronos.Attempt)) {
-	if call.Execution.Final() { // no attempt begins
-		return ctx, func(chronos.Attempt) {}
-	}
 	handler := call.Handler
 	if handler == "" {
 		handler = webhook

@@ -375,26 +375,3 @@ func TestNotReadyBeforeObserve(t *testing.T) {
 		t.Errorf("got %v, %v; want only chronos_ready 0", all, err)
 	}
 }
-
-func TestFailureOutsideOfAnAttemptCountsAsNoAttempt(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := open(t, chronosprom.Options{}, chronos.Options{InMemory: true})
-		defer n.close()
-		n.handle("code", func(context.Context, chronos.Execution) error { return errors.New("no signal") })
-		n.put(chronos.Job{
-			ID: "code", Handler: "code", RunAtStart: true, Retry: chronos.Retry{MaxAttempts: 2, MaxElapsed: time.Minute},
-			Concurrency: chronos.Concurrency{Key: "sms", Rate: 1, Per: time.Hour},
-		})
-		n.run()
-		time.Sleep(2 * time.Minute)
-		var counted []string
-		for series, value := range n.values() {
-			if strings.Contains(series, "deadline") && value > 0 {
-				counted = append(counted, series)
-			}
-		}
-		if len(counted) != 1 || !strings.Contains(counted[0], "executions") {
-			t.Errorf("the deadline is counted in %q, want only the executions", counted)
-		}
-	})
-}

@@ -8,7 +8,7 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// An execution that is lost, or whose retry deadline passes, fails without an attempt that could tell Options.Around.
+// An execution that is lost, or whose retry deadline passes, fails without an attempt whose node could report it.
 // The leader does so instead.
 
 const (

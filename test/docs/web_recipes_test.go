@@ -136,15 +136,11 @@ func TestRecipeReportFailures(t *testing.T) {
 		capture := func(err error, job, _, stack string) {
 			captured = append(captured, fmt.Sprintf("%s: %t %t", job, err != nil, stack != ""))
 		}
-		report := func(ctx context.Context, c chronos.Call) (context.Context, func(chronos.Attempt)) {
-			return ctx, func(a chronos.Attempt) {
-				if a.Final { // no retry follows
-					capture(a.Err, c.Execution.Job, c.Execution.ID, a.Stack) // a panic has a stack
-				}
-			}
+		report := func(x chronos.Execution, last chronos.Attempt) {
+			capture(last.Err, x.Job, x.ID, last.Stack) // a panic has a stack
 		}
-		options := chronos.Options{Dir: "data", Around: []chronos.Around{report}}
-		k := chronostest.New(t, chronostest.Options{Adjust: func(_ string, o *chronos.Options) { o.Around = options.Around }, Define: func(s *chronos.Scheduler) {
+		options := chronos.Options{Dir: "data", OnFailure: report}
+		k := chronostest.New(t, chronostest.Options{Adjust: func(_ string, o *chronos.Options) { o.OnFailure = options.OnFailure }, Define: func(s *chronos.Scheduler) {
 			for _, id := range []string{"recovers", "fails", "panics"} {
 				chronos.Define(s, chronos.Job{ID: id, Retry: chronos.Retry{MaxAttempts: 3}}, func(_ context.Context, x chronos.Execution, _ struct{}) error {
 					if id == "panics" {

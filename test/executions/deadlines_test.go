@@ -2,8 +2,6 @@ package executions
 
 import (
 	"context"
-	"fmt"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,37 +10,6 @@ import (
 	"github.com/chronos-go/chronos/chronostest"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
-
-// sentry collects what the manual's recipe reports.
-type sentry struct {
-	mu    sync.Mutex
-	heard []string
-}
-
-func (s *sentry) listen(_ string, o *chronos.Options) {
-	panics := func(ctx context.Context, c chronos.Call) (context.Context, func(chronos.Attempt)) {
-		if c.Execution.Final() {
-			panic("a function that does not expect this call")
-		}
-		return ctx, nil
-	}
-	o.Around = append(o.Around, nil, panics, func(ctx context.Context, c chronos.Call) (context.Context, func(chronos.Attempt)) {
-		return ctx, func(a chronos.Attempt) {
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			if a.Final {
-				s.heard = append(s.heard, fmt.Sprintf("%s %s(%s): %v", c.Execution.Note, a.Status, a.Reason, a.Err))
-			}
-		}
-	})
-}
-
-func (s *sentry) want(t *testing.T, want ...string) {
-	t.Helper()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	rig.WantSame(t, "reports", s.heard, want)
-}
 
 func TestNoAttemptStartsAfterMaxElapsed(t *testing.T) {
 	ctx := context.Background()

@@ -74,12 +74,43 @@ func TestFinalAgreesWithTheLedger(t *testing.T) {
 			var p reporter
 			opts := p.options()
 			opts.Node, opts.DrainTimeout = "one", time.Millisecond
-			rig.InMemory(t, opts, func(r *rig.Node) { failAtRandom(r, &p, testseed.Seed(t)) })
+			rig.InMemory(t, opts, func(r *rig.Node) {
+				failAtRandom(r, testseed.Seed(t), func(x chronos.Execution) {
+					heard := p.take(x.ID)
+					wantAgreement(r.T, x, heard)
+					for _, a := range heard {
+						canRelyOnIt := level >= 6 && a.Err != nil && a.Err == rig.ErrBoom // and not RetryAfter
+						if canRelyOnIt && a.last && a.Status == chronos.StatusFailed && !a.Final {
+							r.T.Errorf("%s: a retry has followed the last attempt %+v", x.ID, a)
+						}
+					}
+				})
+			})
 		})
 	}
 }
 
-func failAtRandom(r *rig.Node, p *reporter, seed uint64) {
+func TestOnFailureAgreesWithTheLedger(t *testing.T) {
+	t.Parallel()
+	var heard sync.Map
+	outcome := func(x chronos.Execution) string { return fmt.Sprintf("%s %s(%s)", x.Stage, x.Status, x.Reason) }
+	opts := chronos.Options{DrainTimeout: time.Millisecond, OnFailure: func(x chronos.Execution, last chronos.Attempt) {
+		if earlier, twice := heard.Swap(x.ID, outcome(x)); twice || last.Err == nil {
+			t.Errorf("%s is reported with %+v, after %v", x.ID, last, earlier)
+		}
+	}}
+	rig.InMemory(t, opts, func(r *rig.Node) {
+		failAtRandom(r, testseed.Seed(t), func(x chronos.Execution) {
+			got, reported := heard.LoadAndDelete(x.ID)
+			if reported != (x.Stage == chronos.StageFailed) || reported && got != outcome(x) {
+				t.Errorf("%s is %s, and was reported as %v", x.ID, outcome(x), got)
+			}
+		})
+	})
+}
+
+// failAtRandom lets executions end in many ways, and redrives the failed ones once. It calls check after each end.
+func failAtRandom(r *rig.Node, seed uint64, check func(chronos.Execution)) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	r.MustHandle(func(ctx context.Context, x chronos.Execution) error {
 		own := rand.New(rand.NewPCG(seed, x.FencingToken))
@@ -125,14 +156,8 @@ func failAtRandom(r *rig.Node, p *reporter, seed uint64) {
 		time.Sleep(time.Hour)
 		var redriven []string
 		for _, id := range ids {
-			x, heard := r.MustExecution(id), p.take(id)
-			wantAgreement(r.T, x, heard)
-			for _, a := range heard {
-				canRelyOnIt := r.Status().Level >= 6 && a.Err != nil && a.Err == rig.ErrBoom // and not RetryAfter
-				if canRelyOnIt && a.last && a.Status == chronos.StatusFailed && !a.Final {
-					r.T.Errorf("%s: a retry has followed the last attempt %+v", id, a)
-				}
-			}
+			x := r.MustExecution(id)
+			check(x)
 			if x.Stage == chronos.StageFailed && round == 0 {
 				_, err := r.Redrive(r.Ctx, id)
 				r.Must(err)
