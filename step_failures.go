@@ -11,7 +11,7 @@ import (
 )
 
 // The Permanent error of a step is saved before the handler sees it, so that later attempts take the same path.
-// It is handled once the handler begins another step or a sleep, and unhandled again if the handler returns it.
+// It is handled once the handler begins another step or a sleep, and unhandled again if it ends the attempt (endWith).
 // A redrive forgets the unhandled errors.
 
 // stepError is the Permanent error of a step, as the handler gets it.
@@ -20,6 +20,9 @@ type stepError struct {
 	original error       // nil if the step has failed in an earlier attempt
 	mu       *sync.Mutex // of the stepState; it guards step
 	step     *store.Step
+
+	call       int  // its index in stepState.inVain
+	wasHandled bool // already when the handler got it
 }
 
 func (e *stepError) Error() string { return e.text }
@@ -93,7 +96,11 @@ func (s *stepState) errorOf(step *store.Step, original error) error {
 	if original != nil {
 		err.text = original.Error()
 	}
-	s.byName[step.Name].failures++
+	call := s.byName[step.Name]
+	call.failures++
+	err.call = call.index
+	err.wasHandled = step.Error.Handled
+	s.inVain[call.index] = !storederr.Is(step.Error, ErrInvalid) // a step whose result cannot be stored has done its work
 	s.failed = append(s.failed, err)
 	return Permanent(err)
 }
@@ -103,10 +110,25 @@ func (c *handlerCall) goOnWith(name string) error {
 	return c.setHandled(true, func(e *stepError) bool { return e.step.Name != name })
 }
 
-// endWith saves which errors of steps the handler has returned. If that fails, the first redrive returns the same
-// errors, and saves it.
+// endWith saves which errors of steps have ended the attempt: those that the handler has returned, or, if it has returned
+// another error, those that it has not made up for. If saving fails, the first redrive ends in the same way, and saves it.
 func (c *handlerCall) endWith(err error) {
-	_ = c.setHandled(false, func(e *stepError) bool { return errors.Is(err, e) })
+	if err == nil {
+		return
+	}
+	isCause := c.steps.hadNoFallback
+	if errors.As(err, new(*stepError)) {
+		isCause = func(e *stepError) bool { return errors.Is(err, e) }
+	}
+	_ = c.setHandled(false, isCause)
+}
+
+// hadNoFallback reports whether a step and all that were begun after it have failed for good. Any other step may have done
+// the work in its place, also in an earlier attempt that got further.
+func (s *stepState) hadNoFallback(e *stepError) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !e.wasHandled && !slices.Contains(s.inVain[e.call:], false)
 }
 
 // setHandled marks some of the errors that the handler has got, and saves the steps if that changes them.
@@ -115,7 +137,7 @@ func (c *handlerCall) setHandled(handled bool, applies func(*stepError) bool) er
 	s.mu.Lock()
 	changing := slices.DeleteFunc(slices.Clone(s.failed), func(e *stepError) bool { return e.step.Error.Handled == handled })
 	s.mu.Unlock()
-	// applies runs without the lock, because stepError.Is takes it.
+	// applies may take the lock.
 	changing = slices.DeleteFunc(changing, func(e *stepError) bool { return !applies(e) })
 	if len(changing) == 0 {
 		return nil

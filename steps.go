@@ -44,7 +44,8 @@ var ErrSleeping = errors.New("chronos: the execution sleeps")
 // that JSON can restore. Other errors are not stored.
 //
 // Redrive repeats a failed step if the handler has returned its error, also wrapped with %w or joined, or has begun
-// no other step or sleep after it.
+// no other step or sleep after it. After an error that wraps none of these, such as "2 failed", it repeats the steps
+// that have failed for good in a row at the end. It keeps earlier errors, because a later step may have done the work.
 //
 // Once ctx has ended, Step calls no further fn. Several goroutines may run steps at once.
 // While there is no leader or the disk is full, Step waits to save its result.
@@ -258,6 +259,7 @@ type stepState struct {
 	saved        *store.Steps         // nil until the attempt begins a step. It keeps those that this release does not call
 	byName       map[string]*stepCall // the saved steps, and those that run
 	failed       []*stepError         // the stored errors that the handler has got
+	inVain       []bool               // for each step and sleep that the attempt has begun, whether it has failed for good
 	checkpointed bool                 // the attempt has called Checkpoint
 	stop         error                // why the attempt runs no further step, and does not succeed
 }
@@ -266,6 +268,7 @@ type stepState struct {
 type stepCall struct {
 	saved    *store.Step // by this attempt or an earlier one
 	failures int32       // how many calls in this attempt have returned a stored error
+	index    int         // of its newest call, in stepState.inVain
 	called   bool        // in this attempt
 }
 
@@ -321,6 +324,8 @@ func (s *stepState) reserve(name string, last *store.Checkpoint, attemptsBeforeR
 		return nil, stepMistake(name, "is used twice in one attempt; in a loop, add the ID of the element to the name")
 	}
 	call.called = true
+	call.index = len(s.inVain)
+	s.inVain = append(s.inVain, false)
 	if failed := call.saved.GetError(); failed != nil && call.failures >= failed.Calls {
 		return nil, nil // the stored error answers only as many calls as have failed
 	}

@@ -59,6 +59,34 @@ func TestWhichFailedStepsRunAgain(t *testing.T) {
 			_ = e.decline(ctx, "card")
 			return rig.ErrBoom
 		}},
+		{"a summary of failures", "order card wallet | card wallet", func(ctx context.Context, e *effects) error {
+			_ = e.run(ctx, "order")
+			_ = e.decline(ctx, "card")
+			_ = e.decline(ctx, "wallet")
+			return errors.New("2 failed")
+		}},
+		{"an own error after the fallback", "card wallet |", func(ctx context.Context, e *effects) error {
+			_ = e.decline(ctx, "card")
+			_ = e.run(ctx, "wallet")
+			return rig.ErrBoom
+		}},
+		{"a summary after the fallback", "card wallet post courier | post courier", func(ctx context.Context, e *effects) error {
+			_ = e.decline(ctx, "card")
+			_ = e.run(ctx, "wallet")
+			_ = e.decline(ctx, "post")
+			_ = e.decline(ctx, "courier")
+			return rig.ErrBoom
+		}},
+		{"the fallback may have paid", "card wallet wallet | wallet wallet", func(ctx context.Context, e *effects) error {
+			_ = e.decline(ctx, "card")
+			_ = e.fail(ctx, "wallet", context.DeadlineExceeded)
+			return rig.ErrBoom
+		}},
+		{"the result of the fallback is too large", "card |", func(ctx context.Context, e *effects) error {
+			_ = e.decline(ctx, "card")
+			_ = stepWith(ctx, "wallet", strings.Repeat("x", 1<<20))
+			return rig.ErrBoom
+		}},
 		{"compensation", "card undo | card", func(ctx context.Context, e *effects) error {
 			declined := e.decline(ctx, "card")
 			if err := errors.Join(e.run(ctx, "undo"), nap(ctx)); err != nil {
@@ -141,6 +169,46 @@ func TestWhichFailedStepsRunAgain(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRedriveAfterAnAttemptThatEndsBeforeTheFallback(t *testing.T) {
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		var all effects
+		id := startOne(r, chronos.Job{}, func(ctx context.Context, x chronos.Execution) error {
+			_ = all.decline(ctx, "card")
+			if x.Attempt == 2 {
+				return rig.ErrBoom
+			}
+			return errors.Join(all.run(ctx, "wallet"), chronos.Sleep(ctx, "nap", time.Second))
+		})
+		awaitEnd(r, id, chronos.StatusFailed)
+		_, err := r.Redrive(r.Ctx, id)
+		r.Must(err)
+		awaitEnd(r, id, chronos.StatusSucceeded)
+		all.want(r, "card wallet")
+	})
+}
+
+func TestRedriveOnceTheHandlerReturnsTheError(t *testing.T) {
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		var all effects
+		id := startOne(r, chronos.Job{}, func(ctx context.Context, x chronos.Execution) error {
+			declined := all.decline(ctx, "card")
+			_ = all.run(ctx, "notify")
+			if x.Attempt == 1 {
+				return rig.ErrBoom
+			}
+			return declined
+		})
+		for range 2 {
+			awaitEnd(r, id, chronos.StatusFailed)
+			all.note("|")
+			_, err := r.Redrive(r.Ctx, id)
+			r.Must(err)
+		}
+		awaitEnd(r, id, chronos.StatusFailed)
+		all.want(r, "card notify | | card")
+	})
 }
 
 func TestCrashDuringAFallback(t *testing.T) {
