@@ -342,3 +342,11 @@ func TestPutOfAVersionNeedsNoRead(t *testing.T) {
 		}
 	})
 }
+
+// The lost request may have created the job, which somebody has erased and put again.
+func TestPutAfterALostAnswerReplacesNoOtherJob(t *testing.T) {
+	replies := []reply{withProblem(404, "not-found", ""), reset, withProblem(412, "precondition-failed", `, "version": 1`), withJSON(200, `{"id": "job"}`)}
+	play(t, replies, func(t *testing.T, c *Client, _ *script) {
+		wantOnly(t, errOf(c.Put(t.Context(), Job{ID: "job"})), ErrConflict, ErrUncertain)
+	})
+}

@@ -116,7 +116,7 @@ func (c *connections) watch(ctx context.Context) (context.Context, *trip) {
 // isSuspect reports whether a connection was already idle when another one failed.
 func (c *connections) isSuspect(got httptrace.GotConnInfo) bool {
 	failedAt := c.failedAt.Load()
-	return failedAt != nil && got.WasIdle && got.IdleTime > time.Since(*failedAt)
+	return failedAt != nil && got.IdleTime > time.Since(*failedAt)
 }
 
 // noteFailure takes the connection of a request without an answer out of use, and with it all that are idle.

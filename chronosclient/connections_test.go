@@ -18,6 +18,7 @@ type machine struct {
 	incoming chan net.Conn
 	losses   atomic.Int32 // connections from before a loss carry nothing
 	resets   atomic.Bool  // or they break when they are used, as after a reboot
+	blocks   atomic.Bool  // or writes to them wait, as with a full send buffer
 	delay    atomic.Int64 // of an answer
 	dials    atomic.Int32
 }
@@ -40,7 +41,7 @@ func (m *machine) dial(context.Context, string, string) (net.Conn, error) {
 	m.dials.Add(1)
 	near, far := net.Pipe()
 	m.incoming <- far
-	return &link{near, m, m.losses.Load()}, nil
+	return &link{Conn: near, to: m, losses: m.losses.Load(), closed: make(chan struct{})}, nil
 }
 
 func (m *machine) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -56,6 +57,13 @@ type link struct {
 	net.Conn
 	to     *machine
 	losses int32
+	closed chan struct{}
+	once   sync.Once
+}
+
+func (l *link) Close() error {
+	l.once.Do(func() { close(l.closed) })
+	return l.Conn.Close()
 }
 
 func (l *link) Write(b []byte) (int, error) {
@@ -64,6 +72,9 @@ func (l *link) Write(b []byte) (int, error) {
 		return l.Conn.Write(b)
 	case l.to.resets.Load():
 		return len(b), l.Close()
+	case l.to.blocks.Load():
+		<-l.closed
+		return 0, net.ErrClosed
 	}
 	return len(b), nil
 }
@@ -127,6 +138,14 @@ func TestLostMachineCostsOneCallWithAShortDeadline(t *testing.T) {
 			triggerMany(t, c, 1, 0, time.Second)
 		})
 	}
+}
+
+func TestFullSendBufferCostsOneTimeout(t *testing.T) {
+	withFullPool(t, func(t *testing.T, c *Client, m *machine) {
+		m.blocks.Store(true)
+		m.losses.Add(1)
+		triggerMany(t, c, 1, 0, 11*time.Second)
+	})
 }
 
 func TestRebootedMachineCostsOneRepeat(t *testing.T) {
