@@ -31,9 +31,11 @@ func (e *entry) advanceUrgentQueues(key string) error {
 		if key != anyKey && key != def.GetConcurrencyKey() {
 			continue
 		}
-		if is, err := e.isUrgent(def); err != nil {
+		isUrgent, err := e.isUrgent(def)
+		if err != nil {
 			return err
-		} else if is {
+		}
+		if isUrgent {
 			urgent = append(urgent, queue)
 		}
 	}
