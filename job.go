@@ -41,7 +41,7 @@ type Job struct {
 
 	// Overlap says what happens when the job is due while an earlier execution is unfinished.
 	// Default OverlapSkip, except that the late runs of MisfireAll wait for their turn. For such a
-	// job, the field stays empty in the result of Get.
+	// job, reads and Check leave the field empty, because Put would take OverlapSkip for a choice.
 	Overlap Overlap
 	// TriggerOverlap is the overlap policy of triggers. With OverlapQueue, each trigger runs, one
 	// after the other. Default: that of Overlap, which by default skips a trigger while the job is

@@ -178,7 +178,7 @@ func (content *payload) set(b []byte, from Value) {
 	case from.Kind != Null && len(b) > 0:
 		content.fieldsGiven++
 		content.bytes = b
-	case content.fieldsGiven == 0 && (content.bytes == nil || len(b) == 0):
+	case content.fieldsGiven == 0 && (content.bytes == nil || len(b) == 0): // an empty text wins over a null in payload_json
 		content.bytes = b
 	}
 }
@@ -265,8 +265,8 @@ func webhook(to **chronos.Webhook) func(located) {
 	w := &chronos.Webhook{}
 	known := fields{
 		"url": text(&w.URL), "secret_url": optionalSecret(&w.SecretURL), "method": text(&w.Method), "headers": mapOf(&w.Headers, text[string]),
-		"secret_headers": noGap(mapOf(&w.SecretHeaders, secret)), "basic_user": text(&w.BasicUser), "basic_password": optionalSecret(&w.BasicPassword),
-		"bearer": optionalSecret(&w.Bearer), "secrets": noGap(list(&w.Secrets, secret)), "success_codes": list(&w.SuccessCodes, integer), "retry_codes": list(&w.RetryCodes, integer),
+		"secret_headers": refuseBlank(mapOf(&w.SecretHeaders, secret)), "basic_user": text(&w.BasicUser), "basic_password": optionalSecret(&w.BasicPassword),
+		"bearer": optionalSecret(&w.Bearer), "secrets": refuseBlank(list(&w.Secrets, secret)), "success_codes": list(&w.SuccessCodes, integer), "retry_codes": list(&w.RetryCodes, integer),
 		"max_response": integer(&w.MaxResponse), "follow_redirects": integer(&w.FollowRedirects),
 		"pause_on_gone": boolean(&w.PauseOnGone), "content_type": text(&w.ContentType),
 	}

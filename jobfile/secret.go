@@ -107,8 +107,8 @@ func (r Reference) check() error {
 	return nil
 }
 
-// noGap refuses a blank in place of several secrets. An unset variable in a template must not remove them.
-func noGap(read func(located)) func(located) {
+// refuseBlank refuses a blank in place of several secrets. An unset variable in a template must not remove them.
+func refuseBlank(read func(located)) func(located) {
 	return func(p located) {
 		if p.value.isEmpty() && p.value.Kind != List && !p.value.isExplicitNull() {
 			p.problem("is empty; leave it out if the webhook needs none")

@@ -12,10 +12,10 @@ import (
 // The leader does so instead.
 
 const (
-	// setUpTakes is how long reports wait for Run. Losses are found during New, before the program is ready.
-	setUpTakes = 10 * time.Second
-	// lastReportsTake is how long Stop waits for reports.
-	lastReportsTake = time.Second
+	// setupTimeout is how long reports wait for Run. Losses are found during New, before the program is ready.
+	setupTimeout = 10 * time.Second
+	// lastReportsTimeout is how long Stop waits for reports.
+	lastReportsTimeout = time.Second
 )
 
 // unseenFailures queues such executions for Config.ReportFailure.
@@ -76,7 +76,7 @@ func (a *Agent) reportUnseenFailures() {
 	defer close(a.unseen.done)
 	select {
 	case <-a.unseen.runs:
-	case <-time.After(setUpTakes):
+	case <-time.After(setupTimeout):
 	case <-a.ctx.Done():
 	}
 	for stops := false; !stops; {
@@ -112,6 +112,6 @@ func (a *Agent) reportFailure(id string) {
 func (u *unseenFailures) awaitLast() {
 	select {
 	case <-u.done:
-	case <-time.After(lastReportsTake):
+	case <-time.After(lastReportsTimeout):
 	}
 }

@@ -13,7 +13,7 @@ import (
 // a replaced or redriven item keeps its own, and the clocks of nodes differ. The zero value has none.
 type NewerItems struct {
 	keys      map[string]bool
-	hasLapses bool // the state machine has forgotten some of the commands since then
+	isPartial bool // the state machine has forgotten some of the commands since then
 }
 
 // movePrefix begins the ID of each MoveTrigger. Its answer looks like that of a trigger, but the item is not a newer one.
@@ -31,7 +31,7 @@ func (c *Call) NewerItems() (NewerItems, error) {
 			keys[store.KeyOccurrence(res.Execution)] = true
 		}
 	})
-	return NewerItems{keys: keys, hasLapses: !isComplete}, err
+	return NewerItems{keys: keys, isPartial: !isComplete}, err
 }
 
 // Has reports whether an execution is among the items. It fails if a forgotten command may have renewed the execution.
@@ -41,7 +41,7 @@ func (n NewerItems) Has(exec string, x *store.Execution) (bool, error) {
 		return false, nil
 	case n.keys[store.KeyOccurrence(exec)]:
 		return true, nil
-	case n.hasLapses && (x.IsReplacement || x.AttemptsBeforeRedrive > 0 || x.RedrivenBy != ""):
+	case n.isPartial && (x.IsReplacement || x.AttemptsBeforeRedrive > 0 || x.RedrivenBy != ""):
 		return false, errs.Uncertain(fmt.Errorf("%w: an item may have been replaced or redriven since the request began; call again to include it", errs.ErrConflict))
 	}
 	return false, nil

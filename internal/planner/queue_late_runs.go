@@ -26,7 +26,7 @@ func overlapOf(fire *raftfsm.Fire, def *store.Definition) store.Overlap {
 }
 
 // worksOffLateRuns reports whether a job is busy only because it has yet to catch up: its newest run was queued, and
-// is unfinished. That ends once no execution ends between two due times, or the queue of a slow job would grow for ever.
+// is unfinished. That ends once no execution ends between two due times, or the queue of a slow job would grow forever.
 func worksOffLateRuns(r *store.Reader, job string, st *store.Schedule) (behind bool, err error) {
 	if st.Active == 0 {
 		return false, nil
