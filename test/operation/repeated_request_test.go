@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -23,6 +24,18 @@ func TestRequestThatRaisesTheLevelTakesEffectOnce(t *testing.T) {
 		}
 		if n := r.CountRecords("job"); n != 1 {
 			t.Errorf("the request has made %d items", n)
+		}
+	})
+}
+
+// The first copy may have done a part of the work, such as deleting the job that the second one misses.
+func TestRefusalAfterAnUnfinishedCopyIsUncertain(t *testing.T) {
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		for _, uncertain := range []bool{false, true} {
+			err := bridge.Of(r.Scheduler).Requests.Once(r.Ctx, &bridge.Request{ID: [12]byte{1}}, func() error { return chronos.ErrNotFound })
+			if !errors.Is(err, chronos.ErrNotFound) || errors.Is(err, chronos.ErrUncertain) != uncertain {
+				t.Errorf("got %v, want ErrNotFound; uncertain: %t", err, uncertain)
+			}
 		}
 	})
 }
