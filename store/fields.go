@@ -43,6 +43,8 @@ const (
 	scheduleQueued   = 27
 	scheduleGrouped  = 90
 	schedulePacked   = 145
+
+	groupScheduleState = 1
 )
 
 // eachField calls fn with each field of an encoded message, until fn returns false. The value is in n for an

@@ -10,9 +10,10 @@ import (
 func TestFieldNumbers(t *testing.T) {
 	type numbers = map[protoreflect.Name]protowire.Number
 	for m, fields := range map[Message]numbers{
-		&Job{}:        {"version": jobVersion, "definition": jobDefinition, "deleted": jobDeleted, "kind": jobKind},
-		&Definition{}: {"description": definitionDescription, "labels": definitionLabels, "run_at_start": definitionRunAtStart},
-		&Label{}:      {"key": labelKey, "value": labelValue},
+		&Job{}:           {"version": jobVersion, "definition": jobDefinition, "deleted": jobDeleted, "kind": jobKind},
+		&Definition{}:    {"description": definitionDescription, "labels": definitionLabels, "run_at_start": definitionRunAtStart},
+		&Label{}:         {"key": labelKey, "value": labelValue},
+		&GroupSchedule{}: {"state": groupScheduleState},
 		&Execution{}: {
 			"due": executionDue, "status": executionStatus, "ended_at": executionEndedAt, "wait": executionWait,
 			"failures": executionFailures, "losses": executionLosses, "key": executionIdemKey, "group": executionGroup,

@@ -1,6 +1,8 @@
 package store
 
 import (
+	"bytes"
+
 	"github.com/chronos-go/chronos/store/internal/memory"
 	"github.com/chronos-go/chronos/store/internal/valuefile"
 )
@@ -117,6 +119,9 @@ func unfinishedIn(l *memory.Layer) func(memory.Change) bool {
 		switch string(kind) {
 		case prefixActive, prefixWaiting, prefixGroups, prefixLocks:
 			return true
+		case prefixMembers:
+			_, inJob, _ := bytes.Cut(c.Key, []byte{0})
+			return bytes.HasPrefix(inJob, []byte{byte(ActiveList)})
 		case prefixExecutions:
 			return activeForExecutions.Value(c.Key[len(kind):]) != nil || hasLock(c.Value)
 		case prefixPayloads:

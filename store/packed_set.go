@@ -287,10 +287,25 @@ func (w *setWriter) changePage(t *Tx, set setID, key []byte, page *record.IndexP
 			page.Entries = w.encode(entries)
 		}
 		if isLast {
-			page.Above = bound
+			page.Above, _ = boundWithoutGroup(set, bound)
 		}
 	}
-	return t.Put(key, page)
+	if isLast {
+		return t.Put(key, page)
+	}
+	return putInnerPage(t, set, key, page, entries[len(entries)-1])
+}
+
+// putInnerPage writes a page that ends with an entry. That becomes its bound if the old one names a group, and has left.
+func putInnerPage(t *Tx, set setID, key []byte, page *record.IndexPage, lastEntry []byte) error {
+	bound := key[pageKeyHead:]
+	if _, hasGroup := boundWithoutGroup(set, bound); !hasGroup || bytes.Equal(bound, lastEntry) {
+		return t.Put(key, page)
+	}
+	if err := t.Delete(key); err != nil {
+		return err
+	}
+	return t.Put(set.pageKey(lastEntry), page)
 }
 
 // merge returns the entries of w.old after sorted changes.

@@ -27,7 +27,7 @@ type notedRecord struct {
 
 // feedsQueryIndex reports whether the query index depends on the records with a prefix.
 func feedsQueryIndex(prefix string) bool {
-	return prefix == prefixExecutions || prefix == prefixJobs || prefix == prefixSchedule || prefix == prefixIndexes
+	return prefix == prefixExecutions || prefix == prefixJobs || prefix == prefixSchedule || prefix == prefixGroupSchedules || prefix == prefixIndexes
 }
 
 // note remembers the value of a record before its first change.
@@ -109,6 +109,8 @@ func (p *indexPass) run() (err error) {
 		case prefixJobs:
 			p.changeKind(c, n.before)
 			err = p.job(c)
+		case prefixGroupSchedules:
+			p.changeTick(c, n.before)
 		case prefixSchedule:
 			p.changeTick(c, n.before)
 			err = p.schedule(c, n.before)

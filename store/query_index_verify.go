@@ -41,7 +41,10 @@ func (c *indexCheck) add(key, value []byte) error {
 		c.addJob(key, value)
 	case bytes.HasPrefix(key, []byte(prefixCounts)):
 		return c.addCounts(key, value)
+	case prefix == prefixGroupSchedules:
+		c.addTick(key, value)
 	case prefix == prefixSchedule:
+		c.addTick(key, value)
 		return c.addSchedule(key[len(prefixSchedule):], value)
 	case prefix == prefixNamed:
 		c.balance -= codec.Hash(key, nil)
@@ -98,11 +101,14 @@ func (c *indexCheck) addCounts(key, value []byte) error {
 	return nil
 }
 
-func (c *indexCheck) addSchedule(id, value []byte) error {
-	if at := packedTickOf(value); at != 0 {
-		c.entry = appendTickEntry(c.entry[:0], at, id)
+func (c *indexCheck) addTick(key, value []byte) {
+	if at := packedTickOf(key, value); at != 0 {
+		c.entry = appendTickEntry(c.entry[:0], at, key[len(segmentOf(key)):])
 		c.balance += hashEntry(setTicks, c.entry)
 	}
+}
+
+func (c *indexCheck) addSchedule(id, value []byte) error {
 	conditions := conditionsOfSchedule(value)
 	if conditions == 0 || c.index == nil {
 		return nil

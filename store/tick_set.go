@@ -1,7 +1,10 @@
 package store
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/binary"
+	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
@@ -15,14 +18,21 @@ import (
 // If many jobs are due together, a share of a page is cheaper than a record and its tombstone. For a job that
 // is due alone, it costs more. So the writer of the schedule chooses.
 
-// packedTickOf returns the next due time of a stored schedule. It returns 0 if schedule is nil, or if
-// NextDueIsPacked is not set.
-func packedTickOf(schedule []byte) (packed int64) {
-	if schedule == nil {
+// packedTickOf returns the next due time in a record of schedule/ or groupschedules/. It returns 0 if value is nil, or
+// if NextDueIsPacked is not set.
+func packedTickOf(key, value []byte) (packed int64) {
+	if value == nil {
 		return 0
 	}
+	state := value[codec.EnvelopeSize:]
+	if string(segmentOf(key)) == prefixGroupSchedules {
+		_ = eachField(state, func(num protowire.Number, _ uint64, data []byte) bool {
+			state = data
+			return num != groupScheduleState
+		})
+	}
 	var at int64
-	_ = eachField(schedule[codec.EnvelopeSize:], func(num protowire.Number, n uint64, _ []byte) bool { // a field that is 0 is not stored
+	_ = eachField(state, func(num protowire.Number, n uint64, _ []byte) bool { // a field that is 0 is not stored
 		switch num {
 		case scheduleNextDue:
 			at = int64(n)
@@ -34,21 +44,34 @@ func packedTickOf(schedule []byte) (packed int64) {
 	return packed
 }
 
-// appendTickEntry appends {due time}{job}, an entry of setTicks.
-func appendTickEntry(b []byte, at int64, job []byte) []byte {
-	return append(binary.BigEndian.AppendUint64(b, orderedTime(at)), job...)
+// appendTickEntry appends {due time}{SeriesID}, an entry of setTicks.
+func appendTickEntry(b []byte, at int64, series []byte) []byte {
+	return append(binary.BigEndian.AppendUint64(b, orderedTime(at)), series...)
 }
 
-// changeTick updates setTicks for a change of a job's next due time.
+// boundWithoutGroup returns a bound that is not below an entry of a set, and lacks the name of a group. hadGroup is
+// false if that is the entry itself. Such a name must leave the pages with its entry, or it would outlast an erasure.
+func boundWithoutGroup(set setID, entry []byte) (bound []byte, hadGroup bool) {
+	if set != setTicks {
+		return entry, false
+	}
+	job, _, hadGroup := bytes.Cut(entry[8:], []byte{0})
+	if !hadGroup {
+		return entry, false
+	}
+	return slices.Concat(entry[:8], job, []byte{1}), true
+}
+
+// changeTick updates setTicks for a change of a schedule's next due time.
 func (p *indexPass) changeTick(schedule *cachedRecord, before []byte) {
 	change := func(at int64, add bool) {
 		if at != 0 {
 			start := len(p.text)
-			p.text = appendTickEntry(p.text, at, schedule.key()[len(prefixSchedule):])
+			p.text = appendTickEntry(p.text, at, schedule.key()[len(schedule.segment.name):])
 			p.changes[setTicks] = append(p.changes[setTicks], setChange{p.text[start:], add})
 		}
 	}
-	if was, is := packedTickOf(before), packedTickOf(schedule.value); was != is {
+	if was, is := packedTickOf(schedule.key(), before), packedTickOf(schedule.key(), schedule.value); was != is {
 		change(was, false)
 		change(is, true)
 	}
@@ -62,9 +85,13 @@ func (r records) Due(from int64, fn func(DueEntry) (bool, error)) error {
 
 // HasDue reports whether the due index has an entry.
 func (r records) HasDue(e DueEntry) (bool, error) {
-	if e.Kind == DueTick && e.Exec == "" {
-		schedule, err := r.src.value(scheduleKey(e.Job))
-		if at := packedTickOf(schedule); err != nil || at != 0 {
+	if e.Kind == DueTick {
+		key := scheduleKey(e.Job)
+		if e.Exec != "" {
+			key = r.tempKey(prefixGroupSchedules, e.Job, e.Exec)
+		}
+		schedule, err := r.src.value(key)
+		if at := packedTickOf(key, schedule); err != nil || at != 0 {
 			return at == e.At, err
 		}
 	}
@@ -115,7 +142,7 @@ func tickIsBefore(tick, e DueEntry) bool {
 	case e.Kind != DueTick:
 		return DueTick < e.Kind
 	}
-	return tick.Job < e.Job
+	return cmp.Or(cmp.Compare(tick.Job, e.Job), cmp.Compare(tick.Exec, e.Exec)) < 0
 }
 
 // tickReader reads setTicks in ascending order, in batches that double in size up to maxReadAhead.
@@ -132,10 +159,8 @@ func newTickReader(r records, from DueEntry) *tickReader {
 	switch {
 	case from.Kind > DueTick:
 		first = memory.PrefixEnd(first)
-	case from.Kind == DueTick && from.Exec == "":
-		first = append(first, from.Job...)
-	case from.Kind == DueTick: // just after the job's tick
-		first = append(append(first, from.Job...), 0)
+	case from.Kind == DueTick:
+		first = append(first, SeriesID(from.Job, from.Exec)...)
 	}
 	return &tickReader{r: r, from: first}
 }
@@ -164,7 +189,8 @@ func (t *tickReader) read() error {
 			t.from = append(t.from, entry...)
 			return false, nil
 		}
-		t.ahead = append(t.ahead, DueEntry{At: timeOfKey(binary.BigEndian.Uint64(entry)), Kind: DueTick, Job: string(entry[8:])})
+		job, group := SplitSeriesID(string(entry[8:]))
+		t.ahead = append(t.ahead, DueEntry{At: timeOfKey(binary.BigEndian.Uint64(entry)), Kind: DueTick, Job: job, Exec: group})
 		return true, nil
 	})
 }

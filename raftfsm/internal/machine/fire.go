@@ -43,7 +43,7 @@ func (e *entry) fire(c *command.Fire) (*command.Result, error) {
 	if err := e.removeIfDone(job); err != nil {
 		return nil, err
 	}
-	return &command.Result{Changed: true}, e.saveJob(job)
+	return &command.Result{Changed: true}, e.saveAndReleaseJob(job)
 }
 
 // refuseFire returns the answer to a Fire that cannot be applied now, and otherwise nil.

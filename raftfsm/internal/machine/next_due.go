@@ -28,8 +28,8 @@ func (e *entry) setNextDue(s series, due int64) error {
 		return nil
 	}
 	e.tellPlanner(s.nextTick(), s.forPlanner())
-	if e.follows(crowdsArePacked) && !s.isOfGroup() && store.Packable(s.job.id, "") {
-		runLength := e.extendTickRun(s.job.id, due)
+	if e.follows(crowdsArePacked) && store.Packable(s.job.id, s.group) {
+		runLength := e.extendTickRun(store.SeriesID(s.job.id, s.group), due)
 		if runLength >= packedRunMin {
 			s.state.NextDueIsPacked = true
 			return nil

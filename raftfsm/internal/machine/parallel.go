@@ -41,7 +41,7 @@ func (e *entry) beginsInOwnQueue(job *jobState, exec string, x *store.Execution)
 	case hasLimit && def.ConcurrencyKey != "":
 		// If x came back from the key for lack of room, it would lose its turn to the executions that are still there.
 		return true
-	case hasLimit && job.state.Active+job.state.ActiveGrouped > queueChangesPerJob:
+	case hasLimit && e.mostInSharedQueues(job, x) > queueChangesPerJob:
 		// One log entry could not move so many executions later.
 		return true
 	case hasLimit, isGrouped(x):
@@ -50,6 +50,16 @@ func (e *entry) beginsInOwnQueue(job *jobState, exec string, x *store.Execution)
 		return e.m.waitingForNode[store.QueueName(ownQueue(job, x), job.id, exec)] > 0
 	}
 	return false
+}
+
+// mostInSharedQueues returns how many executions of a job may be in the queues that jobs share, when x is ready. The runs of
+// groups come in crowds, so for them it pays to leave out the attempts on nodes.
+func (e *entry) mostInSharedQueues(job *jobState, x *store.Execution) uint64 {
+	active := job.state.Active + job.state.ActiveGrouped
+	if store.IsGroupRun(x) {
+		return active - uint64(len(e.m.attempts[job.id]))
+	}
+	return active
 }
 
 // moveToOwnQueue takes an execution out of the way of other jobs, because its turn has come while its job is at its

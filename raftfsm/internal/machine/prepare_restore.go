@@ -486,7 +486,7 @@ func (s *restorePreparer) prepareGroupSchedule(job *jobState, group string) erro
 		}
 	}
 	s.dueEntries += expectedDueEntries(of.state)
-	return nil
+	return s.e.unpackNextDue(of)
 }
 
 // prepareTriggers prepares the triggers of a job in a backup. It records those as missed whose time
