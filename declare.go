@@ -45,7 +45,8 @@ func ownerOf(def *store.Definition) string {
 // as usual, including retries. Then it is removed, and its history stays as Retention says.
 // Until then [JobState].Retiring is set, and Trigger and Backfill return ErrConflict. If the
 // job is declared again before it is removed, it continues. A paused job stays paused: what it
-// holds waits for Resume or Delete, and [NodeStatus].Trouble names the job meanwhile.
+// holds waits for Resume or Delete, and [NodeStatus].Trouble names the job meanwhile. It also names a job
+// whose groups have schedules. That stays with them, and they run again when it is declared again.
 //
 // Declare checks all jobs first. If any is not valid, it changes nothing and returns a
 // *DeclareError that names them. An empty list is not valid unless DeclareOptions.AllowEmpty is
@@ -83,7 +84,7 @@ type DeclareOptions struct {
 // Declared is the result of Declare. It lists jobs by their IDs.
 type Declared struct {
 	Added, Changed []string // in the order in which they were given
-	Removed        []string // sorted; jobs with unfinished executions are removed later
+	Removed        []string // sorted; jobs with unfinished executions or schedules of groups are removed later
 	Unchanged      int
 	// HigherRevision is set if the call was ignored because another live node has declared this
 	// higher revision (DeclareOptions.Revision).

@@ -117,7 +117,7 @@ type retiring struct {
 
 // watchRetiring adds a job that is no longer declared to those that a background goroutine checks, and
 // starts that goroutine if none runs. Such a job is normally removed after its last execution. It gets
-// stuck if it is paused, or if the program no longer has its handler.
+// stuck if it is paused, if its groups have schedules, or if the program no longer has its handler.
 func (s *Scheduler) watchRetiring(job string) {
 	watched := &s.retiring
 	watched.mu.Lock()
@@ -234,7 +234,7 @@ func (s *Scheduler) readRetired(id string) (job retiredJob, err error) {
 		st := job.State
 		unfinished := store.Unfinished(st)
 		if st.GroupSchedules > 0 {
-			job.stuck = fmt.Sprintf("it is no longer declared, so the schedules of %d groups do not run; declare it again, move them to another job, or call DeleteWith to drop them", st.GroupSchedules)
+			job.stuck = fmt.Sprintf("it is no longer declared, so the schedules of %d groups do not run; declare it again, move them to another job, or drop them with DeleteOptions.DropTriggers", st.GroupSchedules)
 			return nil
 		}
 		if st.Paused {

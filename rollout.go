@@ -343,10 +343,14 @@ func (r *definingRun) removes(stored Job, all roster.All) bool {
 }
 
 // hasStateToLose reports whether a job would do harm if it were removed and defined again: it would run although it is
-// paused or has had its runs, be refused because its schedule has ended, or have lost its items.
+// paused or has had its runs, be refused because its schedule has ended, or have lost its items or the due times of
+// its groups.
 func hasStateToLose(j Job) bool {
 	if j.State.Retiring { // retiring it again makes this node watch it, in case the other node stops
 		return false
+	}
+	if j.State.Schedules > 0 {
+		return true
 	}
 	if j.Schedule.IsZero() {
 		return j.State.Paused || j.State.Unfinished > 0
