@@ -36,8 +36,8 @@ func (k *Kit) AdvanceTo(t time.Time) {
 }
 
 // AdvanceToDue is Advance up to the next time at which one of the given jobs is due, or any job
-// if none is given. It returns that time in UTC. Retries do not count. If nothing will ever be
-// due, it ends the test and says why for each job.
+// if none is given. It returns that time in UTC. The schedules of groups count, and retries do not.
+// If nothing will ever be due, it ends the test and says why for each job.
 func (k *Kit) AdvanceToDue(jobs ...string) time.Time {
 	k.tb.Helper()
 	due, why := k.nextDue(jobs)
@@ -72,7 +72,9 @@ func (k *Kit) nextDue(jobs []string) (due time.Time, why string) {
 	}
 	var reasons []string
 	for _, j := range k.jobs(jobs) {
-		consider(j.State.NextDue)
+		for _, t := range k.nextDueTimes(j) {
+			consider(t)
+		}
 		// Executions are committed ahead of time, so NextDue may already be past a pending one.
 		q := chronos.Query{Job: j.ID, From: now.Add(1), Status: []chronos.Status{chronos.StatusPending}}
 		for x, err := range k.Scheduler().Executions(context.Background(), q) {
@@ -129,6 +131,10 @@ func whyIdle(j chronos.Job) string {
 	switch {
 	case j.State.Paused:
 		return fmt.Sprintf("is paused (%q)", j.State.PauseNote)
+	case j.State.Retiring:
+		return "is no longer declared"
+	case j.State.Schedules > 0:
+		return "has only schedules that are paused, have ended, or wait for a run"
 	case j.Schedule.IsZero():
 		return "has no schedule"
 	case j.State.Exhausted:
@@ -140,16 +146,23 @@ func whyIdle(j chronos.Job) string {
 }
 
 // AdvanceToEnd lets time pass until the newest execution of a job has ended, including its
-// retries and sleeps, and returns it. If it has not ended after a year, the test ends.
+// retries and sleeps, and returns it. If the schedules of several groups share that due time, it waits for all,
+// and returns the last of Executions. If one has not ended after a year, the test ends.
 func (k *Kit) AdvanceToEnd(job string) chronos.Execution {
 	k.tb.Helper()
 	rows := k.Executions(job)
 	for i := len(rows) - 1; i >= 0; i-- {
 		// Prefer the item that has replaced this item. It may have the same Due, and come earlier in rows.
 		skip := rows[i].Reason == chronos.ReasonReplaced && i > 0
-		if !rows[i].Due.After(time.Now()) && !skip {
-			return k.awaitEnd(rows[i].ID)
+		if rows[i].Due.After(time.Now()) || skip {
+			continue
 		}
+		for _, x := range rows[:i] {
+			if shareDueTime(x, rows[i]) && x.Group != rows[i].Group {
+				k.awaitEnd(x.ID)
+			}
+		}
+		return k.awaitEnd(rows[i].ID)
 	}
 	k.tb.Fatalf("chronostest: AdvanceToEnd: no execution of %s has come due yet%s", job, k.describeAround(job, time.Now()))
 	return chronos.Execution{}

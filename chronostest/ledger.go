@@ -16,8 +16,8 @@ const (
 	maxLines      = 60 // of a list in a message
 )
 
-// Executions returns a job's records up to now, oldest due time first. If the job never existed,
-// it ends the test.
+// Executions returns a job's records up to now, oldest due time first. Groups whose schedules share a due time are
+// sorted by name. If the job never existed, it ends the test.
 func (k *Kit) Executions(job string) []chronos.Execution {
 	k.tb.Helper()
 	synctest.Wait()
@@ -27,6 +27,7 @@ func (k *Kit) Executions(job string) []chronos.Execution {
 		k.mustHaveExisted(job)
 	}
 	slices.Reverse(rows)
+	sortTiesByGroup(rows)
 	return rows
 }
 
@@ -41,10 +42,11 @@ func (k *Kit) Executions(job string) []chronos.Execution {
 //	2026-03-29T04:10:00+02:00 pending(room)
 //	2026-03-29T04:15:00+02:00 pending(instant) after 2 attempts
 //	2026-03-29T04:16:00+02:00 trigger for "order/7" succeeded
+//	2026-03-29T09:00:00+02:00 for "customer/4711" succeeded
 //
 // The word after pending is what the execution waits for. The number of attempts is shown if
 // there was more than one. The records of a job for every node end in "on" and the node. A
-// trigger with a group names it after "for".
+// record with a group names it after "for".
 func (k *Kit) Ledger(job string) []string {
 	k.tb.Helper()
 	rows := k.Executions(job)
@@ -163,8 +165,8 @@ func (k *Kit) AssertRan(job string, due time.Time) chronos.Execution {
 
 // AssertStatus fails the test unless the job was due at the given time with this result: for example
 // StatusSkipped with ReasonOverlap, StatusMissed with ReasonCatchUp, or StatusFailed with ReasonNone. It
-// returns the record. If there are several records, as for a job on every node, all must have this result.
-// [Kit.AssertRan] says when a triggered item is due.
+// returns the record. If there are several records, as for a job on every node or for the schedules of several groups,
+// all must have this result. [Kit.AssertRan] says when a triggered item is due.
 func (k *Kit) AssertStatus(job string, due time.Time, status chronos.Status, reason chronos.Reason) chronos.Execution {
 	k.tb.Helper()
 	rows := k.recordsAt(job, due)
@@ -182,21 +184,25 @@ func (k *Kit) AssertStatus(job string, due time.Time, status chronos.Status, rea
 	return rows[0]
 }
 
-// AssertNotDue fails the test if the job was or will be due at the given time, whether it runs or not.
+// AssertNotDue fails the test if the job, or the schedule of one of its groups, was or will be due at the given time,
+// whether it runs or not.
 //
 // A triggered item is due at its TriggerRequest.At, or else when it was triggered. AssertNotDue ignores items
-// that were canceled before they were due. If the job has a schedule, it also ignores items without an At.
+// that were canceled before they were due. If the job or their group has a schedule, it also ignores items without an At.
 func (k *Kit) AssertNotDue(job string, at time.Time) {
 	k.tb.Helper()
 	j := k.job(job)
+	schedules := k.schedulesByGroup(j)
 	rows := slices.DeleteFunc(k.recordsAt(job, at), func(x chronos.Execution) bool {
 		if x.Origin == chronos.OriginSchedule {
 			return false
 		}
-		return canceledBefore(x, at) || (x.At.IsZero() && !j.Schedule.IsZero())
+		hasSchedule := !j.Schedule.IsZero() || !schedules[x.Group].IsZero()
+		return canceledBefore(x, at) || (x.At.IsZero() && hasSchedule)
 	})
 	omitted := at.After(j.State.LastDue) && at.Before(j.State.NextDue) // after a move to another zone
-	scheduledAhead := at.After(time.Now()) && isDue(j.Schedule, at) && !omitted
+	_, groupIsDue := k.groupDueAt(j, at)
+	scheduledAhead := at.After(time.Now()) && (groupIsDue || (isDue(j.Schedule, at) && !omitted))
 	if len(rows) > 0 && !at.After(time.Now()) {
 		k.tb.Errorf("chronostest: %s was due at %s, and should not have been: %s%s", job, k.formatTime(at), outcome(rows[0].Status, rows[0].Reason), k.describeAround(job, at))
 	} else if len(rows) > 0 || scheduledAhead {
@@ -213,10 +219,10 @@ func canceledBefore(x chronos.Execution, t time.Time) bool {
 // other executions that are due then. Replaced and canceled items count only if there are no others.
 func (k *Kit) recordsAt(job string, at time.Time) (rows []chronos.Execution) {
 	k.tb.Helper()
-	s := k.job(job).Schedule
+	schedules := k.schedulesByGroup(k.job(job))
 	var others, calledOff []chronos.Execution
 	for _, x := range k.Executions(job) {
-		inside := x.Count > 1 && !at.Before(x.Due) && !at.After(x.RangeTo) && isDue(s, at)
+		inside := x.Count > 1 && !at.Before(x.Due) && !at.After(x.RangeTo) && isDue(schedules[x.Group], at)
 		if !dueOf(x).Equal(at) && !x.At.Equal(at) && !inside {
 			continue
 		}
@@ -265,6 +271,8 @@ func (k *Kit) whyNoRecord(job string, at time.Time) string {
 	k.tb.Helper()
 	j := k.job(job)
 	switch {
+	case j.State.Schedules > 0 && !isDue(j.Schedule, at):
+		return k.whyNoRecordOfGroup(j, at)
 	case j.Schedule.IsZero():
 		return "it was not due then: the job has no schedule, and no item for that time"
 	case !isDue(j.Schedule, at):
@@ -346,9 +354,12 @@ func (k *Kit) describeJob(job string) string {
 	if !j.Schedule.IsZero() {
 		text = fmt.Sprintf("%s (%s)", j.Schedule, j.Schedule.Describe())
 	}
+	if j.State.Schedules > 0 {
+		text += fmt.Sprintf(" of its own, and the schedules of %d groups", j.State.Schedules)
+	}
 	next := whyIdle(j)
-	if !j.State.NextDue.IsZero() {
-		next = "is next due at " + k.formatTime(j.State.NextDue)
+	if times := k.nextDueTimes(j); len(times) > 0 {
+		next = "is next due at " + k.formatTime(times[0])
 	}
 	return fmt.Sprintf("\n\tthe job: %s; it %s; now it is %s", text, next, k.formatTime(time.Now()))
 }
@@ -364,6 +375,10 @@ func explain(x chronos.Execution) string {
 		return whyPending(x)
 	case x.Error != "":
 		return fmt.Sprintf("%.300s", x.Error)
+	case x.Reason == chronos.ReasonPaused && x.Group != "":
+		return "the group or its job was paused then"
+	case x.Status == chronos.StatusSkipped && x.Reason == chronos.ReasonOverlap && x.Group != "" && x.Origin == chronos.OriginSchedule:
+		return "it was due while another execution of its group was unfinished (Job.Overlap)"
 	case x.Status == chronos.StatusSkipped && x.Reason == chronos.ReasonOverlap && x.Group != "":
 		return "another trigger of its group was unfinished (Job.TriggerOverlap)"
 	case x.Status == chronos.StatusSkipped && x.Reason == chronos.ReasonOverlap:
@@ -409,7 +424,7 @@ var reasons = map[chronos.Reason]string{
 	chronos.ReasonEdit:       "it had not fired when the job was changed",
 	chronos.ReasonZone:       "it had passed when new time-zone data made it due",
 	chronos.ReasonRestore:    "it is from before a backup was restored",
-	chronos.ReasonDeleted:    "the job was deleted",
+	chronos.ReasonDeleted:    "the job was deleted or not declared, or the schedule of the group was removed",
 	chronos.ReasonShutdown:   "its node stopped, and the job is AtMostOnce",
 	chronos.ReasonRequest:    "somebody asked for it",
 	chronos.ReasonStuck:      "the handler ignored its ended context",

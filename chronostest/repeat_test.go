@@ -60,6 +60,9 @@ func busyMinutes(t *testing.T) (story []string) {
 			return s.Handle("flaky", flaky)
 		},
 	})
+	for i := range 6 {
+		must(k.Scheduler().Schedule(t.Context(), "mail", fmt.Sprint("customer/", i), chronos.Every(3*time.Minute).Jitter(time.Duration(i/4)*time.Minute), nil))
+	}
 	for _, end := range []func(string){k.Kill, k.Stop} {
 		must(k.Scheduler().Put(t.Context(), chronos.Job{ID: fmt.Sprint("once-", time.Now().Unix()), Handler: "flaky", Schedule: chronos.At(time.Now())}))
 		for i := range 24 {
