@@ -70,12 +70,12 @@ func (p *shop) postCustomer(w http.ResponseWriter, r *http.Request) error {
 }
 
 // signup books the customer's digest, and sends the welcome mail.
-func (p *shop) signup(ctx context.Context, _ chronos.Execution, ref customerRef) error {
+func (p *shop) signup(ctx context.Context, x chronos.Execution, ref customerRef) error {
 	c, err := p.customer(ctx, ref.Customer)
 	if err != nil {
 		return unlessGone(err)
 	}
-	if err := p.bookDigests(ctx, []int64{ref.Customer}); err != nil {
+	if err := p.bookDigest(ctx, x, ref); err != nil {
 		return err
 	}
 	return p.mail.send(ctx, fmt.Sprint("welcome/", ref.Customer), message{To: c.email, Subject: "Welcome", Text: "Your account is ready."})
@@ -103,15 +103,9 @@ func (p *shop) deleteCustomer(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// erase makes Chronos forget a customer: the work that waits, and the history with its errors and logs. If a
-// restore brings the data back, the outbox repeats the erasure.
+// erase makes Chronos forget a customer: their schedule, the work that waits, and the history with its errors and logs.
+// If a restore brings the data back, the outbox repeats the erasure.
 func (p *shop) erase(ctx context.Context, _ chronos.Execution, ref customerRef) error {
-	if _, err := p.scheduler.Erase(ctx, ref.group()); err != nil {
-		return err
-	}
-	err := p.scheduler.DeleteWith(ctx, ref.digestJob(), chronos.DeleteOptions{Erase: true})
-	if errors.Is(err, chronos.ErrNotFound) {
-		return nil
-	}
+	_, err := p.scheduler.Erase(ctx, ref.group())
 	return err
 }

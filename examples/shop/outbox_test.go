@@ -123,11 +123,7 @@ func TestRestoreLosesNothing(t *testing.T) {
 		s.wantMails("order", "Jan 1 00:10 ada: Order 1 has shipped", "Jan 1 00:10 ada: Order 2 has shipped", "Jan 1 00:10 ada: Order 3 has shipped")
 		s.kit.Advance(36 * time.Hour)
 		s.wantMails("drip", "Jan 2 00:10 eve: Three tips")
-		for _, job := range s.kit.Jobs() {
-			if job.ID == "digest/2" {
-				t.Error("the restore has brought an erased customer's job back")
-			}
-		}
+		s.wantNoSchedule("customer/2")
 		if got := len(s.server.sent("digest/3/")); got != 2 {
 			t.Errorf("the customer who came after the backup has %d digests", got)
 		}

@@ -23,6 +23,7 @@ type shop struct {
 	relayEvery time.Duration
 
 	scheduler    *chronos.Scheduler // nil in the web tier
+	digest       *chronos.TypedJob[customerRef]
 	newsletter   *chronos.TypedJob[newsletterRef]
 	triggerIndex func(context.Context, productRef) error
 }
@@ -50,7 +51,7 @@ func (p *shop) route(mux *http.ServeMux) {
 }
 
 // defineJobs defines all jobs of the shop. Workers and tests call it at every start.
-func (p *shop) defineJobs(s *chronos.Scheduler) error {
+func (p *shop) defineJobs(s *chronos.Scheduler) {
 	p.scheduler = s
 
 	// By default, nothing is retried. This outlasts an outage of an hour and a half; after that, a person redrives.
@@ -63,6 +64,15 @@ func (p *shop) defineJobs(s *chronos.Scheduler) error {
 	chronos.Define(s, job(jobDrip), p.drip)
 	chronos.Define(s, job(jobStopDrip), p.stopDrip)
 	chronos.Define(s, job(jobErase), p.erase)
+
+	p.digest = chronos.Define(s, chronos.Job{
+		ID: "digest", Timeout: time.Minute, Priority: -10,
+		Parallel: 32, // all customers of a zone are due at once, which would overload the mail server
+		// Nobody wants the morning's digest at night: it starts within six hours, and is tried for six more.
+		StartDeadline: 6 * time.Hour,
+		Retry:         chronos.Retry{MaxAttempts: 100, Max: 10 * time.Minute, MaxElapsed: 6 * time.Hour},
+	}, p.sendDigest)
+	chronos.Define(s, job("book-digest"), p.bookDigest) // for a start without a backup; see the README
 
 	fulfill, confirm := job(jobFulfill), job(jobConfirm)
 	fulfill.PauseGroupOnFailure, confirm.PauseGroupOnFailure = true, true // a customer's later orders wait for the repair
@@ -85,9 +95,4 @@ func (p *shop) defineJobs(s *chronos.Scheduler) error {
 		Priority: 10, Timeout: time.Minute,
 	}, p.relay)
 	chronos.Define(s, chronos.Job{ID: "outbox-prune", Schedule: chronos.Every(time.Hour), SucceedWithin: 24 * time.Hour}, p.pruneOutbox)
-
-	chronos.Define(s, chronos.Job{ID: "rebook-digests", Retry: retry}, p.rebookDigests) // a person triggers it
-
-	// Each customer has a job with this handler, which signup stores.
-	return s.Handle("digest", chronos.JSON(p.digest))
 }

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -55,7 +57,7 @@ func newTestShop(t *testing.T, adjust func(string, *chronos.Options)) *testShop 
 }
 
 func (s *testShop) start(adjust func(string, *chronos.Options)) {
-	s.kit = chronostest.New(s.T, chronostest.Options{Declare: s.defineJobs, Adjust: adjust})
+	s.kit = chronostest.New(s.T, chronostest.Options{Define: s.defineJobs, Adjust: adjust})
 }
 
 // serve makes a request, and does not run the relay.
@@ -125,6 +127,13 @@ func (s *testShop) wantNumbers(query string, want ...int64) {
 	s.Helper()
 	if got, err := column[int64](s.Context(), s.db, query); err != nil || !slices.Equal(got, want) {
 		s.Errorf("%s: got %v, %v; want %v", query, got, err, want)
+	}
+}
+
+func (s *testShop) wantNoSchedule(group string) {
+	s.Helper()
+	if _, err := s.digest.ScheduleOf(s.Context(), group); !errors.Is(err, chronos.ErrNotFound) {
+		s.Errorf("the schedule of %s: got %v, want ErrNotFound", group, err)
 	}
 }
 
@@ -351,19 +360,43 @@ func TestFailingAddressesDelayNoOther(t *testing.T) {
 	})
 }
 
-func TestRebookingGoesOnWhereItHasFailed(t *testing.T) {
+func TestReadmeBooksTheDigestsOfOlderCustomers(t *testing.T) {
+	readme, err := os.ReadFile("README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
 	inShop(t, func(s *testShop) {
-		s.addCustomers("many", pageSize+1)
-		s.wantNumbers(`UPDATE customers SET zone = 'Mars/Olympus' WHERE id = 401 RETURNING id`, pageSize+1)
-		if _, err := s.scheduler.Trigger(s.Context(), "rebook-digests", chronos.TriggerRequest{}); err != nil {
+		s.addCustomers("ada", 2)
+		if _, err := s.db.Exec(string(regexp.MustCompile(`INSERT INTO[^;]+`).Find(readme))); err != nil {
 			s.Fatal(err)
 		}
-		s.kit.Advance(time.Minute)
-		// The first page is done, so its bad zone cannot fail the retry.
-		s.wantNumbers(`UPDATE customers SET zone = CASE id WHEN 1 THEN 'Mars/Olympus' ELSE 'UTC' END WHERE id IN (1, 401) RETURNING id`, 1, pageSize+1)
-		s.kit.Advance(10 * time.Hour)
-		if n := len(s.server.sent("digest/")); n != pageSize+1 {
-			s.Errorf("%d customers have their digest", n)
+		s.runRelay()
+		s.kit.AdvanceToDue("digest")
+		s.kit.AdvanceToEnd("digest")
+		s.wantMails("", "Jan 1 09:00 ada: Your digest", "Jan 1 09:00 ada: Your digest")
+	})
+}
+
+func TestWalkGoesOnWhereItHasFailed(t *testing.T) {
+	inShop(t, func(s *testShop) {
+		s.addCustomers("ada", 3)
+		var visited []int64
+		job := chronos.Job{ID: "walk", Retry: chronos.Retry{MaxAttempts: 2}}
+		chronos.Define(s.scheduler, job, func(ctx context.Context, _ chronos.Execution, _ struct{}) error {
+			nextPage := func(after int64) ([]int64, error) {
+				return column[int64](ctx, s.db, `SELECT id FROM customers WHERE id > $1 ORDER BY id LIMIT 1`, after)
+			}
+			return walk(ctx, nextPage, func(ids []int64) error {
+				visited = append(visited, ids...)
+				if len(visited) == 2 {
+					return errors.New("the database is down")
+				}
+				return nil
+			})
+		})
+		s.kit.RunNow("walk", nil)
+		if !slices.Equal(visited, []int64{1, 2, 2, 3}) {
+			s.Errorf("visited %v", visited)
 		}
 	})
 }
@@ -392,11 +425,10 @@ func TestErasureLeavesNothing(t *testing.T) {
 				s.Errorf("after the erasure: %s", mail)
 			}
 		}
-		for _, q := range []chronos.Query{{Group: "customer/1"}, {Job: "digest/1"}} {
-			if n, err := s.scheduler.CountExecutions(s.Context(), q); n != 0 || err != nil {
-				s.Errorf("%+v: %d executions, %v", q, n, err)
-			}
+		if n, err := s.scheduler.CountExecutions(s.Context(), chronos.Query{Group: "customer/1"}); n != 0 || err != nil {
+			s.Errorf("%d executions, %v", n, err)
 		}
+		s.wantNoSchedule("customer/1")
 		s.wantNumbers(`SELECT id FROM customers`, 2)
 		s.wantNumbers(`SELECT id FROM orders`)
 		s.wantNumbers(`SELECT customer FROM newsletters`, 2)

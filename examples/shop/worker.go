@@ -76,10 +76,10 @@ func startWorker(ctx context.Context, c config, p *shop, mux *http.ServeMux) (wo
 		AllowPayloads: true, // they have only IDs
 		AllowRecover:  true, AllowRemoveMember: true,
 	})
-	err = cmp.Or(err, p.defineJobs(s))
 	if err != nil {
 		return worker{}, errors.Join(err, s.Close())
 	}
+	p.defineJobs(s)
 	mux.Handle("/chronos/", http.StripPrefix("/chronos", api))
 	return worker{s, api}, nil
 }

@@ -135,9 +135,8 @@ func (v *verdict) formerCustomer(inbox []mail, erased time.Time) {
 	}
 }
 
-// lastingAlerts may fire at the end. The first is about the machine of the test, and the manual calls the second
-// normal with a job for each customer.
-var lastingAlerts = []string{"ChronosDiskFull", "ChronosSeriesTruncated"}
+// lastingAlerts may fire at the end. They are about the machine of the test.
+var lastingAlerts = []string{"ChronosDiskFull"}
 
 // alerts checks that each trouble has raised its alarms, and that all is quiet in the end.
 func (v *verdict) alerts(incidents []incident, alerts []alert) {

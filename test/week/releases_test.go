@@ -44,10 +44,9 @@ var (
 	}
 )
 
-// compressed is in every release. The age of the metrics shrinks like the durations of the rules. As in a shop with a
-// million customers, most jobs have no series.
+// compressed is in every release. The age of the metrics shrinks like the durations of the rules.
 func compressed() []edit {
-	return []edit{{"worker.go", "chronosprom.Options{}", fmt.Sprintf("chronosprom.Options{Refresh: %d, MaxJobs: 20}", *minute/4)}}
+	return []edit{{"worker.go", "chronosprom.Options{}", fmt.Sprintf("chronosprom.Options{Refresh: %d}", *minute/4)}}
 }
 
 // programs are the paths of what a week runs.

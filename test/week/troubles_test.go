@@ -254,12 +254,12 @@ func (w *week) erasure() {
 	w.redriveAll()
 }
 
-// awaitForgotten waits until Chronos has neither runs nor a job of the customers.
+// awaitForgotten waits until Chronos has no runs of the customers.
 func (w *week) awaitForgotten(erased ...account) {
 	w.Helper()
 	for _, a := range erased {
 		w.awaitEvery(time.Second, "Chronos has forgotten "+a.group(), func() bool {
-			return len(w.list("runs", "--group", a.group())) == 0 && !slices.Contains(w.list("jobs", "--kind", "digest"), fmt.Sprint("digest/", a.id))
+			return len(w.list("runs", "--group", a.group())) == 0
 		})
 	}
 }
