@@ -30,7 +30,7 @@ import (
 //
 // When Erase returns, reads on this node and new backups lack the data. Within 24 hours it has left the files of
 // each running node. Older backups keep it, and a restore brings it back. Changes lists who erased how many
-// executions, without the name. To erase a customer's own job, use DeleteOptions.Erase.
+// executions, without the name. To erase a whole job, use DeleteOptions.Erase.
 func (s *Scheduler) Erase(ctx context.Context, group string) (int, error) {
 	c, err := s.beginCall(ctx, checkGroup(group))
 	if err != nil {

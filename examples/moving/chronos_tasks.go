@@ -33,9 +33,13 @@ func chronosCancel(ctx context.Context, s *chronos.Scheduler, remind func(contex
 	return err
 }
 
-func chronosZones(s *chronos.Scheduler, greet func(context.Context, user) error, users []user) {
+func chronosZones(ctx context.Context, s *chronos.Scheduler, greet func(context.Context, chronos.Execution, user) error, users []user) error {
+	greeting := chronos.Define(s, chronos.Job{ID: "greet"}, greet)
 	for _, u := range users {
-		nine := chronos.Cron("CRON_TZ=" + u.Zone + " 0 9 * * *")
-		s.Func("greet/"+u.ID, nine, func(ctx context.Context) error { return greet(ctx, u) })
+		_, err := greeting.Schedule(ctx, "user/"+u.ID, chronos.Cron("CRON_TZ="+u.Zone+" 0 9 * * *"), u)
+		if err != nil {
+			return err
+		}
 	}
+	return nil
 }

@@ -90,7 +90,7 @@ func runChronosTask(t *testing.T, r *runs, task string, o order, id string) (err
 		case "cancel":
 			err = chronosCancel(t.Context(), s, remind, o, taskLater, id)
 		case "zones":
-			chronosZones(s, func(_ context.Context, u user) error { return r.add(u.ID) }, taskUsers)
+			err = chronosZones(t.Context(), s, func(_ context.Context, _ chronos.Execution, u user) error { return r.add(u.ID) }, taskUsers)
 		}
 	}})
 	k.Advance(taskSpan)

@@ -34,24 +34,20 @@ func TestJobsInCode(t *testing.T) {
 	})
 }
 
-func TestJobOfEachUser(t *testing.T) {
+func TestScheduleOfEachUser(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, user := t.Context(), struct{ ID, Zone string }{"ada", "Asia/Tokyo"}
-		greet := func(ctx context.Context, x chronos.Execution) error { chronos.SetOutput(ctx, x.Payload); return nil }
+		greet := func(ctx context.Context, _ chronos.Execution, id string) error {
+			chronos.SetOutput(ctx, []byte(id))
+			return nil
+		}
 		k := chronostest.New(t, chronostest.Options{Declare: func(s *chronos.Scheduler) error {
-			s.Func("other", chronos.Schedule{}, func(context.Context) error { return nil })
-			err := s.Handle("greet", greet) // at every start
-			if err != nil {
-				return err
-			}
+			greeting := chronos.Define(s, chronos.Job{ID: "greet", Parallel: 20}, greet) // at every start
 			// When a user signs up, or moves:
-			_, err = s.Put(ctx, chronos.Job{
-				ID: "greet/" + user.ID, Handler: "greet", Payload: []byte(user.ID),
-				Schedule: chronos.Cron("CRON_TZ=" + user.Zone + " 0 9 * * *"),
-			})
+			_, err := greeting.Schedule(ctx, "user/"+user.ID, chronos.Cron("CRON_TZ="+user.Zone+" 0 9 * * *"), user.ID)
 			return err
 		}})
-		if x := k.AssertRan("greet/ada", k.AdvanceToDue("greet/ada")); string(x.Output) != "ada" || x.Due.Hour() != 0 {
+		if x := k.AssertRan("greet", k.AdvanceToDue("greet")); string(x.Output) != "ada" || x.Due.Hour() != 0 {
 			t.Errorf("%s was greeted at %s", x.Output, x.Due)
 		}
 	})

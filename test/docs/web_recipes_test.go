@@ -108,17 +108,19 @@ func TestRecipeMonthlyBilling(t *testing.T) {
 			Day      int
 		}{"ada", "Asia/Tokyo", 31}
 		var billed []string
+		sendBill := func(_ context.Context, x chronos.Execution, _ string) error {
+			billed = append(billed, x.Due.Format("Jan 2"))
+			return nil
+		}
 		k := chronostest.New(t, chronostest.Options{OnDisk: true, Declare: func(s *chronos.Scheduler) error {
 			ctx := t.Context()
-			_, err := s.Put(ctx, chronos.Job{
-				ID: "bill/" + c.ID, Handler: "bill", Payload: []byte(c.ID), Retry: chronos.Retry{MaxAttempts: 50},
-				Schedule: chronos.Cron(fmt.Sprintf("CRON_TZ=%s 0 9 %d * *; short=last", c.Zone, c.Day)),
-				Misfire:  chronos.MisfireAll, CatchUpWindow: 365 * 24 * time.Hour, Overlap: chronos.OverlapQueue,
-			})
-			return errors.Join(err, s.Handle("bill", func(_ context.Context, x chronos.Execution) error {
-				billed = append(billed, x.Due.Format("Jan 2"))
-				return nil
-			}))
+			bill := chronos.Define(s, chronos.Job{
+				ID: "bill", Parallel: 20, Retry: chronos.Retry{MaxAttempts: 50},
+				Misfire: chronos.MisfireAll, CatchUpWindow: 365 * 24 * time.Hour, Overlap: chronos.OverlapQueue,
+			}, sendBill)
+			monthly := chronos.Cron(fmt.Sprintf("CRON_TZ=%s 0 9 %d * *; short=last", c.Zone, c.Day))
+			_, err := bill.Schedule(ctx, "customer/"+c.ID, monthly, c.ID)
+			return err
 		}})
 		k.Stop("node-1")
 		k.Advance(125 * 24 * time.Hour)
