@@ -33,7 +33,7 @@ func (c *cached) keyFor(text, job string) string {
 	key := make([]byte, 0, len(text)+1+len(c.choices))
 	key = append(append(key, text...), 0)
 	for _, one := range c.choices {
-		key = append(key, byte(one.of(job)))
+		key = append(key, byte(one.of(seedOf(job))))
 	}
 	return string(key)
 }

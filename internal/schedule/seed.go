@@ -3,6 +3,7 @@ package schedule
 import (
 	"math/bits"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -51,6 +52,16 @@ func choicesOf(specs []Spec) (out []choice, ok bool) {
 	return out, true
 }
 
+// seedOf returns the seed for a job's ID, or for a store.SeriesID with a group. The group alone decides then, so that it
+// keeps its times in another job. Its name is hashed, because a seed allows few characters.
+func seedOf(id string) string {
+	_, group, isOfGroup := strings.Cut(id, "\x00")
+	if !isOfGroup {
+		return id
+	}
+	return strconv.FormatUint(hash(group, 0), 36)
+}
+
 // Hashed reports whether an H in the expressions depends on the job.
 func Hashed(specs []Spec) bool { return slices.ContainsFunc(specs, Spec.needsSeed) }
 
@@ -60,7 +71,7 @@ func For(job string, specs []Spec) []Spec {
 	out := slices.Clone(specs)
 	for i := range out {
 		if out[i].needsSeed() {
-			out[i].Seed = job
+			out[i].Seed = seedOf(job)
 		}
 	}
 	return out

@@ -208,3 +208,21 @@ func TestScheduleWorksBeforeRun(t *testing.T) {
 		})
 	}
 }
+
+func TestHashedTimeOfAGroupSurvivesARename(t *testing.T) {
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		due := func(job, group string) time.Time {
+			r.MustPut(chronos.Job{ID: job})
+			next, err := r.Schedule(r.Ctx, job, group, chronos.Cron("H H * * *"), nil)
+			r.Must(err)
+			stored, err := r.ScheduleOf(r.Ctx, job, group)
+			if preview, _ := stored.Schedule.Next(time.Now()); err != nil || !preview.Equal(next) {
+				r.T.Errorf("it is due at %v, and its preview says %v: %v", next, preview, err)
+			}
+			return next
+		}
+		if ada := due("job", "ada@example.com"); !due("renamed", "ada@example.com").Equal(ada) || due("job", "bob@example.com").Equal(ada) {
+			r.T.Error("H does not depend on the group alone")
+		}
+	})
+}
