@@ -34,7 +34,7 @@ func (r *results) askForStandbys(batch []*raftfsm.Command) {
 	}
 	for _, c := range batch {
 		f := c.GetFinish()
-		if f.GetStatus() != store.Status_STATUS_SUCCEEDED || store.KeyGeneration(f.Execution) != 0 { // scheduled runs ask for none
+		if f.GetStatus() != store.Status_STATUS_SUCCEEDED {
 			continue
 		}
 		if time.Duration(f.Ended-f.Started) <= min(shortCommits*r.commitTakes, shortMax) {
