@@ -36,10 +36,11 @@ func (o OfJob) Page(r *store.Reader, after string) (rows []Row, next string, err
 	if err != nil {
 		return nil, "", err
 	}
-	var s planner.GroupSeries
+	series := planner.SeriesReader{Reader: r}
 	for i, size := 0, 0; i < len(groups) && size < ledger.PageBytes; i++ {
 		next = groups[i]
-		if s, err = s.Another(r, o.Job, next, o.Log.Now().UnixNano()); err != nil {
+		s, err := series.Group(o.Job, next, o.Log.Now().UnixNano())
+		if err != nil {
 			return nil, "", err
 		}
 		if s.Record == nil {

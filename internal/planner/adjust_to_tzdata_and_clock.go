@@ -209,8 +209,9 @@ func (p *Planner) correctJobsOfFastNode(ctx context.Context, jobs map[string]boo
 	}
 	var work []*raftfsm.Command
 	err = p.cfg.View(func(r *store.Reader) error {
+		series := &SeriesReader{Reader: r}
 		for id := range jobs {
-			work = append(work, p.dueTimeCorrections(r, id, now, setBack)...)
+			work = append(work, p.dueTimeCorrections(series, id, now, setBack)...)
 		}
 		return nil
 	})
@@ -231,8 +232,9 @@ func (p *Planner) findCorrections(from string, now int64, setBack *clockSetBack)
 	err = p.viewInOrder(func(r *store.Reader) (err error) {
 		var ids []string
 		ids, next, err = listSomeSeries(r, from)
+		series := &SeriesReader{Reader: r}
 		for _, id := range ids {
-			work = append(work, p.dueTimeCorrections(r, id, now, setBack)...)
+			work = append(work, p.dueTimeCorrections(series, id, now, setBack)...)
 		}
 		return err
 	})
@@ -256,7 +258,7 @@ func visitSomeJobs(r *store.Reader, from string, visit func(id string, decode fu
 
 // dueTimeCorrections reads a job, and returns the commands that correct its next due time, if that is wrong.
 // setBack is nil unless the clock was set back.
-func (p *Planner) dueTimeCorrections(r *store.Reader, id string, now int64, setBack *clockSetBack) []*raftfsm.Command {
+func (p *Planner) dueTimeCorrections(r *SeriesReader, id string, now int64, setBack *clockSetBack) []*raftfsm.Command {
 	c, ok := p.newJobCorrector(r, id, now)
 	if !ok {
 		return nil
@@ -273,13 +275,13 @@ func (p *Planner) dueTimeCorrections(r *store.Reader, id string, now int64, setB
 
 // newJobCorrector reads a job and its schedule. ok is false if it has no schedule, or cannot be read: the
 // planner reports that when the job is due.
-func (p *Planner) newJobCorrector(r *store.Reader, id string, now int64) (c jobCorrector, ok bool) {
-	job, st, err := readSeries(r, id)
+func (p *Planner) newJobCorrector(r *SeriesReader, id string, now int64) (c jobCorrector, ok bool) {
+	job, st, err := r.asJob(id)
 	if err != nil || st == nil || job.Definition.Schedule == "" {
 		return c, false
 	}
-	sched, err := scheduleAfterMoves(r, p.cfg.Schedules, id, StoredJob{Job: job, State: st}, now)
-	return jobCorrector{r: r, schedules: p.cfg.Schedules, id: id, job: job, st: st, sched: sched, now: now}, err == nil
+	sched, err := scheduleAfterMoves(r.Reader, p.cfg.Schedules, id, StoredJob{Job: job, State: st}, now)
+	return jobCorrector{r: r.Reader, schedules: p.cfg.Schedules, id: id, job: job, st: st, sched: sched, now: now}, err == nil
 }
 
 // jobCorrector makes the commands that adjust one job to a corrected clock or to new time-zone data.

@@ -25,33 +25,22 @@ type GroupSeries struct {
 
 // ReadGroupSeries reads the schedule of a group.
 func ReadGroupSeries(r *store.Reader, job, group string, now int64) (GroupSeries, error) {
-	return GroupSeries{}.Another(r, job, group, now)
+	series := SeriesReader{Reader: r}
+	return series.Group(job, group, now)
 }
 
-// Another is ReadGroupSeries, and does not read the job again if s has it. s must be from the same reader.
-func (s GroupSeries) Another(r *store.Reader, job, group string, now int64) (GroupSeries, error) {
-	out := GroupSeries{Job: job, Group: group, policies: s.policies, ofJob: s.ofJob}
-	if job != s.Job {
-		rec, st, err := readSeries(r, job)
-		if err != nil {
-			return GroupSeries{}, err
-		}
-		out.policies = rec.GetDefinition()
-		out.ofJob = st
-	}
-	if out.ofJob.GetGroupSchedules() == 0 {
-		return out, nil
-	}
-	g, err := r.GroupSchedule(job, group)
-	if g == nil || g.Removed {
+// Group reads the schedule of a group.
+func (r *SeriesReader) Group(job, group string, now int64) (GroupSeries, error) {
+	g, err := r.readGroup(job, group)
+	out := GroupSeries{Job: job, Group: group, Record: g, policies: r.job.GetDefinition(), ofJob: r.state}
+	if g == nil {
 		return out, err
 	}
 	store.UpdatePauseEnd(g, out.ofJob, now)
-	out.Record = g
 	if out.ofJob.PausedGroups == 0 {
 		return out, nil
 	}
-	pause, err := r.GroupPause(job, group)
+	pause, err := r.Reader.GroupPause(job, group)
 	out.groupPaused = pause != nil
 	return out, err
 }
@@ -172,8 +161,7 @@ func (s GroupSeries) Removal(r *store.Reader, schedules *schedule.Cache, now tim
 
 // planGroupFire is planFire for the series of a group, whose due time has come.
 func (p *Planner) planGroupFire(r *store.Reader, e task, t present) (*raftfsm.Fire, error) {
-	s, err := p.lastGroup.Another(r, e.Job, e.Exec, t.now)
-	p.lastGroup = s
+	s, err := p.series.Group(e.Job, e.Exec, t.now)
 	switch {
 	case err != nil:
 		return nil, err

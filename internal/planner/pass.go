@@ -98,7 +98,8 @@ func (p *Planner) planAll(tasks []task, t present) ([]item, error) {
 			return err
 		}
 		p.payloads = payloadCount{}
-		p.lastGroup = GroupSeries{}
+		p.series = SeriesReader{Reader: r}
+		defer func() { p.series = SeriesReader{} }()
 		p.passLength = min(2*cmp.Or(p.passLength, batchMax), batchMax)
 		for i, e := range tasks {
 			if p.payloads.bytes >= passBytesMax {

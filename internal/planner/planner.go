@@ -55,7 +55,7 @@ type Planner struct {
 	attendance     attendance
 	crowd          crowd
 	payloads       payloadCount // of the current pass
-	lastGroup      GroupSeries  // that the current pass has read
+	series         SeriesReader // likewise
 	passLength     int          // how many tasks the next pass takes; 0 means batchMax
 	overload       lasting.Condition
 	firstDueFinder firstDueFinder

@@ -21,23 +21,57 @@ func isOfGroup(id string) bool {
 // seriesOf returns the ID of the series that a command is about.
 func seriesOf(fire *raftfsm.Fire) string { return store.SeriesID(fire.Job, fire.Group) }
 
-// readSeries returns a series as a job and its state. The job is nil if the series does not exist. The state of a
-// group's series knows of no pause; see GroupSeries.
-func readSeries(r *store.Reader, id string) (*store.Job, *store.Schedule, error) {
-	name, group := store.SplitSeriesID(id)
-	job, err := r.Job(name)
+// A SeriesReader reads series. For consecutive groups of one job, it reads the job once.
+type SeriesReader struct {
+	Reader *store.Reader
+
+	jobID string
+	job   *store.Job // nil if there is no such job
+	state *store.Schedule
+}
+
+func (r *SeriesReader) readJob(id string) error {
+	if id == r.jobID {
+		return nil
+	}
+	*r = SeriesReader{Reader: r.Reader}
+	job, err := r.Reader.Job(id)
 	if err != nil || job == nil || job.Deleted {
-		return nil, nil, err
+		return err
 	}
+	if r.state, err = r.Reader.Schedule(id); err != nil {
+		return err
+	}
+	r.jobID = id
+	r.job = job
+	return nil
+}
+
+// readGroup reads the schedule of a group, nil if there is none.
+func (r *SeriesReader) readGroup(job, group string) (*store.GroupSchedule, error) {
+	if err := r.readJob(job); err != nil || r.state.GetGroupSchedules() == 0 {
+		return nil, err
+	}
+	g, err := r.Reader.GroupSchedule(job, group)
+	if g.GetRemoved() {
+		return nil, err
+	}
+	return g, err
+}
+
+// asJob returns a series as a job and its state. The job is nil if the series does not exist. The state of a
+// group's series knows of no pause; see GroupSeries.
+func (r *SeriesReader) asJob(id string) (*store.Job, *store.Schedule, error) {
+	job, group := store.SplitSeriesID(id)
 	if group == "" {
-		st, err := r.Schedule(name)
-		return job, st, err
+		err := r.readJob(job)
+		return r.job, r.state, err
 	}
-	g, err := r.GroupSchedule(name, group)
-	if g == nil || g.Removed {
+	g, err := r.readGroup(job, group)
+	if g == nil {
 		return nil, nil, err
 	}
-	return asJob(g, job.Definition), g.State, nil
+	return asJob(g, r.job.Definition), g.State, nil
 }
 
 // asJob returns the schedule of a group as a job with some policies.

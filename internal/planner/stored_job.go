@@ -29,7 +29,8 @@ var noSchedule = &store.Schedule{}
 // not record them again.
 func ReadStoredJob(r *store.Reader, job string) (out StoredJob, err error) {
 	out.State = noSchedule
-	rec, st, err := readSeries(r, job)
+	series := SeriesReader{Reader: r}
+	rec, st, err := series.asJob(job)
 	if err != nil || rec == nil {
 		return out, err
 	}
