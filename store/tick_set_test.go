@@ -106,3 +106,48 @@ func TestVerifyNoticesLostPage(t *testing.T) {
 		}
 	}
 }
+
+func TestTicksOfGroupsLeaveNoNameBehind(t *testing.T) {
+	s, rnd := open(t, Options{InMemory: true}), rand.New(rand.NewPCG(1, 2))
+	name := func(i int) string { return fmt.Sprintf("%03d@example.com", i) }
+	scheduled := map[string]bool{}
+	for step := range 20 {
+		change(t, s, func(tx *Tx) (err error) {
+			for range 300 {
+				group := name(rnd.IntN(600))
+				if scheduled[group] {
+					delete(scheduled, group)
+					err = errors.Join(err, tx.DeleteGroupSchedule("j", group))
+					continue
+				}
+				scheduled[group] = true
+				err = errors.Join(err, tx.PutGroupSchedule("j", group, &GroupSchedule{State: &Schedule{NextDue: 7, NextDueIsPacked: true}}))
+			}
+			return err
+		})
+		var state []byte
+		dumpErr := s.Dump(func(key, value []byte) error {
+			state = append(append(state, key...), value...)
+			return nil
+		})
+		for i := range 600 {
+			if !scheduled[name(i)] && bytes.Contains(state, []byte(name(i))) {
+				t.Fatalf("step %d: the state still has %s", step, name(i))
+			}
+		}
+		want := slices.Sorted(maps.Keys(scheduled))[step:]
+		var got []string
+		err := s.View(func(r *Reader) error {
+			return r.DueFrom(DueEntry{At: 7, Kind: DueTick, Job: "j", Exec: want[0]}, func(e DueEntry) (bool, error) {
+				got = append(got, e.Exec)
+				return r.HasDue(e)
+			})
+		})
+		if err := errors.Join(err, dumpErr, s.Verify(t.Context())); err != nil || !slices.Equal(got, want) {
+			t.Fatalf("step %d: %d of %d groups are due: %v", step, len(got), len(want), err)
+		}
+	}
+	if pages := pagesOf(t, s, setTicks); pages < 4 {
+		t.Errorf("the set has %d pages: that shows little", pages)
+	}
+}
