@@ -11,7 +11,7 @@ import (
 )
 
 // A job's own series leaves the due index when it stops. That of a group stays there, and the planner passes over its
-// due times.
+// due times. Those of a retired job wait, as in an outage.
 
 // A GroupSeries is the schedule of a group, with all that can keep it from running.
 type GroupSeries struct {
@@ -168,6 +168,8 @@ func (p *Planner) planGroupFire(r *store.Reader, e task, t present) (*raftfsm.Fi
 	case s.Record.GetState().GetNextDue() != e.At:
 		p.agenda.accept(e.DueEntry) // its trouble has gone with it
 		return nil, nil
+	case s.Retired(): // its return has the planner read the due index again
+		return nil, nil
 	case p.awaitsClock(r, e, t.now):
 		return nil, nil
 	case s.Paused() && s.pausedThrough(t.now) < e.At: // the job is about to resume by itself
@@ -176,5 +178,6 @@ func (p *Planner) planGroupFire(r *store.Reader, e task, t present) (*raftfsm.Fi
 	case s.isStopped() || s.hasPausedDue():
 		return s.passOver(r, p.cfg.Schedules, t.now)
 	}
+	t.outageEnd = max(t.outageEnd, min(s.ofJob.ReturnedAt, t.now))
 	return p.fireBySchedule(r, e, asJob(s.Record, s.policies), s.Record.State, t)
 }

@@ -92,7 +92,7 @@ func (p *Planner) Observe(eff *raftfsm.Effects) {
 	}
 	p.firstDueFinder.observe(eff)
 	p.indexer.observe(eff)
-	if replacesState(eff) {
+	if replacesState(eff) || eff.Returned {
 		p.agenda.reset()
 		p.wakeUp()
 	} else if p.agenda.observe(eff, p.now()) {

@@ -73,7 +73,7 @@ func TestRenameKeepsAndReportsTheSchedulesOfGroups(t *testing.T) {
 
 				deploy("job")
 				r.AdvanceTo("00:04:10")
-				wantResultsOfGroup(r.T, r.Scheduler, "ada", "00:04 succeeded", "00:02 missed deleted", "00:01 succeeded") // 00:03 shares a record
+				wantResultsOfGroup(r.T, r.Scheduler, "ada", "00:04 succeeded", "00:03 succeeded", "00:02 missed catch_up", "00:01 succeeded")
 				if bob, err := r.ScheduleOf(r.Ctx, "job", "bob"); err != nil || !bob.Paused || bob.Last != nil {
 					r.T.Errorf("the paused group: %+v, %v", bob, err)
 				}
@@ -225,4 +225,25 @@ func TestHashedTimeOfAGroupSurvivesARename(t *testing.T) {
 			r.T.Error("H does not depend on the group alone")
 		}
 	})
+}
+
+func TestMisfireDecidesWhenAJobReturns(t *testing.T) {
+	for policy, want := range map[chronos.Misfire][]string{
+		chronos.MisfireAll:  {"00:02 succeeded", "00:01 succeeded"},
+		chronos.MisfireSkip: {"00:01 missed catch_up"},
+	} {
+		rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+			job := chronos.Job{ID: "job", Handler: "h", Misfire: policy}
+			r.MustHandle(rig.Succeed)
+			declare(r, "app", job)
+			scheduleEachMinute(r.T, r.Scheduler, "ada")
+			r.Start()
+			waysToDeclare["Declare"](r, "renamed")
+			r.AdvanceTo("00:02:10")
+			wantResultsOfGroup(r.T, r.Scheduler, "ada")
+			declare(r, "app", job)
+			r.AdvanceTo("00:02:11")
+			wantResultsOfGroup(r.T, r.Scheduler, "ada", want...)
+		})
+	}
 }

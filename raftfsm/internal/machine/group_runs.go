@@ -9,11 +9,19 @@ import (
 
 // isStopped reports whether the due times of a group's series get no runs at present.
 func (e *entry) isStopped(s series) (bool, error) {
-	if s.job.state.Paused || s.reachedMaxRuns() || command.Retired(s.job.definition()) {
+	if s.job.state.Paused || s.reachedMaxRuns() {
 		return true, nil
 	}
 	pause, err := e.groupPause(s.job, s.group)
 	return pause != nil, err
+}
+
+// noteIfReturned has the planner take up the schedules of groups again, if an edit has ended their job's retirement.
+func (e *entry) noteIfReturned(job *jobState, old *store.Definition) {
+	if job.state.GroupSchedules > 0 && command.Retired(old) {
+		job.state.ReturnedAt = e.now
+		e.eff.Returned = true
+	}
 }
 
 // noteJobResumed has the schedules of a job's groups skip the due times of its pause that are still to be planned.

@@ -143,6 +143,7 @@ func (e *entry) editJob(job *jobState, c *command.Put) error {
 		return err
 	}
 	e.updateSuccessTimer(job, old)
+	e.noteIfReturned(job, old)
 	if err := e.updateFollowRule(job); err != nil {
 		return err
 	}

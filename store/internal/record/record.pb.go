@@ -1799,6 +1799,7 @@ type Schedule struct {
 	GroupSchedules uint64 `protobuf:"varint,240,opt,name=group_schedules,json=groupSchedules,proto3" json:"group_schedules,omitempty"` // records groupschedules/{job}/ that are not removed
 	PausedThrough  int64  `protobuf:"varint,241,opt,name=paused_through,json=pausedThrough,proto3" json:"paused_through,omitempty"`    // the last moment of the newest pause that has ended while groups had schedules
 	KeptForGroups  uint64 `protobuf:"varint,242,opt,name=kept_for_groups,json=keptForGroups,proto3" json:"kept_for_groups,omitempty"`  // records with kept_for_group that are not in kept/
+	ReturnedAt     int64  `protobuf:"varint,243,opt,name=returned_at,json=returnedAt,proto3" json:"returned_at,omitempty"`             // when the job was last declared again after it had been retired with such schedules
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -2228,6 +2229,13 @@ func (x *Schedule) GetPausedThrough() int64 {
 func (x *Schedule) GetKeptForGroups() uint64 {
 	if x != nil {
 		return x.KeptForGroups
+	}
+	return 0
+}
+
+func (x *Schedule) GetReturnedAt() int64 {
+	if x != nil {
+		return x.ReturnedAt
 	}
 	return 0
 }
@@ -7894,7 +7902,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0erolled_back_to\x18\x06 \x01(\x04R\frolledBackTo\x12<\n" +
 	"\n" +
 	"definition\x18\a \x01(\v2\x1c.chronos.store.v1.DefinitionR\n" +
-	"definition\"\x9f\x10\n" +
+	"definition\"\xc1\x10\n" +
 	"\bSchedule\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -7966,7 +7974,9 @@ const file_store_record_proto_rawDesc = "" +
 	"\fwithheld_due\x18\xe6\x01 \x01(\x03R\vwithheldDue\x12(\n" +
 	"\x0fgroup_schedules\x18\xf0\x01 \x01(\x04R\x0egroupSchedules\x12&\n" +
 	"\x0epaused_through\x18\xf1\x01 \x01(\x03R\rpausedThrough\x12'\n" +
-	"\x0fkept_for_groups\x18\xf2\x01 \x01(\x04R\rkeptForGroupsJ\x04\bF\x10G\"\x91\x03\n" +
+	"\x0fkept_for_groups\x18\xf2\x01 \x01(\x04R\rkeptForGroups\x12 \n" +
+	"\vreturned_at\x18\xf3\x01 \x01(\x03R\n" +
+	"returnedAtJ\x04\bF\x10G\"\x91\x03\n" +
 	"\rGroupSchedule\x120\n" +
 	"\x05state\x18\x01 \x01(\v2\x1a.chronos.store.v1.ScheduleR\x05state\x120\n" +
 	"\x06timing\x18\x02 \x01(\v2\x18.chronos.store.v1.TimingR\x06timing\x120\n" +

@@ -1017,6 +1017,13 @@ func (m *Schedule) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.ReturnedAt != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ReturnedAt))
+		i--
+		dAtA[i] = 0xf
+		i--
+		dAtA[i] = 0x98
+	}
 	if m.KeptForGroups != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.KeptForGroups))
 		i--
@@ -6982,6 +6989,9 @@ func (m *Schedule) SizeVT() (n int) {
 	if m.KeptForGroups != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.KeptForGroups))
 	}
+	if m.ReturnedAt != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.ReturnedAt))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -12907,6 +12917,25 @@ func (m *Schedule) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.KeptForGroups |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 243:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ReturnedAt", wireType)
+			}
+			m.ReturnedAt = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.ReturnedAt |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
