@@ -74,6 +74,7 @@ func speedCases() []bench {
 				{figure: "cpu", engine: "chronos-tenfold", timesPeer: 1.25, peerPattern: "^chronos$"},
 				{figure: "unmapped", engine: "chronos-tenfold", limit: 400}, {figure: "bystander", engine: "chronos-tenfold", limit: 1000}, // MiB; ms
 			}},
+		schedulesCase(),
 		{name: "bulk", about: "many jobs in one call or stream", mainFigure: "rate",
 			engines: []engine{
 				{name: "chronos", run: bulkChronos}, {name: "chronos-hashed", run: bulkHashed},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"sync/atomic"
 	"time"
 
@@ -11,25 +12,34 @@ import (
 )
 
 // crowdChronos measures daily jobs that are all due at one instant, as those of customers at 09:00 are.
-func crowdChronos(c *child) error { return c.measureCrowd(c.Settings.Sizes.Crowd) }
+func crowdChronos(c *child) error {
+	return c.measureCrowd(c.Settings.Sizes.Crowd, (*scheduler).putJobs)
+}
 
 // crowdTenfold does the same with ten times as many.
-func crowdTenfold(c *child) error { return c.measureCrowd(10 * c.Settings.Sizes.Crowd) }
+func crowdTenfold(c *child) error {
+	return c.measureCrowd(10*c.Settings.Sizes.Crowd, (*scheduler).putJobs)
+}
+
+// A booking gives some customers a schedule.
+type booking func(s *scheduler, ctx context.Context, customers []string, schedule chronos.Schedule) error
 
 // measureCrowd stores the jobs, opens the directory again, and measures from the instant at which n of them
 // are due until the last has started. Meanwhile a job with a high priority is due each second.
-func (c *child) measureCrowd(n int) error {
+func (c *child) measureCrowd(n int, book booking) error {
 	options := chronos.Options{Dir: c.path("data")}
-	due, err := c.storeCrowd(options, n)
+	due, err := c.storeCrowd(options, n, book)
 	if err != nil {
 		return err
 	}
+	stored := mebibytesIn(filepath.Join(options.Dir, "state"))
 	began := time.Now()
 	s, err := c.open(options)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
+	c.addFigure("stored", stored, "MiB")
 	c.addFigure("new", float64(time.Since(began))/1e6, "ms")
 	counter, latest := &execCounter{loseEvery: int64(c.Settings.Lose)}, new(atomic.Int64)
 	stop, err := s.putAndRun(func(_ context.Context, x chronos.Execution) error {
@@ -71,37 +81,47 @@ func (c *child) addPeaks(samples []sample) {
 
 // storeCrowd stores n jobs that are due soon, and returns when. They lie evenly among as many that are not due
 // as make up the size Stored.
-func (c *child) storeCrowd(options chronos.Options, n int) (due time.Time, err error) {
+func (c *child) storeCrowd(options chronos.Options, n int, book booking) (due time.Time, err error) {
 	s, err := c.open(options)
 	if err != nil {
 		return due, err
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
 	began, step := time.Now(), max(c.Settings.Sizes.Stored/n, 1)
-	if err := s.putCustomers(c.ctx, n*step, chronos.Cron(onceAYear), func(i int) bool { return i%step != 0 }); err != nil {
+	if err := s.putCustomers(c.ctx, book, n*step, chronos.Cron(onceAYear), func(i int) bool { return i%step != 0 }); err != nil {
 		return due, err
 	}
-	due = time.Now().Add(8*time.Second + time.Duration(n)*(40+5*time.Duration(step))*time.Microsecond).Truncate(time.Second).UTC()
+	due = time.Now().Add(8*time.Second + time.Duration(n)*(70+5*time.Duration(step))*time.Microsecond).Truncate(time.Second).UTC()
 	daily := chronos.Cron(fmt.Sprintf("%d %d %d * * *", due.Second(), due.Minute(), due.Hour()))
-	err = s.putCustomers(c.ctx, n*step, daily, func(i int) bool { return i%step == 0 })
+	err = s.putCustomers(c.ctx, book, n*step, daily, func(i int) bool { return i%step == 0 })
 	c.addFigure("load", time.Since(began).Seconds(), "s")
 	return due, err
 }
 
-// putCustomers puts a job for each chosen one of n customers.
-func (s *scheduler) putCustomers(ctx context.Context, n int, schedule chronos.Schedule, chosen func(int) bool) error {
+// putCustomers books each chosen one of n customers.
+func (s *scheduler) putCustomers(ctx context.Context, book booking, n int, schedule chronos.Schedule, chosen func(int) bool) error {
 	const perCall = 50_000
-	var jobs []chronos.Job
+	var customers []string
 	for i := range n {
 		if chosen(i) {
-			jobs = append(jobs, chronos.Job{ID: fmt.Sprintf("customer/%08d", i), Handler: "noop", Schedule: schedule})
+			customers = append(customers, fmt.Sprintf("customer/%08d", i))
 		}
-		if len(jobs) == perCall || i == n-1 {
-			if _, err := s.PutAll(ctx, jobs); err != nil {
+		if len(customers) == perCall || i == n-1 {
+			if err := book(s, ctx, customers, schedule); err != nil {
 				return err
 			}
-			jobs = jobs[:0]
+			customers = customers[:0]
 		}
 	}
 	return nil
+}
+
+// putJobs is the booking with a job for each customer.
+func (s *scheduler) putJobs(ctx context.Context, customers []string, schedule chronos.Schedule) error {
+	jobs := make([]chronos.Job, len(customers))
+	for i, id := range customers {
+		jobs[i] = chronos.Job{ID: id, Handler: "noop", Schedule: schedule}
+	}
+	_, err := s.PutAll(ctx, jobs)
+	return err
 }

@@ -68,7 +68,7 @@ func (c *child) runLastDay(options chronos.Options, clock *testhook.Clock) (err 
 		return err
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
-	if err := s.putCustomers(c.ctx, n, chronos.Cron("0 9 * * *"), func(int) bool { return true }); err != nil {
+	if err := s.putCustomers(c.ctx, (*scheduler).putJobs, n, chronos.Cron("0 9 * * *"), func(int) bool { return true }); err != nil {
 		return err
 	}
 	var ran atomic.Int64
