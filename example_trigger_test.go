@@ -414,3 +414,20 @@ func ExampleScheduler_PausedGroups() {
 	// account/1: deposit 50
 	// account/1: withdraw 20
 }
+
+func ExampleScheduler_Simulate() {
+	s, ctx := newInMemory(), context.Background()
+	defer s.Close()
+	job := chronos.Job{ID: "digest"}
+	digest := chronos.Define(s, job, printText)
+	for _, customer := range []string{"ann", "bob"} {
+		if _, err := digest.Schedule(ctx, customer, chronos.Cron("0 9 * * *"), "news"); err != nil {
+			panic(err)
+		}
+	}
+
+	now := time.Now()
+	week, err := s.Simulate(ctx, []chronos.Job{job}, now, now.Add(7*24*time.Hour))
+	fmt.Println(week.Instants, "due times, at most", week.Peak.Starts, "in a minute", err)
+	// Output: 14 due times, at most 2 in a minute <nil>
+}

@@ -133,8 +133,9 @@ func TestJobFields(t *testing.T) {
 			t.Fatal(err)
 		}
 		after, err := job.simulated(nil, &schedules)
-		if err != nil || (before != after) != field.simulated {
-			t.Errorf("Job.%s: Simulate respects it: %v, want %v (%v): see Job.simulated", name, before != after, field.simulated, err)
+		differs := !reflect.DeepEqual(before, after)
+		if err != nil || differs != field.simulated {
+			t.Errorf("Job.%s: Simulate respects it: %v, want %v (%v): see Job.simulated", name, differs, field.simulated, err)
 		}
 	}
 }

@@ -2,11 +2,14 @@ package chronos
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/bridge"
+	"github.com/chronos-go/chronos/internal/groupschedules"
 	"github.com/chronos-go/chronos/internal/schedule"
 	"github.com/chronos-go/chronos/internal/simulate"
 )
@@ -23,7 +26,8 @@ type Simulation struct {
 	// share of 1,000,000, and is cut off after Until when it has used its share.
 	// SimulatedJob.Until says up to when each job was counted.
 	Until time.Time
-	// Instants is how many due times were counted: at most 2,000,000, and the triggers.
+	// Instants is how many due times were counted: at most 2,000,000, and the triggers. An estimate
+	// (SimulatedJob.Sampled) can be higher.
 	Instants int
 	// Jobs has an entry for each job, in the order of the argument.
 	Jobs []SimulatedJob
@@ -61,6 +65,10 @@ type SimulatedJob struct {
 	Overlaps, SlowOverlaps, Lost int
 	// Note adds what the numbers do not show: that the job is paused, or what was assumed.
 	Note string
+	// Schedules is how many of its groups have a schedule. Sampled reports whether Scheduler.Simulate has estimated
+	// the job's numbers from a sample of them.
+	Schedules int
+	Sampled   bool
 }
 
 // SimulatedFire is one due time of a job, or a trigger whose time comes.
@@ -77,7 +85,8 @@ type SimulatedFire struct {
 	Status  Status
 	Reason  Reason
 	// Execution and Group are the ID and the group of a trigger. With a group, Overlap reports whether
-	// that is full at Due, and does not count in SimulatedJob.Overlaps.
+	// that is full at Due, and does not count in SimulatedJob.Overlaps. The due time of a group's schedule
+	// has only Group, and does count.
 	Execution, Group string
 }
 
@@ -126,10 +135,31 @@ type ClockShift struct {
 // succeeds. It ignores Job.Misfire, StartDeadline, Retry, Concurrency.Limit and the number of nodes.
 // It applies Job.Parallel only to items without a group, and as on one node.
 //
+// A Job does not contain the schedules of its groups. Cut names such a job, and [Scheduler.Simulate] counts them.
+//
 // An error matches ErrInvalid and names the jobs whose schedule or policies Put would refuse,
 // or whose ID occurs twice. The simulation then covers the other jobs. It is empty if the range
 // is not valid.
 func Simulate(jobs []Job, from, to time.Time, past ...Execution) (Simulation, error) {
+	return simulateWith(jobs, from, to, past, nil)
+}
+
+// Simulate is the function [Simulate], and also counts the schedules that the groups of these jobs have in the scheduler.
+// They get the policies of the given jobs, so you can try a change. Overlap applies to each group by itself, and the
+// runs of all groups share the rate and Job.Parallel, as on one node.
+//
+// Of more than 5,000 schedules, it simulates a sample, and Cut says so. The counts and Load are then estimates.
+// Fires, Clock and the jobs that follow have only the sample.
+func (s *Scheduler) Simulate(ctx context.Context, jobs []Job, from, to time.Time, past ...Execution) (Simulation, error) {
+	if err := s.begin(ctx); err != nil {
+		return Simulation{}, err
+	}
+	sampler := groupschedules.Sampler{Source: s.source(), Scope: bridge.ScopeOf(ctx), Schedules: &s.schedules}
+	return simulateWith(jobs, from, to, past, func(valid []simulate.Job) error { return sampler.AddTo(ctx, valid) })
+}
+
+// simulateWith simulates jobs. addGroups gives them the schedules of their groups; it is nil if those are unknown.
+func simulateWith(jobs []Job, from, to time.Time, past []Execution, addGroups func([]simulate.Job) error) (Simulation, error) {
 	if err := checkRange(from, to); err != nil {
 		return Simulation{}, err
 	}
@@ -151,8 +181,14 @@ func Simulate(jobs []Job, from, to time.Time, past ...Execution) (Simulation, er
 			errs = append(errs, fmt.Errorf("job %q: %w", j.ID, err))
 			continue
 		}
+		one.GroupsUnknown = addGroups == nil
 		valid = append(valid, one)
 		checked = append(checked, j)
+	}
+	if addGroups != nil {
+		if err := addGroups(valid); err != nil {
+			return Simulation{}, err
+		}
 	}
 	return simulationFrom(simulate.Run(valid, followLinks(checked), waitingTriggers(checked, past), from, to), from, to), errors.Join(errs...)
 }
@@ -184,16 +220,25 @@ func (j *Job) simulated(pastDurations []time.Duration, compiler *schedule.Builde
 		ID: j.ID, Schedule: sched, Overlap: overlap, BufferMax: cmp.Or(j.BufferMax, bufferMax), MaxRuns: j.MaxRuns,
 		EveryNode: j.Placement.EveryNode, Follows: j.Follow.text(), Paused: j.State.Paused, Runs: j.State.Runs, LastDue: j.State.LastDue, NextDue: j.State.NextDue,
 		UpdatedAt: j.State.UpdatedAt, Typical: percentile(pastDurations, 50), Slow: percentile(pastDurations, 95), Samples: len(pastDurations),
+		Schedules: j.State.Schedules, Retiring: j.State.Retiring, RunsPerGroup: j.perGroupUnder(j.Overlap),
 	}, nil
 }
 
 // mostPerGroup returns how many triggers of one group may run at once, 0 if there is no limit.
 func (j *Job) mostPerGroup() int {
 	hasPolicy := j.TriggerOverlap != "" || (j.Overlap != "" && j.Overlap != OverlapSkip)
-	switch {
-	case !hasPolicy || cmp.Or(j.TriggerOverlap, j.Overlap) == OverlapQueue:
+	if !hasPolicy {
+		return j.perGroupUnder(OverlapQueue)
+	}
+	return j.perGroupUnder(cmp.Or(j.TriggerOverlap, j.Overlap))
+}
+
+// perGroupUnder returns how many executions of one group a policy lets run at once, 0 if there is no limit.
+func (j *Job) perGroupUnder(policy Overlap) int {
+	switch policy {
+	case OverlapQueue:
 		return max(j.Concurrency.PerGroup, 1)
-	case cmp.Or(j.TriggerOverlap, j.Overlap) == OverlapAllowAll:
+	case OverlapAllowAll:
 		return j.Concurrency.PerGroup
 	}
 	return 1

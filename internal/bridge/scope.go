@@ -14,8 +14,12 @@ type Scope struct {
 	// KeepLevel makes a change of jobs or executions fail with a *LevelError if it would raise the feature level.
 	KeepLevel bool
 	// Jobs selects the jobs whose executions count in CountExecutions, ErrorGroups, Groups and the bulk calls. A bulk
-	// call asks about all jobs before its first change. Executions does not obey it.
+	// call asks about all jobs before its first change. Executions does not obey it. Simulate reads the schedules of
+	// groups only for these jobs.
 	Jobs JobFilter
+	// SkipsSchedule reports whether Simulate leaves out a schedule that stands for so many groups. next returns its first
+	// due time after a time.
+	SkipsSchedule func(next func(time.Time) (time.Time, bool), groups int) bool
 	// Narrowing adds conditions to the Query of Executions, CountExecutions, ErrorGroups and the bulk calls.
 	Narrowing Narrowing
 	// Execution is the ID of the only execution that RetryNow may change. No Query tells apart two triggers of the

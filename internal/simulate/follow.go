@@ -29,6 +29,13 @@ func (s *simulation) link(links []Link) {
 	}
 }
 
+// queueFirstFollowers is queueFollowers for an execution that follows no other.
+func (s *simulation) queueFirstFollowers(j *job, start, end time.Time) {
+	canceled := end.Before(start.Add(j.Typical)) // by the next execution
+	const depth = 1
+	s.queueFollowers(j, end, canceled, depth)
+}
+
 // queueFollowers queues a run of each job that follows j, for the time at which an execution of j
 // ends. depth is the length of the chain of followers so far.
 func (s *simulation) queueFollowers(j *job, end time.Time, canceled bool, depth int) {
@@ -46,7 +53,7 @@ func (s *simulation) queueFollowers(j *job, end time.Time, canceled bool, depth 
 // all ends during that wait share one execution.
 func (s *simulation) follow(trigger parentEnd) {
 	j := trigger.follower
-	if s.out.Instants >= maxInstants {
+	if s.counted >= maxInstants {
 		s.unfollowed++
 		if s.unfollowed == 1 {
 			s.noteLimit("executions that follow others from %s on are not counted, because there are more than %d due times", trigger.at.UTC().Format(time.RFC3339Nano), maxInstants)
@@ -67,7 +74,7 @@ func (s *simulation) follow(trigger parentEnd) {
 	}
 	j.countDueTime(&fire)
 	end := fire.Start.Add(j.result.Typical)
-	s.addExecution(fire, trigger.at, end)
+	s.addExecution(fire, end)
 	const canceled = false // neither policy above cancels an execution
 	s.queueFollowers(j, end, canceled, trigger.depth+1)
 }

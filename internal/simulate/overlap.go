@@ -3,6 +3,7 @@ package simulate
 import (
 	"time"
 
+	"github.com/chronos-go/chronos/internal/heap"
 	"github.com/chronos-go/chronos/internal/schedule"
 	"github.com/chronos-go/chronos/store"
 )
@@ -18,10 +19,19 @@ type job struct {
 	followers      []Link
 	groups         map[string]*group
 	sharedRunStart time.Time // start of the newest execution that stands for all ends before it
+	counted        int       // due times that count against its share
+
+	slots      heap.Heap[time.Time] // the ends of the runs of groups that have the slots of Parallel
+	pacedUntil time.Time            // takes their place in a sample
+
+	// These are set if it stands for the schedule of a group.
+	owner  *job
+	weight int
 }
 
 func newJob(in *Job, until time.Time) *job {
-	j := &job{Job: in, result: JobResult{Job: in.ID, Until: until, Samples: in.Samples, Typical: in.Typical, Slow: in.Slow}}
+	j := &job{Job: in, result: JobResult{Job: in.ID, Until: until, Samples: in.Samples, Typical: in.Typical, Slow: in.Slow, Schedules: in.Schedules, Sampled: in.Sampled}}
+	j.slots.Less = time.Time.Before
 	j.typical.duration = in.Typical
 	j.slow.duration = in.Slow
 	j.setNote()
@@ -31,9 +41,13 @@ func newJob(in *Job, until time.Time) *job {
 // setNote explains what the numbers of a job leave out, for example because the job is paused.
 func (j *job) setNote() {
 	switch {
+	case j.Schedules > 0 && j.Retiring:
+		j.result.Note = "no program declares it, so the schedules of its groups are not due"
+	case j.Schedules > 0 && j.Schedule == nil && !j.Paused:
+		j.result.Note = "it is due by the schedules of its groups"
 	case j.Follows != "" && j.Schedule == nil && !j.Paused:
 		j.result.Note = "it has no schedule, and follows " + j.Follows
-	case j.Schedule == nil:
+	case j.Schedule == nil && j.Schedules == 0:
 		j.result.Note = "it has no schedule, and is due when it is triggered"
 	case j.Paused && !j.PausedUntil.IsZero():
 		j.result.Note = "it is paused, and not due until " + j.PausedUntil.UTC().Format(time.RFC3339)
@@ -91,7 +105,7 @@ func (j *job) hasRunsLeft() bool {
 }
 
 // step moves to the next due time, and reports whether there is one up to the given time. A fixed
-// delay counts from the end of the current execution; for other schedules, simulateFire has set
+// delay counts from the end of the current execution; for other schedules, plannedStart has set
 // j.next.
 func (j *job) step(to time.Time) bool {
 	if j.isFixedDelay() {
@@ -105,15 +119,20 @@ func (j *job) step(to time.Time) bool {
 	return !j.due.IsZero() && !j.due.After(to) && j.hasRunsLeft()
 }
 
+// plannedStart returns the current due time with its jitter, and sets j.next. A fixed delay has neither.
+func (j *job) plannedStart() time.Time {
+	if j.isFixedDelay() {
+		return j.due
+	}
+	j.next, _ = j.Schedule.Next(j.due)
+	return j.due.Add(j.Schedule.Offset(j.ID, j.due, j.next))
+}
+
 // simulateFire decides what happens at the job's current due time: when the execution starts, or
 // why it does not. It also returns when the execution ends.
 func (j *job) simulateFire(limits rates) (fire Fire, end time.Time) {
 	fire = Fire{Job: j.ID, Due: j.due.UTC()}
-	start := j.due
-	if !j.isFixedDelay() { // a fixed delay has no jitter
-		j.next, _ = j.Schedule.Next(j.due)
-		start = start.Add(j.Schedule.Offset(j.ID, j.due, j.next)) // adds the jitter
-	}
+	start := j.plannedStart()
 	if j.due.Equal(j.SkipDue) { // a user has asked to skip this due time
 		fire.Status = store.Status_STATUS_SKIPPED
 		fire.Reason = store.Reason_REASON_REQUEST
@@ -160,13 +179,19 @@ func stopsEarlier(policy store.Overlap) bool {
 	return policy == store.Overlap_OVERLAP_CANCEL_OTHER || policy == store.Overlap_OVERLAP_TERMINATE_OTHER
 }
 
-// countDueTime counts a due time in the result, which also notes the first and the last one.
+// countDueTime counts a due time of the job.
 func (j *job) countDueTime(f *Fire) {
-	j.result.Instants++
-	if j.result.First.IsZero() {
-		j.result.First = f.Due
+	j.counted++
+	j.result.addDueTimes(f.Due, 1)
+}
+
+// addDueTimes counts n due times at one time, and notes the first and the last time.
+func (r *JobResult) addDueTimes(due time.Time, n int) {
+	r.Instants += n
+	if r.First.IsZero() {
+		r.First = due
 	}
-	j.result.Last = f.Due
+	r.Last = due
 }
 
 // timeline is a job under the assumption that all its executions take the same time.

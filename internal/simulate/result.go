@@ -36,6 +36,13 @@ type Job struct {
 	Rate int
 	Per  time.Duration
 
+	Schedules     int             // how many of its groups have a schedule
+	Groups        []GroupSchedule // those that are simulated
+	Sampled       bool            // Groups is a sample
+	GroupsUnknown bool            // the caller could not read them
+	RunsPerGroup  int             // PerGroup for the runs of these schedules
+	Retiring      bool
+
 	Paused      bool
 	PausedUntil time.Time // zero: until somebody resumes it
 	SkipDue     time.Time // this due time is skipped
@@ -49,6 +56,11 @@ type Job struct {
 	Typical, Slow time.Duration
 	Samples       int
 }
+
+// HasGroupRuns reports whether the schedules of the job's groups get runs, now or after a pause.
+func (j *Job) HasGroupRuns() bool { return j.Schedules > 0 && !j.Retiring && !j.staysPaused() }
+
+func (j *Job) staysPaused() bool { return j.Paused && j.PausedUntil.IsZero() }
 
 // Result is what jobs would do. chronos.Simulation explains the fields, here and in the
 // types below. Where their fields are the same, the root package converts one type into
@@ -74,6 +86,8 @@ type JobResult struct {
 	Samples                      int
 	Overlaps, SlowOverlaps, Lost int
 	Note                         string
+	Schedules                    int
+	Sampled                      bool
 }
 
 // Fire is a chronos.SimulatedFire. Status and Reason are 0 for one that runs.

@@ -23,6 +23,8 @@ type simulation struct {
 	unfollowed     int                  // parentEnds beyond the bound
 	triggers       []Trigger            // those that are still to come, by time
 	turns          heap.Heap[turn]      // of the groups in which triggers wait
+	counted        int                  // due times that were simulated; in a sample, out.Instants has more
+	unfinished     int                  // how many executions ends stands for
 	turnsQueued    int
 	dueTimesPerJob int // of the bound, of each job
 	stoppedJobs    int // jobs that were cut off
@@ -33,7 +35,15 @@ type simulation struct {
 }
 
 // execution is when an execution is expected to start and to end.
-type execution struct{ at, end time.Time }
+type execution struct {
+	at, end time.Time
+	// In a sample it stands for several starts, of which some run at once.
+	starts, atOnce int
+}
+
+func singleExecution(at, end time.Time) execution {
+	return execution{at: at, end: end, starts: 1, atOnce: 1}
+}
 
 // Run simulates jobs from one time up to another, both included. The links say which of them
 // follow others.
@@ -61,10 +71,11 @@ func (s *simulation) add(j *job) {
 	if j.isScheduled() && j.begin(s.from, s.to) {
 		s.dueJobs.Push(j)
 	}
+	s.addGroupSchedules(j)
 }
 
 // isScheduled reports whether a job is due by a schedule, now or after a pause.
-func (j *job) isScheduled() bool { return j.Schedule != nil && (!j.Paused || !j.PausedUntil.IsZero()) }
+func (j *job) isScheduled() bool { return j.Schedule != nil && !j.staysPaused() }
 
 // run simulates the due times of all jobs in order of time, up to s.to. To limit the work, once
 // maxInstants due times are simulated, it stops each job that has had its equal share of that
@@ -76,13 +87,17 @@ func (s *simulation) run() {
 		j := s.dueJobs.First()
 		s.runUnscheduled(j.due)
 		if s.mustStop(j, lastDue) {
-			s.stopJob(j)
+			s.stopJob(cmp.Or(j.owner, j), j.due)
 			s.dueJobs.Pop()
 			continue
 		}
 		lastDue = j.due
 		s.addStarts(j.due)
-		s.addFire(j)
+		if j.owner != nil {
+			s.addGroupFire(j)
+		} else {
+			s.addFire(j)
+		}
 		if j.step(s.to) {
 			s.dueJobs.Fix(0) // sorts j in by its new due time
 		} else {
@@ -100,49 +115,57 @@ func (s *simulation) run() {
 // No job stops until all that are due at lastDue are simulated, so that the result is complete up
 // to its Until.
 func (s *simulation) mustStop(j *job, lastDue time.Time) bool {
-	overLimit := s.out.Instants >= maxInstants && j.result.Instants >= s.dueTimesPerJob
+	overLimit := s.counted >= maxInstants && j.counted >= s.dueTimesPerJob
 	return overLimit && (s.stoppedJobs > 0 || j.due.After(lastDue))
 }
 
-// stopJob records that a job is not simulated from its current due time on, because the simulation
+// stopJob records that a job is not simulated in full from a due time on, because the simulation
 // has reached its limit of due times. Notes in the result name the first maxNamed such jobs.
-func (s *simulation) stopJob(j *job) {
-	j.result.Until = j.due.Add(-time.Nanosecond).UTC()
+func (s *simulation) stopJob(j *job, due time.Time) {
+	if j.result.Until.Before(due) { // another of its schedules has stopped
+		return
+	}
+	j.result.Until = due.Add(-time.Nanosecond).UTC()
 	s.stoppedJobs++
 	if s.stoppedJobs == 1 {
 		s.out.Until = j.result.Until // the whole result is complete only up to the first stop
 	}
 	if s.stoppedJobs <= maxNamed {
-		s.noteLimit("instants of job %q from %s on are not counted, because there are more than %d of all jobs", j.ID, j.due.UTC().Format(time.RFC3339Nano), maxInstants)
+		s.noteLimit("instants of job %q from %s on are not counted, because there are more than %d of all jobs", j.ID, due.UTC().Format(time.RFC3339Nano), maxInstants)
 	}
 }
 
 // addFire simulates a job's current due time and adds it to the result. If an execution starts, it
 // also queues the jobs that run after this one (its followers).
 func (s *simulation) addFire(j *job) {
-	due := j.due
 	fire, end := j.simulateFire(s.limits)
-	s.addExecution(fire, due, end)
+	s.addExecution(fire, end)
 	if !fire.Start.IsZero() {
-		canceled := end.Before(fire.Start.Add(j.result.Typical)) // by the next execution
-		const depth = 1                                          // they are the first in a chain of followers
-		s.queueFollowers(j, end, canceled, depth)
+		s.queueFirstFollowers(j, fire.Start, end)
 	}
 }
 
-// addExecution counts a due time, in total and for its minute, and lists it in the result unless
-// that list is full. If an execution starts for it, that is queued, to be counted in the minute of
+// addExecution adds a due time. If an execution starts for it, that is queued, to be counted in the minute of
 // its start.
-func (s *simulation) addExecution(fire Fire, due, end time.Time) {
-	s.out.Instants++
-	s.moveToMinute(due)
-	s.minute.Due++
-	if len(s.out.Fires) < maxFires {
-		s.out.Fires = append(s.out.Fires, fire)
-	}
+func (s *simulation) addExecution(fire Fire, end time.Time) {
+	s.addDueTimes(fire, 1)
 	if !fire.Start.IsZero() {
-		s.starts.Push(execution{fire.Start, end})
+		s.starts.Push(singleExecution(fire.Start, end))
 	}
+}
+
+// addDueTimes counts a due time that stands for n, in total and for its minute. It returns its position in
+// Result.Fires, -1 if that list is full.
+func (s *simulation) addDueTimes(fire Fire, n int) (listedAt int) {
+	s.counted++
+	s.out.Instants += n
+	s.moveToMinute(fire.Due)
+	s.minute.Due += n
+	if len(s.out.Fires) == maxFires {
+		return -1
+	}
+	s.out.Fires = append(s.out.Fires, fire)
+	return len(s.out.Fires) - 1
 }
 
 // moveToMinute moves on to the minute that a time lies in.
@@ -161,11 +184,12 @@ func (s *simulation) addStarts(before time.Time) {
 		s.moveToMinute(started.at)
 		// s.ends holds the running executions. Drop those that have ended by this start.
 		for s.ends.Len() > 0 && s.ended(s.ends.First(), started.at) {
-			s.ends.Pop()
+			s.unfinished -= s.ends.Pop().atOnce
 		}
 		s.ends.Push(started)
-		s.minute.Starts++
-		s.minute.Unfinished = max(s.minute.Unfinished, s.ends.Len())
+		s.unfinished += started.atOnce
+		s.minute.Starts += started.starts
+		s.minute.Unfinished = max(s.minute.Unfinished, s.unfinished)
 	}
 }
 
@@ -218,8 +242,8 @@ func (s *simulation) addSummaries() {
 	s.out.Jobs = make([]*JobResult, 0, len(s.jobs))
 	for _, j := range s.jobs {
 		s.out.Jobs = append(s.out.Jobs, &j.result)
-		if j.isScheduled() {
-			j.Schedule.Shifts(s.from, j.result.Until, func(change schedule.Shift) bool {
+		for _, sched := range j.schedules() {
+			sched.Shifts(s.from, j.result.Until, func(change schedule.Shift) bool {
 				s.addClockChange(j.ID, change)
 				return true
 			})
@@ -229,6 +253,7 @@ func (s *simulation) addSummaries() {
 	if more := s.stoppedJobs - maxNamed; more > 0 {
 		s.noteLimit("nor are those of %d more jobs: SimulatedJob.Until says up to where each was counted", more)
 	}
+	s.noteUncountedGroups()
 	for _, list := range []struct {
 		what        string
 		kept, total int

@@ -19,14 +19,23 @@ type Trigger struct {
 	GroupPaused bool
 }
 
-// group runs the triggers of one group in order. As in the state machine, only the first that waits asks for its
+// group runs the executions of one group in order. As in the state machine, only the first that waits asks for its
 // job's rate, so groups take turns.
 type group struct {
 	job       *job
-	limit     int         // how many run at once; 0 = any number
-	waiting   []int       // for each, its position in Result.Fires; -1 if it is not listed
+	waiting   []member
 	ends      []time.Time // of those that have a start, in order
 	lastStart time.Time
+	stoppedAt time.Time // the newest due time that stops a run
+}
+
+// member is a trigger, or the run of a schedule, that waits in a group.
+type member struct {
+	listedAt  int // its position in Result.Fires; -1 if it is not listed
+	limit     int // how many of the group may run at once with it; 0 = any number
+	earliest  time.Time
+	series    *job      // nil for a trigger
+	stoppedAt time.Time // when the next run stops it; zero if none does
 }
 
 // turn is the time from which the first waiting trigger of a group may start.
@@ -102,7 +111,7 @@ func (s *simulation) addNextTrigger() {
 	case earliest.IsZero(), t.GroupPaused:
 		fire.Status = store.Status_STATUS_PENDING
 		fire.Reason = store.Reason_REASON_PAUSED
-		s.addExecution(fire, due, time.Time{})
+		s.addExecution(fire, time.Time{})
 	case t.Group != "" || j.Parallel > 0:
 		s.joinGroup(j, fire, earliest)
 	default:
@@ -111,38 +120,38 @@ func (s *simulation) addNextTrigger() {
 			policy = store.Overlap_OVERLAP_ALLOW_ALL
 		}
 		j.decideStart(&fire, policy, due, earliest, s.limits)
-		s.addExecution(fire, due, fire.Start.Add(j.Typical))
-		s.queueFollowersOfTrigger(j, fire.Start)
+		end := fire.Start.Add(j.Typical)
+		s.addExecution(fire, end)
+		s.queueFirstFollowers(j, fire.Start, end)
 	}
-}
-
-func (s *simulation) queueFollowersOfTrigger(j *job, start time.Time) {
-	const canceled, depth = false, 1
-	s.queueFollowers(j, start.Add(j.Typical), canceled, depth)
 }
 
 // joinGroup puts a trigger at the end of its group. takeNextTurn sets its start.
 func (s *simulation) joinGroup(j *job, fire Fire, earliest time.Time) {
+	g := j.groupNamed(fire.Group)
+	limit := j.PerGroup
+	if fire.Group == "" {
+		limit = j.Parallel
+	}
+	fire.Overlap = limit > 0 && len(g.waiting)+g.unfinishedAt(fire.Due) >= limit
+	listedAt := s.addDueTimes(fire, 1)
+	s.waitIn(g, member{listedAt: listedAt, limit: limit, earliest: earliest})
+}
+
+func (j *job) groupNamed(name string) *group {
 	if j.groups == nil {
 		j.groups = map[string]*group{}
 	}
-	g := j.groups[fire.Group]
-	if g == nil {
-		g = &group{job: j, limit: j.PerGroup}
-		if fire.Group == "" {
-			g.limit = j.Parallel
-		}
-		j.groups[fire.Group] = g
+	if j.groups[name] == nil {
+		j.groups[name] = &group{job: j}
 	}
-	fire.Overlap = g.limit > 0 && len(g.waiting)+g.unfinishedAt(fire.Due) >= g.limit
-	listedAt := len(s.out.Fires)
-	s.addExecution(fire, fire.Due, time.Time{})
-	if len(s.out.Fires) == listedAt {
-		listedAt = -1
-	}
-	g.waiting = append(g.waiting, listedAt)
+	return j.groups[name]
+}
+
+func (s *simulation) waitIn(g *group, m member) {
+	g.waiting = append(g.waiting, m)
 	if len(g.waiting) == 1 {
-		s.queueTurn(g, earliest)
+		s.queueTurn(g)
 	}
 }
 
@@ -153,30 +162,38 @@ func (g *group) unfinishedAt(at time.Time) int {
 }
 
 // queueTurn gives a group its next turn as soon as it has room.
-func (s *simulation) queueTurn(g *group, earliest time.Time) {
-	at := later(earliest, g.lastStart)
-	if g.limit > 0 && len(g.ends) >= g.limit {
-		at = later(at, g.ends[len(g.ends)-g.limit])
+func (s *simulation) queueTurn(g *group) {
+	first := g.waiting[0]
+	at := later(first.earliest, g.lastStart)
+	if first.limit > 0 && len(g.ends) >= first.limit {
+		at = later(at, g.ends[len(g.ends)-first.limit])
 	}
 	s.turnsQueued++
 	s.turns.Push(turn{at, s.turnsQueued, g})
 }
 
-// takeNextTurn starts the first waiting trigger of the group whose turn comes next.
+// takeNextTurn starts the first member of the group whose turn comes next.
 func (s *simulation) takeNextTurn() {
 	next := s.turns.Pop()
 	g := next.group
 	j := next.group.job
-	start := next.at.Add(s.limits.delay(j, next.at)).UTC()
-	if listedAt := g.waiting[0]; listedAt >= 0 {
-		s.out.Fires[listedAt].Start = start
+	first := g.waiting[0]
+	var x execution
+	if first.series != nil {
+		x = s.startGroupRun(g, first, next.at)
+	} else {
+		start := next.at.Add(s.limits.delay(j, next.at))
+		x = singleExecution(start, start.Add(j.Typical))
+	}
+	if first.listedAt >= 0 {
+		s.out.Fires[first.listedAt].Start = x.at.UTC()
 	}
 	g.waiting = g.waiting[1:]
-	g.ends = append(g.ends, start.Add(j.Typical))
-	g.lastStart = start
-	s.starts.Push(execution{start, start.Add(j.Typical)})
-	s.queueFollowersOfTrigger(j, start)
+	g.ends = append(g.ends, x.end)
+	g.lastStart = x.at
+	s.starts.Push(x)
+	s.queueFirstFollowers(j, x.at, x.end)
 	if len(g.waiting) > 0 {
-		s.queueTurn(g, start)
+		s.queueTurn(g)
 	}
 }
