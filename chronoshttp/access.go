@@ -25,13 +25,13 @@ const (
 	ActionPause     Action = "pause" // a job, or one of its groups
 	ActionResume    Action = "resume"
 	ActionRollback  Action = "rollback"
-	ActionTrigger   Action = "trigger"
+	ActionTrigger   Action = "trigger" // also sets the schedule of a group
 	ActionBackfill  Action = "backfill"
-	ActionCancel    Action = "cancel"
+	ActionCancel    Action = "cancel" // also removes the schedule of a group
 	ActionTerminate Action = "terminate"
 	ActionRedrive   Action = "redrive" // also ends the delay of a retry
 	ActionBackup    Action = "backup"  // only with Config.AllowBackup
-	ActionPayload   Action = "payload" // reads the payload of a trigger; only with Config.AllowPayloads
+	ActionPayload   Action = "payload" // reads the payload of a trigger or of a group's schedule; only with Config.AllowPayloads
 
 	ActionRecover      Action = "recover"       // also to see the plan; only with Config.AllowRecover
 	ActionRemoveMember Action = "remove_member" // only with Config.AllowRemoveMember

@@ -50,6 +50,11 @@ var aimedBodies = map[string][]string{
 	"resumeGroup":      {`{"group": "g"}`},
 	"eraseGroup":       {`{"group": "h"}`},
 	"cancelGroup":      {`{"group": "h"}`},
+	"listSchedules":    nil,
+	"getSchedule":      nil,
+	"scheduleGroup":    {`{"group": "g", "schedule": "@yearly"}`},
+	"scheduleAll":      {`{"schedules": [{"group": "g", "schedule": "@yearly"}]}`},
+	"unscheduleGroup":  {`{"group": "g"}`},
 	"skipRun":          {`{"due": "2001-01-01T00:00:00Z"}`},
 	"triggerJob":       {`{"key": "k"}`, `{"group": "g", "replace": true, "at": "2000-06-01T00:00:00Z"}`, `{"overlap": "terminate_other"}`},
 	"triggerAll":       {`{"triggers": [{"key": "k"}, {"group": "g", "replace": true, "at": "2000-06-01T00:00:00Z"}]}`},
@@ -78,7 +83,7 @@ var aimedParams = map[string][]string{
 	"node": {"{node}"}, "limit": {"1", "1&origin=trigger"}, "up_to": {"1"}, "cursor": {"hr/crowd", "{other}"}, "after": {"{start}"},
 	"exact": {"true&q=hr/payroll", "false&q=g", "false&q=k"}, "wait": {"1s"}, "sync": {"true"}, "drop_triggers": {"true"}, "unless_started": {"true"}, "paused_groups": {"true"}, "replaced": {"false"}, "awaits_retry": {"true"},
 
-	"note": {"why"},
+	"note": {"why"}, "payloads": {"true"},
 }
 
 // team is a scheduler with the caller's job among others.
@@ -144,6 +149,11 @@ func (w *team) setUp(crowd int) {
 	w.own = append(w.own, w.trigger(ownJob, chronos.TriggerRequest{}), w.trigger(ownJob, chronos.TriggerRequest{At: later, Group: "g", Key: "k"}))
 	w.own = append(w.own, w.trigger(ownJob, chronos.TriggerRequest{Group: "h", Key: "polls"}))
 	w.backfill(ownJob)
+	for _, job := range []string{ownJob, "hr/payroll"} {
+		if _, err := w.s.Schedule(ctx, job, "g", chronos.Cron("@monthly"), []byte(job)); err != nil {
+			w.t.Fatal(err)
+		}
+	}
 
 	w.handle("blocks", func(ctx context.Context, _ chronos.Execution) error { <-ctx.Done(); return nil })
 	w.put(chronos.Job{ID: "hr/runs", Handler: "blocks"})

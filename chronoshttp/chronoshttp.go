@@ -59,8 +59,8 @@ type Config struct {
 	// AllowBackup lets callers whom Authorize allows ActionBackup download a backup. It has what no
 	// other call shows: the secrets of webhooks. Default: nobody can.
 	AllowBackup bool
-	// AllowPayloads lets callers whom Authorize allows ActionPayload read the payloads of triggers, which no
-	// other call shows. Default: nobody can.
+	// AllowPayloads lets callers whom Authorize allows ActionPayload read the payloads of triggers and of
+	// groups' schedules. Default: nobody can.
 	AllowPayloads bool
 	// AllowRecover lets callers whom Authorize allows ActionRecover continue a cluster that has lost its majority
 	// (Scheduler.Recover). Set it before you need it: a survivor that is restarted may lose its state. Default:

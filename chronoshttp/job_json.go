@@ -128,6 +128,7 @@ type stateJSON struct {
 	PausedUntil     time.Time      `json:"paused_until,omitzero" doc:"when it resumes by itself; absent: it does not"`
 	HoldsAll        bool           `json:"holds_all,omitempty" doc:"the pause lets no attempt start"`
 	PausedGroups    int            `json:"paused_groups,omitempty" doc:"how many of its groups are paused"`
+	Schedules       int            `json:"schedules,omitempty" doc:"how many of its groups have a schedule; next_due and exhausted are only about the job's own"`
 	SkipDue         time.Time      `json:"skip_due,omitzero" doc:"the next run that is skipped, as somebody asked; absent: none is"`
 	NextDue         time.Time      `json:"next_due,omitzero" doc:"absent: nothing is due"`
 	LastDue         time.Time      `json:"last_due,omitzero" doc:"the newest due time in the history"`
@@ -159,7 +160,7 @@ func showJob(j chronos.Job) jobJSON {
 		State: stateJSON{
 			Kind: s.Kind, CreatedAt: s.CreatedAt, UpdatedAt: s.UpdatedAt, Actor: s.Actor, Generation: s.Generation,
 			Paused: s.Paused, PausedBy: s.PausedBy, PauseNote: s.PauseNote, PausedAt: s.PausedAt,
-			PausedUntil: s.PausedUntil, HoldsAll: s.HoldsAll, SkipDue: s.SkipDue, PausedGroups: s.PausedGroups,
+			PausedUntil: s.PausedUntil, HoldsAll: s.HoldsAll, SkipDue: s.SkipDue, PausedGroups: s.PausedGroups, Schedules: s.Schedules,
 			NextDue: s.NextDue, LastDue: s.LastDue, Exhausted: s.Exhausted, Retiring: s.Retiring, Runs: s.Runs,
 			Unfinished: s.Unfinished, Buffered: s.Buffered, Triggers: s.Triggers, NextTrigger: s.NextTrigger, Failures: s.Failures,
 			LastStatus: s.LastStatus, LastEnd: s.LastEnd, LastSuccess: s.LastSuccess,

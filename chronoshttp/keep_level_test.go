@@ -48,6 +48,8 @@ func TestKeepLevel(t *testing.T) {
 			{"POST", "/jobs/a:backfill", `{"from": "1999-12-30T00:00:00Z", "to": "2000-01-01T00:00:00Z", "overlap": "queue"}`, 4, nil},
 			{"POST", "/executions:redrive?job=a", "", 5, nil},
 			{"POST", "/jobs/a:pause-group", `{"group": "g"}`, 6, nil},
+			{"POST", "/jobs/a:schedule", `{"group": "g", "schedule": "@daily"}`, 7, nil},
+			{"POST", "/jobs/a:schedule-all", `{"schedules": [{"group": "g", "schedule": "@daily"}]}`, 7, nil},
 			{"PUT", "/jobs/new", `{"definition": {"handler": "h", "parallel": 2}}`, 6, nil},
 		} {
 			before := r.s.Status()

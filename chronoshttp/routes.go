@@ -51,7 +51,7 @@ var (
 )
 
 // routes are all operations of the API.
-var routes = slices.Concat(jobRoutes, kindRoutes, groupRoutes, eraseRoutes, versionRoutes, executionRoutes, memberRoutes, searchRoutes, notableRoutes, otherRoutes)
+var routes = slices.Concat(jobRoutes, kindRoutes, groupRoutes, groupScheduleRoutes, eraseRoutes, versionRoutes, executionRoutes, memberRoutes, searchRoutes, notableRoutes, otherRoutes)
 
 var jobRoutes = []route{
 	{
@@ -76,7 +76,7 @@ var jobRoutes = []route{
 	},
 	{
 		method: "DELETE", path: base + "/jobs/{id}", action: ActionDelete, name: "deleteJob", doc: "Delete a job; its history stays as long as retention keeps it",
-		query:  []param{{name: "drop_triggers", kind: "boolean", doc: "cancel triggers that wait for their time; without it, 409 while some wait"}},
+		query:  []param{{name: "drop_triggers", kind: "boolean", doc: "cancel triggers that wait for their time, and remove the schedules of groups; without it, 409 while there are any"}},
 		header: []param{headerMatch, headerRequestID, headerPosition}, status: http.StatusNoContent, run: deleteJob,
 	},
 	{

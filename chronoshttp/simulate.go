@@ -2,8 +2,10 @@ package chronoshttp
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
 	"math"
 	"slices"
@@ -11,6 +13,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/bridge"
 )
 
 const (
@@ -34,7 +37,7 @@ type simulateJSON struct {
 	Triggers bool        `json:"triggers,omitempty" doc:"also count the triggers of stored jobs that wait for their time"`
 
 	Sample       int  `json:"sample,omitempty" doc:"if more jobs are stored, simulate at most so many, and estimate the others from them; default and maximum 20000. With jobs or drafts, the default applies"`
-	SkipFrequent bool `json:"skip_frequent,omitempty" doc:"leave out the jobs that are due more than 60 times in the hour from their first due time"`
+	SkipFrequent bool `json:"skip_frequent,omitempty" doc:"leave out the jobs that are due more than 60 times in the hour from their first due time, and such schedules of groups"`
 }
 
 type draftJSON struct {
@@ -58,14 +61,18 @@ type simulationJSON struct {
 	Cut       []string           `json:"cut,omitempty" doc:"what was left out because of a bound, in words"`
 
 	AllJobs  int  `json:"all_jobs,omitempty" doc:"how many jobs the answer is about"`
-	Sampled  bool `json:"sampled,omitempty" doc:"the largest kinds of work were sampled: total, triggers, frequent, load and busiest are estimates, jobs and clock have only the simulated jobs, and what follows a sampled job may be missing"`
+	Sampled  bool `json:"sampled,omitempty" doc:"the largest kinds of work, or the schedules of groups, were sampled: total, triggers, frequent, load and busiest are estimates, jobs and clock have only the simulated jobs, and what follows a sampled job may be missing"`
 	Frequent int  `json:"frequent,omitempty" doc:"how many jobs skip_frequent has left out"`
+
+	FrequentSchedules int `json:"frequent_schedules,omitempty" doc:"how many schedules of groups skip_frequent has left out"`
 }
 
 type simulatedJobJSON struct {
 	ID        string      `json:"id" doc:"the job"`
 	Count     int         `json:"count" doc:"how often it is due"`
 	Triggers  int         `json:"triggers,omitempty" doc:"how many of those are waiting triggers"`
+	Schedules int         `json:"schedules,omitempty" doc:"how many of its groups have a schedule; their due times are in count"`
+	Sampled   bool        `json:"sampled,omitempty" doc:"its numbers are estimates from a sample of those"`
 	First     []time.Time `json:"first" doc:"the first instants"`
 	Paused    bool        `json:"paused,omitempty" doc:"it is paused, so it is not due"`
 	Estimated bool        `json:"estimated,omitempty" doc:"it counts from the end of its executions, which is not known ahead"`
@@ -119,6 +126,8 @@ func simulate(c *call) error {
 	expectsSample := body.Sample > 0 && !body.namesJobs()
 	if out.Sampled && !expectsSample { // the caller may not know the field sampled
 		out.Complete = false
+	}
+	if !expectsSample && slices.ContainsFunc(parts, simulatedPart.isSample) {
 		out.Cut = append(out.Cut, fmt.Sprintf("all but a sample of the %d jobs, because at most %d are simulated; the totals are estimates", out.AllJobs, c.h.limits.simulated))
 	}
 	out.addLoad(minutes)
@@ -135,26 +144,33 @@ type simulatedPart struct {
 	weight float64
 }
 
+func (p simulatedPart) isSample() bool { return p.weight != 1 }
+
 func (p simulatedPart) scaled(n int) int { return int(math.Round(float64(n) * p.weight)) }
 
 // addPart simulates one part, and adds the result to out. It adds the due times to minutes, which counts them by Unix
 // minute. parts is the number of all parts, which share the budget for triggers.
 func (c *call) addPart(out *simulationJSON, minutes map[int64]int, body simulateJSON, part simulatedPart, parts int) error {
 	out.AllJobs += part.of
-	out.Sampled = out.Sampled || part.weight != 1
+	ctx := c.onlyReadable() // a draft may have the ID of a job that the caller may not read
 	jobs := part.jobs
 	if body.SkipFrequent {
 		jobs = c.withoutFrequentSchedules(body, jobs)
 		out.Frequent += part.scaled(len(part.jobs) - len(jobs))
+		ctx = withoutFrequentGroups(ctx, body, func(groups int) { out.FrequentSchedules += part.scaled(groups) })
 	}
 	past, err := c.recentExecutions(jobs)
 	if err != nil {
 		return err
 	}
-	sim, refused := chronos.Simulate(jobs, body.From, body.To.Add(-time.Nanosecond), past...)
+	sim, refused := c.sched().Simulate(ctx, jobs, body.From, body.To.Add(-time.Nanosecond), past...)
 	if err := c.ctx.Err(); err != nil {
 		return err
 	}
+	if refused != nil && !errors.Is(refused, chronos.ErrInvalid) {
+		return refused
+	}
+	out.Sampled = out.Sampled || part.isSample() || slices.ContainsFunc(sim.Jobs, func(j chronos.SimulatedJob) bool { return j.Sampled })
 	triggers, err := c.readTriggerLoad(body, jobs, triggerBudget/parts)
 	if err != nil {
 		return err
@@ -180,26 +196,45 @@ func (c *call) addPart(out *simulationJSON, minutes map[int64]int, body simulate
 	return nil
 }
 
-// withoutFrequentSchedules returns the jobs apart from those that are due more than once a minute. It looks at the
-// first frequentAfter due times of each.
+// withoutFrequentSchedules returns the jobs apart from those that are due more than once a minute.
 func (c *call) withoutFrequentSchedules(body simulateJSON, jobs []chronos.Job) []chronos.Job {
-	return slices.DeleteFunc(slices.Clone(jobs), func(j chronos.Job) bool {
-		var first time.Time
-		n := 0
-		for at := range simulatedDue(c.ctx, j, body.From, body.To, 0) {
-			if n == 0 {
-				first = at
+	return slices.DeleteFunc(slices.Clone(jobs), func(j chronos.Job) bool { return isFrequent(simulatedDue(c.ctx, j, body.From, body.To, 0)) })
+}
+
+// withoutFrequentGroups returns a context with which a simulation leaves out such schedules of groups, and counts them.
+func withoutFrequentGroups(ctx context.Context, body simulateJSON, count func(groups int)) context.Context {
+	skips := func(next func(time.Time) (time.Time, bool), groups int) bool {
+		frequent := isFrequent(func(yield func(time.Time) bool) {
+			at, ok := next(body.From)
+			for ok && at.Before(body.To) && yield(at) {
+				at, ok = next(at)
 			}
-			if at.Sub(first) >= frequentAfter*time.Minute {
-				break
-			}
-			n++
-			if n > frequentAfter {
-				return true
-			}
+		})
+		if frequent {
+			count(groups)
 		}
-		return false
-	})
+		return frequent
+	}
+	return bridge.WithScope(ctx, func(s *bridge.Scope) { s.SkipsSchedule = skips })
+}
+
+// isFrequent reports whether the first frequentAfter due times come more than once a minute.
+func isFrequent(due iter.Seq[time.Time]) bool {
+	var first time.Time
+	n := 0
+	for at := range due {
+		if n == 0 {
+			first = at
+		}
+		if at.Sub(first) >= frequentAfter*time.Minute {
+			break
+		}
+		n++
+		if n > frequentAfter {
+			return true
+		}
+	}
+	return false
 }
 
 // checkAndFill sets defaults for the range and the buckets of a simulation, and refuses invalid
@@ -363,6 +398,12 @@ func (c *call) showSimulatedJobs(body simulateJSON, sim chronos.Simulation, jobs
 	for _, j := range jobs {
 		byID[j.ID] = j
 	}
+	listed := map[string][]time.Time{} // the different due times of each job
+	for _, f := range sim.Fires {
+		if first := listed[f.Job]; len(first) < maxFirstDue && !slices.ContainsFunc(first, f.Due.Equal) {
+			listed[f.Job] = append(first, f.Due)
+		}
+	}
 	out := []simulatedJobJSON{}
 	for _, row := range sim.Jobs {
 		j := byID[row.Job]
@@ -370,6 +411,10 @@ func (c *call) showSimulatedJobs(body simulateJSON, sim chronos.Simulation, jobs
 			ID: row.Job, Count: row.Instants, Paused: j.State.Paused, Estimated: fixedDelay(j), Note: row.Note,
 			First:   firstN(min(maxFirstDue, row.Instants), simulatedDue(c.ctx, j, body.From, body.To.Add(-time.Nanosecond), row.Typical)),
 			Typical: duration(row.Typical), Slow: duration(row.Slow), Overlaps: row.Overlaps, Lost: row.Lost,
+			Schedules: row.Schedules, Sampled: row.Sampled,
+		}
+		if row.Schedules > 0 && row.Instants > 0 { // Fires may end before row.First
+			line.First = slices.CompactFunc(append([]time.Time{row.First}, listed[row.Job]...), time.Time.Equal)
 		}
 		if row.Until.Before(sim.To) {
 			line.CountedTo = row.Until.Add(time.Nanosecond)

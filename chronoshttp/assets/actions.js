@@ -19,9 +19,10 @@ export async function trigger(job) {
   const key = newKey();
   const done = await ask({
     title: `Trigger ${job.id}?`,
-    text: job.state.holds_all || (job.state.paused && job.definition.parallel) ? 'It is paused, so this runs when you resume it.'
+    text: [job.state.holds_all || (job.state.paused && job.definition.parallel) ? 'It is paused, so this runs when you resume it.'
       : job.definition.parallel ? 'It runs now, or at the time below. If the job is at its limit, it waits for its turn.'
-      : ['It runs now, or at the time below. If the job is busy, its overlap policy applies.', job.state.paused && 'It is paused, but that does not stop a trigger without a time.'].filter(Boolean),
+      : ['It runs now, or at the time below. If the job is busy, its overlap policy applies.', job.state.paused && 'It is paused, but that does not stop a trigger without a time.'],
+    job.state.schedules && 'This is one execution without a group. It does not run the schedules of the groups.'].flat().filter(Boolean),
     confirm: 'Trigger',
     fields: [{ name: 'payload', label: 'Payload', lines: 3, placeholder: 'empty: the payload of the job' }, note, { name: 'at', label: 'Run at (optional)', type: 'datetime-local' }],
     act: (v) => post(`/jobs/${path(job.id)}:trigger`, { note: v.note || undefined, payload: v.payload || undefined, at: v.at ? new Date(v.at).toISOString() : undefined }, { 'Idempotency-Key': key }),

@@ -4,10 +4,11 @@ import { count, executionHref, executionsHref, h, jobLink, path, plural, span, s
 import { get, post, query } from './api.js';
 import { button, end } from './actions.js';
 import { ask, toast } from './dialog.js';
+import { scheduleLine, scheduleOf } from './group_schedules.js';
 import { ageOf, longWait } from './numbers.js';
+import { pager } from './pager.js';
 import { statusText } from './status.js';
 
-const pageSize = 10;
 const note = { name: 'note', label: 'Reason (optional)' };
 
 const pausedGroups = (job, params) => get(`/jobs/${path(job)}:paused-groups${query(params)}`);
@@ -18,7 +19,7 @@ const named = (job, group) => ['The group ', h('code', { class: 'group' }, group
 async function pause(job, group) {
   const done = await ask({
     title: group ? 'Pause this group?' : `Pause a group of ${job}?`, confirm: 'Pause group', fields: group ? [note] : [{ name: 'group', label: 'Group' }, note],
-    text: [group && h('span', null, named(job, group)), 'Its retries and later triggers wait until you resume it. Running attempts and other groups continue.'].filter(Boolean),
+    text: [group && h('span', null, named(job, group)), 'Its retries and later triggers wait until you resume it, and a schedule of its own skips its due times. Running attempts and other groups continue.'].filter(Boolean),
     act: (v) => send(job, 'pause', { group: group || v.group, note: v.note || undefined }),
   });
   if (done) toast('Paused the group');
@@ -41,10 +42,20 @@ async function cancel(job, group) {
   if (!total) { toast('The group has no unfinished execution', 'warn'); return null; }
   const done = await ask({
     title: `Cancel ${plural(total, 'unfinished execution')} of this group?`, confirm: 'Cancel executions', dismiss: 'Close', danger: true,
-    text: [h('span', null, named(job, group)), 'Waiting executions end at once, also those that arrive before you confirm. The handlers of running ones are asked to stop. A paused group stays paused.'],
+    text: [h('span', null, named(job, group)), 'Waiting executions end at once, also those that arrive before you confirm. The handlers of running ones are asked to stop. A paused group stays paused, and a schedule goes on.'],
     act: () => send(job, 'cancel', { group }),
   });
   if (done) toast(`Canceled ${plural(done.count, 'execution')}`);
+  return done;
+}
+
+async function unschedule(job, group) {
+  const done = await ask({
+    title: 'Remove the schedule of this group?', confirm: 'Remove schedule', danger: true,
+    text: [h('span', null, named(job, group)), 'Its payload is removed, too, and due times that have not started are canceled. To stop it only for a while, pause the group.'],
+    act: () => post(`/jobs/${path(job)}:unschedule`, { group }),
+  });
+  if (done) toast('Removed the schedule');
   return done;
 }
 
@@ -59,12 +70,13 @@ const then = (act, after) => async () => {
 export const pauseGroupButton = (job, after) => button('pause', 'Pause a group', then(() => pause(job), after), { 'aria-label': `Pause a group of ${job}`, 'data-key': 'pause a group' });
 
 // groupButtons returns the buttons for one group. paused describes the group's pause, if it is paused.
-function groupButtons(job, group, paused, after) {
+function groupButtons(job, group, paused, after, schedule) {
   const one = (action, label, act, name = label) => button(action, label, then(act, after), { class: 'small', 'aria-label': `${name} ${group}`, 'data-key': `${name} ${group}` });
   return h('span', { class: 'buttons' },
     paused?.failure && one('redrive', 'Run again', () => end(paused.failure, 'redrive', 'It returns to the head of its group. The pause ends, unless others of the group have failed, too.'), 'Run again the failure of'),
     paused ? one('resume', 'Resume group', () => resume(job, paused)) : one('pause', 'Pause group', () => pause(job, group)),
-    one('cancel', 'Cancel group', () => cancel(job, group)));
+    one('cancel', 'Cancel group', () => cancel(job, group)),
+    schedule && one('cancel', 'Remove schedule', () => unschedule(job, group)));
 }
 
 function cause(job, { group, failed, failure, paused_by: by, pause_note: why }) {
@@ -75,36 +87,33 @@ function cause(job, { group, failed, failure, paused_by: by, pause_note: why }) 
 
 const repairs = '“Run again” puts a failed execution back at the head of its group, and ends the pause. “Resume group” goes on without it.';
 
-// groupNotice says whether a group is paused, and has its buttons. It is nothing if the job does not exist.
+// groupNotice says whether a group is paused, and has its schedule and its buttons. It is nothing if the job does not exist.
 export async function groupNotice(job, group, after) {
   const found = await pausedGroups(job, { group }).catch((e) => { if (e.status === 404) return null; throw e; });
   if (!found) return null;
   const [paused] = found.items;
+  const schedule = (await get(`/jobs/${path(job)}`)).state.schedules && await scheduleOf(job, group);
   return h('div', { class: `notice call${paused ? ' warn' : ''}`, id: 'group-state' },
     h('div', null, h('p', { class: paused && 'strong' }, named(job, group), paused && [' was paused ', when(paused.paused_at, false)]),
-      paused && h('p', null, cause(job, paused)), paused?.failed && h('p', { class: 'faint' }, repairs)),
-    groupButtons(job, group, paused, after));
+      paused && h('p', null, cause(job, paused)), paused?.failed && h('p', { class: 'faint' }, repairs), schedule && scheduleLine(schedule)),
+    groupButtons(job, group, paused, after, schedule));
 }
 
 // pausedGroupsCard lists the paused groups of a job, one page at a time.
 export function pausedGroupsCard(id, after) {
   const node = h('section', { class: 'card', id: 'paused-groups', hidden: true });
-  const cursors = []; let turn = 0; // cursors: of the pages after the first, up to the one that is shown
-  const go = (label, move) => h('button', { type: 'button', class: 'small', 'aria-label': `${label} paused groups`, 'data-key': `groups ${label}`, on: { click: () => { move(); after(); } } }, label);
+  const pages = pager('paused groups', after);
 
   async function update(job) {
-    const mine = ++turn; const total = job?.state.paused_groups;
-    const page = total ? await pausedGroups(id, { cursor: cursors.at(-1), limit: pageSize }) : { items: [] };
-    if (mine !== turn) return;
-    if (!page.items.length && cursors.length) { cursors.length = 0; await update(job); return; } // those of this page are resumed
+    const total = job?.state.paused_groups;
+    const page = await pages.read((params) => (total ? pausedGroups(id, params) : { items: [] }));
+    if (!page) return;
     node.hidden = !page.items.length;
-    const next = page.next_cursor;
     swap(node, !node.hidden && [h('h2', null, `${count(total)} paused ${total === 1 ? 'group' : 'groups'}`), page.items.some((g) => g.failed) && h('p', { class: 'faint' }, repairs),
       table('Paused groups, by name', ['Group', 'Since', { name: 'Why', class: 'most' }, { name: 'Actions', hidden: true, class: 'end' }], page.items.map((g) => [
         h('div', { class: 'item' }, h('a', { href: executionsHref({ job: id, group: g.group }), class: 'group', 'data-key': `paused ${g.group}` }, g.group)),
         when(g.paused_at, false), h('div', { class: 'item' }, cause(id, g)), groupButtons(id, g.group, g, after)])),
-      (cursors.length > 0 || next) && h('p', { class: 'more' }, h('span', { class: 'buttons' },
-        cursors.length > 0 && go('Previous', () => cursors.pop()), next && go('Next', () => { if (cursors.at(-1) !== next) cursors.push(next); })))]);
+      pages.buttons(page)]);
   }
   return { node, update };
 }

@@ -5,6 +5,7 @@ import { get, may, most, query } from './api.js';
 import { cancelBackfill, jobButtons, rollback, skipButton } from './actions.js';
 import { lasted, onResize, timeline, wide } from './charts.js';
 import { executionPlots } from './execution_plots.js';
+import { schedulesCard } from './group_schedules.js';
 import { pausedGroupsCard, pauseGroupButton } from './groups.js';
 import { editButtons } from './job_actions.js';
 import { kindLink } from './kinds.js';
@@ -26,7 +27,7 @@ export function jobPage(id) {
   const trouble = h('div'); const links = h('div', { class: 'links' });
   let limit = 10; let xs = []; let chosen = null; let drawn = '';
   const again = () => update().catch(complainIn(error));
-  const groups = pausedGroupsCard(id, again);
+  const groups = pausedGroupsCard(id, again); const schedules = schedulesCard(id, again);
 
   function draw() {
     const ran = xs.filter((x) => attemptsMade(x) > 0);
@@ -77,7 +78,7 @@ export function jobPage(id) {
     const list = await get(`${base}:versions?limit=50`); // 404 if it never was
     const crowded = job && job.state.triggers + job.state.buffered > backlog;
     const [history, due, cluster] = await Promise.all([historyOf(id, crowded, Math.max(100, limit)),
-      job ? get(`${base}:next?limit=${dueBound}`) : { items: [] }, get('/cluster'), groups.update(job)]);
+      job ? get(`${base}:next?limit=${dueBound}`) : { items: [] }, get('/cluster'), groups.update(job), schedules.update(job)]);
     swap(error);
     body.hidden = false;
     xs = history.items.slice(0, 100);
@@ -98,7 +99,7 @@ export function jobPage(id) {
     swap(changes, await changesOf(id, cluster.restored));
   }
 
-  const body = h('div', { hidden: true }, trouble, groups.node, h('section', { class: 'card', id: 'history' }, h('div', { class: 'listhead' }, h('h2', null, 'History'), links), rows), backfills,
+  const body = h('div', { hidden: true }, trouble, groups.node, schedules.node, h('section', { class: 'card', id: 'history' }, h('div', { class: 'listhead' }, h('h2', null, 'History'), links), rows), backfills,
     h('div', { class: 'columns' }, section('Definition', about), section('Next due', next)), section('Where it ran', lanes), section('Lateness and duration', plots.node), section('Versions', versions, diff), section('Changes', changes));
   const stop = onResize(lanes, draw);
   return {
@@ -128,7 +129,7 @@ function unrepairedNotice({ id, state: st }) {
     h('a', { href: unrepairedHref(id), class: 'button', 'data-key': 'repair' }, 'Show failures'));
 }
 
-const mayHaveGroups = ({ definition: d, state: st }, xs) => !d.schedule || d.pause_group_on_failure || st.paused_groups > 0 || st.triggers > 0 || xs.some((x) => x.group);
+const mayHaveGroups = ({ definition: d, state: st }, xs) => !d.schedule || d.pause_group_on_failure || st.paused_groups > 0 || st.schedules > 0 || st.triggers > 0 || xs.some((x) => x.group);
 
 const retryNotice = (job) => h('div', { class: 'notice call' }, h('div', null, h('p', null, 'Executions wait for a retry. If the cause is gone, “Retry now” ends the wait, and keeps their order.')),
   h('a', { href: executionsHref({ job, stage: 'retrying' }), class: 'button', 'data-key': 'retries' }, 'Show retries'));
@@ -136,7 +137,7 @@ const retryNotice = (job) => h('div', { class: 'notice call' }, h('div', null, h
 // nextTimes merges the next due times of a job's schedule with those of its waiting triggers.
 function nextTimes(job, { items, triggers = [] }) {
   const all = [...(job?.state.retiring ? [] : items).map((t) => ({ at: t })), ...triggers].sort((a, b) => Date.parse(a.at) - Date.parse(b.at)).slice(0, dueBound);
-  if (!all.length) return empty('No next due time', nothingDueText(job));
+  if (!all.length) return empty(job?.state.schedules ? 'No due time of its own' : 'No next due time', nothingDueText(job));
   const note = (t) => dueNote(job, t.at, Boolean(t.id));
   const waiting = job.state.triggers;
   return [h('ol', { class: 'times' }, all.map((t) => h('li', null, when(t.at), t.id ? h('a', { href: executionHref(t.id), 'data-key': `next ${t.id}` }, note(t)) : h('span', { class: 'faint' }, note(t))))),
@@ -174,7 +175,7 @@ function definition(job, cluster) {
   const policy = (name, value) => value !== undefined && [name, String(value)];
   const pairs = (m) => h('span', { class: 'labels' }, Object.entries(m).map(([k, v]) => h('span', { class: 'label' }, `${k}=${v}`)));
   return facts([
-    ['Schedule', d.schedule ? [h('div', null, job.schedule_in_words), h('code', null, d.schedule)] : d.follow ? 'after other jobs' : 'only when triggered'],
+    ['Schedule', d.schedule ? [h('div', null, job.schedule_in_words), h('code', null, d.schedule)] : st.schedules ? 'by group' : d.follow ? 'after other jobs' : 'only when triggered'],
     d.follow && ['Follows', [d.follow.job ? jobLink(d.follow.job) : ['all jobs with ', pairs(d.follow.labels)], ` (${{ failure: 'after failures', any: 'after any end' }[d.follow.on] || 'after successes'}${d.follow.each ? ', one by one' : ''})`]],
     d.handler ? ['Handler', h('code', null, d.handler)] : ['Webhook', h('code', { class: 'clip' }, `${d.webhook.method || 'POST'} ${d.webhook.url || d.webhook.secret_url}`)],
     st.kind && counted(cluster) && ['Kind', kindLink(st.kind)],

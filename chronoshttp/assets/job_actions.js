@@ -7,6 +7,7 @@ import { ownerLabel } from './definition.js';
 import { toast } from './dialog.js';
 import { field, Mistake } from './fields.js';
 import { formDialog } from './form_dialog.js';
+import { schedulesText } from './status.js';
 
 // declaredNotice warns that a program declares the job. effect is what its next Declare does to a change.
 export function declaredNotice(job, effect) {
@@ -18,19 +19,20 @@ export function declaredNotice(job, effect) {
 
 async function remove(job) {
   const st = job.state; const unfinished = st.unfinished + st.buffered;
-  const drop = field({ name: 'drop_triggers', type: 'checkbox', label: st.triggers ? `Also cancel ${plural(st.triggers, 'trigger')} for later` : 'Also cancel the triggers that wait' });
-  drop.node.hidden = !st.triggers;
+  const losses = [st.schedules && `drop ${schedulesText(st)} for good`, st.triggers && `cancel ${plural(st.triggers, 'trigger')} for later`].filter(Boolean).join(', and ');
+  const drop = field({ name: 'drop_triggers', type: 'checkbox', label: `Also ${losses || 'cancel the triggers that wait, and drop any schedules of groups'}` });
+  drop.node.hidden = !losses;
   const act = () => write('DELETE', `/jobs/${path(job.id)}${query({ drop_triggers: drop.value && 'true' })}`, undefined, { 'If-Match': `"${job.version}"` }).catch((problem) => {
     if (problem.status === 412) throw new Error('Somebody has changed or deleted the job meanwhile. Close this, and look at it again.');
     if (problem.code !== 'conflict' || drop.value) throw problem;
     drop.node.hidden = false; // the count leaves out triggers that are due, or have just come
-    throw new Mistake([{ field: drop.name, detail: 'Triggers wait, so the job can only be deleted together with them.' }]);
+    throw new Mistake([{ field: drop.name, detail: `${st.schedules ? 'Groups have schedules' : 'Triggers wait'}, so the job can only be deleted together with them.` }]);
   });
   const done = await formDialog({
     name: 'delete', title: `Delete ${job.id}?`, danger: true, confirm: 'Delete job', fields: [drop], act,
     body: [
       h('p', null, 'It does not run again. ', unfinished > 0 && `This cancels ${plural(unfinished, 'unfinished execution')}. `, 'Its history and versions stay until their retention ends.'),
-      declaredNotice(job, 'brings it back'), drop.node,
+      declaredNotice(job, st.schedules ? 'brings it back without the schedules' : 'brings it back'), drop.node,
     ],
   }).done;
   if (done) toast(`Deleted ${job.id}`);

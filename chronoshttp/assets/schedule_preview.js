@@ -15,7 +15,7 @@ export function schedulePreview(f, job) {
 
   function show(p) {
     if (!p) {
-      say('No schedule', h('p', { class: 'faint' }, 'It runs when it is triggered, or after a job that it follows. To add one, type it or start with:'));
+      say('No schedule', h('p', { class: 'faint' }, 'It runs when it is triggered, by the schedules of its groups, or after a job that it follows. To add one, type it or start with:'));
       swap(more, shortcuts(f, [['Every 5 minutes', () => '@every 5m'], ['Hourly', () => '0 * * * *'], ['Daily at 03:00', () => local('0 3 * * *')], ['Weekdays at 09:00', () => local('0 9 * * MON-FRI')]]));
       return;
     }

@@ -81,7 +81,7 @@ function jobLack({ definition: d }, cluster) {
 const pauseText = (st) => (st.holds_all ? 'paused, holds everything' : st.paused_by === 'chronos' ? 'paused itself' : 'paused');
 
 function idleText({ definition: d, state: st }) {
-  if (d.schedule && !st.exhausted) return 'scheduled';
+  if (st.schedules || (d.schedule && !st.exhausted)) return 'scheduled';
   if (d.follow) return 'after other jobs';
   return d.schedule ? 'ended' : 'on demand';
 }
@@ -110,12 +110,13 @@ export const unrepairedHref = (job) => executionsHref({ stage: 'failed', job, en
 export const jobState = (job, cluster) => h('span', { class: 'chips' }, jobStates(job, cluster).map(([kind, text, href]) => (
   href ? h('a', { href, class: 'unrepaired', 'data-key': `unrepaired ${job.id}` }, chip(kind, text)) : chip(kind, text))));
 
+export const schedulesText = (st) => plural(st.schedules, 'group schedule');
+
 // whenText says what makes a job run.
 export function whenText({ definition: d, state: st, schedule_in_words: inWords }) {
   if (st.retiring) return 'nothing new starts';
   const after = d.follow && `after ${d.follow.job || 'other jobs'}`;
-  if (!d.schedule) return after || 'only when triggered';
-  return [inWords || d.schedule, after].filter(Boolean).join(', and ');
+  return [inWords || d.schedule, st.schedules && schedulesText(st), after].filter(Boolean).join(', and ') || 'only when triggered';
 }
 
 // nextOf returns the next time at which the schedule or a trigger is due, and what to say about it.
@@ -128,8 +129,10 @@ export function nextOf({ state: st }) {
 export function nothingDueText(job) {
   if (!job) return 'The job is deleted.';
   const { definition: d, state: st } = job;
+  if (st.retiring && st.schedules) return 'No program declares it. The schedules of its groups stay, but do not run.';
   if (st.retiring) return 'No program declares it. It is removed when its executions have ended.';
   if (st.paused) return 'The job is paused.';
+  if (st.schedules) return 'It runs by the schedules of its groups.';
   if (d.follow) return `It runs after ${d.follow.job || 'other jobs'}, or when it is triggered.`;
   if (!d.schedule) return 'It runs only when it is triggered.';
   return st.exhausted ? 'Its schedule has ended.' : 'Its schedule has no next time at the moment.';

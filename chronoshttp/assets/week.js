@@ -40,11 +40,12 @@ export function weekPage() {
 
   function draw(sim, from) {
     const about = sim.sampled ? 'about ' : '';
-    const left = sim.frequent ? ` Left out: ${about}${plural(sim.frequent, 'job')} that ${sim.frequent === 1 ? 'is' : 'are'} due more often than once a minute.` : '';
+    const leftOut = (n, what) => (n ? ` Left out: ${about}${plural(n, what)} that ${n === 1 ? 'is' : 'are'} due more often than once a minute.` : '');
+    const left = leftOut(sim.frequent, 'job') + leftOut(sim.frequent_schedules, 'group schedule');
     swap(error);
     note.textContent = `${!sim.complete ? 'At least ' : sim.sampled ? 'About ' : ''}${plural(sim.total, 'due time')} in the seven days from ${day(new Date(from))} ${clock(new Date(from), false)} on, if nothing changes.${sim.triggers ? ` Among them: ${about}${plural(sim.triggers, 'waiting trigger')}.` : ''}${left}`;
     const short = sim.jobs.filter((j) => j.counted_to).length;
-    swap(cut, sim.sampled && h('p', { class: 'notice', id: 'sampled' }, `This is an estimate from ${count(sim.jobs.length)} of ${plural(sim.all_jobs, 'job')}. `,
+    swap(cut, sim.sampled && sim.all_jobs > sample && h('p', { class: 'notice', id: 'sampled' }, `This is an estimate from ${count(sim.jobs.length)} of ${plural(sim.all_jobs, 'job')}. `,
       'Small kinds of work are counted in full, and large ones by a sample. “By job” and “Clock changes” have only those jobs.'),
     !sim.complete && h('p', { class: 'notice warn' }, 'There is too much to count it all. After ', at(sim.counted_to), `, the map and the busiest minutes are without ${plural(short, 'job')}: “By job” shows how far ${short === 1 ? 'it was' : 'each was'} counted.`),
       sim.cut?.filter((text) => !text.startsWith('instants of job') && !text.startsWith('nor are')).map((text) => h('p', { class: 'notice warn' }, `Left out: ${text}`)));
@@ -61,7 +62,7 @@ export function weekPage() {
     sim.clock.length > most && h('p', { class: 'faint' }, `and at least ${count(sim.clock.length - most)} more.`)));
     const shown = sim.jobs.slice(0, most);
     swap(jobs, table('By job', ['Job', { name: 'Due', class: 'right' }, 'First', 'Notes'], shown.map((j) => [h('div', { class: 'jobcell' }, jobLink(j.id)), h('span', { class: 'num' }, j.count.toLocaleString('en')), at(j.first[0]),
-      [j.triggers > 0 && plural(j.triggers, 'waiting trigger'), j.triggers !== j.count && j.note, j.overlaps > 0 && `${plural(j.overlaps, 'overlap')} expected if it takes ${j.typical}, as usual${j.lost ? `: ${plural(j.lost, 'due time')} will not run` : ''}`, j.counted_to && ['counted up to ', at(j.counted_to)]].filter(Boolean).map((text) => h('div', null, text))])),
+      [j.schedules > 0 && `${plural(j.schedules, 'group schedule')}${j.sampled ? ', estimated from a sample' : ''}`, j.triggers > 0 && plural(j.triggers, 'waiting trigger'), j.triggers !== j.count && j.note, j.overlaps > 0 && `${plural(j.overlaps, 'overlap')} expected if it takes ${j.typical}, as usual${j.lost ? `: ${plural(j.lost, 'due time')} will not run` : ''}`, j.counted_to && ['counted up to ', at(j.counted_to)]].filter(Boolean).map((text) => h('div', null, text))])),
     sim.jobs.length > most && h('p', { class: 'faint' }, `and ${plural(sim.jobs.length - most, 'job')} that are due as often or less${sim.sampled ? ', in the sample' : ''}.`));
   }
 
