@@ -34,6 +34,10 @@ func workers() *httptest.Server {
 	answer("POST /api/v1/jobs/report/4711:erase", 204, "")
 	answer("/api/v1/jobs/report/ann", 200, job)
 	answer("DELETE /api/v1/jobs/report/ann", 204, "")
+	answer("/api/v1/jobs/digest:schedule", 200, scheduleOfAnn)
+	answer("GET /api/v1/jobs/digest:schedules", 200, `{"items": [`+scheduleOfAnn+`]}`)
+	answer("POST /api/v1/jobs/digest:schedule-all", 200, `{"changed": 1}`)
+	answer("POST /api/v1/jobs/digest:unschedule", 204, "")
 	return httptest.NewServer(mux)
 }
 

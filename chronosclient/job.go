@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// Job is the definition of a job, such as one customer's weekly digest. Its fields mean the same as those of chronos.Job.
+// Job is the definition of a job. Its fields mean the same as those of chronos.Job.
 type Job struct {
 	ID string
 	// Schedule is in the text form of docs/schedules.md, such as "CRON_TZ=Europe/Berlin 0 9 * * MON". Default: the job
@@ -56,6 +56,7 @@ type JobState struct {
 	LastStatus  Status    `json:"last_status"`
 	LastEnd     time.Time `json:"last_end"`
 	LastSuccess time.Time `json:"last_success"`
+	Schedules   int       `json:"schedules"` // how many of its groups have a schedule
 }
 
 // Retry says how failed attempts are repeated.
@@ -172,7 +173,8 @@ type DeleteOptions struct {
 	// Version is the Job.Version that the caller last saw. If the job has another one, it is not deleted (ErrConflict).
 	// Default: any.
 	Version uint64
-	// DropTriggers cancels the job's timed triggers that have not started. Without it, they make Delete return ErrConflict.
+	// DropTriggers cancels the job's timed triggers that have not started, and removes the schedules of its groups.
+	// Without it, they make Delete return ErrConflict.
 	DropTriggers bool
 	// Erase also removes the job's executions, versions and changes, as [Client.Erase] does for a group. It implies
 	// DropTriggers, and also works for a job that was deleted before. It needs chronoshttp.Config.AllowErase, and only

@@ -48,8 +48,14 @@ func encodePayload[T any](req *TriggerRequest, payload T) (err error) {
 	if req.Payload != nil {
 		return invalid("TriggerRequest.Payload", "must be nil: the typed payload takes its place")
 	}
-	if req.Payload, err = json.Marshal(&payload); err != nil { // the pointer also finds a MarshalJSON with a pointer receiver
-		return invalid("payload", "cannot be stored as JSON: "+err.Error())
+	req.Payload, err = marshalPayload(payload)
+	return err
+}
+
+func marshalPayload[T any](payload T) ([]byte, error) {
+	data, err := json.Marshal(&payload) // the pointer also finds a MarshalJSON with a pointer receiver
+	if err != nil {
+		return nil, invalid("payload", "cannot be stored as JSON: "+err.Error())
 	}
-	return nil
+	return data, nil
 }

@@ -134,6 +134,22 @@ var repeatedCalls = map[string]func(p proxied){
 		must(p.c.TriggerAll(p.ctx, p.name, []request{{Group: p.name, At: later}, {At: later}}))
 		p.wantPending(1)
 	},
+	"schedules-before-an-erasure": func(p proxied) {
+		p.putTheirs()
+		erase := func() { must(p.s.Erase(p.ctx, p.name)) }
+		p.repeat(true, erase)
+		must(p.c.Schedule(p.ctx, p.name, p.name, "@daily", nil))
+		rig.WantError(p.T, errOf(p.c.ScheduleOf(p.ctx, p.name, p.name)), chronosclient.ErrNotFound)
+		p.repeat(true, erase)
+		must(p.c.ScheduleAll(p.ctx, p.name, []chronosclient.GroupSchedule[[]byte]{{Group: p.name, Schedule: "@daily"}}))
+		rig.WantError(p.T, errOf(p.c.ScheduleOf(p.ctx, p.name, p.name)), chronosclient.ErrNotFound)
+	},
+	"unschedule-before-a-schedule": func(p proxied) {
+		p.putTheirs()
+		p.repeat(true, func() { must(p.s.Schedule(p.ctx, p.name, p.name, chronos.Cron("@daily"), nil)) })
+		equal(p.T, "error", p.c.Unschedule(p.ctx, p.name, p.name), nil)
+		must(p.c.ScheduleOf(p.ctx, p.name, p.name))
+	},
 	"cancel-before-a-trigger": func(p proxied) {
 		p.putTheirs()
 		for _, served := range []bool{true, false} {
