@@ -328,6 +328,7 @@ type job struct {
 		PausedUntil  time.Time `json:"paused_until"`
 		HoldsAll     bool      `json:"holds_all"`
 		PausedGroups int       `json:"paused_groups"`
+		Schedules    int       `json:"schedules"`
 		SkipDue      time.Time `json:"skip_due"`
 		NextDue      time.Time `json:"next_due"`
 		Exhausted    bool      `json:"exhausted"`

@@ -15,7 +15,8 @@ func (c *command) eraseCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "erase --group GROUP | --job JOB", Short: "Remove a group or a job with all its data, for good",
 		Long: `Cancel and remove the runs of a group in every job, or a job with its runs and
-versions. Their payloads, outputs, errors, logs and keys go with them.
+versions. Their payloads, outputs, errors, logs and keys go with them, and so do
+the schedules of groups.
 
 This cannot be undone; "chronos runs --group" shows what a group has. The data
 leaves the files within 24 hours. Older backups keep it. The program has to

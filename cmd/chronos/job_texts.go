@@ -12,6 +12,9 @@ import (
 // scheduleOf says when a job runs.
 func scheduleOf(j job) string {
 	when := occasionsOf(j)
+	if j.State.Schedules > 0 {
+		when = slices.Insert(when, 0, groupSchedulesText(j))
+	}
 	if j.InWords != "" {
 		when = slices.Insert(when, 0, j.InWords)
 	}
@@ -62,6 +65,8 @@ func nextRunCell(j job, s status) cell {
 		return cell{fmt.Sprintf("%d unfinished", unfinished), yellow}
 	case unfinished > 0:
 		return cell{"busy", plain} // it runs, or waits for something
+	case state.Schedules > 0 && state.NextDue.IsZero():
+		return cell{"by group" + suffix, plain}
 	case next.IsZero():
 		return cell{"-", faint}
 	case next.Before(time.Now().Add(-time.Second)): // no program is running, or it is late

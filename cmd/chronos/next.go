@@ -21,7 +21,7 @@ func (c *command) nextCommand() *cobra.Command {
 		Long: `List the next due times of a schedule. It needs no scheduler.
 
 The expression is UTC unless it names a zone. Put it in quotes, because the
-shell replaces *.`,
+shell replaces *. For the stored schedules of groups, see "chronos schedules".`,
 		Example: `  chronos next '0 9 * * MON-FRI'
   chronos next 'CRON_TZ=Europe/Berlin 30 2 * * *' --from 2027-03-27 -n 3
   chronos next '@every 90m'`,

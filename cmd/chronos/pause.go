@@ -19,7 +19,7 @@ func (c *command) pauseCommand() *cobra.Command {
 items wait, too, and with Job.Parallel all its triggers. What is running
 continues.
 
-With --group, only that group stops, with its retries and later items.`,
+With --group, only that group stops, with its schedule, retries and later items.`,
 		Example: `  chronos pause nightly-report --note "the database moves"
   chronos pause nightly-report --until "2027-01-04 09:00"
   chronos pause bookings --group account/17 --note "disputed"`,
@@ -101,6 +101,8 @@ func pauseText(c *command, j job) string {
 		return text
 	case s.PausedGroups > 0:
 		return fmt.Sprintf("%s is not paused now, but has %s; see chronos paused-groups %[1]s", j.ID, plural(s.PausedGroups, "paused group"))
+	case s.Schedules > 0:
+		return fmt.Sprintf("%s is not paused now, and has %s; see chronos schedules %[1]s", j.ID, groupSchedulesText(j))
 	case s.NextDue.IsZero():
 		return j.ID + " is not paused now, and has no next due time"
 	default:

@@ -108,8 +108,8 @@ func (s status) keepsPayloads() bool { return s.Level >= 4 }
 
 // unresolvedFailures returns the failed runs of a job whose work is still undone, newest first. A
 // later success resolves a failure if both have the same origin, such as the schedule or a trigger.
-// It does not resolve a run with a group, or one with its own payload, provided that the scheduler
-// keeps such payloads (keepsPayloads).
+// It does not resolve a trigger with a group, or one with its own payload, provided that the scheduler
+// keeps such payloads (keepsPayloads). The schedule of each group is an origin of its own.
 func (a *api) unresolvedFailures(ctx context.Context, jobID string, keepsPayloads bool) (unresolved []run, err error) {
 	var failed []run
 	err = withoutReplaced(url.Values{"job": {jobID}, "status": unsuccessful}, func(query url.Values) (err error) {
@@ -119,22 +119,25 @@ func (a *api) unresolvedFailures(ctx context.Context, jobID string, keepsPayload
 	if err != nil {
 		return nil, err
 	}
-	lastSuccess := map[string]time.Time{} // by origin; zero if there is none
+	lastSuccess := map[string]time.Time{} // by query; zero if there is none
 	for _, failure := range failed {
-		if (keepsPayloads && failure.HasPayload) || failure.Group != "" {
+		successes := url.Values{"job": {jobID}, "status": {"succeeded"}, "origin": {failure.Origin}}
+		if failure.isOfGroupSchedule() {
+			successes.Set("group", failure.Group)
+		} else if (keepsPayloads && failure.HasPayload) || failure.Group != "" {
 			unresolved = append(unresolved, failure)
 			continue
 		}
-		succeededAt, known := lastSuccess[failure.Origin]
+		succeededAt, known := lastSuccess[successes.Encode()]
 		if !known {
-			newest, err := a.runs(ctx, url.Values{"job": {jobID}, "status": {"succeeded"}, "origin": {failure.Origin}}, 1)
+			newest, err := a.runs(ctx, successes, 1)
 			if err != nil {
 				return nil, err
 			}
 			if len(newest) > 0 {
 				succeededAt = newest[0].EndedAt
 			}
-			lastSuccess[failure.Origin] = succeededAt
+			lastSuccess[successes.Encode()] = succeededAt
 		}
 		if failure.EndedAt.After(succeededAt) {
 			unresolved = append(unresolved, failure)

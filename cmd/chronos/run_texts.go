@@ -72,6 +72,9 @@ func reasonOf(x run) string {
 		return x.CanceledBy + " asked"
 	case x.Reason != "" && x.Status != "running":
 		text := cmp.Or(shortReasons[x.Reason], strings.ReplaceAll(x.Reason, "_", " "))
+		if x.isOfGroupSchedule() {
+			text = cmp.Or(groupScheduleReasons[x.Reason], text)
+		}
 		if x.Count > 1 {
 			text = fmt.Sprintf("%s times: %s", count{x.Count, x.CountIsFloor}, text)
 		}

@@ -259,6 +259,10 @@ func (e *explanation) aboutShortages(s status, hasUnfinished bool) {
 func (e *explanation) aboutSchedule(idle bool) {
 	j := e.job
 	state := e.job.State
+	if state.Schedules > 0 {
+		e.aboutGroupSchedules()
+		return
+	}
 	occasions := strings.Join(occasionsOf(j), ", and ")
 	switch {
 	case state.Retiring:
@@ -397,7 +401,12 @@ func (e *explanation) aboutLast(newest []run) {
 		if why == "" {
 			why = record.Reason
 		}
-		e.addFinding(record.Status, noAdvice, "Nothing ran at %s, because %s.", e.command.formatTime(cmp.Or(record.At, record.Due)), why)
+		when := e.command.formatTime(cmp.Or(record.At, record.Due))
+		if record.isOfGroupSchedule() {
+			when += fmt.Sprintf(" in group %q", record.Group)
+			why = cmp.Or(groupScheduleReasons[record.Reason], why)
+		}
+		e.addFinding(record.Status, noAdvice, "Nothing ran at %s, because %s.", when, why)
 	}
 }
 

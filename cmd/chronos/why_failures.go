@@ -99,6 +99,9 @@ func (e *explanation) aboutEarlierFailures(older []run) {
 		return
 	}
 	triggers := plural(n, "trigger")
+	if slices.ContainsFunc(older, run.isOfGroupSchedule) {
+		triggers = plural(n, "run")
+	}
 	if len(older) == failuresMax-1 {
 		triggers = "At least " + triggers
 	}
