@@ -61,9 +61,10 @@ const noteScheduleEnded = "its last due time has passed; it is left unchanged"
 
 // hasNoDueLeft reports whether a stored job of this owner keeps its schedule, and that schedule has
 // no further due time. The job may still be running, or about to run late, so it is left as it is.
+// A job whose groups have schedules goes on, and needs its edits.
 func (r *reconciler) hasNoDueLeft(stored, job chronos.Job) bool {
 	_, dueAgain := job.Schedule.HashKey(job.ID).Next(time.Now())
-	return !dueAgain && !job.Schedule.IsZero() && stored.Labels[OwnerLabel] == r.Owner &&
+	return !dueAgain && stored.State.Schedules == 0 && !job.Schedule.IsZero() && stored.Labels[OwnerLabel] == r.Owner &&
 		stored.Schedule.HashKey(job.ID).String() == job.Schedule.HashKey(job.ID).String()
 }
 

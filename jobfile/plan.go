@@ -31,7 +31,7 @@ type Step struct {
 	// Fields lists the fields that differ, by their names in a job file, sorted. A secret is
 	// named only if nothing else differs.
 	Fields []string
-	// Note says how a job that is Over has ended.
+	// Note says how a job that is Over has ended. For Remove, it warns if groups of the job have schedules.
 	Note string
 	// Version is the version that the plan was made for, 0 if there was none. After the step is
 	// done, it is the new version, or for Remove the one that was removed.

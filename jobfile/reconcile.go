@@ -133,13 +133,21 @@ func (r *reconciler) makePlan(ctx context.Context, jobs []chronos.Job) error {
 			return err
 		}
 		if !r.declared[existing.ID] && !existing.State.Retiring { // a retiring job is already being removed
-			r.Steps = append(r.Steps, Step{Job: existing.ID, Action: Remove, Version: existing.Version})
+			r.Steps = append(r.Steps, Step{Job: existing.ID, Action: Remove, Version: existing.Version, Note: removalNote(existing)})
 		}
 	}
 	if len(r.ownerConflicts) > 0 {
 		return &ConflictError{Owner: r.Owner, Conflicts: r.ownerConflicts}
 	}
 	return nil
+}
+
+// removalNote warns that a job's groups have schedules, which its removal stops.
+func removalNote(j chronos.Job) string {
+	if j.State.Schedules == 0 {
+		return ""
+	}
+	return fmt.Sprintf("its schedules of groups stop, %d in all; it keeps them until it is declared again or deleted", j.State.Schedules)
 }
 
 // maxPlanAttempts is how often a job is read again if it changes while it is being planned.
