@@ -18,8 +18,8 @@ import (
 
 // Erase cancels and removes the executions of a group (TriggerRequest.Group) in every job, also those that the
 // group's handlers enqueue meanwhile. Their payloads, outputs, errors, logs, checkpoints, steps and keys go with them,
-// and so do the schedules and pauses of the group. All jobs share the names of groups, so use names such as "customer/47". It
-// refuses an empty name.
+// and so do the schedules, pauses and counted starts of the group. All jobs share the names of groups, so use names
+// such as "customer/47". It refuses an empty name.
 //
 // It returns how many executions it has removed, also with an error. Repeat the call then; until it succeeds, the
 // group may be paused.
@@ -48,6 +48,9 @@ func (s *Scheduler) Erase(ctx context.Context, group string) (int, error) {
 	}
 	if err == nil { // only now, so that the group's line does not start meanwhile
 		err = e.removeGroupPauses(ctx, group)
+	}
+	if err == nil {
+		err = e.removeGroupRates(ctx, q)
 	}
 	if err == nil {
 		err = e.removeFromNotable(ctx, q)
@@ -92,6 +95,9 @@ func (s *Scheduler) eraseJob(ctx context.Context, id string, version uint64) err
 	e := s.newErasure(c)
 	if err = e.begin(ctx, &raftfsm.BeginErasure{OfJob: true}); err == nil {
 		err = e.removeExecutions(ctx, q)
+	}
+	if err == nil {
+		err = e.removeGroupRates(ctx, q)
 	}
 	if err == nil {
 		err = e.removeFromNotable(ctx, q)
@@ -347,6 +353,33 @@ func (e *erasure) removeGroupPauses(ctx context.Context, group string) error {
 		pauses = append(pauses, &raftfsm.Erase{Job: job, What: &raftfsm.Erase_GroupPause{GroupPause: group}})
 	}
 	return e.commitAll(ctx, pauses)
+}
+
+// removeGroupRates removes what Concurrency.RatePerGroup has counted for the group or job in q, because those records
+// have both names.
+func (e *erasure) removeGroupRates(ctx context.Context, q Query) error {
+	var from store.GroupID
+	readPage := func(r *store.Reader) (page []store.GroupID, more bool, err error) {
+		err = r.GroupRates(q.Group, from, func(id store.GroupID) bool {
+			from = id
+			more = len(page) == ledger.PageSize
+			if !more {
+				page = append(page, id)
+			}
+			return !more
+		})
+		return page, more, err
+	}
+	var rates []*raftfsm.Erase
+	for id, err := range ledger.Pages(ctx, e.s.source(), readPage) {
+		if err != nil {
+			return err
+		}
+		if id.Name == q.Group || id.Job == q.Job {
+			rates = append(rates, &raftfsm.Erase{Job: id.Job, What: &raftfsm.Erase_GroupRate{GroupRate: store.GroupRateKey(id)}})
+		}
+	}
+	return e.commitAll(ctx, rates)
 }
 
 // commitAll commits the commands of an erasure. A command removes only a limited number of records, so

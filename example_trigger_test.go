@@ -431,3 +431,23 @@ func ExampleScheduler_Simulate() {
 	fmt.Println(week.Instants, "due times, at most", week.Peak.Starts, "in a minute", err)
 	// Output: 14 due times, at most 2 in a minute <nil>
 }
+
+// A tenant that floods the job waits for its own rate, and the others go on.
+func ExampleConcurrency_ratePerGroup() {
+	job := chronos.Job{ID: "post", Parallel: 20, Concurrency: chronos.Concurrency{RatePerGroup: 2, Per: time.Second}}
+	var post *chronos.TypedJob[string]
+	s, stop := runInMemory(func(s *chronos.Scheduler) {
+		post = chronos.Define(s, job, func(context.Context, chronos.Execution, string) error { return nil })
+	})
+	defer stop()
+	tenants := []string{"big", "big", "big", "small"}
+	items, err := post.TriggerAll(context.Background(), tenants, func(tenant string) chronos.TriggerRequest {
+		return chronos.TriggerRequest{Group: "tenant/" + tenant}
+	})
+	if err != nil {
+		panic(err)
+	}
+	third := awaitEnd(s, items[2], nil)
+	fmt.Println("the third has waited:", third.EndedAt.Sub(items[0].Due) >= time.Second)
+	// Output: the third has waited: true
+}

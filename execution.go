@@ -213,6 +213,8 @@ const (
 	WaitingOverlap  Waiting = "overlap" // another execution of the job or of its group, or its turn under Job.Parallel
 	WaitingKey      Waiting = "key"     // a slot of the job's concurrency key, or its rate
 	WaitingPaused   Waiting = "paused"  // the end of the pause of its job or group
+
+	WaitingGroupRate Waiting = "group_rate" // the time at which Concurrency.RatePerGroup lets its group go on
 )
 
 // WaitingRoom is another name for WaitingCapacity.

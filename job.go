@@ -258,12 +258,17 @@ type Concurrency struct {
 	// An attempt counts when Chronos assigns it to a node. A job counts attempts from the Put on
 	// that gave it this Rate or Per. If the clocks of nodes differ by a second, a period may be a second shorter.
 	Rate int
-	// Per is the period for Rate, at least a second. Default: a minute.
+	// Per is the period for Rate and RatePerGroup, at least a second. Default: a minute.
 	Per time.Duration
 	// PerGroup is how many executions of one group of this job (TriggerRequest.Group) run at once. They start in
 	// order. With 1, an execution that waits for a retry holds up its group. It needs no Key. Default 1, or no limit
 	// with OverlapAllowAll. Only OverlapQueue and OverlapAllowAll allow more than 1.
 	PerGroup int
+	// RatePerGroup is how many attempts of one group of this job may start within any Per, in the whole cluster. It
+	// needs no Key, and counts attempts as Rate does, also retries and those after a Sleep. A group that has used it up
+	// waits in order (WaitingGroupRate) and holds no slot, so other groups go on. It does not limit executions without
+	// a group. With Placement.EveryNode, it applies on each node. Default: no limit.
+	RatePerGroup int
 }
 
 // Retry says how failed attempts are repeated. The delay before attempt n+1 is Initial ×

@@ -62,6 +62,7 @@ func (j *Job) definition(old *store.Definition) *store.Definition {
 		PauseAfterFailures: int32(j.PauseAfterFailures), PauseGroupOnFailure: j.PauseGroupOnFailure, Parallel: int64(j.Parallel),
 	}
 	def.PerGroup = int64(j.Concurrency.PerGroup)
+	def.RatePerGroup = int64(j.Concurrency.RatePerGroup)
 	if j.Concurrency.Key != "" {
 		def.ConcurrencyKey = j.Concurrency.Key
 		def.ConcurrencyLimit = int64(cmp.Or(j.Concurrency.Limit, 1))
@@ -69,6 +70,8 @@ func (j *Job) definition(old *store.Definition) *store.Definition {
 	if j.Concurrency.Rate != 0 {
 		def.ConcurrencyLimit = int64(j.Concurrency.Limit) // with a rate, the default is no limit
 		def.RateLimit = int64(j.Concurrency.Rate)
+	}
+	if j.Concurrency.Rate != 0 || j.Concurrency.RatePerGroup != 0 {
 		def.RatePeriod = int64(cmp.Or(j.Concurrency.Per, time.Minute))
 	}
 	if j.TriggerOverlap != "" {
@@ -176,7 +179,7 @@ func (s *Scheduler) jobFrom(id string, def *store.Definition) Job {
 		RemoveAfter: def.RemoveAfter, PauseOnFailure: def.PauseOnFailure, SucceedWithin: time.Duration(def.SucceedWithin),
 		Retention:          Retention{Age: time.Duration(def.KeepAge), Count: int(def.KeepCount), Versions: int(def.KeepVersions)},
 		Placement:          Placement{Labels: labelsFrom(def.NodeLabels), EveryNode: def.EveryNode, Sticky: def.Sticky},
-		Concurrency:        Concurrency{Key: def.ConcurrencyKey, Limit: int(def.ConcurrencyLimit), Rate: int(def.RateLimit), Per: time.Duration(def.RatePeriod), PerGroup: int(def.PerGroup)},
+		Concurrency:        Concurrency{Key: def.ConcurrencyKey, Limit: int(def.ConcurrencyLimit), Rate: int(def.RateLimit), Per: time.Duration(def.RatePeriod), PerGroup: int(def.PerGroup), RatePerGroup: int(def.RatePerGroup)},
 		RunOnFullDisk:      def.RunOnFullDisk,
 		RunAtStart:         def.RunAtStart,
 		Follow:             followFrom(def.Follow),
@@ -271,6 +274,8 @@ func stateFrom(rec *store.Job, st *store.Schedule, now time.Time) JobState {
 func (j *Job) needs() commit.Need {
 	p := j.Placement
 	switch {
+	case j.Concurrency.RatePerGroup != 0:
+		return commit.Need{Level: raftfsm.Level7, Field: "Job.Concurrency.RatePerGroup"}
 	case j.Parallel != 0:
 		return commit.Need{Level: raftfsm.Level6, Field: "Job.Parallel"}
 	case j.PauseGroupOnFailure:

@@ -26,8 +26,8 @@ type Kind struct {
 	// Backlog is how many executions are due and have not started their first or next attempt.
 	Backlog int
 	// Waiting divides the backlog by what the executions wait for. WaitingOverlap includes executions in a paused
-	// group, and executions behind one that a pause holds. WaitingInstant counts the items whose time has passed
-	// while their job is paused.
+	// group or one that waits for its rate, and executions behind one that a pause holds. WaitingInstant counts the
+	// items whose time has passed while their job is paused.
 	Waiting map[Waiting]int
 	// Since is when the oldest of the backlog was due, to the second. It is zero without a backlog.
 	Since time.Time

@@ -189,6 +189,9 @@ func (s *Scheduler) executionIn(r *store.Reader, job, exec string) (Execution, e
 func executionOfRow(row ledger.Row) Execution {
 	x := executionFrom(row.Job, row.Exec, row.Record, row.ReadAt)
 	x.Missing = row.Missing
+	if row.AwaitsRate {
+		x.Waiting = WaitingGroupRate
+	}
 	if row.GroupPaused {
 		x.Waiting = WaitingPaused
 	}

@@ -216,7 +216,8 @@ func (j *Job) simulated(pastDurations []time.Duration, compiler *schedule.Builde
 	}
 	return simulate.Job{
 		TriggersOverlap: cmp.Or(j.TriggerOverlap, j.Overlap) == OverlapAllowAll, PerGroup: j.mostPerGroup(), Parallel: j.Parallel,
-		Key: limit.Key, Rate: limit.Rate, Per: cmp.Or(limit.Per, time.Minute), PausedUntil: j.State.PausedUntil, SkipDue: j.State.SkipDue,
+		Key: limit.Key, Rate: limit.Rate, Per: cmp.Or(j.Concurrency.Per, time.Minute), RatePerGroup: j.Concurrency.RatePerGroup,
+		PausedUntil: j.State.PausedUntil, SkipDue: j.State.SkipDue,
 		ID: j.ID, Schedule: sched, Overlap: overlap, BufferMax: cmp.Or(j.BufferMax, bufferMax), MaxRuns: j.MaxRuns,
 		EveryNode: j.Placement.EveryNode, Follows: j.Follow.text(), Paused: j.State.Paused, Runs: j.State.Runs, LastDue: j.State.LastDue, NextDue: j.State.NextDue,
 		UpdatedAt: j.State.UpdatedAt, Typical: percentile(pastDurations, 50), Slow: percentile(pastDurations, 95), Samples: len(pastDurations),

@@ -410,6 +410,7 @@ func TestSimulatedTriggersStartWhenRealOnesDo(t *testing.T) {
 	}{
 		"in order":         {},
 		"two at once":      {job: chronos.Job{Concurrency: chronos.Concurrency{PerGroup: 2}}},
+		"rate of a group":  {job: chronos.Job{Concurrency: chronos.Concurrency{RatePerGroup: 2, Per: 3 * time.Minute}}},
 		"side by side":     {job: chronos.Job{TriggerOverlap: chronos.OverlapAllowAll}},
 		"wide queue":       {job: chronos.Job{TriggerOverlap: chronos.OverlapQueue, Concurrency: chronos.Concurrency{PerGroup: 2}}},
 		"paused":           {paused: true},

@@ -226,12 +226,16 @@ func (j *Job) checkConcurrency() error {
 		return invalid("Job.Concurrency.Key", "is required with a Rate")
 	case c.Rate < 0 || c.Rate > maxRate:
 		return invalid("Job.Concurrency.Rate", "%d is not between 0 and %d", c.Rate, maxRate)
-	case c.Rate == 0 && c.Per != 0:
-		return invalid("Job.Concurrency.Rate", "is required with Per")
+	case c.RatePerGroup < 0 || c.RatePerGroup > maxRate:
+		return invalid("Job.Concurrency.RatePerGroup", "%d is not between 0 and %d", c.RatePerGroup, maxRate)
+	case c.Rate == 0 && c.RatePerGroup == 0 && c.Per != 0:
+		return invalid("Job.Concurrency.Rate", "is required with Per, unless RatePerGroup is set")
 	case c.Per != 0 && (c.Per < time.Second || c.Per > maxDuration):
 		return invalid("Job.Concurrency.Per", "%v is not between 1s and %v", c.Per, maxDuration)
 	case c.Rate != 0 && j.RunOnFullDisk:
 		return invalid("Job.Concurrency.Rate", "excludes RunOnFullDisk: attempts cannot be counted while the disk is full")
+	case c.RatePerGroup != 0 && j.RunOnFullDisk:
+		return invalid("Job.Concurrency.RatePerGroup", "excludes RunOnFullDisk: attempts cannot be counted while the disk is full")
 	case j.Parallel < 0 || j.Parallel > maxSlots:
 		return invalid("Job.Parallel", "%d is not between 0 and %d", j.Parallel, maxSlots)
 	case c.PerGroup < 0 || c.PerGroup > maxSlots:

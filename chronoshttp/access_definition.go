@@ -113,8 +113,10 @@ func (c *call) requireKey(j *chronos.Job) error {
 func shareOf(c chronos.Concurrency) chronos.Concurrency {
 	if c.Rate == 0 {
 		c.Limit = cmp.Or(c.Limit, 1)
+		c.Per = 0 // it serves only RatePerGroup
 	}
 	c.Per = cmp.Or(c.Per, time.Minute)
 	c.PerGroup = 0
+	c.RatePerGroup = 0
 	return c
 }

@@ -98,6 +98,7 @@ func TestEditKeepsWhatTheJobHas(t *testing.T) {
 			{payroll, `"handler": "hr/bonus", "payload": "staff"`, 403},
 			{slot, `"handler": "ok", "concurrency": {"key": "db"}`, 200},
 			{slot, `"handler": "ok", "concurrency": {"key": "db", "limit": 1, "per_group": 1}`, 200},
+			{slot, `"handler": "ok", "concurrency": {"key": "db", "limit": 1, "rate_per_group": 1, "per": "1h"}`, 200},
 			{slot, `"handler": "ok", "concurrency": {"key": "db", "limit": 2}`, 403},
 			{rate, `"handler": "ok", "concurrency": {"key": "db", "rate": 5}`, 200},
 			{rate, `"handler": "ok", "concurrency": {"key": "db", "rate": 5, "per": "1s"}`, 403},

@@ -101,11 +101,12 @@ type followJSON struct {
 }
 
 type concurrencyJSON struct {
-	Key      string   `json:"key,omitempty" doc:"names what is shared, such as tenant-7; all jobs with this key share the limit"`
-	Limit    int      `json:"limit,omitempty" doc:"how many executions with the key run at once; default 1, or no limit with a rate"`
-	Rate     int      `json:"rate,omitempty" doc:"how many attempts with the key may start within any per; default: no limit"`
-	Per      duration `json:"per,omitzero" doc:"the period for rate; default 1m"`
-	PerGroup int      `json:"per_group,omitempty" doc:"how many triggers of one group run at once; default 1, or no limit with allow_all; needs no key"`
+	Key          string   `json:"key,omitempty" doc:"names what is shared, such as tenant-7; all jobs with this key share the limit"`
+	Limit        int      `json:"limit,omitempty" doc:"how many executions with the key run at once; default 1, or no limit with a rate"`
+	Rate         int      `json:"rate,omitempty" doc:"how many attempts with the key may start within any per; default: no limit"`
+	Per          duration `json:"per,omitzero" doc:"the period for rate and rate_per_group; default 1m"`
+	PerGroup     int      `json:"per_group,omitempty" doc:"how many triggers of one group run at once; default 1, or no limit with allow_all; needs no key"`
+	RatePerGroup int      `json:"rate_per_group,omitempty" doc:"how many attempts of one group may start within any per; default: no limit; needs no key"`
 }
 
 type retentionJSON struct {
@@ -196,7 +197,7 @@ func showDefinition(j chronos.Job) definitionJSON {
 		d.Follow = (*followJSON)(&f)
 	}
 	if c := j.Concurrency; c != (chronos.Concurrency{}) {
-		d.Concurrency = &concurrencyJSON{c.Key, c.Limit, c.Rate, duration(c.Per), c.PerGroup}
+		d.Concurrency = &concurrencyJSON{c.Key, c.Limit, c.Rate, duration(c.Per), c.PerGroup, c.RatePerGroup}
 	}
 	if r := j.Retention; r != (chronos.Retention{}) {
 		d.Retention = &retentionJSON{duration(r.Age), r.Count, r.Versions}
@@ -240,7 +241,7 @@ func (d definitionJSON) toJob(id string) (chronos.Job, error) {
 		j.Follow = chronos.Follow(*f)
 	}
 	if c := d.Concurrency; c != nil {
-		j.Concurrency = chronos.Concurrency{Key: c.Key, Limit: c.Limit, Rate: c.Rate, Per: time.Duration(c.Per), PerGroup: c.PerGroup}
+		j.Concurrency = chronos.Concurrency{Key: c.Key, Limit: c.Limit, Rate: c.Rate, Per: time.Duration(c.Per), PerGroup: c.PerGroup, RatePerGroup: c.RatePerGroup}
 	}
 	if r := d.Retention; r != nil {
 		j.Retention = chronos.Retention{Age: time.Duration(r.Age), Count: r.Count, Versions: r.Versions}

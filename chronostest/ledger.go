@@ -407,6 +407,8 @@ func whyPending(x chronos.Execution) string {
 		return "it waits until another execution of the job has ended (Job.Overlap)"
 	case chronos.WaitingPaused:
 		return "the pause of its job holds it; call Resume"
+	case chronos.WaitingGroupRate:
+		return "its group has used up its rate (Job.Concurrency.RatePerGroup)"
 	case chronos.WaitingKey:
 		return "it waits for a place of its concurrency key (Job.Concurrency)"
 	}

@@ -253,7 +253,10 @@ func follow(to *chronos.Follow) func(located) {
 }
 
 func concurrency(to *chronos.Concurrency) func(located) {
-	return object(fields{"key": text(&to.Key), "limit": integer(&to.Limit), "rate": integer(&to.Rate), "per": duration(&to.Per), "per_group": integer(&to.PerGroup)})
+	return object(fields{
+		"key": text(&to.Key), "limit": integer(&to.Limit), "rate": integer(&to.Rate), "per": duration(&to.Per),
+		"per_group": integer(&to.PerGroup), "rate_per_group": integer(&to.RatePerGroup),
+	})
 }
 
 func retention(to *chronos.Retention) func(located) {

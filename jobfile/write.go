@@ -129,11 +129,12 @@ type followJSON struct {
 }
 
 type concurrencyJSON struct {
-	Key      string       `json:"key,omitempty"`
-	Limit    int          `json:"limit,omitempty"`
-	Rate     int          `json:"rate,omitempty"`
-	Per      durationJSON `json:"per,omitzero"`
-	PerGroup int          `json:"per_group,omitempty"`
+	Key          string       `json:"key,omitempty"`
+	Limit        int          `json:"limit,omitempty"`
+	Rate         int          `json:"rate,omitempty"`
+	Per          durationJSON `json:"per,omitzero"`
+	PerGroup     int          `json:"per_group,omitempty"`
+	RatePerGroup int          `json:"rate_per_group,omitempty"`
 }
 
 type retentionJSON struct {
@@ -164,8 +165,9 @@ func jobToJSON(j chronos.Job, o WriteOptions) (jobJSON, error) {
 			MaxAttempts: j.Retry.MaxAttempts, Initial: durationJSON(j.Retry.Initial), Multiplier: j.Retry.Multiplier,
 			Max: durationJSON(j.Retry.Max), MaxElapsed: durationJSON(j.Retry.MaxElapsed), NoJitter: j.Retry.NoJitter, MaxLost: j.Retry.MaxLost,
 		},
-		Concurrency: concurrencyJSON{j.Concurrency.Key, j.Concurrency.Limit, j.Concurrency.Rate, durationJSON(j.Concurrency.Per), j.Concurrency.PerGroup}, Retention: retentionJSON{durationJSON(j.Retention.Age), j.Retention.Count, j.Retention.Versions},
-		Priority: j.Priority, MaxRuns: j.MaxRuns, RemoveAfter: j.RemoveAfter, PauseOnFailure: j.PauseOnFailure, PauseAfter: j.PauseAfterFailures, PauseGroup: j.PauseGroupOnFailure, RunOnFullDisk: j.RunOnFullDisk, RunAtStart: j.RunAtStart,
+		Concurrency: concurrencyJSON{j.Concurrency.Key, j.Concurrency.Limit, j.Concurrency.Rate, durationJSON(j.Concurrency.Per), j.Concurrency.PerGroup, j.Concurrency.RatePerGroup},
+		Retention:   retentionJSON{durationJSON(j.Retention.Age), j.Retention.Count, j.Retention.Versions},
+		Priority:    j.Priority, MaxRuns: j.MaxRuns, RemoveAfter: j.RemoveAfter, PauseOnFailure: j.PauseOnFailure, PauseAfter: j.PauseAfterFailures, PauseGroup: j.PauseGroupOnFailure, RunOnFullDisk: j.RunOnFullDisk, RunAtStart: j.RunAtStart,
 	}
 	if _, owned := j.Labels[OwnerLabel]; owned {
 		out.Labels = maps.Clone(j.Labels)
@@ -204,7 +206,7 @@ func (j *jobJSON) leaveOutDefaults() {
 	if j.Follow != nil && j.Follow.On == chronos.FollowSuccess {
 		j.Follow.On = ""
 	}
-	if j.Concurrency.Rate != 0 && j.Concurrency.Per == durationJSON(time.Minute) {
+	if (j.Concurrency.Rate != 0 || j.Concurrency.RatePerGroup != 0) && j.Concurrency.Per == durationJSON(time.Minute) {
 		j.Concurrency.Per = 0 // a rate is per minute by default
 	}
 	if j.Concurrency.Key != "" && j.Concurrency.Limit == 1 && j.Concurrency.Rate == 0 {

@@ -178,6 +178,7 @@ type (
 	Erase_Notable          = command.Erase_Notable
 	Erase_Parent           = command.Erase_Parent
 	Erase_GroupPause       = command.Erase_GroupPause
+	Erase_GroupRate        = command.Erase_GroupRate
 	Erase_DeletedJob       = command.Erase_DeletedJob
 	Command_PruneExpired   = command.Command_PruneExpired
 	Command_CancelBackfill = command.Command_CancelBackfill

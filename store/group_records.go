@@ -47,7 +47,7 @@ const (
 	SweepCancel    SweepKind = 'c' // skips those in its line, and cancels the active ones
 	SweepTerminate SweepKind = 't' // skips those in its line, and terminates the active ones
 	SweepEarly     SweepKind = 'e' // has those in its line wait for their time again, if that has not come
-	SweepLostNode  SweepKind = 'n' // ends the executions in its line, because their node was removed during the group's pause
+	SweepLostNode  SweepKind = 'n' // ends the executions in its line, because their node was removed while the group had no contender
 	SweepAdvance   SweepKind = 'a' // looks at the lines of all groups of a job; the group has no name
 
 	SweepUnschedule SweepKind = 'u' // cancels its scheduled runs that have not started

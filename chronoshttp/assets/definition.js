@@ -98,6 +98,7 @@ export const groups = {
     ['concurrency.key', 'Concurrency key', word, { mono: true, hint: 'Jobs with the same key share the limits.' }],
     ['concurrency.limit', 'At once with this key', number],
     ['concurrency.rate', 'Starts with this key', number, { placeholder: 'no limit' }],
+    ['concurrency.rate_per_group', 'Starts of one group', number, { placeholder: 'no limit' }],
     ['concurrency.per', 'Within', duration, { placeholder: '1m' }],
     ['run_at_start', 'Also run whenever a node starts', flag],
     ['pause_on_failure', 'Pause after the first failure', flag],

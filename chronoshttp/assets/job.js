@@ -146,7 +146,8 @@ function nextTimes(job, { items, triggers = [] }) {
 
 function concurrency(c) {
   const shared = [(c.limit || !c.rate) && `at most ${c.limit || 1} at once`, c.rate && `at most ${c.rate} in ${c.per || '1m'}`].filter(Boolean).join(', ');
-  return [c.key && `${shared} with the key ${c.key}`, c.per_group && `at most ${c.per_group} of a group at once`].filter(Boolean).join('; ');
+  return [c.key && `${shared} with the key ${c.key}`, c.per_group && `at most ${c.per_group} of a group at once`,
+    c.rate_per_group && `at most ${c.rate_per_group} of a group in ${c.per || '1m'}`].filter(Boolean).join('; ');
 }
 
 // backfillsOf shows how far the backfills of a job have come, if it has any.

@@ -5,7 +5,7 @@ import { chip, count, executionsHref, h, now, plural } from './dom.js';
 
 const words = (name) => name.replaceAll('_', ' ');
 
-const waits = { room: 'waiting for a free node', overlap: 'waiting for its turn', key: 'waiting for a slot or its rate', paused: 'held by the pause' };
+const waits = { room: 'waiting for a free node', overlap: 'waiting for its turn', key: 'waiting for a slot or its rate', group_rate: 'waiting for the rate of its group', paused: 'held by the pause' };
 
 // waitNames say what a backlog waits for.
 export const waitNames = { room: 'a free node', overlap: 'a turn', key: 'a slot or its rate', paused: 'the end of a pause', instant: 'the end of a job’s pause' };

@@ -114,7 +114,10 @@ var shortReasons = map[string]string{
 	"stuck": "handler did not return", "shutdown": "its process stopped",
 }
 
-var waitsFor = map[string]string{"room": "capacity", "overlap": "an earlier run", "paused": "the end of the pause", "key": "a slot of its concurrency key"}
+var waitsFor = map[string]string{
+	"room": "capacity", "overlap": "an earlier run", "paused": "the end of the pause", "key": "a slot of its concurrency key",
+	"group_rate": "the rate of its group",
+}
 
 // subjectOf names a run in a sentence. A trigger is known by the time that it is for, and by its group.
 func (c *command) subjectOf(x run) string {

@@ -184,3 +184,16 @@ func TestVersion(t *testing.T) {
 		}
 	}
 }
+
+func TestWhyNamesTheRateOfAGroup(t *testing.T) {
+	rig.InMemory(t, chronos.Options{Logger: quiet}, func(r *rig.Node) {
+		w := terminalOf(r.T, r.Scheduler)
+		r.MustHandle(rig.Succeed)
+		r.MustPut(chronos.Job{Concurrency: chronos.Concurrency{RatePerGroup: 1}})
+		r.Start()
+		w.says(exitDone, "trigger job --group ada --wait", "succeeded")
+		w.says(exitDone, "trigger job --group ada", "was triggered")
+		w.says(exitDone, "runs job", "the rate of its group")
+		w.says(exitDone, "why job", "raise Concurrency.RatePerGroup")
+	})
+}

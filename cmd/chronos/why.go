@@ -333,6 +333,8 @@ func (e *explanation) aboutUnfinished(x run) {
 	case x.Waiting == "key":
 		e.addBlocker("concurrency-key", "wait, or raise the limit or rate of the key",
 			"%s waits for others with the concurrency key %q.", subject, e.job.Definition.Concurrency.Key)
+	case x.Waiting == "group_rate":
+		e.addBlocker("group-rate", "wait, or raise Concurrency.RatePerGroup", "%s waits: that group has used up its rate.", subject)
 	case x.Waiting == "paused" && x.Group != "" && !e.job.State.Paused:
 		e.addBlocker("group-held", groupCommand("paused-groups", e.job.ID, x.Group), "%s waits for the end of that group's pause.", subject)
 	case x.Waiting == "paused", inParallel && e.job.State.Paused:

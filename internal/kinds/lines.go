@@ -18,6 +18,7 @@ type Line struct {
 	queue                string // the name of a job's queue; "" for other lines
 	firstBuffered        string // the key of the first in a job's buffer; "" for other lines
 	lineFrom, activeFrom uint64
+	awaitsRate           bool
 }
 
 // LineOfQueue returns the line of a job's queue.
@@ -80,7 +81,7 @@ func GroupLines(job string) func(*store.Reader) (lines []Line, more bool, err er
 			}
 			read++
 			if g.InLine > 0 {
-				lines = append(lines, Line{GroupID: id, Length: int(g.InLine), Since: g.LineSince, lineFrom: g.LineFrom, activeFrom: g.ActiveFrom})
+				lines = append(lines, Line{GroupID: id, Length: int(g.InLine), Since: g.LineSince, lineFrom: g.LineFrom, activeFrom: g.ActiveFrom, awaitsRate: g.RateAllowsAt != 0})
 			}
 			return true
 		})
@@ -129,6 +130,9 @@ func (l *Line) Blocker(r *store.Reader) (exec string, paused bool, err error) {
 	exec = pause.GetFailed()
 	if exec == "" && err == nil {
 		exec, err = l.firstOf(r, store.ActiveList, l.activeFrom)
+	}
+	if exec == "" && err == nil && l.awaitsRate && pause == nil {
+		exec, err = l.firstOf(r, store.LineList, l.lineFrom)
 	}
 	return exec, pause != nil || st.GetPaused(), err
 }

@@ -19,6 +19,7 @@ type Row struct {
 	Record       *store.Execution // may be nil with Query.WithoutRecords
 	Missing      string           // what no running node has; see package missing
 	GroupPaused  bool             // the execution waits for the end of its group's pause
+	AwaitsRate   bool             // the execution waits because its group has used up its rate
 	ReadAt       time.Time        // when the record was read
 }
 
@@ -132,13 +133,13 @@ func (l *jobList) page(r *store.Reader) (rows []Row, more bool, err error) {
 	return rows, more, err
 }
 
-// NewRow returns the row of an execution. It looks up Row.Missing and Row.GroupPaused, which are not in the
+// NewRow returns the row of an execution. It looks up Row.Missing, GroupPaused and AwaitsRate, which are not in the
 // record.
 func NewRow(missingFinder *MissingFinder, job, exec string, x *store.Execution, now time.Time) (Row, error) {
 	return (&Query{}).newRow(missingFinder, job, exec, x, now)
 }
 
-// newRow returns the row of an execution. It looks up Row.Missing and Row.GroupPaused unless q.WithoutReasons
+// newRow returns the row of an execution. It looks up Row.Missing, GroupPaused and AwaitsRate unless q.WithoutReasons
 // is set.
 func (q *Query) newRow(missingFinder *MissingFinder, job, exec string, x *store.Execution, now time.Time) (Row, error) {
 	row := Row{ID: store.JoinID(job, exec), Job: job, Exec: exec, Due: x.Due, EndedAt: x.EndedAt, Record: x, ReadAt: now}
@@ -149,8 +150,21 @@ func (q *Query) newRow(missingFinder *MissingFinder, job, exec string, x *store.
 	if row.Missing, err = missingFinder.Of(job, x); err != nil {
 		return row, err
 	}
-	row.GroupPaused, err = isInPausedGroup(missingFinder.Reader, job, x, now)
+	if row.GroupPaused, err = isInPausedGroup(missingFinder.Reader, job, x, now); err != nil {
+		return row, err
+	}
+	row.AwaitsRate, err = awaitsGroupRate(missingFinder.Reader, job, x, now)
 	return row, err
+}
+
+// awaitsGroupRate reports whether an execution waits in a group that has used up its rate.
+func awaitsGroupRate(r *store.Reader, job string, x *store.Execution, now time.Time) (bool, error) {
+	waitsInGroup := x.Wait == store.Wait_WAIT_TURN || x.Wait == store.Wait_WAIT_GROUP
+	if x.Group == "" || !waitsInGroup {
+		return false, nil
+	}
+	g, err := r.Group(store.GroupID{Job: job, Name: x.Group, Node: x.Target})
+	return g.GetRateAllowsAt() > now.UnixNano(), err
 }
 
 // isInPausedGroup reports whether an execution is due, but waits because its group is paused.

@@ -30,7 +30,7 @@ type Query struct {
 	Limit int
 	// WithoutRecords says that the caller needs no Row.Record, which saves reading it where the index suffices.
 	WithoutRecords bool
-	// WithoutReasons leaves Row.Missing and Row.GroupPaused empty. Looking them up costs more than reading the
+	// WithoutReasons leaves Row.Missing, GroupPaused and AwaitsRate empty. Looking them up costs more than reading the
 	// record.
 	WithoutReasons bool
 	// Narrowing has further conditions. The index cannot answer them, so they override WithoutRecords.

@@ -36,6 +36,8 @@ type Job struct {
 	Rate int
 	Per  time.Duration
 
+	RatePerGroup int // how many triggers of a named group start within Per; 0: no limit
+
 	Schedules     int             // how many of its groups have a schedule
 	Groups        []GroupSchedule // those that are simulated
 	Sampled       bool            // Groups is a sample

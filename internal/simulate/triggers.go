@@ -23,6 +23,7 @@ type Trigger struct {
 // job's rate, so groups take turns.
 type group struct {
 	job       *job
+	rate      int // how many start within the job's Per; 0 = any number
 	waiting   []member
 	ends      []time.Time // of those that have a start, in order
 	lastStart time.Time
@@ -144,6 +145,9 @@ func (j *job) groupNamed(name string) *group {
 	}
 	if j.groups[name] == nil {
 		j.groups[name] = &group{job: j}
+		if name != "" {
+			j.groups[name].rate = j.RatePerGroup
+		}
 	}
 	return j.groups[name]
 }
@@ -161,12 +165,16 @@ func (g *group) unfinishedAt(at time.Time) int {
 	return len(g.ends) - ended
 }
 
-// queueTurn gives a group its next turn as soon as it has room.
+// queueTurn gives a group its next turn as soon as it has room, and its rate allows a start.
 func (s *simulation) queueTurn(g *group) {
 	first := g.waiting[0]
 	at := later(first.earliest, g.lastStart)
 	if first.limit > 0 && len(g.ends) >= first.limit {
 		at = later(at, g.ends[len(g.ends)-first.limit])
+	}
+	if g.rate > 0 && len(g.ends) >= g.rate {
+		oldestStart := g.ends[len(g.ends)-g.rate].Add(-g.job.Typical)
+		at = later(at, oldestStart.Add(g.job.Per))
 	}
 	s.turnsQueued++
 	s.turns.Push(turn{at, s.turnsQueued, g})

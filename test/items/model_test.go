@@ -27,13 +27,15 @@ const (
 type model struct {
 	jobs   map[string]job
 	pauses map[lane]groupPause
-	items  []*item         // oldest first
-	nodes  map[string]bool // that run
-	places int             // how many have been given out
+	starts map[lane][]time.Time // of attempts, oldest first
+	items  []*item              // oldest first
+	nodes  map[string]bool      // that run
+	places int                  // how many have been given out
 }
 
 type job struct {
 	parallel, perGroup     int
+	ratePerGroup           int
 	hasKey, pauseOnFailure bool
 	paused, holdsAll       bool
 	limits
@@ -364,6 +366,7 @@ func (m *model) erase(group string) []*item {
 	erased := m.where(func(x *item) bool { return x.group == group })
 	m.items = m.where(func(x *item) bool { return x.group != group })
 	maps.DeleteFunc(m.pauses, func(l lane, _ groupPause) bool { return l.group == group })
+	maps.DeleteFunc(m.starts, func(l lane, _ []time.Time) bool { return l.group == group })
 	return erased
 }
 
@@ -411,7 +414,7 @@ func (m *model) stop(node string, crash bool, now time.Time) {
 
 // backup returns a copy that later changes do not reach.
 func (m *model) backup() *model {
-	c := &model{jobs: maps.Clone(m.jobs), pauses: maps.Clone(m.pauses), nodes: maps.Clone(m.nodes), places: m.places}
+	c := &model{jobs: maps.Clone(m.jobs), pauses: maps.Clone(m.pauses), starts: maps.Clone(m.starts), nodes: maps.Clone(m.nodes), places: m.places}
 	for _, x := range m.items {
 		y := *x
 		y.inTurn, y.passedBy, y.steps = false, nil, slices.Clone(x.steps)
@@ -423,6 +426,9 @@ func (m *model) backup() *model {
 // restore turns a backup into what a new scheduler has. An item that has not started may be lost or missed:
 // that depends on whether it had joined its lane in the backup.
 func (m *model) restore(o chronos.RestoreOptions, now time.Time, isMissed func(*item) bool) {
+	if !o.CarryOn {
+		clear(m.starts)
+	}
 	for _, x := range m.items {
 		switch {
 		case o.CarryOn, x.state == ended, x.state == timed && x.at.After(now), x.asleep() && x.until.After(now):
@@ -519,6 +525,8 @@ func (m *model) start(x *item, node string, now time.Time) error {
 		return fmt.Errorf("%v starts on %s, which has no room", x, node)
 	case m.jobs[x.job].hasKey && m.count(withKey) >= keySlots:
 		return fmt.Errorf("%v starts without a slot", x)
+	case m.usedRateSince(x.lane, now.Add(-ratePeriod)):
+		return fmt.Errorf("%v starts beyond the rate of its group", x)
 	case x.suspect && m.triesSuspect(node):
 		return fmt.Errorf("%v starts beside another suspect", x)
 	}
@@ -526,7 +534,7 @@ func (m *model) start(x *item, node string, now time.Time) error {
 		switch {
 		case y.lane == x.lane:
 			y.passedBy = nil
-		case y.job != x.job || x.started || y.started || !y.inTurn || m.obstacle(y) != "":
+		case y.job != x.job || x.started || y.started || !y.inTurn || m.obstacle(y) != "" || m.usedRateSince(y.lane, now.Add(-ratePeriod)):
 		case slices.Contains(y.passedBy, x.group):
 			return fmt.Errorf("%v is the second of its lane to pass %v", x, y)
 		default:
@@ -541,6 +549,7 @@ func (m *model) start(x *item, node string, now time.Time) error {
 	}
 	x.state, x.node, x.started, x.attempted, x.slept = running, node, true, true, false
 	x.began, x.cutShort = now, false
+	m.starts[x.lane] = append(slices.Clip(m.starts[x.lane]), now)
 	return nil
 }
 
@@ -554,7 +563,7 @@ func (m *model) idle() error {
 	for _, x := range m.items {
 		idleSince := cmp.Or(x.idleSince, time.Now())
 		x.idleSince = time.Time{}
-		switch x.inTurn = len(m.nodes) > 0 && m.obstacle(x) == "" && !m.overLimit(x) && !m.mayWaitWithWoken(x); {
+		switch x.inTurn = len(m.nodes) > 0 && m.obstacle(x) == "" && !m.overLimit(x) && !m.mayWaitWithWoken(x) && !m.mayAwaitRate(x); {
 		case !x.inTurn:
 			x.passedBy = nil
 		case !m.anyRoom(x.job), m.jobs[x.job].hasKey && slots >= keySlots, x.suspect && m.triesSuspect(x.node):

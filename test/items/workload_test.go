@@ -133,7 +133,7 @@ func (w *world) delay() time.Duration {
 
 // open opens the nodes, which have no jobs yet.
 func (w *world) open() {
-	w.m = &model{jobs: map[string]job{}, pauses: map[lane]groupPause{}, nodes: map[string]bool{}}
+	w.m = &model{jobs: map[string]job{}, pauses: map[lane]groupPause{}, starts: map[lane][]time.Time{}, nodes: map[string]bool{}}
 	w.cluster.Change = func(o *chronos.Options) {
 		o.DrainTimeout = time.Millisecond
 		if len(w.cluster.Names) == 1 {
@@ -165,7 +165,7 @@ func (w *world) drain() {
 			w.succeed(x)
 		} else if timers := w.m.timers(); len(timers) > 0 {
 			time.Sleep(time.Until(timers[0].until))
-		} else if w.some((*item).mayAwaitRetry) != nil {
+		} else if w.some((*item).mayAwaitRetry) != nil || w.some(w.m.mayAwaitRate) != nil {
 			time.Sleep(time.Second)
 		} else {
 			break
@@ -191,6 +191,9 @@ func (w *world) put(id string, j job) {
 		Concurrency: chronos.Concurrency{PerGroup: j.perGroup},
 	}
 	def.StartDeadline, def.Retry.MaxElapsed, def.Retry.MaxLost = j.startDeadline, j.maxElapsed, j.maxLost
+	if j.ratePerGroup > 0 {
+		def.Concurrency.RatePerGroup, def.Concurrency.Per = j.ratePerGroup, ratePeriod
+	}
 	if j.hasKey {
 		def.Concurrency.Key, def.Concurrency.Limit = "key", keySlots
 	}

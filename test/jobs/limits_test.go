@@ -50,10 +50,11 @@ var growth = map[string]func(j *chronos.Job, n int){
 	"Retry.Multiplier": func(j *chronos.Job, n int) { j.Retry.Multiplier = float64(n) },
 	"Retry.Max":        func(j *chronos.Job, n int) { j.Retry.Max = max(time.Second, time.Duration(n)) },
 
-	"Placement.Labels":  func(j *chronos.Job, n int) { j.Placement.Labels = labelsOf(n) },
-	"Concurrency.Key":   func(j *chronos.Job, n int) { j.Concurrency.Key = strings.Repeat("k", n) },
-	"Concurrency.Limit": func(j *chronos.Job, n int) { j.Concurrency = chronos.Concurrency{Key: "shared", Limit: n} },
-	"Concurrency.Rate":  func(j *chronos.Job, n int) { j.Concurrency = chronos.Concurrency{Key: "rated", Rate: n} },
+	"Placement.Labels":         func(j *chronos.Job, n int) { j.Placement.Labels = labelsOf(n) },
+	"Concurrency.Key":          func(j *chronos.Job, n int) { j.Concurrency.Key = strings.Repeat("k", n) },
+	"Concurrency.Limit":        func(j *chronos.Job, n int) { j.Concurrency = chronos.Concurrency{Key: "shared", Limit: n} },
+	"Concurrency.Rate":         func(j *chronos.Job, n int) { j.Concurrency = chronos.Concurrency{Key: "rated", Rate: n} },
+	"Concurrency.RatePerGroup": func(j *chronos.Job, n int) { j.Concurrency.RatePerGroup = n },
 	"Concurrency.Per": func(j *chronos.Job, n int) {
 		j.Concurrency = chronos.Concurrency{Key: "rated", Rate: 1_000, Per: max(time.Second, time.Duration(n))}
 	},

@@ -46,7 +46,7 @@ var mutants = []mutant{
 	{"what may run once is repeated", "raftfsm/internal/machine/lost_attempts.go", "case atMostOnce:", "case atMostOnce && x.Losses > 1:", nil, 0},
 	{"an overlap is not noticed", "raftfsm/internal/machine/overlap.go", "default:\n\t\treturn e.writeEnd(job, exec, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_OVERLAP)", "default:\n\t\treturn e.start(job, exec, x)", nil, 0},
 	{"a concurrency key has one place more", "raftfsm/internal/machine/concurrency_keys.go", "p.Taken >= uint64(def.ConcurrencyLimit)", "p.Taken > uint64(def.ConcurrencyLimit)", nil, 1},
-	{"repeated attempts do not count against a rate", "raftfsm/internal/machine/rate_limits.go", "\t\taddStart(w, x.RateCountedAt)", "\t\tif x.Attempts == 1 {\n\t\t\taddStart(w, x.RateCountedAt)\n\t\t}", nil, 1},
+	{"repeated attempts do not count against a rate", "raftfsm/internal/machine/rate_limits.go", "\treturn e.countStart(", "\tif x.Attempts > 1 {\n\t\treturn nil\n\t}\n\treturn e.countStart(", nil, 1},
 	{"a label is not asked for", "raftfsm/internal/machine/placement.go", "return l.Key == want.key && l.Value == want.value", "return l.Key == want.key && l.Value == want.value || want.key == \"ssd\"", []string{"-nodes", "3"}, 1},
 	{"an instant for every node leaves one out", "raftfsm/internal/machine/placement.go", "for _, target := range targets {\n", "for i, target := range targets {\n\t\tif i == 1 && e.applied.Index%5 == 0 {\n\t\t\tcontinue\n\t\t}\n", []string{"-nodes", "3"}, 1},
 	{"an edit takes nothing back", "raftfsm/internal/machine/recall.go", "func (e *entry) recallAhead(job *jobState) error {", "func (e *entry) recallAhead(job *jobState) error {\n\tif job != nil {\n\t\treturn nil\n\t}", []string{"-nodes", "1"}, 2},

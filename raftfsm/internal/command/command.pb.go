@@ -4295,6 +4295,7 @@ type Erase struct {
 	//	*Erase_Parent
 	//	*Erase_GroupPause
 	//	*Erase_DeletedJob
+	//	*Erase_GroupRate
 	//	*Erase_Notable
 	//	*Erase_GroupSchedule
 	What          isErase_What `protobuf_oneof:"what"`
@@ -4389,6 +4390,15 @@ func (x *Erase) GetDeletedJob() bool {
 	return false
 }
 
+func (x *Erase) GetGroupRate() string {
+	if x != nil {
+		if x, ok := x.What.(*Erase_GroupRate); ok {
+			return x.GroupRate
+		}
+	}
+	return ""
+}
+
 func (x *Erase) GetNotable() *ErasedNotable {
 	if x != nil {
 		if x, ok := x.What.(*Erase_Notable); ok {
@@ -4427,12 +4437,16 @@ type Erase_DeletedJob struct {
 	DeletedJob bool `protobuf:"varint,6,opt,name=deleted_job,json=deletedJob,proto3,oneof"` // its record, versions and changes; it has no executions left
 }
 
+type Erase_GroupRate struct {
+	GroupRate string `protobuf:"bytes,7,opt,name=group_rate,json=groupRate,proto3,oneof"` // the key of a group's recent starts. From feature level 7 on
+}
+
 type Erase_Notable struct {
 	Notable *ErasedNotable `protobuf:"bytes,190,opt,name=notable,proto3,oneof"`
 }
 
 type Erase_GroupSchedule struct {
-	GroupSchedule string `protobuf:"bytes,7,opt,name=group_schedule,json=groupSchedule,proto3,oneof"` // the name of the group. From feature level 7 on
+	GroupSchedule string `protobuf:"bytes,8,opt,name=group_schedule,json=groupSchedule,proto3,oneof"` // the name of the group. From feature level 7 on
 }
 
 func (*Erase_Execution) isErase_What() {}
@@ -4442,6 +4456,8 @@ func (*Erase_Parent) isErase_What() {}
 func (*Erase_GroupPause) isErase_What() {}
 
 func (*Erase_DeletedJob) isErase_What() {}
+
+func (*Erase_GroupRate) isErase_What() {}
 
 func (*Erase_Notable) isErase_What() {}
 
@@ -5623,7 +5639,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"executions\"J\n" +
 	"\fBeginErasure\x12\x15\n" +
 	"\x06of_job\x18\x01 \x01(\bR\x05ofJob\x12#\n" +
-	"\rforget_before\x18\x02 \x01(\x03R\fforgetBefore\"\xc6\x02\n" +
+	"\rforget_before\x18\x02 \x01(\x03R\fforgetBefore\"\xe7\x02\n" +
 	"\x05Erase\x12\x18\n" +
 	"\aerasure\x18\x01 \x01(\x04R\aerasure\x12\x10\n" +
 	"\x03job\x18\x02 \x01(\tR\x03job\x12\x1e\n" +
@@ -5632,9 +5648,11 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\vgroup_pause\x18\x05 \x01(\tH\x00R\n" +
 	"groupPause\x12!\n" +
 	"\vdeleted_job\x18\x06 \x01(\bH\x00R\n" +
-	"deletedJob\x12>\n" +
+	"deletedJob\x12\x1f\n" +
+	"\n" +
+	"group_rate\x18\a \x01(\tH\x00R\tgroupRate\x12>\n" +
 	"\anotable\x18\xbe\x01 \x01(\v2!.chronos.raftfsm.v1.ErasedNotableH\x00R\anotable\x12'\n" +
-	"\x0egroup_schedule\x18\a \x01(\tH\x00R\rgroupScheduleB\x06\n" +
+	"\x0egroup_schedule\x18\b \x01(\tH\x00R\rgroupScheduleB\x06\n" +
 	"\x04what\"K\n" +
 	"\rErasedNotable\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x14\n" +
@@ -5946,6 +5964,7 @@ func file_raftfsm_command_proto_init() {
 		(*Erase_Parent)(nil),
 		(*Erase_GroupPause)(nil),
 		(*Erase_DeletedJob)(nil),
+		(*Erase_GroupRate)(nil),
 		(*Erase_Notable)(nil),
 		(*Erase_GroupSchedule)(nil),
 	}

@@ -10027,6 +10027,38 @@ func (m *Erase) UnmarshalVT(dAtA []byte) error {
 			}
 			b := bool(v != 0)
 			m.What = &Erase_DeletedJob{DeletedJob: b}
+		case 7:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field GroupRate", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.What = &Erase_GroupRate{GroupRate: string(dAtA[iNdEx:postIndex])}
+			iNdEx = postIndex
 		case 190:
 			if wireType != 2 {
 				return fmt.Errorf("proto: wrong wireType = %d for field Notable", wireType)
@@ -10068,7 +10100,7 @@ func (m *Erase) UnmarshalVT(dAtA []byte) error {
 				m.What = &Erase_Notable{Notable: v}
 			}
 			iNdEx = postIndex
-		case 7:
+		case 8:
 			if wireType != 2 {
 				return fmt.Errorf("proto: wrong wireType = %d for field GroupSchedule", wireType)
 			}

@@ -140,6 +140,9 @@ func (e *entry) assign(job *jobState, exec string, x *store.Execution, node stri
 	if err := e.countStartForRate(job, x); err != nil {
 		return err
 	}
+	if err := e.countStartForGroupRate(job, x); err != nil {
+		return err
+	}
 	e.eff.Assigned = append(e.eff.Assigned, command.Assignment{Job: job.id, Exec: exec, Execution: x, Record: job.record})
 	e.report(command.ExecutionAssigned, job.id, exec, x)
 	return e.putOnNode(job, exec, x, node, exclusive)

@@ -53,6 +53,9 @@ func (s *scenario) audit() error {
 		if err := a.gates(s.f); err != nil {
 			return err
 		}
+		if err := a.groupRates(); err != nil {
+			return err
+		}
 		if err := a.indexes(); err != nil {
 			return err
 		}

@@ -32,7 +32,7 @@ func (e *entry) passToOtherNode(job *jobState, c *command.Finish, x *store.Execu
 	if !waitsForStart || x.RecallAt != notRecalled || isSuperseded {
 		return true, e.afterHandBack(job, &command.HandBack{Job: c.Job, Execution: c.Execution, Token: c.Token}, x)
 	}
-	if err := e.uncountAttempt(x); err != nil {
+	if err := e.uncountAttempt(job, x); err != nil {
 		return false, err
 	}
 	return true, e.waitForReadyTime(job, c.Execution, x, e.now+askAgainAfter)

@@ -55,12 +55,15 @@ func (e *entry) openErasureRound() error {
 	return e.tx.PutErasureRounds(next)
 }
 
-// erase removes what an Erase names: an execution, a follower's copy of its result, the pause or schedule of a group, a
-// deleted job, or names in a notable change.
+// erase removes what an Erase names: an execution, a follower's copy of its result, the pause, rate or schedule of
+// a group, a deleted job, or names in a notable change.
 func (e *entry) erase(c *command.Erase) (*command.Result, error) {
 	e.erasesJob = e.erasesJob || c.GetDeletedJob()
 	if c.GetNotable() != nil { // it outlasts the job
 		return e.eraseInNotable(c.Job, c.GetNotable())
+	}
+	if key := c.GetGroupRate(); key != "" { // so may this
+		return e.eraseGroupRate(key)
 	}
 	job, err := e.loadJob(c.Job)
 	if err != nil || job.record == nil {

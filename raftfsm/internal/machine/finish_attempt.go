@@ -40,7 +40,7 @@ func (e *entry) finish(c *command.Finish) (*command.Result, error) {
 		x.FirstStart = c.Started
 	}
 	if c.Started == 0 { // it was canceled before its start, so the handler was not called
-		if err := e.uncountAttempt(x); err != nil {
+		if err := e.uncountAttempt(job, x); err != nil {
 			return nil, err
 		}
 	} else {
@@ -247,8 +247,11 @@ func (e *entry) postpones(job *jobState, c *command.Finish, x *store.Execution) 
 
 // uncountAttempt notes that an assigned attempt never started, so it counts neither as an attempt nor
 // against a rate limit.
-func (e *entry) uncountAttempt(x *store.Execution) error {
+func (e *entry) uncountAttempt(job *jobState, x *store.Execution) error {
 	x.Attempts--
+	if err := e.uncountStartForGroupRate(job, x); err != nil {
+		return err
+	}
 	return e.uncountStartForRate(x)
 }
 

@@ -114,13 +114,16 @@ func (e *entry) sweepGroup(job *jobState, id store.GroupSweepID, sweep *store.Gr
 }
 
 // advanceGroupsAfterEdit has the lines of all groups of a job looked at, if an edit has changed how many
-// executions of a group may run at once.
+// executions of a group may run at once, or how often they may start.
 func (e *entry) advanceGroupsAfterEdit(job *jobState, old *store.Definition) error {
 	def := job.definition()
 	sameParallelism := def.PerGroup == old.PerGroup && (def.Parallel > 0) == (old.Parallel > 0)
 	sameOverlap := def.Overlap == old.Overlap && def.HasTriggerOverlap == old.HasTriggerOverlap && def.TriggerOverlap == old.TriggerOverlap
 	sameLimit := sameParallelism && sameOverlap
-	if sameLimit || job.state.ActiveGrouped == 0 {
+	sameRate := def.RatePerGroup == old.RatePerGroup && def.RatePeriod == old.RatePeriod
+	mayMakeRoom := !sameLimit && job.state.ActiveGrouped > 0
+	mayAllowStarts := !sameRate && old.RatePerGroup > 0
+	if !mayMakeRoom && !mayAllowStarts {
 		return nil
 	}
 	return e.saveGroupSweep(store.GroupSweepID{Group: store.GroupID{Job: job.id}, Kind: store.SweepAdvance}, &store.GroupSweep{})

@@ -17,7 +17,8 @@ import (
 // however long their lines are.
 //
 // A pause of the job holds the contender, and with it the line. A held contender makes way for a retry that the
-// pause lets through. A paused group has no contender (pause_group.go).
+// pause lets through. A paused group has no contender (pause_group.go), nor has one that waits for its rate
+// (group_rates.go).
 //
 // Whatever changes a group notes it in the jobState, and saveJob gives the group its next contender.
 // So between commands, a group without a contender has nothing that may start, unless a sweep is under
@@ -185,13 +186,15 @@ func (e *entry) groupLetsStart(job *jobState, g groupState, x *store.Execution, 
 	return !e.m.isSwept(g.id) && hasRoomFor(def, x, others)
 }
 
-// mayContend reports whether x may become the contender of its group, which has none.
+// mayContend reports whether x may become the contender of its group, which has none. The caller saves the group.
 func (e *entry) mayContend(job *jobState, g groupState, x *store.Execution, otherActive uint64) (bool, error) {
 	if !e.groupLetsStart(job, g, x, otherActive) {
 		return false, nil
 	}
-	pause, err := e.groupPause(job, g.id.Name)
-	return pause == nil && err == nil, err
+	if pause, err := e.groupPause(job, g.id.Name); pause != nil || err != nil {
+		return false, err
+	}
+	return e.passOrAwaitGroupRate(job, g, x)
 }
 
 // applyGroupOverlap is applyOverlap for a grouped execution.
@@ -372,7 +375,14 @@ func (e *entry) startOrReturn(job *jobState, exec string, x *store.Execution) (s
 	if err != nil {
 		return false, err
 	}
-	if !e.groupLetsStart(job, g, x, g.Active-1) {
+	passes, err := e.passOrAwaitGroupRate(job, g, x)
+	if err != nil {
+		return false, err
+	}
+	if !passes {
+		e.checkQueuesAgain = true // another execution can have the node
+	}
+	if !passes || !e.groupLetsStart(job, g, x, g.Active-1) {
 		return false, e.waitInGroup(job, exec, x)
 	}
 	g.Contender = ""
@@ -419,8 +429,16 @@ func (e *entry) advanceGroup(job *jobState, id store.GroupID) error {
 	if err != nil {
 		return err
 	}
-	if contends, err := e.mayContend(job, g, next.x, g.Active); err != nil || !contends {
+	if !e.groupLetsStart(job, g, next.x, g.Active) {
+		return nil
+	}
+	if g.RateAllowsAt != never && list == store.LineList && e.lostItsNode(next.x) { // the node's cleanup has found no contender
+		return e.sweepGroup(job, store.GroupSweepID{Group: id, Kind: store.SweepLostNode}, &store.GroupSweep{})
+	}
+	if passes, err := e.passOrAwaitGroupRate(job, g, next.x); err != nil {
 		return err
+	} else if !passes {
+		return e.tx.PutGroup(id, g.Group) // saveGroup would have it advanced again
 	}
 	if e.isEarly(next.x) {
 		return e.sweepGroup(job, store.GroupSweepID{Group: id, Kind: store.SweepEarly}, &store.GroupSweep{})

@@ -214,10 +214,25 @@ func (a groupAudit) check(r *store.Reader, id store.GroupID, swept bool) error {
 	if next.Wait == waitsForGroupTurn {
 		others = g.Running
 	}
-	if hasRoomFor(rec.Definition, next, others) {
+	starts, err := r.Places(store.GroupRateKey(id))
+	if err != nil {
+		return err
+	}
+	awaitsTimer := hasGroupRate(rec.Definition, next) && starts != nil && starts.CheckAt == g.RateAllowsAt
+	if hasRoomFor(rec.Definition, next, others) && !awaitsTimer {
 		return fmt.Errorf("it has room, and no contender: {%v}", g)
 	}
 	return nil
+}
+
+// groupRates calls for a timer for each record of a group's starts, because nothing else removes it.
+func (a *auditor) groupRates() error {
+	return a.r.ConcurrencyKeys("", func(key string, starts *store.Places) (bool, error) {
+		if _, ok := store.GroupOfRateKey(key); ok {
+			a.want[fmt.Sprintf("due %d %d %s %s", starts.CheckAt, store.DueRate, "", key)]++
+		}
+		return true, nil
+	})
 }
 
 // TestGroupsInRandomLogs mixes grouped triggers with all other commands. The records of groups stay

@@ -84,7 +84,7 @@ func (e *entry) afterLoss(job *jobState, exec string, x *store.Execution, hasWai
 // recalledAt is when an edit or pause of the job asked the node to give the execution back, if that
 // happened. A scheduled run that was not due by then is outdated, and is deleted instead.
 func (e *entry) undoUnstartedAttempt(job *jobState, exec string, x *store.Execution, recalledAt int64) error {
-	if err := e.uncountAttempt(x); err != nil {
+	if err := e.uncountAttempt(job, x); err != nil {
 		return err
 	}
 	if cancelRequested(x) {

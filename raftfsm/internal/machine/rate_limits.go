@@ -62,19 +62,18 @@ type earliestStart struct {
 // earliestUnderLimit returns when a job's rate limit allows a start that is wanted at the time at. With a
 // limit of 2 per minute and starts at 12:00:10 and 12:00:40, that is 12:01:10. reserved counts starts that
 // are promised to other executions and have yet to happen.
-func earliestUnderLimit(keyRecord *keyState, def *store.Definition, reserved uint64, at int64) earliestStart {
-	limit := uint64(def.RateLimit)
+func earliestUnderLimit(w *store.RateWindow, limit, reserved uint64, at int64) earliestStart {
 	count := reserved
 	if count >= limit { // it depends on when the reserved starts happen
 		return earliestStart{unknown: true}
 	}
-	for _, group := range slices.Backward(rateWindow(keyRecord, def.RatePeriod).GetStarted()) { // newest first
-		if group.Last <= at-def.RatePeriod {
+	for _, group := range slices.Backward(w.GetStarted()) { // newest first
+		if group.Last <= at-w.Period {
 			break // too old to count
 		}
 		count += group.Count
 		if count >= limit {
-			return earliestStart{at: group.Last + def.RatePeriod}
+			return earliestStart{at: group.Last + w.Period}
 		}
 	}
 	return earliestStart{} // without delay
@@ -94,7 +93,7 @@ func (e *entry) nextStart(def *store.Definition, x *store.Execution, keyRecord *
 	if x.StartReserved {
 		others--
 	}
-	return earliestUnderLimit(keyRecord, def, others, e.startTime(x))
+	return earliestUnderLimit(rateWindow(keyRecord, def.RatePeriod), uint64(def.RateLimit), others, e.startTime(x))
 }
 
 // rateStillAllows reports whether the job's rate still lets an execution start that has waited for a
@@ -203,12 +202,14 @@ func (e *entry) checkRate(c *command.CheckRate) (*command.Result, error) {
 	if err := e.setRateTimer(c.Key, keyRecord, noTimer); err != nil {
 		return nil, err
 	}
+	if id, ok := store.GroupOfRateKey(c.Key); ok {
+		return &command.Result{Changed: true}, e.recheckGroupRate(id, keyRecord)
+	}
 	e.markForRecheck(c.Key, keyRecord)
 	return &command.Result{Changed: true}, e.saveOrDropKeyState(c.Key, keyRecord)
 }
 
-// countStartForRate counts an attempt that is assigned now, for the rates of its job's concurrency key. It
-// also forgets starts that are too old to count.
+// countStartForRate counts an attempt that is assigned now, for the rates of its job's concurrency key.
 func (e *entry) countStartForRate(job *jobState, x *store.Execution) error {
 	x.RateCountedAt = 0
 	key := job.definition().ConcurrencyKey
@@ -221,9 +222,14 @@ func (e *entry) countStartForRate(job *jobState, x *store.Execution) error {
 	}
 	e.clampFutureStarts(keyRecord)
 	x.RateCountedAt = e.startTime(x) // lets uncountStartForRate find this start
+	return e.countStart(key, keyRecord, x.RateCountedAt)
+}
+
+// countStart adds a start to the windows of a record, and saves it. It also forgets starts that are too old to count.
+func (e *entry) countStart(key string, keyRecord *keyState, at int64) error {
 	for _, w := range keyRecord.Windows {
 		w.Started = slices.DeleteFunc(w.Started, func(part *startGroup) bool { return part.Last <= e.now-w.Period })
-		addStart(w, x.RateCountedAt)
+		addStart(w, at)
 	}
 	return e.saveOrDropKeyState(key, keyRecord)
 }
@@ -257,6 +263,11 @@ func (e *entry) uncountStartForRate(x *store.Execution) error {
 	if at == 0 || key == "" {
 		return nil
 	}
+	return e.uncountStart(key, at)
+}
+
+// uncountStart reverses countStart.
+func (e *entry) uncountStart(key string, at int64) error {
 	keyRecord, err := e.tx.keyState(key)
 	if err != nil || keyRecord == nil {
 		return err

@@ -174,7 +174,7 @@ func (e *entry) afterHandBack(job *jobState, c *command.HandBack, x *store.Execu
 			Number: x.Attempts, Node: x.Node, Token: c.Token, Version: x.Version, Started: c.StartedAt, Ended: e.now,
 			Status: store.Status_STATUS_CANCELED, Reason: store.Reason_REASON_SHUTDOWN, Error: c.Reason,
 		})
-	} else if err := e.uncountAttempt(x); err != nil {
+	} else if err := e.uncountAttempt(job, x); err != nil {
 		return err
 	}
 	switch {

@@ -282,6 +282,9 @@ func (s *scenario) put() *command.Command {
 	if s.grouped && s.level() >= command.Level6 {
 		def.Parallel, def.PauseGroupOnFailure = int64(s.pick(3)), s.pick(2) == 0
 	}
+	if s.grouped && s.level() >= command.Level7 && s.pick(2) == 0 {
+		def.RatePerGroup, def.RatePeriod = int64(1+s.pick(2)), 5*second
+	}
 	put := &command.Put{Job: job, Definition: def, NextDue: s.now + int64(s.pick(3000))*1e6, BaseDue: st.NextDue, BaseWithdrawn: st.Withdrawn}
 	if rec != nil && !rec.Deleted {
 		put.BaseVersion = rec.Version
@@ -418,6 +421,10 @@ func (s *scenario) readyDue() *command.Command {
 	var cmd *command.Command
 	err := s.f.st.View(func(r *store.Reader) error {
 		return r.Due(-1<<63, func(e store.DueEntry) (bool, error) {
+			if _, ofGroup := store.GroupOfRateKey(e.Exec); ofGroup && e.At <= s.now {
+				cmd = &command.Command{Body: &command.Command_CheckRate{CheckRate: &command.CheckRate{Key: e.Exec, At: e.At}}}
+				return false, nil
+			}
 			if e.Kind != store.DueReady && e.Kind != store.DueDeadline || e.At > s.now+1e9 {
 				return true, nil
 			}

@@ -173,7 +173,7 @@ func (v *varied) allTraits() []func(*store.Definition) {
 		},
 		func(d *store.Definition) { d.ConcurrencyKey, d.ConcurrencyLimit = "p", 3; v.placeRate(d) },
 		func(d *store.Definition) {
-			d.ConcurrencyKey, d.ConcurrencyLimit, d.RateLimit, d.RatePeriod = "", 0, 0, 0
+			d.ConcurrencyKey, d.ConcurrencyLimit, d.RateLimit, d.RatePerGroup, d.RatePeriod = "", 0, 0, 0, 0
 		},
 		func(d *store.Definition) { d.StartDeadline = oneOf(v, 0, second, 4*second) },
 		func(d *store.Definition) {

@@ -199,6 +199,8 @@ func (e *entry) mayGoOnStandby(job *jobState, x *store.Execution, node string) b
 		return false
 	case x.MayHaveRun, isSuspect(x): // if it crashes its nodes, the next loss has to count
 		return false
+	case hasGroupRate(def, x): // the rate needs the time of each start
+		return false
 	case x.IsReplacement: // the next replacement would recall it, and a stream of them would never run
 		return false
 	case !x.InPlainGroup && hasRoomFor(def, x, 1): // the next of its group could start first, on another node

@@ -206,7 +206,8 @@ func (p *player) command(verb string, a map[string]string) *command.Command {
 			Labels: labels(a["labels"]), Follow: p.follow(a),
 			ConcurrencyKey: a["key"], ConcurrencyLimit: p.int(a, "limit"), PerGroup: p.int(a, "each"), RateLimit: p.int(a, "rate"), RatePeriod: p.at(a, "per"),
 			Parallel: p.int(a, "parallel"), PauseGroupOnFailure: a["pausing"] == "group", Priority: int32(p.int(a, "priority")),
-			Retry: &store.Retry{MaxAttempts: int32(max(1, p.int(a, "attempts"))), MaxLost: int32(p.int(a, "lost")), MaxElapsed: p.at(a, "elapsed"), Initial: 1e9, Multiplier: 2, Max: 60e9},
+			RatePerGroup: p.int(a, "group-rate"),
+			Retry:        &store.Retry{MaxAttempts: int32(max(1, p.int(a, "attempts"))), MaxLost: int32(p.int(a, "lost")), MaxElapsed: p.at(a, "elapsed"), Initial: 1e9, Multiplier: 2, Max: 60e9},
 		}}
 		return &command.Command{Body: &command.Command_Put{Put: put}}
 	case "fire":
@@ -272,6 +273,9 @@ func (p *player) rest(verb string, a map[string]string, exec string) *command.Co
 		return &command.Command{Body: &command.Command_Checkpoint{Checkpoint: &command.Checkpoint{
 			Job: job, Execution: exec, Token: p.execution(job, exec).GetToken(), Number: uint64(len(steps.List)), Format: store.FormatSteps, Data: data,
 		}}}
+	case "check-rate":
+		key := store.GroupRateKey(store.GroupID{Job: job, Name: a["group"], Node: a["target"]})
+		return &command.Command{Body: &command.Command_CheckRate{CheckRate: &command.CheckRate{Key: key, At: p.at(a, "at")}}}
 	case "pause-group":
 		return &command.Command{Body: &command.Command_PauseGroup{PauseGroup: &command.PauseGroup{Job: job, Group: a["group"]}}}
 	case "resume-group":

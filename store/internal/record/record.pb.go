@@ -778,7 +778,8 @@ type Definition struct {
 	Parallel            int64 `protobuf:"varint,92,opt,name=parallel,proto3" json:"parallel,omitempty"` // at most so many attempts are on each node, and plain triggers join the plain group; 0 = neither
 	PauseGroupOnFailure bool  `protobuf:"varint,93,opt,name=pause_group_on_failure,json=pauseGroupOnFailure,proto3" json:"pause_group_on_failure,omitempty"`
 	// From feature level 7 on.
-	QueueLateRuns bool `protobuf:"varint,94,opt,name=queue_late_runs,json=queueLateRuns,proto3" json:"queue_late_runs,omitempty"` // the job has MISFIRE_ALL, and no overlap policy was chosen
+	QueueLateRuns bool  `protobuf:"varint,94,opt,name=queue_late_runs,json=queueLateRuns,proto3" json:"queue_late_runs,omitempty"` // the job has MISFIRE_ALL, and no overlap policy was chosen
+	RatePerGroup  int64 `protobuf:"varint,95,opt,name=rate_per_group,json=ratePerGroup,proto3" json:"rate_per_group,omitempty"`    // at most so many attempts of one named group start within rate_period; 0 = unlimited
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1105,6 +1106,13 @@ func (x *Definition) GetQueueLateRuns() bool {
 		return x.QueueLateRuns
 	}
 	return false
+}
+
+func (x *Definition) GetRatePerGroup() int64 {
+	if x != nil {
+		return x.RatePerGroup
+	}
+	return 0
 }
 
 // Follow says after which executions of other jobs a job runs.
@@ -2648,17 +2656,18 @@ type Execution struct {
 	CanceledBy           string   `protobuf:"bytes,190,opt,name=canceled_by,json=canceledBy,proto3" json:"canceled_by,omitempty"` // who has asked for its end, since its last redrive
 	RedrivenBy           string   `protobuf:"bytes,191,opt,name=redriven_by,json=redrivenBy,proto3" json:"redriven_by,omitempty"` // who has asked for its last redrive
 	// From feature level 7 on.
-	Standby           uint32 `protobuf:"varint,200,opt,name=standby,proto3" json:"standby,omitempty"`                                                // its attempt waits on its node for one of so many slots of its job; 0 = it does not
-	NotAhead          bool   `protobuf:"varint,201,opt,name=not_ahead,json=notAhead,proto3" json:"not_ahead,omitempty"`                              // a node gets its next attempt only when that can start at once
-	MayHaveRun        bool   `protobuf:"varint,202,opt,name=may_have_run,json=mayHaveRun,proto3" json:"may_have_run,omitempty"`                      // it was on standby on a node that ended without a report
-	CancelIfUnstarted bool   `protobuf:"varint,210,opt,name=cancel_if_unstarted,json=cancelIfUnstarted,proto3" json:"cancel_if_unstarted,omitempty"` // it ends as canceled if its first attempt comes back from its node unstarted
-	OnlySlept         bool   `protobuf:"varint,211,opt,name=only_slept,json=onlySlept,proto3" json:"only_slept,omitempty"`                           // it is superseded, and its checkpoint has sleeps, but no finished step
-	AssignedFor       int64  `protobuf:"varint,212,opt,name=assigned_for,json=assignedFor,proto3" json:"assigned_for,omitempty"`                     // when its newest attempt was to start, if the job has max_elapsed
-	TrialWidth        uint32 `protobuf:"varint,213,opt,name=trial_width,json=trialWidth,proto3" json:"trial_width,omitempty"`                        // it may be what ends its nodes, and runs among at most so many such suspects; 0 = it is none
-	TurnedAwayAt      int64  `protobuf:"varint,214,opt,name=turned_away_at,json=turnedAwayAt,proto3" json:"turned_away_at,omitempty"`                // when the trial on a node last had no room for it
-	KeptForGroup      bool   `protobuf:"varint,240,opt,name=kept_for_group,json=keptForGroup,proto3" json:"kept_for_group,omitempty"`                // it is the last result or a newest success of its group's schedule
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	Standby            uint32 `protobuf:"varint,200,opt,name=standby,proto3" json:"standby,omitempty"`                                                     // its attempt waits on its node for one of so many slots of its job; 0 = it does not
+	NotAhead           bool   `protobuf:"varint,201,opt,name=not_ahead,json=notAhead,proto3" json:"not_ahead,omitempty"`                                   // a node gets its next attempt only when that can start at once
+	MayHaveRun         bool   `protobuf:"varint,202,opt,name=may_have_run,json=mayHaveRun,proto3" json:"may_have_run,omitempty"`                           // it was on standby on a node that ended without a report
+	CancelIfUnstarted  bool   `protobuf:"varint,210,opt,name=cancel_if_unstarted,json=cancelIfUnstarted,proto3" json:"cancel_if_unstarted,omitempty"`      // it ends as canceled if its first attempt comes back from its node unstarted
+	OnlySlept          bool   `protobuf:"varint,211,opt,name=only_slept,json=onlySlept,proto3" json:"only_slept,omitempty"`                                // it is superseded, and its checkpoint has sleeps, but no finished step
+	AssignedFor        int64  `protobuf:"varint,212,opt,name=assigned_for,json=assignedFor,proto3" json:"assigned_for,omitempty"`                          // when its newest attempt was to start, if the job has max_elapsed
+	TrialWidth         uint32 `protobuf:"varint,213,opt,name=trial_width,json=trialWidth,proto3" json:"trial_width,omitempty"`                             // it may be what ends its nodes, and runs among at most so many such suspects; 0 = it is none
+	TurnedAwayAt       int64  `protobuf:"varint,214,opt,name=turned_away_at,json=turnedAwayAt,proto3" json:"turned_away_at,omitempty"`                     // when the trial on a node last had no room for it
+	GroupRateCountedAt int64  `protobuf:"varint,215,opt,name=group_rate_counted_at,json=groupRateCountedAt,proto3" json:"group_rate_counted_at,omitempty"` // start of its newest attempt, if that counts against the rate of its group
+	KeptForGroup       bool   `protobuf:"varint,240,opt,name=kept_for_group,json=keptForGroup,proto3" json:"kept_for_group,omitempty"`                     // it is the last result or a newest success of its group's schedule
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *Execution) Reset() {
@@ -3307,6 +3316,13 @@ func (x *Execution) GetTurnedAwayAt() int64 {
 	return 0
 }
 
+func (x *Execution) GetGroupRateCountedAt() int64 {
+	if x != nil {
+		return x.GroupRateCountedAt
+	}
+	return 0
+}
+
 func (x *Execution) GetKeptForGroup() bool {
 	if x != nil {
 		return x.KeptForGroup
@@ -3466,8 +3482,9 @@ type Group struct {
 	ActiveFrom    uint64                 `protobuf:"varint,7,opt,name=active_from,json=activeFrom,proto3" json:"active_from,omitempty"` // the list has no entry before this position
 	LineFrom      uint64                 `protobuf:"varint,8,opt,name=line_from,json=lineFrom,proto3" json:"line_from,omitempty"`
 	RetriesFrom   uint64                 `protobuf:"varint,9,opt,name=retries_from,json=retriesFrom,proto3" json:"retries_from,omitempty"`
-	LineHasTurn   bool                   `protobuf:"varint,10,opt,name=line_has_turn,json=lineHasTurn,proto3" json:"line_has_turn,omitempty"` // in the plain group, a retry had the last turn, so the line has the next. From feature level 6 on
-	LineSince     int64                  `protobuf:"varint,11,opt,name=line_since,json=lineSince,proto3" json:"line_since,omitempty"`         // the first in the line is not due before this time; 0 = unknown. From feature level 6 on
+	LineHasTurn   bool                   `protobuf:"varint,10,opt,name=line_has_turn,json=lineHasTurn,proto3" json:"line_has_turn,omitempty"`    // in the plain group, a retry had the last turn, so the line has the next. From feature level 6 on
+	LineSince     int64                  `protobuf:"varint,11,opt,name=line_since,json=lineSince,proto3" json:"line_since,omitempty"`            // the first in the line is not due before this time; 0 = unknown. From feature level 6 on
+	RateAllowsAt  int64                  `protobuf:"varint,12,opt,name=rate_allows_at,json=rateAllowsAt,proto3" json:"rate_allows_at,omitempty"` // its rate keeps it without a contender until then; 0 = it does not. From feature level 7 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3575,6 +3592,13 @@ func (x *Group) GetLineHasTurn() bool {
 func (x *Group) GetLineSince() int64 {
 	if x != nil {
 		return x.LineSince
+	}
+	return 0
+}
+
+func (x *Group) GetRateAllowsAt() int64 {
+	if x != nil {
+		return x.RateAllowsAt
 	}
 	return 0
 }
@@ -7778,7 +7802,7 @@ var File_store_record_proto protoreflect.FileDescriptor
 
 const file_store_record_proto_rawDesc = "" +
 	"\n" +
-	"\x12store/record.proto\x12\x10chronos.store.v1\"\xe0\f\n" +
+	"\x12store/record.proto\x12\x10chronos.store.v1\"\x86\r\n" +
 	"\n" +
 	"Definition\x12\x1a\n" +
 	"\bschedule\x18\x01 \x01(\tR\bschedule\x12\x18\n" +
@@ -7832,7 +7856,8 @@ const file_store_record_proto_rawDesc = "" +
 	"runAtStart\x12\x1a\n" +
 	"\bparallel\x18\\ \x01(\x03R\bparallel\x123\n" +
 	"\x16pause_group_on_failure\x18] \x01(\bR\x13pauseGroupOnFailure\x12&\n" +
-	"\x0fqueue_late_runs\x18^ \x01(\bR\rqueueLateRuns\"\x91\x01\n" +
+	"\x0fqueue_late_runs\x18^ \x01(\bR\rqueueLateRuns\x12$\n" +
+	"\x0erate_per_group\x18_ \x01(\x03R\fratePerGroup\"\x91\x01\n" +
 	"\x06Follow\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12/\n" +
 	"\x06labels\x18\x02 \x03(\v2\x17.chronos.store.v1.LabelR\x06labels\x120\n" +
@@ -8010,7 +8035,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\xca\x17\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\xfe\x17\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -8121,7 +8146,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\fassigned_for\x18\xd4\x01 \x01(\x03R\vassignedFor\x12 \n" +
 	"\vtrial_width\x18\xd5\x01 \x01(\rR\n" +
 	"trialWidth\x12%\n" +
-	"\x0eturned_away_at\x18\xd6\x01 \x01(\x03R\fturnedAwayAt\x12%\n" +
+	"\x0eturned_away_at\x18\xd6\x01 \x01(\x03R\fturnedAwayAt\x122\n" +
+	"\x15group_rate_counted_at\x18\xd7\x01 \x01(\x03R\x12groupRateCountedAt\x12%\n" +
 	"\x0ekept_for_group\x18\xf0\x01 \x01(\bR\fkeptForGroup\"5\n" +
 	"\x05Trace\x12\x16\n" +
 	"\x06parent\x18\x01 \x01(\tR\x06parent\x12\x14\n" +
@@ -8133,7 +8159,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x05actor\x18\x03 \x01(\tR\x05actor\x12\x12\n" +
 	"\x04note\x18\x04 \x01(\tR\x04note\x12\x1a\n" +
 	"\bfailures\x18\x05 \x01(\x04R\bfailures\x12\x16\n" +
-	"\x06failed\x18\x06 \x01(\tR\x06failed\"\xd3\x02\n" +
+	"\x06failed\x18\x06 \x01(\tR\x06failed\"\xf9\x02\n" +
 	"\x05Group\x12\x16\n" +
 	"\x06active\x18\x01 \x01(\x04R\x06active\x12\x17\n" +
 	"\ain_line\x18\x02 \x01(\x04R\x06inLine\x12\x18\n" +
@@ -8148,7 +8174,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\rline_has_turn\x18\n" +
 	" \x01(\bR\vlineHasTurn\x12\x1d\n" +
 	"\n" +
-	"line_since\x18\v \x01(\x03R\tlineSince\"\xc9\x01\n" +
+	"line_since\x18\v \x01(\x03R\tlineSince\x12$\n" +
+	"\x0erate_allows_at\x18\f \x01(\x03R\frateAllowsAt\"\xc9\x01\n" +
 	"\n" +
 	"GroupSweep\x12\x14\n" +
 	"\x05below\x18\x01 \x01(\x04R\x05below\x12\x16\n" +

@@ -50,6 +50,13 @@ func (m *Definition) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.RatePerGroup != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.RatePerGroup))
+		i--
+		dAtA[i] = 0x5
+		i--
+		dAtA[i] = 0xf8
+	}
 	if m.QueueLateRuns {
 		i--
 		if m.QueueLateRuns {
@@ -1775,6 +1782,13 @@ func (m *Execution) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0x80
 	}
+	if m.GroupRateCountedAt != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.GroupRateCountedAt))
+		i--
+		dAtA[i] = 0xd
+		i--
+		dAtA[i] = 0xb8
+	}
 	if m.TurnedAwayAt != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.TurnedAwayAt))
 		i--
@@ -2680,6 +2694,11 @@ func (m *Group) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.RateAllowsAt != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.RateAllowsAt))
+		i--
+		dAtA[i] = 0x60
 	}
 	if m.LineSince != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.LineSince))
@@ -6546,6 +6565,9 @@ func (m *Definition) SizeVT() (n int) {
 	if m.QueueLateRuns {
 		n += 3
 	}
+	if m.RatePerGroup != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.RatePerGroup))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -7403,6 +7425,9 @@ func (m *Execution) SizeVT() (n int) {
 	if m.TurnedAwayAt != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.TurnedAwayAt))
 	}
+	if m.GroupRateCountedAt != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.GroupRateCountedAt))
+	}
 	if m.KeptForGroup {
 		n += 3
 	}
@@ -7498,6 +7523,9 @@ func (m *Group) SizeVT() (n int) {
 	}
 	if m.LineSince != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.LineSince))
+	}
+	if m.RateAllowsAt != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.RateAllowsAt))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -9977,6 +10005,25 @@ func (m *Definition) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.QueueLateRuns = bool(v != 0)
+		case 95:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field RatePerGroup", wireType)
+			}
+			m.RatePerGroup = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.RatePerGroup |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -15716,6 +15763,25 @@ func (m *Execution) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 215:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field GroupRateCountedAt", wireType)
+			}
+			m.GroupRateCountedAt = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.GroupRateCountedAt |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		case 240:
 			if wireType != 0 {
 				return fmt.Errorf("proto: wrong wireType = %d for field KeptForGroup", wireType)
@@ -16325,6 +16391,25 @@ func (m *Group) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.LineSince |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 12:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field RateAllowsAt", wireType)
+			}
+			m.RateAllowsAt = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.RateAllowsAt |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
