@@ -451,3 +451,24 @@ func ExampleConcurrency_ratePerGroup() {
 	fmt.Println("the third has waited:", third.EndedAt.Sub(items[0].Due) >= time.Second)
 	// Output: the third has waited: true
 }
+
+// An account has at most one unfinished item, however often a refresh is requested.
+func ExampleTriggerRequest_unique() {
+	var refresh *chronos.TypedJob[string]
+	_, stop := runInMemory(func(s *chronos.Scheduler) {
+		refresh = chronos.Define(s, chronos.Job{ID: "refresh"}, printText)
+	})
+	defer stop()
+	ctx := context.Background()
+	for _, account := range []string{"ada", "ada", "bob"} {
+		x, err := refresh.Trigger(ctx, account, chronos.TriggerRequest{Group: "account/" + account, Unique: true, At: time.Now().Add(time.Minute)})
+		if err != nil {
+			panic(err)
+		}
+		fmt.Println(account, x.Duplicate)
+	}
+	// Output:
+	// ada false
+	// ada true
+	// bob false
+}

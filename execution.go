@@ -88,8 +88,8 @@ type Execution struct {
 	HasCheckpoint bool // its next attempt continues from a checkpoint (LastCheckpoint), or after saved steps (Step)
 	HasPayload    bool // it is a trigger with a payload of its own, which Scheduler.Payload returns
 
-	// Duplicate reports that TriggerRequest.Key was in use, so the call has changed nothing and returned
-	// the earlier execution. Only Trigger and TriggerAll set it.
+	// Duplicate reports that TriggerRequest.Key was in use, or that TriggerRequest.Unique has found an unfinished
+	// item. The call has changed nothing, and returned the earlier execution. Only Trigger and TriggerAll set it.
 	Duplicate bool
 
 	At          time.Time         // TriggerRequest.At of a trigger

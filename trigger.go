@@ -34,7 +34,7 @@ const TemporaryKeyPrefix = "chronos.temp:"
 type TriggerRequest struct {
 	// At is when the execution starts. If the job is busy then, it waits for its turn, oldest
 	// first, and is not skipped, unless this request's own Overlap says so. Until then it blocks no due time of the
-	// job. For at most one delayed item in a Group, use Replace. Default: now.
+	// job. For at most one delayed item in a Group, use Unique or Replace. Default: now.
 	//
 	// If the job is paused, the trigger waits for Resume, and then starts late, within
 	// Job.StartDeadline. MoveTrigger and CancelTrigger change a trigger that waits. For a job
@@ -68,6 +68,11 @@ type TriggerRequest struct {
 	// MaxDelay limits how far a series of calls with Replace can postpone an item, counted from the first call. It
 	// never moves the item to a time before the one that it already has. Default: no limit.
 	MaxDelay time.Duration
+	// Unique adds the item only if its Group has no unfinished execution in this job. While one runs or waits, also for
+	// its At, a retry or the end of a Sleep, the call returns that one with Execution.Duplicate, and stores nothing, not
+	// even its Key. So a handler that triggers its own group gets its own execution. Unique needs a Group, and excludes
+	// Replace.
+	Unique bool
 	// Payload replaces the job's payload if it is not nil. At most 256 KiB.
 	Payload []byte
 	// Overlap replaces the job's policy for triggers (Job.TriggerOverlap) for this execution. Without a Group,
@@ -105,7 +110,7 @@ func (s *Scheduler) Trigger(ctx context.Context, id string, req TriggerRequest) 
 	return x, nil
 }
 
-// isDuplicate reports whether the key of a trigger has led to the execution of an earlier call. A
+// isDuplicate reports whether Key or Unique has led to the execution of an earlier call. A
 // command that was sent twice finds its own.
 func isDuplicate(o commit.Outcome) bool {
 	return !o.Res.Changed && store.KeyOccurrence(o.Res.Execution) != o.Cmd.GetTrigger().GetExecution()
@@ -135,7 +140,7 @@ func (s *Scheduler) triggerCommand(c *commit.Call, job string, req TriggerReques
 	body := &raftfsm.Trigger{
 		Job: job, Key: req.Key, Execution: store.ExecutionKey(now, store.Origin_ORIGIN_TRIGGER, s.uniqueID(unique)),
 		HasPayload: req.Payload != nil, Payload: req.Payload, HasOverlap: req.Overlap != "", Overlap: overlap,
-		At: triggerTime(req.At), Group: req.Group, Replace: req.Replace, MaxDelay: int64(req.MaxDelay), Trace: trace,
+		At: triggerTime(req.At), Group: req.Group, Replace: req.Replace, MaxDelay: int64(req.MaxDelay), Unique: req.Unique, Trace: trace,
 		// A key that lasts longer does no harm, so this is no reason to raise the feature level.
 		TemporaryKey: strings.HasPrefix(req.Key, TemporaryKeyPrefix) && s.node.Level() >= raftfsm.Level6,
 	}
@@ -170,6 +175,8 @@ func (req TriggerRequest) check() error {
 // needs returns the feature level that a trigger needs.
 func (req TriggerRequest) needs() commit.Need {
 	switch {
+	case req.Unique:
+		return commit.Need{Level: raftfsm.Level7, Field: "TriggerRequest.Unique"}
 	case req.Group != "":
 		return commit.Need{Level: raftfsm.Level5, Field: "TriggerRequest.Group"}
 	case req.Overlap == OverlapQueue:
@@ -185,6 +192,10 @@ func (req TriggerRequest) checkGroup() error {
 	switch {
 	case req.Replace && req.Group == "":
 		return invalid("TriggerRequest.Group", "is required with Replace")
+	case req.Unique && req.Group == "":
+		return invalid("TriggerRequest.Group", "is required with Unique")
+	case req.Unique && req.Replace:
+		return invalid("TriggerRequest.Unique", "excludes Replace; set Unique to keep the earlier item, or Replace to keep the new one")
 	case req.MaxDelay != 0 && !req.Replace:
 		return invalid("TriggerRequest.Replace", "is required with MaxDelay")
 	}

@@ -35,8 +35,9 @@ type Execution struct {
 	ReadyAt time.Time `json:"ready_at"` // when its current or next attempt may start
 	EndedAt time.Time `json:"ended_at"`
 
-	// Duplicate reports whether TriggerRequest.Key was already in use, so that this is the earlier execution. After a
-	// long outage, an earlier request of the same call may have created it. Only Trigger and TriggerAll set Duplicate.
+	// Duplicate reports whether TriggerRequest.Key was already in use, or TriggerRequest.Unique has found an unfinished
+	// item, so that this is the earlier execution. After a long outage, an earlier request of the same call may have
+	// created it. Only Trigger and TriggerAll set Duplicate.
 	Duplicate bool `json:"duplicate"`
 }
 

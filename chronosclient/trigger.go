@@ -28,6 +28,9 @@ type TriggerRequest struct {
 	Replace bool
 	// MaxDelay limits how far Replace postpones a trigger. Default: no limit.
 	MaxDelay time.Duration
+	// Unique adds the item only if its Group has no unfinished one, not even a delayed one. Otherwise the call returns
+	// that item, with Execution.Duplicate. It excludes Replace.
+	Unique bool
 	// Payload replaces the job's payload if it is not nil. At most 256 KiB.
 	Payload []byte
 	// Overlap replaces the job's policy for triggers.
@@ -38,8 +41,13 @@ type TriggerRequest struct {
 
 // check refuses a request with a missing, malformed or oversized field. So TriggerAll fails before it stores a part of its list.
 func (req TriggerRequest) check() error {
-	if req.Replace && req.Group == "" {
+	switch {
+	case req.Replace && req.Group == "":
 		return invalid("TriggerRequest.Group", "is required with Replace")
+	case req.Unique && req.Group == "":
+		return invalid("TriggerRequest.Group", "is required with Unique")
+	case req.Unique && req.Replace:
+		return invalid("TriggerRequest.Unique", "excludes Replace; set Unique to keep the earlier item, or Replace to keep the new one")
 	}
 	return cmp.Or(
 		checkText("TriggerRequest.Key", req.Key), checkSize("TriggerRequest.Key", len(req.Key), 256),
@@ -51,13 +59,14 @@ func (req TriggerRequest) check() error {
 // temporaryKeyPrefix equals chronos.TemporaryKeyPrefix. An older server treats such a key like any other.
 const temporaryKeyPrefix = "chronos.temp:"
 
-// triggerJSON has only fields that the previous release knows, because a server refuses others.
+// triggerJSON leaves out unset fields, because an older server refuses those that it does not know.
 type triggerJSON struct {
 	At       time.Time `json:"at,omitzero"`
 	Key      string    `json:"key,omitempty"`
 	Group    string    `json:"group,omitempty"`
 	Replace  bool      `json:"replace,omitempty"`
 	MaxDelay duration  `json:"max_delay,omitzero"`
+	Unique   bool      `json:"unique,omitempty"`
 	Overlap  Overlap   `json:"overlap,omitempty"`
 	Note     string    `json:"note,omitempty"`
 	payloadJSON
@@ -78,32 +87,36 @@ func payloadFor(b []byte) payloadJSON {
 	return payloadJSON{Binary: b}
 }
 
-// encodeTrigger returns the JSON of a trigger. It adds a random key if the client may repeat a request that has no key.
-func (c *Client) encodeTrigger(req TriggerRequest) ([]byte, error) {
+// encodeTrigger returns the JSON of a trigger. It adds and returns a random key if the client may repeat a request that
+// has no key.
+func (c *Client) encodeTrigger(req TriggerRequest) (body []byte, randomKey string, err error) {
 	if err := req.check(); err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	if req.Key == "" && c.repeats {
-		req.Key = temporaryKeyPrefix + rand.Text()
+		randomKey = temporaryKeyPrefix + rand.Text()
+		req.Key = randomKey
 	}
-	body, err := json.Marshal(triggerJSON{req.At.UTC(), req.Key, req.Group, req.Replace, duration(req.MaxDelay), req.Overlap, req.Note, payloadFor(req.Payload)})
+	body, err = json.Marshal(triggerJSON{req.At.UTC(), req.Key, req.Group, req.Replace, duration(req.MaxDelay), req.Unique, req.Overlap, req.Note, payloadFor(req.Payload)})
 	if err != nil {
-		return nil, invalid("TriggerRequest.At", err.Error()) // nothing else can fail
+		return nil, "", invalid("TriggerRequest.At", err.Error()) // nothing else can fail
 	}
-	return body, nil
+	return body, randomKey, nil
 }
 
-// triggered returns the execution of a trigger. Without a key of the caller it is no duplicate, because the random key
-// can only match an earlier request of the same call.
-func (x executionJSON) triggered(req TriggerRequest) Execution {
-	x.Duplicate = x.Duplicate && req.Key != ""
+// triggered returns the execution of a trigger. It is no duplicate if the random key has led to it, because that can
+// only match an earlier request of the same call.
+func (x executionJSON) triggered(req TriggerRequest, randomKey string) Execution {
+	if randomKey != "" && (!req.Unique || x.Key == randomKey) {
+		x.Duplicate = false
+	}
 	return x.execution()
 }
 
 // Trigger stores one item of a job, and returns its execution. The item is on disk when the call returns. The job's
 // overlap policy applies: Status says whether it was skipped.
 func (c *Client) Trigger(ctx context.Context, job string, req TriggerRequest) (Execution, error) {
-	body, err := c.encodeTrigger(req)
+	body, randomKey, err := c.encodeTrigger(req)
 	if err = cmp.Or(checkJob("job", job), err); err != nil {
 		return Execution{}, err
 	}
@@ -112,7 +125,7 @@ func (c *Client) Trigger(ctx context.Context, job string, req TriggerRequest) (E
 	if err := c.newCall().do(ctx, r, &x); err != nil {
 		return Execution{}, err
 	}
-	return x.triggered(req), nil
+	return x.triggered(req, randomKey), nil
 }
 
 const (
@@ -132,9 +145,10 @@ func (c *Client) TriggerAll(ctx context.Context, job string, requests []TriggerR
 		return nil, err
 	}
 	encoded := make([][]byte, len(requests))
+	randomKeys := make([]string, len(requests))
 	for i, req := range requests {
 		var err error
-		if encoded[i], err = c.encodeTrigger(req); err != nil {
+		if encoded[i], randomKeys[i], err = c.encodeTrigger(req); err != nil {
 			return nil, fmt.Errorf("trigger %d: %w", i, err)
 		}
 	}
@@ -156,7 +170,7 @@ func (c *Client) TriggerAll(ctx context.Context, job string, requests []TriggerR
 			return out, fmt.Errorf("after %d of %d triggers: %w", len(out), len(requests), err)
 		}
 		for _, x := range stored {
-			out = append(out, x.triggered(requests[len(out)]))
+			out = append(out, x.triggered(requests[len(out)], randomKeys[len(out)]))
 		}
 		if len(out) >= unsure { // no request is in doubt, so the rest is no repeat
 			call = c.newCall()

@@ -46,7 +46,7 @@ type executionJSON struct {
 	At              time.Time       `json:"at,omitzero" doc:"when a trigger was to run, if it named a time"`
 	Key             string          `json:"key,omitempty" doc:"idempotency key of a trigger"`
 	Group           string          `json:"group,omitempty" doc:"what a trigger is about"`
-	Duplicate       bool            `json:"duplicate,omitempty" doc:"in the answer to a trigger: its key was in use, so this is the earlier execution"`
+	Duplicate       bool            `json:"duplicate,omitempty" doc:"in the answer to a trigger: its key was in use, or unique has found an unfinished one, so this is the earlier execution"`
 	Actor           string          `json:"actor,omitempty" doc:"who asked, for triggers and backfills"`
 	Note            string          `json:"note,omitempty" doc:"and why"`
 	CanceledBy      string          `json:"canceled_by,omitempty" doc:"who has canceled or terminated it, since its last redrive"`

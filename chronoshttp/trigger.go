@@ -24,6 +24,7 @@ type triggerJSON struct {
 	Group         string          `json:"group,omitempty" doc:"what it is about, such as an order or a tenant; a group's triggers run in order, and groups take turns; at most 256 bytes"`
 	Replace       bool            `json:"replace,omitempty" doc:"replaces the group's earlier triggers; a running one finishes its attempt, and one with a checkpoint is completed"`
 	MaxDelay      duration        `json:"max_delay,omitzero" doc:"how long after the first call replacements may postpone it; default: no limit"`
+	Unique        bool            `json:"unique,omitempty" doc:"while the group has an unfinished execution, also a delayed one, answers with that as a duplicate; needs a group, and excludes replace"`
 }
 
 // request converts the body to a request. path precedes the fields in errors.
@@ -31,7 +32,7 @@ func (t triggerJSON) request(path string) (chronos.TriggerRequest, error) {
 	payload, err := payloadFrom(path+"payload", t.Payload, t.PayloadJSON, t.PayloadBase64)
 	return chronos.TriggerRequest{
 		Key: t.Key, Payload: payload, Overlap: t.Overlap, At: t.At, Note: t.Note,
-		Group: t.Group, Replace: t.Replace, MaxDelay: time.Duration(t.MaxDelay),
+		Group: t.Group, Replace: t.Replace, MaxDelay: time.Duration(t.MaxDelay), Unique: t.Unique,
 	}, err
 }
 

@@ -94,6 +94,8 @@ func TestStates(t *testing.T) {
 
 		w.says(exitDone, "trigger reminders --key once --at 1h", "is due in 60m")
 		w.says(exitDone, "trigger reminders --key once", "nothing was triggered")
+		w.says(exitDone, "trigger reminders --group new --unique --at 1h", "is due in 60m")
+		w.says(exitDone, "trigger reminders --group new --unique", "The group has an unfinished run")
 		r.StopRun()
 		w.says(exitDone, "jobs", "runs no jobs", "!busy", "!no node")
 		w.says(exitDone, "status", "runs no jobs", "!Nothing needs attention")

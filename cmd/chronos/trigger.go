@@ -55,7 +55,11 @@ func (c *command) triggerCommand() *cobra.Command {
 				return a.fromShared(err)
 			}
 			if x.Duplicate {
-				c.warn("The key was in use, so nothing was triggered. This is the earlier run.")
+				cause := "The key was in use"
+				if req.Unique && x.Group == req.Group && !x.Final() {
+					cause = "The group has an unfinished run"
+				}
+				c.warn("%s, so nothing was triggered. This is the earlier run.", cause)
 				return c.followRun(cmd.Context(), a, runOf(x), wait, x.Job+" is "+string(x.Status))
 			}
 			return c.followRun(cmd.Context(), a, runOf(x), wait, x.Job+" was triggered")
@@ -66,6 +70,7 @@ func (c *command) triggerCommand() *cobra.Command {
 	cmd.Flags().StringVar(&req.Note, "note", "", "why; kept with the run")
 	cmd.Flags().StringVar(&req.Key, "key", "", "a second call with the same `KEY` does not run it again")
 	cmd.Flags().StringVar(&req.Group, "group", "", "what the run is about; the runs of a `GROUP` keep their order")
+	cmd.Flags().BoolVar(&req.Unique, "unique", false, "do nothing while the group has an unfinished run")
 	cmd.Flags().StringVar(&payload, "payload-file", "", "`FILE` with a payload for this run; - is standard input")
 	c.addRaiseLevel(cmd)
 	return cmd

@@ -136,6 +136,32 @@ func TestRepeatedReplacementLeavesALaterOne(t *testing.T) {
 	})
 }
 
+func TestUniqueItemIsNoDuplicateOfItself(t *testing.T) {
+	for _, ignoresRequestIDs := range []bool{false, true} {
+		alone(t, func(r *rig.Node, b *balancer, c *chronosclient.Client) {
+			b.ignoresRequestIDs = ignoresRequestIDs
+			req := request{Group: "doc", Unique: true, At: time.Now().Add(time.Minute)}
+			b.loseAnswer(func() {})
+			both := must(c.TriggerAll(r.Ctx, "job", []request{req, req}))
+			b.loseAnswer(func() {})
+			third := must(c.Trigger(r.Ctx, "job", req))
+			equal(t, "duplicates", fmt.Sprint(both[0].Duplicate, both[1].Duplicate, third.Duplicate), "false true true")
+			equal(t, "item", third.ID, both[0].ID)
+		})
+	}
+}
+
+func TestLateCopyOfADuplicateAddsNoItem(t *testing.T) {
+	alone(t, func(r *rig.Node, b *balancer, c *chronosclient.Client) {
+		req := request{Group: "doc", Unique: true, At: time.Now().Add(time.Minute)}
+		must(c.Trigger(r.Ctx, "job", req))
+		deliver := b.holdBack()
+		must(c.Wait(r.Ctx, must(c.Trigger(r.Ctx, "job", req)).ID))
+		deliver()
+		equal(t, "records", r.CountRecords("job"), 1)
+	})
+}
+
 func TestRepeatedCancelLeavesLaterItems(t *testing.T) {
 	alone(t, func(r *rig.Node, b *balancer, c *chronosclient.Client) {
 		book := func(group string) string {

@@ -114,6 +114,15 @@ var writeCalls = []writeCall{
 		},
 	},
 	{
+		name: "Trigger with Unique", level: raftfsm.Level7, refusal: chronos.ErrNotFound,
+		call: func(ctx context.Context, f *fixture) error {
+			return errOf(f.Trigger(ctx, f.id("job"), chronos.TriggerRequest{Group: "a", Unique: true}))
+		},
+		refused: func(ctx context.Context, f *fixture) error {
+			return errOf(f.Trigger(ctx, f.id("none"), chronos.TriggerRequest{Group: "a", Unique: true}))
+		},
+	},
+	{
 		name: "TriggerAll", level: raftfsm.Level5, refusal: chronos.ErrNotFound,
 		call: func(ctx context.Context, f *fixture) error {
 			return errOf(f.TriggerAll(ctx, f.id("job"), []chronos.TriggerRequest{{}, {Group: "a"}, {Group: "a", Replace: true, At: nextWeek}}))

@@ -1636,6 +1636,7 @@ type Trigger struct {
 	Trace         *store.Trace `protobuf:"bytes,23,opt,name=trace,proto3" json:"trace,omitempty"`                                    // of the call; from feature level 6 on
 	TemporaryKey  bool         `protobuf:"varint,26,opt,name=temporary_key,json=temporaryKey,proto3" json:"temporary_key,omitempty"` // the key need not last until the age limit; from feature level 6 on
 	RepeatsSince  int64        `protobuf:"varint,27,opt,name=repeats_since,json=repeatsSince,proto3" json:"repeats_since,omitempty"` // with temporary_key: an earlier command may have stored the key from this time on; 0 = none has
+	Unique        bool         `protobuf:"varint,28,opt,name=unique,proto3" json:"unique,omitempty"`                                 // an unfinished execution of its group is the answer, if there is one; from feature level 7 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1766,6 +1767,13 @@ func (x *Trigger) GetRepeatsSince() int64 {
 		return x.RepeatsSince
 	}
 	return 0
+}
+
+func (x *Trigger) GetUnique() bool {
+	if x != nil {
+		return x.Unique
+	}
+	return false
 }
 
 // PauseGroup keeps all executions of a group from their next attempt. From feature level 6 on.
@@ -5427,7 +5435,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x0epaused_through\x18\f \x01(\x03R\rpausedThrough\"2\n" +
 	"\x03Run\x12\x10\n" +
 	"\x03due\x18\x01 \x01(\x03R\x03due\x12\x19\n" +
-	"\bstart_at\x18\x02 \x01(\x03R\astartAt\"\xb2\x03\n" +
+	"\bstart_at\x18\x02 \x01(\x03R\astartAt\"\xca\x03\n" +
 	"\aTrigger\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1c\n" +
@@ -5444,7 +5452,8 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\tmax_delay\x18\x16 \x01(\x03R\bmaxDelay\x12-\n" +
 	"\x05trace\x18\x17 \x01(\v2\x17.chronos.store.v1.TraceR\x05trace\x12#\n" +
 	"\rtemporary_key\x18\x1a \x01(\bR\ftemporaryKey\x12#\n" +
-	"\rrepeats_since\x18\x1b \x01(\x03R\frepeatsSince\"4\n" +
+	"\rrepeats_since\x18\x1b \x01(\x03R\frepeatsSince\x12\x16\n" +
+	"\x06unique\x18\x1c \x01(\bR\x06unique\"4\n" +
 	"\n" +
 	"PauseGroup\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +

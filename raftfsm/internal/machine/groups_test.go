@@ -34,6 +34,8 @@ func (s *scenario) groupCommand() *command.Command {
 	}
 	if t.Replace {
 		t.MaxDelay = int64(s.pick(3)) * 2e9
+	} else if s.level() >= command.Level7 {
+		t.Unique = s.pick(8) == 0
 	}
 	return cmd
 }

@@ -28,6 +28,11 @@ func (e *entry) trigger(job *jobState, c *command.Trigger) (*command.Result, err
 	if strings.ContainsRune(c.Group, 0) { // it separates the parts of keys
 		return &command.Result{Code: command.Code_CODE_INVALID, Text: "the group contains a zero byte"}, nil
 	}
+	if c.Unique && c.Group != "" {
+		if earlier, err := e.findUnfinishedInGroup(job, c.Group); earlier != nil || err != nil {
+			return earlier, err
+		}
+	}
 	startsLater := c.At != 0 && (c.At > e.now || job.state.Paused) // without c.At, even a paused job runs
 	if c.Replace && c.Group != "" {
 		if res, err := e.replace(job, c, startsLater); res != nil || err != nil {
