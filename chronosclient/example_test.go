@@ -28,7 +28,8 @@ func workers() *httptest.Server {
 	answer("POST /api/v1/jobs/mail:trigger", 202, `{"id": "mail:1", "status": "pending"}`)
 	answer("POST /api/v1/jobs/mail:trigger-all", 202, `{"executions": [{"id": "mail:1"}, {"id": "mail:2"}]}`)
 	answer("GET /api/v1/executions/mail:1", 200, `{"id": "mail:1", "status": "succeeded", "output": "sent"}`)
-	answer("GET /api/v1/executions", 200, `{"items": [{"due": "2027-01-01T00:00:00Z"}]}`)
+	answer("GET /api/v1/executions", 200, `{"items": [{"id": "mail:1", "error": "no such mailbox", "due": "2027-01-01T00:00:00Z"}]}`)
+	answer("GET /api/v1/executions/mail:1:payload", 200, `{"payload": "{\"ID\":\"17\"}"}`)
 	answer("POST /api/v1/executions:cancel", 200, `{"count": 1}`)
 	answer("POST /api/v1/groups:erase", 200, `{"count": 3}`)
 	answer("POST /api/v1/jobs/report/4711:erase", 204, "")
@@ -216,4 +217,32 @@ func Example_eraseCustomer() {
 	defer stop()
 	fmt.Println(forget(context.Background(), c))
 	// Output: <nil>
+}
+
+func printFailures(ctx context.Context, c *chronosclient.Client) error {
+	failed := chronosclient.Query{Job: "mail", Status: []chronosclient.Status{chronosclient.StatusFailed}, Limit: 50}
+	for x, err := range c.Executions(ctx, failed) {
+		if err != nil {
+			return err
+		}
+		fmt.Println(x.ID, x.Error)
+	}
+	return nil
+}
+
+func ExampleClient_Executions() {
+	c, stop := connect()
+	defer stop()
+	if err := printFailures(context.Background(), c); err != nil {
+		panic(err)
+	}
+	// Output: mail:1 no such mailbox
+}
+
+func ExampleClient_Payload() {
+	c, stop := connect()
+	defer stop()
+	payload, err := c.Payload(context.Background(), "mail:1")
+	fmt.Println(string(payload), err)
+	// Output: {"ID":"17"} <nil>
 }

@@ -29,7 +29,7 @@ type Execution struct {
 	Attempts []Attempt `json:"attempts"` // the first and the newest nine
 	Error    string    `json:"error"`    // of the newest attempt
 
-	Output          []byte `json:"output_base64"` // what the handler has set; TriggerAll leaves it out
+	Output          []byte `json:"output_base64"` // what the handler has set; TriggerAll and Executions leave it out
 	OutputTruncated bool   `json:"output_truncated"`
 
 	ReadyAt time.Time `json:"ready_at"` // when its current or next attempt may start
@@ -105,8 +105,8 @@ func (c *Client) Execution(ctx context.Context, id string) (Execution, error) {
 
 // readExecution reads an execution with the options of r.
 func (c *Client) readExecution(ctx context.Context, id string, r request) (Execution, error) {
-	if strings.Count(id, ":") != 1 { // a further colon begins an action
-		return Execution{}, invalid("id", fmt.Sprintf("%q is not an execution ID", id))
+	if err := checkExecution(id); err != nil {
+		return Execution{}, err
 	}
 	r.method = http.MethodGet
 	r.path = pathOf("/executions/", id)
@@ -116,6 +116,28 @@ func (c *Client) readExecution(ctx context.Context, id string, r request) (Execu
 		return Execution{}, err
 	}
 	return x.execution(), nil
+}
+
+// checkExecution refuses an ID that would name another route: a second colon begins an action.
+func checkExecution(id string) error {
+	if strings.Count(id, ":") != 1 {
+		return invalid("id", fmt.Sprintf("%q is not an execution ID", id))
+	}
+	return nil
+}
+
+// Payload returns the payload of an item, which is kept while the item is unfinished or can be redriven. It returns nil
+// after a success, and for an execution that uses its job's payload. It sees all earlier writes, which costs the
+// scheduler a write. It needs the action payload, and Config.AllowPayloads of chronoshttp.
+func (c *Client) Payload(ctx context.Context, id string) ([]byte, error) {
+	if err := checkExecution(id); err != nil {
+		return nil, err
+	}
+	var p payloadJSON
+	if err := c.newCall().do(ctx, get(pathOf("/executions/", id)+":payload", synced), &p); err != nil {
+		return nil, err
+	}
+	return p.data(), nil
 }
 
 const (

@@ -90,12 +90,9 @@ func (j *jobJSON) UnmarshalJSON(data []byte) error {
 	r := shown.Definition.Retry
 	*j = jobJSON{
 		ID: shown.ID, Note: shown.Note, Version: shown.Version, State: shown.State, More: all.Definition,
-		Schedule: d.Schedule, Handler: d.Handler, Payload: d.Binary, Labels: d.Labels, Description: d.Description,
+		Schedule: d.Schedule, Handler: d.Handler, Payload: d.data(), Labels: d.Labels, Description: d.Description,
 		Overlap: d.Overlap, Timeout: time.Duration(d.Timeout), MaxRuns: d.MaxRuns, RemoveAfter: d.RemoveAfter,
 		Retry: Retry{r.MaxAttempts, time.Duration(r.Initial), r.Multiplier, time.Duration(r.Max), time.Duration(r.MaxElapsed), r.NoJitter, r.MaxLost},
-	}
-	if d.Text != nil {
-		j.Payload = []byte(*d.Text)
 	}
 	return nil
 }

@@ -78,6 +78,14 @@ type payloadJSON struct {
 	Binary []byte  `json:"payload_base64,omitempty"`
 }
 
+// data returns the payload, nil if there is none.
+func (p payloadJSON) data() []byte {
+	if p.Text != nil {
+		return []byte(*p.Text)
+	}
+	return p.Binary
+}
+
 // payloadFor encodes a payload in base64, because the escapes of a JSON string could exceed the limit of a body. An empty
 // payload goes as an empty string, because empty base64 means no payload.
 func payloadFor(b []byte) payloadJSON {

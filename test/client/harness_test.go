@@ -54,7 +54,7 @@ func newBalancer(t *testing.T) (*balancer, *chronosclient.Client) {
 // add serves a node, in place of an earlier one with its name.
 func (b *balancer) add(name string, s *chronos.Scheduler) {
 	h, err := chronoshttp.New(chronoshttp.Config{
-		Scheduler: s, Logger: rig.Quiet, NoDashboard: true, AllowErase: true, MaxBody: b.maxBody,
+		Scheduler: s, Logger: rig.Quiet, NoDashboard: true, AllowErase: true, AllowPayloads: true, MaxBody: b.maxBody,
 		Authorize: func(*http.Request, chronoshttp.Access) (string, error) { return "web", nil },
 	})
 	if err != nil {
