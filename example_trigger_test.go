@@ -435,11 +435,13 @@ func ExampleScheduler_Simulate() {
 // A tenant that floods the job waits for its own rate, and the others go on.
 func ExampleConcurrency_ratePerGroup() {
 	job := chronos.Job{ID: "post", Parallel: 20, Concurrency: chronos.Concurrency{RatePerGroup: 2, Per: time.Second}}
-	var post *chronos.TypedJob[string]
-	s, stop := runInMemory(func(s *chronos.Scheduler) {
-		post = chronos.Define(s, job, func(context.Context, chronos.Execution, string) error { return nil })
-	})
-	defer stop()
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	post := chronos.Define(s, job, func(context.Context, chronos.Execution, string) error { return nil })
+	go s.Run(context.Background())
 	tenants := []string{"big", "big", "big", "small"}
 	items, err := post.TriggerAll(context.Background(), tenants, func(tenant string) chronos.TriggerRequest {
 		return chronos.TriggerRequest{Group: "tenant/" + tenant}
@@ -447,18 +449,22 @@ func ExampleConcurrency_ratePerGroup() {
 	if err != nil {
 		panic(err)
 	}
-	third := awaitEnd(s, items[2], nil)
+	third, err := s.Wait(context.Background(), items[2].ID)
+	if err != nil {
+		panic(err)
+	}
 	fmt.Println("the third has waited:", third.EndedAt.Sub(items[0].Due) >= time.Second)
 	// Output: the third has waited: true
 }
 
 // An account has at most one unfinished item, however often a refresh is requested.
 func ExampleTriggerRequest_unique() {
-	var refresh *chronos.TypedJob[string]
-	_, stop := runInMemory(func(s *chronos.Scheduler) {
-		refresh = chronos.Define(s, chronos.Job{ID: "refresh"}, printText)
-	})
-	defer stop()
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	refresh := chronos.Define(s, chronos.Job{ID: "refresh"}, printText)
 	ctx := context.Background()
 	for _, account := range []string{"ada", "ada", "bob"} {
 		x, err := refresh.Trigger(ctx, account, chronos.TriggerRequest{Group: "account/" + account, Unique: true, At: time.Now().Add(time.Minute)})

@@ -36,13 +36,17 @@ func defineApproval(s *chronos.Scheduler, apply func(context.Context, chronos.Ex
 // The timer and the answer race for one Key, so a request gets one decision.
 func Example_approval() {
 	applied := make(chan Decision)
-	s, stop := runInMemory(func(*chronos.Scheduler) {})
-	defer stop()
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
 	ask, decide := defineApproval(s, func(_ context.Context, _ chronos.Execution, d Decision) error {
 		applied <- d
 		return nil
 	})
 	ctx := context.Background()
+	go s.Run(ctx)
 	if err := ask(ctx, "holiday", time.Now().Add(48*time.Hour)); err != nil {
 		panic(err)
 	}
@@ -89,19 +93,21 @@ func defineRefund(s *chronos.Scheduler, refund func(context.Context, chronos.Exe
 // A follower hears of each final failure, also of one that the handler cannot see.
 func Example_refund() {
 	refunded := make(chan string)
-	var order *chronos.TypedJob[string]
-	_, stop := runInMemory(func(s *chronos.Scheduler) {
-		job := chronos.Job{ID: "order", Parallel: 10, Timeout: 10 * time.Millisecond}
-		order = chronos.Define(s, job, func(ctx context.Context, _ chronos.Execution, _ string) error {
-			<-ctx.Done() // the card is charged, and the warehouse does not answer
-			return ctx.Err()
-		})
-		defineRefund(s, func(_ context.Context, _ chronos.Execution, id string) error {
-			refunded <- id
-			return nil
-		})
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	job := chronos.Job{ID: "order", Parallel: 10, Timeout: 10 * time.Millisecond}
+	order := chronos.Define(s, job, func(ctx context.Context, _ chronos.Execution, _ string) error {
+		<-ctx.Done() // the card is charged, and the warehouse does not answer
+		return ctx.Err()
 	})
-	defer stop()
+	defineRefund(s, func(_ context.Context, _ chronos.Execution, id string) error {
+		refunded <- id
+		return nil
+	})
+	go s.Run(context.Background())
 	if _, err := order.Trigger(context.Background(), "order/17", chronos.TriggerRequest{}); err != nil {
 		panic(err)
 	}
