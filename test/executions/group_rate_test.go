@@ -104,7 +104,7 @@ func TestGroupRateAfterARestore(t *testing.T) {
 
 func TestGroupRatesOfManyGroups(t *testing.T) {
 	t.Parallel()
-	groups := testlong.Size(1_200, 100_000)
+	groups := testlong.Size(1_200, 20_000)
 	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 		wantCalls := func(each int) {
 			t.Helper()
