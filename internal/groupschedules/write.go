@@ -2,7 +2,6 @@
 package groupschedules
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 
@@ -34,11 +33,12 @@ func (o OfJob) PutAll(ctx context.Context, c *commit.Call, count int, request fu
 	if err := c.MakeCurrent(ctx); err != nil { // or a schedule could look unchanged that another node has edited
 		return 0, err
 	}
+	commands := putCommands{of: o, count: count, request: request}
 	err = c.CommitEach(ctx, commit.Changes{
 		Count:   count,
 		Needs:   func(int) commit.Need { return commit.Need{Level: raftfsm.Level7, Field: "Schedule"} },
 		Job:     func(int) string { return "" },
-		Command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) { return o.putCommand(request(i)) },
+		Command: func(i int, _ planner.StoredJob) (*raftfsm.Command, error) { return commands.take(i) },
 		Done: func(i int, out commit.Outcome) error {
 			if out.Err != nil {
 				return explain(i, out.Err)
@@ -61,32 +61,8 @@ func (o OfJob) Check(req Request) error {
 	if _, isDue := sched.Next(o.Log.Now()); isDue {
 		return nil
 	}
-	_, err = o.putCommand(req)
+	_, err = o.freshPutCommand(req)
 	return err
-}
-
-// putCommand returns the command for a request, nil if the group has that schedule and payload.
-func (o OfJob) putCommand(req Request) (cmd *raftfsm.Command, err error) {
-	err = o.Log.View(func(r *store.Reader) error {
-		now := o.Log.Now()
-		s, err := planner.ReadGroupSeries(r, o.Job, req.Group, now.UnixNano())
-		if err != nil {
-			return err
-		}
-		if s.Record.GetTiming().GetSchedule() == req.Timing.Schedule && !s.Retired() {
-			if old, err := payloadOf(r, s); err != nil || bytes.Equal(old, req.Payload) {
-				return err
-			}
-		}
-		body, err := s.Edit(r, o.Schedules, req.Timing, now)
-		if err != nil {
-			return err
-		}
-		body.Payload = req.Payload
-		cmd = &raftfsm.Command{Now: now.UnixNano(), Body: &raftfsm.Command_ScheduleGroup{ScheduleGroup: body}}
-		return nil
-	})
-	return cmd, err
 }
 
 // Remove removes the schedule of a group, if it has one.
