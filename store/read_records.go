@@ -330,6 +330,12 @@ func Unfinished(st *Schedule) uint64 {
 	return st.GetActive() + st.GetActiveGrouped() + uint64(len(st.GetBuffer())) + st.GetQueued() + st.GetWaitingTriggers()
 }
 
+// LeftToDelete counts the unfinished executions of a job, and the pauses and schedules of its groups. The ID of a
+// deleted job is free when none is left.
+func LeftToDelete(st *Schedule) uint64 {
+	return Unfinished(st) + st.GetPausedGroups() + st.GetGroupSchedules()
+}
+
 // Checkpoint reads checkpoints/{job}/{exec}.
 func (r records) Checkpoint(job, exec string) (*Checkpoint, error) {
 	return read[Checkpoint](r.src, checkpointKey(job, exec))

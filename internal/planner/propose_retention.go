@@ -250,7 +250,7 @@ func (j *janitor) cleanupCommand(r *store.Reader, id string, job *store.Job, byI
 	if err != nil || st == nil {
 		return nil, err
 	}
-	if job.Deleted && store.Unfinished(st)+st.PausedGroups > 0 {
+	if job.Deleted && store.LeftToDelete(st) > 0 {
 		// HasExpect without a version means "only if no such job exists", so a new job with this ID stays.
 		return &raftfsm.Command{Now: now, Body: &raftfsm.Command_Delete{Delete: &raftfsm.Delete{Job: id, HasExpect: true}}}, nil
 	}

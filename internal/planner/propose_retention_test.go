@@ -13,6 +13,12 @@ import (
 // A deletion ends all executions of its job, also if the program that asked for it ended after the first
 // step. Retention continues until none is left.
 func TestPruneFinishesDeletion(t *testing.T) {
+	wantDeletionFinished(t, &store.Schedule{Generation: 1, WaitingTriggers: 3})
+	wantDeletionFinished(t, &store.Schedule{Generation: 1, GroupSchedules: 3})
+}
+
+func wantDeletionFinished(t *testing.T, rest *store.Schedule) {
+	t.Helper()
 	st, err := store.Open(store.Options{InMemory: true, NoCompaction: true})
 	if err != nil {
 		t.Fatal(err)
@@ -23,7 +29,7 @@ func TestPruneFinishesDeletion(t *testing.T) {
 	for job, deleted := range map[string]bool{"deleted": true, "other": false} {
 		err = errors.Join(err,
 			tx.PutJob(job, &store.Job{Generation: 1, Version: 2, Deleted: deleted, UpdatedAt: now.UnixNano(), Definition: &store.Definition{}}),
-			tx.PutSchedule(job, &store.Schedule{Generation: 1, WaitingTriggers: 3}))
+			tx.PutSchedule(job, rest))
 	}
 	if err = errors.Join(err, tx.Commit()); err != nil {
 		t.Fatal(err)

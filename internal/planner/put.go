@@ -275,9 +275,9 @@ func (d *DueTimes) justMissedDue(job string, sched *schedule.Schedule, now time.
 // node sends the Put.
 func latePutCommandID(r *store.Reader, job string, due int64, newestVersion uint64) ([]byte, error) {
 	st, err := r.Schedule(job)
-	// While a deleted job of this name has unfinished executions or paused groups, the Put is refused. Return no ID then:
+	// While the deletion of a job of this name is under way, the Put is refused. Return no ID then:
 	// the state machine remembers its answer to an ID, and would repeat the refusal to every retry.
-	if err != nil || store.Unfinished(st)+st.GetPausedGroups() > 0 {
+	if err != nil || store.LeftToDelete(st) > 0 {
 		return nil, err
 	}
 	sum := sha256.Sum256(fmt.Appendf(nil, "late\x00%s\x00%d\x00%d", job, due, newestVersion))

@@ -162,11 +162,7 @@ func (job *jobState) changedSinceProposed(c basedOnRead) bool {
 // countUnfinished counts the job's executions that have not ended.
 func (job *jobState) countUnfinished() uint64 { return store.Unfinished(job.state) }
 
-// leftToDelete counts the unfinished executions of a job, and the pauses and schedules of its groups. The ID of a
-// deleted job is free when none is left.
-func (job *jobState) leftToDelete() uint64 {
-	return job.countUnfinished() + job.state.PausedGroups + job.state.GroupSchedules
-}
+func (job *jobState) leftToDelete() uint64 { return store.LeftToDelete(job.state) }
 
 // ledgerKey names a record of a ledger.
 type ledgerKey struct{ job, exec string }
