@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/groupschedules"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/planner"
@@ -177,6 +179,31 @@ func (j *TypedJob[T]) typed(stored GroupSchedule[[]byte], err error) (GroupSched
 
 func (s *Scheduler) schedulesOf(job string) groupschedules.OfJob {
 	return groupschedules.OfJob{Job: job, Log: s.commits, Schedules: &s.schedules}
+}
+
+// withSchedulePayloads returns triggers with the payloads of their groups' schedules, unless they have their own. It
+// leaves out the rest once these payloads fill a log entry.
+func (s *Scheduler) withSchedulePayloads(ctx context.Context, c *commit.Call, job string, requests ...TriggerRequest) (_ []TriggerRequest, err error) {
+	lacksPayload := func(req TriggerRequest) bool { return req.Group != "" && req.Payload == nil }
+	if !slices.ContainsFunc(requests, lacksPayload) {
+		return requests, nil
+	}
+	if has, err := s.schedulesOf(job).HasAny(); !has || err != nil {
+		return requests, err
+	}
+	if err := c.MakeCurrent(ctx); err != nil { // another node may have just stored the payload
+		return nil, err
+	}
+	var out []TriggerRequest
+	for size := 0; len(out) < len(requests) && size < partMaxBytes && err == nil; {
+		req := requests[len(out)]
+		if lacksPayload(req) {
+			req.Payload, err = s.schedulesOf(job).Payload(req.Group)
+		}
+		size += len(req.Payload)
+		out = append(out, req)
+	}
+	return out, err
 }
 
 // scheduleAll checks and stores schedules. payload returns the encoded payload of one of them.

@@ -73,7 +73,8 @@ type TriggerRequest struct {
 	// even its Key. So a handler that triggers its own group gets its own execution. Unique needs a Group, and excludes
 	// Replace.
 	Unique bool
-	// Payload replaces the job's payload if it is not nil. At most 256 KiB.
+	// Payload replaces the job's payload if it is not nil. At most 256 KiB. If it is nil and the Group has a
+	// schedule, the item gets a copy of that schedule's payload.
 	Payload []byte
 	// Overlap replaces the job's policy for triggers (Job.TriggerOverlap) for this execution. Without a Group,
 	// it also applies if the job has Parallel.
@@ -96,6 +97,11 @@ func (s *Scheduler) Trigger(ctx context.Context, id string, req TriggerRequest) 
 			return Execution{}, err
 		}
 	}
+	completed, err := s.withSchedulePayloads(ctx, c, id, req)
+	if err != nil {
+		return Execution{}, err
+	}
+	req = completed[0]
 	o, err := c.Commit(ctx, commit.Change{Needs: req.needs(), Command: func(planner.StoredJob) (*raftfsm.Command, error) {
 		return s.triggerCommand(c, id, req, s.now().UnixNano(), s.traceOf(ctx))
 	}})
@@ -333,6 +339,10 @@ func (s *Scheduler) TriggerAll(ctx context.Context, job string, requests []Trigg
 		if err := s.begin(ctx); err != nil {
 			return out, err
 		}
+		if part, err = s.withSchedulePayloads(ctx, c, job, part...); err != nil {
+			return out, err
+		}
+		part = part[:partLength(part, sharedBytes)]
 		stored, err := s.triggerPart(patient, c.Part(), job, needs, part, now, trace)
 		out = s.appendTriggered(out, job, stored, c.Scope.Bounds != nil && c.Scope.Bounds.NoOutputs)
 		if err != nil {

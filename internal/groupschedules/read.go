@@ -69,3 +69,25 @@ func payloadOf(r *store.Reader, s planner.GroupSeries) ([]byte, error) {
 	p, err := r.Payload(s.Job, store.SharedPayloadKey(s.Record.State.Generation))
 	return p.GetData(), err
 }
+
+// HasAny reports whether this node knows a schedule of one of the job's groups.
+func (o OfJob) HasAny() (has bool, err error) {
+	err = o.Log.View(func(r *store.Reader) error {
+		st, err := r.Schedule(o.Job)
+		has = st.GetGroupSchedules() > 0
+		return err
+	})
+	return has, err
+}
+
+// Payload returns the payload of a group's schedule, nil if there is none.
+func (o OfJob) Payload(group string) (payload []byte, err error) {
+	err = o.Log.View(func(r *store.Reader) error {
+		s, err := planner.ReadGroupSeries(r, o.Job, group, o.Log.Now().UnixNano())
+		if err == nil && s.Record != nil {
+			payload, err = payloadOf(r, s)
+		}
+		return err
+	})
+	return payload, err
+}
