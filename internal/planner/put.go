@@ -255,8 +255,9 @@ func (d *DueTimes) justMissedDue(job string, sched *schedule.Schedule, now time.
 	if !ok || fixedDelay {
 		return 0, nil, nil
 	}
-	if isOfGroup(job) { // its schedule stays after the run, so a repeated call finds it
-		return last.UnixNano(), nil, nil
+	if isOfGroup(job) { // its schedule stays after the run, so a repeated call finds it without an ID
+		due, err = d.unlessGroupHad(job, last.UnixNano())
+		return due, nil, err
 	}
 	err = d.View(func(r *store.Reader) error {
 		newestVersion, wasDue, err := d.wasDueAt(r, job, last)
@@ -268,6 +269,21 @@ func (d *DueTimes) justMissedDue(job string, sched *schedule.Schedule, now time.
 		return err
 	})
 	return due, putID, err
+}
+
+// unlessGroupHad returns a due time, or 0 if a removed schedule of the same group has left a record of it.
+func (d *DueTimes) unlessGroupHad(series string, due int64) (int64, error) {
+	had := false
+	err := d.View(func(r *store.Reader) error {
+		return eachExecution(r, series, due, func(_ string, x *store.Execution) (more bool, _ error) {
+			had = x.Due == due && store.IsGroupRun(x)
+			return x.Due == due && !had, nil
+		})
+	})
+	if had {
+		return 0, err
+	}
+	return due, err
 }
 
 // latePutCommandID returns the ID for a Put command that creates a job just after its due time. All nodes
