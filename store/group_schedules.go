@@ -113,7 +113,7 @@ func UpdatePauseEnd(g *GroupSchedule, ofJob *Schedule, now int64) {
 		g.PausedThrough = max(g.PausedThrough, ofJob.PausedThrough)
 	}
 	// The first due time after a pause is at least a fixed delay later.
-	isBeyondPause := g.State.NextDue == 0 || g.State.NextDue >= g.PausedThrough+max(g.Timing.FixedDelay, 1)
+	isBeyondPause := g.State.NextDue == 0 || g.State.NextDue > g.PausedThrough+g.Timing.FixedDelay
 	isFromFastClock := g.PausedThrough > now+minute
 	if isBeyondPause || isFromFastClock {
 		g.PausedThrough = 0

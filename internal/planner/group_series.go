@@ -108,6 +108,9 @@ func (s GroupSeries) passOver(r *store.Reader, schedules *schedule.Cache, now in
 	fire := emptyFire(s.ID(), stored.Job, stored.State)
 	fire.PausedThrough = s.Record.PausedThrough
 	fire.NextDue = nextAfter(sched, through.UnixNano())
+	if s.Record.Timing.FixedDelay > 0 && !s.isStopped() { // it counts from the end of the pause
+		fire.NextDue = nextAfter(sched, through.UnixNano()+1)
+	}
 	if span := s.unrecordedUpTo(due, stored, through); span != nil {
 		fire.Spans = []*raftfsm.Span{span}
 	}
@@ -135,17 +138,40 @@ func (s GroupSeries) NextRun(r *store.Reader, schedules *schedule.Cache, now int
 	return s.Record.State.NextDue, nil
 }
 
+// afterEndedPause returns the series as it is once the planner has passed over a pause that has ended, and the records
+// of that pause. If the schedule cannot be read, it returns s, because an edit is what repairs that.
+func (s GroupSeries) afterEndedPause(r *store.Reader, schedules *schedule.Cache, now int64) (GroupSeries, []*raftfsm.Span) {
+	if s.Record.GetPausedThrough() == 0 || s.Paused() {
+		return s, nil
+	}
+	fire, err := s.passOver(r, schedules, now)
+	if err != nil {
+		return s, nil
+	}
+	s.Record = proto.CloneOf(s.Record)
+	s.Record.PausedThrough = 0
+	s.Record.State.NextDue = fire.NextDue
+	for _, span := range fire.Spans {
+		s.Record.State.LastDue = max(s.Record.State.LastDue, span.To)
+	}
+	return s, fire.Spans
+}
+
 // Edit returns the command that gives the group a timing, by the rules for the edit of a job. It may return ErrPassed.
 func (s GroupSeries) Edit(r *store.Reader, schedules *schedule.Cache, t *store.Timing, now time.Time) (*raftfsm.ScheduleGroup, error) {
-	old, err := s.stored(r)
+	resumed, passed := s.afterEndedPause(r, schedules, now.UnixNano())
+	old, err := resumed.stored(r)
 	if err != nil {
 		return nil, err
 	}
 	const startOver = true
 	due, err := dueTimesIn(r, schedules).AfterPut(s.ID(), definitionOf(t, s.policies), old, startOver, now)
+	if due.Missed != nil {
+		passed = append(passed, due.Missed)
+	}
 	return &raftfsm.ScheduleGroup{
-		Job: s.Job, Group: s.Group, Timing: t, NextDue: due.Next, Overdue: due.Missed,
-		BaseGeneration: old.Job.GetGeneration(), BaseVersion: old.Job.GetVersion(), BaseDue: old.Due(),
+		Job: s.Job, Group: s.Group, Timing: t, NextDue: due.Next, Passed: passed, PausedThrough: s.Record.GetPausedThrough(),
+		BaseGeneration: old.Job.GetGeneration(), BaseVersion: old.Job.GetVersion(), BaseDue: s.Record.GetState().GetNextDue(),
 	}, err
 }
 

@@ -1890,11 +1890,12 @@ type ScheduleGroup struct {
 	Timing  *store.Timing          `protobuf:"bytes,3,opt,name=timing,proto3" json:"timing,omitempty"`
 	Payload []byte                 `protobuf:"bytes,4,opt,name=payload,proto3" json:"payload,omitempty"`
 	// These apply if the timing changes.
-	NextDue        int64  `protobuf:"varint,5,opt,name=next_due,json=nextDue,proto3" json:"next_due,omitempty"`
-	Overdue        *Span  `protobuf:"bytes,6,opt,name=overdue,proto3" json:"overdue,omitempty"`                                      // due times of the old timing that this edit passes
-	BaseGeneration uint64 `protobuf:"varint,7,opt,name=base_generation,json=baseGeneration,proto3" json:"base_generation,omitempty"` // of the schedule that the proposer saw
-	BaseVersion    uint64 `protobuf:"varint,8,opt,name=base_version,json=baseVersion,proto3" json:"base_version,omitempty"`          // 0 = it saw none
-	BaseDue        int64  `protobuf:"varint,9,opt,name=base_due,json=baseDue,proto3" json:"base_due,omitempty"`
+	NextDue        int64   `protobuf:"varint,5,opt,name=next_due,json=nextDue,proto3" json:"next_due,omitempty"`
+	Passed         []*Span `protobuf:"bytes,6,rep,name=passed,proto3" json:"passed,omitempty"`                                        // due times of the old timing that this edit passes
+	BaseGeneration uint64  `protobuf:"varint,7,opt,name=base_generation,json=baseGeneration,proto3" json:"base_generation,omitempty"` // of the schedule that the proposer saw
+	BaseVersion    uint64  `protobuf:"varint,8,opt,name=base_version,json=baseVersion,proto3" json:"base_version,omitempty"`          // 0 = it saw none
+	BaseDue        int64   `protobuf:"varint,9,opt,name=base_due,json=baseDue,proto3" json:"base_due,omitempty"`
+	PausedThrough  int64   `protobuf:"varint,10,opt,name=paused_through,json=pausedThrough,proto3" json:"paused_through,omitempty"` // as in Fire
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -1964,9 +1965,9 @@ func (x *ScheduleGroup) GetNextDue() int64 {
 	return 0
 }
 
-func (x *ScheduleGroup) GetOverdue() *Span {
+func (x *ScheduleGroup) GetPassed() []*Span {
 	if x != nil {
-		return x.Overdue
+		return x.Passed
 	}
 	return nil
 }
@@ -1988,6 +1989,13 @@ func (x *ScheduleGroup) GetBaseVersion() uint64 {
 func (x *ScheduleGroup) GetBaseDue() int64 {
 	if x != nil {
 		return x.BaseDue
+	}
+	return 0
+}
+
+func (x *ScheduleGroup) GetPausedThrough() int64 {
+	if x != nil {
+		return x.PausedThrough
 	}
 	return 0
 }
@@ -5460,17 +5468,19 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x05group\x18\x02 \x01(\tR\x05group\"5\n" +
 	"\vResumeGroup\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
-	"\x05group\x18\x02 \x01(\tR\x05group\"\xb9\x02\n" +
+	"\x05group\x18\x02 \x01(\tR\x05group\"\xde\x02\n" +
 	"\rScheduleGroup\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\x120\n" +
 	"\x06timing\x18\x03 \x01(\v2\x18.chronos.store.v1.TimingR\x06timing\x12\x18\n" +
 	"\apayload\x18\x04 \x01(\fR\apayload\x12\x19\n" +
-	"\bnext_due\x18\x05 \x01(\x03R\anextDue\x122\n" +
-	"\aoverdue\x18\x06 \x01(\v2\x18.chronos.raftfsm.v1.SpanR\aoverdue\x12'\n" +
+	"\bnext_due\x18\x05 \x01(\x03R\anextDue\x120\n" +
+	"\x06passed\x18\x06 \x03(\v2\x18.chronos.raftfsm.v1.SpanR\x06passed\x12'\n" +
 	"\x0fbase_generation\x18\a \x01(\x04R\x0ebaseGeneration\x12!\n" +
 	"\fbase_version\x18\b \x01(\x04R\vbaseVersion\x12\x19\n" +
-	"\bbase_due\x18\t \x01(\x03R\abaseDue\"\x88\x01\n" +
+	"\bbase_due\x18\t \x01(\x03R\abaseDue\x12%\n" +
+	"\x0epaused_through\x18\n" +
+	" \x01(\x03R\rpausedThrough\"\x88\x01\n" +
 	"\x0fUnscheduleGroup\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\tR\x05group\x122\n" +
@@ -5890,7 +5900,7 @@ var file_raftfsm_command_proto_depIdxs = []int32{
 	62, // 55: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
 	63, // 56: chronos.raftfsm.v1.Trigger.trace:type_name -> chronos.store.v1.Trace
 	64, // 57: chronos.raftfsm.v1.ScheduleGroup.timing:type_name -> chronos.store.v1.Timing
-	3,  // 58: chronos.raftfsm.v1.ScheduleGroup.overdue:type_name -> chronos.raftfsm.v1.Span
+	3,  // 58: chronos.raftfsm.v1.ScheduleGroup.passed:type_name -> chronos.raftfsm.v1.Span
 	3,  // 59: chronos.raftfsm.v1.UnscheduleGroup.overdue:type_name -> chronos.raftfsm.v1.Span
 	62, // 60: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
 	59, // 61: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status

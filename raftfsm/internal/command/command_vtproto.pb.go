@@ -4549,7 +4549,7 @@ func (m *ScheduleGroup) UnmarshalVT(dAtA []byte) error {
 			}
 		case 6:
 			if wireType != 2 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Overdue", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field Passed", wireType)
 			}
 			var msglen int
 			for shift := uint(0); ; shift += 7 {
@@ -4576,10 +4576,8 @@ func (m *ScheduleGroup) UnmarshalVT(dAtA []byte) error {
 			if postIndex > l {
 				return io.ErrUnexpectedEOF
 			}
-			if m.Overdue == nil {
-				m.Overdue = &Span{}
-			}
-			if err := m.Overdue.UnmarshalVT(dAtA[iNdEx:postIndex]); err != nil {
+			m.Passed = append(m.Passed, &Span{})
+			if err := m.Passed[len(m.Passed)-1].UnmarshalVT(dAtA[iNdEx:postIndex]); err != nil {
 				return err
 			}
 			iNdEx = postIndex
@@ -4636,6 +4634,25 @@ func (m *ScheduleGroup) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.BaseDue |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 10:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field PausedThrough", wireType)
+			}
+			m.PausedThrough = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.PausedThrough |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}

@@ -24,9 +24,7 @@ func (e *entry) fire(c *command.Fire) (*command.Result, error) {
 	if res, err := e.refuseFire(s, c); res != nil || err != nil {
 		return res, err
 	}
-	if s.isOfGroup() && c.PausedThrough == s.record.PausedThrough {
-		s.record.PausedThrough = never
-	}
+	s.leavePause(c.PausedThrough)
 	if err := e.clearNextDue(s); err != nil {
 		return nil, err
 	}

@@ -1,6 +1,8 @@
 package machine
 
 import (
+	"cmp"
+
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
@@ -29,10 +31,8 @@ func (e *entry) noteJobResumed(job *jobState) {
 	if job.state.GroupSchedules == 0 {
 		return
 	}
-	job.state.PausedThrough = e.now
-	if until := job.state.PauseUntil; until != never && until <= e.now {
-		job.state.PausedThrough = until - 1 // a due time at the very end is not in the pause
-	}
+	end := min(e.now, cmp.Or(job.state.PauseUntil, e.now))
+	job.state.PausedThrough = end - 1 // a due time at the very end is not in the pause
 }
 
 // noteGroupResumed is noteJobResumed for the pause of one group.
@@ -42,9 +42,16 @@ func (e *entry) noteGroupResumed(job *jobState, group string) error {
 	}
 	g, err := e.loadGroupSchedule(job, group)
 	if g != nil {
-		g.PausedThrough = e.now
+		g.PausedThrough = e.now - 1
 	}
 	return err
+}
+
+// leavePause notes that a command has skipped the due times of an ended pause, unless another has ended since.
+func (s series) leavePause(through int64) {
+	if s.isOfGroup() && s.record.PausedThrough == through {
+		s.record.PausedThrough = never
+	}
 }
 
 // countIfGroupRun counts an execution that becomes unfinished in the series of its group, if it is a run of that.

@@ -123,8 +123,9 @@ func (e *entry) setTiming(s series, c *command.ScheduleGroup) (series, error) {
 	s.record.Version++
 	s.record.Timing = &store.Timing{Schedule: c.Timing.Schedule, FixedDelay: c.Timing.FixedDelay, Until: c.Timing.Until, Since: e.now}
 	e.eff.Scheduled = append(e.eff.Scheduled, command.Scheduled{Job: s.job.id, Group: s.group, At: e.now})
-	if c.Overdue != nil {
-		if err := e.recordRange(s, c.Overdue); err != nil {
+	s.leavePause(c.PausedThrough)
+	for _, span := range c.Passed {
+		if err := e.recordRange(s, span); err != nil {
 			return s, err
 		}
 	}
