@@ -234,11 +234,15 @@ func (a *agenda) isPutAside(e store.DueEntry) bool {
 }
 
 // setTrouble notes why a job cannot be planned. It reports whether that is new.
-func (a *agenda) setTrouble(job, why string) bool {
+func (a *agenda) setTrouble(e store.DueEntry, why string) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	isNew := a.whyUnplannable[job] != why
-	a.whyUnplannable[job] = why
+	isNew := a.whyUnplannable[e.Job] != why
+	if isGroupTick(e) {
+		isNew = a.whyUnplannable[e.Job] == ""     // each of a million groups may have a reason of its own
+		a.jobByRejectedEntry[entryKey(e)] = e.Job // the runs of other groups must not end the trouble
+	}
+	a.whyUnplannable[e.Job] = why
 	return isNew
 }
 

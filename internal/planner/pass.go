@@ -226,11 +226,8 @@ func (p *Planner) fireOrPutAside(r *store.Reader, e task, t present) *raftfsm.Fi
 // jobs continue, and Trouble returns this one.
 func (p *Planner) putAsideUnplannable(e task, now int64, err error) {
 	p.agenda.revisitAt(e, now+unplannableDelay)
-	if p.agenda.setTrouble(e.Job, err.Error()) {
+	if p.agenda.setTrouble(e.DueEntry, err.Error()) {
 		p.cfg.Logger.Error("chronos: job cannot be scheduled, put it again with a valid definition", "job", e.Job, "error", err)
-	}
-	if isGroupTick(e.DueEntry) { // the runs of other groups must not end the trouble
-		p.agenda.reject(e.DueEntry, err.Error())
 	}
 }
 
