@@ -98,8 +98,9 @@ func (c *jobCorrector) rewindFixedDelay(setBackBy int64) []*raftfsm.Command {
 	if st.NextDue > oneDelayFromNow+clockSlack {
 		return c.moveTo(min(max(st.NextDue-setBackBy, c.now), oneDelayFromNow))
 	}
-	// The fast clock may also have passed the job's end date (Until) too early.
-	endedByFastClock := st.NextDue == 0 && st.Exhausted && st.LastEnd > c.now+clockSlack
+	// The fast clock may also have passed the job's end date (Until) too early. A group passes it during a pause, too.
+	ranByFastClock := st.Exhausted && st.LastEnd > c.now+clockSlack
+	endedByFastClock := st.NextDue == 0 && (ranByFastClock || isOfGroup(c.id))
 	hasTimeLeft := def.Until == 0 || oneDelayFromNow <= def.Until
 	if endedByFastClock && hasTimeLeft {
 		return c.moveTo(oneDelayFromNow)
