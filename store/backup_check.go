@@ -105,8 +105,7 @@ type backupCheck struct {
 	endedTriggers, endedEntries     int
 	groupedTriggers, members        int
 	pausedGroups, groupPauses       uint64 // the sum of Schedule.PausedGroups, and the number of records in grouppauses/
-	scheduledGroups, groupSchedules uint64 // likewise Schedule.GroupSchedules, and the schedules that are not removed
-	payloadsWanted, sharedPayloads  int    // schedules of groups that have a payload, and such payloads
+	groupSchedules                  scheduleBalance
 
 	// These save reading the same job or execution for consecutive records.
 	lastJobID      string
@@ -118,24 +117,13 @@ type backupCheck struct {
 
 // count counts the records that must come in pairs: a job and its schedule, a trigger and its index entry.
 func (c *backupCheck) count(key []byte, m Message) {
+	c.groupSchedules.add(key, m)
 	switch string(segmentOf(key)) {
 	case prefixJobs:
 		c.jobs++
 	case prefixSchedule:
 		c.schedules++
 		c.pausedGroups += m.(*Schedule).PausedGroups
-		c.scheduledGroups += m.(*Schedule).GroupSchedules
-	case prefixGroupSchedules:
-		if !m.(*GroupSchedule).Removed {
-			c.groupSchedules++
-		}
-		if m.(*GroupSchedule).PayloadSize > 0 {
-			c.payloadsWanted++
-		}
-	case prefixPayloads:
-		if isSharedPayload(key) {
-			c.sharedPayloads++
-		}
 	case prefixGroupPauses:
 		c.groupPauses++
 	case prefixWaitingTriggers:
@@ -172,11 +160,8 @@ func (c *backupCheck) checkCounts() error {
 	if c.pausedGroups != c.groupPauses {
 		return damage.Errorf("the jobs count %d paused groups, and there are %d", c.pausedGroups, c.groupPauses)
 	}
-	if c.scheduledGroups != c.groupSchedules {
-		return damage.Errorf("the jobs count %d schedules of groups, and there are %d", c.scheduledGroups, c.groupSchedules)
-	}
-	if c.payloadsWanted != c.sharedPayloads {
-		return damage.Errorf("%d schedules of groups have a payload, and there are %d", c.payloadsWanted, c.sharedPayloads)
+	if err := c.groupSchedules.check(); err != nil {
+		return err
 	}
 	waiting := c.waitingTriggers - c.waitingEntries
 	ended := c.endedTriggers - c.endedEntries
