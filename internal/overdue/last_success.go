@@ -23,7 +23,7 @@ func (m *Monitor) scheduleIgnoringFutureSuccess(r *store.Reader, job string) (*s
 	}
 	now := m.cfg.Now().UnixNano()
 	latestPlausible := now + int64(clockSkewMax)
-	finalRunSucceeded := state.Exhausted && state.LastSuccess >= state.LastDue // so it has no deadline
+	finalRunSucceeded := state.Exhausted && state.LastSuccess >= state.LastDue && state.GroupSchedules == 0 // so it has no deadline
 	if max(state.LastSuccess, state.SucceedFrom) <= latestPlausible || finalRunSucceeded {
 		return state, nil
 	}

@@ -44,13 +44,13 @@ func (e *entry) updateSuccessTimer(job *jobState, old *store.Definition) {
 
 // SucceedBy returns when a job becomes overdue unless it succeeds. It has SucceedWithin for that, counted
 // from its last success or, if later, from SucceedFrom (such as its creation or last resume). The result
-// is 0 if the job has no such limit, a user has paused it, or its schedule has ended with a success.
+// is 0 if the job has no such limit, a user has paused it, or its only schedule has ended with a success.
 func SucceedBy(def *store.Definition, st *store.Schedule) int64 {
 	if def.GetSucceedWithin() == 0 || successTimerStopped(st) {
 		return 0
 	}
 	lastRunSucceeded := st.LastSuccess != 0 && st.LastSuccess >= st.LastDue
-	if st.Exhausted && lastRunSucceeded {
+	if st.Exhausted && lastRunSucceeded && st.GroupSchedules == 0 {
 		return 0
 	}
 	return max(st.LastSuccess, st.SucceedFrom) + def.SucceedWithin
