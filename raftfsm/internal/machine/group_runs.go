@@ -76,7 +76,8 @@ func (e *entry) uncountIfGroupRun(job *jobState, x *store.Execution) error {
 		return err
 	}
 	s.state.Active--
-	if !s.exists() || s.fixedDelay() == 0 || s.state.NextDue != never {
+	runsOnOtherNodes := boundToNode(x) && s.state.Active > 0
+	if !s.exists() || s.fixedDelay() == 0 || s.state.NextDue != never || runsOnOtherNodes {
 		return nil
 	}
 	return e.startFixedDelay(s)

@@ -88,7 +88,7 @@ func (e *entry) returnsToPlace(job *jobState, x *store.Execution) (bool, error) 
 // needsCopyPerNode reports whether x is a trigger that waited for a time, and ended before it was copied for
 // each node. Such triggers exist from feature level 4 on.
 func (e *entry) needsCopyPerNode(def *store.Definition, x *store.Execution) bool {
-	waited := isTimedTrigger(x) || (x.Group != "" && e.follows(triggersWaitBehindOverdue))
+	waited := isTimedTrigger(x) || (x.Group != "" && !store.IsGroupRun(x) && e.follows(triggersWaitBehindOverdue))
 	return def.EveryNode && waited && !wasAttempted(x) && !boundToNode(x)
 }
 

@@ -174,10 +174,13 @@ func (e *entry) supersedeUnsuccessful(job *jobState, exec string) error {
 	if err := e.unlistUnsuccessful(job, exec, x); err != nil {
 		return err
 	}
-	if err := e.noteRepair(job, exec, x); err != nil {
+	// x is written first. The end of its pause can end another member, which releases x as the group's last result.
+	repaired := &store.Execution{Group: x.Group, Target: x.Target, PausedGroup: x.PausedGroup}
+	x.PausedGroup = 0
+	if err := e.tx.PutExecution(job.id, exec, x); err != nil {
 		return err
 	}
-	return e.tx.PutExecution(job.id, exec, x)
+	return e.noteRepair(job, exec, repaired)
 }
 
 // markSuperseded notes that an ended execution needs no repair. A failure keeps its status, and gets the reason
