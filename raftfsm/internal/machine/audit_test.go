@@ -187,6 +187,10 @@ func (a *auditor) changes() error {
 // leftovers finds records that belong to no job. A new job with their ID would not expect them (load, writeVersion).
 func (a *auditor) leftovers() error {
 	return a.eachKey(func(key string) error {
+		if isSharedPayload(key) {
+			a.want[key]--
+			return nil
+		}
 		prefix, id, _ := strings.Cut(key, "/")
 		version := uint64(0)
 		switch prefix {
@@ -314,6 +318,9 @@ func (a *auditor) job(id string) error {
 	if err := a.successes(id, rec, st); err != nil {
 		return err
 	}
+	if err := a.groupSchedules(id, st); err != nil {
+		return err
+	}
 	if err := a.triggers(id); err != nil {
 		return err
 	}
@@ -407,7 +414,7 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 	if err := a.companions(id, exec, x); err != nil {
 		return err
 	}
-	if x.Origin == store.Origin_ORIGIN_SCHEDULE && x.Generation == c.st.Generation && max(x.Due, x.RangeTo) > c.st.LastDue {
+	if isOwnRun(x) && x.Generation == c.st.Generation && max(x.Due, x.RangeTo) > c.st.LastDue {
 		return fmt.Errorf("%s is beyond the newest instant %d", exec, c.st.LastDue)
 	}
 	if x.InEndedTriggers {
@@ -417,7 +424,7 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 		} else {
 			c.timed++
 		}
-	} else if exec < c.st.PruneFrom && !slices.Contains(c.st.NewestSuccesses, exec) && a.known[ledgerKey{id, exec}] == 0 && x.Status != store.Status_STATUS_PENDING {
+	} else if exec < c.st.PruneFrom && !x.KeptForGroup && !slices.Contains(c.st.NewestSuccesses, exec) && a.known[ledgerKey{id, exec}] == 0 && x.Status != store.Status_STATUS_PENDING {
 		return fmt.Errorf("%s is before %s, and retention does not find it", exec, c.st.PruneFrom)
 	}
 	a.failure(id, exec, x)

@@ -177,6 +177,9 @@ func (p *player) command(verb string, a map[string]string) *command.Command {
 	job := a["job"]
 	rec, st := p.state(job)
 	exec := store.TargetKey(store.ScheduledKey(p.at(a, "due"), rec.GetGeneration()), a["target"])
+	if a["group"] != "" && a["due"] != "" {
+		exec = p.runOfGroup(a)
+	}
 	if a["exec"] != "" {
 		exec = a["exec"]
 	}
@@ -210,7 +213,17 @@ func (p *player) command(verb string, a map[string]string) *command.Command {
 			Retry:        &store.Retry{MaxAttempts: int32(max(1, p.int(a, "attempts"))), MaxLost: int32(p.int(a, "lost")), MaxElapsed: p.at(a, "elapsed"), Initial: 1e9, Multiplier: 2, Max: 60e9},
 		}}
 		return &command.Command{Body: &command.Command_Put{Put: put}}
+	case "schedule":
+		return scheduleCommand(&command.ScheduleGroup{
+			Job: job, Group: a["group"], Payload: []byte(a["payload"]), NextDue: p.at(a, "next"),
+			Timing: &store.Timing{Schedule: cmp.Or(a["schedule"], "@every 10s"), FixedDelay: p.at(a, "delay")},
+		}, p.groupSchedule(job, a["group"], seconds(p.now)))
+	case "unschedule":
+		return &command.Command{Body: &command.Command_UnscheduleGroup{UnscheduleGroup: &command.UnscheduleGroup{Job: job, Group: a["group"]}}}
 	case "fire":
+		if a["group"] != "" {
+			return p.fireGroup(a)
+		}
 		return &command.Command{Body: &command.Command_Fire{Fire: &command.Fire{
 			Job: job, Generation: rec.GetGeneration(), Version: rec.GetVersion(), ExpectDue: p.at(a, "due"),
 			Runs: []*command.Run{{Due: p.at(a, "due"), StartAt: p.at(a, "due")}}, NextDue: p.at(a, "next"), BaseWithdrawn: st.Withdrawn, CatchingUp: a["more"] == "yes",
@@ -232,6 +245,28 @@ func (p *player) command(verb string, a map[string]string) *command.Command {
 	default:
 		return p.rest(verb, a, exec)
 	}
+}
+
+// runOfGroup returns the key of the execution that a line names by group=, due= and target=.
+func (p *player) runOfGroup(a map[string]string) (key string) {
+	p.view(func(r *store.Reader) error {
+		return r.Executions(a["job"], "", func(exec string, x *store.Execution) (bool, error) {
+			if x.Group == a["group"] && x.Due == p.at(a, "due") && x.Target == a["target"] {
+				key = exec
+			}
+			return true, nil
+		})
+	})
+	return key
+}
+
+// fireGroup runs a due time of a group, or passes over it with run=no.
+func (p *player) fireGroup(a map[string]string) *command.Command {
+	c := &command.Fire{Job: a["job"], Group: a["group"], ExpectDue: p.at(a, "due"), NextDue: p.at(a, "next")}
+	if a["run"] != "no" {
+		c.Runs = []*command.Run{{Due: c.ExpectDue, StartAt: p.at(a, "start")}}
+	}
+	return groupFireCommand(c, p.groupSchedule(c.Job, c.Group, seconds(p.now)))
 }
 
 func (p *player) rest(verb string, a map[string]string, exec string) *command.Command {
@@ -301,6 +336,8 @@ func (p *player) rest(verb string, a map[string]string, exec string) *command.Co
 		return &command.Command{Body: &command.Command_StartTriggers{StartTriggers: &command.StartTriggers{Job: job, ExpectAt: st.NextTrigger}}}
 	case "postpone":
 		return &command.Command{Body: &command.Command_MoveTrigger{MoveTrigger: &command.MoveTrigger{Job: job, Execution: exec, At: p.at(a, "at")}}}
+	case "prune":
+		return &command.Command{Body: &command.Command_Prune{Prune: &command.Prune{Job: job, Before: p.at(a, "before"), Keep: uint64(p.int(a, "keep"))}}}
 	case "prune-expired": // names=job:due,job:due
 		prune := &command.PruneExpired{Before: p.at(a, "before")}
 		for _, name := range labels(a["names"]) {
@@ -410,11 +447,14 @@ func (p *player) show(job string) {
 		if by := SucceedBy(rec.GetDefinition(), st); by != 0 {
 			fmt.Fprintf(&p.out, "  to succeed by %s\n", short(by))
 		}
-		if err != nil {
+		if err := cmp.Or(err, p.showGroupSchedules(r, job)); err != nil {
 			return err
 		}
 		return r.Executions(job, "", func(exec string, x *store.Execution) (bool, error) {
 			fmt.Fprintf(&p.out, "  due %s: %s, attempts %d\n", short(x.Due), outcomeText(x), x.Attempts)
+			if x.KeptForGroup {
+				fmt.Fprintf(&p.out, "    kept for %s\n", x.Group)
+			}
 			if x.ParentCount > 0 {
 				fmt.Fprintf(&p.out, "    follows %d ends, depth %d\n", x.ParentCount, x.Depth)
 			}
@@ -427,4 +467,16 @@ func (p *player) show(job string) {
 	if err != nil {
 		p.t.Fatal(err)
 	}
+}
+
+func (p *player) showGroupSchedules(r *store.Reader, job string) error {
+	groups, err := r.ScheduledGroups(job, "", workMax)
+	for _, group := range groups {
+		g, err := r.GroupSchedule(job, group)
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(&p.out, "  group %s: next due %s, unfinished %d, runs %d, removed %t\n", group, short(g.State.NextDue), g.State.Active, g.State.Runs, g.Removed)
+	}
+	return err
 }
