@@ -68,7 +68,11 @@ func (w *twins) editSchedule() {
 	w.set(drawn(w, chronos.Every(40*time.Minute), chronos.After(50*time.Minute), chronos.At(soon), w.unzoned.Until(soon)))
 }
 
+// move changes the zone, but not during a pause: a group has then skipped local times that a job has yet to handle.
 func (w *twins) move() {
+	if w.paused {
+		return
+	}
 	w.set(w.unzoned.In(rig.Zone(drawn(w, "Europe/Berlin", "America/New_York", "Asia/Tokyo"))))
 }
 
@@ -115,6 +119,7 @@ func (w *twins) start() {
 	w.note("start")
 	w.MustHandle(rig.Busy(w.takes))
 	w.Start()
+	time.Sleep(2 * time.Second) // until both have made up their due times
 }
 
 func (w *twins) outage() {
@@ -123,7 +128,15 @@ func (w *twins) outage() {
 	w.start()
 }
 
+// repeatsAttempt reports whether one more lost attempt could make suspects of the twins, which then run one by one.
+func (w *twins) repeatsAttempt() bool {
+	return slices.ContainsFunc(w.Ledger("twin"), func(x chronos.Execution) bool { return !x.Final() && x.Attempt > 1 })
+}
+
 func (w *twins) kill() {
+	if w.repeatsAttempt() {
+		return
+	}
 	w.note("kill")
 	next := w.Crash()
 	w.Stop()
@@ -132,6 +145,9 @@ func (w *twins) kill() {
 }
 
 func (w *twins) backUpOrRestore() {
+	if w.repeatsAttempt() {
+		return
+	}
 	if w.backup == nil {
 		w.note("backup")
 		var file bytes.Buffer
