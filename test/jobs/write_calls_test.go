@@ -64,6 +64,20 @@ var writeCalls = []writeCall{
 			return errOf(f.DeclareWith(ctx, f.name, []chronos.Job{f.queueJob("job", 0)}, never))
 		},
 	},
+	{
+		name: "Schedule", level: raftfsm.Level7, refusal: chronos.ErrNotFound,
+		call: func(ctx context.Context, f *fixture) error {
+			return errOf(f.Schedule(ctx, f.id("job"), "a", chronos.At(nextWeek), nil))
+		},
+		refused: func(ctx context.Context, f *fixture) error {
+			return errOf(f.Schedule(ctx, f.id("none"), "a", chronos.At(nextWeek), nil))
+		},
+	},
+	{
+		name: "Unschedule", level: raftfsm.Level7,
+		prepare: func(f *fixture) { f.must(errOf(f.Schedule(f.ctx, f.id("job"), "a", chronos.At(nextWeek), nil))) },
+		call:    func(ctx context.Context, f *fixture) error { return f.Unschedule(ctx, f.id("job"), "a") },
+	},
 	{name: "Rollback", call: func(ctx context.Context, f *fixture) error { return errOf(f.Rollback(ctx, f.id("job"), 1)) }},
 	{name: "Delete", call: func(ctx context.Context, f *fixture) error { return f.Delete(ctx, f.id("job")) }},
 	{
@@ -323,7 +337,7 @@ func (f *fixture) state() string {
 	var lines []string
 	for j, err := range f.Jobs(f.ctx, f.selector()) {
 		f.must(err)
-		lines = append(lines, fmt.Sprintln(strings.TrimPrefix(j.ID, f.name), j.Version, j.State.Paused, j.State.PausedUntil, j.State.SkipDue, j.State.PausedGroups))
+		lines = append(lines, fmt.Sprintln(strings.TrimPrefix(j.ID, f.name), j.Version, j.State.Paused, j.State.PausedUntil, j.State.SkipDue, j.State.PausedGroups, j.State.Schedules))
 	}
 	executions := map[string]int{}
 	for x, err := range f.Executions(f.ctx, chronos.Query{Job: f.id("job")}) {
