@@ -29,7 +29,7 @@ func TestBackupWithWork(t *testing.T) {
 	// reminder is a trigger that waits for its time at a position in a group, which lists it as members say.
 	reminder := func(position uint64, members ...Member) func(*Tx) error {
 		return func(tx *Tx) error {
-			x := &Execution{Status: Status_STATUS_PENDING, Wait: Wait_WAIT_TRIGGER, ReadyAt: 9, Group: "g", GroupPosition: position}
+			x := &Execution{Origin: Origin_ORIGIN_TRIGGER, Status: Status_STATUS_PENDING, Wait: Wait_WAIT_TRIGGER, ReadyAt: 9, Group: "g", GroupPosition: position}
 			err := errors.Join(tx.PutExecution("j", exec, x), tx.PutWaitingTrigger("j", TriggerEntry{At: 9, Exec: exec}), tx.PutSchedule("j", &Schedule{WaitingTriggers: 1}))
 			for _, m := range members {
 				err = errors.Join(err, tx.InsertMember(m))
