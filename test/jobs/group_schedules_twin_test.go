@@ -209,7 +209,7 @@ func TestGroupHasTheDueTimesOfAJob(t *testing.T) {
 				w.Open()
 				defer func() { w.Stop() }()
 				w.policies.Overlap = drawn(w, append([]chronos.Overlap{"", ""}, rig.Overlaps...)...)
-				w.takes = drawn(w, time.Minute, time.Minute, 70*time.Minute)
+				w.takes = drawn(w, time.Minute, time.Minute, 70*time.Minute+1300*time.Millisecond) // no run ends at a due time
 				w.unzoned = chronos.Cron("0 * * * *")
 				w.editPolicies()
 				w.move()
