@@ -193,7 +193,8 @@ func TestCommandsKeepTheLevel(t *testing.T) {
 	} {
 		rig.Upgraded(t, chronos.Options{Logger: quiet}, func(r *rig.Node) {
 			w := terminalOf(r.T, r.Scheduler)
-			r.Must(r.Handle("fail", rig.Fail))
+			// The handler takes time, because a command exits with 3 if its run has failed before the answer.
+			r.Must(r.Handle("fail", rig.IgnoreContext(100*time.Millisecond, rig.ErrBoom)))
 			r.MustPut(chronos.Job{ID: "report", Handler: "fail", Retry: hourly})
 			r.MustPut(chronos.Job{ID: "once", Handler: "fail"})
 			r.Start()
