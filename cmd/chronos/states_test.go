@@ -96,6 +96,7 @@ func TestStates(t *testing.T) {
 		w.says(exitDone, "trigger reminders --key once", "nothing was triggered")
 		w.says(exitDone, "trigger reminders --group new --unique --at 1h", "is due in 60m")
 		w.says(exitDone, "trigger reminders --group new --unique", "The group has an unfinished run")
+		w.says(exitUsage, "trigger reminders --unique", "--unique needs --group")
 		r.StopRun()
 		w.says(exitDone, "jobs", "runs no jobs", "!busy", "!no node")
 		w.says(exitDone, "status", "runs no jobs", "!Nothing needs attention")

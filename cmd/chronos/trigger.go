@@ -36,6 +36,9 @@ func (c *command) triggerCommand() *cobra.Command {
   chronos trigger import --payload-file customers.json --key customers-2027-01`,
 		Args: needs("the ID of a job"), ValidArgsFunction: c.completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if req.Unique && req.Group == "" {
+				return usageError("--unique needs --group")
+			}
 			var err error
 			if req.At, err = c.timeFlag("--at", at); err != nil {
 				return err
