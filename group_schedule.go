@@ -86,7 +86,7 @@ func (s *Scheduler) ScheduleOf(ctx context.Context, job, group string) (found Gr
 }
 
 // Schedules lists the schedules of a job's groups, sorted by group. It begins after a group, or with the first if
-// after is empty. JobState.Schedules counts them.
+// after is empty. JobState.Schedules counts them. If the job does not exist, the list ends with ErrNotFound.
 func (s *Scheduler) Schedules(ctx context.Context, job, after string) iter.Seq2[GroupSchedule[[]byte], error] {
 	return func(yield func(GroupSchedule[[]byte], error) bool) {
 		if err := cmp.Or(checkID("job", job), checkText("after", after, maxKey)); err != nil {
@@ -151,11 +151,11 @@ func (j *TypedJob[T]) ScheduleOf(ctx context.Context, group string) (GroupSchedu
 }
 
 // Schedules is [Scheduler.Schedules] with typed payloads. A schedule whose payload is no T comes with ErrInvalid,
-// and the list goes on.
+// and the list goes on. The list is empty until the job is stored.
 func (j *TypedJob[T]) Schedules(ctx context.Context, after string) iter.Seq2[GroupSchedule[T], error] {
 	return func(yield func(GroupSchedule[T], error) bool) {
 		for stored, err := range j.s.Schedules(ctx, j.defined.job.ID, after) {
-			if !yield(j.typed(stored, err)) {
+			if errors.Is(err, ErrNotFound) || !yield(j.typed(stored, err)) {
 				return
 			}
 		}

@@ -98,9 +98,6 @@ func listSchedules(c *call) error {
 	if err != nil {
 		return err
 	}
-	if _, err := c.sched().Get(c.ctx, c.id); err != nil { // a mistyped job must not look like one without schedules
-		return err
-	}
 	out := groupSchedulesJSON{Items: []groupScheduleJSON{}}
 	size := 0
 	for g, err := range c.sched().Schedules(c.ctx, c.id, c.param("cursor")) {

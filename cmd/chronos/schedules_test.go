@@ -14,6 +14,7 @@ func TestSchedulesOfGroups(t *testing.T) {
 	inBank(t, chronos.Job{}, func(_ *testing.T, b *bank) {
 		const ann = " --group ann+1%@x.org"
 		b.says(exitDone, "schedules book", "no group")
+		b.says(exitFailed, "schedules boko", "does not exist")
 		b.says(exitUsage, "schedule book @hourly", "needs --group")
 		b.says(exitUsage, "unschedule book --group=", "is empty")
 		b.says(exitDone, "schedule book @hourly"+ann, "due next at 2000-01-01 01:00:00")

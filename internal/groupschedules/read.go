@@ -1,6 +1,7 @@
 package groupschedules
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/chronos-go/chronos/internal/errs"
@@ -32,6 +33,9 @@ func (o OfJob) Read(r *store.Reader, group string) (Row, error) {
 
 // Page returns the next schedules after a group, and the group after which to continue, "" after the last page.
 func (o OfJob) Page(r *store.Reader, after string) (rows []Row, next string, err error) {
+	if job, err := r.Job(o.Job); job.GetDefinition() == nil {
+		return nil, "", cmp.Or(err, o.noJob())
+	}
 	groups, err := r.ScheduledGroups(o.Job, after, ledger.PageSize)
 	if err != nil {
 		return nil, "", err

@@ -178,6 +178,22 @@ func TestScheduleNamesTheNodeThatIsTooOld(t *testing.T) {
 	})
 }
 
+// A copy from a mistyped job must not pass for complete.
+func TestSchedulesOfAMissingJobAreNotFound(t *testing.T) {
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{ID: "job", Handler: "job"})
+		for job, want := range map[string]error{"job": nil, "mistyped": chronos.ErrNotFound} {
+			var got error
+			for _, err := range r.Schedules(r.Ctx, job, "") {
+				got = err
+			}
+			if !errors.Is(got, want) {
+				r.T.Errorf("%s: got %v, want %v", job, got, want)
+			}
+		}
+	})
+}
+
 func TestScheduleWorksBeforeRun(t *testing.T) {
 	for _, earlier := range [][]string{nil, {"job"}, {"job", "renamed"}} {
 		t.Run(fmt.Sprint("after releases ", earlier), func(t *testing.T) {
