@@ -127,8 +127,11 @@ func checkExecution(id string) error {
 }
 
 // Payload returns the payload of an item, which is kept while the item is unfinished or can be redriven. It returns nil
-// after a success, and for an execution that uses its job's payload. It sees all earlier writes, which costs the
-// scheduler a write. It needs the action payload, and Config.AllowPayloads of chronoshttp.
+// after a success, and for an execution that uses its job's payload. For the run of a group's schedule, it returns the
+// payload that the schedule has now.
+//
+// It sees all earlier writes, which costs the scheduler a write. It needs the action payload, and
+// Config.AllowPayloads of chronoshttp.
 func (c *Client) Payload(ctx context.Context, id string) ([]byte, error) {
 	if err := checkExecution(id); err != nil {
 		return nil, err

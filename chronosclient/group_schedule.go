@@ -249,10 +249,7 @@ type groupScheduleJSON struct {
 func (g groupScheduleJSON) isComplete() bool { return g.Group != "" }
 
 func (g groupScheduleJSON) schedule() GroupSchedule[[]byte] {
-	out := GroupSchedule[[]byte]{Group: g.Group, Schedule: g.Schedule, Payload: g.Binary, PayloadHidden: g.PayloadHidden, NextDue: g.NextDue, Paused: g.Paused}
-	if g.Text != nil {
-		out.Payload = []byte(*g.Text)
-	}
+	out := GroupSchedule[[]byte]{Group: g.Group, Schedule: g.Schedule, Payload: g.data(), PayloadHidden: g.PayloadHidden, NextDue: g.NextDue, Paused: g.Paused}
 	if g.Last != nil {
 		last := g.Last.execution()
 		out.Last = &last

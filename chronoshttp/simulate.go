@@ -201,7 +201,8 @@ func (c *call) withoutFrequentSchedules(body simulateJSON, jobs []chronos.Job) [
 	return slices.DeleteFunc(slices.Clone(jobs), func(j chronos.Job) bool { return isFrequent(simulatedDue(c.ctx, j, body.From, body.To, 0)) })
 }
 
-// withoutFrequentGroups returns a context with which a simulation leaves out such schedules of groups, and counts them.
+// withoutFrequentGroups returns a context with which a simulation leaves out the schedules of groups that are due more
+// than once a minute, and counts them.
 func withoutFrequentGroups(ctx context.Context, body simulateJSON, count func(groups int)) context.Context {
 	skips := func(next func(time.Time) (time.Time, bool), groups int) bool {
 		frequent := isFrequent(func(yield func(time.Time) bool) {
