@@ -54,7 +54,9 @@ func (v *varied) scheduleGroup() *command.Command {
 	c.Timing = oneOf(v, &store.Timing{Schedule: "@every 1s"}, &store.Timing{Schedule: "@every 2s"}, &store.Timing{Schedule: "@after 1s", FixedDelay: second})
 	g := v.groupSchedule(c.Job, c.Group, v.now)
 	if c.NextDue > v.now {
-		c.Overdue = v.passed(g.GetState().GetNextDue(), store.Reason_REASON_EDIT)
+		if span := v.passed(g.GetState().GetNextDue(), store.Reason_REASON_EDIT); span != nil {
+			c.Passed = []*command.Span{span}
+		}
 	}
 	return scheduleCommand(c, g)
 }
