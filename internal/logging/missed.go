@@ -167,7 +167,7 @@ func (l *Log) summarizeOutage(now time.Time, flush bool) {
 	l.write(now, level, "chronos: due times were missed while nothing could be fired", oneEvent, append(args, "jobs", len(jobs), "most_important", names)...)
 	for _, j := range jobs {
 		for _, field := range slices.Sorted(maps.Keys(j.leftOut)) {
-			l.write(now, slog.LevelWarn, "chronos: due times are left out in spite of MisfireAll; run them with Backfill", oneEvent,
+			l.write(now, slog.LevelWarn, "chronos: due times are left out in spite of MisfireAll; run them with Backfill, or a group's with Trigger", oneEvent,
 				"job", j.job, "count", j.leftOut[field], "reason", field)
 		}
 	}

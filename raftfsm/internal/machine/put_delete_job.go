@@ -360,7 +360,7 @@ func refuseDelete(job *jobState, c *command.Delete) *command.Result {
 	case c.Retired && (job.state.Paused || job.state.PausedGroups > 0) && job.countUnfinished() > 0:
 		return &command.Result{Code: command.Code_CODE_CONFLICT, Version: version, Text: fmt.Sprintf("job %q is paused, and has unfinished executions", c.Job)}
 	case job.state.GroupSchedules > 0 && !c.DropTriggers:
-		text := fmt.Sprintf("job %q has %d schedules of groups; drop them with it, or unschedule them", c.Job, job.state.GroupSchedules)
+		text := fmt.Sprintf("job %q has schedules of groups (%d); drop them with it, or unschedule them", c.Job, job.state.GroupSchedules)
 		return &command.Result{Code: command.Code_CODE_CONFLICT, Version: version, Count: job.state.GroupSchedules, Text: text}
 	case triggers > 0 && !c.DropTriggers:
 		text := fmt.Sprintf("job %q has %d triggers that wait for their time; drop them with it, or cancel them", c.Job, triggers)
