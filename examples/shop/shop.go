@@ -67,7 +67,8 @@ func (p *shop) defineJobs(s *chronos.Scheduler) {
 
 	p.digest = chronos.Define(s, chronos.Job{
 		ID: "digest", Timeout: time.Minute, Priority: -10,
-		Parallel: 32, // all customers of a zone are due at once, which would overload the mail server
+		// All customers of a zone are due at once, which would overload the mail server.
+		Concurrency: chronos.Concurrency{Key: "digests", Limit: 32},
 		// Nobody wants the morning's digest at night: it starts within six hours, and is tried for six more.
 		StartDeadline: 6 * time.Hour,
 		Retry:         chronos.Retry{MaxAttempts: 100, Max: 10 * time.Minute, MaxElapsed: 6 * time.Hour},
