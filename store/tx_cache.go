@@ -134,10 +134,7 @@ const (
 
 // cacheShares has the kinds of records with more than one share: those that a crowd reads again and again. So
 // a flood of triggers and payloads takes little memory, and does not push jobs out.
-var cacheShares = map[string]int{
-	prefixJobs: 36, prefixSchedule: 12, prefixGroupSchedules: 12, prefixExecutions: 10, prefixLocks: 8, prefixDue: 4, prefixActive: 4,
-	prefixGroups: 4, prefixMembers: 4,
-}
+var cacheShares = map[string]int{prefixJobs: 36, prefixSchedule: 12, prefixExecutions: 10, prefixLocks: 8, prefixDue: 4, prefixActive: 4, prefixGroupSchedules: 2}
 
 func newTxCache() *txCache {
 	return &txCache{segments: map[string]*segment{}, rotateSize: cacheRotateSize, floors: newFloors()}

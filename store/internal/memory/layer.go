@@ -25,8 +25,8 @@ func (c *Change) Size() int { return len(c.Key) + len(c.Value) + ChangeCost }
 // IsLarge reports whether the change writes a large value.
 func (c *Change) IsLarge() bool { return valuefile.IsLarge(c.Key, len(c.Value)) }
 
-// itemKinds are the kinds of records that only triggers have.
-var itemKinds = [][]byte{[]byte("keys/"), []byte("later/"), []byte("members/"), []byte("payloads/")}
+// itemKinds are the kinds of records that only triggers and the runs of groups change.
+var itemKinds = [][]byte{[]byte("groupschedules/"), []byte("keys/"), []byte("later/"), []byte("members/"), []byte("payloads/")}
 
 // itemRecordBytes is what a record of these kinds counts toward FlushItemBytes. It also stands for the other
 // records of its trigger.
