@@ -27,12 +27,14 @@ func TestWhichCallObeysWhichField(t *testing.T) {
 	const bulk = " CancelAll CancelGroup RedriveAll RetryNow"
 	yes := true
 	noJob := func(string) (bool, error) { return false, nil }
+	everySchedule := func(func(time.Time) (time.Time, bool), int) bool { return true }
 	table := []struct {
 		field  string
 		scope  bridge.Scope
 		obeyed string
 	}{
-		{"Jobs", bridge.Scope{Jobs: noJob}, "CountExecutions ErrorGroups Groups" + bulk},
+		{"Jobs", bridge.Scope{Jobs: noJob}, "CountExecutions ErrorGroups Groups Simulate" + bulk},
+		{"SkipsSchedule", bridge.Scope{SkipsSchedule: everySchedule}, "Simulate"},
 		{"Narrowing", bridge.Scope{Narrowing: bridge.Narrowing{Replaced: &yes}}, "Executions CountExecutions ErrorGroups" + bulk},
 		{"Execution", bridge.Scope{Execution: "another"}, "RetryNow"},
 		{"FirstGroup", bridge.Scope{FirstGroup: "z"}, "PausedGroups"},
@@ -84,6 +86,8 @@ func answersInScope(t *testing.T, scope bridge.Scope) map[string]string {
 		for _, g := range errorGroups {
 			answers["ErrorGroups"] += string(g.Example.Output)
 		}
+		simulation, err := r.Simulate(ctx, []chronos.Job{{ID: "daily", Handler: "h"}}, time.Now(), time.Now().Add(24*time.Hour))
+		answers["Simulate"] = fmt.Sprint(len(simulation.Fires), err)
 
 		answers["CancelAll"] = fmt.Sprint(r.CancelAll(ctx, chronos.Query{Group: "a"}))
 		answers["CancelGroup"] = fmt.Sprint(r.CancelGroup(ctx, "paused", "b"))
@@ -117,9 +121,11 @@ func fillForScopes(r *rig.Node) {
 		return nil
 	})
 	r.Start()
-	for _, id := range []string{"sparse", "failed", "retrying", "paused"} {
+	for _, id := range []string{"sparse", "failed", "retrying", "paused", "daily"} {
 		r.MustPut(chronos.Job{ID: id, Handler: "h", Parallel: 2})
 	}
+	_, err := r.Schedule(r.Ctx, "daily", "d", chronos.Cron("0 12 * * *"), nil)
+	r.Must(err)
 	r.MustPut(chronos.Job{ID: "expired", Handler: "h", Retention: chronos.Retention{Count: 1}})
 	trigger := func(job string, n int, req chronos.TriggerRequest) {
 		_, err := r.TriggerAll(r.Ctx, job, slices.Repeat([]chronos.TriggerRequest{req}, n))
