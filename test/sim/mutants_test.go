@@ -33,7 +33,7 @@ type mutant struct {
 }
 
 var mutants = []mutant{
-	{"a fire is dropped", "raftfsm/internal/machine/fire.go", "for _, run := range c.Runs {\n\t\tif job.reachedMaxRuns", "for _, run := range c.Runs {\n\t\tif run.Due/1e9%11 == 3 {\n\t\t\tcontinue\n\t\t}\n\t\tif job.reachedMaxRuns", nil, 1},
+	{"a fire is dropped", "raftfsm/internal/machine/fire.go", "for _, run := range c.Runs {\n\t\tif s.reachedMaxRuns", "for _, run := range c.Runs {\n\t\tif run.Due/1e9%11 == 3 {\n\t\t\tcontinue\n\t\t}\n\t\tif s.reachedMaxRuns", nil, 1},
 	{"an attempt is run twice", "handler.go", "return call.run(h)",
 		"if a.Token%7 == 0 {\n\t\t\t_ = call.run(h)\n\t\t}\n\t\treturn call.run(h)", nil, 1},
 	{"a checkpoint is forgotten when its attempt fails", "raftfsm/internal/machine/finish_attempt.go", "\te.reportRetry(job, c.Execution, x)", "\tx.HasCheckpoint = false\n\te.reportRetry(job, c.Execution, x)", nil, 1},
