@@ -348,6 +348,18 @@ func TestGroupScheduleRemovedByItsHandler(t *testing.T) {
 	})
 }
 
+func TestGroupScheduleWithAFixedDelayEnds(t *testing.T) {
+	withCustomers(t, chronos.Job{}, rig.Succeed, func(r customers) {
+		r.schedule(chronos.After(time.Minute).Until(rig.At("00:02:30")), "a")
+		r.AdvanceTo("00:02:10")
+		if next := r.read("a").NextDue; !next.IsZero() {
+			r.T.Errorf("the next run is at %v, after the end of the schedule", next)
+		}
+		r.AdvanceTo("00:05:00")
+		r.wantCalls("00:01:00 a", "00:02:00 a")
+	})
+}
+
 // A date that has just passed still runs, but only once.
 func TestGroupScheduleDoesNotRepeatADate(t *testing.T) {
 	withCustomers(t, chronos.Job{}, rig.Succeed, func(r customers) {
