@@ -348,6 +348,20 @@ func TestGroupScheduleRemovedByItsHandler(t *testing.T) {
 	})
 }
 
+func TestRemovedGroupScheduleIsNotListedDuringItsRun(t *testing.T) {
+	withCustomers(t, chronos.Job{}, rig.Busy(time.Hour), func(r customers) {
+		r.schedule(eachMinute, "a", "b")
+		r.AdvanceTo("00:01:30")
+		r.Must(r.Unschedule(r.Ctx, "job", "a"))
+		var listed []string
+		for g, err := range r.Schedules(r.Ctx, "job", "") {
+			r.Must(err)
+			listed = append(listed, g.Group)
+		}
+		rig.WantSame(r.T, "schedules", listed, []string{"b"})
+	})
+}
+
 func TestGroupScheduleWithAFixedDelayEnds(t *testing.T) {
 	withCustomers(t, chronos.Job{}, rig.Succeed, func(r customers) {
 		r.schedule(chronos.After(time.Minute).Until(rig.At("00:02:30")), "a")
