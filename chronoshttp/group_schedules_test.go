@@ -105,13 +105,13 @@ func TestWeekAheadHasSchedulesOfGroups(t *testing.T) {
 
 		const draft = `{"skip_frequent": true, "drafts": [{"id": "digest", "definition": {"handler": "ok", "max_runs": 2}}]}`
 		equal(t, "draft", decode[simulationJSON](r.call("POST", base+"/simulate", draft)).Total, 3)
-		stranger := r.as(func(_ *http.Request, a Access) (string, error) {
+		restricted := r.as(func(_ *http.Request, a Access) (string, error) {
 			if a.Job != "" {
 				return "", errors.New("not yours")
 			}
 			return "eve", nil
 		})
-		equal(t, "draft of a stranger", decode[simulationJSON](stranger.call("POST", base+"/simulate", draft)).Total, 0)
+		equal(t, "draft of a caller without access", decode[simulationJSON](restricted.call("POST", base+"/simulate", draft)).Total, 0)
 
 		many := scheduleAllJSON{[]scheduleGroupJSON{{Group: "ann", Schedule: "0 9 * * MON"}, {Group: "eager", Schedule: "0 9 * * MON"}}}
 		for i := range 5000 {
