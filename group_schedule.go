@@ -36,7 +36,7 @@ type GroupSchedule[T any] struct {
 }
 
 // Schedule gives a group its own schedule in a job, or changes that or its payload. It returns the
-// GroupSchedule.NextDue, and writes nothing if both are the same as before. An empty payload stands for the job's.
+// GroupSchedule.NextDue, and writes nothing if the group has this schedule and payload. An empty payload stands for the job's.
 //
 // Each due time is an execution of the job in that group. It has the policies that the job has then, and each attempt
 // gets the newest payload. Overlap, Misfire, MaxRuns, jitter and H apply to each group by itself. Edits follow the

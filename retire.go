@@ -117,7 +117,7 @@ type retiring struct {
 
 // watchRetiring adds a job that is no longer declared to those that a background goroutine checks, and
 // starts that goroutine if none runs. Such a job is normally removed after its last execution. It gets
-// stuck if it is paused, if its groups have schedules, or if the program no longer has its handler.
+// stuck if it is paused, if its groups have schedules, or if the program lacks its handler.
 func (s *Scheduler) watchRetiring(job string) {
 	watched := &s.retiring
 	watched.mu.Lock()
