@@ -2,7 +2,7 @@ module github.com/chronos-go/chronos/chronoshttp
 
 go 1.25.0
 
-require github.com/chronos-go/chronos v0.0.0-20261231111552-79f0bc58a59c
+require github.com/chronos-go/chronos v0.0.0-20261231121557-3685a84eb70a
 
 require (
 	code.dny.dev/ssrf v0.3.0 // indirect
