@@ -341,6 +341,7 @@ func (q Query) notable(c *commit.Call, kind store.NotableKind) *store.Notable {
 	add(!q.Labels.isZero(), "labels "+q.Labels.String())
 	add(q.Key != "", "one key")
 	add(q.Stage != "", "stage "+string(q.Stage))
+	add(narrowing.Phase != "", "phase "+string(narrowing.Phase))
 	add(len(statuses) > 0, "status "+strings.Join(statuses, " or "))
 	add(q.Origin != "", "origin "+string(q.Origin))
 	add(narrowing.Replaced != nil && *narrowing.Replaced, "replaced")

@@ -377,11 +377,15 @@ func (s *Scheduler) CountExecutions(ctx context.Context, q Query) (int, error) {
 	}
 	scope := bridge.ScopeOf(ctx)
 	selected.Passed = scope.Passed
-	selected.WithoutRecords = true
+	selected.WithoutRecords = scope.Phases == nil
+	selected.WithoutReasons = true
 	n := 0
-	for _, err := range s.rowsInScope(ctx, scope, selected) {
+	for row, err := range s.rowsInScope(ctx, scope, selected) {
 		if err != nil {
 			return 0, err
+		}
+		if scope.Phases != nil {
+			(*scope.Phases)[ledger.PhaseOf(row.Record, row.ReadAt)]++
 		}
 		n++
 		if n == q.Limit {

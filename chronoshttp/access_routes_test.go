@@ -50,6 +50,7 @@ var aimedBodies = map[string][]string{
 	"resumeGroup":      {`{"group": "g"}`},
 	"eraseGroup":       {`{"group": "h"}`},
 	"cancelGroup":      {`{"group": "h"}`},
+	"countUnfinished":  nil,
 	"listSchedules":    nil,
 	"getSchedule":      nil,
 	"scheduleGroup":    {`{"group": "g", "schedule": "@yearly"}`},
@@ -83,7 +84,7 @@ var aimedParams = map[string][]string{
 	"node": {"{node}"}, "limit": {"1", "1&origin=trigger"}, "up_to": {"1"}, "cursor": {"hr/crowd", "{other}"}, "after": {"{start}"},
 	"exact": {"true&q=hr/payroll", "false&q=g", "false&q=k"}, "wait": {"1s"}, "sync": {"true"}, "drop_triggers": {"true"}, "unless_started": {"true"}, "paused_groups": {"true"}, "replaced": {"false"}, "awaits_retry": {"true"},
 
-	"note": {"why"}, "payloads": {"true"},
+	"note": {"why"}, "payloads": {"true"}, "phase": {"due", "booked"},
 }
 
 // team is a scheduler with the caller's job among others.

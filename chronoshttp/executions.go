@@ -31,6 +31,9 @@ func (c *call) executionQuery() (q chronos.Query, err error) {
 	if narrowing.AwaitsRetry, err = c.isTrue("awaits_retry"); err != nil {
 		return q, err
 	}
+	if narrowing.Phase, err = c.phase(); err != nil {
+		return q, err
+	}
 	c.ctx = bridge.WithScope(c.ctx, func(s *bridge.Scope) { s.Narrowing = narrowing })
 	q = chronos.Query{Job: c.param("job"), Kind: c.param("kind"), Group: c.param("group"), Key: c.param("key"), Origin: chronos.Origin(c.param("origin")), After: c.param("cursor")}
 	q.Error = c.param("error")
@@ -52,6 +55,9 @@ func (c *call) executionQuery() (q chronos.Query, err error) {
 			return q, invalid("status", fmt.Sprintf("%q is none", s))
 		}
 		q.Status = append(q.Status, chronos.Status(s))
+	}
+	if narrowing.Phase != "" && len(q.Status) == 0 { // the index then passes all that have ended
+		q.Status = unfinishedStatuses
 	}
 	if q.From, err = c.timeParam("from"); err != nil {
 		return q, err

@@ -15,6 +15,7 @@ var (
 
 	paramLabels = param{name: "labels", kind: "string", doc: "only jobs with these labels, as a selector in Kubernetes: env!=prod, team in (a,b), !old"}
 
+	paramNewest      = param{name: "limit", kind: "integer", doc: "only the newest so many; by default all"}
 	paramAwaitsRetry = param{name: "awaits_retry", kind: "boolean", doc: "true: only those that wait for the time of a retry, which executions:retry starts"}
 
 	// paramsOfJobs select jobs (jobFilter).
@@ -45,9 +46,9 @@ var (
 		{name: "ended_from", kind: "time", doc: "ended at this time or later"},
 		{name: "ended_to", kind: "time", doc: "ended at this time or earlier"},
 		{name: "replaced", kind: "boolean", doc: "only those that a trigger with replace has followed, or only the others; executions:redrive runs only the others"},
-		paramAwaitsRetry,
+		paramAwaitsRetry, paramPhase,
 	}
-	paramsOfBulkCalls = slices.Concat(paramsOfExecutions, []param{{name: "limit", kind: "integer", doc: "only the newest so many; by default all"}, paramNote})
+	paramsOfBulkCalls = slices.Concat(paramsOfExecutions, []param{paramNewest, paramNote})
 )
 
 // routes are all operations of the API.
@@ -192,6 +193,10 @@ var executionRoutes = []route{
 	{
 		method: "GET", path: base + "/executions:counts", action: ActionRead, name: "countExecutions", doc: "Count executions by stage; ended_from and ended_to do not apply to the unfinished stages",
 		status: http.StatusOK, result: countsJSON{}, run: countExecutions, query: slices.Concat(paramsOfExecutions, []param{paramBound, paramSync}),
+	},
+	{
+		method: "GET", path: base + "/executions:unfinished", action: ActionRead, name: "countUnfinished", doc: "Count unfinished executions by phase: what executions:cancel, or the deletion of a job, would cancel",
+		status: http.StatusOK, result: unfinishedJSON{}, run: countUnfinished, query: slices.Concat(paramsOfExecutions, []param{paramNewest, paramSync}),
 	},
 	{
 		method: "GET", path: base + "/executions:errors", action: ActionRead, name: "listErrorGroups", doc: "Group executions by their errors; by default those in the stage failed",

@@ -37,6 +37,8 @@ type Scope struct {
 	Bounds *Bounds
 	// Passed limits the time of CountExecutions for one job.
 	Passed *PassedEntries
+	// Phases, unless it is nil, gets the numbers of the unfinished executions that CountExecutions counts.
+	Phases *PhaseCounts
 }
 
 type scopeKey struct{}
@@ -59,12 +61,30 @@ func WithScope(ctx context.Context, change func(*Scope)) context.Context {
 // the first error. The filter may call the scheduler.
 type JobFilter func(job string) (bool, error)
 
-// Narrowing selects executions by the conditions that RedriveAll and RetryNow add to a Query, so that a dry run can
-// count what these calls would change.
+// Narrowing selects executions by conditions that a Query lacks. RedriveAll and RetryNow add the first two, so a dry
+// run needs them to count what these calls would change.
 type Narrowing struct {
 	Replaced    *bool // whether a trigger with Replace has followed the execution; nil selects both
 	AwaitsRetry bool  // selects only executions that wait for the time of a further attempt
+	// Phase selects only unfinished executions in that phase. With PhaseDue, Query.To also leaves out those whose time
+	// has come later, so that a reminder does not join a backlog between a dry run and its call.
+	Phase Phase
 }
+
+// A Phase divides the unfinished executions as the fields of chronos.Kind do.
+type Phase string
+
+// The phases.
+const (
+	PhaseDue      Phase = "due"      // its time has come, and it waits for something else: the backlog
+	PhaseBooked   Phase = "booked"   // it waits for the time of its first attempt
+	PhaseSleeping Phase = "sleeping" // it waits for the end of a sleep
+	PhaseRetrying Phase = "retrying" // it waits for the time of a further attempt
+	PhaseRunning  Phase = "running"
+)
+
+// PhaseCounts counts executions by their phases.
+type PhaseCounts map[Phase]int
 
 // Bounds keep the memory of a call from growing with the number of jobs. A zero field is no bound.
 type Bounds struct {

@@ -66,6 +66,23 @@ func IsRetrying(x *store.Execution) bool {
 	return x.Status == store.Status_STATUS_PENDING && x.Failures+x.Losses > 0
 }
 
+// PhaseOf returns the phase of an execution at a time, or "" if it has ended.
+func PhaseOf(x *store.Execution, now time.Time) bridge.Phase {
+	switch {
+	case x.Status != store.Status_STATUS_PENDING:
+		return ""
+	case IsRunning(x, now):
+		return bridge.PhaseRunning
+	case x.ReadyAt <= now.UnixNano():
+		return bridge.PhaseDue
+	case x.Sleeping:
+		return bridge.PhaseSleeping
+	case IsRetrying(x) || store.AwaitsRetry(x):
+		return bridge.PhaseRetrying
+	}
+	return bridge.PhaseBooked
+}
+
 // has reports whether the status that an execution has at a time is in the set.
 func (s *Statuses) has(x *store.Execution, now time.Time) bool {
 	switch {
@@ -112,7 +129,7 @@ func (q *Query) selectsRecord(r *store.Reader, job, exec string, x *store.Execut
 	groupMatches := q.Group == "" || x.Group == q.Group
 	originMatches := q.Origin == nil || x.Origin == *q.Origin
 	restMatches := q.Due.Has(x.Due) && endMatches && groupMatches && originMatches &&
-		q.Statuses.has(x, now) && q.selectsNarrowed(x) && q.selectsError(x)
+		q.Statuses.has(x, now) && q.selectsNarrowed(x, now) && q.selectsError(x)
 	if !restMatches {
 		return false, nil
 	}
@@ -124,9 +141,15 @@ func (q *Query) selectsRecord(r *store.Reader, job, exec string, x *store.Execut
 }
 
 // selectsNarrowed reports whether an execution meets the conditions of q.Narrowing.
-func (q *Query) selectsNarrowed(x *store.Execution) bool {
+func (q *Query) selectsNarrowed(x *store.Execution, now time.Time) bool {
 	n := q.Narrowing
 	if n.Replaced != nil && *n.Replaced != IsReplaced(x) {
+		return false
+	}
+	if n.Phase != "" && n.Phase != PhaseOf(x, now) {
+		return false
+	}
+	if n.Phase == bridge.PhaseDue && x.ReadyAt > q.Due.To {
 		return false
 	}
 	return !n.AwaitsRetry || store.AwaitsRetry(x)
