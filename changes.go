@@ -161,17 +161,18 @@ type ChangeKind string
 
 // The kinds of notable changes. Later releases may add some.
 const (
-	ChangeDeployed         ChangeKind = "deployed"            // nodes have started another Options.Release
-	ChangeDeclared         ChangeKind = "declared"            // Declare, Func or Define have added, edited or removed jobs
-	ChangeJobsEdited       ChangeKind = "jobs.edited"         // also by Rollback
-	ChangeJobsDeleted      ChangeKind = "jobs.deleted"        // by a named actor, except for unedited jobs that this actor has created
-	ChangeJobsPaused       ChangeKind = "jobs.paused"         // also by their own policies
-	ChangeJobsResumed      ChangeKind = "jobs.resumed"        // but not at the end of a timed pause
-	ChangeGroupPaused      ChangeKind = "group.paused"        // by PauseGroup
-	ChangeGroupResumed     ChangeKind = "group.resumed"       // by ResumeGroup
-	ChangeCanceled         ChangeKind = "executions.canceled" // by CancelAll; by CancelGroup with an actor or a note; by Cancel or Terminate with an actor
-	ChangeRedriven         ChangeKind = "executions.redriven" // by RedriveAll, or by Redrive with a named actor
-	ChangeRetried          ChangeKind = "executions.retried"  // by RetryNow
+	ChangeDeployed         ChangeKind = "deployed"             // nodes have started another Options.Release
+	ChangeDeclared         ChangeKind = "declared"             // Declare, Func or Define have added, edited or removed jobs
+	ChangeJobsEdited       ChangeKind = "jobs.edited"          // also by Rollback
+	ChangeJobsDeleted      ChangeKind = "jobs.deleted"         // by a named actor, except for unedited jobs that this actor has created
+	ChangeJobsPaused       ChangeKind = "jobs.paused"          // also by their own policies
+	ChangeJobsResumed      ChangeKind = "jobs.resumed"         // but not at the end of a timed pause
+	ChangeGroupPaused      ChangeKind = "group.paused"         // by PauseGroup
+	ChangeGroupResumed     ChangeKind = "group.resumed"        // by ResumeGroup
+	ChangeCanceled         ChangeKind = "executions.canceled"  // by CancelAll; by CancelGroup with an actor or a note; by Cancel or Terminate with an actor
+	ChangeRedriven         ChangeKind = "executions.redriven"  // by RedriveAll, or by Redrive with a named actor
+	ChangeRetried          ChangeKind = "executions.retried"   // by RetryNow
+	ChangeDismissed        ChangeKind = "executions.dismissed" // by DismissAll
 	ChangeBackfilled       ChangeKind = "backfill.started"
 	ChangeBackfillCanceled ChangeKind = "backfill.canceled"
 	ChangeErased           ChangeKind = "erased"   // names neither the group nor the job
@@ -185,8 +186,8 @@ var notableKinds = map[store.NotableKind]ChangeKind{
 	store.NotableKind_NOTABLE_GROUP_PAUSED: ChangeGroupPaused, store.NotableKind_NOTABLE_GROUP_RESUMED: ChangeGroupResumed,
 	store.NotableKind_NOTABLE_CANCELED: ChangeCanceled, store.NotableKind_NOTABLE_REDRIVEN: ChangeRedriven,
 	store.NotableKind_NOTABLE_RETRIED: ChangeRetried, store.NotableKind_NOTABLE_BACKFILLED: ChangeBackfilled,
-	store.NotableKind_NOTABLE_BACKFILL_CANCELED: ChangeBackfillCanceled,
-	store.NotableKind_NOTABLE_ERASED:            ChangeErased, store.NotableKind_NOTABLE_RESTORED: ChangeRestored,
+	store.NotableKind_NOTABLE_BACKFILL_CANCELED: ChangeBackfillCanceled, store.NotableKind_NOTABLE_DISMISSED: ChangeDismissed,
+	store.NotableKind_NOTABLE_ERASED: ChangeErased, store.NotableKind_NOTABLE_RESTORED: ChangeRestored,
 }
 
 // NotableChange is a deployment, a bulk action such as CancelAll, or a series of single calls such as Pause.
@@ -315,8 +316,8 @@ func notableChangeFrom(n *store.Notable) NotableChange {
 type noteKey struct{}
 
 // WithNote returns a context that says why a bulk action is taken. It is for the calls that have no note among
-// their arguments: CancelAll, CancelGroup, RedriveAll, RetryNow, ResumeAll and CancelBackfill. NotableChanges
-// lists the note. At most 1 KiB.
+// their arguments: CancelAll, CancelGroup, DismissAll, RedriveAll, RetryNow, ResumeAll and CancelBackfill.
+// NotableChanges lists the note. At most 1 KiB.
 func WithNote(ctx context.Context, note string) context.Context {
 	return context.WithValue(ctx, noteKey{}, note)
 }
@@ -345,6 +346,7 @@ func (q Query) notable(c *commit.Call, kind store.NotableKind) *store.Notable {
 	add(len(statuses) > 0, "status "+strings.Join(statuses, " or "))
 	add(q.Origin != "", "origin "+string(q.Origin))
 	add(narrowing.Replaced != nil && *narrowing.Replaced, "replaced")
+	add(narrowing.Dismissed != nil && *narrowing.Dismissed, "dismissed")
 	add(!q.From.IsZero() || !q.To.IsZero(), periodInWords("due", q.From, q.To))
 	add(!q.EndedFrom.IsZero() || !q.EndedTo.IsZero(), periodInWords("ended", q.EndedFrom, q.EndedTo))
 	add(q.After != "", "the rest of a list")

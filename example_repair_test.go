@@ -35,6 +35,31 @@ func ExampleScheduler_RetryNow() {
 	// Output: 1 succeeded 2 <nil>
 }
 
+func ExampleScheduler_DismissAll() {
+	s, ctx := withJobs(), context.Background()
+	defer s.Close()
+	mail := chronos.Define(s, chronos.Job{ID: "mail"}, func(context.Context, chronos.Execution, string) error {
+		return chronos.Permanent(errors.New("550 no such mailbox"))
+	})
+	go s.Run(ctx)
+
+	x, err := mail.Trigger(ctx, "nobody@example.com", chronos.TriggerRequest{})
+	if err != nil {
+		panic(err)
+	}
+	x, _ = s.Wait(ctx, x.ID)
+
+	// No redrive would help.
+	n, err := s.DismissAll(chronos.WithActor(ctx, "ann"), chronos.Query{Job: "mail", Error: "no such mailbox"})
+	if err != nil {
+		panic(err)
+	}
+	x, _ = s.Execution(ctx, x.ID)
+	unrepaired, _ := s.UnrepairedFailures(ctx, "")
+	fmt.Println(n, x.Status, x.DismissedBy, len(unrepaired))
+	// Output: 1 failed ann 0
+}
+
 func ExampleScheduler_CancelGroup() {
 	ctx := context.Background()
 	s := withJobs("remind")

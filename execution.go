@@ -101,6 +101,10 @@ type Execution struct {
 	// CanceledBy is who has canceled or terminated it (WithActor), and RedrivenBy who has asked for its last redrive.
 	// A redrive empties CanceledBy. A handler sees neither.
 	CanceledBy, RedrivenBy string
+	// Dismissed reports whether DismissAll has noted that it needs no repair, and DismissedBy is who asked for that.
+	// A redrive clears both.
+	Dismissed   bool
+	DismissedBy string
 }
 
 // Final reports whether the execution has ended.
@@ -266,7 +270,7 @@ func executionFrom(job, exec string, x *store.Execution, now time.Time) Executio
 		CreatedAt: timeFrom(x.CreatedAt), ReadyAt: timeFrom(x.ReadyAt), EndedAt: timeFrom(x.EndedAt),
 		Elided: int(x.Elided), RangeTo: timeFrom(x.RangeTo), Count: max(1, int(x.RangeCount)), CountIsFloor: x.RangeMore,
 		At: timeFrom(x.TriggerTime), Key: x.Key, Group: x.Group, Actor: x.Actor, Note: x.Note, Parents: int(x.ParentCount), HasCheckpoint: x.HasCheckpoint, HasPayload: x.HasPayload,
-		CanceledBy: x.CanceledBy, RedrivenBy: x.RedrivenBy,
+		CanceledBy: x.CanceledBy, RedrivenBy: x.RedrivenBy, Dismissed: x.Dismissed, DismissedBy: x.DismissedBy,
 	}
 	if p := x.Progress; p != nil {
 		out.Progress = ProgressReport{Done: p.Done, Total: p.Total, At: timeFrom(p.At)}

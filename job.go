@@ -159,7 +159,7 @@ type JobState struct {
 	NextTrigger          time.Time // when the first of them starts; zero if there is none, or the job is paused
 	PausedGroups         int       // how many of its groups are paused (Scheduler.PausedGroups)
 	Schedules            int       // how many of its groups have a schedule (Scheduler.Schedules)
-	Failures             int       // final failures in a row
+	Failures             int       // final failures in a row; 0 once the last of them is dismissed
 	LastStatus           Status
 	LastEnd, LastSuccess time.Time
 	// SucceedBy is the time by which the job must succeed again (Job.SucceedWithin), zero if

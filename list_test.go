@@ -69,6 +69,7 @@ func (m *ledgerModel) record() *store.Execution {
 		x.Status += store.Status(m.rnd.IntN(9))
 	}
 	x.EndedAt = x.Due + int64(m.span())*int64(m.rnd.IntN(3)-1) + int64(m.rnd.IntN(3)-1) // at and beside the limits of the index's classes
+	x.Dismissed = x.Status != store.Status_STATUS_SUCCEEDED && m.rnd.IntN(2) == 0
 	return x
 }
 

@@ -109,14 +109,71 @@ func (s *Scheduler) RetryNow(ctx context.Context, q Query) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	if id := c.Scope.Execution; id != "" {
-		found = slices.DeleteFunc(found, func(x selectedExecution) bool { return store.JoinID(x.job, x.exec) != id })
-	}
 	slices.Reverse(found)
 	c.PartOf = q.notable(c, store.NotableKind_NOTABLE_RETRIED)
 	return s.changeExecutions(ctx, c, found, commit.Need{Level: raftfsm.Level6, Field: "RetryNow"}, func(x selectedExecution) *raftfsm.Command {
 		return &raftfsm.Command{Body: &raftfsm.Command_RetryNow{RetryNow: &raftfsm.RetryNow{Job: x.job, Execution: x.exec, Attempts: x.attempts}}}
 	})
+}
+
+// DismissAll notes that the failures which the query selects need no repair, such as a mail to an address that does
+// not exist. It also applies to work that never ran: StatusSkipped, StatusMissed and StatusDropped. It returns how
+// many executions it has dismissed, also with an error. Name the operator with WithActor, for NotableChanges.
+//
+// A dismissed execution keeps its status, and Redrive and RedriveAll can still run it. It is no unrepaired failure
+// and causes no finding, unless it fails again. Dismissing a job's last failure sets JobState.Failures to 0. If
+// retention has removed that execution, select by Query.Job alone.
+//
+// DismissAll does not change what runs: a pause after a failure stays, and Job.PauseAfterFailures goes on counting.
+// It works in steps, while other calls and jobs go on. It refuses a Query that selects by nothing.
+func (s *Scheduler) DismissAll(ctx context.Context, q Query) (int, error) {
+	c, err := s.beginCall(ctx, q.checkSelective())
+	if err != nil {
+		return 0, err
+	}
+	inRow, err := s.selectFailuresInRow(ctx, c.Scope, q)
+	if err != nil {
+		return 0, err
+	}
+	c.Scope.Narrowing.Dismissed = cmp.Or(c.Scope.Narrowing.Dismissed, new(bool))
+	found, err := s.selectExecutions(ctx, c, q, func(status *ledger.Statuses) {
+		*status = ledger.Statuses{Final: slices.DeleteFunc(status.Final, func(one store.Status) bool {
+			return one == store.Status_STATUS_SUCCEEDED || one == store.Status_STATUS_CANCELED || one == store.Status_STATUS_TERMINATED
+		})}
+	}, nil)
+	if err != nil {
+		return 0, err
+	}
+	defer s.unrepaired.forget()
+	c.PartOf = q.notable(c, store.NotableKind_NOTABLE_DISMISSED)
+	return s.changeExecutions(ctx, c, append(found, inRow...), commit.Need{Level: raftfsm.Level7, Field: "DismissAll"}, func(x selectedExecution) *raftfsm.Command {
+		return &raftfsm.Command{Body: &raftfsm.Command_Dismiss{Dismiss: &raftfsm.Dismiss{Job: x.job, Execution: x.exec, EndedAt: x.endedAt}}}
+	})
+}
+
+// selectFailuresInRow returns an entry without an execution if the query selects all failures of a job that has
+// JobState.Failures. That count outlasts the records of the failures.
+func (s *Scheduler) selectFailuresInRow(ctx context.Context, scope bridge.Scope, q Query) ([]selectedExecution, error) {
+	selected, err := q.ledger()
+	if err != nil || !selected.SelectsWholeJob() || !selected.Statuses.HasAll(failedStatuses) {
+		return nil, err
+	}
+	if scope.Execution != "" || !scope.Narrowing.KeepsUnrepaired() {
+		return nil, nil
+	}
+	if err := s.commits.CatchUp(ctx); err != nil {
+		return nil, err
+	}
+	job, err := s.readJob(q.Job)
+	if err != nil || job.State.GetFailures() == 0 {
+		return nil, err
+	}
+	if scope.Jobs != nil {
+		if allowed, err := scope.Jobs(q.Job); err != nil || !allowed {
+			return nil, err
+		}
+	}
+	return []selectedExecution{{job: q.Job, endedAt: job.State.LastEnd}}, nil
 }
 
 // checkSelective refuses a query that is invalid, or that selects all executions. An empty query most likely
@@ -133,6 +190,7 @@ func (q Query) checkSelective() error {
 type selectedExecution struct {
 	job, exec   string
 	attempts    int32 // how many it had when it was selected
+	endedAt     int64 // when it had ended then
 	isUnstarted bool
 	hasEnded    bool // by a cancellation; changeExecutions sets it
 }
@@ -160,6 +218,9 @@ func (s *Scheduler) selectExecutions(ctx context.Context, c *commit.Call, q Quer
 		if err != nil {
 			return nil, err
 		}
+		if id := c.Scope.Execution; id != "" && id != row.ID {
+			continue
+		}
 		isNewer, err := newer.Has(row.Exec, row.Record)
 		if err != nil {
 			return nil, err
@@ -172,7 +233,7 @@ func (s *Scheduler) selectExecutions(ctx context.Context, c *commit.Call, q Quer
 		}
 		x := row.Record
 		isUnstarted := x.Attempts == 0 || (x.Attempts == 1 && x.Standby > 0)
-		found = append(found, selectedExecution{job: row.Job, exec: row.Exec, attempts: x.Attempts, isUnstarted: isUnstarted})
+		found = append(found, selectedExecution{job: row.Job, exec: row.Exec, attempts: x.Attempts, endedAt: x.EndedAt, isUnstarted: isUnstarted})
 		if len(found) == q.Limit {
 			break
 		}
@@ -369,7 +430,8 @@ type JobFailures struct {
 // Jobs that have none are left out, and so are deleted jobs.
 //
 // An unrepaired failure is an execution in StageFailed that has ended within the last 24 hours. A later success of
-// its job does not repair it. Redrive does, unless it fails again, and so does a later trigger with Replace.
+// its job does not repair it. Redrive does, unless it fails again, and so do DismissAll and a later trigger
+// with Replace.
 //
 // The cost depends on the number of these failures. Above 10,000 of them in all jobs together, the result may be
 // 10 seconds old.
@@ -421,6 +483,12 @@ func (c *unrepairedCounts) keep(job string, byJob map[string]JobFailures) {
 	c.kept[job] = unrepairedCount{byJob, time.Now()}
 }
 
+func (c *unrepairedCounts) forget() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.kept = nil
+}
+
 // sharedUnrepaired returns the unrepaired failures of a job, or of all. The caller must not change the map.
 func (s *Scheduler) sharedUnrepaired(ctx context.Context, job string, bounds *bridge.Bounds) (map[string]JobFailures, error) {
 	if err := s.begin(ctx); err != nil {
@@ -462,6 +530,7 @@ func (s *Scheduler) readUnrepaired(ctx context.Context, job string, most int, pa
 		return nil, 0, err
 	}
 	selected.Passed = passed
+	selected.Narrowing.Dismissed = new(bool)
 	selected.WithoutRecords = true
 	ends := map[string][]failureEnd{}
 	for row, err := range ledger.Executions(ctx, s.source(), selected) {

@@ -29,7 +29,7 @@ const (
 	ActionBackfill  Action = "backfill"
 	ActionCancel    Action = "cancel" // also removes the schedule of a group
 	ActionTerminate Action = "terminate"
-	ActionRedrive   Action = "redrive" // also ends the delay of a retry
+	ActionRedrive   Action = "redrive" // also ends the delay of a retry, and dismisses failures
 	ActionBackup    Action = "backup"  // only with Config.AllowBackup
 	ActionPayload   Action = "payload" // reads the payload of a trigger or of a group's schedule; only with Config.AllowPayloads
 

@@ -32,6 +32,7 @@ var aimedBodies = map[string][]string{
 	"cancelExecutions": nil, "redriveExecutions": nil, "getPayload": nil, "getExecution": nil, "listParents": nil, "listFollowers": nil,
 	"cancelExecution": nil, "terminateExecution": nil, "listChanges": nil, "listNotableChanges": nil, "getCluster": nil, "getSession": nil, "streamEvents": nil,
 	"getBackup": nil, "listBackups": nil, "getOpenAPI": nil, "removeMember": nil, "eraseJob": nil, "listPausedGroups": nil, "retryExecutions": nil, "retryExecution": nil,
+	"dismissExecutions": nil, "dismissExecution": nil,
 
 	"putJob": {
 		`!{"definition": {"handler": "hr/payroll"}}`,
@@ -274,7 +275,7 @@ var cursor = regexp.MustCompile(`("next_cursor"):"[^"]*"`)
 
 // try makes all requests, and returns what the caller has learned.
 func (w *team) try() (learned []string) {
-	place := map[string]int{"GET": -2, "skipRun": -1, "moveTrigger": -1, "retryExecution": -1, "cancelExecutions": 1, "DELETE": 2, "eraseJob": 3} // so that each has something to do
+	place := map[string]int{"GET": -2, "skipRun": -1, "moveTrigger": -1, "retryExecution": -1, "dismissExecution": -1, "cancelExecutions": 1, "DELETE": 2, "eraseJob": 3} // so that each has something to do
 	inOrder := slices.SortedStableFunc(slices.Values(routes), func(a, b route) int {
 		return cmp.Compare(place[a.method]+place[a.name], place[b.method]+place[b.name])
 	})

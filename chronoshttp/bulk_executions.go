@@ -24,6 +24,8 @@ func redriveExecutions(c *call) error { return c.changeExecutions(c.sched().Redr
 
 func retryExecutions(c *call) error { return c.changeExecutions(c.sched().RetryNow) }
 
+func dismissExecutions(c *call) error { return c.changeExecutions(c.sched().DismissAll) }
+
 // changeExecutions makes a call for the executions that the parameters of a request select.
 func (c *call) changeExecutions(change func(context.Context, chronos.Query) (int, error)) error {
 	q, err := c.executionQuery()

@@ -51,6 +51,8 @@ type executionJSON struct {
 	Note            string          `json:"note,omitempty" doc:"and why"`
 	CanceledBy      string          `json:"canceled_by,omitempty" doc:"who has canceled or terminated it, since its last redrive"`
 	RedrivenBy      string          `json:"redriven_by,omitempty" doc:"who has asked for its last redrive"`
+	Dismissed       bool            `json:"dismissed,omitempty" doc:"somebody has noted that it needs no repair"`
+	DismissedBy     string          `json:"dismissed_by,omitempty" doc:"who has done so"`
 }
 
 type progressJSON struct {
@@ -91,7 +93,7 @@ func showExecution(x chronos.Execution, whole bool) executionJSON {
 		Node: x.Node, Target: x.Target, OutputTruncated: x.OutputTruncated, Error: x.Error,
 		CreatedAt: x.CreatedAt, ReadyAt: x.ReadyAt, EndedAt: x.EndedAt, Elided: x.Elided, RangeTo: x.RangeTo,
 		Count: x.Count, CountIsFloor: x.CountIsFloor, HasCheckpoint: x.HasCheckpoint, HasPayload: x.HasPayload, Parents: x.Parents, At: x.At, Key: x.Key, Duplicate: x.Duplicate, Group: x.Group, Actor: x.Actor, Note: x.Note,
-		CanceledBy: x.CanceledBy, RedrivenBy: x.RedrivenBy,
+		CanceledBy: x.CanceledBy, RedrivenBy: x.RedrivenBy, Dismissed: x.Dismissed, DismissedBy: x.DismissedBy,
 		Attempts: make([]attemptJSON, len(x.Attempts)),
 	}
 	if p := x.Progress; !p.At.IsZero() {

@@ -2,6 +2,7 @@ package chronoshttp
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"iter"
 	"net/http"
@@ -26,6 +27,9 @@ type executionsJSON struct {
 func (c *call) executionQuery() (q chronos.Query, err error) {
 	var narrowing bridge.Narrowing
 	if narrowing.Replaced, err = c.flag("replaced"); err != nil {
+		return q, err
+	}
+	if narrowing.Dismissed, err = c.flag("dismissed"); err != nil {
 		return q, err
 	}
 	if narrowing.AwaitsRetry, err = c.isTrue("awaits_retry"); err != nil {
@@ -199,12 +203,30 @@ func retryExecution(c *call) error {
 	if x.Sleeping {
 		return problem{Status: http.StatusConflict, Code: codeConflict, Detail: fmt.Sprintf("execution %s sleeps until %s, and a retry does not end a sleep", x.ID, x.ReadyAt.Format(time.RFC3339))}
 	}
-	ctx := bridge.WithScope(c.ctx, func(s *bridge.Scope) { s.Execution = x.ID })
-	n, err := c.sched().RetryNow(ctx, chronos.Query{Job: x.Job, Group: x.Group, From: x.Due, To: x.Due})
+	n, err := c.sched().RetryNow(c.selectOnly(x))
 	if err == nil && n == 0 {
 		err = problem{Status: http.StatusConflict, Code: codeConflict, Detail: fmt.Sprintf("execution %s does not wait for the time of a retry (%s)", x.ID, x.Status)}
 	}
 	return c.sendExecutionAfter(err)
+}
+
+// dismissExecution notes that one execution needs no repair.
+func dismissExecution(c *call) error {
+	x, err := c.sched().Execution(c.ctx, c.id)
+	if err != nil {
+		return err
+	}
+	n, err := c.sched().DismissAll(c.selectOnly(x))
+	if err == nil && n == 0 && !x.Dismissed {
+		err = problem{Status: http.StatusConflict, Code: codeConflict, Detail: fmt.Sprintf("execution %s has neither failed nor been left out (%s)", x.ID, x.Status)}
+	}
+	return c.sendExecutionAfter(err)
+}
+
+// selectOnly returns the arguments of a bulk call for one execution.
+func (c *call) selectOnly(x chronos.Execution) (context.Context, chronos.Query) {
+	ctx := bridge.WithScope(c.ctx, func(s *bridge.Scope) { s.Execution = x.ID })
+	return ctx, chronos.Query{Job: x.Job, Group: x.Group, From: x.Due, To: x.Due}
 }
 
 // sendExecutionAfter answers with the execution as it is after a call.

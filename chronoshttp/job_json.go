@@ -142,7 +142,7 @@ type stateJSON struct {
 	NextTrigger     time.Time      `json:"next_trigger,omitzero" doc:"when the first of them runs; absent: none waits, or the job is paused"`
 	Failures        int            `json:"failures" doc:"final failures in a row"`
 	Failing         bool           `json:"failing,omitempty" doc:"failures or unrepaired is not 0"`
-	Unrepaired      int            `json:"unrepaired,omitempty" doc:"executions that failed, timed out or were lost in the last 24 hours, and that nobody has redriven or replaced"`
+	Unrepaired      int            `json:"unrepaired,omitempty" doc:"executions that failed, timed out or were lost in the last 24 hours, and that nobody has redriven, dismissed or replaced"`
 	UnrepairedError string         `json:"unrepaired_error,omitempty" doc:"the error of the one that ended last"`
 	UnrepairedAt    time.Time      `json:"unrepaired_at,omitzero" doc:"when that one ended"`
 	LastError       string         `json:"last_error,omitempty" doc:"the error of the newest failed execution; absent if there are no failures"`

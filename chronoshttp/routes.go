@@ -47,6 +47,7 @@ var (
 		{name: "ended_to", kind: "time", doc: "ended at this time or earlier"},
 		{name: "replaced", kind: "boolean", doc: "only those that a trigger with replace has followed, or only the others; executions:redrive runs only the others"},
 		paramAwaitsRetry, paramPhase,
+		{name: "dismissed", kind: "boolean", doc: "only those that somebody has dismissed, or only the others"},
 	}
 	paramsOfBulkCalls = slices.Concat(paramsOfExecutions, []param{paramNewest, paramNote})
 )
@@ -215,6 +216,10 @@ var executionRoutes = []route{
 		status: http.StatusOK, result: changedJSON{}, run: retryExecutions, query: paramsOfBulkCalls,
 	},
 	{
+		method: "POST", path: base + "/executions:dismiss", action: ActionRedrive, name: "dismissExecutions", doc: "Note that the failed, timed out, lost, skipped, missed and dropped executions that the parameters select need no repair; at least one has to select, and none may be empty",
+		status: http.StatusOK, result: changedJSON{}, run: dismissExecutions, query: paramsOfBulkCalls,
+	},
+	{
 		method: "GET", path: base + "/executions/{id}:payload", action: ActionPayload, name: "getPayload", doc: "Read the payload of a trigger, while it is kept; only if the program allows that",
 		status: http.StatusOK, result: payloadJSON{}, run: getPayload, query: []param{paramSync},
 	},
@@ -250,6 +255,10 @@ var executionRoutes = []route{
 	{
 		method: "POST", path: base + "/executions/{id}:retry", action: ActionRedrive, name: "retryExecution", doc: "End the delay of an execution that waits for a retry; 409 if it does not",
 		status: http.StatusOK, result: executionJSON{}, run: retryExecution,
+	},
+	{
+		method: "POST", path: base + "/executions/{id}:dismiss", action: ActionRedrive, name: "dismissExecution", doc: "Note that an execution needs no repair; 409 unless it has failed or was left out",
+		status: http.StatusOK, result: executionJSON{}, run: dismissExecution,
 	},
 }
 

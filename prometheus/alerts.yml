@@ -50,7 +50,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "a job{{ with $labels.kind }} of kind {{ . }}{{ end }} has failed {{ $value }} times in a row: chronos jobs --failing"
-      - alert: ChronosItemsFailed # until they are redriven, or 24 hours old
+      - alert: ChronosItemsFailed # until they are redriven, dismissed, or 24 hours old
         expr: |
           (max by (kind) (chronos_kind_unrepaired_failures) or max by (kind) (last_over_time(chronos_kind_unrepaired_failures[4m]))) > 0
           or on () (max(chronos_unrepaired_failures) or max(last_over_time(chronos_unrepaired_failures[4m]))) > 0

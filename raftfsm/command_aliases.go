@@ -114,6 +114,8 @@ type (
 	RewindQueued = command.RewindQueued
 	// RetryNow ends the wait of an execution for the time of its next attempt.
 	RetryNow = command.RetryNow
+	// Dismiss notes that a failure, or work that never ran, needs no repair.
+	Dismiss = command.Dismiss
 	// PauseGroup keeps all executions of a group from their next attempt.
 	PauseGroup = command.PauseGroup
 	// ResumeGroup ends the pause of a group.
@@ -185,6 +187,7 @@ type (
 	Command_FreeSlot       = command.Command_FreeSlot
 	Command_RewindQueued   = command.Command_RewindQueued
 	Command_RetryNow       = command.Command_RetryNow
+	Command_Dismiss        = command.Command_Dismiss
 	Command_PauseGroup     = command.Command_PauseGroup
 	Command_ResumeGroup    = command.Command_ResumeGroup
 

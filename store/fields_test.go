@@ -19,6 +19,7 @@ func TestFieldNumbers(t *testing.T) {
 			"failures": executionFailures, "losses": executionLosses, "key": executionIdemKey, "group": executionGroup,
 			"token": executionToken, "lock_mode": executionLockMode, "ready_at": executionReadyAt, "attempts": executionAttempts,
 			"attempts_before_redrive": executionRedriven, "sleeping": executionSleeping, "kind": executionKind, "standby": executionStandby,
+			"dismissed": executionDismissed,
 		},
 		&Schedule{}: {
 			"paused": schedulePaused, "active": scheduleActive, "buffer": scheduleBuffer, "failures": scheduleFailures,

@@ -16,7 +16,8 @@ import (
 //     waiting after a failed attempt, and assigned to a node. An attempt with a LockMode is in locks/ instead.
 //     An ended execution is in the set of its status and of its delay, the time from its due time to its end.
 //     Each set is in the order of due times, so a list merges the sets that it needs. The delays of a set say
-//     at which due times it can have executions that ended within a period.
+//     at which due times it can have executions that ended within a period. Dismissed executions have
+//     sets of their own, so that the search for the others does not pass them.
 //   - Each execution with a group or an idempotency key under that name (named/).
 //   - The jobs of each JobCondition in a packed set, and the numbers of jobs (indexes/queries).
 //   - From level 6 on, the jobs of each kind of work, and its counts (kind_index.go).
@@ -42,11 +43,31 @@ func QueryIndexCovers(index *QueryIndex, job, exec string) bool {
 
 const minute = int64(60_000_000_000)
 
-// delayLimits divide delays into classes: class i has those from limit i up to, but without, limit i+1. Clocks
-// differ, so slightly negative delays are common.
-var delayLimits = [...]int64{math.MinInt64, -minute, minute, minute << 3, minute << 6, minute << 9, minute << 12, minute << 15, minute << 18, math.MaxInt64}
+// A delayClass has the delays that begin at from, and are less than below.
+type delayClass struct{ from, below int64 }
 
-const delayClasses = len(delayLimits) - 1
+// delayClasses divides the delays twice: from firstDismissedClass on for dismissed executions, and before it for the
+// others. Clocks differ, so slightly negative delays are common.
+var delayClasses = [16]delayClass{
+	{math.MinInt64, -minute}, {-minute, minute}, {minute, minute << 3}, {minute << 3, minute << 6}, {minute << 6, minute << 9},
+	{minute << 9, minute << 12}, {minute << 12, minute << 15}, {minute << 15, minute << 18}, {minute << 18, math.MaxInt64},
+
+	{math.MinInt64, -minute}, {-minute, minute << 3}, {minute << 3, minute << 6}, {minute << 6, minute << 9},
+	{minute << 9, minute << 12}, {minute << 12, minute << 15}, {minute << 15, math.MaxInt64},
+}
+
+const firstDismissedClass = 9
+
+// classOf returns the index in delayClasses for an ended execution.
+func classOf(delay int64, dismissed bool) (class int) {
+	if dismissed {
+		class = firstDismissedClass
+	}
+	for delay >= delayClasses[class].below && delayClasses[class].below != math.MaxInt64 {
+		class++
+	}
+	return class
+}
 
 // The high four bits of a setID are a status. The low ones are the class of the delay, or one of these.
 const (
@@ -56,8 +77,14 @@ const (
 	setsOfJobs  = setID(0xf0) // with a JobCondition
 )
 
+// unknownStatus stands for all higher statuses, which only a forged record has. It has no sets for dismissed
+// executions, because setLocks and setTicks have their IDs.
+const unknownStatus = 14
+
 // endedSet returns the set of the executions that ended with a status and a class of delay.
-func endedSet(s Status, class int) setID { return setID(min(uint32(s), 14))<<4 | setID(class) }
+func endedSet(s Status, class int) setID {
+	return setID(min(uint32(s), unknownStatus))<<4 | setID(class)
+}
 
 // NameKind says what kind of name a trigger is found by.
 type NameKind byte
@@ -91,6 +118,7 @@ func indexedExecutionOf(key, value []byte) (x indexedExecution) {
 	}
 	var status, endedAt, wait, setbacks, token, lockMode uint64
 	var counted countedFields
+	var dismissed bool
 	_ = eachField(value[codec.EnvelopeSize:], func(num protowire.Number, n uint64, data []byte) bool {
 		switch num {
 		case executionDue:
@@ -109,6 +137,8 @@ func indexedExecutionOf(key, value []byte) (x indexedExecution) {
 			setbacks += n
 		case executionIdemKey:
 			x.key = data
+		case executionDismissed:
+			dismissed = n != 0 && status < unknownStatus
 		case executionGroup:
 			x.group = data
 		default:
@@ -133,11 +163,7 @@ func indexedExecutionOf(key, value []byte) (x indexedExecution) {
 		x.token = token
 	case Status(status) != Status_STATUS_PENDING:
 		x.delay = int64(endedAt) - x.due
-		class := 0
-		for class < delayClasses-1 && x.delay >= delayLimits[class+1] {
-			class++
-		}
-		x.set = endedSet(Status(status), class)
+		x.set = endedSet(Status(status), classOf(x.delay, dismissed))
 	case Wait(wait) == Wait_WAIT_ASSIGNED:
 		x.set = setAssigned
 	case setbacks > 0:

@@ -189,7 +189,20 @@ func (r *Reader) assignedEntries() (list entryList, err error) {
 // EndedCursors returns cursors that together have the executions that ended with a status within a period. They
 // also have some that ended outside of it, as IndexEntry.EndedAt shows.
 func (r *Reader) EndedCursors(s Status, due, ended Period) (out []*Cursor, err error) {
-	for class := range delayClasses {
+	return r.cursorsOfClasses(s, 0, len(delayClasses), due, ended)
+}
+
+// EndedCursorsByDismissal is like EndedCursors, but its cursors have either the dismissed executions or the others.
+func (r *Reader) EndedCursorsByDismissal(s Status, dismissed bool, due, ended Period) ([]*Cursor, error) {
+	if dismissed {
+		return r.cursorsOfClasses(s, firstDismissedClass, len(delayClasses), due, ended)
+	}
+	return r.cursorsOfClasses(s, 0, firstDismissedClass, due, ended)
+}
+
+// cursorsOfClasses returns the cursors of a status for delayClasses[first:end].
+func (r *Reader) cursorsOfClasses(s Status, first, end int, due, ended Period) (out []*Cursor, err error) {
+	for class := first; class < end; class++ {
 		possible := possibleDue(class, due, ended)
 		// Most sets never had an entry, and a lookup is cheaper than a scan.
 		set := endedSet(s, class)
@@ -207,11 +220,12 @@ func (r *Reader) EndedCursors(s Status, due, ended Period) (out []*Cursor, err e
 // possibleDue narrows due to the due times that an execution can have if its delay is in a class, and its end
 // is in the period ended.
 func possibleDue(class int, due, ended Period) Period {
-	if ended.From != Always.From && class < delayClasses-1 {
-		due.From = max(due.From, minus(ended.From, delayLimits[class+1]))
+	delays := delayClasses[class]
+	if ended.From != Always.From && delays.below != math.MaxInt64 {
+		due.From = max(due.From, minus(ended.From, delays.below))
 	}
-	if ended.To != Always.To && class > 0 {
-		due.To = min(due.To, minus(ended.To, delayLimits[class]))
+	if ended.To != Always.To && delays.from != math.MinInt64 {
+		due.To = min(due.To, minus(ended.To, delays.from))
 	}
 	return due
 }

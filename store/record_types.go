@@ -332,4 +332,5 @@ const (
 	NotableKind_NOTABLE_BACKFILL_CANCELED = record.NotableKind_NOTABLE_BACKFILL_CANCELED
 	NotableKind_NOTABLE_ERASED            = record.NotableKind_NOTABLE_ERASED
 	NotableKind_NOTABLE_RESTORED          = record.NotableKind_NOTABLE_RESTORED
+	NotableKind_NOTABLE_DISMISSED         = record.NotableKind_NOTABLE_DISMISSED
 )

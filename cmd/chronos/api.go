@@ -349,21 +349,23 @@ type job struct {
 
 // run is what the commands need of an execution.
 type run struct {
-	ID         string    `json:"id"`
-	Job        string    `json:"job"`
-	Due        time.Time `json:"due"`
-	Origin     string    `json:"origin"`
-	Status     string    `json:"status"`
-	Final      bool      `json:"final"`
-	Reason     string    `json:"reason"`
-	CanceledBy string    `json:"canceled_by"`
-	Waiting    string    `json:"waiting"`
-	Missing    string    `json:"missing"`
-	Attempt    int       `json:"attempt"`
-	Node       string    `json:"node"`
-	Error      string    `json:"error"`
-	Output     string    `json:"output"`      // not in lists
-	RunningLog string    `json:"running_log"` // not in lists
+	ID          string    `json:"id"`
+	Job         string    `json:"job"`
+	Due         time.Time `json:"due"`
+	Origin      string    `json:"origin"`
+	Status      string    `json:"status"`
+	Final       bool      `json:"final"`
+	Reason      string    `json:"reason"`
+	CanceledBy  string    `json:"canceled_by"`
+	Dismissed   bool      `json:"dismissed"`
+	DismissedBy string    `json:"dismissed_by"`
+	Waiting     string    `json:"waiting"`
+	Missing     string    `json:"missing"`
+	Attempt     int       `json:"attempt"`
+	Node        string    `json:"node"`
+	Error       string    `json:"error"`
+	Output      string    `json:"output"`      // not in lists
+	RunningLog  string    `json:"running_log"` // not in lists
 	// HasPayload is set for a failed trigger whose payload only a redrive can use again.
 	HasPayload    bool      `json:"has_payload"`
 	ReadyAt       time.Time `json:"ready_at"`

@@ -95,11 +95,16 @@ func (a *api) changeBatch(ctx context.Context, b batch, action string) (int, err
 	if b.matched.N == 0 {
 		return 0, nil
 	}
+	return a.changeSelected(ctx, b.query, action)
+}
+
+// changeSelected posts an action for the runs that a query selects, and returns how many have changed.
+func (a *api) changeSelected(ctx context.Context, query url.Values, action string) (int, error) {
 	if a.note != "" {
-		b.query = with(b.query, "note", a.note)
+		query = with(query, "note", a.note)
 	}
 	var changed count
-	err := a.call(ctx, http.MethodPost, "/executions"+action+"?"+b.query.Encode(), nil, &changed)
+	err := a.call(ctx, http.MethodPost, "/executions"+action+"?"+query.Encode(), nil, &changed)
 	return changed.N, explainPartialChange(err)
 }
 

@@ -109,7 +109,8 @@ func (c change) summary() string {
 		"jobs.edited": "made " + plural(c.Count, "edit"), "jobs.deleted": "deleted " + jobs, "jobs.paused": "paused " + jobs, "jobs.resumed": "resumed " + jobs,
 		"group.paused": "paused a group", "group.resumed": "resumed a group", "erased": "erased " + runs,
 		"executions.canceled": "canceled " + runs, "executions.redriven": "redrove " + runs, "executions.retried": "retried " + runs + " early",
-		"backfill.started": "backfilled " + runs, "backfill.canceled": "canceled " + runs + " of a backfill",
+		"executions.dismissed": "dismissed " + runs,
+		"backfill.started":     "backfilled " + runs, "backfill.canceled": "canceled " + runs + " of a backfill",
 	}[c.Kind]
 	if !known { // a newer server has further kinds
 		return fmt.Sprintf("%s: %d", c.Kind, c.Count)

@@ -135,6 +135,9 @@ func lastRunCell(j job) cell {
 	case s.Failures > 0 && !lastFailed:
 		parts = append(parts, fmt.Sprintf("%d failed before", s.Failures))
 		color = red
+	case s.Failures == 0 && lastFailed:
+		parts = append(parts, "dismissed")
+		color = plain
 	}
 	if s.LastStatus != "" {
 		last := s.LastStatus + " " + fromNow(s.LastEnd)

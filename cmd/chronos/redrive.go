@@ -112,7 +112,7 @@ func (s status) keepsPayloads() bool { return s.Level >= 4 }
 // keeps such payloads (keepsPayloads). The schedule of each group is an origin of its own.
 func (a *api) unresolvedFailures(ctx context.Context, jobID string, keepsPayloads bool) (unresolved []run, err error) {
 	var failed []run
-	err = withoutReplaced(url.Values{"job": {jobID}, "status": unsuccessful}, func(query url.Values) (err error) {
+	err = onlyUnrepaired(url.Values{"job": {jobID}, "status": unsuccessful}, func(query url.Values) (err error) {
 		failed, err = a.runs(ctx, query, failuresMax)
 		return err
 	})

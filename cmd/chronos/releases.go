@@ -30,13 +30,17 @@ func explainOlderServer(err error) error {
 	return err
 }
 
-// withoutReplaced calls read with a query that leaves out the runs which a newer trigger has replaced. An older server
-// lacks that filter, and also redrives such runs, so read is then called again with the unchanged query.
-func withoutReplaced(query url.Values, read func(url.Values) error) error {
-	if err := read(with(query, "replaced", "false")); !isUnknownCall(err) {
-		return err
+// onlyUnrepaired calls read with a query that leaves out the runs which are replaced or dismissed. An older server
+// lacks one of these filters or both, and has no such runs, so read is then called again without them.
+func onlyUnrepaired(query url.Values, read func(url.Values) error) (err error) {
+	notReplaced := with(query, "replaced", "false")
+	for _, q := range []url.Values{with(notReplaced, "dismissed", "false"), notReplaced, query} {
+		err = read(q)
+		if !isUnknownCall(err) {
+			break
+		}
 	}
-	return read(query)
+	return err
 }
 
 // addRaiseLevel adds the flag --raise-level to a command whose calls can need a new feature level.

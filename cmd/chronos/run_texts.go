@@ -52,6 +52,10 @@ func runningAtMost(x run) string { return shortDuration(time.Since(x.ReadyAt)) }
 // "trigger". Error belongs to the newest attempt that has ended, so it explains only some statuses.
 func reasonOf(x run) string {
 	switch {
+	case x.Dismissed:
+		x.Dismissed = false
+		dismissal := strings.TrimSuffix("dismissed by "+x.DismissedBy, " by ")
+		return strings.TrimSuffix(dismissal+": "+reasonOf(x), ": ")
 	case x.Status == "pending":
 		return pendingText(x)
 	case x.Status == "running" && x.Attempt > 1:

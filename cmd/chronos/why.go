@@ -146,7 +146,7 @@ func (c *command) explainRun(ctx context.Context, a *api, id string) ([]finding,
 		e.aboutScheduler(cluster)
 		e.aboutPause()
 		e.aboutUnfinished(x)
-	case slices.Contains(unsuccessful, x.Status) && x.Reason != "replaced":
+	case slices.Contains(unsuccessful, x.Status) && x.Reason != "replaced" && !x.Dismissed:
 		e.addFinding("failed", "fix the cause, then: chronos redrive "+id, "%s %s: %s", subject, failureVerb(x), sentence(reasonOf(x)))
 		e.findings[0].Output = x.lastLines()
 	default:

@@ -68,7 +68,7 @@ func failureVerb(x run) string {
 func (e *explanation) aboutUnrepaired(ctx context.Context, a *api) error {
 	id := e.job.ID
 	var causes []string
-	err := withoutReplaced(url.Values{"job": {id}, "ended_from": {timeParam(time.Now().Add(-recent))}}, func(query url.Values) (err error) {
+	err := onlyUnrepaired(url.Values{"job": {id}, "ended_from": {timeParam(time.Now().Add(-recent))}}, func(query url.Values) (err error) {
 		causes, err = a.errorLines(ctx, query)
 		return err
 	})

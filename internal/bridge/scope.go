@@ -9,7 +9,7 @@ import (
 // A Scope restricts the public calls that are made with a context. The zero Scope restricts nothing. A public
 // method reads the scope once, and passes it on as an argument.
 //
-// Each field names the calls that obey it. The "bulk calls" are CancelAll, CancelGroup, RedriveAll and RetryNow.
+// Each field names the calls that obey it. The "bulk calls" are CancelAll, CancelGroup, DismissAll, RedriveAll and RetryNow.
 type Scope struct {
 	// KeepLevel makes a change of jobs or executions fail with a *LevelError if it would raise the feature level.
 	KeepLevel bool
@@ -22,8 +22,8 @@ type Scope struct {
 	SkipsSchedule func(next func(time.Time) (time.Time, bool), groups int) bool
 	// Narrowing adds conditions to the Query of Executions, CountExecutions, ErrorGroups and the bulk calls.
 	Narrowing Narrowing
-	// Execution is the ID of the only execution that RetryNow may change. No Query tells apart two triggers of the
-	// same instant.
+	// Execution is the ID of the only execution that the bulk calls may change. No Query tells apart two triggers of
+	// the same instant.
 	Execution string
 	// FirstGroup is the name at which PausedGroups begins, so that a page does not read the groups before it.
 	FirstGroup string
@@ -61,14 +61,22 @@ func WithScope(ctx context.Context, change func(*Scope)) context.Context {
 // the first error. The filter may call the scheduler.
 type JobFilter func(job string) (bool, error)
 
-// Narrowing selects executions by conditions that a Query lacks. RedriveAll and RetryNow add the first two, so a dry
+// Narrowing selects executions by conditions that a Query lacks. The bulk calls add the first three, so a dry
 // run needs them to count what these calls would change.
 type Narrowing struct {
 	Replaced    *bool // whether a trigger with Replace has followed the execution; nil selects both
+	Dismissed   *bool // whether somebody has dismissed the execution; nil selects both
 	AwaitsRetry bool  // selects only executions that wait for the time of a further attempt
 	// Phase selects only unfinished executions in that phase. With PhaseDue, Query.To also leaves out those whose time
 	// has come later, so that a reminder does not join a backlog between a dry run and its call.
 	Phase Phase
+}
+
+// KeepsUnrepaired reports whether every unrepaired failure meets the conditions.
+func (n Narrowing) KeepsUnrepaired() bool {
+	isTrue := func(b *bool) bool { return b != nil && *b }
+	hasNoOthers := n == Narrowing{Replaced: n.Replaced, Dismissed: n.Dismissed}
+	return hasNoOthers && !isTrue(n.Replaced) && !isTrue(n.Dismissed)
 }
 
 // A Phase divides the unfinished executions as the fields of chronos.Kind do.

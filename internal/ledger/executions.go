@@ -26,7 +26,7 @@ type Row struct {
 // Executions lists the executions that a query selects, newest first. Query.Limit only reduces how much is
 // read, so the caller must stop at the limit itself.
 func Executions(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
-	if q.Narrowing != (bridge.Narrowing{}) {
+	if q.Narrowing != (bridge.Narrowing{Dismissed: q.Narrowing.Dismissed}) {
 		q.WithoutRecords = false
 	}
 	if q.Kind != "" {

@@ -155,7 +155,7 @@ func (l *indexList) open(r *store.Reader) (all intersection, err error) {
 	if l.Group != "" {
 		all = append(all, newUnion(r.NamedCursor(store.ByGroup, l.Group, l.Due)))
 	}
-	if len(all) > 0 && l.Statuses == nil && l.Ended == store.Always {
+	if len(all) > 0 && l.Statuses == nil && l.Ended == store.Always && l.Narrowing.Dismissed == nil {
 		return all, nil
 	}
 	cursors, err := l.statusCursors(r)
@@ -168,6 +168,9 @@ func (l *indexList) statusCursors(r *store.Reader) (cursors []*store.Cursor, err
 	if wanted == nil {
 		wanted = AnyStatus()
 	}
+	if dismissed := l.Narrowing.Dismissed; dismissed != nil && *dismissed {
+		wanted = &Statuses{Final: wanted.Final}
+	}
 	if wanted.Waiting && l.Ended == store.Always {
 		cursors = append(cursors, r.WaitingCursor(l.Due))
 	}
@@ -178,13 +181,21 @@ func (l *indexList) statusCursors(r *store.Reader) (cursors []*store.Cursor, err
 		cursors = append(cursors, r.AssignedCursor(l.Due))
 	}
 	for _, status := range wanted.Final {
-		more, err := r.EndedCursors(status, l.Due, l.Ended)
+		more, err := l.endedCursors(r, status)
 		if err != nil {
 			return nil, err
 		}
 		cursors = append(cursors, more...)
 	}
 	return cursors, nil
+}
+
+// endedCursors returns the cursors of the query for one final status.
+func (l *indexList) endedCursors(r *store.Reader, status store.Status) ([]*store.Cursor, error) {
+	if dismissed := l.Narrowing.Dismissed; dismissed != nil {
+		return r.EndedCursorsByDismissal(status, *dismissed, l.Due, l.Ended)
+	}
+	return r.EndedCursors(status, l.Due, l.Ended)
 }
 
 // union merges cursors, from the highest position down.

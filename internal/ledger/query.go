@@ -33,7 +33,7 @@ type Query struct {
 	// WithoutReasons leaves Row.Missing, GroupPaused and AwaitsRate empty. Looking them up costs more than reading the
 	// record.
 	WithoutReasons bool
-	// Narrowing has further conditions. The index cannot answer them, so they override WithoutRecords.
+	// Narrowing has further conditions. The index answers only Dismissed, so the others override WithoutRecords.
 	Narrowing bridge.Narrowing
 	// Passed, unless it is nil, counts and limits the entries of other jobs that the list of one job passes.
 	Passed *bridge.PassedEntries
@@ -98,6 +98,11 @@ func (s *Statuses) has(x *store.Execution, now time.Time) bool {
 	return slices.Contains(s.Final, x.Status)
 }
 
+// HasAll reports whether the set has each of some final statuses. The nil set has all.
+func (s *Statuses) HasAll(final []store.Status) bool {
+	return s == nil || !slices.ContainsFunc(final, func(one store.Status) bool { return !slices.Contains(s.Final, one) })
+}
+
 // hasUnfinished reports whether the set has a status that is not final.
 func (s *Statuses) hasUnfinished() bool { return s.Waiting || s.Retrying || s.Running }
 
@@ -107,6 +112,11 @@ func (s *Statuses) onlyUnfinished() bool { return s != nil && len(s.Final) == 0 
 // SelectsAll reports whether the query selects by nothing. After and Limit only say which part of the list is read.
 func (q *Query) SelectsAll() bool {
 	return q.Job == "" && q.Due == store.Always && q.Statuses == nil && !q.selectsByDetails()
+}
+
+// SelectsWholeJob reports whether the query selects all executions of one job that have its statuses.
+func (q *Query) SelectsWholeJob() bool {
+	return q.Job != "" && q.Due == store.Always && q.After == "" && q.Limit == 0 && !q.selectsByDetails()
 }
 
 // selectsByDetails reports whether the query selects by more than job, due time and status.
@@ -143,6 +153,9 @@ func (q *Query) selectsRecord(r *store.Reader, job, exec string, x *store.Execut
 // selectsNarrowed reports whether an execution meets the conditions of q.Narrowing.
 func (q *Query) selectsNarrowed(x *store.Execution, now time.Time) bool {
 	n := q.Narrowing
+	if n.Dismissed != nil && *n.Dismissed != x.Dismissed {
+		return false
+	}
 	if n.Replaced != nil && *n.Replaced != IsReplaced(x) {
 		return false
 	}

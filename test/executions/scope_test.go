@@ -24,7 +24,7 @@ import (
 // A call obeys a field if its answer differs.
 func TestWhichCallObeysWhichField(t *testing.T) {
 	t.Parallel()
-	const bulk = " CancelAll CancelGroup RedriveAll RetryNow"
+	const bulk = " CancelAll CancelGroup DismissAll RedriveAll RetryNow"
 	yes := true
 	noJob := func(string) (bool, error) { return false, nil }
 	everySchedule := func(func(time.Time) (time.Time, bool), int) bool { return true }
@@ -36,7 +36,7 @@ func TestWhichCallObeysWhichField(t *testing.T) {
 		{"Jobs", bridge.Scope{Jobs: noJob}, "CountExecutions ErrorGroups Groups Simulate" + bulk},
 		{"SkipsSchedule", bridge.Scope{SkipsSchedule: everySchedule}, "Simulate"},
 		{"Narrowing", bridge.Scope{Narrowing: bridge.Narrowing{Replaced: &yes}}, "Executions CountExecutions ErrorGroups" + bulk},
-		{"Execution", bridge.Scope{Execution: "another"}, "RetryNow"},
+		{"Execution", bridge.Scope{Execution: "another"}, bulk},
 		{"FirstGroup", bridge.Scope{FirstGroup: "z"}, "PausedGroups"},
 		{"RepeatAge", bridge.Scope{RepeatAge: 24 * time.Hour}, "Trigger TriggerAll"},
 		{"Bounds", bridge.Scope{Bounds: &bridge.Bounds{NoOutputs: true}}, "ErrorGroups TriggerAll(duplicate)"},
@@ -93,6 +93,7 @@ func answersInScope(t *testing.T, scope bridge.Scope) map[string]string {
 		answers["CancelAll"] = fmt.Sprint(r.CancelAll(ctx, chronos.Query{Group: "a"}))
 		answers["CancelGroup"] = fmt.Sprint(r.CancelGroup(ctx, "paused", "b"))
 		answers["Erase"] = fmt.Sprint(r.Erase(ctx, "c"))
+		answers["DismissAll"] = fmt.Sprint(r.DismissAll(ctx, chronos.Query{Job: "failed"}))
 		answers["RedriveAll"] = fmt.Sprint(r.RedriveAll(ctx, chronos.Query{Job: "failed"}))
 		answers["RetryNow"] = fmt.Sprint(r.RetryNow(ctx, chronos.Query{Job: "retrying"}))
 		_, err = r.Trigger(ctx, "expired", chronos.TriggerRequest{Key: chronos.TemporaryKeyPrefix + "one"})

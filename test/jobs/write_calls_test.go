@@ -179,6 +179,14 @@ var writeCalls = []writeCall{
 		refused: func(ctx context.Context, f *fixture) error { return errOf(f.RedriveAll(ctx, chronos.Query{})) },
 	},
 	{
+		name: "DismissAll", level: raftfsm.Level7, refusal: chronos.ErrInvalid,
+		prepare: func(f *fixture) { f.trigger(chronos.TriggerRequest{Overlap: chronos.OverlapSkip}) },
+		call: func(ctx context.Context, f *fixture) error {
+			return errOf(f.DismissAll(ctx, chronos.Query{Job: f.id("job")}))
+		},
+		refused: func(ctx context.Context, f *fixture) error { return errOf(f.DismissAll(ctx, chronos.Query{})) },
+	},
+	{
 		name: "PauseGroup", level: raftfsm.Level6, refusal: chronos.ErrNotFound,
 		call:    func(ctx context.Context, f *fixture) error { return f.PauseGroup(ctx, f.id("job"), "a", "") },
 		refused: func(ctx context.Context, f *fixture) error { return f.PauseGroup(ctx, f.id("none"), "a", "") },

@@ -45,9 +45,8 @@ func failed(s store.Status) bool {
 	return s == store.Status_STATUS_FAILED || s == store.Status_STATUS_TIMED_OUT || s == store.Status_STATUS_LOST
 }
 
-// countOutcome notes how the newest execution of a job ended, and counts failures in a row. Too many can
-// pause the job, but those from before its last resume (FailuresAtResume) are subtracted first. So a
-// success has to reset both numbers.
+// countOutcome notes how the newest execution of a job ended, and counts failures in a row. A success resets all
+// numbers of failuresTowardPause.
 func (e *entry) countOutcome(job *jobState, exec string, status store.Status) {
 	job.state.LastStatus = status
 	job.state.LastEnd = e.now
@@ -56,6 +55,7 @@ func (e *entry) countOutcome(job *jobState, exec string, status store.Status) {
 		job.state.LastSuccess = e.now
 		job.state.Failures = 0
 		job.state.FailuresAtResume = 0
+		job.state.DismissedFailures = 0
 		e.noteSuccess(job, exec)
 	case failed(status):
 		job.state.Failures++

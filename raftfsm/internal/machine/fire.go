@@ -318,7 +318,7 @@ func (e *entry) recordRange(s series, c *command.Span) error {
 		if err != nil {
 			return err
 		}
-		sameKind := x != nil && x.Status == c.Status && x.Reason == c.Reason && x.Generation == s.job.state.Generation
+		sameKind := x != nil && !x.Dismissed && x.Status == c.Status && x.Reason == c.Reason && x.Generation == s.job.state.Generation
 		if sameKind && x.RangeTo == s.state.LastDue && c.From > x.RangeTo { // nothing was due in between
 			x.RangeTo = c.To
 			x.RangeCount += c.Count

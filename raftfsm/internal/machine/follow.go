@@ -230,7 +230,7 @@ func (e *entry) countEndsDuringPause(job *jobState, endedRuns []*endedExecution)
 		if err != nil {
 			return err
 		}
-		if x != nil { // retention may have removed it
+		if x != nil && !x.Dismissed { // retention may have removed it
 			x.ParentCount += count
 			x.EndedAt = e.now
 			e.reportRunsNotMade(job, exec, x, count)

@@ -205,6 +205,8 @@ func (e *entry) apply(c *command.Command) (*command.Result, error) {
 		return e.moveTrigger(b.MoveTrigger)
 	case *command.Command_RetryNow:
 		return e.retryNow(b.RetryNow)
+	case *command.Command_Dismiss:
+		return e.dismiss(b.Dismiss)
 	case *command.Command_Erase:
 		return e.erase(b.Erase)
 	case *command.Command_PauseGroup:

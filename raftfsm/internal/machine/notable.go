@@ -156,7 +156,8 @@ func bulkEffect(c *command.Command, res *command.Result) (job string, count uint
 		}
 	}
 	// A Delete is not among these, because a declaration has counted the job when it retired it.
-	job = cmp.Or(c.GetPut().GetJob(), c.GetPause().GetJob(), c.GetResume().GetJob(), c.GetCancel().GetJob(), c.GetRedrive().GetJob(), c.GetRetryNow().GetJob())
+	job = cmp.Or(c.GetPut().GetJob(), c.GetPause().GetJob(), c.GetResume().GetJob(),
+		c.GetCancel().GetJob(), c.GetRedrive().GetJob(), c.GetRetryNow().GetJob(), c.GetDismiss().GetJob())
 	if job == "" {
 		return "", 0
 	}

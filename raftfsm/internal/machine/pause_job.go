@@ -68,7 +68,7 @@ func (e *entry) setPauseEnd(job *jobState, until int64) error {
 // pauseAfterFailure pauses a job if its policy asks for it now that an execution has failed.
 func (e *entry) pauseAfterFailure(job *jobState, exec string) error {
 	def := job.definition()
-	inRow := job.state.Failures - job.state.FailuresAtResume // failures before the last resume do not count
+	inRow := job.failuresTowardPause()
 	switch {
 	case def.PauseOnFailure:
 		return e.pauseAutomatically(job, fmt.Sprintf("execution %s ended as failed", store.JoinID(job.id, exec)))
@@ -222,6 +222,7 @@ func (e *entry) clearPause(job *jobState) error {
 	job.state.SkippedFollowRun = "" // the next pause counts its skipped Job.Follow runs in a new record
 	if e.follows(resumeForgivesFailures) {
 		job.state.FailuresAtResume = job.state.Failures
+		job.state.DismissedFailures = 0
 	}
 	return nil
 }
@@ -264,4 +265,9 @@ func (job *jobState) dropPassedSkip() {
 func (e *entry) recordSkipped(job *jobState, base string, run *command.Run) error {
 	x := &store.Execution{Generation: job.generation(), Due: run.Due, ReadyAt: max(run.StartAt, run.Due), Actor: job.state.SkipActor}
 	return e.recordNotRun(job, base, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_REQUEST)
+}
+
+// failuresTowardPause returns the job's failures in a row since its last resume, dismissed or not.
+func (j *jobState) failuresTowardPause() uint32 {
+	return j.state.Failures - j.state.FailuresAtResume + j.state.DismissedFailures
 }

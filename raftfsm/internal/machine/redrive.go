@@ -204,6 +204,8 @@ func (e *entry) reopenExecution(job *jobState, c *command.Redrive, x *store.Exec
 	x.Output = nil
 	x.Truncated = false
 	x.CanceledBy = ""
+	x.Dismissed = false
+	x.DismissedBy = ""
 	x.RedrivenBy = e.actorForExecution()
 	if e.follows(redriveRemembersAttempts) {
 		// Remember the attempts so far. Jobs that run after this one run again only after a further

@@ -293,6 +293,8 @@ func (p *player) rest(verb string, a map[string]string, exec string) *command.Co
 		return &command.Command{Body: &command.Command_Cancel{Cancel: &command.Cancel{Job: job, Execution: exec, Terminate: a["terminate"] == "yes", UnlessStarted: a["waiting"] == "yes", EvenIfUncertain: a["uncertain"] == "yes"}}}
 	case "redrive":
 		return &command.Command{Body: &command.Command_Redrive{Redrive: &command.Redrive{Job: job, Execution: exec, Queue: a["all"] == "yes"}}}
+	case "dismiss":
+		return &command.Command{Body: &command.Command_Dismiss{Dismiss: &command.Dismiss{Job: job, Execution: exec, EndedAt: p.at(a, "ended")}}}
 	case "retry":
 		return &command.Command{Body: &command.Command_RetryNow{RetryNow: &command.RetryNow{Job: job, Execution: exec, Attempts: int32(p.int(a, "attempts"))}}}
 	case "checkpoint":

@@ -556,6 +556,8 @@ const (
 	NotableKind_NOTABLE_BACKFILL_CANCELED NotableKind = 13
 	NotableKind_NOTABLE_ERASED            NotableKind = 14
 	NotableKind_NOTABLE_RESTORED          NotableKind = 15 // has no records: readers make them from CarriedOn
+	// From feature level 7 on.
+	NotableKind_NOTABLE_DISMISSED NotableKind = 16
 )
 
 // Enum value maps for NotableKind.
@@ -577,6 +579,7 @@ var (
 		13: "NOTABLE_BACKFILL_CANCELED",
 		14: "NOTABLE_ERASED",
 		15: "NOTABLE_RESTORED",
+		16: "NOTABLE_DISMISSED",
 	}
 	NotableKind_value = map[string]int32{
 		"NOTABLE_NONE":              0,
@@ -595,6 +598,7 @@ var (
 		"NOTABLE_BACKFILL_CANCELED": 13,
 		"NOTABLE_ERASED":            14,
 		"NOTABLE_RESTORED":          15,
+		"NOTABLE_DISMISSED":         16,
 	}
 )
 
@@ -1803,13 +1807,14 @@ type Schedule struct {
 	KeysExpiredTo     int64   `protobuf:"varint,170,opt,name=keys_expired_to,json=keysExpiredTo,proto3" json:"keys_expired_to,omitempty"`             // temporary keys that were stored up to this time may be gone; later ones have not expired
 	Pruned            *Pruned `protobuf:"bytes,190,opt,name=pruned,proto3" json:"pruned,omitempty"`
 	// From feature level 7 on.
-	WithheldDue    int64  `protobuf:"varint,230,opt,name=withheld_due,json=withheldDue,proto3" json:"withheld_due,omitempty"`          // what next_due would be without max_runs; 0 = none, or max_runs is not reached
-	GroupSchedules uint64 `protobuf:"varint,240,opt,name=group_schedules,json=groupSchedules,proto3" json:"group_schedules,omitempty"` // records groupschedules/{job}/ that are not removed
-	PausedThrough  int64  `protobuf:"varint,241,opt,name=paused_through,json=pausedThrough,proto3" json:"paused_through,omitempty"`    // the last moment of the newest pause that has ended while groups had schedules
-	KeptForGroups  uint64 `protobuf:"varint,242,opt,name=kept_for_groups,json=keptForGroups,proto3" json:"kept_for_groups,omitempty"`  // records with kept_for_group that are not in kept/
-	ReturnedAt     int64  `protobuf:"varint,243,opt,name=returned_at,json=returnedAt,proto3" json:"returned_at,omitempty"`             // when the job was last declared again after it had been retired with such schedules
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	WithheldDue       int64  `protobuf:"varint,230,opt,name=withheld_due,json=withheldDue,proto3" json:"withheld_due,omitempty"`                   // what next_due would be without max_runs; 0 = none, or max_runs is not reached
+	GroupSchedules    uint64 `protobuf:"varint,240,opt,name=group_schedules,json=groupSchedules,proto3" json:"group_schedules,omitempty"`          // records groupschedules/{job}/ that are not removed
+	PausedThrough     int64  `protobuf:"varint,241,opt,name=paused_through,json=pausedThrough,proto3" json:"paused_through,omitempty"`             // the last moment of the newest pause that has ended while groups had schedules
+	KeptForGroups     uint64 `protobuf:"varint,242,opt,name=kept_for_groups,json=keptForGroups,proto3" json:"kept_for_groups,omitempty"`           // records with kept_for_group that are not in kept/
+	ReturnedAt        int64  `protobuf:"varint,243,opt,name=returned_at,json=returnedAt,proto3" json:"returned_at,omitempty"`                      // when the job was last declared again after it had been retired with such schedules
+	DismissedFailures uint32 `protobuf:"varint,260,opt,name=dismissed_failures,json=dismissedFailures,proto3" json:"dismissed_failures,omitempty"` // failures in a row that a dismissal has taken out of failures, and that still count toward a pause
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *Schedule) Reset() {
@@ -2248,6 +2253,13 @@ func (x *Schedule) GetReturnedAt() int64 {
 	return 0
 }
 
+func (x *Schedule) GetDismissedFailures() uint32 {
+	if x != nil {
+		return x.DismissedFailures
+	}
+	return 0
+}
+
 // GroupSchedule is the record groupschedules/{job}/{group}. From feature level 7 on.
 type GroupSchedule struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2666,6 +2678,8 @@ type Execution struct {
 	TurnedAwayAt       int64  `protobuf:"varint,214,opt,name=turned_away_at,json=turnedAwayAt,proto3" json:"turned_away_at,omitempty"`                     // when the trial on a node last had no room for it
 	GroupRateCountedAt int64  `protobuf:"varint,215,opt,name=group_rate_counted_at,json=groupRateCountedAt,proto3" json:"group_rate_counted_at,omitempty"` // start of its newest attempt, if that counts against the rate of its group
 	KeptForGroup       bool   `protobuf:"varint,240,opt,name=kept_for_group,json=keptForGroup,proto3" json:"kept_for_group,omitempty"`                     // it is the last result or a newest success of its group's schedule
+	Dismissed          bool   `protobuf:"varint,89,opt,name=dismissed,proto3" json:"dismissed,omitempty"`                                                  // its end needs no repair. The query index reads ended records only up to field 90
+	DismissedBy        string `protobuf:"bytes,260,opt,name=dismissed_by,json=dismissedBy,proto3" json:"dismissed_by,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -3328,6 +3342,20 @@ func (x *Execution) GetKeptForGroup() bool {
 		return x.KeptForGroup
 	}
 	return false
+}
+
+func (x *Execution) GetDismissed() bool {
+	if x != nil {
+		return x.Dismissed
+	}
+	return false
+}
+
+func (x *Execution) GetDismissedBy() string {
+	if x != nil {
+		return x.DismissedBy
+	}
+	return ""
 }
 
 // Trace is a W3C trace context. From feature level 6 on.
@@ -7927,7 +7955,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0erolled_back_to\x18\x06 \x01(\x04R\frolledBackTo\x12<\n" +
 	"\n" +
 	"definition\x18\a \x01(\v2\x1c.chronos.store.v1.DefinitionR\n" +
-	"definition\"\xc1\x10\n" +
+	"definition\"\xf1\x10\n" +
 	"\bSchedule\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -8001,7 +8029,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0epaused_through\x18\xf1\x01 \x01(\x03R\rpausedThrough\x12'\n" +
 	"\x0fkept_for_groups\x18\xf2\x01 \x01(\x04R\rkeptForGroups\x12 \n" +
 	"\vreturned_at\x18\xf3\x01 \x01(\x03R\n" +
-	"returnedAtJ\x04\bF\x10G\"\x91\x03\n" +
+	"returnedAt\x12.\n" +
+	"\x12dismissed_failures\x18\x84\x02 \x01(\rR\x11dismissedFailuresJ\x04\bF\x10G\"\x91\x03\n" +
 	"\rGroupSchedule\x120\n" +
 	"\x05state\x18\x01 \x01(\v2\x1a.chronos.store.v1.ScheduleR\x05state\x120\n" +
 	"\x06timing\x18\x02 \x01(\v2\x18.chronos.store.v1.TimingR\x06timing\x120\n" +
@@ -8035,7 +8064,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\xfe\x17\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\xc0\x18\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -8148,7 +8177,9 @@ const file_store_record_proto_rawDesc = "" +
 	"trialWidth\x12%\n" +
 	"\x0eturned_away_at\x18\xd6\x01 \x01(\x03R\fturnedAwayAt\x122\n" +
 	"\x15group_rate_counted_at\x18\xd7\x01 \x01(\x03R\x12groupRateCountedAt\x12%\n" +
-	"\x0ekept_for_group\x18\xf0\x01 \x01(\bR\fkeptForGroup\"5\n" +
+	"\x0ekept_for_group\x18\xf0\x01 \x01(\bR\fkeptForGroup\x12\x1c\n" +
+	"\tdismissed\x18Y \x01(\bR\tdismissed\x12\"\n" +
+	"\fdismissed_by\x18\x84\x02 \x01(\tR\vdismissedBy\"5\n" +
 	"\x05Trace\x12\x16\n" +
 	"\x06parent\x18\x01 \x01(\tR\x06parent\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\"\x92\x01\n" +
@@ -8598,7 +8629,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\tWAIT_TURN\x10\a\x12\x0e\n" +
 	"\n" +
 	"WAIT_PAUSE\x10\v\x12\x11\n" +
-	"\rWAIT_ASSIGNED\x10\x04*\x88\x03\n" +
+	"\rWAIT_ASSIGNED\x10\x04*\x9f\x03\n" +
 	"\vNotableKind\x12\x10\n" +
 	"\fNOTABLE_NONE\x10\x00\x12\x14\n" +
 	"\x10NOTABLE_DEPLOYED\x10\x01\x12\x14\n" +
@@ -8616,7 +8647,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\x12NOTABLE_BACKFILLED\x10\f\x12\x1d\n" +
 	"\x19NOTABLE_BACKFILL_CANCELED\x10\r\x12\x12\n" +
 	"\x0eNOTABLE_ERASED\x10\x0e\x12\x14\n" +
-	"\x10NOTABLE_RESTORED\x10\x0f*X\n" +
+	"\x10NOTABLE_RESTORED\x10\x0f\x12\x15\n" +
+	"\x11NOTABLE_DISMISSED\x10\x10*X\n" +
 	"\aChanged\x12\x0f\n" +
 	"\vCHANGED_PUT\x10\x00\x12\x13\n" +
 	"\x0fCHANGED_DELETED\x10\x01\x12\x12\n" +

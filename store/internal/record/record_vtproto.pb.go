@@ -1024,6 +1024,13 @@ func (m *Schedule) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.DismissedFailures != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.DismissedFailures))
+		i--
+		dAtA[i] = 0x10
+		i--
+		dAtA[i] = 0xa0
+	}
 	if m.ReturnedAt != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ReturnedAt))
 		i--
@@ -1770,6 +1777,15 @@ func (m *Execution) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if len(m.DismissedBy) > 0 {
+		i -= len(m.DismissedBy)
+		copy(dAtA[i:], m.DismissedBy)
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.DismissedBy)))
+		i--
+		dAtA[i] = 0x10
+		i--
+		dAtA[i] = 0xa2
+	}
 	if m.KeptForGroup {
 		i--
 		if m.KeptForGroup {
@@ -2134,6 +2150,18 @@ func (m *Execution) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		dAtA[i] = 0x5
 		i--
 		dAtA[i] = 0xd2
+	}
+	if m.Dismissed {
+		i--
+		if m.Dismissed {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x5
+		i--
+		dAtA[i] = 0xc8
 	}
 	if m.Lane != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Lane))
@@ -7014,6 +7042,9 @@ func (m *Schedule) SizeVT() (n int) {
 	if m.ReturnedAt != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.ReturnedAt))
 	}
+	if m.DismissedFailures != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.DismissedFailures))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -7311,6 +7342,9 @@ func (m *Execution) SizeVT() (n int) {
 	if m.Lane != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.Lane))
 	}
+	if m.Dismissed {
+		n += 3
+	}
 	l = len(m.Group)
 	if l > 0 {
 		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
@@ -7430,6 +7464,10 @@ func (m *Execution) SizeVT() (n int) {
 	}
 	if m.KeptForGroup {
 		n += 3
+	}
+	l = len(m.DismissedBy)
+	if l > 0 {
+		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -12987,6 +13025,25 @@ func (m *Schedule) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 260:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field DismissedFailures", wireType)
+			}
+			m.DismissedFailures = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.DismissedFailures |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -14949,6 +15006,26 @@ func (m *Execution) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 89:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Dismissed", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Dismissed = bool(v != 0)
 		case 90:
 			if wireType != 2 {
 				return fmt.Errorf("proto: wrong wireType = %d for field Group", wireType)
@@ -15802,6 +15879,38 @@ func (m *Execution) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.KeptForGroup = bool(v != 0)
+		case 260:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field DismissedBy", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.DismissedBy = string(dAtA[iNdEx:postIndex])
+			iNdEx = postIndex
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -1,0 +1,99 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/spf13/cobra"
+)
+
+// dismissCommand notes that failures need no repair.
+func (c *command) dismissCommand() *cobra.Command {
+	var f bulk
+	cmd := &cobra.Command{
+		Use: "dismiss EXECUTION | [JOB] --all", Short: "Note that failed or dropped runs need no repair",
+		Long: `Note that one execution needs no repair, or with --all each one that is
+selected. That applies to runs that have failed, timed out or were lost, and to
+those that were skipped, missed or dropped.
+
+A dismissed run needs no attention, and raises no alert. It stays in "chronos
+runs", and can still be redriven. A pause that it has caused stays. "chronos
+changes" says who has dismissed it.`,
+		Example: `  chronos dismiss mail --all --error-part "no such mailbox" --dry-run
+  chronos dismiss payout --all --note "paid by hand"
+  chronos dismiss orders:0d5c2e6f0b1f8000-7k2m`,
+		Args: mayHave("the ID of a job or an execution"), ValidArgsFunction: c.completeJobs,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := f.check(args); err != nil {
+				return err
+			}
+			if f.all {
+				return explainOlderServer(c.dismissAll(cmd.Context(), &f, args))
+			}
+			if !isExecution(args[0]) {
+				return usageError(fmt.Sprintf("%q is no execution; to dismiss all failures of a job, add --all", args[0]))
+			}
+			return explainOlderServer(c.dismissOne(cmd.Context(), &f, args[0]))
+		},
+	}
+	f.addTo(cmd, slices.Concat(unsuccessful, neverRunStatuses), "only runs with this `STATUS`, such as failed or missed; can be repeated")
+	c.addRaiseLevel(cmd)
+	return cmd
+}
+
+func (c *command) dismissOne(ctx context.Context, f *bulk, id string) error {
+	a, err := f.connect(ctx, c)
+	if err != nil {
+		return err
+	}
+	defer a.close()
+	if f.dryRun {
+		return c.previewOne(ctx, a, id)
+	}
+	var whole json.RawMessage
+	if err := a.call(ctx, http.MethodPost, "/executions/"+escaped(id)+":dismiss", nil, &whole); err != nil {
+		return err
+	}
+	if c.json {
+		return c.printJSON(whole)
+	}
+	return c.say("%s is dismissed", id)
+}
+
+func (c *command) dismissAll(ctx context.Context, f *bulk, args []string) error {
+	query, err := f.query(c, args)
+	if err != nil {
+		return err
+	}
+	a, err := f.connect(ctx, c)
+	if err != nil {
+		return err
+	}
+	defer a.close()
+	selected, err := c.selectBatch(ctx, a, with(query, "dismissed", "false"), f.allowed)
+	if err != nil {
+		return err
+	}
+	if f.dryRun {
+		causes, err := a.errorLines(ctx, selected.query)
+		if err != nil {
+			return err
+		}
+		return c.preview(ctx, a, selected, causes)
+	}
+	result := batchResult{Matched: selected.matched.N}
+	// Even if no run matches: a job remembers its last failure after retention has removed the run.
+	result.Changed, err = a.changeSelected(ctx, selected.query, ":dismiss")
+	switch {
+	case err != nil:
+		return err
+	case c.json:
+		return c.printJSON(result)
+	case result.Changed == 0:
+		return c.say("%s", emptyListText("no run to dismiss", f.cmd, args))
+	}
+	return c.say("%s dismissed.", runsAre(count{N: result.Changed}))
+}
