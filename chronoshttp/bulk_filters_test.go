@@ -57,7 +57,7 @@ func TestBulkRoutesRefuseEmptyFilters(t *testing.T) {
 			})
 		})
 	}
-	equal(t, "bulk routes", tested, 6)
+	equal(t, "bulk routes", tested, 7)
 }
 
 // sendEmptyQueries sends each filter of a route without a condition, beside a filter that has one.
