@@ -26,7 +26,7 @@ var ofOthers = regexp.MustCompile(`(?i)hr/|SECRET`)
 // aimedBodies has, for each route, the bodies with which a request could reach another job. Those that begin with "!"
 // have to be refused.
 var aimedBodies = map[string][]string{
-	"search": nil, "listJobs": nil, "summarizeJobs": nil, "getJob": nil, "deleteJob": nil, "resumeJob": nil, "listBackfills": nil, "nextDue": nil,
+	"search": nil, "listScheduledJobs": nil, "listJobs": nil, "summarizeJobs": nil, "getJob": nil, "deleteJob": nil, "resumeJob": nil, "listBackfills": nil, "nextDue": nil,
 	"listKinds": nil, "listActivity": nil, "listGroups": nil,
 	"listVersions": nil, "diffVersions": nil, "listExecutions": nil, "countExecutions": nil, "listErrorGroups": nil,
 	"cancelExecutions": nil, "redriveExecutions": nil, "getPayload": nil, "getExecution": nil, "listParents": nil, "listFollowers": nil,
@@ -85,7 +85,7 @@ var aimedParams = map[string][]string{
 	"node": {"{node}"}, "limit": {"1", "1&origin=trigger"}, "up_to": {"1"}, "cursor": {"hr/crowd", "{other}"}, "after": {"{start}"},
 	"exact": {"true&q=hr/payroll", "false&q=g", "false&q=k"}, "wait": {"1s"}, "sync": {"true"}, "drop_triggers": {"true"}, "unless_started": {"true"}, "paused_groups": {"true"}, "replaced": {"false"}, "awaits_retry": {"true"},
 
-	"note": {"why"}, "payloads": {"true"}, "phase": {"due", "booked"},
+	"note": {"why"}, "payloads": {"true"}, "first": {"hr/payroll", "hr/crowd/0"}, "phase": {"due", "booked"},
 }
 
 // team is a scheduler with the caller's job among others.

@@ -42,6 +42,7 @@ type executionJSON struct {
 	HasCheckpoint   bool            `json:"has_checkpoint,omitempty" doc:"its next attempt continues from a checkpoint, or after its steps"`
 	Steps           []stepJSON      `json:"steps,omitempty" doc:"the steps that it has finished, and its sleeps, oldest first; not in lists, and not after a success"`
 	HasPayload      bool            `json:"has_payload,omitempty" doc:"a trigger with a payload of its own, which is kept"`
+	PayloadPreview  *previewJSON    `json:"payload_preview,omitempty" doc:"in a list with payloads=true, if the caller may read it; absent once the payloads of a page exceed 32 MiB"`
 	Parents         int             `json:"parents,omitempty" doc:"how many executions it follows"`
 	At              time.Time       `json:"at,omitzero" doc:"when a trigger was to run, if it named a time"`
 	Key             string          `json:"key,omitempty" doc:"idempotency key of a trigger"`

@@ -92,6 +92,10 @@ func listExecutions(c *call) error {
 	if err != nil {
 		return err
 	}
+	previews, err := c.newPreviewer()
+	if err != nil {
+		return err
+	}
 	node := c.param("node")
 	out := executionsJSON{Items: []executionJSON{}}
 	if err := c.addPruned(&out, q); err != nil {
@@ -113,7 +117,11 @@ func listExecutions(c *call) error {
 			out.NextCursor = out.Items[limit-1].ID
 			break
 		}
-		out.Items = append(out.Items, showExecution(x, false))
+		shown, err := previews.show(x)
+		if err != nil {
+			return err
+		}
+		out.Items = append(out.Items, shown)
 	}
 	return c.send(out)
 }

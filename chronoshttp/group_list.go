@@ -32,6 +32,10 @@ func listGroups(c *call) (err error) {
 	if q.Oldest, err = c.isTrue("oldest"); err != nil {
 		return err
 	}
+	previews, err := c.newPreviewer()
+	if err != nil {
+		return err
+	}
 	ctx := c.ctx
 	if !c.canRead(AllJobs) {
 		ctx = c.onlyReadable()
@@ -47,7 +51,10 @@ func listGroups(c *call) (err error) {
 		}
 		shown := waitingGroupJSON{Job: g.Job, Group: g.Name, Node: g.Node, Kind: g.Kind, Backlog: g.Backlog, Since: g.Since, Paused: g.Paused}
 		if g.Blocker.ID != "" {
-			blocker := showExecution(g.Blocker, false)
+			blocker, err := previews.show(g.Blocker)
+			if err != nil {
+				return err
+			}
 			shown.Blocker = &blocker
 		}
 		out.Items = append(out.Items, shown)

@@ -1,6 +1,17 @@
 package chronoshttp
 
-import "net/http"
+import (
+	"errors"
+	"net/http"
+	"unicode/utf8"
+
+	"github.com/chronos-go/chronos"
+)
+
+// previewBytes is how much of a payload a list shows.
+const previewBytes = 200
+
+var paramPreviews = param{name: "payloads", kind: "boolean", doc: "true: with the beginnings of the payloads that the caller may read"}
 
 // payloadJSON is the payload of a trigger. It has neither field if none is kept.
 type payloadJSON struct {
@@ -24,4 +35,56 @@ func getPayload(c *call) error {
 		out.Payload = new(string)
 	}
 	return c.send(out)
+}
+
+// previewJSON is the beginning of a payload.
+type previewJSON struct {
+	Text  string `json:"text,omitempty" doc:"its first 200 bytes, in whole characters; absent if it is no text"`
+	Cut   bool   `json:"cut,omitempty" doc:"the text goes on"`
+	Bytes int    `json:"bytes" doc:"the size of the whole payload"`
+}
+
+// previewOf returns the beginning of a payload, nil if it is empty. The result shares no memory with the payload.
+func previewOf(payload []byte) *previewJSON {
+	if len(payload) == 0 {
+		return nil
+	}
+	if !utf8.Valid(payload) {
+		return &previewJSON{Bytes: len(payload)}
+	}
+	end := min(len(payload), previewBytes)
+	for end < len(payload) && !utf8.RuneStart(payload[end]) {
+		end--
+	}
+	return &previewJSON{Text: string(payload[:end]), Cut: end < len(payload), Bytes: len(payload)}
+}
+
+// A previewer shows the executions of one list, with the beginnings of their payloads. It holds one payload at a time.
+type previewer struct {
+	*call
+	left int // bytes of payloads that it may still read
+}
+
+// newPreviewer returns a previewer that reads payloads only if the request asks for them, and the program allows that.
+func (c *call) newPreviewer() (*previewer, error) {
+	asked, err := c.isTrue(paramPreviews.name)
+	if !asked || !c.h.config.AllowPayloads {
+		return &previewer{call: c}, err
+	}
+	return &previewer{call: c, left: c.h.limits.previewed}, nil
+}
+
+// show converts an execution for a list.
+func (p *previewer) show(x chronos.Execution) (executionJSON, error) {
+	out := showExecution(x, false)
+	if p.left <= 0 || !x.HasPayload || p.ask(Access{Action: ActionPayload, Job: x.Job, Execution: x.ID}) != nil {
+		return out, nil
+	}
+	payload, err := p.sched().Payload(p.ctx, x.ID)
+	if errors.Is(err, chronos.ErrNotFound) { // retention or an erasure has just removed it
+		return out, nil
+	}
+	p.left -= len(payload)
+	out.PayloadPreview = previewOf(payload)
+	return out, err
 }

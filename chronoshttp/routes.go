@@ -65,6 +65,11 @@ var jobRoutes = []route{
 		status: http.StatusOK, result: summaryJSON{}, run: summarizeJobs, query: slices.Concat(paramsOfJobs, []param{paramJobBound, paramLimit, paramSync}),
 	},
 	{
+		method: "GET", path: base + "/jobs:scheduled", action: ActionRead, name: "listScheduledJobs", status: http.StatusOK, result: scheduledJobsJSON{}, run: listScheduledJobs,
+		doc:   "List the jobs that run by a schedule, with their last runs. The effort is bounded: kinds of work with more than 50 jobs are left out",
+		query: []param{paramFirst, paramLimit, paramSync},
+	},
+	{
 		method: "GET", path: base + "/jobs/{id}", action: ActionRead, name: "getJob", doc: "Read a job", status: http.StatusOK, result: jobJSON{}, run: getJob,
 		query: []param{paramSync},
 	},
@@ -144,7 +149,7 @@ var groupRoutes = []route{
 	{
 		method: "GET", path: base + "/groups", action: ActionRead, name: "listGroups", doc: "List the largest or the oldest groups in which executions wait, each with the execution that blocks it",
 		status: http.StatusOK, result: waitingGroupsJSON{}, run: listGroups,
-		query: []param{paramJob, paramKind, {name: "oldest", kind: "boolean", doc: "true: the oldest first; by default the largest"}, paramLimit, paramSync},
+		query: []param{paramJob, paramKind, {name: "oldest", kind: "boolean", doc: "true: the oldest first; by default the largest"}, paramPreviews, paramLimit, paramSync},
 	},
 	{
 		method: "GET", path: base + "/jobs/{id}:paused-groups", action: ActionRead, name: "listPausedGroups", doc: "List a job's paused groups, by name, and the failures that have paused them",
@@ -189,7 +194,7 @@ var executionRoutes = []route{
 	{
 		method: "GET", path: base + "/executions", action: ActionRead, name: "listExecutions", doc: "List the ledger of one job, or of all, newest due time first",
 		status: http.StatusOK, result: executionsJSON{}, run: listExecutions,
-		query: slices.Concat(paramsOfExecutions, []param{{name: "node", kind: "string", doc: "only what this node ran last"}, paramLimit, paramCursor, paramSync}),
+		query: slices.Concat(paramsOfExecutions, []param{{name: "node", kind: "string", doc: "only what this node ran last"}, paramPreviews, paramLimit, paramCursor, paramSync}),
 	},
 	{
 		method: "GET", path: base + "/executions:counts", action: ActionRead, name: "countExecutions", doc: "Count executions by stage; ended_from and ended_to do not apply to the unfinished stages",

@@ -12,26 +12,27 @@ import (
 )
 
 const (
-	maxSearchText   = 256 // bytes; no job, group or key is longer
+	maxSearchText   = 256 // bytes; no ID, group or key is longer
 	maxSimilarNames = 10
 )
 
 var searchRoutes = []route{{
 	method: "GET", path: base + "/search", action: ActionRead, name: "search", status: http.StatusOK, result: searchJSON{}, run: search,
-	doc:   "Find the job, group and key with a name, and groups that contain it; the effort is bounded",
+	doc:   "Find the job, execution, group and key with a name, and groups that contain it; the effort is bounded",
 	query: []param{{name: "q", kind: "string", doc: "the name; required"}, {name: "exact", kind: "boolean", doc: "true: leave out groups, which takes less time"}, paramSync},
 }}
 
-// searchJSON says whether a job, a group or a key has the name that was searched for.
+// searchJSON says whether a job, an execution, a group or a key has the name that was searched for.
 type searchJSON struct {
 	Job       bool     `json:"job" doc:"a job has this ID"`
+	Execution bool     `json:"execution,omitempty" doc:"an execution has this ID"`
 	Group     bool     `json:"group" doc:"executions have this group"`
 	Key       bool     `json:"key" doc:"executions have this idempotency key"`
 	Groups    []string `json:"groups" doc:"other groups that contain the name, at most 10; first those like customer-4711 for 4711"`
 	GroupsCut bool     `json:"groups_cut,omitempty" doc:"there may be more: the list is full, or there were too many groups to read them all"`
 }
 
-// search looks for a job, a group and a key with a name, among the jobs that the caller may read.
+// search looks for a job, an execution, a group and a key with a name, among the jobs that the caller may read.
 func search(c *call) error {
 	text := c.param("q")
 	out := searchJSON{Groups: []string{}}
@@ -50,6 +51,9 @@ func search(c *call) error {
 	if err != nil && !errors.Is(err, chronos.ErrNotFound) && !errors.Is(err, chronos.ErrInvalid) {
 		return err
 	}
+	if out.Execution, err = c.isExecutionID(text); err != nil {
+		return err
+	}
 	if out.Group, err = c.hasExecutions(chronos.Query{Group: text}); err != nil {
 		return renameField(err, "Query.Group", "q")
 	}
@@ -62,6 +66,15 @@ func search(c *call) error {
 		}
 	}
 	return c.send(out)
+}
+
+// isExecutionID reports whether a text is the ID of an execution that the caller may read.
+func (c *call) isExecutionID(text string) (bool, error) {
+	x, err := c.sched().Execution(c.ctx, text)
+	if errors.Is(err, chronos.ErrNotFound) || errors.Is(err, chronos.ErrInvalid) {
+		return false, nil
+	}
+	return err == nil && c.canRead(x.Job), err
 }
 
 // hasExecutions reports whether a query selects an execution that the caller may read.

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -26,7 +27,8 @@ func TestSearch(t *testing.T) {
 		_, err := r.s.TriggerAll(t.Context(), "mail", requests)
 		equal(t, "error", err, nil)
 		found := func(r *rig, text string) string {
-			return fmt.Sprint(decode[searchJSON](r.get(base + "/search?q=" + url.QueryEscape(text)).want(http.StatusOK)))
+			got := decode[searchJSON](r.get(base + "/search?q=" + url.QueryEscape(text)).want(http.StatusOK))
+			return fmt.Sprintf("{%t %t %t %v %t}", got.Job, got.Group, got.Key, got.Groups, got.GroupsCut)
 		}
 		r.h.limits.searched = 400 // enough for the names, but not for each trigger
 		for text, want := range map[string]string{
@@ -49,5 +51,18 @@ func TestSearch(t *testing.T) {
 		r.get(base+"/search").problem(http.StatusBadRequest, codeInvalid, "q")
 		equal(t, "by description", len(decode[jobsJSON](r.get(base+"/jobs?q=k%C3%BCste")).Items), 1)
 		equal(t, "after a cursor", len(decode[jobsJSON](r.get(base+"/jobs?q=k%C3%BCste&cursor=mail")).Items), 0)
+	})
+}
+
+func TestSearchForAnExecution(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		job := r.put(chronos.Job{ID: strings.Repeat("long/", 24) + "name"})
+		id := r.enqueue(job.ID, 1, chronos.TriggerRequest{})[0].ID
+		finds := func(r *rig, text string) bool {
+			return decode[searchJSON](r.get(base + "/search?q=" + url.QueryEscape(text)).want(http.StatusOK)).Execution
+		}
+		equal(t, "its ID", finds(r, id), true)
+		equal(t, "another ID", finds(r, id+"0"), false)
+		equal(t, "a stranger", finds(r.as(allowing(func(a Access) bool { return a.Job == "" })), id), false)
 	})
 }
