@@ -4,11 +4,11 @@ import { ask, toast } from './dialog.js';
 import { may, post } from './api.js';
 import { absolute, failures, h, path, plural } from './dom.js';
 import { awaitsRetry, statusText } from './status.js';
+import { newKey } from './item.js';
 import { declaredNotice } from './job_actions.js';
 import { moveButton } from './move.js';
 
 const note = { name: 'note', label: 'Reason (optional, kept in the history)' };
-const newKey = () => crypto.randomUUID?.() || `${Date.now()}-${Math.random()}`; // a repeated request with it has one effect
 
 const consequences = {
   pause: 'Nothing starts by schedule until you resume it, and reminders, grouped items and the triggers of a job with Parallel wait. Running executions continue.',

@@ -8,3 +8,15 @@ export const pageParams = () => new URLSearchParams(location.hash.split('?').sli
 export function setPageParams(changes) {
   history.replaceState(null, '', `${location.hash.split('?')[0] || '#/'}${query({ ...Object.fromEntries(pageParams()), ...changes })}`);
 }
+
+// aliases are addresses that bookmarks may have. Each returns the address of the page with that content.
+const aliases = new Map([
+  ['week', (params) => `#/timeline${query({ ...params, view: 'week' })}`],
+  ['plots', ({ kind, ...params }) => `#/kinds${kind ? `/${encodeURIComponent(kind)}` : ''}${query({ ...params, by: 'job' })}`],
+]);
+
+// forward replaces an alias in the address.
+export function forward() {
+  const target = aliases.get(location.hash.replace(/^#\/?/, '').split(/[/?]/)[0]);
+  if (target) history.replaceState(null, '', target(Object.fromEntries(pageParams())));
+}

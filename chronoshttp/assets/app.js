@@ -1,12 +1,14 @@
 // The frame: which page is shown, how it is kept up to date, the theme.
 
 import { failure, h, setNow, swap } from './dom.js';
+import { forward } from './address.js';
 import { get, session } from './api.js';
 import { connect } from './live.js';
 import { toast } from './dialog.js';
 import { noteStale } from './stale.js';
 import { overviewPage } from './overview.js';
 import { kindPage } from './kind.js';
+import { allKindsPage } from './all_kinds.js';
 import { groupsPage } from './group_list.js';
 import { jobsPage } from './jobs.js';
 import { jobPage } from './job.js';
@@ -14,13 +16,11 @@ import { jobFormPage } from './job_form.js';
 import { executionPage } from './execution.js';
 import { executionsPage } from './executions.js';
 import { timelinePage } from './timeline.js';
-import { plotsPage } from './plots.js';
-import { weekPage } from './week.js';
 import { clusterPage } from './cluster.js';
 import { changesPage } from './changes.js';
 
 const main = document.getElementById('main');
-const pages = { jobs: jobsPage, executions: executionsPage, timeline: timelinePage, plots: plotsPage, week: weekPage, changes: changesPage, cluster: clusterPage };
+const pages = { jobs: jobsPage, executions: executionsPage, timeline: timelinePage, changes: changesPage, cluster: clusterPage };
 
 let current = { update: async () => {} };
 let turn = 0;
@@ -33,12 +33,14 @@ function route() {
   if (name === 'jobs' && id) return ['jobs', jobPage, decodeURIComponent(id)];
   if (name === 'executions' && id) return ['executions', executionPage, decodeURIComponent(id)];
   if (name === 'kinds' && id) return ['overview', kindPage, decodeURIComponent(id)];
+  if (name === 'kinds') return ['overview', allKindsPage];
   if (name === 'groups') return ['overview', groupsPage];
   if (Object.hasOwn(pages, name)) return [name, pages[name]];
   return ['overview', overviewPage];
 }
 
 async function show(focus) {
+  forward();
   const [tab, page, id] = route();
   const mine = ++turn;
   current.leave?.();

@@ -3,6 +3,7 @@
 import { count, h, path, plural, swap } from './dom.js';
 import { get, most, post, query } from './api.js';
 import { ask, toast } from './dialog.js';
+import { cancelChoices, phasesText, readPhases } from './phases.js';
 
 const upTo = 10_000_000; // the most that the API counts
 const idsAtMost = 10_000; // that are canceled one by one
@@ -72,17 +73,24 @@ export function bulkBar(after) {
     const selection = await frozen({ ...open, ...how.only }, how.bound);
     const listed = action === 'cancel' && await listOf(selection);
     const ids = listed && listed.items.map((x) => x.id);
-    const [total, warnings] = await Promise.all([ids ? ids.length : countOf(selection), warningsOf(selection)]);
+    const phases = action === 'cancel' && !ids && await readPhases(selection);
+    const [total, warnings] = await Promise.all([ids ? ids.length : phases ? phases.count : countOf(selection), action === 'redrive' ? warningsOf(selection) : []]);
     if (!total) { say('', how.none || 'None of them is left.'); after(); return; }
     const question = (name) => how.question(`${selection.stage === 'other' ? 'up to ' : ''}${plural(total, name)}`);
+    const which = listed.more ? `These are the newest ${noun}s ${words}. Repeat this for the others.` : `These are all ${noun}s ${words}.`;
     const yes = await ask({
-      title: question(noun), text: [listed.more ? `These are the newest ${noun}s ${words}. Repeat this for the others.` : `These are all ${noun}s ${words}.`, how.text, ...warnings], confirm: question('execution').slice(0, -1), danger: how.danger, dismiss: 'Close',
-      fields: ids ? [] : [{ name: 'note', label: 'Reason (optional, kept in the history)' }], act: (values) => values,
+      title: question(noun), text: [which, how.text, ...warnings, phases && h('strong', null, phasesText(phases))].filter(Boolean), confirm: question('execution').slice(0, -1), danger: how.danger, dismiss: 'Close',
+      choices: phases ? cancelChoices(phases) : [], fields: ids ? [] : [{ name: 'note', label: 'Reason (optional, kept in the history)' }], act: (values) => values,
     });
-    if (!yes) return;
+    if (yes) await run(action, { ...selection, phase: yes.choice?.phase }, { ids, total: yes.choice?.count ?? total, note: yes.note });
+  }
+
+  // run changes total executions, by their IDs if there are any, and says how that has ended.
+  async function run(action, selection, { ids, total, note }) {
+    const how = actions[action];
     const soFar = { count: 0 };
     const stop = showProgress(how, total, async () => (ids ? soFar.count : total - await countOf(selection)));
-    const changed = await (ids ? cancelEach(ids, soFar) : post(`/executions:${action}${query({ ...selection, limit: total, note: yes.note })}`)).finally(stop);
+    const changed = await (ids ? cancelEach(ids, soFar) : post(`/executions:${action}${query({ ...selection, limit: total, note })}`)).finally(stop);
     if (node.isConnected) await after(); // the list must not contradict the message
     const text = `${how.done}: ${count(changed.count)} of ${plural(total, 'execution')}.`;
     if (changed.count < total) say('warn', `${text} The others stay as they are: ${how.rest}.`);

@@ -1,9 +1,18 @@
 // The times of executions, and their timeline as SVG.
 
 import { clock, day, executionHref, failures, h, now, s, span } from './dom.js';
+import { pageParams, setPageParams } from './address.js';
 import { statusText } from './status.js';
 
-export const ranges = [['60000', 'minute'], ['900000', '15 minutes'], ['3600000', '1 hour'], ['21600000', '6 hours'], ['86400000', '24 hours'], ['604800000', '7 days']];
+const ranges = [['60000', 'minute'], ['900000', '15 minutes'], ['3600000', '1 hour'], ['21600000', '6 hours'], ['86400000', '24 hours'], ['604800000', '7 days']];
+
+// rangeField lets the user choose the length of a period, in milliseconds. It begins with that of the address, or else with usual.
+export function rangeField(usual, change) {
+  const chosen = ranges.find(([value]) => value === pageParams().get('range'))?.[0] ?? usual;
+  const field = h('select', { id: 'range', on: { change: () => { setPageParams({ range: field.value }); change(); } } },
+    ranges.map(([value, text]) => h('option', { value, selected: value === chosen }, `last ${text}`)));
+  return field;
+}
 
 // dueOf is when an execution could have started: a trigger at its time, and a backfill when it was asked for.
 export const dueOf = (x) => Math.max(...[x.due, x.at, x.origin !== 'schedule' && x.created_at].filter(Boolean).map(Date.parse));

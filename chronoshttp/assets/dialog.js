@@ -10,15 +10,17 @@ export function toast(text, kind = 'good') {
 }
 
 // ask shows a question and answers with what was entered, or null. An error of
-// `act` is shown in the dialog, which stays open.
-export function ask({ title, text, confirm, danger, fields = [], dismiss = 'Cancel', act }) {
+// `act` is shown in the dialog, which stays open. Each of the choices has a label,
+// a text for the button, and a value, which `act` gets as `choice`.
+export function ask({ title, text, confirm, danger, fields = [], choices = [], dismiss = 'Cancel', act }) {
   const dialog = document.getElementById('dialog');
   const back = document.activeElement;
   const key = back?.dataset?.key;
   return new Promise((done) => {
-    const inputs = {};
+    const inputs = {}; let [chosen] = choices;
     const wrong = h('p', { class: 'wrong', role: 'alert' });
-    const yes = h('button', { type: 'submit', class: danger ? 'danger' : 'primary', id: 'dialog-confirm' }, confirm);
+    const yes = h('button', { type: 'submit', class: danger ? 'danger' : 'primary', id: 'dialog-confirm' }, chosen?.confirm ?? confirm);
+    const choose = (choice) => { chosen = choice; yes.textContent = choice.confirm; };
     const no = h('button', { type: 'button', on: { click: () => dialog.close() } }, dismiss);
     const form = h('form', {
       on: {
@@ -28,7 +30,7 @@ export function ask({ title, text, confirm, danger, fields = [], dismiss = 'Canc
           yes.disabled = true;
           wrong.textContent = '';
           try {
-            const result = await act(values);
+            const result = await act({ ...values, choice: chosen?.value });
             finish(result ?? true);
           } catch (error) {
             wrong.textContent = [error.title, error.detail || error.message].filter(Boolean).join(': ') + (error.uncertain ? ' It may have taken effect anyway.' : '');
@@ -39,6 +41,7 @@ export function ask({ title, text, confirm, danger, fields = [], dismiss = 'Canc
     },
     h('h2', { id: 'dialog-title' }, title),
     [text].flat().map((t) => h('p', null, t)),
+    choices.map((c) => h('label', { class: 'choice' }, h('input', { type: 'radio', name: 'choice', checked: c === chosen, on: { change: () => choose(c) } }), c.label)),
     fields.map((f) => {
       const id = `dialog-${f.name}`;
       inputs[f.name] = f.lines

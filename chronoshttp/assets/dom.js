@@ -1,5 +1,7 @@
 // Elements, texts and times. Everything is made of nodes: no text becomes markup.
 
+import { selectionIn } from './selection.js';
+
 const SVG = 'http://www.w3.org/2000/svg';
 
 function build(el, props, children) {
@@ -16,12 +18,22 @@ function build(el, props, children) {
 export const h = (tag, props, ...children) => build(document.createElement(tag), props, children);
 export const s = (tag, props, ...children) => build(document.createElementNS(SVG, tag), props, children);
 
-// swap replaces what is in a container, and gives the focus back to the element
-// with the same data-key.
-export function swap(container, ...nodes) {
+// held has the new content of the containers that wait until the user has done with a selected row.
+const held = new Map();
+document.addEventListener('selectionchange', () => { for (const [container, nodes] of [...held]) swap(container, nodes); });
+
+// swap replaces what is in a container. It keeps the selected text, and gives the focus back to the element with the same data-key.
+// A busy list would lose a selected row within a second, so it stands still instead.
+export function swap(container, ...children) {
+  const nodes = children.flat(Infinity).filter(Boolean); const selected = selectionIn(container);
+  const holds = Boolean(selected?.losesRow(nodes));
+  container.toggleAttribute('data-held', holds);
+  if (holds) { held.set(container, nodes); return; }
+  held.delete(container);
   const key = container.contains(document.activeElement) ? document.activeElement.dataset.key : undefined;
-  container.replaceChildren(...nodes.flat(Infinity).filter(Boolean));
+  container.replaceChildren(...nodes);
   if (key) for (const el of container.querySelectorAll('[data-key]')) if (el.dataset.key === key) { el.focus({ preventScroll: true }); break; }
+  selected?.restore();
 }
 
 // released waits while a button of the mouse, or a finger, is down: what is pressed
@@ -84,7 +96,7 @@ export function at(text) {
 setInterval(() => {
   for (const el of document.querySelectorAll('time[data-relative]')) {
     const text = relative(new Date(el.dateTime));
-    if (el.textContent !== text) el.textContent = text;
+    if (el.textContent !== text) swap(el, text);
   }
 }, 1000);
 

@@ -60,9 +60,9 @@ function textCard(title) {
     show(text, note = '') {
       const follows = pre.textContent !== '' && pre.scrollTop + pre.clientHeight >= pre.scrollHeight - 4;
       node.hidden = !text && !note; pre.hidden = !text; remark.hidden = !note;
-      remark.textContent = note;
+      swap(remark, note);
       if (pre.textContent === (text || '')) return;
-      pre.textContent = text || '';
+      swap(pre, text || '');
       if (follows) pre.scrollTop = pre.scrollHeight;
     },
   };

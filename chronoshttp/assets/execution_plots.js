@@ -1,6 +1,6 @@
 // How late single executions have begun, and how long they have taken.
 
-import { failures, h, plural, span } from './dom.js';
+import { failures, h, plural, span, swap } from './dom.js';
 import { describe, dueOf, lasted, lateness, numbers, quantile } from './charts.js';
 import { durationScale, graph, ink } from './graph.js';
 
@@ -19,7 +19,7 @@ function scatter(title, valueOf) {
     const [p50, p95, max] = [0.5, 0.95, 1].map((q) => span(quantile(numbers(xs, valueOf), q)));
     const text = `${title}: ${plural(xs.length, 'execution')}, median ${p50}, 95th percentile ${p95}, max ${max}.`;
     const column = (failed) => xs.map((x) => (failures.includes(x.status) === failed ? Math.max(1, valueOf(x)) : null));
-    caption.textContent = text;
+    swap(caption, text);
     plot.show([xs.map(dueOf), column(false), column(true)], { from, to, text });
   }
   return { node, show, stop: plot.stop };

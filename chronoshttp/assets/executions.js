@@ -6,6 +6,7 @@ import { get, may, most, query } from './api.js';
 import { trueCounts } from './true_counts.js';
 import { bulkBar } from './bulk.js';
 import { groupNotice } from './groups.js';
+import { withPayloads } from './item.js';
 import { ledger } from './ledger.js';
 import { prunedNote } from './pruned.js';
 
@@ -91,7 +92,7 @@ export function executionsPage() {
   async function update() {
     const mine = ++turn; const asked = { ...f }; const scope = scopeOf(asked); const selection = selectionOf(asked);
     const causesOf = ['', 'failed', 'retrying'].includes(asked.stage) && { ...asked, stage: asked.stage || 'failed' };
-    const listed = most('/executions', selection, rows);
+    const listed = most('/executions', withPayloads(selection), rows);
     const [counts, found, errors, narrowed, replaced, ofGroup, inTruth] = await Promise.all([
       get(`/executions:counts${query(scope)}`), listed,
       causesOf && !asked.error && get(`/executions:errors${query({ ...selectionOf(causesOf), limit: groups })}`),

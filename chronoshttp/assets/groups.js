@@ -5,8 +5,10 @@ import { get, post, query } from './api.js';
 import { button, end } from './actions.js';
 import { ask, toast } from './dialog.js';
 import { scheduleLine, scheduleOf } from './group_schedules.js';
+import { ownKey, preview } from './item.js';
 import { ageOf, longWait } from './numbers.js';
 import { pager } from './pager.js';
+import { cancelChoices, phasesText, readPhases } from './phases.js';
 import { statusText } from './status.js';
 
 const note = { name: 'note', label: 'Reason (optional)' };
@@ -37,13 +39,13 @@ async function resume(job, { group, failed }) {
 }
 
 async function cancel(job, group) {
-  const counts = await get(`/executions:counts${query({ job, group, status: ['pending', 'running'], up_to: 10_000_000 })}`);
-  const total = counts.waiting.count + counts.retrying.count + counts.running.count;
-  if (!total) { toast('The group has no unfinished execution', 'warn'); return null; }
+  const phases = await readPhases({ job, group });
+  if (!phases.count) { toast('The group has no unfinished execution', 'warn'); return null; }
   const done = await ask({
-    title: `Cancel ${plural(total, 'unfinished execution')} of this group?`, confirm: 'Cancel executions', dismiss: 'Close', danger: true,
-    text: [h('span', null, named(job, group)), 'Waiting executions end at once, also those that arrive before you confirm. The handlers of running ones are asked to stop. A paused group stays paused, and a schedule goes on.'],
-    act: () => send(job, 'cancel', { group }),
+    title: `Cancel ${plural(phases.count, 'unfinished execution')} of this group?`, confirm: 'Cancel executions', dismiss: 'Close', danger: true, choices: cancelChoices(phases),
+    text: [h('span', null, named(job, group)), 'Waiting executions end at once; if you cancel all, also those that arrive before you confirm. The handlers of running ones are asked to stop. A paused group stays paused, and a schedule goes on.',
+      h('strong', null, phasesText(phases))],
+    act: ({ choice }) => (choice?.phase ? post(`/executions:cancel${query({ job, group, phase: choice.phase, to: phases.at })}`) : send(job, 'cancel', { group })),
   });
   if (done) toast(`Canceled ${plural(done.count, 'execution')}`);
   return done;
@@ -123,8 +125,8 @@ export const groupsHref = (filter) => `#/groups${query(filter)}`;
 
 function blocker({ blocker: x, paused, job, group }) {
   if (!x) return h('span', { class: 'faint' }, paused ? 'a pause' : 'its turn');
-  return h('div', { class: 'item' }, h('a', { href: executionHref(x.id), 'data-key': `blocker ${job} ${group}` }, x.key || 'an item'), h('span', { class: 'faint' }, ` ${statusText(x)}${x.attempt > 1 ? `, ${x.attempt} attempts` : ''}`),
-    x.error && h('div', { class: 'wrong short', title: x.error }, x.error));
+  return h('div', { class: 'item' }, h('a', { href: executionHref(x.id), 'data-key': `blocker ${job} ${group}` }, ownKey(x) || 'an item'), h('span', { class: 'faint' }, ` ${statusText(x)}${x.attempt > 1 ? `, ${x.attempt} attempts` : ''}`),
+    preview(x), x.error && h('div', { class: 'wrong short', title: x.error }, x.error));
 }
 
 // groupsTable shows items of /groups. A user resumes a paused group on the group's page, which says who or what has paused it.

@@ -7,6 +7,7 @@ import { lasted, onResize, timeline, wide } from './charts.js';
 import { executionPlots } from './execution_plots.js';
 import { schedulesCard } from './group_schedules.js';
 import { pausedGroupsCard, pauseGroupButton } from './groups.js';
+import { withPayloads } from './item.js';
 import { editButtons } from './job_actions.js';
 import { kindLink } from './kinds.js';
 import { counted } from './numbers.js';
@@ -111,7 +112,7 @@ export function jobPage(id) {
 
 // historyOf reads the newest executions of a job. If it is crowded, it leaves out those that wait for their first attempt.
 async function historyOf(job, crowded, limit) {
-  const lists = await Promise.all((crowded ? [{ stage: 'retrying' }, { status: notPending }] : [{}]).map((filter) => most('/executions', { job, ...filter }, limit)));
+  const lists = await Promise.all((crowded ? [{ stage: 'retrying' }, { status: notPending }] : [{}]).map((filter) => most('/executions', withPayloads({ job, ...filter }), limit)));
   const byID = new Map(lists.flatMap((list) => list.items).map((x) => [x.id, x])); // one that starts meanwhile is in both
   return { items: [...byID.values()].sort((a, b) => Date.parse(b.due) - Date.parse(a.due)), more: lists.some((list) => list.more), first: lists.at(-1).first };
 }

@@ -7,6 +7,7 @@ import { ownerLabel } from './definition.js';
 import { toast } from './dialog.js';
 import { field, Mistake } from './fields.js';
 import { formDialog } from './form_dialog.js';
+import { phasesText, readPhases } from './phases.js';
 import { schedulesText } from './status.js';
 
 // declaredNotice warns that a program declares the job. effect is what its next Declare does to a change.
@@ -18,7 +19,9 @@ export function declaredNotice(job, effect) {
 }
 
 async function remove(job) {
-  const st = job.state; const unfinished = st.unfinished + st.buffered;
+  const st = job.state;
+  const phases = await readPhases({ job: job.id }).catch((problem) => toast(problem.message, 'bad'));
+  if (!phases) return null;
   const losses = [st.schedules && `drop ${schedulesText(st)} for good`, st.triggers && `cancel ${plural(st.triggers, 'trigger')} for later`].filter(Boolean).join(', and ');
   const drop = field({ name: 'drop_triggers', type: 'checkbox', label: `Also ${losses || 'cancel the triggers that wait, and drop any schedules of groups'}` });
   drop.node.hidden = !losses;
@@ -31,7 +34,8 @@ async function remove(job) {
   const done = await formDialog({
     name: 'delete', title: `Delete ${job.id}?`, danger: true, confirm: 'Delete job', fields: [drop], act,
     body: [
-      h('p', null, 'It does not run again. ', unfinished > 0 && `This cancels ${plural(unfinished, 'unfinished execution')}. `, 'Its history and versions stay until their retention ends.'),
+      h('p', null, 'It does not run again. Its history and versions stay until their retention ends.'),
+      phases.count > 0 && h('p', { class: 'strong' }, `This cancels ${plural(phases.count, 'unfinished execution')}: ${phasesText(phases)}`),
       declaredNotice(job, st.schedules ? 'brings it back without the schedules' : 'brings it back'), drop.node,
     ],
   }).done;

@@ -83,7 +83,7 @@ export function jobsPage() {
     swap(tiles, statusTiles(status));
     tabs.forEach((tab, i) => { tab.lastChild.textContent = countOf(jobs.summary, views[i][2]); });
     const { more } = jobs;
-    found.textContent = !more ? plural(jobs.total ?? jobs.items.length, 'job') : jobs.total ? `${count(jobs.items.length)} of ${plural(jobs.total, 'job')}` : `the first ${plural(jobs.items.length, 'job')}`;
+    swap(found, !more ? plural(jobs.total ?? jobs.items.length, 'job') : jobs.total ? `${count(jobs.items.length)} of ${plural(jobs.total, 'job')}` : `the first ${plural(jobs.items.length, 'job')}`);
     folds.hidden = !jobs.folded.length;
     swap(folds, !folds.hidden && foldedTable(jobs.folded));
     selection.show(jobs.items.map((job) => job.id));

@@ -4,7 +4,9 @@ import { complainIn, count, empty, executionsHref, h, jobLink, plural, setNow, s
 import { get, query } from './api.js';
 import { activityCard } from './activity.js';
 import { attentionCard, ofErrors, ofGroups, ofKinds, ofStranded, readErrors, readGroups } from './attention.js';
+import { byJobCard } from './by_job.js';
 import { groupsCard } from './groups.js';
+import { withPayloads } from './item.js';
 import { jobsHref, kindHref, kindName, trendOf, withGroups } from './kinds.js';
 import { ledger } from './ledger.js';
 import { ageOf, paceOf, readKinds, whyNotCounted } from './numbers.js';
@@ -20,6 +22,7 @@ export function kindPage(name) {
   const jobs = h('section', { class: 'card', id: 'jobs', hidden: true }); const runs = h('section', { class: 'card', id: 'runs' }); const absent = h('div');
   const again = () => update().catch(complainIn(error));
   const attention = attentionCard(5); const activity = activityCard(name, again); const groups = groupsCard(name, again); const times = periodPlots();
+  const byJob = byJobCard(name, again);
 
   async function update() {
     const mine = ++turn;
@@ -31,7 +34,7 @@ export function kindPage(name) {
         : h('p', { class: 'notice' }, whyNotCounted(st), ' ', h('a', { href: '#/' }, 'See the overview')));
       return;
     }
-    const [graph, lines, errors, newest] = await Promise.all([activity.read(), readGroups(name), readErrors(name, rows), get(`/executions${query({ kind: name, limit: rows })}`)]);
+    const [graph, lines, errors, newest] = await Promise.all([activity.read(), readGroups(name), readErrors(name, rows), get(`/executions${query(withPayloads({ kind: name, limit: rows }))}`)]);
     if (mine !== turn) return; // the period has changed since
     setNow(st.now);
     swap(error); swap(absent);
@@ -51,11 +54,12 @@ export function kindPage(name) {
     jobs.hidden = false;
     swap(jobs, listHead('Jobs', kind.jobs > rows && h('a', { href: jobsHref({ kind: name }), 'data-key': 'all jobs' }, `All ${count(kind.jobs)}`)),
       someJobs.items.length ? table('Jobs, by ID', ['Job', 'Schedule', 'State'], someJobs.items.map((job) => [h('div', { class: 'jobcell' }, jobLink(job.id)), h('div', { class: 'words' }, whenText(job)), jobState(job, st)])) : empty('It has no jobs any more'));
+    await byJob.update();
   }
 
-  const body = h('div', { hidden: true }, attention.node, tiles, activity.node, groups.node, times.node, jobs, runs);
+  const body = h('div', { hidden: true }, attention.node, tiles, activity.node, groups.node, times.node, byJob.node, jobs, runs);
   return {
-    title: kindName(name), error, update, leave: () => { activity.stop(); times.stop(); },
+    title: kindName(name), error, update, leave: () => { activity.stop(); times.stop(); byJob.stop(); },
     node: h('div', null, h('nav', { class: 'crumbs', 'aria-label': 'Breadcrumb' }, h('a', { href: '#/' }, 'Overview'), ' / ', h('span', { 'aria-current': 'page' }, kindName(name))),
       h('div', { class: 'head' }, h('h1', null, kindName(name)), links), error, absent, body),
   };

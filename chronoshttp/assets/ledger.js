@@ -3,6 +3,7 @@
 import { at, executionHref, executionsHref, h, jobLink, plural, span, table } from './dom.js';
 import { executionButtons } from './actions.js';
 import { lasted, lateness } from './charts.js';
+import { ownKey, preview } from './item.js';
 import { attemptsMade, statusChip } from './status.js';
 
 const dash = () => h('span', { class: 'faint' }, '–');
@@ -13,7 +14,7 @@ export function ledger(caption, xs, { job, ends, after }) {
   const columns = [
     ['Due', (x) => h('a', { href: executionHref(x.id), 'data-key': `x ${x.id}` }, at(x.at || x.due))],
     !job && ['Job', (x) => h('div', { class: 'jobcell' }, jobLink(x.job))],
-    xs.some((x) => x.group || x.key) && ['Group, key', item],
+    xs.some(hasItem) && ['Item', item],
     ['Status', status],
     ends ? xs.some((x) => x.ended_at) && ['Ended', (x) => at(x.ended_at)] : ['Node', (x) => h('span', { class: x.node ? 'nodename' : 'faint' }, x.node || (x.target ? `for ${x.target}` : '–'))],
     ['Attempts', (x) => attemptsMade(x) || dash()],
@@ -24,11 +25,13 @@ export function ledger(caption, xs, { job, ends, after }) {
   return table(caption, columns.map(([name]) => name), xs.map((x) => columns.map(([, cell]) => cell(x))), { class: 'ledger' });
 }
 
+const hasItem = (x) => x.group || ownKey(x) || x.payload_preview;
+
 // item is what a trigger is about. Its group leads to all executions of that group.
 function item(x) {
-  if (!x.group && !x.key) return dash();
+  if (!hasItem(x)) return dash();
   return h('div', { class: 'item' }, x.group && h('a', { href: executionsHref({ group: x.group }), class: 'group', 'data-key': `group ${x.id}` }, x.group),
-    x.key && h('div', { class: 'faint mono one', title: x.key }, x.key));
+    ownKey(x) ? h('div', { class: 'faint mono one', title: x.key }, x.key) : null, preview(x));
 }
 
 function status(x) {

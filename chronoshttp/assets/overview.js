@@ -50,7 +50,7 @@ export function overviewPage() {
 
   function judge(tone, text) {
     verdict.className = `verdict ${tone}`;
-    verdict.textContent = text;
+    swap(verdict, text);
   }
 
   function drawKinds(kinds) {

@@ -1,6 +1,6 @@
 // How long attempts have waited and run, from the counts that Chronos keeps of all of them.
 
-import { count, h, plural, span } from './dom.js';
+import { count, h, plural, span, swap } from './dom.js';
 import { extent, middles } from './activity.js';
 import { durationScale, graph, ink, tipLine, tipPeriod } from './graph.js';
 import { millis, sum } from './numbers.js';
@@ -19,7 +19,7 @@ function periodPlot(title, field) {
     items = periods;
     const n = sum(items, (a) => a[field].count);
     const text = n ? `${plural(n, 'attempt')}, mean ${span(sum(items, (a) => a[field].count * millis(a[field].mean)) / n)}, max ${span(Math.max(...items.map((a) => millis(a[field].max))))}` : 'nothing in this period';
-    caption.replaceChildren(h('span', { class: 'strong' }, title), h('div', { class: 'faint' }, text));
+    swap(caption, h('span', { class: 'strong' }, title), h('div', { class: 'faint' }, text));
     plot.show([middles(items), ...lines.map(([key]) => items.map((a) => (a[field].count ? Math.max(1, millis(a[field][key])) : null)))], { ...extent(items), text: `${title}: ${text}.` });
   }
   return { node: h('figure', { class: 'plot' }, caption, plot.node), show, stop: plot.stop };

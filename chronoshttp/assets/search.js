@@ -1,6 +1,6 @@
 // The search of a page: its field, what has exactly that name, and groups that contain it.
 
-import { executionsHref, h, jobLink, swap } from './dom.js';
+import { executionHref, executionsHref, h, jobLink, swap } from './dom.js';
 import { pageParams, setPageParams } from './address.js';
 import { get, query } from './api.js';
 
@@ -8,6 +8,7 @@ const executionsOf = (name, value, text) => h('a', { href: executionsHref({ [nam
 
 const exactMatches = (found, text) => [
   found.job && ['Open the job ', jobLink(text)],
+  found.execution && h('a', { href: executionHref(text), 'data-key': 'execution' }, `Open the execution ${text}`),
   ...['group', 'key'].map((name) => found[name] && executionsOf(name, text, `Show the executions with the ${name} ${text}`)),
 ].filter(Boolean).map((link) => h('p', { class: 'notice' }, link));
 
@@ -22,7 +23,7 @@ export function searchBox(changed) {
   let timer; let turn = 0; let shown = '';
   const exact = h('div'); const similar = h('div');
   const field = h('input', {
-    type: 'search', id: 'search', placeholder: 'job, group or key', autocomplete: 'off', value: pageParams().get('q') || '',
+    type: 'search', id: 'search', placeholder: 'job, group, key or ID', autocomplete: 'off', value: pageParams().get('q') || '',
     on: { input: () => { setPageParams({ q: text() }); clearTimeout(timer); timer = setTimeout(changed, 250); } },
   });
   const text = () => field.value.trim();

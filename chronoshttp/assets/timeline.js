@@ -1,57 +1,17 @@
-// What ran where and when, with retries, skips and misses.
+// What has run, and what is due in the week ahead.
 
-import { complainIn, empty, h, now, plural, swap } from './dom.js';
-import { most } from './api.js';
-import { legend, onResize, ranges, timeline, wide } from './charts.js';
-import { ledger } from './ledger.js';
-import { prunedNote } from './pruned.js';
-
-const bound = 2000; // executions that are read at most
-const statuses = ['', 'running', 'pending', 'succeeded', 'failed', 'timed_out', 'canceled', 'terminated', 'lost', 'skipped', 'missed', 'dropped'];
+import { h } from './dom.js';
+import { pageParams } from './address.js';
+import { pastView } from './past.js';
+import { weekView } from './week.js';
 
 export function timelinePage() {
-  const error = h('div');
-  const chart = h('div', { class: 'chart' });
-  const rows = h('div');
-  const found = h('span', { class: 'faint', role: 'status' });
-  const change = () => update().catch(complainIn(error));
-  const range = h('select', { id: 'range', on: { change } }, ranges.map(([value, text]) => h('option', { value, selected: value === '900000' }, `last ${text}`)));
-  const by = h('select', { id: 'by', on: { change: () => draw() } }, h('option', { value: 'job' }, 'job'), h('option', { value: 'node' }, 'node'));
-  const job = h('input', { id: 'job', type: 'search', placeholder: 'exact ID', autocomplete: 'off', on: { change } });
-  const labels = h('input', { id: 'labels', placeholder: 'env=prod, !old', title: 'As a selector in Kubernetes: env!=prod, team in (a,b), !old', autocomplete: 'off', size: '16', on: { change } });
-  const status = h('select', { id: 'status', on: { change } }, statuses.map((v) => h('option', { value: v }, v.replace('_', ' ') || 'all')));
-
-  let read = { items: [], more: false }; let from = 0; let to = 1; let limit = 50;
-
-  function draw() {
-    chart.parentElement.hidden = !read.items.length; // nothing to be seen in it
-    if (!read.items.length) { swap(chart); return; }
-    const lane = by.value === 'node' ? (x) => x.node || x.target || 'no node' : (x) => x.job;
-    swap(chart, timeline(read.items, { width: wide(chart), from, to, lane, by: by.value }),
-      legend(read.items));
-  }
-
-  async function update() {
-    to = now() + 1000;
-    from = to - Number(range.value);
-    read = await most('/executions', { from: new Date(from).toISOString(), job: job.value.trim(), labels: labels.value.trim(), status: status.value }, bound);
-    swap(error);
-    found.textContent = `${plural(read.items.length, 'execution')}${read.more ? '; older ones are not shown' : ''}`;
-    draw();
-    if (!read.items.length) {
-      swap(rows, empty('Nothing was scheduled or triggered in this period', 'A trigger for a later time counts from when it was made. The page Executions finds it by its end.'), prunedNote(read));
-      return;
-    }
-    swap(rows, ledger('Executions, newest first', read.items.slice(0, limit), { after: change }),
-      read.items.length > limit && h('p', { class: 'more' }, h('button', { type: 'button', 'data-key': 'more', on: { click: () => { limit += 100; change(); } } }, 'Show more')), prunedNote(read));
-  }
-
-  const stop = onResize(chart, draw);
+  const ahead = pageParams().get('view') === 'week';
+  const view = ahead ? weekView() : pastView();
+  const link = (href, label, current) => h('a', { href, 'aria-current': current && 'page' }, label);
   return {
-    title: 'Timeline', error, update, leave: stop,
-    node: h('div', null, h('h1', null, 'Timeline'), error,
-      h('form', { class: 'filter', on: { submit: (e) => { e.preventDefault(); change(); } } },
-        h('label', { for: 'range' }, 'Period', range), h('label', { for: 'by' }, 'Group by', by), h('label', { for: 'job' }, 'Job', job), h('label', { for: 'labels' }, 'Labels', labels), h('label', { for: 'status' }, 'Status', status), found),
-      h('section', { class: 'card', 'aria-label': 'Chart' }, chart), h('section', { class: 'card', 'aria-label': 'Executions' }, rows)),
+    ...view, title: 'Timeline',
+    node: h('div', null, h('div', { class: 'head' }, h('h1', null, 'Timeline'),
+      h('nav', { class: 'segments', 'aria-label': 'Period' }, link('#/timeline', 'Past', !ahead), link('#/timeline?view=week', 'Week ahead', ahead))), view.node),
   };
 }

@@ -66,3 +66,35 @@ func TestRepairByPartOfError(t *testing.T) {
 	b.has("#bulk", "Started again: 2 of 2")
 	b.quiet()
 }
+
+func TestCancelSparesTheReminders(t *testing.T) {
+	b := newBrowser(t)
+	s := newSingle(t, chronos.Options{}, nil)
+	s.put(chronos.Job{ID: "mail", Handler: "mail"})
+	s.trigger("mail", reminders(0, 11, time.Time{})...)
+	s.trigger("mail", reminders(11, 61, time.Now().Add(24*time.Hour))...)
+	s.trigger("mail", chronos.TriggerRequest{Group: "order-1000", At: time.Now().Add(time.Hour)})
+	b.open(s.base, "jobs/mail")
+	b.button("Delete mail")
+	b.has("#delete", "This cancels 62 unfinished executions: 11 are due and 51 are booked for later.")
+	b.click("#delete [type=button]")
+
+	b.visit("executions?group=order-1000")
+	b.button("Cancel group order-1000")
+	b.has("dialog", "1 is due and 1 is booked for later.")
+	b.confirm()
+	b.has("#toasts", "Canceled 1 execution")
+
+	b.visit("executions?stage=waiting")
+	b.click("#all")
+	b.has("dialog", "10 are due and 51 are booked for later.")
+	b.click(".choice + .choice input")
+	b.has("#dialog-confirm", "Cancel 61 executions")
+	b.click(".choice input")
+	b.inspect("cancel", 760)
+	b.confirm()
+	b.has("#bulk", "Canceled: 10 of 10")
+	b.click("#all")
+	b.wait("document.querySelector('dialog strong')?.innerText === '51 are booked for later.'")
+	b.quiet()
+}
