@@ -48,7 +48,7 @@ func distance(a, b color.RGBA) int {
 }
 
 // widest names what is wider than the screen.
-const widest = `[...document.querySelectorAll('main *, header *')].filter((e) => e.getBoundingClientRect().right > 391 && !e.closest('.scroll, nav'))
+const widest = `[...document.querySelectorAll('main *, header *')].filter((e) => e.getBoundingClientRect().right > 391 && !e.closest('nav'))
 	.slice(0, 5).map((e) => e.tagName + '.' + (e.getAttribute('class') || '') + ' ' + (e.innerText || '').slice(0, 40)).join('; ')`
 
 // audit looks at what is shown for what a screen reader or weak eyes would stumble
@@ -102,7 +102,7 @@ const audit = `(() => {
 const looks = `(() => {
 	const wrong = [];
 	const all = (q) => [...document.querySelectorAll(q)].filter((e) => e.getClientRects().length > 0);
-	for (const e of all('#nav, .table:not(.scroll)')) if (e.scrollWidth > e.clientWidth + 1) wrong.push('cut off: ' + e.innerText.trim().slice(0, 40));
+	for (const e of all('#nav, .table')) if (e.scrollWidth > e.clientWidth + 1) wrong.push('cut off: ' + e.innerText.trim().slice(0, 40));
 	for (const e of all('.card')) if (!e.querySelector('svg') && !e.innerText.replace(e.querySelector('h2')?.innerText || '', '').trim()) wrong.push('nothing in it: ' + (e.getAttribute('aria-label') || e.innerText));
 	for (const e of all('tbody [data-label]')) if (getComputedStyle(e).display === 'grid' && e.childNodes.length > 1) wrong.push('beside its place: ' + e.innerText);
 	for (const e of all('main .id')) if (e.innerText.length < 20 && e.getClientRects().length > 1) wrong.push('a broken word: ' + e.innerText);

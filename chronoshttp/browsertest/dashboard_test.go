@@ -369,7 +369,7 @@ func testPages(t *testing.T, b *browser, w *world, base string) {
 		b.visit(fragment)
 		if p.name == "timeline" || p.name == "plots-minute" {
 			b.set("#range", "60000")
-			b.wait("[...document.querySelectorAll('main svg, main [aria-label=Plots] canvas')].some((e) => e.checkVisibility())")
+			b.wait("[...document.querySelectorAll('main svg, #by-job canvas')].some((e) => e.checkVisibility())")
 			time.Sleep(300 * time.Millisecond)
 		}
 		b.inspect(p.name, p.height)

@@ -74,11 +74,12 @@ func TestSlowAnswersLeaveNoPageBlank(t *testing.T) {
 	s.reaches(1, chronos.Query{Stage: chronos.StageFailed})
 	b.open(s.base, "cluster")
 	b.interfere("/simulate", never)
-	b.click("#nav [href='#/week']")
+	b.click("#nav [href='#/timeline']")
+	b.click("main [href='#/timeline?view=week']")
 	b.has("main [role=status]", "Counting")
 	b.lacks("main", "Busiest minutes")
 	b.interfere("/executions", never)
-	b.click("#nav [href='#/plots']")
+	b.says("location.hash = '#/plots'")
 	b.has("#times", "1 attempt")
 }
 

@@ -69,8 +69,8 @@ func lookAtOtherPages(_ *testing.T, b *browser, _ *single) {
 	b.visit("groups")
 	b.has("#groups tbody tr:first-child", "hotel-17")
 	b.inspect("groups", 600)
-	b.visit("plots")
-	b.set("#kind", "export")
+	b.visit("plots?kind=export")
+	b.has("h1", "export")
 	b.wait(`/^Lateness.* max \d\d min/.test(document.querySelector('#times .graph').ariaLabel)`) // all of them are triggers
 	b.inspect("plots", 640)
 	b.visit("jobs/export")
