@@ -155,7 +155,7 @@ linters:
               desc: of the module, raftfsm imports only store, and internal/disk, fakeclock, grid, lag and lasting
         below-root:
           list-mode: lax
-          files: ["**/internal/heap/**", "**/internal/kinds/**", "**/internal/ledger/**", "**/internal/simulate/**", "**/internal/restore/**", "**/internal/roster/**", "!$test"]
+          files: ["**/internal/findings/**", "**/internal/heap/**", "**/internal/kinds/**", "**/internal/ledger/**", "**/internal/simulate/**", "**/internal/restore/**", "**/internal/roster/**", "!$test"]
           deny:
             - pkg: github.com/chronos-go/chronos$
               desc: the root wires its internal packages; they import what is below them

@@ -18,6 +18,7 @@ import (
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
+	"github.com/chronos-go/chronos/internal/findings"
 	"github.com/chronos-go/chronos/internal/logging"
 	"github.com/chronos-go/chronos/internal/overdue"
 	"github.com/chronos-go/chronos/internal/planner"
@@ -226,6 +227,8 @@ type Scheduler struct {
 	dueTimes    planner.DueTimes
 	overdueJobs *overdue.Monitor
 	eventLog    *logging.Log
+	finder      *findings.Finder
+	findingsLog *findings.Watcher
 	backups     *backups.Keeper // nil unless Options.Backups has the scheduler write some
 	storeLock   *backups.Lock   // nil unless the scheduler writes backups
 	lastBackup  lastBackup
@@ -315,6 +318,7 @@ func open(ctx context.Context, options Options) (*Scheduler, error) {
 	}
 	s.outcomes.start()
 	s.overdueJobs.Start()
+	s.findingsLog.Start()
 	return s, nil
 }
 
@@ -358,6 +362,7 @@ func (s *Scheduler) close() error {
 	if running {
 		<-runDone
 	}
+	s.findingsLog.Stop()
 	s.commits.Close()
 	s.node.BeginStop(0)
 	s.agent.EndAnnouncement() // the drain may still be trying to commit that this node takes no attempts

@@ -242,3 +242,38 @@ func ExampleJob_overdue() {
 	fmt.Println(j.State.Overdue, j.State.SucceedBy.Sub(j.State.CreatedAt))
 	// Output: false 26h0m0s
 }
+
+// Findings says what needs a person, and how to repair it.
+func ExampleScheduler_Findings() {
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	ctx := context.Background()
+	if err := s.Handle("pay", func(context.Context, chronos.Execution) error { return errors.New("the bank is closed") }); err != nil {
+		panic(err)
+	}
+	if _, err := s.Put(ctx, chronos.Job{ID: "payout", Handler: "pay"}); err != nil {
+		panic(err)
+	}
+	go s.Run(ctx)
+	x, err := s.Trigger(ctx, "payout", chronos.TriggerRequest{})
+	if err != nil {
+		panic(err)
+	}
+	if _, err := s.Wait(ctx, x.ID); err != nil {
+		panic(err)
+	}
+
+	findings, err := s.Findings(ctx)
+	if err != nil {
+		panic(err)
+	}
+	for _, f := range findings {
+		fmt.Printf("%s: %s %s: %s\n%s\n", f.Severity, f.Subject.Job, f.Code, f.Error, f.Repair)
+	}
+	// Output:
+	// critical: payout failing: the bank is closed
+	// fix the cause, then: chronos redrive payout --all; or accept it: chronos dismiss payout --all
+}

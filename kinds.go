@@ -44,6 +44,8 @@ type Kind struct {
 
 	// These fields sum up the recent past. LastWeek ends where LastDay begins, so that you can compare the two.
 	LastHour, LastDay, LastWeek Activity
+	// LastMinutes sums up the present minute and the four before it. It ends now, so divide by its length for a rate.
+	LastMinutes Activity
 }
 
 // Kinds lists the kinds of work that have jobs or unfinished executions, or that have done something in the last week,
@@ -104,7 +106,7 @@ func kindFrom(name string, p kinds.Present, sum kinds.Summary) Kind {
 	k := Kind{
 		Name: name, Jobs: int(p.Counts[store.TallyJobs]), Backlog: p.Backlog(), Waiting: map[Waiting]int{},
 		Running: int(p.Counts[store.TallyRunning]), Retrying: int(p.Counts[store.TallyRetrying]), Sleeping: int(p.Counts[store.TallySleeping]), Booked: p.Booked(),
-		LastHour: activityFrom(sum.Hour), LastDay: activityFrom(sum.Day), LastWeek: activityFrom(sum.Week),
+		LastMinutes: activityFrom(sum.Minutes), LastHour: activityFrom(sum.Hour), LastDay: activityFrom(sum.Day), LastWeek: activityFrom(sum.Week),
 	}
 	for _, w := range p.Waits {
 		k.Waiting[tallyNames[w.Tally]] = w.Count

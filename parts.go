@@ -11,6 +11,7 @@ import (
 	"github.com/chronos-go/chronos/internal/bridge"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
+	"github.com/chronos-go/chronos/internal/findings"
 	"github.com/chronos-go/chronos/internal/lockstep"
 	"github.com/chronos-go/chronos/internal/logging"
 	"github.com/chronos-go/chronos/internal/overdue"
@@ -38,6 +39,9 @@ func (s *Scheduler) makeParts() {
 	}
 	s.eventLog = logging.New(s.eventLogConfig())
 	s.overdueJobs = overdue.New(s.overdueConfig())
+	s.finder = &findings.Finder{View: s.view, Now: s.now, Node: s.nodeFacts}
+	say := func(level slog.Level, message string, args ...any) { s.eventLog.Say(true, level, message, args...) }
+	s.findingsLog = findings.NewWatcher(s.finder, say, s.options.hooks.Process == nil)
 }
 
 // bridgeHolder lets Scheduler embed bridge.Holder without an exported field.
@@ -184,6 +188,7 @@ func (s *Scheduler) applied(eff *raftfsm.Effects) {
 	s.overdueJobs.Observe(eff)
 	s.outcomes.observe(eff)
 	s.eventLog.Observe(eff)
+	s.findingsLog.Observe(eff)
 	s.hub.publish(eff)
 }
 

@@ -20,9 +20,11 @@ type kindJSON struct {
 	Retrying int                     `json:"retrying" doc:"executions that wait for the time of a retry"`
 	Sleeping int                     `json:"sleeping" doc:"executions whose handlers sleep"`
 	Booked   int                     `json:"booked" doc:"triggers for a later time"`
-	LastHour activityJSON            `json:"last_hour" doc:"what has happened in the last hour"`
-	LastDay  activityJSON            `json:"last_day" doc:"in the last 24 hours"`
-	LastWeek activityJSON            `json:"last_week" doc:"in the week up to a day ago, for comparison"`
+
+	LastMinutes activityJSON `json:"last_minutes" doc:"what has happened in the present minute and the four before it"`
+	LastHour    activityJSON `json:"last_hour" doc:"in the last hour"`
+	LastDay     activityJSON `json:"last_day" doc:"in the last 24 hours"`
+	LastWeek    activityJSON `json:"last_week" doc:"in the week up to a day ago, for comparison"`
 }
 
 // kindsJSON has all kinds of work.
@@ -44,7 +46,7 @@ func listKinds(c *call) error {
 		out.Items[i] = kindJSON{
 			Name: k.Name, Jobs: k.Jobs, Backlog: k.Backlog, Waiting: orEmpty(k.Waiting), Since: k.Since, Growth: k.Growth, DoneAt: k.DoneAt,
 			Running: k.Running, Retrying: k.Retrying, Sleeping: k.Sleeping, Booked: k.Booked,
-			LastHour: showActivity(k.LastHour), LastDay: showActivity(k.LastDay), LastWeek: showActivity(k.LastWeek),
+			LastMinutes: showActivity(k.LastMinutes), LastHour: showActivity(k.LastHour), LastDay: showActivity(k.LastDay), LastWeek: showActivity(k.LastWeek),
 		}
 	}
 	return c.send(out)

@@ -164,3 +164,9 @@ func WaitsWithSlot(x *store.Execution) bool { return machine.WaitsWithSlot(x) }
 
 // QueuedAfter reports whether an execution has its place in a queue by a time after limit.
 func QueuedAfter(x *store.Execution, limit int64) bool { return machine.QueuedAfter(x, limit) }
+
+// HeldNote is the note of a pause that a restore has begun.
+const HeldNote = machine.HeldNote
+
+// JobQueueName returns the name of the queue of a job, for one node, or for all if node is "".
+func JobQueueName(job, node string) string { return machine.JobQueueName(job, node) }

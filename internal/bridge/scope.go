@@ -13,7 +13,7 @@ import (
 type Scope struct {
 	// KeepLevel makes a change of jobs or executions fail with a *LevelError if it would raise the feature level.
 	KeepLevel bool
-	// Jobs selects the jobs whose executions count in CountExecutions, ErrorGroups, Groups and the bulk calls. A bulk
+	// Jobs selects the jobs whose executions count in CountExecutions, ErrorGroups, Groups, Findings and the bulk calls. A bulk
 	// call asks about all jobs before its first change. Executions does not obey it. Simulate reads the schedules of
 	// groups only for these jobs.
 	Jobs JobFilter

@@ -26,6 +26,11 @@ func LineOfQueue(q raftfsm.JobQueue) Line {
 	return Line{GroupID: store.GroupID{Job: q.Job, Node: q.Node}, Length: q.Length, queue: q.Name}
 }
 
+// LineOfGroup returns the line of a group.
+func LineOfGroup(id store.GroupID, g *store.Group) Line {
+	return Line{GroupID: id, Length: int(g.InLine), Since: g.LineSince, lineFrom: g.LineFrom, activeFrom: g.ActiveFrom, awaitsRate: g.RateAllowsAt != 0}
+}
+
 // bufferedJobsMax is how many jobs may be active for BufferLines to look at each.
 const bufferedJobsMax = 10_000
 
@@ -81,7 +86,7 @@ func GroupLines(job string) func(*store.Reader) (lines []Line, more bool, err er
 			}
 			read++
 			if g.InLine > 0 {
-				lines = append(lines, Line{GroupID: id, Length: int(g.InLine), Since: g.LineSince, lineFrom: g.LineFrom, activeFrom: g.ActiveFrom, awaitsRate: g.RateAllowsAt != 0})
+				lines = append(lines, LineOfGroup(id, g))
 			}
 			return true
 		})
@@ -114,6 +119,15 @@ func (l *Line) firstOf(r *store.Reader, list store.GroupList, from uint64) (exec
 		return false
 	})
 	return exec, err
+}
+
+// Heads returns the keys of a group's oldest active execution and of the first in its line. Each is "" if there is none.
+func (l *Line) Heads(r *store.Reader) (active, waiting string, err error) {
+	active, err = l.firstOf(r, store.ActiveList, l.activeFrom)
+	if err == nil && l.Length > 0 {
+		waiting, err = l.firstOf(r, store.LineList, l.lineFrom)
+	}
+	return active, waiting, err
 }
 
 // Blocker returns the key of the execution that the line waits for, "" if there is none, and whether a pause holds it.

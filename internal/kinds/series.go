@@ -67,8 +67,20 @@ func (s *Series) Steps() []Span {
 	return spans
 }
 
-// Summary has what a kind has done in the last hour, in the last day, and in the six days before that.
-type Summary struct{ Hour, Day, Week Span }
+// RecentMinutes is how many minutes LastMinutes covers, with the present one.
+const RecentMinutes = 5
+
+// LastMinutes returns what a kind has done in the last minutes. The span ends now, so that it gives a rate.
+func (p Present) LastMinutes(r *store.Reader) (Span, error) {
+	series := NewSeries(store.ByMinute, 1, RecentMinutes, p.Now)
+	err := series.Add(r, p)
+	span := series.Steps()[0]
+	span.To = p.Now
+	return span, err
+}
+
+// Summary has what a kind has done in the last minutes, in the last hour, in the last day, and in the six days before that.
+type Summary struct{ Minutes, Hour, Day, Week Span }
 
 // Summarize reads the summary of a kind. It reads the day and the week in hours, except for the hour in which
 // the day begins, which it divides by minutes.
@@ -77,6 +89,9 @@ func Summarize(r *store.Reader, p Present) (sum Summary, err error) {
 	minutes := NewSeries(store.ByMinute, 1, 60, p.Now)
 	byHour := NewSeries(store.ByHour, hours, 1, p.Now)
 	if err := cmp.Or(minutes.Add(r, p), byHour.Add(r, p)); err != nil {
+		return sum, err
+	}
+	if sum.Minutes, err = p.LastMinutes(r); err != nil {
 		return sum, err
 	}
 	steps := byHour.Steps()

@@ -262,3 +262,15 @@ func (all intersection) next(below *store.Position) (entry store.IndexEntry, inA
 	*below = candidate
 	return entry, true, true, nil
 }
+
+// EachBelow calls fn with the entries that some cursors have below a position, highest first, until it returns false.
+func EachBelow(cursors []*store.Cursor, below store.Position, fn func(store.IndexEntry) bool) error {
+	all := newUnion(cursors...)
+	for {
+		entry, ok, err := all.below(below)
+		if !ok || !fn(entry) {
+			return err
+		}
+		below = entry.Position
+	}
+}

@@ -33,7 +33,7 @@ func TestWhichCallObeysWhichField(t *testing.T) {
 		scope  bridge.Scope
 		obeyed string
 	}{
-		{"Jobs", bridge.Scope{Jobs: noJob}, "CountExecutions ErrorGroups Groups Simulate" + bulk},
+		{"Jobs", bridge.Scope{Jobs: noJob}, "CountExecutions ErrorGroups Groups Findings Simulate" + bulk},
 		{"SkipsSchedule", bridge.Scope{SkipsSchedule: everySchedule}, "Simulate"},
 		{"Narrowing", bridge.Scope{Narrowing: bridge.Narrowing{Replaced: &yes}}, "Executions CountExecutions ErrorGroups" + bulk},
 		{"Execution", bridge.Scope{Execution: "another"}, bulk},
@@ -80,6 +80,8 @@ func answersInScope(t *testing.T, scope bridge.Scope) map[string]string {
 		answers["CountJobs"] = fmt.Sprint(r.CountJobs(ctx))
 		failures, err := r.UnrepairedFailures(ctx, "")
 		answers["UnrepairedFailures"] = fmt.Sprint(len(failures), err)
+		findings, err := r.Findings(ctx)
+		answers["Findings"] = fmt.Sprint(len(findings), err)
 		groups, err := r.Groups(ctx, chronos.GroupQuery{})
 		answers["Groups"] = fmt.Sprint(len(groups), err)
 		errorGroups, err := r.ErrorGroups(ctx, failedOnce)

@@ -40,6 +40,9 @@ func (m *Machine) JobQueues(job string) (queues []JobQueue) {
 	return queues
 }
 
+// JobQueueName returns the JobQueue.Name for a job and a node, which may be "".
+func JobQueueName(job, node string) string { return jobQueue(job, node) }
+
 // jobQueueEntry is an execution's entry in the queue of its job. The queue is in the order of the times
 // at which the executions could have started.
 func jobQueueEntry(job, exec string, x *store.Execution) store.WaitingEntry {

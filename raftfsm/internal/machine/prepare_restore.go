@@ -281,8 +281,8 @@ func (s *restorePreparer) completeJob(job *jobState) error {
 	return nil
 }
 
-// heldNote is the note of the pause of a job that holdJob has paused.
-const heldNote = "restored from a backup with RestoreOptions.Hold; nothing starts until the job is resumed"
+// HeldNote is the note of the pause of a job that holdJob has paused.
+const HeldNote = "restored from a backup with RestoreOptions.Hold; nothing starts until the job is resumed"
 
 // holdJob pauses a job without an end, and has the pause hold all its executions. A job that is paused already keeps
 // its note, so that a person can tell it from the others. holdJob records no change, because the history of changes
@@ -293,7 +293,7 @@ func (s *restorePreparer) holdJob(job *jobState) error {
 			return err
 		}
 		job.state.PauseActor = s.e.cmd.Actor
-		job.state.PauseNote = heldNote
+		job.state.PauseNote = HeldNote
 	} else if until := job.state.PauseUntil; until != 0 {
 		job.state.PauseNote += " (until " + s.timeText(until) + ", but a restore has taken the end away)"
 	}

@@ -1,0 +1,156 @@
+package findings
+
+import (
+	"time"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// usualDuration is how long a long, but successful, attempt takes.
+type usualDuration struct {
+	longest time.Duration
+	isKnown bool
+}
+
+// include takes in the attempts of an execution that has succeeded. x may be nil.
+func (u *usualDuration) include(x *execution) {
+	if x == nil || x.Status != store.Status_STATUS_SUCCEEDED {
+		return
+	}
+	for _, a := range x.History {
+		if a.Status == store.Status_STATUS_SUCCEEDED || a.SleepUntil != 0 {
+			u.longest = max(u.longest, time.Duration(a.Ended-a.Started))
+			u.isKnown = true
+		}
+	}
+}
+
+// usualFor returns the usual duration of the attempts of an execution, from the history of its schedule, job and kind.
+func (l *look) usualFor(x *execution) usualDuration {
+	u := l.usualOfJob(x)
+	for _, key := range l.groupSchedule(x).GetState().GetNewestSuccesses() { // customers differ in size
+		u.include(l.execution(x.job, key))
+	}
+	return u
+}
+
+func (l *look) usualOfJob(x *execution) usualDuration {
+	j := x.job
+	if j.usual != nil {
+		return *j.usual
+	}
+	u := &usualDuration{}
+	j.usual = u
+	if j.state.LastSuccess != 0 {
+		newest := x.key
+		for _, key := range j.state.NewestSuccesses {
+			newest = key
+		}
+		l.newestExecutions(j, newest+"\x00", func(earlier *execution) bool {
+			u.include(earlier)
+			return true
+		})
+	}
+	// Items differ, and a few records miss the rare long ones. A new job resembles the others with its handler.
+	if !u.isKnown || !j.isScheduled() {
+		ofKind := l.usualOfKind(j.kind)
+		u.longest = max(u.longest, ofKind.longest)
+		u.isKnown = u.isKnown || ofKind.isKnown
+	}
+	return *u
+}
+
+// hasHeldUp reports whether more time has passed than work normally waits behind an execution like x.
+func (l *look) hasHeldUp(x *execution, since int64) bool {
+	return l.hasLasted(since, longWait) && l.hasLasted(since, longWaitFactor*l.usualFor(x).longest)
+}
+
+// checkAttempt reports a running attempt that takes far longer than usual, or keeps its schedule from running.
+func (l *look) checkAttempt(x *execution) {
+	j := x.job
+	j.running++
+	start := l.finder.starts.of(x.Execution)
+	if !l.hasLasted(start, longWait) {
+		return
+	}
+	lastSign := max(start, l.lastProgress(x))
+	if !l.hasHeldUp(x, lastSign) {
+		return
+	}
+	l.count(&j.longRunning, x, start)
+	usual := l.usualFor(x)
+	blocks := l.blocksSchedule(x, start)
+	if !blocks && !l.isFarTooLong(x, lastSign, usual) {
+		return
+	}
+	text := "an attempt of " + x.owner() + " has run for " + span(l.age(start))
+	if usual.isKnown {
+		text += " instead of the usual " + span(usual.longest)
+	}
+	if blocks {
+		text += ", and keeps its schedule from running"
+	}
+	f := &Finding{
+		Code: Hung, Severity: criticalIf(blocks), Subject: x.subject(), Since: timeOf(start), heldKey: x.Slot,
+		Text: sentence("%s", text), Repair: "if it hangs, set Job.Timeout, and run: chronos cancel " + x.id(),
+	}
+	f.Subject.Node = x.Node
+	l.add(f)
+}
+
+// lastProgress returns when an execution has last reported progress, or saved a checkpoint or a step.
+func (l *look) lastProgress(x *execution) int64 {
+	if !x.HasCheckpoint {
+		return x.Progress.GetAt()
+	}
+	checkpoint, err := l.r.Checkpoint(x.job.id, x.key)
+	l.noteRead(err)
+	return max(x.Progress.GetAt(), checkpoint.GetAt())
+}
+
+func (l *look) isFarTooLong(x *execution, since int64, usual usualDuration) bool {
+	switch {
+	case usual.isKnown:
+		return l.hasLasted(since, max(hungAfter, hungFactor*usual.longest))
+	case x.job.def.Timeout > 0: // the program has said what is too long
+		return false
+	case x.job.isScheduled() || x.Origin == store.Origin_ORIGIN_SCHEDULE:
+		return l.hasLasted(since, firstRunHungAfter)
+	}
+	return l.hasLasted(since, firstItemHungAfter)
+}
+
+// blocksSchedule reports whether a due time has come since a time, and has not run because an execution is unfinished.
+func (l *look) blocksSchedule(x *execution, since int64) bool {
+	j := x.job
+	state := j.state
+	delay := j.def.FixedDelay
+	if g := l.groupSchedule(x); g != nil {
+		state = g.State
+		delay = g.Timing.GetFixedDelay()
+	} else if x.Group != "" || x.InPlainGroup || !j.isScheduled() {
+		return false
+	}
+	switch {
+	case j.state.Paused:
+		return false
+	case delay > 0 && state.NextDue == 0: // the delay begins at the end of x
+		return !state.Exhausted && l.hasLasted(since, time.Duration(delay))
+	case j.def.Overlap == store.Overlap_OVERLAP_ALLOW_ALL:
+		return false
+	}
+	return state.LastDue > max(since, x.Due) || (state.NextDue != 0 && l.hasLasted(state.NextDue, longWait))
+}
+
+// checkSlots reports a job whose Parallel is filled by attempts that do not end, while its other items wait.
+func (l *look) checkSlots(j *job) {
+	t := j.longRunning
+	if j.def.Parallel == 0 || t.count < int(j.def.Parallel) || t.count < j.running || !j.waits {
+		return
+	}
+	l.add(&Finding{
+		Code: ParallelFull, Severity: Critical, Subject: t.subject, Since: timeOf(t.last), ofWholeJob: true,
+		Text:   sentence("all slots of job %s (Parallel: %d) have been taken for %s by attempts that do not end, while its other items wait", j.id, j.def.Parallel, span(l.age(t.last))),
+		Repair: "if they wait for items of their own job, give those another job, or raise Job.Parallel; if they hang: chronos cancel " + j.id + " --all --status running",
+	})
+}

@@ -1,0 +1,82 @@
+package findings
+
+// Code is chronos.FindingCode. docs/findings.md explains each.
+type Code string
+
+// The codes about nodes, disks and backups.
+const (
+	SchedulerError Code = "scheduler-error"
+	NoLeader       Code = "no-leader"
+	DiskFull       Code = "disk-full"
+	NotRunning     Code = "not-running"
+	OtherCluster   Code = "other-cluster"
+	Unreachable    Code = "unreachable"
+	NoRoom         Code = "no-room"
+	NoSpareVoter   Code = "no-spare-voter"
+	NotPurged      Code = "not-purged"
+	NotReady       Code = "not-ready"
+	NodeDown       Code = "node-down"
+	NodeDiffers    Code = "node-differs"
+	NodeSilent     Code = "node-silent"
+	NodeBehind     Code = "node-behind"
+	DiskLow        Code = "disk-low"
+	BackupTaken    Code = "backup-taken"
+	BackupOverdue  Code = "backup-overdue"
+	BackupFailing  Code = "backup-failing"
+	Restored       Code = "restored"
+	Stuck          Code = "stuck"
+	Crowd          Code = "crowd"
+)
+
+// The codes about work.
+const (
+	RestoreHeld     Code = "restore-held"
+	RestoreLeftOut  Code = "restore-left-out"
+	Trouble         Code = "trouble"
+	Nobody          Code = "nobody"
+	ParallelFull    Code = "parallel-full"
+	Hung            Code = "hung"
+	ScheduleBlocked Code = "schedule-blocked"
+	PausedByFailure Code = "paused-by-failure"
+	Blocked         Code = "blocked"
+	AttemptsFailing Code = "attempts-failing"
+	Failing         Code = "failing"
+	Overdue         Code = "overdue"
+	Dropped         Code = "dropped"
+	Memory          Code = "memory"
+	Capacity        Code = "capacity"
+	ConcurrencyKey  Code = "concurrency-key"
+	GroupBehind     Code = "group-behind"
+	Behind          Code = "behind"
+	Slower          Code = "slower"
+	Paused          Code = "paused"
+	GroupsPaused    Code = "groups-paused"
+	Incomplete      Code = "incomplete"
+)
+
+// Codes has all codes, in the order in which findings of one severity are listed.
+var Codes = []Code{
+	SchedulerError, OtherCluster, Unreachable, NoLeader, DiskFull, NotRunning, NoRoom, NodeDiffers, NodeDown, NoSpareVoter,
+	NotReady, NodeSilent, NodeBehind, BackupTaken, BackupOverdue, BackupFailing, DiskLow, NotPurged, Restored, RestoreHeld,
+	RestoreLeftOut, Trouble, Nobody, ParallelFull, Hung, ScheduleBlocked, PausedByFailure, Blocked, AttemptsFailing, Failing,
+	Overdue, Dropped, Stuck, Crowd, Memory, Capacity, ConcurrencyKey, GroupBehind, Behind, Slower, Paused, GroupsPaused, Incomplete,
+}
+
+// Severity is chronos.Severity.
+type Severity string
+
+// The severities.
+const (
+	Critical Severity = "critical"
+	Warning  Severity = "warning"
+)
+
+// Severities has all severities, most urgent first.
+var Severities = []Severity{Critical, Warning}
+
+func criticalIf(isUrgent bool) Severity {
+	if isUrgent {
+		return Critical
+	}
+	return Warning
+}

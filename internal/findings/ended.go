@@ -1,0 +1,242 @@
+package findings
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/ledger"
+	"github.com/chronos-go/chronos/store"
+)
+
+func (x *execution) hasFailed() bool { return slices.Contains(failedStatuses, x.Status) }
+
+// isSettled reports whether nobody wants a repair of an ended execution, or nobody can make one.
+func (x *execution) isSettled() bool {
+	return x.Dismissed || ledger.IsReplaced(x.Execution) || x.EndedAt < x.job.record.CreatedAt
+}
+
+// checkEnded counts an execution that has failed or was dropped.
+func (l *look) checkEnded(x *execution) {
+	j := x.job
+	switch {
+	case x.isSettled():
+	case x.hasFailed() && x.Reason != store.Reason_REASON_RESTORE:
+		l.checkFailure(x)
+	case l.hasLasted(x.EndedAt, recentFor):
+	case x.Reason == store.Reason_REASON_RESTORE && !l.isBackfilled(x):
+		l.count(&j.leftOut, x, x.EndedAt)
+	case l.isDropped(x) && !l.isBackfilled(x):
+		l.count(&j.dropped, x, x.EndedAt)
+	}
+}
+
+// needsEachRun reports whether a later run does not make up for a due time.
+func (j *job) needsEachRun() bool { return j.def.Misfire == store.Misfire_MISFIRE_ALL }
+
+// onlyLastRunCounts reports whether a success of the job repairs its earlier runs. The success of an item, or that on
+// another node, says nothing about them.
+func (j *job) onlyLastRunCounts() bool {
+	return j.isScheduled() && !j.needsEachRun() && !j.def.EveryNode && j.def.Parallel == 0
+}
+
+func (l *look) checkFailure(x *execution) {
+	j := x.job
+	if x.PausedGroup != 0 && l.groupPause(j, x.Group).GetNumber() == x.PausedGroup { // Blocked reports it
+		return
+	}
+	g := l.groupSchedule(x)
+	isPlainRun := x.Group == "" && !x.HasPayload && x.Origin != store.Origin_ORIGIN_BACKFILL
+	switch {
+	case g.GetLastResult() == x.key:
+		l.add(l.lastRunFailed(j.subject(x.Group), x.EndedAt, x))
+	case g.GetLastResult() != "" && !j.needsEachRun():
+	case isPlainRun && j.onlyLastRunCounts():
+	case !l.hasLasted(x.EndedAt, recentFor):
+		l.count(&j.failed, x, x.EndedAt)
+	}
+}
+
+// checkLastRun notes that the last run of a scheduled job has failed, however long ago.
+func (l *look) checkLastRun(j *job) {
+	if !j.isScheduled() || j.state.Failures == 0 {
+		return
+	}
+	at := j.state.LastEnd
+	x := l.newestFailure(j)
+	if x != nil {
+		if x.isSettled() || x.Group != "" || x.Reason == store.Reason_REASON_RESTORE { // checkEnded decides
+			return
+		}
+		at = x.EndedAt
+	}
+	j.lastFailedRun = l.lastRunFailed(j.subject(""), at, x)
+	l.leads++
+}
+
+// newestFailure returns the newest failed execution since the job's last success, nil if it is not among the newest records.
+func (l *look) newestFailure(j *job) (found *execution) {
+	l.newestExecutions(j, store.KeyFloor(j.state.LastEnd+1), func(x *execution) bool {
+		if x.hasFailed() && x.EndedAt >= j.state.LastSuccess {
+			found = x
+		}
+		return found == nil
+	})
+	return found
+}
+
+// lastRunFailed returns the finding about the last run of a schedule. x is nil if retention has removed its record.
+func (l *look) lastRunFailed(s Subject, at int64, x *execution) *Finding {
+	again := "trigger " + s.Job
+	if x != nil {
+		again = "redrive " + x.id()
+	}
+	f := &Finding{
+		Code: Failing, Severity: Critical, Subject: s, Since: timeOf(at),
+		Text:   sentence("the last run of %s failed %s", nameOf(s.Job, s.Group), ago(l.age(at))),
+		Repair: "fix the cause, then: chronos " + again + orDismiss(s, ""),
+	}
+	f.setFailure(x)
+	return f
+}
+
+// setFailure names the failed execution that a finding is about. x may be nil.
+func (f *Finding) setFailure(x *execution) {
+	if x != nil {
+		f.Subject.Execution = x.id()
+		f.Error = errorOf(x.Execution)
+	}
+}
+
+func orDismiss(s Subject, flags string) string {
+	return "; or accept it: chronos dismiss " + selection(s.Job, s.Group) + " --all" + flags
+}
+
+// checkFailed makes one finding of a job's failed items and its last run.
+func (l *look) checkFailed(j *job) {
+	t := j.failed
+	last := j.lastFailedRun
+	if last != nil && t.count <= 1 {
+		l.add(last)
+	} else if t.count > 0 {
+		l.add(&Finding{
+			Code: Failing, Severity: criticalIf(last != nil || !l.hasLasted(t.last, freshFor)), Subject: t.subject, Since: timeOf(t.first), Error: t.error,
+			Text:   sentence("%s of job %s failed%s", l.amount(t, "execution"), j.id, l.when(t)),
+			Repair: "fix the cause, then: chronos redrive " + j.id + " --all" + orDismiss(t.subject, ""),
+		})
+	}
+}
+
+func (l *look) amount(t tally, noun string) string { return atLeast(l.isCut, plural(t.count, noun)) }
+
+func (l *look) when(t tally) string {
+	if t.count == 1 {
+		return " " + ago(l.age(t.last))
+	}
+	return ", the last " + ago(l.age(t.last))
+}
+
+// whyDropped has the reasons for which work is lost without a request.
+var whyDropped = map[store.Reason]string{
+	store.Reason_REASON_OVERLAP:      "because it was busy",
+	store.Reason_REASON_BUFFER:       "beyond Job.BufferMax",
+	store.Reason_REASON_DEADLINE:     "after Job.StartDeadline",
+	store.Reason_REASON_WINDOW:       "beyond Job.CatchUpWindow",
+	store.Reason_REASON_CATCH_UP_MAX: "beyond Job.CatchUpMax",
+	store.Reason_REASON_CATCH_UP:     "after an outage",
+	store.Reason_REASON_NODE:         "for lack of a node",
+	store.Reason_REASON_DEPTH:        "because too many jobs follow each other",
+}
+
+// isDropped reports whether an execution has never run, although its program probably counts on it.
+func (l *look) isDropped(x *execution) bool {
+	j := x.job
+	lateness := time.Duration(x.CreatedAt - x.Due)
+	switch {
+	case !slices.Contains(neverRanStatuses, x.Status):
+		return false
+	case x.Reason == store.Reason_REASON_OVERLAP && x.Origin == store.Origin_ORIGIN_TRIGGER:
+		wasChosen := x.HasOverlap || j.def.HasTriggerOverlap
+		return x.HasPayload && !wasChosen
+	case x.Reason == store.Reason_REASON_OVERLAP:
+		return x.Origin == store.Origin_ORIGIN_SCHEDULE && j.needsEachRun() && lateness > lagMax
+	case x.Reason == store.Reason_REASON_CATCH_UP:
+		// The policy asks for this, and each restart of a frequent job has such a record.
+		hasNoSubstitute := j.def.Misfire == store.Misfire_MISFIRE_SKIP && j.state.LastEnd <= x.EndedAt && l.hasLasted(x.EndedAt, longWait)
+		return (hasNoSubstitute || lateness >= longOutage) && !l.hasLasted(x.EndedAt, freshFor)
+	}
+	return whyDropped[x.Reason] != ""
+}
+
+// isBackfilled reports whether a later backfill covers the due times of a record.
+func (l *look) isBackfilled(x *execution) bool {
+	if x.Origin != store.Origin_ORIGIN_SCHEDULE || x.Group != "" {
+		return false
+	}
+	backfills, err := l.r.Backfills(x.job.id)
+	l.noteRead(err)
+	return slices.ContainsFunc(backfills, func(b *store.BackfillCount) bool {
+		return !b.Closed && b.At >= x.EndedAt && b.First <= x.Due && b.Last >= cmp.Or(x.RangeTo, x.Due)
+	})
+}
+
+var statusFlags = map[store.Status]string{
+	store.Status_STATUS_SKIPPED: " --status skipped", store.Status_STATUS_MISSED: " --status missed", store.Status_STATUS_DROPPED: " --status dropped",
+}
+
+func (l *look) checkDropped(j *job) {
+	if t := j.leftOut; t.count > 0 {
+		l.add(&Finding{
+			Code: RestoreLeftOut, Severity: Warning, Subject: t.subject, Since: timeOf(t.first), shared: "restore",
+			Text:   sentence("a restore has left out %s of job %s", l.amount(t, "execution"), j.id),
+			Repair: "redrive, backfill or dismiss what this lists: chronos runs --status missed --status lost",
+		})
+	}
+	t := j.dropped
+	if t.count == 0 {
+		return
+	}
+	noun := "due time"
+	repair := "make up for it with Scheduler.Backfill or Trigger"
+	if t.isItem {
+		noun = "item"
+		repair = "chronos redrive " + j.id + " --all" + statusFlags[t.status]
+	}
+	if t.isItem && t.reason == store.Reason_REASON_OVERLAP {
+		repair = "set Job.Parallel, then: " + repair
+	}
+	f := &Finding{
+		Code: Dropped, Severity: criticalIf(t.isItem && !l.hasLasted(t.last, freshFor)), Subject: t.subject, Since: timeOf(t.first),
+		Text:   sentence("job %s has left out %s %s", j.id, l.amount(t, noun), whyDropped[t.reason]),
+		Repair: repair + orDismiss(t.subject, statusFlags[t.status]),
+	}
+	if t.reason == store.Reason_REASON_CATCH_UP {
+		f.shared = "outage"
+		f.Repair = repair + "; or accept it: chronos dismiss --all --status missed"
+	}
+	l.add(f)
+}
+
+// The next three functions clear an entry of the query index without a read of its record.
+
+func (l *look) isJudgedByLastRun(p store.Position) bool {
+	j := l.job(p.Job())
+	return j == nil || (isOfSchedule(p) && j.onlyLastRunCounts() && j.state.GroupSchedules == 0 && l.node.RestoredAt.IsZero())
+}
+
+func (l *look) isHarmlessSkip(p store.Position) bool {
+	j := l.job(p.Job())
+	return j == nil || (isOfSchedule(p) && !j.needsEachRun())
+}
+
+func (l *look) isNoGroupRun(p store.Position) bool {
+	if !p.MayHaveOrigin(store.Origin_ORIGIN_SCHEDULE) {
+		return true
+	}
+	j := l.job(p.Job())
+	return j == nil || j.state.GroupSchedules == 0
+}
+
+func isOfSchedule(p store.Position) bool {
+	return p.MayHaveOrigin(store.Origin_ORIGIN_SCHEDULE) && !p.MayHaveOrigin(store.Origin_ORIGIN_TRIGGER)
+}

@@ -1,0 +1,106 @@
+// Package findings decides what needs a person's attention. Scheduler.Findings, the log, the metric, the command and the
+// dashboard only show its verdict.
+//
+// A look applies the rules to the facts of the node (node.go) and to one view of the state. It reads only lists that can
+// have a trouble, such as the paused jobs, and a bounded part of each (lists.go). verdict.go then leaves one finding for
+// each cause. All thresholds are in limits.go.
+package findings
+
+import (
+	"sync"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/bridge"
+	"github.com/chronos-go/chronos/store"
+)
+
+// Finding is chronos.Finding, with what the verdict needs to relate it to other findings.
+type Finding struct {
+	Code                Code
+	Severity            Severity
+	Subject             Subject
+	Since               time.Time
+	Text, Repair, Error string
+
+	others     int    // further executions of the subject that have the same trouble
+	ofWholeJob bool   // it can explain the findings of all groups of its job
+	isRetried  bool   // its execution is one of those that AttemptsFailing counts
+	shared     string // names a cause that several jobs may have in common, such as a concurrency key
+	heldKey    string // the concurrency key of which its execution keeps a slot
+}
+
+// Subject is chronos.Subject.
+type Subject struct{ Node, Kind, Job, Group, Execution string }
+
+// identity stays the same while a finding lasts.
+type identity struct {
+	code                           Code
+	node, kind, job, group, shared string
+}
+
+func (f *Finding) identity() identity {
+	s := f.Subject
+	if s.Job != "" {
+		return identity{code: f.Code, job: s.Job, group: s.Group}
+	}
+	return identity{code: f.Code, node: s.Node, kind: s.Kind}
+}
+
+// A Finder finds the troubles of one scheduler. Set its fields before the first call.
+type Finder struct {
+	View func(func(*store.Reader) error) error
+	Now  func() time.Time
+	Node func() Node
+
+	starts startTimes
+
+	mu        sync.Mutex // allows one look at a time, and guards the fields below
+	bookmarks map[string]*bookmark
+	firstSeen map[identity]time.Time // of the findings whose beginning the state does not record
+}
+
+// Find returns the findings, most urgent first. Unless allows is nil, it leaves out all that concerns other jobs.
+func (f *Finder) Find(allows bridge.JobFilter) ([]Finding, error) {
+	l, err := f.look(f.Node(), true)
+	if err != nil {
+		return nil, err
+	}
+	found := l.found
+	if allows != nil { // outside the view, because the filter may call the scheduler
+		if found, err = l.allowed(allows); err != nil {
+			return nil, err
+		}
+	}
+	return verdict(found, l.isCut && allows == nil), nil
+}
+
+// look applies the rules about the node, and with atWork also the rules about jobs.
+func (f *Finder) look(node Node, atWork bool) (*look, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	l := newLook(f, node)
+	l.checkNode()
+	if atWork && node.Err == nil { // a stopped scheduler may be unable to read
+		if err := f.View(l.checkWork); err != nil {
+			return nil, err
+		}
+	}
+	f.setBeginnings(l)
+	return l, nil
+}
+
+// setBeginnings gives each finding without a Since the time at which a look has first seen it.
+func (f *Finder) setBeginnings(l *look) {
+	firstSeen := map[identity]time.Time{}
+	for _, one := range l.found {
+		if !one.Since.IsZero() {
+			continue
+		}
+		one.Since = f.firstSeen[one.identity()]
+		if one.Since.IsZero() {
+			one.Since = timeOf(l.now)
+		}
+		firstSeen[one.identity()] = one.Since
+	}
+	f.firstSeen = firstSeen
+}

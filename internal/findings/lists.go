@@ -1,0 +1,162 @@
+package findings
+
+import (
+	"cmp"
+	"math"
+	"strings"
+
+	"github.com/chronos-go/chronos/internal/ledger"
+	"github.com/chronos-go/chronos/store"
+)
+
+var (
+	failedStatuses   = []store.Status{store.Status_STATUS_FAILED, store.Status_STATUS_TIMED_OUT, store.Status_STATUS_LOST}
+	neverRanStatuses = []store.Status{store.Status_STATUS_SKIPPED, store.Status_STATUS_MISSED, store.Status_STATUS_DROPPED}
+)
+
+// lists returns the lists that may have a trouble now.
+func (l *look) lists() []list {
+	index, err := l.r.QueryIndex()
+	l.noteRead(err)
+	if !index.GetComplete() { // as below feature level 5
+		return []list{l.allJobs(), l.allExecutions(), l.groups(), l.pausedGroups()}
+	}
+	withSchedules, err := l.r.NextJobWithGroupSchedule("")
+	l.noteRead(err)
+	dayAgo := l.now - int64(recentFor)
+	recent := store.Period{From: dayAgo, To: math.MaxInt64}
+
+	lists := []list{l.pausedGroups(), l.ended("failures", failedStatuses, recent, l.isJudgedByLastRun)}
+	for _, status := range neverRanStatuses { // apart, because harmless skips are common
+		lists = append(lists, l.ended(status.String(), []store.Status{status}, recent, func(p store.Position) bool {
+			return status == store.Status_STATUS_SKIPPED && l.isHarmlessSkip(p)
+		}))
+	}
+	if withSchedules != "" {
+		lists = append(lists, l.ended("old failures", failedStatuses, store.Period{From: math.MinInt64, To: dayAgo}, l.isNoGroupRun))
+	}
+	if index.Failing > 0 {
+		lists = append(lists, l.jobsWith("failing jobs", store.JobFailing))
+	}
+	if index.Paused > 0 {
+		lists = append(lists, l.jobsWith("paused jobs", store.JobPaused))
+	}
+	if index.Active == 0 {
+		return lists
+	}
+	lists = append(lists, l.unfinished("attempts", l.r.AssignedCursor), l.unfinished("retries", l.r.RetryingCursor), l.jobsWith("active jobs", store.JobActive))
+	if withSchedules != "" || l.mayHaveOldBacklog() {
+		lists = append(lists, l.groups())
+	}
+	return lists
+}
+
+func (l *look) jobsWith(name string, condition store.JobCondition) list {
+	return list{name: name, check: l.checkJob, each: func(from string, visit visitor) error {
+		return l.r.JobsWith(condition, from, func(id string) (bool, error) { return visit(id, false), nil })
+	}}
+}
+
+func (l *look) allJobs() list {
+	return list{name: "jobs", check: l.checkJob, each: func(from string, visit visitor) error {
+		return l.r.Jobs(from, func(id string, _ func() (*store.Job, error)) (bool, error) { return visit(id, false), nil })
+	}}
+}
+
+// allExecutions lists the records of all jobs. Its keys are the IDs of executions.
+func (l *look) allExecutions() list {
+	each := func(from string, visit visitor) error {
+		if from != "" && !visit(from, false) { // AllExecutions begins after it
+			return nil
+		}
+		job, key, _ := store.SplitID(from)
+		return l.r.AllExecutions(job, key, func(job, key string, x *store.Execution) (bool, error) {
+			l.cost += recordCost
+			return visit(store.JoinID(job, key), x.Status == store.Status_STATUS_SUCCEEDED), nil
+		})
+	}
+	return list{name: "executions", each: each, check: func(id string) {
+		job, key, _ := store.SplitID(id)
+		l.checkRecord(job, key)
+	}}
+}
+
+func (l *look) checkRecord(job, key string) {
+	if j := l.job(job); j != nil {
+		l.checkExecution(l.execution(j, key))
+	}
+}
+
+func (l *look) unfinished(name string, open func(due store.Period) *store.Cursor) list {
+	cursors := func() []*store.Cursor { return []*store.Cursor{open(store.Always)} }
+	return l.indexed(name, cursors, func(store.IndexEntry) bool { return false })
+}
+
+func (l *look) ended(name string, statuses []store.Status, period store.Period, isHarmless func(store.Position) bool) list {
+	cursors := func() (all []*store.Cursor) {
+		for _, status := range statuses {
+			const dismissed = false
+			some, err := l.r.EndedCursorsByDismissal(status, dismissed, store.Always, period)
+			l.noteRead(err)
+			all = append(all, some...)
+		}
+		return all
+	}
+	return l.indexed(name, cursors, func(e store.IndexEntry) bool { return !period.Has(e.EndedAt) || isHarmless(e.Position) })
+}
+
+// indexed lists executions from the query index, newest first. Its keys are positions.
+func (l *look) indexed(name string, cursors func() []*store.Cursor, isHarmless func(store.IndexEntry) bool) list {
+	each := func(from string, visit visitor) error {
+		below := store.PositionAfter(math.MaxInt64)
+		if from != "" {
+			below = store.Position(from).Next()
+		}
+		return ledger.EachBelow(cursors(), below, func(e store.IndexEntry) bool { return visit(string(e.Position), isHarmless(e)) })
+	}
+	return list{name: name, each: each, check: func(key string) {
+		l.checkRecord(store.Position(key).Job(), store.Position(key).Exec())
+	}}
+}
+
+// groups lists the groups with executions whose time has come.
+func (l *look) groups() list {
+	each := func(from string, visit visitor) error {
+		return l.r.AllGroups("", groupOf(from), func(id store.GroupID, g *store.Group) bool {
+			l.cost++ // for decoding g
+			return visit(keyOf(id), l.isCalm(id, g))
+		})
+	}
+	return list{name: "groups", each: each, check: func(key string) { l.checkGroup(groupOf(key)) }}
+}
+
+func (l *look) pausedGroups() list {
+	each := func(from string, visit visitor) error {
+		next := groupOf(from)
+		for goesOn := true; goesOn; {
+			job, err := l.r.NextJobWithGroupPause(next.Job)
+			if job == "" {
+				return err
+			}
+			if job != next.Job {
+				next.Name = ""
+			}
+			l.noteRead(cmp.Or(err, l.r.GroupPauses(job, next.Name, func(name string, _ *store.GroupPause) bool {
+				goesOn = visit(keyOf(store.GroupID{Job: job, Name: name}), false)
+				return goesOn
+			})))
+			next = store.GroupID{Job: job + "\x00"}
+		}
+		return nil
+	}
+	return list{name: "paused groups", each: each, check: func(key string) { l.checkGroupPause(groupOf(key)) }}
+}
+
+// keyOf returns the key of a group in a list. The name comes last, because it may have any byte.
+func keyOf(g store.GroupID) string { return g.Job + "\x00" + g.Node + "\x00" + g.Name }
+
+func groupOf(key string) store.GroupID {
+	job, rest, _ := strings.Cut(key, "\x00")
+	node, name, _ := strings.Cut(rest, "\x00")
+	return store.GroupID{Job: job, Name: name, Node: node}
+}

@@ -1,0 +1,276 @@
+package findings
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/ledger"
+	"github.com/chronos-go/chronos/store"
+)
+
+// A look is one application of the rules.
+type look struct {
+	finder *Finder
+	node   Node
+	now    int64
+
+	r       *store.Reader
+	err     error // of the first read that has failed; the rules take such a record for a missing one
+	cost    int   // see listBudget
+	missing ledger.MissingFinder
+	kinds   map[uint32]*kind // empty while work is not counted by kind
+	jobs    map[string]*job
+	checked map[string]bool // IDs of executions, which several lists may lead to
+
+	hasActiveJobs bool
+	found         []*Finding
+	byIdentity    map[identity]*Finding
+	leads         int   // how many findings and tallies it has begun
+	isCut         bool  // a list was too long to read at once
+	hasOverflowed bool  // a list has more troubles than its bookmark remembers
+	nextChange    int64 // the earliest time at which a rule decides otherwise about the same state; 0 is never
+}
+
+func newLook(f *Finder, node Node) *look {
+	return &look{
+		finder: f, node: node, now: f.Now().UnixNano(),
+		kinds: map[uint32]*kind{}, jobs: map[string]*job{}, checked: map[string]bool{}, byIdentity: map[identity]*Finding{},
+	}
+}
+
+// checkWork applies the rules about jobs, groups, executions and kinds.
+func (l *look) checkWork(r *store.Reader) error {
+	l.r = r
+	l.missing.Reader = r
+	applied := r.Applied()
+	l.finder.starts.note(applied.GetSequence(), min(applied.GetLogTime(), l.now))
+	l.readKinds()
+	l.checkNamedJobs()
+	for _, one := range l.lists() {
+		l.walk(one)
+	}
+	for _, j := range l.jobs {
+		if j != nil {
+			l.checkTallies(j)
+		}
+	}
+	for _, k := range l.kinds {
+		l.checkBacklog(k)
+		l.checkPace(k)
+	}
+	l.checkRun()
+	return l.err
+}
+
+func (l *look) age(since int64) time.Duration { return time.Duration(l.now - since) }
+
+// hasLasted reports whether d has passed since a time. If not, it notes when the log has to look again.
+func (l *look) hasLasted(since int64, d time.Duration) bool {
+	at := since + int64(d)
+	if at > l.now && (l.nextChange == 0 || at < l.nextChange) {
+		l.nextChange = at
+	}
+	return at <= l.now
+}
+
+// add adds a finding. Of several with one identity, it keeps the oldest, and counts the executions of the others.
+func (l *look) add(f *Finding) {
+	known := l.byIdentity[f.identity()]
+	if known == nil {
+		l.byIdentity[f.identity()] = f
+		l.found = append(l.found, f)
+		l.leads++
+		return
+	}
+	if f.Subject.Execution != known.Subject.Execution {
+		known.others++
+	}
+	if f.Since.Before(known.Since) {
+		f.others = known.others
+		*known = *f
+	}
+}
+
+// noteRead accounts for the read of a record, or the start of a scan.
+func (l *look) noteRead(err error) {
+	l.cost += recordCost
+	l.err = cmp.Or(l.err, err)
+}
+
+// A job has what a look knows of one job.
+type job struct {
+	id     string
+	record *store.Job
+	def    *store.Definition
+	state  *store.Schedule
+	kind   *kind // never nil; without a name while work is not counted by kind
+
+	isChecked         bool
+	usual             *usualDuration // nil until it is needed
+	running           int            // attempts
+	contendersWaiting int            // executions that have waited long for a slot
+	waits             bool           // due work has waited long for capacity
+
+	longRunning, retrying, failed, dropped, leftOut tally
+	failedSinceSuccess                              int // attempts of the executions in retrying
+	lastFailedRun                                   *Finding
+}
+
+// job reads a job. It returns nil for a deleted job, which nobody can repair.
+func (l *look) job(id string) *job {
+	if j, known := l.jobs[id]; known {
+		return j
+	}
+	l.jobs[id] = nil
+	record, err := l.r.Job(id)
+	l.noteRead(err)
+	if record.GetDefinition() == nil || record.Deleted {
+		return nil
+	}
+	state, err := l.r.Schedule(id)
+	l.noteRead(err)
+	if state == nil {
+		return nil
+	}
+	record.Definition.Payload = nil // a look keeps thousands of jobs
+	j := &job{id: id, record: record, def: record.Definition, state: state, kind: l.kinds[record.Kind]}
+	if j.kind == nil {
+		j.kind = &kind{}
+	}
+	l.jobs[id] = j
+	return j
+}
+
+func (j *job) isScheduled() bool { return j.def.Schedule != "" || j.def.FixedDelay > 0 }
+
+func (j *job) subject(group string) Subject {
+	return Subject{Kind: j.kind.name, Job: j.id, Group: group}
+}
+
+// An execution is a record with its job and key.
+type execution struct {
+	*store.Execution
+	job *job
+	key string
+}
+
+// execution reads an execution. It returns nil if key is empty, or the record is gone.
+func (l *look) execution(j *job, key string) *execution {
+	if key == "" {
+		return nil
+	}
+	record, err := l.r.Execution(j.id, key)
+	if record == nil {
+		l.noteRead(err)
+		return nil
+	}
+	return l.executionFrom(j, key, record)
+}
+
+func (l *look) executionFrom(j *job, key string, record *store.Execution) *execution {
+	l.cost += recordCost + len(record.Output)>>10
+	return &execution{record, j, key}
+}
+
+// newestExecutions calls fn with up to neighborsRead executions of a job before a key, newest first, while it returns true.
+func (l *look) newestExecutions(j *job, before string, fn func(*execution) bool) {
+	read := 0
+	l.noteRead(l.r.ExecutionsReverse(j.id, before, func(key string, record *store.Execution) (bool, error) {
+		read++
+		return fn(l.executionFrom(j, key, record)) && read < neighborsRead, nil
+	}))
+}
+
+func (x *execution) id() string { return store.JoinID(x.job.id, x.key) }
+
+func (x *execution) subject() Subject {
+	s := x.job.subject(x.Group)
+	s.Execution = x.id()
+	return s
+}
+
+// owner names the job or the group of an execution.
+func (x *execution) owner() string { return nameOf(x.job.id, x.Group) }
+
+// groupSchedule reads the schedule that has created a run of a group, nil if there is none.
+func (l *look) groupSchedule(x *execution) *store.GroupSchedule {
+	if !store.IsGroupRun(x.Execution) {
+		return nil
+	}
+	g, err := l.r.GroupSchedule(x.job.id, x.Group)
+	l.noteRead(err)
+	if g.GetRemoved() {
+		return nil
+	}
+	return g
+}
+
+// groupPause reads the pause of a group, nil if there is none.
+func (l *look) groupPause(j *job, group string) *store.GroupPause {
+	if group == "" || j.state.PausedGroups == 0 {
+		return nil
+	}
+	pause, err := l.r.GroupPause(j.id, group)
+	l.noteRead(err)
+	return pause
+}
+
+// A tally counts the executions of a job that make one finding together.
+type tally struct {
+	count       int
+	first, last int64
+	// These describe the execution of the time last.
+	subject Subject
+	error   string
+	reason  store.Reason
+	status  store.Status
+	isItem  bool
+}
+
+// count adds an execution that has got into its trouble at a time.
+func (l *look) count(t *tally, x *execution, at int64) {
+	if t.count == 0 {
+		t.first = at
+		l.leads++
+	}
+	t.count += int(max(x.RangeCount, 1))
+	t.first = min(t.first, at)
+	if at > t.last {
+		t.last = at
+		t.subject = x.subject()
+		t.subject.Group = "" // the finding is about the job
+		t.error = errorOf(x.Execution)
+		t.reason = x.Reason
+		t.status = x.Status
+		t.isItem = x.Origin == store.Origin_ORIGIN_TRIGGER
+	}
+}
+
+// checkExecution applies the rules about one execution, once in a look. x may be nil.
+func (l *look) checkExecution(x *execution) {
+	if x == nil || l.checked[x.id()] {
+		return
+	}
+	l.checked[x.id()] = true
+	if x.Status != store.Status_STATUS_PENDING {
+		l.checkEnded(x)
+		return
+	}
+	if l.node.standsStill() {
+		return
+	}
+	l.checkRetries(x)
+	if ledger.IsRunning(x.Execution, timeOf(l.now)) {
+		l.checkAttempt(x)
+	} else {
+		l.checkWaiting(x)
+	}
+}
+
+// checkTallies applies the rules that need all executions of a job.
+func (l *look) checkTallies(j *job) {
+	l.checkSlots(j)
+	l.checkOutage(j)
+	l.checkFailed(j)
+	l.checkDropped(j)
+}

@@ -1,0 +1,174 @@
+package findings
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/chronos-go/chronos/raftfsm"
+)
+
+// Node has the facts that a scheduler knows without reading its jobs. Most are as in chronos.NodeStatus.
+type Node struct {
+	Name       string
+	Err        error
+	Leads      bool
+	NoLeader   bool
+	OutOfTouch bool // it knows a leader, which does not answer
+	// IdleSince is when the last node has left Run, or was opened without it. It is zero while a node runs.
+	IdleSince time.Time
+	NextDue   time.Time // only with IdleSince
+	Members   []Member  // without removed ones
+	Warnings  []raftfsm.Warning
+
+	DiskFull            bool // all writes are refused
+	DiskFree, DiskTotal uint64
+
+	BackupTaken, BackupOverdue, BackupFailing bool
+	RestoredAt, RepeatFrom                    time.Time // of a restore that may have lost calls
+
+	Stuck         int
+	Behind        time.Duration
+	ShortOfMemory []string
+	Trouble       map[string]string
+	Overdue       int
+	OverdueJobs   []string
+}
+
+// Member is a node of the cluster, as in chronos.Member.
+type Member struct {
+	Name                   string
+	Expired, Held, Differs bool
+	Delay                  time.Duration
+}
+
+// isStale reports whether the node's state may be older than that of its cluster.
+func (n *Node) isStale() bool { return n.NoLeader || n.OutOfTouch }
+
+// standsStill reports whether no work moves, as far as the node sees. That explains all that waits or seems to run.
+func (n *Node) standsStill() bool { return n.isStale() || n.DiskFull || !n.IdleSince.IsZero() }
+
+func (n *Node) hasWarning(code Code) bool {
+	return slices.ContainsFunc(n.Warnings, func(w raftfsm.Warning) bool { return codeOf(w) == code })
+}
+
+func codeOf(w raftfsm.Warning) Code { return Code(strings.ReplaceAll(string(w.Kind), "_", "-")) }
+
+func (l *look) addForNode(node string, code Code, severity Severity, repair, text string) {
+	l.add(&Finding{Code: code, Severity: severity, Subject: Subject{Node: node}, Text: text, Repair: repair})
+}
+
+// checkNode applies the rules that need no view of the state.
+func (l *look) checkNode() {
+	n := &l.node
+	if n.Err != nil {
+		l.addForNode(n.Name, SchedulerError, Critical, "fix the cause, and restart the program", sentence("the scheduler has stopped: %v", n.Err))
+		return
+	}
+	l.checkCluster()
+	l.checkDisk()
+	l.checkBackups()
+	if n.Stuck > 0 {
+		l.addForNode(n.Name, Stuck, Warning, "let the handlers return when their contexts end",
+			sentence("node %s has given up %s whose handler has not returned", n.Name, plural(n.Stuck, "attempt")))
+	}
+	if n.Behind > lagMax {
+		l.addForNode(n.Name, Crowd, Warning, "spread the due times with jitter", sentence("jobs start %s late, because so many are due at once", span(n.Behind)))
+	}
+}
+
+func (l *look) checkCluster() {
+	n := &l.node
+	switch {
+	case n.NoLeader:
+		repair := "start the missing nodes; if they are gone for good, keep this one running and run: chronos recover"
+		if n.hasWarning(Unreachable) {
+			repair = "open the cluster port that is blocked"
+		}
+		l.addForNode(n.Name, NoLeader, Critical, repair, sentence("node %s knows no leader, and jobs run only where a majority of the nodes reach each other", n.Name))
+	case n.OutOfTouch:
+		l.addForNode(n.Name, NotReady, Warning, "ask another node", sentence("node %s is out of touch with the cluster, so its answers may be old", n.Name))
+	}
+	hasDeadMember := slices.ContainsFunc(n.Members, func(m Member) bool { return m.Expired })
+	for _, w := range n.Warnings {
+		if codeOf(w) == NoSpareVoter && hasDeadMember { // NodeDown says both
+			continue
+		}
+		node := ""
+		if len(w.Nodes) == 1 {
+			node = w.Nodes[0]
+		}
+		l.addForNode(node, codeOf(w), criticalIf(codeOf(w) != NotPurged), w.Advice, sentence("%s", w.Problem))
+	}
+	for _, m := range n.Members {
+		l.checkMember(m)
+	}
+}
+
+func (l *look) checkMember(m Member) {
+	switch {
+	case (m.Expired || m.Held) && l.node.hasWarning(Unreachable): // the node only seems to be down
+	case m.Expired && l.node.hasWarning(NoSpareVoter):
+		l.addForNode(m.Name, NodeDown, Critical, "restart or replace it", sentence("node %s is down, and the cluster cannot lose another voter", m.Name))
+	case m.Expired:
+		l.addForNode(m.Name, NodeDown, Critical, "restart or replace it", sentence("node %s is down", m.Name))
+	case m.Differs:
+		l.addForNode(m.Name, NodeDiffers, Critical, "restart it", sentence("the state of node %s differs from the leader's", m.Name))
+	case m.Held:
+		l.addForNode(m.Name, NodeSilent, Warning, "look at its network and load", sentence("node %s does not answer in time, and gets no new work", m.Name))
+	case m.Delay > lagMax && !l.node.isStale():
+		l.addForNode(m.Name, NodeBehind, Warning, "look at its disk", sentence("node %s is %s behind the leader", m.Name, span(m.Delay)))
+	}
+}
+
+func (l *look) checkDisk() {
+	switch n := &l.node; {
+	case n.DiskFull:
+		l.addForNode(n.Name, DiskFull, Critical, "free space; jobs continue by themselves", sentence("the disk of node %s is full, so it refuses all writes", n.Name))
+	case n.DiskFree < n.DiskTotal/diskLowShare && !n.hasWarning(NoRoom):
+		l.addForNode(n.Name, DiskLow, Warning, "free space", sentence("less than %d %% of the disk of node %s is free", 100/diskLowShare, n.Name))
+	}
+}
+
+// checkBackups leaves the store's errors to the log, because they may have addresses and credentials.
+func (l *look) checkBackups() {
+	const repair = "repair the store of backups; the program's log has its error"
+	n := &l.node
+	switch {
+	case n.BackupTaken:
+		l.addForNode(n.Name, BackupTaken, Critical, "stop one of the two; the program's log says how to go on",
+			"Another scheduler has taken the store of backups, so this one writes none, and may not be ready.")
+	case n.BackupOverdue:
+		l.addForNode(n.Name, BackupOverdue, Critical, repair, "Changes have had no backup for more than two intervals.")
+	case n.BackupFailing:
+		l.addForNode(n.Name, BackupFailing, Warning, repair, "The last attempt to list or write backups has failed.")
+	}
+	if at := n.RestoredAt; !at.IsZero() && !l.hasLasted(at.UnixNano(), recentFor) {
+		l.add(&Finding{
+			Code: Restored, Severity: criticalIf(!l.hasLasted(at.UnixNano(), freshFor)), Since: at,
+			Text:   sentence("a backup was restored, so triggers, edits and results after %s may be lost", n.RepeatFrom.Format(time.DateTime+" MST")),
+			Repair: "repeat the program's calls since then",
+		})
+	}
+}
+
+// checkRun reports that no node is in Run, although there is work. It needs l.hasActiveJobs.
+func (l *look) checkRun() {
+	n := &l.node
+	hasWork := l.hasActiveJobs || !n.NextDue.IsZero()
+	if n.IdleSince.IsZero() || n.isStale() || !hasWork || !l.hasLasted(n.IdleSince.UnixNano(), notRunningAfter) {
+		return
+	}
+	f := &Finding{Code: NotRunning, Since: n.IdleSince, Repair: "look for the error that Run returned, and call Run again or restart the program"}
+	switch {
+	case l.hasActiveJobs || l.hasLasted(n.NextDue.UnixNano(), 0):
+		f.Severity = Critical
+		f.Text = "Work is due, but the program runs no jobs: it has not called Run, or Run has returned."
+	case l.hasLasted(n.IdleSince.UnixNano(), longWait):
+		f.Severity = Warning
+		f.Text = "The program is up, but runs no jobs: it has not called Run, or Run has returned."
+	default:
+		return
+	}
+	l.add(f)
+}

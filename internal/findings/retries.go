@@ -1,0 +1,72 @@
+package findings
+
+import (
+	"cmp"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// setbacks counts the attempts that have failed or were lost since the last sleep or redrive.
+func (x *execution) setbacks() int { return int(x.Failures + x.Losses) }
+
+// retryAdvice is the repair of an unfinished execution that fails.
+func (x *execution) retryAdvice() string {
+	return "fix the cause, then: chronos retry " + x.id() + "; or go on without it: chronos cancel " + x.id()
+}
+
+// checkRetries counts an unfinished execution whose attempts fail, and reports it if it keeps failing.
+func (l *look) checkRetries(x *execution) {
+	j := x.job
+	isHeld := x.Wait == store.Wait_WAIT_PAUSE
+	if x.setbacks() == 0 || isHeld || l.groupPause(j, x.Group) != nil {
+		return
+	}
+	lastFailure := cmp.Or(newestAttempt(x.Execution).GetEnded(), x.ReadyAt)
+	since := cmp.Or(x.FirstStart, lastFailure)
+	isLonely := since >= j.state.LastSuccess
+	if x.Failures > 0 { // a single crash loses many attempts
+		l.count(&j.retrying, x, since)
+		if since > j.state.LastSuccess {
+			j.failedSinceSuccess += int(x.Failures)
+		} else if lastFailure > j.state.LastSuccess {
+			j.failedSinceSuccess++
+		}
+	}
+	keepsFailing := x.setbacks() >= stubbornFailures || (isLonely && x.setbacks() >= lonelyFailures)
+	if keepsFailing && l.hasLasted(since, keepsFailingAfter) {
+		l.add(&Finding{
+			Code: AttemptsFailing, Severity: Warning, Subject: x.subject(), Since: timeOf(since), Error: errorOf(x.Execution), heldKey: x.Slot,
+			Text:   sentence("an execution of %s has failed %d times in %s, and is still retried", x.owner(), x.setbacks(), span(l.age(since))),
+			Repair: x.retryAdvice(),
+		})
+	}
+}
+
+// checkOutage reports a job of which all or most attempts fail, while retries hide that.
+func (l *look) checkOutage(j *job) {
+	t := j.retrying
+	var problem string
+	switch {
+	case t.count >= outageExecutions && j.failedSinceSuccess >= outageAttempts:
+		problem = atLeast(l.isCut, plural(j.failedSinceSuccess, "attempt")) + " of job " + j.id + " have failed in a row"
+	case t.count >= outageAttempts && l.mostAttemptsFail(j.kind):
+		problem = "most attempts of job " + j.id + " fail"
+	default:
+		return
+	}
+	if j.failedSinceSuccess < sureOutage && !l.hasLasted(t.first, outageAfter) {
+		return
+	}
+	l.replace(&Finding{
+		Code: AttemptsFailing, Severity: Critical, Subject: t.subject, Since: timeOf(t.first), Error: t.error, ofWholeJob: true,
+		Text:   sentence("%s, and %s wait for a retry", problem, l.amount(t, "execution")),
+		Repair: "fix the cause, then: chronos retry " + j.id + " --all",
+	})
+}
+
+// replace adds a finding in place of a known finding with the same identity.
+func (l *look) replace(f *Finding) {
+	l.add(f)
+	f.others = 0
+	*l.byIdentity[f.identity()] = *f
+}

@@ -1,0 +1,237 @@
+package findings
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/chronos-go/chronos/internal/kinds"
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// checkUngrouped checks the oldest executions of a job, and the queue or the buffer behind them.
+func (l *look) checkUngrouped(j *job) {
+	if j.state.Active == 0 || l.node.standsStill() {
+		return
+	}
+	read := 0
+	l.noteRead(l.r.Active(j.id, "", "", func(_, key string, a *store.Active) (bool, error) {
+		read++
+		if a.Grouped {
+			l.cost++
+			return read < rememberedMax, nil
+		}
+		if x := l.execution(j, key); x != nil && x.Wait != store.Wait_WAIT_OVERLAP {
+			l.checkExecution(x)
+			l.checkLine(x, l.firstBehind(x))
+		}
+		return read < neighborsRead, nil
+	}))
+}
+
+// firstBehind returns the first execution in the buffer or the queue of the job of x, nil if there is none.
+func (l *look) firstBehind(x *execution) *execution {
+	j := x.job
+	if i := slices.IndexFunc(j.state.Buffer, func(key string) bool { return store.KeyTarget(key) == x.Target }); i >= 0 {
+		return l.execution(j, j.state.Buffer[i])
+	}
+	if j.state.Queued == 0 {
+		return nil
+	}
+	first, _, err := l.r.FirstWaiting(raftfsm.JobQueueName(j.id, x.Target))
+	l.noteRead(err)
+	return l.execution(j, first.Exec)
+}
+
+// isCalm reports whether a group needs no closer look. That spares most reads in a backlog of many groups.
+func (l *look) isCalm(id store.GroupID, g *store.Group) bool {
+	j := l.job(id.Job)
+	switch {
+	case j == nil || j.state.Paused || l.node.standsStill():
+		return true
+	case g.Contender != "":
+		return j.contendersWaiting >= neighborsRead
+	}
+	sleepsOrRetries := g.Active > g.Running
+	return g.InLine == 0 && !(sleepsOrRetries && j.state.GroupSchedules > 0)
+}
+
+// checkGroup checks the execution at the head of a group, and the line behind it.
+func (l *look) checkGroup(id store.GroupID) {
+	g, err := l.r.Group(id)
+	l.noteRead(err)
+	if g == nil || l.isCalm(id, g) {
+		return
+	}
+	j := l.job(id.Job)
+	line := kinds.LineOfGroup(id, g)
+	switch {
+	case l.groupPause(j, id.Name) != nil:
+	case g.Contender != "":
+		l.checkExecution(l.execution(j, g.Contender))
+	case g.RateAllowsAt != 0:
+		j.kind.isExplained = true
+	default:
+		head, first, err := line.Heads(l.r)
+		l.noteRead(err)
+		if x := l.execution(j, head); x != nil {
+			l.checkExecution(x)
+			l.checkLine(x, l.execution(j, first))
+		}
+	}
+}
+
+// checkLine reports a line that has waited long. x is the active execution ahead of it. first is nil if the line is empty.
+func (l *look) checkLine(x, first *execution) {
+	if first == nil || x.awaitsSlot() || !l.hasLasted(first.ReadyAt, longWait) {
+		return
+	}
+	j := x.job
+	j.kind.isExplained = true
+	waited := fmt.Sprintf("executions of %s have waited for %s", x.owner(), span(l.age(first.ReadyAt)))
+	if x.setbacks() > 0 && !x.InPlainGroup && l.hasLasted(cmp.Or(x.FirstStart, x.ReadyAt), outageAfter) {
+		l.add(&Finding{
+			Code: Blocked, Severity: Critical, Subject: x.subject(), Since: timeOf(first.ReadyAt), Error: errorOf(x.Execution), heldKey: x.Slot,
+			Text: sentence("%s behind one that fails", waited), Repair: x.retryAdvice(), isRetried: true,
+		})
+		return
+	}
+	if !l.isBehind(x, first.ReadyAt) || l.isPacedByRate(j, x) {
+		return
+	}
+	j.waits = j.waits || x.InPlainGroup
+	if x.Sleeping {
+		waited += " behind one that sleeps"
+	}
+	l.add(&Finding{
+		Code: GroupBehind, Severity: l.severityOfBacklog(j.kind), Subject: j.subject(x.Group), Since: timeOf(first.ReadyAt),
+		Text: sentence("%s", waited), Repair: "to see the one ahead: chronos why " + x.id(),
+	})
+}
+
+// isBehind reports whether work like x that is due since a time has waited long, and will not be done soon.
+func (l *look) isBehind(x *execution, since int64) bool {
+	return l.hasHeldUp(x, since) && !l.endsSoon(x.job.kind) && !l.wasJustResumed(x.job)
+}
+
+// wasJustResumed reports whether the backlog that a pause has left has no pace yet.
+func (l *look) wasJustResumed(j *job) (isRecent bool) {
+	l.noteRead(l.r.ChangesReverse(j.id, nil, func(_ string, _ store.ChangeID, c *store.JobChange) (bool, error) {
+		isRecent = c.Changed == store.Changed_CHANGED_RESUMED && !l.hasLasted(c.At, paceKnownAfter)
+		return false, nil
+	}))
+	return isRecent
+}
+
+// isPacedByRate reports whether a line moves, and has a rate that may be what slows it. x is the execution ahead of it.
+func (l *look) isPacedByRate(j *job, x *execution) bool {
+	hasRate := j.def.RateLimit > 0 || (j.def.RatePerGroup > 0 && x.Group != "")
+	return hasRate && x.Wait == store.Wait_WAIT_ASSIGNED && !l.hasLasted(l.finder.starts.of(x.Execution), longWait)
+}
+
+func (x *execution) awaitsSlot() bool {
+	return x.Wait == store.Wait_WAIT_ROOM || x.Wait == store.Wait_WAIT_KEY || x.Standby > 0
+}
+
+// checkWaiting applies the rules about an active execution that does not run.
+func (l *look) checkWaiting(x *execution) {
+	switch {
+	case x.job.state.Paused:
+	case x.awaitsSlot():
+		l.checkSlotWait(x)
+	case x.Wait == store.Wait_WAIT_INSTANT && store.HasStarted(x.Execution):
+		l.checkRest(x)
+	}
+}
+
+// checkRest reports an execution that keeps its schedule from running while it sleeps or waits for a retry.
+func (l *look) checkRest(x *execution) {
+	since := max(x.CreatedAt, x.Due)
+	if !l.blocksSchedule(x, since) || !l.hasHeldUp(x, since) {
+		return
+	}
+	f := &Finding{Code: ScheduleBlocked, Severity: Critical, Subject: x.subject(), Since: timeOf(since), heldKey: x.Slot}
+	if x.setbacks() > 0 {
+		f.Code = AttemptsFailing
+		f.Error = errorOf(x.Execution)
+		f.Text = sentence("an execution of %s has failed %s, and keeps its schedule from running while it waits for a retry", x.owner(), plural(x.setbacks(), "time"))
+		f.Repair = x.retryAdvice()
+	} else {
+		f.Text = sentence("an execution of %s sleeps for another %s, and keeps its schedule from running", x.owner(), span(-l.age(x.ReadyAt)))
+		f.Repair = "move the sleep into an item of another job, or set OverlapAllowAll; to end this one: chronos cancel " + x.id()
+	}
+	l.replace(f)
+}
+
+// checkSlotWait reports a job whose work has waited long for a node or a concurrency key.
+func (l *look) checkSlotWait(x *execution) {
+	j := x.job
+	if !l.hasLasted(x.ReadyAt, nobodyAfter) {
+		return
+	}
+	missing, err := l.missing.Of(j.id, x.Execution)
+	l.noteRead(err)
+	if missing == "" && !l.hasLasted(x.ReadyAt, longWait) {
+		return
+	}
+	j.contendersWaiting++
+	j.kind.isExplained = true
+	if missing == "" && !l.isBehind(x, x.ReadyAt) {
+		return
+	}
+	f := &Finding{Severity: l.severityOfBacklog(j.kind), Subject: j.subject(""), Since: timeOf(x.ReadyAt), ofWholeJob: true}
+	var awaited string
+	switch key := j.def.ConcurrencyKey; {
+	case missing != "":
+		f.Code = Nobody
+		f.Severity = Critical
+		f.shared = missing
+		f.Repair = "start a program that has it"
+		awaited = "what no running node has: " + missing
+	case l.isAtRate(j) && !l.outgrowsRate(x):
+		return
+	case x.Wait == store.Wait_WAIT_KEY:
+		f.Code = ConcurrencyKey
+		f.shared = key
+		f.Repair = "wait, or raise the limit or rate of the key"
+		awaited = fmt.Sprintf("the concurrency key %q", key)
+	case slices.Contains(l.node.ShortOfMemory, j.id):
+		f.Code = Memory
+		f.Repair = "wait, or raise Options.PayloadMemory"
+		awaited = "memory for payloads on node " + l.node.Name
+	case j.def.Parallel > 0:
+		f.Code = Capacity
+		f.Repair = "wait, or raise Job.Parallel or Options.Concurrency"
+	default:
+		f.Code = Capacity
+		f.shared = "nodes"
+		f.Repair = "wait, or raise Options.Concurrency"
+	}
+	j.waits = true
+	f.Text = sentence("job %s, with %s, has waited %s for %s", j.id, plural(j.unfinished(), "unfinished execution"), span(l.age(x.ReadyAt)), cmp.Or(awaited, "capacity"))
+	l.add(f)
+}
+
+// isAtRate reports whether a job starts about as many attempts as its rate allows. Its backlog is then intended.
+func (l *look) isAtRate(j *job) bool {
+	if j.def.RateLimit == 0 {
+		return false
+	}
+	places, err := l.r.Places(j.def.ConcurrencyKey)
+	l.noteRead(err)
+	var started uint64
+	for _, window := range places.GetWindows() {
+		for _, some := range window.Started {
+			if window.Period == j.def.RatePeriod && some.Last > l.now-window.Period {
+				started += some.Count
+			}
+		}
+	}
+	return places.GetRateExceeded() || 2*started >= uint64(j.def.RateLimit)
+}
+
+// outgrowsRate reports whether work still comes faster than a rate allows, after hours.
+func (l *look) outgrowsRate(x *execution) bool {
+	return l.hasLasted(x.ReadyAt, longRateWait) && l.growth(x.job.kind) > 0
+}

@@ -1,0 +1,462 @@
+package troubles
+
+import (
+	"context"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+)
+
+const (
+	critical = chronos.SeverityCritical
+	warning  = chronos.SeverityWarning
+)
+
+var (
+	everyFiveMinutes = chronos.Cron("*/5 * * * *")
+	hourly           = chronos.Cron("0 * * * *")
+	nightly          = chronos.Cron("0 2 * * *")
+	weekly           = chronos.Cron("0 1 * * SAT") // an hour after rig.Epoch
+
+	patient = chronos.Retry{MaxAttempts: 25, Initial: 30 * time.Second, NoJitter: true}
+	plain   = chronos.TriggerRequest{}
+	ofAcme  = chronos.TriggerRequest{Group: "acme"}
+)
+
+// All has the troubles.
+var All = []Trouble{
+	{
+		Name: "a frequent job hangs",
+		Code: "hung", Severity: critical, Job: "sync",
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "sync", Schedule: everyFiveMinutes}, s.whileBroken(hang))
+			s.Pass(29 * time.Minute)
+			s.breakDown()
+			s.Pass(21 * time.Minute)
+		},
+		Repair: (*Service).fixAndCancel,
+	},
+	{
+		Name: "a nightly job hangs",
+		Code: "hung", Severity: warning, Job: "backup",
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "backup", Schedule: nightly}, s.whileBroken(hang))
+			s.Pass(2 * day)
+			s.breakDown()
+			s.Pass(145 * time.Minute)
+		},
+		Repair: (*Service).fixAndCancel,
+	},
+	{
+		Name: "the first run ever hangs",
+		Code: "hung", Severity: warning, Job: "backup",
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "backup", Schedule: nightly}, s.whileBroken(hang))
+			s.breakDown()
+			s.Pass(9 * time.Hour)
+		},
+		Repair: (*Service).fixAndCancel,
+	},
+	{
+		Name: "a job with a fixed delay hangs",
+		Code: "hung", Severity: critical, Job: "poll",
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "poll", Schedule: chronos.After(time.Minute)}, s.whileBroken(hang))
+			s.breakDown()
+			s.Pass(20 * time.Minute)
+		},
+		Repair: (*Service).fixAndCancel,
+	},
+	{
+		Name: "one item of a queue hangs",
+		Code: "hung", Severity: warning, Job: "mail",
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "mail", Parallel: 4}, s.whileBroken(hang))
+			s.breakDown()
+			s.enqueue("mail", 1, plain)
+			s.Pass(time.Second)
+			s.fix()
+			s.enqueue("mail", 20, plain)
+			s.Pass(25 * time.Minute)
+		},
+		Repair: (*Service).fixAndCancel,
+	},
+	{
+		Name: "an item hangs ahead of its group",
+		Code: "hung", Severity: critical, Job: "orders", Group: "acme",
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "orders"}, s.whileBroken(hang))
+			s.enqueue("orders", 2, ofAcme)
+			s.Pass(time.Minute)
+			s.breakDown()
+			s.enqueue("orders", 3, ofAcme)
+			s.Pass(25 * time.Minute)
+		},
+		Repair: (*Service).fixAndCancel,
+	},
+	{
+		Name: "a customer's schedule hangs",
+		Code: "hung", Severity: critical, Job: "digest", Group: "acme",
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "digest"}, s.whileBroken(hang))
+			s.must(s.Schedule(s.Ctx, "digest", "acme", everyFiveMinutes, []byte(Payload)))
+			s.breakDown()
+			s.Pass(25 * time.Minute)
+		},
+		Repair: (*Service).fixAndCancel,
+	},
+	{
+		Name: "a sleep keeps a schedule from running",
+		Code: "schedule-blocked", Severity: critical, Job: "sync",
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "sync", Schedule: everyFiveMinutes}, s.whileBroken(sleepForDays))
+			s.breakDown()
+			s.Pass(25 * time.Minute)
+		},
+		Repair: (*Service).fixAndCancel,
+	},
+	{
+		Name: "a sleep keeps a customer's schedule from running",
+		Code: "schedule-blocked", Severity: critical, Job: "digest", Group: "acme",
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "digest"}, s.whileBroken(sleepForDays))
+			s.must(s.Schedule(s.Ctx, "digest", "acme", everyFiveMinutes, []byte(Payload)))
+			s.breakDown()
+			s.Pass(25 * time.Minute)
+		},
+		Repair: (*Service).fixAndCancel,
+	},
+	{
+		Name: "parents fill Parallel and wait for their children",
+		Code: "parallel-full", Severity: critical, Job: "crawl",
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "crawl", Parallel: 2}, s.awaitChild)
+			s.enqueue("crawl", 2, plain)
+			s.Pass(20 * time.Minute)
+		},
+		Repair: func(s *Service) {
+			s.edit("crawl", func(j *chronos.Job) { j.Parallel = 4 })
+		},
+	},
+	{
+		Name: "all mails are refused while retries remain",
+		Code: "attempts-failing", Severity: critical, Job: "mail", HasError: true,
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "mail", Parallel: 4, Retry: patient}, s.whileBroken(refuse))
+			s.breakDown()
+			s.enqueue("mail", 30, plain)
+			s.Pass(15 * time.Minute)
+		},
+		Repair: (*Service).fixAndRetry,
+	},
+	{
+		Name: "one item keeps failing",
+		Code: "attempts-failing", Severity: warning, Job: "mail", HasError: true,
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "mail", Parallel: 4, Retry: patient}, s.whileBroken(refuse))
+			s.breakDown()
+			s.enqueue("mail", 1, plain)
+			s.Pass(20 * time.Minute)
+		},
+		Repair: (*Service).fixAndRetry,
+	},
+	{
+		Name: "retries keep a schedule from running",
+		Code: "attempts-failing", Severity: critical, Job: "sync", HasError: true,
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "sync", Schedule: everyFiveMinutes, Retry: patient}, s.whileBroken(refuse))
+			s.breakDown()
+			s.Pass(25 * time.Minute)
+		},
+		Repair: (*Service).fixAndRetry,
+	},
+	{
+		Name: "an item that fails blocks its group",
+		Code: "blocked", Severity: critical, Job: "orders", Group: "acme", HasError: true,
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "orders", Retry: patient}, s.whileBroken(refuse))
+			s.breakDown()
+			s.enqueue("orders", 4, ofAcme)
+			s.Pass(20 * time.Minute)
+		},
+		Repair: (*Service).fixAndRetry,
+	},
+	{
+		Name: "a failure has paused a group",
+		Code: "blocked", Severity: critical, Job: "orders", Group: "acme", HasError: true,
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "orders", PauseGroupOnFailure: true}, s.whileBroken(refuse))
+			s.breakDown()
+			s.enqueue("orders", 4, ofAcme)
+			s.Pass(20 * time.Minute)
+		},
+		Repair: (*Service).fixAndRedrive,
+	},
+	{
+		Name: "a failure has paused a group with nothing behind it",
+		Code: "blocked", Severity: critical, Job: "orders", Group: "acme", HasError: true,
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "orders", PauseGroupOnFailure: true}, s.whileBroken(refuse))
+			s.breakDown()
+			s.enqueue("orders", 1, ofAcme)
+			s.Pass(30 * time.Hour)
+		},
+		Repair: (*Service).fixAndRedrive,
+	},
+	{
+		Name: "a failure has paused a job",
+		Code: "paused-by-failure", Severity: critical, Job: "sync", HasError: true,
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "sync", Schedule: chronos.Every(time.Minute), PauseOnFailure: true}, s.whileBroken(refuse))
+			s.breakDown()
+			s.Pass(20 * time.Minute)
+		},
+		Repair: func(s *Service) {
+			s.fix()
+			s.resume()
+		},
+	},
+	{
+		Name: "the weekly payout failed 41 hours ago",
+		Code: "failing", Severity: critical, Job: "payout", HasError: true,
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "payout", Schedule: weekly}, s.whileBroken(refuse))
+			s.breakDown()
+			s.Pass(42 * time.Hour)
+		},
+		Repair: (*Service).fixAndRedrive,
+	},
+	{
+		Name: "retention has removed the failed last run",
+		Code: "failing", Severity: critical, Job: "payout",
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "payout", Schedule: weekly, Retention: chronos.Retention{Age: time.Hour}}, s.whileBroken(refuse))
+			s.breakDown()
+			s.Pass(42 * time.Hour)
+		},
+		Repair: func(s *Service) {
+			s.fix()
+			s.MustTrigger("payout", plain)
+		},
+	},
+	{
+		Name: "a customer's last run failed two days ago",
+		Code: "failing", Severity: critical, Job: "digest", Group: "acme", HasError: true,
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "digest"}, s.whileBroken(refuse))
+			s.must(s.Schedule(s.Ctx, "digest", "acme", weekly, []byte(Payload)))
+			s.breakDown()
+			s.Pass(2 * time.Hour)
+			s.fix()
+			s.enqueue("digest", 1, plain)
+			s.Pass(2 * day)
+		},
+		Repair: (*Service).fixAndRedrive,
+	},
+	{
+		Name: "items have failed",
+		Code: "failing", Severity: critical, Job: "mail", HasError: true,
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "mail", Parallel: 4}, s.whileBroken(refuse))
+			s.breakDown()
+			s.enqueue("mail", 5, plain)
+			s.Pass(time.Minute)
+			s.fix()
+			s.enqueue("mail", 5, plain)
+			s.Pass(15 * time.Minute)
+		},
+		Repair: func(s *Service) {
+			s.must(s.RedriveAll(s.Ctx, chronos.Query{Job: "mail", Stage: chronos.StageFailed}))
+		},
+	},
+	{
+		Name: "a mail has bounced, and is dismissed",
+		Code: "failing", Severity: warning, Job: "mail", HasError: true,
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "mail", Parallel: 4}, refuse)
+			s.enqueue("mail", 1, plain)
+			s.Pass(2 * time.Hour)
+		},
+		Repair: (*Service).dismiss,
+	},
+	{
+		Name: "a failed last run is dismissed",
+		Code: "failing", Severity: critical, Job: "payout", HasError: true,
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "payout", Schedule: weekly}, refuse)
+			s.Pass(2 * time.Hour)
+		},
+		Repair: (*Service).dismiss,
+	},
+	{
+		Name: "skipped items are dismissed",
+		Code: "dropped", Severity: critical, Job: "mail",
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "mail"}, rig.Busy(time.Second))
+			s.enqueue("mail", 5, plain)
+			s.Pass(15 * time.Minute)
+		},
+		Repair: (*Service).dismiss,
+	},
+	{
+		Name: "a job has been paused for two days",
+		Code: "paused", Severity: warning, Job: "backup",
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "backup", Schedule: nightly}, rig.Succeed)
+			s.Must(s.Pause(s.Ctx, "backup", ""))
+			s.Pass(2 * day)
+		},
+		Repair: (*Service).resume,
+	},
+	{
+		Name: "a pause holds items",
+		Code: "paused", Severity: warning, Job: "mail",
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "mail", Parallel: 4}, rig.Succeed)
+			s.Must(s.Pause(s.Ctx, "mail", ""))
+			s.enqueue("mail", 5, plain)
+			s.Pass(20 * time.Minute)
+		},
+		Repair: (*Service).resume,
+	},
+	{
+		Name: "a group has been paused for two days",
+		Code: "groups-paused", Severity: warning, Job: "orders", Group: "acme",
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "orders"}, rig.Succeed)
+			s.Must(s.PauseGroup(s.Ctx, "orders", "acme", ""))
+			s.Pass(2 * day)
+		},
+		Repair: (*Service).resume,
+	},
+	{
+		Name: "the pause of a group holds an item",
+		Code: "groups-paused", Severity: warning, Job: "orders", Group: "acme",
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "orders"}, rig.Succeed)
+			s.Must(s.PauseGroup(s.Ctx, "orders", "acme", ""))
+			s.enqueue("orders", 1, ofAcme)
+			s.Pass(20 * time.Minute)
+		},
+		Repair: (*Service).resume,
+	},
+	{
+		Name: "items with payloads were skipped",
+		Code: "dropped", Severity: critical, Job: "mail",
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "mail"}, rig.Busy(time.Second))
+			s.enqueue("mail", 5, plain)
+			s.Pass(15 * time.Minute)
+		},
+		Repair: func(s *Service) {
+			s.must(s.RedriveAll(s.Ctx, chronos.Query{Job: "mail", Status: []chronos.Status{chronos.StatusSkipped}}))
+		},
+	},
+	{
+		Name: "due times are beyond the catch-up",
+		Code: "dropped", Severity: warning, Job: "invoice",
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "invoice", Schedule: hourly, Misfire: chronos.MisfireAll, CatchUpMax: 2}, rig.Succeed)
+			s.StopRun()
+			s.Pass(330 * time.Minute)
+			s.Start()
+			s.Pass(15 * time.Minute)
+		},
+		Repair: func(s *Service) {
+			s.must(s.Backfill(s.Ctx, "invoice", chronos.BackfillRequest{From: rig.Epoch, To: time.Now(), Overlap: chronos.OverlapQueue}))
+		},
+	},
+	{
+		Name: "Run has returned while work is due",
+		Code: "not-running", Severity: critical,
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "sync", Schedule: everyFiveMinutes}, rig.Succeed)
+			s.Pass(6 * time.Minute)
+			s.StopRun()
+			s.Pass(20 * time.Minute)
+		},
+		Repair: (*Service).Start,
+	},
+	{
+		Name: "no node has the handler",
+		Code: "nobody", Severity: critical, Job: "mail",
+		Cause: func(s *Service) {
+			s.MustPut(chronos.Job{ID: "mail", Handler: "mail", Parallel: 4})
+			s.enqueue("mail", 5, plain)
+			s.Pass(15 * time.Minute)
+		},
+		Repair: func(s *Service) {
+			s.Must(s.Handle("mail", rig.Succeed))
+		},
+	},
+	{
+		Name: "a job is overdue",
+		Code: "overdue", Severity: critical, Job: "import",
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "import", SucceedWithin: time.Hour}, rig.Succeed)
+			s.Pass(75 * time.Minute)
+		},
+		Repair: func(s *Service) {
+			s.MustTrigger("import", plain)
+		},
+	},
+	{
+		Name: "a queue is behind",
+		Code: "capacity", Severity: warning, Job: "resize",
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "resize", Parallel: 2}, rig.Busy(time.Minute))
+			s.enqueue("resize", 100, plain)
+			s.Pass(20 * time.Minute)
+		},
+		Repair: func(s *Service) {
+			s.edit("resize", func(j *chronos.Job) { j.Parallel = 100 })
+		},
+	},
+	{
+		Name: "a concurrency key is too narrow",
+		Code: "concurrency-key", Severity: warning, Job: "resize",
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "resize", Parallel: 100, Concurrency: chronos.Concurrency{Key: "gpu"}}, rig.Busy(time.Minute))
+			s.enqueue("resize", 50, plain)
+			s.Pass(20 * time.Minute)
+		},
+		Repair: func(s *Service) {
+			s.edit("resize", func(j *chronos.Job) { j.Concurrency.Limit = 100 })
+		},
+	},
+	{
+		Name: "one group is behind",
+		Code: "group-behind", Severity: warning, Job: "orders", Group: "acme",
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "orders"}, s.whileBroken(rig.Busy(time.Minute)))
+			s.breakDown()
+			s.enqueue("orders", 50, ofAcme)
+			s.Pass(20 * time.Minute)
+		},
+		Repair: (*Service).fix,
+	},
+	{
+		Name: "a young service got ten times slower",
+		Code: "slower", Severity: warning, Job: "sync",
+		Cause: func(s *Service) {
+			s.define(chronos.Job{ID: "sync", Schedule: chronos.Every(20 * time.Second)}, s.whileBroken(rig.Busy(10*time.Second)))
+			s.Pass(40 * time.Minute)
+			s.breakDown()
+			s.Pass(20 * time.Minute)
+		},
+		Repair: (*Service).fix,
+	},
+}
+
+// awaitChild is a handler that lets an item with a payload trigger a child in its own job, and wait for it.
+func (s *Service) awaitChild(ctx context.Context, x chronos.Execution) error {
+	if len(x.Payload) == 0 {
+		return nil
+	}
+	child, err := s.Trigger(ctx, x.Job, plain)
+	if err == nil {
+		_, err = s.Wait(ctx, child.ID)
+	}
+	return err
+}

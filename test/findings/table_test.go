@@ -1,0 +1,101 @@
+// Package findings tests Scheduler.Findings and its log lines with whole schedulers.
+package findings
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/troubles"
+)
+
+func TestTroubles(t *testing.T) {
+	t.Parallel()
+	for _, trouble := range troubles.All {
+		t.Run(trouble.Name, func(t *testing.T) {
+			log, opts := withLog()
+			troubles.Play(t, opts, func(s *troubles.Service) {
+				trouble.Cause(s)
+				f := want(t, s.Scheduler, strings.TrimSpace(fmt.Sprint(trouble.Code, " ", trouble.Job, " ", trouble.Group)))[0]
+				t.Logf("%s Repair: %s", f.Text, f.Repair)
+				hasError := f.Error == troubles.ErrRefused.Error()
+				if f.Severity != trouble.Severity || hasError != trouble.HasError || f.Repair == "" || time.Since(f.Since) < 10*time.Minute || f.Since.Before(rig.Epoch) {
+					t.Errorf("the finding is %+v", f)
+				}
+				if lines := linesAbout(log, f.Code); lines != "begins" && lines != "begins begins" { // the second, if it has become critical
+					t.Errorf("before the repair, the log has %q:\n%s", lines, log)
+				}
+
+				trouble.Repair(s)
+				s.Pass(troubles.EndsWithin)
+				want(t, s.Scheduler)
+				if lines := linesAbout(log, f.Code); !strings.HasSuffix(lines, "begins ends") || strings.Contains(log.String(), troubles.Payload) {
+					t.Errorf("after the repair, the log has %q:\n%s", lines, log)
+				}
+			})
+		})
+	}
+}
+
+func TestHealthyServices(t *testing.T) {
+	t.Parallel()
+	for _, healthy := range troubles.Healthy {
+		t.Run(healthy.Name, func(t *testing.T) {
+			log, opts := withLog()
+			troubles.Play(t, opts, func(s *troubles.Service) {
+				healthy.Live(s, 7*time.Minute+time.Second, func() {
+					if found, err := s.Findings(s.Ctx); (len(found) > 0 || err != nil) && !t.Failed() {
+						t.Errorf("at %v: %+v, %v", time.Now(), found, err)
+					}
+				})
+			})
+			if strings.Contains(log.String(), " code=") {
+				t.Errorf("the log has a finding:\n%s", log)
+			}
+		})
+	}
+}
+
+func withLog() (*rig.SafeBuffer, chronos.Options) {
+	log := new(rig.SafeBuffer)
+	return log, chronos.Options{Logger: slog.New(slog.NewTextHandler(log, nil))}
+}
+
+// linesAbout returns "begins" or "ends" for each line that a log has about a code.
+func linesAbout(log fmt.Stringer, code chronos.FindingCode) string {
+	var lines []string
+	for line := range strings.SplitSeq(log.String(), "\n") {
+		switch {
+		case !strings.Contains(line+" ", " code="+string(code)+" "):
+		case strings.Contains(line, "level=INFO"):
+			lines = append(lines, "ends")
+		default:
+			lines = append(lines, "begins")
+		}
+	}
+	return strings.Join(lines, " ")
+}
+
+// want ends the test unless a scheduler has exactly these findings, each as "code job group".
+func want(t *testing.T, s *chronos.Scheduler, wanted ...string) []chronos.Finding {
+	t.Helper()
+	return wantIn(context.Background(), t, s, wanted...)
+}
+
+func wantIn(ctx context.Context, t *testing.T, s *chronos.Scheduler, wanted ...string) []chronos.Finding {
+	t.Helper()
+	found, err := s.Findings(ctx)
+	var got []string
+	for _, f := range found {
+		got = append(got, strings.TrimSpace(fmt.Sprint(f.Code, " ", f.Subject.Job, " ", f.Subject.Group)))
+	}
+	if err != nil || strings.Join(got, ",") != strings.Join(wanted, ",") {
+		t.Fatalf("at %s the findings are %q, want %q: %v\n%+v", rig.ClockText(time.Now()), got, wanted, err, found)
+	}
+	return found
+}
