@@ -3,6 +3,7 @@ package logging
 import (
 	"time"
 
+	"github.com/chronos-go/chronos/internal/findings"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -72,7 +73,7 @@ func (m *missingWatcher) logChanges(now time.Time) (anyWaiting bool) {
 		}
 		m.since[requirement] = now
 		if isLeader {
-			m.cfg.Logger.Warn("chronos: executions wait for what no running node has", "missing", requirement, "count", count)
+			m.cfg.Logger.Warn("chronos: executions wait for what no running node has", "code", string(findings.Nobody), "missing", requirement, "count", count)
 		}
 	}
 	for requirement, since := range m.since {
@@ -81,7 +82,7 @@ func (m *missingWatcher) logChanges(now time.Time) (anyWaiting bool) {
 		}
 		delete(m.since, requirement)
 		if isLeader {
-			m.cfg.Logger.Info("chronos: executions no longer wait for what no node had", "missing", requirement, "duration", now.Sub(since).Round(time.Second))
+			m.cfg.Logger.Info("chronos: executions no longer wait for what no node had", "code", string(findings.Nobody), "missing", requirement, "duration", now.Sub(since).Round(time.Second))
 		}
 	}
 	return anyWaiting

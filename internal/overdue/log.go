@@ -3,6 +3,8 @@ package overdue
 import (
 	"log/slog"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/findings"
 )
 
 // loggedFile lists the jobs that the log calls overdue, so that neither a start nor a crash
@@ -26,9 +28,9 @@ func (m *Monitor) logOverdue(w *watchedJob) {
 	switch {
 	case missedDeadline == 0:
 		lasted := time.Since(time.Unix(0, previous)).Round(time.Second)
-		m.cfg.EventLog.Say(writes, slog.LevelInfo, "chronos: job is no longer overdue", "job", w.id, "duration", lasted)
+		m.cfg.EventLog.Say(writes, slog.LevelInfo, "chronos: job is no longer overdue", "code", string(findings.Overdue), "job", w.id, "duration", lasted)
 	case previous == 0:
-		m.cfg.EventLog.Say(writes, slog.LevelWarn, "chronos: job is overdue; it has not succeeded within Job.SucceedWithin", "job", w.id, "since", w.job().Since)
+		m.cfg.EventLog.Say(writes, slog.LevelWarn, "chronos: job is overdue; it has not succeeded within Job.SucceedWithin", "code", string(findings.Overdue), "job", w.id, "since", w.job().Since)
 	}
 }
 

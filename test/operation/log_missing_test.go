@@ -28,8 +28,8 @@ func TestMissingHandlerIsNamed(t *testing.T) {
 			t.Errorf("%s lacks %q", rig.RecordText(x), x.Missing)
 		}
 		wantLines(t, j.about("executions wait for"),
-			`WARN executions wait for what no running node has count=1 missing=label "gpu"="yes"`,
-			`WARN executions wait for what no running node has count=1 missing=handler "report"`)
+			`WARN executions wait for what no running node has code=nobody count=1 missing=label "gpu"="yes"`,
+			`WARN executions wait for what no running node has code=nobody count=1 missing=handler "report"`)
 		r.MustHandleAs("report", rig.Succeed)
 		time.Sleep(5 * time.Minute)
 		if got := j.about("executions no longer wait"); len(got) != 1 || got[0].fields["missing"] != `handler "report"` {
@@ -53,7 +53,7 @@ func TestLogSaysOnceThatAJobIsOverdue(t *testing.T) {
 		time.Sleep(time.Hour)
 		killed.StopFor(time.Hour)
 		wantLines(t, j.about("job is"),
-			"WARN job is overdue; it has not succeeded within Job.SucceedWithin job=job since=2000-01-01 01:00:00 +0000 UTC")
+			"WARN job is overdue; it has not succeeded within Job.SucceedWithin code=overdue job=job since=2000-01-01 01:00:00 +0000 UTC")
 		killed.MustHandle(rig.Succeed)
 		killed.Start()
 		killed.MustTrigger("job", chronos.TriggerRequest{})
