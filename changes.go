@@ -169,14 +169,17 @@ const (
 	ChangeJobsResumed      ChangeKind = "jobs.resumed"         // but not at the end of a timed pause
 	ChangeGroupPaused      ChangeKind = "group.paused"         // by PauseGroup
 	ChangeGroupResumed     ChangeKind = "group.resumed"        // by ResumeGroup
+	ChangeGroupScheduled   ChangeKind = "group.scheduled"      // by Schedule or ScheduleAll with an actor
+	ChangeGroupUnscheduled ChangeKind = "group.unscheduled"    // by Unschedule with an actor
 	ChangeCanceled         ChangeKind = "executions.canceled"  // by CancelAll; by CancelGroup with an actor or a note; by Cancel or Terminate with an actor
 	ChangeRedriven         ChangeKind = "executions.redriven"  // by RedriveAll, or by Redrive with a named actor
 	ChangeRetried          ChangeKind = "executions.retried"   // by RetryNow
 	ChangeDismissed        ChangeKind = "executions.dismissed" // by DismissAll
 	ChangeBackfilled       ChangeKind = "backfill.started"
 	ChangeBackfillCanceled ChangeKind = "backfill.canceled"
-	ChangeErased           ChangeKind = "erased"   // names neither the group nor the job
-	ChangeRestored         ChangeKind = "restored" // the note says which backup, and what may be lost
+	ChangeErased           ChangeKind = "erased"    // names neither the group nor the job; without an actor, it stands for up to a day of erasures
+	ChangeRestored         ChangeKind = "restored"  // the note says which backup, and what may be lost
+	ChangeRecovered        ChangeKind = "recovered" // by Recover; Nodes has the survivors
 )
 
 var notableKinds = map[store.NotableKind]ChangeKind{
@@ -188,6 +191,8 @@ var notableKinds = map[store.NotableKind]ChangeKind{
 	store.NotableKind_NOTABLE_RETRIED: ChangeRetried, store.NotableKind_NOTABLE_BACKFILLED: ChangeBackfilled,
 	store.NotableKind_NOTABLE_BACKFILL_CANCELED: ChangeBackfillCanceled, store.NotableKind_NOTABLE_DISMISSED: ChangeDismissed,
 	store.NotableKind_NOTABLE_ERASED: ChangeErased, store.NotableKind_NOTABLE_RESTORED: ChangeRestored,
+	store.NotableKind_NOTABLE_GROUP_SCHEDULED: ChangeGroupScheduled, store.NotableKind_NOTABLE_GROUP_UNSCHEDULED: ChangeGroupUnscheduled,
+	store.NotableKind_NOTABLE_RECOVERED: ChangeRecovered,
 }
 
 // NotableChange is a deployment, a bulk action such as CancelAll, or a series of single calls such as Pause.
@@ -201,7 +206,7 @@ type NotableChange struct {
 	// Actor is who asked for it (WithActor): "" if the caller named nobody, "chronos" if a policy of the job did it.
 	Actor, Note string
 	// Count is how many jobs or executions it has changed so far, also if its call was interrupted. A job that a series
-	// changes twice counts twice. For a deployment, it is the length of Nodes.
+	// changes twice counts twice. For a deployment or a recovery, it is the length of Nodes.
 	Count int
 	// Jobs has the first five jobs that it has reached, and MoreJobs reports whether there are others.
 	Jobs     []string

@@ -15,6 +15,7 @@ import (
 
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/errs"
+	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -466,7 +467,8 @@ type Recovery struct {
 // Recover returns ErrConflict and changes nothing while a majority of the voters answers, if the confirmation is not
 // that of the present plan, or if a survivor runs a release without Recover. Otherwise it returns when this node has
 // caught up with the new leader and renewed its lease, usually within ten seconds. You may repeat it with the same
-// confirmation, also after ErrUncertain, and on several nodes at once. The log names the actor (WithActor).
+// confirmation, also after ErrUncertain, and on several nodes at once. The log names the actor (WithActor), and from
+// feature level 7 on, so does NotableChanges.
 //
 // From then on, the automatic backups of the recovered cluster count as newer than those that the lost nodes have left.
 func (s *Scheduler) Recover(ctx context.Context, req RecoverRequest) (Recovery, error) {
@@ -490,6 +492,7 @@ func (s *Scheduler) Recover(ctx context.Context, req RecoverRequest) (Recovery, 
 		return Recovery{}, translateRefusal(err)
 	}
 	if req.Confirmation != "" {
+		s.recordRecovery(ctx, plan, actor)
 		s.awaitLease(ctx)
 		s.continueBackups(ctx)
 	}
@@ -497,6 +500,21 @@ func (s *Scheduler) Recover(ctx context.Context, req RecoverRequest) (Recovery, 
 		Confirmation: plan.Epoch, Done: req.Confirmation != "", Survivors: plan.Survivors, Leader: plan.Leader,
 		Lost: plan.Lost, NewestWrite: plan.NewestWrite,
 	}, nil
+}
+
+// recordRecovery adds a recovery to the notable changes. It does not raise the feature level for that, and only logs
+// a failure, because the recovery is done either way.
+func (s *Scheduler) recordRecovery(ctx context.Context, plan raftfsm.RecoveryPlan, actor string) {
+	if s.node.Level() < raftfsm.Level7 {
+		return
+	}
+	c := s.commits.Call(actor)
+	c.PartOf = &store.Notable{Kind: store.NotableKind_NOTABLE_RECOVERED, Selection: "plan " + plan.Epoch, Nodes: plan.Survivors}
+	barrier := &raftfsm.Command{Body: &raftfsm.Command_Barrier{Barrier: &raftfsm.Barrier{}}}
+	_, err := c.Commit(ctx, commit.Change{Command: func(planner.StoredJob) (*raftfsm.Command, error) { return barrier, nil }})
+	if err != nil {
+		s.log.Warn("chronos: the recovery may be missing in the changes; repeat it to record it", "error", err)
+	}
 }
 
 // awaitLease waits until this node has a lease again, and may get attempts. It gives up after the time of one lease,

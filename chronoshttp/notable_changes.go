@@ -21,6 +21,7 @@ var notableRoutes = []route{{
 		{name: "kind", kind: "string", many: true, enum: chronos.ChangeKind(""), doc: "only of one of these"},
 		{name: "from", kind: "time", doc: "begun at this time or later"},
 		{name: "to", kind: "time", doc: "begun at this time or earlier"},
+		{name: "fold", kind: "boolean", doc: "true: of changes that keep recurring, such as a program's routine calls, list only the newest, and count the others in its folded"},
 		paramLimit, paramCursor, paramSync,
 	},
 }}
@@ -40,8 +41,9 @@ type notableChangeJSON struct {
 	Selection string             `json:"selection,omitempty" doc:"what else the call has selected by, in words; absent for a series of calls"`
 	Owner     string             `json:"owner,omitempty" doc:"the program that was deployed, or has declared jobs"`
 	Release   string             `json:"release,omitempty" doc:"of a deployment"`
-	Nodes     []string           `json:"nodes,omitempty" doc:"the first 32 nodes that have started that release"`
+	Nodes     []string           `json:"nodes,omitempty" doc:"the first 32 nodes that have started that release, or have survived a recovery"`
 	Erased    bool               `json:"erased,omitempty" doc:"an erasure has removed a name or a text from it"`
+	Folded    int                `json:"folded,omitempty" doc:"with fold: how many earlier changes of its kind are left out for it"`
 }
 
 // notableChangesJSON is a page of notable changes.
@@ -56,7 +58,8 @@ func listNotableChanges(c *call) error {
 	limit, limitErr := c.pageSize()
 	from, fromErr := c.timeParam("from")
 	to, toErr := c.timeParam("to")
-	if err := cmp.Or(limitErr, fromErr, toErr); err != nil {
+	folds, foldErr := c.isTrue("fold")
+	if err := cmp.Or(limitErr, fromErr, toErr, foldErr); err != nil {
 		return err
 	}
 	q := chronos.NotableChangeQuery{From: from, To: to, After: c.param("cursor")}
@@ -64,12 +67,11 @@ func listNotableChanges(c *call) error {
 		q.Kinds = append(q.Kinds, chronos.ChangeKind(kind))
 	}
 	out := notableChangesJSON{Recorded: true, Items: []notableChangeJSON{}}
-	list := func(after chronos.NotableChange, n int) iter.Seq2[chronos.NotableChange, error] {
-		q.After = cmp.Or(after.ID, q.After)
-		q.Limit = n
-		return c.sched().NotableChanges(c.ctx, q)
+	changes := c.readableChanges(q, limit+1)
+	if folds {
+		changes = c.foldedChanges(q)
 	}
-	for change, err := range readOn(limit+1, list) {
+	for change, err := range changes {
 		if errors.Is(err, chronos.ErrConflict) {
 			out.Recorded = false
 			break
@@ -77,16 +79,36 @@ func listNotableChanges(c *call) error {
 		if err != nil {
 			return renameField(renameField(err, "NotableChangeQuery.After", "cursor"), "NotableChangeQuery.Kinds", "kind")
 		}
-		if !c.canReadChange(change) {
-			continue
-		}
 		if len(out.Items) == limit {
 			out.NextCursor = out.Items[limit-1].ID
 			break
 		}
-		out.Items = append(out.Items, notableChangeJSON(change))
+		out.Items = append(out.Items, change)
 	}
 	return c.send(out)
+}
+
+// readableChanges lists the changes of a query that the caller may read. Its first read takes expected of them.
+func (c *call) readableChanges(q chronos.NotableChangeQuery, expected int) iter.Seq2[notableChangeJSON, error] {
+	list := func(after chronos.NotableChange, n int) iter.Seq2[chronos.NotableChange, error] {
+		q.After = cmp.Or(after.ID, q.After)
+		q.Limit = n
+		return c.sched().NotableChanges(c.ctx, q)
+	}
+	return func(yield func(notableChangeJSON, error) bool) {
+		for change, err := range readOn(expected, list) {
+			if (err != nil || c.canReadChange(change)) && !yield(showNotableChange(change), err) {
+				return
+			}
+		}
+	}
+}
+
+func showNotableChange(c chronos.NotableChange) notableChangeJSON {
+	return notableChangeJSON{
+		ID: c.ID, Kind: c.Kind, At: c.At, LastAt: c.LastAt, Actor: c.Actor, Note: c.Note, Count: c.Count, Jobs: c.Jobs, MoreJobs: c.MoreJobs,
+		Group: c.Group, Selection: c.Selection, Owner: c.Owner, Release: c.Release, Nodes: c.Nodes, Erased: c.Erased,
+	}
 }
 
 // canReadChange reports whether the caller may read each job that a change has affected. If the change does not list

@@ -333,4 +333,7 @@ const (
 	NotableKind_NOTABLE_ERASED            = record.NotableKind_NOTABLE_ERASED
 	NotableKind_NOTABLE_RESTORED          = record.NotableKind_NOTABLE_RESTORED
 	NotableKind_NOTABLE_DISMISSED         = record.NotableKind_NOTABLE_DISMISSED
+	NotableKind_NOTABLE_GROUP_SCHEDULED   = record.NotableKind_NOTABLE_GROUP_SCHEDULED
+	NotableKind_NOTABLE_GROUP_UNSCHEDULED = record.NotableKind_NOTABLE_GROUP_UNSCHEDULED
+	NotableKind_NOTABLE_RECOVERED         = record.NotableKind_NOTABLE_RECOVERED
 )

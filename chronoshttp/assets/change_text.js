@@ -19,13 +19,17 @@ const texts = {
   'jobs.resumed': (c) => `Resumed ${jobsText(c)}`,
   'group.paused': (c) => `Paused ${groupText(c)}`,
   'group.resumed': (c) => `Resumed ${groupText(c)}`,
+  'group.scheduled': (c) => `Scheduled ${c.selection ? plural(c.count, 'group') : groupText(c)}`,
+  'group.unscheduled': (c) => `Unscheduled ${groupText(c)}`,
   'executions.canceled': executions('Canceled'),
   'executions.redriven': (c) => `${executions('Ran')(c)} again`,
   'executions.retried': (c) => `${executions('Retried')(c)} early`,
+  'executions.dismissed': executions('Dismissed'),
   'backfill.started': (c) => `Backfilled ${plural(c.count, 'execution')}`,
   'backfill.canceled': (c) => `Canceled ${plural(c.count, 'execution')} of a backfill`,
-  erased: (c) => `Erased ${c.selection || 'data'} with ${plural(c.count, 'execution')}`,
+  erased: (c) => `Erased ${(c.actor && c.selection) || 'data'} with ${plural(c.count, 'execution')}`,
   restored: () => 'Restored a backup',
+  recovered: () => 'Recovered the cluster',
 };
 
 // changeText says what an item of changes:notable has done, without who did it.

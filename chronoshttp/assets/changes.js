@@ -10,9 +10,9 @@ const pageSize = 50; const rowBound = 1000;
 // views have their name in the address, their label, and their kinds. "each" is the record of each job.
 const views = [
   ['', 'All but sign-ups', []],
-  ['deployments', 'Deployments', ['deployed', 'declared', 'restored']],
+  ['deployments', 'Deployments', ['deployed', 'declared', 'restored', 'recovered']],
   ['jobs', 'Jobs', ['jobs.edited', 'jobs.deleted', 'jobs.paused', 'jobs.resumed']],
-  ['executions', 'Groups and executions', ['group.paused', 'group.resumed', 'executions.canceled', 'executions.redriven', 'executions.retried', 'backfill.started', 'backfill.canceled', 'erased']],
+  ['executions', 'Groups and executions', ['group.paused', 'group.resumed', 'group.scheduled', 'group.unscheduled', 'executions.canceled', 'executions.redriven', 'executions.retried', 'executions.dismissed', 'backfill.started', 'backfill.canceled', 'erased']],
   ['each', 'Job by job, with sign-ups'],
 ];
 
@@ -47,7 +47,7 @@ export function changesPage() {
     tabs.forEach((tab, i) => tab.setAttribute('aria-pressed', views[i][0] === f.view));
     until.parentElement.hidden = !kind;
     const to = f.until && new Date(Date.parse(f.until) + 59_999).toISOString(); // the field has whole minutes
-    const notable = kind && await most('/changes:notable', { kind, to }, rows);
+    const notable = kind && await most('/changes:notable', { kind, to, fold: !f.view }, rows);
     const isNotable = notable?.first.recorded;
     const found = isNotable ? notable : await most('/changes', {}, rows);
     if (mine !== turn) return; // the filter has changed since
@@ -70,12 +70,13 @@ const row = (c, what) => [when(c.at), what, c.actor ? h('span', { class: 'item' 
 function notableRow(c) {
   const lasted = Date.parse(c.last_at) - Date.parse(c.at);
   const details = [
-    c.nodes && `${c.owner === 'program' ? '' : `${c.owner} `}on ${c.nodes.join(', ')}`, // the default owner says nothing
+    c.nodes && `${!c.owner || c.owner === 'program' ? '' : `${c.owner} `}on ${c.nodes.join(', ')}`, // the default owner says nothing
     c.jobs && [listed(c.jobs.map(jobLink)), c.more_jobs && ' and others'],
     c.group && h('a', { href: executionsHref({ group: c.group }), 'data-key': `group ${c.id}` }, 'executions of the group'),
     c.selection && c.kind !== 'erased' && (c.kind === 'declared' ? c.selection : `selected: ${c.selection}`),
     lasted >= 1000 && `within ${span(lasted)}`,
     c.erased && 'a name was erased',
+    c.folded && `and ${c.folded.toLocaleString('en')} like it before, which the other views list`,
   ].filter(Boolean);
   return row(c, h('div', { class: 'words' }, h('div', { class: 'strong' }, changeText(c)), h('div', { class: 'faint note' }, details.flatMap((one, i) => (i ? [' · ', one] : [one])))));
 }

@@ -15,7 +15,7 @@ const isDeployment = (c) => c.kind === 'deployed';
 const upTo = ({ at }) => `#/changes${query({ until: `${day(new Date(at))}T${clock(new Date(at), false)}` })}`;
 
 export async function readMarks(from) {
-  const page = await get(`/changes:notable${query({ from, limit: bound })}`);
+  const page = await get(`/changes:notable${query({ from, fold: true, limit: bound })}`);
   return { items: page.items, more: Boolean(page.next_cursor) };
 }
 

@@ -20,7 +20,8 @@ func (c *command) changesCommand() *cobra.Command {
 		Use: "changes", Short: "List deployments, bulk actions, edits and pauses",
 		Long: `List what has changed across jobs and who did it, newest first: deployments,
 bulk actions, edits and pauses. The creation of jobs and their routine removal
-are left out. A quick series of calls by one actor is one change.`,
+are left out. A quick series of calls by one actor is one change. Of changes
+that keep recurring, only the newest is listed; --kind and --json list each.`,
 		Example: `  chronos changes
   chronos changes --until 14:05 -n 5
   chronos changes --since 48h --kind deployed`,
@@ -47,6 +48,9 @@ are left out. A quick series of calls by one actor is one change.`,
 			defer a.close()
 			if err := a.checkChangesAreRecorded(cmd.Context()); err != nil {
 				return err
+			}
+			if len(kinds) == 0 && !c.json && a.foldsChanges(cmd.Context()) {
+				query.Set("fold", "true")
 			}
 			truncated := false
 			items := a.list(cmd.Context(), "/changes:notable", query, limit, &truncated)
@@ -80,6 +84,11 @@ func (a *api) checkChangesAreRecorded(ctx context.Context) error {
 	return errors.New("changes across jobs are recorded from feature level 6 on, which begins when all nodes have run this release for seven days; until then, the dashboard lists the changes of each job")
 }
 
+// foldsChanges reports whether the server can fold routine changes.
+func (a *api) foldsChanges(ctx context.Context) bool {
+	return !isUnknownCall(a.get(ctx, "/changes:notable?limit=1&fold=false", nil))
+}
+
 // change is an item of changes:notable.
 type change struct {
 	Kind      string    `json:"kind"`
@@ -95,6 +104,7 @@ type change struct {
 	Release   string    `json:"release"`
 	Nodes     []string  `json:"nodes"`
 	Erased    bool      `json:"erased"`
+	Folded    int       `json:"folded"`
 }
 
 // summary says what a change has done.
@@ -109,8 +119,9 @@ func (c change) summary() string {
 		"jobs.edited": "made " + plural(c.Count, "edit"), "jobs.deleted": "deleted " + jobs, "jobs.paused": "paused " + jobs, "jobs.resumed": "resumed " + jobs,
 		"group.paused": "paused a group", "group.resumed": "resumed a group", "erased": "erased " + runs,
 		"executions.canceled": "canceled " + runs, "executions.redriven": "redrove " + runs, "executions.retried": "retried " + runs + " early",
-		"executions.dismissed": "dismissed " + runs,
-		"backfill.started":     "backfilled " + runs, "backfill.canceled": "canceled " + runs + " of a backfill",
+		"executions.dismissed": "dismissed " + runs, "recovered": "recovered the cluster",
+		"group.scheduled": "set " + plural(c.Count, "schedule"), "group.unscheduled": "removed " + plural(c.Count, "schedule"),
+		"backfill.started": "backfilled " + runs, "backfill.canceled": "canceled " + runs + " of a backfill",
 	}[c.Kind]
 	if !known { // a newer server has further kinds
 		return fmt.Sprintf("%s: %d", c.Kind, c.Count)
@@ -134,6 +145,9 @@ func (c change) details() (lines []string) {
 	}
 	if c.Erased {
 		lines = append(lines, "a name was erased")
+	}
+	if c.Folded > 0 {
+		lines = append(lines, fmt.Sprintf("and %d like it before: chronos changes --kind %s", c.Folded, escapeUnprintable(c.Kind)))
 	}
 	return lines
 }

@@ -33,6 +33,9 @@ func (o OfJob) PutAll(ctx context.Context, c *commit.Call, count int, request fu
 	if err := c.MakeCurrent(ctx); err != nil { // or a schedule could look unchanged that another node has edited
 		return 0, err
 	}
+	if count > 1 && c.Actor != "" { // or each group would be a notable change of its own
+		c.PartOf = &store.Notable{Kind: store.NotableKind_NOTABLE_GROUP_SCHEDULED, Selection: "a list of groups", Note: c.Note}
+	}
 	commands := putCommands{of: o, count: count, request: request}
 	err = c.CommitEach(ctx, commit.Changes{
 		Count:   count,

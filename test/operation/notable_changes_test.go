@@ -365,3 +365,60 @@ func TestErasureLeavesTheChangesOfOthers(t *testing.T) {
 		})
 	})
 }
+
+func TestErasuresWithoutActorAreOneChangeInADay(t *testing.T) {
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{ID: "mail"})
+		for _, actor := range []string{"", "ann", "", "", "", "ann"} {
+			r.MustTrigger("mail", chronos.TriggerRequest{Group: "g"})
+			mustCount(r)(r.Erase(chronos.WithActor(r.Ctx, actor), "g"))
+			time.Sleep(6 * time.Hour)
+		}
+		rig.WantSame(t, "changes", notableText(r.T, r.Scheduler), []string{
+			"erased 3 selected=a group", "erased 1 by=ann selected=a group", "erased 1 selected=a group", "erased 1 by=ann selected=a group",
+		})
+	})
+}
+
+func TestSchedulesOfGroupsAreChangesWithAnActor(t *testing.T) {
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{ID: "digest"})
+		daily := chronos.Cron("0 9 * * *")
+		ann := chronos.WithActor(r.Ctx, "ann")
+		for _, ctx := range []context.Context{r.Ctx, ann} {
+			for range 2 { // the second call changes nothing
+				_, err := r.Schedule(ctx, "digest", "customer-47", daily, nil)
+				r.Must(err)
+			}
+			r.Must(r.Unschedule(ctx, "digest", "customer-47"))
+		}
+		mustCount(r)(r.ScheduleAll(r.Ctx, "digest", []chronos.GroupSchedule[[]byte]{{Group: "a", Schedule: daily}, {Group: "b", Schedule: daily}}))
+		mustCount(r)(r.ScheduleAll(ann, "digest", []chronos.GroupSchedule[[]byte]{{Group: "c", Schedule: daily}, {Group: "d", Schedule: daily}}))
+		rig.WantSame(t, "changes", notableText(r.T, r.Scheduler), []string{
+			"group.scheduled 1 by=ann group=customer-47 [digest]",
+			"group.unscheduled 1 by=ann group=customer-47 [digest]",
+			"group.scheduled 2 by=ann selected=a list of groups [digest]",
+		})
+		mustCount(r)(r.Erase(ann, "customer-47"))
+		if kinds := inBackup(r.T, r.Scheduler, "customer-47"); len(kinds) > 0 {
+			t.Errorf("the erased name is in %v", kinds)
+		}
+	})
+}
+
+func TestRecoveryIsOneChange(t *testing.T) {
+	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+		time.Sleep(5 * time.Second)
+		c.Kill("b", "c")
+		time.Sleep(10 * time.Second)
+		var req chronos.RecoverRequest
+		for range 3 { // the plan, its confirmation, and a repetition
+			plan, err := c.Nodes["a"].Recover(chronos.WithActor(t.Context(), "ann"), req)
+			if err != nil {
+				t.Fatal(err)
+			}
+			req.Confirmation = plan.Confirmation
+		}
+		rig.WantSame(t, "after the deployment", notableText(t, c.Nodes["a"])[1:], []string{"recovered 1 by=ann selected=plan " + req.Confirmation})
+	})
+}

@@ -144,6 +144,7 @@ type Command struct {
 	Note  string                 `protobuf:"bytes,4,opt,name=note,proto3" json:"note,omitempty"`
 	// The change that this command is a part of. Each part has it, so the count is right wherever a call is
 	// interrupted. With an Open, it is the node's release. From feature level 6 on.
+	// From level 7 on, a Barrier may have a recovery here.
 	PartOf *store.Notable `protobuf:"bytes,190,opt,name=part_of,json=partOf,proto3" json:"part_of,omitempty"`
 	// The ID of the execution whose handler sends the command. If that execution is erased, the command is refused.
 	// From feature level 7 on.

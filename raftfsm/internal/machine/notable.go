@@ -10,11 +10,12 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// Notable changes are what a person looks through after trouble has begun. They get their records in three ways:
+// Notable changes are what a person looks through after trouble has begun. They get their records in four ways:
 //
 //   - Each command of a bulk action names that action, and counts in its record.
 //   - A call for one job, group or execution joins a series of such calls by the same actor, or begins a series.
 //   - A node that starts a release joins the deployment of that release, or begins a deployment.
+//   - A node that has recovered its cluster from a lost majority says so.
 //
 // Each kind has a limit of its own, so that a program which pauses groups all day pushes out no deployment.
 
@@ -49,17 +50,28 @@ func (e *entry) noteCommand(c *command.Command, res *command.Result) error {
 		return nil
 	case c.PartOf != nil && c.GetOpen() != nil:
 		return e.noteRelease(c.PartOf, c.GetOpen().Node)
+	case c.PartOf.GetKind() == store.NotableKind_NOTABLE_RECOVERED:
+		return e.noteRecovery(c.PartOf)
 	case !res.Changed:
 		return nil
 	case c.PartOf != nil:
 		return e.countInBulkAction(c, res)
 	}
-	// A cancel or redrive without an actor, and CancelTrigger, are a program's routine work, and are not recorded.
+	// A cancel, a redrive or a group's schedule without an actor, and CancelTrigger, are a program's routine work, and
+	// are not recorded.
 	switch b := c.Body.(type) {
 	case *command.Command_PauseGroup:
 		return e.countInSeries(&store.Notable{Kind: store.NotableKind_NOTABLE_GROUP_PAUSED, Actor: c.Actor, Note: c.Note, Group: b.PauseGroup.Group}, b.PauseGroup.Job)
 	case *command.Command_ResumeGroup:
 		return e.countInSeries(&store.Notable{Kind: store.NotableKind_NOTABLE_GROUP_RESUMED, Actor: c.Actor, Group: b.ResumeGroup.Group}, b.ResumeGroup.Job)
+	case *command.Command_ScheduleGroup:
+		if c.Actor != "" {
+			return e.countInSeries(&store.Notable{Kind: store.NotableKind_NOTABLE_GROUP_SCHEDULED, Actor: c.Actor, Group: b.ScheduleGroup.Group}, b.ScheduleGroup.Job)
+		}
+	case *command.Command_UnscheduleGroup:
+		if c.Actor != "" {
+			return e.countInSeries(&store.Notable{Kind: store.NotableKind_NOTABLE_GROUP_UNSCHEDULED, Actor: c.Actor, Group: b.UnscheduleGroup.Group}, b.UnscheduleGroup.Job)
+		}
 	case *command.Command_Cancel:
 		if c.Actor != "" && !b.Cancel.UnlessStarted {
 			return e.countInSeries(&store.Notable{Kind: store.NotableKind_NOTABLE_CANCELED, Actor: c.Actor}, b.Cancel.Job)
@@ -156,7 +168,7 @@ func bulkEffect(c *command.Command, res *command.Result) (job string, count uint
 		}
 	}
 	// A Delete is not among these, because a declaration has counted the job when it retired it.
-	job = cmp.Or(c.GetPut().GetJob(), c.GetPause().GetJob(), c.GetResume().GetJob(),
+	job = cmp.Or(c.GetPut().GetJob(), c.GetPause().GetJob(), c.GetResume().GetJob(), c.GetScheduleGroup().GetJob(),
 		c.GetCancel().GetJob(), c.GetRedrive().GetJob(), c.GetRetryNow().GetJob(), c.GetDismiss().GetJob())
 	if job == "" {
 		return "", 0
@@ -225,6 +237,21 @@ func (e *entry) noteRelease(start *store.Notable, node string) error {
 	}
 	n.Nodes = append(n.Nodes, node)
 	return e.addToNotable(n, "", 1)
+}
+
+// noteRecovery records a recovery once, although several nodes may report it. Its selection identifies it.
+func (e *entry) noteRecovery(report *store.Notable) error {
+	known, err := e.findJoinable(report.Kind, func(n *store.Notable) bool { return n.Selection == report.Selection })
+	if err != nil || known != nil {
+		return err
+	}
+	n := proto.CloneOf(report)
+	n.Actor = e.cmd.Actor
+	n.Nodes = n.Nodes[:min(len(n.Nodes), nodesNamed)]
+	if err := e.makeRoomForNotable(n, true); err != nil {
+		return err
+	}
+	return e.addToNotable(n, "", uint64(len(n.Nodes)))
 }
 
 // findJoinable returns the newest series or deployment of a kind that fits, nil if none does.

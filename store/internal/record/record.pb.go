@@ -557,7 +557,10 @@ const (
 	NotableKind_NOTABLE_ERASED            NotableKind = 14
 	NotableKind_NOTABLE_RESTORED          NotableKind = 15 // has no records: readers make them from CarriedOn
 	// From feature level 7 on.
-	NotableKind_NOTABLE_DISMISSED NotableKind = 16
+	NotableKind_NOTABLE_DISMISSED         NotableKind = 16
+	NotableKind_NOTABLE_GROUP_SCHEDULED   NotableKind = 17
+	NotableKind_NOTABLE_GROUP_UNSCHEDULED NotableKind = 18
+	NotableKind_NOTABLE_RECOVERED         NotableKind = 19
 )
 
 // Enum value maps for NotableKind.
@@ -580,6 +583,9 @@ var (
 		14: "NOTABLE_ERASED",
 		15: "NOTABLE_RESTORED",
 		16: "NOTABLE_DISMISSED",
+		17: "NOTABLE_GROUP_SCHEDULED",
+		18: "NOTABLE_GROUP_UNSCHEDULED",
+		19: "NOTABLE_RECOVERED",
 	}
 	NotableKind_value = map[string]int32{
 		"NOTABLE_NONE":              0,
@@ -599,6 +605,9 @@ var (
 		"NOTABLE_ERASED":            14,
 		"NOTABLE_RESTORED":          15,
 		"NOTABLE_DISMISSED":         16,
+		"NOTABLE_GROUP_SCHEDULED":   17,
+		"NOTABLE_GROUP_UNSCHEDULED": 18,
+		"NOTABLE_RECOVERED":         19,
 	}
 )
 
@@ -8629,7 +8638,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\tWAIT_TURN\x10\a\x12\x0e\n" +
 	"\n" +
 	"WAIT_PAUSE\x10\v\x12\x11\n" +
-	"\rWAIT_ASSIGNED\x10\x04*\x9f\x03\n" +
+	"\rWAIT_ASSIGNED\x10\x04*\xf2\x03\n" +
 	"\vNotableKind\x12\x10\n" +
 	"\fNOTABLE_NONE\x10\x00\x12\x14\n" +
 	"\x10NOTABLE_DEPLOYED\x10\x01\x12\x14\n" +
@@ -8648,7 +8657,10 @@ const file_store_record_proto_rawDesc = "" +
 	"\x19NOTABLE_BACKFILL_CANCELED\x10\r\x12\x12\n" +
 	"\x0eNOTABLE_ERASED\x10\x0e\x12\x14\n" +
 	"\x10NOTABLE_RESTORED\x10\x0f\x12\x15\n" +
-	"\x11NOTABLE_DISMISSED\x10\x10*X\n" +
+	"\x11NOTABLE_DISMISSED\x10\x10\x12\x1b\n" +
+	"\x17NOTABLE_GROUP_SCHEDULED\x10\x11\x12\x1d\n" +
+	"\x19NOTABLE_GROUP_UNSCHEDULED\x10\x12\x12\x15\n" +
+	"\x11NOTABLE_RECOVERED\x10\x13*X\n" +
 	"\aChanged\x12\x0f\n" +
 	"\vCHANGED_PUT\x10\x00\x12\x13\n" +
 	"\x0fCHANGED_DELETED\x10\x01\x12\x12\n" +
